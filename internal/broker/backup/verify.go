@@ -83,9 +83,11 @@ func verifyPart(
 			partitions = append(partitions, pointPartition{part, t.Name, dir})
 		}
 	}
+
 	if from.Partition < 0 || from.Partition > len(partitions) {
 		return nil, nil, fmt.Errorf("point %d has %d partitions", p.Summary.Number, len(partitions))
 	}
+
 	all := &backupapi.Verified{Point: p.Describe(), Next: from, Problems: []string{}}
 	deadline := time.Now().Add(verifyTime)
 	for all.Next.Partition < len(partitions) && time.Now().Before(deadline) {
@@ -105,6 +107,7 @@ func verifyPart(
 		if err != nil {
 			return nil, nil, err
 		}
+
 		for i := range found {
 			damaged = append(damaged, found[i].damaged...)
 			if !found[i].addTo(all) {

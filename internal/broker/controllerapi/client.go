@@ -220,6 +220,7 @@ func (u *Client) remote(ctx context.Context, to *peer.Peer, req kmsg.Request, mo
 	defer cancel(nil)
 	over := make(chan struct{})
 	defer close(over)
+
 	go func() {
 		select {
 		case <-moved:
@@ -227,6 +228,7 @@ func (u *Client) remote(ctx context.Context, to *peer.Peer, req kmsg.Request, mo
 		case <-over:
 		}
 	}()
+
 	f := ForwardRequest{Key: req.Key(), Version: req.GetVersion(), TimeoutMillis: 1000, Body: req.AppendTo(nil)}
 	if d, ok := ctx.Deadline(); ok {
 		f.TimeoutMillis = int32(max(time.Until(d).Milliseconds(), 1))
@@ -236,6 +238,7 @@ func (u *Client) remote(ctx context.Context, to *peer.Peer, req kmsg.Request, mo
 	if u.cfg.ClientID != nil {
 		f.ClientID = u.cfg.ClientID(ctx)
 	}
+
 	a, err := to.Do(ctx, peer.Request{Key: extension.KeyForward, Flexible: true, Body: f.AppendTo(nil)})
 	if err != nil {
 		if cause := context.Cause(ctx); errors.Is(cause, errControllerMoved) {
@@ -243,6 +246,7 @@ func (u *Client) remote(ctx context.Context, to *peer.Peer, req kmsg.Request, mo
 		}
 		return nil, 0, u.requestError(req, err)
 	}
+
 	var got ForwardResponse
 	if err := got.ReadFrom(a.Body); err != nil {
 		return nil, 0, fmt.Errorf("%s: the controller's answer: %w", nameOf(req), err)
@@ -250,6 +254,7 @@ func (u *Client) remote(ctx context.Context, to *peer.Peer, req kmsg.Request, mo
 	if got.Code != 0 {
 		return nil, got.Version, apierror.FromAnswer(got.Code, &got.Message)
 	}
+
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
 	// Not released: kmsg's byte fields point into the body.
@@ -378,6 +383,7 @@ func (u *Client) AlterPartition(ctx context.Context, asked []plan.ISRProposal) (
 	req.Version = 3
 	req.BrokerID = u.cfg.Node
 	req.BrokerEpoch = u.epoch.Load()
+
 	for i := range asked {
 		a := &asked[i]
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicID != a.Topic {
@@ -385,6 +391,7 @@ func (u *Client) AlterPartition(ctx context.Context, asked []plan.ISRProposal) (
 			t.TopicID = a.Topic
 			req.Topics = append(req.Topics, t)
 		}
+
 		p := kmsg.NewAlterPartitionRequestTopicPartition()
 		p.Partition = a.Partition
 		p.LeaderEpoch = a.LeaderEpoch
@@ -398,6 +405,7 @@ func (u *Client) AlterPartition(ctx context.Context, asked []plan.ISRProposal) (
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, p)
 	}
+
 	answer, err := u.call(ctx, u.isr, req)
 	if err != nil {
 		return nil, err
@@ -406,6 +414,7 @@ func (u *Client) AlterPartition(ctx context.Context, asked []plan.ISRProposal) (
 	if !ok {
 		return nil, fmt.Errorf("AlterPartition was answered with %T", answer)
 	}
+
 	results := make([]plan.ISRResult, 0, len(asked))
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {

@@ -101,11 +101,13 @@ func (d *Service) Serve(ctx context.Context, req kmsg.Request, from Caller) (res
 	if err := d.checkFounding(req); err != nil {
 		return nil, 0, err
 	}
+
 	name := nameOf(req)
 	var heartbeat *kmsg.BrokerHeartbeatRequest
 	if r, ok := req.(*kmsg.BrokerHeartbeatRequest); ok {
 		heartbeat = r
 	}
+
 	var rights *acl.Rights
 	if d.Rights != nil && from.Principal != "" {
 		known := d.RightsKnown == nil || d.RightsKnown()
@@ -115,6 +117,7 @@ func (d *Service) Serve(ctx context.Context, req kmsg.Request, from Caller) (res
 			return nil, 0, fmt.Errorf("%s: the ACLs are not loaded yet: %w", name, kerr.NotController)
 		}
 	}
+
 	// The decision may run after Submit has returned because ctx ended.
 	var answer atomic.Pointer[kmsg.Response]
 	env := d.env
@@ -125,6 +128,7 @@ func (d *Service) Serve(ctx context.Context, req kmsg.Request, from Caller) (res
 			env.Charge = quota.Charge
 		}
 	}
+
 	version, err = d.controller.Submit(ctx, name, func(img *meta.Image) ([]meta.Record, error) {
 		rs, resp, err := authorizer.Decide(rights, img, req, func(req kmsg.Request) ([]meta.Record, kmsg.Response, error) {
 			return d.decide(img, req, from, env)
@@ -135,12 +139,14 @@ func (d *Service) Serve(ctx context.Context, req kmsg.Request, from Caller) (res
 		}
 		return rs, err
 	})
+
 	if heartbeat != nil && err == nil && d.members != nil && from.Conn != nil && from.Context != nil {
 		d.watchConnection(heartbeatConn{heartbeat.BrokerID, heartbeat.BrokerEpoch}, from)
 	}
 	if err != nil {
 		return nil, version, translate(name, err)
 	}
+
 	resp = *answer.Load()
 	if t, ok := resp.(kmsg.SetThrottleResponse); ok && quota != nil {
 		t.SetThrottle(int32(quota.Throttle().Milliseconds()))
@@ -189,6 +195,7 @@ func (d *Service) decide(img *meta.Image, req kmsg.Request, from Caller, env pla
 	if changesToken(req.Key()) {
 		return d.decideToken(img, req, from)
 	}
+
 	switch req := req.(type) {
 	case *kmsg.CreateTopicsRequest:
 		rs, resp := plan.CreateTopics(img, req, env)
@@ -340,10 +347,12 @@ func (d *Service) alterPartition(img *meta.Image, req *kmsg.AlterPartitionReques
 			asked = append(asked, a)
 		}
 	}
+
 	rs, results, err := plan.AlterPartition(img, req.BrokerID, req.BrokerEpoch, asked, d.env)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	resp := req.ResponseKind().(*kmsg.AlterPartitionResponse)
 	for _, t := range req.Topics {
 		rt := kmsg.NewAlterPartitionResponseTopic()
@@ -351,6 +360,7 @@ func (d *Service) alterPartition(img *meta.Image, req *kmsg.AlterPartitionReques
 		for range t.Partitions {
 			r := results[0]
 			results = results[1:]
+
 			rp := kmsg.NewAlterPartitionResponseTopicPartition()
 			rp.Partition = r.Partition
 			if r.Err != nil {

@@ -120,12 +120,14 @@ func (l *loop[S]) load() error {
 	l.shard = l.cfg.New(l.partition)
 	found := &LoadProblem{Partition: l.partition}
 	start, end := l.log.Bounds()
+
 	var buf []byte
 	var records int64
 	for from := start; from < end; {
 		if l.stopped() {
 			return nil
 		}
+
 		b, err := l.log.Read(from, l.cfg.LoadBytes, buf)
 		var lost *LostError
 		switch {
@@ -143,6 +145,7 @@ func (l *loop[S]) load() error {
 			l.skipMissing(found, from, end)
 			break
 		}
+
 		n, err := l.replay(b, &from, end, found)
 		if err != nil {
 			return err
@@ -151,10 +154,12 @@ func (l *loop[S]) load() error {
 		buf = b
 		l.shard.Committed(min(from, l.log.Committed()))
 	}
+
 	l.written = end
 	l.loaded = end
 	l.committed = min(end, l.log.Committed())
 	l.shard.Committed(l.committed)
+
 	l.lastLoad.Store(found)
 	if f := l.cfg.Events.Loaded; f != nil {
 		f(l.partition, records, time.Since(began))

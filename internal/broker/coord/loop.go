@@ -277,10 +277,12 @@ func (l *loop[S]) write(res Result, now time.Time) (int64, error) {
 	if res.Marker != nil {
 		return l.writeMarker(res.Marker, now)
 	}
+
 	var o AppendOptions
 	if res.Txn != nil {
 		o.VerificationGuard = res.Txn.VerificationGuard
 	}
+
 	rest := res.Records
 	for len(rest) > 0 {
 		n := len(rest)
@@ -298,11 +300,13 @@ func (l *loop[S]) write(res Result, now time.Time) (int64, error) {
 		if len(b) > l.log.MaxBatch() {
 			return 0, kerr.RecordListTooLarge
 		}
+
 		end, err := l.log.Append(b, o)
 		if err != nil {
 			return 0, err
 		}
 		l.written = end
+
 		if !res.Applied {
 			for i, r := range rest[:n] {
 				at := end - int64(n-i)
@@ -318,6 +322,7 @@ func (l *loop[S]) write(res Result, now time.Time) (int64, error) {
 		}
 		rest = rest[n:]
 	}
+
 	if l.batch.Size() > keepBatch {
 		l.batch = *batch.NewBuilder(l.cfg.Codec)
 	}

@@ -73,6 +73,7 @@ func (w *barrierWriter) write(img *meta.Image) (pending bool) {
 			if p == nil || state.Ended {
 				continue
 			}
+
 			pending = true // This broker may become able to lead without a change of the metadata.
 			epoch, leads := p.LeaderEpoch()
 			at := metaplan.PartitionAtEpoch{Topic: x.Topic, Partition: index, Epoch: epoch}
@@ -83,6 +84,7 @@ func (w *barrierWriter) write(img *meta.Image) (pending bool) {
 			if !leads {
 				continue
 			}
+
 			result, err := p.EndImport(epoch)
 			if err != nil {
 				w.logFailure(at, p.Topic(), err)
@@ -95,9 +97,11 @@ func (w *barrierWriter) write(img *meta.Image) (pending bool) {
 			}
 		}
 	}
+
 	for _, result := range results {
 		result.Commit()
 	}
+
 	w.written = written
 	if !pending {
 		clear(w.failed)

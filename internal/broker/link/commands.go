@@ -40,9 +40,11 @@ func (s *Service) Do(req *linkstatus.Request) (resp linkstatus.Response, err err
 	if !s.started.Load() {
 		return resp, kerr.BrokerNotAvailable
 	}
+
 	// The controller is asked in the broker's own name, and a change does not end with its client's connection.
 	ctx, cancel := context.WithTimeout(s.ctx, 2*sourceTimeout)
 	defer cancel()
+
 	img := s.cfg.Image()
 	all := req.Link == "" && (req.Action == linkstatus.Status || req.Action == linkstatus.Mirrors)
 	switch {
@@ -51,6 +53,7 @@ func (s *Service) Do(req *linkstatus.Request) (resp linkstatus.Response, err err
 	case !all && req.Action != linkstatus.Create && req.Action != linkstatus.Check && img.Link(req.Link) == nil:
 		return resp, apierror.New(kerr.ResourceNotFound, "There is no link %s. gregor link status lists the links.", req.Link)
 	}
+
 	switch req.Action {
 	case linkstatus.Status:
 		resp.Links, err = s.status(ctx, img, req.Link)
@@ -74,6 +77,7 @@ func (s *Service) Do(req *linkstatus.Request) (resp linkstatus.Response, err err
 	if err != nil {
 		return resp, err
 	}
+
 	img = s.cfg.Image()
 	for l := range img.Links() {
 		if all || l.Name == req.Link {

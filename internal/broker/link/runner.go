@@ -360,6 +360,7 @@ func (r *runner) existingTopics(
 			reason = "It exists here, and the source does not tell whether it has promoted a copy of it. " + err.Error()
 		}
 	}
+
 	promoted := map[meta.UUID]*linkstatus.Mirror{}
 	for _, name := range names {
 		t := img.Topic(name)
@@ -370,6 +371,7 @@ func (r *runner) existingTopics(
 			promoted[t.ID] = m
 		}
 	}
+
 	progress := r.s.progress(ctx, img, slices.Collect(maps.Keys(promoted)))
 	for _, name := range names {
 		t := img.Topic(name)
@@ -377,10 +379,12 @@ func (r *runner) existingTopics(
 		if m == nil {
 			continue
 		}
+
 		if value, _ := img.Settings(meta.TopicResource, name).Get(config.TopicReadOnly); value != "true" {
 			readOnly := map[string]*string{config.TopicReadOnly: new("true")}
 			round.Settings = append(round.Settings, metaplan.LinkSettings{Topic: t.ID, Values: readOnly})
 		}
+
 		if why := plan.CompareWithPromotion(t, m, progress[t.ID]); why != nil {
 			skipped, r.workPending = append(skipped, *why), r.workPending || why.Pending
 			continue

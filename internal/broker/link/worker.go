@@ -85,6 +85,7 @@ func (w *worker) begin(ctx context.Context, copiers []*copier) {
 		last  batch.View
 		asked int // its place among the epochs, or -1
 	}
+
 	img := w.f.s.cfg.Image()
 	var all []comparison
 	var partitions, epochs []plan.Position
@@ -92,23 +93,27 @@ func (w *worker) begin(ctx context.Context, copiers []*copier) {
 		if c.ended.Load() {
 			continue
 		}
+
 		x := comparison{copier: c, own: c.own(img), asked: -1}
 		var err error
 		if x.last, err = c.lastBatch(&x.own); err != nil {
 			w.f.release(c, err.Error())
 			continue
 		}
+
 		if epoch := plan.EpochToCheck(&x.own, x.last); epoch >= 0 {
 			x.asked = len(epochs)
 			epochs = append(epochs, c.position(int64(epoch)))
 		}
 		all, partitions = append(all, x), append(partitions, c.position(0))
 	}
+
 	asking, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	// The starts are asked for last, so that they explain an epoch that the source has deleted meanwhile.
 	ends := w.f.source.EpochEnds(asking, w.broker, epochs)
 	starts := w.f.source.Starts(asking, w.broker, partitions)
+
 	var steps []decided
 	for i, x := range all {
 		var end plan.Offset
@@ -119,6 +124,7 @@ func (w *worker) begin(ctx context.Context, copiers []*copier) {
 			w.f.release(x.copier, "The source does not tell its offsets: "+err.Error())
 			continue
 		}
+
 		if old := w.active[x.key()]; old != nil {
 			w.remove(old, "")
 		}
@@ -128,6 +134,7 @@ func (w *worker) begin(ctx context.Context, copiers []*copier) {
 			steps = append(steps, decided{x.copier, cursor.Begin(&x.own, x.last, x.leader, starts[i].Offset, end)})
 		})
 	}
+
 	w.carryOut(ctx, steps)
 }
 
@@ -173,6 +180,7 @@ func (w *worker) fetch(ctx context.Context) {
 	if rate > 0 {
 		size = min(size, max(rate/4, leastFetchBytes))
 	}
+
 	asked := s.now()
 	fetched, complete, err := w.session.Fetch(ctx, int32(size))
 	if err != nil {
@@ -181,6 +189,7 @@ func (w *worker) fetch(ctx context.Context) {
 		}
 		return
 	}
+
 	img, now := s.cfg.Image(), s.now()
 	steps, bytes := make([]decided, 0, len(fetched)), 0
 	for i := range fetched {
@@ -189,12 +198,14 @@ func (w *worker) fetch(ctx context.Context) {
 		if c == nil {
 			continue
 		}
+
 		bytes += len(f.Records)
 		own := c.own(img)
 		if own.End < 0 {
 			w.remove(c, errOffline.Error())
 			continue
 		}
+
 		c.with(func(cursor *plan.Cursor) {
 			steps = append(steps, decided{c, cursor.Take(&own, f, asked, now)})
 			if cursor.Agrees() && f.Err == nil && f.Start > own.Start {
@@ -202,11 +213,13 @@ func (w *worker) fetch(ctx context.Context) {
 			}
 		})
 	}
+
 	held := int64(bytes)
 	s.answers.held.Add(held)
 	bytes += w.confirm(ctx, img, steps)
 	w.carryOut(ctx, steps)
 	s.answers.held.Add(-held)
+
 	if complete {
 		w.heard.Store(asked)
 	}

@@ -27,8 +27,10 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 		// These are read after the generation, which a directory that has failed does not have.
 		request.Offline, request.Cordoned = m.cfg.Offline(), m.cfg.Cordoned()
 		m.addVitals(&request)
+
 		moved := m.controller.ControllerChanged()
 		reply, err := m.send(ctx, request, s.Quorum.BrokerSession)
+
 		wait := s.Quorum.BrokerHeartbeat
 		switch {
 		case ctx.Err() != nil:
@@ -48,10 +50,12 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 			fenced = true
 			m.cfg.Logger.Warn("the controller has taken this broker out of service; it asks to be unfenced")
 		}
+
 		m.reportDirs(ctx, request.Offline, err == nil)
 		if err == nil {
 			m.updateEndpoints(ctx)
 		}
+
 		if err == nil && ((reply.Fenced && !request.Fence) || request.ShutDown) {
 			wait = min(wait, retryPause)
 		}

@@ -78,6 +78,7 @@ func (i *Image) Indexed() *Image {
 	if i.byBroker != nil {
 		return i
 	}
+
 	type list struct {
 		marks []chunkBits
 		dirs  []dirUse
@@ -91,6 +92,7 @@ func (i *Image) Indexed() *Image {
 		}
 		return l
 	}
+
 	for t := range i.Topics() {
 		for k, p := range t.Partitions() {
 			s, bit := chunkOf(t.Name, k)
@@ -104,6 +106,7 @@ func (i *Image) Indexed() *Image {
 			}
 		}
 	}
+
 	o := &tree.Owner{}
 	h := &brokerIndex{tree.New[int32, *brokerPartitions](cmp.Compare[int32])}
 	for b, l := range lists {
@@ -117,6 +120,7 @@ func (i *Image) Indexed() *Image {
 		}
 		h.brokers = tree.Put(h.brokers, o, b, x)
 	}
+
 	next := *i
 	next.byBroker = h
 	return &next

@@ -92,6 +92,7 @@ func (r *reader) body(k kind) Record {
 			Dirs:        r.uuids(),
 			Features:    r.features(),
 		}
+
 		flags := r.flags(brokerFenced | brokerStopping | brokerCordoned | brokerGeneration)
 		b.Fenced, b.Stopping = flags&brokerFenced != 0, flags&brokerStopping != 0
 		if flags&brokerCordoned != 0 {
@@ -100,6 +101,7 @@ func (r *reader) body(k kind) Record {
 		if flags&brokerGeneration != 0 {
 			b.Generation = r.Varint()
 		}
+
 		return BrokerRecord{b}
 	case kindRemoveBroker:
 		return RemoveBrokerRecord{r.int32()}

@@ -45,6 +45,7 @@ const (
 // metricSources return no values of components that may not exist yet until the node is up.
 func (n *Node) metricSources() metrics.Sources {
 	up := n.state.up.Load
+
 	return metrics.Sources{
 		Node: n.live.Broker().NodeID, Image: n.Image,
 		PartitionLimit:   func() int { return n.live.Broker().MetricPartitionLimit },

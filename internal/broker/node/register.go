@@ -31,6 +31,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 	if err := n.tier.checkTieredTopics(); err != nil {
 		return err
 	}
+
 	if abandoned := n.self.entry.Abandoned; abandoned != nil {
 		n.replicas.table.NoteFormer(abandoned)
 	}
@@ -41,6 +42,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 			"and a partition without another complete replica has no leader until an unclean election", "dir", d.Path())
 	}
 	n.replicas.table.TellTruncations(n.replicas.truncationEvents())
+
 	ready := n.alone() // then it can be unfenced without a heartbeat
 	var epoch int64
 	err := n.registrationTimeout().run(ctx, func(ctx context.Context) (err error) {
@@ -51,12 +53,14 @@ func (n *Node) registerBroker(ctx context.Context) error {
 		return err
 	}
 	n.dirs.SetBrokerEpoch(epoch)
+
 	for _, l := range n.replicas.table.Strays(n.image.Load(), join.MetadataLog) {
 		n.replicas.logLeftover(l)
 	}
 	if logs, size := n.replicas.table.KeptSize(); logs > 0 {
 		n.log.Warn("this broker keeps logs that are no part of the cluster; see gregor cluster kept list", "logs", logs, "bytes", size)
 	}
+
 	// Partitions that lost the end of their log in an unclean stop get a new leader epoch before
 	// the first client request, so that no client has to retry.
 	if err := n.registrationTimeout().run(ctx, n.raiseEpochs); err != nil {
@@ -65,6 +69,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 	for _, d := range n.dirs.All() {
 		d.NoteBoot() // the controller knows now what was lost in a power failure before
 	}
+
 	n.replicas.requests.Start(n.control.client)
 	n.replicas.beginRepairs()
 	n.replicas.table.Registered(epoch)

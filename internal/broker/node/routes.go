@@ -36,19 +36,23 @@ func (n *Node) buildAPI() error {
 	failed := func(c *api.Call, err error) {
 		n.logs.Logger(logAPI).Error("a request failed", "key", c.Key, "version", c.Version, "client_id", c.ClientID, "error", err)
 	}
+
 	here := hosted.Partitions{Table: n.replicas.table, Image: &n.health.served.image, Outdated: n.health.served.outdated}
 	limits := &n.quotas.Clients
 	controller := n.admitPartitions(api.WithoutWaits(n.control.client))
 	n.server.sessions = api.NewSessions(b.Fetch.SessionSlots)
 	parts, account := n.server.memory, n.server.account
 	n.server.sessions.LimitPartitions(parts.FetchPartitions)
+
 	admission, txnRows := n.coordination.txnFamilies(n.control.ids, account.admit)
 	groups := n.coordination.makeGroupAPI(admission)
 	groups.Admit = account.admit
 	account.count(memory.Groups, shardBytes(n.coordination.groups))
 	account.count(memory.Producers, shardBytes(n.coordination.txns))
+
 	n.replicas.startSharePartitions(n.control.client, n.coordination.shareState)
 	n.reporter = n.newReporter()
+
 	families := [][]api.Route{
 		api.NewProduce(api.ProduceConfig{
 			Partitions: here, Metrics: n.metrics, Failed: failed, Errors: n.metrics.Errors, Admission: admission, Quotas: limits,
@@ -105,6 +109,7 @@ func (n *Node) buildAPI() error {
 		n.services.Routes(),
 	}
 	families = append(families, txnRows...)
+
 	table, err := api.New(api.Config{
 		Memory: parts.Other, Responses: parts.Responses,
 		Quotas: limits, Failed: failed, Errors: n.metrics.Errors, Listeners: n.server.listenerKinds,
@@ -115,6 +120,7 @@ func (n *Node) buildAPI() error {
 	if err != nil {
 		return err
 	}
+
 	n.server.api = table
 	n.server.handler.Build(table)
 	return nil

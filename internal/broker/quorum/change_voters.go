@@ -124,9 +124,11 @@ func (c *core) checkVoterChange(ch VoterChange, since time.Time) (kind pb.ConfCh
 	case c.changing != nil:
 		return 0, ErrChangeUnderWay
 	}
+
 	voters := c.members()
 	m := Membership{Voters: voters}
 	_, there := c.voters[ch.Voter.RaftID()]
+
 	switch ch.Kind {
 	case AddVoter:
 		if old, ok := m.ByID(ch.Voter.ID); ok {

@@ -135,6 +135,7 @@ func decodeEntry(v batch.View) (*pb.Entry, error) {
 	if err := v.CheckCRC(); err != nil {
 		return nil, err
 	}
+
 	e := &pb.Entry{}
 	r := batch.NewReader(v.Records(), v.Count())
 	if v.Attributes() != 0 {
@@ -144,6 +145,7 @@ func decodeEntry(v batch.View) (*pb.Entry, error) {
 	if err != nil || !ok || len(head.Value) < 2 || head.Key != nil {
 		return nil, errors.Join(errors.New("no head of an entry of ours"), err)
 	}
+
 	h := fields.Reader{B: head.Value[1:]}
 	index, term := h.Uvarint(), h.Uvarint()
 	if !h.Whole() {
@@ -155,6 +157,7 @@ func decodeEntry(v batch.View) (*pb.Entry, error) {
 	}
 	e.Index, e.Term = &index, &term
 	kind := entryKind(head.Value[0])
+
 	var data []byte
 	for {
 		rec, ok, err := r.Next()
@@ -166,6 +169,7 @@ func decodeEntry(v batch.View) (*pb.Entry, error) {
 		}
 		data = append(data, rec.Value...)
 	}
+
 	switch {
 	case kind == entryEmpty && len(data) == 0:
 		e.Type = pb.EntryNormal.Enum()

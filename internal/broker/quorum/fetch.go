@@ -202,6 +202,7 @@ func (n *Node) ServeFetch(ctx context.Context, q FetchRequest) FetchResponse {
 	refuse := func(format string, args ...any) FetchResponse {
 		return FetchResponse{Code: FetchRefused, Term: s.term, Leader: n.leaderHint(), Bytes: fmt.Appendf(nil, format, args...)}
 	}
+
 	if q.Cluster != n.cfg.Cluster {
 		return refuse("node %d belongs to cluster %s, not %s", n.cfg.NodeID, n.cfg.Cluster, q.Cluster)
 	}
@@ -211,12 +212,14 @@ func (n *Node) ServeFetch(ctx context.Context, q FetchRequest) FetchResponse {
 	if q.Snapshot {
 		return n.serveSnapshotChunk(q, s)
 	}
+
 	n.observers.fetched(q, s, time.Now())
 	if q.Verify {
 		if err := n.verifyPosition(ctx, q); err != nil {
 			return refuse("%v", err)
 		}
 	}
+
 	s = n.await(ctx, q, s)
 	a := FetchResponse{Term: s.term, Leader: n.leaderHint(), Index: s.index}
 	switch {
@@ -226,6 +229,7 @@ func (n *Node) ServeFetch(ctx context.Context, q FetchRequest) FetchResponse {
 		a.Code = FetchedNothing
 		return a
 	}
+
 	var err error
 	if a.Bytes, err = n.readCommitted(q.At, s.next, q.MaxBytes); err != nil {
 		s = n.served.Load()

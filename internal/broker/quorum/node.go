@@ -78,6 +78,7 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	n := &Node{
 		createdAt: time.Now(),
 		cfg:       cfg,
@@ -85,6 +86,7 @@ func Open(cfg Config) (*Node, error) {
 		stop:      make(chan struct{}),
 		done:      make(chan struct{}),
 	}
+
 	// It has the keys of users, and settings that are passwords.
 	if err := vfs.RestrictToOwner(cfg.FS, cfg.Dir); err != nil {
 		warnings = append(warnings, fmt.Errorf("other users of this machine may be able to read the metadata log: %w", err))
@@ -94,6 +96,7 @@ func Open(cfg Config) (*Node, error) {
 			cfg.Events.Warning(w)
 		}
 	}
+
 	st.retry = n.retryAppend
 	n.core, err = newCore(st, coreConfig{cfg.ElectionTicks, cfg.HeartbeatTicks}, callbacks{
 		send:         n.send,
@@ -106,6 +109,7 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), st.state.close())
 	}
+
 	st.computing = n.compute
 	st.syncing = n.sync
 	n.status.Store(&Status{ID: n.core.id})
@@ -114,10 +118,12 @@ func Open(cfg Config) (*Node, error) {
 	n.publishServed(false)
 	n.publishPosition()
 	n.leaderless.Store(int64(max(1, time.Since(n.createdAt))))
+
 	n.publication.start()
 	if n.core.image.Version() > 0 {
 		n.publication.add(n.core.image, meta.Diff(meta.Empty(), n.core.image))
 	}
+
 	n.disk.start()
 	n.lastSnapshotAt = time.Now()
 	go n.loop()
@@ -134,6 +140,7 @@ func openStable(cfg Config) (*raftStorage, []error, error) {
 	if err := CheckVoters(cfg.Voters); err != nil {
 		return nil, nil, fmt.Errorf("found the cluster: %w", err)
 	}
+
 	fd := bootstrapState{
 		node:      cfg.NodeID,
 		directory: cfg.Directory,
@@ -143,6 +150,7 @@ func openStable(cfg Config) (*raftStorage, []error, error) {
 	}
 	st := &raftStorage{fs: cfg.FS, dir: cfg.Dir, log: cfg.Log}
 	lost := func(why error) error { return &LostLogError{Dir: cfg.Dir, Why: why, Voters: cfg.Voters} }
+
 	var warnings []error
 	if formatted {
 		var repaired bool
@@ -160,12 +168,14 @@ func openStable(cfg Config) (*raftStorage, []error, error) {
 			warnings = append(warnings, fmt.Errorf("%s: a damaged copy was restored from the other copy", st.state.path))
 		}
 	}
+
 	if !formatted {
 		if end := cfg.Log.End(); end != 0 {
 			return nil, nil, lost(&DamageError{filepath.Join(cfg.Dir, StateFile), 0, fmt.Sprintf("the file is gone, but the log beside it holds %d records", end)})
 		}
 		st.state = newState(cfg.FS, cfg.Dir, fd)
 	}
+
 	if own := st.state; own.node != cfg.NodeID || own.directory != cfg.Directory {
 		return nil, nil, errors.Join(fmt.Errorf("%s was formatted for node %d in directory %s, this is node %d in %s",
 			own.path, own.node, meta.FormatUUID(own.directory), cfg.NodeID, meta.FormatUUID(cfg.Directory)), own.close())
@@ -176,6 +186,7 @@ func openStable(cfg Config) (*raftStorage, []error, error) {
 		}
 		return nil, nil, errors.Join(err, st.state.close())
 	}
+
 	more, err := st.openRepairing()
 	if err != nil {
 		return nil, nil, errors.Join(err, st.state.close())

@@ -44,6 +44,7 @@ func (s *raftStorage) openSnapshots() (warnings []error, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("list snapshots: %w", err)
 	}
+
 	s.image = meta.Empty()
 	for _, e := range slices.Backward(entries) {
 		name := e.Name()
@@ -51,6 +52,7 @@ func (s *raftStorage) openSnapshots() (warnings []error, err error) {
 			_ = s.fs.Remove(filepath.Join(s.dir, name)) // an incomplete snapshot
 			continue
 		}
+
 		index, term, ok := parseSnapshotName(name)
 		if !ok {
 			continue
@@ -60,6 +62,7 @@ func (s *raftStorage) openSnapshots() (warnings []error, err error) {
 		if err != nil {
 			return warnings, err
 		}
+
 		m, img, err := decodeSnapshot(path, b)
 		if err == nil && (m.index != index || m.term != term) {
 			err = &DamageError{path, 0, fmt.Sprintf("the file holds the snapshot of index %d, term %d", m.index, m.term)}
@@ -71,6 +74,7 @@ func (s *raftStorage) openSnapshots() (warnings []error, err error) {
 			warnings = append(warnings, err)
 			continue
 		}
+
 		if m.voters == nil { // format 0, written by a single voter
 			m.voters = s.state.voters
 		}

@@ -48,6 +48,7 @@ func ReadSalvage(fsys vfs.FS, dir string) (*Salvage, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var segments []string
 	state := false
 	for _, e := range slices.Backward(entries) {
@@ -66,9 +67,11 @@ func ReadSalvage(fsys vfs.FS, dir string) (*Salvage, error) {
 			return nil, err
 		}
 	}
+
 	if !state {
 		s.Damage = append(s.Damage, fmt.Errorf("%s is gone", filepath.Join(dir, StateFile)))
 	}
+
 	slices.Sort(segments)
 	voters := map[uint64]Voter{}
 	for _, v := range s.Voters {
@@ -81,6 +84,7 @@ func ReadSalvage(fsys vfs.FS, dir string) (*Salvage, error) {
 		}
 		s.readSegment(path, b, voters)
 	}
+
 	s.Voters = nil
 	for _, v := range voters {
 		s.Voters = append(s.Voters, v)

@@ -67,10 +67,12 @@ func encodeSnapshot(m snapshotMeta, img *meta.Image, write func([]byte) error) e
 	if err != nil {
 		return err
 	}
+
 	head := []byte{1}
 	for _, v := range []uint64{m.index, m.term, uint64(m.next), uint64(m.version)} {
 		head = binary.AppendUvarint(head, v)
 	}
+
 	var b batch.Builder
 	offset := int64(0)
 	flush := func() error {
@@ -87,12 +89,14 @@ func encodeSnapshot(m snapshotMeta, img *meta.Image, write func([]byte) error) e
 		b.SetLeaderEpoch(int32(m.term))
 		b.SetControl(control)
 	}
+
 	head = append(binary.AppendUvarint(head, uint64(len(conf))), conf...)
 	begin(true)
 	b.Append(0, nil, AppendVoters(head, m.voters))
 	if err := flush(); err != nil {
 		return err
 	}
+
 	begin(false)
 	var frame []byte
 	count := uint64(0)
@@ -112,6 +116,7 @@ func encodeSnapshot(m snapshotMeta, img *meta.Image, write func([]byte) error) e
 			return err
 		}
 	}
+
 	begin(true)
 	b.Append(0, nil, binary.AppendUvarint(nil, count))
 	return flush()
@@ -122,6 +127,7 @@ func decodeSnapshot(path string, b []byte) (m snapshotMeta, img *meta.Image, err
 	bad := func(rest []byte, err error) (snapshotMeta, *meta.Image, error) {
 		return m, nil, &DamageError{path, int64(len(b) - len(rest)), err.Error()}
 	}
+
 	var load *meta.Loader
 	var count uint64
 	var next int64
@@ -137,6 +143,7 @@ func decodeSnapshot(path string, b []byte) (m snapshotMeta, img *meta.Image, err
 			return bad(rest, err)
 		}
 		next = v.NextOffset()
+
 		first := load == nil
 		switch {
 		case first && v.Attributes().Control():
@@ -168,6 +175,7 @@ func decodeSnapshot(path string, b []byte) (m snapshotMeta, img *meta.Image, err
 				return err
 			})
 		}
+
 		if err != nil {
 			return bad(rest, err)
 		}

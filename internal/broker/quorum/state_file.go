@@ -179,6 +179,7 @@ func (s *stateFile) load(b []byte) (repaired bool, err error) {
 	}
 	repaired = !ok || !ok2
 	s.bootstrapState = fd
+
 	found := false
 	for _, i := range []int{2, 4} {
 		h, ok := decodeHard(page(i))
@@ -200,10 +201,12 @@ func (s *stateFile) load(b []byte) (repaired bool, err error) {
 			copy(page(i+1), page(i))
 			repaired = true
 		}
+
 		if !found || h.sequence > s.hard.sequence {
 			s.hard, found = h, true
 		}
 	}
+
 	if !found {
 		return false, &DamageError{s.path, 2 * statePage, "no hard state reads: term and vote are lost"}
 	}

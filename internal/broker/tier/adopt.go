@@ -27,6 +27,7 @@ func (s *Service) adopt(ctx context.Context, l *ledPartition, dryRun bool) (*act
 		return nil, err
 	}
 	defer release()
+
 	l.compared = time.Time{}
 	v, err := s.settledView(ctx, l)
 	if err == nil {
@@ -35,6 +36,7 @@ func (s *Service) adopt(ctx context.Context, l *ledPartition, dryRun bool) (*act
 	if !errors.Is(err, plan.ErrMismatch) {
 		return nil, err
 	}
+
 	m, err := s.newestManifest(ctx, l, v.pointer)
 	if err != nil {
 		return nil, err
@@ -42,6 +44,7 @@ func (s *Service) adopt(ctx context.Context, l *ledPartition, dryRun bool) (*act
 	if m == nil {
 		return nil, adviseOnGap(l, v, errNothingToAdopt)
 	}
+
 	next := plan.Adopted(v.pointer, m)
 	replaces := next.Differs(v.local.Start, v.local.End, v.local.EpochAt)
 	if !replaces {
@@ -53,6 +56,7 @@ func (s *Service) adopt(ctx context.Context, l *ledPartition, dryRun bool) (*act
 			next.LastEpoch = meta.ForeignEpoch
 		}
 	}
+
 	adopted := &activity.TierAdopted{
 		Manifest: s.store.URL(l.dir.Manifest(m.Name)), Start: next.Start, End: next.End,
 		ReplacesLog: replaces && next.Mode == meta.ModeTiered,
@@ -60,6 +64,7 @@ func (s *Service) adopt(ctx context.Context, l *ledPartition, dryRun bool) (*act
 	if dryRun {
 		return adopted, nil
 	}
+
 	change := l.change(v, next)
 	change.Adopt = true
 	// The commit ends the leader epoch, and with it ctx.

@@ -274,6 +274,7 @@ func (s *Service) commitManifest(ctx context.Context, l *ledPartition, change pl
 		if change.Replace && v.pointer.Start < v.pointer.End && v.image.PointUnfinished() {
 			return plan.ErrGap // The point may have been promised the old copy.
 		}
+
 		c := change
 		c.LeaderEpoch, c.Nonce = l.epoch, newNonce()
 		c.Point, c.Deleted = v.image.LastPoint(), l.deleted
@@ -286,6 +287,7 @@ func (s *Service) commitManifest(ctx context.Context, l *ledPartition, change pl
 		if err != nil {
 			return err
 		}
+
 		err = s.uploads.do(ctx, func() error { return s.store.Put(ctx, l.dir.Manifest(m.Name), bytes.NewReader(m.Encode())) })
 		if err != nil {
 			return withAdvice(err)
@@ -294,6 +296,7 @@ func (s *Service) commitManifest(ctx context.Context, l *ledPartition, change pl
 		if err := s.CheckStore(ctx); err != nil {
 			return err
 		}
+
 		l.unswept = true
 		if err := s.commitPointer(ctx, l, v, next); err != nil {
 			return err

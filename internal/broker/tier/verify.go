@@ -37,6 +37,7 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 	if err != nil {
 		return result, err
 	}
+
 	u := replica.Uploaded{PartitionID: l.id, Pointer: v.pointer}
 	m, err := LoadManifest(ctx, s.store, l.dir, v.pointer.Manifest) // A cache would hide damage.
 	s.noteVerified(storedObject{PartitionID: l.id, name: v.pointer.Manifest}, err)
@@ -44,6 +45,7 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 		err = s.noteFault(ctx, u, nil, v.pointer.Start, err, &result)
 		return result, err
 	}
+
 	if req.From == 0 {
 		later, err := s.laterManifests(ctx, l, v.pointer)
 		if err != nil {
@@ -58,6 +60,7 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 			result.Faults = append(result.Faults, adviseOnMismatch(l, err).Error())
 		}
 	}
+
 	entries, pieces := m.Covering(v.pointer, math.MaxInt64)
 	objects := plan.Above(slices.Concat(entries, pieces), req.From)
 	for _, e := range objects {
@@ -69,6 +72,7 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 		result.Bytes += e.DataBytes
 		result.Next = e.Next
 	}
+
 	errs := make([]error, result.Objects)
 	_ = wait.InParallel(len(errs), verifyWidth, func(i int) error { // The errors are in errs.
 		errs[i] = s.verifyObject(ctx, l.dir, objects[i], req.Read)

@@ -123,6 +123,7 @@ func (c check) deleteTopics(q *kmsg.DeleteTopicsRequest) (kmsg.Response, func(km
 	if c.cluster(acl.Delete) {
 		return nil, nil
 	}
+
 	times, ids := map[string]int{}, map[[16]byte]int{}
 	for _, name := range q.TopicNames {
 		times[name]++
@@ -134,6 +135,7 @@ func (c check) deleteTopics(q *kmsg.DeleteTopicsRequest) (kmsg.Response, func(km
 			ids[t.TopicID]++
 		}
 	}
+
 	var out []kmsg.DeleteTopicsResponseTopic
 	refuse := func(name *string, id [16]byte) bool {
 		r := kmsg.NewDeleteTopicsResponseTopic()
@@ -141,6 +143,7 @@ func (c check) deleteTopics(q *kmsg.DeleteTopicsRequest) (kmsg.Response, func(km
 		out = append(out, r)
 		return true
 	}
+
 	// Repeated names and ids, and topics that do not exist, are refused by the controller.
 	byName := func(name *string) bool {
 		known := c.May(acl.Topic, acl.Describe, *name)
@@ -150,6 +153,7 @@ func (c check) deleteTopics(q *kmsg.DeleteTopicsRequest) (kmsg.Response, func(km
 		return refuse(name, [16]byte{})
 	}
 	take(&q.TopicNames, byName)
+
 	take(&q.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool {
 		switch {
 		case t.Topic != nil && t.TopicID != [16]byte{}:
@@ -157,6 +161,7 @@ func (c check) deleteTopics(q *kmsg.DeleteTopicsRequest) (kmsg.Response, func(km
 		case t.Topic != nil:
 			return byName(t.Topic)
 		}
+
 		name := c.nameOf(t.TopicID)
 		switch {
 		case name == "" || ids[t.TopicID] > 1 || c.May(acl.Topic, acl.Delete, name):
@@ -166,6 +171,7 @@ func (c check) deleteTopics(q *kmsg.DeleteTopicsRequest) (kmsg.Response, func(km
 		}
 		return refuse(nil, t.TopicID)
 	})
+
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.DeleteTopicsResponse)
 		r.Topics = append(r.Topics, out...)

@@ -27,6 +27,7 @@ func create(b *config.Broker, o Options) error {
 	if err := checkEmpty(b); err != nil {
 		return err
 	}
+
 	authority, err := NewAuthority(o.Now)
 	if err != nil {
 		return err
@@ -43,11 +44,13 @@ func create(b *config.Broker, o Options) error {
 	if err != nil {
 		return err
 	}
+
 	dir := filepath.Join(b.LogDirs[0], Dir)
 	next := dir + ".tmp"
 	if err := errors.Join(os.RemoveAll(next), os.MkdirAll(b.LogDirs[0], 0o755), os.Mkdir(next, 0o700)); err != nil {
 		return err
 	}
+
 	client := ClientSettings(clientAddress(view), Admin, password, authority.Certificate)
 	for name, text := range map[string]string{
 		authorityFile:    authority.Certificate,
@@ -63,6 +66,7 @@ func create(b *config.Broker, o Options) error {
 	if err := syncDir(next); err != nil {
 		return err
 	}
+
 	// Before the rename: a secured cluster without its first user would be of no use.
 	if err := quorum.WriteUsers(vfs.OS(), metadataLog(b), []meta.ScramRecord{admin}); err != nil {
 		return err
@@ -92,6 +96,7 @@ func newNode(b *config.Broker, o Options, authority string) ([]Setting, *config.
 	}
 	plain["log.dirs"] = strings.Join(dirs, ",")
 	plain["node.id"] = fmt.Sprint(b.NodeID)
+
 	all := func(listeners string) (s []Setting) {
 		for _, name := range slices.Sorted(maps.Keys(plain)) {
 			s = append(s, Setting{name, plain[name]})
@@ -99,6 +104,7 @@ func newNode(b *config.Broker, o Options, authority string) ([]Setting, *config.
 		keyStore := Setting{keyStoreProperty, dirs[0] + "/" + Dir + "/" + keyStoreFile}
 		return append(s, NodeSettings(b.NodeID, listeners, authority, keyStore)...)
 	}
+
 	preset := map[string]string{}
 	for _, s := range all(defaultListeners) {
 		preset[s.Name] = s.Value
@@ -107,6 +113,7 @@ func newNode(b *config.Broker, o Options, authority string) ([]Setting, *config.
 	if err != nil {
 		return nil, nil, err
 	}
+
 	view := loaded.Broker()
 	if !view.IsBroker || !view.IsController || len(view.QuorumVoters) > 1 || len(view.QuorumBootstrap) > 0 {
 		return nil, nil, errors.New("--secure begins a cluster of one node, which is both broker and controller; for others, see docs/guide/security.md")
@@ -114,6 +121,7 @@ func newNode(b *config.Broker, o Options, authority string) ([]Setting, *config.
 	if !slices.ContainsFunc(view.Advertised, func(e config.Endpoint) bool { return e.Protocol == "SASL_SSL" }) {
 		return nil, nil, errors.New("--secure needs a listener with SASL_SSL, such as listeners=" + defaultListeners)
 	}
+
 	listeners, _, _ := loaded.Written("listeners")
 	settings := all(listeners)
 	if advertised, _, ok := loaded.Written("advertised.listeners"); ok {

@@ -69,12 +69,14 @@ func (s *Shard) ConsumerHeartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbea
 	if g, ok := old.(*consumer.Group); ok {
 		return s.consumerResult(s.groups[id], g, g.Heartbeat(now, req, who))
 	}
+
 	if !joining {
 		if old == nil {
 			return coord.Result{Err: apierror.New(kerr.GroupIDNotFound, "Consumer group %s not found.", id)}
 		}
 		return coord.Result{Err: apierror.New(kerr.GroupIDNotFound, "Group %s is not a consumer group.", id)}
 	}
+
 	g := consumer.New(&s.cfg.Consumer, s.cluster, id)
 	var before []coord.Record
 	from, _ := old.(*classic.Group)
@@ -92,10 +94,12 @@ func (s *Shard) ConsumerHeartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbea
 		}
 		before = append(from.Tombstones(), records...)
 	}
+
 	r := g.Heartbeat(now, req, who)
 	if r.Err != nil {
 		return r
 	}
+
 	if from != nil {
 		r.Answers = from.RefuseAll(kerr.RebalanceInProgress).Answers
 		r.Notes = append(r.Notes, coord.Note{

@@ -37,10 +37,12 @@ func (s *Shard) Commit(now time.Time, req *kmsg.OffsetCommitRequest) coord.Resul
 		}
 		return coord.Result{Err: kerr.IllegalGeneration}
 	}
+
 	expires := int64(-1)
 	if req.RetentionTimeMillis != -1 {
 		expires = span.Add(now.UnixMilli(), req.RetentionTimeMillis)
 	}
+
 	var r coord.Result
 	reply := kmsg.NewPtrOffsetCommitResponse()
 	reply.Version = req.Version
@@ -51,6 +53,7 @@ func (s *Shard) Commit(now time.Time, req *kmsg.OffsetCommitRequest) coord.Resul
 		for _, p := range t.Partitions {
 			rp := kmsg.NewOffsetCommitResponseTopicPartition()
 			rp.Partition = p.Partition
+
 			metadata := ""
 			if p.Metadata != nil {
 				metadata = *p.Metadata
@@ -67,6 +70,7 @@ func (s *Shard) Commit(now time.Time, req *kmsg.OffsetCommitRequest) coord.Resul
 		}
 		reply.Topics = append(reply.Topics, rt)
 	}
+
 	s.stats.OffsetCommits += int64(len(r.Records))
 	r.Reply = reply
 	return r

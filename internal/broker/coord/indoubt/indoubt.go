@@ -117,6 +117,7 @@ func (r *Resolver) Offsets(ctx context.Context, partition int32, late bool) erro
 		return err
 	}
 	inDoubt := reply.([]coord.Producer)
+
 	here, err := r.findProducers(ctx, []txn.Partition{{Topic: config.OffsetsTopic, Partition: partition}})
 	if err != nil {
 		return err
@@ -124,14 +125,17 @@ func (r *Resolver) Offsets(ctx context.Context, partition int32, late bool) erro
 	if len(inDoubt) == 0 && !slices.ContainsFunc(here, func(p producerAt) bool { return p.start >= 0 }) {
 		return nil
 	}
+
 	seen, missing := r.findProducers(ctx, r.allPartitions())
 	if missing != nil && !late {
 		return missing
 	}
+
 	by := byProducer(seen)
 	if err := r.abortHanging(ctx, here, by); err != nil {
 		return err
 	}
+
 	for _, p := range inDoubt {
 		at := producerAt{id: p.ID, epoch: p.Epoch, start: -1}
 		if i := slices.IndexFunc(here, func(x producerAt) bool { return x.id == p.ID }); i >= 0 {
@@ -141,6 +145,7 @@ func (r *Resolver) Offsets(ctx context.Context, partition int32, late bool) erro
 			missing = errors.Join(missing, fmt.Errorf("the transaction of producer %d is open", p.ID))
 			continue
 		}
+
 		// The marker was written, and is lost. Other partitions of the transaction have it
 		// too. If none can be found the transaction counts as aborted, and the consumer
 		// reads the records again.
@@ -314,12 +319,14 @@ func (r *Resolver) inTransaction(ctx context.Context, producers map[int64]bool) 
 	if topic == nil { // there are no transactions
 		return nil, nil
 	}
+
 	leaders := map[int32]bool{}
 	for _, p := range topic.Partitions() {
 		if p.Leader >= 0 {
 			leaders[p.Leader] = true
 		}
 	}
+
 	req := kmsg.NewPtrListTransactionsRequest()
 	req.Version, req.DurationFilterMillis = 1, -1
 	req.StateFilters = []string{txn.Ongoing.String(), txn.PrepareCommit.String(), txn.PrepareAbort.String()}
@@ -327,6 +334,7 @@ func (r *Resolver) inTransaction(ctx context.Context, producers map[int64]bool) 
 		req.ProducerIDFilters = append(req.ProducerIDFilters, id)
 	}
 	req.UnknownTags.Set(extension.TagPartitionsRead, nil)
+
 	known, read := map[int64]bool{}, uint64(0)
 	for leader := range leaders {
 		resp, err := peer.Ask[*kmsg.ListTransactionsResponse](ctx, r.cfg.Peers.To(leader), req)
@@ -336,6 +344,7 @@ func (r *Resolver) inTransaction(ctx context.Context, producers map[int64]bool) 
 		if err != nil {
 			return nil, err
 		}
+
 		for _, t := range resp.TransactionStates {
 			known[t.ProducerID] = true
 		}
@@ -345,6 +354,7 @@ func (r *Resolver) inTransaction(ctx context.Context, producers map[int64]bool) 
 			}
 		})
 	}
+
 	if int(read) != topic.Len() {
 		return nil, fmt.Errorf("%d of %d coordinators told their transactions", read, topic.Len())
 	}

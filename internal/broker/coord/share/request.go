@@ -76,6 +76,7 @@ func Outcomes(resp kmsg.Response) (all []Outcome) {
 	add := func(s State, code int16, message *string) {
 		all = append(all, Outcome{s, apierror.FromAnswer(code, message)})
 	}
+
 	switch r := resp.(type) {
 	case *kmsg.InitializeShareGroupStateResponse:
 		for _, t := range r.Topics {

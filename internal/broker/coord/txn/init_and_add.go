@@ -43,6 +43,7 @@ func (s *Shard) Init(now time.Time, in Init) coord.Result {
 	if err := s.checkInDoubt(in.ID); err != nil {
 		return coord.Result{Err: err}
 	}
+
 	ms := now.UnixMilli()
 	t := s.written(in.ID)
 	if t == nil {
@@ -55,6 +56,7 @@ func (s *Shard) Init(now time.Time, in Init) coord.Result {
 			TimeoutMillis: in.TimeoutMillis, Started: -1, Updated: ms,
 		})
 	}
+
 	if t.State.preparing() {
 		return coord.Result{Err: kerr.ConcurrentTransactions}
 	}
@@ -70,6 +72,7 @@ func (s *Shard) Init(now time.Time, in Init) coord.Result {
 			Notes: []coord.Note{{Text: "transaction aborted", Subject: t.ID, Reason: "its producer was initialised again"}},
 		}
 	}
+
 	n := t.step(Empty, ms)
 	n.TimeoutMillis, n.Partitions, n.Started, n.Next = in.TimeoutMillis, nil, -1, NoProducer
 	x := in.Expected

@@ -79,6 +79,7 @@ func checkACL(a meta.ACL) error {
 	case resource < kmsg.ACLResourceTypeTopic || resource > kmsg.ACLResourceTypeUser:
 		return refuse("Invalid resourceType UNKNOWN")
 	}
+
 	switch kmsg.ACLResourcePatternType(a.Pattern) {
 	case kmsg.ACLResourcePatternTypeLiteral, kmsg.ACLResourcePatternTypePrefixed:
 	case kmsg.ACLResourcePatternTypeAny:
@@ -88,12 +89,14 @@ func checkACL(a meta.ACL) error {
 	default:
 		return refuse("Invalid patternType UNKNOWN")
 	}
+
 	switch {
 	case operation == kmsg.ACLOperationAny:
 		return refuse("Invalid operation ANY")
 	case operation < kmsg.ACLOperationAll || operation > lastOperation:
 		return refuse("Invalid operation UNKNOWN")
 	}
+
 	switch kmsg.ACLPermissionType(a.Permission) {
 	case kmsg.ACLPermissionTypeDeny, kmsg.ACLPermissionTypeAllow:
 	case kmsg.ACLPermissionTypeAny:
@@ -101,6 +104,7 @@ func checkACL(a meta.ACL) error {
 	default:
 		return refuse("Invalid permissionType UNKNOWN")
 	}
+
 	if !strings.Contains(a.Principal, ":") {
 		return refuse("Could not parse principal from `%s` (no colon is present separating the principal type from the principal name)", a.Principal)
 	}
@@ -132,6 +136,7 @@ func DeleteACLs(img *meta.Image, req *kmsg.DeleteACLsRequest, env Env) ([]meta.R
 	if err := CheckACLs(img, env.Authorizer, noAuthorizer); err != nil {
 		return nil, nil, err
 	}
+
 	resp := req.ResponseKind().(*kmsg.DeleteACLsResponse)
 	var records []meta.Record
 	gone := map[meta.ACL]bool{}
@@ -145,9 +150,11 @@ func DeleteACLs(img *meta.Image, req *kmsg.DeleteACLsRequest, env Env) ([]meta.R
 			Operation:  f.Operation,
 			Permission: f.PermissionType,
 		}
+
 		r := kmsg.NewDeleteACLsResponseResult()
 		err := filter.Check()
 		r.ErrorCode, r.ErrorMessage = answer(err)
+
 		for a := range filter.candidates(img) {
 			if err != nil || !filter.Matches(a) {
 				continue
@@ -161,6 +168,7 @@ func DeleteACLs(img *meta.Image, req *kmsg.DeleteACLsRequest, env Env) ([]meta.R
 			if len(records) > maxRecords {
 				return nil, nil, fail(kerr.InvalidRequest, "Cannot remove more than %d acls in a single delete operation.", maxRecords)
 			}
+
 			m := kmsg.NewDeleteACLsResponseResultMatchingACL()
 			m.ResourceType = kmsg.ACLResourceType(a.Resource)
 			m.ResourcePatternType = kmsg.ACLResourcePatternType(a.Pattern)

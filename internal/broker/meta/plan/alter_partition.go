@@ -45,6 +45,7 @@ func AlterPartition(img *meta.Image, broker int32, epoch int64, asked []ISRPropo
 	if err := checkBrokerEpoch(img, broker, epoch); err != nil {
 		return nil, nil, err
 	}
+
 	// The proposal shows that its sender is alive, as a heartbeat does.
 	s := &partitionChange{img: img, env: &env, in: img.Broker(broker)}
 	var records []meta.Record
@@ -54,6 +55,7 @@ func AlterPartition(img *meta.Image, broker int32, epoch int64, asked []ISRPropo
 		index int32
 	}
 	seen := make(map[place]bool, len(asked))
+
 	for i := range asked {
 		a := &asked[i]
 		r := ISRResult{Topic: a.Topic, Partition: a.Partition}
@@ -69,11 +71,13 @@ func AlterPartition(img *meta.Image, broker int32, epoch int64, asked []ISRPropo
 			if r.Err != nil {
 				break
 			}
+
 			p := t.Partition(a.Partition)
 			if slices.ContainsFunc(a.ISR, func(m ISRMember) bool { return s.keptOut(t, p, m.Broker) }) {
 				r.Err = kerr.IneligibleReplica
 				break
 			}
+
 			next, changed := s.decide(t, a.Partition, p, proposed(p, a), online)
 			if changed {
 				records = append(records, meta.PartitionRecord{Topic: t.ID, Index: a.Partition, Partition: next})

@@ -232,14 +232,17 @@ func Heartbeat(img *meta.Image, b HeartbeatRequest, shutdownApplied bool, env En
 	if err := checkBrokerEpoch(img, b.Broker, b.Epoch); err != nil {
 		return nil, HeartbeatReply{}, err
 	}
+
 	now := *img.Broker(b.Broker)
 	reply := HeartbeatReply{CaughtUp: b.Applied >= now.Epoch, Fenced: now.Fenced}
 	var records []meta.Record
+
 	next := now
 	next.Dirs = dropDirs(now.Dirs, func(d meta.UUID) bool { return slices.Contains(b.Offline, d) })
 	if b.Cordoned != nil {
 		next.Cordoned = dropDirs(sortedUUIDs(b.Cordoned), func(d meta.UUID) bool { return !slices.Contains(next.Dirs, d) })
 	}
+
 	switch {
 	case now.Fenced && b.ShutDown:
 		reply.ShutDown = true
@@ -260,6 +263,7 @@ func Heartbeat(img *meta.Image, b HeartbeatRequest, shutdownApplied bool, env En
 		reply.ShutDown = true
 	}
 	reply.Fenced = next.Fenced
+
 	if !next.Equal(&now) {
 		s := &partitionChange{img: img, env: &env, in: &next}
 		unfenced := now.Fenced && !next.Fenced
@@ -267,6 +271,7 @@ func Heartbeat(img *meta.Image, b HeartbeatRequest, shutdownApplied bool, env En
 			return !unfenced || p.Leader == meta.NoLeader || p.Leader == b.Broker || isReassigning(p)
 		})
 	}
+
 	if img.Level() >= meta.GenerationLevel && img.BrokerCount() > 1 {
 		next.Generation = max(now.Generation, b.Generation)
 	}

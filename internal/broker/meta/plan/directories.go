@@ -25,6 +25,7 @@ func AssignDirs(img *meta.Image, broker int32, epoch int64, asked []DirAssignmen
 	if err := checkBrokerEpoch(img, broker, epoch); err != nil {
 		return nil, nil, err
 	}
+
 	b := img.Broker(broker)
 	var emptied bool
 	s := &partitionChange{img: img, env: &env, lost: func(_ meta.UUID, _, id int32) Loss {
@@ -33,6 +34,7 @@ func AssignDirs(img *meta.Image, broker int32, epoch int64, asked []DirAssignmen
 		}
 		return LostNothing
 	}}
+
 	var records []meta.Record
 	errs := make([]*kerr.Error, len(asked))
 	type place struct {
@@ -40,12 +42,14 @@ func AssignDirs(img *meta.Image, broker int32, epoch int64, asked []DirAssignmen
 		index int32
 	}
 	seen := make(map[place]bool, len(asked))
+
 	for i, a := range asked {
 		t := img.TopicByID(a.Topic)
 		if t == nil {
 			errs[i] = kerr.UnknownTopicID
 			continue
 		}
+
 		p := t.Partition(a.Partition)
 		switch {
 		case p == nil:
@@ -58,6 +62,7 @@ func AssignDirs(img *meta.Image, broker int32, epoch int64, asked []DirAssignmen
 		if errs[i] != nil {
 			continue
 		}
+
 		seen[place{a.Topic, a.Partition}] = true
 		from := p.Dir(broker)
 		emptied = from != a.Dir && !dirOnline(b, from)

@@ -22,6 +22,7 @@ func ElectLeaders(img *meta.Image, req *kmsg.ElectLeadersRequest, env Env) ([]me
 	default:
 		return nil, nil, fail(kerr.InvalidRequest, "Unknown election type %d", req.ElectionType)
 	}
+
 	var records []meta.Record
 	one := func(topic string, p int32) (meta.Record, error) { return electOne(img, &env, topic, p, kind) }
 	add := func(t *kmsg.ElectLeadersResponseTopic, p int32, r meta.Record, err error) {
@@ -33,6 +34,7 @@ func ElectLeaders(img *meta.Image, req *kmsg.ElectLeadersRequest, env Env) ([]me
 			records = append(records, r)
 		}
 	}
+
 	if req.Topics == nil {
 		// All partitions; those that need no election are left out.
 		for topic := range img.Topics() {
@@ -47,6 +49,7 @@ func ElectLeaders(img *meta.Image, req *kmsg.ElectLeadersRequest, env Env) ([]me
 			resp.Topics = append(resp.Topics, t)
 		}
 	}
+
 	seen := map[topicPartition]bool{}
 	for _, topic := range req.Topics {
 		t := kmsg.NewElectLeadersResponseTopic()
@@ -61,6 +64,7 @@ func ElectLeaders(img *meta.Image, req *kmsg.ElectLeadersRequest, env Env) ([]me
 		}
 		resp.Topics = append(resp.Topics, t)
 	}
+
 	if len(records) > maxRecords {
 		return nil, nil, fail(kerr.PolicyViolation, "Unable to perform excessively large batch operation.")
 	}

@@ -185,6 +185,7 @@ func (s *partitionChange) decide(
 		}
 		return s.lost(t.ID, index, r)
 	}
+
 	members := without(target.ISR, func(r int32) bool { return lost(r) != LostNothing || !slices.Contains(target.Replicas, r) })
 	may := func(r int32) bool { return s.mayLead(&next, r) }
 	rest := without(members, func(r int32) bool { return !may(r) })
@@ -197,6 +198,7 @@ func (s *partitionChange) decide(
 	if kind == chosen && slices.Contains(rest, target.Leader) && next.Leader != meta.NoLeader {
 		next.Leader = target.Leader
 	}
+
 	s.eligible(t, &next, old, func(r int32) bool { return lost(r) != LostNothing })
 	if len(next.ISR) == 0 {
 		s.electOutside(t, &next, old, kind, lost)
@@ -205,6 +207,7 @@ func (s *partitionChange) decide(
 			s.finish(t, index, &next)
 		}
 	}
+
 	switch {
 	case next.Leader == meta.NoLeader && len(old.LastELR) == 0 && old.Leader != meta.NoLeader:
 		next.LastELR = []int32{old.Leader}
@@ -213,6 +216,7 @@ func (s *partitionChange) decide(
 	}
 	// A replica that lost its log must not be elected as the last known leader.
 	next.LastELR = without(next.LastELR, func(r int32) bool { return lost(r) == LostAll })
+
 	next.LeaderEpoch, next.PartitionEpoch = old.LeaderEpoch, old.PartitionEpoch
 	if next.Leader != old.Leader || ReplicasLeft(old, &next) {
 		next.LeaderEpoch++

@@ -46,6 +46,7 @@ func CommandLink(img *meta.Image, c *LinkCommand, now int64, env Env) ([]meta.Re
 	if c.Action == CreateLink {
 		return createLink(img, c.Link, now, env)
 	}
+
 	old := img.Link(c.Link.Name)
 	if old == nil {
 		return nil, fail(kerr.ResourceNotFound, "There is no link %s.", c.Link.Name)
@@ -57,6 +58,7 @@ func CommandLink(img *meta.Image, c *LinkCommand, now int64, env Env) ([]meta.Re
 	if old.Paused && (c.Action == SyncLink || c.Action == PromoteLink || (c.Action == ResumeLink && len(c.Topics) > 0)) {
 		return nil, fail(kerr.InvalidRequest, "Link %s is paused. Continue it with: gregor link resume %[1]s", old.Name)
 	}
+
 	d := &draft{img: img}
 	link := *old
 	switch c.Action {

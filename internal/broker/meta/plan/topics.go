@@ -415,6 +415,7 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 	if topic == nil {
 		return nil, standardError(kerr.UnknownTopicOrPartition)
 	}
+
 	have := int32(topic.Len())
 	more := int(t.Count) - int(have)
 	switch {
@@ -427,9 +428,11 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 	case more > room:
 		return nil, fail(kerr.PolicyViolation, "Excessively large number of additional partitions per request.")
 	}
+
 	if err := env.charge(more); err != nil {
 		return nil, err
 	}
+
 	factor := len(topic.Partition(0).Replicas)
 	records := make([]meta.Record, 0, more)
 	var p *placer
@@ -439,6 +442,7 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 			return nil, err
 		}
 	}
+
 	for i := range more {
 		index := have + int32(i)
 		var part *meta.Partition
@@ -450,6 +454,7 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 				return nil, err
 			}
 		}
+
 		// A broker may still have a log of this partition, if a repair of the metadata has lost it.
 		part.LeaderEpoch = meta.FirstEpochBeside(topic.Partition(0).LeaderEpoch)
 		records = append(records, meta.PartitionRecord{Topic: topic.ID, Index: index, Partition: *part})

@@ -99,6 +99,7 @@ func Start(cfg Config) (*Server, error) {
 	if listen == nil {
 		listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 	}
+
 	l, err := listen(cfg.Addr)
 	moved := false
 	if err != nil && cfg.Fallback {
@@ -112,6 +113,7 @@ func Start(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gregor.http.listener %s: %w", cfg.Addr, err)
 	}
+
 	s := &Server{
 		listener: l, moved: moved, done: make(chan struct{}),
 		http: &http.Server{
@@ -123,10 +125,12 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s.mux = s.routes(cfg)
 	s.http.Handler = s.mux
+
 	l = newBounded(l, maxConnections)
 	if cfg.TLS != nil {
 		l = tls.NewListener(l, cfg.TLS)
 	}
+
 	go func() {
 		defer close(s.done)
 		err := s.http.Serve(l)

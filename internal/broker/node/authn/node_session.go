@@ -73,6 +73,7 @@ func (s *nodeSession) Login(ctx context.Context, ask func(peer.Request) (peer.An
 	if errors.Is(err, network.ErrStopping) {
 		return time.Time{}, err
 	}
+
 	refused := func(why error) (time.Time, error) {
 		err := &LoginError{
 			Node: b.NodeID, User: b.Security.SASL[s.listener].OwnName(mechanism), Mechanism: mechanism,
@@ -85,6 +86,7 @@ func (s *nodeSession) Login(ctx context.Context, ask func(peer.Request) (peer.An
 	if err != nil {
 		return refused(err)
 	}
+
 	session, message, err := client.Authenticate(ctx, s.addr)
 	if ctx.Err() != nil {
 		return time.Time{}, ctx.Err()
@@ -92,6 +94,7 @@ func (s *nodeSession) Login(ctx context.Context, ask func(peer.Request) (peer.An
 	if err != nil {
 		return refused(err)
 	}
+
 	begun := time.Now()
 	accepted, err := s.handshake(ask, mechanism)
 	if err != nil {
@@ -100,6 +103,7 @@ func (s *nodeSession) Login(ctx context.Context, ask func(peer.Request) (peer.An
 	if err := kerr.ErrorForCode(accepted.ErrorCode); err != nil {
 		return refused(fmt.Errorf("%w It accepts %v", err, accepted.SupportedMechanisms))
 	}
+
 	for done := false; ; {
 		token := kmsg.NewPtrSASLAuthenticateRequest()
 		token.Version, token.SASLAuthBytes = 2, message
@@ -107,12 +111,14 @@ func (s *nodeSession) Login(ctx context.Context, ask func(peer.Request) (peer.An
 		if err != nil {
 			return time.Time{}, err
 		}
+
 		if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
 			if answer.ErrorMessage != nil {
 				err = errors.New(*answer.ErrorMessage)
 			}
 			return refused(err)
 		}
+
 		message = nil
 		if !done {
 			if done, message, err = session.Challenge(answer.SASLAuthBytes); err != nil {

@@ -67,6 +67,7 @@ func (c *Cleaner) Start(table *replica.Table) {
 		table.ResumeMoves()
 		return
 	}
+
 	log := c.cfg.Logger
 	t := &threads{limiter: &limiter{}, changed: make(chan struct{}, 1)}
 	t.limiter.setRate(s.MaxBytesPerSecond)
@@ -85,6 +86,7 @@ func (c *Cleaner) Start(table *replica.Table) {
 			},
 		},
 	})
+
 	t.reconcileCheckpoints(table, log)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.stop = cancel
@@ -92,6 +94,7 @@ func (c *Cleaner) Start(table *replica.Table) {
 	c.compactedLogs(table) // The partitions must know their checkpoints before they lead.
 	table.ResumeMoves()    // after the Store: a move pauses the cleaning of its log
 	t.wg.Go(func() { t.run(ctx, func() config.Cleaner { return c.cfg.Settings.Broker().Cleaner }) })
+
 	c.cfg.Settings.Subscribe(func(old, now *config.Broker) {
 		if old.Cleaner == now.Cleaner {
 			return

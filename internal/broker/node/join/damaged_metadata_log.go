@@ -269,6 +269,7 @@ func (e *Entry) restoreMetadata() error {
 	} else if err != nil {
 		return err
 	}
+
 	made := e.MetadataPath() + repairedLog
 	f, ok, err := quorum.ReadBootstrap(e.cfg.FS, made)
 	if err != nil {
@@ -279,6 +280,7 @@ func (e *Entry) restoreMetadata() error {
 			return fmt.Errorf("repair the metadata log: %w", err)
 		}
 	}
+
 	// The log may be a copy from a node of an earlier founding, to which this node then returns.
 	repaired, err := quorum.ReadSalvage(e.cfg.FS, made)
 	if err != nil {
@@ -287,6 +289,7 @@ func (e *Entry) restoreMetadata() error {
 	if err := e.writeFounding(founding.Record{Founding: repaired.Image.Created()}); err != nil {
 		return err
 	}
+
 	kept, err := e.metaDir.SetAside(MetadataLog, MetadataID)
 	if err != nil {
 		return err
@@ -301,6 +304,7 @@ func (e *Entry) restoreMetadata() error {
 	if err := errors.Join(e.cfg.FS.SyncDir(e.metaDir.Path()), e.cfg.FS.Remove(order), e.cfg.FS.SyncDir(e.metaDir.Path())); err != nil {
 		return err
 	}
+
 	e.Voter = next
 	e.Voters = f.Voters
 	e.joins = false

@@ -222,11 +222,13 @@ func (e *Entry) discover(ctx context.Context) error {
 			e.cfg.Log.Warn("the cluster is not found yet", "waiting_for", why)
 		},
 	})
+
 	if e.lost {
 		e.discovery.Store(nil) // so that other nodes wait
 	} else {
 		e.discovery.Store(d)
 	}
+
 	if e.Voters == nil && !e.alone {
 		o, err := d.Run(ctx)
 		if err != nil {
@@ -235,6 +237,7 @@ func (e *Entry) discover(ctx context.Context) error {
 		if e.lost && b.IsController && e.Voter.Replaces == (meta.UUID{}) {
 			return fmt.Errorf("%w: %s is gone", discovery.ErrMetadataLogLost, e.MetadataPath())
 		}
+
 		e.Voters = o.Voters
 		e.Cluster = o.Cluster
 		err = quorum.Format(e.cfg.FS, e.MetadataPath(), quorum.Bootstrap{
@@ -244,6 +247,7 @@ func (e *Entry) discover(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if err := e.joinCluster(); err != nil {
 		return err
 	}

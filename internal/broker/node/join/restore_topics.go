@@ -77,6 +77,7 @@ func (e *Entry) addTopics(s *quorum.Salvage) error {
 		parts map[int32]meta.UUID // by partition, the directory
 		last  int32
 	}
+
 	homes := map[string]*home{}
 	var names []string
 	for _, d := range e.dirs {
@@ -97,6 +98,7 @@ func (e *Entry) addTopics(s *quorum.Salvage) error {
 			h.parts[l.Partition], h.last = d.ID(), max(h.last, l.Partition)
 		}
 	}
+
 	for _, name := range names {
 		h := homes[name]
 		var records []meta.Record
@@ -107,6 +109,7 @@ func (e *Entry) addTopics(s *quorum.Salvage) error {
 		case known == nil:
 			records = append(append(records, meta.TopicRecord{Name: name, ID: h.id}), e.restoredSettings(name)...)
 		}
+
 		first := int32(0)
 		if known != nil {
 			first = int32(known.Len())
@@ -114,6 +117,7 @@ func (e *Entry) addTopics(s *quorum.Salvage) error {
 		for i := first; i <= h.last; i++ {
 			records = append(records, e.restoredPartition(h.id, i, h.parts[i]))
 		}
+
 		if err := s.Add(records); err != nil {
 			return fmt.Errorf("restore topic %s: %w", name, err)
 		}

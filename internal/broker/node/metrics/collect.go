@@ -171,6 +171,7 @@ func (c *collection) hosted() {
 	if c.s.Hosted == nil {
 		return
 	}
+
 	var lag int64
 	var failing, leads, all, offline, underRepl, underMin, atMin, produce, fetch int
 	limit := c.limit()
@@ -186,6 +187,7 @@ func (c *collection) hosted() {
 				failing++
 			}
 		}
+
 		if h.Leads {
 			leads++
 			count := func(n *int, yes bool) {
@@ -197,11 +199,13 @@ func (c *collection) hosted() {
 			count(&underMin, h.UnderMin)
 			count(&atMin, h.AtMin)
 		}
+
 		if all <= limit {
 			c.partition(h)
 		}
 		return true
 	})
+
 	c.send(leaderCount, float64(leads))
 	c.send(partitionCount, float64(all))
 	c.send(offlineReplicas, float64(offline))

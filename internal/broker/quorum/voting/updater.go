@@ -100,9 +100,11 @@ func (v *Updater) check(ctx context.Context) error {
 	if _, ok := changes.cfg.Leader(); !ok {
 		return nil
 	}
+
 	if err := v.cfg.Register(ctx); err != nil {
 		return err
 	}
+
 	self := v.cfg.Self()
 	old, there := m.ByID(self.ID)
 	switch {
@@ -124,6 +126,7 @@ func (v *Updater) check(ctx context.Context) error {
 			return err
 		}
 	}
+
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.Version, req.ClusterID, req.VoterID, req.VoterDirectoryID = 1, &changes.cfg.Cluster, self.ID, self.Directory
 	for _, e := range self.Endpoints {

@@ -28,6 +28,7 @@ const nobody = -1
 // resolve looks up the topics of all members.
 func resolve(members []Member, view TopicView) *group {
 	g := &group{members: members, topics: make([]topic, len(view)), subscribed: make([][]int32, len(members)), homogeneous: true}
+
 	sorted := make([]*Topic, len(view))
 	partitions := 0
 	for i := range view {
@@ -35,6 +36,7 @@ func resolve(members []Member, view TopicView) *group {
 		partitions += int(view[i].Partitions)
 	}
 	slices.SortFunc(sorted, func(a, b *Topic) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+
 	byName := make(map[string]int32, len(view))
 	owners := make([]int32, partitions)
 	for i := range owners {
@@ -45,11 +47,13 @@ func resolve(members []Member, view TopicView) *group {
 		g.topics[i] = topic{id: t.ID, owner: owners[:t.Partitions:t.Partitions]}
 		owners = owners[t.Partitions:]
 	}
+
 	for m := range members {
 		if m > 0 && equal(members[m].Topics, members[m-1].Topics) {
 			g.subscribed[m] = g.subscribed[m-1]
 			continue
 		}
+
 		list := make([]int32, 0, len(members[m].Topics))
 		for _, name := range members[m].Topics {
 			if t, ok := byName[name]; ok {
@@ -58,6 +62,7 @@ func resolve(members []Member, view TopicView) *group {
 		}
 		slices.Sort(list)
 		list = slices.Compact(list)
+
 		if m > 0 && slices.Equal(list, g.subscribed[m-1]) {
 			list = g.subscribed[m-1]
 		} else if m > 0 {
@@ -143,6 +148,7 @@ func (g *group) assignment() Assignment {
 			}
 		}
 	}
+
 	all := make(Assignment, len(g.members))
 	free := make([][]int32, len(g.members))
 	for m := range all {
@@ -151,6 +157,7 @@ func (g *group) assignment() Assignment {
 			free[m] = make([]int32, 0, partitions[m])
 		}
 	}
+
 	clear(last)
 	for t := range g.topics {
 		for p, m := range g.topics[t].owner {

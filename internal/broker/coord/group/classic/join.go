@@ -27,6 +27,7 @@ func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 		r.Answers = append(r.Answers, coord.Answer{To: t, Reply: joinError(id, err)})
 		return r
 	}
+
 	if !g.accepts(req.MemberID) {
 		g.remove(&r, req.MemberID)
 		return refuse("", kerr.GroupMaxSizeReached)
@@ -34,6 +35,7 @@ func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 	if !g.supports(req.ProtocolType, req.Protocols) {
 		return refuse(req.MemberID, kerr.InconsistentGroupProtocol)
 	}
+
 	if req.MemberID == "" {
 		g.joinNew(&r, now, t, req, who)
 		return r
@@ -45,9 +47,11 @@ func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 		g.admit(&r, now, t, req, who, req.MemberID)
 		return r
 	}
+
 	if err := g.check(req.MemberID, req.InstanceID); err != nil {
 		return refuse(req.MemberID, err)
 	}
+
 	m := g.byID[req.MemberID]
 	rejoin := func(why string) {
 		if g.state != PreparingRebalance {
@@ -56,6 +60,7 @@ func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 		g.update(&r, m, protocols(req), millis(req.RebalanceTimeoutMillis), millis(req.SessionTimeoutMillis), t)
 		g.rebalanceOrComplete(&r, now, m.id, reason(why, req.Reason))
 	}
+
 	switch g.state {
 	case PreparingRebalance:
 		rejoin("member joins during a rebalance")
@@ -134,6 +139,7 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 	m.deadline = g.schedule(now, m.session)
 	before := *m
 	g.update(r, m, protocols(req), millis(req.RebalanceTimeoutMillis), millis(req.SessionTimeoutMillis), t)
+
 	switch g.state {
 	case Stable:
 		if g.protocol == nil || g.electProtocol() != *g.protocol {
@@ -148,8 +154,10 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 		g.completeIfAll(r, now)
 		return
 	}
+
 	r.Records = append(r.Records, g.record(func(m *member) []byte { return m.assignment }))
 	r.Applied = true
+
 	r.OnCommitted = func(now time.Time, written bool, err error) coord.Result {
 		var r coord.Result
 		if g.byID[id] != m || m.join != t || g.state != Stable {
@@ -157,6 +165,7 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 		}
 		// The session may have expired while the member waited for this response.
 		m.deadline = g.schedule(now, m.session)
+
 		if err != nil {
 			reply := joinError("", coord.ClientError(err))
 			reply.Generation, reply.Protocol, reply.ProtocolType, reply.LeaderID = g.generation, g.protocol, g.protocolType, leader
@@ -171,6 +180,7 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 			old.deadline = g.schedule(now, old.session)
 			return r
 		}
+
 		reply := g.joinReply(m)
 		reply.Members, reply.LeaderID = nil, leader
 		if req.Version >= 9 {
@@ -276,6 +286,7 @@ func (g *Group) extend(r *coord.Result, now time.Time) {
 // the others with the new generation.
 func (g *Group) completeJoin(r *coord.Result, now time.Time) {
 	g.joinAt, g.initial = time.Time{}, false
+
 	var late []string
 	for _, m := range g.members {
 		if m.join == 0 && m.instance == nil {
@@ -290,12 +301,14 @@ func (g *Group) completeJoin(r *coord.Result, now time.Time) {
 			Reason: "it did not rejoin in time",
 		})
 	}
+
 	if len(g.members) > 0 && !g.electLeader() {
 		// There are only static members, and none has rejoined: wait until they do or their
 		// sessions expire.
 		g.joinAt = g.schedule(now, g.longestRebalance())
 		return
 	}
+
 	g.generation++
 	g.pendingSync = nil
 	if len(g.members) == 0 {
@@ -308,10 +321,12 @@ func (g *Group) completeJoin(r *coord.Result, now time.Time) {
 		g.endReport(r, now)
 		return
 	}
+
 	elected := g.electProtocol()
 	g.protocol = &elected
 	g.computeTopics()
 	g.become(CompletingRebalance, now)
+
 	g.pendingSync = make(map[string]struct{}, len(g.members))
 	for _, m := range g.members {
 		g.answerJoin(r, m, g.joinReply(m))

@@ -78,6 +78,7 @@ func Restore(cfg *Config, id string, value []byte) (*Group, error) {
 	if v := int16(binary.BigEndian.Uint16(value)); v < 0 || v > newestValue {
 		return nil, fmt.Errorf("group record: value has the unknown version %d", v)
 	}
+
 	// kmsg takes the default where a version lacks a field.
 	v := kmsg.NewGroupMetadataValue()
 	if err := v.ReadFrom(value); err != nil {
@@ -86,6 +87,7 @@ func Restore(cfg *Config, id string, value []byte) (*Group, error) {
 	if v.Version < 2 {
 		v.CurrentStateTimestamp = -1
 	}
+
 	g := New(cfg, id, time.UnixMilli(v.CurrentStateTimestamp))
 	g.since = v.CurrentStateTimestamp
 	g.generation = v.Generation
@@ -94,6 +96,7 @@ func Restore(cfg *Config, id string, value []byte) (*Group, error) {
 		g.protocolType = &v.ProtocolType
 	}
 	g.leader = deref(v.Leader)
+
 	for i := range v.Members {
 		vm := &v.Members[i]
 		if g.byID[vm.MemberID] != nil {
@@ -113,6 +116,7 @@ func Restore(cfg *Config, id string, value []byte) (*Group, error) {
 			assignment: bytes.Clone(vm.Assignment),
 		})
 	}
+
 	if len(g.members) > 0 {
 		g.state = Stable
 	}

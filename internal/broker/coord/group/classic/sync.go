@@ -136,6 +136,7 @@ func (g *Group) Leave(now time.Time, req *kmsg.LeaveGroupRequest) coord.Result {
 	reply := kmsg.NewPtrLeaveGroupResponse()
 	left := ""
 	why := ""
+
 	for _, ask := range req.Members {
 		id := ask.MemberID
 		var err error
@@ -151,6 +152,7 @@ func (g *Group) Leave(now time.Time, req *kmsg.LeaveGroupRequest) coord.Result {
 		default:
 			err = g.check(id, ask.InstanceID)
 		}
+
 		if err == nil {
 			g.because(now, rebalance.Left, id, reason("left", ask.Reason))
 			g.remove(&r, id)
@@ -159,10 +161,12 @@ func (g *Group) Leave(now time.Time, req *kmsg.LeaveGroupRequest) coord.Result {
 				Text: "member left the group", Subject: g.id, Member: id, Generation: g.generation, Reason: why,
 			})
 		}
+
 		reply.Members = append(reply.Members, kmsg.LeaveGroupResponseMember{
 			MemberID: ask.MemberID, InstanceID: ask.InstanceID, ErrorCode: coord.Code(err),
 		})
 	}
+
 	if left != "" {
 		switch g.state {
 		case Stable, CompletingRebalance:

@@ -37,9 +37,11 @@ func Upgrade(cfg *Config, cluster *Cluster, id string, from *classic.Group, now 
 	case from.Size() > cfg.MaxSize:
 		return refuse("the group size exceeds the consumer group maximum size.")
 	}
+
 	g := New(cfg, cluster, id)
 	g.live.history = from.History().Clone()
 	epoch := from.Generation()
+
 	var members []*Member
 	for _, c := range from.Members() {
 		sub := kmsg.NewConsumerMemberMetadata()
@@ -52,6 +54,7 @@ func Upgrade(cfg *Config, cluster *Cluster, id string, from *classic.Group, now 
 			Classic: &ClassicMember{Session: int32(c.Session.Milliseconds()), Protocols: c.Protocols},
 			Epoch:   epoch, Previous: epoch,
 		}
+
 		if len(c.Assignment) > 0 {
 			a := kmsg.NewConsumerMemberAssignment()
 			if err := a.ReadFrom(c.Assignment); err != nil {
@@ -69,9 +72,11 @@ func Upgrade(cfg *Config, cluster *Cluster, id string, from *classic.Group, now 
 			}
 			m.Assigned = sorted(m.Assigned)
 		}
+
 		g.live.clock(m.ID).session = g.live.after(now, c.Session)
 		members = append(members, m)
 	}
+
 	var rs []coord.Record
 	for _, m := range members {
 		rs = append(rs, g.subscriptionRecord(m))
@@ -86,6 +91,7 @@ func Upgrade(cfg *Config, cluster *Cluster, id string, from *classic.Group, now 
 	for _, m := range members {
 		rs = append(rs, g.assignmentRecord(m))
 	}
+
 	for _, r := range rs {
 		c, err := record.Decode(r.Key, r.Value)
 		if err != nil {

@@ -224,6 +224,7 @@ func (s *step) reconcile(m *Member, changed bool, owned Partitions, reported boo
 		s.finish(m)
 		return m, nil
 	}
+
 	r := reconciliation{
 		epoch: s.targetEpoch, target: s.targetOf(m), changed: changed, free: g.free, owned: owned, reported: reported,
 		subscribed: func(topic meta.UUID) bool {
@@ -241,10 +242,12 @@ func (s *step) reconcile(m *Member, changed bool, owned Partitions, reported boo
 			return false
 		},
 	}
+
 	after, err := r.reconcile(m)
 	if err != nil {
 		return nil, err
 	}
+
 	if !after.sameAssignment(m) {
 		s.write(g.assignmentRecord(after))
 		if after.Classic == nil { // members of the classic protocol have other timers
@@ -255,6 +258,7 @@ func (s *step) reconcile(m *Member, changed bool, owned Partitions, reported boo
 			}
 		}
 	}
+
 	s.next = after
 	s.finish(after)
 	return after, nil

@@ -67,6 +67,7 @@ func (l *live) after(now time.Time, d time.Duration) time.Time {
 func (g *Group) expire(now time.Time) []Removal {
 	l := g.live
 	due := func(at time.Time) bool { return !at.IsZero() && !at.After(now) }
+
 	var all []Removal
 	l.next = time.Time{}
 	for id, c := range l.members {
@@ -79,6 +80,7 @@ func (g *Group) expire(now time.Time) []Removal {
 				continue
 			}
 		}
+
 		kind, why := rebalance.Late, ""
 		switch {
 		case m == nil:
@@ -91,6 +93,7 @@ func (g *Group) expire(now time.Time) []Removal {
 		case due(c.sync):
 			why = "the member failed to sync within timeout"
 		}
+
 		if due(c.rebalance) {
 			c.rebalance = time.Time{}
 		}
@@ -98,12 +101,14 @@ func (g *Group) expire(now time.Time) []Removal {
 			all = append(all, Removal{id, why, kind})
 			*c = clock{session: now.Add(writeRetry)}
 		}
+
 		for _, at := range [...]time.Time{c.session, c.rebalance, c.join, c.sync} {
 			if at.After(now) && (l.next.IsZero() || at.Before(l.next)) {
 				l.next = at
 			}
 		}
 	}
+
 	slices.SortFunc(all, func(a, b Removal) int { return cmp.Compare(a.Member, b.Member) })
 	return all
 }

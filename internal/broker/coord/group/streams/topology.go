@@ -126,9 +126,11 @@ func (t *topology) repartitionCounts(partitions func(topic string) int32) map[st
 		}
 		waiting = append(waiting, i)
 	}
+
 	slices.SortStableFunc(waiting, func(i, k int) int {
 		return len(t.Subtopologies[i].SubtopologyID) - len(t.Subtopologies[k].SubtopologyID)
 	})
+
 	for before := 0; len(waiting) != before; {
 		before = len(waiting)
 		left := waiting[:0]
@@ -137,6 +139,7 @@ func (t *topology) repartitionCounts(partitions func(topic string) int32) map[st
 				left = append(left, i)
 				continue
 			}
+
 			for _, sink := range t.Subtopologies[i].RepartitionSinkTopics {
 				if counts[sink] != 0 {
 					continue
