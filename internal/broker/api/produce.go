@@ -173,8 +173,9 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 
 	var refusal error
 	badAcks := q.acks < -1 || q.acks > 1
+	txnDenied := q.transactional && (q.transactionalID == nil || !c.may(acl.TransactionalID, acl.Write, string(q.transactionalID)))
 	switch {
-	case q.transactional && (q.transactionalID == nil || !c.may(acl.TransactionalID, acl.Write, string(q.transactionalID))):
+	case txnDenied:
 		refusal = kerr.TransactionalIDAuthorizationFailed
 	case q.transactional:
 		c.watch.pause()

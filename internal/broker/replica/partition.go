@@ -302,11 +302,13 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 
 	if !leads || err != nil {
 		p.leader = nil
+		storageFailed := err != nil || p.offline
 		refusal := kerr.NotLeaderForPartition
-		if err != nil || p.offline {
+		if storageFailed {
 			refusal = kerr.KafkaStorageError
 		}
-		follows := err == nil && !p.offline && log != nil && m.Leader != self && m.Leader != meta.NoLeader
+		anotherLeads := m.Leader != self && m.Leader != meta.NoLeader
+		follows := !storageFailed && log != nil && anotherLeads
 		p.role.Store(&role{follows: follows, leader: m.Leader, epoch: m.LeaderEpoch, refusal: refusal, hasPeers: true})
 		p.end, p.unseenBytes = 0, 0
 

@@ -47,7 +47,8 @@ func (p *Partition) movedFrom(log *storage.Log, err error) bool {
 
 func (p *Partition) read(r ReadRequest) (Read, error) {
 	log, role, err := p.readable(r.CurrentLeaderEpoch, !r.AnyReplica)
-	if s := p.membership.Load(); err == nil && r.Copies && r.AnyReplica && (s == nil || !slices.Contains(s.replicas, r.Replica)) {
+	forRepair := r.Copies && r.AnyReplica
+	if s := p.membership.Load(); err == nil && forRepair && (s == nil || !slices.Contains(s.replicas, r.Replica)) {
 		err = &Error{kerr.NotLeaderForPartition, fmt.Errorf("broker %d is no replica of %s-%d", r.Replica, p.topic, p.index)}
 	}
 	if err == nil {
@@ -70,7 +71,8 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		res.Bound = res.LogEnd
 	}
 
-	if r.From > res.LogEnd && r.Isolation != ReadAll && p.mayBeReplaced() {
+	consumerIsAhead := r.From > res.LogEnd && r.Isolation != ReadAll
+	if consumerIsAhead && p.mayBeReplaced() {
 		// Differs from Kafka, whose OFFSET_OUT_OF_RANGE resets a consumer that has the offset from a newer leader.
 		return res, kerr.NotLeaderForPartition
 	}
@@ -120,7 +122,8 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		}
 	}
 
-	if r.From >= res.Bound || (r.MaxBytes <= 0 && !r.MinOne) {
+	noRoom := r.MaxBytes <= 0 && !r.MinOne
+	if r.From >= res.Bound || noRoom {
 		return res, nil
 	}
 	if r.Copies {

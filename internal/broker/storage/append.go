@@ -106,7 +106,8 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 		}
 	}
 
-	if !cfg.Reserve && !l.dir.space.suffices(cfg.SegmentBytes, total) && !l.mayUseReserve(vs) {
+	lacksSpace := !cfg.Reserve && !l.dir.space.suffices(cfg.SegmentBytes, total)
+	if lacksSpace && !l.mayUseReserve(vs) {
 		return r, false, fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
 	}
 	if err := l.rollIfNeededLocked(cfg, vs, total); err != nil {
@@ -116,7 +117,8 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 		return r, false, err
 	}
 
-	if a.Origin == Replication && vs[0].LeaderEpoch() < l.epochs.Latest() && l.epochs.TruncateEnd(l.end.Load()) {
+	copiesOlderEpoch := a.Origin == Replication && vs[0].LeaderEpoch() < l.epochs.Latest()
+	if copiesOlderEpoch && l.epochs.TruncateEnd(l.end.Load()) {
 		// The log's latest epoch begins at its end, and the leader sends a record of an older
 		// epoch at that offset: nothing was written in the latest epoch.
 		l.epochsFile.listChanged()
@@ -141,7 +143,8 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	end := l.end.Load()
 	l.times.noteAppend(vs, a, offsetRange(end, r.Last+1), total)
 	// Only a commit records where an epoch begins. Without one, a flipped bit in a header could move that boundary unnoticed.
-	beginsEpoch := !cfg.Durable && l.epochsFile.stale && end > r.LogStart && l.epochs.LatestStart() >= end
+	epochsUnrecorded := !cfg.Durable && l.epochsFile.stale
+	beginsEpoch := epochsUnrecorded && end > r.LogStart && l.epochs.LatestStart() >= end
 
 	// Stored last, because another goroutine may make it the high watermark, and then the last
 	// stable offset, without taking the lock.
