@@ -47,7 +47,8 @@ func (p *Partition) movedFrom(log *storage.Log, err error) bool {
 
 func (p *Partition) read(r ReadRequest) (Read, error) {
 	log, role, err := p.readable(r.CurrentLeaderEpoch, !r.AnyReplica)
-	if s := p.membership.Load(); err == nil && r.Copies && r.AnyReplica && (s == nil || !slices.Contains(s.replicas, r.Replica)) {
+	forRepair := r.Copies && r.AnyReplica
+	if s := p.membership.Load(); err == nil && forRepair && (s == nil || !slices.Contains(s.replicas, r.Replica)) {
 		err = &Error{kerr.NotLeaderForPartition, fmt.Errorf("broker %d is no replica of %s-%d", r.Replica, p.topic, p.index)}
 	}
 	if err == nil {
@@ -56,6 +57,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 	if err != nil {
 		return Read{HighWatermark: -1, LastStable: -1, LogStart: -1, LogEnd: -1}, err
 	}
+
 	// The stable end first: it never passes the high watermark read after it.
 	stable := p.LastStable()
 	hw := p.hw.Load()
@@ -68,16 +70,20 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 	default:
 		res.Bound = res.LogEnd
 	}
-	if r.From > res.LogEnd && r.Isolation != ReadAll && p.mayBeReplaced() {
+
+	consumerIsAhead := r.From > res.LogEnd && r.Isolation != ReadAll
+	if consumerIsAhead && p.mayBeReplaced() {
 		// Differs from Kafka, whose OFFSET_OUT_OF_RANGE resets a consumer that has the offset from a newer leader.
 		return res, kerr.NotLeaderForPartition
 	}
+
 	if pointer := p.Tiered(); pointer != nil {
 		local, err := p.readTiered(log, pointer, &r, &res)
 		if !local {
 			return res, err
 		}
 	}
+
 	if r.LastFetchedEpoch != NoEpoch {
 		end, err := p.diverges(log, r)
 		if err != nil {
@@ -88,15 +94,18 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, nil
 		}
 	}
+
 	if r.From < res.LogStart || r.From > res.LogEnd {
 		return res, &Error{kerr.OffsetOutOfRange, storage.ErrOffsetOutOfRange{Offset: r.From, Start: res.LogStart, End: res.LogEnd}}
 	}
+
 	if r.Follower != nil {
 		if err := p.followerFetched(*r.Follower, r.From, r.CurrentLeaderEpoch); err != nil {
 			return res, err
 		}
 		res.HighWatermark = p.hw.Load() // which this may have moved
 	}
+
 	replicates := r.Copies && !r.AnyReplica
 	if replicates && p.copiesCompacted(log, r.From) {
 		res.Compaction = p.exchangeCompaction(role.epoch, log, r.Follower)
@@ -105,13 +114,16 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, kerr.ReplicaNotAvailable
 		}
 	}
+
 	if r.Rack != "" && p.table.config.RackAware != nil && p.table.config.RackAware() {
 		res.Nearer = p.nearer(r)
 		if res.Nearer != nil {
 			return res, nil
 		}
 	}
-	if r.From >= res.Bound || (r.MaxBytes <= 0 && !r.MinOne) {
+
+	noRoom := r.MaxBytes <= 0 && !r.MinOne
+	if r.From >= res.Bound || noRoom {
 		return res, nil
 	}
 	if r.Copies {
@@ -120,6 +132,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, nil
 		}
 	}
+
 	s, aborted, err := p.readComplete(log, r, res.Bound)
 	if err != nil {
 		p.failed(err)
@@ -128,6 +141,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		}
 		return res, translate(err)
 	}
+
 	res.Slice, res.Aborted = s, aborted
 	if replicates && s.N > 0 {
 		res.TimesRight, res.History = log.TimesRight(s.First, s.Next), log.History(r.From)
