@@ -452,7 +452,9 @@ func BenchmarkReplicated(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			p := newPair(b, 3, func(int) (vfs.FS, string) { return vfs.OS(), b.TempDir() })
 			p.topic(1, "t", c.partitions, func(x *replica.TopicConfig) {
-				x.Log = storage.LogConfig{Delete: true, Durable: c.durable, SegmentBytes: 256 << 20, RetentionBytes: 256 << 20}.WithDefaults()
+				x.Log = storage.LogConfig{
+					Delete: true, Durable: c.durable, SegmentBytes: 256 << 20, RetentionBytes: 256 << 20,
+				}.WithDefaults()
 			})
 			fresh := someRecords(b, 1, c.size)
 			b.SetBytes(int64(len(fresh)))

@@ -30,7 +30,9 @@ func BenchmarkAppend(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			w := begin(b, c.fs, 1)
 			p := w.topic(1, "t", 1, func(x *TopicConfig) {
-				x.Log = storage.LogConfig{Delete: true, Durable: c.durable, SegmentBytes: 64 << 20, RetentionBytes: 128 << 20}.WithDefaults()
+				x.Log = storage.LogConfig{
+					Delete: true, Durable: c.durable, SegmentBytes: 64 << 20, RetentionBytes: 128 << 20,
+				}.WithDefaults()
 			})[0]
 			bb := batch.NewBuilder(batch.None)
 			bb.Append(1, nil, make([]byte, c.size))

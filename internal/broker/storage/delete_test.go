@@ -73,7 +73,9 @@ func TestDeletedFilesAreClosed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{Durable: true, SegmentBytes: 1500, IndexInterval: 100, FileDeleteDelay: time.Second}.WithDefaults())
+		d, l := openOne(t, mem, LogConfig{
+			Durable: true, SegmentBytes: 1500, IndexInterval: 100, FileDeleteDelay: time.Second,
+		}.WithDefaults())
 		for range 30 {
 			appendAt(t, l, simNow, 2)
 		}

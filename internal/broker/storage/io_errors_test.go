@@ -21,7 +21,9 @@ import (
 // repeated with the first call failing, then with the second, and so on, until a run has no
 // failure; after each the disk is opened without faults.
 
-var faultConfig = LogConfig{Create: true, Durable: true, SegmentBytes: 1500, IndexInterval: 100, FileDeleteDelay: -1, Retention: -1}.WithDefaults()
+var faultConfig = LogConfig{
+	Create: true, Durable: true, SegmentBytes: 1500, IndexInterval: 100, FileDeleteDelay: -1, Retention: -1,
+}.WithDefaults()
 
 // runFaulty executes one run on fs and returns what was flushed. It ends at the first error.
 func runFaulty(fsys vfs.FS) (flushed int64, err error) {

@@ -88,7 +88,9 @@ func (s *journalSim) failf(format string, args ...any) {
 func journalSimName(i int) Name { return Name{"t", int32(i)} }
 
 func (s *journalSim) config(durable bool) LogConfig {
-	c := LogConfig{Create: true, Durable: durable, Compact: true, SegmentBytes: 3000, FileDeleteDelay: 5 * time.Second, Retention: -1}.WithDefaults()
+	c := LogConfig{
+		Create: true, Durable: durable, Compact: true, SegmentBytes: 3000, FileDeleteDelay: 5 * time.Second, Retention: -1,
+	}.WithDefaults()
 	if s.tails != nil {
 		c.SegmentBytes = 20_000
 	}

@@ -61,7 +61,9 @@ func TestAKeptLogOutlastsPowerCutsAndAnotherLogOfItsName(t *testing.T) {
 		}
 		wantKeptRecords(t, what, assert.Must(d.OpenKept(kept, renamed, LogConfig{RetentionBytes: -1}.WithDefaults())))
 		powerCut()
-		wantKeptRecords(t, what+", after a power cut", assert.Must(d.Open(renamed, kept.TopicID, LogConfig{RetentionBytes: -1}.WithDefaults())))
+		wantKeptRecords(t, what+", after a power cut", assert.Must(d.Open(renamed, kept.TopicID, LogConfig{
+			RetentionBytes: -1,
+		}.WithDefaults())))
 		assert.Equal(t, what+": end of the other log", assert.Must(d.Open(name, [16]byte{2}, LogConfig{}.WithDefaults())).End(), 3)
 		assert.Equal(t, what+": kept logs at the end", assert.Must(d.KeptLogs()), nil)
 		assert.NoError(t, d.Close())

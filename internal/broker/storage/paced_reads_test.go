@@ -161,7 +161,9 @@ func BenchmarkColdReader(b *testing.B) {
 	d := openTestDir(b, vfs.OS(), b.TempDir(), Events{})
 	b.Cleanup(func() { d.Abandon() })
 	open := func(name string) *Log {
-		l, err := d.Open(Name{name, 0}, testID, LogConfig{Create: true, Durable: name == "new", SegmentBytes: 256 << 20, Retention: -1}.WithDefaults())
+		l, err := d.Open(Name{name, 0}, testID, LogConfig{
+			Create: true, Durable: name == "new", SegmentBytes: 256 << 20, Retention: -1,
+		}.WithDefaults())
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -105,7 +105,9 @@ func compactSome(l *Log) error {
 func TestCleanedSegmentHasOwnIndex(t *testing.T) {
 	t.Parallel()
 	d := openTestDir(t, vfs.NewMem(), "/data", Events{Rebuilt: func(path, reason string) { t.Errorf("rebuilt %s: %s", path, reason) }})
-	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Compact: true, SegmentBytes: 600, IndexInterval: 10}.WithDefaults())
+	l, err := d.Open(Name{"t", 0}, testID, LogConfig{
+		Create: true, Durable: true, Compact: true, SegmentBytes: 600, IndexInterval: 10,
+	}.WithDefaults())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,9 @@ func openExpiringLog(t *testing.T, disk *vfs.Mem) *Log {
 	t.Helper()
 	d := openTestDir(t, disk, "/data", Events{})
 	t.Cleanup(d.Abandon)
-	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Delete: true, Retention: time.Hour, RetentionBytes: -1}.WithDefaults())
+	l, err := d.Open(Name{"t", 0}, testID, LogConfig{
+		Create: true, Durable: true, Delete: true, Retention: time.Hour, RetentionBytes: -1,
+	}.WithDefaults())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,9 @@ func TestRetention(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{SegmentBytes: 500, Delete: true, Retention: time.Hour, RetentionBytes: 700, SegmentAge: -1}.WithDefaults())
+		d, l := openOne(t, mem, LogConfig{
+			SegmentBytes: 500, Delete: true, Retention: time.Hour, RetentionBytes: 700, SegmentAge: -1,
+		}.WithDefaults())
 		now := time.Now()
 		for range 6 {
 			appendAt(t, l, now.UnixMilli(), 2)

@@ -38,7 +38,9 @@ func (l *tieredLog) openOn(disk *vfs.Mem) {
 	}
 	d := openTestDir(l.t, disk, "/data", Events{Uploaded: func(*Log) int64 { return uploadedBatches }})
 	l.t.Cleanup(d.Abandon)
-	log, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Tiered: true, Delete: true, RetentionBytes: 1}.WithDefaults())
+	log, err := d.Open(Name{"t", 0}, testID, LogConfig{
+		Create: true, Durable: true, Tiered: true, Delete: true, RetentionBytes: 1,
+	}.WithDefaults())
 	l.succeed(err)
 	l.Log, l.disk = log, disk
 }
