@@ -59,7 +59,7 @@ func newNode(t *testing.T, id int, limit int64) *node {
 		fmt.Sprint("node.id=", id), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
 		"listeners=PLAINTEXT://" + n.broker + ",CONTROLLER://" + n.controller,
 		fmt.Sprintf("controller.quorum.voters=%d@%s", id, n.controller), "log.dirs=" + n.data(),
-		"gregor.http.listener=" + n.admin, "gregor.http.pprof.enable=true", "console.enable=true",
+		"gregor.http.listener=" + n.admin, "gregor.http.pprof.enable=true",
 		"registry.listeners=http://" + n.registry, "gateway.listeners=http://" + n.gateway, "connect.listeners=http://" + n.connect,
 		"gregor.events.listener=" + n.collector, "gregor.events.topics=pageview:pageviews",
 		"group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=false",
