@@ -14,8 +14,8 @@ var plainClients = []string{
 	"broker/brokertest", // Its clients belong to the user's test.
 	"internal/cli/apply", "internal/cli/cluster", "internal/cli/server", "internal/cli/login.go", "internal/cli/tier.go",
 	"internal/cli/kafka/producer_perf.go", "internal/cli/kafka/verifiable_producer.go",
-	"internal/client/options.go", "internal/client/sender.go",
-	"internal/service/connect/herder", "internal/service/connect/server", "internal/service/console/source",
+	"internal/client/observe", "internal/client/options.go", "internal/client/sender.go",
+	"internal/service/connect/herder", "internal/service/connect/server",
 	"internal/service/gateway/producer", "internal/service/linksource", "internal/service/registry/store", "internal/service/standalone.go",
 	"streams/internal/kafka",
 }
