@@ -57,7 +57,7 @@ func (f *fixture) prepareExamples() map[string][]routeExample {
 		"backups": {{"backups", `{}`, ""}},
 		"brokers": {
 			{"brokers", `{}`, ""}, {"broker", `{"broker":1}`, ""}, {"brokers/balance", `{"mode":"leaders"}`, ""},
-			{"disk/cordon", disk, ""}, {"disk/move", disk, ""},
+			{"broker/memory", `{"broker":1}`, ""}, {"disk/cordon", disk, ""}, {"disk/move", disk, ""},
 		},
 		"configs": {
 			{"configs", `{"kind":"broker","name":"1"}`, ""},

@@ -5,6 +5,7 @@ package console
 import (
 	"errors"
 	"net/http"
+	"sync"
 	"testing"
 	"time"
 
@@ -45,11 +46,11 @@ func TestStandaloneAbortOfHangingNeedsConfirmation(t *testing.T) {
 	v.call("transaction/abort?apply=orders-0", partition, "Aborted")
 }
 
-// afterListOffsets runs before the client gets the response to that request.
-type afterListOffsets func()
+// afterDescribeProducers runs before the client gets the response to that request.
+type afterDescribeProducers func()
 
-func (do afterListOffsets) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if key == kmsg.ListOffsets.Int16() {
+func (do afterDescribeProducers) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.DescribeProducers.Int16() {
 		do()
 	}
 }
@@ -67,14 +68,14 @@ func TestEndedTransactionDoesNotHang(t *testing.T) {
 		t.Errorf("the coordinator has failed, but got %+v", found)
 	}
 
-	observer := f.newClient(kgo.WithHooks(afterListOffsets(func() {
+	observer := f.newClient(kgo.WithHooks(afterDescribeProducers(sync.OnceFunc(func() {
 		// The write of the next transaction waits until the commit is complete.
 		err := errors.Join(producer.EndTransaction(ctx, kgo.TryCommit), producer.BeginTransaction(),
 			producer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Partition: 1}).FirstErr())
 		if err != nil {
 			t.Error(err)
 		}
-	})))
+	}))))
 	if found, err := admin.BlockingTxns(ctx, kadm.NewClient(observer), set); err != nil || len(found) > 0 {
 		t.Errorf("the transaction has ended, but got %+v, %v", found, err)
 	}

@@ -16,6 +16,9 @@ export interface Damage { topic: string; partition: number; damaged: number; los
 export interface Clients { principal: string; listener: string; software: string; connections: number; }
 export interface RequestTimes { name: string; count: number; median: number; total: number; local: number; waiting: number; }
 export interface BrokerPage { id: number; address: string; rack: string; release: string; leaders: number; replicas: number; size: number; fullest: number; diskSeverity: string; draining: boolean; state: string; severity: string; urgency: number; reports: boolean; needed: number; causes: Cause[]; traffic: Traffic; disks: DiskRow[]; damage: Damage[]; clients: Clients[]; requests: RequestTimes[]; }
+export interface MemoryUse { name: string; held: number; share: number; waiting: number; refused: number; }
+export interface Memory { limit: number; source: string; inUse: number; threshold: number; uses: MemoryUse[]; }
+export interface MemoryPage { memory: (Memory | null); severity: string; }
 export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
 export interface BalanceRequest { mode: string; broker: number; }
 
@@ -23,6 +26,7 @@ declare global {
   interface Routes {
     "brokers": { in: None; out: BrokersPage };
     "broker": { in: { broker: number; }; out: BrokerPage };
+    "broker/memory": { in: { broker: number; }; out: MemoryPage };
     "brokers/balance": { in: BalanceRequest; out: Plan };
     "disk/cordon": { in: { broker: number; path: string; cordon: boolean; }; out: Plan };
     "disk/move": { in: { broker: number; path: string; topic: string; }; out: Plan };
