@@ -17,7 +17,8 @@ import (
 //	G1  A replica on a disk that hangs leaves the ISR if a member with a better disk stays.
 //	G2  A replica of a durable topic on a slow disk leaves if min.insync.replicas members with better disks stay.
 //	G3  A leader that most replicas cannot reach, or too few for a commit, hands over to a member that more of them
-//	    reach, if those are enough for a commit. It leaves the ISR if min.insync.replicas members stay.
+//	    reach, if those are enough for a commit. It leaves the ISR if min.insync.replicas members stay. A member that
+//	    lacks CPU time does not take over, because that may be why it has missed the leader's answers.
 //	G4  A follower that cannot reach its leader leaves if min.insync.replicas members stay that can.
 //	G5  A replica with such a condition joins only an ISR that is below the minimum, and is elected only if no other can be.
 //	G6  A replica with gaps in its log is elected only if no other can be. If it leads, it hands over to a member that
@@ -114,7 +115,7 @@ func (s *partitionChange) betterConnected(t *meta.Topic, p *meta.Partition) int3
 	}
 
 	for _, r := range p.ISR {
-		if n := s.reaching(p, p.Replicas, r); n > most && n >= minimum {
+		if n := s.reaching(p, p.Replicas, r); n > most && n >= minimum && !s.vitals().isStarved(r) {
 			best, most = r, n
 		}
 	}

@@ -20,6 +20,10 @@ func unreached(from, to int32, seconds int) condition.Condition {
 	return condition.Condition{Kind: condition.Unreachable, Node: from, Peer: to, Delay: time.Duration(seconds) * time.Second}
 }
 
+func starved(node int32) condition.Condition {
+	return condition.Condition{Kind: condition.Starved, Node: node}
+}
+
 func reporting(conditions ...condition.Condition) Env {
 	vitals := ClusterVitals{1: {}, 2: {}, 3: {}}
 	for _, c := range conditions {
@@ -86,6 +90,8 @@ func TestGiveWay(t *testing.T) {
 		{"all hang", 1, reporting(diskOf(1, hangs), diskOf(2, hangs), diskOf(3, hangs)), "1 leads [1 2 3]"},
 		{"leader cut off", 2, reporting(unreached(2, 1, 6), unreached(3, 1, 6)), "2 leads [2 3]"},
 		{"leader cut off but needed", 3, reporting(unreached(2, 1, 6), unreached(3, 1, 6)), "2 leads [1 2 3]"},
+		{"both followers lack CPU time", 2, reporting(unreached(2, 1, 9), starved(2), unreached(3, 1, 9), starved(3)), "1 leads [1 2 3]"},
+		{"leader cut off, and a follower lacks CPU time", 2, reporting(unreached(2, 1, 6), starved(2), unreached(3, 1, 6)), "3 leads [2 3]"},
 		{"only the first report", 2, reporting(unreached(2, 1, 6)), "1 leads [1 2 3]"},
 		{"follower cut off", 2, reporting(unreached(2, 1, 9)), "1 leads [1 3]"},
 		{"pair cut and all needed", 3, reporting(unreached(2, 1, 9), unreached(1, 2, 9)), "3 leads [1 2 3]"},

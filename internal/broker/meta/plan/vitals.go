@@ -123,3 +123,7 @@ func (v ClusterVitals) silence(from, to int32) time.Duration {
 	}
 	return 0
 }
+
+func (v ClusterVitals) isStarved(id int32) bool {
+	return slices.ContainsFunc(v.conditionsOf(id), func(c condition.Condition) bool { return c.Kind == condition.Starved })
+}

@@ -17,21 +17,27 @@ import (
 // also probed, over a new connection, and is unreachable only if that gets no answer either. The probes go on after its
 // partitions have moved, so that it does not get them back before the link works.
 //
-// A link with a wrong MTU carries only small packets. So a probe's request and answer are larger than a jumbo frame, and the
-// answer to another fetch, which may be small, neither excuses one that waits nor ends the condition.
+// A link with a wrong MTU carries only small packets. So a probe's request and answer are larger than a jumbo frame, and a
+// small answer to another fetch neither excuses one that waits nor ends the condition.
+//
+// A probe also fails if only new connections do, as when this node has no file descriptor left. That must not count against
+// a leader that serves the old ones. So a large answer is as good as a probe's, and so is any answer once a probe has
+// failed at once, which lost packets cannot cause.
 
 const (
 	probeLinkAfter   = 2 * time.Second
 	linkProbeTimeout = 4 * time.Second
 	unreachableAfter = 6 * time.Second
-	// probePartitions makes an answer of about 15 KB.
-	probePartitions = 400
+	// probePartitions makes an answer of about probeBytes.
+	probePartitions, probeBytes = 400, 15_000
 )
 
 // link is the way to one broker from which this one has fetched.
 type link struct {
-	// probed reports that a probe was answered since the last tick.
-	probed, probing atomic.Bool
+	// proven reports that a large answer has arrived since the last tick.
+	proven atomic.Bool
+	// refused reports that the last probe has failed at once, and that no fetch was answered since.
+	refused, probing atomic.Bool
 
 	// lanes are guarded by Monitor.mu.
 	lanes map[int]*lane
@@ -60,6 +66,7 @@ func (l *lane) advance(proven bool) {
 
 type watchedSource struct {
 	replica.Source
+	link *link
 	lane *lane
 }
 
@@ -72,8 +79,20 @@ func (s watchedSource) Fetch(ctx context.Context, q *replica.FetchRequest) (*rep
 	if err != nil {
 		return nil, err
 	}
+
 	s.lane.answered.Store(true)
+	if s.link.refused.CompareAndSwap(true, false) || isLarge(answer) {
+		s.link.proven.Store(true)
+	}
 	return answer, nil
+}
+
+func isLarge(answer *replica.FetchAnswer) bool {
+	size := 0
+	for i := 0; i < len(answer.Partitions) && size < probeBytes; i++ {
+		size += len(answer.Partitions[i].Records)
+	}
+	return size >= probeBytes
 }
 
 // Source is Config.Source with connections that the monitor watches.
@@ -89,7 +108,7 @@ func (m *Monitor) Source(leader int32, number int) replica.Source {
 	if lanes[number] == nil {
 		lanes[number] = &lane{}
 	}
-	return watchedSource{source, lanes[number]}
+	return watchedSource{source, m.links[leader], lanes[number]}
 }
 
 // checkLinks returns the conditions of the brokers that are unreachable.
@@ -100,10 +119,10 @@ func (m *Monitor) checkLinks(ctx context.Context) (conditions []condition.Condit
 
 	for _, peer := range slices.Sorted(maps.Keys(m.links)) {
 		l, broker := m.links[peer], img.Broker(peer)
-		inService, probed := broker != nil && broker.Active(), l.probed.Swap(false)
+		inService, proven := broker != nil && broker.Active(), l.proven.Swap(false)
 		var silence time.Duration
 		for _, lane := range l.lanes {
-			lane.advance(probed)
+			lane.advance(proven)
 			if !inService {
 				lane.silence = 0
 			}
@@ -135,11 +154,14 @@ func (m *Monitor) probeLink(ctx context.Context, peer int32, l *link) {
 	for i := range probe.Partitions {
 		probe.Partitions[i].Index = int32(-1 - i)
 	}
+	began := time.Now()
 	answer, err := source.Fetch(ctx, probe)
+	l.refused.Store(err != nil && time.Since(began) < linkProbeTimeout/2)
 	if err != nil {
 		return
 	}
-	l.probed.Store(true)
+
+	l.proven.Store(true)
 	if answer.Release != nil {
 		answer.Release()
 	}
