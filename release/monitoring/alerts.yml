@@ -105,6 +105,13 @@ groups:
         annotations:
           summary: "The controllers have no majority."
           description: "Start more than half of the controllers, and check the network between them."
+      # A controller that is no broker reports no causes.
+      - alert: GregorFoundingWaits
+        expr: gregor_founding_waits > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has founded the cluster anew, and refuses all requests."
+          description: "Other nodes have the earlier founding. Recover it with gregor cluster repair-metadata, or give it up."
       - alert: GregorProblem
         expr: |
           max by (job, kind) (gregor_cause_active{severity="problem"}) > 0

@@ -185,3 +185,18 @@ tests:
         exp_alerts:
           - exp_labels: {job: gregor, connector: web, kind: connector_stalled, severity: warning}
             exp_annotations: {summary: "The connector web runs, and makes no progress.", description: gregor connect status has the error.}
+
+  - name: a controller that waits for an operator raises an alert until it continues
+    interval: 1m
+    input_series:
+      - {series: 'gregor_founding_waits{job="gregor", instance="a"}', values: 0 1 0}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: GregorFoundingWaits}
+      - eval_time: 1m
+        alertname: GregorFoundingWaits
+        exp_alerts:
+          - exp_labels: {job: gregor, instance: a, severity: critical}
+            exp_annotations:
+              summary: a has founded the cluster anew, and refuses all requests.
+              description: Other nodes have the earlier founding. Recover it with gregor cluster repair-metadata, or give it up.
+      - {eval_time: 2m, alertname: GregorFoundingWaits}
