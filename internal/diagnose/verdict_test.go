@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/diagnose/activity"
 )
@@ -25,6 +26,18 @@ func TestVerdicts(t *testing.T) {
 		}, "broker_down move_stuck", false},
 		{"a slow disk that has given way", func(f *Facts, _ *Broker) { f.relay(crawls); f.miss(0, false, 2) }, "disk_slow", false},
 		{"a slow disk that is in sync", func(f *Facts, _ *Broker) { f.relay(crawls) }, "disk_slow", true},
+		{"few files are left", func(_ *Facts, b *Broker) { b.OpenFiles = b.FileLimit - 1 }, "file_limit", true},
+		{"little space is left", func(_ *Facts, b *Broker) { b.Disks[0].Free = 1 }, "disk_nearly_full", true},
+		{"no space is left", func(_ *Facts, b *Broker) { b.Disks[0].Free = 0 }, "disk_full", false},
+		{"no memory is left", func(_ *Facts, b *Broker) { b.Memory = &activity.Memory{Threshold: 9, InUse: 9} }, "memory_full", true},
+		{"no memory is left for a replica", func(f *Facts, b *Broker) {
+			b.Memory = &activity.Memory{Threshold: 9, InUse: 9}
+			f.miss(0, false, 2)
+		}, "memory_full replica_behind", false},
+		{"the store refuses", func(_ *Facts, b *Broker) { b.Tier = &activity.Tier{Error: "denied"} }, "store_unavailable", true},
+		{"a certificate has expired", func(_ *Facts, b *Broker) {
+			b.Certificates = map[string]time.Time{"BROKERS": now.Add(-time.Second)}
+		}, "certificate_expires", false},
 		{"a broker of Kafka", func(_ *Facts, b *Broker) { b.Node = activity.Node{} }, "files[2]?", true},
 		{"no right to the cluster", func(_ *Facts, b *Broker) { b.Node, b.Disks = activity.Node{}, nil }, "disks[2]? files[2]?", true},
 		{"partitions of a silent broker", func(f *Facts, _ *Broker) { f.Unconfirmed = 1 }, "partitions[]?", false},

@@ -60,14 +60,14 @@ var faults = []fault{
 
 	{name: "StoreIsSlow", begin: onStore(storeFault{delay: 3 * time.Second}), kinds: []string{"store_slow"}, nodes: allNodes, mustName: true},
 	{name: "StoreRefuses", begin: onStore(storeFault{status: http.StatusForbidden}), kinds: []string{"store_unavailable"}, nodes: allNodes, mustName: true, short: true},
-	{name: "StoreIsLost", begin: loseStore, kinds: []string{"store_unavailable", "store_mismatch"}, nodes: allNodes, mustName: true},
+	{name: "StoreIsLost", begin: loseStore, kinds: []string{"store_unavailable", "store_mismatch"}, nodes: allNodes, mustName: true, verdict: failsDoctor},
 
 	{name: "CertificateExpires", begin: expireCertificate(3), kinds: []string{"certificate_expires"}, nodes: []int{3}, mustName: true},
 	{name: "LogsAreNotRead", begin: blockLogs, mustServe: true},
 
 	{name: "WritesAreRefused", begin: refuseWrites, kinds: []string{"broker_down"}, nodes: []int{3}, mustName: true, verdict: failsBoth},
-	{name: "FilesRunLow", begin: useUpFiles(2), kinds: []string{"file_limit"}, nodes: []int{2}, mustName: true, verdict: failsBoth},
-	{name: "MoveToLostBroker", begin: moveToLostBroker, kinds: []string{"move_stuck"}, nodes: []int{3}, mustName: true, verdict: failsBoth},
+	{name: "FilesRunLow", begin: useUpFiles(2), kinds: []string{"file_limit"}, nodes: []int{2}, mustName: true, verdict: failsDoctor},
+	{name: "MoveToLostBroker", begin: moveToLostBroker, kinds: []string{"move_stuck"}, nodes: []int{3}, mustName: true, verdict: failsCheck},
 	{name: "LargePacketsVanish", setUp: []func(*production){useJumboFrames}, begin: dropLargePackets(3), kinds: []string{"broker_cut_off"}, nodes: []int{3}, mustServe: true, mustName: true, verdict: failsBoth},
 	{name: "MajorityIsLost", begin: loseMajority, kinds: []string{"no_majority"}, nodes: []int{2, 3}, atNoNode: true, mustName: true, verdict: failsBoth, sparesDisks: true},
 	{name: "CPUQuotaIsTiny", begin: starve(3), kinds: []string{"cpu_starved"}, nodes: []int{3}, mustName: true, sparesDisks: true},

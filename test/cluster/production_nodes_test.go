@@ -50,7 +50,7 @@ func useUpFiles(node int) func(*production) func() {
 	}
 }
 
-// moveToLostBroker begins a reassignment to node 3, which has died, and then unregisters it.
+// moveToLostBroker begins a reassignment to node 3, which has died. Unregistering the node would cancel it.
 func moveToLostBroker(p *production) (end func()) {
 	client := p.client(kgo.SeedBrokers(p.nodes[0].addr()))
 	defer client.Close()
@@ -73,7 +73,6 @@ func moveToLostBroker(p *production) (end func()) {
 		}
 		return results.Error()
 	}))
-	assert.Must((&kmsg.UnregisterBrokerRequest{BrokerID: 3}).RequestWith(p.t.Context(), client))
 	return p.nodes[2].start
 }
 

@@ -12,32 +12,36 @@ import (
 	"time"
 )
 
-// verdict is what the commands that gate an update say during a fault.
-type verdict int
+// verdict has the exit statuses of commands during a fault.
+type verdict map[string]int
 
-const (
-	anyVerdict verdict = iota
-	failsBoth
-	passesBoth
+const doctorLine, checkLine = "doctor", "cluster status --check"
+
+var (
+	failsBoth   = verdict{doctorLine: 1, checkLine: 1}
+	failsDoctor = verdict{doctorLine: 1, checkLine: 0}
+	failsCheck  = verdict{doctorLine: 0, checkLine: 1}
+	passesBoth  = verdict{doctorLine: 0, checkLine: 0}
 )
 
 // checkVerdict is called while the fault lasts.
 func (f fault) checkVerdict(p *production, began time.Time) {
-	if f.verdict == anyVerdict && !f.sparesDisks {
+	if f.verdict == nil && !f.sparesDisks {
 		return
 	}
 
-	for _, line := range []string{"doctor", "cluster status --check"} {
-		out, err := p.command(line).CombinedOutput()
-		if (f.verdict == failsBoth && err == nil) || (f.verdict == passesBoth && err != nil) {
-			p.t.Errorf("gregor %s ends with the error %v, want the opposite:\n%s", line, err, out)
+	for _, line := range []string{doctorLine, checkLine} {
+		cmd := p.command(line)
+		out, err := cmd.CombinedOutput()
+		if want, stated := f.verdict[line]; stated && cmd.ProcessState.ExitCode() != want {
+			p.t.Errorf("gregor %s ends with the error %v, want the status %d:\n%s", line, err, want, out)
 		}
 		if f.sparesDisks && bytes.Contains(out, []byte("disk hangs")) {
 			p.t.Errorf("gregor %s blames a disk:\n%s", line, out)
 		}
 	}
 
-	if f.verdict == passesBoth {
+	if status, stated := f.verdict[checkLine]; stated && status == 0 {
 		p.checkReady()
 	}
 	if f.sparesDisks {

@@ -31,6 +31,9 @@ var releasedChecks = map[diagnose.Kind][]string{
 	diagnose.ConnectorFailed: {"connector copy"}, diagnose.ConnectorStalled: {"connector copy"},
 }
 
+// repairedByUpdates fail doctor, and must pass the check before an update.
+var repairedByUpdates = []diagnose.Kind{diagnose.MemoryFull, diagnose.FileLimit, diagnose.StoreUnavailable, diagnose.StoreMismatch}
+
 func TestEveryKindReachesEveryReader(t *testing.T) {
 	t.Parallel()
 	rules, err := os.ReadFile("../../../release/monitoring/alerts.yml")
@@ -58,7 +61,11 @@ func TestEveryKindReachesEveryReader(t *testing.T) {
 		status.setVerdict(s.Verdict())
 		lacksRedundancy := len(s.Facts.Partitions) > 0 || e.Kind == diagnose.VoterBehind || e.Kind == diagnose.VoteLost
 		assert.Equal(t, name+": kind in the status", status.Causes[0].Kind, e.Kind)
-		assert.Equal(t, name+": status --check fails", !status.Healthy(), fails || lacksRedundancy)
+		needsUpdate := slices.Contains(repairedByUpdates, e.Kind) || strings.Contains(e.Text, "s3://")
+		assert.Equal(t, name+": status --check fails", !status.Healthy(), (fails && !needsUpdate) || lacksRedundancy)
+		if needsUpdate && len(status.Problems) == 0 {
+			t.Errorf("%s: the status passes without a line about it", name)
+		}
 
 		// The console adds the causes of services in each caller's name.
 		visible := s.Facts.Restricted(diagnose.Visible{Cluster: true, Topic: all, Group: all, Transaction: all})

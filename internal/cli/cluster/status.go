@@ -84,10 +84,11 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 			"controllers; and every partition without a leader or with replicas that are not in\n" +
 			"sync, with the reason.\n\n" +
 			"With --check the exit status is 1 unless every broker and voter is up, every partition\n" +
-			"has a leader and all its replicas in sync, and the nodes, their disks and their store\n" +
-			"have none of the problems that gregor doctor names. Connectors and applications do not\n" +
-			"count. It is also 1 if topics are hidden from the user, and always while the controllers\n" +
-			"have no majority.",
+			"has a leader and all its replicas in sync, and the nodes and their disks have none of\n" +
+			"the problems that gregor doctor names. What an update may have to repair does not count:\n" +
+			"the store, and little free memory, files or space. Nor do connectors and applications.\n" +
+			"It is also 1 if topics are hidden from the user, and always while the controllers have\n" +
+			"no majority.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := fetchStatus(cmd.Context(), c)
