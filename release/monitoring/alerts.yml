@@ -73,11 +73,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} has the fault {{ $labels.kind }}."
           description: "The console and gregor doctor explain it."
+      # A node that lacks CPU time misses scrapes and heartbeats, so its last report counts for a while.
       - alert: GregorNodeDegraded
         expr: |
           max by (job, kind, node) (
             gregor_node_cause_active{kind=~"disk_slow|store_slow|upload_behind"}
-            or gregor_node_cause_active{kind=~"move_stuck|cpu_starved", severity="warning"}
+            or gregor_node_cause_active{kind="move_stuck", severity="warning"}
+            or max_over_time(gregor_node_cause_active{kind="cpu_starved", severity="warning"}[30s])
             or gregor_node_cause_active{kind="broker_down", severity="warning"}
               unless on (job, node) gregor_node_cause_active{kind="disk_hangs"}) > 0
         for: 10s

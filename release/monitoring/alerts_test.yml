@@ -200,3 +200,16 @@ tests:
               summary: a has founded the cluster anew, and refuses all requests.
               description: Other nodes have the earlier founding. Recover it with gregor cluster repair-metadata, or give it up.
       - {eval_time: 2m, alertname: GregorFoundingWaits}
+
+  - name: a node that lacks CPU time is named although most of its reports are lost
+    interval: 5s
+    input_series:
+      - series: 'gregor_node_cause_active{job="gregor", node="3", kind="cpu_starved", severity="warning"}'
+        values: _x8 1 stale _ _ 1 stale _ _ 1 stale _ _ 1 stale
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: GregorNodeDegraded
+        exp_alerts:
+          - exp_labels: {job: gregor, node: "3", kind: cpu_starved, severity: warning}
+            exp_annotations: {summary: Node 3 is degraded by cpu_starved., description: The console and gregor doctor explain it.}
+      - {eval_time: 3m, alertname: GregorNodeDegraded}

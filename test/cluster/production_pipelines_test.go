@@ -125,22 +125,23 @@ public class Guarded extends SinkConnector {
   }
 }`
 
-// prepareJava gives only node 1 a directory for plug-ins that will be filled, because each Java worker costs much CPU time.
+// prepareJava runs Connect only on node 1, because each worker needs the plug-in, and then costs much CPU time.
 func prepareJava(p *production) {
 	if os.Getenv("PLUGINS_REPOSITORY") == "" {
 		p.t.Skip("this fault needs a JDK and Connect's jars: run interop/install plugins, and set PLUGINS_REPOSITORY")
 	}
 	p.settings = append(p.settings, "gregor.connect.java.restart=always", "gregor.connect.spool.dir="+p.dir,
 		"gregor.connect.java.options=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
-	for _, n := range p.nodes {
-		n.settings = append(n.settings, "gregor.connect.java.dir="+p.path(fmt.Sprint("java-", n.id)))
+	p.nodes[0].settings = append(p.nodes[0].settings, "gregor.connect.java.dir="+p.path("java"))
+	for _, n := range p.nodes[1:] {
+		n.settings = append(n.settings, "connect.enable=false")
 	}
 }
 
 // failJavaTask ends when an automatic restart finds the cause removed.
 func failJavaTask(p *production) (end func()) {
 	repository := os.Getenv("PLUGINS_REPOSITORY")
-	p.run("connect install " + p.buildGuardedSink(repository) + " --add-user java --topic app* --dir " + p.path("java-1") +
+	p.run("connect install " + p.buildGuardedSink(repository) + " --add-user java --topic app* --dir " + p.path("java") +
 		" --repository " + repository)
 	p.writeFile(p.path("guard"))
 	p.putConnector("guarded", map[string]string{
