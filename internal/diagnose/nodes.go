@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"gregor/internal/base/descriptors"
 )
 
 const (
@@ -19,10 +21,12 @@ const (
 // CoordinatorSubject begins the subject of the cause records_lost for the state of a coordinator.
 const CoordinatorSubject = "coordinator "
 
-// FileSeverity judges the open files of a process; it is empty if they are fine.
+// FileSeverity judges the open files of a process; it is empty if they are fine. A process refuses clients before it
+// has reached its limit, and under a low limit long before.
 func FileSeverity(open, limit int64) Severity {
+	forClients := descriptors.Limit(limit).Clients()
 	switch {
-	case float64(open) > 0.8*float64(limit):
+	case float64(open) > min(0.8*float64(limit), 0.9*float64(forClients)):
 		return Problem
 	case limit < minFileLimit:
 		return Warning
@@ -66,7 +70,8 @@ func (b *Broker) processCauses(now time.Time) (causes []Cause) {
 	}
 	if severity := FileSeverity(b.OpenFiles, b.FileLimit); b.FileLimit > 0 && severity != "" {
 		add(FileLimit, severity, "Broker %d may run out of file descriptors",
-			Say("{} of {} are in use. At the limit it accepts no connections: raise LimitNOFILE or ulimit -n to at least 65536 and restart it.", Number(b.OpenFiles), Number(b.FileLimit)), "")
+			Say("{} of {} are in use. From {} on it accepts no clients: raise LimitNOFILE or ulimit -n to at least 65536 and restart it.",
+				Number(b.OpenFiles), Number(b.FileLimit), Number(descriptors.Limit(b.FileLimit).Clients())), "")
 	}
 	if len(b.Unloaded) > 0 {
 		add(CoordinatorFailed, Problem, "A coordinator on broker %d cannot start", Say("The groups or transactions of {} wait. The broker retries; its log has the reason.", Name(List(b.Unloaded))),

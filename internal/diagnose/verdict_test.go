@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/descriptors"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -56,6 +57,18 @@ func TestVerdicts(t *testing.T) {
 		}
 		if got := strings.Join(said, " "); got != c.want || v.Healthy() != c.healthy {
 			t.Errorf("%s: %q, healthy %v; want %q, healthy %v", c.name, got, v.Healthy(), c.want, c.healthy)
+		}
+	}
+}
+
+func TestFilesAreAProblemBeforeClientsAreRefused(t *testing.T) {
+	for _, limit := range []int64{256, 1024, 4096, 8192, 10_000, 65_536, 1 << 20} {
+		last := int64(descriptors.Limit(limit).Clients()) - 1
+		if got := FileSeverity(last, limit); got != Problem {
+			t.Errorf("%d of %d files: %q, want a problem", last, limit, got)
+		}
+		if FileSeverity(limit*2/3, limit) == Problem {
+			t.Errorf("two thirds of %d files are a problem, want none", limit)
 		}
 	}
 }

@@ -60,7 +60,7 @@ var faults = []fault{
 
 	{name: "StoreIsSlow", begin: onStore(storeFault{delay: 3 * time.Second}), kinds: []string{"store_slow"}, nodes: allNodes, mustName: true},
 	{name: "StoreRefuses", begin: onStore(storeFault{status: http.StatusForbidden}), kinds: []string{"store_unavailable"}, nodes: allNodes, mustName: true, short: true},
-	{name: "StoreIsLost", begin: loseStore, kinds: []string{"store_unavailable", "store_mismatch"}, nodes: allNodes, mustName: true, verdict: failsDoctor},
+	{name: "StoreIsLost", begin: loseStore, kinds: []string{"store_unavailable", "store_mismatch"}, nodes: allNodes, mustName: true},
 
 	{name: "CertificateExpires", begin: expireCertificate(3), kinds: []string{"certificate_expires"}, nodes: []int{3}, mustName: true},
 	{name: "LogsAreNotRead", begin: blockLogs, mustServe: true},

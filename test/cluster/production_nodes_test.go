@@ -31,12 +31,14 @@ func refuseWrites(p *production) (end func()) {
 	return p.nodes[2].start
 }
 
-// useUpFiles leaves a node a tenth of its descriptors. Idle connections make that enough for the probes.
+// useUpFiles lets a node use 70 % of its descriptors; at 75 % it would refuse clients. Idle connections make the difference
+// enough for the probes.
 func useUpFiles(node int) func(*production) func() {
 	return func(p *production) func() {
-		const connections = 400
+		const connections = 800
 		for range connections {
-			client := p.client(kgo.SeedBrokers(p.nodes[node-1].addr()), kgo.ConnIdleTimeout(10*time.Minute), kgo.DisableClientMetrics())
+			client := p.client(kgo.SeedBrokers(p.nodes[node-1].addr()), kgo.ConnIdleTimeout(10*time.Minute), kgo.DisableClientMetrics(),
+				kgo.MetadataMaxAge(time.Hour))
 			p.t.Cleanup(client.Close)
 			assert.Must(kmsg.NewPtrListGroupsRequest().RequestWith(p.t.Context(), client.SeedBrokers()[0]))
 		}
@@ -45,7 +47,7 @@ func useUpFiles(node int) func(*production) func() {
 		open := len(assert.Must(os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))))
 		var before unix.Rlimit
 		assert.NoError(p.t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &before))
-		assert.NoError(p.t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: uint64(open * 10 / 9), Max: before.Max}, nil))
+		assert.NoError(p.t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: uint64(open * 10 / 7), Max: before.Max}, nil))
 		return func() { assert.NoError(p.t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &before, nil)) }
 	}
 }
@@ -109,11 +111,11 @@ func loseMajority(p *production) (end func()) {
 	}
 }
 
-// starve lets a node run for 5 % of the time. Signals do what a CPU quota would, and need no control group.
+// starve lets a node run for a tenth of the time. Signals do what a CPU quota would, and need no control group.
 func starve(node int) func(*production) func() {
 	return func(p *production) func() {
 		process := p.nodes[node-1].process
-		return repeat(p.t, 45*time.Millisecond, func(context.Context) {
+		return repeat(p.t, 95*time.Millisecond, func(context.Context) {
 			_ = process.Signal(syscall.SIGSTOP) // The test notices if the node has ended.
 			time.Sleep(855 * time.Millisecond)
 			_ = process.Signal(syscall.SIGCONT)
