@@ -200,7 +200,7 @@ func (a *attempt) decode(in *kgo.Record, out *connect.Record) (keep bool, err er
 func (w *writer) write(records []connect.Record) (done int, err error) {
 	for done < len(records) {
 		var bad *connect.RecordError
-		tries := 0
+		tries, arrived := 0, 0
 		err := w.retry(w.stopping, -1, func() error {
 			tries++
 			if tries > 1 && !w.pauseBetweenRetries() {
@@ -217,6 +217,9 @@ func (w *writer) write(records []connect.Record) (done int, err error) {
 					bad = nil
 					return fmt.Errorf("the connector blamed record %d of %d: %s", accepted, len(records)-done, err.Error())
 				}
+			}
+			if _, retriable := errors.AsType[*connect.RetriableError](err); retriable {
+				arrived = w.noteProgress(records, arrived)
 			}
 			done += accepted
 			w.stats.add(recordsWritten, accepted)

@@ -4,6 +4,8 @@ package task
 
 import (
 	"time"
+
+	"gregor/connect"
 )
 
 const (
@@ -71,6 +73,16 @@ type obstacles struct {
 	call, read, kafka, declared obstacle
 	// ofChild is the stall that the task's child process reports.
 	ofChild Stall
+	// advanced reports that the call which has just failed did a part of its work.
+	advanced bool
+}
+
+// noteDelay follows the failure of a call. The next attempt may be slow and succeed, so its time does not count until it fails.
+func (all *obstacles) noteDelay(delay time.Duration, now time.Time) {
+	all.call.retryAt = now.Add(delay)
+	if all.advanced {
+		all.call, all.advanced = obstacle{}, false
+	}
 }
 
 // noteWait learns from a reason for waiting, which begins at since, or at once if that is zero.
@@ -106,6 +118,24 @@ func (w *waits) change(f func(*obstacles)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f(&w.obstacles)
+}
+
+// noteProgress is called after each retriable failure of a Write, with what it has returned for the one before. A sink
+// that is slow or limited by its target asks for retries too, and is healthy as long as more records arrive.
+func (w *writer) noteProgress(records []connect.Record, before int) (arrived int) {
+	reporter, ok := w.sink.(connect.ProgressReporter)
+	if !ok {
+		return 0
+	}
+
+	durable := reporter.Durable()
+	for i := range records {
+		if records[i].Offset < durable[records[i].Origin] {
+			arrived++
+		}
+	}
+	w.waits.change(func(all *obstacles) { all.advanced = arrived > before })
+	return arrived
 }
 
 // Blocked is called by connect.Blocked.

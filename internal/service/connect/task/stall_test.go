@@ -3,8 +3,10 @@
 package task
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,6 +63,68 @@ func TestWhatStallsATask(t *testing.T) {
 			if got := a.waits.stall(time.Now()); got.Obstacle != c.want || got.Since.IsZero() != (c.want == "") {
 				t.Errorf("%s: stall %+v, want the obstacle %q", c.name, got, c.want)
 			}
+		})
+	}
+}
+
+// partialSink takes some time for each Write, delivers some records, and asks for a retry.
+type partialSink struct {
+	connect.SinkTask
+	took, pause     time.Duration
+	step, delivered int64
+}
+
+func (s *partialSink) Write(context.Context, []connect.Record) error {
+	time.Sleep(s.took)
+	s.delivered += s.step
+	return connect.RetryAfter(errors.New("later"), s.pause)
+}
+
+func (s *partialSink) Durable() map[connect.TopicPartition]int64 {
+	return map[connect.TopicPartition]int64{{}: s.delivered}
+}
+
+func TestSinkThatAdvancesBetweenRetriesIsNotStalled(t *testing.T) {
+	records := make([]connect.Record, 1000)
+	for i := range records {
+		records[i].Offset = int64(i)
+	}
+
+	for _, c := range []struct {
+		name string
+		sink partialSink
+		// want is the second from which the task is stalled; 0 is never.
+		want int
+	}{
+		{"the target limits the rate", partialSink{pause: time.Second, step: 2}, 0},
+		{"the target asks for long pauses", partialSink{pause: time.Minute, step: 2}, 0},
+		{"the target is slow", partialSink{took: time.Minute, pause: time.Millisecond, step: 2}, 0},
+		{"the target refuses", partialSink{pause: time.Second}, 15},
+		{"the target has taken some records, and then refuses", partialSink{pause: time.Second, delivered: 5}, 16},
+		{"the target never responds", partialSink{took: 30 * time.Second, pause: time.Second}, 61},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := (&Runtime{}).newHandle(Spec{}, slog.New(slog.DiscardHandler))
+			settings := &configured{rt: h.rt, config: connect.Config{taskTimeout: "300000"}}
+			a := &attempt{configured: settings, handle: h, stats: &h.stats, log: h.log}
+			a.ctx, a.fail = context.WithCancelCause(t.Context())
+			a.stopping = a.ctx
+			go (&writer{attempt: a, sink: &c.sink}).write(records)
+
+			got := 0
+			for second := 1; second <= 200 && got == 0; second++ {
+				time.Sleep(time.Second)
+				synctest.Wait()
+				if !a.waits.stall(time.Now()).Since.IsZero() {
+					got = second
+				}
+			}
+			if got != c.want {
+				t.Errorf("%s: stalled from second %d, want %d", c.name, got, c.want)
+			}
+
+			a.fail(errStopped)
+			time.Sleep(time.Hour)
 		})
 	}
 }
