@@ -7,6 +7,7 @@ package cluster
 import (
 	"bytes"
 	"net/http"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -31,7 +32,8 @@ func (f fault) checkVerdict(p *production, began time.Time) {
 	}
 
 	for _, line := range []string{doctorLine, checkLine} {
-		cmd := p.command(line)
+		// Doctor fails for any address that it is given and cannot reach, whatever the verdict is. Node 1 always runs.
+		cmd := exec.Command(gregor, slices.Concat(strings.Fields(line), []string{"-b", p.nodes[0].addr()}, p.loginFlags)...)
 		out, err := cmd.CombinedOutput()
 		if want, stated := f.verdict[line]; stated && cmd.ProcessState.ExitCode() != want {
 			p.t.Errorf("gregor %s ends with the error %v, want the status %d:\n%s", line, err, want, out)
