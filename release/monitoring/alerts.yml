@@ -73,11 +73,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} has the fault {{ $labels.kind }}."
           description: "The console and gregor doctor explain it."
+      # A node that lacks CPU time misses scrapes and heartbeats, so its last report counts for a while.
       - alert: GregorNodeDegraded
         expr: |
           max by (job, kind, node) (
             gregor_node_cause_active{kind=~"disk_slow|store_slow|upload_behind"}
-            or gregor_node_cause_active{kind=~"move_stuck|cpu_starved", severity="warning"}
+            or gregor_node_cause_active{kind="move_stuck", severity="warning"}
+            or max_over_time(gregor_node_cause_active{kind="cpu_starved", severity="warning"}[30s])
             or gregor_node_cause_active{kind="broker_down", severity="warning"}
               unless on (job, node) gregor_node_cause_active{kind="disk_hangs"}) > 0
         for: 10s
@@ -105,6 +107,13 @@ groups:
         annotations:
           summary: "The controllers have no majority."
           description: "Start more than half of the controllers, and check the network between them."
+      # A controller that is no broker reports no causes.
+      - alert: GregorFoundingWaits
+        expr: gregor_founding_waits > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has founded the cluster anew, and refuses all requests."
+          description: "Other nodes have the earlier founding. Recover it with gregor cluster repair-metadata, or give it up."
       - alert: GregorProblem
         expr: |
           max by (job, kind) (gregor_cause_active{severity="problem"}) > 0
