@@ -95,5 +95,5 @@ func (r *applicationReset) apply(
 			return err
 		}
 	}
-	return streamsapp.Reset(ctx, kadm.NewClient(cl), a.ID, a.Type == admin.StreamsGroup, offsets, internal)
+	return streamsapp.Reset(ctx, cl, a.ID, a.Type == admin.StreamsGroup, offsets, internal)
 }

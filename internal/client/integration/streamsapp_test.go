@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -88,7 +89,7 @@ func TestResetOfAStreamsGroup(t *testing.T) {
 
 	offsets := map[client.TopicPartition]int64{{Topic: "orders"}: 7}
 	internal := []string{changelog, "app-deleted-changelog"}
-	if err := streamsapp.Reset(ctx, adm, "app", true, offsets, internal); !errors.Is(err, kerr.UnknownMemberID) {
+	if err := streamsapp.Reset(ctx, cl, "app", true, offsets, internal); !errors.Is(err, kerr.UnknownMemberID) {
 		t.Errorf("a reset while the group has a member: error %v, want UNKNOWN_MEMBER_ID", err)
 	}
 	if !hasChangelog() {
@@ -101,23 +102,41 @@ func TestResetOfAStreamsGroup(t *testing.T) {
 		check(err)
 	}
 	protect("true")
-	err = streamsapp.Reset(ctx, adm, "app", true, offsets, internal)
+	err = streamsapp.Reset(ctx, cl, "app", true, offsets, internal)
 	if rewound, _ := adm.FetchOffsets(ctx, "app"); !errors.Is(err, admin.ErrProtected) || len(rewound) > 0 {
 		t.Errorf("a reset with a protected changelog: error %v and offsets %v, want a refusal and none", err, rewound)
 	}
 
 	protect("false")
-	check(streamsapp.Reset(ctx, adm, "app", true, offsets, internal))
+	b.Topic("former-input", 1)
+	check(streamsapp.Rewind(ctx, adm, "app", map[client.TopicPartition]int64{{Topic: "former-input"}: 3}, nil))
+	var sent sentRequests
+	watched, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.WithHooks(&sent))
+	check(err)
+	defer watched.Close()
+	check(streamsapp.Reset(ctx, watched, "app", true, offsets, internal))
+	if sent.deleteGroups.Load() {
+		t.Error("the reset has deleted the group, so a kill would have left it without offsets")
+	}
 	if hasChangelog() {
 		t.Error("the reset has not deleted the changelog")
 	}
 	committed, err := adm.FetchOffsets(ctx, "app")
 	check(err)
-	if got := committed["orders"][0].At; got != 7 {
-		t.Errorf("offset after the reset = %d, want 7", got)
+	if got := committed["orders"][0].At; got != 7 || len(committed) != 1 {
+		t.Errorf("offsets after the reset = %v, want only 7 of orders", committed)
 	}
 	g, err = streamsapp.Describe(ctx, cl, "app", false)
 	if !errors.Is(err, kerr.GroupIDNotFound) || len(g.Topology.Subtopologies) > 0 {
 		t.Errorf("after the reset: topology %v and error %v, want an empty one and GROUP_ID_NOT_FOUND", g.Topology, err)
+	}
+}
+
+// sentRequests is a hook that notes whether a client has sent DeleteGroups.
+type sentRequests struct{ deleteGroups atomic.Bool }
+
+func (s *sentRequests) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) == kmsg.DeleteGroups {
+		s.deleteGroups.Store(true)
 	}
 }

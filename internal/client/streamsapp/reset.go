@@ -7,9 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -25,8 +28,9 @@ func Deletable(id string, declared, input []string) []string {
 
 // Reset is Rewind, after which an application may also start with another topology.
 func Reset(
-	ctx context.Context, adm *kadm.Client, id string, streamsGroup bool, offsets map[client.TopicPartition]int64, internal []string,
+	ctx context.Context, cl *kgo.Client, id string, streamsGroup bool, offsets map[client.TopicPartition]int64, internal []string,
 ) error {
+	adm := kadm.NewClient(cl)
 	incomplete := func(err error) error {
 		return fmt.Errorf("the reset is incomplete; repeat it before %s starts: %w", id, err)
 	}
@@ -39,10 +43,22 @@ func Reset(
 		return nil
 	}
 
-	// Only deleting the group removes its topology. That also deletes the offsets, which are therefore committed again.
-	// A second run would not find the application between these requests, so an interruption does not stop there.
+	// A second run would not find the application between the following requests, so an interruption does not stop there.
 	ctx, cancel := client.Uninterrupted(ctx)
 	defer cancel()
+	if len(offsets) > 0 {
+		if err := deleteOtherOffsets(ctx, adm, id, offsets); err != nil {
+			return incomplete(err)
+		}
+		switch err := replaceWithClassicGroup(ctx, cl, id); {
+		case err == nil:
+			return nil
+		case !errors.Is(err, kerr.InconsistentGroupProtocol) && !errors.Is(err, kerr.InvalidSessionTimeout):
+			return incomplete(err)
+		}
+	}
+
+	// Otherwise only deleting the group removes its topology. That also deletes the offsets, which are therefore committed again.
 	deleted, err := adm.DeleteGroup(ctx, id)
 	if err != nil {
 		return incomplete(err)
@@ -53,6 +69,57 @@ func Reset(
 	if err := Rewind(ctx, adm, id, offsets, nil); err != nil {
 		return fmt.Errorf("%s is reset but has no offsets; set them with `gregor group seek`: %w", id, err)
 	}
+	return nil
+}
+
+// deleteOtherOffsets deletes the offsets of partitions that are no input, at which another topology would otherwise continue.
+func deleteOtherOffsets(ctx context.Context, adm *kadm.Client, id string, input map[client.TopicPartition]int64) error {
+	committed, err := adm.FetchOffsets(ctx, id)
+	if err != nil {
+		return err
+	}
+	others := kadm.TopicsSet{}
+	committed.Each(func(o kadm.OffsetResponse) {
+		if _, isInput := input[client.TopicPartition{Topic: o.Topic, Partition: o.Partition}]; !isInput {
+			others.Add(o.Topic, o.Partition)
+		}
+	})
+	if len(others) == 0 {
+		return nil
+	}
+
+	deleted, err := adm.DeleteOffsets(ctx, id, others)
+	deleted.EachError(func(topic string, _ int32, cause error) {
+		if !errors.Is(cause, kerr.UnknownTopicOrPartition) {
+			err = fmt.Errorf("deleting the offsets of %s: %w", topic, cause)
+		}
+	})
+	return err
+}
+
+// pendingSession is how long a group remembers the member id of replaceWithClassicGroup, if the process is killed.
+const pendingSession = 10 * time.Second
+
+// replaceWithClassicGroup removes the topology of an empty streams group in one step that keeps its offsets: the first request
+// of a classic member replaces the group. That request only gets a member id, which is then given back.
+func replaceWithClassicGroup(ctx context.Context, cl *kgo.Client, id string) error {
+	join := kmsg.NewPtrJoinGroupRequest()
+	join.Group, join.ProtocolType = id, "consumer"
+	join.SessionTimeoutMillis = int32(pendingSession.Milliseconds())
+	join.RebalanceTimeoutMillis = join.SessionTimeoutMillis
+	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "stream"}}
+	joined, err := join.RequestWith(ctx, cl)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(joined.ErrorCode); err != nil && !errors.Is(err, kerr.MemberIDRequired) {
+		return err
+	}
+
+	leave := kmsg.NewPtrLeaveGroupRequest()
+	leave.Group, leave.MemberID = id, joined.MemberID
+	leave.Members = []kmsg.LeaveGroupRequestMember{{MemberID: joined.MemberID}}
+	_, _ = leave.RequestWith(ctx, cl) // Otherwise the id expires.
 	return nil
 }
 

@@ -67,7 +67,7 @@ func resetApplication(c *route.Call, in struct{ Group, To string }) (*route.Plan
 		Confirm: g.ID,
 		Done:    "Reset " + g.ID + ".",
 		Apply: func() error {
-			if err := streamsapp.Reset(c.Ctx, c.Admin(), g.ID, true, target, internal); err != nil {
+			if err := streamsapp.Reset(c.Ctx, c.Client(), g.ID, true, target, internal); err != nil {
 				// Explain alone may drop the text that says how far the reset got.
 				return route.Fail(c.Explain(err).Status, "Failed: %v", err)
 			}
