@@ -4,6 +4,7 @@ package balance
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -25,6 +26,24 @@ func IsTemporary(list string) bool {
 	return slices.ContainsFunc(strings.Split(list, ","), func(entry string) bool { return strings.TrimSpace(entry) == TemporaryMark })
 }
 
+// TemporaryRate returns the value of a rate that ends with the temporary throttles. Its sign tells it from a rate that an
+// operator has set. Brokers store the sign, but do not describe it.
+func TemporaryRate(rate int64) string { return "+" + strconv.FormatInt(rate, 10) }
+
+// IsTemporaryRate tells whether a stored value is a TemporaryRate.
+func IsTemporaryRate(value string) bool { return strings.HasPrefix(value, "+") }
+
+// ListedBrokers returns the brokers that a list of throttled replicas names.
+func ListedBrokers(list string) (ids []int32) {
+	for entry := range strings.SplitSeq(list, ",") {
+		_, broker, _ := strings.Cut(strings.TrimSpace(entry), ":")
+		if id, err := strconv.ParseInt(broker, 10, 32); err == nil && !IsTemporary(entry) {
+			ids = append(ids, int32(id))
+		}
+	}
+	return ids
+}
+
 // Throttle describes a topic that lists throttled replicas.
 type Throttle struct {
 	Topic     string
@@ -33,13 +52,13 @@ type Throttle struct {
 	InUse bool
 }
 
-// FinishedThrottles returns the topics whose throttles are to be removed, and whether the rates of all brokers go with them.
-// The rates stay while a throttle is in use: whoever ends that one removes them.
+// FinishedThrottles returns the topics whose throttles are to be removed, and whether temporary rates may go too.
+// The rates stay while any other throttle does. That includes an operator's, whose rate a temporary one may have replaced.
 func FinishedThrottles(all []Throttle) (topics []string, withRates bool) {
 	for _, t := range all {
 		if t.Temporary && !t.InUse {
 			topics = append(topics, t.Topic)
 		}
 	}
-	return topics, len(topics) > 0 && !slices.ContainsFunc(all, func(t Throttle) bool { return t.InUse })
+	return topics, len(topics) == len(all)
 }

@@ -66,6 +66,15 @@ func TestMovesAroundALostBroker(t *testing.T) {
 	awaitThrottles(ctx, t, cl, 6)
 	assert.NoError(t, reassign.Execute(ctx, cl, nil, 1, 0, func(int) {}))
 	awaitThrottles(ctx, t, cl, 0)
+
+	// An operator's rate of a broker that takes no part stays.
+	rate := []kadm.AlterConfig{{Name: "leader.replication.throttled.rate", Value: new("5")}}
+	assert.Must(kadm.NewClient(cl).AlterBrokerConfigs(ctx, rate, 2))
+	alone := map[client.TopicPartition]reassign.Move{{Topic: "orders"}: {Sources: []int32{1}}}
+	assert.NoError(t, reassign.SetTemporaryThrottle(ctx, cl.Request, alone, 1))
+	awaitThrottles(ctx, t, cl, 5)
+	assert.NoError(t, reassign.Execute(ctx, cl, nil, 1, 0, func(int) {}))
+	awaitThrottles(ctx, t, cl, 1)
 }
 
 // awaitThrottles counts the settings of the topic orders, and of brokers 1 and 2.

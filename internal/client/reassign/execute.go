@@ -50,6 +50,8 @@ type Runner struct {
 	told string
 	// throttled has the topics whose throttles were set, which a broker may not show yet.
 	throttled []string
+	// rated has the brokers whose rates were set.
+	rated []int32
 }
 
 // Execute runs moves with a new Runner.

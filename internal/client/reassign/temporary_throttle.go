@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,7 +29,7 @@ func SetTemporaryThrottle(ctx context.Context, send client.Send, moves map[clien
 	if err := setThrottledReplicas(ctx, send, moves, true); err != nil {
 		return err
 	}
-	return setRates(ctx, send, moves, brokers.up, rate)
+	return setRates(ctx, send, moves, brokers.up, balance.TemporaryRate(rate))
 }
 
 // throttleBatch keeps other moves of the batch's topics throttled.
@@ -41,7 +42,9 @@ func (r *Runner) throttleBatch(ctx context.Context, to, from map[client.TopicPar
 	topics := client.TopicsOf(client.SortedPartitions(to))
 	maps.DeleteFunc(underWay, func(p client.TopicPartition, _ Ongoing) bool { return !slices.Contains(topics, p.Topic) })
 	r.throttled = append(r.throttled, topics...)
-	return SetTemporaryThrottle(ctx, r.Client.Request, ProposedMoves(underWay, to, from), r.Rate)
+	moves := ProposedMoves(underWay, to, from)
+	r.rated = append(r.rated, BrokersOf(moves)...)
+	return SetTemporaryThrottle(ctx, r.Client.Request, moves, r.Rate)
 }
 
 // changeTemporaryRate leaves the rates alone unless a move has a temporary throttle.
@@ -57,7 +60,7 @@ func (r *Runner) changeTemporaryRate(ctx context.Context, moving map[client.Topi
 
 	moves := ProposedMoves(moving, nil, nil)
 	maps.DeleteFunc(moves, func(p client.TopicPartition, _ Move) bool { return !balance.IsTemporary(lists[p.Topic]) })
-	return setRates(ctx, r.Client.Request, moves, brokers.up, cmp.Or(r.Rate, math.MaxInt64))
+	return setRates(ctx, r.Client.Request, moves, brokers.up, balance.TemporaryRate(cmp.Or(r.Rate, math.MaxInt64)))
 }
 
 // removeFinishedThrottles removes the temporary throttles of all topics without moves.
@@ -83,10 +86,17 @@ func (r *Runner) removeFinishedThrottles(ctx context.Context) error {
 	}
 	topics, withRates := balance.FinishedThrottles(all)
 
-	if withRates {
+	if withRates && len(topics) > 0 {
+		// The rate of a broker that took part in no move is an operator's.
+		rated := slices.Clone(r.rated)
+		for _, topic := range topics {
+			rated = append(rated, balance.ListedBrokers(lists[topic])...)
+		}
 		var rates []setting
 		for _, b := range s.brokers.up {
-			rates = append(rates, brokerSetting(b, leaderRate, nil), brokerSetting(b, followerRate, nil))
+			if slices.Contains(rated, b) {
+				rates = append(rates, brokerSetting(b, leaderRate, nil), brokerSetting(b, followerRate, nil))
+			}
 		}
 		if err := change(ctx, send, rates); err != nil {
 			return err
@@ -99,7 +109,7 @@ func (r *Runner) removeFinishedThrottles(ctx context.Context) error {
 	return Unthrottle(ctx, send, nil, topics)
 }
 
-// readThrottles returns the lists of throttled followers by topic. It lacks the topics whose settings the user may not read.
+// readThrottles returns both lists of throttled replicas as one, by topic. It lacks the topics whose settings the user may not read.
 func readThrottles(ctx context.Context, send client.Send, topics []string) (map[string]string, error) {
 	lists := map[string]string{}
 	if len(topics) == 0 {
@@ -108,7 +118,7 @@ func readThrottles(ctx context.Context, send client.Send, topics []string) (map[
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for _, topic := range topics {
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{followerReplicas},
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{leaderReplicas, followerReplicas},
 		})
 	}
 
@@ -118,8 +128,8 @@ func readThrottles(ctx context.Context, send client.Send, topics []string) (map[
 	}
 	for _, resource := range raw.(*kmsg.DescribeConfigsResponse).Resources {
 		for _, c := range resource.Configs {
-			if c.Name == followerReplicas && c.Value != nil {
-				lists[resource.ResourceName] = *c.Value
+			if (c.Name == leaderReplicas || c.Name == followerReplicas) && c.Value != nil {
+				lists[resource.ResourceName] = strings.Trim(lists[resource.ResourceName]+","+*c.Value, ",")
 			}
 		}
 	}

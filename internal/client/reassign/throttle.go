@@ -73,7 +73,7 @@ func SetThrottle(ctx context.Context, send client.Send, moves map[client.TopicPa
 	if err := setThrottledReplicas(ctx, send, moves, false); err != nil {
 		return err
 	}
-	return setRates(ctx, send, moves, without(BrokersOf(moves), absent), rate)
+	return setRates(ctx, send, moves, without(BrokersOf(moves), absent), strconv.FormatInt(rate, 10))
 }
 
 // BrokersOf returns the brokers that take part in moves, in order.
@@ -101,9 +101,8 @@ func setThrottledReplicas(ctx context.Context, send client.Send, moves map[clien
 }
 
 // setRates sets the rates of those brokers of the moves that are up. A broker's setting is sent to that broker.
-func setRates(ctx context.Context, send client.Send, moves map[client.TopicPartition]Move, up []int32, rate int64) error {
+func setRates(ctx context.Context, send client.Send, moves map[client.TopicPartition]Move, up []int32, value string) error {
 	var ops []setting
-	value := strconv.FormatInt(rate, 10)
 	for _, b := range BrokersOf(moves) {
 		if slices.Contains(up, b) {
 			ops = append(ops, brokerSetting(b, leaderRate, &value), brokerSetting(b, followerRate, &value))

@@ -30,7 +30,8 @@ func (e *ThrottleExpiry) Due(img *meta.Image, now time.Time) (removals []meta.Co
 	idle := map[string]idleThrottle{}
 	for topic, settings := range img.ConfigsOf(meta.TopicResource) {
 		list, _ := settings.Get(balance.FollowerReplicas)
-		if list == "" || img.Topic(topic) == nil {
+		leaders, _ := settings.Get(balance.LeaderReplicas)
+		if (list == "" && leaders == "") || img.Topic(topic) == nil {
 			continue
 		}
 
@@ -50,12 +51,22 @@ func (e *ThrottleExpiry) Due(img *meta.Image, now time.Time) (removals []meta.Co
 	topics, withRates := balance.FinishedThrottles(all)
 	if withRates {
 		for b := range img.Brokers() {
-			removals = append(removals, unset(img, brokerResource(b.ID), balance.LeaderRate, balance.FollowerRate)...)
+			removals = append(removals, unsetTemporaryRates(img, brokerResource(b.ID))...)
 		}
 	}
 	for _, name := range topics {
 		topic := meta.Resource{Type: meta.TopicResource, Name: name}
 		removals = append(removals, unset(img, topic, balance.LeaderReplicas, balance.FollowerReplicas)...)
+	}
+	return removals
+}
+
+// unsetTemporaryRates leaves the rates that an operator has set.
+func unsetTemporaryRates(img *meta.Image, broker meta.Resource) (removals []meta.ConfigRecord) {
+	for _, key := range []string{balance.LeaderRate, balance.FollowerRate} {
+		if value, _ := img.Settings(broker.Type, broker.Name).Get(key); balance.IsTemporaryRate(value) {
+			removals = append(removals, meta.ConfigRecord{Resource: broker, Key: key})
+		}
 	}
 	return removals
 }
