@@ -15,6 +15,7 @@ import (
 )
 
 func accessProcedures() []procedure {
+	const prune = "gregor apply -f shop/ --prune --prefix shop."
 	return []procedure{
 		{
 			name: "UsersAndRights",
@@ -55,6 +56,21 @@ func accessProcedures() []procedure {
 				// This is what a run leaves that is killed after its first change.
 				halfway(func(r *rehearsal) { r.must("gregor topic create first -p 1") }), crashOf(1),
 				typed("gregor apply -f cluster.yaml"), typed("--check").repeated(),
+			},
+		},
+		{
+			name: "ApplyWithPruning", sections: []string{"apply.md#Delete what the files leave out"},
+			prepare: func(r *rehearsal) { r.write("shop/topics.yaml", "topics: [{name: shop.declared, partitions: 1}]") },
+			steps: []step{
+				checked("gregor topic create shop.first shop.second -p 1", ""),
+				checked("gregor topic create shop.guarded -p 1 -c gregor.protected=true", ""),
+				typed("--dry-run").printing("shop.second").repeated(),
+				// There is no terminal on which to answer.
+				typed(prune).failing().printing("--yes"), acted(func(r *rehearsal) { r.replace(prune, prune+" --yes") }),
+				// This is what a run leaves that is killed after its first deletion.
+				halfway(func(r *rehearsal) { r.must("gregor topic delete shop.first") }), crashOf(1),
+				typed(prune),
+				checked(`[ "$(gregor topic list | grep -o '^shop\.[a-z]*' | xargs)" = "shop.declared shop.guarded" ]`, ""),
 			},
 		},
 		{
