@@ -54,6 +54,7 @@ import (
 type LogDirs struct {
 	Partitions Finder
 	Hosted     HostedDirs
+	Images     Images
 	Cordoned   func(*storage.Dir) bool // nil: none is cordoned
 	// Activity returns a page of the broker's report for the console; may be nil.
 	Activity func(context.Context, activity.Request, *acl.Rights) ([]byte, error)

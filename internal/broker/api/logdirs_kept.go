@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/broker/access/audit"
 	"gregor/internal/broker/meta"
+	"gregor/internal/config"
 	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/protocol/keptapi"
 	"gregor/internal/security/acl"
@@ -26,7 +27,7 @@ func (l *LogDirs) addKept(c *Call, asked, answer *kmsg.Tags) error {
 	return brokercall.KeptLogs.Serve(asked, answer, func(req keptapi.Request) (keptapi.Response, error) {
 		mayAlter := c.rights.Quiet().May(acl.Cluster, acl.Alter, acl.ClusterName)
 		if len(req.Discard) > 0 {
-			if err := l.discardKept(c, req.Discard, mayAlter); err != nil {
+			if err := l.discardKept(c, req, mayAlter); err != nil {
 				return keptapi.Response{Error: err.Error()}, nil
 			}
 		}
@@ -41,7 +42,7 @@ func (l *LogDirs) addKept(c *Call, asked, answer *kmsg.Tags) error {
 	})
 }
 
-func (l *LogDirs) discardKept(c *Call, ids []string, mayAlter bool) error {
+func (l *LogDirs) discardKept(c *Call, req keptapi.Request, mayAlter bool) error {
 	record := func(outcome audit.Outcome, detail string) {
 		if l.Tier.Audit != nil {
 			l.Tier.Audit.Record(c.auditClient(), audit.Action{
@@ -55,11 +56,19 @@ func (l *LogDirs) discardKept(c *Call, ids []string, mayAlter bool) error {
 		return fmt.Errorf("%s needs the permission Alter on the cluster", c.Principal())
 	}
 
-	slices.Sort(ids)
-	for _, log := range l.Hosted.KeptLogs() {
-		if _, asked := slices.BinarySearch(ids, log.ID); !asked {
-			continue
+	slices.Sort(req.Discard)
+	logs := slices.DeleteFunc(l.Hosted.KeptLogs(), func(log keptapi.Log) bool {
+		_, asked := slices.BinarySearch(req.Discard, log.ID)
+		return !asked
+	})
+	for _, log := range logs {
+		if !req.Protected && isKeptLogProtected(l.Images.Image(), log) {
+			record(audit.Failed, log.Topic+" is or was protected")
+			return fmt.Errorf("%s is or was protected: add --protected to discard its logs all the same", log.Topic)
 		}
+	}
+
+	for _, log := range logs {
 		id, _ := meta.ParseUUID(log.ID) // This broker has formatted it.
 		detail := fmt.Sprintf("%s-%d of topic id %s, offsets %d to %d", log.Topic, log.Partition, log.TopicID, log.Start, log.End)
 		if err := l.Hosted.DiscardKept(id); err != nil {
@@ -69,4 +78,19 @@ func (l *LogDirs) discardKept(c *Call, ids []string, mayAlter bool) error {
 		record(audit.Succeeded, detail)
 	}
 	return nil
+}
+
+// isKeptLogProtected tells whether the topic of a log was protected when the log was kept, or is now.
+func isKeptLogProtected(img *meta.Image, log keptapi.Log) bool {
+	if log.Former != nil && config.IsProtected(log.Former.Settings[config.TopicProtected]) {
+		return true
+	}
+
+	id, _ := meta.ParseUUID(log.TopicID) // This broker has formatted it.
+	topic := img.TopicByID(id)
+	if topic == nil {
+		return false
+	}
+	value, _ := img.Settings(meta.TopicResource, topic.Name).Get(config.TopicProtected)
+	return config.IsProtected(value)
 }

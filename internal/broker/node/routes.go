@@ -70,7 +70,7 @@ func (n *Node) buildAPI() error {
 		(&api.LogDirs{
 			Partitions: here, Hosted: n.replicas.table, Cordoned: n.dirs.IsCordoned, Activity: n.reporter.Activity,
 			Details: n.reporter.Details, Tier: api.TierService{Serve: n.tier.serve, Audit: n.audit.Log()},
-			Links: &api.Links{Do: n.replicas.links.Do, Audit: n.audit.Log()},
+			Links: &api.Links{Do: n.replicas.links.Do, Audit: n.audit.Log()}, Images: n.health.served,
 		}).Routes(),
 		(&api.Elections{Controller: controller, Resign: n.quorum.resign}).Routes(),
 		(&api.Metadata{

@@ -152,7 +152,7 @@ func newKeptDiscard(c *command.Connection) *cobra.Command {
 
 				if !execute {
 					fmt.Fprintln(c.Env.Err, "nothing is changed without --execute")
-				} else if err := discardKept(ctx, cl, view.Logs); err != nil {
+				} else if err := discardKept(ctx, cl, view.Logs, evenProtected); err != nil {
 					return err
 				}
 				if err := printKept(c, view); err != nil {
@@ -163,14 +163,14 @@ func newKeptDiscard(c *command.Connection) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&execute, "execute", false, "delete the logs")
-	cmd.Flags().BoolVar(&evenProtected, "protected", false, "also discard the logs of a topic that had gregor.protected")
+	cmd.Flags().BoolVar(&evenProtected, "protected", false, "also discard the logs of a topic that has or had gregor.protected")
 	return cmd
 }
 
 // discardsPerRequest keeps a request within the brokers' limit.
 const discardsPerRequest = 10_000
 
-func discardKept(ctx context.Context, cl *kgo.Client, logs []keptapi.Log) error {
+func discardKept(ctx context.Context, cl *kgo.Client, logs []keptapi.Log, evenProtected bool) error {
 	byBroker := map[int32][]string{}
 	for _, l := range logs {
 		byBroker[l.Broker] = append(byBroker[l.Broker], l.ID)
@@ -178,7 +178,7 @@ func discardKept(ctx context.Context, cl *kgo.Client, logs []keptapi.Log) error 
 
 	for _, broker := range slices.Sorted(maps.Keys(byBroker)) {
 		for ids := range slices.Chunk(byBroker[broker], discardsPerRequest) {
-			resp, err := brokercall.KeptLogs.Do(ctx, cl.Broker(int(broker)), keptapi.Request{Discard: ids})
+			resp, err := brokercall.KeptLogs.Do(ctx, cl.Broker(int(broker)), keptapi.Request{Discard: ids, Protected: evenProtected})
 			if err != nil {
 				return fmt.Errorf("broker %d: %w", broker, err)
 			}

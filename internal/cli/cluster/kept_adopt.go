@@ -18,7 +18,6 @@ import (
 
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
-	"gregor/internal/client/admin"
 	"gregor/internal/config"
 	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/keptapi"
@@ -137,9 +136,6 @@ func (a *keptAdopt) compareWithCluster(ctx context.Context, adm *kadm.Client, re
 		return nil
 	}
 
-	if err := admin.CheckUnprotected(ctx, adm, req.Name); err != nil && a.replace {
-		return err
-	}
 	ends, err := adm.ListEndOffsets(ctx, req.Name)
 	if err != nil && !a.replace {
 		return err

@@ -61,6 +61,8 @@ func Newest(logs []Log) (newest *Former) {
 // Request asks a broker for its kept logs, after it has deleted those with the ids in Discard.
 type Request struct {
 	Discard []string `json:"discard,omitempty"`
+	// Protected also discards the logs of a topic that is or was protected.
+	Protected bool `json:"protected,omitempty"`
 }
 
 // Response has the logs that the broker keeps, unless there is an error.

@@ -152,6 +152,11 @@ func (a *adoption) adoptPartition(index int32) (bool, error) {
 	case present != nil && !slices.Contains(a.req.Replace, index):
 		return false, nil
 	}
+	if present != nil {
+		if err := checkUnprotected(a.img, t.Name, "kept logs cannot replace its partitions"); err != nil {
+			return false, err
+		}
+	}
 	if err := a.checkHolders(index, logs); err != nil {
 		return false, err
 	}
