@@ -65,6 +65,9 @@ type Broker struct {
 	ClientQuotas   QuotaWindow // of produced and fetched bytes, request time and new connections
 	MutationQuotas QuotaWindow // of created and deleted partitions
 
+	// RetentionHeld is HoldRetention.
+	RetentionHeld bool
+
 	// ValidateAll: inflate and check every compressed batch, not only those
 	// of compacted topics (gregor.validate.records=all).
 	ValidateAll         bool
@@ -327,6 +330,7 @@ func (s *Settings) view() (*Broker, error) {
 		Slack: s.int("gregor.balance.slack.percent"), BytesPerSecond: s.long("gregor.balance.bytes.per.second"),
 	}
 	b.Link = s.link()
+	b.RetentionHeld = s.flag(HoldRetention)
 	b.ValidateAll = s.text("gregor.validate.records") == "all"
 	b.SlowDisk = s.ms("gregor.disk.slow.ms")
 	b.ScrubBytesPerSecond = s.long("gregor.scrub.bytes.per.second")

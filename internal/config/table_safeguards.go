@@ -14,11 +14,14 @@ const TopicProtected = "gregor.protected"
 // AbandonFounding is the broker property by which an operator gives up an earlier founding of the cluster.
 const AbandonFounding = "gregor.founding.abandon"
 
+// HoldRetention is the broker property that stops the removal of records until an operator has checked the settings.
+const HoldRetention = "gregor.retention.hold"
+
 // protectedRows are shown only when they are set, because Kafka lacks them.
 var protectedRows = []Property{
 	{
 		Name: TopicProtected, Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Internal: true,
-		Doc: "Refuse with POLICY_VIOLATION to delete the topic, to delete its records, and to shorten its retention.",
+		Doc: "Refuse with POLICY_VIOLATION to delete the topic, to delete its records, and to shorten its retention. The brokers' defaults of `retention.ms` and `retention.bytes` do not apply to it.",
 	},
 }
 
@@ -26,6 +29,10 @@ var foundingRows = []Property{
 	{
 		Name: AbandonFounding, Type: Long, Default: "0", Importance: Low, Valid: atLeast(0),
 		Doc: "The number of an earlier founding of this cluster whose metadata are given up, from the message of a node that waits. A node of that founding joins the present one, and keeps its logs for `gregor cluster kept adopt`. 0: none.",
+	},
+	{
+		Name: HoldRetention, Type: Boolean, Default: "false", Importance: Low, Mode: ClusterWide,
+		Doc: "Remove no records by retention or compaction, except from internal topics, and let no backup point expire. A repair of the metadata sets it, because it may have undone a longer retention.",
 	},
 }
 
@@ -37,6 +44,18 @@ func IsProtected(value string) bool { return strings.EqualFold(strings.TrimSpace
 
 // RetentionKeys are the topic properties that decide how long its records are kept.
 var RetentionKeys = []string{"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"}
+
+// IsRetentionLimit tells whether a topic property limits the age or size of its records. A protected topic inherits no such
+// limit, because a broker's properties file can change without the controller's consent.
+func IsRetentionLimit(key string) bool { return key == "retention.ms" || key == "retention.bytes" }
+
+// inheritsNoLimit tells whether a property of a topic with these settings is NoLimit unless the topic sets it.
+func inheritsNoLimit(key string, overrides map[string]string) bool {
+	return IsRetentionLimit(key) && IsProtected(overrides[TopicProtected])
+}
+
+// NoLimit is the value of a limit of retention that keeps all records.
+const NoLimit = "-1"
 
 // KeepsLess tells whether a topic may lose records sooner if one of RetentionKeys changes between these values.
 func KeepsLess(key, from, to string) bool {

@@ -2,29 +2,32 @@
 
 package config
 
-import "testing"
+import (
+	"math"
+	"testing"
+)
 
-func TestKeepsLess(t *testing.T) {
+func TestABrokersFileRemovesNoRecordsOfAProtectedTopic(t *testing.T) {
 	t.Parallel()
+	s := mustLoad(t, "log.retention.hours=1\nlog.retention.bytes=5\nlog.cleanup.policy=compact,delete", Options{})
 	for _, c := range []struct {
-		key, from, to string
-		want          bool
+		own       map[string]string
+		want      [3]int64 // retention.ms, retention.bytes, min.compaction.lag.ms
+		described string   // retention.ms
 	}{
-		{"retention.ms", "1000", "999", true},
-		{"retention.ms", "1000", " 1000", false},
-		{"retention.ms", "1000", "1001", false},
-		{"retention.ms", "-1", "9223372036854775807", true},
-		{"retention.ms", "1000", "-1", false},
-		{"retention.bytes", "-1", "0", true},
-		{"retention.bytes", "-1", "-2", false},
-		{"retention.bytes", "", "5", true},
-		{"cleanup.policy", "compact", "delete", true},
-		{"cleanup.policy", "delete", "compact, delete", true},
-		{"cleanup.policy", "delete,compact", "compact", false},
-		{"cleanup.policy", "delete", "", false},
+		{nil, [3]int64{3_600_000, 5, 0}, "3600000"},
+		{map[string]string{TopicProtected: "false"}, [3]int64{3_600_000, 5, 0}, "3600000"},
+		{map[string]string{TopicProtected: "true"}, [3]int64{-1, -1, math.MaxInt64}, "-1"},
+		{map[string]string{TopicProtected: "true", "retention.ms": "7", "cleanup.policy": "compact"}, [3]int64{7, -1, 0}, "7"},
 	} {
-		if got := KeepsLess(c.key, c.from, c.to); got != c.want {
-			t.Errorf("%s from %q to %q keeps less: %t, want %t", c.key, c.from, c.to, got, c.want)
+		topic := s.Broker().Topic("t", c.own)
+		if got := [3]int64{topic.RetentionMs, topic.RetentionBytes, topic.MinCompactionLagMs}; got != c.want {
+			t.Errorf("%v: limits %v, want %v", c.own, got, c.want)
+		}
+		for _, d := range s.DescribeTopic(c.own) {
+			if d.Name == "retention.ms" && d.Value != c.described {
+				t.Errorf("%v: retention.ms is described as %s, want %s", c.own, d.Value, c.described)
+			}
 		}
 	}
 }

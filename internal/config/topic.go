@@ -139,6 +139,9 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 		if !ok {
 			return nil
 		}
+		if inheritsNoLimit(name, overrides) {
+			raw = NoLimit
+		}
 		v, err := p.parse(raw)
 		if err != nil {
 			v, _ = p.parse(p.Default)
@@ -203,6 +206,9 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 	if t.Remote.Tiered {
 		// Differs from Kafka, which ends tiering silently if the brokers' default becomes compact.
 		t.Compact = false
+	}
+	if _, ownPolicy := overrides["cleanup.policy"]; t.Protected && t.Compact && !ownPolicy {
+		t.MinCompactionLagMs = math.MaxInt64 // The default of a broker's file must not begin to compact a protected topic.
 	}
 	if len(overrides) > 0 {
 		t.SchemaChecks = SchemaChecks{readSchemaCheck("key", text, flag), readSchemaCheck("value", text, flag)}
@@ -323,6 +329,11 @@ func (s *Settings) describeResource(t *Table, defaults, overrides map[string]str
 			continue
 		}
 		d := Described{Name: p.Name, Type: p.Type, Doc: p.Doc, Source: SourceDefault}
+		if !given && own == SourceTopic && inheritsNoLimit(p.Name, overrides) {
+			d.Value = NoLimit
+			out = append(out, d)
+			continue
+		}
 		if given {
 			d.Value = p.Canonical(raw)
 			d.Synonyms = append(d.Synonyms, DescribedSynonym{Name: p.Name, Value: d.Value, Source: own})

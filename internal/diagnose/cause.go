@@ -67,6 +67,7 @@ const (
 	FoundingWaits   Kind = "founding_waits"
 	FoundingDiffers Kind = "founding_differs"
 	LogsKept        Kind = "logs_kept"
+	RetentionHeld   Kind = "retention_held"
 
 	LinkStopped       Kind = "link_stopped"
 	LinkSourceWritten Kind = "link_source_written"
@@ -81,7 +82,8 @@ var Kinds = []Kind{
 	MemoryFull, CPUStarved, DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
-	LogsKept, Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
+	RetentionHeld, LogsKept,
+	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }

@@ -10,11 +10,14 @@ import (
 
 // metadataLossCauses returns what the brokers hold back after a loss of metadata. Each is one cause for the whole cluster.
 func metadataLossCauses(brokers []Broker) (causes []Cause) {
-	var keeping, others []int32
+	var holding, keeping, others []int32
 	var logs, earlier int64
 	for _, b := range brokers {
 		if b.KeptLogs > 0 {
 			keeping = append(keeping, b.ID)
+		}
+		if b.RetentionHeld {
+			holding = append(holding, b.ID)
 		}
 		logs += b.KeptLogs
 		earlier = max(earlier, b.EarlierFounding)
@@ -33,6 +36,13 @@ func metadataLossCauses(brokers []Broker) (causes []Cause) {
 		causes = append(causes, Cause{
 			Kind: FoundingDiffers, Severity: Problem, Title: "Nodes belong to another founding of the cluster", Command: "gregor " + compare,
 			Detail: Say("Nodes {} have the same cluster id and another history, so nothing is exchanged with them. Controllers may have lost their metadata.", fmt.Sprint(others)),
+		})
+	}
+	if len(holding) > 0 {
+		causes = append(causes, Cause{
+			Kind: RetentionHeld, Severity: Warning, Nodes: holding, Title: "Retention and compaction are held",
+			Detail:  Say("The disks fill meanwhile. A repair of the metadata holds them, because it may have undone a longer retention. Check the settings of topics and brokers before you end the hold."),
+			Command: Command("config set brokers --unset gregor.retention.hold"),
 		})
 	}
 	if logs > 0 {

@@ -15,6 +15,7 @@ import (
 const (
 	rebuildSection = "metadata-loss.md#Most controllers are lost"
 	adoptSection   = "kept-logs.md#Taking kept logs back"
+	resumeSection  = "metadata-loss.md#Resume retention"
 	deleteOrders   = "gregor kafka-topics --bootstrap-server node1:9092 --delete --topic orders"
 )
 
@@ -28,7 +29,7 @@ func metadataProcedures() []procedure {
 			},
 		},
 		{
-			name: "RepairSingleNode", sections: []string{"metadata-loss.md#A single node"}, prepare: asSingleNode,
+			name: "RepairSingleNode", sections: []string{"metadata-loss.md#A single node", resumeSection}, prepare: asSingleNode,
 			steps: []step{
 				acted(func(r *rehearsal) {
 					r.ledger.pause()
@@ -41,18 +42,20 @@ func metadataProcedures() []procedure {
 				typed("repair-metadata"), typed(startServer), halfway(killStartingNode),
 				// The users were in the log.
 				acted(func(r *rehearsal) { r.site.start() }),
+				checked("gregor config show brokers", "gregor.retention.hold"), typed("--unset gregor.retention.hold"),
 			},
 		},
 		{
-			name: "RebuildFromStaleController", sections: []string{rebuildSection, adoptSection, "kept-logs.md#Discard kept logs"},
-			stopped: true, required: true,
+			name:     "RebuildFromStaleController",
+			sections: []string{rebuildSection, resumeSection, adoptSection, "kept-logs.md#Discard kept logs"},
+			stopped:  true, required: true,
 			steps: []step{
 				acted(loseMajorityOfNewerLogs), onNode(4), typed("--dry-run").printing("topics 2"), onNode(1),
 				typed("--dry-run").printing("topics 0"),
 				typed("--only-controller").printing("unknown"), acted(bootHost), halfway(killStartingNode),
 				onNode(2), typed(".old"), acted(bootHost), onNode(3), typed(".old"), acted(bootHost), acted(restoreVoters),
 				typed("kept list").printing("old-orders").repeated(), typed("adopt orders").repeated(), crashOf(4),
-				typed("retention.ms=7d"),
+				typed("retention.ms=7d"), typed("--unset gregor.retention.hold"),
 				typed("discard old-orders").repeated(), checked("gregor cluster kept list > kept.txt && ! grep orders kept.txt", ""),
 			},
 		},

@@ -317,7 +317,8 @@ func (k *pointKeeper) expire(ctx context.Context) error {
 			return err
 		}
 	}
-	if expired := plan.Expired(img, k.clock.Read(now), k.cfg.Broker().Backup.Retention); len(expired) > 0 {
+	b := k.cfg.Broker()
+	if expired := plan.Expired(img, k.clock.Read(now), b.Backup.Retention); len(expired) > 0 && !b.RetentionHeld {
 		removal := &metaplan.PointRemoval{Numbers: expired, ExpiredAt: now.UnixMilli()}
 		if err := k.cfg.Change(ctx, metaplan.BackupChange{Remove: removal}); err != nil {
 			return err

@@ -137,6 +137,7 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		"remote.log.manager.fetch.max.bytes.per.second":  {"1234", tier},
 		"remote.log.reader.threads":                      {"11", tier},
 
+		"gregor.retention.hold":        {"true", live(func(b *config.Broker) any { return b.RetentionHeld })},
 		"gregor.link.bytes.per.second": {"1234", live(func(b *config.Broker) any { return b.Link })},
 
 		// TestLoginsChangeWhileRunning

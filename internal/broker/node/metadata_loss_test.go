@@ -156,6 +156,37 @@ func TestRebuildFromAStaleController(t *testing.T) {
 	awaitKept(t, running, "")
 }
 
+func TestARebuildThatUndoesALongerRetentionDeletesNothing(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 0, "controller", "controller", "controller", "broker")
+	v.more = []string{"log.retention.check.interval.ms=10", "controller.listener.names=CONTROLLER"}
+	defer v.close()
+	v.startAllWhole()
+	broker, ctx := v.nodes[3], t.Context()
+	adm := kadm.NewClient(client(t, broker))
+	assert.Must(adm.CreateTopic(ctx, 1, 1, map[string]*string{"retention.ms": new("1")}, "orders"))
+	v.await("the topic", func(n *Node) bool { return n.Image().Topic("orders") != nil })
+	v.kill(2)
+
+	v.leader()
+	assert.Must(adm.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new("-1")}}, "orders"))
+	writeNumbers(t, broker, "orders", 0, 0, 10)
+	v.kill(0)
+	v.kill(1)
+	assert.Must(OrderRepair(v.disks[2], "/data", true))
+	v.startWhole(2)
+	v.await("the older retention", func(n *Node) bool {
+		retention, _ := n.Image().Settings(meta.TopicResource, "orders").Get("retention.ms")
+		return retention == "1"
+	})
+	awaitKept(t, broker, "")
+	assert.Equal(t, "the log has a limit", broker.replicas.table.Named("orders", 0).Log().Config().Retention >= 0, false)
+	wantNumbers(t, broker, "orders", 0, 10)
+
+	assert.Must(adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "gregor.retention.hold"}}))
+	v.await("the retention goes on", func(*Node) bool { return broker.replicas.table.Named("orders", 0).Log().Start() == 10 })
+}
+
 // TestABrokerFreesItsDiskOfATopicThatWasDeletedMeanwhile learns of the deletion from the log, and from a snapshot.
 func TestABrokerFreesItsDiskOfATopicThatWasDeletedMeanwhile(t *testing.T) {
 	t.Parallel()

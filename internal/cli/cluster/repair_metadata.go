@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
+	"gregor/internal/config"
 )
 
 // newRepairMetadata marks the metadata directory of a stopped node for a repair at its next start.
@@ -25,7 +26,8 @@ func newRepairMetadata(c *command.Connection) *cobra.Command {
 			"of them is lost permanently, stop the remaining ones and run this with --only-controller on the\n" +
 			"one with the newest log. It becomes the only voter, and the others can join it.\n\n" +
 			"Changes after the end of that log are lost. Brokers have copies too, which may be newer: compare\n" +
-			"them with --dry-run. Brokers keep the logs of lost topics; see gregor cluster kept.",
+			"them with --dry-run. Brokers keep the logs of lost topics; see gregor cluster kept.\n" +
+			"They remove no records by retention or compaction until you unset gregor.retention.hold.",
 		Example: "  gregor cluster repair-metadata /var/lib/gregor\n  gregor cluster repair-metadata --dry-run /var/lib/gregor",
 		RunE: func(_ *cobra.Command, args []string) error {
 			if dryRun {
@@ -43,7 +45,9 @@ func newRepairMetadata(c *command.Connection) *cobra.Command {
 				fmt.Fprintln(c.Env.Err, d)
 			}
 			return c.PrintResult(r, "the next start recovers the metadata: topics %d, %s\n"+
-				"start the node now; then gregor cluster kept list shows the logs of topics that the metadata lack", r.Topics, lostChanges(r))
+				"start the node now; then gregor cluster kept list shows the logs of topics that the metadata lack\n"+
+				"retention and compaction are held; check the settings, then run: gregor config set brokers --unset %s",
+				r.Topics, lostChanges(r), config.HoldRetention)
 		},
 	}
 	cmd.Flags().BoolVar(&alone, "only-controller", false, "remove the other controllers from the quorum, because they are lost permanently")

@@ -116,6 +116,8 @@ type Node struct {
 	StateLost []string `json:"state_lost,omitempty"`
 	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
 	KeptLogs int64 `json:"kept_logs,omitempty"`
+	// RetentionHeld tells that the broker removes no records by retention or compaction.
+	RetentionHeld bool `json:"retention_held,omitempty"`
 	// EarlierFounding is the founding of the cluster because of which this node's controller waits for an operator, or 0.
 	EarlierFounding int64 `json:"earlier_founding,omitempty"`
 	// OfOtherFoundings are the nodes of other foundings that this one has lately heard from.

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
+	"gregor/internal/config"
 	"gregor/internal/protocol/backupapi"
 )
 
@@ -39,7 +40,8 @@ func keepDefaults(p *Point, topics []metaplan.RestoredTopic, target Target) (not
 		}
 		var names []string
 		for _, t := range topics {
-			if _, own := t.Settings[old.Key]; !own {
+			inherits := !config.IsRetentionLimit(old.Key) || !config.IsProtected(t.Settings[config.TopicProtected])
+			if _, own := t.Settings[old.Key]; !own && inherits {
 				t.Settings[old.Key] = old.Value
 				names = append(names, t.Name)
 			}

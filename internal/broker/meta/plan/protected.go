@@ -11,7 +11,7 @@ import (
 	"gregor/internal/config"
 )
 
-// A protected topic loses records only by the retention and compaction that it had when it was protected. The controller
+// A protected topic loses records only by the retention and compaction that it had of its own when it was protected. The controller
 // refuses its deletion, changes of settings that would remove records sooner, and a link that would make it follow another
 // topic's deletions. Its leaders refuse DeleteRecords. Each is judged by the settings before the request, so that one request
 // cannot both end the protection and use that.
@@ -63,6 +63,12 @@ func checkTopicProtection(img *meta.Image, topic string, all map[string]string, 
 		if !had {
 			from = inherited
 		}
+		if !had && config.IsRetentionLimit(key) && config.IsProtected(all[config.TopicProtected]) {
+			if !has {
+				continue
+			}
+			from = config.NoLimit
+		}
 		if !has {
 			to = inherited
 		}
@@ -78,6 +84,10 @@ func checkTopicProtection(img *meta.Image, topic string, all map[string]string, 
 func checkInheritedRetention(img *meta.Image, r meta.Resource, all map[string]string, schema Schema) error {
 	old := img.Settings(r.Type, r.Name)
 	for _, key := range config.RetentionKeys {
+		if config.IsRetentionLimit(key) {
+			continue // No protected topic inherits it.
+		}
+
 		brokerKey := config.Topics.Lookup(key).From[0].Name // The other synonyms are not dynamic.
 		from, had := old.Get(brokerKey)
 		to, has := all[brokerKey]

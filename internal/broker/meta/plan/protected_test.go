@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/keptapi"
 	"gregor/internal/testing/assert"
 )
 
@@ -75,14 +76,37 @@ func TestSettingsOfAProtectedTopic(t *testing.T) {
 		{oldTopic, "gregor.protected retention.ms=1", kerr.PolicyViolation},
 		{allBrokers, "log.retention.ms=1", nil},
 		{allBrokers, "log.retention.bytes=-1", nil},
-		{allBrokers, "log.retention.bytes=5", kerr.PolicyViolation},
+		{allBrokers, "log.retention.bytes=5", nil}, // The topic does not inherit it.
 		{allBrokers, "log.cleanup.policy=compact", kerr.PolicyViolation},
 		{allBrokers, "log.cleaner.delete.retention.ms", kerr.PolicyViolation},
-		{meta.Resource{Type: meta.BrokerResource, Name: "1"}, "log.retention.bytes=5", kerr.PolicyViolation},
+		{meta.Resource{Type: meta.BrokerResource, Name: "1"}, "log.cleanup.policy=compact", kerr.PolicyViolation},
 	} {
 		_, err := alter(img, c.of, img.Settings(c.of.Type, c.of.Name), changesOf(c.changes), defaultsSchema{})
 		check(t, c.changes, apierror.Code(err), c.want)
 	}
+}
+
+func TestAProtectedTopicGetsNoFirstLimit(t *testing.T) {
+	t.Parallel()
+	img := withChanges(t, with(t, cluster(t, 1), safeguards), oldTopic, "gregor.protected=true retention.ms")
+	for changes, want := range map[string]*kerr.Error{
+		"segment.ms=1":                            nil,
+		"retention.ms=-1":                         nil,
+		"retention.ms=800000000":                  kerr.PolicyViolation,
+		"gregor.protected retention.ms=800000000": nil,
+		"gregor.protected retention.ms=1":         kerr.PolicyViolation,
+	} {
+		_, err := alter(img, oldTopic, img.Settings(oldTopic.Type, oldTopic.Name), changesOf(changes), defaultsSchema{})
+		check(t, changes, apierror.Code(err), want)
+	}
+}
+
+func TestAProtectedTopicAdoptsNoLogsInPlaceOfItsOwn(t *testing.T) {
+	t.Parallel()
+	img := withChanges(t, with(t, cluster(t, 2), safeguards), oldTopic, "gregor.protected=true")
+	req := keptapi.Adoption{Name: "old", Logs: []keptapi.Log{keptOn(img.Topic("old").ID, 2, 0, 5, 1)}, Replace: []int32{0}}
+	_, err := adopt(t, img, req)
+	check(t, "replacing a partition", apierror.Code(err), kerr.PolicyViolation)
 }
 
 func TestAProtectedTopicIsNotDeleted(t *testing.T) {

@@ -323,6 +323,9 @@ func (e *Entry) salvage(dir string) (f quorum.Bootstrap, err error) {
 	if err := e.restoreTopics(s); err != nil {
 		return f, err
 	}
+	if err := holdRetention(s); err != nil {
+		return f, err
+	}
 	if err := e.cfg.FS.RemoveAll(dir); err != nil {
 		return f, err
 	}

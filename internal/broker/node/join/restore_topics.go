@@ -55,6 +55,13 @@ func beginEras(s *quorum.Salvage) error {
 	return s.Add(records)
 }
 
+// holdRetention stops the removal of records, because the lost changes may have raised a retention or ended a compaction. It is
+// in the same snapshot as the older settings, so no broker acts on those without it.
+func holdRetention(s *quorum.Salvage) error {
+	hold := meta.ConfigRecord{Resource: meta.Resource{Type: meta.BrokerResource}, Key: config.HoldRetention, Value: new("true")}
+	return s.Add([]meta.Record{hold})
+}
+
 // restoreTopics adds the topics of the logs on disk to salvaged metadata: name, id and
 // partitions. Their settings are lost, so records are not deleted by age or size until an
 // operator sets a limit. If there were several brokers, nothing is added, because others may

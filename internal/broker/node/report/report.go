@@ -140,6 +140,7 @@ func (r *Reporter) describeSelf() activity.Node {
 	self.Conditions = r.cfg.Conditions()
 	self.Backup = r.cfg.Backup()
 	self.KeptLogs, _ = r.cfg.Table.KeptSize()
+	self.RetentionHeld = b.RetentionHeld
 	self.EarlierFounding = r.cfg.Foundings.Record().Earlier
 	for _, other := range r.cfg.Foundings.Others(self.Now) {
 		self.OfOtherFoundings = append(self.OfOtherFoundings, other.Node)

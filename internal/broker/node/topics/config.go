@@ -3,6 +3,8 @@
 package topics
 
 import (
+	"math"
+
 	"gregor/internal/base/span"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
@@ -37,12 +39,24 @@ func setLocalRetention(c *storage.LogConfig, r config.RemoteTopic) {
 	c.Retention, c.RetentionBytes = span.Millis(r.LocalRetentionMs), r.LocalRetentionBytes
 }
 
+// holdRetention removes the limits by which a topic loses records. Local copies of uploaded segments still expire.
+func holdRetention(t *config.Topic) {
+	t.RetentionMs, t.RetentionBytes = -1, -1
+	t.MinCompactionLagMs = math.MaxInt64
+	if t.Remote.CopyDisabled {
+		t.Remote.LocalRetentionMs, t.Remote.LocalRetentionBytes = -1, -1
+	}
+}
+
 // SchemaCheck returns the check of a topic's batches, or nil if it has none.
 type SchemaCheck func(topic string, checks config.SchemaChecks) func(batch.View) error
 
 // ReplicaConfig returns the settings of a topic's replicas.
 func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck SchemaCheck) *replica.TopicConfig {
 	t := b.Topic(name, img.Settings(meta.TopicResource, name).Map())
+	if b.RetentionHeld && !config.IsInternal(name) {
+		holdRetention(&t)
+	}
 	c := &replica.TopicConfig{
 		Log: logConfig(t, b), MaxMessageBytes: int(t.MaxMessageBytes), MinISR: t.MinInsyncReplicas,
 		Rules: batch.Rules{
