@@ -10,10 +10,13 @@ const MemoryFull Kind = "memory_full"
 // MemoryAdvice is what to do about MemoryFull.
 const MemoryAdvice = "raise the limit, add brokers, or delete topics and groups that are not needed"
 
+// ClosedLogsAdvice is what to do about logs that are left closed.
+const ClosedLogsAdvice = "restart it with a higher limit, or delete topics that are not needed"
+
 // MemorySeverity judges the memory of a process. It is empty if that is fine.
 func MemorySeverity(m *activity.Memory) Severity {
 	switch {
-	case m.InUse >= m.Threshold:
+	case m.ClosedLogs > 0 || m.InUse >= m.Threshold:
 		return Problem
 	case m.InUse >= m.Threshold/10*9:
 		return Warning
@@ -30,6 +33,11 @@ func MemoryCauses(broker int32, m *activity.Memory) []Cause {
 	c := brokerCause(MemoryFull, broker, "Broker %d is near its memory limit",
 		Say("It uses {} of {}. From {} on it refuses new partitions, and then groups, producers and connections: {}.",
 			Size(m.InUse), Size(m.Limit), Size(m.Threshold), MemoryAdvice))
+	if m.ClosedLogs > 0 {
+		c = brokerCause(MemoryFull, broker, "Broker %d has no memory for some of its partitions",
+			Say("Its stored state exceeds its limit of {}, so it has left logs closed: {}. They are unchanged, and offline on this broker: {}.",
+				Size(m.Limit), m.ClosedLogs, ClosedLogsAdvice))
+	}
 	c.Severity = MemorySeverity(m)
 	c.Command = Command("doctor")
 	return []Cause{c}

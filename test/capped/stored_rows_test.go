@@ -29,14 +29,14 @@ var partitionNeed = need{bytes: 12 << 10, idle: 5 * time.Microsecond}
 // indexCache is the share of the indexes in 256 MiB.
 const indexCache = 8 * mib
 
-// writeFiles creates a topic with one record in each partition. It lets fill add to the files of each while the node is down, as if
-// the node had written that before a crash. That takes a small part of the time of as many requests.
-func (r *trial) writeFiles(topic string, partitions int, settings []string, fill func(dir string)) {
+// writeFiles creates a topic with one record in each partition. It lets fill add to the files of each after end has stopped the node,
+// as if the node had written that. That takes a small part of the time of as many requests.
+func (r *trial) writeFiles(topic string, partitions int, settings []string, end func(), fill func(dir string)) {
 	r.createTopic(topic, partitions, settings...)
 	r.write(topic, 0, slices.Repeat([][]byte{batchOf(batch.None, now()-time.Hour.Milliseconds(), nil, []byte("x"))}, partitions)...)
 
 	r.restart(r.stop, nil) // It empties the journal, and trims the files.
-	r.restart(r.kill, func() {
+	r.restart(end, func() {
 		for p := range partitions {
 			fill(filepath.Join(r.data(), fmt.Sprintf("%s-%d", topic, p)))
 		}
@@ -60,7 +60,7 @@ func activeSegments() row {
 		name: "active-segments", large: 20, need: need{bytes: 64 << 10, caches: indexCache},
 		grow: func(r *trial, from, to int) {
 			b, began := batch.NewBuilder(batch.None), now()-time.Hour.Milliseconds()/2
-			r.writeFiles(fmt.Sprint("from", from), to-from, []string{"index.interval.bytes=1"}, func(dir string) {
+			r.writeFiles(fmt.Sprint("from", from), to-from, []string{"index.interval.bytes=1"}, r.kill, func(dir string) {
 				f := assert.Must(os.OpenFile(filepath.Join(dir, fmt.Sprintf("%020d.log", 0)), os.O_WRONLY|os.O_APPEND, 0))
 				defer f.Close()
 				w := bufio.NewWriterSize(f, mib)
@@ -89,7 +89,12 @@ func segments() row {
 		name: "segments", large: 100, need: need{bytes: each * segmentBytes, idle: 100 * time.Microsecond, caches: indexCache},
 		grow: func(r *trial, from, to int) {
 			b, began := batch.NewBuilder(batch.None), now()-time.Hour.Milliseconds()/2
-			r.writeFiles(fmt.Sprint("from", from), to-from, nil, func(dir string) {
+			// A node seals each segment soon after its roll. After a kill it would take all these for unsealed, and sync each.
+			stopWithoutCatalogue := func() {
+				r.stop()
+				assert.NoError(r.t, os.Remove(filepath.Join(r.data(), "gregor-catalogue")))
+			}
+			r.writeFiles(fmt.Sprint("from", from), to-from, nil, stopWithoutCatalogue, func(dir string) {
 				for offset := int64(1); offset < each; offset++ {
 					timeEntry := append(binary.BigEndian.AppendUint64(nil, uint64(began+offset)), 0, 0, 0, 0)
 					files := map[string][]byte{"log": storedBatch(b, began, offset), "index": nil, "timeindex": timeEntry}

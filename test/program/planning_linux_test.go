@@ -132,6 +132,11 @@ func TestPlanningFormula(t *testing.T) {
 				commitAll(t, admin, fmt.Sprint("wide-", i), "t", partitions)
 			}
 		}},
+		{"connections", connections, func() {
+			for range connections {
+				dial(t, n.addr).request(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}, 4)
+			}
+		}},
 		{"further segments", partitions * rolls, func() {
 			atOnce := []kadm.AlterConfig{{Name: "segment.ms", Value: new("1")}}
 			assert.Must(admin.AlterTopicConfigs(within(t, time.Minute), atOnce, "t"))
@@ -139,11 +144,15 @@ func TestPlanningFormula(t *testing.T) {
 				time.Sleep(2 * time.Millisecond) // The batch is then too new for the active segment.
 				writeToAll(t, dial(t, n.addr), "t", partitions, -1)
 			}
-		}},
-		{"connections", connections, func() {
-			for range connections {
-				dial(t, n.addr).request(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}, 4)
-			}
+
+			// Until it is sealed, a segment also holds a snapshot of the producers.
+			assert.NoError(t, await.Success(5*time.Minute, func() error {
+				if each := (n.inUse() - before) / (partitions * rolls); each > planned["further segments"] {
+					time.Sleep(time.Second)
+					return fmt.Errorf("a segment still takes %.0f bytes, want at most %.0f", each, planned["further segments"])
+				}
+				return nil
+			}))
 		}},
 	} {
 		step.add()

@@ -48,3 +48,11 @@ func joinOpenErrors(errs []error) error {
 	}
 	return errors.Join(named...)
 }
+
+// LeftClosed returns how many logs are not opened for lack of memory. It does not wait for a disk.
+func (t *Table) LeftClosed() (logs int) {
+	for _, d := range t.dirs {
+		logs += d.LeftClosed()
+	}
+	return logs
+}

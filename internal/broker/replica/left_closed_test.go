@@ -40,6 +40,9 @@ func TestANodeThatDoesNotFitCanDeleteATopic(t *testing.T) {
 			t.Fatalf("the topics open with %v, want an error that names the limit", err)
 		}
 
+		w.table.Strays(w.img)
+		assert.Equal(t, "logs that are taken for strays", len(w.strays), 0)
+
 		w.table.Tick(time.Now())
 		open, closed := w.table.Named("a", 0), w.table.Named("b", 0)
 		if open.Log() == nil {
@@ -47,6 +50,8 @@ func TestANodeThatDoesNotFitCanDeleteATopic(t *testing.T) {
 		}
 		_, err = closed.Append(records(t, 0, 1), -1, AppendOptions{ExpectedEpoch: NoEpoch})
 		wantCode(t, "append to the log that is left closed", err, kerr.KafkaStorageError)
+
+		assert.Equal(t, "logs left closed", w.table.LeftClosed(), 1)
 
 		deleted := open
 		if deleteClosed {
@@ -62,6 +67,7 @@ func TestANodeThatDoesNotFitCanDeleteATopic(t *testing.T) {
 		assert.NoError(t, err)
 		assert.Equal(t, "records of the other topic", len(got), 3000)
 		assert.Equal(t, "its producers", len(assert.Must(kept.Log().Producers())), 3000)
+		assert.Equal(t, "logs left closed after the deletion", w.table.LeftClosed(), 0)
 		w.stop()
 	}
 }

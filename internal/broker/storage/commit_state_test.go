@@ -14,7 +14,7 @@ import (
 // commitStateAfter applies events, which are separated by commas, to the state of a log that has nothing to commit.
 func commitStateAfter(events string) *commitState {
 	c := &commitState{}
-	s := segment.Open(segment.Config{}, "/t-0", segment.Known{})
+	s := segment.Open(&segment.Config{}, "/t-0", segment.Known{})
 	apply := map[string]func(){
 		"append":           func() { c.appended(s, 100) },
 		"roll":             c.rolled,

@@ -179,14 +179,20 @@ func (d *Dir) OpenKept(k KeptLog, n Name, c LogConfig) (*Log, error) {
 		return nil, fmt.Errorf("take %s back as %s: %w", k.Path, n, err)
 	}
 
+	// An administrator has asked for it, and a later attempt could not tell it from a log that was closed cleanly.
+	d.memory.require(n)
+	defer d.memory.endOpening(n)
+
 	// The log was not closed like the others, so it is recovered even if the directory has stopped cleanly.
 	for _, step := range []func() error{l.loadHistory, l.recover, l.settleHistory} {
 		if err := step(); err != nil {
+			l.uncount()
 			d.noteOnDisk(n)
 			return nil, fmt.Errorf("open log %s: %w", n, l.ioError(err))
 		}
 	}
 	l.filesOpen.Store(true)
+	l.count()
 
 	d.mu.Lock()
 	defer d.mu.Unlock()

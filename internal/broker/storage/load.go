@@ -211,9 +211,10 @@ func (l *Log) openSealed(bases, all []int64) ([]*segment.Segment, error) {
 		return nil, err
 	}
 
+	cfg := l.dir.segmentConfig(l, l.cfg.Load())
 	segs := make([]*segment.Segment, 0, len(all))
 	for i, base := range bases {
-		s := segment.Open(l.dir.segmentConfig(l, l.cfg.Load()), l.path, segment.Known{Base: base})
+		s := segment.Open(cfg, l.path, segment.Known{Base: base})
 		if err := s.OpenSealed(all[i+1]); err != nil {
 			return nil, err
 		}

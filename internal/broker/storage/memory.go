@@ -19,7 +19,7 @@ const (
 	// BytesPerPartition is for a log without segments, with its replica and its metadata.
 	BytesPerPartition = 5000
 	// BytesPerSegment is for a segment of an open log, without the entries of its indexes.
-	BytesPerSegment = 800
+	BytesPerSegment = 500
 	// BytesPerProducer is for a producer with one batch in one log. With more batches it needs twice as much.
 	BytesPerProducer = producer.BytesPerProducer
 
@@ -53,6 +53,8 @@ type dirMemory struct {
 	// opening has the bytes that were admitted for the logs that are being opened. They are part of stored meanwhile, because
 	// several logs are recovered at a time.
 	opening map[Name]int64
+	// required has the logs that are being opened whatever they need.
+	required map[Name]bool
 }
 
 // storedByBudget has an *atomic.Int64 for each budget. Budget.Held would ask every use for each log that is opened.
@@ -67,7 +69,7 @@ func (m *dirMemory) init(d *Dir) {
 	m.budget = memory.Process()
 	m.stored = storedUnder(m.budget)
 	m.indexWindow = d.indexWindow
-	m.leftClosed, m.opening = map[Name]int64{}, map[Name]int64{}
+	m.leftClosed, m.opening, m.required = map[Name]int64{}, map[Name]int64{}, map[Name]bool{}
 }
 
 // startCounting reports to the budget until stop.
@@ -99,12 +101,27 @@ func (m *dirMemory) admit(n Name, use memory.Use, bytes int64, unopened int) err
 
 	more := max(bytes-m.opening[n], 0)
 	m.opening[n] += more
-	if m.stored.Add(more)+int64(unopened)*bytesPerUnopened <= m.budget.Threshold() {
+	if m.stored.Add(more)+int64(unopened)*bytesPerUnopened <= storedCeiling(m.budget.Limit()) || m.required[n] {
 		return nil
 	}
 
 	m.leftClosed[n] = bytes
 	return fmt.Errorf("%w: %w", ErrNoMemory, &memory.LimitError{Use: use, Limit: m.budget.Limit(), Source: m.budget.Source()})
+}
+
+// storedCeiling returns the stored state above which logs are left closed. From 256 MiB on it is above every threshold of Budget.Admit,
+// so a node opens again all that it has accepted, and has room for what was replicated to it beyond that.
+func storedCeiling(limit int64) int64 {
+	const leastRoom = 64 << 20 // A start needs that for the program, the garbage of recovery and the kernel.
+	threshold := memory.ThresholdOf(limit)
+	return min(threshold+(limit-threshold)/3, limit-min(limit/2, leastRoom))
+}
+
+// require makes admit accept a log until endOpening.
+func (m *dirMemory) require(n Name) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.required[n] = true
 }
 
 // endOpening takes back what admit has added. A log that was opened counts for itself by then.
@@ -113,6 +130,7 @@ func (m *dirMemory) endOpening(n Name) {
 	defer m.mu.Unlock()
 	m.stored.Add(-m.opening[n])
 	delete(m.opening, n)
+	delete(m.required, n)
 }
 
 // forget follows the opening or the deletion of a log.
@@ -123,11 +141,16 @@ func (m *dirMemory) forget(n Name) {
 }
 
 // hasLeftClosed tells whether a log waits for memory.
-func (m *dirMemory) hasLeftClosed() bool {
+func (m *dirMemory) hasLeftClosed() bool { return m.countLeftClosed() > 0 }
+
+func (m *dirMemory) countLeftClosed() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.leftClosed) > 0
+	return len(m.leftClosed)
 }
+
+// LeftClosed returns how many logs wait for memory. It does not wait for a disk.
+func (d *Dir) LeftClosed() int { return d.memory.countLeftClosed() }
 
 // logMemory is what a log has added to the sums of its directory. Log.mu guards it.
 type logMemory struct {
@@ -173,9 +196,10 @@ func (l *Log) uncount() {
 	l.setCountLocked(logMemory{})
 }
 
-// admitWhileOpening is dirMemory.admit for the steps of opening a log. The metadata log is never refused, nor is a log that is open.
+// admitWhileOpening is dirMemory.admit for the steps of opening a log. A log that is open is never refused. Nor are the metadata
+// log and those of the coordinators, which all topics need and which nobody can delete to make room.
 func (l *Log) admitWhileOpening(use memory.Use, bytes int64) error {
-	if l.filesOpen.Load() || l.cfg.Load().Reserve {
+	if l.filesOpen.Load() || l.cfg.Load().Reserve || l.ofCoordinator() {
 		return nil
 	}
 

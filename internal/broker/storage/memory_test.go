@@ -82,17 +82,50 @@ func TestALogThatDoesNotFitIsLeftClosed(t *testing.T) {
 			t.Fatalf("after %s the log opens with %v, want %v", what, err, ErrNoMemory)
 		}
 		assert.NoError(t, d.Err())
+		assert.Equal(t, "logs left closed after "+what, d.LeftClosed(), 1)
 		d.NoteBoot()
 		assert.Equal(t, "after "+what+" the losses count as handled", d.boot.handled.Load(), d.Clean())
 
 		budget.SetLimit(1 << 30)
 		assert.Equal(t, "producers with more memory after "+what, int64(len(assert.Must(open()))), end)
 		assert.Equal(t, "end after "+what, l.End(), end)
+		assert.Equal(t, "logs left closed with more memory after "+what, d.LeftClosed(), 0)
 
 		assert.NoError(t, d.Delete(name))
 		assert.Equal(t, "stored bytes after the deletion", storedUnder(budget).Load(), 0)
 		d.Abandon()
 	}
+}
+
+func TestANodeOpensAgainWhatItHasAccepted(t *testing.T) {
+	for _, limit := range []int64{256 << 20, 300 << 20, 1 << 30, 16 << 30} {
+		threshold := memory.ThresholdOf(limit)
+		lastRefusal := threshold + (limit-threshold)/4
+		if got := storedCeiling(limit); got <= lastRefusal || got+got/8 >= limit {
+			t.Errorf("in %d MiB logs are left closed from %d MiB, want more than %d MiB and room for garbage", limit>>20, got>>20, lastRefusal>>20)
+		}
+	}
+}
+
+func TestLogsOfCoordinatorsAndAdoptedLogsAreNeverLeftClosed(t *testing.T) {
+	const producers = 5000
+	budget, disk := useBudget(t, 1<<30), vfs.NewMem()
+	offsets, adopted, config := Name{"__consumer_offsets", 0}, Name{"t", 0}, LogConfig{Create: true}.WithDefaults()
+	d := openTestDir(t, disk, "/d", Events{})
+	appendProducers(t, assert.Must(d.Open(offsets, [16]byte{7}, config)), 0, producers)
+	l := assert.Must(d.Open(adopted, testID, config))
+	appendProducers(t, l, 0, producers)
+	kept := assert.Must(l.Keep(nil, time.Now()))
+	d.Abandon()
+
+	budget.SetLimit(producers * BytesPerProducer)
+	d = openTestDir(t, disk, "/d", Events{})
+	defer d.Abandon()
+	assert.Equal(t, "end of the offsets", assert.Must(d.Open(offsets, [16]byte{7}, config)).End(), producers)
+	assert.Equal(t, "end of the adopted log", assert.Must(d.OpenKept(kept, adopted, config)).End(), producers)
+
+	const each = BytesPerPartition + BytesPerSegment + producers*BytesPerProducer
+	assert.Equal(t, "stored bytes", storedUnder(budget).Load(), 2*each)
 }
 
 func TestIndexWindowsShrinkWithTheNumberOfBusyLogs(t *testing.T) {

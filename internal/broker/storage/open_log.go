@@ -194,8 +194,15 @@ func (l *Log) create() error {
 	return nil
 }
 
-func (d *Dir) segmentConfig(l *Log, c *LogConfig) segment.Config {
-	return segment.Config{
+// segmentConfig returns that of the log's last segment if it still fits, because its functions take more memory than a segment.
+func (d *Dir) segmentConfig(l *Log, c *LogConfig) *segment.Config {
+	if segs := *l.segs.Load(); len(segs) > 0 {
+		if last := segs[len(segs)-1].Config(); last.IndexInterval == c.IndexInterval {
+			return last
+		}
+	}
+
+	return &segment.Config{
 		Files:          d.files,
 		IndexInterval:  c.IndexInterval,
 		IndexWindow:    d.memory.indexWindow,

@@ -30,6 +30,10 @@ func memoryFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Findin
 		f.Check = fmt.Sprintf("memory of broker %d", b.ID)
 		f.Found = command.EscapeControls(
 			fmt.Sprintf("%s of %s (%s) in use%s", diagnose.Size(m.InUse), diagnose.Size(m.Limit), m.Source, largestUses(m)))
+		if m.ClosedLogs > 0 {
+			f.Found += fmt.Sprintf("; logs left closed for lack of memory: %d", m.ClosedLogs)
+			f.Do = "they are unchanged, and offline on this broker: " + diagnose.ClosedLogsAdvice
+		}
 		list = append(list, f)
 	}
 	return list

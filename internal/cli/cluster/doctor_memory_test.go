@@ -28,4 +28,9 @@ func TestMemoryFinding(t *testing.T) {
 		assert.Equal(t, "state at "+f.Found, f.State, state)
 		assert.Equal(t, "advice at "+f.Found, f.Do != "", state != stateOK)
 	}
+
+	m.InUse, m.ClosedLogs = 100<<20, 7
+	f := findings()[0]
+	assert.Equal(t, "state with closed logs", f.State, stateProblem)
+	assert.Equal(t, "finding with closed logs", f.Found, want+"; logs left closed for lack of memory: 7")
 }

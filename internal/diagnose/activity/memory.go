@@ -11,6 +11,8 @@ type Memory struct {
 	// Threshold is the value of InUse from which it refuses new work of clients.
 	Threshold int64       `json:"threshold"`
 	Uses      []MemoryUse `json:"uses,omitempty"`
+	// ClosedLogs counts the logs on disk that the node does not open, because they do not fit.
+	ClosedLogs int `json:"closed_logs,omitempty"`
 }
 
 // OtherMemory names the part of Memory.InUse that belongs to no use.

@@ -33,7 +33,8 @@ var faults = []fault{
 		name: "once-compacted", symptom: "is damaged|wrong refusal|no progress.*: (upload|read)",
 		edits: []edit{
 			{storage + "segment/segment.go", "type Config struct {", "type Config struct {\nDense bool"},
-			{storage + "open_log.go", "return segment.Config{", "return segment.Config{Dense: !c.Compact,"},
+			{storage + "open_log.go", "return &segment.Config{", "return &segment.Config{Dense: !c.Compact,"},
+			{storage + "open_log.go", "last.IndexInterval == c.IndexInterval", "last.IndexInterval == c.IndexInterval && last.Dense != c.Compact"},
 			{storage + "segment/find.go", "sawNextBatch := r.N <= maxBytes", "sawNextBatch := r.N <= maxBytes || (ACTIVE && s.cfg.Dense)"},
 			{storage + "segment/marks.go", "if first != s.next {", "if first != s.next && !(ACTIVE && s.cfg.Dense) {"},
 		},

@@ -31,7 +31,7 @@ const longBatches = 3000
 // restingBytes bounds the memory of indexes in the smallest window.
 const restingBytes = 2 * MinIndexWindow * IndexWindowEntryBytes
 
-func (l *long) config() Config {
+func (l *long) config() *Config {
 	cfg := l.fixture.config()
 	cfg.IndexWindow = func() int { return MinIndexWindow }
 	return cfg

@@ -31,7 +31,7 @@ func TestASegmentThatIsReplacedWhileItIsOpenedKeepsItsFile(t *testing.T) {
 	t.Parallel()
 	for _, when := range []string{"before the open", "after the open"} {
 		disk := &aroundOpen{FS: vfs.NewMem()}
-		cfg := Config{Files: NewFiles(disk, 10)}
+		cfg := &Config{Files: NewFiles(disk, 10)}
 		create := func(suffix string, size int) *Segment {
 			s := assert.Must(Create(cfg, "/", 0, suffix))
 			h := assert.Must(s.File())
@@ -63,7 +63,7 @@ func TestASegmentThatIsReplacedWhileItIsOpenedKeepsItsFile(t *testing.T) {
 
 func TestDeletedSegmentsWithOneBaseOffsetKeepTheirFiles(t *testing.T) {
 	t.Parallel()
-	cfg := Config{Files: NewFiles(vfs.NewMem(), 10)}
+	cfg := &Config{Files: NewFiles(vfs.NewMem(), 10)}
 	createDeleted := func(size int) *Segment {
 		s := assert.Must(Create(cfg, "/", 0, ""))
 		h := assert.Must(s.File())

@@ -55,7 +55,7 @@ type Hooks struct {
 	Rebuilt func(path, reason string)
 }
 
-// Config is the configuration of a segment.
+// Config is the configuration of segments. Those of a log share one, which does not change.
 type Config struct {
 	Files *Files
 	Hooks Hooks
@@ -82,26 +82,26 @@ func (c *Config) needsTxnIndex(base int64) bool {
 	return c.NeedsTxnIndex != nil && c.NeedsTxnIndex(base)
 }
 
-// Segment is one segment.
+// Segment is one segment. A node may have hundreds of thousands, so its size counts.
 type Segment struct {
 	base int64
-	cfg  Config
+	cfg  *Config
 	refs atomic.Int32
+	// txnIndexFull is set while txns has maxAborted entries or more, so that an append need not take mu to know it.
+	txnIndexFull atomic.Bool
 
 	wmu          sync.Mutex // one writer at a time
 	sinceLast    int64      // bytes since the last index entry
 	firstTime    int64      // of the first batch; unknown when < -1
 	active       bool       // takes appends: the newest entries of the indexes stay in memory
-	zeroed       int64      // the file may reach up to here, zeroes behind the end; see ahead.go
 	preallocated bool       // the file may have blocks behind its end
+	zeroed       int64      // the file may reach up to here, zeroes behind the end; see ahead.go
 	created      time.Time
 
 	offsets atomic.Pointer[index.Offset] // nil: in the file
 	times   atomic.Pointer[index.Time]   // nil: in the file
 	// readBlock has the entries around the last that was read from the file, or is nil; see read_block.go.
 	readBlock atomic.Pointer[index.Offset]
-	// txnIndexFull is set while txns has maxAborted entries or more, so that an append need not take mu to know it.
-	txnIndexFull atomic.Bool
 
 	mu      sync.Mutex // guards what follows; leaf
 	dir     string
@@ -119,11 +119,11 @@ type Segment struct {
 	// uncachedBelow is the end of the last append to a tail.
 	uncachedBelow int64
 
-	// logPath is the log file's path. It is "" after a change of dir or suffix, and when the segment rests.
+	// logPath is the log file's path. It is "" after a change of dir or suffix, and when the segment rests or is sealed.
 	logPath string
 }
 
-func newSegment(cfg Config, dir string, base int64) *Segment {
+func newSegment(cfg *Config, dir string, base int64) *Segment {
 	s := &Segment{base: base, cfg: cfg, dir: dir, next: base, firstTime: -2,
 		maxTime: index.TimeEntry{Timestamp: -1, Offset: base}, created: time.Now()}
 	s.refs.Store(1)
@@ -131,7 +131,7 @@ func newSegment(cfg Config, dir string, base int64) *Segment {
 }
 
 // Create makes an empty segment; suffix is "" or CleanedSuffix.
-func Create(cfg Config, dir string, base int64, suffix string) (*Segment, error) {
+func Create(cfg *Config, dir string, base int64, suffix string) (*Segment, error) {
 	s := newSegment(cfg, dir, base)
 	s.suffix = suffix
 	s.active = true
@@ -162,12 +162,15 @@ type Known struct {
 
 // Open opens a sealed segment whose size and end are known. No file is
 // touched.
-func Open(cfg Config, dir string, k Known) *Segment {
+func Open(cfg *Config, dir string, k Known) *Segment {
 	s := newSegment(cfg, dir, k.Base)
 	s.size, s.next = k.Size, k.Next
 	s.maxTime = index.TimeEntry{Timestamp: k.MaxTimestamp, Offset: k.MaxOffset}
 	return s
 }
+
+// Config returns the configuration, for another segment of the log.
+func (s *Segment) Config() *Config { return s.cfg }
 
 // Base is the segment's first possible offset.
 func (s *Segment) Base() int64 { return s.base }
@@ -179,9 +182,9 @@ func (s *Segment) Path(kind string) string {
 	return s.pathLocked(kind)
 }
 
-// pathLocked keeps the log file's path: every read asks for it.
+// pathLocked keeps the log file's path until the segment is sealed, because every read near the end of the log asks for it.
 func (s *Segment) pathLocked(kind string) string {
-	if kind != LogSuffix {
+	if kind != LogSuffix || s.offsets.Load() == nil {
 		return filepath.Join(s.dir, FileName(s.base, kind)+s.suffix)
 	}
 	if s.logPath == "" {

@@ -44,8 +44,8 @@ func begin(t testing.TB, fsys vfs.FS) *fixture {
 	return &fixture{fs: fsys, files: NewFiles(fsys, 10)}
 }
 
-func (w *fixture) config() Config {
-	return Config{Files: w.files, IndexInterval: 150, Hooks: Hooks{
+func (w *fixture) config() *Config {
+	return &Config{Files: w.files, IndexInterval: 150, Hooks: Hooks{
 		Damaged: func(d *Damage) { w.damaged = append(w.damaged, d) },
 		Rebuilt: func(path, _ string) { w.rebuilt = append(w.rebuilt, filepath.Base(path)) },
 	}}
