@@ -55,6 +55,14 @@ var scratch = sync.Pool{New: func() any { return new([]byte) }}
 //
 // Most codecs do not declare the size of the result, so it tries growing buffers, beginning with the size of the former batch.
 func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most int64, ask grant) (records []byte, cost int64, err error) {
+	configured, measured := most, int64(-1)
+	spare := func() int64 { // It is measured once, so that the loop ends and the batch does not count against itself.
+		if measured < 0 {
+			measured = max(spareOf(b), 0)
+		}
+		return measured
+	}
+
 	most = min(most, b.Limit()/4)
 	for size := min(max(minGuess, 8*int64(len(src)), former+former/8), most); ; size = min(4*size, most) {
 		given := ask(size)
@@ -68,6 +76,10 @@ func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most in
 		case given < size:
 			return nil, 0, ErrPostponed
 		case size == most:
+			if more := min(configured, spare()/2); more > most {
+				most = more
+				continue
+			}
 			return nil, 0, &TooLargeError{Most: most, Limit: b.Limit()}
 		default:
 			continue
@@ -77,8 +89,8 @@ func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most in
 		}
 
 		cost = int64(cap(records)) + overheadOf(records)
-		if cost > b.Limit()/3 {
-			return nil, 0, &TooLargeError{Most: b.Limit() / 3, Limit: b.Limit()}
+		if room := b.Limit() / 3; cost > room && cost > spare() {
+			return nil, 0, &TooLargeError{Most: max(room, spare()), Limit: b.Limit()}
 		}
 		if ask(cost) < cost {
 			return nil, 0, ErrPostponed
@@ -86,6 +98,10 @@ func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most in
 		return records, cost, nil
 	}
 }
+
+// spareOf returns what a batch may take beyond its usual part of the limit: all that the process does not use, less room for the
+// system. Its bytes may take half of that, because a reader makes a copy. So only a batch that would end the process is refused.
+func spareOf(b *memory.Budget) int64 { return b.Limit() - b.Limit()/8 - b.InUse() }
 
 // decompressUpTo holds a reservation only while it works, so a reader that stalls later keeps nobody waiting.
 func decompressUpTo(b *memory.Budget, src []byte, codec batch.Codec, size int64) ([]byte, error) {

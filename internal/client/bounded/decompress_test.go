@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
+	"runtime"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -55,13 +56,23 @@ func TestAFirstBatchMayExceedTheShareButNotTheLimit(t *testing.T) {
 			t.Errorf("%v, 3 MiB: %d bytes (%v), want %d", codec, len(got), err, len(plain))
 		}
 
-		for name, shape := range map[string][2]int{"5 MiB": {5, 1 << 20}, "tiny records": {40_000, 0}} {
+		for name, shape := range map[string][2]int{"8 MiB": {8, 1 << 20}, "tiny records": {80_000, 0}} {
 			_, compressed = bodyOf(codec, shape[0], shape[1])
 			_, err = newFetch(memory.New(limit), 1).Decompress(compressed, kgo.CompressionCodecType(codec))
 			if _, ok := errors.AsType[*TooLargeError](err); !ok || kerr.IsRetriable(err) {
 				t.Errorf("%v, %s: %v, want a TooLargeError", codec, name, err)
 			}
 		}
+	}
+}
+
+func TestABatchOfAThirdOfTheLimitIsReadIfThereIsRoom(t *testing.T) {
+	const limit = 256 << 20
+	_, compressed := bodyOf(batch.LZ4, 70, 1<<20)
+	runtime.GC()
+	got, err := newFetch(memory.New(limit), 1).Decompress(compressed, kgo.CodecLz4)
+	if err != nil || len(got) < 70<<20 {
+		t.Errorf("%d bytes (%v), want 70 MiB", len(got), err)
 	}
 }
 

@@ -136,12 +136,8 @@ func (r *Runtime) prepare(l launch, dir, port string) ([]string, error) {
 		return nil, fmt.Errorf("cannot write the Java worker's files: %w. Name another directory in gregor.connect.spool.dir", err)
 	}
 
-	heap, err := heapOption(memory.Process(), r.settings.String(optionsSetting))
-	if err != nil {
-		return nil, err
-	}
 	own := []string{
-		heap, "-XX:+ExitOnOutOfMemoryError", "-Djava.awt.headless=true", "-Dfile.encoding=UTF-8",
+		heapOption(memory.Process()), "-XX:+ExitOnOutOfMemoryError", "-Djava.awt.headless=true", "-Dfile.encoding=UTF-8",
 		"-Djava.io.tmpdir=" + cmp.Or(r.settings.String("gregor.connect.spool.dir"), os.TempDir()),
 		"-Dlog4j2.configurationFile=" + filepath.Join(dir, "log4j2.properties"),
 	}

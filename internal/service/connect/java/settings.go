@@ -33,7 +33,7 @@ func Settings() []connect.Setting {
 		{Name: dirSetting, Doc: "The directory that `gregor connect install` fills. Unset: that command's default."},
 		{Name: homeSetting, Doc: "The installation of Java. Unset: `JAVA_HOME`, or else `java` on the `PATH`."},
 		{Name: loginSetting, Doc: "A file of client properties with the Java worker's login. Unset: `client.properties` in the directory, if it exists."},
-		{Name: optionsSetting, Doc: "Options of Java, separated by spaces. They follow `-Xmx` and `-XX:+ExitOnOutOfMemoryError`, and so win over these. The heap is 512 MiB, but at most a quarter and at least an eighth of the memory (`gregor.memory.bytes`)."},
+		{Name: optionsSetting, Doc: "Options of Java, separated by spaces. They follow `-Xmx` and `-XX:+ExitOnOutOfMemoryError`, and so win over these. The heap is 512 MiB, or an eighth of the memory (`gregor.memory.bytes`) if that is more."},
 		{Name: envSetting, Type: connect.SettingList, Doc: "Environment variables that the Java worker gets."},
 		{Name: portSetting, Type: connect.SettingInt, Default: "0", Check: connect.Between(0, 65535), Doc: "The port at which the workers of the group reach the Java worker; 0: any free one."},
 		{Name: allowSetting, Default: "auto", OneOf: []string{"auto", "true", "false"}, Doc: "Whether Java code may run. `auto`: unless `gregor.connect.paths` is set, or other machines reach the REST API without a login."},

@@ -111,11 +111,11 @@ func (c *child) prepare(start *childStart) error {
 	return nil
 }
 
-// runLimited has the collector aim at four times the budget, and ends the process at twice that.
+// runLimited has the collector aim at four times the budget, and ends the process at eight times its hard limit.
 func runLimited(a *attempt) error {
-	limit := max(4*a.memory.limit, minChildMemory)
-	debug.SetMemoryLimit(limit)
-	memory.SetProcess(memory.New(2 * limit)) // Its consumers decompress within this.
+	limit := max(4*a.memory.hardLimit(), minChildMemory)
+	debug.SetMemoryLimit(max(4*a.memory.limit, minChildMemory))
+	memory.SetProcess(memory.New(min(2*limit, memory.Process().Limit()))) // Its consumers decompress within this.
 	go func() {
 		samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 		for range time.Tick(100 * time.Millisecond) {

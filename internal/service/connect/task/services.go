@@ -17,7 +17,7 @@ import (
 func (a *attempt) ID() string                   { return a.handle.spec.id() }
 func (a *attempt) Connector() string            { return a.name() }
 func (a *attempt) Log() *slog.Logger            { return a.log }
-func (a *attempt) Budget() int                  { return int(min(a.memory.limit, math.MaxInt)) }
+func (a *attempt) Budget() int                  { return int(min(a.memory.hardLimit(), math.MaxInt)) }
 func (a *attempt) Reserve(n int) bool           { return a.memory.reserve(int64(n)) }
 func (a *attempt) Release(n int)                { a.memory.release(&a.memory.reserved, int64(n)) }
 func (a *attempt) Count(metric string, n int64) { a.stats.addCustom(metric, n) }

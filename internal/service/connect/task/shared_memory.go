@@ -82,3 +82,12 @@ func (b *budget) transactionLimit() int64 {
 	}
 	return max(b.limit, min(usualTaskMemory, memory.Process().Limit()/4))
 }
+
+// hardLimit returns the budget that the connector is told. Connectors derive limits from it that fail work or change results, such as
+// the largest call or the rows of a window. So a default that was scaled down only slows the task, by reserve and awaitRoom.
+func (b *budget) hardLimit() int64 {
+	if !b.shared {
+		return b.limit
+	}
+	return max(b.limit, usualTaskMemory)
+}

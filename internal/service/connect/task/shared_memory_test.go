@@ -26,6 +26,7 @@ func TestTaskMemoryFollowsTheLimitUnlessItIsSet(t *testing.T) {
 
 		b := &budget{limit: want, shared: c.sizedMemory}
 		assert.Equal(t, "the largest transaction with the setting "+given, b.transactionLimit(), max(want, usualTaskMemory))
+		assert.Equal(t, "the connector's budget with the setting "+given, b.hardLimit(), max(want, usualTaskMemory))
 	}
 }
 

@@ -80,6 +80,7 @@ func newCollector(env *service.Env) (*collector, error) {
 		decoding: make(chan struct{}, sizing.Scaled(2)),
 		written:  prometheus.NewCounterVec(written, []string{"topic"}),
 	}
+	c.memory.largest = max(c.memory.largest, s.unscaledBufferBytes/2)
 	if s.rate > 0 {
 		c.rates = httpd.NewRates[netip.Prefix](s.rate, s.burst)
 	}

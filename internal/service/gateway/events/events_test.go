@@ -190,3 +190,21 @@ func TestRecordsThatAreNotStored(t *testing.T) {
 		t.Errorf("no acknowledgement: %d %v, want 503 with Retry-After", w.Code, w.Header())
 	}
 }
+
+func TestARequestAboveAScaledBufferRunsAlone(t *testing.T) {
+	b := newBudget(100 * reservationStep)
+	b.largest = 400 * reservationStep
+	large := reservation{budget: b, network: netip.MustParsePrefix("192.0.2.0/24")}
+	small := reservation{budget: b, network: netip.MustParsePrefix("198.51.100.0/24")}
+
+	assert.NoError(t, large.grow(300*reservationStep))
+	if small.grow(1) == nil {
+		t.Error("a request beside one that exceeds the buffer got memory, want a refusal")
+	}
+	if large.grow(100*reservationStep) == nil {
+		t.Error("a request grew beyond the largest size, want a refusal")
+	}
+
+	large.release()
+	assert.NoError(t, small.grow(1))
+}

@@ -58,7 +58,7 @@ type chunkWriter struct {
 // measure counts all records, and keeps those of the first chunk.
 func (w *chunkWriter) measure(item int, key, value []byte) error {
 	w.total += recordSize(key, value)
-	if limit := buffersPerRequest * w.bufferBytes; w.total > limit {
+	if limit := buffersPerRequest * max(w.bufferBytes, w.unscaledBufferBytes); w.total > limit {
 		return httpd.Errorf(http.StatusRequestEntityTooLarge, "The request results in more than %d bytes; send smaller batches", limit)
 	}
 	if w.bytes >= w.chunkBytes {

@@ -63,6 +63,8 @@ type settings struct {
 	producer                producer.Config
 
 	maxBytes, maxPushBytes, maxEvents, bufferBytes, rate, burst int
+	// unscaledBufferBytes gives the limits of one request where the default was scaled down, so that less memory only slows senders.
+	unscaledBufferBytes int
 }
 
 // readSettings reports all wrong settings at once.
@@ -84,6 +86,7 @@ func readSettings(env *service.Env) (settings, error) {
 		rate:          v.Int(Prefix + "requests.per.second"),
 		burst:         v.Int(Prefix + "requests.burst"),
 	}
+	s.unscaledBufferBytes = s.bufferBytes
 	if env.Settings.Text(Prefix+"buffer.bytes") == "" {
 		s.bufferBytes = int(min(sizing.Scaled(int64(s.bufferBytes)), math.MaxInt32))
 	}
