@@ -111,11 +111,13 @@ func (c *child) prepare(start *childStart) error {
 	return nil
 }
 
-// runLimited has the collector aim at four times the budget, and ends the process at eight times its hard limit.
+// runLimited has the collector aim at four times the budget, and ends the process at twice that. A default that was scaled down
+// lowers only the collector's aim, to half of the worker's memory.
 func runLimited(a *attempt) error {
 	limit := max(4*a.memory.hardLimit(), minChildMemory)
-	debug.SetMemoryLimit(max(4*a.memory.limit, minChildMemory))
-	memory.SetProcess(memory.New(min(2*limit, memory.Process().Limit()))) // Its consumers decompress within this.
+	ofWorker := memory.Process().Limit()
+	debug.SetMemoryLimit(min(limit, max(4*a.memory.limit, minChildMemory, ofWorker/2)))
+	memory.SetProcess(memory.New(min(2*limit, ofWorker))) // Its consumers decompress within this.
 	go func() {
 		samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 		for range time.Tick(100 * time.Millisecond) {
