@@ -223,7 +223,7 @@ func startNormalClient(t *testing.T, addr string) *normalClient {
 func TestMisbehavingClients(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 4*time.Minute)
-	p := newProcess(t)
+	p := newProcess(t, "gregor.memory.bytes=268435456") // Otherwise its buffers would follow the machine.
 	p.start()
 	admin := kadm.NewClient(client(t, p.addr))
 	compact := "compact"
