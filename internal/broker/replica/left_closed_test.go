@@ -44,6 +44,7 @@ func TestANodeThatDoesNotFitCanDeleteATopic(t *testing.T) {
 		assert.Equal(t, "logs that are taken for strays", len(w.strays), 0)
 
 		w.table.Tick(time.Now())
+		w.answerRaises()
 		open, closed := w.table.Named("a", 0), w.table.Named("b", 0)
 		if open.Log() == nil {
 			open, closed = closed, open
