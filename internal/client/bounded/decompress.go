@@ -65,6 +65,9 @@ func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most in
 
 	most = min(most, b.Limit()/4)
 	for size := min(max(minGuess, 8*int64(len(src)), former+former/8), most); ; size = min(4*size, most) {
+		if size > maxScratch {
+			spare() // Later the buffers of failed attempts would count as in use.
+		}
 		given := ask(size)
 		if given <= 0 {
 			return nil, 0, ErrPostponed
