@@ -114,7 +114,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
 	self.Clients = r.clients()
-	self.Memory = new(Memory())
+	self.Memory.Uses = Memory().Uses
 	self.Requests = r.cfg.Metrics.RequestTimes(time.Now())
 	self.History = r.cfg.Metrics.History("").After(req.After)
 	pace := newPacer(req.Background)
@@ -147,6 +147,7 @@ func (r *Reporter) describeSelf() activity.Node {
 	}
 	self.OpenFiles, self.FileLimit = metrics.OpenFiles()
 	self.Memory = new(MemoryTotals())
+	self.Memory.ClosedLogs = r.cfg.Table.LeftClosed()
 	unloaded := func(topic string, troubles []coord.LoadProblem) {
 		for _, t := range troubles {
 			name := fmt.Sprintf("%s-%d", topic, t.Partition)
