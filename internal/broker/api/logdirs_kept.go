@@ -28,7 +28,7 @@ func (l *LogDirs) addKept(c *Call, asked, answer *kmsg.Tags) error {
 		mayAlter := c.rights.Quiet().May(acl.Cluster, acl.Alter, acl.ClusterName)
 		if len(req.Discard) > 0 {
 			if err := l.discardKept(c, req, mayAlter); err != nil {
-				return keptapi.Response{Error: err.Error()}, nil
+				return keptapi.Response{Error: err.Error()}, nil //nolint:nilerr // The response carries it.
 			}
 		}
 

@@ -29,7 +29,7 @@ func (n *Node) inSync(ctx context.Context) error {
 // mayStop returns an error unless the cluster can spare this node.
 func (n *Node) mayStop(ctx context.Context) error {
 	if !n.state.up.Load() || n.self.entry.Founding.Waits() != nil {
-		return nil // It serves nobody, and a start that hangs must not hold up its own repair.
+		return nil //nolint:nilerr // It serves nobody, and a start that hangs must not hold up its own repair.
 	}
 
 	view, err := n.rolloutView(ctx)

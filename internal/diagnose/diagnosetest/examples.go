@@ -31,7 +31,7 @@ var Examples = []Example{
 	{diagnose.Unreplicated, diagnose.Warning, "__transaction_state", func(f *facts, _ *broker) { f.NoteReplicas("__transaction_state", 1) }},
 	{diagnose.DiskHangs, diagnose.Problem, "A disk of node 2 hangs", func(f *facts, _ *broker) { relay(f, hangs) }},
 	{diagnose.DiskSlow, diagnose.Warning, "takes 1.2s", func(f *facts, _ *broker) { relay(f, crawls) }},
-	{diagnose.BrokerCutOff, diagnose.Problem, "cannot be reached from broker 0, broker 1", func(f *facts, _ *broker) { relay(f, cut(0, 2), cut(1, 2)) }},
+	{diagnose.BrokerCutOff, diagnose.Problem, "cannot be reached from broker 0, broker 1", func(f *facts, _ *broker) { relay(f, cut(0), cut(1)) }},
 	{diagnose.StoreSlow, diagnose.Warning, "slow for broker 2", func(_ *facts, b *broker) { b.Tier = &activity.Tier{Delay: 3 * time.Second} }},
 	{diagnose.GroupOvertaken, diagnose.Warning, "890 records of orders", func(f *facts, _ *broker) {
 		f.Unread = []diagnose.Unread{{Group: "billing", Topic: "orders", Records: 890}}
@@ -64,7 +64,7 @@ var Examples = []Example{
 		f.NoteMove("clicks", 0, []int32{1}, []int32{0})
 	}},
 	{diagnose.CPUStarved, diagnose.Warning, "Node 2 lacks CPU time", func(f *facts, _ *broker) {
-		relay(f, condition.Condition{Kind: condition.Starved, Node: 2, Delay: time.Second}, cut(0, 2), cut(1, 2))
+		relay(f, condition.Condition{Kind: condition.Starved, Node: 2, Delay: time.Second}, cut(0), cut(1))
 		miss(f, 2, false, 0)
 	}},
 	{diagnose.CoordinatorFailed, diagnose.Problem, "offsets-1", func(_ *facts, b *broker) { b.Unloaded = []string{"__consumer_offsets-1"} }},
@@ -150,12 +150,12 @@ var Examples = []Example{
 		b.SchemaRefusals = []activity.Refusal{{Name: "orders", Count: 1, First: Now, Last: Now}}
 		f.Brokers[0].SchemaRefusals = b.SchemaRefusals
 	}},
-	{diagnose.LinkStopped, diagnose.Problem, "orders has stopped", withMirror(false, "", linkstatus.Mirror{State: linkstatus.Stopped})},
-	{diagnose.LinkSourceWritten, diagnose.Problem, "offsets 3 to 4 of partition 0", withMirror(false, "", linkstatus.Mirror{
+	{diagnose.LinkStopped, diagnose.Problem, "orders has stopped", withMirror("", linkstatus.Mirror{State: linkstatus.Stopped})},
+	{diagnose.LinkSourceWritten, diagnose.Problem, "offsets 3 to 4 of partition 0", withMirror("", linkstatus.Mirror{
 		State: linkstatus.Promoted, Written: []linkstatus.Range{{From: 3, To: 5}},
 	})},
-	{diagnose.LinkUnreachable, diagnose.Warning, "refuses the credentials", withMirror(false, "refuses the credentials", linkstatus.Mirror{})},
-	{diagnose.LinkBehind, diagnose.Warning, "orders is behind", withMirror(false, "", linkstatus.Mirror{State: linkstatus.Copying, LagSeconds: 61})},
+	{diagnose.LinkUnreachable, diagnose.Warning, "refuses the credentials", withMirror("refuses the credentials", linkstatus.Mirror{})},
+	{diagnose.LinkBehind, diagnose.Warning, "orders is behind", withMirror("", linkstatus.Mirror{State: linkstatus.Copying, LagSeconds: 61})},
 	{diagnose.ConnectUnavailable, diagnose.Problem, "HTTP 500", func(f *facts, _ *broker) { f.ConnectError = "HTTP 500" }},
 	{diagnose.ConnectorFailed, diagnose.Problem, "copy has failed Task 1: no space gregor connect status copy", func(f *facts, _ *broker) {
 		f.ConnectorJobs = []diagnose.ConnectorJob{

@@ -60,8 +60,9 @@ var (
 	crawls = condition.Condition{Kind: condition.DiskSlow, Node: 2, Dir: "data", Delay: 1200 * time.Millisecond}
 )
 
-func cut(from, to int32) condition.Condition {
-	return condition.Condition{Kind: condition.Unreachable, Node: from, Peer: to}
+// cut says that a broker cannot reach broker 2.
+func cut(from int32) condition.Condition {
+	return condition.Condition{Kind: condition.Unreachable, Node: from, Peer: 2}
 }
 
 // relay lets every broker report the conditions.
@@ -72,9 +73,9 @@ func relay(f *diagnose.Facts, all ...condition.Condition) {
 }
 
 // withMirror gives a broker a link with one mirror.
-func withMirror(paused bool, unreachable string, m linkstatus.Mirror) func(*diagnose.Facts, *diagnose.Broker) {
+func withMirror(unreachable string, m linkstatus.Mirror) func(*diagnose.Facts, *diagnose.Broker) {
 	m.Topic = "orders"
-	link := linkstatus.Link{Name: "old", Paused: paused, Unreachable: unreachable, Mirrors: []linkstatus.Mirror{m}}
+	link := linkstatus.Link{Name: "old", Unreachable: unreachable, Mirrors: []linkstatus.Mirror{m}}
 	return func(_ *diagnose.Facts, b *diagnose.Broker) { b.Links = []linkstatus.Health{link.Health()} }
 }
 

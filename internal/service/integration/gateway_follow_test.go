@@ -39,8 +39,11 @@ func TestReaderOfEventsGetsTheRecordsOfAddedPartitions(t *testing.T) {
 	}
 
 	open := c.open("GET "+records, nil)
+	defer open.Body.Close()
 	c.want("PATCH "+cluster+"/topics/t", `{"partitions_count":2}`, 200)
 	write(1)
 	wantAddedPartition("the stream that was open", open.Body)
-	wantAddedPartition("the stream that continues", c.with("Last-Event-ID: 0").open("GET "+records, nil).Body)
+	continued := c.with("Last-Event-ID: 0").open("GET "+records, nil)
+	defer continued.Body.Close()
+	wantAddedPartition("the stream that continues", continued.Body)
 }

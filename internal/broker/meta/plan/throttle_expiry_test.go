@@ -51,7 +51,7 @@ func TestTemporaryThrottlesExpire(t *testing.T) {
 
 		var got []string
 		for _, r := range e.Due(c.now, began.Add(c.passed)) {
-			got = append(got, r.Resource.Name)
+			got = append(got, r.Name)
 		}
 		assert.Equal(t, c.name, got, c.want)
 	}

@@ -42,9 +42,9 @@ func (p *planner) principals(declared []manifest.Principal) {
 
 		kind, name := manifest.Label(want.Name)
 		change := Change{Kind: kind, Name: name}
-		passwords := p.credentials(want, &change)
+		change.Details = p.credentials(want, &change)
 		added, removed := len(p.AddACLs), len(p.RemoveACLs)
-		change.Details = append(passwords, p.acls(want, have)...)
+		change.Details = append(change.Details, p.acls(want, have)...)
 
 		p.checkPrincipal(want, len(p.AddACLs) > added)
 		if p.mayLockOut(p.AddACLs[added:], p.RemoveACLs[removed:], admins) {

@@ -19,7 +19,7 @@ import (
 func (r *Runtime) ownJobs() map[plan.Job]Status {
 	t := r.topics.Load()
 	if t == nil || t.err != nil {
-		return nil
+		return nil //nolint:nilerr // Without the topics no failure is known.
 	}
 
 	own, all := map[plan.Job]Status{}, r.workers()
