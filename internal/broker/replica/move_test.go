@@ -631,7 +631,7 @@ func moveFails(t *testing.T, side, below string, k int64) bool {
 	if vs, err := readAll(p, 0, ReadUncommitted); err != nil || len(vs) < n {
 		t.Errorf("%s%s, call %d: %v, want %d; %v", side, below, k, vs, n, err)
 	}
-	for p.Future() != nil {
+	for w.table.movers.get(p) != nil { // The old log is deleted after Future has become nil.
 		<-w.ended
 	}
 	if got := w.copies("t"); len(got) != 1 {
