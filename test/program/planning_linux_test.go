@@ -146,11 +146,12 @@ func TestPlanningFormula(t *testing.T) {
 				writeToAll(t, dial(t, n.addr), "t", partitions, -1)
 			}
 
-			// Until it is sealed, a segment also holds a snapshot of the producers.
+			// Until it is sealed, a segment also holds a snapshot of the producers. The margin is for the next measurement.
+			most := 0.9 * planned["further segments"]
 			assert.NoError(t, await.Success(5*time.Minute, func() error {
-				if each := (n.inUse() - before) / (partitions * rolls); each > planned["further segments"] {
+				if each := (n.inUse() - before) / (partitions * rolls); each > most {
 					time.Sleep(time.Second)
-					return fmt.Errorf("a segment still takes %.0f bytes, want at most %.0f", each, planned["further segments"])
+					return fmt.Errorf("a segment still takes %.0f bytes, want at most %.0f", each, most)
 				}
 				return nil
 			}))
