@@ -24,12 +24,14 @@ const (
 	maxNewPartitions = 10_000
 )
 
-// PartitionAdmission is a Controller that refuses new partitions for which this broker has no memory. It expects to get an even
+// PartitionAdmission is a Controller that refuses new partitions for which a broker has no memory. It expects each to get an even
 // part of their replicas. Internal topics are never refused.
 type PartitionAdmission struct {
 	Next   Controller
 	Images Images
 	Admit  Admit
+	// Peers is Admit for the other brokers, and may be nil. It is asked only for what this broker admits.
+	Peers Admit
 	// Defaults returns num.partitions and default.replication.factor.
 	Defaults func() (partitions int32, replicas int16)
 
@@ -70,7 +72,11 @@ func (p *PartitionAdmission) admit(img *meta.Image, g growth) (done func(), refu
 	}
 	here := min(g.partitions, (g.replicas+brokers)/max(brokers, 1))
 	bytes := g.partitions*partitionBytes + here*replicaBytes
-	return func() { p.pending.Add(-bytes) }, p.Admit.refusal(kerr.PolicyViolation, memory.Partitions, p.pending.Add(bytes))
+	refusal = p.Admit.refusal(kerr.PolicyViolation, memory.Partitions, p.pending.Add(bytes))
+	if refusal == nil {
+		refusal = p.Peers.refusal(kerr.PolicyViolation, memory.Partitions, bytes)
+	}
+	return func() { p.pending.Add(-bytes) }, refusal
 }
 
 // shapeOf returns the partitions that a topic of a request would add, and their replication factor.

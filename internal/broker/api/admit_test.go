@@ -108,4 +108,8 @@ func TestFullNodeRefusesOnlyNewPartitions(t *testing.T) {
 	grown := assert.Must(p.Do(t.Context(), grow)).(*kmsg.CreatePartitionsResponse).Topics
 	assert.Equal(t, "refused growth", fmt.Sprintln(len(grown), grown[0].Topic, grown[0].ErrorCode), "1 a 44\n")
 	assert.Equal(t, "pending bytes", p.pending.Load(), 0)
+
+	p.Admit, p.Peers = nil, refuseAll
+	grown = assert.Must(p.Do(t.Context(), grow)).(*kmsg.CreatePartitionsResponse).Topics
+	assert.Equal(t, "growth that another broker has no room for", fmt.Sprintln(len(grown), grown[0].ErrorCode), "1 44\n")
 }

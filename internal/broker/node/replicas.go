@@ -46,6 +46,7 @@ type replicaHost struct {
 
 	table      *replica.Table
 	membership *membership.Membership
+	rooms      membership.Rooms
 	requests   *membership.Requests // of partitions, to the controller
 	cleaner    *cleaner.Cleaner
 	ticker     *ticker

@@ -25,6 +25,15 @@ type Vitals struct {
 	Incomplete []IncompleteReplica `json:"incomplete,omitempty"`
 	// MoreIncomplete tells that the list may lack replicas: it is full, or the broker has not looked at its logs since its start.
 	MoreIncomplete bool `json:"more_incomplete,omitempty"`
+	// Room is nil if the broker's release does not report it.
+	Room *Room `json:"room,omitempty"`
+}
+
+// Room is the memory that a broker has left for new partitions.
+type Room struct {
+	Broker int32 `json:"broker"`
+	Bytes  int64 `json:"bytes"`
+	Limit  int64 `json:"limit"`
 }
 
 // MaxIncomplete bounds the size of a heartbeat. A replica that is not reported still lets no reader pass over its gaps.
@@ -46,6 +55,8 @@ type PeerVitals struct {
 	MedianDelay   time.Duration `json:"median_delay_ns"`
 	// Conditions include those of fenced brokers.
 	Conditions []condition.Condition `json:"conditions,omitempty"`
+	// Rooms are those of the other brokers in service.
+	Rooms []Room `json:"rooms,omitempty"`
 }
 
 // ClusterVitals are the current vitals by broker.
@@ -77,6 +88,9 @@ func (v ClusterVitals) PeersOf(img *meta.Image, self int32) *PeerVitals {
 		peers.Conditions = append(peers.Conditions, v[b.ID].Conditions...)
 		if b.Active() {
 			delays = append(delays, v[b.ID].DiskDelay)
+		}
+		if room := v[b.ID].Room; room != nil && b.Active() {
+			peers.Rooms = append(peers.Rooms, *room)
 		}
 	}
 
