@@ -61,3 +61,24 @@ func TestUnboundedReadersAreFound(t *testing.T) {
 		}
 	}
 }
+
+// ownBatches are the files of the broker that read only batches which nodes wrote.
+var ownBatches = []string{"internal/broker/coord/load.go", "internal/broker/quorum"}
+
+var decompressesAtOnce = regexp.MustCompile(`\.Body\(|\.Each\([\w.]+, func\(\w+ batch\.Record\)`)
+
+func TestBrokerDecompressesInSlots(t *testing.T) {
+	exempt := 0
+	for _, file := range productFiles(t) {
+		switch {
+		case !within(file, "internal/broker") || !decompressesAtOnce.Match(readFile(t, file)):
+		case within(file, ownBatches...):
+			exempt++
+		default:
+			t.Errorf("%s decompresses a batch without waiting for memory; use WithBody or EachInTurn", file)
+		}
+	}
+	if exempt == 0 {
+		t.Error("the pattern finds nothing in ownBatches, so it would miss other files too")
+	}
+}

@@ -48,6 +48,9 @@ func (b *Budget) InUse() int64 {
 	return r.live + r.overhead + b.outside(r)
 }
 
+// Spare returns what one piece of work may take beyond its share: all that the process does not use, less room for the system.
+func (b *Budget) Spare() int64 { return b.Limit() - b.Limit()/8 - b.InUse() }
+
 // admission is the state of Admit.
 type admission struct {
 	// credit is what may be admitted without a reading. Each admission takes at least minCharge of it.

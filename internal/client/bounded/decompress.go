@@ -54,11 +54,12 @@ var scratch = sync.Pool{New: func() any { return new([]byte) }}
 // decompress returns the records of a batch, and their cost in memory once franz-go has decoded them.
 //
 // Most codecs do not declare the size of the result, so it tries growing buffers, beginning with the size of the former batch.
+// Only a batch that would end the process is refused: its bytes may take half of the spare memory, because a reader makes a copy.
 func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most int64, ask grant) (records []byte, cost int64, err error) {
 	configured, measured := most, int64(-1)
 	spare := func() int64 { // It is measured once, so that the loop ends and the batch does not count against itself.
 		if measured < 0 {
-			measured = max(spareOf(b), 0)
+			measured = max(b.Spare(), 0)
 		}
 		return measured
 	}
@@ -101,10 +102,6 @@ func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most in
 		return records, cost, nil
 	}
 }
-
-// spareOf returns what a batch may take beyond its usual part of the limit: all that the process does not use, less room for the
-// system. Its bytes may take half of that, because a reader makes a copy. So only a batch that would end the process is refused.
-func spareOf(b *memory.Budget) int64 { return b.Limit() - b.Limit()/8 - b.InUse() }
 
 // decompressUpTo holds a reservation only while it works, so a reader that stalls later keeps nobody waiting.
 func decompressUpTo(b *memory.Budget, src []byte, codec batch.Codec, size int64) ([]byte, error) {

@@ -5,6 +5,7 @@ package batch
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 )
 
 // Builder builds batches one after another. The zero Builder is ready for use; Reset begins a new
@@ -49,6 +50,9 @@ func (b *Builder) Reset() {
 	var header [HeaderSize]byte
 	b.buf = append(b.buf, header[:]...)
 }
+
+// Grow makes room for n more bytes of records at once.
+func (b *Builder) Grow(n int) { b.prepare(); b.buf = slices.Grow(b.buf, n) }
 
 func (b *Builder) prepare() {
 	if !b.prepared {

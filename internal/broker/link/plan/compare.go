@@ -3,8 +3,9 @@
 package plan
 
 import (
-	"bytes"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
 
 	"gregor/internal/protocol/batch"
@@ -74,9 +75,9 @@ func (own *Own) compareRecords(theirs batch.View) (likeness, error) {
 	if err != nil || ours == nil {
 		return incomparable, err
 	}
-	records := map[int64]batch.Record{}
-	err = ours.Each(nil, func(r batch.Record) error {
-		records[ours.BaseOffset()+int64(r.OffsetDelta)] = r // Without a buffer to reuse, its memory stays valid.
+	digests := map[int64][sha256.Size]byte{}
+	err = ours.EachInTurn(func(r batch.Record) error {
+		digests[ours.BaseOffset()+int64(r.OffsetDelta)] = digestOf(r, ours.Timestamp(r))
 		return nil
 	})
 	if err != nil {
@@ -84,12 +85,12 @@ func (own *Own) compareRecords(theirs batch.View) (likeness, error) {
 	}
 
 	result := incomparable
-	err = theirs.Each(nil, func(r batch.Record) error {
-		other, found := records[theirs.BaseOffset()+int64(r.OffsetDelta)]
+	err = theirs.EachInTurn(func(r batch.Record) error {
+		other, found := digests[theirs.BaseOffset()+int64(r.OffsetDelta)]
 		if !found {
 			return nil
 		}
-		if !bytes.Equal(r.Key, other.Key) || !bytes.Equal(r.Value, other.Value) || theirs.Timestamp(r) != ours.Timestamp(other) {
+		if digestOf(r, theirs.Timestamp(r)) != other {
 			return errDiffers
 		}
 		result = alike
@@ -102,6 +103,15 @@ func (own *Own) compareRecords(theirs batch.View) (likeness, error) {
 		return incomparable, err
 	}
 	return result, nil
+}
+
+// digestOf stands for a record, so that only one batch at a time is held decompressed.
+func digestOf(r batch.Record, timestamp int64) [sha256.Size]byte {
+	h := sha256.New()
+	_, _ = fmt.Fprintln(h, timestamp, len(r.Key)) // A hash does not fail.
+	h.Write(r.Key)
+	h.Write(r.Value)
+	return [sha256.Size]byte(h.Sum(nil))
 }
 
 // witnessSearch reads the source's log from its start, until a batch has records in common with the mirror.

@@ -32,7 +32,7 @@ type composer struct {
 	now      int64
 	maxBytes int
 
-	// The batch of source that was read last: its offsets, and its records from current on.
+	// The part of a batch of source that was read last: the batch's base, the part's end, and its records from current on.
 	reader     replica.BatchReader
 	base, next int64
 	records    batch.Reader
@@ -183,9 +183,30 @@ func (c *composer) open(offset int64) error {
 		return err
 	}
 	c.base, c.next = v.BaseOffset(), v.NextOffset()
-	if body, err := v.Body(nil, 0); err == nil {
-		c.records = batch.NewReader(body, v.Count())
+	_ = v.WithBody(func(body []byte) error { // A batch that cannot be decoded gets letters without copies.
+		c.copyFrom(batch.NewReader(body, v.Count()), offset)
 		c.advance()
-	}
+		return nil
+	})
 	return nil
+}
+
+// copyFrom keeps the records from an offset on, until they would fill a batch of letters. The whole batch may be a hundred
+// times as large. A record that no letter can hold is left out.
+func (c *composer) copyFrom(all batch.Reader, offset int64) {
+	var part []byte
+	var count int32
+	for r, ok, err := all.Next(); ok && err == nil; r, ok, err = all.Next() {
+		at := c.base + int64(r.OffsetDelta)
+		if at < offset || len(r.Key)+len(r.Value) > c.maxBytes {
+			continue
+		}
+		if len(part) >= batchBytes {
+			c.next = at
+			break
+		}
+		part = append(part, r.Raw()...)
+		count++
+	}
+	c.records = batch.NewReader(part, count)
 }

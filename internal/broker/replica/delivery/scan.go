@@ -17,11 +17,10 @@ import (
 
 // scanner describes the batches of a read as spans.
 type scanner struct {
-	reader   replica.BatchReader
-	spans    []inflight.Span
-	batches  []extent // those that may be delivered
-	next     int64    // the offset after the spans
-	inflated []byte
+	reader  replica.BatchReader
+	spans   []inflight.Span
+	batches []extent // those that may be delivered
+	next    int64    // the offset after the spans
 }
 
 var scanners = sync.Pool{New: func() any { return new(scanner) }}
@@ -88,11 +87,8 @@ func aborted(header batch.View, txns []storage.AbortedTxn) bool {
 // addRecords adds the records of a batch with the times in their headers. It stops at one that it
 // cannot decode: the rest is delivered, and the consumer reports it.
 func (s *scanner) addRecords(v batch.View) {
-	if s.inflated == nil {
-		s.inflated = make([]byte, 0, readBytes)
-	}
 	begin := s.next
-	_ = v.Each(s.inflated, func(r batch.Record) error {
+	_ = v.EachInTurn(func(r batch.Record) error {
 		offset := min(v.BaseOffset()+int64(r.OffsetDelta), v.LastOffset())
 		s.add(inflight.Span{Last: offset - 1, Continues: s.next > begin})
 		span := inflight.Span{Last: offset, Continues: s.next > begin}

@@ -11,6 +11,7 @@ import (
 	"math"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
@@ -58,7 +59,7 @@ type cleaning struct {
 
 // run cleans c.log over the dirty range. It returns statistics also with an error: then End is the
 // first dirty offset as before.
-func (c *cleaning) run(dirt DirtyRange, now func() time.Time, inflated int) (Stats, error) {
+func (c *cleaning) run(dirt DirtyRange, now func() time.Time) (Stats, error) {
 	began := now()
 	c.stats = Stats{DirtyRange: dirt, End: dirt.From}
 	segments, err := c.log.Segments()
@@ -76,7 +77,7 @@ func (c *cleaning) run(dirt DirtyRange, now func() time.Time, inflated int) (Sta
 	}
 	defer release()
 	defer c.keys.clear()
-	if err := c.fillMap(segments, aborted, inflated); err != nil {
+	if err := c.fillMap(segments, aborted); err != nil {
 		return c.stats, err
 	}
 	c.stats.MapKeys, c.stats.MapUse = c.keys.used, c.keys.use()
@@ -84,8 +85,8 @@ func (c *cleaning) run(dirt DirtyRange, now func() time.Time, inflated int) (Sta
 
 	f := &filter{
 		keys: c.keys, txns: newTxns(aborted), highWatermark: c.log.HighWatermark(), now: began.UnixMilli(),
-		retention: retention(c.config, began), inflated: inflated, keepFrom: c.keepFrom(segments),
-		builder: batch.NewBuilder(batch.None), stats: &c.stats, lastRecord: c.log.LastRecord,
+		retention: retention(c.config, began), keepFrom: c.keepFrom(segments),
+		builder: batch.NewBuilder(batch.None), stats: &c.stats, lastRecord: c.log.LastRecord, spare: memory.Process().Spare,
 	}
 	end := c.keys.latest + 1
 	for _, g := range group(segments, end, c.config) {
@@ -146,22 +147,19 @@ func retention(c storage.LogConfig, now time.Time) int64 {
 }
 
 // fillMap reads the dirty part, up to its end or until the map is full.
-func (c *cleaning) fillMap(segments []storage.SegmentInfo, aborted []storage.AbortedTxn, inflated int) error {
+func (c *cleaning) fillMap(segments []storage.SegmentInfo, aborted []storage.AbortedTxn) error {
 	from, upTo := c.stats.From, c.stats.UpTo
 	c.keys.seen(from - 1)
 	t := newTxns(aborted)
-	var body []byte
 	add := func(v batch.View) error {
 		if v.Attributes().Control() {
 			if _, _, err := t.marker(v); err != nil {
 				return err
 			}
 		} else if !t.data(v) && v.LastOffset() >= from {
-			space, err := c.addKeys(v, body, inflated)
-			if err != nil {
+			if err := c.addKeys(v); err != nil {
 				return err
 			}
-			body = space
 		}
 		if v.LastOffset() >= from {
 			c.keys.seen(v.LastOffset())
@@ -188,29 +186,15 @@ func (c *cleaning) fillMap(segments []storage.SegmentInfo, aborted []storage.Abo
 // errMapFull ends the reading of keys; the cleaning continues with the keys read so far.
 var errMapFull = errors.New("clean: key map is full")
 
-// addKeys adds the keys of v's records to the map, and returns the buffer used for decompression.
-func (c *cleaning) addKeys(v batch.View, space []byte, inflated int) ([]byte, error) {
-	body, err := v.Body(space[:0], inflated)
-	if err != nil {
-		return space, err
-	}
-	if v.Attributes().Codec() != batch.None {
-		space = body
-	}
-	records := batch.NewReader(body, v.Count())
-	for {
-		rec, ok, err := records.Next()
-		if err != nil || !ok {
-			return space, err
-		}
+// addKeys adds the keys of v's records to the map.
+func (c *cleaning) addKeys(v batch.View) error {
+	return v.EachInTurn(func(rec batch.Record) error {
 		offset := v.BaseOffset() + int64(rec.OffsetDelta)
-		if rec.Key == nil || offset < c.stats.From {
-			continue
+		if rec.Key != nil && offset >= c.stats.From && !c.keys.put(rec.Key, offset) {
+			return errMapFull
 		}
-		if !c.keys.put(rec.Key, offset) {
-			return space, errMapFull
-		}
-	}
+		return nil
+	})
 }
 
 // cleanGroup copies the retained records of adjacent segments to one new segment, which replaces

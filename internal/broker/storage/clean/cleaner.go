@@ -30,8 +30,6 @@ type Config struct {
 	MapBytes    int
 	MapLoad     float64
 	BufferBytes int
-	// MaxInflated bounds the decompressed size of a batch; 0 is batch.DefaultMaxInflated.
-	MaxInflated int
 	// Limiter bounds the rate of reads and writes; nil is no limit.
 	Limiter Limiter
 	// Backoff is how long Run waits when no log needs cleaning (log.cleaner.backoff.ms, 15 s).
@@ -175,7 +173,7 @@ func (w *Worker) Step(ctx context.Context) bool {
 		stop: func() bool { return ctx.Err() != nil },
 	}
 	run.truncations, _ = best.log.Truncations()
-	stats, err := run.run(best.dirty, w.c.cfg.Now, w.c.cfg.MaxInflated)
+	stats, err := run.run(best.dirty, w.c.cfg.Now)
 	if n, _ := best.log.Truncations(); err != nil && n != run.truncations {
 		err = errStopped // the records that were being read were truncated
 	}

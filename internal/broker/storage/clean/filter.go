@@ -3,6 +3,8 @@
 package clean
 
 import (
+	"fmt"
+
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
 )
@@ -19,11 +21,11 @@ type filter struct {
 	keepFrom      int64 // Tombstones and markers from this offset on do not expire.
 	now           int64 // ms
 	retention     int64 // delete.retention.ms
-	inflated      int   // the largest decompressed size of a batch
+	// spare is memory.Budget.Spare.
+	spare func() int64
 
 	builder *batch.Builder
-	body    []byte // buffer for decompression
-	keep    []kept
+	keep    []kept // It points into a decompressed batch, so it is cleared with that.
 	stats   *Stats
 }
 
@@ -55,37 +57,56 @@ func (f *filter) apply(v batch.View) (out batch.View, aborted *storage.AbortedTx
 	} else {
 		drop = f.txns.data(v)
 	}
-	keepEmpty := v.NextOffset() == f.highWatermark || f.isLastOfProducer(v)
-	f.keep = f.keep[:0]
-	tombstones := false
+
+	var records int
+	var changed bool
 	if !drop {
-		if tombstones, err = f.keepRecords(v, control, expired); err != nil {
+		err = v.WithBody(func(body []byte) (err error) {
+			records, changed, err = f.retain(v, body, expired, emptyTxn)
+			return err
+		})
+		if err != nil {
 			return nil, nil, err
 		}
 	}
 	f.stats.ReadRecords += int64(v.Count())
-	f.stats.KeptRecords += int64(len(f.keep))
+	f.stats.KeptRecords += int64(records)
 
 	switch {
-	case len(f.keep) == 0 && !keepEmpty:
+	case records == 0 && v.NextOffset() != f.highWatermark && !f.isLastOfProducer(v):
 		return nil, aborted, nil
-	case len(f.keep) == 0:
+	case records == 0:
 		out, err = f.empty(v)
+	case changed:
+		out, err = f.builder.Bytes()
 	default:
-		// A tombstone above the last offset in the map has not been cleaned yet: its time begins
-		// with the next cleaning.
-		stamp := !hasHorizon && (emptyTxn || (tombstones && v.LastOffset() <= f.keys.latest))
-		if len(f.keep) == int(v.Count()) && !stamp {
-			out = v
-			break
-		}
-		if stamp {
-			horizon, hasHorizon = f.now+f.retention, true
-		}
-		out, err = f.rebuild(v, horizon, hasHorizon)
+		out = v
 	}
 	f.stats.KeptBytes += int64(len(out))
 	return out, aborted, err
+}
+
+// retain returns how many records of v stay. If the batch changes, they are in the builder.
+func (f *filter) retain(v batch.View, body []byte, expired, emptyTxn bool) (records int, changed bool, err error) {
+	defer func() {
+		clear(f.keep)
+		f.keep = f.keep[:0]
+	}()
+	tombstones, err := f.keepRecords(v, body, expired)
+	if err != nil || len(f.keep) == 0 {
+		return 0, false, err
+	}
+
+	// A tombstone above the last offset in the map has not been cleaned yet: its time begins with the next cleaning.
+	horizon, hasHorizon := v.DeleteHorizon()
+	stamp := !hasHorizon && (emptyTxn || (tombstones && v.LastOffset() <= f.keys.latest))
+	if len(f.keep) == int(v.Count()) && !stamp {
+		return len(f.keep), false, nil
+	}
+	if stamp {
+		horizon, hasHorizon = f.now+f.retention, true
+	}
+	return len(f.keep), true, f.rebuild(v, horizon, hasHorizon)
 }
 
 // isLastOfProducer tells whether the log would lose the sequence of an active producer (or, after a
@@ -105,14 +126,7 @@ func (f *filter) isLastOfProducer(v batch.View) bool {
 }
 
 // keepRecords collects the retained records of v.
-func (f *filter) keepRecords(v batch.View, control, overdue bool) (tombstones bool, err error) {
-	body, err := v.Body(f.body[:0], f.inflated)
-	if err != nil {
-		return false, err
-	}
-	if v.Attributes().Codec() != batch.None {
-		f.body = body
-	}
+func (f *filter) keepRecords(v batch.View, body []byte, overdue bool) (tombstones bool, err error) {
 	records := batch.NewReader(body, v.Count())
 	for {
 		rec, ok, err := records.Next()
@@ -120,7 +134,7 @@ func (f *filter) keepRecords(v batch.View, control, overdue bool) (tombstones bo
 			return tombstones, err
 		}
 		offset := v.BaseOffset() + int64(rec.OffsetDelta)
-		if !control && !f.keepRecord(rec, offset, overdue) {
+		if !v.Attributes().Control() && !f.keepRecord(rec, offset, overdue) {
 			continue
 		}
 		tombstones = tombstones || rec.Value == nil
@@ -141,16 +155,31 @@ func (f *filter) keepRecord(rec batch.Record, offset int64, overdue bool) bool {
 	return rec.Value != nil || !overdue
 }
 
-// rebuild returns a batch with the retained records and the offsets of v.
-func (f *filter) rebuild(v batch.View, horizon int64, hasHorizon bool) (batch.View, error) {
+// largeCopy is the size of retained records above which the process must have the memory to spare.
+const largeCopy = 16 << 20
+
+// rebuild puts the retained records into the builder, with the offsets of v.
+//
+// Differs from Kafka: a copy that would end the process, and again after each restart, makes the log uncleanable instead.
+func (f *filter) rebuild(v batch.View, horizon int64, hasHorizon bool) error {
+	size := 0
+	for _, k := range f.keep {
+		size += len(k.rec.Raw())
+	}
+	if need := 2 * int64(size); size > largeCopy && need > f.spare() {
+		return fmt.Errorf("the batch at offset %d needs %d MiB of free memory to be compacted; raise the memory limit",
+			v.BaseOffset(), need>>20)
+	}
+
 	f.begin(v, v.Attributes().Codec())
+	f.builder.Grow(size)
 	if hasHorizon {
 		f.builder.SetDeleteHorizon(horizon)
 	}
 	for _, k := range f.keep {
 		f.builder.AppendRecord(k.offset, v.Timestamp(k.rec), k.rec)
 	}
-	return f.builder.Bytes()
+	return nil
 }
 
 // empty returns a batch without records, with the offsets, producer and time of v.

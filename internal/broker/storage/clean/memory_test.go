@@ -100,3 +100,22 @@ func TestACleaningTakesABoundedNumberOfAbortedTransactions(t *testing.T) {
 	assert.Equal(t, "aborted transactions", len(assert.Must(c.readAborted(segments))), maxAborted)
 	assert.Equal(t, "end of the cleaning", c.stats.UpTo, 2*maxAborted)
 }
+
+func TestALargeBatchIsRebuiltOnlyInSpareMemory(t *testing.T) {
+	t.Parallel()
+	b := batch.NewBuilder(batch.Zstd)
+	b.Append(1, []byte("old"), []byte("value"))
+	b.Append(1, []byte("large"), make([]byte, 17<<20))
+	v := assert.Must(b.Bytes())
+	f := filterOf(5, map[string]int64{"large": 1, "old": 5})
+
+	f.spare = func() int64 { return 30 << 20 }
+	_, _, err := f.apply(v)
+	assert.Equal(t, "the error with 30 MiB", fmt.Sprint(err),
+		"the batch at offset 0 needs 34 MiB of free memory to be compacted; raise the memory limit")
+
+	f.spare = func() int64 { return 40 << 20 }
+	out, _, err := f.apply(v)
+	assert.NoError(t, err)
+	assert.Equal(t, "the records that stay with 40 MiB", out.Count(), 1)
+}
