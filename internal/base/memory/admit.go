@@ -48,6 +48,9 @@ func (b *Budget) InUse() int64 {
 	return r.live + r.overhead + b.outside(r)
 }
 
+// Collections returns how many collections have ended. InUse is as of the last one.
+func (b *Budget) Collections() int64 { return b.meter.read().collections }
+
 // Spare returns what one piece of work may take beyond its share: all that the process does not use, less room for the system.
 func (b *Budget) Spare() int64 { return b.Limit() - b.Limit()/8 - b.InUse() }
 

@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/memory"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/internaltopic"
 )
@@ -30,8 +31,8 @@ type PartitionAdmission struct {
 	Next   Controller
 	Images Images
 	Admit  Admit
-	// Peers is Admit for the other brokers, and may be nil. It is asked only for what this broker admits.
-	Peers Admit
+	// Peers returns the rooms of the other brokers, as far as they are known. It may be nil.
+	Peers func() []plan.Room
 	// Defaults returns num.partitions and default.replication.factor.
 	Defaults func() (partitions int32, replicas int16)
 
@@ -72,11 +73,24 @@ func (p *PartitionAdmission) admit(img *meta.Image, g growth) (done func(), refu
 	}
 	here := min(g.partitions, (g.replicas+brokers)/max(brokers, 1))
 	bytes := g.partitions*partitionBytes + here*replicaBytes
-	refusal = p.Admit.refusal(kerr.PolicyViolation, memory.Partitions, p.pending.Add(bytes))
-	if refusal == nil {
-		refusal = p.Peers.refusal(kerr.PolicyViolation, memory.Partitions, bytes)
+	pending := p.pending.Add(bytes)
+	refusal = p.Admit.refusal(kerr.PolicyViolation, memory.Partitions, pending)
+	if refusal == nil && p.Peers != nil {
+		refusal = peerRefusal(p.Peers(), img.PartitionCount(), bytes/g.partitions, pending)
 	}
 	return func() { p.pending.Add(-bytes) }, refusal
+}
+
+// peerRefusal returns an error if a broker has no room for so many bytes. Of the cluster's partitions, those that are newer than
+// its report are taken to need as much each as the requested ones.
+func peerRefusal(rooms []plan.Room, partitions int, each, bytes int64) error {
+	for _, r := range rooms {
+		if unseen := int64(max(partitions-r.Partitions, 0)); unseen*each+bytes > r.Bytes {
+			return apierror.New(kerr.PolicyViolation, "broker %d has no memory for more partitions within its limit of %d MiB",
+				r.Broker, r.Limit>>20)
+		}
+	}
+	return nil
 }
 
 // shapeOf returns the partitions that a topic of a request would add, and their replication factor.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/memory"
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/testing/assert"
 )
@@ -108,8 +109,40 @@ func TestFullNodeRefusesOnlyNewPartitions(t *testing.T) {
 	grown := assert.Must(p.Do(t.Context(), grow)).(*kmsg.CreatePartitionsResponse).Topics
 	assert.Equal(t, "refused growth", fmt.Sprintln(len(grown), grown[0].Topic, grown[0].ErrorCode), "1 a 44\n")
 	assert.Equal(t, "pending bytes", p.pending.Load(), 0)
+}
 
-	p.Admit, p.Peers = nil, refuseAll
-	grown = assert.Must(p.Do(t.Context(), grow)).(*kmsg.CreatePartitionsResponse).Topics
-	assert.Equal(t, "growth that another broker has no room for", fmt.Sprintln(len(grown), grown[0].ErrorCode), "1 44\n")
+func TestPartitionsMustFitOnEveryBroker(t *testing.T) {
+	t.Parallel()
+	img := metadataImage(t)
+	const need = 10*partitionBytes + 6*replicaBytes // 10 partitions on 2 brokers
+	const refused = "broker 3 has no memory for more partitions within its limit of 256 MiB"
+	for _, c := range []struct {
+		name   string
+		room   int64
+		unseen int
+		want   string
+	}{
+		{"room for all", need, 0, ""},
+		{"a byte too little", need - 1, 0, refused},
+		{"a partition that is newer than the report", need, 1, refused},
+		{"fewer partitions than at the report", need, -5, ""},
+	} {
+		room := plan.Room{Broker: 3, Bytes: c.room, Limit: 256 << 20, Partitions: img.PartitionCount() - c.unseen}
+		p := &PartitionAdmission{
+			Images: &oneImage{img}, Defaults: func() (int32, int16) { return 1, 1 },
+			Peers: func() []plan.Room { return []plan.Room{{Broker: 2, Bytes: 1 << 30}, room} },
+			Next:  controllerFunc(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }),
+		}
+
+		// A validation takes no room from the creation that follows it.
+		for _, validate := range []bool{true, false} {
+			topics := []kmsg.CreateTopicsRequestTopic{{Topic: "new", NumPartitions: 10, ReplicationFactor: 1}}
+			resp := assert.Must(p.Do(t.Context(), &kmsg.CreateTopicsRequest{ValidateOnly: validate, Topics: topics}))
+			got := ""
+			for _, topic := range resp.(*kmsg.CreateTopicsResponse).Topics {
+				got += *topic.ErrorMessage
+			}
+			assert.Equal(t, c.name, got, c.want)
+		}
+	}
 }

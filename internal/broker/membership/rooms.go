@@ -3,41 +3,79 @@
 package membership
 
 import (
-	"fmt"
+	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"gregor/internal/base/memory"
+	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/storage"
 )
 
-// Rooms knows how much memory the other brokers have left for new partitions. The zero value knows none, and admits everything.
+// Rooms exchanges with the other brokers how much memory each has left for new partitions. The zero value knows of none.
 type Rooms struct {
-	mu    sync.Mutex // It guards what follows, and is a leaf.
-	peers []plan.Room
-	// admitted has the bytes since each of the last replies, the newest first. A peer's report may be too old to include them.
-	admitted [3]int64
+	peers atomic.Pointer[plan.PeerVitals]
 }
 
-// Replied takes the rooms from the reply to a heartbeat. If it has none, the former ones are forgotten, since they may never return.
-func (r *Rooms) Replied(peers *plan.PeerVitals) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.peers = nil
-	if peers != nil {
-		r.peers = peers.Rooms
+// Peers returns the rooms in the last reply to a heartbeat.
+func (r *Rooms) Peers() []plan.Room {
+	if peers := r.peers.Load(); peers != nil {
+		return peers.Rooms
 	}
-	r.admitted = [3]int64{0, r.admitted[0], r.admitted[1]}
-}
-
-// Admit returns an error if one of the other brokers has no room for so many more bytes.
-func (r *Rooms) Admit(use memory.Use, bytes int64) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, peer := range r.peers {
-		if peer.Bytes < bytes+r.admitted[0]+r.admitted[1]+r.admitted[2] {
-			return fmt.Errorf("broker %d has no memory for more %s within its limit of %d MiB", peer.Broker, use, peer.Limit>>20)
-		}
-	}
-	r.admitted[0] += bytes
 	return nil
+}
+
+// Beside returns h so that it also reports this broker's room, and notes those of the others.
+func (r *Rooms) Beside(h Health, broker int32, image func() *meta.Image) Health {
+	return &roomReporter{Health: h, rooms: r, broker: broker, image: image}
+}
+
+type roomReporter struct {
+	Health
+	rooms  *Rooms
+	broker int32
+	image  func() *meta.Image
+
+	mu    sync.Mutex // It guards basis.
+	basis roomBasis
+}
+
+func (r *roomReporter) Vitals() (vitals *plan.Vitals, fence bool) {
+	budget := memory.Process()
+	r.mu.Lock()
+	partitions, isOutdated := r.basis.update(r.image().PartitionCount(), budget.Collections(), budget.Threshold())
+	r.mu.Unlock()
+	room := plan.Room{Broker: r.broker, Bytes: budget.Threshold() - budget.InUse(), Limit: budget.Limit(), Partitions: partitions}
+	if isOutdated {
+		go runtime.GC()
+	}
+
+	vitals, fence = r.Health.Vitals()
+	withRoom := *vitals
+	withRoom.Room = &room
+	return &withRoom, fence
+}
+
+func (r *roomReporter) Replied(peers *plan.PeerVitals) {
+	r.rooms.peers.Store(peers)
+	r.Health.Replied(peers)
+}
+
+// roomBasis is how many partitions the memory in use includes. That is measured by a collection, of which an idle node has few.
+type roomBasis struct {
+	measured    int // partitions before the last collection
+	former      int // partitions at the last heartbeat
+	collections int64
+}
+
+// update is called for each heartbeat. It asks for a collection once a change that matters has ended.
+func (b *roomBasis) update(partitions int, collections, threshold int64) (measured int, isOutdated bool) {
+	if collections != b.collections {
+		b.measured = b.former
+	}
+	change := int64(max(partitions-b.measured, b.measured-partitions)) * storage.BytesPerPartition
+	isOutdated = partitions == b.former && change > threshold/256
+	b.former, b.collections = partitions, collections
+	return b.measured, isOutdated
 }

@@ -3,30 +3,33 @@
 package membership
 
 import (
-	"fmt"
 	"testing"
 
-	"gregor/internal/base/memory"
-	"gregor/internal/broker/meta/plan"
 	"gregor/internal/testing/assert"
 )
 
-func TestPartitionsMustFitOnTheFullestBroker(t *testing.T) {
+func TestARoomIsMeasuredAgainAfterAChange(t *testing.T) {
 	t.Parallel()
-	var r Rooms
-	admit := func(bytes int64) string { return fmt.Sprint(r.Admit(memory.Partitions, bytes)) }
-	const admitted, refused = "<nil>", "broker 3 has no memory for more partitions within its limit of 256 MiB"
-	peers := &plan.PeerVitals{Rooms: []plan.Room{{Broker: 2, Bytes: 1000, Limit: 1 << 30}, {Broker: 3, Bytes: 100, Limit: 256 << 20}}}
-
-	r.Replied(peers)
-	assert.Equal(t, "more than the room", admit(101), refused)
-	assert.Equal(t, "less than the room", admit(60), admitted)
-	for replies := range 3 {
-		assert.Equal(t, fmt.Sprint("the same again after ", replies, " replies"), admit(60), refused)
-		r.Replied(peers)
+	var b roomBasis
+	for _, beat := range []struct {
+		name        string
+		partitions  int
+		collections int64
+		measured    int
+		collect     bool
+	}{
+		{"partitions are being created", 2000, 1, 0, false},
+		{"a collection may have preceded the newest", 5000, 2, 2000, false},
+		{"the creation has ended", 5000, 2, 2000, true},
+		{"after the collection", 5000, 3, 5000, false},
+		{"a few more", 5010, 3, 5000, false},
+		{"they do not matter", 5010, 3, 5000, false},
+		{"a deletion", 1000, 3, 5000, false},
+		{"the deletion has ended", 1000, 3, 5000, true},
+		{"after its collection", 1000, 4, 1000, false},
+	} {
+		measured, collect := b.update(beat.partitions, beat.collections, 160<<20)
+		assert.Equal(t, beat.name+": partitions that the room includes", measured, beat.measured)
+		assert.Equal(t, beat.name+": a collection is needed", collect, beat.collect)
 	}
-	assert.Equal(t, "the same again once the reports include the first", admit(60), admitted)
-
-	r.Replied(nil)
-	assert.Equal(t, "while the rooms are unknown", admit(5000), admitted)
 }

@@ -5,7 +5,6 @@ package node
 import (
 	"context"
 	"log/slog"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,9 +12,6 @@ import (
 	"gregor/internal/base/memory"
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/coord"
-	"gregor/internal/broker/membership"
-	"gregor/internal/broker/meta"
-	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/batch"
 )
 
@@ -96,44 +92,12 @@ func (s *server) countMemory() {
 // admitPartitions returns c so that it refuses partitions for which the node has no memory.
 func (n *Node) admitPartitions(c api.Controller) api.Controller {
 	return &api.PartitionAdmission{
-		Next: c, Images: n, Admit: n.server.account.admit, Peers: n.replicas.rooms.Admit,
+		Next: c, Images: n, Admit: n.server.account.admit, Peers: n.replicas.rooms.Peers,
 		Defaults: func() (int32, int16) {
 			defaults := n.live.Broker().Creation
 			return defaults.NumPartitions, defaults.ReplicationFactor
 		},
 	}
-}
-
-// healthAndRoom adds the room for new partitions to the heartbeats, and takes that of the other brokers from the replies.
-type healthAndRoom struct {
-	membership.Health
-	rooms  *membership.Rooms
-	broker int32
-	image  func() *meta.Image
-
-	partitions atomic.Int64 // of the cluster, at the last heartbeat
-	shrank     atomic.Bool  // There were more at the one before.
-}
-
-func (h *healthAndRoom) Vitals() (vitals *plan.Vitals, fence bool) {
-	budget := memory.Process()
-	room := budget.Threshold() - budget.InUse()
-
-	// Only a collection shows what deleted topics have freed, and an idle node rarely has one. Their logs are closed by now.
-	count := int64(h.image().PartitionCount())
-	if h.shrank.Swap(count < h.partitions.Swap(count)) && room < budget.Threshold()/2 {
-		go runtime.GC()
-	}
-
-	vitals, fence = h.Health.Vitals()
-	withRoom := *vitals
-	withRoom.Room = &plan.Room{Broker: h.broker, Bytes: room, Limit: budget.Limit()}
-	return &withRoom, fence
-}
-
-func (h *healthAndRoom) Replied(peers *plan.PeerVitals) {
-	h.rooms.Replied(peers)
-	h.Health.Replied(peers)
 }
 
 const (

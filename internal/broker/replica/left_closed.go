@@ -6,8 +6,21 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/broker/storage"
 )
+
+// leftClosedError makes its text only on demand, because each of tens of thousands of partitions keeps one.
+type leftClosedError struct {
+	name  storage.Name
+	limit *memory.LimitError
+}
+
+func (e leftClosedError) Error() string {
+	return fmt.Sprintf("open %s: %v: %v", e.name, storage.ErrNoMemory, e.limit)
+}
+
+func (e leftClosedError) Unwrap() []error { return []error{storage.ErrNoMemory, e.limit} }
 
 // mayBeRepeated tells whether the opening has failed for lack of something that a deletion can free.
 func (o *opening) mayBeRepeated() bool {

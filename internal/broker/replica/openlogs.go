@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"sync/atomic"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica/partition"
@@ -109,6 +110,10 @@ func (o *opening) open() {
 	c := o.config.Log
 	c.Create = true
 	log, err := o.openOwn(c)
+	if limit, ok := errors.AsType[*memory.LimitError](err); ok {
+		o.err = leftClosedError{o.name, limit}
+		return
+	}
 	if err != nil {
 		o.err = fmt.Errorf("open %s in %s: %w", o.name, o.dir.Path(), err)
 		return

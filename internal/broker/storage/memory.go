@@ -25,7 +25,7 @@ const (
 
 	bytesPerCataloguedSegment = 40
 	// bytesPerUnopened is for the replica and the metadata of a log that is not opened. They exist even if it is left closed.
-	bytesPerUnopened = 2500
+	bytesPerUnopened = 3000
 )
 
 // ErrNoMemory is wrapped by the error for a log on disk that is not opened, because the stored state of the process would then

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"io"
 	"math"
+	"runtime"
 	"sync"
 
 	"github.com/klauspost/compress/snappy"
+
+	"gregor/internal/base/memory"
 )
 
 // maxPooled is the size up to which bodies are decompressed in memory; larger ones are read as a stream.
@@ -91,6 +94,10 @@ func wholeBody(v View, limit int) ([]byte, error) {
 	done()
 	if err != nil {
 		return nil, err
+	}
+
+	if size > memory.Process().Limit()/8 {
+		runtime.GC() // The former holder's body is garbage by now, and two of that size may not fit.
 	}
 
 	// The spare byte lets the decoders find the end without growing the buffer.

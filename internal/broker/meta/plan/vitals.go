@@ -34,6 +34,8 @@ type Room struct {
 	Broker int32 `json:"broker"`
 	Bytes  int64 `json:"bytes"`
 	Limit  int64 `json:"limit"`
+	// Partitions is how many the cluster had when Bytes was measured.
+	Partitions int `json:"partitions"`
 }
 
 // MaxIncomplete bounds the size of a heartbeat. A replica that is not reported still lets no reader pass over its gaps.

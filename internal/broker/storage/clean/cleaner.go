@@ -375,10 +375,17 @@ func (c *Cleaner) finish(l Log, t *task, stats Stats, err error) {
 	}
 }
 
+// memoryRetry is how long a log stays uncleanable for lack of memory, which may be free later.
+const memoryRetry = 5 * time.Minute
+
 func (c *Cleaner) fail(l Log, err error) {
+	k := keyOf(l)
 	c.mu.Lock()
-	c.failed[keyOf(l)] = err
+	c.failed[k] = err
 	c.mu.Unlock()
+	if errors.Is(err, errNoMemory) {
+		time.AfterFunc(memoryRetry, func() { c.Retry(k.dir, k.name) })
+	}
 	if c.cfg.Events.Failed != nil {
 		c.cfg.Events.Failed(l, err)
 	}

@@ -440,6 +440,13 @@ func TestFailedLogIsCleanedOnlyAfterRetry(t *testing.T) {
 		if !w.Step(t.Context()) || len(b.cleaner.Uncleanable("d")) != 0 {
 			t.Errorf("the log was not cleaned after Retry; uncleanable = %v", b.cleaner.Uncleanable("d"))
 		}
+
+		b.cleaner.fail(WrapLog(b.logs[0]), errNoMemory)
+		before := len(b.cleaner.Uncleanable("d"))
+		time.Sleep(memoryRetry + time.Second)
+		if after := len(b.cleaner.Uncleanable("d")); before != 1 || after != 0 {
+			t.Errorf("%d logs are uncleanable for lack of memory, and %d after the pause; want 1 and 0", before, after)
+		}
 	})
 }
 

@@ -3,6 +3,7 @@
 package clean
 
 import (
+	"errors"
 	"fmt"
 
 	"gregor/internal/broker/storage"
@@ -79,6 +80,9 @@ func (f *filter) apply(v batch.View) (out batch.View, aborted *storage.AbortedTx
 		out, err = f.empty(v)
 	case changed:
 		out, err = f.builder.Bytes()
+		if f.builder.Size() > largeCopy {
+			f.builder = batch.NewBuilder(batch.None) // The next batch needs the memory.
+		}
 	default:
 		out = v
 	}
@@ -158,6 +162,8 @@ func (f *filter) keepRecord(rec batch.Record, offset int64, overdue bool) bool {
 // largeCopy is the size of retained records above which the process must have the memory to spare.
 const largeCopy = 16 << 20
 
+var errNoMemory = errors.New("raise the memory limit")
+
 // rebuild puts the retained records into the builder, with the offsets of v.
 //
 // Differs from Kafka: a copy that would end the process, and again after each restart, makes the log uncleanable instead.
@@ -167,8 +173,7 @@ func (f *filter) rebuild(v batch.View, horizon int64, hasHorizon bool) error {
 		size += len(k.rec.Raw())
 	}
 	if need := 2 * int64(size); size > largeCopy && need > f.spare() {
-		return fmt.Errorf("the batch at offset %d needs %d MiB of free memory to be compacted; raise the memory limit",
-			v.BaseOffset(), need>>20)
+		return fmt.Errorf("the batch at offset %d needs %d MiB of free memory to be compacted; %w", v.BaseOffset(), need>>20, errNoMemory)
 	}
 
 	f.begin(v, v.Attributes().Codec())
