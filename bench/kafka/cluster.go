@@ -13,24 +13,30 @@ import (
 	"strings"
 	"time"
 
+	"gregor/bench/kafka/delay"
+	"gregor/bench/proc"
 	"gregor/internal/testing/freeport"
 	"gregor/internal/testing/process"
 )
 
 // cluster has the servers of a side. The order of calls is newCluster, start, await and stop.
 type cluster struct {
-	system system
-	dir    string
-	nodes  []*node
+	system  system
+	dir     string
+	nodes   []*node
+	proxies []*delay.Proxy
+	ended   clocks // This is the CPU time of the processes that were shut down.
 }
 
 type node struct {
-	addr, tls string
-	quorum    string // This is the controller's listener, or ZooKeeper's at the first bookie.
-	http      string
-	data, log string
-	command   []string
-	process   *process.Process
+	listeners      []listener
+	addr, tls, far string // Clients connect to these.
+	quorum         string // Nodes reach the controller's listener here, or ZooKeeper's at the first bookie.
+	http           string
+	data           map[string]string // It has a log directory for each disk.
+	log            string
+	command        []string
+	process        *process.Process
 }
 
 // serverFlags are those of kafka-server-start.sh. The last one keeps compiler threads alive, so that their time can be read.
@@ -45,35 +51,66 @@ func (s *session) newCluster(ctx context.Context, of side, parent string) (*clus
 	if err != nil {
 		return nil, err
 	}
+	if len(of.disks) == 0 {
+		of.disks = s.disks()
+	}
+
 	c := &cluster{system: of.system, dir: dir}
-	if err := c.writeTLSFiles(); err != nil {
+	if err := s.addNodes(c, of); err != nil {
+		c.stop()
 		return nil, err
 	}
+	if err := s.configure(ctx, c, of); err != nil {
+		c.stop()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (s *session) addNodes(c *cluster, of side) error {
 	for i := range s.nodes {
-		n := &node{data: filepath.Join(dir, strconv.Itoa(i+1))}
-		n.log = n.data + ".log"
-		for _, addr := range []*string{&n.addr, &n.tls, &n.quorum, &n.http} {
-			*addr, err = freeport.Addr()
-			if err != nil {
-				return nil, err
+		local := filepath.Join(c.dir, strconv.Itoa(i+1))
+		n := &node{data: map[string]string{}, log: local + ".log"}
+		c.nodes = append(c.nodes, n)
+		for _, disk := range of.disks {
+			n.data[disk] = local
+			if disk != localDisk {
+				n.data[disk] = filepath.Join(s.volumes[disk][i].Dir, filepath.Base(c.dir))
 			}
 		}
-		c.nodes = append(c.nodes, n)
+
+		var err error
+		n.http, err = freeport.Addr()
+		if err != nil {
+			return err
+		}
+		if err := c.listen(n, of, s.plan); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+func (s *session) configure(ctx context.Context, c *cluster, of side) error {
+	if err := c.writeTLSFiles(); err != nil {
+		return err
+	}
+
 	for i, n := range c.nodes {
+		data := n.data[of.disks[0]]
 		if of.system == floor {
-			n.command = []string{of.binary, "-discard", "-listen", n.addr, "-dir", n.data}
+			n.command = []string{of.binary, "-discard", "-listen", n.addr, "-dir", data}
 			continue
 		}
 		if of.system == bookKeeper {
-			program := []string{"-cp", s.java.bookKeeperClassPath(), "Bookie", strconv.Itoa(i + 1), n.data, n.addr, c.nodes[0].quorum}
+			program := []string{"-cp", s.java.bookKeeperClassPath(), "Bookie", strconv.Itoa(i + 1), data, n.addr, c.nodes[0].quorum}
 			java := []string{"java", "-XX:MaxDirectMemorySize=512m"}
 			n.command = slices.Concat(java, serverFlags, bookKeeperFlags, program, of.properties)
 			continue
 		}
-		file := n.data + ".properties"
+		file := filepath.Join(c.dir, strconv.Itoa(i+1)+".properties")
 		if err := os.WriteFile(file, []byte(strings.Join(c.properties(i, of, s.pprof), "\n")+"\n"), 0o600); err != nil {
-			return nil, err
+			return err
 		}
 		if of.system == gregor {
 			n.command = []string{of.binary, "server", "--config", file}
@@ -82,10 +119,10 @@ func (s *session) newCluster(ctx context.Context, of side, parent string) (*clus
 		n.command = slices.Concat([]string{"java"}, serverFlags, []string{"-cp", s.java.kafka + "/*", "kafka.Kafka", file})
 		format := []string{"kafka.tools.StorageTool", "format", "-t", "a2JlbmNoLWNsdXN0ZXItMQ", "-c", file}
 		if _, err := s.clients.tools.run(ctx, format); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return c, nil
+	return nil
 }
 
 func (c *cluster) properties(index int, of side, pprof bool) []string {
@@ -95,20 +132,33 @@ func (c *cluster) properties(index int, of side, pprof bool) []string {
 	}
 	n := c.nodes[index]
 	replicas, inSync := strconv.Itoa(len(c.nodes)), strconv.Itoa(min(len(c.nodes), 2))
-	listeners := "PLAINTEXT://" + n.addr + ",CONTROLLER://" + n.quorum
-	if !of.withoutTLS {
-		listeners += ",SSL://" + n.tls
+
+	var listeners, advertised, protocols, dirs []string
+	betweenBrokers := "PLAINTEXT"
+	for _, l := range n.listeners {
+		listeners = append(listeners, l.name+"://"+l.addr)
+		advertised = append(advertised, l.name+"://"+l.advertised)
+		protocols = append(protocols, l.name+":"+l.protocol)
+		if l.name == zonesListener {
+			betweenBrokers = l.name
+		}
 	}
+	for _, disk := range of.disks {
+		dirs = append(dirs, n.data[disk])
+	}
+
 	properties := []string{
 		"process.roles=broker,controller",
 		"node.id=" + strconv.Itoa(index+1),
 		"controller.quorum.voters=" + strings.Join(voters, ","),
-		"listeners=" + listeners,
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+		"listeners=" + strings.Join(listeners, ","),
+		"advertised.listeners=" + strings.Join(advertised, ","),
+		"listener.security.protocol.map=" + strings.Join(protocols, ","),
+		"inter.broker.listener.name=" + betweenBrokers,
 		"ssl.keystore.type=PEM",
 		"ssl.keystore.location=" + c.keyStore(),
 		"controller.listener.names=CONTROLLER",
-		"log.dirs=" + n.data,
+		"log.dirs=" + strings.Join(dirs, ","),
 		"min.insync.replicas=" + inSync,
 		"offsets.topic.replication.factor=" + replicas,
 		"transaction.state.log.replication.factor=" + replicas,
@@ -127,9 +177,7 @@ func (c *cluster) properties(index int, of side, pprof bool) []string {
 
 func (c *cluster) start(ctx context.Context) error {
 	for i, n := range c.nodes {
-		var err error
-		n.process, err = process.StartWithLog(command(n.command[0], n.command[1:]...), n.log)
-		if err != nil {
+		if err := n.start(); err != nil {
 			return err
 		}
 		if c.system == bookKeeper && i == 0 { // The other bookies need its ZooKeeper.
@@ -138,6 +186,28 @@ func (c *cluster) start(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
+}
+
+func (n *node) start() (err error) {
+	n.process, err = process.StartWithLog(command(n.command[0], n.command[1:]...), n.log)
+	return err
+}
+
+// shutDown stops a node as an operator does. The CPU time of the shutdown itself is not kept.
+func (c *cluster) shutDown(n *node) error {
+	used, err := proc.Clock(n.process.Pid())
+	if err != nil {
+		return err
+	}
+	c.ended.servers += used
+	c.ended.compiler += proc.ThreadClock(n.process.Pid(), proc.CompilerThreads)
+
+	// A JVM ends with the status of the signal.
+	if err := n.process.Stop(time.Minute); errors.Is(err, process.ErrDoesNotStop) {
+		return err
+	}
+	n.process = nil
 	return nil
 }
 
@@ -214,5 +284,15 @@ func (c *cluster) stop() {
 			n.process.Kill()
 		}
 	}
-	_ = os.RemoveAll(c.dir) // The folder above is removed at the end of the run as well.
+	for _, p := range c.proxies {
+		p.Close()
+	}
+
+	// The folders above these are removed at the end of the run as well.
+	for _, n := range c.nodes {
+		for _, dir := range n.data {
+			_ = os.RemoveAll(dir)
+		}
+	}
+	_ = os.RemoveAll(c.dir)
 }

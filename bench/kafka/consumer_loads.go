@@ -96,8 +96,11 @@ type laggingConsumer struct {
 // the same time. For that, a round has a fixed number of records.
 func (c laggingConsumer) run(ctx context.Context, t *trial, d time.Duration) (outcome, error) {
 	perSecond := 120_000.0
-	if t.session.nodes > 1 || t.row.setting == onLimitedDisk {
+	if t.session.nodes > 1 {
 		perSecond /= 2
+	}
+	if t.row.disk != localDisk {
+		perSecond /= 3 // A volume keeps all of these records in memory.
 	}
 	records := recordsIn(d, perSecond)
 	if t.records > 0 {

@@ -21,6 +21,8 @@ type producers struct {
 	documents     bool
 	transactional bool
 	tls           bool
+	far           bool
+	settles       bool // The percentiles leave out the first fifth of the records, so that they do not show the client's start.
 	args          []string
 	properties    []string
 }
@@ -53,6 +55,12 @@ func (p producers) run(ctx context.Context, t *trial, d time.Duration) (outcome,
 	if err != nil {
 		return outcome{}, err
 	}
+	if p.settles {
+		load.Latency, err = parseSteadyState(output)
+		if err != nil {
+			return outcome{}, err
+		}
+	}
 	if instances > 1 { // They do not start at the same moment, so no instance's own time covers all.
 		load.Seconds = elapsed.Seconds()
 	}
@@ -69,7 +77,14 @@ func (p producers) program(t *trial, records, instance int) []string {
 		"org.apache.kafka.tools.ProducerPerformance", "--topic", t.topic.name,
 		"--num-records", strconv.Itoa(records), "--throughput", strconv.Itoa(rate),
 	}
-	words = append(words, t.cluster.connectionFlags(p.tls)...)
+	if p.far {
+		words = append(words, "--bootstrap-server", t.cluster.nodes[0].far)
+	} else {
+		words = append(words, t.cluster.connectionFlags(p.tls)...)
+	}
+	if p.settles {
+		words = append(words, "--warmup-records", strconv.Itoa(records/5))
+	}
 	if p.documents {
 		words = append(words, "--payload-file", t.documentsFile())
 	} else {

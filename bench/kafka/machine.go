@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"gregor/bench/kafka/report"
+	"gregor/bench/kafka/volume"
 )
 
 // describeRun returns results without rows. It fails if a program is missing, before anything has been started.
@@ -37,6 +38,12 @@ func describeRun(o options, dir string) (report.Results, error) {
 		}
 		if !slices.Contains(results.Versions, version) {
 			results.Versions = append(results.Versions, version)
+		}
+	}
+	for _, profile := range volume.Profiles {
+		onIt := func(r row) bool { return r.disk == profile.Name }
+		if slices.ContainsFunc(o.plans, func(p plan) bool { return slices.ContainsFunc(p.rows, onIt) }) {
+			results.Versions = append(results.Versions, "`"+profile.Name+"` is "+profile.String())
 		}
 	}
 	java, err := outputOf("java", "--version")
@@ -82,7 +89,7 @@ func find(pattern, file string) string {
 	return "unknown"
 }
 
-var plainWord = regexp.MustCompile(`^[\w@=,./-]+$`)
+var plainWord = regexp.MustCompile(`^[\w@:=,./-]+$`)
 
 // commandLine returns a line for a shell that repeats the run.
 func commandLine(args []string) string {

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,13 +14,24 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
 	"syscall"
 
 	"gregor/bench/kafka/report"
+	"gregor/bench/kafka/volume"
 )
 
 func main() {
 	log.SetFlags(log.Ltime)
+	if len(os.Args) > 1 && os.Args[1] == serveVolume {
+		if err := volume.Serve(os.Args[2:]); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
+
 	o, err := parseOptions(os.Args[1:], os.Getenv, os.Stderr)
 	if errors.Is(err, flag.ErrHelp) {
 		return
@@ -39,9 +51,12 @@ func run(o options) error {
 		for _, r := range rows {
 			fmt.Printf("%-16s %s\n", r.name, r.description)
 		}
+		for _, s := range selections {
+			fmt.Printf("%-16s The same as %s.\n", s.name, s.rows)
+		}
 		return nil
 	case o.render != "":
-		return renderAgain(o.render, o.out)
+		return renderAgain(strings.Split(o.render, ","), o.out)
 	}
 	// No signal may end the program at once, not even that of a closed pipe, because mounts and data must be removed.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -52,7 +67,11 @@ func run(o options) error {
 
 // measure saves the results after each row, so that an interrupted run keeps what it has measured.
 func measure(ctx context.Context, o options) error {
-	dir, err := os.MkdirTemp(o.dir, "bench-kafka-")
+	parent, err := filepath.Abs(cmp.Or(o.dir, os.TempDir())) // Kafka knows its log directories by their absolute paths.
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(parent, "bench-kafka-")
 	if err != nil {
 		return err
 	}
@@ -66,7 +85,7 @@ func measure(ctx context.Context, o options) error {
 	}
 	failures := 0
 	record := func(row report.Row) error {
-		fmt.Printf("\n%s@%d\n\n%s\n", row.Name, row.Nodes, report.Table(row))
+		fmt.Printf("\n%s@%s\n\n%s\n", row.Name, row.Setup().Suffix(), report.Table(row))
 		for _, side := range row.Sides {
 			if side.Failure != "" {
 				failures++
@@ -97,12 +116,19 @@ func save(results report.Results, dir string) error {
 	if err := os.WriteFile(filepath.Join(dir, "results.json"), append(text, '\n'), 0o644); err != nil {
 		return err
 	}
-	return render(results, dir)
+	return render(dir, results)
 }
 
-func render(results report.Results, dir string) error {
-	files := results.Plots()
-	files["results.md"] = results.Markdown()
+// render writes the ranges of all runs, and the details and plots of the first.
+func render(dir string, runs ...report.Results) error {
+	ranges, err := report.Ranges(runs)
+	if err != nil {
+		return err
+	}
+
+	files := runs[0].Plots()
+	files["results.md"] = runs[0].Markdown()
+	files["ranges.md"] = ranges
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			return err
@@ -111,20 +137,28 @@ func render(results report.Results, dir string) error {
 	return nil
 }
 
-func renderAgain(file, dir string) error {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
+func renderAgain(files []string, dir string) error {
+	var runs []report.Results
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		var results report.Results
+		if err := json.Unmarshal(text, &results); err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+		if len(results.Rows) == 0 {
+			return fmt.Errorf("%s has no results", file)
+		}
+		if slices.ContainsFunc(runs, func(other report.Results) bool { return reflect.DeepEqual(other, results) }) {
+			return fmt.Errorf("%s has the same run as an earlier file", file)
+		}
+		runs = append(runs, results)
 	}
-	var results report.Results
-	if err := json.Unmarshal(text, &results); err != nil {
-		return fmt.Errorf("%s: %w", file, err)
-	}
-	if len(results.Rows) == 0 {
-		return fmt.Errorf("%s has no results", file)
-	}
+
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return render(results, dir)
+	return render(dir, runs...)
 }

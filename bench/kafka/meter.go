@@ -13,12 +13,12 @@ import (
 	"gregor/bench/proc"
 )
 
-// meter measures what one cluster costs. The same servers must run from its start to its stop.
+// meter measures what one cluster costs. Its servers may end only by shutDown.
 type meter struct {
-	cluster         *cluster
-	servers, others []int
-	clients         clients
-	start           clocks
+	cluster           *cluster
+	others, emulators []int
+	clients           clients
+	start             clocks
 }
 
 // clocks has CPU times. The servers' time includes their compilers', and the machine's includes all.
@@ -27,13 +27,18 @@ type clocks struct {
 }
 
 func (s *session) startMeter(c *cluster) (*meter, error) {
-	m := &meter{cluster: c, servers: c.pids(), clients: s.clients}
+	m := &meter{cluster: c, clients: s.clients}
+	for _, volumes := range s.volumes {
+		for _, v := range volumes {
+			m.emulators = append(m.emulators, v.Pid())
+		}
+	}
 	for _, other := range s.clusters {
 		if other != c {
 			m.others = append(m.others, other.pids()...)
 		}
 	}
-	for _, pid := range m.servers {
+	for _, pid := range c.pids() {
 		if err := proc.ResetPeak(pid); err != nil {
 			return nil, err
 		}
@@ -44,15 +49,17 @@ func (s *session) startMeter(c *cluster) (*meter, error) {
 }
 
 func (m *meter) read() (clocks, error) {
-	var c clocks
+	c := clocks{compiler: m.cluster.ended.compiler}
+	servers := m.cluster.pids()
 	if m.cluster.system != gregor {
-		for _, pid := range m.servers {
+		for _, pid := range servers {
 			c.compiler += proc.ThreadClock(pid, proc.CompilerThreads)
 		}
 	}
 	var errs [4]error
-	c.servers, errs[0] = cpuTime(m.servers)
-	c.clients, errs[1] = cpuTime(append(m.clients.pids(), os.Getpid())) // A JVM that starts in a round counts from zero.
+	c.servers, errs[0] = cpuTime(servers)
+	c.servers += m.cluster.ended.servers
+	c.clients, errs[1] = cpuTime(slices.Concat(m.clients.pids(), m.emulators, []int{os.Getpid()})) // A new JVM counts from zero.
 	c.others, errs[2] = cpuTime(m.others)
 	c.machine, errs[3] = proc.MachineClock()
 	return c, errors.Join(errs[:]...)
@@ -67,7 +74,7 @@ func (m *meter) stop() (report.Usage, error) {
 		return report.Usage{}, err
 	}
 	usage := end.since(m.start)
-	usage.MemoryMB = peakMemory(m.servers)
+	usage.MemoryMB = peakMemory(m.cluster.pids())
 	return usage, nil
 }
 

@@ -26,20 +26,15 @@ type options struct {
 	args           []string
 }
 
-// plan has the rows for clusters of one size.
-type plan struct {
-	nodes int
-	rows  []row
-}
-
 func parseOptions(args []string, getenv func(string) string, usage io.Writer) (options, error) {
 	o := options{args: args}
 	o.java = javaPaths{kafka: getenv("KAFKA_LIBS"), bookKeeper: getenv("BOOKKEEPER_LIBS"), classes: getenv("BENCH_CLASSES")}
 	var further []string
 	f := flag.NewFlagSet("bench/kafka/run", flag.ContinueOnError)
 	f.SetOutput(usage)
-	rowNames := f.String("rows", "all", "`names` of rows, or all; NAME@3 runs on three nodes only")
-	nodes := f.String("nodes", "1,3", "`sizes` of the clusters: 1, 3 or both")
+	rowNames := f.String("rows", "all", "`names` of rows or selections, or all; NAME@3:volume fixes the nodes and the disk")
+	nodes := f.String("nodes", "1,3", "`sizes` of the clusters: 1, 3, and 3z for three nodes that are 1 ms apart")
+	disks := f.String("disks", localDisk, "`names` of the disks: "+strings.Join(diskNames(), ", "))
 	sideNames := f.String("sides", "gregor,kafka,kafka-flush,floor,bookkeeper,bookkeeper-eager", "`names` of the sides")
 	f.Func("side", "a further Gregor, as `'NAME [BINARY] [PROPERTY=VALUE...]'`; may be repeated", func(words string) error {
 		further = append(further, words)
@@ -53,7 +48,7 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	f.BoolVar(&o.pprof, "pprof", false, "save Go's CPU profile of each Gregor node, from a further round of each row")
 	f.BoolVar(&o.perf, "perf", false, "run perf record on each Gregor, in a further round of each row")
 	f.BoolVar(&o.list, "list", false, "list the rows")
-	f.StringVar(&o.render, "render", "", "measure nothing, and render this results.json `file`")
+	f.StringVar(&o.render, "render", "", "measure nothing, and render these results.json `files`, separated by commas")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -70,52 +65,12 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 		return o, errors.New("start this program with bench/kafka/run, which installs Kafka and builds Gregor")
 	}
 	var err error
-	o.plans, err = choosePlans(*rowNames, *nodes)
+	o.plans, err = choosePlans(*rowNames, *nodes, *disks)
 	if err != nil {
 		return o, err
 	}
 	o.sides, err = chooseSides(*sideNames, further, getenv("GREGOR"), getenv("FLOOR"))
 	return o, err
-}
-
-// choosePlans keeps the order of the table of rows, whatever the order of the names.
-func choosePlans(names, sizes string) ([]plan, error) {
-	chosen := map[string]bool{}
-	for entry := range strings.SplitSeq(names, ",") {
-		name, ownSize, hasSize := strings.Cut(entry, "@")
-		entrySizes := sizes
-		if hasSize {
-			entrySizes = ownSize
-		}
-		if name != "all" && !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {
-			return nil, fmt.Errorf("there is no row %q; -list shows them", name)
-		}
-		for size := range strings.SplitSeq(entrySizes, ",") {
-			if size != "1" && size != "3" {
-				return nil, fmt.Errorf("a cluster has 1 or 3 nodes, not %q", size)
-			}
-			chosen[name+"@"+size] = true
-		}
-	}
-	var plans []plan
-	for _, nodes := range []int{1, 3} {
-		p := plan{nodes: nodes}
-		size := fmt.Sprintf("@%d", nodes)
-		for _, r := range rows {
-			named := chosen[r.name+size] && (nodes == 1 || r.onThreeNodes())
-			inAll := chosen["all"+size] && (nodes == 1 || r.setting == usual)
-			if named || inAll {
-				p.rows = append(p.rows, r)
-			}
-		}
-		if len(p.rows) > 0 {
-			plans = append(plans, p)
-		}
-	}
-	if len(plans) == 0 {
-		return nil, fmt.Errorf("%s can only run on one node", names)
-	}
-	return plans, nil
 }
 
 var sideName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,30}$`)

@@ -20,7 +20,7 @@ import (
 
 // profile runs further rounds, which are not in the results, because profiling costs CPU time.
 func (t *trial) profile(ctx context.Context) error {
-	base := filepath.Join(t.session.out, fmt.Sprintf("%s@%d-%s", t.row.name, t.session.nodes, t.side.name))
+	base := filepath.Join(t.session.out, strings.ReplaceAll(t.label(), ":", "-")+"-"+t.side.name)
 	defer t.flush()
 	if t.session.pprof {
 		t.session.settle()

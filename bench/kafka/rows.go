@@ -16,9 +16,13 @@ type row struct {
 	kind                     report.Kind
 	partitions               int
 	setting                  setting
-	readsOnly                bool // flush.messages makes no difference.
-	keepsTopic               bool // Its topic is not replaced or dropped from the page cache, because later rounds read it.
-	hasFloor                 bool // It needs only the requests that the floor serves.
+	disk                     string // A plan sets it.
+	withoutFlush             bool   // flush.messages makes no difference, or would keep Kafka far below the row's rate.
+	ownLength                bool   // A round takes as long as it needs, on a new topic. There is no warm-up, and a third of the rounds.
+	farClient                bool   // Its client needs the listener that is 40 ms away.
+	stopsFollower            bool   // The last node leads no partition of its topic.
+	keepsTopic               bool   // Its topic is not replaced or dropped from the page cache, because later rounds read it.
+	hasFloor                 bool   // It needs only the requests that the floor serves.
 	load                     load
 }
 
@@ -28,8 +32,9 @@ type load func(ctx context.Context, t *trial, d time.Duration) (outcome, error)
 // outcome is what a client reports.
 type outcome struct {
 	report.Load
-	appended int  // The topic must have grown by so many records.
-	markers  bool // Transaction markers come on top of them.
+	appended   int  // The topic must have grown by so many records.
+	markers    bool // Transaction markers come on top of them.
+	timesAPart bool // Seconds covers only a part of the load, so the work of a volume is no bound for it.
 }
 
 // setting says where a row runs, and with that which sides it has.
@@ -38,18 +43,23 @@ type setting int
 const (
 	usual setting = iota
 	onOverlay
-	onLimitedDisk
 	newNode
 	besideBookKeeper
 )
 
-func (r row) onThreeNodes() bool { return r.setting == usual || r.setting == besideBookKeeper }
+func (r row) rounds(asked int) int {
+	if r.ownLength {
+		return (asked + 2) / 3
+	}
+	return asked
+}
 
 func rowNamed(name string) row {
 	return rows[slices.IndexFunc(rows, func(r row) bool { return r.name == name })]
 }
 
 // rows has those with many partitions late, so that the memory that they leave behind is not in the others' figures.
+// The one that restarts a node is last, because that node's JVM is cold afterwards.
 var rows = []row{
 	{
 		name: "defaults", title: "1 KB records", kind: report.Throughput, partitions: 12, hasFloor: true,
@@ -65,6 +75,23 @@ var rows = []row{
 		name: "large-batches", title: "large batches", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "Like *1 KB records*, but the producer has `batch.size=262144` and `linger.ms=10`.",
 		load:        producers{size: 1000, properties: []string{"batch.size=262144", "linger.ms=10"}}.run,
+	},
+	{
+		name: "in-flight", title: "50 requests in flight", kind: report.Throughput, partitions: 12, hasFloor: true,
+		description: "Like *1 KB records*, but the producer has no idempotence and up to 50 requests in flight, as many as ten producers.",
+		load: producers{
+			size: 1000, documents: true, properties: []string{"enable.idempotence=false", "max.in.flight.requests.per.connection=50"},
+		}.run,
+	},
+	{
+		name: "steady-40", title: "40 MB/s", kind: report.Throughput, partitions: 12, withoutFlush: true,
+		description: "Like *1 KB records*, but the producer sends 40 MB/s, a third of the smaller volume's bandwidth. The percentiles leave out the first fifth of the records.",
+		load:        producers{size: 1000, rate: 40_000, documents: true, settles: true}.run,
+	},
+	{
+		name: "far", title: "producer 40 ms away", kind: report.Throughput, partitions: 12, farClient: true,
+		description: "Like *1 KB records*, but a round trip between the producer and a node takes 40 ms.",
+		load:        producers{size: 1000, documents: true, far: true}.run,
 	},
 	{
 		name: "steady", title: "5,000 records/s", kind: report.Throughput, partitions: 12, hasFloor: true,
@@ -112,7 +139,12 @@ var rows = []row{
 		load:        laggingConsumer{returns: true}.run,
 	},
 	{
-		name: "from-start", title: "consumer from the start", kind: report.Throughput, partitions: 12, readsOnly: true, keepsTopic: true,
+		name: "catch-up", title: "consumer catches up", kind: report.Throughput, partitions: 12, withoutFlush: true, ownLength: true,
+		description: "A new topic gets 40 MB/s in batches of 16 KB, or on three nodes 20 MB/s in batches of 64 KB. After 15 s `kafka-consumer-perf-test` reads what it has missed, while producing goes on. MB/s are the consumer's, and latency is the producer's in that time.",
+		load:        consumerCatchesUp,
+	},
+	{
+		name: "from-start", title: "consumer from the start", kind: report.Throughput, partitions: 12, withoutFlush: true, keepsTopic: true,
 		description: "`kafka-consumer-perf-test` joins a new group and reads a topic that it has read before, which is in the page cache. Nothing is produced. MB/s leave out the time for joining.",
 		load:        consumeFromStart,
 	},
@@ -147,6 +179,11 @@ var rows = []row{
 		load:        producers{size: 1000, instances: 50}.run,
 	},
 	{
+		name: "slow-clients", title: "200 slow clients", kind: report.Throughput, partitions: 12, withoutFlush: true, ownLength: true,
+		description: "Within a second, 200 clients each begin to send one request of 1 MB with `acks=all`, over a link of 250 KB/s with a round trip of 40 ms. The links allow 39 MB/s and a latency of 4,100 ms.",
+		load:        slowClients,
+	},
+	{
 		name: "partitions-100", title: "100 partitions", kind: report.Throughput, partitions: 100, hasFloor: true,
 		description: "Like *1 KB records*, but the topic has 100 partitions.",
 		load:        producers{size: 1000}.run,
@@ -167,17 +204,6 @@ var rows = []row{
 		load:        encodedRequests{recordsPerBatch: 1, partitionsPerRequest: 100}.run,
 	},
 	{
-		name: "limited-disk", title: "disk limited to 125 MB/s", kind: report.Throughput, partitions: 12, setting: onLimitedDisk,
-		description: "The workload for the highest throughput to 12 partitions runs on a loop device with ext4, whose reads and writes a cgroup limits to 125 MB/s each.",
-		load:        withinDiskLimit(fullBatches.run),
-	},
-	{
-		name: "limited-behind", title: "consumer 30 s behind, limited disk", kind: report.Throughput, partitions: 12,
-		setting: onLimitedDisk, keepsTopic: true,
-		description: "Like *consumer 30 s behind*, on the *disk limited to 125 MB/s*.",
-		load:        laggingConsumer{}.run,
-	},
-	{
 		name: "start", title: "new node", kind: report.Start, setting: newNode,
 		description: "A process starts with a new directory, a client creates a topic, and one record is acknowledged. Kafka's `kafka-storage format` is not in the time.",
 	},
@@ -195,5 +221,11 @@ var rows = []row{
 		name: "appends-64", title: "appends to 64 logs", kind: report.Appends, partitions: 64, setting: besideBookKeeper,
 		description: "Like *appends to 1 log*, with one append under way to each of 64 logs.",
 		load:        appends,
+	},
+	{
+		name: "follower-returns", title: "follower returns", kind: report.Throughput, partitions: 12,
+		withoutFlush: true, ownLength: true, stopsFollower: true,
+		description: "One of three nodes, which leads no partition, is shut down for 15 s while a new topic gets 20 MB/s. MB/s are what it has missed, divided by the time from the start of its process until it is in sync. Latency is the producer's in that time.",
+		load:        followerCatchesUp,
 	},
 }

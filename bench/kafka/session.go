@@ -6,32 +6,49 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"slices"
 	"strings"
 	"time"
 
 	"gregor/bench/kafka/report"
 )
 
-// session runs rows on clusters of one size. A cluster starts when a row first needs it, and runs until the session ends,
+// session runs rows on clusters of one layout. A cluster starts when a row first needs it, and runs until the session ends,
 // unless it is on a row's own file system. Only one side has load at any time.
 type session struct {
 	options
-	nodes    int
-	scratch  string
-	clients  clients
-	clusters map[string]*cluster
-	warmed   map[string]bool
-	topics   int // It counts the topics, so that each has its own name.
+	plan
+	scratch      string
+	clients      clients
+	clusters     map[string]*cluster
+	warmed       map[string]bool
+	volumes      map[string]volumes // It has them by disk, from the start to the end of the session.
+	refused      map[string]error   // It says why a disk has no volumes.
+	clientIsWarm bool               // A side has warmed the client's JVM, or Kafka will.
+	topics       int                // It counts the topics, so that each has its own name.
 }
 
 func runPlan(ctx context.Context, o options, p plan, dir string, clients clients, record func(report.Row) error) error {
-	s := &session{options: o, nodes: p.nodes, scratch: dir, clients: clients, clusters: map[string]*cluster{}, warmed: map[string]bool{}}
+	s := &session{
+		options: o, plan: p, scratch: dir, clients: clients,
+		clusters: map[string]*cluster{}, warmed: map[string]bool{}, volumes: map[string]volumes{}, refused: map[string]error{},
+		clientIsWarm: slices.ContainsFunc(o.sides, func(s side) bool { return s.system == kafka }),
+	}
 	defer func() {
 		for _, c := range s.clusters {
 			c.stop()
 		}
 		clients.appends.stop() // It is connected to this session's bookies.
+		for _, v := range s.volumes {
+			v.detach()
+		}
 	}()
+	for _, disk := range diskNames() {
+		if disk != localDisk && slices.ContainsFunc(p.rows, func(r row) bool { return r.disk == disk }) {
+			s.volumes[disk], s.refused[disk] = attachVolumes(disk, p.nodes, dir)
+		}
+	}
+
 	for _, r := range p.rows {
 		result, err := s.runRow(ctx, r)
 		if ctx.Err() != nil {
@@ -47,15 +64,26 @@ func runPlan(ctx context.Context, o options, p plan, dir string, clients clients
 	return nil
 }
 
+// disks returns the local disk and those that have volumes.
+func (s *session) disks() []string {
+	return slices.DeleteFunc(diskNames(), func(disk string) bool { return disk != localDisk && len(s.volumes[disk]) == 0 })
+}
+
 // runRow returns an error only if the session cannot go on. The failure of a side's load is part of the result.
 func (s *session) runRow(ctx context.Context, r row) (report.Row, error) {
-	result := report.Row{Name: r.name, Title: r.title, Description: r.description, Kind: r.kind, Nodes: s.nodes}
+	result := report.Row{
+		Name: r.name, Title: r.title, Description: r.description, Kind: r.kind,
+		Nodes: s.nodes, Zones: s.zones, Volume: s.setup(r.disk).Volume,
+	}
 	sides := sidesOf(r, s.nodes, s.sides)
 	if len(sides) == 0 {
 		result.Skipped = "none of its sides was chosen"
 		return result, nil
 	}
 	disk, unavailable := mountFor(r.setting, s.scratch)
+	if refused := s.refused[r.disk]; refused != nil {
+		unavailable = refused
+	}
 	if unavailable != nil {
 		result.Skipped = fmt.Sprintf("the machine does not allow it (%v)", unavailable)
 		return result, nil //nolint:nilerr // The result has the error.
@@ -73,7 +101,7 @@ func (s *session) runRow(ctx context.Context, r row) (report.Row, error) {
 	for _, t := range trials {
 		t.attempt(ctx, t.warmUp)
 	}
-	for round := range s.rounds {
+	for round := range r.rounds(s.rounds) {
 		for _, i := range turns(len(trials), round) {
 			trials[i].attempt(ctx, trials[i].round)
 		}
@@ -107,7 +135,7 @@ func (s *session) prepare(ctx context.Context, r row, side side, disk *mount) (*
 	if r.setting == newNode {
 		return s.newTrial(r, side), nil
 	}
-	if r.setting != onLimitedDisk && side.plain == "" {
+	if side.plain == "" {
 		disk = nil
 	}
 	if err := s.ensureCluster(ctx, side, disk); err != nil {
@@ -116,16 +144,14 @@ func (s *session) prepare(ctx context.Context, r row, side side, disk *mount) (*
 	if err := s.warmJVMs(ctx, r, side); err != nil {
 		return nil, fmt.Errorf("warm-up: %w", err)
 	}
-	t := s.newTrial(r, side)
-	t.disk = disk
-	return t, nil
+	return s.newTrial(r, side), nil
 }
 
 func (s *session) ensureCluster(ctx context.Context, side side, disk *mount) error {
 	if c := s.clusters[side.cluster]; c != nil {
 		return c.alive()
 	}
-	log.Printf("starting %s@%d", side.cluster, s.nodes)
+	log.Printf("starting %s@%v", side.cluster, s.layout)
 	parent := s.scratch
 	if disk != nil {
 		parent = disk.dir
@@ -140,11 +166,6 @@ func (s *session) ensureCluster(ctx context.Context, side side, disk *mount) err
 	if err := c.start(ctx); err != nil {
 		return err
 	}
-	if disk != nil {
-		if err := disk.admit(c.pids()); err != nil {
-			return err
-		}
-	}
 	return c.await(ctx)
 }
 
@@ -156,10 +177,22 @@ func (s *session) warmJVMs(ctx context.Context, r row, side side) error {
 		return nil
 	}
 	s.warmed[key] = true
-	log.Printf("warming %s@%d for %v", side.cluster, s.nodes, total)
+	if side.system == gregor && r.setting == usual {
+		if s.clientIsWarm {
+			total = min(total, 2*time.Second) // That is enough to create its internal topics.
+		}
+		s.clientIsWarm = true
+	}
+
+	log.Printf("warming %s@%v for %v", side.cluster, s.layout, total)
 	side.flush = false
 	for _, name := range names {
-		t := s.newTrial(rowNamed(name), side)
+		warming := rowNamed(name)
+		warming.disk = localDisk
+		if len(side.disks) > 0 {
+			warming.disk = side.disks[0]
+		}
+		t := s.newTrial(warming, side)
 		if err := t.keepBusy(ctx, total/time.Duration(len(names))); err != nil {
 			return err
 		}
@@ -189,7 +222,7 @@ func warmUpFor(r row, side side, nodes int, warm time.Duration) ([]string, time.
 	}
 }
 
-// deleteTopics asks all clusters before it waits for any.
+// deleteTopics takes trials of one row. It asks all clusters before it waits for any.
 func deleteTopics(ctx context.Context, trials ...*trial) error {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
@@ -209,5 +242,8 @@ func deleteTopics(ctx context.Context, trials ...*trial) error {
 			return err
 		}
 	}
-	return nil
+	if len(deleted) == 0 {
+		return nil
+	}
+	return trials[0].session.volumes[trials[0].row.disk].trim()
 }

@@ -24,9 +24,10 @@ type side struct {
 	system     system
 	binary     string
 	properties []string
-	flush      bool   // Its topics have flush.messages=1.
-	withoutTLS bool   // It has no listener for TLS, which would lengthen its start.
-	plain      string // For a side on overlayfs, this names the same side without it.
+	flush      bool     // Its topics have flush.messages=1.
+	withoutTLS bool     // It has no listener for TLS, which would lengthen its start.
+	disks      []string // Each node has a log directory on each of these. Empty means all disks of the session.
+	plain      string   // For a side on overlayfs, this names the same side without it.
 }
 
 func knownSides(binary, floorBinary string) []side {
@@ -52,6 +53,13 @@ func sidesOf(r row, nodes int, chosen []side) []side {
 		if !takesPart(s, r, nodes) {
 			continue
 		}
+		// Kafka gets a log directory on each disk, and is told where to put a topic. So its JVMs need to be warmed only once.
+		spansDisks := (s.system == kafka || s.system == floor) && r.setting != newNode
+		if !spansDisks {
+			s.disks = []string{r.disk}
+			s.cluster += "." + r.disk
+		}
+
 		switch r.setting {
 		case onOverlay:
 			sides = append(sides, s)
@@ -60,8 +68,6 @@ func sidesOf(r row, nodes int, chosen []side) []side {
 			s.cluster += ".overlay"
 		case newNode:
 			s.withoutTLS = true
-		case onLimitedDisk:
-			s.cluster += ".limited"
 		}
 		sides = append(sides, s)
 	}
@@ -76,10 +82,10 @@ func takesPart(s side, r row, nodes int) bool {
 		return r.hasFloor && nodes == 1
 	case r.setting == besideBookKeeper:
 		return s.system == bookKeeper || s.flush
-	case s.system == bookKeeper || r.setting == onOverlay || r.setting == onLimitedDisk:
+	case s.system == bookKeeper || r.setting == onOverlay:
 		return false
 	default:
-		return !s.flush || !(r.readsOnly || r.setting == newNode)
+		return !s.flush || !(r.withoutFlush || r.setting == newNode)
 	}
 }
 

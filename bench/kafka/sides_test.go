@@ -14,13 +14,13 @@ func TestComparisonsOfRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
-		"defaults":     "gregor/old gregor/kafka gregor/kafka-flush gregor/floor old/kafka old/kafka-flush old/floor",
-		"behind":       "gregor/old gregor/kafka gregor/kafka-flush old/kafka old/kafka-flush",
-		"from-start":   "gregor/old gregor/kafka old/kafka",
-		"start":        "gregor/old gregor/kafka old/kafka",
-		"limited-disk": "gregor/old",
-		"overlay":      "gregor/old gregor-overlayfs/gregor old-overlayfs/old",
-		"appends-8":    "gregor/old gregor/kafka-flush gregor/bookkeeper gregor/bookkeeper-eager old/kafka-flush old/bookkeeper old/bookkeeper-eager",
+		"defaults":   "gregor/old gregor/kafka gregor/kafka-flush gregor/floor old/kafka old/kafka-flush old/floor",
+		"behind":     "gregor/old gregor/kafka gregor/kafka-flush old/kafka old/kafka-flush",
+		"from-start": "gregor/old gregor/kafka old/kafka",
+		"start":      "gregor/old gregor/kafka old/kafka",
+		"catch-up":   "gregor/old gregor/kafka old/kafka",
+		"overlay":    "gregor/old gregor-overlayfs/gregor old-overlayfs/old",
+		"appends-8":  "gregor/old gregor/kafka-flush gregor/bookkeeper gregor/bookkeeper-eager old/kafka-flush old/bookkeeper old/bookkeeper-eager",
 	} {
 		var pairs []string
 		for _, c := range comparisons(sidesOf(rowNamed(name), 1, o.sides)) {

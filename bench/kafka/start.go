@@ -18,7 +18,7 @@ func (t *trial) measureStart(ctx context.Context) (report.Sample, error) {
 	}
 	defer c.stop()
 	const size, pause = 100, time.Millisecond
-	first := topic{cluster: c, name: "first", partitions: 1}
+	first := topic{cluster: c, disk: t.row.disk, name: "first", partitions: 1}
 	request := raw.Produce(first.name, []int32{0}, raw.Batch(1, size), -1)
 	t.session.settle()
 

@@ -13,6 +13,8 @@ import (
 var (
 	producerTotal = regexp.MustCompile(
 		`(?m)^(\d+) records sent, ([\d.]+) records/sec .* (\d+) ms 50th, \d+ ms 95th, (\d+) ms 99th, (\d+) ms 99\.9th\.$`)
+	steadyState = regexp.MustCompile(
+		`(?m)^\d+ steady state records sent, .* (\d+) ms 50th, \d+ ms 95th, (\d+) ms 99th, (\d+) ms 99\.9th\.$`)
 	// The columns are start, end, MB, MB/s, records, records/s, milliseconds of joining and of fetching, and two rates.
 	consumerTotal = regexp.MustCompile(`(?m)^\d{4}-[^,]+, [^,]+, [^,]+, [^,]+, (\d+), [^,]+, (\d+), (\d+), [^,]+, [^,\n]+$`)
 	meanLatency   = regexp.MustCompile(`(?m)^Avg latency: ([\d.]+) ms$`)
@@ -58,6 +60,15 @@ func parseProducers(output string, instances, each int) (report.Load, error) {
 		highest.P999 = max(highest.P999, line[4])
 	}
 	return load, nil
+}
+
+// parseSteadyState returns the percentiles of one producer without its --warmup-records.
+func parseSteadyState(output string) (*report.Percentiles, error) {
+	lines, err := resultLines(steadyState, output, 1)
+	if err != nil {
+		return nil, err
+	}
+	return &report.Percentiles{P50: lines[0][0], P99: lines[0][1], P999: lines[0][2]}, nil
 }
 
 // consumerTimes are in seconds.

@@ -20,10 +20,12 @@ import (
 
 // topic has a replica on every node of its cluster.
 type topic struct {
-	cluster    *cluster
-	name       string
-	partitions int
-	flush      bool
+	cluster     *cluster
+	name        string
+	partitions  int
+	flush       bool
+	disk        string
+	lastFollows bool // The last node leads no partition.
 }
 
 const metadataVersion = 8
@@ -43,6 +45,13 @@ func (n *node) knowsBrokers(ctx context.Context, want int) error {
 func (t topic) requestCreation(ctx context.Context) error {
 	replicas := int16(len(t.cluster.nodes))
 	wanted := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: int32(t.partitions), ReplicationFactor: replicas}
+	if t.lastFollows {
+		wanted.NumPartitions, wanted.ReplicationFactor = -1, -1
+		for p := range int32(t.partitions) {
+			assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: []int32{1 + p%2, 2 - p%2, 3}}
+			wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, assignment)
+		}
+	}
 	if t.flush {
 		wanted.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "flush.messages", Value: new("1")}}
 	}
@@ -60,15 +69,42 @@ func (t topic) requestCreation(ctx context.Context) error {
 	return nil
 }
 
-// create returns when all leaders serve their partitions.
+// create returns when all leaders serve their partitions, and all replicas are on the topic's disk.
 func (t topic) create(ctx context.Context) error {
+	choosesDisk := t.cluster.system == kafka && len(t.cluster.nodes[0].data) > 1
+	if choosesDisk {
+		if err := t.requestDisk(ctx); err != nil {
+			return err
+		}
+	}
 	if err := t.cluster.until(ctx, 20*time.Millisecond, func() error { return t.requestCreation(ctx) }); err != nil {
 		return err
 	}
+
 	return t.cluster.until(ctx, 20*time.Millisecond, func() error {
+		if want := t.partitions * len(t.cluster.nodes); choosesDisk && len(t.files("")) != want {
+			return fmt.Errorf("%d of the %d replicas of %s are on the disk %s", len(t.files("")), want, t.name, t.disk)
+		}
 		_, err := t.size(ctx)
 		return err
 	})
+}
+
+// requestDisk names the log directory of replicas that do not exist yet. Kafka answers with errors, but creates them there.
+func (t topic) requestDisk(ctx context.Context) error {
+	replicas := kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: t.name}
+	for p := range int32(t.partitions) {
+		replicas.Partitions = append(replicas.Partitions, p)
+	}
+
+	for _, n := range t.cluster.nodes {
+		dir := kmsg.AlterReplicaLogDirsRequestDir{Dir: n.data[t.disk], Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{replicas}}
+		request := kmsg.AlterReplicaLogDirsRequest{Version: 1, Dirs: []kmsg.AlterReplicaLogDirsRequestDir{dir}}
+		if err := raw.Ask(ctx, n.addr, &request, new(kmsg.AlterReplicaLogDirsResponse)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // leaders returns the partitions by the addresses of their leaders. It fails unless all replicas are in sync, because a
@@ -167,9 +203,10 @@ func (t topic) awaitRemoval(ctx context.Context) error {
 func (t topic) files(pattern string) []string {
 	var paths []string
 	for _, n := range t.cluster.nodes {
-		found, _ := fs.Glob(os.DirFS(n.data), filepath.Join(t.name+"-*", pattern)) // It fails only for a malformed pattern.
+		dir := n.data[t.disk]
+		found, _ := fs.Glob(os.DirFS(dir), filepath.Join(t.name+"-*", pattern)) // It fails only for a malformed pattern.
 		for _, name := range found {
-			paths = append(paths, filepath.Join(n.data, name))
+			paths = append(paths, filepath.Join(dir, name))
 		}
 	}
 	return paths

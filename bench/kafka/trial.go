@@ -17,6 +17,8 @@ const (
 	stepLimit = 3 * time.Minute
 	// topicLimit bounds the use of the disk: a topic with more bytes on all nodes together is replaced before the next round.
 	topicLimit = 4e9
+	// volumeTopicLimit is the same for emulated volumes, whose files are in memory.
+	volumeTopicLimit = 1.5e9
 )
 
 // trial is one side in one row. The order of calls is warmUp, round several times, and perhaps profile.
@@ -25,7 +27,6 @@ type trial struct {
 	row     row
 	side    side
 	cluster *cluster
-	disk    *mount
 	length  time.Duration // A round should take this long.
 	result  report.Side
 
@@ -46,6 +47,9 @@ func (s *session) newTrial(r row, side side) *trial {
 	return t
 }
 
+// label names the row as -rows does.
+func (t *trial) label() string { return t.row.name + "@" + t.session.setup(t.row.disk).Suffix() }
+
 // attempt runs a step, unless an earlier one has failed.
 func (t *trial) attempt(ctx context.Context, step func(context.Context) error) {
 	if t.result.Failure != "" || ctx.Err() != nil {
@@ -56,7 +60,7 @@ func (t *trial) attempt(ctx context.Context, step func(context.Context) error) {
 	err := step(limited)
 	if err != nil && ctx.Err() == nil { // An interrupted row is dropped as a whole.
 		t.result.Failure = err.Error()
-		log.Printf("%s@%d %s has FAILED: %v", t.row.name, t.session.nodes, t.side.name, err)
+		log.Printf("%s %s has FAILED: %v", t.label(), t.side.name, err)
 	}
 }
 
@@ -71,7 +75,7 @@ func recordsIn(d time.Duration, perSecond float64) int { return max(1, int(d.Sec
 
 // warmUp writes to the new topic, and learns the side's rate. The first load of a tool is too small and too cold for that.
 func (t *trial) warmUp(ctx context.Context) error {
-	if t.row.setting == newNode {
+	if t.row.setting == newNode || t.row.ownLength {
 		return nil
 	}
 	d := t.length / 4
@@ -142,8 +146,8 @@ func (t *trial) round(ctx context.Context) error {
 		return err
 	}
 	t.result.Rounds = append(t.result.Rounds, sample)
-	log.Printf("%s@%d %-16s %8d records in %.2f s; CPU-s: servers %.3f, machine %.3f, JIT %.3f, client %.3f, other sides %.3f",
-		t.row.name, t.session.nodes, t.side.name, sample.Records, sample.Seconds,
+	log.Printf("%s %-16s %8d records in %.2f s; CPU-s: servers %.3f, machine %.3f, JIT %.3f, client %.3f, other sides %.3f",
+		t.label(), t.side.name, sample.Records, sample.Seconds,
 		sample.Servers, sample.Machine, sample.Compiler, sample.Client, sample.OtherSides)
 	return nil
 }
@@ -157,24 +161,27 @@ func (t *trial) measureLoad(ctx context.Context) (report.Sample, error) {
 	if err != nil {
 		return report.Sample{}, err
 	}
-	out, err := t.row.load(ctx, t, t.length)
+	out, device, err := t.loadAndSync(ctx)
 	if err != nil {
 		return report.Sample{}, err
 	}
-	syscall.Sync()
 	usage, err := m.stop()
 	if err != nil {
 		return report.Sample{}, err
 	}
 	t.flush()
-	return report.Sample{Load: out.Load, Usage: usage}, t.verify(ctx, out)
+	return report.Sample{Load: out.Load, Usage: usage, Device: device}, t.verify(ctx, out)
 }
 
 func (t *trial) ensureTopic(ctx context.Context) error {
 	if t.side.system == bookKeeper {
 		return nil
 	}
-	if t.bytes > topicLimit && !t.row.keepsTopic {
+	limit := topicLimit
+	if t.row.disk != localDisk {
+		limit = volumeTopicLimit
+	}
+	if t.row.ownLength || (t.bytes > limit && !t.row.keepsTopic) {
 		if err := deleteTopics(ctx, t); err != nil {
 			return err
 		}
@@ -184,7 +191,10 @@ func (t *trial) ensureTopic(ctx context.Context) error {
 	}
 	t.session.topics++
 	name := fmt.Sprintf("bench%d", t.session.topics)
-	created := topic{cluster: t.cluster, name: name, partitions: t.row.partitions, flush: t.side.flush}
+	created := topic{
+		cluster: t.cluster, disk: t.row.disk, name: name, partitions: t.row.partitions,
+		flush: t.side.flush, lastFollows: t.row.stopsFollower,
+	}
 	if err := created.create(ctx); err != nil {
 		return err
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/bench/internal/precise"
 )
 
 // Conn is a connection to one broker, for one goroutine. After an error it must be closed.
@@ -97,6 +99,38 @@ func (c *Conn) Repeat(request []byte, depth int, more func(sent int) bool) ([]ti
 		}
 		latencies = append(latencies, time.Since(sentAt[len(latencies)%depth]))
 	}
+}
+
+// Pace sends a request of Produce at the given time and then once in each interval, until stop is closed. It returns how long each
+// took to be acknowledged from when it was due, so a broker that holds the client up cannot hide that.
+func (c *Conn) Pace(request []byte, first time.Time, interval time.Duration, stop <-chan struct{}) ([]time.Duration, error) {
+	inFlight := make(chan time.Time, 64)
+	var sendErr error // It is set before inFlight is closed.
+	go func() {
+		defer close(inFlight)
+		for due := first; sendErr == nil; due = due.Add(interval) {
+			precise.SleepUntil(due)
+			select {
+			case <-stop:
+				return
+			default:
+			}
+			inFlight <- due
+			_, sendErr = c.conn.Write(request)
+		}
+	}()
+
+	var latencies []time.Duration
+	for due := range inFlight {
+		if err := c.readAcknowledgement(); err != nil {
+			c.conn.Close()
+			for range inFlight { // The sender ends at its next write.
+			}
+			return nil, err
+		}
+		latencies = append(latencies, time.Since(due))
+	}
+	return latencies, sendErr
 }
 
 func (c *Conn) readAcknowledgement() error {

@@ -19,6 +19,10 @@ A ratio is the median of the rounds' ratios, followed by the lowest and the high
   and the servers of the other sides.
 - **JIT** is the time of the JVM's compiler threads. It is left out of both CPU figures, because it ends in a long-running server.
 - **Memory** is the peak resident memory during a round, summed over the nodes. It does not include the page cache.
+- On an emulated volume a round lasts at least as long as the volume needs, at its limits, for all that the round reads and writes.
+  So **MB/s** are a rate that can be kept up, although the latencies of a server that syncs nothing are those of the page cache.
+  **Written** and **read** are the bytes of a node's device for each byte produced, and **operations/s** are those of one device.
+  The emulator and the proxies count as the client.
 `
 
 // Markdown renders the results as a page, which shows the files of Plots from its own folder.
@@ -26,16 +30,17 @@ func (r Results) Markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "## Method\n\n%s. %s.\n\n", r.Machine, strings.Join(r.Versions, "; "))
 	fmt.Fprintf(&b, "```sh\n%s\n```\n\n", r.Command)
-	fmt.Fprintf(&b, "Rounds for each side: %d, of about %g s (half as long for `kafka-flush`). %s", r.Rounds, r.RoundSeconds, method)
+	fmt.Fprintf(&b, "Rounds for each side: %d, of about %g s (half as long for `kafka-flush`). ", r.Rounds, r.RoundSeconds)
+	b.WriteString("A workload with a length of its own has a third of the rounds.\n" + method)
 	b.WriteString("\n## Workloads\n\n" + r.workloads())
-	for _, nodes := range r.nodeCounts() {
-		fmt.Fprintf(&b, "\n## %s\n", clusterTitle(nodes))
-		for _, c := range r.charts(nodes) {
+	for _, setup := range r.setups() {
+		fmt.Fprintf(&b, "\n## %s\n", setup.title())
+		for _, c := range r.charts(setup) {
 			fmt.Fprintf(&b, "\n![%s](%s)\n", c.title, c.file)
 		}
-		b.WriteString(summary(r.rowsOf(nodes, Throughput, Latency)))
+		b.WriteString(summary(r.rowsOf(setup, Throughput, Latency)))
 		for _, section := range sections {
-			if rows := r.rowsOf(nodes, section.kind); len(rows) > 0 {
+			if rows := r.rowsOf(setup, section.kind); len(rows) > 0 {
 				fmt.Fprintf(&b, "\n### %s\n\n%s", section.title, Table(rows...))
 			}
 		}
@@ -51,11 +56,18 @@ var sections = []struct {
 // headline is the comparison of the summary and of the plot of CPU time.
 var headline = Comparison{Side: "gregor", Against: "kafka"}
 
-func clusterTitle(nodes int) string {
-	if nodes == 1 {
-		return "One node"
+func (s Setup) title() string {
+	title := fmt.Sprintf("%d nodes, replication factor %d", s.Nodes, s.Nodes)
+	if s.Nodes == 1 {
+		title = "One node"
 	}
-	return fmt.Sprintf("%d nodes, replication factor %d", nodes, nodes)
+	if s.Zones {
+		title += ", 1 ms apart"
+	}
+	if s.Volume != "" {
+		title += ", " + s.Volume
+	}
+	return title
 }
 
 func (r Results) workloads() string {
@@ -85,6 +97,9 @@ func summary(rows []Row) string {
 // Table renders rows of one kind. What was skipped or has failed is listed below the table.
 func Table(rows ...Row) string {
 	metrics := rows[0].Kind.metrics()
+	if rows[0].Volume != "" && rows[0].Kind != Start {
+		metrics = append(metrics, writtenPerByte, readPerByte, deviceMegabytesPerSecond, operationsPerSecond)
+	}
 	header := []string{"workload", "side"}
 	for _, m := range metrics {
 		header = append(header, m.title)
@@ -92,14 +107,9 @@ func Table(rows ...Row) string {
 	lines := [][]string{header}
 	var notes strings.Builder
 	for _, row := range rows {
-		if row.Skipped != "" {
-			fmt.Fprintf(&notes, "\n%s: not run, because %s.\n", row.Title, firstLine(row.Skipped))
-		}
+		notes.WriteString(row.notes())
 		title := row.Title
 		for _, side := range row.Sides {
-			if side.Failure != "" {
-				fmt.Fprintf(&notes, "\n%s: **%s has failed**: %s\n", row.Title, side.Name, firstLine(side.Failure))
-			}
 			lines = append(lines, append([]string{title, side.Name}, figureCells(row, side.Name, metrics)...))
 			title = ""
 		}
@@ -111,6 +121,20 @@ func Table(rows ...Row) string {
 		return notes.String()
 	}
 	return table(lines, 2) + notes.String()
+}
+
+// notes has a paragraph for what was skipped or has failed.
+func (r Row) notes() string {
+	var b strings.Builder
+	if r.Skipped != "" {
+		fmt.Fprintf(&b, "\n%s: not run, because %s.\n", r.Title, firstLine(r.Skipped))
+	}
+	for _, side := range r.Sides {
+		if side.Failure != "" {
+			fmt.Fprintf(&b, "\n%s: **%s has failed**: %s\n", r.Title, side.Name, firstLine(side.Failure))
+		}
+	}
+	return b.String()
 }
 
 func firstLine(text string) string {

@@ -52,6 +52,26 @@ var (
 	memory             = metric{title: "memory, MB", of: func(s Sample) (float64, bool) { return s.MemoryMB, true }}
 )
 
+func ofDevice(title string, fraction func(*Device) (numerator, denominator float64)) metric {
+	return metric{title: title, of: func(s Sample) (float64, bool) {
+		if s.Device == nil {
+			return 0, false
+		}
+		numerator, denominator := fraction(s.Device)
+		return numerator / denominator, denominator > 0
+	}}
+}
+
+var (
+	writtenPerByte      = ofDevice("written, B/B", func(d *Device) (float64, float64) { return d.BytesWritten, d.BytesAppended })
+	readPerByte         = ofDevice("read, B/B", func(d *Device) (float64, float64) { return d.BytesRead, d.BytesAppended })
+	operationsPerSecond = ofDevice("operations/s", func(d *Device) (float64, float64) { return d.Reads + d.Writes, d.Seconds })
+
+	deviceMegabytesPerSecond = ofDevice("device, MB/s", func(d *Device) (float64, float64) {
+		return (d.BytesRead + d.BytesWritten) / 1e6, d.Seconds
+	})
+)
+
 func (k Kind) metrics() []metric {
 	switch k {
 	case Throughput:

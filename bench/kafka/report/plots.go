@@ -5,13 +5,14 @@ package report
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Plots returns SVG images by their file names.
 func (r Results) Plots() map[string]string {
 	plots := map[string]string{}
-	for _, nodes := range r.nodeCounts() {
-		for _, c := range r.charts(nodes) {
+	for _, setup := range r.setups() {
+		for _, c := range r.charts(setup) {
 			plots[c.file] = c.svg()
 		}
 	}
@@ -19,17 +20,18 @@ func (r Results) Plots() map[string]string {
 }
 
 // charts returns the charts that have something to show.
-func (r Results) charts(nodes int) []chart {
+func (r Results) charts(setup Setup) []chart {
 	named := func(name, title string, groups []group) chart {
-		return chart{file: fmt.Sprintf("%s-%d.svg", name, nodes), title: clusterTitle(nodes) + ": " + title, groups: groups}
+		file := fmt.Sprintf("%s-%s.svg", name, strings.ReplaceAll(setup.Suffix(), ":", "-"))
+		return chart{file: file, title: setup.title() + ": " + title, groups: groups}
 	}
-	cpu := named("cpu", "Gregor's CPU time divided by Kafka's (lower is better)", cpuRatios(r.rowsOf(nodes, Throughput, Latency)))
+	cpu := named("cpu", "Gregor's CPU time divided by Kafka's (lower is better)", cpuRatios(r.rowsOf(setup, Throughput, Latency)))
 	cpu.reference = 1
 	charts := []chart{
 		cpu,
-		named("throughput", "MB/s (higher is better)", bySide(r.rowsOf(nodes, Throughput), megabytesPerSecond)),
-		named("latency", "end-to-end latency in ms (lower is better)", bySide(r.rowsOf(nodes, Latency), p50, p99)),
-		named("appends", "durable appends a second (higher is better)", bySide(r.rowsOf(nodes, Appends), recordsPerSecond)),
+		named("throughput", "MB/s (higher is better)", bySide(r.rowsOf(setup, Throughput), megabytesPerSecond)),
+		named("latency", "end-to-end latency in ms (lower is better)", bySide(r.rowsOf(setup, Latency), p50, p99)),
+		named("appends", "durable appends a second (higher is better)", bySide(r.rowsOf(setup, Appends), recordsPerSecond)),
 	}
 	return slices.DeleteFunc(charts, func(c chart) bool { return len(c.groups) == 0 })
 }

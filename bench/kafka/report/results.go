@@ -5,6 +5,8 @@ package report
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"gregor/bench/internal/stats"
 )
@@ -30,13 +32,37 @@ const (
 	Start      Kind = "start"      // Figures are for a start.
 )
 
-// Row is a workload on clusters of one size.
+// Setup is where a row runs.
+type Setup struct {
+	Nodes  int
+	Zones  bool   // A proxy delays the connections between nodes.
+	Volume string // Each node has an emulated volume with this profile. Without one they share the local disk.
+}
+
+// Suffix returns what follows the @ in the name of a row.
+func (s Setup) Suffix() string {
+	suffix := strconv.Itoa(s.Nodes)
+	if s.Zones {
+		suffix += "z"
+	}
+	if s.Volume != "" {
+		suffix += ":" + s.Volume
+	}
+	return suffix
+}
+
+// Setup returns where the row has run.
+func (r Row) Setup() Setup { return Setup{r.Nodes, r.Zones, r.Volume} }
+
+// Row is a workload in one setup.
 type Row struct {
 	Name        string       `json:"name"`
 	Title       string       `json:"title"`
 	Description string       `json:"description"`
 	Kind        Kind         `json:"kind"`
 	Nodes       int          `json:"nodes"`
+	Zones       bool         `json:"zones,omitempty"`
+	Volume      string       `json:"volume,omitempty"`
 	Skipped     string       `json:"skipped,omitempty"` // It says why the machine cannot run the row.
 	Sides       []Side       `json:"sides,omitempty"`
 	Comparisons []Comparison `json:"comparisons,omitempty"`
@@ -59,6 +85,19 @@ type Comparison struct {
 type Sample struct {
 	Load
 	Usage
+	Device *Device `json:"device,omitempty"`
+}
+
+// Device is the work of a node's emulated volume up to the end of a round's final sync, as the mean of the nodes.
+type Device struct {
+	Reads         float64 `json:"reads"`
+	Writes        float64 `json:"writes"`
+	BytesRead     float64 `json:"bytes_read"`
+	BytesWritten  float64 `json:"bytes_written"`
+	BytesAppended float64 `json:"bytes_appended"` // The values of the records that each node has got.
+	BusySeconds   float64 `json:"busy_s"`         // The busiest volume needs this long for its work, at its limits.
+	ClientSeconds float64 `json:"client_s"`       // The client's own time, which Load.Seconds exceeds if the volume needs longer.
+	Seconds       float64 `json:"seconds"`        // The whole load or BusySeconds, whichever is longer.
 }
 
 // Load is what the client has seen.
@@ -135,15 +174,15 @@ func (r Row) ratio(c Comparison, m metric) (Spread, bool) {
 	return spreadOf(ratios)
 }
 
-func (r Results) nodeCounts() []int {
-	var counts []int
+func (r Results) setups() []Setup {
+	var setups []Setup
 	for _, row := range r.Rows {
-		counts = append(counts, row.Nodes)
+		setups = append(setups, row.Setup())
 	}
-	slices.Sort(counts)
-	return slices.Compact(counts)
+	slices.SortFunc(setups, func(a, b Setup) int { return strings.Compare(a.Suffix(), b.Suffix()) })
+	return slices.Compact(setups)
 }
 
-func (r Results) rowsOf(nodes int, kinds ...Kind) []Row {
-	return slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Nodes != nodes || !slices.Contains(kinds, row.Kind) })
+func (r Results) rowsOf(setup Setup, kinds ...Kind) []Row {
+	return slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Setup() != setup || !slices.Contains(kinds, row.Kind) })
 }

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package precise
+
+import (
+	"testing"
+	"time"
+)
+
+func TestTimerWaits(t *testing.T) {
+	timer := takeTimer()
+	for _, d := range []time.Duration{-time.Second, 0, 300 * time.Microsecond, 3 * time.Millisecond} {
+		start := time.Now()
+		timer.wait(d)
+		if got := time.Since(start); got < d {
+			t.Errorf("a wait of %v has ended after %v", d, got)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package volume emulates a cloud's block volume. A process serves one file by FUSE, with the volume's limits, and ext4 is on a
+// loop device above that file. So the file system, the page cache and O_DIRECT are the kernel's own.
+package volume
+
+import (
+	"fmt"
+	"sync"
+	"time"
+)
+
+// Profile has the limits of a volume. Reads and writes share them.
+type Profile struct {
+	Name                string
+	BytesPerSecond      float64
+	OperationsPerSecond float64
+	Read, Write         time.Duration // A request takes at least this long. Any number may be under way.
+}
+
+// Profiles are a general-purpose volume at its base price, and one with four times its limits.
+var Profiles = []Profile{
+	{Name: "volume", BytesPerSecond: 125e6, OperationsPerSecond: 3000, Read: 600 * time.Microsecond, Write: time.Millisecond},
+	{Name: "fast-volume", BytesPerSecond: 500e6, OperationsPerSecond: 12_000, Read: 600 * time.Microsecond, Write: time.Millisecond},
+}
+
+const (
+	// operationBytes is the most that one operation transfers. A larger request counts as several.
+	operationBytes = 256 << 10
+	// Burst is the time for which unused limits are saved up.
+	Burst = 50 * time.Millisecond
+)
+
+// Named returns one of Profiles.
+func Named(name string) (Profile, bool) {
+	for _, p := range Profiles {
+		if p.Name == name {
+			return p, true
+		}
+	}
+	return Profile{}, false
+}
+
+func (p Profile) String() string {
+	return fmt.Sprintf("an emulated volume with %g MB/s, %g operations a second, %v for a read and %v for a write",
+		p.BytesPerSecond/1e6, p.OperationsPerSecond, p.Read, p.Write)
+}
+
+// Seconds returns the least time in which the volume can do so much work, again and again.
+func (p Profile) Seconds(c Counts) float64 {
+	return max((c.BytesRead+c.BytesWritten)/p.BytesPerSecond, (c.Reads+c.Writes)/p.OperationsPerSecond)
+}
+
+// budget admits requests in the order of their arrival.
+type budget struct {
+	profile Profile
+
+	mu sync.Mutex
+	// Each limit is used up until this time by the requests so far.
+	bytesUntil, operationsUntil time.Time
+}
+
+// admit returns when a request that arrives now is complete.
+func (b *budget) admit(now time.Time, bytes int, latency time.Duration) time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	operations := max(1, (bytes+operationBytes-1)/operationBytes)
+	saved := now.Add(-Burst)
+	b.bytesUntil = later(b.bytesUntil, saved).Add(timeFor(bytes, b.profile.BytesPerSecond))
+	b.operationsUntil = later(b.operationsUntil, saved).Add(timeFor(operations, b.profile.OperationsPerSecond))
+	return later(now.Add(latency), later(b.bytesUntil, b.operationsUntil))
+}
+
+func timeFor(amount int, perSecond float64) time.Duration {
+	return time.Duration(float64(amount) * float64(time.Second) / perSecond)
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
