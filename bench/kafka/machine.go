@@ -3,8 +3,10 @@
 package main
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -64,8 +66,25 @@ func versionOf(s side, java javaPaths) (string, error) {
 		return jarVersion("Apache BookKeeper", java.bookKeeper, "bookkeeper-server-")
 	}
 	version, err := outputOf(s.binary, "version")
+	if err != nil {
+		return "", err
+	}
 	version, _, _ = strings.Cut(version, "\n")
-	return strings.Join(append([]string{"`" + s.name + "` is " + version}, s.properties...), ", "), err
+	build, err := checksumOf(s.binary) // Builds between two releases have the same version.
+	return strings.Join(append([]string{"`" + s.name + "` is " + version, "SHA-256 " + build}, s.properties...), ", "), err
+}
+
+// checksumOf returns the first digits of a program's SHA-256.
+func checksumOf(program string) (string, error) {
+	path, err := exec.LookPath(program)
+	if err != nil {
+		return "", err
+	}
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%.6x", sha256.Sum256(content)), nil
 }
 
 func jarVersion(product, dir, prefix string) (string, error) {

@@ -29,6 +29,17 @@ func TestParseProducers(t *testing.T) {
 	}
 }
 
+func TestSteadyStateIsApartFromTheTotal(t *testing.T) {
+	const steady = "800 steady state records sent, 2000.000000 records/sec (1.91 MB/sec), 2.10 ms avg latency, 9.00 ms max latency, 2 ms 50th, 4 ms 95th, 6 ms 99th, 8 ms 99.9th.\n"
+	if _, err := parseProducers(fast+steady, 1, 1000); err != nil {
+		t.Errorf("the total: %v, want one of 1000 records", err)
+	}
+	got, err := parseSteadyState(progress + fast + steady)
+	if want := (report.Percentiles{P50: 2, P99: 6, P999: 8}); err != nil || *got != want {
+		t.Errorf("latency = %v, %v, want %v", got, err, want)
+	}
+}
+
 func TestParseConsumer(t *testing.T) {
 	got, err := parseConsumers(header+fast+consumed, 1, 1000, 1000)
 	if want := (consumerTimes{joining: 0.25, fetching: 1.75}); err != nil || got != want {

@@ -9,7 +9,10 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -34,6 +37,48 @@ func acknowledgements(codes ...int16) *bufio.Reader {
 		frames = append(binary.BigEndian.AppendUint32(frames, uint32(len(body))), body...)
 	}
 	return bufio.NewReader(bytes.NewReader(frames))
+}
+
+// stoppingConn closes stop with its third request, and fails after Close.
+type stoppingConn struct {
+	countingConn
+	stop   chan struct{}
+	closed atomic.Bool
+}
+
+func (c *stoppingConn) Write(p []byte) (int, error) {
+	if c.closed.Load() {
+		return 0, net.ErrClosed
+	}
+	if c.requests == 2 {
+		close(c.stop)
+	}
+	return c.countingConn.Write(p)
+}
+
+func (c *stoppingConn) Close() error {
+	c.closed.Store(true)
+	return nil
+}
+
+func TestPaceCountsFromWhenARequestWasDue(t *testing.T) {
+	broker := &stoppingConn{stop: make(chan struct{})}
+	conn := Conn{conn: broker, reader: acknowledgements(0, 0, 0)}
+	latencies, err := conn.Pace([]byte{1}, time.Now().Add(-10*time.Hour), time.Hour, broker.stop)
+	var hours []int
+	for _, l := range latencies {
+		hours = append(hours, int(l.Hours()))
+	}
+	if want := []int{10, 9, 8}; err != nil || !slices.Equal(hours, want) {
+		t.Errorf("latencies = %v hours, %v, want %v", hours, err, want)
+	}
+}
+
+func TestPaceEndsAtARefusal(t *testing.T) {
+	conn := Conn{conn: &stoppingConn{stop: make(chan struct{})}, reader: acknowledgements(0, kerr.NotEnoughReplicas.Code)}
+	if _, err := conn.Pace([]byte{1}, time.Now(), time.Microsecond, nil); !errors.Is(err, kerr.NotEnoughReplicas) {
+		t.Errorf("error = %v, want %v", err, kerr.NotEnoughReplicas)
+	}
 }
 
 func TestRepeat(t *testing.T) {
