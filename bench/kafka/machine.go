@@ -3,8 +3,10 @@
 package main
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -12,6 +14,7 @@ import (
 	"strings"
 
 	"gregor/bench/kafka/report"
+	"gregor/bench/kafka/volume"
 )
 
 // describeRun returns results without rows. It fails if a program is missing, before anything has been started.
@@ -39,6 +42,12 @@ func describeRun(o options, dir string) (report.Results, error) {
 			results.Versions = append(results.Versions, version)
 		}
 	}
+	for _, profile := range volume.Profiles {
+		onIt := func(r row) bool { return r.disk == profile.Name }
+		if slices.ContainsFunc(o.plans, func(p plan) bool { return slices.ContainsFunc(p.rows, onIt) }) {
+			results.Versions = append(results.Versions, "`"+profile.Name+"` is "+profile.String())
+		}
+	}
 	java, err := outputOf("java", "--version")
 	java, _, _ = strings.Cut(java, "\n")
 	results.Versions = append(results.Versions, java)
@@ -57,8 +66,25 @@ func versionOf(s side, java javaPaths) (string, error) {
 		return jarVersion("Apache BookKeeper", java.bookKeeper, "bookkeeper-server-")
 	}
 	version, err := outputOf(s.binary, "version")
+	if err != nil {
+		return "", err
+	}
 	version, _, _ = strings.Cut(version, "\n")
-	return strings.Join(append([]string{"`" + s.name + "` is " + version}, s.properties...), ", "), err
+	build, err := checksumOf(s.binary) // Builds between two releases have the same version.
+	return strings.Join(append([]string{"`" + s.name + "` is " + version, "SHA-256 " + build}, s.properties...), ", "), err
+}
+
+// checksumOf returns the first digits of a program's SHA-256.
+func checksumOf(program string) (string, error) {
+	path, err := exec.LookPath(program)
+	if err != nil {
+		return "", err
+	}
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%.6x", sha256.Sum256(content)), nil
 }
 
 func jarVersion(product, dir, prefix string) (string, error) {
@@ -82,7 +108,7 @@ func find(pattern, file string) string {
 	return "unknown"
 }
 
-var plainWord = regexp.MustCompile(`^[\w@=,./-]+$`)
+var plainWord = regexp.MustCompile(`^[\w@:=,./-]+$`)
 
 // commandLine returns a line for a shell that repeats the run.
 func commandLine(args []string) string {
