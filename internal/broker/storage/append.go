@@ -158,7 +158,6 @@ func (l *Log) flushDueLocked(cfg *LogConfig, messages int64) bool {
 	if cfg.Durable {
 		return true
 	}
-	l.dir.committer.nonDurableAppends.Add(1)
 	l.commits.countUnflushed(messages)
 	return cfg.FlushMessages > 0 && l.commits.unflushed >= cfg.FlushMessages
 }
@@ -250,7 +249,8 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, a Append
 // aheadLocked returns how far zeroes are to reach beyond the end of the active segment.
 func (l *Log) aheadLocked(cfg *LogConfig, appended int64) segment.Ahead {
 	l.small.appended(appended)
-	if !l.small.gainFromZeroes(cfg) {
+	// A log that may use the journal is committed directly to write its bytes once, which zeroes would undo.
+	if !l.small.gainFromZeroes(cfg) || l.mayJournalLocked(cfg) {
 		return segment.Ahead{}
 	}
 	if l.dir.Full() { // Zeroes would use up the reserve.

@@ -16,7 +16,7 @@ import (
 // Group commit. One goroutine for each directory makes appends durable. An append puts its
 // log into the queue; the committer commits the whole queue, and what is appended meanwhile
 // waits for the next commit. So an idle directory commits at once, a busy one in groups, and
-// nothing waits for a timer:
+// nothing waits for a timer, except on a disk at the limit of its bandwidth (disk_speed.go):
 //
 //	append a ──┐                ┌ append b, c, d ┐
 //	           └─ commit {a} ───┴────────────────┴─ commit {b, c, d} ──
@@ -37,18 +37,19 @@ type committer struct {
 	queue    []*Log
 	nextDone chan struct{}
 
-	// committing is held during a commit, and guards jobs, spareQueue and choice.
+	// committing is held during a commit, and guards jobs and spareQueue.
 	committing ioLock
 	jobs       []commitJob
 	spareQueue []*Log
-	choice     journalChoice
+
+	speed diskSpeed
+	// coldReads loads old records without delaying the commits.
+	coldReads pieceLoader
 
 	// quickCommits counts the quick commits in a row.
 	quickCommits atomic.Int32
 	// pointsSyncPlanned is set while the timer for the durable points runs.
 	pointsSyncPlanned atomic.Bool
-	// nonDurableAppends counts the appends to logs that are not durable, since the last syncfs.
-	nonDurableAppends atomic.Int64
 
 	// flushing and syncingPoints are when the commit and the sync of durable points under way began, and
 	// committed is when the last commit ended. They are relative to Dir.opened, and 0 if there is none.
@@ -62,6 +63,8 @@ func (c *committer) init(d *Dir) {
 	c.wake = make(chan struct{}, 1)
 	c.nextDone = make(chan struct{})
 	c.committing = newIOLock()
+	c.speed.decide(d.opened)
+	c.coldReads.committer = c
 	c.commitEnded = make(chan struct{}, 1)
 }
 
@@ -121,11 +124,13 @@ func (c *committer) run() {
 		case <-c.wake:
 			c.committing.lock()
 			c.commitQueue()
+			pause := c.speed.takePause()
 			c.committing.unlock()
 			if c.dir.Err() != nil && !failureNoted {
 				c.dir.boot.noteFailure()
 				failureNoted = true
 			}
+			time.Sleep(pause)
 		}
 	}
 }
@@ -203,21 +208,22 @@ func (c *committer) commit(jobs []commitJob, taken *entries) error {
 	if slices.ContainsFunc(direct, func(j commitJob) bool { return j.mayJournal }) {
 		c.dir.journal.noteRefused()
 	}
-	c.chooseWay(jobs, began)
+	c.chooseWay(jobs, len(direct), began)
 	c.dir.cfg.Events.committed(began)
 	return nil
 }
 
-// chooseWay pauses the journal while direct commits are faster.
-func (c *committer) chooseWay(jobs []commitJob, began time.Time) {
-	var bytes int64
-	for i := range jobs {
-		bytes += jobs[i].bytes
-	}
+// chooseWay follows a commit that has synced so many of its logs directly.
+func (c *committer) chooseWay(jobs []commitJob, direct int, began time.Time) {
 	now := time.Now()
-	if c.choice.note(now, now.Sub(began), bytes) {
-		c.dir.journal.setPaused(c.choice.paused())
+	if direct > 0 {
+		commit := transfer{took: now.Sub(began)}
+		for i := range jobs {
+			commit.bytes += jobs[i].bytes
+		}
+		c.speed.noteDirectCommit(now, commit, direct)
 	}
+	c.speed.decide(now)
 }
 
 // journalledFirst moves the jobs that the journal covers to the front, and returns their number.

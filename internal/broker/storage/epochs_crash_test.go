@@ -24,7 +24,7 @@ func TestADamagedBatchKeepsItsEpochAfterAPowerCut(t *testing.T) {
 		change func(j *journalled)
 	}{
 		{"an election during a commit", true, func(j *journalled) {
-			j.d.journal.setPaused(true)
+			commitDirectly(j.d, true)
 			j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Times: 1, Before: func(vfs.Call) { time.Sleep(time.Millisecond) }})
 			j.commitInEpoch(newest)
 			assert.NoError(j.t, j.l.AssignEpoch(newest+1, j.l.End()))

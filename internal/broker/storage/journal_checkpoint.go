@@ -26,8 +26,8 @@ const (
 	eraseAfter = 40 * time.Second
 	// growBelow: a journal grows while half of it is written in less time.
 	growBelow = time.Second
-	// filesSyncedSingly is the number of segments up to which a checkpoint does not use syncfs, which would
-	// also write the data of other programs.
+	// filesSyncedSingly is the number of segments up to which a checkpoint or a commit does not use syncfs, which would
+	// also write the data of other programs, and all changed metadata a second time.
 	filesSyncedSingly = 64
 
 	firstJournalFile = 256 << 10
@@ -108,12 +108,6 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 	}
 	holdsCommits, err := files.Erase(time.Now().Add(-eraseAfter))
 	return ready && !holdsCommits, err
-}
-
-func (k *dirJournal) setPaused(paused bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.paused = paused
 }
 
 // growJournal adds a file if that is wanted and allowed. A journal needs two, so that one takes commits while

@@ -5,6 +5,7 @@ package storage
 import (
 	"errors"
 	"sync"
+	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wait"
@@ -26,11 +27,6 @@ import (
 // A log with bytes that no entry covers is committed directly: its segments are synced (commit.go).
 
 const (
-	// largeCommitBytes is the size from which a log's part of a commit is not written twice, because
-	// the journal would then take much of the disk's bandwidth to save one sync.
-	largeCommitBytes = 192 << 10
-	// largeTailCommitBytes is the same for a log with a tail, whose direct commit waits for the disk once more.
-	largeTailCommitBytes = 2 << 20
 	// commitBytesMax bounds the memory of each of the two buffers.
 	commitBytesMax = 8 << 20
 	// commitsBeforeJournal is the number of direct commits after which a directory gets a journal, so that
@@ -76,7 +72,6 @@ type dirJournal struct {
 	files          *journal.Journal // nil: there is none yet
 	filling, spare *entries
 	refused        int  // commits that the journal could have taken if it had been ready
-	paused         bool // see journalChoice
 	writeFailed    bool // nothing is written until a checkpoint has passed that commit
 	tooSmall       bool // a commit has found no space
 	size           int64
@@ -111,7 +106,7 @@ func (k *dirJournal) wakeUp() {
 	wait.Wake(k.wake)
 }
 
-func (k *dirJournal) readyLocked() bool { return k.size > 0 && !k.paused && !k.writeFailed }
+func (k *dirJournal) readyLocked() bool { return k.size > 0 && !k.writeFailed }
 
 // mayJournalLocked tells whether the log's appends may become entries at all. The metadata log is read without
 // a replay when it is damaged, and its truncations must not wait for a checkpoint.
@@ -120,10 +115,7 @@ func (l *Log) mayJournalLocked(cfg *LogConfig) bool {
 }
 
 func (l *Log) commitIsLargeLocked() bool {
-	if l.tail.current != nil {
-		return l.commits.bytes > largeTailCommitBytes
-	}
-	return l.commits.bytes > largeCommitBytes
+	return l.commits.bytes > l.dir.committer.speed.largeFrom.Load()
 }
 
 // journalLocked makes an entry of bytes that were written to the active segment just now, or marks the log for
@@ -215,9 +207,12 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 	files, ready := k.files, k.readyLocked()
 	k.mu.Unlock()
 	if needed && ready {
+		began := time.Now()
 		next, err := files.Write(&e.buffer)
+		ended := time.Now()
 		k.noteWrite(e, next, err)
 		if err == nil {
+			c.speed.noteJournalWrite(ended, transfer{bytes: int64(e.buffer.Size()), took: ended.Sub(began)}, files.FastestHeadWrite())
 			return journalWritten, nil
 		}
 		if !errors.Is(err, journal.ErrFull) && !vfs.IsNoSpace(err) {

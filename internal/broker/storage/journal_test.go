@@ -349,68 +349,6 @@ func TestNextJournalFile(t *testing.T) {
 	}
 }
 
-func TestTheJournalPausesOnlyWhileDirectCommitsAreFaster(t *testing.T) {
-	const commit = 10 * time.Millisecond
-	for _, c := range []struct {
-		name                    string
-		journalRate, directRate int64 // in MB/s
-		busy                    time.Duration
-		least, most             float64 // of the time that the journal is paused
-	}{
-		{"the bandwidth is the limit", 60, 120, commit, 0.9, 1},
-		{"the syncs are the limit", 100, 50, commit, 0.001, 0.02},
-		{"the clients are the limit", 100, 100, commit * 8 / 10, 0.001, 0.02},
-		{"the disk is the limit of both ways", 100, 100, commit, 0.9, 1},
-		{"the disk is mostly idle", 60, 120, commit / 4, 0, 0},
-		{"small commits", 1, 2, commit, 0, 0},
-	} {
-		const commits = 30_000
-		var choice journalChoice
-		now, paused := time.Now(), 0.0
-		for range commits {
-			rate := c.journalRate
-			if choice.paused() {
-				rate, paused = c.directRate, paused+1
-			}
-			now = now.Add(commit)
-			choice.note(now, c.busy, rate*commit.Microseconds())
-		}
-		if share := paused / commits; share < c.least || share > c.most {
-			t.Errorf("%s: paused for %.3f of the time, want %v to %v", c.name, share, c.least, c.most)
-		}
-		choice.note(now.Add(time.Minute), commit, 100)
-		if choice.paused() {
-			t.Errorf("%s: still paused after the load has ended", c.name)
-		}
-	}
-}
-
-// The first direct commit also syncs what the journal has left, and the load comes in bursts.
-func TestBurstsOnASlowDiskAreCommittedDirectly(t *testing.T) {
-	const commit, backlog = 10 * time.Millisecond, 300 * time.Millisecond
-	const bursts, commits = 20, 150
-	var choice journalChoice
-	now, direct, wasPaused := time.Now(), 0.0, false
-	for range bursts {
-		now = now.Add(3 * time.Second)
-		for range commits {
-			took, rate := commit, int64(80)
-			if choice.paused() {
-				rate, direct = 120, direct+1
-			}
-			if choice.paused() && !wasPaused {
-				took += backlog
-			}
-			wasPaused = choice.paused()
-			now = now.Add(took)
-			choice.note(now, took, rate*commit.Microseconds())
-		}
-	}
-	if share := direct / (bursts * commits); share < 0.9 {
-		t.Errorf("%.2f of the commits are direct, want at least 0.9", share)
-	}
-}
-
 func TestTheOldestFilesAreWrittenBehind(t *testing.T) {
 	files := segment.NewFiles(vfs.NewMem(), 0)
 	var held heldFiles

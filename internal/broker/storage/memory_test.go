@@ -247,9 +247,3 @@ func TestWaitingSnapshotsAreBounded(t *testing.T) {
 	l = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}.WithDefaults()))
 	assert.Equal(t, "producers after a kill", len(assert.Must(l.Producers())), first+rolls)
 }
-
-func TestTailsInOneGo(t *testing.T) {
-	for cores, want := range map[int]int{1: 8, 2: 8, 4: 4, 16: 1, 64: 1} {
-		assert.Equal(t, fmt.Sprintf("with %d cores", cores), tailsInOneGo(cores), want)
-	}
-}

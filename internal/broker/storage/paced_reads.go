@@ -3,15 +3,17 @@
 package storage
 
 import (
+	"slices"
+	"sync"
 	"time"
 
 	"gregor/internal/broker/storage/segment"
 )
 
-// Reads of old data share the disk with commits. The system reads ahead by megabytes, and the
-// writes that producers wait for are queued behind that. So while a directory commits, data that
-// a read needs and that is missing in the page cache is loaded before the read, in small pieces,
-// one at a time for the whole directory, and each after a commit has ended:
+// Reads of old data share the disk with commits. The system reads ahead by megabytes for each file, and the writes that
+// producers wait for are queued behind that. So while a directory commits, what a read needs and the page cache lacks is
+// loaded in small pieces, and so is what the next read of that file will need. The directory has as many pieces in flight
+// as the disk answers without a queue. If that is only one, each waits until the commit under way has ended:
 //
 //	commits  ──█████──────███████──────████──
 //	pieces   ───────▒──────────────▒───────▒─
@@ -20,15 +22,21 @@ import (
 // cache is assumed to be there, and nothing is checked (docs/architecture/storage.md).
 const (
 	pacedPieceBytes = 256 << 10
-	pacedReadMax    = 1 << 20               // of one read
-	pacedReadMin    = 16 << 10              // smaller reads are let through
-	pacedWaitMax    = 20 * time.Millisecond // how long a piece waits for a commit to end
-	cachedEndBytes  = 64 << 20              // so near the end of the log everything is taken for cached
-	busyAfterCommit = time.Second           // after a commit the directory counts as busy
+	pacedReadMax    = 1 << 20     // of one read
+	pacedReadMin    = 16 << 10    // smaller reads are let through
+	cachedEndBytes  = 64 << 20    // so near the end of the log everything is taken for cached
+	busyAfterCommit = time.Second // after a commit the directory counts as busy
+
+	pacedWaitMax = 20 * time.Millisecond // how long a piece waits for a commit to end
+
+	piecesInFlightMax = 8
+	// queuedLatencies is the time of a load from which it has waited in the disk's queue.
+	queuedLatencies = 2
+	// piecesAheadMax bounds the pieces that wait without a reader, and the files that they keep open.
+	piecesAheadMax = 128
 )
 
-// paceRead loads the data that a read from offset on needs into the page cache, and returns how
-// much may be read then. It waits for a few commits at most.
+// paceRead loads the data that a read from offset on needs into the page cache, and returns how much may be read then.
 func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most int64, active bool) int64 {
 	if d.committer.isIdle() {
 		h.ReadAhead(true)
@@ -42,22 +50,24 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 	if !ok || (active && size-pos <= cachedEndBytes && pos >= s.UncachedBelow()) {
 		return most
 	}
-	n := min(max(most, pacedPieceBytes), pacedReadMax, size-pos, h.InMemoryFrom()-pos)
-	if (n < pacedReadMin && h.Tail() != nil) || h.Absent(pos, n) == 0 {
+
+	inFile := min(size, h.InMemoryFrom())
+	if inFile-pos < pacedReadMin && h.Tail() != nil {
 		return most
 	}
-	d.coldReading.lock()
-	defer d.coldReading.unlock()
-	h.ReadAhead(false)
-	for at := pos; at < pos+n; at += pacedPieceBytes {
-		piece := min(pacedPieceBytes, pos+n-at)
-		if h.Absent(at, piece) > 0 {
-			d.committer.awaitCommitEnd()
-			h.Load(at, piece)
-		}
+	step := min(max(most, pacedPieceBytes), pacedReadMax)
+	readEnd := min(roundUp(pos+step, pacedPieceBytes), inFile)
+	aheadEnd := min(roundUp(readEnd+step, pacedPieceBytes), inFile)
+	if h.Absent(pos, aheadEnd-pos) == 0 {
+		return most
 	}
+
+	h.ReadAhead(false)
+	d.committer.coldReads.load(absentPieces(h, pos, readEnd), absentPieces(h, readEnd, aheadEnd))
 	return min(most, pacedReadMax)
 }
+
+func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }
 
 // isIdle tells whether no commit is under way, and none has ended lately.
 func (c *committer) isIdle() bool {
@@ -81,4 +91,105 @@ func (c *committer) awaitCommitEnd() {
 	case <-t.C:
 	case <-c.dir.quit:
 	}
+}
+
+// filePiece is a part of a segment that is to be loaded.
+type filePiece struct {
+	file  *segment.Handle
+	at, n int64
+	// awaited is nil if no reader waits for the piece.
+	awaited *sync.WaitGroup
+}
+
+// absentPieces divides at multiples of the size, so that neighbouring reads ask for the same pieces.
+func absentPieces(h *segment.Handle, from, upTo int64) (pieces []filePiece) {
+	for from < upTo {
+		n := min(roundUp(from+1, pacedPieceBytes), upTo) - from
+		if h.Absent(from, n) > 0 {
+			pieces = append(pieces, filePiece{file: h, at: from, n: n})
+		}
+		from += n
+	}
+	return pieces
+}
+
+// pieceLoader loads the pieces of a directory, each goroutine one at a time. It has goroutines only while pieces wait,
+// and then at least one. The files of waiting pieces are retained.
+type pieceLoader struct {
+	committer *committer
+
+	mu sync.Mutex // It is taken before the lock of segment.Files.
+	// needed has the pieces that readers wait for. They come before those of ahead.
+	needed, ahead []filePiece
+	running       int
+	// extra is how many goroutines may run besides the first. It follows the time of the last loads.
+	extra int
+}
+
+// load returns when the needed pieces are loaded. Those ahead follow in the background, if there is room.
+func (p *pieceLoader) load(needed, ahead []filePiece) {
+	var loaded sync.WaitGroup
+	loaded.Add(len(needed))
+	for i := range needed {
+		needed[i].awaited = &loaded
+	}
+
+	p.mu.Lock()
+	ahead = ahead[:min(len(ahead), piecesAheadMax-len(p.ahead))]
+	for _, piece := range slices.Concat(needed, ahead) {
+		piece.file.Retain()
+	}
+	p.needed = append(p.needed, needed...)
+	p.ahead = append(p.ahead, ahead...)
+	p.startLocked()
+	p.mu.Unlock()
+
+	loaded.Wait()
+}
+
+func (p *pieceLoader) startLocked() {
+	for p.running <= p.extra && len(p.needed)+len(p.ahead) > 0 {
+		queue := &p.needed
+		if len(p.needed) == 0 {
+			queue = &p.ahead
+		}
+		next := (*queue)[0]
+		*queue = (*queue)[1:]
+
+		p.running++
+		go p.run(next, p.extra == 0)
+	}
+}
+
+func (p *pieceLoader) run(piece filePiece, afterCommit bool) {
+	absent := piece.file.Absent(piece.at, piece.n) > 0 // It may have been in both queues.
+	if absent && afterCommit {
+		p.committer.awaitCommitEnd()
+	}
+
+	began := time.Now()
+	if absent {
+		piece.file.Load(piece.at, piece.n)
+	}
+	took := time.Since(began)
+	piece.file.Release()
+	if piece.awaited != nil {
+		piece.awaited.Done()
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.running--
+	if absent {
+		p.extra = extraPieces(p.extra, took, p.committer.speed.latency())
+	}
+	p.startLocked()
+}
+
+// extraPieces follows a load. If that has waited in the disk's queue, commits do too, and more pieces would not be faster.
+func extraPieces(before int, took, latency time.Duration) int {
+	if took > queuedLatencies*latency {
+		return before / 2
+	}
+	return min(before+1, piecesInFlightMax-1)
 }

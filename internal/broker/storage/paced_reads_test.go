@@ -5,6 +5,7 @@ package storage
 import (
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/testing/assert"
 )
 
 // coldFS is a disk in memory on which only loaded parts of a file count as cached.
@@ -92,6 +95,7 @@ func TestColdReadsBetweenCommits(t *testing.T) {
 			if d.committer.flushing.Load() != 0 {
 				within++
 			}
+			time.Sleep(3 * latencyFloor) // This disk is at its limit.
 		}
 		read := func() {
 			for at := int64(0); at < 50; {
@@ -102,6 +106,8 @@ func TestColdReadsBetweenCommits(t *testing.T) {
 				at = s.Next
 				s.Release()
 			}
+			time.Sleep(time.Second) // The pieces ahead are loaded meanwhile.
+			synctest.Wait()
 		}
 		time.Sleep(2 * busyAfterCommit)
 		read()
@@ -153,6 +159,41 @@ func TestColdReadsBetweenCommits(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+}
+
+func TestPiecesInFlightFollowTheDisk(t *testing.T) {
+	t.Parallel()
+	for took, want := range map[time.Duration]int{latencyFloor: piecesInFlightMax, 5 * latencyFloor: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			var mu sync.Mutex
+			inFlight, most, loads := 0, 0, 0
+			count := func(n int) {
+				mu.Lock()
+				defer mu.Unlock()
+				inFlight += n
+				most, loads = max(most, inFlight), loads+max(n, 0)
+			}
+			disk := &coldFS{FS: vfs.NewMem(), loaded: map[string]int64{}, loading: func(string) { count(1); time.Sleep(took); count(-1) }}
+			files := segment.NewFiles(disk, 0)
+			var pieces []filePiece
+			for i := range 2 * piecesAheadMax {
+				pieces = append(pieces, filePiece{file: assert.Must(files.Create(strconv.Itoa(i))), n: pacedPieceBytes})
+			}
+
+			loader := pieceLoader{committer: &committer{}}
+			loader.load(pieces[:4], pieces[4:])
+			for i, piece := range pieces {
+				assert.Equal(t, "a needed piece is absent", i < 4 && piece.file.Absent(0, 1) > 0, false)
+				piece.file.Release()
+			}
+			time.Sleep(time.Minute)
+			synctest.Wait()
+
+			assert.Equal(t, "pieces in flight with loads of "+took.String(), most, want)
+			assert.Equal(t, "loads", loads, 4+piecesAheadMax)
+			assert.Equal(t, "open files", files.Open(), 0)
+		})
+	}
 }
 
 // BenchmarkColdReader measures the p99 of commits (ms) alone, beside a reader of data that is not

@@ -15,14 +15,12 @@ import (
 	"gregor/internal/base/wait"
 )
 
-// A direct commit syncs the files of its logs. One dirty file is synced by fdatasync, and so are a few with
-// new names. Several are synced by one syncfs, whose cost hardly grows with their number, on file systems
-// where vfs.FS.SyncFS is reliable; on others each file is synced, up to 16 at a time.
+// A direct commit syncs the files of its logs, each by fdatasync. Many files, or several with new names, are synced by
+// one syncfs, whose cost hardly grows with their number, on file systems where vfs.FS.SyncFS is reliable.
 
-// nonDurableAppendsMax is the number of appends to logs that are not durable, since the
-// last syncfs, above which a few durable files are synced one by one: syncfs
-// would write out the others' data too.
-const nonDurableAppendsMax = 256
+// syncsWithNewNames is the number of syncs of files and directories up to which new names are synced one by one: the first
+// commits the file system's journal for all, without waiting for the data of other programs.
+const syncsWithNewNames = 4
 
 // syncJobs syncs the files of jobs, together where that is possible.
 func (c *committer) syncJobs(jobs []commitJob) error {
@@ -37,10 +35,10 @@ func (c *committer) syncJobs(jobs []commitJob) error {
 			dirs++
 		}
 	}
-	// New names are rare, so a few of them are synced one by one: the first sync commits the
-	// file system's journal for all, without waiting for the data of other programs.
-	acts := files + 2*dirs
-	single := acts <= 1 || (acts <= 4 && (dirs > 0 || c.nonDurableAppends.Load() > nonDurableAppendsMax))
+	single := files <= filesSyncedSingly
+	if dirs > 0 {
+		single = files+2*dirs <= syncsWithNewNames
+	}
 	for i := range jobs {
 		if jobs[i].epochs {
 			// Before the first batches of the new epoch are synced. If this fails (the disk is
@@ -64,18 +62,30 @@ func (c *committer) syncJobs(jobs []commitJob) error {
 		}
 	}
 	c.dir.prepareSingleSyncs(files)
-	if len(jobs) > 1 {
-		for i := range jobs {
-			jobs[i].writeBack()
-		}
-	}
-	if err := wait.InParallel(len(jobs), syncsAtOnce, func(i int) error { return c.syncEach(&jobs[i]) }); err != nil {
+	if err := c.syncSingly(jobs); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(jobs, func(j commitJob) bool { return j.dirs }) {
 		return nil
 	}
 	return c.dir.syncDir(c.dir.path)
+}
+
+// syncSingly starts the write-back of all files, and first syncs the one that was started last. The others have then
+// been written too, so that one commit of the file system's journal usually covers them all.
+func (c *committer) syncSingly(jobs []commitJob) error {
+	last := len(jobs) - 1
+	if last == 0 {
+		return c.syncEach(&jobs[0])
+	}
+
+	for i := range jobs {
+		jobs[i].writeBack()
+	}
+	if err := c.syncEach(&jobs[last]); err != nil {
+		return err
+	}
+	return wait.InParallel(last, syncsAtOnce, func(i int) error { return c.syncEach(&jobs[i]) })
 }
 
 // prepareSingleSyncs has many files written together. For a few it is not worth writing the data of other programs too.
@@ -98,7 +108,6 @@ func (c *committer) syncWhole(jobs []commitJob) error {
 	if err := wait.InParallel(len(found), syncsAtOnce, func(i int) error { return found[i].syncSegments() }); err != nil {
 		return err
 	}
-	c.nonDurableAppends.Store(0)
 	for i := range jobs {
 		jobs[i].epochsSynced()
 	}

@@ -25,6 +25,8 @@ const TailPieceBytes = 64 << 10
 // TailPool is the memory that the tails of all directories of a node share.
 type TailPool struct {
 	*segment.Pool
+	// FastDisksOnly leaves logs on slower disks to the page cache. It is set before the pool is used.
+	FastDisksOnly bool
 	// appended counts the bytes of all appends that could go to a tail.
 	appended atomic.Int64
 }
@@ -47,7 +49,8 @@ type logTail struct {
 func (l *Log) chooseTailLocked(cfg *LogConfig, h *segment.Handle, n int64, awaitsCommit bool) error {
 	t, pool := &l.tail, l.dir.cfg.Tails
 	allowed := awaitsCommit && l.dir.tails.enabled.Load() && l.mayJournalLocked(cfg) && !l.commits.truncating
-	if !allowed || l.dir.Full() || !h.MayIdle() {
+	diskIsScarce := allowed && pool.FastDisksOnly && l.dir.committer.speed.isSlow()
+	if !allowed || diskIsScarce || l.dir.Full() || !h.MayIdle() {
 		t.choice.interrupted = true
 		return l.endTailLocked()
 	}

@@ -175,7 +175,7 @@ func (s *tailSim) operation(i int) (name string, do func() error) {
 	case k < 37:
 		return "release slices", func() error { s.releaseSlices(); return nil }
 	case k < 40:
-		return "pause or resume the journal", func() error { s.d.journal.setPaused(k == 37); return nil }
+		return "pause or resume the journal", func() error { commitDirectly(s.d, k == 37); return nil }
 	case k < 43:
 		return "checkpoint", func() error { return s.checkpoint(i) }
 	case k < 44:

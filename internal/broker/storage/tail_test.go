@@ -208,9 +208,9 @@ func TestNoEntryFollowsBytesThatAreOnlyInMemory(t *testing.T) {
 	t.Parallel()
 	for name, withoutEntry := range map[string]func(*tailed) []commitJob{
 		"paused journal": func(j *tailed) []commitJob {
-			j.d.journal.setPaused(true)
+			commitDirectly(j.d, true)
 			assert.NoError(j.t, j.add(j.l))
-			j.d.journal.setPaused(false)
+			commitDirectly(j.d, false)
 			job, _ := j.l.newCommitJob()
 			assert.NoError(j.t, j.add(j.l))
 			return []commitJob{job}
@@ -245,13 +245,13 @@ func TestNoEntryFollowsBytesThatAreOnlyInMemory(t *testing.T) {
 func TestATailBeginsWithoutZeroesAhead(t *testing.T) {
 	inTailed(t, func(t *testing.T, j *tailed) {
 		j.d.cfg.ZeroAhead = 64 << 10
-		j.d.journal.setPaused(true)
-		l := j.openLog(1)
-		j.produce(l, 7)
+		l := assert.Must(j.d.Open(Name{"t", 1}, testID, LogConfig{Create: true}.WithDefaults()))
+		j.produce(l, smallAppendsInARow+1)
 		path := l.active.Path(segment.LogSuffix)
 		assert.Equal(t, "the file has zeroes", int64(len(j.read(path))) > l.Size(), true)
 
-		j.d.journal.setPaused(false)
+		l.Configure(LogConfig{Durable: true}.WithDefaults())
+		j.produceLong(l)
 		j.produce(l, 40)
 		slice := assert.Must(l.Read(0, l.End(), 1<<20, true))
 		defer slice.Release()
@@ -271,7 +271,7 @@ func TestSyncsCoverTails(t *testing.T) {
 					}
 					assert.NoError(j.t, retireEntries(j.openLog(count-1)))
 
-					j.d.journal.setPaused(direct)
+					commitDirectly(j.d, direct)
 					synctest.Wait()
 					for i := range count {
 						assert.NoError(j.t, j.add(j.openLog(i)))

@@ -4,7 +4,6 @@ package storage
 
 import (
 	"maps"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,10 +18,6 @@ const (
 	// do not make the disk full for other logs.
 	freePools = 16
 )
-
-// tailsInOneGo returns how many due tails one goroutine writes in series. With few cores that saves the CPU time of handing them
-// to other threads, and only a backlog is written in parallel. With many, the time of the writes is the limit.
-func tailsInOneGo(cores int) int { return min(max(16/cores, 1), 8) }
 
 // tailWriter writes the full pieces of a directory's tails, and ends the idle ones. It takes no lock of a log.
 type tailWriter struct {
@@ -87,14 +82,12 @@ func (w *tailWriter) run() {
 
 func (w *tailWriter) writeDue() {
 	w.mu.Lock()
-	groups := slices.Collect(slices.Chunk(w.due, tailsInOneGo(runtime.GOMAXPROCS(0))))
+	due := w.due
 	w.due = nil
 	w.mu.Unlock()
 
-	_ = wait.InParallel(len(groups), syncsAtOnce, func(i int) error {
-		for _, t := range groups[i] {
-			t.WriteDue()
-		}
+	_ = wait.InParallel(len(due), syncsAtOnce, func(i int) error {
+		due[i].WriteDue()
 		return nil
 	})
 }

@@ -52,7 +52,10 @@ type Set struct {
 
 // New makes a Set that has opened nothing yet.
 func New(cfg Config) *Set {
-	return &Set{cfg: cfg, tails: storage.NewTailPool(cfg.Settings.Broker().TailBytes, storage.TailPieceBytes)}
+	tails := storage.NewTailPool(cfg.Settings.Broker().TailBytes, storage.TailPieceBytes)
+	_, _, requested := cfg.Settings.Settings().Written("gregor.tail.bytes")
+	tails.FastDisksOnly = !requested
+	return &Set{cfg: cfg, tails: tails}
 }
 
 // Tails is the memory in which the busy logs of all directories keep their ends.

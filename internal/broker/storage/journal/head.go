@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"path/filepath"
+	"time"
 
 	"gregor/internal/base/vfs"
 )
@@ -98,10 +99,15 @@ func (j *Journal) writeHead(h head) error {
 	block := vfs.Blocks(vfs.BlockSize)
 	h.appendTo(block[:0])
 	for i := range int64(headCopies) {
+		began := time.Now()
 		if _, err := j.headFile.WriteAt(block, i*vfs.BlockSize); err != nil {
 			return fmt.Errorf("write the head of %s: %w", j.path, err)
 		}
+		j.fastestHeadWrite.Store(min(j.fastestHeadWrite.Load(), int64(time.Since(began))))
 	}
 	j.head = h
 	return nil
 }
+
+// FastestHeadWrite returns the shortest time that the disk has taken to make one block of the head durable.
+func (j *Journal) FastestHeadWrite() time.Duration { return time.Duration(j.fastestHeadWrite.Load()) }

@@ -18,9 +18,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -36,6 +38,8 @@ type Journal struct {
 
 	headFile vfs.SyncedFile
 	head     head // what both copies hold
+	// fastestHeadWrite is a duration. Only writeHead lowers it.
+	fastestHeadWrite atomic.Int64
 
 	mu      sync.Mutex // a leaf; guards what follows, and the files' fields
 	files   []*file
@@ -57,6 +61,7 @@ func Create(fsys vfs.FS, path string, directoryID [16]byte) (*Journal, error) {
 	}
 	j := &Journal{fs: fsys, path: path, headFile: headFile, next: 1, salt: randomSalt()}
 	j.head = head{directoryID: directoryID, revision: old.revision, salt: j.salt, first: 1}
+	j.fastestHeadWrite.Store(math.MaxInt64)
 	err = j.writeHead(j.head)
 	if err == nil {
 		err = removeFiles(fsys, path)

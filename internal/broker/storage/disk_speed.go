@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// The times of the journal's writes tell two things about a disk, without a trial:
+//
+//   - The fastest write is its latency. A local SSD answers within fastDiskLatency. Slower disks, such as cloud volumes, also
+//     have little bandwidth, so their logs get no tails, and readers that are behind find the records in the page cache.
+//   - If large writes keep taking longer than a direct commit would, the bandwidth is the limit. Writing records twice then halves
+//     the throughput, so for a while every log with enough bytes for an operation of its own is committed directly.
+//
+// Only writes to the journal are evidence of that. Direct commits are slow, and so large, at any load, and would confirm themselves.
+const (
+	fastDiskLatency = 300 * time.Microsecond
+	// latencyFloor keeps the delays of a busy processor from counting as those of a fast disk.
+	latencyFloor = time.Millisecond
+	// directCommitWrites is the number of writes in series of a direct commit: the records, and the file system's log and commit block.
+	directCommitWrites = 3
+	// gatherLatencies is the pause in which producers that have just been answered send their next requests.
+	gatherLatencies = 2
+
+	// largeCommitBytes is the size from which a log's part of a commit is never written twice.
+	largeCommitBytes = 2 << 20
+	// operationBytesPerMs is that size at the limit of the bandwidth, for each millisecond of latency. Smaller parts would use
+	// up a volume's operations before they save any of its bandwidth.
+	operationBytesPerMs = 20 << 10
+	// largeWriteOperations is the size of a large write to the journal in such parts. Smaller ones are not slow because of their size.
+	largeWriteOperations = 8
+
+	// evidence is the time that one way must have lost against the other. One commit counts for half of it at most.
+	evidence = 100 * time.Millisecond
+	// writeOnceFor is the time after which the journal gets the next large commit. One slow write then renews it.
+	writeOnceFor = time.Second
+	// retryAfter follows direct commits that have lost.
+	retryAfter = 10 * time.Second
+)
+
+// diskSpeed is what a directory knows of its disk. committer.committing guards the fields that are not atomic.
+type diskSpeed struct {
+	// fastest is the time of the fastest write to the journal, or 0 before the first commit to it.
+	fastest atomic.Int64
+	// largeFrom is the size above which a log's part of a commit is synced in its segment. Appends read it.
+	largeFrom atomic.Int64
+	// decided is the last size that decide has published. Other commits leave the appends' cache line alone.
+	decided int64
+	// pause is how long the committer is to wait after the last commit.
+	pause time.Duration
+
+	limit bandwidthLimit
+}
+
+// isSlow is false while the latency is unknown.
+func (s *diskSpeed) isSlow() bool { return time.Duration(s.fastest.Load()) >= fastDiskLatency }
+
+// latency is the unit of the times and sizes that scale with the disk.
+func (s *diskSpeed) latency() time.Duration {
+	return max(time.Duration(s.fastest.Load()), latencyFloor)
+}
+
+// noteJournalWrite also gets the fastest write of the journal's head, which is small under any load.
+func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.Duration) {
+	fastest := int64(max(min(w.took, headWrite), 1))
+	if before := s.fastest.Load(); before == 0 || fastest < before {
+		s.fastest.Store(fastest)
+	}
+	s.limit.noteJournalWrite(now, w, s.latency())
+}
+
+// noteDirectCommit asks for a pause if the parts were small. A producer's requests in flight would otherwise stay divided
+// between two commits that take turns, each with an operation for every log.
+func (s *diskSpeed) noteDirectCommit(now time.Time, c transfer, logs int) {
+	s.limit.noteDirectCommit(now, c)
+	if s.limit.reached(now) && s.isSlow() && c.bytes/int64(logs) < largeWriteOperations*operationBytes(s.latency()) {
+		s.pause = gatherLatencies * s.latency()
+	}
+}
+
+func (s *diskSpeed) takePause() time.Duration {
+	pause := s.pause
+	s.pause = 0
+	return pause
+}
+
+// decide sets the size for the appends that follow.
+func (s *diskSpeed) decide(now time.Time) {
+	if size := s.largeFromAt(now); size != s.decided {
+		s.decided = size
+		s.largeFrom.Store(size)
+	}
+}
+
+func (s *diskSpeed) largeFromAt(now time.Time) int64 {
+	switch {
+	case !s.limit.reached(now):
+		return largeCommitBytes
+	case s.isSlow():
+		return operationBytes(s.latency())
+	}
+	// A fast disk seems slow whenever the processor is busy, and small direct commits would cost more of that.
+	return largeWriteOperations * operationBytes(s.latency())
+}
+
+// transfer is how long the disk has taken to make some bytes durable.
+type transfer struct {
+	bytes int64
+	took  time.Duration
+}
+
+// bandwidthLimit decides whether a disk is at the limit of its bandwidth. The zero value says no.
+type bandwidthLimit struct {
+	// excess rises while large writes to the journal take longer than a direct commit should, and falls while writes take less.
+	excess time.Duration
+	// journal sums the writes from when excess was 0 until it first reached its limit, which sets measured.
+	journal  transfer
+	measured bool
+	// lost is how much longer the direct commits since then have taken than such writes. It is negative while they gain.
+	lost time.Duration
+
+	// reachedUntil is when the last finding expires, and there is no new one before retryAt.
+	reachedUntil, retryAt time.Time
+}
+
+func operationBytes(latency time.Duration) int64 {
+	return min(operationBytesPerMs*latency.Microseconds()/1000, largeCommitBytes)
+}
+
+func (b *bandwidthLimit) reached(now time.Time) bool { return now.Before(b.reachedUntil) }
+
+func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, latency time.Duration) {
+	// While the large parts bypass the journal, its writes say nothing about how it would do with them.
+	if b.reached(now) || now.Before(b.retryAt) {
+		return
+	}
+	excess := w.took - directCommitWrites*latency
+	if excess > 0 && w.bytes < largeWriteOperations*operationBytes(latency) {
+		return
+	}
+
+	b.excess = min(b.excess+min(excess, evidence/2), evidence)
+	if b.excess <= 0 {
+		*b = bandwidthLimit{}
+		return
+	}
+	if !b.measured {
+		b.journal.bytes += w.bytes
+		b.journal.took += w.took
+	}
+	if b.excess == evidence {
+		b.measured = true
+		b.lost = min(b.lost, 0)
+		b.reachedUntil = now.Add(writeOnceFor)
+	}
+}
+
+// noteDirectCommit withdraws a finding if direct commits are slower still, as when it is the processor that delays both.
+func (b *bandwidthLimit) noteDirectCommit(now time.Time, c transfer) {
+	if !b.reached(now) {
+		return
+	}
+
+	inJournal := time.Duration(float64(b.journal.took) * float64(c.bytes) / float64(b.journal.bytes))
+	b.lost = max(b.lost+min(c.took-inJournal, evidence/2), -writeOnceFor)
+	if b.lost >= evidence {
+		*b = bandwidthLimit{retryAt: now.Add(retryAfter)}
+	}
+}

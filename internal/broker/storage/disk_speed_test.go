@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
+)
+
+// commitDirectly makes every append count as large, or ends that.
+func commitDirectly(d *Dir, direct bool) {
+	size := int64(largeCommitBytes)
+	if direct {
+		size = 0
+	}
+	d.committer.speed.largeFrom.Store(size)
+}
+
+// steadyLoad has commits of one size, and their times by either way.
+type steadyLoad struct {
+	bytes           int64
+	journal, direct time.Duration
+}
+
+// directShare returns the part of a minute in which the load is committed directly.
+func (l steadyLoad) directShare(b *bandwidthLimit, now *time.Time) float64 {
+	var direct time.Duration
+	for end := now.Add(time.Minute); now.Before(end); {
+		if b.reached(*now) {
+			*now, direct = now.Add(l.direct), direct+l.direct
+			b.noteDirectCommit(*now, transfer{l.bytes, l.direct})
+		} else {
+			*now = now.Add(l.journal)
+			b.noteJournalWrite(*now, transfer{l.bytes, l.journal}, time.Millisecond)
+		}
+	}
+	return direct.Minutes()
+}
+
+func TestRecordsAreWrittenOnceOnlyAtTheLimitOfTheBandwidth(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	saturated := steadyLoad{2 << 20, 34 * ms, 18 * ms}
+	for _, c := range []struct {
+		name        string
+		loads       []steadyLoad
+		least, most float64
+	}{
+		{"large batches", []steadyLoad{saturated}, 0.95, 1},
+		{"a third of the volume", []steadyLoad{{48 << 10, ms, 5 * ms}}, 0, 0},
+		{"large commits that the disk keeps up with", []steadyLoad{{1 << 20, 2 * ms, 5 * ms}}, 0, 0},
+		{"small commits behind other programs", []steadyLoad{{48 << 10, 20 * ms, 10 * ms}}, 0, 0},
+		{"a busy processor", []steadyLoad{{480 << 10, 5 * ms, 12 * ms}}, 0.001, 0.03},
+		{"the load falls, and direct commits stay large", []steadyLoad{saturated, {1 << 20, 2 * ms, 10 * ms}}, 0, 0.02},
+		{"the processor becomes free", []steadyLoad{{480 << 10, 5 * ms, 12 * ms}, saturated}, 0.8, 1},
+	} {
+		var limit bandwidthLimit
+		now, share := time.Unix(0, 0), 0.0
+		for _, load := range c.loads {
+			share = load.directShare(&limit, &now)
+		}
+		if share < c.least || share > c.most {
+			t.Errorf("%s: direct for %.3f of the time, want %v to %v", c.name, share, c.least, c.most)
+		}
+	}
+}
+
+func TestOneStallIsNoLimitOfTheBandwidth(t *testing.T) {
+	var limit bandwidthLimit
+	now := time.Unix(0, 0)
+	limit.noteJournalWrite(now, transfer{1 << 20, time.Minute}, time.Millisecond)
+	assert.Equal(t, "the limit is reached", limit.reached(now), false)
+}
+
+func TestAFastDiskWritesOnlyLargePartsOnce(t *testing.T) {
+	for latency, want := range map[time.Duration]int64{time.Millisecond / 10: 160 << 10, time.Millisecond: 20 << 10} {
+		var speed diskSpeed
+		now := time.Unix(0, 0)
+		for range 2 {
+			speed.noteJournalWrite(now, transfer{1 << 20, evidence}, latency)
+		}
+		assert.Equal(t, "the size of a large part with a latency of "+latency.String(), speed.largeFromAt(now), want)
+	}
+}
+
+func TestASlowJournalIsBypassedAndNothingIsLost(t *testing.T) {
+	inJournalled(t, func(t *testing.T, j *journalled) {
+		commit := func() {
+			assert.Must(j.l.Append(testBatch(1, 1, 100<<10), Append{}))
+			assert.NoError(t, j.l.Flush(true))
+		}
+		usesJournal := func() bool { return slices.Contains(j.changes(commit), "write "+firstCommits) }
+		assert.Equal(t, "a commit uses the quick journal", usesJournal(), true)
+
+		c := &j.d.committer
+		c.committing.lock()
+		c.speed.fastest.Store(int64(latencyFloor))
+		for range 2 {
+			c.speed.noteJournalWrite(time.Now(), transfer{1 << 20, evidence}, latencyFloor)
+		}
+		c.speed.decide(time.Now())
+		c.committing.unlock()
+		assert.Equal(t, "a commit uses the slow journal", usesJournal(), false)
+
+		synctest.Wait()
+		began := time.Now()
+		commit()
+		assert.Equal(t, "the pause between small direct commits", time.Since(began), gatherLatencies*latencyFloor)
+
+		time.Sleep(writeOnceFor)
+		commit()
+		assert.Equal(t, "the size of a large part afterwards", c.speed.largeFrom.Load(), largeCommitBytes)
+		j.cutPower()
+		assert.NoError(t, j.open())
+		j.want(commitsBeforeJournal + 4)
+	})
+}
+
+func TestSlowDisksHaveTailsOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		latency       time.Duration
+		fastDisksOnly bool
+		tails         int
+	}{{time.Millisecond / 10, true, 1}, {time.Millisecond, true, 0}, {time.Millisecond, false, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			j := &tailed{journalled: &journalled{t: t, mem: vfs.NewMem(), tails: NewTailPool(testPool, testPiece)}}
+			j.tails.FastDisksOnly = c.fastDisksOnly
+			j.mem.SetCacheID("boot")
+			j.disk = vfs.NewFaulty(j.mem)
+			j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(c.latency) }})
+			assert.NoError(t, j.open())
+			defer j.d.Abandon()
+			j.d.NoteBoot()
+
+			j.produceLong(j.l)
+			assert.Equal(t, "tails with a latency of "+c.latency.String(), j.tails.Usage().Tails, c.tails)
+		})
+	}
+}
