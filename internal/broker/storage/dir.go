@@ -70,6 +70,7 @@ type Dir struct {
 	durablePoints *durablePoints
 	journal       dirJournal
 	committer     committer
+	backlog       backlog
 	checkpoints   offsetCheckpoints
 	space         diskSpace
 	tails         tailWriter
@@ -124,6 +125,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d.watchdog.wake = make(chan struct{}, 1)
 	d.journal.init()
 	d.committer.init(d)
+	d.backlog.init()
 	d.checkpoints = offsetCheckpoints{dir: d, writing: newIOLock()}
 	d.space.dir = d
 	d.tails.init(d)

@@ -135,6 +135,7 @@ func (c *Cleaned) flush() error {
 		vs = append(vs, batch.View(b[:n]))
 		b = b[n:]
 	}
+	c.l.dir.backlog.appended(int64(len(c.buf)), false)
 	err := c.seg.Append(c.h, c.buf, vs, segment.Ahead{})
 	c.buf, c.pending = c.buf[:0], c.pending[:0]
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/blockdev"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wait"
 )
@@ -20,6 +21,9 @@ const diskProbeName = "gregor-disk-probe"
 // overdueRead is the age from which a read counts. A healthy disk may take long for consumers of old records.
 const overdueRead = 3 * time.Second
 
+// quickProbe is the duration below which a probe has not waited behind other writes.
+const quickProbe = 50 * time.Millisecond
+
 // watchdog times a directory's disk. Its users take no lock, because whoever holds one may be waiting for that disk.
 type watchdog struct {
 	wake    chan struct{} // capacity 1
@@ -28,6 +32,8 @@ type watchdog struct {
 	stalled atomic.Bool
 	reads   vfs.ReadTimer
 	usage   atomic.Pointer[vfs.Usage] // the last that was read
+	// latencyDue is set from ProbeLatency until that probe has ended.
+	latencyDue atomic.Bool
 }
 
 // Delays are the response times of a disk at one moment.
@@ -64,6 +70,29 @@ func (d *Dir) Probe() {
 	wait.Wake(d.watchdog.wake)
 }
 
+// ProbeLatency has the background hold writers back until the backlog is written, and probe then. Only that tells a disk
+// that is slow from one that has much to do. The result is Workload.Latency.
+func (d *Dir) ProbeLatency() {
+	d.watchdog.latencyDue.Store(true)
+	d.Probe()
+}
+
+// ProbesLatency tells whether the result of ProbeLatency is still to come.
+func (d *Dir) ProbesLatency() bool { return d.watchdog.latencyDue.Load() }
+
+// Device returns the device below the directory, or nil if it is unknown. It may wait for the disk.
+func (d *Dir) Device() blockdev.Device {
+	if simulated, ok := d.cfg.FS.(blockdev.Device); ok {
+		return simulated
+	}
+
+	info, err := d.fs.Stat(d.path)
+	if err != nil {
+		return nil
+	}
+	return blockdev.Of(info)
+}
+
 // SetStalled sets the result of Stalled.
 func (d *Dir) SetStalled(stalled bool) { d.watchdog.stalled.Store(stalled) }
 
@@ -80,14 +109,46 @@ func (d *Dir) prober() {
 		case <-d.watchdog.wake:
 		}
 
-		began := time.Now()
-		d.watchdog.began.Store(int64(max(1, began.Sub(d.opened))))
-		// An error is an answer too. The logs find out by their own writes whether the disk is full or has failed.
-		_, _ = d.readUsage()
-		_ = d.writeProbe(began)
-		d.watchdog.took.Store(int64(time.Since(began)))
-		d.watchdog.began.Store(0)
+		if d.watchdog.latencyDue.Load() {
+			d.probeLatency()
+			d.watchdog.latencyDue.Store(false)
+		} else {
+			d.probe()
+		}
 	}
+}
+
+func (d *Dir) probe() (took time.Duration) {
+	began := time.Now()
+	d.watchdog.began.Store(int64(max(1, began.Sub(d.opened))))
+	// An error is an answer too. The logs find out by their own writes whether the disk is full or has failed.
+	_, _ = d.readUsage()
+	_ = d.writeProbe(began)
+
+	took = time.Since(began)
+	d.watchdog.took.Store(int64(took))
+	d.watchdog.began.Store(0)
+	return took
+}
+
+func (d *Dir) probeLatency() {
+	d.backlog.setPaused(true)
+	defer d.backlog.setPaused(false)
+
+	committed := d.committer.commitDone()
+	d.committer.wakeUp()
+	select {
+	case <-committed:
+	case <-d.quit:
+		return
+	}
+
+	// The device may still have writes that no commit has waited for. The first probe then waits them out.
+	latency := d.probe()
+	if latency >= quickProbe {
+		latency = d.probe()
+	}
+	d.backlog.setLatency(latency)
 }
 
 func (d *Dir) writeProbe(now time.Time) error {
