@@ -130,6 +130,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	}
 
 	l.size.Add(total)
+	l.dir.backlog.appended(total, cfg.Durable)
 	l.inheritExpiryLocked(min(a.History.ExpiredBelow, r.Last+1))
 	if u != nil {
 		l.producers.Apply(u, func(c producer.Completed, stable int64) {

@@ -146,6 +146,7 @@ func (c *committer) syncPoints() {
 
 // commitQueue makes the content of the queued logs durable. The caller holds committing.
 func (c *committer) commitQueue() {
+	start := c.dir.backlog.commitBegins()
 	c.mu.Lock()
 	logs := c.queue
 	c.queue, c.spareQueue = c.spareQueue[:0], logs
@@ -175,6 +176,7 @@ func (c *committer) commitQueue() {
 	if err := c.commit(c.jobs, c.dir.journal.take()); err != nil {
 		c.dir.fail(err)
 	}
+	c.dir.backlog.commitEnded(start, c.jobs)
 }
 
 // commit makes the jobs durable: first those that the journal covers, then the others.
