@@ -21,6 +21,8 @@ const (
 	latencyFloor = time.Millisecond
 	// directCommitWrites is the number of writes in series of a direct commit: the records, and the file system's log and commit block.
 	directCommitWrites = 3
+	// throttledRate is in bytes a second. A busy processor delays the writes to a fast disk too, but leaves them faster than this.
+	throttledRate = 100_000_000
 	// gatherLatencies is the pause in which producers that have just been answered send their next requests.
 	gatherLatencies = 2
 
@@ -68,12 +70,21 @@ func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.D
 	if before := s.fastest.Load(); before == 0 || fastest < before {
 		s.fastest.Store(fastest)
 	}
-	s.limit.noteJournalWrite(now, w, s.latency())
+
+	allowed := directCommitWrites * s.latency()
+	if !s.isSlow() {
+		allowed += time.Duration(w.bytes) * time.Second / throttledRate
+	}
+	s.limit.noteJournalWrite(now, w, allowed, s.latency())
 }
 
 // noteDirectCommit asks for a pause if the parts were small. A producer's requests in flight would otherwise stay divided
 // between two commits that take turns, each with an operation for every log.
 func (s *diskSpeed) noteDirectCommit(now time.Time, c transfer, logs int) {
+	if s.isSlow() {
+		// The journal's rate may have been measured before the segments took their half of the bandwidth.
+		c.took /= 2
+	}
 	s.limit.noteDirectCommit(now, c)
 	if s.limit.reached(now) && s.isSlow() && c.bytes/int64(logs) < largeWriteOperations*operationBytes(s.latency()) {
 		s.pause = gatherLatencies * s.latency()
@@ -105,6 +116,9 @@ func (s *diskSpeed) largeFromAt(now time.Time) int64 {
 	return largeWriteOperations * operationBytes(s.latency())
 }
 
+// atLimit may be called by any goroutine.
+func (s *diskSpeed) atLimit() bool { return s.largeFrom.Load() < largeCommitBytes }
+
 // transfer is how long the disk has taken to make some bytes durable.
 type transfer struct {
 	bytes int64
@@ -131,12 +145,12 @@ func operationBytes(latency time.Duration) int64 {
 
 func (b *bandwidthLimit) reached(now time.Time) bool { return now.Before(b.reachedUntil) }
 
-func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, latency time.Duration) {
+func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, allowed, latency time.Duration) {
 	// While the large parts bypass the journal, its writes say nothing about how it would do with them.
 	if b.reached(now) || now.Before(b.retryAt) {
 		return
 	}
-	excess := w.took - directCommitWrites*latency
+	excess := w.took - allowed
 	if excess > 0 && w.bytes < largeWriteOperations*operationBytes(latency) {
 		return
 	}
@@ -163,8 +177,9 @@ func (b *bandwidthLimit) noteDirectCommit(now time.Time, c transfer) {
 		return
 	}
 
+	// The first commits also write what the journal has left in the page cache, so each counts for little.
 	inJournal := time.Duration(float64(b.journal.took) * float64(c.bytes) / float64(b.journal.bytes))
-	b.lost = max(b.lost+min(c.took-inJournal, evidence/2), -writeOnceFor)
+	b.lost = max(b.lost+min(c.took-inJournal, evidence/4), -writeOnceFor)
 	if b.lost >= evidence {
 		*b = bandwidthLimit{retryAt: now.Add(retryAfter)}
 	}

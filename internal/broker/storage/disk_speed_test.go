@@ -28,15 +28,15 @@ type steadyLoad struct {
 }
 
 // directShare returns the part of a minute in which the load is committed directly.
-func (l steadyLoad) directShare(b *bandwidthLimit, now *time.Time) float64 {
+func (l steadyLoad) directShare(s *diskSpeed, latency time.Duration, now *time.Time) float64 {
 	var direct time.Duration
 	for end := now.Add(time.Minute); now.Before(end); {
-		if b.reached(*now) {
+		if s.limit.reached(*now) {
 			*now, direct = now.Add(l.direct), direct+l.direct
-			b.noteDirectCommit(*now, transfer{l.bytes, l.direct})
+			s.noteDirectCommit(*now, transfer{l.bytes, l.direct}, 12)
 		} else {
 			*now = now.Add(l.journal)
-			b.noteJournalWrite(*now, transfer{l.bytes, l.journal}, time.Millisecond)
+			s.noteJournalWrite(*now, transfer{l.bytes, l.journal}, latency)
 		}
 	}
 	return direct.Minutes()
@@ -48,21 +48,25 @@ func TestRecordsAreWrittenOnceOnlyAtTheLimitOfTheBandwidth(t *testing.T) {
 	saturated := steadyLoad{2 << 20, 34 * ms, 18 * ms}
 	for _, c := range []struct {
 		name        string
+		latency     time.Duration
 		loads       []steadyLoad
 		least, most float64
 	}{
-		{"large batches", []steadyLoad{saturated}, 0.95, 1},
-		{"a third of the volume", []steadyLoad{{48 << 10, ms, 5 * ms}}, 0, 0},
-		{"large commits that the disk keeps up with", []steadyLoad{{1 << 20, 2 * ms, 5 * ms}}, 0, 0},
-		{"small commits behind other programs", []steadyLoad{{48 << 10, 20 * ms, 10 * ms}}, 0, 0},
-		{"a busy processor", []steadyLoad{{480 << 10, 5 * ms, 12 * ms}}, 0.001, 0.03},
-		{"the load falls, and direct commits stay large", []steadyLoad{saturated, {1 << 20, 2 * ms, 10 * ms}}, 0, 0.02},
-		{"the processor becomes free", []steadyLoad{{480 << 10, 5 * ms, 12 * ms}, saturated}, 0.8, 1},
+		{"large batches", ms, []steadyLoad{saturated}, 0.95, 1},
+		{"the segments are written late", ms, []steadyLoad{{1 << 20, 8 * ms, 11 * ms}}, 0.95, 1},
+		{"a third of the volume", ms, []steadyLoad{{48 << 10, ms, 5 * ms}}, 0, 0},
+		{"large commits that the disk keeps up with", ms, []steadyLoad{{1 << 20, 2 * ms, 5 * ms}}, 0, 0},
+		{"small commits behind other programs", ms, []steadyLoad{{48 << 10, 20 * ms, 10 * ms}}, 0, 0},
+		{"few operations a second", ms, []steadyLoad{{480 << 10, 5 * ms, 25 * ms}}, 0.001, 0.04},
+		{"the load falls, and direct commits stay large", ms, []steadyLoad{saturated, {1 << 20, 2 * ms, 10 * ms}}, 0, 0.02},
+		{"direct commits become faster", ms, []steadyLoad{{480 << 10, 5 * ms, 25 * ms}, saturated}, 0.8, 1},
+		{"a fast disk and a busy processor", ms / 10, []steadyLoad{{2 << 20, 15 * ms, 15 * ms}}, 0, 0},
+		{"a fast disk that is throttled", ms / 10, []steadyLoad{saturated}, 0.95, 1},
 	} {
-		var limit bandwidthLimit
+		var speed diskSpeed
 		now, share := time.Unix(0, 0), 0.0
 		for _, load := range c.loads {
-			share = load.directShare(&limit, &now)
+			share = load.directShare(&speed, c.latency, &now)
 		}
 		if share < c.least || share > c.most {
 			t.Errorf("%s: direct for %.3f of the time, want %v to %v", c.name, share, c.least, c.most)
@@ -71,10 +75,10 @@ func TestRecordsAreWrittenOnceOnlyAtTheLimitOfTheBandwidth(t *testing.T) {
 }
 
 func TestOneStallIsNoLimitOfTheBandwidth(t *testing.T) {
-	var limit bandwidthLimit
+	var speed diskSpeed
 	now := time.Unix(0, 0)
-	limit.noteJournalWrite(now, transfer{1 << 20, time.Minute}, time.Millisecond)
-	assert.Equal(t, "the limit is reached", limit.reached(now), false)
+	speed.noteJournalWrite(now, transfer{1 << 20, time.Minute}, time.Millisecond)
+	assert.Equal(t, "the limit is reached", speed.limit.reached(now), false)
 }
 
 func TestAFastDiskWritesOnlyLargePartsOnce(t *testing.T) {

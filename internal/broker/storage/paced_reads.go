@@ -180,8 +180,11 @@ func (p *pieceLoader) run(piece filePiece, afterCommit bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.running--
-	if absent {
-		p.extra = extraPieces(p.extra, took, p.committer.speed.latency())
+	switch speed := &p.committer.speed; {
+	case speed.atLimit(): // Commits need the bandwidth, so a quick load does not show that some is left.
+		p.extra = 0
+	case absent:
+		p.extra = extraPieces(p.extra, took, speed.latency())
 	}
 	p.startLocked()
 }

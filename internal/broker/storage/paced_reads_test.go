@@ -181,6 +181,7 @@ func TestPiecesInFlightFollowTheDisk(t *testing.T) {
 			}
 
 			loader := pieceLoader{committer: &committer{}}
+			loader.committer.speed.decide(time.Now())
 			loader.load(pieces[:4], pieces[4:])
 			for i, piece := range pieces {
 				assert.Equal(t, "a needed piece is absent", i < 4 && piece.file.Absent(0, 1) > 0, false)
