@@ -24,6 +24,7 @@ const (
 	BrokerCutOff         Kind = "broker_cut_off"
 	DiskHangs            Kind = "disk_hangs"
 	DiskSlow             Kind = "disk_slow"
+	DiskSaturated        Kind = "disk_saturated"
 	CPUStarved           Kind = "cpu_starved"
 	DiskFailed           Kind = "disk_failed"
 	DiskFull             Kind = "disk_full"
@@ -79,7 +80,7 @@ const (
 var Kinds = []Kind{
 	FoundingWaits, FoundingDiffers, NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff,
 	DiskFailed, DiskFull, RecordsDamaged, RecordsTruncated, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
-	MemoryFull, CPUStarved, DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
+	MemoryFull, CPUStarved, DiskSlow, DiskSaturated, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	RetentionHeld, LogsKept,
@@ -146,7 +147,7 @@ type Link struct {
 func Causes(f *Facts, now time.Time) []Cause {
 	return Merge(
 		f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses(),
-		f.moveCauses(), f.replicationCauses(), f.unreadCauses(), f.connectCauses(), f.applicationCauses(),
+		f.moveCauses(), f.replicationCauses(), f.unreadCauses(), f.connectCauses(), f.applicationCauses(), f.saturatedDisks(),
 	)
 }
 

@@ -45,7 +45,7 @@ func (f *Facts) partialFailures() map[int32][]Cause {
 			causes[c.Node] = append(causes[c.Node], stalledDisk(c))
 		case condition.Starved:
 			causes[c.Node] = append(causes[c.Node], starved(c))
-		default: // Cut connections follow below, and the conditions of later releases are skipped.
+		default: // Cut connections follow below. A saturated disk has not failed, and the conditions of later releases are skipped.
 		}
 	}
 
@@ -77,6 +77,8 @@ func (b Broker) DiskState(d Disk) (Kind, Severity) {
 			return DiskHangs, Problem
 		case c.Kind == condition.DiskSlow && severity != Problem:
 			return DiskSlow, Warning
+		case c.Kind == condition.DiskSaturated && (kind == "" || kind == DiskCordoned):
+			return DiskSaturated, Warning
 		}
 	}
 	return kind, severity

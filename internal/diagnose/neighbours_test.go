@@ -34,6 +34,7 @@ var neighbours = []struct {
 	{Unreplicated, "", "a user's topic", func(f *Facts, _ *Broker) { f.NoteReplicas("orders", 1); f.NoteReplicas("__consumer_offsets", 2) }},
 	{DiskHangs, BrokerDown, "the broker was stopped since", func(f *Facts, b *Broker) { f.relay(hangs); b.Fenced, b.Port = true, Refuses }},
 	{DiskSlow, "", "only the others still remember it", func(f *Facts, b *Broker) { f.relay(crawls); b.Conditions = nil }},
+	{DiskSaturated, DiskSlow, "syncs are slow without a queue", func(f *Facts, _ *Broker) { f.relay(crawls) }},
 	{BrokerCutOff, BrokerDown, "the peer is down", func(f *Facts, b *Broker) { f.relay(cut(0, 2)); b.Fenced = true }},
 	{StoreSlow, StoreUnavailable, "requests time out", func(_ *Facts, b *Broker) { b.Tier = &activity.Tier{Delay: day, Error: "late"} }},
 	{GroupOvertaken, "", "a topic that the group has left", withGroup(Group{Members: 1, Lag: 9, Verdict: diagnosis.Unsubscribed})},

@@ -10,9 +10,11 @@ import (
 
 	"gregor/internal/base/descriptors"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/condition"
 )
 
 func TestVerdicts(t *testing.T) {
+	busy := condition.Condition{Kind: condition.DiskSaturated, Node: 2, Dir: "/data", Rate: 8e6}
 	for _, c := range []struct {
 		name    string
 		change  func(*Facts, *Broker)
@@ -27,6 +29,8 @@ func TestVerdicts(t *testing.T) {
 		}, "broker_down move_stuck", false},
 		{"a slow disk that has given way", func(f *Facts, _ *Broker) { f.relay(crawls); f.miss(0, false, 2) }, "disk_slow", false},
 		{"a slow disk that is in sync", func(f *Facts, _ *Broker) { f.relay(crawls) }, "disk_slow", true},
+		{"a saturated disk", func(f *Facts, _ *Broker) { f.relay(busy) }, "disk_saturated", true},
+		{"it is catching up", func(f *Facts, _ *Broker) { f.relay(busy); f.miss(0, false, 2) }, "disk_saturated replica_behind", false},
 		{"few files are left", func(_ *Facts, b *Broker) { b.OpenFiles = b.FileLimit - 1 }, "file_limit", true},
 		{"little space is left", func(_ *Facts, b *Broker) { b.Disks[0].Free = 1 }, "disk_nearly_full", true},
 		{"no space is left", func(_ *Facts, b *Broker) { b.Disks[0].Free = 0 }, "disk_full", false},

@@ -29,6 +29,7 @@ import (
 //     error. Nothing of a malformed request is appended.
 //   - With acks=1 the response is sent after the append, with acks=-1 when the batches are
 //     committed or the timeout is over. The connection reads further requests meanwhile.
+//   - While the disk of a durable partition is behind, its batch waits before it is appended (produce_pace.go).
 //   - With acks=0 there is no response, and an error closes the connection.
 //   - Other acks: INVALID_REQUIRED_ACKS. Unknown partitions, records that are not one batch and errors of
 //     the transaction are reported first.
@@ -170,6 +171,8 @@ func (s *produceState) lastReply(waits bool, acks int16) wire.Reply {
 func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest) bool {
 	o := replica.AppendOptions{ExpectedEpoch: replica.NoEpoch, NoZstd: q.version < 7}
 	o.CallerCommits = q.acks == -1 && c.Conn != nil
+	s.pacer = producePacer{ctx: ctx, call: c, timeoutMillis: q.timeoutMillis}
+	o.Pacer = &s.pacer
 
 	var refusal error
 	badAcks := q.acks < -1 || q.acks > 1

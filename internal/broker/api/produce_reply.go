@@ -24,6 +24,7 @@ type produceState struct {
 	body           []byte
 	// noMemory is the refusal of a new producer. It is also the error of all later partitions of the request.
 	noMemory error
+	pacer    producePacer
 }
 
 type produceTopicResult struct {
@@ -58,6 +59,7 @@ func (s *produceState) Release() {
 	clear(s.leaders)
 	s.reservedMemory, s.failed, s.guards = 0, false, nil
 	s.noMemory = nil
+	s.pacer = producePacer{}
 	s.names, s.topics, s.results, s.leaders, s.body = s.names[:0], s.topics[:0], s.results[:0], s.leaders[:0], s.body[:0]
 	if cap(s.results) <= 4096 && cap(s.body) <= maxPooledBody {
 		s.p.pool.Put(s)

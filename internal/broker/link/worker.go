@@ -246,7 +246,7 @@ func (w *worker) carryOut(ctx context.Context, steps []decided) {
 		case d.Note != nil && !reflect.DeepEqual(*d.Note, img.ImportedPartition(d.partition.ID(), d.partition.Index())):
 			problem = fmt.Sprintf("The controller has not recorded the source's leader epoch: %v", firstError(err, kerr.FencedLeaderEpoch))
 		default:
-			appended, err := w.append(d)
+			appended, err := w.append(ctx, d)
 			results = append(results, appended...)
 			if err != nil {
 				problem = explainAppend(err)
@@ -294,7 +294,7 @@ func (w *worker) report(ctx context.Context, steps []decided) error {
 	return w.f.s.cfg.Controller.ReportImports(ctx, r)
 }
 
-func (w *worker) append(d decided) (results []replica.Result, err error) {
+func (w *worker) append(ctx context.Context, d decided) (results []replica.Result, err error) {
 	if d.SkipTo > 0 {
 		r, err := d.partition.ImportSkip(d.epoch, d.SkipTo)
 		if err != nil {
@@ -305,13 +305,19 @@ func (w *worker) append(d decided) (results []replica.Result, err error) {
 	if len(d.Batches) == 0 {
 		return results, nil
 	}
+
+	bytes := 0
+	for _, v := range d.Batches {
+		bytes += len(v)
+	}
+	admission := d.partition.Admit(replica.Within{Context: ctx}, bytes)
+	defer admission.End()
+
 	r, err := d.partition.Import(d.epoch, d.Batches)
 	if err != nil {
 		return results, err
 	}
-	for _, v := range d.Batches {
-		w.f.copied.Add(int64(len(v)))
-	}
+	w.f.copied.Add(int64(bytes))
 	return append(results, r), nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/node/admin"
 	"gregor/internal/broker/node/health"
+	"gregor/internal/broker/node/metrics"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
 	"gregor/internal/diagnose/activity"
@@ -70,6 +71,25 @@ func (h *healthHost) incomplete() (replicas []plan.IncompleteReplica) {
 
 // Conditions returns the partial failures of this node and of the other brokers. It never waits.
 func (n *Node) Conditions() []condition.Condition { return slices.Clone(n.health.monitor.State().All) }
+
+// volumes returns the load of the log directories. It never waits for a disk.
+func (n *Node) volumes() (all []metrics.Volume) {
+	if !n.state.up.Load() {
+		return nil
+	}
+
+	conditions := n.health.monitor.State().Own
+	for _, d := range n.dirs.All() {
+		v := metrics.Volume{Dir: d.Path(), Workload: d.Workload()}
+		for _, c := range conditions {
+			if c.Kind == condition.DiskSaturated && c.Dir == v.Dir {
+				v.SaturatedRate = c.Rate
+			}
+		}
+		all = append(all, v)
+	}
+	return all
+}
 
 // registerEssential registers collectors that never wait for a disk. They are served even while others do.
 func (n *Node) registerEssential(cs ...prometheus.Collector) {

@@ -17,7 +17,7 @@ import (
 func (n *Node) registerMetrics() {
 	n.registry.MustRegister(n.metrics, metrics.NewLinks(n.replicas.links), metrics.NewTails(n.dirs.Tails()))
 	n.registry.MustRegister(metrics.NewMemory(report.Memory))
-	n.registerEssential(metrics.NewCauses(n.causes, n.conditionCauses))
+	n.registerEssential(metrics.NewCauses(n.causes, n.conditionCauses), metrics.NewVolumes(n.volumes))
 	n.registerEssential(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.metrics.Observe(n.metricSources())
 }

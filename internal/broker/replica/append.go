@@ -26,6 +26,15 @@ func (p *Partition) Append(records []byte, acks int16, o AppendOptions) (Result,
 	if err != nil {
 		return Result{}, err
 	}
+	if o.Pacer == nil || !p.role.Load().leads {
+		return p.append(v, acks, o)
+	}
+
+	admission := p.Admit(o.Pacer, len(v))
+	defer admission.End()
+	if admission.held && p.Unavailable() {
+		return Result{}, kerr.NotLeaderForPartition
+	}
 	return p.append(v, acks, o)
 }
 

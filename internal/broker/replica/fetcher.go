@@ -476,8 +476,10 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 			f.truncated(x, end)
 		}
 	default:
+		admission := p.Admit(Within{f.set.ctx}, len(part.Records))
 		start := p.LogStart()
 		err = f.appendFetched(x, part)
+		admission.End()
 		if err == nil && p.LogStart() != start {
 			f.addToRequest(x) // DeleteRecords waits at the leader for the new start.
 			f.newStarts = append(f.newStarts, x)

@@ -76,6 +76,8 @@ type AppendOptions struct {
 	TxnVersion int16
 	// CallerCommits promises to start Result.Uncommitted before the caller waits for anything.
 	CallerCommits bool
+	// Pacer lets the append wait while the disk is behind. With nil it never does.
+	Pacer Pacer
 }
 
 // Result of an append.

@@ -2,51 +2,54 @@
 
 package storage
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// backlogTime is how long the disk should need for the backlog. The metadata log waits that long for a commit, so it is
 	// well below an election timeout.
 	backlogTime = 400 * time.Millisecond
-	// longestLatency bounds the latency for which the backlog grows.
+	// Smaller commits do not shorten the latency of a disk, so a distant one would get ever less to do. The backlog is two
+	// commits of up to two syncs each, and may take backlogSyncs latencies longer.
+	backlogSyncs   = 5
 	longestLatency = time.Second
 
-	leastBacklog = 1 << 20
+	leastBacklog = 4 << 20
 	mostBacklog  = 256 << 20
-	// A device may take a first burst much faster than it can sustain. So a commit vouches for at most backlogGrowth times
-	// its own size, or for burstBacklog.
+	// A device may take a first burst much faster than it can sustain. So the limit is at most backlogGrowth times the
+	// largest recent commit, or burstBacklog.
 	backlogGrowth = 4
 	burstBacklog  = 8 << 20
 
-	// A commit counts for one to two limitPeriods, so that a single slow one does not lower the limit.
-	limitPeriod = time.Second
+	// commitHalfLife is the time after which a commit counts half.
+	commitHalfLife = 500 * time.Millisecond
 )
 
 // backlogLimit derives from recent commits how many bytes may wait for the disk. It is pure, and its zero value is ready.
+//
+// The rate of a single commit means nothing, because a sync also writes what was appended for the next one.
 type backlogLimit struct {
-	// current and previous are the most that a commit has vouched for, in the period that began at since and in the one before.
-	current, previous int64
-	since             time.Time
+	// The sums and the largest are those of all commits, weighted by their age at the end of the last one.
+	sumBytes, sumSeconds, largest float64
+	last                          time.Time
 	// latency is how long a sync takes that waits behind nothing, or 0 if that was never measured.
 	latency time.Duration
 }
 
-func (l *backlogLimit) bytes() int64 {
-	return min(max(l.current, l.previous, leastBacklog), mostBacklog)
+func (l *backlogLimit) committed(now time.Time, bytes int64, took time.Duration) {
+	weight := math.Exp2(-now.Sub(l.last).Seconds() / commitHalfLife.Seconds())
+	l.last = now
+	l.sumBytes = weight*l.sumBytes + float64(bytes)
+	l.sumSeconds = weight*l.sumSeconds + took.Seconds()
+	l.largest = max(weight*l.largest, float64(bytes))
+	l.latency = min(l.latency, took)
 }
 
-func (l *backlogLimit) committed(now time.Time, bytes int64, took time.Duration) {
-	if age := now.Sub(l.since); age >= limitPeriod {
-		l.previous, l.current, l.since = l.current, 0, now
-		if age >= 2*limitPeriod {
-			l.previous = 0
-		}
-	}
-	l.latency = min(l.latency, took)
-
-	// Smaller commits do not shorten the latency. Without time for it, a distant disk would get ever less to do.
-	allowed := backlogTime + 2*min(l.latency, longestLatency)
-	byRate := float64(bytes) * float64(allowed) / float64(max(took, time.Microsecond))
-	byGrowth := max(backlogGrowth*bytes, burstBacklog)
-	l.current = max(l.current, int64(min(byRate, float64(byGrowth))))
+func (l *backlogLimit) bytes() int64 {
+	allowed := backlogTime + backlogSyncs*min(l.latency, longestLatency)
+	byRate := l.sumBytes * allowed.Seconds() / max(l.sumSeconds, time.Microsecond.Seconds())
+	byGrowth := max(backlogGrowth*l.largest, burstBacklog)
+	return max(int64(min(byRate, byGrowth, mostBacklog)), leastBacklog)
 }

@@ -17,6 +17,8 @@ const (
 	DiskHangs Kind = "disk_hangs"
 	// DiskSlow means that syncs in Dir take about Delay, or did so until recently.
 	DiskSlow Kind = "disk_slow"
+	// DiskSaturated means that writes to Dir wait because its volume works at its limit, which is Rate. It is no failure.
+	DiskSaturated Kind = "disk_saturated"
 	// Unreachable means that Node has had no answer for Delay from Peer, which is in service and from which it fetched.
 	Unreachable Kind = "unreachable"
 	// Starved means that work which is ready to run on Node waits about Delay for a processor.
@@ -34,6 +36,8 @@ type Condition struct {
 	Dir   string        `json:"dir,omitempty"`
 	DirID [16]byte      `json:"dir_id,omitzero"`
 	Delay time.Duration `json:"delay_ns"`
+	// Rate is set for DiskSaturated only, in bytes a second.
+	Rate int64 `json:"bytes_per_second,omitempty"`
 	// GivesWay reports that the disks of other brokers do better, so that the replicas in Dir leave the in-sync sets where they can.
 	GivesWay bool `json:"gives_way,omitempty"`
 	// Recovering reports that a slow disk is quick again, but not yet for long enough.
@@ -49,6 +53,8 @@ func (c Condition) String() string {
 		return fmt.Sprintf("the disk of node %d under %s was slow until recently", c.Node, c.Dir)
 	case c.Kind == DiskSlow:
 		return fmt.Sprintf("the disk of node %d under %s is slow: a sync takes %v", c.Node, c.Dir, c.Delay.Round(10*time.Millisecond))
+	case c.Kind == DiskSaturated:
+		return fmt.Sprintf("the disk of node %d under %s is saturated at %.1f MB/s", c.Node, c.Dir, float64(c.Rate)/1e6)
 	case c.Kind == Starved:
 		return fmt.Sprintf("node %d lacks CPU time: its work waits %v for a processor", c.Node, c.Delay.Round(10*time.Millisecond))
 	case c.Kind == Unreachable:

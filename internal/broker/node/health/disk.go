@@ -21,6 +21,8 @@ const (
 	hangsAloneAfter = 3 * time.Second
 	// peakWindow is for how long a delay counts in comparisons. It is longer than idleProbeInterval.
 	peakWindow = 5 * time.Second
+	// progressDiscount is how many times longer a call may take while the device works through a queue.
+	progressDiscount = 30
 
 	// A disk that gave way must be quick for firstProbation before it counts again. That time doubles with each relapse, up
 	// to longestProbation, and is reset after forgiveAfter without one.
@@ -40,6 +42,9 @@ type Limits struct {
 // sample is what is known at one tick.
 type sample struct {
 	storage.Delays
+	progress progress
+	// committed is Workload.Committed of the directory.
+	committed int64
 	// late is how long the tick itself waited for a processor.
 	late time.Duration
 	// starved reports that the node has lacked CPU time for a while.
@@ -55,8 +60,13 @@ type disk struct {
 	recent  [peakWindow / tick]time.Duration
 	samples int
 
-	// unanswered is for how long a call has been seen pending, and unansweredAlone the part of it in which a peer did better.
+	// pending is for how long a call has been seen pending.
+	pending time.Duration
+	// unanswered is the part of that in which the device made no progress, and unansweredAlone that in which a peer did better too.
 	unanswered, unansweredAlone time.Duration
+	// committed is that of the last sample, and sinceCommit the time since it has risen.
+	committed   int64
+	sinceCommit time.Duration
 	// These scores rise with each bad sample and fall with each good one, between 0 and slowAfter.
 	slowerThanPeers, verySlow time.Duration
 
@@ -69,17 +79,21 @@ type disk struct {
 	// delay is the peak at the last slow sample.
 	delay time.Duration
 
+	saturation saturation
+
 	probation time.Duration
 	// quick is the part of the probation that has passed, and healthy the time since its end.
 	quick, healthy time.Duration
 }
 
 func (d *disk) observe(s sample, limits Limits) {
-	delay := max(s.Probe, s.Pending)
-	d.recent[d.samples%len(d.recent)] = delay
+	withQueue := max(s.Probe, s.Pending)
+	d.recent[d.samples%len(d.recent)] = withQueue
 	d.samples++
 	d.observePending(s, limits)
+	d.saturation.observe(s.progress.saturated(withQueue) && !s.starved, s.progress.rate)
 
+	delay := s.progress.ownDelay(withQueue)
 	// A process that lacks processor time also measures long syncs.
 	slow := limits.Slow > 0 && delay >= limits.Slow && delay >= plan.SlowFactor*s.late && !s.starved
 	if slow || d.hangs {
@@ -106,7 +120,16 @@ func (d *disk) observePending(s sample, limits Limits) {
 	if s.starved || s.late >= starvedDelay {
 		step /= starvedDiscount
 	}
+	d.pending = min(d.pending+step, s.Pending)
+
+	// A call that later commits have passed is in no queue, however much the device writes.
+	d.sinceCommit = lasted(d.sinceCommit, s.committed == d.committed)
+	d.committed = s.committed
+	if (s.progress.draining || s.progress.crowded) && d.sinceCommit >= progressWindow {
+		step /= progressDiscount
+	}
 	d.unanswered = min(d.unanswered+step, s.Pending)
+
 	peerAnswers := s.peers != nil && s.peers.InService > 0 && s.peers.QuickestDelay <= d.unanswered/plan.SlowFactor
 	if peerAnswers || s.noVitals {
 		d.unansweredAlone = min(d.unansweredAlone+step, d.unanswered)
@@ -138,6 +161,22 @@ func (d *disk) updateProbation(bad bool) {
 	}
 }
 
+// saturation holds once a volume has been at its limit for slowAfter, and until it has been below it for as long.
+type saturation struct {
+	score time.Duration
+	holds bool
+	// rate is that of the last sample at the limit.
+	rate int64
+}
+
+func (s *saturation) observe(atLimit bool, rate int64) {
+	s.score = score(s.score, atLimit)
+	s.holds = s.score == slowAfter || (s.holds && s.score > 0)
+	if atLimit {
+		s.rate = rate
+	}
+}
+
 func score(old time.Duration, bad bool) time.Duration {
 	if bad {
 		return min(old+tick, slowAfter)
@@ -147,13 +186,17 @@ func score(old time.Duration, bad bool) time.Duration {
 
 func (d *disk) peak() time.Duration { return slices.Max(d.recent[:]) }
 
-func (d *disk) stalled() bool { return d.unanswered >= stalledAfter }
+func (d *disk) stalled() bool { return d.pending >= stalledAfter }
 
 // condition returns that of the disk without its names, and false if it has none.
 func (d *disk) condition() (condition.Condition, bool) {
 	if d.hangs {
-		return condition.Condition{Kind: condition.DiskHangs, Delay: d.unanswered, GivesWay: d.hangsAlone}, true
+		return condition.Condition{Kind: condition.DiskHangs, Delay: d.pending, GivesWay: d.hangsAlone}, true
 	}
+	if d.saturation.holds && !d.slow && !d.givesWay {
+		return condition.Condition{Kind: condition.DiskSaturated, Delay: d.peak(), Rate: d.saturation.rate}, true
+	}
+
 	recovering := d.peak() < d.delay/plan.SlowFactor
 	return condition.Condition{Kind: condition.DiskSlow, Delay: d.delay, GivesWay: d.givesWay, Recovering: recovering}, d.slow || d.givesWay
 }

@@ -2,6 +2,7 @@
 
 // Package health finds the partial failures of a node: disks that hang or are slow, brokers that it cannot reach, and a lack
 // of CPU time. Heartbeats carry them to the controller, which moves work away (plan.GiveWay) and replies with those of the others.
+// A disk that is merely busy is told from these by its progress (volume.go), and nothing moves for it.
 package health
 
 import (
@@ -92,6 +93,7 @@ type Monitor struct {
 	// controller has answered.
 	dirs              []Dir
 	disks             []disk
+	mounts, mountOf   []*mount // mountOf has that of each directory.
 	processor         processor
 	behind, connected time.Duration
 
@@ -118,6 +120,7 @@ func (m *Monitor) Start(dirs []Dir) {
 	m.cancel = cancel
 	m.dirs = dirs
 	m.disks = make([]disk, len(dirs))
+	m.mounts, m.mountOf = findMounts(dirs)
 	m.running.Go(func() { m.run(ctx) })
 	m.running.Go(func() { m.resignWhileSlow(ctx) })
 }
@@ -167,7 +170,8 @@ func (m *Monitor) run(ctx context.Context) {
 func (m *Monitor) resignWhileSlow(ctx context.Context) {
 	// Controllers that are all slower than the other brokers must not pass the leadership around.
 	slowToo := func(c condition.Condition) bool {
-		return c.Node != m.cfg.Node && c.Dir != "" && m.cfg.Image().Controller(c.Node) != nil
+		ofDisk := c.Kind == condition.DiskSlow || c.Kind == condition.DiskHangs
+		return c.Node != m.cfg.Node && ofDisk && m.cfg.Image().Controller(c.Node) != nil
 	}
 	for wait.Sleep(ctx, resignInterval) == nil {
 		if s := m.State(); s.MetadataGivesWay && !slices.ContainsFunc(s.All, slowToo) {
@@ -220,6 +224,10 @@ func (m *Monitor) readReplies() (shared sample, ofPeers []condition.Condition) {
 }
 
 func (m *Monitor) checkDisks(shared sample) *State {
+	for _, mount := range m.mounts {
+		mount.measure(time.Now())
+	}
+
 	s := &State{}
 	dataDiskAnswers := false
 	for i, dir := range m.dirs {
@@ -228,7 +236,7 @@ func (m *Monitor) checkDisks(shared sample) *State {
 			dir.SetStalled(false)
 			continue
 		}
-		m.measure(dir, d, shared)
+		m.measure(dir, d, m.mountOf[i], shared)
 
 		s.Stalled = s.Stalled || d.stalled()
 		s.Vitals.StayFenced = s.Vitals.StayFenced || (d.uncompared && !shared.noVitals)
@@ -264,14 +272,19 @@ func (m *Monitor) checkDisks(shared sample) *State {
 }
 
 // measure gives a disk its sample, and starts a probe if one is due.
-func (m *Monitor) measure(dir Dir, d *disk, s sample) {
+func (m *Monitor) measure(dir Dir, d *disk, mount *mount, s sample) {
 	s.Delays = dir.Delays(time.Now())
+	s.progress = mount.progress
+	s.committed = dir.Workload().Committed
 	limits := m.cfg.Limits()
 	d.observe(s, limits)
 	dir.SetStalled(d.stalled())
 
 	delay := max(s.Probe, s.Pending)
-	suspect := delay >= suspectDelay || (limits.Slow > 0 && delay >= limits.Slow) || m.behind > tick
+	seemsSlow := limits.Slow > 0 && delay >= limits.Slow
+	mount.probeLatencyIfDue(seemsSlow || delay >= queuedDelay)
+
+	suspect := delay >= suspectDelay || seemsSlow || m.behind > tick
 	// The only broker has nobody to give way to, so its idle disk may sleep.
 	due := d.samples%int(idleProbeInterval/tick) == 0 && m.cfg.Image().BrokerCount() > 1
 	if suspect || due {
@@ -292,12 +305,20 @@ func (m *Monitor) logChanges(previous, next *State) {
 		same := func(o condition.Condition) bool {
 			return sameSubject(c, o) && c.Kind == o.Kind && c.GivesWay == o.GivesWay
 		}
-		if !slices.ContainsFunc(previous.Own, same) {
+		switch {
+		case slices.ContainsFunc(previous.Own, same):
+		case c.Kind == condition.DiskSaturated:
+			m.cfg.Log.Warn("a disk is saturated, and writers wait for it", "dir", c.Dir, "bytes_per_second", c.Rate)
+		default:
 			m.cfg.Log.Warn("this node is impaired", "cause", c.String(), "gives_way", c.GivesWay)
 		}
 	}
 	for _, c := range previous.Own {
-		if !slices.ContainsFunc(next.Own, func(o condition.Condition) bool { return sameSubject(c, o) }) {
+		switch {
+		case slices.ContainsFunc(next.Own, func(o condition.Condition) bool { return sameSubject(c, o) }):
+		case c.Kind == condition.DiskSaturated:
+			m.cfg.Log.Info("a disk is no longer saturated", "dir", c.Dir)
+		default:
 			m.cfg.Log.Info("an impairment of this node has ended", "was", c.String())
 		}
 	}

@@ -37,6 +37,7 @@ var diskStates = map[diagnose.Kind]string{
 	diagnose.DiskFailed:     "Disk failed",
 	diagnose.DiskHangs:      "Disk hangs",
 	diagnose.DiskSlow:       "Disk slow",
+	diagnose.DiskSaturated:  "Disk saturated",
 	diagnose.DiskFull:       "Disk full",
 	diagnose.DiskNearlyFull: "Disk nearly full",
 	diagnose.DiskCordoned:   "Cordoned",

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package health
+
+import (
+	"time"
+
+	"gregor/internal/base/blockdev"
+	"gregor/internal/broker/storage"
+)
+
+const (
+	// leastRate is the bytes a second from which a volume makes progress. Below that it is judged by its delays alone.
+	leastRate = 1 << 20
+	// queuedDelay is the delay from which writes count as queued.
+	queuedDelay = 200 * time.Millisecond
+	// Rates are those of rateWindow, and a device must have written within progressWindow to be at work.
+	rateWindow     = 3 * time.Second
+	progressWindow = time.Second
+
+	// A probe of the latency holds writers back, so the next follows after latencyInterval, or latencyShare times its result.
+	latencyInterval = 2 * time.Second
+	latencyShare    = 8
+	// latencyOverdue is how long that probe may take before its previous result no longer counts.
+	latencyOverdue = 2 * time.Second
+)
+
+// reading has the counters of a volume at one tick.
+type reading struct {
+	at time.Time
+	// work is the sum over the volume's directories, with the least of their latencies.
+	work storage.Workload
+	// probing reports that the latency is being probed.
+	probing bool
+	// device is valid if counted is set.
+	device  blockdev.Counters
+	counted bool
+}
+
+func (r *reading) add(w storage.Workload) {
+	r.work.Written += w.Written
+	r.work.Committed += w.Committed
+	r.work.Backlog += w.Backlog
+	r.work.Held += w.Held
+	if w.Latency > 0 && (r.work.Latency == 0 || w.Latency < r.work.Latency) {
+		r.work.Latency = w.Latency
+	}
+}
+
+// progress says whether the delays of a volume come from its work.
+type progress struct {
+	// loaded reports that commits end at leastRate or more. Their queue is then part of every delay except latency.
+	loaded  bool
+	latency time.Duration
+	// draining reports that the device writes, and has more of this node's bytes to write. It does so whatever waits for
+	// them: a commit, a checkpoint, the seal of a segment, or nothing.
+	draining bool
+	// unpaced reports that some of those bytes are not of the backlog, so that holding writers back does not remove them.
+	unpaced bool
+	// crowded reports that the device writes and has had no pause, whoever uses it.
+	crowded bool
+	// holds reports that writers have waited for most of the tick.
+	holds bool
+	// rate is the bytes a second that the device reads and writes, or else those of the commits.
+	rate int64
+}
+
+// ownDelay returns what remains of a delay without the queue that this node has made.
+func (p progress) ownDelay(delay time.Duration) time.Duration {
+	switch {
+	case p.draining && (p.unpaced || !p.loaded):
+		return 0
+	case p.loaded:
+		return min(delay, p.latency)
+	}
+	return delay
+}
+
+// saturated tells whether writes wait because the volume is at its limit.
+func (p progress) saturated(delay time.Duration) bool {
+	works := p.crowded || ((p.loaded || p.draining) && p.ownDelay(delay) < queuedDelay)
+	return works && (p.holds || delay >= queuedDelay)
+}
+
+// volume follows the work of one file system, which several directories may share. It is pure.
+type volume struct {
+	// readings end with the newest.
+	readings []reading
+	// unwritten estimates the bytes that this node has given to the file system, and that the device has yet to write.
+	// Other writes lower it too, so it errs towards a disk that hangs.
+	unwritten int64
+	// probing is for how long the latency has been probed, and untilProbe the time before it may be probed again.
+	probing, untilProbe time.Duration
+}
+
+func (v *volume) observe(now reading) progress {
+	v.readings = append(v.readings[max(0, len(v.readings)-int(rateWindow/tick)):], now)
+	last := v.before(tick)
+	recent := v.before(progressWindow)
+	oldest := v.before(rateWindow)
+
+	if now.counted && last.counted {
+		v.unwritten = max(0, v.unwritten+(now.work.Written-last.work.Written)-(now.device.Written-last.device.Written))
+	} else {
+		v.unwritten = 0
+	}
+
+	v.probing = lasted(v.probing, now.probing)
+	v.untilProbe -= tick
+	if now.probing || last.probing {
+		v.untilProbe = max(latencyInterval, latencyShare*now.work.Latency)
+	}
+
+	p := progress{
+		latency: now.work.Latency,
+		holds:   now.work.Held-last.work.Held >= tick/2,
+		rate:    perSecond(now.work.Committed-oldest.work.Committed, now.at.Sub(oldest.at)),
+	}
+	p.loaded = p.rate >= leastRate && v.probing < latencyOverdue
+	if !now.counted || !recent.counted || !oldest.counted {
+		return p
+	}
+
+	window := now.at.Sub(oldest.at)
+	writes := perSecond(now.device.Written-recent.device.Written, now.at.Sub(recent.at)) >= leastRate
+	p.draining = writes && v.unwritten > 0
+	p.unpaced = v.unwritten > now.work.Backlog+leastRate
+	p.crowded = writes && now.device.Busy-oldest.device.Busy >= window*9/10
+	p.rate = perSecond(now.device.Read+now.device.Written-oldest.device.Read-oldest.device.Written, window)
+	return p
+}
+
+// before returns the reading of that long ago, or the oldest.
+func (v *volume) before(d time.Duration) reading {
+	return v.readings[max(0, len(v.readings)-1-int(d/tick))]
+}
+
+// startsProbe tells whether the latency is to be probed now, and notes that.
+func (v *volume) startsProbe(p progress, delayed bool) bool {
+	if !delayed || v.untilProbe > 0 || !(p.loaded || p.holds) {
+		return false
+	}
+	v.untilProbe = latencyInterval
+	return true
+}
+
+func perSecond(bytes int64, in time.Duration) int64 {
+	if in <= 0 {
+		return 0
+	}
+	return int64(float64(bytes) / in.Seconds())
+}

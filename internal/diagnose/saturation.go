@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package diagnose
+
+import "gregor/internal/diagnose/condition"
+
+// saturatedDisks returns the disks that work at their limit. They are no partial failures, so no partition is blamed on them.
+func (f *Facts) saturatedDisks() (causes []Cause) {
+	for _, d := range f.conditions() {
+		if d.Kind != condition.DiskSaturated {
+			continue
+		}
+
+		c := brokerCause(DiskSaturated, d.Node, "A disk of node %d is saturated",
+			Say("The volume of {} works at its limit of {}/s, so producers and followers wait for it. "+
+				"If that lasts, raise the volume's throughput, add brokers, or set quotas.", Name(d.Dir), Size(d.Rate)))
+		c.Subject += ":" + d.Dir
+		c.Command = Command("cluster status")
+		causes = append(causes, c)
+	}
+	return causes
+}
