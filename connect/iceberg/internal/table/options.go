@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package table keeps an Iceberg table equal to a topic. docs/architecture/iceberg.md has the rules.
+package table
+
+import (
+	"errors"
+	"time"
+
+	"gregor/connect/iceberg/internal/catalog"
+	"gregor/connect/iceberg/internal/metadata"
+	"gregor/connect/iceberg/internal/schema"
+)
+
+// Every row has these two fields, an int and a long, with its record's Origin.
+var (
+	PartitionColumn = schema.Path{"_kafka", "partition"}
+	OffsetColumn    = schema.Path{"_kafka", "offset"}
+)
+
+// Options configure a Writer.
+type Options struct {
+	Catalog catalog.Catalog
+	Name    catalog.Name
+	// Topic and TopicID are stored with the offsets. A table has one topic.
+	Topic, TopicID string
+
+	// Key has the primitive fields that identify a row. With a key, a row replaces the one that has the same key, and the
+	// table must have one Writer. Without one, rows are appended.
+	Key []schema.Path
+	// PartitionBy is a timestamp, or a date for Day, by which a new table is partitioned. An existing table keeps its spec.
+	PartitionBy schema.Path
+	Period      Period
+	// Properties are given to a new table.
+	Properties map[string]string
+
+	// Codec is zstd, snappy, gzip or none. The default is zstd.
+	Codec string
+	// FileBytes is the size at which a data file is closed. The default is 128 MiB.
+	FileBytes int64
+	// BufferBytes bounds the rows in memory, for all open files together. The default is 8 MiB. The caller reserves it.
+	BufferBytes int
+	// SpoolDir holds files until they are uploaded. Without one they are kept in memory.
+	SpoolDir string
+	// Memory is asked for the bytes of the index. Without it there is no limit.
+	Memory Memory
+
+	// NoUpkeep leaves merging, expiry and the removal of files to others.
+	NoUpkeep bool
+	// SnapshotAge is how long snapshots are kept, unless the table's properties say so. The default is two hours.
+	SnapshotAge time.Duration
+	// Now is time.Now by default.
+	Now func() time.Time
+}
+
+// Period is the span of time that one partition of the table holds, in UTC.
+type Period string
+
+// The periods, by the names of their transforms.
+const (
+	Day  Period = "day"
+	Hour Period = "hour"
+)
+
+// Memory is a budget. A Connect task is one.
+type Memory interface {
+	Reserve(n int) bool
+	Release(n int)
+}
+
+// Origin is the place of a record in the topic.
+type Origin struct {
+	Partition int32
+	Offset    int64
+}
+
+// ErrBadRow marks a row or a shape that the table cannot hold. Nothing was written, and the Writer remains usable.
+var ErrBadRow = errors.New("the record does not fit the table")
+
+// ErrMoved says that the uncommitted rows were dropped, because another writer has changed the stored offsets, or because
+// they were too old or could not be spooled. The caller calls Assign, and reads the topic again from there.
+var ErrMoved = errors.New("the uncommitted rows were dropped")
+
+// These errors need a person. Their messages have the cause and the next step.
+var (
+	ErrUnsupported  = metadata.ErrUnsupported
+	ErrReplaced     = errors.New("the table was dropped or replaced")
+	ErrRolledBack   = errors.New("the table was rolled back")
+	ErrOtherTopic   = errors.New("the table belongs to another topic")
+	ErrGap          = errors.New("the topic no longer has what the table lacks")
+	ErrKeyMoved     = errors.New("a key is in two partitions of the topic")
+	ErrDuplicateKey = errors.New("the table does not have one row for each key")
+	ErrIndexFull    = errors.New("the index of the table's keys exceeds the task's memory")
+)
+
+// IsPermanent tells whether an error needs a person. After others, except ErrBadRow and ErrMoved, the call can be repeated.
+func IsPermanent(err error) bool {
+	for _, cause := range []error{
+		ErrUnsupported, ErrReplaced, ErrRolledBack, ErrOtherTopic, ErrGap, ErrKeyMoved, ErrDuplicateKey, ErrIndexFull,
+	} {
+		if errors.Is(err, cause) {
+			return true
+		}
+	}
+	return false
+}
