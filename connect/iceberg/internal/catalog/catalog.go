@@ -23,8 +23,10 @@ type Catalog interface {
 	Commit(ctx context.Context, name Name, c metadata.Change) (*Table, error)
 }
 
-// Pruner is a Catalog that leaves its old metadata files to the table's upkeep.
-type Pruner interface {
+// Maintained is a Catalog that has no server, so that the table's writer must look after its files.
+type Maintained interface {
+	// Publish makes the newest version known to readers that do not list files. Commit does that unless it is interrupted.
+	Publish(ctx context.Context, name Name) error
 	// Prune deletes the metadata files that no reader and no paused writer can need.
 	Prune(ctx context.Context, name Name) error
 }

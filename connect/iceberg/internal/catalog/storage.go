@@ -19,6 +19,15 @@ type Storage struct {
 	Root string
 	// Creator writes to the same store. Only the Directory catalog needs it.
 	Creator Creator
+	// OnClose, if set, is what Close does.
+	OnClose func()
+}
+
+// Close frees idle connections. The storage remains usable.
+func (s Storage) Close() {
+	if s.OnClose != nil {
+		s.OnClose()
+	}
 }
 
 // Creator writes objects on the condition that they are new.

@@ -25,8 +25,8 @@ type Definition struct {
 	Properties map[string]string
 }
 
-// firstPartitionID is the id of a table's first partition field.
-const firstPartitionID = 1000
+// FirstPartitionID is the id of a table's first partition field.
+const FirstPartitionID = 1000
 
 // New returns the first version of a table.
 func New(d Definition, uuid, location string, now time.Time) *Metadata {
@@ -34,7 +34,7 @@ func New(d Definition, uuid, location string, now time.Time) *Metadata {
 	return &Metadata{
 		FormatVersion: 2, UUID: uuid, Location: location, LastUpdatedMillis: now.UnixMilli(),
 		LastColumnID: schema.HighestID(d.Schema.Fields), Schemas: []schema.Schema{d.Schema}, CurrentSchemaID: d.Schema.ID,
-		Specs: []Spec{d.Spec}, DefaultSpecID: d.Spec.ID, LastPartitionID: firstPartitionID - 1 + len(d.Spec.Fields),
+		Specs: []Spec{d.Spec}, DefaultSpecID: d.Spec.ID, LastPartitionID: FirstPartitionID - 1 + len(d.Spec.Fields),
 		Properties: maps.Clone(d.Properties), CurrentSnapshotID: NoSnapshot,
 		others: map[string]json.RawMessage{
 			"sort-orders": json.RawMessage(`[{"order-id":0,"fields":[]}]`), "default-sort-order-id": json.RawMessage("0"),

@@ -67,7 +67,7 @@ func (c Change) MarshalJSON() ([]byte, error) {
 		updates = append(updates, update{Action: "set-properties", Properties: c.Properties})
 	}
 	for _, id := range c.Expire {
-		// Java's library before 1.9 reads only one id in each update.
+		// Servers with an older version of Java's library read only one id in each update.
 		updates = append(updates, update{Action: "remove-snapshots", SnapshotIDs: []int64{id}})
 	}
 

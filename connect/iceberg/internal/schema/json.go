@@ -4,6 +4,7 @@ package schema
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -124,7 +125,7 @@ func (t *Type) parsePrimitive(name string) error {
 func (t Type) checkParameters() error {
 	switch {
 	case t.Kind == 0:
-		return fmt.Errorf("the type is missing")
+		return errors.New("the type is missing")
 	case t.Kind == Decimal && (t.Precision < 1 || t.Precision > MaxPrecision || t.Scale < 0 || t.Scale > t.Precision):
 		return fmt.Errorf("%s is impossible: the precision is 1 to %d, and the scale is 0 to the precision", t, MaxPrecision)
 	case t.Kind == Fixed && t.Length < 1:

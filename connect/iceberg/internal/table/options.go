@@ -4,10 +4,13 @@
 package table
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"time"
 
 	"gregor/connect/iceberg/internal/catalog"
+	"gregor/connect/iceberg/internal/datafile"
 	"gregor/connect/iceberg/internal/metadata"
 	"gregor/connect/iceberg/internal/schema"
 )
@@ -53,6 +56,32 @@ type Options struct {
 	Now func() time.Time
 }
 
+func (o Options) withDefaults() Options {
+	o.Codec = cmp.Or(o.Codec, "zstd")
+	o.FileBytes = cmp.Or(o.FileBytes, 128<<20)
+	o.BufferBytes = cmp.Or(o.BufferBytes, 8<<20)
+	o.SnapshotAge = cmp.Or(o.SnapshotAge, 2*time.Hour)
+	if o.Memory == nil {
+		o.Memory = unlimited{}
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	return o
+}
+
+func (o Options) check() error {
+	switch {
+	case !datafile.HasCodec(o.Codec):
+		return fmt.Errorf("%w: the codec %q is none of zstd, snappy, gzip and none", ErrUnsupported, o.Codec)
+	case len(o.PartitionBy) > 0 && o.Period != Day && o.Period != Hour:
+		return fmt.Errorf("%w: it can be partitioned by day or hour, not by %q", ErrUnsupported, o.Period)
+	case o.Topic == "":
+		return fmt.Errorf("%w: it needs a topic", ErrUnsupported)
+	}
+	return nil
+}
+
 // Period is the span of time that one partition of the table holds, in UTC.
 type Period string
 
@@ -68,6 +97,11 @@ type Memory interface {
 	Release(n int)
 }
 
+type unlimited struct{}
+
+func (unlimited) Reserve(int) bool { return true }
+func (unlimited) Release(int)      {}
+
 // Origin is the place of a record in the topic.
 type Origin struct {
 	Partition int32
@@ -75,7 +109,7 @@ type Origin struct {
 }
 
 // ErrBadRow marks a row or a shape that the table cannot hold. Nothing was written, and the Writer remains usable.
-var ErrBadRow = errors.New("the record does not fit the table")
+var ErrBadRow = schema.ErrMismatch
 
 // ErrMoved says that the uncommitted rows were dropped, because another writer has changed the stored offsets, or because
 // they were too old or could not be spooled. The caller calls Assign, and reads the topic again from there.

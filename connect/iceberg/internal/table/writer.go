@@ -5,93 +5,224 @@ package table
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"time"
 
 	"gregor/connect/iceberg/internal/catalog"
-	"gregor/connect/iceberg/internal/metadata"
+	"gregor/connect/iceberg/internal/manifest"
 	"gregor/connect/iceberg/internal/schema"
 )
 
 // Writer writes some partitions of a topic to one table. Its methods must not be called concurrently.
-type Writer struct{}
+//
+// Assign comes before the first record of a partition. Each record then gets one call of Write, Delete, Truncate or Skip.
+// A call that fails has not taken its record, and one for an offset that was taken does nothing, so calls can be repeated.
+// After an error for which IsPermanent is true, each call returns that error.
+type Writer struct {
+	options Options
+	omitted rule
+	failure error
 
-// Shape describes rows. It stays valid as long as its Writer.
-type Shape struct{}
+	// table is the version that was last read, or nil while there is none. progress and layout are derived from it.
+	table    *catalog.Table
+	progress Progress
+	layout   layout
+	// contents and keys describe the current snapshot of table whenever refresh has succeeded.
+	contents contents
+	keys     *keyIndex
+	lineage  lineage
+
+	positions map[int32]*position
+	// batch has what is not committed, or is nil.
+	batch *batch
+	// sweep is the state of the removal of unused files.
+	sweep sweep
+}
 
 // Open loads the table, if it exists, and checks that it may be written.
-func Open(ctx context.Context, o Options) (*Writer, error) { return nil, errors.ErrUnsupported }
+func Open(ctx context.Context, o Options) (*Writer, error) { return open(ctx, o, 0) }
+
+func open(ctx context.Context, o Options, omitted rule) (*Writer, error) {
+	w := &Writer{options: o.withDefaults(), omitted: omitted, positions: map[int32]*position{}}
+	if err := w.options.check(); err != nil {
+		return nil, w.fail(err)
+	}
+
+	w.keys = newKeyIndex(w.options.Memory)
+	if err := w.refresh(ctx); err != nil {
+		w.Close()
+		return nil, w.fail(err)
+	}
+	return w, nil
+}
+
+func (w *Writer) isKeyed() bool { return len(w.options.Key) > 0 }
+
+// fail names the table in an error that leaves the Writer, and remembers a permanent one.
+func (w *Writer) fail(err error) error {
+	if w.failure != nil {
+		return w.failure
+	}
+	if err == nil {
+		return nil
+	}
+
+	err = fmt.Errorf("table %s: %w", w.options.Name, err)
+	if IsPermanent(err) {
+		w.failure = err
+	}
+	return err
+}
+
+// now never precedes the table's last change. So the ages of files and snapshots are safe when writers' clocks differ.
+func (w *Writer) now() time.Time {
+	millis := w.options.Now().UnixMilli()
+	if w.table != nil {
+		millis = max(millis, w.table.Metadata.LastUpdatedMillis)
+	}
+	return time.UnixMilli(millis)
+}
+
+// refresh reads the newest version of the table.
+func (w *Writer) refresh(ctx context.Context) error {
+	if w.failure != nil {
+		return w.failure
+	}
+
+	t, err := w.options.Catalog.Load(ctx, w.options.Name)
+	switch {
+	case errors.Is(err, catalog.ErrNoTable) && w.table == nil:
+		return nil
+	case errors.Is(err, catalog.ErrNoTable):
+		return fmt.Errorf("%w; restart the task to fill a new table from the start of the topic", ErrReplaced)
+	case err != nil:
+		return err
+	}
+	return w.adopt(ctx, t)
+}
+
+// adopt checks a version of the table, and brings the Writer's knowledge of it up to date.
+func (w *Writer) adopt(ctx context.Context, t *catalog.Table) error {
+	if w.table != nil && w.table.Metadata.UUID != t.Metadata.UUID && w.obeys(ruleSameTable) {
+		return fmt.Errorf("%w: its id was %s and is %s; restart the task to write to the new table",
+			ErrReplaced, w.table.Metadata.UUID, t.Metadata.UUID)
+	}
+	progress, err := ProgressOf(t.Metadata)
+	if err != nil {
+		return err
+	}
+	if err := w.checkOwner(t, progress); err != nil {
+		return err
+	}
+	layout, err := layoutOf(t.Metadata)
+	if err != nil {
+		return err
+	}
+	w.table, w.progress, w.layout = t, progress, layout
+
+	if err := w.loadContents(ctx); err != nil {
+		return err
+	}
+	if err := w.checkLineage(ctx); err != nil {
+		return err
+	}
+	return w.indexNewFiles(ctx)
+}
+
+func (w *Writer) checkOwner(t *catalog.Table, p Progress) error {
+	key, hasKey := t.Metadata.Properties[keyProperty]
+	switch {
+	case p.Topic != "" && p.Topic != w.options.Topic:
+		return fmt.Errorf("%w: it has the records of %.249q, not of %q; use another table", ErrOtherTopic, p.Topic, w.options.Topic)
+	case len(p.Offsets) > 0 && p.TopicID != "" && p.TopicID != w.options.TopicID && w.obeys(ruleSameTopic):
+		return fmt.Errorf("%w: its offsets are those of a topic %q with the id %.40q, and that topic now has the id %q, because it was "+
+			"created again or is in another cluster; use a new table", ErrOtherTopic, p.Topic, p.TopicID, w.options.TopicID)
+	case hasKey && key != w.keyText():
+		return fmt.Errorf("%w: it was written with the key columns %.200s, and would now be written with %s; restore the mode, or use "+
+			"a new table", ErrUnsupported, key, w.keyText())
+	}
+
+	_, err := t.Storage.Key(locationIn(t, metadataDir))
+	return err
+}
+
+func (w *Writer) keyText() string { return propertyText(append([]schema.Path{}, w.options.Key...)) }
+
+// identity returns the properties that say whose the table is.
+func (w *Writer) identity() map[string]string {
+	return map[string]string{topicProperty: w.options.Topic, topicIDProperty: w.options.TopicID, keyProperty: w.keyText()}
+}
 
 // Assign reloads the table, and returns the offset from which to read each partition. Partitions that the table has no
-// offset for are left out.
+// offset for are left out. A partition with uncommitted records continues after them.
 func (w *Writer) Assign(ctx context.Context, partitions []int32) (map[int32]int64, error) {
-	return nil, errors.ErrUnsupported
+	if err := w.settle(ctx); err != nil && !errors.Is(err, ErrMoved) {
+		return nil, w.fail(err)
+	}
+	if err := w.refresh(ctx); err != nil {
+		return nil, w.fail(err)
+	}
+	if err := w.publish(ctx); err != nil {
+		return nil, w.fail(err)
+	}
+
+	offsets := map[int32]int64{}
+	for _, partition := range partitions {
+		p := w.positions[partition]
+		if p == nil || p.next == p.stored || w.batch == nil {
+			p = w.storedPosition(partition)
+			w.positions[partition] = p
+		}
+		if p.next != noOffset {
+			offsets[partition] = p.next
+		}
+	}
+	return offsets, nil
 }
 
-// Columns returns the table's columns, or nil while it does not exist.
-func (w *Writer) Columns() []schema.Field { return nil }
+func (w *Writer) storedPosition(partition int32) *position {
+	offset := w.progress.offset(partition)
+	p := &position{assigned: offset, stored: offset, next: offset, firstMissing: noOffset, caughtUp: w.options.Now().Round(0)}
 
-// Shape prepares for rows with these fields. It creates the table, or adds and widens columns, as they need.
-func (w *Writer) Shape(ctx context.Context, fields []schema.Field) (*Shape, error) {
-	return nil, errors.ErrUnsupported
+	// A table that has nothing of a partition needs no tombstone that is older than its first read.
+	if millis, ok := w.progress.caughtUp[partition]; ok && offset != noOffset {
+		p.caughtUp = time.UnixMilli(millis)
+	}
+	return p
 }
 
-// Write adds a row, which has a value for each field of the shape. It keeps nothing of the row.
-func (w *Writer) Write(ctx context.Context, at Origin, s *Shape, row []schema.Value) error {
-	return errors.ErrUnsupported
+// publish completes a commit that was interrupted after it had taken effect.
+func (w *Writer) publish(ctx context.Context) error {
+	if c, ok := w.options.Catalog.(catalog.Maintained); ok && w.table != nil {
+		return c.Publish(ctx, w.options.Name)
+	}
+	return nil
 }
 
-// Delete removes the row with a key, if there is one. key has a value for each of Options.Key.
-func (w *Writer) Delete(ctx context.Context, at Origin, key []schema.Value) error {
-	return errors.ErrUnsupported
+// Committed returns the next offset of each partition, as the table had it when it was last read. While there is no
+// table, these are the offsets after the records that were skipped.
+func (w *Writer) Committed() map[int32]int64 {
+	offsets := map[int32]int64{}
+	maps.Copy(offsets, w.progress.Offsets)
+	for partition, p := range w.positions {
+		if w.batch == nil && p.next != p.stored {
+			offsets[partition] = p.next
+		}
+	}
+	return offsets
 }
-
-// Truncate removes all rows.
-func (w *Writer) Truncate(ctx context.Context, at Origin) error { return errors.ErrUnsupported }
-
-// Skip moves the partition's offset past a record that changes no row.
-func (w *Writer) Skip(ctx context.Context, at Origin) error { return errors.ErrUnsupported }
-
-// CaughtUp says that the Writer has got every record that the partition had at a time.
-func (w *Writer) CaughtUp(partition int32, at time.Time) {}
-
-// Log is what the brokers say about a partition.
-type Log struct {
-	Start, End int64
-	// Compacted is set if cleanup.policy includes compact.
-	Compacted       bool
-	DeleteRetention time.Duration
-}
-
-// CheckLog returns ErrGap if records or tombstones that the table lacks may have been removed from a partition.
-func (w *Writer) CheckLog(partition int32, l Log) error { return errors.ErrUnsupported }
-
-// Pending describes what the next commit would store.
-type Pending struct {
-	// Any is set if a commit would change the table.
-	Any bool
-	// Records counts the calls of Write, Delete, Truncate and Skip.
-	Records int64
-	// Bytes is about the size of the files.
-	Bytes int64
-	// Since is when the first of the changes was made.
-	Since time.Time
-}
-
-// Pending describes what is not committed.
-func (w *Writer) Pending() Pending { return Pending{} }
-
-// Commit stores the rows and the offsets in one snapshot. It does nothing if nothing is pending.
-func (w *Writer) Commit(ctx context.Context) error { return errors.ErrUnsupported }
-
-// Committed returns the next offset of each partition, as the table had it when it was last read.
-func (w *Writer) Committed() map[int32]int64 { return nil }
 
 // Discard drops what is not committed. Assign must follow before the next record.
-func (w *Writer) Discard() {}
+func (w *Writer) Discard() {
+	w.endBatch()
+	clear(w.positions)
+}
 
-// Upkeep does one step of merging, expiry or removal, and tells whether it found one to do.
-func (w *Writer) Upkeep(ctx context.Context) (worked bool, err error) {
-	return false, errors.ErrUnsupported
+// Close drops what is not committed, and releases the memory.
+func (w *Writer) Close() {
+	w.Discard()
+	w.keys.clear()
 }
 
 // Stats describes the table as it was last read.
@@ -106,23 +237,22 @@ type Stats struct {
 }
 
 // Stats does no I/O.
-func (w *Writer) Stats() Stats { return Stats{} }
+func (w *Writer) Stats() Stats {
+	if w.table == nil {
+		return Stats{}
+	}
 
-// Close drops what is not committed, and releases the memory.
-func (w *Writer) Close() {}
-
-// Progress is what a table's properties say about its topic.
-type Progress struct {
-	Topic, TopicID string
-	// Offsets has the next offset of each partition.
-	Offsets map[int32]int64
-}
-
-// ProgressOf reads a table's properties. Topic is empty if no Writer has written to the table.
-func ProgressOf(m *metadata.Metadata) (Progress, error) { return Progress{}, errors.ErrUnsupported }
-
-// Scan calls visit with each row of the table's current snapshot, and returns the columns. A row is valid during the call.
-// It is for tests and checks.
-func Scan(ctx context.Context, t *catalog.Table, visit func(row []schema.Value) error) error {
-	return errors.ErrUnsupported
+	data, deletes := w.contents.totals[manifest.Data], w.contents.totals[manifest.PositionDeletes]
+	s := Stats{
+		Location: w.table.Metadata.Location, DataFiles: int(data.files), DeleteFiles: int(deletes.files),
+		Manifests: len(w.contents.manifests), Snapshots: len(w.table.Metadata.Snapshots),
+		Rows: data.rows - w.contents.deletedRows, Bytes: data.bytes + deletes.bytes, IndexBytes: w.keys.entries.Bytes(),
+	}
+	if w.batch != nil {
+		s.IndexBytes += w.batch.changes.Bytes()
+	}
+	if current := w.table.Metadata.Current(); current != nil {
+		s.LastCommit = time.UnixMilli(current.TimestampMillis)
+	}
+	return s
 }

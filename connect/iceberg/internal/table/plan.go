@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package table
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/connect/iceberg/internal/manifest"
+	"gregor/connect/iceberg/internal/metadata"
+)
+
+// This file decides what upkeep does. It does no I/O, and gets the time as an argument.
+
+const (
+	// mergeAt is how many files of one order of magnitude are merged. The result is of the next order, so a row is
+	// rewritten once for each order.
+	mergeAt = 10
+	// maxInputs bounds the work of one step.
+	maxInputs = 100
+	// settledAfter is how long a partition by time must have got no file before all its small files are merged.
+	settledAfter = 2 * time.Hour
+)
+
+// merge is one step of upkeep. Its data files become one, and its delete files become one.
+type merge struct {
+	partition     partition
+	data, deletes []*file
+	manifests     []*listedManifest
+}
+
+// planner chooses merges.
+type planner struct {
+	fileBytes int64
+	// isSettled tells whether a file of a partition by time is older than settledAfter.
+	isSettled func(*file) bool
+	// canRewrite is false for the data files that cannot be read.
+	canRewrite func(*file) bool
+}
+
+// plan returns the next merge, or nil.
+func (p planner) plan(c *contents) *merge {
+	partitions := map[partition]*merge{}
+	var order []*merge
+	for _, f := range slices.Backward(c.all()) {
+		all := partitions[f.partition]
+		if all == nil {
+			all = &merge{partition: f.partition}
+			partitions[f.partition], order = all, append(order, all)
+		}
+
+		if f.content == manifest.PositionDeletes {
+			all.deletes = append(all.deletes, f)
+		} else if f.content == manifest.Data && p.canRewrite(f) {
+			all.data = append(all.data, f)
+		}
+	}
+
+	for _, all := range order {
+		m := &merge{partition: all.partition, data: p.chooseData(all.data)}
+		m.deletes = chooseDeletes(all.deletes, m.data)
+		if len(m.data)+len(m.deletes) > 0 {
+			return m
+		}
+	}
+	if manifests := chooseManifests(c.manifests); manifests != nil {
+		return &merge{manifests: manifests}
+	}
+	return nil
+}
+
+func liveBytes(f *file) int64 {
+	return int64(float64(f.size) * float64(f.liveRows()) / float64(max(1, f.rows)))
+}
+
+func (p planner) chooseData(files []*file) []*file {
+	var small, thinned []*file
+	isSettled := true
+	for _, f := range files {
+		if 3*f.deleted.Len() >= f.rows {
+			thinned = append(thinned, f)
+		}
+		if liveBytes(f) < p.fileBytes/2 {
+			small = append(small, f)
+		}
+		isSettled = isSettled && f.partition.hasValue && p.isSettled(f)
+	}
+
+	chosen := similar(small, (*file).liveRows)
+	switch {
+	case chosen != nil:
+	case len(thinned) > 0:
+		chosen = thinned
+	case isSettled && len(small) > 1:
+		chosen = small
+	}
+
+	var bytes int64
+	for i, f := range chosen {
+		bytes += liveBytes(f)
+		if i == maxInputs || (i > 0 && bytes > p.fileBytes) {
+			return chosen[:i]
+		}
+	}
+	return chosen
+}
+
+// chooseDeletes returns the delete files to merge. Among them are all that name a data file which is rewritten or gone,
+// because some readers count a table's rows by subtracting the number of deletes.
+func chooseDeletes(files, rewritten []*file) (chosen []*file) {
+	goes := setOf(rewritten)
+	for _, f := range files {
+		var effective int64
+		for target, rows := range f.targets {
+			if !target.isRemoved && !goes[target] {
+				effective += rows
+			}
+		}
+		if effective < f.rows || f.rows == 0 {
+			chosen = append(chosen, f)
+		}
+	}
+
+	if len(chosen)+len(rewritten) > 0 {
+		return chosen
+	}
+	chosen = similar(files, func(f *file) int64 { return f.rows })
+	return chosen[:min(len(chosen), maxInputs)]
+}
+
+func chooseManifests(manifests []*listedManifest) []*listedManifest {
+	byKind := map[manifestKind][]*listedManifest{}
+	for _, m := range manifests {
+		if len(m.files) >= maxManifestEntries/2 {
+			continue
+		}
+
+		kind := manifestKind{m.Content, m.SpecID}
+		byKind[kind] = append(byKind[kind], m)
+	}
+
+	for _, m := range manifests {
+		kind := manifestKind{m.Content, m.SpecID}
+		if chosen := similar(byKind[kind], func(m *listedManifest) int64 { return int64(len(m.files)) }); chosen != nil {
+			return chosen[:min(len(chosen), maxInputs)]
+		}
+		delete(byKind, kind)
+	}
+	return nil
+}
+
+// similar returns the values of the lowest order of magnitude that has at least mergeAt of them, or nil.
+func similar[T any](values []T, size func(T) int64) []T {
+	orders := map[int][]T{}
+	for _, v := range values {
+		digits := len(strconv.FormatInt(size(v), 10))
+		orders[digits] = append(orders[digits], v)
+	}
+
+	for _, digits := range slices.Sorted(maps.Keys(orders)) {
+		if len(orders[digits]) >= mergeAt {
+			return orders[digits]
+		}
+	}
+	return nil
+}
+
+// expirable returns the snapshots that were last current more than an age ago. The table's own retention goes first.
+// Tags, other branches, and the snapshots from keepFrom on stay.
+func expirable(m *metadata.Metadata, now time.Time, age time.Duration, keepFrom int64) (ids []int64) {
+	main := m.Refs[metadata.MainBranch]
+	ageMillis := *cmp.Or(main.MaxSnapshotAgeMillis, new(m.Number("history.expire.max-snapshot-age-ms", age.Milliseconds())))
+	atLeast := *cmp.Or(main.MinSnapshotsToKeep, new(int(m.Number("history.expire.min-snapshots-to-keep", 1))))
+	cutoff := now.UnixMilli() - ageMillis
+
+	kept := map[int64]bool{}
+	for name, ref := range m.Refs {
+		kept[ref.SnapshotID] = true
+		if ref.Type == "branch" && name != metadata.MainBranch {
+			for _, s := range m.Ancestry(ref.SnapshotID) {
+				kept[s.ID] = true
+			}
+		}
+	}
+
+	// A query that began on a snapshot just before the next one came gets the whole age to end.
+	line := m.Ancestry(m.CurrentSnapshotID)
+	needed := slices.IndexFunc(line, func(s *metadata.Snapshot) bool { return s.ID == keepFrom })
+	for i, s := range line {
+		if i == 0 || i < atLeast || i <= needed || line[i-1].TimestampMillis >= cutoff {
+			kept[s.ID] = true
+		}
+	}
+
+	for _, s := range m.Snapshots {
+		if !kept[s.ID] && s.TimestampMillis < cutoff {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package table
+
+import (
+	"context"
+	"fmt"
+
+	"gregor/connect/iceberg/internal/index"
+	"gregor/connect/iceberg/internal/schema"
+)
+
+// admit does all that can fail for reasons other than the record, and returns nil if the record was taken before.
+func (w *Writer) admit(ctx context.Context, at Origin) (*position, error) {
+	if w.failure != nil {
+		return nil, w.failure
+	}
+	if err := w.settle(ctx); err != nil {
+		return nil, err
+	}
+	if err := w.upload(ctx); err != nil {
+		return nil, err
+	}
+
+	p := w.positions[at.Partition]
+	switch {
+	case p == nil:
+		return nil, w.giveUp(fmt.Errorf("partition %d is not assigned", at.Partition))
+	case at.Offset < 0:
+		return nil, fmt.Errorf("%w: its offset is negative", ErrBadRow)
+	case at.Offset < p.next:
+		return nil, nil
+	}
+	return p, nil
+}
+
+func (w *Writer) take(p *position, at Origin) {
+	p.advance(at.Offset)
+	w.currentBatch().records++
+}
+
+// Write adds a row, which has a value for each field of the shape. It keeps nothing of the row.
+func (w *Writer) Write(ctx context.Context, at Origin, s *Shape, row []schema.Value) error {
+	return w.fail(w.write(ctx, at, s, row))
+}
+
+func (w *Writer) write(ctx context.Context, at Origin, s *Shape, row []schema.Value) error {
+	p, err := w.admit(ctx, at)
+	if p == nil {
+		return err
+	}
+
+	var change index.Entry
+	if w.isKeyed() {
+		change, err = w.prepareChange(ctx, at, s.key, row)
+		if err != nil {
+			return err
+		}
+	}
+	if s.layout != w.layout {
+		if err := w.bind(ctx, s); err != nil {
+			return err
+		}
+	}
+
+	if err := s.binding.Check(row); err != nil {
+		return err
+	}
+	if stated, ok := s.origin.in(row); !ok || stated != at {
+		return fmt.Errorf("%w: its %s and %s are not those of its record", ErrBadRow, PartitionColumn, OffsetColumn)
+	}
+	target, err := s.partitionOf(row)
+	if err != nil {
+		return err
+	}
+
+	change.File, change.Row, err = w.addRow(target, s, row)
+	if err != nil {
+		return w.giveUp(err)
+	}
+	change.Checksum = at.checksum()
+	w.batch.checksum += change.Checksum
+	if w.isKeyed() {
+		w.batch.note(change)
+	}
+	w.take(p, at)
+	return nil
+}
+
+// maxFileRows keeps positions within the 32 bits that the index has for them.
+const maxFileRows = 1 << 31
+
+// addRow returns the file and the position that a row has got.
+func (w *Writer) addRow(target partition, s *Shape, row []schema.Value) (number, position uint32, _ error) {
+	f, err := w.fileFor(target, s.layout)
+	if err != nil {
+		return 0, 0, err
+	}
+
+	b := w.batch
+	position, f.lastUsed = uint32(f.writer.Rows()), b.records
+	b.count(f, -1)
+	if err := f.writer.Write(s.binding, row); err != nil {
+		return 0, 0, err
+	}
+	b.count(f, 1)
+
+	if f.writer.Size() >= w.options.FileBytes || f.writer.Rows() == maxFileRows {
+		if err := b.close(f); err != nil {
+			return 0, 0, err
+		}
+	}
+	return f.number, position, b.shrink(w.options.BufferBytes)
+}
+
+// prepareChange checks a key, and makes room for it in the batch.
+func (w *Writer) prepareChange(ctx context.Context, at Origin, key keyFields, row []schema.Value) (index.Entry, error) {
+	h, err := key.hash(row)
+	if err != nil {
+		return index.Entry{}, fmt.Errorf("%w: %w", ErrBadRow, err)
+	}
+
+	// A commit frees the batch's share of the memory.
+	if !w.currentBatch().changes.MakeRoom(h) {
+		if err := w.commit(ctx); err != nil {
+			return index.Entry{}, err
+		}
+		if !w.currentBatch().changes.MakeRoom(h) {
+			return index.Entry{}, w.indexFull()
+		}
+	}
+
+	change := index.Entry{Hash: h, File: deletedKey, Partition: at.Partition}
+	if earlier, ok := w.batch.changes.Get(h); ok {
+		return change, w.checkSamePartition(earlier.Partition, at.Partition)
+	}
+	return change, nil
+}
+
+// note makes a change the last one of its key.
+func (b *batch) note(change index.Entry) {
+	if earlier, ok := b.changes.Get(change.Hash); ok && earlier.File != deletedKey {
+		b.files[earlier.File-1].replaced.Add(int64(earlier.Row))
+		b.checksum -= earlier.Checksum
+	}
+	b.changes.Put(change)
+}
+
+// Delete removes the row with a key, if there is one. key has a value for each of Options.Key.
+func (w *Writer) Delete(ctx context.Context, at Origin, key []schema.Value) error {
+	return w.fail(w.delete(ctx, at, key))
+}
+
+func (w *Writer) delete(ctx context.Context, at Origin, key []schema.Value) error {
+	p, err := w.admit(ctx, at)
+	if p == nil {
+		return err
+	}
+	if !w.isKeyed() || len(key) != len(w.options.Key) {
+		return fmt.Errorf("%w: a delete has %d values for %d key columns", ErrBadRow, len(key), len(w.options.Key))
+	}
+
+	// A table that lacks the key's columns has no rows, or the index would have refused it.
+	if fields, err := findKey(w.Columns(), w.options.Key); err == nil {
+		for i := range fields {
+			fields[i].positions = []int{i}
+		}
+		change, err := w.prepareChange(ctx, at, fields, key)
+		if err != nil {
+			return err
+		}
+		w.batch.note(change)
+	}
+	w.take(p, at)
+	return nil
+}
+
+// Truncate removes all rows. It refuses that in a topic of which it knows a second partition.
+func (w *Writer) Truncate(ctx context.Context, at Origin) error {
+	p, err := w.admit(ctx, at)
+	if p == nil {
+		return w.fail(err)
+	}
+
+	_, isStored := w.progress.Offsets[at.Partition]
+	if len(w.positions) > 1 || len(w.progress.Offsets) > 1 || (len(w.progress.Offsets) == 1 && !isStored) {
+		return w.fail(fmt.Errorf("%w: offset %d of %s-%d truncates it, but the topic has several partitions, so it is unknown which rows "+
+			"came before that; fill a new topic and a new table", ErrUnsupported, at.Offset, w.options.Topic, at.Partition))
+	}
+
+	w.take(p, at)
+	w.batch.dropRows()
+	w.batch.truncates = true
+	return nil
+}
+
+// Skip moves the partition's offset past a record that changes no row.
+func (w *Writer) Skip(ctx context.Context, at Origin) error {
+	p, err := w.admit(ctx, at)
+	if p != nil {
+		w.take(p, at)
+	}
+	return w.fail(err)
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package table
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/connect/iceberg/internal/catalog"
+	"gregor/connect/iceberg/internal/manifest"
+	"gregor/internal/base/objstore"
+)
+
+// sweep removes the files that no snapshot has and none will have. The second part holds without trusting a clock:
+//
+//  1. A sweep deletes only files that are KeepFiles older than the snapshot that is current when it reads the table.
+//  2. A commit that was derived before that snapshot fails, because it requires its parent to be current.
+//  3. A commit that is derived later has no new file that is GiveUpAfter older than that snapshot.
+type sweep struct {
+	// next is when the table is listed again.
+	next time.Time
+	// unused has the keys of the files that are still to be deleted.
+	unused []string
+}
+
+const (
+	sweepEvery     = 6 * time.Hour
+	deletesPerStep = 200
+)
+
+func (w *Writer) removeUnused(ctx context.Context) (bool, error) {
+	if !w.mayCollect() {
+		w.sweep.unused = nil
+		return false, nil
+	}
+	if len(w.sweep.unused) == 0 && w.now().Before(w.sweep.next) {
+		return false, nil
+	}
+
+	// A failure ends the pass, so that it does not hold up commits again and again.
+	if len(w.sweep.unused) == 0 {
+		w.sweep.next = w.now().Add(sweepEvery)
+		unused, err := w.findUnused(ctx)
+		if err != nil {
+			return false, fmt.Errorf("find unused files: %w", err)
+		}
+		w.sweep.unused = unused
+		if c, ok := w.options.Catalog.(catalog.Maintained); ok {
+			err = c.Prune(ctx, w.options.Name)
+		}
+		return len(unused) > 0, err
+	}
+
+	step := w.sweep.unused[:min(len(w.sweep.unused), deletesPerStep)]
+	w.sweep.unused = w.sweep.unused[len(step):]
+	for _, key := range step {
+		if err := w.table.Storage.Store.Delete(ctx, key); err != nil {
+			w.sweep.unused = nil
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// oldFile is a file that a Writer has made for this table.
+type oldFile struct {
+	key   string
+	begun time.Time
+}
+
+func (w *Writer) findUnused(ctx context.Context) ([]string, error) {
+	old, err := w.listOld(ctx)
+	if err != nil || len(old) == 0 {
+		return nil, err
+	}
+	if err := w.refresh(ctx); err != nil {
+		return nil, err
+	}
+	if err := w.dropUsed(ctx, old); err != nil || len(old) == 0 {
+		return nil, err
+	}
+
+	if w.obeys(ruleCommitBeforeDeleting) && w.obeys(ruleDeleteOld) {
+		if w.now().Sub(w.Stats().LastCommit) > catalog.GiveUpAfter {
+			if err := w.commitNothing(ctx); err != nil {
+				return nil, err
+			}
+			if err := w.dropUsed(ctx, old); err != nil {
+				return nil, err
+			}
+		}
+		cutoff := w.Stats().LastCommit.Add(-catalog.KeepFiles)
+		maps.DeleteFunc(old, func(_ string, f oldFile) bool { return !f.begun.Before(cutoff) })
+	}
+
+	var keys []string
+	for _, f := range old {
+		keys = append(keys, f.key)
+	}
+	slices.Sort(keys)
+	return keys, nil
+}
+
+// commitNothing adds an empty snapshot, after which no commit can succeed that a paused writer has derived.
+func (w *Writer) commitNothing(ctx context.Context) error {
+	derive := func(context.Context) (*edit, error) {
+		return &edit{operation: "replace", checksum: w.lineage.checksum}, nil
+	}
+	if err := w.transact(ctx, transaction{snapshotID: newSnapshotID(), began: w.now(), derive: derive, onCommit: func() {}}); err != nil {
+		return err
+	}
+	return w.refresh(ctx)
+}
+
+// listOld returns the table's own files that are older than KeepFiles, by their names.
+func (w *Writer) listOld(ctx context.Context) (map[string]oldFile, error) {
+	old, cutoff := map[string]oldFile{}, w.options.Now().Add(-catalog.KeepFiles)
+	for _, dir := range []string{dataDir, metadataDir} {
+		key, err := w.table.Storage.Key(locationIn(w.table, dir))
+		if err != nil {
+			return nil, err
+		}
+
+		for o, err := range objstore.All(ctx, w.table.Storage.Store, key+"/", "") {
+			if err != nil {
+				return nil, err
+			}
+
+			begun, isOwn := catalog.FileTime(w.table.Metadata.UUID, o.Name)
+			isOwn = isOwn || (!w.obeys(ruleDeleteOwn) && strings.HasSuffix(o.Name, ".parquet"))
+			if isOwn && (begun.Before(cutoff) || !w.obeys(ruleDeleteOld)) {
+				old[o.Name] = oldFile{key + "/" + o.Name, begun}
+			}
+		}
+	}
+	return old, nil
+}
+
+// dropUsed takes the files of all snapshots out of old. It compares only names, so the spelling of a URI does not matter.
+func (w *Writer) dropUsed(ctx context.Context, old map[string]oldFile) error {
+	t, isRead := w.table, map[string]bool{}
+	for _, s := range t.Metadata.Snapshots {
+		if s.ID != t.Metadata.CurrentSnapshotID && !w.obeys(ruleDeleteUnused) {
+			continue
+		}
+
+		delete(old, path.Base(s.ManifestList))
+		manifests, err := readWhole(ctx, t.Storage, s.ManifestList, manifest.ReadList)
+		if err != nil && w.obeys(ruleReadAllManifests) {
+			return unreadable(err)
+		}
+
+		for _, m := range manifests {
+			if isRead[m.Path] {
+				continue
+			}
+			isRead[m.Path] = true
+
+			delete(old, path.Base(m.Path))
+			locations, err := readWhole(ctx, t.Storage, m.Path, func(b []byte) ([]string, error) { return manifest.Locations(b, m) })
+			if err != nil && w.obeys(ruleReadAllManifests) {
+				return unreadable(err)
+			}
+			for _, location := range locations {
+				delete(old, path.Base(location))
+			}
+		}
+	}
+	return nil
+}
+
+// unreadable drops the kind of an error. An old snapshot that cannot be read ends the pass, and need not stop the Writer.
+func unreadable(err error) error {
+	return fmt.Errorf("nothing is deleted, because a snapshot cannot be read: %s", err.Error())
+}
