@@ -174,7 +174,8 @@ func nested(items ...schema.Value) schema.Value { return schema.NestedValue(item
 
 func TestOldFilesAreReadWithLaterColumns(t *testing.T) {
 	integer, numbers := schema.Of(schema.Int), schema.ListOf(schema.Of(schema.Int))
-	old := evolved(t, nil, named("n", integer), named("d", schema.DecimalOf(4, 1)), named("l", schema.ListOf(schema.StructOf(named("a", numbers)))))
+	old := evolved(t, nil, named("n", integer), named("d", schema.DecimalOf(4, 1)),
+		named("l", schema.ListOf(schema.StructOf(named("a", numbers)))))
 	one := schema.IntValue(-1)
 	file, _ := written(t, old,
 		[]schema.Value{one, schema.BytesValue([]byte{0xfe}), nested(nested(nested(one, one)), schema.Value{}, nested(schema.Value{}))},
@@ -193,8 +194,10 @@ func TestOldFilesAreReadWithLaterColumns(t *testing.T) {
 }
 
 func TestStatistics(t *testing.T) {
-	columns := evolved(t, nil, named("n", schema.Of(schema.Long)), named("s", schema.Of(schema.String)), named("day", schema.Of(schema.Date)))
-	_, got := written(t, columns, []schema.Value{schema.IntValue(-2), schema.StringValue("a"), {}}, []schema.Value{schema.IntValue(3), {}, {}})
+	columns := evolved(t, nil, named("n", schema.Of(schema.Long)), named("s", schema.Of(schema.String)),
+		named("day", schema.Of(schema.Date)))
+	_, got := written(t, columns, []schema.Value{schema.IntValue(-2), schema.StringValue("a"), {}},
+		[]schema.Value{schema.IntValue(3), {}, {}})
 	assert.Equal(t, "description", got, manifest.DataFile{
 		Format: "PARQUET", Rows: 2, SplitOffsets: []int64{4},
 		ValueCounts: []manifest.Count{{ID: 1, N: 2}, {ID: 2, N: 2}, {ID: 3, N: 2}},

@@ -22,7 +22,8 @@ var ErrLayout = errors.New("the file does not have Iceberg's layout")
 // call. Columns that the file lacks are null, and those that were widened have the wider type.
 func Read(from io.ReaderAt, size int64, columns []schema.Field, visit func(row []schema.Value) error) error {
 	bufferBytes := min(1<<20, max(16<<10, (4<<20)/max(1, countLeaves(columns))))
-	file, err := parquet.OpenFile(from, size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true), parquet.ReadBufferSize(bufferBytes))
+	file, err := parquet.OpenFile(from, size,
+		parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true), parquet.ReadBufferSize(bufferBytes))
 	if err != nil {
 		return err
 	}

@@ -67,7 +67,8 @@ func NewWriter(to io.Writer, columns []schema.Field, codec string, bufferBytes i
 	// Version 1 pages with plain values are what every reader knows.
 	layout := parquet.NewSchema("table", groupOf(columns))
 	options := []parquet.WriterOption{
-		layout, parquet.Compression(codecs[codec]), parquet.DataPageVersion(1), parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain),
+		layout, parquet.Compression(codecs[codec]), parquet.DataPageVersion(1),
+		parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain),
 		parquet.PageBufferSize(min(128<<10, max(1<<10, bufferBytes/4/len(w.leaves)))), parquet.ColumnPageBuffers(pageBuffers),
 		parquet.DataPageStatistics(false), parquet.WriteBufferSize(0),
 	}
@@ -84,7 +85,8 @@ func NewWriter(to io.Writer, columns []schema.Field, codec string, bufferBytes i
 
 func (w *Writer) addParts(c *column) {
 	if !c.field.Type.Kind.IsNested() {
-		c.index, c.low, c.high = len(w.leaves), math.MaxInt64, math.MinInt64
+		c.index = len(w.leaves)
+		c.low, c.high = math.MaxInt64, math.MinInt64
 		w.leaves = append(w.leaves, c)
 	}
 
@@ -203,7 +205,8 @@ func (w *Writer) endBatch() error {
 		}
 		c.batch = c.batch[:0]
 	}
-	w.arena, w.batched, w.size = w.arena[:0], 0, w.file.Size()
+	w.arena, w.batched = w.arena[:0], 0
+	w.size = w.file.Size()
 	return nil
 }
 

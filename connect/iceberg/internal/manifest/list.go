@@ -56,8 +56,9 @@ func ReadList(b []byte) ([]Manifest, error) {
 			Content: Content(r.numberOr("content", 0)), SnapshotID: r.number("added_snapshot_id"),
 			SequenceNumber: r.numberOr("sequence_number", 0), MinSequenceNumber: r.numberOr("min_sequence_number", 0),
 			AddedFiles: fileCount(r, "added"), ExistingFiles: fileCount(r, "existing"), DeletedFiles: fileCount(r, "deleted"),
-			AddedRows: r.number("added_rows_count"), ExistingRows: r.number("existing_rows_count"), DeletedRows: r.number("deleted_rows_count"),
-			Partitions: records(r, "partitions", readSummary), KeyMetadata: r.bytes("key_metadata"),
+			AddedRows: r.number("added_rows_count"), ExistingRows: r.number("existing_rows_count"),
+			DeletedRows: r.number("deleted_rows_count"),
+			Partitions:  records(r, "partitions", readSummary), KeyMetadata: r.bytes("key_metadata"),
 		}
 	})
 }

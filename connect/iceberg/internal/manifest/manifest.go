@@ -140,7 +140,7 @@ func Write(h Header, entries []Entry) ([]byte, Manifest, error) {
 	records := make([]entryRecord, len(entries))
 	for i := range entries {
 		e := &entries[i]
-		records[i] = entryRecord{Status: e.Status, SnapshotID: &e.SnapshotID, File: fileRecord{File: e.File, Partition: map[string]*int32{}}}
+		records[i] = entryRecord{Status: e.Status, SnapshotID: &e.SnapshotID, File: fileRecord{e.File, map[string]*int32{}}}
 		for _, f := range h.Spec.Fields {
 			records[i].File.Partition[avroName(f.Name)] = e.File.Partition.Value
 		}

@@ -122,7 +122,8 @@ func Find(fields []Field, path Path) (found Field, positions []int, ok bool) {
 			return Field{}, nil, false
 		}
 
-		found, positions, fields = fields[i], append(positions, i), nil
+		found, fields = fields[i], nil
+		positions = append(positions, i)
 		if found.Type.Kind == Struct {
 			fields = found.Type.Fields
 		}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"gregor/connect/iceberg/internal/catalog"
@@ -262,9 +263,9 @@ func (w *Writer) findReplaced(deletes deletesByPartition) (checksum uint32, _ er
 }
 
 func (w *Writer) storeDeletes(ctx context.Context, deletes deletesByPartition) (files []newFile, _ error) {
-	for p, rows := range deletes {
+	for _, p := range slices.SortedFunc(maps.Keys(deletes), partition.compare) {
 		f, err := w.store(ctx, p, "-deletes.parquet", func(to io.Writer) (manifest.DataFile, error) {
-			return datafile.WriteDeletes(to, rows, w.options.Codec, w.options.BufferBytes)
+			return datafile.WriteDeletes(to, deletes[p], w.options.Codec, w.options.BufferBytes)
 		})
 		if err != nil {
 			return nil, err

@@ -3,6 +3,7 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,6 +20,16 @@ type partition struct {
 	specID   int32
 	value    int32
 	hasValue bool
+}
+
+func (p partition) compare(q partition) int {
+	switch {
+	case p.hasValue && !q.hasValue:
+		return 1
+	case !p.hasValue && q.hasValue:
+		return -1
+	}
+	return cmp.Or(cmp.Compare(p.specID, q.specID), cmp.Compare(p.value, q.value))
 }
 
 // file is a data or delete file of the current snapshot.
@@ -65,7 +76,8 @@ func listManifest(m manifest.Manifest, entries []manifest.Entry) *listedManifest
 
 		f := &file{
 			path: e.File.Path, content: e.File.Content, isParquet: strings.EqualFold(e.File.Format, manifest.Parquet),
-			partition: partition{specID: m.SpecID}, rows: e.File.Rows, size: e.File.Size, sequenceNumber: e.SequenceNumber, manifest: listed,
+			partition: partition{specID: m.SpecID}, rows: e.File.Rows, size: e.File.Size,
+			sequenceNumber: e.SequenceNumber, manifest: listed,
 		}
 		if v := e.File.Partition.Value; v != nil {
 			f.partition.value, f.partition.hasValue = *v, true

@@ -27,6 +27,8 @@ const (
 	ruleGiveUp
 	ruleCommitBeforeDeleting
 	ruleKeepRefs
+	// rules follows the last one.
+	rules
 )
 
 // obeys is true except in the simulation.

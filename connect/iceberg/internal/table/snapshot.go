@@ -4,6 +4,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -84,8 +85,10 @@ func (w *Writer) writeSnapshot(ctx context.Context, id int64, e *edit) (metadata
 // writeManifests returns all manifests of the snapshot, the new ones first.
 func (s *snapshotWriter) writeManifests(ctx context.Context, e *edit) ([]*listedManifest, error) {
 	for _, f := range e.added {
-		entry := manifest.Entry{Status: manifest.Added, SnapshotID: s.snapshot.ID, SequenceNumber: s.snapshot.SequenceNumber, File: f.DataFile}
-		if err := s.add(ctx, manifestKind{f.Content, f.specID}, entry); err != nil {
+		entry := manifest.Entry{
+			Status: manifest.Added, SnapshotID: s.snapshot.ID, SequenceNumber: s.snapshot.SequenceNumber, File: f.DataFile,
+		}
+		if err := s.add(ctx, manifestKind{min(f.Content, manifest.PositionDeletes), f.specID}, entry); err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +108,10 @@ func (s *snapshotWriter) writeManifests(ctx context.Context, e *edit) ([]*listed
 		}
 	}
 
-	for kind := range s.entries {
+	byKind := func(a, b manifestKind) int {
+		return cmp.Or(cmp.Compare(a.content, b.content), cmp.Compare(a.specID, b.specID))
+	}
+	for _, kind := range slices.SortedFunc(maps.Keys(s.entries), byKind) {
 		if err := s.flush(ctx, kind); err != nil {
 			return nil, err
 		}
@@ -180,14 +186,16 @@ func (c *contents) summary(e *edit) map[string]string {
 	const data, deletes = manifest.Data, manifest.PositionDeletes
 	summary := map[string]string{"operation": e.operation}
 	for name, n := range map[string]int64{
-		"total-data-files": after[data].files, "total-records": after[data].rows, "total-files-size": after[data].bytes + after[deletes].bytes,
+		"total-data-files": after[data].files, "total-records": after[data].rows,
+		"total-files-size":   after[data].bytes + after[deletes].bytes,
 		"total-delete-files": after[deletes].files, "total-position-deletes": after[deletes].rows, "total-equality-deletes": 0,
 	} {
 		summary[name] = strconv.FormatInt(n, 10)
 	}
 
 	for name, n := range map[string]int64{
-		"added-data-files": added[data].files, "added-records": added[data].rows, "added-files-size": added[data].bytes + added[deletes].bytes,
+		"added-data-files": added[data].files, "added-records": added[data].rows,
+		"added-files-size":   added[data].bytes + added[deletes].bytes,
 		"added-delete-files": added[deletes].files, "added-position-deletes": added[deletes].rows,
 		"deleted-data-files": removed[data].files, "deleted-records": removed[data].rows,
 		"removed-files-size":   removed[data].bytes + removed[deletes].bytes,

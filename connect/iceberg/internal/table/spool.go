@@ -77,8 +77,11 @@ func (p partition) describe(f manifest.DataFile, location string, size int64) ne
 	return newFile{p.specID, f}
 }
 
+// fileWriter writes a whole file, and describes it.
+type fileWriter func(io.Writer) (manifest.DataFile, error)
+
 // store uploads the file that write produces.
-func (w *Writer) store(ctx context.Context, p partition, extension string, write func(io.Writer) (manifest.DataFile, error)) (newFile, error) {
+func (w *Writer) store(ctx context.Context, p partition, extension string, write fileWriter) (newFile, error) {
 	location := w.newLocation(dataDir, extension)
 	s, err := newSpool(w.options.SpoolDir)
 	if err != nil {
