@@ -186,6 +186,10 @@ type ConnectorJob struct {
 	// the task advances, is idle or is paused.
 	StalledSince time.Time
 	Obstacle     string
+	// Overdue is the age of the oldest record that a running task's tables lack. It is zero unless that record is late.
+	Overdue time.Duration
+	// Expiring is set if retention will soon delete a late record.
+	Expiring bool
 }
 
 // Application is a Kafka Streams application.

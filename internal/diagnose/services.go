@@ -3,11 +3,17 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 )
 
-// connectCauses has one cause for a connector, however many of its jobs have failed or are stalled.
+// ConnectorBehind is the kind of a connector whose tables lack records that are overdue.
+const ConnectorBehind Kind = "connector_behind"
+
+// connectCauses has one cause for a connector, however many of its jobs have failed, are stalled or are behind.
 func (f *Facts) connectCauses() (causes []Cause) {
 	if f.ConnectError != "" {
 		causes = append(causes, Cause{
@@ -27,7 +33,34 @@ func (f *Facts) connectCauses() (causes []Cause) {
 			reported[j.Connector], causes = true, append(causes, j.stall())
 		}
 	}
+
+	var behind []ConnectorJob
+	for _, j := range f.ConnectorJobs {
+		if j.Overdue > 0 {
+			behind = append(behind, j)
+		}
+	}
+	slices.SortStableFunc(behind, func(a, b ConnectorJob) int { return cmp.Compare(b.Overdue, a.Overdue) })
+	for _, j := range behind {
+		if !reported[j.Connector] {
+			reported[j.Connector], causes = true, append(causes, j.backlog())
+		}
+	}
 	return causes
+}
+
+func (j ConnectorJob) backlog() Cause {
+	advice := ""
+	if j.Expiring {
+		advice = " Retention will soon delete it; raise the topic's retention.ms."
+	}
+	return Cause{
+		Kind: ConnectorBehind, Severity: Warning, Subject: j.Connector, Title: "The tables of connector " + j.Connector + " are behind",
+		Detail: Say("The oldest record that {} has not written to its table is {} old.{}",
+			strings.ToLower(j.Name), j.Overdue.Truncate(time.Minute), advice),
+		Command: Command("connect status", j.Connector),
+		Affects: []Link{{Title: "Connector " + j.Connector, Path: []string{"connectors", j.Connector}}},
+	}
 }
 
 func (j ConnectorJob) stall() Cause {

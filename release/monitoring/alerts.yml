@@ -223,6 +223,12 @@ groups:
         annotations:
           summary: "The connector {{ $labels.connector }} runs, and makes no progress."
           description: "gregor connect status has the error."
+      - alert: GregorConnectorBehind
+        expr: max by (job, connector, kind) (gregor_connect_task_cause_active{kind="connector_behind"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The tables of the connector {{ $labels.connector }} are behind their topics."
+          description: "gregor connect status has the age of the oldest missing record."
       - alert: GregorMirrorMakerStopped
         expr: increase(gregor_connect_task_events_total{event="failed_partition_checks"}[5m]) > 0
         labels: {severity: warning}

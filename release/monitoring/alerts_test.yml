@@ -174,6 +174,7 @@ tests:
       - {series: 'gregor_connect_task_cause_active{job="gregor", connector="brief", task="0", kind="connector_failed"}', values: 1 stale}
       - {series: 'gregor_connect_task_cause_active{job="gregor", connector="java", task="0", kind="connector_failed"}', values: 1x3}
       - {series: 'gregor_connect_task_cause_active{job="gregor", connector="web", task="0", kind="connector_stalled"}', values: 1x3}
+      - {series: 'gregor_connect_task_cause_active{job="gregor", connector="lake", task="0", kind="connector_behind"}', values: 1x3}
     alert_rule_test:
       - eval_time: 2m
         alertname: GregorConnectorFailed
@@ -185,6 +186,13 @@ tests:
         exp_alerts:
           - exp_labels: {job: gregor, connector: web, kind: connector_stalled, severity: warning}
             exp_annotations: {summary: "The connector web runs, and makes no progress.", description: gregor connect status has the error.}
+      - eval_time: 2m
+        alertname: GregorConnectorBehind
+        exp_alerts:
+          - exp_labels: {job: gregor, connector: lake, kind: connector_behind, severity: warning}
+            exp_annotations:
+              summary: The tables of the connector lake are behind their topics.
+              description: gregor connect status has the age of the oldest missing record.
 
   - name: a controller that waits for an operator raises an alert until it continues
     interval: 1m

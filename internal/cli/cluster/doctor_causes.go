@@ -43,7 +43,7 @@ var sections = []section{
 	{kinds: []diagnose.Kind{diagnose.MemoryFull}, findings: memoryFindings},
 	{kinds: []diagnose.Kind{diagnose.FileLimit}, findings: fileFindings, aspect: diagnose.OfFiles},
 	{kinds: []diagnose.Kind{diagnose.ListenerOpen}, findings: accessFindings},
-	{kinds: []diagnose.Kind{diagnose.ConnectorFailed, diagnose.ConnectorStalled}, findings: connectorFindings},
+	{kinds: []diagnose.Kind{diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind}, findings: connectorFindings},
 }
 
 // unknownChecks names the check of each aspect.

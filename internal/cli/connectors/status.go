@@ -130,6 +130,9 @@ func jobDetail(j rest.JobStatus) string {
 	if !p.StalledSince.IsZero() {
 		notes = append(notes, "stalled since "+p.StalledSince.Local().Format(time.DateTime))
 	}
+	if p.HasTables {
+		notes = append(notes, backlogNote(p))
+	}
 	if p.Done {
 		notes = append(notes, "finished")
 	} else if p.Waiting != "" {
@@ -139,4 +142,22 @@ func jobDetail(j rest.JobStatus) string {
 		notes = append(notes, command.Counted(p.Restarts, "restart", "restarts"))
 	}
 	return strings.Join(notes, "; ")
+}
+
+func backlogNote(p *rest.Progress) string {
+	if p.PendingAgeMs == nil {
+		return "oldest record not in the table: unknown"
+	}
+	if *p.PendingAgeMs == 0 {
+		return "the table has all records"
+	}
+
+	note := "oldest record not in the table: " + (time.Duration(*p.PendingAgeMs) * time.Millisecond).Round(time.Second).String()
+	switch {
+	case p.Expiring:
+		return note + ", and retention will soon delete it"
+	case p.Behind:
+		return note + ", overdue"
+	}
+	return note
 }

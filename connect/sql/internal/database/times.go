@@ -14,36 +14,6 @@ import (
 	"time"
 )
 
-// The numbers that stand for infinity and -infinity in a timestamp. PostgreSQL's JDBC driver uses them as milliseconds,
-// and older versions of Debezium in every unit.
-const (
-	InfiniteFuture = 9223372036825200000
-	InfinitePast   = -9223372036832400000
-)
-
-// Infinity returns the text of an infinite timestamp, and "" for any other number.
-func Infinity(n int64) string {
-	switch n {
-	case InfiniteFuture:
-		return "infinity"
-	case InfinitePast:
-		return "-infinity"
-	}
-	return ""
-}
-
-// InfiniteDate is [Infinity] for days since 1970. The second number of each pair is Debezium's.
-// All are beyond the dates of either database.
-func InfiniteDate(days int64) string {
-	switch days {
-	case math.MaxInt32, 2146033979:
-		return "infinity"
-	case math.MinInt32, -2147472691:
-		return "-infinity"
-	}
-	return ""
-}
-
 // ParseTimestamp reads a finite timestamp or date as the databases print it. zone applies if it has no offset.
 func ParseTimestamp(text string, zone *time.Location) (time.Time, error) {
 	rest, beforeChrist := strings.CutSuffix(text, " BC")

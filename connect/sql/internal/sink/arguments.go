@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/connect/internal/logical"
 	"gregor/connect/sql/internal/database"
 	"gregor/internal/service/connect/convert"
 )
@@ -74,14 +75,12 @@ func (e encoder) argument(d connect.Data, column database.Column) (any, error) {
 func (e encoder) nested(d connect.Data, column database.Column) (any, error) {
 	fields, isStruct := d.Value.(connect.Struct)
 	switch {
-	case isStruct && fields.Schema.Name == variableScaleName && column.Type != database.JSON:
-		unscaled, ok1 := fields.Get("value").([]byte)
-		scale, ok2 := fields.Get("scale").(int32)
-		const maxScale = 20000 // It is above PostgreSQL's, and bounds the length of the text.
-		if !ok1 || !ok2 || scale < -maxScale || scale > maxScale {
-			return nil, errors.New("it is not a valid " + variableScaleName)
+	case isStruct && fields.Schema.Name == logical.VariableScaleName && column.Type != database.JSON:
+		number, err := logical.DecimalOf(fields)
+		if err != nil {
+			return nil, err
 		}
-		return e.decimal(connect.DecimalFromBytes(unscaled, scale), column)
+		return e.decimal(number, column)
 	case isStruct && strings.HasPrefix(fields.Schema.Name, geometryPrefix) && column.Variant == database.Geometry:
 		wkb, _ := fields.Get("wkb").([]byte)
 		srid, _ := fields.Get("srid").(int32)
@@ -257,13 +256,13 @@ func wholeNumber(s string) (any, error) {
 	return nil, fmt.Errorf("%.40q does not fit an integer column", s)
 }
 
-func integer(n int64, logical logicalType, column database.Column) any {
+func integer(n int64, named logicalType, column database.Column) any {
 	switch {
-	case column.Variant == database.Interval && logical.unit == time.Nanosecond:
+	case column.Variant == database.Interval && named.unit == time.Nanosecond:
 		return strconv.FormatInt(n/1000, 10) + " microseconds"
-	case column.Variant == database.Interval && logical.unit == time.Microsecond:
+	case column.Variant == database.Interval && named.unit == time.Microsecond:
 		return strconv.FormatInt(n, 10) + " microseconds"
-	case column.Variant == database.Interval && logical.unit == time.Millisecond:
+	case column.Variant == database.Interval && named.unit == time.Millisecond:
 		return strconv.FormatInt(n, 10) + " milliseconds"
 	case column.Type == database.Text, column.Type == database.JSON: // MySQL would compare the column as a number.
 		return strconv.FormatInt(n, 10)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/connect/internal/logical"
 	"gregor/connect/sql/internal/database"
 )
 
@@ -46,11 +47,12 @@ func newMapping(c connect.Config, d *database.Dialect) *mapping {
 	m := &mapping{
 		op: c.String("insert.mode"), keyMode: c.String("pk.mode"), keyFields: c.List("pk.fields"), whitelist: c.List("fields.whitelist"),
 		deletes: c.Bool("delete.enabled"), table: database.ParseTables(c.String("table.name.format"))[0],
-		defaults: c.Bool("replace.null.with.default"), timestampFields: c.List("timestamp.fields.list"), timestampName: microTimestampName,
-		stringColumn: c.String(stringColumnSetting), fold: func(name string) string { return name },
+		defaults: c.Bool("replace.null.with.default"), timestampFields: c.List("timestamp.fields.list"),
+		timestampName: logical.MicroTimestampName,
+		stringColumn:  c.String(stringColumnSetting), fold: func(name string) string { return name },
 	}
 	if c.String("timestamp.precision.mode") == "nanoseconds" {
-		m.timestampName = nanoTimestampName
+		m.timestampName = logical.NanoTimestampName
 	}
 	if c.String("quote.sql.identifiers") == "never" {
 		m.fold = d.Fold

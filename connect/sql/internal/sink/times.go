@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/connect/internal/logical"
 	"gregor/connect/sql/internal/database"
 )
 
@@ -23,30 +24,30 @@ func isTemporal(c database.Column) bool {
 
 // temporal returns the argument for a column of dates, times or timestamps.
 func (e encoder) temporal(d connect.Data, column database.Column) (any, error) {
-	logical := logicalTypeOf(d.Schema)
+	named := logicalTypeOf(d.Schema)
 	switch v := d.Value.(type) {
 	case time.Time:
-		if logical.column == database.Date {
-			return e.count(v.Unix()/int64(day/time.Second), logical, column)
+		if named.column == database.Date {
+			return e.count(v.Unix()/int64(day/time.Second), named, column)
 		}
-		if logical.column == database.Time && column.Type == database.Time { // It may be 24:00.
+		if named.column == database.Time && column.Type == database.Time { // It may be 24:00.
 			return timeOfDay(v.UnixMicro(), time.Microsecond)
 		}
-		if infinity := database.Infinity(v.UnixMilli()); infinity != "" {
+		if infinity := logical.Infinity(v.UnixMilli()); infinity != "" {
 			return e.infinite(infinity)
 		}
 		return e.counted(v, column)
 	case int8, int16, int32, int64:
-		return e.count(reflect.ValueOf(v).Int(), logical, column)
+		return e.count(reflect.ValueOf(v).Int(), named, column)
 	case float64:
 		if v == math.Trunc(v) && math.Abs(v) <= 1<<53 {
-			return e.count(int64(v), logical, column)
+			return e.count(int64(v), named, column)
 		}
 	case []byte:
 		return e.temporalText(string(v), column)
 	case string:
-		if n, err := strconv.ParseInt(v, 10, 64); err == nil && logical.unit != 0 {
-			return e.count(n, logical, column)
+		if n, err := strconv.ParseInt(v, 10, 64); err == nil && named.unit != 0 {
+			return e.count(n, named, column)
 		}
 		return e.temporalText(v, column)
 	}
@@ -61,8 +62,8 @@ func (e encoder) infinite(text string) (any, error) {
 }
 
 // count converts a number of the logical type's units.
-func (e encoder) count(n int64, logical logicalType, column database.Column) (any, error) {
-	if infinity := database.Infinity(n); infinity != "" {
+func (e encoder) count(n int64, named logicalType, column database.Column) (any, error) {
+	if infinity := logical.Infinity(n); infinity != "" {
 		return e.infinite(infinity)
 	}
 	switch { // Debezium marks infinity like this in microseconds and nanoseconds.
@@ -72,17 +73,17 @@ func (e encoder) count(n int64, logical logicalType, column database.Column) (an
 		return e.infinite("-infinity")
 	}
 
-	if logical.unit == 0 {
+	if named.unit == 0 {
 		return e.plainCount(n, column)
 	}
-	if logical.column == database.Date {
+	if named.column == database.Date {
 		return e.days(n, column)
 	}
-	if logical.column != database.Timestamp && column.Type == database.Time {
-		return timeOfDay(n, logical.unit)
+	if named.column != database.Timestamp && column.Type == database.Time {
+		return timeOfDay(n, named.unit)
 	}
-	perSecond := int64(time.Second / logical.unit)
-	return e.counted(time.Unix(n/perSecond, n%perSecond*int64(logical.unit)), column)
+	perSecond := int64(time.Second / named.unit)
+	return e.counted(time.Unix(n/perSecond, n%perSecond*int64(named.unit)), column)
 }
 
 // plainCount reads times as JSON without schemas has them: days for a date, otherwise milliseconds.
@@ -91,7 +92,7 @@ func (e encoder) plainCount(n int64, column database.Column) (any, error) {
 	const firstDay, lastDay = -719164, 2932896 // These are 1 January of the year 1 in either calendar, and the end of 9999.
 	millis := day.Milliseconds()
 	switch {
-	case column.Type == database.Date && ((firstDay <= n && n <= lastDay) || database.InfiniteDate(n) != ""):
+	case column.Type == database.Date && ((firstDay <= n && n <= lastDay) || logical.InfiniteDate(n) != ""):
 		return e.days(n, column)
 	case column.Type == database.Date:
 		return nil, fmt.Errorf("%d, as days since 1970, is not in the years 1 to 9999", n)
@@ -108,7 +109,7 @@ func (e encoder) plainCount(n int64, column database.Column) (any, error) {
 
 // days converts a calendar day, which in a timestamp is its midnight in db.timezone.
 func (e encoder) days(n int64, column database.Column) (any, error) {
-	if infinity := database.InfiniteDate(n); infinity != "" {
+	if infinity := logical.InfiniteDate(n); infinity != "" {
 		return e.infinite(infinity)
 	}
 	if n < math.MinInt32 || n > math.MaxInt32 || column.Type == database.Time {
@@ -166,8 +167,6 @@ const (
 var (
 	timestampText = compileOnce(`(?i)^` + datePattern + `[T ]` + clockPattern + offsetPattern + namePattern + `$`)
 	clockText     = compileOnce(`(?i)^` + clockPattern + offsetPattern + `$`)
-	// expandedText matches the years outside 1 to 9999 as ISO 8601 has them, in UTC. Neither database reads that form.
-	expandedText = compileOnce(`^([+-]\d{4,9}|0000)(-\d\d-\d\d)(T[\d:.]+)?Z$`)
 	// zonelessText matches other spellings in which nothing can be a zone: none has more after its time than AM, PM or an era.
 	zonelessText = compileOnce(`(?i)^(-?infinity|-\d+:\d+:[\d.]+|(\d{8}|\d{14}|\d+[-/. ]\w+[-/. ]\d+|[a-z]+ \d+,? \d+)?` +
 		`([T ,]*\d+:\d+(:\d+(\.\d+)?)?( ?[AP]M)?)?( BC)?)$`)
@@ -180,7 +179,7 @@ func compileOnce(pattern string) func() *regexp.Regexp {
 // temporalText applies the offset that a text has, because a column without a time zone would drop it.
 func (e encoder) temporalText(text string, column database.Column) (any, error) {
 	text = strings.TrimSpace(text)
-	if t, ok := parseExpandedYear(text); ok {
+	if t, ok := logical.ParseExpandedYear(text); ok { // Neither database reads that form.
 		return e.distant(t, column)
 	}
 
@@ -205,26 +204,10 @@ func (e encoder) temporalText(text string, column database.Column) (any, error) 
 	return nil, fmt.Errorf("%.40q is not in a known form of a time; use RFC 3339, or the transform TimestampConverter", text)
 }
 
-func parseExpandedYear(text string) (time.Time, bool) {
-	if text == "" || text[0] > '0' { // The signs precede the digits, so this spares ordinary years the expression.
-		return time.Time{}, false
-	}
-	match := expandedText().FindStringSubmatch(text)
-	if match == nil {
-		return time.Time{}, false
-	}
-
-	// Go parses years of four digits only. The calendar repeats every 400 years, so an equivalent year stands in.
-	year, _ := strconv.Atoi(match[1]) // The pattern allows only a few digits.
-	substitute := 2400 + year%400
-	t, err := time.Parse(time.RFC3339Nano, strconv.Itoa(substitute)+match[2]+cmp.Or(match[3], "T00:00:00")+"Z")
-	return t.AddDate(year-substitute, 0, 0), err == nil
-}
-
 // distant converts a time that may be one of Debezium's stand-ins for infinity.
 func (e encoder) distant(t time.Time, column database.Column) (any, error) {
 	days := t.Unix() / int64(day/time.Second)
-	if infinity := cmp.Or(database.Infinity(t.UnixMilli()), database.InfiniteDate(days)); infinity != "" {
+	if infinity := cmp.Or(logical.Infinity(t.UnixMilli()), logical.InfiniteDate(days)); infinity != "" {
 		return e.infinite(infinity)
 	}
 	return e.instant(t, column)

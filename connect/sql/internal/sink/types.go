@@ -6,19 +6,17 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/connect/internal/logical"
 	"gregor/connect/sql/internal/database"
 )
 
-// Some of Debezium's logical types. The Avro converter uses the names of its times too.
+// These are logical types of Debezium that only databases have.
 const (
-	microTimestampName = "io.debezium.time.MicroTimestamp"
-	nanoTimestampName  = "io.debezium.time.NanoTimestamp"
-	variableScaleName  = "io.debezium.data.VariableScaleDecimal"
-	bitsName           = "io.debezium.data.Bits"
-	geometryPrefix     = "io.debezium.data.geometry."
+	bitsName       = "io.debezium.data.Bits"
+	geometryPrefix = "io.debezium.data.geometry."
 )
 
-const day = 24 * time.Hour
+const day = logical.Day
 
 // logicalType is what the name of a schema says about its values.
 type logicalType struct {
@@ -29,27 +27,27 @@ type logicalType struct {
 	unit    time.Duration // It is what a number counts.
 }
 
-var logicalTypes = map[string]logicalType{
-	connect.DateName:                  {column: database.Date, unit: day},
-	connect.TimeName:                  {column: database.Time, unit: time.Millisecond},
-	connect.TimestampName:             {column: database.Timestamp, unit: time.Millisecond},
-	"io.debezium.time.Date":           {column: database.Date, unit: day},
-	"io.debezium.time.IsoDate":        {column: database.Date},
-	"io.debezium.time.Time":           {column: database.Time, unit: time.Millisecond},
-	"io.debezium.time.MicroTime":      {column: database.Time, scale: 6, unit: time.Microsecond},
-	"io.debezium.time.NanoTime":       {column: database.Time, scale: 6, unit: time.Nanosecond},
-	"io.debezium.time.IsoTime":        {column: database.Time, scale: 6},
-	"io.debezium.time.Timestamp":      {column: database.Timestamp, unit: time.Millisecond},
-	microTimestampName:                {column: database.Timestamp, scale: 6, unit: time.Microsecond},
-	nanoTimestampName:                 {column: database.Timestamp, scale: 6, unit: time.Nanosecond},
-	"io.debezium.time.IsoTimestamp":   {column: database.Timestamp, scale: 6},
-	"io.debezium.time.ZonedTimestamp": {column: database.Timestamp, variant: database.Instant, scale: 6},
-	"io.debezium.time.MicroDuration":  {unit: time.Microsecond},
-	"io.debezium.time.NanoDuration":   {unit: time.Nanosecond},
-	variableScaleName:                 {column: database.Decimal, scale: database.MaxMySQLScale},
-}
+func logicalTypeOf(s *connect.Schema) logicalType {
+	of := logical.Of(s)
+	t := logicalType{unit: of.Unit}
+	switch of.Meaning {
+	case logical.Date:
+		t.column = database.Date
+	case logical.TimeOfDay:
+		t.column = database.Time
+	case logical.Timestamp:
+		t.column = database.Timestamp
+	case logical.ZonedTimestamp:
+		t.column, t.variant = database.Timestamp, database.Instant
+	case logical.VariableDecimal:
+		t.column, t.scale = database.Decimal, database.MaxMySQLScale
+	}
 
-func logicalTypeOf(s *connect.Schema) logicalType { return logicalTypes[nameOf(s)] }
+	if (t.column == database.Time || t.column == database.Timestamp) && of.Unit != time.Millisecond {
+		t.scale = 6
+	}
+	return t
+}
 
 func nameOf(s *connect.Schema) string {
 	if s == nil {
@@ -84,10 +82,10 @@ func columnFor(f field) database.Column {
 		c.Type = database.Decimal
 		c.Scale = int(scale)
 	}
-	if logical := logicalTypeOf(schema); logical.column != database.Text {
-		c.Type = logical.column
-		c.Variant = logical.variant
-		c.Scale = logical.scale
+	if named := logicalTypeOf(schema); named.column != database.Text {
+		c.Type = named.column
+		c.Variant = named.variant
+		c.Scale = named.scale
 	}
 	c.TypeName = builtinType(schema.Params[typeParam])
 	return c

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/connect/internal/logical"
 	"gregor/connect/sql/internal/database"
 )
 
@@ -192,9 +193,9 @@ func timestampType(granularity string, zone *time.Location, server database.Serv
 	return schema, func(b []byte) (any, error) {
 		switch string(b) {
 		case "infinity":
-			return infiniteTimestamp(database.InfiniteFuture, form), nil
+			return infiniteTimestamp(logical.InfiniteFuture, form), nil
 		case "-infinity":
-			return infiniteTimestamp(database.InfinitePast, form), nil
+			return infiniteTimestamp(logical.InfinitePast, form), nil
 		}
 		t, err := database.ParseTimestamp(string(b), zone)
 		if err != nil {
@@ -214,7 +215,7 @@ func infiniteTimestamp(n int64, form string) any {
 	case "string":
 		return strconv.FormatInt(n, 10)
 	case "iso_datetime_string":
-		return database.Infinity(n)
+		return logical.Infinity(n)
 	}
 	return time.UnixMilli(n).UTC()
 }

@@ -99,7 +99,7 @@ func (h *Herder) collectJobs(out chan<- prometheus.Metric) {
 	for j, status := range jobs {
 		for _, c := range diagnose.Causes(&diagnose.Facts{ConnectorJobs: []diagnose.ConnectorJob{status.Fact(j)}}, time.Now()) {
 			labels := prometheus.Labels{"connector": j.Connector, "task": taskLabel(j), "kind": string(c.Kind)}
-			emitNamed(out, "gregor_connect_task_cause_active", "1 while a task or its connector has failed or is stalled.", 1, labels)
+			emitNamed(out, "gregor_connect_task_cause_active", "1 while a task or its connector has failed, is stalled or is behind.", 1, labels)
 		}
 	}
 }

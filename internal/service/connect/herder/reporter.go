@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
+	"gregor/internal/service/connect/tablesink"
 )
 
 const (
@@ -73,6 +74,11 @@ func (h *Herder) localStatus(in *instance) store.Status {
 		status.StalledSince = s.Stall.Since.UnixMilli()
 		status.Obstacle = strings.ToValidUTF8(s.Stall.Obstacle[:min(len(s.Stall.Obstacle), maxObstacle)], "?")
 	}
+	if s.State == store.Running && s.Backlog.State >= tablesink.Late {
+		// Each change is a record in the status topic, so the time is that of a whole minute.
+		status.OldestPending = max(1, s.Backlog.Oldest.Truncate(time.Minute).UnixMilli())
+		status.Expiring = s.Backlog.State == tablesink.Expiring
+	}
 	return status
 }
 
@@ -107,6 +113,7 @@ func unassigned(s store.Status, generation int32) store.Status {
 	s.State = store.Unassigned
 	s.Trace = ""
 	s.StalledSince, s.Obstacle = 0, ""
+	s.OldestPending, s.Expiring = 0, false
 	s.Generation = generation
 	return s
 }

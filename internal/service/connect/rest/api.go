@@ -69,6 +69,9 @@ func (a *API) Handler(connectors, admin bool) http.Handler {
 			}
 		}
 	}
+	if connectors {
+		a.addCatalog(mux)
+	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { writeStatus(w, http.StatusNotFound) })
 	return mux
 }

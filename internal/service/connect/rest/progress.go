@@ -15,6 +15,7 @@ import (
 	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
+	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/service/httpd"
 )
 
@@ -32,6 +33,14 @@ type Progress struct {
 	// StalledSince and Obstacle are set while the task runs and fails at its work.
 	StalledSince time.Time `json:"stalled_since,omitzero"`
 	Obstacle     string    `json:"obstacle,omitempty"`
+
+	// HasTables is set if the task keeps tables equal to its topics. Only then are the following fields set.
+	HasTables bool `json:"has_tables,omitempty"`
+	// PendingAgeMs is the age of the oldest record that is not in its table. It is 0 if there is none, and absent if that is unknown.
+	PendingAgeMs *int64 `json:"pending_age_ms,omitempty"`
+	// Behind is set if that record is late, and Expiring if retention will also delete it soon.
+	Behind   bool `json:"behind,omitempty"`
+	Expiring bool `json:"expiring,omitempty"`
 }
 
 func (a *API) progress(ctx context.Context, r request) (response, error) {
@@ -91,6 +100,13 @@ func (a *API) localProgress(j plan.Job, state string) *Progress {
 	if !s.PositionTime.IsZero() {
 		p.PositionAgeMs = new(time.Since(s.PositionTime).Milliseconds())
 	}
+
+	p.HasTables = s.Backlog.State != 0
+	if age, known := s.Backlog.Age(time.Now()); known {
+		p.PendingAgeMs = new(age.Milliseconds())
+	}
+	p.Behind = s.State == store.Running && s.Backlog.State >= tablesink.Late
+	p.Expiring = p.Behind && s.Backlog.State == tablesink.Expiring
 	return p
 }
 

@@ -31,6 +31,7 @@ func alternatives() []alternative {
 		{"sql-source", databases, ", which polls tables of PostgreSQL, MySQL and MariaDB and so does not see deletions (postgres-cdc sees PostgreSQL's)"},
 		{"sql-sink", databases, ", for PostgreSQL, MySQL and MariaDB"},
 		{"elasticsearch-sink", []string{"elastic", "opensearch"}, ", for Elasticsearch and OpenSearch"},
+		{"iceberg-sink", []string{"iceberg"}, ", which also updates and deletes rows"},
 		{"s3-sink", []string{"s3", "minio"}, ""},
 		{"s3-sink", []string{"gcs"}, ", through the store's S3 interface (store.url)"},
 		{"hdfs-sink", []string{"hdfs"}, ""},

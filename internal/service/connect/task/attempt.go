@@ -13,7 +13,10 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
 	"gregor/internal/base/wait"
@@ -38,6 +41,8 @@ type attempt struct {
 	effects    effects
 	goroutines sync.WaitGroup
 	topicIDs   sync.Map // of a sink: name → [16]byte
+	// sinkConsumer is set when a sink has joined its group.
+	sinkConsumer atomic.Pointer[kgo.Client]
 
 	// Set before the connector is opened.
 	chain       *chain
@@ -95,6 +100,7 @@ func (h *Handle) runAttempt(body func(*attempt) error) error {
 	}
 	h.stats.set(recordsActive, 0)
 	h.stats.set(partitionCount, 0)
+	h.stats.endBacklog()
 	return c.secrets.HideError(c.adviseOnRefusal(a.classify(context.Cause(a.ctx))))
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/tablesink"
 )
 
 // The states of a connector or task, as in Kafka.
@@ -34,6 +35,8 @@ type Status struct {
 	MemoryUsed   int64
 	Final        bool // it has failed, and gregor.restart=never forbids a restart
 	Done         bool // a source has nothing more to read
+	// Backlog is zero unless the task keeps tables.
+	Backlog tablesink.Backlog
 }
 
 // Handle controls a running connector or task.
@@ -123,6 +126,7 @@ func (h *Handle) Status() Status {
 	s := h.status
 	h.mu.Unlock()
 	s.Records = h.stats.get(recordsWritten)
+	s.Backlog = h.stats.backlog()
 	s.Restarts = int(h.stats.get(restarts))
 	if ms := h.stats.get(lastCommitMillis); ms > 0 {
 		s.PositionTime = time.UnixMilli(ms)

@@ -70,6 +70,9 @@ func (m taskMetrics) common(s Status) {
 	if !s.PositionTime.IsZero() {
 		m.emit(own+"position_age_seconds", "Time since the task last committed progress.", time.Since(s.PositionTime).Seconds())
 	}
+	if age, known := s.Backlog.Age(time.Now()); known {
+		m.emit(own+"pending_age_seconds", "Age of the oldest record that is not in its table; 0 if there is none.", age.Seconds())
+	}
 	for name, n := range m.Custom {
 		m.emit(own+"events_total", "Counters of the connector's own.", float64(n), "event", name)
 	}

@@ -125,6 +125,9 @@ func (w *writer) deliver(fetches kgo.Fetches) error {
 	if err := cmp.Or(w.fetchError(fetches), w.checkTopicIDs(fetches)); err != nil || len(polled) == 0 {
 		return err
 	}
+	if err := w.reportGaps(fetches); err != nil {
+		return err
+	}
 	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
 		if len(f.Records) > 0 {
 			w.handle.useTopic(f.Topic)

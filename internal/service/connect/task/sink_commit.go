@@ -73,6 +73,7 @@ func (w *writer) flush(force bool) error {
 	if len(w.partitions) == 0 {
 		return nil
 	}
+	w.reportConsumed()
 	var durable map[connect.TopicPartition]int64
 	if err := w.callWithRetries("Flush", func() (err error) {
 		durable, err = w.sink.Flush(w.ctx, force)

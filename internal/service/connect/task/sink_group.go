@@ -33,6 +33,9 @@ func (w *writer) join() (leave func(), err error) {
 	if id := cc.properties["group.instance.id"]; id != "" && w.handle.spec.Index > 0 {
 		cc.properties["group.instance.id"] = id + "-" + strconv.Itoa(w.handle.spec.Index) // Otherwise the tasks would fence each other.
 	}
+	if _, ok := w.tableSink(); ok {
+		cc.properties["auto.offset.reset"] = "none" // A reset would leave a silent gap in the table.
+	}
 	w.pollRecords = int(max(limit, 1))
 	w.waits.begin(waitInput, noPartitions)
 	w.turn <- struct{}{} // Callbacks wait until w.consumer is set.
@@ -45,6 +48,7 @@ func (w *writer) join() (leave func(), err error) {
 		disconnect()
 		return nil, err
 	}
+	w.sinkConsumer.Store(w.consumer)
 	leave = sync.OnceFunc(func() {
 		defer disconnect()
 		defer time.AfterFunc(leaveTimeout, disconnect).Stop()
@@ -69,7 +73,7 @@ func (a *attempt) followTopics(cl *kgo.Client) {
 	if !a.config.Has("topics.regex") {
 		return
 	}
-	matches, known := a.subscription(), map[string]bool{}
+	matches, known := a.ownTopics(), map[string]bool{}
 	a.Go("topic search", func(ctx context.Context) error {
 		for ctx.Err() == nil {
 			listed, _ := kadm.NewClient(cl).ListTopics(ctx) // The next search tries again.

@@ -33,6 +33,8 @@ const (
 	abandoned
 	restarts
 	probationMillis // not 0 from a failure until the task has recovered; see recovery.go
+	backlogState
+	oldestPendingMillis
 	statCount
 )
 

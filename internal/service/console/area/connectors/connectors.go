@@ -68,6 +68,9 @@ type connectorJob struct {
 	Restarts                     int
 	PositionAge                  time.Duration
 	Record                       *diagnose.Link // that the trace blames
+	HasTables                    bool
+	// PendingAge is that of the oldest record that is not in its table. It is 0 if there is none.
+	PendingAge time.Duration
 	view.Health
 
 	fact diagnose.ConnectorJob // without the connector's name
@@ -92,13 +95,16 @@ func recordOfTrace(trace string) *diagnose.Link {
 func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 	j := connectorJob{
 		Name: name, Worker: s.WorkerID, Trace: s.Trace, Record: recordOfTrace(s.Trace),
-		Records: observe.Unknown, Restarts: observe.Unknown, PositionAge: observe.Unknown,
+		Records: observe.Unknown, Restarts: observe.Unknown, PositionAge: observe.Unknown, PendingAge: observe.Unknown,
 		Health: jobHealth(cmp.Or(s.State, "UNASSIGNED")),
 	}
 	if s.WorkerFailed {
 		j.Health = view.HealthOf(diagnose.Problem, "Java worker failed")
 	}
 	j.fact = diagnose.ConnectorJob{Name: name, Worker: s.WorkerID, Failed: s.HasFailed(), Trace: s.Trace, Record: j.Record}
+	if p := s.Progress; p != nil && p.HasTables {
+		j.setBacklog(p)
+	}
 	if p := s.Progress; p != nil && !p.StalledSince.IsZero() {
 		j.Health = view.HealthOf(diagnose.Problem, "Stalled")
 		j.fact.StalledSince, j.fact.Obstacle = p.StalledSince, p.Obstacle
@@ -112,6 +118,19 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 		}
 	}
 	return j
+}
+
+func (j *connectorJob) setBacklog(p *rest.Progress) {
+	j.HasTables = true
+	if p.PendingAgeMs == nil {
+		return
+	}
+
+	j.PendingAge = time.Duration(*p.PendingAgeMs) * time.Millisecond
+	if p.Behind {
+		j.Health = view.HealthOf(diagnose.Warning, "Behind")
+		j.fact.Overdue, j.fact.Expiring = j.PendingAge, p.Expiring
+	}
 }
 
 func jobHealth(state string) view.Health {
@@ -131,7 +150,7 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		Records: observe.Unknown, Restarts: observe.Unknown, PositionAge: observe.Unknown,
 		Health: own.Health, jobs: []connectorJob{own},
 	}
-	failed, stalled := 0, 0
+	var failed, stalled, behind int
 	for i, task := range s.Tasks {
 		j := connectorJobOf(fmt.Sprint("Task ", *cmp.Or(task.ID, &i)), task)
 		row.jobs = append(row.jobs, j)
@@ -142,6 +161,9 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		}
 		if !j.fact.StalledSince.IsZero() {
 			stalled++
+		}
+		if j.fact.Overdue > 0 {
+			behind++
 		}
 		switch {
 		case task.State == "RUNNING":
@@ -154,6 +176,8 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		row.Health = view.HealthOf(diagnose.Problem, diagnose.Count(failed, "task")+" failed")
 	} else if stalled > 0 && !own.fact.Failed {
 		row.Health = view.HealthOf(diagnose.Problem, diagnose.Count(stalled, "task")+" stalled")
+	} else if behind > 0 && !own.fact.Failed {
+		row.Health = view.HealthOf(diagnose.Warning, diagnose.Count(behind, "task")+" behind")
 	}
 	return row
 }

@@ -38,7 +38,14 @@ function Connectors() {
 
 const recordLink = ({ record }: ConnectorJob) => record && <Link to={record.path} params={record.params}>{record.title}</Link>;
 
+function pendingAge({ hasTables, pendingAge: ms }: ConnectorJob) {
+  if (!hasTables) return "";
+  if (ms < 0) return format.unknown;
+  return ms == 0 ? "None" : format.duration(ms);
+}
+
 function Tasks({ jobs, topics }: ConnectorDetail) {
+  const ofTables = jobs.some((j) => j.hasTables) ? [{ title: "Oldest not in table", numeric: true, width: 160, cell: pendingAge }] : [];
   return (
     <>
       <Table label="Tasks" rows={jobs} columns={[
@@ -47,6 +54,7 @@ function Tasks({ jobs, topics }: ConnectorDetail) {
         { title: "Worker", width: 180, optional: "wide", cell: (j) => <Name text={j.worker} /> },
         { title: "Records", numeric: true, width: 120, cell: (j) => format.number(j.records) },
         { title: "Last commit", numeric: true, width: 120, optional: true, cell: (j) => ago(j.positionAge) },
+        ...ofTables,
         { title: "Restarts", numeric: true, width: 96, optional: true, cell: (j) => format.number(j.restarts) },
       ]} />
       {jobs.map((j) => j.trace && <Section title={`${j.name}: last error`} actions={recordLink(j)}><Listing text={j.trace} /></Section>)}

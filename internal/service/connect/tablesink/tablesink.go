@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package tablesink is how a sink that keeps a table equal to each of its topics works with the runtime. Such a sink stores its
+// offsets in its tables, and must know of every record that it has not been given.
+package tablesink
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"gregor/connect"
+)
+
+// Sink is a connect.Sink with a table for each topic.
+type Sink interface {
+	// Reads reports whether the task with this configuration reads a topic that topics.regex matches.
+	Reads(c connect.Config, topic string) bool
+	// ServedName returns the name of a topic's table in the worker's catalog, or false if another catalog has the table.
+	ServedName(c connect.Config, topic string) (Name, bool)
+	// LoadTable returns the newest metadata of a table that the worker serves, or ErrNoTable. It changes nothing.
+	LoadTable(ctx context.Context, c connect.Config, topic string) (Metadata, error)
+}
+
+// ErrNoTable means that a topic has no table yet.
+var ErrNoTable = errors.New("the topic has no table")
+
+// Name is that of a table in a catalog.
+type Name struct{ Namespace, Table string }
+
+// Metadata is a metadata file of Iceberg.
+type Metadata struct {
+	Location string
+	Content  json.RawMessage
+}
+
+// Task is the connect.SinkTask of a [Sink]. Its consumer fails at an offset that is out of range, instead of moving to another.
+type Task interface {
+	// Gap precedes the Write of a poll in which a partition lacks offsets, as after compaction or an aborted transaction.
+	// An error fails the task.
+	Gap(tp connect.TopicPartition) error
+	// Consumed precedes each Flush. Every record below next was written, skipped or filtered out, or is a transaction marker.
+	Consumed(tp connect.TopicPartition, next int64)
+}
+
+// Runtime is the connect.Task that a worker gives to a [Sink]. Its methods are safe for concurrent use.
+type Runtime interface {
+	// DescribeTopic asks the brokers. It may be called from the first call of Assigned on.
+	DescribeTopic(ctx context.Context, topic string) (Topic, error)
+	// SetBacklog replaces what the status and the metrics show.
+	SetBacklog(Backlog)
+}
+
+// Topic is the state of a topic's logs.
+type Topic struct {
+	Partitions map[int32]Log
+	// Cleanup is nil if the connector may not read the topic's settings.
+	Cleanup *Cleanup
+}
+
+// Log has the offsets of one partition. Stable is the end for a consumer that reads only committed records.
+type Log struct{ Start, Stable, End int64 }
+
+// Cleanup says when a topic loses records.
+type Cleanup struct {
+	// Retention is 0 if records do not expire by their age.
+	Retention time.Duration
+	Compacts  bool
+	// DeleteRetention is for how long compaction keeps a tombstone at least.
+	DeleteRetention time.Duration
+}
+
+// Backlog describes the records that a task's tables lack.
+type Backlog struct {
+	State State
+	// Oldest is the time of the oldest such record. It is zero unless State is Pending or later.
+	Oldest time.Time
+}
+
+// Age returns that of the oldest record, or 0 if there is none.
+func (b Backlog) Age(now time.Time) (_ time.Duration, known bool) {
+	if b.State < Pending {
+		return 0, b.State == Complete
+	}
+	return max(now.Sub(b.Oldest), time.Millisecond), true
+}
+
+// State says how far tables are behind their topics. A later state is worse.
+type State int64
+
+// The zero value is the state of a task without tables.
+const (
+	Unknown State = iota + 1
+	Complete
+	// Pending records will be in their table within a few commits.
+	Pending
+	// Late records have waited for longer than that.
+	Late
+	// Expiring records are late, and near the end of their topic's retention.
+	Expiring
+)
