@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -26,14 +25,15 @@ import (
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/localpostgres"
 	"gregor/interop/fixture"
+	"gregor/interop/randomtable"
 )
 
 // TestChangeCaptureCopies copies random tables by the guide's recipe. A copy must be equal, or be refused with the expected cause.
 func TestChangeCaptureCopies(t *testing.T) {
 	t.Parallel()
-	seeds := 5 * len(cdcKeys)
+	seeds := 5 * len(randomtable.Keys)
 	if testing.Short() {
-		seeds = len(cdcKeys)
+		seeds = len(randomtable.Keys)
 	}
 
 	for version, programs := range cdcVersions(t) {
@@ -47,9 +47,8 @@ func TestChangeCaptureCopies(t *testing.T) {
 }
 
 func cdcCopyRandomTable(s cdcServer, seed int) {
-	key := cdcKeys[seed%len(cdcKeys)]
-	table := &cdcRandomTable{Rand: rand.New(rand.NewPCG(uint64(seed), 1)), isDeferrable: strings.Contains(key.columns, "DEFERRABLE")}
-	table.isPartitioned = key.options != ""
+	key := randomtable.Keys[seed%len(randomtable.Keys)]
+	table := randomtable.New(uint64(seed), key)
 	var history []string
 	run := func(statement string) {
 		history = append(history, statement)
@@ -61,32 +60,25 @@ func cdcCopyRandomTable(s cdcServer, seed int) {
 		}
 	}()
 
-	columns := []string{key.columns, "n int DEFAULT 0", "price numeric(5,2)", "large text"}
-	for i, line := range strings.Split(cdcValues, "\n") {
-		if i%7 == seed%7 || table.IntN(12) == 0 { // Any seven seeds in a row have all types.
-			columns = append(columns, table.define(line))
-		}
+	s.sql(randomtable.Types)
+	for _, statement := range table.Create(seed) {
+		run(statement)
 	}
-	table.Shuffle(len(columns), func(i, j int) { columns[i], columns[j] = columns[j], columns[i] })
-	s.sql(cdcRandomTypes, "CREATE TABLE parents (id int PRIMARY KEY)", "INSERT INTO parents VALUES (1)")
-	run("CREATE TABLE customers (" + strings.Join(columns, ", ") + ") " + key.options)
-	run("ALTER TABLE customers REPLICA IDENTITY FULL, ALTER large SET STORAGE EXTERNAL")
-	run(table.insert())
 
-	isPrepared := strings.HasPrefix(key.columns, "id ") && key.refusal == "" && table.IntN(2) == 0
+	isPrepared := strings.HasPrefix(key.Columns, "id ") && key.Refusal == "" && table.IntN(2) == 0
 	if isPrepared {
 		run("CREATE TABLE copy AS TABLE customers WITH NO DATA; ALTER TABLE copy ADD PRIMARY KEY (id)")
 	}
-	c := s.newCopy("incremental.snapshot.chunk.size=16", fmt.Sprint("publish.via.partition.root=", table.isPartitioned))
-	if key.refusal != "" && !(strings.Contains(key.refusal, "generated") && s.isVersion(18)) {
-		c.wantRefusal(key.refusal)
+	c := s.newCopy("incremental.snapshot.chunk.size=16", fmt.Sprint("publish.via.partition.root=", table.IsPartitioned()))
+	if key.Refusal != "" && !(strings.Contains(key.Refusal, "generated") && s.isVersion(18)) {
+		c.wantRefusal(key.Refusal)
 		return
 	}
 	c.wantEqual()
 
 	// A change of the schema has the table read again, which would hide a fault of the stream.
 	for range 8 {
-		run(table.change())
+		run(table.Change())
 	}
 	c.wantEqual()
 
@@ -96,7 +88,7 @@ func cdcCopyRandomTable(s cdcServer, seed int) {
 			c.stop()
 		}
 		for range 5 {
-			run(cdcPick(table.Rand, []func() string{table.change, table.change, table.change, table.change, table.alter})())
+			run(randomtable.Pick(table.Rand, []func() string{table.Change, table.Change, table.Change, table.Change, table.Alter})())
 		}
 		if isStopped {
 			c.start(c.settings...)
@@ -106,9 +98,9 @@ func cdcCopyRandomTable(s cdcServer, seed int) {
 	run("ALTER TYPE mood RENAME VALUE 'old' TO 'new'; ALTER TYPE pair ADD ATTRIBUTE more int")
 	c.wantEqual()
 
-	obstacle := cdcObstacles[seed%len(cdcObstacles)]
-	if table.isPartitioned {
-		obstacle = [2]string{cdcPick(table.Rand, []string{"TRUNCATE low", "DROP TABLE low"}), "a partition"}
+	obstacle := randomtable.Obstacles[seed%len(randomtable.Obstacles)]
+	if table.IsPartitioned() {
+		obstacle = [2]string{randomtable.Pick(table.Rand, []string{"TRUNCATE low", "DROP TABLE low"}), "a partition"}
 	}
 	run(obstacle[0])
 	c.wantRefusal(obstacle[1])
@@ -116,17 +108,17 @@ func cdcCopyRandomTable(s cdcServer, seed int) {
 
 // cdcDebeziumForms fills columns of the table's own types from the records that Debezium would send.
 func cdcDebeziumForms(s cdcServer) {
-	table := &cdcRandomTable{Rand: rand.New(rand.NewPCG(1, 1))}
+	table := randomtable.New(1, randomtable.Key{})
 	kinds := strings.Fields("date time timestamp(3) timestamptz point line lseg box path circle hstore timestamp[]")
-	lines := slices.DeleteFunc(strings.Split(cdcValues, "\n"), func(line string) bool {
+	lines := slices.DeleteFunc(strings.Split(randomtable.Values, "\n"), func(line string) bool {
 		return !slices.Contains(kinds, strings.Split(line, "|")[0])
 	})
 	columns := "id int PRIMARY KEY, large text"
 	for _, line := range append(lines, "timestamp|infinity|-infinity", "polygon|((0,0),(1,1),(2,0))", `hstore[]|{"a=>b",NULL}`,
 		"box[]|{(1,1),(0,0);(2,2),(1,1)}") {
-		columns += ", " + table.define(strings.Replace(line, "time|24:00:00", "time", 1))
+		columns += ", " + table.Define(strings.Replace(line, "time|24:00:00", "time", 1))
 	}
-	s.sql(cdcRandomTypes, "CREATE TABLE customers ("+columns+")", "CREATE TABLE copy (LIKE customers INCLUDING INDEXES)", table.insert())
+	s.sql(randomtable.Types, "CREATE TABLE customers ("+columns+")", "CREATE TABLE copy (LIKE customers INCLUDING INDEXES)", table.Insert())
 
 	for _, mode := range []string{"time.precision.mode=adaptive", "time.precision.mode=isostring", "hstore.handling.mode=map"} {
 		c := s.newCopy("gregor.exact.copy=false", "gregor.behaviour=0.4", mode)
