@@ -10,6 +10,7 @@ import (
 	"gregor/connect/amqp"
 	"gregor/connect/file"
 	"gregor/connect/http"
+	"gregor/connect/iceberg"
 	"gregor/connect/metrics"
 	"gregor/connect/mirror"
 	"gregor/connect/objects"
@@ -21,5 +22,5 @@ import (
 // Plugins returns all built-in connectors.
 func Plugins() []connect.Plugin {
 	return slices.Concat(file.Plugins(), file.SpoolSources(), syslog.Plugins(), metrics.Plugins(), objects.Plugins(), sql.Plugins(),
-		amqp.Plugins(), http.Plugins(), scribe.Plugins(), mirror.Plugins())
+		iceberg.Plugins(), amqp.Plugins(), http.Plugins(), scribe.Plugins(), mirror.Plugins())
 }

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package iceberg
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/connect"
+	"gregor/connect/iceberg/internal/table"
+	"gregor/internal/service/connect/tablesink"
+)
+
+// This file finds out whether a topic has lost what its table lacks.
+//
+//  1. At an assignment, the table's offset must lie within the log. Later the consumer fails if it leaves the log.
+//  2. Compaction removes a tombstone no sooner than delete.retention.ms after it was written, and leaves its offset out. So
+//     an upserting task stops if it meets missing offsets, and has not been at the partition's end for that long.
+
+// silence is for how long a consumer must get nothing, until the offsets before the end of a compacted partition count as missing.
+const silence = time.Minute
+
+// assumedCleanup applies if the connector may not read a topic's settings. It has Kafka's default of delete.retention.ms.
+var assumedCleanup = tablesink.Cleanup{Compacts: true, DeleteRetention: 24 * time.Hour}
+
+// describe returns no partitions outside a worker.
+func (w *topicWriter) describe(ctx context.Context) (tablesink.Topic, error) {
+	if w.task.runtime == nil {
+		return tablesink.Topic{}, nil
+	}
+	return w.task.runtime.DescribeTopic(ctx, w.topic)
+}
+
+// assign takes partitions with the group's offsets, and adds to starts where to read them.
+func (w *topicWriter) assign(ctx context.Context, ofGroup map[int32]int64, starts map[connect.TopicPartition]int64) error {
+	stored, err := w.table.Assign(ctx, slices.Sorted(maps.Keys(ofGroup)))
+	if err != nil {
+		return err
+	}
+
+	// The logs are read after the table, so that no offset which another task has just stored lies beyond their ends.
+	asked := time.Now()
+	described, err := w.describe(ctx)
+	if err != nil {
+		return err
+	}
+	if w.upserts && w.task.runtime != nil && described.Cleanup == nil {
+		w.task.Log().Warn("the connector may not read the topic's settings, and takes it to be compacted with delete.retention.ms of a day; "+
+			"allow it DescribeConfigs", "topic", w.topic)
+	}
+
+	hasOffsets := len(w.table.Committed()) > 0
+	for partition, inGroup := range ofGroup {
+		next, isStored := stored[partition]
+		log, isKnown := described.Partitions[partition]
+		if !isKnown && w.task.runtime != nil {
+			return fmt.Errorf("the brokers do not list partition %d of %s yet", partition, w.topic)
+		}
+
+		// A partition has no offset in the table until its first record. Only the group knows that the task has been waiting for that.
+		if !isStored {
+			next = log.Start
+			if hasOffsets && inGroup >= 0 {
+				next = min(inGroup, log.Start)
+			}
+		}
+		if !isStored && w.upserts && next > 0 {
+			w.task.Log().Warn("the topic no longer has its first records, so the table lacks the rows that have not changed since",
+				"topic", w.topic, "partition", partition, "start", log.Start)
+		}
+		if isKnown {
+			next, err = w.checkBounds(ctx, partition, next, log)
+			if err != nil {
+				return err
+			}
+		}
+
+		w.partitions[partition] = &position{given: next, consumed: next}
+		w.task.monitor.start(w.origin(partition), next)
+		starts[w.origin(partition)] = next
+	}
+	w.task.monitor.observe(w.topic, described, asked)
+	return nil
+}
+
+// checkBounds returns the offset from which to read.
+func (w *topicWriter) checkBounds(ctx context.Context, partition int32, next int64, log tablesink.Log) (int64, error) {
+	if next > log.End {
+		return 0, connect.Permanent(fmt.Errorf("the table has the records of %s-%d below offset %d, but the log ends at %d, so the topic "+
+			"has lost records and will use their offsets again; fill a new table (%s)", w.topic, partition, next, log.End, nameSetting))
+	}
+	if next >= log.Start {
+		return next, nil
+	}
+
+	gap := fmt.Errorf("%w: offsets %d to %d of %s-%d were deleted before they were written; fill a new table from a complete topic",
+		table.ErrGap, next, log.Start-1, w.topic, partition)
+	if !w.acceptsGaps() {
+		return 0, gap
+	}
+
+	w.task.Count("accepted_gaps", 1)
+	w.task.Log().Warn("the table differs from its source from now on, as "+gapSetting+" allows", "cause", gap)
+	return log.Start, w.table.Skip(ctx, table.Origin{Partition: partition, Offset: log.Start - 1})
+}
+
+func (w *topicWriter) acceptsGaps() bool { return w.task.config.String(gapSetting) == "accept" }
+
+// checkTombstones follows the discovery of missing offsets behind the partition's position.
+func (w *topicWriter) checkTombstones(partition int32) error {
+	cleanup := w.task.monitor.cleanup(w.topic)
+	if !w.upserts || !cleanup.Compacts || w.acceptsGaps() {
+		return nil
+	}
+
+	// The bounds only say that the writer is behind, since rule 1 covers the log's own.
+	behind := table.Log{End: w.partitions[partition].given + 1, Compacted: true, DeleteRetention: cleanup.DeleteRetention}
+	return w.table.CheckLog(partition, behind)
+}
+
+// noteProgress tells the table's writer how far the consumer has come. Without that, a transaction marker at the end of a
+// partition would look like a lost record once retention has deleted it.
+func (w *topicWriter) noteProgress(ctx context.Context) error {
+	m := w.task.monitor
+	for partition, p := range w.partitions {
+		if p.consumed > p.given {
+			if err := w.table.Skip(ctx, table.Origin{Partition: partition, Offset: p.consumed - 1}); err != nil {
+				return err
+			}
+			p.given = p.consumed
+		}
+
+		tp := w.origin(partition)
+		caughtUp := m.advance(tp, p.given)
+		if time.Since(w.task.lastInput) >= silence && m.cleanup(w.topic).Compacts {
+			if end := m.endBefore(tp, time.Now().Add(-silence)); end > 0 {
+				if err := w.checkTombstones(partition); err != nil {
+					return err
+				}
+				caughtUp = m.advance(tp, end)
+			}
+		}
+		if w.upserts && !caughtUp.IsZero() {
+			w.table.CaughtUp(partition, caughtUp)
+		}
+	}
+	return nil
+}

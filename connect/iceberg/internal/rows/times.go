@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rows
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"gregor/connect/iceberg/internal/schema"
+	"gregor/connect/internal/logical"
+	"gregor/internal/service/connect/convert/values"
+)
+
+var (
+	errInfinite = errors.New("the value is infinite, which no date or timestamp of Iceberg can be; replace it at the source, " +
+		"or drop the field with the transform ReplaceField")
+	errExcessDigits = errors.New("the value has digits after its microseconds, which Iceberg's times lack; " +
+		"to drop them, set " + ExcessDigitsSetting + "=truncate")
+	errNotInDay = errors.New("the value is not from 00:00 to before 24:00, as Iceberg's times are; " +
+		"fill a new table (table.name.format) with " + TimeTypeSetting + "=long")
+)
+
+const secondsPerDay = int64(logical.Day / time.Second)
+
+// temporal converts a value of a logical type of dates or times.
+func (m *Mapper) temporal(c *column, named logical.Type, v any) (schema.Value, error) {
+	var t time.Time
+	switch v := v.(type) {
+	case time.Time:
+		t = v
+	case string:
+		var err error
+		t, err = parseTime(v, named.Meaning)
+		if err != nil {
+			return schema.Value{}, err
+		}
+	default:
+		n, isNumber := values.Int(v)
+		switch {
+		case !isNumber || named.Unit == 0 || (named.Unit == logical.Day && n != int64(int32(n))):
+			return schema.Value{}, mismatch(c, v)
+		case n == math.MaxInt64 || n == math.MinInt64 || logical.Infinity(n) != "":
+			return schema.Value{}, errInfinite
+		}
+		t = values.TimeAt(n, named.Unit)
+	}
+
+	if named.Meaning == logical.Date {
+		return date(c, t)
+	}
+	if logical.Infinity(t.UnixMilli()) != "" {
+		return schema.Value{}, errInfinite
+	}
+	micros, err := m.micros(t)
+	if err == nil && c.typ.Kind == schema.Time && (micros < 0 || micros >= logical.Day.Microseconds()) {
+		err = errNotInDay
+	}
+	return schema.IntValue(micros), err
+}
+
+func date(c *column, t time.Time) (schema.Value, error) {
+	days := t.Unix() / secondsPerDay
+	switch {
+	case logical.InfiniteDate(days) != "":
+		return schema.Value{}, errInfinite
+	case t.Unix()%secondsPerDay != 0 || t.Nanosecond() != 0 || days != int64(int32(days)):
+		return schema.Value{}, mismatch(c, t)
+	}
+	return schema.IntValue(days), nil
+}
+
+func (m *Mapper) micros(t time.Time) (int64, error) {
+	if t.Nanosecond()%1000 != 0 && !m.options.TruncateTimes {
+		return 0, errExcessDigits
+	}
+	const limit = math.MaxInt64 / 1_000_000
+	if seconds := t.Unix(); seconds >= limit || seconds <= -limit {
+		return 0, errors.New("the year is beyond Iceberg's timestamps; replace the value at the source, or drop the field with ReplaceField")
+	}
+	return t.UnixMicro(), nil
+}
+
+// parseTime reads the forms of ISO 8601 that Debezium writes. A time of day is on the first day of 1970, or at its end.
+func parseTime(text string, meaning logical.Meaning) (time.Time, error) {
+	if text == "infinity" || text == "-infinity" {
+		return time.Time{}, errInfinite
+	}
+	if t, ok := logical.ParseExpandedYear(text); ok {
+		return t, nil
+	}
+
+	local := strings.TrimSuffix(text, "Z")
+	var t time.Time
+	var err error
+	switch {
+	case meaning == logical.Date:
+		t, err = time.Parse(time.DateOnly, local)
+	case meaning == logical.TimeOfDay && local == "24:00:00":
+		t = time.Unix(secondsPerDay, 0)
+	case meaning == logical.TimeOfDay:
+		t, err = time.Parse(time.DateTime, "1970-01-01 "+local)
+	case meaning == logical.Timestamp:
+		t, err = time.Parse("2006-01-02T15:04:05", local)
+	default:
+		t, err = time.Parse(time.RFC3339Nano, text)
+	}
+	if err != nil {
+		return t, fmt.Errorf("%.40q is not in the form of RFC 3339 for its type; convert it with the transform TimestampConverter", text)
+	}
+	return t, nil
+}
+
+// untypedTemporal reads times as JSON without schemas has them: as text, as days for a date, and otherwise as milliseconds.
+func (m *Mapper) untypedTemporal(c *column, v any) (schema.Value, error) {
+	named := logical.Type{Meaning: logical.ZonedTimestamp, Unit: time.Millisecond}
+	switch c.typ.Kind {
+	case schema.Date:
+		named = logical.Type{Meaning: logical.Date, Unit: logical.Day}
+	case schema.Time:
+		named.Meaning = logical.TimeOfDay
+	case schema.Timestamp:
+		named.Meaning = logical.Timestamp
+	}
+
+	// A result outside the usual range shows that the number has another unit.
+	const firstDay, lastDay = -719162, 2932896
+	if n, isNumber := values.Int(v); isNumber {
+		days := n / int64(logical.Day/named.Unit)
+		if days < firstDay || days > lastDay {
+			return schema.Value{}, fmt.Errorf("%d is not in the years 1 to 9999 as days or milliseconds since 1970; "+
+				"convert it with the transform TimestampConverter", n)
+		}
+	}
+	return m.temporal(c, named, v)
+}

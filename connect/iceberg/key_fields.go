@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package iceberg
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/connect/iceberg/internal/catalog"
+	"gregor/connect/iceberg/internal/metadata"
+)
+
+// keyFieldsProperty has the names of the key's fields as a JSON array.
+const keyFieldsProperty = "gregor.key-fields"
+
+// keyRecorder is the catalog of one table with upserts. It stores with the table what identifies its rows. A key with other fields, as after a
+// column was renamed, matches none of the rows, which would then never be updated or deleted.
+type keyRecorder struct {
+	catalog.Catalog
+	// stored is the table's property, as it was last read. It is empty while the table has none.
+	stored string
+	// wanted is what a table without the property gets. It is empty before the first record that is upserted.
+	wanted string
+	// fields are those in wanted.
+	fields []string
+	// isFixed is set once a row with such a key has been written.
+	isFixed bool
+}
+
+// use precedes each upsert or delete. An error is the fault of the record.
+func (k *keyRecorder) use(fields []string) error {
+	if k.wanted == "" || !slices.Equal(fields, k.fields) {
+		text, err := json.Marshal(append([]string{}, fields...))
+		if err != nil {
+			return err
+		}
+		// A table that was made elsewhere gets the property with its first commit. Until then the first key counts.
+		if k.stored == "" && k.wanted != "" && k.isFixed {
+			return changedKey(string(text), k.wanted)
+		}
+		k.wanted, k.fields = string(text), slices.Clone(fields)
+	}
+
+	if k.stored != "" && k.stored != k.wanted {
+		return changedKey(k.wanted, k.stored)
+	}
+	return nil
+}
+
+func changedKey(found, stored string) error {
+	return fmt.Errorf("the key has the fields %.300s, but the table's rows have keys with %.300s; restore the key with the transform "+
+		"ReplaceField or key.converter, or fill a new table (%s) from a topic that has only the new keys", found, stored, nameSetting)
+}
+
+func (k *keyRecorder) note(t *catalog.Table, err error) (*catalog.Table, error) {
+	if err == nil {
+		k.stored = t.Metadata.Properties[keyFieldsProperty]
+	}
+	return t, err
+}
+
+func (k *keyRecorder) with(properties map[string]string) map[string]string {
+	all := map[string]string{keyFieldsProperty: k.wanted}
+	maps.Copy(all, properties)
+	return all
+}
+
+func (k *keyRecorder) Load(ctx context.Context, name catalog.Name) (*catalog.Table, error) {
+	return k.note(k.Catalog.Load(ctx, name))
+}
+
+func (k *keyRecorder) Create(ctx context.Context, name catalog.Name, d metadata.Definition) (*catalog.Table, error) {
+	d.Properties = k.with(d.Properties)
+	return k.note(k.Catalog.Create(ctx, name, d))
+}
+
+func (k *keyRecorder) Commit(ctx context.Context, name catalog.Name, c metadata.Change) (*catalog.Table, error) {
+	if k.stored == "" && k.isFixed && c.Snapshot != nil {
+		c.Properties = k.with(c.Properties)
+	}
+	return k.note(k.Catalog.Commit(ctx, name, c))
+}
+
+// Publish and Prune implement catalog.Maintained, which embedding would hide.
+func (k *keyRecorder) Publish(ctx context.Context, name catalog.Name) error {
+	if maintained, ok := k.Catalog.(catalog.Maintained); ok {
+		return maintained.Publish(ctx, name)
+	}
+	return nil
+}
+
+func (k *keyRecorder) Prune(ctx context.Context, name catalog.Name) error {
+	if maintained, ok := k.Catalog.(catalog.Maintained); ok {
+		return maintained.Prune(ctx, name)
+	}
+	return nil
+}
+
+var _ catalog.Maintained = (*keyRecorder)(nil)

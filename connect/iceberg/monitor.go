@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package iceberg
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/connect"
+	"gregor/internal/base/wait"
+	"gregor/internal/service/connect/tablesink"
+)
+
+const (
+	watchInterval = 5 * time.Second
+	watchTimeout  = 20 * time.Second
+)
+
+// monitor reports what a task's tables lack. It has a goroutine of its own, so that it goes on while the task is paused or
+// waits for a store.
+type monitor struct {
+	// runtime is nil outside a worker.
+	runtime  tablesink.Runtime
+	log      *slog.Logger
+	interval time.Duration
+
+	mu         sync.Mutex // It guards the rest. Only the log and the runtime's SetBacklog are called under it.
+	partitions map[connect.TopicPartition]*backlog
+	// cleanups lacks a topic whose settings are unknown.
+	cleanups map[string]tablesink.Cleanup
+	reported tablesink.State
+}
+
+func newMonitor(runtime tablesink.Runtime, log *slog.Logger, interval time.Duration) *monitor {
+	return &monitor{
+		runtime: runtime, log: log, interval: interval,
+		partitions: map[connect.TopicPartition]*backlog{}, cleanups: map[string]tablesink.Cleanup{},
+	}
+}
+
+func (m *monitor) lock() (unlock func()) {
+	m.mu.Lock()
+	return m.mu.Unlock
+}
+
+func (m *monitor) watch(ctx context.Context) error {
+	for wait.Sleep(ctx, watchInterval) == nil {
+		for _, topic := range m.topics() {
+			asked := time.Now()
+			limited, cancel := context.WithTimeout(ctx, watchTimeout)
+			described, err := m.runtime.DescribeTopic(limited, topic)
+			cancel()
+			if err == nil { // Otherwise the backlog becomes unknown, and the consumer reports the cause.
+				m.observe(topic, described, asked)
+			}
+			m.report()
+		}
+	}
+	return nil
+}
+
+func (m *monitor) topics() []string {
+	defer m.lock()()
+	names := map[string]bool{}
+	for tp := range m.partitions {
+		names[tp.Topic] = true
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// expect adds a partition whose offset in the table is not known yet.
+func (m *monitor) expect(tp connect.TopicPartition) {
+	defer m.lock()()
+	m.partitions[tp] = &backlog{next: -1}
+}
+
+func (m *monitor) start(tp connect.TopicPartition, next int64) {
+	defer m.lock()()
+	m.partitions[tp] = &backlog{next: next}
+}
+
+func (m *monitor) forget(tp connect.TopicPartition) {
+	defer m.lock()()
+	delete(m.partitions, tp)
+}
+
+// observe takes an answer to a request that began at asked.
+func (m *monitor) observe(topic string, described tablesink.Topic, asked time.Time) {
+	defer m.lock()()
+	delete(m.cleanups, topic)
+	if described.Cleanup != nil {
+		m.cleanups[topic] = *described.Cleanup
+	}
+
+	for partition, log := range described.Partitions {
+		if b := m.partitions[connect.TopicPartition{Topic: topic, Partition: partition}]; b != nil && !asked.Before(b.observed) {
+			b.observe(log.Stable, asked)
+		}
+	}
+}
+
+func (m *monitor) cleanup(topic string) tablesink.Cleanup {
+	defer m.lock()()
+	if known, ok := m.cleanups[topic]; ok {
+		return known
+	}
+	return assumedCleanup
+}
+
+// read precedes the writing of records, which may take long.
+func (m *monitor) read(records []connect.Record) {
+	defer m.lock()()
+	now, first := time.Now(), 0
+	for i := range records {
+		if i+1 == len(records) || records[i+1].Origin != records[i].Origin {
+			m.partitions[records[i].Origin].read(records[first].Time, records[i].Time, now)
+			first = i + 1
+		}
+	}
+	if m.reported < tablesink.Pending {
+		m.reportLocked()
+	}
+}
+
+// advance returns the latest time at which the partition is known to have ended at next or before, or zero.
+func (m *monitor) advance(tp connect.TopicPartition, next int64) time.Time {
+	defer m.lock()()
+	m.partitions[tp].advance(next)
+	return m.partitions[tp].caughtUp
+}
+
+// endBefore returns the first end beyond the task's position if the log had it before a time, and still answers. Otherwise it is 0.
+func (m *monitor) endBefore(tp connect.TopicPartition, before time.Time) int64 {
+	defer m.lock()()
+	b := m.partitions[tp]
+	if len(b.samples) == 0 || b.samples[0].first.After(before) || b.observed.Before(before) {
+		return 0
+	}
+	return b.samples[0].end
+}
+
+// committed says that the table has all that the task has read.
+func (m *monitor) committed(tp connect.TopicPartition, next int64) {
+	defer m.lock()()
+	m.partitions[tp].advance(next)
+	m.partitions[tp].uncommitted = waitingRecord{}
+}
+
+func (m *monitor) report() {
+	defer m.lock()()
+	m.reportLocked()
+}
+
+func (m *monitor) reportLocked() {
+	if m.runtime == nil {
+		return
+	}
+
+	all := tablesink.Backlog{State: tablesink.Complete}
+	if len(m.partitions) == 0 {
+		all.State = tablesink.Unknown
+	}
+	now, expiring := time.Now(), ""
+	for tp, b := range m.partitions {
+		one := b.judge(now, m.interval, m.cleanups[tp.Topic].Retention)
+		all = worst(all, one)
+		if one.State == tablesink.Expiring {
+			expiring = tp.Topic
+		}
+	}
+
+	if expiring != "" && m.reported != tablesink.Expiring {
+		m.log.Warn("retention will soon delete records that the table lacks; raise the topic's retention.ms", "topic", expiring)
+	}
+	m.reported = all.State
+	m.runtime.SetBacklog(all)
+}

@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/connect"
+	"gregor/connect/iceberg/internal/rows"
+	"gregor/connect/iceberg/internal/schema"
+	"gregor/connect/iceberg/internal/table"
+)
+
+const (
+	// The buffers of rows take up to a quarter of a task's memory, and leave the rest to the indexes.
+	largestBuffer, smallestBuffer = 8 << 20, 128 << 10
+	// expectedTopics is how many topics a task with topics.regex plans for at least.
+	expectedTopics = 8
+	// maxShapes bounds the cache of shapes.
+	maxShapes = 1024
+	// idleUpkeep is the pause after upkeep has found nothing to do, or has failed.
+	idleUpkeep = time.Minute
+)
+
+// topicWriter writes a task's partitions of one topic to its table. The task's calls own it.
+type topicWriter struct {
+	task    *task
+	topic   string
+	upserts bool
+
+	table  *table.Writer
+	keys   *keyRecorder
+	mapper *rows.Mapper
+	shapes map[*rows.Layout]*table.Shape
+	// bufferBytes are reserved in the task's budget.
+	bufferBytes int
+
+	partitions map[int32]*position
+	// lastCommit is zero at first, so that a new table appears without delay.
+	lastCommit time.Time
+	upkeepDue  time.Time
+	// warnedOfUntyped is set once the log has said that events lack schemas.
+	warnedOfUntyped bool
+}
+
+// position has the offsets of an assigned partition. Each is that of a next record.
+type position struct {
+	// given follows the last record that the table's writer has got. A repeated Write skips those before it.
+	given int64
+	// consumed also includes what the runtime has not passed on, such as transaction markers.
+	consumed int64
+}
+
+func (t *task) openTopic(ctx context.Context, topic string, newTopics int) (_ *topicWriter, err error) {
+	c := t.config
+	options := rowOptions(c)
+	w := &topicWriter{
+		task: t, topic: topic, upserts: options.Upsert, keys: &keyRecorder{Catalog: t.lake.catalog},
+		mapper: rows.NewMapper(options), shapes: map[*rows.Layout]*table.Shape{}, partitions: map[int32]*position{},
+	}
+	w.bufferBytes, err = t.reserveBuffer(newTopics)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			w.close()
+		}
+	}()
+
+	o := table.Options{
+		Catalog: t.lake.catalog, Name: tableName(c, topic), Topic: topic, TopicID: t.TopicID(topic),
+		Codec: c.String("parquet.codec"), FileBytes: c.Int64(fileBytesSetting), BufferBytes: w.bufferBytes, Memory: t.Task,
+		NoUpkeep: !c.Bool("upkeep"), SnapshotAge: c.Millis("snapshot.max.age.ms"),
+	}
+	if w.upserts {
+		o.Catalog, o.Key = w.keys, []schema.Path{rows.KeyColumn}
+	}
+	if period := c.String(periodSetting); period != "none" {
+		o.Period, o.PartitionBy = table.Period(period), rows.TimeColumn
+	}
+	if c.Has(timeFieldSetting) {
+		o.PartitionBy = schema.Path{c.String(timeFieldSetting)}
+	}
+	o.SpoolDir, err = t.SpoolDir()
+	if err != nil {
+		return nil, err
+	}
+
+	w.table, err = table.Open(ctx, o)
+	return w, err
+}
+
+func (t *task) reserveBuffer(newTopics int) (int, error) {
+	topics := max(len(t.topics)+1, newTopics, len(t.config.List("topics")))
+	if t.config.Has("topics.regex") {
+		topics = max(topics, expectedTopics)
+	}
+
+	for n := min(max(t.Budget()/4/topics, smallestBuffer), largestBuffer); n >= smallestBuffer; n /= 2 {
+		if t.Reserve(n) {
+			return n, nil
+		}
+	}
+	return 0, connect.Permanent(fmt.Errorf("the task's memory has no room for another table after %d; raise gregor.task.memory (now %d) "+
+		"or tasks.max", len(t.topics), t.Budget()))
+}
+
+func (w *topicWriter) close() {
+	if w.table != nil {
+		w.table.Close()
+	}
+	w.task.Release(w.bufferBytes)
+}
+
+func (w *topicWriter) origin(partition int32) connect.TopicPartition {
+	return connect.TopicPartition{Topic: w.topic, Partition: partition}
+}
+
+func (w *topicWriter) write(ctx context.Context, records []connect.Record) error {
+	for i := range records {
+		r := &records[i]
+		p := w.partitions[r.Origin.Partition]
+		if r.Offset < p.given {
+			continue
+		}
+		if r.Topic != w.topic {
+			return connect.Permanent(fmt.Errorf("a transform has changed the topic %s to %.250q, but a table belongs to the topic that is "+
+				"read; remove that transform, and use %s", w.topic, r.Topic, nameSetting))
+		}
+
+		err := w.apply(ctx, records[i:])
+		if bad, ok := errors.AsType[badRecord](err); ok {
+			err = w.reject(ctx, r, bad.error)
+		}
+		if err != nil {
+			return err
+		}
+		p.given = r.Offset + 1
+	}
+	return nil
+}
+
+// badRecord is the fault of a record, of which nothing has been written.
+type badRecord struct{ error }
+
+// apply writes the first of the records.
+func (w *topicWriter) apply(ctx context.Context, records []connect.Record) error {
+	at := table.Origin{Partition: records[0].Origin.Partition, Offset: records[0].Offset}
+	change, err := w.mapper.Map(records, w.table.Columns)
+	if err != nil {
+		return badRecord{err}
+	}
+	if change.IsUntypedEvent && !w.warnedOfUntyped {
+		w.warnedOfUntyped = true
+		w.task.Log().Warn("the change events have no schema, so dates and times are stored as numbers, and decimals as base64; "+
+			"for real types, give the source and this sink a converter with schemas, such as AvroConverter", "topic", w.topic)
+	}
+	if change.Op == rows.Truncate {
+		return w.truncate(ctx, at)
+	}
+	if w.upserts {
+		if err := w.keys.use(change.KeyFields); err != nil {
+			return badRecord{err}
+		}
+	}
+
+	if change.Op == rows.Delete {
+		err = w.delete(ctx, at, change)
+	} else {
+		err = w.put(ctx, at, change)
+	}
+	if errors.Is(err, table.ErrBadRow) {
+		return badRecord{err}
+	}
+	return err
+}
+
+func (w *topicWriter) put(ctx context.Context, at table.Origin, change rows.Change) error {
+	shape, err := w.shape(ctx, change.Layout)
+	if err != nil {
+		return err
+	}
+	if err := w.table.Write(ctx, at, shape, change.Row); err != nil {
+		return err
+	}
+	w.keys.isFixed = true
+	return nil
+}
+
+// delete checks the key's types as a row's, because a key of another type would silently match no row.
+func (w *topicWriter) delete(ctx context.Context, at table.Origin, change rows.Change) error {
+	if change.Layout != nil && w.table.Columns() != nil {
+		if _, err := w.shape(ctx, change.Layout); err != nil {
+			return err
+		}
+	}
+	return w.table.Delete(ctx, at, []schema.Value{change.Key})
+}
+
+func (w *topicWriter) shape(ctx context.Context, layout *rows.Layout) (*table.Shape, error) {
+	if known := w.shapes[layout]; known != nil {
+		return known, nil
+	}
+
+	shape, err := w.table.Shape(ctx, layout.Fields)
+	if errors.Is(err, table.ErrBadRow) {
+		w.mapper.Forget()
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	if len(w.shapes) >= maxShapes {
+		clear(w.shapes)
+	}
+	w.shapes[layout] = shape
+	return shape, nil
+}
+
+func (w *topicWriter) reject(ctx context.Context, r *connect.Record, cause error) error {
+	if err := w.task.Reject(*r, cause); err != nil {
+		return rejection{err}
+	}
+
+	if w.upserts {
+		w.task.Count("stale_rows", 1) // The table keeps the key's earlier row, if it has one.
+	}
+	return w.table.Skip(ctx, table.Origin{Partition: r.Origin.Partition, Offset: r.Offset})
+}
+
+// truncate is no bad record, whatever errors.tolerance says: to skip it would leave every row in the table.
+func (w *topicWriter) truncate(ctx context.Context, at table.Origin) error {
+	if w.task.config.String(truncateSetting) == "skip" {
+		w.task.Count("skipped_truncates", 1)
+		w.task.Log().Warn("the source's table was truncated, and this one keeps its rows", "topic", w.topic, "offset", at.Offset)
+		return w.table.Skip(ctx, at)
+	}
+
+	described, err := w.describe(ctx)
+	if err != nil {
+		return err
+	}
+	if n := max(len(described.Partitions), len(w.partitions)); n > 1 {
+		return connect.Permanent(fmt.Errorf("offset %d of %s-%d is a TRUNCATE, and it is unknown which records of the topic's %d "+
+			"partitions precede it; fill a new table from a new snapshot in a topic with one partition, or set %s=skip to keep the rows",
+			at.Offset, w.topic, at.Partition, n, truncateSetting))
+	}
+	return w.table.Truncate(ctx, at)
+}
+
+// flush commits if that is forced or due.
+func (w *topicWriter) flush(ctx context.Context, force bool) error {
+	if err := w.noteProgress(ctx); err != nil {
+		return err
+	}
+
+	c, pending := w.task.config, w.table.Pending()
+	isDue := time.Since(w.lastCommit) >= c.Millis(intervalSetting) || pending.Bytes >= c.Int64(fileBytesSetting)
+	if pending.Any && !force && !isDue {
+		return nil
+	}
+	return w.commit(ctx)
+}
+
+func (w *topicWriter) commit(ctx context.Context) error {
+	if w.table.Pending().Any {
+		if err := w.table.Commit(ctx); err != nil {
+			return err
+		}
+		w.task.Count("table_commits", 1)
+		w.lastCommit = time.Now()
+		w.upkeepDue = time.Time{}
+	}
+
+	for partition, p := range w.partitions {
+		w.task.monitor.committed(w.origin(partition), p.given)
+	}
+	return nil
+}
+
+// upkeep is the job of the task that has partition 0. Its failure does not hold up the records.
+func (w *topicWriter) upkeep(ctx context.Context, until time.Time) error {
+	if w.partitions[0] == nil {
+		return nil
+	}
+
+	for now := time.Now(); now.Before(until) && !now.Before(w.upkeepDue); now = time.Now() {
+		worked, err := w.table.Upkeep(ctx)
+		if needsPerson(err) || errors.Is(err, table.ErrMoved) || ctx.Err() != nil {
+			return err
+		}
+		if err != nil {
+			w.task.Count("upkeep_failures", 1)
+			w.task.Log().Warn("the upkeep of a table has failed, and will be repeated", "topic", w.topic, "error", err)
+		}
+		if err != nil || !worked {
+			w.upkeepDue = time.Now().Add(idleUpkeep)
+		}
+	}
+	return nil
+}
