@@ -16,8 +16,8 @@ import (
 // keyFieldsProperty has the names of the key's fields as a JSON array.
 const keyFieldsProperty = "gregor.key-fields"
 
-// keyRecorder is the catalog of one table with upserts. It stores with the table what identifies its rows. A key with other fields, as after a
-// column was renamed, matches none of the rows, which would then never be updated or deleted.
+// keyRecorder is the catalog of one table with upserts. It stores with the table what identifies its rows. A key with other
+// fields, as after a column was renamed, matches none of the rows, which would then never be updated or deleted.
 type keyRecorder struct {
 	catalog.Catalog
 	// stored is the table's property, as it was last read. It is empty while the table has none.

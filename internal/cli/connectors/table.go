@@ -198,7 +198,8 @@ func (t *tableCommand) create(ctx context.Context, settings map[string]string) e
 	if strings.EqualFold(settings["mode"], modeOf(true)) {
 		rows = "a row for each key"
 	}
-	table := strings.ReplaceAll(cmp.Or(settings["table.name.format"], "${topic}"), "${topic}", strings.ReplaceAll(settings["topics"], ".", "_"))
+	topic := strings.ReplaceAll(settings["topics"], ".", "_")
+	table := strings.ReplaceAll(cmp.Or(settings["table.name.format"], "${topic}"), "${topic}", topic)
 	name := command.EscapeControls(cmp.Or(settings["table.namespace"], "default") + "." + table)
 	return w.withWorker(func(address string, _ *http.Client) error {
 		catalog := cmp.Or(settings["catalog.uri"], address+rest.CatalogPath)

@@ -166,8 +166,9 @@ func isUnsigned(s *connect.Schema) bool {
 		return false
 	}
 	declared := strings.ToUpper(s.Params["__debezium.source.column.type"])
-	isOfMySQL := strings.HasPrefix(declared, "BIGINT UNSIGNED") || declared == "SERIAL"
-	return isOfMySQL || slices.Contains([]string{"uint64", "fixed64", "google.protobuf.UInt64Value"}, s.Params["io.confluent.connect.protobuf.Type"])
+	isOfMySQL := strings.HasPrefix(declared, "BIGINT UNSIGNED")
+	ofProtobuf := s.Params["io.confluent.connect.protobuf.Type"]
+	return isOfMySQL || ofProtobuf == "uint64" || ofProtobuf == "fixed64" || ofProtobuf == "google.protobuf.UInt64Value"
 }
 
 // decimalType keeps the scale of an existing column, which Iceberg cannot change. Each value is then checked against it.

@@ -101,6 +101,8 @@ func runHerder(t *testing.T, log *slog.Logger) *herder.Herder {
 	runtime := assert.Must(task.NewRuntime(task.Options{Dial: noBrokers, Plugins: []connect.Plugin{{
 		Name: "idle", Source: func() connect.Source { return idleSource{} },
 		Settings: []connect.Setting{{Name: "topic", Required: true}, {Name: "pin", Type: connect.SettingPassword}},
+	}, {
+		Name: "lake", Sink: func() connect.Sink { return lakeSink{} },
 	}}}))
 	h := assert.Must(herder.New(herder.Options{
 		Standalone: true, WorkerID: "own:1", URL: "http://own:1/", Runtime: runtime, Levels: loglevel.New(), Log: log,

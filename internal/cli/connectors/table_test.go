@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package connectors
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/connect/rest"
+	"gregor/internal/testing/assert"
+)
+
+func TestFormatOfASample(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		schema, known := map[string]string{
+			"/schemas/ids/1": `{"schema":"\"int\""}`,
+			"/schemas/ids/2": `{"schemaType":"JSON","schema":"{}"}`,
+			"/schemas/ids/3": `{"schemaType":"PROTOBUF","schema":"syntax = \"proto3\"; message M { int32 a = 1; }"}`,
+		}[r.URL.Path]
+		if !known {
+			http.Error(w, `{"error_code":40403,"message":"Schema not found"}`, http.StatusNotFound)
+		}
+		io.WriteString(w, schema)
+	}))
+	defer server.Close()
+	registry := func() (*registryclient.Client, error) {
+		return registryclient.New(registryclient.Config{URLs: []string{server.URL}})
+	}
+
+	const event = `{"op":"c","source":{},"after":{}}`
+	for value, want := range map[string]string{
+		"17":      "StringConverter map[] false",
+		"\xff":    "ByteArrayConverter map[] false",
+		`{"a":1}`: "JsonConverter map[schemas.enable:false] false",
+		event:     "JsonConverter map[schemas.enable:false] true",
+
+		`{"schema":{},"payload":` + event + `}`: "JsonConverter map[schemas.enable:true] true",
+
+		"\x00\x00\x00\x00\x01\x02":         "AvroConverter map[schema.registry.url:r] false",
+		"\x00\x00\x00\x00\x02" + event:     "JsonSchemaConverter map[schema.registry.url:r] true",
+		"\x00\x00\x00\x00\x03\x00\x08\x01": "ProtobufConverter map[schema.registry.url:r] false",
+		"\x00\x00\x00\x00\x04\x02":         "error: not found",
+	} {
+		f, err := detectFormat(t.Context(), &kgo.Record{Value: []byte(value)}, false, registry)
+		assert.Result(t, fmt.Sprintf("%q", value), fmt.Sprint(f.class, " ", f.settings("r"), " ", f.isEvent), err, want)
+	}
+}
+
+func TestStatusNamesTheBacklog(t *testing.T) {
+	for want, p := range map[string]rest.Progress{
+		"":                          {},
+		"the table has all records": {HasTables: true, PendingAgeMs: new(int64(0))},
+
+		"oldest record not in the table: unknown":         {HasTables: true},
+		"oldest record not in the table: 2s":              {HasTables: true, PendingAgeMs: new(int64(2000))},
+		"oldest record not in the table: 1h0m0s, overdue": {HasTables: true, PendingAgeMs: new(int64(3_600_000)), Behind: true},
+	} {
+		assert.Equal(t, "detail", jobDetail(rest.JobStatus{Progress: &p}), want)
+	}
+}
