@@ -72,6 +72,7 @@ jobs:
           - coverage
           - groups
           - images
+          - lake
           - lint
           - manual
           - model

@@ -1,0 +1,73 @@
+//go:build interop
+
+// SPDX-License-Identifier: Apache-2.0
+
+package lake
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/process"
+	"gregor/interop/fixture"
+)
+
+func TestExampleLake(t *testing.T) {
+	t.Parallel()
+	p := inDirectory(t)
+	output, err := exec.CommandContext(t.Context(), fixture.Cache("examples", "lake"), "-warehouse", p.root).CombinedOutput()
+	const last = "lake: 1 Ada 110.00 2019-12-10 London, 7 Edsger -5.25 NULL London\n"
+	if err != nil || !strings.Contains(string(output), last) {
+		t.Fatalf("%v, want %q in the output:\n%s", err, last, output)
+	}
+
+	columns := []column{{"id", "int"}, {"name", "string"}, {"balance", "decimal(10,2)"}, {"since", "date"}, {"city", "string"}}
+	for _, reader := range allReaders {
+		p.table("customers").wantRows(t, reader, columns, "", rowsOf("1|Ada|110.00|18240|London", "7|Edsger|-5.25|null|London"))
+	}
+}
+
+// TestPageViewsEndInATable runs the last section of the guide's page, with free ports in place of its own.
+func TestPageViewsEndInATable(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/guide/uses/website-activity.md")
+	fixture.Check(t, err)
+	_, section, _ := strings.Cut(string(page), "\n## In a table\n")
+	blocks := regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```").FindAllStringSubmatch(section, -1)
+	if len(blocks) != 4 {
+		t.Fatalf("the section has %d blocks, want the server, the commands, the query and its result", len(blocks))
+	}
+
+	dir, broker, collector, worker := t.TempDir(), fixture.FreeAddr(t), fixture.FreeAddr(t), fixture.FreeAddr(t)
+	ports := strings.NewReplacer("127.0.0.1:8084", collector, "localhost:8084", collector)
+	shell := func(script string) *exec.Cmd {
+		cmd := exec.Command("bash", "-ec", ports.Replace(script))
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "PATH="+fixture.Cache()+":"+fixture.Cache("lake-python", "bin")+":"+os.Getenv("PATH"),
+			"KAFKA_BROKERS="+broker, "KAFKA_CONNECT_URL=http://"+worker)
+		return cmd
+	}
+
+	server := shell(fmt.Sprintf("exec %s -o listeners=PLAINTEXT://%s -o connect.listeners=http://%s -o gregor.http.listener=none -o log.dirs=data",
+		strings.TrimSpace(blocks[0][1]), broker, worker))
+	server.Stderr = t.Output()
+	process.StartInTest(t, server)
+	for _, address := range []string{collector, worker} {
+		fixture.Check(t, await.Listener(await.Limit, address))
+	}
+
+	if output, err := shell(blocks[1][1]).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	await.Until(t, "the result "+blocks[3][1], func() (bool, string) {
+		time.Sleep(5 * readPause)
+		output, _ := shell(blocks[2][1]).CombinedOutput()
+		return string(output) == blocks[3][1], string(output)
+	})
+}

@@ -1,0 +1,115 @@
+//go:build interop
+
+// SPDX-License-Identifier: Apache-2.0
+
+package lake
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/interop/randomtable"
+)
+
+// beyondIceberg has the texts of values that no type of Iceberg holds, by PostgreSQL's type. They must stop the task.
+var beyondIceberg = map[string][]string{
+	"date":         {"infinity", "-infinity"},
+	"timestamp":    {"infinity", "-infinity"},
+	"timestamp(3)": {"infinity", "-infinity", "294276-12-31 23:59:59"},
+	"timestamptz":  {"infinity", "-infinity"},
+}
+
+// refusalsOfSink has the causes for those keys that the source accepts and the sink does not.
+var refusalsOfSink = map[string]string{"id int": "has no key"}
+
+// TestRandomTables copies the tables of the change-capture tests to a lake. A copy must be equal, or be refused with the expected cause.
+func TestRandomTables(t *testing.T) {
+	t.Parallel()
+	seeds := 3 * len(randomtable.Keys)
+	if testing.Short() {
+		seeds = 7 // These have all types.
+	}
+
+	server := startPostgres(t)
+	w := startWorker(t, startBroker(t), "lake")
+	directory := inDirectory(t)
+	places := []place{directory, directory.servedBy(w), directory, directory.servedBy(w), directory}
+	for seed := range seeds {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			copyRandomTable(newDatabase(t, server, fmt.Sprint("seed", seed)), w, places[seed%len(places)], seed)
+		})
+	}
+}
+
+func copyRandomTable(d database, w *worker, p place, seed int) {
+	t, key := d.t, randomtable.Keys[seed%len(randomtable.Keys)]
+	key.Columns = strings.Replace(key.Columns, "'infinity'", "'2024-02-29'", 1)
+	statements := randomtable.New(uint64(seed), key)
+	for i, line := range statements.Values {
+		parts := strings.Split(line, "|")
+		beyond := beyondIceberg[parts[0]]
+		statements.Values[i] = strings.Join(slices.DeleteFunc(parts, func(text string) bool { return slices.Contains(beyond, text) }), "|")
+	}
+
+	var history []string
+	run := func(statement string) {
+		history = append(history, statement)
+		d.sql(statement)
+	}
+	defer func() {
+		if t.Failed() {
+			t.Log("the statements:\n" + strings.Join(history, ";\n"))
+		}
+	}()
+
+	d.sql(randomtable.Types)
+	for _, statement := range statements.Create(seed) {
+		run(statement)
+	}
+	source, sink, lake := d.name, d.name+"-table", p.table(d.name)
+	w.apply(t, source, d.source().with(settings{"publish.via.partition.root": fmt.Sprint(statements.IsPartitioned())}))
+	w.apply(t, sink, sinkOf(d.topic(), d.name, p))
+	if key.Refusal != "" {
+		w.wantFailure(t, cmp.Or(refusalsOfSink[key.Columns], key.Refusal), sink, source)
+		return
+	}
+
+	catchUp := func() {
+		t.Helper()
+		c := d.content()
+		w.awaitRows(t, lake, c.columns, c.rows, source, sink)
+	}
+	catchUp()
+
+	// A change of the schema has the table read again, which would hide a fault of the updates.
+	for range 2 {
+		for range 4 {
+			run(statements.Change())
+		}
+		catchUp()
+	}
+	d.wantEqual(lake, statements.Rand, 2)
+
+	for range 2 {
+		isStopped := statements.IntN(2) == 0
+		if isStopped {
+			w.remove(sink)
+		}
+		for range 3 {
+			run(statements.Change())
+			run(randomtable.Pick(statements.Rand, []func() string{statements.Change, statements.Alter})())
+		}
+		if isStopped {
+			w.apply(t, sink, sinkOf(d.topic(), d.name, p))
+		}
+		catchUp()
+	}
+	filters := 100
+	if testing.Short() {
+		filters = 4
+	}
+	d.wantEqual(lake, statements.Rand, filters)
+}

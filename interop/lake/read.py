@@ -1,0 +1,86 @@
+"""Reads Iceberg tables with PyIceberg or ClickHouse. Each line of the input is a query, and gets one line of JSON.
+
+readers_test.go describes queries, answers and the texts of values.
+"""
+
+import json
+import math
+import os
+import struct
+import sys
+import tempfile
+
+import pyarrow as pa
+from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.table import StaticTable
+
+
+def texts(column, kind):
+    # Python's own dates end at the year 9999.
+    if pa.types.is_temporal(column.type):
+        column = column.cast(pa.int32() if column.type.bit_width == 32 else pa.int64())
+    return [None if value is None else text(value, kind) for value in column.to_pylist()]
+
+
+def text(value, kind):
+    if isinstance(value, (list, tuple, dict)):
+        parts = value.values() if isinstance(value, dict) else value
+        return "[" + ",".join("null" if part is None else text(part, kind) for part in parts) + "]"
+    if kind == "boolean":
+        return "true" if value else "false"
+    if kind in ("float", "double"):
+        return "NaN" if math.isnan(value) else struct.pack(">d", value).hex()
+    if kind.startswith("decimal"):
+        return format(value, "f")
+    if kind == "binary":
+        return value.hex()
+    return value.decode() if isinstance(value, bytes) else str(value)
+
+
+def rows(arrays, columns):
+    return list(zip(*[texts(array, column["type"]) for array, column in zip(arrays, columns)]))
+
+
+def load(table):
+    if table["catalog"]:
+        return RestCatalog("lake", uri=table["catalog"], **table["properties"]).load_table(table["name"])
+    return StaticTable.from_metadata(table["location"], table["properties"])
+
+
+def pyiceberg(query):
+    table = load(query["table"])
+    names = [column["name"] for column in query["columns"]]
+    for column in query["columns"]:
+        found = str(table.schema().find_type(column["name"])).replace(" ", "")
+        if column["type"] not in (found, "nested"):
+            raise TypeError(f"the column {column['name']} has the type {found}, want {column['type']}")
+
+    result = table.scan(row_filter=query["filter"] or "true", selected_fields=names).to_arrow()
+    columns = [result.column(name) if name in result.column_names else result.flatten().column(name) for name in names]
+    return rows(columns, query["columns"])
+
+
+def clickhouse(query):
+    import chdb
+
+    table = query["table"]
+    properties = table["properties"]
+    source = f"icebergLocal('{table['location'].removeprefix('file://')}')"
+    if table["location"].startswith("s3://"):
+        url = properties["s3.endpoint"] + table["location"].removeprefix("s3:/")
+        source = f"icebergS3('{url}', '{properties['s3.access-key-id']}', '{properties['s3.secret-access-key']}')"
+
+    names = ", ".join(f"`{column['name']}`" for column in query["columns"])
+    settings = "output_format_arrow_string_as_string = 0, max_threads = 1"
+    result = chdb.query(f"SELECT {names} FROM {source} WHERE {query['filter'] or 'true'} SETTINGS {settings}", "Arrow").bytes()
+    return rows(pa.ipc.open_file(result).read_all().columns, query["columns"]) if result else []
+
+
+os.chdir(tempfile.gettempdir())  # ClickHouse reads only below its working directory.
+for line in sys.stdin:
+    query = json.loads(line)
+    try:
+        answer = {"rows": {"pyiceberg": pyiceberg, "clickhouse": clickhouse}[query["reader"]](query)}
+    except Exception as error:
+        answer = {"error": repr(error)}
+    print(json.dumps(answer), flush=True)
