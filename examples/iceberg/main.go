@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command iceberg writes the changes of a MariaDB table to an Iceberg table, with two Java connectors.
+// Command iceberg keeps an Iceberg table equal to a MariaDB table, with Java's Debezium and the built-in sink.
 package main
 
 import (
@@ -19,8 +19,10 @@ import (
 
 	_ "github.com/go-sql-driver/mysql"
 
+	"gregor/connect/iceberg"
 	"gregor/connect/worker"
 	"gregor/examples/internal/demo"
+	"gregor/examples/internal/demolake"
 	"gregor/internal/base/wait"
 	"gregor/internal/cli"
 	"gregor/internal/service"
@@ -37,15 +39,17 @@ var (
 	pluginsFlag   = flag.String("plugins", "", "directory for the Java plug-ins; default: one in the user's cache")
 )
 
-const customers = `CREATE TABLE customers (id int PRIMARY KEY, name varchar(40) NOT NULL, points int DEFAULT 1);
-	INSERT INTO customers VALUES (1, 'Ada', 10), (2, 'Grace', 20)`
+const customers = `CREATE TABLE customers (
+		id int PRIMARY KEY, name varchar(40) NOT NULL, points int DEFAULT 1, since date, card bigint unsigned, rate decimal(5, 4));
+	INSERT INTO customers VALUES (1, 'Ada', 10, '2019-12-10', 18446744073709551615, 1.2345), (2, 'Grace', 20, '2024-02-29', 7, 0.5)`
 
-const firstRows = 2
+var columns = []string{"id", "name", "points", "since", "card", "rate"}
 
 var steps = []string{
-	"INSERT INTO customers VALUES (3, 'Edsger', NULL)",
+	"INSERT INTO customers VALUES (3, 'Edsger', NULL, '1969-07-20', NULL, -0.0001)",
 	"UPDATE customers SET points = points + 100 WHERE id = 1",
 	"DELETE FROM customers WHERE id = 2",
+	"ALTER TABLE customers MODIFY rate decimal(12, 4); UPDATE customers SET rate = 12345678.9012 WHERE id = 3",
 }
 
 func main() { demo.Main(run) }
@@ -55,9 +59,9 @@ func run(ctx context.Context, e *demo.Env) (err error) {
 	if err != nil {
 		return err
 	}
-	lake := &table{dir: filepath.Join(warehouse, "shop", "customers")}
-	if _, err := os.Stat(lake.dir); err == nil {
-		return fmt.Errorf("%s exists already; name another -warehouse", lake.dir)
+	lake := filepath.Join(warehouse, "shop", "customers")
+	if _, err := os.Stat(lake); err == nil {
+		return fmt.Errorf("%s exists already; name another -warehouse", lake)
 	}
 
 	database, err := localmysql.StartMariaDB()
@@ -102,11 +106,11 @@ func startRegistry(ctx context.Context, e *demo.Env) (*service.Running, error) {
 func startWorker(ctx context.Context, e *demo.Env) (*worker.Worker, error) {
 	cache, _ := os.UserCacheDir() // Without one, the plug-ins are temporary.
 	dir := cmp.Or(*pluginsFlag, filepath.Join(cmp.Or(cache, e.Dir), "gregor-example-iceberg"))
-	if err := gregor(ctx, e, "connect", "install", "debezium-mariadb", "iceberg", "avro", "--dir", dir); err != nil {
+	if err := gregor(ctx, e, "connect", "install", "debezium-mariadb", "avro", "--dir", dir); err != nil {
 		return nil, err
 	}
 
-	return worker.Start(ctx, worker.Config{Properties: map[string]string{
+	return worker.Start(ctx, worker.Config{Plugins: iceberg.Plugins(), Properties: map[string]string{
 		"bootstrap.servers": strings.Join(e.Brokers, ","), "listeners": "http://127.0.0.1:0", "gregor.connect.java.dir": dir,
 		// A worker that shares a cluster with others needs a group and topics of its own.
 		"group.id": "iceberg-example", "config.storage.topic": "iceberg-example-configs",
@@ -123,14 +127,14 @@ func createConnectors(ctx context.Context, e *demo.Env, url, registryURL string,
 
 	awaitJava(ctx, url)
 
-	atRegistry := "value.converter.schema.registry.url=" + registryURL
-	err := gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "shop.properties"), "--url", url, atRegistry,
+	ofKeys, ofValues := "key.converter.schema.registry.url="+registryURL, "value.converter.schema.registry.url="+registryURL
+	err := gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "shop.properties"), "--url", url, ofKeys, ofValues,
 		"database.port="+database.Port, "database.user="+localmysql.User, "database.password="+database.Password)
 	if err != nil {
 		return err
 	}
-	return gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "lake.properties"), "--url", url, atRegistry,
-		"iceberg.catalog.warehouse="+warehouse)
+	return gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "lake.properties"), "--url", url, ofKeys, ofValues,
+		"warehouse="+warehouse)
 }
 
 // awaitJava gives a busy machine more time than gregor connect create does. If Java never starts, that command says why.
@@ -146,22 +150,38 @@ func awaitJava(ctx context.Context, url string) {
 	}
 }
 
-func change(ctx context.Context, e *demo.Env, database *localmysql.Server, lake *table) error {
+func change(ctx context.Context, e *demo.Env, database *localmysql.Server, lake string) error {
 	fmt.Fprintln(e.Out, "\nThe snapshot copies the rows that exist")
-	if err := lake.show(ctx, e.Out, firstRows); err != nil {
+	if err := awaitLake(ctx, e, database, lake); err != nil {
 		return err
 	}
 
-	for i, statement := range steps {
+	for _, statement := range steps {
 		fmt.Fprintln(e.Out, statement)
 		if _, err := database.DB.ExecContext(ctx, statement); err != nil {
 			return err
 		}
-		if err := lake.show(ctx, e.Out, firstRows+i+1); err != nil {
+		if err := awaitLake(ctx, e, database, lake); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintln(e.Out, "Every change has arrived in the Iceberg table", lake.dir)
+	fmt.Fprintln(e.Out, "Every change has arrived in the Iceberg table", lake)
+	return nil
+}
+
+// awaitLake prints the rows once a query on the lake returns those of the database.
+func awaitLake(ctx context.Context, e *demo.Env, database *localmysql.Server, lake string) error {
+	texts := "IFNULL(" + strings.Join(columns, ", 'NULL'), IFNULL(") + ", 'NULL')"
+	query := "SELECT GROUP_CONCAT(CONCAT_WS(' ', " + texts + ") ORDER BY id SEPARATOR ', ') FROM customers"
+	var rows string
+	if err := database.DB.QueryRowContext(ctx, query).Scan(&rows); err != nil {
+		return err
+	}
+
+	if err := demolake.Await(ctx, strings.Split(rows, ", "), lake, columns...); err != nil {
+		return err
+	}
+	fmt.Fprintln(e.Out, "  lake:", rows)
 	return nil
 }
 
