@@ -328,6 +328,9 @@ func TestAcceptedGap(t *testing.T) {
 	assert.Equal(t, "accepted gaps", r.Counter("accepted_gaps"), 1)
 }
 
+// inBubble avoids zstd, whose pooled decoders have channels that cannot move between the bubbles of synctest.
+const inBubble = "parquet.codec=snappy"
+
 func TestTombstonesThatCompactionMayHaveRemoved(t *testing.T) {
 	compacted := &tablesink.Cleanup{Compacts: true, DeleteRetention: 2 * time.Hour}
 	for _, c := range []struct {
@@ -347,7 +350,7 @@ func TestTombstonesThatCompactionMayHaveRemoved(t *testing.T) {
 		{name: "appending", mode: "append", cleanup: compacted, away: 3 * time.Hour},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t, 1, "mode=upsert")
+			r := newRig(t, 1, "mode=upsert "+inBubble)
 			if c.mode != "" {
 				r.config[modeSetting] = c.mode
 			}
@@ -387,7 +390,7 @@ func (r *rig) idle(period time.Duration) error {
 
 func TestBacklogWhileTheStoreRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, 1, "")
+		r := newRig(t, 1, inBubble)
 		r.topic.Cleanup = &tablesink.Cleanup{Retention: time.Hour}
 		assert.Must(r.start())
 		assert.NoError(t, r.commit(0, `={"n":1}`))
