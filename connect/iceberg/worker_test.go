@@ -133,7 +133,8 @@ func TestDeletedMarkersAreNoGapButDeletedRecordsAre(t *testing.T) {
 	c.awaitFailure(c.Start(config), "offsets 5 to 5 of t-0 were deleted")
 
 	assert.Must(kadm.NewClient(c.client()).DeleteTopic(t.Context(), "t"))
-	c.Produce("t", "a", "b", "c", "d", "e", "f", "g")
+	c.broker.Topic("t", 1)
+	c.send(c.client(), "t", strings.Fields("k=a k=b k=c k=d k=e k=f k=g")...) // The harness's client knows only the old topic.
 	c.awaitFailure(c.Start(config), "created again")
 	assert.Equal(t, "rows", rowsOf(t, c.warehouse, "t"), "kept later")
 }
