@@ -38,6 +38,7 @@ func (c cluster) workerFile(s *side, more ...string) string {
 	lines := append([]string{
 		"bootstrap.servers=" + c.broker, "listeners=http://" + s.address, "offset.storage.file.filename=" + path(s.id+".offsets"),
 		"key.converter=org.apache.kafka.connect.storage.StringConverter", "value.converter.schema.registry.url=" + c.registry,
+		"offset.flush.interval.ms=" + commitMillis, // Without new records, Java's task answers its coordinator only this often.
 	}, more...)
 	check(os.WriteFile(path(s.id+".properties"), []byte(strings.Join(lines, "\n")), 0o600))
 	return path(s.id + ".properties")
@@ -60,6 +61,7 @@ func (c cluster) javaSide() *side {
 			"connector.class=org.apache.iceberg.connect.IcebergSinkConnector", "iceberg.catalog.type=hadoop",
 			"iceberg.catalog.warehouse=" + warehouse, "iceberg.tables=bench.events", "iceberg.tables.auto-create-enabled=true",
 			"iceberg.control.commit.interval-ms=" + commitMillis, "iceberg.control.topic=control-" + connector,
+			"iceberg.control.commit.timeout-ms=5000", "iceberg.kafka.auto.offset.reset=earliest",
 		}
 	}}
 	file := c.workerFile(s, "value.converter=gregor.connect.AvroConverter", "plugin.path="+path("java", "plugins"),

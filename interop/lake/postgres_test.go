@@ -134,6 +134,24 @@ func (d database) content() (c content) {
 	return c
 }
 
+// canRead is false for ClickHouse and dates: it refuses a file with one outside the years 0 to 9999, which the random tables have.
+// It reads ordinary dates in TestExampleLake.
+func canRead(reader string, c column) bool { return reader != clickHouse || c.Type != "date" }
+
+func (c content) readableBy(reader string) content {
+	readable := content{rows: make([]row, len(c.rows))}
+	for position, col := range c.columns {
+		if !canRead(reader, col) {
+			continue
+		}
+		readable.columns = append(readable.columns, col)
+		for i, r := range c.rows {
+			readable.rows[i] = append(readable.rows[i], r[position])
+		}
+	}
+	return readable
+}
+
 // filter compares a column with the text of a value, or tests it for null.
 type filter struct {
 	position int
@@ -217,7 +235,8 @@ func (d database) wantEqual(tb table, random *rand.Rand, filters int) {
 	d.t.Helper()
 	c := d.content()
 	for _, reader := range allReaders {
-		tb.wantRows(d.t, reader, c.columns, "", c.rows)
+		readable := c.readableBy(reader)
+		tb.wantRows(d.t, reader, readable.columns, "", readable.rows)
 	}
 
 	positions := append([]int{0}, random.Perm(len(c.columns))...)
@@ -225,7 +244,9 @@ func (d database) wantEqual(tb table, random *rand.Rand, filters int) {
 		f := c.randomFilter(random, position)
 		want := d.matching(c, f)
 		for _, reader := range allReaders {
-			tb.wantRows(d.t, reader, c.columns[:1], f.in(reader, c.columns[position]), want)
+			if canRead(reader, c.columns[position]) {
+				tb.wantRows(d.t, reader, c.columns[:1], f.in(reader, c.columns[position]), want)
+			}
 		}
 	}
 }

@@ -37,8 +37,11 @@ def text(value, kind):
     return value.decode() if isinstance(value, bytes) else str(value)
 
 
-def rows(arrays, columns):
-    return list(zip(*[texts(array, column["type"]) for array, column in zip(arrays, columns)]))
+def rows(table, columns):
+    def array(name):
+        return (table if name in table.column_names else table.flatten()).column(name)
+
+    return list(zip(*[texts(array(column["name"]), column["type"]) for column in columns]))
 
 
 def load(table):
@@ -56,8 +59,7 @@ def pyiceberg(query):
             raise TypeError(f"the column {column['name']} has the type {found}, want {column['type']}")
 
     result = table.scan(row_filter=query["filter"] or "true", selected_fields=names).to_arrow()
-    columns = [result.column(name) if name in result.column_names else result.flatten().column(name) for name in names]
-    return rows(columns, query["columns"])
+    return rows(result, query["columns"])
 
 
 def clickhouse(query):
@@ -70,10 +72,11 @@ def clickhouse(query):
         url = properties["s3.endpoint"] + table["location"].removeprefix("s3:/")
         source = f"icebergS3('{url}', '{properties['s3.access-key-id']}', '{properties['s3.secret-access-key']}')"
 
-    names = ", ".join(f"`{column['name']}`" for column in query["columns"])
+    # ClickHouse 26.9 does not find a field of a struct in files of an older schema, but it reads the whole struct.
+    names = ", ".join({f"`{column['name'].split('.')[0]}`" for column in query["columns"]})
     settings = "output_format_arrow_string_as_string = 0, max_threads = 1"
     result = chdb.query(f"SELECT {names} FROM {source} WHERE {query['filter'] or 'true'} SETTINGS {settings}", "Arrow").bytes()
-    return rows(pa.ipc.open_file(result).read_all().columns, query["columns"]) if result else []
+    return rows(pa.ipc.open_file(result).read_all(), query["columns"]) if result else []
 
 
 os.chdir(tempfile.gettempdir())  # ClickHouse reads only below its working directory.
