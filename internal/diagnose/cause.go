@@ -85,7 +85,7 @@ var Kinds = []Kind{
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	RetentionHeld, LogsKept,
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
-	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
+	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }
 

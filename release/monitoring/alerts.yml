@@ -87,6 +87,14 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} is degraded by {{ $labels.kind }}."
           description: "The console and gregor doctor explain it."
+      # A burst, or a replica that catches up, saturates a healthy volume for a while.
+      - alert: GregorDiskSaturated
+        expr: max by (job, kind, node) (gregor_node_cause_active{kind="disk_saturated"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A volume of node {{ $labels.node }} works at its limit, and slows producers down."
+          description: "gregor doctor has its rate. Raise the volume's throughput, add brokers, or set quotas."
       # A node cannot tell by itself whether the majority is lost, or only its own contact with it.
       - alert: GregorNodeWithoutController
         expr: |

@@ -69,6 +69,21 @@ tests:
               summary: Node 2 is degraded by disk_slow.
               description: The console and gregor doctor explain it.
 
+  - name: a volume is reported only if it stays saturated
+    interval: 1m
+    input_series:
+      - {series: 'gregor_node_cause_active{job="gregor", instance="a", kind="disk_saturated", severity="warning", node="2"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GregorDiskSaturated}
+      - {eval_time: 10m, alertname: GregorNodeDegraded}
+      - eval_time: 6m
+        alertname: GregorDiskSaturated
+        exp_alerts:
+          - exp_labels: {job: gregor, kind: disk_saturated, node: "2", severity: warning}
+            exp_annotations:
+              summary: A volume of node 2 works at its limit, and slows producers down.
+              description: gregor doctor has its rate. Raise the volume's throughput, add brokers, or set quotas.
+
   - name: a node that is cut off does not speak for the majority
     interval: 1m
     input_series:

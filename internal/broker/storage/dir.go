@@ -82,8 +82,8 @@ type Dir struct {
 	// syncingWhole guards syncfs and wholeSyncErr: only one of two concurrent calls would get an error.
 	syncingWhole ioLock
 	wholeSyncErr error
-	// One goroutine at a time writes epoch checkpoints, seals segments, or reads what the page cache lacks.
-	writingEpochs, sealing, coldReading ioLock
+	// One goroutine at a time writes epoch checkpoints, or seals segments.
+	writingEpochs, sealing ioLock
 
 	clean         bool
 	sameBoot      bool // the system was not restarted since the last start
@@ -119,7 +119,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	cfg = cfg.withDefaults()
 	d := &Dir{cfg: cfg, opened: time.Now(), path: cfg.Path,
 		logs: map[Name]*Log{}, onDisk: map[Name]*cataloguedLog{}, futures: map[Name]*future{}, previousEpoch: -1,
-		writingMeta: newIOLock(), syncingWhole: newIOLock(), writingEpochs: newIOLock(), sealing: newIOLock(), coldReading: newIOLock(),
+		writingMeta: newIOLock(), syncingWhole: newIOLock(), writingEpochs: newIOLock(), sealing: newIOLock(),
 		quit: make(chan struct{}), offline: make(chan struct{}),
 		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
 	d.watchdog.wake = make(chan struct{}, 1)

@@ -29,6 +29,7 @@ var releasedChecks = map[diagnose.Kind][]string{
 	diagnose.MemoryFull: {"memory of broker 2"},
 	diagnose.FileLimit:  {"file limit"}, diagnose.ListenerOpen: {"access"},
 	diagnose.ConnectorFailed: {"connector copy"}, diagnose.ConnectorStalled: {"connector copy"},
+	diagnose.ConnectorBehind: {"connector copy"},
 }
 
 // repairedByUpdates fail doctor, and must pass the check before an update.

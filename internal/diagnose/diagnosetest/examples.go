@@ -31,6 +31,9 @@ var Examples = []Example{
 	{diagnose.Unreplicated, diagnose.Warning, "__transaction_state", func(f *facts, _ *broker) { f.NoteReplicas("__transaction_state", 1) }},
 	{diagnose.DiskHangs, diagnose.Problem, "A disk of node 2 hangs", func(f *facts, _ *broker) { relay(f, hangs) }},
 	{diagnose.DiskSlow, diagnose.Warning, "takes 1.2s", func(f *facts, _ *broker) { relay(f, crawls) }},
+	{diagnose.DiskSaturated, diagnose.Warning, "at its limit of 8 MB/s", func(f *facts, _ *broker) {
+		relay(f, condition.Condition{Kind: condition.DiskSaturated, Node: 2, Dir: "/data", Rate: 8e6})
+	}},
 	{diagnose.BrokerCutOff, diagnose.Problem, "cannot be reached from broker 0, broker 1", func(f *facts, _ *broker) { relay(f, cut(0), cut(1)) }},
 	{diagnose.StoreSlow, diagnose.Warning, "slow for broker 2", func(_ *facts, b *broker) { b.Tier = &activity.Tier{Delay: 3 * time.Second} }},
 	{diagnose.GroupOvertaken, diagnose.Warning, "890 records of orders", func(f *facts, _ *broker) {
@@ -113,6 +116,12 @@ var Examples = []Example{
 	{diagnose.GroupStuck, diagnose.Problem, "stuck in one partition", func(f *facts, _ *broker) { f.Groups = []diagnose.Group{{Verdict: diagnosis.Stuck, Uncommitted: true}} }},
 	{diagnose.GroupSlow, diagnose.Warning, "1 member without a partition", func(f *facts, _ *broker) {
 		f.Groups = []diagnose.Group{{Verdict: diagnosis.Slow, Members: 4, Partitions: 3, Consumed: 1, Produced: 2}}
+	}},
+	{diagnose.ConnectorBehind, diagnose.Warning, "task 1 has not written to its table is 2h0m0s old. Retention", func(f *facts, _ *broker) {
+		f.ConnectorJobs = []diagnose.ConnectorJob{
+			{Connector: "copy", Name: "Task 0", Overdue: time.Hour},
+			{Connector: "copy", Name: "Task 1", Overdue: 2 * time.Hour, Expiring: true},
+		}
 	}},
 	{diagnose.ApplicationRestoring, diagnose.Warning, "3 changelog records", func(f *facts, _ *broker) {
 		f.Applications = []diagnose.Application{{ID: "billing", Tasks: []diagnose.ApplicationTask{{Active: true, Behind: 3}}}}

@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package health
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/storage"
+	"gregor/internal/diagnose/condition"
+	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/simvolume"
+)
+
+const volumeRate = 5_000_000
+
+// busyRig is the monitor of a broker whose peer has a quick disk. Its metadata and its records have two directories on one volume.
+type busyRig struct {
+	rig
+	t       *testing.T
+	volume  *simvolume.Volume
+	data    *storage.Dir
+	ctx     context.Context
+	writers sync.WaitGroup
+	stop    func()
+}
+
+// newBusyRig hides the counters of the device unless counted is set. There is only one directory then.
+func newBusyRig(t *testing.T, counted bool) *busyRig {
+	img, _, err := meta.Empty().With([]meta.Record{
+		meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
+	})
+	assert.NoError(t, err)
+	r := &busyRig{t: t, volume: simvolume.New(vfs.NewMem(), simvolume.Speed{BytesPerSecond: volumeRate, Latency: ms})}
+	r.peers = &plan.PeerVitals{InService: 1, QuickestDelay: ms, MedianDelay: ms}
+	r.Monitor = New(Config{
+		Node: 1, Limits: func() Limits { return limits }, Session: 2 * time.Second, Image: func() *meta.Image { return img },
+		Behind: r.behind.Load, Act: func(*State) {}, Resign: func(context.Context) {}, Log: slog.New(slog.DiscardHandler),
+	})
+
+	open := func(fs vfs.FS, path string) *storage.Dir {
+		d := assert.Must(storage.OpenDir(storage.DirConfig{FS: fs, Path: path, JournalBytes: 16 << 20}))
+		t.Cleanup(d.Abandon)
+		return d
+	}
+	if counted {
+		r.data = open(r.volume, "/data")
+		r.Start([]Dir{{Dir: r.data, Data: true}, {Dir: open(r.volume, "/metadata"), Metadata: true}})
+	} else {
+		r.data = open(r.volume.Faulty, "/data")
+		r.Start([]Dir{{Dir: r.data, Data: true, Metadata: true}})
+	}
+	t.Cleanup(r.Close)
+
+	ctx, cancel := context.WithCancel(t.Context())
+	r.ctx = ctx
+	r.stop = func() {
+		cancel()
+		r.writers.Wait()
+	}
+	t.Cleanup(r.stop)
+	r.after(5 * time.Second)
+	return r
+}
+
+// burst is what each of several writers appends to its own log, in batches of 100 kB.
+type burst struct {
+	writers, megabytes int
+	admitted, durable  bool
+	// pause follows each batch.
+	pause time.Duration
+}
+
+func (r *busyRig) write(b burst) {
+	builder := batch.NewBuilder(batch.None)
+	builder.Append(time.Now().UnixMilli(), nil, make([]byte, 100_000))
+	content := assert.Must(builder.Bytes())
+
+	for i := range b.writers {
+		config := storage.LogConfig{Create: true, Durable: b.durable, RetentionBytes: -1}.WithDefaults()
+		log := assert.Must(r.data.Open(storage.Name{Topic: "t", Partition: int32(i)}, [16]byte{1}, config))
+		r.writers.Go(func() {
+			v := slices.Clone(content)
+			for n := 0; n < 10*b.megabytes && wait.Sleep(r.ctx, b.pause) == nil; n++ {
+				r.append(log, v, b.admitted)
+			}
+			_ = log.Flush(false) // The test may be over.
+		})
+	}
+}
+
+func (r *busyRig) append(log *storage.Log, v batch.View, admitted bool) {
+	if admitted {
+		r.data.Admit(r.ctx, len(v), func() bool { return true })
+		defer r.data.EndAdmission(len(v))
+	}
+	if _, err := log.Append(v, storage.Append{Origin: storage.Client}); err != nil {
+		r.t.Errorf("append: %v", err)
+	}
+}
+
+// until returns the time after which the data directory has a condition of that kind, or a minute.
+func (r *busyRig) until(kind condition.Kind) (passed time.Duration) {
+	isOfKind := func(c condition.Condition) bool { return c.Kind == kind }
+	for ; passed < time.Minute && !slices.ContainsFunc(r.State().Own, isOfKind); passed += tick {
+		r.after(tick)
+	}
+	return passed
+}
+
+func TestBusyVolumeIsSaturatedAndNothingElse(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name    string
+		counted bool
+		burst   burst
+	}{
+		{"one producer", true, burst{writers: 1, megabytes: 80, admitted: true, durable: true}},
+		{"forty producers", true, burst{writers: 40, megabytes: 2, admitted: true, durable: true}},
+		{"a device without counters", false, burst{writers: 4, megabytes: 20, admitted: true, durable: true}},
+		{"one commit of 16 s", true, burst{writers: 1, megabytes: 80, durable: true}},
+		{"the flush of a log that is not durable", true, burst{writers: 1, megabytes: 80}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newBusyRig(t, c.counted)
+				r.write(c.burst)
+
+				var rate, backlog int64
+				for passed := tick; passed <= time.Minute; passed += tick {
+					for _, found := range r.after(tick).Own {
+						if found.Kind != condition.DiskSaturated {
+							t.Fatalf("after %v %v, want no other condition than saturation", passed, found)
+						}
+						rate = max(rate, found.Rate)
+					}
+					if passed > 5*time.Second {
+						backlog = max(backlog, r.data.Workload().Backlog)
+					}
+				}
+
+				if rate < volumeRate*3/4 || rate > volumeRate*5/4 {
+					t.Errorf("saturated at %d bytes a second, want about %d", rate, volumeRate)
+				}
+				if c.burst.admitted && backlog > volumeRate {
+					t.Errorf("a backlog of %d bytes, want what the volume writes within a second", backlog)
+				}
+				assert.Equal(t, "megabytes committed", r.data.Workload().Committed/1e6, 80)
+				assert.Equal(t, "number of conditions afterwards", len(r.State().Own), 0)
+			})
+		})
+	}
+}
+
+func TestVolumeBelowItsLimitHasNoCondition(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newBusyRig(t, true)
+		r.write(burst{writers: 1, megabytes: 30, admitted: true, durable: true, pause: 80 * ms})
+		for range 30 * time.Second / tick {
+			if own := r.after(tick).Own; len(own) > 0 {
+				t.Fatalf("conditions %v, want none", own)
+			}
+		}
+	})
+}
+
+// The disk moves several megabytes a second, so its rate alone would pass for that of a saturated one.
+func TestSlowDiskGivesWayUnderLoad(t *testing.T) {
+	t.Parallel()
+	for _, latency := range []time.Duration{300 * ms, 1200 * ms} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newBusyRig(t, true)
+			r.volume.SetSpeed(simvolume.Speed{BytesPerSecond: 100 * volumeRate, Latency: ms})
+			r.write(burst{writers: 1, megabytes: 200, admitted: true, durable: true, pause: 25 * ms})
+			r.after(4 * time.Second)
+
+			r.volume.SetSpeed(simvolume.Speed{BytesPerSecond: 100 * volumeRate, Latency: latency})
+			if after := r.until(condition.DiskSlow); after > 10*time.Second {
+				t.Errorf("syncs of %v are named after %v, want at most 10 s", latency, after)
+			}
+			r.after(5 * time.Second)
+			before := r.data.Workload().Committed
+			own := r.after(25 * time.Second).Own
+			if len(own) == 0 || own[0].Kind != condition.DiskSlow || !own[0].GivesWay {
+				t.Errorf("syncs of %v: conditions %v, want a slow disk that gives way", latency, own)
+			}
+
+			// With the least backlog the producer would get 4 MiB for each two commits.
+			if rate := (r.data.Workload().Committed - before) / 25; rate < 2_000_000 {
+				t.Errorf("syncs of %v: the producer gets %d bytes a second, want at least half of its 4 MB", latency, rate)
+			}
+		})
+	}
+}
+
+func TestSaturatedVolumeThatHangsIsFoundInTime(t *testing.T) {
+	t.Parallel()
+	for _, counted := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newBusyRig(t, counted)
+			r.write(burst{writers: 2, megabytes: 40, admitted: true, durable: true})
+			if after := r.until(condition.DiskSaturated); after > 10*time.Second {
+				t.Fatalf("saturated after %v, want at most 10 s", after)
+			}
+
+			resumed := make(chan struct{})
+			defer close(resumed)
+			r.volume.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Before: func(vfs.Call) { <-resumed }})
+			if after := r.until(condition.DiskHangs); after > limits.Hang+2*tick {
+				t.Errorf("with counters %v: the hang is named after %v, want %v and two ticks at most", counted, after, limits.Hang)
+			}
+		})
+	}
+}
