@@ -82,7 +82,7 @@ var Kinds = []Kind{
 	MemoryFull, CPUStarved, DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
-	RetentionHeld, LogsKept,
+	CompactionFailed, RetentionHeld, LogsKept,
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,

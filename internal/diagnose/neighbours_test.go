@@ -123,6 +123,7 @@ var neighbours = []struct {
 	{MemoryFull, "", "it is a fifth below the threshold", func(_ *Facts, b *Broker) {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 128e6}
 	}},
+	{CompactionFailed, "", "the logs were compacted", func(_ *Facts, b *Broker) { b.Uncleanable = 0 }},
 	{RetentionHeld, "", "the hold has ended", func(_ *Facts, b *Broker) { b.RetentionHeld = false }},
 	{LogsKept, "", "all logs were adopted", func(_ *Facts, b *Broker) { b.KeptLogs = 0 }},
 	{FoundingWaits, FoundingDiffers, "the cluster is in use", func(_ *Facts, b *Broker) { b.OfOtherFoundings = []int32{7} }},

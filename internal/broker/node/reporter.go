@@ -27,6 +27,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Release: n.services.Release(), Live: n.live, Image: n.Image, Now: n.cfg.Now, Metrics: n.metrics, Quotas: n.quotas,
 		Dirs: n.dirs, Table: n.replicas.table, Delivery: n.replicas.delivery,
 		Groups: n.coordination.groups, Txns: n.coordination.txns, ShareState: n.coordination.shareShards,
+		Uncleanable: func() int { return n.replicas.cleaner.Uncleanable(n.dirs.All()) },
 		Backup:      n.coordination.backups.Health,
 		Connections: n.server.wire.OpenConns, Certificates: n.authenticator.CertificateExpiries, SchemaRefusals: n.services.SchemaRefusals,
 		Tier: n.tier.report, CheckStore: checkStore, Leaderless: n.quorum.leaderless, Links: n.replicas.linkHealth,

@@ -114,6 +114,8 @@ type Node struct {
 	Conditions []condition.Condition `json:"conditions,omitempty"`
 	// StateLost has the partitions of internal topics that a coordinator has loaded without some of their records.
 	StateLost []string `json:"state_lost,omitempty"`
+	// Uncleanable counts the logs whose compaction has failed.
+	Uncleanable int `json:"uncleanable,omitempty"`
 	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
 	KeptLogs int64 `json:"kept_logs,omitempty"`
 	// RetentionHeld tells that the broker removes no records by retention or compaction.

@@ -79,7 +79,7 @@ func (c *Cleaner) Start(table *replica.Table) {
 					"kept_bytes", s.KeptBytes, "took", s.TotalTime)
 			},
 			Failed: func(l clean.Log, err error) {
-				log.Error("log cannot be cleaned; it is not cleaned again until the node restarts", "log", l.Name().String(), "error", err)
+				log.Error("log cannot be cleaned; unless it lacks memory, it is not tried again until the node restarts", "log", l.Name().String(), "error", err)
 			},
 			Reset: func(dir string, name storage.Name, reason string) {
 				log.Warn("cleaning restarts at the beginning of the log", "dir", dir, "log", name.String(), "reason", reason)
@@ -139,6 +139,16 @@ func (c *Cleaner) Cleaned(l *storage.Log) int64 {
 		return t.cleaner.Checkpoint(l.Dir().Path(), l.Name())
 	}
 	return -1
+}
+
+// Uncleanable returns how many logs in the directories are not compacted, because their last cleaning failed.
+func (c *Cleaner) Uncleanable(dirs []*storage.Dir) (logs int) {
+	if t := c.threads.Load(); t != nil {
+		for _, d := range dirs {
+			logs += len(t.cleaner.Uncleanable(d.Path()))
+		}
+	}
+	return logs
 }
 
 // BeginMove pauses the cleaning of a log that is copied to another directory.

@@ -54,6 +54,8 @@ type Config struct {
 	Txns       *coord.Runtime[*txn.Shard]
 	ShareState *coord.Runtime[*share.Shard]
 	Delivery   *delivery.Service
+	// Uncleanable counts the logs whose compaction has failed.
+	Uncleanable func() int
 	// Backup returns nil if the broker expects no backup points.
 	Backup func() *activity.Backup
 	// Connections returns the open connections.
@@ -140,6 +142,7 @@ func (r *Reporter) describeSelf() activity.Node {
 	self.Conditions = r.cfg.Conditions()
 	self.Backup = r.cfg.Backup()
 	self.KeptLogs, _ = r.cfg.Table.KeptSize()
+	self.Uncleanable = r.cfg.Uncleanable()
 	self.RetentionHeld = b.RetentionHeld
 	self.EarlierFounding = r.cfg.Foundings.Record().Earlier
 	for _, other := range r.cfg.Foundings.Others(self.Now) {
