@@ -43,10 +43,12 @@ type roomReporter struct {
 
 func (r *roomReporter) Vitals() (vitals *plan.Vitals, fence bool) {
 	budget := memory.Process()
+	collections := budget.Collections()
+	room := plan.Room{Broker: r.broker, Bytes: budget.Threshold() - budget.InUse(), Limit: budget.Limit()}
 	r.mu.Lock()
-	partitions, isOutdated := r.basis.update(r.image().PartitionCount(), budget.Collections(), budget.Threshold())
+	isOutdated := r.basis.update(r.image().PartitionCount(), collections, room)
+	room.Partitions = r.basis.measured
 	r.mu.Unlock()
-	room := plan.Room{Broker: r.broker, Bytes: budget.Threshold() - budget.InUse(), Limit: budget.Limit(), Partitions: partitions}
 	if isOutdated {
 		go runtime.GC()
 	}
@@ -67,15 +69,21 @@ type roomBasis struct {
 	measured    int // partitions before the last collection
 	former      int // partitions at the last heartbeat
 	collections int64
+	age         int // heartbeats since the last collection
 }
 
+// maxAgeWhenFull is the number of heartbeats after which a nearly full broker measures again. The last collection may have
+// seen a burst of requests, or logs that were being deleted.
+const maxAgeWhenFull = 8
+
 // update is called for each heartbeat. It asks for a collection once a change that matters has ended.
-func (b *roomBasis) update(partitions int, collections, threshold int64) (measured int, isOutdated bool) {
+func (b *roomBasis) update(partitions int, collections int64, room plan.Room) (isOutdated bool) {
+	b.age++
 	if collections != b.collections {
-		b.measured = b.former
+		b.measured, b.age = b.former, 0
 	}
 	change := int64(max(partitions-b.measured, b.measured-partitions)) * storage.BytesPerPartition
-	isOutdated = partitions == b.former && change > threshold/256
+	hasChanged := partitions == b.former && change > room.Limit/256
 	b.former, b.collections = partitions, collections
-	return b.measured, isOutdated
+	return hasChanged || (b.age >= maxAgeWhenFull && room.Bytes < room.Limit/16)
 }

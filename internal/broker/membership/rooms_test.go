@@ -3,8 +3,10 @@
 package membership
 
 import (
+	"fmt"
 	"testing"
 
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/testing/assert"
 )
 
@@ -28,8 +30,20 @@ func TestARoomIsMeasuredAgainAfterAChange(t *testing.T) {
 		{"the deletion has ended", 1000, 3, 5000, true},
 		{"after its collection", 1000, 4, 1000, false},
 	} {
-		measured, collect := b.update(beat.partitions, beat.collections, 160<<20)
-		assert.Equal(t, beat.name+": partitions that the room includes", measured, beat.measured)
+		collect := b.update(beat.partitions, beat.collections, plan.Room{Bytes: 100 << 20, Limit: 256 << 20})
+		assert.Equal(t, beat.name+": partitions that the room includes", b.measured, beat.measured)
 		assert.Equal(t, beat.name+": a collection is needed", collect, beat.collect)
+	}
+}
+
+func TestOnlyANearlyFullBrokerMeasuresAgainWithoutAChange(t *testing.T) {
+	t.Parallel()
+	for room, want := range map[int64]int{1 << 20: maxAgeWhenFull, 100 << 20: 100} {
+		var b roomBasis
+		beats := 0
+		for beats < 100 && !b.update(0, 1, plan.Room{Bytes: room, Limit: 256 << 20}) {
+			beats++
+		}
+		assert.Equal(t, fmt.Sprint("heartbeats before a collection with a room of ", room), beats, want)
 	}
 }
