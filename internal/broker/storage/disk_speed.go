@@ -81,12 +81,14 @@ func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.D
 // noteDirectCommit asks for a pause if the parts were small. A producer's requests in flight would otherwise stay divided
 // between two commits that take turns, each with an operation for every log.
 func (s *diskSpeed) noteDirectCommit(now time.Time, c transfer, logs int) {
-	if s.isSlow() {
+	smallParts := c.bytes/int64(logs) < largeWriteOperations*operationBytes(s.latency())
+	if s.isSlow() && !smallParts {
 		// The journal's rate may have been measured before the segments took their half of the bandwidth.
+		// Small parts get no such allowance, because they do lose when the processor is busy.
 		c.took /= 2
 	}
 	s.limit.noteDirectCommit(now, c)
-	if s.limit.reached(now) && s.isSlow() && c.bytes/int64(logs) < largeWriteOperations*operationBytes(s.latency()) {
+	if s.limit.reached(now) && s.isSlow() && smallParts {
 		s.pause = gatherLatencies * s.latency()
 	}
 }

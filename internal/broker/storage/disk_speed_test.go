@@ -53,7 +53,8 @@ func TestRecordsAreWrittenOnceOnlyAtTheLimitOfTheBandwidth(t *testing.T) {
 		least, most float64
 	}{
 		{"large batches", ms, []steadyLoad{saturated}, 0.95, 1},
-		{"the segments are written late", ms, []steadyLoad{{1 << 20, 8 * ms, 11 * ms}}, 0.95, 1},
+		{"the segments are written late", ms, []steadyLoad{{2 << 20, 16 * ms, 22 * ms}}, 0.95, 1},
+		{"small parts and a busy processor", ms, []steadyLoad{{480 << 10, 10 * ms, 15 * ms}}, 0.001, 0.05},
 		{"a third of the volume", ms, []steadyLoad{{48 << 10, ms, 5 * ms}}, 0, 0},
 		{"large commits that the disk keeps up with", ms, []steadyLoad{{1 << 20, 2 * ms, 5 * ms}}, 0, 0},
 		{"small commits behind other programs", ms, []steadyLoad{{48 << 10, 20 * ms, 10 * ms}}, 0, 0},
