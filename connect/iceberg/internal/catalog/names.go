@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"regexp"
 	"strconv"
+	"sync"
 	"time"
 )
 
@@ -22,11 +23,13 @@ func FileName(tableID string, at time.Time, extension string) string {
 
 func owner(tableID string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(tableID))) }
 
-var fileName = regexp.MustCompile(`^gregor-([0-9a-f]{8})-(\d{1,15})-[A-Z2-7]{16}[-.a-z]+$`)
+var fileName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^gregor-([0-9a-f]{8})-(\d{1,15})-[A-Z2-7]{16}[-.a-z]+$`)
+})
 
 // FileTime returns the time in a name that FileName has made for a table or for NoTable, and false for any other name.
 func FileTime(tableID, name string) (time.Time, bool) {
-	m := fileName.FindStringSubmatch(name)
+	m := fileName().FindStringSubmatch(name)
 	if m == nil || (m[1] != owner(tableID) && m[1] != owner(NoTable)) {
 		return time.Time{}, false
 	}

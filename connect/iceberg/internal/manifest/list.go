@@ -42,7 +42,7 @@ func WriteList(s *metadata.Snapshot, manifests []Manifest) ([]byte, error) {
 		parent = strconv.FormatInt(*s.ParentID, 10)
 	}
 
-	return encode(listSchema, manifests, map[string][]byte{
+	return encode(listSchema(), manifests, map[string][]byte{
 		"snapshot-id": strconv.AppendInt(nil, s.ID, 10), "parent-snapshot-id": []byte(parent),
 		"sequence-number": strconv.AppendInt(nil, s.SequenceNumber, 10), "format-version": []byte("2"),
 	})

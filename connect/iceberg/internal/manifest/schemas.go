@@ -42,28 +42,30 @@ const (
 	dateType   = `{"type":"int","logicalType":"date"}`
 )
 
-var listSchema = recordOf("manifest_file",
-	required(500, "manifest_path", stringType),
-	required(501, "manifest_length", longType),
-	required(502, "partition_spec_id", intType),
-	required(517, "content", intType),
-	required(515, "sequence_number", longType),
-	required(516, "min_sequence_number", longType),
-	required(503, "added_snapshot_id", longType),
-	required(504, "added_files_count", intType),
-	required(505, "existing_files_count", intType),
-	required(506, "deleted_files_count", intType),
-	required(512, "added_rows_count", longType),
-	required(513, "existing_rows_count", longType),
-	required(514, "deleted_rows_count", longType),
-	optional(507, "partitions", arrayOf(508, recordOf("r508",
-		required(509, "contains_null", boolType),
-		optional(518, "contains_nan", boolType),
-		optional(510, "lower_bound", bytesType),
-		optional(511, "upper_bound", bytesType),
-	))),
-	optional(519, "key_metadata", bytesType),
-)
+func listSchema() string {
+	return recordOf("manifest_file",
+		required(500, "manifest_path", stringType),
+		required(501, "manifest_length", longType),
+		required(502, "partition_spec_id", intType),
+		required(517, "content", intType),
+		required(515, "sequence_number", longType),
+		required(516, "min_sequence_number", longType),
+		required(503, "added_snapshot_id", longType),
+		required(504, "added_files_count", intType),
+		required(505, "existing_files_count", intType),
+		required(506, "deleted_files_count", intType),
+		required(512, "added_rows_count", longType),
+		required(513, "existing_rows_count", longType),
+		required(514, "deleted_rows_count", longType),
+		optional(507, "partitions", arrayOf(508, recordOf("r508",
+			required(509, "contains_null", boolType),
+			optional(518, "contains_nan", boolType),
+			optional(510, "lower_bound", bytesType),
+			optional(511, "upper_bound", bytesType),
+		))),
+		optional(519, "key_metadata", bytesType),
+	)
+}
 
 func entrySchema(spec *metadata.Spec) string {
 	var partition []string

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 )
 
 type fieldJSON struct {
@@ -96,19 +97,24 @@ func (t *Type) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
+// These are compiled at their first use, so that a program without tables does not pay for them.
 var (
-	decimalName = regexp.MustCompile(`^decimal\(\s*(\d\d?)\s*,\s*(\d\d?)\s*\)$`)
-	fixedName   = regexp.MustCompile(`^fixed\[\s*(\d{1,6})\s*\]$`)
+	decimalName = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^decimal\(\s*(\d\d?)\s*,\s*(\d\d?)\s*\)$`)
+	})
+	fixedName = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^fixed\[\s*(\d{1,6})\s*\]$`)
+	})
 )
 
 func (t *Type) parsePrimitive(name string) error {
-	if m := decimalName.FindStringSubmatch(name); m != nil {
+	if m := decimalName().FindStringSubmatch(name); m != nil {
 		precision, _ := strconv.Atoi(m[1]) // The pattern has only digits.
 		scale, _ := strconv.Atoi(m[2])
 		*t = DecimalOf(precision, scale)
 		return t.checkParameters()
 	}
-	if m := fixedName.FindStringSubmatch(name); m != nil {
+	if m := fixedName().FindStringSubmatch(name); m != nil {
 		length, _ := strconv.Atoi(m[1])
 		*t = Type{Kind: Fixed, Length: length}
 		return t.checkParameters()

@@ -213,12 +213,14 @@ func TestWhichSnapshotsExpire(t *testing.T) {
 		"not a tag":                    {refs: map[string]metadata.Ref{"t": {SnapshotID: 2, Type: "tag"}}, want: []int64{1, 3}},
 		"not a branch":                 {refs: map[string]metadata.Ref{"b": {SnapshotID: 2, Type: "branch"}}, want: []int64{3}},
 		"not since our last commit":    {keepFrom: 2, want: []int64{1}},
-		"not what main keeps": {refs: map[string]metadata.Ref{"main": {SnapshotID: 5, MinSnapshotsToKeep: new(3)}},
-			want: []int64{1, 2}},
+		"not what main keeps": {
+			refs: map[string]metadata.Ref{"main": {SnapshotID: 5, MinSnapshotsToKeep: new(3)}}, want: []int64{1, 2},
+		},
 	} {
 		m := &metadata.Metadata{CurrentSnapshotID: 5, Refs: c.refs}
 		for i, hour := range []int64{1, 2, 3, 4, 9} {
-			m.Snapshots = append(m.Snapshots, metadata.Snapshot{ID: int64(i + 1), ParentID: new(int64(i)), TimestampMillis: hour * 3600_000})
+			s := metadata.Snapshot{ID: int64(i + 1), ParentID: new(int64(i)), TimestampMillis: hour * 3600_000}
+			m.Snapshots = append(m.Snapshots, s)
 		}
 		assert.Equal(t, name, expirable(m, time.Unix(10*3600, 0), 2*time.Hour, c.keepFrom), c.want)
 	}
