@@ -31,6 +31,8 @@ type backlog struct {
 	admitted atomic.Int64
 	// written counts all bytes that were given to the file system for logs, durable or not.
 	written atomic.Int64
+	// journalled counts the bytes of the commits that were written to the journal.
+	journalled atomic.Int64
 	// most is limit.bytes().
 	most atomic.Int64
 	// closed is set while writers wait or admissions are paused, so that no writer passes another.
@@ -161,8 +163,8 @@ func (d *Dir) TryAdmit(bytes int) bool {
 	return true
 }
 
-// Admit waits until it is the turn of an append. It returns earlier if ctx ends, the directory stops, or wanted returns false.
-// EndAdmission must follow in any case. The caller holds no lock.
+// Admit waits until it is the turn of an append. It returns earlier if ctx ends, the directory fails or stops, or wanted returns
+// false. EndAdmission must follow in any case. The caller holds no lock.
 func (d *Dir) Admit(ctx context.Context, bytes int, wanted func() bool) {
 	w := &heldWriter{bytes: int64(bytes), admitted: make(chan struct{})}
 	d.backlog.hold(w)
@@ -175,7 +177,9 @@ func (d *Dir) Admit(ctx context.Context, bytes int, wanted func() bool) {
 		case <-w.admitted:
 			return
 		case <-recheck.C:
-			waits = d.Err() == nil && wanted()
+			waits = wanted()
+		case <-d.offline:
+			waits = false
 		case <-ctx.Done():
 			waits = false
 		case <-d.quit:
@@ -200,6 +204,8 @@ func (d *Dir) EndAdmission(bytes int) {
 type Workload struct {
 	// Written are the bytes that were given to the file system for logs, and Committed those that commits have made durable.
 	Written, Committed int64
+	// Journalled are the bytes that commits have written to the journal besides.
+	Journalled int64
 	// Backlog are the bytes of durable logs that wait for the disk now.
 	Backlog int64
 	// Held is the time in which writers have waited for admission.
@@ -214,7 +220,10 @@ func (d *Dir) Workload() Workload {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	w := Workload{Written: b.written.Load(), Committed: b.committed, Backlog: b.bytes(), Held: b.held, Latency: b.limit.latency}
+	w := Workload{
+		Written: b.written.Load(), Committed: b.committed, Journalled: b.journalled.Load(),
+		Backlog: b.bytes(), Held: b.held, Latency: b.limit.latency,
+	}
 	if !b.heldSince.IsZero() {
 		w.Held += time.Since(b.heldSince)
 	}

@@ -73,3 +73,21 @@ func TestWhatEndsTheWaitForAdmission(t *testing.T) {
 		})
 	}
 }
+
+func TestAFailedDirectoryHoldsNobodyBack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := openTestDir(t, vfs.NewMem(), "/d", Events{})
+		defer d.Abandon()
+		l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}.WithDefaults()))
+		assert.Must(l.Append(testBatch(1, 1, 100), Append{CallerCommits: true}))
+		d.TryAdmit(leastBacklog)
+		d.fail(ErrDirFailed)
+		synctest.Wait()
+		assert.Equal(t, "the backlog", d.Workload().Backlog, 0)
+
+		began := time.Now()
+		d.Admit(t.Context(), 1, func() bool { return true })
+		assert.Equal(t, "the wait", time.Since(began), 0)
+	})
+}

@@ -312,6 +312,7 @@ func (d *Dir) stop() []*Log {
 	close(d.quit)
 	d.running.Wait()
 	d.committer.stop()
+	d.committer.coldReads.stop()
 	return logs
 }
 

@@ -158,6 +158,7 @@ func (c *committer) commitQueue() {
 	c.mu.Unlock()
 	defer close(done)
 	if c.dir.Err() != nil {
+		c.dir.backlog.commitEnded(start, nil)
 		return
 	}
 	c.jobs = c.jobs[:0]

@@ -213,6 +213,7 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 		k.noteWrite(e, next, err)
 		if err == nil {
 			c.speed.noteJournalWrite(ended, transfer{bytes: int64(e.buffer.Size()), took: ended.Sub(began)}, files.FastestHeadWrite())
+			c.dir.backlog.journalled.Add(int64(e.buffer.Size()))
 			return journalWritten, nil
 		}
 		if !errors.Is(err, journal.ErrFull) && !vfs.IsNoSpace(err) {

@@ -57,7 +57,10 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 	}
 	step := min(max(most, pacedPieceBytes), pacedReadMax)
 	readEnd := min(roundUp(pos+step, pacedPieceBytes), inFile)
-	aheadEnd := min(roundUp(readEnd+step, pacedPieceBytes), inFile)
+	aheadEnd := readEnd
+	if h.MayIdle() { // A piece ahead keeps its file open.
+		aheadEnd = min(roundUp(readEnd+step, pacedPieceBytes), inFile)
+	}
 	if h.Absent(pos, aheadEnd-pos) == 0 {
 		return most
 	}
@@ -117,6 +120,7 @@ func absentPieces(h *segment.Handle, from, upTo int64) (pieces []filePiece) {
 // and then at least one. The files of waiting pieces are retained.
 type pieceLoader struct {
 	committer *committer
+	loaders   sync.WaitGroup
 
 	mu sync.Mutex // It is taken before the lock of segment.Files.
 	// needed has the pieces that readers wait for. They come before those of ahead.
@@ -124,9 +128,12 @@ type pieceLoader struct {
 	running       int
 	// extra is how many goroutines may run besides the first. It follows the time of the last loads.
 	extra int
+	// stopped is set by stop. No piece is accepted then.
+	stopped bool
 }
 
-// load returns when the needed pieces are loaded. Those ahead follow in the background, if there is room.
+// load returns when the needed pieces are loaded. Those ahead follow in the background, unless newer ones replace them:
+// busy readers could leave them waiting for ever, with the files of deleted segments.
 func (p *pieceLoader) load(needed, ahead []filePiece) {
 	var loaded sync.WaitGroup
 	loaded.Add(len(needed))
@@ -135,16 +142,46 @@ func (p *pieceLoader) load(needed, ahead []filePiece) {
 	}
 
 	p.mu.Lock()
-	ahead = ahead[:min(len(ahead), piecesAheadMax-len(p.ahead))]
+	if p.stopped {
+		p.mu.Unlock()
+		return
+	}
 	for _, piece := range slices.Concat(needed, ahead) {
 		piece.file.Retain()
 	}
 	p.needed = append(p.needed, needed...)
 	p.ahead = append(p.ahead, ahead...)
+	replaced := p.takeAheadLocked(max(0, len(p.ahead)-piecesAheadMax))
 	p.startLocked()
 	p.mu.Unlock()
 
+	releasePieces(replaced)
 	loaded.Wait()
+}
+
+// stop drops the pieces ahead, and waits for those that are needed or under way.
+func (p *pieceLoader) stop() {
+	p.mu.Lock()
+	p.stopped = true
+	dropped := p.takeAheadLocked(len(p.ahead))
+	p.mu.Unlock()
+
+	releasePieces(dropped)
+	p.loaders.Wait()
+}
+
+// takeAheadLocked removes the n oldest pieces ahead.
+func (p *pieceLoader) takeAheadLocked(n int) []filePiece {
+	taken := p.ahead[:n:n]
+	p.ahead = p.ahead[n:]
+	return taken
+}
+
+// releasePieces may close files, so its caller holds no lock.
+func releasePieces(pieces []filePiece) {
+	for _, piece := range pieces {
+		piece.file.Release()
+	}
 }
 
 func (p *pieceLoader) startLocked() {
@@ -157,7 +194,8 @@ func (p *pieceLoader) startLocked() {
 		*queue = (*queue)[1:]
 
 		p.running++
-		go p.run(next, p.extra == 0)
+		afterCommit := p.extra == 0
+		p.loaders.Go(func() { p.run(next, afterCommit) })
 	}
 }
 

@@ -197,6 +197,61 @@ func TestPiecesInFlightFollowTheDisk(t *testing.T) {
 	}
 }
 
+// withPiecesAhead gives a test a directory whose loads take a second each, and a piece of each of so many files.
+func withPiecesAhead(t *testing.T, n int, test func(t *testing.T, d *Dir, disk *coldFS, pieces []filePiece)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		disk := &coldFS{FS: vfs.NewMem(), loaded: map[string]int64{}, loading: func(string) { time.Sleep(time.Second) }}
+		d := openTestDir(t, disk, "/data", Events{})
+		defer time.Sleep(time.Hour) // Loads that outlast the directory fail the test by an assertion.
+		defer d.Abandon()
+
+		var pieces []filePiece
+		for i := range n {
+			file := assert.Must(d.files.Create("/data/" + strconv.Itoa(i)))
+			defer file.Release()
+			pieces = append(pieces, filePiece{file: file, n: pacedPieceBytes})
+		}
+		test(t, d, disk, pieces)
+	})
+}
+
+func TestNoLoadOutlastsItsDirectory(t *testing.T) {
+	withPiecesAhead(t, 10, func(t *testing.T, d *Dir, disk *coldFS, pieces []filePiece) {
+		loaded := func() int {
+			disk.mu.Lock()
+			defer disk.mu.Unlock()
+			return len(disk.loaded)
+		}
+		d.committer.coldReads.load(nil, pieces)
+		synctest.Wait()
+
+		assert.NoError(t, d.Close())
+		assert.Equal(t, "loads that have ended at the stop", loaded(), 1)
+		d.committer.coldReads.load(pieces[1:2], pieces[2:])
+		time.Sleep(time.Minute)
+		assert.Equal(t, "loads a minute later", loaded(), 1)
+	})
+}
+
+// While readers wait, no piece ahead is loaded. Old ones would keep the files of deleted segments open.
+func TestNewPiecesAheadReplaceTheOldest(t *testing.T) {
+	withPiecesAhead(t, piecesAheadMax+3, func(t *testing.T, d *Dir, _ *coldFS, pieces []filePiece) {
+		for i := range pieces {
+			d.committer.coldReads.load(nil, pieces[i:i+1])
+		}
+		time.Sleep(time.Hour)
+
+		var absent []int
+		for i, piece := range pieces {
+			if piece.file.Absent(0, 1) > 0 {
+				absent = append(absent, i)
+			}
+		}
+		assert.Equal(t, "the pieces that were left out", absent, []int{1, 2})
+	})
+}
+
 // BenchmarkColdReader measures the p99 of commits (ms) alone, beside a reader of data that is not
 // cached, and beside one that is not paced.
 func BenchmarkColdReader(b *testing.B) {
