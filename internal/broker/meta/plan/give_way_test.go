@@ -194,6 +194,13 @@ func TestImpairedReplicaJoinsOnlyWhereItIsNeeded(t *testing.T) {
 	}
 }
 
+func TestASaturatedBrokerIsNotImpaired(t *testing.T) {
+	env := reporting(diskOf(1, condition.DiskSaturated), diskOf(2, condition.DiskSaturated), starved(2))
+	if got := fmt.Sprint(env.Vitals.Impaired()); got != "[2]" {
+		t.Errorf("impaired brokers: %s, want [2]", got)
+	}
+}
+
 func TestBlockedBrokerStaysFenced(t *testing.T) {
 	t.Parallel()
 	img := cluster(t, 3).AsFenced(1)

@@ -105,9 +105,12 @@ func (v ClusterVitals) PeersOf(img *meta.Image, self int32) *PeerVitals {
 	return peers
 }
 
-// Impaired returns the brokers that report a condition or an incomplete replica, in order.
+// Impaired returns the brokers that report a failure or an incomplete replica, in order. A saturated disk is no failure.
 func (v ClusterVitals) Impaired() []int32 {
-	return without(slices.Sorted(maps.Keys(v)), func(id int32) bool { return len(v[id].Conditions)+len(v[id].Incomplete) == 0 })
+	isFailure := func(c condition.Condition) bool { return c.Kind != condition.DiskSaturated }
+	return without(slices.Sorted(maps.Keys(v)), func(id int32) bool {
+		return len(v[id].Incomplete) == 0 && !slices.ContainsFunc(v[id].Conditions, isFailure)
+	})
 }
 
 // incomplete returns what a broker reports about the gaps of its replica, or nil.

@@ -75,6 +75,8 @@ func newBusyRig(t *testing.T, counted bool) *busyRig {
 
 // burst is what each of several writers appends to its own log, in batches of 100 kB.
 type burst struct {
+	// topic tells the logs of two bursts apart.
+	topic              string
 	writers, megabytes int
 	admitted, durable  bool
 	// pause follows each batch.
@@ -88,7 +90,7 @@ func (r *busyRig) write(b burst) {
 
 	for i := range b.writers {
 		config := storage.LogConfig{Create: true, Durable: b.durable, RetentionBytes: -1}.WithDefaults()
-		log := assert.Must(r.data.Open(storage.Name{Topic: "t", Partition: int32(i)}, [16]byte{1}, config))
+		log := assert.Must(r.data.Open(storage.Name{Topic: "t" + b.topic, Partition: int32(i)}, [16]byte{1}, config))
 		r.writers.Go(func() {
 			v := slices.Clone(content)
 			for n := 0; n < 10*b.megabytes && wait.Sleep(r.ctx, b.pause) == nil; n++ {
@@ -199,6 +201,44 @@ func TestSlowDiskGivesWayUnderLoad(t *testing.T) {
 			// With the least backlog the producer would get 4 MiB for each two commits.
 			if rate := (r.data.Workload().Committed - before) / 25; rate < 2_000_000 {
 				t.Errorf("syncs of %v: the producer gets %d bytes a second, want at least half of its 4 MB", latency, rate)
+			}
+		})
+	}
+}
+
+// The records of that log stay in the page cache, so they are in no queue.
+func TestSlowDiskIsFoundBesideALogThatIsNotDurable(t *testing.T) {
+	t.Parallel()
+	for _, latency := range []time.Duration{300 * ms, 1200 * ms} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newBusyRig(t, true)
+			r.volume.SetSpeed(simvolume.Speed{BytesPerSecond: 100 * volumeRate, Latency: latency})
+			r.write(burst{writers: 1, megabytes: 150, admitted: true, durable: true, pause: 40 * ms})
+			r.write(burst{topic: "cached", writers: 1, megabytes: 400, pause: 15 * ms})
+			if after := r.until(condition.DiskSlow); after > 15*time.Second {
+				t.Errorf("syncs of %v are named after %v, want at most 15 s; conditions: %v", latency, after, r.State().Own)
+			}
+		})
+	}
+}
+
+// The probe of the latency follows a commit, so it always meets this disk in a quick moment.
+func TestDiskThatStandsStillMostOfTheTimeIsSlow(t *testing.T) {
+	t.Parallel()
+	for _, period := range []time.Duration{1700 * ms, 2300 * ms} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newBusyRig(t, true)
+			r.volume.SetSpeed(simvolume.Speed{BytesPerSecond: 100 * volumeRate, Latency: ms})
+			began := time.Now()
+			r.volume.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Before: func(vfs.Call) {
+				if into := time.Since(began) % period; into > 100*ms {
+					time.Sleep(period - into)
+				}
+			}})
+
+			r.write(burst{writers: 1, megabytes: 150, admitted: true, durable: true, pause: 40 * ms})
+			if after := r.until(condition.DiskSlow); after > 30*time.Second {
+				t.Errorf("a stall every %v is named after %v, want at most 30 s; conditions: %v", period, after, r.State().Own)
 			}
 		})
 	}

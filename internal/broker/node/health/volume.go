@@ -12,6 +12,10 @@ import (
 const (
 	// leastRate is the bytes a second from which a volume makes progress. Below that it is judged by its delays alone.
 	leastRate = 1 << 20
+	// stillRate is the bytes a second below which a device stands still. It is lower, because a tick may fall between large requests.
+	stillRate = leastRate / 4
+	// unpacedShare is the fraction of a device's writes that commits may leave unexplained, as the file system's own.
+	unpacedShare = 4
 	// queuedDelay is the delay from which writes count as queued.
 	queuedDelay = 200 * time.Millisecond
 	// Rates are those of rateWindow, and a device must have written within progressWindow to be at work.
@@ -40,11 +44,24 @@ type reading struct {
 func (r *reading) add(w storage.Workload) {
 	r.work.Written += w.Written
 	r.work.Committed += w.Committed
+	r.work.Journalled += w.Journalled
 	r.work.Backlog += w.Backlog
 	r.work.Held += w.Held
 	if w.Latency > 0 && (r.work.Latency == 0 || w.Latency < r.work.Latency) {
 		r.work.Latency = w.Latency
 	}
+}
+
+// deviceRate returns the bytes a second that the device has read and written.
+func (r *reading) deviceRate(since reading) int64 {
+	return perSecond(r.device.Read+r.device.Written-since.device.Read-since.device.Written, r.at.Sub(since.at))
+}
+
+// writesBesideCommits tells whether the device has written clearly more than the commits have given it, ended or not.
+func (r *reading) writesBesideCommits(since reading) bool {
+	written := r.device.Written - since.device.Written
+	ofCommits := r.work.Committed - since.work.Committed + r.work.Journalled - since.work.Journalled + r.work.Backlog
+	return written-ofCommits > written/unpacedShare
 }
 
 // progress says whether the delays of a volume come from its work.
@@ -55,8 +72,11 @@ type progress struct {
 	// draining reports that the device writes, and has more of this node's bytes to write. It does so whatever waits for
 	// them: a commit, a checkpoint, the seal of a segment, or nothing.
 	draining bool
-	// unpaced reports that some of those bytes are not of the backlog, so that holding writers back does not remove them.
+	// unpaced reports that it is writing bytes which are not of the backlog, so that holding writers back does not remove them.
+	// Those that merely stay in the page cache are in no queue.
 	unpaced bool
+	// standsStill reports that the device has done next to nothing in the last tick, which one at its limit never does.
+	standsStill bool
 	// crowded reports that the device writes and has had no pause, whoever uses it.
 	crowded bool
 	// holds reports that writers have waited for most of the tick.
@@ -68,6 +88,8 @@ type progress struct {
 // ownDelay returns what remains of a delay without the queue that this node has made.
 func (p progress) ownDelay(delay time.Duration) time.Duration {
 	switch {
+	case p.standsStill:
+		return delay
 	case p.draining && (p.unpaced || !p.loaded):
 		return 0
 	case p.loaded:
@@ -79,7 +101,7 @@ func (p progress) ownDelay(delay time.Duration) time.Duration {
 // saturated tells whether writes wait because the volume is at its limit.
 func (p progress) saturated(delay time.Duration) bool {
 	works := p.crowded || ((p.loaded || p.draining) && p.ownDelay(delay) < queuedDelay)
-	return works && (p.holds || delay >= queuedDelay)
+	return works && !p.standsStill && (p.holds || delay >= queuedDelay)
 }
 
 // volume follows the work of one file system, which several directories may share. It is pure.
@@ -124,9 +146,10 @@ func (v *volume) observe(now reading) progress {
 	window := now.at.Sub(oldest.at)
 	writes := perSecond(now.device.Written-recent.device.Written, now.at.Sub(recent.at)) >= leastRate
 	p.draining = writes && v.unwritten > 0
-	p.unpaced = v.unwritten > now.work.Backlog+leastRate
+	p.unpaced = v.unwritten > now.work.Backlog+leastRate && now.writesBesideCommits(oldest)
+	p.standsStill = last.counted && now.deviceRate(last) < stillRate
 	p.crowded = writes && now.device.Busy-oldest.device.Busy >= window*9/10
-	p.rate = perSecond(now.device.Read+now.device.Written-oldest.device.Read-oldest.device.Written, window)
+	p.rate = now.deviceRate(oldest)
 	return p
 }
 

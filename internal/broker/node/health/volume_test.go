@@ -52,3 +52,33 @@ func TestOnlyProgressDelaysTheVerdictOfAHang(t *testing.T) {
 		assert.Equal(t, "the time to a hang while "+c.name, passed.Round(time.Second), c.want)
 	}
 }
+
+// Syncs take a second even with an empty backlog, and 100 MiB of a log that is not durable are in the page cache.
+func TestOnlyWritesBesideTheCommitsExcuseASlowProbe(t *testing.T) {
+	t.Parallel()
+	const mb = 1 << 20
+	for _, c := range []struct {
+		name string
+		// These are the bytes of each tick.
+		committed, journalled, written int64
+		want                           time.Duration
+	}{
+		{"the commits", 10 * mb, 0, 12 * mb, time.Second},
+		{"the commits and the journal", 5 * mb, 5 * mb, 12 * mb, time.Second},
+		{"that log too", 5 * mb, 0, 12 * mb, 0},
+	} {
+		var v volume
+		var p progress
+		r := reading{at: time.Unix(1, 0), counted: true, work: storage.Workload{Latency: time.Second}}
+		v.observe(r)
+		r.work.Written = 100 * mb
+
+		for range rateWindow / tick {
+			r.at = r.at.Add(tick)
+			r.add(storage.Workload{Written: c.written, Committed: c.committed, Journalled: c.journalled})
+			r.device.Written += c.written
+			p = v.observe(r)
+		}
+		assert.Equal(t, "the disk's own delay while it writes "+c.name, p.ownDelay(time.Second), c.want)
+	}
+}
