@@ -172,7 +172,9 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 	o := replica.AppendOptions{ExpectedEpoch: replica.NoEpoch, NoZstd: q.version < 7}
 	o.CallerCommits = q.acks == -1 && c.Conn != nil
 	s.pacer = producePacer{ctx: ctx, call: c, timeoutMillis: q.timeoutMillis}
-	o.Pacer = &s.pacer
+	s.turn = replica.Turn{Left: len(q.topics.B)}
+	defer s.turn.End()
+	o.Pacer, o.Turn = &s.pacer, &s.turn
 
 	var refusal error
 	badAcks := q.acks < -1 || q.acks > 1

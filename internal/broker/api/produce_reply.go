@@ -25,6 +25,7 @@ type produceState struct {
 	// noMemory is the refusal of a new producer. It is also the error of all later partitions of the request.
 	noMemory error
 	pacer    producePacer
+	turn     replica.Turn
 }
 
 type produceTopicResult struct {

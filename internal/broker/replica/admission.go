@@ -39,7 +39,10 @@ func (a Admission) End() {
 }
 
 // Admit waits until the disk can take so many bytes, the partition gets another role, or its disk hangs. The caller holds no lock.
-func (p *Partition) Admit(pacer Pacer, bytes int) Admission {
+func (p *Partition) Admit(pacer Pacer, bytes int) Admission { return p.admit(pacer, bytes, bytes) }
+
+// admit waits for the bytes of a whole turn if those of the append are not admitted at once.
+func (p *Partition) admit(pacer Pacer, bytes, turn int) Admission {
 	log := p.log.Load()
 	if pacer == nil || log == nil || bytes == 0 || !p.config.Load().Log.Durable {
 		return Admission{}
@@ -55,6 +58,47 @@ func (p *Partition) Admit(pacer Pacer, bytes int) Admission {
 		now := p.role.Load()
 		return now.epoch == before.epoch && now.leads == before.leads && now.follows == before.follows && !p.Unavailable()
 	}
-	pacer.Hold(func(ctx context.Context) { dir.Admit(ctx, bytes, wanted) })
-	return Admission{dir: dir, bytes: bytes, held: true}
+	pacer.Hold(func(ctx context.Context) { dir.Admit(ctx, turn, wanted) })
+	return Admission{dir: dir, bytes: turn, held: true}
+}
+
+// turnBytes is how much of a request or an answer is admitted after one wait, unless a single append is larger.
+const turnBytes = 1 << 20
+
+// Turn lets the appends of one request or answer wait together. A follower with a hundred small batches would otherwise wait
+// a hundred times behind all other writers. End follows the last append. With a nil Turn each append waits by itself.
+type Turn struct {
+	// Left is at least the size of the appends that are still to come.
+	Left int
+
+	// admission is that of the last wait, of whose bytes unused are left.
+	admission Admission
+	unused    int
+}
+
+// admit is Partition.Admit for the next append.
+func (t *Turn) admit(p *Partition, pacer Pacer, bytes int) Admission {
+	if t == nil {
+		return p.Admit(pacer, bytes)
+	}
+
+	t.Left -= bytes
+	if t.admission.held && t.admission.dir == p.dir() && bytes <= t.unused {
+		t.unused -= bytes
+		return Admission{held: true}
+	}
+
+	t.End() // Nobody keeps the room of one disk while waiting for it again, or for another.
+	a := p.admit(pacer, bytes, max(bytes, min(bytes+t.Left, turnBytes)))
+	if !a.held {
+		return a
+	}
+	t.admission, t.unused = a, a.bytes-bytes
+	return Admission{held: true}
+}
+
+// End gives back what was admitted.
+func (t *Turn) End() {
+	t.admission.End()
+	t.admission = Admission{}
 }

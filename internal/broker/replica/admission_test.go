@@ -4,6 +4,8 @@ package replica
 
 import (
 	"context"
+	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
 )
 
@@ -52,4 +56,79 @@ func TestWhatEndsTheWaitOfAnAppend(t *testing.T) {
 			<-returned
 		})
 	}
+}
+
+// compete keeps a directory busy with two writers, each of which fills the backlog for a second. Others get a turn every 2 s.
+func compete(t *testing.T, dir *storage.Dir) (stop func()) {
+	const backlog = 1 << 30
+	ctx, cancel := context.WithCancel(t.Context())
+	var writers sync.WaitGroup
+	for range 2 {
+		writers.Go(func() {
+			for ctx.Err() == nil {
+				dir.Admit(ctx, backlog, func() bool { return true })
+				time.Sleep(time.Second)
+				dir.EndAdmission(backlog)
+			}
+		})
+	}
+	time.Sleep(time.Second / 2)
+
+	return func() {
+		cancel()
+		writers.Wait()
+	}
+}
+
+func TestTheAppendsOfARequestShareTurns(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ bytes, turns int }{{100, 1}, {turnBytes * 3 / 10, 4}, {turnBytes * 9 / 10, 10}} {
+		synctest.Test(t, func(t *testing.T) {
+			w := begin(t, vfs.NewMem(), 1)
+			defer w.stop()
+			partitions := w.topic(1, "t", 10, func(config *TopicConfig) { config.Log.Durable = true })
+			builder := batch.NewBuilder(batch.None)
+			builder.Append(time.Now().UnixMilli(), nil, make([]byte, c.bytes))
+			content := built(t, builder)
+			stop := compete(t, w.dirs[0])
+
+			pacer, turn := &countingPacer{}, &Turn{Left: len(partitions) * len(content)}
+			for _, p := range partitions {
+				assert.Must(p.Append(content, 1, AppendOptions{ExpectedEpoch: NoEpoch, Pacer: pacer, Turn: turn}))
+			}
+			turn.End()
+			stop()
+			assert.Equal(t, fmt.Sprintf("the waits of ten batches of %d bytes", c.bytes), pacer.waits, c.turns)
+		})
+	}
+}
+
+type countingPacer struct{ waits int }
+
+func (p *countingPacer) Hold(wait func(context.Context)) {
+	p.waits++
+	wait(context.Background())
+}
+
+func TestAFollowerOfManyPartitionsKeepsUpBesideLargeWriters(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const partitions = 30
+		c := newCluster(t, 2)
+		defer c.close()
+		c.topic(1, "t", partitions, nil)
+		leader, follower := c.member(1), c.member(2)
+		defer compete(t, follower.dir)()
+
+		for _, p := range leader.table.All() {
+			assert.Must(p.Append(records(t, 0, 1), 1, AppendOptions{ExpectedEpoch: NoEpoch}))
+		}
+		time.Sleep(10 * time.Second)
+
+		copied := 0
+		for _, p := range follower.table.All() {
+			copied += int(p.LogEnd())
+		}
+		assert.Equal(t, "partitions that are copied after five turns", copied, partitions)
+	})
 }

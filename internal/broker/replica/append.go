@@ -30,7 +30,7 @@ func (p *Partition) Append(records []byte, acks int16, o AppendOptions) (Result,
 		return p.append(v, acks, o)
 	}
 
-	admission := p.Admit(o.Pacer, len(v))
+	admission := o.Turn.admit(p, o.Pacer, len(v))
 	defer admission.End()
 	if admission.held && p.Unavailable() {
 		return Result{}, kerr.NotLeaderForPartition

@@ -386,7 +386,8 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 	if a.Release != nil {
 		defer a.Release()
 	}
-	defer f.set.answers.release(f.set.answers.hold(a))
+	answerBytes := f.set.answers.hold(a)
+	defer f.set.answers.release(answerBytes)
 	if a.Code != 0 {
 		err := kerr.ErrorForCode(a.Code)
 		f.session = 0
@@ -417,12 +418,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		f.epoch++
 	}
 	now := time.Now()
-	for i := range a.Partitions {
-		part := &a.Partitions[i]
-		if x := f.parts[part.PartitionID]; x != nil && x.until.IsZero() {
-			f.apply(x, part, now)
-		}
-	}
+	f.applyAll(a, int(answerBytes), now)
 	for _, part := range q.Partitions { // an answer leaves out those without news
 		if x := f.parts[part.PartitionID]; x != nil && !x.compared && !x.diverges {
 			x.compared = true
@@ -446,8 +442,20 @@ func (f *fetcher) failed(ctx context.Context, err error) time.Duration {
 	return f.backOff(f.failures)
 }
 
+// applyAll carries out an answer that has so many bytes of records.
+func (f *fetcher) applyAll(a *FetchAnswer, bytes int, now time.Time) {
+	turn := Turn{Left: bytes}
+	defer turn.End()
+	for i := range a.Partitions {
+		part := &a.Partitions[i]
+		if x := f.parts[part.PartitionID]; x != nil && x.until.IsZero() {
+			f.apply(x, part, &turn, now)
+		}
+	}
+}
+
 // apply carries out one partition's part of an answer.
-func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
+func (f *fetcher) apply(x *followed, part *FetchedPartition, turn *Turn, now time.Time) {
 	ev := &f.set.cfg.Events
 	p := x.p
 	err := kerr.ErrorForCode(part.Code)
@@ -476,7 +484,7 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 			f.truncated(x, end)
 		}
 	default:
-		admission := p.Admit(Within{f.set.ctx}, len(part.Records))
+		admission := turn.admit(p, Within{f.set.ctx}, len(part.Records))
 		start := p.LogStart()
 		err = f.appendFetched(x, part)
 		admission.End()

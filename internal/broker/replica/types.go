@@ -78,6 +78,8 @@ type AppendOptions struct {
 	CallerCommits bool
 	// Pacer lets the append wait while the disk is behind. With nil it never does.
 	Pacer Pacer
+	// Turn is shared by the appends of a request. It may be nil.
+	Turn *Turn
 }
 
 // Result of an append.
