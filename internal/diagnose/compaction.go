@@ -10,8 +10,6 @@ func compactionCauses(broker int32, logs int) []Cause {
 		return nil
 	}
 
-	c := brokerCause(CompactionFailed, broker, "Broker %d cannot compact some logs",
-		Say(`Their number is {}, and they grow. Its log has the reason for each, after "log cannot be cleaned".`, logs))
-	c.Command = Command("doctor")
-	return []Cause{c}
+	return []Cause{brokerCause(CompactionFailed, broker, "Broker %d cannot compact some logs",
+		Say(`Their number is {}, and they grow. Its log has the reason for each, after "log cannot be cleaned".`, logs))}
 }
