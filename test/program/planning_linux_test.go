@@ -53,7 +53,7 @@ func startMetered(t *testing.T, overrides ...string) meteredNode {
 }
 
 func (n meteredNode) get(path string) string {
-	resp, err := http.DefaultClient.Do(assert.Must(http.NewRequestWithContext(n.t.Context(), "GET", "http://"+n.metrics+path, nil)))
+	resp, err := http.DefaultClient.Do(assert.Must(http.NewRequestWithContext(n.t.Context(), http.MethodGet, "http://"+n.metrics+path, nil)))
 	assert.NoError(n.t, err)
 	defer resp.Body.Close()
 	return string(assert.Must(io.ReadAll(resp.Body)))

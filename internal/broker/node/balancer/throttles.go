@@ -53,7 +53,7 @@ func (b *Balancer) removeSettings(ctx context.Context, removals []meta.ConfigRec
 	for i, r := range removals {
 		if i == 0 || removals[i-1].Resource != r.Resource {
 			req.Resources = append(req.Resources, kmsg.IncrementalAlterConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceType(r.Resource.Type), ResourceName: r.Name,
+				ResourceType: kmsg.ConfigResourceType(r.Type), ResourceName: r.Name,
 			})
 		}
 		last := &req.Resources[len(req.Resources)-1]

@@ -97,7 +97,7 @@ func (all restarts) due(failed map[plan.Job]bool, now time.Time) (jobs []plan.Jo
 func (r *Runtime) restartFailed(ctx context.Context, failures restarts) error {
 	t := r.topics.Load()
 	if t == nil || t.err != nil {
-		return nil
+		return nil //nolint:nilerr // Without the topics nothing has run, so nothing can have failed.
 	}
 	connectors, failed := t.configs.Load().Connectors, map[plan.Job]bool{}
 	for j, s := range r.ownJobs() {
