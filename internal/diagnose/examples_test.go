@@ -46,7 +46,9 @@ func TestEachFaultHasOneCause(t *testing.T) {
 
 func TestCausesHaveCommands(t *testing.T) {
 	// No command of gregor helps with these.
-	withoutCommand := []diagnose.Kind{diagnose.NoMajority, diagnose.CertificateEnds, diagnose.FileLimit, diagnose.ClocksDiffer}
+	withoutCommand := []diagnose.Kind{
+		diagnose.NoMajority, diagnose.CertificateEnds, diagnose.FileLimit, diagnose.ClocksDiffer, diagnose.CompactionFailed,
+	}
 	for _, e := range diagnosetest.Examples {
 		f := e.Facts()
 		if c := diagnose.Causes(f, now)[0]; (c.Command == "") != slices.Contains(withoutCommand, c.Kind) {

@@ -147,7 +147,7 @@ func TestPlanningFormula(t *testing.T) {
 			}
 
 			// Until it is sealed, a segment also holds a snapshot of the producers. The margin is for the next measurement.
-			most := 0.9 * planned["further segments"]
+			most := 0.85 * planned["further segments"]
 			assert.NoError(t, await.Success(5*time.Minute, func() error {
 				if each := (n.inUse() - before) / (partitions * rolls); each > most {
 					time.Sleep(time.Second)

@@ -26,7 +26,7 @@ var branches = []branch{
 	// Compaction.
 	{"the cleaner's map was full", storage + "clean/clean.go", "if errors.Is(err, errMapFull) {"},
 	{"a record was beyond the cleaner's map", storage + "clean/filter.go", "case offset > f.keys.latest:"},
-	{"compaction emptied a batch", storage + "clean/filter.go", "case len(f.keep) == 0:"},
+	{"compaction emptied a batch", storage + "clean/filter.go", "case records == 0:"},
 	{"a follower had missed tombstones", replica + "compaction.go", "if log != nil && p.missesTombstones(log, part.Compaction) {"},
 	{"a read began in a gap", storage + "segment/find.go", "if before.pos >= 0 {"},
 
