@@ -53,7 +53,8 @@ func startMetered(t *testing.T, overrides ...string) meteredNode {
 }
 
 func (n meteredNode) get(path string) string {
-	resp, err := http.DefaultClient.Do(assert.Must(http.NewRequestWithContext(n.t.Context(), http.MethodGet, "http://"+n.metrics+path, nil)))
+	req := assert.Must(http.NewRequestWithContext(n.t.Context(), http.MethodGet, "http://"+n.metrics+path, nil))
+	resp, err := http.DefaultClient.Do(req)
 	assert.NoError(n.t, err)
 	defer resp.Body.Close()
 	return string(assert.Must(io.ReadAll(resp.Body)))
