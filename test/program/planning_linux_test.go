@@ -53,7 +53,8 @@ func startMetered(t *testing.T, overrides ...string) meteredNode {
 }
 
 func (n meteredNode) get(path string) string {
-	resp, err := http.DefaultClient.Do(assert.Must(http.NewRequestWithContext(n.t.Context(), "GET", "http://"+n.metrics+path, nil)))
+	req := assert.Must(http.NewRequestWithContext(n.t.Context(), http.MethodGet, "http://"+n.metrics+path, nil))
+	resp, err := http.DefaultClient.Do(req)
 	assert.NoError(n.t, err)
 	defer resp.Body.Close()
 	return string(assert.Must(io.ReadAll(resp.Body)))
@@ -147,7 +148,7 @@ func TestPlanningFormula(t *testing.T) {
 			}
 
 			// Until it is sealed, a segment also holds a snapshot of the producers. The margin is for the next measurement.
-			most := 0.9 * planned["further segments"]
+			most := 0.85 * planned["further segments"]
 			assert.NoError(t, await.Success(5*time.Minute, func() error {
 				if each := (n.inUse() - before) / (partitions * rolls); each > most {
 					time.Sleep(time.Second)
