@@ -20,8 +20,39 @@ import (
 //  2. Compaction removes a tombstone no sooner than delete.retention.ms after it was written, and leaves its offset out. So
 //     an upserting task stops if it meets missing offsets, and has not been at the partition's end for that long.
 
-// silence is for how long a consumer must get nothing, until the offsets before the end of a compacted partition count as missing.
-const silence = time.Minute
+// maxSilence is for how long a consumer must get nothing, until the offsets before the end of a compacted partition count as missing.
+const maxSilence = time.Minute
+
+// longFlush is the duration from which a Flush interrupts a silence.
+const longFlush = 10 * time.Second
+
+// silence is a time in which the consumer polls and gets nothing. A pause or a wait for the store ends it, because the records
+// that arrive meanwhile are unread, not missing.
+type silence struct {
+	// since is zero from a pause or a failed Flush until the consumer polls again.
+	since time.Time
+}
+
+// restart follows anything that has moved the consumer.
+func (s *silence) restart() { s.since = time.Now() }
+
+// noteFlush follows a Flush. goesOn is set if the consumer polls next.
+func (s *silence) noteFlush(began time.Time, goesOn bool) {
+	switch {
+	case !goesOn:
+		s.since = time.Time{}
+	case s.since.IsZero() || time.Since(began) >= longFlush:
+		s.restart()
+	}
+}
+
+// drainedAt returns a time by which the consumer would have got every record that existed then, or zero.
+func (s *silence) drainedAt(now time.Time) time.Time {
+	if s.since.IsZero() || now.Sub(s.since) < maxSilence {
+		return time.Time{}
+	}
+	return now.Add(-maxSilence)
+}
 
 // assumedCleanup applies if the connector may not read a topic's settings. It has Kafka's default of delete.retention.ms.
 var assumedCleanup = tablesink.Cleanup{Compacts: true, DeleteRetention: 24 * time.Hour}
@@ -123,7 +154,7 @@ func (w *topicWriter) checkTombstones(partition int32) error {
 
 // noteProgress tells the table's writer how far the consumer has come. Without that, a transaction marker at the end of a
 // partition would look like a lost record once retention has deleted it.
-func (w *topicWriter) noteProgress(ctx context.Context) error {
+func (w *topicWriter) noteProgress(ctx context.Context, drainedAt time.Time) error {
 	m := w.task.monitor
 	for partition, p := range w.partitions {
 		if p.consumed > p.given {
@@ -135,8 +166,8 @@ func (w *topicWriter) noteProgress(ctx context.Context) error {
 
 		tp := w.origin(partition)
 		caughtUp := m.advance(tp, p.given)
-		if time.Since(w.task.lastInput) >= silence && m.cleanup(w.topic).Compacts {
-			if end := m.endBefore(tp, time.Now().Add(-silence)); end > 0 {
+		if !drainedAt.IsZero() && m.cleanup(w.topic).Compacts {
+			if end := m.endBefore(tp, drainedAt); end > 0 {
 				if err := w.checkTombstones(partition); err != nil {
 					return err
 				}

@@ -133,14 +133,21 @@ func (m *monitor) advance(tp connect.TopicPartition, next int64) time.Time {
 	return m.partitions[tp].caughtUp
 }
 
-// endBefore returns the first end beyond the task's position if the log had it before a time, and still answers. Otherwise it is 0.
+func (m *monitor) hasUnread(tp connect.TopicPartition) bool {
+	defer m.lock()()
+	return len(m.partitions[tp].samples) > 0
+}
+
+// endBefore returns the log's end if that is beyond the task's position, has not moved since a time, and is still confirmed.
+// Otherwise it is 0. Compaction spares the newest records, so a log that grows has some that the consumer is failing to get.
 func (m *monitor) endBefore(tp connect.TopicPartition, before time.Time) int64 {
 	defer m.lock()()
 	b := m.partitions[tp]
-	if len(b.samples) == 0 || b.samples[0].first.After(before) || b.observed.Before(before) {
+	n := len(b.samples)
+	if n == 0 || n == maxSamples || b.samples[n-1].first.After(before) || b.observed.Before(before) {
 		return 0
 	}
-	return b.samples[0].end
+	return b.samples[n-1].end
 }
 
 // committed says that the table has all that the task has read.

@@ -25,6 +25,8 @@ const (
 	fileBytesSetting   = "gregor.file.max.bytes"
 	gapSetting         = "gap.handling"
 	truncateSetting    = "truncate.handling"
+	partitionsSetting  = "new.partitions.handling"
+	schemalessSetting  = "schemaless.events.handling"
 	placeholderSetting = "unavailable.value.placeholder"
 	shareSetting       = "gregor.task.share"
 
@@ -55,6 +57,7 @@ func tableSettings() []connect.Setting {
 		{Name: "snapshot.max.age.ms", Type: connect.SettingLong, Default: "7200000", Check: connect.AtLeast(1), Doc: "For how long upkeep keeps snapshots, unless the table's properties say otherwise."},
 		{Name: gapSetting, Default: "stop", OneOf: []string{"stop", "accept"}, Doc: "What a task does if the topic has lost records or tombstones that the table lacks. After accept, the table differs from its source."},
 		{Name: truncateSetting, Default: "apply", OneOf: []string{"apply", "skip"}, Doc: "apply: a TRUNCATE event empties the table, or stops the task if the topic has several partitions. skip: the rows stay."},
+		{Name: partitionsSetting, Default: "stop", OneOf: []string{"stop", "accept"}, Doc: "What an upserting task does when its topic gets more partitions. accept is right only if no key moves to another partition."},
 		{Name: shareSetting, Importance: "LOW", Doc: "The connector sets it for each task, to spread the topics of topics.regex."},
 	})
 }
@@ -62,6 +65,7 @@ func tableSettings() []connect.Setting {
 func valueSettings() []connect.Setting {
 	return inGroup("Values", []connect.Setting{
 		{Name: rows.EnvelopeSetting, Default: string(rows.DetectEnvelope), OneOf: []string{string(rows.DetectEnvelope), string(rows.DebeziumEnvelope), string(rows.NoEnvelope)}, Doc: "Which values are change events, whose field after is the row. auto: with mode=upsert, those in Debezium's form. debezium: all."},
+		{Name: schemalessSetting, Default: "stop", OneOf: []string{"stop", "accept"}, Doc: "What a task does with a change event that has no schema. After accept, dates and times may be numbers, and decimals base64."},
 		{Name: "key.column", Default: "key", Required: true, Doc: "With mode=upsert, the column for a key that has no fields."},
 		{Name: rows.TimeTypeSetting, Default: "time", OneOf: []string{"time", "long"}, Doc: "The type of a time of day. long counts microseconds, and is for Spark, which cannot read the type time, and for MySQL's durations."},
 		{Name: rows.ExcessDigitsSetting, Default: "fail", OneOf: []string{"fail", "truncate"}, Doc: "Whether a time with digits after its microseconds is a bad record, or loses them."},

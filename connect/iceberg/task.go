@@ -26,8 +26,7 @@ type task struct {
 	lake    *lake
 	monitor *monitor
 	topics  map[string]*topicWriter
-	// lastInput is when the consumer last moved, or was paused.
-	lastInput time.Time
+	silence silence
 }
 
 var _ tablesink.Task = (*task)(nil)
@@ -71,12 +70,12 @@ func (t *task) Assigned(ctx context.Context, committed map[connect.TopicPartitio
 			return nil, t.explain(err)
 		}
 	}
-	t.lastInput = time.Now()
+	t.silence.restart()
 	return starts, nil
 }
 
 func (t *task) Write(ctx context.Context, records []connect.Record) error {
-	t.lastInput = time.Now()
+	defer t.silence.restart()
 	t.monitor.read(records)
 
 	for len(records) > 0 {
@@ -101,22 +100,22 @@ func (t *task) Gap(tp connect.TopicPartition) error {
 func (t *task) Consumed(tp connect.TopicPartition, next int64) {
 	if p := t.topics[tp.Topic].partitions[tp.Partition]; next > p.consumed {
 		p.consumed = next
-		t.lastInput = time.Now()
+		t.silence.restart()
 	}
 }
 
 // upkeepSlice is for how long one Flush goes on with further steps of upkeep, while records wait.
 const upkeepSlice = 2 * time.Second
 
-func (t *task) Flush(ctx context.Context, force bool) (map[connect.TopicPartition]int64, error) {
+func (t *task) Flush(ctx context.Context, force bool) (_ map[connect.TopicPartition]int64, err error) {
 	defer t.monitor.report()
-	if force {
-		t.lastInput = time.Now()
-	}
+	began := time.Now()
+	drainedAt := t.silence.drainedAt(began)
+	defer func() { t.silence.noteFlush(began, err == nil && !force) }()
 
 	durable := map[connect.TopicPartition]int64{}
 	for topic, w := range t.topics {
-		if err := w.flush(ctx, force); err != nil {
+		if err := w.flush(ctx, force, drainedAt); err != nil {
 			return nil, t.explain(err)
 		}
 		for partition, offset := range w.table.Committed() {
@@ -181,6 +180,8 @@ func (t *task) explain(err error) error {
 		advice = fmt.Sprintf("; raise gregor.task.memory (now %d), or spread the topics over more tasks", t.Budget())
 	case errors.Is(err, table.ErrGap):
 		advice = fmt.Sprintf("; %s names a new table, and %s=accept goes on without what is missing", nameSetting, gapSetting)
+	case errors.Is(err, table.ErrNewPartitions):
+		advice = fmt.Sprintf(", or set %s=accept if each key stays in its partition", partitionsSetting)
 	case errors.Is(err, table.ErrOtherTopic):
 		advice = fmt.Sprintf("; %s names a new table", nameSetting)
 	}

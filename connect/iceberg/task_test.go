@@ -17,6 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/connect"
 	"gregor/connect/iceberg/internal/catalog"
 	"gregor/connect/iceberg/internal/schema"
@@ -40,6 +42,12 @@ func (w *fakeWorker) DescribeTopic(context.Context, string) (tablesink.Topic, er
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return tablesink.Topic{Partitions: maps.Clone(w.topic.Partitions), Cleanup: w.topic.Cleanup}, nil
+}
+
+func (w *fakeWorker) CountPartitions(context.Context, string) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.topic.Partitions), nil
 }
 
 func (w *fakeWorker) SetBacklog(b tablesink.Backlog) {
@@ -217,7 +225,7 @@ func TestAppendsResumeAtTheTablesOffsets(t *testing.T) {
 
 func TestUpserts(t *testing.T) {
 	const truncate = `={"op":"t","source":{}}`
-	r := newRig(t, 1, "mode=upsert")
+	r := newRig(t, 1, "mode=upsert schemaless.events.handling=accept new.partitions.handling=accept")
 	assert.Must(r.start())
 	assert.NoError(t, r.commit(0, `{"id":9}=`))
 	assert.NoError(t, r.commit(0, `{"id":1}={"v":"a"}`, `{"id":2}={"v":"b"}`, `{"id":3}={"v":"c"}`, `{"id":1}={"v":"d"}`))
@@ -312,6 +320,87 @@ func TestWhatStopsARunningTask(t *testing.T) {
 	wantStop(t, "too many keys", err, "raise gregor.task.memory (now 262144)")
 }
 
+func TestNewPartitionsStopAnUpsertingTask(t *testing.T) {
+	r := newRig(t, 2, "mode=upsert")
+	assert.Must(r.start())
+	assert.NoError(t, r.commit(0, `1={"v":"a"}`))
+
+	// The delete of the key 2 overtakes its row, which is in the partition that the key had before.
+	r.records(0, `2={"v":"b"}`)
+	r.setLog(2, 0, 0)
+	wantStop(t, "commit", r.commit(1, `2=`), "t had 2 and has 3")
+	_, err := r.start()
+	wantStop(t, "start", err, "fill a new topic and a new table, or set new.partitions.handling=accept")
+
+	r.config[partitionsSetting] = "accept"
+	assert.Must(r.start())
+	assert.NoError(t, r.commit(1, `3={"v":"c"}`))
+	r.config[partitionsSetting] = "stop"
+	starts, err := r.start()
+	assert.Result(t, "start after the partitions were accepted", starts, err, "1 2")
+
+	r = newRig(t, 1, "")
+	assert.Must(r.start())
+	r.setLog(1, 0, 0)
+	assert.Result(t, "appending", "", r.commit(0, `={"n":1}`), "")
+}
+
+func TestEventsWithoutSchemasStopATask(t *testing.T) {
+	const event = `1={"op":"c","source":{},"after":{"day":19723}}`
+	r := newRig(t, 1, "mode=upsert")
+	r.Tolerant = true
+	assert.Must(r.start())
+	wantStop(t, "an event", r.commit(0, event), "schemaless.events.handling=accept")
+	assert.Equal(t, "rows", r.rows(), "")
+
+	r.config[schemalessSetting] = "accept"
+	assert.Must(r.start())
+	assert.NoError(t, r.commit(0, event))
+	assert.Equal(t, "rows after accepting that", r.rows(), "19723:1")
+}
+
+func TestKeysThatTheConverterHasChangedAreBad(t *testing.T) {
+	for raw, want := range map[string]string{
+		"k\x80":       "error: key.converter=ByteArrayConverter",
+		"k\ufffd\x80": "error: key.converter=ByteArrayConverter",
+		"k\ufffd":     "",
+	} {
+		r := newRig(t, 1, "mode=upsert")
+		assert.Must(r.start())
+		batch := r.records(0, `={"v":"a"}`)
+		batch[0].Key.Value, batch[0].Receipt = strings.ToValidUTF8(raw, "\ufffd"), &kgo.Record{Key: []byte(raw)}
+		assert.Result(t, strconv.Quote(raw), "", r.task.Write(t.Context(), batch), want)
+	}
+}
+
+func TestUpkeepWaitsForACatchUpButNotForEver(t *testing.T) {
+	for name, c := range map[string]struct {
+		backlog  int
+		interval time.Duration
+		want     int
+	}{
+		"a short backlog":  {15, time.Second, 15},
+		"too many commits": {40, time.Second, maxPostponedCommits},
+		"too long a time":  {40, 150 * time.Second, 13},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, 1, "commit.interval.ms=1000 "+inBubble)
+			backlog := r.records(0, slices.Repeat([]string{`={"n":1}`}, c.backlog)...)
+			assert.Must(r.start())
+
+			commits := 0
+			for commits < c.backlog && r.task.topics["t"].table.Stats().DataFiles == commits {
+				time.Sleep(c.interval)
+				assert.NoError(t, r.task.Write(t.Context(), backlog[commits:commits+1]))
+				assert.Must(r.task.Flush(t.Context(), false))
+				commits++
+			}
+			assert.Equal(t, name+": commits before the merge", commits, c.want)
+			assert.Equal(t, name+": files", r.task.topics["t"].table.Stats().DataFiles, 1)
+		})
+	}
+}
+
 func TestAcceptedGap(t *testing.T) {
 	r := newRig(t, 1, "gap.handling=accept")
 	assert.Must(r.start())
@@ -375,6 +464,30 @@ func TestTombstonesThatCompactionMayHaveRemoved(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A task that does not poll must not take the records that wait for it as removed by compaction.
+func TestTombstonesMayGoWhileTheStoreRefuses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, "mode=upsert "+inBubble)
+		r.topic.Cleanup = &tablesink.Cleanup{Compacts: true, DeleteRetention: 2 * time.Hour}
+		assert.Must(r.start())
+		assert.NoError(t, r.commit(0, `1={"v":"a"}`))
+
+		data := filepath.Join(r.config["warehouse"], "default", "t", "data")
+		assert.NoError(t, errors.Join(os.Rename(data, data+".away"), os.WriteFile(data, nil, 0o600)))
+		assert.NoError(t, r.task.Write(t.Context(), r.records(0, `2={"v":"b"}`)))
+		r.records(0, `1=`)
+		for range 18 {
+			assert.Result(t, "Flush without a store", "", r.idle(10*time.Minute), "error: not a directory")
+			time.Sleep(9 * time.Minute)
+		}
+
+		assert.NoError(t, errors.Join(os.Remove(data), os.Rename(data+".away", data)))
+		assert.Must(r.task.Flush(t.Context(), false))
+		assert.Equal(t, "backlog with the unread tombstone", r.state(), "late 3h0m0s")
+		wantStop(t, "a gap in its place", r.task.Gap(origin(0)), "delete.retention.ms")
+	})
 }
 
 // idle calls Flush as the runtime does, but less often.

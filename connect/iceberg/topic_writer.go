@@ -3,15 +3,19 @@
 package iceberg
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"gregor/connect"
 	"gregor/connect/iceberg/internal/rows"
 	"gregor/connect/iceberg/internal/schema"
 	"gregor/connect/iceberg/internal/table"
+	"gregor/internal/service/connect/tablesink"
 )
 
 const (
@@ -42,8 +46,7 @@ type topicWriter struct {
 	// lastCommit is zero at first, so that a new table appears without delay.
 	lastCommit time.Time
 	upkeepDue  time.Time
-	// warnedOfUntyped is set once the log has said that events lack schemas.
-	warnedOfUntyped bool
+	catchUp    catchUp
 }
 
 // position has the offsets of an assigned partition. Each is that of a next record.
@@ -78,6 +81,10 @@ func (t *task) openTopic(ctx context.Context, topic string, newTopics int) (_ *t
 	}
 	if w.upserts {
 		o.Catalog, o.Key = w.keys, []schema.Path{rows.KeyColumn}
+	}
+	if t.runtime != nil {
+		o.CountPartitions = func(ctx context.Context) (int, error) { return t.runtime.CountPartitions(ctx, topic) }
+		o.AcceptsNewPartitions = c.String(partitionsSetting) == "accept"
 	}
 	if period := c.String(periodSetting); period != "none" {
 		o.Period, o.PartitionBy = table.Period(period), rows.TimeColumn
@@ -154,15 +161,16 @@ func (w *topicWriter) apply(ctx context.Context, records []connect.Record) error
 	if err != nil {
 		return badRecord{err}
 	}
-	if change.IsUntypedEvent && !w.warnedOfUntyped {
-		w.warnedOfUntyped = true
-		w.task.Log().Warn("the change events have no schema, so dates and times are stored as numbers, and decimals as base64; "+
-			"for real types, give the source and this sink a converter with schemas, such as AvroConverter", "topic", w.topic)
+	if change.Op == rows.Write && change.IsUntypedEvent && w.task.config.String(schemalessSetting) != "accept" {
+		return w.refuseUntyped(at)
 	}
 	if change.Op == rows.Truncate {
 		return w.truncate(ctx, at)
 	}
 	if w.upserts {
+		if lostBytes(change.Key.Text(), tablesink.RawKey(&records[0])) {
+			return badRecord{errBinaryKey}
+		}
 		if err := w.keys.use(change.KeyFields); err != nil {
 			return badRecord{err}
 		}
@@ -177,6 +185,23 @@ func (w *topicWriter) apply(ctx context.Context, records []connect.Record) error
 		return badRecord{err}
 	}
 	return err
+}
+
+// refuseUntyped makes no bad record, because all rows of the topic are alike, and errors.tolerance would skip them all.
+func (w *topicWriter) refuseUntyped(at table.Origin) error {
+	return connect.Permanent(fmt.Errorf("offset %d of %s-%d is a change event without a schema, so its dates and times cannot be told "+
+		"from numbers, nor its decimals from text; fill a new topic with a converter that has schemas, such as AvroConverter, or set "+
+		"%s=accept to store the values as they are", at.Offset, w.topic, at.Partition, schemalessSetting))
+}
+
+var errBinaryKey = errors.New("the key is not UTF-8, and its converter has replaced some of its bytes, so different keys would share " +
+	"a row; fill a new table (" + nameSetting + ") with key.converter=ByteArrayConverter")
+
+// lostBytes tells whether a converter has put replacement characters in the place of a key's bytes.
+func lostBytes(converted string, raw []byte) bool {
+	const replacement = string(utf8.RuneError)
+	replacements := strings.Count(converted, replacement)
+	return replacements > 0 && !utf8.Valid(raw) && replacements > bytes.Count(raw, []byte(replacement))
 }
 
 func (w *topicWriter) put(ctx context.Context, at table.Origin, change rows.Change) error {
@@ -252,10 +277,15 @@ func (w *topicWriter) truncate(ctx context.Context, at table.Origin) error {
 	return w.table.Truncate(ctx, at)
 }
 
-// flush commits if that is forced or due.
-func (w *topicWriter) flush(ctx context.Context, force bool) error {
-	if err := w.noteProgress(ctx); err != nil {
+// flush commits if that is forced or due. drainedAt is that of the task's silence.
+func (w *topicWriter) flush(ctx context.Context, force bool, drainedAt time.Time) error {
+	if err := w.noteProgress(ctx, drainedAt); err != nil {
 		return err
+	}
+
+	isBehind := w.isBehind()
+	if isBehind {
+		w.catchUp.begin(time.Now())
 	}
 
 	c, pending := w.task.config, w.table.Pending()
@@ -263,7 +293,24 @@ func (w *topicWriter) flush(ctx context.Context, force bool) error {
 	if pending.Any && !force && !isDue {
 		return nil
 	}
-	return w.commit(ctx)
+	if err := w.commit(ctx); err != nil {
+		return err
+	}
+
+	if !isBehind {
+		w.catchUp = catchUp{}
+	}
+	return nil
+}
+
+// isBehind tells whether the topic is known to have records that the task has not read.
+func (w *topicWriter) isBehind() bool {
+	for partition := range w.partitions {
+		if w.task.monitor.hasUnread(w.origin(partition)) {
+			return true
+		}
+	}
+	return false
 }
 
 func (w *topicWriter) commit(ctx context.Context) error {
@@ -274,6 +321,7 @@ func (w *topicWriter) commit(ctx context.Context) error {
 		w.task.Count("table_commits", 1)
 		w.lastCommit = time.Now()
 		w.upkeepDue = time.Time{}
+		w.catchUp.commits++
 	}
 
 	for partition, p := range w.partitions {
@@ -284,7 +332,7 @@ func (w *topicWriter) commit(ctx context.Context) error {
 
 // upkeep is the job of the task that has partition 0. Its failure does not hold up the records.
 func (w *topicWriter) upkeep(ctx context.Context, until time.Time) error {
-	if w.partitions[0] == nil {
+	if w.partitions[0] == nil || w.catchUp.postponesUpkeep(time.Now()) {
 		return nil
 	}
 
@@ -299,6 +347,7 @@ func (w *topicWriter) upkeep(ctx context.Context, until time.Time) error {
 		}
 		if err != nil || !worked {
 			w.upkeepDue = time.Now().Add(idleUpkeep)
+			w.catchUp = catchUp{}
 		}
 	}
 	return nil

@@ -150,3 +150,27 @@ func TestBadRecordBecomesADeadLetter(t *testing.T) {
 	c.awaitRows("t", "1 3")
 	assert.Equal(t, "dead letters", c.Values("bad"), []string{`{"n":"two"}`})
 }
+
+func TestAGrownTopicStopsAnUpsertingTask(t *testing.T) {
+	c := newCluster(t)
+	cl := c.client()
+	c.broker.Topic("t", 1)
+	c.send(cl, "t", "a=1")
+	connector := c.Start(c.config("name=sink mode=upsert topics=t"))
+	c.awaitRows("t", "1:a")
+
+	assert.NoError(t, assert.Must(kadm.NewClient(cl).UpdatePartitions(t.Context(), 2, "t")).Error())
+	c.send(cl, "t", "b=2")
+	c.awaitFailure(connector, "t had 1 and has 2")
+	assert.Equal(t, "rows", rowsOf(t, c.warehouse, "t"), "1:a")
+}
+
+func TestBinaryKeysDoNotShareARow(t *testing.T) {
+	c := newCluster(t)
+	c.broker.Topic("t", 1)
+	c.send(c.client(), "t", "\x80=1", "\x81=2")
+	c.awaitFailure(c.Start(c.config("name=text mode=upsert topics=t")), "key.converter=ByteArrayConverter")
+
+	c.Start(c.config("name=bytes mode=upsert topics=t key.converter=ByteArrayConverter"))
+	c.awaitRows("t", "1:\x80 2:\x81")
+}

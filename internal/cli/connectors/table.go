@@ -142,11 +142,19 @@ func (t *tableCommand) complete(ctx context.Context, c *command.Connection, topi
 	}
 
 	settings["mode"] = cmp.Or(settings["mode"], modeOf(strings.Contains(policy, "compact") || (value.isEvent && first.Key != nil)))
-	if value.isEvent && !value.hasSchema {
-		printWarnings(c.Env, []string{"the change events have no schema, so dates and times will be numbers, and decimals base64. " +
-			"For real types, give the source a converter with schemas, such as AvroConverter"})
+	return checkEvents(value, settings)
+}
+
+// checkEvents refuses a connector that would stop at its first record.
+func checkEvents(value sampleFormat, settings map[string]string) error {
+	const setting = "schemaless.events.handling"
+	has := func(name, wanted string) bool { return strings.EqualFold(settings[name], wanted) }
+	unwraps := has("envelope", "debezium") || (has("mode", modeOf(true)) && !has("envelope", "none"))
+	if !value.isEvent || value.hasSchema || !unwraps || has(setting, "accept") {
+		return nil
 	}
-	return nil
+	return errors.New("the topic's change events have no schema, so dates and times would become numbers, and decimals base64; fill a " +
+		"new topic with a converter that has schemas, such as AvroConverter, or allow that with --set " + setting + "=accept")
 }
 
 var errFound = errors.New("a record with a value is found")

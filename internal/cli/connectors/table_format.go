@@ -3,6 +3,7 @@
 package connectors
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"strconv"
@@ -82,7 +83,7 @@ func plainFormat(data []byte) sampleFormat {
 		return sampleFormat{class: jsonConverter, hasSchema: true, isEvent: isEvent(membersOf(members["payload"]))}
 	case members != nil:
 		return sampleFormat{class: jsonConverter, isEvent: isEvent(members)}
-	case utf8.Valid(data):
+	case utf8.Valid(data) && !bytes.ContainsRune(data, 0): // Small binary numbers are valid UTF-8.
 		return sampleFormat{class: "StringConverter"}
 	}
 	return sampleFormat{class: "ByteArrayConverter"}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,10 +36,11 @@ func TestFormatOfASample(t *testing.T) {
 
 	const event = `{"op":"c","source":{},"after":{}}`
 	for value, want := range map[string]string{
-		"17":      "StringConverter map[] false",
-		"\xff":    "ByteArrayConverter map[] false",
-		`{"a":1}`: "JsonConverter map[schemas.enable:false] false",
-		event:     "JsonConverter map[schemas.enable:false] true",
+		"17":               "StringConverter map[] false",
+		"\xff":             "ByteArrayConverter map[] false",
+		"\x00\x00\x00\x07": "ByteArrayConverter map[] false",
+		`{"a":1}`:          "JsonConverter map[schemas.enable:false] false",
+		event:              "JsonConverter map[schemas.enable:false] true",
 
 		`{"schema":{},"payload":` + event + `}`: "JsonConverter map[schemas.enable:true] true",
 
@@ -49,6 +51,24 @@ func TestFormatOfASample(t *testing.T) {
 	} {
 		f, err := detectFormat(t.Context(), &kgo.Record{Value: []byte(value)}, false, registry)
 		assert.Result(t, fmt.Sprintf("%q", value), fmt.Sprint(f.class, " ", f.settings("r"), " ", f.isEvent), err, want)
+	}
+}
+
+func TestEventsWithoutSchemasAreRefused(t *testing.T) {
+	for words, want := range map[string]string{
+		"mode=upsert":                                   "error: --set schemaless.events.handling=accept",
+		"mode=append envelope=debezium":                 "error: have no schema",
+		"mode=append":                                   "",
+		"mode=upsert envelope=none":                     "",
+		"mode=upsert schemaless.events.handling=accept": "",
+	} {
+		settings := map[string]string{}
+		for word := range strings.FieldsSeq(words) {
+			name, value, _ := strings.Cut(word, "=")
+			settings[name] = value
+		}
+		assert.Result(t, words, "", checkEvents(sampleFormat{isEvent: true}, settings), want)
+		assert.NoError(t, checkEvents(sampleFormat{isEvent: true, hasSchema: true}, settings))
 	}
 }
 

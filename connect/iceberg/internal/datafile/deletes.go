@@ -27,8 +27,12 @@ type Positions struct {
 	count int64
 }
 
-// Add puts a row into the set.
-func (p *Positions) Add(row int64) {
+// PositionBytes is what one more row adds to a set at most: an entry of the map, with its share of the free places.
+const PositionBytes = 40
+
+// Add puts a row into the set, and returns by how much Bytes has grown.
+func (p *Positions) Add(row int64) int {
+	before := p.Bytes()
 	if p.words == nil {
 		p.words = map[int64]uint64{}
 	}
@@ -36,7 +40,11 @@ func (p *Positions) Add(row int64) {
 		p.words[row/64] |= 1 << (row % 64)
 		p.count++
 	}
+	return p.Bytes() - before
 }
+
+// Bytes is about the memory of the set.
+func (p *Positions) Bytes() int { return len(p.words) * PositionBytes }
 
 // Has tells whether a row is in the set.
 func (p *Positions) Has(row int64) bool { return p.words[row/64]&(1<<(row%64)) != 0 }

@@ -21,7 +21,15 @@ var ErrLayout = errors.New("the file does not have Iceberg's layout")
 // Read calls visit with each row of a file, in order. A row has a value for each of columns, and is valid during the
 // call. Columns that the file lacks are null, and those that were widened have the wider type.
 func Read(from io.ReaderAt, size int64, columns []schema.Field, visit func(row []schema.Value) error) error {
-	bufferBytes := min(1<<20, max(16<<10, (4<<20)/max(1, countLeaves(columns))))
+	return ReadWithin(from, size, columns, ReadBytes, visit)
+}
+
+// ReadBytes is the size of Read's buffers together.
+const ReadBytes = 4 << 20
+
+// ReadWithin is Read with buffers of another size. Each column also holds its current page.
+func ReadWithin(from io.ReaderAt, size int64, columns []schema.Field, bufferBytes int, visit func(row []schema.Value) error) error {
+	bufferBytes = min(1<<20, max(4<<10, bufferBytes/max(1, countLeaves(columns))))
 	file, err := parquet.OpenFile(from, size,
 		parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true), parquet.ReadBufferSize(bufferBytes))
 	if err != nil {

@@ -186,6 +186,7 @@ func TestTypedValues(t *testing.T) {
 		{named(i64, "", "io.confluent.connect.protobuf.Type", "uint64"), int64(-2), "decimal(20, 0) 18446744073709551614"},
 
 		{kind(text), toast, "error: REPLICA IDENTITY FULL"},
+		{named(text, "io.debezium.data.Json"), `{"` + toast + `":"` + toast + `"}`, "error: REPLICA IDENTITY FULL"},
 		{kind(connect.KindBytes), []byte(toast), "error: REPLICA IDENTITY FULL"},
 		{arrayOf(kind(text)), []any{toast}, "error: column v.element: the value is the placeholder"},
 		{arrayOf(kind(i32)), toastNumbers, "error: REPLICA IDENTITY FULL"},

@@ -12,6 +12,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/internal/logical"
+	"gregor/internal/base/jsontext"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -24,6 +25,8 @@ type placeholder struct {
 	text string
 	// encoded is what JSON without schemas makes of the bytes, and id the element of an array of UUIDs.
 	encoded, id string
+	// hstore is the JSON of an hstore, which has the text as its only key and value.
+	hstore string
 }
 
 func newPlaceholder(text string) placeholder {
@@ -34,7 +37,10 @@ func newPlaceholder(text string) placeholder {
 	id := uuid.UUID(md5.Sum([]byte(text))) // It is the UUID of version 3 for a name without a namespace.
 	id[6] = id[6]&0x0f | 0x30
 	id[8] = id[8]&0x3f | 0x80
-	return placeholder{text: text, encoded: base64.StdEncoding.EncodeToString([]byte(text)), id: id.String()}
+	quoted := string(jsontext.AppendQuoted(nil, text))
+	return placeholder{
+		text: text, encoded: base64.StdEncoding.EncodeToString([]byte(text)), id: id.String(), hstore: "{" + quoted + ":" + quoted + "}",
+	}
 }
 
 func (p *placeholder) isScalar(v any) bool {
@@ -44,7 +50,7 @@ func (p *placeholder) isScalar(v any) bool {
 
 	switch v := v.(type) {
 	case string:
-		return v == p.text || v == p.encoded
+		return v == p.text || v == p.encoded || v == p.hstore
 	case []byte:
 		return string(v) == p.text
 	case connect.Decimal:

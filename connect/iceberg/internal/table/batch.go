@@ -36,6 +36,9 @@ type batch struct {
 
 	// changes has the last change of each key. File is the number of one of files, or deletedKey.
 	changes *index.Index
+	// replacedBytes is the size of the files' sets of replaced rows, for which replacedMemory is reserved.
+	replacedBytes  int
+	replacedMemory reservation
 	// truncates is set if all committed rows go.
 	truncates bool
 	// checksum is the sum for the rows of files that are not replaced.
@@ -72,7 +75,8 @@ func (w *Writer) currentBatch() *batch {
 	if w.batch == nil {
 		w.batch = &batch{
 			snapshotID: newSnapshotID(), began: w.now(), since: w.options.Now(), open: map[partition]*batchFile{},
-			changes: index.New(w.options.Memory, func(*index.Entry) bool { return true }),
+			changes:        index.New(w.options.Memory, func(*index.Entry) bool { return true }),
+			replacedMemory: reservation{memory: w.options.Memory},
 		}
 	}
 	return w.batch
@@ -95,6 +99,8 @@ func (b *batch) dropRows() {
 
 	clear(b.open)
 	b.changes.Clear()
+	b.replacedBytes = 0
+	b.replacedMemory.resize(0)
 	b.files, b.unsent = nil, nil
 	b.buffered, b.bytes, b.checksum = 0, 0, 0
 }

@@ -62,6 +62,11 @@ func (w *Writer) commit(ctx context.Context) error {
 	if err := w.upload(ctx); err != nil {
 		return err
 	}
+	if !b.isSealed {
+		if err := w.checkPartitionCount(ctx); err != nil {
+			return err
+		}
+	}
 
 	b.isSealed = true
 	return w.transact(ctx, transaction{snapshotID: b.snapshotID, began: b.began, derive: w.deriveBatch, onCommit: w.noteCommitted})

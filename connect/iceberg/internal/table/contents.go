@@ -102,8 +102,9 @@ type contents struct {
 	manifests []*listedManifest
 	files     map[string]*file
 	totals    [manifest.EqualityDeletes + 1]total
-	// deletedRows is the sum of the data files' deleted rows.
-	deletedRows int64
+	// deletedRows is the sum of the data files' deleted rows, and deletedBytes the size of their sets.
+	deletedRows  int64
+	deletedBytes int
 	// deletesVersion changes whenever deleted rows may have changed.
 	deletesVersion int64
 	// lastDeleteSequenceNumber is the greatest one that a delete file has had.
@@ -259,6 +260,7 @@ func (c *contents) remove(f *file) {
 	delete(c.files, f.path)
 	c.totals[f.content].add(-1, f.rows, f.size)
 	c.deletedRows -= f.deleted.Len()
+	c.deletedBytes -= f.deleted.Bytes()
 	f.isRemoved, f.deleted = true, datafile.Positions{}
 }
 
@@ -275,7 +277,7 @@ func (c *contents) forgetDeletes() {
 		return
 	}
 
-	c.unread, c.deletedRows = nil, 0
+	c.unread, c.deletedRows, c.deletedBytes = nil, 0, 0
 	c.deletesVersion++
 	for _, f := range c.all() {
 		f.deleted, f.targets = datafile.Positions{}, nil
@@ -293,20 +295,22 @@ func (c *contents) all() (files []*file) {
 	return files
 }
 
-// readNewDeletes completes the deleted rows of the data files.
-func (c *contents) readNewDeletes(ctx context.Context, s catalog.Storage) error {
+// readNewDeletes completes the deleted rows of the data files. It calls reserve whenever they have grown.
+func (c *contents) readNewDeletes(ctx context.Context, s catalog.Storage, reserve func() error) error {
 	for ; len(c.unread) > 0; c.unread = c.unread[1:] {
 		f, targets := c.unread[0], map[*file]int64{}
 		if f.isRemoved {
 			continue
 		}
 
-		err := c.readDeletes(ctx, s, f, func(target *file, row int64) {
+		err := c.readDeletes(ctx, s, f, func(target *file, row int64) error {
 			targets[target]++
-			if !target.deleted.Has(row) {
-				target.deleted.Add(row)
-				c.deletedRows++
+			if target.deleted.Has(row) {
+				return nil
 			}
+			c.deletedRows++
+			c.deletedBytes += target.deleted.Add(row)
+			return reserve()
 		})
 		if err != nil {
 			return err
@@ -341,7 +345,10 @@ func (w *Writer) loadContents(ctx context.Context) error {
 	if err := w.contents.checkDeletes(); err != nil && w.obeys(ruleNoEqualityDeletes) {
 		return err
 	}
-	return w.contents.readNewDeletes(ctx, w.table.Storage)
+	if err := w.reserveDeletes(); err != nil {
+		return err
+	}
+	return w.contents.readNewDeletes(ctx, w.table.Storage, w.reserveDeletes)
 }
 
 // Scan calls visit with each row of the table's current snapshot. A row has a value for each column of the current
@@ -354,7 +361,7 @@ func Scan(ctx context.Context, t *catalog.Table, visit func(row []schema.Value) 
 	if err := c.checkDeletes(); err != nil {
 		return err
 	}
-	if err := c.readNewDeletes(ctx, t.Storage); err != nil {
+	if err := c.readNewDeletes(ctx, t.Storage, func() error { return nil }); err != nil {
 		return err
 	}
 	return c.scan(ctx, t.Storage, t.Metadata.Schema().Fields, visit)
@@ -365,7 +372,8 @@ func (c *contents) scan(ctx context.Context, s catalog.Storage, columns []schema
 		if f.content != manifest.Data {
 			continue
 		}
-		if err := readRows(ctx, s, f, columns, func(_ int64, row []schema.Value) error { return visit(row) }); err != nil {
+		err := readRows(ctx, s, f, columns, datafile.ReadBytes, func(_ int64, row []schema.Value) error { return visit(row) })
+		if err != nil {
 			return err
 		}
 	}

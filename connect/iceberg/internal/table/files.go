@@ -90,8 +90,8 @@ func (o *object) ReadAt(b []byte, offset int64) (n int, err error) {
 	return n, err
 }
 
-// readParquet opens a file for read.
-func readParquet(ctx context.Context, s catalog.Storage, f *file, read func(io.ReaderAt) error) error {
+// readParquet opens a file for read. It fetches the whole file only if that fits into bufferBytes.
+func readParquet(ctx context.Context, s catalog.Storage, f *file, bufferBytes int, read func(io.ReaderAt) error) error {
 	if !f.isParquet {
 		return fmt.Errorf("%w: its file %s is not Parquet; rewrite the table's files as Parquet", ErrUnsupported, f.path)
 	}
@@ -101,7 +101,7 @@ func readParquet(ctx context.Context, s catalog.Storage, f *file, read func(io.R
 	}
 
 	o := &object{ctx: ctx, store: s.Store, key: key}
-	if f.size > smallFileBytes {
+	if f.size > int64(min(smallFileBytes, bufferBytes)) {
 		err = read(o)
 	} else {
 		whole := make([]byte, max(0, f.size))
@@ -122,10 +122,12 @@ func readParquet(ctx context.Context, s catalog.Storage, f *file, read func(io.R
 }
 
 // readRows calls visit with some columns of each row of a data file that is not deleted.
-func readRows(ctx context.Context, s catalog.Storage, f *file, columns []schema.Field, visit func(int64, []schema.Value) error) error {
-	return readParquet(ctx, s, f, func(from io.ReaderAt) error {
+func readRows(
+	ctx context.Context, s catalog.Storage, f *file, columns []schema.Field, bufferBytes int, visit func(int64, []schema.Value) error,
+) error {
+	return readParquet(ctx, s, f, bufferBytes, func(from io.ReaderAt) error {
 		var rows int64
-		err := datafile.Read(from, f.size, columns, func(row []schema.Value) error {
+		err := datafile.ReadWithin(from, f.size, columns, bufferBytes, func(row []schema.Value) error {
 			rows++
 			if f.deleted.Has(rows - 1) {
 				return nil
@@ -140,12 +142,12 @@ func readRows(ctx context.Context, s catalog.Storage, f *file, columns []schema.
 }
 
 // readDeletes calls visit with each row that a delete file removes from a data file of the contents.
-func (c *contents) readDeletes(ctx context.Context, s catalog.Storage, f *file, visit func(target *file, row int64)) error {
-	return readParquet(ctx, s, f, func(from io.ReaderAt) error {
+func (c *contents) readDeletes(ctx context.Context, s catalog.Storage, f *file, visit func(target *file, row int64) error) error {
+	return readParquet(ctx, s, f, datafile.ReadBytes, func(from io.ReaderAt) error {
 		return datafile.ReadDeletes(from, f.size, func(path string, row int64) error {
 			target := c.files[path]
 			if target != nil && f.appliesTo(target) && row < target.rows {
-				visit(target, row)
+				return visit(target, row)
 			}
 			return nil
 		})

@@ -136,7 +136,7 @@ func (w *Writer) indexNewFiles(ctx context.Context) error {
 			return fmt.Errorf("%w: its file %s has too many rows", ErrUnsupported, f.path)
 		}
 
-		err := readRows(ctx, w.table.Storage, f, columns, func(position int64, row []schema.Value) error {
+		err := readRows(ctx, w.table.Storage, f, columns, w.options.BufferBytes/2, func(position int64, row []schema.Value) error {
 			h, err := key.hash(row)
 			if err != nil {
 				return fmt.Errorf("%w: in row %d, %w; delete that row, or use a new table", ErrDuplicateKey, position, err)
@@ -175,12 +175,4 @@ func (w *Writer) indexFull() error {
 	rows := w.Stats().Rows
 	return fmt.Errorf("%w: it has got %d bytes, and the table's %d rows need up to %d",
 		ErrIndexFull, w.keys.entries.Bytes(), rows, (rows+256)*bytesPerRow)
-}
-
-func (w *Writer) checkSamePartition(earlier, later int32) error {
-	if earlier == later || earlier == unknownPartition || !w.obeys(ruleOnePartition) {
-		return nil
-	}
-	return fmt.Errorf("%w: partitions %d and %d of %s have changes of one key, and their order is unknown; this follows from adding "+
-		"partitions or from another partitioner; fill a new topic and a new table", ErrKeyMoved, earlier, later, w.options.Topic)
 }

@@ -5,6 +5,7 @@ package table
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -31,6 +32,10 @@ type Options struct {
 	// Key has the primitive fields that identify a row. With a key, a row replaces the one that has the same key, and the
 	// table must have one Writer. Without one, rows are appended.
 	Key []schema.Path
+	// CountPartitions asks how many partitions the topic has now. With a key, a greater number stops the Writer, unless
+	// AcceptsNewPartitions is set. It may be nil.
+	CountPartitions      func(context.Context) (int, error)
+	AcceptsNewPartitions bool
 	// PartitionBy is a timestamp, or a date for Day, by which a new table is partitioned. An existing table keeps its spec.
 	PartitionBy schema.Path
 	Period      Period
@@ -45,7 +50,7 @@ type Options struct {
 	BufferBytes int
 	// SpoolDir holds files until they are uploaded. Without one they are kept in memory.
 	SpoolDir string
-	// Memory is asked for the bytes of the index. Without it there is no limit.
+	// Memory is asked for the bytes of the index and of the sets of deleted rows. Without it there is no limit.
 	Memory Memory
 
 	// NoUpkeep leaves merging, expiry and the removal of files to others.
@@ -117,20 +122,21 @@ var ErrMoved = errors.New("the uncommitted rows were dropped")
 
 // These errors need a person. Their messages have the cause and the next step.
 var (
-	ErrUnsupported  = metadata.ErrUnsupported
-	ErrReplaced     = errors.New("the table was dropped or replaced")
-	ErrRolledBack   = errors.New("the table was rolled back")
-	ErrOtherTopic   = errors.New("the table belongs to another topic")
-	ErrGap          = errors.New("the topic no longer has what the table lacks")
-	ErrKeyMoved     = errors.New("a key is in two partitions of the topic")
-	ErrDuplicateKey = errors.New("the table does not have one row for each key")
-	ErrIndexFull    = errors.New("the index of the table's keys exceeds the task's memory")
+	ErrUnsupported   = metadata.ErrUnsupported
+	ErrReplaced      = errors.New("the table was dropped or replaced")
+	ErrRolledBack    = errors.New("the table was rolled back")
+	ErrOtherTopic    = errors.New("the table belongs to another topic")
+	ErrGap           = errors.New("the topic no longer has what the table lacks")
+	ErrKeyMoved      = errors.New("a key is in two partitions of the topic")
+	ErrNewPartitions = errors.New("the topic has got more partitions")
+	ErrDuplicateKey  = errors.New("the table does not have one row for each key")
+	ErrIndexFull     = errors.New("the index of the table's keys exceeds the task's memory")
 )
 
 // IsPermanent tells whether an error needs a person. After others, except ErrBadRow and ErrMoved, the call can be repeated.
 func IsPermanent(err error) bool {
 	for _, cause := range []error{
-		ErrUnsupported, ErrReplaced, ErrRolledBack, ErrOtherTopic, ErrGap, ErrKeyMoved, ErrDuplicateKey, ErrIndexFull,
+		ErrUnsupported, ErrReplaced, ErrRolledBack, ErrOtherTopic, ErrGap, ErrKeyMoved, ErrNewPartitions, ErrDuplicateKey, ErrIndexFull,
 	} {
 		if errors.Is(err, cause) {
 			return true

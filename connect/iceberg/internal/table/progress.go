@@ -13,12 +13,13 @@ import (
 
 // The table's properties that a Writer keeps. They change only together with a snapshot.
 const (
-	topicProperty    = "gregor.topic"
-	topicIDProperty  = "gregor.topic-id"
-	keyProperty      = "gregor.key"
-	offsetsProperty  = "gregor.offsets"
-	caughtUpProperty = "gregor.caught-up-ms"
-	markerProperty   = "gregor.last-snapshot"
+	topicProperty      = "gregor.topic"
+	topicIDProperty    = "gregor.topic-id"
+	keyProperty        = "gregor.key"
+	partitionsProperty = "gregor.topic-partitions"
+	offsetsProperty    = "gregor.offsets"
+	caughtUpProperty   = "gregor.caught-up-ms"
+	markerProperty     = "gregor.last-snapshot"
 )
 
 // Progress is what a table's properties say about its topic.
@@ -27,6 +28,8 @@ type Progress struct {
 	// Offsets has the next offset of each partition.
 	Offsets map[int32]int64
 
+	// partitionCount is that of the topic, for a table with a key. It is 0 if it is unknown.
+	partitionCount int
 	// caughtUp has, for each partition, a time in milliseconds before which no tombstone was written that the table still needs.
 	caughtUp map[int32]int64
 	// marker is nil before the first commit, and after a person has removed it.
@@ -50,6 +53,9 @@ func ProgressOf(m *metadata.Metadata) (Progress, error) {
 	if err := readProperty(m, caughtUpProperty, &p.caughtUp); err != nil {
 		return Progress{}, err
 	}
+	if err := readProperty(m, partitionsProperty, &p.partitionCount); err != nil {
+		return Progress{}, err
+	}
 	if err := readProperty(m, markerProperty, &p.marker); err != nil {
 		return Progress{}, err
 	}
@@ -62,7 +68,7 @@ func ProgressOf(m *metadata.Metadata) (Progress, error) {
 	return p, nil
 }
 
-func readProperty[T map[int32]int64 | *marker](m *metadata.Metadata, name string, into *T) error {
+func readProperty[T int | map[int32]int64 | *marker](m *metadata.Metadata, name string, into *T) error {
 	text, ok := m.Properties[name]
 	if !ok {
 		return nil
@@ -73,7 +79,7 @@ func readProperty[T map[int32]int64 | *marker](m *metadata.Metadata, name string
 	return nil
 }
 
-func propertyText[T map[int32]int64 | marker | []schema.Path](v T) string {
+func propertyText[T int | map[int32]int64 | marker | []schema.Path](v T) string {
 	b, _ := json.Marshal(v) // These types always have a JSON form.
 	return string(b)
 }
@@ -128,6 +134,7 @@ type Log struct {
 func (w *Writer) CaughtUp(partition int32, at time.Time) {
 	if p := w.positions[partition]; p != nil && at.After(p.caughtUp) {
 		p.caughtUp = at
+		w.forgetSettledDeletes()
 	}
 }
 

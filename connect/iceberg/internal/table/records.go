@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 
+	"gregor/connect/iceberg/internal/datafile"
 	"gregor/connect/iceberg/internal/index"
 	"gregor/connect/iceberg/internal/schema"
 )
@@ -121,11 +122,11 @@ func (w *Writer) prepareChange(ctx context.Context, at Origin, key keyFields, ro
 	}
 
 	// A commit frees the batch's share of the memory.
-	if !w.currentBatch().changes.MakeRoom(h) {
+	if !w.currentBatch().makeRoom(h) {
 		if err := w.commit(ctx); err != nil {
 			return index.Entry{}, err
 		}
-		if !w.currentBatch().changes.MakeRoom(h) {
+		if !w.currentBatch().makeRoom(h) {
 			return index.Entry{}, w.indexFull()
 		}
 	}
@@ -134,13 +135,18 @@ func (w *Writer) prepareChange(ctx context.Context, at Origin, key keyFields, ro
 	if earlier, ok := w.batch.changes.Get(h); ok {
 		return change, w.checkSamePartition(earlier.Partition, at.Partition)
 	}
-	return change, nil
+	return change, w.checkDeletedKey(h, at.Partition)
+}
+
+// makeRoom prepares for note.
+func (b *batch) makeRoom(h index.Hash) bool {
+	return b.changes.MakeRoom(h) && b.replacedMemory.resize(b.replacedBytes+datafile.PositionBytes)
 }
 
 // note makes a change the last one of its key.
 func (b *batch) note(change index.Entry) {
 	if earlier, ok := b.changes.Get(change.Hash); ok && earlier.File != deletedKey {
-		b.files[earlier.File-1].replaced.Add(int64(earlier.Row))
+		b.replacedBytes += b.files[earlier.File-1].replaced.Add(int64(earlier.Row))
 		b.checksum -= earlier.Checksum
 	}
 	b.changes.Put(change)
@@ -170,6 +176,9 @@ func (w *Writer) delete(ctx context.Context, at Origin, key []schema.Value) erro
 			return err
 		}
 		w.batch.note(change)
+		w.rememberDelete(change.Hash, at.Partition)
+	} else {
+		w.rememberEarlyDelete(key, at.Partition)
 	}
 	w.take(p, at)
 	return nil

@@ -20,6 +20,7 @@ const (
 	ruleSameTopic
 	ruleTombstones
 	ruleOnePartition
+	ruleSamePartitionCount
 	ruleDeleteOwn
 	ruleDeleteOld
 	ruleDeleteUnused

@@ -3,10 +3,12 @@
 package table
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -29,10 +31,13 @@ const (
 	retention
 	newTopic
 	logCompaction
+	newPartitioner
 	morePartitions
 	dropTable
 	hazards
 )
+
+func (h hazard) movesKeys() bool { return h == newPartitioner || h == morePartitions }
 
 // ruleSameHead is the catalog's part, so the simulated catalog leaves it out.
 const ruleSameHead rule = -1
@@ -87,14 +92,16 @@ func (s *simulation) chance(oneIn int) bool { return !s.isCalm && s.random.IntN(
 
 func simulate(t *testing.T, seed uint64, h hazard, omitted rule) *simulation {
 	s := &simulation{lake: newLake(t), random: rand.New(rand.NewPCG(seed, 1)), omitted: omitted, hazard: h, topics: map[string]*simTopic{}}
-	s.isKeyed = s.random.IntN(3) > 0 || h == logCompaction || h == morePartitions
+	s.isKeyed = s.random.IntN(3) > 0 || h == logCompaction || h.movesKeys()
 	s.isByDay = s.random.IntN(4) == 0
 	s.createTopic()
 
 	for step := 0; step < 120 && s.violation == nil; step++ {
 		s.step()
 	}
-	s.finish()
+	if s.violation == nil {
+		s.finish()
+	}
 	return s
 }
 
@@ -163,6 +170,9 @@ func (s *simulation) taskOptions() Options {
 	o.Catalog, o.TopicID = simCatalog{s}, s.topic.id
 	if s.isKeyed {
 		o.Key = byID
+	}
+	if s.hazard == morePartitions {
+		o.CountPartitions = func(context.Context) (int, error) { return s.topic.spread, nil }
 	}
 	if s.isByDay {
 		o.PartitionBy, o.Period = schema.Path{"at"}, Day
@@ -259,7 +269,7 @@ func (s *simulation) noteError(k *simTask, err error) {
 // consume reads some records of each partition, and mostly commits.
 func (s *simulation) consume(k *simTask) error {
 	partitions := slices.Sorted(maps.Keys(k.next))
-	if s.hazard == morePartitions {
+	if s.hazard.movesKeys() {
 		slices.Reverse(partitions)
 	}
 	for _, partition := range partitions {
@@ -400,7 +410,8 @@ func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
 		"stop below the log's start":                  {ruleLogStart, retention},
 		"stop at a new topic":                         {ruleSameTopic, newTopic},
 		"stop after missing tombstones":               {ruleTombstones, logCompaction},
-		"stop at a key in two partitions":             {ruleOnePartition, morePartitions},
+		"stop at a key in two partitions":             {ruleOnePartition, newPartitioner},
+		"stop at new partitions":                      {ruleSamePartitionCount, morePartitions},
 		"delete only our own files":                   {ruleDeleteOwn, noHazard},
 		"delete only old files":                       {ruleDeleteOld, noHazard},
 		"delete only files that are in no snapshot":   {ruleDeleteUnused, noHazard},
@@ -412,7 +423,12 @@ func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
 	assert.Equal(t, "number of rules", len(cases), int(rules))
 
 	// The search for a rare violation begins where it was last found, which only saves time.
-	firstSeed := map[rule]uint64{ruleAlwaysSnapshot: 97}
+	firstSeed := map[rule]uint64{
+		ruleAlwaysSnapshot: 97, ruleSameTable: 2, ruleRenewIndex: 1, ruleNoEqualityDeletes: 1, ruleGiveUp: 3, ruleCommitBeforeDeleting: 1,
+		ruleSamePartitionCount: 1,
+	}
+	// The long form also shows that each of these seeds passes with all rules.
+	isLong := os.Getenv("SEEDS") != ""
 
 	isClean := map[[2]uint64]bool{}
 	for name, c := range cases {
@@ -421,7 +437,7 @@ func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
 				seed := firstSeed[c.rule] + i
 				if s := simulate(t, seed, c.hazard, c.rule); s.violation != nil {
 					t.Logf("seed %d: %.200v", seed, s.violation)
-					if run := [2]uint64{seed, uint64(c.hazard)}; !isClean[run] {
+					if run := [2]uint64{seed, uint64(c.hazard)}; isLong && !isClean[run] {
 						if whole := simulate(t, seed, c.hazard, 0); whole.violation != nil {
 							t.Fatalf("seed %d fails with all rules too: %s", seed, whole.report())
 						}

@@ -47,7 +47,7 @@ func (s *simulation) createTopic() {
 	s.topic = &simTopic{
 		id: fmt.Sprint("id-", len(s.topics)), partitions: []*simPartition{{}, {}}, produced: 1000 * len(s.topics), spread: 2,
 	}
-	if s.hazard == morePartitions {
+	if s.hazard.movesKeys() {
 		s.topic.spread = 1
 	}
 	s.topics[s.topic.id] = s.topic
@@ -59,8 +59,11 @@ func (s *simulation) produce() {
 		s.topic.produced++
 		r := simRecord{id: s.random.Int64N(24), number: s.topic.produced, isBad: onlyBad}
 
-		// A delete that overtakes the first row of its key from another partition leaves nothing by which to notice that.
-		r.isDelete = s.isKeyed && s.chance(4) && !(s.hazard == morePartitions && s.hasHappened)
+		// With the same number of partitions, only the task that has read a delete notices that it has overtaken its row.
+		r.isDelete = s.isKeyed && s.chance(4) && !(s.hazard == newPartitioner && s.hasHappened)
+		if s.hazard == morePartitions && s.hasHappened {
+			r.id -= r.id % 2 // Only the key of the overtaking delete moves, since others would stop the task by another rule.
+		}
 		p := s.topic.partitions[r.id%int64(s.topic.spread)]
 		p.records = append(p.records, r)
 	}
@@ -119,6 +122,13 @@ func (s *simulation) causeHazard() {
 			s.pass(time.Duration(s.random.IntN(30)) * time.Hour)
 		}
 	case morePartitions:
+		const moved = 101
+		old, added := s.topic.partitions[0], s.topic.partitions[1]
+		s.topic.produced += 2
+		s.topic.spread = 2
+		old.records = append(old.records, simRecord{id: moved, number: s.topic.produced - 1})
+		added.records = append(added.records, simRecord{id: moved, number: s.topic.produced, isDelete: true})
+	case newPartitioner:
 		for i := range 20 {
 			if i == 10 {
 				s.topic.spread, s.hasHappened = 2, true

@@ -90,17 +90,13 @@ func (w *Writer) canRewrite(f *file) bool { return f.isParquet && !f.isUnreadabl
 
 func (w *Writer) merge(ctx context.Context, m *merge) error {
 	began := w.now()
-	added, err := w.mergeData(ctx, m)
-	if err != nil {
-		return err
-	}
-	deletes, err := w.mergeDeletes(ctx, m)
+	added, err := w.writeMerged(ctx, m)
 	if err != nil {
 		return err
 	}
 
 	// The merge is right as long as no input has gone, and no row was deleted or restored.
-	added, removed := append(added, deletes...), slices.Concat(m.data, m.deletes)
+	removed := slices.Concat(m.data, m.deletes)
 	version := w.contents.deletesVersion
 	derive := func(context.Context) (*edit, error) {
 		isChanged := slices.ContainsFunc(removed, func(f *file) bool { return f.isRemoved }) || w.contents.deletesVersion != version
@@ -112,8 +108,27 @@ func (w *Writer) merge(ctx context.Context, m *merge) error {
 	return w.transact(ctx, transaction{snapshotID: newSnapshotID(), began: began, derive: derive, onCommit: func() {}})
 }
 
+// writeMerged uploads the files of a merge. It frees its memory before the commit, after which the index may grow.
+func (w *Writer) writeMerged(ctx context.Context, m *merge) ([]newFile, error) {
+	if len(m.data)+len(m.deletes) == 0 {
+		return nil, nil
+	}
+	buffers, err := w.borrowBuffer()
+	if err != nil {
+		return nil, err
+	}
+	defer buffers.extra.resize(0)
+
+	data, err := w.mergeData(ctx, m, buffers)
+	if err != nil {
+		return nil, err
+	}
+	deletes, err := w.mergeDeletes(ctx, m)
+	return append(data, deletes...), err
+}
+
 // mergeData writes the rows of the data files that are not deleted, if there are any.
-func (w *Writer) mergeData(ctx context.Context, m *merge) ([]newFile, error) {
+func (w *Writer) mergeData(ctx context.Context, m *merge, buffers *mergeBuffers) ([]newFile, error) {
 	inputs := slices.DeleteFunc(slices.Clone(m.data), func(f *file) bool { return f.liveRows() == 0 })
 	if len(inputs) == 0 {
 		return nil, nil
@@ -122,14 +137,14 @@ func (w *Writer) mergeData(ctx context.Context, m *merge) ([]newFile, error) {
 	columns := w.Columns()
 	binding := schema.Bind(columns, columns)
 	f, err := w.store(ctx, m.partition, ".parquet", func(to io.Writer) (manifest.DataFile, error) {
-		out := datafile.NewWriter(to, columns, w.options.Codec, w.options.BufferBytes)
+		out := datafile.NewWriter(to, columns, w.options.Codec, buffers.write)
 		for _, input := range inputs {
-			err := readRows(ctx, w.table.Storage, input, columns, func(_ int64, row []schema.Value) error {
+			err := readRows(ctx, w.table.Storage, input, columns, buffers.read, func(_ int64, row []schema.Value) error {
 				// A null in a required column could not be read back, nor could a decimal beyond its precision.
 				if err := binding.Check(row); err != nil {
 					return err
 				}
-				if err := out.Write(binding, row); err != nil || out.Buffered() < w.options.BufferBytes {
+				if err := out.Write(binding, row); err != nil || out.Buffered() < buffers.write {
 					return err
 				}
 				return out.EndRowGroup()
@@ -153,10 +168,11 @@ func (w *Writer) mergeData(ctx context.Context, m *merge) ([]newFile, error) {
 func (w *Writer) mergeDeletes(ctx context.Context, m *merge) ([]newFile, error) {
 	rewritten, deletes := setOf(m.data), deletesByPartition{}
 	for _, f := range m.deletes {
-		err := w.contents.readDeletes(ctx, w.table.Storage, f, func(target *file, row int64) {
+		err := w.contents.readDeletes(ctx, w.table.Storage, f, func(target *file, row int64) error {
 			if !rewritten[target] {
 				deletes.of(m.partition).Add(target.path, row)
 			}
+			return nil
 		})
 		if err != nil {
 			return nil, err

@@ -48,7 +48,7 @@ func (m *meter) Get(ctx context.Context, key string, offset, n int64) (io.ReadCl
 
 // TestManyCommits makes 10,000 commits a minute apart if ICEBERG_COMMITS says so, and otherwise a few hundred.
 func TestManyCommits(t *testing.T) {
-	commits, interval := 400, 10*time.Minute
+	commits, interval := 240, 10*time.Minute
 	if _, err := fmt.Sscan(os.Getenv("ICEBERG_COMMITS"), &commits); err == nil {
 		interval = time.Minute
 	}

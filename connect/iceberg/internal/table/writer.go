@@ -32,6 +32,12 @@ type Writer struct {
 	contents contents
 	keys     *keyIndex
 	lineage  lineage
+	// deletesMemory is reserved for the deleted rows of contents.
+	deletesMemory reservation
+
+	// partitionCount is that of the topic at the last check, or 0.
+	partitionCount int
+	deleted        deletedKeys
 
 	positions map[int32]*position
 	// batch has what is not committed, or is nil.
@@ -50,6 +56,8 @@ func open(ctx context.Context, o Options, omitted rule) (*Writer, error) {
 	}
 
 	w.keys = newKeyIndex(w.options.Memory)
+	w.deletesMemory.memory = w.options.Memory
+	w.deleted = newDeletedKeys(w.options.Memory, w.options.BufferBytes/4)
 	if err := w.refresh(ctx); err != nil {
 		w.Close()
 		return nil, w.fail(err)
@@ -151,7 +159,11 @@ func (w *Writer) keyText() string { return propertyText(append([]schema.Path{}, 
 
 // identity returns the properties that say whose the table is.
 func (w *Writer) identity() map[string]string {
-	return map[string]string{topicProperty: w.options.Topic, topicIDProperty: w.options.TopicID, keyProperty: w.keyText()}
+	properties := map[string]string{topicProperty: w.options.Topic, topicIDProperty: w.options.TopicID, keyProperty: w.keyText()}
+	if count := max(w.progress.partitionCount, w.partitionCount); count > 0 {
+		properties[partitionsProperty] = propertyText(count)
+	}
+	return properties
 }
 
 // Assign reloads the table, and returns the offset from which to read each partition. Partitions that the table has no
@@ -164,6 +176,9 @@ func (w *Writer) Assign(ctx context.Context, partitions []int32) (map[int32]int6
 		return nil, w.fail(err)
 	}
 	if err := w.publish(ctx); err != nil {
+		return nil, w.fail(err)
+	}
+	if err := w.checkPartitionCount(ctx); err != nil {
 		return nil, w.fail(err)
 	}
 
@@ -223,6 +238,8 @@ func (w *Writer) Discard() {
 func (w *Writer) Close() {
 	w.Discard()
 	w.keys.clear()
+	w.deleted.entries.Clear()
+	w.deletesMemory.resize(0)
 }
 
 // Stats describes the table as it was last read.

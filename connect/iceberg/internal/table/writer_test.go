@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/connect/iceberg/internal/catalog"
+	"gregor/connect/iceberg/internal/datafile"
 	"gregor/connect/iceberg/internal/metadata"
 	"gregor/connect/iceberg/internal/schema"
 	"gregor/internal/base/objstore"
@@ -70,7 +71,7 @@ func TestRecordsWithoutRowsCreateNoTable(t *testing.T) {
 	w := assert.Must(Open(l.ctx, l.options(byID)))
 	assert.Must(w.Assign(l.ctx, []int32{0, 1}))
 	assert.NoError(t, w.Skip(l.ctx, Origin{1, 4}))
-	assert.NoError(t, w.Delete(l.ctx, Origin{1, 5}, []schema.Value{schema.IntValue(1)}))
+	assert.NoError(t, w.Delete(l.ctx, Origin{1, 5}, []schema.Value{schema.IntValue(2)}))
 	assert.NoError(t, w.Commit(l.ctx))
 	assert.Equal(t, "committed", w.Committed(), map[int32]int64{1: 6})
 	assert.Equal(t, "files", len(l.store.Keys()), 0)
@@ -234,6 +235,83 @@ func TestAnIndexBeyondItsMemoryStopsTheWriter(t *testing.T) {
 	_, err = Open(l.ctx, o)
 	wantError(t, "opening with less", err, ErrIndexFull, "rows need up to")
 	assert.Equal(t, "memory after a failed Open", memory.used, 0)
+}
+
+func TestDeletedRowsAreCounted(t *testing.T) {
+	l, memory := newLake(t), &budget{limit: 10 << 20}
+	o := l.options(byID)
+	o.Memory = memory
+	k := l.start(o)
+	const rows, sets = 200 * 64, 200 * datafile.PositionBytes
+	besidesIndex := func() int { return memory.used - k.Stats().IndexBytes }
+
+	for id := range int64(rows) {
+		k.put(id, "a")
+	}
+	for id := int64(0); id < rows; id += 64 {
+		k.remove(id)
+	}
+	if got := besidesIndex(); got < sets {
+		t.Errorf("%d bytes are reserved for the batch's deleted rows, want at least %d", got, sets)
+	}
+	k.save()
+	if got := besidesIndex(); got < 2*sets {
+		t.Errorf("%d bytes are reserved for the table's deleted rows and their copy, want at least %d", got, 2*sets)
+	}
+
+	k.Close()
+	assert.Equal(t, "memory after Close", memory.used, 0)
+	memory.limit = sets
+	_, err := Open(l.ctx, o)
+	wantError(t, "opening with less", err, ErrIndexFull, "its deleted rows need more")
+	assert.Equal(t, "memory after a failed Open", memory.used, 0)
+}
+
+func TestAMergeBorrowsTheBatchsBuffer(t *testing.T) {
+	for _, limit := range []int{0, 100 << 20} {
+		l, memory := newLake(t), &budget{limit: limit}
+		o := l.options(nil)
+		o.Memory = memory
+		k := l.start(o)
+		for id := range int64(mergeAt) {
+			k.put(id, "a").save()
+		}
+		k.put(mergeAt, "a")
+
+		held := 0
+		l.store.SetFaults(func(op objstore.Operation, key string) objstore.Fault {
+			if op == objstore.OpPut && strings.HasSuffix(key, ".parquet") {
+				held = max(held, memory.used+k.batch.buffered)
+			}
+			return objstore.Fault{}
+		})
+		k.tidy()
+		assert.Equal(t, "memory beside the buffer during the merge", held, min(limit, k.options.BufferBytes/2))
+		assert.Equal(t, "memory after it", memory.used, 0)
+		assert.Equal(t, "files", k.save().Stats().DataFiles, 2)
+		assert.Equal(t, "rows", strings.Count(l.items(), "="), mergeAt+1)
+	}
+}
+
+// The topic has got its second partition before the table was begun.
+func TestADeleteThatOvertakesItsRowStopsTheWriter(t *testing.T) {
+	for _, hasTable := range []bool{false, true} {
+		l := newLake(t)
+		w := assert.Must(Open(l.ctx, l.options(byID)))
+		assert.Must(w.Assign(l.ctx, []int32{0, 1}))
+		if hasTable {
+			assert.Must(w.Shape(l.ctx, itemFields))
+		}
+		assert.NoError(t, w.Delete(l.ctx, Origin{1, 0}, []schema.Value{schema.IntValue(7)}))
+		assert.NoError(t, w.Commit(l.ctx))
+		l.pass(time.Second)
+		w.CaughtUp(1, l.now)
+
+		err := w.Write(l.ctx, Origin{}, assert.Must(w.Shape(l.ctx, itemFields)), itemRow(Origin{}, 7, "deleted", l.now))
+		wantError(t, fmt.Sprint("with a table: ", hasTable), err, ErrKeyMoved, "partitions 1 and 0")
+		w.CaughtUp(0, l.now)
+		assert.Equal(t, "memory for deleted keys once all partitions are read", w.deleted.entries.Bytes(), 0)
+	}
 }
 
 func TestALostAnswerIsNoFailure(t *testing.T) {

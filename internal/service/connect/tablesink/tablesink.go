@@ -10,6 +10,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/connect"
 )
 
@@ -48,8 +50,18 @@ type Task interface {
 type Runtime interface {
 	// DescribeTopic asks the brokers. It may be called from the first call of Assigned on.
 	DescribeTopic(ctx context.Context, topic string) (Topic, error)
+	// CountPartitions is as DescribeTopic, but its answer never comes from a cache.
+	CountPartitions(ctx context.Context, topic string) (int, error)
 	// SetBacklog replaces what the status and the metrics show.
 	SetBacklog(Backlog)
+}
+
+// RawKey returns a record's key as it was before its converter, or nil outside a worker.
+func RawKey(r *connect.Record) []byte {
+	if original, ok := r.Receipt.(*kgo.Record); ok {
+		return original.Key
+	}
+	return nil
 }
 
 // Topic is the state of a topic's logs.

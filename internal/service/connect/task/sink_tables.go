@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/tablesink"
 )
 
@@ -91,11 +92,27 @@ func (s *stats) endBacklog() {
 	s.values[backlogState].CompareAndSwap(int64(tablesink.Complete), int64(tablesink.Unknown))
 }
 
+var errNoConsumer = errors.New("the task has no consumer yet")
+
+// CountPartitions implements tablesink.Runtime.
+func (a *attempt) CountPartitions(ctx context.Context, topic string) (int, error) {
+	consumer := a.sinkConsumer.Load()
+	if consumer == nil {
+		return 0, errNoConsumer
+	}
+
+	described, err := topics.Describe(ctx, consumer, topic, false)
+	if err != nil {
+		return 0, fmt.Errorf("count the partitions of %s: %w", topic, err)
+	}
+	return len(described.Partitions), nil
+}
+
 // DescribeTopic implements tablesink.Runtime.
 func (a *attempt) DescribeTopic(ctx context.Context, topic string) (tablesink.Topic, error) {
 	consumer := a.sinkConsumer.Load()
 	if consumer == nil {
-		return tablesink.Topic{}, errors.New("the task has no consumer yet")
+		return tablesink.Topic{}, errNoConsumer
 	}
 	admin := kadm.NewClient(consumer)
 
