@@ -10,18 +10,20 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
-	"github.com/parquet-go/parquet-go/compress/zstd"
 
 	"gregor/connect/iceberg/internal/manifest"
 	"gregor/connect/iceberg/internal/schema"
 )
 
 var codecs = map[string]compress.Codec{
-	"zstd": &zstd.Codec{Level: zstd.SpeedFastest}, "snappy": &parquet.Snappy, "gzip": &parquet.Gzip, "none": &parquet.Uncompressed,
+	"zstd": pageZstd{&parquet.Zstd}, "snappy": &parquet.Snappy, "gzip": &parquet.Gzip, "none": &parquet.Uncompressed,
 }
 
 // HasCodec tells whether NewWriter knows a codec.
 func HasCodec(name string) bool { return codecs[name] != nil }
+
+// maxPageBytes is the size from which a page is complete.
+const maxPageBytes = 128 << 10
 
 var pageBuffers = parquet.NewChunkBufferPool(8 << 10)
 
@@ -69,7 +71,7 @@ func NewWriter(to io.Writer, columns []schema.Field, codec string, bufferBytes i
 	options := []parquet.WriterOption{
 		layout, parquet.Compression(codecs[codec]), parquet.DataPageVersion(1),
 		parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain),
-		parquet.PageBufferSize(min(128<<10, max(1<<10, bufferBytes/4/len(w.leaves)))), parquet.ColumnPageBuffers(pageBuffers),
+		parquet.PageBufferSize(min(maxPageBytes, max(1<<10, bufferBytes/4/len(w.leaves)))), parquet.ColumnPageBuffers(pageBuffers),
 		parquet.DataPageStatistics(false), parquet.WriteBufferSize(0),
 	}
 

@@ -421,14 +421,15 @@ func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
 		"keep tagged snapshots":                       {ruleKeepRefs, noHazard},
 	}
 	assert.Equal(t, "number of rules", len(cases), int(rules))
+	if os.Getenv("SEEDS") == "" {
+		t.Skip("this belongs to the long form, which SEEDS selects, as in make sim")
+	}
 
 	// The search for a rare violation begins where it was last found, which only saves time.
 	firstSeed := map[rule]uint64{
 		ruleAlwaysSnapshot: 97, ruleSameTable: 2, ruleRenewIndex: 1, ruleNoEqualityDeletes: 1, ruleGiveUp: 3, ruleCommitBeforeDeleting: 1,
 		ruleSamePartitionCount: 1,
 	}
-	// The long form also shows that each of these seeds passes with all rules.
-	isLong := os.Getenv("SEEDS") != ""
 
 	isClean := map[[2]uint64]bool{}
 	for name, c := range cases {
@@ -437,7 +438,7 @@ func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
 				seed := firstSeed[c.rule] + i
 				if s := simulate(t, seed, c.hazard, c.rule); s.violation != nil {
 					t.Logf("seed %d: %.200v", seed, s.violation)
-					if run := [2]uint64{seed, uint64(c.hazard)}; isLong && !isClean[run] {
+					if run := [2]uint64{seed, uint64(c.hazard)}; !isClean[run] {
 						if whole := simulate(t, seed, c.hazard, 0); whole.violation != nil {
 							t.Fatalf("seed %d fails with all rules too: %s", seed, whole.report())
 						}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,14 @@ type meter struct {
 	cost
 }
 
-type cost struct{ requests, bytes int64 }
+// cost has the bytes that are written, and those that are allocated, which follow the work of the processor.
+type cost struct{ requests, bytes, allocated int64 }
+
+func allocatedBytes() int64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(sample)
+	return int64(sample[0].Value.Uint64())
+}
 
 func (m *meter) Put(ctx context.Context, key string, content io.Reader) error {
 	b := assert.Must(io.ReadAll(content))
@@ -67,7 +75,7 @@ func TestManyCommits(t *testing.T) {
 			mostFiles, mostManifests := 0, 0
 			latest := map[int64]bool{}
 			for i := range commits {
-				began := time.Now()
+				began, allocated := time.Now(), allocatedBytes()
 				m.cost = quarters[i*4/commits]
 				for j := range 10 {
 					// Half of the records are new, and the others change any earlier row.
@@ -84,6 +92,7 @@ func TestManyCommits(t *testing.T) {
 				mostFiles, mostManifests = max(mostFiles, s.DataFiles+s.DeleteFiles), max(mostManifests, s.Manifests)
 				k.tidy()
 				l.pass(interval)
+				m.allocated += allocatedBytes() - allocated
 				quarters[i*4/commits] = m.cost
 				durations[i*4/commits] += time.Since(began)
 			}
@@ -95,8 +104,8 @@ func TestManyCommits(t *testing.T) {
 			assert.Equal(t, "rows", strings.Count(l.items(), "="), want)
 			for i, q := range quarters {
 				n := int64(commits / 4)
-				t.Logf("quarter %d, for a commit with its upkeep: %.1f requests, %d bytes written, %v",
-					i+1, float64(q.requests)/float64(n), q.bytes/n, durations[i]/time.Duration(n))
+				t.Logf("quarter %d, for a commit with its upkeep: %.1f requests, %d bytes written, %d allocated, %v",
+					i+1, float64(q.requests)/float64(n), q.bytes/n, q.allocated/n, durations[i]/time.Duration(n))
 			}
 			t.Logf("at most %d live files and %d manifests; at the end %+v", mostFiles, mostManifests, k.Stats())
 
@@ -104,7 +113,8 @@ func TestManyCommits(t *testing.T) {
 			if mostFiles >= 100 || mostManifests >= 100 {
 				t.Errorf("%d live files and %d manifests, want under 100", mostFiles, mostManifests)
 			}
-			if early, late := quarters[1], quarters[3]; late.requests > early.requests*5/4 || late.bytes > early.bytes*5/4 {
+			early, late := quarters[1], quarters[3]
+			if late.requests > early.requests*5/4 || late.bytes > early.bytes*5/4 || late.allocated > early.allocated*3/2 {
 				t.Errorf("the last quarter costs %+v, want about as much as the second, %+v", late, early)
 			}
 		})
