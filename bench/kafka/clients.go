@@ -81,6 +81,8 @@ type jvm struct {
 func (j *jvm) start() error {
 	// The heap has room for the buffers of 50 producers. The locale decides how the tools print numbers.
 	args := append([]string{"-Xms1g", "-Xmx3g", "-XX:+UseSerialGC", "-Duser.language=en", "-Duser.country=US"}, j.flags...)
+	// The compilers go on for minutes on a slow processor. They get only the time that the load leaves.
+	args = append(args, "-XX:ThreadPriorityPolicy=1", "-XX:CompilerThreadPriority=19", "-XX:-PrintWarnings")
 	cmd := command("java", append(args, "Host")...)
 	output, write, err := os.Pipe()
 	if err != nil {

@@ -36,11 +36,7 @@ func (p producers) run(ctx context.Context, t *trial, d time.Duration) (outcome,
 	if p.rate == 0 {
 		each = t.count(d, p.leastRecords()) / instances
 	}
-	if p.documents {
-		if err := writeDocuments(t.documentsFile(), p.size); err != nil {
-			return outcome{}, err
-		}
-	}
+
 	var programs [][]string
 	for i := range instances {
 		programs = append(programs, p.program(t, each, i))
@@ -85,8 +81,8 @@ func (p producers) program(t *trial, records, instance int) []string {
 	if p.settles {
 		words = append(words, "--warmup-records", strconv.Itoa(records/5))
 	}
-	if p.documents {
-		words = append(words, "--payload-file", t.documentsFile())
+	if file := p.payloadFile(t); file != "" {
+		words = append(words, "--payload-file", file)
 	} else {
 		words = append(words, "--record-size", strconv.Itoa(p.size))
 	}
@@ -99,13 +95,41 @@ func (p producers) program(t *trial, records, instance int) []string {
 	return append(words, p.properties...)
 }
 
-func (t *trial) documentsFile() string { return filepath.Join(t.session.scratch, t.row.name+".jsonl") }
-
-func writeDocuments(file string, size int) error {
-	if _, err := os.Stat(file); err == nil {
-		return nil
+// payloadFile is empty if the tool makes the records itself. That takes most of its CPU time, so that beside an emulator
+// the processor would set the limit, and not the volume.
+func (p producers) payloadFile(t *trial) string {
+	switch {
+	case p.documents:
+		return filepath.Join(t.session.scratch, fmt.Sprintf("documents-%d", p.size))
+	case t.row.disk != localDisk:
+		return filepath.Join(t.session.scratch, fmt.Sprintf("letters-%d", p.size))
 	}
-	return os.WriteFile(file, []byte(strings.Join(documents(500, size), "\n")), 0o600)
+	return ""
+}
+
+func writePayloads(folder string) error {
+	for name, texts := range map[string][]string{
+		"documents-1000": documents(500, 1000), "letters-1000": letters(500, 1000), "letters-100": letters(500, 100),
+	} {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(strings.Join(texts, "\n")), 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// letters returns records like the tool's own.
+func letters(count, size int) []string {
+	random := rand.New(rand.NewPCG(1, 2))
+	texts := make([]string, count)
+	for i := range texts {
+		text := make([]byte, size)
+		for at := range text {
+			text[at] = 'A' + byte(random.IntN(26))
+		}
+		texts[i] = string(text)
+	}
+	return texts
 }
 
 // documents returns JSON texts of exactly the given size. The tool's own records are random letters, which lz4 cannot compress.

@@ -29,6 +29,10 @@ type session struct {
 }
 
 func runPlan(ctx context.Context, o options, p plan, dir string, clients clients, record func(report.Row) error) error {
+	if err := writePayloads(dir); err != nil {
+		return err
+	}
+
 	s := &session{
 		options: o, plan: p, scratch: dir, clients: clients,
 		clusters: map[string]*cluster{}, warmed: map[string]bool{}, volumes: map[string]volumes{}, refused: map[string]error{},

@@ -11,6 +11,7 @@ import (
 //
 //   - The fastest write is its latency. A local SSD answers within fastDiskLatency. Slower disks, such as cloud volumes, also
 //     have little bandwidth, so their logs get no tails, and readers that are behind find the records in the page cache.
+//     Their logs' large parts are never written twice.
 //   - If large writes keep taking longer than a direct commit would, the bandwidth is the limit. Writing records twice then halves
 //     the throughput, so for a while every log with enough bytes for an operation of its own is committed directly.
 //
@@ -31,7 +32,8 @@ const (
 	// operationBytesPerMs is that size at the limit of the bandwidth, for each millisecond of latency. Smaller parts would use
 	// up a volume's operations before they save any of its bandwidth.
 	operationBytesPerMs = 20 << 10
-	// largeWriteOperations is the size of a large write to the journal in such parts. Smaller ones are not slow because of their size.
+	// largeWriteOperations is the size of a large write in such parts. Smaller ones are not slow because of their size. It must be more
+	// than a log gathers during a direct commit below the limit, or one direct commit would cause the next.
 	largeWriteOperations = 8
 
 	// evidence is the time that one way must have lost against the other. One commit counts for half of it at most.
@@ -48,8 +50,8 @@ type diskSpeed struct {
 	fastest atomic.Int64
 	// largeFrom is the size above which a log's part of a commit is synced in its segment. Appends read it.
 	largeFrom atomic.Int64
-	// decided is the last size that decide has published. Other commits leave the appends' cache line alone.
-	decided int64
+	// atLimit is set while the bandwidth is the limit.
+	atLimit atomic.Bool
 	// pause is how long the committer is to wait after the last commit.
 	pause time.Duration
 
@@ -81,14 +83,11 @@ func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.D
 // noteDirectCommit asks for a pause if the parts were small. A producer's requests in flight would otherwise stay divided
 // between two commits that take turns, each with an operation for every log.
 func (s *diskSpeed) noteDirectCommit(now time.Time, c transfer, logs int) {
-	smallParts := c.bytes/int64(logs) < largeWriteOperations*operationBytes(s.latency())
-	if s.isSlow() && !smallParts {
-		// The journal's rate may have been measured before the segments took their half of the bandwidth.
-		// Small parts get no such allowance, because they do lose when the processor is busy.
-		c.took /= 2
+	if s.isSlow() && c.bytes/int64(logs) > largeWriteBytes(s.latency()) {
+		return // Such parts are committed directly at any load.
 	}
 	s.limit.noteDirectCommit(now, c)
-	if s.limit.reached(now) && s.isSlow() && smallParts {
+	if s.limit.reached(now) && s.isSlow() {
 		s.pause = gatherLatencies * s.latency()
 	}
 }
@@ -99,27 +98,24 @@ func (s *diskSpeed) takePause() time.Duration {
 	return pause
 }
 
-// decide sets the size for the appends that follow.
+// decide sets the size for the appends that follow. It stores only changes, which leaves the appends' cache line alone.
 func (s *diskSpeed) decide(now time.Time) {
-	if size := s.largeFromAt(now); size != s.decided {
-		s.decided = size
+	if size := s.largeFromAt(now); size != s.largeFrom.Load() {
 		s.largeFrom.Store(size)
+		s.atLimit.Store(s.limit.reached(now))
 	}
 }
 
 func (s *diskSpeed) largeFromAt(now time.Time) int64 {
 	switch {
-	case !s.limit.reached(now):
-		return largeCommitBytes
-	case s.isSlow():
+	case s.isSlow() && s.limit.reached(now):
 		return operationBytes(s.latency())
+	case s.isSlow() || s.limit.reached(now):
+		// A fast disk seems slow whenever the processor is busy, and smaller direct commits would cost more of that.
+		return largeWriteBytes(s.latency())
 	}
-	// A fast disk seems slow whenever the processor is busy, and small direct commits would cost more of that.
-	return largeWriteOperations * operationBytes(s.latency())
+	return largeCommitBytes
 }
-
-// atLimit may be called by any goroutine.
-func (s *diskSpeed) atLimit() bool { return s.largeFrom.Load() < largeCommitBytes }
 
 // transfer is how long the disk has taken to make some bytes durable.
 type transfer struct {
@@ -145,6 +141,10 @@ func operationBytes(latency time.Duration) int64 {
 	return min(operationBytesPerMs*latency.Microseconds()/1000, largeCommitBytes)
 }
 
+func largeWriteBytes(latency time.Duration) int64 {
+	return min(largeWriteOperations*operationBytes(latency), largeCommitBytes)
+}
+
 func (b *bandwidthLimit) reached(now time.Time) bool { return now.Before(b.reachedUntil) }
 
 func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, allowed, latency time.Duration) {
@@ -153,7 +153,7 @@ func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, allowed, la
 		return
 	}
 	excess := w.took - allowed
-	if excess > 0 && w.bytes < largeWriteOperations*operationBytes(latency) {
+	if excess > 0 && w.bytes < largeWriteBytes(latency) {
 		return
 	}
 

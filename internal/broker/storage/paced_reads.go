@@ -219,7 +219,7 @@ func (p *pieceLoader) run(piece filePiece, afterCommit bool) {
 	defer p.mu.Unlock()
 	p.running--
 	switch speed := &p.committer.speed; {
-	case speed.atLimit(): // Commits need the bandwidth, so a quick load does not show that some is left.
+	case speed.atLimit.Load(): // Commits need the bandwidth, so a quick load does not show that some is left.
 		p.extra = 0
 	case absent:
 		p.extra = extraPieces(p.extra, took, speed.latency())
