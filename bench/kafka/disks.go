@@ -131,7 +131,8 @@ func (o outcome) onVolumes(p volume.Profile, work []volume.Counts, loaded, synce
 		device.Writes += c.Writes / nodes
 		device.BytesRead += c.BytesRead / nodes
 		device.BytesWritten += c.BytesWritten / nodes
-		device.BusySeconds = max(device.BusySeconds, p.Seconds(c))
+		// Only writes can be put off. Reads are in the client's time, or they are those of another side's scrubber.
+		device.BusySeconds = max(device.BusySeconds, p.Seconds(volume.Counts{Writes: c.Writes, BytesWritten: c.BytesWritten}))
 	}
 	if device.BusySeconds > 1.02*synced.Seconds()+2*volume.Burst.Seconds() {
 		return outcome{}, nil, fmt.Errorf("the limits have no effect: a volume has done the work of %.2f s in %v", device.BusySeconds, synced)

@@ -90,7 +90,7 @@ var gregorRows = []Property{
 	{
 		Name: "gregor.tail.bytes", Type: Long, Default: "33554432", Importance: Low,
 		Valid: between(0, 1<<30),
-		Doc:   "The memory of a node in which busy partitions of durable topics keep their newest records, to write them in large pieces that bypass the page cache. Each takes at least 256 KiB of it, and an idle node none. It is used on ext4 and XFS, with the journal, and unless it is set only on disks that write within 0.3 ms. With 0 all records go through the page cache. Unless it is set, it grows by 8 MiB for each core beyond four, but is at most 5 % of the memory limit (`gregor.memory.bytes`).",
+		Doc:   "The memory of a node in which busy partitions of durable topics keep their newest records, to write them in large pieces, which on fast disks bypass the page cache. Each takes at least 256 KiB of it, and an idle node none. It is used on ext4 and XFS, with the journal. With 0 all records go through the page cache. Unless it is set, it grows by 8 MiB for each core beyond four, but is at most 5 % of the memory limit (`gregor.memory.bytes`).",
 	},
 	{
 		Name: "gregor.zero.ahead.bytes", Type: Long, Default: "262144", Importance: Low,

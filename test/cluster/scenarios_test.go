@@ -225,7 +225,7 @@ var scenarios = []scenario{
 		o.restart(o.nodes...)
 		o.progress()
 	}},
-	{name: "KillWithTails", nodes: 3, padding: 6000, settings: []string{"gregor.tail.bytes=33554432"}, do: func(o *scenarioRun) {
+	{name: "KillWithTails", nodes: 3, padding: 6000, do: func(o *scenarioRun) {
 		for _, ns := range [][]*node{o.randomNodes(1), o.nodes} {
 			o.awaitTails()
 			for _, n := range ns {

@@ -52,7 +52,7 @@ func TestKillWithATail(t *testing.T) {
 	kills := fromEnv("KILLS", 4)
 	ctx := within(t, time.Minute+time.Duration(kills)*20*time.Second)
 	metrics := assert.Must(freeport.Addr())
-	server := newProcess(t, "gregor.http.listener="+metrics, "gregor.tail.bytes=33554432") // With the setting a slow disk has tails too.
+	server := newProcess(t, "gregor.http.listener="+metrics)
 	server.start()
 	assert.Must(kadm.NewClient(client(t, server.addr)).CreateTopic(ctx, 1, 1, nil, "t"))
 

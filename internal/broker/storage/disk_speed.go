@@ -10,8 +10,8 @@ import (
 // The times of the journal's writes tell two things about a disk, without a trial:
 //
 //   - The fastest write is its latency. A local SSD answers within fastDiskLatency. Slower disks, such as cloud volumes, also
-//     have little bandwidth, so their logs get no tails, and readers that are behind find the records in the page cache.
-//     Their logs' large parts are never written twice.
+//     have little bandwidth, so their tails are written through the page cache, where readers that are behind find the
+//     records, and large parts of commits are never written twice.
 //   - If large writes keep taking longer than a direct commit would, the bandwidth is the limit. Writing records twice then halves
 //     the throughput, so for a while every log with enough bytes for an operation of its own is committed directly.
 //
@@ -50,6 +50,8 @@ type diskSpeed struct {
 	fastest atomic.Int64
 	// largeFrom is the size above which a log's part of a commit is synced in its segment. Appends read it.
 	largeFrom atomic.Int64
+	// decided is the last size that decide has published. Other commits leave the appends' cache line alone.
+	decided int64
 	// atLimit is set while the bandwidth is the limit.
 	atLimit atomic.Bool
 	// pause is how long the committer is to wait after the last commit.
@@ -61,9 +63,17 @@ type diskSpeed struct {
 // isSlow is false while the latency is unknown.
 func (s *diskSpeed) isSlow() bool { return time.Duration(s.fastest.Load()) >= fastDiskLatency }
 
+// isScarce tells whether readers that are behind would compete with the commits for the disk.
+func (s *diskSpeed) isScarce() bool { return s.isSlow() || s.atLimit.Load() }
+
 // latency is the unit of the times and sizes that scale with the disk.
 func (s *diskSpeed) latency() time.Duration {
 	return max(time.Duration(s.fastest.Load()), latencyFloor)
+}
+
+// isLargePart tells whether so many bytes of a log are committed directly at any load. A tail would only copy them once more.
+func (s *diskSpeed) isLargePart(bytes int64) bool {
+	return s.isSlow() && bytes > largeWriteBytes(s.latency())
 }
 
 // noteJournalWrite also gets the fastest write of the journal's head, which is small under any load.
@@ -83,8 +93,8 @@ func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.D
 // noteDirectCommit asks for a pause if the parts were small. A producer's requests in flight would otherwise stay divided
 // between two commits that take turns, each with an operation for every log.
 func (s *diskSpeed) noteDirectCommit(now time.Time, c transfer, logs int) {
-	if s.isSlow() && c.bytes/int64(logs) > largeWriteBytes(s.latency()) {
-		return // Such parts are committed directly at any load.
+	if s.isLargePart(c.bytes / int64(logs)) {
+		return
 	}
 	s.limit.noteDirectCommit(now, c)
 	if s.limit.reached(now) && s.isSlow() {
@@ -98,9 +108,10 @@ func (s *diskSpeed) takePause() time.Duration {
 	return pause
 }
 
-// decide sets the size for the appends that follow. It stores only changes, which leaves the appends' cache line alone.
+// decide sets the size for the appends that follow.
 func (s *diskSpeed) decide(now time.Time) {
-	if size := s.largeFromAt(now); size != s.largeFrom.Load() {
+	if size := s.largeFromAt(now); size != s.decided {
+		s.decided = size
 		s.largeFrom.Store(size)
 		s.atLimit.Store(s.limit.reached(now))
 	}

@@ -119,32 +119,68 @@ func TestASlowJournalIsBypassedAndNothingIsLost(t *testing.T) {
 
 		time.Sleep(writeOnceFor)
 		commit()
-		assert.Equal(t, "the size of a large part afterwards", c.speed.largeFrom.Load(), largeCommitBytes)
+		assert.Equal(t, "the size of a large part afterwards", c.speed.largeFrom.Load(), largeWriteBytes(latencyFloor))
 		j.cutPower()
 		assert.NoError(t, j.open())
 		j.want(commitsBeforeJournal + 4)
 	})
 }
 
-func TestSlowDisksHaveTailsOnlyOnRequest(t *testing.T) {
+func TestTailsOfAScarceDiskGoThroughThePageCache(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		latency       time.Duration
-		fastDisksOnly bool
-		tails         int
-	}{{time.Millisecond / 10, true, 1}, {time.Millisecond, true, 0}, {time.Millisecond, false, 1}} {
+		name              string
+		latency           time.Duration
+		atLimit, bypasses bool
+	}{
+		{"a fast disk", time.Millisecond / 10, false, true},
+		{"a fast disk at its limit", time.Millisecond / 10, true, false},
+		{"a slow disk", time.Millisecond, false, false},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			j := &tailed{journalled: &journalled{t: t, mem: vfs.NewMem(), tails: NewTailPool(testPool, testPiece)}}
-			j.tails.FastDisksOnly = c.fastDisksOnly
-			j.mem.SetCacheID("boot")
-			j.disk = vfs.NewFaulty(j.mem)
-			j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(c.latency) }})
+			j := tailedWithLatency(t, c.latency)
+			defer j.d.Abandon()
+			j.d.committer.speed.atLimit.Store(c.atLimit)
+
+			direct, written := j.tails.Usage().DirectBytes, len(j.read(firstSegment))
+			j.produce(j.l, 100)
+			j.wantTails(1)
+			assert.Equal(t, c.name+": the tail is written", len(j.read(firstSegment)) > written, true)
+			assert.Equal(t, c.name+": it bypasses the page cache", j.tails.Usage().DirectBytes > direct, c.bypasses)
+
+			j.cutPower()
 			assert.NoError(t, j.open())
 			defer j.d.Abandon()
-			j.d.NoteBoot()
-
-			j.produceLong(j.l)
-			assert.Equal(t, "tails with a latency of "+c.latency.String(), j.tails.Usage().Tails, c.tails)
+			j.want(int64(j.records))
 		})
 	}
+}
+
+func TestASlowDiskWritesLargeBatchesOnceFromTheFirst(t *testing.T) {
+	t.Parallel()
+	for latency, once := range map[time.Duration]bool{time.Millisecond / 10: false, time.Millisecond: true} {
+		synctest.Test(t, func(t *testing.T) {
+			j := tailedWithLatency(t, latency)
+			defer j.d.Abandon()
+
+			assert.Must(j.l.Append(testBatch(1, 1, 170<<10), Append{AwaitsCommit: true, CallerCommits: true}))
+			j.l.mu.Lock()
+			isDirect := j.l.commitIsLargeLocked()
+			j.l.mu.Unlock()
+			assert.Equal(t, "the commit is direct with a latency of "+latency.String(), isDirect, once)
+			assert.Equal(t, "the tail has ended with a latency of "+latency.String(), j.tails.Usage().Tails == 0, once)
+		})
+	}
+}
+
+// tailedWithLatency returns a directory that has learned how long its syncs take.
+func tailedWithLatency(t *testing.T, latency time.Duration) *tailed {
+	j := &tailed{journalled: &journalled{t: t, mem: vfs.NewMem(), tails: NewTailPool(4*testPool, testPiece)}}
+	j.mem.SetCacheID("boot")
+	j.disk = vfs.NewFaulty(j.mem)
+	j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(latency) }})
+	assert.NoError(t, j.open())
+	j.d.NoteBoot()
+	j.produceLong(j.l)
+	return j
 }

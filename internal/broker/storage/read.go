@@ -160,7 +160,6 @@ func (l *Log) readSegment(
 		h.Release()
 		return Slice{First: from, Next: from}, r.PastEnd, err
 	}
-	l.tail.noteRead(s, r, last)
 
 	file, view := h.File, r.View
 	if view != nil {

@@ -4,7 +4,6 @@ package storage
 
 import (
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -23,34 +22,25 @@ import (
 const TailPieceBytes = 64 << 10
 
 // TailPool is the memory that the tails of all directories of a node share.
-type TailPool struct {
-	*segment.Pool
-	// FastDisksOnly leaves logs on slower disks to the page cache. It is set before the pool is used.
-	FastDisksOnly bool
-	// appended counts the bytes of all appends that could go to a tail.
-	appended atomic.Int64
-}
+type TailPool = segment.Pool
 
 // NewTailPool returns a pool of at most so many bytes. All thresholds of tails scale with the size of a piece.
 func NewTailPool(bytes, pieceBytes int64) *TailPool {
-	return &TailPool{Pool: segment.NewPool(bytes, pieceBytes)}
+	return segment.NewPool(bytes, pieceBytes)
 }
 
-// logTail is a log's use of tails. Log.mu guards the fields that are not atomic.
+// logTail is a log's use of tails. Log.mu guards it.
 type logTail struct {
 	// current may have ended by itself.
 	current *segment.Tail
 	choice  tailChoice
-	// Readers add to missed what they read further than reach from the end. reach is 0 in a log that cannot have a tail.
-	reach, missed atomic.Int64
 }
 
 // chooseTailLocked begins or ends the tail before an append of n bytes to the file h.
 func (l *Log) chooseTailLocked(cfg *LogConfig, h *segment.Handle, n int64, awaitsCommit bool) error {
 	t, pool := &l.tail, l.dir.cfg.Tails
 	allowed := awaitsCommit && l.dir.tails.enabled.Load() && l.mayJournalLocked(cfg) && !l.commits.truncating
-	diskIsScarce := allowed && pool.FastDisksOnly && l.dir.committer.speed.isSlow()
-	if !allowed || diskIsScarce || l.dir.Full() || !h.MayIdle() {
+	if !allowed || l.dir.committer.speed.isLargePart(n) || l.dir.Full() || !h.MayIdle() {
 		t.choice.interrupted = true
 		return l.endTailLocked()
 	}
@@ -59,13 +49,7 @@ func (l *Log) chooseTailLocked(cfg *LogConfig, h *segment.Handle, n int64, await
 		return l.endTailLocked()
 	}
 
-	load := tailLoad{appended: n, missed: t.missed.Swap(0), node: pool.appended.Add(n), pool: pool.Bytes(), piece: pool.PieceBytes()}
-	begin := t.choice.note(time.Now(), load)
-	t.reach.Store(t.choice.reach)
-	if t.choice.readersLag {
-		return l.endTailLocked()
-	}
-
+	begin := t.choice.note(time.Now(), n, pool.PieceBytes())
 	if begin && t.current == nil {
 		t.current = l.beginTailLocked(cfg, h)
 		t.choice.interrupted = t.current == nil
@@ -80,7 +64,9 @@ func (l *Log) beginTailLocked(cfg *LogConfig, h *segment.Handle) *segment.Tail {
 		return nil
 	}
 
-	config := segment.TailConfig{Pool: d.cfg.Tails.Pool, Due: d.tails.enqueue, Failed: d.fail, Preallocated: cfg.Preallocate}
+	config := segment.TailConfig{
+		Pool: d.cfg.Tails, Due: d.tails.enqueue, Failed: d.fail, Cached: d.committer.speed.isScarce, Preallocated: cfg.Preallocate,
+	}
 	tail, err := l.active.BeginTail(h, config)
 	if errors.Is(err, vfs.ErrUnsupported) {
 		d.tails.enabled.Store(false)
@@ -113,18 +99,6 @@ func (l *Log) endTailLocked() error {
 
 	l.tail.current = nil
 	return nil
-}
-
-// noteRead counts a read that a tail has not served, and would not have.
-func (t *logTail) noteRead(s *segment.Segment, r segment.Range, active bool) {
-	reach := t.reach.Load()
-	if reach == 0 || r.View != nil {
-		return
-	}
-
-	if size, _ := s.End(); !active || size-r.Pos > reach {
-		t.missed.Add(r.N)
-	}
 }
 
 // cancelReservations frees the space that a tail of the last process may have left beyond the ends of recovered segments.

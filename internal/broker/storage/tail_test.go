@@ -489,24 +489,6 @@ func TestStalledReadersEmptyThePool(t *testing.T) {
 	})
 }
 
-func TestLaggingReadersEndATailUntilTheyCatchUp(t *testing.T) {
-	inTailed(t, func(_ *testing.T, j *tailed) {
-		follow := func(lag int64) {
-			for range 150 {
-				j.produce(j.l, 10)
-				from := max(j.l.End()-lag, 0)
-				assert.Must(j.l.Read(from, from+10, 1<<20, true)).Release()
-			}
-		}
-
-		follow(1100)
-		follow(1100)
-		j.wantTails(0)
-		follow(10)
-		j.wantTails(1)
-	})
-}
-
 func TestBytesThatLeaveMemoryAreCheckedAgain(t *testing.T) {
 	inTailed(t, func(t *testing.T, j *tailed) {
 		assert.Must(j.l.ReadRechecked(0, 12, 1<<20, true)).Release()

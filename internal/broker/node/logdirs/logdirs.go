@@ -52,10 +52,7 @@ type Set struct {
 
 // New makes a Set that has opened nothing yet.
 func New(cfg Config) *Set {
-	tails := storage.NewTailPool(cfg.Settings.Broker().TailBytes, storage.TailPieceBytes)
-	_, _, requested := cfg.Settings.Settings().Written("gregor.tail.bytes")
-	tails.FastDisksOnly = !requested
-	return &Set{cfg: cfg, tails: tails}
+	return &Set{cfg: cfg, tails: storage.NewTailPool(cfg.Settings.Broker().TailBytes, storage.TailPieceBytes)}
 }
 
 // Tails is the memory in which the busy logs of all directories keep their ends.

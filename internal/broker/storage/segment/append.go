@@ -19,7 +19,7 @@ func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) erro
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
 	pos, _ := s.End()
-	inMemory, err := s.write(h, b, pos, ahead)
+	tail, err := s.write(h, b, pos, ahead)
 	if err != nil {
 		return err
 	}
@@ -47,26 +47,27 @@ func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) erro
 	s.mu.Lock()
 	s.markAppendLocked(vs[0].BaseOffset(), mark{next, at})
 	s.size, s.next, s.maxTime = at, next, latest
-	if inMemory {
-		s.uncachedBelow = at
-	} else {
+	switch {
+	case tail == nil:
 		s.checked.add(span{pos, at}, now)
+	case !tail.isCached():
+		s.uncachedBelow = at
 	}
 	s.mu.Unlock()
 	return nil
 }
 
-// write gives b to the tail. If there is none, or it has no room and therefore ends, b goes to the page cache.
-func (s *Segment) write(h *Handle, b []byte, pos int64, ahead Ahead) (inMemory bool, err error) {
+// write gives b to the tail, and returns that. If there is none, or it has no room and therefore ends, b goes to the page cache.
+func (s *Segment) write(h *Handle, b []byte, pos int64, ahead Ahead) (*Tail, error) {
 	if t := h.tail.Load(); t != nil && t.append(b) {
-		return true, nil
+		return t, nil
 	}
 
 	if err := s.zeroAhead(h, pos, pos+int64(len(b)), ahead); err != nil {
-		return false, err
+		return nil, err
 	}
-	_, err = h.WriteAt(b, pos)
-	return false, err
+	_, err := h.WriteAt(b, pos)
+	return nil, err
 }
 
 // UncachedBelow returns the position below which appends may have bypassed the page cache.

@@ -116,7 +116,7 @@ type Segment struct {
 	damage  []*Damage
 	txns    txnIndex
 	removed bool
-	// uncachedBelow is the end of the last append to a tail.
+	// uncachedBelow is the end of the last append to a tail that bypasses the page cache.
 	uncachedBelow int64
 
 	// logPath is the log file's path. It is "" after a change of dir or suffix, and when the segment rests or is sealed.

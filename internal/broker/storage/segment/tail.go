@@ -12,8 +12,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Tail keeps the end of an active segment in memory, and writes it in large parts that bypass the page cache, whose
-// new pages cost more than anything else in an append.
+// Tail keeps the end of an active segment in memory, and writes it in large parts. Unless TailConfig.Cached asks
+// otherwise they bypass the page cache, whose new pages cost more than anything else in an append.
 //
 //	file     ████████████████████████████················
 //	memory                   ████████████████████
@@ -55,6 +55,8 @@ type TailConfig struct {
 	Due func(*Tail)
 	// Failed reports that appended bytes could not be written.
 	Failed func(error)
+	// Cached, if not nil, tells whether writes go through the page cache, where readers that are behind find them. It may change.
+	Cached func() bool
 	// Preallocated leaves the space beyond the end of the file allocated when the tail ends.
 	Preallocated bool
 }
@@ -216,6 +218,9 @@ func (t *Tail) WriteDue() {
 	if enough && t.writeLocked(roundDown(size, pool.pieceBytes)) != nil {
 		return
 	}
+	if enough && t.isCached() {
+		t.handle.File.WriteBack() // A checkpoint of the journal then finds little left to write.
+	}
 
 	if step := t.reservationStep(); t.reserved.Load()-size < step/2 {
 		_ = t.reserveLocked(t.reserved.Load() + step) // The append that needs the space tries again.
@@ -234,7 +239,7 @@ func (t *Tail) WriteAll() error {
 func (t *Tail) writeLocked(size int64) error {
 	block := t.direct.Alignment()
 	whole := span{roundDown(t.written+block-1, block), roundDown(size, block)}
-	if whole.upTo-whole.from < t.cfg.Pool.pieceBytes {
+	if whole.upTo-whole.from < t.cfg.Pool.pieceBytes || t.isCached() {
 		return t.transferLocked(size, false)
 	}
 
@@ -246,6 +251,8 @@ func (t *Tail) writeLocked(size int64) error {
 	}
 	return t.transferLocked(size, false)
 }
+
+func (t *Tail) isCached() bool { return t.cfg.Cached != nil && t.cfg.Cached() }
 
 // transferLocked extends the file to a size by writes of one kind.
 func (t *Tail) transferLocked(size int64, direct bool) error {
