@@ -18,8 +18,9 @@ func TestLoadLastsAsLongAsItsVolumesNeed(t *testing.T) {
 		want       float64
 	}{
 		"below the limits":      {[]volume.Counts{{BytesWritten: 125e6, Writes: 3000}}, false, 2},
-		"bytes":                 {[]volume.Counts{{BytesWritten: 250e6, BytesRead: 125e6}}, false, 3},
-		"operations":            {[]volume.Counts{{Writes: 9000, Reads: 3000}}, false, 4},
+		"bytes":                 {[]volume.Counts{{BytesWritten: 375e6}}, false, 3},
+		"reads are not put off": {[]volume.Counts{{BytesRead: 500e6, Reads: 12_000}}, false, 2},
+		"operations":            {[]volume.Counts{{Writes: 12_000}}, false, 4},
 		"the busiest node":      {[]volume.Counts{{}, {BytesWritten: 500e6}, {}}, false, 4},
 		"only a part was timed": {[]volume.Counts{{BytesWritten: 500e6}}, true, 2},
 	} {
