@@ -19,7 +19,7 @@ A ratio is the median of the rounds' ratios, followed by the lowest and the high
   and the servers of the other sides.
 - **JIT** is the time of the JVM's compiler threads. It is left out of both CPU figures, because it ends in a long-running server.
 - **Memory** is the peak resident memory during a round, summed over the nodes. It does not include the page cache.
-- On an emulated volume a round lasts at least as long as the volume needs, at its limits, for all that the round reads and writes.
+- On an emulated volume a round lasts at least as long as the volume needs, at its limits, for all that the round writes.
   So **MB/s** are a rate that can be kept up, although the latencies of a server that syncs nothing are those of the page cache.
   **Written** and **read** are the bytes of a node's device for each byte produced, and **operations/s** are those of one device.
   The emulator and the proxies count as the client.
