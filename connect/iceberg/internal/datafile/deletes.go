@@ -76,6 +76,19 @@ func (d Deletes) Add(path string, row int64) {
 	d[path].Add(row)
 }
 
+// Split divides the deletes by ranges of their paths. Each part but the last has at least full rows.
+func (d Deletes) Split(full int64) (parts []Deletes) {
+	rows := full
+	for _, path := range slices.Sorted(maps.Keys(d)) {
+		if rows >= full {
+			parts, rows = append(parts, Deletes{}), 0
+		}
+		parts[len(parts)-1][path] = d[path]
+		rows += d[path].Len()
+	}
+	return parts
+}
+
 // WriteDeletes writes a position delete file, sorted as readers require. d is not empty. The result is as that of Close.
 func WriteDeletes(to io.Writer, d Deletes, codec string, bufferBytes int) (manifest.DataFile, error) {
 	w, binding := NewWriter(to, deleteColumns, codec, bufferBytes), schema.Bind(deleteColumns, deleteColumns)

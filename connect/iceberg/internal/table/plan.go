@@ -25,11 +25,13 @@ const (
 	settledAfter = 2 * time.Hour
 )
 
-// merge is one step of upkeep. Its data files become one, and its delete files become one.
+// merge is one step of upkeep. Its data files become one, and its delete files become one, or several full ones.
 type merge struct {
 	partition     partition
 	data, deletes []*file
 	manifests     []*listedManifest
+	// fullDeletes is the number of rows from which a delete file takes those of no further data file.
+	fullDeletes int64
 }
 
 // planner chooses merges.
@@ -59,9 +61,10 @@ func (p planner) plan(c *contents) *merge {
 		}
 	}
 
+	fullDeletes := p.fullDeletes(c.totals[manifest.Data])
 	for _, all := range order {
-		m := &merge{partition: all.partition, data: p.chooseData(all.data)}
-		m.deletes = chooseDeletes(all.deletes, m.data)
+		m := &merge{partition: all.partition, data: p.chooseData(all.data), fullDeletes: fullDeletes}
+		m.deletes = chooseDeletes(all.deletes, m.data, fullDeletes)
 		if len(m.data)+len(m.deletes) > 0 {
 			return m
 		}
@@ -70,6 +73,13 @@ func (p planner) plan(c *contents) *merge {
 		return &merge{manifests: manifests}
 	}
 	return nil
+}
+
+// fullDeletes is a tenth of the rows of a full data file. A delete file is rewritten with each data file that it names, so
+// without a bound every merge would rewrite all deletes of the table.
+func (p planner) fullDeletes(data total) int64 {
+	const least = 100
+	return max(least, p.fileBytes/max(1, data.bytes/max(1, data.rows))/10)
 }
 
 func liveBytes(f *file) int64 {
@@ -110,7 +120,7 @@ func (p planner) chooseData(files []*file) []*file {
 
 // chooseDeletes returns the delete files to merge. Among them are all that name a data file which is rewritten or gone,
 // because some readers count a table's rows by subtracting the number of deletes.
-func chooseDeletes(files, rewritten []*file) (chosen []*file) {
+func chooseDeletes(files, rewritten []*file, full int64) (chosen []*file) {
 	goes := setOf(rewritten)
 	for _, f := range files {
 		var effective int64
@@ -127,7 +137,8 @@ func chooseDeletes(files, rewritten []*file) (chosen []*file) {
 	if len(chosen)+len(rewritten) > 0 {
 		return chosen
 	}
-	chosen = similar(files, func(f *file) int64 { return f.rows })
+	small := slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.rows >= full })
+	chosen = similar(small, func(f *file) int64 { return f.rows })
 	return chosen[:min(len(chosen), maxInputs)]
 }
 

@@ -165,12 +165,12 @@ func (w *Writer) mergeData(ctx context.Context, m *merge, buffers *mergeBuffers)
 }
 
 // mergeDeletes writes the deletes of the delete files for the data files that stay, if there are any.
-func (w *Writer) mergeDeletes(ctx context.Context, m *merge) ([]newFile, error) {
-	rewritten, deletes := setOf(m.data), deletesByPartition{}
+func (w *Writer) mergeDeletes(ctx context.Context, m *merge) (files []newFile, _ error) {
+	rewritten, deletes := setOf(m.data), datafile.Deletes{}
 	for _, f := range m.deletes {
 		err := w.contents.readDeletes(ctx, w.table.Storage, f, func(target *file, row int64) error {
 			if !rewritten[target] {
-				deletes.of(m.partition).Add(target.path, row)
+				deletes.Add(target.path, row)
 			}
 			return nil
 		})
@@ -178,5 +178,13 @@ func (w *Writer) mergeDeletes(ctx context.Context, m *merge) ([]newFile, error) 
 			return nil, err
 		}
 	}
-	return w.storeDeletes(ctx, deletes)
+
+	for _, part := range deletes.Split(m.fullDeletes) {
+		stored, err := w.storeDeletes(ctx, deletesByPartition{m.partition: part})
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, stored...)
+	}
+	return files, nil
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime/metrics"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -118,6 +119,46 @@ func TestManyCommits(t *testing.T) {
 				t.Errorf("the last quarter costs %+v, want about as much as the second, %+v", late, early)
 			}
 		})
+	}
+}
+
+// TestHowOftenARecordIsWritten counts the rows and deletes that all snapshots add, in tables with tens of full files.
+func TestHowOftenARecordIsWritten(t *testing.T) {
+	const perCommit = 100
+	for name, c := range map[string]struct {
+		key  []schema.Path
+		most float64
+	}{"appends": {nil, 2}, "updates": {byID, 3.8}} {
+		l, random := newLake(t), rand.New(rand.NewPCG(1, 1))
+		o := l.options(c.key)
+		o.FileBytes = 64 << 10
+		k := l.start(o)
+
+		written, counted := 0.0, int64(0)
+		perRow := func(commits int64) float64 {
+			for k.next < commits*perCommit {
+				for range perCommit / 2 {
+					k.put(k.next, "new").put(random.Int64N(k.next), "changed")
+				}
+				k.save().tidy()
+				l.pass(time.Hour)
+
+				for _, s := range k.table.Metadata.Snapshots {
+					if s.SequenceNumber > counted {
+						rows, _ := strconv.Atoi(s.Summary["added-records"])
+						deletes, _ := strconv.Atoi(s.Summary["added-position-deletes"])
+						written, counted = written+float64(rows+deletes), s.SequenceNumber
+					}
+				}
+			}
+			return written / float64(k.next)
+		}
+
+		few, many := perRow(30), perRow(300)
+		t.Logf("%s: %.2f rows and deletes are written for each of 3,000 records, and %.2f for each of 30,000", name, few, many)
+		if few < 1.5 || many > c.most {
+			t.Errorf("%s: a record is written %.2f and %.2f times, want from 1.5 to %.1f", name, few, many, c.most)
+		}
 	}
 }
 
