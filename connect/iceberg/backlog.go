@@ -34,6 +34,11 @@ type backlog struct {
 	observed time.Time
 	// caughtUp is the latest time at which the log is known to have had only records below next.
 	caughtUp time.Time
+
+	// readToEnd is as caughtUp, but also counts the records from an open transaction on, which the ends in samples leave out.
+	// wholeEnd is the end with those records that next must reach for it to advance. It is zero once that is reached.
+	readToEnd time.Time
+	wholeEnd  endSample
 }
 
 type waitingRecord struct {
@@ -57,8 +62,19 @@ func (b *backlog) observe(end int64, asked time.Time) {
 	b.advance(b.next)
 }
 
+func (b *backlog) observeWholeEnd(end int64, asked time.Time) {
+	if b.wholeEnd.last.IsZero() {
+		b.wholeEnd = endSample{end, asked, asked}
+	}
+	b.advance(b.next)
+}
+
 func (b *backlog) advance(next int64) {
 	b.next = max(b.next, next)
+	if !b.wholeEnd.last.IsZero() && b.wholeEnd.end <= b.next {
+		b.readToEnd, b.wholeEnd = b.wholeEnd.last, endSample{}
+	}
+
 	for len(b.samples) > 0 && b.samples[0].end <= b.next {
 		b.caughtUp = b.samples[0].last
 		b.samples = b.samples[1:]

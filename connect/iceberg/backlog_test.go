@@ -74,3 +74,16 @@ func TestWorst(t *testing.T) {
 		assert.Equal(t, "in the other order", worst(c[1], c[0]), c[2])
 	}
 }
+
+func TestRecordsBehindAnOpenTransactionAreNotReadToTheEnd(t *testing.T) {
+	b := backlog{next: 5}
+	for n := range 2 {
+		b.observe(5, minute(n))
+		b.observeWholeEnd(int64(8+n), minute(n))
+	}
+	assert.Equal(t, "caught up", b.caughtUp, minute(1))
+	assert.Equal(t, "read to the end while the transaction is open", b.readToEnd, time.Time{})
+
+	b.advance(8)
+	assert.Equal(t, "read to the end after it", b.readToEnd, minute(0))
+}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -83,6 +84,14 @@ func (w *topicWriter) assign(ctx context.Context, ofGroup map[int32]int64, start
 			"allow it DescribeConfigs", "topic", w.topic)
 	}
 
+	if w.task.runtime != nil {
+		logStarts := map[int32]int64{}
+		for partition, log := range described.Partitions {
+			logStarts[partition] = log.Start
+		}
+		w.table.SetLogStarts(logStarts)
+	}
+
 	hasOffsets := len(w.table.Committed()) > 0
 	for partition, inGroup := range ofGroup {
 		next, isStored := stored[partition]
@@ -91,12 +100,11 @@ func (w *topicWriter) assign(ctx context.Context, ofGroup map[int32]int64, start
 			return fmt.Errorf("the brokers do not list partition %d of %s yet", partition, w.topic)
 		}
 
-		// A partition has no offset in the table until its first record. Only the group knows that the task has been waiting for that.
 		if !isStored {
 			next = log.Start
-			if hasOffsets && inGroup >= 0 {
-				next = min(inGroup, log.Start)
-			}
+		}
+		if !isStored && hasOffsets {
+			next = min(next, w.awaitedOffset(partition, inGroup))
 		}
 		if !isStored && w.upserts && next > 0 {
 			w.task.Log().Warn("the topic no longer has its first records, so the table lacks the rows that have not changed since",
@@ -115,6 +123,18 @@ func (w *topicWriter) assign(ctx context.Context, ofGroup map[int32]int64, start
 	}
 	w.task.monitor.observe(w.topic, described, asked)
 	return nil
+}
+
+// awaitedOffset returns from where a table that has begun needs a partition of which it has no record, or MaxInt64 if that is
+// unknown. inGroup is the group's offset, or negative.
+func (w *topicWriter) awaitedOffset(partition int32, inGroup int64) int64 {
+	if inGroup >= 0 {
+		return inGroup
+	}
+	if start, known := w.table.LogStart(partition); known {
+		return start
+	}
+	return math.MaxInt64
 }
 
 // checkBounds returns the offset from which to read.
@@ -176,6 +196,7 @@ func (w *topicWriter) noteProgress(ctx context.Context, drainedAt time.Time) err
 		}
 		if w.upserts && !caughtUp.IsZero() {
 			w.table.CaughtUp(partition, caughtUp)
+			w.table.ReadToEnd(partition, m.readToEnd(tp))
 		}
 	}
 	return nil

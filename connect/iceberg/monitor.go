@@ -99,6 +99,7 @@ func (m *monitor) observe(topic string, described tablesink.Topic, asked time.Ti
 	for partition, log := range described.Partitions {
 		if b := m.partitions[connect.TopicPartition{Topic: topic, Partition: partition}]; b != nil && !asked.Before(b.observed) {
 			b.observe(log.Stable, asked)
+			b.observeWholeEnd(log.End, asked)
 		}
 	}
 }
@@ -131,6 +132,11 @@ func (m *monitor) advance(tp connect.TopicPartition, next int64) time.Time {
 	defer m.lock()()
 	m.partitions[tp].advance(next)
 	return m.partitions[tp].caughtUp
+}
+
+func (m *monitor) readToEnd(tp connect.TopicPartition) time.Time {
+	defer m.lock()()
+	return m.partitions[tp].readToEnd
 }
 
 func (m *monitor) hasUnread(tp connect.TopicPartition) bool {

@@ -96,6 +96,13 @@ func (t *task) Gap(tp connect.TopicPartition) error {
 	return t.explain(t.topics[tp.Topic].checkTombstones(tp.Partition))
 }
 
+// Skipped implements tablesink.Task.
+func (t *task) Skipped(records int64) {
+	if t.config.String(modeSetting) == modeUpsert {
+		t.Count("stale_rows", records)
+	}
+}
+
 // Consumed implements tablesink.Task.
 func (t *task) Consumed(tp connect.TopicPartition, next int64) {
 	if p := t.topics[tp.Topic].partitions[tp.Partition]; next > p.consumed {
@@ -181,7 +188,7 @@ func (t *task) explain(err error) error {
 	case errors.Is(err, table.ErrGap):
 		advice = fmt.Sprintf("; %s names a new table, and %s=accept goes on without what is missing", nameSetting, gapSetting)
 	case errors.Is(err, table.ErrNewPartitions):
-		advice = fmt.Sprintf(", or set %s=accept if each key stays in its partition", partitionsSetting)
+		advice = fmt.Sprintf(", or set %s=accept to go on until a key moves", partitionsSetting)
 	case errors.Is(err, table.ErrOtherTopic):
 		advice = fmt.Sprintf("; %s names a new table", nameSetting)
 	}

@@ -271,6 +271,8 @@ func TestBadRecordsChangeNoRow(t *testing.T) {
 		assert.NoError(t, r.commit(0))
 		assert.Equal(t, line+": rows", r.rows(), "a:1 c:2")
 		assert.Equal(t, line+": stale rows", r.Counter("stale_rows"), 1)
+		r.task.Skipped(2)
+		assert.Equal(t, line+": with those that a converter has rejected", r.Counter("stale_rows"), 3)
 	}
 }
 
@@ -278,6 +280,7 @@ func TestWhatStopsATaskAtItsStart(t *testing.T) {
 	for want, change := range map[string]func(*rig){
 		"offsets 2 to 4 of t-0 were deleted": func(r *rig) { r.setLog(0, 5, 5) },
 		"offsets 0 to 2 of t-1 were deleted": func(r *rig) { r.setLog(1, 3, 3); r.ofGroup[1] = 0 },
+		"offsets 0 to 3 of t-1 were deleted": func(r *rig) { r.setLog(1, 4, 4) },
 		"the log ends at 1":                  func(r *rig) { r.setLog(0, 0, 1); r.config[gapSetting] = "accept" },
 		"created again":                      func(r *rig) { r.TopicIDs = map[string]string{"t": "other"} },
 		"restore the mode":                   func(r *rig) { r.config[modeSetting] = "append" },
@@ -292,6 +295,20 @@ func TestWhatStopsATaskAtItsStart(t *testing.T) {
 		_, err := r.start()
 		wantStop(t, "start", err, want)
 	}
+}
+
+func TestPartitionsWithoutRowsAreCheckedForGaps(t *testing.T) {
+	r := newRig(t, 2, "")
+	r.setLog(1, 5, 5)
+	assert.Must(r.start())
+	assert.NoError(t, r.commit(0, `={"n":1}`))
+	starts, err := r.start()
+	assert.Result(t, "with records that were gone before the table", starts, err, "1 5")
+
+	r.setLog(2, 3, 4)
+	r.ofGroup[2] = -1
+	_, err = r.start()
+	wantStop(t, "a partition that was added meanwhile", err, "offsets 0 to 2 of t-2 were deleted")
 }
 
 func TestWhatStopsARunningTask(t *testing.T) {

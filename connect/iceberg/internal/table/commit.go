@@ -76,6 +76,7 @@ func (w *Writer) noteCommitted() {
 	for _, p := range w.positions {
 		p.stored, p.firstMissing = p.next, noOffset
 	}
+	w.deleted.unstored.Clear()
 	w.endBatch()
 }
 
@@ -208,6 +209,9 @@ func (w *Writer) deriveBatch(ctx context.Context) (*edit, error) {
 		e.operation = "overwrite"
 	}
 
+	if err := w.storeDeletedKeys(ctx, properties); err != nil {
+		return nil, err
+	}
 	files, err := w.storeDeletes(ctx, deletes)
 	e.added = append(e.added, files...)
 	return e, err
@@ -252,6 +256,9 @@ func (d deletesByPartition) of(p partition) datafile.Deletes {
 // findReplaced adds the committed rows of the batch's keys to deletes, and returns their checksum.
 func (w *Writer) findReplaced(deletes deletesByPartition) (checksum uint32, _ error) {
 	for change := range w.batch.changes.All() {
+		if err := w.checkDeletedKey(change.Hash, change.Partition); err != nil {
+			return 0, err
+		}
 		old, ok := w.keys.find(change.Hash)
 		if !ok {
 			continue

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"gregor/connect/iceberg/internal/index"
 	"gregor/connect/iceberg/internal/schema"
@@ -15,9 +14,8 @@ import (
 // This file stops a Writer when the changes of a key may be in two partitions of the topic, where their order is unknown.
 //
 //  1. The index and the batch know the partition of each key that has a row.
-//  2. A delete leaves no row, and may be read before an older row in another partition. So the table stores the number of
-//     the topic's partitions, and nothing is committed that was read after that has grown.
-//  3. Keys may have moved before the table was begun. For that case, deletedKeys remembers what it can.
+//  2. A delete leaves no row, and may be read before an older row in another partition. So deletedKeys has its partition.
+//  3. New partitions move nearly all keys sooner or later. The table stores their number, so that a Writer stops at once.
 
 func (w *Writer) checkSamePartition(earlier, later int32) error {
 	if earlier == later || earlier == unknownPartition || !w.obeys(ruleOnePartition) {
@@ -38,7 +36,7 @@ func (w *Writer) checkPartitionCount(ctx context.Context) error {
 	}
 
 	known := cmp.Or(w.progress.partitionCount, w.partitionCount, count)
-	if count > known && !w.options.AcceptsNewPartitions && w.obeys(ruleSamePartitionCount) {
+	if count > known && !w.options.AcceptsNewPartitions {
 		return fmt.Errorf("%w: %s had %d and has %d, so keys may have moved, and the order of their changes is unknown; fill a new "+
 			"topic and a new table", ErrNewPartitions, w.options.Topic, known, count)
 	}
@@ -46,30 +44,19 @@ func (w *Writer) checkPartitionCount(ctx context.Context) error {
 	return nil
 }
 
-// deletedKeys has the partition of each deleted key, until all records that precede the deletes have been read. When its
-// memory is full it keeps the earliest, because those at the start of a new partition overtake the most.
-type deletedKeys struct {
-	entries *index.Index
-	// limit is the size from which no key is added.
-	limit int
-	// lastAdded is by the Writer's own clock.
-	lastAdded time.Time
-}
-
-func newDeletedKeys(memory Memory, limit int) deletedKeys {
-	return deletedKeys{entries: index.New(memory, func(*index.Entry) bool { return true }), limit: limit}
-}
-
-func (w *Writer) rememberDelete(h index.Hash, partition int32) {
-	d := &w.deleted
-	if max(w.partitionCount, len(w.positions)) > 1 && d.entries.Bytes() < d.limit && d.entries.MakeRoom(h) {
-		d.entries.Put(index.Entry{Hash: h, File: deletedKey, Partition: partition})
-		d.lastAdded = w.options.Now()
+func (w *Writer) rememberDelete(h index.Hash, partition int32) error {
+	if max(w.partitionCount, len(w.positions), len(w.progress.Offsets)) <= 1 {
+		return nil
 	}
+	if !w.deleted.unstored.MakeRoom(h) {
+		return w.deletedKeysFull()
+	}
+	w.deleted.unstored.Put(index.Entry{Hash: h, File: deletedKey, Partition: partition})
+	return nil
 }
 
 // rememberEarlyDelete is for a table that has no key columns yet, so the values must tell their types.
-func (w *Writer) rememberEarlyDelete(key []schema.Value, partition int32) {
+func (w *Writer) rememberEarlyDelete(key []schema.Value, partition int32) error {
 	fields := make(keyFields, len(key))
 	for i, v := range key {
 		fields[i] = keyField{kind: schema.Long, positions: []int{i}}
@@ -77,24 +64,20 @@ func (w *Writer) rememberEarlyDelete(key []schema.Value, partition int32) {
 			fields[i].kind = schema.String
 		}
 	}
-	if h, err := fields.hash(key); err == nil {
-		w.rememberDelete(h, partition)
+
+	h, err := fields.hash(key)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrBadRow, err)
 	}
+	if err := w.checkDeletedKey(h, partition); err != nil {
+		return err
+	}
+	return w.rememberDelete(h, partition)
 }
 
 func (w *Writer) checkDeletedKey(h index.Hash, partition int32) error {
-	if deleted, ok := w.deleted.entries.Get(h); ok {
-		return w.checkSamePartition(deleted.Partition, partition)
+	if earlier, ok := w.deleted.partitionOf(h); ok {
+		return w.checkSamePartition(earlier, partition)
 	}
 	return nil
-}
-
-// forgetSettledDeletes follows a change of the times at which partitions were read to their ends.
-func (w *Writer) forgetSettledDeletes() {
-	for _, p := range w.positions {
-		if !p.caughtUp.After(w.deleted.lastAdded) {
-			return
-		}
-	}
-	w.deleted.entries.Clear()
 }

@@ -5,6 +5,7 @@ package table
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"time"
 
 	"gregor/connect/iceberg/internal/metadata"
@@ -13,13 +14,15 @@ import (
 
 // The table's properties that a Writer keeps. They change only together with a snapshot.
 const (
-	topicProperty      = "gregor.topic"
-	topicIDProperty    = "gregor.topic-id"
-	keyProperty        = "gregor.key"
-	partitionsProperty = "gregor.topic-partitions"
-	offsetsProperty    = "gregor.offsets"
-	caughtUpProperty   = "gregor.caught-up-ms"
-	markerProperty     = "gregor.last-snapshot"
+	topicProperty       = "gregor.topic"
+	topicIDProperty     = "gregor.topic-id"
+	keyProperty         = "gregor.key"
+	partitionsProperty  = "gregor.topic-partitions"
+	offsetsProperty     = "gregor.offsets"
+	caughtUpProperty    = "gregor.caught-up-ms"
+	deletedKeysProperty = "gregor.deleted-keys"
+	logStartsProperty   = "gregor.log-starts"
+	markerProperty      = "gregor.last-snapshot"
 )
 
 // Progress is what a table's properties say about its topic.
@@ -31,7 +34,10 @@ type Progress struct {
 	// partitionCount is that of the topic, for a table with a key. It is 0 if it is unknown.
 	partitionCount int
 	// caughtUp has, for each partition, a time in milliseconds before which no tombstone was written that the table still needs.
-	caughtUp map[int32]int64
+	caughtUp    map[int32]int64
+	deletedKeys keyLists
+	// logStarts has the partitions whose logs began above 0 when the table was created. It is nil if that is unknown.
+	logStarts map[int32]int64
 	// marker is nil before the first commit, and after a person has removed it.
 	marker *marker
 }
@@ -59,6 +65,13 @@ func ProgressOf(m *metadata.Metadata) (Progress, error) {
 	if err := readProperty(m, markerProperty, &p.marker); err != nil {
 		return Progress{}, err
 	}
+	if err := readProperty(m, deletedKeysProperty, &p.deletedKeys); err != nil {
+		return Progress{}, err
+	}
+	if err := readProperty(m, logStartsProperty, &p.logStarts); err != nil {
+		return Progress{}, err
+	}
+	p.deletedKeys.Count = max(0, p.deletedKeys.Count)
 
 	for partition, offset := range p.Offsets {
 		if partition < 0 || offset < 0 {
@@ -68,7 +81,7 @@ func ProgressOf(m *metadata.Metadata) (Progress, error) {
 	return p, nil
 }
 
-func readProperty[T int | map[int32]int64 | *marker](m *metadata.Metadata, name string, into *T) error {
+func readProperty[T int | map[int32]int64 | *marker | keyLists](m *metadata.Metadata, name string, into *T) error {
 	text, ok := m.Properties[name]
 	if !ok {
 		return nil
@@ -79,7 +92,7 @@ func readProperty[T int | map[int32]int64 | *marker](m *metadata.Metadata, name 
 	return nil
 }
 
-func propertyText[T int | map[int32]int64 | marker | []schema.Path](v T) string {
+func propertyText[T int | map[int32]int64 | marker | keyLists | []schema.Path](v T) string {
 	b, _ := json.Marshal(v) // These types always have a JSON form.
 	return string(b)
 }
@@ -113,6 +126,8 @@ type position struct {
 	firstMissing int64
 	// caughtUp is as in Progress, for the records up to next.
 	caughtUp time.Time
+	// readToEnd is what ReadToEnd was last told, or zero.
+	readToEnd time.Time
 }
 
 func (p *position) advance(offset int64) {
@@ -130,11 +145,21 @@ type Log struct {
 	DeleteRetention time.Duration
 }
 
+// SetLogStarts gives the first offsets of all partitions of the topic, for a table that is yet to be created.
+func (w *Writer) SetLogStarts(starts map[int32]int64) {
+	w.logStarts = maps.Clone(starts)
+	maps.DeleteFunc(w.logStarts, func(_ int32, start int64) bool { return start == 0 })
+}
+
+// LogStart returns where a partition began when the table was created. That is 0 for one that was added later.
+func (w *Writer) LogStart(partition int32) (_ int64, known bool) {
+	return w.progress.logStarts[partition], w.progress.logStarts != nil
+}
+
 // CaughtUp says that the Writer has got every record that the partition had at a time.
 func (w *Writer) CaughtUp(partition int32, at time.Time) {
 	if p := w.positions[partition]; p != nil && at.After(p.caughtUp) {
 		p.caughtUp = at
-		w.forgetSettledDeletes()
 	}
 }
 

@@ -166,21 +166,31 @@ func (w *Writer) delete(ctx context.Context, at Origin, key []schema.Value) erro
 		return fmt.Errorf("%w: a delete has %d values for %d key columns", ErrBadRow, len(key), len(w.options.Key))
 	}
 
-	// A table that lacks the key's columns has no rows, or the index would have refused it.
-	if fields, err := findKey(w.Columns(), w.options.Key); err == nil {
-		for i := range fields {
-			fields[i].positions = []int{i}
-		}
-		change, err := w.prepareChange(ctx, at, fields, key)
-		if err != nil {
-			return err
-		}
-		w.batch.note(change)
-		w.rememberDelete(change.Hash, at.Partition)
-	} else {
-		w.rememberEarlyDelete(key, at.Partition)
+	if err := w.deleteKey(ctx, at, key); err != nil {
+		return err
 	}
 	w.take(p, at)
+	return nil
+}
+
+func (w *Writer) deleteKey(ctx context.Context, at Origin, key []schema.Value) error {
+	fields, err := findKey(w.Columns(), w.options.Key)
+	if err != nil {
+		// A table that lacks the key's columns has no rows, or the index would have refused it.
+		return w.rememberEarlyDelete(key, at.Partition)
+	}
+	for i := range fields {
+		fields[i].positions = []int{i}
+	}
+
+	change, err := w.prepareChange(ctx, at, fields, key)
+	if err != nil {
+		return err
+	}
+	if err := w.rememberDelete(change.Hash, at.Partition); err != nil {
+		return err
+	}
+	w.batch.note(change)
 	return nil
 }
 

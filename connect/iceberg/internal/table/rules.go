@@ -20,7 +20,7 @@ const (
 	ruleSameTopic
 	ruleTombstones
 	ruleOnePartition
-	ruleSamePartitionCount
+	ruleStoreDeletedKeys
 	ruleDeleteOwn
 	ruleDeleteOld
 	ruleDeleteUnused

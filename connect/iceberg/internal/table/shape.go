@@ -246,8 +246,11 @@ func (w *Writer) define(fields []schema.Field) (d metadata.Definition, _ error) 
 	d.Properties = map[string]string{}
 	maps.Copy(d.Properties, w.options.Properties)
 	maps.Copy(d.Properties, w.identity())
-	for _, name := range []string{offsetsProperty, caughtUpProperty, markerProperty} {
+	for _, name := range []string{offsetsProperty, caughtUpProperty, markerProperty, deletedKeysProperty, logStartsProperty} {
 		delete(d.Properties, name)
+	}
+	if w.logStarts != nil {
+		d.Properties[logStartsProperty] = propertyText(w.logStarts)
 	}
 	return d, checkPartitionNames([]metadata.Spec{d.Spec}, columns)
 }

@@ -3,7 +3,6 @@
 package table
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -32,12 +31,12 @@ const (
 	newTopic
 	logCompaction
 	newPartitioner
-	morePartitions
+	overtakingDelete
 	dropTable
 	hazards
 )
 
-func (h hazard) movesKeys() bool { return h == newPartitioner || h == morePartitions }
+func (h hazard) movesKeys() bool { return h == newPartitioner || h == overtakingDelete }
 
 // ruleSameHead is the catalog's part, so the simulated catalog leaves it out.
 const ruleSameHead rule = -1
@@ -171,9 +170,6 @@ func (s *simulation) taskOptions() Options {
 	if s.isKeyed {
 		o.Key = byID
 	}
-	if s.hazard == morePartitions {
-		o.CountPartitions = func(context.Context) (int, error) { return s.topic.spread, nil }
-	}
 	if s.isByDay {
 		o.PartitionBy, o.Period = schema.Path{"at"}, Day
 	}
@@ -299,6 +295,7 @@ func (s *simulation) fetch(k *simTask, partition int32) (err error) {
 	}
 
 	p, fetchedAt := s.topics[k.options.TopicID].partitions[partition], s.now
+	byOwnClock := k.options.Now()
 	log := Log{Start: p.start, End: int64(len(p.records)), Compacted: s.hazard == logCompaction, DeleteRetention: deleteRetention}
 	if err := k.CheckLog(partition, log); err != nil {
 		return err
@@ -328,6 +325,7 @@ func (s *simulation) fetch(k *simTask, partition int32) (err error) {
 
 	if end == log.End {
 		k.CaughtUp(partition, fetchedAt)
+		k.ReadToEnd(partition, byOwnClock)
 	}
 	return nil
 }
@@ -411,7 +409,7 @@ func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
 		"stop at a new topic":                         {ruleSameTopic, newTopic},
 		"stop after missing tombstones":               {ruleTombstones, logCompaction},
 		"stop at a key in two partitions":             {ruleOnePartition, newPartitioner},
-		"stop at new partitions":                      {ruleSamePartitionCount, morePartitions},
+		"store deleted keys":                          {ruleStoreDeletedKeys, overtakingDelete},
 		"delete only our own files":                   {ruleDeleteOwn, noHazard},
 		"delete only old files":                       {ruleDeleteOld, noHazard},
 		"delete only files that are in no snapshot":   {ruleDeleteUnused, noHazard},
@@ -427,8 +425,8 @@ func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
 
 	// The search for a rare violation begins where it was last found, which only saves time.
 	firstSeed := map[rule]uint64{
-		ruleAlwaysSnapshot: 97, ruleSameTable: 2, ruleRenewIndex: 1, ruleNoEqualityDeletes: 1, ruleGiveUp: 3, ruleCommitBeforeDeleting: 1,
-		ruleSamePartitionCount: 1,
+		ruleAlwaysSnapshot: 147, ruleStoreDeletedKeys: 1,
+		ruleSameTable: 2, ruleRenewIndex: 1, ruleNoEqualityDeletes: 1, ruleGiveUp: 3, ruleCommitBeforeDeleting: 1,
 	}
 
 	isClean := map[[2]uint64]bool{}

@@ -58,10 +58,8 @@ func (s *simulation) produce() {
 	for range s.random.IntN(4) {
 		s.topic.produced++
 		r := simRecord{id: s.random.Int64N(24), number: s.topic.produced, isBad: onlyBad}
-
-		// With the same number of partitions, only the task that has read a delete notices that it has overtaken its row.
-		r.isDelete = s.isKeyed && s.chance(4) && !(s.hazard == newPartitioner && s.hasHappened)
-		if s.hazard == morePartitions && s.hasHappened {
+		r.isDelete = s.isKeyed && s.chance(4)
+		if s.hazard == overtakingDelete && s.hasHappened {
 			r.id -= r.id % 2 // Only the key of the overtaking delete moves, since others would stop the task by another rule.
 		}
 		p := s.topic.partitions[r.id%int64(s.topic.spread)]
@@ -121,7 +119,7 @@ func (s *simulation) causeHazard() {
 			s.clean(s.topic.partitions[1])
 			s.pass(time.Duration(s.random.IntN(30)) * time.Hour)
 		}
-	case morePartitions:
+	case overtakingDelete:
 		const moved = 101
 		old, added := s.topic.partitions[0], s.topic.partitions[1]
 		s.topic.produced += 2

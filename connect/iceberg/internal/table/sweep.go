@@ -141,8 +141,12 @@ func (w *Writer) listOld(ctx context.Context) (map[string]oldFile, error) {
 	return old, nil
 }
 
-// dropUsed takes the files of all snapshots out of old. It compares only names, so the spelling of a URI does not matter.
+// dropUsed takes the files that are needed out of old. It compares only names, so the spelling of a URI does not matter.
 func (w *Writer) dropUsed(ctx context.Context, old map[string]oldFile) error {
+	for _, list := range w.deleted.lists {
+		delete(old, list.name)
+	}
+
 	t, isRead := w.table, map[string]bool{}
 	for _, s := range t.Metadata.Snapshots {
 		if s.ID != t.Metadata.CurrentSnapshotID && !w.obeys(ruleDeleteUnused) {

@@ -37,7 +37,10 @@ type Writer struct {
 
 	// partitionCount is that of the topic at the last check, or 0.
 	partitionCount int
-	deleted        deletedKeys
+	deleted        *deletedKeys
+
+	// logStarts are stored with a new table. They are nil if they are unknown.
+	logStarts map[int32]int64
 
 	positions map[int32]*position
 	// batch has what is not committed, or is nil.
@@ -57,7 +60,7 @@ func open(ctx context.Context, o Options, omitted rule) (*Writer, error) {
 
 	w.keys = newKeyIndex(w.options.Memory)
 	w.deletesMemory.memory = w.options.Memory
-	w.deleted = newDeletedKeys(w.options.Memory, w.options.BufferBytes/4)
+	w.deleted = newDeletedKeys(w.options.Memory)
 	if err := w.refresh(ctx); err != nil {
 		w.Close()
 		return nil, w.fail(err)
@@ -135,7 +138,10 @@ func (w *Writer) adopt(ctx context.Context, t *catalog.Table) error {
 	if err := w.checkLineage(ctx); err != nil {
 		return err
 	}
-	return w.indexNewFiles(ctx)
+	if err := w.indexNewFiles(ctx); err != nil {
+		return err
+	}
+	return w.loadDeletedKeys(ctx)
 }
 
 func (w *Writer) checkOwner(t *catalog.Table, p Progress) error {
@@ -231,6 +237,7 @@ func (w *Writer) Committed() map[int32]int64 {
 // Discard drops what is not committed. Assign must follow before the next record.
 func (w *Writer) Discard() {
 	w.endBatch()
+	w.deleted.unstored.Clear()
 	clear(w.positions)
 }
 
@@ -238,7 +245,7 @@ func (w *Writer) Discard() {
 func (w *Writer) Close() {
 	w.Discard()
 	w.keys.clear()
-	w.deleted.entries.Clear()
+	w.deleted.keepNewest(0)
 	w.deletesMemory.resize(0)
 }
 

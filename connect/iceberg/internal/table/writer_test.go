@@ -293,27 +293,6 @@ func TestAMergeBorrowsTheBatchsBuffer(t *testing.T) {
 	}
 }
 
-// The topic has got its second partition before the table was begun.
-func TestADeleteThatOvertakesItsRowStopsTheWriter(t *testing.T) {
-	for _, hasTable := range []bool{false, true} {
-		l := newLake(t)
-		w := assert.Must(Open(l.ctx, l.options(byID)))
-		assert.Must(w.Assign(l.ctx, []int32{0, 1}))
-		if hasTable {
-			assert.Must(w.Shape(l.ctx, itemFields))
-		}
-		assert.NoError(t, w.Delete(l.ctx, Origin{1, 0}, []schema.Value{schema.IntValue(7)}))
-		assert.NoError(t, w.Commit(l.ctx))
-		l.pass(time.Second)
-		w.CaughtUp(1, l.now)
-
-		err := w.Write(l.ctx, Origin{}, assert.Must(w.Shape(l.ctx, itemFields)), itemRow(Origin{}, 7, "deleted", l.now))
-		wantError(t, fmt.Sprint("with a table: ", hasTable), err, ErrKeyMoved, "partitions 1 and 0")
-		w.CaughtUp(0, l.now)
-		assert.Equal(t, "memory for deleted keys once all partitions are read", w.deleted.entries.Bytes(), 0)
-	}
-}
-
 func TestALostAnswerIsNoFailure(t *testing.T) {
 	l := newLake(t)
 	k := l.start(l.options(nil)).put(1, "a")

@@ -42,6 +42,8 @@ type Task interface {
 	// Gap precedes the Write of a poll in which a partition lacks offsets, as after compaction or an aborted transaction.
 	// An error fails the task.
 	Gap(tp connect.TopicPartition) error
+	// Skipped counts bad records that were tolerated before they reached the task, as when a converter has rejected them.
+	Skipped(records int64)
 	// Consumed precedes each Flush. Every record below next was written, skipped or filtered out, or is a transaction marker.
 	Consumed(tp connect.TopicPartition, next int64)
 }

@@ -63,6 +63,14 @@ func (w *writer) reportGaps(fetches kgo.Fetches) (err error) {
 	return err
 }
 
+// reportSkipped follows the decoding of a poll, and gets the count of skipped records from before that.
+func (w *writer) reportSkipped(before int64) {
+	skipped := w.stats.get(recordsSkipped) - before
+	if task, ok := w.sink.(tablesink.Task); ok && skipped > 0 {
+		task.Skipped(skipped)
+	}
+}
+
 func (w *writer) reportConsumed() {
 	if task, ok := w.sink.(tablesink.Task); ok {
 		for tp, p := range w.partitions {
