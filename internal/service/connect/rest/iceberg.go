@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/security/acl"
 	"gregor/internal/service"
+	"gregor/internal/service/connect/owner"
 	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/service/connect/task"
 	"gregor/internal/service/httpd"
@@ -21,6 +22,9 @@ import (
 
 // This file serves the tables of connectors as a read-only REST catalog of Apache Iceberg. A user sees the tables of the topics
 // that it may read, and needs no right to their connectors. The catalog gives out no credentials.
+//
+// A user with the right to one connector must not decide what others get for a table's name. So the shared catalog has only the
+// connectors of administrators and of the reader, and each connector also has a catalog of its own, which a reader must name.
 
 // CatalogPath is the catalog's base address.
 const CatalogPath = "/iceberg"
@@ -50,7 +54,9 @@ func (a *API) addCatalog(mux *http.ServeMux) {
 			return nil, catalogErrorf(http.StatusNotFound, "NotFoundException", "The catalog has no such route")
 		},
 	} {
-		mux.HandleFunc(CatalogPath+path, func(w http.ResponseWriter, r *http.Request) { a.serveCatalog(w, r, handler) })
+		for _, base := range []string{CatalogPath, CatalogPath + "/connectors/{connector}"} {
+			mux.HandleFunc(base+path, func(w http.ResponseWriter, r *http.Request) { a.serveCatalog(w, r, handler) })
+		}
 	}
 }
 
@@ -107,6 +113,18 @@ type catalogView struct {
 	incomplete error
 }
 
+// isInCatalog tells whether the catalog that a request names has the tables of a connector.
+func isInCatalog(r *http.Request, connector string, config map[string]string) bool {
+	if named := r.PathValue("connector"); named != "" {
+		return named == connector
+	}
+	if !owner.Has(config) {
+		return true
+	}
+	o, err := owner.Of(config)
+	return err == nil && o.Principal == service.IdentityOf(r.Context()).Principal
+}
+
 // viewCatalog leaves out other namespaces and tables than those in the request's path.
 func (a *API) viewCatalog(r *http.Request) (view catalogView, _ error) {
 	ctx := r.Context()
@@ -117,6 +135,10 @@ func (a *API) viewCatalog(r *http.Request) (view catalogView, _ error) {
 	connectors := a.Herder.Snapshot().Connectors
 	for _, name := range slices.Sorted(maps.Keys(connectors)) {
 		config := connectors[name].Config
+		if !isInCatalog(r, name, config) {
+			continue
+		}
+
 		tables, err := a.Herder.Runtime.ServedTables(ctx, name, config)
 		if err != nil {
 			view.incomplete = fmt.Errorf("connector %s: %w", name, err)
@@ -236,7 +258,8 @@ func (a *API) loadTable(r *http.Request) (any, error) {
 			return nil, fmt.Errorf("connector %s: %w", e.connector, err)
 		case found != nil && found.Location != metadata.Location:
 			return nil, catalogErrorf(http.StatusConflict, "AlreadyExistsException",
-				"Several connectors have a table %.400s; give them different values of table.namespace", name)
+				"Several connectors have a table %.400s; give them different values of table.namespace, or use the catalog of one, "+
+					"%s/connectors/NAME", name, CatalogPath)
 		default:
 			found = &loadedTable{Location: metadata.Location, Metadata: metadata.Content}
 		}
@@ -248,5 +271,6 @@ func (a *API) loadTable(r *http.Request) (any, error) {
 	case view.incomplete != nil:
 		return nil, view.incomplete
 	}
-	return nil, catalogErrorf(http.StatusNotFound, "NoSuchTableException", "Table does not exist, or you may not read its topic: %.400s", name)
+	return nil, catalogErrorf(http.StatusNotFound, "NoSuchTableException", "Table does not exist, or you may not read its topic: %.400s. "+
+		"The tables of another user's connector are in the catalog %s/connectors/NAME", name, CatalogPath)
 }

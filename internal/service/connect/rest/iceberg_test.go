@@ -51,6 +51,10 @@ func TestCatalogOfTables(t *testing.T) {
 	} {
 		assert.NoError(t, a.Herder.Create(t.Context(), name, config.With("connector.class", "lake"), store.Stopped, owner.Owner{}))
 	}
+	for user, topics := range map[string]string{"mallory": "orders,empty,unclaimed", "analyst": "own"} {
+		config := connect.Config{"connector.class": "lake", "topics": topics, "namespace": "shop", "lake": user}
+		assert.NoError(t, a.Herder.Create(t.Context(), user+"s", config, store.Stopped, owner.Owner{Principal: "User:" + user}))
+	}
 	var entries []acl.Entry
 	allow := func(user string, op acl.Operation, resource acl.ResourceType, names ...string) {
 		for _, name := range names {
@@ -60,7 +64,7 @@ func TestCatalogOfTables(t *testing.T) {
 			})
 		}
 	}
-	allow("analyst", acl.Read, acl.Topic, "orders", "empty", "broken", "twice")
+	allow("analyst", acl.Read, acl.Topic, "orders", "empty", "broken", "twice", "unclaimed", "own")
 	allow("analyst", acl.Describe, acl.Topic, "salaries")
 	allow("admin", acl.Alter, acl.Cluster, acl.ClusterName)
 	a.cluster.node.rules = acl.NewRules(slices.Values(entries), acl.Options{})
@@ -72,12 +76,19 @@ func TestCatalogOfTables(t *testing.T) {
 		{"analyst", "GET /iceberg/v1/namespaces?parent=shop", `200 {"namespaces":\[\]}`},
 		{"analyst", "HEAD /iceberg/v1/namespaces/shop", `204$`},
 		{"analyst", "GET /iceberg/v1/namespaces/staff", `404 .*NoSuchNamespaceException`},
-		{"analyst", "GET" + tables, `200 {"identifiers":\[{[^}]*"broken"},{"namespace":\["shop"\],"name":"orders"},{[^}]*"twice"}\]}`},
+		{"analyst", "GET" + tables, `200 {"identifiers":\[{[^}]*"broken"},{"namespace":\["shop"\],"name":"orders"},{[^}]*"own"},{[^}]*"twice"}\]}`},
 		{"analyst", "GET" + tables + "/orders", `200 {"metadata-location":"a/orders","metadata":{"format-version":2},"config":{}}`},
 		{"analyst", "GET" + tables + "/salaries", `404 .*NoSuchTableException`},
 		{"analyst", "HEAD" + tables + "/empty", `404`},
 		{"analyst", "GET" + tables + "/broken", `503 .*the worker's log`},
 		{"analyst", "GET" + tables + "/twice", `409 .*table.namespace`},
+		{"analyst", "GET" + tables + "/unclaimed", `404 .*/iceberg/connectors/NAME`},
+		{"analyst", "GET" + tables + "/own", `200 {"metadata-location":"analyst/own"`},
+		{"analyst", "GET /iceberg/connectors/mallorys/v1/config", `200 `},
+		{"analyst", "GET /iceberg/connectors/mallorys/v1/namespaces/shop/tables/orders", `200 {"metadata-location":"mallory/orders"`},
+		{"analyst", "GET /iceberg/connectors/second/v1/namespaces/shop/tables/twice", `200 {"metadata-location":"b/twice"`},
+		{"analyst", "GET /iceberg/connectors/shop/v1/namespaces/shop/tables/salaries", `404 .*NoSuchTableException`},
+		{"analyst", "GET /iceberg/connectors/absent/v1/namespaces", `200 {"namespaces":\[\]}`},
 		{"analyst", "POST" + tables + "/orders {}", `403 .*read-only`},
 		{"analyst", "DELETE" + tables + "/orders", `403 .*read-only`},
 		{"analyst", "GET /iceberg/v2/config", `404 {"error"`},
