@@ -5,18 +5,21 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/connect/store"
 )
 
 // checkConnectors names the failed and stalled connectors of built-in and Java workers alike. It calls none healthy, because
-// the last status of a worker that has died is RUNNING.
+// the last status of a worker that has died is RUNNING. Only what tasks say about their tables has a time.
 func checkConnectors(ctx context.Context, cl *kgo.Client) (list []Finding) {
 	unknown := func(what string, err error) Finding {
 		return unknownFinding("connectors", what+" cannot be read: "+client.ErrorText(err))
@@ -66,5 +69,41 @@ func judgeConnectors(configs store.Snapshot, statuses store.StatusSnapshot) []Fi
 		status.Trace = ""
 		facts.ConnectorJobs = append(facts.ConnectorJobs, status.Fact(job))
 	}
-	return connectorFindings(nil, diagnose.Causes(facts, time.Now()))
+	causes := diagnose.Causes(facts, time.Now())
+	list := connectorFindings(nil, causes)
+
+	samples := map[string][]store.BacklogSample{}
+	for _, job := range configs.Jobs() {
+		if job.IsTask() {
+			samples[job.Connector] = append(samples[job.Connector], statuses.Jobs[job].Backlog)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(samples)) {
+		hasTables := slices.ContainsFunc(samples[name], func(b store.BacklogSample) bool { return b.At != 0 })
+		if hasTables && !slices.ContainsFunc(causes, func(c diagnose.Cause) bool { return c.Subject == name }) {
+			list = append(list, tablesFinding(name, samples[name], time.Now()))
+		}
+	}
+	return list
+}
+
+// tablesFinding gets a sample for each task of a connector that is not behind. An old one may be that of a worker that has died.
+func tablesFinding(connector string, samples []store.BacklogSample, now time.Time) Finding {
+	check := "tables of connector " + command.EscapeControls(connector)
+	var age, sampleAge time.Duration
+	for task, b := range samples {
+		since := now.Sub(time.UnixMilli(b.At))
+		if b.Age < 0 || since.Abs() > 3*store.BacklogInterval {
+			f := unknownFinding(check, fmt.Sprintf("task %d has not reported lately what its tables lack", task))
+			f.Do = diagnose.Command("connect status", connector)
+			return f
+		}
+		age, sampleAge = max(age, time.Duration(b.Age)*time.Millisecond), max(sampleAge, since)
+	}
+
+	found := "they had all records"
+	if age > 0 {
+		found = fmt.Sprintf("the oldest record that was not in its table was %v old", age.Round(time.Second))
+	}
+	return Finding{Check: check, State: stateOK, Found: fmt.Sprintf("%v ago, %s", sampleAge.Round(time.Second), found)}
 }

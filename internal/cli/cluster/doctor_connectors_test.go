@@ -4,11 +4,15 @@ package cluster
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
+	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
 )
 
@@ -41,4 +45,39 @@ func TestConnectClusterWithoutKnownTopicsIsUnknown(t *testing.T) {
 	if len(got) != 1 || !got[0].Unknown || !strings.Contains(got[0].Found, "1 of 3") {
 		t.Errorf("got %+v, want 1 of 3 as unknown", got)
 	}
+}
+
+// TestTheBacklogOfTablesReachesDoctor follows it from the task's report through the record in the status topic.
+func TestTheBacklogOfTablesReachesDoctor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ok, unknown = "ok  tables of connector lake: 20s ago, ", "warning  tables of connector lake: unknown: task 1 has not reported lately what its tables lack"
+		const late = "warning connector_behind connector lake: The oldest record that task 1 has not written to its table is 7m old."
+		for _, c := range []struct {
+			state         tablesink.State
+			age, reported time.Duration
+			want          string
+		}{
+			{tablesink.Complete, 0, 20 * time.Second, ok + "they had all records"},
+			{tablesink.Pending, time.Minute, 20 * time.Second, ok + "the oldest record that was not in its table was 40s old"},
+			{tablesink.Late, 7 * time.Minute, 20 * time.Second, late},
+			{tablesink.Expiring, 7 * time.Minute, 0, late + " Retention will soon delete it; raise the topic's retention.ms."},
+			{tablesink.Unknown, 0, 0, unknown},
+			{tablesink.Complete, 0, 4 * time.Minute, unknown},
+		} {
+			complete, other := store.Status{State: store.Running}, store.Status{State: store.Running}
+			complete.SetBacklog(tablesink.Backlog{State: tablesink.Complete}, time.Now())
+			other.SetBacklog(tablesink.Backlog{State: c.state, Oldest: time.Now().Add(-c.age)}, time.Now().Add(-c.reported))
+			statuses := store.NewStatuses(slog.New(slog.DiscardHandler))
+			statuses.Apply([]store.Record{
+				complete.Record(plan.Job{Connector: "lake", Task: 0}), other.Record(plan.Job{Connector: "lake", Task: 1}),
+			})
+			configs := store.Snapshot{Connectors: map[string]store.Connector{"lake": {Tasks: make([]map[string]string, 2)}}}
+
+			var got []string
+			for _, f := range judgeConnectors(configs, statuses.Load()) {
+				got = append(got, fmt.Sprintf("%s %s %s: %s", f.State, f.Kind, f.Check, f.Found))
+			}
+			assert.Equal(t, fmt.Sprintf("state %d, reported %v ago", c.state, c.reported), got, []string{c.want})
+		}
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
-	"gregor/internal/service/connect/tablesink"
 )
 
 const (
@@ -74,10 +73,8 @@ func (h *Herder) localStatus(in *instance) store.Status {
 		status.StalledSince = s.Stall.Since.UnixMilli()
 		status.Obstacle = strings.ToValidUTF8(s.Stall.Obstacle[:min(len(s.Stall.Obstacle), maxObstacle)], "?")
 	}
-	if s.State == store.Running && s.Backlog.State >= tablesink.Late {
-		// Each change is a record in the status topic, so the time is that of a whole minute.
-		status.OldestPending = max(1, s.Backlog.Oldest.Truncate(time.Minute).UnixMilli())
-		status.Expiring = s.Backlog.State == tablesink.Expiring
+	if s.State == store.Running {
+		status.SetBacklog(s.Backlog, time.Now())
 	}
 	return status
 }
@@ -91,6 +88,7 @@ func (r *reporter) reportJobs(ctx context.Context) error {
 	var records []store.Record
 	for j, in := range r.h.running.Load() {
 		status, found := r.h.localStatus(in), stored[j]
+		status.Backlog = status.Backlog.Following(r.reported[j].Backlog)
 		current[j], found.Generation = status, 0
 		if s.Has(j) && (status != r.reported[j] || (status != found && stored[j].Generation <= generation)) {
 			status.Generation = generation
@@ -114,6 +112,7 @@ func unassigned(s store.Status, generation int32) store.Status {
 	s.Trace = ""
 	s.StalledSince, s.Obstacle = 0, ""
 	s.OldestPending, s.Expiring = 0, false
+	s.Backlog = store.BacklogSample{}
 	s.Generation = generation
 	return s
 }

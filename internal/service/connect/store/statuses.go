@@ -49,6 +49,8 @@ type Status struct {
 	// is late, and Expiring only if retention will soon delete it. Kafka's workers and earlier releases ignore both.
 	OldestPending int64 `json:"oldest_pending,omitempty"`
 	Expiring      bool  `json:"expiring,omitempty"`
+	// Backlog is zero unless a running task keeps tables. Kafka's workers and earlier releases ignore it.
+	Backlog BacklogSample `json:"backlog,omitzero"`
 }
 
 // Fact returns the status as the judge takes it.

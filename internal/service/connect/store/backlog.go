@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package store
+
+import (
+	"time"
+
+	"gregor/internal/service/connect/tablesink"
+)
+
+// BacklogInterval is how often a task that keeps tables renews its sample. Each is a record in the status topic.
+const BacklogInterval = time.Minute
+
+// BacklogSample says what a task's tables lacked at a time. Both are in milliseconds.
+type BacklogSample struct {
+	At int64 `json:"at"`
+	// Age is that of the oldest record that was not in its table. It is 0 if there was none, and -1 if that was unknown.
+	Age int64 `json:"age"`
+}
+
+// Following returns the sample to store in the place of last. That is last itself while it is recent and says as much.
+func (b BacklogSample) Following(last BacklogSample) BacklogSample {
+	isRecent := b.At >= last.At && b.At-last.At < BacklogInterval.Milliseconds()
+	if isRecent && (b.Age < 0) == (last.Age < 0) {
+		return last
+	}
+	return b
+}
+
+// SetBacklog completes the status of a running task.
+func (s *Status) SetBacklog(b tablesink.Backlog, now time.Time) {
+	if b.State == 0 {
+		return
+	}
+
+	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1}
+	if age, known := b.Age(now); known {
+		s.Backlog.Age = age.Milliseconds()
+	}
+	if b.State >= tablesink.Late {
+		// Each change is a record in the status topic, so the time is that of a whole minute.
+		s.OldestPending = max(1, b.Oldest.Truncate(time.Minute).UnixMilli())
+		s.Expiring = b.State == tablesink.Expiring
+	}
+}
