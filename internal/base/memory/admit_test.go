@@ -133,8 +133,11 @@ func TestSoftLimit(t *testing.T) {
 		"beside a Java child":   {1024, 256, 400, 2, 640},
 		"beyond the limit":      {256, 0, 240, 2, 270},
 	} {
-		got := softLimit(c.limit*mib, c.outside*mib, c.cores, reading{live: c.live * mib})
+		got := softLimit(minSoftLimit, c.limit*mib, c.outside*mib, c.cores, reading{live: c.live * mib})
 		assert.Equal(t, name, got/mib, c.want)
+	}
+	for live, want := range map[int64]int64{10: 64, 40: 80} {
+		assert.Equal(t, "a worker", softLimit(minWorkerSoftLimit, 16384*mib, 0, 2, reading{live: live * mib})/mib, want)
 	}
 }
 

@@ -38,6 +38,7 @@ type Budget struct {
 	// kernel has the counters of CountKernel.
 	kernel    *account
 	collector atomic.Pointer[collector] // It is set while Tune runs.
+	isWorker  atomic.Bool
 	admission admission
 	meter     meter
 }

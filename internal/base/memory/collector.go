@@ -17,14 +17,17 @@ const (
 	// minSoftLimit and softLimitPerCore give the soft limit while the live heap is small. More cores make more garbage.
 	minSoftLimit     = 100 << 20
 	softLimitPerCore = 12 << 20
+	// minWorkerSoftLimit replaces minSoftLimit in a worker of Connect. Its tasks have budgets and pull their records in
+	// batches, so no client decides how much garbage it makes.
+	minWorkerSoftLimit = 64 << 20
 	// minSystemRoom is what the soft limit leaves at least to the kernel, the pages of the program and the page cache.
 	minSystemRoom = 48 << 20
 )
 
 // softLimit returns the collector's limit for a process of which outside bytes are not the runtime's.
-func softLimit(limit, outside int64, cores int, r reading) int64 {
+func softLimit(floor, limit, outside int64, cores int, r reading) int64 {
 	held := r.live + r.overhead
-	wanted := max(minSoftLimit, int64(cores)*softLimitPerCore, 2*held)
+	wanted := max(floor, int64(cores)*softLimitPerCore, 2*held)
 	allowed := limit - max(limit/8, min(limit/4, minSystemRoom)) - outside
 
 	// A limit below what is held frees nothing, and would make the collector run without a pause.
@@ -35,6 +38,9 @@ func softLimit(limit, outside int64, cores int, r reading) int64 {
 type collector struct {
 	mu sync.Mutex // It makes the last reading the one that is applied.
 }
+
+// SetWorker says that the process is a worker of Connect and nothing else. It precedes Tune.
+func (b *Budget) SetWorker() { b.isWorker.Store(true) }
 
 // Tune configures the garbage collector, and adjusts its soft limit after each collection until ctx ends. GOGC and GOMEMLIMIT
 // keep precedence. Only a program that owns its process calls it.
@@ -74,7 +80,11 @@ func (c *collector) adjust(b *Budget) (excess int64) {
 		}
 	}
 
-	limit := softLimit(b.Limit(), outside, runtime.GOMAXPROCS(0), r)
+	floor := int64(minSoftLimit)
+	if b.isWorker.Load() {
+		floor = minWorkerSoftLimit
+	}
+	limit := softLimit(floor, b.Limit(), outside, runtime.GOMAXPROCS(0), r)
 	debug.SetMemoryLimit(limit)
 	return r.total - limit
 }

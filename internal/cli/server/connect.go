@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/connect"
+	"gregor/internal/base/memory"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	worker "gregor/internal/service/connect/server"
@@ -83,5 +84,6 @@ func runWorker(ctx context.Context, e *command.Env, w kafka.ConnectWorker) error
 	o := workerOptions(e)
 	o.Standalone = w.Standalone || len(w.ConnectorFiles) > 0
 	o.ConnectorFiles = w.ConnectorFiles
+	memory.Process().SetWorker()
 	return runService(ctx, env, e.Out, o.Start)
 }
