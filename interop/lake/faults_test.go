@@ -135,15 +135,15 @@ func (tr *trial) progress() func() bool {
 	}
 }
 
-// owner returns the worker of the updating task.
-func (tr *trial) owner() (owner *worker) {
-	await.Until(tr.t, "a running task", func() (bool, string) {
-		tasks := tr.workers[0].tasks("current")
-		i := slices.IndexFunc(tr.workers, func(w *worker) bool {
+// ownerOf returns the worker of a connector's only task.
+func ownerOf(t *testing.T, workers []*worker, connector string) (owner *worker) {
+	await.Until(t, "a running task", func() (bool, string) {
+		tasks := workers[0].tasks(connector)
+		i := slices.IndexFunc(workers, func(w *worker) bool {
 			return len(tasks) == 1 && tasks[0].State == "RUNNING" && strings.HasSuffix(w.url, tasks[0].Worker)
 		})
 		if i >= 0 {
-			owner = tr.workers[i]
+			owner = workers[i]
 		}
 		return i >= 0, fmt.Sprint(tasks)
 	})
@@ -152,7 +152,7 @@ func (tr *trial) owner() (owner *worker) {
 
 // interrupt signals the worker of the updating task at a random moment of its work.
 func (tr *trial) interrupt(signal syscall.Signal) *worker {
-	w := tr.owner()
+	w := ownerOf(tr.t, tr.workers, "current")
 	tr.change()
 	time.Sleep(time.Duration(tr.random.IntN(300)) * time.Millisecond)
 	fixture.Check(tr.t, w.Signal(signal))

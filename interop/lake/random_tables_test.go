@@ -44,36 +44,53 @@ func TestRandomTables(t *testing.T) {
 	}
 }
 
-func copyRandomTable(d database, w *worker, p place, seed int) {
-	t, key := d.t, randomtable.Keys[seed%len(randomtable.Keys)]
-	key.Columns = strings.Replace(key.Columns, "'infinity'", "'2024-02-29'", 1)
-	statements := randomtable.New(uint64(seed), key)
-	for i, line := range statements.Values {
+// randomCopy is a random table on its way to a lake.
+type randomCopy struct {
+	database
+	statements *randomtable.Table
+	key        randomtable.Key
+	history    []string
+}
+
+func newRandomCopy(d database, seed int) *randomCopy {
+	c := &randomCopy{database: d, key: randomtable.Keys[seed%len(randomtable.Keys)]}
+	c.key.Columns = strings.Replace(c.key.Columns, "'infinity'", "'2024-02-29'", 1)
+	c.statements = randomtable.New(uint64(seed), c.key)
+	for i, line := range c.statements.Values {
 		parts := strings.Split(line, "|")
 		beyond := beyondIceberg[parts[0]]
-		statements.Values[i] = strings.Join(slices.DeleteFunc(parts, func(text string) bool { return slices.Contains(beyond, text) }), "|")
+		c.statements.Values[i] = strings.Join(slices.DeleteFunc(parts, func(text string) bool { return slices.Contains(beyond, text) }), "|")
 	}
-
-	var history []string
-	run := func(statement string) {
-		history = append(history, statement)
-		d.sql(statement)
-	}
-	defer func() {
-		if t.Failed() {
-			t.Log("the statements:\n" + strings.Join(history, ";\n"))
+	d.t.Cleanup(func() {
+		if d.t.Failed() {
+			d.t.Log("the statements:\n" + strings.Join(c.history, ";\n"))
 		}
-	}()
+	})
 
 	d.sql(randomtable.Types)
-	for _, statement := range statements.Create(seed) {
-		run(statement)
+	for _, statement := range c.statements.Create(seed) {
+		c.run(statement)
 	}
+	return c
+}
+
+func (c *randomCopy) run(statement string) {
+	c.history = append(c.history, statement)
+	c.sql(statement)
+}
+
+func (c *randomCopy) startSource(w *worker) {
+	w.apply(c.t, c.name, c.source().with(settings{"publish.via.partition.root": fmt.Sprint(c.statements.IsPartitioned())}))
+}
+
+func copyRandomTable(d database, w *worker, p place, seed int) {
+	rc := newRandomCopy(d, seed)
+	t, statements, run := d.t, rc.statements, rc.run
 	source, sink, lake := d.name, d.name+"-table", p.table(d.name)
-	w.apply(t, source, d.source().with(settings{"publish.via.partition.root": fmt.Sprint(statements.IsPartitioned())}))
+	rc.startSource(w)
 	w.apply(t, sink, sinkOf(d.topic(), d.name, p))
-	if key.Refusal != "" {
-		w.wantFailure(t, cmp.Or(refusalsOfSink[key.Columns], key.Refusal), sink, source)
+	if rc.key.Refusal != "" {
+		w.wantFailure(t, cmp.Or(refusalsOfSink[rc.key.Columns], rc.key.Refusal), sink, source)
 		return
 	}
 
