@@ -28,6 +28,7 @@ var (
 	records = flag.Int("records", 50_000, "records of the small topic; the large one has ten times as many")
 	rounds  = flag.Int("rounds", 3, "rounds for each side and topic, after one that warms the worker up")
 	heap    = flag.String("heap", "512m", "the Java worker's largest heap")
+	java    = flag.Bool("java", true, "whether to run Apache's sink")
 )
 
 func check(err error) {
@@ -70,7 +71,10 @@ func main() {
 		c.fill(t)
 	}
 
-	sides := []*side{c.gregorSide("append"), c.javaSide(), c.gregorSide("upsert")}
+	sides := []*side{c.gregorSide("append"), c.gregorSide("upsert")}
+	if *java {
+		sides = append(sides, c.javaSide())
+	}
 	samples := map[string][]sample{}
 	for _, s := range sides {
 		defer s.Kill()
