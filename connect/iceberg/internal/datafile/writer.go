@@ -35,7 +35,7 @@ const (
 
 // Writer writes one file. After an error it must not be used.
 type Writer struct {
-	file   *parquet.Writer
+	file   *parquet.Writer //nolint:staticcheck // The generic writer needs a Go type.
 	root   column
 	leaves []*column
 	rows   int64

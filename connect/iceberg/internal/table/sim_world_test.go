@@ -276,10 +276,10 @@ func (c simCatalog) Commit(_ context.Context, _ catalog.Name, change metadata.Ch
 
 	t, err := s.apply(change)
 	s.interrupt(20)
-	switch {
-	case s.chance(15):
+	if s.chance(15) {
 		return nil, errTimeout
-	case s.chance(15):
+	}
+	if s.chance(15) {
 		return nil, metadata.ErrConflict // A proxy has sent the request twice.
 	}
 	return c.withFaults(t, err)

@@ -91,7 +91,7 @@ func (a *API) serveCatalog(w http.ResponseWriter, r *http.Request, handler func(
 	httpd.WriteJSON(w, refusal.Code, map[string]*catalogError{"error": refusal})
 }
 
-func catalogConfig(*http.Request) (any, error) {
+func catalogConfig(*http.Request) (any, error) { //nolint:unparam // It has the form of the other routes.
 	const namespace = " /v1/{prefix}/namespaces/{namespace}"
 	return map[string]any{"defaults": struct{}{}, "overrides": struct{}{}, "endpoints": []string{
 		"GET /v1/{prefix}/namespaces", "GET" + namespace, "HEAD" + namespace,
