@@ -141,8 +141,20 @@ func (t *tableCommand) complete(ctx context.Context, c *command.Connection, topi
 		}
 	}
 
-	settings["mode"] = cmp.Or(settings["mode"], modeOf(strings.Contains(policy, "compact") || (value.isEvent && first.Key != nil)))
+	settings["mode"], err = chooseMode(settings["mode"], policy, value.isEvent && first.Key != nil)
+	if err != nil {
+		return err
+	}
 	return checkEvents(value, settings)
+}
+
+// chooseMode gets the topic's cleanup.policy, which is empty if it could not be read.
+func chooseMode(given, policy string, hasKeyedEvents bool) (string, error) {
+	if given == "" && policy == "" && !hasKeyedEvents {
+		return "", errors.New("whether the topic is compacted cannot be read, which needs DescribeConfigs on it; add --upsert for a row " +
+			"for each key, or --upsert=false for a row for each record")
+	}
+	return cmp.Or(given, modeOf(strings.Contains(policy, "compact") || hasKeyedEvents)), nil
 }
 
 // checkEvents refuses a connector that would stop at its first record.

@@ -84,3 +84,17 @@ func TestStatusNamesTheBacklog(t *testing.T) {
 		assert.Equal(t, "detail", jobDetail(rest.JobStatus{Progress: &p}), want)
 	}
 }
+
+func TestTheModeOfATableIsNotGuessed(t *testing.T) {
+	for _, c := range []struct {
+		given, policy  string
+		hasKeyedEvents bool
+		want           string
+	}{
+		{"", "compact,delete", false, "upsert"}, {"", "delete", false, "append"}, {"", "", true, "upsert"}, {"append", "", false, "append"},
+		{"", "", false, "error: add --upsert"},
+	} {
+		mode, err := chooseMode(c.given, c.policy, c.hasKeyedEvents)
+		assert.Result(t, "the mode for the policy "+c.policy, mode, err, c.want)
+	}
+}
