@@ -51,7 +51,7 @@ func TestConnectClusterWithoutKnownTopicsIsUnknown(t *testing.T) {
 func TestTheBacklogOfTablesReachesDoctor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ok, unknown = "ok  tables of connector lake: 20s ago, ", "warning  tables of connector lake: unknown: task 1 has not reported lately what its tables lack"
-		const late = "warning connector_behind connector lake: The oldest record that task 1 has not written to its table is 7m old."
+		const late = "warning connector_behind connector lake: The oldest record that task 1 has not written to its table is 7m0s old."
 		for _, c := range []struct {
 			state         tablesink.State
 			age, reported time.Duration

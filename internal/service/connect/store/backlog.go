@@ -21,7 +21,10 @@ type BacklogSample struct {
 // Following returns the sample to store in the place of last. That is last itself while it is recent and says as much.
 func (b BacklogSample) Following(last BacklogSample) BacklogSample {
 	isRecent := b.At >= last.At && b.At-last.At < BacklogInterval.Milliseconds()
-	if isRecent && (b.Age < 0) == (last.Age < 0) {
+
+	// A task that has just started underestimates the age until it has read a record.
+	isMuchOlder := b.Age > last.Age+BacklogInterval.Milliseconds()
+	if isRecent && !isMuchOlder && (b.Age < 0) == (last.Age < 0) {
 		return last
 	}
 	return b

@@ -17,6 +17,7 @@ func TestBacklogSamplesAreRenewedEachMinute(t *testing.T) {
 	}{
 		"another age":          {BacklogSample{at + 59_000, 0}, false},
 		"a minute later":       {BacklogSample{at + 60_000, 5}, true},
+		"a much older record":  {BacklogSample{at + 2000, 500_000}, true},
 		"an unknown age":       {BacklogSample{at + 1, -1}, true},
 		"the clock went back":  {BacklogSample{at - 1, 5}, true},
 		"the task has stopped": {BacklogSample{}, true},
