@@ -59,7 +59,8 @@ func newRandomCopy(d database, seed int) *randomCopy {
 	for i, line := range c.statements.Values {
 		parts := strings.Split(line, "|")
 		beyond := beyondIceberg[parts[0]]
-		c.statements.Values[i] = strings.Join(slices.DeleteFunc(parts, func(text string) bool { return slices.Contains(beyond, text) }), "|")
+		parts = slices.DeleteFunc(parts, func(text string) bool { return slices.Contains(beyond, text) })
+		c.statements.Values[i] = strings.Join(parts, "|")
 	}
 	d.t.Cleanup(func() {
 		if d.t.Failed() {

@@ -135,7 +135,8 @@ func (w *Writer) loadDeletedKeys(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		added, name, entries = append(added, name), previous, content
+		added = append(added, name)
+		name, entries = previous, content
 	}
 
 	d.keepNewest(min(len(d.lists), wanted.Count-len(added)))
