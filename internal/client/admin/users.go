@@ -6,12 +6,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/protocol/extension"
 )
 
 // User is a user who logs in by SCRAM.
@@ -87,29 +89,72 @@ func NewUser(name string, mechanisms ...client.Mechanism) User {
 	return user
 }
 
-// SetPassword sets the password for all of the user's mechanisms, and keeps their iterations.
-// It sends a request for each, because a request may name a user only once.
+// SetPassword sets the password for all of the user's mechanisms, and keeps their iterations. In Gregor that is one change.
+// Kafka and earlier releases take a request for each mechanism, in the order of the credentials.
 func (u User) SetPassword(ctx context.Context, to kmsg.Requestor, password string) error {
 	ctx, cancel := client.Uninterrupted(ctx) // The former password would stay valid for the other mechanism.
 	defer cancel()
+
+	req := allMechanismsRequest()
 	for _, c := range u.Credentials {
-		if err := c.Mechanism.SetPassword(ctx, to, u.Name, password, max(c.Iterations, client.MinScramIterations)); err != nil {
+		upsertion := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+			Name: u.Name, Mechanism: c.Mechanism.Code, Iterations: max(c.Iterations, client.MinScramIterations), Salt: client.NewSalt(),
+		}
+		salted, err := c.Mechanism.SaltedPassword(password, upsertion.Salt, upsertion.Iterations)
+		if err != nil {
 			return err
+		}
+		upsertion.SaltedPassword = salted
+		req.Upsertions = append(req.Upsertions, upsertion)
+	}
+	if err := client.AlterScram(ctx, to, req); !errors.Is(err, kerr.DuplicateResource) {
+		return err
+	}
+
+	for i, c := range u.Credentials {
+		err := client.AlterScram(ctx, to, &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: req.Upsertions[i : i+1]})
+		if err != nil {
+			return c.mayRemain(err)
 		}
 	}
 	return nil
 }
 
-// Delete deletes the user's credentials, with a request for each. The user's ACLs and quotas stay.
+// Delete deletes the user's credentials, in one change where SetPassword makes one. The user's ACLs and quotas stay.
+// The error is kerr.ResourceNotFound only if none of the credentials exists.
 func (u User) Delete(ctx context.Context, to kmsg.Requestor) error {
 	ctx, cancel := client.Uninterrupted(ctx)
 	defer cancel()
+
+	req := allMechanismsRequest()
 	for _, c := range u.Credentials {
-		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-		req.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: u.Name, Mechanism: c.Mechanism.Code}}
-		if err := client.AlterScram(ctx, to, req); err != nil {
-			return err
-		}
+		req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: u.Name, Mechanism: c.Mechanism.Code})
 	}
-	return nil
+	result := client.AlterScram(ctx, to, req)
+	if !errors.Is(result, kerr.DuplicateResource) && !errors.Is(result, kerr.ResourceNotFound) {
+		return result
+	}
+
+	deleted := false
+	for i, c := range u.Credentials {
+		result = client.AlterScram(ctx, to, &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: req.Deletions[i : i+1]})
+		if result != nil && !errors.Is(result, kerr.ResourceNotFound) {
+			return c.mayRemain(result)
+		}
+		deleted = deleted || result == nil
+	}
+	if deleted {
+		return nil
+	}
+	return result
+}
+
+func allMechanismsRequest() *kmsg.AlterUserSCRAMCredentialsRequest {
+	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+	req.UnknownTags.Set(extension.TagAllMechanisms, nil)
+	return req
+}
+
+func (c Credential) mayRemain(err error) error {
+	return fmt.Errorf("the former password may still be valid for %s, so repeat this: %w", c.Mechanism.Name, err)
 }

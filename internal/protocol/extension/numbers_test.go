@@ -50,6 +50,7 @@ var released = map[string]int{
 	"TagPartitionsRead":      10001,
 	"TagGroupActivity":       10000,
 	"TagPolicy":              10000,
+	"TagAllMechanisms":       10000,
 
 	"KeyRaftStep":      32000,
 	"KeyQuorumFetch":   32001,

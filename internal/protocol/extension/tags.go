@@ -104,6 +104,9 @@ const (
 // TagPolicy is empty in DescribeAcls. The response has the JSON of acl.Policy if the client may alter the cluster.
 const TagPolicy = 10000
 
+// TagAllMechanisms is empty in AlterUserScramCredentials. A user may then appear once for each mechanism, and gets all changes or none.
+const TagAllMechanisms = 10000
+
 // Find returns the content of a tagged field.
 func Find(tags *kmsg.Tags, wanted uint32) (content []byte, found bool) {
 	tags.Each(func(tag uint32, b []byte) {

@@ -7,11 +7,13 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"hash"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/protocol/extension"
 )
 
 // The iterations that SCRAM credentials may have.
@@ -31,6 +33,9 @@ type scramChange struct {
 
 // AlterSCRAMCredentials decides on an AlterUserScramCredentials request. Users are independent of each
 // other, and each may appear once. As in Kafka, the response has those that were refused last.
+//
+// Differs from Kafka: with extension.TagAllMechanisms a user may appear once for each mechanism. A client that is killed between
+// two requests would leave the former password valid for one of them.
 func AlterSCRAMCredentials(
 	img *meta.Image, req *kmsg.AlterUserSCRAMCredentialsRequest,
 ) ([]meta.Record, *kmsg.AlterUserSCRAMCredentialsResponse, error) {
@@ -46,25 +51,45 @@ func AlterSCRAMCredentials(
 		u := &req.Upsertions[i]
 		changes = append(changes, scramChange{meta.ScramUser{Name: u.Name, Mechanism: u.Mechanism}, u})
 	}
+	byUser := map[string][]scramChange{}
+	for _, c := range changes {
+		byUser[c.Name] = append(byUser[c.Name], c)
+	}
+
 	var records []meta.Record
 	var refused []kmsg.AlterUserSCRAMCredentialsResponseResult
+	allMechanisms := extension.Has(&req.UnknownTags, extension.TagAllMechanisms)
 	for _, n := range uniqueNames(changes, func(c scramChange) string { return c.Name }) {
 		r := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
 		r.User = n.name
-		record, err := alterScram(img, changes[n.at])
-		if n.count > 1 && err == nil {
-			err = fail(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
-		}
+		ofUser, err := alterScramUser(img, byUser[n.name], allMechanisms)
 		r.ErrorCode, r.ErrorMessage = answer(err)
 		if err != nil {
 			refused = append(refused, r)
 			continue
 		}
-		records = append(records, record)
+		records = append(records, ofUser...)
 		resp.Results = append(resp.Results, r)
 	}
 	resp.Results = append(resp.Results, refused...)
 	return records, resp, nil
+}
+
+// alterScramUser returns a record for each change of one user, or refuses them all.
+func alterScramUser(img *meta.Image, changes []scramChange, allMechanisms bool) (records []meta.Record, err error) {
+	for i, c := range changes {
+		sameMechanism := func(earlier scramChange) bool { return earlier.Mechanism == c.Mechanism }
+		if i > 0 && (!allMechanisms || slices.ContainsFunc(changes[:i], sameMechanism)) {
+			return nil, fail(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
+		}
+
+		record, err := alterScram(img, c)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, record)
+	}
+	return records, nil
 }
 
 func alterScram(img *meta.Image, c scramChange) (meta.Record, error) {
