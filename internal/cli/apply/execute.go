@@ -16,7 +16,6 @@ import (
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/cli/apply/plan"
 	"gregor/internal/client"
-	"gregor/internal/client/admin"
 	"gregor/internal/config"
 	"gregor/internal/config/jaas"
 )
@@ -56,16 +55,19 @@ func (a *applier) execute(ctx context.Context, p plan.Plan) error {
 	var ofOthers, ofSelf []step
 	for _, c := range p.Credentials {
 		if c.User.Name == self {
-			ofSelf = a.credentialSteps(c)
+			ofSelf = append(ofSelf, a.credentialStep(c))
 		} else {
-			ofOthers = append(ofOthers, a.credentialSteps(c)...)
+			ofOthers = append(ofOthers, a.credentialStep(c))
 		}
 	}
 
 	r := requests{to: a.client}
 	one := func(client.ACL) int { return 1 }
-	steps := slices.Concat(r.steps(p), stepsOf("add ACLs", p.AddACLs, one, a.addACLs), ofOthers,
-		stepsOf("delete topics", p.Delete, topicRecords, r.deleteTopics), stepsOf("remove ACLs", p.RemoveACLs, one, a.removeACLs))
+	steps := slices.Concat(r.steps(p), stepsOf("add ACLs", p.EarlyACLs, one, a.addACLs), ofOthers,
+		stepsOf("delete topics", p.Delete, topicRecords, r.deleteTopics))
+	for _, s := range p.LateACLs {
+		steps = slices.Concat(steps, stepsOf("add ACLs", s.Add, one, a.addACLs), stepsOf("remove ACLs", s.Remove, one, a.removeACLs))
+	}
 	if err := a.send(ctx, steps); err != nil {
 		return err
 	}
@@ -101,20 +103,16 @@ func (a *applier) removeACLs(ctx context.Context, acls []client.ACL) error {
 	return err
 }
 
-func (a *applier) credentialSteps(c plan.Credentials) (steps []step) {
-	for _, credential := range c.User.Credentials {
-		user := admin.User{Name: c.User.Name, Credentials: []admin.Credential{credential}}
-		steps = append(steps, step{"change the password of " + user.Name, func(ctx context.Context) error {
-			if !c.Delete {
-				return user.SetPassword(ctx, a.client, a.passwords[manifest.UserPrefix+user.Name])
-			}
-			if err := user.Delete(ctx, a.client); !errors.Is(err, kerr.ResourceNotFound) {
-				return err
-			}
-			return nil
-		}})
-	}
-	return steps
+func (a *applier) credentialStep(c plan.Credentials) step {
+	return step{"change the password of " + c.User.Name, func(ctx context.Context) error {
+		if !c.Delete {
+			return c.User.SetPassword(ctx, a.client, a.passwords[manifest.UserPrefix+c.User.Name])
+		}
+		if err := c.User.Delete(ctx, a.client); !errors.Is(err, kerr.ResourceNotFound) {
+			return err
+		}
+		return nil
+	}}
 }
 
 // ownUser returns the name with which the command logs in, or "" if it uses no password.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -126,8 +127,8 @@ func (l *linkClient) copyAccess(ctx context.Context, apply bool) error {
 
 	d := compareAccess(resp.Access, own, all.Links)
 	if apply {
-		if err := l.addAccess(ctx, d); err != nil {
-			return err
+		if err := d.add(ctx, l.client); err != nil {
+			return fmt.Errorf("some may have been added, and another run adds the rest: %w", err)
 		}
 		d.Applied = true
 	}
@@ -138,31 +139,36 @@ func (l *linkClient) copyAccess(ctx context.Context, apply bool) error {
 	return nil
 }
 
-func (l *linkClient) addAccess(ctx context.Context, d *accessDifference) error {
-	// Denials come first, so that nobody has more rights in between than at the end.
-	var denials, grants []client.ACL
-	for _, a := range d.ACLs {
-		if entry := clientACL(a); entry.Permission == kmsg.ACLPermissionTypeDeny {
-			denials = append(denials, entry)
-		} else {
-			grants = append(grants, entry)
-		}
-	}
-	const atOnce = 1000
-	for some := range slices.Chunk(append(denials, grants...), atOnce) {
-		if err := client.CreateACLs(ctx, l.client, some); err != nil {
-			return err
-		}
-	}
+// add gives permissions last, so that a run that is interrupted leaves nobody without a quota or a denial that the source has.
+// The assignments of roles precede them, because a role may have denials.
+func (d *accessDifference) add(ctx context.Context, to kmsg.Requestor) error {
 	for _, q := range d.Quotas {
 		var entity []admin.EntityPart
 		for kind, name := range q.Entity {
 			entity = append(entity, admin.EntityPart{Type: kind, Name: name})
 		}
 		for key, value := range q.Values {
-			if err := admin.AlterQuotas(ctx, l.client, entity, []admin.QuotaValue{{Key: key, Value: value}}, nil); err != nil {
+			if err := admin.AlterQuotas(ctx, to, entity, []admin.QuotaValue{{Key: key, Value: value}}, nil); err != nil {
 				return err
 			}
+		}
+	}
+
+	var denials, assignments, grants []client.ACL
+	for _, a := range d.ACLs {
+		switch entry := clientACL(a); {
+		case entry.Permission == kmsg.ACLPermissionTypeDeny:
+			denials = append(denials, entry)
+		case aclname.Entry(entry).IsBinding():
+			assignments = append(assignments, entry)
+		default:
+			grants = append(grants, entry)
+		}
+	}
+	const atOnce = 1000
+	for some := range slices.Chunk(slices.Concat(denials, assignments, grants), atOnce) {
+		if err := client.CreateACLs(ctx, to, some); err != nil {
+			return err
 		}
 	}
 	return nil

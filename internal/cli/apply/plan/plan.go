@@ -60,7 +60,10 @@ type Plan struct {
 	// AddACLs begins with the entries that deny, and RemoveACLs ends with them, so that an interrupted run does not
 	// leave a permission without its exception.
 	AddACLs, RemoveACLs []client.ACL
-	Credentials         []Credentials
+	// EarlyACLs and LateACLs have the same entries in the order of their requests. Passwords are set and topics deleted in between.
+	EarlyACLs   []client.ACL
+	LateACLs    []ACLStep
+	Credentials []Credentials
 }
 
 // The actions of changes.

@@ -59,6 +59,7 @@ func (p *planner) principals(declared []manifest.Principal) {
 	slices.SortFunc(p.AddACLs, denialsFirst)
 	slices.SortFunc(p.RemoveACLs, func(a, b client.ACL) int { return denialsFirst(b, a) })
 	p.RemoveACLs = slices.Compact(p.RemoveACLs)
+	p.orderACLs(admins)
 }
 
 // denialsFirst puts the assignments of roles between denials and permissions, because a role may have both.
