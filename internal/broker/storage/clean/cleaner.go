@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -44,7 +45,7 @@ type Config struct {
 type Events struct {
 	Cleaned func(Log, Stats)
 	// Failed: a log could not be cleaned. This Cleaner does not try it again before Retry is
-	// called.
+	// called, unless it lacked memory.
 	Failed func(Log, error)
 	// Reset: a checkpoint was unreadable, or its offset was not in the log.
 	Reset func(dir string, n storage.Name, reason string)
@@ -84,7 +85,7 @@ type Cleaner struct {
 	mu          sync.Mutex // guards what follows; no other lock is taken while it is held
 	busy        map[key]*task
 	paused      map[key]int
-	failed      map[key]error
+	failed      map[key]failure
 	known       map[key]assessment
 	truncations map[key]uint64 // number of truncations that the checkpoint accounts for
 }
@@ -96,6 +97,16 @@ type key struct {
 }
 
 func keyOf(l Log) key { return key{l.DirPath(), l.Name()} }
+
+// failure is the result of a log's last cleaning. It stays while the log is tried again, until a cleaning succeeds or the log is
+// empty or gone, so that a log that keeps failing is never reported as healthy in between.
+type failure struct {
+	err error
+	// retryAt is when the log may be tried again. It is zero if the log waits for Retry.
+	retryAt time.Time
+}
+
+func (f failure) isDue() bool { return !f.retryAt.IsZero() && !time.Now().Before(f.retryAt) }
 
 // task is a cleaning in progress.
 type task struct {
@@ -119,7 +130,7 @@ func New(cfg Config) *Cleaner {
 	cfg.Now = steady.Now(cfg.Now) // A clock that is briefly ahead must not remove tombstones and markers.
 	c := &Cleaner{
 		cfg: cfg, checkpoints: newCheckpoints(cfg.FS),
-		busy: map[key]*task{}, paused: map[key]int{}, failed: map[key]error{}, known: map[key]assessment{}, truncations: map[key]uint64{},
+		busy: map[key]*task{}, paused: map[key]int{}, failed: map[key]failure{}, known: map[key]assessment{}, truncations: map[key]uint64{},
 	}
 	c.SetTuning(Tuning{MapBytes: cfg.MapBytes, MapLoad: cfg.MapLoad, BufferBytes: cfg.BufferBytes, Backoff: cfg.Backoff})
 	return c
@@ -184,11 +195,12 @@ func (w *Worker) Step(ctx context.Context) bool {
 // pickLog chooses a log and marks it busy.
 func (c *Cleaner) pickLog(ctx context.Context) (candidate, *task, bool) {
 	var found []candidate
-	live := map[key]bool{}
+	live, compactable := map[key]bool{}, map[key]bool{}
 	for _, l := range c.cfg.Logs() {
 		k := keyOf(l)
 		live[k] = true
-		if ctx.Err() != nil || !l.Config().Compact || l.Start() == l.End() || !c.mayClean(k) {
+		compactable[k] = l.Config().Compact && l.Start() != l.End()
+		if ctx.Err() != nil || !compactable[k] || !c.mayClean(k) {
 			continue
 		}
 
@@ -208,10 +220,10 @@ func (c *Cleaner) pickLog(ctx context.Context) (candidate, *task, bool) {
 	for k := range c.known {
 		if !live[k] {
 			delete(c.known, k)
-			delete(c.failed, k)
 			delete(c.truncations, k)
 		}
 	}
+	maps.DeleteFunc(c.failed, func(k key, _ failure) bool { return !compactable[k] && c.paused[k] == 0 })
 
 	for {
 		best, ok := dirtiest(found)
@@ -251,7 +263,8 @@ func deleteLog(cs []candidate, l Log) []candidate {
 func (c *Cleaner) mayClean(k key) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.busy[k] == nil && c.paused[k] == 0 && c.failed[k] == nil
+	f, hasFailed := c.failed[k]
+	return c.busy[k] == nil && c.paused[k] == 0 && (!hasFailed || f.isDue())
 }
 
 // assess determines the dirty range of a log.
@@ -355,6 +368,9 @@ func (c *Cleaner) finish(l Log, t *task, stats Stats, err error) {
 	c.mu.Lock()
 	delete(c.busy, k)
 	delete(c.known, k)
+	if err == nil {
+		delete(c.failed, k)
+	}
 	c.mu.Unlock()
 	close(t.done)
 	switch {
@@ -375,17 +391,18 @@ func (c *Cleaner) finish(l Log, t *task, stats Stats, err error) {
 	}
 }
 
-// memoryRetry is how long a log stays uncleanable for lack of memory, which may be free later.
+// memoryRetry is how long a log is not tried after a lack of memory, which may be free later.
 const memoryRetry = 5 * time.Minute
 
 func (c *Cleaner) fail(l Log, err error) {
-	k := keyOf(l)
-	c.mu.Lock()
-	c.failed[k] = err
-	c.mu.Unlock()
+	f := failure{err: err}
 	if errors.Is(err, errNoMemory) {
-		time.AfterFunc(memoryRetry, func() { c.Retry(k.dir, k.name) })
+		f.retryAt = time.Now().Add(memoryRetry)
 	}
+
+	c.mu.Lock()
+	c.failed[keyOf(l)] = f
+	c.mu.Unlock()
 	if c.cfg.Events.Failed != nil {
 		c.cfg.Events.Failed(l, err)
 	}
@@ -455,8 +472,9 @@ func (c *Cleaner) Reconcile(dir string, ends map[storage.Name]int64) error {
 
 // Deleted removes a log's checkpoint.
 func (c *Cleaner) Deleted(dir string, n storage.Name) error {
-	c.Retry(dir, n)
 	c.mu.Lock()
+	delete(c.failed, key{dir, n})
+	delete(c.known, key{dir, n})
 	delete(c.truncations, key{dir, n})
 	c.mu.Unlock()
 	return c.checkpoints.remove(dir, n)
@@ -471,8 +489,8 @@ func (c *Cleaner) Checkpoint(dir string, n storage.Name) int64 {
 // Moved moves a log's checkpoint to another directory.
 func (c *Cleaner) Moved(n storage.Name, from, to string) error {
 	c.mu.Lock()
-	if err := c.failed[key{from, n}]; err != nil {
-		c.failed[key{to, n}] = err
+	if f, hasFailed := c.failed[key{from, n}]; hasFailed {
+		c.failed[key{to, n}] = f
 	}
 	c.mu.Unlock()
 	p, _ := c.checkpoints.get(from, n)
@@ -495,9 +513,9 @@ func (c *Cleaner) Uncleanable(dir string) map[storage.Name]error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := map[storage.Name]error{}
-	for k, err := range c.failed {
+	for k, f := range c.failed {
 		if k.dir == dir {
-			out[k.name] = err
+			out[k.name] = f.err
 		}
 	}
 	return out
@@ -507,6 +525,8 @@ func (c *Cleaner) Uncleanable(dir string) map[storage.Name]error {
 func (c *Cleaner) Retry(dir string, n storage.Name) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.failed, key{dir, n})
+	if f, hasFailed := c.failed[key{dir, n}]; hasFailed {
+		c.failed[key{dir, n}] = failure{f.err, time.Now()}
+	}
 	delete(c.known, key{dir, n})
 }

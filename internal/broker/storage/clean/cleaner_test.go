@@ -21,6 +21,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // fill appends n batches of one record with few keys, and seals the segment.
@@ -440,13 +441,35 @@ func TestFailedLogIsCleanedOnlyAfterRetry(t *testing.T) {
 		if !w.Step(t.Context()) || len(b.cleaner.Uncleanable("d")) != 0 {
 			t.Errorf("the log was not cleaned after Retry; uncleanable = %v", b.cleaner.Uncleanable("d"))
 		}
+	})
+}
+
+func TestAFailureLastsUntilTheLogIsCleanedOrGone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}.WithDefaults(), nil)
+		fill(t, b.logs[0], 100)
+		w := b.cleaner.NewWorker()
+		uncleanable := func() int { return len(b.cleaner.Uncleanable("d")) }
 
 		b.cleaner.fail(WrapLog(b.logs[0]), errNoMemory)
-		before := len(b.cleaner.Uncleanable("d"))
+		assert.Equal(t, "cleaned during the pause", w.Step(t.Context()), false)
 		time.Sleep(memoryRetry + time.Second)
-		if after := len(b.cleaner.Uncleanable("d")); before != 1 || after != 0 {
-			t.Errorf("%d logs are uncleanable for lack of memory, and %d after the pause; want 1 and 0", before, after)
-		}
+		assert.Equal(t, "uncleanable logs after the pause", uncleanable(), 1)
+
+		best, task, picked := b.cleaner.pickLog(t.Context())
+		assert.Equal(t, "tried after the pause", picked, true)
+		assert.Equal(t, "uncleanable logs during the attempt", uncleanable(), 1)
+		b.cleaner.finish(best.log, task, Stats{}, errStopped)
+		assert.Equal(t, "uncleanable logs after a cancelled attempt", uncleanable(), 1)
+
+		assert.Equal(t, "cleaned by the next attempt", w.Step(t.Context()), true)
+		assert.Equal(t, "uncleanable logs after a success", uncleanable(), 0)
+
+		b.cleaner.fail(WrapLog(b.logs[0]), errors.New("unreadable"))
+		b.cleaner.cfg.Logs = func() []Log { return nil }
+		w.Step(t.Context())
+		assert.Equal(t, "uncleanable logs after the deletion", uncleanable(), 0)
 	})
 }
 
