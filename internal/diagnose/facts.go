@@ -124,6 +124,8 @@ type Quorum struct {
 	Leader, Epoch     int32
 	HighWatermark     int64
 	Voters, Observers []Replica
+	// Controllers are the voters and observers that are known to have that role.
+	Controllers []int32
 }
 
 // Replica is a replica of the metadata log. Times that are not known are zero.
@@ -236,6 +238,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 			b.Disks, b.Node, b.ClockOffset = nil, activity.Node{}, 0
 		}
 		b.Damage = keep(b.Damage, func(d activity.Damage) bool { return v.Topic(d.Topic) })
+		b.StuckMoves = keep(b.StuckMoves, func(m activity.StuckMove) bool { return v.Topic(m.Topic) })
 		b.SchemaRefusals = keep(b.SchemaRefusals, func(r activity.Refusal) bool { return v.Topic(r.Name) })
 		b.Tier = restrictedTier(b.Tier, v)
 		b.Links = restrictedLinks(b.Links, v.Topic)

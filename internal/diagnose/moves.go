@@ -39,5 +39,28 @@ func (f *Facts) moveCauses() (causes []Cause) {
 		c.Command = Command("cluster status")
 		causes = append(causes, c)
 	}
+
+	for _, b := range f.Brokers {
+		if b.Reporting() && !b.Fenced && len(b.StuckMoves) > 0 {
+			causes = append(causes, b.stuckMoveCause())
+		}
+	}
 	return causes
+}
+
+// stuckMoveCause is that of a running broker, which alone knows for how long it has copied nothing.
+func (b Broker) stuckMoveCause() Cause {
+	var partitions, leaders []string
+	for _, m := range b.StuckMoves {
+		partitions = append(partitions, fmt.Sprintf("%s-%d", m.Topic, m.Partition))
+		if leader := fmt.Sprint("broker ", m.Leader); !slices.Contains(leaders, leader) {
+			leaders = append(leaders, leader)
+		}
+	}
+
+	c := brokerCause(MoveStuck, b.ID, "Reassignments to broker %d do not advance",
+		Say("For minutes it has copied nothing of {} from {}.", Name(List(partitions)), List(leaders)))
+	c.Detail = c.Detail.and("Check its log, its disks, the network between them, and that a throttle is above the rate of the producers.")
+	c.Command = Command("cluster status")
+	return c
 }

@@ -105,6 +105,17 @@ var neighbours = []struct {
 	{VoteLost, "", "a broker observes", func(f *Facts, _ *Broker) {
 		f.Quorum.Observers = []Replica{{ID: 4, Directory: [16]byte{1}, LastFetch: now}}
 	}},
+	{VoteLost, "", "a broker observes two voters", func(f *Facts, _ *Broker) {
+		q := &f.Quorum
+		q.Voters, q.Observers, q.Controllers = q.Voters[:2], q.Voters[2:], []int32{0, 1}
+	}},
+	{VoteLost, "", "a spare controller observes three voters", func(f *Facts, _ *Broker) {
+		f.Quorum.Observers, f.Quorum.Controllers = []Replica{{ID: 4, LastFetch: now}}, []int32{0, 1, 2, 4}
+	}},
+	{VoteLost, "", "a removed controller was stopped", func(f *Facts, _ *Broker) {
+		q := &f.Quorum
+		q.Voters, q.Observers, q.Controllers = q.Voters[:2], []Replica{{ID: 2, LastFetch: now.Add(-time.Minute)}}, []int32{0, 1, 2}
+	}},
 	{VoterBehind, "", "a voter lacks the last record", func(f *Facts, _ *Broker) { f.Quorum.Voters[2].End = 8 }},
 	{VoterBehind, "", "the observer's clock is ahead", func(f *Facts, _ *Broker) {
 		for i := range f.Quorum.Voters {

@@ -40,6 +40,22 @@ func (q *Quorum) LostVote(voter Replica, now time.Time) bool {
 	})
 }
 
+// missingVoter returns a running controller with whose vote the quorum would survive one more failure. That is so only if the number
+// of voters is even, as after a replacement that has removed the former voter and was interrupted.
+func (q *Quorum) missingVoter(now time.Time) (id int32, found bool) {
+	if len(q.Voters) == 0 || len(q.Voters)%2 == 1 {
+		return 0, false
+	}
+
+	for _, o := range q.Observers {
+		votes := slices.ContainsFunc(q.Voters, func(v Replica) bool { return v.ID == o.ID })
+		if !votes && slices.Contains(q.Controllers, o.ID) && !q.OutOfContact(o, now) {
+			return o.ID, true
+		}
+	}
+	return 0, false
+}
+
 func (q *Quorum) lastContact(id int32) (at time.Time) {
 	for _, r := range slices.Concat(q.Voters, q.Observers) {
 		if r.ID == id && r.LastFetch.After(at) {
@@ -79,6 +95,16 @@ func (f *Facts) quorumCauses(now time.Time) (causes []Cause) {
 			continue
 		}
 		causes = append(causes, c)
+	}
+
+	if id, found := q.missingVoter(now); found {
+		causes = append(causes, Cause{
+			Kind: VoteLost, Severity: Warning, Subject: fmt.Sprint(id), Nodes: []int32{id}, Affects: page,
+			Title: fmt.Sprintf("Controller %d is not a voter", id),
+			Detail: Say("The quorum has {}, and would survive one more failure with this one. Add it, or stop it if it was removed on purpose.",
+				Count(len(q.Voters), "voter")),
+			Command: Command("cluster replace-controller", id), Action: &Action{"Add the voter…", "promote", map[string]any{"node": id}},
+		})
 	}
 	return causes
 }

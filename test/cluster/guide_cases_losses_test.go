@@ -82,6 +82,8 @@ func removeLostVoter(r *rehearsal) {
 				base64.RawURLEncoding.EncodeToString(voter.ReplicaDirectoryID[:]))
 		}
 	}
+	r.until("! gregor cluster status --check", "replace-controller 2")
+	r.until("gregor doctor", "Controller 2 is not a voter")
 }
 
 func loseBrokerDuringMove(r *rehearsal) {

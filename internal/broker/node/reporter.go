@@ -23,7 +23,7 @@ func (n *Node) newReporter() *report.Reporter {
 		checkStore = n.tier.service.CheckStore
 	}
 
-	return report.New(report.Config{
+	reporter := report.New(report.Config{
 		Release: n.services.Release(), Live: n.live, Image: n.Image, Now: n.cfg.Now, Metrics: n.metrics, Quotas: n.quotas,
 		Dirs: n.dirs, Table: n.replicas.table, Delivery: n.replicas.delivery,
 		Groups: n.coordination.groups, Txns: n.coordination.txns, ShareState: n.coordination.shareShards,
@@ -34,6 +34,8 @@ func (n *Node) newReporter() *report.Reporter {
 		Foundings:  &n.self.entry.Founding,
 		Conditions: n.Conditions, Permissions: n.health.permissions, Peers: peers, Background: background,
 	})
+	background(reporter.WatchMoves)
+	return reporter
 }
 
 // leaderless tells whether this node knows no active controller. It does not ask the quorum's loop, which may wait for a disk.

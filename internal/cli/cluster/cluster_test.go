@@ -16,6 +16,7 @@ import (
 	"gregor/internal/balance"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 // unhealthyCluster returns a cluster of three brokers of which 3 is down, with one partition for each
@@ -121,10 +122,10 @@ func TestBrokerProblems(t *testing.T) {
 	now := time.Unix(1000, 0)
 	w.LastFetchTimestamp = now.UnixMilli()
 	p.Observers = append(p.Observers, w) // the same directory: well
-	v.findLostVotes(p, now)
+	v.findLostVotes(admin.Quorum{DescribeQuorumResponseTopicPartition: p}, now)
 	w.ReplicaDirectoryID = [16]byte{2}
 	p.Observers = append(p.Observers, w)
-	v.findLostVotes(p, now)
+	v.findLostVotes(admin.Quorum{DescribeQuorumResponseTopicPartition: p}, now)
 	want := []string{
 		"broker 1 has lost the log directory /gone: the disk failed or the directory was removed; see the broker's log",
 		"broker 1 has a full disk under /full, and refuses records for the partitions there",

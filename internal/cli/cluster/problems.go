@@ -109,7 +109,7 @@ func noResponseReason(parent context.Context, cl *kgo.Client, b brokerView) stri
 
 // findLostVotes finds controllers that were restarted with another metadata directory: they are
 // observers until the voter is replaced.
-func (v *clusterView) findLostVotes(p kmsg.DescribeQuorumResponseTopicPartition, now time.Time) {
+func (v *clusterView) findLostVotes(p admin.Quorum, now time.Time) {
 	q := admin.QuorumFacts(p)
 	for _, voter := range q.Voters {
 		if q.LostVote(voter, now) {

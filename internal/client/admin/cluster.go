@@ -22,26 +22,37 @@ import (
 // ErrNoController is the result of AskQuorum during an election, and while the voters have no majority.
 var ErrNoController = errors.New("no controller is active")
 
+// Quorum is a response of DescribeQuorum.
+type Quorum struct {
+	kmsg.DescribeQuorumResponseTopicPartition
+	// Nodes has the voters, and in Gregor also the observers that are controllers.
+	Nodes []kmsg.DescribeQuorumResponseNode
+}
+
 // AskQuorum describes the quorum through a broker that is known to respond.
-func AskQuorum(ctx context.Context, broker kmsg.Requestor) (kmsg.DescribeQuorumResponseTopicPartition, error) {
+func AskQuorum(ctx context.Context, broker kmsg.Requestor) (Quorum, error) {
 	const timeout = 4 * time.Second
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	p, _, err := client.DescribeQuorum(limited, broker.Request)
+	p, nodes, err := client.DescribeQuorum(limited, broker.Request)
 	leaderless := err == nil && p.LeaderID < 0
 	unanswered := err != nil && ctx.Err() == nil && (limited.Err() != nil || kerr.IsRetriable(err))
 	if leaderless || unanswered {
-		return p, ErrNoController
+		return Quorum{p, nodes}, ErrNoController
 	}
-	return p, err
+	return Quorum{p, nodes}, err
 }
 
 // QuorumFacts converts a response of DescribeQuorum.
-func QuorumFacts(p kmsg.DescribeQuorumResponseTopicPartition) diagnose.Quorum {
-	return diagnose.Quorum{
+func QuorumFacts(p Quorum) diagnose.Quorum {
+	q := diagnose.Quorum{
 		Leaderless: p.LeaderID < 0, Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark,
 		Voters: replicaFacts(p.CurrentVoters), Observers: replicaFacts(p.Observers),
 	}
+	for _, n := range p.Nodes {
+		q.Controllers = append(q.Controllers, n.NodeID)
+	}
+	return q
 }
 
 func replicaFacts(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) []diagnose.Replica {

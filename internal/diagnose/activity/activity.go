@@ -116,6 +116,8 @@ type Node struct {
 	StateLost []string `json:"state_lost,omitempty"`
 	// Uncleanable counts the logs whose compaction has failed.
 	Uncleanable int `json:"uncleanable,omitempty"`
+	// StuckMoves are the replicas that reassignments add to this broker, and that have long copied nothing.
+	StuckMoves []StuckMove `json:"stuck_moves,omitempty"`
 	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
 	KeptLogs int64 `json:"kept_logs,omitempty"`
 	// RetentionHeld tells that the broker removes no records by retention or compaction.
@@ -126,6 +128,13 @@ type Node struct {
 	OfOtherFoundings []int32 `json:"of_other_foundings,omitempty"`
 	// GroupsIncomplete reports that groups may be missing, because a coordinator is loading or has not answered.
 	GroupsIncomplete bool `json:"groups_incomplete,omitempty"`
+}
+
+// StuckMove is a new replica that gets no records from its leader.
+type StuckMove struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Leader    int32  `json:"leader"`
 }
 
 // Damage is that of one replica.

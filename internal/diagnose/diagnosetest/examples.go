@@ -66,6 +66,9 @@ var Examples = []Example{
 		f.NoteMove("orders", 3, []int32{1, 7}, []int32{0})
 		f.NoteMove("clicks", 0, []int32{1}, []int32{0})
 	}},
+	{diagnose.MoveStuck, diagnose.Warning, "nothing of orders-3 from broker 0", func(_ *facts, b *broker) {
+		b.StuckMoves = []activity.StuckMove{{Topic: "orders", Partition: 3}}
+	}},
 	{diagnose.CPUStarved, diagnose.Warning, "Node 2 lacks CPU time", func(f *facts, _ *broker) {
 		relay(f, condition.Condition{Kind: condition.Starved, Node: 2, Delay: time.Second}, cut(0), cut(1))
 		miss(f, 2, false, 0)
@@ -99,6 +102,10 @@ var Examples = []Example{
 	}},
 	{diagnose.VoteLost, diagnose.Warning, "replace-controller 2", func(f *facts, _ *broker) {
 		f.Quorum.Observers = []diagnose.Replica{{ID: 2, Directory: [16]byte{1}, LastFetch: Now}}
+	}},
+	{diagnose.VoteLost, diagnose.Warning, "has 2 voters", func(f *facts, _ *broker) {
+		q := &f.Quorum
+		q.Voters, q.Observers, q.Controllers = q.Voters[:2], q.Voters[2:], []int32{0, 1, 2}
 	}},
 	{diagnose.VoterBehind, diagnose.Warning, "8 records", func(f *facts, _ *broker) { f.Quorum.Voters[2] = diagnose.Replica{ID: 2, End: 1, LastFetch: Now} }},
 	{diagnose.VoterBehind, diagnose.Warning, "out of contact", func(f *facts, _ *broker) { f.Quorum.Voters[2].LastFetch = Now.Add(-time.Minute) }},

@@ -13,6 +13,7 @@ func (r *Reporter) Causes() []diagnose.Cause {
 	img, self := r.cfg.Image(), diagnose.Broker{ID: r.cfg.Live.Broker().NodeID, Node: r.describeSelf()}
 	self.SchemaRefusals = r.cfg.SchemaRefusals(nil)
 	self.Tier = r.describeStore(nil)
+	self.StuckMoves = r.stuckMoves(nil)
 	f := &diagnose.Facts{}
 	for _, d := range r.cfg.Table.Dirs() {
 		usage, err := d.Usage()

@@ -89,6 +89,8 @@ type Reporter struct {
 	cfg       Config
 	inventory atomic.Pointer[inventory] // nil unless a console is open
 	store     storeProbe
+	// stuck has the result of the last sample of WatchMoves. It is nil until there is one.
+	stuck atomic.Pointer[[]activity.StuckMove]
 }
 
 // New returns a Reporter.
@@ -115,6 +117,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self := r.describeSelf()
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
+	self.StuckMoves = r.stuckMoves(rights)
 	self.Clients = r.clients()
 	self.Memory.Uses = Memory().Uses
 	self.Requests = r.cfg.Metrics.RequestTimes(time.Now())
