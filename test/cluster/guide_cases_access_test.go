@@ -12,6 +12,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
+
+	"gregor/internal/testing/assert"
 )
 
 func accessProcedures() []procedure {
@@ -74,6 +77,18 @@ func accessProcedures() []procedure {
 			},
 		},
 		{
+			name: "StandaloneConsole", sections: []string{"console.md#Standalone, and Apache Kafka"},
+			prepare: func(r *rehearsal) {
+				// Runs beside each other cannot share the default port.
+				r.replace("gregor console", "gregor console --listen 127.0.0.1:0")
+				r.replace("-b kafka1:9092", "--client-config "+r.site.profile()+" -b "+r.site.bootstrap())
+			},
+			steps: []step{
+				typed("gregor console").leftRunning(), acted(awaitConsole), crashOf(1), acted(awaitConsole), acted(endConsole),
+				typed("changes=never").leftRunning(), acted(awaitConsole), acted(endConsole),
+			},
+		},
+		{
 			name: "DelegationTokens", sections: []string{"delegation-tokens.md#Delegation tokens"},
 			prepare: func(r *rehearsal) {
 				r.site.settings = []string{"delegation.token.secret.key=" + password}
@@ -114,6 +129,21 @@ func accessProcedures() []procedure {
 }
 
 const readAsAlice = "gregor consume orders --from start -n 1 --client-config alice.properties"
+
+var consoleAddress = regexp.MustCompile(`http://\S+key=\w+`)
+
+// awaitConsole opens the printed address as a browser does, and waits until the console lists the counted topic.
+func awaitConsole(r *rehearsal) {
+	r.awaitOutput(r.running, "key=")
+	const curl = "curl -sSf -b cookies -c cookies "
+	page := r.must(curl + "-L -o page.html -w '%{url_effective}' '" + consoleAddress.FindString(r.running.output.String()) + "'")
+	r.until(curl+page+"api/topics", `"`+countedTopic+`"`)
+}
+
+func endConsole(r *rehearsal) {
+	assert.NoError(r.t, r.running.Signal(syscall.SIGINT))
+	assert.NoError(r.t, r.running.expect(0, ""))
+}
 
 var hmacText = regexp.MustCompile(`[\w+/]{86}==`)
 

@@ -4,7 +4,10 @@
 
 package cluster
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 func linkProcedures() []procedure {
 	return []procedure{
@@ -65,6 +68,14 @@ func linkProcedures() []procedure {
 				acted(awaitMirrorAtEnd), acted(endRunningCommand),
 			},
 		},
+		{
+			name: "MirrorOnWorker", sections: []string{"mirrormaker.md#On a Connect worker"}, prepare: withWorkerOnFirstNode,
+			steps: []step{
+				acted(startOpenTarget), typed("connect create to-kafka").repeated(),
+				checked("gregor consume gregor.orders --from start -n 1 --profile new", ""), crashOf(1),
+				acted(func(r *rehearsal) { r.ledger.resume(r.first) }), acted(awaitCopyOfWorker),
+			},
+		},
 	}
 }
 
@@ -123,4 +134,34 @@ func awaitMirrorAtEnd(r *rehearsal) {
 	r.ledger.pause()
 	r.ledger.copied = true
 	r.await("the copy reaches the end", func() error { return r.ledger.compare(r.second) })
+}
+
+func withWorkerOnFirstNode(r *rehearsal) {
+	url := r.host.url(connectPort)
+	r.host.settings = []string{
+		"connect.enable=true", "connect.listeners=" + url, "connect.offset.storage.partitions=1", "connect.status.storage.partitions=1",
+	}
+	r.replace("gregor connect create", "gregor connect create --url "+url)
+}
+
+// startOpenTarget starts a second Gregor in the place of the page's Kafka, which needs no login.
+func startOpenTarget(r *rehearsal) {
+	r.second = r.newSite("new", 10)
+	r.second.open = true
+	r.second.saveLogin(false)
+	r.second.start()
+	r.replace("=kafka:9092", "="+r.second.bootstrap())
+}
+
+func awaitCopyOfWorker(r *rehearsal) {
+	r.ledger.pause()
+	r.await("the copy reaches the end", func() error {
+		copies := readNumbers(r.second, "gregor."+countedTopic)
+		for number := range r.ledger.acknowledged {
+			if len(copies[number]) == 0 {
+				return fmt.Errorf("record %d is not in the target, want all %d", number, r.ledger.count())
+			}
+		}
+		return nil
+	})
 }

@@ -32,9 +32,6 @@ var notRun = map[string]string{
 	"kubernetes.md#Volumes":                          needsKubernetes,
 	"kubernetes-manifest.md#Kubernetes without Helm": needsKubernetes,
 	"kerberos.md#Broker":                             "its commands are those of a Kerberos server",
-	"services.md#Authentication and permissions":     "curl asks for a password on a terminal",
-	"console.md#Standalone, and Apache Kafka":        "it only starts the console, for clusters that the reader has",
-	"mirrormaker.md#On a Connect worker":             "it needs Apache Kafka as the target",
 }
 
 // TestProceduresAreCovered fails for a procedure, or a command in one, that nothing runs. It needs no cluster.
