@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -61,11 +62,14 @@ func (p Properties) SecurityOptions(d Dialers) (opts []kgo.Opt, err error) {
 	return append(opts, kgo.SASL(m)), nil
 }
 
+// connectTimeout limits the dial and the TLS handshake, each. It is Kafka's default of socket.connection.setup.timeout.ms.
+const connectTimeout = 10 * time.Second
+
 // tlsDialer returns the function that connects to brokers with TLS. The stores are read at once, so
 // that a wrong password is told before the first attempt.
 func (p Properties) tlsDialer(dial DialFunc) (DialFunc, error) {
 	if dial == nil {
-		dial = (&net.Dialer{Timeout: 10 * time.Second}).DialContext
+		dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
 	}
 	settings, err := p.tlsSettings()
 	if err != nil {
@@ -85,12 +89,28 @@ func (p Properties) tlsDialer(dial DialFunc) (DialFunc, error) {
 			return nil, err
 		}
 		c := tls.Client(nc, endpoint.Client(host))
-		if err := c.HandshakeContext(ctx); err != nil {
+		if err := handshake(ctx, c); err != nil {
 			_ = nc.Close()
-			return nil, &certs.HandshakeError{Err: err}
+			return nil, err
 		}
 		return c, nil
 	}, nil
+}
+
+// handshake reports a silent peer as a dial that has timed out, after which a client tries another broker. The kernel accepts
+// connections for a process that hangs, so one such broker would otherwise take all the time of a request.
+func handshake(ctx context.Context, c *tls.Conn) error {
+	limited, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+
+	err := c.HandshakeContext(limited)
+	switch {
+	case err == nil:
+		return nil
+	case limited.Err() != nil && ctx.Err() == nil:
+		return &net.OpError{Op: "dial", Net: "tcp", Addr: c.RemoteAddr(), Err: os.ErrDeadlineExceeded}
+	}
+	return &certs.HandshakeError{Err: err}
 }
 
 // OldTLS returns the version for the name of a protocol before TLS 1.2 that clients can speak, and otherwise 0.
