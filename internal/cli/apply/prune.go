@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/config"
+	"gregor/internal/diagnose"
 )
 
 // pruning has the flags of --prune.
@@ -106,6 +108,10 @@ func lacksBroker(resp *kmsg.MetadataResponse) bool {
 
 // brokerSettings returns the settings that have a value. It is nil if the broker hides it.
 func (c *cluster) brokerSettings(ctx context.Context, id int32) (map[string]*string, error) {
+	// A broker that hangs is soon out of service, which only the next attempt can see.
+	ctx, cancel := context.WithTimeout(ctx, c.timeout/3)
+	defer cancel()
+
 	described, err := kadm.NewClient(c.client).DescribeBrokerConfigs(ctx, id)
 	if err != nil {
 		return nil, firstCause(err)
@@ -132,7 +138,7 @@ func (a *applier) confirmPruning(ctx context.Context, p plan.Plan) error {
 		return nil
 	}
 
-	question := "--prune deletes " + strings.Join(names, ", ")
+	question := "--prune deletes " + summary(names)
 	if !a.Env.Prompt || slices.Contains(a.paths, "-") {
 		return fmt.Errorf("%s; add --yes to go on", question)
 	}
@@ -152,6 +158,25 @@ func (a *applier) confirmPruning(ctx context.Context, p plan.Plan) error {
 		return errors.New("what --prune would delete has changed since the question; run the command again")
 	}
 	return nil
+}
+
+// summary gives only the number of each kind if there are many names, all of which the plan has.
+func summary(names []string) string {
+	const maxNamed = 20
+	if len(names) <= maxNamed {
+		return strings.Join(names, ", ")
+	}
+
+	counts := map[string]int{}
+	for _, name := range names {
+		kind, _, _ := strings.Cut(name, " ")
+		counts[kind]++
+	}
+	var parts []string
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, diagnose.Count(counts[kind], kind))
+	}
+	return strings.Join(parts, ", ")
 }
 
 func prunedNames(p plan.Plan) (names []string) {
