@@ -137,7 +137,7 @@ func awaitConsole(r *rehearsal) {
 	r.awaitOutput(r.running, "key=")
 	const curl = "curl -sSf -b cookies -c cookies "
 	page := r.must(curl + "-L -o page.html -w '%{url_effective}' '" + consoleAddress.FindString(r.running.output.String()) + "'")
-	r.until(curl+page+"api/topics", `"`+countedTopic+`"`)
+	r.until(curl+"-H 'Content-Type: application/json' -d {} "+page+"api/topics", `"`+countedTopic+`"`)
 }
 
 func endConsole(r *rehearsal) {
