@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -114,6 +115,14 @@ func (v *clusterView) findLostVotes(p admin.Quorum, now time.Time) {
 	for _, voter := range q.Voters {
 		if q.LostVote(voter, now) {
 			v.lostVotes = append(v.lostVotes, v.lostVoteAdvice(voter.ID))
+		}
+	}
+
+	// After an interrupted replacement, the former voter is gone too.
+	for _, c := range diagnose.Causes(&diagnose.Facts{Quorum: q}, now) {
+		isSubject := func(voter diagnose.Replica) bool { return slices.Contains(c.Nodes, voter.ID) }
+		if c.Kind == diagnose.VoteLost && !slices.ContainsFunc(q.Voters, isSubject) {
+			v.lostVotes = append(v.lostVotes, causeText(c)+" To add it: "+c.Command)
 		}
 	}
 }
