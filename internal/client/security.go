@@ -6,10 +6,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -97,7 +97,10 @@ func (p Properties) tlsDialer(dial DialFunc) (DialFunc, error) {
 	}, nil
 }
 
-// handshake reports a silent peer as a dial that has timed out, after which a client tries another broker. The kernel accepts
+// errSilentPeer is no timeout to franz-go, which would try the same broker again after one.
+var errSilentPeer = errors.New("the peer has not completed the TLS handshake in time")
+
+// handshake reports a silent peer as a dial that has failed, after which a client tries another broker. The kernel accepts
 // connections for a process that hangs, so one such broker would otherwise take all the time of a request.
 func handshake(ctx context.Context, c *tls.Conn) error {
 	limited, cancel := context.WithTimeout(ctx, connectTimeout)
@@ -108,7 +111,7 @@ func handshake(ctx context.Context, c *tls.Conn) error {
 	case err == nil:
 		return nil
 	case limited.Err() != nil && ctx.Err() == nil:
-		return &net.OpError{Op: "dial", Net: "tcp", Addr: c.RemoteAddr(), Err: os.ErrDeadlineExceeded}
+		return &net.OpError{Op: "dial", Net: "tcp", Addr: c.RemoteAddr(), Err: errSilentPeer}
 	}
 	return &certs.HandshakeError{Err: err}
 }
