@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -109,11 +110,19 @@ func noResponseReason(parent context.Context, cl *kgo.Client, b brokerView) stri
 
 // findLostVotes finds controllers that were restarted with another metadata directory: they are
 // observers until the voter is replaced.
-func (v *clusterView) findLostVotes(p kmsg.DescribeQuorumResponseTopicPartition, now time.Time) {
+func (v *clusterView) findLostVotes(p admin.Quorum, now time.Time) {
 	q := admin.QuorumFacts(p)
 	for _, voter := range q.Voters {
 		if q.LostVote(voter, now) {
 			v.lostVotes = append(v.lostVotes, v.lostVoteAdvice(voter.ID))
+		}
+	}
+
+	// After an interrupted replacement, the former voter is gone too.
+	for _, c := range diagnose.Causes(&diagnose.Facts{Quorum: q}, now) {
+		isSubject := func(voter diagnose.Replica) bool { return slices.Contains(c.Nodes, voter.ID) }
+		if c.Kind == diagnose.VoteLost && !slices.ContainsFunc(q.Voters, isSubject) {
+			v.lostVotes = append(v.lostVotes, causeText(c)+" To add it: "+c.Command)
 		}
 	}
 }
