@@ -11,7 +11,8 @@ import (
 //
 //   - The fastest write is its latency. A local SSD answers within fastDiskLatency. Slower disks, such as cloud volumes, also
 //     have little bandwidth, so their tails are written through the page cache, where readers that are behind find the
-//     records, and large parts of commits are never written twice.
+//     records, and large parts of commits are never written twice. The watchdog's probes count too, because a load of
+//     large parts alone writes nothing to the journal.
 //   - If large writes keep taking longer than a direct commit would, the bandwidth is the limit. Writing records twice then halves
 //     the throughput, so for a while every log with enough bytes for an operation of its own is committed directly.
 //
@@ -46,7 +47,7 @@ const (
 
 // diskSpeed is what a directory knows of its disk. committer.committing guards the fields that are not atomic.
 type diskSpeed struct {
-	// fastest is the time of the fastest write to the journal, or 0 before the first commit to it.
+	// fastest is the time of the fastest write to the journal or of a probe, or 0 before the first.
 	fastest atomic.Int64
 	// largeFrom is the size above which a log's part of a commit is synced in its segment. Appends read it.
 	largeFrom atomic.Int64
@@ -76,12 +77,20 @@ func (s *diskSpeed) isLargePart(bytes int64) bool {
 	return s.isSlow() && bytes > largeWriteBytes(s.latency())
 }
 
+// noteSyncedWrite may be called by any goroutine. The size for appends follows with the next commit.
+func (s *diskSpeed) noteSyncedWrite(took time.Duration) {
+	fastest := int64(max(took, 1))
+	for {
+		before := s.fastest.Load()
+		if (before != 0 && before <= fastest) || s.fastest.CompareAndSwap(before, fastest) {
+			return
+		}
+	}
+}
+
 // noteJournalWrite also gets the fastest write of the journal's head, which is small under any load.
 func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.Duration) {
-	fastest := int64(max(min(w.took, headWrite), 1))
-	if before := s.fastest.Load(); before == 0 || fastest < before {
-		s.fastest.Store(fastest)
-	}
+	s.noteSyncedWrite(min(w.took, headWrite))
 
 	allowed := directCommitWrites * s.latency()
 	if !s.isSlow() {

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -171,6 +172,35 @@ func TestASlowDiskWritesLargeBatchesOnceFromTheFirst(t *testing.T) {
 			assert.Equal(t, "the tail has ended with a latency of "+latency.String(), j.tails.Usage().Tails == 0, once)
 		})
 	}
+}
+
+// A load of large parts alone writes nothing to the journal, which could tell the latency or correct it.
+func TestProbesTellTheLatencyWithoutTheJournal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var latency atomic.Int64
+		j := &journalled{t: t, mem: vfs.NewMem()}
+		j.disk = vfs.NewFaulty(j.mem)
+		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(time.Duration(latency.Load())) }})
+		assert.NoError(t, j.open())
+		defer j.d.Abandon()
+
+		for _, c := range []struct {
+			name    string
+			latency time.Duration
+			slow    bool
+		}{
+			{"the probe that creates its file", time.Millisecond, false},
+			{"a slow probe", time.Millisecond, true},
+			{"a fast probe", time.Millisecond / 10, false},
+			{"a slow probe after a fast one", time.Millisecond, false},
+		} {
+			latency.Store(int64(c.latency))
+			j.d.Probe()
+			time.Sleep(time.Second)
+			assert.Equal(t, "the disk is slow after "+c.name, j.d.committer.speed.isSlow(), c.slow)
+		}
+	})
 }
 
 // tailedWithLatency returns a directory that has learned how long its syncs take.

@@ -155,18 +155,24 @@ func (d *Dir) writeProbe(now time.Time) error {
 	path := filepath.Join(d.path, diskProbeName)
 	// This file system does not wait for descriptors, whose lack says nothing about the disk.
 	f, err := d.cfg.FS.OpenRW(path)
-	if errors.Is(err, fs.ErrNotExist) {
+	isNew := errors.Is(err, fs.ErrNotExist)
+	if isNew {
 		f, err = d.cfg.FS.Create(path)
 	}
 	if err != nil {
 		return err
 	}
 
+	began := time.Now()
 	// The content changes, because some file systems skip a write of the same bytes.
 	if _, err := f.WriteAt(binary.BigEndian.AppendUint64(nil, uint64(now.UnixNano())), 0); err != nil {
 		return errors.Join(err, f.Close())
 	}
-	return errors.Join(f.Datasync(), f.Close())
+	err = f.Datasync()
+	if err == nil && !isNew { // A new file needs several writes in series.
+		d.committer.speed.noteSyncedWrite(time.Since(began))
+	}
+	return errors.Join(err, f.Close())
 }
 
 // readUsage asks the file system, unless the disk is stalled and has answered that before.

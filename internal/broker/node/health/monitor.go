@@ -27,6 +27,8 @@ const (
 	// A disk is probed at each tick while it has a delay of suspectDelay, and otherwise every idleProbeInterval.
 	suspectDelay      = 100 * time.Millisecond
 	idleProbeInterval = 3 * time.Second
+	// firstProbes is the number of ticks at the start that probe any disk. They tell a directory its latency before a load does.
+	firstProbes = 3
 	// resignInterval is how often a controller with a slow disk tries to have another take over.
 	resignInterval = 5 * time.Second
 	// controllerChange is how much longer than a session the conditions of other brokers are kept without news.
@@ -287,7 +289,7 @@ func (m *Monitor) measure(dir Dir, d *disk, mount *mount, s sample) {
 	suspect := delay >= suspectDelay || seemsSlow || m.behind > tick
 	// The only broker has nobody to give way to, so its idle disk may sleep.
 	due := d.samples%int(idleProbeInterval/tick) == 0 && m.cfg.Image().BrokerCount() > 1
-	if suspect || due {
+	if suspect || due || d.samples <= firstProbes {
 		dir.Probe()
 	}
 }

@@ -32,10 +32,14 @@ type rig struct {
 }
 
 func newRig(t *testing.T) *rig {
-	img, _, err := meta.Empty().With([]meta.Record{
+	return newRigIn(t, []meta.Record{
 		meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
 		meta.ControllerRecord{Controller: meta.Controller{ID: 2}},
 	})
+}
+
+func newRigIn(t *testing.T, cluster []meta.Record) *rig {
+	img, _, err := meta.Empty().With(cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,6 +90,28 @@ func (l idleLeader) Fetch(ctx context.Context, q *replica.FetchRequest) (*replic
 }
 
 func (idleLeader) Close() {}
+
+func TestTheOnlyBrokerProbesAnIdleDiskOnlyAtItsStart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigIn(t, []meta.Record{meta.BrokerRecord{Broker: meta.Broker{ID: 1}}})
+		var syncs atomic.Int64
+		r.disks[1].Add(vfs.Rule{Ops: vfs.OpSync, Before: func(c vfs.Call) {
+			if c.Path == "/b/gregor-disk-probe" {
+				syncs.Add(1)
+			}
+		}})
+
+		r.after(2 * time.Second)
+		if n := syncs.Swap(0); n < 2 {
+			t.Errorf("%d probes at the start, want at least 2, because the first creates the file", n)
+		}
+		r.after(time.Minute)
+		if n := syncs.Load(); n != 0 {
+			t.Errorf("%d probes in the next minute, want 0", n)
+		}
+	})
+}
 
 func TestHangOfAnIdleDiskFencesOnlyIfItBlocksTheNode(t *testing.T) {
 	t.Parallel()
