@@ -80,7 +80,7 @@ func metadataProcedures() []procedure {
 			// The other replicas went with the volumes.
 			prepare: func(r *rehearsal) { r.replace("adopt orders", "adopt orders --incomplete") },
 			steps: []step{
-				acted(foundAgain), acted(abandonFounding), onNode(4), halfway(killStartingNode),
+				acted(foundAgain), acted(statusNamesFoundings), acted(abandonFounding), onNode(4), halfway(killStartingNode),
 				acted(func(r *rehearsal) { r.site.addAdmin() }),
 				typed("kept list").printing("orders").repeated(), typed("adopt orders"), typed("retention.ms=7d"),
 			},
@@ -149,6 +149,8 @@ func foundAgain(r *rehearsal) {
 	}
 	r.until("grep -i 'refuses all requests' /var/lib/log", "")
 }
+
+func statusNamesFoundings(r *rehearsal) { r.until("! gregor cluster status --check", "founding") }
 
 func (s *site) killControllers() {
 	for _, n := range s.nodes[:s.controllers] {

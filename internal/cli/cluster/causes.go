@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -72,6 +73,22 @@ func (r *StatusReport) setVerdict(v diagnose.Verdict) {
 			r.Problems = append(r.Problems, "the causes of problems are unknown: "+u.Reason)
 		}
 	}
+}
+
+// explainTimeout adds the causes to a request's timeout, such as that of a cluster whose voters wait for an operator.
+// Other errors may have come before the facts were complete.
+func explainTimeout(err error, v diagnose.Verdict) error {
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+
+	errs := []error{err}
+	for _, c := range v.Causes {
+		if c.Kind.OfCluster() {
+			errs = append(errs, errors.New(causeText(c)))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func causeText(c diagnose.Cause) string {

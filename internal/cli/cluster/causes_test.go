@@ -3,6 +3,11 @@
 package cluster
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,6 +55,17 @@ func TestCheckFailsWithAnUnusableDisk(t *testing.T) {
 		r.setVerdict(diagnose.Judge(&diagnose.Facts{Brokers: []diagnose.Broker{{ID: 1, Disks: []diagnose.Disk{dir.facts()}}}}, time.Now()))
 		if got := r.Healthy(); got != healthy {
 			t.Errorf("%s: healthy = %v, want %v", dir.path, got, healthy)
+		}
+	}
+}
+
+func TestATimeoutNamesItsCauses(t *testing.T) {
+	t.Parallel()
+	verdict := diagnose.Verdict{Causes: []diagnose.Cause{{Kind: diagnose.FoundingDiffers, Title: "Two foundings"}}}
+	for err, want := range map[error]bool{fmt.Errorf("list: %w", context.DeadlineExceeded): true, io.EOF: false} {
+		got := explainTimeout(err, verdict)
+		if !errors.Is(got, err) || strings.Contains(got.Error(), "Two foundings") != want {
+			t.Errorf("%v becomes %q; the cause should be named: %v", err, got, want)
 		}
 	}
 }

@@ -123,8 +123,7 @@ func fetchStatus(ctx context.Context, c *command.Connection) (r StatusReport, er
 		v, err := viewVisible(ctx, cl, adm)
 		if err != nil {
 			cancel()
-			<-observed
-			return err
+			return explainTimeout(err, (<-observed).Verdict())
 		}
 
 		snapshot = <-observed
