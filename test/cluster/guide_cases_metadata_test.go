@@ -150,7 +150,10 @@ func foundAgain(r *rehearsal) {
 	r.until("grep -i 'refuses all requests' /var/lib/log", "")
 }
 
-func statusNamesFoundings(r *rehearsal) { r.until("! gregor cluster status --check", "founding") }
+// statusNamesFoundings asks the broker that has the earlier founding. The others have not registered, and serve no clients.
+func statusNamesFoundings(r *rehearsal) {
+	r.until("! gregor cluster status --check --client-config "+r.site.profile()+" -b "+r.site.node(4).addr(), "founding")
+}
 
 func (s *site) killControllers() {
 	for _, n := range s.nodes[:s.controllers] {
