@@ -35,6 +35,9 @@ var releasedChecks = map[diagnose.Kind][]string{
 // repairedByUpdates fail doctor, and must pass the check before an update.
 var repairedByUpdates = []diagnose.Kind{diagnose.MemoryFull, diagnose.FileLimit, diagnose.StoreUnavailable, diagnose.StoreMismatch}
 
+// failCheckAsWarnings pass doctor, but a restart is not safe while they last.
+var failCheckAsWarnings = []diagnose.Kind{diagnose.VoterBehind, diagnose.VoteLost, diagnose.MoveStuck}
+
 func TestEveryKindReachesEveryReader(t *testing.T) {
 	t.Parallel()
 	rules, err := os.ReadFile("../../../release/monitoring/alerts.yml")
@@ -60,7 +63,7 @@ func TestEveryKindReachesEveryReader(t *testing.T) {
 
 		var status StatusReport
 		status.setVerdict(s.Verdict())
-		lacksRedundancy := len(s.Facts.Partitions) > 0 || e.Kind == diagnose.VoterBehind || e.Kind == diagnose.VoteLost
+		lacksRedundancy := len(s.Facts.Partitions) > 0 || slices.Contains(failCheckAsWarnings, e.Kind)
 		assert.Equal(t, name+": kind in the status", status.Causes[0].Kind, e.Kind)
 		needsUpdate := slices.Contains(repairedByUpdates, e.Kind) || strings.Contains(e.Text, "s3://")
 		assert.Equal(t, name+": status --check fails", !status.Healthy(), (fails && !needsUpdate) || lacksRedundancy)
