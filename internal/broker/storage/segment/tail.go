@@ -219,7 +219,7 @@ func (t *Tail) WriteDue() {
 		return
 	}
 	if enough && t.isCached() {
-		t.handle.File.WriteBack() // A checkpoint of the journal then finds little left to write.
+		t.handle.WriteBack() // A checkpoint of the journal then finds little left to write.
 	}
 
 	if step := t.reservationStep(); t.reserved.Load()-size < step/2 {
