@@ -29,6 +29,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -264,7 +265,13 @@ func (b *Broker) CutPower() {
 }
 
 // FillDisk leaves no room on the disk; FreeDisk gives it back.
-func (b *Broker) FillDisk() { b.disk.Limit(0) }
+func (b *Broker) FillDisk() {
+	// The journal grows in the background. A file of it that cannot be completed is truncated, which would make room.
+	b.disk.Add(vfs.Rule{Ops: vfs.OpTruncate, Path: journalFiles, Err: syscall.ENOSPC})
+	b.disk.Limit(0)
+}
+
+const journalFiles = "commits.*"
 
 // FreeDisk undoes FillDisk.
 func (b *Broker) FreeDisk() { b.disk.Limit(-1) }

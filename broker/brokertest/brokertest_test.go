@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"runtime"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 	"weak"
@@ -20,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/seeds"
 )
@@ -95,6 +97,28 @@ func TestFaultsOfRequests(t *testing.T) {
 	}
 	if got := fmt.Sprint(read(t, b, "t", 3)); got != "[0 1 2]" {
 		t.Fatal(got)
+	}
+}
+
+func TestFullDiskWhileTheJournalGrows(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	b.Topic("t", 1)
+	ctx := within(t, time.Minute)
+	once := client(t, b, kgo.DefaultProduceTopic("t"), kgo.RecordRetries(0), kgo.DisableIdempotentWrite())
+
+	// The disk fills between two writes of zeroes to the journal's second file, which is the first that needs two.
+	const file = "commits.1"
+	var closed atomic.Bool
+	b.Disk().Add(vfs.Rule{Ops: vfs.OpWrite, Path: file, From: 2, Times: 1, Before: func(vfs.Call) { b.FillDisk() }})
+	b.Disk().Add(vfs.Rule{Ops: vfs.OpClose, Path: file, Before: func(vfs.Call) { closed.Store(true) }})
+	await.True(t, "the journal gives up its file", func() bool {
+		_ = once.ProduceSync(ctx, kgo.StringRecord("x")) // It may fail or not.
+		return closed.Load()
+	})
+
+	if usage := assert.Must(b.Disk().Usage("/")); usage.Free != 0 {
+		t.Fatalf("%d bytes are free on a full disk, want 0", usage.Free)
 	}
 }
 
