@@ -39,3 +39,33 @@ func TestACommitKeepsWhatOthersHaveSet(t *testing.T) {
 	assert.Equal(t, "a repeated commit conflicts", errors.Is(err, ErrConflict), true)
 	assert.Equal(t, "ancestors", len(next.Ancestry(2)), 1)
 }
+
+func TestParseRefusesOtherTables(t *testing.T) {
+	for _, c := range []struct{ old, replacement, want string }{
+		{foreign, "[]", "not a JSON object"},
+		{`"format-version":2`, `"format-version":1`, `format version "1"`},
+		{`"format-version":2`, `"format-version":3`, `format version "3"`},
+		{`"type":"int"`, `"type":"variant"`, "cannot be read"},
+		{`"table-uuid":"u",`, "", "lacks the id"},
+		{`"schema-id":0`, `"schema-id":5`, "lacks the id"},
+		{`"spec-id":0`, `"spec-id":5`, "lacks the id"},
+		{`"main":{"snapshot-id":2`, `"main":{"snapshot-id":7`, "lacks the current snapshot 7"},
+	} {
+		_, err := Parse([]byte(strings.Replace(foreign, c.old, c.replacement, 1)))
+		assert.Result(t, "a table with "+c.replacement, "", err, "error: "+c.want)
+		assert.Equal(t, c.want+" is final", errors.Is(err, ErrUnsupported), true)
+	}
+}
+
+func TestANewTableHasNoNulls(t *testing.T) {
+	text := assert.Must(newTable().Encode())
+	if strings.Contains(string(text), "null") {
+		t.Errorf("got %s, want empty lists and maps in place of null", text)
+	}
+	assert.Equal(t, "the current snapshot", assert.Must(Parse(text)).Current(), nil)
+}
+
+func TestAncestryEndsAtACycle(t *testing.T) {
+	m := Metadata{Snapshots: []Snapshot{{ID: 1, ParentID: new(int64(2))}, {ID: 2, ParentID: new(int64(1))}}}
+	assert.Equal(t, "ancestors", m.Ancestry(2), []*Snapshot{&m.Snapshots[1], &m.Snapshots[0]})
+}
