@@ -93,7 +93,9 @@ func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.D
 	s.noteSyncedWrite(min(w.took, headWrite))
 
 	allowed := directCommitWrites * s.latency()
-	if !s.isSlow() {
+	if s.isSlow() {
+		allowed += gatherLatencies * s.latency()
+	} else {
 		allowed += time.Duration(w.bytes) * time.Second / throttledRate
 	}
 	s.limit.noteJournalWrite(now, w, allowed, s.latency())
