@@ -33,7 +33,7 @@ func TestConsoleServices(t *testing.T) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(s.Addr))
 	p.check(err)
 	defer cl.Close()
-	_, err = kadm.NewClient(cl).CreateTopics(t.Context(), 2, 1, nil, "orders", "large-orders")
+	_, err = kadm.NewClient(cl).CreateTopics(t.Context(), 2, 1, nil, "orders", "large-orders", "visits")
 	p.check(err)
 	p.check(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("lamp")}).FirstErr())
 	worker := fixture.Connect(t, s.Addr, kgo.ShareGroup("packers"), kgo.ConsumeTopics("orders"))
@@ -46,6 +46,7 @@ func TestConsoleServices(t *testing.T) {
 
 	p.allowChanges()
 	p.tryConnectors(filepath.Join(dir, "orders.txt"))
+	p.tryTable(cl, filepath.Join(dir, "lake"))
 	p.trySchemas()
 	p.tryAccess()
 	p.check(worker.PollFetches(t.Context()).Err())
@@ -124,6 +125,33 @@ func (p *consolePage) tryConnectors(file string) {
 	p.see("JsonConverter StringConverter")
 	p.click("Save")
 	p.see("Saved archive")
+}
+
+// tryTable relies on a task committing its first records at once, and the next after a minute.
+func (p *consolePage) tryTable(cl *kgo.Client, warehouse string) {
+	produce := func(at time.Time) {
+		p.check(cl.ProduceSync(p.t.Context(), &kgo.Record{Topic: "visits", Value: []byte(`{"page":"/"}`), Timestamp: at}).FirstErr())
+	}
+	produce(time.Now())
+	p.visit("connectors", "archive")
+	p.click("New connector…")
+	p.fill("Name", "lake")
+	p.choose("Plugin", "iceberg-sink (sink)")
+	p.fill("topics", "visits")
+	p.fill("warehouse", warehouse)
+	for name, value := range map[string]string{"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"} {
+		p.fill("Another setting", name)
+		p.click("Add")
+		p.fill(name, value)
+	}
+	p.see("Creates lake")
+	p.click("Create")
+	p.see("Oldest not in table", "None")
+
+	produce(time.Now().Add(-3 * time.Hour))
+	p.see("3 h")
+	p.until(`fetch("/metrics").then((r) => r.text()).then((text) => /task_pending_age_seconds\{.*\} 108\d\d/.test(text))`)
+	p.audit("connector-table")
 }
 
 func (p *consolePage) trySchemas() {

@@ -102,7 +102,8 @@ func TestAListOfFormatVersion1IsRead(t *testing.T) {
 	b := assert.Must(encode(text, []version1{written}, nil))
 
 	assert.Equal(t, "list", assert.Must(ReadList(b)), []Manifest{{
-		Path: "m", Length: 9, SnapshotID: 8, AddedFiles: 1, ExistingFiles: 2, DeletedFiles: 3, AddedRows: 4, ExistingRows: 5, DeletedRows: 6,
+		Path: "m", Length: 9, SnapshotID: 8, AddedFiles: 1, ExistingFiles: 2, DeletedFiles: 3,
+		AddedRows: 4, ExistingRows: 5, DeletedRows: 6,
 	}})
 }
 
