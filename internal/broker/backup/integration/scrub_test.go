@@ -179,7 +179,9 @@ func TestEitherOfTwoStoresMayBeLost(t *testing.T) {
 		return len(problems) == 0, fmt.Sprint(problems)
 	})
 
+	r.Stop() // A scrub that is just saving the point would write it to the new store, which then could not replace the lost one.
 	loseStore(t, r.store)
+	r.Restart()
 	newStoreRig(t, "gregor.backup.url="+own).expectRestored(r.status().Cluster, 1, 0, 3)
 	assert.Equal(t, "kept points", r.ask(backupapi.Request{Op: backupapi.ReplaceStore}).Replaced.KeptPoints, 1)
 	r.expectRestored("", 1, 0, 3)
