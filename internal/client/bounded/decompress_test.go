@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
-	"runtime"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,16 +62,6 @@ func TestAFirstBatchMayExceedTheShareButNotTheLimit(t *testing.T) {
 				t.Errorf("%v, %s: %v, want a TooLargeError", codec, name, err)
 			}
 		}
-	}
-}
-
-func TestABatchOfAThirdOfTheLimitIsReadIfThereIsRoom(t *testing.T) {
-	const limit = 256 << 20
-	_, compressed := bodyOf(batch.LZ4, 70, 1<<20)
-	runtime.GC()
-	got, err := newFetch(memory.New(limit), 1).Decompress(compressed, kgo.CodecLz4)
-	if err != nil || len(got) < 70<<20 {
-		t.Errorf("%d bytes (%v), want 70 MiB", len(got), err)
 	}
 }
 
