@@ -29,6 +29,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -85,6 +86,8 @@ type Broker struct {
 	node   runner // nil while it is down
 	faults *faults
 	random *rand.Rand
+
+	liftFullDiskRule atomic.Pointer[func()] // It is nil unless FillDisk is in effect.
 
 	services     attached.Set      // of the latest start
 	serviceAddrs map[string]string // by name; a service keeps its address across restarts
@@ -267,14 +270,25 @@ func (b *Broker) CutPower() {
 // FillDisk leaves no room on the disk; FreeDisk gives it back.
 func (b *Broker) FillDisk() {
 	// The journal grows in the background. A file of it that cannot be completed is truncated, which would make room.
-	b.disk.Add(vfs.Rule{Ops: vfs.OpTruncate, Path: journalFiles, Err: syscall.ENOSPC})
+	lift := b.disk.Add(vfs.Rule{Ops: vfs.OpTruncate, Path: journalFiles, Err: syscall.ENOSPC})
+	b.replaceFullDiskRule(&lift)
 	b.disk.Limit(0)
 }
 
 const journalFiles = "commits.*"
 
+func (b *Broker) replaceFullDiskRule(lift *func()) {
+	previous := b.liftFullDiskRule.Swap(lift)
+	if previous != nil {
+		(*previous)()
+	}
+}
+
 // FreeDisk undoes FillDisk.
-func (b *Broker) FreeDisk() { b.disk.Limit(-1) }
+func (b *Broker) FreeDisk() {
+	b.disk.Limit(-1)
+	b.replaceFullDiskRule(nil)
+}
 
 // Disk is the file system that the running broker uses, for faults of other
 // kinds. A restart recreates it.
