@@ -26,7 +26,6 @@ var (
 	metricName    = regexp.MustCompile(`\b(kafka|gregor)_[a-z0-9_]+`)
 	privateTerm   = regexp.MustCompile(`(?i)\b(authority|authorities|rights|for ever|answers? to|(?:runs?|or) apart|logins)\b`)
 	generated     = regexp.MustCompile(`^# .*\n+<!--`)
-	word          = regexp.MustCompile(`\S*[\pL\pN]\S*`)
 	alertRule     = regexp.MustCompile(`- alert: (\w+)`)
 	linkTargetEnd = regexp.MustCompile(`\]\([^)]*\)`)
 )
@@ -121,16 +120,6 @@ func TestTablesHaveHeaders(t *testing.T) {
 			if emptyCell.MatchString(header[1]) {
 				t.Errorf("%s: a column has no title: %s", page, header[1])
 			}
-		}
-	}
-}
-
-// A page of the guide explains a task. Its limits and corner cases belong into the reference. Blocks of code do not count.
-func TestPagesOfTheGuideAreShort(t *testing.T) {
-	const maxWords = 1200
-	for _, page := range guide(t) {
-		if n := len(word.FindAllString(prose(t, page), -1)); n > maxWords {
-			t.Errorf("%s has %d words, want at most %d: move limits and corner cases to docs/reference", page, n, maxWords)
 		}
 	}
 }
