@@ -27,6 +27,7 @@ var (
 	privateTerm   = regexp.MustCompile(`(?i)\b(authority|authorities|rights|for ever|answers? to|(?:runs?|or) apart|logins)\b`)
 	generated     = regexp.MustCompile(`^# .*\n+<!--`)
 	alertRule     = regexp.MustCompile(`- alert: (\w+)`)
+	linkInCode    = regexp.MustCompile(`\]\((\.\./|[\w/-]+\.md\b)[^)]*\)`)
 	linkTargetEnd = regexp.MustCompile(`\]\([^)]*\)`)
 )
 
@@ -100,6 +101,20 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			}
 			if !slices.Contains(anchorsOf[target], anchor) {
 				t.Errorf("%s links to %s, but that page has no such heading", page, l[1])
+			}
+		}
+	}
+}
+
+// A tool that rewrites links can mistake Go code such as KeyValue[K, V](name) for a link, and put a path into the code.
+func TestCodeContainsNoLinks(t *testing.T) {
+	for _, page := range handwritten(t) {
+		text := read(t, page)
+		blocks := fencedCode.FindAllString(text, -1)
+		spans := inlineCode.FindAllString(fencedCode.ReplaceAllString(text, ""), -1)
+		for _, code := range append(blocks, spans...) {
+			if target := linkInCode.FindString(code); target != "" {
+				t.Errorf("%s has the target of a link in its code: %s", page, target)
 			}
 		}
 	}
