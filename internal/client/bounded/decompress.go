@@ -105,14 +105,15 @@ func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most in
 
 // decompressUpTo holds a reservation only while it works, so a reader that stalls later keeps nobody waiting.
 func decompressUpTo(b *memory.Budget, src []byte, codec batch.Codec, size int64) ([]byte, error) {
-	release, err := b.Reserve(context.Background(), memory.Decompression, size)
+	capacity := batch.Capacity(codec, int(size))
+	release, err := b.Reserve(context.Background(), memory.Decompression, int64(capacity))
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 
 	if size > maxScratch {
-		records, err := batch.Decompress(codec, make([]byte, 0, size), src, int(size))
+		records, err := batch.Decompress(codec, make([]byte, 0, capacity), src, int(size))
 		if err == nil && len(records) < cap(records)/2 {
 			records = bytes.Clone(records)
 		}
@@ -121,10 +122,10 @@ func decompressUpTo(b *memory.Budget, src []byte, codec batch.Codec, size int64)
 
 	buf := scratch.Get().(*[]byte)
 	defer scratch.Put(buf)
-	if int64(cap(*buf)) < size {
-		*buf = make([]byte, size)
+	if cap(*buf) < capacity {
+		*buf = make([]byte, capacity)
 	}
-	records, err := batch.Decompress(codec, (*buf)[:0:size], src, int(size))
+	records, err := batch.Decompress(codec, (*buf)[:0], src, int(size))
 	return bytes.Clone(records), err
 }
 

@@ -5,15 +5,19 @@ package bounded
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/memory"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
 )
 
 var codecs = []batch.Codec{batch.Gzip, batch.Snappy, batch.LZ4, batch.Zstd}
@@ -61,6 +65,28 @@ func TestAFirstBatchMayExceedTheShareButNotTheLimit(t *testing.T) {
 			if _, ok := errors.AsType[*TooLargeError](err); !ok || kerr.IsRetriable(err) {
 				t.Errorf("%v, %s: %v, want a TooLargeError", codec, name, err)
 			}
+		}
+	}
+}
+
+func TestAFrameWithoutADeclaredSizeIsReadWhateverTheGuess(t *testing.T) {
+	r := seeds.Random(t)
+	for _, count := range []int{1, 1000, 1000 + r.IntN(20_000)} {
+		b := batch.NewBuilder(batch.None)
+		for range count {
+			b.Append(1, nil, fmt.Appendf(nil, `{"user":%d,"agent":"%s"}`, r.IntN(9999), strings.Repeat("Mozilla/5.0 ", 15)))
+		}
+		plain := assert.Must(b.Bytes()).Records()
+
+		var frame bytes.Buffer
+		z := assert.Must(zstd.NewWriter(&frame, zstd.WithEncoderConcurrency(1)))
+		assert.Must(z.Write(plain))
+		assert.NoError(t, z.Flush()) // The header is written before the size is known, as in Java and librdkafka.
+		assert.NoError(t, z.Close())
+
+		got, err := newFetch(memory.New(1<<30), 1<<20).Decompress(frame.Bytes(), kgo.CodecZstd)
+		if err != nil || !bytes.Equal(got, plain) {
+			t.Errorf("%d records: %d bytes (%v), want %d", count, len(got), err, len(plain))
 		}
 	}
 }

@@ -54,6 +54,15 @@ func Decompress(codec Codec, dst, src []byte, bound int) ([]byte, error) {
 	return decompress(codec, dst, src, bound, snappy.Decode)
 }
 
+// Capacity returns the free capacity with which Decompress can produce up to bound bytes in the caller's buffer. A decoder needs
+// room past the bound to find out whether the data ends there.
+func Capacity(codec Codec, bound int) int {
+	if codec == Zstd {
+		return bound + zstdHeadroom
+	}
+	return bound + 1
+}
+
 // decompressStrictly also refuses the extensions of snappy that our usual decoder reads and those of other clients do not.
 func decompressStrictly(codec Codec, dst, src []byte, bound int) ([]byte, error) {
 	return decompress(codec, dst, src, bound, snappy.DecodeStrict)

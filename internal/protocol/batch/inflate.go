@@ -100,8 +100,8 @@ func wholeBody(v View, limit int) ([]byte, error) {
 		runtime.GC() // The former holder's body is garbage by now, and two of that size may not fit.
 	}
 
-	// The spare byte lets the decoders find the end without growing the buffer.
-	return v.Body(make([]byte, 0, size+1), min(int(size)+1, limit))
+	bound := max(int(size), 1) // Zero would mean the default bound.
+	return v.Body(make([]byte, 0, Capacity(codec, bound)), bound)
 }
 
 // CheckRecords reads the records of a stored batch in bounded memory, and returns their largest timestamp, which the header

@@ -12,6 +12,13 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
+const (
+	// zstdBlockMax is the most that one block of a frame decompresses to.
+	zstdBlockMax = 128 << 10
+	// zstdHeadroom is room for one more block, and for the few bytes that the decoder writes past the end of a block.
+	zstdHeadroom = zstdBlockMax + 64
+)
+
 // zstdReaders are all created when the program starts: a decoder has a channel, and one that was
 // created in a testing/synctest bubble must not be used outside of it. An unused decoder needs
 // little memory. If all are in use, a new one is created and dropped afterwards.
@@ -64,6 +71,10 @@ func (l *zstdReaderList) give(d *zstdReader) {
 // decompressZstd determines the size before it decompresses. The decoder's own memory limit does
 // not serve here: it also limits the window that a frame declares, and Kafka's clients declare
 // windows of megabytes for batches of a few hundred bytes.
+//
+// Java and librdkafka do not declare the size of a frame, so the headers give only an upper limit. If that exceeds the bound, the
+// decoder stops at the capacity of dst. It reports a block that lacks room with the same error as a damaged block. The capacity
+// therefore has room for a whole block past the bound: an error within the bound is then always damage.
 func decompressZstd(dst, src []byte, bound int) ([]byte, error) {
 	most, err := zstdUpperBound(src)
 	if err != nil {
@@ -75,10 +86,12 @@ func decompressZstd(dst, src []byte, bound int) ([]byte, error) {
 	}
 	start := len(dst)
 	capped := most > uint64(bound)
-	if capped && cap(dst)-start != bound {
-		grown := make([]byte, start, start+bound)
-		copy(grown, dst)
-		dst = grown
+	if capped {
+		end := start + Capacity(Zstd, bound)
+		if cap(dst) < end {
+			dst = append(make([]byte, 0, end), dst...)
+		}
+		dst = dst[:start:end]
 	}
 	if d.capped != capped {
 		if err := d.ResetWithOptions(nil, zstd.WithDecodeAllCapLimit(capped)); err != nil {
@@ -88,7 +101,7 @@ func decompressZstd(dst, src []byte, bound int) ([]byte, error) {
 	}
 	out, err := d.DecodeAll(src, dst)
 	switch {
-	case errors.Is(err, zstd.ErrDecoderSizeExceeded):
+	case len(out)-start > bound, errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		return dst[:start], ErrTooLarge
 	case err != nil:
 		return dst[:start], err
@@ -100,7 +113,6 @@ func decompressZstd(dst, src []byte, bound int) ([]byte, error) {
 // to the headers of frames and blocks. A frame that declares more than its blocks can contain is
 // invalid, and no memory is allocated for it.
 func zstdUpperBound(src []byte) (uint64, error) {
-	const blockMost = 128 << 10
 	var total uint64
 	for len(src) > 0 {
 		var h zstd.Header
@@ -128,11 +140,11 @@ func zstdUpperBound(src []byte) (uint64, error) {
 			case 1: // one byte, repeated
 				size = 1
 			case 2: // compressed
-				out = blockMost
+				out = zstdBlockMax
 			case 3:
 				return 0, zstd.ErrReservedBlockType
 			}
-			if size > len(src) || out > blockMost {
+			if size > len(src) || out > zstdBlockMax {
 				return 0, io.ErrUnexpectedEOF
 			}
 			frame += out
