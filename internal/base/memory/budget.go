@@ -7,8 +7,6 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-
-	"golang.org/x/sync/semaphore"
 )
 
 // A Source tells where a limit comes from.
@@ -40,21 +38,23 @@ type Budget struct {
 	collector atomic.Pointer[collector] // It is set while Tune runs.
 	isWorker  atomic.Bool
 	admission admission
+	loans     loans
 	meter     meter
 }
 
-// A division is a limit with the queues of its shares, which grant reservations in the order of arrival. It is immutable.
+// A division is a limit with its shares. It is immutable.
 type division struct {
 	limit  int64
 	source Source
-	queues map[Use]*semaphore.Weighted
+	shares map[Use]*Part
 }
 
 // An account is what one use holds.
 type account struct {
 	reserved atomic.Int64
-	waiting  atomic.Int64
+	borrowed atomic.Int64
 	refused  atomic.Int64
+	waits    waitRecord
 
 	mu       sync.Mutex // It guards counters, and is not held while one is called.
 	counters map[*func() int64]struct{}
@@ -64,6 +64,14 @@ func newAccount() *account { return &account{counters: map[*func() int64]struct{
 
 // New returns a budget of limit bytes.
 func New(limit int64) *Budget { return newBudget(limit, FromSetting) }
+
+// NewWithUsage returns a budget that takes the result of inUse for the memory of the process, so that a test decides what can be
+// borrowed. Loans notice a change of the result within 50 ms.
+func NewWithUsage(limit int64, inUse func() int64) *Budget {
+	b := New(limit)
+	b.meter = givenMeter(inUse)
+	return b
+}
 
 func newBudget(limit int64, source Source) *Budget {
 	b := &Budget{accounts: map[Use]*account{}, kernel: newAccount(), meter: runtimeMeter{}}
@@ -75,9 +83,9 @@ func newBudget(limit int64, source Source) *Budget {
 }
 
 func (b *Budget) divide(limit int64, source Source) {
-	d := &division{limit: limit, source: source, queues: map[Use]*semaphore.Weighted{}}
+	d := &division{limit: limit, source: source, shares: map[Use]*Part{}}
 	for _, use := range Uses() {
-		d.queues[use] = semaphore.NewWeighted(use.ShareOf(limit))
+		d.shares[use] = b.NewPart(use, use.ShareOf(limit))
 	}
 	b.division.Store(d)
 }
@@ -116,53 +124,29 @@ func (b *Budget) Source() Source { return b.division.Load().source }
 // Share returns the bytes that a use may hold, or 0 if it has no share.
 func (b *Budget) Share(use Use) int64 { return use.ShareOf(b.Limit()) }
 
-// Reserve waits until the share of a use has room for n bytes, and returns the function that releases them.
-//
-// Work that is larger than the share runs alone. A caller that holds a reservation must not wait for a second one of that use.
+// PartOf returns the whole share of a use as a Part, for work that resizes its reservation.
+func (b *Budget) PartOf(use Use) *Part { return b.division.Load().shares[use] }
+
+// Reserve waits until the share of a use, or a loan, has room for n bytes. It returns the function that releases them, whose calls
+// after the first do nothing. Part has the rules.
 func (b *Budget) Reserve(ctx context.Context, use Use, n int64) (release func(), err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	if release, ok := b.TryReserve(use, n); ok {
-		return release, nil
-	}
-
-	a := b.accounts[use]
-	a.waiting.Add(1)
-	defer a.waiting.Add(-1)
-	queue, weight := b.queueFor(use, n)
-	if err := queue.Acquire(ctx, weight); err != nil {
+	r, err := b.PartOf(use).Reserve(ctx, n)
+	if err != nil {
 		return nil, err
 	}
-	return a.grant(queue, weight, n), nil
+	return sync.OnceFunc(r.Release), nil
 }
 
-// TryReserve is Reserve for work that does not wait. It also fails while other work waits.
+// TryReserve is Reserve for work that does not wait. While other work waits, it can only get a loan.
 func (b *Budget) TryReserve(use Use, n int64) (release func(), ok bool) {
-	queue, weight := b.queueFor(use, n)
-	if !queue.TryAcquire(weight) {
+	r, ok := b.PartOf(use).TryReserve(n)
+	if !ok {
 		return nil, false
 	}
-	return b.accounts[use].grant(queue, weight, n), true
-}
-
-func (b *Budget) queueFor(use Use, n int64) (queue *semaphore.Weighted, weight int64) {
-	d := b.division.Load()
-	return d.queues[use], min(max(n, 0), use.ShareOf(d.limit))
-}
-
-// grant records a reservation. Calls of release after the first do nothing.
-func (a *account) grant(queue *semaphore.Weighted, weight, n int64) (release func()) {
-	n = max(n, 0)
-	a.reserved.Add(n)
-
-	var released atomic.Bool
-	return func() {
-		if released.CompareAndSwap(false, true) {
-			a.reserved.Add(-n)
-			queue.Release(weight)
-		}
-	}
+	return sync.OnceFunc(r.Release), true
 }
 
 // Count adds what held returns to the bytes of a use, until stop is called. It is for memory that is not reserved.
@@ -208,9 +192,6 @@ func (b *Budget) Held() map[Use]int64 {
 	}
 	return held
 }
-
-// Waiting returns how many callers wait in Reserve for a use.
-func (b *Budget) Waiting(use Use) int64 { return b.accounts[use].waiting.Load() }
 
 // Refused returns how often Admit has refused a use.
 func (b *Budget) Refused(use Use) int64 { return b.accounts[use].refused.Load() }

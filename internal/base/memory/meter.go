@@ -32,6 +32,16 @@ type meter interface {
 	collect()
 }
 
+// givenMeter reports the result of a function as the live heap.
+type givenMeter func() int64
+
+func (givenMeter) collect() {}
+
+func (inUse givenMeter) read() reading {
+	n := inUse()
+	return reading{live: n, objects: n, total: n, collections: 1}
+}
+
 type runtimeMeter struct{}
 
 func (runtimeMeter) collect() { runtime.GC() }
