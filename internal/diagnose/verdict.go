@@ -61,9 +61,9 @@ var applicationKinds = []Kind{
 // redundancyKinds mean, even as warnings, that the cluster survives one failure less than it should.
 var redundancyKinds = []Kind{BrokerDown, MoveStuck, VoterBehind, VoteLost}
 
-// supplyKinds are a lack of resources, or a fault of the store. A restart is as safe as ever, and an update with a higher
+// resourceKinds are a lack of resources, or a fault of the store. A restart is as safe as ever, and an update with a higher
 // limit, another broker or new credentials is the repair, so they must not hold it up.
-var supplyKinds = []Kind{DiskNearlyFull, MemoryFull, FileLimit, StoreUnavailable, StoreMismatch}
+var resourceKinds = []Kind{DiskNearlyFull, MemoryFull, FileLimit, StoreUnavailable, StoreMismatch}
 
 // OfCluster tells whether the kind lies in the nodes, their disks or their store, and not in what uses them.
 func (k Kind) OfCluster() bool { return !slices.Contains(applicationKinds, k) }
@@ -73,8 +73,8 @@ func (c Cause) IsClusterProblem() bool { return c.Severity == Problem && c.Kind.
 
 // IsUnhealthy tells whether gregor cluster status --check fails for the cause.
 func (c Cause) IsUnhealthy() bool {
-	isOfSupply := slices.Contains(supplyKinds, c.Kind) || (c.Kind == RecordsDamaged && c.Subject == StoreSubject)
-	return (c.IsClusterProblem() && !isOfSupply) || slices.Contains(redundancyKinds, c.Kind) || c.replicasMissing
+	isOfResources := slices.Contains(resourceKinds, c.Kind) || (c.Kind == RecordsDamaged && c.Subject == StoreSubject)
+	return (c.IsClusterProblem() && !isOfResources) || slices.Contains(redundancyKinds, c.Kind) || c.replicasMissing
 }
 
 // missing returns the questions that the facts leave open. It says nothing of a broker that is absent, which is a cause.

@@ -17,7 +17,7 @@ import (
 func (h *replicaHost) newMembership() *membership.Membership {
 	return membership.New(membership.Config{
 		Settings: h.live.Broker, Incarnation: h.entry.Incarnation, Image: h.image.Load,
-		Health:       h.rooms.Beside(h.health, h.live.Broker().NodeID, h.image.Load),
+		Health:       h.headroom.Beside(h.health, h.live.Broker().NodeID, h.image.Load),
 		Registration: h.registration, Endpoints: func() []meta.Endpoint { return network.Endpoints(h.self.advertised()) },
 		Registered: h.registeredAgain, Offline: h.dirs.Offline, Cordoned: h.dirs.Cordoned, Misplaced: h.misplacedReplicas,
 		QuorumLost: h.quorumLost, Fail: h.state.fail, Failed: h.state.failed, Err: h.state.err, Logger: h.log,

@@ -92,7 +92,7 @@ func (s *server) countMemory() {
 // admitPartitions returns c so that it refuses partitions for which the node has no memory.
 func (n *Node) admitPartitions(c api.Controller) api.Controller {
 	return &api.PartitionAdmission{
-		Next: c, Images: n, Admit: n.server.account.admit, Peers: n.replicas.rooms.Peers,
+		Next: c, Images: n, Admit: n.server.account.admit, Peers: n.replicas.headroom.Peers,
 		Defaults: func() (int32, int16) {
 			defaults := n.live.Broker().Creation
 			return defaults.NumPartitions, defaults.ReplicationFactor

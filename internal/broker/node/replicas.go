@@ -46,7 +46,7 @@ type replicaHost struct {
 
 	table      *replica.Table
 	membership *membership.Membership
-	rooms      membership.Rooms
+	headroom   membership.MemoryHeadroom
 	requests   *membership.Requests // of partitions, to the controller
 	cleaner    *cleaner.Cleaner
 	ticker     *ticker

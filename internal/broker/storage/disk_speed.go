@@ -37,8 +37,8 @@ const (
 	// than a log gathers during a direct commit below the limit, or one direct commit would cause the next.
 	largeWriteOperations = 8
 
-	// evidence is the time that one way must have lost against the other. One commit counts for half of it at most.
-	evidence = 100 * time.Millisecond
+	// switchThreshold is the time that one way must have lost against the other. One commit counts for half of it at most.
+	switchThreshold = 100 * time.Millisecond
 	// writeOnceFor is the time after which the journal gets the next large commit. One slow write then renews it.
 	writeOnceFor = time.Second
 	// retryAfter follows direct commits that have lost.
@@ -64,8 +64,8 @@ type diskSpeed struct {
 // isSlow is false while the latency is unknown.
 func (s *diskSpeed) isSlow() bool { return time.Duration(s.fastest.Load()) >= fastDiskLatency }
 
-// isScarce tells whether readers that are behind would compete with the commits for the disk.
-func (s *diskSpeed) isScarce() bool { return s.isSlow() || s.atLimit.Load() }
+// isBandwidthLimited tells whether readers that are behind would compete with the commits for the disk.
+func (s *diskSpeed) isBandwidthLimited() bool { return s.isSlow() || s.atLimit.Load() }
 
 // latency is the unit of the times and sizes that scale with the disk.
 func (s *diskSpeed) latency() time.Duration {
@@ -179,7 +179,7 @@ func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, allowed, la
 		return
 	}
 
-	b.excess = min(b.excess+min(excess, evidence/2), evidence)
+	b.excess = min(b.excess+min(excess, switchThreshold/2), switchThreshold)
 	if b.excess <= 0 {
 		*b = bandwidthLimit{}
 		return
@@ -188,7 +188,7 @@ func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, allowed, la
 		b.journal.bytes += w.bytes
 		b.journal.took += w.took
 	}
-	if b.excess == evidence {
+	if b.excess == switchThreshold {
 		b.measured = true
 		b.lost = min(b.lost, 0)
 		b.reachedUntil = now.Add(writeOnceFor)
@@ -203,8 +203,8 @@ func (b *bandwidthLimit) noteDirectCommit(now time.Time, c transfer) {
 
 	// The first commits also write what the journal has left in the page cache, so each counts for little.
 	inJournal := time.Duration(float64(b.journal.took) * float64(c.bytes) / float64(b.journal.bytes))
-	b.lost = max(b.lost+min(c.took-inJournal, evidence/4), -writeOnceFor)
-	if b.lost >= evidence {
+	b.lost = max(b.lost+min(c.took-inJournal, switchThreshold/4), -writeOnceFor)
+	if b.lost >= switchThreshold {
 		*b = bandwidthLimit{retryAt: now.Add(retryAfter)}
 	}
 }

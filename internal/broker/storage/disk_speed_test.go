@@ -89,7 +89,7 @@ func TestAFastDiskWritesOnlyLargePartsOnce(t *testing.T) {
 		var speed diskSpeed
 		now := time.Unix(0, 0)
 		for range 2 {
-			speed.noteJournalWrite(now, transfer{1 << 20, evidence}, latency)
+			speed.noteJournalWrite(now, transfer{1 << 20, switchThreshold}, latency)
 		}
 		assert.Equal(t, "the size of a large part with a latency of "+latency.String(), speed.largeFromAt(now), want)
 	}
@@ -108,7 +108,7 @@ func TestASlowJournalIsBypassedAndNothingIsLost(t *testing.T) {
 		c.committing.lock()
 		c.speed.fastest.Store(int64(latencyFloor))
 		for range 2 {
-			c.speed.noteJournalWrite(time.Now(), transfer{1 << 20, evidence}, latencyFloor)
+			c.speed.noteJournalWrite(time.Now(), transfer{1 << 20, switchThreshold}, latencyFloor)
 		}
 		c.speed.decide(time.Now())
 		c.committing.unlock()

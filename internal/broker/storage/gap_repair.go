@@ -26,17 +26,17 @@ const (
 type GapRepair struct {
 	log *Log
 	// open covers the gaps from their discovery until Finish.
-	open *notedRange
+	open *persistedRange
 	// shared covers the gaps that no replica could fill.
-	shared *notedRange
+	shared *persistedRange
 	// filled covers the batches that were added since the last Finish. The state of producers and transactions lacks them.
-	filled *notedRange
+	filled *persistedRange
 }
 
 // NewGapRepair returns the repair of a log, which must have no other. It reads its files at their first use.
 func NewGapRepair(l *Log) *GapRepair {
 	return &GapRepair{
-		log: l, open: newNotedRange(l, openGapsName), shared: newNotedRange(l, sharedGapsName), filled: newNotedRange(l, filledGapsName),
+		log: l, open: newPersistedRange(l, openGapsName), shared: newPersistedRange(l, sharedGapsName), filled: newPersistedRange(l, filledGapsName),
 	}
 }
 
@@ -69,7 +69,7 @@ func (g *GapRepair) Inherit(from *GapRepair) error {
 }
 
 // cover is extend without a write if the range has s already.
-func cover(n *notedRange, s offsetSpan) error {
+func cover(n *persistedRange, s offsetSpan) error {
 	if old := n.get(); s.isEmpty() || (old.first <= s.first && s.next <= old.next) {
 		return nil
 	}

@@ -23,9 +23,9 @@ type History struct {
 // storedHistory has the files of a log's history. They are read before the segments, so no use of an open log waits for them.
 type storedHistory struct {
 	// compacted begins at 0 and ends at CompactedBelow.
-	compacted *notedRange
+	compacted *persistedRange
 	// txnIndexed has the base offsets of the segments that must have a transaction index; see aborted.go.
-	txnIndexed *notedRange
+	txnIndexed *persistedRange
 	expiry     producerExpiry
 }
 

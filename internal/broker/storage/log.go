@@ -49,9 +49,9 @@ type Log struct {
 	isNew  atomic.Bool
 	epochs *epoch.Cache
 	// unknownEpoch is the range of UnknownEpochFrom.
-	unknownEpoch *notedRange
+	unknownEpoch *persistedRange
 	// recompact is the range of RepairedFrom.
-	recompact *notedRange
+	recompact *persistedRange
 	times     checkedTimes
 	history   storedHistory
 
@@ -93,10 +93,10 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 		path: filepath.Join(d.path, n.String()), epochs: &epoch.Cache{}, producers: producer.NewTable()}
 	l.dirName = n.String()
 	l.unstable.Store(-1)
-	l.unknownEpoch = newNotedRange(l, unknownEpochName)
-	l.recompact = newNotedRange(l, recompactName)
-	l.history.compacted = newNotedRange(l, compactedName)
-	l.history.txnIndexed = newNotedRange(l, txnIndexedName)
+	l.unknownEpoch = newPersistedRange(l, unknownEpochName)
+	l.recompact = newPersistedRange(l, recompactName)
+	l.history.compacted = newPersistedRange(l, compactedName)
+	l.history.txnIndexed = newPersistedRange(l, txnIndexedName)
 	l.times.working = newIOLock()
 	c = c.withinFormat()
 	l.cfg.Store(&c)

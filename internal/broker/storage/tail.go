@@ -65,7 +65,7 @@ func (l *Log) beginTailLocked(cfg *LogConfig, h *segment.Handle) *segment.Tail {
 	}
 
 	config := segment.TailConfig{
-		Pool: d.cfg.Tails, Due: d.tails.enqueue, Failed: d.fail, Cached: d.committer.speed.isScarce, Preallocated: cfg.Preallocate,
+		Pool: d.cfg.Tails, Due: d.tails.enqueue, Failed: d.fail, Cached: d.committer.speed.isBandwidthLimited, Preallocated: cfg.Preallocate,
 	}
 	tail, err := l.active.BeginTail(h, config)
 	if errors.Is(err, vfs.ErrUnsupported) {

@@ -176,7 +176,7 @@ func (a *attempt) awaitRetry(ctx context.Context, err error, delay time.Duration
 	}
 	a.stats.add(retries, 1)
 	a.waits.set(waitRetry, "retrying: "+err.Error())
-	a.waits.change(func(all *obstacles) { all.noteDelay(delay, time.Now()) })
+	a.waits.change(func(all *failureStreaks) { all.noteDelay(delay, time.Now()) })
 	a.log.Warn("retrying", "error", err, "in", delay.Round(time.Millisecond))
 	return wait.Sleep(ctx, delay) == nil
 }

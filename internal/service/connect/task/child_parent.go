@@ -100,7 +100,7 @@ func (a *attempt) listenToChild(child *pipe, out io.Reader) *childExit {
 			a.stats.restore(*m.Stats)
 			a.memory.reserved.Store(m.Status.MemoryUsed)
 			a.Waiting(m.Status.Waiting)
-			a.waits.change(func(all *obstacles) { all.ofChild = m.Status.Stall })
+			a.waits.change(func(all *failureStreaks) { all.ofChild = m.Status.Stall })
 			if m.Status.State != Unassigned {
 				a.setState(m.Status.State)
 			}

@@ -98,7 +98,7 @@ func (r *reader) run(running context.Context) error {
 			}
 		}
 		if failures > 0 && (readErr == nil || len(records) > 0) {
-			r.waits.change(func(all *obstacles) { all.read = obstacle{} })
+			r.waits.change(func(all *failureStreaks) { all.read = failureStreak{} })
 		}
 		if err := r.forward(records); err != nil {
 			r.effects.refused.Store(true)
@@ -107,7 +107,7 @@ func (r *reader) run(running context.Context) error {
 		if retriable, ok := errors.AsType[*connect.RetriableError](readErr); ok && !isPermanent(readErr) {
 			failures++
 			delay := r.retryDelay(retriable, failures)
-			r.waits.change(func(all *obstacles) {
+			r.waits.change(func(all *failureStreaks) {
 				all.read.noteRead("retrying: "+readErr.Error(), time.Since(began), delay, time.Now())
 			})
 			r.awaitRetry(running, readErr, delay)

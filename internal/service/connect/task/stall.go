@@ -11,9 +11,9 @@ import (
 const (
 	// stalledAfter is for how long a task must fail at its work to be stalled.
 	stalledAfter = 15 * time.Second
-	// obstacleRenewal is how often the text of a stall follows its error. Each new text is a record in the status topic, and
+	// stallTextRenewal is how often the text of a stall follows its error. Each new text is a record in the status topic, and
 	// an error may differ at each attempt, as by a port.
-	obstacleRenewal = time.Minute
+	stallTextRenewal = time.Minute
 	// A source that has recovered waits in Read for data, and so has no success to show. It has recovered when a Read has
 	// not failed for twice as long as the last one took to fail, within these bounds.
 	shortestReadProof, longestReadProof = 10 * time.Second, 5 * time.Minute
@@ -25,8 +25,8 @@ type Stall struct {
 	Obstacle string
 }
 
-// obstacle follows consecutive failures of one kind. The zero value has none. It is pure.
-type obstacle struct {
+// failureStreak follows consecutive failures of one kind. The zero value has none. It is pure.
+type failureStreak struct {
 	Stall
 	renewed time.Time
 	// If they are set, the task is known to fail only until retryAt, and has recovered without a further failure by provenAt.
@@ -34,29 +34,29 @@ type obstacle struct {
 }
 
 // note adds a failure; an empty text is a success.
-func (o *obstacle) note(text string, now time.Time) {
+func (o *failureStreak) note(text string, now time.Time) {
 	switch {
 	case text == "":
-		*o = obstacle{}
+		*o = failureStreak{}
 	case o.Since.IsZero() || o.hasPassed(now):
-		*o = obstacle{Stall: Stall{now, text}, renewed: now}
-	case now.Sub(o.Since) < stalledAfter || now.Sub(o.renewed) >= obstacleRenewal:
+		*o = failureStreak{Stall: Stall{now, text}, renewed: now}
+	case now.Sub(o.Since) < stalledAfter || now.Sub(o.renewed) >= stallTextRenewal:
 		o.Obstacle, o.renewed = text, now
 	}
 }
 
 // noteRead adds the failure of a source's Read, which has taken some time and is repeated after a delay.
-func (o *obstacle) noteRead(text string, took, delay time.Duration, now time.Time) {
+func (o *failureStreak) noteRead(text string, took, delay time.Duration, now time.Time) {
 	o.note(text, now)
 	o.retryAt = now.Add(delay)
 	o.provenAt = o.retryAt.Add(min(max(2*took, shortestReadProof), longestReadProof))
 }
 
-func (o *obstacle) hasPassed(now time.Time) bool {
+func (o *failureStreak) hasPassed(now time.Time) bool {
 	return !o.provenAt.IsZero() && now.After(o.provenAt)
 }
 
-func (o *obstacle) stalls(now time.Time) bool {
+func (o *failureStreak) stalls(now time.Time) bool {
 	if o.Since.IsZero() || o.hasPassed(now) {
 		return false
 	}
@@ -66,11 +66,11 @@ func (o *obstacle) stalls(now time.Time) bool {
 	return now.Sub(o.Since) >= stalledAfter
 }
 
-// obstacles are those of one attempt, by where they are found. They are guarded by waits.mu.
-type obstacles struct {
+// failureStreaks are those of one attempt, by where they are found. They are guarded by waits.mu.
+type failureStreaks struct {
 	// call is a retriable error of any call but Read, kafka a request that the brokers do not complete, and declared
 	// the argument of connect.Blocked.
-	call, read, kafka, declared obstacle
+	call, read, kafka, declared failureStreak
 	// ofChild is the stall that the task's child process reports.
 	ofChild Stall
 	// advanced reports that the call which has just failed did a part of its work.
@@ -78,20 +78,20 @@ type obstacles struct {
 }
 
 // noteDelay follows the failure of a call. The next attempt may be slow and succeed, so its time does not count until it fails.
-func (all *obstacles) noteDelay(delay time.Duration, now time.Time) {
+func (all *failureStreaks) noteDelay(delay time.Duration, now time.Time) {
 	all.call.retryAt = now.Add(delay)
 	if all.advanced {
-		all.call, all.advanced = obstacle{}, false
+		all.call, all.advanced = failureStreak{}, false
 	}
 }
 
 // noteWait learns from a reason for waiting, which begins at since, or at once if that is zero.
-func (all *obstacles) noteWait(kind waitKind, text string, since time.Time) {
+func (all *failureStreaks) noteWait(kind waitKind, text string, since time.Time) {
 	switch {
 	case kind == waitRetry:
 		all.call.note(text, time.Now())
 	case kind == waitKafka && text == "":
-		all.kafka = obstacle{}
+		all.kafka = failureStreak{}
 	case kind == waitKafka && all.kafka.Since.IsZero():
 		all.kafka.note(text, since)
 	case kind == waitKafka:
@@ -102,22 +102,22 @@ func (all *obstacles) noteWait(kind waitKind, text string, since time.Time) {
 func (w *waits) stall(now time.Time) Stall {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.obstacles.kafka.stalls(now) {
-		return Stall{w.obstacles.kafka.Since, "waiting for " + w.obstacles.kafka.Obstacle}
+	if w.streaks.kafka.stalls(now) {
+		return Stall{w.streaks.kafka.Since, "waiting for " + w.streaks.kafka.Obstacle}
 	}
-	for _, o := range []*obstacle{&w.obstacles.read, &w.obstacles.call, &w.obstacles.declared} {
+	for _, o := range []*failureStreak{&w.streaks.read, &w.streaks.call, &w.streaks.declared} {
 		if o.stalls(now) {
 			return o.Stall
 		}
 	}
-	return w.obstacles.ofChild
+	return w.streaks.ofChild
 }
 
-// change gives a function the obstacles under their lock.
-func (w *waits) change(f func(*obstacles)) {
+// change gives a function the failureStreaks under their lock.
+func (w *waits) change(f func(*failureStreaks)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f(&w.obstacles)
+	f(&w.streaks)
 }
 
 // noteProgress is called after each retriable failure of a Write, with what it has returned for the one before. A sink
@@ -134,7 +134,7 @@ func (w *writer) noteProgress(records []connect.Record, before int) (arrived int
 			arrived++
 		}
 	}
-	w.waits.change(func(all *obstacles) { all.advanced = arrived > before })
+	w.waits.change(func(all *failureStreaks) { all.advanced = arrived > before })
 	return arrived
 }
 
@@ -144,5 +144,5 @@ func (a *attempt) Blocked(cause error) {
 	if cause != nil {
 		text = cause.Error()
 	}
-	a.waits.change(func(all *obstacles) { all.declared.note(text, time.Now()) })
+	a.waits.change(func(all *failureStreaks) { all.declared.note(text, time.Now()) })
 }

@@ -17,7 +17,7 @@ import (
 func TestWhatStallsATask(t *testing.T) {
 	failedRead := func(a *attempt, took, delay time.Duration) {
 		time.Sleep(took)
-		a.waits.change(func(all *obstacles) { all.read.noteRead("refused", took, delay, time.Now()) })
+		a.waits.change(func(all *failureStreaks) { all.read.noteRead("refused", took, delay, time.Now()) })
 		time.Sleep(delay)
 	}
 	failedCalls := func(a *attempt, seconds int) {

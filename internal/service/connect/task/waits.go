@@ -29,7 +29,7 @@ type waits struct {
 	text  [waitKinds]string
 	since [waitKinds]time.Time // zero: report at once
 
-	obstacles obstacles
+	streaks failureStreaks
 }
 
 // set gives a reason that is reported at once. An empty one clears it.
@@ -45,7 +45,7 @@ func (w *waits) store(kind waitKind, text string, since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.text[kind], w.since[kind] = text, since
-	w.obstacles.noteWait(kind, text, since)
+	w.streaks.noteWait(kind, text, since)
 }
 
 // onlyForInput reports whether the task waits neither for Kafka, nor for a call or its repetition.

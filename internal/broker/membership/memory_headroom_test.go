@@ -12,7 +12,7 @@ import (
 
 func TestARoomIsMeasuredAgainAfterAChange(t *testing.T) {
 	t.Parallel()
-	var b roomBasis
+	var b headroomBasis
 	for _, beat := range []struct {
 		name        string
 		partitions  int
@@ -39,7 +39,7 @@ func TestARoomIsMeasuredAgainAfterAChange(t *testing.T) {
 func TestOnlyANearlyFullBrokerMeasuresAgainWithoutAChange(t *testing.T) {
 	t.Parallel()
 	for room, want := range map[int64]int{1 << 20: maxAgeWhenFull, 100 << 20: 100} {
-		var b roomBasis
+		var b headroomBasis
 		beats := 0
 		for beats < 100 && !b.update(0, 1, plan.Room{Bytes: room, Limit: 256 << 20}) {
 			beats++

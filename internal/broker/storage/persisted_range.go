@@ -14,7 +14,7 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// The files of a log's noted ranges. Earlier releases ignore them.
+// The files of a log's persisted ranges. Earlier releases ignore them.
 const (
 	unknownEpochName = "gregor-unknown-epoch"
 	recompactName    = "gregor-recompact"
@@ -33,7 +33,7 @@ func (s offsetSpan) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// decodeSpan returns all offsets for damaged content, because a noted range only ever asks for more care.
+// decodeSpan returns all offsets for damaged content, because a persisted range only ever asks for more care.
 func decodeSpan(b []byte) offsetSpan {
 	if len(b) >= 16 {
 		s := offsetSpan{int64(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint64(b[8:]))}
@@ -44,9 +44,9 @@ func decodeSpan(b []byte) offsetSpan {
 	return offsetSpan{0, math.MaxInt64}
 }
 
-// notedRange is a range of offsets that must be remembered across restarts. Its file exists only while the range is not
+// persistedRange is a range of offsets that must be remembered across restarts. Its file exists only while the range is not
 // empty, and is read at the first use.
-type notedRange struct {
+type persistedRange struct {
 	log  *Log
 	name string
 	// changing is a lock for changes of the file. No other lock is taken while it is held.
@@ -55,13 +55,13 @@ type notedRange struct {
 	value atomic.Pointer[offsetSpan]
 }
 
-func newNotedRange(l *Log, name string) *notedRange {
-	return &notedRange{log: l, name: name, changing: newIOLock()}
+func newPersistedRange(l *Log, name string) *persistedRange {
+	return &persistedRange{log: l, name: name, changing: newIOLock()}
 }
 
-func (n *notedRange) path() string { return filepath.Join(n.log.dirPath(), n.name) }
+func (n *persistedRange) path() string { return filepath.Join(n.log.dirPath(), n.name) }
 
-func (n *notedRange) get() offsetSpan {
+func (n *persistedRange) get() offsetSpan {
 	if s := n.value.Load(); s != nil {
 		return *s
 	}
@@ -73,7 +73,7 @@ func (n *notedRange) get() offsetSpan {
 }
 
 // load reads the file, unless the range is known. From then on get takes no lock.
-func (n *notedRange) load() error {
+func (n *persistedRange) load() error {
 	if n.value.Load() != nil {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (n *notedRange) load() error {
 }
 
 // update replaces the range by what change makes of it. Unlike with extend, the new range holds only once it is durable.
-func (n *notedRange) update(change func(offsetSpan) offsetSpan) error {
+func (n *persistedRange) update(change func(offsetSpan) offsetSpan) error {
 	if old := n.get(); change(old) == old {
 		return nil
 	}
@@ -106,7 +106,7 @@ func (n *notedRange) update(change func(offsetSpan) offsetSpan) error {
 }
 
 // extend makes the range cover s too. If that cannot be stored, it still holds until the log is closed.
-func (n *notedRange) extend(s offsetSpan) error {
+func (n *persistedRange) extend(s offsetSpan) error {
 	n.changing.lock()
 	defer n.changing.unlock()
 
@@ -118,7 +118,7 @@ func (n *notedRange) extend(s offsetSpan) error {
 }
 
 // forget empties the range if it is still s.
-func (n *notedRange) forget(s offsetSpan) {
+func (n *persistedRange) forget(s offsetSpan) {
 	n.changing.lock()
 	defer n.changing.unlock()
 
