@@ -93,7 +93,7 @@ func (w *barrierWriter) write(img *meta.Image) (pending bool) {
 			written[at] = result.LastOffset + 1
 			results = append(results, result)
 			if log := p.Log(); log != nil {
-				_ = log.Flush(false) // endedState waits for it, and gets its error.
+				_ = log.StartFlush() // endedState waits for it, and gets its error.
 			}
 		}
 	}
@@ -126,7 +126,7 @@ func endedState(p *replica.Partition, state meta.ImportedPartition) (meta.Import
 		return state, errOffline
 	}
 	// The barrier of a topic that is not durable must not be lost to a power cut either.
-	if err := log.Flush(true); err != nil {
+	if err := log.Flush(); err != nil {
 		return state, err
 	}
 	state.Ended = true

@@ -168,11 +168,11 @@ func (h *replicaHost) flushRecovered() {
 	for _, p := range h.table.All() {
 		if l := p.Log(); l != nil && l.Flushed() < l.End() && l.Config().Durable {
 			behind = append(behind, l)
-			_ = l.Flush(false) // a failed directory is reported by an event
+			_ = l.StartFlush() // a failed directory is reported by an event
 		}
 	}
 	for _, l := range behind {
-		_ = l.Flush(true) // as above
+		_ = l.Flush() // as above
 	}
 }
 

@@ -3,7 +3,6 @@
 package quorum
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 
@@ -75,7 +74,7 @@ func (l *fakeLog) Read(from, upTo int64, maxBytes int, minOne bool) (storage.Sli
 func (l *fakeLog) Start() int64 { l.mu.Lock(); defer l.mu.Unlock(); return l.start }
 func (l *fakeLog) End() int64   { l.mu.Lock(); defer l.mu.Unlock(); return l.end }
 
-func (l *fakeLog) Flush(wait bool) error {
+func (l *fakeLog) Flush() error {
 	l.mu.Lock()
 	fail := l.fail
 	l.mu.Unlock()
@@ -86,9 +85,6 @@ func (l *fakeLog) Flush(wait bool) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !wait {
-		return errors.New("nobody waits")
-	}
 	l.flushes++
 	l.flushed = l.end
 	return nil

@@ -25,7 +25,7 @@ type Log interface {
 	Read(from, upTo int64, maxBytes int, minOne bool) (storage.Slice, error)
 	Start() int64
 	End() int64
-	Flush(wait bool) error
+	Flush() error
 	TruncateTo(off int64) error
 	TruncateFully(start int64) error
 	IncrementStart(off int64) error
@@ -340,7 +340,7 @@ func (s *raftStorage) write(views []batch.View) error {
 			return fmt.Errorf("append to metadata log: %w", err)
 		}
 	}
-	if err := s.log.Flush(true); err != nil {
+	if err := s.log.Flush(); err != nil {
 		return fmt.Errorf("flush metadata log: %w", err)
 	}
 	return nil

@@ -60,7 +60,7 @@ func (s logShape) write(t *testing.T, log *storage.Log) {
 		v.SetLeaderEpoch(epoch)
 		assert.Must(log.Append(v, storage.Append{Origin: storage.Replication}))
 	}
-	assert.NoError(t, log.Flush(true))
+	assert.NoError(t, log.Flush())
 	if s.divergedUpTo == 0 {
 		log.SetHighWatermark(shapedEnd)
 	}

@@ -307,12 +307,12 @@ func (v *move) flushIfDue(copied int) error {
 		return nil
 	}
 	v.unflushed = 0
-	return v.future.Flush(true)
+	return v.future.Flush()
 }
 
 // trySwap flushes what has been copied before it makes producers wait for the rest.
 func (m *movers) trySwap(v *move, buf *[]byte) (more bool, err error) {
-	if err := v.future.Flush(true); err != nil {
+	if err := v.future.Flush(); err != nil {
 		return false, err
 	}
 	return m.retryIfTransient(v, m.swap(v, buf))
@@ -342,7 +342,7 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 			return err
 		}
 	}
-	if err := v.future.Flush(true); err != nil {
+	if err := v.future.Flush(); err != nil {
 		return err
 	}
 

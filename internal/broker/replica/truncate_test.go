@@ -23,7 +23,7 @@ func TestDamagedEndWithinABatch(t *testing.T) {
 		if _, err := p.Append(b, -1, AppendOptions{ExpectedEpoch: NoEpoch}); err != nil {
 			t.Fatal(err)
 		}
-		if err := p.Log().Flush(true); err != nil {
+		if err := p.Log().Flush(); err != nil {
 			t.Fatal(err)
 		}
 		return int64(len(b))
@@ -82,7 +82,7 @@ func TestDamageInADivergentEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := p.Log().Flush(true); err != nil {
+		if err := p.Log().Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -33,7 +33,7 @@ func addAborted(t *testing.T, l *Log) {
 		assert.Must(l.Append(v, Append{Origin: Coordinator}))
 		assert.NoError(t, l.Roll())
 	}
-	assert.NoError(t, l.Flush(true))
+	assert.NoError(t, l.Flush())
 	l.SetHighWatermark(l.End())
 	l.dir.sealAll()
 }

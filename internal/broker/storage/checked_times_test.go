@@ -94,7 +94,7 @@ func TestSearchesGoByTheRecordsOfStoredBatches(t *testing.T) {
 				r.ok(r.dir.Close())
 				r.reopen()
 			}
-			r.ok(r.Flush(true))
+			r.ok(r.Flush())
 			r.wantSearches(times)
 
 			r.times.unsavedBytes.Store(unsavedTimesBytes)

@@ -30,7 +30,7 @@ func abortOne(t *testing.T, l *Log) {
 	if _, err := l.Append(marker(t, 7, 0, true, 1), Append{Origin: Coordinator}); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(l.End())
@@ -115,7 +115,7 @@ func TestCloseRemovesDeletedSegments(t *testing.T) {
 		for range 5 {
 			appendAt(t, l, simNow, 3)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		l.SetHighWatermark(l.End())

@@ -150,7 +150,7 @@ func (s *crashSim) step() {
 	case k < 70:
 		s.append(i)
 	case k < 80:
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			s.failf("flush: %v", err)
 		}
 		l.SetHighWatermark(l.Flushed())
@@ -332,7 +332,7 @@ func (s *crashSim) failSync() {
 			s.append(i)
 		}
 	}
-	if err := s.open[0].Flush(true); err != nil && !errors.Is(err, ErrDirFailed) {
+	if err := s.open[0].Flush(); err != nil && !errors.Is(err, ErrDirFailed) {
 		s.failf("flush: %v", err)
 	}
 	<-s.failed

@@ -79,7 +79,7 @@ func TestDeletedFilesAreClosed(t *testing.T) {
 		for range 30 {
 			appendAt(t, l, simNow, 2)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()

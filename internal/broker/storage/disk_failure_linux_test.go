@@ -59,7 +59,7 @@ func TestFlushedRecordsSurviveDiskFailure(t *testing.T) {
 					}
 				}
 				for i, l := range ls {
-					if err := l.Flush(true); err != nil {
+					if err := l.Flush(); err != nil {
 						return err
 					}
 					flushed[i] = l.End()
@@ -176,7 +176,7 @@ func TestRestartAfterFailedSync(t *testing.T) {
 		if _, err := l.Append(testBatch(1, simNow, size), Append{LeaderEpoch: 1}); err != nil {
 			return err
 		}
-		return l.Flush(true)
+		return l.Flush()
 	}
 	d, l := open()
 	const good = 2*smallCommitsInARow + 1 // then there are blocks ahead of the end

@@ -99,7 +99,7 @@ func TestASlowJournalIsBypassedAndNothingIsLost(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		commit := func() {
 			assert.Must(j.l.Append(testBatch(1, 1, 100<<10), Append{}))
-			assert.NoError(t, j.l.Flush(true))
+			assert.NoError(t, j.l.Flush())
 		}
 		usesJournal := func() bool { return slices.Contains(j.changes(commit), "write "+firstCommits) }
 		assert.Equal(t, "a commit uses the quick journal", usesJournal(), true)

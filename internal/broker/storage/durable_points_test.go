@@ -39,7 +39,7 @@ func TestSlotsWithinSectors(t *testing.T) {
 			t.Fatal(err)
 		}
 		appendAt(t, l, 1, 1)
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -73,7 +73,7 @@ func TestPowerCutKeepsDamage(t *testing.T) {
 		if _, err := l.Append(b, Append{LeaderEpoch: 2}); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, b)
@@ -131,7 +131,7 @@ func TestSimDamageAndPowerCuts(t *testing.T) {
 				}
 				all = append(all, b)
 				if random.IntN(3) == 0 {
-					if err := l.Flush(true); err != nil {
+					if err := l.Flush(); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -215,7 +215,7 @@ func TestUnreadableDurablePoints(t *testing.T) {
 			if l.End() == 0 {
 				appendAt(t, l, 1, 1)
 			}
-			if err := l.Flush(true); err != nil {
+			if err := l.Flush(); err != nil {
 				t.Fatal(err)
 			}
 		}

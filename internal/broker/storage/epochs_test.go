@@ -146,7 +146,7 @@ func TestEmptyEpochGivesWay(t *testing.T) {
 			t.Errorf("offset %d is of epoch %d, want %d", offset, got, want)
 		}
 	}
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	d.Abandon()
@@ -178,7 +178,7 @@ func TestEpochsWhileSealing(t *testing.T) {
 			}
 		}
 		add(0)
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		held := make(chan struct{})
@@ -196,7 +196,7 @@ func TestEpochsWhileSealing(t *testing.T) {
 			t.Error("the new epoch's batch is durable before the list that has its epoch")
 		}
 		close(held)
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		votes, bad, err := l.readEpochs()
@@ -221,7 +221,7 @@ func TestNewEpochCostsNoFile(t *testing.T) {
 		if _, err := l.Append(testBatch(1, simNow, 10), Append{LeaderEpoch: e}); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}

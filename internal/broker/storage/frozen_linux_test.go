@@ -43,7 +43,7 @@ func testFrozen(t *testing.T, disk *disk) {
 	}
 	for len(d.journal.paths()) == 0 {
 		write()
-		check(l.Flush(true))
+		check(l.Flush())
 	}
 
 	// The committer may still be awake and take the append at once, so this is repeated until one is left to commit.
@@ -58,7 +58,7 @@ func testFrozen(t *testing.T, disk *disk) {
 	committed := make(chan error, 1)
 	go func() {
 		d.Commit()
-		committed <- l.Flush(true)
+		committed <- l.Flush()
 	}()
 	await.Until(t, "a commit has waited for a while", func() (bool, string) {
 		since := d.CommitSince()

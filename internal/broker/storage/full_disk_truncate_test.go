@@ -31,7 +31,7 @@ func TestTruncateOnFullDisk(t *testing.T) {
 			for range 6 {
 				appendAt(t, l, simNow, 1)
 			}
-			if err := l.Flush(true); err != nil {
+			if err := l.Flush(); err != nil {
 				t.Fatal(err)
 			}
 			d.sealAll()
@@ -49,7 +49,7 @@ func TestTruncateOnFullDisk(t *testing.T) {
 				t.Fatalf("no room for %s: the log ends at %d, flushed up to %d", what, l.End(), l.Flushed())
 			}
 			appendAt(t, l, simNow, 1)
-			if err := l.Flush(true); err != nil {
+			if err := l.Flush(); err != nil {
 				t.Fatal(err)
 			}
 			d.Abandon()
@@ -76,7 +76,7 @@ func TestReplaceOnFullDisk(t *testing.T) {
 		for range 9 {
 			appendAt(t, l, simNow, 1)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		l.SetHighWatermark(9)
@@ -102,7 +102,7 @@ func TestReplaceOnFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		appendAt(t, l, simNow, 3)
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		wantBases(t, l, 3, 6, 9)

@@ -53,7 +53,7 @@ func openWithGaps(t *testing.T, fsys vfs.FS, whole []batch.View) (*Dir, *Log) {
 			assert.Must(l.Append(bytes.Clone(v), Append{Origin: Replication}))
 		}
 	}
-	assert.NoError(t, l.Flush(true))
+	assert.NoError(t, l.Flush())
 	return d, l
 }
 

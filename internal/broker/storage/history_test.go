@@ -50,7 +50,7 @@ func TestGapsOfEarlierCompactionAreNoDamage(t *testing.T) {
 			}
 			assert.Must(l.Append(batchAt(base, 10), Append{Origin: Replication, History: h}))
 		}
-		assert.NoError(t, l.Flush(true))
+		assert.NoError(t, l.Flush())
 	}
 
 	for _, c := range []struct {
@@ -130,7 +130,7 @@ func TestAMoveKeepsTheHistory(t *testing.T) {
 	other := openTestDir(t, disk, "/other", Events{})
 	future := assert.Must(other.OpenFuture(old.name, testID, LogConfig{}.WithDefaults()))
 	assert.Must(future.Append(batchAt(4, 10), Append{Origin: Replication}))
-	assert.NoError(t, future.Flush(true))
+	assert.NoError(t, future.Flush())
 	assert.NoError(t, future.Promote(old))
 	other.Abandon()
 

@@ -45,7 +45,7 @@ func runFaulty(fsys vfs.FS) (flushed int64, err error) {
 			}
 		}
 		if i%7 == 0 {
-			if ferr := l.Flush(true); ferr != nil {
+			if ferr := l.Flush(); ferr != nil {
 				return 0, ferr
 			}
 		}
@@ -163,7 +163,7 @@ func TestDiskFull(t *testing.T) {
 	if _, err := l.Append(testBatch(1, simNow, 500), Append{}); err != nil {
 		t.Fatalf("after room returned: %v", err)
 	}
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	readAll(t, l, 0, end+1)
@@ -208,7 +208,7 @@ func TestFailedSync(t *testing.T) {
 	if _, err := l.Read(0, 1, 1000, true); !errors.Is(err, ErrDirFailed) {
 		t.Fatalf("read: %v", err)
 	}
-	if err := l.Flush(true); !errors.Is(err, ErrDirFailed) {
+	if err := l.Flush(); !errors.Is(err, ErrDirFailed) {
 		t.Fatalf("flush: %v", err)
 	}
 	if err := d.Close(); !errors.Is(err, ErrDirFailed) {
@@ -267,7 +267,7 @@ func TestFlippedBit(t *testing.T) {
 				}
 				want = append(want, v)
 			}
-			if err := l.Flush(true); err != nil {
+			if err := l.Flush(); err != nil {
 				t.Fatal(err)
 			}
 			if clean {

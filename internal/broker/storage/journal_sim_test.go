@@ -278,7 +278,7 @@ func (s *journalSim) appendAs(i int, awaitsCommit bool) error {
 }
 
 func (s *journalSim) flush(i int) error {
-	if err := s.logs[i].Flush(true); err != nil {
+	if err := s.logs[i].Flush(); err != nil {
 		return err
 	}
 	s.acknowledge(i, s.logs[i].Flushed())
@@ -354,7 +354,7 @@ func (s *journalSim) recreate(i int, byMove bool) error {
 			return err
 		}
 	}
-	if err := l.Flush(true); err != nil || !byMove {
+	if err := l.Flush(); err != nil || !byMove {
 		return err
 	}
 	return l.renameToFinal()

@@ -147,7 +147,7 @@ func TestReplayDoesNotUndoDeleteRecords(t *testing.T) {
 		assert.NoError(j.t, err)
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "commits.0", Before: func(vfs.Call) { time.Sleep(time.Millisecond) }})
 		synctest.Wait() // The commit under way has the old start offset.
-		assert.NoError(j.t, errors.Join(j.l.IncrementStart(5), j.l.FlushStart(), j.l.Flush(true)))
+		assert.NoError(j.t, errors.Join(j.l.IncrementStart(5), j.l.FlushStart(), j.l.Flush()))
 		j.cutPower()
 		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal + 1)
@@ -165,7 +165,7 @@ func TestLargeCommitsAndTheMetadataLogAreNotJournalled(t *testing.T) {
 			for l, size := range map[*Log]int{j.l: largeCommitBytes, metadata: 100} {
 				for range 2 {
 					_, err := l.Append(testBatch(1, 1, size), Append{})
-					assert.NoError(j.t, errors.Join(err, l.Flush(true)))
+					assert.NoError(j.t, errors.Join(err, l.Flush()))
 				}
 			}
 		})

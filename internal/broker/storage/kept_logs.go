@@ -85,7 +85,7 @@ func (l *Log) syncInPlace() error {
 	if err := l.ensureOpen(); err != nil {
 		return err
 	}
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		return err
 	}
 

@@ -18,7 +18,7 @@ func keptOfRecords(t *testing.T, d *Dir, n Name) KeptLog {
 	l := assert.Must(d.Open(n, [16]byte{1}, LogConfig{Create: true, Durable: true, SegmentBytes: 2000, RetentionBytes: -1}.WithDefaults()))
 	for i := range 100 {
 		assert.Must(l.Append(testBatch(1, time.Now().UnixMilli(), 50), Append{LeaderEpoch: int32(i / 40)}))
-		assert.NoError(t, l.Flush(true))
+		assert.NoError(t, l.Flush())
 	}
 	l.SetHighWatermark(100)
 	assert.NoError(t, l.IncrementStart(7))
@@ -47,7 +47,7 @@ func TestAKeptLogOutlastsPowerCutsAndAnotherLogOfItsName(t *testing.T) {
 		kept := keptOfRecords(t, d, name)
 		other := assert.Must(d.Open(name, [16]byte{2}, LogConfig{Create: true, Durable: true}.WithDefaults()))
 		assert.Must(other.Append(testBatch(3, time.Now().UnixMilli(), 10), Append{}))
-		assert.NoError(t, other.Flush(true))
+		assert.NoError(t, other.Flush())
 		if seed%2 == 0 {
 			powerCut()
 		} else {

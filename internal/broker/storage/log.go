@@ -174,7 +174,7 @@ func (l *Log) Configure(c LogConfig) {
 	old := l.cfg.Swap(&c)
 	l.changed()
 	if c.Durable && !old.Durable {
-		_ = l.Flush(false)
+		_ = l.StartFlush()
 	}
 	if old.Durable && !c.Durable {
 		_ = l.endTail() // Its records are about to be acknowledged without a commit. A failure takes the directory offline.
@@ -310,16 +310,23 @@ func (l *Log) BeginTxn(producerID int64, epoch int16, first int32, version2 bool
 	return l.producers.StartVerification(producerID, epoch, first, version2, l.dir.cfg.Now().UnixMilli())
 }
 
-// Flush makes everything appended so far durable. It waits for that only if wait is true.
-func (l *Log) Flush(wait bool) error {
+// StartFlush asks for everything appended so far to be made durable, and returns without waiting.
+func (l *Log) StartFlush() error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	if !l.filesOpen.Load() || l.flushed.Load() >= l.end.Load() {
-		return nil
-	}
-	if !wait {
+	if l.filesOpen.Load() && l.flushed.Load() < l.end.Load() {
 		l.dir.committer.markDirty(l)
+	}
+	return nil
+}
+
+// Flush returns when everything appended so far is durable.
+func (l *Log) Flush() error {
+	if err := l.usable(); err != nil {
+		return err
+	}
+	if !l.filesOpen.Load() {
 		return nil
 	}
 	for target := l.end.Load(); l.flushed.Load() < min(target, l.end.Load()); {

@@ -96,7 +96,7 @@ func BenchmarkDurable(b *testing.B) {
 					}
 				}
 				for _, l := range logs {
-					if err := l.Flush(true); err != nil {
+					if err := l.Flush(); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -44,7 +44,7 @@ func TestReopen(t *testing.T) {
 			}
 			want += 3
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		if l.Flushed() != want {

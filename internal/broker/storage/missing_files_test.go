@@ -113,7 +113,7 @@ func TestOwnDeletionsDoNotFailDirectory(t *testing.T) {
 		for range 12 {
 			appendAt(t, l, simNow, 1)
 		}
-		must(l.Flush(true))
+		must(l.Flush())
 		l.SetHighWatermark(12)
 		d.sealAll()
 		must(compactSome(l))

@@ -27,7 +27,7 @@ func TestOffsetGapBeforeLastBatch(t *testing.T) {
 			}
 			size = int64(len(v))
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		d.Abandon()
@@ -63,7 +63,7 @@ func TestMissingEndIsReportedAgain(t *testing.T) {
 			}
 			appendAt(t, l, simNow, 1)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		d.Abandon()
@@ -78,7 +78,7 @@ func TestMissingEndIsReportedAgain(t *testing.T) {
 		for _, then := range []string{"a clean stop", "a kill", "a kill, with all checkpoints", "nothing"} {
 			d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 			appendAt(t, l, simNow, 1)
-			if err := l.Flush(true); err != nil {
+			if err := l.Flush(); err != nil {
 				t.Fatal(err)
 			}
 			if got := readAll(t, l, 0, int64(left)); got != int64(left) {
@@ -121,7 +121,7 @@ func TestFlippedTimeIndexDeletesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	appendAt(t, l, written, 3)
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(6)

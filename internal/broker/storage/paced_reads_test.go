@@ -82,7 +82,7 @@ func TestColdReadsBetweenCommits(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := old.Flush(true); err != nil {
+		if err := old.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		first := filepath.Join("/data/old-0", "00000000000000000000.log")
@@ -129,7 +129,7 @@ func TestColdReadsBetweenCommits(t *testing.T) {
 				if _, err := busy.Append(testBatch(1, simNow, 100), Append{}); err != nil {
 					t.Error(err)
 				}
-				if err := busy.Flush(true); err != nil {
+				if err := busy.Flush(); err != nil {
 					t.Error(err)
 				}
 			}
@@ -322,7 +322,7 @@ func BenchmarkColdReader(b *testing.B) {
 				if _, err := busy.Append(sized(100<<10), Append{}); err != nil {
 					b.Fatal(err)
 				}
-				if err := busy.Flush(true); err != nil {
+				if err := busy.Flush(); err != nil {
 					b.Fatal(err)
 				}
 				took[mode] = append(took[mode], float64(time.Since(began).Microseconds())/1e3)

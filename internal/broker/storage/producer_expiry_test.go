@@ -44,7 +44,7 @@ func (l *expiringLog) kill() {
 
 func (l *expiringLog) write(producerID int64) {
 	assert.Must(l.Append(producedBatch(producerID, 0, false), Append{}))
-	assert.NoError(l.t, l.Flush(true))
+	assert.NoError(l.t, l.Flush())
 }
 
 func (l *expiringLog) want(after string, want ...int64) {
@@ -121,7 +121,7 @@ func TestACopyLeavesOutExpiredProducers(t *testing.T) {
 		v.SetBaseOffset(offset)
 		assert.Must(replica.Append(v, Append{Origin: Replication, History: leader.History(offset)}))
 	}
-	assert.NoError(t, replica.Flush(true))
+	assert.NoError(t, replica.Flush())
 	replica.want("the copy", 2)
 	replica.wantAt(25, "a round of retention", 2)
 	replica.kill()

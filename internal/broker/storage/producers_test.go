@@ -174,7 +174,7 @@ func TestTransactions(t *testing.T) {
 	}
 	check()
 	assert.NoError(t, l.Roll())
-	assert.NoError(t, l.Flush(true))
+	assert.NoError(t, l.Flush())
 	check()
 	for _, clean := range []bool{true, false, true} {
 		if clean {
@@ -208,7 +208,7 @@ func TestDuplicateOfOldRecordsAfterKill(t *testing.T) {
 	if _, err := l.Append(made(), Append{LeaderEpoch: 1}); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	d.Abandon()

@@ -16,7 +16,7 @@ func TestRecreatedLogIsEmpty(t *testing.T) {
 		mem := vfs.NewMem()
 		d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		appendAt(t, l, simNow, 100)
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		l.SetHighWatermark(100)
@@ -38,7 +38,7 @@ func TestRecreatedLogIsEmpty(t *testing.T) {
 		if records > 0 {
 			appendAt(t, l, simNow, int(records))
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		cut := mem.CrashClone(func(int64) int64 { return 0 }) // what was synced

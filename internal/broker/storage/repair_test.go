@@ -25,7 +25,7 @@ func producedLog(t *testing.T, mem *vfs.Mem, c LogConfig) (*Dir, *Log, []batch.V
 		}
 		all = append(all, b)
 	}
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(l.End())

@@ -22,7 +22,7 @@ func TestReplace(t *testing.T) {
 		for range 9 {
 			appendAt(t, l, simNow, 1)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		wantBases(t, l, 0, 3, 6)
@@ -114,7 +114,7 @@ func TestCleanedSegmentHasOwnIndex(t *testing.T) {
 	for range 9 {
 		appendAt(t, l, simNow, 1)
 	}
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	d.sealAll()

@@ -25,7 +25,7 @@ func TestAMoveThatEndsAfterACleanStopKeepsTheProducers(t *testing.T) {
 		assert.Must(l.Append(assert.Must(b.Bytes()), Append{}))
 	}
 	old.SetHighWatermark(1)
-	assert.NoError(t, future.Flush(true))
+	assert.NoError(t, future.Flush())
 	assert.NoError(t, d.Close())
 
 	d, old = openOne(t, disk, LogConfig{}.WithDefaults())

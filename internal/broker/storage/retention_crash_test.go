@@ -31,7 +31,7 @@ func TestPowerCutAfterRetentionLeavesNoGap(t *testing.T) {
 				for range end {
 					rolled := l.Roll()
 					_, appended := l.Append(testBatch(1, 1, 10), Append{})
-					if err := errors.Join(rolled, appended, l.Flush(true)); err != nil {
+					if err := errors.Join(rolled, appended, l.Flush()); err != nil {
 						t.Fatal(err)
 					}
 				}

@@ -79,7 +79,7 @@ func TestScrubSegmentCompactedMeanwhile(t *testing.T) {
 	if err := l.Roll(); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Flush(true); err != nil {
+	if err := l.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	d.sealAll()

@@ -274,7 +274,7 @@ func TestTopicIDIsDurable(t *testing.T) {
 		if sealFirst {
 			d.sealAll()
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		clone := mem.CrashClone(func(int64) int64 { return 0 }) // what is not durable is lost

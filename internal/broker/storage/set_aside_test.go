@@ -31,7 +31,7 @@ func TestSetAside(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -48,7 +48,7 @@ func writeAndRoll(t *testing.T, d *Dir) error {
 		if _, err := l.Append(testBatch(3, simNow, 100), Append{}); err != nil {
 			return err
 		}
-		if err := errors.Join(l.Roll(), l.Flush(true)); err != nil {
+		if err := errors.Join(l.Roll(), l.Flush()); err != nil {
 			return err
 		}
 	}
@@ -65,7 +65,7 @@ func TestSyncWithoutMemoryFailsTheDirectory(t *testing.T) {
 	defer d.Abandon()
 	disk.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Times: 1, Err: syscall.ENOMEM})
 	appendAt(t, l, simNow, 1)
-	if err := l.Flush(true); !errors.Is(err, ErrDirFailed) {
+	if err := l.Flush(); !errors.Is(err, ErrDirFailed) {
 		t.Errorf("the flush returned %v, want ErrDirFailed", err)
 	}
 }

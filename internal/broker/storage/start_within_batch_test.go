@@ -22,7 +22,7 @@ func TestRecoveryKeepsTheTransactionOfABatchInWhichTheLogStarts(t *testing.T) {
 	}
 	assert.Must(l.Append(assert.Must(b.Bytes()), Append{}))
 	addSegments(t, l, 2)
-	assert.NoError(t, l.Flush(true))
+	assert.NoError(t, l.Flush())
 	l.SetHighWatermark(l.End())
 	assert.NoError(t, l.IncrementStart(1))
 	assert.NoError(t, l.FlushStart())

@@ -50,7 +50,7 @@ func (x *tailedDisk) produce() error {
 	if _, err := x.l.Append(v, Append{AwaitsCommit: true}); err != nil {
 		return err
 	}
-	if err := x.l.Flush(true); err != nil {
+	if err := x.l.Flush(); err != nil {
 		return err
 	}
 	x.flushed = append(x.flushed, v)

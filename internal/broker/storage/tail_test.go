@@ -63,7 +63,7 @@ func (j *tailed) produce(l *Log, commits int) {
 	j.t.Helper()
 	for range commits {
 		assert.NoError(j.t, j.add(l))
-		assert.NoError(j.t, l.Flush(true))
+		assert.NoError(j.t, l.Flush())
 		synctest.Wait()
 	}
 }
@@ -276,7 +276,7 @@ func TestSyncsCoverTails(t *testing.T) {
 					for i := range count {
 						assert.NoError(j.t, j.add(j.openLog(i)))
 					}
-					assert.NoError(j.t, j.l.Flush(true))
+					assert.NoError(j.t, j.l.Flush())
 					assert.NoError(j.t, retireEntries(j.l))
 					j.wantTails(int(count))
 
@@ -348,7 +348,7 @@ func TestATailFindsAFullDiskBeforeTheAppend(t *testing.T) {
 		}
 
 		assert.Equal(t, "the disk is full", errors.Is(err, ErrNoSpace), true)
-		assert.NoError(j.t, j.l.Flush(true))
+		assert.NoError(j.t, j.l.Flush())
 		j.wantTails(0)
 		assert.Equal(t, "size of the file", int64(len(j.read(firstSegment))), j.l.Size())
 	})

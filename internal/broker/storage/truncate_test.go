@@ -22,7 +22,7 @@ func TestTruncateLowersHighWatermark(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -56,7 +56,7 @@ func TestTruncateWithinABatch(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		if err := l.IncrementStart(start); err != nil {
@@ -87,7 +87,7 @@ func TestTruncateAtAnOffsetGap(t *testing.T) {
 		for range 9 {
 			appendAt(t, l, simNow, 1)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		d.sealAll()
@@ -153,7 +153,7 @@ func TestTruncateKeepsEpochsOfDamage(t *testing.T) {
 		if _, err := l.Append(b, Append{LeaderEpoch: e}); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.Flush(true); err != nil {
+		if err := l.Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}

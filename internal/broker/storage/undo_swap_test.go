@@ -26,7 +26,7 @@ func TestAFailedReplacementLosesNoRecordInAPowerCut(t *testing.T) {
 			for range 9 {
 				appendAt(t, l, simNow, 1)
 			}
-			assert.NoError(t, l.Flush(true))
+			assert.NoError(t, l.Flush())
 			l.SetHighWatermark(9)
 			d.sealAll()
 

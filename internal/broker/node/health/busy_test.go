@@ -96,7 +96,7 @@ func (r *busyRig) write(b burst) {
 			for n := 0; n < 10*b.megabytes && wait.Sleep(r.ctx, b.pause) == nil; n++ {
 				r.append(log, v, b.admitted)
 			}
-			_ = log.Flush(false) // The test may be over.
+			_ = log.StartFlush() // The test may be over.
 		})
 	}
 }
