@@ -39,7 +39,7 @@ func (c *Conn) admitFrame(size int) error {
 	if size <= largestPooled {
 		return nil
 	}
-	return c.s.admitMemory(c.listener, memory.Requests, max(int64(size)-c.pool.hugeBytes.Load(), 0))
+	return c.s.admitMemory(c.listener, memory.Requests, max(int64(size)-c.in.pool.hugeBytes.Load(), 0))
 }
 
 // admitTLSRecords makes the connection provisional if there is no memory for its growth, because idle connections that were

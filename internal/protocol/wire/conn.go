@@ -42,25 +42,12 @@ type Conn struct {
 	stopParked context.CancelFunc
 	failed     atomic.Bool
 
-	// Reading. input.b[start:end] are the received bytes that were not served yet; input is nil if
-	// there are none. frameSize is the size of the current frame with its length field, 0 if
-	// unknown.
-	input      *buffer
-	start, end int
-	frameSize  int
-	// frameStart is when the reader began to wait for the rest of a frame, 0 if it did not.
-	frameStart int64
-	firstBytes [16]byte
-	tryRead    func(fd uintptr) bool // nil: reads block
-	pool       *pool                 // of input
-	queues     *memoryQueues
-	readAhead  int // the most that is read of a frame whose size is unknown, or larger than input
-	maxFrame   int
-	readCount  int
-	readErr    error
-	req        Request
-	clientID   string
-	now        time.Time // a recent time, to save calls of time.Now
+	// The reader goroutine owns these fields.
+	in       frameReader
+	queues   *memoryQueues // where the connection waits for a buffer
+	req      Request
+	clientID string
+	now      time.Time // a recent time, to save calls of time.Now
 
 	out      output
 	mute     mute
@@ -110,15 +97,15 @@ type queuedResponse struct {
 }
 
 func newConn(s *Server, nc net.Conn, listener, ip string) *Conn {
-	c := &Conn{s: s, nc: nc, stream: nc, raw: readiness(nc), listener: listener, ip: ip, pool: s.pool, maxFrame: s.cfg.MaxRequestBytes,
-		queueShrunk: make(chan struct{}, 1)}
+	c := &Conn{s: s, nc: nc, stream: nc, raw: readiness(nc), listener: listener, ip: ip, queueShrunk: make(chan struct{}, 1)}
+	c.in = frameReader{pool: s.pool, maxFrame: s.cfg.MaxRequestBytes}
 	c.identity.Store(identityOf(nc.RemoteAddr(), listener))
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	c.parked, c.stopParked = context.WithCancel(s.parked)
 	c.now = time.Now()
 	c.phaseSince.Store(s.nanos(c.now))
 	if c.raw != nil {
-		c.tryRead = c.readFD
+		c.in.tryRead = c.readFD
 	}
 	c.out.init(c)
 	return c
@@ -167,8 +154,8 @@ func (c *Conn) finish() {
 	_ = c.stream.Close()
 	c.cancel()
 	c.stopParked()
-	c.pool.put(c.input)
-	c.input = nil
+	c.in.pool.put(c.in.buf)
+	c.in.buf = nil
 	c.out.free()
 }
 

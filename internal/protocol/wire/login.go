@@ -42,7 +42,7 @@ func (c *Conn) IsAuthenticated() bool { return c.authenticated.Load() }
 func (c *Conn) Authenticated(i Identity, until time.Time) {
 	c.identity.Store(&i)
 	c.sessionEnd = until
-	c.maxFrame = c.s.cfg.MaxRequestBytes
+	c.in.maxFrame = c.s.cfg.MaxRequestBytes
 	c.authenticated.Store(true)
 	c.setGuarded()
 }
@@ -93,14 +93,14 @@ func (c *Conn) secure() bool {
 			c.identity.Store(&i)
 		}
 		if nc != inner {
-			c.stream, c.tryRead = nc, nil
+			c.stream, c.in.tryRead = nc, nil
 			c.out.sendfile, c.out.tls = false, inner
 			c.out.socket = nc
 			c.addTLSBytes(tlsBytes)
 		}
 	}
 	if c.s.cfg.NeedsLogin != nil && c.s.cfg.NeedsLogin(c.listener) {
-		c.pool, c.maxFrame = c.s.guests, min(c.s.cfg.MaxLoginBytes, c.s.cfg.MaxRequestBytes)
+		c.in.pool, c.in.maxFrame = c.s.guests, min(c.s.cfg.MaxLoginBytes, c.s.cfg.MaxRequestBytes)
 		c.loginTimeLeft = c.s.cfg.LoginTimeout
 	} else {
 		c.authenticated.Store(true)
@@ -112,14 +112,14 @@ func (c *Conn) secure() bool {
 // leaveGuests moves the received bytes of a client that has authenticated to the memory of all
 // others. If there is none, it is tried again after the next request.
 func (c *Conn) leaveGuests() {
-	if c.input != nil {
-		b := c.s.pool.tryGet(len(c.input.b))
+	if c.in.buf != nil {
+		b := c.s.pool.tryGet(len(c.in.buf.b))
 		if b == nil {
 			return
 		}
-		c.moveTo(b)
+		c.in.moveTo(b)
 	}
-	c.pool = c.s.pool
+	c.in.pool = c.s.pool
 }
 
 // The API keys that a client may use before it has authenticated.

@@ -208,7 +208,7 @@ func TestSecureLeavesPlaintext(t *testing.T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.conns {
-		if c.stream != c.nc || (c.raw != nil) != (c.tryRead != nil) ||
+		if c.stream != c.nc || (c.raw != nil) != (c.in.tryRead != nil) ||
 			c.out.sendfile != canSendfile(c.nc) || c.guarded || !c.IsAuthenticated() {
 			t.Fatalf("the connection is not a plain one: %T", c.stream)
 		}

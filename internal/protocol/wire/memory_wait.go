@@ -52,15 +52,15 @@ func (s *Server) queuesLocked(listener string) *memoryQueues {
 // queueFor returns the queue in which the connection waits for an input buffer of n bytes.
 func (c *Conn) queueFor(n int) memoryQueue {
 	switch {
-	case c.pool == c.s.guests && n > connBuffer:
+	case c.in.pool == c.s.guests && n > connBuffer:
 		return c.queues.largeLogins
-	case c.pool == c.s.guests:
+	case c.in.pool == c.s.guests:
 		return c.queues.logins
 	case n <= connBuffer:
 		return c.queues.small
-	case c.pool.isHuge(n):
+	case c.in.pool.isHuge(n):
 		return c.queues.huge
-	case c.inputSize() > connBuffer:
+	case c.in.bufferSize() > connBuffer:
 		return c.queues.growing
 	}
 	return c.queues.large
@@ -70,15 +70,15 @@ func (c *Conn) queueFor(n int) memoryQueue {
 func (c *Conn) awaitSpace() error {
 	c.phase.Store(phaseServe)
 	c.StartDeferred()
-	n := c.prepareRead()
+	n := c.in.prepareRead()
 	if n == 0 {
 		return nil
 	}
 	if n > connBuffer {
-		n = c.frameSize // It must not have to wait a second time.
+		n = c.in.frameSize // It must not have to wait a second time.
 	}
-	if c.input != nil && c.inputSize() <= connBuffer {
-		c.moveTo(&buffer{b: make([]byte, c.end-c.start), class: unpooled})
+	if c.in.buf != nil && c.in.bufferSize() <= connBuffer {
+		c.in.moveTo(&buffer{b: make([]byte, c.in.buffered()), class: unpooled})
 	}
 
 	ctx := c.parked
@@ -90,15 +90,15 @@ func (c *Conn) awaitSpace() error {
 
 	began := time.Now()
 	q := c.queueFor(n)
-	err := c.pool.await(ctx, q, func() bool {
-		if c.moveTo(c.pool.tryGet(n)) {
+	err := c.in.pool.await(ctx, q, func() bool {
+		if c.in.moveTo(c.in.pool.tryGet(n)) {
 			return true
 		}
 		mayTakeHuge := q == c.queues.growing || (q == c.queues.large && c.queues.growing.empty() && c.queues.huge.empty())
-		return mayTakeHuge && c.moveTo(c.pool.tryGetHuge(n))
+		return mayTakeHuge && c.in.moveTo(c.in.pool.tryGetHuge(n))
 	})
-	if c.frameStart != 0 {
-		c.frameStart += int64(time.Since(began)) // The client is not to blame for this time.
+	if c.in.frameStart != 0 {
+		c.in.frameStart += int64(time.Since(began)) // The client is not to blame for this time.
 	}
 	return err
 }

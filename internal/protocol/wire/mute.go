@@ -43,7 +43,7 @@ func (c *Conn) awaitUnmuted() bool {
 		return false
 	}
 	c.mute.frameByFrame = true
-	c.releaseConsumed()
+	c.in.releaseConsumed()
 	c.shrinkBuffer()
 	c.now = time.Now()
 	c.park() // the sweeper notices if the client disconnects
@@ -64,7 +64,7 @@ func (c *Conn) awaitUnmuted() bool {
 			return false
 		}
 		left = min(left, idle)
-		if c.input != nil {
+		if c.in.buf != nil {
 			left = min(left, memoryCheck)
 		}
 		t := time.NewTimer(left)
@@ -75,7 +75,7 @@ func (c *Conn) awaitUnmuted() bool {
 			return false
 		}
 		c.now = time.Now()
-		if c.input != nil && (c.pool.waiting.Load() > 0 || c.s.pressure().requests) {
+		if c.in.buf != nil && (c.in.pool.waiting.Load() > 0 || c.s.pressure().requests) {
 			return true // serves what it has received, to release the memory
 		}
 	}

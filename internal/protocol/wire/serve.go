@@ -41,8 +41,8 @@ func (c *Conn) serve(frame []byte) bool {
 	}
 	if kind.Parks || !kind.Quick {
 		// It may wait, and must not hold a buffer of 64 KiB for a few bytes.
-		if len(c.input.b) == connBuffer && 2*(c.end-c.start) <= 16<<10 {
-			own = c.pool.exchange(len(body))
+		if len(c.in.buf.b) == connBuffer && 2*c.in.buffered() <= 16<<10 {
+			own = c.in.pool.exchange(len(body))
 			if own != nil {
 				body = own.b[:copy(own.b, body)]
 				c.shrinkBuffer()
@@ -54,13 +54,13 @@ func (c *Conn) serve(frame []byte) bool {
 		HasClientID: h.clientID != nil, Body: body, Size: len(frame), Conn: c, Received: received}
 	reply, pending := c.s.cfg.Handler.Serve(ctx, &c.req)
 	c.phase.Store(phaseServe)
-	c.pool.put(own)
+	c.in.pool.put(own)
 	c.req.Body = nil
 	c.now = time.Now()
 	it := queuedResponse{reply: reply, pending: pending, correlation: h.correlation, ready: c.now,
 		timing: Timing{Key: h.key, Version: h.version, Listener: c.listener, Received: received,
 			Local: c.now.Sub(received), In: len(frame) + 4}}
-	c.releaseConsumed()
+	c.in.releaseConsumed()
 
 	if work, ok := pending.(Deferred); ok {
 		c.deferWork(&it, work)
@@ -137,7 +137,7 @@ func (c *Conn) answer(it *queuedResponse) bool {
 		c.closeAfter(it)
 		return false
 	}
-	if c.hasNextFrame() && !c.s.closing.Load() {
+	if c.in.hasNextFrame() && !c.s.closing.Load() {
 		return true
 	}
 	return c.out.flush() == nil

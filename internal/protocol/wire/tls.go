@@ -54,7 +54,7 @@ func (s *tlsSocket) Read(b []byte) (int, error) {
 	}
 	if s.start == s.end {
 		// Small requests come in one record, which needs no copy.
-		if s.c.raw == nil || (s.c.deferred.empty() && s.c.frameSize-(s.c.end-s.c.start) <= 2*recordSize) {
+		if s.c.raw == nil || (s.c.deferred.empty() && s.c.in.frameSize-s.c.in.buffered() <= 2*recordSize) {
 			return s.Conn.Read(b)
 		}
 		s.readErr = nil
