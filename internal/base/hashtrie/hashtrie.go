@@ -11,6 +11,9 @@ import (
 )
 
 // Map is an immutable map. The zero value is empty.
+//
+// Its operations are functions, because the compiler would generate methods again in every package
+// that imports a type with a Map in it.
 type Map[K comparable, V any] struct {
 	root *node[K, V]
 	size int
@@ -37,10 +40,10 @@ const (
 var seed = maphash.MakeSeed()
 
 // Len returns the number of keys.
-func (m Map[K, V]) Len() int { return m.size }
+func Len[K comparable, V any](m Map[K, V]) int { return m.size }
 
 // Get returns the value of a key.
-func (m Map[K, V]) Get(key K) (value V, ok bool) {
+func Get[K comparable, V any](m Map[K, V], key K) (value V, ok bool) {
 	n := m.root
 	if n == nil {
 		return value, false
@@ -60,31 +63,31 @@ func (m Map[K, V]) Get(key K) (value V, ok bool) {
 }
 
 // With returns the map in which key has that value.
-func (m Map[K, V]) With(key K, value V) Map[K, V] {
-	if _, ok := m.Get(key); !ok {
+func With[K comparable, V any](m Map[K, V], key K, value V) Map[K, V] {
+	if _, ok := Get(m, key); !ok {
 		m.size++
 	}
-	m.root = m.root.with(maphash.Comparable(seed, key), 0, pair[K, V]{key, value})
+	m.root = with(m.root, maphash.Comparable(seed, key), 0, pair[K, V]{key, value})
 	return m
 }
 
 // Without returns the map without key.
-func (m Map[K, V]) Without(key K) Map[K, V] {
-	if _, ok := m.Get(key); !ok {
+func Without[K comparable, V any](m Map[K, V], key K) Map[K, V] {
+	if _, ok := Get(m, key); !ok {
 		return m
 	}
 	m.size--
-	m.root = m.root.without(maphash.Comparable(seed, key), 0, key)
+	m.root = without(m.root, maphash.Comparable(seed, key), 0, key)
 	return m
 }
 
 // All yields the pairs in no particular order.
-func (m Map[K, V]) All() iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { m.root.walk(yield) }
+func All[K comparable, V any](m Map[K, V]) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) { walk(m.root, yield) }
 }
 
 // with returns a copy of n that has p. The branches above n have used shift bits of the hash.
-func (n *node[K, V]) with(hash uint64, shift int, p pair[K, V]) *node[K, V] {
+func with[K comparable, V any](n *node[K, V], hash uint64, shift int, p pair[K, V]) *node[K, V] {
 	var children [width]*node[K, V]
 	switch {
 	case n == nil:
@@ -92,37 +95,37 @@ func (n *node[K, V]) with(hash uint64, shift int, p pair[K, V]) *node[K, V] {
 	case n.children != nil:
 		children = *n.children
 	case n.hash == hash:
-		return &node[K, V]{hash: hash, pairs: append(n.otherPairs(p.key), p)}
+		return &node[K, V]{hash: hash, pairs: append(otherPairs(n, p.key), p)}
 	default:
 		children[n.hash>>shift%width] = n
 	}
 	i := hash >> shift % width
-	children[i] = children[i].with(hash, shift+bits, p)
+	children[i] = with(children[i], hash, shift+bits, p)
 	return &node[K, V]{children: new(children)}
 }
 
 // without returns a copy of n without key, which n has; nil if nothing is left.
-func (n *node[K, V]) without(hash uint64, shift int, key K) *node[K, V] {
+func without[K comparable, V any](n *node[K, V], hash uint64, shift int, key K) *node[K, V] {
 	if n.children == nil {
 		if len(n.pairs) == 1 {
 			return nil
 		}
-		return &node[K, V]{hash: hash, pairs: n.otherPairs(key)}
+		return &node[K, V]{hash: hash, pairs: otherPairs(n, key)}
 	}
 	children := *n.children
 	i := hash >> shift % width
-	children[i] = children[i].without(hash, shift+bits, key)
+	children[i] = without(children[i], hash, shift+bits, key)
 	if children == [width]*node[K, V]{} {
 		return nil
 	}
 	return &node[K, V]{children: &children}
 }
 
-func (n *node[K, V]) otherPairs(key K) []pair[K, V] {
+func otherPairs[K comparable, V any](n *node[K, V], key K) []pair[K, V] {
 	return slices.DeleteFunc(slices.Clone(n.pairs), func(p pair[K, V]) bool { return p.key == key })
 }
 
-func (n *node[K, V]) walk(yield func(K, V) bool) bool {
+func walk[K comparable, V any](n *node[K, V], yield func(K, V) bool) bool {
 	if n == nil {
 		return true
 	}
@@ -135,7 +138,7 @@ func (n *node[K, V]) walk(yield func(K, V) bool) bool {
 		return true
 	}
 	for _, child := range n.children {
-		if !child.walk(yield) {
+		if !walk(child, yield) {
 			return false
 		}
 	}

@@ -16,20 +16,20 @@ func TestEveryVersionEqualsItsModel(t *testing.T) {
 		key, model := random.IntN(keys), maps.Clone(models[i])
 		if random.IntN(2000) < i {
 			delete(model, key)
-			versions = append(versions, versions[i].Without(key))
+			versions = append(versions, Without(versions[i], key))
 		} else {
 			model[key] = i
-			versions = append(versions, versions[i].With(key, i))
+			versions = append(versions, With(versions[i], key, i))
 		}
 		models = append(models, model)
 	}
 	for i, m := range versions {
-		if got := maps.Collect(m.All()); m.Len() != len(models[i]) || !maps.Equal(got, models[i]) {
-			t.Fatalf("version %d has length %d and %v, want %v", i, m.Len(), got, models[i])
+		if got := maps.Collect(All(m)); Len(m) != len(models[i]) || !maps.Equal(got, models[i]) {
+			t.Fatalf("version %d has length %d and %v, want %v", i, Len(m), got, models[i])
 		}
 		for key := range keys {
 			want, there := models[i][key]
-			if got, ok := m.Get(key); got != want || ok != there {
+			if got, ok := Get(m, key); got != want || ok != there {
 				t.Fatalf("version %d: key %d has %d, %t, want %d, %t", i, key, got, ok, want, there)
 			}
 		}
@@ -39,10 +39,11 @@ func TestEveryVersionEqualsItsModel(t *testing.T) {
 func TestKeysWithOneHash(t *testing.T) {
 	const hash = 7
 	var empty *node[string, int]
-	both := empty.with(hash, 0, pair[string, int]{"a", 1}).with(hash, 0, pair[string, int]{"b", 2})
-	one := both.without(hash, 0, "a")
+	first := with(empty, hash, 0, pair[string, int]{"a", 1})
+	both := with(first, hash, 0, pair[string, int]{"b", 2})
+	one := without(both, hash, 0, "a")
 	for n, want := range map[*node[string, int]]map[string]int{both: {"a": 1, "b": 2}, one: {"b": 2}} {
-		if got := maps.Collect(Map[string, int]{root: n}.All()); !maps.Equal(got, want) {
+		if got := maps.Collect(All(Map[string, int]{root: n})); !maps.Equal(got, want) {
 			t.Errorf("the leaf has %v, want %v", got, want)
 		}
 	}

@@ -54,7 +54,7 @@ func (l *Limits) Remove(e Entity) { l.change(e, nil) }
 
 // Empty tells whether no entity has a value.
 func (l *Limits) Empty() bool {
-	named := l.userClient.Len() + l.userAnyClient.Len() + l.user.Len() + l.anyUserClient.Len() + l.client.Len()
+	named := hashtrie.Len(l.userClient) + hashtrie.Len(l.userAnyClient) + hashtrie.Len(l.user) + hashtrie.Len(l.anyUserClient) + hashtrie.Len(l.client)
 	return named == 0 && l.anyUserAny == nil && l.anyUser == nil && l.anyClient == nil
 }
 
@@ -81,9 +81,9 @@ func (l *Limits) change(e Entity, value *float64) {
 
 func changed[K comparable](values hashtrie.Map[K, float64], key K, value *float64) hashtrie.Map[K, float64] {
 	if value == nil {
-		return values.Without(key)
+		return hashtrie.Without(values, key)
 	}
-	return values.With(key, *value)
+	return hashtrie.With(values, key, *value)
 }
 
 // Of returns the limit of a client, and the counter that it uses. ok is false if it has no limit. The
@@ -101,18 +101,18 @@ func (l *Limits) Of(user, id string) (counter Client, limit float64, ok bool) {
 func (l *Limits) configured(user, id string) (counter Client, limit float64, ok bool) {
 	named := id != ""
 	if named {
-		if v, ok := l.userClient.Get(Client{user, id}); ok {
+		if v, ok := hashtrie.Get(l.userClient, Client{user, id}); ok {
 			return Client{user, id}, v, true
 		}
-		if v, ok := l.userAnyClient.Get(user); ok {
+		if v, ok := hashtrie.Get(l.userAnyClient, user); ok {
 			return Client{user, id}, v, true
 		}
 	}
-	if v, ok := l.user.Get(user); ok {
+	if v, ok := hashtrie.Get(l.user, user); ok {
 		return Client{User: user}, v, true
 	}
 	if named {
-		if v, ok := l.anyUserClient.Get(id); ok {
+		if v, ok := hashtrie.Get(l.anyUserClient, id); ok {
 			return Client{user, id}, v, true
 		}
 		if l.anyUserAny != nil {
@@ -123,7 +123,7 @@ func (l *Limits) configured(user, id string) (counter Client, limit float64, ok 
 		return Client{User: user}, *l.anyUser, true
 	}
 	if named {
-		if v, ok := l.client.Get(id); ok {
+		if v, ok := hashtrie.Get(l.client, id); ok {
 			return Client{ID: id}, v, true
 		}
 		if l.anyClient != nil {

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"gregor/internal/base/hashtrie"
 )
 
 // With returns the rules after a change. The added entries must be new, and the removed ones must
@@ -63,10 +65,10 @@ func (r *Rules) changeTables(principal string, byHost map[string]*change) {
 		tables[host] = newTable(r.lastTable, entries)
 	}
 	if len(tables) == 0 {
-		r.byPrincipal = r.byPrincipal.Without(principal)
+		r.byPrincipal = hashtrie.Without(r.byPrincipal, principal)
 		return
 	}
-	r.byPrincipal = r.byPrincipal.With(principal, tables)
+	r.byPrincipal = hashtrie.With(r.byPrincipal, principal, tables)
 }
 
 // appliedTo returns the entries of a table, which may be nil, after the change. They are sorted, so that

@@ -30,28 +30,28 @@ func (r *resources) count(e Entry, n int) {
 		return
 	}
 	r.prefixes = addCount(r.prefixes, len(e.Name), n)
-	if r.prefixes.Len() == len(r.lengths) {
+	if hashtrie.Len(r.prefixes) == len(r.lengths) {
 		return
 	}
 	r.lengths = nil
-	for length := range r.prefixes.All() {
+	for length := range hashtrie.All(r.prefixes) {
 		r.lengths = append(r.lengths, length)
 	}
 	slices.Sort(r.lengths)
 }
 
 func addCount[K comparable](counts hashtrie.Map[K, int], key K, n int) hashtrie.Map[K, int] {
-	before, _ := counts.Get(key)
+	before, _ := hashtrie.Get(counts, key)
 	if before+n <= 0 {
-		return counts.Without(key)
+		return hashtrie.Without(counts, key)
 	}
-	return counts.With(key, before+n)
+	return hashtrie.With(counts, key, before+n)
 }
 
 // mention reports whether any entry is about a resource, whoever it names.
 func (r *resources) mention(t ResourceType, name string) bool {
 	has := func(pattern PatternType, name string) bool {
-		_, ok := r.entries.Get(resourcePattern{t, pattern, name})
+		_, ok := hashtrie.Get(r.entries, resourcePattern{t, pattern, name})
 		return ok
 	}
 	if has(Literal, name) || has(Literal, anything) {

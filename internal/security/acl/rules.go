@@ -64,7 +64,7 @@ func NewRules(entries iter.Seq[Entry], o Options) *Rules {
 
 // tablesOf returns the tables of a principal by host.
 func (r *Rules) tablesOf(principal string) map[string]*table {
-	tables, _ := r.byPrincipal.Get(principal)
+	tables, _ := hashtrie.Get(r.byPrincipal, principal)
 	return tables
 }
 

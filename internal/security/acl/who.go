@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/hashtrie"
 )
 
 // Holder is a principal with what it may do with a resource.
@@ -23,7 +25,7 @@ func (r *Rules) Who(t ResourceType, name string, only Operation) (holders []Hold
 	for _, p := range r.options.SuperUsers {
 		principals[p] = true
 	}
-	for p, tables := range r.byPrincipal.All() {
+	for p, tables := range hashtrie.All(r.byPrincipal) {
 		for host, table := range tables {
 			covers := func(e Entry) bool { return e.Resource == t && e.covers(name) }
 			if len(table.bindings) > 0 || slices.ContainsFunc(table.entries, covers) {
