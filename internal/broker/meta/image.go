@@ -123,9 +123,6 @@ func (i *Image) Colliding(name string) string {
 // Topics yields every topic in the order of names.
 func (i *Image) Topics() iter.Seq[*Topic] { return values(tree.All(i.topics)) }
 
-// TopicsFrom yields the topics named name and above, in the order of names.
-func (i *Image) TopicsFrom(name string) iter.Seq[*Topic] { return values(tree.From(i.topics, name)) }
-
 // TopicCount is the number of topics, PartitionCount that of all partitions.
 func (i *Image) TopicCount() int     { return tree.Len(i.topics) }
 func (i *Image) PartitionCount() int { return i.partitions }

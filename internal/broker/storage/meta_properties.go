@@ -99,20 +99,6 @@ func randomID() (id [16]byte) {
 	}
 }
 
-// ReadMetaProperties tells which cluster and node a directory belongs to; ok
-// is false when it is not formatted.
-func ReadMetaProperties(fsys vfs.FS, dir string) (clusterID string, nodeID int32, directoryID [16]byte, ok bool, err error) {
-	b, err := vfs.ReadFile(fsys, filepath.Join(dir, metaPropertiesName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", -1, directoryID, false, nil
-	}
-	if err != nil {
-		return "", -1, directoryID, false, err
-	}
-	m, err := parseMetaProperties(b)
-	return m.clusterID, m.nodeID, m.directoryID, err == nil, err
-}
-
 func (d *Dir) openMeta() error {
 	path := filepath.Join(d.path, metaPropertiesName)
 	b, err := vfs.ReadFile(d.fs, path)

@@ -55,16 +55,6 @@ func MediaType(r *http.Request) string {
 	return strings.ToLower(strings.TrimSpace(t))
 }
 
-// ReadJSON decodes a request's body, which may have a byte-order mark or be UTF-16. Numbers in an interface
-// become json.Number. The error is an *Error.
-func ReadJSON(r *http.Request, v any) error {
-	body, err := ReadText(r)
-	if err != nil {
-		return err
-	}
-	return DecodeJSON(body, v)
-}
-
 // ReadText returns a request's body as UTF-8 without a byte-order mark. The error is an *Error.
 func ReadText(r *http.Request) ([]byte, error) {
 	body, err := io.ReadAll(r.Body)
@@ -78,7 +68,8 @@ func ReadText(r *http.Request) ([]byte, error) {
 	return text, nil
 }
 
-// DecodeJSON is ReadJSON for text in UTF-8.
+// DecodeJSON decodes text in UTF-8, such as the result of ReadText. Numbers in an interface become
+// json.Number. The error is an *Error.
 func DecodeJSON(text []byte, v any) error {
 	if !utf8.Valid(text) {
 		return Errorf(http.StatusBadRequest, "The body is not valid UTF-8")

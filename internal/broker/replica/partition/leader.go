@@ -367,11 +367,6 @@ func (l *Leader) AtMin() bool { return len(l.state.ISR) == l.minISR() }
 // UnderReplicated tells whether some replica is not in sync.
 func (l *Leader) UnderReplicated() bool { return len(l.state.ISR) < len(l.state.Replicas) }
 
-// HWInEpoch tells whether the high watermark has reached the start of this epoch.
-// Before that a look-up of the latest offset could return less than the leader before
-// had returned.
-func (l *Leader) HWInEpoch() bool { return l.hw >= l.epochStart }
-
 // LowWatermark is the smallest start among this log's and those of the live
 // replicas and of those that can be elected, given the ELR. It is Unknown until each of them has reported its start.
 func (l *Leader) LowWatermark(start int64, elr ...Replica) int64 {
