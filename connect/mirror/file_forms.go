@@ -5,12 +5,12 @@ package mirror
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/client"
 	"gregor/internal/config"
 )
@@ -19,13 +19,13 @@ import (
 // Java's validates little at its start: a connector with an invalid setting fails alone, and the others copy.
 
 var (
-	listenerName    = regexp.MustCompile(`[\w.%-]*://`)
-	scalarName      = regexp.MustCompile(`(^|\.)(enabled|seconds|ms|factor|max)$`)
-	commentedScalar = regexp.MustCompile(`(?i)^(true|false|-?\d+)\s*(#|//|;)`)
+	listenerName    = lazyregexp.New(`[\w.%-]*://`)
+	scalarName      = lazyregexp.New(`(^|\.)(enabled|seconds|ms|factor|max)$`)
+	commentedScalar = lazyregexp.New(`(?i)^(true|false|-?\d+)\s*(#|//|;)`)
 )
 
 // withoutListenerNames turns PLAINTEXT://host:9092 into host:9092. Java's clients ignore that prefix.
-func withoutListenerNames(brokers string) string { return listenerName.ReplaceAllString(brokers, "") }
+func withoutListenerNames(brokers string) string { return listenerName().ReplaceAllString(brokers, "") }
 
 // supportedItems narrows a list of a TLS setting. An empty result stands for the defaults.
 func supportedItems(setting string, items []string) (value, reason string) {
@@ -57,11 +57,11 @@ func equivalent(file connect.Config, name string) (value, reason string) {
 	is := func(setting string) bool { return isSetting(name, setting) }
 	isAnyOf := func(words ...string) bool { return slices.Contains(words, strings.ToLower(value)) }
 	switch {
-	case scalarName.MatchString(name) && commentedScalar.MatchString(value):
-		return commentedScalar.FindStringSubmatch(value)[1], "a comment needs a line of its own"
+	case scalarName().MatchString(name) && commentedScalar().MatchString(value):
+		return commentedScalar().FindStringSubmatch(value)[1], "a comment needs a line of its own"
 	case is("enabled") && isAnyOf("no", "off", "0"):
 		return "false", "the values are true and false"
-	case is("bootstrap.servers") && listenerName.MatchString(value):
+	case is("bootstrap.servers") && listenerName().MatchString(value):
 		return withoutListenerNames(value), "security.protocol decides how to connect"
 	case is("replication.policy.separator") && isAnyOf(`""`, "''"):
 		return "", "the name of a topic cannot have quotes"

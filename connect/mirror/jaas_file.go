@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
 )
 
@@ -23,15 +23,15 @@ const (
 )
 
 var (
-	jaasOption = regexp.MustCompile(`-Djava\.security\.auth\.login\.config==?(?:file:)?(\S+)`)
+	jaasOption = lazyregexp.New(`-Djava\.security\.auth\.login\.config==?(?:file:)?(\S+)`)
 	// jaasToken matches a quoted text, a comment, a word or a brace.
-	jaasToken = regexp.MustCompile(`"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|//.*|(?s:/\*.*?\*/)|[\w.]+|[{}]`)
+	jaasToken = lazyregexp.New(`"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|//.*|(?s:/\*.*?\*/)|[\w.]+|[{}]`)
 )
 
 // clientEntry returns the content of the entry KafkaClient of a JAAS file, or "".
 func clientEntry(text string) string {
 	start, name := -1, ""
-	for _, at := range jaasToken.FindAllStringIndex(text, -1) {
+	for _, at := range jaasToken().FindAllStringIndex(text, -1) {
 		switch token := text[at[0]:at[1]]; {
 		case strings.HasPrefix(token, "/"):
 		case token == "{" && name == "KafkaClient":
@@ -55,7 +55,7 @@ func lacksLogin(p connect.Config) bool {
 
 // useJAASFile gives the login of the JAAS file to the flows that need it. It reads no file if none does.
 func (f File) useJAASFile(resolved connect.Config, jvmOptions string) error {
-	options := jaasOption.FindAllStringSubmatch(jvmOptions, -1)
+	options := jaasOption().FindAllStringSubmatch(jvmOptions, -1)
 	if options == nil {
 		return nil
 	}

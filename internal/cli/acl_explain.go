@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
@@ -163,11 +163,11 @@ func aclWhy(c *command.Connection) *cobra.Command {
 	return cmd
 }
 
-var plainArgument = regexp.MustCompile(`^[\w.:@/-]+$`)
+var plainArgument = lazyregexp.New(`^[\w.:@/-]+$`)
 
 // shellArgument quotes a word for a POSIX shell if it needs it.
 func shellArgument(s string) string {
-	if plainArgument.MatchString(s) {
+	if plainArgument().MatchString(s) {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"

@@ -191,7 +191,7 @@ func (s *Settings) stores(src Source, values map[string]string) bool {
 		return false
 	}
 	for name, v := range values {
-		if had, ok := s.stored(src, name); !ok || had != v || (isPassword(name) && reference.MatchString(v)) {
+		if had, ok := s.stored(src, name); !ok || had != v || (isPassword(name) && reference().MatchString(v)) {
 			return false
 		}
 	}

@@ -3,9 +3,10 @@
 package config
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/lazyregexp"
 )
 
 // isPassword tells whether a property is a secret, also with the prefix of a listener.
@@ -26,7 +27,7 @@ func LiteralSecrets(pairs []string) (names []string) {
 		public := strings.Contains(name, ".certificate") // of the type password in Kafka
 		p := Declaration(name)
 		isSecret := isPassword(name) || (p != nil && p.Sensitive())
-		if isSecret && !public && value != "" && !reference.MatchString(value) {
+		if isSecret && !public && value != "" && !reference().MatchString(value) {
 			names = append(names, name)
 		}
 	}
@@ -54,13 +55,13 @@ func leadingName(pair string) string {
 	return pair
 }
 
-var base64Line = regexp.MustCompile(`^[A-Za-z0-9+/]+$`)
+var base64Line = lazyregexp.New(`^[A-Za-z0-9+/]+$`)
 
 // withoutStrayLines removes the assignments that are most likely lines of a private key that lack their
 // backslashes. As unknown names they would be logged, and listed by DescribeConfigs.
 func withoutStrayLines(file []Assignment) (kept []Assignment, lines []int) {
 	kept = slices.DeleteFunc(slices.Clone(file), func(a Assignment) bool {
-		stray := strings.Trim(a.Value, "= ") == "" && base64Line.MatchString(a.Key) && Brokers.Lookup(a.Key) == nil
+		stray := strings.Trim(a.Value, "= ") == "" && base64Line().MatchString(a.Key) && Brokers.Lookup(a.Key) == nil
 		if stray {
 			lines = append(lines, a.Line)
 		}

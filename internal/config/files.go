@@ -194,7 +194,7 @@ func fileOfURL(address string) string {
 
 // addReferences notes the files from which config providers read parts of a value.
 func (f *Files) addReferences(s *Settings, value string) {
-	for _, m := range reference.FindAllStringSubmatch(value, -1) {
+	for _, m := range reference().FindAllStringSubmatch(value, -1) {
 		provider, path, key := m[1], m[3], m[4]
 		class, _, _ := s.raw("config.providers." + provider + ".class")
 		switch {

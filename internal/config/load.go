@@ -191,7 +191,7 @@ func (s *Settings) checkStatic() error {
 			if Quoted(e.value) {
 				s.warnings = append(s.warnings, fmt.Sprintf("the quotes around %s (%s) are part of its value", name, e.where))
 			}
-			if isPassword(name) && e.reference == "" && reference.MatchString(e.value) {
+			if isPassword(name) && e.reference == "" && reference().MatchString(e.value) {
 				s.warnings = append(s.warnings, fmt.Sprintf("%s (%s) is used as it is written: its ${...} names none of config.providers", name, e.where))
 			}
 			switch {

@@ -5,10 +5,11 @@ package config
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/base/lazyregexp"
 )
 
 // Type is a property's type. The numbers are those DescribeConfigs sends.
@@ -418,7 +419,7 @@ func digits(s string) bool {
 }
 
 // duration is an ISO 8601 duration as Java reads it, without a sign.
-var duration = regexp.MustCompile(`(?i)^P(\d+D)?(T(\d+H)?(\d+M)?(\d+([.,]\d{0,9})?S)?)?$`)
+var duration = lazyregexp.New(`(?i)^P(\d+D)?(T(\d+H)?(\d+M)?(\d+([.,]\d{0,9})?S)?)?$`)
 
 // offsetReset is share.auto.offset.reset: latest, earliest or an ISO duration
 // that goes back from now.
@@ -432,7 +433,7 @@ func offsetReset() Valid {
 				return v == "latest" || v == "earliest"
 			}
 			// The expression also matches durations without a number, and with nothing after the T.
-			return duration.MatchString(back) && strings.ContainsAny(back, "0123456789") && !strings.HasSuffix(strings.ToUpper(back), "T")
+			return duration().MatchString(back) && strings.ContainsAny(back, "0123456789") && !strings.HasSuffix(strings.ToUpper(back), "T")
 		},
 	}
 }

@@ -14,11 +14,12 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
 )
 
 // reference is ${provider:key} or ${provider:path:key} in a value.
-var reference = regexp.MustCompile(`\$\{([^}]*?):(([^}]*?):)?([^}]*?)\}`)
+var reference = lazyregexp.New(`\$\{([^}]*?):(([^}]*?):)?([^}]*?)\}`)
 
 // A provider finds the value of key in path.
 type provider func(path, key string) (string, error)
@@ -76,7 +77,7 @@ func (s *Settings) resolveProviders() error {
 
 // ResolveProviders replaces the references in a client's properties, by the providers that these name.
 func ResolveProviders(properties map[string]string) error {
-	if !slices.ContainsFunc(slices.Collect(maps.Values(properties)), reference.MatchString) {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(properties)), reference().MatchString) {
 		return nil
 	}
 	var s Settings
@@ -106,8 +107,8 @@ func (e entry) written() string { return cmp.Or(e.reference, e.value) }
 // expand replaces references to known providers; others stay unchanged, as in Kafka.
 func expand(value string, providers map[string]provider) (string, error) {
 	var failed error
-	out := reference.ReplaceAllStringFunc(value, func(ref string) string {
-		m := reference.FindStringSubmatch(ref)
+	out := reference().ReplaceAllStringFunc(value, func(ref string) string {
+		m := reference().FindStringSubmatch(ref)
 		p, ok := providers[m[1]]
 		if !ok {
 			return ref
@@ -131,7 +132,7 @@ type Reference struct{ Provider, Path, Key string }
 
 // References returns those of a value.
 func References(value string) (all []Reference) {
-	for _, m := range reference.FindAllStringSubmatch(value, -1) {
+	for _, m := range reference().FindAllStringSubmatch(value, -1) {
 		all = append(all, Reference{m[1], m[3], m[4]})
 	}
 	return all

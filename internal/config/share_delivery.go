@@ -90,7 +90,7 @@ func (g GroupDelivery) StartTime(now time.Time) int64 {
 	if g.offsetReset == "earliest" {
 		return -2
 	}
-	parts := duration.FindStringSubmatch(strings.TrimPrefix(g.offsetReset, "by_duration:"))
+	parts := duration().FindStringSubmatch(strings.TrimPrefix(g.offsetReset, "by_duration:"))
 	if parts == nil {
 		return -1
 	}

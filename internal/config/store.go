@@ -9,10 +9,11 @@ import (
 	"maps"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"gregor/internal/base/lazyregexp"
 )
 
 // TierStorePrefix begins the names of the settings of the store for tiered topics. Other stores have the same settings
@@ -214,8 +215,8 @@ func (s *ObjectStore) splitURL() error {
 }
 
 var (
-	azureAccountName   = regexp.MustCompile(`^[a-z0-9]{3,24}$`)
-	azureContainerName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$`)
+	azureAccountName   = lazyregexp.New(`^[a-z0-9]{3,24}$`)
+	azureContainerName = lazyregexp.New(`^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$`)
 )
 
 func (s *ObjectStore) completeAzure() error {
@@ -223,7 +224,7 @@ func (s *ObjectStore) completeAzure() error {
 	name := s.Setting("azure.account.name")
 	needsName := s.Endpoint == "" || !account.Key.Empty()
 	switch {
-	case !azureContainerName.MatchString(s.Bucket):
+	case !azureContainerName().MatchString(s.Bucket):
 		return &ValueError{s.Setting("url"), s.URL, "a container's name has 3 to 63 lower-case letters, digits and hyphens; the account belongs in " + name}
 	case account.credentials() != 1:
 		return fmt.Errorf("a store in Azure needs exactly one of %[1]saccount.key, %[1]ssas.token, %[1]sconnection.string and %[1]sidentity=true",
@@ -233,7 +234,7 @@ func (s *ObjectStore) completeAzure() error {
 			s.Setting("azure.connection.string"), name, s.Setting("store.url"))
 	case !account.ConnectionString.Empty():
 		return nil
-	case needsName && !azureAccountName.MatchString(account.Name):
+	case needsName && !azureAccountName().MatchString(account.Name):
 		return &ValueError{name, account.Name, "must be the name of a storage account: 3 to 24 lower-case letters and digits"}
 	case account.Identity && strings.HasPrefix(s.Endpoint, "http:"):
 		return &ValueError{s.Setting("store.url"), s.Endpoint, "must begin with https://, because an identity's token is sent only with TLS"}

@@ -8,9 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"regexp"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/schema/avro"
 )
 
@@ -18,14 +18,14 @@ import (
 const maxUnscaledDigits = 80_000
 
 var (
-	decimalText = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
+	decimalText = lazyregexp.New(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
 	// formattedAmount matches such as "12,50" and "$1,234.50", whose separators differ from country to country.
-	formattedAmount = regexp.MustCompile(`^[ $£¥(+-]*\d[\d.,' ]*[.,]\d+[ $£¥)%-]*$`)
+	formattedAmount = lazyregexp.New(`^[ $£¥(+-]*\d[\d.,' ]*[.,]\d+[ $£¥)%-]*$`)
 	errEmptyDecimal = errors.New("expected a decimal, found an empty string")
 )
 
 // readsAsDecimal reports whether the content of a string is a number to the people who type it.
-func readsAsDecimal(text []byte) bool { return decimalText.Match(text) }
+func readsAsDecimal(text []byte) bool { return decimalText().Match(text) }
 
 // unpadded removes the spaces that exports with columns of a fixed width put around a number.
 func unpadded(text []byte) []byte { return bytes.Trim(text, " ") }

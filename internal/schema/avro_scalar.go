@@ -151,7 +151,7 @@ func (e *avroEncoder) bytes(t *avro.Type, v jsonToken) (err error) {
 	switch {
 	case v.kind != kindString, typedDecimal && readsAsDecimal(unpadded(v.text)):
 		b, err = e.decimalBytes(t, unpadded(v.text))
-	case typedDecimal && formattedAmount.Match(v.text):
+	case typedDecimal && formattedAmount().Match(v.text):
 		err = fmt.Errorf("%.50q is no decimal: write only digits and a point, as in 1234.50", v.text)
 	case typedDecimal && len(v.text) == 0:
 		err = errEmptyDecimal

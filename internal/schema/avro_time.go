@@ -5,10 +5,10 @@ package schema
 import (
 	"fmt"
 	"math/big"
-	"regexp"
 	"strings"
 	"time"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/schema/avro"
 )
 
@@ -61,7 +61,7 @@ func (e *avroEncoder) time(t *avro.Type, text string) error {
 }
 
 // belowNanoseconds finds the digits that package time would drop.
-var belowNanoseconds = regexp.MustCompile(`[.,]\d{9}0*[1-9]`)
+var belowNanoseconds = lazyregexp.New(`[.,]\d{9}0*[1-9]`)
 
 // parse never rounds, and assumes no time zone.
 func (t *timeType) parse(text string) (int64, error) {
@@ -82,7 +82,7 @@ func (t *timeType) parse(text string) (int64, error) {
 	nanos.Mul(nanos, big.NewInt(int64(time.Second))).Add(nanos, big.NewInt(int64(at.Nanosecond())))
 	count, rest := nanos.QuoRem(nanos, big.NewInt(int64(t.unit)), new(big.Int))
 	switch {
-	case rest.Sign() != 0 || belowNanoseconds.MatchString(text):
+	case rest.Sign() != 0 || belowNanoseconds().MatchString(text):
 		return 0, fmt.Errorf("it is not a whole number of %s", t.units)
 	case !count.IsInt64():
 		return 0, fmt.Errorf("it is too far from 1970 to be counted in %s", t.units)

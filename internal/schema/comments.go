@@ -4,14 +4,15 @@ package schema
 
 import (
 	"bytes"
-	"regexp"
+
+	"gregor/internal/base/lazyregexp"
 )
 
-var stringOrComment = regexp.MustCompile(`"(?:[^"\\]|\\.)*"?|//.*|/\*(?s:.*?)(?:\*/|$)`)
+var stringOrComment = lazyregexp.New(`"(?:[^"\\]|\\.)*"?|//.*|/\*(?s:.*?)(?:\*/|$)`)
 
 // WithoutComments removes the comments that Avro's Java tools allow in JSON. Lines keep their numbers.
 func WithoutComments(text []byte) []byte {
-	return stringOrComment.ReplaceAllFunc(text, func(match []byte) []byte {
+	return stringOrComment().ReplaceAllFunc(text, func(match []byte) []byte {
 		if match[0] == '"' {
 			return match
 		}

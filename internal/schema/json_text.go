@@ -8,12 +8,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"gregor/internal/base/jsontext"
+	"gregor/internal/base/lazyregexp"
 )
 
 // jsonKind is a set of JSON Schema's types.
@@ -139,7 +139,7 @@ func (t *tokenizer) add(kind jsonKind, text []byte) {
 }
 
 // escapes matches each escape of a string. Only half of a surrogate pair has the length of one \uXXXX.
-var escapes = regexp.MustCompile(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|\\u[dD][89a-fA-F]..|\\.`)
+var escapes = lazyregexp.New(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|\\u[dD][89a-fA-F]..|\\.`)
 
 // addString adds the string that was read last, from start on.
 func (t *tokenizer) addString(content []byte, start int) {
@@ -149,7 +149,7 @@ func (t *tokenizer) addString(content []byte, start int) {
 	}
 
 	isHalf := func(escape []byte) bool { return len(escape) == len(`\uXXXX`) }
-	t.tokens[len(t.tokens)-1].hasHalfPair = slices.ContainsFunc(escapes.FindAll(t.Text[start:t.Pos], -1), isHalf)
+	t.tokens[len(t.tokens)-1].hasHalfPair = slices.ContainsFunc(escapes().FindAll(t.Text[start:t.Pos], -1), isHalf)
 }
 
 func (t *tokenizer) value() error {

@@ -5,17 +5,18 @@ package span
 import (
 	"fmt"
 	"math/big"
-	"regexp"
 	"strings"
 	"time"
+
+	"gregor/internal/base/lazyregexp"
 )
 
 // isoDuration has numbers of at most as many digits as a long.
-var isoDuration = regexp.MustCompile(`(?i)^([-+]?)P(?:([-+]?0*\d{1,19})D)?(T(?:([-+]?0*\d{1,19})H)?(?:([-+]?0*\d{1,19})M)?(?:([-+]?0*\d{1,19}(?:[.,]\d{0,9})?)S)?)?$`)
+var isoDuration = lazyregexp.New(`(?i)^([-+]?)P(?:([-+]?0*\d{1,19})D)?(T(?:([-+]?0*\d{1,19})H)?(?:([-+]?0*\d{1,19})M)?(?:([-+]?0*\d{1,19}(?:[.,]\d{0,9})?)S)?)?$`)
 
 // ParseISO reads what java.time.Duration reads: P1DT2H3M4.5S. A longer time than Forever becomes that.
 func ParseISO(s string) (time.Duration, error) {
-	m := isoDuration.FindStringSubmatch(s)
+	m := isoDuration().FindStringSubmatch(s)
 	if m == nil || strings.HasSuffix(strings.ToUpper(s), "T") || m[2]+m[4]+m[5]+m[6] == "" {
 		return 0, fmt.Errorf("Text cannot be parsed to a Duration") //nolint:staticcheck // Java's words, which the tools print
 	}

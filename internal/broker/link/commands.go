@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
@@ -22,7 +22,7 @@ import (
 )
 
 // linkName is what can name a link, and so a file in the directory of sources.
-var linkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+var linkName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // Limits of a request.
 const (
@@ -48,7 +48,7 @@ func (s *Service) Do(req *linkstatus.Request) (resp linkstatus.Response, err err
 	img := s.cfg.Image()
 	all := req.Link == "" && (req.Action == linkstatus.Status || req.Action == linkstatus.Mirrors)
 	switch {
-	case !all && !linkName.MatchString(req.Link):
+	case !all && !linkName().MatchString(req.Link):
 		return resp, apierror.New(kerr.InvalidRequest, "The name of a link has up to 64 letters, digits, '.', '_' and '-', and begins with a letter or a digit.")
 	case !all && req.Action != linkstatus.Create && req.Action != linkstatus.Check && img.Link(req.Link) == nil:
 		return resp, apierror.New(kerr.ResourceNotFound, "There is no link %s. gregor link status lists the links.", req.Link)

@@ -4,11 +4,11 @@ package aclname
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/client"
 	"gregor/internal/security/acl"
 )
@@ -28,7 +28,7 @@ type Mistake struct {
 const userPrefix = "User:"
 
 // spacedSubject matches the subject of a certificate as OpenSSL and keytool print it.
-var spacedSubject = regexp.MustCompile(`^(?:/|.*, +)(?:CN|OU|O|L|ST|C|DC) ?=|^(?:CN|OU|O|L|ST|C|DC) =`)
+var spacedSubject = lazyregexp.New(`^(?:/|.*, +)(?:CN|OU|O|L|ST|C|DC) ?=|^(?:CN|OU|O|L|ST|C|DC) =`)
 
 // CheckPrincipal checks a result of Principal.
 func CheckPrincipal(principal string) Mistake {
@@ -61,7 +61,7 @@ func checkName(name string) Mistake {
 		return Mistake{Text: `<default> is for quotas; "*" stands for all users in ACLs`, Certain: true}
 	case name != strings.TrimSpace(name):
 		return Mistake{Text: fmt.Sprintf("the spaces around %q are part of the name", name)}
-	case spacedSubject.MatchString(name):
+	case spacedSubject().MatchString(name):
 		return Mistake{Text: fmt.Sprintf("brokers write the subject of a certificate as CN=name,O=company, not as %q", name)}
 	}
 	return Mistake{}

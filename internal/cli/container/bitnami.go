@@ -6,15 +6,16 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/lazyregexp"
 )
 
 const bitnamiConfig = "/opt/bitnami/kafka/config/"
 
 // bitnamiVariable matches the variables of Bitnami's image that are no properties.
-var bitnamiVariable = regexp.MustCompile(`^KAFKA_(ENABLE_KRAFT|KRAFT_\w+|CLUSTER_ID|TLS_\w+|CERTIFICATE_PASSWORD|` +
+var bitnamiVariable = lazyregexp.New(`^KAFKA_(ENABLE_KRAFT|KRAFT_\w+|CLUSTER_ID|TLS_\w+|CERTIFICATE_PASSWORD|` +
 	`CLIENT_(USERS|PASSWORDS|LISTENER_NAME|SASL_MECHANISMS?)|(INTER_BROKER|CONTROLLER|BROKER)_(USER|PASSWORD))(_FILE)?$`)
 
 var bitnamiSynonyms = [][2]string{
@@ -36,7 +37,7 @@ func (n *node) isForBitnami() bool {
 	}
 
 	for name := range n.env {
-		if strings.HasPrefix(name, "KAFKA_CFG_") || bitnamiVariable.MatchString(name) {
+		if strings.HasPrefix(name, "KAFKA_CFG_") || bitnamiVariable().MatchString(name) {
 			return true
 		}
 	}
@@ -83,7 +84,7 @@ func (n *node) renameBitnamiVariables() error {
 // readSecretVariable sets NAME from the file that NAME_FILE names.
 func (n *node) readSecretVariable(variable string) error {
 	name, namesFile := strings.CutSuffix(variable, "_FILE")
-	if !namesFile || !bitnamiVariable.MatchString(variable) || variable == "KAFKA_TLS_TRUSTSTORE_FILE" || n.env[variable] == "" {
+	if !namesFile || !bitnamiVariable().MatchString(variable) || variable == "KAFKA_TLS_TRUSTSTORE_FILE" || n.env[variable] == "" {
 		return nil
 	}
 

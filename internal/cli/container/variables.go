@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
 	"gregor/internal/config"
 	"gregor/internal/config/jaasfile"
@@ -45,7 +45,7 @@ func (n *node) readVariables() error {
 	var ignored []string
 	for _, name := range slices.Sorted(maps.Keys(n.env)) {
 		switch {
-		case !strings.HasPrefix(name, "KAFKA_"), n.bitnami && bitnamiVariable.MatchString(name):
+		case !strings.HasPrefix(name, "KAFKA_"), n.bitnami && bitnamiVariable().MatchString(name):
 		case !slices.Contains(notProperties, name):
 			// The other images write the value into a file as it is, so its escapes count.
 			assignments, err := config.ParseProperties([]byte(property(name) + "=" + closed(n.env[name])))
@@ -103,9 +103,9 @@ func closed(value string) string {
 // clusterID is what meta.properties keeps as it is.
 //
 // Differs from Kafka: there any text will do, line ends too.
-var clusterID = regexp.MustCompile(`^[!-\[\]-~]([ -\[\]-~]*[!-\[\]-~])?$`)
+var clusterID = lazyregexp.New(`^[!-\[\]-~]([ -\[\]-~]*[!-\[\]-~])?$`)
 
-var advertisedHost = regexp.MustCompile(`://(\[[^]]*\]|[^:]*):`)
+var advertisedHost = lazyregexp.New(`://(\[[^]]*\]|[^:]*):`)
 
 // listeners derives KAFKA_LISTENERS from KAFKA_ADVERTISED_LISTENERS where only
 // that is set: the same ports on all addresses.
@@ -119,7 +119,7 @@ func listeners(env map[string]string) error {
 		return nil
 	}
 	if env["KAFKA_LISTENERS"] == "" && advertised != "" {
-		env["KAFKA_LISTENERS"] = advertisedHost.ReplaceAllStringFunc(advertised, func(host string) string {
+		env["KAFKA_LISTENERS"] = advertisedHost().ReplaceAllStringFunc(advertised, func(host string) string {
 			if strings.HasPrefix(host, "://[") { // Differs from Kafka: there it is damaged
 				return "://[::]:"
 			}

@@ -4,16 +4,16 @@ package kafka
 
 import (
 	"maps"
-	"regexp"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/kafka/java"
 )
 
 var (
-	configKey   = regexp.MustCompile(`^[$a-zA-Z0-9._-]*$`)
-	brackets    = regexp.MustCompile(`\[?\]?`)
-	equalsSpace = regexp.MustCompile(`^(.*?)\s*=\s*(.*)$`)
+	configKey   = lazyregexp.New(`^[$a-zA-Z0-9._-]*$`)
+	brackets    = lazyregexp.New(`\[?\]?`)
+	equalsSpace = lazyregexp.New(`^(.*?)\s*=\s*(.*)$`)
 )
 
 // splitConfigs cuts k=v pairs at commas that are not within brackets.
@@ -47,15 +47,15 @@ func (t *configsTool) toAdd() (map[string]string, error) {
 	}
 	if t.add.Given {
 		for _, kv := range splitConfigs(t.add.Value()) {
-			m := equalsSpace.FindStringSubmatch(kv)
+			m := equalsSpace().FindStringSubmatch(kv)
 			if m == nil || (strings.Count(strings.TrimPrefix(kv, m[1]), "=") > 1 && !strings.Contains(kv, "[")) {
 				return nil, java.Failf("requirement failed: Invalid entity config: all configs to be added must be in the format \"key=val\" or  \"key=[val1,val2]\" to group values which contain commas.")
 			}
-			out[strings.TrimSpace(m[1])] = strings.TrimSpace(brackets.ReplaceAllString(m[2], ""))
+			out[strings.TrimSpace(m[1])] = strings.TrimSpace(brackets().ReplaceAllString(m[2], ""))
 		}
 	}
 	for k := range out {
-		if !configKey.MatchString(k) {
+		if !configKey().MatchString(k) {
 			return nil, java.Failf("Invalid character found for config key: %s", k)
 		}
 	}

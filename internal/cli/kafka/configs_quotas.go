@@ -6,13 +6,13 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -88,7 +88,7 @@ func (t *configsTool) alterLimits(ctx context.Context, add map[string]string, re
 	return admin.AlterQuotas(ctx, requestor(t.request), t.quotaEntity(), set, remove)
 }
 
-var scramValue = regexp.MustCompile(`^(?:iterations=(-?[0-9]*),)?password=(.*)$`)
+var scramValue = lazyregexp.New(`^(?:iterations=(-?[0-9]*),)?password=(.*)$`)
 
 func (t *configsTool) alterScram(ctx context.Context, user string, add map[string]string, remove []string) error {
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
@@ -98,7 +98,7 @@ func (t *configsTool) alterScram(ctx context.Context, user string, add map[strin
 		req.Deletions = append(req.Deletions, d)
 	}
 	for n, v := range add {
-		m := scramValue.FindStringSubmatch(v)
+		m := scramValue().FindStringSubmatch(v)
 		if m == nil {
 			return java.Failf("Invalid credential property %s=%s", n, v)
 		}

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
@@ -91,7 +91,7 @@ func (t *groupsTool) planRow(f []string) (group string, tp client.TopicPartition
 	return f[0], client.TopicPartition{Topic: f[1], Partition: int32(p)}, offset, nil
 }
 
-var dateTime = regexp.MustCompile(`^(\d+)-(\d+)-(\d+)T(\d+):(\d+):(\d+)\.(\d+)(?:Z|([+-])(\d\d?)(?::?(\d\d))?)$`)
+var dateTime = lazyregexp.New(`^(\d+)-(\d+)-(\d+)T(\d+):(\d+):(\d+)\.(\d+)(?:Z|([+-])(\d\d?)(?::?(\d\d))?)$`)
 
 // parseDateTime reads 2026-01-02T03:04:05.678 with Z, +01:00, +01 or nothing
 // (UTC) after it. Numbers may have fewer digits; what follows the point is
@@ -104,7 +104,7 @@ func parseDateTime(s string) (int64, error) {
 	if !strings.ContainsAny(clock, "+-Z") {
 		s += "Z"
 	}
-	m := dateTime.FindStringSubmatch(s)
+	m := dateTime().FindStringSubmatch(s)
 	wrong := fmt.Errorf("Unparseable date: %q", s)
 	if m == nil {
 		return 0, wrong

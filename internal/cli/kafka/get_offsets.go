@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/javaregexp"
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
@@ -47,10 +47,10 @@ func (r partitionRule) of(topic string, partitions []int32) ([]int32, error) {
 	}), nil
 }
 
-var ruleShape = regexp.MustCompile(`^([^:,]*)(?::(?:([0-9]*)|(?:([0-9]*)-([0-9]*))))?$`)
+var ruleShape = lazyregexp.New(`^([^:,]*)(?::(?:([0-9]*)|(?:([0-9]*)-([0-9]*))))?$`)
 
 func parsePartitionRule(s string) (partitionRule, error) {
-	m := ruleShape.FindStringSubmatch(s)
+	m := ruleShape().FindStringSubmatch(s)
 	if m == nil {
 		return partitionRule{}, java.Failf("Error occurred: Invalid rule specification: %s", s)
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
@@ -46,7 +46,7 @@ func parseAssignment(s string) ([][]int32, error) {
 	return out, nil
 }
 
-var spacedEquals = regexp.MustCompile(`\s*=\s*`)
+var spacedEquals = lazyregexp.New(`\s*=\s*`)
 
 func (t *topicsTool) doCreate(ctx context.Context) error {
 	name := t.topic.Value()
@@ -69,7 +69,7 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 		}
 	}
 	for _, kv := range t.conf.Values {
-		pair := spacedEquals.Split(kv, -1)
+		pair := spacedEquals().Split(kv, -1)
 		for len(pair) > 0 && pair[len(pair)-1] == "" {
 			pair = pair[:len(pair)-1] // as Java's split drops trailing empties
 		}

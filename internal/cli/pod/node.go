@@ -7,9 +7,10 @@ package pod
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"gregor/internal/base/lazyregexp"
 )
 
 // Node is a broker of a StatefulSet.
@@ -44,7 +45,7 @@ func (n Node) Variables() ([]string, error) {
 
 func (n Node) votes() bool { return n.ID < n.Voters }
 
-var placeholder = regexp.MustCompile(`\{(?:(\d{1,5})\+)?id\}`)
+var placeholder = lazyregexp.New(`\{(?:(\d{1,5})\+)?id\}`)
 
 // own returns those of the listeners that this node has, with its id filled in.
 func (n Node) own(listeners []string) string {
@@ -54,8 +55,8 @@ func (n Node) own(listeners []string) string {
 			kept = append(kept, l)
 		}
 	}
-	return placeholder.ReplaceAllStringFunc(strings.Join(kept, ","), func(match string) string {
-		base, _ := strconv.Atoi(placeholder.FindStringSubmatch(match)[1]) // Without digits it is 0.
+	return placeholder().ReplaceAllStringFunc(strings.Join(kept, ","), func(match string) string {
+		base, _ := strconv.Atoi(placeholder().FindStringSubmatch(match)[1]) // Without digits it is 0.
 		return strconv.Itoa(base + n.ID)
 	})
 }

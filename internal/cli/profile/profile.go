@@ -12,9 +12,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
 	"gregor/internal/config"
 )
@@ -39,14 +39,14 @@ func UserDir() Dir {
 	return Dir(filepath.Join(base, "gregor", "profiles"))
 }
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+var validName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // Check tells whether there can be a profile with this name.
 func (d Dir) Check(name string) error {
 	if d == "" {
 		return errors.New("there is no directory for profiles; set KAFKA_PROFILE_DIR")
 	}
-	if !validName.MatchString(name) {
+	if !validName().MatchString(name) {
 		return fmt.Errorf("%.80q is no name for a profile: use up to 64 letters, digits and .-_, and begin with a letter or digit", name)
 	}
 	return nil
@@ -70,7 +70,7 @@ func (d Dir) File(name string) (string, error) {
 func (d Dir) Names() (names []string, err error) {
 	files, err := os.ReadDir(string(d))
 	for _, f := range files {
-		if name, ok := strings.CutSuffix(f.Name(), suffix); ok && validName.MatchString(name) {
+		if name, ok := strings.CutSuffix(f.Name(), suffix); ok && validName().MatchString(name) {
 			names = append(names, name)
 		}
 	}

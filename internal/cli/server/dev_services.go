@@ -4,10 +4,10 @@ package server
 
 import (
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/service/hosted"
 )
 
@@ -44,8 +44,8 @@ type serviceURLs struct{ name, urls string }
 
 // These match the lines of startupText.
 var (
-	startedLine = regexp.MustCompile(`(?m)^Gregor .* started in `)
-	serviceLine = regexp.MustCompile(`(?m)^  ([a-z]+) +(https?://.*)$`)
+	startedLine = lazyregexp.New(`(?m)^Gregor .* started in `)
+	serviceLine = lazyregexp.New(`(?m)^  ([a-z]+) +(https?://.*)$`)
 )
 
 // countStarted reads the logs of the nodes that had not started before.
@@ -63,12 +63,12 @@ func countStarted(nodes []*devNode) (started int) {
 }
 
 func parseStartup(log string) (services []serviceURLs, started bool) {
-	for _, match := range serviceLine.FindAllStringSubmatch(log, -1) {
+	for _, match := range serviceLine().FindAllStringSubmatch(log, -1) {
 		if match[1] != "metrics" { // The table of nodes has these.
 			services = append(services, serviceURLs{match[1], match[2]})
 		}
 	}
-	return services, startedLine.MatchString(log)
+	return services, startedLine().MatchString(log)
 }
 
 // joinServiceURLs lists each service once, with its addresses on all nodes.

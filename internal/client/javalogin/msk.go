@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/client"
 	"gregor/internal/cloudstore/s3"
 	"gregor/internal/config/jaas"
@@ -51,7 +51,7 @@ type keysError struct{ text string }
 
 func (e *keysError) Error() string { return e.text }
 
-var regionName = regexp.MustCompile(`^[a-z0-9-]*$`)
+var regionName = lazyregexp.New(`^[a-z0-9-]*$`)
 
 func iamLogin(text, module string, web *http.Client) (*s3.Login, error) {
 	_, rest, found := strings.Cut(cmp.Or(text, module+" required"), module)
@@ -75,7 +75,7 @@ func iamLogin(text, module string, web *http.Client) (*s3.Login, error) {
 	switch {
 	case (login.Keys.ID == "") != (login.Keys.Secret == ""):
 		return nil, errors.New("awsRoleAccessKeyId and awsRoleSecretAccessKey must be set together")
-	case !regionName.MatchString(login.STSRegion):
+	case !regionName().MatchString(login.STSRegion):
 		return nil, errors.New("awsStsRegion must be a region, such as eu-west-1")
 	}
 	return login, nil

@@ -12,9 +12,9 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cloudstore/s3"
 )
 
@@ -67,11 +67,11 @@ func (s Stores) awsParameter(ctx context.Context, r request) (string, error) {
 	return answer.Parameter.Value, err
 }
 
-var regionName = regexp.MustCompile(`^[a-z0-9-]+$`)
+var regionName = lazyregexp.New(`^[a-z0-9-]+$`)
 
 func (s Stores) askAWS(ctx context.Context, r request, service, action string, question awsQuestion) (awsAnswer, error) {
 	region := cmp.Or(r.param("region"), os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
-	if !regionName.MatchString(region) {
+	if !regionName().MatchString(region) {
 		return awsAnswer{}, errors.New("its param.region or AWS_REGION must be a region, such as eu-west-1")
 	}
 	endpoint := "https://" + service + "." + region + ".amazonaws.com"

@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/client"
 	"gregor/internal/client/units"
 )
@@ -114,7 +114,7 @@ var timeLayouts = []string{
 }
 
 // epochTime is the form of rpk, @MILLISECONDS or @SECONDS, and of kcat, s@MILLISECONDS.
-var epochTime = regexp.MustCompile(`^[se]?@(\d{13}|\d{10})$`)
+var epochTime = lazyregexp.New(`^[se]?@(\d{13}|\d{10})$`)
 
 func parseTime(text string, now time.Time) (time.Time, bool) {
 	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
@@ -126,7 +126,7 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	case "yesterday":
 		return midnight.AddDate(0, 0, -1), true
 	}
-	if match := epochTime.FindStringSubmatch(text); match != nil {
+	if match := epochTime().FindStringSubmatch(text); match != nil {
 		n, _ := strconv.ParseInt(match[1], 10, 64) // It has at most 13 digits.
 		if len(match[1]) == 10 {
 			return time.Unix(n, 0), true

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/config"
 )
 
@@ -38,19 +38,19 @@ var (
 )
 
 var (
-	term = regexp.MustCompile(`^(\d{1,20}(?:\.\d{1,20})?) ?([A-Za-z]+) ?`)
+	term = lazyregexp.New(`^(\d{1,20}(?:\.\d{1,20})?) ?([A-Za-z]+) ?`)
 	// Helm writes 604800000 as 6.048e+08. The form 1.000 is not taken, because it is a thousand in many countries.
-	floatForm = regexp.MustCompile(`^-?\d{1,20}(\.0|(\.\d{1,20})?[eE]\+?\d{1,2})$`)
-	grouped   = regexp.MustCompile(`^\d{1,3}(_\d{3})+$`)
+	floatForm = lazyregexp.New(`^-?\d{1,20}(\.0|(\.\d{1,20})?[eE]\+?\d{1,2})$`)
+	grouped   = lazyregexp.New(`^\d{1,3}(_\d{3})+$`)
 )
 
 // Whole reads a whole number without a unit.
 func Whole(text string) (int64, bool) {
-	if floatForm.MatchString(text) {
+	if floatForm().MatchString(text) {
 		n, _ := new(big.Rat).SetString(text) // The expression admits only numbers.
 		return exact(n)
 	}
-	if grouped.MatchString(text) {
+	if grouped().MatchString(text) {
 		text = strings.ReplaceAll(text, "_", "")
 	}
 
@@ -68,7 +68,7 @@ func sum(text string, factors map[string]int64) (*big.Rat, bool) {
 
 	total := new(big.Rat)
 	for {
-		match := term.FindStringSubmatch(text)
+		match := term().FindStringSubmatch(text)
 		if match == nil || match[2] == "M" || factors[strings.ToLower(match[2])] == 0 {
 			return nil, false
 		}
@@ -105,11 +105,11 @@ func Duration(text string) (time.Duration, bool) {
 	return time.Duration(nanos.Int64()), nanos.IsInt64()
 }
 
-var weeksAndDays = regexp.MustCompile(`^(?:\d+w)?(?:[\d.]+d)?`)
+var weeksAndDays = lazyregexp.New(`^(?:\d+w)?(?:[\d.]+d)?`)
 
 // goDuration reads the forms that only package time knows, such as .5h and 100us. Weeks and days may precede them.
 func goDuration(text string) (time.Duration, bool) {
-	days := weeksAndDays.FindString(text)
+	days := weeksAndDays().FindString(text)
 	rest, err := time.ParseDuration(text[len(days):])
 	if err != nil || rest < 0 || days == "" {
 		return rest, err == nil && rest >= 0

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/objstore"
 	"gregor/internal/cloudstore/storehttp"
 )
@@ -37,7 +37,7 @@ var causes = map[string]error{
 }
 
 // aboutKMS matches the message for a missing permission on a key, whose code is only AccessDenied.
-var aboutKMS = regexp.MustCompile(`\bkms:[A-Z]|\bKMS\b`)
+var aboutKMS = lazyregexp.New(`\bkms:[A-Z]|\bKMS\b`)
 
 func (s *store) explain(action, key string, err error) error {
 	if err == nil {
@@ -46,7 +46,7 @@ func (s *store) explain(action, key string, err error) error {
 
 	if response := minio.ToErrorResponse(err); response.StatusCode != 0 {
 		cause := causes[response.Code]
-		if cause == nil && (strings.Contains(strings.ToLower(response.Code), "kms") || aboutKMS.MatchString(response.Message)) {
+		if cause == nil && (strings.Contains(strings.ToLower(response.Code), "kms") || aboutKMS().MatchString(response.Message)) {
 			cause = objstore.ErrEncryptionKey
 		}
 		err = storehttp.Refusal(cause, response.StatusCode, response.Code, response.Message)
@@ -59,8 +59,8 @@ func (s *store) explain(action, key string, err error) error {
 type keepDetails struct{ next http.RoundTripper }
 
 var (
-	details     = regexp.MustCompile(`(?s)</Message>\s*<Details>(.*?)</Details>`)
-	refusedPart = regexp.MustCompile(`(?s)</Message>(.*?)<(?:Header|ArgumentName)>([^<]*)</(?:Header|ArgumentName)>`)
+	details     = lazyregexp.New(`(?s)</Message>\s*<Details>(.*?)</Details>`)
+	refusedPart = lazyregexp.New(`(?s)</Message>(.*?)<(?:Header|ArgumentName)>([^<]*)</(?:Header|ArgumentName)>`)
 )
 
 func (k keepDetails) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -75,8 +75,8 @@ func (k keepDetails) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 
-	content = details.ReplaceAll(content, []byte(" $1</Message>"))
-	content = refusedPart.ReplaceAll(content, []byte(" Refused: $2</Message>$1"))
+	content = details().ReplaceAll(content, []byte(" $1</Message>"))
+	content = refusedPart().ReplaceAll(content, []byte(" Refused: $2</Message>$1"))
 	resp.Body = io.NopCloser(bytes.NewReader(content))
 	return resp, nil
 }

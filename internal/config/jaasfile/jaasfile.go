@@ -5,9 +5,9 @@ package jaasfile
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
 )
 
@@ -33,8 +33,8 @@ func systemProperties(jvmOptions string) map[string]string {
 
 var (
 	// token matches a quoted text, a comment, a word or any other character.
-	token     = regexp.MustCompile(`"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|//[^\r\n]*|(?s:/\*.*?\*/)|[^\s{};="'/]+|\S`)
-	reference = regexp.MustCompile(`\$\{[^}]*\}`)
+	token     = lazyregexp.New(`"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|//[^\r\n]*|(?s:/\*.*?\*/)|[^\s{};="'/]+|\S`)
+	reference = lazyregexp.New(`\$\{[^}]*\}`)
 	escaper   = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `'`, `\'`, "\n", `\n`, "\r", `\r`)
 )
 
@@ -50,7 +50,7 @@ func Parse(data []byte, jvmOptions string) (File, error) {
 
 	text := string(data)
 	p := parser{file: File{}, properties: systemProperties(jvmOptions)}
-	for _, at := range token.FindAllStringIndex(text, -1) {
+	for _, at := range token().FindAllStringIndex(text, -1) {
 		if problem := p.take(text[at[0]:at[1]]); problem != "" {
 			return nil, fmt.Errorf("line %d: %s", 1+strings.Count(text[:at[0]], "\n"), problem)
 		}
@@ -95,7 +95,7 @@ func (p *parser) take(token string) (problem string) {
 		p.file[p.entry] = append(p.file[p.entry], strings.Join(p.words, " ")+";")
 		p.words = nil
 	default:
-		p.words = append(p.words, reference.ReplaceAllStringFunc(token, func(name string) string {
+		p.words = append(p.words, reference().ReplaceAllStringFunc(token, func(name string) string {
 			value, ok := p.properties[name[2:len(name)-1]]
 			if !ok {
 				problem = "a ${...} names no -D option of KAFKA_OPTS"

@@ -5,12 +5,12 @@ package principal
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/internal/base/javaregexp"
+	"gregor/internal/base/lazyregexp"
 )
 
 // KerberosRules are those of sasl.kerberos.principal.to.local.rules (auth_to_local): they make a user's
@@ -29,9 +29,9 @@ type kerberosRule struct {
 }
 
 var (
-	kerberosSyntax = regexp.MustCompile(`^RULE:\[(\d{1,9}):([^\]]*)\](\([^)]*\))?(s/([^/]*)/([^/]*)/(g?))?/?([LU]?)$`)
+	kerberosSyntax = lazyregexp.New(`^RULE:\[(\d{1,9}):([^\]]*)\](\([^)]*\))?(s/([^/]*)/([^/]*)/(g?))?/?([LU]?)$`)
 	// placeholder is $0 for the realm, or the number of a component.
-	placeholder = regexp.MustCompile(`\$\d*`)
+	placeholder = lazyregexp.New(`\$\d*`)
 )
 
 // ParseKerberosRules reads the items of the setting.
@@ -51,7 +51,7 @@ func parseKerberosRule(text string) (r kerberosRule, err error) {
 	if text == "DEFAULT" {
 		return kerberosRule{isDefault: true}, nil
 	}
-	m := kerberosSyntax.FindStringSubmatch(text)
+	m := kerberosSyntax().FindStringSubmatch(text)
 	if m == nil {
 		return r, errors.New("it must be DEFAULT or RULE:[n:format](pattern)s/from/to/, with g, /L or /U at the end if needed")
 	}
@@ -59,7 +59,7 @@ func parseKerberosRule(text string) (r kerberosRule, err error) {
 	r.components, _ = strconv.Atoi(m[1])
 	r.toCase = map[string]func(string) string{"L": strings.ToLower, "U": strings.ToUpper}[m[8]]
 	// Differs from Kafka, which reports this only when the rule is applied.
-	for _, p := range placeholder.FindAllString(r.format, -1) {
+	for _, p := range placeholder().FindAllString(r.format, -1) {
 		if n, err := strconv.Atoi(p[1:]); err != nil || n > r.components {
 			return r, fmt.Errorf("%s is not one of $0 to $%d", p, r.components)
 		}
@@ -108,7 +108,7 @@ func (r kerberosRule) apply(parts []string, defaultRealm string) (name string, a
 	if len(parts)-1 != r.components {
 		return "", false, nil
 	}
-	name = placeholder.ReplaceAllStringFunc(r.format, func(p string) string {
+	name = placeholder().ReplaceAllStringFunc(r.format, func(p string) string {
 		n, _ := strconv.Atoi(p[1:])
 		return parts[n]
 	})

@@ -7,10 +7,10 @@
 package servicetopic
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/config"
 )
 
@@ -54,11 +54,11 @@ const (
 
 var (
 	// usualName matches what users and images call the topics of workers. It captures all before the last word.
-	usualName = regexp.MustCompile(`^(` + connectPrefix + `|.+` + JavaSuffix + `-)` + lastWord + `$`)
+	usualName = lazyregexp.New(`^(` + connectPrefix + `|.+` + JavaSuffix + `-)` + lastWord + `$`)
 	// tellingName leaves out names such as build-java-status, which users give their own topics.
-	tellingName = regexp.MustCompile(`^(?:` + connectPrefix + lastWord + `|.+` + JavaSuffix + `-configs)$`)
+	tellingName = lazyregexp.New(`^(?:` + connectPrefix + lastWord + `|.+` + JavaSuffix + `-configs)$`)
 
-	mirrorMakerName = regexp.MustCompile(`^mm2-(configs|offsets|status)\..+\.internal$`)
+	mirrorMakerName = lazyregexp.New(`^mm2-(configs|offsets|status)\..+\.internal$`)
 )
 
 // List has the names that settings give. The zero value knows the default and the usual names.
@@ -101,14 +101,14 @@ func kindByName(name string, exists func(string) bool) Kind {
 		return State
 	}
 
-	if match := usualName.FindStringSubmatch(name); match != nil && hasWorkers(match[1], exists) {
+	if match := usualName().FindStringSubmatch(name); match != nil && hasWorkers(match[1], exists) {
 		return Workers
 	}
 	if group, _, found := strings.Cut(name, JavaSuffix+HistoryInfix); found && hasWorkers(group+JavaSuffix+"-", exists) {
 		return State
 	}
 
-	switch match := mirrorMakerName.FindStringSubmatch(name); {
+	switch match := mirrorMakerName().FindStringSubmatch(name); {
 	case match == nil:
 		return None
 	case match[1] == "offsets":
@@ -126,4 +126,4 @@ func hasWorkers(prefix string, exists func(string) bool) bool {
 
 // LooksLikeWorkers tells by its name alone whether a topic may be one of Connect's workers. It is for callers that
 // decide about each topic when it appears, and so cannot wait for the others.
-func LooksLikeWorkers(name string) bool { return tellingName.MatchString(name) }
+func LooksLikeWorkers(name string) bool { return tellingName().MatchString(name) }

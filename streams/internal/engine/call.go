@@ -5,11 +5,11 @@ package engine
 import (
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/streams/internal/plan"
 	"gregor/streams/internal/serde"
 	"gregor/streams/internal/store"
@@ -45,13 +45,13 @@ func (c *Call) failf(message string, args ...any) {
 	c.errs = append(c.errs, c.errorf(message, args...))
 }
 
-var namePattern = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
+var namePattern = lazyregexp.New(`^[a-zA-Z0-9._-]+$`)
 
 const maxTopicName = 249
 
 // ValidName returns an error unless a name can be part of the name of a topic.
 func ValidName(kind, name string) error {
-	if namePattern.MatchString(name) && len(name) <= maxTopicName && name != "." && name != ".." {
+	if namePattern().MatchString(name) && len(name) <= maxTopicName && name != "." && name != ".." {
 		return nil
 	}
 	return fmt.Errorf("the %s name %q must have 1 to %d ASCII letters, digits, '.', '_' or '-'", kind, name, maxTopicName)

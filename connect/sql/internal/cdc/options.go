@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/event"
 	"gregor/connect/sql/internal/database"
+	"gregor/internal/base/lazyregexp"
 )
 
 // options are the properties of a task.
@@ -141,12 +141,12 @@ func splitStatements(text string) (statements []string) {
 	return statements
 }
 
-var identityItem = regexp.MustCompile(`^(.+):\s*(?i:(DEFAULT|FULL|NOTHING)|INDEX\s+(\S+))$`)
+var identityItem = lazyregexp.New(`^(.+):\s*(?i:(DEFAULT|FULL|NOTHING)|INDEX\s+(\S+))$`)
 
 func readIdentities(c connect.Config) (rules []identityRule, _ error) {
 	const name = "replica.identity.autoset.values"
 	for _, item := range c.List(name) {
-		match := identityItem.FindStringSubmatch(item)
+		match := identityItem().FindStringSubmatch(item)
 		if match == nil {
 			return nil, connect.InvalidSetting(name, "%q must be SCHEMA.TABLE: and then DEFAULT, FULL, NOTHING or INDEX NAME", item)
 		}

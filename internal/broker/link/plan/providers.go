@@ -3,13 +3,14 @@
 package plan
 
 import (
-	"regexp"
 	"strings"
+
+	"gregor/internal/base/lazyregexp"
 )
 
 // providerTopic matches the topics in which hosted services, distributions and operators keep the state of the source
 // itself. Those of ksqlDB, which also begin with _confluent, hold users' data.
-var providerTopic = regexp.MustCompile(`^(` + strings.Join([]string{
+var providerTopic = lazyregexp.New(`^(` + strings.Join([]string{
 	`__amazon_msk_.*`,
 	`_confluent-(command|license|metrics|monitoring|telemetry-metrics|link-metadata|tier-state|metadata-auth|controlcenter-.*)`,
 	`_confluent_balancer_.*`, `__confluent\.support\.metrics`,
@@ -22,7 +23,7 @@ const ofProvider = "It belongs to the source's provider, and means nothing here.
 
 // isProvidersOwn tells whether a topic belongs to the source's provider, and no pattern is meant for it.
 func (s *Selector) isProvidersOwn(name string) bool {
-	if !providerTopic.MatchString(name) {
+	if !providerTopic().MatchString(name) {
 		return false
 	}
 	for i, pattern := range s.topics.texts {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"sort"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
 )
 
@@ -115,7 +115,7 @@ func decode(r io.Reader) (roots []*yaml.Node, _ error) {
 	}
 }
 
-var syntaxMessage = regexp.MustCompile(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)`)
+var syntaxMessage = lazyregexp.New(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)`)
 
 // syntaxProblem finds the line of an error in the text that the parser has consumed. The parser names no line, or the
 // one at which the surrounding list begins. So this searches the last lines for the first that causes the same error.
@@ -129,7 +129,7 @@ func syntaxProblem(consumed string, failure error) Problems {
 		return fmt.Sprint(err) == message
 	})
 
-	parts := syntaxMessage.FindStringSubmatch(message)
+	parts := syntaxMessage().FindStringSubmatch(message)
 	if named, err := strconv.Atoi(parts[1]); err == nil && line == first {
 		line = min(named, line)
 	}

@@ -5,12 +5,12 @@ package plan
 import (
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client/streamsapp"
 	"gregor/internal/config"
@@ -139,9 +139,9 @@ func servicesOf(around Surroundings) services {
 
 var (
 	// stateName matches what users call the topics of a service that runs elsewhere, whose settings nobody here can read.
-	stateName = regexp.MustCompile(`(?:^|[-_.])(?:configs?|offsets?|status(?:es)?|schemas)$`)
+	stateName = lazyregexp.New(`(?:^|[-_.])(?:configs?|offsets?|status(?:es)?|schemas)$`)
 	// reservedName matches the topics of other products, and the checkpoints and heartbeats of MirrorMaker.
-	reservedName = regexp.MustCompile(`^_|[-.]internal$|(?:^|\.)heartbeats$`)
+	reservedName = lazyregexp.New(`^_|[-.]internal$|(?:^|\.)heartbeats$`)
 )
 
 // reasonToKeep returns "" for a topic that may be deleted. Connect and the registry keep their state in compacted topics.
@@ -158,7 +158,7 @@ func reasonToKeep(name string, t Topic, s services) string {
 		return "it belongs to a service"
 	case streamsapp.HasInternalSuffix(name):
 		return "it is named like an internal topic of Streams"
-	case reservedName.MatchString(name), isCompacted && stateName.MatchString(name):
+	case reservedName().MatchString(name), isCompacted && stateName().MatchString(name):
 		return "it is named like the topic of a service"
 	case isCompacted && s.hiddenSetting != "":
 		return "it may be the one that the brokers' " + s.hiddenSetting + " names"

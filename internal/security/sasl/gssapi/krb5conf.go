@@ -9,12 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	krbconfig "github.com/jcmturner/gokrb5/v8/config"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
 )
 
@@ -22,7 +22,7 @@ import (
 var usedDefaults = []string{"default_realm", "dns_lookup_kdc", "udp_preference_limit", "clockskew"}
 
 // includedName matches the files that includedir reads.
-var includedName = regexp.MustCompile(`^([\w-]+|[^.].*\.conf)$`)
+var includedName = lazyregexp.New(`^([\w-]+|[^.].*\.conf)$`)
 
 const maxConfigFiles = 100
 
@@ -90,7 +90,7 @@ func (p *profile) include(path string) error {
 func (p *profile) includeDir(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if err == nil && !e.IsDir() && includedName.MatchString(e.Name()) {
+		if err == nil && !e.IsDir() && includedName().MatchString(e.Name()) {
 			err = p.include(filepath.Join(dir, e.Name()))
 		}
 	}

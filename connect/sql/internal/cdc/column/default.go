@@ -3,10 +3,10 @@
 package column
 
 import (
-	"regexp"
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/base/lazyregexp"
 )
 
 // generatedDefaults has the types whose defaults become those of schemas, each with what stands for a computed default.
@@ -17,8 +17,8 @@ var generatedDefaults = map[string]string{
 }
 
 var (
-	computed = regexp.MustCompile(`^\(?[\w.]+\(.*\)|^(?i:current_(date|time|timestamp)|localtime|localtimestamp)$`)
-	literal  = regexp.MustCompile(`'((?:[^']|'')*)'`)
+	computed = lazyregexp.New(`^\(?[\w.]+\(.*\)|^(?i:current_(date|time|timestamp)|localtime|localtimestamp)$`)
+	literal  = lazyregexp.New(`'((?:[^']|'')*)'`)
 )
 
 // defaultValue returns the default of a column's schema, or nil.
@@ -29,9 +29,9 @@ func defaultValue(c Column, codec Codec) any {
 		return nil
 	case c.Default == "", strings.HasPrefix(c.Default, "NULL::"):
 		return nil
-	case !computed.MatchString(c.Default):
+	case !computed().MatchString(c.Default):
 		text = c.Default
-		if match := literal.FindStringSubmatch(text); match != nil {
+		if match := literal().FindStringSubmatch(text); match != nil {
 			text = strings.ReplaceAll(match[1], "''", "'")
 		}
 	}

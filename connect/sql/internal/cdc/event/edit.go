@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"hash"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +20,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/column"
+	"gregor/internal/base/lazyregexp"
 )
 
 // editKind is ordered by precedence: a column gets only the first edit that names it.
@@ -46,8 +46,8 @@ type Edit struct {
 }
 
 var (
-	lengthProperty = regexp.MustCompile(`^column\.(mask\.with|truncate\.to)\.(\d{1,7})\.chars$`)
-	hashProperty   = regexp.MustCompile(`^column\.mask\.hash\.(v2\.)?([^.]+)\.with\.salt\.(.+)$`)
+	lengthProperty = lazyregexp.New(`^column\.(mask\.with|truncate\.to)\.(\d{1,7})\.chars$`)
+	hashProperty   = lazyregexp.New(`^column\.mask\.hash\.(v2\.)?([^.]+)\.with\.salt\.(.+)$`)
 
 	algorithms = map[string]func() hash.Hash{
 		"MD5": md5.New, "SHA-1": sha1.New, "SHA-224": sha256.New224, "SHA-256": sha256.New, "SHA-384": sha512.New384, "SHA-512": sha512.New,
@@ -74,7 +74,7 @@ func readEdits(c connect.Config) (edits []Edit, _ error) {
 
 func parseEdit(name string) (e Edit, ok bool, _ error) {
 	e.property = name
-	withLength, withHash := lengthProperty.FindStringSubmatch(name), hashProperty.FindStringSubmatch(name)
+	withLength, withHash := lengthProperty().FindStringSubmatch(name), hashProperty().FindStringSubmatch(name)
 	switch {
 	case name == "column.propagate.source.type":
 		e.kind = editOrigin
