@@ -77,17 +77,22 @@ func brokerProcedures() []procedure {
 			steps: slices.Concat(restartOf(1), []step{crashOf(2)}, restartOf(2), restartOf(3)),
 		},
 		{
-			name: "Upgrade", sections: []string{"upgrading.md#Procedure", "cluster.md#Rolling restart"},
+			name: "Upgrade",
+			sections: []string{
+				"upgrade-from-0.1.md#Prevent data loss from a retention of zero", "upgrade-from-0.3.md#Skipped records",
+				"upgrading.md#Procedure", "cluster.md#Rolling restart",
+			},
 			// Without the program of an earlier release, the nodes begin with this one and a lower feature version.
 			prepare: func(r *rehearsal) { r.site.program = cmp.Or(os.Getenv("GREGOR_EARLIER"), gregor) },
 			steps: slices.Concat(
 				[]step{
 					checked(features+"downgrade --feature transaction.version=1", ""),
 					acted(func(r *rehearsal) { r.site.program = gregor }),
+					typed("retention.bytes=0").printing("orders"), typed("log gaps").printing("no replica has a gap"),
 				},
 				restartOf(1), []step{crashOf(1)}, restartOf(2), restartOf(3),
 				[]step{
-					typed("describe").printing("transaction.version"), typed("upgrade --release-version"),
+					typed("9092 describe").printing("transaction.version"), typed("upgrade --release-version"),
 					checked(features+"describe | grep transaction.version", "FinalizedVersionLevel: 2"),
 				}),
 		},

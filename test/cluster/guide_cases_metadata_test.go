@@ -14,7 +14,7 @@ import (
 
 const (
 	rebuildSection = "metadata-loss.md#Most controllers are lost"
-	adoptSection   = "kept-logs.md#Taking kept logs back"
+	adoptSection   = "kept-logs.md#Adopt a topic"
 	resumeSection  = "metadata-loss.md#Resume retention"
 	deleteOrders   = "gregor kafka-topics --bootstrap-server node1:9092 --delete --topic orders"
 )
@@ -55,7 +55,7 @@ func metadataProcedures() []procedure {
 				typed("--only-controller").printing("unknown"), acted(bootHost), halfway(killStartingNode),
 				onNode(2), typed(".old"), acted(bootHost), onNode(3), typed(".old"), acted(bootHost), acted(restoreVoters),
 				typed("kept list").printing("old-orders").repeated(), typed("adopt orders").repeated(), crashOf(4),
-				typed("retention.ms=7d"), typed("--unset gregor.retention.hold"),
+				typed("retention.ms=7d"), typed("topic show orders").repeated(), typed("--unset gregor.retention.hold"),
 				typed("discard old-orders").repeated(), checked("gregor cluster kept list > kept.txt && ! grep orders kept.txt", ""),
 			},
 		},
@@ -83,6 +83,7 @@ func metadataProcedures() []procedure {
 				acted(foundAgain), acted(statusNamesFoundings), acted(abandonFounding), onNode(4), halfway(killStartingNode),
 				acted(func(r *rehearsal) { r.site.addAdmin() }),
 				typed("kept list").printing("orders").repeated(), typed("adopt orders"), typed("retention.ms=7d"),
+				typed("topic show orders").repeated(),
 			},
 		},
 	}

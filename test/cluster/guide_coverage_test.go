@@ -31,6 +31,7 @@ var notRun = map[string]string{
 	"kubernetes.md#Certificates":                     needsKubernetes,
 	"kubernetes.md#Volumes":                          needsKubernetes,
 	"kubernetes-manifest.md#Kubernetes without Helm": needsKubernetes,
+	"upgrade-from-0.2.md#Files of the object sinks":  "the suite of the connectors runs its script",
 	"kerberos.md#Broker":                             "its commands are those of a Kerberos server",
 }
 
