@@ -114,18 +114,18 @@ var rows = []row{
 		load:        producers{size: 1000, transactional: true}.run,
 	},
 	{
-		name: "tail", title: "consumer at the tail", kind: report.Throughput, partitions: 12,
+		name: "tail", title: "consumer keeps up", kind: report.Throughput, partitions: 12,
 		description: "Like *1 KB records*, while `kafka-consumer-perf-test` reads them as the only member of a group. Latency is the producer's. MB/s are the consumer's.",
 		load:        tailConsumers{groups: 1}.run,
 	},
 	{
-		name: "tail-3", title: "three groups at the tail", kind: report.Throughput, partitions: 12,
-		description: "Like *consumer at the tail*, but three groups read all records. MB/s are those of the slowest.",
+		name: "tail-3", title: "three groups keep up", kind: report.Throughput, partitions: 12,
+		description: "Like *consumer keeps up*, but three groups read all records. MB/s are those of the slowest.",
 		load:        tailConsumers{groups: 3}.run,
 	},
 	{
 		name: "tls", title: "TLS", kind: report.Throughput, partitions: 12,
-		description: "Like *consumer at the tail*, but both clients use TLS. Replication does not.",
+		description: "Like *consumer keeps up*, but both clients use TLS. Replication does not.",
 		load:        tailConsumers{groups: 1, tls: true}.run,
 	},
 	{

@@ -23,8 +23,8 @@ func accessProcedures() []procedure {
 		{
 			name: "UsersAndRights",
 			sections: []string{
-				"authentication.md#SCRAM users", "access-control.md#Grant permissions", "access-control.md#Roles",
-				"access-control.md#Roles as ACLs",
+				"authentication.md#SCRAM users", "access-control.md#Grant permissions", "roles.md#Roles",
+				"roles.md#Roles as ACLs",
 				"quotas.md#Quotas", "audit.md#The topic",
 			},
 			prepare: func(r *rehearsal) {
@@ -77,7 +77,7 @@ func accessProcedures() []procedure {
 			},
 		},
 		{
-			name: "StandaloneConsole", sections: []string{"console.md#Standalone, and Apache Kafka"},
+			name: "StandaloneConsole", sections: []string{"console-access.md#Standalone, and Apache Kafka"},
 			prepare: func(r *rehearsal) {
 				// Runs beside each other cannot share the default port.
 				r.replace("gregor console", "gregor console --listen 127.0.0.1:0")
@@ -164,7 +164,7 @@ func awaitNewCertificate(r *rehearsal) {
 	})
 }
 
-const securingSection = "security.md#Secure a running cluster"
+const securingSection = "securing-a-cluster.md#Secure a running cluster"
 
 // rolled is a rolling restart that adds lines to the file of each node.
 func rolled(lines func(*site, *node) []string) step {

@@ -28,18 +28,18 @@ type trial struct {
 }
 
 var trials = map[string]trial{
-	"backup.md#Backup":                           {output: "hello"},
-	"cluster.md#A cluster on one machine":        {after: "until gregor cluster status --check; do sleep 1; done", output: "voters 1,2,3"},
-	"configuration.md#Which value is used":       {before: "echo log.dirs=data > server.properties", output: "GREGOR_LOG_RETENTION_HOURS"},
-	"console.md#Authentication and permissions":  {after: "cat server.log", output: "https://"},
-	"disaster-recovery.md#Try it on a laptop":    {output: "one\ntwo\nthree\nfour\n"},
-	"migrating.md#Try it on a laptop":            {output: "three\nfour\n"},
-	"security.md#In one command":                 {separate: true, output: "added admin"},
-	"services.md#Authentication and permissions": {before: curlWithoutTerminal, output: "[]"},
-	"services.md#Services":                       {after: "cat server.log", output: ":9082"},
-	"tiered-storage.md#Tiered storage":           {output: "1\n2\n3\n"},
-	"tls.md#Key stores and trust stores":         {output: "TOPIC"},
-	"troubleshooting.md#Choose the addresses":    {after: "gregor cluster show", output: "localhost:9092"},
+	"backup.md#Backup":                                 {output: "hello"},
+	"cluster.md#A cluster on one machine":              {after: "until gregor cluster status --check; do sleep 1; done", output: "voters 1,2,3"},
+	"configuration.md#Which value is used":             {before: "echo log.dirs=data > server.properties", output: "GREGOR_LOG_RETENTION_HOURS"},
+	"console-access.md#Authentication and permissions": {after: "cat server.log", output: "https://"},
+	"disaster-recovery.md#Try it on a laptop":          {output: "one\ntwo\nthree\nfour\n"},
+	"migrating.md#Try it on a laptop":                  {output: "three\nfour\n"},
+	"security.md#In one command":                       {separate: true, output: "added admin"},
+	"services.md#Authentication and permissions":       {before: curlWithoutTerminal, output: "[]"},
+	"services.md#Services":                             {after: "cat server.log", output: ":9082"},
+	"tiered-storage.md#Tiered storage":                 {output: "1\n2\n3\n"},
+	"tls.md#Key stores and trust stores":               {output: "TOPIC"},
+	"troubleshooting.md#Choose the addresses":          {after: "gregor cluster show", output: "localhost:9092"},
 }
 
 // curlWithoutTerminal has curl read the password of --secure from its input, which it does if it has no terminal.
