@@ -27,8 +27,9 @@ import (
 //     returned is committed. With RequireStable it waits until all earlier commits are
 //     replicated, and returns UNSTABLE_OFFSET_COMMIT for partitions with offsets in an open
 //     transaction.
-//   - In version 10 topics have ids instead of names. The id is stored with each offset, so a
-//     topic that is created again with the same name does not inherit it.
+//   - In version 10 topics have ids instead of names. In every version the id is stored with each
+//     offset, so a topic that is created again with the same name does not inherit it. The list
+//     of all offsets leaves out those of topics that are missing from the metadata.
 //
 // Versions: OffsetCommit v2-4 retention time, v6 leader epoch (KIP-320), v7
 // static members, v9 GROUP_ID_NOT_FOUND for unknown groups (KIP-848), v10 topic
@@ -269,6 +270,9 @@ func (g *Groups) someOffsets(s *group.Shard, v group.View, req *kmsg.OffsetFetch
 		}
 		rt := kmsg.NewOffsetFetchResponseGroupTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
+		if !byID {
+			t.TopicID = g.Topics.IDOf(t.Topic)
+		}
 		rt.Partitions = make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(t.Partitions))
 		for _, p := range t.Partitions {
 			rt.Partitions = append(rt.Partitions, committedOffset(p, s.Fetch(v, req.Group, t.Topic, t.TopicID, p)))
@@ -282,12 +286,17 @@ func (g *Groups) allOffsets(s *group.Shard, v group.View, id string, byID bool) 
 	rg := kmsg.NewOffsetFetchResponseGroup()
 	rg.Group = id
 	s.FetchAll(v, id, func(topic string, partition int32, o *group.Offset) {
+		topicID := g.Topics.IDOf(topic)
+		if !o.BelongsTo(topic, topicID) {
+			return
+		}
+
 		n := len(rg.Topics)
 		if n == 0 || rg.Topics[n-1].Topic != topic {
 			rt := kmsg.NewOffsetFetchResponseGroupTopic()
 			rt.Topic = topic
 			if byID {
-				rt.TopicID = g.Topics.IDOf(topic)
+				rt.TopicID = topicID
 				if rt.TopicID == [16]byte{} {
 					return // the response needs an id
 				}

@@ -17,16 +17,20 @@ type MetadataFollower interface {
 	// MetadataLoaded is called once, before Loaded, with the image in force.
 	MetadataLoaded(img *meta.Image)
 
-	// MetadataChanged is called with each change after that one.
+	// MetadataChanged is called after Loaded with that image as both the old and the new one, and then with each change.
 	MetadataChanged(now time.Time, c MetadataChange) Result
 }
 
 // MetadataChange is a new image and what differs from the one before.
 type MetadataChange struct {
 	*meta.Delta // New is the image in force
-	// Deleted are the deleted topics, including those that were created again.
+	// Deleted are the topics that have left the metadata, including those that were created again. Only Image.WasDeleted
+	// proves a deletion: a topic may also be missing after a repair of the metadata.
 	Deleted []string
 }
+
+// IsFirst tells whether the shard was just loaded, and may have missed any change.
+func (c MetadataChange) IsFirst() bool { return c.Old == c.New }
 
 // MetadataChanged notifies all shards that are MetadataFollowers of a change, without waiting
 // for them. It must be called with each change in order, and before Elect and Resign for the
@@ -79,8 +83,6 @@ func (l *loop[S]) startShard() {
 	f.MetadataLoaded(c.New)
 	now := l.cfg.Now()
 	l.execute(0, l.shard.Loaded(now), now)
-	if len(c.Deleted) > 0 {
-		same := &meta.Delta{Old: c.New, New: c.New}
-		l.execute(0, f.MetadataChanged(now, MetadataChange{same, c.Deleted}), now)
-	}
+	same := &meta.Delta{Old: c.New, New: c.New}
+	l.execute(0, f.MetadataChanged(now, MetadataChange{same, c.Deleted}), now)
 }

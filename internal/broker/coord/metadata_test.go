@@ -60,10 +60,10 @@ func TestMetadataFollower(t *testing.T) {
 		change(meta.TopicRecord{Name: "a", ID: a}, meta.TopicRecord{Name: "b", ID: b})
 		r.Elect(0, 1, &fakeLog{})
 		synctest.Wait()
-		see(0, []int{2}, nil)
+		see(0, []int{2, 2}, nil)
 		change(meta.ProducerIDsRecord{Next: 1000}) // neither topics nor brokers
 		change(meta.RemoveTopicRecord{ID: a})
-		see(0, []int{2, 1}, []string{"a"})
+		see(0, []int{2, 2, 1}, []string{"a"})
 
 		busy := &fakeLog{}
 		v, err := build(batch.NewBuilder(0), []Record{number(1)}, nil, 1)
@@ -83,6 +83,6 @@ func TestMetadataFollower(t *testing.T) {
 		busy.mu.Unlock()
 		time.Sleep(time.Minute)
 		see(1, []int{1, 1}, []string{"a", "b"})
-		see(0, []int{2, 1, 2, 1}, []string{"a", "b"})
+		see(0, []int{2, 2, 1, 2, 1}, []string{"a", "b"})
 	})
 }

@@ -3,7 +3,6 @@
 package group
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -20,11 +19,11 @@ func (s *Shard) MetadataLoaded(img *meta.Image) {
 	s.cluster.NewTopics = img.Version()
 }
 
-// MetadataChanged sets the new metadata, deletes the offsets of deleted topics, and tells
+// MetadataChanged sets the new metadata, lets offsets follow their topics, and tells
 // groups about their topics.
 func (s *Shard) MetadataChanged(now time.Time, c coord.MetadataChange) coord.Result {
 	s.image, s.cluster.Image = c.New, c.New
-	r := s.deleteOffsetsOf(c.Deleted)
+	r := s.followTopics(c)
 	var changed []string
 	for t := range c.TopicChanges() {
 		if t.Old == nil || t.Recreated() {
@@ -63,25 +62,3 @@ func concernsAssignments(t meta.TopicChange) bool {
 
 // Metadata is the present metadata of the cluster.
 func (s *Shard) Metadata() *meta.Image { return s.image }
-
-func (s *Shard) deleteOffsetsOf(topics []string) coord.Result {
-	if len(topics) == 0 {
-		return coord.Result{}
-	}
-	r := coord.Result{Divisible: true}
-	for _, id := range s.sorted() {
-		for _, topic := range topics {
-			parts := s.groups[id].topics[topic]
-			successor := s.image.Topic(topic)
-			for _, p := range slices.Sorted(maps.Keys(parts)) {
-				if o := parts[p].written; o != nil && successor != nil && o.TopicID == successor.ID {
-					continue // committed for the new topic with that name
-				}
-				if parts[p].hasOffset() {
-					r.Records = append(r.Records, offsetTombstone(id, topic, p))
-				}
-			}
-		}
-	}
-	return r
-}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -116,18 +117,20 @@ func (s *Shard) Fetch(v View, group, topic string, id [16]byte, partition int32)
 	if e == nil {
 		return nil
 	}
-	sl := e.topics[topic][partition]
-	if sl == nil {
-		return nil
+	if sl := e.topics[topic][partition]; sl != nil {
+		if o := v.of(sl); o != nil && (id == [16]byte{} || o.BelongsTo(topic, id)) && !strings.HasPrefix(topic, keptPrefix) {
+			return o
+		}
 	}
-	o := v.of(sl)
-	if o == nil || (o.TopicID != id && o.TopicID != [16]byte{} && id != [16]byte{}) {
-		return nil
+
+	// An adopted topic can be consumed before its offsets have moved back.
+	if sl := e.topics[keptName(id)][partition]; sl != nil {
+		return v.of(sl)
 	}
-	return o
+	return nil
 }
 
-// FetchAll calls fn for all offsets of a group, by topic and partition.
+// FetchAll calls fn for all offsets of a group, by topic and partition. They include those of missing topics; see BelongsTo.
 func (s *Shard) FetchAll(v View, group string, fn func(topic string, partition int32, o *Offset)) {
 	if e := s.groups[group]; e != nil {
 		e.each(v, fn)

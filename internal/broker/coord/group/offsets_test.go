@@ -240,7 +240,9 @@ func TestOffsetsOfRecreatedTopic(t *testing.T) {
 	for p, id := range ids {
 		r.commitOffset("g", "", -1, "t", p, 5, func(q *kmsg.OffsetCommitRequest) { q.Topics[0].TopicID = id })
 	}
-	img, _, err := meta.Empty().With([]meta.Record{meta.TopicRecord{ID: ids[1], Name: "t"}})
+	img, _, err := meta.Empty().With([]meta.Record{
+		meta.TopicRecord{ID: ids[0], Name: "t"}, meta.RemoveTopicRecord{ID: ids[0]}, meta.TopicRecord{ID: ids[1], Name: "t"},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,16 +24,17 @@ func (s *Shard) Report(now time.Time) []activity.Group {
 			g.Rebalances = h.History().Recent(now, activity.RecentRebalances)
 		}
 		for topic, slots := range e.topics {
-			if hasLeft(e.group, topic) {
-				g.Left = append(g.Left, topic)
-			}
+			topicID, before := idOf(s.image, topic), len(g.Commits)
 			g.Commits = slices.Grow(g.Commits, len(slots))
 			for partition, sl := range slots {
-				if sl.committed != nil {
+				if sl.committed != nil && sl.committed.BelongsTo(topic, topicID) {
 					g.Commits = append(g.Commits, activity.Commit{
 						Topic: topic, Partition: partition, Offset: sl.committed.Offset, Advanced: sl.advancedAt,
 					})
 				}
+			}
+			if len(g.Commits) > before && hasLeft(e.group, topic) {
+				g.Left = append(g.Left, topic)
 			}
 		}
 		all = append(all, g)

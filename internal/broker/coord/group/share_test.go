@@ -273,3 +273,18 @@ func TestShareGroupSimulation(t *testing.T) {
 		})
 	}
 }
+
+func TestAShareGroupDoesNotInitializeAnAdoptedTopicAgain(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.is(r.beat("m", 0, "a", "b", "c"), nil)
+	r.is(r.finish(nil), nil)
+
+	r.setTopics("b 1", "c 1") // The metadata lose a, and the group writes its list of topics again.
+	r.is(r.beat("m", r.epochs["m"]), nil)
+	r.is(r.finish(nil), nil)
+
+	r.setTopics("a 2", "b 1", "c 1")
+	r.pass(2 * time.Second)
+	r.gets("m", "[a-0 a-1 b-0 c-0] []")
+}

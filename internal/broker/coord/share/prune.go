@@ -11,13 +11,15 @@ import (
 // Prune is the effect that deletes the records of the shard's log below an offset.
 type Prune struct{ Before int64 }
 
-// metadataLag is how long after loading the absence of a topic does not prove that it was deleted:
-// a node that starts may not have applied all metadata yet.
-const metadataLag = time.Minute
+// keepMissing is how long the state of a partition stays that is missing from the metadata without a tombstone. A repair of the
+// metadata may have lost the topic, which can then be adopted. The time is the default retention of committed offsets, and
+// begins again with each new coordinator.
+//
+// Differs from Kafka, which deletes that state at once.
+const keepMissing = 7 * 24 * time.Hour
 
 // Loaded starts the timers.
 func (s *Shard) Loaded(now time.Time) coord.Result {
-	s.loadedAt = now
 	s.pruneAt = now.Add(s.cfg.PruneInterval)
 	s.coldAt = now.Add(s.cfg.ColdInterval)
 	return coord.Result{}
@@ -61,8 +63,15 @@ func (s *Shard) renewSnapshots(now time.Time) (records []coord.Record) {
 		active = active || e.updates > 0 || e.Created == e.Written
 	}
 	for _, k := range s.keys() {
-		switch v := s.entries[k].Value; {
-		case !k.ExistsIn(s.image) && now.Sub(s.loadedAt) >= metadataLag:
+		e, exists := s.entries[k], k.ExistsIn(s.image)
+		if exists {
+			e.missingSince = time.Time{}
+		} else if e.missingSince.IsZero() {
+			e.missingSince = now
+		}
+
+		switch v := e.Value; {
+		case !exists && (s.image.WasDeleted(k.Topic) || now.Sub(e.missingSince) >= keepMissing):
 			records = append(records, tombstone(k))
 		case active && now.Sub(time.UnixMilli(v.Written)).Abs() >= s.cfg.ColdInterval:
 			v.SnapshotEpoch, v.Written = v.SnapshotEpoch+1, now.UnixMilli()

@@ -37,7 +37,7 @@ type Shard struct {
 	// incomplete: records were lost.
 	incomplete bool
 
-	loadedAt, pruneAt, coldAt time.Time
+	pruneAt, coldAt time.Time
 }
 
 var _ coord.MetadataFollower = (*Shard)(nil)
@@ -47,6 +47,8 @@ type entry struct {
 	Value
 	first   int64 // the offset of the first of these records
 	updates int
+	// missingSince is when renewSnapshots first found the metadata without the partition. It is zero while they have it.
+	missingSince time.Time
 }
 
 // New makes an empty shard.
@@ -67,6 +69,9 @@ func (s *Shard) Replay(offset int64, raw coord.Record) error {
 	case r.Type == TypeSnapshot || e == nil: // pruning leaves updates without their snapshot
 		v.Batches = ascending(v.Batches)
 		s.entries[r.Key] = &entry{Value: *v, first: offset}
+		if e != nil {
+			s.entries[r.Key].missingSince = e.missingSince
+		}
 	default:
 		e.Start = max(e.Start, v.Start)
 		e.LeaderEpoch = max(e.LeaderEpoch, v.LeaderEpoch)
@@ -89,7 +94,8 @@ func (s *Shard) Committed(int64) {}
 // MetadataLoaded sets the metadata when the shard is loaded.
 func (s *Shard) MetadataLoaded(img *meta.Image) { s.image = img }
 
-// MetadataChanged sets the new metadata, and deletes the state of deleted topics.
+// MetadataChanged sets the new metadata, and deletes the state of deleted topics. That of a topic which is missing
+// without a tombstone stays for keepMissing.
 func (s *Shard) MetadataChanged(_ time.Time, c coord.MetadataChange) coord.Result {
 	s.image = c.New
 	r := coord.Result{Divisible: true}
@@ -97,7 +103,7 @@ func (s *Shard) MetadataChanged(_ time.Time, c coord.MetadataChange) coord.Resul
 		return r
 	}
 	for _, k := range s.keys() {
-		if k.ExistsIn(c.Old) && !k.ExistsIn(c.New) {
+		if !k.ExistsIn(c.New) && c.New.WasDeleted(k.Topic) {
 			r.Records = append(r.Records, tombstone(k))
 		}
 	}

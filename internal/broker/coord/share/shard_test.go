@@ -188,23 +188,38 @@ func TestDeletedTopic(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		r := newRig(t)
 		r.do(Initialize, testKey, State{})
-		if told {
-			r.execute(r.s.MetadataChanged(r.now, coord.MetadataChange{
-				Delta: meta.Diff(r.s.image, meta.Empty()), Deleted: []string{"jobs"},
-			}))
-		} else {
-			r.s.MetadataLoaded(meta.Empty())
+		img, delta, err := r.s.image.With([]meta.Record{meta.RemoveTopicRecord{ID: testKey.Topic}})
+		if err != nil {
+			t.Fatal(err)
 		}
-		r.pass(metadataLag - time.Second)
+		if told {
+			r.execute(r.s.MetadataChanged(r.now, coord.MetadataChange{Delta: delta, Deleted: []string{"jobs"}}))
+		} else {
+			r.s.MetadataLoaded(img)
+		}
 		if (len(r.s.entries) == 0) != told {
 			t.Errorf("told %v: %d states at first", told, len(r.s.entries))
 		}
-		r.pass(time.Minute)
+		r.pass(2 * time.Minute)
 		if len(r.s.entries) > 0 || r.start != len(r.log) {
 			t.Errorf("told %v: %d states, %d records", told, len(r.s.entries), len(r.log)-r.start)
 		}
 		if err := r.do(Initialize, testKey, State{}).Err; !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			t.Error(err)
+		}
+	}
+}
+
+func TestTheStateOfALostTopicWaitsForItsAdoption(t *testing.T) {
+	for missing, want := range map[time.Duration]int64{keepMissing - time.Hour: 400, keepMissing + time.Hour: -1} {
+		r := newRig(t)
+		r.do(Initialize, testKey, State{Start: 400})
+		whole := r.s.image
+		r.execute(r.s.MetadataChanged(r.now, coord.MetadataChange{Delta: meta.Diff(whole, meta.Empty()), Deleted: []string{"jobs"}}))
+		r.pass(missing)
+		r.execute(r.s.MetadataChanged(r.now, coord.MetadataChange{Delta: meta.Diff(meta.Empty(), whole)}))
+		if got := r.do(Summarize, testKey, State{}).Start; got != want {
+			t.Errorf("start offset after %v: %d, want %d", missing, got, want)
 		}
 	}
 }

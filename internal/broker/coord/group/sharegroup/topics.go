@@ -37,7 +37,7 @@ func (s *step) editTopics(edit func(topics)) {
 	edit(t)
 	img := s.image()
 	s.write("", &record.ShareTopics{
-		Initializing: t.initializing.list(img), Initialized: t.initialized.list(img), Deleting: t.deleting.list(img),
+		Initializing: t.initializing.list(img), Initialized: t.initialized.undeleted(img), Deleting: t.deleting.list(img),
 	})
 }
 
@@ -55,6 +55,19 @@ func (s partitionSet) list(img *meta.Image) (all []record.ShareTopic) {
 	for _, id := range slices.SortedFunc(maps.Keys(s), compareIDs) {
 		if t := img.TopicByID(id); t != nil {
 			all = append(all, record.ShareTopic{TopicID: id, Name: t.Name, Partitions: s[id]})
+		}
+	}
+	return all
+}
+
+// undeleted is list with the topics that are missing without a tombstone, which have no name. If such a topic is adopted, a
+// new initialization would reset the group's position in it.
+func (s partitionSet) undeleted(img *meta.Image) (all []record.ShareTopic) {
+	for _, id := range slices.SortedFunc(maps.Keys(s), compareIDs) {
+		if t := img.TopicByID(id); t != nil {
+			all = append(all, record.ShareTopic{TopicID: id, Name: t.Name, Partitions: s[id]})
+		} else if !img.WasDeleted(id) {
+			all = append(all, record.ShareTopic{TopicID: id, Partitions: s[id]})
 		}
 	}
 	return all
