@@ -54,7 +54,7 @@ func (n *Node) makeMonitor() {
 	h.table = func() *replica.Table { return n.replicas.table }
 	h.monitor = health.New(health.Config{
 		Node: n.live.Broker().NodeID, Session: n.live.Broker().Quorum.BrokerSession, Limits: h.limits, Image: h.served.Image,
-		Behind: h.behind, Source: n.connector.Source, Incomplete: h.incomplete, Act: h.act, Log: n.log,
+		Behind: h.behind, Source: n.connector.Source, Incomplete: h.incomplete, Damaged: h.damaged, Act: h.act, Log: n.log,
 		IncompleteKnown: func() bool { return h.table().GapRepairsResumed() },
 		Resign:          func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
 	})
@@ -65,6 +65,15 @@ func (h *healthHost) incomplete() (replicas []plan.IncompleteReplica) {
 	all := h.table().Incomplete()
 	for _, x := range all[:min(len(all), plan.MaxIncomplete)] {
 		replicas = append(replicas, plan.IncompleteReplica{Topic: x.Topic, Partition: x.Partition, Better: x.Better})
+	}
+	return replicas
+}
+
+// damaged implements health.Config.Damaged.
+func (h *healthHost) damaged() (replicas []plan.DamagedReplica) {
+	all := h.table().Damaged()
+	for _, x := range all[:min(len(all), plan.MaxIncomplete)] {
+		replicas = append(replicas, plan.DamagedReplica{Topic: x.Topic, Partition: x.Partition, Awaited: x.Awaited, Final: x.Final})
 	}
 	return replicas
 }

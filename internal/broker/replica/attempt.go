@@ -22,8 +22,9 @@ type attempt struct {
 	log *storage.Log
 	// connections are those of the goroutine that makes the attempt, by broker.
 	connections map[int32]Source
+	// unhelpful lasts from one attempt to the next.
+	unhelpful unhelpfulSince
 
-	waited         time.Duration // since the first attempt
 	leads          bool
 	compact        bool
 	epoch          int32   // leader epoch
@@ -34,6 +35,8 @@ type attempt struct {
 	lost   []storage.LostRecords
 	silent []int32 // replicas that were asked and did not answer
 	failed bool
+	// refusedToSkip is set if no replica has some records of a Required topic.
+	refusedToSkip bool
 }
 
 // findSources finds the replicas to ask; false if the partition has no leader, or the leader has not
@@ -81,7 +84,10 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 	none := h.Next // no replica has a batch below this offset
 	var silent []int32
 	for i, id := range m.others {
-		got, err := m.fetchFrom(ctx, id, at, h, add)
+		got, responded, err := m.fetchFrom(ctx, id, at, h, add)
+		if got.next > at || got.none > at {
+			delete(m.unhelpful, id)
+		}
 		switch {
 		case err != nil:
 			return at, err
@@ -90,7 +96,7 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 			return got.next, nil
 		case got.none > at:
 			none = min(none, got.none)
-		default:
+		case !m.unhelpful.givesUp(m.p, id, responded, time.Now()):
 			silent = append(silent, id)
 		}
 	}
@@ -100,9 +106,6 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 		return next, err
 	}
 
-	if s := m.p.membership.Load(); s != nil {
-		silent = stillWanted(silent, s.removing, m.waited)
-	}
 	if len(silent) > 0 || storeSilent || !m.leads {
 		if !m.leads { // the leader has to repair the same damage first
 			silent = m.others
@@ -115,6 +118,7 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 		return at, nil
 	}
 	if required := m.p.table.repairs.events.Required; required != nil && required(m.p.topic) {
+		m.refusedToSkip = true
 		return at, nil
 	}
 
@@ -134,26 +138,21 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 	return none, nil
 }
 
-// stillWanted returns those of the silent replicas that are still to be waited for.
-func stillWanted(silent, removing []int32, waited time.Duration) []int32 {
-	if waited < repairGone {
-		return silent
-	}
-	return slices.DeleteFunc(silent, func(id int32) bool { return slices.Contains(removing, id) })
-}
-
 // answered is the answer of a replica: it had the batches below next, or it has no batch
 // below none. Both are 0 if it did not answer.
 type answered struct{ next, none int64 }
 
 // fetchFrom fetches the batches that a replica has from offset at on.
-func (m *attempt) fetchFrom(ctx context.Context, id int32, at int64, h storage.Hole, add func(batch.View) error) (answered, error) {
+func (m *attempt) fetchFrom(
+	ctx context.Context, id int32, at int64, h storage.Hole, add func(batch.View) error,
+) (got answered, responded bool, err error) {
 	x, release := m.request(ctx, id, at)
 	defer release()
 	if x == nil {
-		return answered{}, nil // It is asked again.
+		return answered{}, false, nil // It is asked again.
 	}
-	return m.checkAnswer(x, id, at, h, add)
+	got, err = m.checkAnswer(x, id, at, h, add)
+	return got, true, err
 }
 
 // request sends a fetch without a session. The answer is nil if there is none, and is valid until release.

@@ -14,6 +14,8 @@ import (
 type knownBroker struct {
 	epoch int64 // partition.NoBroker: unregistered, fenced or stopping
 	rack  string
+	// registered is also set for a broker that is out of service.
+	registered bool
 	// skipsBatches is set for releases up to 0.3; see gap_check.go.
 	skipsBatches bool
 }
@@ -28,7 +30,7 @@ func (t *Table) learnBrokers(r *round, d *meta.Delta) {
 	for _, id := range d.Brokers {
 		now := knownBroker{epoch: partition.NoBroker}
 		if b := d.New.Broker(id); b != nil {
-			now.rack = b.Rack
+			now.rack, now.registered = b.Rack, true
 			now.skipsBatches = skipsBatches(b)
 			if b.Active() {
 				now.epoch = b.Epoch

@@ -32,10 +32,9 @@ type gapRepairs struct {
 
 // gapTry belongs to the goroutine.
 type gapTry struct {
-	at       time.Time // of the next attempt
-	failures int
-	// silentSince has the replicas that are waited for, from their first question without a usable answer.
-	silentSince map[int32]time.Time
+	at        time.Time // of the next attempt
+	failures  int
+	unhelpful unhelpfulSince
 	// probed is set once the others were asked. The first step only does that, so that a better replica can lead
 	// without waiting for the copies of other logs.
 	probed bool
@@ -50,7 +49,7 @@ func (g *gapRepairs) add(p *Partition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.pending[p] == nil {
-		g.pending[p] = &gapTry{silentSince: map[int32]time.Time{}}
+		g.pending[p] = &gapTry{unhelpful: unhelpfulSince{}}
 		wait.Wake(g.wake)
 	}
 }
@@ -102,6 +101,9 @@ func (g *gapRepairs) watch(ctx context.Context) {
 		log := p.log.Load()
 		if log == nil || log.Start() == log.End() || log.Dir().Stalled() || ctx.Err() != nil {
 			continue
+		}
+		if log.RecallDamage() {
+			p.markDamaged()
 		}
 		p.gapRepair(log)
 		for _, gap := range log.Gaps() {
@@ -174,7 +176,7 @@ func (g *gapRepairs) step(ctx context.Context, p *Partition, repair *storage.Gap
 	if !ok {
 		return nil
 	}
-	search := newGapSearch(&attempt{p: p, log: log, connections: g.connections}, try.silentSince)
+	search := newGapSearch(&attempt{p: p, log: log, connections: g.connections, unhelpful: try.unhelpful})
 	if log.Dir().Stalled() || search == nil || !p.gaps.rewriting.CompareAndSwap(false, true) {
 		return errGapWaits
 	}

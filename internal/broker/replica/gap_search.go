@@ -27,8 +27,6 @@ type gapSearch struct {
 	// probes makes the first batch that is found end the search with errProbed.
 	probes bool
 	better []int32
-	// silentSince is that of the gapTry.
-	silentSince map[int32]time.Time
 }
 
 var errProbed = errors.New("replica: another replica has missing records")
@@ -39,17 +37,18 @@ type gapSource struct {
 	// batches follow each other in its log. If none is left, it has no batch below noneBelow.
 	batches   []byte
 	noneBelow int64
-	silent    bool
+	// silent is set if its last answer was of no use, and responded unless there was no answer at all.
+	silent, responded bool
 }
 
 // newGapSearch returns nil if the partition has no leader, or the leader has not compared the logs yet.
-func newGapSearch(m *attempt, silentSince map[int32]time.Time) *gapSearch {
+func newGapSearch(m *attempt) *gapSearch {
 	members := m.p.membership.Load()
 	if members == nil || !m.findSources() {
 		return nil
 	}
 
-	s := &gapSearch{attempt: m, silentSince: silentSince}
+	s := &gapSearch{attempt: m}
 	if last := m.p.gaps.sources.Load(); last != nil {
 		s.better = last.better
 	}
@@ -97,13 +96,13 @@ func (s *gapSearch) fillAt(ctx context.Context, gap storage.Gap, at int64, add f
 		case storage.IsPlaceholder(v), at == gap.First && v.BaseOffset() < gap.LowestBase && at == s.log.Start():
 			noneBelow = min(noneBelow, next) // It has no records, or begins before this log's files.
 		case s.isProven(gap, v, source.id):
-			delete(s.silentSince, source.id)
+			delete(s.unhelpful, source.id)
 			return next, s.take(v, source.id, add)
 		default:
 			silent = append(silent, source)
 			continue
 		}
-		delete(s.silentSince, source.id)
+		delete(s.unhelpful, source.id)
 	}
 
 	added := false
@@ -122,18 +121,10 @@ func (s *gapSearch) fillAt(ctx context.Context, gap storage.Gap, at int64, add f
 	return noneBelow, nil
 }
 
-// awaited returns those of the silent replicas that are waited for. One that a reassignment removes is given up after repairGone,
-// unless it is down and was seen to have missing records. That one is given up by unregistering its broker, which lets the
-// reassignment end.
-func (s *gapSearch) awaited(silent []*gapSource, now time.Time) (ids []int32) {
-	removing := s.p.membership.Load().removing
-	for _, source := range silent {
-		if s.silentSince[source.id].IsZero() {
-			s.silentSince[source.id] = now
-		}
-
-		gone := slices.Contains(removing, source.id) && now.Sub(s.silentSince[source.id]) >= repairGone
-		if !gone || (source.silent && slices.Contains(s.better, source.id)) {
+// awaited returns those of the replicas without a usable answer that are waited for.
+func (s *gapSearch) awaited(unhelpful []*gapSource, now time.Time) (ids []int32) {
+	for _, source := range unhelpful {
+		if !s.unhelpful.givesUp(s.p, source.id, source.responded, now) {
 			ids = append(ids, source.id)
 		}
 	}
@@ -204,6 +195,7 @@ func (s *gapSearch) ask(ctx context.Context, source *gapSource, at int64) {
 	source.batches = nil
 	x, release := s.request(ctx, source.id, at)
 	defer release()
+	source.responded = x != nil
 
 	switch {
 	case x == nil, x.Code == kerr.CorruptMessage.Code: // Its damaged batches may still be repaired.

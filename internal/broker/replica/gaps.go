@@ -193,7 +193,7 @@ type Incomplete struct {
 	Better []int32
 }
 
-// GapRepairsResumed tells whether Incomplete has the repairs that the last stop has interrupted. It never waits for a disk.
+// GapRepairsResumed tells whether Incomplete and Damaged have the repairs that the last stop has interrupted. It never waits for a disk.
 func (t *Table) GapRepairsResumed() bool {
 	return t.repairs.gaps.resumed.Load() || !slices.ContainsFunc(t.All(), func(p *Partition) bool {
 		log := p.log.Load()

@@ -235,7 +235,7 @@ func TestAnAddedReplicaFillsTheGapsThatItCopiesBeforeItJoins(t *testing.T) {
 	})
 }
 
-func TestARemovedReplicaIsGivenUpUnlessItIsKnownToHaveTheRecords(t *testing.T) {
+func TestARemovedReplicaIsWaitedForUntilItsBrokerIsUnregistered(t *testing.T) {
 	t.Parallel()
 	for _, answered := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -256,7 +256,11 @@ func TestARemovedReplicaIsGivenUpUnlessItIsKnownToHaveTheRecords(t *testing.T) {
 
 			time.Sleep(10 * time.Minute)
 			waits := c.member(1).table.Incomplete() != nil
-			assert.Equal(t, fmt.Sprint("it has answered: ", answered, "; the repair waits"), waits, answered)
+			assert.Equal(t, fmt.Sprint("it has answered: ", answered, "; the repair waits"), waits, true)
+
+			c.commit(func(*meta.Image) []meta.Record { return []meta.Record{meta.RemoveBrokerRecord{ID: 2}} })
+			time.Sleep(10 * time.Minute)
+			assert.Equal(t, "repairs without that broker", c.member(1).table.Incomplete(), nil)
 		})
 	}
 }

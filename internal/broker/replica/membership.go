@@ -62,6 +62,7 @@ func (t *Table) markDamaged(n storage.Name) {
 
 func (p *Partition) markDamaged() {
 	p.damaged.Store(true)
+	p.table.repairs.damaged.add(p)
 	wait.Wake(p.table.repairs.wake)
 }
 

@@ -42,8 +42,7 @@ import (
 // have them. A replica that does not answer may have them, so the repair of the range waits
 // for it. Meanwhile the partition takes writes and serves everything else, and a consumer
 // that reads in the range is told to try again. A replica that is being removed from the
-// partition is waited for one minute only: no replica could replace it while the leader has
-// damage to send.
+// partition is waited for too, until its broker is unregistered (damaged.go).
 //
 // A replica with damage stays in the ISR: another one has no more records than it. It leaves
 // the ISR if its whole log is lost (see membership.go), or if it leads and another member
@@ -92,6 +91,9 @@ type Damage struct {
 	// Open are the ranges that wait for a repair, Brokers those whose answers are missing.
 	Open    []storage.LostRecords
 	Brokers []int32
+	// Final tells that this replica leads, and that no replica has the records of Open. They stay damaged because their topic is
+	// Required.
+	Final bool
 	// Repaired counts the ranges that were repaired since the start.
 	Repaired int
 	// Lost are the records that no replica has any more.
@@ -161,7 +163,7 @@ const (
 	repairLane  = -1               // the lane of the connections for repairs
 	repairWait  = 10 * time.Second // for one answer
 	repairHolds = time.Minute      // Producers wait this long: more than repairWait, less than the default delivery.timeout.ms.
-	repairGone  = time.Minute      // for a replica that is being removed
+	repairGone  = time.Minute      // for a replica that is being removed; see givesUp
 	repairAlone = 6                // attempts of a leader before it gives up the lead: 1.3 s
 )
 
@@ -172,6 +174,8 @@ type repairs struct {
 	wake  chan struct{} // capacity 1
 	begin sync.Once
 	gaps  *gapRepairs
+	// damaged is what the broker reports to the controller.
+	damaged damagedSet
 
 	// events does not change after the start.
 	events RepairEvents
@@ -182,10 +186,10 @@ type repairs struct {
 }
 
 type repairTry struct {
-	failures int
-	epoch    int32 // leader epoch of the last attempt; in another one there are other replicas to ask
-	first    time.Time
-	at       time.Time // of the next attempt
+	failures  int
+	epoch     int32     // leader epoch of the last attempt; in another one there are other replicas to ask
+	at        time.Time // of the next attempt
+	unhelpful unhelpfulSince
 }
 
 func newRepairs(t *Table) *repairs {
@@ -246,7 +250,7 @@ func (r *repairs) repairDue(ctx context.Context) (next time.Time) {
 		}
 		try := tries[p]
 		if try == nil {
-			try = &repairTry{first: time.Now()}
+			try = &repairTry{unhelpful: unhelpfulSince{}}
 		}
 		if epoch := p.role.Load().epoch; !try.at.After(time.Now()) || epoch != try.epoch {
 			try.epoch = epoch
@@ -264,6 +268,7 @@ func (r *repairs) repairDue(ctx context.Context) (next time.Time) {
 			next = try.at
 		}
 	}
+	r.damaged.prune(r.t)
 	return next
 }
 
@@ -282,9 +287,10 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 	if err != nil {
 		return errors.Is(err, storage.ErrClosed) && p.log.Load() == log
 	}
-	m := &attempt{p: p, log: log, connections: r.sources, waited: time.Since(try.first)}
+	_ = log.NoteHoles(holes) // A full disk must not stop the repair, and the next attempt writes the note again.
+	m := &attempt{p: p, log: log, connections: r.sources, unhelpful: try.unhelpful}
 	if len(holes) > 0 && !m.findSources() {
-		p.publishDamage(log, holes, false, nil, 0)
+		p.publishDamage(log, holes, nil, 0)
 		return false
 	}
 	repaired := 0
@@ -310,7 +316,8 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 	if holes, err = log.Holes(); err != nil {
 		return false
 	}
-	p.publishDamage(log, holes, true, m.silent, repaired)
+	_ = log.NoteHoles(holes)
+	p.publishDamage(log, holes, m, repaired)
 	s := p.membership.Load()
 	inSync := func(id int32) bool { return slices.Contains(s.isr, id) }
 	if m.leads && try.failures == repairAlone && slices.ContainsFunc(m.silent, inSync) {
@@ -340,9 +347,13 @@ func (r *repairs) report(p *Partition, filled []storage.Hole, lost []storage.Los
 	return repaired
 }
 
-// publishDamage publishes which damage is left, repaired and lost.
-func (p *Partition) publishDamage(log *storage.Log, holes []storage.Hole, asked bool, silent []int32, repaired int) {
-	d := &Damage{Brokers: silent}
+// publishDamage publishes which damage is left, repaired and lost. asked is nil if no replica could be asked.
+func (p *Partition) publishDamage(log *storage.Log, holes []storage.Hole, asked *attempt, repaired int) {
+	d := &Damage{}
+	if asked != nil {
+		d.Brokers = asked.silent
+		d.Final = len(holes) > 0 && asked.refusedToSkip && !asked.failed && len(asked.silent) == 0
+	}
 	was := p.repair.Load()
 	if was != nil {
 		repaired += was.Repaired
@@ -354,8 +365,8 @@ func (p *Partition) publishDamage(log *storage.Log, holes []storage.Hole, asked 
 	d.Lost, _ = log.Lost() // it is informative only, so an error is ignored
 	p.repair.Store(d)
 	p.version.Raise()
-	changed := was == nil || len(was.Open) == 0 || !slices.Equal(was.Brokers, silent)
-	if tell := p.table.repairs.events.Waits; tell != nil && asked && len(d.Open) > 0 && changed {
-		tell(p.topic, p.index, d.Open[0].First, d.Open[len(d.Open)-1].Next, silent)
+	changed := was == nil || len(was.Open) == 0 || !slices.Equal(was.Brokers, d.Brokers)
+	if tell := p.table.repairs.events.Waits; tell != nil && asked != nil && len(d.Open) > 0 && changed {
+		tell(p.topic, p.index, d.Open[0].First, d.Open[len(d.Open)-1].Next, d.Brokers)
 	}
 }

@@ -255,18 +255,6 @@ func TestRepairOfFiles(t *testing.T) {
 	}
 }
 
-func TestRepairDoesNotWaitForWhoIsRemoved(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		waited time.Duration
-		want   []int32
-	}{{0, []int32{2, 3}}, {repairGone - 1, []int32{2, 3}}, {repairGone, []int32{2}}} {
-		if got := stillWanted([]int32{2, 3}, []int32{3, 4}, c.waited); !slices.Equal(got, c.want) {
-			t.Errorf("after %v: %v, want %v", c.waited, got, c.want)
-		}
-	}
-}
-
 // TestRepairBesideAnOlderVersion: that answers only while it leads, so the damaged
 // leader lets it.
 func TestRepairBesideAnOlderVersion(t *testing.T) {

@@ -395,7 +395,11 @@ func UnregisterBroker(img *meta.Image, id int32, env Env) ([]meta.Record, error)
 		if p.Leader != id && !p.InSync(id) && !isReassigning(p) {
 			continue
 		}
-		if next, changed := s.decide(t, i, p, withoutMoveTo(id, img, *p), online); changed {
+		target := *p
+		if _, needed := s.neededForRepair(t, i, p); !needed {
+			target = withoutMoveTo(id, img, *p)
+		}
+		if next, changed := s.decide(t, i, p, target, online); changed {
 			records = append(records, meta.PartitionRecord{Topic: t.ID, Index: i, Partition: next})
 		}
 	}

@@ -21,7 +21,7 @@ import (
 //	5 joins    3,4,5,1,2  4,5     1,2       1,2,3,5
 //	4 joins    3,4,5                        3,5,4      leader epoch + 1
 //
-// A target that only reorders or removes replicas is reached at once, unless a log has gaps
+// A target that only reorders or removes replicas is reached at once, unless a log has gaps or damage
 // (reassign_gaps.go). Cancelling removes the added replicas again.
 //
 // Invariants: when replicas are removed, the whole target stays in sync (or, after a cancel,
@@ -222,6 +222,10 @@ func cancelled(img *meta.Image, t *meta.Topic, index int32, p *meta.Partition, e
 	origin := difference(p.Replicas, p.Adding)
 	if len(origin) == 0 {
 		return *p, fail(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d: all its replicas were added.", topic, index)
+	}
+	if added, needed := s.neededForRepair(t, index, p); needed {
+		return *p, fail(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d: it has damaged records, of which "+
+			"broker %d may have the only undamaged copy. Start that broker, or unregister it to give the copy up.", topic, index, added)
 	}
 	next.ISR = difference(p.ISR, p.Adding)
 	next.ELR = difference(p.ELR, p.Adding)

@@ -8,8 +8,9 @@ import (
 	"gregor/internal/broker/meta"
 )
 
-// A replica in the ISR may have gaps in its log, and a replica that a reassignment removes may be the only one with those records.
-// So the removal waits until no replica that stays reports gaps under repair. It does not wait for brokers that are unregistered.
+// A replica in the ISR may have gaps or damage in its log, and a replica that a reassignment removes may be the only one with those
+// records. So the removal waits until no replica that stays reports either under repair, and a cancellation is refused while a repair
+// waits for an added replica. Neither waits for brokers that are unregistered.
 //
 // Differs from Kafka, where the ISR alone decides.
 
@@ -20,7 +21,9 @@ func (s *partitionChange) waitsForGaps(t *meta.Topic, index int32, p *meta.Parti
 		return false
 	}
 
-	waits := slices.ContainsFunc(difference(p.Replicas, p.Removing), func(r int32) bool { return s.mayHaveGaps(t, index, p, r) })
+	staying := difference(p.Replicas, p.Removing)
+	mayHaveGaps := func(r int32) bool { return s.mayHaveGaps(t, index, p, r) }
+	waits := slices.ContainsFunc(staying, mayHaveGaps) || s.repairsDamage(t, index, p.Leader, staying)
 	if waits && s.env.ReassignmentWaits != nil {
 		s.env.ReassignmentWaits()
 	}
@@ -38,6 +41,33 @@ func (s *partitionChange) mayHaveGaps(t *meta.Topic, index int32, p *meta.Partit
 		return vitals[r].MoreIncomplete
 	}
 	return s.env.Unreported != nil && s.env.Unreported(r)
+}
+
+// repairsDamage tells whether one of some replicas has damage that another replica may repair. If the leader is among them and
+// has found its damage final, it has every record that is left, and the same damage of its followers would never end.
+func (s *partitionChange) repairsDamage(t *meta.Topic, index, leader int32, replicas []int32) bool {
+	vitals := s.vitals()
+	if d := vitals.damaged(leader, t.ID, index); d != nil && d.Final && slices.Contains(replicas, leader) {
+		return false
+	}
+	return slices.ContainsFunc(replicas, func(r int32) bool { return vitals.damaged(r, t.ID, index) != nil })
+}
+
+// neededForRepair returns an added replica for whose answer the repair of an original replica waits. It may have copied the
+// records before they were damaged.
+func (s *partitionChange) neededForRepair(t *meta.Topic, index int32, p *meta.Partition) (added int32, found bool) {
+	for _, r := range difference(p.Replicas, p.Adding) {
+		d := s.vitals().damaged(r, t.ID, index)
+		if d == nil {
+			continue
+		}
+		for _, id := range d.Awaited {
+			if slices.Contains(p.Adding, id) && s.broker(id) != nil && !s.out[id] {
+				return id, true
+			}
+		}
+	}
+	return 0, false
 }
 
 func isReadyToFinish(p meta.Partition) bool { return FinishReassignment(&p) }

@@ -23,7 +23,9 @@ type Vitals struct {
 	StayFenced bool `json:"stay_fenced,omitempty"`
 	// Incomplete has at most MaxIncomplete replicas.
 	Incomplete []IncompleteReplica `json:"incomplete,omitempty"`
-	// MoreIncomplete tells that the list may lack replicas: it is full, or the broker has not looked at its logs since its start.
+	// Damaged has at most MaxIncomplete replicas too. Releases before 0.6 neither report nor read it.
+	Damaged []DamagedReplica `json:"damaged,omitempty"`
+	// MoreIncomplete tells that the lists may lack replicas: one is full, or the broker has not looked at its logs since its start.
 	MoreIncomplete bool `json:"more_incomplete,omitempty"`
 	// Room is nil if the broker's release does not report it.
 	Room *Room `json:"room,omitempty"`
@@ -47,6 +49,16 @@ type IncompleteReplica struct {
 	Partition int32     `json:"partition"`
 	// Better are the replicas that were seen to have records which this one lacks.
 	Better []int32 `json:"better,omitempty"`
+}
+
+// DamagedReplica is a replica whose log has damage that is not repaired yet.
+type DamagedReplica struct {
+	Topic     meta.UUID `json:"topic"`
+	Partition int32     `json:"partition"`
+	// Awaited are the replicas that may have the records, and have not answered.
+	Awaited []int32 `json:"awaited,omitempty"`
+	// Final tells that the replica leads, and has found that no other replica has the records.
+	Final bool `json:"final,omitempty"`
 }
 
 // PeerVitals are what the reply to a heartbeat tells about the other brokers. They are immutable.
@@ -120,6 +132,19 @@ func (v ClusterVitals) incomplete(broker int32, topic meta.UUID, partition int32
 	}
 	for i := range v[broker].Incomplete {
 		if r := &v[broker].Incomplete[i]; r.Partition == partition && r.Topic == topic {
+			return r
+		}
+	}
+	return nil
+}
+
+// damaged returns what a broker reports about the damage of its replica, or nil.
+func (v ClusterVitals) damaged(broker int32, topic meta.UUID, partition int32) *DamagedReplica {
+	if v[broker] == nil {
+		return nil
+	}
+	for i := range v[broker].Damaged {
+		if r := &v[broker].Damaged[i]; r.Partition == partition && r.Topic == topic {
 			return r
 		}
 	}

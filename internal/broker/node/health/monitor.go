@@ -47,7 +47,9 @@ type Config struct {
 	Behind func() bool
 	// Incomplete returns the replicas whose gaps are under repair, without waiting. It may be nil.
 	Incomplete func() []plan.IncompleteReplica
-	// IncompleteKnown tells whether Incomplete has those of before the start too, without waiting. It may be nil.
+	// Damaged returns the replicas with damage that is not repaired yet, without waiting. It may be nil.
+	Damaged func() []plan.DamagedReplica
+	// IncompleteKnown tells whether Incomplete and Damaged have those of before the start too, without waiting. It may be nil.
 	IncompleteKnown func() bool
 	// Source connects to a broker.
 	Source func(leader int32, lane int) replica.Source
@@ -196,9 +198,12 @@ func (m *Monitor) check(ctx context.Context, late time.Duration) *State {
 	}
 	s.Vitals.Conditions = s.Own
 	if m.cfg.Incomplete != nil {
-		known := m.cfg.IncompleteKnown == nil || m.cfg.IncompleteKnown() // It must be read before the list.
+		known := m.cfg.IncompleteKnown == nil || m.cfg.IncompleteKnown() // It must be read before the lists.
 		s.Vitals.Incomplete = m.cfg.Incomplete()
-		s.Vitals.MoreIncomplete = !known || len(s.Vitals.Incomplete) >= plan.MaxIncomplete
+		if m.cfg.Damaged != nil {
+			s.Vitals.Damaged = m.cfg.Damaged()
+		}
+		s.Vitals.MoreIncomplete = !known || max(len(s.Vitals.Incomplete), len(s.Vitals.Damaged)) >= plan.MaxIncomplete
 	}
 	s.Own = slices.Concat(s.Own, m.checkLinks(ctx))
 	// A broker that was cut off from the controller too must probe its links again before it blames others.
