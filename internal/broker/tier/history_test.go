@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -85,6 +86,31 @@ func TestAnObjectNeverLacksTheAbortsOfItsRecords(t *testing.T) {
 	compactFirstSegment(t, log, marker)
 	if _, err := io.ReadAll(content); !errors.Is(err, errAbortedGone) {
 		t.Errorf("an upload that compaction has overtaken ends with %v, want %v", err, errAbortedGone)
+	}
+}
+
+func TestAnUploadThatDeleteRecordsOvertakesReportsNoDamage(t *testing.T) {
+	t.Parallel()
+	for _, duringRead := range []bool{false, true} {
+		disk := vfs.NewFaulty(vfs.NewMem())
+		log := openLogOn(t, disk, storage.LogConfig{Tiered: true}.WithDefaults())
+		for range 3 {
+			appendBatch(log, uploadReadBytes, false)
+		}
+		assert.NoError(t, log.Roll())
+		log.SetHighWatermark(log.End())
+
+		content := contentOfLog(t, log)
+		assert.Must(content.Read(make([]byte, 1)))
+		trim := sync.OnceFunc(func() { assert.NoError(t, log.IncrementStart(2)) })
+		if duringRead {
+			disk.Add(vfs.Rule{Ops: vfs.OpRead, Path: "*.log", Before: func(vfs.Call) { trim() }})
+		} else {
+			trim()
+		}
+		if _, err := io.ReadAll(content); !errors.Is(err, errStartMoved) {
+			t.Errorf("trimmed during a read: %v; the upload ends with %v, want %v", duringRead, err, errStartMoved)
+		}
 	}
 }
 

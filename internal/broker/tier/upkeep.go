@@ -88,7 +88,8 @@ func (s *Service) nextDue(done *ledPartition, again bool) *ledPartition {
 
 // noteUpkeep reports a failure, unless it only means that something has changed meanwhile.
 func (s *Service) noteUpkeep(l *ledPartition, err error) {
-	overtaken := errors.Is(err, kerr.InvalidUpdateVersion) || errors.Is(err, errPointerChanged) || errors.Is(err, plan.ErrGap)
+	overtaken := errors.Is(err, kerr.InvalidUpdateVersion) || errors.Is(err, errPointerChanged) || errors.Is(err, plan.ErrGap) ||
+		errors.Is(err, errStartMoved)
 	if err != nil && (overtaken || !l.leads() || l.ctx.Err() != nil) {
 		return
 	}

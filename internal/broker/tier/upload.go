@@ -99,7 +99,9 @@ func (s *Service) uploadRanges(
 			err = withAdvice(err)
 		}
 		if err != nil {
-			counts.CopyErrors.Add(1)
+			if !errors.Is(err, errStartMoved) {
+				counts.CopyErrors.Add(1)
+			}
 			s.discard(ctx, l, plan.Entry{Name: object.name})
 			return entries, err
 		}
@@ -170,8 +172,20 @@ func (o *objectContent) WriteTo(w io.Writer) (total int64, _ error) {
 	return total, o.err
 }
 
+// errStartMoved ends an upload whose records were deleted meanwhile. The next one begins at the log's new start.
+var errStartMoved = errors.New("the start of the log has passed the upload")
+
 // next returns the next batches, or the footer together with io.EOF.
 func (o *objectContent) next() ([]byte, error) {
+	b, err := o.readNext()
+	// Below its start a log forgets leader epochs and removes files, so a failed read or check there is no sign of damage.
+	if err != nil && !errors.Is(err, io.EOF) && o.log.Start() > o.offsets.First {
+		return nil, errStartMoved
+	}
+	return b, err
+}
+
+func (o *objectContent) readNext() ([]byte, error) {
 	if o.from >= o.offsets.Next {
 		return o.finish()
 	}
