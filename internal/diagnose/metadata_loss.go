@@ -41,7 +41,7 @@ func metadataLossCauses(brokers []Broker) (causes []Cause) {
 	if len(holding) > 0 {
 		causes = append(causes, Cause{
 			Kind: RetentionHeld, Severity: Warning, Nodes: holding, Title: "Retention and compaction are held",
-			Detail:  Say("The disks fill meanwhile. A repair of the metadata holds them, because it may have undone a longer retention. Check the settings of topics and brokers before you end the hold."),
+			Detail:  Say("The disks fill meanwhile. A repair of the metadata holds them, because it may have undone a longer retention. Ending the hold deletes the records that the present settings do not keep, so check the settings of topics and brokers first."),
 			Command: Command("config set brokers --unset gregor.retention.hold"),
 		})
 	}

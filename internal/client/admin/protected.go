@@ -26,7 +26,7 @@ func CheckUnprotected(ctx context.Context, adm *kadm.Client, topics ...string) e
 	for _, topic := range described {
 		for _, c := range topic.Configs {
 			if c.Key == config.TopicProtected && config.IsProtected(c.MaybeValue()) {
-				return fmt.Errorf("topic %s %w. To end the protection: gregor config set %[1]s --unset %[3]s", topic.Name, ErrProtected, c.Key)
+				return fmt.Errorf("topic %s %w. %s", topic.Name, ErrProtected, config.HowToEndProtection(topic.Name))
 			}
 		}
 	}

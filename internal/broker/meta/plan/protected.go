@@ -4,6 +4,7 @@ package plan
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -28,8 +29,7 @@ func checkUnprotected(img *meta.Image, topic, what string) error {
 	if !isProtected(img.Settings(meta.TopicResource, topic)) {
 		return nil
 	}
-	return fail(kerr.PolicyViolation, "Topic %s is protected, so %s. To end the protection: gregor config set %[1]s --unset %[3]s",
-		topic, what, config.TopicProtected)
+	return fail(kerr.PolicyViolation, "Topic %s is protected, so %s. %s", topic, what, config.HowToEndProtection(topic))
 }
 
 // checkProtection refuses a change of a resource's settings, to all, that protected topics do not allow.
@@ -68,6 +68,9 @@ func checkTopicProtection(img *meta.Image, topic string, all map[string]string, 
 				continue
 			}
 			from = config.NoLimit
+		}
+		if !had && has && key == "cleanup.policy" {
+			from = strings.ReplaceAll(from, "compact", "") // Only its own policy compacts a protected topic.
 		}
 		if !has {
 			to = inherited

@@ -139,3 +139,22 @@ func TestNoMirrorIsProtected(t *testing.T) {
 	_, err := alter(l.img, meta.Resource{Type: meta.TopicResource, Name: "m"}, nil, changesOf("gregor.protected=true"), defaultsSchema{})
 	check(t, "protecting a mirror", apierror.Code(err), kerr.PolicyViolation)
 }
+
+// compactingSchema is that of brokers whose files say log.cleanup.policy=compact.
+type compactingSchema struct{ defaultsSchema }
+
+func (s compactingSchema) Default(kind meta.ResourceType, key string) (string, bool) {
+	if key == "cleanup.policy" {
+		return "compact", true
+	}
+	return s.defaultsSchema.Default(kind, key)
+}
+
+func TestAProtectedTopicCannotMakeAnInheritedCompactionItsOwn(t *testing.T) {
+	t.Parallel()
+	img := withChanges(t, with(t, cluster(t, 1), safeguards), oldTopic, "gregor.protected=true")
+	for changes, want := range map[string]*kerr.Error{"cleanup.policy=compact": kerr.PolicyViolation, "cleanup.policy=": nil} {
+		_, err := alter(img, oldTopic, img.Settings(oldTopic.Type, oldTopic.Name), changesOf(changes), compactingSchema{})
+		check(t, changes, apierror.Code(err), want)
+	}
+}
