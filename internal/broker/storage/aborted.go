@@ -21,8 +21,13 @@ import (
 // In Kafka's format a segment without entries has no such file, so a lost file would go unnoticed. Therefore a log notes the first
 // segment that has entries, before it writes them. From there on every segment has the file, and a missing one is rebuilt.
 
-// abortSearches is what the searches for aborted transactions of one log share. It needs no lock.
-type abortSearches struct {
+// txnIndexes searches, rebuilds and writes the transaction indexes of a log's segments. Its fields
+// need no lock.
+type txnIndexes struct {
+	log *Log
+	// required has the base offsets of the segments that must have a transaction index. It is read
+	// with the log's history, before the segments.
+	required *persistedRange
 	// run is what the last long search has found.
 	run atomic.Pointer[abortFreeRun]
 	// truncationSteps rises when a truncation begins and when it ends, both under Log.mu. Only a truncation removes entries in
@@ -31,17 +36,17 @@ type abortSearches struct {
 }
 
 // forgetRun follows a change that adds entries in place. The run is not nil, so that a search under way cannot replace it.
-func (a *abortSearches) forgetRun() { a.run.Store(&abortFreeRun{}) }
+func (x *txnIndexes) forgetRun() { x.run.Store(&abortFreeRun{}) }
 
 // awaitTruncation returns truncationSteps at a moment without a truncation.
-func (l *Log) awaitTruncation() uint64 {
-	if steps := l.aborts.truncationSteps.Load(); steps%2 == 0 {
+func (x *txnIndexes) awaitTruncation() uint64 {
+	if steps := x.truncationSteps.Load(); steps%2 == 0 {
 		return steps
 	}
 
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.aborts.truncationSteps.Load()
+	x.log.mu.Lock()
+	defer x.log.mu.Unlock()
+	return x.truncationSteps.Load()
 }
 
 var errSegmentsChanged = errors.New("storage: a segment was removed during the read")
@@ -54,7 +59,7 @@ func (l *Log) Aborted(from, upTo int64) ([]AbortedTxn, error) {
 	}
 
 	for {
-		found, err := l.abortedIn(*l.segs.Load(), from, upTo)
+		found, err := l.txnIndexes.abortedIn(*l.segs.Load(), from, upTo)
 		if !errors.Is(err, errSegmentsChanged) {
 			return found, err
 		}
@@ -62,28 +67,28 @@ func (l *Log) Aborted(from, upTo int64) ([]AbortedTxn, error) {
 }
 
 // abortedIn searches one list of the log's segments, until an entry's last stable offset is at or above upTo.
-func (l *Log) abortedIn(segs []*segment.Segment, from, upTo int64) ([]AbortedTxn, error) {
-	found, err := l.searchAborted(segs, from, upTo)
+func (x *txnIndexes) abortedIn(segs []*segment.Segment, from, upTo int64) ([]AbortedTxn, error) {
+	found, err := x.searchAborted(segs, from, upTo)
 	switch {
-	case l.closed.Load(): // Its directory may have been renamed or removed during the search.
+	case x.log.closed.Load(): // Its directory may have been renamed or removed during the search.
 		return nil, ErrClosed
-	case errors.Is(err, fs.ErrNotExist) && !slices.Equal(segs, *l.segs.Load()):
+	case errors.Is(err, fs.ErrNotExist) && !slices.Equal(segs, *x.log.segs.Load()):
 		return nil, errSegmentsChanged
 	case err != nil:
-		return nil, l.readError(err)
+		return nil, x.log.readError(err)
 	}
 	return found, nil
 }
 
-func (l *Log) searchAborted(segs []*segment.Segment, from, upTo int64) (found []AbortedTxn, _ error) {
-	known := l.aborts.run.Load()
+func (x *txnIndexes) searchAborted(segs []*segment.Segment, from, upTo int64) (found []AbortedTxn, _ error) {
+	known := x.run.Load()
 	i := segmentFor(segs, from)
 	runStart := i
 	for visited := 1; i < len(segs); visited++ {
 		i += known.skippable(segs[i:])
 		search, hasEntries := segs[i].SearchAborted(found, from, upTo)
 		if !hasEntries {
-			entries, err := l.abortedOf(segs[i], segs)
+			entries, err := x.abortedOf(segs[i], segs)
 			if err != nil {
 				return nil, err
 			}
@@ -94,7 +99,7 @@ func (l *Log) searchAborted(segs []*segment.Segment, from, upTo int64) (found []
 		found = search.Found
 		if search.Done || i == len(segs)-1 {
 			if visited >= longSearch {
-				l.aborts.run.CompareAndSwap(known, &abortFreeRun{segs[runStart : i+1]})
+				x.run.CompareAndSwap(known, &abortFreeRun{segs[runStart : i+1]})
 			}
 			break
 		}
@@ -108,7 +113,7 @@ func (l *Log) searchAborted(segs []*segment.Segment, from, upTo int64) (found []
 }
 
 // abortedOf returns the transaction index of s, one of segs. It rebuilds one that is invalid or lost.
-func (l *Log) abortedOf(s *segment.Segment, segs []*segment.Segment) ([]AbortedTxn, error) {
+func (x *txnIndexes) abortedOf(s *segment.Segment, segs []*segment.Segment) ([]AbortedTxn, error) {
 	entries, err := s.Aborted()
 	bad, isBad := errors.AsType[*segment.BadIndexError](err)
 	if !isBad {
@@ -119,18 +124,18 @@ func (l *Log) abortedOf(s *segment.Segment, segs []*segment.Segment) ([]AbortedT
 	}
 	defer s.Release()
 
-	if entries, err = l.rebuildTxnIndex(s, segs, bad); err != nil {
+	if entries, err = x.rebuild(s, segs, bad); err != nil {
 		return nil, err
 	}
 	_ = s.WriteAborted() // The index is right in memory, and a later process rebuilds it again.
 	return entries, nil
 }
 
-// rebuildTxnIndex rebuilds the transaction index of s, one of segs, in memory.
-func (l *Log) rebuildTxnIndex(s *segment.Segment, segs []*segment.Segment, bad *segment.BadIndexError) ([]AbortedTxn, error) {
+// rebuild rebuilds the transaction index of s, one of segs, in memory.
+func (x *txnIndexes) rebuild(s *segment.Segment, segs []*segment.Segment, bad *segment.BadIndexError) ([]AbortedTxn, error) {
 	// The snapshot has the transactions that are open at the base offset, and so saves the reading of all earlier segments.
 	table, from := producer.NewTable(), s.Base()
-	snapshot, err := vfs.ReadFile(l.dir.fs, s.Path(segment.SnapshotSuffix))
+	snapshot, err := vfs.ReadFile(x.log.dir.fs, s.Path(segment.SnapshotSuffix))
 	if err != nil || table.Load(snapshot) != nil {
 		from = segs[0].Base()
 	}
@@ -140,7 +145,7 @@ func (l *Log) rebuildTxnIndex(s *segment.Segment, segs []*segment.Segment, bad *
 		return nil, err
 	}
 	s.SetAborted(entries)
-	l.dir.cfg.Events.rebuilt(bad.Path, bad.Err.Error())
+	x.log.dir.cfg.Events.rebuilt(bad.Path, bad.Err.Error())
 	return entries, nil
 }
 
@@ -158,9 +163,9 @@ func replayAborted(table *producer.Table, segs []*segment.Segment, from int64, s
 	return entries, err
 }
 
-// completeTxnIndexes gives the rolled ones of segs the entries that they lack for their batches, durably.
-func (l *Log) completeTxnIndexes(segs []*segment.Segment) error {
-	unreadable, err := l.Lost()
+// complete gives the rolled ones of segs the entries that they lack for their batches, durably.
+func (x *txnIndexes) complete(segs []*segment.Segment) error {
+	unreadable, err := x.log.Lost()
 	if err != nil {
 		return err
 	}
@@ -184,14 +189,14 @@ func (l *Log) completeTxnIndexes(segs []*segment.Segment) error {
 		replayed = slices.DeleteFunc(replayed, isUncertain)
 		_, from = s.End()
 
-		stored, err := l.abortedOf(s, segs)
+		stored, err := x.abortedOf(s, segs)
 		if err != nil {
 			return err
 		}
 		if merged := mergeAborted(stored, replayed); !slices.Equal(merged, stored) {
 			s.SetAborted(merged)
-			l.aborts.forgetRun()
-			if err := l.writeTxnIndex(s); err != nil {
+			x.forgetRun()
+			if err := x.write(s); err != nil {
 				return err
 			}
 		}
@@ -216,34 +221,34 @@ func mergeAborted(a, b []AbortedTxn) (merged []AbortedTxn) {
 	return merged
 }
 
-// writeRebuiltTxnIndexes writes those indexes of the rolled segments from base on that are only in memory.
-func (l *Log) writeRebuiltTxnIndexes(base int64) error {
-	l.changingSegments.lock()
-	defer l.changingSegments.unlock()
+// writeRebuilt writes those indexes of the rolled segments from base on that are only in memory.
+func (x *txnIndexes) writeRebuilt(base int64) error {
+	x.log.changingSegments.lock()
+	defer x.log.changingSegments.unlock()
 
-	segs := *l.segs.Load()
+	segs := *x.log.segs.Load()
 	for _, s := range segs[segmentFor(segs, base) : len(segs)-1] {
-		if err := l.writeTxnIndex(s); err != nil {
+		if err := x.write(s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (l *Log) writeTxnIndex(s *segment.Segment) error {
-	if err := l.noteTxnIndex(s); err != nil {
+func (x *txnIndexes) write(s *segment.Segment) error {
+	if err := x.note(s); err != nil {
 		return err
 	}
 	return s.WriteAborted()
 }
 
-// noteTxnIndex precedes the writing of a segment's transaction index. It is called without a lock of the segment or Log.mu.
-func (l *Log) noteTxnIndex(s *segment.Segment) error {
+// note precedes the writing of a segment's transaction index. It is called without a lock of the segment or Log.mu.
+func (x *txnIndexes) note(s *segment.Segment) error {
 	if !s.HasAbortedInMemory() {
 		return nil
 	}
 
-	return l.history.txnIndexed.update(func(old offsetSpan) offsetSpan {
+	return x.required.update(func(old offsetSpan) offsetSpan {
 		if !old.isEmpty() && old.first <= s.Base() {
 			return old
 		}
@@ -251,7 +256,7 @@ func (l *Log) noteTxnIndex(s *segment.Segment) error {
 	})
 }
 
-func (l *Log) needsTxnIndex(base int64) bool {
-	noted := l.history.txnIndexed.get()
+func (x *txnIndexes) isRequired(base int64) bool {
+	noted := x.required.get()
 	return !noted.isEmpty() && base >= noted.first
 }

@@ -74,7 +74,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	}
 
 	if !a.AwaitsCommit { // This comes first, because the original of a duplicate may be in the tail.
-		if err := l.endTailLocked(); err != nil {
+		if err := l.tail.endLocked(); err != nil {
 			return r, false, err
 		}
 	}
@@ -131,7 +131,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 
 	l.size.Add(total)
 	l.dir.backlog.appended(total, cfg.Durable)
-	l.inheritExpiryLocked(min(a.History.ExpiredBelow, r.Last+1))
+	l.expiry.inheritLocked(min(a.History.ExpiredBelow, r.Last+1))
 	if u != nil {
 		l.producers.Apply(u, func(c producer.Completed, stable int64) {
 			if c.Aborted {
@@ -217,7 +217,7 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, a Append
 	b, pooled := contiguous(vs, total)
 	l.dir.appends.begin()
 	defer l.dir.appends.end()
-	if err := l.chooseTailLocked(cfg, h, total, a.AwaitsCommit); err != nil {
+	if err := l.tail.chooseLocked(cfg, h, total, a.AwaitsCommit); err != nil {
 		return err
 	}
 	ahead := l.aheadLocked(cfg, total)

@@ -236,3 +236,10 @@ func (l *Log) catalogueEntryLocked() *cataloguedLog {
 	}
 	return k
 }
+
+// catalogued returns what the catalogue says about the log, or nil once the log is opened.
+func (l *Log) catalogued() *cataloguedLog {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.catalogueEntry
+}

@@ -32,7 +32,10 @@ const (
 	unsavedTimesBytes = 16 << 20
 )
 
+// checkedTimes knows the offsets of a log whose batch headers have the right timestamps.
 type checkedTimes struct {
+	log *Log
+
 	// working is a lock for a step of a check and for the file. It is taken after
 	// Log.changingSegments and before Log.mu, and guards loaded and savedEnd.
 	working  ioLock
@@ -76,12 +79,11 @@ func (l *Log) TimesRight(first, next int64) bool {
 	return !unknown && len(l.times.misstated(offsetRange(first, next))) == 0
 }
 
-// lockTimes takes the lock working, and reads the file at the first call.
-func (l *Log) lockTimes() (unlock func()) {
-	c := &l.times
+// lock takes the lock working, and reads the file at the first call.
+func (c *checkedTimes) lock() (unlock func()) {
 	c.working.lock()
 	if !c.loaded {
-		b, err := vfs.ReadFile(l.dir.fs, filepath.Join(l.dirPath(), checkedTimesName))
+		b, err := vfs.ReadFile(c.log.dir.fs, filepath.Join(c.log.dirPath(), checkedTimesName))
 		c.mu.Lock()
 		c.savedEnd = c.state.Load(b)
 		c.mu.Unlock()
@@ -93,20 +95,20 @@ func (l *Log) lockTimes() (unlock func()) {
 	return c.working.unlock
 }
 
-// saveTimes writes the file if enough was checked since the last time.
-func (l *Log) saveTimes() {
-	if l.usable() == nil {
-		l.saveTimesAtStop()
+// save writes the file if enough was checked since the last time.
+func (c *checkedTimes) save() {
+	if c.log.usable() == nil {
+		c.saveAtStop()
 	}
 }
 
-// saveTimesAtStop is saveTimes for a log that may be closed already.
-func (l *Log) saveTimesAtStop() {
-	c := &l.times
+// saveAtStop is save for a log that may be closed already.
+func (c *checkedTimes) saveAtStop() {
+	l := c.log
 	if c.unsavedBytes.Load() < unsavedTimesBytes || l.dir.Full() {
 		return
 	}
-	defer l.lockTimes()()
+	defer c.lock()()
 
 	c.unsavedBytes.Store(0)
 	end := min(l.hw.Load(), l.flushed.Load())
@@ -119,17 +121,18 @@ func (l *Log) saveTimesAtStop() {
 	_ = l.replaceFile(checkedTimesName, settled.Encode(), false) // A missing or torn file only costs another check.
 }
 
-// forgetTimes is called before the offsets from an offset on are removed. The caller holds lockTimes until they are.
-func (l *Log) forgetTimes(from int64) error {
-	l.times.mu.Lock()
-	l.times.state = l.times.state.Within(offsetRange(0, from))
-	l.times.mu.Unlock()
-	return l.removeSavedTimes(from)
+// forget is called before the offsets from an offset on are removed. The caller holds checkedTimes.working until they are.
+func (c *checkedTimes) forget(from int64) error {
+	c.mu.Lock()
+	c.state = c.state.Within(offsetRange(0, from))
+	c.mu.Unlock()
+	return c.removeSaved(from)
 }
 
-// removeSavedTimes durably removes the file if it reaches beyond an offset. lockTimes is held.
-func (l *Log) removeSavedTimes(from int64) error {
-	if l.times.savedEnd <= from {
+// removeSaved durably removes the file if it reaches beyond an offset. working is held.
+func (c *checkedTimes) removeSaved(from int64) error {
+	l := c.log
+	if c.savedEnd <= from {
 		return nil
 	}
 	err := l.dir.fs.Remove(filepath.Join(l.dirPath(), checkedTimesName))
@@ -139,42 +142,42 @@ func (l *Log) removeSavedTimes(from int64) error {
 	if err := l.dir.fs.SyncDir(l.dirPath()); err != nil {
 		return err
 	}
-	l.times.savedEnd = 0
-	l.times.unsavedBytes.Store(unsavedTimesBytes)
+	c.savedEnd = 0
+	c.unsavedBytes.Store(unsavedTimesBytes)
 	return nil
 }
 
-// checkRepairedTime checks a batch that is about to fill a hole, which earlier checks have stepped over.
-func (l *Log) checkRepairedTime(v batch.View) error {
+// checkRepaired checks a batch that is about to fill a hole, which earlier checks have stepped over.
+func (c *checkedTimes) checkRepaired(v batch.View) error {
 	newest, _ := v.CheckRecords() // Of unreadable records only the header is known.
 	if newest == v.MaxTimestamp() {
 		return nil
 	}
-	defer l.lockTimes()()
-	l.times.mu.Lock()
-	l.times.state.AddMisstated(timecheck.Misstated{Range: offsetRange(v.BaseOffset(), v.NextOffset()), MaxTimestamp: newest})
-	l.times.mu.Unlock()
-	return l.removeSavedTimes(v.BaseOffset())
+	defer c.lock()()
+	c.mu.Lock()
+	c.state.AddMisstated(timecheck.Misstated{Range: offsetRange(v.BaseOffset(), v.NextOffset()), MaxTimestamp: newest})
+	c.mu.Unlock()
+	return c.removeSaved(v.BaseOffset())
 }
 
 // liveRange returns the offsets of a segment that are not deleted.
-func (l *Log) liveRange(s *segment.Segment) timecheck.Range {
+func (c *checkedTimes) liveRange(s *segment.Segment) timecheck.Range {
 	_, next := s.End()
-	return offsetRange(max(s.Base(), l.start.Load()), next)
+	return offsetRange(max(s.Base(), c.log.start.Load()), next)
 }
 
-// checkTimes checks the unchecked batches of a segment within r, and stops early after about budget bytes.
-func (l *Log) checkTimes(s *segment.Segment, r timecheck.Range, budget int64) error {
+// check checks the unchecked batches of a segment within r, and stops early after about budget bytes.
+func (c *checkedTimes) check(s *segment.Segment, r timecheck.Range, budget int64) error {
 	for budget > 0 {
-		if _, found := l.times.unchecked(r); !found {
+		if _, found := c.unchecked(r); !found {
 			return nil
 		}
-		if err := l.usable(); err != nil {
+		if err := c.log.usable(); err != nil {
 			return err
 		}
-		next, bytes, err := l.checkSomeTimes(s, r, min(budget, timeCheckBytes))
+		next, bytes, err := c.checkStep(s, r, min(budget, timeCheckBytes))
 		if err != nil {
-			return l.readError(err)
+			return c.log.readError(err)
 		}
 		r.First = next
 		budget -= bytes
@@ -182,11 +185,11 @@ func (l *Log) checkTimes(s *segment.Segment, r timecheck.Range, budget int64) er
 	return nil
 }
 
-// checkSomeTimes is one step of checkTimes, and returns the offset at which the next one begins.
-func (l *Log) checkSomeTimes(s *segment.Segment, r timecheck.Range, budget int64) (next, bytes int64, err error) {
-	defer l.lockTimes()()
+// checkStep is one step of check, and returns the offset at which the next one begins.
+func (c *checkedTimes) checkStep(s *segment.Segment, r timecheck.Range, budget int64) (next, bytes int64, err error) {
+	defer c.lock()()
 	_, end := s.End() // The log may have been truncated since r was determined.
-	gap, found := l.times.unchecked(offsetRange(r.First, min(r.Next, end)))
+	gap, found := c.unchecked(offsetRange(r.First, min(r.Next, end)))
 	if !found {
 		return r.Next, 0, nil
 	}
@@ -197,15 +200,15 @@ func (l *Log) checkSomeTimes(s *segment.Segment, r timecheck.Range, budget int64
 	}
 	gap.Next = got.Next
 
-	l.times.unsavedBytes.Add(got.Bytes)
-	l.times.mu.Lock()
-	defer l.times.mu.Unlock()
+	c.unsavedBytes.Add(got.Bytes)
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if got.Misstated {
-		l.times.state.AddMisstated(timecheck.Misstated{Range: gap, MaxTimestamp: got.MaxTimestamp})
+		c.state.AddMisstated(timecheck.Misstated{Range: gap, MaxTimestamp: got.MaxTimestamp})
 	}
 	// The offsets of a segment that was removed may have other batches by now.
-	if segs := *l.segs.Load(); segs[segmentFor(segs, s.Base())] == s {
-		l.times.state.Add(gap)
+	if segs := *c.log.segs.Load(); segs[segmentFor(segs, s.Base())] == s {
+		c.state.Add(gap)
 	}
 	return got.Next, got.Bytes, nil
 }

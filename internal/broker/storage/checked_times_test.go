@@ -98,7 +98,7 @@ func TestSearchesGoByTheRecordsOfStoredBatches(t *testing.T) {
 			r.wantSearches(times)
 
 			r.times.unsavedBytes.Store(unsavedTimesBytes)
-			r.saveTimes()
+			r.times.save()
 			times = times[:len(times)-6]
 			r.ok(r.TruncateTo(int64(len(times))))
 			r.ok(r.IncrementStart(r.Start() + random.Int64N(9)))
@@ -130,7 +130,7 @@ func TestCheckedTimesOutlastARestart(t *testing.T) {
 	r.ok(r.dir.Close())
 
 	r.reopen()
-	r.lockTimes()()
+	r.times.lock()()
 	if produced, copied := r.TimesRight(0, 1), r.TimesRight(1, 2); !produced || copied {
 		t.Errorf("known to be right: the produced batch %v, the copied one %v; want true and false", produced, copied)
 	}

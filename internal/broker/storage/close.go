@@ -43,7 +43,7 @@ func (d *Dir) Close() error {
 
 func (d *Dir) closeClean(logs []*Log) error {
 	for _, l := range logs {
-		if err := l.endTail(); err != nil {
+		if err := l.tail.end(); err != nil {
 			return err
 		}
 	}
@@ -72,7 +72,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 			continue
 		}
 		l.flushed.Store(l.end.Load())
-		l.saveTimesAtStop()
+		l.times.saveAtStop()
 		l.mu.Lock()
 		l.sealedUpTo = l.end.Load()
 		pt := l.durablePointLocked(l.end.Load())
@@ -181,8 +181,8 @@ func (w *cleanStopFiles) log(l *Log) error {
 			return err
 		}
 	}
-	l.saveTimeline()
-	if err := l.noteTxnIndex(l.active); err != nil {
+	l.expiry.saveTimeline()
+	if err := l.txnIndexes.note(l.active); err != nil {
 		return err
 	}
 	if err := l.active.WriteIndexes(false); err != nil {
@@ -192,7 +192,7 @@ func (w *cleanStopFiles) log(l *Log) error {
 		return err
 	}
 	l.mu.Lock()
-	b, end := l.snapshotOf(l.producers), l.end.Load()
+	b, end := l.tiering.snapshotOf(l.producers), l.end.Load()
 	l.mu.Unlock()
 	if end > l.active.Base() || end > l.start.Load() {
 		if err := l.writeSnapshot(end, b, false); err != nil {
@@ -320,7 +320,7 @@ func (d *Dir) releaseAll(logs []*Log) {
 	for _, l := range logs {
 		l.mu.Lock()
 		l.dropHandleLocked()
-		l.countLocked()
+		l.memory.countLocked()
 		l.mu.Unlock()
 	}
 	d.memory.stop()

@@ -57,11 +57,11 @@ func (k *knownDamage) forget(path string) {
 }
 
 // reportDamage reports damage, each place once.
-func (l *Log) reportDamage(c *CorruptError) {
-	if l.damage.add(damagedPlace{path: c.Path, pos: c.Pos}) {
-		l.dir.cfg.Events.corrupt(l.name, c)
+func (p *repairs) reportDamage(c *CorruptError) {
+	if p.damage.add(damagedPlace{path: c.Path, pos: c.Pos}) {
+		p.log.dir.cfg.Events.corrupt(p.log.name, c)
 	}
 }
 
 // Damaged tells whether damage was found that may still be there.
-func (l *Log) Damaged() bool { return l.damage.exists() }
+func (l *Log) Damaged() bool { return l.repairs.damage.exists() }

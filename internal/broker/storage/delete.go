@@ -52,7 +52,7 @@ func (l *Log) remove() {
 	l.mu.Lock()
 	l.closed.Store(true)
 	l.commits.removed = true
-	l.countLocked()
+	l.memory.countLocked()
 	l.dir.journal.noteRemoved(l.name, l.commits.lastEntry)
 	l.mu.Unlock()
 	l.dir.durablePoints.drop(l.key())

@@ -93,7 +93,6 @@ type Dir struct {
 	offline       chan struct{} // closed when failed is set
 	opened        time.Time     // other times are stored relative to it, because the wall clock may be set
 	appends       appendTracker
-	scrubRate     atomic.Int64
 
 	mu      sync.Mutex
 	logs    map[Name]*Log
@@ -108,6 +107,7 @@ type Dir struct {
 
 	busy        busyLogs
 	maintenance maintenance
+	scrubber    scrubber
 	memory      dirMemory
 	watcher     watcher
 	watchdog    watchdog
@@ -134,7 +134,8 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d.waitInShortages()
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
 	d.brokerEpoch.Store(cfg.BrokerEpoch)
-	d.scrubRate.Store(cfg.ScrubRate)
+	d.scrubber.dir = d
+	d.scrubber.rate.Store(cfg.ScrubRate)
 
 	parents, err := makeDir(d.fs, d.path, cfg.Private)
 	if err != nil {

@@ -112,7 +112,7 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		err = l.create()
 	}
 	if err != nil {
-		l.uncount()
+		l.memory.uncount()
 		return nil, fmt.Errorf("open future log %s: %w", n, l.ioError(err))
 	}
 	d.mu.Lock()
@@ -152,7 +152,7 @@ func (d *Dir) renameLog(l *Log, from, to string) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.endTailLocked(); err != nil {
+	if err := l.tail.endLocked(); err != nil {
 		return err
 	}
 	l.dropHandleLocked()
@@ -218,7 +218,7 @@ func (l *Log) copyStateFrom(old *Log) error {
 	if err := l.NoteCompacted(old.CompactedBelow()); err != nil {
 		return err
 	}
-	l.copyTimelineFrom(old)
+	l.expiry.copyTimelineFrom(old)
 
 	old.mu.Lock()
 	full := old.producers.AppendFull(nil)
@@ -238,7 +238,7 @@ func (l *Log) copyStateFrom(old *Log) error {
 	l.hw.Store(max(min(hw, l.end.Load()), l.start.Load()))
 	l.producers.Committed(l.hw.Load())
 	l.noteUnstableLocked()
-	snapshot := l.snapshotOf(l.producers)
+	snapshot := l.tiering.snapshotOf(l.producers)
 	l.mu.Unlock()
 	if err != nil {
 		return err

@@ -40,7 +40,8 @@ type filledCopy struct {
 const partsPerFill = 2
 
 // beginFilledCopy returns the copy of the segment that has an offset. It must be closed.
-func (l *Log) beginFilledCopy(offset int64) (*filledCopy, error) {
+func (g *GapRepair) beginFilledCopy(offset int64) (*filledCopy, error) {
+	l := g.log
 	cuts, _ := l.Truncations()
 	segs := *l.segs.Load()
 	i := segmentFor(segs, offset)
@@ -113,7 +114,7 @@ func (c *filledCopy) insert(pos int64, v batch.View) error {
 	c.added = c.added.with(offsetSpan{v.BaseOffset(), v.NextOffset()})
 	c.addedBytes += int64(len(v))
 	c.noteEpoch(v)
-	return c.l.ioError(c.l.checkRepairedTime(v))
+	return c.l.ioError(c.l.times.checkRepaired(v))
 }
 
 func (c *filledCopy) noteEpoch(v batch.View) {
@@ -222,7 +223,7 @@ func (c *filledCopy) replace() error {
 		return err
 	}
 
-	aborted, err := l.abortedOf(c.from, *l.segs.Load())
+	aborted, err := l.txnIndexes.abortedOf(c.from, *l.segs.Load())
 	if err != nil {
 		return c.readError(err)
 	}

@@ -36,7 +36,10 @@ type GapRepair struct {
 // NewGapRepair returns the repair of a log, which must have no other. It reads its files at their first use.
 func NewGapRepair(l *Log) *GapRepair {
 	return &GapRepair{
-		log: l, open: newPersistedRange(l, openGapsName), shared: newPersistedRange(l, sharedGapsName), filled: newPersistedRange(l, filledGapsName),
+		log:    l,
+		open:   newPersistedRange(l, openGapsName),
+		shared: newPersistedRange(l, sharedGapsName),
+		filled: newPersistedRange(l, filledGapsName),
 	}
 }
 
@@ -107,7 +110,7 @@ func (g *GapRepair) Fill(from int64, fill FillGap) (Filling, error) {
 		return Filling{}, err
 	}
 	from = max(from, l.Start())
-	copied, err := l.beginFilledCopy(from)
+	copied, err := g.beginFilledCopy(from)
 	if err != nil {
 		return Filling{}, err
 	}
@@ -124,7 +127,7 @@ func (g *GapRepair) Fill(from int64, fill FillGap) (Filling, error) {
 		if err := copied.replace(); err != nil {
 			return Filling{}, err
 		}
-		l.dropFilledGaps()
+		l.repairs.dropFilledGaps()
 	}
 	return search.Filling, l.ioError(g.noteShared(search.shared))
 }
@@ -139,7 +142,7 @@ func (g *GapRepair) noteShared(s offsetSpan) error {
 // Finish ends the repair, unless Open has changed since it returned open.
 func (g *GapRepair) Finish(open LostRecords) error {
 	if filled := g.filled.get(); !filled.isEmpty() {
-		if err := g.log.replayTransactions(filled.first); err != nil {
+		if err := g.replayTransactions(filled.first); err != nil {
 			return err
 		}
 		g.filled.forget(filled)
@@ -181,7 +184,7 @@ func (f *gapFilling) run() error {
 	}
 
 	if last < end {
-		gap := Gap{LowestBase: last, Next: end, NextEpoch: f.repair.log.epochOfBatchFrom(end)}
+		gap := Gap{LowestBase: last, Next: end, NextEpoch: f.repair.epochOfBatchFrom(end)}
 		if err := f.fillAt(f.copied.size, gap); err != nil {
 			return err
 		}
@@ -259,9 +262,9 @@ func (s offsetSpan) with(other offsetSpan) offsetSpan {
 }
 
 // epochOfBatchFrom returns the leader epoch of the first batch at or above an offset, or -1 if none can be read.
-func (l *Log) epochOfBatchFrom(offset int64) int32 {
+func (g *GapRepair) epochOfBatchFrom(offset int64) int32 {
 	epoch := int32(-1)
-	_ = l.visit(offset, l.End(), func(v batch.View) error {
+	_ = g.log.visit(offset, g.log.End(), func(v batch.View) error {
 		epoch = v.LeaderEpoch()
 		return segment.ErrStop
 	})

@@ -28,7 +28,8 @@ type transactionReplay struct {
 }
 
 // replayTransactions can be repeated after a crash or an error. ErrNotFound means that segments have changed meanwhile.
-func (l *Log) replayTransactions(from int64) error {
+func (g *GapRepair) replayTransactions(from int64) error {
+	l := g.log
 	if err := l.ensureOpen(); err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func (l *Log) replayTransactions(from int64) error {
 			return err
 		}
 	}
-	l.aborts.forgetRun()
+	l.txnIndexes.forgetRun()
 	return l.ioError(l.dir.fs.SyncDir(l.dirPath()))
 }
 
@@ -164,8 +165,8 @@ func (r *transactionReplay) finishRolled(s *segment.Segment) error {
 
 	s.SetAborted(r.aborted)
 	r.at, r.aborted = next, nil
-	if err := l.writeTxnIndex(s); err != nil {
+	if err := l.txnIndexes.write(s); err != nil {
 		return l.ioError(err)
 	}
-	return l.ioError(l.writeSnapshot(next, l.snapshotOf(r.table), true))
+	return l.ioError(l.writeSnapshot(next, l.tiering.snapshotOf(r.table), true))
 }

@@ -12,12 +12,17 @@ const gapsMax = 16
 
 // Gaps returns the first ranges of offsets that the scrubber has found missing, and that compaction does not explain.
 func (l *Log) Gaps() []LostRecords {
-	found := l.gaps.Load()
+	return l.repairs.openGaps()
+}
+
+func (p *repairs) openGaps() []LostRecords {
+	found := p.gaps.Load()
 	if found == nil {
 		return nil
 	}
 
-	gaps := slices.DeleteFunc(slices.Clone(*found), func(r LostRecords) bool { return r.Next <= l.Start() || l.MayBeCompacted(r.Next) })
+	isExplained := func(r LostRecords) bool { return r.Next <= p.log.Start() || p.log.MayBeCompacted(r.Next) }
+	gaps := slices.DeleteFunc(slices.Clone(*found), isExplained)
 	if len(gaps) == 0 {
 		return nil
 	}
@@ -25,9 +30,9 @@ func (l *Log) Gaps() []LostRecords {
 }
 
 // missingFrom returns the offsets that the log lacks at the beginning of a range; ok is false if it lacks none, or cannot tell.
-func (l *Log) missingFrom(from, upTo int64) (gap LostRecords, ok bool) {
-	from = max(from, l.Start())
-	read, err := l.Read(from, upTo, 1, true)
+func (p *repairs) missingFrom(from, upTo int64) (gap LostRecords, ok bool) {
+	from = max(from, p.log.Start())
+	read, err := p.log.Read(from, upTo, 1, true)
 	if err != nil || read.N == 0 {
 		return gap, false
 	}
@@ -36,18 +41,18 @@ func (l *Log) missingFrom(from, upTo int64) (gap LostRecords, ok bool) {
 }
 
 // publishGaps makes those of the gaps the result of Gaps that have not been filled meanwhile.
-func (l *Log) publishGaps(gaps []LostRecords) {
+func (p *repairs) publishGaps(gaps []LostRecords) {
 	var left []LostRecords
 	for _, gap := range gaps {
-		if still, ok := l.missingFrom(gap.First, l.End()); ok {
+		if still, ok := p.missingFrom(gap.First, p.log.End()); ok {
 			left = append(left, still)
 		}
 	}
-	l.gaps.Store(&left)
-	l.changed()
+	p.gaps.Store(&left)
+	p.log.changed()
 }
 
-func (l *Log) dropFilledGaps() { l.publishGaps(l.Gaps()) }
+func (p *repairs) dropFilledGaps() { p.publishGaps(p.openGaps()) }
 
 // gapSearch follows the scrubber through one log.
 type gapSearch struct {
@@ -67,22 +72,22 @@ func (g *gapSearch) visit(first, next int64) {
 	// not listed, it is enough that a repair finds that out.
 	if len(g.found) < gapsMax {
 		var missing bool
-		gap, missing = g.log.missingFrom(gap.First, next)
+		gap, missing = g.log.repairs.missingFrom(gap.First, next)
 		if !missing {
 			return
 		}
 		g.found = append(g.found, gap)
-		g.log.publishGaps(g.found)
+		g.log.repairs.publishGaps(g.found)
 	}
-	if tell := g.log.dir.maintenance.scrub.onGap.Load(); tell != nil {
+	if tell := g.log.dir.scrubber.onGap.Load(); tell != nil {
 		(*tell)(g.log, gap)
 	}
 }
 
 // end forgets the gaps that this search has not found again.
 func (g *gapSearch) end() {
-	if g.log != nil && g.found == nil && g.log.gaps.Load() != nil {
-		g.log.gaps.Store(nil)
+	if g.log != nil && g.found == nil && g.log.repairs.gaps.Load() != nil {
+		g.log.repairs.gaps.Store(nil)
 		g.log.changed()
 	}
 }

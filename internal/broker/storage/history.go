@@ -20,19 +20,10 @@ type History struct {
 	ExpiredBelow int64
 }
 
-// storedHistory has the files of a log's history. They are read before the segments, so no use of an open log waits for them.
-type storedHistory struct {
-	// compacted begins at 0 and ends at CompactedBelow.
-	compacted *persistedRange
-	// txnIndexed has the base offsets of the segments that must have a transaction index; see aborted.go.
-	txnIndexed *persistedRange
-	expiry     producerExpiry
-}
-
 // History returns what a log that copies this one from an offset on must be told.
 func (l *Log) History(from int64) History {
 	h := History{CompactedBelow: l.CompactedBelow()}
-	if expired := l.history.expiry.bound().Offset; from < expired {
+	if expired := l.expiry.bound().Offset; from < expired {
 		h.ExpiredBelow = expired
 	}
 	return h
@@ -40,8 +31,8 @@ func (l *Log) History(from int64) History {
 
 // noteEmptyHistory says that the files which were not read do not exist.
 func (l *Log) noteEmptyHistory() {
-	l.history.compacted.value.CompareAndSwap(nil, &offsetSpan{})
-	l.history.txnIndexed.value.CompareAndSwap(nil, &offsetSpan{})
+	l.compacted.value.CompareAndSwap(nil, &offsetSpan{})
+	l.txnIndexes.required.value.CompareAndSwap(nil, &offsetSpan{})
 }
 
 // loadHistory lists the directory, because most logs have none of the files.
@@ -54,11 +45,11 @@ func (l *Log) loadHistory() error {
 	for _, e := range entries {
 		switch e.Name() {
 		case compactedName:
-			err = l.history.compacted.load()
+			err = l.compacted.load()
 		case txnIndexedName:
-			err = l.history.txnIndexed.load()
+			err = l.txnIndexes.required.load()
 		case timelineName:
-			err = l.loadTimeline()
+			err = l.expiry.loadTimeline()
 		}
 		if err != nil {
 			return err
@@ -71,7 +62,7 @@ func (l *Log) loadHistory() error {
 // settleHistory fits the history to the end that the opening of the log has found.
 func (l *Log) settleHistory() error {
 	end := l.end.Load()
-	err := l.history.compacted.update(func(s offsetSpan) offsetSpan {
+	err := l.compacted.update(func(s offsetSpan) offsetSpan {
 		if s.next == math.MaxInt64 { // The file is damaged.
 			s.next = end
 		}
@@ -81,19 +72,19 @@ func (l *Log) settleHistory() error {
 		return err
 	}
 
-	if err := l.truncateTimeline(end); err != nil {
+	if err := l.expiry.truncateTimeline(end); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.producers.Expire(l.history.expiry.bound())
+	l.producers.Expire(l.expiry.bound())
 	return nil
 }
 
 // CompactedBelow returns the offset below which compaction may have removed records, here or in the log that this one was copied
 // from. It is 0 for a log that was never compacted, and never falls.
 func (l *Log) CompactedBelow() int64 {
-	next := l.history.compacted.get().next
+	next := l.compacted.get().next
 	if next == math.MaxInt64 { // The file is damaged, and not replaced yet.
 		return l.end.Load()
 	}
@@ -102,13 +93,13 @@ func (l *Log) CompactedBelow() int64 {
 
 // NoteCompacted raises CompactedBelow, durably. It precedes the change that leaves a gap.
 func (l *Log) NoteCompacted(below int64) error {
-	return l.ioError(l.history.compacted.update(func(s offsetSpan) offsetSpan { return offsetSpan{0, max(s.next, below)} }))
+	return l.ioError(l.compacted.update(func(s offsetSpan) offsetSpan { return offsetSpan{0, max(s.next, below)} }))
 }
 
 // MayBeCompacted tells whether compaction explains missing offsets that end at next. It always may while the topic is compacted,
 // because releases before 0.5 note nothing.
 func (l *Log) MayBeCompacted(next int64) bool {
-	return l.cfg.Load().Compact || next <= l.history.compacted.get().next
+	return l.cfg.Load().Compact || next <= l.compacted.get().next
 }
 
 // inheritCompaction precedes the append of batches from a log that is compacted below an offset.

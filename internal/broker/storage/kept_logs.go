@@ -186,13 +186,13 @@ func (d *Dir) OpenKept(k KeptLog, n Name, c LogConfig) (*Log, error) {
 	// The log was not closed like the others, so it is recovered even if the directory has stopped cleanly.
 	for _, step := range []func() error{l.loadHistory, l.recover, l.settleHistory} {
 		if err := step(); err != nil {
-			l.uncount()
+			l.memory.uncount()
 			d.noteOnDisk(n)
 			return nil, fmt.Errorf("open log %s: %w", n, l.ioError(err))
 		}
 	}
 	l.filesOpen.Store(true)
-	l.count()
+	l.memory.count()
 
 	d.mu.Lock()
 	defer d.mu.Unlock()

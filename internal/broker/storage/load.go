@@ -328,7 +328,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 	at := start
 	for k := len(snapshots) - 1; k >= 0; k-- {
 		o := snapshots[k]
-		if o > bound || !l.usesSnapshot(o, start) {
+		if o > bound || !l.tiering.usesSnapshot(o, start) {
 			continue
 		}
 
@@ -353,7 +353,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 		_ = l.dir.fs.Remove(path)
 	}
 
-	t.Expire(l.history.expiry.bound())
+	t.Expire(l.expiry.bound())
 	err := visit(segs, at, end, func(v batch.View) error {
 		if v.NextOffset() <= at || !v.HasProducerID() { // The log may start within a batch, whose other records are still read.
 			return nil
@@ -385,7 +385,7 @@ func (l *Log) activate(s *segment.Segment, segs []*segment.Segment) error {
 	if !errors.As(err, &bad) {
 		return err
 	}
-	if _, err := l.rebuildTxnIndex(s, segs, bad); err != nil {
+	if _, err := l.txnIndexes.rebuild(s, segs, bad); err != nil {
 		return err
 	}
 	return s.Activate()

@@ -37,7 +37,6 @@ type Log struct {
 
 	cfg       atomic.Pointer[LogConfig]
 	segs      atomic.Pointer[[]*segment.Segment]
-	aborts    abortSearches
 	filesOpen atomic.Bool
 	closed    atomic.Bool
 
@@ -50,10 +49,17 @@ type Log struct {
 	epochs *epoch.Cache
 	// unknownEpoch is the range of UnknownEpochFrom.
 	unknownEpoch *persistedRange
-	// recompact is the range of RepairedFrom.
-	recompact *persistedRange
-	times     checkedTimes
-	history   storedHistory
+	// compacted begins at 0 and ends at CompactedBelow. It is read before the segments, so that no
+	// use of an open log waits for its file.
+	compacted *persistedRange
+
+	// Each of these parts does one job for the log, and describes its own locking.
+	repairs    repairs
+	retention  retention
+	tiering    tiering
+	times      checkedTimes
+	txnIndexes txnIndexes
+	expiry     producerExpiry
 
 	opening ioLock // a lock for opening the files
 	// changingSegments is a lock for removing or replacing
@@ -68,7 +74,7 @@ type Log struct {
 	tail           logTail
 	idle           idleEnd
 	producers      *producer.Table
-	memory         logMemory
+	memory         memoryAccount
 	jitter         time.Duration
 	commits        commitState
 	small          smallWrites
@@ -78,9 +84,6 @@ type Log struct {
 	future bool
 	// sealedUpTo is the offset below which indexes and snapshots are on disk, so that the recovery point may go there.
 	sealedUpTo int64
-
-	damage knownDamage
-	gaps   atomic.Pointer[[]LostRecords]
 
 	// watchedEnd is the log end at the watcher's last check. Only the watcher uses it.
 	watchedEnd int64
@@ -94,10 +97,17 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 	l.dirName = n.String()
 	l.unstable.Store(-1)
 	l.unknownEpoch = newPersistedRange(l, unknownEpochName)
-	l.recompact = newPersistedRange(l, recompactName)
-	l.history.compacted = newPersistedRange(l, compactedName)
-	l.history.txnIndexed = newPersistedRange(l, txnIndexedName)
-	l.times.working = newIOLock()
+	l.compacted = newPersistedRange(l, compactedName)
+
+	l.repairs = repairs{log: l, recompact: newPersistedRange(l, recompactName)}
+	l.retention = retention{log: l}
+	l.tiering = tiering{log: l}
+	l.times = checkedTimes{log: l, working: newIOLock()}
+	l.txnIndexes = txnIndexes{log: l, required: newPersistedRange(l, txnIndexedName)}
+	l.expiry = producerExpiry{log: l}
+	l.tail = logTail{log: l}
+	l.memory = memoryAccount{log: l}
+
 	c = c.withinFormat()
 	l.cfg.Store(&c)
 	l.segs.Store(&[]*segment.Segment{})
@@ -153,7 +163,7 @@ func (l *Log) SetHighWatermark(hw int64) {
 func (l *Log) noteUnstableLocked() {
 	l.unstable.Store(l.producers.FirstUnstable())
 	l.ended.Store(l.producers.HasEnded())
-	l.countLocked()
+	l.memory.countLocked()
 }
 
 // StableBound is the first offset of a transaction that is open, or ended
@@ -177,7 +187,7 @@ func (l *Log) Configure(c LogConfig) {
 		_ = l.StartFlush()
 	}
 	if old.Durable && !c.Durable {
-		_ = l.endTail() // Its records are about to be acknowledged without a commit. A failure takes the directory offline.
+		_ = l.tail.end() // Its records are about to be acknowledged without a commit. A failure takes the directory offline.
 	}
 	if c.SegmentJitter != old.SegmentJitter {
 		l.mu.Lock()

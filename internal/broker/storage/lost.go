@@ -49,11 +49,11 @@ func parseLost(b []byte) (lost []LostRecords) {
 }
 
 // addLost adds to the list, durably.
-func (l *Log) addLost(more []LostRecords) error {
+func (p *repairs) addLost(more []LostRecords) error {
 	if len(more) == 0 {
 		return nil
 	}
-	lost, err := l.Lost()
+	lost, err := p.log.Lost()
 	if err != nil {
 		return err
 	}
@@ -63,5 +63,5 @@ func (l *Log) addLost(more []LostRecords) error {
 	for _, r := range slices.Compact(lost) {
 		b = fmt.Appendf(b, "%d %d\n", r.First, r.Next)
 	}
-	return vfs.WriteFileAtomic(l.dir.fs, filepath.Join(l.dirPath(), lostName), b)
+	return vfs.WriteFileAtomic(p.log.dir.fs, filepath.Join(p.log.dirPath(), lostName), b)
 }

@@ -20,7 +20,6 @@ type maintenance struct {
 	seals    []sealJob
 	removals []removal
 	wake     chan struct{} // capacity 1
-	scrub    scrubPosition
 	clock    retentionClock
 }
 
@@ -77,17 +76,17 @@ func (d *Dir) maintain() {
 		defer t.Stop()
 		retain = t.C
 	}
-	scrubber := time.NewTicker(scrubEvery)
-	defer scrubber.Stop()
+	scrubTicker := time.NewTicker(scrubEvery)
+	defer scrubTicker.Stop()
 
 	for {
-		if d.scrubRate.Load() > 0 {
+		if d.scrubber.rate.Load() > 0 {
 			if scrub == nil {
-				scrubber.Reset(scrubEvery)
+				scrubTicker.Reset(scrubEvery)
 			}
-			scrub = scrubber.C
+			scrub = scrubTicker.C
 		} else {
-			scrubber.Stop() // no needless wake-ups
+			scrubTicker.Stop() // no needless wake-ups
 			scrub = nil
 		}
 
@@ -116,7 +115,7 @@ func (d *Dir) maintain() {
 		case <-retain:
 			d.retainAll(d.maintenance.clock.read(d.cfg.Now(), time.Since(d.opened)))
 		case <-scrub:
-			d.scrubSome()
+			d.scrubber.step()
 		}
 
 		if timer != nil {

@@ -152,13 +152,21 @@ func (m *dirMemory) countLeftClosed() int {
 // LeftClosed returns how many logs wait for memory. It does not wait for a disk.
 func (d *Dir) LeftClosed() int { return d.memory.countLeftClosed() }
 
-// logMemory is what a log has added to the sums of its directory. Log.mu guards it.
+// memoryAccount keeps a log's part of its directory's memory sums up to date. Log.mu guards it.
+type memoryAccount struct {
+	log *Log
+	// counted is what the log has added to the sums.
+	counted logMemory
+}
+
+// logMemory is the memory of a log in bytes, by use.
 type logMemory struct {
 	partition, producers int64
 }
 
 // countLocked follows a change of the log's segments or producers.
-func (l *Log) countLocked() {
+func (a *memoryAccount) countLocked() {
+	l := a.log
 	now := logMemory{partition: BytesPerPartition + BytesPerSegment*int64(l.SegmentCount()), producers: l.producers.Bytes()}
 	if k := l.catalogueEntry; k != nil {
 		now.partition += bytesPerCataloguedSegment * int64(len(k.segs))
@@ -167,33 +175,33 @@ func (l *Log) countLocked() {
 	if l.closed.Load() {
 		now = logMemory{}
 	}
-	l.setCountLocked(now)
+	a.setLocked(now)
 }
 
-func (l *Log) setCountLocked(now logMemory) {
-	if now == l.memory {
+func (a *memoryAccount) setLocked(now logMemory) {
+	if now == a.counted {
 		return
 	}
 
-	m := &l.dir.memory
-	partition, producers := now.partition-l.memory.partition, now.producers-l.memory.producers
+	m := &a.log.dir.memory
+	partition, producers := now.partition-a.counted.partition, now.producers-a.counted.producers
 	m.partitions.Add(partition)
 	m.producers.Add(producers)
 	m.stored.Add(partition + producers)
-	l.memory = now
+	a.counted = now
 }
 
-func (l *Log) count() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.countLocked()
+func (a *memoryAccount) count() {
+	a.log.mu.Lock()
+	defer a.log.mu.Unlock()
+	a.countLocked()
 }
 
 // uncount takes back the count of a log that nobody got.
-func (l *Log) uncount() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.setCountLocked(logMemory{})
+func (a *memoryAccount) uncount() {
+	a.log.mu.Lock()
+	defer a.log.mu.Unlock()
+	a.setLocked(logMemory{})
 }
 
 // admitWhileOpening is dirMemory.admit for the steps of opening a log. A log that is open is never refused. Nor are the metadata
@@ -238,7 +246,7 @@ func (l *Log) snapshotForSealLocked() []byte {
 	if m := &l.dir.memory; m.snapshots.Load() > m.budget.Share(memory.Indexes) && l.producers.Len() >= manyProducers {
 		return nil
 	}
-	return l.snapshotOf(l.producers)
+	return l.tiering.snapshotOf(l.producers)
 }
 
 // manyProducers is the number from which a snapshot is worth leaving out.

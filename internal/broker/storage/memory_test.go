@@ -207,10 +207,10 @@ func TestScrubbingAClosedLogOpensOneSegmentAtATime(t *testing.T) {
 		assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}.WithDefaults()))
 		next := int64(0)
 		return testing.AllocsPerRun(10, func() {
-			_, s := d.nextToScrub()
+			_, s := d.scrubber.nextSegment()
 			assert.Equal(t, fmt.Sprintf("of %d segments, the next", segments), s.Base(), next)
 			next++
-			d.maintenance.scrub.pos = -1
+			d.scrubber.pos = -1
 			s.Release()
 		})
 	}

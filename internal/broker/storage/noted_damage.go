@@ -31,7 +31,7 @@ func (l *Log) RecallDamage() bool {
 	segments := *l.segs.Load()
 	for i, s := range segments {
 		if s.Base() < noted.next && (i == len(segments)-1 || segments[i+1].Base() > noted.first) {
-			l.damage.add(damagedPlace{path: s.Path(segment.LogSuffix), pos: -1})
+			l.repairs.damage.add(damagedPlace{path: s.Path(segment.LogSuffix), pos: -1})
 		}
 	}
 	return true

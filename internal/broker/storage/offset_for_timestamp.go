@@ -17,7 +17,7 @@ func (l *Log) OffsetForTimestamp(ts int64) (TimestampOffset, bool, error) {
 	if err := l.ensureOpen(); err != nil {
 		return TimestampOffset{}, false, err
 	}
-	defer l.saveTimes()
+	defer l.times.save()
 	for _, s := range *l.segs.Load() {
 		if t, ok, err := l.searchSegment(s, ts); ok || err != nil {
 			return t, ok, err
@@ -28,7 +28,7 @@ func (l *Log) OffsetForTimestamp(ts int64) (TimestampOffset, bool, error) {
 
 // searchSegment searches by the index and the headers, and then looks for an earlier record that a wrong header hides.
 func (l *Log) searchSegment(s *segment.Segment, ts int64) (t TimestampOffset, ok bool, err error) {
-	r := l.liveRange(s)
+	r := l.times.liveRange(s)
 	fits := func(x TimestampOffset) bool { return x.Timestamp >= ts && r.First <= x.Offset && x.Offset < r.Next }
 	if r.First < r.Next && s.MaxTime().Timestamp >= ts {
 		from, err := s.FirstAtTime(ts)
@@ -44,7 +44,7 @@ func (l *Log) searchSegment(s *segment.Segment, ts int64) (t TimestampOffset, ok
 		r.Next = t.Offset
 	}
 
-	if err := l.checkTimes(s, r, math.MaxInt64); err != nil {
+	if err := l.times.check(s, r, math.MaxInt64); err != nil {
 		return t, false, err
 	}
 	for _, m := range l.times.misstated(r) {
@@ -83,8 +83,8 @@ func (l *Log) MaxTimestamp() (TimestampOffset, bool, error) {
 
 // raiseToLargest returns the largest timestamp of a segment's records, and at least the given one.
 func (l *Log) raiseToLargest(s *segment.Segment, largest int64) (int64, error) {
-	r := l.liveRange(s)
-	if err := l.checkTimes(s, r, math.MaxInt64); err != nil {
+	r := l.times.liveRange(s)
+	if err := l.times.check(s, r, math.MaxInt64); err != nil {
 		return 0, err
 	}
 	// read raises largest by the records of those batches that may exceed it.

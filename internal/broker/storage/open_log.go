@@ -99,15 +99,15 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		err = ErrNotFound
 	}
 	if err != nil {
-		l.uncount()
+		l.memory.uncount()
 		return nil, fmt.Errorf("open log %s: %w", n, l.ioError(err))
 	}
 
-	l.count()
+	l.memory.count()
 	d.memory.forget(n)
 	listed := d.list(l)
 	if listed != l {
-		l.uncount()
+		l.memory.uncount()
 	}
 	return listed, nil
 }
@@ -207,11 +207,11 @@ func (d *Dir) segmentConfig(l *Log, c *LogConfig) *segment.Config {
 		IndexInterval:  c.IndexInterval,
 		IndexWindow:    d.memory.indexWindow,
 		MayBeCompacted: l.MayBeCompacted,
-		NeedsTxnIndex:  l.needsTxnIndex,
+		NeedsTxnIndex:  l.txnIndexes.isRequired,
 		CheckHeader:    l.epochMismatch,
 		Hooks: segment.Hooks{
 			Damaged: func(x *segment.Damage) {
-				l.reportDamage(&CorruptError{Path: x.Path, Pos: x.Pos, Offset: x.First, Next: x.Next, Reason: x.Reason})
+				l.repairs.reportDamage(&CorruptError{Path: x.Path, Pos: x.Pos, Offset: x.First, Next: x.Next, Reason: x.Reason})
 			},
 			Rebuilt: d.cfg.Events.rebuilt,
 		},

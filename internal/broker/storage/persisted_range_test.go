@@ -20,14 +20,14 @@ func TestCompactionRemembersARepairAcrossRestarts(t *testing.T) {
 		return r.RepairedFrom()
 	}
 
-	r.ok(r.noteRepair(5))
-	r.ok(r.noteRepair(9))
+	r.ok(r.repairs.noteRepair(5))
+	r.ok(r.repairs.noteRepair(9))
 	r.ForgetRepairs(9)
 	assert.Equal(t, "the offset after two repairs", afterRestart(), 5)
 
 	r.ForgetRepairs(5)
 	assert.Equal(t, "the offset after the cleaner has taken it", afterRestart(), math.MaxInt64)
 
-	r.ok(vfs.WriteFileAtomic(r.disk, r.recompact.path(), append(offsetSpan{5, 6}.encode()[:16], "bad!"...)))
+	r.ok(vfs.WriteFileAtomic(r.disk, r.repairs.recompact.path(), append(offsetSpan{5, 6}.encode()[:16], "bad!"...)))
 	assert.Equal(t, "the offset with a damaged file", afterRestart(), 0)
 }

@@ -23,6 +23,7 @@ const timelineName = "gregor-producer-times"
 // producerExpiry decides when the producers of a log expire. Log.mu guards it. Its file changes under Log.changingSegments,
 // or while the log is opened or closed.
 type producerExpiry struct {
+	log      *Log
 	timeline producer.Timeline
 	// unsaved is set while the file lacks something that is worth writing.
 	unsaved bool
@@ -39,37 +40,37 @@ func (x *producerExpiry) bound() producer.Mark {
 
 func (x *producerExpiry) publish() { x.published.Store(new(x.timeline.Expired)) }
 
-// expireProducersLocked is the part of a round of retention that concerns producers. A log without any gets no file.
-func (l *Log) expireProducersLocked(now time.Time, age time.Duration) {
+// expireLocked is the part of a round of retention that concerns producers. A log without any gets no file.
+func (x *producerExpiry) expireLocked(now time.Time, age time.Duration) {
+	l := x.log
 	l.producers.ExpireGuards(now.UnixMilli(), age.Milliseconds())
 	if l.producers.Len() == 0 {
 		return
 	}
 
-	x := &l.history.expiry
 	advanced := x.timeline.Advance(l.end.Load(), now.UnixMilli(), age.Milliseconds())
 	x.publish()
 	removed := l.producers.Expire(x.timeline.Expired)
-	l.countLocked()
+	l.memory.countLocked()
 	x.unsaved = x.unsaved || advanced || removed > 0
 }
 
-// inheritExpiryLocked takes over that the producers below an offset, which this log has reached, have expired in its source.
-func (l *Log) inheritExpiryLocked(below int64) {
-	x := &l.history.expiry
+// inheritLocked takes over that the producers below an offset, which this log has reached, have expired in its source.
+func (x *producerExpiry) inheritLocked(below int64) {
 	if below <= x.timeline.Expired.Offset {
 		return
 	}
 
 	x.timeline.Expired.Offset, x.unsaved = below, true
 	x.publish()
-	l.producers.RaiseExpired(below)
+	x.log.producers.RaiseExpired(below)
 }
 
 // copyTimelineFrom gives a future log the timeline of the log that it replaces.
-func (l *Log) copyTimelineFrom(old *Log) {
+func (x *producerExpiry) copyTimelineFrom(old *Log) {
+	l := x.log
 	old.mu.Lock()
-	timeline := old.history.expiry.timeline.Clone()
+	timeline := old.expiry.timeline.Clone()
 	hasProducers := old.producers.Len() > 0
 	old.mu.Unlock()
 	if !hasProducers && timeline.Expired.Offset == 0 {
@@ -79,17 +80,17 @@ func (l *Log) copyTimelineFrom(old *Log) {
 	l.changingSegments.lock()
 	defer l.changingSegments.unlock()
 	l.mu.Lock()
-	x := &l.history.expiry
 	x.timeline, x.unsaved = timeline, true
 	x.publish()
 	l.mu.Unlock()
-	l.saveTimeline()
+	x.saveTimeline()
 }
 
-func (l *Log) timelinePath() string { return filepath.Join(l.dirPath(), timelineName) }
+func (x *producerExpiry) timelinePath() string { return filepath.Join(x.log.dirPath(), timelineName) }
 
-func (l *Log) loadTimeline() error {
-	content, err := vfs.ReadFile(l.dir.fs, l.timelinePath())
+func (x *producerExpiry) loadTimeline() error {
+	l := x.log
+	content, err := vfs.ReadFile(l.dir.fs, x.timelinePath())
 	if err != nil {
 		return err
 	}
@@ -100,8 +101,8 @@ func (l *Log) loadTimeline() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.history.expiry.timeline = timeline
-	l.history.expiry.publish()
+	x.timeline = timeline
+	x.publish()
 	return nil
 }
 
@@ -119,8 +120,8 @@ func decodeTimeline(b []byte, topic [16]byte) (producer.Timeline, bool) {
 }
 
 // saveTimeline writes the file if that is due. After an error it stays due.
-func (l *Log) saveTimeline() {
-	x := &l.history.expiry
+func (x *producerExpiry) saveTimeline() {
+	l := x.log
 	l.mu.Lock()
 	if !x.unsaved {
 		l.mu.Unlock()
@@ -138,8 +139,8 @@ func (l *Log) saveTimeline() {
 }
 
 // truncateTimeline must precede the next append to a log that now ends at end. The file is removed first, which a full disk permits.
-func (l *Log) truncateTimeline(end int64) error {
-	x := &l.history.expiry
+func (x *producerExpiry) truncateTimeline(end int64) error {
+	l := x.log
 	l.mu.Lock()
 	changed := x.timeline.Truncate(end)
 	if changed {
@@ -152,12 +153,12 @@ func (l *Log) truncateTimeline(end int64) error {
 		return nil
 	}
 
-	if err := l.dir.fs.Remove(l.timelinePath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := l.dir.fs.Remove(x.timelinePath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if err := l.dir.fs.SyncDir(l.dirPath()); err != nil && !vfs.IsNoSpace(err) {
 		return err
 	}
-	l.saveTimeline()
+	x.saveTimeline()
 	return nil
 }

@@ -93,10 +93,10 @@ func TestOffsetsThatAreAssignedAgainAreNew(t *testing.T) {
 		"a full truncation": func(l *expiringLog) { assert.NoError(t, l.TruncateFully(0)) },
 		"the loss of an end that was not flushed": func(l *expiringLog) {
 			l.mu.Lock()
-			l.history.expiry.timeline.Advance(5, l.began.Add(25*time.Hour).UnixMilli(), 0)
-			l.history.expiry.unsaved = true
+			l.expiry.timeline.Advance(5, l.began.Add(25*time.Hour).UnixMilli(), 0)
+			l.expiry.unsaved = true
 			l.mu.Unlock()
-			l.saveTimeline()
+			l.expiry.saveTimeline()
 			l.kill()
 		},
 	} {

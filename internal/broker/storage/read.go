@@ -53,7 +53,7 @@ func (l *Log) ReadCommitted(r CommittedRead) (Slice, []AbortedTxn, error) {
 	}
 
 	for {
-		steps := l.awaitTruncation()
+		steps := l.txnIndexes.awaitTruncation()
 		upTo := min(r.UpTo, l.End()) // The end comes first, because an append raises it last.
 		if open := l.StableBound(); open >= 0 {
 			upTo = min(upTo, open) // A truncation may have removed a marker since the caller chose its bound.
@@ -63,8 +63,8 @@ func (l *Log) ReadCommitted(r CommittedRead) (Slice, []AbortedTxn, error) {
 			return slice, nil, err
 		}
 
-		aborted, err := l.abortedIn(segs, r.From, slice.Next)
-		if err == nil && l.aborts.truncationSteps.Load() == steps {
+		aborted, err := l.txnIndexes.abortedIn(segs, r.From, slice.Next)
+		if err == nil && l.txnIndexes.truncationSteps.Load() == steps {
 			return slice, aborted, nil
 		}
 		slice.Release()

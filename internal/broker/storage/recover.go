@@ -36,7 +36,7 @@ func (l *Log) recover() error {
 		// point does not. If that is too low, the leader or the followers raise it.
 		start, hw = pt.start, pt.hw
 		recoveryPoint = min(recoveryPoint, pt.durable)
-		if f, err = l.finishDeletion(f, start); err != nil {
+		if f, err = l.retention.finishDeletion(f, start); err != nil {
 			return err
 		}
 	}
@@ -50,7 +50,7 @@ func (l *Log) recover() error {
 		if durable > start {
 			c := &CorruptError{Path: l.path, Offset: start, Next: durable, Reason: "all segments are missing"}
 			r.Damage = append(r.Damage, c)
-			l.reportDamage(c)
+			l.repairs.reportDamage(c)
 		}
 		l.noteRecovery(r)
 		return nil
@@ -81,7 +81,7 @@ func (l *Log) recover() error {
 		}
 	}
 
-	if err := l.cancelReservations(rec.segs[first:]); err != nil {
+	if err := l.tail.cancelReservations(rec.segs[first:]); err != nil {
 		return err
 	}
 	if err := rec.finish(max(start, f.bases[0])); err != nil {
@@ -123,8 +123,8 @@ type logRecovery struct {
 func (r *logRecovery) producersBefore(snapshots []int64, from, start int64) (err error) {
 	r.l.start.Store(start)
 	if len(r.segs) == 0 {
-		r.table = r.l.producersAtStart(from)
-		r.table.Expire(r.l.history.expiry.bound())
+		r.table = r.l.tiering.producersAtStart(from)
+		r.table.Expire(r.l.expiry.bound())
 		return nil
 	}
 	r.table, err = r.l.producersAt(r.segs, snapshots, from)
@@ -275,7 +275,7 @@ func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, l
 
 func (r *logRecovery) damaged(c *CorruptError) {
 	r.r.Damage = append(r.r.Damage, c)
-	r.l.reportDamage(c)
+	r.l.repairs.reportDamage(c)
 }
 
 // truncate removes the invalid bytes above the durable point and everything that follows. If

@@ -9,6 +9,7 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
@@ -25,6 +26,19 @@ import (
 //
 // The new file is synced and replaces the old one like a compacted segment (Replace), so that after
 // a crash there is one or the other. If the hole is in the active segment, that is rolled first.
+
+// repairs is what a log knows of its own damage, and the operations that remove the damage.
+// Readers, recovery and the scrubber report damage; package replica asks for the holes and
+// supplies the batches. Log.mu does not guard the fields: each has a lock of its own or is atomic.
+type repairs struct {
+	log *Log
+	// damage has the places that were reported as damaged.
+	damage knownDamage
+	// gaps has the missing offsets that the scrubber has found; see gaps.go.
+	gaps atomic.Pointer[[]LostRecords]
+	// recompact is the range that compaction must read again; see Log.RepairedFrom.
+	recompact *persistedRange
+}
 
 // Hole is a range of offsets of a log whose batches are damaged: no valid batch
 // is there.
@@ -43,10 +57,15 @@ type Fill func(h Hole, add func(batch.View) error) (whole bool, err error)
 // Holes lists the damage that was found in the log and is still there, without
 // what lies below the log's start.
 func (l *Log) Holes() ([]Hole, error) {
+	return l.repairs.holes()
+}
+
+func (p *repairs) holes() ([]Hole, error) {
+	l := p.log
 	if err := l.ensureOpen(); err != nil {
 		return nil, err
 	}
-	found := l.damage.files()
+	found := p.damage.files()
 	start := l.start.Load()
 	var holes []Hole
 	for _, s := range *l.segs.Load() {
@@ -58,7 +77,7 @@ func (l *Log) Holes() ([]Hole, error) {
 				return nil, l.readError(err)
 			}
 			if len(s.Holes()) == 0 {
-				l.damage.forget(path)
+				p.damage.forget(path)
 			}
 		}
 		for _, d := range s.Holes() {
@@ -73,6 +92,11 @@ func (l *Log) Holes() ([]Hole, error) {
 // Repair fills holes of the segment at base and returns those that it filled.
 // ErrNotFound: the segment has changed meanwhile; Holes returns the present damage.
 func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
+	return l.repairs.repairSegment(base, fill)
+}
+
+func (p *repairs) repairSegment(base int64, fill Fill) (filled []Hole, err error) {
+	l := p.log
 	if err := l.ensureOpen(); err != nil {
 		return nil, err
 	}
@@ -116,46 +140,46 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	if err := g.noteLost(filled); err != nil {
 		return nil, errors.Join(l.ioError(err), g.discard())
 	}
-	if err := l.noteRepair(base); err != nil {
+	if err := p.noteRepair(base); err != nil {
 		return nil, errors.Join(l.ioError(err), g.discard())
 	}
 	if err := l.replace([]int64{base}, g.out, g.prepare); err != nil {
 		return nil, err
 	}
 
-	_ = l.noteRepair(base) // The cleaner may have acted on the first note while the old segment was still in place.
-	l.damage.forget(s.Path(segment.LogSuffix))
-	l.damage.forget(filepath.Join(l.dirPath(), segment.FileName(base, segment.LogSuffix)))
+	_ = p.noteRepair(base) // The cleaner may have acted on the first note while the old segment was still in place.
+	p.damage.forget(s.Path(segment.LogSuffix))
+	p.damage.forget(filepath.Join(l.dirPath(), segment.FileName(base, segment.LogSuffix)))
 
 	learnt := slices.DeleteFunc(slices.Clone(filled), func(h Hole) bool { return g.hasLost(h) })
 	if len(learnt) == 0 {
 		return filled, nil
 	}
-	if err := l.reloadProducersAfterRepair(base, learnt); err != nil {
+	if err := p.reloadProducers(base, learnt); err != nil {
 		return filled, err
 	}
-	return filled, l.ioError(l.writeRebuiltTxnIndexes(base))
+	return filled, l.ioError(l.txnIndexes.writeRebuilt(base))
 }
 
 // RepairedFrom returns the base offset of the first segment that was repaired, or math.MaxInt64. Compaction has to begin
 // there again: it may have left the segment out, and the new batches may come from a log that is less compacted.
 func (l *Log) RepairedFrom() int64 {
-	s := l.recompact.get()
+	s := l.repairs.recompact.get()
 	if s.isEmpty() {
 		return math.MaxInt64
 	}
 	return s.first
 }
 
-func (l *Log) noteRepair(base int64) error {
-	if !l.MayBeCompacted(base + 1) { // If it is compacted again some day, the cleaner continues at its checkpoint.
+func (p *repairs) noteRepair(base int64) error {
+	if !p.log.MayBeCompacted(base + 1) { // If it is compacted again some day, the cleaner continues at its checkpoint.
 		return nil
 	}
-	return l.recompact.extend(offsetSpan{base, math.MaxInt64})
+	return p.recompact.extend(offsetSpan{base, math.MaxInt64})
 }
 
 // ForgetRepairs resets RepairedFrom, if it is still that offset.
-func (l *Log) ForgetRepairs(from int64) { l.recompact.forget(offsetSpan{from, math.MaxInt64}) }
+func (l *Log) ForgetRepairs(from int64) { l.repairs.recompact.forget(offsetSpan{from, math.MaxInt64}) }
 
 // segmentCopy is a segment that is copied with other batches in its holes. The copy
 // begins with the first batch that there is for a hole.
@@ -212,7 +236,7 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 		}
 		next = v.NextOffset()
 		g.size += int64(len(v))
-		return g.l.checkRepairedTime(v)
+		return g.l.times.checkRepaired(v)
 	}
 
 	if whole, err = g.from.Reread(hole.damage, add); err == nil && !whole {
@@ -268,7 +292,7 @@ func (g *segmentCopy) finish() error {
 	if err := g.copyTo(size); err != nil {
 		return err
 	}
-	ts, err := l.abortedOf(g.from, segs)
+	ts, err := l.txnIndexes.abortedOf(g.from, segs)
 	if err != nil {
 		return err
 	}
@@ -299,7 +323,7 @@ func (g *segmentCopy) prepare(next int64) error {
 
 	segs := slices.Clone(*l.segs.Load())
 	segs[segmentFor(segs, g.from.Base())] = g.out.seg
-	return l.ioError(l.completeTxnIndexes(segs))
+	return l.ioError(l.txnIndexes.complete(segs))
 }
 
 // noteLost stores which records are lost for good, and keeps a copy of the damaged bytes in a file,
@@ -313,7 +337,7 @@ func (g *segmentCopy) noteLost(filled []Hole) error {
 			return err
 		}
 	}
-	return g.l.addLost(g.lost)
+	return g.l.repairs.addLost(g.lost)
 }
 
 func (g *segmentCopy) hasLost(h Hole) bool {
@@ -327,9 +351,10 @@ func (g *segmentCopy) discard() error {
 	return g.out.Discard()
 }
 
-// reloadProducersAfterRepair rebuilds the state of producers and transactions, if recovery had built
+// reloadProducers rebuilds the state of producers and transactions, if recovery had built
 // it while batches were missing.
-func (l *Log) reloadProducersAfterRepair(base int64, filled []Hole) error {
+func (p *repairs) reloadProducers(base int64, filled []Hole) error {
+	l := p.log
 	r := l.Recovery()
 	if r.ScannedBytes == 0 || filled[len(filled)-1].Next <= r.From {
 		return nil
@@ -360,7 +385,7 @@ func (l *Log) reloadProducersAfterRepair(base int64, filled []Hole) error {
 			return l.ioError(err)
 		}
 		s.SetAborted(ts)
-		l.aborts.forgetRun()
+		l.txnIndexes.forgetRun()
 	}
 	return nil
 }

@@ -15,6 +15,14 @@ import (
 	"gregor/internal/broker/storage/timecheck"
 )
 
+// retention deletes the oldest segments of a log when they are too old, when the log is too large,
+// or when they lie below the log start offset.
+//
+// A deletion has three steps, so that a reader or a crash never finds a gap that looks like damage:
+// startAfterExpired raises the log start offset, syncBeforeDeletion makes the new start durable,
+// and deleteOldest removes the files. After a crash, finishDeletion repeats the last two steps.
+type retention struct{ log *Log }
+
 // retentionClock is the wall clock by which records and producers expire. It follows a step
 // forwards only when two consecutive rounds of retention have seen it, so a clock that is wrong
 // for less than log.retention.check.interval.ms deletes nothing.
@@ -42,21 +50,21 @@ func (d *Dir) retainAll(now time.Time) {
 		if d.Err() != nil {
 			return
 		}
-		if !l.filesOpen.Load() && !l.mayExpire(now) {
+		if !l.filesOpen.Load() && !l.retention.mayExpire(now) {
 			continue
 		}
 		// Errors are reported to those who append; the next round tries again.
 		_, _ = l.Retain(now)
-		l.saveTimes()
+		l.times.save()
 		l.forgetReads()
 	}
 }
 
 // mayExpire tells from the catalogue whether retention may delete a segment of a log whose
 // files are not open yet.
-func (l *Log) mayExpire(now time.Time) bool {
-	cfg := l.cfg.Load()
-	k := l.catalogued()
+func (r *retention) mayExpire(now time.Time) bool {
+	cfg := r.log.cfg.Load()
+	k := r.log.catalogued()
 	if k == nil {
 		return true
 	}
@@ -72,57 +80,57 @@ func (l *Log) mayExpire(now time.Time) bool {
 	return old || agesByFile || (cfg.RetentionBytes >= 0 && k.size()-s.Size >= cfg.RetentionBytes)
 }
 
-func (l *Log) catalogued() *cataloguedLog {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.catalogueEntry
-}
-
 // Retain deletes the segments that retention permits to delete, and returns their number. The
 // directory calls it regularly. Only segments below the high watermark are deleted, and of a
 // follower only those below the log start offset: see deletableEnd.
 func (l *Log) Retain(now time.Time) (int, error) {
+	return l.retention.apply(now)
+}
+
+func (r *retention) apply(now time.Time) (int, error) {
+	l := r.log
 	if err := l.ensureOpen(); err != nil {
 		return 0, err
 	}
-	follows, uploaded := l.follows(), l.uploadedEnd()
+	follows, uploaded := r.follows(), l.tiering.uploadedEnd()
 	if cfg := l.cfg.Load(); cfg.Delete && cfg.Retention >= 0 {
-		l.checkTimesOfOld(0, cfg.Retention, now)
+		r.checkTimesOfOld(0, cfg.Retention, now)
 	}
 	l.changingSegments.lock()
 	defer l.changingSegments.unlock()
-	uploaded, err := l.prepareLocalRetention(now, uploaded)
+	uploaded, err := l.tiering.prepareLocalRetention(now, uploaded)
 	if err != nil {
 		return 0, err
 	}
-	n, err := l.startAfterExpired(now, follows, uploaded)
-	l.saveTimeline()
+	n, err := r.startAfterExpired(now, follows, uploaded)
+	l.expiry.saveTimeline()
 	if n == 0 || err != nil {
 		return 0, err
 	}
-	if err := l.syncBeforeDeletion(); err != nil {
+	if err := r.syncBeforeDeletion(); err != nil {
 		return 0, l.ioError(err)
 	}
-	return n, l.deleteOldest(n)
+	return n, r.deleteOldest(n)
 }
 
 // startAfterExpired raises the log start offset past the expired segments, so that no reader opens them, and returns their number.
-func (l *Log) startAfterExpired(now time.Time, follows bool, uploaded int64) (int, error) {
+func (r *retention) startAfterExpired(now time.Time, follows bool, uploaded int64) (int, error) {
+	l := r.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
 		return 0, err
 	}
 	cfg := l.cfg.Load()
-	l.expireProducersLocked(now, cfg.ProducerExpiry)
+	l.expiry.expireLocked(now, cfg.ProducerExpiry)
 	segs := *l.segs.Load()
-	limit := l.deletableEnd(follows)
+	limit := r.deletableEnd(follows)
 	if cfg.Tiered {
 		limit = max(l.start.Load(), min(uploaded, l.hw.Load()))
 	}
-	n := l.expiredLocked(cfg, segs, now, limit)
+	n := r.expiredLocked(cfg, segs, now, limit)
 	if n == 0 {
-		return 0, l.rollForUploadLocked(cfg, now)
+		return 0, l.tiering.rollForUploadLocked(cfg, now)
 	}
 	if n == len(segs) { // the active segment too: the log continues in a new one
 		err := l.rollWithReserveLocked(l.end.Load(), true)
@@ -146,10 +154,10 @@ func (l *Log) startAfterExpired(now time.Time, follows bool, uploaded int64) (in
 
 // syncBeforeDeletion makes the log start offset and the name of its segment durable. A power cut can undo any part of a
 // deletion, and recovery needs both to tell the resulting gaps from damage. A full disk does not prevent a deletion.
-func (l *Log) syncBeforeDeletion() error {
-	err := l.dir.fs.SyncDir(l.dirPath())
+func (r *retention) syncBeforeDeletion() error {
+	err := r.log.dir.fs.SyncDir(r.log.dirPath())
 	if err == nil {
-		err = l.dir.durablePoints.syncWritten()
+		err = r.log.dir.durablePoints.syncWritten()
 	}
 	if vfs.IsNoSpace(err) {
 		return nil
@@ -157,7 +165,8 @@ func (l *Log) syncBeforeDeletion() error {
 	return err
 }
 
-func (l *Log) deleteOldest(n int) error {
+func (r *retention) deleteOldest(n int) error {
+	l := r.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
@@ -173,7 +182,7 @@ func (l *Log) deleteOldest(n int) error {
 }
 
 // finishDeletion deletes the segments that end at or below start before a recovery reads them, and returns the remaining files.
-func (l *Log) finishDeletion(f logFiles, start int64) (logFiles, error) {
+func (r *retention) finishDeletion(f logFiles, start int64) (logFiles, error) {
 	n := 0
 	for n+1 < len(f.bases) && f.bases[n+1] <= start {
 		n++
@@ -181,23 +190,24 @@ func (l *Log) finishDeletion(f logFiles, start int64) (logFiles, error) {
 	if n == 0 {
 		return f, nil
 	}
-	if err := l.syncBeforeDeletion(); err != nil { // After a kill, start may be in the page cache only.
+	if err := r.syncBeforeDeletion(); err != nil { // After a kill, start may be in the page cache only.
 		return f, err
 	}
 	suffixes := []string{segment.SnapshotSuffix, segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix, segment.LogSuffix}
 	for _, base := range f.bases[:n] {
 		for _, suffix := range suffixes {
-			err := l.dir.fs.Remove(filepath.Join(l.path, segment.FileName(base, suffix)))
+			err := r.log.dir.fs.Remove(filepath.Join(r.log.path, segment.FileName(base, suffix)))
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return f, err
 			}
 		}
 	}
-	return l.list()
+	return r.log.list()
 }
 
 // follows tells whether the log takes its start offset from another log.
-func (l *Log) follows() bool {
+func (r *retention) follows() bool {
+	l := r.log
 	ask := l.dir.cfg.Events.Follows
 	return l.dir.isFuture(l) || (ask != nil && ask(l))
 }
@@ -207,17 +217,17 @@ func (l *Log) follows() bool {
 // that still counts as in sync. On a full disk it fetches nothing, so it decides by itself.
 //
 // Differs from Kafka, where each replica applies retention on its own.
-func (l *Log) deletableEnd(follows bool) int64 {
-	if follows && !l.dir.Full() {
-		return l.start.Load()
+func (r *retention) deletableEnd(follows bool) int64 {
+	if follows && !r.log.dir.Full() {
+		return r.log.start.Load()
 	}
-	return l.hw.Load()
+	return r.log.hw.Load()
 }
 
 // expiredLocked returns how many of the oldest segments, which end at or below limit, are to be deleted.
-func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Time, limit int64) int {
-	start := l.start.Load()
-	total := l.size.Load()
+func (r *retention) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Time, limit int64) int {
+	start := r.log.start.Load()
+	total := r.log.size.Load()
 	n := 0
 	for i, s := range segs {
 		size, next := s.End()
@@ -227,7 +237,7 @@ func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Ti
 		if next > limit || (size == 0 && i == len(segs)-1) {
 			break
 		}
-		tooOld := cfg.Delete && l.pastRetention(cfg, s, now)
+		tooOld := cfg.Delete && r.isExpired(cfg, s, now)
 		tooMuch := cfg.Delete && cfg.RetentionBytes >= 0 && total-size >= cfg.RetentionBytes
 		if !tooOld && !tooMuch && (next > start || i == len(segs)-1) {
 			break
@@ -238,20 +248,55 @@ func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Ti
 	return n
 }
 
+// isExpired tells whether a segment is older than the log's retention. In a tiered log, one with a timestamp in the future
+// is as old as its file, as in Kafka (KAFKA-20609). Its records stay in the store, whose retention goes by their timestamps.
+func (r *retention) isExpired(cfg *LogConfig, s *segment.Segment, now time.Time) bool {
+	if cfg.Retention < 0 {
+		return false
+	}
+	if cfg.Tiered && r.newestTimestamp(s) > now.UnixMilli() {
+		return now.Sub(s.Modified()) > cfg.Retention
+	}
+	return r.olderThan(s, cfg.Retention, now)
+}
+
+func (r *retention) newestTimestamp(s *segment.Segment) int64 {
+	newest := s.MaxTime().Timestamp
+	for _, m := range r.log.times.misstated(r.log.times.liveRange(s)) {
+		newest = max(newest, m.MaxTimestamp)
+	}
+	return newest
+}
+
+// IsOlder tells whether all segments with offsets in [from, upTo) are older than age, after their timestamps were verified.
+func (l *Log) IsOlder(from, upTo int64, age time.Duration, now time.Time) bool {
+	return l.retention.allOlder(from, upTo, age, now)
+}
+
+func (r *retention) allOlder(from, upTo int64, age time.Duration, now time.Time) bool {
+	r.checkTimesOfOld(from, age, now)
+	for _, s := range *r.log.segs.Load() {
+		if size, next := s.End(); size > 0 && next > from && s.Base() < upTo && !r.olderThan(s, age, now) {
+			return false
+		}
+	}
+	return true
+}
+
 // checkTimesOfOld checks the timestamps that olderThan needs for the segments from an offset on. It is called without a lock.
-func (l *Log) checkTimesOfOld(from int64, age time.Duration, now time.Time) {
-	for _, s := range *l.segs.Load() {
-		r := l.liveRange(s)
-		if r.Next <= max(from, r.First) {
+func (r *retention) checkTimesOfOld(from int64, age time.Duration, now time.Time) {
+	for _, s := range *r.log.segs.Load() {
+		live := r.log.times.liveRange(s)
+		if live.Next <= max(from, live.First) {
 			continue
 		}
 		if !olderByHeaders(s, age, now) {
 			return
 		}
-		if l.mayHideNewRecords(s, age, now) {
-			_ = l.checkTimes(s, r, math.MaxInt64) // After an error the segment stays.
+		if r.mayHideNewRecords(s, age, now) {
+			_ = r.log.times.check(s, live, math.MaxInt64) // After an error the segment stays.
 		}
-		if !l.olderThan(s, age, now) {
+		if !r.olderThan(s, age, now) {
 			return
 		}
 	}
@@ -259,16 +304,16 @@ func (l *Log) checkTimesOfOld(from int64, age time.Duration, now time.Time) {
 
 // mayHideNewRecords tells whether a segment has unchecked headers and was written within age. An older file has been kept
 // for the whole retention time, so it is not read only to be deleted.
-func (l *Log) mayHideNewRecords(s *segment.Segment, age time.Duration, now time.Time) bool {
-	_, unchecked := l.times.unchecked(l.liveRange(s))
+func (r *retention) mayHideNewRecords(s *segment.Segment, age time.Duration, now time.Time) bool {
+	_, unchecked := r.log.times.unchecked(r.log.times.liveRange(s))
 	return unchecked && now.Sub(s.Modified()) <= age
 }
 
-func (l *Log) olderThan(s *segment.Segment, age time.Duration, now time.Time) bool {
-	if !olderByHeaders(s, age, now) || l.mayHideNewRecords(s, age, now) {
+func (r *retention) olderThan(s *segment.Segment, age time.Duration, now time.Time) bool {
+	if !olderByHeaders(s, age, now) || r.mayHideNewRecords(s, age, now) {
 		return false
 	}
-	return !slices.ContainsFunc(l.times.misstated(l.liveRange(s)), func(m timecheck.Misstated) bool {
+	return !slices.ContainsFunc(r.log.times.misstated(r.log.times.liveRange(s)), func(m timecheck.Misstated) bool {
 		return now.UnixMilli()-m.MaxTimestamp <= age.Milliseconds()
 	})
 }

@@ -66,7 +66,7 @@ func (l *Log) rollLocked(base int64) error {
 		return nil
 	}
 
-	if err := l.endTailLocked(); err != nil {
+	if err := l.tail.endLocked(); err != nil {
 		return err
 	}
 
@@ -99,7 +99,7 @@ func (l *Log) rollLocked(base int64) error {
 	l.dropHandleLocked()
 	l.active = s
 	l.segs.Store(&next)
-	l.countLocked()
+	l.memory.countLocked()
 	l.commits.rolled()
 	l.drawJitterLocked()
 

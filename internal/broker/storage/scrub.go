@@ -26,20 +26,23 @@ const (
 	leastRest       = 10
 )
 
-// scrubPosition is the position at which the scrubber continues, and whom it tells of gaps.
-type scrubPosition struct {
+// scrubber checks the old data of one directory. The directory's maintenance goroutine runs it.
+type scrubber struct {
+	dir *Dir
 	scrubRound
+	// rate is in bytes a second, and 0 stops the scrubber. Any goroutine may set rate and onGap.
+	rate  atomic.Int64
 	onGap atomic.Pointer[func(*Log, LostRecords)]
 }
 
-// scrubRound belongs to the scrubber's goroutine.
+// scrubRound is the position at which the scrubber continues. Only the scrubber's goroutine uses it.
 type scrubRound struct {
 	round []Name // nil: a new round begins
 	log   int    // index into round
 	base  int64  // of the segment, -1: the log's first
 	pos   int64  // in it, -1: done
 	end   logEnd // of the log, when its turn came
-	rest  int    // calls of scrubSome until the next round
+	rest  int    // calls of step until the next round
 	gaps  gapSearch
 }
 
@@ -48,77 +51,78 @@ type logEnd struct{ base, size int64 }
 
 // SetScrubRate sets how many bytes a second the scrubber reads; 0 stops it.
 func (d *Dir) SetScrubRate(bytesPerSecond int64) {
-	d.scrubRate.Store(bytesPerSecond)
+	d.scrubber.rate.Store(bytesPerSecond)
 	d.maintenance.wakeUp()
 }
 
 // OnGap has the scrubber call f for each gap that it finds from now on, without a lock. f may write files.
-func (d *Dir) OnGap(f func(l *Log, gap LostRecords)) { d.maintenance.scrub.onGap.Store(&f) }
+func (d *Dir) OnGap(f func(l *Log, gap LostRecords)) { d.scrubber.onGap.Store(&f) }
 
 // ScrubRate is the present rate in bytes a second.
-func (d *Dir) ScrubRate() int64 { return d.scrubRate.Load() }
+func (d *Dir) ScrubRate() int64 { return d.scrubber.rate.Load() }
 
-func (d *Dir) scrubSome() {
-	budget := d.scrubRate.Load()
-	for rounds := 0; budget > 0 && rounds < 2 && d.Err() == nil; {
-		if at := &d.maintenance.scrub; at.rest > 0 {
-			at.rest--
+// step reads the bytes of one second.
+func (c *scrubber) step() {
+	budget := c.rate.Load()
+	for rounds := 0; budget > 0 && rounds < 2 && c.dir.Err() == nil; {
+		if c.rest > 0 {
+			c.rest--
 			return
 		}
-		l, s := d.nextToScrub()
+		l, s := c.nextSegment()
 		if l == nil {
 			rounds++
 			continue
 		}
-		n, done := d.scrubSegment(l, s, budget)
+		n, done := c.scrubSegment(l, s, budget)
 		budget -= n
 		if done {
-			d.maintenance.scrub.pos = -1
+			c.pos = -1
 		}
 		s.Release()
 	}
 }
 
-// nextToScrub returns the next segment, acquired; nil after the last of a round.
-func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
-	at := &d.maintenance.scrub
-	if at.round == nil {
-		at.scrubRound = scrubRound{round: d.Logs(), base: -1}
+// nextSegment returns the next segment, acquired; nil after the last of a round.
+func (c *scrubber) nextSegment() (*Log, *segment.Segment) {
+	d := c.dir
+	if c.round == nil {
+		c.scrubRound = scrubRound{round: d.Logs(), base: -1}
 	}
-	for ; at.log < len(at.round); at.log, at.base = at.log+1, -1 {
+	for ; c.log < len(c.round); c.log, c.base = c.log+1, -1 {
 		d.mu.Lock()
-		l := d.logs[at.round[at.log]]
+		l := d.logs[c.round[c.log]]
 		d.mu.Unlock()
 		if l == nil || l.closed.Load() {
 			continue
 		}
-		count, segmentAt := l.segmentsToScrub()
-		if at.base < 0 && count > 0 {
+		count, segmentAt := segmentsToScrub(l)
+		if c.base < 0 && count > 0 {
 			last := segmentAt(count - 1)
-			at.end.base = last.Base()
-			at.end.size, _ = last.End()
-			at.gaps = gapSearch{log: l, next: segmentAt(0).Base()}
+			c.end.base = last.Base()
+			c.end.size, _ = last.End()
+			c.gaps = gapSearch{log: l, next: segmentAt(0).Base()}
 		}
-		for i := sort.Search(count, func(i int) bool { return segmentAt(i).Base() >= at.base }); i < count; i++ {
+		for i := sort.Search(count, func(i int) bool { return segmentAt(i).Base() >= c.base }); i < count; i++ {
 			s := segmentAt(i)
-			same := s.Base() == at.base
-			done := same && at.pos < 0
-			if size, _ := s.End(); done || size == 0 || s.Base() > at.end.base || !s.Acquire() {
+			same := s.Base() == c.base
+			done := same && c.pos < 0
+			if size, _ := s.End(); done || size == 0 || s.Base() > c.end.base || !s.Acquire() {
 				continue
 			}
 			if !same {
-				at.base, at.pos = s.Base(), 0
+				c.base, c.pos = s.Base(), 0
 			}
 			return l, s
 		}
-		at.gaps.end()
+		c.gaps.end()
 	}
-	at.round, at.rest = nil, max(len(at.round)/logsPerRest, leastRest)
+	c.round, c.rest = nil, max(len(c.round)/logsPerRest, leastRest)
 	return nil, nil
 }
 
 // segmentsToScrub returns the segments without opening the log. Those of a closed log are made as they are asked for.
-func (l *Log) segmentsToScrub() (count int, at func(i int) *segment.Segment) {
+func segmentsToScrub(l *Log) (count int, at func(i int) *segment.Segment) {
 	if k := l.catalogued(); k != nil {
 		cfg := l.dir.segmentConfig(l, l.cfg.Load())
 		return len(k.segs), func(i int) *segment.Segment { return segment.Open(cfg, l.path, k.segs[i]) }
@@ -130,20 +134,20 @@ func (l *Log) segmentsToScrub() (count int, at func(i int) *segment.Segment) {
 
 // scrubSegment checks up to budget bytes of a segment. It returns how many bytes that counts
 // for, and whether the end of the segment was reached.
-func (d *Dir) scrubSegment(l *Log, s *segment.Segment, budget int64) (n int64, done bool) {
-	from := d.maintenance.scrub.pos
+func (c *scrubber) scrubSegment(l *Log, s *segment.Segment, budget int64) (n int64, done bool) {
+	from := c.pos
 	if l.filesOpen.Load() {
 		// This spares a later search the work. The check below finds the same errors.
-		_ = l.checkTimes(s, l.liveRange(s), budget)
+		_ = l.times.check(s, l.times.liveRange(s), budget)
 	}
-	pos, err := s.Scrub(from, budget, d.maintenance.scrub.gaps.visit)
+	pos, err := s.Scrub(from, budget, c.gaps.visit)
 	if err != nil {
 		_ = l.ioError(err)
 		return segmentOpenCost, true
 	}
-	d.maintenance.scrub.pos = pos
+	c.pos = pos
 	size, _ := s.End()
-	if end := d.maintenance.scrub.end; s.Base() == end.base {
+	if end := c.end; s.Base() == end.base {
 		size = min(size, end.size)
 	}
 	n = max(pos-from, 1)

@@ -84,13 +84,13 @@ func TestScrubSegmentCompactedMeanwhile(t *testing.T) {
 	}
 	d.sealAll()
 	scrub := func(budget int64) (done bool) {
-		l, s := d.nextToScrub()
-		_, done = d.scrubSegment(l, s, budget)
+		l, s := d.scrubber.nextSegment()
+		_, done = d.scrubber.scrubSegment(l, s, budget)
 		s.Release()
 		return done
 	}
 	scrub(30_000)
-	stopped := d.maintenance.scrub.pos
+	stopped := d.scrubber.pos
 	out, err := l.NewCleaned(0)
 	if err != nil {
 		t.Fatal(err)
@@ -131,8 +131,8 @@ func TestScrubSegmentCompactedMeanwhile(t *testing.T) {
 			break
 		}
 	}
-	if (d.maintenance.scrub.pos < stopped+30_000 && d.maintenance.scrub.pos >= 0) || reads.Load() > 2<<20 {
-		t.Errorf("stopped at %d, now at %d of %d, %d bytes read", stopped, d.maintenance.scrub.pos, n, reads.Load())
+	if (d.scrubber.pos < stopped+30_000 && d.scrubber.pos >= 0) || reads.Load() > 2<<20 {
+		t.Errorf("stopped at %d, now at %d of %d, %d bytes read", stopped, d.scrubber.pos, n, reads.Load())
 	}
 	if err := d.Close(); err != nil {
 		t.Fatal(err)

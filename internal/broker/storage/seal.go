@@ -171,7 +171,7 @@ func (d *Dir) seal(j sealJob) error {
 }
 
 func (l *Log) sealSegment(s *segment.Segment) error {
-	if err := l.noteTxnIndex(s); err != nil {
+	if err := l.txnIndexes.note(s); err != nil {
 		return err
 	}
 	return s.Seal()

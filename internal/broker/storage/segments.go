@@ -21,7 +21,7 @@ func (l *Log) publishLocked(segs []*segment.Segment) {
 	}
 	l.size.Store(size)
 	l.changed()
-	l.countLocked()
+	l.memory.countLocked()
 }
 
 // renameAway gives segments a name that ends in .deleted. Readers that have acquired them, or have an

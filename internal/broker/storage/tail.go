@@ -31,43 +31,46 @@ func NewTailPool(bytes, pieceBytes int64) *TailPool {
 
 // logTail is a log's use of tails. Log.mu guards it.
 type logTail struct {
+	log *Log
 	// current may have ended by itself.
 	current *segment.Tail
 	choice  tailChoice
 }
 
-// chooseTailLocked begins or ends the tail before an append of n bytes to the file h.
-func (l *Log) chooseTailLocked(cfg *LogConfig, h *segment.Handle, n int64, awaitsCommit bool) error {
-	t, pool := &l.tail, l.dir.cfg.Tails
+// chooseLocked begins or ends the tail before an append of n bytes to the file h.
+func (t *logTail) chooseLocked(cfg *LogConfig, h *segment.Handle, n int64, awaitsCommit bool) error {
+	l := t.log
+	pool := l.dir.cfg.Tails
 	allowed := awaitsCommit && l.dir.tails.enabled.Load() && l.mayJournalLocked(cfg) && !l.commits.truncating
 	if !allowed || l.dir.committer.speed.isLargePart(n) || l.dir.Full() || !h.MayIdle() {
 		t.choice.interrupted = true
-		return l.endTailLocked()
+		return t.endLocked()
 	}
 	if t.current != nil && t.current.Ended() {
 		t.choice.noteEnded()
-		return l.endTailLocked()
+		return t.endLocked()
 	}
 
 	begin := t.choice.note(time.Now(), n, pool.PieceBytes())
 	if begin && t.current == nil {
-		t.current = l.beginTailLocked(cfg, h)
+		t.current = t.beginLocked(cfg, h)
 		t.choice.interrupted = t.current == nil
 	}
 	return nil
 }
 
-// beginTailLocked returns nil if the log cannot have a tail now. The append then finds out whether the disk has failed.
-func (l *Log) beginTailLocked(cfg *LogConfig, h *segment.Handle) *segment.Tail {
-	d := l.dir
+// beginLocked returns nil if the log cannot have a tail now. The append then finds out whether the disk has failed.
+func (t *logTail) beginLocked(cfg *LogConfig, h *segment.Handle) *segment.Tail {
+	d := t.log.dir
 	if !d.cfg.Tails.HasRoom() || !d.tails.diskHasRoom() {
 		return nil
 	}
 
 	config := segment.TailConfig{
-		Pool: d.cfg.Tails, Due: d.tails.enqueue, Failed: d.fail, Cached: d.committer.speed.isBandwidthLimited, Preallocated: cfg.Preallocate,
+		Pool: d.cfg.Tails, Due: d.tails.enqueue, Failed: d.fail,
+		Cached: d.committer.speed.isBandwidthLimited, Preallocated: cfg.Preallocate,
 	}
-	tail, err := l.active.BeginTail(h, config)
+	tail, err := t.log.active.BeginTail(h, config)
 	if errors.Is(err, vfs.ErrUnsupported) {
 		d.tails.enabled.Store(false)
 	}
@@ -76,34 +79,35 @@ func (l *Log) beginTailLocked(cfg *LogConfig, h *segment.Handle) *segment.Tail {
 	}
 
 	d.tails.add(tail)
-	if !d.boot.addTail(l.dirName) {
+	if !d.boot.addTail(t.log.dirName) {
 		_ = tail.End() // It is still empty, and reports its own failure.
 		return nil
 	}
 	return tail
 }
 
-func (l *Log) endTail() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.endTailLocked()
+func (t *logTail) end() error {
+	t.log.mu.Lock()
+	defer t.log.mu.Unlock()
+	return t.endLocked()
 }
 
-func (l *Log) endTailLocked() error {
-	if l.tail.current == nil {
+func (t *logTail) endLocked() error {
+	if t.current == nil {
 		return nil
 	}
-	if err := l.tail.current.End(); err != nil {
-		return l.ioError(err)
+	if err := t.current.End(); err != nil {
+		return t.log.ioError(err)
 	}
 
-	l.tail.current = nil
+	t.current = nil
 	return nil
 }
 
 // cancelReservations frees the space that a tail of the last process may have left beyond the ends of recovered segments.
 // After a power cut any log may have had one, so that is left until they are sealed, idle or closed.
-func (l *Log) cancelReservations(segs []*segment.Segment) error {
+func (t *logTail) cancelReservations(segs []*segment.Segment) error {
+	l := t.log
 	hadTail := l.dir.boot.hadTail(l.dirName)
 	if !hadTail && (l.dir.boot.complete || !l.dir.tails.enabled.Load()) {
 		return nil

@@ -127,7 +127,7 @@ func (x *tailedDisk) readBesideWrites() {
 		x.t.Error("a slice offers sendfile bytes that the file lacks")
 	}
 	slice.Release()
-	assert.NoError(x.t, x.l.endTail())
+	assert.NoError(x.t, x.l.tail.end())
 	x.wantNoReservation()
 }
 

@@ -173,7 +173,10 @@ func (s *tailSim) operation(i int) (name string, do func() error) {
 	case k < 35:
 		return "read", func() error { return s.read(i) }
 	case k < 36:
-		return "use or bypass the cache", func() error { s.d.committer.speed.atLimit.Store(!s.d.committer.speed.isBandwidthLimited()); return nil }
+		return "use or bypass the cache", func() error {
+			s.d.committer.speed.atLimit.Store(!s.d.committer.speed.isBandwidthLimited())
+			return nil
+		}
 	case k < 37:
 		return "release slices", func() error { s.releaseSlices(); return nil }
 	case k < 40:

@@ -493,7 +493,7 @@ func TestBytesThatLeaveMemoryAreCheckedAgain(t *testing.T) {
 	inTailed(t, func(t *testing.T, j *tailed) {
 		assert.Must(j.l.ReadRechecked(0, 12, 1<<20, true)).Release()
 		j.produce(j.l, 20)
-		assert.NoError(j.t, j.l.endTail())
+		assert.NoError(j.t, j.l.tail.end())
 		assert.NoError(j.t, j.mem.KeepStalePage(firstSegment, 5*testPiece+vfs.SectorSize))
 
 		slice := assert.Must(j.l.Read(0, 12, 1<<20, true))

@@ -17,16 +17,17 @@ import (
 //
 // Differs from Kafka, whose snapshots have only the last batch of a producer, so that it refuses the retry of an earlier one.
 // A log that is not tiered finds those in its segments.
-func (l *Log) snapshotOf(t *producer.Table) []byte {
-	if l.cfg.Load().Tiered {
-		return t.AppendSnapshotOfAll(nil)
+func (t *tiering) snapshotOf(table *producer.Table) []byte {
+	if t.log.cfg.Load().Tiered {
+		return table.AppendSnapshotOfAll(nil)
 	}
-	return t.AppendSnapshot(nil)
+	return table.AppendSnapshot(nil)
 }
 
 // ensureSnapshot precedes the deletion of the segments below base. A segment that was sealed after a crash or a
 // truncation may have no snapshot at its end.
-func (l *Log) ensureSnapshot(base int64) error {
+func (t *tiering) ensureSnapshot(base int64) error {
+	l := t.log
 	if base <= l.start.Load() || l.ProducerSnapshot(base) != nil {
 		return nil
 	}
@@ -39,19 +40,19 @@ func (l *Log) ensureSnapshot(base int64) error {
 	if err != nil {
 		return err
 	}
-	return l.writeSnapshotDurably(base, l.snapshotOf(table))
+	return t.writeSnapshotDurably(base, t.snapshotOf(table))
 }
 
 // writeSnapshotDurably leaves the snapshot out on a full disk, because its callers are about to free space.
-func (l *Log) writeSnapshotDurably(offset int64, snapshot []byte) error {
-	err := l.writeSnapshot(offset, snapshot, true)
+func (t *tiering) writeSnapshotDurably(offset int64, snapshot []byte) error {
+	err := t.log.writeSnapshot(offset, snapshot, true)
 	if vfs.IsNoSpace(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return l.dir.fs.SyncDir(l.dirPath())
+	return t.log.dir.fs.SyncDir(t.log.dirPath())
 }
 
 // ProducerSnapshot returns the state of the producers at the base offset of a segment, for RestartAt; nil if it has no valid snapshot.
@@ -76,15 +77,15 @@ func (l *Log) RestartAt(start int64, snapshot []byte) error {
 
 // usesSnapshot tells whether the producer snapshot at an offset is of use to a log that begins at start. In a tiered log that at the
 // start is too, because the producers' records still exist.
-func (l *Log) usesSnapshot(offset, start int64) bool {
-	return offset > start || (offset == start && l.cfg.Load().Tiered)
+func (t *tiering) usesSnapshot(offset, start int64) bool {
+	return offset > start || (offset == start && t.log.cfg.Load().Tiered)
 }
 
 // producersAtStart returns the producer table with which a scan of the whole log begins.
-func (l *Log) producersAtStart(base int64) *producer.Table {
+func (t *tiering) producersAtStart(base int64) *producer.Table {
 	table := producer.NewTable()
-	if l.cfg.Load().Tiered {
-		if snapshot := l.ProducerSnapshot(base); snapshot != nil {
+	if t.log.cfg.Load().Tiered {
+		if snapshot := t.log.ProducerSnapshot(base); snapshot != nil {
 			_ = table.Load(snapshot) // ProducerSnapshot has checked it.
 		}
 	}

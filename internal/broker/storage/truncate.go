@@ -37,13 +37,13 @@ func (l *Log) TruncateTo(off int64) error {
 		return l.TruncateFully(start)
 	}
 	defer l.changingSegments.unlock()
-	defer l.lockTimes()()
+	defer l.times.lock()()
 
 	if err == nil {
-		err = l.forgetTimes(off)
+		err = l.times.forget(off)
 	}
 	if err == nil {
-		err = l.truncateTimeline(off)
+		err = l.expiry.truncateTimeline(off)
 	}
 	if err == nil {
 		err = l.lowerDurablePoint(off, l.start.Load())
@@ -115,8 +115,8 @@ func (l *Log) truncate(off int64) (*segment.Segment, error) {
 	if err := l.usable(); err != nil {
 		return nil, err
 	}
-	l.aborts.truncationSteps.Add(1)
-	defer l.aborts.truncationSteps.Add(1)
+	l.txnIndexes.truncationSteps.Add(1)
+	defer l.txnIndexes.truncationSteps.Add(1)
 
 	segs := *l.segs.Load()
 	keep := len(segs)
@@ -168,7 +168,7 @@ func (l *Log) beginTruncation() error {
 	l.commits.truncationBegins()
 	last := l.commits.lastEntry
 	l.mu.Unlock()
-	if err := l.endTail(); err != nil {
+	if err := l.tail.end(); err != nil {
 		return err
 	}
 	return l.dir.awaitRetired(last)
@@ -243,17 +243,17 @@ func (l *Log) truncateFully(start int64, snapshot []byte) error {
 	}
 	l.changingSegments.lock()
 	defer l.changingSegments.unlock()
-	defer l.lockTimes()()
-	if err := l.forgetTimes(0); err != nil {
+	defer l.times.lock()()
+	if err := l.times.forget(0); err != nil {
 		return l.ioError(err)
 	}
-	if err := l.truncateTimeline(start); err != nil {
+	if err := l.expiry.truncateTimeline(start); err != nil {
 		return l.ioError(err)
 	}
 	err := l.lowerDurablePoint(start, start)
 	if err == nil && snapshot != nil {
 		l.dir.sealAll() // A seal that is under way may write or remove the same file.
-		err = l.writeSnapshotDurably(start, snapshot)
+		err = l.tiering.writeSnapshotDurably(start, snapshot)
 	}
 	if err == nil {
 		err = l.restartAt(start, snapshot)

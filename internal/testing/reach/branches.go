@@ -10,7 +10,7 @@ var branches = []branch{
 	{"a follower's response exceeded a segment", replica + "follow.go", "if size > 0 && size+int64(len(v)) > limit {"},
 
 	// Reads that something overtakes.
-	{"a segment was gone during a search for aborts", storage + "aborted.go", "case errors.Is(err, fs.ErrNotExist) && !slices.Equal(segs, *l.segs.Load()):"},
+	{"a segment was gone during a search for aborts", storage + "aborted.go", "case errors.Is(err, fs.ErrNotExist) && !slices.Equal(segs, *x.log.segs.Load()):"},
 	{"a segment was renamed during a read", storage + "segment/segment.go", "// Renamed meanwhile."},
 	{"a former leader was asked beyond its end", replica + "read.go", "&& p.mayBeReplaced() {"},
 

@@ -19,8 +19,8 @@ var faults = []fault{
 		// The aborted transactions came from a newer list of segments than the records.
 		name: "aborted-records", symptom: "wrong isolation",
 		edits: []edit{{
-			storage + "read.go", "aborted, err := l.abortedIn(segs, r.From, slice.Next)",
-			"if ACTIVE { segs = *l.segs.Load() }\naborted, err := l.abortedIn(segs, r.From, slice.Next)",
+			storage + "read.go", "aborted, err := l.txnIndexes.abortedIn(segs, r.From, slice.Next)",
+			"if ACTIVE { segs = *l.segs.Load() }\naborted, err := l.txnIndexes.abortedIn(segs, r.From, slice.Next)",
 		}},
 	},
 	{

@@ -7,7 +7,7 @@ package main
 var pauses = fault{name: "pauses", edits: []edit{
 	{storage + "read.go", "segs := *l.segs.Load()\n\t\tstart =", "pauseRead(40)\nsegs := *l.segs.Load()\n\t\tstart ="},
 	{storage + "read.go", "if !s.Acquire() {", "pauseRead(40)\nif !s.Acquire() {"},
-	{storage + "read.go", "aborted, err := l.abortedIn(", "pauseRead(10)\naborted, err := l.abortedIn("},
+	{storage + "read.go", "aborted, err := l.txnIndexes.abortedIn(", "pauseRead(10)\naborted, err := l.txnIndexes.abortedIn("},
 }}
 
 // sizes vary limits that are constants in the product, and too large to bind in most worlds. They are always active too.
