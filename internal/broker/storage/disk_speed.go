@@ -7,41 +7,78 @@ import (
 	"time"
 )
 
-// The times of the journal's writes tell two things about a disk, without a trial:
+// This file decides which logs a commit writes to the journal, and which logs it syncs directly.
 //
-//   - The fastest write is its latency. A local SSD answers within fastDiskLatency. Slower disks, such as cloud volumes, also
-//     have little bandwidth, so their tails are written through the page cache, where readers that are behind find the
-//     records, and large parts of commits are never written twice. The watchdog's probes count too, because a load of
-//     large parts alone writes nothing to the journal.
-//   - If large writes keep taking longer than a direct commit would, the bandwidth is the limit. Writing records twice then halves
-//     the throughput, so for a while every log with enough bytes for an operation of its own is committed directly.
+// The problem. A commit through the journal is one write for any number of logs, so it has the
+// lowest latency. But each record is then written twice: to the journal and, later, to its segment.
+// A direct commit writes each record once, but needs about three disk operations in series. The
+// journal is better while the disk has bandwidth to spare. At the limit of the bandwidth, the
+// journal halves the throughput.
 //
-// Only writes to the journal are evidence of that. Direct commits are slow, and so large, at any load, and would confirm themselves.
+// A fixed size at which to switch does not work, because a local SSD and a cloud volume differ by a
+// factor of ten or more in both latency and bandwidth. Timing the direct commits does not work
+// either. A direct commit is slow, so more records gather behind it, so the next commit is large
+// and seems to justify another direct commit. Therefore only writes to the journal can show that
+// the bandwidth is the limit.
+//
+// The steps:
+//
+//  1. Measure the latency, which is the time of the fastest synced write so far. The watchdog's
+//     probes count too, because a load of only large appends writes nothing to the journal. A disk
+//     with a latency of fastDiskLatency or more is called slow, and is assumed to have little
+//     bandwidth.
+//  2. Compare each write to the journal with the time that a direct commit should take. A large
+//     write that takes longer adds the difference to a sum, the excess. A quicker write subtracts
+//     from the sum.
+//  3. When the excess reaches switchThreshold, the bandwidth is the limit. For the time
+//     writeOnceFor, the size from which a log's part of a commit bypasses the journal is lowered
+//     (largeFromAt). Then the journal is tried again, and one more slow write renews the decision.
+//  4. Meanwhile, compare the direct commits with the slow writes to the journal. If the direct
+//     commits lose switchThreshold in total, the real cause was something else, such as a busy
+//     processor. The decision is withdrawn, and is not made again for the time retryAfter.
+//
+// For example, take a volume with a latency of 1 ms and 125 MiB/s. A direct commit should take 5
+// ms, and parts of up to 160 KiB go to the journal. Sixteen logs with 128 KiB each make a write of
+// 2 MiB, which takes 16 ms and adds 11 ms to the excess. After ten such commits the excess has
+// reached 100 ms. For the next second, every part above 20 KiB is committed directly.
+//
+// The result has a second use. On a slow or saturated disk, tails are written through the page
+// cache, so that consumers that are behind find the records in memory and do not compete with the
+// commits.
+
 const (
 	fastDiskLatency = 300 * time.Microsecond
-	// latencyFloor keeps the delays of a busy processor from counting as those of a fast disk.
+	// latencyFloor is the lowest latency that the formulas use. With a lower value, the delays of a
+	// busy processor would make a fast disk seem saturated.
 	latencyFloor = time.Millisecond
 	// directCommitWrites is the number of writes in series of a direct commit: the records, and the file system's log and commit block.
 	directCommitWrites = 3
-	// throttledRate is in bytes a second. A busy processor delays the writes to a fast disk too, but leaves them faster than this.
+	// throttledRate is the rate, in bytes a second, below which a fast disk counts as throttled. A
+	// busy processor also delays the writes to a fast disk, but not down to this rate.
 	throttledRate = 100_000_000
-	// gatherLatencies is the pause in which producers that have just been answered send their next requests.
+	// gatherLatencies is the length of a pause, as a multiple of the latency. During the pause, the
+	// producers that have just received a response send their next requests.
 	gatherLatencies = 2
 
 	// largeCommitBytes is the size from which a log's part of a commit is never written twice.
 	largeCommitBytes = 2 << 20
-	// operationBytesPerMs is that size at the limit of the bandwidth, for each millisecond of latency. Smaller parts would use
-	// up a volume's operations before they save any of its bandwidth.
+	// operationBytesPerMs replaces largeCommitBytes at the limit of the bandwidth. It is multiplied
+	// by the latency in milliseconds. Direct commits of smaller parts would use up a volume's
+	// operations per second before they saved any bandwidth.
 	operationBytesPerMs = 20 << 10
-	// largeWriteOperations is the size of a large write in such parts. Smaller ones are not slow because of their size. It must be more
-	// than a log gathers during a direct commit below the limit, or one direct commit would cause the next.
+	// largeWriteOperations is the size of a large write, as a multiple of operationBytes. If a
+	// smaller write is slow, its size is not the cause. A large write must be more than a log
+	// gathers during a direct commit on a disk with spare bandwidth. Otherwise one direct commit
+	// would cause the next.
 	largeWriteOperations = 8
 
-	// switchThreshold is the time that one way must have lost against the other. One commit counts for half of it at most.
+	// switchThreshold is how much time the journal, or direct commits, must have lost in total
+	// before the choice changes. One commit counts for at most half of it, so a single outlier
+	// changes nothing.
 	switchThreshold = 100 * time.Millisecond
-	// writeOnceFor is the time after which the journal gets the next large commit. One slow write then renews it.
+	// writeOnceFor is how long large parts bypass the journal before the journal is tried again.
 	writeOnceFor = time.Second
-	// retryAfter follows direct commits that have lost.
+	// retryAfter is how long the journal is kept after direct commits have turned out to be slower.
 	retryAfter = 10 * time.Second
 )
 
@@ -51,7 +88,8 @@ type diskSpeed struct {
 	fastest atomic.Int64
 	// largeFrom is the size above which a log's part of a commit is synced in its segment. Appends read it.
 	largeFrom atomic.Int64
-	// decided is the last size that decide has published. Other commits leave the appends' cache line alone.
+	// decided is the last value that decide has stored in largeFrom. Comparing with it avoids a
+	// store, which would invalidate the cache line that all appends read.
 	decided int64
 	// atLimit is set while the bandwidth is the limit.
 	atLimit atomic.Bool
@@ -61,7 +99,8 @@ type diskSpeed struct {
 	limit bandwidthLimit
 }
 
-// isSlow is false while the latency is unknown.
+// isSlow reports whether the disk has the latency of a network volume or a hard disk. It returns
+// false while the latency is unknown.
 func (s *diskSpeed) isSlow() bool { return time.Duration(s.fastest.Load()) >= fastDiskLatency }
 
 // isBandwidthLimited tells whether readers that are behind would compete with the commits for the disk.
@@ -72,12 +111,14 @@ func (s *diskSpeed) latency() time.Duration {
 	return max(time.Duration(s.fastest.Load()), latencyFloor)
 }
 
-// isLargePart tells whether so many bytes of a log are committed directly at any load. A tail would only copy them once more.
+// isLargePart reports whether a log's part of this size is committed directly at any load. Such an
+// append does not use a tail, which would only copy the bytes once more.
 func (s *diskSpeed) isLargePart(bytes int64) bool {
 	return s.isSlow() && bytes > largeWriteBytes(s.latency())
 }
 
-// noteSyncedWrite may be called by any goroutine. The size for appends follows with the next commit.
+// noteSyncedWrite lowers the measured latency if this write was the fastest so far. Any goroutine
+// may call it. The next commit updates largeFrom.
 func (s *diskSpeed) noteSyncedWrite(took time.Duration) {
 	fastest := int64(max(took, 1))
 	for {
@@ -88,7 +129,8 @@ func (s *diskSpeed) noteSyncedWrite(took time.Duration) {
 	}
 }
 
-// noteJournalWrite also gets the fastest write of the journal's head, which is small under any load.
+// noteJournalWrite records a commit's write to the journal. headWrite is the fastest write of the
+// journal's head, which is small under any load and so shows the latency.
 func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.Duration) {
 	s.noteSyncedWrite(min(w.took, headWrite))
 
@@ -101,8 +143,9 @@ func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.D
 	s.limit.noteJournalWrite(now, w, allowed, s.latency())
 }
 
-// noteDirectCommit asks for a pause if the parts were small. A producer's requests in flight would otherwise stay divided
-// between two commits that take turns, each with an operation for every log.
+// noteDirectCommit records a direct commit of several logs. If their parts were small, it asks the
+// committer to pause. Without the pause, a producer's requests in flight would stay divided between
+// two alternating commits, and each commit would need an operation for every log.
 func (s *diskSpeed) noteDirectCommit(now time.Time, c transfer, logs int) {
 	if s.isLargePart(c.bytes / int64(logs)) {
 		return
@@ -119,7 +162,7 @@ func (s *diskSpeed) takePause() time.Duration {
 	return pause
 }
 
-// decide sets the size for the appends that follow.
+// decide publishes the size above which the following appends bypass the journal.
 func (s *diskSpeed) decide(now time.Time) {
 	if size := s.largeFromAt(now); size != s.decided {
 		s.decided = size
@@ -145,17 +188,21 @@ type transfer struct {
 	took  time.Duration
 }
 
-// bandwidthLimit decides whether a disk is at the limit of its bandwidth. The zero value says no.
+// bandwidthLimit decides whether a disk is at the limit of its bandwidth. The zero value means that
+// it is not.
 type bandwidthLimit struct {
 	// excess rises while large writes to the journal take longer than a direct commit should, and falls while writes take less.
 	excess time.Duration
-	// journal sums the writes from when excess was 0 until it first reached its limit, which sets measured.
+	// journal sums the writes since excess was last 0, and so gives the speed of the journal under
+	// load. The sum ends, and measured is set, when excess first reaches switchThreshold.
 	journal  transfer
 	measured bool
-	// lost is how much longer the direct commits since then have taken than such writes. It is negative while they gain.
+	// lost is how much longer the direct commits have taken than the journal would have at that
+	// speed. It is negative while the direct commits are faster.
 	lost time.Duration
 
-	// reachedUntil is when the last finding expires, and there is no new one before retryAt.
+	// The bandwidth counts as the limit until reachedUntil. That decision is not made again before
+	// retryAt.
 	reachedUntil, retryAt time.Time
 }
 
@@ -195,7 +242,8 @@ func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, allowed, la
 	}
 }
 
-// noteDirectCommit withdraws a finding if direct commits are slower still, as when it is the processor that delays both.
+// noteDirectCommit withdraws the decision if direct commits are even slower than the journal was.
+// That happens when the processor, and not the disk, delays both.
 func (b *bandwidthLimit) noteDirectCommit(now time.Time, c transfer) {
 	if !b.reached(now) {
 		return

@@ -16,13 +16,48 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
+// This file opens a log after a crash or a power cut.
+//
+// The problem. The end of the last segment may contain invalid bytes, and these have two possible
+// causes. A write may have been interrupted: nobody was told that those records were stored, so
+// they must be removed. Or the disk may have damaged records that were acknowledged: then the valid
+// records after them must be kept.
+//
+// The obvious solution is to truncate at the first invalid batch. That turns one flipped bit into
+// the silent loss of all later records, and assigns their offsets to other records. The bytes alone
+// cannot tell the two causes apart. So each directory stores a durable point for each log: an
+// offset below which everything was synced (durable_points.go).
+//
+// The steps, after the directory has replayed its journal:
+//
+//  1. Look up the durable point, and finish a deletion by retention that the crash has interrupted.
+//  2. Open the segments below the recovery point without reading them. They were sealed, so their
+//     indexes are complete. Load the state of the producers at the first segment that is left.
+//  3. Read the remaining segments, check each batch, and rebuild the indexes, producers and leader
+//     epochs.
+//  4. Treat invalid bytes below the durable point as damage: report a hole, and continue at the
+//     next valid batch. Another replica can fill the hole later (repair.go).
+//  5. Treat invalid bytes above the durable point as an interrupted write, and truncate there.
+//     Whole batches that follow are first copied to a separate file.
+//  6. If the log now ends below the durable point, begin a new segment at the durable point, so
+//     that no offset is assigned twice.
+//
+// Step 5 has an exception. If only the process died and the system kept running, the page cache
+// still has every write, in order. Invalid bytes that are followed by whole batches are then damage
+// too, and the scan begins again with a higher durable point (batchesFollow).
+//
+// For example, after a power cut a log has the durable point 900, a wrong checksum in the batch
+// with offsets 400 to 409, and half a batch at offset 950. Recovery reports a hole from 400 to 409,
+// keeps 410 to 949, and removes the half batch. The log ends at 950. Recovery.LostEnd is set,
+// because records after 949 may have existed.
+
 // recover opens a log after an unclean stop.
 func (l *Log) recover() error {
 	f, err := l.list()
 	if err != nil {
 		return err
 	}
-	l.isNew.Store(true) // its directory may be in the page cache only
+	l.isNew.Store(true) // The log's directory may be only in the page cache.
 
 	pt, known := l.dir.durablePoints.lookup(l.key())
 	start, recoveryPoint := l.dir.checkpoints.starts[l.name], l.dir.checkpoints.recoveryOnDisk(l.name)
@@ -32,8 +67,8 @@ func (l *Log) recover() error {
 			l.dir.cfg.Events.rebuilt(filepath.Join(l.dir.path, startOffsetName),
 				fmt.Sprintf("log %s starts at %d, not %d", l.name, pt.start, start))
 		}
-		// The checkpoint may have a high watermark from before a truncation; the durable
-		// point does not. If that is too low, the leader or the followers raise it.
+		// Use the high watermark of the durable point, because the checkpoint file may still have a
+		// value from before a truncation. If the value is too low, replication raises it.
 		start, hw = pt.start, pt.hw
 		recoveryPoint = min(recoveryPoint, pt.durable)
 		if f, err = l.retention.finishDeletion(f, start); err != nil {
@@ -107,13 +142,14 @@ func (l *Log) noteRecovery(r Recovery) {
 // logRecovery is the recovery of one log.
 type logRecovery struct {
 	l *Log
-	// flushed is the durable point. Everything below durable was certainly written: damage
-	// there is kept, not removed.
+	// flushed is the stored durable point. durable is the offset below which all records were
+	// certainly written, so that damage is kept and reported. It begins at flushed, and
+	// batchesFollow may raise it.
 	flushed, durable int64
 	segs             []*segment.Segment
 	table            *producer.Table
 	epochs           *epochVotes
-	// epochsBad is what is wrong with the bytes of the epoch checkpoint.
+	// epochsBad is the error from parsing the leader epoch checkpoint, or nil.
 	epochsBad error
 	r         Recovery
 	end       int64
@@ -137,8 +173,8 @@ func (r *logRecovery) scan(bases []int64) error {
 	cfg := l.dir.segmentConfig(l, l.cfg.Load())
 	for i, base := range bases {
 		if i > 0 && base != r.end && base > r.durable {
-			// The tail of the segment before never reached the disk, although this one did:
-			// the log ends before the gap.
+			// This segment reached the disk, but the end of the previous segment did not. The log
+			// ends before the gap.
 			return r.dropSegments(bases[i:])
 		}
 
@@ -172,7 +208,7 @@ func (r *logRecovery) scan(bases []int64) error {
 		r.end = got.Next
 
 		for _, d := range got.Damage {
-			if d.Next < 0 { // up to the next segment, or the durable point
+			if d.Next < 0 { // The damage reaches to the next segment, or to the durable point.
 				d.Next = max(r.durable, d.First)
 				if i+1 < len(bases) {
 					d.Next = bases[i+1]
@@ -212,15 +248,16 @@ func (r *logRecovery) scan(bases []int64) error {
 				if err := s.NoteMissing(bases[i+1]); err != nil && !vfs.IsNoSpace(err) {
 					return err
 				}
-				s.Extend(bases[i+1]) // nothing, when that was noted
+				s.Extend(bases[i+1]) // This has no effect if NoteMissing has succeeded.
 			}
 		}
 	}
 	return nil
 }
 
-// writeAgain makes the next sync include bytes that a killed process has left in the page cache. If it was killed
-// between a failed sync and the note of it, their pages count as written although the disk lacks them.
+// writeAgain rewrites bytes that a killed process has left in the page cache, so that the next sync
+// includes them. The process may have been killed after a failed sync and before it recorded the
+// failure. The system then regards the pages as written, although the disk lacks them.
 func (r *logRecovery) writeAgain(s *segment.Segment, from, upTo int64) error {
 	if from >= upTo || !r.l.dir.sameBoot || !r.l.cfg.Load().Durable {
 		return nil
@@ -239,14 +276,13 @@ func (r *logRecovery) writeAgain(s *segment.Segment, from, upTo int64) error {
 	return err
 }
 
-// errBatchesFollow: the scan has found that more was certainly written than was known, and must
-// begin again.
+// errBatchesFollow means that the scan has raised logRecovery.durable and must begin again.
 var errBatchesFollow = errors.New("storage: whole batches follow damage")
 
-// batchesFollow checks whether whole batches follow invalid bytes above the durable point. If
-// only the process had ended, and not the system, all writes are there in their order: then
-// such bytes are damage and not an incomplete write. next is the offset of the first batch that
-// follows.
+// batchesFollow reports whether whole batches follow invalid bytes above the durable point, and
+// returns the offset of the first such batch. It looks only if the system has not restarted. In
+// that case all writes are present and in order, so the invalid bytes are damage and not an
+// interrupted write.
 func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, later []int64) (next int64, ok bool, err error) {
 	// The file of a tail often ends within a batch, whose records may look like batches themselves.
 	if !r.l.dir.sameBoot || (r.l.dir.boot.hadTail(r.l.dirName) && r.l.cfg.Load().Durable) {
@@ -318,7 +354,8 @@ func (r *logRecovery) dropSegments(bases []int64) error {
 			return err
 		}
 	}
-	// Synced before anything is appended: otherwise the segments might reappear after that.
+	// Sync the directory before anything is appended. Otherwise a power cut could bring the
+	// segments back.
 	return l.dir.fs.SyncDir(l.path)
 }
 
@@ -346,7 +383,7 @@ func (l *Log) setAside(path string, from, upTo int64) error {
 	}
 	err = cmp.Or(err, out.Close())
 	if vfs.IsNoSpace(err) {
-		_ = l.dir.fs.Remove(name) // the disk is full, and the records were never acknowledged
+		_ = l.dir.fs.Remove(name) // The disk is full, and the records were never acknowledged.
 		return nil
 	}
 	return err
@@ -375,12 +412,12 @@ func (r *logRecovery) finish(start int64) error {
 	ends := len(holes) > 0 && holes[len(holes)-1].End >= size
 	if lost || ends {
 		base := max(r.durable, r.end)
-		if !ends && !l.MayBeCompacted(base) { // in a compacted log the offsets may have been removed regularly
+		if !ends && !l.MayBeCompacted(base) { // Compaction may have removed the offsets on purpose.
 			if err := active.NoteMissing(base); err != nil && !vfs.IsNoSpace(err) {
 				return err
 			}
 		}
-		active.Extend(base) // nothing, when that was noted
+		active.Extend(base) // This has no effect if NoteMissing has succeeded.
 		s, err := segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, base, "")
 		if err != nil {
 			return err
@@ -396,8 +433,8 @@ func (r *logRecovery) finish(start int64) error {
 	l.mu.Lock()
 	l.producers = r.table
 	l.noteUnstableLocked()
-	// The data may be in the page cache only: the first commit syncs it, and it does not
-	// count as flushed before.
+	// The recovered data may be only in the page cache. It does not count as flushed until the
+	// first commit has synced it.
 	l.commits.namesChanged()
 	for _, s := range r.segs {
 		if _, next := s.End(); next >= r.r.From {

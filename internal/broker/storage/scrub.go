@@ -10,7 +10,7 @@ import (
 	"gregor/internal/broker/storage/segment"
 )
 
-// The scrubber reads old data again, at most scrubRate bytes a second, so that damage is
+// The scrubber reads old data again, at a limited rate, so that damage is
 // found while other replicas still have the records. In each round it reads all
 // segments of all logs, the active ones too, by name and base offset. The list of logs is made at
 // the start of a round, and a log is read up to the end that it had when its turn came, so that one

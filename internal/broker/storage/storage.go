@@ -1,26 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package storage keeps the logs of a directory (a log.dir): each log a
-// partition's segments, its epochs and its producers. It appends and reads
-// whole batches, recovers, flushes in groups and truncates. It knows offsets
-// and bytes, and nothing of requests, replicas and topics; compaction
-// (storage/clean) is built on it.
-//
-// Invariants:
-//   - Start <= Flushed <= End, and what lies below Flushed survives a power
-//     cut: a durable point on disk says up to where (docs/formats).
-//   - Recovery truncates a log only above its durable point. Damage below it is
-//     reported, and stays in the file.
-//   - The first failed write or sync of a directory fails the whole directory
-//     (a full disk does not: writes are refused until space is free; nor does
-//     a lack of descriptors or memory, which is waited out).
-//
-// Concurrency: a Dir has one committer, which makes all dirty logs durable together and calls
-// Events; a Log has one lock for appends and for changes of its segments, which readers do
-// not take. See Log.
-//
-// The bytes: docs/formats/log-directory.md, segment.md, indexes.md,
-// catalogue.md, durable-points.md, journal.md, producer-snapshot.md.
 package storage
 
 import (
