@@ -9,18 +9,38 @@ import (
 	"gregor/internal/broker/storage"
 )
 
-// Each replica compacts its own log. One that has a value and never gets its tombstone would serve the value for ever, and
-// one that misses an abort marker would serve aborted records. Two rules prevent that:
+// This file decides when compaction may remove tombstones and transaction markers from a replicated
+// log.
 //
-//  1. A tombstone or marker is removed only when every assigned replica, live or not, has compacted its log beyond it. Then
-//     none has the records that it cancels, so neither an election, a new replica nor a repair can bring them back.
-//  2. A follower whose log ends below what the leader may have removed copies the log anew. The first rule does not cover a
-//     replica that was not assigned for a while, is on an older copy of its disk, or has been away since an earlier release.
+// The problem. Each replica compacts its own log. A replica that has a value and never receives the
+// value's tombstone would serve the deleted value for ever. A replica that misses an abort marker
+// would serve aborted records.
 //
-// The offsets travel with fetches and cause none: they are needed by the next cleaning, which only follows appends. None is
-// stored. A replica that has not reported, or whose release does not, counts as not compacted at all.
+// The obvious solution is to keep tombstones and markers for a fixed time, delete.retention.ms.
+// That fails without an error as soon as one replica is away for longer. So the replicas exchange
+// how far they have compacted, and two rules apply:
 //
-// Differs from Kafka, which removes both after delete.retention.ms whatever the other replicas have.
+//  1. A tombstone or marker is removed only when every assigned replica, live or not, has compacted
+//     its log beyond that offset. No replica then has the records that the tombstone or marker
+//     cancels, so no election, new replica or repair can bring those records back.
+//  2. A follower whose log ends below the offset up to which the leader may have removed tombstones
+//     empties its log and copies it again. This covers the replicas that rule 1 cannot: a replica
+//     that was not assigned for a while, that runs on an older copy of its disk, or that has been
+//     away since an earlier release.
+//
+// The steps. A follower's fetch reports how far the follower has compacted. The leader takes the
+// minimum over all replicas, and returns it as CleanedByAll, together with RemovedBelow for rule 2.
+// Each replica's cleaner asks TombstoneBound before it compacts. These offsets never cause a fetch
+// of their own, because only the next compaction needs them, and that follows appends. They are not
+// stored: a replica that has not reported, or whose release cannot, counts as not compacted at all.
+//
+// For example, a key has a value at offset 10 and a tombstone at 500. Broker 3 stops with its log
+// ending at 400. Brokers 1 and 2 compact up to 900 and remove the value, but CleanedByAll stays at
+// or below 400, so they keep the tombstone. A week later broker 3 returns, fetches the tombstone,
+// and compacts beyond 500. Only then can the tombstone go.
+//
+// Differs from Kafka, which removes tombstones and markers after delete.retention.ms, whatever the
+// other replicas have.
 
 // Compaction is what a leader tells its followers about a compacted partition.
 type Compaction struct {
@@ -32,13 +52,16 @@ type Compaction struct {
 
 type compactionState struct {
 	mu sync.Mutex // No other lock is taken while it is held.
-	// cleaned is this replica's cleaner checkpoint, and noted reports whether the cleaner has told it yet.
+	// cleaned is the offset up to which this replica's log is compacted. noted is set once the
+	// cleaner has reported that offset.
 	cleaned int64
 	noted   bool
 	// removedBelow is Compaction.RemovedBelow for this replica's log.
 	removedBelow int64
 
-	// The following hold for one leader epoch, because an unclean election gives offsets other records.
+	// followers has the followers' reports on a leader, and fromLeader has the last CleanedByAll on
+	// a follower. Both are valid for one leader epoch only, because after an unclean election the
+	// same offsets may have other records.
 	epoch      int32
 	followers  map[int32]int64
 	fromLeader int64
@@ -87,13 +110,15 @@ func (p *Partition) cleanedByAllLocked() int64 {
 	return lowest
 }
 
-// copiesCompacted tells whether the rules above concern a follower whose log ends at from. They do while it copies what was once
-// compacted, whatever the topic's policy is now. A follower that has caught up causes no look at the disk.
+// copiesCompacted reports whether the two rules apply to a follower whose log ends at from. They
+// also apply while the follower copies offsets that were once compacted, whatever the topic's
+// cleanup policy is now. For a follower that has caught up, no file is read.
 func (p *Partition) copiesCompacted(log *storage.Log, from int64) bool {
 	return p.config.Load().Log.Compact || (from < log.End() && from < log.CompactedBelow())
 }
 
-// exchangeCompaction takes a follower's report, if there is one, and returns what the leader of epoch tells it.
+// exchangeCompaction runs on the leader. It records a follower's report, which may be nil, and
+// returns the offsets for the fetch response.
 func (p *Partition) exchangeCompaction(epoch int32, log *storage.Log, report *FollowerPosition) Compaction {
 	var onceCompacted int64
 	if !p.config.Load().Log.Compact {
@@ -103,7 +128,7 @@ func (p *Partition) exchangeCompaction(epoch int32, log *storage.Log, report *Fo
 	c.lockIn(epoch)
 	defer c.mu.Unlock()
 
-	if !c.noted { // The cleaner tells nothing of a log that is no longer compacted.
+	if !c.noted { // The cleaner does not report on a log that is no longer compacted.
 		c.removedBelow = max(c.removedBelow, onceCompacted)
 	}
 	if c.followers == nil {
@@ -113,14 +138,16 @@ func (p *Partition) exchangeCompaction(epoch int32, log *storage.Log, report *Fo
 		c.followers[report.Replica] = report.Cleaned
 	}
 
-	// A replica that was elected in the middle of its copy assigns the remaining offsets anew.
+	// If this replica was elected before it had copied the whole log, the offsets beyond its end
+	// get new records, of which nothing was removed. RemovedBelow is also limited to the high
+	// watermark, so that a follower with all committed records is never emptied.
 	c.removedBelow = min(c.removedBelow, log.End())
-	// The high watermark ensures that no replica with all committed records is emptied.
 	return Compaction{CleanedByAll: p.cleanedByAllLocked(), RemovedBelow: min(c.removedBelow, p.hw.Load())}
 }
 
-// missesTombstones tells whether a follower's log must be copied anew. A copy that began when the leader had removed as
-// much as now is only incomplete.
+// missesTombstones reports whether this follower must empty its log and copy it again (rule 2).
+// That is not needed if the leader has removed nothing more since the follower began its copy: such
+// a log is only incomplete.
 func (p *Partition) missesTombstones(log *storage.Log, leader Compaction) bool {
 	c := &p.compaction
 	c.mu.Lock()
@@ -128,7 +155,8 @@ func (p *Partition) missesTombstones(log *storage.Log, leader Compaction) bool {
 	return log.Start() < log.End() && max(log.End(), c.removedBelow) < leader.RemovedBelow
 }
 
-// followCompaction applies an answer of the leader of epoch, before its records are appended. If it empties the log, they must not be.
+// followCompaction applies the offsets in a fetch response, before the response's records are
+// appended. If it has emptied the log, the records must not be appended.
 func (p *Partition) followCompaction(epoch int32, part *FetchedPartition) (emptied bool, _ error) {
 	log := p.log.Load()
 	if log != nil && p.missesTombstones(log, part.Compaction) {
@@ -142,7 +170,7 @@ func (p *Partition) followCompaction(epoch int32, part *FetchedPartition) (empti
 	return false, nil
 }
 
-// noteAnswer takes what the leader of epoch has told a follower that misses no tombstones.
+// noteAnswer records the leader's offsets on a follower that misses no tombstones.
 func (c *compactionState) noteAnswer(epoch int32, leader Compaction) {
 	c.lockIn(epoch)
 	defer c.mu.Unlock()

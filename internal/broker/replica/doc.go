@@ -1,43 +1,71 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package replica hosts the partitions that metadata places on this node, over
-// one or more storage.Dirs. It admits appends, bounds reads, moves the high
-// watermark and wakes the requests that wait for it, answers where records are, and
-// carries out what metadata says: create, delete, configure, lead.
+// Package replica hosts the partitions that the metadata places on this node, in one or more
+// storage.Dirs. It admits appends, bounds reads, replicates from leaders, moves the high watermark
+// and wakes the requests that wait for it. It also carries out what the metadata says: it creates,
+// deletes, configures and leads partitions.
 //
-// It speaks Kafka's errors (kerr). Those of storage and batch become Kafka's
-// here and nowhere else, see translations. It knows nothing of requests,
-// connections or groups; what a partition's state means is decided by the pure
-// package partition.
+// The package returns Kafka's errors (kerr). The errors of storage and batch are translated here
+// and nowhere else (errors.go). It knows nothing of requests, connections or groups. The pure
+// package partition decides what a partition's state means.
+//
+// Read partition.go, table.go and follow.go first.
+//
+// # Terms
+//
+//   - The Table has all partitions of this node. Table.Apply brings them in line with a new
+//     metadata image.
+//   - The ISR are the in-sync replicas. The ELR are the eligible leader replicas (KIP-966).
+//   - A fetcher copies partitions from one leader. The partitions of a leader are divided into
+//     lanes, with one fetcher for each lane.
+//   - A flush notice tells the leader how far a follower has synced its log.
+//   - A loss is a replica that may lack acknowledged records, and that the controller must be told
+//     about.
+//   - A hole is a range of damaged batches. A gap is a range of missing offsets.
+//   - A kept log belongs to no partition, but there is no proof that it may be deleted.
+//   - An import appends the batches of another cluster or of a backup with their original offsets.
 //
 // # Guarantees
 //
-//   - Nothing at or above the high watermark is shown to a consumer, and on a
-//     durable topic the high watermark counts only what is flushed. So what a
-//     consumer has read, or a producer with acks=all was told, survives a
-//     power cut.
-//   - An append is written whole or not at all; with acks=all it is refused
-//     beforehand when fewer replicas are in sync than the minimum.
-//   - A duplicate of an idempotent batch gets the original's offsets, and its
-//     answer waits for what the original's waits for.
-//   - A request that waits at a partition is woken whenever the offset that it waits for
-//     moves, and always when this node stops leading or the directory fails. Nothing polls.
-//   - A log that may have lost its tail is led only in a newer leader epoch.
-//   - A follower's log has only what its leader sent in the epoch that it follows
-//     in, checked, or what both had before. docs/architecture/replication.md
+//   - A consumer sees nothing at or above the high watermark. On a durable topic the high watermark
+//     counts only flushed records. So a record survives a power cut once a consumer has read it, or
+//     a producer with acks=all has got its acknowledgement.
+//   - An append is written whole or not at all. With acks=all it is refused beforehand if fewer
+//     replicas are in sync than the minimum.
+//   - A duplicate of an idempotent batch gets the original's offsets, and its response waits until
+//     the original is committed.
+//   - A request that waits at a partition is woken whenever the awaited offset moves, and always
+//     when this node stops leading or the directory fails. Nothing polls.
+//   - A log that may have lost its newest records is led only in a newer leader epoch.
+//   - A follower's log has only checked batches that its leader sent in the current epoch, and
+//     batches that both logs had before.
 //
-// # Shape
+// # Concurrency
 //
-//	Table      its mutex guards maps; Apply belongs to one goroutine
-//	Partition  role, config, log and watermarks are published; a leaf mutex
-//	           guards the leader's state and the waiting requests; see the type
-//	waiters    the waiting requests, by value, guarded by the partition's mutex
+//	Table      its mutex guards the maps; one goroutine calls Apply
+//	Partition  role, config, log and watermarks are published atomically; a leaf mutex
+//	           guards the leader's state and the waiting requests
 //	fetcher    one loop for each leader and lane owns the partitions followed there
 //
-// Order of locks: Partition.roleMu, Table.mu, Partition.mu, the log's own. Storage
-// calls in by Events.Flushed on its committer, which takes mu for a moment and
-// never waits. Four kinds of goroutines are made here: those that work
-// for Apply (disk_queues.go), those that handle a failed directory or
-// damage, those that move logs between directories (move.go), and two
-// for each fetcher; Close waits for all of them.
+// The order of locks is Partition.roleMu, Table.mu, Partition.mu, and then the log's locks. Storage
+// calls Events.Flushed on its committer, which takes Partition.mu briefly and never waits.
+// Goroutines are started here to work for Apply (disk_queues.go), to handle a failed directory or
+// damage, to move logs between directories, and two for each fetcher. Close waits for all of them.
+//
+// # Files
+//
+//   - Applying metadata: table.go, openlogs.go, layout.go, disk_queues.go, brokers.go,
+//     left_closed.go.
+//   - One partition: partition.go, types.go, waiters.go, errors.go.
+//   - Writing as the leader: append.go, admission.go, caller_commit.go, import.go, log_start.go.
+//   - Reading: read.go, batches.go, offsets.go.
+//   - Following: follow.go, follower_state.go, fetch*.go, flush_notices.go, throttle.go,
+//     truncate.go, keep_truncated.go, compaction.go.
+//   - Replicas that must not lead: membership.go, losses.go, outdated.go, impaired.go.
+//   - Repair from other replicas: repair.go and attempt.go for holes, gap*.go for gaps.
+//   - Logs that are no longer assigned: proof.go, kept.go, strays.go.
+//   - Moves between directories: move.go, movethrottle.go.
+//   - Tiered storage and backups: tiered*.go, backup.go.
+//
+// docs/architecture/replication.md describes the protocol.
 package replica

@@ -10,16 +10,44 @@ import (
 	"gregor/internal/broker/storage"
 )
 
-// A log directory is outdated if it is older than what its broker has confirmed: a restored
-// backup or snapshot, the disk of a cloned machine, or one that was missing for a start. Its
-// logs are undamaged and lack acknowledged records, so they are reported as lost (Losses).
+// This file detects that a broker has started on an older copy of a log directory.
+//
+// The problem. An operator restores a volume from a snapshot, starts a cloned machine, or mounts a
+// disk that was missing for one start. The logs in that directory lack records that the broker has
+// acknowledged. If the controller still regards these replicas as complete and elects one, the
+// other replicas truncate their logs to match, and the records are lost.
+//
+// The obvious checks find nothing. All checksums are right, and the copy may even have the marker
+// of a clean stop, because it is a true picture of an earlier moment. Only a comparison with state
+// outside the directory can show its age. So each directory has a counter, its generation, and the
+// controller stores the newest generation in the broker's registration.
+//
+// The steps:
+//
+//  1. The running broker raises the generation after it has registered, before a controlled
+//     shutdown, and every 10 seconds in which records were appended (membership/generation.go).
+//  2. It syncs the new number to all online directories, and only then reports the number to the
+//     controller. So a crash never leaves a directory behind the registration.
+//  3. At the next start, before it registers, the broker compares each directory with the previous
+//     registration. A lower generation, or a clean stop in an earlier broker epoch, shows that the
+//     directory is outdated.
+//  4. The replicas in an outdated directory are reported as lost (Losses). They leave the ISR and
+//     the ELR, and join again when they have caught up.
+//
+// For example, a volume is copied at generation 40, and the broker runs on until generation 55.
+// When the broker starts on the copy, it finds 40 < 55, and its replicas fetch the missing records
+// from the leaders.
+//
+// A copy is not recognized if no later generation was recorded, for example if it was made in the
+// last 10 seconds before the broker was killed. The followers then keep a copy of the records that
+// they must truncate (keep_truncated.go).
 
 // dirHistory is what a directory says about its own age when the broker starts.
 type dirHistory struct {
 	id         meta.UUID
-	cleanEpoch int64 // the broker epoch of its clean stop; 0 or less: there was none, or before a registration
+	cleanEpoch int64 // The broker epoch at the clean stop. It is 0 or less without a clean stop or a registration.
 	generation storage.Generation
-	dated      bool // generation could be read
+	dated      bool // It is set if the generation could be read.
 }
 
 // outdated tells whether the directory is older than the last registration of its broker.
@@ -33,12 +61,14 @@ func (h dirHistory) outdated(registered *meta.Broker) bool {
 	if slices.Contains(registered.Dirs, h.id) {
 		return true
 	}
-	// A directory that failed during the last run has confirmed nothing since, and one without
-	// a generation is new.
+	// The registration does not list the directory. If the directory has failed during the last
+	// run, it has acknowledged nothing since. If it has no generation, it is new. Otherwise it was
+	// missing for a whole run.
 	return h.generation.Number > 0 && h.generation.BrokerEpoch < registered.Epoch
 }
 
-// lastEpoch is the last broker epoch under which the directory was used; 0 or less: it is not known.
+// lastEpoch returns the last broker epoch in which the directory was used, or 0 or less if that is
+// unknown.
 func (h dirHistory) lastEpoch() int64 { return max(h.cleanEpoch, h.generation.BrokerEpoch) }
 
 func historyOf(d *storage.Dir) dirHistory {
@@ -46,9 +76,10 @@ func historyOf(d *storage.Dir) dirHistory {
 	return dirHistory{id: d.ID(), cleanEpoch: d.PreviousBrokerEpoch(), generation: generation, dated: err == nil}
 }
 
-// findOutdatedDirs compares the directories with the registration of the previous process. It is
-// called for each image until this process has registered, because the previous one may still
-// run, on the original of a copied disk. applying is held.
+// findOutdatedDirs compares the directories with the registration of the broker's previous process.
+// It runs for each metadata image until this process has registered, because the previous process
+// may still be running on the original disk, and raising the generation. The caller holds
+// Table.applying.
 func (t *Table) findOutdatedDirs(img *meta.Image) {
 	if t.caughtUp.Load() {
 		return
@@ -97,10 +128,10 @@ func (t *Table) Progress() int64 {
 	return ends
 }
 
-// RaiseGeneration durably writes a generation to all online directories that is higher than
-// theirs and than that of self, this broker's registration, and returns it. It erases the
-// evidence of an outdated directory, so the controller must know the Losses. Calls must not
-// overlap.
+// RaiseGeneration durably writes a new generation to all online directories, and returns it. The
+// new generation is higher than the directories' generations and than the generation in self, which
+// is this broker's registration. Afterwards an outdated directory cannot be recognized, so the
+// controller must already know the Losses. Calls must not overlap.
 func (t *Table) RaiseGeneration(self *meta.Broker) (int64, error) {
 	t.generation = max(t.generation, self.Generation) + 1
 	for _, d := range t.dirs {
