@@ -19,33 +19,34 @@ func backupProcedures() []procedure {
 			steps: []step{
 				acted(commitAsBilling), acted(takeLastPoint), checked(deleteOrders, ""),
 				typed("backup list").printing("complete"), typed("--dry-run").printing("would restore topic orders"),
-				typed("gregor restore --topic orders --point 41 --groups").interruptedBy(killDuringRestore),
-				checked("gregor group show billing", "orders"),
+				typed("gregor restore --topic orders --point 2 --groups").interruptedBy(killDuringRestore),
+				typed("group show billing").printing("orders").repeated(),
 			},
 		},
 		{
 			name: "RestoreCluster", sections: []string{"restore.md#Restore a cluster"}, prepare: withStore, required: true,
 			steps: []step{
 				checked("gregor acl add alice read --topic orders", ""), acted(takeLastPoint), acted(startEmptyCluster),
-				typed("restore --all").interruptedBy(killDuringRestore), checked("gregor acl list", "alice"),
+				typed("--dry-run").printing("would restore"),
+				typed("gregor restore --all --cluster ID").interruptedBy(killDuringRestore), checked("gregor acl list", "alice"),
 				acted(func(r *rehearsal) { r.ledger.resume(r.site) }),
 				halfway(slowDownUploads), typed("backup now").interruptedBy(killTakerOfPoints),
-				checked("gregor backup verify", "is intact"),
+				typed("backup verify").printing("is intact").repeated(),
 			},
 		},
 		{
-			name: "LostStore", sections: []string{"backup.md#If a store is lost"}, prepare: withStore,
+			name: "LostStore", sections: []string{"backup-stores.md#If the first store is lost"}, prepare: withStore,
 			steps: []step{
 				acted(func(r *rehearsal) {
 					r.createTopic("archive", "1:2:3", "remote.storage.enable=true")
 					r.must("seq 3 | gregor produce archive; gregor backup now")
 					assert.NoError(r.t, os.Rename(r.path("store"), r.path("lost")))
 					assert.NoError(r.t, os.MkdirAll(r.path("store"), 0o700))
-					r.must("gregor config set archive remote.storage.enable=false remote.log.delete.on.disable=true")
 				}),
-				typed("tier adopt --store --lost").printing("1 backup point given up"), crashOf(1),
-				checked("gregor config set archive remote.storage.enable=true", ""), typed("backup now"),
-				checked("gregor backup verify", "is intact"), checked("gregor consume archive --from start -n 3", "1\n2\n3\n"),
+				typed("remote.storage.enable=false"), typed("--dry-run").printing("1 backup point given up"),
+				typed("gregor tier adopt --store --lost").printing("1 backup point given up"), crashOf(1),
+				typed("remote.storage.enable=true").repeated(), typed("backup now"),
+				typed("backup verify").printing("is intact").repeated(), checked("gregor consume archive --from start -n 3", "1\n2\n3\n"),
 			},
 		},
 	}
@@ -68,7 +69,7 @@ func takeLastPoint(r *rehearsal) {
 		Number  int
 	}
 	assert.NoError(r.t, json.Unmarshal(assert.Must(os.ReadFile(r.path("point.json"))), &point))
-	r.replace("--point 41", "--point "+strconv.Itoa(point.Number))
+	r.replace("--point 2", "--point "+strconv.Itoa(point.Number))
 	r.replace("--cluster ID", "--cluster="+point.Cluster)
 }
 

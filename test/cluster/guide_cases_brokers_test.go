@@ -38,7 +38,7 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
-			name: "AddBroker", sections: []string{"cluster.md#Add a broker"}, required: true,
+			name: "AddBroker", sections: []string{"scaling.md#Add a broker"}, required: true,
 			steps: []step{
 				acted(addFourthBroker), typed("gregor cluster balance").printing("this is a plan"),
 				halfway(func(r *rehearsal) { r.site.holdCopies(4) }),
@@ -46,7 +46,7 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
-			name: "AutomaticBalancing", sections: []string{"cluster.md#Automatic balancing"},
+			name: "AutomaticBalancing", sections: []string{"scaling.md#Automatic balancing"},
 			steps: []step{
 				acted(addFourthBroker), halfway(func(r *rehearsal) { r.site.holdCopies(4) }), typed("gregor.balance.enable=true"),
 				halfway(func(r *rehearsal) {
@@ -58,7 +58,7 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
-			name: "RemoveBroker", sections: []string{"cluster.md#Remove a broker"},
+			name: "RemoveBroker", sections: []string{"scaling.md#Decommission a broker"},
 			steps: []step{
 				acted(addOccupiedBroker), typed("gregor cluster balance --drain 4").printing("this is a plan"),
 				halfway(func(r *rehearsal) { r.site.holdCopies(3) }),
@@ -69,18 +69,18 @@ func brokerProcedures() []procedure {
 						r.t.Fatalf("the command has succeeded, but moves are under way:\n%s", out)
 					}
 				}),
-				onNode(4), typed(stopService), typed("unregister"), acted(awaitFourthIsEmpty),
+				onNode(4), typed(stopService), typed("unregister"), finalCheck(), acted(awaitFourthIsEmpty),
 			},
 		},
 		{
-			name: "RollingRestart", sections: []string{"cluster.md#Rolling restart"},
+			name: "RollingRestart", sections: []string{"rolling-restart.md#Rolling restart"},
 			steps: slices.Concat(restartOf(1), []step{crashOf(2)}, restartOf(2), restartOf(3)),
 		},
 		{
 			name: "Upgrade",
 			sections: []string{
 				"upgrade-from-0.1.md#Prevent data loss from a retention of zero", "upgrade-from-0.3.md#Skipped records",
-				"upgrading.md#Procedure", "cluster.md#Rolling restart",
+				"upgrading.md#Procedure", "rolling-restart.md#Rolling restart",
 			},
 			// Without the program of an earlier release, the nodes begin with this one and a lower feature version.
 			prepare: func(r *rehearsal) { r.site.program = cmp.Or(os.Getenv("GREGOR_EARLIER"), gregor) },
@@ -117,6 +117,14 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
+			// The disks have room here. The scenario FullDisk fills one.
+			name: "FreeDiskSpace", sections: []string{"operating.md#A full disk"},
+			steps: []step{
+				acted(func(r *rehearsal) { r.createTopic("clicks", "1:2:3") }), typed("gregor doctor").repeated(),
+				typed("retention.bytes"), crashOf(1), finalCheck(),
+			},
+		},
+		{
 			name: "Troubleshoot",
 			sections: []string{
 				"troubleshooting.md#Troubleshooting clients", "troubleshooting.md#My consumer sees nothing", "causes.md#Problems and warnings",
@@ -134,6 +142,9 @@ func brokerProcedures() []procedure {
 }
 
 const features = "gregor kafka-features --bootstrap-server node1:9092 "
+
+// finalCheck is the last step of most procedures.
+func finalCheck() step { return typed("gregor cluster status --check").repeated() }
 
 func restartOf(id int) []step {
 	return []step{

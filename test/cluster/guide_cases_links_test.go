@@ -38,18 +38,20 @@ func linkProcedures() []procedure {
 			},
 			steps: []step{
 				acted(startSecondSite), acted(losePrimary), typed("link failover primary").interruptedBy(killDuringPromotion),
+				typed("link status primary").printing("failed over").repeated(),
 				acted(func(r *rehearsal) {
 					r.ledger.resume(r.second)
 					r.site = r.first
 					r.site.start()
 				}),
 				typed("link create standby --reverse"), crashOf(1), typed("link sync standby"),
-				acted(func(r *rehearsal) { r.site = r.second }), checked("gregor link delete primary", ""),
+				acted(func(r *rehearsal) { r.site = r.second }), typed("link delete primary").repeated(),
 				acted(func(r *rehearsal) {
 					r.ledger.pause()
 					r.site = r.first
 					r.must("gregor config set orders gregor.read.only=true --profile new; gregor link promote standby")
 				}),
+				typed("link status standby").printing("promoted").repeated(),
 			},
 		},
 		{

@@ -24,7 +24,7 @@ func lossProcedures() []procedure {
 			steps: []step{
 				onNode(2), typed(stopService), acted(func(r *rehearsal) { r.site.lose(2) }), typed(startService),
 				typed("gregor cluster status").printing("replace-controller 2").repeated(),
-				halfway(removeLostVoter), typed("replace-controller 2"),
+				halfway(removeLostVoter), typed("replace-controller 2"), finalCheck(),
 			},
 		},
 		{
@@ -32,26 +32,26 @@ func lossProcedures() []procedure {
 			steps: []step{
 				acted(addOccupiedBroker), acted(loseBrokerDuringMove), typed("unregister"),
 				halfway(func(r *rehearsal) { r.site.holdCopies(3) }),
-				typed("balance --execute").interruptedBy(killDestination), acted(awaitFourthIsEmpty),
+				typed("balance --execute").interruptedBy(killDestination), finalCheck(), acted(awaitFourthIsEmpty),
 			},
 		},
 		{
-			name: "NoReplicaInSync", sections: []string{lostBrokerSection, "replacing.md#No replica in sync is left"},
+			name: "NoReplicaInSync", sections: []string{lostBrokerSection, "offline-partitions.md#No replica in sync is left"},
 			steps: []step{
 				acted(loseReplicaInSync), typed("unregister"),
 				typed("balance --execute").failing().printing("clicks-0: cannot leave broker 4"),
 				typed("--election-type unclean"), crashOf(3), acted(awaitLeadersOfClicks), typed("balance --execute"),
-				acted(func(r *rehearsal) { r.checkClicks(1, 2) }),
+				finalCheck(), acted(func(r *rehearsal) { r.checkClicks(1, 2) }),
 			},
 		},
 		{
-			name: "OnlyReplicaLost", sections: []string{lostBrokerSection, "replacing.md#The only replica is lost"},
+			name: "OnlyReplicaLost", sections: []string{lostBrokerSection, "offline-partitions.md#The only replica is lost"},
 			steps: []step{
 				acted(loseOnlyReplica), checked("gregor txn holders", "unknown: the partition has no leader"),
 				typed("unregister"), typed("balance --execute").failing().printing("clicks-0: cannot leave broker 4"),
 				typed("> empty.json"), typed("--additional"), crashOf(1), typed("--election-type unclean"), typed("--reset-offsets"),
 				checked("seq 5 7 | gregor produce clicks -p 0 && gregor consume clicks --group billing -n 3", "5\n6\n7\n"),
-				acted(func(r *rehearsal) { r.checkClicks(3, 4, 5, 6, 7) }),
+				finalCheck(), acted(func(r *rehearsal) { r.checkClicks(3, 4, 5, 6, 7) }),
 			},
 		},
 		{
@@ -60,7 +60,7 @@ func lossProcedures() []procedure {
 				onEachNode(typed(stopService)),
 				onEachNode(typed("tar -C"), acted(func(r *rehearsal) { r.must("mv backup.tar.gz /var/lib") })),
 				onEachNode(typed(startService)),
-				[]step{acted(startCopiesElsewhere), crashOf(1)}),
+				[]step{acted(startCopiesElsewhere), crashOf(1), typed("describe --status").printing("CurrentVoters").repeated()}),
 		},
 	}
 }

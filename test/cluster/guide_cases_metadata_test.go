@@ -42,7 +42,8 @@ func metadataProcedures() []procedure {
 				typed("repair-metadata"), typed(startServer), halfway(killStartingNode),
 				// The users were in the log.
 				acted(func(r *rehearsal) { r.site.start() }),
-				checked("gregor config show brokers", "gregor.retention.hold"), typed("--unset gregor.retention.hold"),
+				typed("kept list"), checked("gregor config show brokers", "gregor.retention.hold"),
+				typed("--unset gregor.retention.hold"), typed("topic list").printing("orders"),
 			},
 		},
 		{
@@ -53,14 +54,17 @@ func metadataProcedures() []procedure {
 				acted(loseMajorityOfNewerLogs), onNode(4), typed("--dry-run").printing("topics 2"), onNode(1),
 				typed("--dry-run").printing("topics 0"),
 				typed("--only-controller").printing("unknown"), acted(bootHost), halfway(killStartingNode),
-				onNode(2), typed(".old"), acted(bootHost), onNode(3), typed(".old"), acted(bootHost), acted(restoreVoters),
+				onNode(2), typed(".old"), acted(bootHost), onNode(3), typed(".old"), acted(bootHost),
+				typed("replace-controller 2").repeated(), acted(restoreVoters),
 				typed("kept list").printing("old-orders").repeated(), typed("adopt orders").repeated(), crashOf(4),
 				typed("retention.ms=7d"), typed("topic show orders").repeated(), typed("--unset gregor.retention.hold"),
 				typed("discard old-orders").repeated(), checked("gregor cluster kept list > kept.txt && ! grep orders kept.txt", ""),
+				finalCheck(),
 			},
 		},
 		{
-			name: "RecoverEarlierFounding", sections: []string{rebuildSection, "metadata-loss.md#Use the copy of a broker"},
+			name:     "RecoverEarlierFounding",
+			sections: []string{"metadata-loss.md#Recover the earlier founding", "metadata-loss.md#Use the copy of a broker"},
 			steps: slices.Concat(
 				[]step{acted(foundAgain)}, onEachNode(acted(func(r *rehearsal) { r.host.kill() })),
 				[]step{
@@ -71,19 +75,18 @@ func metadataProcedures() []procedure {
 					}),
 					onNode(1), typed(".replaced"), typed("cp -r"), typed("--only-controller"), acted(bootHost), halfway(killStartingNode),
 					onNode(4), acted(bootHost), onNode(2), typed(".old"), acted(bootHost),
-					onNode(3), acted(func(r *rehearsal) { r.site.lose(3) }), acted(bootHost), acted(restoreVoters),
-					typed("kept list").repeated(),
+					onNode(3), acted(func(r *rehearsal) { r.site.lose(3) }), acted(bootHost),
+					typed("replace-controller 2").repeated(), acted(restoreVoters),
+					typed("kept list").repeated(), typed("--unset gregor.retention.hold"), finalCheck(),
 				}),
 		},
 		{
-			name: "GiveUpEarlierFounding", sections: []string{"metadata-loss.md#Give up the earlier founding", adoptSection},
-			// The other replicas went with the volumes.
-			prepare: func(r *rehearsal) { r.replace("adopt orders", "adopt orders --incomplete") },
+			name: "GiveUpEarlierFounding", sections: []string{"metadata-loss.md#Give up the earlier founding"},
 			steps: []step{
 				acted(foundAgain), acted(statusNamesFoundings), acted(abandonFounding), onNode(4), halfway(killStartingNode),
 				acted(func(r *rehearsal) { r.site.addAdmin() }),
-				typed("kept list").printing("orders").repeated(), typed("adopt orders"), typed("retention.ms=7d"),
-				typed("topic show orders").repeated(),
+				typed("kept list").printing("orders").repeated(), typed("adopt orders --incomplete"), typed("retention.ms=7d"),
+				finalCheck(),
 			},
 		},
 	}

@@ -104,7 +104,8 @@ func operatingPages(t *testing.T) []string {
 	forOperators := map[string]bool{"migrating.md": true, "link-sources.md": true, "mirrormaker.md": true, "troubleshooting.md": true}
 	for part := range strings.SplitSeq(readPage(t, "README.md"), "\n## ") {
 		listed := forOthers
-		if strings.HasPrefix(part, "Operate\n") || strings.HasPrefix(part, "Secure\n") {
+		title, _, _ := strings.Cut(part, "\n")
+		if slices.Contains([]string{"Operate", "Recover", "Secure"}, title) {
 			listed = forOperators
 		}
 		for _, link := range pageLink.FindAllStringSubmatch(part, -1) {

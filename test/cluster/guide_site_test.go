@@ -89,7 +89,7 @@ func (s *site) issueKeyStore(n *node, path string) string {
 // properties returns the file of a node. Later lines replace earlier ones.
 func (s *site) properties(n *node) []string {
 	id, addr := n.id-s.firstHost, s.lab.addr(n.id)
-	section, controllerListener := "cluster.md#Add a broker", ""
+	section, controllerListener := "scaling.md#Add a broker", ""
 	if id <= s.controllers {
 		section, controllerListener = "cluster.md#Start three nodes", ",CONTROLLER://:9093"
 	}
