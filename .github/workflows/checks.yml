@@ -72,6 +72,7 @@ jobs:
           - coverage
           - groups
           - images
+          - kafkatests
           - lake
           - lint
           - manual
