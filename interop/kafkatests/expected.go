@@ -35,7 +35,7 @@ func (e expectation) covers(r result) bool {
 	return e.class == r.class && e.method == r.method && isVariant
 }
 
-var expectedTest = regexp.MustCompile(`^  ([\w.]+)#(\w+)(?:\[([\w-]+)\])?(?: +(\S.*))?$`)
+var expectedTest = regexp.MustCompile(`^  ([\w.$]+)#(\w+)(?:\[([\w-]+)\])?(?: +(\S.*))?$`)
 
 // parseExpectations reads expected-failures.txt.
 func parseExpectations(text string) ([]expectation, error) {
