@@ -31,11 +31,12 @@ func withoutDeclaredSize(t *testing.T, plain []byte) []byte {
 	return frame.Bytes()
 }
 
-// logLines returns JSON lines, which compress to sequences of literals and matches as real data does.
+// logLines returns JSON lines, which compress to sequences of literals and matches as real data does. They repeat within a short
+// distance, because the decoder has another way for distant matches, which grows its buffer.
 func logLines(r *rand.Rand, size int) []byte {
 	var lines []byte
 	for len(lines) < size {
-		lines = fmt.Appendf(lines, `{"user":%d,"service":"checkout","path":"/shop/items/%d"}`+"\n", r.IntN(9999), r.IntN(500))
+		lines = fmt.Appendf(lines, `{"id":%d,"service":"checkout","path":"/shop/items"}`+"\n", len(lines)+r.IntN(9))
 	}
 	return lines[:size]
 }
@@ -55,14 +56,15 @@ func TestOnlyTheBoundDecidesWhetherABodyIsTooLarge(t *testing.T) {
 
 		for name, src := range forms {
 			for _, bound := range []int{1, 1 + r.IntN(size-1), size - 1, size, size + 1, size + r.IntN(zstdBlockMax)} {
-				buf := append(make([]byte, 0, len("ahead")+Capacity(codecOf[name], bound)), "ahead"...)
+				ahead := []string{"", "ahead"}[r.IntN(2)]
+				buf := append(make([]byte, 0, len(ahead)+Capacity(codecOf[name], bound)), ahead...)
 				got, err := Decompress(codecOf[name], buf, src, bound)
 				switch {
 				case bound < size && !errors.Is(err, ErrTooLarge):
 					t.Errorf("%s, %d bytes within %d: %v, want ErrTooLarge", name, size, bound, err)
-				case bound >= size && (err != nil || string(got) != "ahead"+string(plain)):
+				case bound >= size && (err != nil || string(got) != ahead+string(plain)):
 					t.Errorf("%s, %d bytes within %d: %d bytes (%v), want all", name, size, bound, len(got), err)
-				case bound >= size && &got[0] != &buf[0]:
+				case bound >= size && &got[0] != &buf[:1][0]:
 					t.Errorf("%s, %d bytes within %d: the result is in a new buffer, want it in the given one", name, size, bound)
 				}
 			}
