@@ -3,6 +3,7 @@
 // Client drives org.apache.kafka:kafka-clients through the verbs of
 // interop/README.md.
 import java.nio.charset.StandardCharsets;
+import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
@@ -59,6 +60,7 @@ public class Client {
         }
         switch (args[0]) {
             case "produce": produce(); break;
+            case "batches": batches(); break;
             case "consume": consume(); break;
             case "group": group(); break;
             case "work": work(); break;
@@ -91,6 +93,29 @@ public class Client {
             prod.flush();
         }
         if (failed.get() != null) throw failed.get();
+        out("{\"done\":true}");
+    }
+
+    static void batches() throws Exception {
+        String[] batches = Files.readString(Path.of(arg("file", ""))).split("\n\n");
+        int partition = num("partition", 0), room = 16 << 20;
+        for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) {
+            Map<String, Object> p = base();
+            p.putAll(Map.of("compression.type", codec, "linger.ms", 60000, "batch.size", room, "max.request.size", room));
+            try (KafkaProducer<byte[], byte[]> prod = new KafkaProducer<>(p, new ByteArraySerializer(), new ByteArraySerializer())) {
+                for (String batch : codec.equals("none") ? Arrays.copyOf(batches, num("plain", 0)) : batches) {
+                    List<Future<RecordMetadata>> sent = new ArrayList<>();
+                    for (String line : batch.split("\n")) {
+                        String[] f = line.split(" ");
+                        sent.add(prod.send(new ProducerRecord<>(
+                            arg("topic", ""), partition, Long.parseLong(f[1]), f[0].getBytes(), Base64.getDecoder().decode(f[2]))));
+                    }
+                    prod.flush();
+                    for (Future<RecordMetadata> f : sent) f.get();
+                }
+            }
+            partition++;
+        }
         out("{\"done\":true}");
     }
 

@@ -48,8 +48,26 @@ function record (p, m) {
   out({ p, o: Number(m.offset), i: parseInt(v.toString('latin1').split('|')[0]), len: v.length, crc: crc32(v), key: (m.key ?? '').toString(), h })
 }
 
+const codecs = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 }
+
+async function batches () {
+  const all = require('fs').readFileSync(a.file, 'latin1').split('\n\n').map(batch => batch.split('\n').map(line => {
+    const [key, timestamp, value] = line.split(' ')
+    return { key, timestamp, value: Buffer.from(value, 'base64') }
+  }))
+  const p = kafka.producer()
+  await p.connect()
+  for (const compression of Object.values(codecs)) {
+    const partition = num('partition', 0) + compression
+    for (const batch of compression === codecs.none ? all.slice(0, num('plain', 0)) : all) {
+      await p.send({ topic: a.topic, compression, messages: batch.map(m => ({ ...m, partition })) })
+    }
+  }
+  await p.disconnect()
+  out({ done: true })
+}
+
 async function produce () {
-  const codecs = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 }
   const p = kafka.producer({ idempotent: yes('idempotent'), maxInFlightRequests: yes('idempotent') ? 1 : 5 })
   await p.connect()
   const start = num('start', 0); const n = num('n', 1); const size = num('size', 100)
@@ -169,5 +187,5 @@ async function admin () {
   out({ done: true })
 }
 
-zstd.init().then(() => ({ produce, consume, group, admin })[verb]())
+zstd.init().then(() => ({ produce, batches, consume, group, admin })[verb]())
   .then(() => process.exit(0), e => { console.error(e); process.exit(1) })

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The verbs' arguments and output lines (interop/README.md)."""
+import base64
 import json
 import sys
 import threading
@@ -28,6 +29,15 @@ def out(**kw):
 def payload(i, size):
     head = f"{i}|".encode()
     return (head + bytes(97 + k % 26 for k in range(len(head), size)))[:size]
+
+
+def batches_by_codec():
+    """Yields each codec with its partition and its batches, which are lists of (key, time, value)."""
+    with open(A["file"]) as f:
+        rows = [[line.split() for line in batch.splitlines()] for batch in f.read().split("\n\n")]
+    batches = [[(key.encode(), int(ms), base64.b64decode(value)) for key, ms, value in batch] for batch in rows]
+    for k, codec in enumerate(["none", "gzip", "snappy", "lz4", "zstd"]):
+        yield codec, num("partition", 0) + k, batches[: num("plain", 0)] if codec == "none" else batches
 
 
 def record(p, o, key, value, headers):

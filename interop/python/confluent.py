@@ -5,7 +5,7 @@ import os
 import sys
 import time
 
-from args import A, VERB, num, out, payload, record, step, stop_event, yes
+from args import A, VERB, batches_by_codec, num, out, payload, record, step, stop_event, yes
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka import ConsumerGroupTopicPartitions
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions,
@@ -46,6 +46,20 @@ def produce():
     p.flush()
     if failed:
         raise KafkaException(failed[0])
+    out(done=True)
+
+
+def batches():
+    room, errors = 16 << 20, []
+    for codec, partition, lists in batches_by_codec():
+        p = Producer({**BASE, "compression.type": codec, "linger.ms": 60000, "batch.size": room, "message.max.bytes": room})
+        p.list_topics(A["topic"], timeout=30)
+        for batch in lists:
+            for key, ms, value in batch:
+                p.produce(A["topic"], value, key=key, partition=partition, timestamp=ms, on_delivery=lambda err, _: errors.append(err))
+            p.flush()
+    for err in filter(None, errors):
+        raise KafkaException(err)
     out(done=True)
 
 
@@ -262,5 +276,5 @@ def admin():
     out(done=True)
 
 
-{"produce": produce, "consume": consume, "group": group, "admin": admin, "copy": copy,
+{"produce": produce, "batches": batches, "consume": consume, "group": group, "admin": admin, "copy": copy,
  "work": work, "transact": transact}[VERB]()

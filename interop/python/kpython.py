@@ -2,7 +2,7 @@
 """kafka-python, pure Python."""
 import time
 
-from args import A, VERB, num, out, payload, record, step, stop_event, yes
+from args import A, VERB, batches_by_codec, num, out, payload, record, step, stop_event, yes
 from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import ConfigResource, ConfigResourceType, NewPartitions, NewTopic
 from kafka.coordinator.assignors.range import RangePartitionAssignor
@@ -32,6 +32,20 @@ def produce():
         m = f.get(timeout=30)
         out(i=i, p=m.partition, o=m.offset)
     p.close()
+    out(done=True)
+
+
+def batches():
+    room = 16 << 20
+    for codec, partition, lists in batches_by_codec():
+        p = KafkaProducer(**BASE, compression_type=None if codec == "none" else codec, linger_ms=60000, batch_size=room,
+                          max_request_size=room)
+        for batch in lists:
+            sent = [p.send(A["topic"], value, key=key, partition=partition, timestamp_ms=ms) for key, ms, value in batch]
+            p.flush()
+            for f in sent:
+                f.get(timeout=30)
+        p.close()
     out(done=True)
 
 
@@ -138,4 +152,4 @@ def admin():
     out(done=True)
 
 
-{"produce": produce, "consume": consume, "group": group, "admin": admin}[VERB]()
+{"produce": produce, "batches": batches, "consume": consume, "group": group, "admin": admin}[VERB]()
