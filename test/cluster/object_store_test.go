@@ -5,32 +5,24 @@
 package cluster
 
 import (
-	"bytes"
-	"encoding/xml"
-	"fmt"
-	"io"
-	"maps"
 	"net"
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"gregor/internal/testing/mocks3"
 )
 
 const bucket = "bucket"
 
-// objectStore is as much of S3 as brokers use for small objects, with faults. It checks no signature.
+// objectStore is a mock of S3 with faults.
 type objectStore struct {
+	*mocks3.Store
 	url        string
 	fault      atomic.Pointer[storeFault]
 	rangeReads atomic.Int64
-
-	mu      sync.Mutex
-	objects map[string][]byte
 }
 
 // storeFault applies to all requests.
@@ -44,7 +36,7 @@ func startObjectStore(t *testing.T, host string) *objectStore {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &objectStore{url: "http://" + l.Addr().String(), objects: map[string][]byte{}}
+	s := &objectStore{url: "http://" + l.Addr().String(), Store: mocks3.New()}
 	s.setFault(storeFault{})
 
 	server := &http.Server{Handler: s}
@@ -56,82 +48,15 @@ func startObjectStore(t *testing.T, host string) *objectStore {
 func (s *objectStore) setFault(f storeFault) { s.fault.Store(&f) }
 
 func (s *objectStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		refuse(w, http.StatusBadRequest, "IncompleteBody")
-		return
-	}
 	fault := s.fault.Load()
 	time.Sleep(fault.delay)
 	if fault.status != 0 {
-		refuse(w, fault.status, "AccessDenied")
+		mocks3.Refuse(w, fault.status, "AccessDenied")
 		return
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	key := objectKey(r.URL.Path)
-	source, _ := url.PathUnescape(r.Header.Get("X-Amz-Copy-Source"))
-	w.Header().Set("ETag", `"0"`)
-	switch {
-	case key == "":
-		s.list(w, r.URL.Query())
-	case r.Method == http.MethodPost:
-		refuse(w, http.StatusNotImplemented, "NotImplemented")
-	case r.Method == http.MethodDelete:
-		delete(s.objects, key)
-		w.WriteHeader(http.StatusNoContent)
-	case r.Method == http.MethodPut && source == "":
-		s.objects[key] = body
-	case r.Method == http.MethodPut && s.objects[objectKey(source)] != nil:
-		s.objects[key] = s.objects[objectKey(source)]
-		fmt.Fprint(w, "<CopyObjectResult></CopyObjectResult>")
-	case r.Method == http.MethodPut || s.objects[key] == nil:
-		refuse(w, http.StatusNotFound, "NoSuchKey")
-	default:
-		if r.Header.Get("Range") != "" && strings.Contains(key, "/d/") { // These are data objects.
-			s.rangeReads.Add(1)
-		}
-		http.ServeContent(w, r, "", time.Now(), bytes.NewReader(s.objects[key]))
+	if r.Header.Get("Range") != "" && strings.Contains(r.URL.Path, "/d/") { // These are data objects.
+		s.rangeReads.Add(1)
 	}
-}
-
-// objectKey removes the bucket from a path.
-func objectKey(path string) string {
-	_, key, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return key
-}
-
-func refuse(w http.ResponseWriter, status int, code string) {
-	w.WriteHeader(status)
-	fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
-}
-
-// list responds with one directory, on one page.
-func (s *objectStore) list(w io.Writer, query url.Values) {
-	type object struct {
-		Key  string
-		Size int
-	}
-	type directory struct{ Prefix string }
-	var result struct {
-		XMLName        xml.Name `xml:"ListBucketResult"`
-		Contents       []object
-		CommonPrefixes []directory
-	}
-
-	prefix := query.Get("prefix")
-	for _, key := range slices.Sorted(maps.Keys(s.objects)) {
-		rest, ok := strings.CutPrefix(key, prefix)
-		if !ok || key <= query.Get("start-after") {
-			continue
-		}
-		if name, _, deeper := strings.Cut(rest, "/"); deeper {
-			result.CommonPrefixes = append(result.CommonPrefixes, directory{prefix + name + "/"})
-		} else {
-			result.Contents = append(result.Contents, object{key, len(s.objects[key])})
-		}
-	}
-	result.CommonPrefixes = slices.Compact(result.CommonPrefixes)
-	_ = xml.NewEncoder(w).Encode(result)
+	s.Store.ServeHTTP(w, r)
 }

@@ -16,29 +16,24 @@ import (
 
 // loseStore empties the store. The fault ends when the operator puts a copy of it back.
 func loseStore(p *production) (end func()) {
-	s := p.store
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	lost := s.objects
-	s.objects = map[string][]byte{}
-
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		maps.Copy(s.objects, lost)
-	}
+	var lost map[string][]byte
+	p.store.Edit(func(objects map[string][]byte) {
+		lost = maps.Clone(objects)
+		clear(objects)
+	})
+	return func() { p.store.Edit(func(objects map[string][]byte) { maps.Copy(objects, lost) }) }
 }
 
 // damageAll changes a byte of each data object that has a text, and returns their number.
 func (s *objectStore) damageAll(text string) (n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for key, content := range s.objects {
-		if i := bytes.Index(content, []byte(text)); i >= 0 && strings.Contains(key, "/d/") {
-			content[i] ^= 1
-			n++
+	s.Edit(func(objects map[string][]byte) {
+		for key, content := range objects {
+			if i := bytes.Index(content, []byte(text)); i >= 0 && strings.Contains(key, "/d/") {
+				content[i] ^= 1
+				n++
+			}
 		}
-	}
+	})
 	return n
 }
 
