@@ -171,7 +171,10 @@ func (r *rig) rows() string { return rowsOf(r.t, r.config["warehouse"], "t") }
 
 // rowsOf returns the strings and whole numbers of the sorted rows, or "" if there is no table.
 func rowsOf(t *testing.T, warehouse, name string) string {
-	tables := catalog.NewDirectory(assert.Must(catalog.InDirectory(warehouse, nil)), time.Now)
+	return rowsIn(t, catalog.NewDirectory(assert.Must(catalog.InDirectory(warehouse, nil)), time.Now), name)
+}
+
+func rowsIn(t *testing.T, tables catalog.Catalog, name string) string {
 	loaded, err := tables.Load(t.Context(), catalog.Name{Namespace: []string{"default"}, Table: name})
 	if errors.Is(err, catalog.ErrNoTable) {
 		return ""

@@ -147,6 +147,21 @@ func (u *upgrade) addLocalSinks() {
 	}
 }
 
+// addTable compares the data files of an Iceberg table. The offset and the time of a row are the only parts that differ.
+func (u *upgrade) addTable() {
+	const record = `{"city":"L’Aquila","id":1000,"price":1.5,"tags":["a"],"owner":{"name":"b"}}`
+	u.cases["table"] = upgradeCase{
+		settings: "iceberg-sink topics=$N commit.interval.ms=100 upkeep=false value.converter.schemas.enable=false warehouse=" +
+			u.folder.File("lake") + upgradeEnvelope,
+		feed: u.produce("table", record),
+		output: func() []string {
+			paths, _ := filepath.Glob(u.folder.File("lake/default/table/data/*.parquet"))
+			return u.objects(paths, os.ReadFile)
+		},
+		varies: upgradeClock + `|V:\d\b`,
+	}
+}
+
 // objects returns the directory and the content of each file. Avro's random marker is left out, and Parquet is
 // represented by its schema and rows, since its statistics were corrected.
 func (u *upgrade) objects(paths []string, read func(string) ([]byte, error)) (items []string) {

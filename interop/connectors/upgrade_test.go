@@ -42,7 +42,8 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 		servers = startUpgradeServers(t)
 	}
 
-	for _, release := range fixture.Cases([][2]string{{"0.4", "4022eab5"}}, [2]string{"0.3", "6f48fae2"}, [2]string{"0.2", "4b3a7a47"}) {
+	earlier := [][2]string{{"0.4", "4022eab5"}, {"0.3", "6f48fae2"}, {"0.2", "4b3a7a47"}}
+	for _, release := range fixture.Cases([][2]string{{"0.5", "226cf1b4"}}, earlier...) {
 		t.Run(release[0], func(t *testing.T) {
 			u := newUpgrade(t, release[0], release[1], postgres)
 			u.addLocalSources()
@@ -50,6 +51,9 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 			u.addSQL()
 			if u.release != "0.2" {
 				u.addSourcesOf03()
+			}
+			if u.release >= "0.5" {
+				u.addTable()
 			}
 			if !testing.Short() {
 				u.addRemote(servers)
@@ -141,8 +145,9 @@ func (u *upgrade) compare() {
 	}
 
 	u.want([]string{u.request("GET", u.connect+"/connectors?expand=info", "")}, stored)
-	if status := u.request("GET", u.connect+"/gregor/status", ""); strings.Count(status, `"behaviour":"`+u.release) != len(names) {
-		u.Errorf("not every connector has the behaviour of %s: %s", u.release, status)
+	behaviour := min(u.release, "0.4") // 0.5 changed no defaults.
+	if status := u.request("GET", u.connect+"/gregor/status", ""); strings.Count(status, `"behaviour":"`+behaviour) != len(names) {
+		u.Errorf("not every connector has the behaviour of %s: %s", behaviour, status)
 	}
 }
 
@@ -200,7 +205,9 @@ func (u *upgrade) wantEveryClass() {
 		covered[catalog.Select(plugins, u.config(name)["connector.class"]).Name] = true
 	}
 	for _, c := range classes {
-		if !covered[catalog.Select(plugins, c.Class).Name] {
+		name := catalog.Select(plugins, c.Class).Name
+		isLater := name == "iceberg-sink" && u.release < "0.5"
+		if !covered[name] && !isLater {
 			u.Errorf("no case has the class %s", c.Class)
 		}
 	}
