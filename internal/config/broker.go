@@ -35,6 +35,10 @@ type Broker struct {
 	QuorumBootstrap         []string // host:port
 	HTTP                    HTTP
 
+	// ListenerOfBrokers is the inter-broker listener of the cluster's brokers. On a node that is only a controller it is empty,
+	// unless inter.broker.listener.name or security.inter.broker.protocol is set there.
+	ListenerOfBrokers string
+
 	LogDirs        []string
 	CordonedDirs   []string // of LogDirs; "*" is all
 	MetadataLogDir string   // one of LogDirs unless set otherwise
@@ -116,7 +120,7 @@ type Network struct {
 	ReceiveBuffer        int
 	MaxConnections       int
 	MaxConnectionsPerIP  int
-	MaxPerIPOverrides    map[string]int
+	MaxPerIPOverrides    map[string]int // by IP address or host name, as it is written
 	MaxConnectionsPerSec int
 }
 
@@ -205,6 +209,8 @@ type Quorum struct {
 	RegistrationTimeout time.Duration
 	LeaderRebalance     bool
 	LeaderCheck         time.Duration
+
+	underivedElection, underivedSession time.Duration // See Underived.
 }
 
 // RackAwareSelector is the name of Kafka's replica.selector.class that directs consumers to the
@@ -340,7 +346,7 @@ func (s *Settings) view() (*Broker, error) {
 	b.ZeroAheadBytes = s.long("gregor.zero.ahead.bytes")
 	b.ProducerIDExpiration = s.ms("producer.id.expiration.ms")
 	b.ControlledShutdown = s.flag("controlled.shutdown.enable")
-	b.CordonedDirs = s.list("cordoned.log.dirs")
+	b.CordonedDirs = s.list(CordonedDirs)
 	b.RequestTimeout = s.int32ms("request.timeout.ms")
 	b.TelemetryMaxBytes = s.int("telemetry.max.bytes")
 	b.MaxPartitionsDescribed = s.int("max.request.partition.size.limit")
@@ -400,7 +406,7 @@ func (s *Settings) voters(b *Broker) error {
 		if !ok || err != nil || n < 0 || !strings.Contains(addr, ":") {
 			return wrong(fmt.Sprintf("%q is not id@host:port", item))
 		}
-		b.QuorumVoters = append(b.QuorumVoters, Voter{ID: int32(n), Addr: addr})
+		b.QuorumVoters = append(b.QuorumVoters, Voter{ID: int32(n), Addr: withoutListenerName(addr)})
 	}
 	self := slices.ContainsFunc(b.QuorumVoters, func(v Voter) bool { return v.ID == b.NodeID })
 	if b.IsController && len(b.QuorumVoters) > 0 && !self {
@@ -410,16 +416,25 @@ func (s *Settings) voters(b *Broker) error {
 		return wrong(fmt.Sprintf("process.roles is only broker, so node.id %d must not be among the voters", b.NodeID))
 	}
 	const servers = "controller.quorum.bootstrap.servers"
-	b.QuorumBootstrap = s.list(servers)
-	for _, addr := range b.QuorumBootstrap {
+	for _, item := range s.list(servers) {
+		addr := withoutListenerName(item)
 		if _, port, err := net.SplitHostPort(addr); err != nil || port == "" {
-			return &ValueError{servers, strings.Join(b.QuorumBootstrap, ","), fmt.Sprintf("%q is not host:port", addr)}
+			return &ValueError{servers, strings.Join(s.list(servers), ","), fmt.Sprintf("%q is not host:port", item)}
 		}
+		b.QuorumBootstrap = append(b.QuorumBootstrap, addr)
 	}
 	if !b.IsController && len(b.QuorumVoters) == 0 && len(b.QuorumBootstrap) == 0 {
 		return errors.New("process.roles is only broker, so controller.quorum.bootstrap.servers (or controller.quorum.voters) must contain the addresses of the controllers")
 	}
 	return nil
+}
+
+// withoutListenerName turns CONTROLLER://host:9093 into host:9093. Kafka ignores that prefix in the address of a controller.
+func withoutListenerName(addr string) string {
+	if _, rest, found := strings.Cut(addr, "://"); found {
+		return rest
+	}
+	return addr
 }
 
 func (s *Settings) dirs(b *Broker) error {
@@ -479,16 +494,16 @@ func (s *Settings) network(b *Broker) error {
 		b.Network.ReceiveBuffer = -1
 	}
 	const key = "max.connections.per.ip.overrides"
-	for _, item := range SplitList(s.text(key)) {
+	for _, item := range splitPairs(s.text(key)) {
 		colon := strings.LastIndexByte(item, ':')
 		n, err := 0, error(nil)
 		if colon > 0 {
-			n, err = strconv.Atoi(item[colon+1:])
+			n, err = strconv.Atoi(strings.TrimSpace(item[colon+1:]))
 		}
 		if colon <= 0 || err != nil || n < 0 {
 			return &ValueError{key, s.text(key), fmt.Sprintf("%q is not address:limit", item)}
 		}
-		b.Network.MaxPerIPOverrides[strings.Trim(item[:colon], "[]")] = n
+		b.Network.MaxPerIPOverrides[strings.Trim(item[:colon], "[] \t")] = n
 	}
 	return nil
 }
@@ -558,15 +573,18 @@ func (s *Settings) quorum(b *Broker) {
 		SegmentAge:          s.ms("metadata.log.segment.ms"),
 		SnapshotBytes:       s.long("metadata.log.max.record.bytes.between.snapshots"),
 		SnapshotInterval:    snapshots,
-		ElectionTimeout:     s.ms("controller.quorum.election.timeout.ms"),
+		ElectionTimeout:     s.ms(electionProperty),
 		RequestTimeout:      s.ms("controller.quorum.request.timeout.ms"),
 		AutoJoin:            s.flag("controller.quorum.auto.join.enable"),
-		FetchTimeout:        s.ms("controller.quorum.fetch.timeout.ms"),
-		BrokerHeartbeat:     max(s.nonNegativeMs("broker.heartbeat.interval.ms"), time.Millisecond),
-		BrokerSession:       s.ms("broker.session.timeout.ms"),
+		FetchTimeout:        s.ms(fetchProperty),
+		BrokerHeartbeat:     max(s.nonNegativeMs(heartbeatProperty), time.Millisecond),
+		BrokerSession:       s.ms(sessionProperty),
 		RegistrationTimeout: s.ms("initial.broker.registration.timeout.ms"),
 		LeaderRebalance:     s.flag("auto.leader.rebalance.enable"),
 		LeaderCheck:         s.span("leader.imbalance.check.interval.seconds", time.Second),
+
+		underivedElection: s.underivedMs(electionProperty),
+		underivedSession:  s.underivedMs(sessionProperty),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // checkCombinations checks conditions that concern several settings.
@@ -17,8 +18,11 @@ func (s *Settings) checkCombinations(b *Broker) error {
 			problems = append(problems, &ValueError{name, e.value, why})
 		}
 	}
-	for _, name := range []string{"log.retention.ms", "log.retention.minutes", "log.retention.hours"} {
-		need(s.value(name) == nil || s.long(name) != 0, name, "must be -1 (for ever) or at least 1")
+	for _, name := range brokerSynonyms("log.retention.ms") {
+		if s.value(name) != nil {
+			need(s.long(name) != 0, name, "must be -1 (for ever) or at least 1")
+			break // The coarser units do not count.
+		}
 	}
 	if s.value("log.roll.ms") != nil {
 		need(s.long("log.roll.ms") >= 1, "log.roll.ms", "must be at least 1")
@@ -101,7 +105,8 @@ func (s *Settings) refusedByKafka() []ValueError {
 	}
 	const updates = "share.coordinator.snapshot.update.records.per.snapshot"
 	need(s.long(updates) <= 500, updates, "must be at most 500")
-	need(s.cordonable(), "cordoned.log.dirs", "must be directories of log.dirs, or * alone")
+	need(s.cordonable(), CordonedDirs, "must be directories of log.dirs, or * alone")
+	need(s.namesListeners("early.start.listeners"), "early.start.listeners", "must be names of listeners")
 	idle := s.long("connections.max.idle.ms")
 	delay := s.long("connection.failed.authentication.delay.ms")
 	need(idle < 0 || idle > delay, "connections.max.idle.ms", "must be above connection.failed.authentication.delay.ms")
@@ -114,11 +119,21 @@ func (s *Settings) refusedByKafka() []ValueError {
 // cordonable tells whether cordoned.log.dirs has only existing log directories.
 func (s *Settings) cordonable() bool {
 	var b Broker
-	cordoned := s.list("cordoned.log.dirs")
+	cordoned := s.list(CordonedDirs)
 	if s.dirs(&b) != nil || slices.Equal(cordoned, []string{"*"}) {
 		return true
 	}
 	return !slices.ContainsFunc(cordoned, func(dir string) bool { return !slices.Contains(b.LogDirs, dir) })
+}
+
+// namesListeners tells whether all items of a list are names of this node's listeners or of controller listeners.
+func (s *Settings) namesListeners(property string) bool {
+	names := upper(s.list("controller.listener.names"))
+	for _, listener := range upper(s.list("listeners")) {
+		name, _, _ := strings.Cut(listener, ":")
+		names = append(names, name)
+	}
+	return !slices.ContainsFunc(upper(s.list(property)), func(name string) bool { return !slices.Contains(names, name) })
 }
 
 // newlyRefusedByKafka returns the settings that Kafka refuses in next but not in s.

@@ -15,13 +15,6 @@ import (
 // resources are the tables by the names that the files under testdata use.
 var resources = map[string]*Table{"broker": Brokers, "topic": Topics, "group": Groups, "client-metrics": ClientMetrics}
 
-// dynamicOnly are shown only when they are set, as in Kafka, where no file can
-// have them.
-var dynamicOnly = map[string]bool{
-	"follower.replication.throttled.rate": true, "leader.replication.throttled.rate": true,
-	"replica.alter.log.dirs.io.max.bytes.per.second": true,
-}
-
 func TestDefinesWhatKafkaDefines(t *testing.T) {
 	t.Parallel()
 	data, err := os.ReadFile("testdata/kafka-4.4-definitions.txt")
@@ -48,7 +41,7 @@ func TestDefinesWhatKafkaDefines(t *testing.T) {
 		if other, on := otherDefaults[name]; on {
 			value = `"` + other.kafka + `"`
 		}
-		if p.Internal && !dynamicOnly[name] {
+		if p.Listing == Undocumented {
 			internal = "internal"
 		}
 		ours := strings.Join([]string{what, name, p.Type.String(), value, p.Importance.String(), p.Mode.String(), internal}, "\t")

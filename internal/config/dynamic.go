@@ -58,7 +58,7 @@ func unfit(name, value string, own bool) error {
 	case !own && p.Mode == PerBroker:
 		return &notDynamicError{notForAll, name}
 	}
-	return renamed(p.check(value), name)
+	return p.checkAs(name, value)
 }
 
 // repeated says why a list cannot be stored: it names an item twice. One that is

@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -71,14 +72,14 @@ func (s *Settings) protocolMap(controllers []string) (map[string]string, error) 
 	const key = "listener.security.protocol.map"
 	e, src, _ := s.raw(key)
 	protocols := map[string]string{}
-	for _, pair := range SplitList(e.value) {
+	for _, pair := range splitPairs(e.value) {
 		name, protocol, ok := strings.Cut(pair, ":")
 		name = strings.ToUpper(strings.TrimSpace(name))
 		protocol = strings.ToUpper(strings.TrimSpace(protocol))
 		if !ok || name == "" || !slices.Contains([]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
 			return nil, &ValueError{key, e.value, fmt.Sprintf("%q is not name:protocol with one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL", pair)}
 		}
-		if _, twice := protocols[name]; twice {
+		if earlier, twice := protocols[name]; twice && earlier != protocol {
 			return nil, &ValueError{key, e.value, "listener " + name + " is mapped twice"}
 		}
 		protocols[name] = protocol
@@ -91,6 +92,33 @@ func (s *Settings) protocolMap(controllers []string) (map[string]string, error) 
 		}
 	}
 	return protocols, nil
+}
+
+// splitPairs splits a list of name:value entries. As in Kafka, it may end with a comma.
+func splitPairs(s string) []string { return SplitList(strings.TrimRight(s, ", \t")) }
+
+// plaintextControllers warns about controller listeners that are in plaintext only because listener.security.protocol.map is not
+// set, although other listeners have TLS or SASL.
+//
+// Differs from Kafka, which does not start with such a file. Earlier releases did.
+func (s *Settings) plaintextControllers() (warnings []string) {
+	b := s.broker
+	names := slices.Clone(b.ControllerListenerNames)
+	for _, l := range b.Listeners {
+		names = append(names, l.Name)
+	}
+	secured := slices.IndexFunc(names, func(name string) bool { return b.Protocol(name) != "PLAINTEXT" })
+	if secured < 0 || s.set("listener.security.protocol.map") {
+		return nil
+	}
+
+	for _, name := range b.ControllerListenerNames {
+		if name != "PLAINTEXT" && b.Protocol(name) == "PLAINTEXT" {
+			warnings = append(warnings, fmt.Sprintf("the controller listener %s has neither encryption nor authentication, unlike listener %s, "+
+				"because listener.security.protocol.map is not set; name its protocol there (Kafka does not start without that)", name, names[secured]))
+		}
+	}
+	return warnings
 }
 
 // addresses fills the view's listeners, what is advertised of them, and the
@@ -110,7 +138,15 @@ func (s *Settings) addresses(b *Broker) error {
 	if err := s.advertise(b, protocols); err != nil {
 		return err
 	}
-	return s.interBroker(b)
+	if err := s.interBroker(b); err != nil {
+		return err
+	}
+
+	b.ListenerOfBrokers = cmp.Or(b.InterBrokerListener, strings.ToUpper(s.text("inter.broker.listener.name")))
+	if b.ListenerOfBrokers == "" && s.set("security.inter.broker.protocol") {
+		b.ListenerOfBrokers = s.text("security.inter.broker.protocol")
+	}
+	return nil
 }
 
 func upper(l []string) []string {
@@ -227,6 +263,9 @@ func (s *Settings) advertise(b *Broker, protocols map[string]string) error {
 				b.AdvertisedControllers = append(b.AdvertisedControllers, e)
 			}
 			continue
+		}
+		if !b.IsBroker {
+			continue // As in Kafka, a controller ignores what a shared file advertises for brokers.
 		}
 		if isWildcard(e.Host) {
 			return wrong(fmt.Sprintf("clients cannot connect to %s; set advertised.listeners to an address they can reach, such as %s://%s:%d", e.Host, e.Name, s.hostname, e.Port))

@@ -122,7 +122,7 @@ func (o Options) settings(file []Assignment) (*Settings, error) {
 	if s.broker, err = s.view(); err != nil {
 		return nil, err
 	}
-	s.warnings = append(s.warnings, s.creationElsewhere()...)
+	s.warnings = slices.Concat(s.warnings, s.creationElsewhere(), s.plaintextControllers(), s.ignoredTLS())
 	for _, m := range s.refusedByKafka() {
 		s.warnings = append(s.warnings, m.Error()+" (Kafka does not start with it)")
 	}
@@ -196,8 +196,8 @@ func (s *Settings) checkStatic() error {
 			}
 			switch {
 			case p != nil:
-				if err := p.check(e.value); err != nil {
-					problems = append(problems, s.where(e, src, renamed(err, name)))
+				if err := p.checkAs(name, e.value); err != nil {
+					problems = append(problems, s.where(e, src, err))
 				} else if p.Standing == NoEffect && src > FromShipped && p.Canonical(e.value) != p.Default {
 					s.warnings = append(s.warnings, fmt.Sprintf("%s=%s (%s) has no effect in Gregor", name, p.Shown(e.value), e.where))
 				}
@@ -220,6 +220,14 @@ func (s *Settings) checkStatic() error {
 		}
 	}
 	return errors.Join(problems...)
+}
+
+// checkAs checks a value that is set under a name, which may have the prefix of a listener.
+func (p *Property) checkAs(name, raw string) error {
+	if name != p.Name && p.Name == "ssl.client.auth" {
+		raw = strings.ToLower(raw) // Kafka insists on lower case only without a prefix.
+	}
+	return renamed(p.check(raw), name)
 }
 
 // renamed replaces the property name in an error by the name under which the value was set.

@@ -86,5 +86,8 @@ func (s *Settings) defaultOf(p *Property) string {
 	if value, ok := s.sizedDefault(p); ok {
 		return value
 	}
+	if value, ok := s.derivedTimeout(p); ok {
+		return value
+	}
 	return p.Default
 }

@@ -67,16 +67,26 @@ const (
 	// NoEffect: accepted; there is nothing like what it configures (thread pools, purgatories, the
 	// JVM).
 	NoEffect
-	// Kept: accepted and stored for a feature that is not built yet; Kafka's shipped files set it.
-	Kept
 	// NotBuilt: its feature is not built. Any value but the default is refused at the start and in
 	// AlterConfigs.
 	NotBuilt
 )
 
 func (s Standing) String() string {
-	return [...]string{"honoured", "accepted, no effect", "accepted, for a feature to come", "not built: only the default is accepted"}[s]
+	return [...]string{"honoured", "accepted, no effect", "not built: only the default is accepted"}[s]
 }
+
+// Listing says where a property is listed.
+type Listing int8
+
+const (
+	// Always: in the reference, and in DescribeConfigs whether or not it is set.
+	Always Listing = iota
+	// OnlyWhenSet: in the reference, but in DescribeConfigs only when it is set, because tools expect Kafka's list there.
+	OnlyWhenSet
+	// Undocumented: an internal property of Kafka. It is not in the reference, and in DescribeConfigs only when it is set.
+	Undocumented
+)
 
 // Property is one row of the table.
 type Property struct {
@@ -87,7 +97,7 @@ type Property struct {
 	Valid      Valid
 	Importance Importance
 	Mode       Mode
-	Internal   bool // shown only when set; not on the reference page
+	Listing    Listing
 	// Undefined: Kafka's plug-ins read it, but it is none of Kafka's defined properties. It is shown
 	// only when set, without its value.
 	Undefined bool
@@ -166,7 +176,7 @@ func (p *Property) parse(raw string) (any, error) {
 	case Long:
 		return number(p, s, 64, func(n int64) any { return n })
 	case Double:
-		f, err := strconv.ParseFloat(s, 64)
+		f, err := strconv.ParseFloat(withoutTypeSuffix(s), 64)
 		if err != nil || math.IsNaN(f) {
 			return nil, p.wrong(raw, "Not a number of type DOUBLE")
 		}
@@ -176,6 +186,14 @@ func (p *Property) parse(raw string) (any, error) {
 	default:
 		return s, nil
 	}
+}
+
+// withoutTypeSuffix turns 0.5d and 0.5f into 0.5. Java accepts these suffixes in a double.
+func withoutTypeSuffix(s string) string {
+	if n := len(s) - 1; n > 0 && strings.ContainsAny(s[n:], "dDfF") && strings.ContainsAny(s[n-1:n], "0123456789.") {
+		return s[:n]
+	}
+	return s
 }
 
 func number(p *Property, s string, bits int, as func(int64) any) (any, error) {
@@ -396,7 +414,7 @@ func distinctList() Valid {
 }
 
 // replicaPairs is the form of the throttled replica lists: "*" or
-// partition:broker,partition:broker,…
+// partition:broker,partition:broker,… As in Kafka, an item may be empty.
 func replicaPairs() Valid {
 	return Valid{
 		Text: "* or [partitionId]:[brokerId],[partitionId]:[brokerId],...",
@@ -408,7 +426,7 @@ func replicaPairs() Valid {
 			}
 			return !slices.ContainsFunc(l, func(s string) bool {
 				p, b, found := strings.Cut(s, ":")
-				return !found || !digits(p) || !digits(b)
+				return s != "" && (!found || !digits(p) || !digits(b))
 			})
 		},
 	}

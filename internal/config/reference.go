@@ -35,10 +35,10 @@ func (p Page) Print(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s\n\n<!-- Printed from the table in internal/config by `go generate ./internal/config`. Do not edit. -->\n\n%s\n\n", p.Title, p.Intro)
 	b.WriteString("Standing: where nothing is said Gregor does what the text says. *No effect*: accepted, but what it tunes does not exist here.\n" +
-		"*For a feature to come*: accepted and kept. *Not built*: any value but the default is refused.\n\n")
+		"*Not built*: any value but the default is refused.\n\n")
 	for i := range p.table.rows {
 		r := &p.table.rows[i]
-		if r.Internal {
+		if r.Listing == Undocumented {
 			continue
 		}
 		fmt.Fprintf(&b, "### %s\n\n%s\n\n- %s", r.Name, r.Doc, r.Type)
@@ -65,11 +65,12 @@ func (p Page) Print(w io.Writer) error {
 			}
 			fmt.Fprintf(&b, "- from the broker's: %s\n", strings.Join(names, ", "))
 		}
+		if r.Listing == OnlyWhenSet {
+			b.WriteString("- listed by DescribeConfigs only when it is set\n")
+		}
 		switch r.Standing {
 		case NoEffect:
 			b.WriteString("- *no effect*\n")
-		case Kept:
-			b.WriteString("- *for a feature to come*\n")
 		case NotBuilt:
 			b.WriteString("- *not built*\n")
 		}

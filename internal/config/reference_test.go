@@ -42,3 +42,20 @@ func TestDefaultsInWords(t *testing.T) {
 		t.Error("retention.ms")
 	}
 }
+
+func TestTheReferenceListsEverySettingOfGregor(t *testing.T) {
+	t.Parallel()
+	for _, page := range Pages() {
+		var b strings.Builder
+		if err := page.Print(&b); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range page.table.Names() {
+			vendor, _, _ := strings.Cut(name, ".")
+			isOurs := vendor == "gregor" || vendor == "confluent" || vendor == "redpanda"
+			if isOurs && !strings.Contains(b.String(), "### "+name+"\n") {
+				t.Errorf("%s lacks %s", page.File, name)
+			}
+		}
+	}
+}

@@ -35,7 +35,7 @@ func schemaCheckRows(part string) []Property {
 		{Name: "redpanda." + part + ".subject.name.strategy", Type: String, Null: true, Valid: strategy, Doc: "Redpanda's name for the strategy."},
 	}
 	for i := range rows {
-		rows[i].Importance, rows[i].Mode, rows[i].Internal = Low, ClusterWide, true
+		rows[i].Importance, rows[i].Mode, rows[i].Listing = Low, ClusterWide, OnlyWhenSet
 	}
 	return rows
 }

@@ -214,7 +214,7 @@ func (s *Settings) synonyms(want string, names []string, sensitive bool) []Descr
 func (s *Settings) DescribeBroker() []Described {
 	names := slices.DeleteFunc(Brokers.Names(), func(n string) bool {
 		p := Brokers.Lookup(n)
-		return (p.Internal || p.Undefined) && !s.set(n)
+		return (p.Listing != Always || p.Undefined) && !s.set(n)
 	})
 	for src := FromShipped; src <= FromThisBroker; src++ {
 		for name := range s.layers[src] {
@@ -302,7 +302,7 @@ func (s *Settings) Explain() []Explained {
 	var out []Explained
 	for i := range brokerTable {
 		p := &brokerTable[i]
-		if p.Internal && !s.set(p.Name) {
+		if p.Listing != Always && !s.set(p.Name) {
 			continue
 		}
 		e, src, ok := s.raw(p.Name)
@@ -320,8 +320,6 @@ func (s *Settings) Explain() []Explained {
 			}
 		case p.Standing == NoEffect:
 			x.Note = "no effect in Gregor"
-		case p.Standing == Kept:
-			x.Note = "for a feature to come"
 		}
 		out = append(out, x)
 	}

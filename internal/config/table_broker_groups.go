@@ -11,7 +11,7 @@ var groupRows = []Property{
 	},
 	{
 		Name: "group.consumer.assignor.offload.enable", Type: Boolean, Default: "true",
-		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Listing: Undocumented,
 		Doc: "Whether Kafka's coordinator computes the assignments of consumer groups on a thread of their own.",
 	},
 	{
@@ -65,7 +65,7 @@ var groupRows = []Property{
 		Doc:   "Lower bound for a group's `consumer.session.timeout.ms`.",
 	},
 	{
-		Name: "group.consumer.regex.refresh.interval.ms", Type: Int, Default: "600000", Importance: Medium, Internal: true,
+		Name: "group.consumer.regex.refresh.interval.ms", Type: Int, Default: "600000", Importance: Medium, Listing: Undocumented,
 		Valid: atLeast(10000),
 		Doc:   "How often subscriptions by pattern are matched against the topics again.",
 	},

@@ -27,7 +27,7 @@ var logRows = []Property{
 	{
 		Name: "cordoned.log.dirs", Type: List, Default: "", Importance: Medium, Mode: PerBroker,
 		Valid: anyList(true),
-		Doc:   "Log directories, as in `log.dirs`, that take no new replicas; `*` is all of them, and then new replicas go to other brokers. A property of Kafka 4.3 (KIP-1066).",
+		Doc:   "Log directories, as in `log.dirs`, that take no new replicas; `*` is all of them, and then new replicas go to other brokers. A move into such a directory is refused. A request that is sent to a controller can only remove entries. A property of Kafka 4.3 (KIP-1066).",
 	},
 	{
 		Name: "log.cleaner.backoff.ms", Type: Long, Default: "15000", Importance: Medium, Mode: ClusterWide,
@@ -134,7 +134,7 @@ var logRows = []Property{
 		Doc:   "Largest size of an index file; a segment whose index is full is rolled.",
 	},
 	{
-		Name: "log.initial.task.delay.ms", Type: Long, Default: "30000", Importance: Low, Internal: true, Standing: NoEffect,
+		Name: "log.initial.task.delay.ms", Type: Long, Default: "30000", Importance: Low, Listing: Undocumented, Standing: NoEffect,
 		Valid: atLeast(0),
 		Doc:   "How long after the start retention, flushing and checkpoints begin.",
 	},
@@ -231,7 +231,7 @@ var logRows = []Property{
 		Doc: "Permit a replica that is not in sync to become leader, at the price of lost records, for topics without their own.",
 	},
 	{
-		Name: "unclean.leader.election.interval.ms", Type: Long, Default: "300000", Importance: Medium, Standing: NoEffect, Internal: true,
+		Name: "unclean.leader.election.interval.ms", Type: Long, Default: "300000", Importance: Medium, Standing: NoEffect, Listing: Undocumented,
 		Valid: atLeast(1),
 		Doc:   "How often Kafka looks for partitions in need of an unclean election; Gregor does when a broker or the setting changes.",
 	},

@@ -61,7 +61,7 @@ var networkRows = []Property{
 	},
 	{
 		Name: "max.connections.per.ip.overrides", Type: String, Default: "", Importance: Medium, Mode: ClusterWide,
-		Doc: "Other limits for some addresses, as `address:limit` entries.",
+		Doc: "Other limits for some clients, as `address:limit` or `host:limit` entries. Host names are looked up at the start and when this setting changes.",
 	},
 	{
 		Name: "max.incremental.fetch.session.cache.slots", Type: Int, Default: "1000", Importance: Medium,

@@ -46,7 +46,7 @@ var nodeRows = []Property{
 	},
 	{
 		Name: "delete.topic.enable", Type: Boolean, Default: "true", Importance: High,
-		Doc: "Permit topics to be deleted. Off, DeleteTopics is refused.",
+		Doc: "Permit topics to be deleted. DeleteTopics is refused if this is off on the active controller, or on the broker that receives the request.",
 	},
 	{
 		Name: "kafka.metrics.polling.interval.secs", Type: Int, Default: "10", Importance: Low, Standing: NoEffect,
@@ -89,16 +89,16 @@ var nodeRows = []Property{
 	},
 	{
 		Name: "server.max.startup.time.ms", Type: Long,
-		Default: "9223372036854775807", Importance: Medium, Standing: NoEffect, Internal: true,
+		Default: "9223372036854775807", Importance: Medium, Standing: NoEffect, Listing: Undocumented,
 		Valid: atLeast(0),
 		Doc:   "Longest time that a step of Kafka's start may take.",
 	},
 	{
-		Name: "unstable.api.versions.enable", Type: Boolean, Default: "false", Importance: High, Standing: NotBuilt, Internal: true,
+		Name: "unstable.api.versions.enable", Type: Boolean, Default: "false", Importance: High, Standing: NotBuilt, Listing: Undocumented,
 		Doc: "Offer API versions that are not released.",
 	},
 	{
-		Name: "unstable.feature.versions.enable", Type: Boolean, Default: "false", Importance: High, Standing: NotBuilt, Internal: true,
+		Name: "unstable.feature.versions.enable", Type: Boolean, Default: "false", Importance: High, Standing: NotBuilt, Listing: Undocumented,
 		Doc: "Offer feature versions that are not released.",
 	},
 }

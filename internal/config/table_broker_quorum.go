@@ -10,11 +10,11 @@ var quorumRows = []Property{
 	},
 	{
 		Name: "broker.heartbeat.interval.ms", Type: Int, Default: "400", Importance: Medium,
-		Doc: "Time between a broker's heartbeats to the controller. Differs from Kafka, where it is 2000 ms by default.",
+		Doc: "Time between a broker's heartbeats to the controller. A broker sends them more often if that is needed for three in each session of the controller. Differs from Kafka, where it is 2000 ms by default.",
 	},
 	{
 		Name: "broker.session.timeout.ms", Type: Int, Default: "2000", Importance: Medium,
-		Doc: "A broker that sent no heartbeat for this long is fenced. Differs from Kafka, where it is 9000 ms by default: a silent broker is found within 3 s here.",
+		Doc: "A broker that sent no heartbeat for this long is fenced. The value of the active controller counts, so give all controllers the same one. Differs from Kafka, where it is 9000 ms by default: a silent broker is found within 3 s here. Unless it is set, it grows to five heartbeat intervals or two election timeouts, up to 9000 ms, and is at least three heartbeat intervals.",
 	},
 	{
 		Name: "controller.listener.names", Type: List, Null: true, Importance: High,
@@ -22,12 +22,12 @@ var quorumRows = []Property{
 		Doc:   "Names of the listeners that serve the controller. Not set, the controller answers on the broker's listeners.",
 	},
 	{
-		Name: "controller.performance.always.log.threshold.ms", Type: Long, Default: "2000", Importance: Medium, Standing: NoEffect, Internal: true,
+		Name: "controller.performance.always.log.threshold.ms", Type: Long, Default: "2000", Importance: Medium, Standing: NoEffect, Listing: Undocumented,
 		Valid: atLeast(0),
 		Doc:   "Controller events slower than this are always logged by Kafka.",
 	},
 	{
-		Name: "controller.performance.sample.period.ms", Type: Long, Default: "60000", Importance: Medium, Standing: NoEffect, Internal: true,
+		Name: "controller.performance.sample.period.ms", Type: Long, Default: "60000", Importance: Medium, Standing: NoEffect, Listing: Undocumented,
 		Valid: atLeast(100),
 		Doc:   "Period of Kafka's controller performance report.",
 	},
@@ -53,7 +53,7 @@ var quorumRows = []Property{
 	{
 		Name: "controller.quorum.election.timeout.ms", Type: Int, Default: "1000", Importance: High,
 		Valid: atLeast(0),
-		Doc:   "How long a controller waits for votes, at most, before it starts another election. Gregor: also how long it does without a leader, at most; it campaigns after a random time between half of this and all of it.",
+		Doc:   "How long a controller waits for votes, at most, before it starts another election. Gregor: also how long it does without a leader, at most; it campaigns after a random time between half of this and all of it. Unless it is set, it is at least half of `controller.quorum.fetch.timeout.ms`.",
 	},
 	{
 		Name: "controller.quorum.fetch.max.bytes", Type: Int, Default: "1048576", Importance: Low, Standing: NoEffect,
@@ -104,15 +104,15 @@ var quorumRows = []Property{
 		Doc: "How long a starting broker waits for the controller without progress before it gives up. The recovery of logs does not count.",
 	},
 	{
-		Name: "internal.metadata.delete.delay.millis", Type: Long, Default: "60000", Importance: Low, Standing: NoEffect, Internal: true,
+		Name: "internal.metadata.delete.delay.millis", Type: Long, Default: "60000", Importance: Low, Standing: NoEffect, Listing: Undocumented,
 		Doc: "Delay before old files of the metadata log are removed.",
 	},
 	{
-		Name: "internal.metadata.log.segment.bytes", Type: Int, Null: true, Importance: Low, Standing: NoEffect, Internal: true,
+		Name: "internal.metadata.log.segment.bytes", Type: Int, Null: true, Importance: Low, Standing: NoEffect, Listing: Undocumented,
 		Doc: "Segment size of the metadata log in Kafka's tests.",
 	},
 	{
-		Name: "internal.metadata.max.batch.size.in.bytes", Type: Int, Default: "8388608", Importance: Low, Standing: NoEffect, Internal: true,
+		Name: "internal.metadata.max.batch.size.in.bytes", Type: Int, Default: "8388608", Importance: Low, Standing: NoEffect, Listing: Undocumented,
 		Doc: "Largest batch of the metadata log in Kafka's tests.",
 	},
 	{

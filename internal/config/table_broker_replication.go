@@ -16,13 +16,13 @@ var replicationRows = []Property{
 	},
 	{
 		Name: "follower.replication.throttled.rate", Type: Long,
-		Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
 		Valid: atLeast(0),
 		Doc:   "Bytes a second this broker takes in for throttled replicas. Dynamic only.",
 	},
 	{
 		Name: "leader.replication.throttled.rate", Type: Long,
-		Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
 		Valid: atLeast(0),
 		Doc:   "Bytes a second this broker sends for throttled replicas. Dynamic only.",
 	},
@@ -33,10 +33,10 @@ var replicationRows = []Property{
 	{
 		Name: "num.replica.fetchers", Type: Int, Default: "1", Importance: High, Mode: ClusterWide,
 		Valid: atLeast(1),
-		Doc:   "Connections used to follow one leader.",
+		Doc:   "Connections used to follow one leader. After a change, the partitions are spread over them again.",
 	},
 	{
-		Name: "replica.alter.log.dirs.io.max.bytes.per.second", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Name: "replica.alter.log.dirs.io.max.bytes.per.second", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
 		Valid: atLeast(0),
 		Doc:   "Bytes a second moved between this broker's log directories. Dynamic only.",
 	},

@@ -42,9 +42,9 @@ var securityRows = []Property{
 		Doc: "The secret with which delegation tokens are made; the same on all nodes. Not set: there are no tokens.",
 	},
 	{
-		Name: "early.start.listeners", Type: List, Null: true, Importance: High, Standing: NotBuilt,
+		Name: "early.start.listeners", Type: List, Null: true, Importance: High, Standing: NoEffect,
 		Valid: anyList(true),
-		Doc:   "Listeners opened before the authorizer is ready.",
+		Doc:   "Listeners that Kafka opens before its authorizer is ready. Gregor serves other nodes from the start, and clients once it has the ACLs.",
 	},
 	{
 		Name: "principal.builder.class", Type: Class, Default: defaultPrincipalBuilder, Importance: Medium, Mode: PerBroker,

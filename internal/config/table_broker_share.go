@@ -19,7 +19,7 @@ var shareRows = []Property{
 	},
 	{
 		Name: "group.share.assignor.offload.enable", Type: Boolean, Default: "true",
-		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Listing: Undocumented,
 		Doc: "Compute the assignments of share groups outside of the loop that answers requests.",
 	},
 	{
@@ -35,8 +35,8 @@ var shareRows = []Property{
 	{
 		Name: "group.share.dlq.manager.class.name", Type: String,
 		Default: "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", Importance: Medium, Standing: NotBuilt,
-		Internal: true,
-		Doc:      "A Java class that writes to dead-letter topics.",
+		Listing: Undocumented,
+		Doc:     "A Java class that writes to dead-letter topics.",
 	},
 	{
 		Name: "group.share.heartbeat.interval.ms", Type: Int, Default: "5000", Importance: Medium,
@@ -44,7 +44,7 @@ var shareRows = []Property{
 		Doc:   "Heartbeat interval told to members of share groups.",
 	},
 	{
-		Name: "group.share.initialize.retry.interval.ms", Type: Int, Default: "30000", Importance: Low, Internal: true,
+		Name: "group.share.initialize.retry.interval.ms", Type: Int, Default: "30000", Importance: Low, Listing: Undocumented,
 		Valid: atLeast(1),
 		Doc:   "Pause before the state of a share group is initialised again.",
 	},
@@ -126,8 +126,8 @@ var shareRows = []Property{
 	{
 		Name: "group.share.persister.class.name", Type: String,
 		Default: "org.apache.kafka.server.share.persister.DefaultStatePersister", Importance: Medium, Standing: NotBuilt,
-		Internal: true,
-		Doc:      "A Java class that keeps the state of share groups.",
+		Listing: Undocumented,
+		Doc:     "A Java class that keeps the state of share groups.",
 	},
 	{
 		Name: "group.share.record.lock.duration.ms", Type: Int, Default: "30000", Importance: Medium,
@@ -150,7 +150,7 @@ var shareRows = []Property{
 		Doc:   "Largest write buffer that Kafka's share coordinator keeps for reuse.",
 	},
 	{
-		Name: "share.coordinator.cold.partition.snapshot.interval.ms", Type: Int, Default: "300000", Importance: Low, Internal: true,
+		Name: "share.coordinator.cold.partition.snapshot.interval.ms", Type: Int, Default: "300000", Importance: Low, Listing: Undocumented,
 		Valid: atLeast(1),
 		Doc:   "How often idle share partitions are written as snapshots.",
 	},
@@ -180,7 +180,7 @@ var shareRows = []Property{
 		Doc:   "Partitions of `__share_group_state`.",
 	},
 	{
-		Name: "share.coordinator.state.topic.prune.interval.ms", Type: Int, Default: "300000", Importance: Low, Internal: true,
+		Name: "share.coordinator.state.topic.prune.interval.ms", Type: Int, Default: "300000", Importance: Low, Listing: Undocumented,
 		Valid: atLeast(1),
 		Doc:   "How often old share state is deleted.",
 	},

@@ -5,7 +5,7 @@ package config
 // streamsRows are those of streams groups, in the order of their names.
 var streamsRows = []Property{
 	{
-		Name: "group.streams.acceptable.recovery.lag", Type: Long, Default: "10000", Importance: Medium, Internal: true,
+		Name: "group.streams.acceptable.recovery.lag", Type: Long, Default: "10000", Importance: Medium, Listing: Undocumented,
 		Valid: atLeast(0),
 		Doc:   "Lag, in offsets, up to which a copy of a task counts as caught up and may become active.",
 	},
@@ -16,7 +16,7 @@ var streamsRows = []Property{
 	},
 	{
 		Name: "group.streams.assignor.offload.enable", Type: Boolean, Default: "true",
-		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Listing: Undocumented,
 		Doc: "Compute the assignments of streams groups outside of the loop that answers requests.",
 	},
 	{
@@ -60,7 +60,7 @@ var streamsRows = []Property{
 		Doc:   "Upper bound for a group's `streams.num.standby.replicas`.",
 	},
 	{
-		Name: "group.streams.max.warmup.replicas", Type: Int, Default: "20", Importance: Medium, Internal: true,
+		Name: "group.streams.max.warmup.replicas", Type: Int, Default: "20", Importance: Medium, Listing: Undocumented,
 		Valid: atLeast(0),
 		Doc:   "Upper bound for a group's `streams.num.warmup.replicas`.",
 	},
@@ -80,7 +80,7 @@ var streamsRows = []Property{
 		Doc:   "Lower bound for a group's `streams.session.timeout.ms`.",
 	},
 	{
-		Name: "group.streams.min.task.offset.interval.ms", Type: Int, Default: "15000", Importance: Medium, Internal: true,
+		Name: "group.streams.min.task.offset.interval.ms", Type: Int, Default: "15000", Importance: Medium, Listing: Undocumented,
 		Valid: atLeast(1),
 		Doc:   "Lower bound for a group's `streams.task.offset.interval.ms`.",
 	},
@@ -90,7 +90,7 @@ var streamsRows = []Property{
 		Doc:   "Standby copies of each task of a streams group.",
 	},
 	{
-		Name: "group.streams.num.warmup.replicas", Type: Int, Default: "2", Importance: Medium, Internal: true,
+		Name: "group.streams.num.warmup.replicas", Type: Int, Default: "2", Importance: Medium, Listing: Undocumented,
 		Valid: atLeast(0),
 		Doc:   "Most tasks of a streams group that are copied to another member at a time before they move there.",
 	},
@@ -105,7 +105,7 @@ var streamsRows = []Property{
 		Doc:   "Session timeout of members of streams groups.",
 	},
 	{
-		Name: "group.streams.task.offset.interval.ms", Type: Int, Default: "60000", Importance: Medium, Internal: true,
+		Name: "group.streams.task.offset.interval.ms", Type: Int, Default: "60000", Importance: Medium, Listing: Undocumented,
 		Valid: atLeast(1),
 		Doc:   "How often members of streams groups report how far the copies of their tasks are.",
 	},

@@ -19,7 +19,7 @@ var tlsRows = []Property{
 	{
 		Name: "ssl.cipher.suites", Type: List, Default: "", Importance: Medium, Mode: PerBroker,
 		Valid: anyList(true),
-		Doc:   "Cipher suites of TLS 1.2, by their IANA names. Those of TLS 1.3 only tell whether it is offered.",
+		Doc:   "Cipher suites of TLS 1.2, by their IANA names. Those of TLS 1.3 only tell whether it is offered. Unsupported suites are ignored with a warning if the list has a supported one.",
 	},
 	{
 		Name: "ssl.client.auth", Type: String, Default: "none", Importance: Medium, Mode: PerBroker,
@@ -29,7 +29,7 @@ var tlsRows = []Property{
 	{
 		Name: "ssl.enabled.protocols", Type: List, Default: "TLSv1.2,TLSv1.3", Importance: Medium, Mode: PerBroker,
 		Valid: anyList(true),
-		Doc:   "TLS versions that are offered: TLSv1.2, TLSv1.3.",
+		Doc:   "TLS versions that are offered: TLSv1.2, TLSv1.3. Other versions are ignored with a warning if the list has one of these.",
 	},
 	{
 		Name: "ssl.endpoint.identification.algorithm", Type: String, Default: "https", Importance: Low, Mode: PerBroker,

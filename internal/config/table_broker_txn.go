@@ -15,7 +15,7 @@ var txnRows = []Property{
 		Doc:   "First pause between attempts to add a partition to a transaction. There are no attempts here: the request waits, see add.partitions.to.txn.retry.backoff.max.ms.",
 	},
 	{
-		Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", Importance: Low, Internal: true, Standing: NoEffect,
+		Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", Importance: Low, Listing: Undocumented, Standing: NoEffect,
 		Valid: atLeast(1),
 		Doc:   "How often producers that fell silent are looked for.",
 	},

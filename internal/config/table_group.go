@@ -12,7 +12,7 @@ var groupTable = []Property{
 	},
 	{
 		Name: "consumer.assignor.offload.enable", Type: Boolean, Default: "true",
-		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Listing: Undocumented,
 		From: []Synonym{{"group.consumer.assignor.offload.enable", 1}},
 		Doc:  "Whether Kafka's coordinator computes the assignments of the consumer group on a thread of their own.",
 	},
@@ -58,7 +58,7 @@ var groupTable = []Property{
 	},
 	{
 		Name: "share.assignor.offload.enable", Type: Boolean, Default: "true",
-		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Listing: Undocumented,
 		From: []Synonym{{"group.share.assignor.offload.enable", 1}},
 		Doc:  "Compute the assignments of the share group outside of the loop that answers requests.",
 	},
@@ -107,7 +107,7 @@ var groupTable = []Property{
 		Doc:   "Session timeout of members of the share group.",
 	},
 	{
-		Name: "streams.acceptable.recovery.lag", Type: Long, Default: "10000", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Name: "streams.acceptable.recovery.lag", Type: Long, Default: "10000", Importance: Medium, Mode: ClusterWide, Listing: Undocumented,
 		Valid: atLeast(0),
 		From:  []Synonym{{"group.streams.acceptable.recovery.lag", 1}},
 		Doc:   "Lag, in offsets, up to which a copy of a task counts as caught up and may become active.",
@@ -125,7 +125,7 @@ var groupTable = []Property{
 	},
 	{
 		Name: "streams.assignor.offload.enable", Type: Boolean, Default: "true",
-		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Listing: Undocumented,
 		From: []Synonym{{"group.streams.assignor.offload.enable", 1}},
 		Doc:  "Compute the assignments of the streams group outside of the loop that answers requests.",
 	},
@@ -148,7 +148,7 @@ var groupTable = []Property{
 		Doc:   "Standby copies of each task.",
 	},
 	{
-		Name: "streams.num.warmup.replicas", Type: Int, Default: "2", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Name: "streams.num.warmup.replicas", Type: Int, Default: "2", Importance: Medium, Mode: ClusterWide, Listing: Undocumented,
 		Valid: atLeast(0),
 		From:  []Synonym{{"group.streams.num.warmup.replicas", 1}},
 		Doc:   "Most tasks that are copied to another member at a time before they move there.",
@@ -166,7 +166,7 @@ var groupTable = []Property{
 		Doc:   "Session timeout of members of the streams group.",
 	},
 	{
-		Name: "streams.task.offset.interval.ms", Type: Int, Default: "60000", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Name: "streams.task.offset.interval.ms", Type: Int, Default: "60000", Importance: Medium, Mode: ClusterWide, Listing: Undocumented,
 		Valid: atLeast(1),
 		From:  []Synonym{{"group.streams.task.offset.interval.ms", 1}},
 		Doc:   "How often members report how far the copies of their tasks are.",

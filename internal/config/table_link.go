@@ -21,7 +21,7 @@ var linkRows = []Property{
 // readOnlyRows are shown only when they are set, because Kafka lacks them.
 var readOnlyRows = []Property{
 	{
-		Name: TopicReadOnly, Type: Boolean, Default: "false", Importance: Low, Mode: ClusterWide, Internal: true,
+		Name: TopicReadOnly, Type: Boolean, Default: "false", Importance: Low, Mode: ClusterWide, Listing: OnlyWhenSet,
 		Doc: "Refuse new records with POLICY_VIOLATION. Open transactions can still end. `gregor link promote` requires it of a source that is Gregor.",
 	},
 }

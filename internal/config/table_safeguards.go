@@ -20,7 +20,7 @@ const HoldRetention = "gregor.retention.hold"
 // protectedRows are shown only when they are set, because Kafka lacks them.
 var protectedRows = []Property{
 	{
-		Name: TopicProtected, Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Name: TopicProtected, Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
 		Doc: "Refuse with POLICY_VIOLATION to delete the topic, to delete its records, and to shorten its retention. The brokers' defaults of `retention.ms` and `retention.bytes` do not apply to it.",
 	},
 }
@@ -40,7 +40,7 @@ var foundingRows = []Property{
 func (s *Settings) AbandonedFounding() int64 { return s.long(AbandonFounding) }
 
 // IsProtected tells whether a value of TopicProtected turns the protection on.
-func IsProtected(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }
+func IsProtected(value string) bool { return IsTrue(value) }
 
 // RetentionKeys are the topic properties that decide how long its records are kept.
 var RetentionKeys = []string{"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"}

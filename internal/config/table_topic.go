@@ -85,7 +85,7 @@ var topicRows = []Property{
 		Doc:   "Bytes of records between two entries of the offset index.",
 	},
 	{
-		Name: "internal.segment.bytes", Type: Int, Null: true, Importance: Medium, Mode: ClusterWide, Internal: true,
+		Name: "internal.segment.bytes", Type: Int, Null: true, Importance: Medium, Mode: ClusterWide, Listing: Undocumented,
 		Doc: "Segment size without the lower bound, for tests.",
 	},
 	{
@@ -109,7 +109,7 @@ var topicRows = []Property{
 		Name: "max.compaction.lag.ms", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide,
 		Valid: atLeast(1),
 		From:  []Synonym{{"log.cleaner.max.compaction.lag.ms", 1}},
-		Doc:   "A record is compacted at the latest after this time.",
+		Doc:   "A record is compacted after this time, whatever the dirty ratio is. The active segment is rolled for that, also if no further records arrive. The cleaner needs up to two more rounds (`log.cleaner.backoff.ms`).",
 	},
 	{
 		Name: "max.decompressed.message.bytes", Type: Int, Default: "2147483639", Importance: Medium, Mode: ClusterWide,

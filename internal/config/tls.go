@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -27,6 +28,9 @@ type TLS struct {
 	// A certificate that replaces another one while the broker runs may have another
 	// distinguished name, or lack alternative names.
 	AllowNameChange, AllowAltNameChange bool
+
+	// ignored has the versions and cipher suites that the settings name beside supported ones.
+	ignored []string
 }
 
 // Store is a key store or a trust store: a file, or its content in PEM.
@@ -55,8 +59,9 @@ func UsesTLS(protocol string) bool { return protocol == "SSL" || protocol == "SA
 
 // ParseTLS reads the ssl.* properties. get returns the value of a property, "" if it is not set.
 func ParseTLS(get func(name string) string) (TLS, error) {
+	clientAuth := strings.ToLower(get("ssl.client.auth"))
 	t := TLS{
-		ClientAuth: map[string]ClientAuth{"requested": ClientAuthRequested, "required": ClientAuthRequired}[get("ssl.client.auth")],
+		ClientAuth: map[string]ClientAuth{"requested": ClientAuthRequested, "required": ClientAuthRequired}[clientAuth],
 		CheckHost:  get("ssl.endpoint.identification.algorithm") != "",
 		KeyStore: Store{
 			File:     get("ssl.keystore.location"),
@@ -68,8 +73,8 @@ func ParseTLS(get func(name string) string) (TLS, error) {
 			Password: NewSecret(get("ssl.truststore.password")), Certificates: NewSecret(get("ssl.truststore.certificates")),
 		},
 		PrincipalRules:     get("ssl.principal.mapping.rules"),
-		AllowNameChange:    strings.EqualFold(get("ssl.allow.dn.changes"), "true"),
-		AllowAltNameChange: strings.EqualFold(get("ssl.allow.san.changes"), "true"),
+		AllowNameChange:    IsTrue(get("ssl.allow.dn.changes")),
+		AllowAltNameChange: IsTrue(get("ssl.allow.san.changes")),
 	}
 	return t, errors.Join(t.versions(get), t.KeyStore.check(), t.TrustStore.check())
 }
@@ -77,7 +82,8 @@ func ParseTLS(get func(name string) string) (TLS, error) {
 var tlsVersions = map[string]uint16{"TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
 
 // versions sets the protocol versions and cipher suites. The suites of TLS 1.3 cannot be chosen in
-// crypto/tls; they only tell whether TLS 1.3 is used at all.
+// crypto/tls; they only tell whether TLS 1.3 is used at all. Lists that were written for Java often have items that Go lacks.
+// Those items are ignored, unless the list has no others: then the defaults would allow what the list excludes.
 func (t *TLS) versions(get func(name string) string) error {
 	t.MinVersion, t.MaxVersion = tls.VersionTLS12, tls.VersionTLS13
 	const enabled, protocol, suites = "ssl.enabled.protocols", "ssl.protocol", "ssl.cipher.suites"
@@ -86,10 +92,14 @@ func (t *TLS) versions(get func(name string) string) error {
 		for _, name := range names {
 			v, ok := tlsVersions[name]
 			if !ok {
-				return &ValueError{enabled, get(enabled), name + " is not supported; use TLSv1.2, TLSv1.3"}
+				t.ignored = append(t.ignored, name)
+				continue
 			}
 			t.MinVersion = min(t.MinVersion, v)
 			t.MaxVersion = max(t.MaxVersion, v)
+		}
+		if len(t.ignored) == len(names) {
+			return &ValueError{enabled, get(enabled), names[0] + " is not supported; use TLSv1.2, TLSv1.3"}
 		}
 	}
 	t.ClientMaxVersion = t.MaxVersion
@@ -101,16 +111,21 @@ func (t *TLS) versions(get func(name string) string) error {
 		return &ValueError{protocol, name, "is not supported; use TLSv1.2, TLSv1.3"}
 	}
 	var versions []uint16
-	for _, name := range SplitList(get(suites)) {
+	names := SplitList(get(suites))
+	for _, name := range names {
 		s := cipherSuite(name)
 		if s == nil {
-			return &ValueError{
-				suites, get(suites), fmt.Sprintf("%s is not supported; supported are %s", name, strings.Join(cipherSuiteNames(), ", ")),
-			}
+			t.ignored = append(t.ignored, name)
+			continue
 		}
 		versions = append(versions, s.SupportedVersions...)
 		if slices.Contains(s.SupportedVersions, tls.VersionTLS12) {
 			t.CipherSuites = append(t.CipherSuites, s.ID)
+		}
+	}
+	if len(names) > 0 && len(versions) == 0 {
+		return &ValueError{
+			suites, get(suites), fmt.Sprintf("%s is not supported; supported are %s", names[0], strings.Join(cipherSuiteNames(), ", ")),
 		}
 	}
 	if len(versions) > 0 {
@@ -192,6 +207,17 @@ func (s *Settings) secureListeners(b *Broker, protocols map[string]string) error
 	}
 	slices.SortFunc(problems, func(x, y error) int { return strings.Compare(x.Error(), y.Error()) })
 	return errors.Join(problems...)
+}
+
+// ignoredTLS warns about the versions and cipher suites that a listener does not offer although its settings name them.
+func (s *Settings) ignoredTLS() (warnings []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.broker.tls)) {
+		if ignored := s.broker.tls[name].ignored; name != "" && len(ignored) > 0 {
+			warnings = append(warnings, fmt.Sprintf("listener %s: these items of ssl.enabled.protocols and ssl.cipher.suites are not supported, "+
+				"and only the others are used: %s", name, strings.Join(ignored, ", ")))
+		}
+	}
+	return warnings
 }
 
 func (s *Settings) listenerTLS(listener, protocol string) (TLS, error) {

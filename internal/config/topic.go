@@ -325,7 +325,7 @@ func (s *Settings) describeResource(t *Table, defaults, overrides map[string]str
 	for i := range t.rows {
 		p := &t.rows[i]
 		raw, given := overrides[p.Name]
-		if p.Internal && !given {
+		if p.Listing != Always && !given {
 			continue
 		}
 		d := Described{Name: p.Name, Type: p.Type, Doc: p.Doc, Source: SourceDefault}

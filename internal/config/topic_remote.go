@@ -5,7 +5,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 )
 
@@ -43,17 +42,15 @@ func readRemoteTopic(flag func(string) bool, long func(string) int64) RemoteTopi
 }
 
 // IsTiered tells whether a value of RemoteStorageEnable turns tiering on.
-func IsTiered(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }
+func IsTiered(value string) bool { return IsTrue(value) }
 
 // settingValues are all settings of a topic, each of which is valid by itself.
 type settingValues map[string]string
 
-func (v settingValues) flag(name string) bool {
-	return strings.EqualFold(strings.TrimSpace(v[name]), "true")
-}
+func (v settingValues) flag(name string) bool { return IsTrue(v[name]) }
 
 func (v settingValues) long(name string) int64 {
-	n, _ := strconv.ParseInt(strings.TrimSpace(v[name]), 10, 64) // The value was checked.
+	n, _ := Integer(v[name]) // The value was checked.
 	return n
 }
 

@@ -148,7 +148,7 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		"max.connections.per.ip":           {"1000", limits},
 		"max.connections.per.ip.overrides": {"10.1.2.3:5", limits},
 
-		"num.replica.fetchers":                           {"2", live(func(b *config.Broker) any { return b.Replica.Fetchers })}, // fetchConfig.Lanes
+		"num.replica.fetchers":                           {"", nil}, // TestTheNumberOfFetchersChangesWhileTheyRun
 		"replica.alter.log.dirs.io.max.bytes.per.second": {"1234", func() string { return fmt.Sprint(n.replicas.moveEvents().BytesPerSecond()) }},
 		"transaction.partition.verification.enable":      {"false", live(func(b *config.Broker) any { return b.Txn.VerifyPartitions })}, // Node.verifies
 		"unclean.leader.election.enable":                 {"", nil},                                                                     // read from the image by the controller
@@ -162,7 +162,7 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		if strings.HasPrefix(p.Name, "sasl.kerberos.") || strings.HasPrefix(p.Name, "sasl.login.refresh.") {
 			continue // instanceOf compares them at each login
 		}
-		if p.Mode == config.ReadOnly || p.Standing == config.NoEffect || p.Standing == config.Kept || p.Standing == config.NotBuilt {
+		if p.Mode == config.ReadOnly || p.Standing != config.Honoured {
 			continue
 		}
 		row, ok := rows[p.Name]
