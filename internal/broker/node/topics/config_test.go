@@ -132,3 +132,18 @@ func TestNeverCompacted(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCompactionLagBoundsTheAgeOfASegment(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		policy, segmentMs string
+		want              time.Duration
+	}{{"compact", "60000", 2 * time.Second}, {"compact,delete", "1000", time.Second}, {"delete", "60000", time.Minute}} {
+		got := logConfigOf(t, map[string]string{
+			"cleanup.policy": c.policy, "segment.ms": c.segmentMs, "segment.jitter.ms": "60000", "max.compaction.lag.ms": "2000",
+		})
+		if got.SegmentAge != c.want || got.SegmentJitter != c.want {
+			t.Errorf("%+v: the age is %v, and the jitter %v", c, got.SegmentAge, got.SegmentJitter)
+		}
+	}
+}

@@ -88,6 +88,7 @@ type Cleaner struct {
 	failed      map[key]failure
 	known       map[key]assessment
 	truncations map[key]uint64 // number of truncations that the checkpoint accounts for
+	sightings   map[key]sighting
 }
 
 // key identifies a log: while a log is moved between directories, two logs have its name.
@@ -131,6 +132,7 @@ func New(cfg Config) *Cleaner {
 	c := &Cleaner{
 		cfg: cfg, checkpoints: newCheckpoints(cfg.FS),
 		busy: map[key]*task{}, paused: map[key]int{}, failed: map[key]failure{}, known: map[key]assessment{}, truncations: map[key]uint64{},
+		sightings: map[key]sighting{},
 	}
 	c.SetTuning(Tuning{MapBytes: cfg.MapBytes, MapLoad: cfg.MapLoad, BufferBytes: cfg.BufferBytes, Backoff: cfg.Backoff})
 	return c
@@ -223,6 +225,7 @@ func (c *Cleaner) pickLog(ctx context.Context) (candidate, *task, bool) {
 			delete(c.truncations, k)
 		}
 	}
+	maps.DeleteFunc(c.sightings, func(k key, _ sighting) bool { return !compactable[k] })
 	maps.DeleteFunc(c.failed, func(k key, _ failure) bool { return !compactable[k] && c.paused[k] == 0 })
 
 	for {
@@ -307,6 +310,7 @@ func (c *Cleaner) assess(l Log) (DirtyRange, error) {
 		return DirtyRange{}, err
 	}
 	s.firstTimestamp = func(base int64) int64 { return firstTimestamp(l, base) }
+	c.rollIfOverdue(l, &s)
 	d := assess(s)
 	if d.Reset {
 		c.reset(k.dir, k.name, fmt.Sprintf("offset %d lies outside [%d, %d]", s.checkpoint, s.start, s.end))

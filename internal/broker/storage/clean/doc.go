@@ -14,7 +14,8 @@
 //	  2. copy the segments of [start, M), a group at a time, without what
 //	     has a later record in the map; M is the next cleaning's D
 //
-// A cleaning that ends within a segment is continued whatever the dirty ratio is.
+// A cleaning that ends within a segment is continued whatever the dirty ratio is. So is one
+// that max.compaction.lag.ms requires, for which the active segment is rolled (idle_roll.go).
 //
 // U is the base offset of the segment that holds the first of: the last stable offset, the active
 // segment, a segment younger than min.compaction.lag.ms, a segment with damage. So every
@@ -66,6 +67,8 @@ type Log interface {
 	ForgetRepairs(from int64)
 
 	Segments() ([]storage.SegmentInfo, error)
+	// Roll closes the active segment, so that it can be cleaned.
+	Roll() error
 	OpenSegment(base int64) (f vfs.File, n int64, release func(), err error)
 	// CheckSegment reads a segment whole, and reports its damage so that it is repaired.
 	CheckSegment(base int64) error

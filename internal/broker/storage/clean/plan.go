@@ -96,15 +96,24 @@ func (s *logState) overdue(d DirtyRange) time.Duration {
 	oldest := int64(math.MaxInt64)
 	for _, seg := range s.segments {
 		if seg.Next > d.From && !seg.Active {
-			if ts := s.firstTimestamp(seg.Base); ts > 0 {
-				oldest = min(oldest, ts)
-			}
+			oldest = min(oldest, s.beginning(seg))
 		}
 	}
 	if deadline := s.now.Add(-s.config.MaxCompactionLag).UnixMilli(); oldest < deadline {
 		return time.Duration(deadline-oldest) * time.Millisecond
 	}
 	return 0
+}
+
+// beginning returns the time from which the age of a segment counts, in ms. Clients may send records without a timestamp.
+func (s *logState) beginning(seg storage.SegmentInfo) int64 {
+	switch first := s.firstTimestamp(seg.Base); {
+	case first > 0:
+		return first
+	case seg.MaxTimestamp >= 0:
+		return seg.MaxTimestamp
+	}
+	return seg.LastModified.UnixMilli()
 }
 
 // group divides the segments below upTo into runs that each fit into one segment, by bytes, by
