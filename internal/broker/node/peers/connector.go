@@ -6,6 +6,7 @@ package peers
 import (
 	"context"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strconv"
@@ -52,7 +53,10 @@ func (c *Connector) ToControllers() peer.Config {
 func (c *Connector) peerConfigFor(listener string) peer.Config {
 	b := c.cfg.Live.Broker()
 	return peer.Config{
-		Dial: c.Dialer(listener), ClientID: fmt.Sprintf("node-%d", b.NodeID), MaxFrame: b.Network.MaxRequestBytes, CheckNode: c.CheckNode,
+		Dial: c.Dialer(listener), ClientID: fmt.Sprintf("node-%d", b.NodeID), CheckNode: c.CheckNode,
+		// As in Kafka, no setting limits the responses of other nodes. A fetch returns a whole batch, and the leader may have
+		// accepted that batch under other limits than this node has today.
+		MaxFrame: math.MaxInt32,
 	}
 }
 
@@ -79,7 +83,6 @@ func (c *Connector) Source(leader int32, lane int) replica.Source {
 	b := c.cfg.Live.Broker()
 	cfg := c.peerConfigFor(b.InterBrokerListener)
 	cfg.ClientID = fmt.Sprintf("broker-%d-fetcher-%d", b.NodeID, lane)
-	cfg.MaxFrame = max(100<<20, b.Replica.FetchMaxTotal+(1<<20)) // a response contains at least one whole batch
 	cfg.Timeout = b.Replica.SocketTimeout + b.Replica.FetchWait
 	return leaderconn.New(cfg.To(leader), b.NodeID, func() (string, error) { return c.BrokerAddr(leader) })
 }

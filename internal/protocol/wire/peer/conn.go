@@ -126,8 +126,8 @@ func (c *conn) read(p *Peer) error {
 		if n < 4 || n > p.cfg.MaxFrame {
 			return fmt.Errorf("invalid response size %d, must be 4 to %d", n, p.cfg.MaxFrame)
 		}
-		buf := p.buffer(n)
-		if _, err := io.ReadFull(c.nc, *buf); err != nil {
+		buf, err := c.readFrame(p, n)
+		if err != nil {
 			return err
 		}
 		var w *pendingRequest
@@ -143,6 +143,26 @@ func (c *conn) read(p *Peer) error {
 		c.noteProgress()
 		w.response <- Answer{Body: body, buf: buf, pool: p.cfg.Buffers}
 	}
+}
+
+// provenBytes is how much of a very large response must arrive before memory is allocated for all of it. The first bytes of another
+// protocol, such as a TLS alert or an error page, look like a size of hundreds of megabytes.
+const provenBytes = 64 << 10
+
+// readFrame reads the n bytes of a response.
+func (c *conn) readFrame(p *Peer, n int) (*[]byte, error) {
+	var head []byte
+	if n > maxPooledBuffer {
+		head = make([]byte, provenBytes)
+		if _, err := io.ReadFull(c.nc, head); err != nil {
+			return nil, fmt.Errorf("invalid response size %d, or the response was cut off: %w", n, err)
+		}
+	}
+
+	buf := p.buffer(n)
+	copy(*buf, head)
+	_, err := io.ReadFull(c.nc, (*buf)[len(head):])
+	return buf, err
 }
 
 // answerBody checks the header of a response and returns the body.
