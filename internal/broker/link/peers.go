@@ -128,7 +128,7 @@ func (s *Service) ledProgress(topics []meta.UUID, probes []int64) (led []ledPart
 			// The offsets only rise, so in this order none is above the next.
 			progress := plan.Progress{
 				Known: true, Start: p.LogStart(), Stable: p.LastStable(), Committed: p.HighWatermark(), End: p.LogEnd(),
-				ReadOnly: readOnly == "true", SourceEnd: -1, SourceEpoch: -1,
+				ReadOnly: config.IsTrue(readOnly), SourceEnd: -1, SourceEpoch: -1,
 			}
 			progress.LastEpoch = log.EpochAt(progress.End - 1)
 			if x := img.Import(id); x != nil && links[x.Link] != nil {

@@ -380,7 +380,7 @@ func (r *runner) existingTopics(
 			continue
 		}
 
-		if value, _ := img.Settings(meta.TopicResource, name).Get(config.TopicReadOnly); value != "true" {
+		if value, _ := img.Settings(meta.TopicResource, name).Get(config.TopicReadOnly); !config.IsTrue(value) {
 			readOnly := map[string]*string{config.TopicReadOnly: new("true")}
 			round.Settings = append(round.Settings, metaplan.LinkSettings{Topic: t.ID, Values: readOnly})
 		}

@@ -54,8 +54,9 @@ func (s *server) start(first *api.API, a *authn.Authenticator, limits *quotas.Se
 		Events: network.Events(s.logs.Logger(logWire), s.metrics.SessionExpired), Metrics: s.metrics,
 	})
 	s.countMemory()
-	s.wire.SetLimits(network.Limits(b))
-	s.live.Subscribe(func(_, now *config.Broker) { s.wire.SetLimits(network.Limits(now)) })
+	connections := &network.AddressLimits{Lookup: net.DefaultResolver.LookupNetIP, Log: s.log}
+	s.wire.SetLimits(connections.Of(b))
+	s.live.Subscribe(func(_, now *config.Broker) { s.wire.SetLimits(connections.Of(now)) })
 	s.listeners.Serve(s.wire)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/balance"
 	"gregor/internal/broker/meta"
+	"gregor/internal/config"
 )
 
 // setDrain is the setting of a broker whose replicas are to be moved to others.
@@ -15,7 +16,7 @@ const setDrain = "gregor.broker.drain"
 // Draining tells whether the replicas of broker id are to be moved to others.
 func Draining(img *meta.Image, id int32) bool {
 	v, _ := img.Settings(meta.BrokerResource, strconv.Itoa(int(id))).Get(setDrain)
-	return v == "true"
+	return config.IsTrue(v)
 }
 
 // BalanceMoves returns the next moves of the automatic balancing, at most batch, or the reason

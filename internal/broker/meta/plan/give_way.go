@@ -4,10 +4,10 @@ package plan
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config"
 	"gregor/internal/diagnose/condition"
 	"gregor/internal/protocol/internaltopic"
 )
@@ -173,7 +173,7 @@ func (s *partitionChange) diskCondition(t *meta.Topic, p *meta.Partition, r int3
 
 func (s *partitionChange) durable(t *meta.Topic) bool {
 	value, _ := s.setting(t, "gregor.durable")
-	return !strings.EqualFold(value, "false") || internaltopic.Is(t.Name)
+	return !config.IsFalse(value) || internaltopic.Is(t.Name)
 }
 
 // reaching counts the replicas in service that do not report to as unreachable, including itself.

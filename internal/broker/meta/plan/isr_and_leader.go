@@ -4,9 +4,9 @@ package plan
 
 import (
 	"slices"
-	"strconv"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config"
 )
 
 // partitionChange holds the state of the brokers for one decision: the Image, and what the
@@ -109,19 +109,15 @@ func dirOnline(b *meta.Broker, d meta.UUID) bool {
 
 // minISR is the effective min.insync.replicas: at most the number of replicas.
 func (s *partitionChange) minISR(t *meta.Topic, p *meta.Partition) int {
-	n := 1
-	if v, ok := s.setting(t, setMinISR); ok {
-		if parsed, err := strconv.Atoi(v); err == nil {
-			n = parsed
-		}
-	}
-	return max(1, min(n, len(p.Replicas)))
+	value, _ := s.setting(t, setMinISR)
+	n, _ := config.Integer(value)
+	return int(max(1, min(n, int64(len(p.Replicas)))))
 }
 
 // uncleanAllowed is the topic's unclean.leader.election.enable.
 func (s *partitionChange) uncleanAllowed(t *meta.Topic) bool {
-	v, ok := s.setting(t, setUncleanElection)
-	return ok && v == "true"
+	value, _ := s.setting(t, setUncleanElection)
+	return config.IsTrue(value)
 }
 
 func (s *partitionChange) setting(t *meta.Topic, key string) (string, bool) {

@@ -115,8 +115,8 @@ func lowestRate(m activity.StuckMove, img *meta.Image, b *config.Broker) int64 {
 	}
 	if list, _ := topic.Get(balance.LeaderReplicas); list != "" {
 		text, _ := img.Settings(meta.BrokerResource, strconv.Itoa(int(m.Leader))).Get(balance.LeaderRate)
-		ofLeader, err := strconv.ParseInt(text, 10, 64)
-		if err != nil {
+		ofLeader, ok := config.Integer(text)
+		if !ok {
 			ofLeader = b.Replica.LeaderRate // The leader has no rate of its own, so it is likely to have the same default.
 		}
 		rate = min(rate, ofLeader)

@@ -5,8 +5,6 @@ package throttle
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -40,7 +38,7 @@ const (
 	setLeaderThrottled   = "leader.replication.throttled.replicas"
 )
 
-// copy implements replica.Throttle.
+// copy implements replica.Throttle. As in Kafka, the bytes of listed replicas that are in sync count too, but only the others are delayed.
 func (c *copyThrottle) copy(p *replica.Partition, n int) time.Duration {
 	b := c.settings()
 	if b.Replica.FollowerRate == config.Unthrottled && !b.Balance.Enabled {
@@ -48,10 +46,17 @@ func (c *copyThrottle) copy(p *replica.Partition, n int) time.Duration {
 	}
 	img := c.image()
 	at := img.Partition(p.Topic(), p.Index())
-	switch {
-	case at == nil || at.InSync(b.NodeID):
+	if at == nil || (n == 0 && at.InSync(b.NodeID)) {
 		return 0
-	case b.Replica.FollowerRate != config.Unthrottled && throttled(img, setFollowerThrottled, p, b.NodeID):
+	}
+
+	listed := b.Replica.FollowerRate != config.Unthrottled && throttled(img, setFollowerThrottled, p, b.NodeID)
+	switch {
+	case at.InSync(b.NodeID):
+		if listed {
+			c.copies.spend(n, b.Replica.FollowerRate, time.Now())
+		}
+	case listed:
 		return c.copies.spend(n, b.Replica.FollowerRate, time.Now())
 	case b.Balance.Enabled && slices.Contains(at.Adding, b.NodeID):
 		return c.moves.spend(n, b.Balance.BytesPerSecond, time.Now())
@@ -77,17 +82,7 @@ func (c *copyThrottle) send(p *replica.Partition, to int32, n int) time.Duration
 // throttled tells whether the topic's setting lists broker's replica of p.
 func throttled(img *meta.Image, setting string, p *replica.Partition, broker int32) bool {
 	list, _ := img.Settings(meta.TopicResource, p.Topic()).Get(setting)
-	if list == "" {
-		return false
-	}
-	mine := strconv.Itoa(int(p.Index())) + ":" + strconv.Itoa(int(broker))
-	for w := range strings.SplitSeq(list, ",") {
-		w = strings.TrimSpace(w)
-		if w == "*" || w == mine {
-			return true
-		}
-	}
-	return false
+	return config.ListsReplica(list, p.Index(), broker)
 }
 
 // budget is a token bucket whose rate may change at any time.

@@ -79,7 +79,7 @@ func (w *Writer) topic(ctx context.Context, name string) (*meta.Topic, error) {
 	if topic == nil || topic.Len() == 0 {
 		return nil, fmt.Errorf("it does not exist; create it with %s=true", enableConfig)
 	}
-	if v, _ := img.Settings(meta.TopicResource, name).Get(enableConfig); !strings.EqualFold(strings.TrimSpace(v), "true") {
+	if v, _ := img.Settings(meta.TopicResource, name).Get(enableConfig); !config.IsTrue(v) {
 		return nil, fmt.Errorf("it needs %s=true", enableConfig)
 	}
 	return topic, nil
