@@ -265,6 +265,8 @@ func (f *Configs) alter(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequ
 			refused[i] = errTwice()
 		case invalid != nil:
 			refused[i] = invalid
+		case kind == brokerResource && f.cordonsAtController(c, r.ResourceName, cordonOf(r)):
+			refused[i] = errCordonAtController()
 		case kind == brokerResource:
 			refused[i] = f.checkBroker(c, r.ResourceName, func(env plan.Env) (int16, *string) {
 				one := *req
@@ -331,6 +333,8 @@ func (f *Configs) incremental(ctx context.Context, c *Call, req *kmsg.Incrementa
 		case kind == loggerResource:
 			here[i] = true
 			refused[i] = f.alterLoggers(c, r, req.ValidateOnly)
+		case kind == brokerResource && f.cordonsAtController(c, r.ResourceName, addedCordon(r)):
+			refused[i] = errCordonAtController()
 		case kind == brokerResource:
 			refused[i] = f.checkBroker(c, r.ResourceName, func(env plan.Env) (int16, *string) {
 				if err := checkListChanges(r); err != nil {

@@ -41,9 +41,10 @@ import (
 //   - A request with the replica's current directory cancels a move. One with another directory
 //     replaces it.
 //   - LOG_DIR_NOT_FOUND: the directory is not configured. KAFKA_STORAGE_ERROR: a directory is
-//     offline.
-//   - REPLICA_NOT_AVAILABLE: the broker has no replica of the partition. If it is assigned one
-//     later, it creates the log in the requested directory.
+//     offline. INVALID_REPLICA_ASSIGNMENT: the directory is cordoned.
+//   - REPLICA_NOT_AVAILABLE: the broker has no replica of the partition. UNKNOWN_TOPIC_OR_PARTITION:
+//     the partition does not exist. In both cases, if the broker is assigned a replica later, it
+//     creates the log in the requested directory.
 //
 // Versions:
 //
@@ -207,12 +208,17 @@ func (l *LogDirs) move(dir, topic string, index int32) error {
 		return kerr.LogDirNotFound
 	case dirs[i].Err() != nil:
 		return kerr.KafkaStorageError
+	case l.Cordoned != nil && l.Cordoned(dirs[i]):
+		return kerr.InvalidReplicaAssignment
 	}
 	p, err := l.Partitions.Find(topic, index)
 	switch {
 	case apierror.Code(err) == kerr.NotLeaderForPartition.Code:
 		l.Hosted.Prefer(storage.Name{Topic: topic, Partition: index}, dirs[i])
 		return kerr.ReplicaNotAvailable
+	case apierror.Code(err) == kerr.UnknownTopicOrPartition.Code:
+		l.Hosted.Prefer(storage.Name{Topic: topic, Partition: index}, dirs[i])
+		return err
 	case err != nil:
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
 )
 
@@ -32,7 +33,9 @@ import (
 // CreatePartitions, versions 0 to 3: 2 flexible, 3 throttling (KIP-599).
 type Topics struct {
 	Controller Controller
-	// DeleteEnabled is delete.topic.enable.
+	// DeleteEnabled is delete.topic.enable of this node. The controller checks its own value.
+	//
+	// Differs from Kafka, which ignores the setting on a node that is only a broker: false on either role refuses.
 	DeleteEnabled func() bool
 }
 
@@ -90,11 +93,9 @@ func (t *Topics) create(ctx context.Context, _ *Call, req *kmsg.CreateTopicsRequ
 
 func (t *Topics) delete(ctx context.Context, c *Call, req *kmsg.DeleteTopicsRequest) (kmsg.Response, error) {
 	var resp kmsg.Response
-	err := error(kerr.TopicDeletionDisabled)
+	err := plan.DeletionDisabled(c.Version)
 	if t.DeleteEnabled() {
 		resp, err = t.change(ctx, req, req.TimeoutMillis)
-	} else if c.Version < 3 {
-		err = kerr.InvalidRequest
 	}
 	if err == nil {
 		return resp, nil

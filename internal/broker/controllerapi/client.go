@@ -75,6 +75,9 @@ type Config struct {
 	// Timeout of calls that have no deadline of their own:
 	// controller.socket.timeout.ms in older Kafkas, request.timeout.ms here.
 	Timeout time.Duration
+	// Times are those of the controller in this process. AssumedTimes are taken for a controller that does not name its own,
+	// because its release is older than 0.6.
+	Times, AssumedTimes LeaseTimes
 	// Caller tells on whose behalf ctx is; nil: the broker's own.
 	Caller func(ctx context.Context) (principal, host string)
 	// Groups returns the groups of the same client; nil: clients have none.
@@ -91,6 +94,7 @@ type Client struct {
 	isr        *peer.Pool // changes of in-sync sets and leader epochs, which producers wait for
 	others     *peer.Pool
 	epoch      atomic.Int64
+	session    atomic.Int64 // a time.Duration; see Session
 
 	lease lease
 	ctx   context.Context // ends with Close
@@ -333,6 +337,12 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 		return plan.HeartbeatReply{}, err
 	}
 	r := resp.(*kmsg.BrokerHeartbeatResponse)
+	times, named := leaseTimesOf(&r.UnknownTags)
+	if !named {
+		times = u.cfg.AssumedTimes
+	}
+	u.session.Store(int64(times.Session))
+
 	switch {
 	case r.IsFenced:
 		u.lease.revoke()
@@ -341,7 +351,7 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 			ctx, cancel := context.WithTimeout(u.ctx, leaseTimeout)
 			defer cancel()
 			if u.cfg.Follower.Await(ctx, version) == nil {
-				u.lease.renew(sent)
+				u.lease.renew(sent, times.length())
 			}
 		})
 	}

@@ -4,8 +4,13 @@ package controllerapi
 
 import (
 	"context"
+	"encoding/binary"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/extension"
 )
 
 // lease tells a broker that it cannot have been fenced yet. While it holds, the leader
@@ -19,6 +24,9 @@ import (
 //	heartbeat sent            election     session
 //	|<---- the lease ---->|<- margin ->|
 //	|<---------------- not fenced ----------------->
+//
+// The session and the election timeout are those of the controller, which names them in each answer. Where the
+// session is too short for that margin, a new controller adds a grace period to the first sessions.
 //
 // An answer counts once this broker has applied the metadata that it was decided on: a
 // broker that was fenced is unfenced by its first heartbeat, and does not know yet
@@ -39,9 +47,10 @@ import (
 // Concurrency: mu is a leaf.
 type lease struct {
 	mu       sync.Mutex
-	sent     time.Time // of the newest heartbeat that counts
-	tickedAt time.Time // of the last tick
-	resumed  time.Time // when the last pause of this process ended; zero: there was none
+	sent     time.Time     // of the newest heartbeat that counts
+	length   time.Duration // of the lease that the answer to that heartbeat has granted
+	tickedAt time.Time     // of the last tick
+	resumed  time.Time     // when the last pause of this process ended; zero: there was none
 }
 
 const (
@@ -62,6 +71,40 @@ type LeaseTimes struct {
 	// Election is the shortest time without a leader after which the controllers elect
 	// another.
 	Election time.Duration
+	// Grace is what a new controller adds to the first session of each broker.
+	Grace time.Duration
+}
+
+// NewLeaseTimes returns the times of a controller, with the grace period that lets leases hold for any session and election timeout.
+func NewLeaseTimes(session, election time.Duration) LeaseTimes {
+	return LeaseTimes{Session: session, Election: election, Grace: max(election+2*maxLeaseGap-session/2, 0)}
+}
+
+// length is how long a lease holds after its heartbeat was sent. It ends before the controller that has answered can fence the
+// broker, and before a successor can.
+func (t LeaseTimes) length() time.Duration {
+	return min(t.Session-min(t.Election, t.Session/4), t.Session+t.Grace-t.Election)
+}
+
+func (t LeaseTimes) setIn(tags *kmsg.Tags) {
+	var b []byte
+	for _, d := range []time.Duration{t.Session, t.Election, t.Grace} {
+		b = binary.AppendVarint(b, int64(d))
+	}
+	tags.Set(extension.TagSession, b)
+}
+
+// leaseTimesOf returns false if the tag is missing or malformed.
+func leaseTimesOf(tags *kmsg.Tags) (t LeaseTimes, ok bool) {
+	b, _ := extension.Find(tags, extension.TagSession)
+	for _, d := range []*time.Duration{&t.Session, &t.Election, &t.Grace} {
+		value, n := binary.Varint(b)
+		if n <= 0 || value < 0 {
+			return LeaseTimes{}, false
+		}
+		*d, b = time.Duration(value), b[n:]
+	}
+	return t, true
 }
 
 // elapsed is the time since at, by the clock that shows more.
@@ -70,11 +113,11 @@ func elapsed(at, now time.Time) time.Duration {
 }
 
 // renew extends the lease after a heartbeat that was sent at sent was answered.
-func (l *lease) renew(sent time.Time) {
+func (l *lease) renew(sent time.Time, length time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if sent.After(l.sent) {
-		l.sent = sent
+		l.sent, l.length = sent, length
 	}
 }
 
@@ -94,15 +137,15 @@ func (l *lease) tick(now time.Time) {
 }
 
 // holds tells whether this broker is certainly not fenced at now. controls: the active
-// controller is in this process.
+// controller is in this process, and has the times t.
 func (l *lease) holds(t LeaseTimes, controls bool, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !controls {
-		return !l.sent.IsZero() && elapsed(l.sent, now) < t.Session-t.Election
+		return !l.sent.IsZero() && elapsed(l.sent, now) < l.length
 	}
 	// A new controller grants the previous one half a session.
-	return maxLeaseGap <= t.Session/2-t.Election && elapsed(l.tickedAt, now) <= maxLeaseGap &&
+	return maxLeaseGap <= t.Session/2+t.Grace-t.Election && elapsed(l.tickedAt, now) <= maxLeaseGap &&
 		(l.resumed.IsZero() || elapsed(l.resumed, now) > 2*t.Election)
 }
 
@@ -123,6 +166,9 @@ func (l *lease) run(ctx context.Context) {
 // InService tells whether this broker cannot have been fenced yet, so that no other
 // leader can have been elected in its place without its knowledge. controls says that
 // the active controller is in this process. It sends no request.
-func (u *Client) InService(t LeaseTimes, controls bool) bool {
-	return u.lease.holds(t, controls, time.Now())
+func (u *Client) InService(controls bool) bool {
+	return u.lease.holds(u.cfg.Times, controls, time.Now())
 }
+
+// Session returns broker.session.timeout.ms of the controller that has answered the last heartbeat, or 0 before the first answer.
+func (u *Client) Session() time.Duration { return time.Duration(u.session.Load()) }

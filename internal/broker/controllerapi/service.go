@@ -55,6 +55,10 @@ type Service struct {
 	// tells that the operator has given up an earlier one. They must be set before the first request.
 	FoundingWaits     func() error
 	AbandonedFounding bool
+	// Times are named in the answers to heartbeats, unless they are zero. DeletionDisabled is set by delete.topic.enable=false.
+	// They must be set before the first request.
+	Times            LeaseTimes
+	DeletionDisabled bool
 
 	mu             sync.Mutex // leaf: guards heartbeatConns
 	heartbeatConns map[any]heartbeatConn
@@ -201,6 +205,9 @@ func (d *Service) decide(img *meta.Image, req kmsg.Request, from Caller, env pla
 		rs, resp := plan.CreateTopics(img, req, env)
 		return rs, resp, nil
 	case *kmsg.DeleteTopicsRequest:
+		if d.DeletionDisabled {
+			return nil, nil, plan.DeletionDisabled(req.Version)
+		}
 		rs, resp := plan.DeleteTopics(img, req, env)
 		return rs, resp, nil
 	case *kmsg.CreatePartitionsRequest:
@@ -327,6 +334,9 @@ func (d *Service) heartbeat(img *meta.Image, req *kmsg.BrokerHeartbeatRequest) (
 	resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
 	resp.IsCaughtUp, resp.IsFenced, resp.ShouldShutdown = reply.CaughtUp, reply.Fenced, reply.ShutDown
 	setVitals(&resp.UnknownTags, reply.Peers)
+	if d.Times != (LeaseTimes{}) {
+		d.Times.setIn(&resp.UnknownTags)
+	}
 	return rs, resp, err
 }
 

@@ -3,12 +3,14 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/config"
 )
 
 // retryPause is the pause after a failed heartbeat, and between the heartbeats of a
@@ -29,9 +31,9 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 		m.addVitals(&request)
 
 		moved := m.controller.ControllerChanged()
-		reply, err := m.send(ctx, request, s.Quorum.BrokerSession)
+		reply, err := m.send(ctx, request, cmp.Or(m.controller.Session(), s.Quorum.BrokerSession))
 
-		wait := s.Quorum.BrokerHeartbeat
+		wait := heartbeatInterval(s.Quorum, m.controller.Session())
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -70,6 +72,15 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 		}
 		t.Stop()
 	}
+}
+
+// heartbeatInterval returns the pause after a heartbeat, given the session of the controller or 0. Three heartbeats fit into that
+// session, and into this broker's own, by which it judges its contact with the controller.
+//
+// Differs from Kafka, which keeps an interval that is too long, so that the broker is fenced again and again.
+func heartbeatInterval(q config.Quorum, controllerSession time.Duration) time.Duration {
+	session := min(q.BrokerSession, cmp.Or(controllerSession, q.BrokerSession))
+	return min(q.BrokerHeartbeat, max(session/3, retryPause))
 }
 
 func (m *Membership) send(ctx context.Context, b plan.HeartbeatRequest, session time.Duration) (plan.HeartbeatReply, error) {

@@ -34,6 +34,8 @@ type Controller interface {
 	// fenced at first.
 	Register(ctx context.Context, r plan.Registration, ready bool) (epoch int64, err error)
 	Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.HeartbeatReply, error)
+	// Session is broker.session.timeout.ms of the controller that has answered the last heartbeat, or 0.
+	Session() time.Duration
 	// CatchUp returns when this node has applied everything committed before the call.
 	CatchUp(ctx context.Context) error
 	// ControllerChanged is closed when another controller becomes active.
@@ -191,11 +193,11 @@ func (m *Membership) setWanted(f func(*plan.HeartbeatRequest)) {
 	m.mu.Lock()
 	f(&m.wanted)
 	m.mu.Unlock()
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	m.HeartbeatNow()
 }
+
+// HeartbeatNow has the next heartbeat sent at once, because what it reports has changed.
+func (m *Membership) HeartbeatNow() { wait.Wake(m.wake) }
 
 // servedBefore tells whether this broker has been unfenced since Start.
 func (m *Membership) servedBefore() bool {

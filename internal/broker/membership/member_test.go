@@ -28,6 +28,7 @@ type controller struct {
 	heartbeat  func(b plan.HeartbeatRequest) (plan.HeartbeatReply, error)
 	assigned   []plan.DirAssignment
 	heartbeats int
+	session    time.Duration
 }
 
 func (c *controller) Register(_ context.Context, r plan.Registration, _ bool) (int64, error) {
@@ -41,7 +42,9 @@ func (c *controller) Heartbeat(_ context.Context, b plan.HeartbeatRequest) (plan
 	return c.heartbeat(b)
 }
 
-func (c *controller) CatchUp(context.Context) error      { return nil }
+func (c *controller) CatchUp(context.Context) error { return nil }
+func (c *controller) Session() time.Duration        { return c.session }
+
 func (c *controller) ControllerChanged() <-chan struct{} { return nil }
 
 func (c *controller) AssignDirs(_ context.Context, asked []plan.DirAssignment) error {
@@ -277,4 +280,23 @@ func TestDirectoryReports(t *testing.T) {
 			t.Errorf("the node stopped after %v: %v", took, b.err)
 		}
 	})
+}
+
+func TestHeartbeatsFitTheSessionOfTheController(t *testing.T) {
+	t.Parallel()
+	// The broker's own interval is 2 s, and its own session 9 s.
+	for session, want := range map[time.Duration]int{0: 4, time.Minute: 4, 3 * time.Second: 7, time.Nanosecond: 121} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &controller{heartbeat: obliging, session: session}
+			m := New(newBroker().Config)
+			m.Start(c, true)
+			time.Sleep(6*time.Second + time.Millisecond)
+			m.HeartbeatNow()
+			synctest.Wait()
+			m.Close()
+			if got := c.heartbeats - 1; got != want {
+				t.Errorf("with a session of %v there are %d heartbeats in 6 s beside the one on request, want %d", session, got, want)
+			}
+		})
+	}
 }

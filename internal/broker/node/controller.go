@@ -26,6 +26,7 @@ import (
 	"gregor/internal/broker/node/peers"
 	"gregor/internal/broker/node/quotas"
 	"gregor/internal/broker/node/topics"
+	"gregor/internal/config"
 )
 
 // controlPlane is this node's controller, and the client of whichever controller is active. Every node has
@@ -76,6 +77,8 @@ func (cp *controlPlane) prepare() {
 	cp.service.Quota = cp.quotas.Mutation
 	cp.service.Tokens = authn.TokenIssuer(b)
 	cp.service.Now = cp.now
+	cp.service.Times = leaseTimes(b.Quorum)
+	cp.service.DeletionDisabled = !b.Creation.DeleteEnabled
 	cp.service.RightsKnown = cp.access.Loaded
 	cp.service.FoundingWaits = cp.quorum.foundingWaits
 	cp.service.AbandonedFounding = cp.live.Settings().AbandonedFounding() != 0
@@ -92,7 +95,7 @@ func (cp *controlPlane) start() {
 			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.heardLeader, former: &cp.formerLeader,
 		},
 		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: cp.forwardedGroups,
-		ClientID: cp.quotas.ForwardedID,
+		ClientID: cp.quotas.ForwardedID, Times: leaseTimes(b.Quorum), AssumedTimes: earlierLeaseTimes(b.Quorum),
 	})
 	cp.ids = controllerapi.NewProducerIDs(cp.client)
 }
@@ -161,10 +164,18 @@ func (cp *controlPlane) initialLevel(f meta.FeatureRange) int16 {
 }
 
 // inService tells whether this broker cannot have been fenced yet, according to its heartbeats.
-func (cp *controlPlane) inService() bool {
-	q := cp.live.Broker().Quorum
-	terms := controllerapi.LeaseTimes{Session: q.BrokerSession, Election: join.ElectionTick(q) * join.ElectionTicks}
-	return cp.client.InService(terms, cp.controller.Active())
+func (cp *controlPlane) inService() bool { return cp.client.InService(cp.controller.Active()) }
+
+// leaseTimes returns the times of a controller with these settings.
+func leaseTimes(q config.Quorum) controllerapi.LeaseTimes {
+	return controllerapi.NewLeaseTimes(q.BrokerSession, join.ElectionTick(q)*join.ElectionTicks)
+}
+
+// earlierLeaseTimes returns the times of a controller of a release before 0.6 that has the same file as this node.
+func earlierLeaseTimes(q config.Quorum) controllerapi.LeaseTimes {
+	times := leaseTimes(q.Underived())
+	times.Grace = 0
+	return times
 }
 
 // registerController registers this controller with the active one, if that does not know it
@@ -214,7 +225,7 @@ func (cp *controlPlane) newMembers(env plan.Env) *controller.Members {
 	b := cp.live.Broker()
 	log := cp.logs.Logger(logController)
 	return controller.NewMembers(cp.controller, controller.MembersConfig{
-		Env: env, Session: b.Quorum.BrokerSession, TokenCheck: b.Security.Tokens.ExpiryCheck,
+		Env: env, Session: b.Quorum.BrokerSession, Grace: leaseTimes(b.Quorum).Grace, TokenCheck: b.Security.Tokens.ExpiryCheck,
 		Rebalance: func() time.Duration {
 			if b := cp.live.Broker(); b.Quorum.LeaderRebalance {
 				return b.Quorum.LeaderCheck
@@ -243,11 +254,20 @@ func (cp *controlPlane) newMembers(env plan.Env) *controller.Members {
 // probe tells whether a broker's process has ended: its host refuses connections to the
 // inter-broker listener.
 func (cp *controlPlane) probe(ctx context.Context, b *meta.Broker) bool {
-	e, ok := b.Endpoint(cp.live.Broker().InterBrokerListener)
+	e, ok := interBrokerEndpoint(b, cp.live.Broker().ListenerOfBrokers)
 	if !ok {
 		return false
 	}
 	return cp.connector.PortRefuses(ctx, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+}
+
+// interBrokerEndpoint returns the endpoint at which other brokers reach b. A node that is only a controller may not know the
+// name of that listener. It does not guess among several, because the address of another listener may lead elsewhere from here.
+func interBrokerEndpoint(b *meta.Broker, listener string) (meta.Endpoint, bool) {
+	if listener == "" && len(b.Endpoints) == 1 {
+		return b.Endpoints[0], true
+	}
+	return b.Endpoint(listener)
 }
 
 // controllerService adapts controllerapi.Service to package api.

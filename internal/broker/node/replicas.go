@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/delivery"
 	"gregor/internal/broker/storage"
+	"gregor/internal/config"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -88,10 +90,21 @@ func (h *replicaHost) openDirs(context.Context) error {
 		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.now,
 		Remote: h.remote, SkipUploaded: func() bool { return h.live.Broker().Tier.FollowersSkipUploaded },
 	})
+	h.live.Subscribe(h.settingsChanged)
 	err = h.dirs.Open(h.entry.Cluster, h.table.Events(), h.table.AddDir)
 	h.entry.SetDirs(h.dirs.All(), h.dirs.Metadata())
 	h.registry.MustRegister(metrics.NewSafeguards(h.safeguards))
 	return err
+}
+
+// settingsChanged applies the dynamic settings that nothing would read again soon enough.
+func (h *replicaHost) settingsChanged(old, now *config.Broker) {
+	if !slices.Equal(old.CordonedDirs, now.CordonedDirs) {
+		h.membership.HeartbeatNow() // The controller places new replicas by the cordons in the heartbeats.
+	}
+	if old.Replica.Fetchers != now.Replica.Fetchers {
+		h.table.SpreadFetchers()
+	}
 }
 
 // safeguards returns what this node holds back after a loss of metadata.

@@ -252,7 +252,7 @@ func (f *fetcher) drop(x *followed) {
 	}
 }
 
-// handOver gives a partition that has moved to a fetcher of its new directory, and tells whether it did. It is called
+// handOver gives a partition to the fetcher of its present lane, and tells whether it did. It is called
 // between two fetches, because only one fetcher may write to a log.
 func (f *fetcher) handOver(x *followed) bool {
 	p := x.p
@@ -330,7 +330,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		if x.gone || !x.until.IsZero() {
 			continue
 		}
-		if x.p.changedDir.Swap(false) && f.handOver(x) {
+		if x.p.changedLane.Swap(false) && f.handOver(x) {
 			continue
 		}
 		if err := x.p.restartIfLost(x.epoch); err != nil && !errors.Is(err, errNotFollowing) {

@@ -104,7 +104,7 @@ type FlushNotice struct {
 type FetchConfig struct {
 	// Source connects to a broker; nil: this node never follows.
 	Source   func(leader int32, lane int) Source
-	Lanes    func() int    // num.replica.fetchers, for partitions that begin to follow; nil: 1
+	Lanes    func() int    // num.replica.fetchers; nil: 1. Call Table.SpreadFetchers after a change.
 	MaxBytes int           // replica.fetch.max.bytes, of one partition
 	MaxTotal int           // replica.fetch.response.max.bytes
 	MinBytes int           // replica.fetch.min.bytes
@@ -212,6 +212,31 @@ func (s *fetchers) forPartition(leader int32, p *Partition) *fetcher {
 		s.wg.Go(f.sendNotices)
 	}
 	return f
+}
+
+// SpreadFetchers moves each partition that follows to the fetcher that it would get now. Its present fetcher hands it over
+// between two fetches.
+func (t *Table) SpreadFetchers() {
+	for _, p := range t.All() {
+		p.mu.Lock()
+		if p.following.fetcher != nil {
+			p.changedLane.Store(true)
+			p.following.fetcher.refetch(p)
+		}
+		p.mu.Unlock()
+	}
+}
+
+// BusyFetchers returns the number of fetchers that have partitions.
+func (t *Table) BusyFetchers() int {
+	busy := map[*fetcher]bool{}
+	for _, p := range t.All() {
+		p.mu.Lock()
+		busy[p.following.fetcher] = true
+		p.mu.Unlock()
+	}
+	delete(busy, nil)
+	return len(busy)
 }
 
 // registered lets the fetchers start, or go on under a new broker epoch.

@@ -54,7 +54,7 @@ func (l *layout) choose(n storage.Name, id, want meta.UUID) *storage.Dir {
 	default:
 		return l.newest(n, id, at)
 	}
-	if d := l.table.movers.preferred(n); d != nil && d.Err() == nil {
+	if d := l.table.movers.preferred(n); d != nil && d.Err() == nil && !l.isCordoned(d) {
 		return d
 	}
 	for _, d := range l.dirs {
@@ -82,12 +82,14 @@ func (l *layout) better(a, b *storage.Dir) bool {
 	if a.Stalled() != b.Stalled() {
 		return b.Stalled()
 	}
-	if l.table.config.Cordoned != nil {
-		if ca, cb := l.table.config.Cordoned(a), l.table.config.Cordoned(b); ca != cb {
-			return cb
-		}
+	if l.isCordoned(a) != l.isCordoned(b) {
+		return l.isCordoned(b)
 	}
 	return l.count[a] < l.count[b]
+}
+
+func (l *layout) isCordoned(d *storage.Dir) bool {
+	return l.table.config.Cordoned != nil && l.table.config.Cordoned(d)
 }
 
 // newest decides which of several logs of one name is the current one. There are several

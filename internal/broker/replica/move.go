@@ -376,7 +376,7 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 	case p.follower != nil:
 		p.flushedFollower()
 		if p.following.fetcher != nil {
-			p.changedDir.Store(true)
+			p.changedLane.Store(true)
 			p.following.fetcher.refetch(p)
 		}
 	}

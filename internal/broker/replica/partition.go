@@ -61,8 +61,8 @@ type Partition struct {
 
 	// firstDir was chosen for the log when the partition came here. It may be nil, and never changes.
 	firstDir *storage.Dir
-	// changedDir is set from the end of a follower's move until its fetcher has seen that.
-	changedDir atomic.Bool
+	// changedLane is set from the end of a follower's move, or a change of num.replica.fetchers, until its fetcher has seen that.
+	changedLane atomic.Bool
 	// committedEpoch is the newest leader epoch that Apply has seen.
 	committedEpoch atomic.Int32
 	// steps counts the partition's steps in queue; see diskQueues.

@@ -43,6 +43,7 @@ var released = map[string]int{
 	"TagDirectory":           10004,
 	"TagGeneration":          10005,
 	"TagVitals":              10006,
+	"TagSession":             10007,
 	"TagSnapshot":            10000,
 	"TagForwarded":           10010,
 	"TagResign":              10000,

@@ -76,6 +76,8 @@ const (
 	TagGeneration = 10005
 	// TagVitals has the JSON of plan.Vitals, and that of plan.PeerVitals in the response.
 	TagVitals = 10006
+	// TagSession, in the response, has the controller's session, election timeout and grace period, as varints of nanoseconds.
+	TagSession = 10007
 )
 
 // The tags of the requests about the quorum.

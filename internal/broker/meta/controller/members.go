@@ -19,6 +19,8 @@ type MembersConfig struct {
 	Env plan.Env
 	// Session is broker.session.timeout.ms.
 	Session time.Duration
+	// Grace is added to the sessions that this controller grants when it becomes active.
+	Grace time.Duration
 	// Rebalance is leader.imbalance.check.interval.seconds, 0 where
 	// auto.leader.rebalance.enable is off. Read at each check.
 	Rebalance func() time.Duration
@@ -147,6 +149,7 @@ func (m *Members) start(img *meta.Image) {
 	}
 	m.leading, m.img, m.fencing, m.electing, m.rebalancedAt, m.tickedAt = true, img, false, false, now, now
 	m.sessions.reset(img, before, now)
+	m.sessions.extend(m.cfg.Grace)
 	m.connections.reset(now)
 	m.givingWay = false
 	clear(m.cfg.Env.Vitals)
