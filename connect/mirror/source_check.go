@@ -19,6 +19,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/mirror/internal/offsets"
 	"gregor/internal/base/span"
+	"gregor/internal/client/bounded"
 	"gregor/internal/service/connect/kafkaclient"
 )
 
@@ -338,5 +339,9 @@ func (t *sourceTask) openConsumer() (err error) {
 		options = append(options, kgo.KeepRetryableFetchErrors())
 	}
 	t.consumer, err = t.runtime.NewClient(consumerSpec(t.config), options...)
-	return err
+	if err != nil {
+		return err
+	}
+	t.reader = bounded.NewReader(t.consumer)
+	return nil
 }

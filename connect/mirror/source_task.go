@@ -113,7 +113,8 @@ type sourceTask struct {
 
 	cursors   []*cursor
 	byName    map[client.TopicPartition]*cursor
-	consumer  *kgo.Client // It is nil until the cursors have been checked.
+	consumer  *kgo.Client     // It is nil until the cursors have been checked.
+	reader    *bounded.Reader // It polls the consumer, and is replaced with it.
 	nextCheck time.Time
 	problem   string // This is why some cursors are not placed.
 	records   []connect.Record
@@ -170,6 +171,7 @@ func (t *sourceTask) addCursor(ctx context.Context, name string) error {
 }
 
 func (t *sourceTask) Read(ctx context.Context) ([]connect.Record, error) {
+	clear(t.records) // They would keep their batches in memory.
 	t.records = t.records[:0]
 	if err := t.syncs.failure(); err != nil {
 		return nil, err
@@ -184,7 +186,7 @@ func (t *sourceTask) Read(ctx context.Context) ([]connect.Record, error) {
 	}
 	wait, cancel := context.WithTimeout(ctx, max(t.config.Millis("consumer.poll.timeout.ms"), shortestInterval))
 	defer cancel()
-	fetches := t.consumer.PollRecords(wait, recordsPerRead)
+	fetches := t.reader.Poll(wait, recordsPerRead)
 	t.lastPoll = time.Now()
 	if err := t.checkFetches(ctx, fetches); err != nil {
 		t.closeConsumer()

@@ -24,6 +24,9 @@ import (
 // limit gives a share of about 1 MB.
 const limit = 16 << 20
 
+// full returns a budget that has nothing to lend.
+func full() *memory.Budget { return memory.NewWithUsage(limit, func() int64 { return limit }) }
+
 // A log writes records whose keys count those of their partition that a consumer must get.
 type log struct {
 	t       *testing.T
@@ -108,7 +111,7 @@ func TestEveryRecordArrivesInBoundedPolls(t *testing.T) {
 		l.write(plain, partition, 1) // A consumer that went on after a postponed batch would deliver this one early.
 	}
 
-	b := memory.New(limit)
+	b := full()
 	cl := l.consumer(b)
 	if largest, share := l.readAll(cl), b.Share(memory.Decompression); int64(largest) > share {
 		t.Errorf("a poll has %d bytes, want at most the share of %d", largest, share)
@@ -126,7 +129,7 @@ func TestBatchesLargerThanTheShareArriveOneByOne(t *testing.T) {
 		l.write(producer, i%3, size)
 	}
 
-	assert.Equal(t, "the bytes of the largest poll", l.readAll(l.consumer(memory.New(limit))), size)
+	assert.Equal(t, "the bytes of the largest poll", l.readAll(l.consumer(full())), size)
 }
 
 func TestABatchThatCannotFitIsAnError(t *testing.T) {
@@ -134,7 +137,7 @@ func TestABatchThatCannotFitIsAnError(t *testing.T) {
 	l := newLog(t, 1)
 	l.write(l.producer(kgo.ZstdCompression()), 0, limit/2)
 
-	err := l.consumer(memory.New(limit)).PollFetches(t.Context()).Err()
+	err := l.consumer(full()).PollFetches(t.Context()).Err()
 	if _, ok := errors.AsType[*bounded.TooLargeError](err); !ok {
 		t.Errorf("the poll returns %v, want a TooLargeError", err)
 	}
@@ -152,13 +155,13 @@ func TestAbortedBatchesHoldNoMemory(t *testing.T) {
 	clear(l.written)
 	l.write(l.producer(kgo.ZstdCompression()), 0, 900_000)
 
-	l.readAll(l.consumer(memory.New(limit), kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+	l.readAll(l.consumer(full(), kgo.FetchIsolationLevel(kgo.ReadCommitted())))
 }
 
 func TestStalledConsumersAreBoundedTogetherAndStopNobody(t *testing.T) {
 	t.Parallel()
 	const stalled, size = 20, 400_000
-	l, b := newLog(t, 1), memory.New(limit)
+	l, b := newLog(t, 1), full()
 	producer := l.producer(kgo.ZstdCompression())
 	for range 5 {
 		l.write(producer, 0, size)
@@ -195,7 +198,7 @@ func TestStalledConsumersAreBoundedTogetherAndStopNobody(t *testing.T) {
 
 func TestAConsumerThatNoLongerFetchesReleasesItsMemory(t *testing.T) {
 	t.Parallel()
-	l, b := newLog(t, 1), memory.New(limit)
+	l, b := newLog(t, 1), full()
 	l.write(l.producer(kgo.ZstdCompression()), 0, 2<<20)
 	cl := l.consumer(b)
 	await.Until(t, "the record is buffered", func() (bool, string) { return cl.BufferedFetchRecords() == 1, "none is" })
@@ -224,7 +227,7 @@ func TestAShareConsumerLosesNothing(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), await.Limit)
 	defer cancel()
-	cl, seen := l.consumer(memory.New(limit), kgo.ShareGroup("g")), map[int64]bool{}
+	cl, seen := l.consumer(full(), kgo.ShareGroup("g")), map[int64]bool{}
 	for len(seen) < records && ctx.Err() == nil {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { seen[r.Offset] = true })
 	}

@@ -115,7 +115,7 @@ func TestOverheadCountsRecordsAndHeaders(t *testing.T) {
 	}
 }
 
-func TestRoomFor(t *testing.T) {
+func TestRoomForABatch(t *testing.T) {
 	const share = 16 << 20
 	for _, c := range []struct {
 		name             string
@@ -125,10 +125,22 @@ func TestRoomFor(t *testing.T) {
 		{"a first batch beyond the share", 2 * share, 0, share},
 		{"a first batch when all is taken", 5 * share, 0, floorBytes},
 		{"a further batch", 1 << 20, 1 << 20, 3 << 20},
-		{"a further batch at the end of the share", share - 1<<19, 1 << 20, 1 << 19},
+		{"a further batch at the end of its two thirds", 2*share - 1<<19, 1 << 20, 1 << 19},
 		{"a further batch when all is taken", 5 * share, 1000, floorBytes - 1000},
 		{"after a batch beyond the allowance", 5 << 20, 5 << 20, 0},
 	} {
-		assert.Equal(t, c.name, roomFor(share, c.held, c.used), c.want)
+		assert.Equal(t, c.name, level{share: share, capacity: 3 * share, held: c.held}.roomForBatch(c.used), c.want)
+	}
+}
+
+func TestPortionsLeaveHalfOfTheCapacity(t *testing.T) {
+	const callers = 100
+	l := level{capacity: 48 << 20}
+	assert.Equal(t, "the first portion", l.portion(), 6<<20)
+	for range callers {
+		l.pinned += l.portion()
+	}
+	if most := l.capacity/2 + callers*floorBytes; l.pinned > most {
+		t.Errorf("%d callers pin %d bytes, want at most %d", callers, l.pinned, most)
 	}
 }

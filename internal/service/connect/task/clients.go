@@ -39,6 +39,7 @@ type clientConfig struct {
 	ownTokens  bool // the connector names an OAuth token endpoint of its own
 	ownLogin   bool // the role or the connector has credentials of its own
 	warnings   io.Writer
+	waits      *bounded.Waits // It may be nil.
 }
 
 func isSecurityProperty(name string) bool { return hasAnyPrefix(name, "security.", "sasl.", "ssl.") }
@@ -52,7 +53,7 @@ func (c *configured) clientConfig(role, id string) clientConfig {
 	shared := worker.Prefixed(role + ".")
 	brokers := cmp.Or(shared.String("bootstrap.servers"), worker.String("bootstrap.servers"))
 	cc := clientConfig{
-		rt: c.rt, role: role, properties: c.clientDefaults(role),
+		rt: c.rt, role: role, properties: c.clientDefaults(role), waits: c.memoryWaits,
 		foreign:  overrides.Has("bootstrap.servers") && overrides.String("bootstrap.servers") != brokers,
 		warnings: slog.NewLogLogger(c.secrets.Logger(c.rt.options.Log).With("client", id).Handler(), slog.LevelWarn).Writer(),
 	}
@@ -169,6 +170,9 @@ func (cc clientConfig) newClient(more ...kgo.Opt) (*kgo.Client, error) {
 	opts, err := cc.options()
 	if err != nil {
 		return nil, err
+	}
+	if cc.waits != nil {
+		opts = append(opts, kgo.WithHooks(cc.waits))
 	}
 	cl, err := bounded.NewClient(append(opts, more...)...)
 	return cl, connect.Permanent(err)

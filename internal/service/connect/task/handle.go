@@ -139,6 +139,7 @@ func (h *Handle) Status() Status {
 		if s.State == Running {
 			s.Stall = a.waits.stall(time.Now())
 			s.Stall.Obstacle = a.secrets.Hide(s.Stall.Obstacle)
+			s = withMemoryWait(s, a.memoryWaitSince(), time.Now())
 		}
 	}
 	return s

@@ -3,9 +3,11 @@
 package task
 
 import (
+	"fmt"
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gregor/internal/base/memory"
 	"gregor/internal/service/sizing"
@@ -65,13 +67,14 @@ func (b *budget) join() (leave func()) {
 	}
 }
 
-// crowded tells whether a task that would hold n bytes must give way. One within its equal part of the share never does.
+// crowded tells whether a task that would hold n bytes must give way. A task within its equal part of the share never does, and no
+// task does while the process has memory to lend. Tasks take no loan, because they ask again before each step.
 func (b *budget) crowded(n int64) bool {
 	if !b.shared || n <= ownBytes {
 		return false
 	}
 	share := memory.Process().Share(memory.Services)
-	return n*running.count.Load() > share && running.used() > share
+	return n*running.count.Load() > share && running.used() > share+memory.Process().Lendable()
 }
 
 // transactionLimit returns the most bytes of a transaction that only the connector can end. The task cannot give way by
@@ -90,4 +93,29 @@ func (b *budget) hardLimit() int64 {
 		return b.limit
 	}
 	return max(b.limit, usualTaskMemory)
+}
+
+// memoryWaitSince returns since when a consumer of the task has had no memory for its next batch, or the zero time.
+func (c *configured) memoryWaitSince() time.Time {
+	if c.memoryWaits == nil {
+		return time.Time{}
+	}
+	return c.memoryWaits.Since()
+}
+
+// withMemoryWait adds a wait for memory to the status of a running task. Without it, the task would seem to wait for new records.
+func withMemoryWait(s Status, since, now time.Time) Status {
+	const what = "waiting for memory to decompress its next records, which other consumers of this process hold"
+	if since.IsZero() || !s.Stall.Since.IsZero() {
+		return s
+	}
+
+	waited := now.Sub(since)
+	if waited >= noticeable {
+		s.Waiting = fmt.Sprintf("%s (%v)", what, waited.Truncate(time.Second))
+	}
+	if waited >= stalledAfter {
+		s.Stall = Stall{Since: since, Obstacle: what + "; raise the memory limit, or run fewer tasks on this worker"}
+	}
+	return s
 }

@@ -3,17 +3,21 @@
 package task
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"gregor/connect"
 	"gregor/internal/base/memory"
 	"gregor/internal/testing/assert"
 )
 
-// in256MiB is for tests that are not parallel.
-func in256MiB(t *testing.T) {
+// in256MiB is for tests that are not parallel. The process has no memory to lend.
+func in256MiB(t *testing.T) { in256MiBUsing(t, 256<<20) }
+
+func in256MiBUsing(t *testing.T, inUse int64) {
 	former := memory.Process()
-	memory.SetProcess(memory.New(256 << 20))
+	memory.SetProcess(memory.NewWithUsage(256<<20, func() int64 { return inUse }))
 	t.Cleanup(func() { memory.SetProcess(former) })
 }
 
@@ -49,4 +53,30 @@ func TestTasksWithTheDefaultGiveWayWhenTheShareIsFull(t *testing.T) {
 	assert.Equal(t, "a task within its part grows", small.reserve(1), true)
 	assert.Equal(t, "a task with the setting grows", set.reserve(1), true)
 	assert.Equal(t, "MiB that are counted", memory.Process().Held()[memory.Services]>>20, 29)
+}
+
+func TestTasksExceedTheShareInAnEmptyProcess(t *testing.T) {
+	in256MiBUsing(t, 20<<20)
+	for range 8 {
+		b := &budget{limit: 8 << 20, shared: true}
+		t.Cleanup(b.join())
+		assert.Equal(t, "a task grows", b.reserve(7<<20) && b.reserve(1), true)
+	}
+}
+
+func TestAWaitForMemoryShowsInTheStatus(t *testing.T) {
+	now := time.Now()
+	idle := Status{State: Running, Waiting: "waiting for new records"}
+	assert.Equal(t, "the status without a wait", withMemoryWait(idle, time.Time{}, now), idle)
+	assert.Equal(t, "the status after a moment", withMemoryWait(idle, now.Add(-time.Second), now), idle)
+
+	waiting := withMemoryWait(idle, now.Add(-noticeable), now)
+	assert.Equal(t, "the reason names memory", strings.Contains(waiting.Waiting, "waiting for memory"), true)
+	assert.Equal(t, "the stall after a short wait", waiting.Stall, Stall{})
+
+	since := now.Add(-stalledAfter)
+	assert.Equal(t, "the start of the stall", withMemoryWait(idle, since, now).Stall.Since, since)
+
+	failing := Status{State: Running, Stall: Stall{Since: since, Obstacle: "the target is down"}}
+	assert.Equal(t, "the status of a task that fails anyway", withMemoryWait(failing, since, now), failing)
 }

@@ -16,6 +16,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 )
 
 const defaultPollRecords = 2000
@@ -24,6 +25,7 @@ const defaultPollRecords = 2000
 type writer struct {
 	*attempt
 	consumer    *kgo.Client
+	reader      *bounded.Reader // It polls the consumer.
 	pollRecords int
 
 	turn       chan struct{} // a lock for what follows, which waiters give up on when the attempt ends
@@ -96,9 +98,9 @@ func (w *writer) consumeFor(running context.Context, period time.Duration) error
 	ctx, cancel := context.WithTimeout(running, period)
 	defer cancel()
 	for ctx.Err() == nil {
-		fetches := w.consumer.PollRecords(ctx, w.pollRecords)
+		fetches := w.reader.Poll(ctx, w.pollRecords)
 		err := w.exclusively(func() error { return w.deliver(fetches) })
-		w.consumer.AllowRebalance()
+		w.reader.AllowRebalance()
 		if err != nil {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/base/wait"
+	"gregor/internal/client/bounded"
 )
 
 const (
@@ -48,6 +49,7 @@ func (w *writer) join() (leave func(), err error) {
 		disconnect()
 		return nil, err
 	}
+	w.reader = bounded.NewReader(w.consumer)
 	w.sinkConsumer.Store(w.consumer)
 	leave = sync.OnceFunc(func() {
 		defer disconnect()

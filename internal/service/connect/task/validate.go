@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/client/bounded"
 	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/secret"
 	"gregor/internal/service/connect/transform"
@@ -29,6 +30,8 @@ type configured struct {
 
 	// sizedMemory is set if gregor.task.memory is the default for this process.
 	sizedMemory bool
+	// memoryWaits follows the consumers of the task. It is nil for the worker's own clients.
+	memoryWaits *bounded.Waits
 }
 
 func (c *configured) name() string { return c.raw["name"] }
@@ -45,7 +48,7 @@ func (c *configured) newConnector() connect.Planner {
 // The error may hold secrets.
 func (rt *Runtime) configure(raw connect.Config) (*configured, error) {
 	rt = rt.scoped(raw)
-	c := &configured{rt: rt, raw: raw}
+	c := &configured{rt: rt, raw: raw, memoryWaits: &bounded.Waits{}}
 	c.plugin, c.class, _ = rt.plugin(raw["connector.class"])
 	if !isConnector(c.plugin) {
 		return c, rt.unknownConnector(raw.String("connector.class"))

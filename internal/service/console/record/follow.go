@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/recordtext"
@@ -71,12 +72,12 @@ func (l *Log) FollowOptions(ranges []Range) []kgo.Opt {
 	}
 }
 
-// Follow reports the matches of a client with the FollowOptions of ranges until ctx ends or report fails. The first
-// update has the ranges as read.
+// Follow reports the matches of a client of bounded.NewClient with the FollowOptions of ranges until ctx ends or report fails.
+// The first update has the ranges as read.
 func Follow(
 	ctx context.Context, cl *kgo.Client, ranges []Range, f *recordtext.Filter, budget *Budget, report func(Update) error,
 ) error {
-	t := newTail(f)
+	t, reader := newTail(f), bounded.NewReader(cl)
 	for _, r := range ranges {
 		t.read[r.Partition] = int64(r.To)
 	}
@@ -86,7 +87,7 @@ func Follow(
 		}
 		for due := time.Now().Add(UpdatePeriod); time.Now().Before(due); {
 			poll, cancel := context.WithDeadline(ctx, due)
-			fetches := cl.PollFetches(poll)
+			fetches := reader.Poll(poll, 0)
 			cancel()
 			if err := fetches.Err(); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 				return err

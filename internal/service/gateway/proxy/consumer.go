@@ -73,7 +73,8 @@ type consumer struct {
 	group, name string
 	identity    *service.Renewable
 
-	client  *kgo.Client // nil: it consumes nothing
+	client  *kgo.Client     // nil: it consumes nothing
+	reader  *bounded.Reader // It polls the client, and is replaced with it.
 	topics  []string
 	pattern string
 
@@ -92,7 +93,11 @@ func (c *consumer) connect(more ...kgo.Opt) error {
 		return err
 	}
 	c.client, err = bounded.NewClient(slices.Concat(options, c.options, more, []kgo.Opt{kgo.ClientID(c.name)})...)
-	return err
+	if err != nil {
+		return err
+	}
+	c.reader = bounded.NewReader(c.client)
+	return nil
 }
 
 // reset ends the subscription or assignment.
@@ -229,11 +234,11 @@ func (c *consumer) peek(ctx context.Context, maxBytes int) ([]*kgo.Record, error
 		if records := c.head(maxBytes); len(records) > 0 || ctx.Err() != nil {
 			return records, nil //nolint:nilerr // the end of the wait is an empty result
 		}
-		fetches := c.client.PollFetches(ctx)
+		fetches := c.reader.Poll(ctx, 0)
 		c.mu.Lock()
 		c.fetched = fetches.Records()
 		c.mu.Unlock()
-		c.client.AllowRebalance()
+		c.reader.AllowRebalance()
 		err := fetchError(ctx, fetches)
 		if errors.Is(err, kerr.UnknownTopicID) {
 			return nil, c.reconnect(ctx)
@@ -276,6 +281,9 @@ func (c *consumer) advance(records []*kgo.Record) {
 			c.positions[partition{r.Topic, r.Partition}] = r.Offset + 1
 			c.fetched[0], c.fetched = nil, c.fetched[1:]
 		}
+	}
+	if len(c.fetched) == 0 && c.reader != nil {
+		c.reader.Done()
 	}
 }
 

@@ -97,7 +97,7 @@ func (c *call) sendEvents(cl *kgo.Client, f format, positions offsets) {
 	defer done()
 	c.w.Header().Set("Content-Type", "text/event-stream")
 	c.w.Header().Set("Cache-Control", "no-store")
-	checked := time.Now()
+	reader, checked := bounded.NewReader(cl), time.Now()
 	for ctx.Err() == nil {
 		if time.Since(checked) >= partitionCheckInterval {
 			c.followAddedPartitions(ctx, cl, positions)
@@ -113,7 +113,7 @@ func (c *call) sendEvents(cl *kgo.Client, f format, positions offsets) {
 			return
 		}
 		waiting, cancel := context.WithTimeout(ctx, keepAliveInterval)
-		fetches := cl.PollRecords(waiting, maxBatch)
+		fetches := reader.Poll(waiting, maxBatch)
 		cancel()
 		for r := range fetches.RecordsAll() {
 			if !c.sendRecord(ctx, f, r) {
