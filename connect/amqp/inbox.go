@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"gregor/connect"
+	"gregor/connect/internal/backlog"
 )
 
 // inbox holds received messages until Read takes them. Brokers limit their prefetch by count only, and the
@@ -22,11 +23,12 @@ type inbox struct {
 	records []connect.Record
 	spare   []connect.Record // what the last take returned
 	size    int
+	account backlog.Account
 	err     error
 }
 
-func newInbox(limit int) *inbox {
-	in := &inbox{limit: limit}
+func newInbox(limit int, budget backlog.Budget) *inbox {
+	in := &inbox{limit: limit, account: backlog.NewAccount(budget)}
 	in.changed.L = &in.mu
 	return in
 }
@@ -44,6 +46,7 @@ func (in *inbox) put(r connect.Record, size int) {
 		if in.err == nil {
 			in.records = append(in.records, r)
 			in.size += size
+			in.account.Add(size)
 		}
 	})
 }
@@ -53,6 +56,7 @@ func (in *inbox) close(cause error) {
 	in.update(func() {
 		in.err = cmp.Or(in.err, cause)
 		in.records = nil
+		in.account.Remove(in.size)
 		in.size = 0
 	})
 }
@@ -60,7 +64,7 @@ func (in *inbox) close(cause error) {
 func (in *inbox) awaitRoom() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	for in.size > in.limit {
+	for in.size > in.limit || in.account.Exceeded() {
 		in.changed.Wait()
 	}
 }
@@ -76,6 +80,7 @@ func (in *inbox) take(ctx context.Context) (records []connect.Record, err error)
 			records = in.records
 			in.records = in.spare[:0]
 			in.spare = records
+			in.account.Remove(in.size)
 			in.size = 0
 		}
 	})

@@ -30,7 +30,7 @@ type receipt struct {
 }
 
 func newSourceTask(c connect.Config, t connect.Task, prefix string) *sourceTask {
-	return &sourceTask{task: t, topic: c.String("kafka.topic"), prefix: prefix, inbox: newInbox(t.Budget() / 4)}
+	return &sourceTask{task: t, topic: c.String("kafka.topic"), prefix: prefix, inbox: newInbox(t.Budget()/4, t)}
 }
 
 // consume starts to receive. adjust, if not nil, completes each record in the receiver's goroutine.

@@ -127,9 +127,34 @@ func TestUnreadableMessageIsSkippedOnlyIfErrorsAreTolerated(t *testing.T) {
 	}
 }
 
+func TestInboxStopsAtTheBudgetOfItsTask(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		task := tasktest.New(t)
+		task.Memory = 10
+		in := newInbox(1000, task)
+		in.put(connect.Record{}, 8)
+		in.put(connect.Record{}, 8)
+		hasRoom := make(chan bool, 1)
+		go func() {
+			in.awaitRoom()
+			hasRoom <- true
+		}()
+		synctest.Wait()
+		if len(hasRoom) > 0 {
+			t.Error("an inbox beyond the budget has room")
+		}
+
+		in.close(context.Canceled)
+		<-hasRoom
+		if task.Reserved() != 0 {
+			t.Errorf("%d bytes are reserved after close, want 0", task.Reserved())
+		}
+	})
+}
+
 func TestFullInboxHoldsTheBrokerBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := newInbox(10)
+		in := newInbox(10, tasktest.New(t))
 		in.put(connect.Record{}, 11)
 		hasRoom := make(chan bool, 1)
 		go func() {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gregor/connect/internal/backlog"
 )
 
 const (
@@ -53,18 +55,24 @@ type queue struct {
 	mu       sync.Mutex
 	calls    []*call
 	reserved int
+	account  backlog.Account
 	overdue  int // calls that have begun, have timed out, and are not acknowledged
 }
 
-func newQueue(limit int) *queue { return &queue{limit: limit, added: make(chan struct{}, 1)} }
+func newQueue(limit int, budget backlog.Budget) *queue {
+	return &queue{limit: limit, added: make(chan struct{}, 1), account: backlog.NewAccount(budget)}
+}
 
 func (q *queue) reserve(bytes int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.overdue > 0 || q.reserved+bytes > q.limit {
+	// The task's budget counts only while calls are queued, so that a call within the limit succeeds at some time.
+	isBehind := len(q.calls) > 0 && q.account.Exceeded()
+	if q.overdue > 0 || q.reserved+bytes > q.limit || isBehind {
 		return false
 	}
 	q.reserved += bytes
+	q.account.Add(bytes)
 	return true
 }
 
@@ -75,9 +83,12 @@ func (q *queue) release(entries []entry) {
 }
 
 func (q *queue) releaseLocked(entries []entry) {
+	bytes := 0
 	for _, e := range entries {
-		q.reserved -= e.size()
+		bytes += e.size()
 	}
+	q.reserved -= bytes
+	q.account.Remove(bytes)
 }
 
 func (q *queue) stalled() bool {

@@ -82,7 +82,7 @@ type receiver struct {
 
 func newReceiver(c connect.Config, task connect.Task) *receiver {
 	return &receiver{
-		task: task, queue: newQueue(task.Budget() / 2), router: newRouter(c), format: c.String("format"),
+		task: task, queue: newQueue(task.Budget()/2, task), router: newRouter(c), format: c.String("format"),
 		timeout: c.Millis("scribe.timeout.ms"), maxMessageBytes: c.Int("scribe.max.message.bytes"),
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"gregor/connect"
+	"gregor/connect/internal/backlog"
 )
 
 const (
@@ -14,7 +15,7 @@ const (
 	batchBytes      = 256 << 10
 )
 
-// queue holds messages up to a quarter of the task's memory budget.
+// queue holds messages up to a quarter of the task's memory budget, or fewer if the tasks of the process are short of memory.
 type queue struct {
 	task     connect.Task
 	limit    int
@@ -24,11 +25,12 @@ type queue struct {
 	changed  sync.Cond
 	messages []Message
 	bytes    int
+	account  backlog.Account
 	closed   bool
 }
 
 func newQueue(task connect.Task) *queue {
-	q := &queue{task: task, limit: task.Budget() / 4}
+	q := &queue{task: task, limit: task.Budget() / 4, account: backlog.NewAccount(task)}
 	q.changed.L = &q.mu
 	return q
 }
@@ -39,13 +41,14 @@ func (q *queue) put(m Message, wait bool) {
 		return
 	}
 	q.mu.Lock()
-	for wait && q.bytes > q.limit && !q.closed {
+	for wait && q.isFull() && !q.closed {
 		q.changed.Wait()
 	}
-	dropped := q.bytes > q.limit || q.closed
+	dropped := q.isFull() || q.closed
 	if !dropped {
 		q.messages = append(q.messages, m)
 		q.bytes += len(m.Text) + messageOverhead
+		q.account.Add(len(m.Text) + messageOverhead)
 		q.changed.Broadcast()
 	}
 	q.mu.Unlock()
@@ -53,6 +56,8 @@ func (q *queue) put(m Message, wait bool) {
 		q.dropped(1)
 	}
 }
+
+func (q *queue) isFull() bool { return q.bytes > q.limit || q.account.Exceeded() }
 
 func (q *queue) dropped(n int) {
 	q.task.Count("messages_dropped", int64(n))
@@ -82,6 +87,7 @@ func (q *queue) Next(ctx context.Context) ([]Message, error) {
 	}
 	batch := q.messages[:n:n]
 	q.messages, q.bytes = q.messages[n:], q.bytes-size
+	q.account.Remove(size)
 	q.changed.Broadcast()
 	return batch, nil
 }
@@ -89,7 +95,8 @@ func (q *queue) Next(ctx context.Context) ([]Message, error) {
 func (q *queue) close() {
 	q.mu.Lock()
 	left := len(q.messages)
-	q.messages, q.closed = nil, true
+	q.account.Remove(q.bytes)
+	q.messages, q.bytes, q.closed = nil, 0, true
 	q.changed.Broadcast()
 	q.mu.Unlock()
 	if left > 0 {
