@@ -10,7 +10,7 @@ import (
 	"gregor/internal/service"
 )
 
-// guarded refuses what another site's page could send, and passes on the rest with its identity.
+// guarded refuses what another site's page could send, and passes on the rest with its identity and a limit on its memory.
 func (s *Server) guarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -35,6 +35,8 @@ func (s *Server) guarded(next http.Handler) http.Handler {
 		if s.options.MaxBody > 0 && r.Body != http.NoBody {
 			r.Body = http.MaxBytesReader(w, r.Body, s.options.MaxBody)
 		}
+		w, r, release := Metered(w, r)
+		defer release()
 		next.ServeHTTP(w, r)
 	})
 }

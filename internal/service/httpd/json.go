@@ -93,7 +93,10 @@ func DecodeJSON(text []byte, v any) error {
 
 // WriteJSON writes a response. Its type is application/json, unless the caller has set another.
 func WriteJSON(w http.ResponseWriter, status int, v any) {
-	body, err := jsontext.Marshal(v)
+	body, err := encodeWithMemory(w, func() ([]byte, error) {
+		text, err := jsontext.Marshal(v)
+		return append(text, '\n'), err
+	})
 	if err != nil {
 		WriteError(w, http.StatusInternalServerError, err.Error())
 		return
@@ -102,7 +105,7 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 		w.Header().Set("Content-Type", "application/json")
 	}
 	w.WriteHeader(status)
-	_, _ = w.Write(append(body, '\n')) // It fails only if the client has gone.
+	_, _ = w.Write(body) // It fails only if the client has gone.
 }
 
 // WriteError writes {"error_code":status,"message":message}.

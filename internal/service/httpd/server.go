@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -227,14 +228,27 @@ func (l timedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return timedConn{c}, nil
+	return &timedConn{Conn: c}, nil
 }
 
-type timedConn struct{ net.Conn }
+type timedConn struct {
+	net.Conn
+	// deadline is the argument of SetWriteDeadline, which no progress extends. It is nil before the first call.
+	deadline atomic.Pointer[time.Time]
+}
 
-func (c timedConn) Write(b []byte) (written int, err error) {
+func (c *timedConn) SetWriteDeadline(t time.Time) error {
+	c.deadline.Store(&t)
+	return c.Conn.SetWriteDeadline(t)
+}
+
+func (c *timedConn) Write(b []byte) (written int, err error) {
 	for {
-		_ = c.SetWriteDeadline(time.Now().Add(writeTimeout))
+		deadline := time.Now().Add(writeTimeout)
+		if given := c.deadline.Load(); given != nil && !given.IsZero() && given.Before(deadline) {
+			deadline = *given
+		}
+		_ = c.Conn.SetWriteDeadline(deadline)
 		n, err := c.Conn.Write(b[written:])
 		written += n
 		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {

@@ -3,6 +3,7 @@
 package record
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,6 +16,8 @@ import (
 const (
 	maxPerPrincipal = 2
 	maxPerNode      = 8
+	// longestSilence is for how long a client may read nothing before another search can take its place.
+	longestSilence = 3 * time.Second
 )
 
 // Budget limits the searches of a node: how many run, and how fast they read together.
@@ -25,17 +28,33 @@ type Budget struct {
 	Pressure func() time.Duration
 
 	mu      sync.Mutex // guards the rest
-	running []string   // the principal of each search
-	paidAt  time.Time  // when all that was read is within the rate
+	running []*place
+	paidAt  time.Time // when all that was read is within the rate
 	backOff backOff
 }
 
+// A Receiver is the client that gets the results of a search.
+type Receiver interface {
+	// Silence returns for how long the search has waited for the client to read.
+	Silence() time.Duration
+	// Abort ends that wait with an error.
+	Abort()
+}
+
+// A place is that of one running search.
+type place struct {
+	principal string
+	receiver  Receiver
+}
+
 // Admit reserves a place for a search. It waits up to timeout for one, since a page starts a search just
-// after it has aborted another. The principal is "" where callers cannot be told apart.
-func (b *Budget) Admit(ctx context.Context, principal string, timeout time.Duration) (release func(), err error) {
+// after it has aborted another. Meanwhile it ends a search whose client has stopped reading.
+// The principal is "" where callers cannot be told apart.
+func (b *Budget) Admit(ctx context.Context, principal string, r Receiver, timeout time.Duration) (release func(), err error) {
+	p := &place{principal, r}
 	for deadline := time.Now().Add(timeout); ; {
-		if err = b.enter(principal); err == nil {
-			return func() { b.leave(principal) }, nil
+		if err = b.enter(p); err == nil {
+			return func() { b.leave(p) }, nil
 		}
 		if !time.Now().Before(deadline) || wait.Sleep(ctx, 20*time.Millisecond) != nil {
 			return nil, err
@@ -43,30 +62,33 @@ func (b *Budget) Admit(ctx context.Context, principal string, timeout time.Durat
 	}
 }
 
-func (b *Budget) enter(principal string) error {
+func (b *Budget) enter(p *place) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	own := 0
-	for _, p := range b.running {
-		if p == principal {
-			own++
-		}
-	}
+	own := slices.DeleteFunc(slices.Clone(b.running), func(other *place) bool { return other.principal != p.principal })
 	switch {
-	case principal != "" && own >= maxPerPrincipal:
-		return fmt.Errorf("you are running %d searches already", own)
+	case p.principal != "" && len(own) >= maxPerPrincipal:
+		abortMostSilent(own)
+		return fmt.Errorf("you are running %d searches already", len(own))
 	case len(b.running) >= maxPerNode:
+		abortMostSilent(b.running)
 		return fmt.Errorf("this server is running %d searches already", maxPerNode)
 	}
-	b.running = append(b.running, principal)
+	b.running = append(b.running, p)
 	return nil
 }
 
-func (b *Budget) leave(principal string) {
+func abortMostSilent(places []*place) {
+	p := slices.MaxFunc(places, func(a, b *place) int { return cmp.Compare(a.receiver.Silence(), b.receiver.Silence()) })
+	if p.receiver.Silence() >= longestSilence {
+		p.receiver.Abort()
+	}
+}
+
+func (b *Budget) leave(p *place) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	i := slices.Index(b.running, principal)
-	b.running = slices.Delete(b.running, i, i+1)
+	b.running = slices.DeleteFunc(b.running, func(other *place) bool { return other == p })
 }
 
 // Spend waits until bytes that were read are within the rate. A nil budget has no limit.

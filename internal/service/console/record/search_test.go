@@ -83,7 +83,7 @@ func TestKeyPartitionsComeFirst(t *testing.T) {
 func TestBudget(t *testing.T) {
 	b, admitted := Budget{BytesPerSecond: 1000}, ""
 	for _, principal := range "aaabbcdefg" {
-		if _, err := b.Admit(t.Context(), string(principal), 0); err == nil {
+		if _, err := b.Admit(t.Context(), string(principal), &fakeReceiver{}, 0); err == nil {
 			admitted += string(principal)
 		}
 	}

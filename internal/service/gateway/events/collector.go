@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/producer"
@@ -59,8 +60,10 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 		return nil, err
 	}
 	_ = env.Metrics.Register(c.written) // It fails only for a second collector in the process.
+	stopCounting := c.memory.process.Count(memory.Services, c.memory.bytes)
 	server.Serve(c.routes())
 	return &service.Running{URLs: server.URLs(), Stop: func(ctx context.Context) error {
+		defer stopCounting()
 		defer c.writer.Close()
 		return server.Close(ctx)
 	}}, nil
@@ -81,6 +84,7 @@ func newCollector(env *service.Env) (*collector, error) {
 		written:  prometheus.NewCounterVec(written, []string{"topic"}),
 	}
 	c.memory.largest = max(c.memory.largest, s.unscaledBufferBytes/2)
+	c.memory.mayBorrow = max(s.unscaledBufferBytes-s.bufferBytes, 0)
 	if s.rate > 0 {
 		c.rates = httpd.NewRates[netip.Prefix](s.rate, s.burst)
 	}
@@ -162,8 +166,9 @@ var (
 // handler applies the limits to a route. An error without an httpd.Error in it is the sender's fault.
 func (c *collector) handler(serve func(*request) error, refuse func(r *request, status int, message string)) http.HandlerFunc {
 	return func(w http.ResponseWriter, in *http.Request) {
+		w, in = httpd.Paced(w, in)
 		r := &request{Request: in, w: w, received: time.Now(), sender: senderOf(in, c.proxies)}
-		r.memory = reservation{budget: c.memory, network: networkOf(r.sender)}
+		r.memory = reservation{budget: c.memory, network: networkOf(r.sender), pace: httpd.PaceOf(in.Context())}
 		defer r.memory.release()
 		var err error = errRate
 		if c.rates == nil || c.rates.Take(r.memory.network, r.received) {
@@ -202,7 +207,10 @@ func (r *request) add(topic string, key, value []byte) error {
 // store writes the records of a request. Without an error, all are acknowledged but those with the
 // returned indexes, which the broker will never accept.
 func (c *collector) store(r *request) (refused []int, result error) {
-	failed := c.writer.Write(r.records)
+	aborted, end := r.memory.pace.AwaitBrokers()
+	failed := c.writer.Write(aborted, r.records)
+	end()
+
 	written := map[string]int{}
 	for i, record := range r.records {
 		switch err := failed[record]; {

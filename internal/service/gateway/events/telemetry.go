@@ -52,13 +52,12 @@ func (c *collector) postOTLP(r *request, topic string, s signal) error {
 	}
 	rejected, err := c.push(r, topic, func(emit payload.Emit) error {
 		// Decoded messages are not in the budget, so few requests may have them at a time.
-		select {
-		case c.decoding <- struct{}{}:
-			defer func() { <-c.decoding }()
-			return s.convert(body, isJSON, r.received, emit)
-		case <-r.Context().Done():
-			return errUnavailable
+		release, err := c.awaitDecoding(r)
+		if err != nil {
+			return err
 		}
+		defer release()
+		return s.convert(body, isJSON, r.received, emit)
 	})
 	if err != nil {
 		return err

@@ -13,7 +13,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,14 +25,10 @@ import (
 	refusals "gregor/internal/client/produce"
 	"gregor/internal/config"
 	"gregor/internal/service"
-	"gregor/internal/service/sizing"
 )
 
 // AnyPartition in a record lets its key choose the partition, as in Java's producer.
 const AnyPartition = -1
-
-// bufferBytes is the usual size of the records that a client has in flight.
-const bufferBytes = 64 << 20
 
 const timeoutSetting = "producer.delivery.timeout.ms"
 
@@ -64,14 +59,14 @@ func ParseConfig(s service.Settings) (Config, error) {
 			properties[strings.TrimPrefix(p.Name, "producer.")] = value
 		}
 	}
-	// The largest record must fit, however little memory there is.
-	largest := min(properties.ProducerNumber("max.request.size"), bufferBytes)
-	properties["buffer.memory"] = strconv.FormatInt(max(sizing.Scaled(bufferBytes), min(2*largest, bufferBytes)), 10)
 
 	options, err := properties.ProducerOptions(io.Discard, math.MaxInt32)
 	options = append(options,
 		kgo.RecordDeliveryTimeout(0), kgo.AllowIdempotentProduceCancellation(),
 		kgo.UnknownTopicRetries(8), kgo.RecordPartitioner(partitioner{}),
+		// The requests hold their records, and have reserved the memory. With a limit here, the records of an unavailable
+		// partition would make those of all other partitions wait.
+		kgo.MaxBufferedBytes(0), kgo.MaxBufferedRecords(math.MaxInt32),
 	)
 	return Config{options, values.Millis(timeoutSetting)}, errors.Join(badValues, err)
 }
@@ -114,13 +109,20 @@ func (p *Producer) Close() {
 	p.alone <- second
 }
 
-// Write returns when each record is acknowledged or has failed, with the errors of those that failed. It
-// takes no context, because franz-go fails all records of a partition when the context of one ends.
-func (p *Producer) Write(records []*kgo.Record) (failed map[*kgo.Record]error) {
-	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
+// Write returns when each record is acknowledged or has failed, with the errors of those that failed.
+//
+// The end of aborted is an early timeout. It must not be the context of the request, which ends when its client has gone: franz-go
+// fails all records of a partition when the context of one ends.
+func (p *Producer) Write(aborted context.Context, records []*kgo.Record) (failed map[*kgo.Record]error) {
+	ctx, cancel := context.WithTimeout(aborted, p.timeout)
 	defer cancel()
 	failed = produce(ctx, p.Client, records)
 	refusals.Resend(records, failed, func(group []*kgo.Record) map[*kgo.Record]error { return p.writeAlone(ctx, group) })
+	for r, err := range failed {
+		if errors.Is(err, context.Canceled) {
+			failed[r] = context.DeadlineExceeded
+		}
+	}
 	return failed
 }
 

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/base/memory"
 	"gregor/internal/service"
 	"gregor/internal/service/httpd"
 )
@@ -39,10 +38,7 @@ func (p *proxy) handler(serve route) http.HandlerFunc {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
 		c := &call{proxy: p, w: w, r: r, ctx: ctx, identity: service.IdentityOf(ctx), status: http.StatusOK, unlimited: r.Body}
-		most := int64(p.maxBytes)
-		body := newReservedBody(ctx, memory.Process(), http.MaxBytesReader(w, r.Body, most), r.ContentLength, most)
-		defer body.release()
-		r.Body = body
+		r.Body = http.MaxBytesReader(w, r.Body, int64(p.maxBytes))
 		result, err := c.run(serve)
 		if err != nil {
 			refusal := apiErrorOf(err)

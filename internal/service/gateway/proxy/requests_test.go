@@ -119,13 +119,25 @@ func TestStreamKeepsTheRecordsBeforeItsFault(t *testing.T) {
 	} {
 		q := newRecordQueue()
 		q.end(readRecordsV3(strings.NewReader(c.body), 16, q))
-		texts, ended := q.take()
+		texts, _, ended := q.take()
 		if errors.Is(ended, io.EOF) {
 			ended = nil
 		}
 		assert.Equal(t, "the records of "+c.body, fmt.Sprintf("%s", texts), c.records)
 		assert.Result(t, "the end of "+c.body, "", withCode(ended), c.end)
 	}
+}
+
+func TestStreamAccountsForItsWholeBodyAroundLargeRecords(t *testing.T) {
+	large := `"` + strings.Repeat("x", 2*keptBufferBytes) + `"`
+	records := []string{"{}", large, "[1]", "[2]", large, large, "[3]"}
+	body := strings.Join(records, " \n")
+
+	q := newRecordQueue()
+	q.end(readRecordsV3(strings.NewReader(body), 1<<20, q))
+	texts, bodyBytes, _ := q.take()
+	assert.Equal(t, "the records are those sent", fmt.Sprintf("%s", texts) == fmt.Sprint(records), true)
+	assert.Equal(t, "the bytes of the body", bodyBytes, int64(len(body)))
 }
 
 func TestMisspelledFilterOfACLsIsRefused(t *testing.T) {

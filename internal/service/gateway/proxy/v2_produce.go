@@ -81,7 +81,7 @@ func produceV2(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	failed := c.producer.Write(records)
+	failed := c.write(records)
 	results, err := resultsV2(records, failed)
 	if err != nil {
 		return nil, err

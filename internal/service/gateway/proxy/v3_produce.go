@@ -84,7 +84,7 @@ func (c *call) produceAll(texts []json.RawMessage) []report {
 		reports[i] = report{Code: http.StatusOK, delivery: d}
 		records = append(records, d.record)
 	}
-	failed := c.producer.Write(records)
+	failed := c.write(records)
 	for i, r := range reports {
 		switch {
 		case r.delivery == nil:

@@ -20,6 +20,8 @@ const (
 	streamIdle = 5 * time.Minute
 	// streamBatchBytes are read ahead while the records before them are written.
 	streamBatchBytes = 1 << 20
+	// keptBufferBytes is the largest record whose buffer a stream keeps. Otherwise an idle stream would hold its largest record's.
+	keptBufferBytes = 64 << 10
 )
 
 // produceV3 serves a body of one record, or of records one after another, with a report for each.
@@ -51,7 +53,7 @@ func (c *call) produceStream(body io.Reader) {
 	// The connection cannot be reused, because the body may be left unread.
 	c.w.Header().Set("Connection", "close")
 	ctx, cancel := c.lasting()
-	q := newRecordQueue()
+	q, forget := newRecordQueue(), httpd.Streaming(c.r)
 	var readers sync.WaitGroup
 	defer func() {
 		cancel()
@@ -66,7 +68,7 @@ func (c *call) produceStream(body io.Reader) {
 		_ = control.SetReadDeadline(time.Now())
 	})
 	for {
-		texts, ended := q.take()
+		texts, bodyBytes, ended := q.take()
 		reports := c.produceAll(texts)
 		if ended != nil && !errors.Is(ended, io.EOF) {
 			reports = append(reports, failure(ended))
@@ -74,6 +76,7 @@ func (c *call) produceStream(body io.Reader) {
 		if _, err := c.w.Write(reportLines(reports)); err != nil || ended != nil {
 			return
 		}
+		forget(bodyBytes)
 		// The error is ignored, because a client that has gone ends ctx.
 		_ = control.Flush()
 	}
@@ -91,8 +94,10 @@ func reportLines(reports []report) []byte {
 
 // readRecordsV3 returns io.EOF at the end of the body.
 func readRecordsV3(body io.Reader, maxBytes int, q *recordQueue) error {
-	limited := &io.LimitedReader{R: textfile.NewReader(body)}
-	for d := json.NewDecoder(limited); ; {
+	counted := &countingReader{Reader: body}
+	limited := &io.LimitedReader{R: textfile.NewReader(counted)}
+	var rest io.Reader = limited
+	for d := json.NewDecoder(rest); ; {
 		limited.N = int64(maxBytes)
 		var text json.RawMessage
 		switch err := d.Decode(&text); {
@@ -100,10 +105,28 @@ func readRecordsV3(body io.Reader, maxBytes int, q *recordQueue) error {
 			return errorf(http.StatusRequestEntityTooLarge, "A record is larger than %d bytes.", maxBytes)
 		case err != nil && !errors.Is(err, io.EOF):
 			return httpd.BodyError(err)
-		case err != nil || !q.put(text):
+		case err != nil || !q.put(text, counted.bytes):
 			return io.EOF
 		}
+		counted.bytes = 0
+
+		if len(text) > keptBufferBytes {
+			ahead, _ := io.ReadAll(d.Buffered()) // It reads from memory.
+			rest = io.MultiReader(bytes.NewReader(ahead), rest)
+			d = json.NewDecoder(rest)
+		}
 	}
+}
+
+type countingReader struct {
+	io.Reader
+	bytes int64
+}
+
+func (r *countingReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	r.bytes += int64(n)
+	return n, err
 }
 
 // idleReader replaces the server's time limit for a body by one for each read.
@@ -129,13 +152,15 @@ type recordQueue struct {
 	changed *sync.Cond
 	texts   []json.RawMessage
 	bytes   int
-	ended   error
+	// bodyBytes is how much of the body was read for texts, which may have another encoding and spaces between them.
+	bodyBytes int64
+	ended     error
 }
 
 func newRecordQueue() *recordQueue { return &recordQueue{changed: sync.NewCond(new(sync.Mutex))} }
 
 // put waits for room. It returns false after end.
-func (q *recordQueue) put(text json.RawMessage) bool {
+func (q *recordQueue) put(text json.RawMessage, bodyBytes int64) bool {
 	q.changed.L.Lock()
 	defer q.changed.L.Unlock()
 	for q.ended == nil && (len(q.texts) == maxBatch || q.bytes >= streamBatchBytes) {
@@ -143,6 +168,7 @@ func (q *recordQueue) put(text json.RawMessage) bool {
 	}
 	q.texts = append(q.texts, text)
 	q.bytes += len(text)
+	q.bodyBytes += bodyBytes
 	q.changed.Broadcast()
 	return q.ended == nil
 }
@@ -157,13 +183,14 @@ func (q *recordQueue) end(why error) {
 }
 
 // take waits for records. With the last ones it returns why there are no more.
-func (q *recordQueue) take() (texts []json.RawMessage, ended error) {
+func (q *recordQueue) take() (texts []json.RawMessage, bodyBytes int64, ended error) {
 	q.changed.L.Lock()
 	defer q.changed.L.Unlock()
 	for q.ended == nil && len(q.texts) == 0 {
 		q.changed.Wait()
 	}
 	texts, q.texts, q.bytes = q.texts, nil, 0
+	bodyBytes, q.bodyBytes = q.bodyBytes, 0
 	q.changed.Broadcast()
-	return texts, q.ended
+	return texts, bodyBytes, q.ended
 }

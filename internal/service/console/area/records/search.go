@@ -19,6 +19,7 @@ import (
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/route"
 	"gregor/internal/service/console/view"
+	"gregor/internal/service/httpd"
 	"gregor/internal/service/recordtext"
 )
 
@@ -100,7 +101,7 @@ func (o Options) admit(c *route.Call) error {
 	if route.LoginRequired(c.Env) {
 		principal = c.Identity.Principal
 	}
-	release, err := o.Budget.Admit(c.Ctx, principal, admitTimeout)
+	release, err := o.Budget.Admit(c.Ctx, principal, httpd.PaceOf(c.Ctx), admitTimeout)
 	if err != nil {
 		return route.Fail(http.StatusTooManyRequests, "The search cannot start: %v.", err)
 	}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package events
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/service/httpd"
+	"gregor/internal/testing/assert"
+)
+
+func TestAScaledDownBufferBorrowsFreeMemory(t *testing.T) {
+	for inUse, want := range map[int64]bool{0: true, 256 << 20: false} {
+		b := newBudget(1 << 20)
+		b.process, b.mayBorrow = memory.NewWithUsage(256<<20, func() int64 { return inUse }), 7<<20
+
+		requests, granted := make([]reservation, 6), true
+		for i := range requests {
+			requests[i].budget = b
+			granted = requests[i].grow(400<<10) == nil && granted
+		}
+		assert.Equal(t, "all requests have room", granted, want)
+
+		for i := range requests {
+			requests[i].release()
+		}
+		assert.Equal(t, "the loan at the end", b.process.Borrowed(memory.Services), 0)
+	}
+}
+
+// blocked starts a request that holds memory and what hold takes, and waits for the brokers until it is aborted.
+func blocked(t *testing.T, c *collector, hold func(*request) (release func())) {
+	_, in := httpd.Paced(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil))
+	r := &request{Request: in}
+	r.memory = reservation{budget: c.memory, pace: httpd.PaceOf(in.Context())}
+	assert.NoError(t, r.memory.grow(400<<10))
+	release := hold(r)
+
+	aborted, end := r.memory.pace.AwaitBrokers()
+	go func() {
+		<-aborted.Done()
+		end()
+		release()
+		r.memory.release()
+	}()
+}
+
+func newSmallCollector() *collector {
+	c := &collector{memory: newBudget(1 << 20), decoding: make(chan struct{}, 1)}
+	c.memory.process = memory.New(1 << 20)
+	return c
+}
+
+func TestARequestForAnUnavailableTopicGivesUpItsMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newSmallCollector()
+		blocked(t, c, func(*request) func() { return func() {} })
+
+		assert.Equal(t, "the result at first", (&reservation{budget: c.memory}).grow(400<<10), error(errUnavailable))
+		time.Sleep(10 * time.Second)
+		assert.NoError(t, (&reservation{budget: c.memory}).grow(400<<10))
+	})
+}
+
+func TestARequestForAnUnavailableTopicGivesUpItsTurnAtDecoding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newSmallCollector()
+		blocked(t, c, func(r *request) func() { return assert.Must(c.awaitDecoding(r)) })
+
+		_, err := c.awaitDecoding(&request{Request: httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)})
+		assert.NoError(t, err)
+		assert.Equal(t, "waits", c.memory.process.Waits(memory.Services).Total, 1)
+	})
+}
