@@ -87,8 +87,8 @@ func TestBudget(t *testing.T) {
 			admitted += string(principal)
 		}
 	}
-	b.leave("a")
-	if admitted != "aabbcdef" || b.enter("g") != nil {
+	b.leave(b.running[0])
+	if admitted != "aabbcdef" || b.enter(&place{principal: "g"}) != nil {
 		t.Errorf("admitted %s, running %v", admitted, b.running)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)

@@ -15,6 +15,8 @@ import (
 
 const (
 	reservationStep = 8 << 10
+	// A request that needs more than smallRequest leaves a margin of the limit to the small ones, such as the events of pages.
+	smallRequest, marginsPerLimit = 256 << 10, 16
 	// A request that has made a slow request give way waits for that request's memory, for up to handOverWait.
 	handOverWait, handOverStep = time.Second, 5 * time.Millisecond
 	// decodingRetry is how often a request that waits for its turn at decoding looks for a slow request.
@@ -57,7 +59,11 @@ func (b *budget) add(r *reservation, n int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	own := b.byNetwork[r.network] + n
-	if alone := b.used == r.held; n > 0 && !b.makeRoom(b.used+n, own) && !alone {
+	margin := 0
+	if r.held+n > smallRequest {
+		margin = b.limit / marginsPerLimit
+	}
+	if alone := b.used == r.held; n > 0 && !b.makeRoom(b.used+n+margin, own+margin) && !alone {
 		return false
 	}
 

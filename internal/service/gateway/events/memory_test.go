@@ -77,3 +77,15 @@ func TestARequestForAnUnavailableTopicGivesUpItsTurnAtDecoding(t *testing.T) {
 		assert.Equal(t, "waits", c.memory.process.Waits(memory.Services).Total, 1)
 	})
 }
+
+func TestLargeRequestsLeaveRoomForSmallOnes(t *testing.T) {
+	b := newBudget(32 << 20)
+	for size := 4 << 20; size > smallRequest; size /= 2 {
+		for (&reservation{budget: b}).grow(size) == nil {
+			continue
+		}
+	}
+	for range 8 {
+		assert.NoError(t, (&reservation{budget: b}).grow(smallRequest/2))
+	}
+}
