@@ -121,7 +121,8 @@ func (r *Reader) take(ctx context.Context, limit int) kgo.Fetches {
 }
 
 func (r *Reader) awaitRecord(ctx context.Context) kgo.Fetches {
-	cl, began, refetches := r.consumer.client, time.Now(), r.discarded
+	cl, refetches := r.consumer.client, r.discarded
+	began := time.Now()
 	r.discarded = false
 	fetches := cl.PollRecords(ctx, 1)
 	timedOut := errors.Is(fetches.Err0(), context.DeadlineExceeded) && len(fetches) == 1

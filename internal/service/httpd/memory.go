@@ -145,7 +145,8 @@ func (h *hold) raise(change func()) bool {
 
 // try gives the reservation the size that is needed, unless the request has to wait. The ledger's mutex is held.
 func (h *hold) try() bool {
-	l, needs, has := h.ledger, h.needs(), h.reservation.Bytes()
+	l := h.ledger
+	needs, has := h.needs(), h.reservation.Bytes()
 	switch {
 	case needs == has:
 		return true

@@ -85,7 +85,7 @@ func TestABodyHoldsMemoryForWhatHasArrived(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budgetUsing(testLimit)
 		e := newExchange(t, b, 8<<20)
-		go e.serveUpload(100<<10, 0) //nolint:errcheck // It ends with the pipe.
+		go e.serveUpload(100<<10, 0) // It ends with the pipe.
 		time.Sleep(time.Hour)
 		assert.Equal(t, "bytes for a stalled body", b.Held()[memory.Services], copiesWhileArriving*(100<<10+stepBytes))
 
@@ -235,7 +235,7 @@ func TestAStreamHoldsMemoryOnlyForWhatItHasNotFinished(t *testing.T) {
 		b := budgetUsing(testLimit)
 		e := newExchange(t, b, 100<<20)
 		forget := Streaming(e.r)
-		go e.serveUpload(1<<20, 0) //nolint:errcheck // It ends with the pipe.
+		go e.serveUpload(1<<20, 0) // It ends with the pipe.
 		time.Sleep(time.Second)
 		assert.Equal(t, "bytes for the piece", b.Held()[memory.Services], copiesWhenComplete*(1<<20+stepBytes))
 
@@ -248,7 +248,7 @@ func TestProgressDoesNotExtendAGivenWriteDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
 		defer client.Close()
-		go client.Read(make([]byte, 1)) //nolint:errcheck // It is the progress.
+		go client.Read(make([]byte, 1)) // It is the progress.
 
 		c, began := &timedConn{Conn: server}, time.Now()
 		assert.NoError(t, c.SetWriteDeadline(began.Add(time.Second)))
