@@ -19,7 +19,8 @@ public class PreboundSocketFactoryManager implements AutoCloseable {
         int port(String listener) { return ports.computeIfAbsent(listener, name -> Ports.next()); }
 
         @Override
-        public ServerSocketChannel openServerSocket(String listener, InetSocketAddress address, int backlog, int buffer) throws IOException {
+        public ServerSocketChannel openServerSocket(String listener, InetSocketAddress address, int backlog, int buffer)
+                throws IOException {
             return INSTANCE.openServerSocket(listener, new InetSocketAddress(address.getAddress(), port(listener)), backlog, buffer);
         }
     }

@@ -20,7 +20,8 @@ import org.junit.platform.launcher.core.*;
 final class Job implements Runnable, TestExecutionListener {
     static final InheritableThreadLocal<Job> CURRENT = new InheritableThreadLocal<>();
     private static final Pattern MISSING_METHOD = Pattern.compile(
-        "AbstractMethodError: Receiver class kafka.server.BrokerServer .*? (\\w+)\\(|NoSuchMethodError: .*kafka.server.\\w+Server.(\\w+)\\(");
+        "AbstractMethodError: Receiver class kafka.server.BrokerServer .*? (\\w+)\\("
+        + "|NoSuchMethodError: .*kafka.server.\\w+Server.(\\w+)\\(");
 
     final Class<?> type;
     final Set<String> options;
@@ -135,6 +136,7 @@ final class Job implements Runnable, TestExecutionListener {
         String variant = layout.isEmpty() ? "" + number : layout + "-" + number;
         String seconds = "" + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - began);
         String line = message.replaceAll("\\s+", " ");
-        results.println(String.join("\t", status, type.getName(), method, variant, seconds, line.substring(0, Math.min(line.length(), 2000))));
+        String beginning = line.substring(0, Math.min(line.length(), 2000));
+        results.println(String.join("\t", status, type.getName(), method, variant, seconds, beginning));
     }
 }

@@ -9,12 +9,13 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Making RSA keys costs more than most tests. So the keys of one test differ from each other, but all tests get the same keys,
- * which are kept in the folder gregor.keys.
+ * Making RSA keys costs more than most tests. So all tests get the same few keys in turn, which are kept in the folder gregor.keys.
+ * There are enough of them for each broker and each kind of client of a test to have its own.
  */
 public final class ReusedKeys extends KeyPairGeneratorSpi {
     private record Slot(int bits, int number) { }
 
+    private static final int KEYS = 12;
     private static final Map<Slot, KeyPair> MADE = new ConcurrentHashMap<>();
     private int bits = 2048;
 
@@ -29,7 +30,7 @@ public final class ReusedKeys extends KeyPairGeneratorSpi {
 
     @Override
     public KeyPair generateKeyPair() {
-        return MADE.computeIfAbsent(new Slot(bits, Job.CURRENT.get().keysUsed.getAndIncrement()), ReusedKeys::load);
+        return MADE.computeIfAbsent(new Slot(bits, Job.CURRENT.get().keysUsed.getAndIncrement() % KEYS), ReusedKeys::load);
     }
 
     private static KeyPair load(Slot slot) {

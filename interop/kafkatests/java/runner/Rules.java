@@ -61,7 +61,8 @@ public final class Rules implements ExecutionCondition, InvocationInterceptor {
 
     /** The methods setUpClass and tearDownClass of the Scala harness only look for threads, and would find those of other tests. */
     @Override
-    public void interceptBeforeAllMethod(Invocation<Void> call, ReflectiveInvocationContext<Method> m, ExtensionContext c) throws Throwable {
+    public void interceptBeforeAllMethod(Invocation<Void> call, ReflectiveInvocationContext<Method> m, ExtensionContext c)
+            throws Throwable {
         if (ONLY_COUNT || m.getExecutable().getName().matches("(setUp|tearDown)Class")) {
             call.skip();
         } else {

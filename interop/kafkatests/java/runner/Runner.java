@@ -22,7 +22,7 @@ public final class Runner {
         ExecutorService pool = Executors.newFixedThreadPool(Integer.parseInt(args[1]));
         PrintStream results = new PrintStream(new FileOutputStream(new File(out, "results.tsv")), true);
         ReusedKeys.install();
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> ProcessHandle.current().children().forEach(ProcessHandle::destroyForcibly)));
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> end(1)));
 
         List<Future<?>> jobs = new ArrayList<>();
         for (String arg : Arrays.copyOfRange(args, 2, args.length)) {
@@ -49,7 +49,13 @@ public final class Runner {
                 status = 1;
             }
         }
-        System.exit(status);
+        end(status);
+    }
+
+    /** Kafka's shutdown hooks can wait for ever, so the JVM halts. */
+    private static void end(int status) {
+        ProcessHandle.current().children().forEach(ProcessHandle::destroyForcibly);
+        Runtime.getRuntime().halt(status);
     }
 
     /** Unit tests in a class of cluster tests say nothing about a broker, and are left out. */
@@ -60,7 +66,7 @@ public final class Runner {
             HierarchyTraversalMode.TOP_DOWN);
     }
 
-    static boolean isClusterTest(Method m) {
+    private static boolean isClusterTest(Method m) {
         return Arrays.stream(m.getAnnotations()).anyMatch(a -> a.annotationType().getSimpleName().startsWith("ClusterTe"));
     }
 }

@@ -73,11 +73,13 @@ public final class MetricViews {
     /** Gregor reports throttling by client, not by type of request. Tests only ask whether the maximum is above zero. */
     private static void registerThrottleTime(Job job, String request, String series) {
         String bean = "kafka.network:type=RequestMetrics,name=ThrottleTimeMs,request=" + request;
-        Histogram histogram = View.of(job.nodes.get(0), Histogram.class, (method, args) -> method.equals("max") ? total(job, series) : null);
+        Histogram histogram = View.of(job.nodes.get(0), Histogram.class,
+            (method, args) -> method.equals("max") ? total(job, series) : null);
         try {
             var add = MetricsRegistry.class.getDeclaredMethod("getOrAdd", MetricName.class, Metric.class);
             add.setAccessible(true);
-            add.invoke(KafkaYammerMetrics.defaultRegistry(), new MetricName("kafka.network", "RequestMetrics", request, null, bean), histogram);
+            MetricName name = new MetricName("kafka.network", "RequestMetrics", request, null, bean);
+            add.invoke(KafkaYammerMetrics.defaultRegistry(), name, histogram);
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(e);
         }

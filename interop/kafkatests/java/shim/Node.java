@@ -168,8 +168,8 @@ public final class Node {
     }
 
     private Process spawn(List<String> args) throws IOException {
-        ProcessBuilder builder = new ProcessBuilder(PROGRAM).redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.appendTo(log));
-        builder.command().addAll(args);
+        ProcessBuilder builder = new ProcessBuilder(PROGRAM).redirectErrorStream(true);
+        builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log)).command().addAll(args);
         String kerberos = System.getProperty("java.security.krb5.conf");
         if (kerberos != null) builder.environment().put("KRB5_CONFIG", kerberos);
         return builder.start();

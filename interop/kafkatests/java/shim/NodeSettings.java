@@ -12,6 +12,7 @@ import kafka.server.KafkaConfig;
 import org.apache.kafka.common.config.types.Password;
 import org.apache.kafka.common.security.auth.*;
 import org.apache.kafka.common.utils.Utils;
+import org.apache.kafka.metadata.authorizer.StandardAuthorizer;
 
 /** Turns the settings that a test has made for a node of Kafka into those of Gregor. What is not named here stays as it is. */
 final class NodeSettings {
@@ -26,6 +27,9 @@ final class NodeSettings {
     /** The principal builder of this test reads the certificate, as these rules do. */
     private static final String TLS_BUILDER = "kafka.api.SslEndToEndAuthorizationTest$TestPrincipalBuilder";
     private static final String TLS_BUILDER_RULES = "RULE:^O=A server,CN=.*$/server/,RULE:^O=A .*,CN=super-user$/server/,DEFAULT";
+
+    /** This authorizer allows everything to the anonymous user, who is a super user wherever there is a relay. */
+    private static final String SCRAM_AUTHORIZER = "kafka.server.AlterCredentialsTest$TestStandardAuthorizer";
 
     /** The principal builder of ControllerMutationQuotaTest changes to these users during a test. */
     private static final List<String> LATER_USERS = List.of("ThrottledPrincipal", "UnboundedPrincipal");
@@ -85,8 +89,10 @@ final class NodeSettings {
         }
         if ("true".equals(settings.get("remote.log.storage.system.enable"))) {
             settings.keySet().removeAll(List.of("remote.log.storage.manager.class.name", "remote.log.metadata.manager.class.name"));
-            settings.put("gregor.tier.url", Files.createDirectories(Path.of("tier-" + node.shared.clusterId()).toAbsolutePath()).toString());
+            Path store = Files.createDirectories(Path.of("tier-" + node.shared.clusterId()).toAbsolutePath());
+            settings.put("gregor.tier.url", store.toString());
         }
+        settings.replace("authorizer.class.name", SCRAM_AUTHORIZER, StandardAuthorizer.class.getName());
         if (settings.remove(BUILDER, TLS_BUILDER)) settings.put("ssl.principal.mapping.rules", TLS_BUILDER_RULES);
     }
 
@@ -96,7 +102,9 @@ final class NodeSettings {
             if (key.endsWith(".reporters")) continue; // Gregor accepts and ignores them.
             for (String name : settings.getProperty(key).split(",")) {
                 URL source = name.matches("[\\w$]+(\\.[\\w$]+)+") ? ClassLoader.getSystemResource(name.replace('.', '/') + ".class") : null;
-                if (source != null && source.getPath().matches(".*-test(-fixtures)?\\.jar!.*")) throw node.job.needs("a Java plug-in: " + key);
+                if (source != null && source.getPath().matches(".*-test(-fixtures)?\\.jar!.*")) {
+                    throw node.job.needs("a Java plug-in: " + key);
+                }
             }
         }
     }
@@ -131,7 +139,8 @@ final class NodeSettings {
     private int relay(String listener, int port) throws IOException, ReflectiveOperationException {
         String className = settings.getProperty("listener.name." + listener.toLowerCase() + "." + BUILDER, settings.getProperty(BUILDER));
         KafkaPrincipalBuilder builder = Utils.newInstance(className, KafkaPrincipalBuilder.class);
-        Supplier<String> user = () -> builder.build(new PlaintextAuthenticationContext(InetAddress.getLoopbackAddress(), listener)).getName();
+        AuthenticationContext connection = new PlaintextAuthenticationContext(InetAddress.getLoopbackAddress(), listener);
+        Supplier<String> user = () -> builder.build(connection).getName();
 
         int behind = Ports.next();
         relays.add(Wire.relay(port, behind, user));

@@ -50,8 +50,8 @@ public final class SecurityViews {
     private static List<CompletableFuture<AclDeleteResult>> deleteAcls(Node broker, List<AclBindingFilter> filters) {
         var request = new DeleteAclsRequestData().setFilters(filters.stream().map(DeleteAclsRequest::deleteAclsFilter).toList());
         return broker.<DeleteAclsResponseData>call(request).filterResults().stream()
-            .map(r -> r.matchingAcls().stream().map(DeleteAclsResponse::aclBinding).map(AclDeleteResult.AclBindingDeleteResult::new).toList())
-            .map(deleted -> completedFuture(new AclDeleteResult(deleted))).toList();
+            .map(r -> r.matchingAcls().stream().map(DeleteAclsResponse::aclBinding).map(AclDeleteResult.AclBindingDeleteResult::new))
+            .map(deleted -> completedFuture(new AclDeleteResult(deleted.toList()))).toList();
     }
 
     public static DelegationTokenCache tokenCache(Node node) {

@@ -59,8 +59,8 @@ public final class ServerViews {
             case "isActive" -> node.config.quorumConfig().voters().size() == 1 ? true : null;
             case "waitForReadyBrokers" -> completedFuture(null); // Their start has waited for that.
             case "findAllTopicIds" -> completedFuture(topicIds());
-            case "findTopicIds" ->
-                completedFuture(topicIds().entrySet().stream().collect(Collectors.toMap(e -> e.getKey(), e -> ResultOrError.of(e.getValue()))));
+            case "findTopicIds" -> completedFuture(
+                topicIds().entrySet().stream().collect(Collectors.toMap(e -> e.getKey(), e -> ResultOrError.of(e.getValue()))));
             default -> null;
         });
     }
