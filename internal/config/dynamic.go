@@ -18,10 +18,10 @@ type ignoredValue struct {
 }
 
 // A notDynamicError names a setting that cannot be stored in the cluster, or not for all brokers.
-// The beginning of its text is Kafka's, which tools and tests look for.
+// Its text is Kafka's, which tools and tests look for.
 type notDynamicError struct{ head, name string }
 
-func (e *notDynamicError) Error() string { return e.head + e.name }
+func (e *notDynamicError) Error() string { return e.head + "[" + e.name + "]" }
 
 const (
 	notDynamic = "Cannot update these configs dynamically: "

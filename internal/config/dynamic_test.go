@@ -63,10 +63,10 @@ func TestInvalidStoredSettingsAreIgnored(t *testing.T) {
 	}
 	more := maps.Clone(stale)
 	more["node.id"] = "10"
-	if err := l.Settings().ValidateBroker(more, true); err == nil || err.Error() != "Cannot update these configs dynamically: node.id" {
+	if err := l.Settings().ValidateBroker(more, true); err == nil || err.Error() != "Cannot update these configs dynamically: [node.id]" {
 		t.Errorf("another value of a setting that cannot change: %v", err)
 	}
-	if err := ValidateDynamic(more, stale, true); err == nil || err.Error() != "Cannot update these configs dynamically: node.id" {
+	if err := ValidateDynamic(more, stale, true); err == nil || err.Error() != "Cannot update these configs dynamically: [node.id]" {
 		t.Errorf("the same at the controller: %v", err)
 	}
 }

@@ -153,7 +153,7 @@ func (p *Property) Parse(raw string) (any, error) {
 		return nil, err
 	}
 	if (p.Valid.ok != nil && !p.Valid.ok(v)) || (p.Valid.distinct && repeats(raw)) {
-		return nil, p.wrong(raw, p.Valid.reason())
+		return nil, p.wrong(raw, p.Valid.reason(v))
 	}
 	return v, nil
 }
@@ -292,12 +292,17 @@ type Valid struct {
 	// Why is the sentence of the refusal.
 	Why string
 	ok  func(v any) bool
+	// whyFor replaces Why if the sentence depends on the value.
+	whyFor func(v any) string
 	// distinct refuses lists that name an item twice; elsewhere the repeated
 	// item is dropped.
 	distinct bool
 }
 
-func (v Valid) reason() string {
+func (v Valid) reason(value any) string {
+	if v.whyFor != nil {
+		return v.whyFor(value)
+	}
 	if v.Why != "" {
 		return v.Why
 	}
@@ -337,8 +342,13 @@ func atLeast(lo float64) Valid {
 func between(lo, hi float64) Valid {
 	return Valid{
 		Text: "[" + plain(lo) + ",...," + plain(hi) + "]",
-		Why:  "Value must be between " + plain(lo) + " and " + plain(hi),
 		ok:   func(v any) bool { n := asFloat(v); return n >= lo && n <= hi },
+		whyFor: func(v any) string {
+			if asFloat(v) < lo {
+				return atLeast(lo).Why
+			}
+			return "Value must be no more than " + plain(hi)
+		},
 	}
 }
 

@@ -128,7 +128,7 @@ func TestDynamicBrokerValidation(t *testing.T) {
 	}{
 		{true, "log.cleaner.threads", "2", ""},
 		{false, "log.cleaner.threads", "2", ""},
-		{true, "num.partitions", "2", "Cannot update these configs dynamically: num.partitions"},
+		{true, "num.partitions", "2", "Cannot update these configs dynamically: [num.partitions]"},
 		{false, "listeners", "PLAINTEXT://:1", "Cannot update these configs at default cluster level"},
 		{true, "listeners", "PLAINTEXT://:1", "cannot move"},
 		{true, "log.segment.bytes", "1", "at least 1048576"},
@@ -136,7 +136,7 @@ func TestDynamicBrokerValidation(t *testing.T) {
 		{true, "plugin.setting", "x", ""},
 		{true, "listener.name.plaintext.max.connections", "7", ""},
 		{true, "listener.name.plaintext.ssl.keystore.location", "/k", ""},
-		{true, "ssl.keystore.location", "/k", "only per-listener using the listener prefix: ssl.keystore.location"},
+		{true, "ssl.keystore.location", "/k", "only per-listener using the listener prefix: [ssl.keystore.location]"},
 		{false, "gregor.durable", "false", ""},
 	} {
 		err := s.ValidateBroker(map[string]string{c.name: c.value}, c.own)
@@ -184,6 +184,17 @@ func TestGroupAndClientMetricsValidation(t *testing.T) {
 	} {
 		if err := ValidateClientMetrics(bad); err == nil {
 			t.Errorf("%v was accepted", bad)
+		}
+	}
+}
+
+// Programs that were written for Kafka compare these messages.
+func TestAValueOutOfRangeNamesTheBoundThatItCrosses(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]string{"1.1": "Value must be no more than 1", "-0.1": "Value must be at least 0"} {
+		want = "Invalid value " + value + " for configuration min.cleanable.dirty.ratio: " + want
+		if _, err := Topics.Lookup("min.cleanable.dirty.ratio").Parse(value); err == nil || err.Error() != want {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }
