@@ -28,7 +28,7 @@ import (
 //
 // Versions:
 //
-//	0   empty topics mean all
+//	0   empty topics mean all; replicas that are down are left out, with REPLICA_NOT_AVAILABLE
 //	1   null topics mean all; rack, controller, internal flag
 //	2   cluster id
 //	4   allow_auto_topic_creation (KIP-204)
@@ -333,8 +333,27 @@ func (v *metadataView) topic(t *meta.Topic) kmsg.MetadataResponseTopic {
 			ErrorCode: code, Partition: i, Leader: leader, LeaderEpoch: p.LeaderEpoch,
 			Replicas: p.Replicas, ISR: p.ISR, OfflineReplicas: v.offline(p),
 		})
+		if v.version == 0 {
+			v.leaveOutUnreachable(&r.Partitions[len(r.Partitions)-1])
+		}
 	}
 	return r
+}
+
+// leaveOutUnreachable removes the replicas that are not among the brokers of the response. Clients of version 0 look each
+// replica up there.
+func (v *metadataView) leaveOutUnreachable(p *kmsg.MetadataResponseTopicPartition) {
+	isUnreachable := func(id int32) bool {
+		b := v.broker(id)
+		return !b.live || !b.hasListener
+	}
+	if p.ErrorCode == 0 && slices.ContainsFunc(p.Replicas, isUnreachable) {
+		p.ErrorCode = kerr.ReplicaNotAvailable.Code
+	}
+
+	// The lists belong to the image, so they are copied.
+	p.Replicas = slices.DeleteFunc(slices.Clone(p.Replicas), isUnreachable)
+	p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), isUnreachable)
 }
 
 // leader returns the partition's error code and leader for clients of the listener.

@@ -120,6 +120,28 @@ func TestMetadataShowsTheListener(t *testing.T) {
 	}
 }
 
+func TestMetadataVersion0LeavesOutReplicasThatAreDown(t *testing.T) {
+	t.Parallel()
+	m := &Metadata{Images: &oneImage{metadataImage(t)}, NodeID: 1}
+	for _, want := range []struct {
+		version       int16
+		topic         string
+		code          int16
+		replicas, isr []int32
+	}{
+		{0, "a", kerr.ReplicaNotAvailable.Code, []int32{1}, []int32{1}},
+		{0, "b", kerr.LeaderNotAvailable.Code, nil, nil},
+		{0, "c", kerr.LeaderNotAvailable.Code, nil, nil},
+		{1, "a", 0, []int32{1, 2}, []int32{1}},
+		{1, "c", kerr.LeaderNotAvailable.Code, []int32{3, 2}, []int32{3}},
+	} {
+		p := askMetadata(t, m, want.version, want.topic).Topics[0].Partitions[0]
+		if p.ErrorCode != want.code || !slices.Equal(p.Replicas, want.replicas) || !slices.Equal(p.ISR, want.isr) {
+			t.Errorf("got %+v, want %+v", p, want)
+		}
+	}
+}
+
 // TestMetadataListsOrNames: null asks for all and an empty list for none, but
 // version 0 has no null.
 func TestMetadataListsOrNames(t *testing.T) {
