@@ -7,6 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"strings"
+
+	"gregor/internal/testing/overlay"
 )
 
 // branch is a rare branch of the product. Its text occurs once in the file, and ends where the branch begins.
@@ -24,7 +26,7 @@ func (b branch) locate(root fs.FS) (position, error) {
 	if err != nil {
 		return position{}, err
 	}
-	at, err := findOnce(b.file, string(content), b.text)
+	at, err := overlay.FindOnce(b.file, string(content), b.text)
 	if err != nil {
 		return position{}, fmt.Errorf("branch %q: %w", b.name, err)
 	}

@@ -3,15 +3,15 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"go/parser"
 	"go/token"
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"strings"
+
+	"gregor/internal/testing/overlay"
 )
 
 // fault is a former fault of the product, which the random workload must find.
@@ -40,8 +40,8 @@ func putBack(name string) bool { return slices.Contains(activeFaults, name) }
 `
 
 // editedFiles returns the new content of all files that faults change or add, by their paths.
-func editedFiles(root fs.FS, faults []fault) (map[string]string, error) {
-	files := map[string]string{}
+func editedFiles(root fs.FS, faults []fault) (overlay.Files, error) {
+	files := overlay.Files{}
 	for _, f := range faults {
 		for _, e := range f.edits {
 			if err := e.apply(root, f.name, files); err != nil {
@@ -52,35 +52,18 @@ func editedFiles(root fs.FS, faults []fault) (map[string]string, error) {
 	return files, nil
 }
 
-func (e edit) apply(root fs.FS, name string, files map[string]string) error {
-	text, edited := files[e.file]
-	if !edited {
-		content, err := fs.ReadFile(root, e.file)
-		if err != nil {
-			return err
-		}
-		text = string(content)
-	}
-	at, err := findOnce(e.file, text, e.old)
-	if err != nil {
+func (e edit) apply(root fs.FS, name string, files overlay.Files) error {
+	replacement := strings.ReplaceAll(e.new, "ACTIVE", fmt.Sprintf("putBack(%q)", name))
+	if err := files.Apply(root, e.file, e.old, replacement); err != nil {
 		return err
 	}
 
-	text = text[:at] + strings.ReplaceAll(e.new, "ACTIVE", fmt.Sprintf("putBack(%q)", name)) + text[at+len(e.old):]
-	parsed, err := parser.ParseFile(token.NewFileSet(), e.file, text, parser.SkipObjectResolution)
+	parsed, err := parser.ParseFile(token.NewFileSet(), e.file, files[e.file], parser.PackageClauseOnly)
 	if err != nil {
 		return err
 	}
-	files[e.file] = text
 	files[path.Join(path.Dir(e.file), "put_back.go")] = fmt.Sprintf(switchFile, parsed.Name.Name)
 	return nil
-}
-
-func findOnce(file, text, part string) (at int, _ error) {
-	if n := strings.Count(text, part); n != 1 {
-		return 0, fmt.Errorf("%s has %q %d times, want once; adapt the table in internal/testing/reach", file, part, n)
-	}
-	return strings.Index(text, part), nil
 }
 
 func writeOverlay(folder string) error {
@@ -90,17 +73,6 @@ func writeOverlay(folder string) error {
 	}
 	files[storage+"pause_read.go"] = pauseFile
 
-	replace := map[string]string{}
-	for name, text := range files {
-		replace[name] = filepath.Join(folder, strings.ReplaceAll(name, "/", "_")+".txt")
-		if err := os.WriteFile(replace[name], []byte(text), 0o600); err != nil {
-			return err
-		}
-	}
-
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(folder, "overlay.json"), overlay, 0o600)
+	_, err = files.Write(folder)
+	return err
 }
