@@ -19,7 +19,43 @@ import (
 	"gregor/internal/base/wait"
 )
 
-// maxAttempts is how often a commit is derived anew after conflicts before the caller has to call again.
+// This file commits a batch of rows to an Iceberg table, so that each record arrives exactly once.
+//
+// The problem. Several tasks write to one table, and there is no coordinator. A task can be paused
+// for any time and wake up after another task has taken over its partitions. A request to the
+// catalog can time out and still take effect, even later.
+//
+// The obvious solution is to commit the rows to the table and then the offsets to Kafka. A crash
+// between the two steps writes the rows twice, and so does the retry of a commit that only seemed
+// to fail. Therefore the offsets are stored in the table itself, in the same atomic change as the
+// rows. The catalog accepts a change only if the table's current snapshot is still the one from
+// which the change was derived.
+//
+// The steps:
+//
+//  1. Close and upload the batch's data files, and seal the batch. From now on its rows and its
+//     random snapshot id do not change, however often the commit is tried.
+//  2. Read the newest version of the table. If it already contains the snapshot id, an earlier
+//     attempt has succeeded, and the commit is done.
+//  3. Check that the table's offsets are the offsets at which the batch begins. If not, another
+//     task has written these records: drop the batch, and read again from the table's offsets
+//     (ErrMoved).
+//  4. Derive the snapshot from that version. For a table with updates, look up the rows that the
+//     batch replaces, and write delete files for them.
+//  5. Ask the catalog to commit. After any failure, go back to step 2. Only a conflict leads to a
+//     further attempt; another error is returned if step 2 does not find the snapshot.
+//
+// For example, the table has offset 100 for partition 0, and task A has a batch with the offsets
+// 100 to 149. A's commit times out. If it was applied, A finds its snapshot in step 2 and continues
+// at 150. Suppose instead that it was delayed, and that task B has meanwhile committed 100 to 119.
+// A finds offset 120 in step 3, drops its batch, and continues at 120. When the delayed request
+// arrives, the catalog refuses it, because the current snapshot has changed.
+//
+// Merges use the same loop (transact), with their own check in place of step 3.
+// docs/architecture/iceberg.md lists all safety rules.
+
+// maxAttempts limits the retries after conflicts. When they are used up, the caller gets the
+// conflict and can call Commit again.
 const maxAttempts = 12
 
 func newSnapshotID() int64 { return 1 + rand.Int64N(1<<62) }
@@ -46,7 +82,8 @@ func (w *Writer) commit(ctx context.Context) error {
 		return w.failure
 	}
 	if w.table == nil {
-		// No record has had a row. The offsets are stored with the first one that has.
+		// The table does not exist yet, because no record has produced a row. The offsets will be
+		// stored together with the first row.
 		w.endBatch()
 		return nil
 	}
@@ -83,7 +120,7 @@ func (w *Writer) noteCommitted() {
 // transaction is a change of the table's files that can be derived again from each version of the table.
 type transaction struct {
 	snapshotID int64
-	// began precedes the times in the names of all files that it adds.
+	// began is no later than the creation time in the name of any file that the transaction adds.
 	began time.Time
 	// derive returns the edit for the version that the Writer has just read.
 	derive func(context.Context) (*edit, error)
@@ -91,17 +128,19 @@ type transaction struct {
 	onCommit func()
 }
 
-// errTooOld ends a transaction whose files somebody may soon delete as unused.
+// errTooOld ends a transaction whose files are so old that another task's upkeep may soon delete
+// them as unused.
 var errTooOld = errors.New("its files were begun more than a day ago")
 
-// transact commits a transaction. After an error it may have been committed, or be committed later.
+// transact commits a transaction. An error does not prove that it has failed: the catalog may have
+// applied it, or may still apply it later.
 func (w *Writer) transact(ctx context.Context, t transaction) error {
 	var failure error
 	for attempt := 0; ; attempt++ {
 		err := w.refresh(ctx)
-		if !IsPermanent(err) && w.hasSnapshot(t.snapshotID) && w.obeys(ruleLookForCommit) {
+		if !IsPermanent(err) && w.hasSnapshot(t.snapshotID) {
 			t.onCommit()
-			_ = w.publish(ctx) // Upkeep tries that again.
+			_ = w.publish(ctx) // If this fails, upkeep publishes the version later.
 			return nil
 		}
 		if err != nil {
@@ -122,11 +161,9 @@ func (w *Writer) transact(ctx context.Context, t transaction) error {
 			return nil
 		}
 
-		if !w.obeys(ruleKeepFiles) {
-			w.deleteExpected(ctx)
-		}
+		// The files of the failed commit are not deleted, because the commit may still arrive.
 		if attempt >= 4 {
-			// Writers that conflict again and again get out of step.
+			// A random pause separates writers that keep conflicting with each other.
 			_ = wait.Sleep(ctx, rand.N(time.Millisecond<<attempt)) // The next request fails if the context has ended.
 		}
 	}
@@ -135,24 +172,19 @@ func (w *Writer) transact(ctx context.Context, t transaction) error {
 func (w *Writer) noteSuccess(ctx context.Context, t transaction, next *catalog.Table) {
 	t.onCommit()
 
-	// The commit stands whatever happens here. The next call meets the same error, or completes what is left.
+	// The commit has succeeded even if adopting the new version fails. The next call then gets the
+	// same error, or completes the adoption.
 	_ = w.fail(w.adopt(ctx, next))
 }
 
-// hasSnapshot also finds a snapshot of a Writer that has expired, unless a Writer has committed since.
+// hasSnapshot reports whether the table has, or had, the snapshot. The property
+// gregor.last-snapshot still names an expired snapshot until the next Writer commits.
 func (w *Writer) hasSnapshot(id int64) bool {
 	return w.table.Metadata.Snapshot(id) != nil || (w.progress.marker != nil && w.progress.marker.SnapshotID == id)
 }
 
-// deleteExpected is the fault that ruleKeepFiles forbids.
-func (w *Writer) deleteExpected(ctx context.Context) {
-	if key, err := w.table.Storage.Key(w.contents.expected.list); err == nil {
-		_ = w.table.Storage.Store.Delete(ctx, key)
-	}
-}
-
 func (w *Writer) prepare(ctx context.Context, t transaction) (metadata.Change, error) {
-	if w.now().Sub(t.began) > catalog.GiveUpAfter && w.obeys(ruleGiveUp) {
+	if w.now().Sub(t.began) > catalog.GiveUpAfter {
 		if w.batch != nil && w.batch.snapshotID == t.snapshotID {
 			return metadata.Change{}, w.giveUp(errTooOld)
 		}
@@ -163,9 +195,8 @@ func (w *Writer) prepare(ctx context.Context, t transaction) (metadata.Change, e
 	if err != nil {
 		return metadata.Change{}, err
 	}
-	if len(e.added)+len(e.removed) == 0 && e.properties != nil && !w.obeys(ruleAlwaysSnapshot) {
-		return metadata.Change{Base: w.table.Metadata, Properties: e.properties}, nil
-	}
+
+	// An edit without files gets a snapshot too, because a catalog has no condition on properties.
 	return w.writeSnapshot(ctx, t.snapshotID, e)
 }
 
@@ -199,7 +230,8 @@ func (w *Writer) deriveBatch(ctx context.Context) (*edit, error) {
 		e.checksum += w.lineage.checksum - replaced
 	}
 
-	// Other writers look for new deletes only in the snapshots that say that they have some.
+	// The operation must be accurate: other Iceberg writers look for new deletes only in snapshots
+	// whose operation announces them.
 	switch {
 	case len(deletes)+len(e.removed) == 0:
 		e.operation = "append"
@@ -217,7 +249,8 @@ func (w *Writer) deriveBatch(ctx context.Context) (*edit, error) {
 	return e, err
 }
 
-// nextProgress returns the properties with the batch's offsets, unless the table's are not those at which it begins.
+// nextProgress returns the table properties with the offsets at the end of the batch. It fails if
+// the table's offsets differ from the offsets at which the batch begins.
 func (w *Writer) nextProgress() (map[string]string, error) {
 	offsets, caughtUp := map[int32]int64{}, map[int32]int64{}
 	maps.Copy(offsets, w.progress.Offsets)
@@ -227,8 +260,8 @@ func (w *Writer) nextProgress() (map[string]string, error) {
 		stored := w.progress.offset(partition)
 		switch {
 		case stored != p.stored && p.next == p.stored:
-			// Another task has the partition now, and this one has nothing of it to commit.
-		case stored != p.stored && w.obeys(ruleSameOffsets):
+			// Another task owns the partition now, and the batch has no records of the partition.
+		case stored != p.stored:
 			return nil, fmt.Errorf("they follow offset %d of partition %d, and another task has moved that to %d", p.stored, partition, stored)
 		case p.next != noOffset:
 			offsets[partition], caughtUp[partition] = p.next, max(caughtUp[partition], p.caughtUp.UnixMilli())

@@ -335,14 +335,14 @@ func (w *Writer) loadContents(ctx context.Context) error {
 		return err
 	}
 
-	if w.isKeyed() && d.isForeign && (w.obeys(ruleRenewIndex) || w.keys.lastNumber == 0) {
+	if w.isKeyed() && d.isForeign {
 		w.keys.clear()
 		w.keys.note(w.contents.all(), nil)
-	} else if w.isKeyed() && !d.isForeign {
+	} else if w.isKeyed() {
 		w.keys.note(d.added, d.removed)
 	}
 
-	if err := w.contents.checkDeletes(); err != nil && w.obeys(ruleNoEqualityDeletes) {
+	if err := w.contents.checkDeletes(); err != nil {
 		return err
 	}
 	if err := w.reserveDeletes(); err != nil {

@@ -107,7 +107,7 @@ func (w *Writer) storeDeletedKeys(ctx context.Context, properties map[string]str
 		next.Newest = w.progress.deletedKeys.Newest
 	}
 
-	if w.deleted.unstored.Bytes() > 0 && w.obeys(ruleStoreDeletedKeys) {
+	if w.deleted.unstored.Bytes() > 0 {
 		content := encodeKeyList(next.Newest, w.deleted.unstored)
 		next = keyLists{Newest: catalog.FileName(w.table.Metadata.UUID, w.now(), "-deleted-keys.bin"), Count: next.Count + 1}
 		if err := w.put(ctx, locationIn(w.table, metadataDir+"/"+next.Newest), bytes.NewReader(content)); err != nil {

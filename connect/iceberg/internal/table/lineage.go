@@ -68,7 +68,6 @@ func (w *Writer) checkLineage(ctx context.Context) (err error) {
 			return fmt.Errorf("%w: it has rows of a topic but lacks the property %s, so they would be written again; restore the "+
 				"property, or use a new table", ErrUnsupported, offsetsProperty)
 		}
-	case !w.obeys(ruleNoRollback):
 	case isSameMarker && descentFrom(m, w.lineage.head, found.marker.SequenceNumber) == descends:
 	default:
 		err = w.checkMarker(ctx, found.marker)

@@ -18,7 +18,7 @@ import (
 //  3. New partitions move nearly all keys sooner or later. The table stores their number, so that a Writer stops at once.
 
 func (w *Writer) checkSamePartition(earlier, later int32) error {
-	if earlier == later || earlier == unknownPartition || !w.obeys(ruleOnePartition) {
+	if earlier == later || earlier == unknownPartition {
 		return nil
 	}
 	return fmt.Errorf("%w: partitions %d and %d of %s have changes of one key, and their order is unknown; this follows from adding "+

@@ -178,13 +178,13 @@ func (w *Writer) CheckLog(partition int32, l Log) error {
 	mayLackTombstones := w.isKeyed() && l.Compacted && needed < l.End && behind > l.DeleteRetention
 
 	switch {
-	case needed < l.Start && w.obeys(ruleLogStart):
+	case needed < l.Start:
 		return w.fail(fmt.Errorf("%w: it needs offset %d of %s-%d, and the log starts at %d; use a new table, or accept the loss "+
 			"by raising the offset in the table's property %s", ErrGap, needed, w.options.Topic, partition, l.Start, offsetsProperty))
 	case p.assigned > l.End:
 		return w.fail(fmt.Errorf("%w: it has the records before offset %d of %s-%d, but the log ends at %d, so the topic has lost "+
 			"records or was restored; use a new table", ErrGap, p.assigned, w.options.Topic, partition, l.End))
-	case mayLackTombstones && w.obeys(ruleTombstones):
+	case mayLackTombstones:
 		return w.fail(fmt.Errorf("%w: it has been behind on %s-%d for %s, and compaction removes tombstones after %s "+
 			"(delete.retention.ms), so deleted rows could remain; use a new table, or accept that by removing the table's property %s",
 			ErrGap, w.options.Topic, partition, behind.Round(time.Second), l.DeleteRetention, caughtUpProperty))

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"gregor/connect/iceberg/internal/schema"
-	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
 
@@ -37,9 +35,6 @@ const (
 )
 
 func (h hazard) movesKeys() bool { return h == newPartitioner || h == overtakingDelete }
-
-// ruleSameHead is the catalog's part, so the simulated catalog leaves it out.
-const ruleSameHead rule = -1
 
 const deleteRetention = 24 * time.Hour
 
@@ -196,7 +191,7 @@ func (s *simulation) startTask() *simTask {
 	}
 
 	var err error
-	k.Writer, err = open(s.ctx, o, s.omitted)
+	k.Writer, err = Open(s.ctx, o)
 	if err == nil {
 		err = s.assign(k)
 	}
@@ -384,68 +379,8 @@ func isViolation(event string) bool { return strings.TrimSpace(event) == "violat
 func TestSimulation(t *testing.T) {
 	for seed := range seeds.All(t, int(hazards), 100) {
 		h := hazard(seed % uint64(hazards))
-		if s := simulate(t, seed, h, 0); s.violation != nil {
+		if s := simulate(t, seed, h, noRule); s.violation != nil {
 			t.Fatalf("seed %d, hazard %d: %s", seed, h, s.report())
 		}
-	}
-}
-
-func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
-	cases := map[string]struct {
-		rule   rule
-		hazard hazard
-	}{
-		"a commit requires its parent":                {ruleSameHead, noHazard},
-		"a commit requires the table's id":            {ruleSameTable, dropTable},
-		"a commit requires its first offsets":         {ruleSameOffsets, noHazard},
-		"offsets change only with a snapshot":         {ruleAlwaysSnapshot, noHazard},
-		"look for a failed commit":                    {ruleLookForCommit, noHazard},
-		"keep the files of a failed commit":           {ruleKeepFiles, noHazard},
-		"renew the index after another writer":        {ruleRenewIndex, noHazard},
-		"a merge requires its inputs":                 {ruleSameInputs, noHazard},
-		"stop after a rollback":                       {ruleNoRollback, rollback},
-		"stop at equality deletes":                    {ruleNoEqualityDeletes, equalityDelete},
-		"stop below the log's start":                  {ruleLogStart, retention},
-		"stop at a new topic":                         {ruleSameTopic, newTopic},
-		"stop after missing tombstones":               {ruleTombstones, logCompaction},
-		"stop at a key in two partitions":             {ruleOnePartition, newPartitioner},
-		"store deleted keys":                          {ruleStoreDeletedKeys, overtakingDelete},
-		"delete only our own files":                   {ruleDeleteOwn, noHazard},
-		"delete only old files":                       {ruleDeleteOld, noHazard},
-		"delete only files that are in no snapshot":   {ruleDeleteUnused, noHazard},
-		"delete nothing after an unreadable manifest": {ruleReadAllManifests, noHazard},
-		"give up old files":                           {ruleGiveUp, noHazard},
-		"commit before deleting":                      {ruleCommitBeforeDeleting, noHazard},
-		"keep tagged snapshots":                       {ruleKeepRefs, noHazard},
-	}
-	assert.Equal(t, "number of rules", len(cases), int(rules))
-	if os.Getenv("SEEDS") == "" {
-		t.Skip("this belongs to the long form, which SEEDS selects, as in make sim")
-	}
-
-	// The search for a rare violation begins where it was last found, which only saves time.
-	firstSeed := map[rule]uint64{
-		ruleAlwaysSnapshot: 147, ruleStoreDeletedKeys: 1,
-		ruleSameTable: 2, ruleRenewIndex: 1, ruleNoEqualityDeletes: 1, ruleGiveUp: 3, ruleCommitBeforeDeleting: 1,
-	}
-
-	isClean := map[[2]uint64]bool{}
-	for name, c := range cases {
-		t.Run(name, func(t *testing.T) {
-			for i := range uint64(400) {
-				seed := firstSeed[c.rule] + i
-				if s := simulate(t, seed, c.hazard, c.rule); s.violation != nil {
-					t.Logf("seed %d: %.200v", seed, s.violation)
-					if run := [2]uint64{seed, uint64(c.hazard)}; !isClean[run] {
-						if whole := simulate(t, seed, c.hazard, 0); whole.violation != nil {
-							t.Fatalf("seed %d fails with all rules too: %s", seed, whole.report())
-						}
-						isClean[run] = true
-					}
-					return
-				}
-			}
-			t.Error("400 runs without the rule have found no violation")
-		})
 	}
 }

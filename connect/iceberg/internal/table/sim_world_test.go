@@ -158,19 +158,48 @@ func (s *simulation) dropTable() {
 // engine returns a Writer that acts as a query engine does: it has no faults, and leaves the table's properties alone.
 func (s *simulation) engine() *Writer {
 	o := s.taskOptions()
-	o.Catalog, o.NoUpkeep = engineCatalog{s.catalog}, true
-	w, err := open(s.ctx, o, ruleNoRollback)
-	if err != nil || w.table == nil || w.table.Metadata.Current() == nil {
+	c := &engineCatalog{Catalog: s.catalog}
+	o.Catalog, o.NoUpkeep = c, true
+	w, err := Open(s.ctx, o)
+	if err != nil {
+		return nil
+	}
+
+	c.engine = w
+	if w.refresh(s.ctx) != nil || w.table == nil || w.table.Metadata.Current() == nil {
 		return nil
 	}
 	return w
 }
 
-type engineCatalog struct{ catalog.Catalog }
+// engineCatalog makes a Writer accept a table that was rolled back, as an engine does.
+type engineCatalog struct {
+	catalog.Catalog
+	// engine is nil while the Writer is opened. The table is hidden until then.
+	engine *Writer
+}
 
-func (c engineCatalog) Commit(ctx context.Context, name catalog.Name, change metadata.Change) (*catalog.Table, error) {
+func (c *engineCatalog) Load(ctx context.Context, name catalog.Name) (*catalog.Table, error) {
+	if c.engine == nil {
+		return nil, catalog.ErrNoTable
+	}
+	return c.trust(c.Catalog.Load(ctx, name))
+}
+
+// trust tells the Writer that it has already checked the lineage of this version.
+func (c *engineCatalog) trust(t *catalog.Table, err error) (*catalog.Table, error) {
+	if err != nil {
+		return nil, err
+	}
+	if p, err := ProgressOf(t.Metadata); err == nil && p.marker != nil {
+		c.engine.lineage = lineage{isKnown: true, marker: *p.marker, head: t.Metadata.CurrentSnapshotID, checksum: p.marker.Checksum}
+	}
+	return t, nil
+}
+
+func (c *engineCatalog) Commit(ctx context.Context, name catalog.Name, change metadata.Change) (*catalog.Table, error) {
 	change.Properties = nil
-	return c.Catalog.Commit(ctx, name, change)
+	return c.trust(c.Catalog.Commit(ctx, name, change))
 }
 
 // stagedKey is a file of another writer, which may commit it at any time.

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/connect/iceberg/internal/catalog"
@@ -85,18 +84,16 @@ func (w *Writer) findUnused(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 
-	if w.obeys(ruleCommitBeforeDeleting) && w.obeys(ruleDeleteOld) {
-		if w.now().Sub(w.Stats().LastCommit) > catalog.GiveUpAfter {
-			if err := w.commitNothing(ctx); err != nil {
-				return nil, err
-			}
-			if err := w.dropUsed(ctx, old); err != nil {
-				return nil, err
-			}
+	if w.now().Sub(w.Stats().LastCommit) > catalog.GiveUpAfter {
+		if err := w.commitNothing(ctx); err != nil {
+			return nil, err
 		}
-		cutoff := w.Stats().LastCommit.Add(-catalog.KeepFiles)
-		maps.DeleteFunc(old, func(_ string, f oldFile) bool { return !f.begun.Before(cutoff) })
+		if err := w.dropUsed(ctx, old); err != nil {
+			return nil, err
+		}
 	}
+	cutoff := w.Stats().LastCommit.Add(-catalog.KeepFiles)
+	maps.DeleteFunc(old, func(_ string, f oldFile) bool { return !f.begun.Before(cutoff) })
 
 	var keys []string
 	for _, f := range old {
@@ -132,8 +129,7 @@ func (w *Writer) listOld(ctx context.Context) (map[string]oldFile, error) {
 			}
 
 			begun, isOwn := catalog.FileTime(w.table.Metadata.UUID, o.Name)
-			isOwn = isOwn || (!w.obeys(ruleDeleteOwn) && strings.HasSuffix(o.Name, ".parquet"))
-			if isOwn && (begun.Before(cutoff) || !w.obeys(ruleDeleteOld)) {
+			if isOwn && begun.Before(cutoff) {
 				old[o.Name] = oldFile{key + "/" + o.Name, begun}
 			}
 		}
@@ -149,13 +145,9 @@ func (w *Writer) dropUsed(ctx context.Context, old map[string]oldFile) error {
 
 	t, isRead := w.table, map[string]bool{}
 	for _, s := range t.Metadata.Snapshots {
-		if s.ID != t.Metadata.CurrentSnapshotID && !w.obeys(ruleDeleteUnused) {
-			continue
-		}
-
 		delete(old, path.Base(s.ManifestList))
 		manifests, err := readWhole(ctx, t.Storage, s.ManifestList, manifest.ReadList)
-		if err != nil && w.obeys(ruleReadAllManifests) {
+		if err != nil {
 			return unreadable(err)
 		}
 
@@ -167,7 +159,7 @@ func (w *Writer) dropUsed(ctx context.Context, old map[string]oldFile) error {
 
 			delete(old, path.Base(m.Path))
 			locations, err := readWhole(ctx, t.Storage, m.Path, func(b []byte) ([]string, error) { return manifest.Locations(b, m) })
-			if err != nil && w.obeys(ruleReadAllManifests) {
+			if err != nil {
 				return unreadable(err)
 			}
 			for _, location := range locations {

@@ -73,12 +73,7 @@ func (w *Writer) expired() []int64 {
 	if !w.mayCollect() {
 		return nil
 	}
-
-	m := *w.table.Metadata
-	if !w.obeys(ruleKeepRefs) {
-		m.Refs = nil
-	}
-	return expirable(&m, w.now(), w.options.SnapshotAge, w.lineage.marker.SnapshotID)
+	return expirable(w.table.Metadata, w.now(), w.options.SnapshotAge, w.lineage.marker.SnapshotID)
 }
 
 func (w *Writer) isSettled(f *file) bool {
@@ -100,7 +95,7 @@ func (w *Writer) merge(ctx context.Context, m *merge) error {
 	version := w.contents.deletesVersion
 	derive := func(context.Context) (*edit, error) {
 		isChanged := slices.ContainsFunc(removed, func(f *file) bool { return f.isRemoved }) || w.contents.deletesVersion != version
-		if isChanged && w.obeys(ruleSameInputs) {
+		if isChanged {
 			return nil, errOvertaken
 		}
 		return &edit{operation: "replace", added: added, removed: removed, merged: m.manifests, checksum: w.lineage.checksum}, nil

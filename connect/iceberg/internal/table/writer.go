@@ -21,7 +21,6 @@ import (
 // After an error for which IsPermanent is true, each call returns that error.
 type Writer struct {
 	options Options
-	omitted rule
 	failure error
 
 	// table is the version that was last read, or nil while there is none. progress and layout are derived from it.
@@ -50,10 +49,8 @@ type Writer struct {
 }
 
 // Open loads the table, if it exists, and checks that it may be written.
-func Open(ctx context.Context, o Options) (*Writer, error) { return open(ctx, o, 0) }
-
-func open(ctx context.Context, o Options, omitted rule) (*Writer, error) {
-	w := &Writer{options: o.withDefaults(), omitted: omitted, positions: map[int32]*position{}}
+func Open(ctx context.Context, o Options) (*Writer, error) {
+	w := &Writer{options: o.withDefaults(), positions: map[int32]*position{}}
 	if err := w.options.check(); err != nil {
 		return nil, w.fail(err)
 	}
@@ -115,7 +112,7 @@ func (w *Writer) refresh(ctx context.Context) error {
 
 // adopt checks a version of the table, and brings the Writer's knowledge of it up to date.
 func (w *Writer) adopt(ctx context.Context, t *catalog.Table) error {
-	if w.table != nil && w.table.Metadata.UUID != t.Metadata.UUID && w.obeys(ruleSameTable) {
+	if w.table != nil && w.table.Metadata.UUID != t.Metadata.UUID {
 		return fmt.Errorf("%w: its id was %s and is %s; restart the task to write to the new table",
 			ErrReplaced, w.table.Metadata.UUID, t.Metadata.UUID)
 	}
@@ -149,7 +146,7 @@ func (w *Writer) checkOwner(t *catalog.Table, p Progress) error {
 	switch {
 	case p.Topic != "" && p.Topic != w.options.Topic:
 		return fmt.Errorf("%w: it has the records of %.249q, not of %q; use another table", ErrOtherTopic, p.Topic, w.options.Topic)
-	case len(p.Offsets) > 0 && p.TopicID != "" && p.TopicID != w.options.TopicID && w.obeys(ruleSameTopic):
+	case len(p.Offsets) > 0 && p.TopicID != "" && p.TopicID != w.options.TopicID:
 		return fmt.Errorf("%w: its offsets are those of a topic %q with the id %.40q, and that topic now has the id %q, because it was "+
 			"created again or is in another cluster; use a new table", ErrOtherTopic, p.Topic, p.TopicID, w.options.TopicID)
 	case hasKey && key != w.keyText():
