@@ -32,7 +32,7 @@ type PartitionAdmission struct {
 	Images Images
 	Admit  Admit
 	// Peers returns the headroom of the other brokers, as far as they are known. It may be nil.
-	Peers func() []plan.Room
+	Peers func() []plan.Headroom
 	// Defaults returns num.partitions and default.replication.factor.
 	Defaults func() (partitions int32, replicas int16)
 
@@ -83,7 +83,7 @@ func (p *PartitionAdmission) admit(img *meta.Image, g growth) (done func(), refu
 
 // peerRefusal returns an error if a broker has no room for so many bytes. Of the cluster's partitions, those that are newer than
 // its report are taken to need as much each as the requested ones.
-func peerRefusal(peers []plan.Room, partitions int, each, bytes int64) error {
+func peerRefusal(peers []plan.Headroom, partitions int, each, bytes int64) error {
 	for _, r := range peers {
 		if unseen := int64(max(partitions-r.Partitions, 0)); unseen*each+bytes > r.Bytes {
 			return apierror.New(kerr.PolicyViolation, "broker %d has no memory for more partitions within its limit of %d MiB",

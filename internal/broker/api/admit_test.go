@@ -127,10 +127,10 @@ func TestPartitionsMustFitOnEveryBroker(t *testing.T) {
 		{"a partition that is newer than the report", need, 1, refused},
 		{"fewer partitions than at the report", need, -5, ""},
 	} {
-		room := plan.Room{Broker: 3, Bytes: c.room, Limit: 256 << 20, Partitions: img.PartitionCount() - c.unseen}
+		room := plan.Headroom{Broker: 3, Bytes: c.room, Limit: 256 << 20, Partitions: img.PartitionCount() - c.unseen}
 		p := &PartitionAdmission{
 			Images: &oneImage{img}, Defaults: func() (int32, int16) { return 1, 1 },
-			Peers: func() []plan.Room { return []plan.Room{{Broker: 2, Bytes: 1 << 30}, room} },
+			Peers: func() []plan.Headroom { return []plan.Headroom{{Broker: 2, Bytes: 1 << 30}, room} },
 			Next:  controllerFunc(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }),
 		}
 

@@ -19,9 +19,9 @@ type MemoryHeadroom struct {
 }
 
 // Peers returns the headroom in the last reply to a heartbeat.
-func (r *MemoryHeadroom) Peers() []plan.Room {
+func (r *MemoryHeadroom) Peers() []plan.Headroom {
 	if peers := r.peers.Load(); peers != nil {
-		return peers.Rooms
+		return peers.Headrooms
 	}
 	return nil
 }
@@ -44,7 +44,7 @@ type headroomReporter struct {
 func (r *headroomReporter) Vitals() (vitals *plan.Vitals, fence bool) {
 	budget := memory.Process()
 	collections := budget.Collections()
-	headroom := plan.Room{Broker: r.broker, Bytes: budget.Threshold() - budget.InUse(), Limit: budget.Limit()}
+	headroom := plan.Headroom{Broker: r.broker, Bytes: budget.Threshold() - budget.InUse(), Limit: budget.Limit()}
 	r.mu.Lock()
 	isOutdated := r.basis.update(r.image().PartitionCount(), collections, headroom)
 	headroom.Partitions = r.basis.measured
@@ -55,7 +55,7 @@ func (r *headroomReporter) Vitals() (vitals *plan.Vitals, fence bool) {
 
 	vitals, fence = r.Health.Vitals()
 	withHeadroom := *vitals
-	withHeadroom.Room = &headroom
+	withHeadroom.Headroom = &headroom
 	return &withHeadroom, fence
 }
 
@@ -77,7 +77,7 @@ type headroomBasis struct {
 const maxAgeWhenFull = 8
 
 // update is called for each heartbeat. It asks for a collection once a change that matters has ended.
-func (b *headroomBasis) update(partitions int, collections int64, headroom plan.Room) (isOutdated bool) {
+func (b *headroomBasis) update(partitions int, collections int64, headroom plan.Headroom) (isOutdated bool) {
 	b.age++
 	if collections != b.collections {
 		b.measured, b.age = b.former, 0

@@ -30,7 +30,7 @@ func TestARoomIsMeasuredAgainAfterAChange(t *testing.T) {
 		{"the deletion has ended", 1000, 3, 5000, true},
 		{"after its collection", 1000, 4, 1000, false},
 	} {
-		collect := b.update(beat.partitions, beat.collections, plan.Room{Bytes: 100 << 20, Limit: 256 << 20})
+		collect := b.update(beat.partitions, beat.collections, plan.Headroom{Bytes: 100 << 20, Limit: 256 << 20})
 		assert.Equal(t, beat.name+": partitions that the room includes", b.measured, beat.measured)
 		assert.Equal(t, beat.name+": a collection is needed", collect, beat.collect)
 	}
@@ -41,7 +41,7 @@ func TestOnlyANearlyFullBrokerMeasuresAgainWithoutAChange(t *testing.T) {
 	for room, want := range map[int64]int{1 << 20: maxAgeWhenFull, 100 << 20: 100} {
 		var b headroomBasis
 		beats := 0
-		for beats < 100 && !b.update(0, 1, plan.Room{Bytes: room, Limit: 256 << 20}) {
+		for beats < 100 && !b.update(0, 1, plan.Headroom{Bytes: room, Limit: 256 << 20}) {
 			beats++
 		}
 		assert.Equal(t, fmt.Sprint("heartbeats before a collection with a room of ", room), beats, want)

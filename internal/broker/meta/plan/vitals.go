@@ -27,12 +27,12 @@ type Vitals struct {
 	Damaged []DamagedReplica `json:"damaged,omitempty"`
 	// MoreIncomplete tells that the lists may lack replicas: one is full, or the broker has not looked at its logs since its start.
 	MoreIncomplete bool `json:"more_incomplete,omitempty"`
-	// Room is nil if the broker's release does not report it.
-	Room *Room `json:"room,omitempty"`
+	// Headroom is nil if the broker's release does not report it.
+	Headroom *Headroom `json:"room,omitempty"`
 }
 
-// Room is the memory that a broker has left for new partitions.
-type Room struct {
+// Headroom is the memory that a broker has left for new partitions.
+type Headroom struct {
 	Broker int32 `json:"broker"`
 	Bytes  int64 `json:"bytes"`
 	Limit  int64 `json:"limit"`
@@ -69,8 +69,8 @@ type PeerVitals struct {
 	MedianDelay   time.Duration `json:"median_delay_ns"`
 	// Conditions include those of fenced brokers.
 	Conditions []condition.Condition `json:"conditions,omitempty"`
-	// Rooms are those of the other brokers in service.
-	Rooms []Room `json:"rooms,omitempty"`
+	// Headrooms has an entry for each other broker that is in service.
+	Headrooms []Headroom `json:"rooms,omitempty"`
 }
 
 // ClusterVitals are the current vitals by broker.
@@ -103,8 +103,8 @@ func (v ClusterVitals) PeersOf(img *meta.Image, self int32) *PeerVitals {
 		if b.Active() {
 			delays = append(delays, v[b.ID].DiskDelay)
 		}
-		if room := v[b.ID].Room; room != nil && b.Active() {
-			peers.Rooms = append(peers.Rooms, *room)
+		if headroom := v[b.ID].Headroom; headroom != nil && b.Active() {
+			peers.Headrooms = append(peers.Headrooms, *headroom)
 		}
 	}
 
