@@ -9,23 +9,58 @@ import (
 	"time"
 )
 
+// This file decides whether the process has memory for new long-lived state, such as a partition, a
+// group member or a connection.
+//
+// The problem. Clients can create such state without limit. If the process exceeds its memory
+// limit, the system kills it, and all clients lose their broker. It is better to refuse the new
+// state with a clear error, and keep serving what exists.
+//
+// The obvious solution is to add up the sizes of all admitted things. But these sizes are
+// estimates, and the sum misses all memory that nobody counts. Measuring the process on each call
+// has two other faults: it is too slow for a call on the path of a request, and the heap includes
+// garbage, which is no reason to refuse. So Admit measures the process, but as rarely as the
+// distance to the threshold allows.
+//
+// The steps:
+//
+//  1. Subtract the size from a credit, with two atomic operations. If the credit suffices, admit.
+//  2. Otherwise measure the process, including its garbage. If it is below the threshold even so,
+//     admit, and set the credit to an eighth of the distance. Each call takes at least 1/64 of that
+//     credit, so wrong estimates are soon corrected by the next measurement.
+//  3. Otherwise take the live heap as of the last garbage collection, and add what was admitted
+//     since then. If the new state fits below the threshold of its use, admit.
+//  4. Otherwise force a collection, and try step 3 again. Forced collections are at least a second
+//     apart, and take at most about a tenth of the time.
+//  5. Otherwise refuse with a LimitError.
+//
+// For example, with a limit of 1,024 MiB, new partitions are refused at 768 MiB, groups and
+// producers at 784 MiB, and connections and large requests at 832 MiB. If the process holds 368
+// MiB, step 2 grants a credit of about 50 MiB, and no call measures again until that credit or 64
+// calls are used up. If the process holds 800 MiB of which 500 MiB were live at the last
+// collection, step 3 admits a partition without a new collection.
+
 const (
-	// minWorkingRoom is what a small node keeps free for requests, garbage, the kernel and the pages of the program.
+	// minWorkingRoom is the memory that a small node keeps free for requests, garbage, the kernel
+	// and the pages of the program.
 	minWorkingRoom = 96 << 20
-	// admissionsPerReading bounds the calls of Admit between two readings, because callers' sizes are only estimates.
+	// admissionsPerReading limits the calls of Admit between two measurements, because the callers'
+	// sizes are only estimates.
 	admissionsPerReading = 64
 	// minCollectionPause is the least time between two collections that Admit forces.
 	minCollectionPause = time.Second
 )
 
-// ThresholdOf returns how much a process with that limit may hold before Admit refuses anything. The rest is room for the work that is
-// never refused, for garbage and for the page cache.
+// ThresholdOf returns how many bytes a process with that limit may hold before Admit refuses
+// anything. The rest of the limit is left for work that is never refused, for garbage and for the
+// page cache.
 func ThresholdOf(limit int64) int64 { return limit - max(limit/4, min(limit/2, minWorkingRoom)) }
 
-// Threshold is ThresholdOf the limit.
+// Threshold returns ThresholdOf for the budget's limit.
 func (b *Budget) Threshold() int64 { return ThresholdOf(b.Limit()) }
 
-// thresholdFor lets the uses be refused in turn, so that a node that is full of partitions still accepts the clients that use them.
+// thresholdFor returns the threshold of one use. The thresholds differ, so that a node that is full
+// of partitions still accepts the clients of those partitions.
 func (b *Budget) thresholdFor(use Use) int64 {
 	limit := b.Limit()
 	first := ThresholdOf(limit)
@@ -39,7 +74,8 @@ func (b *Budget) thresholdFor(use Use) int64 {
 	}
 }
 
-// InUse returns what the process holds, without garbage, as of the last collection. It includes the Java child.
+// InUse returns the bytes that the process held at the last garbage collection, without garbage. It
+// includes the child process for Java plug-ins.
 func (b *Budget) InUse() int64 {
 	r := b.meter.read()
 	if r.collections == 0 {
@@ -48,23 +84,27 @@ func (b *Budget) InUse() int64 {
 	return r.live + r.overhead + b.outside(r)
 }
 
-// Collections returns how many collections have ended. InUse is as of the last one.
+// Collections returns how many garbage collections have ended. When the number rises, InUse has a
+// new measurement.
 func (b *Budget) Collections() int64 { return b.meter.read().collections }
 
-// Spare returns what one piece of work may take beyond its share: all that the process does not use, less room for the system.
+// Spare returns how many bytes one piece of work may take beyond its share: all memory that the
+// process does not use, except an eighth of the limit for the system.
 func (b *Budget) Spare() int64 { return b.Limit() - b.Limit()/8 - b.InUse() }
 
 // admission is the state of Admit.
 type admission struct {
-	// credit is what may be admitted without a reading. Each admission takes at least minCharge of it.
+	// credit is the bytes that may be admitted without a measurement. Each admission takes at least
+	// minCharge from the credit.
 	credit    atomic.Int64
 	minCharge atomic.Int64
 
-	mu sync.Mutex // It is held for a reading and a forced collection, and guards what follows.
+	mu sync.Mutex // It is held during a measurement and a forced collection, and guards the fields below.
 	// lastForced is when the last forced collection ended, and pause is how long the next one must wait.
 	lastForced time.Time
 	pause      time.Duration
-	// unseen is what was admitted while collections had that value, and so is missing from the live heap.
+	// unseen is the bytes that were admitted since the last garbage collection, which the measured
+	// live heap does not include yet. collections is the number of that collection.
 	unseen      int64
 	collections int64
 }
@@ -106,7 +146,8 @@ func (b *Budget) Admit(use Use, n int64) error {
 	return &LimitError{Use: use, Limit: b.Limit(), Source: b.Source()}
 }
 
-// take admits n bytes if the live heap has room for them and for those that were admitted since it was measured.
+// take admits n bytes if the live heap, the bytes admitted since its measurement, and n together
+// fit into room.
 func (a *admission) take(r reading, room, n int64) bool {
 	if r.collections != a.collections {
 		a.collections, a.unseen = r.collections, 0
@@ -119,9 +160,11 @@ func (a *admission) take(r reading, room, n int64) bool {
 	return true
 }
 
-// collect forces a collection, unless that would take more than a tenth of the time.
+// collect forces a garbage collection, and reports whether it did. It declines if the last forced
+// collection was too recent.
 func (a *admission) collect(m meter) bool {
-	// The time is negative if the last call was on the other side of a synctest bubble.
+	// The elapsed time is negative if one of the two calls was inside a testing/synctest bubble,
+	// which has its own clock.
 	if since := time.Since(a.lastForced); since >= 0 && since < a.pause {
 		return false
 	}

@@ -61,7 +61,7 @@
 //   - Reading: read.go, batches.go, offsets.go.
 //   - Following: follow.go, follower_state.go, fetch*.go, flush_notices.go, throttle.go,
 //     truncate.go, keep_truncated.go, compaction.go.
-//   - Replicas that must not lead: membership.go, losses.go, outdated.go, impaired.go.
+//   - Replicas that must not lead: membership.go, losses.go, outdated.go, impaired.go, damaged.go.
 //   - Repair from other replicas: repair.go and attempt.go for holes, gap*.go for gaps.
 //   - Logs that are no longer assigned: proof.go, kept.go, strays.go.
 //   - Moves between directories: move.go, movethrottle.go.

@@ -1,21 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package kafka answers to the names of Apache Kafka's own command line tools:
-// `gregor kafka-topics ...` is kafka-topics.sh of Kafka 4.4, flag for flag, with
-// the same standard output and the same exit status, so that scripts and
-// habits carry over. What goes to standard error (usage texts, explanations)
-// is in our own words.
-//
-// The tools speak the Kafka protocol through franz-go as any client would, and
-// so work against any broker; only kafka-storage and kafka-dump-log touch
-// files. Of the server below only formats are imported: those that kafka-dump-log
-// prints, and the quorum's, which kafka-storage writes.
-//
-// Each tool is a function from arguments to an exit status over an Env, in the
-// file named after it without "kafka-" (console_consumer.go); what belongs to it
-// alone is in files that begin with that name. A tool keeps no state between runs
-// and starts no goroutine that outlives it. Package java parses arguments and
-// formats values as Java does, and package dump prints the files of a log.
 package kafka
 
 import (

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package task runs connectors and their tasks: it validates their configuration, moves their records,
-// commits their positions and restarts them when they fail. Which tasks run where is the herder's decision.
-// See docs/architecture/connect-tasks.md.
 package task
 
 import (

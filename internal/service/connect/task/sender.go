@@ -14,11 +14,41 @@ import (
 	"gregor/internal/service/connect/offsets"
 )
 
-// sender produces a source's batches and, in this order, awaits their acknowledgement, stores their positions
-// and tells the source. One goroutine owns it.
+// This file writes a source's records to Kafka, and stores the source's positions.
 //
-// A position is stored only when Kafka has acknowledged all records up to it, or they were skipped as errors.
-// With transactions, the records and their positions are committed together, and no record is skipped after sending.
+// The problem. After a crash, a source continues at its last stored position, such as an offset in
+// a file. If the position is ahead of the records in Kafka, records are lost. If it is behind,
+// records are written twice. Some sources also delete their input when they are told that it has
+// arrived (Acked), so that call must come last.
+//
+// The obvious solution is to store the position after every Read. That needs several round trips
+// for each Read, during which the source is idle. Storing the newest position on a timer is quick,
+// but loses the records that are still in flight at a crash. So reading and sending run on two
+// goroutines, and only positions of acknowledged records are stored.
+//
+// The steps:
+//
+//  1. The reader (source.go) converts the results of Read and adds them to the next batch. The
+//     batch grows for as long as the sender is busy with the previous batch.
+//  2. The sender produces the batch, and waits until Kafka has acknowledged each record, or the
+//     record was skipped as an error (delivery.go).
+//  3. It collects the positions of the Reads that have arrived completely.
+//  4. It commits: it flushes the dead letters, stores the collected positions, and then calls
+//     Acked.
+//
+// A commit normally waits for the commit interval. It is made at once for the first position of an
+// attempt, when the task stops, when the records held for Acked fill the task's memory, and,
+// outside transactions, for a source that waits for Acked. With exactly-once delivery, the records
+// and their positions are in one transaction, and no record is skipped after it was sent.
+// transaction.boundary then decides when to commit.
+//
+// For example, a batch has three Reads with the positions 100, 200 and 300, and Kafka refuses a
+// record of the third Read. The sender stores 200, and the task fails. The restart continues at
+// 200, so only records of the third Read can be written twice. With transactions, the whole open
+// transaction is aborted instead, and a read_committed consumer sees no duplicate.
+
+// sender produces a source's batches, awaits their acknowledgement, stores their positions and then
+// tells the source. One goroutine owns it.
 type sender struct {
 	*attempt
 	producer     *producer
@@ -37,7 +67,8 @@ type sender struct {
 	committed     bool // at least once in this attempt
 	inTransaction bool
 
-	// What Kafka has acknowledged since the last commit.
+	// These fields describe what Kafka has acknowledged since the last commit: whether there is
+	// anything, its positions, and the records that are held for Acked, with their size.
 	dirty     bool
 	changes   offsets.Changes
 	originals []connect.Record
@@ -117,7 +148,8 @@ func (s *sender) run() (err error) {
 	return err
 }
 
-// lingerFrom lets the next batch grow until linger.ms after the last one began.
+// lingerFrom waits until linger.ms has passed since the last batch began, so that the next batch
+// can grow.
 func (s *sender) lingerFrom(began time.Time) error {
 	select {
 	case <-time.After(s.linger - time.Since(began)):
@@ -153,7 +185,7 @@ func (s *sender) accept(b *batch) error {
 	if err != nil {
 		s.effects.refused.Store(s.ctx.Err() == nil)
 		if s.boundary == "" {
-			_ = s.commit() // This spares duplicates of the earlier Reads, and err is the error that matters.
+			_ = s.commit() // This avoids duplicates of the earlier Reads. The caller needs err, not this error.
 		}
 		return err
 	}
@@ -163,7 +195,7 @@ func (s *sender) accept(b *batch) error {
 	return s.afterBatch(b.boundary)
 }
 
-// collect keeps what Kafka has acknowledged of a batch for the next commit.
+// collect keeps the positions and records of the acknowledged part of a batch for the next commit.
 func (s *sender) collect(b *batch) {
 	end := 0
 	for _, r := range b.completeReads() {
@@ -175,8 +207,9 @@ func (s *sender) collect(b *batch) {
 	}
 }
 
-// afterBatch commits or aborts if that must not wait for the interval. The first position never waits: without it,
-// a source that begins at the end would skip ahead after a crash. Outside transactions, neither does Acked.
+// afterBatch commits or aborts at once if that must not wait for the interval. The first position
+// never waits: without a stored position, a source that begins at the end of its input would skip
+// ahead after a crash. Outside transactions, the call of Acked does not wait either.
 func (s *sender) afterBatch(boundary connect.Boundary) error {
 	full := s.heldBytes >= s.memory.limit
 	switch {
@@ -192,7 +225,8 @@ func (s *sender) afterBatch(boundary connect.Boundary) error {
 	return nil
 }
 
-// flush commits all that was sent, unless only the connector may end a transaction.
+// flush commits everything that was sent. It does nothing if only the connector may end a
+// transaction.
 func (s *sender) flush() error {
 	if s.boundary == boundaryConnector {
 		return nil
@@ -209,7 +243,8 @@ func (s *sender) commitIfDue() error {
 	}
 }
 
-// commit makes the acknowledged batches final. In a transaction nothing may be in flight.
+// commit stores the positions of the acknowledged batches, and calls Acked. In a transaction, no
+// batch may be in flight.
 func (s *sender) commit() error {
 	if err := s.ctx.Err(); err != nil || !s.dirty {
 		return err

@@ -8,28 +8,61 @@ import (
 	"gregor/connect"
 )
 
+// This file decides when a running task is reported as stalled.
+//
+// The problem. A task retries temporary errors for as long as they last, so a task whose database
+// is down still has the state RUNNING. An operator needs to learn that the task makes no progress,
+// and why.
+//
+// The obvious tests give false alarms. "No records for some time" also describes a healthy task
+// with an idle topic. "The last call has failed" also describes a single timeout, and a sink that
+// is only rate-limited by its target. So a task is stalled only after an unbroken streak of
+// failures that has lasted for stalledAfter.
+//
+// The steps:
+//
+//  1. Each attempt has four streaks: for requests that the brokers do not complete, for a source's
+//     Read, for the connector's other calls, and for what the connector declares with
+//     connect.Blocked. A failure begins or continues its streak, and a success ends it.
+//  2. For a call that is retried, only the time until the next retry counts. That retry may be slow
+//     and still succeed, so its own duration counts only once it has failed.
+//  3. A Write that fails but has stored further records ends the streak (noteProgress).
+//  4. A source that has recovered may wait in Read for a long time, and so has no success to show.
+//     Its streak ends when Read has not failed for twice as long as the last failure took, but for
+//     at least 10 seconds and at most 5 minutes.
+//  5. The status reports the first streak that is long enough, in the order of step 1.
+//
+// For example, a source's Read fails after 3 seconds each time, and is retried after 2 seconds. The
+// failures at 0, 5, 10 and 15 seconds make the task stalled at 15 seconds. The retry at 17 seconds
+// connects, and waits for data. At 27 seconds it has not failed for 10 seconds, and the stall ends.
+
 const (
-	// stalledAfter is for how long a task must fail at its work to be stalled.
+	// stalledAfter is how long a task must keep failing before it is reported as stalled.
 	stalledAfter = 15 * time.Second
-	// stallTextRenewal is how often the text of a stall follows its error. Each new text is a record in the status topic, and
-	// an error may differ at each attempt, as by a port.
+	// stallTextRenewal is how often the text of a stall is updated to the latest error. Each new
+	// text is a record in the status topic, and errors may differ at each attempt, for example in a
+	// port number.
 	stallTextRenewal = time.Minute
-	// A source that has recovered waits in Read for data, and so has no success to show. It has recovered when a Read has
-	// not failed for twice as long as the last one took to fail, within these bounds.
+	// These are the bounds of the time for which a Read must not fail before the source counts as
+	// recovered.
 	shortestReadProof, longestReadProof = 10 * time.Second, 5 * time.Minute
 )
 
-// Stall says that a task runs, has work, and fails at it. The zero value is that of a task that advances or is idle.
+// Stall says since when a running task has kept failing at its work, and with which error. The zero
+// value means that the task advances or is idle.
 type Stall struct {
 	Since    time.Time
 	Obstacle string
 }
 
-// failureStreak follows consecutive failures of one kind. The zero value has none. It is pure.
+// failureStreak records consecutive failures of one kind. The zero value means that there is no
+// failure. Its methods get the time as an argument.
 type failureStreak struct {
 	Stall
 	renewed time.Time
-	// If they are set, the task is known to fail only until retryAt, and has recovered without a further failure by provenAt.
+	// retryAt is when the failed call is repeated; the time after retryAt does not count as
+	// failing. provenAt is when the streak ends if no further failure occurs. A zero time means
+	// that the rule does not apply.
 	retryAt, provenAt time.Time
 }
 
@@ -45,7 +78,8 @@ func (o *failureStreak) note(text string, now time.Time) {
 	}
 }
 
-// noteRead adds the failure of a source's Read, which has taken some time and is repeated after a delay.
+// noteRead adds a failure of a source's Read. took is the duration of the call, and delay is the
+// time until its retry.
 func (o *failureStreak) noteRead(text string, took, delay time.Duration, now time.Time) {
 	o.note(text, now)
 	o.retryAt = now.Add(delay)
@@ -66,10 +100,12 @@ func (o *failureStreak) stalls(now time.Time) bool {
 	return now.Sub(o.Since) >= stalledAfter
 }
 
-// failureStreaks are those of one attempt, by where they are found. They are guarded by waits.mu.
+// failureStreaks has the streaks of one attempt, by the origin of the failures. waits.mu guards
+// them.
 type failureStreaks struct {
-	// call is a retriable error of any call but Read, kafka a request that the brokers do not complete, and declared
-	// the argument of connect.Blocked.
+	// call is for retriable errors of any call except Read, and read is for the errors of Read.
+	// kafka is for a request that the brokers do not complete, and declared is for the argument of
+	// connect.Blocked.
 	call, read, kafka, declared failureStreak
 	// ofChild is the stall that the task's child process reports.
 	ofChild Stall
@@ -77,7 +113,8 @@ type failureStreaks struct {
 	advanced bool
 }
 
-// noteDelay follows the failure of a call. The next attempt may be slow and succeed, so its time does not count until it fails.
+// noteDelay records when a failed call will be retried. It ends the streak if the call has made
+// progress.
 func (all *failureStreaks) noteDelay(delay time.Duration, now time.Time) {
 	all.call.retryAt = now.Add(delay)
 	if all.advanced {
@@ -85,7 +122,8 @@ func (all *failureStreaks) noteDelay(delay time.Duration, now time.Time) {
 	}
 }
 
-// noteWait learns from a reason for waiting, which begins at since, or at once if that is zero.
+// noteWait updates the streaks when the task's reason for waiting changes. An empty text means that
+// the wait has ended. A wait for Kafka counts from since, and a retry counts from now.
 func (all *failureStreaks) noteWait(kind waitKind, text string, since time.Time) {
 	switch {
 	case kind == waitRetry:
@@ -113,15 +151,16 @@ func (w *waits) stall(now time.Time) Stall {
 	return w.streaks.ofChild
 }
 
-// change gives a function the failureStreaks under their lock.
+// change calls f with the streaks, and holds their lock meanwhile.
 func (w *waits) change(f func(*failureStreaks)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f(&w.streaks)
 }
 
-// noteProgress is called after each retriable failure of a Write, with what it has returned for the one before. A sink
-// that is slow or limited by its target asks for retries too, and is healthy as long as more records arrive.
+// noteProgress is called after each retriable failure of a Write, and returns how many of the
+// records have arrived at the target. before is its result for the previous failure. A sink that is
+// slow or rate-limited also asks for retries, and is healthy as long as that number rises.
 func (w *writer) noteProgress(records []connect.Record, before int) (arrived int) {
 	reporter, ok := w.sink.(connect.ProgressReporter)
 	if !ok {
