@@ -135,6 +135,7 @@ func aclWhy(c *command.Connection) *cobra.Command {
 			if op == acl.All {
 				return command.Usagef("expected one operation; gregor acl rights %s lists all", shellArgument(args[0]))
 			}
+
 			return from.withRights(cmd.Context(), c, args[0], func(rights *acl.Rights, _ []client.ACL) error {
 				var decisions []aclDecision
 				var lines []string
@@ -158,6 +159,7 @@ func aclWhy(c *command.Connection) *cobra.Command {
 			})
 		},
 	}
+
 	resources.addQuestionFlags(c, cmd)
 	from.addFlags(cmd)
 	return cmd

@@ -218,6 +218,7 @@ func backupDelete(c *command.Connection) *cobra.Command {
 			if all == (len(numbers) > 0) {
 				return command.Usagef("name points, or use --all")
 			}
+
 			resp, err := s.ask(ctx, backupapi.Request{Op: backupapi.List})
 			if err != nil {
 				return err
@@ -226,6 +227,7 @@ func backupDelete(c *command.Connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			result := map[string]any{"points": numbers, "deleted": !dryRun}
 			if dryRun {
 				return c.PrintResult(result, "would delete %s", diagnose.Count(len(numbers), "point"))
@@ -235,6 +237,7 @@ func backupDelete(c *command.Connection) *cobra.Command {
 					return err
 				}
 			}
+
 			// The point that was to stay may expire before the request arrives.
 			hasComplete := slices.ContainsFunc(resp.Status.Points, func(p backupapi.Point) bool { return p.State == backupapi.Complete })
 			req := backupapi.Request{Op: backupapi.Delete, Points: numbers, KeepComplete: hasComplete && !leavesNone && !yes}
@@ -244,6 +247,7 @@ func backupDelete(c *command.Connection) *cobra.Command {
 			return c.PrintResult(result, "deleted %s", diagnose.Count(len(numbers), "point"))
 		}),
 	}
+
 	cmd.Flags().BoolVar(&all, "all", false, "delete all points")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before the last complete point is deleted")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show how many points would be deleted")

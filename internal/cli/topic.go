@@ -51,6 +51,7 @@ func topicList(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
+
 				list := []topicRow{}
 				rows := [][]any{}
 				unknown := 0
@@ -74,11 +75,13 @@ func topicList(c *command.Connection) *cobra.Command {
 					list = append(list, r)
 					rows = append(rows, []any{r.Topic, r.Partitions, r.Replicas, r.Records})
 				}
+
 				reportUnknownOffsets(c, unknown)
 				return c.PrintTable(list, []string{"topic", "partitions", "replicas", "records"}, rows)
 			})
 		},
 	}
+
 	cmd.Flags().BoolVarP(&internal, "internal", "i", false, "include internal topics")
 	return cmd
 }
@@ -139,6 +142,7 @@ func topicShow(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
+
 				type row struct {
 					Partition int32   `json:"partition"`
 					Leader    int32   `json:"leader"`
@@ -164,6 +168,7 @@ func topicShow(c *command.Connection) *cobra.Command {
 						r.Partition, r.Leader, command.JoinIDs(r.Replicas), command.JoinIDs(r.InSync), r.Start, r.End, r.End - r.Start,
 					})
 				}
+
 				reportUnknownOffsets(c, unknown)
 				return c.PrintTable(list, []string{"partition", "leader", "replicas", "in sync", "start", "end", "records"}, rows)
 			})
@@ -190,6 +195,7 @@ func topicCreate(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
+
 				var failed []error
 				for _, r := range resps.Sorted() {
 					if ifNotExists && errors.Is(r.Err, kerr.TopicAlreadyExists) {
@@ -213,6 +219,7 @@ func topicCreate(c *command.Connection) *cobra.Command {
 			})
 		},
 	}
+
 	cmd.Flags().Int32VarP(&partitions, "partitions", "p", -1, "partitions of each; -1 for the broker's num.partitions")
 	cmd.Flags().Int16VarP(&replicas, "replicas", "r", -1, "replicas of each partition; -1 for the broker's default")
 	cmd.Flags().StringArrayVarP(&configs, "config", "c", nil, "name=value of the topic; may be repeated")

@@ -26,6 +26,7 @@ func Command(e *command.Env) *cobra.Command {
 					return err
 				}
 				dirs, _ := a.DescribeAllLogDirs(ctx, nil)
+
 				type row struct {
 					ID         int32   `json:"id"`
 					Address    string  `json:"address"`
@@ -62,6 +63,7 @@ func Command(e *command.Env) *cobra.Command {
 					list = append(list, r)
 					rows = append(rows, []any{r.ID, r.Address, role, r.Leaders, r.Replicas, command.SizeText(r.Bytes)})
 				}
+
 				if !c.JSON {
 					fmt.Fprintf(c.Env.Out, "cluster %s\n\n", meta.Cluster)
 				}
@@ -70,6 +72,7 @@ func Command(e *command.Env) *cobra.Command {
 			})
 		},
 	})
+
 	cmd.AddCommand(newClusterStatus(c), newClusterBalance(c), server.DevCluster(e), newReplaceController(c), newRepairMetadata(c))
 	cmd.AddCommand(newPrepareUpdate(c), newFinishUpdate(c), newKept(c))
 	return cmd

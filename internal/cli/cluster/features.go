@@ -40,6 +40,7 @@ func (v *clusterView) fetchFeatures(ctx context.Context, cl *kgo.Client) {
 	var asked []int32
 	var mu sync.Mutex // guards views and asked
 	var wg sync.WaitGroup
+
 	for _, b := range v.Brokers {
 		if b.Fenced || v.unresponsive[b.ID] != nil {
 			continue
@@ -70,6 +71,7 @@ func (v *clusterView) fetchFeatures(ctx context.Context, cl *kgo.Client) {
 			}
 		})
 	}
+
 	wg.Wait()
 	slices.Sort(asked)
 	for _, name := range slices.Sorted(maps.Keys(views)) {

@@ -136,6 +136,7 @@ func keyStores(env map[string]string, readFile func(path string) ([]byte, error)
 	if byProperty || !strings.Contains(env["KAFKA_ADVERTISED_LISTENERS"], "SSL://") {
 		return nil
 	}
+
 	file := func(variable string) (path string, content []byte, err error) {
 		if env[variable] == "" {
 			return "", nil, fmt.Errorf("%s is not set; a listener with SSL needs it", variable)
@@ -146,6 +147,7 @@ func keyStores(env map[string]string, readFile func(path string) ([]byte, error)
 		}
 		return path, content, err
 	}
+
 	type source struct {
 		variable, property string
 		password           bool
@@ -160,6 +162,7 @@ func keyStores(env map[string]string, readFile func(path string) ([]byte, error)
 			source{"KAFKA_SSL_TRUSTSTORE_FILENAME", "KAFKA_SSL_TRUSTSTORE_LOCATION", false},
 			source{"KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "KAFKA_SSL_TRUSTSTORE_PASSWORD", true})
 	}
+
 	for _, s := range sources {
 		path, content, err := file(s.variable)
 		if err != nil {

@@ -115,12 +115,14 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 	if g.Type == "" {
 		return fmt.Errorf("there is no group %s", r.group)
 	}
+
 	r.consumed = g.Subscribed
 	if r.from == "" {
 		if r.from, err = deadLetterTopic(ctx, cl, r.group); err != nil {
 			return err
 		}
 	}
+
 	a := kadm.NewClient(cl)
 	named := []string{r.from, cmp.Or(r.to, r.from)}
 	if r.details, err = a.ListTopics(ctx, admin.SortedSet(slices.Concat(named, r.consumed))...); err != nil {
@@ -131,12 +133,14 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 			return fmt.Errorf("there is no topic %s", topic)
 		}
 	}
+
 	if r.starts, err = admin.FindOffsets(ctx, a, client.AtStart(), []string{r.from}); err != nil {
 		return err
 	}
 	if r.ends, err = admin.FindOffsets(ctx, a, client.AtEnd(false), []string{r.from}); err != nil {
 		return err
 	}
+
 	done, err := admin.GroupWithLag(ctx, cl, r.group+redriveSuffix)
 	if err != nil {
 		return err
@@ -147,6 +151,7 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 		r.starts[tp] = max(start, committed[tp])
 		positions.AddOffset(tp.Topic, tp.Partition, r.starts[tp], -1)
 	}
+
 	if !r.execute {
 		return nil
 	}

@@ -88,6 +88,7 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 	if err := c.WithRequests(ctx, observe); err != nil {
 		return nil, err
 	}
+
 	r := &groupReport{
 		Group: id, LagSeconds: diagnosis.Unknown, Verdict: diagnosis.OK,
 		Partitions: []partitionReport{}, Rebalances: []rebalance.Report{},
@@ -102,6 +103,7 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 		}
 		r.Rates = o.Compare(earlier, tolerance)
 	}
+
 	r.Type = o.Type
 	r.State = o.State
 	r.Members = len(o.Members)
@@ -112,6 +114,7 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 	r.Lag = o.Lag()
 	r.lagNotes = notesOf(o.Group)
 	r.Rebalances = append(r.Rebalances, o.Activity.Rebalances...)
+
 	for _, p := range o.Partitions {
 		r.Partitions = append(r.Partitions, reportPartition(p, o.Facts[p.TopicPartition], tolerance))
 	}
@@ -188,6 +191,7 @@ func (r *groupReport) print(c *command.Connection) error {
 	if err := c.PrintTable(r, header, rows); err != nil || c.JSON {
 		return err
 	}
+
 	out := c.Env.Out
 	fmt.Fprintf(out, "\n%s group %s is %s with %s, and lags by %s\n",
 		r.Type, r.Group, r.State, command.Counted(r.Members, "member", "members"), command.Counted(r.Lag, "record", "records"))
@@ -203,6 +207,7 @@ func (r *groupReport) print(c *command.Connection) error {
 	if r.Rates != nil {
 		fmt.Fprintf(out, "records a second: %.1f consumed, %.1f produced\n", r.Rates.Consumed, r.Rates.Produced)
 	}
+
 	if len(r.Rebalances) == 0 {
 		return nil
 	}

@@ -67,6 +67,7 @@ func runACLs(ctx context.Context, e *Env, args []string) error {
 	if err := t.check(); err != nil {
 		return err
 	}
+
 	failed := func(err error) error {
 		e.println("Error while executing ACL command: " + err.Error())
 		return &java.Exit{Status: 1}
@@ -77,6 +78,7 @@ func runACLs(ctx context.Context, e *Env, args []string) error {
 	if err := t.o.CheckRepeats(repeatable...); err != nil {
 		return failed(err)
 	}
+
 	servers := t.server.Value()
 	if t.controller.Given {
 		servers = t.controller.Value()
@@ -90,6 +92,7 @@ func runACLs(ctx context.Context, e *Env, args []string) error {
 	if t.controller.Given {
 		t.to = cl.SeedBrokers()[0]
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	call := "describeAcls"
@@ -102,6 +105,7 @@ func runACLs(ctx context.Context, e *Env, args []string) error {
 	default:
 		err = t.doList(ctx)
 	}
+
 	if err == nil || java.IsExit(err) {
 		return err
 	}

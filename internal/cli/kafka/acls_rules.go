@@ -82,6 +82,7 @@ func (t *aclsTool) rules() ([]rule, error) {
 	if t.idempotent.Given && !slices.Contains(resources, clusterResource) { // also with --resource-pattern-type prefixed
 		resources = append(resources, clusterResource)
 	}
+
 	names := t.operation.Values
 	if len(names) == 0 {
 		names = []string{t.operation.DefaultValue}
@@ -94,6 +95,7 @@ func (t *aclsTool) rules() ([]rule, error) {
 		}
 		asked = append(asked, o)
 	}
+
 	var out []rule
 	for _, r := range resources {
 		operations := asked

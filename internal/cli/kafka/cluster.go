@@ -79,6 +79,7 @@ func runCluster(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	file := ns.Get("command_config")
 	if ns.Has("config") {
 		if ns.Has("command_config") {
@@ -91,6 +92,7 @@ func runCluster(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	controllers := ns.Has("bootstrap_controller")
 	if ns.On("include_fenced_brokers") && controllers {
 		return java.Failf("The option --include-fenced-brokers is only supported with --bootstrap-server option")
@@ -100,10 +102,12 @@ func runCluster(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	defer a.cl.Close()
+
 	switch command := ns.Get("command"); command {
 	case "unregister", "unregister-controller":
 		return unregister(ctx, e, a, command, int32(ns.Int("id")))
 	}
+
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = ns.On("include_fenced_brokers")
 	if controllers {
@@ -117,6 +121,7 @@ func runCluster(ctx context.Context, e *Env, args []string) error {
 	if err := client.CodeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return java.Failf("%s", java.ExceptionText(err))
 	}
+
 	switch ns.Get("command") {
 	case "cluster-id":
 		e.println("Cluster ID: " + resp.ClusterID)

@@ -103,6 +103,7 @@ func runConfigs(ctx context.Context, e *Env, args []string) error {
 	if err := t.check(args); err != nil {
 		return err
 	}
+
 	conf, err := loadProperties(t.config.Value())
 	if err != nil {
 		return err
@@ -114,6 +115,7 @@ func runConfigs(ctx context.Context, e *Env, args []string) error {
 	if t.alter.Given && slices.ContainsFunc(t.entities, func(x entity) bool { return !x.hasName }) {
 		return java.Failf("An entity name must be specified for every entity type")
 	}
+
 	if t.adm, t.cl, err = connectWith(e, conf); err != nil {
 		return err
 	}
@@ -121,6 +123,7 @@ func runConfigs(ctx context.Context, e *Env, args []string) error {
 	if t.controller.Given {
 		t.direct = t.cl.SeedBrokers()[0]
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if t.alter.Given {

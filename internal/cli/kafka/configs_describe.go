@@ -117,6 +117,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 			}
 			return append(out, ""), nil
 		}
+
 		var out []string
 		if x.kind == "groups" {
 			groups, err := listGroups(ctx, t.cl, nil, nil, anyGroup)
@@ -127,6 +128,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 				out = append(out, g.Group)
 			}
 		}
+
 		req := kmsg.NewPtrListConfigResourcesRequest()
 		req.ResourceTypes = []int8{int8(resources[x.kind].kind)}
 		raw, err := t.request(ctx, req)
@@ -143,6 +145,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 		}
 		return out, nil
 	}
+
 	switch {
 	case x.hasName && (t.all.Given || (x.name == "" && x.kind == "brokers") || t.direct != nil):
 		return []string{x.name}, nil

@@ -114,6 +114,7 @@ func (f *defaultFormatter) Print(w io.Writer, r *kgo.Record) error {
 		}
 		return d(b)
 	}
+
 	// Each column brings its text; the separator after it depends on whether
 	// another column follows.
 	columns := []struct {
@@ -148,6 +149,7 @@ func (f *defaultFormatter) Print(w io.Writer, r *kgo.Record) error {
 		{f.key, func() (string, error) { return text(f.keyText, r.Key) }},
 		{f.value, func() (string, error) { return text(f.valueText, r.Value) }},
 	}
+
 	last := -1
 	for i, c := range columns {
 		if c.on {

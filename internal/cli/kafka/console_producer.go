@@ -171,6 +171,7 @@ func (c *consoleProducer) run(ctx context.Context) error {
 	in := NewInput(ctx, c.env.In)
 	send, cancel := Outlast(ctx, c.delivery) // what was read is sent, also after a signal
 	defer cancel()
+
 	reached := false
 	for {
 		if c.env.Prompt {
@@ -205,6 +206,7 @@ func (c *consoleProducer) run(ctx context.Context) error {
 			}
 		}
 	}
+
 	if err := c.to.Flush(send); err != nil {
 		return java.Failf("%s", err)
 	}

@@ -45,6 +45,7 @@ func (l *lineReader) configure(p client.Properties) error {
 			*to = v
 		}
 	}
+
 	l.parseKey = yes("parse.key")
 	l.parseHeaders = yes("parse.headers")
 	l.lenient = yes("ignore.error")
@@ -54,11 +55,13 @@ func (l *lineReader) configure(p client.Properties) error {
 	set(&sep, "headers.separator")
 	set(&l.headerKeySep, "headers.key.separator")
 	l.null, l.hasNull = p["null.marker"]
+
 	re, err := javaregexp.Compile(sep)
 	if err != nil {
 		return fmt.Errorf("headers.separator %q is not a regular expression: %w", sep, err)
 	}
 	l.headersSep = re
+
 	type clash struct{ a, b, an, bn string }
 	clashes := []clash{
 		{l.headersDelim, sep, "headers.delimiter", "headers.separator"},

@@ -20,6 +20,7 @@ func runConsoleShareConsumer(ctx context.Context, e *Env, args []string) error {
 	reject := o.Flag("reject", "Reject the records instead of accepting them.")
 	release := o.Flag("release", "Release the records instead of accepting them.")
 	rejectBad := o.Flag("reject-message-on-error", "Reject a record that cannot be printed, and go on.")
+
 	if err := f.parse(args); err != nil {
 		return err
 	}
@@ -29,6 +30,7 @@ func runConsoleShareConsumer(ctx context.Context, e *Env, args []string) error {
 	if err := o.Exclude(reject, release); err != nil {
 		return err
 	}
+
 	p, err := f.properties(name)
 	if err != nil {
 		return err
@@ -36,6 +38,7 @@ func runConsoleShareConsumer(ctx context.Context, e *Env, args []string) error {
 	if _, set := p["group.id"]; !set {
 		p["group.id"] = name
 	}
+
 	c := &consoleShareConsumer{env: e, out: bufio.NewWriterSize(e.Out, 64<<10), status: kgo.AckAccept, rejectBad: rejectBad.Given}
 	switch {
 	case reject.Given:
@@ -46,6 +49,7 @@ func runConsoleShareConsumer(ctx context.Context, e *Env, args []string) error {
 	if c.format, err = f.formatter(); err != nil {
 		return err
 	}
+
 	var opts []kgo.Opt
 	if f.maxMessages.Given {
 		opts = append(opts, client.NoPrefetch())
@@ -53,6 +57,7 @@ func runConsoleShareConsumer(ctx context.Context, e *Env, args []string) error {
 	if c.member, err = p.ShareConsumer(e.Err, f.topic.Value(), opts...); err != nil {
 		return err
 	}
+
 	limit, timeout := f.limits()
 	err = c.run(ctx, limit, timeout)
 	c.member.Close()

@@ -87,6 +87,7 @@ func (t *groupsTool) check() error {
 			return err
 		}
 	}
+
 	scope := "[all-groups], [group]"
 	if t.describe.Given {
 		if !t.group.Given && !t.allGroups.Given {
@@ -99,6 +100,7 @@ func (t *groupsTool) check() error {
 			return o.Usage("Option %s does not take a value for %s", t.describe, t.state)
 		}
 	}
+
 	if t.remove.Given {
 		if !t.group.Given && !t.allGroups.Given {
 			return o.Usage("Option %s takes one of these options: %s", t.remove, scope)
@@ -107,6 +109,7 @@ func (t *groupsTool) check() error {
 			return o.Usage("--delete takes whole groups; offsets of one topic are deleted with --delete-offsets.")
 		}
 	}
+
 	if t.deleteOffsets.Given && (!t.group.Given || !t.topic.Given) {
 		return o.Usage("Option %s takes the following options: %s, %s", t.deleteOffsets, t.group, t.topic)
 	}
@@ -128,6 +131,7 @@ func (t *groupsTool) check() error {
 			}
 		}
 	}
+
 	if err := o.Exclude(t.group, t.allGroups, t.list); err != nil {
 		return err
 	}

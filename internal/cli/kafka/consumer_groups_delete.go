@@ -70,6 +70,7 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	req := kmsg.NewPtrOffsetDeleteRequest()
 	req.Group = group
 	for _, tp := range list {
@@ -89,6 +90,7 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 	if err != nil {
 		return java.Exception(client.RequestError(err, "offsetDelete"))
 	}
+
 	top := client.CodeError(resp.ErrorCode, nil)
 	if top != nil {
 		for tp := range result {
@@ -106,6 +108,7 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 			}
 		}
 	}
+
 	switch {
 	case top != nil:
 		t.problem(top.Error())
@@ -114,6 +117,7 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 	default:
 		t.env.println("Request succeeded for deleting offsets from group " + group + ".")
 	}
+
 	width := 15
 	keys := slices.Collect(maps.Keys(result))
 	for _, tp := range keys {
@@ -122,6 +126,7 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 	slices.SortFunc(keys, func(a, b client.TopicPartition) int {
 		return strings.Compare(a.Topic+strconv.Itoa(int(a.Partition)), b.Topic+strconv.Itoa(int(b.Partition)))
 	})
+
 	t.env.printf("\n%-*s %-10s %-15s", width, "TOPIC", "PARTITION", "STATUS")
 	for _, tp := range keys {
 		p := noValue

@@ -144,6 +144,7 @@ func (t *groupsTool) printMembers(g *admin.Group) {
 		"CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT", "UPGRADED",
 	}}
 	widths := []int{15, 15, 17, 15, 15, 15, 15, 20, 15, 20, 0}
+
 	t.warnAboutState(g, len(g.Members))
 	static := false
 	protocols := map[string]bool{}
@@ -162,6 +163,7 @@ func (t *groupsTool) printMembers(g *admin.Group) {
 		static = static || row[instance] != ""
 		rows = append(rows, row)
 	}
+
 	t.env.println("")
 	for _, row := range rows {
 		for _, i := range []int{group, id, instance, host, clientID, count} {
@@ -189,6 +191,7 @@ func (t *groupsTool) offsetRows(ctx context.Context, g *admin.Group) ([][]string
 	if err != nil {
 		return nil, err
 	}
+
 	members := slices.DeleteFunc(slices.Clone(g.Members), func(m admin.Member) bool { return len(partitionsOf(m.Assigned)) == 0 })
 	slices.SortStableFunc(members, func(a, b admin.Member) int { return len(partitionsOf(b.Assigned)) - len(partitionsOf(a.Assigned)) })
 	topics := map[string]bool{}
@@ -202,12 +205,14 @@ func (t *groupsTool) offsetRows(ctx context.Context, g *admin.Group) ([][]string
 	for tp := range committed {
 		topics[tp.Topic] = true
 	}
+
 	ends := kadm.ListedOffsets{}
 	if len(topics) > 0 {
 		if ends, err = t.adm.ListEndOffsets(ctx, slices.Sorted(maps.Keys(topics))...); err != nil {
 			return nil, java.Exception(client.RequestError(err, "listOffsets"))
 		}
 	}
+
 	var rows [][]string
 	add := func(list []client.TopicPartition, id, host, clientID string) {
 		slices.SortFunc(list, client.ComparePartitions)
@@ -233,6 +238,7 @@ func (t *groupsTool) offsetRows(ctx context.Context, g *admin.Group) ([][]string
 			rows = append(rows, row)
 		}
 	}
+
 	for _, m := range members {
 		add(partitionsOf(m.Assigned), m.ID, m.Host, m.Client)
 	}

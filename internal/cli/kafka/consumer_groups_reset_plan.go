@@ -32,6 +32,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (offsetMap, er
 			return nil, err
 		}
 	}
+
 	switch {
 	case t.allTopics.Given:
 		list = slices.SortedFunc(maps.Keys(current), client.ComparePartitions)
@@ -45,6 +46,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (offsetMap, er
 	if err := t.requirePartitions(ctx, list); err != nil {
 		return nil, err
 	}
+
 	switch {
 	case t.toOffset.Given:
 		want := offsetMap{}

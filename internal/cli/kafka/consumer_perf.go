@@ -21,6 +21,7 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 	f := newPerfFlags(e, o, fmt.Sprintf("perf-consumer-%d", rand.IntN(100_000)))
 	include := o.Text("include", "Java regex (String)", "A regular expression: read every topic that matches.")
 	latest := o.Flag("from-latest", "Begin at the end where the group has no position, not at the start.")
+
 	if err := f.parse(args, f.topic, include); err != nil {
 		return err
 	}
@@ -31,6 +32,7 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 		}
 		e.println(first + ", data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec")
 	}
+
 	p, err := f.properties("perf-consumer-client")
 	if err != nil {
 		return err
@@ -47,6 +49,7 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 	if f.topic.Given {
 		opts = append(opts, kgo.ConsumeTopics(f.topic.Value()))
 	}
+
 	joins := &rebalanceTimes{since: time.Now(), owned: map[client.TopicPartition]bool{}}
 	opts = append(opts, kgo.OnPartitionsAssigned(joins.assigned),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, cl *kgo.Client, m map[string][]int32) {
@@ -69,12 +72,14 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 		}
 		defer stop()
 	}
+
 	layout := java.DateFormat(f.format.Value())
 	c := perfConsumer{env: e, cl: cl, layout: layout, joins: joins, positions: positions, detailed: f.detailed.Given}
 	start := time.Now()
 	c.run(ctx, f.num.Int(), time.Duration(f.timeout.Int())*time.Millisecond, time.Duration(f.interval.Int())*time.Millisecond)
 	end := time.Now()
 	positions.CommitLast(ctx, e.Err, cl)
+
 	if !f.detailed.Given {
 		took := end.Sub(start).Seconds()
 		joined := joins.all()

@@ -36,9 +36,11 @@ func runDelegationTokens(ctx context.Context, e *Env, args []string) error {
 	renewal := o.Long("renew-time-period", "", "Milliseconds from now; -1: delegation.token.expiry.time.ms.")
 	expiry := o.Long("expiry-time-period", "", "Milliseconds from now; -1 removes the token.")
 	hmac := o.Text("hmac", "", "HMAC of the token, in base64.")
+
 	if err := o.Start(e.Out, args); err != nil {
 		return err
 	}
+
 	type action struct {
 		flag              *java.Option
 		required, invalid []*java.Option
@@ -58,6 +60,7 @@ func runDelegationTokens(ctx context.Context, e *Env, args []string) error {
 	if err := o.Exclude(actions[0].flag, actions[0].invalid...); err != nil {
 		return err
 	}
+
 	if err := o.CheckRepeats(owner, renewer); err != nil {
 		return err
 	}
@@ -69,6 +72,7 @@ func runDelegationTokens(ctx context.Context, e *Env, args []string) error {
 			}
 		}
 	}
+
 	_, cl, err := connect(e, config.Value(), server.Value())
 	if err != nil {
 		return err

@@ -25,6 +25,7 @@ func runDeleteRecords(ctx context.Context, e *Env, args []string) error {
 	if err := o.StartTersely(e.Out, args, server, file); err != nil {
 		return err
 	}
+
 	raw, err := readInput(file.Value())
 	if err != nil {
 		return java.Failf("%s", err)
@@ -33,17 +34,20 @@ func runDeleteRecords(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return java.Failf("%s", err)
 	}
+
 	adm, cl, err := connect(e, config.Value(), server.Value())
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
+
 	e.println("Executing records delete operation")
 	asked := kadm.Offsets{}
 	for _, tp := range list {
 		asked.AddOffset(tp.Topic, tp.Partition, offsets[tp], -1)
 	}
 	resps, err := adm.DeleteRecords(ctx, asked)
+
 	e.println("Records delete operation completed:")
 	for _, tp := range list {
 		r, ok := resps.Lookup(tp.Topic, tp.Partition)

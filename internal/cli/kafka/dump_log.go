@@ -28,9 +28,11 @@ func runDumpLog(_ context.Context, e *Env, args []string) error {
 	remote := o.Flag("remote-log-metadata-decoder", "The files are of the remote log metadata topic.")
 	share := o.Flag("share-group-state-decoder", "The files are of __share_group_state.")
 	noMeta := o.Flag("skip-record-metadata", "Print records without offsets, times and sizes.")
+
 	if err := o.StartTersely(e.Out, args, files); err != nil {
 		return err
 	}
+
 	what := dump.Options{
 		Records: deep.Given, SkipMetadata: noMeta.Given, VerifyIndexOnly: verify.Given, SanityCheck: sanity.Given,
 		MaxBytes: maxBytes.Int(), MaxBatchSize: maxMessage.Int(),
@@ -53,6 +55,7 @@ func runDumpLog(_ context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	if err := dump.Files(e.Out, e.Err, what, strings.Split(files.Value(), ",")...); err != nil {
 		return java.Failf("%s", err)
 	}

@@ -46,6 +46,7 @@ func runLatency(ctx context.Context, e *Env, args []string) error {
 	if err := t.parse(args); err != nil {
 		return err
 	}
+
 	conf, err := loadProperties(t.config.Value())
 	if err != nil {
 		return err
@@ -55,6 +56,7 @@ func runLatency(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	conf["acks"] = t.acks.Value()
 	conf["linger.ms"] = "0"
 	largest := client.BatchSize(t.newRecord())
@@ -71,6 +73,7 @@ func runLatency(ctx context.Context, e *Env, args []string) error {
 		return java.Failf("%s", err)
 	}
 	defer producer.Close()
+
 	delete(conf, "group.id") // Like Kafka's tool, it reads from partitions that it names.
 	copts, _, err := conf.ConsumerOptions(e.Err)
 	if err != nil {
@@ -82,6 +85,7 @@ func runLatency(ctx context.Context, e *Env, args []string) error {
 		return java.Failf("%s", err)
 	}
 	defer consumer.Close()
+
 	return t.measure(ctx, producer, consumer)
 }
 

@@ -144,6 +144,7 @@ func featureUpdates(e *Env, ns *java.Namespace) (map[string]int16, error) {
 		}
 		return updates, nil
 	}
+
 	if ns.Has("release_version") {
 		if ns.Has("metadata") || ns.Has("feature") {
 			return nil, java.Failf("Can not specify `release-version` with other feature flags.")
@@ -160,6 +161,7 @@ func featureUpdates(e *Env, ns *java.Namespace) (map[string]int16, error) {
 		}
 		return updates, nil
 	}
+
 	if ns.Has("metadata") {
 		e.println(" `metadata` flag is deprecated and may be removed in a future release.")
 		r, err := findRelease(ns.Get("metadata"))
@@ -168,6 +170,7 @@ func featureUpdates(e *Env, ns *java.Namespace) (map[string]int16, error) {
 		}
 		updates["metadata.version"] = int16(r.level)
 	}
+
 	for _, f := range ns.List("feature") {
 		name, num, ok := strings.Cut(f, "=")
 		level, err := strconv.ParseInt(strings.TrimSpace(num), 10, 16)
@@ -218,6 +221,7 @@ func updateFeatures(ctx context.Context, e *Env, a clusterClient, ns *java.Names
 	if len(updates) == 0 {
 		return java.Failf("You must specify at least one feature to %s", command)
 	}
+
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.TimeoutMillis = 60_000
 	req.ValidateOnly = ns.On("dry_run")
@@ -239,10 +243,12 @@ func updateFeatures(ctx context.Context, e *Env, a clusterClient, ns *java.Names
 		}
 		req.FeatureUpdates = append(req.FeatureUpdates, u)
 	}
+
 	raw, err := a.request(ctx, req)
 	if err != nil {
 		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "updateFeatures")))
 	}
+
 	resp := raw.(*kmsg.UpdateFeaturesResponse)
 	top := client.CodeError(resp.ErrorCode, resp.ErrorMessage)
 	failures := 0

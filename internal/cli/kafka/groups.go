@@ -27,6 +27,7 @@ func runGroups(ctx context.Context, e *Env, args []string) error {
 	consumer := o.Flag("consumer", "Only groups of consumers, whatever their type.")
 	share := o.Flag("share", "Only share groups.")
 	streams := o.Flag("streams", "Only streams groups.")
+
 	if err := o.Start(e.Out, args); err != nil {
 		return err
 	}
@@ -39,6 +40,7 @@ func runGroups(ctx context.Context, e *Env, args []string) error {
 	if _, known := groupTypes[strings.ToLower(kind.Value())]; kind.Given && !known {
 		return java.Failf("--group-type must be a valid group type.")
 	}
+
 	filters := []*java.Option{consumer, share, streams}
 	for i, f := range filters {
 		others := append(slices.Delete(slices.Clone(filters), i, i+1), kind, protocol)
@@ -49,6 +51,7 @@ func runGroups(ctx context.Context, e *Env, args []string) error {
 	if err := o.CheckRepeats(); err != nil {
 		return java.Failf("%s", err)
 	}
+
 	conf, err := loadProperties(config.Value())
 	if err != nil {
 		return err
@@ -60,6 +63,7 @@ func runGroups(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	defer cl.Close()
+
 	groups, err := listGroups(ctx, cl, nil, nil, func(g listedGroup) bool {
 		typed := func(name string) bool { return strings.EqualFold(g.GroupType, name) }
 		switch {
@@ -80,6 +84,7 @@ func runGroups(ctx context.Context, e *Env, args []string) error {
 		e.println("Error while executing groups command : " + err.Error())
 		return &java.Exit{Status: 1}
 	}
+
 	width := 20
 	for _, g := range groups {
 		width = max(width, len(g.Group), len(g.ProtocolType))

@@ -26,6 +26,7 @@ func runLogDirs(ctx context.Context, e *Env, args []string) error {
 	if err := o.StartTersely(e.Out, args, server, describe); err != nil {
 		return err
 	}
+
 	conf, err := loadProperties(config.Value())
 	if err != nil {
 		return err
@@ -39,6 +40,7 @@ func runLogDirs(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	defer cl.Close()
+
 	meta, err := adm.BrokerMetadata(ctx)
 	if err != nil {
 		return java.Failf("%s", client.RequestError(err, "listNodes"))
@@ -47,6 +49,7 @@ func runLogDirs(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	wanted := strings.FieldsFunc(topics.Value(), func(r rune) bool { return r == ',' })
 	e.println("Querying brokers for log directories information")
 	list := []java.Object{}
@@ -57,6 +60,7 @@ func runLogDirs(ctx context.Context, e *Env, args []string) error {
 		}
 		list = append(list, java.Object{{"broker", id}, {"logDirs", dirs}})
 	}
+
 	e.printf("Received log directory information from brokers %s\n", java.CommaList(ids))
 	line, err := java.JSON(java.Object{{"brokers", list}, {"version", 1}})
 	if err != nil {

@@ -216,6 +216,7 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *java.Namesp
 	notOne := func(what string) error {
 		return java.Failf("%s configuration file. Is this a valid controller configuration file?", what)
 	}
+
 	text, ok := conf["node.id"]
 	if !ok {
 		return notOne("node.id not found in")
@@ -229,6 +230,7 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *java.Namesp
 	case !strings.Contains(conf["process.roles"], "controller"):
 		return notOne("process.roles did not contain 'controller' in")
 	}
+
 	_, metadata := conf["metadata.log.dir"]
 	if _, dirs := conf["log.dirs"]; !metadata && !dirs {
 		return java.Failf("Neither metadata.log.dir nor log.dirs were found. Is this a valid controller configuration file?")
@@ -245,6 +247,7 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *java.Namesp
 	if err != nil {
 		return err
 	}
+
 	done := "DRY RUN of adding"
 	if !ns.On("dry_run") {
 		done = "Added"
@@ -265,6 +268,7 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *java.Namesp
 			return java.Failf("%s", java.ExceptionText(client.RequestError(err, "addRaftVoter")))
 		}
 	}
+
 	var words []string
 	for _, x := range ends {
 		words = append(words, endpointText(x.Listener, x.Host, x.Port))

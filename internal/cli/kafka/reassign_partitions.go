@@ -99,6 +99,7 @@ func (t *reassignTool) check() error {
 	if n != 1 {
 		return o.Usage("Command must include exactly one action: --generate, --execute, --verify, --cancel, --list")
 	}
+
 	switch {
 	case t.server.Given && t.controller.Given:
 		return o.Usage("Please don't specify both --bootstrap-server and --bootstrap-controller")
@@ -109,6 +110,7 @@ func (t *reassignTool) check() error {
 	if t.controller.Given {
 		from = t.controller
 	}
+
 	var needs, may []*java.Option
 	switch action {
 	case t.verify:
@@ -126,6 +128,7 @@ func (t *reassignTool) check() error {
 	case t.list:
 		may = []*java.Option{from, t.config}
 	}
+
 	if err := o.Require(needs...); err != nil {
 		return err
 	}
@@ -149,6 +152,7 @@ func (t *reassignTool) run(ctx context.Context) error {
 	if conf["client.id"] == "" {
 		conf["client.id"] = "reassign-partitions-tool"
 	}
+
 	if t.adm, t.cl, err = connectWith(t.env, conf); err != nil {
 		return err
 	}
@@ -156,6 +160,7 @@ func (t *reassignTool) run(ctx context.Context) error {
 	if t.controller.Given {
 		t.direct = t.cl.SeedBrokers()[0]
 	}
+
 	var raw []byte
 	switch {
 	case t.generate.Given:

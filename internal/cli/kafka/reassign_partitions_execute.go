@@ -25,6 +25,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 	if err := a.Check(); err != nil {
 		return err
 	}
+
 	moves, err := t.ongoing(ctx, nil)
 	if err != nil {
 		return err
@@ -32,6 +33,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 	if !t.additional.Given && len(moves) > 0 {
 		return &terseError{"Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment."}
 	}
+
 	alive, err := t.brokers(ctx)
 	if err != nil {
 		return err
@@ -45,6 +47,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 			return fmt.Errorf("Unknown broker id %d", id)
 		}
 	}
+
 	current, err := t.replicas(ctx, a.List, true)
 	if err != nil {
 		return err
@@ -52,6 +55,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 	if err := t.printCurrent(ctx, "Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", current, alive); err != nil {
 		return err
 	}
+
 	rate, dirRate := t.throttle.Int(), t.dirThrottle.Int()
 	if rate >= 0 || dirRate >= 0 {
 		t.env.println("Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
@@ -71,6 +75,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 		}
 		t.env.printf("The replica-alter-dir throttle limit was set to %d B/s\n", dirRate)
 	}
+
 	refused, err := t.alter(ctx, a.Replicas)
 	if err != nil {
 		return err
@@ -88,6 +93,7 @@ func (t *reassignTool) doCancel(ctx context.Context, raw []byte) error {
 	if err != nil {
 		return err
 	}
+
 	moves := map[client.TopicPartition]reassign.Ongoing{}
 	if len(a.List) > 0 {
 		if moves, err = t.ongoing(ctx, a.List); err != nil {
@@ -110,6 +116,7 @@ func (t *reassignTool) doCancel(ctx context.Context, raw []byte) error {
 		}
 		t.env.printf("Successfully cancelled partition reassignment%s for: %s\n", plural(len(undo)), java.CommaList(client.SortedPartitions(undo)))
 	}
+
 	states, err := t.dirStates(ctx, reassign.SortedReplicas(a.Dirs))
 	if err != nil {
 		return err
@@ -125,6 +132,7 @@ func (t *reassignTool) doCancel(ctx context.Context, raw []byte) error {
 	} else if err := t.moveDirs(ctx, back); err != nil {
 		return err
 	}
+
 	if t.keepThrottles.Given {
 		return nil
 	}

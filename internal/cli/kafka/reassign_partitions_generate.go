@@ -32,6 +32,7 @@ func (t *reassignTool) doGenerate(ctx context.Context, raw []byte) error {
 	if twice := reassign.Duplicates(brokers); len(twice) > 0 {
 		return fmt.Errorf("Broker list contains duplicate entries: %s", java.List(twice))
 	}
+
 	topics, err := reassign.ParseTopics(raw)
 	if err != nil {
 		return err
@@ -39,6 +40,7 @@ func (t *reassignTool) doGenerate(ctx context.Context, raw []byte) error {
 	if twice := reassign.Duplicates(topics); len(twice) > 0 {
 		return fmt.Errorf("List of topics to reassign contains duplicate entries: %s", java.List(twice))
 	}
+
 	var list []client.TopicPartition
 	for _, name := range topics {
 		list = append(list, client.TopicPartition{Topic: name})
@@ -55,6 +57,7 @@ func (t *reassignTool) doGenerate(ctx context.Context, raw []byte) error {
 	if err != nil {
 		return err
 	}
+
 	proposed := map[client.TopicPartition][]int32{}
 	for _, name := range client.TopicsOf(list) {
 		n, factor := 0, len(current[client.TopicPartition{Topic: name, Partition: 0}])
@@ -72,6 +75,7 @@ func (t *reassignTool) doGenerate(ctx context.Context, raw []byte) error {
 			proposed[client.TopicPartition{Topic: name, Partition: int32(i)}] = r
 		}
 	}
+
 	if err := t.printCurrent(ctx, "Current partition replica assignment\n%s\n\n", current, alive); err != nil {
 		return err
 	}

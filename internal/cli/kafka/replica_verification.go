@@ -59,6 +59,7 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 	include := o.Text("topics-include", "Java regex (String)", "Only topics whose names match.").Default(".*")
 	at := o.Long("time", "timestamp/-1(latest)/-2(earliest)", "Where to begin: a time, -1 for the end, -2 for the start.").Default("-1")
 	interval := o.Long("report-interval-ms", "ms", "How often to report.").Default("30000")
+
 	if err := o.StartTersely(e.Out, args, server); err != nil {
 		return err
 	}
@@ -66,6 +67,7 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return java.Failf("%s is an invalid regex", include.Value())
 	}
+
 	adm, cl, err := connect(e, "", server.Value())
 	if err != nil {
 		return err
@@ -75,6 +77,7 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "listTopics")))
 	}
+
 	v := &verifier{
 		env: e, cl: cl, fetchSize: int32(fetchSize.Int()), wait: time.Duration(maxWait.Int()) * time.Millisecond,
 		ids: map[string][16]byte{}, byBroker: map[int32][]client.TopicPartition{}, replicas: map[client.TopicPartition]int{},
@@ -101,6 +104,7 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 	if len(v.order) == 0 {
 		return java.Failf("No topics found. %s if specified, is either filtering out all topics or there is no topic.", include)
 	}
+
 	if v.at, err = listAtTime(ctx, cl, v.order, at.Int()); err != nil {
 		return java.Failf("%s", java.ExceptionText(err))
 	}
@@ -190,6 +194,7 @@ func (v *verifier) fetch(ctx context.Context, broker int32) (map[client.TopicPar
 	req.MinBytes = 1
 	req.MaxBytes = 1<<31 - 1
 	req.SessionEpoch = -1
+
 	for _, tp := range v.byBroker[broker] {
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != tp.Topic {
 			rt := kmsg.NewFetchRequestTopic()
@@ -204,10 +209,12 @@ func (v *verifier) fetch(ctx context.Context, broker int32) (map[client.TopicPar
 		last := &req.Topics[len(req.Topics)-1]
 		last.Partitions = append(last.Partitions, p)
 	}
+
 	raw, err := v.cl.Broker(int(broker)).Request(ctx, req)
 	if err != nil {
 		return nil, err
 	}
+
 	names := map[[16]byte]string{}
 	for name, id := range v.ids {
 		names[id] = name

@@ -24,6 +24,7 @@ func runShareConsumerPerf(ctx context.Context, e *Env, args []string) error {
 	f := newPerfFlags(e, o, "perf-share-consumer")
 	threads := o.Integer("threads", "count", "How many members consume.").Default("1")
 	perMember := o.Flag("show-consumer-stats", "Print a line for each member at the end.")
+
 	if err := f.parse(args, f.topic); err != nil {
 		return err
 	}
@@ -33,12 +34,14 @@ func runShareConsumerPerf(ctx context.Context, e *Env, args []string) error {
 	if threads.Int() < 1 || threads.Int() > maxShareThreads {
 		return java.Failf("--threads must be between 1 and %d.", maxShareThreads)
 	}
+
 	p, err := f.properties("perf-share-consumer-client")
 	if err != nil {
 		return err
 	}
 	p["fetch.max.bytes"] = f.fetch.Value()
 	test := &sharePerf{perfFlags: f, layout: java.DateFormat(f.format.Value())}
+
 	members, name := make([]*sharePerfMember, threads.Int()), p["client.id"]
 	start := time.Now() // a member begins to fetch when it is created
 	for i := range members {
@@ -52,12 +55,14 @@ func runShareConsumerPerf(ctx context.Context, e *Env, args []string) error {
 		defer c.Close()
 		members[i] = &sharePerfMember{ShareConsumer: c, number: i + 1, clientID: p["client.id"]}
 	}
+
 	var wg sync.WaitGroup
 	for _, m := range members {
 		wg.Go(func() { m.err = test.consume(ctx, m) })
 	}
 	wg.Wait()
 	end := time.Now()
+
 	for _, m := range members {
 		if failed := m.Flush(ctx); failed != nil {
 			e.warnf("Records of share consumer %d were not acknowledged: %s", m.number, failed)

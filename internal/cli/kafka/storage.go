@@ -101,6 +101,7 @@ func readNodeConf(p client.Properties) (nodeConf, error) {
 		}
 		return out
 	}
+
 	n := nodeConf{
 		roles:  words("process.roles"),
 		voters: strings.TrimSpace(p["controller.quorum.voters"]), controllers: words("controller.listener.names"),
@@ -118,6 +119,7 @@ func readNodeConf(p client.Properties) (nodeConf, error) {
 			return n, java.Failf("Missing required configuration \"node.id\" which has no default value.")
 		}
 	}
+
 	dirs := words("log.dirs")
 	if len(dirs) == 0 {
 		dirs = words("log.dir")
@@ -125,6 +127,7 @@ func readNodeConf(p client.Properties) (nodeConf, error) {
 	if len(dirs) == 0 {
 		dirs = []string{"/tmp/kafka-logs"}
 	}
+
 	n.metadataDir = strings.TrimSpace(p["metadata.log.dir"])
 	if n.metadataDir == "" {
 		n.metadataDir = dirs[0]
@@ -170,6 +173,7 @@ func storageInfo(e *Env, n nodeConf) error {
 			problems = append(problems, "Mismatched node IDs between storage directories.")
 		}
 	}
+
 	if len(found) > 0 {
 		if len(found) == 1 {
 			e.println("Found log directory:")
@@ -185,6 +189,7 @@ func storageInfo(e *Env, n nodeConf) error {
 		}
 		e.printf("Found metadata: {%s}\n\n", strings.Join(words, ", "))
 	}
+
 	if len(problems) == 0 {
 		return nil
 	}

@@ -29,10 +29,12 @@ func initialLevels(rel release, asked map[string]int, dynamic bool) (levels map[
 	if f := known[meta.MetadataVersion]; !f.Contains(int16(rel.level)) {
 		return nil, nil, java.Failf("metadata.version %s is not supported by this program: it knows %s to %s.", rel.name, levelText(f.Name, f.Min), levelText(f.Name, f.Max))
 	}
+
 	implied := map[string]int{meta.MetadataVersion: rel.level}
 	for _, f := range rel.features() {
 		implied[f.name] = f.level
 	}
+
 	for _, f := range slices.Sorted(maps.Keys(asked)) {
 		l := asked[f]
 		if f == meta.MetadataVersion {
@@ -67,6 +69,7 @@ func initialLevels(rel release, asked map[string]int, dynamic bool) (levels map[
 		}
 		implied[f] = l
 	}
+
 	for name, f := range known {
 		level, told := implied[name]
 		if !told || !f.Contains(int16(level)) {

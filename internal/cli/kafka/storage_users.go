@@ -57,6 +57,7 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 		delete(parts, key)
 		return value, ok
 	}
+
 	r.Mechanism, r.Iterations = m.Code, client.MinScramIterations
 	var named bool
 	r.Name, named = take("name")
@@ -66,6 +67,7 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 	if r.Name == "" {
 		return r, java.Failf("The name of a SCRAM user must not be empty")
 	}
+
 	salt := client.NewSalt()
 	text, salted := take("salt")
 	if salted {
@@ -80,6 +82,7 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 		}
 		r.Iterations = int32(n)
 	}
+
 	password, hasPassword := take("password")
 	text, hasKey := take("saltedpassword")
 	switch {
@@ -94,6 +97,7 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 	case r.Iterations > client.MaxScramIterations:
 		return r, java.Failf("The 'iterations' value must be <= %d for add-scram using %s", client.MaxScramIterations, m.Name)
 	}
+
 	var key []byte
 	if hasPassword {
 		key, err = m.SaltedPassword(password, salt, r.Iterations)

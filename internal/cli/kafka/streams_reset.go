@@ -91,6 +91,7 @@ func (t *streamsResetTool) resetApplication(ctx context.Context, id string) erro
 	case len(members) > 0 && !t.force.Given:
 		return fmt.Errorf("group '%s' is still active and has the members %s: stop all instances, then wait for their sessions to expire or use --force", id, java.List(members))
 	}
+
 	topics, err := t.adm.ListTopics(ctx)
 	if err != nil {
 		return client.RequestError(err, "listTopics")
@@ -99,12 +100,14 @@ func (t *streamsResetTool) resetApplication(ctx context.Context, id string) erro
 	if err != nil {
 		return err
 	}
+
 	if len(members) > 0 {
 		t.env.println("Force deleting all active members in the group: " + id)
 	}
 	if t.dryRun.Given {
 		t.env.println("----Dry run displays the actions which will be performed when running Streams Reset Tool----")
 	}
+
 	allFound := t.announceTopics(topics)
 	plan, err := t.planOffsets(ctx, id)
 	if err != nil {
@@ -123,6 +126,7 @@ func (t *streamsResetTool) resetApplication(ctx context.Context, id string) erro
 	if len(plan.offsets) > 0 {
 		t.env.println("Done.")
 	}
+
 	t.env.printf("Deleting %s internal topics %s\nDone.\n", how, java.List(internal))
 	if !allFound {
 		return &java.Exit{Status: 1}

@@ -110,6 +110,7 @@ func (t *topicsTool) check() error {
 	if !t.server.Given {
 		return java.Failf("--bootstrap-server must be specified")
 	}
+
 	if t.describe.Given && t.ifExists.Given {
 		if !t.topic.Given && !t.topicID.Given {
 			return o.Usage("--topic or --topic-id is required to describe a topic")
@@ -131,6 +132,7 @@ func (t *topicsTool) check() error {
 			return err
 		}
 	}
+
 	except := func(keep ...*java.Option) []*java.Option {
 		return slices.DeleteFunc(slices.Clone(actions), func(a *java.Option) bool { return slices.Contains(keep, a) })
 	}
@@ -157,6 +159,7 @@ func (t *topicsTool) check() error {
 			others []*java.Option
 		}{t.assignment, []*java.Option{t.partitions, t.factor}})
 	}
+
 	for _, r := range rules {
 		if err := o.Exclude(r.used, r.others...); err != nil {
 			return err

@@ -53,6 +53,7 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 	if name == "" {
 		return errors.New("The given topic name '' cannot be represented in a request.")
 	}
+
 	req := kmsg.NewPtrCreateTopicsRequest()
 	rt := kmsg.NewCreateTopicsRequestTopic()
 	rt.Topic, rt.NumPartitions, rt.ReplicationFactor = name, -1, -1
@@ -68,6 +69,7 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 			rt.ReplicaAssignment = append(rt.ReplicaAssignment, a)
 		}
 	}
+
 	for _, kv := range t.conf.Values {
 		pair := spacedEquals().Split(kv, -1)
 		for len(pair) > 0 && pair[len(pair)-1] == "" {
@@ -84,6 +86,7 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 	if strings.ContainsAny(name, "._") {
 		t.env.println("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
 	}
+
 	if t.factor.Given {
 		rf := t.factor.Int()
 		if rf > math.MaxInt16 || rf < 1 {
@@ -97,6 +100,7 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 		}
 		rt.NumPartitions = int32(t.partitions.Int())
 	}
+
 	req.Topics = append(req.Topics, rt)
 	req.TimeoutMillis = 30_000
 	resp, err := req.RequestWith(ctx, t.cl)
@@ -123,6 +127,7 @@ func (t *topicsTool) doAlter(ctx context.Context) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
+
 	var lists [][]int32
 	if t.assignment.Given && t.assignment.Value() != "" {
 		if lists, err = parseAssignment(t.assignment.Value()); err != nil {
@@ -133,6 +138,7 @@ func (t *topicsTool) doAlter(ctx context.Context) error {
 	if err != nil {
 		return client.RequestError(err, "describeTopics")
 	}
+
 	req := kmsg.NewPtrCreatePartitionsRequest()
 	req.TimeoutMillis = 30_000
 	for _, name := range names {
@@ -150,6 +156,7 @@ func (t *topicsTool) doAlter(ctx context.Context) error {
 		}
 		req.Topics = append(req.Topics, rt)
 	}
+
 	resp, err := req.RequestWith(ctx, t.cl)
 	if err != nil {
 		return client.RequestError(err, "createPartitions")

@@ -59,6 +59,7 @@ func (t *topicsTool) view(ctx context.Context, names []string) ([]topicView, err
 	if t.pageSize.Given {
 		req.ResponsePartitionLimit = int32(t.pageSize.Int())
 	}
+
 	for {
 		resp, err := req.RequestWith(ctx, t.cl)
 		if err != nil {
@@ -98,6 +99,7 @@ func (t *topicsTool) view(ctx context.Context, names []string) ([]topicView, err
 			return rt.Topic < next.Topic
 		})
 	}
+
 	var out []topicView
 	for _, n := range order {
 		out = append(out, *byName[n])
@@ -136,6 +138,7 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 		wanted = id
 		byID = id != [16]byte{}
 	}
+
 	if byID {
 		all, err := t.adm.ListTopicsWithInternal(ctx)
 		if err != nil {
@@ -161,6 +164,7 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 	if len(names) == 0 {
 		return nil
 	}
+
 	views, err := t.view(ctx, names)
 	if err != nil {
 		return err
@@ -184,6 +188,7 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 			}
 		}
 	}
+
 	for _, v := range java.HashOrder(views, len(views), func(v topicView) int32 { return java.StringHash(v.name) }) {
 		conf, err := confs.On(v.name, nil)
 		if err == nil {
@@ -213,6 +218,7 @@ func (t *topicsTool) print(v topicView, conf []kadm.Config, live []int32) {
 			minISR, _ = strconv.Atoi(*c.Value)
 		}
 	}
+
 	only := t.unavailable.Given || t.underReplicated.Given || t.underMin.Given || t.atMin.Given
 	if !only && (!t.changed.Given || len(own) > 0) && len(v.partitions) > 0 {
 		t.env.printf("Topic: %s", v.name)
@@ -224,6 +230,7 @@ func (t *topicsTool) print(v topicView, conf []kadm.Config, live []int32) {
 	if t.changed.Given {
 		return
 	}
+
 	for _, p := range v.partitions {
 		led := p.leader >= 0
 		show := !only ||

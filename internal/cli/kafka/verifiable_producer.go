@@ -53,6 +53,7 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	p := client.Properties{"bootstrap.servers": ns.Get("bootstrapServer"), "acks": ns.Get("acks")}
 	p.Merge(file)
 	perfDefaults(p)
@@ -69,6 +70,7 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 		return java.Failf("%s", err)
 	}
 	defer cl.Close()
+
 	out := &events{env: e}
 	topic := ns.Get("topic")
 	start := time.Now()
@@ -80,6 +82,7 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 	created, hasTime := ns.Int("createTime"), ns.Int("createTime") != -1
 	var sent, key int64
 	acked := int64(0) // written by promises, which run one at a time; read after Flush
+
 	out.say("startup_complete")
 	speed := rateLimiter{float64(throughput), start}
 	for i := int64(0); i < limit && ctx.Err() == nil; i++ {
@@ -119,6 +122,7 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 		})
 		speed.wait(ctx, i+1)
 	}
+
 	_ = client.Flush(context.WithoutCancel(ctx), cl, p.DeliveryTimeout()) // each record tells what became of it
 	out.say("shutdown_complete")
 	avg := 1000 * float64(acked) / float64(max(time.Since(start).Milliseconds(), 1))

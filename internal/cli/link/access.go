@@ -56,6 +56,7 @@ func compareAccess(source, own *linkstatus.Access, links []linkstatus.Link) *acc
 	for _, what := range own.Unread {
 		d.Unread = append(d.Unread, "this cluster's "+what)
 	}
+
 	have := map[linkstatus.ACL]bool{}
 	for _, a := range own.ACLs {
 		have[a] = true
@@ -71,6 +72,7 @@ func compareAccess(source, own *linkstatus.Access, links []linkstatus.Link) *acc
 			d.ACLs = append(d.ACLs, a)
 		}
 	}
+
 	limits := map[string]map[string]float64{}
 	for _, q := range own.Quotas {
 		limits[entityText(q)] = q.Values
@@ -86,6 +88,7 @@ func compareAccess(source, own *linkstatus.Access, links []linkstatus.Link) *acc
 			}
 		}
 	}
+
 	d.Users = slices.DeleteFunc(slices.Sorted(slices.Values(source.Users)), func(u string) bool { return slices.Contains(own.Users, u) })
 	return d
 }

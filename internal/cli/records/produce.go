@@ -58,6 +58,7 @@ func Produce(e *command.Env) *cobra.Command {
 			return p.run(cmd.Context(), args[0])
 		},
 	})
+
 	f := cmd.Flags()
 	f.StringVarP(&p.input.key, "key", "k", "", "key of every record")
 	f.StringVarP(&p.input.separator, "key-separator", "K", "", "text between key and value in each line")

@@ -23,6 +23,7 @@ func Command(e *command.Env) *cobra.Command {
 	c := &command.Connection{Env: e}
 	cmd := command.Parent("log", "print and check log files")
 	cmd.PersistentFlags().BoolVar(&c.JSON, "json", false, "print JSON, for programs")
+
 	var records bool
 	show := &cobra.Command{
 		Use: "dump PATH...", Short: "print segments, indexes, snapshots and checkpoints", Args: cobra.MinimumNArgs(1),
@@ -41,6 +42,7 @@ func Command(e *command.Env) *cobra.Command {
 		},
 	}
 	show.Flags().BoolVarP(&records, "records", "r", false, "print records as well as batches")
+
 	verify := &cobra.Command{
 		Use: "verify DIR...", Short: "check every batch of the segments in data directories", Args: cobra.MinimumNArgs(1),
 		Long:    "Read every .log file under the directories and check the header, the checksum and the\nrecords of each batch, and that offsets and leader epochs rise from batch to batch.\nBytes after the last valid batch of a partition's newest segment are not damage,\nbecause a running broker writes there.",
@@ -67,6 +69,7 @@ func Command(e *command.Env) *cobra.Command {
 			return command.ExitStatus(1)
 		},
 	}
+
 	cmd.AddCommand(show, verify, gapsCommand(c))
 	return cmd
 }
@@ -246,12 +249,14 @@ func verifySegment(path string, next int64, progress io.Writer) ([]Damage, error
 	if err != nil {
 		return nil, err
 	}
+
 	var bad []Damage
 	order := batchOrder{path: path, base: segmentBase(path), limit: next}
 	// The file of a busy log ends within a batch, and the batches that are added meanwhile do not make that damage.
 	atFirst := io.NewSectionReader(f, 0, st.Size())
 	r := io.TeeReader(f, progress)
 	head := make([]byte, batch.HeaderSize)
+
 	for at, end := int64(0), int64(0); at < st.Size(); {
 		if !newest && end == next && onlyZeroesAfter(f, at) {
 			break

@@ -93,6 +93,7 @@ func Node(e *command.Env) *cobra.Command {
 			return serve(c.Context(), e, s)
 		},
 	}
+
 	c.Flags().StringVarP(&s.file, "config", "c", "", "server.properties to read")
 	c.Flags().StringArrayVarP(&s.overrides, "override", "o", nil, "name=value that wins over file and environment; may be repeated")
 	c.Flags().BoolVar(&s.secure, "secure", false, "begin a cluster with TLS, authentication and access control")
@@ -123,6 +124,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	for _, name := range config.LiteralSecrets(s.overrides) {
 		slog.New(log).Warn("a secret on the command line shows in the process list; use a file, the environment or a config provider", "setting", name)
 	}
+
 	node, err := secured(e, &s)
 	if err != nil {
 		return directoryAdvice(err, nil)
@@ -134,12 +136,14 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	if err != nil {
 		return err
 	}
+
 	serving, served := context.WithCancel(ctx)
 	defer served()
 	// The limit must follow the heap until the stop is over, which allocates for all producers and logs.
 	tuning, tuned := context.WithCancel(context.WithoutCancel(ctx))
 	defer tuned()
 	go tuneMemory(tuning)
+
 	began := time.Now()
 	notice := time.AfterFunc(command.NoticeDelay, func() {
 		slog.New(log).Info("the start is waiting for the recovery of the logs, or for a majority of the controllers")
@@ -149,11 +153,13 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	if err != nil {
 		return startAdvice(directoryAdvice(err, b.Dirs()), node)
 	}
+
 	fmt.Fprint(e.Out, startupText(e.Version, b, time.Since(began)))
 	if node != nil {
 		printSecured(e.Out, node, b)
 		go keepCertificate(serving, node, checks, slog.New(log))
 	}
+
 	select {
 	case <-ctx.Done():
 		fmt.Fprintln(e.Out, "stopping")

@@ -16,6 +16,7 @@ func consumerGroupRecord(rawKey, rawValue []byte) (key, value any, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	k := java.Object{{"groupId", c.Group}}
 	switch c.Type {
 	case record.TypeMember, record.TypeTargetOfMember, record.TypeCurrent,
@@ -25,6 +26,7 @@ func consumerGroupRecord(rawKey, rawValue []byte) (key, value any, err error) {
 	case record.TypeExpression:
 		k = append(k, java.Member{"regularExpression", c.Name})
 	}
+
 	value = streamsRecordFields(c.Value)
 	if value != nil {
 		return k, value, nil

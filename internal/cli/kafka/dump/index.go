@@ -43,6 +43,7 @@ func (d *dumper) index(path string) error {
 	if _, err := os.Stat(log); err != nil {
 		return err
 	}
+
 	defer d.warnOfCutEntry(path, len(raw)%8)
 	n := len(raw) / 8
 	if n == 0 && (len(raw) == 0 || !d.SanityCheck) {
@@ -53,6 +54,7 @@ func (d *dumper) index(path string) error {
 		b := raw[i*8:]
 		return base + int64(binary.BigEndian.Uint32(b)), int64(binary.BigEndian.Uint32(b[4:]))
 	}
+
 	if d.SanityCheck {
 		last := base
 		if n > 0 {
@@ -64,6 +66,7 @@ func (d *dumper) index(path string) error {
 		fmt.Fprintf(d.out, "%s passed sanity check.\n", path)
 		return nil
 	}
+
 	var wrong []string
 	for i := range n {
 		offset, at := entry(i)
@@ -97,12 +100,14 @@ func (d *dumper) timeIndex(path string) error {
 	if err != nil {
 		return err
 	}
+
 	defer d.warnOfCutEntry(path, len(raw)%12)
 	n := len(raw) / 12
 	entry := func(i int) (int64, int64) {
 		b := raw[i*12:]
 		return int64(binary.BigEndian.Uint64(b)), base + int64(binary.BigEndian.Uint32(b[8:]))
 	}
+
 	if d.SanityCheck {
 		if len(raw)%12 != 0 {
 			return fmt.Errorf("Corrupt time index file (%s): its size is no multiple of 12", path)
@@ -120,6 +125,7 @@ func (d *dumper) timeIndex(path string) error {
 	if n == 0 {
 		return nil
 	}
+
 	// One walk of the log gives the newest timestamp of each batch.
 	newest := map[int64]int64{}
 	_, _, err = batches(log, 0, math.MaxInt64/2, func(v batch.View, _ int64) bool {
@@ -129,6 +135,7 @@ func (d *dumper) timeIndex(path string) error {
 	if err != nil {
 		return err
 	}
+
 	before := int64(-1)
 	var wrong []string
 	for i := range n {

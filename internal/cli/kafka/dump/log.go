@@ -93,6 +93,7 @@ func (d *dumper) log(path string) error {
 		}
 		fmt.Fprintf(d.out, "Snapshot end offset: %d, epoch: %d\n", end, ep)
 	}
+
 	var inner error
 	last := int64(-1)
 	var gaps []string
@@ -106,6 +107,7 @@ func (d *dumper) log(path string) error {
 	if err == nil {
 		err = inner
 	}
+
 	if err != nil {
 		return err
 	}
@@ -136,6 +138,7 @@ func (d *dumper) records(v batch.View, last *int64, gaps *[]string) error {
 	if err != nil {
 		return fmt.Errorf("batch at offset %d: %w", v.BaseOffset(), err)
 	}
+
 	control := v.Attributes()&attrControl != 0
 	r := batch.NewReader(body, v.Count())
 	for {
@@ -146,6 +149,7 @@ func (d *dumper) records(v batch.View, last *int64, gaps *[]string) error {
 		if !ok {
 			return nil
 		}
+
 		offset := v.BaseOffset() + int64(rec.OffsetDelta)
 		// Differs from Kafka: 4.4 also reports the first record of a segment whose
 		// offset is not 0, as following -1. Nothing is missing there.
@@ -153,6 +157,7 @@ func (d *dumper) records(v batch.View, last *int64, gaps *[]string) error {
 			*gaps = append(*gaps, fmt.Sprintf("  %d is followed by %d", *last, offset))
 		}
 		*last = offset
+
 		prefix := "| "
 		if !d.SkipMetadata {
 			seq := v.BaseSequence()
@@ -171,6 +176,7 @@ func (d *dumper) records(v batch.View, last *int64, gaps *[]string) error {
 				d.control(rec)
 			}
 		}
+
 		if d.Decode != nil && !control {
 			key, value, hasKey, hasValue := d.Decode(rec, offset)
 			if hasKey {

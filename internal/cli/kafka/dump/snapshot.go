@@ -39,6 +39,7 @@ func (d *dumper) snapshot(path string) error {
 	if err != nil {
 		return err
 	}
+
 	bad := func(why error) error {
 		d.warnf("Snapshot %s is corrupt: %s", path, why)
 		return nil
@@ -52,6 +53,7 @@ func (d *dumper) snapshot(path string) error {
 	if crc32.Checksum(raw[6:], crc32.MakeTable(crc32.Castagnoli)) != binary.BigEndian.Uint32(raw[2:]) {
 		return bad(errors.New("the checksum is wrong (the file is corrupted)"))
 	}
+
 	r := kbin.Reader{Src: raw[6:]}
 	for range r.ArrayLen() {
 		id := r.Int64()

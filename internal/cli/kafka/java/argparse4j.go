@@ -251,6 +251,7 @@ func (a *Arguments) into(out io.Writer, words []string, ns *Namespace) error {
 			ns.values[x.dest] = []string{"false"}
 		}
 	}
+
 	seen := map[*Argument]bool{}
 	for len(words) > 0 {
 		word := words[0]
@@ -262,6 +263,7 @@ func (a *Arguments) into(out io.Writer, words []string, ns *Namespace) error {
 		if !strings.HasPrefix(word, "-") || word == "-" {
 			return a.intoSubcommand(out, word, words, seen, ns)
 		}
+
 		x, values, err := a.lookup(word)
 		if err != nil {
 			return err
@@ -281,6 +283,7 @@ func (a *Arguments) into(out io.Writer, words []string, ns *Namespace) error {
 		if err := a.checkValues(x, values); err != nil {
 			return err
 		}
+
 		if !seen[x] || !x.many {
 			ns.values[x.dest] = nil
 		}
@@ -288,6 +291,7 @@ func (a *Arguments) into(out io.Writer, words []string, ns *Namespace) error {
 		ns.given[x.dest] = true
 		seen[x] = true
 	}
+
 	if len(a.subs) > 0 {
 		return a.Errorf("too few arguments")
 	}

@@ -21,6 +21,7 @@ func DateFormat(pattern string) func(time.Time) string {
 			}
 			width := n - i
 			num := func(v int) { fmt.Fprintf(&b, "%0*d", width, v) }
+
 			switch rs[i] {
 			case '\'':
 				end := i + 1
@@ -70,8 +71,10 @@ func DateFormat(pattern string) func(time.Time) string {
 			default:
 				b.WriteString(strings.Repeat(string(rs[i]), width))
 			}
+
 			i = n
 		}
+
 		return b.String()
 	}
 }
