@@ -23,8 +23,11 @@ console: ## internal/service/console/web/dist, the console's page; needs no Node
 	$(go) run -C internal/service/console/web/build .
 
 .PHONY: test
-test: ## the tests, as the README has them
-	$(go) test ./...
+# Only the command line sets these two, so that a variable in the environment cannot leave out tests.
+test: PKG = ./...
+test: RUN =
+test: ## all tests; PKG=./internal/broker/storage for one package, RUN=Name for some of its tests
+	$(go) test $(if $(value RUN),-run '$(value RUN)') $(PKG)
 
 .PHONY: check
 check: ## the suites that this branch's changes can affect; BASE=commit for the changes since another one
