@@ -55,7 +55,7 @@ func metadataProcedures() []procedure {
 				typed("--dry-run").printing("topics 0"),
 				typed("--only-controller").printing("unknown"), acted(bootHost), halfway(killStartingNode),
 				onNode(2), typed(".old"), acted(bootHost), onNode(3), typed(".old"), acted(bootHost),
-				typed("replace-controller 2").repeated(), acted(restoreVoters),
+				acted(restoreVoters), replaceRejoinedVoter(),
 				typed("kept list").printing("old-orders").repeated(), typed("adopt orders").repeated(), crashOf(4),
 				typed("retention.ms=7d"), typed("topic show orders").repeated(), typed("--unset gregor.retention.hold"),
 				typed("discard old-orders").repeated(), checked("gregor cluster kept list > kept.txt && ! grep orders kept.txt", ""),
@@ -76,7 +76,7 @@ func metadataProcedures() []procedure {
 					onNode(1), typed(".replaced"), typed("cp -r"), typed("--only-controller"), acted(bootHost), halfway(killStartingNode),
 					onNode(4), acted(bootHost), onNode(2), typed(".old"), acted(bootHost),
 					onNode(3), acted(func(r *rehearsal) { r.site.lose(3) }), acted(bootHost),
-					typed("replace-controller 2").repeated(), acted(restoreVoters),
+					acted(restoreVoters), replaceRejoinedVoter(),
 					typed("kept list").repeated(), typed("--unset gregor.retention.hold"), finalCheck(),
 				}),
 		},
@@ -131,6 +131,11 @@ func restoreVoters(r *rehearsal) {
 			return err
 		})
 	}
+}
+
+// replaceRejoinedVoter expects the refusal that the page announces for a controller whose log was renamed.
+func replaceRejoinedVoter() step {
+	return typed("replace-controller 2").failing().printing("it is a voter already").repeated()
 }
 
 var clusterID = regexp.MustCompile(`cluster\.id=(\S+)`)
