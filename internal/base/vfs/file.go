@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 )
 
-func writeFileAtomic(fsys FS, name string, data []byte) error {
+func writeFileAtomic(fsys FS, name string, write func(io.WriterAt) error) error {
 	tmp := name + ".tmp"
 	if err := fsys.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove stale %s: %w", tmp, err)
@@ -20,7 +20,7 @@ func writeFileAtomic(fsys FS, name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteAt(data, 0)
+	err = write(f)
 	if err == nil {
 		err = f.Sync()
 		var path *fs.PathError

@@ -120,7 +120,15 @@ var (
 // old or its new content: WriteFileAtomic writes and syncs name.tmp, renames it, and syncs
 // the directory.
 func WriteFileAtomic(fsys FS, name string, data []byte) error {
-	return writeFileAtomic(fsys, name, data)
+	return writeFileAtomic(fsys, name, func(f io.WriterAt) error {
+		_, err := f.WriteAt(data, 0)
+		return err
+	})
+}
+
+// StreamFileAtomic is WriteFileAtomic for content that need not fit into memory. write gets an empty file.
+func StreamFileAtomic(fsys FS, name string, write func(io.WriterAt) error) error {
+	return writeFileAtomic(fsys, name, write)
 }
 
 // ReadFile returns the whole content of name.

@@ -3,14 +3,17 @@
 package storage
 
 import (
+	"bufio"
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
+	"net"
 	"path/filepath"
-	"slices"
 
 	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
@@ -47,7 +50,23 @@ type cataloguedLog struct {
 	start, end, hw, unstable int64
 	epochs                   []epoch.Entry
 	segs                     []segment.Known
-	producers                []byte
+	// producers is the table as it was read, in pieces, so that each can be freed when it has been loaded.
+	producers pieces
+	// source replaces producers at a stop. The table of that open log is encoded only while it is written.
+	source *Log
+}
+
+// pieces are the bytes of an encoded table. The whole has half the size of the table, for which a full node has no room.
+type pieces [][]byte
+
+// pieceBytes is the size of a piece, and of the buffers for the catalogue's file.
+const pieceBytes = 256 << 10
+
+func (p pieces) size() (n int64) {
+	for _, piece := range p {
+		n += int64(len(piece))
+	}
+	return n
 }
 
 func (k *cataloguedLog) size() (n int64) {
@@ -57,85 +76,172 @@ func (k *cataloguedLog) size() (n int64) {
 	return n
 }
 
-func encodeCatalogue(nonce [16]byte, names []Name, logs map[Name]*cataloguedLog) []byte {
-	const header, perLog, perEpoch, perSegment = 32, 66, 12, 40
-	size := header
-	for n, k := range logs {
-		size += perLog + len(n.Topic) + perEpoch*len(k.epochs) + perSegment*len(k.segs) + len(k.producers)
-	}
-	b := append(make([]byte, 0, size), catalogueMagic...)
-	b = append(b, nonce[:]...)
+// writeCatalogue has only one log's entry in memory at a time, without its producers.
+func writeCatalogue(to io.Writer, nonce [16]byte, names []Name, logs map[Name]*cataloguedLog) error {
+	w, sum := bufio.NewWriterSize(to, pieceBytes), crc32.New(castagnoli)
+	body := io.MultiWriter(w, sum)
+	b := append([]byte(catalogueMagic), nonce[:]...)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(names)))
-	i64 := func(v int64) { b = binary.BigEndian.AppendUint64(b, uint64(v)) }
-	u32 := func(v int) { b = binary.BigEndian.AppendUint32(b, uint32(v)) }
+	_, _ = body.Write(b) // Flush returns the first error.
+
 	for _, n := range names {
-		k := logs[n]
-		b = binary.BigEndian.AppendUint16(b, uint16(len(n.Topic)))
-		b = append(b, n.Topic...)
-		u32(int(n.Partition))
-		b = append(b, k.id[:]...)
-		i64(k.start)
-		i64(k.end)
-		i64(k.hw)
-		i64(k.unstable)
-		u32(len(k.epochs))
-		for _, e := range k.epochs {
-			u32(int(e.Epoch))
-			i64(e.Start)
+		b = logs[n].appendTo(b[:0], n)
+		_, _ = body.Write(b)
+		if err := logs[n].writeProducers(body); err != nil {
+			return err
 		}
-		u32(len(k.segs))
-		for _, s := range k.segs {
-			i64(s.Base)
-			i64(s.Size)
-			i64(s.Next)
-			i64(s.MaxTimestamp)
-			i64(s.MaxOffset)
-		}
-		u32(len(k.producers))
-		b = append(b, k.producers...)
 	}
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+
+	_, _ = w.Write(binary.BigEndian.AppendUint32(b[:0], sum.Sum32()))
+	return w.Flush()
 }
 
-func parseCatalogue(b []byte) (nonce [16]byte, logs map[Name]*cataloguedLog, err error) {
-	if len(b) < 32 || string(b[:8]) != catalogueMagic {
+// appendTo appends the entry up to its producers.
+func (k *cataloguedLog) appendTo(b []byte, n Name) []byte {
+	i64 := func(v int64) { b = binary.BigEndian.AppendUint64(b, uint64(v)) }
+	u32 := func(v int) { b = binary.BigEndian.AppendUint32(b, uint32(v)) }
+	b = binary.BigEndian.AppendUint16(b, uint16(len(n.Topic)))
+	b = append(b, n.Topic...)
+	u32(int(n.Partition))
+	b = append(b, k.id[:]...)
+	i64(k.start)
+	i64(k.end)
+	i64(k.hw)
+	i64(k.unstable)
+
+	u32(len(k.epochs))
+	for _, e := range k.epochs {
+		u32(int(e.Epoch))
+		i64(e.Start)
+	}
+	u32(len(k.segs))
+	for _, s := range k.segs {
+		i64(s.Base)
+		i64(s.Size)
+		i64(s.Next)
+		i64(s.MaxTimestamp)
+		i64(s.MaxOffset)
+	}
+	return b
+}
+
+// writeProducers writes the table with its length.
+func (k *cataloguedLog) writeProducers(w io.Writer) error {
+	if l := k.source; l != nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if _, err := w.Write(binary.BigEndian.AppendUint32(nil, uint32(l.producers.FullSize()))); err != nil {
+			return err
+		}
+		return l.producers.WriteFull(w)
+	}
+
+	length := binary.BigEndian.AppendUint32(nil, uint32(k.producers.size()))
+	for _, piece := range append(pieces{length}, k.producers...) {
+		if _, err := w.Write(piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseCatalogue reads a file of that size twice: for its checksum, and for its content.
+func parseCatalogue(file io.ReaderAt, size int64) (nonce [16]byte, logs map[Name]*cataloguedLog, err error) {
+	const header, checksum = 28, 4
+	r := newCatalogueReader(file, 0, size-checksum)
+	head := r.next(header)
+	if r.err != nil || string(head.Take(len(catalogueMagic))) != catalogueMagic {
 		return nonce, nil, errors.New("catalogue: unknown format")
 	}
-	body := b[:len(b)-4]
-	if got, want := crc32.Checksum(body, castagnoli), binary.BigEndian.Uint32(b[len(b)-4:]); got != want {
+
+	sum, trailer := crc32.New(castagnoli), newCatalogueReader(file, size-checksum, checksum)
+	if _, err := io.Copy(sum, io.NewSectionReader(file, 0, size-checksum)); err != nil {
+		return nonce, nil, err
+	}
+	if got, want := sum.Sum32(), trailer.next(checksum).Uint32(); got != want || trailer.err != nil {
 		return nonce, nil, fmt.Errorf("catalogue: checksum %08x, not %08x", got, want)
 	}
-	copy(nonce[:], b[8:])
-	r := &fields.Reader{B: body[24:]}
-	list := func(size int) int { return r.Elements(uint64(r.Uint32()), size) }
-	n := list(66)
-	logs = make(map[Name]*cataloguedLog, n)
-	for range n {
-		k := &cataloguedLog{}
-		name := Name{Topic: string(r.Take(int(r.Uint16()))), Partition: r.Int32()}
-		k.id = r.UUID()
-		k.start = r.Int64()
-		k.end = r.Int64()
-		k.hw = r.Int64()
-		k.unstable = r.Int64()
-		k.epochs = make([]epoch.Entry, list(12))
-		for i := range k.epochs {
-			k.epochs[i] = epoch.Entry{Epoch: r.Int32(), Start: r.Int64()}
-		}
-		k.segs = make([]segment.Known, list(40))
-		for i := range k.segs {
-			k.segs[i] = segment.Known{Base: r.Int64(), Size: r.Int64(), Next: r.Int64(), MaxTimestamp: r.Int64(), MaxOffset: r.Int64()}
-		}
-		k.producers = slices.Clone(r.Take(list(1))) // Otherwise one log that is not opened would keep the whole file in memory.
-		if r.Bad || len(k.segs) == 0 {
-			return nonce, nil, errors.New("catalogue: incomplete")
+
+	nonce, logs = head.UUID(), map[Name]*cataloguedLog{}
+	for range head.Uint32() {
+		name, k := r.log()
+		if r.err != nil || len(k.segs) == 0 {
+			return nonce, nil, cmp.Or(r.err, errCatalogueIncomplete)
 		}
 		logs[name] = k
 	}
-	if len(r.B) > 0 {
+	if r.left > 0 {
 		return nonce, nil, errors.New("catalogue: too long")
 	}
 	return nonce, logs, nil
+}
+
+var errCatalogueIncomplete = errors.New("catalogue: incomplete")
+
+// A catalogueReader reads the entries of a catalogue. After an error it returns nothing.
+type catalogueReader struct {
+	from *bufio.Reader
+	left int64
+	err  error
+
+	scratch []byte
+	fields  fields.Reader
+}
+
+func newCatalogueReader(file io.ReaderAt, at, size int64) *catalogueReader {
+	return &catalogueReader{from: bufio.NewReaderSize(io.NewSectionReader(file, at, size), int(min(size, pieceBytes))), left: size}
+}
+
+// read appends the next n bytes to b.
+func (r *catalogueReader) read(b []byte, n int64) []byte {
+	if r.err == nil && n > r.left {
+		r.err = errCatalogueIncomplete
+	}
+	if r.err != nil {
+		return b
+	}
+
+	r.left -= n
+	b = append(b, make([]byte, n)...)
+	_, r.err = io.ReadFull(r.from, b[int64(len(b))-n:])
+	return b
+}
+
+// next returns the next n bytes, which are valid until the next call.
+func (r *catalogueReader) next(n int64) *fields.Reader {
+	r.scratch = r.read(r.scratch[:0], n)
+	r.fields = fields.Reader{B: r.scratch}
+	return &r.fields
+}
+
+// list returns the elements of a list, each of which has that size, and their number.
+func (r *catalogueReader) list(size int) (*fields.Reader, int) {
+	elements := r.next(int64(r.next(4).Uint32()) * int64(size))
+	return elements, len(elements.B) / size
+}
+
+func (r *catalogueReader) log() (Name, *cataloguedLog) {
+	const afterTopic, perEpoch, perSegment = 52, 12, 40
+	topicLength := int(r.next(2).Uint16())
+	f := r.next(int64(topicLength) + afterTopic)
+	name := Name{Topic: string(f.Take(topicLength)), Partition: f.Int32()}
+	k := &cataloguedLog{id: f.UUID(), start: f.Int64(), end: f.Int64(), hw: f.Int64(), unstable: f.Int64()}
+
+	f, n := r.list(perEpoch)
+	k.epochs = make([]epoch.Entry, n)
+	for i := range k.epochs {
+		k.epochs[i] = epoch.Entry{Epoch: f.Int32(), Start: f.Int64()}
+	}
+	f, n = r.list(perSegment)
+	k.segs = make([]segment.Known, n)
+	for i := range k.segs {
+		k.segs[i] = segment.Known{Base: f.Int64(), Size: f.Int64(), Next: f.Int64(), MaxTimestamp: f.Int64(), MaxOffset: f.Int64()}
+	}
+
+	for left := int64(r.next(4).Uint32()); left > 0 && r.err == nil; left -= pieceBytes {
+		k.producers = append(k.producers, r.read(nil, min(left, pieceBytes)))
+	}
+	return name, k
 }
 
 // readCatalogue returns the catalogue that belongs to this marker; nil if there is none, or if it
@@ -145,14 +251,14 @@ func (d *Dir) readCatalogue(m cleanMarker) map[Name]*cataloguedLog {
 		return nil
 	}
 	path := filepath.Join(d.path, catalogueName)
-	b, err := vfs.ReadFile(d.fs, path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	var nonce [16]byte
 	var logs map[Name]*cataloguedLog
-	if err == nil {
-		nonce, logs, err = parseCatalogue(b)
+	err := readInPieces(d.fs, path, func(file io.ReaderAt, size int64) (err error) {
+		nonce, logs, err = parseCatalogue(file, size)
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
 	if err == nil && hex.EncodeToString(nonce[:]) != m.Catalogue {
 		return nil // it belongs to another stop
@@ -162,6 +268,21 @@ func (d *Dir) readCatalogue(m cleanMarker) map[Name]*cataloguedLog {
 		return nil
 	}
 	return logs
+}
+
+// readInPieces lets read use a file that need not fit into memory.
+func readInPieces(fsys vfs.FS, path string, read func(file io.ReaderAt, size int64) error) error {
+	f, err := fsys.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	return read(f, size)
 }
 
 // restoreFromCatalogue sets the state of a log from the catalogue, without reading a file.
@@ -180,7 +301,7 @@ func (l *Log) restoreFromCatalogue(k *cataloguedLog) {
 // file differs from it.
 func (l *Log) openCatalogued() (ok bool, err error) {
 	k := l.catalogueEntry
-	loaded := producer.BytesOfEncoded(int64(len(k.producers))) - int64(len(k.producers))
+	loaded := producer.BytesOfEncoded(k.producers.size()) - k.producers.size()
 	if err := l.admitWhileOpening(memory.Producers, BytesPerSegment*int64(len(k.segs))+loaded); err != nil {
 		return false, err
 	}
@@ -203,7 +324,9 @@ func (l *Log) openCatalogued() (ok bool, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if rest, err := l.producers.LoadFull(k.producers); err != nil || len(rest) > 0 {
+	encoded := net.Buffers(k.producers) // Reading it frees its pieces. After a failure the entry is dropped.
+	k.producers = nil
+	if err := l.producers.ReadFull(&encoded); err != nil || len(encoded) > 0 {
 		return false, nil
 	}
 	if pt, ok := l.dir.durablePoints.lookup(l.key()); ok && pt.back == 0 {
@@ -222,7 +345,7 @@ func (l *Log) openCatalogued() (ok bool, err error) {
 // catalogueEntryLocked returns the log's entry for the catalogue.
 func (l *Log) catalogueEntryLocked() *cataloguedLog {
 	k := &cataloguedLog{id: l.id, start: l.start.Load(), end: l.end.Load(), hw: l.hw.Load(),
-		unstable: l.unstable.Load(), epochs: l.epochs.Entries(), producers: l.producers.AppendFull(nil)}
+		unstable: l.unstable.Load(), epochs: l.epochs.Entries(), source: l}
 	for _, s := range *l.segs.Load() {
 		size, next := s.End()
 		latest := s.MaxTime()

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -120,7 +121,8 @@ func (d *Dir) closeClean(logs []*Log) error {
 	}
 	slices.SortFunc(names, compareNames)
 	nonce := randomID()
-	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, catalogueName), encodeCatalogue(nonce, names, all)); err != nil {
+	write := func(f io.WriterAt) error { return writeCatalogue(io.NewOffsetWriter(f, 0), nonce, names, all) }
+	if err := vfs.StreamFileAtomic(d.fs, filepath.Join(d.path, catalogueName), write); err != nil {
 		return err
 	}
 	b, err := json.Marshal(cleanMarker{0, d.brokerEpoch.Load(), hex.EncodeToString(nonce[:])})
@@ -191,16 +193,23 @@ func (w *cleanStopFiles) log(l *Log) error {
 	if err := l.writeEpochs(false); err != nil {
 		return err
 	}
-	l.mu.Lock()
-	b, end := l.tiering.snapshotOf(l.producers), l.end.Load()
-	l.mu.Unlock()
+	end := l.end.Load()
 	if end > l.active.Base() || end > l.start.Load() {
-		if err := l.writeSnapshot(end, b, false); err != nil {
+		if err := l.streamSnapshot(end); err != nil {
 			return err
 		}
 	}
 	w.syncLater(l, end)
 	return l.removeLeftovers(end)
+}
+
+// streamSnapshot writes the producers of a closed log without encoding them all in memory, for which a full node has no room.
+func (l *Log) streamSnapshot(end int64) error {
+	return l.replaceFileBy(segment.FileName(end, segment.SnapshotSuffix), false, func(f io.WriterAt) error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.producers.WriteSnapshot(f, l.cfg.Load().Tiered)
+	})
 }
 
 func (w *cleanStopFiles) syncLater(l *Log, end int64) {

@@ -31,23 +31,30 @@ func FuzzOffsets(f *testing.F) {
 	})
 }
 
+func encodeCatalogue(nonce [16]byte, names []Name, logs map[Name]*cataloguedLog) []byte {
+	var b bytes.Buffer
+	_ = writeCatalogue(&b, nonce, names, logs) // A buffer returns no error.
+	return b.Bytes()
+}
+
 func FuzzCatalogue(f *testing.F) {
 	n := Name{"topic", 3}
 	f.Add(encodeCatalogue(testID, []Name{n}, map[Name]*cataloguedLog{n: {id: testID, start: 1, end: 9, hw: 5, unstable: -1,
 		epochs:    []epoch.Entry{{Epoch: 1, Start: 0}},
 		segs:      []segment.Known{{Base: 0, Size: 100, Next: 9, MaxTimestamp: 5, MaxOffset: 8}},
-		producers: producer.NewTable().AppendFull(nil)}}))
+		producers: pieces{producer.NewTable().AppendFull(nil)}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		nonce, logs, err := parseCatalogue(b)
+		nonce, logs, err := parseCatalogue(bytes.NewReader(b), int64(len(b)))
 		if err != nil {
 			return
 		}
 		var names []Name
 		for n, k := range logs {
 			names = append(names, n)
-			_, _ = producer.NewTable().LoadFull(k.producers)
+			_, _ = producer.NewTable().LoadFull(bytes.Join(k.producers, nil))
 		}
-		_, again, err := parseCatalogue(encodeCatalogue(nonce, names, logs))
+		encoded := encodeCatalogue(nonce, names, logs)
+		_, again, err := parseCatalogue(bytes.NewReader(encoded), int64(len(encoded)))
 		if err != nil || !reflect.DeepEqual(logs, again) {
 			t.Fatalf("not the same again: %v", err)
 		}

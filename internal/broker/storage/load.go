@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"gregor/internal/base/memory"
-	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
@@ -336,12 +335,9 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 		if err := l.admitSnapshot(path); err != nil {
 			return nil, err
 		}
-		b, err := vfs.ReadFile(l.dir.fs, path)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := readInPieces(l.dir.fs, path, t.LoadFrom)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, producer.ErrInvalidSnapshot) {
 			return nil, err
-		}
-		if err == nil {
-			err = t.Load(b)
 		}
 		if err == nil {
 			at = o

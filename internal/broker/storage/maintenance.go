@@ -4,6 +4,7 @@ package storage
 
 import (
 	"cmp"
+	"io"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -166,6 +167,16 @@ func (l *Log) dirPath() string {
 // replaceFile replaces a file of the log. A file that a crash has left incomplete belongs to
 // a part of the log above the recovery point, and is rebuilt.
 func (l *Log) replaceFile(name string, b []byte, sync bool) error {
+	return l.replaceFileBy(name, sync, func(f io.WriterAt) (err error) {
+		if len(b) > 0 {
+			_, err = f.WriteAt(b, 0)
+		}
+		return err
+	})
+}
+
+// replaceFileBy is replaceFile for content that write produces.
+func (l *Log) replaceFileBy(name string, sync bool, write func(io.WriterAt) error) error {
 	fsys, path := l.dir.fs, filepath.Join(l.dirPath(), name)
 	tmp := path + ".tmp"
 	_ = fsys.Remove(tmp)
@@ -173,9 +184,7 @@ func (l *Log) replaceFile(name string, b []byte, sync bool) error {
 	if err != nil {
 		return err
 	}
-	if len(b) > 0 {
-		_, err = f.WriteAt(b, 0)
-	}
+	err = write(f)
 	if err == nil && sync {
 		err = f.Sync()
 	}

@@ -170,7 +170,7 @@ func (a *memoryAccount) countLocked() {
 	now := logMemory{partition: BytesPerPartition + BytesPerSegment*int64(l.SegmentCount()), producers: l.producers.Bytes()}
 	if k := l.catalogueEntry; k != nil {
 		now.partition += bytesPerCataloguedSegment * int64(len(k.segs))
-		now.producers += int64(len(k.producers))
+		now.producers += k.producers.size()
 	}
 	if l.closed.Load() {
 		now = logMemory{}

@@ -3,8 +3,10 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"runtime"
 	"testing"
 	"time"
@@ -246,4 +248,36 @@ func TestWaitingSnapshotsAreBounded(t *testing.T) {
 	defer d.Abandon()
 	l = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}.WithDefaults()))
 	assert.Equal(t, "producers after a kill", len(assert.Must(l.Producers())), first+rolls)
+}
+
+// allocatedBy returns the bytes that work allocates.
+func allocatedBy(work func()) int64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	work()
+	runtime.ReadMemStats(&after)
+	return int64(after.TotalAlloc - before.TotalAlloc)
+}
+
+// A node that is full of producers has no room for their snapshot and their catalogue, each of which takes half as much again.
+func TestCleanStopDoesNotEncodeAllProducersInMemory(t *testing.T) {
+	const producers = 100_000
+	useBudget(t, 1<<30)
+	path, name, config := t.TempDir(), Name{"t", 0}, LogConfig{Create: true}.WithDefaults()
+	d := openTestDir(t, vfs.OS(), path, Events{})
+	l := assert.Must(d.Open(name, testID, config))
+	appendProducers(t, l, 0, producers)
+	want := l.producers.AppendFull(nil)
+
+	if n := allocatedBy(func() { assert.NoError(t, d.Close()) }); n > producers*BytesPerProducer/2 {
+		t.Errorf("the stop allocates %d bytes for each producer, want less than %d", n/producers, BytesPerProducer/2)
+	}
+	snapshot := assert.Must(vfs.ReadFile(vfs.OS(), filepath.Join(l.path, segment.FileName(producers, segment.SnapshotSuffix))))
+	assert.Equal(t, "the snapshot is complete", bytes.Equal(snapshot, l.producers.AppendSnapshot(nil)), true)
+
+	d = openTestDir(t, vfs.OS(), path, Events{})
+	l = assert.Must(d.Open(name, testID, config))
+	appendProducers(t, l, 0, 1) // This duplicate makes the log open its files.
+	assert.Equal(t, "the producers are the same after the start", bytes.Equal(l.producers.AppendFull(nil), want), true)
+	assert.NoError(t, d.Close())
 }

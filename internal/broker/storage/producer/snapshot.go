@@ -3,10 +3,13 @@
 package producer
 
 import (
+	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"slices"
 
 	"gregor/internal/protocol/fields"
@@ -33,6 +36,8 @@ const (
 	snapshotVersion = 1
 	snapshotHeader  = 10
 	snapshotEntry   = 46
+	// pieceBytes is how much of a file is in memory at a time. The whole file has half the size of its table.
+	pieceBytes = 256 << 10
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -50,19 +55,24 @@ func (t *Table) appendSnapshot(b []byte, batches int8) []byte {
 	b = binary.BigEndian.AppendUint16(b, snapshotVersion)
 	b = binary.BigEndian.AppendUint64(b, 0) // The checksum and the count are set below.
 	for pid, e := range t.entries.inOrder() {
-		last := Meta{LastOffset: -1, LastSeq: -1}
-		if e.n > 0 {
-			last = e.batches[e.n-1]
-			for _, m := range e.batches[max(e.n-batches, 0) : e.n-1] {
-				b = e.appendTo(b, pid, m)
-			}
-		}
-		last.Timestamp = e.lastTimestamp
-		b = e.appendTo(b, pid, last)
+		b = e.appendToSnapshot(b, pid, batches)
 	}
 	binary.BigEndian.PutUint32(b[start+6:], uint32((len(b)-start-snapshotHeader)/snapshotEntry))
 	binary.BigEndian.PutUint32(b[start+2:], crc32.Checksum(b[start+6:], castagnoli))
 	return b
+}
+
+// appendToSnapshot appends the entries for the producer's last batches. A producer without batches has one entry.
+func (e *entry) appendToSnapshot(b []byte, pid int64, batches int8) []byte {
+	last := Meta{LastOffset: -1, LastSeq: -1}
+	if e.n > 0 {
+		last = e.batches[e.n-1]
+		for _, m := range e.batches[max(e.n-batches, 0) : e.n-1] {
+			b = e.appendTo(b, pid, m)
+		}
+	}
+	last.Timestamp = e.lastTimestamp
+	return e.appendTo(b, pid, last)
 }
 
 func (e *entry) appendTo(b []byte, pid int64, m Meta) []byte {
@@ -76,33 +86,97 @@ func (e *entry) appendTo(b []byte, pid int64, m Meta) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(e.txnFirst))
 }
 
+// WriteSnapshot writes what AppendSnapshot appends, or AppendSnapshotOfAll if ofAll is set. It has only two pieces in memory.
+func (t *Table) WriteSnapshot(w io.WriterAt, ofAll bool) error {
+	batches, count := int8(1), 0
+	if ofAll {
+		batches = Retained
+	}
+	for _, e := range t.entries.byID {
+		count += int(max(min(e.n, batches), 1))
+	}
+
+	// The first piece is written last, because it has the checksum.
+	first := make([]byte, snapshotHeader, min(snapshotHeader+count*snapshotEntry, pieceBytes))
+	binary.BigEndian.PutUint16(first, snapshotVersion)
+	binary.BigEndian.PutUint32(first[6:], uint32(count))
+	sum := crc32.New(castagnoli)
+	_, _ = sum.Write(first[6:]) // A hash returns no error.
+
+	var rest *bufio.Writer
+	var entries []byte
+	for pid, e := range t.entries.inOrder() {
+		entries = e.appendToSnapshot(entries[:0], pid, batches)
+		_, _ = sum.Write(entries)
+		if rest == nil && len(first)+len(entries) <= cap(first) {
+			first = append(first, entries...)
+			continue
+		}
+		if rest == nil {
+			rest = bufio.NewWriterSize(io.NewOffsetWriter(w, int64(len(first))), pieceBytes)
+		}
+		_, _ = rest.Write(entries) // Flush returns the error.
+	}
+	if rest != nil {
+		if err := rest.Flush(); err != nil {
+			return err
+		}
+	}
+
+	binary.BigEndian.PutUint32(first[2:], sum.Sum32())
+	_, err := w.WriteAt(first, 0)
+	return err
+}
+
+// ErrInvalidSnapshot is wrapped by the errors about the content of a snapshot, but not by those of its file.
+var ErrInvalidSnapshot = errors.New("producer snapshot")
+
 // CheckSnapshot returns the error that Load would, without the memory for a table.
-func CheckSnapshot(b []byte) error {
-	if len(b) < snapshotHeader {
-		return fmt.Errorf("producer snapshot: %d bytes", len(b))
+func CheckSnapshot(b []byte) error { return checkSnapshot(bytes.NewReader(b), int64(len(b))) }
+
+func checkSnapshot(file io.ReaderAt, size int64) error {
+	if size < snapshotHeader {
+		return fmt.Errorf("%w: %d bytes", ErrInvalidSnapshot, size)
 	}
-	if v := binary.BigEndian.Uint16(b); v != snapshotVersion {
-		return fmt.Errorf("producer snapshot: unknown version %d", v)
+	header := make([]byte, snapshotHeader)
+	if _, err := io.ReadFull(io.NewSectionReader(file, 0, size), header); err != nil {
+		return err
 	}
-	if got, want := crc32.Checksum(b[6:], castagnoli), binary.BigEndian.Uint32(b[2:]); got != want {
-		return fmt.Errorf("producer snapshot: checksum %08x, not %08x", got, want)
+	if v := binary.BigEndian.Uint16(header); v != snapshotVersion {
+		return fmt.Errorf("%w: unknown version %d", ErrInvalidSnapshot, v)
 	}
-	r := fields.Reader{B: b[6:]}
-	n := int64(r.Int32())
-	if n < 0 || n*snapshotEntry != int64(len(r.B)) {
-		return fmt.Errorf("producer snapshot: %d entries in %d bytes", n, len(r.B))
+
+	sum := crc32.New(castagnoli)
+	if _, err := io.CopyBuffer(sum, io.NewSectionReader(file, 6, size-6), make([]byte, min(size, pieceBytes))); err != nil {
+		return err
+	}
+	if got, want := sum.Sum32(), binary.BigEndian.Uint32(header[2:]); got != want {
+		return fmt.Errorf("%w: checksum %08x, not %08x", ErrInvalidSnapshot, got, want)
+	}
+	if n := int64(int32(binary.BigEndian.Uint32(header[6:]))); n*snapshotEntry != size-snapshotHeader {
+		return fmt.Errorf("%w: %d entries in %d bytes", ErrInvalidSnapshot, n, size-snapshotHeader)
 	}
 	return nil
 }
 
 // Load replaces the content of the table by that of a snapshot.
-func (t *Table) Load(b []byte) error {
-	if err := CheckSnapshot(b); err != nil {
+func (t *Table) Load(b []byte) error { return t.LoadFrom(bytes.NewReader(b), int64(len(b))) }
+
+// LoadFrom is Load for a file of that size, of which it has only one piece in memory.
+func (t *Table) LoadFrom(file io.ReaderAt, size int64) error {
+	if err := checkSnapshot(file, size); err != nil {
 		return err
 	}
 
 	t.Clear()
-	for r := (fields.Reader{B: b[snapshotHeader:]}); len(r.B) > 0; {
+	entries := bufio.NewReaderSize(io.NewSectionReader(file, snapshotHeader, size-snapshotHeader), int(min(size, pieceBytes)))
+	one := make([]byte, snapshotEntry)
+	for range (size - snapshotHeader) / snapshotEntry {
+		if _, err := io.ReadFull(entries, one); err != nil {
+			return err
+		}
+
+		r := fields.Reader{B: one}
 		pid := r.Int64()
 		e := t.entries.get(pid)
 		e.setEpoch(r.Int16())
@@ -134,8 +208,17 @@ func (t *Table) put(pid int64, e entry) {
 // i64, delta i32, timestamp i64}; then the ended transactions: count u32, each
 // {first, last, id i64}. The file that contains the table has the checksum.
 func (t *Table) AppendFull(b []byte) []byte {
-	b = slices.Grow(b, t.fullSize())
-	b = binary.BigEndian.AppendUint32(b, uint32(t.Len()))
+	w := bytes.NewBuffer(slices.Grow(b, t.FullSize()))
+	_ = t.WriteFull(w) // A buffer returns no error.
+	return w.Bytes()
+}
+
+// These are the sizes of the parts of AppendFull.
+const fullCount, fullProducer, fullBatch, fullEnded = 4, 31, 24, 24
+
+// WriteFull writes what AppendFull appends, in many small writes.
+func (t *Table) WriteFull(w io.Writer) error {
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, fullCount+fullProducer+Retained*fullBatch), uint32(t.Len()))
 	for pid, e := range t.entries.inOrder() {
 		b = binary.BigEndian.AppendUint64(b, uint64(pid))
 		b = binary.BigEndian.AppendUint16(b, uint16(e.epoch))
@@ -149,22 +232,27 @@ func (t *Table) AppendFull(b []byte) []byte {
 			b = binary.BigEndian.AppendUint32(b, uint32(m.OffsetDelta))
 			b = binary.BigEndian.AppendUint64(b, uint64(m.Timestamp))
 		}
+		if _, err := w.Write(b); err != nil {
+			return err
+		}
+		b = b[:0]
 	}
+
 	b = binary.BigEndian.AppendUint32(b, uint32(len(t.ended)))
 	for _, x := range t.ended {
 		b = binary.BigEndian.AppendUint64(b, uint64(x.first))
 		b = binary.BigEndian.AppendUint64(b, uint64(x.last))
 		b = binary.BigEndian.AppendUint64(b, uint64(x.pid))
 	}
-	return b
+	_, err := w.Write(b)
+	return err
 }
 
-// fullSize is the number of bytes that AppendFull appends.
-func (t *Table) fullSize() int {
-	const counts, perProducer, perBatch, perEnded = 8, 31, 24, 24
-	size := counts + perEnded*len(t.ended)
+// FullSize is the number of bytes that AppendFull appends.
+func (t *Table) FullSize() int {
+	size := 2*fullCount + fullEnded*len(t.ended)
 	for _, e := range t.entries.byID {
-		size += perProducer + perBatch*int(e.n)
+		size += fullProducer + fullBatch*int(e.n)
 	}
 	return size
 }
@@ -172,30 +260,55 @@ func (t *Table) fullSize() int {
 // LoadFull replaces the content of the table by what AppendFull wrote, and returns the remaining
 // bytes.
 func (t *Table) LoadFull(b []byte) ([]byte, error) {
+	r := bytes.NewBuffer(b)
+	if err := t.ReadFull(r); err != nil {
+		return nil, err
+	}
+	return r.Bytes(), nil
+}
+
+// ReadFull is LoadFull for a reader, in many small reads. It reads nothing beyond the table.
+func (t *Table) ReadFull(from io.Reader) error {
 	t.Clear()
-	r := fields.Reader{B: b}
-	for range r.Elements(uint64(r.Uint32()), 31) {
+	var r fields.Reader
+	scratch := make([]byte, Retained*fullBatch)
+	next := func(n int) bool {
+		_, err := io.ReadFull(from, scratch[:n])
+		r = fields.Reader{B: scratch[:n]}
+		return err == nil
+	}
+
+	if !next(fullCount) {
+		return errIncomplete
+	}
+	for range r.Uint32() {
+		if !next(fullProducer) {
+			return errIncomplete
+		}
 		e := newEntry()
 		pid := r.Int64()
 		e.epoch, e.coordinatorEpoch = r.Int16(), r.Int32()
 		e.lastTimestamp, e.txnFirst = r.Int64(), r.Int64()
 		e.n = int8(r.Byte())
-		if e.n < 0 || e.n > Retained {
-			r.Fail()
-		}
-		if r.Bad {
-			break
+		if e.n < 0 || e.n > Retained || !next(int(e.n)*fullBatch) {
+			return errIncomplete
 		}
 		for i := range e.batches[:e.n] {
 			e.batches[i] = Meta{LastSeq: r.Int32(), LastOffset: r.Int64(), OffsetDelta: r.Int32(), Timestamp: r.Int64()}
 		}
 		t.put(pid, e)
 	}
-	for range r.Elements(uint64(r.Uint32()), 24) {
+
+	if !next(fullCount) {
+		return errIncomplete
+	}
+	for range r.Uint32() {
+		if !next(fullEnded) {
+			return errIncomplete
+		}
 		t.ended = insert(t.ended, txn{r.Int64(), r.Int64(), r.Int64()})
 	}
-	if r.Bad {
-		return nil, errors.New("producer table: incomplete")
-	}
-	return r.B, nil
+	return nil
 }
+
+var errIncomplete = errors.New("producer table: incomplete")
