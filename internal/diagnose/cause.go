@@ -80,7 +80,7 @@ const (
 var Kinds = []Kind{
 	FoundingWaits, FoundingDiffers, NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff,
 	DiskFailed, DiskFull, RecordsDamaged, RecordsTruncated, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
-	MemoryFull, CPUStarved, DiskSlow, DiskSaturated, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
+	MemoryFull, MemoryWait, CPUStarved, DiskSlow, DiskSaturated, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	CompactionFailed, RetentionHeld, LogsKept,

@@ -2,10 +2,20 @@
 
 package diagnose
 
-import "gregor/internal/diagnose/activity"
+import (
+	"time"
+
+	"gregor/internal/diagnose/activity"
+)
 
 // MemoryFull is the kind of a node that refuses new work for lack of memory, or soon will.
 const MemoryFull Kind = "memory_full"
+
+// MemoryWait is the kind of a node on which work has been waiting for memory for longMemoryWait.
+const MemoryWait Kind = "memory_wait"
+
+// longMemoryWait is well below the time after which clients give up a request.
+const longMemoryWait = 10 * time.Second
 
 // MemoryAdvice is what to do about MemoryFull.
 const MemoryAdvice = "raise the limit, add brokers, or delete topics and groups that are not needed"
@@ -40,5 +50,19 @@ func MemoryCauses(broker int32, m *activity.Memory) []Cause {
 	}
 	c.Severity = MemorySeverity(m)
 	c.Command = Command("doctor")
+	return []Cause{c}
+}
+
+func memoryWaitCauses(broker int32, m *activity.Memory) []Cause {
+	if m == nil || m.LongestWait == nil || m.LongestWait.Lasted < longMemoryWait {
+		return nil
+	}
+
+	w := m.LongestWait
+	c := brokerCause(MemoryWait, broker, "Work waits for memory on broker %d",
+		Say("Work of the use {} has been waiting for {}; the number of jobs is {}. The broker uses {} of {}: "+
+			"look for clients and connectors that are slow, or raise the limit.",
+			Name(w.Use), Duration(w.Lasted), Number(w.Jobs), Size(m.InUse), Size(m.Limit)))
+	c.Severity, c.Command = Warning, Command("doctor")
 	return []Cause{c}
 }

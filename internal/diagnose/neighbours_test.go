@@ -138,6 +138,9 @@ var neighbours = []struct {
 	{MemoryFull, "", "it is a fifth below the threshold", func(_ *Facts, b *Broker) {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 128e6}
 	}},
+	{MemoryWait, "", "the wait has just begun", func(_ *Facts, b *Broker) {
+		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, LongestWait: &activity.MemoryWait{Jobs: 500, Lasted: time.Second}}
+	}},
 	{CompactionFailed, "", "the logs were compacted", func(_ *Facts, b *Broker) { b.Uncleanable = 0 }},
 	{RetentionHeld, "", "the hold has ended", func(_ *Facts, b *Broker) { b.RetentionHeld = false }},
 	{LogsKept, "", "all logs were adopted", func(_ *Facts, b *Broker) { b.KeptLogs = 0 }},

@@ -156,6 +156,10 @@ var Examples = []Example{
 	{diagnose.MemoryFull, diagnose.Problem, "170 MB of 256 MB", func(_ *facts, b *broker) {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 170e6}
 	}},
+	{diagnose.MemoryWait, diagnose.Warning, "the number of jobs is 15", func(_ *facts, b *broker) {
+		wait := &activity.MemoryWait{Use: "requests", Jobs: 15, Lasted: time.Minute}
+		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 100e6, LongestWait: wait}
+	}},
 	{diagnose.CompactionFailed, diagnose.Warning, "number is 2", func(_ *facts, b *broker) { b.Uncleanable = 2 }},
 	{diagnose.RetentionHeld, diagnose.Warning, "disks fill", func(_ *facts, b *broker) { b.RetentionHeld = true }},
 	{diagnose.LogsKept, diagnose.Warning, "number is 3", func(_ *facts, b *broker) { b.KeptLogs = 3 }},

@@ -14,7 +14,9 @@ const (
 	memoryThreshold
 	memoryHeld
 	memoryShare
+	memoryBorrowed
 	memoryWaiting
+	memoryWaits
 	memoryRefusals
 )
 
@@ -24,7 +26,9 @@ var memoryRows = []row{
 	memoryThreshold: {"gregor_memory_threshold_bytes", gauge, nil, "Memory in use from which new partitions are refused. Groups, producers and connections follow a little later.", ""},
 	memoryHeld:      {"gregor_memory_held_bytes", gauge, []string{"use"}, "Memory by use. That of stored state is estimated, and other is the rest of what is in use.", ""},
 	memoryShare:     {"gregor_memory_share_bytes", gauge, []string{"use"}, "The part of the limit from which a use is sized unless a setting sizes it. Stored state has none.", ""},
-	memoryWaiting:   {"gregor_memory_waiting", gauge, []string{"use"}, "Jobs that wait for room in the share of a use.", ""},
+	memoryBorrowed:  {"gregor_memory_borrowed_bytes", gauge, []string{"use"}, "Memory that a use has borrowed beyond its share, because the process had it free.", ""},
+	memoryWaits:     {"gregor_memory_waits_total", counter, []string{"use"}, "Jobs that had to wait for memory, however briefly.", ""},
+	memoryWaiting:   {"gregor_memory_waiting", gauge, []string{"use"}, "Jobs that wait for memory now, because their share is full and nothing can be borrowed.", ""},
 	memoryRefusals:  {"gregor_memory_refusals_total", counter, []string{"use"}, "New work of clients for which there was no memory.", ""},
 }
 
@@ -56,7 +60,9 @@ func (describe *memoryCollector) Collect(c chan<- prometheus.Metric) {
 		send(memoryRefusals, u.Refused, u.Name)
 		if u.Share > 0 {
 			send(memoryShare, u.Share, u.Name)
+			send(memoryBorrowed, u.Borrowed, u.Name)
 			send(memoryWaiting, u.Waiting, u.Name)
+			send(memoryWaits, u.Waits, u.Name)
 		}
 	}
 }

@@ -11,7 +11,13 @@ import (
 func MemoryTotals() activity.Memory { return totalsOf(memory.Process()) }
 
 func totalsOf(b *memory.Budget) activity.Memory {
-	return activity.Memory{Limit: b.Limit(), Source: string(b.Source()), InUse: b.InUse(), Threshold: b.Threshold()}
+	m := activity.Memory{Limit: b.Limit(), Source: string(b.Source()), InUse: b.InUse(), Threshold: b.Threshold()}
+	for _, use := range memory.Uses() {
+		if w := b.Waits(use); w.Jobs > 0 && (m.LongestWait == nil || w.Lasted > m.LongestWait.Lasted) {
+			m.LongestWait = &activity.MemoryWait{Use: string(use), Jobs: w.Jobs, Lasted: w.Lasted}
+		}
+	}
+	return m
 }
 
 // Memory describes the memory of the process by its uses.
@@ -21,8 +27,10 @@ func describeMemory(b *memory.Budget) activity.Memory {
 	m, held := totalsOf(b), b.Held()
 	other := m.InUse
 	for _, use := range memory.Uses() {
+		waits := b.Waits(use)
 		m.Uses = append(m.Uses, activity.MemoryUse{
-			Name: string(use), Held: held[use], Share: b.Share(use), Waiting: b.Waiting(use), Refused: b.Refused(use),
+			Name: string(use), Held: held[use], Share: b.Share(use), Borrowed: b.Borrowed(use),
+			Waiting: waits.Jobs, Waits: waits.Total, Refused: b.Refused(use),
 		})
 		other -= held[use]
 	}
