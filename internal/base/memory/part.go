@@ -54,13 +54,15 @@ func (b *Budget) NewPart(use Use, size int64) *Part { return &Part{budget: b, us
 // Size returns the bytes that the part grants without a loan.
 func (p *Part) Size() int64 { return p.size }
 
-// Free returns about how many bytes could be reserved without a wait, including loans.
-func (p *Part) Free() int64 {
+// Used returns what the reservations hold without a loan.
+func (p *Part) Used() int64 {
 	p.mu.Lock()
-	own := p.own
-	p.mu.Unlock()
-	return max(p.size-own, 0) + p.budget.Lendable()
+	defer p.mu.Unlock()
+	return p.own
 }
+
+// Free returns about how many bytes could be reserved without a wait, including loans.
+func (p *Part) Free() int64 { return max(p.size-p.Used(), 0) + p.budget.Lendable() }
 
 // Short tells whether work waits in the part.
 func (p *Part) Short() bool {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"runtime"
 	"sort"
 	"sync"
 
@@ -35,8 +34,6 @@ type Config struct {
 	Errors func(key, code int16, n int)
 	// Memory bounds the memory for requests; nil: its own.
 	Memory *Memory
-	// Responses bounds the memory for large responses; nil: its own.
-	Responses *Responses
 	// Quotas limit clients; nil: none.
 	Quotas *Quotas
 	// Listeners returns the kinds of the listener with the given name; nil: all kinds.
@@ -54,7 +51,7 @@ type Config struct {
 
 // API has the table from API key to versions and handler. It is a wire.Handler.
 //
-// Concurrency: after New only the pools, Memory and Responses change.
+// Concurrency: after New only the pools and Memory change.
 type API struct {
 	cfg         Config
 	routes      [maxKey + 1]*Route
@@ -74,12 +71,7 @@ const maxPrivate = 32
 // New returns an API with the routes of all families. It fails if two routes have the same key, or
 // if Kafka does not have the versions of a route.
 func New(cfg Config, families ...[]Route) (*API, error) {
-	if cfg.Memory == nil {
-		cfg.Memory = NewMemory(0)
-	}
-	if cfg.Responses == nil {
-		cfg.Responses = NewResponses(memoryDefault, runtime.GOMAXPROCS(0))
-	}
+	cfg.Memory = orProcessMemory(cfg.Memory)
 
 	a := &API{cfg: cfg}
 	a.errorCounts.report = cfg.Errors
@@ -88,7 +80,7 @@ func New(cfg Config, families ...[]Route) (*API, error) {
 	for _, family := range families {
 		for i := range family {
 			r := &family[i]
-			r.access = accessOf(r.Key)
+			r.access, r.hasPriority = accessOf(r.Key), hasPriority(r.Key)
 			if r.access.Listeners == 0 {
 				return nil, fmt.Errorf("api: accessByKey has no entry for api key %d", r.Key)
 			}
@@ -211,6 +203,7 @@ func (a *API) Serve(ctx context.Context, q *wire.Request) (wire.Reply, wire.Pend
 		}
 		*c = a.callOf(q, by)
 		c.keepIfPrivileged()
+		c.setPace(r.hasPriority)
 		if a.cfg.Quotas.limitsTime() {
 			c.watch.start()
 		}
@@ -227,6 +220,7 @@ func (a *API) Serve(ctx context.Context, q *wire.Request) (wire.Reply, wire.Pend
 	}
 	c := a.callOf(q, by)
 	c.keepIfPrivileged()
+	c.setPace(r.hasPriority)
 	return a.serveTyped(ctx, r, &c, q.Body), nil
 }
 
@@ -260,11 +254,11 @@ func (a *API) callOf(q *wire.Request, by Listeners) Call {
 }
 
 func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wire.Reply {
-	held, err := a.admit(ctx, r, c.Version, raw)
+	held, err := a.admit(ctx, r, c, raw)
 	if err != nil {
 		return closeFor(ctx, err)
 	}
-	defer func() { a.cfg.Memory.release(held) }()
+	defer held.Release()
 
 	req := kmsg.RequestForKey(c.Key)
 	req.SetVersion(c.Version)
@@ -275,11 +269,10 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 
 	if r.ParksLong {
 		// A request that may wait for long holds no memory reservation.
-		a.cfg.Memory.release(held)
-		held = 0
+		held.Release()
 	}
 	if r.describesState(req) {
-		end, err := a.cfg.Responses.begin(ctx, r.Key)
+		end, err := a.cfg.Memory.beginResponse(ctx, c.pace, r.Key)
 		if err != nil {
 			return closeFor(ctx, err)
 		}
@@ -313,9 +306,6 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 	if last != nil {
 		reply.Close, reply.Why = true, last.Why
 	}
-
-	// The reservation is released when the response is written.
-	reply.Owner.(*body).held, held = held, 0
 	return reply
 }
 
@@ -344,9 +334,10 @@ func (a *API) encode(c *Call, resp kmsg.Response) wire.Reply {
 	}
 	b.b = encoded
 	if len(encoded) > uncountedClaim {
-		b.counted = a.cfg.Responses.count(int64(cap(encoded)))
+		b.claim = a.cfg.Memory.emptyClaim(c.pace, forOtherResponses)
+		b.claim.settle(int64(cap(encoded)))
 	}
-	return wire.Reply{Body: b.b, Flexible: resp.IsFlexible() && c.Key != int16(kmsg.ApiVersions), Counted: true, Owner: b}
+	return wire.Reply{Body: b.b, Flexible: resp.IsFlexible() && c.Key != int16(kmsg.ApiVersions), Owner: b}
 }
 
 // errorResponse returns a response with err as its top-level error, or nil if the response has no
@@ -371,11 +362,9 @@ func (a *API) errorResponse(c *Call, req kmsg.Request, err error) kmsg.Response 
 
 // body is a pooled response body.
 type body struct {
-	a    *API
-	b    []byte
-	held int64 // reservation of Memory
-	// counted is what it has added to Responses.
-	counted int64
+	a     *API
+	b     []byte
+	claim claim
 }
 
 // maxPooledBody is the largest buffer that is kept in a pool.
@@ -391,9 +380,7 @@ func (a *API) body() *body {
 
 // Release returns the body to the pool.
 func (b *body) Release() {
-	b.a.cfg.Memory.release(b.held)
-	b.a.cfg.Responses.release(b.counted)
-	b.held, b.counted = 0, 0
+	b.claim.Release()
 	if cap(b.b) <= maxPooledBody {
 		b.a.replies.Put(b)
 	}

@@ -96,7 +96,8 @@ func TestResponseWithLongString(t *testing.T) {
 // not just for those it names.
 func TestSessionsClaimMemory(t *testing.T) {
 	t.Parallel()
-	memory := NewMemory(1 << 20)
+	memory := NewMemory(fullProcess())
+	part := memory.lanes[wire.PaceNew].parts[forFetch]
 	f := NewFetch(FetchConfig{Partitions: &fakePartitions{}, Sessions: NewSessions(10), Memory: memory})
 	a, err := New(Config{Memory: memory}, f.Routes())
 	if err != nil {
@@ -131,12 +132,12 @@ func TestSessionsClaimMemory(t *testing.T) {
 	if n := len(resp.Topics[0].Partitions); n != 2000 {
 		t.Fatalf("%d partitions", n)
 	}
-	if memory.used < 2000*elementBytes {
-		t.Errorf("an answer of 2000 partitions claims %d bytes", memory.used)
+	if part.Used() < 2000*elementBytes {
+		t.Errorf("an answer of 2000 partitions claims %d bytes", part.Used())
 	}
 	reply.Owner.Release()
-	if memory.used != 0 {
-		t.Errorf("%d bytes are still claimed", memory.used)
+	if part.Used() != 0 {
+		t.Errorf("%d bytes are still claimed", part.Used())
 	}
 }
 

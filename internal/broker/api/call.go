@@ -30,6 +30,7 @@ type Call struct {
 	listenerKinds Listeners   // the kinds of the listener that received the request
 	rights        *acl.Rights // of the client; nil: all
 	watch         stopwatch
+	pace          wire.Pace // selects the lane of Memory
 }
 
 // identityWithoutConn is the identity of a Call without a connection.
@@ -104,8 +105,9 @@ type Route struct {
 	isSmall func(kmsg.Request) bool
 	// quick: the handler does not block; it may return a wire.Pending. See wire.Kind.
 	quick bool
-	// access is set by New.
-	access Access
+	// access and hasPriority are set by New.
+	access      Access
+	hasPriority bool
 	// A route has one of the handlers. raw decodes the body itself, and keeps neither c nor
 	// body. typed gets a kmsg request.
 	raw   func(ctx context.Context, c *Call, body []byte) (wire.Reply, wire.Pending)

@@ -4,9 +4,7 @@ package api
 
 import (
 	"context"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -70,18 +68,17 @@ type FetchConfig struct {
 	RemoteWait func() time.Duration
 	// Inner tells whether replicas may fetch from a listener; nil: from all.
 	Inner func(listener string) bool
-	// WaitingPartitions bounds the partitions of all waiting fetches, of about 300 bytes each. Further requests are answered at once.
-	WaitingPartitions int
 }
 
 // Fetch serves Fetch requests.
 //
-// Concurrency: only the pool, the counter, the sessions and the turns change. A request's state belongs
+// Concurrency: only the pools, the sessions and the turns change. A request's state belongs
 // to its connection's goroutine.
 type Fetch struct {
-	cfg               FetchConfig
-	pool              sync.Pool    // of *fetchState
-	waitingPartitions atomic.Int64 // partitions of all waiting fetches
+	cfg FetchConfig
+	// narrowStates and wideStates have *fetchState. They are apart, so that a request of few partitions never holds a large table.
+	narrowStates, wideStates sync.Pool
+	parked                   sync.Pool // of *parkedFetch
 
 	replicaSessions replicaSessions
 	turns           connectionTurns
@@ -92,12 +89,7 @@ func NewFetch(cfg FetchConfig) *Fetch {
 	if cfg.MaxBytes <= 0 {
 		cfg.MaxBytes = 55 << 20
 	}
-	if cfg.Memory == nil {
-		cfg.Memory = NewMemory(0)
-	}
-	if cfg.WaitingPartitions <= 0 {
-		cfg.WaitingPartitions = defaultWaitingPartitions
-	}
+	cfg.Memory = orProcessMemory(cfg.Memory)
 	if cfg.Sessions == nil {
 		cfg.Sessions = NewSessions(1000)
 	}
@@ -112,18 +104,28 @@ func (f *Fetch) Routes() []Route {
 	}
 }
 
+// fetchCall is what describes a request besides its partitions.
+type fetchCall struct {
+	request    fetchRequest
+	throttle   int32 // milliseconds
+	conn       *wire.Conn
+	connection context.Context // It ends with conn.
+	pace       wire.Pace
+	listener   string
+	rights     *acl.Rights // when the request came
+	rack       string
+	session    *fetchSession
+	quota      fetchQuota
+}
+
 // fetchState is the state of one request. It is pooled.
 type fetchState struct {
-	f              *Fetch
-	request        fetchRequest
-	throttle       int32 // milliseconds
-	reservedMemory int64
-	conn           *wire.Conn
-	connection     context.Context // It ends with conn.
-	listener       string
-	rights         *acl.Rights // when the request came
-	rack           string
-	session        *fetchSession
+	fetchCall
+	f     *Fetch
+	pool  *sync.Pool
+	claim claim
+	// isScarce tells that memory was scarce when the partitions were read, so that the response is kept small.
+	isScarce       bool
 	replicaSession *replicaSession // for a replica's request
 	errorCode      int16           // top-level
 	partitions     []fetchPartition
@@ -133,7 +135,6 @@ type fetchState struct {
 	recordBytes    int               // read
 	respondNow     bool              // there is an error or another reason not to wait
 	downloading    bool              // a partition waits for the store
-	quota          fetchQuota
 
 	body            []byte
 	recordPositions []recordPosition
@@ -144,32 +145,54 @@ type fetchState struct {
 // recordPosition is the offset in body at which a partition's records are inserted.
 type recordPosition struct{ offset, partition int }
 
-func (f *Fetch) newState() *fetchState {
-	s, ok := f.pool.Get().(*fetchState)
-	if !ok {
-		s = &fetchState{f: f, names: map[string]string{}}
+// widePartitions is the number of partitions from which a request is wide.
+const widePartitions = 64
+
+// newState waits for the memory of a request of so many partitions, and returns a state with room for them.
+func (f *Fetch) newState(ctx context.Context, pace wire.Pace, partitions int) (*fetchState, error) {
+	held, err := f.cfg.Memory.claim(ctx, pace, forFetch, bytesToServe(partitions))
+	if err != nil {
+		return nil, err
 	}
-	return s
+
+	pool := &f.narrowStates
+	if partitions >= widePartitions || pace == wire.PaceNode { // A replica's request grows by the partitions that have changed.
+		pool = &f.wideStates
+	}
+	s, ok := pool.Get().(*fetchState)
+	if !ok {
+		s = &fetchState{f: f, pool: pool, names: map[string]string{}}
+	}
+	s.claim = held
+	s.isScarce = held.Bytes() > 0 && pace != wire.PaceNode && f.cfg.Memory.isScarce(held.part)
+	if cap(s.partitions) < partitions {
+		s.partitions = make([]fetchPartition, 0, partitions)
+	}
+	return s, nil
+}
+
+// bytesToServe returns about the most memory that a request of so many partitions takes until its response is assembled.
+func bytesToServe(partitions int) int64 {
+	return 2 * int64(partitions) * elementBytes
 }
 
 // Release releases the records and returns the state to the pool. Package wire calls it when
 // the response is written.
 func (s *fetchState) Release() {
 	s.releaseRecords()
-	s.f.cfg.Memory.release(s.reservedMemory)
+	s.claim.Release()
 	clear(s.partitions)
 	clear(s.forgotten)
 	clear(s.leaders)
 	clear(s.replyParts)
-	s.conn, s.connection = nil, nil
-	s.reservedMemory, s.session, s.replicaSession, s.errorCode, s.quota = 0, nil, nil, 0, fetchQuota{}
+	s.fetchCall, s.replicaSession, s.errorCode = fetchCall{}, nil, 0
 	s.partitions, s.forgotten, s.leaders = s.partitions[:0], s.forgotten[:0], s.leaders[:0]
 	s.body, s.recordPositions, s.replyParts = s.body[:0], s.recordPositions[:0], s.replyParts[:0]
 	if len(s.names) > 256 {
 		clear(s.names)
 	}
 	if cap(s.partitions) <= 4096 && cap(s.recordPositions) <= 4096 && cap(s.body) <= maxPooledBody {
-		s.f.pool.Put(s)
+		s.pool.Put(s)
 	}
 }
 
@@ -203,25 +226,26 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 		return wire.Reply{None: true, Close: true, Why: "Fetch: " + err.Error()}, nil
 	}
 
-	need := 2 * int64(q.partitions) * elementBytes
-	if !f.cfg.Memory.fits(need) || q.partitions > maxElements {
+	if bytesToServe(q.partitions) > largestRequest || q.partitions > maxElements {
 		return wire.Reply{None: true, Close: true, Why: "Fetch: too many partitions"}, nil
 	}
-	if q.sessionEpoch > 0 && q.replica < 0 {
-		// All partitions of the session are read. A session may have grown beyond the
-		// largest reservation; then no other large request is served at the same time.
-		need = min(need+2*int64(f.cfg.Sessions.size(q.sessionID))*elementBytes, f.cfg.Memory.largestClaim())
+	partitions := q.partitions
+	switch {
+	case q.replica >= 0:
+		c.setPace(true)
+	case q.sessionEpoch > 0:
+		// All partitions of the session are read. The request mostly names some of them, and seldom adds one.
+		partitions = max(partitions, f.cfg.Sessions.size(q.sessionID))
 	}
 
 	c.watch.pause()
-	held, err := f.cfg.Memory.acquire(ctx, need)
+	s, err := f.newState(ctx, c.pace, partitions)
 	c.watch.resume()
 	if err != nil {
 		return wire.Reply{None: true, Close: true}, nil
 	}
 
-	s := f.newState()
-	s.reservedMemory, s.throttle = held, c.throttleMillis()
+	s.pace, s.throttle = c.pace, c.throttleMillis()
 	s.request = q
 	s.conn, s.connection = c.Conn, ctx
 	s.listener = c.Listener()
@@ -232,7 +256,6 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 		s.rack = ""
 	}
 
-	s.partitions = slices.Grow(s.partitions, q.partitions)
 	_, _ = parseFetch(c.Version, body, s) // checked above
 	s.request.rack = nil
 	s.startQuota(c)
@@ -261,20 +284,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 		return s.reply(), nil
 	}
 
-	w := s.awaitRecords(wait)
-	if w == nil {
-		// A partition has changed since it was read.
-		s.read(c)
-		if s.hasEnough() {
-			return s.reply(), nil
-		}
-		w = s.awaitRecords(wait)
-		if w == nil {
-			s.read(c)
-			return s.reply(), nil
-		}
-	}
-	return wire.Reply{}, w
+	return s.await(c, wait)
 }
 
 // hasEnough tells whether a consumer's request need not wait.
@@ -282,11 +292,17 @@ func (s *fetchState) hasEnough() bool {
 	return s.respondNow || (s.recordBytes >= s.minBytes() && (s.recordBytes > 0 || !s.downloading))
 }
 
+// scarceResponseBytes bounds the records of a response while memory is scarce. Even a slow client then soon releases its memory.
+const scarceResponseBytes = 1 << 20
+
 func (s *fetchState) minBytes() int { return min(int(s.request.minBytes), s.maxBytes()) }
 func (s *fetchState) maxBytes() int {
 	n := min(int(s.request.maxBytes), s.f.cfg.MaxBytes)
 	if s.quota.maxBytes > 0 {
 		n = min(n, s.quota.maxBytes)
+	}
+	if s.isScarce {
+		n = min(n, scarceResponseBytes)
 	}
 	return n
 }

@@ -121,8 +121,7 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 	}
 
 	s.releaseRecords()
-	s.f.cfg.Memory.release(s.reservedMemory)
-	s.reservedMemory = 0
+	s.claim.Release()
 	s.partitions, x.turns.order = s.partitions[:0], x.turns.order[:0]
 
 	x.queueMu.Lock()

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -234,6 +235,7 @@ func (s *fetchState) assembleReply(flexible bool) wire.Reply {
 	reply := wire.Reply{Flexible: flexible, Owner: s}
 	if len(s.recordPositions) == 0 {
 		reply.Body = s.body
+		s.settle()
 		return reply
 	}
 	reply.Body = s.body[:s.recordPositions[0].offset]
@@ -249,10 +251,29 @@ func (s *fetchState) assembleReply(flexible bool) wire.Reply {
 		}
 	}
 	reply.Parts = s.replyParts
-	if len(s.partitions) >= manyPartitions && s.recordBytes >= slowReplyBytes {
+	s.settle()
+	return reply
+}
+
+const (
+	bytesPerPartition = int(unsafe.Sizeof(fetchPartition{}))
+	// bytesPerPart is for a part of a response, with its half of a recordPosition and of what releases the records.
+	bytesPerPart = int(unsafe.Sizeof(wire.Part{})) + 32
+)
+
+// settle reduces an assembled reply, and its claim, to what must stay in memory until the client has read it.
+func (s *fetchState) settle() {
+	held := len(s.body) + len(s.replyParts)*bytesPerPart
+	for _, at := range s.recordPositions {
+		if r := &s.partitions[at.partition].result; r.Cold {
+			held += len(r.Slice.Bytes) // The cache of the tier may drop them meanwhile.
+		}
+	}
+
+	if s.isScarce || (len(s.partitions) >= manyPartitions && s.recordBytes >= slowReplyBytes) {
 		s.dropPartitions()
 	}
-	return reply
+	s.claim.settle(int64(held + len(s.partitions)*bytesPerPartition))
 }
 
 // A response that exceeds the socket's buffers stays in memory until its client reads it. With many partitions, most

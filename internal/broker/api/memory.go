@@ -4,147 +4,144 @@ package api
 
 import (
 	"context"
-	"sync"
+	"runtime"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/protocol/wire"
 )
 
-// Memory bounds the memory for decoding requests and encoding responses, for all request families
-// together. It is a weighted semaphore with two queues, so that small claims do not wait behind
-// large ones. Large claims may use three quarters of the memory.
+// Memory bounds the memory for decoding requests, and for responses until they are written. It divides half of the share of
+// requests; the buffers of the connections have the other half.
 //
-// Concurrency: no other lock is taken while mu is held. Each waiting claim has a channel.
+// Each wire.Pace has a lane with parts of its own, and every part borrows what the process has free. So nobody waits in a nearly
+// empty process. In a full one, slow clients wait for slow clients, and nodes never wait for a client.
 type Memory struct {
-	limit int64
-	// largestRequest is the most that one request may need. One that needs more than largestClaim gets that, and so runs alone.
-	largestRequest int64
-
-	mu     sync.Mutex // guards what follows
-	used   int64
-	large  int64      // the part of used that large claims hold
-	queues [2][]claim // small and large claims waiting
+	budget *memory.Budget
+	lanes  [wire.Paces]lane
+	// oversized is for the requests of clients that are larger than their part. They must not hold up the queue of that part.
+	oversized *memory.Part
+	// narrowWaits and wideWaits are for the fetches of few and of many partitions while they wait for records.
+	narrowWaits, wideWaits *memory.Part
 }
 
-type claim struct {
-	n     int64
-	ready chan struct{}
+// A lane is the memory of the connections of one pace.
+type lane struct {
+	parts [purposes]*memory.Part
+	// builders has a semaphore for each API key. responses.go explains it.
+	builders [maxKey + 1]chan struct{}
 }
+
+// A purpose selects a part of a lane. Produce and Fetch have their own, so that records flow while other requests wait.
+type purpose int
 
 const (
-	// memoryDefault is the default size.
-	memoryDefault = 64 << 20
-	// uncountedClaim is the largest claim that is not counted: the number of connections is
-	// bounded, and each serves one request at a time.
-	uncountedClaim = 16 << 10
-	// largeClaim is the size above which a claim waits in the queue for large ones.
-	largeClaim = 256 << 10
+	forProduce purpose = iota
+	forFetch
+	forOtherRequests
+	forOtherResponses
+	purposes
 )
 
-// NewMemory returns a Memory of the given size; 0 means 64 MiB.
-func NewMemory(bytes int64) *Memory {
-	if bytes <= 0 {
-		bytes = memoryDefault
-	}
-	return &Memory{limit: bytes, largestRequest: bytes / 4 * 3}
-}
+const (
+	// uncountedClaim is the largest claim that is not counted: the number of connections is bounded, and each serves one request at
+	// a time.
+	uncountedClaim = 16 << 10
+	// largestRequest is the most that one request may need. It is the same on every node.
+	largestRequest = 48 << 20
+	// limitPerSessionPartition gives the fetch sessions about 4 % of the limit.
+	limitPerSessionPartition = 5 << 10
+)
 
-// newMemoryPart returns a Memory that accepts the same requests as one of the default size, whatever its own size is.
-func newMemoryPart(bytes int64) *Memory {
-	m := NewMemory(bytes)
-	m.largestRequest = memoryDefault / 4 * 3
+// NewMemory returns the memory of requests within a budget.
+func NewMemory(b *memory.Budget) *Memory {
+	// Half of the share is 24 units: two for each part of the prompt lane, one for each other part, and four for oversized requests.
+	unit := b.Share(memory.Requests) / 2 / 24
+	part := func(bytes int64) *memory.Part { return b.NewPart(memory.Requests, bytes) }
+	m := &Memory{budget: b, oversized: part(4 * unit), narrowWaits: part(b.Limit() / 40), wideWaits: part(b.Limit() / 40)}
+
+	for pace := range wire.Paces {
+		l, size := &m.lanes[pace], unit
+		if pace == wire.PacePrompt {
+			size = 2 * unit
+		}
+		for i := range l.parts {
+			l.parts[i] = part(size)
+		}
+		for key := range l.builders {
+			l.builders[key] = make(chan struct{}, max(1, min(int64(runtime.GOMAXPROCS(0)), size/bytesPerBuilder)))
+		}
+	}
 	return m
 }
 
-// bytes returns what is claimed.
-func (m *Memory) bytes() int64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.used
+// orProcessMemory returns m, or a new Memory within the budget of the process if m is nil.
+func orProcessMemory(m *Memory) *Memory {
+	if m == nil {
+		return NewMemory(memory.Process())
+	}
+	return m
 }
 
-// Short tells whether requests wait for memory. Connections that hold memory without progress
-// should be closed then.
+// BufferBytes returns the size of the connections' buffers.
+func (m *Memory) BufferBytes() int64 { return m.budget.Share(memory.Requests) / 2 }
+
+// SessionPartitions returns the bound of the partitions of all fetch sessions.
+func (m *Memory) SessionPartitions() int { return int(m.budget.Limit() / limitPerSessionPartition) }
+
+// Short tells whether requests wait for memory. Connections that hold memory without progress should be closed then.
 func (m *Memory) Short() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return len(m.queues[0])+len(m.queues[1]) > 0
+	for i := range m.lanes {
+		for _, part := range m.lanes[i].parts {
+			if part.Short() {
+				return true
+			}
+		}
+	}
+	return m.oversized.Short()
 }
 
-// largestClaim returns the largest claim that can be granted.
-func (m *Memory) largestClaim() int64 { return m.limit / 4 * 3 }
+// A claim is the memory of one request, from its decoding until its response is written.
+type claim struct {
+	memory.Reservation
+	// part is where the response counts.
+	part *memory.Part
+	// isElsewhere tells that the reservation is of another part.
+	isElsewhere bool
+}
 
-// fits tells whether a claim of n bytes can be granted.
-func (m *Memory) fits(n int64) bool { return n <= m.largestRequest }
+// emptyClaim returns a claim that holds nothing yet.
+func (m *Memory) emptyClaim(pace wire.Pace, use purpose) claim {
+	part := m.lanes[pace].parts[use]
+	return claim{Reservation: part.Empty(), part: part}
+}
 
-// acquire claims n bytes, and waits until they are available. It returns the number of bytes to
-// release.
-func (m *Memory) acquire(ctx context.Context, n int64) (int64, error) {
+// claim waits until it has n bytes.
+func (m *Memory) claim(ctx context.Context, pace wire.Pace, use purpose, n int64) (c claim, err error) {
+	c = m.emptyClaim(pace, use)
+	switch {
+	case n <= uncountedClaim:
+	case n > c.part.Size() && pace != wire.PaceNode:
+		c.isElsewhere = true
+		c.Reservation, err = m.oversized.Reserve(ctx, n)
+	default:
+		c.Reservation, err = c.part.Reserve(ctx, n)
+	}
+	return c, err
+}
+
+// settle replaces the estimate by the n bytes that really stay in memory while the request waits for a peer. It never waits.
+func (c *claim) settle(n int64) {
+	if c.isElsewhere {
+		c.Release()
+		c.Reservation, c.isElsewhere = c.part.Empty(), false
+	}
 	if n <= uncountedClaim {
-		return 0, nil
+		n = 0
 	}
-	n = min(n, m.largestClaim())
-	line := 0
-	if n > largeClaim {
-		line = 1
-	}
-	m.mu.Lock()
-	if len(m.queues[line]) == 0 && m.takeLocked(n) {
-		m.mu.Unlock()
-		return n, nil
-	}
-	c := claim{n, make(chan struct{})}
-	m.queues[line] = append(m.queues[line], c)
-	m.mu.Unlock()
-	select {
-	case <-c.ready:
-		return n, nil
-	case <-ctx.Done():
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for i, q := range m.queues[line] {
-		if q.ready == c.ready {
-			m.queues[line] = append(m.queues[line][:i], m.queues[line][i+1:]...)
-			m.grantLocked()
-			return 0, ctx.Err()
-		}
-	}
-	m.giveLocked(n) // granted just now
-	return 0, ctx.Err()
+	c.Resize(n)
 }
 
-func (m *Memory) takeLocked(n int64) bool {
-	if m.used+n > m.limit || (n > largeClaim && m.large+n > m.limit/4*3) {
-		return false
-	}
-	m.used += n
-	if n > largeClaim {
-		m.large += n
-	}
-	return true
-}
-
-// release releases n bytes, as returned by acquire.
-func (m *Memory) release(n int64) {
-	if n == 0 {
-		return
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.giveLocked(n)
-}
-
-func (m *Memory) giveLocked(n int64) {
-	m.used -= n
-	if n > largeClaim {
-		m.large -= n
-	}
-	m.grantLocked()
-}
-
-func (m *Memory) grantLocked() {
-	for i := range m.queues {
-		for len(m.queues[i]) > 0 && m.takeLocked(m.queues[i][0].n) {
-			close(m.queues[i][0].ready)
-			m.queues[i] = m.queues[i][1:]
-		}
-	}
+// isScarce tells whether claims of a part may soon have to wait.
+func (m *Memory) isScarce(part *memory.Part) bool {
+	return part.Used() > part.Size()/2 && m.budget.Lendable() < m.budget.Limit()/8
 }

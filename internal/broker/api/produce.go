@@ -87,9 +87,7 @@ type Produce struct {
 
 // NewProduce returns a Produce.
 func NewProduce(cfg ProduceConfig) *Produce {
-	if cfg.Memory == nil {
-		cfg.Memory = NewMemory(0)
-	}
+	cfg.Memory = orProcessMemory(cfg.Memory)
 	return &Produce{cfg: cfg}
 }
 
@@ -105,7 +103,7 @@ func (p *Produce) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, 
 	}
 
 	need := int64(q.partitions) * elementBytes
-	if !p.cfg.Memory.fits(need) || q.partitions > maxElements {
+	if need > largestRequest || q.partitions > maxElements {
 		return wire.Reply{None: true, Close: true, Why: "Produce: too many partitions"}, nil
 	}
 
@@ -113,15 +111,16 @@ func (p *Produce) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, 
 	if need > uncountedClaim {
 		c.startDeferred() // Earlier requests of the connection may hold the memory that this one waits for.
 	}
-	held, err := p.cfg.Memory.acquire(ctx, need)
+	held, err := p.cfg.Memory.claim(ctx, c.pace, forProduce, need)
 	c.watch.resume()
 	if err != nil {
 		return wire.Reply{None: true, Close: true}, nil
 	}
 
 	s := p.newState(c)
-	s.reservedMemory = held
+	s.claim = held
 	waits := s.appendAll(ctx, c, &q)
+	s.claim.settle(s.heldBytes())
 	if l := p.cfg.Quotas; l != nil && (l.Produce.Enabled() || l.Request.Enabled()) {
 		s.throttle = max(s.throttle, throttleMillis(l.throttleProduce(c, q.acks)))
 	}

@@ -3,6 +3,8 @@
 package api
 
 import (
+	"unsafe"
+
 	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
@@ -11,17 +13,17 @@ import (
 // produceState is the state of one request: the results in the order of the request, from which
 // the response is encoded. It is pooled.
 type produceState struct {
-	p              *Produce
-	version        int16
-	throttle       int32 // milliseconds
-	reservedMemory int64
-	names          []byte
-	topics         []produceTopicResult
-	results        []producePartitionResult
-	leaders        []Leader
-	guards         []txnGuard // by result; nil if no partition needs one
-	failed         bool
-	body           []byte
+	p        *Produce
+	version  int16
+	throttle int32 // milliseconds
+	claim    claim
+	names    []byte
+	topics   []produceTopicResult
+	results  []producePartitionResult
+	leaders  []Leader
+	guards   []txnGuard // by result; nil if no partition needs one
+	failed   bool
+	body     []byte
 	// noMemory is the refusal of a new producer. It is also the error of all later partitions of the request.
 	noMemory error
 	pacer    producePacer
@@ -55,16 +57,21 @@ func (p *Produce) newState(c *Call) *produceState {
 
 // Release returns the state to the pool. Package wire calls it when the response is written.
 func (s *produceState) Release() {
-	s.p.cfg.Memory.release(s.reservedMemory)
+	s.claim.Release()
 	clear(s.results)
 	clear(s.leaders)
-	s.reservedMemory, s.failed, s.guards = 0, false, nil
+	s.failed, s.guards = false, nil
 	s.noMemory = nil
 	s.pacer = producePacer{}
 	s.names, s.topics, s.results, s.leaders, s.body = s.names[:0], s.topics[:0], s.results[:0], s.leaders[:0], s.body[:0]
 	if cap(s.results) <= 4096 && cap(s.body) <= maxPooledBody {
 		s.p.pool.Put(s)
 	}
+}
+
+// heldBytes returns the memory that stays until the response is written.
+func (s *produceState) heldBytes() int64 {
+	return int64(len(s.results)*int(unsafe.Sizeof(producePartitionResult{})) + len(s.names) + len(s.body))
 }
 
 // reply returns the response.
@@ -95,6 +102,7 @@ func (s *produceState) reply() wire.Reply {
 		b = append(b, 0)
 	}
 	s.body = b
+	s.claim.settle(s.heldBytes())
 	return wire.Reply{Body: b, Flexible: flexible, Owner: s}
 }
 

@@ -4,59 +4,42 @@ package api
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/protocol/wire"
 )
 
-// Responses bounds the memory of responses whose size is not known before they are built:
+// These rules bound the memory of responses whose size is not known before they are built:
 //
-//   - Every response that is not small counts from when it is encoded until it is written, even if that exceeds the limit.
-//   - A request that describes stored state waits until the count is below the limit, and only a few of each API key are built at
-//     a time. So the limit is exceeded by those few at most.
+//   - Every response that is not small counts from when it is encoded until it is written, even if that overdraws its part.
+//   - A request that describes stored state waits until the part of its lane has room, and only a few of each API key and lane are
+//     built at a time. So a part is overdrawn by those few at most. Further ones are built if the memory for that can be borrowed.
 //   - A handler that has not returned after buildLease is probably waiting for a disk or a node. It no longer holds up the next.
 //
-// Concurrency: no other lock is taken while mu is held.
-type Responses struct {
-	limit int64
-	// builders has a semaphore for each API key.
-	builders [maxKey + 1]chan struct{}
-
-	mu      sync.Mutex // It guards what follows.
-	used    int64
-	hasRoom chan struct{} // It is closed when used falls below the limit, and is nil while nobody waits for that.
-}
-
+// A builder waits only for responses, and those wait only for their clients, so there is no deadlock.
 const (
 	buildLease = 2 * time.Second
 	// bytesPerBuilder is the room for one response that is being built, which takes several times its encoded size.
 	bytesPerBuilder = 16 << 20
 )
 
-// NewResponses returns a limit of so many bytes for a process with that many cores.
-func NewResponses(bytes int64, cores int) *Responses {
-	r := &Responses{limit: bytes}
-	for key := range r.builders {
-		r.builders[key] = make(chan struct{}, max(1, min(int64(cores), bytes/bytesPerBuilder)))
-	}
-	return r
-}
-
-// begin waits for the turn to build a response. The caller calls end after it has counted the response.
-func (r *Responses) begin(ctx context.Context, key kmsg.Key) (end func(), err error) {
-	builders := r.builders[key]
-	select {
-	case builders <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+// beginResponse waits for the turn to build a response. The caller calls end after it has counted the response.
+func (m *Memory) beginResponse(ctx context.Context, pace wire.Pace, key kmsg.Key) (end func(), err error) {
+	l := &m.lanes[pace]
+	leave, err := m.awaitTurn(ctx, l.builders[key])
+	if err != nil {
+		return nil, err
 	}
 
-	leave := func() { <-builders }
-	if err := r.awaitRoom(ctx); err != nil {
+	room, err := l.parts[forOtherResponses].Reserve(ctx, uncountedClaim)
+	if err != nil {
 		leave()
 		return nil, err
 	}
+	room.Release()
 
 	lease := time.AfterFunc(buildLease, leave)
 	return func() {
@@ -66,60 +49,24 @@ func (r *Responses) begin(ctx context.Context, key kmsg.Key) (end func(), err er
 	}, nil
 }
 
-// awaitRoom does not check again after it was woken. Otherwise the requests of one key could starve those of another.
-func (r *Responses) awaitRoom(ctx context.Context) error {
-	r.mu.Lock()
-	if r.used < r.limit {
-		r.mu.Unlock()
-		return nil
-	}
-	if r.hasRoom == nil {
-		r.hasRoom = make(chan struct{})
-	}
-	hasRoom := r.hasRoom
-	r.mu.Unlock()
-
+func (m *Memory) awaitTurn(ctx context.Context, builders chan struct{}) (leave func(), err error) {
+	leave = func() { <-builders }
 	select {
-	case <-hasRoom:
-		return nil
+	case builders <- struct{}{}:
+		return leave, nil
+	default:
+	}
+	if m.budget.Borrow(memory.Requests, bytesPerBuilder) {
+		return func() { m.budget.Repay(memory.Requests, bytesPerBuilder) }, nil
+	}
+
+	defer m.budget.BeginWait(memory.Requests)()
+	select {
+	case builders <- struct{}{}:
+		return leave, nil
 	case <-ctx.Done():
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
-}
-
-// count adds a response of n bytes, and returns n.
-func (r *Responses) count(n int64) int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.used += n
-	return n
-}
-
-func (r *Responses) release(n int64) {
-	if n == 0 {
-		return
-	}
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.used -= n
-	if r.used < r.limit && r.hasRoom != nil {
-		close(r.hasRoom)
-		r.hasRoom = nil
-	}
-}
-
-// short tells whether the limit is reached, and a request has waited since then.
-func (r *Responses) short() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.hasRoom != nil
-}
-
-func (r *Responses) bytes() int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.used
 }
 
 // describesState tells whether the response to a request may be much larger than the request. That is assumed of every request

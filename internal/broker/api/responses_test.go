@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/assert"
 )
@@ -31,39 +32,40 @@ func TestLargeResponsesAreBuiltOnlyWhenThereIsRoom(t *testing.T) {
 			groups := []kmsg.ListGroupsResponseGroup{{Group: strings.Repeat("g", 1<<10)}}
 			return &kmsg.ListGroupsResponse{Groups: slices.Repeat(groups, 380)}, nil
 		})
-		responses := NewResponses(1<<20, 8)
-		a := assert.Must(New(Config{Responses: responses}, []Route{list}))
+		m := NewMemory(fullProcess())
+		a := assert.Must(New(Config{Memory: m}, []Route{list}))
 		replies := make(chan wire.Reply, 50)
 		for range cap(replies) {
 			go func() { replies <- serveBytes(t.Context(), a, &kmsg.ListGroupsRequest{Version: 4}) }()
 		}
 
 		time.Sleep(time.Hour)
-		assert.Equal(t, "responses of 380 KiB that are built in 1 MiB while no client reads", built.Load(), 3)
-		assert.Equal(t, "short", responses.short(), true)
+		assert.Equal(t, "responses of 380 KiB that are built in 820 KiB while no client reads", built.Load(), 2)
+		assert.Equal(t, "requests that are seen to wait", m.budget.Waiting(memory.Requests), 48)
+		assert.Equal(t, "short", m.Short(), true)
 		assert.Equal(t, "ApiVersions is dropped meanwhile", serveBytes(t.Context(), a, &kmsg.ApiVersionsRequest{}).None, false)
 
 		for range cap(replies) {
 			(<-replies).Owner.Release()
 		}
-		assert.Equal(t, "bytes at the end", responses.bytes(), 0)
-		assert.Equal(t, "short at the end", responses.short(), false)
+		assert.Equal(t, "bytes at the end", m.budget.Held()[memory.Requests], 0)
+		assert.Equal(t, "short at the end", m.Short(), false)
 	})
 }
 
 func TestHandlerThatHangsLosesItsTurn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := NewResponses(1<<20, 1)
-		endHanging := assert.Must(r.begin(t.Context(), kmsg.ListGroups))
+		m := NewMemory(fullProcess())
+		endHanging := assert.Must(m.beginResponse(t.Context(), wire.PaceNew, kmsg.ListGroups))
 		began := time.Now()
-		assert.Must(r.begin(t.Context(), kmsg.Metadata))()
+		assert.Must(m.beginResponse(t.Context(), wire.PaceNew, kmsg.Metadata))()
 		assert.Equal(t, "wait of another key", time.Since(began), 0)
 
-		end := assert.Must(r.begin(t.Context(), kmsg.ListGroups))
+		end := assert.Must(m.beginResponse(t.Context(), wire.PaceNew, kmsg.ListGroups))
 		assert.Equal(t, "wait of the same key", time.Since(began), buildLease)
 		endHanging()
-		assert.Equal(t, "builders after the late end", len(r.builders[kmsg.ListGroups]), 1)
+		assert.Equal(t, "builders after the late end", len(m.lanes[wire.PaceNew].builders[kmsg.ListGroups]), 1)
 		end()
 	})
 }
@@ -87,14 +89,4 @@ func TestWhichRequestsDescribeState(t *testing.T) {
 	assert.Equal(t, "all topics", metadata.describesState(&kmsg.MetadataRequest{Version: 12}), true)
 	assert.Equal(t, "3 partitions", metadata.describesState(&kmsg.MetadataRequest{Version: 12, Topics: named[:1]}), false)
 	assert.Equal(t, "300 partitions", metadata.describesState(&kmsg.MetadataRequest{Version: 12, Topics: named}), true)
-}
-
-func TestEveryNodeAcceptsTheSameRequests(t *testing.T) {
-	t.Parallel()
-	assert.Equal(t, "49 MiB fit in 16 GiB", NewRequestMemory(16<<30).Other.fits(49<<20), false)
-
-	m := NewRequestMemory(256 << 20).Fetch
-	assert.Equal(t, "48 MiB fit", m.fits(48<<20), true)
-	assert.Equal(t, "49 MiB fit", m.fits(49<<20), false)
-	assert.Equal(t, "claim of 48 MiB", assert.Must(m.acquire(t.Context(), 48<<20)), m.largestClaim())
 }

@@ -171,7 +171,7 @@ func (s *stranger) routes() map[kmsg.Key]Route {
 	routes := map[kmsg.Key]Route{}
 	for _, r := range slices.Concat(append(families(),
 		NewProduce(ProduceConfig{Partitions: namesOnly{}}).Routes(), NewFetch(FetchConfig{Partitions: namesOnly{}}).Routes(),
-		(&ShareFetch{Enabled: yes, Memory: NewMemory(0), Quotas: new(Quotas), Errors: func(int16, int16, int) {}}).Routes(),
+		(&ShareFetch{Enabled: yes, Memory: orProcessMemory(nil), Quotas: new(Quotas), Errors: func(int16, int16, int) {}}).Routes(),
 		(&Metadata{Images: s.images, Creator: create, DescribeLimit: func() int { return 10 }}).Routes(),
 		(&Topics{Controller: s, DeleteEnabled: yes}).Routes(), (&Cluster{Images: s.images, Controller: s}).Routes(),
 		(&Configs{Controller: s}).Routes(), (&Elections{Controller: s}).Routes(), (&ACLs{Controller: s}).Routes(),

@@ -377,14 +377,14 @@ const elementBytes = 256
 
 // admit checks a body and claims the memory for decoding the request and encoding the response. It
 // waits until the memory is available.
-func (a *API) admit(ctx context.Context, r *Route, version int16, body []byte) (int64, error) {
-	elements, err := a.schemas[r.Key].measure(version, body)
+func (a *API) admit(ctx context.Context, r *Route, c *Call, body []byte) (claim, error) {
+	elements, err := a.schemas[r.Key].measure(c.Version, body)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w", r.Key.Name(), err)
+		return claim{}, fmt.Errorf("%s: %w", r.Key.Name(), err)
 	}
 	need := int64(elements)*elementBytes + 2*int64(len(body))
-	if !a.cfg.Memory.fits(need) {
-		return 0, fmt.Errorf("%s: a request of %d elements and %d bytes needs more memory than allowed", r.Key.Name(), elements, len(body))
+	if need > largestRequest {
+		return claim{}, fmt.Errorf("%s: a request of %d elements and %d bytes needs more memory than allowed", r.Key.Name(), elements, len(body))
 	}
-	return a.cfg.Memory.acquire(ctx, need)
+	return a.cfg.Memory.claim(ctx, c.pace, forOtherRequests, need)
 }

@@ -3,8 +3,11 @@
 package api
 
 import (
+	"bytes"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/wire"
 	"gregor/internal/security/acl"
 )
 
@@ -17,6 +20,39 @@ func isOfNodes(key kmsg.Key) bool {
 	default:
 		return accessOf(key).Listeners == nodeListeners
 	}
+}
+
+// hasPriority tells whether a request gets the memory of nodes, if its sender may act as one. An Envelope does not, because a client
+// decides its size and how often it comes. The handler of Fetch decides for itself.
+func hasPriority(key kmsg.Key) bool { return isOfNodes(key) && key != kmsg.Envelope }
+
+// mayActAsNode tells whether the sender is authorized for the requests of nodes, on the listener that it uses.
+func (c *Call) mayActAsNode() bool {
+	mayUseListener := c.listenerKinds&nodeListeners != 0 || c.rights.Super()
+	return mayUseListener && c.rights.Quiet().May(acl.Cluster, acl.ClusterAction, acl.ClusterName)
+}
+
+// setPace chooses the memory for the request, its response and the next frame of its connection.
+func (c *Call) setPace(claimsToBeNode bool) {
+	isNode := claimsToBeNode && c.mayActAsNode()
+	switch {
+	case c.Conn != nil:
+		c.Conn.SetFromNode(isNode)
+		c.pace = c.Conn.Pace()
+	case isNode:
+		c.pace = wire.PaceNode
+	}
+}
+
+// IsFromNode implements wire.Config. The replica id of a Fetch is at the end of the frame, so the client id stands in for it.
+func (a *API) IsFromNode(conn *wire.Conn, key int16, clientID []byte) bool {
+	isFetcher := bytes.HasPrefix(clientID, []byte("broker-")) && bytes.Contains(clientID, []byte("-fetcher-"))
+	isOfFollower := isFetcher && key == int16(kmsg.Fetch)
+	if !isOfFollower && !hasPriority(kmsg.Key(key)) {
+		return false
+	}
+	c := a.callOf(&wire.Request{Key: key, Conn: conn}, a.listeners(conn))
+	return c.mayActAsNode()
 }
 
 // changesCluster tells whether a request is an administrator's change, which waits until it is carried out.

@@ -86,23 +86,30 @@ func (rs shareResults) of(id delivery.PartitionID) *shareResult {
 	return rs[id]
 }
 
+// shareResponse is what a response holds until it is written.
+type shareResponse struct {
+	results shareResults
+	claim   claim
+}
+
 // Release implements wire.Releaser.
-func (rs shareResults) Release() {
-	for _, r := range rs {
-		r.Release()
+func (r *shareResponse) Release() {
+	for _, result := range r.results {
+		result.Release()
 	}
+	r.claim.Release()
 }
 
 func (f *ShareFetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wire.Pending) {
 	c.watch.pause()
-	held, err := f.Memory.acquire(ctx, min(shareRequestGrowth*int64(len(body)), f.Memory.largestClaim()))
+	held, err := f.Memory.claim(ctx, c.pace, forFetch, shareRequestGrowth*int64(len(body)))
 	c.watch.resume()
 	if err != nil {
 		return wire.Reply{None: true, Close: true}, nil
 	}
 	s := shareCall{ShareFetch: f, call: c, results: shareResults{}}
 	if s.request, err = parseShareRequest(c.Key == int16(kmsg.ShareFetch), c.Version, body); err != nil {
-		f.Memory.release(held)
+		held.Release()
 		return wire.Reply{None: true, Close: true, Why: kmsg.NameForKey(c.Key) + ": " + err.Error()}, nil
 	}
 	session, err := s.session(ctx)
@@ -116,7 +123,7 @@ func (f *ShareFetch) serve(ctx context.Context, c *Call, body []byte) (wire.Repl
 	}
 	// A request that waits holds no memory reservation.
 	q.acks, q.partitions, q.forgotten = nil, nil, nil
-	f.Memory.release(held)
+	held.Release()
 
 	c.watch.pause()
 	if errors.Is(err, kerr.ShareSessionLimitReached) {

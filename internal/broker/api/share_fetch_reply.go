@@ -56,7 +56,10 @@ func (s *shareCall) reply(err error) wire.Reply {
 	e.endPart()
 	s.charge(e.size)
 	binary.BigEndian.PutUint32(e.parts[0].Bytes, uint32(s.call.throttleMillis()))
-	return wire.Reply{Body: e.parts[0].Bytes, Parts: e.parts[1:], Flexible: true, Owner: s.results}
+
+	owner := &shareResponse{results: s.results, claim: s.Memory.emptyClaim(s.call.pace, forFetch)}
+	owner.claim.settle(int64(len(s.results)*elementBytes + len(e.parts)*bytesPerPart))
+	return wire.Reply{Body: e.parts[0].Bytes, Parts: e.parts[1:], Flexible: true, Owner: owner}
 }
 
 // byTopic returns the results of each topic, in the order of ids and indexes.

@@ -84,7 +84,7 @@ func (m *memoryAccount) close() {
 
 // countMemory reports the memory of connections and requests.
 func (s *server) countMemory() {
-	s.account.count(memory.Requests, func() int64 { return s.wire.BufferBytes() + s.memory.Bytes() })
+	s.account.count(memory.Requests, s.wire.BufferBytes)
 	s.account.count(memory.Connections, s.wire.ConnectionBytes)
 	s.account.stops = append(s.account.stops, s.account.budget.CountKernel(s.wire.SocketBytes))
 }

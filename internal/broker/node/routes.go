@@ -16,10 +16,10 @@ import (
 
 // startServer starts to answer the requests of the quorum, and the logins that they need.
 func (n *Node) startServer(context.Context) error {
-	n.server.memory = api.NewRequestMemory(n.server.account.budget.Limit())
+	n.server.memory = api.NewMemory(n.server.account.budget)
 	n.server.logins = n.authenticator.SASL()
 	cfg := api.Config{
-		Memory: n.server.memory.Other, Responses: n.server.memory.Responses,
+		Memory:    n.server.memory,
 		Listeners: n.server.listenerKinds, Rules: n.access.Rules.Load, Images: n, Audit: n.audit.Log(),
 	}
 	first, err := api.New(cfg, n.quorum.routes(), n.services.Routes(), n.server.logins.Routes())
@@ -41,8 +41,8 @@ func (n *Node) buildAPI() error {
 	limits := &n.quotas.Clients
 	controller := n.admitPartitions(api.WithoutWaits(n.control.client))
 	n.server.sessions = api.NewSessions(b.Fetch.SessionSlots)
-	parts, account := n.server.memory, n.server.account
-	n.server.sessions.LimitPartitions(parts.FetchPartitions)
+	requests, account := n.server.memory, n.server.account
+	n.server.sessions.LimitPartitions(requests.SessionPartitions())
 
 	admission, txnRows := n.coordination.txnFamilies(n.control.ids, account.admit)
 	groups := n.coordination.makeGroupAPI(admission)
@@ -56,17 +56,17 @@ func (n *Node) buildAPI() error {
 	families := [][]api.Route{
 		api.NewProduce(api.ProduceConfig{
 			Partitions: here, Metrics: n.metrics, Failed: failed, Errors: n.metrics.Errors, Admission: admission, Quotas: limits,
-			Memory: parts.Produce, Admit: account.admit,
+			Memory: requests, Admit: account.admit,
 		}).Routes(),
 		api.NewFetch(api.FetchConfig{
 			Partitions: here, Sessions: n.server.sessions, MaxBytes: b.Fetch.MaxBytes, Metrics: n.metrics, Failed: failed,
 			Errors: n.metrics.Errors, Flushed: n.replicas.table, Inner: n.server.inner, Quotas: limits, FollowerReads: b.Replica.RackAware,
 			RemoteWait: func() time.Duration { return n.live.Broker().Tier.FetchWait },
-			Memory:     parts.Fetch, WaitingPartitions: parts.FetchPartitions,
+			Memory:     requests,
 		}).Routes(),
 		(&api.ShareFetch{
 			Delivery: n.replicas.delivery, Partitions: here, Enabled: func() bool { return n.Image().Feature(shareVersion) > 0 },
-			MaxBytes: b.Fetch.MaxBytes, Memory: parts.Other, Quotas: limits, Metrics: n.metrics, Errors: n.metrics.Errors,
+			MaxBytes: b.Fetch.MaxBytes, Memory: requests, Quotas: limits, Metrics: n.metrics, Errors: n.metrics.Errors,
 		}).Routes(),
 		(&api.Offsets{Partitions: here, RemoteWait: func() time.Duration { return n.live.Broker().Tier.ListOffsetsWait }}).Routes(),
 		(&api.Records{Partitions: here, BeginDeletion: n.coordination.backups.BeginDeletion}).Routes(),
@@ -111,7 +111,7 @@ func (n *Node) buildAPI() error {
 	families = append(families, txnRows...)
 
 	table, err := api.New(api.Config{
-		Memory: parts.Other, Responses: parts.Responses,
+		Memory: requests,
 		Quotas: limits, Failed: failed, Errors: n.metrics.Errors, Listeners: n.server.listenerKinds,
 		Features: features{n.self.features, &n.image}, Backups: n.coordination.backups.Serve,
 		Identity: func() (string, int32) { return n.self.entry.Cluster, b.NodeID },

@@ -25,7 +25,7 @@ type server struct {
 	wire      *wire.Server
 	api       *api.API // all requests
 	account   *memoryAccount
-	memory    *api.RequestMemory
+	memory    *api.Memory
 	logins    *api.SASL
 	sessions  *api.Sessions // of fetches
 }
@@ -46,7 +46,8 @@ func (s *server) start(first *api.API, a *authn.Authenticator, limits *quotas.Se
 	s.wire = wire.NewServer(wire.Config{
 		Handler: handler, Kind: s.handler.Kind,
 		Secure: a.Secure, NeedsLogin: a.NeedsLogin, MaxLoginBytes: b.Security.MaxReceiveBytes,
-		MaxRequestBytes: b.Network.MaxRequestBytes, BufferBytes: cmp.Or(max(b.Network.MaxQueuedBytes, 0), s.memory.Buffers),
+		MaxRequestBytes: b.Network.MaxRequestBytes, BufferBytes: cmp.Or(max(b.Network.MaxQueuedBytes, 0), s.memory.BufferBytes()),
+		Borrows: b.Network.MaxQueuedBytes <= 0, IsFromNode: first.IsFromNode,
 		Admit:      s.account.admit,
 		IdleAfter:  b.Network.IdleTimeout,
 		SendBuffer: max(b.Network.SendBuffer, 0), ReceiveBuffer: max(b.Network.ReceiveBuffer, 0),

@@ -25,8 +25,9 @@ var (
 
 // A slot is a mutex because a channel or a condition variable cannot be shared by testing/synctest bubbles.
 type slot struct {
-	mu    sync.Mutex
-	bytes atomic.Int64 // It is the most that its holder takes, or 0 while it is free.
+	mu     sync.Mutex
+	bytes  atomic.Int64   // It is the most that its holder takes, or 0 while it is free.
+	lender *memory.Budget // It is set while bytes is a loan.
 }
 
 type slotSet []slot
@@ -38,24 +39,47 @@ func (s slotSet) usable(share, size int64) slotSet {
 
 // take waits for a slot for size bytes.
 func (s slotSet) take(size int64) *slot {
-	taken := s.usable(memory.Process().Share(memory.Decompression), size).lock()
+	taken := s.lock(memory.Process(), size)
 	taken.bytes.Store(size)
 	return taken
 }
 
-func (s slotSet) lock() *slot {
+// lock prefers a slot of the share, and then one whose memory can be borrowed.
+func (s slotSet) lock(budget *memory.Budget, size int64) *slot {
+	own := s.usable(budget.Share(memory.Decompression), size)
+	if taken := own.tryLock(); taken != nil {
+		return taken
+	}
+
+	// If all slots are taken, the caller waits for a processor rather than for memory.
+	if further := s[len(own):].tryLock(); further != nil {
+		if budget.Borrow(memory.Decompression, size) {
+			further.lender = budget
+			return further
+		}
+		further.mu.Unlock()
+		defer budget.BeginWait(memory.Decompression)()
+	}
+
+	next := &own[nextSlot.Add(1)%uint32(len(own))]
+	next.mu.Lock()
+	return next
+}
+
+func (s slotSet) tryLock() *slot {
 	for i := range s {
 		if s[i].mu.TryLock() {
 			return &s[i]
 		}
 	}
-
-	next := &s[nextSlot.Add(1)%uint32(len(s))]
-	next.mu.Lock()
-	return next
+	return nil
 }
 
 func (s *slot) release() {
+	if s.lender != nil {
+		s.lender.Repay(memory.Decompression, s.bytes.Load())
+		s.lender = nil
+	}
 	s.bytes.Store(0)
 	s.mu.Unlock()
 }

@@ -5,6 +5,8 @@ package batch
 import (
 	"bytes"
 	"testing"
+
+	"gregor/internal/base/memory"
 )
 
 func TestSlotsFollowTheShare(t *testing.T) {
@@ -16,6 +18,25 @@ func TestSlotsFollowTheShare(t *testing.T) {
 		if got := len(make(slotSet, 64).usable(c.share, c.size)); got != c.want {
 			t.Errorf("a share of %d MiB has %d slots of %d MiB, want %d", c.share>>20, got, c.size>>20, c.want)
 		}
+	}
+}
+
+func TestSlotsBeyondTheShareAreBorrowed(t *testing.T) {
+	t.Parallel()
+	budget := memory.NewWithUsage(256<<20, func() int64 { return 0 })
+	s := make(slotSet, 4) // The share has room for one.
+	for range len(s) {
+		s.lock(budget, maxPooled).bytes.Store(maxPooled)
+	}
+	if got := budget.Borrowed(memory.Decompression); got != 3*maxPooled {
+		t.Errorf("four slots borrow %d bytes, want those of three", got)
+	}
+
+	for i := range s {
+		s[i].release()
+	}
+	if got := budget.Borrowed(memory.Decompression); got != 0 {
+		t.Errorf("%d bytes are borrowed at the end, want none", got)
 	}
 }
 

@@ -104,4 +104,4 @@ func (s *Server) ConnectionBytes() int64 {
 func (s *Server) SocketBytes() int64 { return s.open.Load() * socketBytes }
 
 // BufferBytes returns the memory of all buffers, including those that are kept for the next request.
-func (s *Server) BufferBytes() int64 { return s.pool.bytes() + s.guests.bytes() }
+func (s *Server) BufferBytes() int64 { return s.pool.bytes() + s.nodes.bytes() + s.guests.bytes() }

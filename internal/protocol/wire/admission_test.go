@@ -90,15 +90,15 @@ func TestFrameThatCannotFitIsRefusedByItsLength(t *testing.T) {
 
 func TestLargeBudgetHoldsSeveralHugeFrames(t *testing.T) {
 	t.Parallel()
-	p := newPool(1 << 30)
+	p := newPool(memory.Process(), 1<<30, false)
 	var held []*buffer
-	for b := p.tryGet(100 << 20); b != nil; b = p.tryGet(100 << 20) {
+	for b := p.tryGet(100<<20, PaceNew); b != nil; b = p.tryGet(100<<20, PaceNew) {
 		held = append(held, b)
 	}
 	assert.Equal(t, "frames of 100 MiB in five eighths of 1 GiB", len(held), 6)
 
 	for _, b := range held {
-		p.put(b)
+		b.release()
 	}
 	assert.Equal(t, "bytes afterwards", p.bytes(), 0)
 }

@@ -23,17 +23,23 @@ const (
 	largestPooled = 16 << 20
 )
 
+// huge is the class of the one buffer outside the budget.
+const huge = -1
+
 // unpooled is the class of a buffer that does not belong to the pool.
 const unpooled = -2
 
-// mapped is the class of a buffer within the budget that is larger than all classes.
+// mapped is the class of any other buffer that is larger than all classes.
 const mapped = -3
 
-// buffer is a buffer of a pool. class is an index of classes, or -1 for a huge buffer.
+// buffer is a buffer of a pool. class is an index of classes, or one of the three constants above.
 type buffer struct {
 	b     []byte
 	class int
 	unmap func() // It is set if b is outside the heap.
+	pool  *pool  // It is nil if the class is unpooled.
+	// isBorrowed tells that the buffer is a loan of the process, and so not part of pool.used.
+	isBorrowed bool
 }
 
 // pool has the buffers of all connections, within a budget of bytes.
@@ -48,15 +54,13 @@ type pool struct {
 	huge  atomic.Bool
 	// hugeBytes is the size of the huge buffer while it is in use.
 	hugeBytes atomic.Int64
-	// process is told of memory outside the heap.
-	process *memory.Budget
-	// extraResponse is set while a response is written outside the budget.
-	extraResponse atomic.Bool
+	// process is told of waits and of memory outside the heap. If borrows is set, it also lends memory for frames beyond limit.
+	process  *memory.Budget
+	borrows  bool
+	borrowed atomic.Int64
 
-	// waiting counts the connections in all queues for this pool, and the next two fields the responses among them.
-	waiting              atomic.Int32
-	waitingResponses     atomic.Int32
-	waitingResponseBytes atomic.Int64
+	// waiting counts the connections in all queues for this pool, and waitingSmall those among them that need a small buffer.
+	waiting, waitingSmall atomic.Int32
 
 	small [4]sync.Pool
 
@@ -69,7 +73,9 @@ type pool struct {
 	released  chan struct{} // see nextRelease
 }
 
-func newPool(limit int64) *pool { return &pool{limit: limit, process: memory.Process()} }
+func newPool(process *memory.Budget, limit int64, borrows bool) *pool {
+	return &pool{limit: limit, process: process, borrows: borrows}
+}
 
 func classFor(n int) int {
 	for i, size := range classes {
@@ -90,14 +96,19 @@ func (p *pool) isHuge(n int) bool {
 }
 
 // crowded tells whether connections wait for memory, or soon may.
-func (p *pool) crowded() bool { return p.waiting.Load() > 0 || p.used.Load() > p.limit/2 }
+func (p *pool) crowded() bool {
+	if p.waiting.Load() > 0 {
+		return true
+	}
+	return p.used.Load() > p.limit/2 && (!p.borrows || p.process.Lendable() < p.limit/2)
+}
 
 // tryGetSpare is tryGet for a buffer that only saves system calls, and must not delay others.
 func (p *pool) tryGetSpare(n int) *buffer {
-	if p.crowded() {
+	if p.waiting.Load() > 0 || p.used.Load() > p.limit/2 {
 		return nil
 	}
-	return p.tryGet(n)
+	return p.tryGet(n, PaceNew)
 }
 
 // tryGetHuge returns the one buffer outside the budget, with n bytes, or nil if it is in use.
@@ -106,39 +117,65 @@ func (p *pool) tryGetHuge(n int) *buffer {
 		return nil
 	}
 	p.hugeBytes.Store(int64(n))
-	return p.mapBuffer(n, -1)
+	return p.mapBuffer(n, huge)
 }
 
 // mapBuffer returns a buffer outside the heap, whose memory goes back to the system as soon as it is released.
 func (p *pool) mapBuffer(n, class int) *buffer {
 	unmap := p.process.Map(int64(n))
-	return &buffer{b: allocHuge(n), class: class, unmap: unmap}
+	return &buffer{b: allocHuge(n), class: class, unmap: unmap, pool: p}
 }
 
-// tryGet returns a buffer of at least n bytes, or nil if the budget is used up.
-func (p *pool) tryGet(n int) *buffer {
-	class := classFor(n)
+// ceilings has the eighths of the budget up to which a connection of each pace gets a small and a large buffer. So slow connections
+// leave memory to quicker ones, and large frames leave some to small ones.
+var ceilings = [Paces]struct{ small, large int64 }{
+	PaceSlow: {5, 4}, PaceNew: {6, 5}, PacePrompt: {8, 7}, PaceNode: {8, 7},
+}
+
+// sizeFor returns the size of the buffer for n bytes.
+func sizeFor(n int) int64 {
+	if class := classFor(n); class >= 0 {
+		return int64(classes[class])
+	}
+	return int64(n)
+}
+
+// tryGet returns a buffer of at least n bytes, or nil if the budget is used up for connections of that pace.
+func (p *pool) tryGet(n int, pace Pace) *buffer {
 	if p.isHuge(n) {
 		return p.tryGetHuge(n)
 	}
-	size := int64(n)
-	if class >= 0 {
-		size = int64(classes[class])
-	}
-	limit := p.limit
+	size, eighths := sizeFor(n), ceilings[pace].small
 	if size > connBuffer {
-		// The rest is for small requests and for responses.
-		limit = limit / 8 * 5
+		eighths = ceilings[pace].large
 	}
 	for {
 		used := p.used.Load()
-		if used+size > limit {
+		if used+size > p.limit/8*eighths {
 			return nil
 		}
 		if p.used.CompareAndSwap(used, used+size) {
-			break
+			return p.allocate(n)
 		}
 	}
+}
+
+// tryBorrow returns a buffer of at least n bytes beyond the budget, or nil if the process has no memory to lend.
+func (p *pool) tryBorrow(n int) *buffer {
+	size := sizeFor(n)
+	if !p.borrows || !p.process.Borrow(memory.Requests, size) {
+		return nil
+	}
+
+	p.borrowed.Add(size)
+	b := p.allocate(n)
+	b.isBorrowed = true
+	return b
+}
+
+// allocate returns a buffer of at least n bytes, which the caller has counted.
+func (p *pool) allocate(n int) *buffer {
+	class, size := classFor(n), sizeFor(n)
 	if class < 0 {
 		return p.mapBuffer(n, mapped)
 	}
@@ -159,14 +196,14 @@ func (p *pool) tryGet(n int) *buffer {
 		p.dropLocked(c, len(p.large[c]))
 	}
 	p.mu.Unlock()
-	return &buffer{b: make([]byte, size), class: class}
+	return &buffer{b: make([]byte, size), class: class, pool: p}
 }
 
 func (p *pool) getSmall(class int) *buffer {
 	if b, ok := p.small[class].Get().(*buffer); ok {
 		return b
 	}
-	return &buffer{b: make([]byte, classes[class]), class: class}
+	return &buffer{b: make([]byte, classes[class]), class: class, pool: p}
 }
 
 // exchange returns a buffer of at least n bytes to a caller that returns a larger one at once. It
@@ -175,54 +212,63 @@ func (p *pool) getSmall(class int) *buffer {
 func (p *pool) exchange(n int) *buffer {
 	class := classFor(n)
 	if class < 0 || classes[class] >= connBuffer {
-		return p.tryGet(n)
+		return p.tryGet(n, PaceNew)
 	}
 	p.used.Add(int64(classes[class]))
 	return p.getSmall(class)
 }
 
-// put returns a buffer to the pool.
-func (p *pool) put(b *buffer) {
+// release returns a buffer to its pool. b may be nil.
+func (b *buffer) release() {
 	if b == nil || b.class == unpooled {
 		return
 	}
-	if b.class < 0 {
-		p.putMapped(b)
-		return
-	}
+
+	// Another connection may have the buffer as soon as it is kept.
+	p, class, isBorrowed := b.pool, b.class, b.isBorrowed
 	size := int64(len(b.b))
-	if b.class < len(p.small) {
-		p.small[b.class].Put(b)
-	} else {
-		p.mu.Lock()
-		p.large[b.class] = append(p.large[b.class], b)
-		p.retained += size
-		p.mu.Unlock()
+	b.isBorrowed = false
+	switch {
+	case class < 0:
+		freeHuge(b.b)
+		b.unmap()
+		b.b = nil
+	case class < len(p.small):
+		p.small[class].Put(b)
+	default:
+		p.keepLarge(b, isBorrowed)
 	}
-	p.used.Add(-size)
+
+	switch {
+	case isBorrowed:
+		p.borrowed.Add(-size)
+		p.process.Repay(memory.Requests, size)
+	case class == huge:
+		p.hugeBytes.Store(0)
+		p.huge.Store(false)
+	default:
+		p.used.Add(-size)
+	}
 	p.wake()
 }
 
-func (p *pool) putMapped(b *buffer) {
+// keepLarge keeps a buffer for the next frame. One that was borrowed is kept only if the budget has room for it.
+func (p *pool) keepLarge(b *buffer, wasBorrowed bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	size := int64(len(b.b))
-	freeHuge(b.b)
-	b.unmap()
-	b.b = nil
-
-	if b.class == mapped {
-		p.used.Add(-size)
-	} else {
-		p.hugeBytes.Store(0)
-		p.huge.Store(false)
+	if wasBorrowed && p.retained+p.used.Load()+size > p.limit {
+		return
 	}
-	p.wake()
+	p.large[b.class] = append(p.large[b.class], b)
+	p.retained += size
 }
 
 // bytes returns the memory of the buffers that are in use or kept.
 func (p *pool) bytes() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.used.Load() + p.retained + p.hugeBytes.Load()
+	return p.used.Load() + p.borrowed.Load() + p.retained + p.hugeBytes.Load()
 }
 
 // trim releases half of the large buffers that were not used since the last call.
@@ -242,29 +288,4 @@ func (p *pool) dropLocked(class, n int) {
 	p.large[class] = stack[:keep]
 	p.leastFree[class] = min(p.leastFree[class], keep)
 	p.retained -= int64(n) * int64(classes[class])
-}
-
-// reserve takes n bytes of the budget for memory outside the pool, such as a large response that is
-// being written. unreserve returns them.
-func (p *pool) reserve(n int64) bool {
-	for {
-		used := p.used.Load()
-		if used+n > p.limit && used > 0 {
-			return false
-		}
-		if p.used.CompareAndSwap(used, used+n) {
-			return true
-		}
-	}
-}
-
-// outsideBudget stands for the reservation of the response that has set pool.extraResponse.
-const outsideBudget = 0
-
-func (p *pool) unreserve(n int64) {
-	if n == outsideBudget {
-		p.extraResponse.Store(false)
-	}
-	p.used.Add(-n)
-	p.wake()
 }

@@ -44,7 +44,7 @@ type Conn struct {
 
 	// The reader goroutine owns these fields.
 	in       frameReader
-	queues   *memoryQueues // where the connection waits for a buffer
+	queues   *[Paces]memoryQueues // where the connection waits for a buffer
 	req      Request
 	clientID string
 	now      time.Time // a recent time, to save calls of time.Now
@@ -52,6 +52,7 @@ type Conn struct {
 	out      output
 	mute     mute
 	deferred deferred
+	pacing   pacing
 
 	mu          sync.Mutex
 	queue       []queuedResponse
@@ -66,7 +67,7 @@ type Conn struct {
 	frameDeadline atomic.Int64 // when the frame must be complete
 	writeProgress atomic.Int64 // last progress of the current write, 0 if there is none
 	acknowledged  atomic.Int64 // bytes that the client had received when the sweeper last saw progress
-	largeOutputs  atomic.Int32 // large responses and buffers of the budget that the current write holds
+	largeOutputs  atomic.Int32 // large buffers of the budget that the current write holds
 }
 
 // Phases of the reader goroutine, for the sweeper.
@@ -154,7 +155,7 @@ func (c *Conn) finish() {
 	_ = c.stream.Close()
 	c.cancel()
 	c.stopParked()
-	c.in.pool.put(c.in.buf)
+	c.in.buf.release()
 	c.in.buf = nil
 	c.out.free()
 }

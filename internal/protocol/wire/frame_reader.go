@@ -2,7 +2,10 @@
 
 package wire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // frameReader holds the bytes that a connection has received and not yet served, and chooses the
 // size of their buffer. A frame is one request with its 4-byte length field. The methods of Conn in
@@ -11,7 +14,7 @@ type frameReader struct {
 	// buf.b[start:end] are the received bytes. buf is nil while the connection needs no buffer.
 	buf        *buffer
 	start, end int
-	// pool is where buf comes from. It changes when the client has authenticated.
+	// pool is where buf comes from. It changes when the client has authenticated, and between the pools of nodes and of clients.
 	pool *pool
 
 	// frameSize is the size of the current frame with its length field, or 0 if it is unknown.
@@ -50,7 +53,7 @@ func (r *frameReader) releaseConsumed() {
 	if r.start == r.end {
 		r.start, r.end = 0, 0
 		if r.buf != nil && len(r.buf.b) != connBuffer {
-			r.pool.put(r.buf)
+			r.buf.release()
 			r.buf = nil
 		}
 	}
@@ -65,16 +68,13 @@ func (r *frameReader) bufferSize() int {
 
 // prepareRead returns the size of the buffer that the next read needs, or 0 if it has made space in the present one.
 //
-// The buffer for a large frame grows in steps, each when the previous one is full: 64 KiB, 1088 KiB, the size of the
-// frame. So a client cannot allocate memory by a large length field alone. While memory is short the steps are 4 KiB
-// and the size of the frame, so that connections hold little while they wait.
-func (r *frameReader) prepareRead() int {
+// The buffer for a large frame grows in steps, each when the previous one is full. So a client holds little more than it has sent.
+// While memory is short the steps are 4 KiB and the size of the frame. Connections then hold little while they wait, and do not
+// fill the budget with parts of frames, none of which could be completed.
+func (r *frameReader) prepareRead(pace Pace) int {
 	size := r.bufferSize()
-	if size > connBuffer {
-		if r.end < size {
-			return 0
-		}
-		return r.frameSize
+	if size > connBuffer && r.end < size {
+		return 0
 	}
 
 	crowded := r.pool.crowded()
@@ -85,10 +85,10 @@ func (r *frameReader) prepareRead() int {
 
 	have := r.buffered()
 	if r.frameSize > connBuffer && have >= r.readAhead {
-		if crowded || r.pool.isHuge(firstLargeBuffer) {
-			return r.frameSize
+		if step := nextStep(size, pace); !crowded && step < r.frameSize && !r.pool.isHuge(step) {
+			return step
 		}
-		return min(r.frameSize, firstLargeBuffer)
+		return r.frameSize
 	}
 	if size < connBuffer {
 		return connBuffer
@@ -101,6 +101,34 @@ func (r *frameReader) prepareRead() int {
 	return 0
 }
 
+// nextStep returns the most that a frame gets when it has filled a buffer of that size. Each step is a copy, so a connection that is
+// known to be quick takes only one.
+func nextStep(size int, pace Pace) int {
+	steps := []int{256 << 10, 1088 << 10, 4 << 20, largestPooled}
+	if pace == PacePrompt || pace == PaceNode {
+		steps = steps[1:2]
+	}
+	for _, step := range steps {
+		if step > size {
+			return step
+		}
+	}
+	return math.MaxInt
+}
+
+// prepareSmallRead makes space outside the budget for the first bytes of a frame. It returns false if these have been read.
+func (r *frameReader) prepareSmallRead() bool {
+	if r.buffered() >= crowdedReadAhead {
+		return false
+	}
+	return r.moveTo(&buffer{b: make([]byte, crowdedReadAhead), class: unpooled})
+}
+
+// tryMove moves the received bytes to a buffer of n bytes, of the budget or else borrowed. It returns false if there is none.
+func (r *frameReader) tryMove(n int, pace Pace) bool {
+	return r.moveTo(r.pool.tryGet(n, pace)) || r.moveTo(r.pool.tryBorrow(n))
+}
+
 // moveTo moves the received bytes to b; it returns false if b is nil.
 func (r *frameReader) moveTo(b *buffer) bool {
 	if b == nil {
@@ -109,7 +137,7 @@ func (r *frameReader) moveTo(b *buffer) bool {
 	have := 0
 	if r.buf != nil {
 		have = copy(b.b, r.buf.b[r.start:r.end])
-		r.pool.put(r.buf)
+		r.buf.release()
 	}
 	r.buf, r.start, r.end = b, 0, have
 	return true

@@ -112,8 +112,9 @@ func (c *Conn) secure() bool {
 // leaveGuests moves the received bytes of a client that has authenticated to the memory of all
 // others. If there is none, it is tried again after the next request.
 func (c *Conn) leaveGuests() {
+	c.shrinkBuffer()
 	if c.in.buf != nil {
-		b := c.s.pool.tryGet(len(c.in.buf.b))
+		b := c.s.pool.tryGet(len(c.in.buf.b), PaceNew)
 		if b == nil {
 			return
 		}

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"gregor/internal/base/memory"
 )
 
 // Connections that find the memory budget used up wait their turn, and TCP makes their clients wait. There is no
@@ -13,7 +15,8 @@ import (
 //
 //   - A connection that waits for its first large buffer, or for a small one, has no input buffer of the budget.
 //   - The first of a queue for large buffers may take the huge buffer, which is outside the budget and holds the whole
-//     frame. Likewise one response at a time is written outside the budget.
+//     frame.
+//   - A response never waits for a buffer.
 //   - All other holders of memory wait for their clients, and the sweeper closes them if these make no progress.
 
 var errNoMemory = errors.New("not enough memory for the request")
@@ -21,8 +24,8 @@ var errNoMemory = errors.New("not enough memory for the request")
 const (
 	// maxGuestWait is how long a client that has not authenticated may wait for memory.
 	maxGuestWait = 10 * time.Second
-	// minResponseWaiters is how many responses may wait for memory whatever their size.
-	minResponseWaiters = 16
+	// loanRetry is how often the first of a queue asks for a loan, because nothing announces that the process has become smaller.
+	loanRetry = 250 * time.Millisecond
 )
 
 // A memoryQueue is a lock of capacity 1 that is granted in the order of arrival. Its holder is the next to get memory.
@@ -30,52 +33,65 @@ type memoryQueue chan struct{}
 
 func (q memoryQueue) empty() bool { return len(q) == 0 }
 
-// memoryQueues are the queues of one listener, so that brokers and controllers do not wait behind all clients.
+// memoryQueues are the queues of the connections of one listener and pace.
 type memoryQueues struct {
-	small, large, huge, responses memoryQueue
+	small, large, huge memoryQueue
 	// logins and largeLogins wait for the memory of clients that have not authenticated.
 	logins, largeLogins memoryQueue
 	// growing has the connections that hold a large buffer and need a larger one.
 	growing memoryQueue
 }
 
-func (s *Server) queuesLocked(listener string) *memoryQueues {
+func (s *Server) queuesLocked(listener string) *[Paces]memoryQueues {
 	if s.queues[listener] == nil {
-		s.queues[listener] = &memoryQueues{
-			logins: make(memoryQueue, 1), largeLogins: make(memoryQueue, 1), small: make(memoryQueue, 1), large: make(memoryQueue, 1),
-			huge: make(memoryQueue, 1), responses: make(memoryQueue, 1), growing: make(memoryQueue, 1),
+		s.queues[listener] = new([Paces]memoryQueues)
+		for pace := range Paces {
+			s.queues[listener][pace] = memoryQueues{
+				logins: make(memoryQueue, 1), largeLogins: make(memoryQueue, 1), small: make(memoryQueue, 1), large: make(memoryQueue, 1),
+				huge: make(memoryQueue, 1), growing: make(memoryQueue, 1),
+			}
 		}
 	}
 	return s.queues[listener]
 }
 
 // queueFor returns the queue in which the connection waits for an input buffer of n bytes.
-func (c *Conn) queueFor(n int) memoryQueue {
+func (c *Conn) queueFor(n int, pace Pace) memoryQueue {
+	queues := &c.queues[pace]
 	switch {
 	case c.in.pool == c.s.guests && n > connBuffer:
-		return c.queues.largeLogins
+		return queues.largeLogins
 	case c.in.pool == c.s.guests:
-		return c.queues.logins
+		return queues.logins
 	case n <= connBuffer:
-		return c.queues.small
+		return queues.small
 	case c.in.pool.isHuge(n):
-		return c.queues.huge
+		return queues.huge
 	case c.in.bufferSize() > connBuffer:
-		return c.queues.growing
+		return queues.growing
 	}
-	return c.queues.large
+	return queues.large
 }
 
 // awaitSpace waits for the buffer that ensureSpace could not get.
 func (c *Conn) awaitSpace() error {
 	c.phase.Store(phaseServe)
 	c.StartDeferred()
-	n := c.in.prepareRead()
+	c.recognizeNode()
+	if c.ensureSpace() {
+		return nil
+	}
+
+	pace := c.Pace()
+	n := c.in.prepareRead(pace)
 	if n == 0 {
 		return nil
 	}
 	if n > connBuffer {
 		n = c.in.frameSize // It must not have to wait a second time.
+	} else {
+		c.in.pool.waitingSmall.Add(1)
+		defer c.in.pool.waitingSmall.Add(-1)
 	}
 	if c.in.buf != nil && c.in.bufferSize() <= connBuffer {
 		c.in.moveTo(&buffer{b: make([]byte, c.in.buffered()), class: unpooled})
@@ -89,12 +105,12 @@ func (c *Conn) awaitSpace() error {
 	}
 
 	began := time.Now()
-	q := c.queueFor(n)
+	queues, q := &c.queues[pace], c.queueFor(n, pace)
 	err := c.in.pool.await(ctx, q, func() bool {
-		if c.in.moveTo(c.in.pool.tryGet(n)) {
+		if c.in.tryMove(n, pace) {
 			return true
 		}
-		mayTakeHuge := q == c.queues.growing || (q == c.queues.large && c.queues.growing.empty() && c.queues.huge.empty())
+		mayTakeHuge := q == queues.growing || (q == queues.large && queues.growing.empty() && queues.huge.empty())
 		return mayTakeHuge && c.in.moveTo(c.in.pool.tryGetHuge(n))
 	})
 	if c.in.frameStart != 0 {
@@ -103,42 +119,11 @@ func (c *Conn) awaitSpace() error {
 	return err
 }
 
-// reserveResponse waits until a large response may be written, and returns the bytes to pass to pool.unreserve.
-//
-// A response takes memory while it waits. So the connection is closed if those that wait are as large as the budget.
-func (c *Conn) reserveResponse(size int64) (int64, error) {
-	p := c.s.pool
-	charge := min(size, p.limit/2)
-	if c.queues.responses.empty() && p.reserve(charge) {
-		return charge, nil
-	}
-
-	waiters := p.waitingResponses.Add(1)
-	defer p.waitingResponses.Add(-1)
-	total := p.waitingResponseBytes.Add(size)
-	defer p.waitingResponseBytes.Add(-size)
-	if waiters > minResponseWaiters && total > p.limit {
-		c.fail(Overload, errNoMemory)
-		return 0, errNoMemory
-	}
-
-	err := p.await(c.ctx, c.queues.responses, func() bool {
-		if p.reserve(charge) {
-			return true
-		}
-		if !p.extraResponse.CompareAndSwap(false, true) {
-			return false
-		}
-		charge = outsideBudget
-		return true
-	})
-	return charge, err
-}
-
 // await waits for its turn in q, and then calls try whenever memory was released, until it succeeds.
 func (p *pool) await(ctx context.Context, q memoryQueue, try func() bool) error {
 	p.waiting.Add(1)
 	defer p.waiting.Add(-1)
+	defer p.process.BeginWait(memory.Requests)()
 	select {
 	case q <- struct{}{}:
 		defer func() { <-q }()
@@ -146,6 +131,8 @@ func (p *pool) await(ctx context.Context, q memoryQueue, try func() bool) error 
 		return context.Cause(ctx)
 	}
 
+	retry := time.NewTicker(loanRetry)
+	defer retry.Stop()
 	for {
 		released := p.nextRelease()
 		if try() {
@@ -153,6 +140,7 @@ func (p *pool) await(ctx context.Context, q memoryQueue, try func() bool) error 
 		}
 		select {
 		case <-released:
+		case <-retry.C:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

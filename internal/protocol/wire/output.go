@@ -19,8 +19,6 @@ const (
 	sendfileMin = 16 << 10
 	// writeChunk is the largest single write, so that the progress of a slow client is noticed.
 	writeChunk = 256 << 10
-	// largeReply is the size from which a response body is part of the memory budget.
-	largeReply = 64 << 10
 )
 
 // output writes the responses of a Conn. The reader or the writer goroutine uses it, one at a time.
@@ -61,7 +59,7 @@ func (o *output) free() {
 	if o.tls != nil {
 		o.tls.free()
 	}
-	o.c.s.pool.put(o.buf)
+	o.buf.release()
 	o.buf, o.buffered, o.sent = nil, 0, nil
 }
 
@@ -93,17 +91,6 @@ func (o *output) addResponse(it *queuedResponse) error {
 	}
 	if size > 1<<31-1 {
 		return o.fail(fmt.Errorf("a response of %d bytes is too large for a frame", size))
-	}
-	if len(r.Body) >= largeReply && !r.Counted {
-		charge, err := o.c.reserveResponse(int64(len(r.Body)))
-		if err != nil {
-			return o.fail(err)
-		}
-		defer o.c.s.pool.unreserve(charge)
-	}
-	if len(r.Body) >= largeReply {
-		o.c.largeOutputs.Add(1)
-		defer o.c.largeOutputs.Add(-1)
 	}
 	h := binary.BigEndian.AppendUint32(o.header[:0], uint32(size))
 	h = binary.BigEndian.AppendUint32(h, uint32(it.correlation))
@@ -141,7 +128,8 @@ func (o *output) ensureBuffer() {
 	if o.buf != nil {
 		return
 	}
-	o.buf = o.c.s.pool.tryGet(outBuffer)
+	pace := o.c.Pace()
+	o.buf = o.c.s.poolFor(pace).tryGet(outBuffer, pace)
 	if o.buf == nil {
 		// The budget is used up, but responses must be written to release memory.
 		o.buf = &buffer{b: make([]byte, 1<<10), class: unpooled}
@@ -231,11 +219,12 @@ func (o *output) flush() error {
 		}
 	}
 	if o.buf != nil {
-		o.c.s.pool.put(o.buf)
+		o.buf.release()
 		o.buf = nil
 	}
 	if len(o.sent) > 0 {
 		now := time.Now()
+		o.c.noteHeld(now.Sub(o.sent[0].ready), now)
 		if m := o.c.s.cfg.Metrics; m != nil {
 			for i := range o.sent {
 				s := &o.sent[i]

@@ -32,11 +32,11 @@ func (o *output) encryptFile(p *Part) error {
 	if err := o.writeBuffer(true); err != nil {
 		return err
 	}
-	b := o.c.s.pool.tryGet(connBuffer)
-	if b == nil { // the budget is used up, but responses must be written to release memory
+	b := o.c.s.poolFor(o.c.Pace()).tryGetSpare(connBuffer)
+	if b == nil { // Responses never wait for memory, because writing them releases some.
 		b = &buffer{b: make([]byte, recordSize), class: unpooled}
 	}
-	defer func() { o.c.s.pool.put(b) }()
+	defer b.release()
 	for off, left := p.Off, p.N; left > 0; {
 		chunk := b.b[:min(len(b.b), left)]
 		if n, err := p.File.ReadAt(chunk, off); n < len(chunk) {

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"gregor/internal/base/memory"
 )
 
 // handlerFunc is a Handler.
@@ -154,18 +156,18 @@ func TestClientLeavesBehindAHandler(t *testing.T) {
 // small one.
 func TestExchangeNeedsNoBudget(t *testing.T) {
 	t.Parallel()
-	p := newPool(2 * connBuffer)
-	a, b := p.tryGet(connBuffer), p.tryGet(connBuffer)
-	if p.tryGet(100) != nil {
+	p := newPool(memory.Process(), 2*connBuffer, false)
+	a, b := p.tryGet(connBuffer, PacePrompt), p.tryGet(connBuffer, PacePrompt)
+	if p.tryGet(100, PacePrompt) != nil {
 		t.Fatal("the budget is not spent")
 	}
 	small := p.exchange(100)
 	if small == nil || len(small.b) < 100 {
 		t.Fatal("nothing in exchange")
 	}
-	p.put(a)
-	p.put(b)
-	p.put(small)
+	a.release()
+	b.release()
+	small.release()
 	if n := p.used.Load(); n != 0 {
 		t.Errorf("%d bytes are still charged", n)
 	}

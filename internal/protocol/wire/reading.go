@@ -11,20 +11,19 @@ import (
 	"gregor/internal/protocol/nonblocking"
 )
 
-const (
-	// crowdedReadAhead is how much of a large frame is read before it has its buffer, while memory is short. A
-	// connection keeps these bytes outside the budget while it waits.
-	crowdedReadAhead = 4 << 10
-	// firstLargeBuffer is the most that a frame gets for its first 64 KiB.
-	firstLargeBuffer = 1088 << 10
-)
+// crowdedReadAhead is how much of a frame is read without a buffer of the budget, while memory is short. So a smaller frame never
+// waits, and a connection keeps no more than this while it waits.
+const crowdedReadAhead = 4 << 10
 
 // nextFrame returns the next frame without its length field. The frame is valid until the next
 // call. Before it waits for the client, it writes all buffered responses.
 func (c *Conn) nextFrame() ([]byte, error) {
 	c.in.releaseConsumed()
-	if c.in.pool != c.s.pool && c.authenticated.Load() {
+	if c.in.pool == c.s.guests && c.authenticated.Load() {
 		c.leaveGuests()
+	}
+	if c.in.pool != c.s.guests {
+		c.in.pool = c.s.poolFor(c.Pace())
 	}
 	for {
 		if frame, ok, err := c.bufferedFrame(); ok || err != nil {
@@ -63,6 +62,7 @@ func (c *Conn) bufferedFrame() ([]byte, bool, error) {
 	}
 	frame := c.in.buf.b[c.in.start+4 : c.in.start+c.in.frameSize : c.in.start+c.in.frameSize]
 	c.in.start += c.in.frameSize
+	c.noteRequest()
 	c.in.frameSize, c.in.frameStart = 0, 0
 	return frame, true, nil
 }
@@ -139,11 +139,7 @@ func (c *Conn) readPlain() error {
 		if n == 0 {
 			return err
 		}
-		for !c.ensureSpace() {
-			if err := c.awaitSpace(); err != nil {
-				return err
-			}
-		}
+		c.ensureSpace() // The first bytes of a frame never wait.
 		c.in.readCount = copy(c.in.buf.b[c.in.end:], c.in.firstBytes[:n])
 		return nil
 	}
@@ -174,14 +170,13 @@ func (c *Conn) readLimit() int {
 
 // ensureSpace makes space for the next read. It returns false if the connection has to wait for memory.
 func (c *Conn) ensureSpace() bool {
-	n := c.in.prepareRead()
+	pace := c.Pace()
+	n := c.in.prepareRead(pace)
 	if n == 0 {
 		return true
 	}
-	if c.in.pool.waiting.Load() > 0 && !c.queueFor(n).empty() {
-		return false
-	}
-	return c.in.moveTo(c.in.pool.tryGet(n))
+	hasTurn := c.in.pool.waiting.Load() == 0 || c.queueFor(n, pace).empty()
+	return (hasTurn && c.in.tryMove(n, pace)) || c.in.prepareSmallRead()
 }
 
 // shrinkBuffer exchanges the buffer for a smaller one if few bytes were received, and releases it
@@ -195,7 +190,7 @@ func (c *Conn) shrinkBuffer() {
 	}
 	have := c.in.buffered()
 	if have == 0 {
-		c.in.pool.put(c.in.buf)
+		c.in.buf.release()
 		c.in.buf, c.in.start, c.in.end = nil, 0, 0
 		return
 	}

@@ -33,7 +33,7 @@ type Handler interface {
 }
 
 // Reply is a response without its length field and header. It must not point into the request's
-// Body.
+// Body. The handler bounds its memory.
 type Reply struct {
 	// Body follows the response header; Parts follow Body, in order.
 	Body  []byte
@@ -46,8 +46,6 @@ type Reply struct {
 	// log.
 	Close bool
 	Why   string
-	// Counted means that the handler has bounded the memory of Body, so that it need not wait for that of the buffers.
-	Counted bool
 	// Owner is released when the response is written; may be nil.
 	Owner Releaser
 }

@@ -54,7 +54,7 @@ func (c *Conn) serve(frame []byte) bool {
 		HasClientID: h.clientID != nil, Body: body, Size: len(frame), Conn: c, Received: received}
 	reply, pending := c.s.cfg.Handler.Serve(ctx, &c.req)
 	c.phase.Store(phaseServe)
-	c.in.pool.put(own)
+	own.release()
 	c.req.Body = nil
 	c.now = time.Now()
 	it := queuedResponse{reply: reply, pending: pending, correlation: h.correlation, ready: c.now,
@@ -259,6 +259,7 @@ func (c *Conn) writeOne(it *queuedResponse) {
 		it.reply = p.Reply()
 		now := time.Now()
 		it.timing.Remote = now.Sub(it.ready)
+		c.noteHeld(it.timing.Remote, now)
 		it.ready = now
 	}
 	if c.failed.Load() {

@@ -36,9 +36,16 @@ type Config struct {
 
 	// MaxRequestBytes is socket.request.max.bytes (100 MiB).
 	MaxRequestBytes int
-	// BufferBytes is the memory budget of all connections for requests and large responses (48
-	// MiB). One frame and one response at a time may be outside it.
+	// BufferBytes is the memory budget of all connections of clients (48 MiB). One frame at a time may be outside it. Nodes
+	// have a budget of their own, which is an eighth of it, and at least 4 MiB.
 	BufferBytes int64
+	// Borrows lets frames beyond these budgets take the memory that the process has free.
+	Borrows bool
+	// Process is the budget of the process (memory.Process).
+	Process *memory.Budget
+	// IsFromNode tells from the header of a frame whether it is a request that is authorized as a node's. It is asked before the
+	// connection waits for a buffer, and may be nil.
+	IsFromNode func(c *Conn, key int16, clientID []byte) bool
 	// Admit decides whether the process has memory for a new connection or a frame of more than 16 MiB. It is not asked for
 	// the listeners in Limits.Exempt. If it is nil, everything is admitted.
 	Admit func(use memory.Use, bytes int64) error
@@ -130,6 +137,7 @@ type Timing struct {
 type Server struct {
 	cfg     Config
 	pool    *pool
+	nodes   *pool     // for connections of PaceNode
 	guests  *pool     // for clients that have not authenticated
 	started time.Time // nanos returns the time since then
 	ctx     context.Context
@@ -151,7 +159,7 @@ type Server struct {
 	refused   map[net.Conn]*time.Timer // connections that are closed when the timer fires
 	// perListener counts connections by the name of their listener.
 	perListener map[string]int
-	queues      map[string]*memoryQueues
+	queues      map[string]*[Paces]memoryQueues
 	slotFreed   chan struct{} // closed and replaced when a connection has closed or a limit has changed
 	wg          sync.WaitGroup
 	// provisional has the connections for which there was no memory, the oldest first.
@@ -160,6 +168,9 @@ type Server struct {
 	// open counts the connections, and tlsBytes is the sum of theirs. They need no lock.
 	open, tlsBytes atomic.Int64
 }
+
+// minNodeBytes is the least budget of the connections of nodes.
+const minNodeBytes = 4 << 20
 
 // NewServer returns a Server. It has no goroutine before Serve.
 func NewServer(cfg Config) *Server {
@@ -186,9 +197,14 @@ func NewServer(cfg Config) *Server {
 	dur(&cfg.IdleAfter, 10*time.Minute)
 	dur(&cfg.FrameGrace, 30*time.Second)
 	dur(&cfg.WriteStall, 30*time.Second)
+	if cfg.Process == nil {
+		cfg.Process = memory.Process()
+	}
 	s := &Server{
-		cfg: cfg, pool: newPool(cfg.BufferBytes), guests: newPool(guestBytes), started: time.Now(), done: make(chan struct{}),
-		listeners: map[net.Listener]struct{}{}, conns: map[*Conn]struct{}{}, queues: map[string]*memoryQueues{},
+		pool: newPool(cfg.Process, cfg.BufferBytes, cfg.Borrows), guests: newPool(cfg.Process, guestBytes, false),
+		nodes: newPool(cfg.Process, max(cfg.BufferBytes/8, minNodeBytes), cfg.Borrows),
+		cfg:   cfg, started: time.Now(), done: make(chan struct{}),
+		listeners: map[net.Listener]struct{}{}, conns: map[*Conn]struct{}{}, queues: map[string]*[Paces]memoryQueues{},
 		perIP: map[string]int{}, perListener: map[string]int{}, slotFreed: make(chan struct{}),
 	}
 	s.limits.Store(&Limits{MaxConnections: cfg.MaxConnections, MaxPerIP: cfg.MaxPerIP, PerIP: cfg.PerIP})
@@ -389,7 +405,9 @@ func (s *Server) Connections() int {
 }
 
 // BufferedBytes returns the used part of the memory budget.
-func (s *Server) BufferedBytes() int64 { return s.pool.used.Load() + s.guests.used.Load() }
+func (s *Server) BufferedBytes() int64 {
+	return s.pool.used.Load() + s.nodes.used.Load() + s.guests.used.Load()
+}
 
 // Close closes the listeners, and each connection after its current requests. It does not wait for
 // requests that wait for long, such as JoinGroup. If ctx ends before the connections do, it aborts
@@ -457,10 +475,10 @@ func (s *Server) sweep() {
 
 func (s *Server) pressure() pressure {
 	elsewhere := s.cfg.Short != nil && s.cfg.Short()
-	waiting := s.pool.waiting.Load() > 0
+	waiting := s.pool.waiting.Load()+s.nodes.waiting.Load() > 0
 	return pressure{
 		requests: elsewhere || waiting,
-		severe:   elsewhere || (waiting && s.pool.used.Load() > s.pool.limit-2*connBuffer),
+		severe:   elsewhere || s.pool.waitingSmall.Load()+s.nodes.waitingSmall.Load() > 0,
 		guests:   s.guests.waiting.Load() > 0,
 	}
 }
@@ -469,6 +487,7 @@ func (s *Server) sweepOnce(now time.Time) {
 	at := s.nanos(now)
 	p := s.pressure()
 	s.pool.trim()
+	s.nodes.trim()
 	s.guests.trim()
 	s.mu.Lock()
 	var overdue, parked []*Conn

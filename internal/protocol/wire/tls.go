@@ -82,7 +82,7 @@ func (s *tlsSocket) Read(b []byte) (int, error) {
 // fillFD reads as much as fits in a buffer. If there is nothing to read and no work is deferred, it returns false, to be
 // called again when the socket is readable.
 func (s *tlsSocket) fillFD(fd uintptr) bool {
-	s.in = s.c.s.pool.tryGetSpare(connBuffer)
+	s.in = s.c.s.poolFor(s.c.Pace()).tryGetSpare(connBuffer)
 	if s.in == nil {
 		return true
 	}
@@ -109,14 +109,14 @@ func (s *tlsSocket) shrinkInput() {
 	if s.in == nil || len(s.in.b) != connBuffer || 2*have > recordSize {
 		return
 	}
-	b := s.c.s.pool.exchange(have)
+	b := s.in.pool.exchange(have)
 	copy(b.b, s.in.b[s.start:s.end])
-	s.c.s.pool.put(s.in)
+	s.in.release()
 	s.in, s.start, s.end = b, 0, have
 }
 
 func (s *tlsSocket) releaseInput() {
-	s.c.s.pool.put(s.in)
+	s.in.release()
 	s.in, s.start, s.end = nil, 0, 0
 }
 
@@ -129,7 +129,7 @@ func (s *tlsSocket) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.out == nil && s.hold {
-		s.out = s.c.s.pool.tryGetSpare(writeChunk)
+		s.out = s.c.s.poolFor(s.c.Pace()).tryGetSpare(writeChunk)
 		if s.out != nil {
 			s.c.largeOutputs.Add(1)
 		}
@@ -166,7 +166,7 @@ func (s *tlsSocket) flush() error {
 		return nil
 	}
 	err := s.sendLocked()
-	s.c.s.pool.put(s.out)
+	s.out.release()
 	s.c.largeOutputs.Add(-1)
 	s.out = nil
 	return err
@@ -183,7 +183,7 @@ func (s *tlsSocket) holds() bool {
 func (s *tlsSocket) free() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.c.s.pool.put(s.out)
+	s.out.release()
 	s.out, s.held = nil, 0
 	s.releaseInput()
 }
