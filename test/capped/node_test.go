@@ -38,6 +38,10 @@ type node struct {
 	log    string
 	group  *cgroup // It is nil where none can be made.
 
+	program         string
+	withoutServices bool
+	mayBeKilled     bool // It is set for the baseline of a benchmark.
+
 	broker, controller, admin, registry, gateway, connect, collector string
 	properties                                                       []string
 
@@ -52,6 +56,7 @@ func newNode(t *testing.T, id int, limit int64) *node {
 	}
 
 	n := &node{t: t, id: id, limit: limit, folder: t.TempDir(), log: filepath.Join(t.ArtifactDir(), fmt.Sprintf("node%d.log", id))}
+	n.program = os.Getenv("GREGOR")
 	for _, addr := range []*string{&n.broker, &n.controller, &n.admin, &n.registry, &n.gateway, &n.connect, &n.collector} {
 		*addr = assert.Must(freeport.Addr())
 	}
@@ -87,7 +92,10 @@ func (n *node) set(properties ...string) {
 }
 
 func (n *node) launch() {
-	command := []string{os.Getenv("GREGOR"), "server", "--with", "all"}
+	command := []string{n.program, "server"}
+	if !n.withoutServices {
+		command = append(command, "--with", "all")
+	}
 	for _, p := range n.properties {
 		command = append(command, "-o", p)
 	}
@@ -107,6 +115,9 @@ func (n *node) launch() {
 func (n *node) awaitServices() {
 	n.t.Helper()
 	urls := []string{n.admin + "/health/ready", n.registry + "/subjects", n.gateway + "/v3/clusters", n.connect + "/connectors"}
+	if n.withoutServices {
+		urls = urls[:1]
+	}
 	for _, url := range urls {
 		n.until("an answer at "+url, func() error {
 			_, err := call(n.t.Context(), http.MethodGet, url, "")
@@ -175,7 +186,7 @@ func (n *node) finish() {
 		n.process.Kill()
 	}
 	if n.group != nil {
-		if kills := n.group.kills(); kills > 0 {
+		if kills := n.group.kills(); kills > 0 && !n.mayBeKilled {
 			n.t.Errorf("node %d was KILLED for its limit of %d MiB", n.id, n.limit/mib)
 		}
 		if err := await.Success(time.Minute, n.group.remove); err != nil {

@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build cluster && linux
+
+package capped
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
+)
+
+// A peerRow is a crowd of peers of some kinds and manners, beside which one healthy client of each kind must be served.
+type peerRow struct {
+	name    string
+	kinds   []peerKind
+	manners []manner
+	short   bool // It runs with -short too.
+}
+
+func peerRows() []peerRow {
+	all := []peerRow{
+		{name: "all-slow", kinds: peerKinds(), manners: []manner{slow}, short: true},
+		{name: "all-stalled-or-idle", kinds: peerKinds(), manners: []manner{stalled, idle}, short: true},
+	}
+	for _, kind := range peerKinds() {
+		for _, m := range []manner{slow, stalled, idle} {
+			all = append(all, peerRow{name: fmt.Sprint(m, "-", kind.name), kinds: []peerKind{kind}, manners: []manner{m}})
+		}
+	}
+	return all
+}
+
+// TestBesidePeers has this rule: no kill, each healthy client is served throughout, and idle consumers get no more responses
+// than they ask for.
+func TestBesidePeers(t *testing.T) {
+	period := 15 * time.Second
+	if testing.Short() {
+		period = 5 * time.Second
+	}
+
+	for _, row := range peerRows() {
+		if testing.Short() && !row.short {
+			continue
+		}
+		t.Run(row.name, func(t *testing.T) {
+			t.Parallel()
+			s := newScene(t, os.Getenv("GREGOR"))
+			for _, r := range s.run(row, period) {
+				t.Logf("%-14s %4d operations, p99 %v", r.client, len(r.times), r.p99())
+				if r.err != nil {
+					t.Errorf("the healthy %s: %v", r.client, r.err)
+				}
+			}
+
+			s.leader.checkAlive()
+			t.Logf("peak %d MiB", s.leader.peak/mib)
+			if due := s.idleConsumers.Load() * int64(time.Since(s.began)/idleWait+1); s.idleResponses.Load() > due {
+				t.Errorf("the idle consumers got %d responses, want at most %d", s.idleResponses.Load(), due)
+			}
+			if s.crowdBytes.Load() == 0 {
+				t.Error("the crowd has neither sent records nor received anything")
+			}
+		})
+	}
+}
+
+// TestCompareBesidePeers is a benchmark. It runs each row on GREGOR and on GREGOR_BASELINE at the same time, so that both have the
+// same machine, and prints the ratio of each healthy client's p99. The target is at most 2 where the baseline serves that client.
+func TestCompareBesidePeers(t *testing.T) {
+	baseline := os.Getenv("GREGOR_BASELINE")
+	if baseline == "" {
+		t.Skip("set GREGOR_BASELINE to the absolute path of an earlier release")
+	}
+	period, err := time.ParseDuration(cmp.Or(os.Getenv("DURATION"), "20s"))
+	assert.NoError(t, err)
+
+	for _, row := range peerRows() {
+		t.Run(row.name, func(t *testing.T) {
+			present, former := newScene(t, os.Getenv("GREGOR")), newScene(t, baseline)
+			former.leader.mayBeKilled = true
+			var before []clientResult
+			var both sync.WaitGroup
+			both.Go(func() { before = former.run(row, period) })
+			after := present.run(row, period)
+			both.Wait()
+
+			present.leader.checkAlive()
+			for i, r := range after {
+				t.Log(comparison(r, before[i], former.leader.process.Ended()))
+				if r.err != nil {
+					t.Errorf("the healthy %s: %v", r.client, r.err)
+				}
+			}
+		})
+	}
+}
+
+func comparison(present, former clientResult, wasKilled bool) string {
+	line := fmt.Sprintf("%-14s p99 %8v of %4d operations; ", present.client, present.p99(), len(present.times))
+	switch {
+	case wasKilled:
+		return line + "the baseline was killed"
+	case former.err != nil:
+		return line + "the baseline did not serve it: " + former.err.Error()
+	}
+	ratio := present.p99().Seconds() / former.p99().Seconds()
+	return line + fmt.Sprintf("baseline %8v of %4d; ratio %.2f", former.p99(), len(former.times), ratio)
+}
+
+// A topicPlan is a topic of a scene. Node 1 leads all its partitions, each of which begins with some batches of one record.
+type topicPlan struct {
+	name                 string
+	partitions           int
+	replicas             []int32
+	batches, recordBytes int
+}
+
+var (
+	// The crowd uses these topics. A response with all records of one of them takes a slow peer most of a minute or more.
+	wideTopic   = topicPlan{name: "wide", partitions: 500, replicas: []int32{1}, batches: 1, recordBytes: 40_000}
+	sharedTopic = topicPlan{name: "shared", partitions: 4, replicas: []int32{1}, batches: 5, recordBytes: 500_000}
+	copiedTopic = topicPlan{name: "copied", partitions: 100, replicas: []int32{1, 2}, batches: 1, recordBytes: 100_000}
+	dumpTopic   = topicPlan{name: "dump", partitions: 1, replicas: []int32{1}}
+	// The healthy clients use these, and copiedTopic. Their requests are too large to pass without a reservation.
+	liveTopic  = topicPlan{name: "live", partitions: 100, replicas: []int32{1}, batches: 1, recordBytes: 2000}
+	queueTopic = topicPlan{name: "queue", partitions: 1, replicas: []int32{1}}
+)
+
+// A scene is a node in 256 MiB that leads all topics, and a second broker that follows it.
+type scene struct {
+	t      *testing.T
+	leader *node
+	ids    map[string][16]byte // of the topics
+
+	// began is when the crowd came. crowdBytes counts what it has received, and the records that it has sent.
+	began                                    time.Time
+	crowdBytes, idleConsumers, idleResponses atomic.Int64
+}
+
+func newScene(t *testing.T, program string) *scene {
+	s := &scene{t: t, leader: newNode(t, 1, 256*mib), ids: map[string][16]byte{}}
+	follower := newNode(t, 2, 256*mib)
+	follower.set("process.roles=broker", "listeners=PLAINTEXT://"+follower.broker, "controller.quorum.voters=1@"+s.leader.controller)
+	for _, n := range []*node{s.leader, follower} {
+		n.program, n.withoutServices = program, true
+		n.set("offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1", "broker.session.timeout.ms=60000",
+			"offsets.topic.replication.factor=1", "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")
+		n.launch()
+	}
+	s.leader.awaitServices()
+	follower.awaitServices()
+
+	c := assert.Must(dial(s.leader.broker))
+	defer c.Close()
+	for _, topic := range []topicPlan{wideTopic, sharedTopic, copiedTopic, dumpTopic, liveTopic, queueTopic} {
+		s.create(c, topic)
+	}
+	return s
+}
+
+func (s *scene) create(c conn, plan topicPlan) {
+	topic := kmsg.CreateTopicsRequestTopic{Topic: plan.name, NumPartitions: -1, ReplicationFactor: -1}
+	topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new(fmt.Sprint(len(plan.replicas)))}}
+	for p := range int32(plan.partitions) {
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: plan.replicas})
+	}
+	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(patience.Milliseconds())}
+	req.Topics = append(req.Topics, topic)
+	created := assert.Must(ask[*kmsg.CreateTopicsResponse](c, req)).Topics[0]
+	assert.NoError(s.t, kerr.ErrorForCode(created.ErrorCode))
+	s.ids[plan.name] = created.TopicID
+
+	s.leader.until("serving "+plan.name, func() error {
+		_, err := c.offsets(plan.name, plan.partitions, latest)
+		return err
+	})
+	const partitionsAtOnce = 100
+	for range plan.batches {
+		for first := 0; first < plan.partitions; first += partitionsAtOnce {
+			_, err := c.produce(plan.name, first, batchesOf(min(partitionsAtOnce, plan.partitions-first), plan.recordBytes)...)
+			assert.NoError(s.t, err)
+		}
+	}
+}
+
+func batchesOf(n, recordBytes int) [][]byte {
+	return slices.Repeat([][]byte{batchOf(batch.None, now(), nil, make([]byte, recordBytes))}, n)
+}
+
+// A clientResult has the times of a healthy client's operations beside the crowd, up to its first error.
+type clientResult struct {
+	client string
+	times  []time.Duration
+	err    error
+}
+
+func (r clientResult) p99() time.Duration {
+	if len(r.times) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(r.times))[len(r.times)*99/100].Round(100 * time.Microsecond)
+}
+
+const (
+	// leastOperations is how often each healthy client is served, however slow the machine is.
+	leastOperations = 20
+	// starvation is the time after which an operation counts as not served. It is the default request.timeout.ms of clients.
+	starvation = 30 * time.Second
+)
+
+// run lets the crowd of a row come, and then measures the healthy clients. It may be called on any goroutine.
+func (s *scene) run(row peerRow, period time.Duration) []clientResult {
+	ctx, leave := context.WithCancel(s.t.Context())
+	var crowd, measured sync.WaitGroup
+	defer crowd.Wait()
+	defer leave()
+
+	kinds := peerKinds()
+	results, operations := make([]clientResult, len(kinds)), make([]operation, len(kinds))
+	for i, kind := range kinds {
+		results[i].client = strings.TrimSuffix(kind.name, "s")
+		operations[i], results[i].err = kind.healthy(ctx, s)
+		if results[i].err == nil {
+			results[i].err = operations[i](patience) // The first one creates groups and internal topics.
+		}
+	}
+
+	s.began = time.Now()
+	for _, kind := range row.kinds {
+		for _, m := range row.manners {
+			for i := range kind.count[m] {
+				crowd.Go(func() { kind.peer(ctx, s, m, i) })
+			}
+		}
+	}
+	time.Sleep(2 * time.Second)
+
+	end := time.Now().Add(period)
+	for i := range results {
+		measured.Go(func() {
+			for r := &results[i]; r.err == nil && (len(r.times) < leastOperations || time.Now().Before(end)); {
+				time.Sleep(25 * time.Millisecond)
+				began := time.Now()
+				r.err = operations[i](starvation)
+				r.times = append(r.times, time.Since(began))
+			}
+		})
+	}
+	measured.Wait()
+	return results
+}
