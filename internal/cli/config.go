@@ -17,6 +17,7 @@ import (
 	"gregor/internal/broker/access/setup"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/retention"
 	"gregor/internal/config"
 )
 
@@ -120,6 +121,7 @@ func configSet(c *command.Connection) *cobra.Command {
 				return err
 			}
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+				warning := target.retentionWarning(ctx, cl, changes)
 				resps, err := target.alter(ctx, cl, changes)
 				if err != nil {
 					return err
@@ -128,6 +130,9 @@ func configSet(c *command.Connection) *cobra.Command {
 					if r.Err != nil {
 						return errors.New(cmp.Or(r.ErrMessage, client.ErrorText(r.Err)))
 					}
+				}
+				if warning != "" {
+					fmt.Fprintln(c.Env.Err, "warning:", command.EscapeControls(warning), retention.HowToKeep)
 				}
 				return c.PrintResult(map[string]any{"target": args[0], "changes": len(changes)}, "changed %s", args[0])
 			})

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/client/retention"
 	"gregor/internal/config"
 )
 
@@ -90,6 +91,24 @@ func (t configTarget) describe(ctx context.Context, cl *kgo.Client) (kadm.Resour
 		described = append(described, group)
 	}
 	return described, nil
+}
+
+// retentionWarning must be called before the changes are made.
+func (t configTarget) retentionWarning(ctx context.Context, cl *kgo.Client, changes []kadm.AlterConfig) string {
+	change := retention.Change{}
+	for _, c := range changes {
+		change[c.Name] = c.Value
+	}
+
+	switch {
+	case t.kind == topicSettings:
+		return retention.Warning(ctx, cl.Request, kmsg.ConfigResourceTypeTopic, t.name, change)
+	case t.kind == groupSettings:
+		return ""
+	case len(t.broker) == 0:
+		return retention.Warning(ctx, cl.Request, kmsg.ConfigResourceTypeBroker, "", change)
+	}
+	return retention.Warning(ctx, cl.Request, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(t.broker[0])), change)
 }
 
 func (t configTarget) alter(ctx context.Context, cl *kgo.Client, changes []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {

@@ -19,6 +19,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/link"
 	"gregor/internal/client"
+	"gregor/internal/service/connect/store"
 	"gregor/internal/service/linksource"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/freeport"
@@ -73,6 +74,43 @@ func startSecured(t *testing.T, more ...brokertest.Option) (root terminal, sasl 
 
 	brokertest.Start(t, more...)
 	return terminal{T: t, flags: "-b " + plain}, sasl
+}
+
+func TestPruneReadsTheStoredConnectors(t *testing.T) {
+	t.Parallel()
+	root, sasl := startSecured(t)
+	dir := t.TempDir()
+	writeTree(t, dir, map[string]string{
+		"password": "secret",
+		"before.yaml": `{topics: [{name: s.dead}, {name: s.positions}, {name: s.old}, {name: connect-configs, partitions: 1}],
+			users: [{name: ci, passwordFile: password,
+				acls: [{cluster: true, allow: all}, {topic: s.*, allow: all}, {topic: connect-configs, allow: describe}]}]}`,
+	})
+	root.expect("", "apply -f "+filepath.Join(dir, "before.yaml"), true, "Applied")
+	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(strings.TrimPrefix(root.flags, "-b "))))
+	defer cl.Close()
+	stored := store.ConnectorRecord("c", map[string]string{
+		"errors.deadletterqueue.topic.name": "s.dead", "offsets.storage.topic": "s.positions",
+	}, "")
+	assert.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "connect-configs", Key: []byte(stored.Key), Value: stored.Value}).FirstErr())
+
+	const prune = "apply --prune --prefix s. -f - --dry-run"
+	root.expect("topics: []", prune, true, "keep topic s.dead: connector c has it as its errors.deadletterqueue.topic.name "+
+		"keep topic s.positions: connector c has it as its offsets.storage.topic Planned 1 change")
+	root.expect("topics:", prune, false, "topics has no value")
+
+	ci := terminal{T: t, flags: "-b " + sasl + " -Xsecurity.protocol=sasl_plaintext -Xsasl.password=secret -Xsasl.username=ci"}
+	ci.expect("topics: []", prune, true, "keep topic s.old: it may be a connector's own topic, because this user may not read connect-configs")
+}
+
+func TestReversibleOnlyKeepsAProtectionThatKeepsRecords(t *testing.T) {
+	t.Parallel()
+	root, _ := startSecured(t)
+	declare := func(config string) string { return "topics: [{name: t, config: {" + config + "}}]" }
+	const line = "apply -f - --reversible-only"
+	root.expect(declare("gregor.protected: true"), line, true, "Applied")
+	root.expect(declare("gregor.protected: false"), line, false, "retention.ms: -1 -> 7d (deletes records that are kept now)")
+	root.expect(declare("gregor.protected: false, retention.ms: -1"), line, true, "Applied")
 }
 
 func TestPrune(t *testing.T) {

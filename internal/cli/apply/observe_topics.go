@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/apply/plan"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/retention"
 	"gregor/internal/config"
 )
 
@@ -132,7 +133,7 @@ func (c *cluster) readSettings(ctx context.Context, names []string, topics map[s
 			c.isGregor = c.isGregor || s.Key == "gregor.durable"
 			if s.Source == kmsg.ConfigSourceDynamicTopicConfig && s.Value != nil {
 				t.Own[s.Key] = manifest.Canonical(s.Key, *s.Value)
-			} else if slices.Contains(plan.RetentionSettings, s.Key) {
+			} else if slices.Contains(retention.Keys, s.Key) {
 				t.Inherited[s.Key] = s.MaybeValue()
 			}
 		}
@@ -145,29 +146,11 @@ func (c *cluster) isDeleted(ctx context.Context, topic string) bool {
 	return err == nil && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code
 }
 
-// readDefaults asks the first broker that answers. If none does, the defaults stay unknown, which the plan allows for.
+// readDefaults asks all brokers, because each deletes records by its own defaults. The plan allows for those that do not answer.
 func (c *cluster) readDefaults(ctx context.Context, state *plan.State) error {
-	resp, err := describeCluster(ctx, c.client)
-	if err != nil {
-		return err
-	}
-
-	for _, b := range resp.Brokers {
-		soon, cancel := context.WithTimeout(ctx, c.timeout/10)
-		described, err := kadm.NewClient(c.client).DescribeBrokerConfigs(soon, b.NodeID)
-		cancel()
-		if err != nil || len(described) != 1 {
-			continue
-		}
-
-		state.Brokers = map[string]string{}
-		for _, s := range described[0].Configs {
-			if s.Value != nil {
-				state.Brokers[s.Key] = *s.Value
-			}
-		}
-		break
-	}
+	ctx, cancel := context.WithTimeout(ctx, c.timeout/2)
+	defer cancel()
+	state.Brokers = retention.ReadBrokers(ctx, c.client.Request)
 	return nil
 }
 

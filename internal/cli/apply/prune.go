@@ -84,7 +84,7 @@ func (c *cluster) observeSurroundings(ctx context.Context) (around plan.Surround
 			}
 			around.Brokers = append(around.Brokers, settings)
 		}
-		return nil
+		return c.observeConnectors(ctx, &around)
 	})
 	return around, err
 }

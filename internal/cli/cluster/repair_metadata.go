@@ -46,7 +46,8 @@ func newRepairMetadata(c *command.Connection) *cobra.Command {
 			}
 			return c.PrintResult(r, "the next start recovers the metadata: topics %d, %s\n"+
 				"start the node now; then gregor cluster kept list shows the logs of topics that the metadata lack\n"+
-				"retention and compaction are held; check the settings, then run: gregor config set brokers --unset %s",
+				"retention and compaction are held, and ending the hold deletes the records that the recovered settings do not keep\n"+
+				"check the settings, then run: gregor config set brokers --unset %s",
 				r.Topics, lostChanges(r), config.HoldRetention)
 		},
 	}

@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/retention"
 )
 
 func (t *configsTool) doAlter(ctx context.Context) error {
@@ -61,6 +62,13 @@ func (t *configsTool) alterResource(ctx context.Context, x entity, add map[strin
 		rr.Configs = append(rr.Configs, c)
 	}
 	req.Resources = append(req.Resources, rr)
+
+	change := retention.Change{}
+	for _, c := range rr.Configs {
+		change[c.Name] = c.Value
+	}
+	warning := retention.Warning(ctx, t.request, rr.ResourceType, rr.ResourceName, change)
+
 	raw, err := t.request(ctx, req)
 	if err != nil {
 		return err
@@ -69,6 +77,9 @@ func (t *configsTool) alterResource(ctx context.Context, x entity, add map[strin
 		if err := client.CodeError(res.ErrorCode, res.ErrorMessage); err != nil {
 			return err
 		}
+	}
+	if warning != "" {
+		t.env.warnf("WARNING: %s %s", warning, retention.HowToKeep) // Differs from Kafka, whose tool does not warn.
 	}
 	return nil
 }

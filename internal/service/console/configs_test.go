@@ -15,6 +15,7 @@ func TestRetentionPlanEstimatesTheLoss(t *testing.T) {
 	f := startFixture(t)
 	f.broker.Topic("t", 2, "retention.ms=86400000")
 	f.broker.Topic("table", 1, "cleanup.policy=compact")
+	f.broker.Topic("ledger", 1, "gregor.protected=true")
 	plain := f.newClient(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for _, hours := range []time.Duration{5, 4, 3, 1} {
 		f.write(plain, &kgo.Record{Topic: "t", Value: make([]byte, 100_000), Timestamp: time.Now().Add(-hours * time.Hour)})
@@ -32,6 +33,9 @@ func TestRetentionPlanEstimatesTheLoss(t *testing.T) {
 	} {
 		v.call("configs/set", fmt.Sprintf(`{"kind":"topic","name":%q,"setting":%q,"value":%q}`, c[0], c[1], c[2]), c[3])
 	}
-	v.call("configs/set", `{"kind":"topic","name":"t","setting":"retention.ms","unset":true}`, "does not keep are deleted", "being read by g")
+	v.call("configs/set", `{"kind":"topic","name":"t","setting":"retention.ms","unset":true}`, `"warning":""`)
+	v.call("configs/set", `{"kind":"topic","name":"table","setting":"cleanup.policy","unset":true}`, "from compact to delete")
+	v.call("configs/set", `{"kind":"topic","name":"ledger","setting":"gregor.protected","unset":true}`, "from -1 to 7d", "does not keep are deleted")
+	v.call("configs/set", `{"kind":"topic","name":"ledger","setting":"gregor.protected","value":"false"}`, "from -1 to 7d")
 	v.call("configs/set", `{"kind":"broker","name":"1","setting":"log.retention.ms","value":"1"}`, "does not keep are deleted")
 }

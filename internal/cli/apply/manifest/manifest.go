@@ -21,7 +21,15 @@ type File struct {
 	Quotas     []Quota
 	// Sections has the keys that are given, even if their lists are empty.
 	Sections map[string]bool
-	Sources  Sources
+	// Valueless has those of them that are followed by nothing, not even by an empty list.
+	Valueless []Section
+	Sources   Sources
+}
+
+// Section is a key at the top of a file.
+type Section struct {
+	Line int
+	Name string
 }
 
 // Entry is what all declarations have.

@@ -72,8 +72,14 @@ func (s *Set) Add(name string, in io.Reader) error {
 func (s *Set) addDocument(root *yaml.Node) {
 	r, file := &s.reader, &s.file
 	sections := r.fields(field{root.Line, "the file", resolve(root)}, Sections...)
-	for name := range sections {
-		file.Sections[name] = true
+	for _, name := range Sections {
+		section, given := sections[name]
+		if given {
+			file.Sections[name] = true
+		}
+		if given && isNull(section.node) {
+			file.Valueless = append(file.Valueless, Section{section.line, name})
+		}
 	}
 
 	file.Topics = append(file.Topics, readList(r, sections["topics"], r.topic)...)

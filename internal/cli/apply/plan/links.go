@@ -32,10 +32,12 @@ func (p *planner) keepsGuard(want manifest.Topic, have Topic, name string) bool 
 		return false
 	}
 
-	if have.isOn(name) {
-		p.Warnings.Addf(want.Line, "topic %[1]s keeps %[2]s: true, which the file leaves out; to lift it, run "+
-			"gregor config set %[1]s --unset %[2]s",
-			want.Name, name)
+	const keeps = "topic %[1]s keeps %[2]s: true, which the file leaves out"
+	switch {
+	case have.isOn(name) && name == protected:
+		p.Warnings.Addf(want.Line, keeps+". %[3]s", want.Name, name, config.HowToEndProtection(want.Name))
+	case have.isOn(name):
+		p.Warnings.Addf(want.Line, keeps+"; to lift it, run gregor config set %[1]s --unset %[2]s", want.Name, name)
 	}
 	return true
 }

@@ -232,6 +232,7 @@ func TestPruneSparesTopics(t *testing.T) {
 
 		{name: "s.old", config: "gregor.protected: true", isKept: true},
 		{name: "s.old", config: "gregor.read.only: true", isKept: true},
+		{name: "s.dead", config: "errors.deadletterqueue.group.enable: true", isKept: true},
 		{name: "s.mirror", isKept: true},
 		{name: "s.app-counts-changelog", isKept: true},
 		{name: "s.app-words-repartition", isKept: true},
@@ -298,4 +299,81 @@ func TestPruneSparesTheCaller(t *testing.T) {
 		assert.Result(t, c.file+": deleted", strings.Join(deleted, "; "), err, c.deleted)
 		assert.Equal(t, c.file+": kept", strings.Join(kept, "; "), c.kept)
 	}
+}
+
+func TestTheEndOfAProtectionIsJudgedByTheDefaultsThatReturn(t *testing.T) {
+	forever := map[string]string{"log.retention.ms": "-1", "log.retention.bytes": "-1", "log.cleanup.policy": "delete"}
+	week := map[string]string{"log.retention.hours": "168", "log.retention.bytes": "-1", "log.cleanup.policy": "delete"}
+	for _, c := range []struct {
+		config  string
+		brokers []map[string]string
+		want    string
+	}{
+		{"", []map[string]string{forever, week}, "~ retention.ms: -1 -> 7d (deletes"},
+		{"", nil, "~ retention.ms: -1 -> the brokers' default (deletes"},
+		{"retention.ms: 7d", []map[string]string{week}, "~ retention.ms: -1 -> 7d (deletes"},
+		{"", []map[string]string{forever}, ""},
+		{"retention.ms: -1", []map[string]string{week}, ""},
+	} {
+		state := stateOf("topics: [{name: t, config: {gregor.protected: true}}]")
+		state.Topics["t"].Inherited["retention.ms"], state.Brokers = "-1", c.brokers
+		p := assert.Must(New(read("topics: [{name: t, config: {gregor.protected: false, "+c.config+"}}]"), state))
+		details := strings.Join(p.Changes[0].Details, ", ")
+		if (len(p.Irreversible()) > 0) != (c.want != "") || p.Changes[0].LosesData != (c.want != "") || !strings.Contains(details, c.want) {
+			t.Errorf("%q on %v: %+v, want %q", c.config, c.brokers, p.Changes, c.want)
+		}
+	}
+}
+
+func TestPruneRefusesASectionWithoutAValue(t *testing.T) {
+	state := stateOf("topics: [{name: s.old}]")
+	for _, section := range manifest.Sections {
+		for _, value := range []string{"", " null", " ~", "\n# - name: s.old", "\n---\n" + section + ": []"} {
+			_, _, err := prune(state, section+":"+value, nil, "s.")
+			assert.Result(t, section+":"+value, "", err, "error: line 1: "+section+" has no value")
+		}
+	}
+
+	deleted, _, err := prune(state, "topics: []", nil, "s.")
+	assert.NoError(t, err)
+	assert.Equal(t, "deleted by an empty list", deleted, []string{"topic s.old"})
+	assert.Equal(t, "changes without --prune", len(assert.Must(New(read("topics:"), state)).Changes), 0)
+}
+
+func TestPruneSparesTheTopicsOfConnectors(t *testing.T) {
+	state := stateOf("topics: [{name: s.a}, {name: s.b}]")
+	for _, c := range []struct {
+		property, value, unknown string
+		want                     []string
+	}{
+		{"offsets.storage.topic", "s.a", "", []string{"s.a"}},
+		{"errors.deadletterqueue.topic.name", " s.a ", "", []string{"s.a"}},
+		{"schema.history.internal.kafka.topic", "s.b", "", []string{"s.b"}},
+		{"iceberg.control.topic", "s.b", "", []string{"s.b"}},
+		{"topics", "s.a,s.b", "", nil},
+		{"table.name", "s.a", "", nil},
+		{"scribe.default.topic", "${topic}", "", nil},
+		{"errors.deadletterqueue.topic.name", "${env:DEAD}", "", []string{"s.a", "s.b"}},
+		{"", "", "the topic is hidden", []string{"s.a", "s.b"}},
+	} {
+		around := Surroundings{Connectors: map[string][]map[string]string{"c": {{c.property: c.value}}}, ConnectorsUnknown: c.unknown}
+		_, kept, err := Prune(read("topics: []"), state, around, Prefixes{"s."})
+		assert.NoError(t, err)
+		var names []string
+		for _, k := range kept {
+			names = append(names, k.Name)
+		}
+		assert.Equal(t, c.property+"="+c.value+c.unknown, names, c.want)
+	}
+}
+
+func TestConfigTopicsOfWorkers(t *testing.T) {
+	around := Surroundings{TopicNames: map[string]bool{}}
+	for name := range strings.FieldsSeq("connect-configs connect-offsets a-java-configs a-java-offsets mm2-configs.a.internal " +
+		"fleet.config fleet.status app-config") {
+		around.TopicNames[name] = true
+	}
+	assert.Equal(t, "without workers", around.ConfigTopics(false), []string{"a-java-configs", "connect-configs", "mm2-configs.a.internal"})
+	assert.Equal(t, "with workers", around.ConfigTopics(true),
+		[]string{"a-java-configs", "connect-configs", "fleet.config", "mm2-configs.a.internal"})
 }

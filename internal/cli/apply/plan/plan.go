@@ -17,8 +17,8 @@ import (
 // State is what a cluster has, as far as it was asked.
 type State struct {
 	Topics map[string]Topic
-	// Brokers has the settings of a broker, from which topics inherit. It is nil if they are unknown.
-	Brokers map[string]string
+	// Brokers has the settings of each broker that has told them. Topics inherit from these.
+	Brokers []map[string]string
 	// MirrorsUnknown is set if the cluster may have mirrors, and does not tell this user.
 	MirrorsUnknown bool
 	ACLs           []client.ACL
@@ -39,7 +39,7 @@ type Topic struct {
 	Partitions int
 	Replicas   int               // 0 if its partitions differ
 	Own        map[string]string // the settings that are set on it
-	Inherited  map[string]string // those of RetentionSettings that are not
+	Inherited  map[string]string // those of retention.Keys that are not
 	Link       string            // the link that copies it, as long as it is a mirror
 }
 

@@ -32,7 +32,7 @@ func sampleState() State {
 			"short": topic("retention.ms", "1000"), "table": topic("cleanup.policy", "compact"), "small": topic("retention.bytes", "1"),
 			"tiered": topic("remote.storage.enable", "true"),
 		},
-		Brokers: map[string]string{"log.retention.hours": "168", "log.cleanup.policy": "delete"},
+		Brokers: []map[string]string{{"log.retention.hours": "168", "log.cleanup.policy": "delete"}},
 		ACLs:    assert.Must(New(access, State{})).AddACLs,
 		Quotas:  read("quotas: [{ip: '0::1', limits: {connection_creation_rate: 1}}, {user: a, limits: {request_percentage: 1}}]").Quotas,
 	}

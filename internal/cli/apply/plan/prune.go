@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/apply/manifest"
+	"gregor/internal/client/retention"
 	"gregor/internal/client/streamsapp"
 	"gregor/internal/config"
 	"gregor/internal/config/servicetopic"
@@ -34,6 +36,10 @@ type Surroundings struct {
 	Brokers []map[string]*string
 	// BrokerIsDown is set if a broker with replicas is missing from them.
 	BrokerIsDown bool
+	// Connectors has the properties of the stored connectors by name. Several clusters of workers may have the same name.
+	Connectors map[string][]map[string]string
+	// ConnectorsUnknown is the reason why there may be further ones, or "".
+	ConnectorsUnknown string
 }
 
 // Kept is something that --prune spares, although it has a prefix and the file leaves it out.
@@ -60,7 +66,17 @@ func (c Change) IsPruned() bool { return c.Line == pruned.Line }
 
 // Prune returns the file with absent: true for all that has a prefix, is not declared, and is not spared. It looks only
 // at the sections that the file has, so a file of topics deletes no users.
+//
+// A section without a value is refused: that is what a truncated file or a template without its input looks like.
 func Prune(file manifest.File, state State, around Surroundings, prefixes Prefixes) (manifest.File, []Kept, error) {
+	var problems manifest.Problems
+	for _, section := range file.Valueless {
+		problems.Addf(section.Line, "%[1]s has no value, so --prune does not go by it; write %[1]s: [] if there are to be none", section.Name)
+	}
+	if len(problems) > 0 {
+		return file, nil, problems
+	}
+
 	p := &pruner{prefixes: prefixes, state: state, file: file, needed: neededPrincipals(file, state)}
 	p.file.Topics = slices.Clone(file.Topics)
 	p.file.Principals = slices.Clone(file.Principals)
@@ -116,11 +132,16 @@ type services struct {
 	// hiddenSetting is a setting that names a topic, and whose value no broker reveals.
 	hiddenSetting string
 	brokerIsDown  bool
+	// ofConnectors has the reasons to spare the topics of connectors, and connectorsUnknown why it may lack some.
+	ofConnectors      map[string]string
+	connectorsUnknown string
 }
 
 func servicesOf(around Surroundings) services {
 	s := services{exists: func(topic string) bool { return around.TopicNames[topic] }, named: map[string]bool{}}
 	s.brokerIsDown = around.BrokerIsDown
+	s.ofConnectors, s.connectorsUnknown = connectorTopics(around.Connectors)
+	s.connectorsUnknown = cmp.Or(around.ConnectorsUnknown, s.connectorsUnknown)
 	for _, settings := range around.Brokers {
 		for name, value := range settings {
 			switch {
@@ -146,7 +167,7 @@ var (
 
 // reasonToKeep returns "" for a topic that may be deleted. Connect and the registry keep their state in compacted topics.
 func reasonToKeep(name string, t Topic, s services) string {
-	isCompacted := strings.Contains(t.effective(cleanupPolicy), "compact")
+	isCompacted := strings.Contains(t.effective(retention.Policy), "compact")
 	switch {
 	case t.isOn(protected):
 		return "it is protected"
@@ -156,6 +177,10 @@ func reasonToKeep(name string, t Topic, s services) string {
 		return "it is read-only, as the source of a move is"
 	case s.named[name], servicetopic.List{}.Kind(name, s.exists) != servicetopic.None:
 		return "it belongs to a service"
+	case s.ofConnectors[name] != "":
+		return s.ofConnectors[name]
+	case t.isOn("errors.deadletterqueue.group.enable"):
+		return "it takes the dead letters of share groups"
 	case streamsapp.HasInternalSuffix(name):
 		return "it is named like an internal topic of Streams"
 	case reservedName().MatchString(name), isCompacted && stateName().MatchString(name):
@@ -164,6 +189,8 @@ func reasonToKeep(name string, t Topic, s services) string {
 		return "it may be the one that the brokers' " + s.hiddenSetting + " names"
 	case isCompacted && s.brokerIsDown:
 		return "it may belong to a service in a broker that is down"
+	case s.connectorsUnknown != "":
+		return "it may be a connector's own topic, because " + s.connectorsUnknown
 	}
 	return ""
 }

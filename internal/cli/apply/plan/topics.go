@@ -47,8 +47,7 @@ func (p *planner) topics(topics []manifest.Topic) {
 
 func (p *planner) delete(want manifest.Topic, have Topic, change *Change) {
 	if have.isOn(protected) {
-		p.problems.Addf(want.Line, "topic %[1]s is protected; to delete it, first run gregor config set %[1]s --unset %[2]s",
-			want.Name, protected)
+		p.problems.Addf(want.Line, "topic %s is protected, so it cannot be deleted. %s", want.Name, config.HowToEndProtection(want.Name))
 	}
 	if have.Link != "" {
 		p.Warnings.Addf(want.Line, "topic %s is a mirror, which link %s copies anew unless it is paused or excludes it", want.Name, have.Link)
@@ -119,47 +118,59 @@ func (p *planner) resize(want manifest.Topic, have Topic, change *Change) {
 }
 
 func (p *planner) configure(want manifest.Topic, have Topic, change *Change) {
-	step := Settings{Topic: want}
-	losses := p.losses(want, have)
-	leftOut := maps.Clone(have.Own)
-	for _, s := range want.Config {
-		delete(leftOut, s.Name)
-		old, isSet := have.Own[s.Name]
-		if isSet && old == s.Value {
-			continue
-		}
-
-		p.checkSetting(s)
-		step.Set = append(step.Set, s)
+	step, after := p.settingsStep(want, have)
+	losses := p.losses(have, after)
+	for _, s := range step.Set {
 		detail := "+ " + settingText(s.Name, s.Value)
-		if isSet || losses[s.Name] {
-			detail = "~ " + settingText(s.Name, have.effective(s.Name)) + " -> " + units.Format(s.Name, s.Value)
-		}
-		if losses[s.Name] {
-			change.LosesData = true
-			change.cannotBeUndone(recordsAreDeleted)
-			detail += " (deletes records that are kept now)"
+		if loss, loses := losses[s.Name]; loses {
+			detail = change.noteLoss(loss)
+		} else if old, isSet := have.Own[s.Name]; isSet {
+			detail = "~ " + settingText(s.Name, old) + " -> " + units.Format(s.Name, s.Value)
 		}
 		if reason := lastingEffect(s, have); reason != "" {
 			change.cannotBeUndone(reason)
 		}
 		change.Details = append(change.Details, detail)
+		delete(losses, s.Name)
 	}
 
-	for _, name := range slices.DeleteFunc(slices.Sorted(maps.Keys(leftOut)), isThrottle) {
-		if p.keepsGuard(want, have, name) {
-			continue
-		}
-		if losses[name] {
+	for _, name := range step.Remove {
+		if _, loses := losses[name]; loses {
 			p.problems.Addf(want.Line, "topic %s has %s, which the file leaves out, and the default may delete records; "+
-				"add the value that you want to its config", want.Name, settingText(name, leftOut[name]))
+				"add the value that you want to its config", want.Name, settingText(name, have.Own[name]))
 		}
-		step.Remove = append(step.Remove, name)
-		change.Details = append(change.Details, "- "+settingText(name, leftOut[name]))
+		change.Details = append(change.Details, "- "+settingText(name, have.Own[name]))
+		delete(losses, name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(losses)) {
+		change.Details = append(change.Details, change.noteLoss(losses[name]))
 	}
 
 	if len(step.Set)+len(step.Remove) > 0 {
 		p.Configure = append(p.Configure, step)
 		p.warnOfUnknownMirror(step)
 	}
+}
+
+// settingsStep returns what differs, and the topic's own settings afterwards.
+func (p *planner) settingsStep(want manifest.Topic, have Topic) (step Settings, after map[string]string) {
+	step, after = Settings{Topic: want}, map[string]string{}
+	for _, s := range want.Config {
+		after[s.Name] = s.Value
+		if old, isSet := have.Own[s.Name]; !isSet || old != s.Value {
+			p.checkSetting(s)
+			step.Set = append(step.Set, s)
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(have.Own)) {
+		switch _, declared := after[name]; {
+		case declared:
+		case isThrottle(name) || p.keepsGuard(want, have, name):
+			after[name] = have.Own[name]
+		default:
+			step.Remove = append(step.Remove, name)
+		}
+	}
+	return step, after
 }

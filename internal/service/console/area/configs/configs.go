@@ -173,9 +173,7 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 	default:
 		p.AddRow(old.Value, in.Value)
 	}
-	if name := strings.TrimPrefix(in.Setting, "log."); strings.HasPrefix(name, "retention.") || name == "cleanup.policy" {
-		describeRetention(c, p, in, old.Value)
-	}
+	describeRetention(c, p, in)
 	return p, nil
 }
 

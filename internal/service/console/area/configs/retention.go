@@ -10,16 +10,29 @@ import (
 	"time"
 
 	"gregor/internal/client/observe"
+	"gregor/internal/client/retention"
+	"gregor/internal/config"
 	"gregor/internal/service/console/area/topics"
 	"gregor/internal/service/console/route"
 )
 
-const retentionWarning = "Records that the new value does not keep are deleted. "
+// describeRetention completes the plan for a change by which records are deleted sooner. Where the loss cannot be estimated, the
+// warning alone stays.
+func describeRetention(c *route.Call, p *route.Plan, in ConfigChange) {
+	change := retention.Change{in.Setting: &in.Value}
+	if in.Unset {
+		change[in.Setting] = nil
+	}
+	warning := retention.Warning(c.Ctx, c.Client().Request, in.resourceType(), in.Name, change)
+	setsLimit := in.Kind == "topic" && config.IsRetentionLimit(in.Setting) && !in.Unset
+	if warning == "" {
+		if setsLimit && ignoresLimits(c, in.ConfigOwner) {
+			p.Warning = "This has no effect while cleanup.policy does not contain delete."
+		}
+		return
+	}
 
-// describeRetention completes the plan for a setting that decides which records are kept. Where the loss cannot be
-// estimated, the general warning stays.
-func describeRetention(c *route.Call, p *route.Plan, in ConfigChange, old string) {
-	p.Warning = retentionWarning + "This cannot be undone."
+	p.Warning = warning + " This cannot be undone."
 	if in.Kind != "topic" {
 		return
 	}
@@ -28,22 +41,9 @@ func describeRetention(c *route.Call, p *route.Plan, in ConfigChange, old string
 		// Changing settings does not need Describe.
 		return
 	}
-	p.Warning = retentionWarning + topics.LossWarning(c, s, t)
+	p.Warning = warning + " " + topics.LossWarning(c, s, t)
 	limit, isNumber := parseRetention(in.Value)
-	oldLimit, wasNumber := parseRetention(old)
-	if in.Unset || !isNumber || !wasNumber {
-		return
-	}
-	policy, err := currentConfig(c, in.ConfigOwner, "cleanup.policy")
-	if err != nil {
-		return
-	}
-	if !strings.Contains(policy.Value, "delete") {
-		p.Warning = "This has no effect while cleanup.policy does not contain delete."
-		return
-	}
-	if limit >= oldLimit {
-		p.Warning = ""
+	if !setsLimit || !isNumber {
 		return
 	}
 	var lost topics.Loss
@@ -57,6 +57,11 @@ func describeRetention(c *route.Call, p *route.Plan, in ConfigChange, old string
 	} else {
 		p.Summary += " That deletes " + lost.Describe("up to about") + ". Only whole segments are deleted."
 	}
+}
+
+func ignoresLimits(c *route.Call, topic ConfigOwner) bool {
+	policy, err := currentConfig(c, topic, retention.Policy)
+	return err == nil && !strings.Contains(policy.Value, "delete")
 }
 
 // parseRetention returns the largest number for a value that sets no limit.
