@@ -45,6 +45,8 @@ func TestChecksNameHiddenTopics(t *testing.T) {
 	for _, c := range checks {
 		r.expect(c[0], c[1])
 	}
+	r.expect("cluster status --check", "1: .*--visible-only checks only the other topics")
+	r.expect("cluster status --check --visible-only", "0: .*of the visible topics: 1 partitions")
 	r.expect("doctor", `\d: .*warning partitions unknown: `+hidden)
 	r.expect("tier verify clicks", "0: checked 0 objects of 1 partition")
 }

@@ -9,12 +9,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -31,6 +33,8 @@ type balanceTask struct {
 	throttle             string
 	rate                 int64 // of throttle, 0 for none
 	slack                int
+	// electionsEnd is when the run stops waiting for new leaders. It is zero while it waits for none.
+	electionsEnd time.Time
 }
 
 func newClusterBalance(c *command.Connection) *cobra.Command {
@@ -137,6 +141,37 @@ func (v *clusterView) movesThatCanEnd() map[client.TopicPartition]reassign.Ongoi
 	return moves
 }
 
+const (
+	// electionPatience is longer than the default session of a broker, after which the controller has decided.
+	electionPatience = time.Minute
+	electionPoll     = 500 * time.Millisecond
+)
+
+// awaitsElection tells whether a partition has no leader, but a replica in service that the controller may elect. Just after a
+// failure the controller first waits for that replica's next heartbeat.
+func (v *clusterView) awaitsElection(p partitionView) bool {
+	mayLead := func(id int32) bool {
+		b, registered := v.broker(id)
+		return registered && !b.Fenced && !slices.Contains(p.Offline, id)
+	}
+	hasLeader := p.Leader >= 0 && !v.isUnregistered(p.Leader)
+	return !hasLeader && slices.ContainsFunc(slices.Concat(p.ISR, p.Eligible), mayLead)
+}
+
+// waitsForElections tells whether to view the cluster again before planning, because a partition without a leader is not moved.
+func (t *balanceTask) waitsForElections(v *clusterView, now time.Time) bool {
+	i := slices.IndexFunc(v.Partitions, v.awaitsElection)
+	if i < 0 {
+		t.electionsEnd = time.Time{}
+		return false
+	}
+	if t.electionsEnd.IsZero() {
+		t.electionsEnd = now.Add(electionPatience)
+		fmt.Fprintln(t.c.Env.Err, "waiting for a new leader of", command.EscapeControls(v.Partitions[i].String()))
+	}
+	return now.Before(t.electionsEnd)
+}
+
 // planMoves leaves out the moves that keep an unregistered broker. The cluster would refuse them, and they are among the problems.
 func (v *clusterView) planMoves(drain, undrain []int32, o balance.Options) balance.Plan {
 	plan := balance.Compute(v.balanceInput(drain, undrain), o)
@@ -181,6 +216,12 @@ func (t *balanceTask) planAndExecute(ctx context.Context, cl *kgo.Client, adm *k
 	runner := &reassign.Runner{Client: cl, Rate: t.rate, Waiting: func(reason string) {
 		fmt.Fprintln(t.c.Env.Err, "waiting:", command.EscapeControls(reason))
 	}}
+	if t.execute && t.waitsForElections(v, time.Now()) {
+		if err := wait.Sleep(ctx, electionPoll); err != nil {
+			return err
+		}
+		return errPlanAgain
+	}
 	if underWay := v.movesThatCanEnd(); t.execute && len(underWay) > 0 {
 		fmt.Fprintf(t.c.Env.Err, "waiting for %d partitions that are being moved already\n", len(underWay))
 		if err := runner.Adopt(ctx, underWay); err != nil && !errors.Is(err, reassign.ErrNotMoved) {

@@ -39,6 +39,9 @@ type StatusReport struct {
 	Features []featureStatus `json:"features"`
 	// HiddenTopics are left out of all the above, because the user may not describe them.
 	HiddenTopics command.HiddenTopics `json:"hidden_topics,omitempty"`
+
+	// visibleOnly lets the cluster be healthy although topics are hidden.
+	visibleOnly bool
 }
 
 type brokerStatus struct {
@@ -77,7 +80,7 @@ type unhealthyPartition struct {
 const maxListed = 20
 
 func newClusterStatus(c *command.Connection) *cobra.Command {
-	check := false
+	check, visibleOnly := false, false
 	cmd := &cobra.Command{
 		Use: "status", Short: "show brokers, leaders, and under-replicated partitions with the reason", Args: cobra.NoArgs,
 		Long: "Show the brokers of a cluster with their leaders, replicas and disk use; the\n" +
@@ -87,14 +90,16 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 			"has a leader and all its replicas in sync, and the nodes and their disks have none of\n" +
 			"the problems that gregor doctor names. What an update may have to repair does not count:\n" +
 			"the store, and little free memory, files or space. Nor do connectors and applications.\n" +
-			"It is also 1 if topics are hidden from the user, and always while the controllers have\n" +
-			"no majority.",
+			"It is also 1 if topics are hidden from the user, unless --visible-only is given, and always\n" +
+			"while the controllers have no majority. Do not use --visible-only to decide whether a\n" +
+			"broker may be stopped.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := fetchStatus(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
+			r.noteHidden(visibleOnly)
 			if c.JSON {
 				err = command.PrintJSON(c.Env.Out, r)
 			} else {
@@ -107,7 +112,17 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&check, "check", false, "exit with status 1 unless the cluster is healthy")
+	cmd.Flags().BoolVar(&visibleOnly, "visible-only", false, "with --check, judge only the topics that the user may describe")
 	return cmd
+}
+
+// noteHidden says what is left out, and decides whether that fails the check.
+func (r *StatusReport) noteHidden(visibleOnly bool) {
+	r.visibleOnly = visibleOnly
+	if r.HiddenTopics > 0 && !visibleOnly {
+		r.Problems = slices.Insert(r.Problems, 0,
+			"the state of some partitions is unknown: "+r.HiddenTopics.String()+"; --visible-only checks only the other topics")
+	}
 }
 
 // fetchStatus reads the tables and the facts for the verdict at the same time, because both wait for a broker that hangs.
@@ -176,9 +191,6 @@ func (v *clusterView) report(minimum map[string]int) StatusReport {
 		LateVoters: append([]int32{}, v.LateVoters...), Brokers: []brokerStatus{},
 		Unhealthy: []unhealthyPartition{}, Damage: damageReport(v.damage), Problems: []string{},
 		Features: append([]featureStatus{}, v.Features...), HiddenTopics: v.hidden,
-	}
-	if v.hidden > 0 {
-		r.Problems = append(r.Problems, "the state of some partitions is unknown: "+v.hidden.String())
 	}
 	for _, b := range v.Brokers {
 		s := brokerStatus{ID: b.ID, Address: b.Address, Rack: b.Rack, State: "up"}
@@ -310,7 +322,7 @@ func (r *StatusReport) Healthy() bool {
 }
 
 func (r *StatusReport) tablesShowNoFault() bool {
-	if r.HiddenTopics > 0 {
+	if r.HiddenTopics > 0 && !r.visibleOnly {
 		return false
 	}
 	for _, b := range r.Brokers {

@@ -3,6 +3,7 @@
 package reassign
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -144,6 +145,7 @@ func (s *clusterState) judge(targets map[client.TopicPartition][]int32) (v verdi
 			continue
 		}
 		v.moving = true
+		obstacle = cmp.Or(obstacle, s.awaitedForRepair(m, now))
 		if obstacle != "" && v.reason == "" {
 			v.reason = fmt.Sprintf("the move of %s stands still: %s", p, obstacle)
 		}
@@ -173,4 +175,15 @@ func (s *clusterState) obstacle(m Ongoing, leaderless bool) (text string, lastin
 		return fmt.Sprintf("broker %d is down. Start it, or unregister it if it is lost", down[0]), false
 	}
 	return "", false
+}
+
+// awaitedForRepair explains a move whose target is in sync, and which still does not remove a broker that is down.
+func (s *clusterState) awaitedForRepair(m Ongoing, now kmsg.MetadataResponseTopicPartition) string {
+	for _, id := range m.RemovingReplicas {
+		if slices.Contains(s.brokers.down, id) && slices.Contains(now.Replicas, id) && len(without(Awaited(m), now.ISR)) == 0 {
+			return fmt.Sprintf("broker %d is down, and may have the only copy of damaged or missing records (see gregor cluster status). "+
+				"Start it, or unregister it if it is lost", id)
+		}
+	}
+	return ""
 }

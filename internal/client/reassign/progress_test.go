@@ -46,3 +46,16 @@ func TestVerdictOnAMove(t *testing.T) {
 		}
 	}
 }
+
+func TestAMoveThatWaitsForARemovedBrokerSaysSo(t *testing.T) {
+	s := &clusterState{brokers: brokerStates{up: []int32{1, 3}, down: []int32{2}, listsDown: true}}
+	m := Ongoing{Replicas: []int32{1, 3, 2}, AddingReplicas: []int32{3}, RemovingReplicas: []int32{2}}
+	for _, c := range []struct {
+		replicas, isr []int32
+		says          bool
+	}{{m.Replicas, []int32{1, 3}, true}, {m.Replicas, []int32{1}, false}, {[]int32{1, 3}, []int32{1, 3}, false}} {
+		if got := s.awaitedForRepair(m, kmsg.MetadataResponseTopicPartition{Replicas: c.replicas, ISR: c.isr}); (got != "") != c.says {
+			t.Errorf("replicas %v, in sync %v: %q", c.replicas, c.isr, got)
+		}
+	}
+}
