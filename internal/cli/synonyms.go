@@ -25,6 +25,12 @@ var commandSynonyms = map[string][]string{
 	"gregor schema register": {"create"}, "gregor schema list": {"ls"}, "gregor schema delete": {"rm"}, "gregor user add": {"create"},
 }
 
+// otherWords has words that users try for a command, by its path. They are only suggested: a script must name a command that moves
+// offsets or deletes records exactly.
+var otherWords = map[string][]string{
+	"gregor group seek": {"reset", "reset-offsets", "rewind"}, "gregor topic trim": {"purge", "truncate", "delete-records"},
+}
+
 // flagSynonyms has other names of flags, by the name of the command that they apply to, or "" for all commands.
 var flagSynonyms = map[string]map[string]string{
 	"":        {"bootstrap-server": "brokers", "bootstrap-servers": "brokers", "broker-list": "brokers", "command-config": "client-config"},
@@ -45,6 +51,7 @@ func FlagSynonyms(c *cobra.Command) map[string]string {
 
 func addSynonyms(c *cobra.Command) {
 	c.Aliases = append(c.Aliases, commandSynonyms[c.CommandPath()]...)
+	c.SuggestFor = append(c.SuggestFor, otherWords[c.CommandPath()]...)
 	if c.Name() == "show" {
 		c.Aliases = append(c.Aliases, "describe")
 	}
@@ -59,6 +66,11 @@ func addSynonyms(c *cobra.Command) {
 
 // explainFlagError says what to type in place of a flag that does not exist.
 func explainFlagError(c *cobra.Command, err error) error {
+	// The flags belong to a subcommand that does not exist, which is the better thing to say.
+	if words := c.Flags().Args(); c.HasSubCommands() && c.HasParent() && len(words) > 0 {
+		return command.UnknownCommand(c, words[0])
+	}
+
 	hint := ""
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		var names []string

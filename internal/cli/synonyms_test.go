@@ -42,6 +42,19 @@ func TestUsualWords(t *testing.T) {
 			t.Errorf("%s: status %d, %s%s; want %q", c[0], status, out, errs, c[1])
 		}
 	}
+	for _, c := range [][2]string{
+		{"config set t gregor.protected=true", ""},
+		{"config set t --unset gregor.protected", "warning: For topic t, retention.ms changes from -1 to 7d"},
+		{"config set brokers log.retention.ms=-1", ""},
+		{"kafka-configs --alter --entity-type brokers --entity-default --delete-config log.retention.ms", "from -1 to 7d"},
+		{"config set brokers gregor.retention.hold=true", ""},
+		{"config set brokers --unset gregor.retention.hold", "warning: Retention and compaction begin again"},
+	} {
+		_, errs, status := typed(t.Context(), nil, c[0]+on)
+		if status != 0 || (errs == "") != (c[1] == "") || !strings.Contains(errs, c[1]) {
+			t.Errorf("%s: status %d, %q; want %q", c[0], status, errs, c[1])
+		}
+	}
 	runSteps(t, on, []step{{line: "config set group:workers share.auto.offset.reset=never", status: 1, says: "never"}})
 
 	probe, err := net.Listen("tcp", "[::1]:0")
@@ -51,5 +64,16 @@ func TestUsualWords(t *testing.T) {
 	probe.Close()
 	if _, errs, status := typed(t.Context(), nil, "topic list -b "+strings.Replace(address, "127.0.0.1", "[::1]", 1)); status != 0 {
 		t.Errorf("a node without a file does not answer on ::1: %s", errs)
+	}
+}
+
+func TestOtherWordsPointToTheCommand(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"group reset": "seek", "group reset g --topic t --to earliest": "seek", "topic purge": "trim", "topic purge t --before 1d": "trim",
+	} {
+		if _, errs, status := typed(t.Context(), nil, line); status != 2 || !strings.Contains(errs, "did you mean "+want+"?") {
+			t.Errorf("%s: status %d, %s; want a hint at %s", line, status, errs, want)
+		}
 	}
 }

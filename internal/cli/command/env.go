@@ -48,14 +48,19 @@ func Parent(use, short string) *cobra.Command {
 		Use: use, Short: short, Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				hint := ""
-				cmd.SuggestionsMinimumDistance = 2
-				if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
-					hint = "; did you mean " + strings.Join(like, " or ") + "?"
-				}
-				return Usagef("%s has no command %q%s (see %s --help)", cmd.CommandPath(), args[0], hint, cmd.CommandPath())
+				return UnknownCommand(cmd, args[0])
 			}
 			return cmd.Help()
 		},
 	}
+}
+
+// UnknownCommand returns the error for a word that is no subcommand of parent, with those that may be meant.
+func UnknownCommand(parent *cobra.Command, word string) error {
+	hint := ""
+	parent.SuggestionsMinimumDistance = 2
+	if like := parent.SuggestionsFor(word); len(like) > 0 {
+		hint = "; did you mean " + strings.Join(like, " or ") + "?"
+	}
+	return Usagef("%s has no command %q%s (see %s --help)", parent.CommandPath(), word, hint, parent.CommandPath())
 }
