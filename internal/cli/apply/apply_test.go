@@ -92,7 +92,8 @@ func TestPruneReadsTheStoredConnectors(t *testing.T) {
 	stored := store.ConnectorRecord("c", map[string]string{
 		"errors.deadletterqueue.topic.name": "s.dead", "offsets.storage.topic": "s.positions",
 	}, "")
-	assert.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "connect-configs", Key: []byte(stored.Key), Value: stored.Value}).FirstErr())
+	record := &kgo.Record{Topic: "connect-configs", Key: []byte(stored.Key), Value: stored.Value}
+	assert.NoError(t, cl.ProduceSync(t.Context(), record).FirstErr())
 
 	const prune = "apply --prune --prefix s. -f - --dry-run"
 	root.expect("topics: []", prune, true, "keep topic s.dead: connector c has it as its errors.deadletterqueue.topic.name "+

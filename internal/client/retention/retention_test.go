@@ -68,7 +68,8 @@ func TestLosses(t *testing.T) {
 		for _, words := range c.brokers {
 			brokers = append(brokers, Defaults(settingsOf(kafkaDefaults+words)))
 		}
-		assert.Equal(t, fmt.Sprintf("%q to %q on %q", c.own, c.after, c.brokers), fmt.Sprint(topic.Losses(settingsOf(c.after), brokers)), c.want)
+		losses := topic.Losses(settingsOf(c.after), brokers)
+		assert.Equal(t, fmt.Sprintf("%q to %q on %q", c.own, c.after, c.brokers), fmt.Sprint(losses), c.want)
 	}
 }
 
@@ -176,7 +177,8 @@ func TestWarnings(t *testing.T) {
 		if c.name == "t" {
 			kind = kmsg.ConfigResourceTypeTopic
 		}
-		if got := Warning(t.Context(), c.cluster.send, kind, c.name, change); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		got := Warning(t.Context(), c.cluster.send, kind, c.name, change)
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s of %q in %v: got %q, want %q", c.change, c.name, c.cluster, got, c.want)
 		}
 	}
