@@ -54,7 +54,8 @@ func (l *Limits) Remove(e Entity) { l.change(e, nil) }
 
 // Empty tells whether no entity has a value.
 func (l *Limits) Empty() bool {
-	named := hashtrie.Len(l.userClient) + hashtrie.Len(l.userAnyClient) + hashtrie.Len(l.user) + hashtrie.Len(l.anyUserClient) + hashtrie.Len(l.client)
+	named := hashtrie.Len(l.userClient) + hashtrie.Len(l.userAnyClient) + hashtrie.Len(l.user) +
+		hashtrie.Len(l.anyUserClient) + hashtrie.Len(l.client)
 	return named == 0 && l.anyUserAny == nil && l.anyUser == nil && l.anyClient == nil
 }
 

@@ -34,6 +34,7 @@ func TestTheRolesOfTopicsWithoutATopology(t *testing.T) {
 		got[topic.Name] = topic.Role
 	}
 	assert.Equal(t, "the roles", got, map[string]string{
-		"orders": inputTopic, "app-x-repartition": repartitionSource, "app-read-changelog": inputTopic, "app-counts-changelog": changelogTopic,
+		"orders": inputTopic, "app-x-repartition": repartitionSource,
+		"app-read-changelog": inputTopic, "app-counts-changelog": changelogTopic,
 	})
 }
