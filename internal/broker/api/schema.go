@@ -11,17 +11,28 @@ import (
 )
 
 // Before a request is decoded, its array elements are counted, to know how much memory the decoder
-// needs: kmsg allocates an array of the length that the body claims if at least as many bytes
-// follow, so a body of 1 MB could allocate 100 MB and more. The count needs the layout of each
+// needs. kmsg allocates an array of the length that the body claims, provided that at least as many
+// bytes follow. So a body of 1 MB could allocate 100 MB and more. Counting needs the layout of each
 // request.
 //
-// A layout is the list of a request's fields. Each has a type, after an optional range of versions
-// ("3-:" from 3 on, "0-12:", "0:") and an optional tag ("#0:"):
+// A layout lists a request's fields in order. Each field has a type. Before the type may be a range
+// of versions ("3-:" from version 3 on, "0-12:" for 0 to 12, "0:" for 0 only) and a tag ("#0:"):
 //
 //	1 2 4 8   integers, booleans and floats of so many bytes     u   16 bytes
 //	s         string    y   bytes         (x)   array of plain values x
 //	{x}       structure                   [x]   array of structures x
 //	?         before {: may be null
+//
+// For example, the row of InitProducerID is {0, 5, 2, "s 4 3-:8 3-:2"}:
+//
+//	0, 5   Kafka 4.4 has the versions 0 to 5
+//	2      version 2 is the first flexible version (32767 if there is none)
+//	s      TransactionalId, a string
+//	4      TransactionTimeoutMs, 4 bytes
+//	3-:8   ProducerId, 8 bytes, from version 3 on
+//	3-:2   ProducerEpoch, 2 bytes, from version 3 on
+//
+// If a version 6 added a boolean at the end, the row would become {0, 6, 2, "s 4 3-:8 3-:2 6-:1"}.
 
 // layouts are the requests of Kafka 4.4: their versions, the first flexible version, and their
 // fields. TestLayouts checks them against kmsg's encoder.
@@ -30,97 +41,97 @@ var layouts = [maxKey + 1]struct {
 	flexible int16
 	fields   string
 }{
-	0:  {3, 13, 9, "3-:s 2 4 [0-12:s 13-:u [4 y]]"},                                                                                                                     // Produce
-	1:  {4, 18, 12, "12-#0:s 0-14:4 15-#1:{15-:4 15-:8} 4 4 3-:4 4-:1 7-:4 7-:4 [0-12:s 13-:u [4 9-:4 8 12-:4 5-:8 4 17-#0:u 18-#1:8]] 7-:[7-12:s 13-:u 7-:(4)] 11-:s"}, // Fetch
-	2:  {1, 11, 6, "4 2-:1 [s [4 4-:4 8]] 10-:4"},                                                                                                                       // ListOffsets
-	3:  {0, 13, 9, "[10-:u s] 4-:1 8-10:1 8-:1"},                                                                                                                        // Metadata
-	8:  {2, 10, 8, "s 1-:4 1-:s 7-:s 2-4:8 [0-9:s 10-:u [4 8 6-:4 s]]"},                                                                                                 // OffsetCommit
-	9:  {1, 10, 6, "0-7:s 0-7:[0-7:s 0-7:(4)] 8-:[8-:s 9-:s 9-:4 8-:[8-9:s 10-:u 8-:(4)]] 7-:1"},                                                                        // OffsetFetch
-	10: {0, 6, 3, "0-3:s 1-:1 4-:(s)"},                                                                                                                                  // FindCoordinator
-	11: {0, 9, 6, "s 4 1-:4 s 5-:s s [s y] 8-:s"},                                                                                                                       // JoinGroup
-	12: {0, 4, 4, "s 4 s 3-:s"},                                                                                                                                         // Heartbeat
-	13: {0, 5, 4, "s 0-2:s 3-:[3-:s 3-:s 5-:s]"},                                                                                                                        // LeaveGroup
-	14: {0, 5, 4, "s 4 s 3-:s 5-:s 5-:s [s y]"},                                                                                                                         // SyncGroup
-	15: {0, 6, 5, "(s) 3-:1"},                                                                                                                                           // DescribeGroups
-	16: {0, 5, 3, "4-:(s) 5-:(s)"},                                                                                                                                      // ListGroups
-	17: {0, 1, 32767, "s"},                                                                                                                                              // SaslHandshake
-	18: {0, 5, 3, "3-:s 3-:s 5-:s 5-:4"},                                                                                                                                // ApiVersions
-	19: {2, 7, 5, "[s 4 2 [4 (4)] [s s]] 4 1-:1"},                                                                                                                       // CreateTopics
-	20: {1, 6, 4, "6-:[6-:s 6-:u] 0-5:(s) 4"},                                                                                                                           // DeleteTopics
-	21: {0, 2, 2, "[s [4 8]] 4"},                                                                                                                                        // DeleteRecords
-	22: {0, 5, 2, "s 4 3-:8 3-:2"},                                                                                                                                      // InitProducerId
-	23: {2, 4, 4, "3-:4 [s [4 2-:4 4]]"},                                                                                                                                // OffsetForLeaderEpoch
-	24: {0, 5, 3, "4-:[4-:s 4-:8 4-:2 4-:1 4-:[s (4)]] 0-3:s 0-3:8 0-3:2 0-3:[s (4)]"},                                                                                  // AddPartitionsToTxn
-	25: {0, 4, 3, "s 8 2 s"},                                                                                                                                            // AddOffsetsToTxn
-	26: {0, 5, 3, "s 8 2 1"},                                                                                                                                            // EndTxn
-	27: {1, 2, 1, "[8 2 1 [s (4)] 4 2-:1]"},                                                                                                                             // WriteTxnMarkers
-	28: {0, 6, 3, "s s 8 2 3-:4 3-:s 3-:s [0-5:s 6-:u [4 8 2-:4 s]]"},                                                                                                   // TxnOffsetCommit
-	29: {1, 3, 2, "1 s 1-:1 s s 1 1"},                                                                                                                                   // DescribeAcls
-	30: {1, 3, 2, "[1 s 1-:1 s s 1 1]"},                                                                                                                                 // CreateAcls
-	31: {1, 3, 2, "[1 s 1-:1 s s 1 1]"},                                                                                                                                 // DeleteAcls
-	32: {1, 4, 4, "[1 s (s)] 1-:1 3-:1"},                                                                                                                                // DescribeConfigs
-	33: {0, 2, 2, "[1 s [s s]] 1"},                                                                                                                                      // AlterConfigs
-	34: {1, 2, 2, "[s [s (4)]]"},                                                                                                                                        // AlterReplicaLogDirs
-	35: {1, 5, 2, "[s (4)]"},                                                                                                                                            // DescribeLogDirs
-	36: {0, 2, 2, "y"},                                                                                                                                                  // SaslAuthenticate
-	37: {0, 3, 2, "[s 4 [(4)]] 4 1"},                                                                                                                                    // CreatePartitions
-	38: {1, 3, 2, "3-:s 3-:s [s s] 8"},                                                                                                                                  // CreateDelegationToken
-	39: {1, 2, 2, "y 8"},                                                                                                                                                // RenewDelegationToken
-	40: {1, 2, 2, "y 8"},                                                                                                                                                // ExpireDelegationToken
-	41: {1, 3, 2, "[s s]"},                                                                                                                                              // DescribeDelegationToken
-	42: {0, 3, 2, "(s)"},                                                                                                                                                // DeleteGroups
-	43: {0, 2, 2, "1-:1 [s (4)] 4"},                                                                                                                                     // ElectLeaders
-	44: {0, 1, 1, "[1 s [s 1 s]] 1"},                                                                                                                                    // IncrementalAlterConfigs
-	45: {0, 1, 0, "4 1-:1 [s [4 (4)]]"},                                                                                                                                 // AlterPartitionReassignments
-	46: {0, 0, 0, "4 [s (4)]"},                                                                                                                                          // ListPartitionReassignments
-	47: {0, 0, 32767, "s [s [4]]"},                                                                                                                                      // OffsetDelete
-	48: {0, 1, 1, "[s 1 s] 1"},                                                                                                                                          // DescribeClientQuotas
-	49: {0, 1, 1, "[[s s] [s 8 1]] 1"},                                                                                                                                  // AlterClientQuotas
-	50: {0, 0, 0, "[s]"},                                                                                                                                                // DescribeUserScramCredentials
-	51: {0, 0, 0, "[s 1] [s 1 4 y y]"},                                                                                                                                  // AlterUserScramCredentials
-	52: {0, 2, 0, "s 1-:4 [s [4 4 4 1-:u 1-:u 4 8 2-:1]]"},                                                                                                              // Vote
-	53: {0, 1, 1, "s 1-:4 [s [4 1-:u 4 4]] 1-:[1-:s 1-:s 1-:2]"},                                                                                                        // BeginQuorumEpoch
-	54: {0, 1, 1, "s [s [4 4 4 0:(4) 1-:[1-:4 1-:u]]] 1-:[1-:s 1-:s 1-:2]"},                                                                                             // EndQuorumEpoch
-	55: {0, 2, 0, "[s [4]]"},                                                                                                                                            // DescribeQuorum
-	56: {2, 3, 0, "4 8 [2-:u [4 4 0-2:(4) 3-:[3-:4 3-:8] 1-:1 4]]"},                                                                                                     // AlterPartition
-	57: {0, 2, 0, "4 [s 2 0:1 1-:1] 1-:1"},                                                                                                                              // UpdateFeatures
-	58: {0, 0, 0, "y y y"},                                                                                                                                              // Envelope
-	59: {0, 1, 0, "#0:s 4 4 [s [4 4 {8 4} 8 1-#0:u]]"},                                                                                                                  // FetchSnapshot
-	60: {0, 2, 0, "1 1-:1 2-:1"},                                                                                                                                        // DescribeCluster
-	61: {0, 0, 0, "[s (4)]"},                                                                                                                                            // DescribeProducers
-	62: {0, 4, 0, "4 s u [s s 2 2] [s 2 2] s 1-:1 2-:(u) 3-:8"},                                                                                                         // BrokerRegistration
-	63: {0, 2, 0, "4 8 8 1 1 1-#0:(u) 2-#1:(u)"},                                                                                                                        // BrokerHeartbeat
-	64: {0, 0, 0, "4"},                                                                                                                                                  // UnregisterBroker
-	65: {0, 0, 0, "(s)"},                                                                                                                                                // DescribeTransactions
-	66: {0, 2, 0, "(s) (8) 1-:8 2-:s"},                                                                                                                                  // ListTransactions
-	67: {0, 0, 0, "4 8"},                                                                                                                                                // AllocateProducerIds
-	68: {0, 1, 0, "s s 4 s s 4 (s) 1-:s s [u (4)]"},                                                                                                                     // ConsumerGroupHeartbeat
-	69: {0, 1, 0, "(s) 1"},                                                                                                                                              // ConsumerGroupDescribe
-	70: {0, 0, 0, "4 u 1 [s s 2 2] [s 2 2]"},                                                                                                                            // ControllerRegistration
-	71: {0, 0, 0, "u"},                                                                                                                                                  // GetTelemetrySubscriptions
-	72: {0, 0, 0, "u 4 1 1 y"},                                                                                                                                          // PushTelemetry
-	73: {0, 0, 0, "4 8 [u [u [4]]]"},                                                                                                                                    // AssignReplicasToDirs
-	74: {0, 1, 0, "1-:(1)"},                                                                                                                                             // ListConfigResources
-	75: {0, 0, 0, "[s] 4 ?{s 4}"},                                                                                                                                       // DescribeTopicPartitions
-	76: {1, 1, 0, "s s 4 s (s)"},                                                                                                                                        // ShareGroupHeartbeat
-	77: {1, 1, 0, "(s) 1"},                                                                                                                                              // ShareGroupDescribe
-	78: {1, 2, 0, "s s 4 4 4 4 1-:4 1-:4 2-:1 2-:1 [u [4 0:4 [8 8 (1)]]] [u (4)]"},                                                                                      // ShareFetch
-	79: {1, 2, 0, "s s 4 2-:1 [u [4 [8 8 (1)]]]"},                                                                                                                       // ShareAcknowledge
-	80: {0, 1, 0, "s 4 4 u [s s 2] 1-:1"},                                                                                                                               // AddRaftVoter
-	81: {0, 0, 0, "s 4 u"},                                                                                                                                              // RemoveRaftVoter
-	82: {0, 0, 0, "s 4 4 u [s s 2] {2 2}"},                                                                                                                              // UpdateRaftVoter
-	83: {0, 0, 0, "s [u [4 4 8]]"},                                                                                                                                      // InitializeShareGroupState
-	84: {0, 0, 0, "s [u [4 4]]"},                                                                                                                                        // ReadShareGroupState
-	85: {0, 1, 0, "s [u [4 4 4 8 1-:4 [8 8 1 2]]]"},                                                                                                                     // WriteShareGroupState
-	86: {0, 0, 0, "s [u [4]]"},                                                                                                                                          // DeleteShareGroupState
-	87: {0, 1, 0, "s [u [4 4]]"},                                                                                                                                        // ReadShareGroupStateSummary
-	88: {0, 1, 0, "s s 4 4 s s 4 ?{4 [s (s) (s) [s 4 2 [s s]] (s) [s 4 2 [s s]] [(2) (2) (2)]]} [s (4)] [s (4)] [s (4)] s ?{s 2} [s s] [s 4 8] [s 4 8] 1"},              // StreamsGroupHeartbeat
-	89: {0, 1, 0, "(s) 1 1-:1"},                                                                                                                                         // StreamsGroupDescribe
-	90: {0, 1, 0, "[s [s (4)]]"},                                                                                                                                        // DescribeShareGroupOffsets
-	91: {0, 0, 0, "s [s [4 8]]"},                                                                                                                                        // AlterShareGroupOffsets
-	92: {0, 0, 0, "s [s]"},                                                                                                                                              // DeleteShareGroupOffsets
-	93: {0, 0, 0, "s s 4 {[s [s 1 (s) s (s) (s)]] [{s 1 (s) s (s) (s)} {s 1 (s) s (s) (s)}]}"},                                                                          // StreamsGroupTopologyDescriptionUpdate
-	94: {0, 0, 0, "4"},                                                                                                                                                  // UnregisterController
+	kmsg.Produce:                               {3, 13, 9, "3-:s 2 4 [0-12:s 13-:u [4 y]]"},
+	kmsg.Fetch:                                 {4, 18, 12, "12-#0:s 0-14:4 15-#1:{15-:4 15-:8} 4 4 3-:4 4-:1 7-:4 7-:4 [0-12:s 13-:u [4 9-:4 8 12-:4 5-:8 4 17-#0:u 18-#1:8]] 7-:[7-12:s 13-:u 7-:(4)] 11-:s"},
+	kmsg.ListOffsets:                           {1, 11, 6, "4 2-:1 [s [4 4-:4 8]] 10-:4"},
+	kmsg.Metadata:                              {0, 13, 9, "[10-:u s] 4-:1 8-10:1 8-:1"},
+	kmsg.OffsetCommit:                          {2, 10, 8, "s 1-:4 1-:s 7-:s 2-4:8 [0-9:s 10-:u [4 8 6-:4 s]]"},
+	kmsg.OffsetFetch:                           {1, 10, 6, "0-7:s 0-7:[0-7:s 0-7:(4)] 8-:[8-:s 9-:s 9-:4 8-:[8-9:s 10-:u 8-:(4)]] 7-:1"},
+	kmsg.FindCoordinator:                       {0, 6, 3, "0-3:s 1-:1 4-:(s)"},
+	kmsg.JoinGroup:                             {0, 9, 6, "s 4 1-:4 s 5-:s s [s y] 8-:s"},
+	kmsg.Heartbeat:                             {0, 4, 4, "s 4 s 3-:s"},
+	kmsg.LeaveGroup:                            {0, 5, 4, "s 0-2:s 3-:[3-:s 3-:s 5-:s]"},
+	kmsg.SyncGroup:                             {0, 5, 4, "s 4 s 3-:s 5-:s 5-:s [s y]"},
+	kmsg.DescribeGroups:                        {0, 6, 5, "(s) 3-:1"},
+	kmsg.ListGroups:                            {0, 5, 3, "4-:(s) 5-:(s)"},
+	kmsg.SASLHandshake:                         {0, 1, 32767, "s"},
+	kmsg.ApiVersions:                           {0, 5, 3, "3-:s 3-:s 5-:s 5-:4"},
+	kmsg.CreateTopics:                          {2, 7, 5, "[s 4 2 [4 (4)] [s s]] 4 1-:1"},
+	kmsg.DeleteTopics:                          {1, 6, 4, "6-:[6-:s 6-:u] 0-5:(s) 4"},
+	kmsg.DeleteRecords:                         {0, 2, 2, "[s [4 8]] 4"},
+	kmsg.InitProducerID:                        {0, 5, 2, "s 4 3-:8 3-:2"},
+	kmsg.OffsetForLeaderEpoch:                  {2, 4, 4, "3-:4 [s [4 2-:4 4]]"},
+	kmsg.AddPartitionsToTxn:                    {0, 5, 3, "4-:[4-:s 4-:8 4-:2 4-:1 4-:[s (4)]] 0-3:s 0-3:8 0-3:2 0-3:[s (4)]"},
+	kmsg.AddOffsetsToTxn:                       {0, 4, 3, "s 8 2 s"},
+	kmsg.EndTxn:                                {0, 5, 3, "s 8 2 1"},
+	kmsg.WriteTxnMarkers:                       {1, 2, 1, "[8 2 1 [s (4)] 4 2-:1]"},
+	kmsg.TxnOffsetCommit:                       {0, 6, 3, "s s 8 2 3-:4 3-:s 3-:s [0-5:s 6-:u [4 8 2-:4 s]]"},
+	kmsg.DescribeACLs:                          {1, 3, 2, "1 s 1-:1 s s 1 1"},
+	kmsg.CreateACLs:                            {1, 3, 2, "[1 s 1-:1 s s 1 1]"},
+	kmsg.DeleteACLs:                            {1, 3, 2, "[1 s 1-:1 s s 1 1]"},
+	kmsg.DescribeConfigs:                       {1, 4, 4, "[1 s (s)] 1-:1 3-:1"},
+	kmsg.AlterConfigs:                          {0, 2, 2, "[1 s [s s]] 1"},
+	kmsg.AlterReplicaLogDirs:                   {1, 2, 2, "[s [s (4)]]"},
+	kmsg.DescribeLogDirs:                       {1, 5, 2, "[s (4)]"},
+	kmsg.SASLAuthenticate:                      {0, 2, 2, "y"},
+	kmsg.CreatePartitions:                      {0, 3, 2, "[s 4 [(4)]] 4 1"},
+	kmsg.CreateDelegationToken:                 {1, 3, 2, "3-:s 3-:s [s s] 8"},
+	kmsg.RenewDelegationToken:                  {1, 2, 2, "y 8"},
+	kmsg.ExpireDelegationToken:                 {1, 2, 2, "y 8"},
+	kmsg.DescribeDelegationToken:               {1, 3, 2, "[s s]"},
+	kmsg.DeleteGroups:                          {0, 3, 2, "(s)"},
+	kmsg.ElectLeaders:                          {0, 2, 2, "1-:1 [s (4)] 4"},
+	kmsg.IncrementalAlterConfigs:               {0, 1, 1, "[1 s [s 1 s]] 1"},
+	kmsg.AlterPartitionAssignments:             {0, 1, 0, "4 1-:1 [s [4 (4)]]"},
+	kmsg.ListPartitionReassignments:            {0, 0, 0, "4 [s (4)]"},
+	kmsg.OffsetDelete:                          {0, 0, 32767, "s [s [4]]"},
+	kmsg.DescribeClientQuotas:                  {0, 1, 1, "[s 1 s] 1"},
+	kmsg.AlterClientQuotas:                     {0, 1, 1, "[[s s] [s 8 1]] 1"},
+	kmsg.DescribeUserSCRAMCredentials:          {0, 0, 0, "[s]"},
+	kmsg.AlterUserSCRAMCredentials:             {0, 0, 0, "[s 1] [s 1 4 y y]"},
+	kmsg.Vote:                                  {0, 2, 0, "s 1-:4 [s [4 4 4 1-:u 1-:u 4 8 2-:1]]"},
+	kmsg.BeginQuorumEpoch:                      {0, 1, 1, "s 1-:4 [s [4 1-:u 4 4]] 1-:[1-:s 1-:s 1-:2]"},
+	kmsg.EndQuorumEpoch:                        {0, 1, 1, "s [s [4 4 4 0:(4) 1-:[1-:4 1-:u]]] 1-:[1-:s 1-:s 1-:2]"},
+	kmsg.DescribeQuorum:                        {0, 2, 0, "[s [4]]"},
+	kmsg.AlterPartition:                        {2, 3, 0, "4 8 [2-:u [4 4 0-2:(4) 3-:[3-:4 3-:8] 1-:1 4]]"},
+	kmsg.UpdateFeatures:                        {0, 2, 0, "4 [s 2 0:1 1-:1] 1-:1"},
+	kmsg.Envelope:                              {0, 0, 0, "y y y"},
+	kmsg.FetchSnapshot:                         {0, 1, 0, "#0:s 4 4 [s [4 4 {8 4} 8 1-#0:u]]"},
+	kmsg.DescribeCluster:                       {0, 2, 0, "1 1-:1 2-:1"},
+	kmsg.DescribeProducers:                     {0, 0, 0, "[s (4)]"},
+	kmsg.BrokerRegistration:                    {0, 4, 0, "4 s u [s s 2 2] [s 2 2] s 1-:1 2-:(u) 3-:8"},
+	kmsg.BrokerHeartbeat:                       {0, 2, 0, "4 8 8 1 1 1-#0:(u) 2-#1:(u)"},
+	kmsg.UnregisterBroker:                      {0, 0, 0, "4"},
+	kmsg.DescribeTransactions:                  {0, 0, 0, "(s)"},
+	kmsg.ListTransactions:                      {0, 2, 0, "(s) (8) 1-:8 2-:s"},
+	kmsg.AllocateProducerIDs:                   {0, 0, 0, "4 8"},
+	kmsg.ConsumerGroupHeartbeat:                {0, 1, 0, "s s 4 s s 4 (s) 1-:s s [u (4)]"},
+	kmsg.ConsumerGroupDescribe:                 {0, 1, 0, "(s) 1"},
+	kmsg.ControllerRegistration:                {0, 0, 0, "4 u 1 [s s 2 2] [s 2 2]"},
+	kmsg.GetTelemetrySubscriptions:             {0, 0, 0, "u"},
+	kmsg.PushTelemetry:                         {0, 0, 0, "u 4 1 1 y"},
+	kmsg.AssignReplicasToDirs:                  {0, 0, 0, "4 8 [u [u [4]]]"},
+	kmsg.ListConfigResources:                   {0, 1, 0, "1-:(1)"},
+	kmsg.DescribeTopicPartitions:               {0, 0, 0, "[s] 4 ?{s 4}"},
+	kmsg.ShareGroupHeartbeat:                   {1, 1, 0, "s s 4 s (s)"},
+	kmsg.ShareGroupDescribe:                    {1, 1, 0, "(s) 1"},
+	kmsg.ShareFetch:                            {1, 2, 0, "s s 4 4 4 4 1-:4 1-:4 2-:1 2-:1 [u [4 0:4 [8 8 (1)]]] [u (4)]"},
+	kmsg.ShareAcknowledge:                      {1, 2, 0, "s s 4 2-:1 [u [4 [8 8 (1)]]]"},
+	kmsg.AddRaftVoter:                          {0, 1, 0, "s 4 4 u [s s 2] 1-:1"},
+	kmsg.RemoveRaftVoter:                       {0, 0, 0, "s 4 u"},
+	kmsg.UpdateRaftVoter:                       {0, 0, 0, "s 4 4 u [s s 2] {2 2}"},
+	kmsg.InitializeShareGroupState:             {0, 0, 0, "s [u [4 4 8]]"},
+	kmsg.ReadShareGroupState:                   {0, 0, 0, "s [u [4 4]]"},
+	kmsg.WriteShareGroupState:                  {0, 1, 0, "s [u [4 4 4 8 1-:4 [8 8 1 2]]]"},
+	kmsg.DeleteShareGroupState:                 {0, 0, 0, "s [u [4]]"},
+	kmsg.ReadShareGroupStateSummary:            {0, 1, 0, "s [u [4 4]]"},
+	kmsg.StreamsGroupHeartbeat:                 {0, 1, 0, "s s 4 4 s s 4 ?{4 [s (s) (s) [s 4 2 [s s]] (s) [s 4 2 [s s]] [(2) (2) (2)]]} [s (4)] [s (4)] [s (4)] s ?{s 2} [s s] [s 4 8] [s 4 8] 1"},
+	kmsg.StreamsGroupDescribe:                  {0, 1, 0, "(s) 1 1-:1"},
+	kmsg.DescribeShareGroupOffsets:             {0, 1, 0, "[s [s (4)]]"},
+	kmsg.AlterShareGroupOffsets:                {0, 0, 0, "s [s [4 8]]"},
+	kmsg.DeleteShareGroupOffsets:               {0, 0, 0, "s [s]"},
+	kmsg.StreamsGroupTopologyDescriptionUpdate: {0, 0, 0, "s s 4 {[s [s 1 (s) s (s) (s)]] [{s 1 (s) s (s) (s)} {s 1 (s) s (s) (s)}]}"},
+	kmsg.UnregisterController:                  {0, 0, 0, "4"},
 }
 
 // flexibleFrom is the first version with request header v2, by key.
