@@ -77,6 +77,8 @@ type Configs struct {
 	Image      func() *meta.Image
 	Controller Controller
 	Loggers    Loggers
+	// AwaitCordons waits briefly until the controller knows this broker's cordoned directories; may be nil.
+	AwaitCordons func(context.Context)
 }
 
 // Routes returns the routes of these requests.
@@ -292,6 +294,7 @@ func (f *Configs) alter(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequ
 			done[resourceID(int8(a.ResourceType), a.ResourceName)] = a
 		}
 		resp.ThrottleMillis = answer.ThrottleMillis
+		f.awaitCordons(ctx, seen)
 	}
 
 	for i := range req.Resources {
@@ -363,6 +366,7 @@ func (f *Configs) incremental(ctx context.Context, c *Call, req *kmsg.Incrementa
 			done[resourceID(int8(a.ResourceType), a.ResourceName)] = a
 		}
 		resp.ThrottleMillis = answer.ThrottleMillis
+		f.awaitCordons(ctx, seen)
 	}
 
 	for i := range req.Resources {

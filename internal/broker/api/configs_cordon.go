@@ -3,6 +3,9 @@
 package api
 
 import (
+	"context"
+	"strconv"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -46,4 +49,15 @@ func addedCordon(r *kmsg.IncrementalAlterConfigsRequestResource) string {
 		}
 	}
 	return ""
+}
+
+// awaitCordons delays the response to a request that names this broker, so that the client's next request is decided with the
+// new cordons. resources has the ids of the request's resources.
+//
+// Differs from Kafka, which responds before the broker has reported them.
+func (f *Configs) awaitCordons(ctx context.Context, resources map[string]int) {
+	self := resourceID(brokerResource, strconv.Itoa(int(f.Live.Broker().NodeID)))
+	if resources[self] > 0 && f.AwaitCordons != nil {
+		f.AwaitCordons(ctx)
+	}
 }

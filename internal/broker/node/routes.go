@@ -83,7 +83,9 @@ func (n *Node) buildAPI() error {
 		}).Routes(),
 		(&api.Topics{Controller: controller, DeleteEnabled: func() bool { return n.live.Broker().Creation.DeleteEnabled }}).Routes(),
 		(&api.Cluster{Images: n.health.served, Controller: controller, Quorum: n.quorum, NodeID: b.NodeID}).Routes(),
-		(&api.Configs{Live: n.live, Image: n.Image, Controller: controller, Loggers: n.logs}).Routes(),
+		(&api.Configs{
+			Live: n.live, Image: n.Image, Controller: controller, Loggers: n.logs, AwaitCordons: n.replicas.membership.AwaitCordons,
+		}).Routes(),
 		(&api.ACLs{Images: n.health.served, Controller: controller, Authorizer: func() bool { return b.Security.Authorizer }}).Routes(),
 		(&api.ScramUsers{Images: n, Controller: controller}).Routes(),
 		(&api.Tokens{Images: n, Controller: controller, Issuer: authn.TokenIssuer(n.live.Broker())}).Routes(),
