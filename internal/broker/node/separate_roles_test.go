@@ -5,6 +5,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -173,9 +174,19 @@ func TestTheNumberOfFetchersChangesWhileTheyRun(t *testing.T) {
 	}
 }
 
-func TestNodesTakeResponsesAboveTheirLimitOfRequests(t *testing.T) {
+func TestTheLimitOfRequestsDoesNotHoldUpNodes(t *testing.T) {
 	t.Parallel()
-	_, broker := startApart(t, nil, []string{"socket.request.max.bytes=1000"})
+	low := []string{"socket.request.max.bytes=1000"}
+	v, broker := startApart(t, low, low)
+
+	large := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: strings.Repeat("a", 2000), ClientSoftwareVersion: "1"}
+	askNode[*kmsg.ApiVersionsResponse](v, 0, large)
+	ofClients := peer.New(peer.Config{}, func() (string, error) { return v.addrs[1], nil })
+	defer ofClients.Close()
+	if _, err := peer.Ask[*kmsg.ApiVersionsResponse](t.Context(), ofClients, large); !errors.Is(err, peer.ErrLost) {
+		t.Errorf("a request above the limit at the listener of clients: %v", err)
+	}
+
 	if limit := broker.connector.ToControllers().MaxFrame; limit < 1<<30 {
 		t.Errorf("responses of other nodes are limited to %d bytes", limit)
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/node/authn"
 	"gregor/internal/broker/node/network"
 	"gregor/internal/broker/node/quotas"
+	"gregor/internal/broker/quorum/transport"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire"
 )
@@ -48,7 +49,7 @@ func (s *server) start(first *api.API, a *authn.Authenticator, limits *quotas.Se
 		Secure: a.Secure, NeedsLogin: a.NeedsLogin, MaxLoginBytes: b.Security.MaxReceiveBytes,
 		MaxRequestBytes: b.Network.MaxRequestBytes, BufferBytes: cmp.Or(max(b.Network.MaxQueuedBytes, 0), s.memory.BufferBytes()),
 		Borrows: b.Network.MaxQueuedBytes <= 0, IsFromNode: first.IsFromNode,
-		Admit:      s.account.admit,
+		Admit: s.account.admit, LeastRequestLimit: quorumRequestLimits(b),
 		IdleAfter:  b.Network.IdleTimeout,
 		SendBuffer: max(b.Network.SendBuffer, 0), ReceiveBuffer: max(b.Network.ReceiveBuffer, 0),
 		Short: s.memory.Short, ConnectionQuota: limits.Connection, Delayed: limits.Delay,
@@ -59,6 +60,16 @@ func (s *server) start(first *api.API, a *authn.Authenticator, limits *quotas.Se
 	s.wire.SetLimits(connections.Of(b))
 	s.live.Subscribe(func(_, now *config.Broker) { s.wire.SetLimits(connections.Of(now)) })
 	s.listeners.Serve(s.wire)
+}
+
+// quorumRequestLimits lets the metadata log pass the controller listeners whatever socket.request.max.bytes is. Kafka's controllers
+// fetch that log, so the setting does not limit it there either.
+func quorumRequestLimits(b *config.Broker) map[string]int {
+	limits := map[string]int{}
+	for _, name := range b.ControllerListenerNames {
+		limits[name] = transport.MaxRequestBytes
+	}
+	return limits
 }
 
 // open starts to serve clients, also at the listeners that dynamic settings add.

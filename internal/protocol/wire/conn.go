@@ -99,7 +99,7 @@ type queuedResponse struct {
 
 func newConn(s *Server, nc net.Conn, listener, ip string) *Conn {
 	c := &Conn{s: s, nc: nc, stream: nc, raw: readiness(nc), listener: listener, ip: ip, queueShrunk: make(chan struct{}, 1)}
-	c.in = frameReader{pool: s.pool, maxFrame: s.cfg.MaxRequestBytes}
+	c.in = frameReader{pool: s.pool, maxFrame: s.requestLimit(listener)}
 	c.identity.Store(identityOf(nc.RemoteAddr(), listener))
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	c.parked, c.stopParked = context.WithCancel(s.parked)

@@ -42,7 +42,7 @@ func (c *Conn) IsAuthenticated() bool { return c.authenticated.Load() }
 func (c *Conn) Authenticated(i Identity, until time.Time) {
 	c.identity.Store(&i)
 	c.sessionEnd = until
-	c.in.maxFrame = c.s.cfg.MaxRequestBytes
+	c.in.maxFrame = c.s.requestLimit(c.listener)
 	c.authenticated.Store(true)
 	c.setGuarded()
 }

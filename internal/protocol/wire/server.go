@@ -36,6 +36,8 @@ type Config struct {
 
 	// MaxRequestBytes is socket.request.max.bytes (100 MiB).
 	MaxRequestBytes int
+	// LeastRequestLimit has listeners that take requests of that many bytes although MaxRequestBytes is lower.
+	LeastRequestLimit map[string]int
 	// BufferBytes is the memory budget of all connections of clients (48 MiB). One frame at a time may be outside it. Nodes
 	// have a budget of their own, which is an eighth of it, and at least 4 MiB.
 	BufferBytes int64
@@ -530,4 +532,9 @@ func hostWithoutPort(a net.Addr) string {
 		return a.String()
 	}
 	return host
+}
+
+// requestLimit returns the size of the largest request at a listener.
+func (s *Server) requestLimit(listener string) int {
+	return max(s.cfg.MaxRequestBytes, s.cfg.LeastRequestLimit[listener])
 }

@@ -69,6 +69,9 @@ const (
 	chunkBytes    = 1 << 20
 )
 
+// MaxRequestBytes bounds the requests of a Sender, with room for their framing.
+const MaxRequestBytes = 2 * maxBatchBytes
+
 // New makes a Sender, which drops all messages before Start.
 func New(cfg Config) *Sender {
 	if cfg.Timeout <= 0 {
