@@ -29,7 +29,10 @@ type copyThrottle struct {
 // New returns the throttle of a broker.
 func New(settings func() *config.Broker, image func() *meta.Image) replica.Throttle {
 	c := &copyThrottle{settings: settings, image: image}
-	return replica.Throttle{Copy: c.copy, Send: c.send}
+	return replica.Throttle{
+		Copy: func(p *replica.Partition, n int) time.Duration { return c.copy(p.Topic(), p.Index(), n) },
+		Send: func(p *replica.Partition, to int32, n int) time.Duration { return c.send(p.Topic(), p.Index(), to, n) },
+	}
 }
 
 // A topic's throttled replicas: those that follow, and those that lead.
@@ -39,18 +42,18 @@ const (
 )
 
 // copy implements replica.Throttle. As in Kafka, the bytes of listed replicas that are in sync count too, but only the others are delayed.
-func (c *copyThrottle) copy(p *replica.Partition, n int) time.Duration {
+func (c *copyThrottle) copy(topic string, index int32, n int) time.Duration {
 	b := c.settings()
 	if b.Replica.FollowerRate == config.Unthrottled && !b.Balance.Enabled {
 		return 0
 	}
 	img := c.image()
-	at := img.Partition(p.Topic(), p.Index())
+	at := img.Partition(topic, index)
 	if at == nil || (n == 0 && at.InSync(b.NodeID)) {
 		return 0
 	}
 
-	listed := b.Replica.FollowerRate != config.Unthrottled && throttled(img, setFollowerThrottled, p, b.NodeID)
+	listed := b.Replica.FollowerRate != config.Unthrottled && throttled(img, setFollowerThrottled, topic, index, b.NodeID)
 	switch {
 	case at.InSync(b.NodeID):
 		if listed {
@@ -66,23 +69,23 @@ func (c *copyThrottle) copy(p *replica.Partition, n int) time.Duration {
 
 // send implements replica.Throttle. As in Kafka, bytes to in-sync replicas count too, but only
 // the others are delayed.
-func (c *copyThrottle) send(p *replica.Partition, to int32, n int) time.Duration {
+func (c *copyThrottle) send(topic string, index, to int32, n int) time.Duration {
 	b := c.settings()
 	if b.Replica.LeaderRate == config.Unthrottled {
 		return 0
 	}
 	img := c.image()
-	at := img.Partition(p.Topic(), p.Index())
-	if at == nil || (n == 0 && at.InSync(to)) || !throttled(img, setLeaderThrottled, p, b.NodeID) {
+	at := img.Partition(topic, index)
+	if at == nil || (n == 0 && at.InSync(to)) || !throttled(img, setLeaderThrottled, topic, index, b.NodeID) {
 		return 0
 	}
 	return c.sends.spend(n, b.Replica.LeaderRate, time.Now())
 }
 
-// throttled tells whether the topic's setting lists broker's replica of p.
-func throttled(img *meta.Image, setting string, p *replica.Partition, broker int32) bool {
-	list, _ := img.Settings(meta.TopicResource, p.Topic()).Get(setting)
-	return config.ListsReplica(list, p.Index(), broker)
+// throttled tells whether the topic's setting lists broker's replica of a partition.
+func throttled(img *meta.Image, setting, topic string, index, broker int32) bool {
+	list, _ := img.Settings(meta.TopicResource, topic).Get(setting)
+	return config.ListsReplica(list, index, broker)
 }
 
 // budget is a token bucket whose rate may change at any time.
