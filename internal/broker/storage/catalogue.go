@@ -12,7 +12,6 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
-	"net"
 	"path/filepath"
 
 	"gregor/internal/base/memory"
@@ -62,8 +61,23 @@ type pieces [][]byte
 // pieceBytes is the size of a piece, and of the buffers for the catalogue's file.
 const pieceBytes = 256 << 10
 
-func (p pieces) size() (n int64) {
-	for _, piece := range p {
+// Read implements io.Reader. It drops each piece that has been read.
+func (p *pieces) Read(b []byte) (int, error) {
+	if len(*p) == 0 {
+		return 0, io.EOF
+	}
+
+	first := &(*p)[0]
+	n := copy(b, *first)
+	*first = (*first)[n:]
+	if len(*first) == 0 {
+		*first, *p = nil, (*p)[1:]
+	}
+	return n, nil
+}
+
+func (p *pieces) size() (n int64) {
+	for _, piece := range *p {
 		n += int64(len(piece))
 	}
 	return n
@@ -324,9 +338,8 @@ func (l *Log) openCatalogued() (ok bool, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	encoded := net.Buffers(k.producers) // Reading it frees its pieces. After a failure the entry is dropped.
-	k.producers = nil
-	if err := l.producers.ReadFull(&encoded); err != nil || len(encoded) > 0 {
+	// Reading frees the pieces. After a failure the entry is dropped.
+	if err := l.producers.ReadFull(&k.producers); err != nil || len(k.producers) > 0 {
 		return false, nil
 	}
 	if pt, ok := l.dir.durablePoints.lookup(l.key()); ok && pt.back == 0 {
