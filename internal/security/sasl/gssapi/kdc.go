@@ -70,6 +70,7 @@ func requestTGT(s *config.Kerberos, conf *krbconfig.Config) (credential, error) 
 	if err != nil {
 		return credential{}, err
 	}
+	req.PAData = nil // The library would send an empty list, which RFC 4120 (5.4.1) forbids and ApacheDS refuses.
 	req.ReqBody.EType = slices.DeleteFunc(slices.Clone(encryptionTypes), func(id int32) bool {
 		_, _, err := keys.GetEncryptionKey(client.PrincipalName, client.realm, 0, id)
 		return err != nil
