@@ -9,8 +9,10 @@ import (
 
 	krbclient "github.com/jcmturner/gokrb5/v8/client"
 	krbconfig "github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/jcmturner/gokrb5/v8/krberror"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
@@ -80,8 +82,24 @@ func requestTGT(s *config.Kerberos, conf *krbconfig.Config) (credential, error) 
 	return credential{client: client, ticket: rep.Ticket, key: rep.DecryptedEncPart.Key, expires: rep.DecryptedEncPart.EndTime}, err
 }
 
-// exchange gets a ticket for a service from the KDC of a realm.
+// exchange gets a ticket for a service from the KDC of a realm. ApacheDS refuses a request that names an encryption type which it
+// does not know. So a refused request is repeated without the two newer types of RFC 8009.
 func exchange(tgt credential, conf *krbconfig.Config, realm string, service types.PrincipalName) (credential, error) {
+	c, err := requestTicket(tgt, conf, realm, service)
+	var failure krberror.Krberror
+	if !errors.As(err, &failure) || failure.RootCause != krberror.KDCError {
+		return c, err
+	}
+
+	older := *conf
+	older.LibDefaults.DefaultTGSEnctypeIDs = []int32{etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA1_96}
+	if c, again := requestTicket(tgt, &older, realm, service); again == nil {
+		return c, nil
+	}
+	return credential{}, err
+}
+
+func requestTicket(tgt credential, conf *krbconfig.Config, realm string, service types.PrincipalName) (credential, error) {
 	kdc := krbclient.NewWithKeytab(tgt.client.PrincipalNameString(), tgt.client.realm, keytab.New(), conf)
 	defer kdc.Destroy()
 	_, rep, err := kdc.TGSREQGenerateAndExchange(service, realm, tgt.ticket, tgt.key, false)
