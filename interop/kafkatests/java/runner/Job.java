@@ -49,7 +49,7 @@ final class Job implements Runnable, TestExecutionListener {
         this.results = results;
     }
 
-    /** Records that the test wants something that only Kafka's broker has. That is the message if the test then fails. */
+    /** Records that the test wants something that only Kafka's broker has. If the test fails, its message begins with that. */
     RuntimeException needs(String what) {
         need.compareAndSet(null, what);
         return new UnsupportedOperationException("needs " + what);
@@ -116,7 +116,7 @@ final class Job implements Runnable, TestExecutionListener {
         } else if (result.getStatus() == TestExecutionResult.Status.ABORTED) {
             report("failed", id, "skipped itself: " + thrown.getMessage());
         } else {
-            report("failed", id, need.get() != null ? "needs " + need.get() : thrown.toString());
+            report("failed", id, (need.get() != null ? "needs " + need.get() + "; " : "") + thrown);
         }
     }
 

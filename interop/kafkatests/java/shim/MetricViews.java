@@ -9,8 +9,8 @@ import java.util.*;
 import java.util.regex.*;
 import java.util.stream.Stream;
 import org.apache.kafka.common.metrics.Measurable;
+import org.apache.kafka.common.metrics.MetricConfig;
 import org.apache.kafka.common.metrics.Metrics;
-import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.server.metrics.KafkaYammerMetrics;
 
 /** Gives tests the metrics of logins and quotas, which it reads from Gregor's page for Prometheus. */
@@ -48,10 +48,18 @@ public final class MetricViews {
     private static void addThrottleTime(Metrics metrics, Node node, String group, Map<String, String> labels) {
         String series = "kafka_server_" + group.toLowerCase() + "_throttle_time";
         Map<String, String> tags = Map.of("user", labels.getOrDefault("user", ""), "client-id", labels.getOrDefault("client_id", ""));
-        add(metrics, "throttle-time", group, tags, (config, now) -> {
-            Utils.sleep(50); // Tests read this metric in a loop without a pause.
-            return scrape(node).filter(s -> s.name().equals(series) && s.labels().equals(labels))
-                .mapToDouble(Sample::value).findFirst().orElse(Double.NaN);
+        add(metrics, "throttle-time", group, tags, new Measurable() {
+            private long nextRead; // Tests use this metric in a loop without a pause.
+            private double value;
+
+            @Override
+            public double measure(MetricConfig config, long now) {
+                if (now < nextRead) return value;
+                value = scrape(node).filter(s -> s.name().equals(series) && s.labels().equals(labels))
+                    .mapToDouble(Sample::value).findFirst().orElse(Double.NaN);
+                nextRead = System.currentTimeMillis() + 500;
+                return value;
+            }
         });
     }
 
@@ -73,8 +81,11 @@ public final class MetricViews {
     /** Gregor reports throttling by client, not by type of request. Tests only ask whether the maximum is above zero. */
     private static void registerThrottleTime(Job job, String request, String series) {
         String bean = "kafka.network:type=RequestMetrics,name=ThrottleTimeMs,request=" + request;
-        Histogram histogram = View.of(job.nodes.get(0), Histogram.class,
-            (method, args) -> method.equals("max") ? total(job, series) : null);
+        Histogram histogram = View.of(job.nodes.get(0), Histogram.class, (method, args) -> switch (method) {
+            case "max" -> total(job, series);
+            case "processWith" -> "ignored"; // This call would publish the metric by JMX.
+            default -> null;
+        });
         try {
             var add = MetricsRegistry.class.getDeclaredMethod("getOrAdd", MetricName.class, Metric.class);
             add.setAccessible(true);
