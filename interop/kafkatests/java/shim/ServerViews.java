@@ -46,6 +46,7 @@ public final class ServerViews {
             case "getAliveBrokerNodes" -> brokers().toList();
             case "getAliveBrokerNode" -> broker((int) args[0]);
             case "getPartitionLeaderEndpoint" -> partition(args[0], (int) args[1]).flatMap(p -> broker(p.leaderId()));
+            case "getPartitionReplicaEndpoints" -> replicaBrokers((TopicPartition) args[0]);
             case "getTopicId" -> topicIds().getOrDefault(args[0], Uuid.ZERO_UUID);
             case "getAllTopics" -> topicIds().keySet();
             case "topicNamesToIds" -> topicIds();
@@ -138,6 +139,7 @@ public final class ServerViews {
         return node.config.logDirs().stream().map(d -> new File(d, partition.toString()).getAbsoluteFile()).filter(File::exists).findFirst()
             .map(dir -> view(UnifiedLog.class, (method, args) -> switch (method) {
                 case "dir" -> dir;
+                case "numberOfSegments" -> dir.list((parent, name) -> name.endsWith(".log")).length;
                 case "parentDir" -> dir.getParent();
                 case "logStartOffset" -> offset((TopicPartition) partition, ListOffsetsRequest.EARLIEST_TIMESTAMP);
                 case "logEndOffset" -> offset((TopicPartition) partition, ListOffsetsRequest.LATEST_TIMESTAMP);
@@ -174,4 +176,9 @@ public final class ServerViews {
     }
 
     private Optional<org.apache.kafka.common.Node> broker(int id) { return brokers().filter(b -> b.id() == id).findFirst(); }
+
+    private Map<Integer, org.apache.kafka.common.Node> replicaBrokers(TopicPartition name) {
+        List<Integer> replicas = partition(name.topic(), name.partition()).map(p -> p.replicaNodes()).orElse(List.of());
+        return brokers().filter(b -> replicas.contains(b.id())).collect(Collectors.toMap(b -> b.id(), b -> b));
+    }
 }
