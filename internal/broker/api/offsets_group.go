@@ -260,11 +260,12 @@ func (g *Groups) someOffsets(s *group.Shard, v group.View, req *kmsg.OffsetFetch
 	rg := kmsg.NewOffsetFetchResponseGroup()
 	rg.Group = req.Group
 	rg.Topics = make([]kmsg.OffsetFetchResponseGroupTopic, 0, len(req.Topics))
+	var unknown []kmsg.OffsetFetchResponseGroupTopic // They come last, as in Kafka.
 	for _, t := range req.Topics {
 		if byID {
 			t.Topic = g.Topics.NameOf(t.TopicID)
 			if t.Topic == "" {
-				rg.Topics = append(rg.Topics, fetchError(t, kerr.UnknownTopicID))
+				unknown = append(unknown, fetchError(t, kerr.UnknownTopicID))
 				continue
 			}
 		}
@@ -279,6 +280,7 @@ func (g *Groups) someOffsets(s *group.Shard, v group.View, req *kmsg.OffsetFetch
 		}
 		rg.Topics = append(rg.Topics, rt)
 	}
+	rg.Topics = append(rg.Topics, unknown...)
 	return rg
 }
 

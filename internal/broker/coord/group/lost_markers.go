@@ -20,7 +20,7 @@ import (
 // with pending offsets are in doubt until a later marker of theirs is found. Package indoubt
 // finds out how the transaction ended, and writes the marker again.
 
-// Lost marks all producers with pending offsets as in doubt, and all consumer groups.
+// Lost marks all producers with pending offsets as in doubt, and all groups but the classic ones.
 func (s *Shard) Lost(int64, int64) {
 	s.incomplete = true
 	for id := range s.open {

@@ -18,6 +18,8 @@ type recorded interface {
 	// TopicsChanged is called when a topic for which Subscribes is true was created or deleted, or
 	// has other partitions or replicas.
 	TopicsChanged(now time.Time) coord.Result
+	// Distrust is called before Loaded if records of the log are lost. The group must then compute a new target.
+	Distrust()
 	// Rebalances returns how many rebalances have ended since the last call.
 	Rebalances() int64
 	// CheckFetch checks whether the client may read the group's offsets.

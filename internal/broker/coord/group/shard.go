@@ -384,7 +384,7 @@ func (s *Shard) Loaded(now time.Time) coord.Result {
 	var r coord.Result
 	for _, id := range s.sorted() {
 		if e := s.groups[id]; e.group != nil {
-			if g, ok := e.group.(interface{ Distrust() }); ok && s.incomplete {
+			if g, ok := e.group.(recorded); ok && s.incomplete {
 				g.Distrust()
 			}
 			s.merge(&r, e.group.Loaded(now))

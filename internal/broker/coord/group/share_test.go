@@ -159,6 +159,20 @@ func TestShareGroupAssignsInitializedPartitions(t *testing.T) {
 	r.gets("m", "[] []")
 }
 
+func TestShareGroupGivesANewTopicOneEpoch(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.is(r.beat("m", 0, "c"), nil)
+	before := r.epochs["m"]
+	r.setTopics("c 1")
+	r.gets("m", "[] [-1]") // The assignment interval has not passed.
+	r.is(r.finish(nil), nil)
+	r.gets("m", "[c-0] []")
+	if r.epochs["m"] != before+1 {
+		t.Errorf("epoch %d, want %d", r.epochs["m"], before+1)
+	}
+}
+
 func TestShareGroupRefusalsAndDeletion(t *testing.T) {
 	t.Parallel()
 	r := newShareRig(t)

@@ -4,6 +4,8 @@ package classic
 
 import (
 	"bytes"
+	"math"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,7 +30,7 @@ func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 		return r
 	}
 
-	if !g.accepts(req.MemberID) {
+	if !g.accepts(g.placeOf(req)) {
 		g.remove(&r, req.MemberID)
 		return refuse("", kerr.GroupMaxSizeReached)
 	}
@@ -87,10 +89,28 @@ func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 	return r
 }
 
+// placeOf returns the id of the member whose place in the group a join asks for; "" for a new place.
+//
+// Differs from Kafka, where a static member that restarts counts as a further member, and so cannot return to a full group.
+func (g *Group) placeOf(req *kmsg.JoinGroupRequest) string {
+	if req.MemberID == "" && req.InstanceID != nil {
+		return g.static[*req.InstanceID]
+	}
+	return req.MemberID
+}
+
+// newMemberID begins with as much of the name as fits into a string of a response and of the group's record.
+func newMemberID(name, uuid string) string {
+	if room := math.MaxInt16 - len("-") - len(uuid); len(name) > room {
+		name = strings.ToValidUTF8(name[:room], "")
+	}
+	return name + "-" + uuid
+}
+
 // joinNew handles a join without a member id.
 func (g *Group) joinNew(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, who Caller) {
 	if req.InstanceID != nil {
-		id := *req.InstanceID + "-" + who.NewID
+		id := newMemberID(*req.InstanceID, who.NewID)
 		if old, ok := g.static[*req.InstanceID]; ok {
 			g.replace(r, now, t, req, old, id)
 		} else {
@@ -98,7 +118,7 @@ func (g *Group) joinNew(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 		}
 		return
 	}
-	id := who.ClientID + "-" + who.NewID
+	id := newMemberID(who.ClientID, who.NewID)
 	if req.Version < 4 {
 		g.admit(r, now, t, req, who, id)
 		return

@@ -84,7 +84,8 @@ func (g *Group) Heartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbeatRequest
 	reply.MemberID, reply.MemberEpoch = &after.ID, after.Epoch
 	reply.HeartbeatIntervalMillis = int32(intervals.Heartbeat.Milliseconds())
 	full := req.RebalanceTimeoutMillis != -1 && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil) && reported
-	if joining || full || !slices.Equal(before.Assigned, after.Assigned) {
+	missed := reported && hasMissedAssignment(before, req.MemberEpoch, owned)
+	if joining || full || missed || !slices.Equal(before.Assigned, after.Assigned) {
 		reply.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 		after.Assigned.byTopic(func(topic meta.UUID, indexes []int32) {
 			reply.Assignment.Topics = append(reply.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{
@@ -94,6 +95,15 @@ func (g *Group) Heartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbeatRequest
 	}
 	s.r.Reply = reply
 	return s.r
+}
+
+// hasMissedAssignment tells whether the epoch or the partitions that a client reports show that it lacks its last assignment.
+//
+// Differs from Kafka, which repeats an assignment only if the request has all fields. A client that just repeats its request
+// after a lost response would never consume its new partitions.
+func hasMissedAssignment(m *Member, epoch int32, owned Partitions) bool {
+	isUnassigned := func(p Partition) bool { return !m.Assigned.has(p) }
+	return epoch != m.Epoch || len(owned) != len(m.Assigned) || slices.ContainsFunc(owned, isUnassigned)
 }
 
 // intervals are those of the group.
@@ -126,10 +136,17 @@ func (s *step) admit(id string, instance *string, mayCreate, classic bool) (*Mem
 			m = &fresh
 		}
 		return m, nil
+	case mayCreate && old.ID == id && old.Epoch != staticLeaveEpoch:
+		// Differs from Kafka 4.4, which refuses a static member that repeats its own join. A client does that after a lost
+		// response and after FENCED_MEMBER_EPOCH, and the refusal would end it.
+		return old, nil
 	case mayCreate:
 		// A member of the consumer protocol must have left before. Members of the classic protocol
 		// are replaced whether they have or not (KAFKA-17228).
-		if !classic && old.Classic == nil && old.Epoch != staticLeaveEpoch {
+		running := !classic && old.Classic == nil && old.Epoch != staticLeaveEpoch
+		// A member that took over a second place would leave the partitions of its first place without a consumer.
+		hasOtherPlace := old.ID != id && g.members[id] != nil
+		if running || hasOtherPlace {
 			return nil, apierror.New(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", id, *instance, old.ID)
 		}
 		m := *old

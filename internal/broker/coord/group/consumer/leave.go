@@ -31,7 +31,7 @@ func (g *Group) leave(now time.Time, req *kmsg.ConsumerGroupHeartbeatRequest) co
 		// from epoch 0 on.
 		away := *m
 		away.Epoch = staticLeaveEpoch
-		away.Revoking = nil
+		away.State, away.Revoking = Stable, nil
 		away.Assigned = m.Assigned.at(0)
 		return coord.Result{Records: []coord.Record{g.assignmentRecord(&away)}, Reply: reply}
 	}

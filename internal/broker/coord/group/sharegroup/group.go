@@ -180,6 +180,9 @@ func (g *Group) TopicsChanged(time.Time) coord.Result {
 	return coord.Result{}
 }
 
+// Distrust has the next heartbeat compute a new target, because records of the group may be lost.
+func (g *Group) Distrust() { g.hash, g.settled = 0, false }
+
 // History contains the last rebalances.
 func (g *Group) History() *rebalance.History { return &g.live.history }
 

@@ -58,6 +58,8 @@ func (s *step) remove(ids []string, kind rebalance.Kind, why string) {
 	for _, id := range ids {
 		s.because(kind, id, why)
 		s.eraseMember(id)
+		note := coord.Note{Text: "member left the group", Subject: s.id, Member: id, Generation: s.epoch, Reason: why}
+		s.result.Notes = append(s.result.Notes, note)
 	}
 	s.raiseEpoch()
 }

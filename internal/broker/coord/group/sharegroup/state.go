@@ -178,7 +178,9 @@ func (g *Group) StateChanged(now time.Time, c *StateChange, outcomes []share.Out
 		})
 		if s.HasMembers() {
 			s.because(rebalance.Topics, "", "partitions were initialized")
-			s.raiseEpoch()
+			if s.epoch <= s.target.Epoch { // An epoch that still waits for its target serves as well.
+				s.raiseEpoch()
+			}
 			s.assign()
 		}
 	}

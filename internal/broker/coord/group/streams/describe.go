@@ -105,8 +105,12 @@ func (g *Group) SetDescription(req *kmsg.StreamsGroupTopologyDescriptionUpdateRe
 	if _, err := g.find(req.MemberID, nil); err != nil {
 		return err
 	}
-	if g.topology == nil || req.TopologyEpoch != g.topology.Epoch {
-		return invalid("Topology epoch %d is not that of the group.", req.TopologyEpoch)
+	epoch := int32(-1)
+	if g.topology != nil {
+		epoch = g.topology.Epoch
+	}
+	if g.topology == nil || req.TopologyEpoch != epoch {
+		return invalid("Topology epoch %d does not match the group's current topology epoch %d.", req.TopologyEpoch, epoch)
 	}
 	g.live.description = new(req.TopologyDescription)
 	return nil

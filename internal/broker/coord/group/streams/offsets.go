@@ -65,7 +65,10 @@ func (g *Group) validEpoch(m *member, epoch int32, topic string, partition int32
 	return (m.assigned.hasAs(t, active) && m.assigned[t].since <= epoch) || (m.revoking.hasAs(t, active) && m.revoking[t].since <= epoch)
 }
 
-// CheckFetch checks whether a member may read the group's offsets.
+// CheckFetch checks whether a member may read the group's offsets. It may read those that it may commit.
+//
+// Differs from Kafka, which refuses every epoch but the present one. Clients that take the error for
+// "no offset" would begin at the start or the end of the partition.
 func (g *Group) CheckFetch(req *kmsg.OffsetFetchRequestGroup) error {
 	if req.MemberID == nil {
 		if req.MemberEpoch < 0 {
@@ -74,10 +77,25 @@ func (g *Group) CheckFetch(req *kmsg.OffsetFetchRequestGroup) error {
 		return kerr.UnknownMemberID
 	}
 	m, err := g.find(*req.MemberID, nil)
-	if err == nil && req.MemberEpoch != m.epoch {
+	if err != nil || req.MemberEpoch == m.epoch {
+		return err
+	}
+	if len(req.Topics) == 0 {
 		return kerr.StaleMemberEpoch
 	}
-	return err
+
+	for _, t := range req.Topics {
+		name := t.Topic
+		if topic := g.image().TopicByID(t.TopicID); topic != nil {
+			name = topic.Name
+		}
+		for _, p := range t.Partitions {
+			if !g.validEpoch(m, req.MemberEpoch, name, p) {
+				return kerr.StaleMemberEpoch
+			}
+		}
+	}
+	return nil
 }
 
 // CheckOffsetDelete permits it; offsets of topics that members read are refused one by one.
