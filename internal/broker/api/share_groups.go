@@ -37,10 +37,8 @@ type ShareGroups struct {
 	// State runs operations on the share coordinators of the cluster.
 	State func(ctx context.Context, ops []share.Op) []share.Outcome
 
-	// Offsets lists the offsets of this broker, which is NodeID, and AskOffsets those of others.
-	NodeID     int32
-	Offsets    *Offsets
-	AskOffsets func(ctx context.Context, broker int32, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error)
+	// Leaders tells the end offsets from which lags are computed.
+	Leaders *LeaderOffsets
 }
 
 // Routes returns the routes of these requests.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,9 +19,6 @@ import (
 
 // DescribeShareGroupOffsets joins the state at the share coordinators with the end offsets at the
 // leaders of the partitions.
-
-// endOffsetsTimeout bounds the wait for a leader, so that the other partitions are still described.
-const endOffsetsTimeout = 10 * time.Second
 
 // describedShare is a partition in the response whose lag is to be computed.
 type describedShare struct {
@@ -108,7 +104,7 @@ func (g *ShareGroups) addStartOffsets(
 // addLags asks all leaders at once. The lag is the number of offsets from the start offset to the
 // high watermark whose delivery is not complete.
 func (g *ShareGroups) addLags(ctx context.Context, started []describedShare) {
-	ctx, cancel := context.WithTimeout(ctx, endOffsetsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, leaderOffsetsTimeout)
 	defer cancel()
 	byLeader := map[int32][]describedShare{}
 	for _, d := range started {
@@ -121,7 +117,12 @@ func (g *ShareGroups) addLags(ctx context.Context, started []describedShare) {
 	var wg sync.WaitGroup
 	for leader, led := range byLeader {
 		wg.Go(func() {
-			ends := g.endOffsets(ctx, leader, led)
+			var partitions []topicPartition
+			for _, d := range led {
+				partitions = append(partitions, topicPartition{d.topic, d.Partition})
+			}
+
+			ends := g.Leaders.list(ctx, leader, replica.Latest, partitions)
 			for _, d := range led {
 				switch end, ok := ends[topicPartition{d.topic, d.Partition}]; {
 				case !ok:
@@ -135,39 +136,4 @@ func (g *ShareGroups) addLags(ctx context.Context, started []describedShare) {
 		})
 	}
 	wg.Wait()
-}
-
-// endOffsets returns the answers of a leader, or none.
-func (g *ShareGroups) endOffsets(
-	ctx context.Context, leader int32, led []describedShare,
-) map[topicPartition]kmsg.ListOffsetsResponseTopicPartition {
-	req := &kmsg.ListOffsetsRequest{Version: 7, ReplicaID: consumerReplica}
-	seen := seenSet[topicPartition]{}
-	for _, d := range led {
-		if seen.add(topicPartition{d.topic, d.Partition}) {
-			p := kmsg.ListOffsetsRequestTopicPartition{
-				Partition: d.Partition, CurrentLeaderEpoch: replica.NoEpoch, Timestamp: replica.Latest,
-			}
-			topic := kmsg.ListOffsetsRequestTopic{Topic: d.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}
-			req.Topics = append(req.Topics, topic)
-		}
-	}
-	var resp kmsg.Response
-	var err error
-	if leader == g.NodeID {
-		own := &Call{Version: req.Version}
-		resp, err = g.Offsets.list(context.WithValue(ctx, callKey{}, own), own, req)
-	} else {
-		resp, err = g.AskOffsets(ctx, leader, req)
-	}
-	if err != nil {
-		return nil
-	}
-	ends := map[topicPartition]kmsg.ListOffsetsResponseTopicPartition{}
-	for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
-		for _, p := range t.Partitions {
-			ends[topicPartition{t.Topic, p.Partition}] = p
-		}
-	}
-	return ends
 }

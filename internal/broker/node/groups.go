@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/coord"
@@ -20,6 +21,7 @@ import (
 	"gregor/internal/broker/node/hosted"
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/diagnose/rebalance"
+	"gregor/internal/protocol/wire/peer"
 )
 
 func (co *coordination) startGroups() {
@@ -100,7 +102,33 @@ func (co *coordination) groupEffect(partition, _ int32, e coord.Effect) {
 		co.resolvePatterns(partition, e)
 	case *sharegroup.StateChange:
 		co.changeShareState(e)
+	case *streams.MeasureChangelogs:
+		co.measureChangelogs(partition, e)
 	}
+}
+
+// leaderOffsets returns what asks this broker and the others for the offsets of their partitions.
+func (co *coordination) leaderOffsets() *api.LeaderOffsets {
+	return &api.LeaderOffsets{
+		Cluster: co.topics, NodeID: co.live.Broker().NodeID,
+		Own: &api.Offsets{Partitions: hosted.Partitions{Table: co.table, Image: co.image}},
+		Ask: func(ctx context.Context, broker int32, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
+			return peer.Ask[*kmsg.ListOffsetsResponse](ctx, co.pool.To(broker), req)
+		},
+	}
+}
+
+// measureChangelogs tells a streams group the sizes of its changelogs. After an error the group asks again.
+func (co *coordination) measureChangelogs(partition int32, m *streams.MeasureChangelogs) {
+	co.topics.Background(func(ctx context.Context) {
+		sizes := co.leaderOffsets().Sizes(ctx, m.Partitions)
+		_, err := co.groups.Write(ctx, partition, func(s *group.Shard, now time.Time, _ coord.Ticket) coord.Result {
+			return s.ChangelogsMeasured(now, m.Group, sizes)
+		})
+		if err != nil && ctx.Err() == nil {
+			co.logs.Logger(logCoord).Debug("a streams group did not get the sizes of its changelogs", "group", m.Group, "error", err)
+		}
+	})
 }
 
 // resolvePatterns matches the patterns away from the loop of the group's partition, because there may

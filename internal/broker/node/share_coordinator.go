@@ -121,11 +121,7 @@ func (co *coordination) shareEvents() coord.Events {
 func (co *coordination) shareRoutes() []api.Route {
 	co.shareGroupAPI = &api.ShareGroups{
 		Groups: co.groupAPI, Image: co.image.Load, Enabled: func() bool { return co.image.Load().Feature(shareVersion) > 0 },
-		State:  co.shareState.Do,
-		NodeID: co.live.Broker().NodeID, Offsets: &api.Offsets{Partitions: hosted.Partitions{Table: co.table, Image: co.image}},
-		AskOffsets: func(ctx context.Context, broker int32, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
-			return peer.Ask[*kmsg.ListOffsetsResponse](ctx, co.pool.To(broker), req)
-		},
+		State: co.shareState.Do, Leaders: co.leaderOffsets(),
 	}
 	co.groupAPI.BeforeDelete, co.groupAPI.ShareLoadProblems = co.shareGroupAPI.DeleteAllState, co.shareShards.LoadProblems
 	return append(co.shareGroupAPI.Routes(), (&api.ShareState{Here: co.shareState.Here}).Routes()...)

@@ -77,6 +77,14 @@ func (s *Shard) SetStreamsDescription(req *kmsg.StreamsGroupTopologyDescriptionU
 	return coord.Result{Reply: true}
 }
 
+// ChangelogsMeasured passes the result of a streams.MeasureChangelogs to the group, and answers with true.
+func (s *Shard) ChangelogsMeasured(now time.Time, id string, records map[string][]int64) coord.Result {
+	if g, ok := s.group(id).(*streams.Group); ok {
+		g.ChangelogsMeasured(now, records)
+	}
+	return coord.Result{Reply: true}
+}
+
 // DescribeStreams describes a committed streams group.
 func (s *Shard) DescribeStreams(id string, withDescription bool) kmsg.StreamsGroupDescribeResponseGroup {
 	var visible Group

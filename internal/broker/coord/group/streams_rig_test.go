@@ -24,6 +24,7 @@ type streamsRig struct {
 	*rig
 	set      streams.Settings
 	topology []record.Subtopology
+	measure  []*streams.MeasureChangelogs // that the group has asked for, and the test has not answered
 }
 
 // newStreamsRig has a ready topology: the stateless subtopology 0 repartitions for the stateful 1.
@@ -149,7 +150,11 @@ func (th *streamThread) beat(changes ...func(*streamsBeat)) error {
 		return err
 	}
 	answer := r.answers[r.call(func(coord.Ticket) coord.Result {
-		return r.s.StreamsHeartbeat(r.now, req, streams.Caller{ClientID: "c", Host: "/127.0.0.1"})
+		res := r.s.StreamsHeartbeat(r.now, req, streams.Caller{ClientID: "c", Host: "/127.0.0.1"})
+		for _, e := range res.Effects {
+			r.measure = append(r.measure, e.(*streams.MeasureChangelogs))
+		}
+		return res
 	})]
 	reply, ok := answer.(streams.Reply)
 	th.reported = ok && !th.deaf

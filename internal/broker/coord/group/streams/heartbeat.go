@@ -3,6 +3,7 @@
 package streams
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -65,8 +66,9 @@ func (s *step) heartbeat(req *kmsg.StreamsGroupHeartbeatRequest, who Caller) err
 	before, c := s.members[id], s.live.session(id)
 	c.expires = s.live.after(s.now, s.set.Session)
 	c.report(s.now, req, before.assigned)
-	s.updateEpoch(l, append(causes, s.finishedWarmups(before)...))
+	s.updateEpoch(l, slices.Concat(causes, s.finishedWarmups(before), s.smallMoves()))
 	delay := s.updateTarget(l)
+	s.measureChangelogs(l)
 	s.reconcile(before, owned)
 
 	m := s.members[id]

@@ -22,6 +22,8 @@ type live struct {
 	shutdownBy  string              // the member that asked all to stop
 	logged      *status             // the last problem with topics
 
+	sizes stateSizes
+
 	description *kmsg.TopologyDescription
 	askAfter    time.Time // no member is asked for the description before this
 

@@ -71,6 +71,7 @@ func (s *step) replaceTopology(t *topology, by string) {
 		s.remove(absent)
 	}
 	s.write("", &t.StreamsTopology)
+	s.live.sizes = stateSizes{}
 	s.live.description = nil
 	s.live.askAfter = time.Time{}
 	s.note("streams group has a new topology", by, "it had no running members")

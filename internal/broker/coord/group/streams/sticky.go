@@ -110,7 +110,7 @@ func (s *step) assign(l *layout) []*thread {
 		}
 	}
 	a.placeActives()
-	a.deferMoves()
+	s.live.sizes.awaited = a.deferMoves(&s.live.sizes)
 	a.placeStandbys()
 	return a.threads
 }

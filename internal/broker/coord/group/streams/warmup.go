@@ -15,7 +15,8 @@ import (
 )
 
 // A stateful task that is to move to another process stays with its owner, while the new thread restores
-// its state as a warm-up task. The target says so, and is computed again when the warm-up has ended.
+// its state as a warm-up task. The target says so, and is computed again when the warm-up has ended. A task with
+// little state needs no warm-up (state_sizes.go).
 //
 // Differs from Kafka 4.4, whose clients run warm-up tasks, but whose coordinator assigns none
 // (AssignmentRefiner.java): there the task stops until its state is restored.
@@ -86,8 +87,9 @@ func (s *step) finishedWarmups(m *member) []rebalance.Cause {
 }
 
 // deferMoves gives active tasks back to the threads that run them, if their new threads lack the state.
-// As many of these as are allowed get a warm-up task; the others wait for a later target.
-func (a *sticky) deferMoves() {
+// As many of these as are allowed get a warm-up task; the others wait for a later target. It returns all
+// of these tasks.
+func (a *sticky) deferMoves(sizes *stateSizes) (deferred []task) {
 	type move struct {
 		*placement
 		to *thread
@@ -98,17 +100,24 @@ func (a *sticky) deferMoves() {
 		i := slices.IndexFunc(p.former, func(th *thread) bool {
 			return p.claim(th) == claimActive && th.assigned.hasAs(p.task, active) && th.epoch != staticLeaveEpoch
 		})
-		if !p.stateful || i < 0 || p.former[i].process == to.process || to.mayTakeOver(p.task, a.now, &a.set) {
+		if !p.stateful || i < 0 || p.former[i].process == to.process {
 			continue
 		}
+		if sizes.isSmall(p.task, &a.set) || to.mayTakeOver(p.task, a.now, &a.set) {
+			continue
+		}
+
 		delete(to.target, p.task)
 		to.process.load--
 		p.holders = nil
 		p.give(p.former[i], active)
 		moves = append(moves, move{p, to})
+		deferred = append(deferred, p.task)
 	}
+
 	slices.SortStableFunc(moves, func(x, y move) int { return cmp.Compare(x.claim(x.to), y.claim(y.to)) })
 	for _, m := range moves[:min(len(moves), a.set.Warmups)] {
 		m.give(m.to, warmup)
 	}
+	return deferred
 }
