@@ -176,6 +176,7 @@ type Offsets struct {
 	Retention         time.Duration
 	RetentionCheck    time.Duration
 	MetadataMaxBytes  int
+	Codec             int // Kafka's number of the codec that compresses the records
 	CommitTimeout     time.Duration
 	LoadBufferBytes   int
 }
@@ -546,6 +547,7 @@ func (s *Settings) coordinators(b *Broker) {
 		Retention:         s.span("offsets.retention.minutes", time.Minute),
 		RetentionCheck:    s.ms("offsets.retention.check.interval.ms"),
 		MetadataMaxBytes:  s.int("offset.metadata.max.bytes"),
+		Codec:             s.int("offsets.topic.compression.codec"),
 		CommitTimeout:     s.ms("offsets.commit.timeout.ms"),
 		LoadBufferBytes:   s.int("offsets.load.buffer.size"),
 	}

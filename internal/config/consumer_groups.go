@@ -3,6 +3,7 @@
 package config
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,9 @@ import (
 // ConsumerGroups has the settings of groups of the new consumer protocol.
 type ConsumerGroups struct {
 	Session, Heartbeat, Assignment GroupInterval
+
+	// Enabled tells whether group.coordinator.rebalance.protocols allows new groups of this protocol.
+	Enabled bool
 
 	MaxSize        int
 	Assignors      []string
@@ -34,13 +38,19 @@ func (s *Settings) groupInterval(kind, name string) GroupInterval {
 	}
 }
 
+// allowsProtocol tells whether new groups may have a type, such as "consumer". As in Kafka, the list does not apply to share groups.
+func (s *Settings) allowsProtocol(kind string) bool {
+	return slices.Contains(s.list("group.coordinator.rebalance.protocols"), kind)
+}
+
 func (s *Settings) consumerGroups() ConsumerGroups {
 	interval := func(name string) GroupInterval { return s.groupInterval("consumer", name) }
 	policy := strings.ToLower(s.text("group.consumer.migration.policy"))
 	return ConsumerGroups{
+		Enabled:   s.allowsProtocol("consumer"),
 		Session:   interval("session.timeout.ms"),
 		Heartbeat: interval("heartbeat.interval.ms"), Assignment: interval("assignment.interval.ms"),
-		MaxSize: s.int("group.consumer.max.size"), Assignors: s.list("group.consumer.assignors"),
+		MaxSize: s.int("group.consumer.max.size"), Assignors: assignorNames(s.list("group.consumer.assignors")),
 		PatternRefresh: s.ms("group.consumer.regex.refresh.interval.ms"),
 		Upgrade:        policy == "upgrade" || policy == "bidirectional",
 		Downgrade:      policy == "downgrade" || policy == "bidirectional",

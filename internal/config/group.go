@@ -60,15 +60,21 @@ func (s *Settings) ValidateGroup(overrides map[string]string) error {
 			problems = append(problems, fmt.Errorf("%s must be in the range %d to %d inclusive.", b.name, lo, hi))
 		}
 	}
+	if len(problems) > 0 {
+		return invalid(problems)
+	}
+
 	for _, kind := range []string{"consumer", "share", "streams"} {
 		beat, session := kind+".heartbeat.interval.ms", kind+".session.timeout.ms"
-		if get(session) <= get(beat) {
+		given := overrides[beat] != "" || overrides[session] != ""
+		if given && get(session) <= get(beat) {
 			problems = append(problems, fmt.Errorf("%s must be greater than %s", session, beat))
 		}
 	}
 	if name, given := overrides["streams.assignor.name"]; given {
-		if known := s.list("group.streams.assignors"); !slices.Contains(known, strings.TrimSpace(name)) {
-			problems = append(problems, fmt.Errorf("streams.assignor.name must be one of group.streams.assignors, which are %s", strings.Join(known, ", ")))
+		if known := assignorNames(s.list("group.streams.assignors")); !slices.Contains(known, strings.TrimSpace(name)) {
+			problems = append(problems, fmt.Errorf("streams.assignor.name '%s' is not a registered task assignor; group.streams.assignors has %s",
+				name, strings.Join(known, ", ")))
 		}
 	}
 	if strings.HasPrefix(strings.TrimSpace(overrides["errors.deadletterqueue.topic.name"]), "__") {

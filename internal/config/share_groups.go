@@ -17,6 +17,7 @@ type ShareState struct {
 	TopicPartitions                int32
 	TopicReplication               int16
 	TopicMinISR, TopicSegmentBytes int
+	Codec                          int // Kafka's number of the codec that compresses the records
 
 	LoadBufferBytes, UpdatesPerSnapshot       int
 	WriteTimeout, PruneInterval, ColdInterval time.Duration
@@ -36,6 +37,7 @@ func (s *Settings) shareState() ShareState {
 		TopicReplication:   int16(s.long("share.coordinator.state.topic.replication.factor")),
 		TopicMinISR:        s.int("share.coordinator.state.topic.min.isr"),
 		TopicSegmentBytes:  s.int("share.coordinator.state.topic.segment.bytes"),
+		Codec:              s.int("share.coordinator.state.topic.compression.codec"),
 		LoadBufferBytes:    s.int("share.coordinator.load.buffer.size"),
 		UpdatesPerSnapshot: s.int("share.coordinator.snapshot.update.records.per.snapshot"),
 		WriteTimeout:       s.ms("share.coordinator.write.timeout.ms"),

@@ -15,6 +15,9 @@ type StreamsGroups struct {
 
 	Standbys, Warmups, RecoveryLag StreamsCount
 
+	// Enabled tells whether group.coordinator.rebalance.protocols allows new streams groups.
+	Enabled bool
+
 	MaxSize  int
 	rackTags []string
 }
@@ -46,6 +49,7 @@ func (s *Settings) streamsGroups() StreamsGroups {
 		Standbys:     count("num.standby.replicas", s.long(prefix+"max.standby.replicas")),
 		Warmups:      count("num.warmup.replicas", s.long(prefix+"max.warmup.replicas")),
 		RecoveryLag:  count("acceptable.recovery.lag", math.MaxInt64),
+		Enabled:      s.allowsProtocol("streams"),
 		MaxSize:      s.int(prefix + "max.size"),
 		rackTags:     s.list(prefix + "rack.aware.assignment.tags"),
 	}

@@ -16,8 +16,8 @@ var groupRows = []Property{
 	},
 	{
 		Name: "group.consumer.assignors", Type: List, Default: "uniform,range", Importance: Medium,
-		Valid: listOf(false, "uniform", "range"),
-		Doc:   "Assignors of the new consumer protocol, the default first. Assignors in Java cannot be used.",
+		Valid: builtinAssignors("uniform", "range"),
+		Doc:   "Assignors of the new consumer protocol, the default first. The class names of Kafka's two assignors are accepted too; other assignors in Java cannot be used.",
 	},
 	{
 		Name: "group.consumer.heartbeat.interval.ms", Type: Int, Default: "5000", Importance: Medium,
@@ -92,7 +92,7 @@ var groupRows = []Property{
 	{
 		Name: "group.coordinator.rebalance.protocols", Type: List, Default: "classic,consumer,streams", Importance: Medium,
 		Valid: listOf(false, "consumer", "classic", "share", "streams"),
-		Doc:   "Group protocols that may be used. The classic one must be among them; the others arrive with their features.",
+		Doc:   "Protocols that new groups may use. `classic` must be among them. Existing groups and share groups are not affected.",
 	},
 	{
 		Name: "group.coordinator.threads", Type: Int, Default: "4", Importance: High, Standing: NoEffect,
@@ -141,9 +141,9 @@ var groupRows = []Property{
 		Doc:   "How long the offsets of an empty group are kept.",
 	},
 	{
-		Name: "offsets.topic.compression.codec", Type: Int, Default: "0", Importance: High, Standing: NoEffect,
+		Name: "offsets.topic.compression.codec", Type: Int, Default: "0", Importance: High,
 		Valid: between(0, 4),
-		Doc:   "Codec of `__consumer_offsets`, by number; Gregor stores it as the topic's own `compression.type` says.",
+		Doc:   "Compression of `__consumer_offsets`: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd. With compression, a group's metadata may exceed the topic's `max.message.bytes`.",
 	},
 	{
 		Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Importance: High,

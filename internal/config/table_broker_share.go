@@ -165,9 +165,9 @@ var shareRows = []Property{
 		Doc:   "Updates between two snapshots of a share partition. Since 4.3 Kafka takes at most 500.",
 	},
 	{
-		Name: "share.coordinator.state.topic.compression.codec", Type: Int, Default: "0", Importance: High, Standing: NoEffect,
+		Name: "share.coordinator.state.topic.compression.codec", Type: Int, Default: "0", Importance: High,
 		Valid: between(0, 4),
-		Doc:   "Codec of `__share_group_state`, by number.",
+		Doc:   "Compression of `__share_group_state`: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.",
 	},
 	{
 		Name: "share.coordinator.state.topic.min.isr", Type: Short, Default: "2", Importance: High,

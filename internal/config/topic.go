@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -98,7 +99,7 @@ func (s *Settings) inherited(p *Property) (string, bool) {
 		b := Brokers.Lookup(syn.Name)
 		if b.Type == List && p.Type == String { // the first is the default
 			first, _, _ := strings.Cut(b.Canonical(e.value), ",")
-			return first, true
+			return cmp.Or(assignorClasses[first], first), true
 		}
 		if syn.Scale == 1 && p.Name != "retention.ms" {
 			return b.Canonical(e.value), true

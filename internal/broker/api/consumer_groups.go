@@ -25,7 +25,8 @@ import (
 //     leaves (epoch -1, or -2 for a static member that will return). The response has the epoch of
 //     the member, and its assignment if that has changed.
 //   - It responds when the changes are committed.
-//   - Both requests return UNSUPPORTED_VERSION until the feature group.version is at level 1.
+//   - Both requests return UNSUPPORTED_VERSION until the feature group.version is at level 1. If
+//     group.coordinator.rebalance.protocols leaves the protocol out, they return it for all but existing consumer groups.
 //
 // Versions: ConsumerGroupHeartbeat v1 regular expressions, and member ids that the client makes.
 // ConsumerGroupDescribe v1 member types.
@@ -47,10 +48,15 @@ func (g *ConsumerGroups) Routes() []Route {
 	}
 }
 
-func (g *ConsumerGroups) heartbeat(ctx context.Context, c *Call, req *kmsg.ConsumerGroupHeartbeatRequest) (kmsg.Response, error) {
+// refusal returns an error if the group may not use this protocol.
+func (g *ConsumerGroups) refusal(ctx context.Context, id string) error {
 	if !g.Enabled() {
-		return nil, kerr.UnsupportedVersion
+		return kerr.UnsupportedVersion
 	}
+	return g.Groups.protocolRefusal(ctx, "consumer", id)
+}
+
+func (g *ConsumerGroups) heartbeat(ctx context.Context, c *Call, req *kmsg.ConsumerGroupHeartbeatRequest) (kmsg.Response, error) {
 	if req.MemberEpoch > 0 && req.Topics == nil { // it does not join, leave or release partitions
 		time.Sleep(g.linger.delay(time.Now(), req.Group, req.MemberID))
 	}
@@ -68,6 +74,9 @@ func (g *ConsumerGroups) heartbeat(ctx context.Context, c *Call, req *kmsg.Consu
 func (g *ConsumerGroups) beat(
 	ctx context.Context, c *Call, req *kmsg.ConsumerGroupHeartbeatRequest,
 ) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
+	if err := g.refusal(ctx, req.Group); err != nil {
+		return nil, err
+	}
 	if err := consumer.Validate(req, g.Assignors); err != nil {
 		return nil, err
 	}
@@ -101,9 +110,9 @@ func (g *ConsumerGroups) describe(ctx context.Context, c *Call, req *kmsg.Consum
 			continue
 		}
 		var d kmsg.ConsumerGroupDescribeResponseGroup
-		err := error(kerr.UnsupportedVersion)
+		err := g.refusal(ctx, id)
 		switch {
-		case !g.Enabled():
+		case err != nil:
 		case id == "":
 			err = kerr.InvalidGroupID
 		default:

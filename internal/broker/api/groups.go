@@ -5,6 +5,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -53,6 +54,9 @@ type Groups struct {
 	// MinSession and MaxSession bound the session timeout of JoinGroup
 	// (group.min.session.timeout.ms, group.max.session.timeout.ms).
 	MinSession, MaxSession time.Duration
+
+	// TurnedOff are the types of groups that group.coordinator.rebalance.protocols leaves out, such as "consumer".
+	TurnedOff []string
 
 	// NewID returns a random UUID in text form, for member ids.
 	NewID func() string
@@ -155,6 +159,27 @@ func (g *Groups) read(ctx context.Context, id string, op func(s *group.Shard)) e
 		return kerr.NotCoordinator
 	}
 	return coord.ClientError(g.Shards.Read(ctx, p, op))
+}
+
+// protocolRefusal returns UNSUPPORTED_VERSION if the protocol of a type of groups is turned off, unless the group has that type.
+//
+// Differs from Kafka, which also refuses existing groups. Releases before 0.6 ignored the setting, so such groups may be running.
+func (g *Groups) protocolRefusal(ctx context.Context, groupType, id string) error {
+	if !slices.Contains(g.TurnedOff, groupType) {
+		return nil
+	}
+	if _, mayExist := g.partition(id); !mayExist || id == "" {
+		return kerr.UnsupportedVersion
+	}
+
+	var found string
+	if err := g.read(ctx, id, func(s *group.Shard) { found = s.TypeOf(id) }); err != nil {
+		return err
+	}
+	if found != groupType {
+		return kerr.UnsupportedVersion
+	}
+	return nil
 }
 
 // --- FindCoordinator

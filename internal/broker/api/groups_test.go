@@ -18,6 +18,8 @@ import (
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group"
 	"gregor/internal/broker/coord/group/classic"
+	"gregor/internal/broker/coord/group/consumer"
+	"gregor/internal/broker/coord/group/streams"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/security/acl"
@@ -140,6 +142,8 @@ func inGroups(t *testing.T, test func(t *testing.T, f *groupFixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := &group.Config{
 			Classic:         classic.Config{InitialRebalanceDelay: 3 * time.Second, MaxSize: 100},
+			Consumer:        consumer.Config{MaxSize: 100, Assignors: []string{"uniform"}, Upgrade: true},
+			Streams:         streams.Config{MaxSize: 100},
 			OffsetRetention: 7 * 24 * time.Hour, RetentionCheck: 10 * time.Minute, MaxMetadata: 4096,
 		}
 		f := &groupFixture{t: t, world: &groupWorld{partitions: 1, topics: map[string]int32{"orders": 3, "payments": 1}}, log: &memLog{}}

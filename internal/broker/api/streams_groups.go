@@ -29,7 +29,8 @@ import (
 //     changes are committed.
 //   - Missing repartition and changelog topics are created with the rights of the member. The status in
 //     the response tells why that failed.
-//   - All requests return UNSUPPORTED_VERSION until the feature streams.version is at level 1.
+//   - All requests return UNSUPPORTED_VERSION until the feature streams.version is at level 1. If
+//     group.coordinator.rebalance.protocols leaves the protocol out, they return it for all but existing streams groups.
 //
 // Versions: StreamsGroupHeartbeat v1 acceptable recovery lag, missing client tags, requests for the
 // topology description. StreamsGroupDescribe v1 topology description (KIP-1331), assignor (KIP-1357).
@@ -49,12 +50,21 @@ func (g *StreamsGroups) Routes() []Route {
 	}
 }
 
-// decide has the group's shard decide a request, unless the feature is off or the request is invalid.
+// refusal returns an error if the group may not use this protocol.
+func (g *StreamsGroups) refusal(ctx context.Context, id string) error {
+	if !g.Enabled() {
+		return kerr.UnsupportedVersion
+	}
+	return g.Groups.protocolRefusal(ctx, "streams", id)
+}
+
+// decide has the group's shard decide a request, unless the protocol is off or the request is invalid.
 func (g *StreamsGroups) decide(ctx context.Context, id string, invalid error, op func(*group.Shard, time.Time) coord.Result) (any, error) {
+	if err := g.refusal(ctx, id); err != nil {
+		return nil, err
+	}
 	p, ok := g.Groups.partition(id)
 	switch {
-	case !g.Enabled():
-		return nil, kerr.UnsupportedVersion
 	case invalid != nil:
 		return nil, invalid
 	case !ok:
@@ -165,10 +175,12 @@ func (g *StreamsGroups) describe(ctx context.Context, c *Call, req *kmsg.Streams
 			continue
 		}
 		var found kmsg.StreamsGroupDescribeResponseGroup
-		err := error(kerr.InvalidGroupID)
-		if !g.Enabled() {
-			err = kerr.UnsupportedVersion
-		} else if id != "" {
+		err := g.refusal(ctx, id)
+		switch {
+		case err != nil:
+		case id == "":
+			err = kerr.InvalidGroupID
+		default:
 			err = g.Groups.read(ctx, id, func(s *group.Shard) { found = s.DescribeStreams(id, req.IncludeTopologyDescription) })
 		}
 		d := kmsg.NewStreamsGroupDescribeResponseGroup()

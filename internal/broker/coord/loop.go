@@ -290,14 +290,14 @@ func (l *loop[S]) write(res Result, now time.Time) (int64, error) {
 			n = min(n, divideAt)
 		}
 		b, err := build(&l.batch, rest[:n], res.Txn, now.UnixMilli())
-		for err == nil && res.Divisible && n > 1 && len(b) > l.log.MaxBatch() {
+		for err == nil && res.Divisible && n > 1 && !l.fits(b) {
 			n = (n + 1) / 2
 			b, err = build(&l.batch, rest[:n], res.Txn, now.UnixMilli())
 		}
 		if err != nil {
 			return 0, err
 		}
-		if len(b) > l.log.MaxBatch() {
+		if !l.fits(b) {
 			return 0, kerr.RecordListTooLarge
 		}
 
@@ -327,6 +327,13 @@ func (l *loop[S]) write(res Result, now time.Time) (int64, error) {
 		l.batch = *batch.NewBuilder(l.cfg.Codec)
 	}
 	return l.written, nil
+}
+
+// fits tells whether the batch that was built last may be written. The log limits its compressed size. Its records must also be
+// within what a load and the cleaner decompress, because they would otherwise be acknowledged and then count as lost.
+func (l *loop[S]) fits(b batch.View) bool {
+	readable := l.cfg.Codec == batch.None || l.batch.Size() <= batch.DefaultMaxInflated
+	return readable && len(b) <= l.log.MaxBatch()
 }
 
 // writeMarker appends a marker and replays it.

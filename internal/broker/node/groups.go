@@ -21,6 +21,7 @@ import (
 	"gregor/internal/broker/node/hosted"
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/diagnose/rebalance"
+	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -35,7 +36,7 @@ func (co *coordination) startGroups() {
 	}
 	co.groups = coord.New(coord.Config[*group.Shard]{
 		New:          func(int32) *group.Shard { return group.New(shard) },
-		WriteTimeout: b.Offsets.CommitTimeout, LoadBytes: b.Offsets.LoadBufferBytes,
+		WriteTimeout: b.Offsets.CommitTimeout, LoadBytes: b.Offsets.LoadBufferBytes, Codec: batch.Codec(b.Offsets.Codec),
 		Events: co.groupEvents(), Now: co.now, Effect: co.groupEffect,
 	})
 }
@@ -47,6 +48,12 @@ func (co *coordination) makeGroupAPI(admission *api.Admission) *api.Groups {
 		Shards: co.groups, Cluster: co.topics, Topics: co.topics,
 		MinSession: b.Groups.MinSession, MaxSession: b.Groups.MaxSession, NewID: uuid.NewString,
 		Admission: admission, Logs: hosted.Partitions{Table: co.table, Image: co.image},
+	}
+	if !b.Consumer.Enabled {
+		co.groupAPI.TurnedOff = append(co.groupAPI.TurnedOff, "consumer")
+	}
+	if !b.Streams.Enabled {
+		co.groupAPI.TurnedOff = append(co.groupAPI.TurnedOff, "streams")
 	}
 	return co.groupAPI
 }

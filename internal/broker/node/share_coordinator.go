@@ -15,6 +15,7 @@ import (
 	"gregor/internal/broker/coord/share/persister"
 	"gregor/internal/broker/node/hosted"
 	"gregor/internal/broker/node/metrics"
+	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -26,7 +27,8 @@ func (co *coordination) startShareCoordination() {
 	co.shareCounters = metrics.NewShareCoordinator(co.prunedShareState)
 	co.shareShards = coord.New(coord.Config[*share.Shard]{
 		New:          func(int32) *share.Shard { return share.New(shard) },
-		WriteTimeout: c.WriteTimeout, LoadBytes: c.LoadBufferBytes, Effect: co.pruneShareState, Events: co.shareEvents(), Now: co.now,
+		WriteTimeout: c.WriteTimeout, LoadBytes: c.LoadBufferBytes, Codec: batch.Codec(c.Codec),
+		Effect: co.pruneShareState, Events: co.shareEvents(), Now: co.now,
 	})
 	co.registry.MustRegister(co.shareCounters)
 	for i := range co.sharePeers {

@@ -44,6 +44,30 @@ func (c *Client) StreamsGroup(m member.Streams, report Report) Group {
 	return &streamsGroup{Client: c, member: m, report: report}
 }
 
+// RefusesStreamsGroup tells whether the coordinator refuses a streams group for the application although the cluster has the feature.
+// Brokers do that if group.coordinator.rebalance.protocols leaves the protocol out. It waits for the coordinator, because all
+// instances must choose the same protocol. Other refusals are left for the join to report.
+func (c *Client) RefusesStreamsGroup(ctx context.Context) (refused bool, err error) {
+	err = c.Retry(ctx, "reach the group coordinator", func(ctx context.Context) error {
+		g := streamsGroup{Client: c}
+		err := g.locate(ctx)
+		if errors.Is(err, kerr.GroupAuthorizationFailed) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
+		resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{c.App}}).RequestWith(ctx, g.coordinator)
+		if err != nil || len(resp.Groups) != 1 {
+			return err
+		}
+		refused = resp.Groups[0].ErrorCode == kerr.UnsupportedVersion.Code
+		return retriableCode(resp.Groups[0].ErrorCode)
+	})
+	return refused, err
+}
+
 func (g *streamsGroup) Heartbeat(ctx context.Context) (member.View, time.Duration, error) {
 	var resp *kmsg.StreamsGroupHeartbeatResponse
 	err := g.Retry(ctx, "reach the group coordinator", func(ctx context.Context) (err error) {

@@ -141,13 +141,22 @@ func (in *Instance) connect(ctx context.Context) (err error) {
 	if in.program.HasPatterns() {
 		in.cluster.StreamsGroups = false // A streams group cannot have patterns, and its topics are fixed while it has members.
 	}
-	if in.cluster.StreamsGroups && in.config.Standbys > 0 {
-		in.config.Log.Warn("Config.Standbys has no effect in a streams group: set streams.num.standby.replicas on the group")
-	}
 	if in.client, err = in.cluster.Client(); err != nil {
 		return err
 	}
 	in.closers = append(in.closers, in.client.Close)
+
+	if in.cluster.StreamsGroups {
+		refused, err := in.client.RefusesStreamsGroup(ctx)
+		if err != nil {
+			return err
+		}
+		in.cluster.StreamsGroups = !refused
+	}
+	if in.cluster.StreamsGroups && in.config.Standbys > 0 {
+		in.config.Log.Warn("Config.Standbys has no effect in a streams group: set streams.num.standby.replicas on the group")
+	}
+
 	if err := in.newSession(ctx); err != nil {
 		return err
 	}

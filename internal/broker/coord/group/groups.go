@@ -57,6 +57,14 @@ func (s *Shard) Describe(id string) (kmsg.DescribeGroupsResponseGroup, bool) {
 	return d, false
 }
 
+// TypeOf returns the type of a committed group, or "" if there is none.
+func (s *Shard) TypeOf(id string) string {
+	if e := s.groups[id]; e != nil && e.visible != nil {
+		return e.visible.Type()
+	}
+	return ""
+}
+
 // List returns the committed groups that match the filters, which are case-insensitive. An empty
 // filter matches all.
 func (s *Shard) List(states, types []string) []kmsg.ListGroupsResponseGroup {
