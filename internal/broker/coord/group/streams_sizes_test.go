@@ -5,6 +5,7 @@ package group
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -42,6 +43,7 @@ func TestStreamsSmallTasksMoveWithoutWarmup(t *testing.T) {
 	r := newStreamsRig(t, 2*half)
 	r.set.RecoveryLag = random.Int64N(20_000)
 	a, b := r.scaleOut()
+	r.set.Assignment = time.Second // No time passes, and the move does not wait for this interval.
 
 	r.measured(map[string][]int64{"log": slices.Repeat([]int64{random.Int64N(r.set.RecoveryLag + 1)}, 2*half)})
 	r.settle(a, b)

@@ -31,7 +31,7 @@ type stateSizes struct {
 	awaited  []task         // whose moves the last target has deferred, until they are known to be large
 }
 
-// remeasureHeartbeats is after how many heartbeat intervals the changelogs may be measured again.
+// remeasureHeartbeats is after how many heartbeat intervals a measurement expires, and the changelogs may be measured again.
 const remeasureHeartbeats = 4
 
 // ChangelogsMeasured takes the number of records in each partition of the topics. A negative number is unknown.
@@ -68,16 +68,20 @@ func (z *stateSizes) isSmall(t task, set *Settings) bool {
 	return known && records <= set.RecoveryLag
 }
 
-// smallMoves returns a cause for a new target if the move of a task was deferred that is now known to be small.
+// hasSmallMoves tells whether the last target has deferred the move of a task that is now known to be small.
+func (z *stateSizes) hasSmallMoves(set *Settings) bool {
+	return slices.ContainsFunc(z.awaited, func(t task) bool { return z.isSmall(t, set) })
+}
+
+// smallMoves returns a cause for a new target if small tasks wait for their move.
 func (s *step) smallMoves() []rebalance.Cause {
 	z := &s.live.sizes
-	// State grows, so a measurement expires. It must last until the target that it causes may be computed.
-	if s.now.Sub(z.at) > remeasureHeartbeats*s.set.Heartbeat+s.set.Assignment {
+	if s.now.Sub(z.at) > remeasureHeartbeats*s.set.Heartbeat { // The state may have grown.
 		z.records = nil
 	}
 
 	z.awaited = slices.DeleteFunc(z.awaited, func(t task) bool { return z.records[t] > s.set.RecoveryLag })
-	if s.state.Epoch == s.targetEpoch && slices.ContainsFunc(z.awaited, func(t task) bool { return z.isSmall(t, &s.set) }) {
+	if s.state.Epoch == s.targetEpoch && z.hasSmallMoves(&s.set) {
 		return []rebalance.Cause{{Kind: rebalance.Other, Text: "tasks with little state move without a warm-up"}}
 	}
 	return nil

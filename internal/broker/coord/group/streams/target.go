@@ -58,6 +58,8 @@ func (s *step) updateTarget(l *layout) *status {
 		return nil
 	case s.now.Before(s.live.assignAfter):
 		return newStatus(AssignmentDelayed, "Assignment delayed due to the configured initial rebalance delay.")
+	case s.live.sizes.hasSmallMoves(&s.set):
+		// This target only completes the last one. If it waited, the owners would learn of it a whole heartbeat later.
 	case since >= 0 && since < s.set.Assignment.Milliseconds():
 		return newStatus(AssignmentDelayed, "Assignment delayed due to the configured assignment interval.")
 	}
