@@ -75,6 +75,7 @@ func configShow(c *command.Connection) *cobra.Command {
 			})
 		},
 	}
+
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "include defaults and the settings in the broker's file")
 	return cmd
 }
@@ -138,6 +139,7 @@ func configSet(c *command.Connection) *cobra.Command {
 			})
 		},
 	}
+
 	cmd.Flags().StringArrayVar(&unset, "unset", nil, "configuration to remove; may be repeated")
 	_ = cmd.RegisterFlagCompletionFunc("unset", completeSettingNames)
 	return cmd
@@ -188,11 +190,13 @@ func explain(c *command.Connection, s *config.Settings, names []string, all bool
 		Where   string  `json:"where,omitempty"`
 		Note    string  `json:"note,omitempty"`
 	}
+
 	wanted := map[string]bool{}
 	known := []string{}
 	for _, n := range names {
 		wanted[n] = true
 	}
+
 	list := []row{}
 	rows := [][]any{}
 	for _, x := range s.Explain() {
@@ -210,6 +214,7 @@ func explain(c *command.Connection, s *config.Settings, names []string, all bool
 		list = append(list, r)
 		rows = append(rows, []any{r.Name, shown, strings.TrimSpace(r.Source + " " + r.Where), r.Note})
 	}
+
 	for n := range wanted {
 		if near := config.Nearest(n, known); near != "" {
 			return fmt.Errorf("there is no property %s; did you mean %s?", n, near)

@@ -75,6 +75,7 @@ func newClusterBalance(c *command.Connection) *cobra.Command {
 			return t.run(cmd.Context())
 		},
 	}
+
 	f := cmd.Flags()
 	f.BoolVar(&t.execute, "execute", false, "carry the plan out")
 	f.BoolVar(&t.leadersOnly, "leaders", false, "only change who leads: copy nothing")
@@ -324,6 +325,7 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		}
 		return command.PrintJSON(t.c.Env.Out, doc)
 	}
+
 	var rows [][]any
 	for i, b := range plan.Before {
 		a := plan.After[i]
@@ -339,6 +341,7 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 	if err := t.c.PrintTable(nil, []string{"broker", "rack", "replicas", "first", "on disk"}, rows); err != nil {
 		return err
 	}
+
 	out := t.c.Env.Out
 	for i, p := range plan.Problems {
 		if i == maxListed {
@@ -347,6 +350,7 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		}
 		fmt.Fprintf(out, "%s-%d: %s\n", p.Topic, p.Index, p.Text)
 	}
+
 	underWay := len(v.movesThatCanEnd())
 	if underWay > 0 {
 		fmt.Fprintf(out, "%d partitions are being moved already; --execute waits for them, and then plans again\n", underWay)
@@ -359,6 +363,7 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		fmt.Fprintln(out, "\nnothing to do")
 		return nil
 	}
+
 	copies, bytes := plan.Copies()
 	fmt.Fprintf(out, "\n%d partitions change, %d replicas are copied (%s)\n", len(plan.Moves), copies, command.SizeText(bytes))
 	for i, m := range plan.Moves {

@@ -192,6 +192,7 @@ func (v *clusterView) report(minimum map[string]int) StatusReport {
 		Unhealthy: []unhealthyPartition{}, Damage: damageReport(v.damage), Problems: []string{},
 		Features: append([]featureStatus{}, v.Features...), HiddenTopics: v.hidden,
 	}
+
 	for _, b := range v.Brokers {
 		s := brokerStatus{ID: b.ID, Address: b.Address, Rack: b.Rack, State: "up"}
 		switch {
@@ -212,6 +213,7 @@ func (v *clusterView) report(minimum map[string]int) StatusReport {
 		}
 		r.Brokers = append(r.Brokers, s)
 	}
+
 	of := func(id int32) *brokerStatus {
 		i := slices.IndexFunc(r.Brokers, func(b brokerStatus) bool { return b.ID == id })
 		if i < 0 {
@@ -250,6 +252,7 @@ func (v *clusterView) report(minimum map[string]int) StatusReport {
 			r.Unhealthy = append(r.Unhealthy, u)
 		}
 	}
+
 	// The most severe state comes first.
 	slices.SortStableFunc(r.Unhealthy, func(a, b unhealthyPartition) int {
 		return slices.Index(states, a.State) - slices.Index(states, b.State)
@@ -346,6 +349,7 @@ func (r *StatusReport) print(c *command.Connection) error {
 	} else {
 		fmt.Fprintf(c.Env.Out, "controller %d\n", r.Controller)
 	}
+
 	fmt.Fprintln(c.Env.Out)
 	var rows [][]any
 	for _, b := range r.Brokers {
@@ -355,6 +359,7 @@ func (r *StatusReport) print(c *command.Connection) error {
 	if err := c.PrintTable(nil, header, rows); err != nil {
 		return err
 	}
+
 	summary := r.Partitions.text()
 	if r.noMajority() != nil || slices.ContainsFunc(r.Brokers, func(b brokerStatus) bool { return b.State == "silent" }) {
 		summary = "last known state: " + summary
@@ -363,6 +368,7 @@ func (r *StatusReport) print(c *command.Connection) error {
 		summary = "of the visible topics: " + summary
 	}
 	fmt.Fprintf(c.Env.Out, "\n%s\n", summary)
+
 	for _, line := range r.Problems {
 		fmt.Fprintln(c.Env.Out, line)
 	}
@@ -378,6 +384,7 @@ func (r *StatusReport) print(c *command.Connection) error {
 	for _, f := range r.Features {
 		fmt.Fprintf(c.Env.Out, "%s\n", f.text())
 	}
+
 	if len(r.Unhealthy) == 0 {
 		return nil
 	}
