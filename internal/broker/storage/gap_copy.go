@@ -241,7 +241,7 @@ func (c *filledCopy) replace() error {
 	if err := l.writeEpochs(true); err != nil {
 		return l.ioError(err)
 	}
-	return l.replaceByParts(c.from, c.parts)
+	return c.replaceByParts()
 }
 
 // insertEpochs comes before the new batches, which would otherwise seem damaged. It changes only the epochs of missing offsets.

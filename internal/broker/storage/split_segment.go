@@ -24,8 +24,10 @@ import (
 // A log has at most one replacement at a time, so a .swap file beside .part files is their first part.
 const partSuffix = ".part"
 
-// replaceByParts replaces a sealed segment of a log without compaction. The first part has its base offset.
-func (l *Log) replaceByParts(old *segment.Segment, parts []*Cleaned) error {
+// replaceByParts replaces the copied segment by the parts of the copy. The segment must be sealed, and the log
+// must not be compacted. The first part has the segment's base offset.
+func (c *filledCopy) replaceByParts() error {
+	l, old, parts := c.l, c.from, c.parts
 	for _, part := range parts {
 		if err := part.finish(); err != nil {
 			return l.ioError(err)
@@ -34,7 +36,7 @@ func (l *Log) replaceByParts(old *segment.Segment, parts []*Cleaned) error {
 
 	l.changingSegments.lock()
 	defer l.changingSegments.unlock()
-	next, err := l.prepareSplit(old, parts[0])
+	next, err := c.prepareSplit()
 	if err != nil {
 		return err
 	}
@@ -48,7 +50,7 @@ func (l *Log) replaceByParts(old *segment.Segment, parts []*Cleaned) error {
 		part.done = true
 		part.h.Release()
 	}
-	if err := l.renameParts(old, with); err != nil {
+	if err := c.renameParts(with); err != nil {
 		if l.usable() == nil {
 			l.dir.fail(fmt.Errorf("replace segment %d of %s: %w", old.Base(), l.name, err))
 		}
@@ -66,13 +68,14 @@ func (l *Log) replaceByParts(old *segment.Segment, parts []*Cleaned) error {
 	return nil
 }
 
-// prepareSplit checks that old can be replaced, and returns the base offset of the segment after it.
-func (l *Log) prepareSplit(old *segment.Segment, first *Cleaned) (next int64, _ error) {
+// prepareSplit checks that the segment can be replaced, and returns the base offset of the segment after it.
+func (c *filledCopy) prepareSplit() (next int64, _ error) {
+	l, old := c.l, c.from
 	if err := l.usable(); err != nil {
 		return 0, err
 	}
 	l.dir.sealAll()
-	gone, next, err := l.sealedAt([]int64{old.Base()}, first)
+	gone, next, err := l.sealedAt([]int64{old.Base()}, c.parts[0])
 	if err != nil {
 		return 0, err
 	}
@@ -91,7 +94,7 @@ func (l *Log) prepareSplit(old *segment.Segment, first *Cleaned) (next int64, _ 
 	return next, l.ioError(l.dir.durablePoints.syncWritten())
 }
 
-func (l *Log) renameParts(old *segment.Segment, parts []*segment.Segment) error {
+func (c *filledCopy) renameParts(parts []*segment.Segment) error {
 	first, others := parts[:1], parts[1:]
 	step := func(suffix string, segs []*segment.Segment) error {
 		for _, s := range segs {
@@ -99,7 +102,7 @@ func (l *Log) renameParts(old *segment.Segment, parts []*segment.Segment) error 
 				return err
 			}
 		}
-		return l.dir.fs.SyncDir(l.dirPath())
+		return c.l.dir.fs.SyncDir(c.l.dirPath())
 	}
 
 	if err := step(partSuffix, others); err != nil {
@@ -108,7 +111,7 @@ func (l *Log) renameParts(old *segment.Segment, parts []*segment.Segment) error 
 	if err := step(segment.SwapSuffix, first); err != nil {
 		return err
 	}
-	if err := l.renameAway([]*segment.Segment{old}, false); err != nil {
+	if err := c.l.renameAway([]*segment.Segment{c.from}, false); err != nil {
 		return err
 	}
 	if err := step("", others); err != nil {
