@@ -33,9 +33,9 @@
 //   - The first failed write or sync takes the whole directory offline. A full disk does not:
 //     writes are refused until space is free. A lack of file descriptors or memory is waited out.
 //
-// A Dir has one committer goroutine, which makes logs durable and calls Events, and one maintenance
-// goroutine. A Log has one lock for appends and for changes of its segments, which readers do not
-// take.
+// A Dir has one committer goroutine, which makes logs durable and calls Events. Other goroutines
+// do the background work. A Log has one lock for appends and for changes of its segments, which
+// readers do not take.
 //
 // # Files
 //

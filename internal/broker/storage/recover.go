@@ -46,10 +46,10 @@ import (
 // still has every write, in order. Invalid bytes that are followed by whole batches are then damage
 // too, and the scan begins again with a higher durable point (batchesFollow).
 //
-// For example, after a power cut a log has the durable point 900, a wrong checksum in the batch
-// with offsets 400 to 409, and half a batch at offset 950. Recovery reports a hole from 400 to 409,
-// keeps 410 to 949, and removes the half batch. The log ends at 950. Recovery.LostEnd is set,
-// because records after 949 may have existed.
+// For example, after a power cut a log with one segment has the durable point 900, a wrong checksum
+// in the batch with offsets 400 to 409, and half a batch at offset 950. Recovery reports a hole
+// from 400 to 409, keeps 410 to 949, and removes the half batch. The log ends at 950.
+// Recovery.LostEnd is set, because records after 949 may have existed.
 
 // recover opens a log after an unclean stop.
 func (l *Log) recover() error {

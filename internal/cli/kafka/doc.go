@@ -5,8 +5,8 @@
 // scripts keep working. Usage texts and explanations on standard error are in our own words.
 //
 // The tools speak the Kafka protocol through franz-go, as any client would, and so work against any
-// broker. Only kafka-storage and kafka-dump-log touch a broker's files. From the server, the
-// package imports only the formats that these two tools read and write.
+// broker. The exceptions work on a node's files or processes, such as kafka-storage, kafka-dump-log
+// and kafka-server-start. These tools import packages of the broker.
 //
 // A tool is a function from arguments to an exit status. It does its input and output through an
 // Env, keeps no state between runs, and starts no goroutine that outlives it.
