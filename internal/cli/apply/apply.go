@@ -36,6 +36,8 @@ type applier struct {
 	// target is the file with what the latest plan prunes, and kept is what that plan spares.
 	target manifest.File
 	kept   []plan.Kept
+	// connectorsUnknown is the reason why the latest plan may not know all topics of connectors, or "".
+	connectorsUnknown string
 }
 
 // Command returns gregor apply.
@@ -169,7 +171,7 @@ func (a *applier) makePlan(ctx context.Context) (plan.Plan, error) {
 	return p, a.validate(ctx, p)
 }
 
-// findTarget reads the cluster, and sets target and kept.
+// findTarget reads the cluster, and sets target, kept and connectorsUnknown.
 func (a *applier) findTarget(ctx context.Context) (state plan.State, err error) {
 	var around plan.Surroundings
 	if a.prune.enabled && a.file.Sections["topics"] {
@@ -180,9 +182,15 @@ func (a *applier) findTarget(ctx context.Context) (state plan.State, err error) 
 	}
 
 	needed := scopeOf(a.file)
+	declaredTopics := len(needed.topics)
 	if a.prune.enabled {
 		needed = a.prune.widen(needed, a.file, around)
 	}
+	if len(needed.topics) > declaredTopics {
+		a.observeWorkers(ctx, &around)
+	}
+	a.connectorsUnknown = around.ConnectorsUnknown()
+
 	state, err = a.observe(ctx, needed)
 	if err != nil {
 		return state, err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
 	"gregor/broker/brokertest"
@@ -22,6 +23,7 @@ import (
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/linksource"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
 
@@ -101,7 +103,26 @@ func TestPruneReadsTheStoredConnectors(t *testing.T) {
 	root.expect("topics:", prune, false, "topics has no value")
 
 	ci := terminal{T: t, flags: "-b " + sasl + " -Xsecurity.protocol=sasl_plaintext -Xsasl.password=secret -Xsasl.username=ci"}
-	ci.expect("topics: []", prune, true, "keep topic s.old: it may be a connector's own topic, because this user may not read connect-configs")
+	ci.expect("topics: []", prune, true, "whose workers are stopped, because this user may not read connect-configs delete topic s.dead")
+
+	joinAsWorker(t, cl)
+	root.expect("topics: []", prune, true, "Planned 1 change")
+	ci.expect("topics: [{name: s.new}]", "apply --prune --prefix s. -f - --yes", false, "Applied 1 change. 3 topics could not be pruned. "+
+		"--prune is incomplete: it keeps 3 topics that a running connector may need, because this user may not read connect-configs")
+	ci.expect("topics: [{name: s.new}]", "apply --prune --prefix s. -f - --check --json", false, `"undecided": true`)
+	ci.expect("topics: [{name: s.new}, {name: s.dead}, {name: s.positions}, {name: s.old, absent: true}]", prune, true, "Planned 1 change")
+}
+
+// joinAsWorker gives a group of Connect a member.
+func joinAsWorker(t *testing.T, cl *kgo.Client) {
+	req := kmsg.NewPtrJoinGroupRequest()
+	req.Group, req.ProtocolType, req.InstanceID = "workers", "connect", new("worker")
+	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 600_000, 600_000
+	req.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "sessioned"}}
+	await.Until(t, "the worker joins", func() (bool, string) {
+		resp, err := req.RequestWith(t.Context(), cl)
+		return err == nil && resp.ErrorCode == 0, fmt.Sprint(resp, err)
+	})
 }
 
 func TestReversibleOnlyKeepsAProtectionThatKeepsRecords(t *testing.T) {

@@ -16,6 +16,7 @@ func (a *applier) printPlan(p plan.Plan) error {
 	for _, line := range slices.Concat(p.Unmet.Lines(a.file.Sources), p.Warnings.Lines(a.file.Sources)) {
 		fmt.Fprintln(a.Env.Err, "warning:", line)
 	}
+	a.warnOfUnreadConnectors(p)
 	if a.JSON {
 		return nil
 	}
@@ -70,6 +71,9 @@ func (a *applier) printOutcome(p plan.Plan, applied bool) error {
 		return err
 	}
 
+	if err := a.incompletePruning(); err != nil {
+		return err
+	}
 	if a.check && len(p.Changes)+len(p.Unmet) > 0 {
 		return command.ExitStatus(1)
 	}
@@ -80,6 +84,9 @@ func (o outcome) String() string {
 	unmet := ""
 	if len(o.Unmet) > 0 {
 		unmet = " " + command.Counted(len(o.Unmet), "declaration is", "declarations are") + " not in effect; see the warnings."
+	}
+	if n := countUndecided(o.Kept); n > 0 {
+		unmet += " " + command.Counted(n, "topic", "topics") + " could not be pruned."
 	}
 
 	switch {

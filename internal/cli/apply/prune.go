@@ -84,7 +84,7 @@ func (c *cluster) observeSurroundings(ctx context.Context) (around plan.Surround
 			}
 			around.Brokers = append(around.Brokers, settings)
 		}
-		return c.observeConnectors(ctx, &around)
+		return nil
 	})
 	return around, err
 }

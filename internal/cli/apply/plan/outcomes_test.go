@@ -259,7 +259,7 @@ func TestPruneSparesTopics(t *testing.T) {
 	state := stateOf("topics: [{name: s.old}, {name: s.table, config: {" + compacted + "}}]")
 	_, kept, err := Prune(read("topics: []"), state, Surroundings{BrokerIsDown: true}, Prefixes{"s."})
 	assert.NoError(t, err)
-	assert.Equal(t, "while a broker is down", kept, []Kept{{"topic", "s.table", "it may belong to a service in a broker that is down"}})
+	assert.Equal(t, "while a broker is down", kept, []Kept{{Kind: "topic", Name: "s.table", Reason: "it may belong to a service in a broker that is down"}})
 
 	state.MirrorsUnknown = true
 	_, _, err = prune(state, "topics: []", nil, "s.")
@@ -326,13 +326,22 @@ func TestTheEndOfAProtectionIsJudgedByTheDefaultsThatReturn(t *testing.T) {
 }
 
 func TestPruneRefusesASectionWithoutAValue(t *testing.T) {
-	state := stateOf("topics: [{name: s.old}]")
+	sections := map[string]string{
+		"topics": "[{name: s.old}]", "users": "[{name: s.ann, acls: [{topic: t, allow: read}]}]",
+		"roles": "[{name: s.role, acls: [{topic: t, allow: read}]}]", "quotas": "[{user: s.ann, limits: {producer_byte_rate: 1000}}]",
+	}
 	for _, section := range manifest.Sections {
+		state := stateOf(section + ": " + sections[section])
 		for _, value := range []string{"", " null", " ~", "\n# - name: s.old", "\n---\n" + section + ": []"} {
 			_, _, err := prune(state, section+":"+value, nil, "s.")
 			assert.Result(t, section+":"+value, "", err, "error: line 1: "+section+" has no value")
 		}
 	}
+
+	state := stateOf("topics: [{name: s.old}]")
+	beside, _, err := prune(state, "topics: []\nusers:\nroles:\nquotas:", nil, "s.")
+	assert.NoError(t, err)
+	assert.Equal(t, "deleted beside sections without a value that delete nothing", beside, []string{"topic s.old"})
 
 	deleted, _, err := prune(state, "topics: []", nil, "s.")
 	assert.NoError(t, err)
@@ -354,9 +363,11 @@ func TestPruneSparesTheTopicsOfConnectors(t *testing.T) {
 		{"table.name", "s.a", "", nil},
 		{"scribe.default.topic", "${topic}", "", nil},
 		{"errors.deadletterqueue.topic.name", "${env:DEAD}", "", []string{"s.a", "s.b"}},
-		{"", "", "the topic is hidden", []string{"s.a", "s.b"}},
+		{"", "", "the topic is offline", []string{"s.a", "s.b"}},
 	} {
-		around := Surroundings{Connectors: map[string][]map[string]string{"c": {{c.property: c.value}}}, ConnectorsUnknown: c.unknown}
+		connectors := map[string]map[string]string{"c": {c.property: c.value}}
+		stored := ConfigTopic{Name: "connect-configs", Connectors: connectors, Unreadable: c.unknown}
+		around := Surroundings{Workers: Workers{Groups: 1, Stores: []ConfigTopic{stored}}}
 		_, kept, err := Prune(read("topics: []"), state, around, Prefixes{"s."})
 		assert.NoError(t, err)
 		var names []string
@@ -367,13 +378,46 @@ func TestPruneSparesTheTopicsOfConnectors(t *testing.T) {
 	}
 }
 
+func TestOnlyRunningWorkersLeaveATopicUndecided(t *testing.T) {
+	var (
+		usual       = ConfigTopic{Name: "connect-configs"}
+		denied      = ConfigTopic{Name: "connect-configs", Unreadable: "denied"}
+		ofFleet     = ConfigTopic{Name: "fleet.config", HasSessionKey: true}
+		ofApp       = ConfigTopic{Name: "app-config"}
+		deniedGuess = ConfigTopic{Name: "app-config", Unreadable: "denied"}
+	)
+	for _, c := range []struct {
+		workers     Workers
+		isUndecided bool
+	}{
+		{Workers{}, false},
+		{Workers{Stores: []ConfigTopic{denied}}, false},
+		{Workers{Groups: 1, Stores: []ConfigTopic{usual}}, false},
+		{Workers{Groups: 1, Stores: []ConfigTopic{deniedGuess, usual}}, false},
+		{Workers{Groups: 2, Stores: []ConfigTopic{usual, ofFleet}}, false},
+		{Workers{Groups: 1}, true},
+		{Workers{GroupsUnknown: "a coordinator is loading"}, true},
+		{Workers{Groups: 1, Stores: []ConfigTopic{denied, ofFleet}}, true},
+		{Workers{Groups: 1, Stores: []ConfigTopic{ofApp}}, true},
+		{Workers{Groups: 2, Stores: []ConfigTopic{deniedGuess, usual}}, true},
+	} {
+		state := stateOf("topics: [{name: s.old}, {name: s.safe, config: {gregor.protected: true}}]")
+		target, kept, err := Prune(read("topics: []"), state, Surroundings{Workers: c.workers}, Prefixes{"s."})
+		assert.NoError(t, err)
+		if kept[0].Undecided != c.isUndecided || (len(target.Topics) == 0) != c.isUndecided || kept[len(kept)-1].Undecided {
+			t.Errorf("%+v: pruned %v and kept %v, want s.old to be undecided: %t", c.workers, target.Topics, kept, c.isUndecided)
+		}
+	}
+}
+
 func TestConfigTopicsOfWorkers(t *testing.T) {
 	around := Surroundings{TopicNames: map[string]bool{}}
 	for name := range strings.FieldsSeq("connect-configs connect-offsets a-java-configs a-java-offsets mm2-configs.a.internal " +
 		"fleet.config fleet.status app-config") {
 		around.TopicNames[name] = true
 	}
-	assert.Equal(t, "without workers", around.ConfigTopics(false), []string{"a-java-configs", "connect-configs", "mm2-configs.a.internal"})
-	assert.Equal(t, "with workers", around.ConfigTopics(true),
+	assert.Equal(t, "without workers", around.ConfigTopics(), []string{"a-java-configs", "connect-configs", "mm2-configs.a.internal"})
+	around.Workers.Groups = 1
+	assert.Equal(t, "with workers", around.ConfigTopics(),
 		[]string{"a-java-configs", "connect-configs", "fleet.config", "mm2-configs.a.internal"})
 }

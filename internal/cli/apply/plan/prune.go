@@ -3,7 +3,6 @@
 package plan
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -36,10 +35,7 @@ type Surroundings struct {
 	Brokers []map[string]*string
 	// BrokerIsDown is set if a broker with replicas is missing from them.
 	BrokerIsDown bool
-	// Connectors has the properties of the stored connectors by name. Several clusters of workers may have the same name.
-	Connectors map[string][]map[string]string
-	// ConnectorsUnknown is the reason why there may be further ones, or "".
-	ConnectorsUnknown string
+	Workers      Workers
 }
 
 // Kept is something that --prune spares, although it has a prefix and the file leaves it out.
@@ -47,6 +43,8 @@ type Kept struct {
 	Kind   string `json:"kind"`
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
+	// Undecided is set if it stays only because the command cannot tell whether it may go. The run then fails.
+	Undecided bool `json:"undecided,omitempty"`
 }
 
 type pruner struct {
@@ -56,6 +54,8 @@ type pruner struct {
 	kept     []Kept
 	// needed has the reasons for which principals are spared.
 	needed map[string]string
+	// deletesIn has the sections in which something is pruned.
+	deletesIn map[string]bool
 }
 
 // pruned is the entry of a declaration that Prune adds.
@@ -67,17 +67,10 @@ func (c Change) IsPruned() bool { return c.Line == pruned.Line }
 // Prune returns the file with absent: true for all that has a prefix, is not declared, and is not spared. It looks only
 // at the sections that the file has, so a file of topics deletes no users.
 //
-// A section without a value is refused: that is what a truncated file or a template without its input looks like.
+// It deletes nothing in a section without a value, and refuses instead: that is what a truncated file or a template without its
+// input looks like.
 func Prune(file manifest.File, state State, around Surroundings, prefixes Prefixes) (manifest.File, []Kept, error) {
-	var problems manifest.Problems
-	for _, section := range file.Valueless {
-		problems.Addf(section.Line, "%[1]s has no value, so --prune does not go by it; write %[1]s: [] if there are to be none", section.Name)
-	}
-	if len(problems) > 0 {
-		return file, nil, problems
-	}
-
-	p := &pruner{prefixes: prefixes, state: state, file: file, needed: neededPrincipals(file, state)}
+	p := &pruner{prefixes: prefixes, state: state, file: file, needed: neededPrincipals(file, state), deletesIn: map[string]bool{}}
 	p.file.Topics = slices.Clone(file.Topics)
 	p.file.Principals = slices.Clone(file.Principals)
 	p.file.Quotas = slices.Clone(file.Quotas)
@@ -91,15 +84,27 @@ func Prune(file manifest.File, state State, around Surroundings, prefixes Prefix
 	if file.Sections["quotas"] {
 		p.quotas()
 	}
+
+	var problems manifest.Problems
+	for _, section := range file.Valueless {
+		if p.deletesIn[section.Name] {
+			problems.Addf(section.Line, "%[1]s has no value, so --prune does not go by it; write %[1]s: [] if there are to be none", section.Name)
+		}
+	}
+	if len(problems) > 0 {
+		return file, nil, problems
+	}
 	return p.file, p.kept, nil
 }
 
-// spares records a reason, if there is one.
+// spares records a reason, if there is one. Otherwise the caller must prune the thing.
 func (p *pruner) spares(kind, name, reason string) bool {
-	if reason != "" {
-		p.kept = append(p.kept, Kept{kind, name, reason})
+	if reason == "" {
+		p.deletesIn[kind+"s"] = true
+		return false
 	}
-	return reason != ""
+	p.kept = append(p.kept, Kept{Kind: kind, Name: name, Reason: reason})
+	return true
 }
 
 func (p *pruner) topics(around Surroundings) error {
@@ -117,7 +122,13 @@ func (p *pruner) topics(around Surroundings) error {
 			return errors.New("--prune must know which topics are mirrors, and that needs describe on the cluster")
 		}
 
-		if !p.spares("topic", name, reasonToKeep(name, p.state.Topics[name], services)) {
+		reason := reasonToKeep(name, p.state.Topics[name], services)
+		if reason == "" && services.connectorsUnknown != "" {
+			reason = "it may be a connector's own topic, because " + services.connectorsUnknown
+			p.kept = append(p.kept, Kept{Kind: "topic", Name: name, Reason: reason, Undecided: true})
+			continue
+		}
+		if !p.spares("topic", name, reason) {
 			p.file.Topics = append(p.file.Topics, manifest.Topic{Entry: pruned, Name: name})
 		}
 	}
@@ -132,7 +143,7 @@ type services struct {
 	// hiddenSetting is a setting that names a topic, and whose value no broker reveals.
 	hiddenSetting string
 	brokerIsDown  bool
-	// ofConnectors has the reasons to spare the topics of connectors, and connectorsUnknown why it may lack some.
+	// ofConnectors has the reasons to spare the topics of connectors, and connectorsUnknown why it may lack some of running ones.
 	ofConnectors      map[string]string
 	connectorsUnknown string
 }
@@ -140,8 +151,11 @@ type services struct {
 func servicesOf(around Surroundings) services {
 	s := services{exists: func(topic string) bool { return around.TopicNames[topic] }, named: map[string]bool{}}
 	s.brokerIsDown = around.BrokerIsDown
-	s.ofConnectors, s.connectorsUnknown = connectorTopics(around.Connectors)
-	s.connectorsUnknown = cmp.Or(around.ConnectorsUnknown, s.connectorsUnknown)
+	s.ofConnectors, _ = connectorTopics(around.Workers.Stores)
+	if around.Workers.mayRun() {
+		s.connectorsUnknown = around.ConnectorsUnknown()
+	}
+
 	for _, settings := range around.Brokers {
 		for name, value := range settings {
 			switch {
@@ -189,8 +203,6 @@ func reasonToKeep(name string, t Topic, s services) string {
 		return "it may be the one that the brokers' " + s.hiddenSetting + " names"
 	case isCompacted && s.brokerIsDown:
 		return "it may belong to a service in a broker that is down"
-	case s.connectorsUnknown != "":
-		return "it may be a connector's own topic, because " + s.connectorsUnknown
 	}
 	return ""
 }
