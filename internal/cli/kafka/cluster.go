@@ -142,7 +142,15 @@ func unregister(ctx context.Context, e *Env, a clusterClient, command string, id
 		api = "unregisterController"
 		forget = unregisterController
 	}
+	warning := ""
+	if command == "unregister" {
+		warning = abandonedRepairs(describeAllLogDirs(ctx, a), id)
+	}
+
 	err := forget(ctx, a, id)
+	if err == nil && warning != "" {
+		e.warnf("WARNING: %s", warning) // Differs from Kafka, which repairs no logs.
+	}
 	switch {
 	case err == nil:
 		e.printf("%s %d is no longer registered.\n", name, id)
