@@ -13,6 +13,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
@@ -315,7 +316,7 @@ func (l *Log) restoreFromCatalogue(k *cataloguedLog) {
 // file differs from it.
 func (l *Log) openCatalogued() (ok bool, err error) {
 	k := l.catalogueEntry
-	loaded := producer.BytesOfEncoded(k.producers.size()) - k.producers.size()
+	loaded := producer.BytesOfFull(new(slices.Clone(k.producers))) - k.producers.size() // The pieces are counted already.
 	if err := l.admitWhileOpening(memory.Producers, BytesPerSegment*int64(len(k.segs))+loaded); err != nil {
 		return false, err
 	}

@@ -125,5 +125,5 @@ func (t *Table) Bytes() int64 {
 	return int64(t.entries.len())*BytesPerProducer + int64(t.entries.withEarlier)*bytesOfEarlier
 }
 
-// BytesOfEncoded estimates the memory of a table that is loaded from n bytes of AppendFull or of a snapshot.
+// BytesOfEncoded estimates the memory of a table that is loaded from n bytes of a snapshot.
 func BytesOfEncoded(n int64) int64 { return n / snapshotEntry * BytesPerProducer }

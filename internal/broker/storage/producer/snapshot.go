@@ -311,4 +311,27 @@ func (t *Table) ReadFull(from io.Reader) error {
 	return nil
 }
 
+// BytesOfFull returns what Table.Bytes would after ReadFull, without the memory for a table. It counts only what it can read.
+func BytesOfFull(from io.Reader) (n int64) {
+	b := make([]byte, Retained*fullBatch)
+	if _, err := io.ReadFull(from, b[:fullCount]); err != nil {
+		return 0
+	}
+
+	for range binary.BigEndian.Uint32(b) {
+		if _, err := io.ReadFull(from, b[:fullProducer]); err != nil {
+			break
+		}
+		batches := min(int(b[fullProducer-1]), Retained)
+		n += BytesPerProducer
+		if batches > 1 {
+			n += bytesOfEarlier
+		}
+		if _, err := io.ReadFull(from, b[:batches*fullBatch]); err != nil {
+			break
+		}
+	}
+	return n
+}
+
 var errIncomplete = errors.New("producer table: incomplete")

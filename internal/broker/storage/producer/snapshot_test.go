@@ -32,6 +32,7 @@ func TestSnapshotInPiecesEqualsTheWholeOne(t *testing.T) {
 			table.put(pid, e)
 		}
 
+		assert.Equal(t, "the estimate from the encoded table", BytesOfFull(bytes.NewReader(table.AppendFull(nil))), table.Bytes())
 		for ofAll, want := range map[bool][]byte{false: table.AppendSnapshot(nil), true: table.AppendSnapshotOfAll(nil)} {
 			var file memoryFile
 			assert.NoError(t, table.WriteSnapshot(&file, ofAll))
