@@ -307,11 +307,11 @@ func (s *Settings) nonNegativeMs(name string) time.Duration { return span.Millis
 // readers take zero for "not set", and so that they do not run without a pause.
 func (s *Settings) atLeastOneMs(name string) time.Duration { return max(s.ms(name), time.Millisecond) }
 
-// view returns the typed view, after checks that concern several settings.
+// view returns the typed view, after checks that concern several settings. With an error the view may be incomplete.
 func (s *Settings) view() (*Broker, error) {
 	b := &Broker{}
 	if err := s.identity(b); err != nil {
-		return nil, err
+		return b, err
 	}
 	var problems []error
 	problem := func(err error) {
@@ -357,10 +357,7 @@ func (s *Settings) view() (*Broker, error) {
 	b.groupDefaults = s.groupDefaults()
 	b.TopicDefaults = b.Topic("", nil)
 	problem(s.checkCombinations(b))
-	if err := errors.Join(problems...); err != nil {
-		return nil, err
-	}
-	return b, nil
+	return b, errors.Join(problems...)
 }
 
 // unifyNodeID gives node.id and its old name broker.id the same value: if only one is set, the

@@ -41,8 +41,8 @@ func otherValue(s *Settings, p *Property) string {
 	return ""
 }
 
-// The standing in the reference is correct: a property without effect, or for a feature to come,
-// changes nothing in the typed view; any other does.
+// The standing in the reference is correct: a property without effect changes nothing in the typed view, and any other
+// property does.
 func TestStandingMatchesUse(t *testing.T) {
 	t.Parallel()
 	view := func(s *Settings) Broker {
