@@ -32,6 +32,9 @@ const (
 // dynamicListener has the properties that can be changed for one listener.
 var dynamicListener = []string{"max.connections", "max.connection.creation.rate", "num.network.threads"}
 
+// reauthProperty is the lifetime of a SASL session.
+const reauthProperty = "connections.max.reauth.ms"
+
 // dynamicStores have the properties of key stores and trust stores, which can be changed only for
 // one listener.
 var dynamicStores = []string{
@@ -51,6 +54,10 @@ func unfit(name, value string, own bool) error {
 	switch {
 	case p == nil:
 		return nil
+	case forListener && base == reauthProperty: // As in Kafka, it is dynamic for a listener, although not for the whole broker.
+		if !own {
+			return &notDynamicError{notForAll, name}
+		}
 	case p.Mode == ReadOnly, forListener && p.Mode == ClusterWide && !slices.Contains(dynamicListener, base):
 		return &notDynamicError{notDynamic, name}
 	case !forListener && slices.Contains(dynamicStores, name):
@@ -304,6 +311,10 @@ func (s *Settings) reconfigurable(next *Broker) error {
 		if _, ok := named[e.Name]; !ok {
 			return fmt.Errorf("advertised listener %s must stay in listeners while the broker runs", e.Name)
 		}
+	}
+	// An earlier release may have stored such a lag, which stays in force.
+	if err := next.checkDefaultCopyLag(); err != nil && s.broker.checkDefaultCopyLag() == nil {
+		return err
 	}
 	if s.check != nil {
 		return s.check(next)

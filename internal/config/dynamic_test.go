@@ -6,11 +6,15 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"gregor/internal/testing/assert"
 )
 
 // stale has settings that an earlier version stored, unchecked, for another broker than the
@@ -146,5 +150,31 @@ func TestRepeatedItemsAreNotStored(t *testing.T) {
 	}
 	if err := ValidateDynamic(more, twice, true); err != nil {
 		t.Errorf("it is in the way of another change at the controller: %v", err)
+	}
+}
+
+func TestTheSessionOfAListenerChangesWhileTheBrokerRuns(t *testing.T) {
+	t.Parallel()
+	s := mustLoad(t, "", Options{})
+	change := map[string]string{"listener.name.sasl_ssl.plain.connections.max.reauth.ms": "1000"}
+	assert.NoError(t, errors.Join(s.ValidateBroker(change, true), ValidateDynamic(change, nil, true)))
+	next, _ := s.WithDynamic(nil, change)
+	assert.Equal(t, "the session", next.Broker().Security.SASL["SASL_SSL"].MaxSession[Plain], time.Second)
+
+	assert.Result(t, "for all brokers", "", s.ValidateBroker(change, false), "error: "+notForAll)
+	assert.Result(t, "without a listener", "", s.ValidateBroker(map[string]string{reauthProperty: "1000"}, true), "error: "+notDynamic)
+}
+
+func TestAChangeMustNotRaiseTheCopyLagAboveTheLocalRetention(t *testing.T) {
+	t.Parallel()
+	const file = "remote.log.storage.system.enable=true\ngregor.tier.url=/store\nlog.local.retention.ms=1000\nlog.local.retention.bytes=1000"
+	s := mustLoad(t, file, Options{})
+	for _, name := range []string{"log.remote.copy.lag.ms", "log.remote.copy.lag.bytes"} {
+		assert.NoError(t, s.ValidateBroker(map[string]string{name: "1000"}, true))
+		assert.Result(t, name, "", s.ValidateBroker(map[string]string{name: "1001"}, true), "error: must be at most log.local.retention")
+
+		stored, ignored := s.WithDynamic(nil, map[string]string{name: "1001"})
+		assert.Equal(t, "ignored values of an earlier release", len(ignored), 0)
+		assert.NoError(t, stored.ValidateBroker(map[string]string{name: "1001", "log.cleaner.threads": "2"}, true))
 	}
 }

@@ -40,6 +40,10 @@ func TestFilesThatStartKafka(t *testing.T) {
 			"only the others are used: TLS_DHE_RSA_WITH_AES_256_GCM_SHA384",
 		},
 		{
+			tlsListener + "ssl.protocol=SSL",
+			func(b *Broker) bool { return b.TLS("SSL").MinVersion == tls.VersionTLS12 }, "only the others are used: SSL",
+		},
+		{
 			tlsListener + "listener.name.ssl.ssl.client.auth=REQUIRED",
 			func(b *Broker) bool { return b.TLS("SSL").ClientAuth == ClientAuthRequired }, "",
 		},

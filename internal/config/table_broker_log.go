@@ -27,7 +27,7 @@ var logRows = []Property{
 	{
 		Name: "cordoned.log.dirs", Type: List, Default: "", Importance: Medium, Mode: PerBroker,
 		Valid: anyList(true),
-		Doc:   "Log directories, as in `log.dirs`, that take no new replicas; `*` is all of them, and then new replicas go to other brokers. A move into such a directory is refused. A request that is sent to a controller can only remove entries. A property of Kafka 4.3 (KIP-1066).",
+		Doc:   "Log directories, as in `log.dirs`, that take no new replicas; `*` is all of them, and then new replicas go to other brokers. A move into such a directory is refused. A request that is sent to a controller can only remove entries. A property of Kafka 4.3 (KIP-1066). Differs from Kafka: it also works while `metadata.version` is 4.2.",
 	},
 	{
 		Name: "log.cleaner.backoff.ms", Type: Long, Default: "15000", Importance: Medium, Mode: ClusterWide,
@@ -231,7 +231,8 @@ var logRows = []Property{
 		Doc: "Permit a replica that is not in sync to become leader, at the price of lost records, for topics without their own.",
 	},
 	{
-		Name: "unclean.leader.election.interval.ms", Type: Long, Default: "300000", Importance: Medium, Standing: NoEffect, Listing: Undocumented,
+		Name: "unclean.leader.election.interval.ms", Type: Long, Default: "300000",
+		Importance: Medium, Standing: NoEffect, Listing: Undocumented,
 		Valid: atLeast(1),
 		Doc:   "How often Kafka looks for partitions in need of an unclean election; Gregor does when a broker or the setting changes.",
 	},

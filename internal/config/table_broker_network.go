@@ -130,7 +130,7 @@ var networkRows = []Property{
 	{
 		Name: "socket.request.max.bytes", Type: Int, Default: "104857600", Importance: High,
 		Valid: atLeast(1),
-		Doc:   "Largest request; a connection that sends more is closed.",
+		Doc:   "Largest request; a connection that sends more is closed. Controller listeners take at least 8 MiB, which the metadata log needs. Controllers that have no listener of their own need a value of at least that size.",
 	},
 	{
 		Name: "socket.send.buffer.bytes", Type: Int, Default: "102400", Importance: High,

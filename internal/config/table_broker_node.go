@@ -98,7 +98,8 @@ var nodeRows = []Property{
 		Doc: "Offer API versions that are not released.",
 	},
 	{
-		Name: "unstable.feature.versions.enable", Type: Boolean, Default: "false", Importance: High, Standing: NotBuilt, Listing: Undocumented,
+		Name: "unstable.feature.versions.enable", Type: Boolean, Default: "false",
+		Importance: High, Standing: NotBuilt, Listing: Undocumented,
 		Doc: "Offer feature versions that are not released.",
 	},
 }

@@ -104,7 +104,8 @@ var quorumRows = []Property{
 		Doc: "How long a starting broker waits for the controller without progress before it gives up. The recovery of logs does not count.",
 	},
 	{
-		Name: "internal.metadata.delete.delay.millis", Type: Long, Default: "60000", Importance: Low, Standing: NoEffect, Listing: Undocumented,
+		Name: "internal.metadata.delete.delay.millis", Type: Long, Default: "60000",
+		Importance: Low, Standing: NoEffect, Listing: Undocumented,
 		Doc: "Delay before old files of the metadata log are removed.",
 	},
 	{

@@ -44,7 +44,8 @@ var remoteRows = []Property{
 		Doc:   "Space for indexes fetched from a remote tier.",
 	},
 	{
-		Name: "remote.log.index.file.cache.ttl.ms", Type: Long, Default: "900000", Importance: Low, Standing: NoEffect, Listing: Undocumented,
+		Name: "remote.log.index.file.cache.ttl.ms", Type: Long, Default: "900000",
+		Importance: Low, Standing: NoEffect, Listing: Undocumented,
 		Valid: atLeast(-1),
 		Doc:   "How long an index that was fetched from a remote tier is kept after its last use. -1: until the space is needed.",
 	},
@@ -109,7 +110,8 @@ var remoteRows = []Property{
 		Doc:   "First pause before failed work with a remote tier is tried again.",
 	},
 	{
-		Name: "remote.log.manager.task.retry.jitter", Type: Double, Default: "0.2", Importance: Low, Standing: NoEffect, Listing: Undocumented,
+		Name: "remote.log.manager.task.retry.jitter", Type: Double, Default: "0.2",
+		Importance: Low, Standing: NoEffect, Listing: Undocumented,
 		Valid: between(0, 0.5),
 		Doc:   "Random share of that pause.",
 	},

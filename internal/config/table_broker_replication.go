@@ -18,13 +18,13 @@ var replicationRows = []Property{
 		Name: "follower.replication.throttled.rate", Type: Long,
 		Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
 		Valid: atLeast(0),
-		Doc:   "Bytes a second this broker takes in for throttled replicas. Dynamic only.",
+		Doc:   "Bytes a second this broker takes in for throttled replicas. Differs from Kafka, which ignores a value in the properties file.",
 	},
 	{
 		Name: "leader.replication.throttled.rate", Type: Long,
 		Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
 		Valid: atLeast(0),
-		Doc:   "Bytes a second this broker sends for throttled replicas. Dynamic only.",
+		Doc:   "Bytes a second this broker sends for throttled replicas. Differs from Kafka, which ignores a value in the properties file.",
 	},
 	{
 		Name: "num.replica.alter.log.dirs.threads", Type: Int, Null: true, Importance: High,
@@ -38,7 +38,7 @@ var replicationRows = []Property{
 	{
 		Name: "replica.alter.log.dirs.io.max.bytes.per.second", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
 		Valid: atLeast(0),
-		Doc:   "Bytes a second moved between this broker's log directories. Dynamic only.",
+		Doc:   "Bytes a second moved between this broker's log directories. Differs from Kafka, which ignores a value in the properties file.",
 	},
 	{
 		Name: "replica.fetch.backoff.ms", Type: Int, Default: "1000", Importance: Medium,

@@ -20,7 +20,7 @@ var securityRows = []Property{
 	},
 	{
 		Name: "connections.max.reauth.ms", Type: Long, Default: "0", Importance: Medium,
-		Doc: "Time after which a client of a SASL listener must authenticate again. 0: never. With the prefix `listener.name.<listener>.<mechanism>.` it is set for one mechanism.",
+		Doc: "Time after which a client of a SASL listener must authenticate again. 0: never. With the prefix `listener.name.<listener>.<mechanism>.` it is set for one mechanism. With the prefix of a listener it can be changed while the broker runs, and then applies to new logins.",
 	},
 	{
 		Name: "delegation.token.expiry.check.interval.ms", Type: Long, Default: "3600000", Importance: Low,

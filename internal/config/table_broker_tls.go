@@ -73,7 +73,7 @@ var tlsRows = []Property{
 	},
 	{
 		Name: "ssl.protocol", Type: String, Default: "TLSv1.3", Importance: Medium, Mode: PerBroker,
-		Doc: "Highest TLS version of connections to other nodes: TLSv1.2 or TLSv1.3.",
+		Doc: "Highest TLS version of connections to other nodes: TLSv1.2 or TLSv1.3. The name of an older version is ignored with a warning.",
 	},
 	{
 		Name: "ssl.provider", Type: String, Null: true, Importance: Medium, Mode: PerBroker, Standing: NoEffect,

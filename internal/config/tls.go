@@ -213,8 +213,8 @@ func (s *Settings) secureListeners(b *Broker, protocols map[string]string) error
 func (s *Settings) ignoredTLS() (warnings []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.broker.tls)) {
 		if ignored := s.broker.tls[name].ignored; name != "" && len(ignored) > 0 {
-			warnings = append(warnings, fmt.Sprintf("listener %s: these items of ssl.enabled.protocols and ssl.cipher.suites are not supported, "+
-				"and only the others are used: %s", name, strings.Join(ignored, ", ")))
+			warnings = append(warnings, fmt.Sprintf("listener %s: these items of ssl.protocol, ssl.enabled.protocols and ssl.cipher.suites "+
+				"are not supported, and only the others are used: %s", name, strings.Join(ignored, ", ")))
 		}
 	}
 	return warnings
@@ -222,7 +222,7 @@ func (s *Settings) ignoredTLS() (warnings []string) {
 
 func (s *Settings) listenerTLS(listener, protocol string) (TLS, error) {
 	prefix := "listener.name." + strings.ToLower(listener) + "."
-	return ParseTLS(func(name string) string {
+	get := func(name string) string {
 		if e, _, ok := s.raw(prefix + name); ok {
 			return strings.TrimSpace(e.value)
 		}
@@ -233,5 +233,19 @@ func (s *Settings) listenerTLS(listener, protocol string) (TLS, error) {
 		}
 		e, _, _ := s.raw(name)
 		return strings.TrimSpace(e.value)
+	}
+
+	// To Java, an old name in ssl.protocol only selects an implementation. ssl.enabled.protocols still decides on the versions.
+	context := get("ssl.protocol")
+	if !slices.Contains([]string{"SSL", "SSLv3", "TLSv1", "TLSv1.1"}, context) {
+		return ParseTLS(get)
+	}
+	t, err := ParseTLS(func(name string) string {
+		if name == "ssl.protocol" {
+			return ""
+		}
+		return get(name)
 	})
+	t.ignored = append(t.ignored, context)
+	return t, err
 }

@@ -47,7 +47,7 @@ func TestInvalidTLS(t *testing.T) {
 	for _, c := range []struct{ settings, want string }{
 		{"", "needs a certificate"},
 		{"ssl.keystore.location=/k\nssl.enabled.protocols=TLSv1.1", "TLSv1.1 is not supported; use TLSv1.2, TLSv1.3"},
-		{"ssl.keystore.location=/k\nssl.protocol=SSLv3", "Invalid value SSLv3 for configuration ssl.protocol"},
+		{"ssl.keystore.location=/k\nssl.protocol=QUIC", "Invalid value QUIC for configuration ssl.protocol"},
 		{"ssl.keystore.location=/k\nssl.cipher.suites=TLS_NONE", "TLS_NONE is not supported; supported are TLS_"},
 		{"ssl.keystore.location=/k\nssl.cipher.suites=TLS_AES_128_GCM_SHA256\nssl.enabled.protocols=TLSv1.2", "no version is left"},
 		{"ssl.keystore.location=/k\nssl.keystore.key=canary", "both set"},

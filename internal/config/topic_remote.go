@@ -85,6 +85,21 @@ func (b *Broker) validateTiering(v settingValues) error {
 	return nil
 }
 
+// checkDefaultCopyLag refuses defaults by which a segment would be uploaded only after its local retention has ended.
+func (b *Broker) checkDefaultCopyLag() error {
+	refuse := func(unit string, lag, local int64) error {
+		return &ValueError{"log.remote.copy.lag." + unit, fmt.Sprint(lag), fmt.Sprintf("must be at most log.local.retention.%s, which is %d", unit, local)}
+	}
+	switch r := b.TopicDefaults.Remote; {
+	case !b.Tier.Enabled:
+	case r.LocalRetentionMs >= 0 && r.CopyLagMs > r.LocalRetentionMs:
+		return refuse("ms", r.CopyLagMs, r.LocalRetentionMs)
+	case r.LocalRetentionBytes >= 0 && r.CopyLagBytes > r.LocalRetentionBytes:
+		return refuse("bytes", r.CopyLagBytes, r.LocalRetentionBytes)
+	}
+	return nil
+}
+
 // checkLocalRetention refuses a local retention above the total one.
 func (v settingValues) checkLocalRetention() error {
 	for _, total := range []string{"retention.bytes", "retention.ms"} {

@@ -72,7 +72,6 @@ func Read(in Input) (Settings, error) {
 		}
 	}
 
-	n.dropNeedless()
 	n.File = n.serverProperties()
 	return n.Settings, nil
 }

@@ -80,7 +80,7 @@ func TestVariables(t *testing.T) {
 		{"file and variable", "_B=3", files{"mounted": "b=2\r\na=1\\"}, "a=1 b=3"},
 		{"file in UTF-16", "_B=3", files{"mounted": "\xff\xfea\x00=\x001\x00"}, "a=1 b=3"},
 		{"file in Latin-1", "_B=ü", files{"mounted": "a=\xfc"}, "a=ü b=ü"},
-		{"old TLS", "_SSL_ENABLED_PROTOCOLS=TLSv1.2,TLSv1 _EARLY_START_LISTENERS=A", nil, "ssl.enabled.protocols=TLSv1.2 early.start.listeners="},
+		{"old TLS", "_SSL_ENABLED_PROTOCOLS=TLSv1.2,TLSv1 _EARLY_START_LISTENERS=A", nil, "ssl.enabled.protocols=TLSv1.2,TLSv1 early.start.listeners=A"},
 	})
 
 	s := assert.Must(form{environ: "_OPTS=-Dx=y _HEAP_OPTS=-Xmx1g _VERSION=4 _GC_LOG_OPTS="}.read())

@@ -65,22 +65,6 @@ func (n *node) readVariables() error {
 	return nil
 }
 
-// dropNeedless removes what Gregor would refuse although the node works as intended without it.
-func (n *node) dropNeedless() {
-	if n.get("early.start.listeners") != "" {
-		delete(n.values, "early.start.listeners")
-		n.notef("ignored, because Gregor orders the start of its listeners itself: early.start.listeners")
-	}
-
-	// Java accepts the names of these versions, and does not use them either.
-	versions := n.list("ssl.enabled.protocols")
-	current := slices.DeleteFunc(slices.Clone(versions), func(v string) bool { return v == "TLSv1" || v == "TLSv1.1" })
-	if len(current) > 0 && len(current) < len(versions) {
-		n.values["ssl.enabled.protocols"] = strings.Join(current, ",")
-		n.notef("ignored in ssl.enabled.protocols: the versions before TLSv1.2")
-	}
-}
-
 // property is the name of the property that a variable sets: _ is a dot, __ an
 // underscore, ___ a dash.
 func property(variable string) string {
