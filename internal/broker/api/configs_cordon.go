@@ -56,8 +56,10 @@ func addedCordon(r *kmsg.IncrementalAlterConfigsRequestResource) string {
 //
 // Differs from Kafka, which responds before the broker has reported them.
 func (f *Configs) awaitCordons(ctx context.Context, resources map[string]int) {
-	self := resourceID(brokerResource, strconv.Itoa(int(f.Live.Broker().NodeID)))
-	if resources[self] > 0 && f.AwaitCordons != nil {
+	if f.AwaitCordons == nil {
+		return
+	}
+	if self := resourceID(brokerResource, strconv.Itoa(int(f.Live.Broker().NodeID))); resources[self] > 0 {
 		f.AwaitCordons(ctx)
 	}
 }
