@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -39,6 +40,9 @@ const (
 // A ledger has the requests of a process that hold memory or wait for it.
 type ledger struct {
 	budget *memory.Budget
+	// encoders has a token for each response that is being encoded. The size of a response is unknown before, so only their number
+	// bounds their memory. Encoding waits for no peer, and there is a token for each core, so the tokens cost no throughput.
+	encoders chan struct{}
 
 	mu      sync.Mutex // It guards what follows, and the fields of the holds. The mutexes of a Part and a Pace are taken under it.
 	holders map[*hold]struct{}
@@ -53,7 +57,8 @@ var ledgers sync.Map
 func ledgerOf(b *memory.Budget) *ledger {
 	found, ok := ledgers.Load(b)
 	if !ok {
-		found, _ = ledgers.LoadOrStore(b, &ledger{budget: b, holders: map[*hold]struct{}{}})
+		encoders := make(chan struct{}, max(runtime.GOMAXPROCS(0), 2))
+		found, _ = ledgers.LoadOrStore(b, &ledger{budget: b, encoders: encoders, holders: map[*hold]struct{}{}})
 	}
 	return found.(*ledger)
 }
@@ -343,13 +348,22 @@ func (h *hold) awaitResponse() {
 // encodeWithMemory returns the result of encode when there is memory for it. A response that has to wait is dropped and encoded
 // again, so that many requests for a large response do not each hold it while they wait.
 func encodeWithMemory(w http.ResponseWriter, encode func() ([]byte, error)) ([]byte, error) {
-	body, err := encode()
 	h := holdOf(w)
-	if err != nil || h == nil || h.beginResponse(len(body)) {
-		return body, err
+	if h == nil {
+		return encode()
 	}
 
+	body, err := h.ledger.inTurn(encode)
+	if err != nil || h.beginResponse(len(body)) {
+		return body, err
+	}
 	h.awaitResponse()
+	return h.ledger.inTurn(encode)
+}
+
+func (l *ledger) inTurn(encode func() ([]byte, error)) ([]byte, error) {
+	l.encoders <- struct{}{}
+	defer func() { <-l.encoders }()
 	return encode()
 }
 

@@ -12,6 +12,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -201,6 +202,27 @@ func TestClientsThatDoNotReadGiveWay(t *testing.T) {
 		}
 		handlers.Wait()
 		assertNothingHeld(t, b)
+	})
+}
+
+func TestFewResponsesAreEncodedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, proceed := budgetUsing(testLimit), make(chan struct{})
+		most := cap(ledgerOf(b).encoders)
+		var begun atomic.Int64
+		for range 3 * most {
+			go encodeWithMemory(newExchange(t, b, 0).w, func() ([]byte, error) {
+				begun.Add(1)
+				<-proceed
+				return nil, nil
+			})
+		}
+
+		synctest.Wait()
+		assert.Equal(t, "responses that are being encoded", int(begun.Load()), most)
+		close(proceed)
+		synctest.Wait()
+		assert.Equal(t, "responses that were encoded", int(begun.Load()), 3*most)
 	})
 }
 
