@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
@@ -29,6 +30,25 @@ type peerRow struct {
 	kinds   []peerKind
 	manners []manner
 	short   bool // It runs with -short too.
+
+	// scene and clients are nil in the rows of the broker, which have newScene and the healthy clients of peerKinds.
+	scene   func(t *testing.T, program string) *scene
+	clients []peerKind
+}
+
+func (row peerRow) newScene(t *testing.T, program string) *scene {
+	if row.scene != nil {
+		return row.scene(t, program)
+	}
+	return newScene(t, program)
+}
+
+// healthyKinds returns the kinds whose healthy clients the row measures.
+func (row peerRow) healthyKinds() []peerKind {
+	if row.clients == nil {
+		return peerKinds()
+	}
+	return slices.DeleteFunc(slices.Clone(row.clients), func(kind peerKind) bool { return kind.healthy == nil })
 }
 
 func peerRows() []peerRow {
@@ -41,7 +61,7 @@ func peerRows() []peerRow {
 			all = append(all, peerRow{name: fmt.Sprint(m, "-", kind.name), kinds: []peerKind{kind}, manners: []manner{m}})
 		}
 	}
-	return all
+	return append(all, serviceRows()...)
 }
 
 // TestBesidePeers has this rule: no kill, each healthy client is served throughout, and idle consumers get no more responses
@@ -58,7 +78,7 @@ func TestBesidePeers(t *testing.T) {
 		}
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
-			s := newScene(t, os.Getenv("GREGOR"))
+			s := row.newScene(t, os.Getenv("GREGOR"))
 			for _, r := range s.run(row, period) {
 				t.Logf("%-14s %4d operations, p99 %v", r.client, len(r.times), r.p99())
 				if r.err != nil {
@@ -90,7 +110,7 @@ func TestCompareBesidePeers(t *testing.T) {
 
 	for _, row := range peerRows() {
 		t.Run(row.name, func(t *testing.T) {
-			present, former := newScene(t, os.Getenv("GREGOR")), newScene(t, baseline)
+			present, former := row.newScene(t, os.Getenv("GREGOR")), row.newScene(t, baseline)
 			former.leader.mayBeKilled = true
 			var before []clientResult
 			var both sync.WaitGroup
@@ -230,7 +250,7 @@ func (s *scene) run(row peerRow, period time.Duration) []clientResult {
 	defer crowd.Wait()
 	defer leave()
 
-	kinds := peerKinds()
+	kinds := row.healthyKinds()
 	results, operations := make([]clientResult, len(kinds)), make([]operation, len(kinds))
 	for i, kind := range kinds {
 		results[i].client = strings.TrimSuffix(kind.name, "s")
@@ -241,11 +261,21 @@ func (s *scene) run(row peerRow, period time.Duration) []clientResult {
 	}
 
 	s.began = time.Now()
+	var arrivals errgroup.Group
 	for _, kind := range row.kinds {
 		for _, m := range row.manners {
 			for i := range kind.count[m] {
-				crowd.Go(func() { kind.peer(ctx, s, m, i) })
+				if kind.arrive != nil {
+					arrivals.Go(func() error { return kind.arrive(ctx, s, m, i) })
+				} else {
+					crowd.Go(func() { kind.peer(ctx, s, m, i) })
+				}
 			}
+		}
+	}
+	if err := arrivals.Wait(); err != nil {
+		for i := range results {
+			results[i].err = fmt.Errorf("the crowd has not arrived: %w", err)
 		}
 	}
 	time.Sleep(2 * time.Second)

@@ -40,7 +40,9 @@ type peerKind struct {
 	name  string
 	count map[manner]int
 	// peer is the peer of the crowd with that number, until ctx ends.
-	peer    func(ctx context.Context, s *scene, m manner, number int)
+	peer func(ctx context.Context, s *scene, m manner, number int)
+	// arrive replaces peer for a peer that runs in the node, such as a connector. It returns when the peer has been created.
+	arrive  func(ctx context.Context, s *scene, m manner, number int) error
 	healthy func(ctx context.Context, s *scene) (operation, error)
 }
 
