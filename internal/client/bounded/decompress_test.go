@@ -122,7 +122,8 @@ func TestRoomForABatch(t *testing.T) {
 		held, used, want int64
 	}{
 		{"a first batch within the share", share, 0, 1 << 62},
-		{"a first batch beyond the share", 2 * share, 0, share},
+		{"a first batch beyond the share", 2 * share, 0, 5 * share / 8},
+		{"a first batch in the last eighth", 3*share - 5<<20, 0, 3 * share / 32},
 		{"a first batch when all is taken", 5 * share, 0, floorBytes},
 		{"a further batch", 1 << 20, 1 << 20, 3 << 20},
 		{"a further batch at the end of its two thirds", 2*share - 1<<19, 1 << 20, 1 << 19},

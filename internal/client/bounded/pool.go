@@ -117,7 +117,8 @@ type level struct {
 // roomForBatch returns what the next batch of a response may take, when the response has used some bytes.
 //
 //  1. A first batch may have any size while the share is not exceeded. So at most one batch is larger than the capacity.
-//  2. Beyond the share, first batches may fill the capacity.
+//  2. Beyond the share, first batches may fill the capacity. Its last eighth is for small batches, so that consumers with a backlog
+//     of large batches leave room for a consumer that keeps up.
 //  3. Further batches only save fetches, so they leave a third of the capacity to first batches.
 //  4. The first floorBytes of a response are never refused.
 func (l level) roomForBatch(used int64) int64 {
@@ -126,7 +127,8 @@ func (l level) roomForBatch(used int64) int64 {
 	case used == 0 && l.held <= l.share:
 		return anySize
 	case used == 0:
-		return max(l.capacity-l.held, floorBytes)
+		free := l.capacity - l.held
+		return max(free-l.capacity/8, min(free, l.capacity/32), floorBytes)
 	}
 	return max(min(l.allowance()-used, l.spare()), floorBytes-used, 0)
 }
@@ -143,8 +145,9 @@ func (l level) spare() int64 { return l.capacity - l.capacity/3 - l.held }
 // never poll again leave the other half to the rest, apart from floorBytes for each such caller.
 func (l level) portion() int64 { return max((l.capacity/2-l.pinned)/4, floorBytes) }
 
-// crowded tells whether a Reader whose caller has stalled should give up the records that it has not handed out.
-func (l level) crowded() bool { return l.held > l.share }
+// crowded tells whether a Reader whose caller has stalled should give up the records that it has not handed out. Fetching them
+// again costs processor time, so it does not while there is much room.
+func (l level) crowded() bool { return l.held > l.capacity/2 }
 
 // overfull tells whether every Reader should give them up at once.
 func (l level) overfull() bool { return l.held > l.capacity }

@@ -250,14 +250,23 @@ func (h *hold) tryInQueue() (granted, isFirst bool) {
 	defer l.mu.Unlock()
 	granted, isFirst = h.try(), l.queue[0] == h
 	if isFirst && !granted {
-		l.abortSlowest()
+		l.abortSlowestFor(h)
 	}
 	return granted, isFirst
 }
 
-// abortSlowest prefers the request that has overdrawn, because its end alone lets the first in the queue go on.
-func (l *ledger) abortSlowest() {
-	if l.overdrawn != nil && l.overdrawn.pace.Overdue() > 0 {
+// overdueFor is Pace.Overdue, unless the request need not give way to the waiter. An aborted write has an unknown outcome, and
+// the brokers may only be busy. So a request that waits for the brokers does not give way to a larger request.
+func (h *hold) overdueFor(waiter *hold) time.Duration {
+	if h.size() < waiter.rank && h.pace.awaitsBrokers() {
+		return 0
+	}
+	return h.pace.Overdue()
+}
+
+// abortSlowestFor prefers the request that has overdrawn, because its end alone lets the waiter go on.
+func (l *ledger) abortSlowestFor(waiter *hold) {
+	if l.overdrawn != nil && l.overdrawn.overdueFor(waiter) > 0 {
 		l.overdrawn.pace.Abort()
 		return
 	}
@@ -265,7 +274,7 @@ func (l *ledger) abortSlowest() {
 	var slowest *Pace
 	var longest time.Duration
 	for h := range l.holders {
-		if overdue := h.pace.Overdue(); overdue > longest {
+		if overdue := h.overdueFor(waiter); overdue > longest {
 			slowest, longest = h.pace, overdue
 		}
 	}

@@ -244,9 +244,12 @@ func TestRequestsThatWaitForTheBrokersGiveWay(t *testing.T) {
 			}()
 		}
 
+		err := newExchange(t, b, 7<<20).serveUpload(7<<20, 0)
+		assert.Equal(t, "the status of a larger upload", BodyError(err).Status, http.StatusServiceUnavailable)
+
 		began := time.Now()
 		assert.NoError(t, newExchange(t, b, 1<<20).serveUpload(1<<20, 0))
-		assert.Equal(t, "the wait", time.Since(began).Truncate(time.Second), brokerPatience)
+		assert.Equal(t, "the wait of a smaller upload", time.Since(began), 0)
 		stop()
 		assertNothingHeld(t, b)
 	})

@@ -129,6 +129,12 @@ func (p *Pace) AwaitBrokers() (aborted context.Context, end func()) {
 	}
 }
 
+func (p *Pace) awaitsBrokers() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.waits[forBrokers] > 0
+}
+
 func (p *Pace) setLag(lag time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
