@@ -317,10 +317,10 @@ func healthyInstance(ctx context.Context, s *scene) (operation, error) {
 	}
 
 	go func() {
-		for {
+		for ctx.Err() == nil {
 			text, err := call(ctx, http.MethodGet, url, "")
 			if err != nil {
-				return // The operation notices a missing mark.
+				pause(ctx, 100*time.Millisecond) // The operation notices a missing mark.
 			}
 			m.deliver(ctx, []byte(text))
 		}
