@@ -20,20 +20,23 @@ import (
 // This file has the rows and the scene for the peers of the services. service_peers_test.go has the kinds of peers.
 
 // serviceRows has a row for each kind and manner, and one with all kinds for each manner. Each row has all healthy clients.
+//
+// The rows with all kinds have 512 MiB. In 256 MiB, the shares of all services together leave the garbage collector too little room.
 func serviceRows() []peerRow {
 	var all []peerRow
-	add := func(name string, kinds []peerKind, m manner, short bool) {
+	add := func(name string, kinds []peerKind, m manner, limit int64) {
+		name = fmt.Sprint(m, "-", name)
 		all = append(all, peerRow{
-			name: fmt.Sprint(m, "-", name), kinds: kinds, manners: []manner{m}, short: short,
-			scene: newServiceScene, clients: serviceKinds(1),
+			name: name, kinds: kinds, manners: []manner{m}, short: name == "stalled-sinks", clients: serviceKinds(1),
+			scene: func(t *testing.T, program string) *scene { return newServiceScene(t, program, limit) },
 		})
 	}
 
 	for _, m := range []manner{slow, stalled, idle} {
-		add("peers-of-all-services", serviceKinds(4), m, m == stalled)
+		add("peers-of-all-services", serviceKinds(4), m, 512*mib)
 		for _, kind := range serviceKinds(1) {
 			if kind.count[m] > 0 {
-				add(kind.name, []peerKind{kind}, m, false)
+				add(kind.name, []peerKind{kind}, m, 256*mib)
 			}
 		}
 	}
@@ -52,9 +55,9 @@ const (
 	largeSchemas, schemaBytes = 6, 800_000
 )
 
-// newServiceScene returns one node in 256 MiB with all services.
-func newServiceScene(t *testing.T, program string) *scene {
-	s := &scene{t: t, leader: newNode(t, 1, 256*mib), ids: map[string][16]byte{}}
+// newServiceScene returns one node with all services.
+func newServiceScene(t *testing.T, program string, limit int64) *scene {
+	s := &scene{t: t, leader: newNode(t, 1, limit), ids: map[string][16]byte{}}
 	s.leader.program = program
 	s.leader.set("offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1", "broker.session.timeout.ms=60000",
 		"gregor.events.logs.topic="+dumpTopic.name, "gregor.events.requests.per.second=0")
