@@ -74,7 +74,8 @@ func newServiceScene(t *testing.T, program string, limit int64) *scene {
 	}
 	assert.Must(c.produce("searched", 0, clicks(markedRecords, "")))
 	for i := range largeSchemas {
-		assert.Must(call(t.Context(), http.MethodPost, fmt.Sprint(s.leader.registry, "/subjects/large", i, "/versions"), schemaOf(i, schemaBytes)))
+		url := fmt.Sprint(s.leader.registry, "/subjects/large", i, "/versions")
+		assert.Must(call(t.Context(), http.MethodPost, url, schemaOf(i, schemaBytes)))
 	}
 
 	// The second broker stays only until it has a replica of blockedTopic. So the internal topics are on the first.

@@ -170,7 +170,7 @@ func TestConsumersBorrowFreeMemory(t *testing.T) {
 	l.writeBatch(kgo.Lz4Compression(), 0, 1500)
 
 	var all []*kgo.Client
-	for range 10 {
+	for range 8 { // Each holds 2 to 3 MB.
 		cl := l.consumer(b)
 		await.True(t, "the batch is buffered", func() bool { return cl.BufferedFetchRecords() > 0 })
 		all = append(all, cl)
