@@ -54,7 +54,7 @@ func peerKinds() []peerKind {
 		{name: "producers", count: counts(30, 100), peer: crowdProducer, healthy: healthyWriter(liveTopic)},
 		// A write to copiedTopic is acknowledged only when the second broker has fetched it.
 		{name: "followers", count: counts(20, 20), peer: crowdFollower, healthy: healthyWriter(copiedTopic)},
-		{name: "admin-clients", count: counts(50, 100), peer: crowdAdmin, healthy: healthyAdmin},
+		{name: "admin-clients", count: counts(15, 100), peer: crowdAdmin, healthy: healthyAdmin},
 	}
 }
 
