@@ -57,7 +57,8 @@ func TestClusterReport(t *testing.T) {
 		"down": "below min.insync.replicas: broker 3 is down",
 		"lost": "no leader: broker 3, which has every record, must come back",
 		"elr":  "no leader: broker 3 is down; broker 9 is not registered; one of brokers 3,9, which have every record, must come back",
-		"none": "no leader: broker 3 is down; no replica is known to have every record: see kafka-leader-election --election-type unclean",
+		"none": "no leader: broker 3 is down; no replica is known to have every record: see kafka-leader-election --election-type unclean" +
+			" (it elects the first replica that runs, even an empty one, and the others then drop their records)",
 		"gone": "under-replicated: broker 9 is not registered",
 		"disk": "under-replicated: the log directory on broker 2 failed",
 	}

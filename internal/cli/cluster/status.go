@@ -303,7 +303,8 @@ func noLeaderReason(p partitionView) string {
 	}
 	switch len(list) {
 	case 0:
-		return "no replica is known to have every record: see kafka-leader-election --election-type unclean"
+		return "no replica is known to have every record: see kafka-leader-election --election-type unclean" +
+			" (it elects the first replica that runs, even an empty one, and the others then drop their records)"
 	case 1:
 		return fmt.Sprintf("broker %d, which has every record, must come back", list[0])
 	}
