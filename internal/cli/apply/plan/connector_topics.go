@@ -42,7 +42,8 @@ func (s Surroundings) ConfigTopics() (topics []string) {
 		hasTwin := func(word string) bool {
 			return s.TopicNames[strings.NewReplacer("configs", word, "config", word).Replace(name)]
 		}
-		isGuess := s.Workers.mayRun() && (hasTwin("status") || hasTwin("statuses"))
+		// A user who may read docker-connect-configs need not see the topics beside it.
+		isGuess := servicetopic.LooksLikeWorkers(name) || (s.Workers.mayRun() && (hasTwin("status") || hasTwin("statuses")))
 		if strings.Contains(name, "config") && (s.hasNameOfWorkers(name) || isGuess) {
 			topics = append(topics, name)
 		}

@@ -420,4 +420,7 @@ func TestConfigTopicsOfWorkers(t *testing.T) {
 	around.Workers.Groups = 1
 	assert.Equal(t, "with workers", around.ConfigTopics(),
 		[]string{"a-java-configs", "connect-configs", "fleet.config", "mm2-configs.a.internal"})
+
+	around.TopicNames = map[string]bool{"docker-connect-configs": true}
+	assert.Equal(t, "if the other topics are hidden", around.ConfigTopics(), []string{"docker-connect-configs"})
 }
