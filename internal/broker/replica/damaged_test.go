@@ -3,6 +3,9 @@
 package replica
 
 import (
+	"fmt"
+	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,6 +52,33 @@ func TestDamageIsReportedUntilARemovedReplicaReturns(t *testing.T) {
 		assert.Equal(t, "reported after its return", table.Damaged(), nil)
 		assert.Equal(t, "repaired and lost ranges", [2]int{damage.Repaired, len(damage.Lost)}, [2]int{1, 0})
 		assert.Equal(t, "damage is still noted", table.Named("t", 0).Log().RecallDamage(), false)
+	})
+}
+
+func TestAFullDiskDoesNotPassForDamageOnEveryReplica(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, undamaged := damagedBesideAStoppedReplica(t)
+		defer c.close()
+		plain := c.member(1).fs
+		c.member(1).stop(true)
+		c.event = func(format string, args ...any) {
+			if event := fmt.Sprintf(format, args...); strings.Contains(event, "waits for []") {
+				t.Errorf("%s, although broker 2 has the records", event)
+			}
+		}
+		disk := vfs.NewFaulty(plain)
+		table := c.start(1, disk).table
+		time.Sleep(time.Minute)
+
+		free := disk.Add(vfs.Rule{Ops: vfs.OpCreate, Err: syscall.ENOSPC})
+		c.start(2, undamaged)
+		time.Sleep(time.Minute)
+		assert.Equal(t, "reported while the disk is full", table.Damaged(), []Damaged{{Place: Place{meta.UUID{1}, 0}}})
+
+		free()
+		time.Sleep(5 * time.Minute)
+		assert.Equal(t, "reported with space again", table.Damaged(), nil)
 	})
 }
 

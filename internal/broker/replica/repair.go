@@ -365,8 +365,11 @@ func (p *Partition) publishDamage(log *storage.Log, holes []storage.Hole, asked 
 	d.Lost, _ = log.Lost() // it is informative only, so an error is ignored
 	p.repair.Store(d)
 	p.version.Raise()
-	changed := was == nil || len(was.Open) == 0 || !slices.Equal(was.Brokers, d.Brokers)
-	if tell := p.table.repairs.events.Waits; tell != nil && asked != nil && len(d.Open) > 0 && changed {
+
+	// An attempt that has failed, as on a full disk, waits for no broker either. It does not show that no replica has the records.
+	hasCause := len(d.Brokers) > 0 || d.Final
+	changed := was == nil || len(was.Open) == 0 || !slices.Equal(was.Brokers, d.Brokers) || was.Final != d.Final
+	if tell := p.table.repairs.events.Waits; tell != nil && hasCause && len(d.Open) > 0 && changed {
 		tell(p.topic, p.index, d.Open[0].First, d.Open[len(d.Open)-1].Next, d.Brokers)
 	}
 }

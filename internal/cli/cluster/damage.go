@@ -134,8 +134,9 @@ func (s *damageStatus) messages() (messages []string) {
 		case len(r.Damaged) > 0 && len(r.WaitsFor) > 0:
 			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which wait for broker %s; offsets %s",
 				name, r.Broker, command.JoinIDs(r.WaitsFor), offsetsText(r.Damaged)))
-		case len(r.Damaged) > 0:
-			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, and no replica to take them from; offsets %s", name, r.Broker, offsetsText(r.Damaged)))
+		case len(r.Damaged) > 0: // Another replica may well have the records, for example if this one's disk is full.
+			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which cannot repair them at present (see its log); offsets %s",
+				name, r.Broker, offsetsText(r.Damaged)))
 		case r.Repaired > 0:
 			messages = append(messages, fmt.Sprintf("%s had damaged records on broker %d, which were replaced; check its disk", name, r.Broker))
 		}

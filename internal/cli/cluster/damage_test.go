@@ -97,7 +97,7 @@ func TestDamageReport(t *testing.T) {
 		"lost-0 has lost records for good: they were damaged on every replica; offsets 5-7, 9",
 		"lost-0 had damaged records on broker 2, which were replaced; check its disk",
 		"mended-0 had damaged records on broker 1, which were replaced; check its disk",
-		"none-0 has damaged records on broker 2, and no replica to take them from; offsets 3",
+		"none-0 has damaged records on broker 2, which cannot repair them at present (see its log); offsets 3",
 		"waits-0 has damaged records on broker 1, which wait for broker 2,3; offsets 3, 10-19",
 		"x-0 has lost acknowledged records, which its leader lacked; broker 2 keeps them in x-0/gregor-truncated; offsets 100-999",
 		"y-0 lacks records on broker 3, unless it was compacted in the past; offsets 6-9",
