@@ -282,3 +282,22 @@ func TestProgressDoesNotExtendAGivenWriteDeadline(t *testing.T) {
 		assert.Equal(t, "the time of the write", time.Since(began), time.Second)
 	})
 }
+
+// lateAbort is a connection whose flush succeeds although its request is aborted meanwhile.
+type lateAbort struct {
+	http.ResponseWriter
+	abort func()
+}
+
+func (w *lateAbort) Flush() { w.abort() }
+
+// The end of the response can no longer be written, so a consumer of the gateway must not count its records as delivered.
+func TestAFlushFailsIfItsResponseIsCutOffMeanwhile(t *testing.T) {
+	connection := &lateAbort{ResponseWriter: httptest.NewRecorder()}
+	w, r := Paced(connection, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil))
+	connection.abort = func() {}
+	assert.NoError(t, http.NewResponseController(w).Flush())
+
+	connection.abort = PaceOf(r.Context()).Abort
+	assert.Equal(t, "the error of the flush", http.NewResponseController(w).Flush(), error(errGaveWay))
+}

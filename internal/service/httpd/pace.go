@@ -41,6 +41,8 @@ type Pace struct {
 	// lag is the time in those calls, less the time that their bytes may take. It is as of changed, when a call last began or ended.
 	lag     time.Duration
 	changed time.Time
+	// isCutOff is set when Abort has ended the response. A write that was just completing still succeeds, but no later one does.
+	isCutOff bool
 }
 
 type peerKind int
@@ -111,6 +113,7 @@ func (p *Pace) Abort() {
 		_ = p.control.SetReadDeadline(time.Now())
 	}
 	if p.waits[forResponse] > 0 {
+		p.isCutOff = true
 		_ = p.control.SetWriteDeadline(time.Now())
 	}
 }
@@ -133,6 +136,12 @@ func (p *Pace) awaitsBrokers() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.waits[forBrokers] > 0
+}
+
+func (p *Pace) wasCutOff() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.isCutOff
 }
 
 func (p *Pace) setLag(lag time.Duration) {
@@ -205,10 +214,16 @@ func (w pacedWriter) Write(b []byte) (written int, err error) {
 	}
 }
 
+// FlushError also fails if the flush has succeeded but the response was cut off, because the client will not get the response's end.
 func (w pacedWriter) FlushError() error {
 	w.pace.begin(forResponse)
-	defer w.pace.end(forResponse, 0)
-	return w.pace.control.Flush()
+	err := w.pace.control.Flush()
+	w.pace.end(forResponse, 0)
+
+	if err == nil && w.pace.wasCutOff() {
+		return errGaveWay
+	}
+	return err
 }
 
 func (w pacedWriter) Flush()                      { _ = w.FlushError() }
