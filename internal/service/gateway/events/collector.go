@@ -36,7 +36,7 @@ type collector struct {
 	rates    *httpd.Rates[netip.Prefix] // nil: no limit
 	warnings *httpd.Rates[string]
 	memory   *budget
-	decoding chan struct{} // a token for each OTLP request that is being decoded
+	decoding chan struct{} // a token for each OTLP request that is being decoded without a loan
 	written  *prometheus.CounterVec
 }
 

@@ -19,7 +19,7 @@ const (
 	smallRequest, marginsPerLimit = 256 << 10, 16
 	// A request that has made a slow request give way waits for that request's memory, for up to handOverWait.
 	handOverWait, handOverStep = time.Second, 5 * time.Millisecond
-	// decodingRetry is how often a request that waits for its turn at decoding looks for a slow request.
+	// decodingRetry is how often a request that waits for its turn at decoding looks for a loan or a slow request.
 	decodingRetry = 100 * time.Millisecond
 )
 
@@ -127,7 +127,7 @@ type reservation struct {
 	pace    *httpd.Pace
 	// used belongs to the request. held changes under the budget's mutex.
 	used, held int
-	// decodes is set while the request has a token of the collector's decoding.
+	// decodes is set while the request has a token of the collector's decoding, or a loan instead.
 	decodes atomic.Bool
 }
 
@@ -173,27 +173,44 @@ func (r *reservation) reuse(n int) { r.used -= n }
 
 func (r *reservation) release() { r.budget.add(r, -r.held) }
 
-// awaitDecoding takes a token of decoding. A request with several chunks keeps its token while the brokers store a chunk, so it has
-// to give way if its topic is unavailable.
-func (c *collector) awaitDecoding(r *request) (release func(), err error) {
-	release = func() {
-		r.memory.decodes.Store(false)
-		<-c.decoding
+// awaitDecoding takes a token of decoding, or else borrows the memory that decodedBytes returns. A request with several chunks keeps
+// either while the brokers store a chunk, so it has to give way if its topic is unavailable.
+func (c *collector) awaitDecoding(r *request, decodedBytes func() int64) (release func(), err error) {
+	giveBack, err := c.awaitTokenOrLoan(r, decodedBytes)
+	if err != nil {
+		return nil, err
 	}
+
+	r.memory.decodes.Store(true)
+	return func() {
+		r.memory.decodes.Store(false)
+		giveBack()
+	}, nil
+}
+
+func (c *collector) awaitTokenOrLoan(r *request, decodedBytes func() int64) (giveBack func(), err error) {
+	returnToken := func() { <-c.decoding }
 	select {
 	case c.decoding <- struct{}{}:
-		r.memory.decodes.Store(true)
-		return release, nil
+		return returnToken, nil
 	default:
 	}
 
-	defer c.memory.process.BeginWait(memory.Services)()
+	process, loan := c.memory.process, decodedBytes()
+	repay := func() { process.Repay(memory.Services, loan) }
+	if process.Borrow(memory.Services, loan) {
+		return repay, nil
+	}
+
+	defer process.BeginWait(memory.Services)()
 	for {
 		select {
 		case c.decoding <- struct{}{}:
-			r.memory.decodes.Store(true)
-			return release, nil
+			return returnToken, nil
 		case <-time.After(decodingRetry):
+			if process.Borrow(memory.Services, loan) {
+				return repay, nil
+			}
 			c.memory.abortSlowest(func(other *reservation) bool { return other.decodes.Load() })
 		case <-r.Context().Done():
 			return nil, errUnavailable

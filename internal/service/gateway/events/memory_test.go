@@ -70,11 +70,36 @@ func TestARequestForAnUnavailableTopicGivesUpItsMemory(t *testing.T) {
 func TestARequestForAnUnavailableTopicGivesUpItsTurnAtDecoding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newSmallCollector()
-		blocked(t, c, func(r *request) func() { return assert.Must(c.awaitDecoding(r)) })
+		blocked(t, c, func(r *request) func() { return assert.Must(c.awaitDecoding(r, oneMiB)) })
 
-		_, err := c.awaitDecoding(&request{Request: httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)})
+		_, err := c.awaitDecoding(&request{Request: httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)}, oneMiB)
 		assert.NoError(t, err)
 		assert.Equal(t, "waits", c.memory.process.Waits(memory.Services).Total, 1)
+	})
+}
+
+func oneMiB() int64 { return 1 << 20 }
+
+// A wait would make doctor report a lack of memory on any busy collector.
+func TestRequestsDecodeWithoutAWaitWhileMemoryIsFree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newSmallCollector()
+		process := memory.NewWithUsage(256<<20, func() int64 { return 0 })
+		c.memory.process = process
+
+		var releases []func()
+		for range 10 {
+			r := &request{Request: httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)}
+			releases = append(releases, assert.Must(c.awaitDecoding(r, oneMiB)))
+		}
+		assert.Equal(t, "waits", process.Waits(memory.Services).Total, 0)
+		assert.Equal(t, "the loans", process.Borrowed(memory.Services), 9*oneMiB())
+
+		for _, release := range releases {
+			release()
+		}
+		assert.Equal(t, "the loans at the end", process.Borrowed(memory.Services), 0)
+		assert.Equal(t, "the tokens in use at the end", len(c.decoding), 0)
 	})
 }
 

@@ -23,16 +23,18 @@ const protobufType = "application/x-protobuf"
 // signal is a kind of OTLP's data.
 type signal struct {
 	convert func(body []byte, isJSON bool, now time.Time, emit payload.Emit) error
+	// decodedBytes returns about the memory that convert takes.
+	decodedBytes func(body []byte, isJSON bool) int64
 	// rejectedMember is the name of the count in the JSON of a partial success.
 	rejectedMember string
 }
 
 func (c *collector) postMetrics(r *request) error {
-	return c.postOTLP(r, c.metricsTopic, signal{payload.OTLPMetrics, "rejectedDataPoints"})
+	return c.postOTLP(r, c.metricsTopic, signal{payload.OTLPMetrics, payload.OTLPMetricsBytes, "rejectedDataPoints"})
 }
 
 func (c *collector) postLogs(r *request) error {
-	return c.postOTLP(r, c.logsTopic, signal{payload.OTLPLogs, "rejectedLogRecords"})
+	return c.postOTLP(r, c.logsTopic, signal{payload.OTLPLogs, payload.OTLPLogsBytes, "rejectedLogRecords"})
 }
 
 func (c *collector) postOTLP(r *request, topic string, s signal) error {
@@ -51,8 +53,8 @@ func (c *collector) postOTLP(r *request, topic string, s signal) error {
 		}
 	}
 	rejected, err := c.push(r, topic, func(emit payload.Emit) error {
-		// Decoded messages are not in the budget, so few requests may have them at a time.
-		release, err := c.awaitDecoding(r)
+		// Decoded messages are not in the budget, so few requests may have them without a loan.
+		release, err := c.awaitDecoding(r, func() int64 { return s.decodedBytes(body, isJSON) })
 		if err != nil {
 			return err
 		}
