@@ -136,7 +136,8 @@ func TestRoomForABatch(t *testing.T) {
 
 func TestPortionsLeaveHalfOfTheCapacity(t *testing.T) {
 	const callers = 100
-	l := level{capacity: 48 << 20}
+	l := level{share: 16 << 20, capacity: 48 << 20}
+	assert.Equal(t, "the first portion with a large loan", level{share: l.share, capacity: 1 << 30}.portion(), 8<<20)
 	assert.Equal(t, "the first portion", l.portion(), 6<<20)
 	for range callers {
 		l.pinned += l.portion()

@@ -142,8 +142,12 @@ func (l level) allowance() int64 { return max(min(l.share/4, usualAllowance), l.
 func (l level) spare() int64 { return l.capacity - l.capacity/3 - l.held }
 
 // portion returns how much memory one poll may pin. Each poll gets a quarter of what is left of half the capacity. So callers that
-// never poll again leave the other half to the rest, apart from floorBytes for each such caller.
-func (l level) portion() int64 { return max((l.capacity/2-l.pinned)/4, floorBytes) }
+// never poll again leave the other half to the rest, apart from floorBytes for each such caller. They never pin a loan or the last
+// third of the pool's own memory, because the capacity shrinks when the process fills.
+func (l level) portion() int64 {
+	most := min(l.capacity/2, (sharesWithoutLoan-1)*l.share)
+	return max((most-l.pinned)/4, floorBytes)
+}
 
 // crowded tells whether a Reader whose caller has stalled should give up the records that it has not handed out. Fetching them
 // again costs processor time, so it does not while there is much room.

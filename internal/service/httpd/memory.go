@@ -22,7 +22,7 @@ import (
 // A request reserves memory in steps, as its body arrives. So a client that announces 8 MiB and sends 100 KiB holds memory for 100 KiB.
 // The memory comes from the share of the services, and then from loans. When both are used up, three rules apply:
 //
-//  1. Requests wait, the smallest first.
+//  1. Small requests may use a margin beyond the share. Other requests wait, the smallest first.
 //  2. One request at a time may overdraw. So requests that each hold a part of their memory cannot wait for each other for ever.
 //  3. While a request waits, the slowest request that holds memory is aborted, if its Pace is overdue.
 
@@ -31,8 +31,12 @@ const (
 	stepBytes = 64 << 10
 	// A body is in memory twice while its buffer grows. It is then there four times: as text, decoded, as records and in a batch.
 	copiesWhileArriving, copiesWhenComplete = 2, 4
+	// Bodies and responses of up to smallBytes have a margin of a quarter of the share, so that they rarely wait for large ones.
+	smallBytes, marginsPerShare = 256 << 10, 4
 	// longestMemoryWait ends a wait for memory.
 	longestMemoryWait = 30 * time.Second
+	// patienceWithSmaller replaces patience for a request that is smaller than the one that waits.
+	patienceWithSmaller = 10 * time.Second
 	// memoryRetry is how often the first request in the queue looks for a loan or a slow request.
 	memoryRetry = 25 * time.Millisecond
 )
@@ -49,6 +53,8 @@ type ledger struct {
 	queue   []*hold
 	// overdrawn is the request that need not wait, until it releases something. It may be nil.
 	overdrawn *hold
+	// inMargin is the sum of that field of all holds.
+	inMargin int64
 }
 
 // ledgers has the ledger of each budget. A process has one budget, except in tests.
@@ -72,6 +78,7 @@ type hold struct {
 	declared int64 // the length of the body, which is negative if it is unknown
 
 	reservation memory.Reservation
+	inMargin    int64 // It is how much of the reservation counts against the margin for small requests.
 	// body is what has been read and is still in memory, and response is the size of the response that is being written.
 	body, response int64
 	complete       bool // The body has ended.
@@ -157,6 +164,7 @@ func (h *hold) try() bool {
 		return true
 	case needs < has:
 		h.reservation.Resize(needs)
+		h.setInMargin(min(h.inMargin, needs))
 		if l.overdrawn == h {
 			l.overdrawn = nil
 		}
@@ -166,6 +174,9 @@ func (h *hold) try() bool {
 	case len(l.queue) > 0 && l.queue[0] != h && !h.precedes(l.queue[0]):
 		return false
 	case h.reservation.TryResize(needs):
+	case h.fitsMargin(needs):
+		h.setInMargin(needs)
+		h.reservation.Resize(needs)
 	case l.overdrawn == nil:
 		l.overdrawn = h
 		h.reservation.Resize(needs)
@@ -180,6 +191,17 @@ func (h *hold) try() bool {
 		h.pace.setLag(0) // It has delayed nobody so far.
 	}
 	return true
+}
+
+// fitsMargin is false for a body of unknown length, which might stay in the margin while it waits for more.
+func (h *hold) fitsMargin(needs int64) bool {
+	l, isKnown := h.ledger, h.response > 0 || h.declared >= 0
+	return isKnown && h.size() <= smallBytes && l.inMargin-h.inMargin+needs <= l.budget.Share(memory.Services)/marginsPerShare
+}
+
+func (h *hold) setInMargin(bytes int64) {
+	h.ledger.inMargin += bytes - h.inMargin
+	h.inMargin = bytes
 }
 
 // size returns how large the body or the response is, as far as that is known.
@@ -255,13 +277,16 @@ func (h *hold) tryInQueue() (granted, isFirst bool) {
 	return granted, isFirst
 }
 
-// overdueFor is Pace.Overdue, unless the request need not give way to the waiter. An aborted write has an unknown outcome, and
-// the brokers may only be busy. So a request that waits for the brokers does not give way to a larger request.
+// overdueFor is Pace.Overdue, but spares a request that is smaller than the waiter. On an overloaded machine every request seems slow,
+// and the end of a small request gains little. A small write is never aborted, because its outcome would be unknown.
 func (h *hold) overdueFor(waiter *hold) time.Duration {
-	if h.size() < waiter.rank && h.pace.awaitsBrokers() {
+	switch {
+	case h.size() >= waiter.rank:
+		return h.pace.Overdue()
+	case h.pace.awaitsBrokers():
 		return 0
 	}
-	return h.pace.Overdue()
+	return h.pace.Overdue() - (patienceWithSmaller - patience)
 }
 
 // abortSlowestFor prefers the request that has overdrawn, because its end alone lets the waiter go on.
