@@ -112,6 +112,7 @@ func (s *scene) keepUploading(ctx context.Context, m manner, url string) {
 // A marker writes batches that end with a new mark, and waits for a healthy reader to deliver the mark.
 type marker struct {
 	topic     string
+	records   int         // of a batch
 	delivered chan []byte // It gets all texts that may have a mark.
 }
 
@@ -121,7 +122,7 @@ const (
 	markedRecords = 1000
 )
 
-func newMarker(topic string) marker { return marker{topic, make(chan []byte, 1)} }
+func newMarker(topic string) marker { return marker{topic, markedRecords, make(chan []byte, 1)} }
 
 func (m marker) deliver(ctx context.Context, text []byte) {
 	if bytes.Contains(text, []byte(markPrefix)) {
@@ -135,7 +136,7 @@ func (m marker) deliver(ctx context.Context, text []byte) {
 func (m marker) operation(ctx context.Context, s *scene) (operation, error) {
 	count := 0
 	write, err := s.overOneConnection(ctx, func(c conn) error {
-		_, err := c.produce(m.topic, 0, clicks(markedRecords, fmt.Sprint(markPrefix, count, ".")))
+		_, err := c.produce(m.topic, 0, clicks(m.records, fmt.Sprint(markPrefix, count, ".")))
 		return err
 	})
 	return func(limit time.Duration) error {
@@ -186,6 +187,7 @@ func crowdSink(ctx context.Context, s *scene, m manner, number int) error {
 
 func healthySink(ctx context.Context, s *scene) (operation, error) {
 	m := newMarker("for-sink")
+	m.records = backlogRecords // A smaller batch would fit into the gap that the batches of the crowd leave.
 	if err := s.sink(ctx, "healthy-sink", m.topic, func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // The operation notices a missing mark.
 		m.deliver(ctx, body)

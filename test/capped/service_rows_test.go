@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
@@ -112,6 +113,11 @@ func (s *scene) connector(ctx context.Context, name string, config map[string]st
 	const text = "org.apache.kafka.connect.storage.StringConverter"
 	all := map[string]string{"key.converter": text, "value.converter": text}
 	maps.Copy(all, config)
-	_, err := call(ctx, http.MethodPut, s.leader.connect+"/connectors/"+name+"/config", string(assert.Must(json.Marshal(all))))
-	return err
+	url, body := s.leader.connect+"/connectors/"+name+"/config", string(assert.Must(json.Marshal(all)))
+	for {
+		_, err := call(ctx, http.MethodPut, url, body)
+		if err == nil || !strings.Contains(err.Error(), "status 409") || !pause(ctx, time.Second) { // Connect is rebalancing.
+			return err
+		}
+	}
 }
