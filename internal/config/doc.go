@@ -6,7 +6,7 @@
 // The tables in table_*.go hold each property's name, type, default, range and description, and say
 // how the property can be changed at run time and whether Gregor uses it. Parsing, validation,
 // `gregor config explain`, DescribeConfigs and the reference pages under docs/reference all use
-// these tables. No other package contains property names.
+// these tables. Other packages read the values through typed views.
 //
 // The package reads only the files that it is told to read. It does not depend on the protocol, the
 // metadata image or the log: dynamic values are passed in as plain maps.
@@ -46,7 +46,7 @@
 //   - Views of the node: broker.go, listeners.go, http.go, memory.go, quotas.go, audit.go,
 //     timeouts.go.
 //   - Views of topics and stores: topic*.go, schema_checks.go, tier*.go, store.go, backup.go.
-//   - Views of groups: group.go, consumer_groups.go, share_*.go, streams_groups.go.
+//   - Views of groups: group.go, consumer_groups.go, share_*.go, streams_groups.go, assignors.go.
 //   - Views of security: security.go, tls.go, sasl_*.go, delegation_tokens.go.
 //   - Keeping secrets out of output: secret*.go, exposure.go.
 //   - Settings of the services beside the broker: service*.go.

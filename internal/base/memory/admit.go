@@ -28,8 +28,8 @@ import (
 //  2. Otherwise measure the process, including its garbage. If it is below the threshold even so,
 //     admit, and set the credit to an eighth of the distance. Each call takes at least 1/64 of that
 //     credit, so wrong estimates are soon corrected by the next measurement.
-//  3. Otherwise take the live heap as of the last garbage collection, and add what was admitted
-//     since then. If the new state fits below the threshold of its use, admit.
+//  3. Otherwise take the live heap as of the last garbage collection, and add what this step has
+//     admitted since then. If the new state fits below the threshold of its use, admit.
 //  4. Otherwise force a collection, and try step 3 again. Forced collections are at least a second
 //     apart, and take at most about a tenth of the time.
 //  5. Otherwise refuse with a LimitError.
@@ -103,8 +103,8 @@ type admission struct {
 	// lastForced is when the last forced collection ended, and pause is how long the next one must wait.
 	lastForced time.Time
 	pause      time.Duration
-	// unseen is the bytes that were admitted since the last garbage collection, which the measured
-	// live heap does not include yet. collections is the number of that collection.
+	// unseen is the bytes that take has admitted since the last garbage collection, which the
+	// measured live heap does not include yet. collections is the number of that collection.
 	unseen      int64
 	collections int64
 }

@@ -34,7 +34,7 @@
 //   - Quotas: throttle*.go, client_quotas.go.
 //   - Producing: produce*.go.
 //   - Fetching, by consumers and by followers: fetch*.go, flush_notice.go.
-//   - Offsets of logs: offsets.go, records.go.
+//   - Offsets of logs: offsets.go, leader_offsets.go, records.go.
 //   - Groups: groups*.go, consumer_groups.go, streams_groups.go, share_*.go, offsets_group.go,
 //     linger.go, coordinator_problems.go.
 //   - Transactions: txn*.go, offsets_txn.go.

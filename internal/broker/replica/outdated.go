@@ -26,6 +26,7 @@ import (
 //
 //  1. The running broker raises the generation after it has registered, before a controlled
 //     shutdown, and every 10 seconds in which records were appended (membership/generation.go).
+//     The only broker of a cluster does so only after it has registered.
 //  2. It syncs the new number to all online directories, and only then reports the number to the
 //     controller. So a crash never leaves a directory behind the registration.
 //  3. At the next start, before it registers, the broker compares each directory with the previous

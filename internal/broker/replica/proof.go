@@ -21,12 +21,22 @@ import "gregor/internal/broker/meta"
 //	P1  The metadata has a tombstone for the log's topic.
 //	P2  The partition has continued without this replica: its leader epoch is higher than
 //	    the replica's last epoch, and in the same era.
-//	P3  This broker has applied the very change that removed the replica, within one era.
+//	P3  This broker has applied the removal of the replica as a single change, without
+//	    skipping a version of the metadata, and the era has stayed the same.
 //	P4  The log has never had a record, and the metadata has its partition.
 //
 // An era is a range of 2^20 leader epochs (meta.Era). A partition jumps to the next era whenever
-// its history in the metadata breaks, for example by a repair. So within one era, a higher epoch
-// descends from every lower epoch. The removal of a replica raises the epoch, which makes P2 work.
+// its history in the metadata breaks, for example by a repair. So within one era, the metadata of a
+// higher epoch includes every change that was made in the lower epochs. The removal of a replica
+// raises the epoch, which makes P2 work.
+//
+// The question arises on two occasions:
+//
+//   - New metadata removes a replica that this broker hosts (Table.giveUpLog). The replica's last
+//     epoch is then taken from the previous metadata.
+//   - The broker finds a log on disk that no partition uses (Table.clearName). The last epoch is
+//     then read from the log. P3 cannot apply, and P2 and P4 count only if the partition has a
+//     leader.
 //
 // For example, broker 3 returns with a log whose last epoch is 7, and is no longer a replica. If
 // the partition has a leader in epoch 9, the replica was moved away and P2 allows the deletion. If

@@ -8,6 +8,8 @@ import (
 )
 
 // This file decides which logs a commit writes to the journal, and which logs it syncs directly.
+// It goes by the size of a log's part of the commit, which is the bytes appended to that log since
+// the previous commit.
 //
 // The problem. A commit through the journal is one write for any number of logs, so it has the
 // lowest latency. But each record is then written twice: to the journal and, later, to its segment.
@@ -16,10 +18,10 @@ import (
 // journal halves the throughput.
 //
 // A fixed size at which to switch does not work, because a local SSD and a cloud volume differ by a
-// factor of ten or more in both latency and bandwidth. Timing the direct commits does not work
-// either. A direct commit is slow, so more records gather behind it, so the next commit is large
-// and seems to justify another direct commit. Therefore only writes to the journal can show that
-// the bandwidth is the limit.
+// factor of ten or more in both latency and bandwidth. Inferring the limit from large or slow direct
+// commits does not work either. A direct commit is slow at any load, and more records gather behind
+// it, so the next commit is large and seems to justify another direct commit. Therefore only writes
+// to the journal can show that the bandwidth is the limit.
 //
 // The steps:
 //
@@ -27,15 +29,23 @@ import (
 //     probes count too, because a load of only large appends writes nothing to the journal. A disk
 //     with a latency of fastDiskLatency or more is called slow, and is assumed to have little
 //     bandwidth.
-//  2. Compare each write to the journal with the time that a direct commit should take. A large
-//     write that takes longer adds the difference to a sum, the excess. A quicker write subtracts
-//     from the sum.
+//  2. Compare each write to the journal with the time that a direct commit should take. That time
+//     is three latencies, plus two for a pause on a slow disk, or plus the time for the bytes at
+//     throttledRate on a fast disk. A large write that takes longer adds the difference to a sum,
+//     the excess. A quicker write subtracts from the sum.
 //  3. When the excess reaches switchThreshold, the bandwidth is the limit. For the time
-//     writeOnceFor, the size from which a log's part of a commit bypasses the journal is lowered
-//     (largeFromAt). Then the journal is tried again, and one more slow write renews the decision.
+//     writeOnceFor, smaller parts bypass the journal too (see the table). Then the journal is tried
+//     again, and one more slow write renews the decision.
 //  4. Meanwhile, compare the direct commits with the slow writes to the journal. If the direct
 //     commits lose switchThreshold in total, the real cause was something else, such as a busy
 //     processor. The decision is withdrawn, and is not made again for the time retryAfter.
+//
+// A part bypasses the journal if it is larger than the size in this table (largeFromAt). The sizes
+// in KiB are for a latency of up to 1 ms, and grow in proportion to the latency, up to 2 MiB.
+//
+//	            bandwidth to spare   at the limit
+//	fast disk   2 MiB                160 KiB
+//	slow disk   160 KiB              20 KiB
 //
 // For example, take a volume with a latency of 1 ms and 125 MiB/s. A direct commit should take 5
 // ms, and parts of up to 160 KiB go to the journal. Sixteen logs with 128 KiB each make a write of
@@ -62,14 +72,14 @@ const (
 
 	// largeCommitBytes is the size from which a log's part of a commit is never written twice.
 	largeCommitBytes = 2 << 20
-	// operationBytesPerMs replaces largeCommitBytes at the limit of the bandwidth. It is multiplied
-	// by the latency in milliseconds. Direct commits of smaller parts would use up a volume's
-	// operations per second before they saved any bandwidth.
+	// operationBytesPerMs, times the latency in milliseconds, is the smallest part that is worth a
+	// disk operation of its own. Direct commits of smaller parts would use up a volume's operations
+	// per second before they saved any bandwidth.
 	operationBytesPerMs = 20 << 10
 	// largeWriteOperations is the size of a large write, as a multiple of operationBytes. If a
-	// smaller write is slow, its size is not the cause. A large write must be more than a log
-	// gathers during a direct commit on a disk with spare bandwidth. Otherwise one direct commit
-	// would cause the next.
+	// smaller write is slow, its size is not the cause. While a direct commit runs, new appends
+	// gather for the next commit. On a disk with spare bandwidth they must stay below this size, or
+	// one direct commit would cause the next.
 	largeWriteOperations = 8
 
 	// switchThreshold is how much time the journal, or direct commits, must have lost in total
@@ -103,7 +113,8 @@ type diskSpeed struct {
 // false while the latency is unknown.
 func (s *diskSpeed) isSlow() bool { return time.Duration(s.fastest.Load()) >= fastDiskLatency }
 
-// isBandwidthLimited tells whether readers that are behind would compete with the commits for the disk.
+// isBandwidthLimited reports whether the disk is slow or at the limit of its bandwidth. Reads of
+// older records from such a disk would delay the commits.
 func (s *diskSpeed) isBandwidthLimited() bool { return s.isSlow() || s.atLimit.Load() }
 
 // latency is the unit of the times and sizes that scale with the disk.
@@ -176,7 +187,8 @@ func (s *diskSpeed) largeFromAt(now time.Time) int64 {
 	case s.isSlow() && s.limit.reached(now):
 		return operationBytes(s.latency())
 	case s.isSlow() || s.limit.reached(now):
-		// A fast disk seems slow whenever the processor is busy, and smaller direct commits would cost more of that.
+		// A fast disk also seems to be at its limit when the processor is busy. Direct commits of
+		// small parts would need even more processor time, so a fast disk stops at this size.
 		return largeWriteBytes(s.latency())
 	}
 	return largeCommitBytes

@@ -15,6 +15,8 @@
 //     journal. A direct commit syncs the segment files instead.
 //   - The durable point of a log is an offset, stored on disk, below which the records are known to
 //     be durable.
+//   - The recovery point of a log is an offset, stored on disk, below which the segments are sealed.
+//     Recovery does not read those segments.
 //   - The catalogue is one file that describes all logs after a clean stop, so that a start need
 //     not open them.
 //   - A tail is a write buffer for the end of a busy log's active segment.
@@ -27,15 +29,16 @@
 //
 // # Invariants
 //
-//   - Start <= Flushed <= End, and the records below Flushed survive a power cut.
+//   - Start and Flushed are at most End, and the records below Flushed survive a power cut. Start
+//     can pass Flushed when records are deleted before they were flushed.
 //   - Recovery truncates a log only above its durable point. Damage below the durable point is
 //     reported, and the damaged bytes stay in the file.
 //   - The first failed write or sync takes the whole directory offline. A full disk does not:
 //     writes are refused until space is free. A lack of file descriptors or memory is waited out.
 //
 // A Dir has one committer goroutine, which makes logs durable and calls Events. Other goroutines
-// do the background work. A Log has one lock for appends and for changes of its segments, which
-// readers do not take.
+// do the background work. Log.mu guards appends and changes of the list of segments. Readers use an
+// atomically published copy of that list. docs/architecture/locks.md has the other locks.
 //
 // # Files
 //

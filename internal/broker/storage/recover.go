@@ -19,9 +19,9 @@ import (
 // This file opens a log after a crash or a power cut.
 //
 // The problem. The end of the last segment may contain invalid bytes, and these have two possible
-// causes. A write may have been interrupted: nobody was told that those records were stored, so
-// they must be removed. Or the disk may have damaged records that were acknowledged: then the valid
-// records after them must be kept.
+// causes. A write may have been interrupted: those records never counted as durable, and must be
+// removed. Or the disk may have damaged records that were durable: then the valid records after
+// them must be kept.
 //
 // The obvious solution is to truncate at the first invalid batch. That turns one flipped bit into
 // the silent loss of all later records, and assigns their offsets to other records. The bytes alone
@@ -31,8 +31,9 @@ import (
 // The steps, after the directory has replayed its journal:
 //
 //  1. Look up the durable point, and finish a deletion by retention that the crash has interrupted.
-//  2. Open the segments below the recovery point without reading them. They were sealed, so their
-//     indexes are complete. Load the state of the producers at the first segment that is left.
+//  2. Open the segments below the recovery point without reading them. The recovery point is a
+//     second stored offset, below which all segments are sealed and so have complete indexes. Load
+//     the state of the producers as of the first segment that remains to be read.
 //  3. Read the remaining segments, check each batch, and rebuild the indexes, producers and leader
 //     epochs.
 //  4. Treat invalid bytes below the durable point as damage: report a hole, and continue at the
@@ -44,7 +45,8 @@ import (
 //
 // Step 5 has an exception. If only the process died and the system kept running, the page cache
 // still has every write, in order. Invalid bytes that are followed by whole batches are then damage
-// too, and the scan begins again with a higher durable point (batchesFollow).
+// too, and the scan begins again with a higher durable point (batchesFollow). This does not hold
+// for a durable log that had a tail, because a tail keeps its newest bytes in the process.
 //
 // For example, after a power cut a log with one segment has the durable point 900, a wrong checksum
 // in the batch with offsets 400 to 409, and half a batch at offset 950. Recovery reports a hole

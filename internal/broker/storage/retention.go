@@ -21,6 +21,7 @@ import (
 // A deletion has three steps, so that a reader or a crash never finds a gap that looks like damage:
 // startAfterExpired raises the log start offset, syncBeforeDeletion makes the new start durable,
 // and deleteOldest removes the files. After a crash, finishDeletion repeats the last two steps.
+// Log.changingSegments is held throughout a deletion, and Log.mu during the first and last steps.
 type retention struct{ log *Log }
 
 // retentionClock is the wall clock by which records and producers expire. It follows a step

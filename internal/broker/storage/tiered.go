@@ -8,6 +8,7 @@ import "time"
 // the newest part of its partition. Log.Start is the local start, and the records below it are in
 // an object store that this package does not know. Retention uses the local limits, and deletes a
 // segment only when it is uploaded and the producers' state at the new start is in a snapshot.
+// The type has no state of its own, and so no lock.
 type tiering struct{ log *Log }
 
 // uploadedEnd returns the offset up to which a tiered log may delete segments. It is called without a lock.

@@ -6,7 +6,7 @@
 //
 // The tools speak the Kafka protocol through franz-go, as any client would, and so work against any
 // broker. The exceptions work on a node's files or processes, such as kafka-storage, kafka-dump-log
-// and kafka-server-start. These tools import packages of the broker.
+// and kafka-server-start.
 //
 // A tool is a function from arguments to an exit status. It does its input and output through an
 // Env, keeps no state between runs, and starts no goroutine that outlives it.
@@ -15,8 +15,8 @@
 //
 // # Files
 //
-// A tool's main file has its name without "kafka-". Its other files begin with the same name: for
-// example, console_consumer.go and console_consumer_flags.go belong to kafka-console-consumer.
+// A tool's main file is named after the tool, without "kafka-". Its other files begin with the same
+// name: console_consumer.go and console_consumer_flags.go both belong to kafka-console-consumer.
 //
 //   - Shared by the tools: tool.go, connect.go, await_broker.go, jaas_file.go, input*.go,
 //     closed_output.go, topic_filter.go, list_offsets.go, rate_limiter.go.
@@ -26,7 +26,7 @@
 //   - Producing and consuming: console_*.go, verifiable_*.go, transactions*.go.
 //   - Benchmarks: producer_perf*.go, consumer_perf*.go, share_consumer_perf.go, e2e_latency.go.
 //   - Replicas: reassign_partitions*.go, leader_election.go, log_dirs.go, replica_verification.go.
-//   - The cluster: cluster.go, features.go, metadata_quorum*.go, broker_api_versions.go.
+//   - The cluster: cluster*.go, features.go, metadata_quorum*.go, broker_api_versions.go.
 //   - Security: acls*.go, delegation_tokens.go.
 //   - Servers and their files: server_*.go, storage*.go, dump_log.go, repair_metadata.go,
 //     connect_*.go.

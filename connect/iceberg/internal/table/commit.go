@@ -42,14 +42,16 @@ import (
 //     (ErrMoved).
 //  4. Derive the snapshot from that version. For a table with updates, look up the rows that the
 //     batch replaces, and write delete files for them.
-//  5. Ask the catalog to commit. After any failure, go back to step 2. Only a conflict leads to a
-//     further attempt; another error is returned if step 2 does not find the snapshot.
+//  5. Ask the catalog to commit. After any failure, repeat step 2 to learn whether the commit was
+//     applied. If it was not, a conflict continues with step 3, up to maxAttempts times. Any other
+//     error is returned. The batch then stays sealed, and the next call of Commit tries it again.
 //
 // For example, the table has offset 100 for partition 0, and task A has a batch with the offsets
 // 100 to 149. A's commit times out. If it was applied, A finds its snapshot in step 2 and continues
-// at 150. Suppose instead that it was delayed, and that task B has meanwhile committed 100 to 119.
-// A finds offset 120 in step 3, drops its batch, and continues at 120. When the delayed request
-// arrives, the catalog refuses it, because the current snapshot has changed.
+// at 150. Suppose instead that the request is delayed, so that Commit returns the timeout, and that
+// task B meanwhile commits 100 to 119. In its next call, A finds offset 120 in step 3, drops its
+// batch, and continues at 120. When the delayed request arrives, the catalog refuses it, because
+// the current snapshot has changed.
 //
 // Merges use the same loop (transact), with their own check in place of step 3.
 // docs/architecture/iceberg.md lists all safety rules.
@@ -120,7 +122,8 @@ func (w *Writer) noteCommitted() {
 // transaction is a change of the table's files that can be derived again from each version of the table.
 type transaction struct {
 	snapshotID int64
-	// began is no later than the creation time in the name of any file that the transaction adds.
+	// began is when the work on the transaction's files began. Each file's name contains its
+	// creation time, by which upkeep judges its age, and none of those times is before began.
 	began time.Time
 	// derive returns the edit for the version that the Writer has just read.
 	derive func(context.Context) (*edit, error)
@@ -196,7 +199,8 @@ func (w *Writer) prepare(ctx context.Context, t transaction) (metadata.Change, e
 		return metadata.Change{}, err
 	}
 
-	// An edit without files gets a snapshot too, because a catalog has no condition on properties.
+	// An edit that only changes the offsets gets a snapshot too. A catalog detects conflicts by the
+	// current snapshot and not by the properties, so two such edits could otherwise both succeed.
 	return w.writeSnapshot(ctx, t.snapshotID, e)
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package table keeps an Iceberg table equal to a topic. docs/architecture/iceberg.md has the rules.
+// Package table keeps an Iceberg table equal to a topic. Read writer.go first, and then commit.go,
+// which explains how each record arrives exactly once. docs/architecture/iceberg.md has the rules.
 package table
 
 import (

@@ -36,11 +36,15 @@ import (
 //  4. It commits: it flushes the dead letters, stores the collected positions, and then calls
 //     Acked.
 //
-// A commit normally waits for the commit interval. It is made at once for the first position of an
-// attempt, when the task stops, when the records held for Acked fill the task's memory, and,
-// outside transactions, for a source that waits for Acked. With exactly-once delivery, the records
-// and their positions are in one transaction, and no record is skipped after it was sent.
-// transaction.boundary then decides when to commit.
+// A commit normally waits for the commit interval. It is made at once:
+//
+//   - for the first position of an attempt,
+//   - when the task stops,
+//   - when the records held for Acked fill the task's memory, and
+//   - outside transactions, for a source that waits for Acked.
+//
+// With exactly-once delivery, the records and their positions are in one transaction, and no record
+// is skipped after it was sent. The setting transaction.boundary then decides when to commit.
 //
 // For example, a batch has three Reads with the positions 100, 200 and 300, and Kafka refuses a
 // record of the third Read. The sender stores 200, and the task fails. The restart continues at

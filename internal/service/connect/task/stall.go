@@ -24,12 +24,12 @@ import (
 //  1. Each attempt has four streaks: for requests that the brokers do not complete, for a source's
 //     Read, for the connector's other calls, and for what the connector declares with
 //     connect.Blocked. A failure begins or continues its streak, and a success ends it.
-//  2. For a call that is retried, only the time until the next retry counts. That retry may be slow
-//     and still succeed, so its own duration counts only once it has failed.
+//  2. A streak grows during the delay before a retry, but not while the retry runs, because a slow
+//     retry may still succeed. If the retry fails too, its duration is added to the streak.
 //  3. A Write that fails but has stored further records ends the streak (noteProgress).
 //  4. A source that has recovered may wait in Read for a long time, and so has no success to show.
-//     Its streak ends when Read has not failed for twice as long as the last failure took, but for
-//     at least 10 seconds and at most 5 minutes.
+//     Its streak therefore also ends when the retried Read has run without failing for twice as
+//     long as the last failed Read took, but for at least 10 seconds and at most 5 minutes.
 //  5. The status reports the first streak that is long enough, in the order of step 1.
 //
 // For example, a source's Read fails after 3 seconds each time, and is retried after 2 seconds. The
