@@ -37,7 +37,7 @@ func (t *Table) follows(l *storage.Log) bool {
 // ends first, the error is REQUEST_TIMED_OUT.
 func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (int64, error) {
 	if log := p.log.Load(); log != nil && p.config.Load().Log.Durable {
-		if err := log.FlushStart(); err != nil {
+		if err := log.SyncLogStart(); err != nil {
 			p.failed(err)
 			return -1, translate(err)
 		}
@@ -99,7 +99,7 @@ func (f *fetcher) flushStarts(now time.Time) {
 		if log == nil || !x.p.config.Load().Log.Durable {
 			continue
 		}
-		if err := log.FlushStart(); err != nil {
+		if err := log.SyncLogStart(); err != nil {
 			x.p.failed(err)
 			f.retryLater(x, now)
 		}

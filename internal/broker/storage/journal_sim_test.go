@@ -329,7 +329,7 @@ func (s *journalSim) deleteRecords(i int) error {
 	if err := s.logs[i].IncrementStart(m.start); err != nil {
 		return err
 	}
-	return s.logs[i].FlushStart()
+	return s.logs[i].SyncLogStart()
 }
 
 // recreate deletes a log and creates it again with the same id, at once or by a move from another directory.

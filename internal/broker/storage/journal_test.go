@@ -147,7 +147,7 @@ func TestReplayDoesNotUndoDeleteRecords(t *testing.T) {
 		assert.NoError(j.t, err)
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "commits.0", Before: func(vfs.Call) { time.Sleep(time.Millisecond) }})
 		synctest.Wait() // The commit under way has the old start offset.
-		assert.NoError(j.t, errors.Join(j.l.IncrementStart(5), j.l.FlushStart(), j.l.Flush()))
+		assert.NoError(j.t, errors.Join(j.l.IncrementStart(5), j.l.SyncLogStart(), j.l.Flush()))
 		j.cutPower()
 		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal + 1)

@@ -25,7 +25,7 @@ func TestRecoveryKeepsTheTransactionOfABatchInWhichTheLogStarts(t *testing.T) {
 	assert.NoError(t, l.Flush())
 	l.SetHighWatermark(l.End())
 	assert.NoError(t, l.IncrementStart(1))
-	assert.NoError(t, l.FlushStart())
+	assert.NoError(t, l.SyncLogStart())
 	d.Abandon()
 
 	d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())

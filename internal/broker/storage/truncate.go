@@ -328,8 +328,8 @@ func (l *Log) IncrementStart(off int64) error {
 	return l.incrementStartLocked(off)
 }
 
-// FlushStart makes the log start offset durable, which otherwise takes up to a second.
-func (l *Log) FlushStart() error {
+// SyncLogStart makes the log start offset durable, which otherwise takes up to a second.
+func (l *Log) SyncLogStart() error {
 	if err := l.usable(); err != nil {
 		return err
 	}

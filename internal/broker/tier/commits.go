@@ -112,7 +112,7 @@ func (s *Service) saveHighWatermarks(changes []metaplan.PointerChange) {
 
 	// The first sync in a directory leaves nothing to write for the others.
 	for _, log := range logs {
-		_ = log.FlushStart()
+		_ = log.SyncLogStart()
 	}
 }
 
