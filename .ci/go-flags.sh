@@ -9,7 +9,19 @@ export CGO_ENABLED=0
 # Tests do not inherit that GOGC. The suite lint runs go vet.
 GOFLAGS=$(${GO:-go} env GOFLAGS)
 case $GOFLAGS in *-trimpath*) ;; *) GOFLAGS="$GOFLAGS -trimpath" ;; esac
-case $GOFLAGS in *-gcflags*) ;; *) GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false" ;; esac
+case $GOFLAGS in
+*-gcflags*) ;;
+*)
+  GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false"
+  # Code that mostly waits for the network or a user is compiled without inlining (-l). The last pattern that matches wins,
+  # so gregor perf, produce and consume, which are in cli/records, keep their speed.
+  for packages in gregor/internal/cli/... gregor/internal/service/console/... github.com/aws/... github.com/Azure/azure-sdk-for-go/...; do
+    GOFLAGS="$GOFLAGS '-gcflags=$packages=-dwarf=false -l'"
+  done
+  unset packages
+  GOFLAGS="$GOFLAGS -gcflags=gregor/internal/cli/records=-dwarf=false"
+  ;;
+esac
 case $GOFLAGS in *-toolexec*) ;; *) GOFLAGS="$GOFLAGS '-toolexec=env GOGC=400'" ;; esac
 case $GOFLAGS in *-vet=*) ;; *) GOFLAGS="$GOFLAGS -vet=off" ;; esac
 export GOFLAGS
