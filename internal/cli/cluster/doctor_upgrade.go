@@ -48,6 +48,9 @@ func checkUpgrade(parent context.Context, e *command.Env, cl *kgo.Client, all ka
 				"local users, OAuth tokens that leave out their groups are refused, and connectors cannot use the server's own files",
 		})
 	}
+	if release.supported > 0 {
+		list = append(list, checkIgnoredSettings(ctx, cl, all, release)...)
+	}
 	if release.supported > 0 && e.Plugins != nil {
 		list = append(list, checkConnectUpgrade(ctx, e, cl, all, release)...)
 	}
