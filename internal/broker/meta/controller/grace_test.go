@@ -18,7 +18,7 @@ func TestANewControllerAddsTheGracePeriodToTheFirstSessions(t *testing.T) {
 
 	began := time.Now()
 	m.start(brokersOf(t, meta.Broker{ID: 1, Epoch: 11}, meta.Broker{ID: 2, Epoch: 12}))
-	m.sessions.heartbeat(2, 12, 0, began)
-	assert.Equal(t, "expired within the grace period", m.sessions.expired(began.Add(grace+session/2)), []int32{2})
+	m.sessions.heartbeat(2, 12, 0, began) // Its answer may be lost.
+	assert.Equal(t, "expired within the grace period", len(m.sessions.expired(began.Add(grace+session/2))), 0)
 	assert.Equal(t, "expired after the grace period", m.sessions.expired(began.Add(grace+2*session)), []int32{1, 2})
 }

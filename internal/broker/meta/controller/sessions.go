@@ -83,7 +83,10 @@ func (s *sessions) heartbeat(id int32, epoch, applied int64, now time.Time) (bac
 	delete(s.awaited, id)
 	x.lastHeartbeat = now
 	x.disconnected = false
-	x.deadline = now.Add(s.timeout)
+	// The grace period stays, because the broker may not get this answer, and may still renew its lease with the last controller.
+	if deadline := now.Add(s.timeout); deadline.After(x.deadline) {
+		x.deadline = deadline
+	}
 	x.appliedVersion = max(x.appliedVersion, applied)
 	return back
 }
