@@ -78,6 +78,8 @@ type Config struct {
 	// Times are those of the controller in this process. AssumedTimes are taken for a controller that does not name its own,
 	// because its release is older than 0.6.
 	Times, AssumedTimes LeaseTimes
+	// HasEarlierVoter tells whether such a controller may succeed the active one; nil: none may.
+	HasEarlierVoter func() bool
 	// Caller tells on whose behalf ctx is; nil: the broker's own.
 	Caller func(ctx context.Context) (principal, host string)
 	// Groups returns the groups of the same client; nil: clients have none.
@@ -95,6 +97,7 @@ type Client struct {
 	others     *peer.Pool
 	epoch      atomic.Int64
 	session    atomic.Int64 // a time.Duration; see Session
+	mixed      atomic.Bool  // Config.HasEarlierVoter at the last heartbeat
 
 	lease lease
 	ctx   context.Context // ends with Close
@@ -342,6 +345,7 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 		times = u.cfg.AssumedTimes
 	}
 	u.session.Store(int64(times.Session))
+	length := u.leaseLength(times)
 
 	switch {
 	case r.IsFenced:
@@ -351,7 +355,7 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 			ctx, cancel := context.WithTimeout(u.ctx, leaseTimeout)
 			defer cancel()
 			if u.cfg.Follower.Await(ctx, version) == nil {
-				u.lease.renew(sent, times.length())
+				u.lease.renew(sent, length)
 			}
 		})
 	}

@@ -96,6 +96,7 @@ func (cp *controlPlane) start() {
 		},
 		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: cp.forwardedGroups,
 		ClientID: cp.quotas.ForwardedID, Times: leaseTimes(b.Quorum), AssumedTimes: earlierLeaseTimes(b.Quorum),
+		HasEarlierVoter: func() bool { return controllerapi.HasEarlierVoter(cp.image.Load(), cp.quorum.voterIDs()) },
 	})
 	cp.ids = controllerapi.NewProducerIDs(cp.client)
 }
@@ -234,6 +235,7 @@ func (cp *controlPlane) newMembers(env plan.Env) *controller.Members {
 		},
 		PreviousLeader: cp.formerLeader.Load,
 		Stopped:        cp.probe,
+		ChecksPath:     !b.IsBroker,
 		Events: controller.MemberEvents{
 			Fenced: func(ids []int32, refused bool) {
 				log.Warn("brokers are taken out of service", "brokers", ids, "connection_refused", refused)

@@ -3,6 +3,7 @@
 package node
 
 import (
+	"gregor/internal/broker/controllerapi"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node/join"
 	"gregor/internal/broker/node/network"
@@ -43,5 +44,5 @@ func (i *identity) asController() *meta.Controller {
 		return nil
 	}
 	return &meta.Controller{ID: i.live.Broker().NodeID, Directory: i.entry.Voter.ID, Incarnation: i.entry.Incarnation,
-		Endpoints: i.controllerEndpoints(), Features: i.features}
+		Endpoints: i.controllerEndpoints(), Features: controllerapi.ControllerFeatures(i.features)}
 }

@@ -27,8 +27,10 @@ import (
 //   - A new controller has no connections yet. It dials the previous leader at once,
 //     whose end is the likely reason for the election, and after firstProbeDelay the
 //     brokers without a heartbeat, once most have sent one.
+//   - A node that is only a controller dials each broker once at its first heartbeat. If that
+//     is refused, refusals say nothing about that broker, and the session decides.
 //
-// Pure but for the dialling in probe. Loop-owned by the controller.
+// Pure but for the dialling in probe and checkPath. Loop-owned by the controller.
 type connectionTracker struct {
 	session       time.Duration
 	byBroker      map[int32]*heartbeatConn
@@ -44,7 +46,17 @@ type heartbeatConn struct {
 	conn         any // identity; nil: it is closed
 	noProbeUntil time.Time
 	backoff      time.Duration // the last pause between probes
+	path         pathState     // for this epoch; see MembersConfig.ChecksPath
 }
+
+// pathState says whether this node can dial a broker while that broker runs.
+type pathState int8
+
+const (
+	pathUnchecked pathState = iota
+	pathInDoubt             // The check is under way, or was refused.
+	pathOpen
+)
 
 type probeTarget struct {
 	id       int32
@@ -104,7 +116,7 @@ func (n *connectionTracker) heartbeat(id int32, epoch int64, conn any) {
 		n.byBroker[id] = l
 	}
 	if l.epoch != epoch {
-		l.epoch, l.noProbeUntil, l.backoff = epoch, time.Time{}, 0
+		*l = heartbeatConn{epoch: epoch}
 	}
 	l.conn = conn
 }
@@ -169,6 +181,31 @@ func (n *connectionTracker) backOff(id int32, now time.Time) {
 // compared only. As part of a Decision.
 func (m *Members) Connected(id int32, epoch int64, conn any) {
 	m.connections.heartbeat(id, epoch, conn)
+	if m.cfg.ChecksPath && m.cfg.Stopped != nil {
+		m.checkPath(id, epoch)
+	}
+}
+
+// checkPath dials a broker that has just sent a heartbeat, once in each of its epochs.
+func (m *Members) checkPath(id int32, epoch int64) {
+	l, b := m.connections.byBroker[id], m.img.Broker(id)
+	if l.path != pathUnchecked || b == nil || b.Epoch != epoch || b.Fenced {
+		return
+	}
+
+	l.path = pathInDoubt
+	m.wg.Go(func() {
+		ctx, cancel := context.WithTimeout(m.ctx, m.connections.session/2)
+		defer cancel()
+		if m.cfg.Stopped(ctx, b) {
+			return
+		}
+		m.c.post(func() {
+			if l.epoch == epoch {
+				l.path = pathOpen
+			}
+		})
+	})
 }
 
 // Disconnected tells that a heartbeat connection ended, from any goroutine.
@@ -194,6 +231,9 @@ func (m *Members) probe(now time.Time) {
 		}
 		b := m.img.Broker(c.id)
 		if b == nil || b.Epoch != c.epoch || b.Fenced || b.Stopping {
+			continue
+		}
+		if m.cfg.ChecksPath && m.connections.byBroker[c.id].path != pathOpen {
 			continue
 		}
 		m.connections.probing++

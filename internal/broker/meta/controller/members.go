@@ -31,6 +31,9 @@ type MembersConfig struct {
 	// Stopped tells whether a broker's process has certainly ended: its host refuses
 	// the connection. Nil: brokers are not probed.
 	Stopped func(ctx context.Context, b *meta.Broker) (gone bool)
+	// ChecksPath is set on a node that has no other reason to dial brokers, so that a firewall may refuse it. A broker is then
+	// probed only if Stopped was false while that broker sent heartbeats.
+	ChecksPath bool
 	// Events are called on the controller's loop; any may be nil.
 	Events MemberEvents
 }
