@@ -54,6 +54,13 @@ const (
 	duplicateCheckEvery = 10
 )
 
+// Features cannot be changed until every controller has registered, and a script may do that right after the start. So a controller
+// also tries to register every registerInterval between its first eagerChecks checks.
+const (
+	eagerChecks      = 5
+	registerInterval = 50 * time.Millisecond
+)
+
 // StartUpdater makes an Updater and starts its goroutine.
 func StartUpdater(cfg UpdaterConfig) *Updater {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -85,10 +92,29 @@ func (v *Updater) run(ctx context.Context) {
 		if err != nil {
 			last = err.Error()
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !v.awaitCheck(ctx, tick.C, i < eagerChecks) {
 			return
+		}
+	}
+}
+
+// awaitCheck returns true when the next check is due, and false when the Updater is closed.
+func (v *Updater) awaitCheck(ctx context.Context, due <-chan time.Time, eager bool) bool {
+	for {
+		var register <-chan time.Time
+		if eager {
+			register = time.After(registerInterval)
+		}
+		select {
+		case <-due:
+			return true
+		case <-ctx.Done():
+			return false
+		case <-register:
+		}
+
+		if _, ok := v.cfg.Changes.cfg.Leader(); ok {
+			eager = v.cfg.Register(ctx) == nil // After an error, the next check tries again and logs it.
 		}
 	}
 }

@@ -5,7 +5,10 @@ package voting
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
@@ -40,4 +43,36 @@ func TestVotersOfTLSListenerStay(t *testing.T) {
 	if err := v.check(t.Context()); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestANewControllerRegistersSoonAfterTheElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var elected atomic.Bool
+		var attempts atomic.Int32
+		v := StartUpdater(UpdaterConfig{
+			Changes:      New(Config{NodeID: 1, Quorum: unchanged{}, Leader: func() (int32, bool) { return 1, elected.Load() }}),
+			Settings:     func() *config.Broker { return &config.Broker{} },
+			Self:         func() quorum.Voter { return quorum.Voter{} },
+			HasDuplicate: func(context.Context) bool { return false },
+			Register: func(context.Context) error {
+				attempts.Add(1)
+				return nil
+			},
+		})
+		defer v.Close()
+
+		time.Sleep(checkInterval / 10)
+		elected.Store(true)
+		time.Sleep(checkInterval / 10)
+		if attempts.Load() == 0 {
+			t.Error("the controller waits for its next check before it registers")
+		}
+
+		time.Sleep(eagerChecks * checkInterval)
+		attempts.Store(0)
+		time.Sleep(10 * checkInterval)
+		if n := attempts.Load(); n != 10 {
+			t.Errorf("got %d attempts in ten later checks, want 10", n)
+		}
+	})
 }
