@@ -16,7 +16,7 @@ type kind string
 const (
 	notApplicable kind = "not applicable" // The test needs a broker in its own JVM.
 	difference    kind = "difference"     // Gregor behaves differently, and the reference says so.
-	leftOut       kind = "left out"       // The result depends on timing, so the test is not run.
+	leftOut       kind = "left out"       // The test is not run, for example because its result depends on timing.
 )
 
 var kinds = []kind{notApplicable, difference, leftOut}

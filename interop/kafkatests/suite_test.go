@@ -18,7 +18,7 @@ import (
 )
 
 // Each JVM has its own ports, below those that Linux gives to outgoing connections.
-const firstPort, portsOfAJVM = 10_000, 600
+const firstPort, allPorts = 10_000, 22_000
 
 func TestFirstLayout(t *testing.T) { runGroups(t, firstLayout) }
 
@@ -33,7 +33,8 @@ func runGroups(t *testing.T, l layout) {
 	only := strings.Fields(os.Getenv("INTEROP_KAFKA_TESTS"))
 	started := 0
 	for i, g := range groups {
-		run := jvm{threads: g.threads, layout: l, firstPort: firstPort + (2*i+int(l))*portsOfAJVM}
+		run := jvm{threads: g.threads, layout: l, ports: allPorts / (2 * len(groups))}
+		run.firstPort = firstPort + (2*i+int(l))*run.ports
 		for _, c := range g.classes {
 			if argument := runnerArgument(c, only, expected); argument != "" && c.tests[l] > 0 {
 				run.classes = append(run.classes, argument)
@@ -94,6 +95,7 @@ type jvm struct {
 	threads   int
 	layout    layout
 	firstPort int
+	ports     int
 }
 
 func (j jvm) results(t *testing.T) []result {
@@ -134,7 +136,7 @@ func (j jvm) flags(tmp string) []string {
 		"-Dlog4j2.configurationFile=" + fixture.Cache("kafkatests", "classes", "log4j2.properties"),
 		"-Dgregor.program=" + fixture.Cache("gregor"),
 		fmt.Sprint("-Dgregor.first.port=", j.firstPort),
-		fmt.Sprint("-Dgregor.ports=", portsOfAJVM),
+		fmt.Sprint("-Dgregor.ports=", j.ports),
 		fmt.Sprint("-Dgregor.second.layout=", j.layout == secondLayout),
 		fmt.Sprint("-Dgregor.count=", os.Getenv("INTEROP_COUNT") != ""),
 		"-cp", strings.Join(path, string(filepath.ListSeparator)),

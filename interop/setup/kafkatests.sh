@@ -6,4 +6,4 @@ classes "$shim" "$cache/kafkatests" kafkatests/java/*/*.java
 rm -f "$shim/kafka/server/KafkaBroker.class"
 mkdir -p "$shim/META-INF/services"
 echo gregor.Rules >"$shim/META-INF/services/org.junit.jupiter.api.extension.Extension"
-echo rootLogger.level=off >"$shim/log4j2.properties"
+echo rootLogger.level=warn >"$shim/log4j2.properties" # It has no appender. Some tests add one to wait for a warning.

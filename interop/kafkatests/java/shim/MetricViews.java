@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 import org.apache.kafka.common.metrics.Measurable;
 import org.apache.kafka.common.metrics.MetricConfig;
 import org.apache.kafka.common.metrics.Metrics;
+import org.apache.kafka.common.utils.internals.Sanitizer;
 import org.apache.kafka.server.metrics.KafkaYammerMetrics;
 
 /** Gives tests the metrics of logins and quotas, which it reads from Gregor's page for Prometheus. */
@@ -47,7 +48,8 @@ public final class MetricViews {
     /** For a client that was not throttled, Gregor leaves the series out, and Kafka has the value NaN. */
     private static void addThrottleTime(Metrics metrics, Node node, String group, Map<String, String> labels) {
         String series = "kafka_server_" + group.toLowerCase() + "_throttle_time";
-        Map<String, String> tags = Map.of("user", labels.getOrDefault("user", ""), "client-id", labels.getOrDefault("client_id", ""));
+        String user = Sanitizer.sanitize(labels.getOrDefault("user", "")); // Kafka's tag is URL-encoded.
+        Map<String, String> tags = Map.of("user", user, "client-id", labels.getOrDefault("client_id", ""));
         add(metrics, "throttle-time", group, tags, new Measurable() {
             private long nextRead; // Tests use this metric in a loop without a pause.
             private double value;

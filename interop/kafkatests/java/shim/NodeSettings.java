@@ -87,8 +87,8 @@ final class NodeSettings {
                 settings.putIfAbsent("share.coordinator.state.topic." + key, "1");
             }
         }
+        settings.keySet().removeAll(List.of("remote.log.storage.manager.class.name", "remote.log.metadata.manager.class.name"));
         if ("true".equals(settings.get("remote.log.storage.system.enable"))) {
-            settings.keySet().removeAll(List.of("remote.log.storage.manager.class.name", "remote.log.metadata.manager.class.name"));
             Path store = Files.createDirectories(Path.of("tier-" + node.shared.clusterId()).toAbsolutePath());
             settings.put("gregor.tier.url", store.toString());
         }

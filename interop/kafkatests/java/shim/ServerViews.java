@@ -13,6 +13,7 @@ import kafka.raft.KafkaRaftManager;
 import kafka.server.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.*;
 import org.apache.kafka.common.message.MetadataResponseData.*;
 import org.apache.kafka.common.network.ListenerName;
@@ -24,6 +25,7 @@ import org.apache.kafka.image.loader.MetadataLoader;
 import org.apache.kafka.metadata.*;
 import org.apache.kafka.raft.LogOffsetMetadata;
 import org.apache.kafka.raft.RaftLog;
+import org.apache.kafka.storage.internals.log.LogConfig;
 import org.apache.kafka.storage.internals.log.LogManager;
 import org.apache.kafka.storage.internals.log.UnifiedLog;
 import scala.Option;
@@ -140,11 +142,20 @@ public final class ServerViews {
             .map(dir -> view(UnifiedLog.class, (method, args) -> switch (method) {
                 case "dir" -> dir;
                 case "numberOfSegments" -> dir.list((parent, name) -> name.endsWith(".log")).length;
+                case "config" -> logConfig(((TopicPartition) partition).topic());
                 case "parentDir" -> dir.getParent();
                 case "logStartOffset" -> offset((TopicPartition) partition, ListOffsetsRequest.EARLIEST_TIMESTAMP);
                 case "logEndOffset" -> offset((TopicPartition) partition, ListOffsetsRequest.LATEST_TIMESTAMP);
                 default -> null;
             }));
+    }
+
+    private LogConfig logConfig(String topic) {
+        var resource = new DescribeConfigsRequestData.DescribeConfigsResource().setResourceType(ConfigResource.Type.TOPIC.id())
+            .setResourceName(topic).setConfigurationKeys(null);
+        DescribeConfigsResponseData response = node.call(new DescribeConfigsRequestData().setResources(List.of(resource)));
+        return new LogConfig(response.results().get(0).configs().stream().filter(c -> c.value() != null)
+            .collect(Collectors.toMap(c -> c.name(), c -> c.value())));
     }
 
     private Long offset(TopicPartition name, long timestamp) {
