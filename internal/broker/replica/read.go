@@ -183,7 +183,10 @@ func (p *Partition) nearer(r ReadRequest) *int32 {
 	if p.leader == nil {
 		return nil
 	}
-	id := int32(p.leader.Nearest(r.From, func(x partition.Replica) bool { return brokers[int32(x)].rack == r.Rack }))
+	id := int32(p.leader.Nearest(r.From, func(x partition.Replica) bool {
+		b := brokers[int32(x)]
+		return b.rack == r.Rack && b.epoch != partition.NoBroker // A broker can be out of service and still in the ISR.
+	}))
 	if id == int32(partition.NoReplica) {
 		return nil
 	}
