@@ -46,7 +46,8 @@ func TestTheFirstRequestHasNoEmptyPreauthenticationData(t *testing.T) {
 	s := testSettings(t)
 	var requests chan []byte
 	s.ConfigFile, requests = refusingKDC(t)
-	if _, err := serviceTicket(&s, "host"); len(requests) != 1 {
+	_, err := serviceTicket(&s, "host")
+	if len(requests) != 1 {
 		t.Fatalf("the KDC got %d requests, want 1: %v", len(requests), err)
 	}
 
