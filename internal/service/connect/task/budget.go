@@ -5,6 +5,8 @@ package task
 import (
 	"context"
 	"sync/atomic"
+
+	"gregor/internal/base/memory"
 )
 
 // budget counts a task's memory. The connector and the runtime may each go ahead while they hold nothing,
@@ -43,13 +45,21 @@ func (b *budget) release(account *atomic.Int64, n int64) {
 // awaitRoom waits until less than window is in flight and the budget has room. It returns false if ctx ends.
 func (b *budget) awaitRoom(ctx context.Context, window int64) bool {
 	for ctx.Err() == nil {
-		if n := b.inFlight.Load(); n == 0 || (n < window && b.used() < b.limit && !b.crowded(b.used())) {
+		n := b.inFlight.Load()
+		hasOwnRoom := n < window && b.used() < b.limit
+		if n == 0 || (hasOwnRoom && !b.crowded(b.used())) {
 			return true
+		}
+
+		endWait := func() {}
+		if hasOwnRoom { // Only the memory that other tasks hold keeps this task waiting.
+			endWait = memory.Process().BeginWait(memory.Services)
 		}
 		select {
 		case <-b.freed:
 		case <-ctx.Done():
 		}
+		endWait()
 	}
 	return false
 }

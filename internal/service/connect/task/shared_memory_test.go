@@ -10,6 +10,7 @@ import (
 	"gregor/connect"
 	"gregor/internal/base/memory"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 )
 
 // in256MiB is for tests that are not parallel. The process has no memory to lend.
@@ -53,6 +54,24 @@ func TestTasksWithTheDefaultGiveWayWhenTheShareIsFull(t *testing.T) {
 	assert.Equal(t, "a task within its part grows", small.reserve(1), true)
 	assert.Equal(t, "a task with the setting grows", set.reserve(1), true)
 	assert.Equal(t, "MiB that are counted", memory.Process().Held()[memory.Services]>>20, 29)
+}
+
+func TestASourceThatGivesWayCountsAsWaiting(t *testing.T) {
+	in256MiB(t)
+	var source *budget
+	for range 5 {
+		source = &budget{limit: 8 << 20, shared: true, freed: make(chan struct{}, 1)}
+		t.Cleanup(source.join())
+		source.inFlight.Add(7 << 20)
+	}
+
+	ended := make(chan bool)
+	go func() { ended <- source.awaitRoom(t.Context(), 8<<20) }()
+	await.True(t, "the wait is counted", func() bool { return memory.Process().Waiting(memory.Services) == 1 })
+
+	source.release(&source.inFlight, 7<<20)
+	assert.Equal(t, "the source goes on", <-ended, true)
+	assert.Equal(t, "waits afterwards", memory.Process().Waiting(memory.Services), 0)
 }
 
 func TestTasksExceedTheShareInAnEmptyProcess(t *testing.T) {
