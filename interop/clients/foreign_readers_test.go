@@ -41,7 +41,8 @@ func request(t *testing.T, method, url, body string) (response io.ReadCloser) {
 		if err != nil {
 			return false, err.Error()
 		}
-		if response = resp.Body; resp.StatusCode/100 == 2 {
+		response = resp.Body
+		if resp.StatusCode/100 == 2 {
 			return true, ""
 		}
 
@@ -77,8 +78,8 @@ func (f *foreign) readByCommand(t *testing.T) {
 
 // readByKafkaTool compares only the keys, because the tool prints values as they are, with their line breaks.
 func (f *foreign) readByKafkaTool(t *testing.T) {
-	out := fixture.Tool(t, "", fixture.Cache("gregor"), "kafka-console-consumer", "--bootstrap-server", f.node.Addr, "--topic", foreignTopic,
-		"--from-beginning", "--max-messages", fmt.Sprint(f.total()), "--formatter-property", "print.value=false",
+	out := fixture.Tool(t, "", fixture.Cache("gregor"), "kafka-console-consumer", "--bootstrap-server", f.node.Addr,
+		"--topic", foreignTopic, "--from-beginning", "--max-messages", fmt.Sprint(f.total()), "--formatter-property", "print.value=false",
 		"--formatter-property", "print.partition=true", "--formatter-property", "print.key=true").Good(t).Out
 
 	got := recordLines{}
@@ -163,7 +164,8 @@ func (f *foreign) readBySink(t *testing.T) {
 
 		await.Until(t, "the files of "+pairOf(partition), func() (bool, string) {
 			var got []byte
-			for _, path := range assert.Must(filepath.Glob(filepath.Join(dir, foreignTopic, fmt.Sprint("partition=", partition), "*.bin"))) {
+			files := filepath.Join(dir, foreignTopic, fmt.Sprint("partition=", partition), "*.bin")
+			for _, path := range assert.Must(filepath.Glob(files)) {
 				got = append(got, assert.Must(os.ReadFile(path))...)
 			}
 			return bytes.Equal(got, want), fmt.Sprintf("%d bytes, want %d; %s", len(got), len(want), status())
@@ -198,7 +200,8 @@ func (f *foreign) readByStreams(t *testing.T) {
 		func(c *streams.Context[string, string]) func(streams.Record[[]byte, []byte]) error {
 			return func(r streams.Record[[]byte, []byte]) error {
 				got.add(&kgo.Record{Partition: c.Origin().Partition, Timestamp: r.Time, Key: r.Key, Value: r.Value})
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					stop()
 				}
 				return nil
@@ -282,7 +285,8 @@ func (f *foreign) rejectToDeadLetters(t *testing.T) {
 }
 
 func (f *foreign) compact(t *testing.T) {
-	runGregor(t, f.node.Addr, "config", "set", foreignTopic, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "segment.ms=1").Good(t)
+	runGregor(t, f.node.Addr, "config", "set", foreignTopic,
+		"cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "segment.ms=1").Good(t)
 
 	// The active segment is not compacted, so a later record begins another one.
 	last := *f.batches[0][0]
