@@ -17,6 +17,7 @@ func (m *Mem) Kill() {
 	defer m.ns.Unlock()
 	m.generation.Add(1)
 	clear(m.locks)
+	m.unpinAll()
 }
 
 // CrashClone returns what a disk could contain after a power cut at this moment.
@@ -33,10 +34,10 @@ func (m *Mem) CrashClone(rng func(n int64) int64) *Mem {
 	defer m.freeze.Unlock()
 	m.ns.Lock()
 	defer m.ns.Unlock()
-	c := &crash{rng: rng, policy: policy(rng(8)), entries: map[*memDir]map[string]memNode{}}
+	c := &crash{rules: m.rules, rng: rng, policy: policy(rng(8)), entries: map[*memDir]map[string]memNode{}}
 	c.collect(m.root)
 	c.settleEntries()
-	clone := NewMem()
+	clone := NewMemWith(m.rules)
 	clone.now = m.now
 	clone.root = c.rebuild(clone, m.root)
 	return clone
@@ -53,6 +54,7 @@ const (
 
 // crash builds the clone of one power cut.
 type crash struct {
+	rules   Rules
 	rng     func(int64) int64
 	policy  policy
 	entries map[*memDir]map[string]memNode // of each directory after the power cut
@@ -110,6 +112,8 @@ func (c *crash) settleEntries() {
 				delete(c.entries[p.dir], p.name)
 			}
 			at[op.node] = place{op.to, op.toName}
+			// The removal of an entry that differs only in case may have been dropped.
+			delete(c.entries[op.to], c.rules.spelling(c.entries[op.to], op.toName))
 		}
 		op.apply(func(d *memDir) map[string]memNode { return c.entries[d] })
 	}

@@ -33,6 +33,8 @@ type Mem struct {
 	used       atomic.Int64
 	generation atomic.Int64 // incremented by Kill: handles of earlier generations fail
 	now        func() time.Time
+	rules      Rules
+	pins       pins
 }
 
 // memTotal is the size of the disk that Usage reports: more than tests write.
@@ -69,6 +71,9 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 		return nil, pathError("lock", name, err)
 	}
 	key := strings.Join(split(name), "/")
+	if m.rules.IgnoresCase {
+		key = strings.ToLower(key)
+	}
 	if m.locks[key] != nil {
 		return nil, pathError("lock", name, ErrLocked)
 	}

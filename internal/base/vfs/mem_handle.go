@@ -24,6 +24,7 @@ type memHandle struct {
 func (m *Mem) handle(f *memFile, name string, writable bool) *memHandle {
 	h := &memHandle{m: m, f: f, name: name, writable: writable, generation: m.generation.Load()}
 	_ = f.failure(h)
+	m.pin(h, 1)
 	return h
 }
 
@@ -43,6 +44,7 @@ func (h *memHandle) Close() error {
 	if h.closed.Swap(true) {
 		return pathError("close", h.name, fs.ErrClosed)
 	}
+	h.m.pin(h, -1)
 	return nil
 }
 

@@ -57,7 +57,10 @@ func split(name string) []string {
 func (m *Mem) dir(elems []string) (*memDir, error) {
 	d := m.root
 	for _, e := range elems {
-		switch n := d.visible[e].(type) {
+		if m.rules.Reserves(e) {
+			return nil, syscall.EINVAL
+		}
+		switch n := d.visible[m.rules.spelling(d.visible, e)].(type) {
 		case *memDir:
 			d = n
 		case *memFile:
@@ -80,6 +83,10 @@ func (m *Mem) lookup(name string) (d *memDir, last string, n memNode, err error)
 	if d, err = m.dir(elems[:len(elems)-1]); err != nil {
 		return nil, last, nil, err
 	}
+	if m.rules.Reserves(last) {
+		return nil, last, nil, syscall.EINVAL
+	}
+	last = m.rules.spelling(d.visible, last)
 	return d, last, d.visible[last], nil
 }
 
@@ -225,6 +232,9 @@ func (m *Mem) Rename(oldName, newName string) error {
 		return pathError("rename", newName, err)
 	}
 	_, nIsDir := n.(*memDir)
+	if (nIsDir && m.isPinned(n)) || (old != n && m.isPinned(old)) {
+		return pathError("rename", oldName, syscall.EACCES)
+	}
 	switch old := old.(type) {
 	case *memFile:
 		if old == n {
@@ -254,7 +264,10 @@ func (m *Mem) MkdirAll(name string) error {
 	defer m.ns.Unlock()
 	d := m.root
 	for _, e := range split(name) {
-		switch n := d.visible[e].(type) {
+		if m.rules.Reserves(e) {
+			return pathError("mkdir", name, syscall.EINVAL)
+		}
+		switch n := d.visible[m.rules.spelling(d.visible, e)].(type) {
 		case *memDir:
 			d = n
 		case *memFile:
