@@ -54,6 +54,18 @@ type controlPlane struct {
 	stopAwaitingRules func() // nil: awaitRules was not started
 }
 
+// diskNames returns the strictest rules of the node's open directories, because a log may be placed in any of them.
+func (cp *controlPlane) diskNames() (names plan.DiskNames) {
+	for _, d := range cp.quorum.dirs.All() {
+		rules := d.NameRules()
+		names.IgnoresCase = names.IgnoresCase || rules.IgnoresCase
+		if rules.ReservesDevices {
+			names.IsReserved = rules.Reserves
+		}
+	}
+	return names
+}
+
 // prepare makes the controller and the service for requests to it.
 func (cp *controlPlane) prepare() {
 	b := cp.live.Broker()
@@ -68,7 +80,7 @@ func (cp *controlPlane) prepare() {
 		Random: rand.NewPCG(rand.Uint64(), rand.Uint64()), Schema: schema.Schema{Live: cp.live},
 		Partitions: b.Creation.NumPartitions, Replication: b.Creation.ReplicationFactor,
 		Supported: cp.self.features, Voters: cp.quorum.voterIDs, Node: b.NodeID, Authorizer: b.Security.Authorizer,
-		Policies: cp.policies,
+		Policies: cp.policies, Disks: cp.diskNames(),
 	}
 	cp.members = cp.newMembers(env)
 	cp.service = controllerapi.NewService(cp.controller, cp.members, env)

@@ -116,6 +116,29 @@ func TestALogIsDeletedOnlyWithAProof(t *testing.T) {
 	}
 }
 
+func TestATopicInAnotherCaseReplacesOnlyADeletedOne(t *testing.T) {
+	t.Parallel()
+	upper := []meta.Record{meta.TopicRecord{Name: "T", ID: meta.UUID{2}}, anotherT[1]}
+	for _, running := range []bool{true, false} {
+		w := begin(t, vfs.NewMemWith(vfs.Rules{NameRules: vfs.NameRules{IgnoresCase: true}}), 1)
+		p := w.topic(1, "t", 1, nil)[0]
+		w.produce(p, records(t, 0, 3), -1)
+
+		w.configs["T"] = w.configs["t"]
+		beside := &opening{
+			place: place{meta.UUID{2}, 0}, name: storage.Name{Topic: "T"}, dir: w.dirs[0],
+			config: w.configs["T"], table: w.table, img: w.img,
+		}
+		beside.open()
+		assert.Equal(t, "refused beside t", beside.err != nil, true)
+		assert.Equal(t, "beside t", w.describeLogs(), "t-0:3")
+
+		w.jumpTo(w.snapshotOf(append(upper, meta.TombstoneRecord{ID: meta.UUID{1}})...), running)
+		assert.Equal(t, fmt.Sprint("after the deletion of t, running ", running), w.describeLogs(), "T-0:0")
+		w.stop()
+	}
+}
+
 func TestAPartitionThatIsAddedAgainDoesNotGetItsFormerLog(t *testing.T) {
 	t.Parallel()
 	w := withThreeRecords(t)

@@ -132,6 +132,12 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 
 	o.created = !o.dir.HasLog(o.name)
 	log, err := o.dir.Open(o.name, o.place.topic, c)
+	if taken, ok := errors.AsType[*storage.NameError](err); ok && o.isLeftover(taken.Other) {
+		if err := o.table.deleteLeftover(o.dir, taken.Other); err != nil {
+			return nil, err
+		}
+		return o.dir.Open(o.name, o.place.topic, c)
+	}
 	isOlder := err == nil && log.End() > log.Start() && predates(log.LatestEpoch(), o.meta)
 	if !isOlder && !errors.Is(err, storage.ErrWrongTopicID) {
 		return log, err
@@ -142,6 +148,15 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 	}
 	o.created = true
 	return o.dir.Open(o.name, o.place.topic, c)
+}
+
+// isLeftover tells whether the directory has a log of that name whose topic was deleted.
+func (o *opening) isLeftover(n storage.Name) bool {
+	if !o.dir.HasLog(n) {
+		return false
+	}
+	topic, err := o.dir.TopicID(n)
+	return err == nil && o.img.WasDeleted(topic)
 }
 
 // pendingOpen is a partition whose log could not be made or opened, because the disk was full or stalled, or memory was short.

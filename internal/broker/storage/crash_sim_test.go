@@ -344,7 +344,8 @@ func (s *crashSim) failSync() {
 func TestSimCrash(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 100, 2) {
-		s := &crashSim{t: t, rng: rand.New(rand.NewPCG(seed, 1)), seed: seed, mem: vfs.NewMem(), failed: make(chan struct{}, 1)}
+		s := &crashSim{t: t, rng: rand.New(rand.NewPCG(seed, 1)), seed: seed, failed: make(chan struct{}, 1)}
+		s.mem = vfs.NewMemWith(vfs.DrawRules(s.rng.Int64N))
 		for i := range 1 + s.rng.IntN(3) {
 			s.logs = append(s.logs, &simLog{name: Name{"t", int32(i)}})
 		}

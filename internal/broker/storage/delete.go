@@ -53,7 +53,7 @@ func (l *Log) remove() {
 	l.closed.Store(true)
 	l.commits.removed = true
 	l.memory.countLocked()
-	l.dir.journal.noteRemoved(l.name, l.commits.lastEntry)
+	l.dir.journal.noteRemoved(l.dir.folded(l.name), l.commits.lastEntry)
 	l.mu.Unlock()
 	l.dir.durablePoints.drop(l.key())
 }

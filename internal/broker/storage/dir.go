@@ -84,6 +84,9 @@ type Dir struct {
 	wholeSyncErr error
 	// One goroutine at a time writes epoch checkpoints, or seals segments.
 	writingEpochs, sealing ioLock
+	// names is found at the start. Where case is ignored, one goroutine at a time holds naming to make a log's directory.
+	names  vfs.NameRules
+	naming ioLock
 
 	clean         bool
 	sameBoot      bool // the system was not restarted since the last start
@@ -120,7 +123,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d := &Dir{cfg: cfg, opened: time.Now(), path: cfg.Path,
 		logs: map[Name]*Log{}, onDisk: map[Name]*cataloguedLog{}, futures: map[Name]*future{}, previousEpoch: -1,
 		writingMeta: newIOLock(), syncingWhole: newIOLock(), writingEpochs: newIOLock(), sealing: newIOLock(),
-		quit: make(chan struct{}), offline: make(chan struct{}),
+		naming: newIOLock(), quit: make(chan struct{}), offline: make(chan struct{}),
 		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
 	d.watchdog.wake = make(chan struct{}, 1)
 	d.journal.init()
@@ -203,6 +206,10 @@ func (d *Dir) open(parents []string) error {
 	d.sameBoot = d.boot.load()
 	marker, err := d.removeCleanMarker()
 	if err != nil {
+		return err
+	}
+
+	if d.names, err = vfs.ProbeNames(d.fs, filepath.Join(d.path, lockName)); err != nil {
 		return err
 	}
 

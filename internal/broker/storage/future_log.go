@@ -278,6 +278,9 @@ func (l *Log) renameToFinal() error {
 	case taken:
 		return fmt.Errorf("move %s to %s: %w", l.name, d.path, fs.ErrExist)
 	}
+	if err := d.checkName(l.name); err != nil {
+		return err
+	}
 	if err := d.renameLog(l, l.dirPath(), filepath.Join(d.path, l.name.String())); err != nil {
 		return err
 	}

@@ -79,7 +79,7 @@ type dirJournal struct {
 	live    liveEntries
 	retired ticket // No entry up to this one is live or will be written.
 	awaited ticket
-	// removed has the last tickets of deleted logs, until they are retired.
+	// removed has the last tickets of deleted logs by their folded names, until they are retired.
 	removed map[Name]ticket
 	// ended is closed when a checkpoint ends, and then replaced. failure is the error of that checkpoint.
 	ended   chan struct{}
@@ -310,7 +310,7 @@ func (k *dirJournal) noteRemoved(n Name, last ticket) {
 // awaitNameUnused waits until no entry names a log. A replica may return with the same id and segments.
 func (d *Dir) awaitNameUnused(n Name) error {
 	d.journal.mu.Lock()
-	last := d.journal.removed[n]
+	last := d.journal.removed[d.folded(n)]
 	d.journal.mu.Unlock()
 	return d.awaitRetired(last)
 }

@@ -205,6 +205,9 @@ func (d *Dir) moveBack(k KeptLog, l *Log) error {
 	if err := d.Err(); err != nil {
 		return err
 	}
+	if err := d.checkName(l.name); err != nil {
+		return err
+	}
 	if err := d.awaitNameUnused(l.name); err != nil {
 		return err
 	}

@@ -30,6 +30,13 @@ func (d *Dir) TopicID(n Name) ([16]byte, error) {
 }
 
 func (d *Dir) readTopicID(n Name) (id [16]byte, found bool, err error) {
+	err = d.checkName(n)
+	if _, unusable := errors.AsType[*NameError](err); unusable {
+		return id, false, nil
+	}
+	if err != nil {
+		return id, false, err
+	}
 	return d.readTopicIDIn(filepath.Join(d.path, n.String()))
 }
 
@@ -173,13 +180,10 @@ func (l *Log) create() error {
 	if err := l.dir.checkpoints.forget(l.name); err != nil {
 		return err
 	}
-	if err := l.dir.fs.MkdirAll(l.path); err != nil {
+	if err := l.makeOwnDirectory(); err != nil {
 		return err
 	}
-	if err := l.writePartitionMeta(); err != nil {
-		return err
-	}
-	s, err := segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, 0, "")
+	s, err := l.createFirstFiles()
 	if err != nil {
 		return err
 	}
@@ -192,6 +196,18 @@ func (l *Log) create() error {
 	l.drawJitterLocked()
 	l.filesOpen.Store(true)
 	return nil
+}
+
+// createFirstFiles leaves no topic id behind if it fails, because that id would keep a later topic of this name out.
+func (l *Log) createFirstFiles() (s *segment.Segment, err error) {
+	if err = l.writePartitionMeta(); err == nil {
+		s, err = segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, 0, "")
+	}
+	if err != nil {
+		_ = l.dir.fs.Remove(filepath.Join(l.path, partitionMetaName))
+		_ = l.dir.fs.Remove(l.path) // The file system refuses to remove a directory that is not empty.
+	}
+	return s, err
 }
 
 // segmentConfig returns that of the log's last segment if it still fits, because its functions take more memory than a segment.

@@ -41,6 +41,13 @@ func (d *Dir) setAside(n Name, id [16]byte, reason string) (path string, err err
 	} else {
 		d.newLog(n, id, LogConfig{}).remove() // it may have a durable point
 	}
+	err = d.checkName(n)
+	if _, unusable := errors.AsType[*NameError](err); unusable {
+		return "", nil // The log has no files.
+	}
+	if err != nil {
+		return "", err
+	}
 	from := filepath.Join(d.path, n.String())
 	if _, err := d.fs.Stat(from); errors.Is(err, fs.ErrNotExist) {
 		return "", nil

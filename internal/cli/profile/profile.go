@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
 )
 
@@ -111,6 +112,9 @@ func (d Dir) Save(name string, properties map[string]string) error {
 	if err := d.Check(name); err != nil {
 		return err
 	}
+	if err := d.checkSpelling(vfs.OS(), name); err != nil {
+		return err
+	}
 	return d.write(name+suffix, config.FormatProperties(properties))
 }
 
@@ -120,11 +124,19 @@ func (d Dir) Delete(name string) error {
 	if err != nil {
 		return err
 	}
+	if err := d.checkSpelling(vfs.OS(), name); err != nil {
+		return err
+	}
 	current, err := d.Current()
 	if current == name {
 		err = d.UseNone()
 	}
 	return errors.Join(err, os.Remove(file))
+}
+
+// checkSpelling keeps the profile Prod from replacing or deleting the profile prod where case is ignored.
+func (d Dir) checkSpelling(fsys vfs.FS, name string) error {
+	return vfs.CheckSpelling(fsys, string(d), d.join(name+suffix))
 }
 
 // write replaces a file atomically by one that only its owner can read.

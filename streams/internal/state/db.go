@@ -20,6 +20,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	systemfs "gregor/internal/base/vfs"
 )
 
 const (
@@ -46,7 +48,11 @@ type DB struct {
 }
 
 // Open locks and opens the database in dir, and creates it if needed.
-func Open(dir string, log *slog.Logger) (*DB, error) { return open(dir, log, vfs.Default) }
+func Open(dir string, log *slog.Logger) (*DB, error) {
+	// The directory is made first, so that only one of two applications that start together finds its own spelling.
+	_ = os.MkdirAll(dir, 0o700) // open reports a directory that cannot be made.
+	return open(ownDirectory(systemfs.OS(), dir), log, vfs.Default)
+}
 
 func open(dir string, log *slog.Logger, files vfs.FS) (*DB, error) {
 	d := &DB{dir: dir, opened: time.Now(), inUse: map[string]bool{}, released: map[string]time.Time{}}

@@ -29,9 +29,20 @@ func InDirectory(root string, allow func(path string) error) (Storage, error) {
 		allow = func(string) error { return nil }
 	}
 
-	l := local{files: objstore.Directory(vfs.OS(), root), allow: allow}
+	l := local{files: objstore.Directory(vfs.OS(), root), allow: spelledAsOnDisk(vfs.OS(), root, allow)}
 	uri := "file://" + strings.TrimSuffix(path.Join("/", filepath.ToSlash(root)), "/") + "/"
 	return Storage{Store: l, Root: uri, Creator: l}, nil
+}
+
+// spelledAsOnDisk adds a check to allow. Where case is ignored, the table Orders would otherwise be the table orders, and
+// would overwrite its rows.
+func spelledAsOnDisk(fsys vfs.FS, root string, allow func(path string) error) func(path string) error {
+	return func(file string) error {
+		if err := allow(file); err != nil {
+			return err
+		}
+		return vfs.CheckSpelling(fsys, root, filepath.Dir(file))
+	}
 }
 
 type local struct {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/testing/assert"
 )
 
@@ -22,5 +23,16 @@ func TestADirectoryAsksBeforeEachAccess(t *testing.T) {
 		"Delete": s.Store.Delete(ctx, "f"), "Create": s.Creator.Create(ctx, "f", []byte("x")),
 	} {
 		assert.Equal(t, name+" is refused", errors.Is(err, fs.ErrPermission), true)
+	}
+}
+
+func TestATableInAnotherCaseIsRefused(t *testing.T) {
+	mem := vfs.NewMemWith(vfs.Rules{NameRules: vfs.NameRules{IgnoresCase: true}})
+	assert.NoError(t, mem.MkdirAll("/lake/shop/orders/metadata"))
+	allow := spelledAsOnDisk(mem, "/lake", func(string) error { return nil })
+
+	assert.NoError(t, allow("/lake/shop/orders/metadata/v1.metadata.json"))
+	for _, file := range []string{"/lake/shop/Orders/metadata", "/lake/Shop/orders/data/a.parquet"} {
+		assert.Equal(t, file+" is refused", errors.Is(allow(file), vfs.ErrOtherSpelling), true)
 	}
 }

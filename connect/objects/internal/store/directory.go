@@ -17,13 +17,24 @@ import (
 
 // OpenDirectory returns the store in the local directory topics.dir.
 func OpenDirectory(ctx context.Context, c connect.Config, naming Naming) (Store, error) {
-	files, root := localFiles{connect.AccessFrom(ctx)}, filepath.Clean(c.String("topics.dir"))
+	root := filepath.Clean(c.String("topics.dir"))
+	files := localFiles{access: connect.AccessFrom(ctx), root: root, names: vfs.OS()}
 	return newRenamingStore(files, root, c, naming), files.mkdirAll(ctx, root)
 }
 
-type localFiles struct{ access connect.Access }
+// localFiles refuses a directory that exists under a name in another case, which happens where the file system ignores
+// case. Otherwise a task would take the files of country=US for those of country=us, and skip records as already written.
+type localFiles struct {
+	access connect.Access
+	root   string
+	names  vfs.FS // It is asked how directories are spelled.
+}
 
-func (localFiles) list(ctx context.Context, dir, prefix string, visit func(fileInfo)) error {
+func (l localFiles) list(ctx context.Context, dir, prefix string, visit func(fileInfo)) error {
+	if err := vfs.CheckSpelling(l.names, l.root, dir); err != nil {
+		return err
+	}
+
 	f, err := os.Open(dir)
 	if err != nil {
 		return err
@@ -69,7 +80,10 @@ func (l localFiles) mkdirAll(_ context.Context, dir string) error {
 	if err := l.access.CheckWrite(dir); err != nil {
 		return err
 	}
-	return mkdirDurably(dir)
+	if err := mkdirDurably(dir); err != nil {
+		return err
+	}
+	return vfs.CheckSpelling(l.names, l.root, dir) // Of two tasks that create both spellings at once, one fails here.
 }
 
 func mkdirDurably(dir string) error {

@@ -15,7 +15,7 @@ func BeginImport(img *meta.Image, t *kmsg.CreateTopicsRequestTopic, x meta.Impor
 	if err := CheckLevel(img, meta.RemoteLevel); err != nil {
 		return nil, meta.UUID{}, err
 	}
-	created, records, err := createTopic(img, t, env)
+	created, records, err := createTopic(img, nil, t, env)
 	if err != nil {
 		return nil, meta.UUID{}, err
 	}

@@ -39,6 +39,8 @@ type Env struct {
 	Node int32
 	// Policies are those of a program that embeds the node.
 	Policies Policies
+	// Disks says which topic names the disks of this controller can hold.
+	Disks DiskNames
 	// Authorizer tells whether access control is on; without it there are no ACLs.
 	Authorizer bool
 	// RecentlyHeard tells whether the last heartbeat of a broker in service is recent; nil:

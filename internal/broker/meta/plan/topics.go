@@ -27,7 +27,7 @@ func CreateTopics(img *meta.Image, req *kmsg.CreateTopicsRequest, env Env) ([]me
 		var made []meta.Record
 		err := error(fail(kerr.InvalidRequest, "Duplicate topic name."))
 		if name.count == 1 {
-			result, made, err = createTopic(img, &req.Topics[name.at], env)
+			result, made, err = createTopic(img, records, &req.Topics[name.at], env)
 		}
 		if err != nil {
 			result = failedTopic(name.name, err)
@@ -101,9 +101,15 @@ func uniqueNames[T any](list []T, of func(T) string) []name {
 	return out
 }
 
-func createTopic(img *meta.Image, t *kmsg.CreateTopicsRequestTopic, env Env) (kmsg.CreateTopicsResponseTopic, []meta.Record, error) {
+// createTopic decides on one topic. earlier has the records for the topics before it in the request.
+func createTopic(
+	img *meta.Image, earlier []meta.Record, t *kmsg.CreateTopicsRequestTopic, env Env,
+) (kmsg.CreateTopicsResponseTopic, []meta.Record, error) {
 	result := kmsg.NewCreateTopicsResponseTopic()
 	if err := checkNewName(img, t.Topic); err != nil {
+		return result, nil, err
+	}
+	if err := env.Disks.check(img, earlier, t.Topic); err != nil {
 		return result, nil, err
 	}
 	set, configs, err := newTopicSettings(t, env.Schema)
