@@ -42,6 +42,7 @@ type Settings struct {
 	Users       []ScramUser // The users that a new cluster begins with.
 	ZooKeeper   *ZooKeeper  // It is set if the node was configured for ZooKeeper.
 	Notes       []string    // Lines for the log, on what was ignored or decided.
+	Warning     string      // It is set if the records are in FallbackDir, where they will not survive the container.
 }
 
 // node is the state of Read. Each step sees the values of the steps before it.

@@ -5,6 +5,7 @@ package container
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -123,6 +124,36 @@ func TestStorage(t *testing.T) {
 	for _, id := range []string{" ", "id ", "id\n", `a\b`, "ü"} {
 		_, err := Read(files{}.input("CLUSTER_ID=" + id))
 		assert.Result(t, id, "", err, "error: is no id of a cluster")
+	}
+}
+
+func TestVolumeWithoutSettings(t *testing.T) {
+	const combined, volume = "/tmp/kraft-combined-logs", "a / overlay\na /var/lib/kafka/data ext4\n"
+	const unwritable = "will not survive the container, because this user cannot write /var/lib/kafka/data"
+	for _, c := range []struct {
+		name, environ, mounts string
+		more                  files
+		dir, warning          string
+	}{
+		{"no volume", "", "a / overlay\n", nil, combined, ""},
+		{"the usual volume", "", volume, nil, confluentData, ""},
+		{"a tmpfs beside it", "", volume + "a /tmp tmpfs\n", nil, confluentData, ""},
+		{"apache/kafka's volume", "", volume + "a /tmp/kafka-logs ext4\n", nil, apacheData, ""},
+		{"a volume at the default", "", volume + "a " + combined + " ext4\n", nil, combined, ""},
+		{"a volume above the default", "", volume + "a /tmp ext4\n", nil, combined, ""},
+		{"existing data", "", volume, files{combined + metaFile: ""}, combined, ""},
+		{"a setting", "_LOG_DIRS=/e", volume, files{confluentData: "root"}, "/e", ""},
+		{"a volume of root", "", volume, files{confluentData: "root"}, apacheData, unwritable},
+		{"its second start", "", volume, files{confluentData: "root", apacheData + metaFile: ""}, apacheData, unwritable},
+		{"a start after chown", "", volume, files{apacheData + metaFile: ""}, apacheData, "will not survive the container"},
+	} {
+		all := files{"defaults": "log.dirs=" + combined, "/proc/self/mounts": c.mounts}
+		maps.Copy(all, c.more)
+		s := assert.Must(form{environ: c.environ, files: all}.read())
+		assert.Equal(t, c.name, values(s)["log.dirs"], c.dir)
+		if !strings.HasSuffix(s.Warning, c.warning) || (s.Warning == "") != (c.warning == "") {
+			t.Errorf("%s: the warning is %q, want %q", c.name, s.Warning, c.warning)
+		}
 	}
 }
 

@@ -61,7 +61,7 @@ func (n *node) completeRoles() error {
 
 func (n *node) useDefaultsFile() error {
 	_, defaults, err := n.readProperties(n.DefaultsFile)
-	if n.hasAny("log.dir") || (n.hasBitnamiVolume() && !n.exists(defaults["log.dirs"]+metaFile)) {
+	if n.hasAny("log.dir") || n.prefersVolumeTo(defaults["log.dirs"]) {
 		delete(defaults, "log.dirs")
 	}
 	for name, value := range defaults {

@@ -5,6 +5,7 @@ package container
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 )
@@ -18,9 +19,17 @@ const (
 
 const metaFile = "/meta.properties"
 
+// FallbackDir is where the records are if no volume can take them. While that is so, the file WarningFile has
+// Settings.Warning, which gregor doctor repeats.
+const (
+	FallbackDir = apacheData
+	WarningFile = FallbackDir + "/gregor-no-volume.txt"
+)
+
 func (n *node) chooseStorage() error {
 	if !n.hasAny("log.dirs", "log.dir") && n.env["GREGOR_LOG_DIRS"]+n.env["GREGOR_LOG_DIR"] == "" {
 		n.values["log.dirs"] = n.dataDir()
+		n.warnWithoutVolume()
 	}
 
 	// Start scripts format the directory themselves, with an id of their own.
@@ -74,20 +83,53 @@ func (n *node) dataDir() string {
 	case n.Writable(confluentData):
 		return confluentData
 	}
+	return FallbackDir
+}
 
-	n.notef("warning: this user cannot write %s, so the records are in %s and are deleted with the container", confluentData, apacheData)
-	return apacheData
+// warnWithoutVolume also warns at later starts of the container, when dataDir has chosen the directory for its data.
+func (n *node) warnWithoutVolume() {
+	if n.get("log.dirs") != FallbackDir || n.isOnVolume(FallbackDir) {
+		return
+	}
+
+	n.Warning = fmt.Sprintf("the records are in %s, which is on no volume, and will not survive the container", FallbackDir)
+	if !n.Writable(confluentData) {
+		n.Warning += ", because this user cannot write " + confluentData
+	}
+}
+
+// prefersVolumeTo tells whether a volume at a usual path takes the place of the directory in the defaults file.
+func (n *node) prefersVolumeTo(dir string) bool {
+	if n.exists(dir + metaFile) {
+		return false
+	}
+
+	// An engine mounts a volume at confluentData even if the user names none, so a volume at dir says more.
+	return n.hasBitnamiVolume() || (!n.isOnVolume(dir) && n.isMounted(confluentData, apacheData))
+}
+
+// isOnVolume tells whether a volume is mounted at a directory or at its parent. A tmpfs does not outlive the container.
+func (n *node) isOnVolume(dir string) bool {
+	return slices.ContainsFunc(n.mounts(), func(m mount) bool {
+		return m.kind != "tmpfs" && m.dir != "/" && (m.dir == dir || m.dir == path.Dir(dir))
+	})
 }
 
 func (n *node) hasBitnamiVolume() bool { return n.isMounted("/bitnami", "/bitnami/kafka", bitnamiData) }
 
 func (n *node) isMounted(dirs ...string) bool {
+	return slices.ContainsFunc(n.mounts(), func(m mount) bool { return slices.Contains(dirs, m.dir) })
+}
+
+// mount is a mount point and the type of its file system.
+type mount struct{ dir, kind string }
+
+func (n *node) mounts() (all []mount) {
 	table, _ := n.ReadFile("/proc/self/mounts") // A system without it has no containers.
 	for line := range strings.Lines(string(table)) {
-		fields := strings.Fields(line)
-		if len(fields) > 1 && slices.Contains(dirs, fields[1]) {
-			return true
+		if fields := strings.Fields(line); len(fields) > 2 {
+			all = append(all, mount{fields[1], fields[2]})
 		}
 	}
-	return false
+	return all
 }

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -87,7 +88,8 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 
 	file := filepath.Join(dirs.final, propertiesFile)
 	// What cannot run must leave no directories behind that are formatted for it.
-	if _, err := config.Load(config.Options{File: file, Environ: os.Environ()}); err != nil {
+	settings, err := config.Load(config.Options{File: file, Environ: os.Environ()})
+	if err != nil {
 		return err
 	}
 	if s.ZooKeeper != nil {
@@ -101,16 +103,32 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 		return withUser(err)
 	}
 
+	warning := leaveWarning(e, s, settings.Broker().LogDirs)
+
 	waiting, stop := context.WithCancel(ctx)
 	told := make(chan struct{})
 	go func() {
 		defer close(told)
 		tellRunning(waiting, e, dirs)
 	}()
-	err = serve(ctx, e, nodeFlags{file: file})
+	err = serve(ctx, e, nodeFlags{file: file, warning: warning})
 	stop()
 	<-told
 	return err
+}
+
+// leaveWarning returns the warning for the start banner, and leaves it where gregor doctor finds it.
+func leaveWarning(e *command.Env, s container.Settings, logDirs []string) string {
+	// A script may have chosen another directory after gregor container configure.
+	if s.Warning == "" || !slices.Contains(logDirs, container.FallbackDir) {
+		_ = os.Remove(container.WarningFile) // Usually there is no such file.
+		return ""
+	}
+
+	if err := os.WriteFile(container.WarningFile, []byte(s.Warning+"\n"), 0o644); err != nil {
+		fmt.Fprintf(e.Err, "gregor doctor will not repeat the warning about the volume: %v\n", err)
+	}
+	return s.Warning
 }
 
 // withUser says who has no permission: volumes often belong to somebody else.

@@ -36,6 +36,7 @@ type nodeFlags struct {
 	secure    bool     // secure an empty data directory
 	port      int      // of the listener for clients
 	dataDir   string
+	warning   string // a line for the start banner, "" for none
 }
 
 // ToolEnv returns the environment of Kafka's tools, some of which start a node or a worker.
@@ -155,6 +156,9 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	}
 
 	fmt.Fprint(e.Out, startupText(e.Version, b, time.Since(began)))
+	if s.warning != "" {
+		fmt.Fprintf(e.Out, "  warning        %s\n", s.warning)
+	}
 	if node != nil {
 		printSecured(e.Out, node, b)
 		go keepCertificate(serving, node, checks, slog.New(log))
