@@ -40,6 +40,7 @@ func (d *Dir) Delete(n Name) error {
 	if err := d.renameLog(l, from, to); errors.Is(err, fs.ErrNotExist) {
 		return nil // it was removed by another process
 	} else if err != nil {
+		d.noteOnDisk(n) // The log can be deleted again, and a new log of this name needs that.
 		return err
 	}
 	d.maintenance.removeLater(to, time.Now().Add(max(delay, 0)))

@@ -145,29 +145,6 @@ func (d *Dir) DropFuture(n Name) error {
 	return nil
 }
 
-// renameLog renames a log's directory; l is nil when it is not open.
-func (d *Dir) renameLog(l *Log, from, to string) error {
-	if l == nil {
-		return d.fs.Rename(from, to)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.tail.endLocked(); err != nil {
-		return err
-	}
-	l.dropHandleLocked()
-	if err := d.fs.Rename(from, to); err != nil {
-		return l.ioError(err)
-	}
-	for _, s := range *l.segs.Load() {
-		s.Moved(to)
-	}
-	d.maintenance.renamed(from, to)
-	l.path = to
-	d.files.ForgetIn(from) // indexes; a new log of this name must not find them
-	return nil
-}
-
 // Promote replaces old by a future log, which must hold all records of old durably. It copies the
 // epochs, producers and offsets first, and then renames the directory. Nothing may be appended to
 // old meanwhile. If it returns nil, old is to be deleted; otherwise old stays in use, and the

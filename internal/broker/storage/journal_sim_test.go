@@ -432,7 +432,8 @@ func TestSimJournal(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 60, 2) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 2)), mem: vfs.NewMem()}
+			s := &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 2))}
+			s.mem = vfs.NewMemWith(vfs.DrawRules(s.rng.Int64N))
 			s.syncEach = s.rng.IntN(2) == 0
 			s.size = []int64{32 << 10, 128 << 10, 512 << 10}[s.rng.IntN(3)]
 			for range 8 {

@@ -25,6 +25,7 @@ import (
 
 type tailSim struct {
 	*journalSim
+	rules  vfs.Rules
 	boots  int
 	killed atomic.Bool
 	// visible is how far a follower may have read each log in its present epoch.
@@ -237,6 +238,9 @@ func (s *tailSim) step(i int) error {
 	s.others[i] = []modelLog{s.models[i]}
 	if name == "recreate" {
 		s.written[i], s.visible[i] = 0, 0
+		if s.rules.PinsOpenFiles { // A deletion waits for reads, and nothing else would end these.
+			s.releaseSlices()
+		}
 	}
 
 	err := do()
@@ -277,7 +281,9 @@ func TestSimTails(t *testing.T) {
 	var direct, runs int64
 	for seed := range seeds.All(t, 60, 2) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &tailSim{journalSim: &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 3)), mem: vfs.NewMem()}}
+			s := &tailSim{journalSim: &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 3))}}
+			s.rules = vfs.DrawRules(s.rng.Int64N)
+			s.mem = vfs.NewMemWith(s.rules)
 			s.syncEach = s.rng.IntN(2) == 0
 			s.size = []int64{32 << 10, 128 << 10, 512 << 10}[s.rng.IntN(3)]
 			s.tails = NewTailPool([]int64{8, 16, 64}[s.rng.IntN(3)]*vfs.SectorSize, vfs.SectorSize)

@@ -320,7 +320,7 @@ func TestSimCleaningKeepsLatestRecords(t *testing.T) {
 	var cleanings, dropped, partial, tombstonesGone int
 	for seed := range seeds.All(t, 10, 50) {
 		synctest.Test(t, func(t *testing.T) {
-			mem := vfs.NewMem()
+			mem := vfs.NewMemWith(vfs.DrawRules(rand.New(rand.NewPCG(seed, 9)).Int64N))
 			d, l := openLog(t, mem, true, nil)
 			m := newModel(t, seed, l)
 			clean := int64(0)

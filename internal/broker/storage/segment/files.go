@@ -215,6 +215,21 @@ func (f *Files) CloseIdle(t time.Time) int {
 // CloseUnused closes all files that are not in use.
 func (f *Files) CloseUnused() { f.CloseIdle(time.Now().Add(time.Hour)) }
 
+// CloseUnusedIn closes the files of one directory that are not in use.
+func (f *Files) CloseUnusedIn(dir string) {
+	var closing []*Handle
+	f.mu.Lock()
+	for path, h := range f.open {
+		if h.elem != nil && filepath.Dir(path) == dir {
+			closing = append(closing, f.evict(h.elem))
+		}
+	}
+	f.mu.Unlock()
+	for _, h := range closing {
+		_ = h.Close()
+	}
+}
+
 // Renamed tells the cache that a file has another path now.
 func (f *Files) Renamed(from, to string) {
 	f.mu.Lock()
