@@ -4,13 +4,17 @@ package memory
 
 import (
 	"math"
+	"os"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 // SystemLimit returns the memory that the system allows this process: the least of the machine's memory and the limits of its
 // cgroup and of the groups above it.
-func SystemLimit() (int64, Source) { return leastLimit(memlimit.FromCgroup, memlimit.FromSystem) }
+func SystemLimit() (int64, Source) {
+	cgroup := func() (uint64, error) { return cgroupLimit(memlimit.FromCgroup, os.DirFS("/")) }
+	return leastLimit(cgroup, memlimit.FromSystem)
+}
 
 func leastLimit(cgroup, machine func() (uint64, error)) (int64, Source) {
 	known := func(read func() (uint64, error)) (int64, bool) {
