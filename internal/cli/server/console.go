@@ -5,7 +5,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/sockerr"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka/dump"
 	"gregor/internal/service"
@@ -41,7 +41,7 @@ func Console(e *command.Env) *cobra.Command {
 			}
 			return runService(cmd.Context(), clusters[0], e.Out, func(context.Context, *service.Env) (*service.Running, error) {
 				running, err := consoleOptions().StartStandalone(address, clusters)
-				if errors.Is(err, syscall.EADDRINUSE) {
+				if sockerr.Is(err, syscall.EADDRINUSE) {
 					err = fmt.Errorf("%s is in use; choose another address with --listen", address)
 				}
 				return running, err

@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
+	"gregor/internal/base/sockerr"
 	"gregor/internal/broker/access/setup"
 	"gregor/internal/broker/node/attached"
 	"gregor/internal/cli/command"
@@ -175,7 +176,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 // startAdvice adds advice to the most common failure: the port is in use.
 func startAdvice(err error, secured *setup.Node) error {
 	_, isOfService := errors.AsType[*attached.StartError](err)
-	if isOfService || !errors.Is(err, syscall.EADDRINUSE) {
+	if isOfService || !sockerr.Is(err, syscall.EADDRINUSE) {
 		return err
 	}
 	const advice = "%w\n  Another server may be running. Choose another port with "

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/sockerr"
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
 )
@@ -81,7 +82,7 @@ func TryPort(ctx context.Context, addr string, timeout time.Duration) (diagnose.
 	switch {
 	case err == nil:
 		return diagnose.Accepts, c.Close()
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case sockerr.Is(err, syscall.ECONNREFUSED):
 		return diagnose.Refuses, err
 	}
 	return diagnose.Unreachable, err
@@ -91,7 +92,7 @@ func TryPort(ctx context.Context, addr string, timeout time.Duration) (diagnose.
 func PortOf(err error) diagnose.Port {
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case sockerr.Is(err, syscall.ECONNREFUSED):
 		return diagnose.Refuses
 	case isInvalid && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter): // The reason also means "not yet valid".
 		return diagnose.Expired

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"gregor/internal/base/sockerr"
 )
 
 // HandshakeError is the error of a connection that this side opened. Its text is the cause.
@@ -47,7 +49,7 @@ func Cause(err error) string {
 		return "the extended key usage of the peer's certificate" + describe(invalid.Cert) + " does not allow it; nodes need serverAuth and clientAuth"
 	case errors.As(err, &name):
 		return fmt.Sprintf("the peer's certificate%s has not the name %s; it has %s", describe(name.Certificate), name.Host, strings.Join(altNames(name.Certificate), ", "))
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
+	case errors.Is(err, io.EOF), sockerr.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
 		errors.Is(err, net.ErrClosed), errors.Is(err, os.ErrDeadlineExceeded):
 		return ""
 	}

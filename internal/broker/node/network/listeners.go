@@ -6,7 +6,6 @@ package network
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -17,6 +16,7 @@ import (
 	"syscall"
 
 	"gregor/internal/base/descriptors"
+	"gregor/internal/base/sockerr"
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
 	"gregor/internal/protocol/accept"
@@ -98,7 +98,7 @@ func (s *Listeners) bindIPv6Loopback(ctx context.Context, l config.Listener) {
 	_, port, _ := net.SplitHostPort(s.Addr(l.Name)) // The listener is bound, so it has an address.
 	address := net.JoinHostPort("::1", port)
 	nl, err := s.listen(ctx, address)
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if sockerr.Is(err, syscall.EADDRINUSE) {
 		s.log.Warn("the port is taken on ::1, so clients of localhost may reach another server", "address", address)
 	}
 	if err == nil { // Otherwise the machine has no IPv6.

@@ -6,9 +6,10 @@ package probe
 
 import (
 	"context"
-	"errors"
 	"net"
 	"syscall"
+
+	"gregor/internal/base/sockerr"
 )
 
 // Outcome of a connection attempt.
@@ -65,9 +66,9 @@ func connect(ctx context.Context, dial DialFunc, addr string) Outcome {
 	case err == nil:
 		_ = c.Close()
 		return Listening
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case sockerr.Is(err, syscall.ECONNREFUSED):
 		return Refused
-	case errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, syscall.EAFNOSUPPORT):
+	case sockerr.Is(err, syscall.ENETUNREACH), sockerr.Is(err, syscall.EADDRNOTAVAIL), sockerr.Is(err, syscall.EAFNOSUPPORT):
 		return Unreachable
 	}
 	return Unknown
