@@ -7,7 +7,9 @@ package capped
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +18,8 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-// TestFullOfProducers adds producer ids until the node refuses one. The node must then stop cleanly, and start with all records.
+// TestFullOfProducers adds producer ids until the node refuses one. The node must then roll a segment of each
+// partition, stop cleanly, and start with all records.
 func TestFullOfProducers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it writes more than a million batches")
@@ -26,10 +29,15 @@ func TestFullOfProducers(t *testing.T) {
 		t.Run(fmt.Sprint("partitions-", partitions), func(t *testing.T) {
 			t.Parallel()
 			r := newTrial(t, row{})
-			r.createTopic("ids", partitions)
+			r.createTopic("ids", partitions, fmt.Sprint("segment.ms=", segmentAge.Milliseconds()))
 			written := r.fillWithProducers("ids", partitions)
 			r.checkAlive()
 			t.Logf("%d producers; peak %d MiB", written, r.peak/mib)
+
+			r.rollSegments("ids", partitions)
+			written += partitions
+			r.checkAlive()
+			t.Logf("peak %d MiB after the rolls", r.peak/mib)
 
 			for _, end := range []func(){r.stop, r.kill} {
 				r.restart(end, nil)
@@ -37,6 +45,24 @@ func TestFullOfProducers(t *testing.T) {
 				r.checkAlive()
 				t.Logf("peak %d MiB after a restart", r.peak/mib)
 			}
+		})
+	}
+}
+
+// segmentAge is longer than the test runs, and shorter than a timestamp may lie in the future.
+const segmentAge = 50 * time.Minute
+
+// rollSegments writes a record that is too young for the first segment to each partition. It waits for the producer snapshots.
+func (r *trial) rollSegments(topic string, partitions int) {
+	late := batchOf(batch.None, now()+segmentAge.Milliseconds()+1, nil, []byte("x"))
+	for p := range partitions {
+		r.write(topic, p, late)
+		folder := filepath.Join(r.data(), fmt.Sprint(topic, "-", p))
+		r.until("the producer snapshot in "+folder, func() error {
+			if found, _ := filepath.Glob(filepath.Join(folder, "*.snapshot")); len(found) == 0 { // The pattern is valid.
+				return errors.New("there is none")
+			}
+			return nil
 		})
 	}
 }

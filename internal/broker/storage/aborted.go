@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/index"
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
@@ -134,9 +133,9 @@ func (x *txnIndexes) abortedOf(s *segment.Segment, segs []*segment.Segment) ([]A
 // rebuild rebuilds the transaction index of s, one of segs, in memory.
 func (x *txnIndexes) rebuild(s *segment.Segment, segs []*segment.Segment, bad *segment.BadIndexError) ([]AbortedTxn, error) {
 	// The snapshot has the transactions that are open at the base offset, and so saves the reading of all earlier segments.
-	table, from := producer.NewTable(), s.Base()
-	snapshot, err := vfs.ReadFile(x.log.dir.fs, s.Path(segment.SnapshotSuffix))
-	if err != nil || table.Load(snapshot) != nil {
+	table, from := producer.NewTableOfTransactions(), s.Base()
+	if readInPieces(x.log.dir.fs, s.Path(segment.SnapshotSuffix), table.LoadFrom) != nil {
+		table.Clear()
 		from = segs[0].Base()
 	}
 
@@ -180,7 +179,7 @@ func (x *txnIndexes) complete(segs []*segment.Segment) error {
 		return slices.ContainsFunc(unreadable, func(r LostRecords) bool { return r.First < t.LastOffset && t.FirstOffset < r.Next })
 	}
 
-	table, from := producer.NewTable(), segs[0].Base()
+	table, from := producer.NewTableOfTransactions(), segs[0].Base()
 	for _, s := range segs[:len(segs)-1] {
 		replayed, err := replayAborted(table, segs, from, s)
 		if err != nil {

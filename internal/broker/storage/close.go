@@ -208,7 +208,7 @@ func (l *Log) streamSnapshot(end int64) error {
 	return l.replaceFileBy(segment.FileName(end, segment.SnapshotSuffix), false, func(f io.WriterAt) error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.producers.WriteSnapshot(f, l.cfg.Load().Tiered)
+		return l.producers.WriteSnapshot(f, l.tiering.snapshotsAllBatches())
 	})
 }
 

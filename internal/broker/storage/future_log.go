@@ -215,13 +215,14 @@ func (l *Log) copyStateFrom(old *Log) error {
 	l.hw.Store(max(min(hw, l.end.Load()), l.start.Load()))
 	l.producers.Committed(l.hw.Load())
 	l.noteUnstableLocked()
-	snapshot := l.tiering.snapshotOf(l.producers)
+	snapshot := l.producers.Freeze(l.tiering.snapshotsAllBatches())
 	l.mu.Unlock()
+	defer snapshot.Release()
 	if err != nil {
 		return err
 	}
 
-	if err := l.writeSnapshot(l.End(), snapshot, true); err != nil {
+	if err := l.writeSnapshot(l.End(), snapshot.WriteSnapshot); err != nil {
 		return err
 	}
 	if err := l.writeEpochs(true); err != nil {

@@ -5,6 +5,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -168,5 +169,5 @@ func (r *transactionReplay) finishRolled(s *segment.Segment) error {
 	if err := l.txnIndexes.write(s); err != nil {
 		return l.ioError(err)
 	}
-	return l.ioError(l.writeSnapshot(next, l.tiering.snapshotOf(r.table), true))
+	return l.ioError(l.writeSnapshot(next, func(f io.WriterAt) error { return r.table.WriteSnapshot(f, l.tiering.snapshotsAllBatches()) }))
 }

@@ -313,6 +313,12 @@ const replayBytes = 32 << 20
 // producersAt returns the producer table as of offset end, from the batch headers of segs and,
 // unless these are read from the log start on, a snapshot.
 func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64) (*producer.Table, error) {
+	t := producer.NewTable()
+	return t, l.loadProducers(t, segs, snapshots, end)
+}
+
+// loadProducers is producersAt for an empty table that the caller has made.
+func (l *Log) loadProducers(t *producer.Table, segs []*segment.Segment, snapshots []int64, end int64) error {
 	start := l.start.Load()
 	i := segmentFor(segs, end)
 	var bytes int64
@@ -323,7 +329,6 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 	}
 	bound := max(segs[i].Base(), min(start, end)) // A power cut can bring back segments below the start.
 
-	t := producer.NewTable()
 	at := start
 	for k := len(snapshots) - 1; k >= 0; k-- {
 		o := snapshots[k]
@@ -333,11 +338,11 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 
 		path := filepath.Join(l.path, segment.FileName(o, segment.SnapshotSuffix))
 		if err := l.admitSnapshot(path); err != nil {
-			return nil, err
+			return err
 		}
 		err := readInPieces(l.dir.fs, path, t.LoadFrom)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, producer.ErrInvalidSnapshot) {
-			return nil, err
+			return err
 		}
 		if err == nil {
 			at = o
@@ -350,13 +355,12 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 	}
 
 	t.Expire(l.expiry.bound())
-	err := visit(segs, at, end, func(v batch.View) error {
+	return visit(segs, at, end, func(v batch.View) error {
 		if v.NextOffset() <= at || !v.HasProducerID() { // The log may start within a batch, whose other records are still read.
 			return nil
 		}
 		return l.replayAdmitted(t, v, nil)
 	})
-	return t, err
 }
 
 // replay applies a batch of the log to t, without the checks for clients: it was accepted when

@@ -41,7 +41,7 @@ type dirMemory struct {
 	partitions, producers atomic.Int64
 	// stored is partitions and producers of all directories with this budget.
 	stored *atomic.Int64
-	// snapshots is the size of the producer snapshots that wait for their seals.
+	// snapshots is the memory of the producer snapshots that wait for their seals.
 	snapshots atomic.Int64
 	// indexWindow is Dir.indexWindow, so that the segments share one function value.
 	indexWindow  func() int
@@ -240,14 +240,17 @@ func (l *Log) admitSnapshot(path string) error {
 	return l.admitWhileOpening(memory.Producers, producer.BytesOfEncoded(info.Size()))
 }
 
-// snapshotForSealLocked returns the producer snapshot for a roll. It is nil while those of earlier rolls wait and fill the share of
-// indexes: with a million producers each has 46 MB. A replay then begins at an earlier snapshot.
-func (l *Log) snapshotForSealLocked() []byte {
+// snapshotForSealLocked returns the producers for the snapshot of a roll. It is nil while those of earlier rolls wait and fill the
+// share of indexes: with a million producers each has 16 MB. A replay then begins at an earlier snapshot.
+func (l *Log) snapshotForSealLocked() *producer.Frozen {
 	if m := &l.dir.memory; m.snapshots.Load() > m.budget.Share(memory.Indexes) && l.producers.Len() >= manyProducers {
 		return nil
 	}
-	return l.tiering.snapshotOf(l.producers)
+	return l.producers.Freeze(l.tiering.snapshotsAllBatches())
 }
+
+// largestSecondTable returns the bytes of a producer table for which even a full node has room beside its stored state.
+func (m *dirMemory) largestSecondTable() int64 { return max(m.budget.Limit()/16, 1) }
 
 // manyProducers is the number from which a snapshot is worth leaving out.
 const manyProducers = 10_000

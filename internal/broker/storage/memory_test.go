@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
@@ -227,7 +229,7 @@ func TestWaitingSnapshotsAreBounded(t *testing.T) {
 	disk := vfs.NewMem()
 	d := openTestDir(t, disk, "/d", Events{})
 	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}.WithDefaults()))
-	const first, rolls = 2 * manyProducers, 5
+	const first, rolls = 2 * manyProducers, 15
 	appendProducers(t, l, 0, first)
 
 	d.sealing.lock()
@@ -235,7 +237,7 @@ func TestWaitingSnapshotsAreBounded(t *testing.T) {
 		assert.NoError(t, l.Roll())
 		appendProducers(t, l, pid, pid+1)
 	}
-	if waiting, one := d.memory.snapshots.Load(), int64(first*46); waiting > budget.Share(memory.Indexes)+one {
+	if waiting, one := d.memory.snapshots.Load(), int64((first+rolls)*16); waiting > budget.Share(memory.Indexes)+one {
 		t.Errorf("snapshots of %d bytes wait, want the share and one of %d at most", waiting, one)
 	}
 	d.sealing.unlock()
@@ -280,4 +282,94 @@ func TestCleanStopDoesNotEncodeAllProducersInMemory(t *testing.T) {
 	appendProducers(t, l, 0, 1) // This duplicate makes the log open its files.
 	assert.Equal(t, "the producers are the same after the start", bytes.Equal(l.producers.AppendFull(nil), want), true)
 	assert.NoError(t, d.Close())
+}
+
+func TestARollDoesNotEncodeAllProducersInMemory(t *testing.T) {
+	const producers, most = 100_000, BytesPerProducer / 3
+	useBudget(t, 1<<30)
+	d := openTestDir(t, vfs.OS(), t.TempDir(), Events{})
+	defer d.Abandon()
+	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}.WithDefaults()))
+	appendProducers(t, l, 0, producers)
+	want := l.producers.AppendSnapshot(nil)
+
+	n := allocatedBy(func() {
+		d.sealing.lock()
+		assert.NoError(t, l.Roll())
+		appendProducers(t, l, producers, producers+1)
+		d.sealing.unlock()
+		d.sealAll()
+	})
+	if n > producers*most {
+		t.Errorf("the roll allocates %d bytes for each producer, want at most %d", n/producers, most)
+	}
+	assert.Equal(t, "the snapshot has the producers at the roll", bytes.Equal(l.ProducerSnapshot(producers), want), true)
+}
+
+// heapWatch notes the largest live heap at a write to a file that it has created.
+type heapWatch struct {
+	vfs.FS
+	on   atomic.Bool
+	most atomic.Int64
+}
+
+type watchedFile struct {
+	vfs.File
+	watch *heapWatch
+}
+
+func (w *heapWatch) Create(path string) (vfs.File, error) {
+	f, err := w.FS.Create(path)
+	if err != nil || !w.on.Load() {
+		return f, err
+	}
+	return watchedFile{f, w}, nil
+}
+
+func (f watchedFile) WriteAt(b []byte, at int64) (int, error) {
+	f.watch.most.Store(max(f.watch.most.Load(), heapAfterCollection()))
+	return f.File.WriteAt(b, at)
+}
+
+func TestAMissingSnapshotIsMadeWithoutASecondTable(t *testing.T) {
+	const producers, most = 100_000, BytesPerProducer / 3
+	useBudget(t, 24<<20)
+	disk := &heapWatch{FS: vfs.OS()}
+	d := openTestDir(t, disk, t.TempDir(), Events{})
+	defer d.Abandon()
+	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Tiered: true}.WithDefaults()))
+	appendProducers(t, l, 0, producers)
+	assert.NoError(t, l.Roll())
+	d.sealAll()
+	want := l.producers.AppendSnapshotOfAll(nil)
+	appendProducers(t, l, producers, producers+1)
+	assert.NoError(t, disk.Remove(l.snapshotPath(producers)))
+
+	before := heapAfterCollection()
+	disk.on.Store(true)
+	assert.NoError(t, l.tiering.ensureSnapshot(producers))
+	disk.on.Store(false)
+	if n := disk.most.Load() - before; n > producers*most {
+		t.Errorf("the replay holds %d bytes for each producer, want at most %d", n/producers, most)
+	}
+
+	loaded := producer.NewTable()
+	assert.NoError(t, loaded.Load(l.ProducerSnapshot(producers)))
+	assert.Equal(t, "the snapshot has the producers at its offset", bytes.Equal(loaded.AppendSnapshotOfAll(nil), want), true)
+}
+
+func TestATruncationInAFullProcessFreesTheProducersFirst(t *testing.T) {
+	const producers, kept = 100_000, 99_000
+	useBudget(t, 8<<20)
+	d := openTestDir(t, vfs.OS(), t.TempDir(), Events{})
+	defer d.Abandon()
+	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}.WithDefaults()))
+	appendProducers(t, l, 0, kept)
+	want := l.producers.AppendSnapshot(nil)
+	appendProducers(t, l, kept, producers)
+
+	former := l.producers
+	assert.NoError(t, l.TruncateTo(kept))
+	assert.Equal(t, "producers in the former table", former.Len(), 0)
+	assert.Equal(t, "the producers are those before the truncated records", bytes.Equal(l.producers.AppendSnapshot(nil), want), true)
 }

@@ -380,7 +380,7 @@ func (p *repairs) reloadProducers(base int64, filled []Hole) error {
 	}
 	segs := *l.segs.Load()
 	for _, s := range segs[segmentFor(segs, base):] {
-		ts, err := replayAborted(producer.NewTable(), segs, l.start.Load(), s)
+		ts, err := replayAborted(producer.NewTableOfTransactions(), segs, l.start.Load(), s)
 		if err != nil {
 			return l.ioError(err)
 		}

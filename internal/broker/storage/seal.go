@@ -5,11 +5,13 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -19,7 +21,7 @@ type sealJob struct {
 	log      *Log
 	seg      *segment.Segment // nil once it is deleted; the snapshot is still needed
 	base     int64
-	snapshot []byte
+	snapshot *producer.Frozen
 	// truncations is the log's count of truncations when the segment was rolled: after
 	// another one, base may no longer be the base offset of the next segment.
 	truncations uint64
@@ -27,9 +29,10 @@ type sealJob struct {
 
 func (d *Dir) sealLater(j sealJob) {
 	if !j.seg.Acquire() {
+		j.snapshot.Release()
 		return
 	}
-	d.memory.snapshots.Add(int64(len(j.snapshot)))
+	d.memory.snapshots.Add(j.snapshot.Bytes())
 	d.maintenance.mu.Lock()
 	d.maintenance.seals = append(d.maintenance.seals, j)
 	d.maintenance.mu.Unlock()
@@ -61,7 +64,8 @@ func (d *Dir) sealAll() {
 		d.maintenance.seals[0] = sealJob{} // The array would keep its snapshot.
 		d.maintenance.seals = d.maintenance.seals[1:]
 		d.maintenance.mu.Unlock()
-		d.memory.snapshots.Add(-int64(len(j.snapshot)))
+		d.memory.snapshots.Add(-j.snapshot.Bytes())
+		j.snapshot.Release()
 		if j.seg != nil {
 			j.seg.Release()
 		}
@@ -116,7 +120,7 @@ func (d *Dir) seal(j sealJob) error {
 		err = l.sealSegment(j.seg)
 	}
 	if err == nil && j.snapshot != nil && !l.truncatedSince(j.truncations) {
-		err = l.writeSnapshot(j.base, j.snapshot, true)
+		err = l.writeSnapshot(j.base, j.snapshot.WriteSnapshot)
 		if l.truncatedSince(j.truncations) {
 			_ = d.fs.Remove(filepath.Join(l.dirPath(), segment.FileName(j.base, segment.SnapshotSuffix)))
 		}
@@ -183,7 +187,7 @@ func (l *Log) truncatedSince(cuts uint64) bool {
 	return l.commits.truncations != cuts
 }
 
-// writeSnapshot writes the producer snapshot at offset.
-func (l *Log) writeSnapshot(offset int64, b []byte, sync bool) error {
-	return l.replaceFile(segment.FileName(offset, segment.SnapshotSuffix), b, sync)
+// writeSnapshot writes and syncs the producer snapshot at offset.
+func (l *Log) writeSnapshot(offset int64, write func(io.WriterAt) error) error {
+	return l.replaceFileBy(segment.FileName(offset, segment.SnapshotSuffix), true, write)
 }

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"fmt"
+	"io"
 	"path/filepath"
 
 	"gregor/internal/base/vfs"
@@ -13,39 +14,67 @@ import (
 
 // A producer may repeat a batch that is only in the store by then. So a tiered log keeps a producer snapshot at its local start.
 
-// snapshotOf encodes the producers for this log.
+// snapshotsAllBatches tells whether the snapshots of this log have all remembered batches of a producer.
 //
 // Differs from Kafka, whose snapshots have only the last batch of a producer, so that it refuses the retry of an earlier one.
 // A log that is not tiered finds those in its segments.
-func (t *tiering) snapshotOf(table *producer.Table) []byte {
-	if t.log.cfg.Load().Tiered {
-		return table.AppendSnapshotOfAll(nil)
-	}
-	return table.AppendSnapshot(nil)
-}
+func (t *tiering) snapshotsAllBatches() bool { return t.log.cfg.Load().Tiered }
 
 // ensureSnapshot precedes the deletion of the segments below base. A segment that was sealed after a crash or a
 // truncation may have no snapshot at its end.
+//
+// It replays the log once for each part of the producers, because a full node has no room for a second whole table.
 func (t *tiering) ensureSnapshot(base int64) error {
 	l := t.log
-	if base <= l.start.Load() || l.ProducerSnapshot(base) != nil {
+	if base <= l.start.Load() || l.hasSnapshot(base) {
 		return nil
 	}
 	segs := *l.segs.Load()
 	var snapshots []int64
-	if first := segs[segmentFor(segs, l.start.Load())].Base(); l.ProducerSnapshot(first) != nil {
+	if first := segs[segmentFor(segs, l.start.Load())].Base(); l.hasSnapshot(first) {
 		snapshots = append(snapshots, first)
 	}
-	table, err := l.producersAt(segs, snapshots, base)
-	if err != nil {
-		return err
+
+	parts := l.replayParts(snapshots)
+	return t.writeSnapshotDurably(base, func(f io.WriterAt) error {
+		w := producer.NewSnapshotWriter(f, t.snapshotsAllBatches())
+		for part := range parts {
+			table := producer.NewTableOfPart(part, parts)
+			if err := l.loadProducers(table, segs, snapshots, base); err != nil {
+				return err
+			}
+			w.Add(table)
+		}
+		return w.Finish()
+	})
+}
+
+// replayParts returns into how many parts a replay divides the producers, so that each is within about largestSecondTable.
+// It judges by the log's table, and by the snapshots, whose producers may have expired since.
+func (l *Log) replayParts(snapshots []int64) int {
+	l.mu.Lock()
+	bytes := l.producers.Bytes()
+	l.mu.Unlock()
+	for _, offset := range snapshots {
+		if info, err := l.dir.fs.Stat(l.snapshotPath(offset)); err == nil {
+			bytes = max(bytes, producer.BytesOfEncoded(info.Size()))
+		}
 	}
-	return t.writeSnapshotDurably(base, t.snapshotOf(table))
+	return int(bytes/l.dir.memory.largestSecondTable()) + 1
+}
+
+func (l *Log) snapshotPath(offset int64) string {
+	return filepath.Join(l.dirPath(), segment.FileName(offset, segment.SnapshotSuffix))
+}
+
+// hasSnapshot tells whether there is a valid producer snapshot at an offset.
+func (l *Log) hasSnapshot(offset int64) bool {
+	return readInPieces(l.dir.fs, l.snapshotPath(offset), producer.CheckSnapshotFile) == nil
 }
 
 // writeSnapshotDurably leaves the snapshot out on a full disk, because its callers are about to free space.
-func (t *tiering) writeSnapshotDurably(offset int64, snapshot []byte) error {
-	err := t.log.writeSnapshot(offset, snapshot, true)
+func (t *tiering) writeSnapshotDurably(offset int64, write func(io.WriterAt) error) error {
+	err := t.log.writeSnapshot(offset, write)
 	if vfs.IsNoSpace(err) {
 		return nil
 	}
@@ -57,7 +86,7 @@ func (t *tiering) writeSnapshotDurably(offset int64, snapshot []byte) error {
 
 // ProducerSnapshot returns the state of the producers at the base offset of a segment, for RestartAt; nil if it has no valid snapshot.
 func (l *Log) ProducerSnapshot(base int64) []byte {
-	b, err := vfs.ReadFile(l.dir.fs, filepath.Join(l.dirPath(), segment.FileName(base, segment.SnapshotSuffix)))
+	b, err := vfs.ReadFile(l.dir.fs, l.snapshotPath(base))
 	if err != nil || producer.CheckSnapshot(b) != nil {
 		return nil
 	}
@@ -84,10 +113,8 @@ func (t *tiering) usesSnapshot(offset, start int64) bool {
 // producersAtStart returns the producer table with which a scan of the whole log begins.
 func (t *tiering) producersAtStart(base int64) *producer.Table {
 	table := producer.NewTable()
-	if t.log.cfg.Load().Tiered {
-		if snapshot := t.log.ProducerSnapshot(base); snapshot != nil {
-			_ = table.Load(snapshot) // ProducerSnapshot has checked it.
-		}
+	if t.log.cfg.Load().Tiered && readInPieces(t.log.dir.fs, t.log.snapshotPath(base), table.LoadFrom) != nil {
+		table.Clear()
 	}
 	return table
 }

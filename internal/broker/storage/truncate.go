@@ -3,9 +3,12 @@
 package storage
 
 import (
+	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -218,7 +221,7 @@ func (l *Log) reloadProducersLocked(end int64) error {
 		snapshots = append(snapshots, o)
 	}
 	slices.Sort(snapshots)
-	t, err := l.producersAt(*l.segs.Load(), snapshots, end)
+	t, err := l.replacementProducersLocked(snapshots, end)
 	if err != nil {
 		return err
 	}
@@ -226,6 +229,28 @@ func (l *Log) reloadProducersLocked(end int64) error {
 	l.producers = t
 	l.noteUnstableLocked()
 	return nil
+}
+
+// replacementProducersLocked is producersAt for a table that replaces the log's own. If the process has no room for both, it frees
+// the log's table first, after a trial replay has shown that the log can be read.
+func (l *Log) replacementProducersLocked(snapshots []int64, end int64) (*producer.Table, error) {
+	segs := *l.segs.Load()
+	budget := l.dir.memory.budget
+	bytes := l.producers.Bytes()
+	if bytes <= l.dir.memory.largestSecondTable() || budget.InUse()+bytes <= budget.Threshold() {
+		return l.producersAt(segs, snapshots, end)
+	}
+
+	if err := l.loadProducers(producer.NewTableOfTransactions(), segs, snapshots, end); err != nil {
+		return nil, err
+	}
+	l.producers.Clear()
+	t, err := l.producersAt(segs, snapshots, end)
+	if err != nil { // A log without its producers would accept duplicates.
+		l.dir.fail(fmt.Errorf("rebuild the producers of %s: %w", l.name, err))
+		return nil, l.dir.Err()
+	}
+	return t, nil
 }
 
 // TruncateFully removes all records; the log continues at offset start.
@@ -253,7 +278,10 @@ func (l *Log) truncateFully(start int64, snapshot []byte) error {
 	err := l.lowerDurablePoint(start, start)
 	if err == nil && snapshot != nil {
 		l.dir.sealAll() // A seal that is under way may write or remove the same file.
-		err = l.tiering.writeSnapshotDurably(start, snapshot)
+		err = l.tiering.writeSnapshotDurably(start, func(f io.WriterAt) error {
+			_, err := f.WriteAt(snapshot, 0)
+			return err
+		})
 	}
 	if err == nil {
 		err = l.restartAt(start, snapshot)

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sync/atomic"
 )
 
 // These are the bytes of heap that a table needs, with its map between two growths. TestBytesOfProducers measures them.
@@ -41,11 +42,13 @@ type entries struct {
 	withEarlier int
 	// most is the largest size that byID has had. A map keeps its memory when keys are deleted.
 	most int
+	// holders counts the values of Frozen that share the entries. It is nil until the first.
+	holders *atomic.Int32
 }
 
 func (all *entries) len() int { return len(all.byID) }
 
-// status returns nil for an unknown producer.
+// status returns nil for an unknown producer. The caller must not change the result, which a Frozen may share.
 func (all *entries) status(pid int64) *status {
 	if p := all.byID[pid]; p != nil {
 		return &p.status
@@ -70,6 +73,12 @@ func (all *entries) set(pid int64, e *entry) {
 		p = new(packed)
 		all.byID[pid] = p
 		all.most = max(all.most, len(all.byID))
+	} else if all.holders != nil && all.holders.Load() > 0 {
+		p = new(*p)
+		if p.earlier != nil {
+			p.earlier = new(*p.earlier)
+		}
+		all.byID[pid] = p
 	}
 
 	p.status = e.status

@@ -17,7 +17,7 @@
 //   - Differs from Kafka: at a barrier (batch.Barrier) all producers are forgotten, because those
 //     before it were another cluster's.
 //
-// Concurrency: none; the Log holds its lock during all calls.
+// Concurrency: none; the Log holds its lock during all calls, except those of a Frozen.
 package producer
 
 import (
@@ -145,7 +145,8 @@ type Table struct {
 	ended   []txn // by first offset
 	update  Update
 	// expired is the bound of the last Expire or RaiseExpired. Apply keeps no producer that it covers.
-	expired Mark
+	expired   Mark
+	selection selection
 
 	guards    map[int64]*guard // by producer id
 	lastGuard uint64
@@ -161,7 +162,7 @@ func (t *Table) Len() int { return t.entries.len() }
 func (t *Table) Knows(pid int64) bool { return t.entries.status(pid) != nil }
 
 // Clear removes everything; verification guards that were returned before become invalid.
-func (t *Table) Clear() { *t = Table{lastGuard: t.lastGuard} }
+func (t *Table) Clear() { *t = Table{lastGuard: t.lastGuard, selection: t.selection} }
 
 // Duplicate returns the original of v, if v is a duplicate.
 func (t *Table) Duplicate(v batch.View) (Meta, bool) {
@@ -229,6 +230,9 @@ func (u *Update) Add(v batch.View) error {
 	if v.IsBarrier() {
 		u.pending, u.places = u.pending[:0], nil
 		u.barrier = v.NextOffset()
+		return nil
+	}
+	if !u.t.selection.hasID(v.ProducerID()) {
 		return nil
 	}
 
@@ -368,7 +372,7 @@ func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
 
 	for i := range u.pending {
 		p := &u.pending[i]
-		if p.e.hasExpired(t.expired) {
+		if p.e.hasExpired(t.expired) || !t.selection.hasState(&p.e) {
 			t.entries.delete(p.pid)
 		} else {
 			t.entries.set(p.pid, &p.e)

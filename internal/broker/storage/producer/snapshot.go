@@ -87,54 +87,20 @@ func (e *entry) appendTo(b []byte, pid int64, m Meta) []byte {
 }
 
 // WriteSnapshot writes what AppendSnapshot appends, or AppendSnapshotOfAll if ofAll is set. It has only two pieces in memory.
-func (t *Table) WriteSnapshot(w io.WriterAt, ofAll bool) error {
-	batches, count := int8(1), 0
-	if ofAll {
-		batches = Retained
-	}
-	for _, e := range t.entries.byID {
-		count += int(max(min(e.n, batches), 1))
-	}
-
-	// The first piece is written last, because it has the checksum.
-	first := make([]byte, snapshotHeader, min(snapshotHeader+count*snapshotEntry, pieceBytes))
-	binary.BigEndian.PutUint16(first, snapshotVersion)
-	binary.BigEndian.PutUint32(first[6:], uint32(count))
-	sum := crc32.New(castagnoli)
-	_, _ = sum.Write(first[6:]) // A hash returns no error.
-
-	var rest *bufio.Writer
-	var entries []byte
-	for pid, e := range t.entries.inOrder() {
-		entries = e.appendToSnapshot(entries[:0], pid, batches)
-		_, _ = sum.Write(entries)
-		if rest == nil && len(first)+len(entries) <= cap(first) {
-			first = append(first, entries...)
-			continue
-		}
-		if rest == nil {
-			rest = bufio.NewWriterSize(io.NewOffsetWriter(w, int64(len(first))), pieceBytes)
-		}
-		_, _ = rest.Write(entries) // Flush returns the error.
-	}
-	if rest != nil {
-		if err := rest.Flush(); err != nil {
-			return err
-		}
-	}
-
-	binary.BigEndian.PutUint32(first[2:], sum.Sum32())
-	_, err := w.WriteAt(first, 0)
-	return err
+func (t *Table) WriteSnapshot(to io.WriterAt, ofAll bool) error {
+	w := NewSnapshotWriter(to, ofAll)
+	w.Add(t)
+	return w.Finish()
 }
 
 // ErrInvalidSnapshot is wrapped by the errors about the content of a snapshot, but not by those of its file.
 var ErrInvalidSnapshot = errors.New("producer snapshot")
 
 // CheckSnapshot returns the error that Load would, without the memory for a table.
-func CheckSnapshot(b []byte) error { return checkSnapshot(bytes.NewReader(b), int64(len(b))) }
+func CheckSnapshot(b []byte) error { return CheckSnapshotFile(bytes.NewReader(b), int64(len(b))) }
 
-func checkSnapshot(file io.ReaderAt, size int64) error {
+// CheckSnapshotFile is CheckSnapshot for a file of that size, of which it has only one piece in memory.
+func CheckSnapshotFile(file io.ReaderAt, size int64) error {
 	if size < snapshotHeader {
 		return fmt.Errorf("%w: %d bytes", ErrInvalidSnapshot, size)
 	}
@@ -164,7 +130,7 @@ func (t *Table) Load(b []byte) error { return t.LoadFrom(bytes.NewReader(b), int
 
 // LoadFrom is Load for a file of that size, of which it has only one piece in memory.
 func (t *Table) LoadFrom(file io.ReaderAt, size int64) error {
-	if err := checkSnapshot(file, size); err != nil {
+	if err := CheckSnapshotFile(file, size); err != nil {
 		return err
 	}
 
@@ -186,7 +152,9 @@ func (t *Table) LoadFrom(file io.ReaderAt, size int64) error {
 		if m.LastOffset >= 0 {
 			e.add(e.epoch, m)
 		}
-		t.put(pid, e)
+		if t.selection.hasID(pid) && t.selection.hasState(&e) {
+			t.put(pid, e)
+		}
 	}
 	return nil
 }
