@@ -12,7 +12,7 @@ import (
 func TestRebalanceProtocols(t *testing.T) {
 	t.Parallel()
 	for list, want := range map[string]string{
-		"classic": "false false", " classic , streams": "false true", "consumer,share,classic": "true false",
+		"classic": "false false", "classic , streams": "false true", "consumer,share,classic": "true false",
 	} {
 		b := mustLoad(t, "group.coordinator.rebalance.protocols="+list+"\n", Options{}).Broker()
 		assert.Equal(t, "consumer and streams groups with "+list, fmt.Sprint(b.Consumer.Enabled, b.Streams.Enabled), want)

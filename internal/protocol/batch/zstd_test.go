@@ -78,7 +78,7 @@ func TestDamageWithinTheBoundIsCorruption(t *testing.T) {
 	src := withoutDeclaredSize(t, plain)
 
 	// A last block that calls itself compressed and has no valid content replaces the empty last block.
-	damaged := append(src[:len(src)-3], 4<<3|2<<1|1, 0, 0, 0xff, 0xff, 0xff, 0xff)
+	damaged := slices.Concat(src[:len(src)-3], []byte{4<<3 | 2<<1 | 1, 0, 0, 0xff, 0xff, 0xff, 0xff})
 	for _, bound := range []int{len(plain), 10 * len(plain)} {
 		if _, err := Decompress(Zstd, nil, damaged, bound); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("within %d bytes: %v, want ErrCorrupt", bound, err)
@@ -91,7 +91,7 @@ func TestALargeZstdBatchWithoutADeclaredSizeIsValid(t *testing.T) {
 	r := seeds.Random(t)
 	value := logLines(r, maxPooled+r.IntN(zstdBlockMax))
 	plain := stamped(t, None, func(b *Builder) { b.Append(now, nil, value) }, now+1)
-	v := View(slices.Concat(stamped(t, Zstd, nil, now, now+1)[:HeaderSize], withoutDeclaredSize(t, plain.Records())))
+	v := slices.Concat(stamped(t, Zstd, nil, now, now+1)[:HeaderSize], withoutDeclaredSize(t, plain.Records()))
 
 	if _, err := v.CheckRecords(); err != nil {
 		t.Errorf("CheckRecords: %v, want no error", err)

@@ -172,8 +172,7 @@ func (s *partitionChange) diskCondition(t *meta.Topic, p *meta.Partition, r int3
 }
 
 func (s *partitionChange) durable(t *meta.Topic) bool {
-	value, _ := s.setting(t, "gregor.durable")
-	return !config.IsFalse(value) || internaltopic.Is(t.Name)
+	return !config.IsFalse(s.setting(t, "gregor.durable")) || internaltopic.Is(t.Name)
 }
 
 // reaching counts the replicas in service that do not report to as unreachable, including itself.

@@ -109,27 +109,27 @@ func dirOnline(b *meta.Broker, d meta.UUID) bool {
 
 // minISR is the effective min.insync.replicas: at most the number of replicas.
 func (s *partitionChange) minISR(t *meta.Topic, p *meta.Partition) int {
-	value, _ := s.setting(t, setMinISR)
-	n, _ := config.Integer(value)
+	n, _ := config.Integer(s.setting(t, setMinISR))
 	return int(max(1, min(n, int64(len(p.Replicas)))))
 }
 
 // uncleanAllowed is the topic's unclean.leader.election.enable.
 func (s *partitionChange) uncleanAllowed(t *meta.Topic) bool {
-	value, _ := s.setting(t, setUncleanElection)
-	return config.IsTrue(value)
+	return config.IsTrue(s.setting(t, setUncleanElection))
 }
 
-func (s *partitionChange) setting(t *meta.Topic, key string) (string, bool) {
+// setting returns the value that is in effect for a topic, or "" if there is none.
+func (s *partitionChange) setting(t *meta.Topic, key string) string {
 	for _, r := range []meta.Resource{{Type: meta.TopicResource, Name: t.Name}, {Type: meta.BrokerResource}} {
 		if v, ok := s.img.Settings(r.Type, r.Name).Get(key); ok {
-			return v, true
+			return v
 		}
 	}
 	if s.env == nil || s.env.Schema == nil {
-		return "", false
+		return ""
 	}
-	return s.env.Schema.Default(meta.TopicResource, key)
+	value, _ := s.env.Schema.Default(meta.TopicResource, key)
+	return value
 }
 
 type election int
