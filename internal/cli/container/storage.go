@@ -17,6 +17,9 @@ const (
 	bitnamiData   = "/bitnami/kafka/data"
 )
 
+// combinedData is log.dirs in the image's own defaults file.
+const combinedData = "/tmp/kraft-combined-logs"
+
 const metaFile = "/meta.properties"
 
 // FallbackDir is where the records are if no volume can take them. While that is so, the file WarningFile has
@@ -104,8 +107,10 @@ func (n *node) prefersVolumeTo(dir string) bool {
 		return false
 	}
 
-	// An engine mounts a volume at confluentData even if the user names none, so a volume at dir says more.
-	return n.hasBitnamiVolume() || (!n.isOnVolume(dir) && n.isMounted(confluentData, apacheData))
+	// An engine mounts a volume at confluentData even if the user names none, so every choice of the user says more.
+	// A mount at dir is one even if it is a tmpfs, because a directory in the host's /tmp often has that type.
+	isChosen := dir != combinedData || n.isMounted(dir) || n.isOnVolume(dir)
+	return n.hasBitnamiVolume() || (!isChosen && n.isMounted(confluentData, apacheData))
 }
 
 // isOnVolume tells whether a volume is mounted at a directory or at its parent. A tmpfs does not outlive the container.
