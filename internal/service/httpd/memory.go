@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/memory"
@@ -44,9 +45,11 @@ const (
 // A ledger has the requests of a process that hold memory or wait for it.
 type ledger struct {
 	budget *memory.Budget
-	// encoders has a token for each response that is being encoded. The size of a response is unknown before, so only their number
-	// bounds their memory. Encoding waits for no peer, and there is a token for each core, so the tokens cost no throughput.
-	encoders chan struct{}
+	// encoders has a locked mutex for each response that is being encoded. The size of a response is unknown before, so only their
+	// number bounds their memory. Encoding waits for no peer, and there is a mutex for each core, so they cost no throughput.
+	// They are mutexes because a channel cannot be shared by testing/synctest bubbles.
+	encoders    []sync.Mutex
+	nextEncoder atomic.Uint32
 
 	mu      sync.Mutex // It guards what follows, and the fields of the holds. The mutexes of a Part and a Pace are taken under it.
 	holders map[*hold]struct{}
@@ -63,7 +66,7 @@ var ledgers sync.Map
 func ledgerOf(b *memory.Budget) *ledger {
 	found, ok := ledgers.Load(b)
 	if !ok {
-		encoders := make(chan struct{}, max(runtime.GOMAXPROCS(0), 2))
+		encoders := make([]sync.Mutex, max(runtime.GOMAXPROCS(0), 2))
 		found, _ = ledgers.LoadOrStore(b, &ledger{budget: b, encoders: encoders, holders: map[*hold]struct{}{}})
 	}
 	return found.(*ledger)
@@ -396,9 +399,20 @@ func encodeWithMemory(w http.ResponseWriter, encode func() ([]byte, error)) ([]b
 }
 
 func (l *ledger) inTurn(encode func() ([]byte, error)) ([]byte, error) {
-	l.encoders <- struct{}{}
-	defer func() { <-l.encoders }()
+	defer l.lockEncoder().Unlock()
 	return encode()
+}
+
+func (l *ledger) lockEncoder() *sync.Mutex {
+	for i := range l.encoders {
+		if l.encoders[i].TryLock() {
+			return &l.encoders[i]
+		}
+	}
+
+	next := &l.encoders[l.nextEncoder.Add(1)%uint32(len(l.encoders))]
+	next.Lock()
+	return next
 }
 
 // holdOf returns nil for a response that is not metered.

@@ -19,6 +19,7 @@ import (
 
 	"gregor/internal/base/memory"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/seeds"
 )
 
@@ -205,25 +206,29 @@ func TestClientsThatDoNotReadGiveWay(t *testing.T) {
 	})
 }
 
+// This test has no synctest bubble, in which a goroutine that waits for a mutex does not count as blocked.
 func TestFewResponsesAreEncodedAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b, proceed := budgetUsing(testLimit), make(chan struct{})
-		most := cap(ledgerOf(b).encoders)
-		var begun atomic.Int64
-		for range 3 * most {
-			go encodeWithMemory(newExchange(t, b, 0).w, func() ([]byte, error) {
+	l, proceed := ledgerOf(budgetUsing(testLimit)), make(chan struct{})
+	most := len(l.encoders)
+	var begun atomic.Int64
+	var responses sync.WaitGroup
+	for range 3 * most {
+		responses.Go(func() {
+			_, _ = l.inTurn(func() ([]byte, error) {
 				begun.Add(1)
 				<-proceed
 				return nil, nil
 			})
-		}
+		})
+	}
 
-		synctest.Wait()
-		assert.Equal(t, "responses that are being encoded", int(begun.Load()), most)
-		close(proceed)
-		synctest.Wait()
-		assert.Equal(t, "responses that were encoded", int(begun.Load()), 3*most)
+	await.True(t, "each response is being encoded or has found no encoder", func() bool {
+		return int(begun.Load())+int(l.nextEncoder.Load()) == 3*most
 	})
+	assert.Equal(t, "responses that are being encoded", int(begun.Load()), most)
+	close(proceed)
+	responses.Wait()
+	assert.Equal(t, "responses that were encoded", int(begun.Load()), 3*most)
 }
 
 func TestRequestsThatWaitForTheBrokersGiveWay(t *testing.T) {
