@@ -16,8 +16,9 @@ export interface Damage { topic: string; partition: number; damaged: number; los
 export interface Clients { principal: string; listener: string; software: string; connections: number; }
 export interface RequestTimes { name: string; count: number; median: number; total: number; local: number; waiting: number; }
 export interface BrokerPage { id: number; address: string; rack: string; release: string; leaders: number; replicas: number; size: number; fullest: number; diskSeverity: string; draining: boolean; state: string; severity: string; urgency: number; reports: boolean; needed: number; causes: Cause[]; traffic: Traffic; disks: DiskRow[]; damage: Damage[]; clients: Clients[]; requests: RequestTimes[]; }
-export interface MemoryUse { name: string; held: number; share: number; waiting: number; refused: number; }
-export interface Memory { limit: number; source: string; inUse: number; threshold: number; uses: MemoryUse[]; closedLogs: number; }
+export interface MemoryUse { name: string; held: number; share: number; waiting: number; waits: number; borrowed: number; refused: number; }
+export interface MemoryWait { use: string; jobs: number; lasted: number; }
+export interface Memory { limit: number; source: string; inUse: number; threshold: number; uses: MemoryUse[]; closedLogs: number; longestWait: (MemoryWait | null); }
 export interface MemoryPage { memory: (Memory | null); severity: string; }
 export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
 export interface BalanceRequest { mode: string; broker: number; }
