@@ -25,6 +25,7 @@ var notRun = map[string]string{
 	"configuration.md#Configuration":                 notSteps,
 	"quotas.md#Which quota applies":                  notSteps,
 	"container.md#Build and load the image":          needsDocker,
+	"container.md#Volumes and users":                 needsDocker,
 	"container.md#Compose":                           needsDocker,
 	"container.md#Health, metrics and the console":   needsDocker,
 	"kubernetes.md#Install":                          needsKubernetes,
