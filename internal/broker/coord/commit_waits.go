@@ -84,11 +84,20 @@ func (l *loop[S]) fire() {
 	}
 }
 
+// later returns the time that is further from now. It does not compare a with b: a deadline from a record has only a wall time, and
+// after a change of the wall clock that comparison would disagree with fire. The loop would then wake again and again without a tick.
+func later(a, b, now time.Time) time.Time {
+	if a.Sub(now) < b.Sub(now) {
+		return b
+	}
+	return a
+}
+
 // arm sets the timer to the next deadline, and awaits the next commit.
 func (l *loop[S]) arm() {
 	next := l.shard.Next()
-	if !next.IsZero() && next.Before(l.timersAfter) {
-		next = l.timersAfter
+	if !next.IsZero() && !l.timersAfter.IsZero() {
+		next = later(next, l.timersAfter, l.cfg.Now())
 	}
 	if len(l.waits) > 0 && (next.IsZero() || l.waits[0].deadline.Before(next)) {
 		next = l.waits[0].deadline
