@@ -10,7 +10,7 @@ import (
 	"gregor/internal/testing/clockstep"
 )
 
-func TestATimerThatIsDueByAChangedClockStillWaitsForTheProof(t *testing.T) {
+func TestTheLaterTimeAfterAChangeOfTheClock(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
 	timersAfter := began.Add(time.Second)
@@ -19,4 +19,9 @@ func TestATimerThatIsDueByAChangedClockStillWaitsForTheProof(t *testing.T) {
 
 	now := clockstep.By(began, time.Hour)
 	assert.Equal(t, "the later time after the clock was set ahead", later(fromRecord, timersAfter, now), timersAfter)
+
+	// The pause has long ended, although its wall time lies ahead of the deadline.
+	now = clockstep.By(began.Add(time.Minute), -time.Hour)
+	fromRecord = time.UnixMilli(now.Add(5 * time.Second).UnixMilli())
+	assert.Equal(t, "the later time after the clock was set back", later(fromRecord, timersAfter, now), fromRecord)
 }
