@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -44,17 +45,47 @@ func ProbeNames(fsys FS, file string) (NameRules, error) {
 	if err != nil {
 		return NameRules{}, err
 	}
-
-	// Of all devices, only the null device can be opened without an effect.
-	_, err = fsys.Stat(filepath.Join(dir, "nul.gregor-probe"))
-	return NameRules{IgnoresCase: actual != "", ReservesDevices: !errors.Is(err, fs.ErrNotExist)}, nil
+	return NameRules{IgnoresCase: actual != "", ReservesDevices: reservesDevices(fsys, dir)}, nil
 }
 
-// OtherSpelling returns the name of the entry that path leads to, if that name differs in case from the last element of
-// path. It returns "" if path is spelled like its entry or does not exist. Where case counts, it usually costs one Stat.
+// reservesDevices tries the null device, because no other device can be opened without an effect. The directory must exist.
+func reservesDevices(fsys FS, dir string) bool {
+	_, err := fsys.Stat(filepath.Join(dir, "nul.gregor-probe"))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// ErrReservedName means that a path leads to a device instead of a file.
+var ErrReservedName = errors.New("the file system reserves the name for a device")
+
+// CheckNotReserved returns ErrReservedName if the last element of path names a device. Call it before any other use of the
+// path, because opening a device can hang. The directories of the path need not exist.
+func CheckNotReserved(fsys FS, path string) error {
+	dir, name := filepath.Dir(path), filepath.Base(path)
+	if !IsDeviceName(name) {
+		return nil
+	}
+
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := fsys.Stat(dir); err == nil {
+			break
+		}
+	}
+
+	// Windows 11 accepts "nul.txt", but still takes "nul" for a device.
+	null, err := fsys.Stat(filepath.Join(dir, "nul"))
+	isBareDevice := err == nil && null.Mode()&fs.ModeDevice != 0 && !strings.Contains(name, ".")
+	if isBareDevice || reservesDevices(fsys, dir) {
+		return fmt.Errorf("%q cannot be used in %s, because %w: choose another name", name, filepath.Dir(path), ErrReservedName)
+	}
+	return nil
+}
+
+// OtherSpelling returns the name of the entry that path leads to, if that name differs from the last element of path.
+// Besides case, Windows ignores dots and blanks at the end of a name, and macOS ignores how Unicode encodes an accent.
+// It returns "" if path is spelled like its entry or does not exist. Where case counts, it usually costs one Stat.
 func OtherSpelling(fsys FS, path string) (string, error) {
 	dir, name := filepath.Dir(path), filepath.Base(path)
-	if swapCase(name) == name {
+	if strings.Trim(name, "0123456789-_=") == "" { // Such a name has only one spelling.
 		return "", nil
 	}
 
@@ -77,22 +108,42 @@ func OtherSpelling(fsys FS, path string) (string, error) {
 			return e.Name(), nil
 		}
 	}
-	return "", nil
+	return entryOf(fsys, path, entries), nil
 }
 
-// ErrOtherSpelling means that a path leads to the files of a name that differs in case.
-var ErrOtherSpelling = errors.New("the file system ignores case")
+// entryOf compares files instead of names, so it needs no list of the differences that a file system ignores.
+func entryOf(fsys FS, path string, entries []fs.DirEntry) string {
+	wanted, err := fsys.Stat(path)
+	if err != nil {
+		return ""
+	}
 
-// CheckSpelling returns ErrOtherSpelling if an element of path below root leads to an entry that is spelled differently.
-// Call it before you use a path that contains a name which a user has chosen.
+	for _, e := range entries {
+		if info, err := fsys.Stat(filepath.Join(filepath.Dir(path), e.Name())); err == nil && os.SameFile(info, wanted) {
+			return e.Name()
+		}
+	}
+	return ""
+}
+
+// ErrOtherSpelling means that a path leads to the files of a name that is spelled differently.
+var ErrOtherSpelling = errors.New("the file system ignores case or another difference in spelling")
+
+// CheckSpelling returns ErrOtherSpelling if an element of path below root leads to an entry that is spelled differently,
+// and ErrReservedName if the element names a device. Call it before you use a path that contains a name which a user has chosen.
 func CheckSpelling(fsys FS, root, path string) error {
 	below, err := filepath.Rel(root, path)
-	if err != nil || below == "." || !filepath.IsLocal(below) {
+	first, _, _ := strings.Cut(below, string(filepath.Separator)) // On Windows, filepath.IsLocal would also rule out devices.
+	if err != nil || first == "." || first == ".." {
 		return nil //nolint:nilerr // No element of the path is below root.
 	}
 
 	at := root
 	for name := range strings.SplitSeq(below, string(filepath.Separator)) {
+		if err := CheckNotReserved(fsys, filepath.Join(at, name)); err != nil {
+			return err
+		}
+
 		other, err := OtherSpelling(fsys, filepath.Join(at, name))
 		if err != nil {
 			return err

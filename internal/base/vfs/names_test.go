@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io/fs"
 	"math/rand/v2"
+	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -90,4 +92,44 @@ func TestOpenFilesPinTheirNames(t *testing.T) {
 	_, err = m.Open("/c/b/g")
 	m.Kill()
 	mustSucceed(t, err, m.Rename("/c", "/d"))
+}
+
+func TestDeviceNamesAreRefusedOnlyWhereTheyAreReserved(t *testing.T) {
+	t.Parallel()
+	for _, reserves := range []bool{false, true} {
+		m := NewMemWith(Rules{NameRules: NameRules{ReservesDevices: reserves}})
+		mustSucceed(t, m.MkdirAll("/root"))
+		for path, isDevice := range map[string]bool{
+			"/root/aux": true, "/root/new/CON.orders/partition=0": true, "/root/console": false, "/root/a.con": false,
+		} {
+			err := CheckSpelling(m, "/root", path)
+			if want := isDevice && reserves; errors.Is(err, ErrReservedName) != want || (err != nil) != want {
+				t.Errorf("%s, reserving devices %v: %v", path, reserves, err)
+			}
+		}
+	}
+}
+
+// folding ignores case, dots and blanks at the end of a name, and the encoding of one accent.
+type folding struct{ FS }
+
+func (f folding) Stat(path string) (fs.FileInfo, error) {
+	name := strings.ToLower(strings.TrimRight(filepath.Base(path), ". "))
+	return f.FS.Stat(filepath.Join(filepath.Dir(path), strings.ReplaceAll(name, "e\u0301", "\u00e9")))
+}
+
+func TestSpellingsThatDifferInMoreThanCase(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	for _, name := range []string{"firm=inc", "caf\u00e9", "1"} {
+		mustSucceed(t, OS().MkdirAll(filepath.Join(root, name)))
+	}
+
+	for name, want := range map[string]string{
+		"firm=inc.": "firm=inc", "firm=inc ": "firm=inc", "cafe\u0301": "caf\u00e9", "1.": "1", "firm=inc": "", "caf\u00e9": "", "new.": "",
+	} {
+		if got, err := OtherSpelling(folding{OS()}, filepath.Join(root, name)); got != want || err != nil {
+			t.Errorf("%+q leads to %+q, %v; want %+q", name, got, err, want)
+		}
+	}
 }

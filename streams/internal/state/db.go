@@ -49,6 +49,8 @@ type DB struct {
 
 // Open locks and opens the database in dir, and creates it if needed.
 func Open(dir string, log *slog.Logger) (*DB, error) {
+	dir = unreserved(systemfs.OS(), dir)
+
 	// The directory is made first, so that only one of two applications that start together finds its own spelling.
 	_ = os.MkdirAll(dir, 0o700) // open reports a directory that cannot be made.
 	return open(ownDirectory(systemfs.OS(), dir), log, vfs.Default)

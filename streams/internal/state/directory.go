@@ -18,3 +18,12 @@ func ownDirectory(fsys vfs.FS, dir string) string {
 	}
 	return fmt.Sprintf("%s@%08x", dir, crc32.ChecksumIEEE([]byte(filepath.Base(dir))))
 }
+
+// unreserved returns dir, or a directory beside it if Windows takes the application's name for a device, as it does
+// "aux.events". No application's name contains the prefix.
+func unreserved(fsys vfs.FS, dir string) string {
+	if vfs.CheckNotReserved(fsys, dir) == nil {
+		return dir
+	}
+	return filepath.Join(filepath.Dir(dir), "@"+filepath.Base(dir))
+}

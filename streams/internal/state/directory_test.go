@@ -29,3 +29,15 @@ func TestApplicationsThatDifferInCaseHaveTheirOwnDirectories(t *testing.T) {
 		}
 	}
 }
+
+func TestAnApplicationCanHaveTheNameOfADevice(t *testing.T) {
+	t.Parallel()
+	const dir = "/state/aux.events"
+	for _, reserves := range []bool{false, true} {
+		mem := vfs.NewMemWith(vfs.Rules{NameRules: vfs.NameRules{ReservesDevices: reserves}})
+		own := unreserved(mem, dir)
+		if err := mem.MkdirAll(own); err != nil || (own != dir) != reserves {
+			t.Errorf("reserving devices %v: the application uses %s: %v", reserves, own, err)
+		}
+	}
+}

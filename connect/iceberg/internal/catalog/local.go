@@ -38,10 +38,14 @@ func InDirectory(root string, allow func(path string) error) (Storage, error) {
 // would overwrite its rows.
 func spelledAsOnDisk(fsys vfs.FS, root string, allow func(path string) error) func(path string) error {
 	return func(file string) error {
+		misspelled := vfs.CheckSpelling(fsys, root, filepath.Dir(file))
+		if errors.Is(misspelled, vfs.ErrReservedName) {
+			return misspelled // allow would open the device.
+		}
 		if err := allow(file); err != nil {
 			return err
 		}
-		return vfs.CheckSpelling(fsys, root, filepath.Dir(file))
+		return misspelled
 	}
 }
 

@@ -77,6 +77,10 @@ func (l localFiles) read(_ context.Context, name string, to io.Writer) error {
 }
 
 func (l localFiles) mkdirAll(_ context.Context, dir string) error {
+	// This check comes first, because the next one would open a device.
+	if err := vfs.CheckSpelling(l.names, l.root, dir); errors.Is(err, vfs.ErrReservedName) {
+		return err
+	}
 	if err := l.access.CheckWrite(dir); err != nil {
 		return err
 	}
@@ -101,6 +105,9 @@ func mkdirDurably(dir string) error {
 }
 
 func (l localFiles) removeAll(_ context.Context, dir string) error {
+	if err := vfs.CheckSpelling(l.names, l.root, dir); err != nil {
+		return err
+	}
 	if err := l.access.CheckWrite(dir); err != nil {
 		return err
 	}

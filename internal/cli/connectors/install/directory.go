@@ -152,3 +152,9 @@ func Uninstall(dir, name string) error {
 	}
 	return moveAside(filepath.Join(dir, plugindir.WorkerFolder), filepath.Join(dir, stagingFolder, plugindir.WorkerFolder))
 }
+
+// checkSpelling keeps the plug-in Mongo from replacing the plug-in mongo where case is ignored.
+func checkSpelling(fsys vfs.FS, dir, name string) error {
+	plugins := filepath.Join(dir, plugindir.PluginsFolder)
+	return vfs.CheckSpelling(fsys, plugins, filepath.Join(plugins, name))
+}

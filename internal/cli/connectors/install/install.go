@@ -182,6 +182,10 @@ func (in *Installer) load(ctx context.Context, r *Result, from source, own *layo
 
 // checkBesideOthers refuses a second copy of a connector, since the worker would choose one without a word.
 func (in *Installer) checkBesideOthers(r *Result) error {
+	if err := checkSpelling(vfs.OS(), in.Dir, r.Plugin.Name); err != nil {
+		return err
+	}
+
 	names, err := Names(in.Dir)
 	if err != nil {
 		return err
