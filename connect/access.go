@@ -26,6 +26,10 @@ type Access struct {
 	// these files.
 	Secrets map[string][]string
 
+	// CheckData, if set, can refuse a file as a connector's input or output. It gets an absolute path without symbolic links.
+	// It is not asked about logins and secrets, so a worker uses it for its user's credentials, such as ~/.aws/credentials.
+	CheckData func(path string, write bool) error `json:"-"`
+
 	// Spools begins the names of the directories of [Task.SpoolDir], which have the records of other connectors. Of these,
 	// only one whose name begins with OwnSpool is allowed.
 	Spools, OwnSpool string

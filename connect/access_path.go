@@ -14,10 +14,21 @@ import (
 
 // CheckPath returns an error unless connectors may use path, which need not exist. Symbolic links are followed.
 // Check each file before opening it, not just the pattern that found it.
-func (a Access) CheckPath(path string) error {
+func (a Access) CheckPath(path string) error { return a.checkPath(path, reading) }
+
+// pathUse is what a connector does with a path.
+type pathUse int
+
+const (
+	reading    pathUse = iota
+	writing            // also creating and removing
+	connecting         // the path is a socket, or has a login or a secret
+)
+
+func (a Access) checkPath(path string, use pathUse) error {
 	forbidden := slices.AppendSeq(slices.Concat(a.Forbidden, a.Credentials), maps.Keys(a.Secrets))
 	isLimited := len(a.Paths)+len(forbidden) > 0 || a.Confined
-	if !isLimited && a.Spools == "" {
+	if !isLimited && a.Spools == "" && a.CheckData == nil {
 		return nil
 	}
 
@@ -27,6 +38,11 @@ func (a Access) CheckPath(path string) error {
 	}
 	if a.isInForeignSpool(resolved) {
 		return Permanent(fmt.Errorf("path %s is %w: it belongs to the temporary files of another task", path, ErrNotAllowed))
+	}
+	if a.CheckData != nil && use != connecting {
+		if err := a.CheckData(resolved, use == writing); err != nil {
+			return Permanent(fmt.Errorf("path %s is %w: %w", path, ErrNotAllowed, err))
+		}
 	}
 	if !isLimited {
 		return nil

@@ -12,7 +12,7 @@ import (
 
 // CheckWrite is [Access.CheckPath] for a path that a connector creates, changes or removes.
 func (a Access) CheckWrite(path string) error {
-	if err := a.CheckPath(path); err != nil || len(a.ReadOnly) == 0 {
+	if err := a.checkPath(path, writing); err != nil || len(a.ReadOnly) == 0 {
 		return err
 	}
 	resolved, err := resolvePath(path)
@@ -31,18 +31,18 @@ func (a Access) CheckCredential(path string) error {
 	if !a.Confined {
 		a.Credentials = nil
 	}
-	return a.CheckPath(path)
+	return a.checkPath(path, connecting)
 }
 
 // CheckSecret is [Access.CheckPath] for reading one key from a file of properties. Unless the connector is confined, it
 // may read those keys of the server's files that the server does not use. The empty key stands for the whole file.
 func (a Access) CheckSecret(path, key string) error {
 	if a.Confined {
-		return a.CheckPath(path)
+		return a.checkPath(path, connecting)
 	}
 	secrets := a.Secrets
 	a.Secrets = nil
-	if err := a.CheckPath(path); err != nil {
+	if err := a.checkPath(path, connecting); err != nil {
 		return err
 	}
 	for file, keys := range secrets {

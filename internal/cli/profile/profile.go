@@ -18,6 +18,7 @@ import (
 	"gregor/internal/base/textfile"
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
+	"gregor/internal/security/userfiles"
 )
 
 // Dir is a directory of profiles, which need not exist. The empty Dir has none and accepts none.
@@ -29,16 +30,7 @@ const (
 )
 
 // UserDir returns the directory of the user who runs the program.
-func UserDir() Dir {
-	if dir, set := os.LookupEnv("KAFKA_PROFILE_DIR"); set {
-		return Dir(dir)
-	}
-	base, err := os.UserConfigDir()
-	if err != nil {
-		return ""
-	}
-	return Dir(filepath.Join(base, "gregor", "profiles"))
-}
+func UserDir() Dir { return Dir(userfiles.ProfileDir()) }
 
 var validName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
@@ -50,7 +42,7 @@ func (d Dir) Check(name string) error {
 	if !validName().MatchString(name) {
 		return fmt.Errorf("%.80q is no name for a profile: use up to 64 letters, digits and .-_, and begin with a letter or digit", name)
 	}
-	return nil
+	return vfs.CheckNotReserved(vfs.OS(), d.join(name+suffix))
 }
 
 func (d Dir) join(file string) string { return filepath.Join(string(d), file) }

@@ -38,19 +38,6 @@ func javaConfig(pairs ...string) string {
 	return string(assert.Must(json.Marshal(config)))
 }
 
-// eventually repeats a request until its response matches. It ends after a creation, which can succeed only once.
-func (a api) eventually(request, pattern string) {
-	a.t.Helper()
-	var response string
-	await.Match(a.t, func() string {
-		response = a.call(request)
-		return response
-	}, "^201|"+pattern)
-	if !regexp.MustCompile(pattern).MatchString(response) {
-		a.t.Fatalf("%s: %.2000s, want %s", request, response, pattern)
-	}
-}
-
 type childFacts struct {
 	PID        int
 	File, Path string
@@ -300,4 +287,13 @@ func TestJavaRightsSecretsAndAudit(t *testing.T) {
 	const record = `"principal":"User:%s".*"request":"%s".*"resource":"pay-j",%s"outcome":"%s"`
 	s.awaitFile("audit.log", fmt.Sprintf(record, "operator", "PUT /connectors/{name}/config", `"detail":"connector.class, fault, pin",`, "succeeded"))
 	s.awaitFile("audit.log", fmt.Sprintf(record, "team", "DELETE /connectors/{name}", "", "denied"))
+}
+
+func TestAHiddenValueIsSentBackToJava(t *testing.T) {
+	a := newCluster(t).start(newJavaNode(t, mariaDB).settings()...)
+	const path = "/connectors/j/config"
+	a.eventually("PUT "+path+" "+javaConfig("of.tomorrow", "other"), `^201`)
+	a.eventually("PUT "+path+" "+javaConfig("pin", "[hidden]", "of.tomorrow", "[hidden]"), `^200`)
+	a.want("PATCH "+path+` {"pin":"[hidden]1"}`, `^400 .*in place of \[hidden\]`)
+	a.want("GET "+path, `"of.tomorrow":"other".*"pin":"s3cret"`)
 }

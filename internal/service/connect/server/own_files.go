@@ -9,14 +9,15 @@ import (
 	"gregor/connect"
 	"gregor/internal/config"
 	"gregor/internal/config/jaasfile"
+	"gregor/internal/security/userfiles"
 	"gregor/internal/service"
 	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/offsets"
 	"gregor/internal/service/connect/task"
 )
 
-// ownFiles returns the files that connectors are kept from: those of the broker or the standalone worker, and of the Java
-// worker's login. It is called for each attempt, because some of them can change while the worker runs.
+// ownFiles returns the files that connectors are kept from: those of the broker or the standalone worker, of the Java worker's
+// login, and of the user. It is called for each attempt, because some of them can change while the worker runs.
 func (o Options) ownFiles(env *service.Env, settings connect.Config) (state task.NodeState) {
 	var logins []string
 	if file := jaasfile.Path(os.Getenv("KAFKA_OPTS")); file != "" {
@@ -34,6 +35,8 @@ func (o Options) ownFiles(env *service.Env, settings connect.Config) (state task
 		state.Data = append(state.Data, offsets.FilesOf(settings.String("offset.storage.file.filename"))...)
 		state.Private = append(state.Private, state.Data...)
 	}
+
+	state.User.Credentials = userfiles.Find()
 
 	login := java.LoginFiles(settings)
 	state.Private = append(state.Private, login.Private...)

@@ -43,6 +43,11 @@ func (s *securedServer) check(err error) {
 
 func startSecured(t *testing.T, settings ...string) *securedServer {
 	t.Parallel()
+	return startSecuredAlone(t, settings...)
+}
+
+// startSecuredAlone is for a test that changes the environment.
+func startSecuredAlone(t *testing.T, settings ...string) *securedServer {
 	s := &securedServer{t: t, dir: t.TempDir()}
 	s.check(os.Mkdir(s.path("team"), 0o700))
 	b := brokertest.Start(t, noJoinDelay, brokertest.Secure(), brokertest.Override("gregor.audit.file="+s.path("audit.log")),
@@ -188,4 +193,17 @@ func TestAdministratorsConnectors(t *testing.T) {
 	s.admin.await("/connectors/append/status", `FAILED.*holds the server's own data`)
 	s.admin.await("/gregor/status", `cannot read \S*link.log`)
 	s.admin.want("PUT /connectors/provider/config "+s.sink("${dir:"+s.dir+":audit.log}", "f"), `^400 .*holds the server's own data`)
+}
+
+// eventually repeats a request until its response matches. It ends after a creation, which can succeed only once.
+func (a api) eventually(request, pattern string) {
+	a.t.Helper()
+	var response string
+	await.Match(a.t, func() string {
+		response = a.call(request)
+		return response
+	}, "^201|"+pattern)
+	if !regexp.MustCompile(pattern).MatchString(response) {
+		a.t.Fatalf("%s: %.2000s, want %s", request, response, pattern)
+	}
 }

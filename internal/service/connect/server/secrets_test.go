@@ -33,15 +33,6 @@ func TestAHiddenValueIsSentBack(t *testing.T) {
 	s.admin.want("GET "+path, kept)
 }
 
-func TestAHiddenValueIsSentBackToJava(t *testing.T) {
-	a := newCluster(t).start(newJavaNode(t, mariaDB).settings()...)
-	const path = "/connectors/j/config"
-	a.eventually("PUT "+path+" "+javaConfig("of.tomorrow", "other"), `^201`)
-	a.eventually("PUT "+path+" "+javaConfig("pin", "[hidden]", "of.tomorrow", "[hidden]"), `^200`)
-	a.want("PATCH "+path+` {"pin":"[hidden]1"}`, `^400 .*in place of \[hidden\]`)
-	a.want("GET "+path, `"of.tomorrow":"other".*"pin":"s3cret"`)
-}
-
 func TestConnectorsAreKeptFromStoresAndLinks(t *testing.T) {
 	t.Parallel()
 	s := &securedServer{t: t, dir: t.TempDir()}

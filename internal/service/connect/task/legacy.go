@@ -23,7 +23,8 @@ func (rt *Runtime) isLegacy(raw connect.Config) bool {
 // forLegacyConnector returns a state in which all files but the node's data may be read, and none written.
 func (n NodeState) forLegacyConnector() NodeState {
 	readable := slices.AppendSeq(slices.Concat(n.Private, n.ReadOnly, n.Credentials), maps.Keys(n.Secrets))
-	return NodeState{Private: n.Data, ReadOnly: readable, Listeners: n.Listeners}
+	n.User.Readable = true
+	return NodeState{Private: n.Data, ReadOnly: readable, User: n.User, Listeners: n.Listeners}
 }
 
 // checkNotLegacy refuses to save a connector that is listed. Other nodes may obey the list even if this worker has no node.

@@ -17,6 +17,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/base/wait"
+	"gregor/internal/security/userfiles"
 	"gregor/internal/service/connect/owner"
 	"gregor/internal/service/connect/secret"
 )
@@ -32,6 +33,7 @@ type Scope struct {
 	// The rest is set in the runtime of one connector. The exported fields reach its child processes.
 	ReadOnly, Credentials []string // see connect.Access
 	Secrets               map[string][]string
+	User                  UserFiles
 	Listeners             []Listener
 	Confined              bool   // the connector has an owner
 	OwnerUser             string // see Delegate.User
@@ -46,7 +48,25 @@ type NodeState struct {
 	Private, ReadOnly, Credentials []string // files and directories; see connect.Access
 	Secrets                        map[string][]string
 	Data                           []string // those of Private that have records or metadata
+	User                           UserFiles
 	Listeners                      []Listener
+}
+
+// UserFiles keeps connectors from using the credentials of the user who runs the worker as their input or output.
+type UserFiles struct {
+	Credentials *userfiles.Credentials // nil allows all files
+	Readable    bool                   // set for a legacy connector
+}
+
+var errUserCredential = errors.New("it is a place for the credentials of a user of this machine, which are no input or output of connectors")
+
+// check is connect.Access.CheckData.
+func (u UserFiles) check(path string, write bool) error {
+	isChecked := u.Credentials != nil && (write || !u.Readable)
+	if isChecked && u.Credentials.Contains(path) {
+		return errUserCredential
+	}
+	return nil
 }
 
 // Delegate is how a connector acts as its owner.
@@ -130,6 +150,7 @@ func (rt *Runtime) avoid(node NodeState) {
 	o.Credentials, o.Secrets = node.Credentials, node.Secrets
 	rt.access.Forbidden, rt.access.ReadOnly = o.Forbidden, o.ReadOnly
 	rt.access.Credentials, rt.access.Secrets = o.Credentials, o.Secrets
+	o.User, rt.access.CheckData = node.User, node.User.check
 }
 
 func (rt *Runtime) confine(connector string, d Delegate) {

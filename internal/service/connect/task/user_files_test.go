@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"gregor/connect"
+	"gregor/internal/security/userfiles"
+	"gregor/internal/service/connect/owner"
+	"gregor/internal/testing/assert"
+)
+
+func TestTheUsersCredentialsServeLoginsButAreNoData(t *testing.T) {
+	home := t.TempDir()
+	file := filepath.Join(home, ".pgpass")
+	assert.NoError(t, os.WriteFile(file, []byte("made up"), 0o600))
+	node := NodeState{User: UserFiles{Credentials: &userfiles.Credentials{Home: home}}}
+	rt := assert.Must(NewRuntime(Options{
+		Scope:  Scope{NodeState: func() NodeState { return node }},
+		Worker: connect.Config{legacyConnectors: "legacy", ownedPaths: home},
+	}))
+
+	owned := owner.Owner{Principal: "User:ann"}.Assign(connect.Config{"name": "owned"}, nil)
+	for _, config := range []connect.Config{{"name": "new"}, {"name": "legacy"}, owned} {
+		scoped := rt.scoped(config)
+		var sent Options
+		assert.NoError(t, json.Unmarshal(assert.Must(json.Marshal(scoped.options)), &sent))
+
+		for where, access := range map[string]connect.Access{"worker": scoped.access, "child": assert.Must(NewRuntime(sent)).access} {
+			t.Run(config["name"]+" in the "+where, func(t *testing.T) {
+				assert.Equal(t, "reading is refused", errors.Is(access.CheckPath(file), errUserCredential), config["name"] != "legacy")
+				assert.Equal(t, "writing is refused", errors.Is(access.CheckWrite(file), connect.ErrNotAllowed), true)
+				assert.NoError(t, access.CheckCredential(file))
+				assert.NoError(t, access.CheckSecret(file, "key"))
+				assert.NoError(t, access.CheckSecret(file, ""))
+				assert.NoError(t, access.CheckWrite(filepath.Join(home, "orders.txt")))
+			})
+		}
+	}
+}
