@@ -89,7 +89,8 @@ func (n *Node) volumes() (all []metrics.Volume) {
 
 	conditions := n.health.monitor.State().Own
 	for _, d := range n.dirs.All() {
-		v := metrics.Volume{Dir: d.Path(), Workload: d.Workload()}
+		// The search for causes reads the usage again at each scrape.
+		v := metrics.Volume{Dir: d.Path(), Workload: d.Workload(), Space: d.LastUsage()}
 		for _, c := range conditions {
 			if c.Kind == condition.DiskSaturated && c.Dir == v.Dir {
 				v.SaturatedRate = c.Rate

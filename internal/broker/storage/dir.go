@@ -300,6 +300,18 @@ func (d *Dir) Usage() (vfs.Usage, error) {
 	return u, err
 }
 
+// LastUsage is Usage as it was last read, so it never waits for the disk. Its Total is 0 if the usage is unknown.
+func (d *Dir) LastUsage() vfs.Usage {
+	last := d.watchdog.usage.Load()
+	switch {
+	case last == nil || d.Err() != nil:
+		return vfs.Usage{}
+	case d.Full():
+		return vfs.Usage{Total: last.Total}
+	}
+	return *last
+}
+
 // OpenFiles is the number of files open now.
 func (d *Dir) OpenFiles() int { return d.files.Open() }
 
