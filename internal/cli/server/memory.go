@@ -40,5 +40,13 @@ func runService(ctx context.Context, env *service.Env, out io.Writer, start serv
 		return err
 	}
 	defer stop()
-	return service.Run(ctx, env, out, start)
+
+	systemd := supervised(env.Log)
+	return service.Run(ctx, env, out, func(ctx context.Context, env *service.Env) (*service.Running, error) {
+		running, err := start(ctx, env)
+		if running != nil && err == nil {
+			systemd.reportServing()
+		}
+		return running, err
+	})
 }

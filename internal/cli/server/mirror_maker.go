@@ -49,5 +49,7 @@ func runMirrorMaker(ctx context.Context, e *command.Env, path string, clusters [
 		return err
 	}
 	defer stop()
+
+	process.Started = supervised(process.Log).reportServing
 	return process.Run(ctx)
 }

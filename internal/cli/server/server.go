@@ -123,6 +123,7 @@ func serve(ctx context.Context, e *command.Env, s nodeFlags) error {
 // serveChecked is serve with the times at which the certificate of a secured node is checked.
 func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-chan time.Time) error {
 	log := logHandler(e)
+	systemd := supervised(slog.New(log))
 	for _, name := range config.LiteralSecrets(s.overrides) {
 		slog.New(log).Warn("a secret on the command line shows in the process list; use a file, the environment or a config provider", "setting", name)
 	}
@@ -150,6 +151,10 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	notice := time.AfterFunc(command.NoticeDelay, func() {
 		slog.New(log).Info("the start is waiting for the recovery of the logs, or for a majority of the controllers")
 	})
+	if mayNeedPeers(b.Services().Settings().Broker()) {
+		waiting := time.AfterFunc(peerWait, systemd.reportWaiting)
+		defer waiting.Stop()
+	}
 	err = b.Start(ctx)
 	notice.Stop()
 	if err != nil {
@@ -164,6 +169,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 		printSecured(e.Out, node, b)
 		go keepCertificate(serving, node, checks, slog.New(log))
 	}
+	systemd.reportServing()
 
 	select {
 	case <-ctx.Done():

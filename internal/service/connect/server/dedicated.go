@@ -40,6 +40,8 @@ type Dedicated struct {
 	ChildCommand []string
 	Version      string
 	Log          *slog.Logger
+	// Started, if set, is called when the settings are accepted and the process listens. The flows may still wait for their clusters.
+	Started func()
 }
 
 // Flow is a worker in the cluster Target, with the connectors that copy from Source.
@@ -92,6 +94,9 @@ func (d Dedicated) Run(ctx context.Context) error {
 		}
 	}
 	peers.serve(workers, d.Version)
+	if d.Started != nil {
+		d.Started()
+	}
 	return runAll(ctx, workers)
 }
 

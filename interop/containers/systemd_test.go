@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build interop && linux
+
+package containers
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
+	"gregor/interop/fixture"
+)
+
+// systemdMachine boots systemd with the files of the Debian package, and with further files by their paths.
+// The container cannot mount, so systemd skips ProtectSystem, ProtectHome and PrivateTmp.
+func systemdMachine(t *testing.T, more map[string]string) container {
+	t.Parallel()
+	root := filepath.Join(t.TempDir(), "root")
+	run(t, "cp", "-a", fixture.Cache("systemd/root"), root)
+	run(t, "install", "-D", fixture.Cache("gregor"), root+"/usr/bin/gregor")
+	run(t, "install", "-Dm644", "../../release/gregor.service", root+"/etc/systemd/system/gregor.service")
+	run(t, "install", "-Dm644", "../../release/server.properties", root+"/etc/gregor/server.properties")
+	run(t, "mkdir", "-pm1777", root+"/tmp", root+"/var/tmp")
+
+	system := map[string]string{
+		"/etc/passwd":                     "root:x:0:0::/root:/bin/sh\ngregor:x:900:900::/var/lib/gregor:/bin/false\n",
+		"/etc/group":                      "root:x:0:\ngregor:x:900:\n",
+		"/etc/os-release":                 "ID=debian\n",
+		"/etc/machine-id":                 "", // Without this file, systemd would enable all units.
+		"/etc/systemd/system/only.target": "[Unit]\nWants=systemd-journald.service\nAfter=systemd-journald.service\n",
+	}
+	for _, files := range []map[string]string{system, more} {
+		for path, content := range files {
+			fixture.Check(t, os.WriteFile(root+path, []byte(content), 0o644))
+		}
+	}
+
+	c := start(t, "--network=none", "--systemd=always", "--rootfs", root, "/lib/systemd/systemd", "--unit=only.target")
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(c.try("journalctl --no-pager -n 60"))
+		}
+	})
+	fixture.Check(t, await.Success(await.Limit, func() error {
+		_, err := c.try("systemctl is-active only.target")
+		return err
+	}))
+	return c
+}
+
+func unitProperty(t *testing.T, c container, name string) string {
+	t.Helper()
+	return strings.TrimSpace(c.run(t, "systemctl show gregor --value -p "+name))
+}
+
+func unitReaches(t *testing.T, c container, property, pattern string) {
+	t.Helper()
+	await.Match(t, func() string { return unitProperty(t, c, property) }, "^("+pattern+")$")
+}
+
+func TestSystemdKeepsTheBrokerRunning(t *testing.T) {
+	c := systemdMachine(t, nil)
+	assert.Equal(t, "the status when the start returns", c.run(t, "systemctl start gregor && systemctl show gregor -p StatusText"),
+		"StatusText=started\n")
+	c.run(t, "echo hello | gregor produce greetings")
+
+	pid := unitProperty(t, c, "MainPID")
+	c.run(t, "systemctl kill -s HUP gregor")
+	assert.Equal(t, "the records after SIGHUP", c.run(t, "gregor consume greetings"), "hello\n")
+	assert.Equal(t, "the process after SIGHUP", unitProperty(t, c, "MainPID"), pid)
+
+	c.run(t, "kill -9 "+pid)
+	unitReaches(t, c, "NRestarts", "1")
+	unitReaches(t, c, "SubState", "running")
+	assert.Equal(t, "the records after a kill", c.run(t, "gregor consume greetings"), "hello\n")
+
+	c.run(t, "systemctl restart gregor && systemctl stop gregor")
+	assert.Equal(t, "the result of a stop", unitProperty(t, c, "Result"), "success")
+
+	// kafka-server-stop sends SIGTERM itself, and the broker must then stay down.
+	c.run(t, "systemctl start gregor && systemctl kill -s TERM gregor")
+	unitReaches(t, c, "SubState", "dead")
+}
+
+func TestSystemdOutlastsABusyPort(t *testing.T) {
+	c := systemdMachine(t, map[string]string{
+		"/etc/systemd/system/other.service": "[Service]\nType=notify\nExecStart=/usr/bin/gregor server --data-dir /tmp/other\n",
+	})
+	c.run(t, "systemctl start other")
+	if _, err := c.try("systemctl start gregor"); err == nil {
+		t.Fatal("systemctl start succeeds although the port is busy")
+	}
+
+	await.Until(t, "more restarts than systemd's default of five", func() (bool, string) {
+		restarts := strings.TrimSpace(c.run(t, "busybox sleep 2; systemctl show gregor --value -p NRestarts"))
+		return assert.Must(strconv.Atoi(restarts)) > 5, restarts
+	})
+	c.run(t, "systemctl stop other")
+	unitReaches(t, c, "SubState", "running")
+	c.run(t, "echo hello | gregor produce greetings")
+}
+
+func TestSystemdStartsTheNodesOfAClusterInTurn(t *testing.T) {
+	const shared = "process.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n" +
+		"controller.quorum.voters=1@127.0.0.1:9093,2@127.0.0.1:9193\n"
+	c := systemdMachine(t, map[string]string{
+		"/etc/gregor/server.properties": shared + "node.id=1\nlog.dirs=/var/lib/gregor\n" +
+			"listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n",
+		"/etc/gregor/second.properties": shared + "node.id=2\nlog.dirs=/tmp/second\ngregor.http.listener=127.0.0.1:9744\n" +
+			"listeners=PLAINTEXT://127.0.0.1:9192,CONTROLLER://127.0.0.1:9193\n",
+		"/etc/systemd/system/second.service":   "[Service]\nType=notify\nExecStart=/usr/bin/gregor server -c /etc/gregor/second.properties\n",
+		"/etc/systemd/system/registry.service": "[Service]\nType=notify\nExecStart=/usr/bin/gregor registry\n",
+	})
+
+	c.run(t, "systemctl start gregor")
+	unitReaches(t, c, "StatusText", "not serving yet.*")
+	c.run(t, "systemctl start second")
+	unitReaches(t, c, "StatusText", "started")
+
+	c.run(t, "systemctl start registry") // A service in a process of its own reports its start too.
+}
