@@ -49,6 +49,32 @@ jobs:
           git config --global --add safe.directory "$PWD"
           .ci/run "$SCOPE"
 
+  # The program runs on the real file systems of macOS and Windows.
+  native:
+    name: ${{ matrix.system }}
+    runs-on: ${{ matrix.system }}-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos, windows]
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - name: Keep line endings and long paths
+        run: |
+          git config --global core.autocrlf false
+          git config --global core.longpaths true
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - name: Run the tests
+        run: .ci/native
+
   # On request, each suite runs as a job of its own, in its short or its long form.
   suite:
     if: github.event_name == 'workflow_dispatch'
@@ -69,6 +95,7 @@ jobs:
           - connect
           - connectors
           - console
+          - containers
           - coverage
           - groups
           - images
@@ -90,6 +117,7 @@ jobs:
           - systems
           - tools
           - unit
+          - wine
     steps:
       - uses: actions/checkout@v4
         with:

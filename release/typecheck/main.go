@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Typecheck checks the types of a program for other systems. It takes seconds where compiling takes minutes,
+// Typecheck checks the types of packages and their tests for other systems. It takes seconds where compiling takes minutes,
 // because it generates no code and reads only the declarations of other modules.
 //
-//	go run ./release/typecheck ./cmd/gregor windows/amd64 darwin/arm64
+//	go run ./release/typecheck ./... windows/amd64 darwin/arm64
 package main
 
 import (
@@ -37,6 +37,7 @@ func main() {
 // listed is a package as go list describes it.
 type listed struct {
 	ImportPath, Dir string
+	ForTest         string // the package for whose tests this copy is compiled
 	GoFiles         []string
 	ImportMap       map[string]string
 	Module          struct{ Main bool }
@@ -44,7 +45,7 @@ type listed struct {
 
 func check(pattern, target string) error {
 	system, processor, _ := strings.Cut(target, "/")
-	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,Module", pattern)
+	cmd := exec.Command("go", "list", "-test", "-deps", "-json=ImportPath,Dir,ForTest,GoFiles,ImportMap,Module", pattern)
 	cmd.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0")
 	cmd.Stderr = os.Stderr
 	list, err := cmd.Output()
@@ -52,17 +53,18 @@ func check(pattern, target string) error {
 		return fmt.Errorf("go list: %w", err)
 	}
 	c := checker{positions: token.NewFileSet(), sizes: types.SizesFor("gc", processor), checked: map[string]*types.Package{}}
+	var errs []error
 	// go list puts each package after those that it imports.
 	for packages := json.NewDecoder(bytes.NewReader(list)); packages.More(); {
 		var p listed
 		if err := packages.Decode(&p); err != nil {
 			return err
 		}
-		if err := c.add(p); err != nil {
-			return err
+		if !strings.HasSuffix(p.ImportPath, ".test") { // go test generates these main packages.
+			errs = append(errs, c.add(p))
 		}
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
 type checker struct {
@@ -82,10 +84,12 @@ func (c *checker) add(p listed) error {
 		files = append(files, file)
 	}
 	var errs []error
-	config := types.Config{Importer: c, Sizes: c.sizes, IgnoreFuncBodies: !p.Module.Main}
+	path, _, _ := strings.Cut(p.ImportPath, " ")
+	isRepeated := p.ForTest != "" && p.ForTest != strings.TrimSuffix(path, "_test")
+	config := types.Config{Importer: c, Sizes: c.sizes, IgnoreFuncBodies: !p.Module.Main || isRepeated}
 	config.Error = func(err error) { errs = append(errs, err) }
 	c.current = p
-	c.checked[p.ImportPath], _ = config.Check(p.ImportPath, c.positions, files, nil) // errs has all errors
+	c.checked[p.ImportPath], _ = config.Check(path, c.positions, files, nil) // errs has all errors
 	return errors.Join(errs...)
 }
 

@@ -17,3 +17,10 @@ func TestFindsANameThatASystemLacks(t *testing.T) {
 		t.Errorf("windows/amd64: %v, want %s", err, want)
 	}
 }
+
+func TestChecksTestsToo(t *testing.T) {
+	const want = "undefined: syscall.SIGSTOP"
+	if err := check("./testdata/unixtest", "windows/amd64"); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("windows/amd64: %v, want %s", err, want)
+	}
+}
