@@ -126,7 +126,8 @@ func TestSpellingsThatDifferInMoreThanCase(t *testing.T) {
 	}
 
 	for name, want := range map[string]string{
-		"firm=inc.": "firm=inc", "firm=inc ": "firm=inc", "cafe\u0301": "caf\u00e9", "1.": "1", "firm=inc": "", "caf\u00e9": "", "new.": "",
+		"firm=inc.": "firm=inc", "firm=inc .": "firm=inc", "cafe\u0301": "caf\u00e9", "1.": "1",
+		"firm=inc": "", "caf\u00e9": "", "new.": "",
 	} {
 		if got, err := OtherSpelling(folding{OS()}, filepath.Join(root, name)); got != want || err != nil {
 			t.Errorf("%+q leads to %+q, %v; want %+q", name, got, err, want)
