@@ -58,6 +58,8 @@ func jmsSinkPlugin() connect.Plugin {
 		Validate: validateBrokerURL,
 		Isolated: connect.Always,
 		Sink:     func() connect.Sink { return jmsSink{} },
+
+		ChainDefaults: convert.DocumentDefaults,
 	}
 }
 

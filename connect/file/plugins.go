@@ -12,6 +12,7 @@ import (
 	"regexp"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/convert"
 )
 
 const javaPackage = "org.apache.kafka.connect.file."
@@ -66,6 +67,8 @@ func Sink() connect.Plugin {
 			return nil
 		},
 		Sink: func() connect.Sink { return sink{} },
+
+		ChainDefaults: convert.DocumentDefaults,
 	}
 }
 

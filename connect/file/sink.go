@@ -106,7 +106,8 @@ func (a *appender) encode(records []connect.Record) error {
 	a.buffer = a.buffer[:0]
 	for i := range records {
 		if a.json {
-			extended, err := jsondata.Format{NumericDecimals: true}.Append(a.buffer, records[i].Value.Schema, records[i].Value.Value)
+			format := jsondata.Format{NumericDecimals: true, Unsigned: true}
+			extended, err := format.Append(a.buffer, records[i].Value.Schema, records[i].Value.Value)
 			if err != nil {
 				return &connect.RecordError{Index: i, Err: err}
 			}

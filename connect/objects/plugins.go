@@ -10,6 +10,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/internal/remote"
 	"gregor/connect/objects/internal/store"
+	"gregor/internal/service/connect/convert"
 )
 
 // Plugins returns the three sinks.
@@ -25,6 +26,8 @@ func Directory() connect.Plugin {
 		}, fileSettings("JsonFormat"), layoutSettings()),
 		Validate: validate,
 		Sink:     func() connect.Sink { return sink(store.OpenDirectory) },
+
+		ChainDefaults: chainDefaults,
 	}
 }
 
@@ -74,6 +77,8 @@ func S3() connect.Plugin {
 				requiredIf(c, c.Has("aws.access.key.id"), "with aws.access.key.id", "aws.secret.access.key"))
 		},
 		Sink: func() connect.Sink { return sink(store.OpenS3) },
+
+		ChainDefaults: chainDefaults,
 	}
 }
 
@@ -109,5 +114,14 @@ func HDFS() connect.Plugin {
 		},
 		Isolated: connect.Always,
 		Sink:     func() connect.Sink { return sink(store.OpenHDFS) },
+
+		ChainDefaults: chainDefaults,
 	}
+}
+
+func chainDefaults(c connect.Config) connect.Config {
+	if name := shortClass(c.String("format.class")); name == "avro" || name == "parquet" {
+		return nil
+	}
+	return convert.DocumentDefaults(c)
 }

@@ -32,5 +32,5 @@ func DecimalFormat(name string) connect.Setting {
 
 // AppendBase64JSON writes data as JSON with the decimal format BASE64. Without a schema, a decimal is only a long number.
 func AppendBase64JSON(dst []byte, d connect.Data) ([]byte, error) {
-	return jsondata.Format{NumericDecimals: d.Schema == nil}.Append(dst, d.Schema, d.Value)
+	return jsondata.Format{NumericDecimals: d.Schema == nil, Unsigned: true}.Append(dst, d.Schema, d.Value)
 }

@@ -13,6 +13,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/internal/remote"
+	"gregor/internal/service/connect/convert"
 )
 
 const (
@@ -56,10 +57,12 @@ func defaults(c connect.Config) connect.Config {
 }
 
 func chainDefaults(c connect.Config) connect.Config {
-	if !hasOwnDefaults(c) {
-		return nil
+	chain := connect.Config{}
+	if hasOwnDefaults(c) {
+		chain = connect.KeepNull()
 	}
-	return connect.KeepNull()
+	// An index has objects for recursive fields, and its type long refuses numbers from 2^63 on.
+	return chain.With(convert.RecursiveSetting, convert.RecursiveSigned)
 }
 
 func connectionSettings() []connect.Setting {

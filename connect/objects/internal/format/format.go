@@ -81,7 +81,7 @@ func (l *Lines) Encode(_ context.Context, w io.Writer, spool io.Reader) (err err
 
 // AppendJSON is a value for Lines.Append.
 func AppendJSON(dst []byte, value connect.Data) ([]byte, error) {
-	return jsondata.Format{NumericDecimals: true}.Append(dst, value.Schema, value.Value)
+	return jsondata.Format{NumericDecimals: true, Unsigned: true}.Append(dst, value.Schema, value.Value)
 }
 
 // AppendText is a value for Lines.Append.

@@ -14,8 +14,10 @@ import (
 
 // shredder splits nested values into columns with repetition and definition levels.
 type shredder struct {
-	root     *column
-	wrap     bool // values are not structs, and go into one column
+	root *column
+	wrap bool // values are not structs, and go into one column
+	// unsigned is set if uint64 has its own type. Other schemas keep the signed columns of their existing files.
+	unsigned bool
 	options  ParquetOptions
 	narrower bool              // some values of the schema do not fit the columns
 	leaves   [][]parquet.Value // of the current row

@@ -44,7 +44,7 @@ func newShredder(s *connect.Schema, o ParquetOptions) (_ *shredder, err error) {
 	if !values.Finite(s) {
 		return nil, errors.New("a recursive schema cannot be written as Parquet")
 	}
-	sh := &shredder{wrap: s.Kind != connect.KindStruct, options: o}
+	sh := &shredder{wrap: s.Kind != connect.KindStruct, options: o, unsigned: values.HasJSONFields(s)}
 	if sh.wrap {
 		s = &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: valueColumn, Schema: s}}}
 	}
@@ -78,6 +78,9 @@ func (sh *shredder) newColumn(s *connect.Schema, repetition, depth int) (_ *colu
 	}
 	c.last = len(sh.leaves)
 	c.node, err = c.newNode(sh.options)
+	if sh.unsigned && values.IsUnsigned(s) {
+		c.node = parquet.Uint(64)
+	}
 	if s.Optional {
 		c.node = parquet.Optional(c.node)
 	}

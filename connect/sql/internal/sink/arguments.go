@@ -31,6 +31,7 @@ func (e encoder) argument(d connect.Data, column database.Column) (any, error) {
 	if d.Value == nil {
 		return nil, nil
 	}
+	d = forColumn(d, column)
 	if column.IsArray {
 		return e.array(d, column)
 	}

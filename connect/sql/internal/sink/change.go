@@ -24,6 +24,7 @@ type change struct {
 	values, keys []field
 	origin       connect.TopicPartition
 	offset       int64
+	recursive    bool // The value is of a recursive schema.
 }
 
 type field struct {
@@ -67,7 +68,7 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 	expand := func(format string) string { return m.fold(strings.ReplaceAll(format, "${topic}", r.Topic)) }
 	c = change{
 		op: m.op, table: database.Table{Schema: expand(m.table.Schema), Name: expand(m.table.Name)}, origin: r.Origin,
-		offset: r.Offset,
+		offset: r.Offset, recursive: isRecursive(r.Value),
 	}
 	values, structured := m.fieldsOf(r.Value)
 	_, isString := r.Value.Value.(string)
@@ -165,6 +166,9 @@ func (m *mapping) fieldsOf(d connect.Data) (fields []field, structured bool) {
 			if m.defaults {
 				fields[i].Value = v.At(i)
 			}
+		}
+		if isRecursive(d) {
+			dropNestedSchemas(fields)
 		}
 	case map[string]any:
 		fields = make([]field, len(v))

@@ -18,12 +18,14 @@ import (
 // prepareTables makes sure that every field has a column. It runs before the transaction, which DDL would end in MySQL.
 func (t *task) prepareTables(ctx context.Context, changes []change) error {
 	for i := range changes {
+		t.excuseNulls(&changes[i])
 		if c := &changes[i]; t.columns[c.table] == nil || len(missingFields(c, t.columns[c.table])) > 0 {
 			if err := t.prepareTable(ctx, c, changes[i+1:]); err != nil {
 				return fmt.Errorf("table %s: %w", c.table, err)
 			}
 		}
 		t.warnOfPaddedKeys(&changes[i])
+		t.warnOfSignedColumns(&changes[i])
 		t.warnOfDefaults(&changes[i])
 	}
 	return nil
@@ -60,6 +62,7 @@ func (t *task) describe(ctx context.Context, c *change) (missing []field, err er
 	if t.columns[c.table], err = database.Describe(ctx, t.conn, c.table); err != nil {
 		return nil, err
 	}
+	t.excuseNulls(c)
 	t.canRollBack[c.table], err = database.CanRollBack(ctx, t.conn, c.table)
 	return missingFields(c, t.columns[c.table]), err
 }

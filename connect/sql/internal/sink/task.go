@@ -28,6 +28,7 @@ type task struct {
 	columns         map[database.Table][]database.Column
 	canRollBack     map[database.Table]bool
 	warnedOfPadding bool
+	warnedOfSign    bool
 	watchesDefaults bool // It is set if null may be replaced, until the task has warned of that.
 	hasCommitted    bool // It is set if the last COMMIT succeeded.
 }

@@ -8,6 +8,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/internal/logical"
 	"gregor/connect/sql/internal/database"
+	"gregor/internal/service/connect/convert/values"
 )
 
 // These are logical types of Debezium that only databases have.
@@ -81,6 +82,12 @@ func columnFor(f field) database.Column {
 		scale, _ := schema.Scale()
 		c.Type = database.Decimal
 		c.Scale = int(scale)
+	}
+	switch {
+	case values.IsJSONField(schema):
+		c.Type = database.JSON
+	case values.IsUnsigned(schema):
+		c.Type = database.Decimal
 	}
 	if named := logicalTypeOf(schema); named.column != database.Text {
 		c.Type = named.column

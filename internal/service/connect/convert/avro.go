@@ -30,17 +30,17 @@ func (o Options) avroPlugin() connect.Plugin {
 		"avro.reflection.allow.null", "avro.use.logical.type.converters", "avro.remove.java.properties",
 	)...)
 	const doc = "Reads and writes Avro, with schemas in a registry."
-	return o.registryPlugin("io.confluent.connect.avro.AvroConverter", doc, avroMapping, settings)
+	return o.registryPlugin("io.confluent.connect.avro.AvroConverter", doc, o.avroMapping, settings)
 }
 
-func avroMapping(c connect.Config) mapping {
-	o := avrodata.Options{
+func (o Options) avroMapping(c connect.Config) mapping {
+	format := avrodata.Options{
 		Enhanced: c.Bool("enhanced.avro.schema.support"), NoMetadata: !c.Bool("connect.meta.data"),
 		Scrub: c.Bool("scrub.invalid.names"), KeepNull: c.Bool(keepNullSetting), OptionalKeys: c.Bool("allow.optional.map.keys"),
 	}
-	return mapping{schema.Avro, o.Describe, func(r registryclient.Registered, _ []int) (codec, error) {
-		avro := o.New(r.Avro(), int32(r.Version))
+	return mapping{schema.Avro, format.Describe, func(r registryclient.Registered, _ []int) (codec, error) {
+		avro := format.New(r.Avro(), int32(r.Version))
 		encode := func(dst []byte, d connect.Data) ([]byte, error) { return avro.AppendPayload(dst, d.Value) }
-		return codec{avro.DecodePayload, encode, avro.Schema()}, nil
+		return codec{o.treeDecoder(c, avro.Schema(), avro.DecodePayload, avrodata.IsDynamic), encode, avro.Schema()}, nil
 	}}
 }

@@ -24,6 +24,9 @@ const (
 
 // Options say where a converter is used.
 type Options struct {
+	// ReadsInside, if set, reports whether the connector needs the parts of a field, which JSON text would hide.
+	ReadsInside func(field string) bool
+
 	IsKey       bool
 	RegistryURL string          // used if schema.registry.url is not set
 	HTTP        *http.Client    // for RegistryURL; may be nil

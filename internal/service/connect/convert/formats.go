@@ -21,7 +21,7 @@ func AppendJSON(dst []byte, d connect.Data) ([]byte, error) {
 	if d.Value == nil {
 		return append(dst, "null"...), nil
 	}
-	written, err := jsondata.Format{NumericDecimals: true}.Append(dst, d.Schema, d.Value)
+	written, err := jsondata.Format{NumericDecimals: true, Unsigned: true}.Append(dst, d.Schema, d.Value)
 	if err != nil {
 		return dst, err
 	}

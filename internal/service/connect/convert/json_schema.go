@@ -10,6 +10,7 @@ import (
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/connect/convert/jsondata"
 	"gregor/internal/service/connect/convert/schemadata"
+	"gregor/internal/service/connect/convert/values"
 )
 
 func (o Options) jsonSchemaPlugin() connect.Plugin {
@@ -26,13 +27,13 @@ func (o Options) jsonSchemaPlugin() connect.Plugin {
 		"json.default.property.inclusion", "json.envelope.detection", "json.key.type", "json.value.type", "type.property",
 	)...)
 	const doc = "Reads and writes JSON, with JSON Schemas in a registry."
-	p := o.registryPlugin("io.confluent.connect.json.JsonSchemaConverter", doc, jsonSchemaMapping, settings)
+	p := o.registryPlugin("io.confluent.connect.json.JsonSchemaConverter", doc, o.jsonSchemaMapping, settings)
 	p.Validate = func(c connect.Config) error { return errors.Join(checkOtherSpellings(c), checkDecimalFormat(c)) }
 	return p
 }
 
-func jsonSchemaMapping(c connect.Config) mapping {
-	o := schemadata.Options{
+func (o Options) jsonSchemaMapping(c connect.Config) mapping {
+	options := schemadata.Options{
 		Format: jsondata.Format{
 			JSONSchema:      true,
 			NumericDecimals: c.String("decimal.format") == "NUMERIC",
@@ -45,13 +46,16 @@ func jsonSchemaMapping(c connect.Config) mapping {
 		OptionalNonRequired: c.Bool("use.optional.for.nonrequired"),
 	}
 	validate := c.Bool("json.fail.invalid.schema")
-	return mapping{schema.JSON, o.Describe, func(r registryclient.Registered, _ []int) (codec, error) {
-		s, err := o.Parse(r.Text, r.Imports(), int32(r.Version))
+	return mapping{schema.JSON, options.Describe, func(r registryclient.Registered, _ []int) (codec, error) {
+		s, err := options.Parse(r.Text, r.Imports(), int32(r.Version))
 		if err != nil {
 			return codec{}, err
 		}
+		if values.HasJSONFields(s) && !o.usesJSONFields(c, s) {
+			s = nil
+		}
 		j := jsonSchemaCodec{
-			format: o.Format, registered: r.Schema, schema: s,
+			format: options.Format, registered: r.Schema, schema: s,
 			validateRead: validate, validateWritten: validate || usesGivenSchema(c),
 		}
 		return codec{j.decode, j.append, s}, nil
@@ -75,8 +79,21 @@ func (j jsonSchemaCodec) decode(payload []byte) (connect.Data, error) {
 			return connect.Data{}, err
 		}
 	}
+	if values.HasJSONFields(j.schema) {
+		return j.decodeRecursive(text)
+	}
 	v, err := j.format.Decode(text, j.schema)
 	return connect.Data{Schema: j.schema, Value: v}, err
+}
+
+// decodeRecursive reads a record without the schema if the schema would drop a property or refuse a value.
+// Release 0.5 delivered such records of a recursive schema whole.
+func (j jsonSchemaCodec) decodeRecursive(text string) (connect.Data, error) {
+	if v, err := j.format.DecodeExact(text, j.schema); err == nil {
+		return connect.Data{Schema: j.schema, Value: v}, nil
+	}
+	v, err := j.format.Decode(text, nil)
+	return connect.Data{Value: v}, err
 }
 
 // append leaves out the null fields of structs if the schema does not allow them.

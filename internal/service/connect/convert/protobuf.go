@@ -32,11 +32,11 @@ func (o Options) protobufPlugin() connect.Plugin {
 		"derive.type", "specific.protobuf.key.type", "specific.protobuf.value.type",
 	)...)
 	const doc = "Reads and writes Protobuf, with schemas in a registry."
-	return o.registryPlugin("io.confluent.connect.protobuf.ProtobufConverter", doc, protobufMapping, settings)
+	return o.registryPlugin("io.confluent.connect.protobuf.ProtobufConverter", doc, o.protobufMapping, settings)
 }
 
-func protobufMapping(c connect.Config) mapping {
-	o := protodata.Options{
+func (o Options) protobufMapping(c connect.Config) mapping {
+	format := protodata.Options{
 		Enhanced:       c.Bool("enhanced.protobuf.schema.support"),
 		Scrub:          c.Bool("scrub.invalid.names"),
 		IntEnums:       c.Bool("int.for.enums"),
@@ -48,14 +48,14 @@ func protobufMapping(c connect.Config) mapping {
 		WrapperStructs: c.Behaviour() == connect.Behaviour02,
 		KeepNull:       c.Bool(keepNullSetting),
 	}
-	return mapping{schema.Protobuf, o.Describe, func(r registryclient.Registered, indexes []int) (codec, error) {
+	return mapping{schema.Protobuf, format.Describe, func(r registryclient.Registered, indexes []int) (codec, error) {
 		descriptor, err := r.Message(indexes)
 		if err != nil {
 			return codec{}, err
 		}
-		message := o.New(descriptor, int32(r.Version))
+		message := format.New(descriptor, int32(r.Version))
 		encode := func(dst []byte, d connect.Data) ([]byte, error) { return message.Append(dst, d.Value) }
-		return codec{message.Decode, encode, message.Schema()}, nil
+		return codec{o.treeDecoder(c, message.Schema(), message.Decode, message.IsDynamic), encode, message.Schema()}, nil
 	}}
 }
 

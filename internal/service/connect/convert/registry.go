@@ -54,7 +54,7 @@ type mapping struct {
 }
 
 func (o Options) registryPlugin(class, doc string, create func(connect.Config) mapping, settings []connect.Setting) connect.Plugin {
-	p := catalog.Plugin(class, doc, append(registrySettings(), settings...)...)
+	p := catalog.Plugin(class, doc, slices.Concat(registrySettings(), settings, []connect.Setting{recursiveSetting()})...)
 	p.Validate = checkOtherSpellings
 	p.Converter = func(c connect.Config, isKey bool) (_ connect.Converter, err error) {
 		r := &registryConverter{mapping: create(c), ctx: cmp.Or(o.Context, context.Background()), config: c, isKey: isKey}
@@ -193,6 +193,9 @@ func (r *registryConverter) newCodec(s registryclient.Registered, indexes []int)
 func (r *registryConverter) Encode(topic string, headers *[]connect.Header, d connect.Data) ([]byte, error) {
 	if d.Value == nil {
 		return nil, nil
+	}
+	if values.HasJSONFields(d.Schema) {
+		d = connect.Data{Value: WithoutSchema(d)}
 	}
 	key := writerKey{topic, d.Schema}
 	w, _ := r.writers.Get(key, func(key writerKey) (*writer, error) { return r.newWriter(key), nil })

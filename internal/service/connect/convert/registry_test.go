@@ -111,7 +111,7 @@ func TestForeignSchemas(t *testing.T) {
 		t.Run(fmt.Sprint(c.format, i), func(t *testing.T) {
 			topic, class, want := fmt.Sprint("t", i), registryClasses[c.format], cmp.Or(c.want, c.input)
 			registered := assert.Must(registry.Register(t.Context(), topic+"-value", schema.Source{Format: c.format, Text: c.text}, false))
-			latest := converter(class, url, "auto.register.schemas=false", "use.latest.version=true")
+			latest := converter(class, url, "auto.register.schemas=false", "use.latest.version=true", RecursiveSetting+"=schemaless")
 			d := assert.Must(latest.Decode(topic, nil, assert.Must(registered.Encode([]byte(c.input), nil))))
 			expect(t, "read", fmt.Sprint(outcome(d, nil), d.Schema == nil), fmt.Sprint(want, c.schemaless))
 			expect(t, "same schema", roundTrip(latest, topic, d), want)

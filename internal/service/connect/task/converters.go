@@ -59,6 +59,7 @@ func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name stri
 	class, settings := rt.converterConfig(c, name)
 	builtIn := convert.Plugins(convert.Options{
 		RegistryURL: rt.options.RegistryURL, HTTP: rt.options.RegistryHTTP, Context: connect.WithAccess(ctx, rt.access),
+		ReadsInside: rt.readsInside(c, name),
 	})
 	p, known, _ := findPlugin(slices.Concat(rt.options.Plugins, builtIn), class)
 	if p.Converter == nil {

@@ -50,3 +50,6 @@ func (e *encoder) anything(t *avro.Type, v any, depth int) error {
 	}
 	return nil
 }
+
+// IsDynamic reports whether s is the record for values without a schema, which are decoded as themselves.
+func IsDynamic(s *connect.Schema) bool { return s.Name == anythingName }

@@ -47,7 +47,7 @@ func TestEncodings(t *testing.T) {
 		{"a date", `{"type":"int","logicalType":"date"}`, "\x01", "time(-86400000)"},
 		{"a time", `{"type":"int","logicalType":"time-millis"}`, "\xd0\x0f", "time(1000)"},
 		{"a timestamp", `{"type":"long","logicalType":"timestamp-millis"}`, "\xd0\x0f", "time(1000)"},
-		{"a recursive record has no schema", record(`{"name":"r","type":["null","R"]}`), "\x02\x00", "map(string(r)=map(string(r)=null))"},
+		{"a recursive record", record(`{"name":"r","type":["null","R"]}`), "\x02\x00", "struct(r=struct(r=null))"},
 	} {
 		codec := newCodec(t, Options{}, c.schema)
 		d, err := codec.Decode([]byte(c.data))

@@ -45,7 +45,6 @@ type Codec struct {
 	root     *avro.Type
 	schema   *connect.Schema
 	schemas  schemasByType
-	finite   bool
 	keepNull bool
 }
 
@@ -61,7 +60,7 @@ func (o Options) New(root *avro.Type, version int32) *Codec {
 	if schema.Version == 0 {
 		schema.Version = version
 	}
-	return &Codec{root: root, schema: schema, schemas: m.schemas, finite: values.Finite(schema), keepNull: o.KeepNull}
+	return &Codec{root: root, schema: schema, schemas: m.schemas, keepNull: o.KeepNull}
 }
 
 // Schema returns the Connect schema of the values. It may contain itself.

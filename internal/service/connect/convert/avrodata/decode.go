@@ -21,7 +21,7 @@ const (
 
 var errTooLarge = errors.New("the Avro data has too many values for its size")
 
-// Decode reads one value. That of a recursive type comes without a schema.
+// Decode reads one value. Its schema may contain itself.
 func (c *Codec) Decode(b []byte) (connect.Data, error) {
 	d := decoder{Reader: avro.Reader{Rest: b}, schemas: c.schemas, budget: baseBudget + budgetPerByte*len(b)}
 	v := d.value(c.root, c.schema, 0)
@@ -30,7 +30,7 @@ func (c *Codec) Decode(b []byte) (connect.Data, error) {
 		return connect.Data{}, d.Err
 	case len(d.Rest) > 0:
 		return connect.Data{}, fmt.Errorf("%d bytes are left after the Avro value", len(d.Rest))
-	case !c.finite:
+	case IsDynamic(c.schema):
 		return connect.Data{Value: values.Schemaless(v)}, nil
 	}
 	return connect.Data{Schema: c.schema, Value: v}, nil

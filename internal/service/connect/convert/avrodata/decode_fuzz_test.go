@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/service/connect/convert/values"
 	"gregor/internal/schema"
 	"gregor/internal/service/connect/datatest"
 )
@@ -34,7 +35,7 @@ func FuzzDecode(f *testing.F) {
 		codec := Options{KeepNull: true}.New(parsed.Avro(), 0)
 		d, err := codec.DecodePayload(payload)
 		// The validator is stricter, for example about UTF-8. A value without a schema does not name the branches of unions.
-		if err != nil || parsed.Validate(payload, nil) != nil || d.Schema == nil {
+		if err != nil || parsed.Validate(payload, nil) != nil || !values.Finite(d.Schema) {
 			return
 		}
 

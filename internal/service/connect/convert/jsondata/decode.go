@@ -17,6 +17,7 @@ import (
 // Format says how values are written. Its zero value is JsonConverter's default.
 type Format struct {
 	NumericDecimals bool // write decimals as numbers, not in base64
+	Unsigned        bool // write the number that the bits of a uint64 stand for
 	KeepNull        bool // do not replace null by the default
 	OmitNull        bool // leave out the fields of a struct that are null
 	JSONSchema      bool // a union is its member alone; an entry of a connect.Map is {"key","value"}
@@ -27,6 +28,16 @@ type Format struct {
 // Decode reads a value of the schema, which may be nil.
 func (f Format) Decode(text string, schema *connect.Schema) (any, error) {
 	d := decoder{scanner: newScanner(text), Format: f}
+	return d.whole(schema)
+}
+
+// DecodeExact is Decode, but refuses a member that its struct lacks.
+func (f Format) DecodeExact(text string, schema *connect.Schema) (any, error) {
+	d := decoder{scanner: newScanner(text), Format: f, exact: true}
+	return d.whole(schema)
+}
+
+func (d *decoder) whole(schema *connect.Schema) (any, error) {
 	if d.AtEnd() {
 		return d.null(schema)
 	}
@@ -94,6 +105,10 @@ func (d *decoder) value(s *connect.Schema) (any, error) {
 	}
 	switch s.Kind {
 	case connect.KindString:
+		if d.JSONSchema && values.IsJSONField(s) {
+			document, err := d.document()
+			return Document(document), err
+		}
 		return d.ReadString()
 	case connect.KindBool:
 		return d.boolean("true or false")

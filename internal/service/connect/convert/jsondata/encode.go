@@ -63,6 +63,9 @@ func (f Format) physical(s *connect.Schema, v any) (any, error) {
 	if _, ok := v.(connect.Decimal); ok && f.NumericDecimals && s.Name == connect.DecimalName {
 		return v, nil
 	}
+	if n, ok := v.(int64); ok && n < 0 && f.Unsigned && values.IsUnsigned(s) {
+		return values.Unsigned(n), nil
+	}
 	return s.Physical(v)
 }
 

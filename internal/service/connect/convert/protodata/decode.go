@@ -16,14 +16,11 @@ import (
 	"gregor/internal/service/connect/convert/values"
 )
 
-// Decode reads a message. A recursive one comes without a schema.
+// Decode reads a message. Its schema may contain itself.
 func (c *Codec) Decode(b []byte) (connect.Data, error) {
 	d := decoder{budget: 1_000_000 + 16*len(b)}
 	v, err := d.message(c.root, b, 0)
-	if err != nil || c.finite {
-		return connect.Data{Schema: c.root.schema, Value: v}, err
-	}
-	return connect.Data{Value: values.Schemaless(v)}, nil
+	return connect.Data{Schema: c.root.schema, Value: v}, err
 }
 
 // A record is one field on the wire.

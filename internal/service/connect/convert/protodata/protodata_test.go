@@ -65,7 +65,7 @@ func TestDataThatIsOnlyRead(t *testing.T) {
 		{"packed and single numbers are joined", proto3("repeated int32 a = 1;"), "\x08\x01\x0a\x01\x02", "struct(a=array(int32(1),int32(2)))"},
 		{"unknown fields are skipped", proto3("int32 a = 1;"), "\x12\x01x\x08\x01", "struct(a=int32(1))"},
 		{"an entry without key and value", proto3("map<int32, N> m = 1;"), "\x0a\x00", "struct(m=map(int32(0)=struct(a=int32(0),b=int32(0))))"},
-		{"a recursive message has no schema", proto3("M m = 1;"), "\x0a\x00", "map(string(m)=map(string(m)=null))"},
+		{"a recursive message", proto3("M m = 1;"), "\x0a\x00", "struct(m=struct(m=null))"},
 		{"another wire type", proto3("string a = 1;"), "\x08\x01", "error: field a: wire type 0 does not fit string"},
 		{"a short string", proto3("string a = 1;"), "\x0a\x02x", "error: invalid Protobuf data"},
 		{"a missing required field", "message M { required int32 a = 1; }", "", "error: field a: it is required"},

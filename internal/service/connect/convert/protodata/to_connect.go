@@ -45,8 +45,8 @@ const (
 // Codec reads and writes one type of message. It may be used by several goroutines.
 type Codec struct {
 	root     *field
-	finite   bool
 	keepNull bool
+	messages map[protoreflect.FullName]*message
 }
 
 type message struct {
@@ -80,7 +80,7 @@ func (o Options) New(md protoreflect.MessageDescriptor, version int32) *Codec {
 	root.schema = root.message.valueSchema(o.RootWrapper)
 	root.schema.Optional = false
 	root.schema.Version = cmp.Or(root.schema.Version, version)
-	return &Codec{root, values.Finite(root.schema), o.KeepNull}
+	return &Codec{root, o.KeepNull, m.messages}
 }
 
 // Schema returns the Connect schema of the messages. It may contain itself.

@@ -42,6 +42,14 @@ func logicalType(s *connect.Schema) (name, file string) {
 	return "", ""
 }
 
+// IsDynamic reports whether s stands for one of the well-known messages that hold any JSON.
+func (c *Codec) IsDynamic(s *connect.Schema) bool {
+	is := func(m *message) bool {
+		return m != nil && len(m.schema.Fields) > 0 && len(s.Fields) > 0 && &m.schema.Fields[0] == &s.Fields[0]
+	}
+	return is(c.messages["google.protobuf.Struct"]) || is(c.messages["google.protobuf.Value"]) || is(c.messages["google.protobuf.ListValue"])
+}
+
 // is checks the shape too, since a schema may define a message of any name.
 func (m *message) is(name string, fields int) bool {
 	return m.name == name && len(m.fields) == fields && !slices.ContainsFunc(m.fields, func(f *field) bool { return f.zero == nil })

@@ -62,7 +62,8 @@ func TestParse(t *testing.T) {
 		{"any items", `{"type":"array"}`, "none"},
 		{"properties and a map", `{"properties":{"a":{"type":"string"}},"additionalProperties":{"type":"string"}}`, "none"},
 		{"properties by pattern", `{"type":"object","properties":{"a":{"type":"string"}},"patternProperties":{"x":true}}`, "none"},
-		{"recursion", `{"properties":{"next":{"$ref":"#"}}}`, "none"},
+		{"recursion", `{"properties":{"next":{"$ref":"#"}}}`, "struct(next:string?)"},
+		{"recursion without a property", `{"type":"array","items":{"$ref":"#"}}`, "none"},
 	} {
 		s, err := defaults.Parse(c.text, imports, 0)
 		if got := outline(s); got != c.want || err != nil {

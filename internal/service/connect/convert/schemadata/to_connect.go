@@ -15,7 +15,7 @@ import (
 )
 
 // Parse returns the Connect schema for a JSON Schema, or nil if Connect cannot
-// express it: when it is recursive, or leaves the type of some value open.
+// express it: when it leaves the type of some value open. A recursive property becomes a values.JSONField.
 func (o Options) Parse(text string, imports map[string]string, version int32) (_ *connect.Schema, err error) {
 	m := mapper{Options: o, imports: map[string]any{}, budget: 100_000}
 	for name, text := range imports {
@@ -31,7 +31,21 @@ func (o Options) Parse(text string, imports map[string]string, version int32) (_
 		return nil, nil
 	}
 	s.Version = cmp.Or(s.Version, version)
+	if m.hasJSONFields {
+		values.MarkJSONFields(s)
+		markStructs(s)
+	}
 	return s, nil
+}
+
+// markStructs marks the inner structs too, because a transform may make any of them the root.
+func markStructs(s *connect.Schema) {
+	for _, f := range s.Fields {
+		if f.Schema.Kind == connect.KindStruct {
+			values.MarkJSONFields(f.Schema)
+			markStructs(f.Schema)
+		}
+	}
 }
 
 // A mapper returns a new schema from every call, of kind 0 where the type is open.
@@ -40,6 +54,10 @@ type mapper struct {
 	root          any // the document that is being read
 	imports       map[string]any
 	budget, depth int
+
+	enclosing     []*jsondata.Member // the first keyword of each schema that is being read
+	recurs        bool               // The current property refers to an enclosing schema.
+	hasJSONFields bool
 }
 
 func (m *mapper) schema(doc any) *connect.Schema {
@@ -53,6 +71,15 @@ func (m *mapper) schema(doc any) *connect.Schema {
 	if m.budget < 0 {
 		return &connect.Schema{}
 	}
+	if len(o) > 0 {
+		if slices.Contains(m.enclosing, &o[0]) {
+			m.recurs = true
+			return inexpressible()
+		}
+		m.enclosing = append(m.enclosing, &o[0])
+		defer func() { m.enclosing = m.enclosing[:len(m.enclosing)-1] }()
+	}
+
 	s := m.typed(o)
 	if o.Has("$ref") {
 		s = intersect(m.reference(o.Text("$ref")), s)
@@ -218,7 +245,7 @@ func (m *mapper) object(o jsondata.Object) *connect.Schema {
 	})
 	s, required := &connect.Schema{Kind: connect.KindStruct}, jsondata.Get[[]any](o, "required")
 	for _, p := range properties {
-		field := m.schema(p.Value)
+		field := m.property(p.Value)
 		if m.budget < 0 {
 			break
 		}
@@ -228,4 +255,15 @@ func (m *mapper) object(o jsondata.Object) *connect.Schema {
 		s.Fields = append(s.Fields, connect.Field{Name: p.Name, Schema: field})
 	}
 	return s
+}
+
+func (m *mapper) property(doc any) *connect.Schema {
+	defer func(outer bool) { m.recurs = outer }(m.recurs)
+	m.recurs = false
+	s := m.schema(doc)
+	if !m.recurs {
+		return s
+	}
+	m.hasJSONFields = true
+	return values.JSONField()
 }

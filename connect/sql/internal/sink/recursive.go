@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package sink
+
+// Up to release 0.5, records of recursive schemas had no schema, and a uint64 had a signed column.
+// This file keeps the tables that were created then working.
+
+import (
+	"gregor/connect"
+	"gregor/connect/sql/internal/database"
+	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/convert/values"
+)
+
+func isRecursive(d connect.Data) bool { return values.HasJSONFields(d.Schema) }
+
+// dropNestedSchemas makes a union its member, and a recursive field a part of the JSON around it.
+func dropNestedSchemas(fields []field) {
+	for i, f := range fields {
+		if f.Schema != nil && f.Schema.Kind >= connect.KindArray && (f.Value != nil || values.IsUnion(f.Schema)) {
+			fields[i].Data = connect.Data{Value: convert.ExactWithoutSchema(f.Data)}
+		}
+	}
+}
+
+// excuseNulls lets null fields do without the columns that the task may not add.
+func (t *task) excuseNulls(c *change) {
+	if !c.recursive || t.columns[c.table] == nil || t.config.Bool("auto.evolve") {
+		return
+	}
+	for i, f := range c.values {
+		if f.Value == nil {
+			c.values[i].Schema = nil
+		}
+	}
+}
+
+// forColumn returns a recursive field or a uint64 in the form that its column takes.
+func forColumn(d connect.Data, column database.Column) connect.Data {
+	if (values.IsJSONField(d.Schema) && column.Type != database.JSON) || (exceedsInt64(d) && !column.Type.IsInteger()) {
+		return connect.Data{Value: convert.ExactWithoutSchema(d)}
+	}
+	return d
+}
+
+func exceedsInt64(d connect.Data) bool {
+	bits, _ := d.Value.(int64)
+	return bits < 0 && values.IsUnsigned(d.Schema)
+}
+
+// warnOfSignedColumns counts each uint64 that is stored as a negative number, and reports the first.
+func (t *task) warnOfSignedColumns(c *change) {
+	for _, fields := range [][]field{c.keys, c.values} {
+		for _, f := range fields {
+			if !exceedsInt64(f.Data) {
+				continue
+			}
+			if i := database.Find(t.columns[c.table], f.name); i < 0 || !t.columns[c.table][i].Type.IsInteger() {
+				continue
+			}
+
+			t.Task.Count("negative_uint64", 1)
+			if !t.warnedOfSign {
+				t.warnedOfSign = true
+				t.Task.Log().Warn("a uint64 from 2^63 on is stored as a negative number; change the column to DECIMAL(20), "+
+					"add 2^64 to its negative values, and restart the task", "table", c.table, "column", f.name)
+			}
+		}
+	}
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"regexp"
+	"strings"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/convert"
+)
+
+// readsInside returns convert.Options.ReadsInside for one converter of a connector.
+func (rt *Runtime) readsInside(c connect.Config, converter string) func(field string) bool {
+	return func(field string) bool {
+		property := propertyInside(c, field)
+		if property != "" {
+			rt.options.Log.Warn("records are read without their schema, because a property needs the inside of a recursive field; "+
+				"to keep the types of the other fields, set "+converter+"."+convert.RecursiveSetting+"="+convert.RecursiveJSONFields,
+				"connector", c.String("name"), "property", property, "field", field)
+		}
+		return property != ""
+	}
+}
+
+// propertyInside returns a property that would no longer find its data if the field were JSON text, or "".
+func propertyInside(c connect.Config, field string) string {
+	name := `(^|\W)` + regexp.QuoteMeta(strings.ToValidUTF8(field, "?"))
+	path, word := regexp.MustCompile(name+"[`'\"\\]?]*[.\\[]"), regexp.MustCompile(name+`(\W|$)`)
+	for property, value := range c {
+		parts := strings.SplitN(property, ".", 3)
+		isOfStep := len(parts) == 3 && (parts[0] == "transforms" || parts[0] == "predicates")
+
+		var needs bool
+		switch {
+		case !isOfStep:
+			needs = strings.Contains(property, "field") && path.MatchString(value)
+		case parts[2] == "type":
+			needs = strings.Contains(value, "Flatten")
+		case strings.Contains(c[parts[0]+"."+parts[1]+".type"], "ReplaceField"):
+			needs = path.MatchString(value)
+		default:
+			needs = word.MatchString(value)
+		}
+		if needs {
+			return property
+		}
+	}
+	return ""
+}
