@@ -46,6 +46,8 @@ func (c *checkpoint) matchesTail(data []byte) bool {
 type logState struct {
 	Files []checkpoint `json:"files"`
 	Since int64        `json:"since,omitempty"` // unlisted files modified up to this Unix nanosecond are not read
+
+	Archives *archiveState `json:"archives,omitempty"` // nil up to release 0.5
 }
 
 // offset returns the state as a source offset. A Java worker reads position and ignores the rest.

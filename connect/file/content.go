@@ -3,6 +3,7 @@
 package file
 
 import (
+	"archive/zip"
 	"bytes"
 	"compress/bzip2"
 	"errors"
@@ -133,10 +134,27 @@ func (c *content) decompressor() (io.Reader, error) {
 	switch c.compression {
 	case ".gz":
 		return gzip.NewReader(r)
+	case ".zip":
+		return c.unzip()
 	case ".zst":
 		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(128<<20))
 	}
 	return bzip2.NewReader(r), nil
+}
+
+func (c *content) unzip() (io.Reader, error) {
+	info, err := c.stat()
+	if err != nil {
+		return nil, err
+	}
+	archive, err := zip.NewReader(c, info.Size())
+	if err != nil {
+		return nil, err
+	}
+	if len(archive.File) != 1 {
+		return nil, errors.New("a ZIP archive must contain exactly one file")
+	}
+	return archive.File[0].Open()
 }
 
 // head is the beginning of a file's text. Zeros precede the text if the file was truncated

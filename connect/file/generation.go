@@ -24,6 +24,7 @@ type generation struct {
 	changed  time.Time   // when seen last differed
 	modified int64       // the latest modification of the file and its copies
 	missing  time.Time   // since when; zero if the file exists
+	lost     bool        // It may have had unread lines when it went missing.
 	chunk    int         // how much to read next
 	damage   error       // why a compressed file ends early
 

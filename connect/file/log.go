@@ -24,11 +24,18 @@ type log struct {
 	generations []*generation
 	since       int64 // see logState
 
+	archives      archiveState
+	knowsArchives bool         // archives.After has been set.
+	resumed       bool         // The first scan of this task is over.
+	unread        []unreadFile // since the first scan
+	damaged       []unreadFile // at the last complete scan
+
 	fresh bool  // not scanned yet, and without stored state: rotated files are history
 	begin int64 // if fresh, the position in the current file, or fromEnd
 
 	listed           []entry // at the last complete scan
 	stale            bool    // scan even if the listing is the same
+	recheck          bool    // The last scan found a change, which its listing of the directory may have preceded.
 	unsaved          bool
 	scanErr, readErr error
 }
@@ -40,6 +47,9 @@ func restoreLog(name string, offset map[string]any) (*log, error) {
 	l := &log{name: name, stale: true, fresh: state == nil, begin: position}
 	if state != nil {
 		l.since = state.Since
+		if state.Archives != nil {
+			l.archives, l.knowsArchives = *state.Archives, true
+		}
 		for _, c := range state.Files {
 			l.generations = append(l.generations, &generation{checkpoint: c})
 		}
@@ -51,6 +61,9 @@ func (l *log) partition() map[string]any { return map[string]any{"filename": l.n
 
 func (l *log) state() logState {
 	state := logState{Since: l.since}
+	if l.knowsArchives {
+		state.Archives = new(l.archives)
+	}
 	for _, g := range l.generations {
 		if g.HeadSize > 0 {
 			state.Files = append(state.Files, g.checkpoint)
@@ -106,7 +119,12 @@ func (l *log) expire(now time.Time) {
 		}
 	}
 	l.generations = slices.DeleteFunc(l.generations, func(g *generation) bool {
-		return !g.missing.IsZero() && now.Sub(g.missing) > forgetAfter
+		isForgotten := !g.missing.IsZero() && now.Sub(g.missing) > forgetAfter
+		if isForgotten && !l.stale {
+			// The file may exist under a name that is recognised later, and must not be read again then.
+			l.archives.After = max(l.archives.After, g.missing.UnixNano())
+		}
+		return isForgotten
 	})
 	for len(l.generations) > maxGenerations && !l.stale {
 		oldest := slices.MinFunc(l.generations, func(a, b *generation) int { return cmp.Compare(a.modified, b.modified) })

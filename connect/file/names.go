@@ -47,13 +47,17 @@ func isUnreadableArchive(name string) bool {
 type directories struct {
 	disk     *watchdog
 	listings map[string]*directory
+	archives map[archiveQuery][]string
+	owners   map[string]*log // by the path of an archive
+	skipped  []string        // why files or directories are left out
 }
 
 type directory struct {
-	entries []os.DirEntry
-	err     error
-	rotated map[string][]string // paths by original base name
-	inodes  map[uint64]entry
+	entries  []os.DirEntry
+	err      error
+	rotated  map[string][]string // paths by original base name
+	archived map[string][]string // the same for archivedNames
+	inodes   map[uint64]entry
 }
 
 func (d *directories) list(dir string) *directory {
@@ -63,21 +67,25 @@ func (d *directories) list(dir string) *directory {
 	if d.listings[dir] == nil {
 		entries, err := d.disk.readDir(dir)
 		d.listings[dir] = &directory{entries: entries, err: err}
+		d.noteFailure(err)
 	}
 	return d.listings[dir]
 }
 
-func (d *directories) rotated(dir, base string) []string {
+func (d *directories) indexed(dir string) *directory {
 	listing := d.list(dir)
 	if listing.rotated == nil {
-		listing.rotated = map[string][]string{}
+		listing.rotated, listing.archived = map[string][]string{}, map[string][]string{}
 		for _, entry := range listing.entries {
+			for _, name := range archivedNames(entry.Name()) {
+				listing.archived[name] = append(listing.archived[name], filepath.Join(dir, entry.Name()))
+			}
 			for _, name := range originalNames(entry.Name()) {
 				listing.rotated[name] = append(listing.rotated[name], filepath.Join(dir, entry.Name()))
 			}
 		}
 	}
-	return listing.rotated[base]
+	return listing
 }
 
 func (d *directories) byInode(dir string) map[uint64]entry {

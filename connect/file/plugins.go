@@ -42,11 +42,14 @@ func Source() connect.Plugin {
 			{Name: "max.line.bytes", Type: connect.SettingInt, Default: "524288", Check: connect.Between(16, 64<<20), Doc: "Longer lines are sent in pieces. All but the last have the header gregor.continued."},
 			{Name: "rotated.enable", Type: connect.SettingBoolean, Default: "true", Doc: "Whether names such as app.log.1 and app-20261218.log.gz are rotated files of app.log."},
 			{Name: "rotated.dir", Doc: "A further directory of rotated files, absolute or relative to the file's: logrotate's olddir."},
+			{Name: rotatedFilesSetting, Type: connect.SettingList, Check: checkPatterns, Doc: "Patterns of further rotated files, absolute or relative to the file's directory. {name} stands for the file's name without its extension."},
+			{Name: retainSetting, Type: connect.SettingLong, Default: "1073741824", Importance: "LOW", Check: connect.AtLeast(0), Doc: "How much disk space deleted files may take that are kept open because their lines could not be sent yet."},
 			{Name: "rotated.timeout.ms", Type: connect.SettingLong, Default: "5000", Importance: "LOW", Check: connect.AtLeast(0), Doc: "How long the last line of a rotated file waits for its line end."},
 			timeoutDefinition,
 			{Name: "poll.interval.ms", Type: connect.SettingLong, Default: "250", Importance: "LOW", Check: connect.AtLeast(1), Doc: "How often to look for new, rotated and grown files. Files that grew recently are checked more often."},
 		},
-		Source: func() connect.Source { return source{} },
+		Validate: checkRotatedFiles,
+		Source:   func() connect.Source { return source{} },
 	}
 }
 

@@ -17,10 +17,15 @@ type entry struct {
 	live     bool // it has the log's name
 	selected bool // the configuration asks for it, so it is read even if it was rotated before the first start
 	stray    bool // found by its inode alone
+	archive  bool // see archives.go
 }
 
+func (e entry) modified() int64 { return e.info.ModTime().UnixNano() }
+
+// equal compares an entry with an earlier one.
 func (e entry) equal(other entry) bool {
-	return e.path == other.path && os.SameFile(e.info, other.info) && (e.live || sameVersion(e.info, other.info))
+	hasGrown := e.live && e.info.Size() >= other.info.Size()
+	return e.path == other.path && os.SameFile(e.info, other.info) && (hasGrown || sameVersion(e.info, other.info))
 }
 
 // candidate is an opened entry.
@@ -36,7 +41,7 @@ func (c *candidate) rank() int {
 	switch {
 	case c.live:
 		return 0
-	case compressionOf(c.path) == "":
+	case c.content.compression == "":
 		return 1
 	}
 	return 2
@@ -50,15 +55,21 @@ type matching struct {
 	now        time.Time
 }
 
-func (m matching) run() error {
+// run calls resume when the known generations have their files.
+func (m matching) run(resume func()) error {
 	slices.SortStableFunc(m.candidates, func(a, b *candidate) int {
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(b.info.Size(), a.info.Size()))
 	})
-	for _, step := range []func() error{m.verifyOpen, m.findClosed, m.adoptUnknown} {
+	for _, step := range []func() error{m.verifyOpen, m.findClosed} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
+	resume()
+	if err := m.adoptUnknown(); err != nil {
+		return err
+	}
+
 	hasLive := len(m.candidates) > 0 && m.candidates[0].live
 	for _, g := range m.generations {
 		g.Current = !g.rotated || (g.Current && !hasLive)
@@ -186,9 +197,10 @@ func (m matching) attach(g *generation, c *candidate, h head) {
 
 func (m matching) reportMissing(g *generation) {
 	g.missing = m.now
-	if g.DoneSize == 0 || (g.Current && len(g.head.text) == 0) {
+	g.lost = g.DoneSize == 0 || (g.Current && len(g.head.text) == 0)
+	if g.lost {
 		m.reader.task.Count("missing_files", 1)
-		m.reader.task.Log().Warn("an earlier file of this name is gone and may have had unread lines; if it was moved, set rotated.dir",
+		m.reader.task.Log().Warn("an earlier file of this name is gone and may have had unread lines; if it was moved, set rotated.dir or rotated.files",
 			"file", m.name, "position", g.Position)
 	}
 }
@@ -201,7 +213,8 @@ func (m matching) adoptUnknown() error {
 				return err
 			}
 		}
-		if c.claimed || c.stray || (!c.live && (len(c.head.text) == 0 || c.info.ModTime().UnixNano() <= m.since || m.isCopy(c))) {
+		isOld := c.modified() <= m.since || m.isHistory(c.entry)
+		if c.claimed || c.stray || (!c.live && (len(c.head.text) == 0 || isOld || m.isCopy(c))) {
 			continue
 		}
 		h, err := c.content.readHead()

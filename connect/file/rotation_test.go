@@ -3,6 +3,7 @@
 package file
 
 import (
+	"archive/zip"
 	"compress/gzip"
 	"fmt"
 	"math/rand/v2"
@@ -23,6 +24,12 @@ func compress(ext, text string) string {
 		return string(zstd.EncodeTo(nil, []byte(text)))
 	}
 	var b strings.Builder
+	if ext == ".zip" {
+		archive := zip.NewWriter(&b)
+		assert.Must(archive.Create("app.log")).Write([]byte(text))
+		archive.Close()
+		return b.String()
+	}
 	w, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed)
 	w.Write([]byte(text))
 	w.Close()
@@ -45,6 +52,10 @@ func (s *simulation) step() {
 		s.wait(2 * closeAfter)
 	case 3:
 		s.poll(true)
+	case 8, 9:
+		if s.tailer != nil {
+			s.scanBlocked()
+		}
 	case 4, 5, 6, 7:
 		if s.tailer != nil {
 			s.poll(s.random.IntN(2) == 0)
@@ -110,7 +121,7 @@ func simulate(t *testing.T, seed uint64) {
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 	mode, ext := pick("create", "create", "renamecopy", "copy", "copytruncate", "sparse"), pick("", ".gz", ".zst")
 	naming := pick("app.log.%d", "app.%d.log", "app.log-202612%02d", "app-2026-12-18T10-00-%02d.000.log", "old/app.log.%d",
-		"app.log-20261218%02d.backup")
+		"app.log-20261218%02d.backup", "app-12-31-2026-%d.log", "app.log.%02d-Dec-2026")
 	s := simulation{
 		fixture: newFixture(t, pick("batch.size=7", "batch.size=100"), pick("files=", "files=@/**"), "rotated.dir=old"),
 		random:  random,

@@ -19,11 +19,42 @@ import (
 
 // scan finds new names, and rotations of the known ones.
 func (t *tailer) scan(now time.Time) {
-	dirs := &directories{disk: t.disk}
-	t.discover(dirs)
-	t.logs = slices.DeleteFunc(t.logs, func(l *log) bool {
+	dirs := &directories{disk: t.disk, archives: map[archiveQuery][]string{}, owners: map[string]*log{}}
+	for _, l := range t.logs {
+		t.claimArchives(l, dirs)
+	}
+
+	// A new name such as app-1.log is followed only after app.log has looked whether it is an archive.
+	postponed := t.discover(dirs, t.matchingPaths(dirs), func(l *log) bool {
+		l.recheck = true
+		return true
+	})
+	t.scanLogs(t.logs, dirs, now)
+	scanned := len(t.logs)
+	t.discover(dirs, postponed, func(l *log) bool { return l.stale && l.scanErr == nil })
+	t.scanLogs(t.logs[scanned:], dirs, now)
+	t.firstRun = false
+
+	t.reportHang()
+	omissions, obstacle := t.reportOmissions(dirs, now), t.obstacle(dirs)
+	connect.Blocked(t.task, obstacle)
+	if obstacle != nil {
+		t.task.Waiting(obstacle.Error())
+	} else {
+		t.task.Waiting(strings.Trim(t.waitingFor()+"; "+omissions, "; "))
+	}
+}
+
+func (t *tailer) scanLogs(logs []*log, dirs *directories, now time.Time) {
+	for _, l := range logs {
 		l.expire(now)
 		t.report(l, &l.scanErr, t.scanLog(l, dirs, now))
+	}
+}
+
+// forgetGone deletes the offsets of the logs that have no files any more.
+func (t *tailer) forgetGone() {
+	t.logs = slices.DeleteFunc(t.logs, func(l *log) bool {
 		gone := l.name != t.file && len(l.generations)+len(l.listed) == 0 && !l.stale
 		if gone {
 			delete(t.known, filepath.Clean(l.name))
@@ -31,15 +62,6 @@ func (t *tailer) scan(now time.Time) {
 		}
 		return gone
 	})
-	t.firstRun = false
-	t.reportHang()
-	obstacle := t.obstacle(dirs)
-	connect.Blocked(t.task, obstacle)
-	if obstacle != nil {
-		t.task.Waiting(obstacle.Error())
-	} else {
-		t.task.Waiting(t.waitingFor())
-	}
 }
 
 // reportHang also covers directories, and files that are not followed yet.
@@ -94,27 +116,44 @@ func (t *tailer) selects(path string) bool {
 	return path == t.file || (matchesAny(t.patterns, path) && !matchesAny(t.excluded, path) && !matchesAny(t.excluded, filepath.Base(path)))
 }
 
-func (t *tailer) discover(dirs *directories) {
-	var paths []string
+func (t *tailer) matchingPaths(dirs *directories) (paths []string) {
 	for _, pattern := range t.patterns {
 		paths = append(paths, dirs.glob(patternRoot(pattern))...)
 	}
 	slices.SortStableFunc(paths, func(a, b string) int { return cmp.Compare(len(a), len(b)) }) // app.log comes before app.log.1.
+	return paths
+}
+
+// discover follows the paths that are new logs. It returns those that have to wait for a log that they resemble.
+func (t *tailer) discover(dirs *directories, paths []string, waitsFor func(*log) bool) (postponed []string) {
 	owners := sync.OnceValue(t.logsByInode)
 	for _, path := range paths {
-		if t.known[path] || isUnreadableArchive(path) || t.isRotated(path) || !t.selects(path) {
+		if t.known[path] || dirs.owners[path] != nil || t.isRotated(path) || !t.selects(path) {
+			continue
+		}
+		if isUnreadableArchive(path) {
+			dirs.skipped = append(dirs.skipped, path+" is not read: its format is not supported; decompress it, or add it to files.exclude")
 			continue
 		}
 		failures := t.disk.failures
 		info, err := t.disk.stat(path)
+		dirs.noteFailure(err)
 		if err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		l := t.newLog(path)
-		if owner := owners()[inodeOf(info)]; owner != nil {
+		owner := owners()[inodeOf(info)]
+		if owner != nil {
 			if current, err := t.disk.stat(owner.name); err == nil && os.SameFile(current, info) {
 				continue // It is a link to a file that is followed already.
 			}
+		}
+		if awaited := slices.DeleteFunc(t.resembledLogs(path), func(l *log) bool { return !waitsFor(l) }); len(awaited) > 0 {
+			postponed = append(postponed, path)
+			continue
+		}
+
+		l := t.newLog(path)
+		if owner != nil {
 			if t.disk.failures == failures {
 				t.inherit(l, owner)
 			}
@@ -124,7 +163,9 @@ func (t *tailer) discover(dirs *directories) {
 		}
 		owners()[inodeOf(info)] = l
 		t.follow(l)
+		t.claimArchives(l, dirs)
 	}
+	return postponed
 }
 
 func (t *tailer) logsByInode() map[uint64]*log {
@@ -179,7 +220,11 @@ func (t *tailer) open(path string) (*content, error) {
 	if err := t.checkPath(path); err != nil {
 		return nil, err
 	}
-	return t.disk.openContent(path)
+	c, err := t.disk.openContent(path)
+	if err == nil && isZip(path) && path != t.file {
+		c.compression = ".zip"
+	}
+	return c, err
 }
 
 func (t *tailer) checkPath(path string) error {
@@ -189,7 +234,8 @@ func (t *tailer) checkPath(path string) error {
 // scanLog opens the files of a log if their listing has changed, and matches them to its generations.
 func (t *tailer) scanLog(l *log, dirs *directories, now time.Time) (unreadable error) {
 	entries, err := t.list(l, dirs)
-	if err != nil || (!l.stale && slices.EqualFunc(entries, l.listed, entry.equal)) {
+	hasChanged := !slices.EqualFunc(entries, l.listed, entry.equal)
+	if err != nil || (!l.stale && !l.recheck && !hasChanged) {
 		return err
 	}
 	l.stale = true
@@ -201,6 +247,33 @@ func (t *tailer) scanLog(l *log, dirs *directories, now time.Time) (unreadable e
 			}
 		}
 	}()
+	unreadable, err = t.openCandidates(&m, entries)
+	if errors.Is(err, errRotating) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if t.learnForm(m, dirs) {
+		return t.scanLog(l, dirs, now)
+	}
+
+	before, failures := l.state(), t.disk.failures
+	if err := m.run(func() { t.resume(m, dirs) }); err != nil {
+		return err
+	}
+	l.unsaved = l.unsaved || l.fresh || !slices.Equal(before.Files, l.state().Files)
+	l.recheck = hasChanged && !l.fresh
+	l.listed = entries
+	l.stale = unreadable != nil || t.disk.failures != failures
+	l.fresh = false
+	return unreadable
+}
+
+var errRotating = errors.New("a rotation is under way")
+
+// openCandidates returns as unreadable the error of a rotated file, without which the scan can go on.
+func (t *tailer) openCandidates(m *matching, entries []entry) (unreadable, _ error) {
+	m.damaged = nil
 	for _, e := range entries {
 		c, err := t.open(e.path)
 		if err == nil {
@@ -208,26 +281,23 @@ func (t *tailer) scanLog(l *log, dirs *directories, now time.Time) (unreadable e
 			c.rewind()
 			m.candidates = append(m.candidates, &candidate{entry: e, content: c, head: h})
 			if isHung(err) {
-				return err
+				return nil, err
+			}
+			if err != nil && len(h.text) == 0 && !e.stray {
+				m.damaged = append(m.damaged, unreadFile{e, err.Error()})
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) || (err == nil && !os.SameFile(c.info, e.info)) {
-			return nil // A rotation is under way.
+			return nil, errRotating
 		}
 		if (err != nil && e.live) || isHung(err) {
-			return err
+			return nil, err
 		}
-		unreadable = cmp.Or(unreadable, err)
+		if !m.isHistory(e) {
+			unreadable = cmp.Or(unreadable, err)
+		}
 	}
-	before, failures := l.state(), t.disk.failures
-	if err := m.run(); err != nil {
-		return err
-	}
-	l.unsaved = l.unsaved || l.fresh || !slices.Equal(before.Files, l.state().Files)
-	l.listed = entries
-	l.stale = unreadable != nil || t.disk.failures != failures
-	l.fresh = false
-	return unreadable
+	return unreadable, nil
 }
 
 // list returns the file with the log's name and its rotated files.
@@ -258,7 +328,7 @@ func (t *tailer) list(l *log, dirs *directories) ([]entry, error) {
 		if err := dirs.list(dir).err; isHung(err) {
 			return nil, err
 		}
-		for _, path := range dirs.rotated(dir, filepath.Base(target)) {
+		for _, path := range dirs.indexed(dir).rotated[filepath.Base(target)] {
 			if t.known[path] {
 				continue
 			}
@@ -266,10 +336,14 @@ func (t *tailer) list(l *log, dirs *directories) ([]entry, error) {
 			if isHung(err) {
 				return nil, err
 			}
+			dirs.noteFailure(err)
 			if err == nil && info.Mode().IsRegular() && info.ModTime().UnixNano() >= l.since {
 				entries = append(entries, entry{path: path, info: info, selected: l.fresh && t.selects(path)})
 			}
 		}
+	}
+	if entries, err = t.appendArchives(entries, l, dirs); err != nil {
+		return nil, err
 	}
 	for _, dir := range t.rotationDirs(target) {
 		entries = t.appendStrays(entries, l, dir, dirs)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"gregor/connect"
@@ -60,6 +61,7 @@ func (source) Open(ctx context.Context, c connect.Config, task connect.Task) (co
 		reader: r, access: connect.AccessFrom(ctx), disk: newWatchdog(c.Millis(timeoutSetting)), known: map[string]bool{},
 		file: c.String("file"), patterns: c.List("files"), excluded: c.List("files.exclude"),
 		followRotated: c.Bool("rotated.enable"), rotatedDir: c.String("rotated.dir"),
+		rotatedFiles: c.List(rotatedFilesSetting), retainBytes: c.Int64(retainSetting), closing: make(chan struct{}),
 		fromEnd: c.String("gregor.from") == "end", interval: c.Millis("poll.interval.ms"),
 	}
 	t.disk.interrupt = ctx.Done()
@@ -72,7 +74,7 @@ func (source) Open(ctx context.Context, c connect.Config, task connect.Task) (co
 	return t, nil
 }
 
-// tailer is the task that follows files. It has no goroutines but those of its watchdog.
+// tailer is the task that follows files. From the first Read until Close, one goroutine runs keepWatching.
 type tailer struct {
 	reader
 	access                 connect.Access
@@ -80,7 +82,18 @@ type tailer struct {
 	patterns, excluded     []string
 	followRotated, fromEnd bool
 	interval               time.Duration
+	rotatedFiles           []string
+	retainBytes            int64
 
+	closing     chan struct{}
+	start, stop sync.Once
+	watcher     sync.WaitGroup
+
+	// mu guards the fields below and the logs. Only Read touches the batch.
+	mu       sync.Mutex
+	failure  error // of keepWatching
+	polled   time.Time
+	reported map[string]bool // the omissions of the last scan
 	disk     *watchdog
 	hang     error // at the last scan
 	logs     []*log
@@ -132,7 +145,7 @@ func (t *tailer) restore(ctx context.Context) error {
 }
 
 func (t *tailer) newLog(name string) *log {
-	l := &log{name: name, stale: true, fresh: t.firstRun}
+	l := &log{name: name, stale: true, fresh: t.firstRun, knowsArchives: !t.firstRun}
 	if t.fromEnd {
 		l.begin = fromEnd
 	}
@@ -147,11 +160,11 @@ func (t *tailer) follow(l *log) {
 }
 
 func (t *tailer) Read(ctx context.Context) ([]connect.Record, error) {
-	t.disk.interrupt, t.disk.halted = ctx.Done(), false
+	t.start.Do(func() { t.watcher.Go(t.keepWatching) })
 	backoff := wait.Backoff{First: 5 * time.Millisecond, Longest: t.interval}
 	for polls := 1; ; polls++ {
-		if records := t.poll(time.Now()); len(records) > 0 {
-			return records, nil
+		if records, err := t.pollNow(ctx); len(records) > 0 || err != nil {
+			return records, err
 		}
 		select {
 		case <-ctx.Done():
@@ -161,16 +174,35 @@ func (t *tailer) Read(ctx context.Context) ([]connect.Record, error) {
 	}
 }
 
+func (t *tailer) pollNow(ctx context.Context) ([]connect.Record, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failure != nil {
+		return nil, t.failure
+	}
+
+	t.disk.interrupt, t.disk.halted = ctx.Done(), false
+	records := t.poll(time.Now())
+	t.polled = time.Now()
+	return records, nil
+}
+
+func (t *tailer) scanIfDue(now time.Time) {
+	if now.Before(t.nextScan) {
+		return
+	}
+	began := time.Now()
+	t.scan(now)
+	// Very large directories are scanned less often.
+	t.nextScan = now.Add(min(max(t.interval, 10*time.Since(began)), 20*t.interval))
+}
+
 // poll returns what can be read now. The logs take turns.
 func (t *tailer) poll(now time.Time) []connect.Record {
 	t.reset()
 	t.disk.refresh()
-	if !now.Before(t.nextScan) {
-		began := time.Now()
-		t.scan(now)
-		// Very large directories are scanned less often.
-		t.nextScan = now.Add(min(max(t.interval, 10*time.Since(began)), 20*t.interval))
-	}
+	t.scanIfDue(now)
+	t.forgetGone()
 	t.maxBytes = min(minReadBytes+(len(t.logs)-1)*readBytesPerFile, maxReadBytes)
 	for i := 0; i < len(t.logs) && !t.full(); i++ {
 		l := t.logs[t.turn%len(t.logs)]
@@ -190,9 +222,10 @@ func (t *tailer) report(l *log, last *error, err error) {
 }
 
 func (t *tailer) Close() error {
-	closing := make(chan struct{})
-	close(closing)
-	t.disk.interrupt = closing
+	t.stop.Do(func() { close(t.closing) })
+	t.watcher.Wait()
+
+	t.disk.interrupt = t.closing
 	for _, l := range t.logs {
 		for _, g := range l.generations {
 			g.close()
