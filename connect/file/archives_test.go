@@ -99,6 +99,16 @@ func TestUpgradeReadsNoOldArchive(t *testing.T) {
 	f.expect("c")
 }
 
+func TestLogWithoutAnOffsetReadsNoOldArchive(t *testing.T) {
+	f := newFixture(t, "files=@/*.log")
+	f.write("job-12-31-2026-1.log.gz", compress(".gz", "old\n"))
+	f.write("app.log", "a\n")
+	f.expect("a")
+	f.write("job-12-31-2026-2.log.gz", compress(".gz", "b\n"))
+	f.write("job.log", "c\n")
+	f.expect("b", "c")
+}
+
 func TestNumberedLogsOfOtherPrograms(t *testing.T) {
 	for files, want := range map[string][]string{"": {"a"}, "@/*.log": {"a", "started", "other"}} {
 		f := newFixture(t, "files="+files)

@@ -146,8 +146,9 @@ func TestGatewayOpenTelemetry(t *testing.T) {
 			t.Fatalf("%s: %v\n%s", encoding, err, out)
 		}
 		service := `"service.name":"` + encoding + `"`
-		gatewayAwait(t, s, "metrics", `{"name":"orders","type":"counter","value":3,"labels":{"city":"Zürich",`+service,
-			`"latency_bucket","type":"histogram","value":2,"labels":{`+service+`,"le":"10"},"unit":"ms"`, `"latency_sum","type":"histogram","value":28,"labels":{`+service)
+		labels := `"otel_scope_name":"shop",` + service
+		gatewayAwait(t, s, "metrics", `{"name":"orders","type":"counter","value":3,"labels":{"city":"Zürich",`+labels,
+			`"latency_bucket","type":"histogram","value":2,"labels":{`+labels+`,"le":"10"},"unit":"ms"`, `"latency_sum","type":"histogram","value":28,"labels":{`+labels)
 		gatewayAwait(t, s, "logs", `"severity":"WARN","message":"low stock","attributes":{"left":2},"resource":{`+service+
 			`},"scope":"shop","trace_id":"0123456789abcdef0123456789abcdef","span_id":"fedcba9876543210"}`)
 	}

@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# Senders for the gateway: a browser and OpenTelemetry's exporters for Node.
+# Senders for the gateway: a browser, routers for its pages, and OpenTelemetry's exporters for Node.
 need "command -v chromium" chromium
 node gateway "$cache/gateway" gateway/otlp.js

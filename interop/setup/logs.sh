@@ -5,6 +5,9 @@ need "command -v rsyslogd" rsyslog
 need "command -v logger" bsdutils
 need "command -v openssl" openssl
 
+jars loggers "$cache/loggers"
+classes "$cache/loggers" "$cache/loggers" loggers/LogLines.java
+
 jars objects "$cache/hdfs"
 classes "$cache/hdfs" "$cache/hdfs" objects/MiniHdfs.java
 

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/config/backslash"
 	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/task"
 	"gregor/internal/service/httpd"
@@ -52,7 +53,7 @@ const connectorArguments = "FILE is a connector's configuration, in JSON or as p
 	"a name can stand in place of the file."
 
 // readConnectorDefinition reads the arguments FILE|CONNECTOR [NAME=VALUE...].
-func readConnectorDefinition(args []string) (connectorDefinition, error) {
+func readConnectorDefinition(e *command.Env, args []string) (connectorDefinition, error) {
 	settings, err := command.ParsePairs(args[1:])
 	if err != nil {
 		return connectorDefinition{}, err
@@ -62,6 +63,7 @@ func readConnectorDefinition(args []string) (connectorDefinition, error) {
 		if d.Config, d.InitialState, err = task.ReadConnectorFile(args[0]); err != nil {
 			return d, err
 		}
+		printWarnings(e, backslash.Warnings(args[0]))
 		d.Name = strings.TrimSuffix(filepath.Base(args[0]), filepath.Ext(args[0]))
 	}
 	for name, value := range settings {
@@ -90,7 +92,7 @@ func connectCreate(c *workerConnection) *cobra.Command {
 		Example: "  gregor connect create orders.json\n" +
 			"  gregor connect create lines connector.class=FileStreamSource file=/tmp/in.txt topic=lines",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := readConnectorDefinition(args)
+			d, err := readConnectorDefinition(c.Env, args)
 			if err != nil {
 				return err
 			}
@@ -113,7 +115,7 @@ func connectApply(c *workerConnection) *cobra.Command {
 		Long:    "Replace the whole configuration of a connector, or create it if it does not exist.\n\n" + connectorArguments,
 		Example: "  gregor connect apply orders.json",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := readConnectorDefinition(args)
+			d, err := readConnectorDefinition(c.Env, args)
 			if err != nil {
 				return err
 			}

@@ -22,6 +22,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/config"
+	"gregor/internal/config/backslash"
 	"gregor/internal/service/connect/task"
 	"gregor/internal/service/recordtext"
 )
@@ -156,6 +157,9 @@ func (r *connectorRun) run(ctx context.Context, path string) error {
 		return err
 	}
 	r.log = o.Log
+	for _, warning := range backslash.Warnings(path) {
+		r.log.Warn("configuration", "warning", warning)
+	}
 	if r.dry {
 		r.out = bufio.NewWriter(r.Env.Out)
 		o.Preview = r.print

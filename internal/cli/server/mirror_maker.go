@@ -12,6 +12,7 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/javalogin"
 	"gregor/internal/client/javaprovider"
+	"gregor/internal/config/backslash"
 	worker "gregor/internal/service/connect/server"
 )
 
@@ -34,7 +35,7 @@ func runMirrorMaker(ctx context.Context, e *command.Env, path string, clusters [
 		Listener: file.Listener, ChildCommand: workerOptions(e).ChildCommand, Version: e.Version, Log: slog.New(logHandler(e)),
 		Logins: javalogin.New(aws),
 	}
-	for _, warning := range file.Warnings {
+	for _, warning := range append(backslash.Warnings(path), file.Warnings...) {
 		process.Log.Warn("configuration", "warning", warning)
 	}
 	for _, f := range file.Flows {

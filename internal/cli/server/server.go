@@ -27,6 +27,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/config"
+	"gregor/internal/config/backslash"
 	"gregor/internal/service/hosted"
 )
 
@@ -162,6 +163,9 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	}
 
 	fmt.Fprint(e.Out, startupText(e.Version, b, time.Since(began)))
+	for _, warning := range backslash.Warnings(s.file) {
+		slog.New(log).Warn("configuration", "warning", warning)
+	}
 	if s.warning != "" {
 		fmt.Fprintf(e.Out, "  warning        %s\n", s.warning)
 	}

@@ -17,6 +17,7 @@ import (
 	"gregor/connect"
 	"gregor/internal/client"
 	"gregor/internal/config"
+	"gregor/internal/config/backslash"
 	"gregor/internal/service"
 	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/java"
@@ -108,7 +109,7 @@ func (o Options) Start(ctx context.Context, given *service.Env) (_ *service.Runn
 		}
 	})
 	if err := errors.Join(env.Metrics.Register(h), env.Metrics.Register(w.runtime),
-		createConnectors(ctx, h, o.ConnectorFiles)); err != nil {
+		createConnectors(ctx, h, env.Log, o.ConnectorFiles)); err != nil {
 		return nil, err
 	}
 	urls := w.serve(&env, &rest.API{Herder: h, Java: w.startJava(&env, h), Env: &env, Server: w.api, Version: o.Version})
@@ -171,11 +172,14 @@ func (w *worker) newHerder(o Options, env *service.Env, settings connect.Config,
 	})
 }
 
-func createConnectors(ctx context.Context, h *herder.Herder, files []string) error {
+func createConnectors(ctx context.Context, h *herder.Herder, log *slog.Logger, files []string) error {
 	for _, file := range files {
 		c, initialState, err := task.ReadConnectorFile(file)
 		if err != nil {
 			return err
+		}
+		for _, warning := range backslash.Warnings(file) {
+			log.Warn("configuration", "warning", warning)
 		}
 		if err := h.CreateFromFile(ctx, c, initialState); err != nil {
 			return fmt.Errorf("%s: %s", file, strings.TrimSuffix(err.Error(), herder.InvalidHint))

@@ -26,14 +26,30 @@ func OTLPMetrics(body []byte, isJSON bool, now time.Time, emit Emit) error {
 	}
 	w := metricWriter{emit: emit, now: now}
 	for _, resource := range data.ResourceMetrics {
-		w.resource = withLabels(map[string]string{}, resource.GetResource().GetAttributes())
+		labels := withLabels(map[string]string{}, resource.GetResource().GetAttributes())
 		for _, scope := range resource.ScopeMetrics {
+			w.resource, w.scope = labels, scopeLabels(scope)
 			for _, m := range scope.Metrics {
 				w.metric(m)
 			}
 		}
 	}
 	return w.err
+}
+
+// scopeLabels identifies the library that has made a metric, with the names of OpenTelemetry's exporters for Prometheus.
+func scopeLabels(metrics *metricspb.ScopeMetrics) map[string]string {
+	const prefix = "otel_scope_"
+	scope, labels := metrics.GetScope(), map[string]string{}
+	for name, value := range withLabels(map[string]string{}, scope.GetAttributes()) {
+		labels[prefix+name] = value
+	}
+	for name, value := range map[string]string{"name": scope.GetName(), "version": scope.GetVersion(), "schema_url": metrics.GetSchemaUrl()} {
+		if value != "" {
+			labels[prefix+name] = value
+		}
+	}
+	return labels
 }
 
 func withLabels(labels map[string]string, attributes []*commonpb.KeyValue) map[string]string {
@@ -54,6 +70,7 @@ type metricWriter struct {
 	emit     Emit
 	now      time.Time
 	resource map[string]string
+	scope    map[string]string
 	base     point // what the points of the current data point share
 	items    int
 	err      error
@@ -90,7 +107,9 @@ func eachPoint[P dataPoint](w *metricWriter, kind string, points []P, write func
 			w.base.item = w.items
 			w.base.kind = kind
 			w.base.millis = millis(p.GetTimeUnixNano(), w.now)
-			w.base.labels = encodeLabels(withLabels(maps.Clone(w.resource), p.GetAttributes()))
+			labels := maps.Clone(w.resource)
+			maps.Copy(labels, w.scope)
+			w.base.labels = encodeLabels(withLabels(labels, p.GetAttributes()))
 			write(p)
 		}
 	}
