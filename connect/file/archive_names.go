@@ -14,7 +14,8 @@ const (
 	timeWords  = monthWords + `|(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?|[ap]m|utc|gmt`
 	year       = `(?:19|20)\d\d`
 	monthOrDay = `(?:[0-3]?\d|` + monthWords + `)`
-	anyDate    = `(?:` + monthOrDay + `[-._]` + monthOrDay + `[-._]` + year + `|` + year + `[-._](?:[01]\d|` + monthWords + `))(?:[-._T: ]\d+)*`
+	anyDate    = `(?:` + monthOrDay + `[-._]` + monthOrDay + `[-._]` + year + `|` + year + `[-._](?:[01]\d|` + monthWords + `))` +
+		`(?:[-._T: ]\d+)*`
 )
 
 var (

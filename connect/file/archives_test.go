@@ -42,9 +42,9 @@ func (f *fixture) scanBlocked() {
 
 func TestArchivesOfAnOutage(t *testing.T) {
 	for _, naming := range []string{
-		"app-12-31-2026-%d.log.gz", "app-31.12.26.%d.log", "app-%d.log.gz", "app-%d.log", "app%d.log", "app.log.%d-Dec-2026", "app.%d.log.zip",
+		"app-12-31-2026-%d.log.gz", "app-31.12.26.%d.log", "app-%d.log.gz", "app-%d.log", "app%d.log", "app.log.%d-Dec-2026",
 		"2026-0%d/app-12-31-2026-1.log.gz", "2026/12/0%d/app.log", "2026-12-0%d_app.log", "app.2026-12-0%d.gz", "app-2026-12-31.log.%d",
-		"kept/app_part%d.gz",
+		"app.%d.log.zip", "kept/app_part%d.gz",
 	} {
 		for _, outage := range []string{"agent", "broker", "upgrade"} {
 			t.Run(naming+" "+outage, func(t *testing.T) {
@@ -63,7 +63,9 @@ func TestArchivesOfAnOutage(t *testing.T) {
 				for i, text := range []string{"c\n", "d\n", "e\n"} {
 					f.archive(fmt.Sprintf(naming, i+2), text)
 				}
-				for _, name := range []string{"app-8080.log", "app-error.log", "app-error-12-31-2026-1.log", "app-2-12-31-2026-1.log", "apple-1.log"} {
+				for _, name := range []string{
+					"app-8080.log", "app-error.log", "app-error-12-31-2026-1.log", "app-2-12-31-2026-1.log", "apple-1.log",
+				} {
 					f.write(name, "unrelated "+name+"\n")
 				}
 				f.expect("b", "c", "d", "e")

@@ -99,8 +99,12 @@ func (w *writer) hasOnly(ctx context.Context, dir, other string) (bool, error) {
 	return len(names) == 0, err
 }
 
-// followColumns reports whether the record has shown that its topic's files are those of 0.2, and so must be prepared again.
+// followColumns reports whether the record has shown that its topic's files are an earlier release's, and must be prepared again.
 func (w *writer) followColumns(ctx context.Context, r *connect.Record, row *row) (bool, error) {
+	if isInferred, err := w.followInferred(ctx, r, row); isInferred || err != nil {
+		return isInferred, err
+	}
+
 	p := w.precedent
 	if p == nil || row.encoder == nil || p.examined[sample{r.Origin, row.encoder}] {
 		return false, nil
@@ -119,7 +123,11 @@ func (w *writer) followColumns(ctx context.Context, r *connect.Record, row *row)
 		return false, nil
 	}
 
-	written, err := w.lastColumns(ctx, r, string(row.dir))
+	var written []string
+	err := w.readLastFile(ctx, r, string(row.dir), func(file *io.SectionReader) (err error) {
+		written, err = format.Columns(file)
+		return err
+	})
 	if err != nil {
 		return false, err
 	}
@@ -164,33 +172,32 @@ func sectionOf(b []byte) *io.SectionReader {
 	return io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))
 }
 
-// lastColumns returns none if the partition has no file that can ever be read. After other errors the next task asks again.
-func (w *writer) lastColumns(ctx context.Context, r *connect.Record, dir string) ([]string, error) {
+// readLastFile does nothing if the partition has no file that can ever be read. After other errors the next task asks again.
+func (w *writer) readLastFile(ctx context.Context, r *connect.Record, dir string, read func(*io.SectionReader) error) error {
 	last, err := w.lastObject(ctx, r, dir)
 	if err != nil || last == nil {
-		return nil, err
+		return err
 	}
 
 	copied, err := newSpool(w.spoolDir)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer copied.remove()
 
 	refusal := w.target.Get(ctx, *last, copied)
 	if refusal != nil && !errors.As(refusal, new(*connect.PermanentError)) && !errors.Is(refusal, fs.ErrPermission) {
-		return nil, refusal
+		return refusal
 	}
 	content, err := copied.content()
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	columns, err := format.Columns(content)
-	if err != nil {
+	if err := read(content); err != nil {
 		w.task.Log().Warn("the last file does not show which release wrote it", "directory", last.Dir, "error", cmp.Or(refusal, err))
 	}
-	return columns, nil
+	return nil
 }
 
 // lastObject searches the record's directory, and then the topic's others, last name first, for the object with the highest offset.

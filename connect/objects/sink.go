@@ -26,6 +26,7 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	w := &writer{
 		task: task, format: newFormat(c, task.Budget()/4), now: time.Now, partitions: map[connect.TopicPartition]*partition{},
 		skipNull: c.String("behavior.on.null.values") == "ignore", filesPerPartition: c.Int("gregor.open.files"),
+		inferredTopics: map[string]bool{}, examined: map[connect.TopicPartition]bool{},
 	}
 	if c.Bool("report.null.values.to.dlq") && c.String("errors.tolerance") == "all" {
 		w.skipNull = false // The runtime skips a bad record too, and writes the dead letter.
@@ -69,6 +70,9 @@ type writer struct {
 
 	partitions map[connect.TopicPartition]*partition
 	files      []*openFile // oldest first
+
+	inferredTopics map[string]bool                 // see followInferred
+	examined       map[connect.TopicPartition]bool // by followInferred
 }
 
 // row is a record that is ready for its file.
@@ -141,7 +145,7 @@ func (w *writer) prepare(row *row, r *connect.Record, now time.Time) (err error)
 		return err
 	}
 	row.otherDir = w.layout.appendOtherDir(row.otherDir[:0], row.dir, r, row.time)
-	row.data, row.encoder, err = w.formatOf(r.Topic).Spool(row.data[:0], r.Topic, r.Value)
+	row.data, row.encoder, err = w.formatOf(r.Topic).Spool(row.data[:0], r.Topic, w.valueOf(r))
 	return err
 }
 

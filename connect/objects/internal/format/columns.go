@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/parquet-go/parquet-go"
@@ -38,6 +39,30 @@ func Columns(file *io.SectionReader) ([]string, error) {
 		columns = append(columns, fmt.Sprint(strings.Join(path, "."), " ", leaf.Node.Type()))
 	}
 	return columns, nil
+}
+
+// declaredKey marks the Parquet files that have the declared types of a recursive schema.
+const declaredKey = "gregor.declared.types"
+
+// IsInferred reports whether an Avro or Parquet file of this package looks as the files of values without a schema do.
+func IsInferred(file *io.SectionReader) (bool, error) {
+	head, err := io.ReadAll(io.NewSectionReader(file, 0, maxAvroHeaderBytes))
+	if err != nil {
+		return false, err
+	}
+	if bytes.HasPrefix(head, []byte("Obj\x01")) {
+		schema, _, _ := bytes.Cut(head, []byte("avro.codec"))
+		return bytes.Contains(schema, []byte(`"connect.name":"Record"`)) && !bytes.Contains(schema, []byte(`"connect.parameters"`)), nil
+	}
+
+	f, err := parquet.OpenFile(file, file.Size(), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+	if err != nil {
+		return false, err
+	}
+	_, isDeclared := f.Lookup(declaredKey)
+	fields := f.Schema().Fields()
+	byName := func(a, b parquet.Field) int { return strings.Compare(a.Name(), b.Name()) }
+	return !isDeclared && slices.IsSortedFunc(fields, byName) && !slices.ContainsFunc(fields, parquet.Field.Required), nil
 }
 
 // avroColumns is given a header from its schema's length on.

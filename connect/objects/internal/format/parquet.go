@@ -60,6 +60,9 @@ func (p parquetFile) newWriter(w io.Writer, columns *shredder, hasNaN bool) *par
 		parquet.PageBufferSize(min(256<<10, max(1<<10, p.RowGroupBytes/8/len(columns.leaves)))),
 		parquet.ColumnPageBuffers(parquet.NewChunkBufferPool(8 << 10)),
 	}
+	if columns.unsigned {
+		options = append(options, parquet.KeyValueMetadata(declaredKey, "true"))
+	}
 	// Bounds leave NaN out, but for Spark and DuckDB it is the greatest number. They would skip rows that match.
 	for _, path := range schema.Columns() {
 		leaf, _ := schema.Lookup(path...)

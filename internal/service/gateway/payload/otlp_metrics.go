@@ -44,7 +44,8 @@ func scopeLabels(metrics *metricspb.ScopeMetrics) map[string]string {
 	for name, value := range withLabels(map[string]string{}, scope.GetAttributes()) {
 		labels[prefix+name] = value
 	}
-	for name, value := range map[string]string{"name": scope.GetName(), "version": scope.GetVersion(), "schema_url": metrics.GetSchemaUrl()} {
+	identity := map[string]string{"name": scope.GetName(), "version": scope.GetVersion(), "schema_url": metrics.GetSchemaUrl()}
+	for name, value := range identity {
 		if value != "" {
 			labels[prefix+name] = value
 		}

@@ -47,7 +47,8 @@ func (c *Codec) IsDynamic(s *connect.Schema) bool {
 	is := func(m *message) bool {
 		return m != nil && len(m.schema.Fields) > 0 && len(s.Fields) > 0 && &m.schema.Fields[0] == &s.Fields[0]
 	}
-	return is(c.messages["google.protobuf.Struct"]) || is(c.messages["google.protobuf.Value"]) || is(c.messages["google.protobuf.ListValue"])
+	return is(c.messages["google.protobuf.Struct"]) || is(c.messages["google.protobuf.Value"]) ||
+		is(c.messages["google.protobuf.ListValue"])
 }
 
 // is checks the shape too, since a schema may define a message of any name.

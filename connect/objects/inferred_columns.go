@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package objects
+
+// Up to release 0.5, records of a recursive schema had no schema, and so their files have inferred
+// columns. A query over a directory fails if its files disagree, so such a topic keeps these columns.
+
+import (
+	"context"
+	"io"
+
+	"gregor/connect"
+	"gregor/connect/objects/internal/format"
+	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/convert/values"
+)
+
+// followInferred reports whether the record has shown that its topic's columns are inferred, and so must be prepared again.
+func (w *writer) followInferred(ctx context.Context, r *connect.Record, row *row) (bool, error) {
+	if row.encoder == nil || !values.HasJSONFields(r.Value.Schema) || w.inferredTopics[r.Topic] || w.examined[r.Origin] {
+		return false, nil
+	}
+	w.examined[r.Origin] = true
+
+	err := w.readLastFile(ctx, r, string(row.dir), func(file *io.SectionReader) (err error) {
+		w.inferredTopics[r.Topic], err = format.IsInferred(file)
+		return err
+	})
+	if w.inferredTopics[r.Topic] {
+		w.task.Log().Warn("keeping the inferred columns of the last file, in which decimals are doubles and a uint64 can be negative; "+
+			"write to a new directory to get the types of the schema", "topic", r.Topic)
+	}
+	return w.inferredTopics[r.Topic], err
+}
+
+func (w *writer) valueOf(r *connect.Record) connect.Data {
+	if w.inferredTopics[r.Topic] && values.HasJSONFields(r.Value.Schema) {
+		return connect.Data{Value: convert.WithoutSchema(r.Value)}
+	}
+	return r.Value
+}
