@@ -22,6 +22,7 @@ type javaProperties struct{ implemented, harmless, refused string }
 
 var ofRegistryClients = javaProperties{
 	implemented: `generalized.sum.type.support
+		gregor.recursive.schemas
 		schema.registry.url basic.auth.user.info schema.registry.basic.auth.user.info bearer.auth.token bearer.auth.logical.cluster
 		bearer.auth.identity.pool.id request.header.* schema.registry.ssl.* auto.register.schemas normalize.schemas use.latest.version use.schema.id
 		key.subject.name.strategy value.subject.name.strategy ignore.default.for.nullables`,
