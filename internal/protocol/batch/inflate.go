@@ -24,11 +24,11 @@ var errNeedsStream = errors.New("batch: the body must be read as a stream")
 
 // withBody calls use with the decompressed body of a compressed batch. The body is valid only during the call.
 func withBody(v View, limit int, use func(body []byte) error) error {
-	return withDecoded(v, limit, snappy.DecodeStrict, use)
+	return withDecoded(slots, v, limit, snappy.DecodeStrict, use)
 }
 
-func withDecoded(v View, limit int, decode snappyDecoder, use func(body []byte) error) error {
-	defer slots.take(maxPooled).release()
+func withDecoded(in slotSet, v View, limit int, decode snappyDecoder, use func(body []byte) error) error {
+	defer in.take(maxPooled).release()
 	buf := inflated.Get().(*[]byte)
 	defer inflated.Put(buf)
 
@@ -50,7 +50,7 @@ func (v View) WithBody(use func(body []byte) error) error {
 	if v.Attributes().Codec() == None {
 		return use(v.Records())
 	}
-	err := withDecoded(v, DefaultMaxInflated, snappy.Decode, use)
+	err := withDecoded(slots, v, DefaultMaxInflated, snappy.Decode, use)
 	if !errors.Is(err, errNeedsStream) {
 		return err
 	}
@@ -116,10 +116,10 @@ func (v View) CheckRecords() (maxTimestamp int64, err error) {
 	if v.Attributes().Codec() == None || len(v.Records()) == 0 {
 		err = read(v.Records())
 	} else {
-		err = withBody(v, rules.MaxInflated, read)
+		err = withDecoded(checkSlots, v, rules.MaxInflated, snappy.DecodeStrict, read)
 	}
 	if errors.Is(err, errNeedsStream) {
-		defer largeSlots.take(largeBodyBytes).release()
+		defer largeCheckSlots.take(largeBodyBytes).release()
 		w, err = walkLarge(v, &rules)
 	}
 

@@ -20,7 +20,11 @@ const largeBodyBytes = 2 * rebuildMax
 var (
 	slots      = make(slotSet, 2*runtime.GOMAXPROCS(0))
 	largeSlots = make(slotSet, runtime.GOMAXPROCS(0))
-	nextSlot   atomic.Uint32
+	// The check slots are for CheckRecords alone. A follower waits for that check when it repairs or truncates its log, and must
+	// not wait behind the batches of producers.
+	checkSlots      = make(slotSet, runtime.GOMAXPROCS(0))
+	largeCheckSlots = make(slotSet, 1)
+	nextSlot        atomic.Uint32
 )
 
 // A slot is a mutex because a channel or a condition variable cannot be shared by testing/synctest bubbles.
@@ -86,7 +90,7 @@ func (s *slot) release() {
 
 // DecompressionBytes returns the most memory that the bodies take which this process is checking now.
 func DecompressionBytes() (n int64) {
-	for _, set := range []slotSet{slots, largeSlots} {
+	for _, set := range []slotSet{slots, largeSlots, checkSlots, largeCheckSlots} {
 		for i := range set {
 			n += set[i].bytes.Load()
 		}

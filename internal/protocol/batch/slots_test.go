@@ -5,6 +5,7 @@ package batch
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	"gregor/internal/base/memory"
 )
@@ -62,6 +63,36 @@ func TestWithBodyTakesTheSizeOfTheBody(t *testing.T) {
 			if err != nil {
 				t.Errorf("%v, %d bytes: %v, want no error", codec, size, err)
 			}
+		}
+	}
+}
+
+// The test is not parallel, because it takes all slots of clients.
+func TestStoredBatchesAreCheckedWhileClientsHoldAllSlots(t *testing.T) {
+	var stored []View
+	for _, size := range []int{100, maxPooled + 1} {
+		stored = append(stored, stamped(t, LZ4, func(b *Builder) { b.Append(now, nil, make([]byte, size)) }, now+1))
+	}
+	for _, set := range []slotSet{slots, largeSlots} {
+		for i := range set {
+			set[i].mu.Lock()
+			t.Cleanup(set[i].mu.Unlock)
+		}
+	}
+
+	for _, v := range stored {
+		checked := make(chan error, 1)
+		go func() {
+			_, err := v.CheckRecords()
+			checked <- err
+		}()
+		select {
+		case err := <-checked:
+			if err != nil {
+				t.Errorf("the check of %d bytes: %v, want no error", len(v), err)
+			}
+		case <-time.After(time.Minute):
+			t.Fatalf("the check of %d bytes waits, want it to have a slot of its own", len(v))
 		}
 	}
 }

@@ -44,7 +44,7 @@ func validateLarge(v View, target Codec, r *Rules) (View, Info, error) {
 	return rebuild(v, body, target, r, w)
 }
 
-// walkLarge is walk for a compressed batch that is read as a stream. One of largeSlots is held.
+// walkLarge is walk for a compressed batch that is read as a stream. A slot for a large body is held.
 func walkLarge(v View, r *Rules) (walked, error) {
 	in, done, err := inflater(v.Attributes().Codec(), v.Records(), r.MaxInflated)
 	if err != nil {
