@@ -272,7 +272,7 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 		held.Release()
 	}
 	if r.describesState(req) {
-		end, err := a.cfg.Memory.beginResponse(ctx, c.pace, r.Key)
+		end, err := a.cfg.Memory.admitResponse(ctx, c)
 		if err != nil {
 			return closeFor(ctx, err)
 		}
@@ -335,6 +335,7 @@ func (a *API) encode(c *Call, resp kmsg.Response) wire.Reply {
 	b.b = encoded
 	if len(encoded) > uncountedClaim {
 		b.claim = a.cfg.Memory.emptyClaim(c.pace, forOtherResponses)
+		b.claim.pass, c.response.pass = c.response.pass, nil
 		b.claim.settle(int64(cap(encoded)))
 	}
 	return wire.Reply{Body: b.b, Flexible: resp.IsFlexible() && c.Key != int16(kmsg.ApiVersions), Owner: b}

@@ -31,6 +31,7 @@ type Call struct {
 	rights        *acl.Rights // of the client; nil: all
 	watch         stopwatch
 	pace          wire.Pace // selects the lane of Memory
+	response      claim     // the memory that admitResponse has granted, until the encoded response takes it over
 }
 
 // identityWithoutConn is the identity of a Call without a connection.

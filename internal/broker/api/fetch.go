@@ -68,6 +68,8 @@ type FetchConfig struct {
 	RemoteWait func() time.Duration
 	// Inner tells whether replicas may fetch from a listener; nil: from all.
 	Inner func(listener string) bool
+	// Images has the brokers whose fetches get the memory of nodes; nil: any replica id counts.
+	Images Images
 }
 
 // Fetch serves Fetch requests.
@@ -164,7 +166,7 @@ func (f *Fetch) newState(ctx context.Context, pace wire.Pace, partitions int) (*
 		s = &fetchState{f: f, pool: pool, names: map[string]string{}}
 	}
 	s.claim = held
-	s.isScarce = held.Bytes() > 0 && pace != wire.PaceNode && f.cfg.Memory.isScarce(held.part)
+	s.isScarce = held.pass != nil || (held.Bytes() > 0 && pace != wire.PaceNode && f.cfg.Memory.isScarce(held.part))
 	if cap(s.partitions) < partitions {
 		s.partitions = make([]fetchPartition, 0, partitions)
 	}
@@ -232,7 +234,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	partitions := q.partitions
 	switch {
 	case q.replica >= 0:
-		c.setPace(true)
+		c.setPace(c.rights.Super() || q.isOfRegisteredBroker(f.cfg.Images))
 	case q.sessionEpoch > 0:
 		// All partitions of the session are read. The request mostly names some of them, and seldom adds one.
 		partitions = max(partitions, f.cfg.Sessions.size(q.sessionID))

@@ -20,6 +20,8 @@ type Memory struct {
 	lanes  [wire.Paces]lane
 	// oversized is for the requests of clients that are larger than their part. They must not hold up the queue of that part.
 	oversized *memory.Part
+	// bypass serves new and prompt clients while a crowd of slow ones fills their lane.
+	bypass *wire.Bypass
 	// narrowWaits and wideWaits are for the fetches of few and of many partitions while they wait for records.
 	narrowWaits, wideWaits *memory.Part
 }
@@ -58,6 +60,7 @@ func NewMemory(b *memory.Budget) *Memory {
 	unit := b.Share(memory.Requests) / 2 / 24
 	part := func(bytes int64) *memory.Part { return b.NewPart(memory.Requests, bytes) }
 	m := &Memory{budget: b, oversized: part(4 * unit), narrowWaits: part(b.Limit() / 40), wideWaits: part(b.Limit() / 40)}
+	m.bypass = wire.NewBypass(b, 4*unit)
 
 	for pace := range wire.Paces {
 		l, size := &m.lanes[pace], unit
@@ -107,6 +110,17 @@ type claim struct {
 	part *memory.Part
 	// isElsewhere tells that the reservation is of another part.
 	isElsewhere bool
+	// pass is set if the memory is of Memory.bypass. The reservation is empty then.
+	pass *wire.Pass
+}
+
+// Release returns the memory. Further calls do nothing.
+func (c *claim) Release() {
+	c.Reservation.Release()
+	if c.pass != nil {
+		c.pass.Release()
+		c.pass = nil
+	}
 }
 
 // emptyClaim returns a claim that holds nothing yet.
@@ -124,8 +138,22 @@ func (m *Memory) claim(ctx context.Context, pace wire.Pace, use purpose, n int64
 		c.isElsewhere = true
 		c.Reservation, err = m.oversized.Reserve(ctx, n)
 	default:
-		c.Reservation, err = c.part.Reserve(ctx, n)
+		var ok bool
+		c.Reservation, ok = c.part.TryReserve(n)
+		if !ok {
+			return m.awaitClaim(ctx, pace, use, n)
+		}
 	}
+	return c, err
+}
+
+// awaitClaim waits for n bytes of a part that is full, or of the bypass.
+func (m *Memory) awaitClaim(ctx context.Context, pace wire.Pace, use purpose, n int64) (c claim, err error) {
+	c = m.emptyClaim(pace, use)
+	c.pass, err = m.bypass.Await(ctx, wire.Demand{Pace: pace, Kind: int(use), Bytes: n}, func(ctx context.Context) (err error) {
+		c.Reservation, err = c.part.Reserve(ctx, n)
+		return err
+	})
 	return c, err
 }
 
@@ -136,7 +164,12 @@ func (c *claim) settle(n int64) {
 		c.Reservation, c.isElsewhere = c.part.Empty(), false
 	}
 	if n <= uncountedClaim {
-		n = 0
+		c.Release()
+		return
+	}
+	if c.pass != nil {
+		c.pass.Resize(n)
+		return
 	}
 	c.Resize(n)
 }

@@ -39,7 +39,7 @@ func newSmallNode(t *testing.T, budget *memory.Budget, partitions int, cfg Confi
 	parts := &fakePartitions{}
 	n := &smallNode{t: t, budget: budget, logs: parts.add("wide", 1, partitions)}
 	cfg.Memory = NewMemory(budget)
-	n.api = assert.Must(New(cfg, NewFetch(FetchConfig{Partitions: parts, Memory: cfg.Memory}).Routes()))
+	n.api = assert.Must(New(cfg, NewFetch(FetchConfig{Partitions: parts, Memory: cfg.Memory, Images: cfg.Images}).Routes()))
 	n.server = wire.NewServer(wire.Config{Handler: n.api, Kind: n.api.Kind, Process: budget})
 	t.Cleanup(func() {
 		assert.NoError(t, n.server.Close(context.Background()))
@@ -235,5 +235,57 @@ func TestOversizedRequestsRunAloneAndHoldUpNoOthers(t *testing.T) {
 		first.settle(100 << 10)
 		synctest.Wait()
 		assert.Equal(t, "waiting while the first response is written", m.budget.Waiting(memory.Requests), 0)
+	})
+}
+
+func TestNewSlowConsumersHoldUpNoLaterConsumerInAFullProcess(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSmallNode(t, fullProcess(), 500, Config{})
+		n.fill(10_000)
+		n.send(60, n.fetchAll(0))
+		time.Sleep(2 * time.Second)
+
+		batch := len(n.logs[0].bytes)
+		for range 20 {
+			assert.Equal(t, "bytes for a new consumer", recordBytes(n.dial().ask(n.fetchAll(0))), scarceResponseBytes/batch*batch)
+		}
+		assert.Equal(t, "the slow consumers still wait", n.budget.Waiting(memory.Requests) > 0, true)
+	})
+}
+
+func TestOnlyRegisteredBrokersGetTheMemoryOfNodes(t *testing.T) {
+	t.Parallel()
+	img := metadataImage(t)
+	epoch := img.Broker(2).Epoch
+	synctest.Test(t, func(t *testing.T) {
+		var conn *wire.Conn
+		n := newSmallNode(t, fullProcess(), 400, Config{Images: &oneImage{img}})
+		n.api.routes[kmsg.ApiVersions].raw = func(_ context.Context, call *Call, _ []byte) (wire.Reply, wire.Pending) {
+			conn = call.Conn
+			return wire.Reply{None: true}, nil
+		}
+		peer := n.send(1, &kmsg.ApiVersionsRequest{})[0]
+		for clientID, want := range map[string]bool{"broker-2-fetcher-0": true, "broker-9-fetcher-0": false, "broker-x-fetcher-0": false} {
+			assert.Equal(t, clientID, n.api.IsFromNode(conn, int16(kmsg.Fetch), []byte(clientID)), want)
+		}
+
+		for name, c := range map[string]struct {
+			id, maxBytes int32
+			epoch        int64
+			want         bool
+		}{
+			"the current epoch":            {2, 1000, epoch, true},
+			"another epoch":                {2, 1000, epoch + 1, false},
+			"no epoch":                     {2, 1000, -1, false},
+			"an unknown broker":            {9, 1000, epoch, false},
+			"a probe":                      {2, 0, -1, true},
+			"a probe of an unknown broker": {9, 0, -1, false},
+		} {
+			req := n.fetchAll(0)
+			req.ReplicaState.ID, req.ReplicaState.Epoch, req.MaxBytes = c.id, c.epoch, c.maxBytes
+			peer.ask(req)
+			assert.Equal(t, name, conn.Pace() == wire.PaceNode, c.want)
+		}
 	})
 }

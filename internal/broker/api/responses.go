@@ -26,6 +26,26 @@ const (
 	bytesPerBuilder = 16 << 20
 )
 
+// admitResponse is beginResponse for a request that may use the bypass while unread responses fill its lane. The size of the
+// response is unknown, so the request takes a third of the bypass, in which at most two responses are then built at a time.
+func (m *Memory) admitResponse(ctx context.Context, c *Call) (end func(), err error) {
+	key := kmsg.Key(c.Key)
+	c.response = m.emptyClaim(c.pace, forOtherResponses)
+	if c.response.part.Free() >= uncountedClaim {
+		return m.beginResponse(ctx, c.pace, key)
+	}
+
+	demand := wire.Demand{Pace: c.pace, Kind: int(purposes) + int(key), Bytes: m.bypass.Size() / 3}
+	c.response.pass, err = m.bypass.Await(ctx, demand, func(ctx context.Context) (err error) {
+		end, err = m.beginResponse(ctx, c.pace, key)
+		return err
+	})
+	if c.response.pass != nil {
+		return c.response.Release, nil
+	}
+	return end, err
+}
+
 // beginResponse waits for the turn to build a response. The caller calls end after it has counted the response.
 func (m *Memory) beginResponse(ctx context.Context, pace wire.Pace, key kmsg.Key) (end func(), err error) {
 	l := &m.lanes[pace]

@@ -37,13 +37,16 @@ func TestLargeResponsesAreBuiltOnlyWhenThereIsRoom(t *testing.T) {
 		replies := make(chan wire.Reply, 50)
 		for range cap(replies) {
 			go func() { replies <- serveBytes(t.Context(), a, &kmsg.ListGroupsRequest{Version: 4}) }()
+			synctest.Wait()
 		}
 
 		time.Sleep(time.Hour)
-		assert.Equal(t, "responses of 380 KiB that are built in 820 KiB while no client reads", built.Load(), 2)
-		assert.Equal(t, "requests that are seen to wait", m.budget.Waiting(memory.Requests), 48)
+		assert.Equal(t, "responses of 380 KiB that are built in 820 KiB and the bypass while no client reads", built.Load(), 3)
+		assert.Equal(t, "requests that are seen to wait", m.budget.Waiting(memory.Requests), 47)
 		assert.Equal(t, "short", m.Short(), true)
 		assert.Equal(t, "ApiVersions is dropped meanwhile", serveBytes(t.Context(), a, &kmsg.ApiVersionsRequest{}).None, false)
+		serveBytes(t.Context(), a, &kmsg.ListGroupsRequest{Version: 4}).Owner.Release()
+		assert.Equal(t, "responses after a later client has passed the crowd", built.Load(), 4)
 
 		for range cap(replies) {
 			(<-replies).Owner.Release()

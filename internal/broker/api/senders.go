@@ -3,7 +3,8 @@
 package api
 
 import (
-	"bytes"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -46,13 +47,43 @@ func (c *Call) setPace(claimsToBeNode bool) {
 
 // IsFromNode implements wire.Config. The replica id of a Fetch is at the end of the frame, so the client id stands in for it.
 func (a *API) IsFromNode(conn *wire.Conn, key int16, clientID []byte) bool {
-	isFetcher := bytes.HasPrefix(clientID, []byte("broker-")) && bytes.Contains(clientID, []byte("-fetcher-"))
-	isOfFollower := isFetcher && key == int16(kmsg.Fetch)
+	isOfFollower := key == int16(kmsg.Fetch) && namesFetcher(string(clientID), a.cfg.Images)
 	if !isOfFollower && !hasPriority(kmsg.Key(key)) {
 		return false
 	}
 	c := a.callOf(&wire.Request{Key: key, Conn: conn}, a.listeners(conn))
 	return c.mayActAsNode()
+}
+
+// namesFetcher tells whether a client id is that of a fetcher of a registered broker, such as broker-2-fetcher-0.
+func namesFetcher(clientID string, images Images) bool {
+	rest, hasPrefix := strings.CutPrefix(clientID, "broker-")
+	number, _, hasFetcher := strings.Cut(rest, "-fetcher-")
+	id, err := strconv.ParseInt(number, 10, 32)
+	if !hasPrefix || !hasFetcher || err != nil {
+		return false
+	}
+	if images == nil {
+		return true
+	}
+	img := images.Image() // It is nil early in the start of a node.
+	return img != nil && img.Broker(int32(id)) != nil
+}
+
+// maxProbePartitions is more than the probe of a link names in any release.
+const maxProbePartitions = 512
+
+// isOfRegisteredBroker tells whether a replica's fetch has the id and the current epoch of a broker. Without an authorizer, nothing
+// else tells a follower from a client that sets a replica id. A follower whose new epoch is unknown here cannot be in sync yet.
+//
+// The probe of a link has no epoch and asks for no records. It counts too, because a late answer would look like a network fault.
+func (q *fetchRequest) isOfRegisteredBroker(images Images) bool {
+	if images == nil {
+		return true
+	}
+	broker := images.Image().Broker(q.replica)
+	isProbe := q.sessionEpoch == finalEpoch && q.maxBytes == 0 && q.partitions <= maxProbePartitions
+	return broker != nil && (broker.Epoch == q.replicaEpoch || isProbe)
 }
 
 // changesCluster tells whether a request is an administrator's change, which waits until it is carried out.

@@ -62,7 +62,7 @@ func (n *Node) buildAPI() error {
 			Partitions: here, Sessions: n.server.sessions, MaxBytes: b.Fetch.MaxBytes, Metrics: n.metrics, Failed: failed,
 			Errors: n.metrics.Errors, Flushed: n.replicas.table, Inner: n.server.inner, Quotas: limits, FollowerReads: b.Replica.RackAware,
 			RemoteWait: func() time.Duration { return n.live.Broker().Tier.FetchWait },
-			Memory:     requests,
+			Memory:     requests, Images: n,
 		}).Routes(),
 		(&api.ShareFetch{
 			Delivery: n.replicas.delivery, Partitions: here, Enabled: func() bool { return n.Image().Feature(shareVersion) > 0 },

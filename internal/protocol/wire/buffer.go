@@ -40,6 +40,8 @@ type buffer struct {
 	pool  *pool  // It is nil if the class is unpooled.
 	// isBorrowed tells that the buffer is a loan of the process, and so not part of pool.used.
 	isBorrowed bool
+	// pass is set while the buffer is memory of pool.bypass, and so not part of pool.used either.
+	pass *Pass
 }
 
 // pool has the buffers of all connections, within a budget of bytes.
@@ -58,6 +60,8 @@ type pool struct {
 	process  *memory.Budget
 	borrows  bool
 	borrowed atomic.Int64
+	// bypass is the reserve beyond limit for frames that would wait. It may be nil.
+	bypass *Bypass
 
 	// waiting counts the connections in all queues for this pool, and waitingSmall those among them that need a small buffer.
 	waiting, waitingSmall atomic.Int32
@@ -225,9 +229,9 @@ func (b *buffer) release() {
 	}
 
 	// Another connection may have the buffer as soon as it is kept.
-	p, class, isBorrowed := b.pool, b.class, b.isBorrowed
+	p, class, isBorrowed, pass := b.pool, b.class, b.isBorrowed, b.pass
 	size := int64(len(b.b))
-	b.isBorrowed = false
+	b.isBorrowed, b.pass = false, nil
 	switch {
 	case class < 0:
 		freeHuge(b.b)
@@ -236,10 +240,12 @@ func (b *buffer) release() {
 	case class < len(p.small):
 		p.small[class].Put(b)
 	default:
-		p.keepLarge(b, isBorrowed)
+		p.keepLarge(b, isBorrowed || pass != nil)
 	}
 
 	switch {
+	case pass != nil:
+		pass.Release()
 	case isBorrowed:
 		p.borrowed.Add(-size)
 		p.process.Repay(memory.Requests, size)

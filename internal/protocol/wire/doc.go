@@ -9,11 +9,11 @@
 //   - Further requests are read while a response is pending only if Pending.ReadOn allows it.
 //   - Reply or Cancel is called once for every Pending, and Release once for every Reply's Owner.
 //     Every buffer returns to the pool.
-//   - Config.BufferBytes and one huge frame bound the memory of all connections. A connection
-//     without a request holds no buffer.
+//   - Config.BufferBytes, what Config.Borrows allows, and one huge frame bound the memory of all
+//     connections. A connection without a request holds no buffer.
 //
 // Concurrency: there is one goroutine for each listener and for each connection, another for a
 // connection with pending responses, and one that closes connections after timeouts. Close stops
-// all of them and waits for them. No other lock is taken while one of this package is held.
+// all of them and waits for them. While a lock of this package is held, only the memory budget takes another.
 // docs/architecture/connection.md has an overview; header.go and output.go describe the formats.
 package wire

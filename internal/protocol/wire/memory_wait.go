@@ -106,13 +106,20 @@ func (c *Conn) awaitSpace() error {
 
 	began := time.Now()
 	queues, q := &c.queues[pace], c.queueFor(n, pace)
-	err := c.in.pool.await(ctx, q, func() bool {
+	try := func() bool {
 		if c.in.tryMove(n, pace) {
 			return true
 		}
 		mayTakeHuge := q == queues.growing || (q == queues.large && queues.growing.empty() && queues.huge.empty())
 		return mayTakeHuge && c.in.moveTo(c.in.pool.tryGetHuge(n))
+	}
+	pass, err := c.in.pool.bypass.Await(ctx, Demand{Pace: pace, Bytes: sizeFor(n)}, func(ctx context.Context) error {
+		return c.in.pool.await(ctx, q, try)
 	})
+	if pass != nil {
+		c.in.moveTo(c.in.pool.allocate(n))
+		c.in.buf.pass = pass
+	}
 	if c.in.frameStart != 0 {
 		c.in.frameStart += int64(time.Since(began)) // The client is not to blame for this time.
 	}

@@ -41,7 +41,7 @@ type Config struct {
 	// BufferBytes is the memory budget of all connections of clients (48 MiB). One frame at a time may be outside it. Nodes
 	// have a budget of their own, which is an eighth of it, and at least 4 MiB.
 	BufferBytes int64
-	// Borrows lets frames beyond these budgets take the memory that the process has free.
+	// Borrows lets frames beyond these budgets take the memory that the process has free, and a Bypass of a quarter of BufferBytes.
 	Borrows bool
 	// Process is the budget of the process (memory.Process).
 	Process *memory.Budget
@@ -208,6 +208,9 @@ func NewServer(cfg Config) *Server {
 		cfg:   cfg, started: time.Now(), done: make(chan struct{}),
 		listeners: map[net.Listener]struct{}{}, conns: map[*Conn]struct{}{}, queues: map[string]*[Paces]memoryQueues{},
 		perIP: map[string]int{}, perListener: map[string]int{}, slotFreed: make(chan struct{}),
+	}
+	if cfg.Borrows {
+		s.pool.bypass = NewBypass(cfg.Process, cfg.BufferBytes/4)
 	}
 	s.limits.Store(&Limits{MaxConnections: cfg.MaxConnections, MaxPerIP: cfg.MaxPerIP, PerIP: cfg.PerIP})
 	s.ctx, s.cancel = context.WithCancel(context.Background())
