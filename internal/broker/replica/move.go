@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
@@ -208,6 +209,9 @@ func (m *movers) begin(p *Partition, log *storage.Log, to *storage.Dir) error {
 			future, err = to.OpenFuture(log.Name(), p.id, c)
 		}
 	}
+	if err == nil {
+		err = admitMove(log, future)
+	}
 	if err != nil {
 		m.table.moveEnded(log, nil, err)
 		return translate(err)
@@ -220,6 +224,16 @@ func (m *movers) begin(p *Partition, log *storage.Log, to *storage.Dir) error {
 	m.moves[p] = v
 	m.queueLocked(v)
 	return nil
+}
+
+// admitMove drops a future log for whose producers the process has no memory. The copy deals with any other error.
+func admitMove(log, future *storage.Log) error {
+	err := future.AdmitCopyOf(log)
+	if _, isFull := errors.AsType[*memory.LimitError](err); !isFull {
+		return nil
+	}
+	_ = future.Dir().DropFuture(log.Name()) // A failed directory has reported that itself.
+	return &Error{Kafka: kerr.PolicyViolation, Cause: err}
 }
 
 // futureConfig is the configuration of a future log: without retention, compaction and
@@ -281,6 +295,9 @@ func (m *movers) worker() {
 // copySome copies at most moveSlice bytes and, when everything is copied, swaps the logs.
 func (m *movers) copySome(v *move, buf *[]byte) (more bool, err error) {
 	for copied := 0; copied < moveSlice; {
+		if err := v.future.AdmitCopyOf(v.from); err != nil {
+			return m.retryIfTransient(v, err)
+		}
 		n, err := v.copy(buf)
 		switch {
 		case err != nil:
@@ -559,7 +576,11 @@ func (v *move) truncateToMatch() error {
 		}
 
 		if log.Config().Tiered {
-			return f.RestartAt(start, log.ProducerSnapshot(start))
+			snapshot, err := log.AdmittedSnapshot(start)
+			if err != nil {
+				return err
+			}
+			return f.RestartAt(start, snapshot)
 		}
 		return f.TruncateFully(start)
 	}

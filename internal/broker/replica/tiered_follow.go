@@ -37,7 +37,12 @@ func (p *Partition) checkFollower(log *storage.Log, pointer *meta.Pointer, r *Re
 	if !moved {
 		return true, nil
 	}
-	res.Restart = &Restart{Offset: restart, Producers: log.ProducerSnapshot(restart)}
+
+	producers, err := log.AdmittedSnapshot(restart)
+	if err != nil {
+		return false, &Error{Kafka: kerr.ReplicaNotAvailable, Cause: err} // The follower asks again.
+	}
+	res.Restart = &Restart{Offset: restart, Producers: producers}
 	return false, kerr.OffsetMovedToTieredStorage
 }
 
@@ -53,6 +58,11 @@ func (p *Partition) restartAbove(epoch int32, r *Restart) error {
 		return errPointerBehind
 	}
 
+	if log := p.log.Load(); log != nil {
+		if err := log.AdmitRestart(r.Producers); err != nil {
+			return err
+		}
+	}
 	if err := p.keepTruncated(epoch, r.Offset); err != nil {
 		return err
 	}

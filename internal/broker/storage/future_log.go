@@ -197,15 +197,15 @@ func (l *Log) copyStateFrom(old *Log) error {
 	}
 	l.expiry.copyTimelineFrom(old)
 
+	// No other code holds the locks of two logs.
 	old.mu.Lock()
-	full := old.producers.AppendFull(nil)
+	l.mu.Lock()
+	l.producers.CopyFrom(old.producers)
 	entries := old.epochs.Entries()
 	hw := old.hw.Load()
 	old.mu.Unlock()
 
-	l.mu.Lock()
-	_, err := l.producers.LoadFull(full)
-	if err == nil && !slices.Equal(entries, l.epochs.Entries()) {
+	if !slices.Equal(entries, l.epochs.Entries()) {
 		l.epochs.Clear()
 		for _, e := range entries {
 			l.epochs.Assign(e.Epoch, e.Start)
@@ -218,9 +218,6 @@ func (l *Log) copyStateFrom(old *Log) error {
 	snapshot := l.producers.Freeze(l.tiering.snapshotsAllBatches())
 	l.mu.Unlock()
 	defer snapshot.Release()
-	if err != nil {
-		return err
-	}
 
 	if err := l.writeSnapshot(l.End(), snapshot.WriteSnapshot); err != nil {
 		return err

@@ -23,6 +23,9 @@ type transactionReplay struct {
 	l           *Log
 	truncations uint64
 	table       *producer.Table
+	// hasAllProducers is false if the process has no room for a second table. The replay then keeps only open transactions, and
+	// writes no snapshots, so a later replay begins at an earlier snapshot.
+	hasAllProducers bool
 	// at is the offset up to which table has the batches, and aborted has what was aborted in the present segment.
 	at      int64
 	aborted []AbortedTxn
@@ -82,8 +85,12 @@ func (r *transactionReplay) begin(from int64) error {
 	slices.Sort(snapshots)
 
 	r.at = max(base, l.Start())
-	r.table, err = l.producersAt(segs, snapshots, base)
-	return l.readError(err)
+	r.table = producer.NewTableOfTransactions()
+	r.hasAllProducers = l.dir.memory.fitsSecondTable(l.producerBytes())
+	if r.hasAllProducers {
+		r.table = producer.NewTable()
+	}
+	return l.readError(l.loadProducers(r.table, segs, snapshots, base))
 }
 
 // nextSegment replays the segment at r.at, and stores the result. It returns true after the active one.
@@ -149,6 +156,7 @@ func (r *transactionReplay) finishIfActive(s *segment.Segment) (active bool, _ e
 		return true, err
 	}
 	s.SetAborted(r.aborted)
+	r.table.Clear() // The reload builds a further table.
 	return true, l.reloadProducersLocked(l.end.Load())
 }
 
@@ -167,6 +175,13 @@ func (r *transactionReplay) finishRolled(s *segment.Segment) error {
 	s.SetAborted(r.aborted)
 	r.at, r.aborted = next, nil
 	if err := l.txnIndexes.write(s); err != nil {
+		return l.ioError(err)
+	}
+	if !r.hasAllProducers {
+		err := l.dir.fs.Remove(l.snapshotPath(next))
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
 		return l.ioError(err)
 	}
 	return l.ioError(l.writeSnapshot(next, func(f io.WriterAt) error { return r.table.WriteSnapshot(f, l.tiering.snapshotsAllBatches()) }))

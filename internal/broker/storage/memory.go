@@ -249,9 +249,6 @@ func (l *Log) snapshotForSealLocked() *producer.Frozen {
 	return l.producers.Freeze(l.tiering.snapshotsAllBatches())
 }
 
-// largestSecondTable returns the bytes of a producer table for which even a full node has room beside its stored state.
-func (m *dirMemory) largestSecondTable() int64 { return max(m.budget.Limit()/16, 1) }
-
 // manyProducers is the number from which a snapshot is worth leaving out.
 const manyProducers = 10_000
 

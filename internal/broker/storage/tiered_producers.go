@@ -52,19 +52,24 @@ func (t *tiering) ensureSnapshot(base int64) error {
 // replayParts returns into how many parts a replay divides the producers, so that each is within about largestSecondTable.
 // It judges by the log's table, and by the snapshots, whose producers may have expired since.
 func (l *Log) replayParts(snapshots []int64) int {
-	l.mu.Lock()
-	bytes := l.producers.Bytes()
-	l.mu.Unlock()
+	bytes := l.producerBytes()
 	for _, offset := range snapshots {
-		if info, err := l.dir.fs.Stat(l.snapshotPath(offset)); err == nil {
-			bytes = max(bytes, producer.BytesOfEncoded(info.Size()))
-		}
+		bytes = max(bytes, producer.BytesOfEncoded(l.snapshotBytes(offset)))
 	}
 	return int(bytes/l.dir.memory.largestSecondTable()) + 1
 }
 
 func (l *Log) snapshotPath(offset int64) string {
 	return filepath.Join(l.dirPath(), segment.FileName(offset, segment.SnapshotSuffix))
+}
+
+// snapshotBytes returns the size of the producer snapshot at an offset, or 0 if there is none.
+func (l *Log) snapshotBytes(offset int64) int64 {
+	info, err := l.dir.fs.Stat(l.snapshotPath(offset))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 // hasSnapshot tells whether there is a valid producer snapshot at an offset.
@@ -101,7 +106,7 @@ func (l *Log) RestartAt(start int64, snapshot []byte) error {
 			return fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 		}
 	}
-	return l.truncateFully(start, snapshot)
+	return l.truncateFully(start, startSnapshot{encoded: snapshot})
 }
 
 // usesSnapshot tells whether the producer snapshot at an offset is of use to a log that begins at start. In a tiered log that at the

@@ -235,9 +235,7 @@ func (l *Log) reloadProducersLocked(end int64) error {
 // the log's table first, after a trial replay has shown that the log can be read.
 func (l *Log) replacementProducersLocked(snapshots []int64, end int64) (*producer.Table, error) {
 	segs := *l.segs.Load()
-	budget := l.dir.memory.budget
-	bytes := l.producers.Bytes()
-	if bytes <= l.dir.memory.largestSecondTable() || budget.InUse()+bytes <= budget.Threshold() {
+	if l.dir.memory.fitsSecondTable(l.producers.Bytes()) {
 		return l.producersAt(segs, snapshots, end)
 	}
 
@@ -255,14 +253,23 @@ func (l *Log) replacementProducersLocked(snapshots []int64, end int64) (*produce
 
 // TruncateFully removes all records; the log continues at offset start.
 func (l *Log) TruncateFully(start int64) error {
-	if l.cfg.Load().Tiered && start == l.start.Load() {
-		return l.truncateFully(start, l.ProducerSnapshot(start))
+	if !l.cfg.Load().Tiered || start != l.start.Load() {
+		return l.truncateFully(start, startSnapshot{})
 	}
-	return l.truncateFully(start, nil)
+	if l.dir.memory.fitsSecondTable(l.snapshotBytes(start)) {
+		return l.truncateFully(start, startSnapshot{encoded: l.ProducerSnapshot(start)})
+	}
+	return l.truncateFully(start, startSnapshot{isOnDisk: true})
 }
 
-// truncateFully takes a valid snapshot of the producers at start, or nil.
-func (l *Log) truncateFully(start int64, snapshot []byte) error {
+// A startSnapshot has the producers with which an emptied log begins. The zero value has none.
+type startSnapshot struct {
+	encoded []byte // It is a valid snapshot, or nil.
+	// isOnDisk tells that the log's own file is read in pieces instead, if that file is valid.
+	isOnDisk bool
+}
+
+func (l *Log) truncateFully(start int64, snapshot startSnapshot) error {
 	if err := l.ensureOpen(); err != nil {
 		return err
 	}
@@ -276,10 +283,14 @@ func (l *Log) truncateFully(start int64, snapshot []byte) error {
 		return l.ioError(err)
 	}
 	err := l.lowerDurablePoint(start, start)
-	if err == nil && snapshot != nil {
+	if snapshot.isOnDisk {
+		l.dir.sealAll()
+		snapshot.isOnDisk = l.hasSnapshot(start)
+	}
+	if err == nil && snapshot.encoded != nil {
 		l.dir.sealAll() // A seal that is under way may write or remove the same file.
 		err = l.tiering.writeSnapshotDurably(start, func(f io.WriterAt) error {
-			_, err := f.WriteAt(snapshot, 0)
+			_, err := f.WriteAt(snapshot.encoded, 0)
 			return err
 		})
 	}
@@ -296,7 +307,7 @@ func (l *Log) truncateFully(start int64, snapshot []byte) error {
 	return l.ioError(err)
 }
 
-func (l *Log) restartAt(start int64, snapshot []byte) error {
+func (l *Log) restartAt(start int64, snapshot startSnapshot) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
@@ -307,7 +318,7 @@ func (l *Log) restartAt(start int64, snapshot []byte) error {
 	l.dropHandleLocked()
 	var err error
 	for i := 0; i < len(segs) && err == nil; i++ {
-		keepsSnapshot := snapshot != nil && segs[i].Base() == start
+		keepsSnapshot := (snapshot.encoded != nil || snapshot.isOnDisk) && segs[i].Base() == start
 		err = l.renameAway(segs[i:i+1], !keepsSnapshot)
 	}
 	var s *segment.Segment
@@ -334,8 +345,15 @@ func (l *Log) restartAt(start int64, snapshot []byte) error {
 	l.epochs.Clear()
 	l.epochsFile.listChanged()
 	l.producers.Clear()
-	if snapshot != nil {
-		_ = l.producers.Load(snapshot) // The caller has checked it.
+	if snapshot.encoded != nil {
+		_ = l.producers.Load(snapshot.encoded) // The caller has checked it.
+	}
+	if snapshot.isOnDisk {
+		path := filepath.Join(l.path, segment.FileName(start, segment.SnapshotSuffix))
+		if err := readInPieces(l.dir.fs, path, l.producers.LoadFrom); err != nil {
+			l.dir.fail(fmt.Errorf("load the producers of %s: %w", l.name, err)) // A log without them would accept duplicates.
+			return l.dir.Err()
+		}
 	}
 	l.noteUnstableLocked()
 	l.commits.namesChanged()

@@ -279,6 +279,17 @@ func (t *Table) ReadFull(from io.Reader) error {
 	return nil
 }
 
+// CopyFrom has the result of ReadFull on what other.WriteFull writes, without the memory for those bytes.
+func (t *Table) CopyFrom(other *Table) {
+	t.Clear()
+	for pid, p := range other.entries.byID {
+		e := p.unpack()
+		e.lastOffset = 0 // The encoding lacks it, and put derives it from the batches.
+		t.put(pid, e)
+	}
+	t.ended = slices.Clone(other.ended)
+}
+
 // BytesOfFull returns what Table.Bytes would after ReadFull, without the memory for a table. It counts only what it can read.
 func BytesOfFull(from io.Reader) (n int64) {
 	b := make([]byte, Retained*fullBatch)
