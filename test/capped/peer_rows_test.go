@@ -58,9 +58,20 @@ func peerRows() []peerRow {
 	}
 	for _, kind := range peerKinds() {
 		for _, m := range []manner{slow, stalled, idle} {
-			all = append(all, peerRow{name: fmt.Sprint(m, "-", kind.name), kinds: []peerKind{kind}, manners: []manner{m}})
+			row := peerRow{name: fmt.Sprint(m, "-", kind.name), kinds: []peerKind{kind}, manners: []manner{m}}
+			if kind.name == "followers" {
+				row.scene = newSceneOfSuperUsers
+			}
+			all = append(all, row)
 		}
 	}
+
+	// These producers take all that the node can lend.
+	newcomers := peerKind{name: "new-producers", count: map[manner]int{slow: 200}, peer: crowdProducer, healthy: healthyNewWriter}
+	admins := peerKind{count: map[manner]int{slow: 50}, peer: crowdAdmin}
+	all = append(all,
+		peerRow{name: "many-slow-producers", kinds: []peerKind{newcomers}, manners: []manner{slow}, clients: append(peerKinds(), newcomers)},
+		peerRow{name: "many-slow-admin-clients", kinds: []peerKind{admins}, manners: []manner{slow}})
 	return append(all, serviceRows()...)
 }
 
@@ -171,7 +182,12 @@ type scene struct {
 	crowdBytes, idleConsumers, idleResponses atomic.Int64
 }
 
-func newScene(t *testing.T, program string) *scene {
+// newSceneOfSuperUsers gives the followers of the crowd the memory of nodes, although they do not know a broker's epoch.
+func newSceneOfSuperUsers(t *testing.T, program string) *scene {
+	return newScene(t, program, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
+}
+
+func newScene(t *testing.T, program string, properties ...string) *scene {
 	s := &scene{t: t, leader: newNode(t, 1, 256*mib), ids: map[string][16]byte{}}
 	follower := newNode(t, 2, 256*mib)
 	follower.set("process.roles=broker", "listeners=PLAINTEXT://"+follower.broker, "controller.quorum.voters=1@"+s.leader.controller)
@@ -179,6 +195,7 @@ func newScene(t *testing.T, program string) *scene {
 		n.program, n.withoutServices = program, true
 		n.set("offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1", "broker.session.timeout.ms=60000",
 			"offsets.topic.replication.factor=1", "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")
+		n.set(properties...)
 		n.launch()
 	}
 	s.leader.awaitServices()

@@ -334,19 +334,31 @@ func healthyShareConsumer(ctx context.Context, s *scene) (operation, error) {
 
 // healthyAdmin opens a connection for each request, as a command does.
 func healthyAdmin(_ context.Context, s *scene) (operation, error) {
+	return s.overNewConnections(func(c conn) error {
+		resp, err := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 8})
+		if err == nil && len(resp.Topics) < len(s.ids) {
+			return errors.New("the metadata lacks topics")
+		}
+		return err
+	}), nil
+}
+
+// healthyNewWriter sends what the producers of the crowd send, and never becomes a prompt connection.
+func healthyNewWriter(_ context.Context, s *scene) (operation, error) {
+	batches := batchesOf(1, 1_000_000)
+	return s.overNewConnections(func(c conn) error {
+		_, err := c.produce(dumpTopic.name, 0, batches...)
+		return err
+	}), nil
+}
+
+func (s *scene) overNewConnections(work func(conn) error) operation {
 	return func(limit time.Duration) error {
 		c, err := dial(s.leader.broker)
 		if err != nil {
 			return err
 		}
 		defer c.Close()
-
-		return c.within(limit, func() error {
-			resp, err := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 8})
-			if err == nil && len(resp.Topics) < len(s.ids) {
-				return errors.New("the metadata lacks topics")
-			}
-			return err
-		})
-	}, nil
+		return c.within(limit, func() error { return work(c) })
+	}
 }

@@ -21,3 +21,16 @@ func acknowledgedBytes(raw syscall.RawConn) (n int64) {
 	})
 	return n
 }
+
+// unreadBytes returns how many bytes the socket has received that were not read yet.
+func unreadBytes(raw syscall.RawConn) (n int, isKnown bool) {
+	if raw == nil {
+		return 0, false
+	}
+
+	_ = raw.Control(func(fd uintptr) {
+		unread, err := unix.IoctlGetUint32(int(fd), unix.SIOCINQ)
+		n, isKnown = int(unread), err == nil
+	})
+	return n, isKnown
+}

@@ -113,7 +113,7 @@ func (c *Conn) awaitSpace() error {
 		mayTakeHuge := q == queues.growing || (q == queues.large && queues.growing.empty() && queues.huge.empty())
 		return mayTakeHuge && c.in.moveTo(c.in.pool.tryGetHuge(n))
 	}
-	pass, err := c.in.pool.bypass.Await(ctx, Demand{Pace: pace, Bytes: sizeFor(n)}, func(ctx context.Context) error {
+	pass, err := c.bypassFor(pace).Await(ctx, Demand{Pace: pace, Bytes: sizeFor(n)}, func(ctx context.Context) error {
 		return c.in.pool.await(ctx, q, try)
 	})
 	if pass != nil {
@@ -124,6 +124,30 @@ func (c *Conn) awaitSpace() error {
 		c.in.frameStart += int64(time.Since(began)) // The client is not to blame for this time.
 	}
 	return err
+}
+
+// A quick sender gets quickStartBytes of a large frame into the socket within quickStartTime. That is about 1 MB a second, and fits
+// the first receive window.
+const (
+	quickStartBytes = 48 << 10
+	quickStartTime  = 50 * time.Millisecond
+)
+
+// bypassFor returns the bypass, or nil for a sender that begins a large frame slowly. Watching the socket takes no memory, so even
+// slow senders that keep arriving leave the bypass to quick ones.
+func (c *Conn) bypassFor(pace Pace) *Bypass {
+	bypass := c.in.pool.bypass
+	// TLS may have taken all of a shorter remainder from the socket.
+	if bypass == nil || pace == PaceSlow || c.in.frameSize-c.in.buffered() < 2*connBuffer {
+		return bypass
+	}
+
+	for began := time.Now(); time.Since(began) < quickStartTime; time.Sleep(quickStartTime / 10) {
+		if n, isKnown := unreadBytes(c.raw); !isKnown || n >= quickStartBytes {
+			return bypass
+		}
+	}
+	return nil
 }
 
 // await waits for its turn in q, and then calls try whenever memory was released, until it succeeds.
