@@ -69,8 +69,9 @@ func peerRows() []peerRow {
 	// These producers take all that the node can lend.
 	newcomers := peerKind{name: "new-producers", count: map[manner]int{slow: 200}, peer: crowdProducer, healthy: healthyNewWriter}
 	admins := peerKind{count: map[manner]int{slow: 50}, peer: crowdAdmin}
+	clients := append(peerKinds(), newcomers)
 	all = append(all,
-		peerRow{name: "many-slow-producers", kinds: []peerKind{newcomers}, manners: []manner{slow}, clients: append(peerKinds(), newcomers)},
+		peerRow{name: "many-slow-producers", kinds: []peerKind{newcomers}, manners: []manner{slow}, clients: clients},
 		peerRow{name: "many-slow-admin-clients", kinds: []peerKind{admins}, manners: []manner{slow}})
 	return append(all, serviceRows()...)
 }

@@ -22,7 +22,8 @@ import (
 
 // serviceRows has a row for each kind and manner, and one with all kinds for each manner. Each row has all healthy clients.
 //
-// The rows with all kinds have 512 MiB. In 256 MiB, the shares of all services together leave the garbage collector too little room.
+// The rows with all kinds have 512 MiB. The services together may hold about half of the limit without a loan. In 256 MiB the node
+// then stays alive, but its resident size reaches the limit, which fails a row that runs without a cgroup.
 func serviceRows() []peerRow {
 	var all []peerRow
 	add := func(name string, kinds []peerKind, m manner, limit int64) {
