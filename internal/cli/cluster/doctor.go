@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/cli/container"
 	"gregor/internal/cli/segments"
 	"gregor/internal/diagnose"
 	"gregor/internal/protocol/internaltopic"
@@ -104,7 +103,7 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 		seen = found
 	}
 	list = append(list, checkServer(ctx, metrics, seen)...)
-	list = append(list, checkVolume(container.WarningFile)...)
+	list = append(list, checkContainer()...)
 	for _, d := range dirs {
 		list = append(list, diskSpace(d), checkFileTimes(d, time.Now()), checkSegments(c, d))
 	}

@@ -42,7 +42,10 @@ type Settings struct {
 	Users       []ScramUser // The users that a new cluster begins with.
 	ZooKeeper   *ZooKeeper  // It is set if the node was configured for ZooKeeper.
 	Notes       []string    // Lines for the log, on what was ignored or decided.
-	Warning     string      // It is set if the records are in FallbackDir, where they will not survive the container.
+
+	mounts     mounts
+	choseDir   bool   // No setting names the log directory.
+	unwritable string // The volume that the node would have chosen if it could write there, or "".
 }
 
 // node is the state of Read. Each step sees the values of the steps before it.
@@ -63,6 +66,9 @@ func Read(in Input) (Settings, error) {
 		name, value, _ := strings.Cut(line, "=")
 		n.env[name] = value
 	}
+
+	table, _ := in.ReadFile(mountTable) // A system without it has no containers.
+	n.mounts = parseMounts(string(table))
 
 	for _, step := range []func() error{
 		n.readMounted, n.renameBitnamiVariables, n.readVariables, n.replaceZooKeeper, n.completeRoles, n.beginQuorum,

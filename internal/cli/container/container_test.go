@@ -108,13 +108,21 @@ func TestKeyStores(t *testing.T) {
 	})
 }
 
+// mountInfo gives Linux's form to lines that have a source, a mount point and a type.
+func mountInfo(lines string) (table string) {
+	for line := range strings.Lines(lines) {
+		fields := strings.Fields(line)
+		table += "2 1 8:0 " + fields[0] + " " + fields[1] + " rw shared:1 - " + fields[2] + " /dev/sda rw\n"
+	}
+	return table
+}
+
 func TestStorage(t *testing.T) {
-	const mounts = "/proc/self/mounts"
 	check(t, []form{
 		{"cp-kafka's volume", "_NODE_ID=1", nil, "log.dirs=/var/lib/kafka/data ID=" + DefaultClusterID},
-		{"Bitnami's volume", "_NODE_ID=1", files{mounts: "a / b\na /bitnami b\n"}, "log.dirs=/bitnami/kafka/data"},
-		{"Bitnami's volume alone", "", files{mounts: "a /bitnami b\n", "defaults": "log.dirs=/d"}, "log.dirs=/bitnami/kafka/data"},
-		{"apache/kafka's volume", "_NODE_ID=1", files{mounts: "a /tmp/kafka-logs b\n"}, "log.dirs=/tmp/kafka-logs"},
+		{"Bitnami's volume", "_NODE_ID=1", files{mountTable: mountInfo("a / b\na /bitnami b\n")}, "log.dirs=/bitnami/kafka/data"},
+		{"Bitnami's volume alone", "", files{mountTable: mountInfo("a /bitnami b\n"), "defaults": "log.dirs=/d"}, "log.dirs=/bitnami/kafka/data"},
+		{"apache/kafka's volume", "_NODE_ID=1", files{mountTable: mountInfo("a /tmp/kafka-logs b\n")}, "log.dirs=/tmp/kafka-logs"},
 		{"data of an earlier release", "_NODE_ID=1", files{apacheData + metaFile: "cluster.id=c"}, "log.dirs=/tmp/kafka-logs ID=c"},
 		{"the given id wins", "CLUSTER_ID=d", files{apacheData + metaFile: "cluster.id=c"}, "ID=d"},
 		{"empty volume of root", "_NODE_ID=1", files{confluentData: "root"}, "log.dirs=/tmp/kafka-logs"},
@@ -129,6 +137,10 @@ func TestStorage(t *testing.T) {
 
 func TestVolumeWithoutSettings(t *testing.T) {
 	const combined, volume = "/tmp/kraft-combined-logs", "a / overlay\na /var/lib/kafka/data ext4\n"
+	const parent = "a /var/lib/kafka ext4\n"
+	anonymous := "/volumes/" + strings.Repeat("5e", 32) + "/_data /var/lib/kafka/data ext4\n"
+	const unused = "they are not on the volume at /var/lib/kafka/data"
+	const hidden = "an anonymous volume, and will not survive the container; they are not on the volume at /var/lib/kafka"
 	const unwritable = "will not survive the container, because this user cannot write /var/lib/kafka/data"
 	for _, c := range []struct {
 		name, environ, mounts string
@@ -137,25 +149,40 @@ func TestVolumeWithoutSettings(t *testing.T) {
 	}{
 		{"no volume", "", "a / overlay\n", nil, combined, ""},
 		{"the usual volume", "", volume, nil, confluentData, ""},
-		{"a tmpfs beside it", "", volume + "a /tmp tmpfs\n", nil, confluentData, ""},
+		{"a tmpfs beside it", "", volume + "/ /tmp tmpfs\n", nil, confluentData, ""},
 		{"apache/kafka's volume", "", volume + "a /tmp/kafka-logs ext4\n", nil, apacheData, ""},
 		{"a volume at the default", "", volume + "a " + combined + " ext4\n", nil, combined, ""},
 		{"a directory of the host's tmpfs at the default", "", volume + "a " + combined + " tmpfs\n", nil, combined, ""},
-		{"own defaults with two directories", "", volume, files{"defaults": "log.dirs=/a,/b", "/a" + metaFile: ""}, "/a,/b", ""},
+		{"own defaults with two directories", "", volume, files{"defaults": "log.dirs=/a,/b", "/a" + metaFile: ""}, "/a,/b", unused},
 		{"own defaults deep in a volume", "", volume + "a /data ext4\n", files{"defaults": "log.dirs=/data/a/b"}, "/data/a/b", ""},
 		{"a volume above the default", "", volume + "a /tmp ext4\n", nil, combined, ""},
-		{"existing data", "", volume, files{combined + metaFile: ""}, combined, ""},
-		{"a setting", "_LOG_DIRS=/e", volume, files{confluentData: "root"}, "/e", ""},
+		{"existing data", "", volume, files{combined + metaFile: ""}, combined, unused},
+		{"a setting", "_LOG_DIRS=/e", volume, files{confluentData: "root"}, "/e", unused},
 		{"a volume of root", "", volume, files{confluentData: "root"}, apacheData, unwritable},
 		{"its second start", "", volume, files{confluentData: "root", apacheData + metaFile: ""}, apacheData, unwritable},
-		{"a start after chown", "", volume, files{apacheData + metaFile: ""}, apacheData, "will not survive the container"},
+		{"a start after chown", "", volume, files{apacheData + metaFile: ""}, apacheData, unused},
+		{"a volume of root in a read-only container", "", volume, files{confluentData: "root", "/tmp": "root"}, confluentData, ""},
+		{"only the anonymous volume", "", anonymous, nil, confluentData, ""},
+		{"a setting and no volume", "_LOG_DIRS=/e", anonymous, nil, "/e", ""},
+		{"a setting with a similar name", "_LOG_DIRS=/var/lib/kafka/data2", volume, nil, confluentData + "2", unused},
+		{"a mount point with a space", "", volume + `a /my\040data ext4`, files{"defaults": "log.dirs=/my data"}, "/my data", ""},
+		{"a parent volume", "", parent + anonymous, nil, besideData, ""},
+		{"a parent volume and an id", "_NODE_ID=1", parent + anonymous, nil, besideData, ""},
+		{"a parent volume alone", "", parent, nil, besideData, ""},
+		{"a parent volume with the usual directory", "", parent, files{confluentData: ""}, confluentData, ""},
+		{"both volumes", "", parent + volume, nil, confluentData, ""},
+		{"both volumes and data in the parent", "", parent + volume, files{besideData + metaFile: ""}, besideData, ""},
+		{"a parent volume of root", "", parent + anonymous, files{confluentParent: "root"}, confluentData, "cannot write /var/lib/kafka"},
+		{"data in the anonymous volume", "", parent + anonymous, files{confluentData + metaFile: ""}, confluentData, hidden},
+		{"a setting for the anonymous volume", "_LOG_DIRS=/var/lib/kafka/data/log", parent + anonymous, nil, confluentData + "/log", hidden},
 	} {
-		all := files{"defaults": "log.dirs=" + combined, "/proc/self/mounts": c.mounts}
+		all := files{"defaults": "log.dirs=" + combined, mountTable: mountInfo(c.mounts)}
 		maps.Copy(all, c.more)
 		s := assert.Must(form{environ: c.environ, files: all}.read())
 		assert.Equal(t, c.name, values(s)["log.dirs"], c.dir)
-		if !strings.HasSuffix(s.Warning, c.warning) || (s.Warning == "") != (c.warning == "") {
-			t.Errorf("%s: the warning is %q, want %q", c.name, s.Warning, c.warning)
+		warning := s.VolumeWarning(config.SplitList(c.dir))
+		if !strings.HasSuffix(warning, c.warning) || (warning == "") != (c.warning == "") {
+			t.Errorf("%s: the warning is %q, want %q", c.name, warning, c.warning)
 		}
 	}
 }
@@ -194,6 +221,10 @@ func TestZooKeeper(t *testing.T) {
 
 	s := assert.Must(form{environ: zk + "_BROKER_ID=3"}.read())
 	assert.Equal(t, "ensemble", s.ZooKeeper, &ZooKeeper{[]string{"a:1", "b:2"}, "/shop", 3})
+
+	for servers, want := range map[string]bool{"localhost:2181": true, "[::1]:1": true, "keeper:2181": false, "localhost:1,b:1": false} {
+		assert.Equal(t, servers+" is local", ZooKeeper{Servers: config.SplitList(servers)}.IsLocal(), want)
+	}
 }
 
 // plainUsers lists who may log in at each of the listeners A, B and C.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 )
 
 // Where each image stores records when log.dirs is not set.
@@ -22,17 +21,17 @@ const combinedData = "/tmp/kraft-combined-logs"
 
 const metaFile = "/meta.properties"
 
-// FallbackDir is where the records are if no volume can take them. While that is so, the file WarningFile has
-// Settings.Warning, which gregor doctor repeats.
+// An engine mounts an anonymous volume at confluentData, which hides that part of a user's volume at confluentParent.
+// The records then go to a directory beside it.
 const (
-	FallbackDir = apacheData
-	WarningFile = FallbackDir + "/gregor-no-volume.txt"
+	confluentParent = "/var/lib/kafka"
+	besideData      = confluentParent + "/records"
 )
 
 func (n *node) chooseStorage() error {
 	if !n.hasAny("log.dirs", "log.dir") && n.env["GREGOR_LOG_DIRS"]+n.env["GREGOR_LOG_DIR"] == "" {
 		n.values["log.dirs"] = n.dataDir()
-		n.warnWithoutVolume()
+		n.choseDir, n.unwritable = true, n.unwritableVolume()
 	}
 
 	// Start scripts format the directory themselves, with an id of their own.
@@ -79,26 +78,40 @@ func (n *node) dataDir() string {
 		return bitnamiData
 	case n.exists(confluentData + metaFile):
 		return confluentData
+	case n.exists(besideData + metaFile):
+		return besideData
 	case n.hasBitnamiVolume():
 		return bitnamiData
-	case n.isMounted(apacheData):
+	case n.mounts.hasAny(apacheData):
 		return apacheData
+	case n.hasParentVolume() && n.Writable(confluentParent):
+		return besideData
 	case n.Writable(confluentData):
 		return confluentData
+	case !n.Writable(path.Dir(apacheData)):
+		return confluentData // The start fails, and its message names the volume.
 	}
-	return FallbackDir
+	return apacheData
 }
 
-// warnWithoutVolume also warns at later starts of the container, when dataDir has chosen the directory for its data.
-func (n *node) warnWithoutVolume() {
-	if n.get("log.dirs") != FallbackDir || n.isOnVolume(FallbackDir) {
-		return
+// hasParentVolume tells whether the user has mounted a volume at confluentParent, in which confluentData is hidden or missing.
+func (n *node) hasParentVolume() bool {
+	if !n.mounts.holding(confluentParent).isDurable() {
+		return false
 	}
+	return n.mounts.holding(confluentData).isAnonymous() || (!n.mounts.hasAny(confluentData) && !n.exists(confluentData))
+}
 
-	n.Warning = fmt.Sprintf("the records are in %s, which is on no volume, and will not survive the container", FallbackDir)
-	if !n.Writable(confluentData) {
-		n.Warning += ", because this user cannot write " + confluentData
+// unwritableVolume returns the directory that dataDir passes over for lack of permission, or "".
+func (n *node) unwritableVolume() string {
+	dir := confluentData
+	if n.hasParentVolume() {
+		dir = confluentParent
 	}
+	if n.Writable(dir) {
+		return ""
+	}
+	return dir
 }
 
 // prefersVolumeTo tells whether a volume at a usual path takes the place of the directory in the defaults file.
@@ -108,33 +121,11 @@ func (n *node) prefersVolumeTo(dir string) bool {
 	}
 
 	// An engine mounts a volume at confluentData even if the user names none, so every choice of the user says more.
-	// A mount at dir is one even if it is a tmpfs, because a directory in the host's /tmp often has that type.
-	isChosen := dir != combinedData || n.isMounted(dir) || n.isOnVolume(dir)
-	return n.hasBitnamiVolume() || (!isChosen && n.isMounted(confluentData, apacheData))
+	m := n.mounts.holding(dir)
+	isChosen := dir != combinedData || m.dir == dir || m.isDurable() || m.isAnonymous()
+	return n.hasBitnamiVolume() || (!isChosen && n.mounts.hasAny(confluentData, confluentParent, apacheData))
 }
 
-// isOnVolume tells whether a volume is mounted at a directory or at its parent. A tmpfs does not outlive the container.
-func (n *node) isOnVolume(dir string) bool {
-	return slices.ContainsFunc(n.mounts(), func(m mount) bool {
-		return m.kind != "tmpfs" && m.dir != "/" && (m.dir == dir || m.dir == path.Dir(dir))
-	})
-}
-
-func (n *node) hasBitnamiVolume() bool { return n.isMounted("/bitnami", "/bitnami/kafka", bitnamiData) }
-
-func (n *node) isMounted(dirs ...string) bool {
-	return slices.ContainsFunc(n.mounts(), func(m mount) bool { return slices.Contains(dirs, m.dir) })
-}
-
-// mount is a mount point and the type of its file system.
-type mount struct{ dir, kind string }
-
-func (n *node) mounts() (all []mount) {
-	table, _ := n.ReadFile("/proc/self/mounts") // A system without it has no containers.
-	for line := range strings.Lines(string(table)) {
-		if fields := strings.Fields(line); len(fields) > 2 {
-			all = append(all, mount{fields[1], fields[2]})
-		}
-	}
-	return all
+func (n *node) hasBitnamiVolume() bool {
+	return n.mounts.hasAny("/bitnami", "/bitnami/kafka", bitnamiData)
 }

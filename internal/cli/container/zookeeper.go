@@ -21,6 +21,15 @@ type ZooKeeper struct {
 	BrokerID int
 }
 
+// IsLocal tells whether the ensemble is one server at a loopback address.
+func (z ZooKeeper) IsLocal() bool {
+	if len(z.Servers) != 1 {
+		return false
+	}
+	host, _, _ := net.SplitHostPort(z.Servers[0]) // An address without a port counts as remote.
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
 // zooKeeperClusterID marks the volume of a node that has started alone. The user may then rewrite the file for several
 // voters, beside which this node would go on as its own quorum.
 const zooKeeperClusterID = "Z3JlZ29yLW9uZS1ub2RlIQ"

@@ -4,6 +4,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -12,7 +13,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -27,21 +27,12 @@ import (
 	"gregor/internal/config"
 )
 
-// containerDirs are the directories in which apache/kafka looks for a
-// server.properties: what it starts with when nothing is configured, what the
-// user mounts, and what the broker reads in the end.
-type containerDirs struct {
-	defaults, mounted, final string
-	configured               bool // The final file is already written, and a script may have changed it since.
-}
-
-const propertiesFile = "server.properties"
-
 // Container returns `gregor container`.
 func Container(e *command.Env) *cobra.Command {
-	var dirs containerDirs
+	hostname, _ := os.Hostname() // The start reports the error.
+	dirs := containerDirs{spares: map[string]string{container.FinalDir: container.SpareDir(hostname)}}
 	c := command.Parent("container", "run and check a broker in a container, as the image apache/kafka does")
-	c.PersistentFlags().StringVar(&dirs.final, "final-configs-dir", "/opt/kafka/config", "directory of the server.properties that the broker reads")
+	c.PersistentFlags().StringVar(&dirs.final, "final-configs-dir", container.FinalDir, "directory of the server.properties that the broker reads")
 
 	run := &cobra.Command{
 		Use:   "run [NAME=value]...",
@@ -86,7 +77,7 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 		fmt.Fprintln(e.Err, note)
 	}
 
-	file := filepath.Join(dirs.final, propertiesFile)
+	file := dirs.finalFile()
 	// What cannot run must leave no directories behind that are formatted for it.
 	settings, err := config.Load(config.Options{File: file, Environ: os.Environ()})
 	if err != nil {
@@ -103,13 +94,13 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 		return withUser(err)
 	}
 
-	warning := leaveWarning(e, s, settings.Broker().LogDirs)
+	warning := leaveWarning(e, s, settings.Broker().LogDirs, filepath.Join(filepath.Dir(file), container.WarningFile))
 
 	waiting, stop := context.WithCancel(ctx)
 	told := make(chan struct{})
 	go func() {
 		defer close(told)
-		tellRunning(waiting, e, dirs)
+		tellRunning(waiting, e, dirs, settings.Broker().NodeID)
 	}()
 	err = serve(ctx, e, nodeFlags{file: file, warning: warning})
 	stop()
@@ -118,17 +109,24 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 }
 
 // leaveWarning returns the warning for the start banner, and leaves it where gregor doctor finds it.
-func leaveWarning(e *command.Env, s container.Settings, logDirs []string) string {
-	// A script may have chosen another directory after gregor container configure.
-	if s.Warning == "" || !slices.Contains(logDirs, container.FallbackDir) {
-		_ = os.Remove(container.WarningFile) // Usually there is no such file.
+func leaveWarning(e *command.Env, s container.Settings, logDirs []string, file string) string {
+	var resolved []string
+	for _, dir := range logDirs {
+		dir, _ = filepath.Abs(dir) // The broker reports a directory that cannot be found.
+		target, _ := filepath.EvalSymlinks(dir)
+		resolved = append(resolved, cmp.Or(target, dir))
+	}
+
+	warning := s.VolumeWarning(resolved)
+	if warning == "" {
+		_ = os.Remove(file) // Usually there is no such file.
 		return ""
 	}
 
-	if err := os.WriteFile(container.WarningFile, []byte(s.Warning+"\n"), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(warning+"\n"), 0o644); err != nil {
 		fmt.Fprintf(e.Err, "gregor doctor will not repeat the warning about the volume: %v\n", err)
 	}
-	return s.Warning
+	return warning
 }
 
 // withUser says who has no permission: volumes often belong to somebody else.
@@ -158,7 +156,7 @@ func (d containerDirs) configure(environ []string) (container.Settings, error) {
 	if err != nil || d.configured {
 		return s, err
 	}
-	return s, os.WriteFile(filepath.Join(d.final, propertiesFile), s.File, 0o640)
+	return s, d.writeFinal(s.File)
 }
 
 // isWritable is false only for a directory that is missing or forbidden: a full disk is no reason to choose another.
@@ -204,12 +202,13 @@ func scramFlag(user container.ScramUser) (string, error) {
 	return fmt.Sprintf(`%s=[name="%s",salt=%s,saltedpassword=%s]`, user.Mechanism, user.Name, encode(salt), encode(key)), err
 }
 
-// tellRunning prints a line when the broker serves clients. Testcontainers and
-// scripts that start apache/kafka wait for these words of Kafka's log.
-func tellRunning(ctx context.Context, e *command.Env, dirs containerDirs) {
+// tellRunning prints two lines when the broker serves clients. Testcontainers and
+// scripts that start Kafka's images wait for these words of Kafka's log.
+func tellRunning(ctx context.Context, e *command.Env, dirs containerDirs, id int32) {
 	for wait.Sleep(ctx, 100*time.Millisecond) == nil {
 		if dirs.healthy(ctx, false) == nil {
 			fmt.Fprintln(e.Out, "The broker has been unfenced. Transitioning from RECOVERY to RUNNING.")
+			fmt.Fprintf(e.Out, "Kafka Server started: [KafkaServer id=%d] started (kafka.server.KafkaServer)\n", id)
 			return
 		}
 	}

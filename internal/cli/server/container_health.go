@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,7 +61,7 @@ func containerMayStop(e *command.Env, dirs *containerDirs) *cobra.Command {
 }
 
 func (d containerDirs) nodeSettings() (*config.Broker, error) {
-	s, err := config.Load(config.Options{File: filepath.Join(d.final, propertiesFile), Environ: os.Environ()})
+	s, err := config.Load(config.Options{File: d.finalFile(), Environ: os.Environ()})
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,10 @@ const (
 	zooKeeperWait = 30 * time.Second
 )
 
+// noLocalZooKeeper is created by the image's zookeeper-server-start. It shows that ZooKeeper was meant to run in this
+// container, and will never answer. A loopback address alone does not: brokers in the host's network share one.
+const noLocalZooKeeper = "/tmp/.no-local-zookeeper"
+
 var errOtherBroker = errors.New("another broker uses the same ZooKeeper")
 
 // claimZooKeeper makes sure that only one broker of a file for ZooKeeper runs. Their variables do not tell how many
@@ -38,7 +42,13 @@ func claimZooKeeper(ctx context.Context, e *command.Env, z container.ZooKeeper) 
 	defer cancel()
 	defer context.AfterFunc(ctx, conn.Close)()
 
-	err = e.Poll(ctx, zooKeeperWait, func(context.Context) error { return claimCluster(conn, z.Root) })
+	err = e.Poll(ctx, zooKeeperWait, func(context.Context) error {
+		err := claimCluster(conn, z.Root)
+		if errors.Is(err, zk.ErrNoServer) && z.IsLocal() && !isMissing(noLocalZooKeeper) {
+			return nil
+		}
+		return err
+	})
 	if err == nil {
 		return conn.Close, nil
 	}
