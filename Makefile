@@ -50,7 +50,7 @@ release: ## dist/: archives for six systems, Debian packages, checksums; tries t
 	./release/build && ./release/check
 
 .PHONY: images
-images: ## dist/: container images for `docker load`, without a container engine; tries them (root, Debian)
+images: ## dist/: container images for `docker load`, without a container engine; checks their files (root, Debian)
 	./release/images && ./release/check-images
 
 .PHONY: module

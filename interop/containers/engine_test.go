@@ -21,7 +21,8 @@ import (
 // TestMain starts the tests again in the namespaces of the script engine. They share its network, so a test that
 // publishes a fixed port must not call t.Parallel.
 func TestMain(m *testing.M) {
-	if os.Getenv("ENGINE_DIR") != "" {
+	// The tests remove all containers and volumes, so they must never meet another engine.
+	if os.Getenv("CONTAINERS_STORAGE_CONF") == os.Getenv("ENGINE_DIR")+"/storage.conf" && os.Getppid() == 1 {
 		os.Exit(m.Run())
 	}
 

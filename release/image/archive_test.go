@@ -6,6 +6,7 @@ package main
 
 import (
 	"archive/tar"
+	"crypto/x509"
 	"debug/elf"
 	"io"
 	"os"
@@ -53,6 +54,13 @@ func TestArchives(t *testing.T) {
 		if out, err := exec.Command("../check-notices", program, notices).CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", path, err, out)
 		}
+	}
+}
+
+func TestPublicCAs(t *testing.T) {
+	bundle := fileText(t, extract(t, load(t), "etc/ssl/certs/ca-certificates.crt"))
+	if count := strings.Count(bundle, "\n-----BEGIN CERTIFICATE"); count < 100 || !x509.NewCertPool().AppendCertsFromPEM([]byte(bundle)) {
+		t.Errorf("the bundle has %d certificates, want at least 100 that Go reads", count)
 	}
 }
 

@@ -54,8 +54,8 @@ func newChartCluster(t *testing.T) *chartCluster {
 	n := newNetwork(t)
 	// Otherwise the bridge takes the lowest address of its ports, which come and go.
 	ip(t, "link", "set", "br0", "address", "02:00:00:00:00:01")
-	c := &chartCluster{controlPlane: startControlPlane(t), client: create(t, n, image, "client", nil)}
-	images := map[string]*container{"latest": create(t, n, image, "latest", nil), "released": create(t, n, image, "released", nil)}
+	c := &chartCluster{controlPlane: startControlPlane(t), client: create(t, n, image, "client")}
+	images := map[string]*container{"latest": create(t, n, image, "latest"), "released": create(t, n, image, "released")}
 	noError(t, os.WriteFile(images["released"].path("usr/bin/gregor"), []byte(fileText(t, os.Getenv(releasedVariable))), 0o755))
 	noError(t, replaceFile(c.client.path("tmp/client.properties"), "bootstrap.servers=gregor-bootstrap.kafka.svc:9092\n"))
 	c.kubelet = startKubelet(t, c.controlPlane, n, images, c.client)

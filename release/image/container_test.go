@@ -19,27 +19,21 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// container is an unpacked image with what an engine would set for it.
+// container is an unpacked image with what an engine would set for it. It serves the tests of Kubernetes,
+// whose kubelet is a test program. interop/containers runs the image under a real engine.
 type container struct {
-	image    v1.Config
-	name     string
-	aliases  []string // further names by which others find it
-	address  string
-	process  process
-	environ  []string
-	check    []string // health check
-	network  *os.File
-	running  *exec.Cmd
-	exited   chan error
-	log      *os.File
-	starting time.Time
-	ports    []io.Closer // those of this machine that lead to it
+	image   v1.Config
+	name    string
+	address string
+	process process
+	environ []string
+	network *os.File
+	log     *os.File
 }
 
 // load reads the archive for this machine's processor.
@@ -67,16 +61,16 @@ func archives(t *testing.T) []string {
 	return paths
 }
 
-// create unpacks an image into a container. Call introduce before it starts.
-func create(t *testing.T, n *network, image v1.Image, name string, environ []string, mounts ...mount) *container {
+// create unpacks an image into a container.
+func create(t *testing.T, n *network, image v1.Image, name string) *container {
 	t.Helper()
 	f, err := image.ConfigFile()
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := &container{
-		image: f.Config, name: name, environ: append(f.Config.Env, environ...), check: f.Config.Healthcheck.Test[1:],
-		process: process{Root: t.TempDir(), Host: name, User: f.Config.User, Mounts: mounts},
+		image: f.Config, name: name, environ: f.Config.Env,
+		process: process{Root: t.TempDir(), Host: name, User: f.Config.User},
 	}
 	c.network, c.address = n.join(t)
 	layers, err := image.Layers()
@@ -101,39 +95,12 @@ func create(t *testing.T, n *network, image v1.Image, name string, environ []str
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if c.running != nil {
-			c.running.Process.Kill()
-			<-c.exited
-		}
 		if t.Failed() {
 			t.Logf("%s said:\n%s", c.name, c.said())
 		}
-		c.remove()
 		c.log.Close()
 	})
 	return c
-}
-
-// remove gives the container's ports free; its volumes stay.
-func (c *container) remove() {
-	for _, p := range c.ports {
-		p.Close()
-	}
-	c.ports = nil
-}
-
-// introduce tells containers each other's names.
-func introduce(t *testing.T, containers ...*container) {
-	t.Helper()
-	hosts := "127.0.0.1 localhost\n"
-	for _, c := range containers {
-		hosts += strings.Join(append([]string{c.address, c.name}, c.aliases...), " ") + "\n"
-	}
-	for _, c := range containers {
-		if err := os.WriteFile(c.path("etc/hosts"), []byte(hosts), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 }
 
 func unpack(files io.Reader, root string) error {
@@ -201,43 +168,6 @@ func (c *container) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// start runs the image's command.
-func (c *container) start(t *testing.T) {
-	t.Helper()
-	c.starting = time.Now()
-	c.running = c.command(append(c.image.Entrypoint, c.image.Cmd...)...)
-	c.running.Stdout, c.running.Stderr = c.log, c.log
-	if err := c.running.Start(); err != nil {
-		t.Fatal(err)
-	}
-	c.exited = make(chan error, 1)
-	go func(p *exec.Cmd, exited chan<- error) { exited <- p.Wait() }(c.running, c.exited)
-}
-
-// ends waits until the container ends by itself.
-func (c *container) ends(t *testing.T) error {
-	t.Helper()
-	select {
-	case err := <-c.exited:
-		c.running = nil
-		return err
-	case <-time.After(time.Minute):
-		t.Fatalf("%s does not end", c.name)
-		return nil
-	}
-}
-
-// stop ends the container as `docker stop` does, and fails unless it ends well.
-func (c *container) stop(t *testing.T) {
-	t.Helper()
-	if err := c.running.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.ends(t); err != nil {
-		t.Fatalf("%s after SIGTERM: %v", c.name, err)
-	}
-}
-
 // run runs a command in the container and returns what it printed.
 func (c *container) run(in string, args ...string) (string, error) {
 	cmd := c.command(args...)
@@ -257,25 +187,4 @@ func (c *container) must(t *testing.T, in string, args ...string) string {
 		t.Fatal(err)
 	}
 	return out
-}
-
-// healthy waits until the health check passes.
-func (c *container) healthy(t *testing.T) {
-	t.Helper()
-	for {
-		_, err := c.run("", c.check...)
-		if err == nil {
-			t.Logf("%s is healthy after %v", c.name, time.Since(c.starting).Round(time.Millisecond))
-			return
-		}
-		select {
-		case ended := <-c.exited:
-			c.running = nil
-			t.Fatalf("%s ended: %v", c.name, ended)
-		case <-time.After(100 * time.Millisecond):
-		}
-		if time.Since(c.starting) > time.Minute {
-			t.Fatal(err)
-		}
-	}
 }

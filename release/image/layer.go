@@ -28,9 +28,17 @@ type file struct {
 	content []byte
 }
 
-// pack makes a layer. All times are 1970, so that a layer's digest follows from
-// its files alone and an upgrade fetches only what changed.
+// pack makes a layer.
 func pack(files []file) (v1.Layer, error) {
+	raw, err := asTar(files)
+	if err != nil {
+		return nil, err
+	}
+	return tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(raw)), nil })
+}
+
+// asTar sets all times to 1970, so that a layer's digest follows from its files alone and an upgrade fetches only what changed.
+func asTar(files []file) ([]byte, error) {
 	var raw bytes.Buffer
 	w := tar.NewWriter(&raw)
 	for _, f := range files {
@@ -54,7 +62,7 @@ func pack(files []file) (v1.Layer, error) {
 	if err := w.Close(); err != nil {
 		return nil, err
 	}
-	return tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(raw.Bytes())), nil })
+	return raw.Bytes(), nil
 }
 
 //go:embed files
@@ -66,10 +74,12 @@ const appuser = 1000
 // writableDirs are those that the user of one of Kafka's images may write. A new volume takes the owner of its directory.
 var writableDirs = []string{
 	"home/appuser/", "opt/kafka/", "opt/kafka/bin/", "opt/kafka/config/", "opt/kafka/logs/", "mnt/shared/config/", "usr/logs/",
-	"etc/kafka/", "etc/kafka/docker/", "etc/kafka/secrets/", "var/lib/kafka/", "var/lib/kafka/data/", "var/log/kafka/",
-	"etc/confluent/docker/", "bitnami/", "bitnami/kafka/", "bitnami/kafka/config/", "bitnami/kafka/data/",
+	"etc/kafka/", "etc/kafka/docker/", "etc/kafka/secrets/", "var/log/kafka/", "etc/confluent/docker/", "bitnami/", "bitnami/kafka/config/",
 	"opt/bitnami/kafka/", "opt/bitnami/kafka/config/", "opt/bitnami/kafka/config/certs/", "opt/bitnami/kafka/logs/",
 }
+
+// dataDirs are those that any user may write, as with --user 501:20. A new volume takes the mode of its directory too.
+var dataDirs = []string{"var/lib/kafka/", "var/lib/kafka/data/", "bitnami/kafka/", "bitnami/kafka/data/"}
 
 // ownFiles says where the files of the directory files belong.
 var ownFiles = map[string]file{
@@ -80,6 +90,11 @@ var ownFiles = map[string]file{
 	"run":               {name: "etc/kafka/docker/run", mode: 0o755},
 	"entrypoint":        {name: "opt/bitnami/scripts/kafka/entrypoint.sh", mode: 0o755},
 	"cub":               {name: "usr/bin/cub", mode: 0o755},
+
+	// The start scripts of Testcontainers call these.
+	"bash-config":            {name: "etc/confluent/docker/bash-config", mode: 0o644},
+	"zookeeper-server-start": {name: "usr/bin/zookeeper-server-start", mode: 0o755},
+
 	// Start scripts for cp-kafka edit these.
 	"confluent-run": {name: "etc/confluent/docker/run", mode: 0o775, uid: appuser},
 	"configure":     {name: "etc/confluent/docker/configure", mode: 0o775, uid: appuser},
@@ -121,6 +136,9 @@ func system(s source) ([]file, error) {
 	// Group 0 may write as well: some clusters run containers as any user of it.
 	for _, name := range writableDirs {
 		files = append(files, file{name: name, mode: 0o775, uid: appuser})
+	}
+	for _, name := range dataDirs {
+		files = append(files, file{name: name, mode: 0o1777, uid: appuser})
 	}
 	for from, f := range ownFiles {
 		if f.content, err = texts.ReadFile("files/" + from); err != nil {

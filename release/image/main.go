@@ -13,6 +13,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -50,14 +51,32 @@ func main() {
 	flag.StringVar(&s.license, "license", "LICENSE", "gregor's licence")
 	flag.StringVar(&s.notices, "notices", "", "file with what release/notices prints")
 	out := flag.String("out", "", "archive to write")
+	filesOnly := flag.Bool("files-only", false, "write a plain tar archive of the image's files, for the Dockerfile")
 	flag.Parse()
+
+	write := writeImage
+	if *filesOnly {
+		write = writeFiles
+	}
 	if err := write(s, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "image:", err)
 		os.Exit(1)
 	}
 }
 
-func write(s source, out string) error {
+func writeFiles(s source, out string) error {
+	all, err := layers(s)
+	if err != nil {
+		return err
+	}
+	archive, err := asTar(slices.Concat(all...))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(out, archive, 0o644)
+}
+
+func writeImage(s source, out string) error {
 	image, err := build(s)
 	if err != nil {
 		return err
@@ -80,9 +99,9 @@ func write(s source, out string) error {
 	return os.WriteFile(out, sorted, 0o644)
 }
 
-// build makes the image: a layer that changes with the system's files only, and
+// layers returns the image's files: a layer that changes with the system's files only, and
 // one with the program and its notices.
-func build(s source) (v1.Image, error) {
+func layers(s source) ([][]file, error) {
 	base, err := system(s)
 	if err != nil {
 		return nil, err
@@ -99,8 +118,17 @@ func build(s source) (v1.Image, error) {
 		{name: "usr/bin/gregor", mode: 0o755, content: program},
 		{name: "usr/share/doc/gregor/THIRD-PARTY-NOTICES", mode: 0o644, content: notices},
 	}
+	return [][]file{base, own}, nil
+}
+
+func build(s source) (v1.Image, error) {
+	all, err := layers(s)
+	if err != nil {
+		return nil, err
+	}
+
 	image := empty.Image
-	for _, files := range [][]file{base, own} {
+	for _, files := range all {
 		layer, err := pack(files)
 		if err != nil {
 			return nil, err
@@ -121,6 +149,7 @@ func build(s source) (v1.Image, error) {
 	return mutate.ConfigFile(image, f)
 }
 
+// config is repeated in the Dockerfile.
 func config(s source) v1.Config {
 	return v1.Config{
 		User:         "1000", // appuser; as a number, Kubernetes can tell that it is not root

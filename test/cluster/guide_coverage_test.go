@@ -15,25 +15,26 @@ import (
 
 const (
 	notSteps        = "its list has rules, not steps"
-	needsDocker     = "it needs a container engine"
+	needsDocker     = "the suite containers runs it under an engine"
 	needsKubernetes = "it needs Kubernetes"
 )
 
 // notRun has the reason for each procedure that is neither among the procedures nor among the trials.
 var notRun = map[string]string{
-	"access-control.md#Rules":                        notSteps,
-	"configuration.md#Configuration":                 notSteps,
-	"quotas.md#Which quota applies":                  notSteps,
-	"container.md#Build and load the image":          needsDocker,
-	"container.md#Volumes and users":                 needsDocker,
-	"container.md#Compose":                           needsDocker,
-	"container.md#Health, metrics and the console":   needsDocker,
-	"kubernetes.md#Install":                          needsKubernetes,
-	"kubernetes-operations.md#Renew certificates":    needsKubernetes,
-	"kubernetes-operations.md#Volumes":               needsKubernetes,
-	"kubernetes-manifest.md#Kubernetes without Helm": needsKubernetes,
-	"upgrade-from-0.2.md#Files of the object sinks":  "the suite of the connectors runs its script",
-	"kerberos.md#Broker":                             "its commands are those of a Kerberos server",
+	"access-control.md#Rules":                           notSteps,
+	"configuration.md#Configuration":                    notSteps,
+	"quotas.md#Which quota applies":                     notSteps,
+	"container.md#Build and load the image":             needsDocker,
+	"container.md#Volumes and users":                    needsDocker,
+	"container.md#Other users and read-only containers": needsDocker,
+	"container.md#Compose":                              needsDocker,
+	"container.md#Health, metrics and the console":      needsDocker,
+	"kubernetes.md#Install":                             needsKubernetes,
+	"kubernetes-operations.md#Renew certificates":       needsKubernetes,
+	"kubernetes-operations.md#Volumes":                  needsKubernetes,
+	"kubernetes-manifest.md#Kubernetes without Helm":    needsKubernetes,
+	"upgrade-from-0.2.md#Files of the object sinks":     "the suite of the connectors runs its script",
+	"kerberos.md#Broker":                                "its commands are those of a Kerberos server",
 }
 
 // TestProceduresAreCovered fails for a procedure, or a command in one, that nothing runs. It needs no cluster.

@@ -25,6 +25,7 @@ x-environment: &environment
   KAFKA_CFG_MIN_INSYNC_REPLICAS: 2
 services:
   one:
+    hostname: one
     image: bitnami/kafka
     ports: ["9092:9092"]
     volumes: ["one:/bitnami/kafka", "./certs:/opt/bitnami/kafka/config/certs:ro"]
@@ -33,6 +34,7 @@ services:
       KAFKA_CFG_NODE_ID: 0
       KAFKA_CFG_ADVERTISED_LISTENERS: INSIDE://:7001,OUTSIDE://localhost:9092
   two:
+    hostname: two
     image: bitnami/kafka
     ports: ["9093:9092"]
     volumes: ["two:/bitnami/kafka", "./certs:/opt/bitnami/kafka/config/certs:ro"]
@@ -41,6 +43,7 @@ services:
       KAFKA_CFG_NODE_ID: 1
       KAFKA_CFG_ADVERTISED_LISTENERS: INSIDE://:7001,OUTSIDE://localhost:9093
   three:
+    hostname: three
     image: bitnami/kafka
     ports: ["9094:9092"]
     volumes: ["three:/bitnami/kafka", "./certs:/opt/bitnami/kafka/config/certs:ro"]

@@ -1,0 +1,10 @@
+<!-- SPDX-License-Identifier: Apache-2.0 : only names the jars that interop/install copies to its cache -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>gregor</groupId>
+  <artifactId>testcontainers</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency><groupId>org.testcontainers</groupId><artifactId>testcontainers-kafka</artifactId><version>2.0.5</version></dependency>
+  </dependencies>
+</project>
