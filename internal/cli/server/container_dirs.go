@@ -14,7 +14,7 @@ import (
 // user mounts, and what the broker reads in the end.
 type containerDirs struct {
 	defaults, mounted, final string
-	spares                   map[string]string // What replaces a final directory that cannot be written. One that the user names has no entry.
+	spares                   map[string]string // The replacement for the default final directory, if that cannot be written.
 	configured               bool              // The final file is already written, and a script may have changed it since.
 }
 
