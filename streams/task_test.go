@@ -60,7 +60,7 @@ func (b *bareTask) process(topic string, records ...task.Record) {
 }
 
 func (b *bareTask) processBatch(topic string, batches ...format.Records) {
-	b.Input(topic).AddBatches(batches, 0)
+	b.Input(topic).AddBatches(batches, 0, 0)
 	if _, err := b.Process(0, math.MaxInt); err != nil {
 		b.t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func TestTaskTakesRecordsInTheOrderOfTime(t *testing.T) {
 	b.Input("b").Behind = true
 	b.process("a", task.Record{Time: 2}, task.Record{Time: 5, Offset: 7})
 	b.process("b", task.Record{Time: 1}, task.Record{Time: 3, Offset: 1})
-	b.Input("a").AddBatches(nil, 9)
+	b.Input("a").AddBatches(nil, 0, 9)
 	expectEqual(t, times, []int64{1, 2, 3})
 	expectEqual(t, b.Positions()["a"].Offset, 7)
 	b.Input("b").Behind = false

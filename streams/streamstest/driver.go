@@ -36,6 +36,8 @@ type Config struct {
 	MaxTimeAhead time.Duration
 	// Topics are the topics among which streams.FromPattern chooses.
 	Topics []string
+	// Seed chooses the speeds of the tasks in [Driver.Backlog], and the moments of commits and crashes.
+	Seed uint64
 }
 
 // Driver runs a topology. It is used by the goroutine of its test.
@@ -54,6 +56,9 @@ type Driver struct {
 	now         int64
 	retries     int // since the test's last call
 	err         error
+
+	backlog   *backlog // not nil from the call of Backlog until its records are processed
+	laneBytes int      // task.Config.LaneBytes
 }
 
 // maxRetries ends a test whose OnError never gives up.
@@ -98,9 +103,11 @@ func (d *Driver) do(step func()) {
 	}
 	d.retries = 0
 	step()
-	if d.config.ManualCommit {
+	switch {
+	case d.backlog != nil:
+	case d.config.ManualCommit:
 		d.deliver()
-	} else {
+	default:
 		d.commit()
 	}
 	if d.err != nil && !d.config.ExpectFailure {
@@ -122,6 +129,9 @@ func (d *Driver) Advance(by time.Duration) {
 	}
 	d.do(func() {
 		d.now += by.Milliseconds()
+		if d.backlog != nil {
+			return
+		}
 		for _, r := range d.runners {
 			d.process(r)
 		}
@@ -131,7 +141,9 @@ func (d *Driver) Advance(by time.Duration) {
 // Commit flushes the caches and makes all output visible. Only [Config.ManualCommit] needs it.
 func (d *Driver) Commit() {
 	d.t.Helper()
-	d.do(d.commit)
+	if d.backlog == nil {
+		d.do(d.commit)
+	}
 }
 
 // Crash replaces the application by a new instance with an empty disk, as with
@@ -140,19 +152,32 @@ func (d *Driver) Commit() {
 // restarts an application that has failed.
 func (d *Driver) Crash() {
 	d.t.Helper()
+	if d.backlog != nil && d.err == nil {
+		d.backlog.crashes++
+		return
+	}
+
 	d.err = nil
 	d.do(func() {
-		d.closeTasks()
-		for _, l := range d.logs {
-			l.abort()
-		}
 		again := d.uncommitted
-		d.pending, d.uncommitted = nil, nil
-		d.openTasks()
+		d.restart()
+		if d.backlog != nil {
+			d.backlog.run()
+		}
 		for _, m := range again {
 			d.send(m)
 		}
 	})
+}
+
+// restart returns to the last commit.
+func (d *Driver) restart() {
+	d.closeTasks()
+	for _, l := range d.logs {
+		l.abort()
+	}
+	d.pending, d.uncommitted = nil, nil
+	d.openTasks()
 }
 
 // Dropped returns how many records were dropped since the start or the last

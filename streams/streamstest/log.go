@@ -17,21 +17,23 @@ type message struct {
 // topicLog holds the records of all partitions of a topic, in the order of writing.
 type topicLog struct {
 	messages  []message
-	committed int // messages that readers see
-	read      int // messages that Read has returned
-	ends      map[int32]int64
+	committed int             // messages that readers see
+	read      int             // messages that Read has returned
+	indexes   map[int32][]int // of the messages, by partition and offset
 }
+
+func (l *topicLog) end(partition int32) int64 { return int64(len(l.indexes[partition])) }
 
 func (l *topicLog) abort() {
 	for _, m := range l.messages[l.committed:] {
-		l.ends[m.partition]--
+		l.indexes[m.partition] = l.indexes[m.partition][:l.end(m.partition)-1]
 	}
 	l.messages = l.messages[:l.committed]
 }
 
 func (d *Driver) log(topic string) *topicLog {
 	if d.logs[topic] == nil {
-		d.logs[topic] = &topicLog{ends: map[int32]int64{}}
+		d.logs[topic] = &topicLog{indexes: map[int32][]int{}}
 	}
 	return d.logs[topic]
 }
@@ -48,10 +50,10 @@ func (d *Driver) write(m message) {
 		m.partition = format.Partition(m.Key, d.partitionCount(m.topic))
 	}
 	l := d.log(m.topic)
-	m.Offset = l.ends[m.partition]
-	l.ends[m.partition]++
+	m.Offset = l.end(m.partition)
+	l.indexes[m.partition] = append(l.indexes[m.partition], len(l.messages))
 	l.messages = append(l.messages, m)
-	if d.readers[m.topic] != nil {
+	if d.readers[m.topic] != nil && d.backlog == nil {
 		d.pending = append(d.pending, m)
 	}
 	for spec, global := range d.globals {

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"time"
 
+	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
 	"gregor/streams/internal/store"
 	"gregor/streams/internal/task"
@@ -85,10 +87,15 @@ func (d *Driver) openTasks() {
 			Cache: !d.config.NoCache, Policy: task.Policy{DeadLetter: d.config.DeadLetter, OnError: d.config.OnError},
 			MaxAhead: d.config.MaxTimeAhead.Milliseconds(),
 			Store:    func(s *plan.Store) store.Reader { return cmp.Or(r.stores[s], d.globals[s]) },
+			Counts:   d.partitions, LaneBytes: d.laneBytes,
 			Send: func(o *task.Output) {
+				headers := o.Headers
+				if o.Stamp != nil {
+					headers = append(slices.Clip(headers), task.Header{Key: format.StampHeader, Value: bytes.Clone(o.Stamp)})
+				}
 				d.write(message{
 					o.Topic, o.Partition,
-					task.Record{Key: bytes.Clone(o.Key), Value: bytes.Clone(o.Value), Headers: o.Headers, Time: o.Time},
+					task.Record{Key: bytes.Clone(o.Key), Value: bytes.Clone(o.Value), Headers: headers, Time: o.Time},
 				})
 			},
 			Partitions: func(topic string) (int32, error) { return d.partitionCount(topic), nil },
@@ -155,12 +162,21 @@ func (d *Driver) deliver() {
 func (d *Driver) commit() {
 	for more := true; more && d.err == nil; more = len(d.pending) > 0 {
 		d.deliver()
-		for _, r := range d.runners {
-			if d.err == nil {
-				d.err = r.task.Flush(d.now)
-			}
+		d.flush()
+	}
+	d.save()
+}
+
+func (d *Driver) flush() {
+	for _, r := range d.runners {
+		if d.err == nil {
+			d.err = r.task.Flush(d.now)
 		}
 	}
+}
+
+// save commits tasks that have been flushed.
+func (d *Driver) save() {
 	if d.err != nil {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/streams"
+	"gregor/streams/internal/format"
 	"gregor/streams/internal/serde"
 	"gregor/streams/internal/task"
 	"gregor/streams/internal/testhook"
@@ -121,7 +122,7 @@ func (p *Pipe[K, V]) records(messages []message) (records []streams.Record[K, V]
 	for _, m := range messages {
 		r := streams.Record[K, V]{
 			Key: decode[K](t, p.key, m.Key), Value: decode[V](t, p.value, m.Value), Time: time.UnixMilli(m.Time).UTC(),
-			Headers: m.Headers,
+			Headers: format.WithoutStamps(slices.Clone(m.Headers)),
 		}
 		if m.Key == nil {
 			r.Null |= streams.NullKey

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/streams/internal/operator"
+	"gregor/streams/internal/plan"
 	"gregor/streams/internal/store"
 	"gregor/streams/internal/task"
 )
@@ -21,6 +22,7 @@ type Part struct {
 	// first folds a value into a new aggregate, and next into an existing one.
 	first, next  Folder
 	ignoreValues bool
+	commutative  bool
 }
 
 // Feed pairs a group with the function that adds its values to an aggregate.
@@ -29,7 +31,7 @@ func (g *Group) Feed(f Folder) *Part { return &Part{Group: g, first: f, next: f}
 // Count counts the records of each key. count describes int64.
 func (g *Group) Count(c *Call, name string, count *Type) *Table {
 	part := g.Feed(countBy(1))
-	part.ignoreValues = true
+	part.ignoreValues, part.commutative = true, true
 	return aggregate(c, name, c.serdeOf(count), addCounts, part)
 }
 
@@ -117,6 +119,9 @@ func aggregate(c *Call, name string, value Serde, merge Folder, parts ...*Part) 
 	n.Reentrant = windows.Kind == operator.NoWindows
 	if windows.Kind != operator.NoWindows {
 		n.Late = c.lateTopic()
+	}
+	if parts[0].commutative && windows.Kind == operator.NoWindows {
+		n.Order = plan.NeverMatters
 	}
 	s, openCache := out.materialize(c, name, c.aggregateLayout(windows))
 	s.spec.Shape = windows.Shape()

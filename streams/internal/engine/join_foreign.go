@@ -53,6 +53,7 @@ func resolveForeign(fj *foreignJoin, key Selector, j Joiner) *Table {
 	responses := source(c, fj.responses, serdes{left.key, rawBytes}, nil)
 	out := newTable(c, serdes{left.key, c.serdeOf(j.result)})
 	out.windows = left.windows
+	out.node.Order = plan.NeverMatters
 	left.readBy(c, out.node)
 	results := out.results(c)
 	responses.feed(c, out.node, func(t *task.Task) flow {
@@ -153,6 +154,7 @@ func (fj *foreignJoin) respond(spec *plan.Store) {
 	requests := source(c, fj.requests, serdes{fj.right.key, rawBytes}, nil)
 	out := newPort[response](c)
 	out.node.Stores = []*plan.Store{spec}
+	out.node.Order = plan.NeverMatters
 	fj.right.readBy(c, out.node)
 	requests.feed(c, out.node, func(t *task.Task) flow { return fj.onRequest(t, t.State(spec), out.open(t)) })
 	fj.right.feedLatest(c, out.node, func(t *task.Task) changeFlow {

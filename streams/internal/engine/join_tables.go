@@ -4,12 +4,14 @@ package engine
 
 import (
 	"gregor/streams/internal/cache"
+	"gregor/streams/internal/plan"
 	"gregor/streams/internal/task"
 )
 
 // JoinTables joins the entries with the same key.
 func JoinTables(c *Call, left *Table, right *Table, j Joiner) *Table {
 	out := newTable(c, serdes{left.key, c.serdeOf(j.result)})
+	out.node.Order = plan.NeverMatters
 	out.repeats = true
 	out.upstream = []func(){left.requestOld, right.requestOld}
 	out.windows = left.windows

@@ -44,6 +44,7 @@ func process(c *Call, s, out *Stream, name string, start Starter, stores []Store
 	n := out.node
 	n.Name = name
 	n.Reentrant = true
+	n.Order = plan.AlwaysMatters // Even without a store, a processor has variables, timers and stream time.
 	s.topology.keepNullKeys(s.node)
 	c.checkName("processor", name)
 	c.claim("processor", name, "choose another name")

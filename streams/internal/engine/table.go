@@ -49,6 +49,9 @@ func (t *Table) materialize(c *Call, name string, layout store.Layout) (*stored,
 	t.upstream = nil
 	t.repeats = false
 	t.versioned, t.history = layout.Kind == store.Versioned, layout.Retention
+	if t.versioned {
+		t.node.Order = plan.AlwaysMatters // Its history ends at a time.
+	}
 	return s, func(tk *task.Task) *cache.Cache {
 		return task.Local(tk, t, func() *cache.Cache {
 			entries := s.cache(tk)
@@ -188,6 +191,7 @@ func derive(c *Call, in *Table, value Serde, omitEmpty bool, f func(k, v, result
 	}
 
 	out.node.Reentrant = true
+	out.node.Order = plan.NeverMatters
 	results := out.results(c)
 	in.feed(c, out.node, func(t *task.Task) changeFlow {
 		next := results(t)

@@ -8,6 +8,7 @@ import (
 	"gregor/streams/internal/cache"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/operator"
+	"gregor/streams/internal/plan"
 	"gregor/streams/internal/serde"
 	"gregor/streams/internal/task"
 )
@@ -65,6 +66,7 @@ func (g *TableGroup) Count(c *Call, name string, count *Type) *Table {
 func (g *TableGroup) Aggregate(c *Call, name string, aggregates *Type, add, subtract Folder) *Table {
 	in, codec := g.repartition(c, name)
 	out := newTable(c, serdes{g.key, takeSerde(c, "Value", c.serdeOf(aggregates))})
+	out.node.Order = plan.NeverMatters
 	s, openCache := out.materialize(c, name, c.tableLayout())
 	in.groupInput(c)(out.node, s.spec, false, func(t *task.Task) groupFlow {
 		entries, values := openCache(t), codec.Coder(t)

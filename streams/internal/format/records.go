@@ -57,10 +57,7 @@ func (b *Records) Next(r *Record) bool {
 	if b.Count <= 0 || len(in.bytes) == 0 {
 		return false
 	}
-	r.Time = b.BaseTime + in.number()
-	if b.AppendTime {
-		r.Time = b.BaseTime
-	}
+	r.Time = b.timeAt(in.number())
 	r.Offset = b.BaseOffset + in.number()
 	r.Key = in.field()
 	r.Value = in.field()
@@ -74,6 +71,13 @@ func (b *Records) Next(r *Record) bool {
 	r.Headers = r.Headers[:len(r.Headers):len(r.Headers)]
 	b.Bytes, b.Count = b.Bytes[outer.at:], b.Count-1
 	return true
+}
+
+func (b *Records) timeAt(delta int64) int64 {
+	if b.AppendTime {
+		return b.BaseTime
+	}
+	return b.BaseTime + delta
 }
 
 // Prefetch loads about n records into the processor's cache. These reads overlap,
@@ -90,8 +94,8 @@ func (b *Records) Prefetch(n int) {
 // From returns the records from an offset on, and whether all are well-formed.
 func (b Records) From(offset int64) (Records, bool) {
 	rest := b
-	for r := (Record{}); b.Next(&r); {
-		if r.Offset < offset {
+	for e := (Envelope{}); b.NextEnvelope(&e); {
+		if e.Offset < offset {
 			rest = b
 		}
 	}

@@ -90,6 +90,7 @@ func (g *ClassicGroup) join(ctx context.Context) error {
 	g.joins++
 	metadata, err := json.Marshal(member.Subscription{
 		Endpoint: g.Endpoint, Owned: owned, Progress: progress, Process: g.Process, Rejoined: g.Instance != "" && g.joins > 1,
+		CanMerge: true,
 	})
 	if err != nil {
 		return err
@@ -142,8 +143,10 @@ func (g *ClassicGroup) sync(ctx context.Context, joined *kmsg.JoinGroupResponse)
 	g.view.Tasks = a.Tasks
 	g.view.Routes = a.Routes
 	g.view.Copied = a.Copied
+	g.view.Mixed = !a.Merge
 	// A static member that returns gets its last assignment without a rebalance, even if that needs another round.
-	g.synced = g.Instance == "" || g.joins > 1 || a.Serves(g.Tasks, g.Endpoint)
+	// The member may also have been the last one to be upgraded.
+	g.synced = g.Instance == "" || g.joins > 1 || (a.Serves(g.Tasks, g.Endpoint) && a.Merge)
 	return nil
 }
 

@@ -35,6 +35,9 @@ type Cursor struct {
 	Next    int64 // no record below it is left to read
 	End     int64 // the last stable offset
 	Paused  bool
+	From    int64 // Next before the last response
+	// Impatient says that MoveTo may soon be needed, so that a request must not wait long for new records.
+	Impatient bool
 	// Deliver receives the committed records of each response, even if there are
 	// none. Setting it to nil discards the response that is on its way.
 	Deliver func([]format.Records) error
@@ -45,8 +48,15 @@ type Cursor struct {
 	retryAt             time.Time
 }
 
+// MoveTo sets the position, unless a request is on its way.
+func (c *Cursor) MoveTo(offset int64) {
+	if !c.fetching {
+		c.Next = offset
+	}
+}
+
 // Fetcher reads partitions for one goroutine, with one request in flight per broker.
-// A request has a goroutine that only parses its response. Cursors change only in Request and Accept,
+// A request has a goroutine that only parses its response. Cursors change only in Request, Accept and MoveTo,
 // and a cursor is in at most one request, so its records are delivered once and in order.
 //
 // franz-go's consumer shows neither empty responses nor its position after
@@ -84,9 +94,10 @@ func (f *Fetcher) Request(ctx context.Context, cursors []*Cursor) error {
 	}
 	wait, reads := longWait, map[int32][]*read{}
 	for _, c := range cursors {
-		if c.Paused {
+		if c.Paused || c.Impatient {
 			wait = shortWait
-		} else if c.located && !c.fetching && !f.busy[c.leader] {
+		}
+		if !c.Paused && c.located && !c.fetching && !f.busy[c.leader] {
 			c.fetching = true
 			reads[c.leader] = append(reads[c.leader], &read{cursor: c, next: c.Next})
 		}
@@ -214,7 +225,7 @@ func (f *Fetcher) Accept(resp Response) (err error) {
 		case r.err != nil:
 			err = f.failed(c, r.err)
 		default:
-			c.Next = r.next
+			c.From, c.Next = c.Next, r.next
 			c.End = r.end
 			c.outage = Outage{}
 			err = c.wrap(c.Deliver(r.records))

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -37,6 +38,7 @@ type streamsGroup struct {
 	report      Report
 	coordinator *kgo.Broker
 	vacated     bool
+	surveyAt    time.Time // when to look at the other members again
 }
 
 // StreamsGroup returns a membership in a streams group.
@@ -69,6 +71,7 @@ func (c *Client) RefusesStreamsGroup(ctx context.Context) (refused bool, err err
 }
 
 func (g *streamsGroup) Heartbeat(ctx context.Context) (member.View, time.Duration, error) {
+	before := g.member.View
 	var resp *kmsg.StreamsGroupHeartbeatResponse
 	err := g.Retry(ctx, "reach the group coordinator", func(ctx context.Context) (err error) {
 		owned, progress := g.report()
@@ -87,7 +90,24 @@ func (g *streamsGroup) Heartbeat(ctx context.Context) (member.View, time.Duratio
 	if err == nil && resp.TopologyDescriptionRequired {
 		g.describe(ctx)
 	}
+	if err == nil && len(g.member.Plan.Merged) > 0 {
+		g.survey(ctx, before)
+	}
 	return g.member.View, g.member.Interval, err
+}
+
+// survey finds out whether all members can merge. A new member changes the epoch or the tasks of the others.
+// A static member that returns with another release may change neither, so the survey is also repeated now and then.
+func (g *streamsGroup) survey(ctx context.Context, before member.View) {
+	const every = time.Minute
+	if g.member.Epoch == before.Epoch && maps.Equal(g.member.Tasks, before.Tasks) && time.Now().Before(g.surveyAt) {
+		return
+	}
+
+	g.surveyAt = time.Time{}
+	if roster := g.Roster(ctx); len(roster.Processes) > 0 {
+		g.member.Mixed, g.surveyAt = roster.Mixed, time.Now().Add(every)
+	}
 }
 
 // vacate makes an empty group forget its topology, which Apache Kafka does not replace. The request of a classic

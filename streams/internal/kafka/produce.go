@@ -269,11 +269,14 @@ func (p *Producer) enqueue(to *outputPartition, o *task.Output, size int, log *C
 	if at < 0 {
 		at = time.Now().UnixMilli()
 	}
-	if len(o.Headers) == 0 {
+	if len(o.Headers) == 0 && o.Stamp == nil {
 		s.bytes += to.batches[last].Add(at, o.Key, o.Value, nil)
 		return
 	}
 	p.headers = format.AppendBatchHeaders(p.headers[:0], o.Headers)
+	if o.Stamp != nil { // The limit of a record does not count the stamp, so that merging makes no record too large.
+		p.headers = append(p.headers, batch.Header{Key: format.StampHeader, Value: o.Stamp})
+	}
 	s.bytes += to.batches[last].Add(at, o.Key, o.Value, p.headers)
 }
 

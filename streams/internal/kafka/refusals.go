@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/client/produce"
+	"gregor/streams/internal/format"
 	"gregor/streams/internal/task"
 )
 
@@ -158,5 +159,6 @@ func (s *sending) output(r produce.Refused) *task.Output {
 	for _, h := range r.Record.Headers {
 		o.Headers = append(o.Headers, task.Header(h))
 	}
+	o.Headers = format.WithoutStamps(o.Headers)
 	return o
 }

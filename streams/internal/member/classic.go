@@ -29,6 +29,7 @@ type Subscription struct {
 	Progress map[Task]Progress
 	Process  string `json:",omitempty"`
 	Rejoined bool   `json:",omitempty"` // It makes the second subscription of a static member differ, which causes a rebalance.
+	CanMerge bool   `json:",omitempty"` // The member understands stamps and the positions of lanes.
 }
 
 // Assignment is the leader's answer.
@@ -37,6 +38,7 @@ type Assignment struct {
 	Routes []Route
 	Active int  `json:",omitempty"` // tasks in the whole group
 	Copied bool `json:",omitempty"` // Another member has the same process id.
+	Merge  bool `json:",omitempty"` // All members can merge. A leader that cannot merge leaves it out.
 }
 
 // Serves reports whether all of a number of tasks are active, and the others know a member's endpoint.
@@ -127,10 +129,11 @@ func (b *balance) assignments() (all []Assignment) {
 			routes = append(routes, Route{e, tasks})
 		}
 	}
+	merge := !slices.ContainsFunc(b.members, func(m Subscription) bool { return !m.CanMerge })
 	seen := map[string]bool{}
 	for i, tasks := range b.tasks {
 		process := b.members[i].Process
-		all = append(all, Assignment{Tasks: tasks, Routes: routes, Active: active, Copied: seen[process]})
+		all = append(all, Assignment{Tasks: tasks, Routes: routes, Active: active, Copied: seen[process], Merge: merge})
 		seen[process] = process != ""
 	}
 	return all

@@ -20,6 +20,9 @@ import (
 // RebalanceTimeout is the time for giving up a task: Java's max.poll.interval.ms.
 const RebalanceTimeout = 5 * time.Minute
 
+// mergeTag is the client tag of a member that understands stamps and the positions of lanes.
+const mergeTag = "gregor.merge"
+
 // The epochs with which a member leaves for good, or until it returns.
 const (
 	LeaveEpoch       = -1
@@ -51,6 +54,7 @@ type View struct {
 	Routes  []Route
 	Waiting string // why the assignment is not complete
 	Copied  bool   // Another member has the same process id.
+	Mixed   bool   // A member cannot merge upstream tasks by time.
 }
 
 // Streams is a member of a streams group. After an error of Receive it is replaced by one with a new ID.
@@ -87,7 +91,7 @@ func (m *Streams) Request(owned Tasks, progress map[Task]Progress) *kmsg.Streams
 	if m.Epoch == 0 {
 		req.Topology = Topology(m.Plan)
 		req.ProcessID = &m.Process
-		req.ClientTags = []kmsg.StreamsGroupHeartbeatRequestClientTag{}
+		req.ClientTags = []kmsg.StreamsGroupHeartbeatRequestClientTag{{Key: mergeTag, Value: "1"}}
 	}
 	if host, port, err := SplitEndpoint(m.Endpoint); err == nil {
 		req.UserEndpoint = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: host, Port: port}

@@ -61,11 +61,14 @@ func (o Outline) describe(verb string) (phrases []string) {
 type Roster struct {
 	Outline   *Outline // nil if it is unknown
 	Processes []string // of the members, except static ones that have left
+	Mixed     bool     // as in View
 }
 
 // RosterOf reads the description of a streams group.
 func RosterOf(g *kmsg.StreamsGroupDescribeResponseGroup) (r Roster) {
+	isMergeTag := func(t kmsg.StreamsGroupDescribeResponseGroupMemberClientTag) bool { return t.Key == mergeTag }
 	for _, m := range g.Members {
+		r.Mixed = r.Mixed || !slices.ContainsFunc(m.ClientTags, isMergeTag)
 		if m.MemberEpoch != StaticLeaveEpoch {
 			r.Processes = append(r.Processes, m.ProcessID)
 		}

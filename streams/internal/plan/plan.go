@@ -24,6 +24,7 @@ type Node struct {
 	Copartitioned bool // all sources above it need equal partition counts
 	Async         bool // it passes records on later, and has no store for them
 	Reentrant     bool // it has finished with its stores whenever it passes a record on
+	Order         Order
 	Source        *Topic
 	Sink          *Topic // its Name is empty if each record chooses a topic
 	Late          *Topic // receives late records
@@ -77,6 +78,8 @@ type Plan struct {
 	Subtopologies []*Subtopology // by ID
 	Globals       []*Store
 	Defaults      TopicDefaults
+	// Merged has the repartition topics whose readers merge the writing tasks by time, each with the subtopology of those tasks.
+	Merged map[string]int
 }
 
 // New returns the plan of a graph.
@@ -108,6 +111,7 @@ func New(app string, nodes []*Node, globals []*Store) *Plan {
 		sub.countBelow()
 		p.Subtopologies = append(p.Subtopologies, sub)
 	}
+	p.Merged = p.findMerged()
 	return p
 }
 

@@ -11,6 +11,7 @@ import (
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/kafka"
 	"gregor/streams/internal/member"
+	"gregor/streams/internal/merge"
 	"gregor/streams/internal/plan"
 	"gregor/streams/internal/status"
 	"gregor/streams/internal/store"
@@ -24,6 +25,9 @@ type active struct {
 	task      *task.Task // nil during the restore
 	busy      time.Duration
 	latency   status.Meter
+
+	reports      *merge.Reports // the last ones that the task was given
+	waitLoggedAt time.Time
 }
 
 // advance takes a replica towards running. It does not wait for a retry, because the worker has other tasks.
@@ -90,7 +94,7 @@ func (w *worker) locate(ctx context.Context, r *replica) (err error) {
 				"topic", p.Topic, "partition", p.Index, "committed", at.Offset, "oldest", e.Start)
 			at.Offset = e.Start
 		}
-		r.start[t.Name] = at
+		r.start[t.Name] = at.Within(e.End)
 	}
 	return nil
 }
@@ -130,6 +134,7 @@ func (w *worker) activate(ctx context.Context, r *replica) (err error) {
 	if r.task, err = task.Open(w.program, config, time.Now().UnixMilli()); err != nil {
 		return err
 	}
+	w.inform(r)
 	for i := range r.unsentLetters {
 		config.Send(&r.unsentLetters[i])
 		r.letters++
@@ -139,8 +144,8 @@ func (w *worker) activate(ctx context.Context, r *replica) (err error) {
 		c, in := r.follow(p, r.start[t.Name].Offset), r.task.Input(t.Name)
 		in.Behind = true
 		c.Deliver = func(batches []format.Records) error {
-			in.AddBatches(batches, c.Next)
-			in.Behind = c.Next < c.End
+			in.AddBatches(batches, c.From, c.Next)
+			in.Behind = in.Fetched() < c.End
 			return nil
 		}
 		if _, ok := r.committed[t.Name]; !ok && t.Start != (plan.Start{}) {
@@ -159,7 +164,7 @@ func (w *worker) taskConfig(ctx context.Context, r *replica) task.Config {
 	c := task.Config{
 		Subtopology: r.id.Subtopology, Partition: r.id.Partition, Committed: r.start, Cache: w.config.CacheBytes >= 0,
 		Policy: w.policy(), Context: ctx, Wake: w.wake.send, Log: w.config.Log.With("task", r.name()),
-		MaxAhead: w.config.MaxTimeAhead.Milliseconds(), MaxIdle: idleMillis(w.config.MaxTaskIdle),
+		MaxAhead: w.config.MaxTimeAhead.Milliseconds(), MaxIdle: idleMillis(w.config.MaxTaskIdle), Counts: w.counts,
 		Limits: func(s *plan.Store) task.Limits { return w.producer.Limits(ctx, s.Changelog) },
 		Yield:  func() bool { return w.overtime.Load() },
 		Sleep: func(d time.Duration) error {

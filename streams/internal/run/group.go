@@ -71,6 +71,7 @@ func (s *session) participate(ctx context.Context, g kafka.Group, loaded signal)
 			return s.renewIdentity()
 		}
 		s.renewLease(sent.Add(g.Lease()))
+		s.setMerging(!view.Mixed)
 		if !begun && len(view.Tasks) > 0 {
 			begun = true
 			if err := s.begin(ctx, earlier); err != nil {

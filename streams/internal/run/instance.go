@@ -88,6 +88,7 @@ type Instance struct {
 	current            atomic.Pointer[session]
 	commits, rollbacks atomic.Int64
 	paused             atomic.Bool
+	metadataRefused    atomic.Bool // The brokers have no room for what merging adds to the offset metadata.
 
 	meterMu       sync.Mutex
 	commitLatency status.Meter
@@ -117,6 +118,7 @@ func Start(ctx context.Context, p *task.Program, c Config) (*Instance, error) {
 		defer close(in.done)
 		defer in.abort(errStopped)
 		in.err = cmp.Or(in.supervise(ctx), in.release())
+		in.current.Load().logGoingBack()
 		if in.err != nil {
 			c.Log.Error("application failed", "error", in.err)
 		} else {
@@ -178,7 +180,7 @@ func (in *Instance) supervise(ctx context.Context) error {
 	var failingSince time.Time
 	for attempt := 1; ; attempt++ {
 		s, began := in.current.Load(), time.Now()
-		err := s.run(ctx)
+		err := in.tolerateSmallMetadata(s.run(ctx))
 		if errors.Is(err, errMoreInput) {
 			in.config.Log.Info("committed, and joining again", "reason", err)
 			if err := in.newSession(in.stopping); err != nil {

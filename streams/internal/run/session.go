@@ -11,6 +11,7 @@ import (
 
 	"gregor/streams/internal/kafka"
 	"gregor/streams/internal/member"
+	"gregor/streams/internal/merge"
 	"gregor/streams/internal/plan"
 	"gregor/streams/internal/store"
 	"gregor/streams/internal/task"
@@ -26,6 +27,7 @@ type session struct {
 	globals   map[*plan.Store]store.Reader // complete before the first task is assigned
 	heartbeat signal                       // asks for an early one
 	recovered atomic.Bool                  // output was committed
+	upstream  upstream
 
 	stopping context.Context // ends when the workers are to commit and end, for good or for another session
 	stop     context.CancelCauseFunc
@@ -38,6 +40,7 @@ type session struct {
 	ledger   *member.Ledger
 	reports  map[member.Task]report
 	consumed map[kafka.Partition]int64 // committed offsets of repartition topics
+	gaps     map[member.Task]bool      // after the last commit: whether a task has processed records above its offsets
 
 	changelogs atomic.Int64 // partitions of the open replicas
 }
@@ -61,7 +64,9 @@ func (in *Instance) newSession(ctx context.Context) error {
 		Instance: in, program: program, counts: counts, process: in.db.ID(processID),
 		globals: map[*plan.Store]store.Reader{}, heartbeat: make(signal, 1), renewed: make(chan struct{}),
 		ledger: member.NewLedger(in.config.Workers), reports: map[member.Task]report{}, consumed: map[kafka.Partition]int64{},
+		upstream: upstream{wanted: make(signal, 1), ends: map[merge.Partition]int64{}}, gaps: map[member.Task]bool{},
 	}
+	s.upstream.merging.Store(true)
 	s.stopping, s.stop = context.WithCancelCause(in.stopping)
 	for i := range min(in.config.Workers, len(s.tasks())) {
 		s.workers = append(s.workers, &worker{
@@ -99,6 +104,7 @@ func (s *session) run(ctx context.Context) error {
 	group, loaded := s.group(), make(signal, 1)
 	start(&others, s.maintain)
 	start(&others, s.watchTopics)
+	start(&others, s.pollUpstream)
 	start(&others, func(ctx context.Context) error { return s.followGlobals(ctx, loaded) })
 	start(&others, func(ctx context.Context) error { return s.participate(ctx, group, loaded) })
 	for _, w := range s.workers {

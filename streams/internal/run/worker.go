@@ -35,6 +35,7 @@ type worker struct {
 	sinks              map[string]int32 // partition counts
 	stepTimer          *time.Timer
 	commitAt, reportAt time.Time
+	reconcileBy        time.Time // the end of the delay of mayReconcile, or zero
 }
 
 func (w *worker) run(ctx context.Context) (err error) {
@@ -60,12 +61,21 @@ func (w *worker) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return w.commit(ctx)
+
+	if err := w.closeGaps(); err != nil {
+		return err
+	}
+	if err := w.commit(ctx); err != nil {
+		return err
+	}
+	w.noteGaps()
+	return nil
 }
 
 // turn does all that is due once, and waits if nothing more is.
 func (w *worker) turn(ctx context.Context) error {
-	if w.reassigned.Swap(false) {
+	if w.reassigned.Load() && w.mayReconcile() {
+		w.reassigned.Store(false)
 		if err := w.reconcile(ctx); err != nil {
 			return err
 		}
@@ -90,6 +100,7 @@ func (w *worker) turn(ctx context.Context) error {
 		w.reportAt = time.Now().Add(reportEvery)
 		for _, r := range w.replicas {
 			w.report(r)
+			w.logLongWait(r)
 			if err := w.refresh(r); err != nil {
 				return err
 			}
@@ -140,8 +151,7 @@ func (w *worker) fetch(ctx context.Context) error {
 		}
 		for _, c := range r.cursors {
 			if r.task != nil {
-				in := r.task.Input(c.Topic)
-				c.Paused = in.Len() > maxQueuedRecords || in.Size() > maxQueuedBytes
+				r.steer(c)
 			}
 			if !c.Paused || !w.paused.Load() { // A full queue that nobody empties need not shorten the wait for the others.
 				w.cursors = append(w.cursors, c)
@@ -162,11 +172,13 @@ func (w *worker) processAll() (time.Time, error) {
 		if w.overtime.Swap(false) {
 			w.stepTimer.Reset(stepTime)
 		}
+		w.inform(r)
 		began := time.Now()
 		n, err := r.task.Process(began.UnixMilli(), maxStep)
 		if err != nil {
 			return began, err
 		}
+		w.requestPoll(r)
 		if n > 0 {
 			r.measureStep(began)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/streams/internal/format"
+	"gregor/streams/internal/merge"
 	"gregor/streams/internal/plan"
 )
 
@@ -25,7 +26,7 @@ type Input struct {
 	topic    string
 	source   Source
 	task     *Task
-	parsed   []Record // the first records, in buffer; empty only if count is zero
+	parsed   []Record // the first records, in buffer; empty only if count is zero or the lanes are starved
 	buffer   [32]Record
 	batches  []format.Records // the other records
 	first    int              // of the batches; those before it are empty
@@ -41,6 +42,14 @@ type Input struct {
 	timeKey    []byte
 
 	idleUntil int64 // the end of the wait for records, or 0 if none has begun
+
+	mergeTime int64           // of the first record, once it is decoded; without lanes it is headTime
+	clearance merge.Clearance // which records need not wait for upstream tasks
+
+	lanes   *merge.Queue // If it is not nil, it takes the place of batches.
+	merged  bool         // The lanes do not exist only because positions were committed for them.
+	writer  int          // the subtopology that writes to a merged input
+	awaited []int32      // the partitions of its tasks that have held up the last step
 }
 
 // Input returns the queue of a source topic, or nil.
@@ -55,11 +64,28 @@ func (t *Task) Input(topic string) *Input {
 
 // Add queues a copy of a record.
 func (in *Input) Add(r Record) {
-	in.AddBatches([]format.Records{format.RecordsOf(r)}, r.Offset+1)
+	in.AddBatches([]format.Records{format.RecordsOf(r)}, r.Offset, r.Offset+1)
 }
 
-// AddBatches queues well-formed records, which are all that lie below end. Their bytes must never change.
-func (in *Input) AddBatches(batches []format.Records, end int64) {
+// AddBatches queues well-formed records, which are all from one offset to just before end. Their bytes must never change.
+// Only an input with Lanes accepts records for a second time.
+func (in *Input) AddBatches(batches []format.Records, from, end int64) {
+	in.end = max(in.end, end)
+	if in.lanes != nil {
+		in.lanes.Add(batches, from, end)
+		in.lanesChanged()
+	} else {
+		in.enqueue(batches)
+	}
+	if in.count > 0 {
+		in.idleUntil = 0
+	}
+}
+
+// Fetched returns the offset after all that was added, or -1.
+func (in *Input) Fetched() int64 { return in.end }
+
+func (in *Input) enqueue(batches []format.Records) {
 	empty := in.count == 0
 	for _, b := range batches {
 		in.count += b.Count
@@ -70,10 +96,6 @@ func (in *Input) AddBatches(batches []format.Records, end int64) {
 		in.first = 0
 	}
 	in.batches = append(in.batches, batches...)
-	in.end = max(in.end, end)
-	if in.count > 0 {
-		in.idleUntil = 0
-	}
 	if empty {
 		in.parse()
 	}
@@ -87,6 +109,9 @@ func (in *Input) parse() {
 		in.size -= int64(len(b.Bytes))
 		b.Prefetch(len(in.buffer) - n)
 		for n < len(in.buffer) && b.Next(&in.buffer[n]) {
+			if r := &in.buffer[n]; r.Headers != nil && in.node.Source.Repartition {
+				r.Headers = format.WithoutStamps(r.Headers)
+			}
 			n++
 		}
 		if n < len(in.buffer) {
@@ -97,9 +122,13 @@ func (in *Input) parse() {
 	}
 	clear(in.buffer[n:])
 	in.parsed = in.buffer[:n]
-	for _, h := range in.task.hooks {
+	in.task.prefetch(in.parsed)
+}
+
+func (t *Task) prefetch(records []Record) {
+	for _, h := range t.hooks {
 		if h.Prefetch != nil {
-			h.Prefetch(in.parsed)
+			h.Prefetch(records)
 		}
 	}
 }
@@ -112,6 +141,9 @@ func (in *Input) Size() int64 { return in.size }
 
 // Position returns the offset of the next record to process, or -1.
 func (in *Input) Position() int64 {
+	if in.lanes != nil {
+		return in.lanes.Position()
+	}
 	if in.Len() > 0 {
 		return in.parsed[0].Offset
 	}
@@ -124,7 +156,7 @@ func (t *Task) step() bool {
 	var next *Input
 	waiting := false
 	for _, in := range t.inputs {
-		if in.Len() == 0 {
+		if len(in.parsed) == 0 {
 			waiting = t.waitsFor(in) || waiting
 			continue
 		}
@@ -139,15 +171,20 @@ func (t *Task) step() bool {
 				t.finish(in)
 				return true
 			}
+			if in.lanes == nil {
+				in.mergeTime = in.headTime
+			}
 		}
-		if next == nil || in.headTime < next.headTime {
+		if next == nil || in.mergeTime < next.mergeTime {
 			next = in
 		}
 	}
-	if next == nil || waiting {
+	t.setWaiting(next != nil && !waiting && len(t.merger.inputs) > 0 && t.heldUp(next))
+	if next == nil || waiting || t.merger.waiting {
 		return false
 	}
 	t.begin(next)
+	t.current.mergeTime = next.mergeTime
 	next.decoded = false // A retry decodes again: operators may change the value.
 	if next.headTime > next.time {
 		t.advanceTime(next)
@@ -164,6 +201,9 @@ func (t *Task) step() bool {
 
 // waitsFor reports whether an empty input holds up the others, as with Java's max.task.idle.ms.
 func (t *Task) waitsFor(in *Input) bool {
+	if in.lanes != nil && (in.lanes.Starved() || in.lanes.Merging()) {
+		return in.lanes.Starved() // Otherwise heldUp decides for each writer.
+	}
 	if in.Behind || t.config.MaxIdle <= 0 {
 		in.idleUntil = 0
 		return in.Behind && t.config.MaxIdle >= 0
@@ -189,11 +229,24 @@ func (t *Task) begin(in *Input) {
 	t.current.Topic, t.rewindable = in.topic, true
 }
 
-func (t *Task) finish(in *Input) {
+func (in *Input) removeFirst() {
+	if in.lanes != nil {
+		changed := in.lanes.Pop()
+		if changed {
+			in.task.revokeClearances()
+		}
+		in.loadHead()
+		return
+	}
+
 	in.parsed, in.count = in.parsed[1:], in.count-1
 	if len(in.parsed) == 0 {
 		in.parse()
 	}
+}
+
+func (t *Task) finish(in *Input) {
+	in.removeFirst()
 	t.stats.Processed++
 	t.attempts, t.rewindable = 0, false
 }

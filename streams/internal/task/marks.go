@@ -18,16 +18,17 @@ const (
 	formSuffix     = "/f" // after the name of a store: its shape, and whether its changelog has records
 )
 
-// A form has the bit formLogged, the kind of the shape above it, and the size from formSizeShift on.
+// A form has the bit formLogged, the kind of the shape above it, the bit formGaps, and the size from formSizeShift on.
 const (
 	formLogged    = 1
+	formGaps      = 1 << 7
 	formSizeShift = 8
 )
 
 func formOf(s plan.Shape) int64 { return s.Size<<formSizeShift | int64(s.Kind)<<1 }
 
 func shapeOf(form int64) plan.Shape {
-	return plan.Shape{Kind: plan.ShapeKind(form) >> 1, Size: form >> formSizeShift}
+	return plan.Shape{Kind: plan.ShapeKind(form&^formGaps) >> 1, Size: form >> formSizeShift}
 }
 
 // Mark returns a number that is committed with the offsets. It begins at -1.

@@ -10,7 +10,14 @@ import "gregor/streams/internal/plan"
 type Current struct {
 	Topic string
 	Record
+
+	mergeTime    int64 // orders the record's results among those of other tasks; -1 before the first record
+	hasMergeTime bool
 }
+
+// SetMergeTime is for a record that was held back only for speed, so that its results belong to an earlier time.
+// Otherwise a new Current gets the merge time of the record that releases it.
+func (c *Current) SetMergeTime(at int64) { c.mergeTime, c.hasMergeTime = at, true }
 
 // Hooks are an operator's part in the methods of its task. They run in the
 // order of the graph. Each may be nil.
@@ -78,6 +85,9 @@ func (t *Task) Origin() Origin { return Origin{t.current.Topic, t.config.Partiti
 // Resume is Try for a record that an operator has held back.
 func (t *Task) Resume(n *plan.Node, held Current, f func()) bool {
 	outer := t.current
+	if !held.hasMergeTime {
+		held.SetMergeTime(outer.mergeTime)
+	}
 	t.current, t.rewindable = held, false
 	ok := t.Try(n, f)
 	t.current = outer
@@ -93,6 +103,7 @@ func (t *Task) Send(o Output) {
 	t.stats.Sent++
 	t.output = o
 	t.output.Origin = t.Origin()
+	t.output.Stamp = t.stampOf(&t.output)
 	t.config.Send(&t.output)
 }
 

@@ -45,6 +45,7 @@ type Output struct {
 	Time       int64
 	Store      *plan.Store // set for a changelog record
 	Origin     Origin
+	Stamp      []byte // If it is not nil, it is the value of a last header, format.StampHeader.
 }
 
 // Position is what is committed for a source.
@@ -79,11 +80,14 @@ type Config struct {
 	MaxIdle     int64        // how long to wait for an input without records; if negative, not even for one that is behind
 	Log         *slog.Logger // may be nil
 
+	Counts    map[string]int32 // the partition counts of all sources of the program
+	LaneBytes int              // merge.Config.Bytes
+
 	// Limits returns what the changelog of a store accepts. It may be nil.
 	Limits func(*plan.Store) Limits
 	// Store returns the committed state of a store of the task, or of a global store.
 	Store func(*plan.Store) store.Reader
-	// Send borrows the output, its key and its value. It may keep the headers.
+	// Send borrows the output, its key, its value and its stamp. It may keep the headers.
 	Send func(*Output)
 	// Partitions returns the partition count of a sink. An error ends the task.
 	Partitions func(topic string) (int32, error)
@@ -121,6 +125,7 @@ type Task struct {
 	ages    Ages
 	timers  [2][]*timer // by Clock
 	stats   Stats
+	merger  merger
 	err     error
 
 	terse     bool // The offset metadata has room only for the marks.
@@ -145,6 +150,7 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 	t.forms = map[string]*int64{}
 	t.warned = map[*plan.Node]int64{}
 	t.current.Offset = -1
+	t.current.SetMergeTime(-1)
 	sub := p.Subtopologies[c.Subtopology]
 	for i, source := range sub.Sources {
 		t.addInput(sub.Readers[i], source.Name)
@@ -156,6 +162,7 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 		}
 		slices.SortStableFunc(t.hooks, func(a, b Hooks) int { return a.Node.ID - b.Node.ID })
 		t.fitMetadata()
+		t.openLanes(p.Plan)
 	})
 	if err != nil {
 		t.Close()
@@ -220,6 +227,9 @@ func (t *Task) Deadline() int64 {
 	return at
 }
 
+// RetryAt returns the end of the last pause before a retry.
+func (t *Task) RetryAt() int64 { return t.retryAt }
+
 // Flush begins a commit: it waits for asynchronous calls and sends what the caches hold.
 func (t *Task) Flush(now int64) error {
 	return t.run(now, t.flushOperators)
@@ -230,7 +240,7 @@ func (t *Task) Positions() map[string]Position {
 	all := map[string]Position{}
 	for _, in := range t.inputs {
 		if offset := in.Position(); offset >= 0 {
-			all[in.topic] = Position{offset, t.metadata(in)}
+			all[in.topic] = Position{offset, t.metadataToCommit(in)}
 		}
 	}
 	return all

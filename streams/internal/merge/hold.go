@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package merge
+
+import (
+	"math"
+	"slices"
+)
+
+// Report is what the writers of a partition had committed. It is immutable.
+type Report struct {
+	Writers []Progress
+	// Fence is the end of the partition, read after the commits. Until a queue has fetched that far,
+	// it may lack records that the writers sent before they committed.
+	Fence int64
+}
+
+// Report tells the queue about the progress of its writers.
+func (q *Queue) Report(r Report) {
+	q.pending = remember(q.pending, r)
+	q.acceptReports()
+}
+
+func (q *Queue) acceptReports() {
+	for i, r := range slices.Backward(q.pending) {
+		if r.Fence <= max(q.front, 0) {
+			q.known = r
+			q.pending = slices.Delete(q.pending, 0, i+1)
+			return
+		}
+	}
+}
+
+// remember adds a goal to a short list. The oldest goals stay, because a busy task may never reach the newest.
+func remember[T any](goals []T, goal T) []T {
+	const limit = 8
+	return append(goals[:min(len(goals), limit-1)], goal)
+}
+
+// Candidate is the record that a task would process next. It may belong to any input of the task.
+type Candidate struct {
+	Partition
+	Offset, MergeTime int64
+}
+
+// Clearance spares most records a look at all lanes: the records of the candidate's input need not wait
+// if they are below both bounds. The zero value clears nothing.
+type Clearance struct{ Offset, MergeTime int64 }
+
+// Unlimited returns the clearance that Queue.Awaited then narrows.
+func Unlimited() Clearance { return Clearance{math.MaxInt64, math.MaxInt64} }
+
+// Covers reports whether a record need not wait.
+func (c Clearance) Covers(offset, mergeTime int64) bool {
+	return offset < c.Offset && mergeTime < c.MergeTime
+}
+
+// Awaited appends the writers that may still send something older than a candidate, and narrows the clearance by the others.
+// A lane that holds up its first record accepts that its writer has caught up only as of idleUntil, which may be 0.
+func (q *Queue) Awaited(writers []int32, c Candidate, idleUntil int64, clearance *Clearance) []int32 {
+	if !q.Merging() {
+		return writers
+	}
+
+	var poll *Poll // Most writers share one, which saves looking up its ends.
+	var end int64
+	for writer, l := range q.lanes[1 : 1+q.config.Writers] {
+		if l.size > 0 {
+			continue
+		}
+		p := q.progress(writer)
+		if p.CaughtUp != nil && p.CaughtUp != poll {
+			poll, end = p.CaughtUp, p.CaughtUp.Ends[c.Partition]
+		}
+		passed := c.MergeTime < p.Clock
+		if !passed && l.idleUntil == 0 {
+			l.idleUntil = idleUntil
+		}
+
+		hasWaited := idleUntil == 0 || l.idleUntil != 0
+		switch {
+		case p.CaughtUp != nil && c.Offset < end && hasWaited && poll.At >= l.idleUntil:
+			clearance.Offset = min(clearance.Offset, end)
+		case passed:
+			clearance.MergeTime = min(clearance.MergeTime, p.Clock)
+		default:
+			writers = append(writers, int32(writer))
+		}
+	}
+	return writers
+}
+
+// progress returns what is known about the writer of an empty lane.
+func (q *Queue) progress(writer int) Progress {
+	if writer >= len(q.known.Writers) {
+		return Progress{Clock: -1}
+	}
+	p := q.known.Writers[writer]
+	if l := q.lanes[writer+1]; l.offset >= q.known.Fence {
+		p.Clock = min(p.Clock, l.mergeTime) // Otherwise one commit after a record from the future would count for ever.
+	}
+	return p
+}
+
+// CaughtUp reports whether the queue has received all results of the input that existed at a wall-clock time.
+func (q *Queue) CaughtUp(since int64) bool {
+	for writer := range q.config.Writers {
+		if poll := q.progress(writer).CaughtUp; poll == nil || poll.At < since {
+			return false
+		}
+	}
+	return !q.HasSkipped()
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package merge
+
+import (
+	"math"
+	"slices"
+
+	"gregor/streams/internal/plan"
+)
+
+// Partition names a partition.
+type Partition struct {
+	Topic string
+	Index int32
+}
+
+// Poll is the moment before commits and ends were read.
+type Poll struct {
+	At int64 // on the wall clock
+	// Ends are the offsets below which the inputs of waiting tasks had records by then.
+	Ends map[Partition]int64
+
+	number int64 // It orders the polls even if the clock is set back.
+}
+
+// Progress is what a task has committed.
+type Progress struct {
+	Clock int64 // the merge time of its last record, or -1
+	// CaughtUp is the latest poll such that the task has sent all results of the application's input up to then, or nil.
+	CaughtUp *Poll
+}
+
+// Commit is the committed position in a source. Without a commit, Offset is 0 and Clock is -1.
+type Commit struct{ Offset, Clock int64 }
+
+// Tracker derives the progress of all writers of merged topics from committed offsets.
+//
+// Only offsets decide that a writer is idle, because after a timeout a slow writer would look the same.
+// A busy writer is never at the current end of its sources, so the tracker remembers earlier ends as goals.
+type Tracker struct {
+	plan    *plan.Plan
+	counts  map[string]int32
+	order   []*plan.Subtopology // Each comes after its own writers.
+	writers map[int][]writer    // by subtopology and partition
+	polls   int64
+}
+
+type writer struct {
+	sources  []Partition
+	goals    []goal
+	caughtUp *Poll
+}
+
+// goal says that a writer has caught up as of a poll once it has committed an offset in each source.
+type goal struct {
+	poll *Poll
+	ends []int64
+}
+
+// NewTracker returns the tracker of a plan with the given partition counts.
+func NewTracker(p *plan.Plan, counts map[string]int32) *Tracker {
+	t := &Tracker{plan: p, counts: counts, writers: map[int][]writer{}}
+	for _, sub := range p.Subtopologies {
+		t.addWritersOf(sub)
+	}
+	return t
+}
+
+func (t *Tracker) addWritersOf(reader *plan.Subtopology) {
+	for _, topic := range reader.Sources {
+		id, merged := t.plan.Merged[topic.Name]
+		if !merged || t.writers[id] != nil {
+			continue
+		}
+
+		sub := t.plan.Subtopologies[id]
+		t.addWritersOf(sub)
+		writers := make([]writer, sub.Tasks(t.counts))
+		for _, source := range sub.Sources {
+			for index := range t.counts[source.Name] {
+				writers[index].sources = append(writers[index].sources, Partition{source.Name, index})
+			}
+		}
+		t.order, t.writers[id] = append(t.order, sub), writers
+	}
+}
+
+// Questions names the topics that a poll reads, with their partition counts. It must read the commits first.
+type Questions struct {
+	Commits map[string]int32
+	// StableEnds are users' topics, where an open transaction of another program must not hold up anything.
+	StableEnds map[string]int32
+	// Ends are repartition topics, where a writer's committed records may lie behind the open transaction of another writer.
+	Ends map[string]int32
+}
+
+// Questions returns what Observe needs to know.
+func (t *Tracker) Questions() Questions {
+	q := Questions{map[string]int32{}, map[string]int32{}, map[string]int32{}}
+	for _, sub := range t.order {
+		for _, source := range sub.Sources {
+			q.Commits[source.Name] = t.counts[source.Name]
+			if source.Repartition {
+				q.Ends[source.Name] = t.counts[source.Name]
+			} else {
+				q.StableEnds[source.Name] = t.counts[source.Name]
+			}
+		}
+	}
+	for topic := range t.plan.Merged {
+		q.Ends[topic] = t.counts[topic]
+	}
+	return q
+}
+
+// Answers lacks the partitions that could not be read.
+type Answers struct {
+	Commits map[Partition]Commit
+	Ends    map[Partition]int64
+}
+
+// Reports is the outcome of a poll, for each partition of a merged topic whose end is known. It is immutable.
+type Reports map[Partition]Report
+
+// Observe takes the answers of a poll.
+func (t *Tracker) Observe(poll Poll, a Answers) Reports {
+	t.polls++
+	poll.number = t.polls
+	progress := map[int][]Progress{}
+	for _, sub := range t.order {
+		complete := t.sourcesComplete(sub, &poll)
+		for i := range t.writers[sub.ID] {
+			progress[sub.ID] = append(progress[sub.ID], t.writers[sub.ID][i].observe(complete, a))
+		}
+	}
+
+	reports := Reports{}
+	for p, end := range a.Ends {
+		if id, merged := t.plan.Merged[p.Topic]; merged {
+			reports[p] = Report{progress[id], end}
+		}
+	}
+	return reports
+}
+
+// sourcesComplete returns the latest poll as of which all writers of a subtopology's sources have caught up, or nil.
+func (t *Tracker) sourcesComplete(sub *plan.Subtopology, poll *Poll) *Poll {
+	for _, source := range sub.Sources {
+		id, merged := t.plan.Merged[source.Name]
+		if !merged {
+			continue
+		}
+		for _, w := range t.writers[id] {
+			if w.caughtUp == nil {
+				return nil
+			}
+			if w.caughtUp.number < poll.number {
+				poll = w.caughtUp
+			}
+		}
+	}
+	return poll
+}
+
+func (w *writer) observe(complete *Poll, a Answers) Progress {
+	clock := int64(math.MaxInt64)
+	var committed, ends []int64
+	for _, p := range w.sources {
+		commit, hasCommit := a.Commits[p]
+		end, hasEnd := a.Ends[p]
+		if !hasCommit || !hasEnd {
+			return Progress{-1, w.caughtUp}
+		}
+		clock = min(clock, commit.Clock)
+		committed, ends = append(committed, commit.Offset), append(ends, end)
+	}
+
+	if last := len(w.goals) - 1; last >= 0 && slices.Equal(w.goals[last].ends, ends) {
+		w.goals[last].poll = complete
+	} else if complete != nil {
+		w.goals = remember(w.goals, goal{complete, ends})
+	}
+	for i, g := range slices.Backward(w.goals) {
+		if slices.EqualFunc(committed, g.ends, func(offset, end int64) bool { return offset >= end }) {
+			w.caughtUp = g.poll
+			w.goals = slices.Delete(w.goals, 0, i+1)
+			break
+		}
+	}
+	return Progress{clock, w.caughtUp}
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"encoding/base64"
+
+	"gregor/streams/internal/format"
+)
+
+// spareMetadata is the number of bytes that lanes leave for marks that come and go.
+const spareMetadata = 128
+
+// roomForLanes returns the bytes of offset metadata that remain for the positions of an input's lanes. The result is negative
+// if a format.MergeState does not fit at all. Lanes get only what the marks leave, so merging makes no program fail.
+func (t *Task) roomForLanes() int {
+	m := format.ParseOffsetMetadata(t.metadata(new(Input)))
+	t.markGaps(m.Marks)
+	return base64.StdEncoding.DecodedLen(maxMetadata-len(m.String())) - format.MergeStateBytes - spareMetadata
+}
+
+// metadataToCommit adds to the marks what the readers of the task's records and the task's next owner need for merging.
+func (t *Task) metadataToCommit(in *Input) string {
+	hasClock := t.merger.on && len(t.merger.sinks) > 0 && t.merger.room >= 0
+	gaps := !t.SafeToGoBack()
+	if !hasClock && !gaps {
+		return t.metadata(in)
+	}
+
+	m := format.ParseOffsetMetadata(t.metadata(in))
+	m.Merge = &format.MergeState{Clock: -1}
+	if hasClock {
+		m.Merge.Clock = t.current.mergeTime
+	}
+	if in.lanes != nil {
+		m.Merge.Lanes = in.lanes.Lanes()
+	}
+	if gaps {
+		t.markGaps(m.Marks)
+	}
+	return m.String()
+}
+
+// markGaps makes releases up to 0.5 refuse the task, which they would continue by processing records twice.
+// They take formGaps for a part of the kind of a store's shape, and CheckStore refuses a kind that has changed.
+// They check nothing else, so a task without a store cannot be protected.
+func (t *Task) markGaps(marks map[string]int64) {
+	for _, s := range t.states {
+		if s.form != nil {
+			marks[s.Spec.Name+formSuffix] = *s.form | formGaps
+			return
+		}
+	}
+}
+
+// HasGaps reports whether records above the offset of one of the positions are processed.
+func HasGaps(positions map[string]Position) bool {
+	for _, at := range positions {
+		if m := format.ParseOffsetMetadata(at.Metadata).Merge; m != nil && len(m.Lanes.Ahead) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Within returns the position without its lanes if those do not belong to it: if the offset was moved back,
+// or if the partition ends before them, because it was created again. They would hide records that were never processed.
+func (p Position) Within(end int64) Position {
+	m := format.ParseOffsetMetadata(p.Metadata)
+	if m.Merge != nil && (p.Offset < m.Merge.Lanes.Base || end < m.Merge.Lanes.End()) {
+		m.Merge = nil
+		p.Metadata = m.String()
+	}
+	return p
+}
