@@ -79,7 +79,7 @@ func disturbBacklog(f *fixture, seed uint64) {
 	input := app.Input(time.Now().Add(-time.Hour), 300+random.IntN(300))
 	want := liveResults(f.T, app, partitions, input)
 	for _, topic := range app.Sources {
-		f.broker.Topic(topic, partitions)
+		f.broker.Topic(topic, int32(partitions))
 	}
 	var records []*kgo.Record
 	for _, r := range input {
