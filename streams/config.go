@@ -68,6 +68,9 @@ type Config struct {
 	// MaxTaskIdle is how long a task with several inputs waits for one that has run out of records,
 	// to keep the order of time (Java's max.task.idle.ms). By default it waits only for records that
 	// the brokers have already; with -1, not even for those.
+	//
+	// The tasks that write to a repartition topic count as inputs of its readers, which merge them by
+	// time wherever the order affects the results. With -1, such a topic is read in offset order.
 	MaxTaskIdle time.Duration
 	// InstanceID makes the instance a static member (Java's group.instance.id): when it stops, its
 	// tasks wait for its return until the session timeout. Each instance needs its own.

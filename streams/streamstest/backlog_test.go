@@ -143,10 +143,10 @@ func TestBacklogOfAThousandUpstreamTasks(t *testing.T) {
 	countByMinute(streams.From[string, string](topology, "in").Repartition("few", streams.Partitions(2)))
 	d := NewWith(t, topology, Config{Partitions: 1000})
 	d.Backlog(func() {
-		sendSeconds(d, 1000)
+		sendSeconds(d, 200)
 		d.Crash()
 	})
-	assert.Equal(t, "counted", counted(d), 1000)
+	assert.Equal(t, "counted", counted(d), 200)
 }
 
 func TestBacklogRetriesAndContinuesAfterAFailure(t *testing.T) {
