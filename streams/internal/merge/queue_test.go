@@ -20,7 +20,8 @@ type partitionLog []format.Records
 func (p *partitionLog) write(writer int, at int64) {
 	r := format.Record{Key: []byte{byte(writer)}, Time: at, Offset: int64(len(*p))}
 	if writer != unstamped {
-		r.Headers = []format.Header{{Key: format.StampHeader, Value: format.Stamp{Writer: int32(writer)}.Append(nil, format.TopicHash("r"))}}
+		stamp := format.Stamp{Writer: int32(writer)}.Append(nil, format.TopicHash("r"))
+		r.Headers = []format.Header{{Key: format.StampHeader, Value: stamp}}
 	}
 	*p = append(*p, format.RecordsOf(r))
 }
@@ -89,7 +90,8 @@ func TestSimEachRecordIsTakenOnceAndInTheOrderOfItsWriter(t *testing.T) {
 			}
 			switch random.IntN(20) {
 			case 0:
-				c.Committed = format.ParseOffsetMetadata(format.OffsetMetadata{Merge: &format.MergeState{Lanes: lanes}}.String()).Merge.Lanes
+				metadata := format.OffsetMetadata{Merge: &format.MergeState{Lanes: lanes}}.String()
+				c.Committed = format.ParseOffsetMetadata(metadata).Merge.Lanes
 				c.Committed.Base = lanes.Base
 				q = p.open(c)
 			case 1:
@@ -133,12 +135,13 @@ func TestTenTimesTheBacklogTakesTheSameMemoryAndTenTimesTheWork(t *testing.T) {
 	} {
 		for _, writers := range []int{3, 50} {
 			t.Run(fmt.Sprint(name, ", ", writers, " writers"), func(t *testing.T) {
+				// Repeated fetches approach their bound only when a writer's backlog is larger than a fetch.
 				const records = 6000
-				c := Config{Writers: writers, Room: 1000, Bytes: 16 << 10}
+				c := Config{Writers: writers, Room: 1000, Bytes: 8 << 10}
 				small, _ := workOff(t, c, records/writers, speed)
 				large, memory := workOff(t, c, 10*records/writers, speed)
 				t.Logf("each record is fetched %.1f and %.1f times", float64(small)/records, float64(large)/records/10)
-				if large > 15*small || memory > 2*c.Bytes+writers*recordBytes {
+				if large > 15*small || large > writers*10*records || memory > 2*c.Bytes+writers*recordBytes {
 					t.Errorf("fetched %d and then %d records, with %d bytes in memory", small, large, memory)
 				}
 			})

@@ -171,7 +171,8 @@ func (a *App) finish(f flow) {
 	a.write(event, f.stream)
 	group := a.shuffle(f).GroupByKey()
 	if a.guarantee == AtLeastOnce {
-		lists := streams.InWindows(group, streams.Tumbling(a.duration())).Reduce(a.name(), func(list, v string) string { return list + " " + v })
+		concat := func(list, v string) string { return list + " " + v }
+		lists := streams.InWindows(group, streams.Tumbling(a.duration())).Reduce(a.name(), concat)
 		members := streams.FlatMapValues(lists.ToStream(), strings.Fields)
 		a.write(event, streams.SelectKey(members, func(w streams.Windowed[string], _ string) string { return w.Key }))
 		return

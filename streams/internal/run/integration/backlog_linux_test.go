@@ -23,8 +23,8 @@ import (
 
 // BenchmarkBacklog shows how merging scales. Its CPU time and memory include the broker. Run it with -benchtime 1x.
 func BenchmarkBacklog(b *testing.B) {
-	for _, writers := range []int{3, 50} {
-		for _, records := range []int{1_000_000, 10_000_000} {
+	for _, writers := range []int{3, 50, 1000} {
+		for _, records := range []int{500_000, 5_000_000} {
 			b.Run(fmt.Sprintf("writers=%d/records=%d", writers, records), func(b *testing.B) {
 				addr := brokerWithBacklog(b, writers, records)
 				b.Run("merged", func(b *testing.B) { workOffBacklog(b, addr, records, 0) })
@@ -35,7 +35,8 @@ func BenchmarkBacklog(b *testing.B) {
 }
 
 func brokerWithBacklog(b *testing.B, partitions, records int) string {
-	broker := brokertest.Start(b, brokertest.Log(io.Discard), brokertest.Override("group.streams.initial.rebalance.delay.ms=0"))
+	broker := brokertest.Start(b, brokertest.OnDisk(b), brokertest.Log(io.Discard),
+		brokertest.Override("group.streams.initial.rebalance.delay.ms=0"))
 	broker.Topic("in", int32(partitions))
 	client := assert.Must(kgo.NewClient(kgo.SeedBrokers(broker.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression())))
@@ -68,11 +69,16 @@ func (r *bytesRead) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, n int, _, _ time
 func workOffBacklog(b *testing.B, addr string, records int, maxIdle time.Duration) {
 	t := streams.New(fmt.Sprint("app", time.Now().UnixNano()))
 	grouped := streams.From[string, []byte](t, "in").GroupByKey(streams.Partitions(3))
-	streams.InWindows(grouped, streams.Tumbling(time.Minute)).Count("minutes")
+	window := streams.Tumbling(time.Minute)
+	if maxIdle < 0 {
+		window = window.Grace(12 * time.Hour) // Otherwise most records would be late, and cost nothing.
+	}
+	streams.InWindows(grouped, window).Count("minutes")
 	runtime.GC()
 	began, read := cpuSeconds(b), new(bytesRead)
 	app := assert.Must(streams.Start(b.Context(), t, streams.Config{
-		Brokers: []string{addr}, Dir: b.TempDir(), MaxTaskIdle: maxIdle, Log: slog.New(slog.DiscardHandler), Kafka: []kgo.Opt{kgo.WithHooks(read)},
+		Brokers: []string{addr}, Dir: b.TempDir(), MaxTaskIdle: maxIdle, Log: slog.New(slog.DiscardHandler),
+		Kafka: []kgo.Opt{kgo.WithHooks(read)},
 	}))
 
 	var peak uint64
