@@ -77,6 +77,15 @@ type Config struct {
 	TopicSettings map[string]string
 	// ReplicationFactor is that of new internal topics. The default is that of the brokers.
 	ReplicationFactor int
+
+	// LateTopic receives the records that are too late for a window, a join or a versioned table, unless the
+	// operator has the option [LateTo]. They are copied as the task has read them, with the header [LateHeader].
+	LateTopic string
+	// CloseIdleAfter lets the clock close the last windows of an input that has had no records for this long.
+	// The stream time of windows, joins and Suppress then follows the clock at this distance, so a record that is
+	// delayed by more than this plus the grace period can be late. The clock closes nothing that a backlog of the
+	// task, or of a task upstream, may still change. By default only records close windows.
+	CloseIdleAfter time.Duration
 }
 
 const maxWorkers = 1024
@@ -101,6 +110,9 @@ func (c Config) check() error {
 		"TopicSettings has cleanup.policy, but changelogs and repartition topics need different ones: use the option Changelog")
 	require(c.TopicSettings["retention.ms"] == "" || c.TopicSettings["retention.ms"] == "-1",
 		"TopicSettings has retention.ms, which would delete unprocessed records of repartition topics: use the option Changelog")
+	require(c.LateTopic == "" || engine.ValidName("topic", c.LateTopic) == nil,
+		"LateTopic must have up to 249 ASCII letters, digits, '.', '_' or '-'")
+	require(c.CloseIdleAfter == 0 || c.CloseIdleAfter >= time.Millisecond, "CloseIdleAfter must be at least time.Millisecond")
 	require(c.Standbys >= 0, "Standbys is negative")
 	require(c.Advertise == "" || c.Listen != "", "Advertise needs Listen")
 	require(c.TLS == nil || c.Listen == "" || len(c.TLS.Certificates) > 0 || c.TLS.GetCertificate != nil || c.TLS.GetConfigForClient != nil,

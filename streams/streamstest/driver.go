@@ -36,6 +36,9 @@ type Config struct {
 	MaxTimeAhead time.Duration
 	// Topics are the topics among which streams.FromPattern chooses.
 	Topics []string
+	// LateTopic and CloseIdleAfter are those of streams.Config. [Driver.Advance] closes the windows of idle inputs.
+	LateTopic      string
+	CloseIdleAfter time.Duration
 }
 
 // Driver runs a topology. It is used by the goroutine of its test.
@@ -114,7 +117,8 @@ func (d *Driver) Err() error { return d.err }
 // Now returns the time of the wall clock.
 func (d *Driver) Now() time.Time { return time.UnixMilli(d.now).UTC() }
 
-// Advance moves the wall clock and fires the timers that are due. Only records move stream time.
+// Advance moves the wall clock and fires the timers that are due. Only records move stream time,
+// unless [Config.CloseIdleAfter] is set. With that setting, Advance also commits.
 func (d *Driver) Advance(by time.Duration) {
 	d.t.Helper()
 	if by < 0 {
@@ -125,6 +129,7 @@ func (d *Driver) Advance(by time.Duration) {
 		for _, r := range d.runners {
 			d.process(r)
 		}
+		d.closeIdleWindows()
 	})
 }
 

@@ -83,8 +83,9 @@ func (d *Driver) openTasks() {
 		r.task, d.err = task.Open(d.inside.Program, task.Config{
 			Subtopology: r.subtopology.ID, Partition: r.partition, Committed: r.positions,
 			Cache: !d.config.NoCache, Policy: task.Policy{DeadLetter: d.config.DeadLetter, OnError: d.config.OnError},
-			MaxAhead: d.config.MaxTimeAhead.Milliseconds(),
-			Store:    func(s *plan.Store) store.Reader { return cmp.Or(r.stores[s], d.globals[s]) },
+			MaxAhead:  d.config.MaxTimeAhead.Milliseconds(),
+			LateTopic: d.config.LateTopic, CloseIdleAfter: d.config.CloseIdleAfter.Milliseconds(),
+			Store: func(s *plan.Store) store.Reader { return cmp.Or(r.stores[s], d.globals[s]) },
 			Send: func(o *task.Output) {
 				d.write(message{
 					o.Topic, o.Partition,

@@ -76,7 +76,7 @@ func (c *Cache) write(e *Entry, merged bool) {
 	} else {
 		change.Outdated = e.Time < e.flushedTime
 		if !c.State.PutVersion(c.key, encoded, e.Time) {
-			c.task.DropLate(c.node, e.Time)
+			c.task.DropLate(c.node, c.State.Spec.Name, e.Time)
 			return
 		}
 	}

@@ -118,6 +118,9 @@ func aggregate(c *Call, name string, value Serde, merge Folder, parts ...*Part) 
 	if windows.Kind != operator.NoWindows {
 		n.Late = c.lateTopic()
 	}
+	if windows.OnClose {
+		n.Holds = windows.Lifetime()
+	}
 	s, openCache := out.materialize(c, name, c.aggregateLayout(windows))
 	s.spec.Shape = windows.Shape()
 
@@ -131,6 +134,7 @@ func aggregate(c *Call, name string, value Serde, merge Folder, parts ...*Part) 
 			a.Merge = func(into, from Ref) { task.Raise(task.Processing, merge(into, from)) }
 			if windows.Kind != operator.NoWindows {
 				a.StreamTime = t.TimeMark(clock)
+				onIdle(t, n, a.Advance)
 			}
 			if windows.OnClose {
 				a.Closer = task.Local(t, n, func() *operator.Closer { return operator.NewCloser(t, n, a.Cache, windows) })

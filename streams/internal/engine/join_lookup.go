@@ -64,6 +64,7 @@ func JoinTable(c *Call, s *Stream, table *Table, j Joiner) *Stream {
 
 func (s *Stream) delay(c *Call, grace JoinGrace) *Stream {
 	out, period := s.sameRecords(c), c.millis("JoinGrace", grace.Period, 0)
+	out.node.Holds = period
 	buffer := newStored(c, out.node, c.store(grace.Name, "-Buffer", store.Layout{}, storage{}), s.serdes)
 	s.feed(c, out.node, func(t *task.Task) flow {
 		next := out.open(t)
@@ -73,6 +74,7 @@ func (s *Stream) delay(c *Call, grace JoinGrace) *Stream {
 		delay := operator.NewDelay(t, out.node, buffer.spec, period, func(key, value []byte, s cache.Stamp) {
 			next(keys.Stored(state, key, key), values.Stored(state, key, value), meta{Stamp: s})
 		})
+		onIdle(t, out.node, delay.Advance)
 		return func(k, v Ref, m meta) {
 			if m.null != 0 || !delay.Add(keys.Bytes(k), values.Bytes(v), m.Stamp) {
 				next(k, v, m)

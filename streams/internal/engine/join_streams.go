@@ -44,6 +44,7 @@ func (s Span) declare(c *Call, n *plan.Node, name string, keepLeft, keepRight bo
 	}
 	if shared != "" {
 		spec.Unmatched = add(shared, store.Layout{})
+		n.Holds = max(s.Before, s.After).Milliseconds() + spec.Grace + 1
 	}
 	return spec
 }
@@ -74,7 +75,11 @@ func JoinStreams(c *Call, left *Stream, right *Stream, name string, s Span, j Jo
 func joinSide(c *Call, spec *operator.JoinSpec, side operator.Side, in *Stream, own codecs, other *serde.Codec, j Joiner, out *Stream) {
 	lateSink := in.lateSink(spec.Node, spec.Name)
 	in.feed(c, spec.Node, func(t *task.Task) flow {
-		window := task.Local(t, spec, func() *operator.WindowJoin { return spec.Open(t) })
+		window := task.Local(t, spec, func() *operator.WindowJoin {
+			opened := spec.Open(t)
+			onIdle(t, spec.Node, opened.Advance)
+			return opened
+		})
 		next := out.openValues(t)
 		late := lateSink(t)
 		keys := own.key.Coder(t)

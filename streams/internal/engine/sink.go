@@ -135,7 +135,7 @@ func partitionCount(t *task.Task, topic string) int32 {
 
 // LateHeader is the header that LateTo adds. Its value is the name of the
 // aggregation or join whose windows had closed.
-const LateHeader = "__streams.late"
+const LateHeader = task.LateHeader
 
 func (c *Call) lateTopic() *plan.Topic {
 	if name, ok := take[string](c, "LateTo"); ok {
@@ -147,7 +147,7 @@ func (c *Call) lateTopic() *plan.Topic {
 // lateSink counts the records that are too late for n, and sends them to its topic if it has one.
 func (s *Stream) lateSink(n *plan.Node, name string) func(*task.Task) flow {
 	if n.Late == nil {
-		return func(t *task.Task) flow { return func(_, _ Ref, m meta) { t.DropLate(n, m.Time) } }
+		return func(t *task.Task) flow { return func(_, _ Ref, m meta) { t.DropLate(n, name, m.Time) } }
 	}
 	codec := s.publishedAt(s.topology, n.Late.Name)
 	return func(t *task.Task) flow {
@@ -155,7 +155,7 @@ func (s *Stream) lateSink(n *plan.Node, name string) func(*task.Task) flow {
 		return func(k, v Ref, m meta) {
 			m.Headers = append(slices.Clip(m.Headers), task.Header{Key: LateHeader, Value: []byte(name)})
 			write(k, v, m)
-			t.DropLate(n, m.Time)
+			t.DropLate(n, name, m.Time)
 		}
 	}
 }

@@ -52,6 +52,10 @@ func (t *Table) Suppress(c *Call, until Suppression, windowEnd func(k Ref) int64
 	out := newTable(c, t.serdes)
 	out.windows, out.repeats = t.windows, t.repeats
 	spec := until.check(c, out.node, t.windows)
+	out.node.Holds = spec.Wait
+	if until.UntilClosed {
+		out.node.Holds = t.windows.Lifetime()
+	}
 	s := newStored(c, out.node, spec.Store, t.serdes)
 	open := func(tk *task.Task) *operator.Suppressor {
 		return task.Local(tk, spec, func() *operator.Suppressor { return spec.Open(tk) })
@@ -79,6 +83,7 @@ func (t *Table) Suppress(c *Call, until Suppression, windowEnd func(k Ref) int64
 		keys := s.key.Coder(tk)
 		values := s.value.Coder(tk)
 		oldValues := s.value.Coder(tk)
+		onIdle(tk, out.node, buffer.Advance)
 		buffer.Emit = func(key []byte, b *format.Buffered) {
 			if b.New == nil && until.UntilClosed {
 				return

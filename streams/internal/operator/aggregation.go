@@ -99,6 +99,9 @@ func (w Windows) Delay() int64 {
 	return w.Grace
 }
 
+// Lifetime returns how long after the time of its last record a window has closed at the latest.
+func (w Windows) Lifetime() int64 { return w.Size + w.Layout().Slack + w.Grace + 1 }
+
 // Outcome is the result of folding a record into an aggregate.
 type Outcome int
 

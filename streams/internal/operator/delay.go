@@ -32,20 +32,28 @@ func NewDelay(t *task.Task, n *plan.Node, spec *plan.Store, grace int64, emit fu
 
 // Add holds a record and emits those that are due. It returns false for one that is overdue itself.
 func (d *Delay) Add(key, value []byte, s cache.Stamp) bool {
-	const prefixSize, sequenceSize = 1 + 8, 4
-	prefix := func(at int64) []byte { return format.AppendInt64([]byte{0}, at) }
 	*d.streamTime = max(*d.streamTime, s.Time)
-	due := *d.streamTime - d.grace
-	if s.Time < due {
+	if s.Time < *d.streamTime-d.grace {
 		return false
 	}
-	d.state.Put(fields.AppendInt32(append(prefix(s.Time), key...), nextSequence(d.sequence)), buffered(d.task, value, s).Append(nil),
+	d.state.Put(fields.AppendInt32(append(delayKey(s.Time), key...), nextSequence(d.sequence)), buffered(d.task, value, s).Append(nil),
 		d.task.Now())
 	d.floor = min(d.floor, s.Time)
+	d.Advance(s)
+	return true
+}
+
+func delayKey(at int64) []byte { return format.AppendInt64([]byte{0}, at) }
+
+// Advance moves stream time, and emits the records that are due.
+func (d *Delay) Advance(s cache.Stamp) {
+	const prefixSize, sequenceSize = 1 + 8, 4
+	*d.streamTime = max(*d.streamTime, s.Time)
+	due := *d.streamTime - d.grace
 	if d.floor > due {
-		return true
+		return
 	}
-	for e := range d.state.Range(prefix(d.floor), prefix(due+1)) {
+	for e := range d.state.Range(delayKey(d.floor), delayKey(due+1)) {
 		b, err := format.ParseBuffered(e.Value)
 		if len(e.Key) < prefixSize+sequenceSize {
 			err = format.ErrMalformed
@@ -59,5 +67,4 @@ func (d *Delay) Add(key, value []byte, s cache.Stamp) bool {
 		d.state.Put(e.Key, nil, d.task.Now())
 	}
 	d.floor = due + 1
-	return true
 }

@@ -106,9 +106,14 @@ func (s *Suppressor) Add(key, newValue, oldValue []byte, since int64, stamp cach
 	}
 	s.state.Admit(key, len(key)+b.EncodedSize(), s.task.Now())
 	s.task.Changed()
-	*s.streamTime = max(*s.streamTime, stamp.Time)
 	s.hold(string(key), b)
 	s.dirty[string(key)] = true
+	s.Advance(stamp)
+}
+
+// Advance moves stream time, and emits what is due.
+func (s *Suppressor) Advance(stamp cache.Stamp) {
+	*s.streamTime = max(*s.streamTime, stamp.Time)
 	for next, ok := s.queue.Min(); ok && (next.time <= *s.streamTime-s.Wait || (s.EmitEarly && s.isFull())); next, ok = s.queue.Min() {
 		key, b := []byte(next.key), s.held[next.key]
 		s.emitting = b

@@ -89,6 +89,14 @@ func (j *WindowJoin) Add(side Side, key, value []byte, s cache.Stamp, emit func(
 	return late
 }
 
+// Advance moves stream time without a record, and emits the unmatched records of the windows that close.
+func (j *WindowJoin) Advance(s cache.Stamp) {
+	*j.streamTime = max(*j.streamTime, s.Time)
+	if j.unmatched != nil {
+		j.expire(s)
+	}
+}
+
 // nextSequence counts from 1.
 //
 // Differs from Kafka: the count survives a restart, so that no entry is overwritten.

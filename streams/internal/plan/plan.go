@@ -27,6 +27,9 @@ type Node struct {
 	Source        *Topic
 	Sink          *Topic // its Name is empty if each record chooses a topic
 	Late          *Topic // receives late records
+
+	// Holds is how far stream time may be beyond the time of a result when the operator passes the result on.
+	Holds int64
 }
 
 // Start says where a source without a committed offset begins.

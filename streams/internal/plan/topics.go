@@ -34,7 +34,7 @@ func (p *Plan) RepartitionConfigs() map[string]string {
 func (p *Plan) ChangelogConfigs(s *Store) map[string]string {
 	c := map[string]string{"message.timestamp.type": "CreateTime", "cleanup.policy": "compact"}
 	maps.Copy(c, p.Defaults.Settings)
-	keep := strconv.FormatInt(s.Layout.Retention+changelogMargin, 10)
+	keep := strconv.FormatInt(s.ChangelogRetention(), 10)
 	switch {
 	case s.Layout.Segmented():
 		c["cleanup.policy"], c["retention.ms"] = "compact,delete", keep

@@ -24,6 +24,7 @@ type active struct {
 	task      *task.Task // nil during the restore
 	busy      time.Duration
 	latency   status.Meter
+	offered   *task.Survey // the last one that the task was offered
 }
 
 // advance takes a replica towards running. It does not wait for a retry, because the worker has other tasks.
@@ -160,6 +161,7 @@ func (w *worker) taskConfig(ctx context.Context, r *replica) task.Config {
 		Subtopology: r.id.Subtopology, Partition: r.id.Partition, Committed: r.start, Cache: w.config.CacheBytes >= 0,
 		Policy: w.policy(), Context: ctx, Wake: w.wake.send, Log: w.config.Log.With("task", r.name()),
 		MaxAhead: w.config.MaxTimeAhead.Milliseconds(), MaxIdle: idleMillis(w.config.MaxTaskIdle),
+		LateTopic: w.config.LateTopic, CloseIdleAfter: w.config.CloseIdleAfter.Milliseconds(), Expired: w.findExpired(ctx, r),
 		Limits: func(s *plan.Store) task.Limits { return w.producer.Limits(ctx, s.Changelog) },
 		Yield:  func() bool { return w.overtime.Load() },
 		Sleep: func(d time.Duration) error {

@@ -74,6 +74,7 @@ func (w *worker) markConsumed(running []*replica) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range running {
+		w.lastCommits[r.id] = r.committed
 		for t, p := range w.sources(r) {
 			if t.Repartition {
 				w.consumed[p] = r.committed[t.Name].Offset

@@ -121,6 +121,9 @@ func (s *session) prepareToJoin(ctx context.Context, g kafka.Group) (*member.Out
 			return nil, err
 		}
 	}
+	if len(roster.Processes) == 0 {
+		s.createHeldChangelogs(ctx)
+	}
 	if s.cluster.StreamsGroups {
 		return earlier, s.db.SetID(memberID, s.currentView().ID)
 	}
@@ -141,6 +144,7 @@ func (s *session) begin(ctx context.Context, earlier *member.Outline) error {
 	if err := s.confirmCounts(ctx); err != nil {
 		return err
 	}
+	s.protectChangelogs(ctx)
 	return s.recordOutline(earlier)
 }
 
@@ -206,4 +210,5 @@ func (s *session) leave(ctx context.Context, g kafka.Group) {
 		}
 	}
 	s.purge(ctx)
+	s.expireChangelogs(ctx)
 }

@@ -64,6 +64,9 @@ type Config struct {
 	InstanceID        string
 	TopicSettings     map[string]string
 	ReplicationFactor int
+
+	LateTopic      string
+	CloseIdleAfter time.Duration
 }
 
 // Instance is safe for concurrent use. Its goroutine runs one session at a time, and begins the next

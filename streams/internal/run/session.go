@@ -39,6 +39,12 @@ type session struct {
 	reports  map[member.Task]report
 	consumed map[kafka.Partition]int64 // committed offsets of repartition topics
 
+	// These are guarded by mu too.
+	lastCommits map[member.Task]map[string]task.Position // since changelogs were last expired
+	unprotected map[*plan.Store]bool                     // The settings of their changelogs could not be adjusted.
+
+	latestSurvey atomic.Pointer[task.Survey] // only with Config.CloseIdleAfter
+
 	changelogs atomic.Int64 // partitions of the open replicas
 }
 
@@ -61,6 +67,7 @@ func (in *Instance) newSession(ctx context.Context) error {
 		Instance: in, program: program, counts: counts, process: in.db.ID(processID),
 		globals: map[*plan.Store]store.Reader{}, heartbeat: make(signal, 1), renewed: make(chan struct{}),
 		ledger: member.NewLedger(in.config.Workers), reports: map[member.Task]report{}, consumed: map[kafka.Partition]int64{},
+		lastCommits: map[member.Task]map[string]task.Position{}, unprotected: map[*plan.Store]bool{},
 	}
 	s.stopping, s.stop = context.WithCancelCause(in.stopping)
 	for i := range min(in.config.Workers, len(s.tasks())) {
@@ -97,6 +104,7 @@ func (s *session) run(ctx context.Context) error {
 		})
 	}
 	group, loaded := s.group(), make(signal, 1)
+	start(&others, s.surveyForIdleClocks)
 	start(&others, s.maintain)
 	start(&others, s.watchTopics)
 	start(&others, func(ctx context.Context) error { return s.followGlobals(ctx, loaded) })

@@ -129,8 +129,11 @@ func (s *session) confirmCounts(ctx context.Context) error {
 }
 
 func (in *Instance) checkSinks(ctx context.Context) error {
-	sinks := []*plan.Topic{{Name: in.config.DeadLetter, Site: "Config.DeadLetter"}}
+	sinks := []*plan.Topic{{Name: in.config.DeadLetter, Site: "Config.DeadLetter"}, {Name: in.config.LateTopic, Site: "Config.LateTopic"}}
 	for _, sub := range in.program.Subtopologies {
+		if late := in.config.LateTopic; late != "" && sub.Reads(late) {
+			return fmt.Errorf("invalid Config: the application reads its LateTopic %q, so late records could circle for ever", late)
+		}
 		sinks = append(sinks, sub.Sinks...)
 	}
 	for _, t := range sinks {
@@ -168,6 +171,10 @@ func (s *session) maintain(ctx context.Context) error {
 			return err
 		}
 		s.purge(ctx)
+		s.expireChangelogs(ctx)
+		if len(s.currentView().Tasks) > 0 {
+			s.protectChangelogs(ctx)
+		}
 	}
 	return nil
 }

@@ -162,6 +162,7 @@ func (w *worker) processAll() (time.Time, error) {
 		if w.overtime.Swap(false) {
 			w.stepTimer.Reset(stepTime)
 		}
+		w.offerSurvey(r)
 		began := time.Now()
 		n, err := r.task.Process(began.UnixMilli(), maxStep)
 		if err != nil {

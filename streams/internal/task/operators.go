@@ -19,7 +19,8 @@ type Hooks struct {
 	Poll, Flush, Close func()
 	Size               func() int64
 	Trim               func(limit int64)
-	Prefetch           func(next []Record) // only for speed
+	Prefetch           func(next []Record)    // only for speed
+	Idle               func(streamTime int64) // moves the stream time of the operator without a record
 }
 
 // Register adds hooks while the task is opened.

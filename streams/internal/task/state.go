@@ -28,6 +28,8 @@ type State struct {
 	scratch  []byte
 	form     *int64
 
+	lostBefore int64 // Retention has deleted the windows before this time. It is 0 if none is lost.
+
 	limits    Limits
 	keySuffix int // the bytes that the changelog adds to a key
 
@@ -44,7 +46,7 @@ func (t *Task) State(spec *plan.Store) *State {
 			written: map[int64]*store.KeyFilter{},
 		}
 		if s.layout.Kind != store.KeyValue {
-			s.newest = t.TimeMark(spec.Name + "/n")
+			s.newest = t.TimeMark(spec.Name + newestSuffix)
 		}
 		if !spec.Global {
 			s.form = t.form(spec)
@@ -55,6 +57,7 @@ func (t *Task) State(spec *plan.Store) *State {
 			var err error
 			s.segments, err = store.Segments(s.buffer)
 			s.Check(err)
+			s.noteLostWindows()
 		}
 		t.states = append(t.states, s)
 		return s
@@ -70,6 +73,9 @@ func (s *State) Check(err error) {
 
 // Get returns the entry of a key.
 func (s *State) Get(key []byte) store.Entry {
+	if s.lostBefore > 0 && s.layout.Valid(key) {
+		s.requireWindows(s.layout.KeyTime(key))
+	}
 	if s.layout.Kind == store.Window && s.neverWritten(key) {
 		return store.Entry{Key: key}
 	}
@@ -166,6 +172,9 @@ func (s *State) Oldest() int64 { return *s.newest - s.layout.Retention - s.layou
 
 // Windows returns the retained entries of a plain key with a time in [from, to].
 func (s *State) Windows(key []byte, from, to int64) []store.Entry {
+	if s.lostBefore > 0 {
+		s.requireWindows(from)
+	}
 	found, err := s.layout.Windows(s.buffer, s.segments, key, max(from, s.Oldest()), to)
 	s.Check(err)
 	return found

@@ -79,6 +79,11 @@ type Config struct {
 	MaxIdle     int64        // how long to wait for an input without records; if negative, not even for one that is behind
 	Log         *slog.Logger // may be nil
 
+	LateTopic      string // receives the late records of operators without a topic of their own; may be empty
+	CloseIdleAfter int64  // how far the idle clock is behind the clock; 0 is no idle clock
+	// Expired has the stores whose changelogs have lost all their records to retention.
+	Expired map[*plan.Store]bool
+
 	// Limits returns what the changelog of a store accepts. It may be nil.
 	Limits func(*plan.Store) Limits
 	// Store returns the committed state of a store of the task, or of a global store.
@@ -119,6 +124,7 @@ type Task struct {
 	forms   map[string]*int64
 	warned  map[*plan.Node]int64 // when each operator last logged a warning
 	ages    Ages
+	idle    *idleClock  // nil without Config.CloseIdleAfter
 	timers  [2][]*timer // by Clock
 	stats   Stats
 	err     error
@@ -155,6 +161,7 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 			in.source = p.Sources[in.node](t, in.topic)
 		}
 		slices.SortStableFunc(t.hooks, func(a, b Hooks) int { return a.Node.ID - b.Node.ID })
+		t.openIdleClock(p.Plan)
 		t.fitMetadata()
 	})
 	if err != nil {
@@ -199,6 +206,7 @@ func (t *Task) Process(now int64, limit int) (n int, err error) {
 			}
 		}
 		t.fire(WallClock, now)
+		t.moveIdleClock()
 	})
 	return n, err
 }

@@ -86,8 +86,9 @@ func (t *Task) streamTimeOrigin() []any {
 	return attributes
 }
 
-// DropLate is Drop for a record that came after its windows had closed.
-func (t *Task) DropLate(n *plan.Node, at int64) {
+// DropLate is Drop for a record that came after its windows had closed. name is that of the store or join.
+func (t *Task) DropLate(n *plan.Node, name string, at int64) {
+	t.sendLate(n, name, at)
 	t.Drop(n, Late)
 	if !t.mayWarn(n) {
 		return
@@ -95,6 +96,9 @@ func (t *Task) DropLate(n *plan.Node, at int64) {
 	message := "late records are left out; a longer grace period would include them"
 	if t.streamTime > t.now {
 		message = "late records are left out, and stream time is ahead of the clock: set Config.MaxTimeAhead and restart"
+	}
+	if t.idle != nil && *t.idle.time > at {
+		message = "late records are left out; a longer grace period or a longer Config.CloseIdleAfter would include them"
 	}
 	t.warn(n, message, Late, append([]any{"record_time", timeOf(at)}, t.streamTimeOrigin()...)...)
 }
