@@ -45,6 +45,7 @@ type Output struct {
 	Time       int64
 	Store      *plan.Store // set for a changelog record
 	Origin     Origin
+	Stamp      []byte // If it is not nil, it is the value of a last header, format.StampHeader.
 }
 
 // Position is what is committed for a source.
@@ -84,11 +85,14 @@ type Config struct {
 	// Expired has the stores whose changelogs have lost all their records to retention.
 	Expired map[*plan.Store]bool
 
+	Counts    map[string]int32 // the partition counts of all sources of the program
+	LaneBytes int              // merge.Config.Bytes
+
 	// Limits returns what the changelog of a store accepts. It may be nil.
 	Limits func(*plan.Store) Limits
 	// Store returns the committed state of a store of the task, or of a global store.
 	Store func(*plan.Store) store.Reader
-	// Send borrows the output, its key and its value. It may keep the headers.
+	// Send borrows the output, its key, its value and its stamp. It may keep the headers.
 	Send func(*Output)
 	// Partitions returns the partition count of a sink. An error ends the task.
 	Partitions func(topic string) (int32, error)
@@ -127,6 +131,7 @@ type Task struct {
 	idle    *idleClock  // nil without Config.CloseIdleAfter
 	timers  [2][]*timer // by Clock
 	stats   Stats
+	merger  merger
 	err     error
 
 	terse     bool // The offset metadata has room only for the marks.
@@ -151,6 +156,7 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 	t.forms = map[string]*int64{}
 	t.warned = map[*plan.Node]int64{}
 	t.current.Offset = -1
+	t.current.SetMergeTime(-1)
 	sub := p.Subtopologies[c.Subtopology]
 	for i, source := range sub.Sources {
 		t.addInput(sub.Readers[i], source.Name)
@@ -163,6 +169,7 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 		slices.SortStableFunc(t.hooks, func(a, b Hooks) int { return a.Node.ID - b.Node.ID })
 		t.openIdleClock(p.Plan)
 		t.fitMetadata()
+		t.openLanes(p.Plan)
 	})
 	if err != nil {
 		t.Close()
@@ -228,6 +235,9 @@ func (t *Task) Deadline() int64 {
 	return at
 }
 
+// RetryAt returns the end of the last pause before a retry.
+func (t *Task) RetryAt() int64 { return t.retryAt }
+
 // Flush begins a commit: it waits for asynchronous calls and sends what the caches hold.
 func (t *Task) Flush(now int64) error {
 	return t.run(now, t.flushOperators)
@@ -238,7 +248,7 @@ func (t *Task) Positions() map[string]Position {
 	all := map[string]Position{}
 	for _, in := range t.inputs {
 		if offset := in.Position(); offset >= 0 {
-			all[in.topic] = Position{offset, t.metadata(in)}
+			all[in.topic] = Position{offset, t.metadataToCommit(in)}
 		}
 	}
 	return all
