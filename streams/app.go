@@ -118,6 +118,11 @@ type Status = status.Instance
 //
 //		ProcessSeconds float64 // spent on the Processed records
 //		RecordLatency  Latency // from the time of a record until the task takes it
+//
+//		Late           int64    // records that came after their windows had closed
+//		WaitsFor       []string // up to ten upstream tasks that have held the task up for 2 s or more
+//		WaitSeconds    float64  // how long they have
+//		UnsafeToGoBack bool     // after the last commit, release 0.5 or Java would process records twice
 //	}
 type TaskStatus = status.Task
 

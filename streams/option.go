@@ -62,6 +62,7 @@ func InMemory() Option { return option("InMemory", true) }
 
 // Changelog gives the changelog of a store topic settings, such as max.message.bytes.
 // They apply when the topic is created. It is accepted wherever [InMemory] is, except for a global table.
+// With retention.ms or min.compaction.lag.ms, the changelog expires by the clock instead of stream time.
 func Changelog(settings map[string]string) Option { return option("Changelog", maps.Clone(settings)) }
 
 // NoChangelog keeps a store only in the state directory. Its entries do not follow the task to

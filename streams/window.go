@@ -47,7 +47,7 @@ func (w Window) Grace(d time.Duration) Window {
 	return w
 }
 
-// OnClose emits one result for each window, when a later record closes it.
+// OnClose emits one result for each window, when a later record or [Config.CloseIdleAfter] closes it.
 func (w Window) OnClose() Window {
 	w.engine.OnClose = true
 	return w

@@ -32,8 +32,12 @@ type trial struct {
 
 // start runs a workload that prints "first" and "last" when it has seen so many records.
 func (t trial) start(ctx context.Context, workload string, first, last int, more ...string) (*application, error) {
+	class := "StreamsBench"
+	if workload == "backlog" {
+		class = "Backlog"
+	}
 	a := &application{Cmd: exec.CommandContext(ctx, t.command[0], slices.Concat(t.command[1:], []string{
-		"StreamsBench", "workload=" + workload, "bootstrap=" + t.brokers, "protocol=streams", "id=" + t.id, "dir=" + t.dir,
+		class, "workload=" + workload, "bootstrap=" + t.brokers, "protocol=streams", "id=" + t.id, "dir=" + t.dir,
 		"in=" + t.in, "out=" + t.out, fmt.Sprint("first=", first), fmt.Sprint("last=", last),
 	}, more)...)}
 	stdin, err := a.StdinPipe()

@@ -12,13 +12,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// latency sends 1,000 records a second through the workload map, and measures the time until a consumer has each result.
-func (b *bench) latency(ctx context.Context, t trial) error {
+// latency sends 1,000 records a second through a workload, and measures the time until a consumer has each result.
+func (b *bench) latency(ctx context.Context, t trial, name string) error {
 	const warmUp, measured = 3000, 5000
 	if err := b.fill(ctx, t.in, 0, 0, 0); err != nil {
 		return err
 	}
-	a, err := t.start(ctx, "map", -1, -1)
+	workload := name
+	if name == "latency" {
+		workload = "map"
+	}
+	a, err := t.start(ctx, workload, -1, -1)
 	if err == nil {
 		err = a.await(ready)
 	}
@@ -52,6 +56,6 @@ func (b *bench) latency(ctx context.Context, t trial) error {
 		}
 	}
 	millis = slices.Sorted(slices.Values(millis[warmUp:]))
-	fmt.Printf("%-13s %-7s median %.1f ms, 99th percentile %.1f ms\n", "latency", t.name, millis[measured/2], millis[measured*99/100])
+	fmt.Printf("%-13s %-7s median %.1f ms, 99th percentile %.1f ms\n", name, t.name, millis[measured/2], millis[measured*99/100])
 	return a.stop()
 }

@@ -4,7 +4,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -19,6 +18,14 @@ import (
 
 // targets are CPU seconds for a million records.
 var targets = map[string]float64{"map": 1.5, "count": 1.5, "uncached": 5, "window": 2.5, "exactly-once": 5, "restore": 3.5}
+
+// The workloads of the merge by time also run with the last release that does not merge.
+var mergeWorkloads = []string{"merge", "merge-latency", "backlog"}
+
+const (
+	releasedName = "Go 0.5"
+	mergeTarget  = 1.25 // times the CPU time of that release
+)
 
 type library struct {
 	name    string
@@ -43,11 +50,15 @@ func main() {
 	flag.IntVar(&b.rounds, "rounds", 5, "runs of each workload and library")
 	flag.StringVar(&b.profiles, "profiles", "", "directory for a CPU profile of each workload in Go")
 	app := flag.String("go", "", "the program interop/streamsapp")
+	released := flag.String("released", "", "the same program, built with release 0.5; empty leaves it out")
 	classPath := flag.String("java", "", "class path with StreamsBench and Kafka; empty leaves Java out")
-	workloads := flag.String("w", "map,count,uncached,window,exactly-once,restore,latency,crash", "workloads")
+	workloads := flag.String("w", "map,count,uncached,window,exactly-once,restore,merge,latency,merge-latency,backlog,crash", "workloads")
 	flag.Float64Var(&b.stateGB, "gb", 10, "state of the workload crash; it needs three times as much disk")
 	flag.Parse()
 	b.libraries = []library{{"Go", []string{*app}}}
+	if *released != "" {
+		b.libraries = append(b.libraries, library{releasedName, []string{*released}})
+	}
 	if *classPath != "" {
 		b.libraries = append(b.libraries, library{"Java", []string{"java", "-Xmx1g", "-cp", *classPath}})
 	}
@@ -58,7 +69,7 @@ func main() {
 
 func (b *bench) run(ctx context.Context, workloads []string) (err error) {
 	if b.brokers == "" || b.rounds < 1 || b.records < 1000 || slices.ContainsFunc(workloads, func(w string) bool {
-		return targets[w] == 0 && w != "latency" && w != "crash"
+		return targets[w] == 0 && w != "latency" && w != "crash" && !slices.Contains(mergeWorkloads, w)
 	}) {
 		return errors.New("a broker, one round, 1,000 records and known workloads are needed; see -help")
 	}
@@ -75,10 +86,10 @@ func (b *bench) run(ctx context.Context, workloads []string) (err error) {
 		switch w {
 		case "crash":
 			err = b.withTrial(ctx, b.libraries[0], b.crash)
-		case "latency":
-			for _, l := range b.libraries {
-				err = cmp.Or(err, b.withTrial(ctx, l, b.latency))
-			}
+		case "latency", "merge-latency":
+			err = b.withEachLibrary(ctx, w, func(ctx context.Context, t trial) error { return b.latency(ctx, t, w) })
+		case "backlog":
+			err = b.withEachLibrary(ctx, w, b.backlog)
 		default:
 			err = b.compare(ctx, w)
 		}
@@ -89,11 +100,26 @@ func (b *bench) run(ctx context.Context, workloads []string) (err error) {
 	return nil
 }
 
+func (b *bench) librariesFor(workload string) []library {
+	return slices.DeleteFunc(slices.Clone(b.libraries), func(l library) bool {
+		return l.name == releasedName && !slices.Contains(mergeWorkloads, workload)
+	})
+}
+
+func (b *bench) withEachLibrary(ctx context.Context, workload string, f func(context.Context, trial) error) error {
+	for _, l := range b.librariesFor(workload) {
+		if err := b.withTrial(ctx, l, f); err != nil {
+			return fmt.Errorf("%s: %w", l.name, err)
+		}
+	}
+	return nil
+}
+
 // compare measures the libraries in turns.
 func (b *bench) compare(ctx context.Context, workload string) error {
 	results := make([][]result, len(b.libraries))
 	for range b.rounds {
-		for i, l := range b.libraries {
+		for i, l := range b.librariesFor(workload) {
 			err := b.withTrial(ctx, l, func(ctx context.Context, t trial) error {
 				r, err := b.measure(ctx, t, workload)
 				results[i] = append(results[i], r)
@@ -112,10 +138,15 @@ func (b *bench) compare(ctx context.Context, workload string) error {
 func (b *bench) report(workload string, results [][]result) {
 	met := map[bool]string{true: "met", false: "MISSED"}
 	ours := median(results[0]).cpu
-	for i, l := range b.libraries {
+	for i, l := range b.librariesFor(workload) {
 		r := median(results[i])
-		verdict := fmt.Sprintf("target %.1f %s", targets[workload], met[ours <= targets[workload]])
-		if i > 0 {
+		var verdict string
+		switch {
+		case i == 0 && targets[workload] > 0:
+			verdict = fmt.Sprintf("target %.1f %s", targets[workload], met[ours <= targets[workload]])
+		case l.name == releasedName:
+			verdict = fmt.Sprintf("Go takes %.2f times as much; target %.2f %s", ours/r.cpu, mergeTarget, met[ours <= r.cpu*mergeTarget])
+		case i > 0:
 			verdict = fmt.Sprintf("Go takes %.0f%%; target 50%% %s", 100*ours/r.cpu, met[ours <= r.cpu/2])
 		}
 		fmt.Printf("%-13s %-7s %14.2f %9.2f %10.0f %8.0f  %s\n", workload, l.name, r.cpu, r.brokerCPU, r.rate, r.peakMB, verdict)

@@ -50,8 +50,12 @@ func (b *bench) measure(ctx context.Context, t trial, workload string) (r result
 	} else {
 		t.in = b.prefix + "-in"
 	}
+	committed := last
+	if workload == "merge" { // The first subtopology runs ahead by an unknown amount, so only whole runs can be compared.
+		first, measured, committed = 0, b.records, 2*b.records
+	}
 	var more []string
-	if b.profiles != "" {
+	if b.profiles != "" && t.name != releasedName {
 		more = append(more, "profile="+filepath.Join(b.profiles, workload+".pprof"))
 	}
 	a, err := t.start(ctx, workload, first, last, more...)
@@ -61,7 +65,7 @@ func (b *bench) measure(ctx context.Context, t trial, workload string) (r result
 	if r, err = b.watch(a, float64(measured)); err != nil {
 		return r, err
 	}
-	return r, b.checkRun(ctx, t.id, t.out, last)
+	return r, b.checkRun(ctx, t.id, t.out, committed)
 }
 
 // watch counts CPU time from the line "first" to the exit, so that work which a cache has put off is included.

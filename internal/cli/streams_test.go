@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/protocol/streamsoffset"
 	"gregor/internal/testing/await"
 )
 
@@ -76,4 +78,24 @@ func TestStreamsTopicsOfClassicGroupsAreInferred(t *testing.T) {
 	}
 	r.await("streams list", `0: .*app classic Empty 0 0 0 B app-v2 classic Empty 0 0 0 B$`)
 	r.expect("streams reset app --execute --json", `0: .*"deleted_topics": ?\[ ?"app-counts-changelog", ?"app-words-repartition" ?\]`)
+}
+
+func TestStreamsDescribeShowsLateRecordsAndWaits(t *testing.T) {
+	t.Parallel()
+	r := newGroupRig(t, "group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0")
+	r.Topic("lines", 1)
+	r.expect("group seek app -t lines --to end --execute", `0: .*lines 0`)
+	r.expect("streams describe app", `0: .*late records: unknown`)
+
+	m := streamsoffset.Metadata{Marks: map[string]int64{}}
+	m.SetSummary(0, streamsoffset.Summary{Task: streamsoffset.TaskID{Subtopology: 1}, Sources: 1, Late: 12, WaitingSince: 1})
+	offsets := kadm.Offsets{"lines": {0: {Topic: "lines", LeaderEpoch: -1, Metadata: m.String()}}}
+	if err := kadm.NewClient(r.client()).CommitAllOffsets(t.Context(), "app", offsets); err != nil {
+		t.Fatal(err)
+	}
+	r.expect("streams describe app", `0: .*late records: 12 going back to release 0.5 or Java: safe .* 1_0 12 - -`)
+
+	r.joinStreams("app")
+	r.await("streams describe app", `0: .*Java: unknown until the group has no members .* 1_0 12 0_0 \d+h`)
+	r.expect("streams describe app --json", `0: .*"late_records": ?12.*"going_back": ?"unknown".*"waits_for": ?"0_0"`)
 }

@@ -15,7 +15,7 @@ import (
 func benchmark(p *program) {
 	workload, out := p.args["workload"], p.args["out"]
 	p.config.Workers, p.config.ExactlyOnce = 1, workload == "exactly-once"
-	if workload == "uncached" {
+	if workload == "uncached" || workload == "merge-latency" {
 		p.config.CacheBytes = -1
 	}
 	switch workload {
@@ -24,6 +24,14 @@ func benchmark(p *program) {
 	case "window":
 		keys := observed[unread](p, streams.Value(unread{})).GroupByKey()
 		streams.InWindows(keys, streams.Tumbling(time.Minute).Grace(10*time.Second)).Count("state").ToStream().To(out)
+	case "merge":
+		streams.InWindows(observe(p, regrouped(p)).GroupByKey(), lenient).Count("state").ToStream().To(out)
+	case "merge-latency":
+		latest := func(into *[]byte, v []byte) error {
+			*into = v
+			return nil
+		}
+		streams.Aggregate(streams.InWindows(regrouped(p).GroupByKey(), lenient), "state", latest).ToStream().To(out)
 	case "restore":
 		observed[string](p).ToTable("state").ToStream().To(out)
 	default:
@@ -31,14 +39,27 @@ func benchmark(p *program) {
 	}
 }
 
-// observed returns the input, and prints "first" and "last" after so many of its records.
+// lenient windows drop no record in any order, so that libraries which do not merge by time do the same work.
+var lenient = streams.Tumbling(time.Minute).Grace(time.Hour)
+
+// regrouped returns the input with new keys, so that each task gets records from all partitions.
+func regrouped(p *program) *streams.Stream[string, []byte] {
+	in := streams.From[string, []byte](p.topology, p.args["in"])
+	return streams.SelectKey(in, func(k string, _ []byte) string { return k + "+" }).Repartition("regrouped")
+}
+
 func observed[V any](p *program, o ...streams.Option) *streams.Stream[string, V] {
+	return observe(p, streams.From[string, V](p.topology, p.args["in"], o...))
+}
+
+// observe prints "first" and "last" after so many records of a stream.
+func observe[V any](p *program, in *streams.Stream[string, V]) *streams.Stream[string, V] {
 	first, last := p.number("first"), p.number("last")
 	if first == 0 {
 		fmt.Println("first")
 	}
 	var seen int64 // by the only worker
-	return streams.From[string, V](p.topology, p.args["in"], o...).Peek(func(string, V) {
+	return in.Peek(func(string, V) {
 		seen++
 		switch seen {
 		case first:

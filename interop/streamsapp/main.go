@@ -34,11 +34,11 @@ func (p *program) number(key string) int64 {
 	return n
 }
 
-var programs = map[string]func(*program){"WordCount": wordCount, "Takeover": takeover, "StreamsBench": benchmark}
+var programs = map[string]func(*program){"WordCount": wordCount, "Takeover": takeover, "Backlog": backlog, "StreamsBench": benchmark}
 
 func main() {
 	if len(os.Args) < 2 || programs[os.Args[1]] == nil {
-		log.Fatal("usage: streamsapp WordCount|Takeover|StreamsBench key=value...")
+		log.Fatal("usage: streamsapp WordCount|Takeover|Backlog|StreamsBench key=value...")
 	}
 	args := map[string]string{}
 	for _, arg := range os.Args[2:] {

@@ -40,7 +40,7 @@ func (d *Driver) codecs(name string, defaults testhook.Codecs) testhook.Codecs {
 	for _, at := range d.inside.Dynamic {
 		uses = append(uses, at(name))
 	}
-	if name == d.config.DeadLetter || (d.partitions[name] > 0 && d.inside.Topics[name] == nil) {
+	if name == d.config.DeadLetter || name == d.config.LateTopic || (d.partitions[name] > 0 && d.inside.Topics[name] == nil) {
 		uses = []testhook.Codecs{defaults}
 	}
 	if len(uses) == 0 {

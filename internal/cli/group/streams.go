@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,6 +15,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/streamsapp"
 )
 
 func Streams(e *command.Env) *cobra.Command {
@@ -57,7 +59,7 @@ func streamsDescribe(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "describe APPLICATION", Aliases: []string{"show"}, Short: "show topology, state sizes, lag and tasks",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
-		Long:    "Show the topics of each subtopology with their lag and size, and the tasks of each member.\nThe size of a store is that of its changelog, for one replica.",
+		Long:    "Show the topics of each subtopology with their lag and size, and the tasks of each member.\nThe size of a store is that of its changelog, for one replica.\nFor a Go application, also show late records, tasks that wait for an upstream task,\nand whether it is safe to go back to release 0.5 or to Java.",
 		Example: "  gregor streams describe word-count",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
@@ -65,7 +67,15 @@ func streamsDescribe(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return printApplication(c, a)
+				progress, err := streamsapp.ReadProgress(ctx, cl, a.ID, len(a.Members))
+				if err != nil {
+					return err
+				}
+				a.Progress = &progress
+				if err := printApplication(c, a); err != nil || c.JSON {
+					return err
+				}
+				return printProgress(c, a)
 			})
 		},
 	}
@@ -104,6 +114,33 @@ func printApplication(c *command.Connection, a *application) error {
 	}
 	fmt.Fprintln(c.Env.Out)
 	return c.PrintTable(nil, []string{"member", "host", "endpoint", "active tasks", "standby tasks"}, members)
+}
+
+func printProgress(c *command.Connection, a *application) error {
+	late := fmt.Sprint(a.LateRecords)
+	if a.LateRecords < 0 {
+		late = "unknown (only Go applications report them, after release 0.5)"
+	} else if !a.Complete {
+		late = "at least " + late + " (not all tasks have reported)"
+	}
+	fmt.Fprintf(c.Env.Out, "\nlate records: %s\n", late)
+	if answer := a.ExplainGoingBack(len(a.Members)); answer != "" {
+		fmt.Fprintf(c.Env.Out, "going back to release 0.5 or Java: %s\n", answer)
+	}
+
+	var rows [][]any
+	for _, t := range a.Notable() {
+		waiting := "-"
+		if t.WaitsFor != "" {
+			waiting = (time.Duration(t.WaitingMs) * time.Millisecond).Round(time.Second).String()
+		}
+		rows = append(rows, []any{t.Task, t.LateRecords, cmp.Or(t.WaitsFor, "-"), waiting})
+	}
+	if rows == nil {
+		return nil
+	}
+	fmt.Fprintln(c.Env.Out)
+	return c.PrintTable(nil, []string{"task", "late records", "waits for task", "waiting"}, rows)
 }
 
 func knownSize(bytes int64) string {

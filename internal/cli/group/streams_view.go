@@ -39,6 +39,8 @@ type application struct {
 	Topics     []applicationTopic  `json:"topics"`
 	Members    []applicationMember `json:"members"`
 
+	*streamsapp.Progress // only for the command describe
+
 	*admin.Group `json:"-"`
 }
 

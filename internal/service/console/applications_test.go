@@ -9,10 +9,12 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/client/streamsapp"
+	"gregor/internal/protocol/streamsoffset"
 )
 
 // joinStreamsGroup adds a member that advertises a port of this machine, or with 0 none.
@@ -55,4 +57,20 @@ func TestStoreQueryNeedsReadOnTheChangelog(t *testing.T) {
 	f.grant("ann", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "app-counts-changelog")
 	ann.await("application/query", query, `"json":"5"`)
 	ann.expect(404, "application/query", `{"group":"app","store":"other"}`)
+}
+
+func TestLateRecordsAreShownOnlyForVisibleTopics(t *testing.T) {
+	t.Parallel()
+	f := startSecured(t)
+	f.broker.Topic("in", 1)
+	m := streamsoffset.Metadata{Marks: map[string]int64{}}
+	m.SetSummary(0, streamsoffset.Summary{Sources: 1, Late: 12})
+	offsets := kadm.Offsets{"in": {0: {Topic: "in", LeaderEpoch: -1, Metadata: m.String()}}}
+	f.check(kadm.NewClient(f.client).CommitAllOffsets(t.Context(), "app", offsets))
+
+	f.grant("ann", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "app")
+	ann := f.logIn("ann")
+	ann.await("application", `{"group":"app"}`, `"late":"-1"`)
+	f.grant("ann", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "in")
+	ann.await("application", `{"group":"app"}`, `"late":"12","complete":true,"goingBack":"safe"`)
 }

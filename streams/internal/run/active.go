@@ -165,6 +165,7 @@ func (w *worker) taskConfig(ctx context.Context, r *replica) task.Config {
 	c := task.Config{
 		Subtopology: r.id.Subtopology, Partition: r.id.Partition, Committed: r.start, Cache: w.config.CacheBytes >= 0,
 		Policy: w.policy(), Context: ctx, Wake: w.wake.send, Log: w.config.Log.With("task", r.name()),
+		Summarize: !w.summaryRefused.Load(),
 		LateTopic: w.config.LateTopic, CloseIdleAfter: w.config.CloseIdleAfter.Milliseconds(), Expired: w.findExpired(ctx, r),
 		MaxAhead: w.config.MaxTimeAhead.Milliseconds(), MaxIdle: idleMillis(w.config.MaxTaskIdle), Counts: w.counts,
 		Limits: func(s *plan.Store) task.Limits { return w.producer.Limits(ctx, s.Changelog) },

@@ -93,6 +93,8 @@ type Instance struct {
 	paused             atomic.Bool
 	metadataRefused    atomic.Bool // The brokers have no room for what merging adds to the offset metadata.
 
+	summaryRefused atomic.Bool // The brokers have no room for summaries in the offset metadata.
+
 	meterMu       sync.Mutex
 	commitLatency status.Meter
 }

@@ -96,6 +96,10 @@ func (s *session) setMerging(allCan bool) {
 
 // tolerateSmallMetadata keeps a program running whose offset metadata the brokers accept only without merging.
 func (in *Instance) tolerateSmallMetadata(err error) error {
+	if errors.Is(err, kerr.OffsetMetadataTooLarge) && !in.summaryRefused.Swap(true) {
+		return kafka.RollbackError{Err: fmt.Errorf("late records and waits are no longer reported to the tools: "+
+			"raise the brokers' offset.metadata.max.bytes to 4096, and restart: %w", err)}
+	}
 	if !errors.Is(err, kerr.OffsetMetadataTooLarge) || len(in.program.Merged) == 0 || in.metadataRefused.Load() {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"gregor/streams/internal/member"
 	"gregor/streams/internal/status"
+	"gregor/streams/internal/task"
 )
 
 const (
@@ -55,6 +56,7 @@ func (r *replica) describe() report {
 	}
 	progress.End = progress.Offset + t.Lag
 	t.At = time.Now()
+	t.UnsafeToGoBack = task.HasGaps(r.committed)
 	if r.task != nil {
 		t.Received = r.task.Received()
 		t.ProcessSeconds = r.busy.Seconds()
@@ -64,6 +66,8 @@ func (r *replica) describe() report {
 		t.Sent = stats.Sent
 		t.DeadLetters = stats.DeadLetters + r.letters
 		t.Retries = stats.Retries
+		t.Late = stats.Late
+		t.WaitsFor, t.WaitSeconds = describeWait(r.task.NotableWait(), t.At)
 		t.CacheBytes = r.task.Memory()
 		progress.End = progress.Offset
 		for d, n := range stats.Dropped {
@@ -77,6 +81,19 @@ func (r *replica) describe() report {
 		return report{t, nil}
 	}
 	return report{t, &progress}
+}
+
+// describeWait names only some of the upstream tasks, because each becomes a series of a metric.
+func describeWait(w task.Wait, now time.Time) (upstream []string, seconds float64) {
+	const maxNames = 10
+	if len(w.Tasks) == 0 {
+		return nil, 0
+	}
+	for _, t := range w.Tasks[:min(len(w.Tasks), maxNames)] {
+		upstream = append(upstream, t.String())
+	}
+	slices.Sort(upstream) // A task appears once for each topic that it writes.
+	return slices.Compact(upstream), now.Sub(time.UnixMilli(w.Since)).Seconds()
 }
 
 // report publishes the status of a replica, and logs the progress of its restore.
@@ -129,6 +146,7 @@ func (in *Instance) Status() status.Instance {
 		t := s.reports[id].Task
 		t.StoreBytes = maps.Clone(t.StoreBytes)
 		t.Received = maps.Clone(t.Received)
+		t.WaitsFor = slices.Clone(t.WaitsFor)
 		t.Dropped = slices.Clone(t.Dropped)
 		out.Tasks = append(out.Tasks, t)
 	}

@@ -50,11 +50,15 @@ func (e *exposition) addTask(t Task) {
 	for name, value := range map[string]int64{
 		"process_total": t.Processed, "records_produced_total": t.Sent, "restore_total": t.Restored,
 		"dead_letters_total": t.DeadLetters, "retries_total": t.Retries, "cache_size_bytes": t.CacheBytes,
+		"late_records_total": t.Late, "unsafe_to_go_back": oneIf(t.UnsafeToGoBack),
 	} {
 		e.add("task_"+name, value, "task_id", t.ID)
 	}
 	e.sample("task_process_seconds_total", "counter", "", t.ProcessSeconds, []string{"task_id", t.ID})
 	e.addLatency("task_record_e2e_latency", t.RecordLatency, "task_id", t.ID)
+	for _, upstream := range t.WaitsFor {
+		e.sample("task_upstream_wait_seconds", "gauge", "", t.WaitSeconds, []string{"task_id", t.ID, "upstream_task_id", upstream})
+	}
 	for _, d := range t.Dropped {
 		e.add("task_dropped_records_total", d.Records, "task_id", t.ID, "processor_node_id", d.Node, "reason", d.Reason)
 	}
@@ -63,15 +67,18 @@ func (e *exposition) addTask(t Task) {
 	}
 }
 
+func oneIf(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
 // Metrics returns the status in the Prometheus text format.
 func Metrics(s Instance) string {
 	e := exposition{s.App, map[string][]string{}, map[string]string{}}
-	var paused int64
-	if s.Paused {
-		paused = 1
-	}
 	e.add("client_state", 1, "state", s.State)
-	e.add("client_paused", paused)
+	e.add("client_paused", oneIf(s.Paused))
 	e.add("commit_total", s.Commits)
 	e.add("rollback_total", s.Rollbacks)
 	e.addLatency("commit_latency", s.CommitLatency)

@@ -44,6 +44,11 @@ type Task struct {
 
 	ProcessSeconds float64 `json:"processSeconds"`
 	RecordLatency  Latency `json:"recordLatency"`
+
+	Late           int64    `json:"late"`
+	WaitsFor       []string `json:"waitsFor,omitempty"`
+	WaitSeconds    float64  `json:"waitSeconds"`
+	UnsafeToGoBack bool     `json:"unsafeToGoBack"`
 }
 
 // Dropped counts the records that an operator dropped for one reason.

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/protocol/streamsoffset"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
 	"gregor/streams/internal/store"
@@ -82,6 +83,7 @@ type Config struct {
 
 	LateTopic      string // receives the late records of operators without a topic of their own; may be empty
 	CloseIdleAfter int64  // how far the idle clock is behind the clock; 0 is no idle clock
+	Summarize      bool   // commit a summary for the tools
 	// Expired has the stores whose changelogs have lost all their records to retention.
 	Expired map[*plan.Store]bool
 
@@ -108,8 +110,8 @@ type Config struct {
 
 // Stats counts from the opening of a task.
 type Stats struct {
-	Processed, Sent, DeadLetters, Retries int64
-	Dropped                               map[Dropped]int64
+	Processed, Sent, DeadLetters, Retries, Late int64
+	Dropped                                     map[Dropped]int64
 }
 
 // Dropped says which operator dropped records, and why.
@@ -128,8 +130,9 @@ type Task struct {
 	forms   map[string]*int64
 	warned  map[*plan.Node]int64 // when each operator last logged a warning
 	ages    Ages
-	idle    *idleClock  // nil without Config.CloseIdleAfter
-	timers  [2][]*timer // by Clock
+	summary streamsoffset.Summary // as of the opening
+	idle    *idleClock            // nil without Config.CloseIdleAfter
+	timers  [2][]*timer           // by Clock
 	stats   Stats
 	merger  merger
 	err     error
@@ -167,6 +170,7 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 			in.source = p.Sources[in.node](t, in.topic)
 		}
 		slices.SortStableFunc(t.hooks, func(a, b Hooks) int { return a.Node.ID - b.Node.ID })
+		t.openSummary(p.Plan)
 		t.openIdleClock(p.Plan)
 		t.fitMetadata()
 		t.openLanes(p.Plan)
@@ -248,7 +252,7 @@ func (t *Task) Positions() map[string]Position {
 	all := map[string]Position{}
 	for _, in := range t.inputs {
 		if offset := in.Position(); offset >= 0 {
-			all[in.topic] = Position{offset, t.metadataToCommit(in)}
+			all[in.topic] = t.withSummary(Position{offset, t.metadataToCommit(in)})
 		}
 	}
 	return all

@@ -90,6 +90,7 @@ func (t *Task) streamTimeOrigin() []any {
 func (t *Task) DropLate(n *plan.Node, name string, at int64) {
 	t.sendLate(n, name, at)
 	t.Drop(n, Late)
+	t.stats.Late++
 	if !t.mayWarn(n) {
 		return
 	}

@@ -117,7 +117,7 @@ func TestStateOfOldRecordsSurvivesRetention(t *testing.T) {
 }
 
 func TestAnExistingChangelogExpiresByStreamTime(t *testing.T) {
-	f := newFixture(t, quickCleaning...)
+	f := newFixture(t, "log.retention.ms=-1")
 	twoDays := map[string]*string{"cleanup.policy": new("compact,delete"), "retention.ms": new("172800000")}
 	_, err := f.admin.CreateTopic(f.Context(), 4, 1, twoDays, hourlyLog)
 	f.check(err)

@@ -103,6 +103,7 @@ type applicationDetail struct {
 	Inferred      bool // the broker has no topology
 	Subtopologies []subtopology
 	Tasks         []applicationTask
+	Progress      applicationProgress
 }
 
 type subtopology struct {
@@ -155,7 +156,15 @@ type applicationTask struct {
 	Restored                 float64    // from 0 to 1
 }
 
-func readApplication(c *route.Call, in groups.GroupName) (d applicationDetail, err error) {
+func readApplication(c *route.Call, in groups.GroupName) (applicationDetail, error) {
+	d, err := describeApplication(c, in)
+	if err == nil {
+		d.Progress = readProgress(c, in.Group)
+	}
+	return d, err
+}
+
+func describeApplication(c *route.Call, in groups.GroupName) (d applicationDetail, err error) {
 	s, g, err := c.Group(in.Group)
 	if err != nil {
 		return d, err
@@ -288,7 +297,7 @@ func applicationCauses(c *route.Call) []diagnose.Cause {
 	}
 	f := &diagnose.Facts{}
 	for _, g := range behind[:min(len(behind), maxAsked)] {
-		d, _ := readApplication(c, groups.GroupName{Group: g.ID}) // The screen of applications reports errors.
+		d, _ := describeApplication(c, groups.GroupName{Group: g.ID}) // The screen of applications reports errors.
 		a := diagnose.Application{ID: g.ID}
 		for _, t := range d.Tasks {
 			a.Tasks = append(a.Tasks, diagnose.ApplicationTask{Active: t.Role == "active", Behind: int64(t.Behind)})

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import {
-  addScreen, Button, ChangeDialog, Empty, Field, format, go, Link, List, Loaded, Menu, Meter, Name, openDialog, Page, Select, setParams, Table, Tabs,
+  addScreen, Button, ChangeDialog, Empty, Field, format, go, Link, List, Loaded, Menu, Meter, Name, Notice, openDialog, Page, Select, setParams, Table, Tabs,
   useCall, useParam, useView,
 } from "../parts";
 import { Content } from "../records/content";
@@ -60,6 +60,35 @@ function Tasks({ inferred, tasks }: ApplicationDetail) {
   );
 }
 
+function Progress({ progress: { late, complete, goingBack, tasks } }: ApplicationDetail) {
+  const none = complete
+    ? <Empty title="No record was late, and no task waits" />
+    : <Empty title="Unknown">{Number(late) < 0 ? "Only Go applications report late records and waits, after release 0.5." : "Not all tasks have reported."}</Empty>;
+  return (
+    <>
+      <Table label="Tasks with late records or waits" rows={tasks} empty={none} columns={[
+        { title: "Task", cell: (t) => <Name text={t.name} /> },
+        { title: "Late records", numeric: true, width: 112, cell: (t) => format.number(t.late) },
+        { title: "Waits for task", width: 120, cell: (t) => t.waitsFor },
+        { title: "Waiting", numeric: true, width: 112, optional: true, cell: (t) => t.waitsFor && format.duration(t.waiting) },
+      ]} />
+      {goingBack && <small>Going back to release 0.5 or Java: {goingBack}.</small>}
+    </>
+  );
+}
+
+/** Appears on every tab, because an application that drops records can be stable and without lag. */
+function ProgressNotice({ progress: { late, complete, tasks } }: ApplicationDetail) {
+  const waiting = tasks.find((t) => t.waitsFor);
+  if (!tasks.length) return null;
+  return (
+    <Notice severity="warning">
+      {Number(late) > 0 && <span>{!complete && "At least "}{format.counted(Number(late), "record was", "records were")} late, and left out of the results.</span>}
+      {waiting && <span>Task {waiting.name} waits for upstream task {waiting.waitsFor}.</span>}
+    </Notice>
+  );
+}
+
 function Lookup({ group, stores }: { group: string; stores: string[] }) {
   const [store, setStore] = useParam("store", stores[0]), [key] = useParam("key"), [typed, setTyped] = useState(key);
   const result = useCall("application/query", key ? { group, store, key } : null);
@@ -85,7 +114,10 @@ function Query({ summary: { id: group } }: ApplicationDetail) {
   return <Loaded result={useCall("application/figures", { group })}>{({ stores }) => (stores.length ? <Lookup group={group} stores={stores} /> : none)}</Loaded>;
 }
 
-const sections = [{ path: "topology", title: "Topology", Body: Topology }, { path: "tasks", title: "Tasks", Body: Tasks }, { path: "query", title: "Query", Body: Query }];
+const sections = [
+  { path: "topology", title: "Topology", Body: Topology }, { path: "tasks", title: "Tasks", Body: Tasks },
+  { path: "progress", title: "Progress", Body: Progress }, { path: "query", title: "Query", Body: Query },
+];
 
 function Application({ path: [group, tab] }: { path: string[] }) {
   const section = sections.find((s) => s.path == tab) ?? sections[0];
@@ -94,6 +126,7 @@ function Application({ path: [group, tab] }: { path: string[] }) {
   return (
     <Page title={<Name text={group} />} note={a && `${format.counted(a.members, "member")}, lag ${format.number(a.lag)}`} actions={actions}>
       <Tabs base={["streams", group]} current={section.path} items={sections} />
+      {result.data && <ProgressNotice {...result.data} />}
       <Loaded result={result}>{(d) => <section.Body {...d} />}</Loaded>
     </Page>
   );

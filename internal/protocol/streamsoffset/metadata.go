@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package format
+// Package streamsoffset is the metadata that a Streams task commits with its offsets. Package streams writes it,
+// and the commands and the console read it.
+package streamsoffset
 
 import (
 	"encoding/base64"
@@ -10,15 +12,15 @@ import (
 	"gregor/internal/protocol/fields"
 )
 
-// OffsetMetadata is committed with an offset (TopicPartitionMetadata).
-type OffsetMetadata struct {
+// Metadata is committed with an offset (TopicPartitionMetadata).
+type Metadata struct {
 	Time  int64            // the greatest record time of the partition, or -1
 	Marks map[string]int64 // the progress of operators, by name
 	Merge *MergeState      // nil unless the task has something to say about merging
 }
 
 // Clock returns MergeState.Clock, or -1.
-func (m OffsetMetadata) Clock() int64 {
+func (m Metadata) Clock() int64 {
 	if m.Merge == nil {
 		return -1
 	}
@@ -26,13 +28,13 @@ func (m OffsetMetadata) Clock() int64 {
 }
 
 // String encodes m in version 2.
-func (m OffsetMetadata) String() string {
-	b := AppendInt64([]byte{2}, m.Time)
+func (m Metadata) String() string {
+	b := fields.AppendInt64([]byte{2}, m.Time)
 	if len(m.Marks) > 0 || m.Merge != nil {
 		b = fields.AppendInt32(b, int32(len(m.Marks)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Marks)) {
-		b = AppendInt64(AppendSized(b, []byte(name)), m.Marks[name])
+		b = fields.AppendInt64(append(fields.AppendInt32(b, int32(len(name))), name...), m.Marks[name])
 	}
 	if m.Merge != nil {
 		b = m.Merge.append(b)
@@ -40,24 +42,24 @@ func (m OffsetMetadata) String() string {
 	return base64.StdEncoding.EncodeToString(b)
 }
 
-// ParseOffsetMetadata treats what it cannot read as empty, as Java does: a
+// Parse treats what it cannot read as empty, as Java does: a
 // tool may have committed the offset.
-func ParseOffsetMetadata(s string) OffsetMetadata {
+func Parse(s string) Metadata {
 	b, err := base64.StdEncoding.DecodeString(s)
 	if err != nil {
-		return OffsetMetadata{Time: -1}
+		return Metadata{Time: -1}
 	}
-	r := newReader(b)
+	r := fields.Reader{B: b}
 	version := r.Byte()
-	m := OffsetMetadata{Time: r.Int64(), Marks: map[string]int64{}}
+	m := Metadata{Time: r.Int64(), Marks: map[string]int64{}}
 	if len(r.B) > 0 {
 		for n := r.Int32(); n > 0 && !r.Bad; n-- {
-			name := string(r.sized())
+			name := string(r.Take(int(r.Int32())))
 			m.Marks[name] = r.Int64()
 		}
 	}
 	if r.Bad || version < 1 || version > 2 {
-		return OffsetMetadata{Time: -1}
+		return Metadata{Time: -1}
 	}
 	m.Merge = parseMergeState(r.B)
 	return m

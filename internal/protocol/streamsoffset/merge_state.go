@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package format
+package streamsoffset
 
 import (
 	"math/bits"
@@ -46,7 +46,7 @@ func MaxAhead(writers, bytes int) int64 {
 }
 
 func (m *MergeState) append(b []byte) []byte {
-	b = AppendInt64(append(b, mergeVersion), m.Clock)
+	b = fields.AppendInt64(append(b, mergeVersion), m.Clock)
 	ahead := m.Lanes.Ahead
 	if len(ahead) == 0 {
 		return b
@@ -57,13 +57,13 @@ func (m *MergeState) append(b []byte) []byte {
 	for bit := range len(ahead) * width {
 		packed[bit/8] |= byte(ahead[bit/width]>>(bit%width)&1) << (bit % 8)
 	}
-	b = fields.AppendInt32(AppendInt64(b, m.Lanes.Base), int32(len(ahead)))
+	b = fields.AppendInt32(fields.AppendInt64(b, m.Lanes.Base), int32(len(ahead)))
 	return append(append(b, byte(width)), packed...)
 }
 
 // parseMergeState returns nil if b is empty or malformed.
 func parseMergeState(b []byte) *MergeState {
-	r := newReader(b)
+	r := fields.Reader{B: b}
 	version := r.Byte()
 	m := &MergeState{Clock: r.Int64()}
 	if r.Bad || version != mergeVersion {
