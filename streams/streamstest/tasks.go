@@ -85,6 +85,7 @@ func (d *Driver) openTasks() {
 		r.task, d.err = task.Open(d.inside.Program, task.Config{
 			Subtopology: r.subtopology.ID, Partition: r.partition, Committed: r.positions,
 			Cache: !d.config.NoCache, Policy: task.Policy{DeadLetter: d.config.DeadLetter, OnError: d.config.OnError},
+			LateTopic: d.config.LateTopic, CloseIdleAfter: d.config.CloseIdleAfter.Milliseconds(),
 			MaxAhead: d.config.MaxTimeAhead.Milliseconds(),
 			Store:    func(s *plan.Store) store.Reader { return cmp.Or(r.stores[s], d.globals[s]) },
 			Counts:   d.partitions, LaneBytes: d.laneBytes,

@@ -120,6 +120,9 @@ func aggregate(c *Call, name string, value Serde, merge Folder, parts ...*Part) 
 	if windows.Kind != operator.NoWindows {
 		n.Late = c.lateTopic()
 	}
+	if windows.OnClose {
+		n.Holds = windows.Lifetime()
+	}
 	if parts[0].commutative && windows.Kind == operator.NoWindows {
 		n.Order = plan.NeverMatters
 	}
@@ -136,6 +139,7 @@ func aggregate(c *Call, name string, value Serde, merge Folder, parts ...*Part) 
 			a.Merge = func(into, from Ref) { task.Raise(task.Processing, merge(into, from)) }
 			if windows.Kind != operator.NoWindows {
 				a.StreamTime = t.TimeMark(clock)
+				onIdle(t, n, a.Advance)
 			}
 			if windows.OnClose {
 				a.Closer = task.Local(t, n, func() *operator.Closer { return operator.NewCloser(t, n, a.Cache, windows) })

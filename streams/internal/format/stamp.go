@@ -85,6 +85,9 @@ func (b *Records) NextEnvelope(e *Envelope) bool {
 	return true
 }
 
+// BodyKey returns the key in an Envelope's Body.
+func BodyKey(body []byte) []byte { return (&varintReader{bytes: body}).field() }
+
 // ParseBody sets the key, value and headers of r from an Envelope's Body. It leaves out all stamps.
 func ParseBody(body []byte, r *Record) {
 	in := varintReader{bytes: body}

@@ -77,13 +77,11 @@ func (l *lane) pop() int {
 
 func firstSize(chunk []byte) int { return bodyAt + int(binary.BigEndian.Uint32(chunk[lengthAt:])) }
 
-// readFirst stores the first record of a chunk in r, and returns the other records.
-func readFirst(chunk []byte, r *format.Record) []byte {
-	size := firstSize(chunk)
+// readFirst stores the first record of a chunk in r.
+func readFirst(chunk []byte, r *format.Record) {
 	r.Offset = format.Int64(chunk)
 	r.Time = format.Int64(chunk[timeAt:])
-	format.ParseBody(chunk[bodyAt:size], r)
-	return chunk[size:]
+	format.ParseBody(chunk[bodyAt:firstSize(chunk)], r)
 }
 
 // heads is a binary heap of the lanes that have records. It changes for each record, so it avoids the interface calls of container/heap.

@@ -204,14 +204,15 @@ func (q *Queue) Head(r *format.Record) int64 {
 	return l.mergeTime
 }
 
-// Upcoming fills buffer with records of a Ready queue that will soon be next. It returns each record at most once.
+// Upcoming fills buffer with only the keys of records that will soon be next in a Ready queue. It returns each at most once.
 func (q *Queue) Upcoming(buffer []format.Record) []format.Record {
 	l := q.heads.lanes[0]
 	if l.announced > 0 {
 		return nil
 	}
 	for rest := l.chunks[0]; len(rest) > 0 && l.announced < len(buffer); l.announced++ {
-		rest = readFirst(rest, &buffer[l.announced])
+		buffer[l.announced].Key = format.BodyKey(rest[bodyAt:])
+		rest = rest[firstSize(rest):]
 	}
 	return buffer[:l.announced]
 }

@@ -25,6 +25,7 @@ type active struct {
 	task      *task.Task // nil during the restore
 	busy      time.Duration
 	latency   status.Meter
+	offered   *task.Survey // the last one that the task was offered
 
 	reports      *merge.Reports // the last ones that the task was given
 	waitLoggedAt time.Time
@@ -164,6 +165,8 @@ func (w *worker) taskConfig(ctx context.Context, r *replica) task.Config {
 	c := task.Config{
 		Subtopology: r.id.Subtopology, Partition: r.id.Partition, Committed: r.start, Cache: w.config.CacheBytes >= 0,
 		Policy: w.policy(), Context: ctx, Wake: w.wake.send, Log: w.config.Log.With("task", r.name()),
+		Summarize: !w.summaryRefused.Load(),
+		LateTopic: w.config.LateTopic, CloseIdleAfter: w.config.CloseIdleAfter.Milliseconds(), Expired: w.findExpired(ctx, r),
 		MaxAhead: w.config.MaxTimeAhead.Milliseconds(), MaxIdle: idleMillis(w.config.MaxTaskIdle), Counts: w.counts,
 		Limits: func(s *plan.Store) task.Limits { return w.producer.Limits(ctx, s.Changelog) },
 		Yield:  func() bool { return w.overtime.Load() },

@@ -64,6 +64,9 @@ type Config struct {
 	InstanceID        string
 	TopicSettings     map[string]string
 	ReplicationFactor int
+
+	LateTopic      string
+	CloseIdleAfter time.Duration
 }
 
 // Instance is safe for concurrent use. Its goroutine runs one session at a time, and begins the next
@@ -89,6 +92,8 @@ type Instance struct {
 	commits, rollbacks atomic.Int64
 	paused             atomic.Bool
 	metadataRefused    atomic.Bool // The brokers have no room for what merging adds to the offset metadata.
+
+	summaryRefused atomic.Bool // The brokers have no room for summaries in the offset metadata.
 
 	meterMu       sync.Mutex
 	commitLatency status.Meter

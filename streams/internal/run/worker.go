@@ -172,6 +172,7 @@ func (w *worker) processAll() (time.Time, error) {
 		if w.overtime.Swap(false) {
 			w.stepTimer.Reset(stepTime)
 		}
+		w.offerSurvey(r)
 		w.inform(r)
 		began := time.Now()
 		n, err := r.task.Process(began.UnixMilli(), maxStep)

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/protocol/streamsoffset"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
 	"gregor/streams/internal/store"
@@ -80,6 +81,12 @@ type Config struct {
 	MaxIdle     int64        // how long to wait for an input without records; if negative, not even for one that is behind
 	Log         *slog.Logger // may be nil
 
+	LateTopic      string // receives the late records of operators without a topic of their own; may be empty
+	CloseIdleAfter int64  // how far the idle clock is behind the clock; 0 is no idle clock
+	Summarize      bool   // commit a summary for the tools
+	// Expired has the stores whose changelogs have lost all their records to retention.
+	Expired map[*plan.Store]bool
+
 	Counts    map[string]int32 // the partition counts of all sources of the program
 	LaneBytes int              // merge.Config.Bytes
 
@@ -103,8 +110,8 @@ type Config struct {
 
 // Stats counts from the opening of a task.
 type Stats struct {
-	Processed, Sent, DeadLetters, Retries int64
-	Dropped                               map[Dropped]int64
+	Processed, Sent, DeadLetters, Retries, Late int64
+	Dropped                                     map[Dropped]int64
 }
 
 // Dropped says which operator dropped records, and why.
@@ -123,7 +130,9 @@ type Task struct {
 	forms   map[string]*int64
 	warned  map[*plan.Node]int64 // when each operator last logged a warning
 	ages    Ages
-	timers  [2][]*timer // by Clock
+	summary streamsoffset.Summary // as of the opening
+	idle    *idleClock            // nil without Config.CloseIdleAfter
+	timers  [2][]*timer           // by Clock
 	stats   Stats
 	merger  merger
 	err     error
@@ -161,6 +170,8 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 			in.source = p.Sources[in.node](t, in.topic)
 		}
 		slices.SortStableFunc(t.hooks, func(a, b Hooks) int { return a.Node.ID - b.Node.ID })
+		t.openSummary(p.Plan)
+		t.openIdleClock(p.Plan)
 		t.fitMetadata()
 		t.openLanes(p.Plan)
 	})
@@ -206,6 +217,7 @@ func (t *Task) Process(now int64, limit int) (n int, err error) {
 			}
 		}
 		t.fire(WallClock, now)
+		t.moveIdleClock()
 	})
 	return n, err
 }
@@ -240,7 +252,7 @@ func (t *Task) Positions() map[string]Position {
 	all := map[string]Position{}
 	for _, in := range t.inputs {
 		if offset := in.Position(); offset >= 0 {
-			all[in.topic] = Position{offset, t.metadataToCommit(in)}
+			all[in.topic] = t.withSummary(Position{offset, t.metadataToCommit(in)})
 		}
 	}
 	return all
