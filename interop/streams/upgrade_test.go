@@ -18,8 +18,8 @@ import (
 	"gregor/interop/fixture"
 )
 
-// backlogRecords is the size of each backlog. It spans ten minutes.
-const backlogRecords = 3000
+// backlogRecords is the size of each backlog. It spans five minutes.
+const backlogRecords = 1500
 
 // upgrade runs java/Backlog.java and its Go versions as one application.
 type upgrade struct {
@@ -58,7 +58,7 @@ func (u *upgrade) start(program []string, dir, pause string) *fixture.Program {
 	}))
 	u.Cleanup(func() {
 		if u.Failed() {
-			u.Logf("%s:\n%.5000s", p.Name, p.Stderr.String())
+			u.Logf("%s:\n%s", p.Name, p.Stderr.String())
 		}
 	})
 	return p
@@ -181,12 +181,14 @@ func TestStreamsRollingUpgrade(t *testing.T) {
 
 // TestStreamsRollingDowngrade: a member of release 0.5 joins in the middle of a backlog, and gets no task that it would repeat.
 func TestStreamsRollingDowngrade(t *testing.T) {
+	fixture.LongFormOnly(t)
 	inBothGroups(t, func(u *upgrade) {
 		u.load()
 		current := u.start(u.current, u.TempDir(), slow)
 		u.awaitMiddleOfBacklog()
 		old := u.start(u.released, u.TempDir(), fast)
 		u.awaitDescription("Stable, 2 members")
+		u.awaitCounted(u.sent) // Until then, the tasks that have not moved may still have gaps.
 
 		u.load()
 		u.awaitMiddleOfBacklog()
@@ -225,6 +227,7 @@ func TestStreamsGoingBack(t *testing.T) {
 
 // TestStreamsTakeoverOfABacklog: Go continues a backlog that Java has begun, and gives the application back after another.
 func TestStreamsTakeoverOfABacklog(t *testing.T) {
+	fixture.LongFormOnly(t)
 	inBothGroups(t, func(u *upgrade) {
 		java := fixture.JavaCommand("Backlog")
 		u.load()

@@ -72,5 +72,5 @@ func TestLateRecordsAreShownOnlyForVisibleTopics(t *testing.T) {
 	ann := f.logIn("ann")
 	ann.await("application", `{"group":"app"}`, `"late":"-1"`)
 	f.grant("ann", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "in")
-	ann.await("application", `{"group":"app"}`, `"late":"12","complete":true,"goingBack":"safe"`)
+	ann.await("application", `{"group":"app"}`, `"complete":true,"goingBack":"safe","late":"12"`)
 }

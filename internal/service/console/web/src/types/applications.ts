@@ -8,7 +8,9 @@ export interface ApplicationTopic { name: string; missing: boolean; lag: string;
 export interface ApplicationStep { name: string; kind: string; topics: string[]; stores: string[]; successors: string[]; }
 export interface Subtopology { id: string; inputs: ApplicationTopic[]; repartitioned: ApplicationTopic[]; stores: ApplicationTopic[]; sinks: ApplicationTopic[]; steps: ApplicationStep[]; }
 export interface ApplicationTask { name: string; role: string; client: string; host: string; behind: string; restored: number; }
-export interface ApplicationDetail { summary: GroupRow; inferred: boolean; subtopologies: Subtopology[]; tasks: ApplicationTask[]; }
+export interface NotableTask { name: string; waitsFor: string; late: string; waiting: number; }
+export interface ApplicationProgress { late: string; complete: boolean; goingBack: string; tasks: NotableTask[]; }
+export interface ApplicationDetail { summary: GroupRow; inferred: boolean; subtopologies: Subtopology[]; tasks: ApplicationTask[]; progress: ApplicationProgress; }
 export interface GroupName { group: string; }
 export interface ApplicationFigures { rates: { [key: string]: number }; storeBytes: { [key: string]: number }; stores: string[]; partial: boolean; }
 export interface StoreValue { found: boolean; json: string; }
