@@ -127,6 +127,9 @@ func printProgress(c *command.Connection, a *application) error {
 	if answer := a.ExplainGoingBack(len(a.Members)); answer != "" {
 		fmt.Fprintf(c.Env.Out, "going back to release 0.5 or Java: %s\n", answer)
 	}
+	if a.GoingBack == streamsapp.Safe && len(a.existing(changelogTopic)) > 0 {
+		fmt.Fprintln(c.Env.Out, "  afterwards, subtract 10^15 from any changelog's retention.ms that is above it, or expired windows are never deleted")
+	}
 
 	var rows [][]any
 	for _, t := range a.Notable() {
