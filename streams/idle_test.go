@@ -105,7 +105,8 @@ func TestLateTopicReceivesWhatNoOperatorDiverts(t *testing.T) {
 	d := drive(t, streamstest.Config{LateTopic: "late"}, func(t *streams.Topology, in textStream) {
 		countIn(in, "counts", streams.Tumbling(time.Second))
 		countIn(in, "diverted", streams.Tumbling(time.Second), streams.LateTo("own"))
-		streams.Join(in, streams.From[string, string](t, "right"), "pairs", streams.Within(time.Second), func(a, _ string) string { return a })
+		right := streams.From[string, string](t, "right")
+		streams.Join(in, right, "pairs", streams.Within(time.Second), func(a, _ string) string { return a })
 		in.ToTable("versions", streams.History(time.Second))
 	})
 	pipeText(d, "in", "a=new@100 b=old@7")

@@ -28,6 +28,7 @@ func backlog(p *program) {
 	count("timely", 10*time.Second)
 
 	left, right := in.Branch(func(_, v string) bool { return v[0] == 'L' })
-	pairs := streams.Join(left, right, "pairs", streams.Within(time.Second).Grace(10*time.Second), func(l, _ string) string { return l[1:] })
+	near := streams.Within(time.Second).Grace(10 * time.Second)
+	pairs := streams.Join(left, right, "pairs", near, func(l, _ string) string { return l[1:] })
 	streams.Map(pairs, func(key, at string) (string, string) { return "pairs " + at + " " + key, "1" }).To(out)
 }

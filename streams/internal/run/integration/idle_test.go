@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"sync/atomic"
@@ -83,7 +84,7 @@ func (f *fixture) awaitMetric(in *instance, pattern string) {
 	f.Helper()
 	await.Until(f, pattern, func() (bool, string) {
 		response := httptest.NewRecorder()
-		in.Handler().ServeHTTP(response, httptest.NewRequest("GET", "/metrics", nil))
+		in.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 		return regexp.MustCompile(pattern).Match(response.Body.Bytes()), response.Body.String()
 	})
 }
@@ -102,7 +103,9 @@ func TestWaitsAndLateRecordsAreVisible(t *testing.T) {
 		config := streams.Config{Classic: classic, OnError: retryAll}
 		in := f.start(s.topology(), config)
 		f.awaitMetric(in, `task_upstream_wait_seconds\{.*task_id="1_.",upstream_task_id="0_2"\} [1-9]`)
-		f.awaitProgress("the wait", 1, func(p streamsapp.Progress) bool { return len(p.Notable()) == 1 && p.Notable()[0].WaitsFor == "0_2" })
+		f.awaitProgress("the wait", 1, func(p streamsapp.Progress) bool {
+			return len(p.Notable()) == 1 && p.Notable()[0].WaitsFor == "0_2"
+		})
 		s.released.Store(true)
 		f.expectValues("out", "1")
 		f.awaitProgress("the end of the wait", 1, func(p streamsapp.Progress) bool { return len(p.Notable()) == 0 })

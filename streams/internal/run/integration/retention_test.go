@@ -70,12 +70,15 @@ func (f *fixture) runOnEmptyDisk(t *streams.Topology, c streams.Config) {
 }
 
 func writeCounts(counts *streams.Table[streams.Windowed[string], int64], label string) {
-	streams.Map(counts.ToStream(), func(w streams.Windowed[string], n int64) (string, string) { return w.Key, fmt.Sprint(label, n) }).To("out")
+	streams.Map(counts.ToStream(), func(w streams.Windowed[string], n int64) (string, string) {
+		return w.Key, fmt.Sprint(label, n)
+	}).To("out")
 }
 
 func hourlyCounts(options ...streams.Option) *streams.Topology {
 	t := streams.New("app")
-	writeCounts(streams.InWindows(streams.From[string, string](t, "in").GroupByKey(), streams.Tumbling(time.Hour)).Count("hourly", options...), "")
+	in := streams.From[string, string](t, "in")
+	writeCounts(streams.InWindows(in.GroupByKey(), streams.Tumbling(time.Hour)).Count("hourly", options...), "")
 	return t
 }
 

@@ -35,7 +35,9 @@ func readProgress(c *route.Call, id string) applicationProgress {
 	p, _ := streamsapp.ReadProgress(c.Ctx, c.Client(), id, len(g.Members)) // After an error, all is unknown.
 	out := applicationProgress{Late: view.Int64(p.LateRecords), Complete: p.Complete, GoingBack: p.ExplainGoingBack(len(g.Members))}
 	for _, t := range p.Notable() {
-		out.Tasks = append(out.Tasks, notableTask{Name: t.Task, WaitsFor: t.WaitsFor, Late: view.Int64(t.LateRecords), Waiting: t.WaitingMs})
+		out.Tasks = append(out.Tasks, notableTask{
+			Name: t.Task, WaitsFor: t.WaitsFor, Late: view.Int64(t.LateRecords), Waiting: t.WaitingMs,
+		})
 	}
 	return out
 }
