@@ -64,6 +64,9 @@ type Config struct {
 	InstanceID        string
 	TopicSettings     map[string]string
 	ReplicationFactor int
+
+	LateTopic      string
+	CloseIdleAfter time.Duration
 }
 
 // Instance is safe for concurrent use. Its goroutine runs one session at a time, and begins the next
@@ -88,6 +91,9 @@ type Instance struct {
 	current            atomic.Pointer[session]
 	commits, rollbacks atomic.Int64
 	paused             atomic.Bool
+	metadataRefused    atomic.Bool // The brokers have no room for what merging adds to the offset metadata.
+
+	summaryRefused atomic.Bool // The brokers have no room for summaries in the offset metadata.
 
 	meterMu       sync.Mutex
 	commitLatency status.Meter
@@ -117,6 +123,7 @@ func Start(ctx context.Context, p *task.Program, c Config) (*Instance, error) {
 		defer close(in.done)
 		defer in.abort(errStopped)
 		in.err = cmp.Or(in.supervise(ctx), in.release())
+		in.current.Load().logGoingBack()
 		if in.err != nil {
 			c.Log.Error("application failed", "error", in.err)
 		} else {
@@ -178,7 +185,7 @@ func (in *Instance) supervise(ctx context.Context) error {
 	var failingSince time.Time
 	for attempt := 1; ; attempt++ {
 		s, began := in.current.Load(), time.Now()
-		err := s.run(ctx)
+		err := in.tolerateSmallMetadata(s.run(ctx))
 		if errors.Is(err, errMoreInput) {
 			in.config.Log.Info("committed, and joining again", "reason", err)
 			if err := in.newSession(in.stopping); err != nil {
