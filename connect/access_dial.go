@@ -24,7 +24,7 @@ func (a Access) DialContext(ctx context.Context, network, address string) (net.C
 		dial = (&net.Dialer{Timeout: dialTimeout}).DialContext
 	}
 	if strings.HasPrefix(network, "unix") {
-		if err := a.checkPath(address, connecting); err != nil {
+		if err := a.CheckPath(address); err != nil {
 			return nil, err
 		}
 		return dial(ctx, network, address)

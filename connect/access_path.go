@@ -14,7 +14,13 @@ import (
 
 // CheckPath returns an error unless connectors may use path, which need not exist. Symbolic links are followed.
 // Check each file before opening it, not just the pattern that found it.
-func (a Access) CheckPath(path string) error { return a.checkPath(path, reading) }
+//
+// It allows the user's credentials, because the path may be that of a login. For a connector's input and output, call
+// [Access.CheckRead] and [Access.CheckWrite] instead.
+func (a Access) CheckPath(path string) error { return a.checkPath(path, connecting) }
+
+// CheckRead is [Access.CheckPath] for a path whose content becomes records. It also refuses the user's credentials.
+func (a Access) CheckRead(path string) error { return a.checkPath(path, reading) }
 
 // pathUse is what a connector does with a path.
 type pathUse int
@@ -22,7 +28,7 @@ type pathUse int
 const (
 	reading    pathUse = iota
 	writing            // also creating and removing
-	connecting         // the path is a socket, or has a login or a secret
+	connecting         // the path may be a socket, or have settings, a login or a secret
 )
 
 func (a Access) checkPath(path string, use pathUse) error {

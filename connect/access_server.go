@@ -31,18 +31,18 @@ func (a Access) CheckCredential(path string) error {
 	if !a.Confined {
 		a.Credentials = nil
 	}
-	return a.checkPath(path, connecting)
+	return a.CheckPath(path)
 }
 
 // CheckSecret is [Access.CheckPath] for reading one key from a file of properties. Unless the connector is confined, it
 // may read those keys of the server's files that the server does not use. The empty key stands for the whole file.
 func (a Access) CheckSecret(path, key string) error {
 	if a.Confined {
-		return a.checkPath(path, connecting)
+		return a.CheckPath(path)
 	}
 	secrets := a.Secrets
 	a.Secrets = nil
-	if err := a.checkPath(path, connecting); err != nil {
+	if err := a.CheckPath(path); err != nil {
 		return err
 	}
 	for file, keys := range secrets {

@@ -183,7 +183,7 @@ func (t *tailer) open(path string) (*content, error) {
 }
 
 func (t *tailer) checkPath(path string) error {
-	return t.disk.do(path, func() error { return t.access.CheckPath(path) })
+	return t.disk.do(path, func() error { return t.access.CheckRead(path) })
 }
 
 // scanLog opens the files of a log if their listing has changed, and matches them to its generations.

@@ -105,7 +105,7 @@ func newCleaner(disk *watchdog, access connect.Access, c connect.Config) (cleane
 	if err != nil {
 		return cleaner{}, err
 	}
-	if err := disk.do(input, func() error { return access.CheckPath(input) }); err != nil {
+	if err := disk.do(input, func() error { return access.CheckRead(input) }); err != nil {
 		return cleaner{}, err
 	}
 	for _, setting := range targetSettings(c) {
@@ -314,7 +314,7 @@ func (t *spoolTask) open(ctx context.Context, a arrival) (*spoolFile, error) {
 // openAllowed checks a path again when it is open, because those who deliver files can change a link at any time.
 func (t *spoolTask) openAllowed(path string) (*content, error) {
 	access := t.cleaner.access
-	if err := t.disk.do(path, func() error { return access.CheckPath(path) }); err != nil {
+	if err := t.disk.do(path, func() error { return access.CheckRead(path) }); err != nil {
 		return nil, err
 	}
 	c, err := t.disk.openContent(path)
@@ -333,7 +333,7 @@ func checkOpened(access connect.Access, path string, opened os.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	if err := access.CheckPath(resolved); err != nil {
+	if err := access.CheckRead(resolved); err != nil {
 		return err
 	}
 	allowed, err := os.Lstat(resolved)

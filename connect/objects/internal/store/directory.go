@@ -62,7 +62,7 @@ func (l localFiles) list(ctx context.Context, dir, prefix string, visit func(fil
 }
 
 func (l localFiles) read(_ context.Context, name string, to io.Writer) error {
-	if err := l.access.CheckPath(name); err != nil {
+	if err := l.access.CheckRead(name); err != nil {
 		return err
 	}
 

@@ -97,7 +97,6 @@ func hadoopConfig(dir string, access connect.Access) (hadoopconf.HadoopConf, err
 	if dir == "" {
 		return nil, nil
 	}
-	access.CheckData = nil // These files are settings, which are often mounted beside the keytab.
 	if err := access.CheckPath(dir); err != nil {
 		return nil, err
 	}

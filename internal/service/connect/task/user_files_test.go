@@ -33,8 +33,9 @@ func TestTheUsersCredentialsServeLoginsButAreNoData(t *testing.T) {
 
 		for where, access := range map[string]connect.Access{"worker": scoped.access, "child": assert.Must(NewRuntime(sent)).access} {
 			t.Run(config["name"]+" in the "+where, func(t *testing.T) {
-				assert.Equal(t, "reading is refused", errors.Is(access.CheckPath(file), errUserCredential), config["name"] != "legacy")
+				assert.Equal(t, "reading is refused", errors.Is(access.CheckRead(file), errUserCredential), config["name"] != "legacy")
 				assert.Equal(t, "writing is refused", errors.Is(access.CheckWrite(file), connect.ErrNotAllowed), true)
+				assert.NoError(t, access.CheckPath(file)) // Connectors that were written for 0.5 check their logins with it.
 				assert.NoError(t, access.CheckCredential(file))
 				assert.NoError(t, access.CheckSecret(file, "key"))
 				assert.NoError(t, access.CheckSecret(file, ""))
