@@ -16,6 +16,7 @@ import (
 
 func main() {
 	hideSecretArguments()
+	useWritableDirs()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends what does not end by the first
 	env := cli.OSEnv()

@@ -22,6 +22,7 @@ func TestTheNextContainerHasTheRecords(t *testing.T) {
 		"usual volume":          "-v data:/var/lib/kafka/data",
 		"parent volume":         "-v data:/var/lib/kafka",
 		"parent directory":      "-v " + hostDirectory(t, 1000) + ":/var/lib/kafka",
+		"Kafka's default":       "-v " + hostDirectory(t, 1000) + ":/tmp/kraft-combined-logs -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092",
 		"read-only":             readOnly + "-v data:/var/lib/kafka/data",
 		"other user":            "--user 501:20 -v data:/var/lib/kafka/data",
 		"other user, Bitnami":   "--user 501:20 -v data:/bitnami",
@@ -46,6 +47,7 @@ func TestAnUnusedVolumeIsReported(t *testing.T) {
 		"volume of root":   "-v " + hostDirectory(t, 0) + ":/var/lib/kafka/data",
 		"parent of root":   readOnly + "-v " + hostDirectory(t, 0) + ":/var/lib/kafka",
 		"hidden directory": "-v data:/var/lib/kafka -e KAFKA_LOG_DIRS=/var/lib/kafka/data",
+		"metadata":         "-v data:/var/lib/kafka/data -e KAFKA_METADATA_LOG_DIR=/tmp/metadata",
 		"other directory":  "--user 501:20 -v data:/var/lib/kafka/data -e GREGOR_LOG_DIRS=/tmp/logs",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -55,4 +57,17 @@ func TestAnUnusedVolumeIsReported(t *testing.T) {
 			wantText(t, "doctor", c.run(t, "gregor doctor"), lossWarning)
 		})
 	}
+}
+
+func TestTemporaryFilesAndProfilesInAReadOnlyContainer(t *testing.T) {
+	useImage(t)
+	c := startBroker(t, readOnly+"--user 501:20")
+	c.run(t, "gregor login here --no-tls && gregor topic create notes --profile here")
+	wantText(t, "perf", c.run(t, "gregor perf produce notes --records 10 -X client.id=mine"), "10 records")
+}
+
+func TestAServerWithoutTheStartScriptReportsAnUnusedVolume(t *testing.T) {
+	useImage(t)
+	c := start(t, "-v", "data:/var/lib/kafka/data", image, "gregor", "server", "--data-dir", "/tmp/records")
+	await.Match(t, c.log, lossWarning)
 }

@@ -27,7 +27,7 @@ func checkVolume(warningFile string) []Finding {
 	}
 	return []Finding{{
 		Check: "volume of this container", State: stateWarning, Found: strings.TrimSpace(string(warning)),
-		Do: "copy the records that you need, and create a new container with a volume at its log directory, usually " +
+		Do: "copy the records that you need, and create a new container with its data on a volume, usually at " +
 			"/var/lib/kafka/data. The container's user must be able to write the volume (chown 1000 for the image's own user)",
 	}}
 }

@@ -61,14 +61,11 @@ type node struct {
 
 // Read decides how the node of a container runs.
 func Read(in Input) (Settings, error) {
-	n := &node{Input: in, env: map[string]string{}, values: map[string]string{}}
+	n := &node{Input: in, Settings: ReadVolumes(in.ReadFile), env: map[string]string{}, values: map[string]string{}}
 	for _, line := range in.Environ {
 		name, value, _ := strings.Cut(line, "=")
 		n.env[name] = value
 	}
-
-	table, _ := in.ReadFile(mountTable) // A system without it has no containers.
-	n.mounts = parseMounts(string(table))
 
 	for _, step := range []func() error{
 		n.readMounted, n.renameBitnamiVariables, n.readVariables, n.replaceZooKeeper, n.completeRoles, n.beginQuorum,

@@ -170,6 +170,15 @@ func TestVolumeWithoutSettings(t *testing.T) {
 		{"a parent volume and an id", "_NODE_ID=1", parent + anonymous, nil, besideData, ""},
 		{"a parent volume alone", "", parent, nil, besideData, ""},
 		{"a parent volume with the usual directory", "", parent, files{confluentData: ""}, confluentData, ""},
+		{"a volume at the default and an id", "_NODE_ID=1", anonymous + "a " + combined + " ext4", nil, combined, ""},
+		{"that volume beside the usual one", "_NODE_ID=1", volume + "a " + combined + " ext4", nil, confluentData, ""},
+		{"a listener that was added later", "_LISTENERS=A://:1", volume + "a /tmp ext4", files{combined + metaFile: ""}, combined, ""},
+		{"a volume for temporary files", "_NODE_ID=1", anonymous + "a /tmp ext4", nil, confluentData, ""},
+		{"a volume at another image's path", "", anonymous + "a /kafka ext4", nil, confluentData, "volume at /kafka"},
+		{"a volume at the package's path", "", anonymous + "a /var/lib/gregor ext4", nil, confluentData, "volume at /var/lib/gregor"},
+		{"a setting that misses the volume", "_LOG_DIRS=/e", anonymous + "a /data ext4", nil, "/e", "volume at /data"},
+		{"one of two directories on a volume", "_LOG_DIRS=/a,/b", anonymous + "a /a ext4", nil, "/a,/b", "volume at /a"},
+		{"volumes for other files", "", anonymous + "a /etc/kafka ext4\na /var/log/kafka ext4\na /opt/kafka/logs ext4", nil, confluentData, ""},
 		{"both volumes", "", parent + volume, nil, confluentData, ""},
 		{"both volumes and data in the parent", "", parent + volume, files{besideData + metaFile: ""}, besideData, ""},
 		{"a parent volume of root", "", parent + anonymous, files{confluentParent: "root"}, confluentData, "cannot write /var/lib/kafka"},
@@ -180,11 +189,22 @@ func TestVolumeWithoutSettings(t *testing.T) {
 		maps.Copy(all, c.more)
 		s := assert.Must(form{environ: c.environ, files: all}.read())
 		assert.Equal(t, c.name, values(s)["log.dirs"], c.dir)
-		warning := s.VolumeWarning(config.SplitList(c.dir))
+		warning := s.VolumeWarning(DataDirs{Logs: config.SplitList(c.dir)})
 		if !strings.HasSuffix(warning, c.warning) || (warning == "") != (c.warning == "") {
 			t.Errorf("%s: the warning is %q, want %q", c.name, warning, c.warning)
 		}
 	}
+}
+
+func TestOtherDataOffTheVolume(t *testing.T) {
+	s, logs := Settings{mounts: parseMounts(mountInfo("a /data ext4"))}, []string{"/data/log"}
+	const lost = " are in /e, which is on no volume, and will not survive the container; they are not on the volume at /data"
+	assert.Equal(t, "metadata", s.VolumeWarning(DataDirs{Logs: logs, Metadata: "/e"}), "the metadata files"+lost)
+	assert.Equal(t, "store", s.VolumeWarning(DataDirs{Logs: logs, Store: "/e"}), "the uploaded records"+lost)
+	assert.Equal(t, "all on the volume", s.VolumeWarning(DataDirs{Logs: logs, Metadata: "/data/m", Store: "/data/s"}), "")
+
+	s.mounts = parseMounts("2 1 8:0 a /data ro,relatime - ext4 /dev/sda rw")
+	assert.Equal(t, "a read-only volume", s.VolumeWarning(DataDirs{Logs: []string{"/e"}}), "")
 }
 
 func TestBitnami(t *testing.T) {

@@ -2,6 +2,9 @@
 
 package container
 
+// StartScript is the image's command. A program that finds this file runs in the image.
+const StartScript = "/etc/kafka/docker/run"
+
 // FinalDir is where a start writes the broker's server.properties, as apache/kafka does.
 const FinalDir = "/opt/kafka/config"
 

@@ -3,6 +3,7 @@
 package container
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +18,8 @@ type mount struct {
 	source string // The directory of the file system that is mounted.
 	dir    string // The mount point.
 	kind   string // The type of the file system.
+
+	readOnly bool
 }
 
 // anonymousSource matches the random name that Docker, Podman and containerd give to a volume that only the image asks for.
@@ -33,13 +36,19 @@ func (m mount) isDurable() bool {
 
 type mounts []mount
 
+// ReadVolumes returns settings that know only the container's mounts, which is enough for [Settings.VolumeWarning].
+func ReadVolumes(readFile func(path string) ([]byte, error)) Settings {
+	table, _ := readFile(mountTable) // A system without it has no containers.
+	return Settings{mounts: parseMounts(string(table))}
+}
+
 func parseMounts(table string) (all mounts) {
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	for line := range strings.Lines(table) {
 		place, system, _ := strings.Cut(line, " - ")
 		kind, _, _ := strings.Cut(system, " ")
-		if fields := strings.Split(place, " "); len(fields) > 4 {
-			all = append(all, mount{source: fields[3], dir: unescape.Replace(fields[4]), kind: kind})
+		if fields := strings.Split(place, " "); len(fields) > 5 {
+			all = append(all, mount{source: fields[3], dir: unescape.Replace(fields[4]), kind: kind, readOnly: strings.HasPrefix(fields[5], "ro")})
 		}
 	}
 	return all
@@ -60,40 +69,61 @@ func (all mounts) hasAny(dirs ...string) bool {
 	return slices.ContainsFunc(all, func(m mount) bool { return slices.Contains(dirs, m.dir) })
 }
 
-// usersVolume returns the mount point of a volume that the user has mounted where an image of Kafka stores records, or "".
-func (all mounts) usersVolume() string {
-	for _, dir := range []string{confluentData, confluentParent, bitnamiData, apacheData, combinedData} {
+// meantForRecords matches mount points such as /data, /kafka, /var/lib/gregor, /var/kafka-logs and /var/lib/kafka/data/log.
+var meantForRecords = lazyregexp.New(`^(/var/lib|/mnt|/srv)?/(kafka|gregor)$|[-_/]data$|/(kafka|kraft)[^/]*logs$|^/var/lib/kafka/data/`)
+
+// usersVolume returns the mount point of a volume that the user has probably mounted for the records, or "".
+func (all mounts) usersVolume(logDirs []string) string {
+	for _, dir := range slices.Concat(logDirs, []string{confluentData, confluentParent, bitnamiData, apacheData, combinedData}) {
 		// A volume at /tmp is usually meant for temporary files.
-		if m := all.holding(dir); m.isDurable() && m.dir != "/tmp" {
+		if m := all.holding(dir); m.isDurable() && (m.dir != "/tmp" || slices.Contains(logDirs, dir)) {
+			return m.dir
+		}
+	}
+
+	for _, m := range all {
+		if m.isDurable() && !m.readOnly && meantForRecords().MatchString(m.dir) {
 			return m.dir
 		}
 	}
 	return ""
 }
 
-// VolumeWarning says why the records will not survive the container although the user may expect it, or returns "".
-// It takes the absolute directories that the broker finally uses, because a start script may have changed them.
-func (s Settings) VolumeWarning(logDirs []string) string {
-	volume := s.mounts.usersVolume()
-	for _, dir := range logDirs {
-		m := s.mounts.holding(dir)
-		isFallback := dir == apacheData && s.choseDir && !m.isAnonymous()
-		if m.isDurable() || (volume == "" && !isFallback) {
-			continue
-		}
+// DataDirs are the absolute directories that the broker finally uses. A start script may have changed the settings.
+type DataDirs struct {
+	Logs     []string
+	Metadata string
+	Store    string // The directory store of tiered storage and backups, or "".
+}
 
-		place := "no volume"
-		if m.isAnonymous() {
-			place = "an anonymous volume"
+// VolumeWarning says why data will not survive the container although the user may expect it, or returns "".
+func (s Settings) VolumeWarning(dirs DataDirs) string {
+	volume := s.mounts.usersVolume(dirs.Logs)
+	for _, dir := range dirs.Logs {
+		if warning := s.lossWarning("records", dir, volume); warning != "" {
+			return warning
 		}
-		warning := fmt.Sprintf("the records are in %s, which is on %s, and will not survive the container", dir, place)
-		switch {
-		case s.unwritable != "":
-			warning += ", because this user cannot write " + s.unwritable
-		case volume != "":
-			warning += "; they are not on the volume at " + volume
-		}
-		return warning
 	}
-	return ""
+	return cmp.Or(s.lossWarning("metadata files", dirs.Metadata, volume), s.lossWarning("uploaded records", dirs.Store, volume))
+}
+
+func (s Settings) lossWarning(content, dir, volume string) string {
+	m := s.mounts.holding(dir)
+	isFallback := dir == apacheData && s.choseDir && !m.isAnonymous()
+	if dir == "" || m.isDurable() || (volume == "" && !isFallback) {
+		return ""
+	}
+
+	place := "no volume"
+	if m.isAnonymous() {
+		place = "an anonymous volume"
+	}
+	warning := fmt.Sprintf("the %s are in %s, which is on %s, and will not survive the container", content, dir, place)
+	switch {
+	case s.unwritable != "":
+		warning += ", because this user cannot write " + s.unwritable
+	case volume != "":
+		warning += "; they are not on the volume at " + volume
+	}
+	return warning
 }

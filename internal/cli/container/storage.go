@@ -32,6 +32,9 @@ func (n *node) chooseStorage() error {
 	if !n.hasAny("log.dirs", "log.dir") && n.env["GREGOR_LOG_DIRS"]+n.env["GREGOR_LOG_DIR"] == "" {
 		n.values["log.dirs"] = n.dataDir()
 		n.choseDir, n.unwritable = true, n.unwritableVolume()
+		if dir := n.values["log.dirs"]; n.mounts.holding(dir).isAnonymous() {
+			n.notef("%s is an anonymous volume, which the next docker run does not get; records that you need belong on a named volume", dir)
+		}
 	}
 
 	// Start scripts format the directory themselves, with an id of their own.
@@ -84,6 +87,8 @@ func (n *node) dataDir() string {
 		return bitnamiData
 	case n.mounts.hasAny(apacheData):
 		return apacheData
+	case n.usesCombinedVolume():
+		return combinedData
 	case n.hasParentVolume() && n.Writable(confluentParent):
 		return besideData
 	case n.Writable(confluentData):
@@ -92,6 +97,15 @@ func (n *node) dataDir() string {
 		return confluentData // The start fails, and its message names the volume.
 	}
 	return apacheData
+}
+
+// usesCombinedVolume tells whether a volume at combinedData has a node's data, or is the only one that can take it.
+// The records of a container without settings are thus found again after the user has added a listener or a node id.
+func (n *node) usesCombinedVolume() bool {
+	if !n.mounts.holding(combinedData).isDurable() || !n.Writable(combinedData) {
+		return false
+	}
+	return n.exists(combinedData+metaFile) || (n.mounts.hasAny(combinedData) && !n.mounts.holding(confluentData).isDurable())
 }
 
 // hasParentVolume tells whether the user has mounted a volume at confluentParent, in which confluentData is hidden or missing.

@@ -94,7 +94,7 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 		return withUser(err)
 	}
 
-	warning := leaveWarning(e, s, settings.Broker().LogDirs, filepath.Join(filepath.Dir(file), container.WarningFile))
+	warning := leaveWarning(e, s, settings.Broker(), filepath.Join(filepath.Dir(file), container.WarningFile))
 
 	waiting, stop := context.WithCancel(ctx)
 	told := make(chan struct{})
@@ -109,15 +109,8 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 }
 
 // leaveWarning returns the warning for the start banner, and leaves it where gregor doctor finds it.
-func leaveWarning(e *command.Env, s container.Settings, logDirs []string, file string) string {
-	var resolved []string
-	for _, dir := range logDirs {
-		dir, _ = filepath.Abs(dir) // The broker reports a directory that cannot be found.
-		target, _ := filepath.EvalSymlinks(dir)
-		resolved = append(resolved, cmp.Or(target, dir))
-	}
-
-	warning := s.VolumeWarning(resolved)
+func leaveWarning(e *command.Env, s container.Settings, b *config.Broker, file string) string {
+	warning := s.VolumeWarning(dataDirs(b))
 	if warning == "" {
 		_ = os.Remove(file) // Usually there is no such file.
 		return ""
@@ -127,6 +120,32 @@ func leaveWarning(e *command.Env, s container.Settings, logDirs []string, file s
 		fmt.Fprintf(e.Err, "gregor doctor will not repeat the warning about the volume: %v\n", err)
 	}
 	return warning
+}
+
+// imageWarning is the warning for a server that was started in the image without the image's scripts.
+func imageWarning(b *config.Broker) string {
+	if _, err := os.Stat(container.StartScript); err != nil {
+		return ""
+	}
+	return container.ReadVolumes(os.ReadFile).VolumeWarning(dataDirs(b))
+}
+
+func dataDirs(b *config.Broker) container.DataDirs {
+	dirs := container.DataDirs{Metadata: realDir(b.MetadataLogDir)}
+	for _, dir := range b.LogDirs {
+		dirs.Logs = append(dirs.Logs, realDir(dir))
+	}
+	if store := b.Tier.Store.Directory; store != "" && (b.Tier.Enabled || b.Tier.Backup) {
+		dirs.Store = realDir(store)
+	}
+	return dirs
+}
+
+// realDir returns an absolute path without symbolic links. The broker reports a directory that cannot be found.
+func realDir(dir string) string {
+	dir, _ = filepath.Abs(dir)
+	target, _ := filepath.EvalSymlinks(dir)
+	return cmp.Or(target, dir)
 }
 
 // withUser says who has no permission: volumes often belong to somebody else.

@@ -5,6 +5,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,8 +163,8 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	}
 
 	fmt.Fprint(e.Out, startupText(e.Version, b, time.Since(began)))
-	if s.warning != "" {
-		fmt.Fprintf(e.Out, "  warning        %s\n", s.warning)
+	if warning := cmp.Or(s.warning, imageWarning(b.Services().Settings().Broker())); warning != "" {
+		fmt.Fprintf(e.Out, "  warning        %s\n", warning)
 	}
 	if node != nil {
 		printSecured(e.Out, node, b)
