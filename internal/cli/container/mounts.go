@@ -48,7 +48,8 @@ func parseMounts(table string) (all mounts) {
 		place, system, _ := strings.Cut(line, " - ")
 		kind, _, _ := strings.Cut(system, " ")
 		if fields := strings.Split(place, " "); len(fields) > 5 {
-			all = append(all, mount{source: fields[3], dir: unescape.Replace(fields[4]), kind: kind, readOnly: strings.HasPrefix(fields[5], "ro")})
+			readOnly := strings.HasPrefix(fields[5], "ro")
+			all = append(all, mount{source: fields[3], dir: unescape.Replace(fields[4]), kind: kind, readOnly: readOnly})
 		}
 	}
 	return all
