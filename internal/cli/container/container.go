@@ -42,7 +42,10 @@ type Settings struct {
 	Users       []ScramUser // The users that a new cluster begins with.
 	ZooKeeper   *ZooKeeper  // It is set if the node was configured for ZooKeeper.
 	Notes       []string    // Lines for the log, on what was ignored or decided.
-	Warning     string      // It is set if the records are in FallbackDir, where they will not survive the container.
+
+	mounts     mounts
+	choseDir   bool   // No setting names the log directory.
+	unwritable string // The volume that the node would have chosen if it could write there, or "".
 }
 
 // node is the state of Read. Each step sees the values of the steps before it.
@@ -58,7 +61,7 @@ type node struct {
 
 // Read decides how the node of a container runs.
 func Read(in Input) (Settings, error) {
-	n := &node{Input: in, env: map[string]string{}, values: map[string]string{}}
+	n := &node{Input: in, Settings: ReadVolumes(in.ReadFile), env: map[string]string{}, values: map[string]string{}}
 	for _, line := range in.Environ {
 		name, value, _ := strings.Cut(line, "=")
 		n.env[name] = value

@@ -5,6 +5,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -166,8 +167,8 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	for _, warning := range backslash.Warnings(s.file) {
 		slog.New(log).Warn("configuration", "warning", warning)
 	}
-	if s.warning != "" {
-		fmt.Fprintf(e.Out, "  warning        %s\n", s.warning)
+	if warning := cmp.Or(s.warning, imageWarning(b.Services().Settings().Broker())); warning != "" {
+		fmt.Fprintf(e.Out, "  warning        %s\n", warning)
 	}
 	if node != nil {
 		printSecured(e.Out, node, b)

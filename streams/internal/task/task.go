@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/protocol/streamsoffset"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
 	"gregor/streams/internal/store"
@@ -45,6 +46,7 @@ type Output struct {
 	Time       int64
 	Store      *plan.Store // set for a changelog record
 	Origin     Origin
+	Stamp      []byte // If it is not nil, it is the value of a last header, format.StampHeader.
 }
 
 // Position is what is committed for a source.
@@ -79,11 +81,20 @@ type Config struct {
 	MaxIdle     int64        // how long to wait for an input without records; if negative, not even for one that is behind
 	Log         *slog.Logger // may be nil
 
+	LateTopic      string // receives the late records of operators without a topic of their own; may be empty
+	CloseIdleAfter int64  // how far the idle clock is behind the clock; 0 is no idle clock
+	Summarize      bool   // commit a summary for the tools
+	// Expired has the stores whose changelogs have lost all their records to retention.
+	Expired map[*plan.Store]bool
+
+	Counts    map[string]int32 // the partition counts of all sources of the program
+	LaneBytes int              // merge.Config.Bytes
+
 	// Limits returns what the changelog of a store accepts. It may be nil.
 	Limits func(*plan.Store) Limits
 	// Store returns the committed state of a store of the task, or of a global store.
 	Store func(*plan.Store) store.Reader
-	// Send borrows the output, its key and its value. It may keep the headers.
+	// Send borrows the output, its key, its value and its stamp. It may keep the headers.
 	Send func(*Output)
 	// Partitions returns the partition count of a sink. An error ends the task.
 	Partitions func(topic string) (int32, error)
@@ -99,8 +110,8 @@ type Config struct {
 
 // Stats counts from the opening of a task.
 type Stats struct {
-	Processed, Sent, DeadLetters, Retries int64
-	Dropped                               map[Dropped]int64
+	Processed, Sent, DeadLetters, Retries, Late int64
+	Dropped                                     map[Dropped]int64
 }
 
 // Dropped says which operator dropped records, and why.
@@ -119,8 +130,11 @@ type Task struct {
 	forms   map[string]*int64
 	warned  map[*plan.Node]int64 // when each operator last logged a warning
 	ages    Ages
-	timers  [2][]*timer // by Clock
+	summary streamsoffset.Summary // as of the opening
+	idle    *idleClock            // nil without Config.CloseIdleAfter
+	timers  [2][]*timer           // by Clock
 	stats   Stats
+	merger  merger
 	err     error
 
 	terse     bool // The offset metadata has room only for the marks.
@@ -145,6 +159,7 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 	t.forms = map[string]*int64{}
 	t.warned = map[*plan.Node]int64{}
 	t.current.Offset = -1
+	t.current.SetMergeTime(-1)
 	sub := p.Subtopologies[c.Subtopology]
 	for i, source := range sub.Sources {
 		t.addInput(sub.Readers[i], source.Name)
@@ -155,7 +170,10 @@ func Open(p *Program, c Config, now int64) (*Task, error) {
 			in.source = p.Sources[in.node](t, in.topic)
 		}
 		slices.SortStableFunc(t.hooks, func(a, b Hooks) int { return a.Node.ID - b.Node.ID })
+		t.openSummary(p.Plan)
+		t.openIdleClock(p.Plan)
 		t.fitMetadata()
+		t.openLanes(p.Plan)
 	})
 	if err != nil {
 		t.Close()
@@ -199,6 +217,7 @@ func (t *Task) Process(now int64, limit int) (n int, err error) {
 			}
 		}
 		t.fire(WallClock, now)
+		t.moveIdleClock()
 	})
 	return n, err
 }
@@ -220,6 +239,9 @@ func (t *Task) Deadline() int64 {
 	return at
 }
 
+// RetryAt returns the end of the last pause before a retry.
+func (t *Task) RetryAt() int64 { return t.retryAt }
+
 // Flush begins a commit: it waits for asynchronous calls and sends what the caches hold.
 func (t *Task) Flush(now int64) error {
 	return t.run(now, t.flushOperators)
@@ -230,7 +252,7 @@ func (t *Task) Positions() map[string]Position {
 	all := map[string]Position{}
 	for _, in := range t.inputs {
 		if offset := in.Position(); offset >= 0 {
-			all[in.topic] = Position{offset, t.metadata(in)}
+			all[in.topic] = t.withSummary(Position{offset, t.metadataToCommit(in)})
 		}
 	}
 	return all
