@@ -136,7 +136,7 @@ func (m *Memory) claim(ctx context.Context, pace wire.Pace, use purpose, n int64
 	case n <= uncountedClaim:
 	case n > c.part.Size() && pace != wire.PaceNode:
 		c.isElsewhere = true
-		c.Reservation, err = m.oversized.Reserve(ctx, n)
+		c.Reservation, err = m.reserveOversized(ctx, c.part, n)
 	default:
 		var ok bool
 		c.Reservation, ok = c.part.TryReserve(n)
@@ -145,6 +145,24 @@ func (m *Memory) claim(ctx context.Context, pace wire.Pace, use purpose, n int64
 		}
 	}
 	return c, err
+}
+
+// reserveOversized waits until it has n bytes, and the part in which the response will count is not overdrawn. It holds nothing while
+// it waits for that part, so the unread responses of one lane delay no other lane.
+func (m *Memory) reserveOversized(ctx context.Context, responses *memory.Part, n int64) (memory.Reservation, error) {
+	for {
+		held, err := m.oversized.Reserve(ctx, n)
+		if err != nil || responses.Free() > 0 || responses.Used() == 0 {
+			return held, err
+		}
+		held.Release()
+
+		room, err := responses.Reserve(ctx, uncountedClaim)
+		if err != nil {
+			return room, err
+		}
+		room.Release()
+	}
 }
 
 // awaitClaim waits for n bytes of a part that is full, or of the bypass.
@@ -160,7 +178,8 @@ func (m *Memory) awaitClaim(ctx context.Context, pace wire.Pace, use purpose, n 
 // settle replaces the estimate by the n bytes that really stay in memory while the request waits for a peer. It never waits.
 func (c *claim) settle(n int64) {
 	if c.isElsewhere {
-		c.Release()
+		estimate := c.Reservation
+		defer estimate.Release() // The next oversized request must find this response counted.
 		c.Reservation, c.isElsewhere = c.part.Empty(), false
 	}
 	if n <= uncountedClaim {

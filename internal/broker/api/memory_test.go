@@ -5,6 +5,7 @@ package api
 import (
 	"context"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -287,5 +288,37 @@ func TestOnlyRegisteredBrokersGetTheMemoryOfNodes(t *testing.T) {
 			peer.ask(req)
 			assert.Equal(t, name, conn.Pace() == wire.PaceNode, c.want)
 		}
+	})
+}
+
+func TestUnreadResponsesToOversizedFetchesAreBounded(t *testing.T) {
+	t.Parallel()
+	partitions := 3500 + seeds.Random(t).IntN(1000)
+	synctest.Test(t, func(t *testing.T) {
+		n := newSmallNode(t, fullProcess(), partitions, Config{})
+		n.fill(10)
+		prompt, req := n.dial(), n.fetchAll(0)
+		for range 10 {
+			prompt.ask(&kmsg.ApiVersionsRequest{})
+		}
+
+		crowd := n.send(20, req)
+		part := n.api.cfg.Memory.lanes[wire.PaceNew].parts[forFetch]
+		if most := part.Size() + 2*bytesToServe(partitions); part.Used() > most {
+			t.Errorf("the responses hold %d bytes, want at most %d", part.Used(), most)
+		}
+		all, began := partitions*len(n.logs[0].bytes), time.Now()
+		assert.Equal(t, "bytes for a prompt consumer", recordBytes(prompt.ask(req)), all)
+		assert.Equal(t, "its wait", time.Since(began), 0)
+
+		var readers sync.WaitGroup
+		for _, c := range crowd {
+			readers.Go(func() {
+				resp := &kmsg.FetchResponse{Version: 15}
+				c.receive(resp)
+				assert.Equal(t, "bytes for a consumer that reads late", recordBytes(resp), all)
+			})
+		}
+		readers.Wait()
 	})
 }
