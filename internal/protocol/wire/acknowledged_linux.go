@@ -4,6 +4,7 @@ package wire
 
 import (
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -22,15 +23,19 @@ func acknowledgedBytes(raw syscall.RawConn) (n int64) {
 	return n
 }
 
-// unreadBytes returns how many bytes the socket has received that were not read yet.
-func unreadBytes(raw syscall.RawConn) (n int, isKnown bool) {
+// unreadBytes returns how many bytes the socket has received that were not read yet. The last of them arrived the time took after the
+// last response, or after the start of the connection. The kernel measures that, so it does not matter how late the caller asks.
+func unreadBytes(raw syscall.RawConn) (n int, took time.Duration, isKnown bool) {
 	if raw == nil {
-		return 0, false
+		return 0, 0, false
 	}
 
 	_ = raw.Control(func(fd uintptr) {
 		unread, err := unix.IoctlGetUint32(int(fd), unix.SIOCINQ)
 		n, isKnown = int(unread), err == nil
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			took = (time.Duration(info.Last_data_sent) - time.Duration(info.Last_data_recv)) * time.Millisecond
+		}
 	})
-	return n, isKnown
+	return n, took, isKnown
 }

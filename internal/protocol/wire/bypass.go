@@ -52,6 +52,17 @@ type Demand struct {
 	// Kind is any number by which the caller tells requests apart.
 	Kind  int
 	Bytes int64
+	// IsDoubtful is set if the client may be slow. The request is then similar only to other doubtful ones, and leaves room for
+	// a request of its size that is not doubtful.
+	IsDoubtful bool
+}
+
+// room returns how much of the reserve must be free.
+func (d Demand) room() int64 {
+	if d.IsDoubtful {
+		return 3 * d.Bytes
+	}
+	return 2 * d.Bytes
 }
 
 // A Pass is the memory that one request has of a Bypass.
@@ -105,7 +116,7 @@ func (b *Bypass) Await(ctx context.Context, d Demand, waitInQueue func(context.C
 }
 
 func (b *Bypass) tryGrantLocked(p *Pass) bool {
-	if 2*p.demand.Bytes > b.size-b.held.Bytes() || slices.ContainsFunc(b.holders, p.isSimilar) {
+	if min(p.demand.room(), b.size) > b.size-b.held.Bytes() || slices.ContainsFunc(b.holders, p.isSimilar) {
 		return false
 	}
 
@@ -130,7 +141,8 @@ func (b *Bypass) removeWaitingLocked(isDone func(*Pass) bool) {
 func (p *Pass) isSimilar(other *Pass) bool {
 	a, b := p.demand, other.demand
 	hasSimilarSize := max(a.Bytes, b.Bytes) < 2*min(a.Bytes, b.Bytes)
-	return a.Pace == b.Pace && a.Kind == b.Kind && hasSimilarSize && p.arrived.Sub(other.arrived).Abs() <= slowExchange
+	isAlike := a.Pace == b.Pace && a.Kind == b.Kind && a.IsDoubtful == b.IsDoubtful
+	return isAlike && hasSimilarSize && p.arrived.Sub(other.arrived).Abs() <= slowExchange
 }
 
 func (p *Pass) resizeLocked(n int64) {

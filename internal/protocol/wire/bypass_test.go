@@ -104,3 +104,20 @@ func TestBypassStaysWithinItsSize(t *testing.T) {
 		assert.Equal(t, "requests at the end", len(b.holders)+b.waiting.Len(), 0)
 	})
 }
+
+func TestDoubtfulRequestsLeaveRoomInTheBypass(t *testing.T) {
+	t.Parallel()
+	size := 300 + seeds.Random(t).Int64N(500)
+	synctest.Test(t, func(t *testing.T) {
+		b, servedByQueue := NewBypass(processUsing(160<<20), size), func(context.Context) error { return nil }
+		for range 10 {
+			assert.Must(b.Await(t.Context(), Demand{Bytes: 100, IsDoubtful: true}, servedByQueue))
+			quick := assert.Must(b.Await(t.Context(), Demand{Bytes: 100}, servedByQueue))
+			if quick == nil {
+				t.Fatalf("a quick request gets no pass beside %d doubtful ones, want one", len(b.holders))
+			}
+			quick.Release()
+			time.Sleep(2 * slowExchange)
+		}
+	})
+}

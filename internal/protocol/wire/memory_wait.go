@@ -113,7 +113,8 @@ func (c *Conn) awaitSpace() error {
 		mayTakeHuge := q == queues.growing || (q == queues.large && queues.growing.empty() && queues.huge.empty())
 		return mayTakeHuge && c.in.moveTo(c.in.pool.tryGetHuge(n))
 	}
-	pass, err := c.bypassFor(pace).Await(ctx, Demand{Pace: pace, Bytes: sizeFor(n)}, func(ctx context.Context) error {
+	bypass, isDoubtful := c.bypassFor(pace)
+	pass, err := bypass.Await(ctx, Demand{Pace: pace, Bytes: sizeFor(n), IsDoubtful: isDoubtful}, func(ctx context.Context) error {
 		return c.in.pool.await(ctx, q, try)
 	})
 	if pass != nil {
@@ -135,19 +136,26 @@ const (
 
 // bypassFor returns the bypass, or nil for a sender that begins a large frame slowly. Watching the socket takes no memory, so even
 // slow senders that keep arriving leave the bypass to quick ones.
-func (c *Conn) bypassFor(pace Pace) *Bypass {
+//
+// A busy node looks late, when even a slow sender has filled the socket. So a sender is doubtful unless the kernel's times show its rate.
+// A quick sender that was idle before the frame is doubtful too.
+func (c *Conn) bypassFor(pace Pace) (_ *Bypass, isDoubtful bool) {
 	bypass := c.in.pool.bypass
 	// TLS may have taken all of a shorter remainder from the socket.
 	if bypass == nil || pace == PaceSlow || c.in.frameSize-c.in.buffered() < 2*connBuffer {
-		return bypass
+		return bypass, false
 	}
 
-	for began := time.Now(); time.Since(began) < quickStartTime; time.Sleep(quickStartTime / 10) {
-		if n, isKnown := unreadBytes(c.raw); !isKnown || n >= quickStartBytes {
-			return bypass
+	for began := time.Now(); ; time.Sleep(quickStartTime / 10) {
+		isLastLook := time.Since(began) >= quickStartTime
+		n, took, isKnown := unreadBytes(c.raw)
+		if !isKnown || n >= quickStartBytes {
+			return bypass, took > quickStartTime*time.Duration(n)/quickStartBytes
+		}
+		if isLastLook {
+			return nil, false
 		}
 	}
-	return nil
 }
 
 // await waits for its turn in q, and then calls try whenever memory was released, until it succeeds.
