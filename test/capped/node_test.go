@@ -208,6 +208,20 @@ func (n *node) cpu() time.Duration {
 	return time.Duration(ts.Nano())
 }
 
+// scheduling tells how long the threads of a process have run, and how long they have waited for a processor.
+type scheduling struct{ ran, waited time.Duration }
+
+// scheduling leaves out what it cannot read, such as a thread that has just ended.
+func (n *node) scheduling() (sum scheduling) {
+	for _, file := range assert.Must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", n.process.Pid()))) {
+		var thread scheduling
+		text, _ := os.ReadFile(file)
+		_, _ = fmt.Sscan(string(text), &thread.ran, &thread.waited)
+		sum.ran, sum.waited = sum.ran+thread.ran, sum.waited+thread.waited
+	}
+	return sum
+}
+
 // liveMemory returns the heap and the stacks after two collections, of which the first only ages what is in a sync.Pool.
 func (n *node) liveMemory(profileName string) (int64, error) {
 	var profile string

@@ -40,6 +40,9 @@ func (row peerRow) newScene(t *testing.T, program string) *scene {
 	if row.scene != nil {
 		return row.scene(t, program)
 	}
+	if slices.ContainsFunc(row.kinds, func(kind peerKind) bool { return kind.name == "followers" }) {
+		return newSceneOfSuperUsers(t, program)
+	}
 	return newScene(t, program)
 }
 
@@ -58,11 +61,7 @@ func peerRows() []peerRow {
 	}
 	for _, kind := range peerKinds() {
 		for _, m := range []manner{slow, stalled, idle} {
-			row := peerRow{name: fmt.Sprint(m, "-", kind.name), kinds: []peerKind{kind}, manners: []manner{m}}
-			if kind.name == "followers" {
-				row.scene = newSceneOfSuperUsers
-			}
-			all = append(all, row)
+			all = append(all, peerRow{name: fmt.Sprint(m, "-", kind.name), kinds: []peerKind{kind}, manners: []manner{m}})
 		}
 	}
 
@@ -150,7 +149,8 @@ func comparison(present, former clientResult, wasKilled bool) string {
 		return line + "the baseline did not serve it: " + former.err.Error()
 	}
 	ratio := present.p99().Seconds() / former.p99().Seconds()
-	return line + fmt.Sprintf("baseline %8v of %4d; ratio %.2f", former.p99(), len(former.times), ratio)
+	return line + fmt.Sprintf("baseline %8v of %4d; ratio %.2f, of medians %.2f", former.p99(), len(former.times), ratio,
+		present.percentile(50).Seconds()/former.percentile(50).Seconds())
 }
 
 // A topicPlan is a topic of a scene. Node 1 leads all its partitions, each of which begins with some batches of one record.
@@ -247,11 +247,13 @@ type clientResult struct {
 	err    error
 }
 
-func (r clientResult) p99() time.Duration {
+func (r clientResult) p99() time.Duration { return r.percentile(99) }
+
+func (r clientResult) percentile(p int) time.Duration {
 	if len(r.times) == 0 {
 		return 0
 	}
-	return slices.Sorted(slices.Values(r.times))[len(r.times)*99/100].Round(100 * time.Microsecond)
+	return slices.Sorted(slices.Values(r.times))[len(r.times)*p/100].Round(100 * time.Microsecond)
 }
 
 const (
@@ -259,7 +261,22 @@ const (
 	leastOperations = 20
 	// starvation is the time after which an operation counts as not served. It is the default request.timeout.ms of clients.
 	starvation = 30 * time.Second
+	// A node that runs for less than fairShare of the time in which it could run gets longer in proportion, up to mostStretch times.
+	// The crowd does not slow down with the node, so on an overloaded machine every request waits for a processor, and not for memory.
+	fairShare   = 0.25
+	mostStretch = 5
 )
+
+// judgeLate returns an error for an operation that took longer than starvation, unless the load of the machine explains that.
+func (s *scene) judgeLate(took time.Duration, before scheduling) error {
+	after := s.leader.scheduling()
+	ran, waited := after.ran-before.ran, after.waited-before.waited
+	if ran <= 0 || took.Seconds()*ran.Seconds()/(ran+waited).Seconds() > starvation.Seconds()*fairShare {
+		return fmt.Errorf("an operation took %v, want at most %v; the node ran for %v and waited %v to run", took, starvation, ran, waited)
+	}
+	s.t.Logf("an operation took %v on an overloaded machine: the node ran for %v and waited %v to run", took, ran, waited)
+	return nil
+}
 
 // run lets the crowd of a row come, and then measures the healthy clients. It may be called on any goroutine.
 func (s *scene) run(row peerRow, period time.Duration) []clientResult {
@@ -267,6 +284,13 @@ func (s *scene) run(row peerRow, period time.Duration) []clientResult {
 	var crowd, measured sync.WaitGroup
 	defer crowd.Wait()
 	defer leave()
+	go func() { // Some clients would wait for a killed node until their limit.
+		for pause(ctx, 100*time.Millisecond) {
+			if s.leader.process.Ended() {
+				leave()
+			}
+		}
+	}()
 
 	kinds := row.healthyKinds()
 	results, operations := make([]clientResult, len(kinds)), make([]operation, len(kinds))
@@ -298,14 +322,22 @@ func (s *scene) run(row peerRow, period time.Duration) []clientResult {
 	}
 	time.Sleep(2 * time.Second)
 
-	end := time.Now().Add(period)
+	limit := mostStretch * starvation
+	if s.leader.mayBeKilled {
+		limit = starvation // A baseline fails no test.
+	}
+	end, before := time.Now().Add(period), s.leader.scheduling()
 	for i := range results {
 		measured.Go(func() {
 			for r := &results[i]; r.err == nil && (len(r.times) < leastOperations || time.Now().Before(end)); {
 				time.Sleep(25 * time.Millisecond)
 				began := time.Now()
-				r.err = operations[i](starvation)
-				r.times = append(r.times, time.Since(began))
+				r.err = operations[i](limit)
+				took := time.Since(began)
+				r.times = append(r.times, took)
+				if r.err == nil && took > starvation {
+					r.err = s.judgeLate(took, before)
+				}
 			}
 		})
 	}

@@ -150,6 +150,8 @@ func (m marker) operation(ctx context.Context, s *scene) (operation, error) {
 				if bytes.Contains(text, fmt.Append(nil, markPrefix, count, ".")) {
 					return nil
 				}
+			case <-ctx.Done():
+				return ctx.Err()
 			case <-timeout:
 				return fmt.Errorf("no record in %v", limit)
 			}
