@@ -211,6 +211,15 @@ func (n *node) cpu() time.Duration {
 // scheduling tells how long the threads of a process have run, and how long they have waited for a processor.
 type scheduling struct{ ran, waited time.Duration }
 
+// shareSince returns which part of both times the threads have run, or 1 if that is unknown.
+func (s scheduling) shareSince(before scheduling) float64 {
+	ran, waited := s.ran-before.ran, s.waited-before.waited
+	if ran <= 0 || waited < 0 {
+		return 1
+	}
+	return ran.Seconds() / (ran + waited).Seconds()
+}
+
 // scheduling leaves out what it cannot read, such as a thread that has just ended.
 func (n *node) scheduling() (sum scheduling) {
 	for _, file := range assert.Must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", n.process.Pid()))) {

@@ -7,6 +7,7 @@ package capped
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -90,9 +91,12 @@ func TestBesidePeers(t *testing.T) {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			s := row.newScene(t, os.Getenv("GREGOR"))
+			var overload error
 			for _, r := range s.run(row, period) {
 				t.Logf("%-14s %4d operations, p99 %v", r.client, len(r.times), r.p99())
-				if r.err != nil {
+				if errors.Is(r.err, errOverloaded) {
+					overload = r.err
+				} else if r.err != nil {
 					t.Errorf("the healthy %s: %v", r.client, r.err)
 				}
 			}
@@ -104,6 +108,9 @@ func TestBesidePeers(t *testing.T) {
 			}
 			if s.crowdBytes.Load() == 0 {
 				t.Error("the crowd has neither sent records nor received anything")
+			}
+			if overload != nil {
+				t.Skip(overload)
 			}
 		})
 	}
@@ -267,15 +274,42 @@ const (
 	mostStretch = 5
 )
 
-// judgeLate returns an error for an operation that took longer than starvation, unless the load of the machine explains that.
-func (s *scene) judgeLate(took time.Duration, before scheduling) error {
-	after := s.leader.scheduling()
-	ran, waited := after.ran-before.ran, after.waited-before.waited
-	if ran <= 0 || took.Seconds()*ran.Seconds()/(ran+waited).Seconds() > starvation.Seconds()*fairShare {
-		return fmt.Errorf("an operation took %v, want at most %v; the node ran for %v and waited %v to run", took, starvation, ran, waited)
+// errOverloaded marks a failure that the load of the machine explains. The row is then skipped, unless it has another failure.
+var errOverloaded = errors.New("the machine is overloaded")
+
+// judge returns the error of an operation. share is the part of the time in which the node could run that it did run.
+func judge(err error, took time.Duration, share float64) error {
+	// A leader that is silent for some seconds rightly loses its partitions, and a follower its place in the ISR.
+	hasFailedOver := errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.NotEnoughReplicas) ||
+		errors.Is(err, kerr.NotEnoughReplicasAfterAppend)
+	isExplained := hasFailedOver && share < fairShare
+	if err == nil && took > starvation {
+		err = fmt.Errorf("an operation took %v, want at most %v", took, starvation)
+		isExplained = took.Seconds()*share < starvation.Seconds()*fairShare
 	}
-	s.t.Logf("an operation took %v on an overloaded machine: the node ran for %v and waited %v to run", took, ran, waited)
-	return nil
+	if isExplained {
+		return fmt.Errorf("%w (the node got %.0f %% of the time that it needed): %w", errOverloaded, 100*share, err)
+	}
+	return err
+}
+
+func TestBesidePeersExcusesOnlyOverload(t *testing.T) {
+	for _, c := range []struct {
+		err       error
+		took      time.Duration
+		share     float64
+		isExcused bool
+	}{
+		{nil, 2 * starvation, 0.1, true},
+		{nil, 2 * starvation, 0.2, false},
+		{kerr.NotLeaderForPartition, time.Second, 0.1, true},
+		{kerr.NotLeaderForPartition, time.Second, 0.5, false},
+		{kerr.CorruptMessage, time.Second, 0.1, false},
+	} {
+		if err := judge(c.err, c.took, c.share); err == nil || errors.Is(err, errOverloaded) != c.isExcused {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
 }
 
 // run lets the crowd of a row come, and then measures the healthy clients. It may be called on any goroutine.
@@ -335,8 +369,8 @@ func (s *scene) run(row peerRow, period time.Duration) []clientResult {
 				r.err = operations[i](limit)
 				took := time.Since(began)
 				r.times = append(r.times, took)
-				if r.err == nil && took > starvation {
-					r.err = s.judgeLate(took, before)
+				if r.err != nil || took > starvation {
+					r.err = judge(r.err, took, s.leader.scheduling().shareSince(before))
 				}
 			}
 		})
