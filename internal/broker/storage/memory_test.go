@@ -303,7 +303,7 @@ func TestARollDoesNotEncodeAllProducersInMemory(t *testing.T) {
 	if n > producers*most {
 		t.Errorf("the roll allocates %d bytes for each producer, want at most %d", n/producers, most)
 	}
-	assert.Equal(t, "the snapshot has the producers at the roll", bytes.Equal(l.ProducerSnapshot(producers), want), true)
+	assert.Equal(t, "the snapshot has the producers at the roll", bytes.Equal(assert.Must(l.ProducerSnapshot(producers)), want), true)
 }
 
 // heapWatch notes the largest live heap at a write to a file that it has created.
@@ -354,7 +354,7 @@ func TestAMissingSnapshotIsMadeWithoutASecondTable(t *testing.T) {
 	}
 
 	loaded := producer.NewTable()
-	assert.NoError(t, loaded.Load(l.ProducerSnapshot(producers)))
+	assert.NoError(t, loaded.Load(assert.Must(l.ProducerSnapshot(producers))))
 	assert.Equal(t, "the snapshot has the producers at its offset", bytes.Equal(loaded.AppendSnapshotOfAll(nil), want), true)
 }
 

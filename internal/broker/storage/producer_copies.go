@@ -62,7 +62,7 @@ func (l *Log) AdmittedSnapshot(base int64) ([]byte, error) {
 	if err := l.dir.memory.admitRetried(l.name, 2*l.snapshotBytes(base)); err != nil {
 		return nil, err
 	}
-	return l.ProducerSnapshot(base), nil
+	return l.ProducerSnapshot(base)
 }
 
 // AdmitRestart precedes RestartAt. It refuses a snapshot whose producers do not fit in place of the log's own.

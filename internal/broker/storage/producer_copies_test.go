@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"syscall"
 	"testing"
 
 	"gregor/internal/base/memory"
@@ -32,7 +33,8 @@ func TestCopiesOfProducersAreRefusedOnlyInAFullProcess(t *testing.T) {
 
 		_, err := l.AdmittedSnapshot(producers)
 		for work, err := range map[string]error{
-			"a move": future.AdmitCopyOf(l), "sending a snapshot": err, "a restart": future.AdmitRestart(l.ProducerSnapshot(producers)),
+			"a move": future.AdmitCopyOf(l), "sending a snapshot": err,
+			"a restart": future.AdmitRestart(assert.Must(l.ProducerSnapshot(producers))),
 		} {
 			_, refused := errors.AsType[*memory.LimitError](err)
 			assert.Equal(t, fmt.Sprintf("%s is refused with %d MiB in use", work, inUse>>20), refused, want)
@@ -80,5 +82,29 @@ func TestAnEmptiedTieredLogKeepsItsProducersInAFullProcess(t *testing.T) {
 	budget.SetLimit(1000)
 	assert.NoError(t, l.TruncateFully(100))
 	assert.Equal(t, "the producers", l.producers.AppendSnapshotOfAll(nil), want)
-	assert.Equal(t, "the snapshot", l.ProducerSnapshot(100), want)
+	assert.Equal(t, "the snapshot", assert.Must(l.ProducerSnapshot(100)), want)
+}
+
+func TestAnUnreadableSnapshotIsNotTakenForAMissingOne(t *testing.T) {
+	budget := useBudget(t, 1<<30)
+	for name, use := range map[string]func(*Log) error{
+		"sending it":       func(l *Log) error { _, err := l.AdmittedSnapshot(100); return err },
+		"emptying the log": func(l *Log) error { return l.TruncateFully(100) },
+		"emptying the log in a full process": func(l *Log) error {
+			budget.SetLimit(1000)
+			defer budget.SetLimit(1 << 30)
+			return l.TruncateFully(100)
+		},
+	} {
+		disk := vfs.NewFaulty(vfs.NewMem())
+		d, l := openOne(t, disk, LogConfig{Create: true, Tiered: true}.WithDefaults())
+		t.Cleanup(d.Abandon)
+		appendProducers(t, l, 0, 100)
+		assert.NoError(t, l.RestartAt(100, l.producers.AppendSnapshotOfAll(nil)))
+
+		disk.Add(vfs.Rule{Ops: vfs.OpRead, Path: "*.snapshot", Err: syscall.EIO})
+		if err := use(l); !errors.Is(err, syscall.EIO) {
+			t.Errorf("%s: got %v, want the error of the disk", name, err)
+		}
+	}
 }

@@ -3,8 +3,10 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 
 	"gregor/internal/base/vfs"
@@ -90,12 +92,21 @@ func (t *tiering) writeSnapshotDurably(offset int64, write func(io.WriterAt) err
 }
 
 // ProducerSnapshot returns the state of the producers at the base offset of a segment, for RestartAt; nil if it has no valid snapshot.
-func (l *Log) ProducerSnapshot(base int64) []byte {
+func (l *Log) ProducerSnapshot(base int64) ([]byte, error) {
 	b, err := vfs.ReadFile(l.dir.fs, l.snapshotPath(base))
 	if err != nil || producer.CheckSnapshot(b) != nil {
+		return nil, l.ioError(unlessSnapshotIsLost(err))
+	}
+	return b, nil
+}
+
+// unlessSnapshotIsLost returns nil for the error of a missing or invalid snapshot. After any other error the snapshot may still
+// be whole, and a log that went on without it would accept duplicates.
+func unlessSnapshotIsLost(err error) error {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, producer.ErrInvalidSnapshot) {
 		return nil
 	}
-	return b
+	return err
 }
 
 // RestartAt is TruncateFully for a tiered log, which then knows the producers of a snapshot, unless that is nil. Nothing may

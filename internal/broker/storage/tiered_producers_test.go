@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // tieredLog has one producer, whose batches fill the first segment and are uploaded.
@@ -127,7 +128,7 @@ func TestRetriesOfUploadedBatches(t *testing.T) {
 			l.cutPower()
 		},
 		"new follower": func(l *tieredLog) {
-			snapshot := l.ProducerSnapshot(uploadedBatches)
+			snapshot := assert.Must(l.ProducerSnapshot(uploadedBatches))
 			l.openOn(vfs.NewMem())
 			l.succeed(l.RestartAt(uploadedBatches, snapshot))
 			l.kill()

@@ -257,7 +257,11 @@ func (l *Log) TruncateFully(start int64) error {
 		return l.truncateFully(start, startSnapshot{})
 	}
 	if l.dir.memory.fitsSecondTable(l.snapshotBytes(start)) {
-		return l.truncateFully(start, startSnapshot{encoded: l.ProducerSnapshot(start)})
+		encoded, err := l.ProducerSnapshot(start)
+		if err != nil {
+			return err
+		}
+		return l.truncateFully(start, startSnapshot{encoded: encoded})
 	}
 	return l.truncateFully(start, startSnapshot{isOnDisk: true})
 }
@@ -283,9 +287,11 @@ func (l *Log) truncateFully(start int64, snapshot startSnapshot) error {
 		return l.ioError(err)
 	}
 	err := l.lowerDurablePoint(start, start)
-	if snapshot.isOnDisk {
+	if err == nil && snapshot.isOnDisk {
 		l.dir.sealAll()
-		snapshot.isOnDisk = l.hasSnapshot(start)
+		err = readInPieces(l.dir.fs, l.snapshotPath(start), producer.CheckSnapshotFile)
+		snapshot.isOnDisk = err == nil
+		err = unlessSnapshotIsLost(err)
 	}
 	if err == nil && snapshot.encoded != nil {
 		l.dir.sealAll() // A seal that is under way may write or remove the same file.
