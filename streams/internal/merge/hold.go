@@ -83,6 +83,9 @@ func (q *Queue) Awaited(writers []int32, c Candidate, idleUntil int64, clearance
 			clearance.Offset = min(clearance.Offset, end)
 		case passed:
 			clearance.MergeTime = min(clearance.MergeTime, p.Clock)
+		case idleUntil == 0 && p.Drained != nil && c.MergeTime < p.Inherited && c.Offset < p.Drained.Ends[c.Partition]:
+			clearance.Offset = min(clearance.Offset, p.Drained.Ends[c.Partition])
+			clearance.MergeTime = min(clearance.MergeTime, p.Inherited)
 		default:
 			writers = append(writers, int32(writer))
 		}
@@ -110,4 +113,31 @@ func (q *Queue) CaughtUp(since int64) bool {
 		}
 	}
 	return !q.HasSkipped()
+}
+
+// Complete returns the latest poll as of which all writers have caught up, or nil. The poll is not later than limit,
+// unless limit is nil. All results of the input up to that poll are below fence.
+func (q *Queue) Complete(limit *Poll) (poll *Poll, fence int64) {
+	for writer := range q.config.Writers {
+		caughtUp := q.progress(writer).CaughtUp
+		if caughtUp == nil {
+			return nil, 0
+		}
+		if limit == nil || caughtUp.number < limit.number {
+			limit = caughtUp
+		}
+	}
+	return limit, q.known.Fence
+}
+
+// HasHead reports whether the first record of a lane is below an offset, and has a merge time after the given one.
+func (q *Queue) HasHead(below, after int64) bool {
+	return slices.ContainsFunc(q.heads.lanes, func(l *lane) bool { return l.offset < below && l.mergeTime > after })
+}
+
+// PreferBelow puts the records below an offset before all others, whatever their times. The offset 0 ends that.
+func (q *Queue) PreferBelow(offset int64) {
+	q.heads.preferBelow = offset
+	q.heads.arrange()
+	q.chooseOrder()
 }

@@ -86,12 +86,13 @@ func readFirst(chunk []byte, r *format.Record) {
 
 // heads is a binary heap of the lanes that have records. It changes for each record, so it avoids the interface calls of container/heap.
 type heads struct {
-	lanes    []*lane
-	byOffset bool
+	lanes       []*lane
+	byOffset    bool
+	preferBelow int64 // see Queue.PreferBelow
 }
 
 func (h *heads) less(a, b *lane) bool {
-	if h.byOffset || a.mergeTime == b.mergeTime {
+	if h.byOffset || a.mergeTime == b.mergeTime || (a.offset < h.preferBelow) != (b.offset < h.preferBelow) {
 		return a.offset < b.offset
 	}
 	return a.mergeTime < b.mergeTime

@@ -32,7 +32,7 @@ func (p *partitionLog) open(c Config) *Queue {
 	q, report := NewQueue(c), Report{Fence: int64(len(*p))}
 	poll := &Poll{Ends: map[Partition]int64{{}: report.Fence}}
 	for range c.Writers {
-		report.Writers = append(report.Writers, Progress{-1, poll})
+		report.Writers = append(report.Writers, Progress{Clock: -1, CaughtUp: poll})
 	}
 	q.SetMerging(true)
 	q.Report(report)
@@ -163,7 +163,9 @@ func TestEqualTimesKeepTheOrderOfOffsets(t *testing.T) {
 }
 
 func TestWhenAnEmptyLaneHoldsUpARecord(t *testing.T) {
-	caughtUp := func(end int64) Progress { return Progress{-1, &Poll{At: 1000, Ends: map[Partition]int64{{}: end}}} }
+	caughtUp := func(end int64) Progress {
+		return Progress{Clock: -1, CaughtUp: &Poll{At: 1000, Ends: map[Partition]int64{{}: end}}}
+	}
 	for name, c := range map[string]struct {
 		progress         Progress
 		fence, idleUntil int64

@@ -29,6 +29,12 @@ type Progress struct {
 	Clock int64 // the merge time of its last record, or -1
 	// CaughtUp is the latest poll such that the task has sent all results of the application's input up to then, or nil.
 	CaughtUp *Poll
+
+	// A task that gets no records is as far as its own writers. Otherwise it would hold up its readers for a whole backlog.
+	// If Drained is not nil, the task had no lag at that poll. Of the application's input up to then, it has sent all
+	// results with a merge time below Inherited.
+	Drained   *Poll
+	Inherited int64
 }
 
 // Commit is the committed position in a source. Without a commit, Offset is 0 and Clock is -1.
@@ -130,8 +136,13 @@ func (t *Tracker) Observe(poll Poll, a Answers) Reports {
 	progress := map[int][]Progress{}
 	for _, sub := range t.order {
 		complete := t.sourcesComplete(sub, &poll)
+		inherited := t.sourcesClock(sub, progress)
 		for i := range t.writers[sub.ID] {
-			progress[sub.ID] = append(progress[sub.ID], t.writers[sub.ID][i].observe(complete, a))
+			p, drained := t.writers[sub.ID][i].observe(complete, a)
+			if drained {
+				p.Drained, p.Inherited = &poll, inherited
+			}
+			progress[sub.ID] = append(progress[sub.ID], p)
 		}
 	}
 
@@ -163,14 +174,38 @@ func (t *Tracker) sourcesComplete(sub *plan.Subtopology, poll *Poll) *Poll {
 	return poll
 }
 
-func (w *writer) observe(complete *Poll, a Answers) Progress {
+// sourcesClock returns the merge time below which the writers of a subtopology's sources have sent all results
+// of the input up to the current poll.
+func (t *Tracker) sourcesClock(sub *plan.Subtopology, progress map[int][]Progress) int64 {
+	clock := int64(math.MaxInt64)
+	for _, source := range sub.Sources {
+		id, merged := t.plan.Merged[source.Name]
+		if !merged {
+			continue
+		}
+		for _, p := range progress[id] {
+			if p.Drained != nil {
+				p.Clock = max(p.Clock, p.Inherited)
+			}
+			clock = min(clock, p.Clock)
+		}
+	}
+	return clock
+}
+
+func reached(committed, ends []int64) bool {
+	return slices.EqualFunc(committed, ends, func(offset, end int64) bool { return offset >= end })
+}
+
+// observe also reports whether the writer has committed the current ends of its sources.
+func (w *writer) observe(complete *Poll, a Answers) (_ Progress, drained bool) {
 	clock := int64(math.MaxInt64)
 	var committed, ends []int64
 	for _, p := range w.sources {
 		commit, hasCommit := a.Commits[p]
 		end, hasEnd := a.Ends[p]
 		if !hasCommit || !hasEnd {
-			return Progress{-1, w.caughtUp}
+			return Progress{Clock: -1, CaughtUp: w.caughtUp}, false
 		}
 		clock = min(clock, commit.Clock)
 		committed, ends = append(committed, commit.Offset), append(ends, end)
@@ -182,11 +217,11 @@ func (w *writer) observe(complete *Poll, a Answers) Progress {
 		w.goals = remember(w.goals, goal{complete, ends})
 	}
 	for i, g := range slices.Backward(w.goals) {
-		if slices.EqualFunc(committed, g.ends, func(offset, end int64) bool { return offset >= end }) {
+		if reached(committed, g.ends) {
 			w.caughtUp = g.poll
 			w.goals = slices.Delete(w.goals, 0, i+1)
 			break
 		}
 	}
-	return Progress{clock, w.caughtUp}
+	return Progress{Clock: clock, CaughtUp: w.caughtUp}, reached(committed, ends)
 }

@@ -50,7 +50,7 @@ func TestABusyWriterCatchesUpWithEarlierEnds(t *testing.T) {
 
 func TestAPartitionThatCannotBeReadProvesNothing(t *testing.T) {
 	reports := chain().Observe(Poll{}, Answers{Commits: map[Partition]Commit{{"in", 0}: {}}, Ends: map[Partition]int64{{"a", 0}: 0}})
-	assert.Equal(t, "reports", fmt.Sprint(reports), "map[{a 0}:{[{-1 <nil>}] 0}]")
+	assert.Equal(t, "reports", fmt.Sprint(reports), "map[{a 0}:{[{-1 <nil> <nil> 0}] 0}]")
 }
 
 func TestOnlyTopicsOfUsersEndAtTheLastStableOffset(t *testing.T) {

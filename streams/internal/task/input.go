@@ -50,6 +50,7 @@ type Input struct {
 	merged  bool         // The lanes do not exist only because positions were committed for them.
 	writer  int          // the subtopology that writes to a merged input
 	awaited []int32      // the partitions of its tasks that have held up the last step
+	fence   int64        // The records from this offset on stem from input that came after overdue.poll.
 }
 
 // Input returns the queue of a source topic, or nil.
@@ -153,6 +154,12 @@ func (in *Input) Position() int64 {
 // step handles the queued record with the least time (Java's PartitionGroup),
 // or one that cannot be decoded. It reports whether there was one.
 func (t *Task) step() bool {
+	if t.merger.overdue.releasing {
+		t.endRelease()
+	} else if t.merger.waiting {
+		t.findOverdue()
+	}
+
 	var next *Input
 	waiting := false
 	for _, in := range t.inputs {
@@ -175,7 +182,7 @@ func (t *Task) step() bool {
 				in.mergeTime = in.headTime
 			}
 		}
-		if next == nil || in.mergeTime < next.mergeTime {
+		if (next == nil || in.mergeTime < next.mergeTime) && !in.givesWay() {
 			next = in
 		}
 	}

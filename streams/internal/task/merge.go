@@ -25,6 +25,8 @@ type merger struct {
 	waitingSince int64 // when that wait began
 	curious      bool  // UpstreamCaughtUp has returned false since the last report.
 	finishing    bool  // No writer is awaited any more.
+
+	overdue overdue
 }
 
 type mergedSink struct {
@@ -47,7 +49,8 @@ func (t *Task) openLanes(p *plan.Plan) {
 			c.Committed = state.Lanes
 			t.current.mergeTime = max(t.current.mergeTime, state.Clock)
 		}
-		if writer, merged := p.Merged[in.topic]; merged && t.config.MaxIdle >= 0 {
+		exists := t.config.Partition < t.config.Counts[in.topic] // Another source may have more partitions.
+		if writer, merged := p.Merged[in.topic]; merged && exists && t.config.MaxIdle >= 0 {
 			in.writer = writer
 			c.Writers = int(p.Subtopologies[writer].Tasks(t.config.Counts))
 		}
@@ -124,7 +127,7 @@ func (t *Task) revokeClearances() {
 // heldUp reports whether an upstream task may still send something older than the first record of next.
 func (t *Task) heldUp(next *Input) bool {
 	offset := next.parsed[0].Offset
-	if next.clearance.Covers(offset, next.mergeTime) || t.merger.finishing {
+	if next.clearance.Covers(offset, next.mergeTime) || t.merger.finishing || t.merger.overdue.releasing {
 		return false
 	}
 

@@ -39,7 +39,8 @@ func openReader(t *testing.T, writers int32, markBytes int) *reader {
 	}
 
 	r.Task = assert.Must(Open(&Program{plan.New("app", nodes, nil), map[*plan.Node]func(*Task, string) Source{nodes[1]: source}}, Config{
-		Subtopology: 1, Counts: map[string]int32{"in": writers}, Context: t.Context(), Log: slog.New(slog.NewTextHandler(&r.log, nil)),
+		Subtopology: 1, Counts: map[string]int32{"in": writers, "r": 1}, Context: t.Context(),
+		Log:   slog.New(slog.NewTextHandler(&r.log, nil)),
 		Store: func(*plan.Store) store.Reader { return store.NewMemory() },
 	}, 0))
 	t.Cleanup(r.Close)

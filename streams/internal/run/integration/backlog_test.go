@@ -267,3 +267,36 @@ func TestAStopWithoutABacklogClosesTheGaps(t *testing.T) {
 	assert.Equal(f, "gaps", f.hasGaps(), false)
 	f.expectValues("out", "3", "4", "5", "6")
 }
+
+func TestATaskWithoutAPartitionOfAMergedTopicDoesNotWaitForIt(t *testing.T) {
+	f := newFixture(t)
+	f.broker.Topic("other", 1)
+	topology := streams.New("app")
+	narrow := streams.From[string, string](topology, "other").Repartition("narrow", streams.Partitions(1))
+	streams.From[string, string](topology, "in").Merge(narrow).Repartition("all").Distinct("seen", time.Millisecond).To("out")
+	f.sendSeconds(f.byPartition(), 3, 1)
+	f.start(topology, streams.Config{})
+	f.expectValues("out", "1")
+}
+
+func TestATaskWithoutRecordsDoesNotHoldUpAWholeBacklog(t *testing.T) {
+	f := newFixture(t)
+	var released atomic.Bool
+	topology := streams.New("app")
+	accepted := streams.TryMapValues(streams.From[string, string](topology, "in"), func(v string) (string, error) {
+		if v == "4" && !released.Load() {
+			return "", fmt.Errorf("%s is refused", v)
+		}
+		return v, nil
+	})
+	oneKey := streams.SelectKey(accepted, func(_, _ string) string { return "k" }).Repartition("sparse")
+	oneKey.Repartition("one", streams.Partitions(1)).Distinct("seen", time.Millisecond).To("out")
+	client := f.byPartition()
+	f.sendSeconds(client, 0, 1, 3, 4)
+	f.sendSeconds(client, 1, 2, 5)
+
+	f.start(topology, streams.Config{OnError: retryAll})
+	f.expectValues("out", "1", "2")
+	released.Store(true)
+	f.expectValues("out", "1", "2", "3", "4", "5")
+}
