@@ -41,6 +41,8 @@ type Cursor struct {
 	// Deliver receives the committed records of each response, even if there are
 	// none. Setting it to nil discards the response that is on its way.
 	Deliver func([]format.Records) error
+	// OutOfRange, unless it is nil, is called instead of failing when Next is no longer in the partition.
+	OutOfRange func()
 
 	leader, leaderEpoch int32
 	located, fetching   bool
@@ -222,6 +224,8 @@ func (f *Fetcher) Accept(resp Response) (err error) {
 		c.fetching = false
 		switch {
 		case c.Deliver == nil:
+		case c.OutOfRange != nil && errors.Is(r.err, kerr.OffsetOutOfRange):
+			c.OutOfRange()
 		case r.err != nil:
 			err = f.failed(c, r.err)
 		default:

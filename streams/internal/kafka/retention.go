@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/streams/internal/format"
 )
 
 // Setting makes one attempt to read a numeric setting of a topic.
@@ -75,3 +77,42 @@ func (c *Client) MayPurge(ctx context.Context, topic string) error {
 
 // NeverDeletes reports whether an error of MayPurge says that the cleanup policy of the topic keeps all records.
 func NeverDeletes(err error) bool { return errors.Is(err, kerr.PolicyViolation) }
+
+// LastExpired reads a changelog from an offset up to the first value whose time is not before oldest. It returns the offset
+// of the last older record that it has read, or from-1. If ctx ends, the result covers what was read by then.
+func (c *Client) LastExpired(ctx context.Context, p Partition, from, oldest int64) (int64, error) {
+	topics, err := c.metadata(ctx, false, []string{p.Topic})
+	if err != nil {
+		return 0, err
+	}
+
+	last, done := from-1, false
+	cursor := &Cursor{Partition: p, TopicID: topics[p.Topic].TopicID, Next: from}
+	cursor.Deliver = func(batches []format.Records) error {
+		for _, b := range batches {
+			for r := (format.Record{}); !done && b.Next(&r); {
+				done = r.Time >= oldest && r.Value != nil
+				if r.Time < oldest {
+					last = r.Offset
+				}
+			}
+		}
+		done = done || cursor.Next >= cursor.End
+		return nil
+	}
+
+	for f := c.Fetcher(); !done; {
+		if err := f.Request(ctx, []*Cursor{cursor}); err != nil || !cursor.fetching {
+			return last, err
+		}
+		select {
+		case resp := <-f.Responses:
+			if err := f.Accept(resp); err != nil && ctx.Err() == nil {
+				return last, err
+			}
+		case <-ctx.Done():
+		}
+		done = done || ctx.Err() != nil
+	}
+	return last, nil
+}

@@ -96,6 +96,10 @@ func (w *worker) locate(ctx context.Context, r *replica) (err error) {
 			at.Offset = e.Start
 		}
 		r.start[t.Name] = at.Within(e.End)
+		if r.start[t.Name] != at {
+			w.config.Log.Warn("the offset was moved or the topic has lost records, so records that were merged by time may be processed again",
+				"topic", p.Topic, "partition", p.Index, "offset", at.Offset, "end", e.End)
+		}
 	}
 	return nil
 }

@@ -162,10 +162,20 @@ func (s *session) restore(ctx context.Context, r *replica) error {
 			p.Offsets[from.Index] = max(p.Offsets[from.Index], r.extents[from].Start)
 			c := &changelogReader{Cursor: r.follow(from, p.Offsets[from.Index]), restorer: store.Restorer{Layout: spec.Layout}}
 			c.Deliver = func(batches []format.Records) error { return s.apply(r, p, c, batches) }
+			if spec.ExpiresByStreamTime() {
+				c.OutOfRange = r.restoreAgain
+			}
 		}
 	}
 	r.loggedAt, r.loggedLag = time.Now(), r.lag()
 	return b.Commit()
+}
+
+// restoreAgain is for a replica that the deletion of expired windows has overtaken, which on a replay takes only moments.
+// A rollback of the instance would make its other tasks repeat records.
+func (r *replica) restoreAgain() {
+	r.suspend()
+	r.retryAt = time.Now().Add(idleTime)
 }
 
 // obsolete says why a part cannot be brought up to date, or returns "".

@@ -165,18 +165,33 @@ func (s *session) expireChangelog(ctx context.Context, st *plan.Store, times map
 	below := map[kafka.Partition]int64{}
 	for index, at := range times {
 		p := kafka.Partition{Topic: st.Changelog, Index: index}
-		first, err := s.client.OffsetAt(ctx, p, max(0, at-max(retention, st.ChangelogRetention())-st.Layout.Slack))
+		last, err := s.lastExpired(ctx, p, at, max(retention, st.ChangelogRetention())+st.Layout.Slack)
 		if err != nil {
 			return err
 		}
-		if first > 1 {
-			below[p] = first - 1 // One expired record stays, by which findExpired sees that nothing after it is missing.
+		if last > 0 {
+			below[p] = last // One expired record stays, by which findExpired sees that nothing after it is missing.
 		}
 	}
 	if len(below) == 0 {
 		return nil
 	}
 	return s.client.Purge(ctx, below)
+}
+
+// lastExpired returns an offset up to which all records of a changelog have expired at a stream time, or a negative number.
+// The brokers' search by time also stops at transaction markers, which have the time of the clock. So if stream time is
+// far behind the clock, only reading the records keeps the changelog from growing without bound.
+func (s *session) lastExpired(ctx context.Context, p kafka.Partition, at, retention int64) (int64, error) {
+	oldest := max(0, at-retention)
+	first, err := s.client.OffsetAt(ctx, p, oldest)
+	if err != nil || first < 0 || time.Now().UnixMilli()-at < retention {
+		return first - 1, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	return s.client.LastExpired(ctx, p, first, oldest)
 }
 
 // findExpired looks for changelogs from which the brokers have deleted windows that a task still retains. That can happen

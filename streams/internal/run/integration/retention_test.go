@@ -3,14 +3,19 @@
 package integration_test
 
 import (
+	"context"
+	"encoding/binary"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/testing/await"
 	"gregor/streams"
@@ -217,4 +222,80 @@ func TestOldVersionsSurviveCompaction(t *testing.T) {
 	f.sendDated("asked", "", at.Add(time.Second))
 	f.start(lookups(), streams.Config{})
 	f.expectValues("out", "true")
+}
+
+func TestTransactionMarkersDoNotKeepExpiredWindows(t *testing.T) {
+	f := newFixture(t, "log.retention.ms=-1")
+	config, first := streams.Config{ExactlyOnce: true}, daysAgo(30)
+	in := f.start(hourlyCounts(), config)
+	for n := range time.Duration(5) {
+		f.sendDated("in", "", first.Add(n*day))
+		f.awaitCommitted("in")
+	}
+	f.check(in.Close(f.Context()))
+
+	await.True(f, "the deletion of expired windows", func() bool {
+		f.sendDated("in", "", first.Add(4*day))
+		f.runOnEmptyDisk(hourlyCounts(), config)
+		return f.deletedRecords(hourlyLog) > 0
+	})
+	f.read(hourlyLog, func(r *kgo.Record) bool {
+		if want := first.Add(2 * day); !r.Timestamp.Equal(want) {
+			t.Errorf("the changelog begins at %v, want the last expired record, of %v", r.Timestamp, want)
+		}
+		return false
+	})
+	if strings.Contains(f.log.String(), "retention may have deleted") {
+		t.Error("the library takes its own deletion for a loss")
+	}
+}
+
+// gatedConn holds fetch requests back while its gate is locked.
+type gatedConn struct {
+	net.Conn
+	gate *sync.RWMutex
+}
+
+func (c gatedConn) Write(request []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(request[4:])) == kmsg.Fetch {
+		c.gate.RLock()
+		defer c.gate.RUnlock()
+	}
+	return c.Conn.Write(request)
+}
+
+// A rollback would make all other tasks of the instance repeat records.
+func TestARestoreThatExpiryOvertakesBeginsAgainWithoutARollback(t *testing.T) {
+	f := newFixture(t, "log.retention.ms=-1")
+	at := daysAgo(3)
+	f.sendDated("in", "", at.Add(-5*time.Hour))
+	f.sendDated("in", "", at)
+	f.runOnEmptyDisk(hourlyCounts(), streams.Config{})
+
+	var gate sync.RWMutex
+	gate.Lock()
+	open := sync.OnceFunc(gate.Unlock)
+	defer open()
+	gated := kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		return gatedConn{conn, &gate}, err
+	})
+	in := f.start(hourlyCounts(), streams.Config{Kafka: []kgo.Opt{gated}})
+	await.True(f, "the restore", func() bool {
+		return slices.ContainsFunc(in.Status().Tasks, func(t streams.TaskStatus) bool { return t.State == "restoring" && t.Lag > 0 })
+	})
+
+	ends, err := f.admin.ListEndOffsets(f.Context(), hourlyLog)
+	f.check(err)
+	var below kadm.Offsets
+	ends.Each(func(end kadm.ListedOffset) { below.AddOffset(hourlyLog, end.Partition, min(end.Offset, 1), -1) })
+	_, err = f.admin.DeleteRecords(f.Context(), below)
+	f.check(err)
+	open()
+
+	f.sendDated("in", "", at)
+	f.expectValues("out", "1", "1", "2")
+	if n := in.Status().Rollbacks; n != 0 {
+		t.Errorf("%d rollbacks, want none", n)
+	}
 }
