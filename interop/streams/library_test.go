@@ -48,5 +48,15 @@ func TestStreamsLibraryOnKafka(t *testing.T) {
 				t.Errorf("the application has no group of the type %s: %+v, %v", protocol, listed, err)
 			}
 		})
+		t.Run(protocol+"-backlog", func(t *testing.T) {
+			t.Parallel()
+			u := newUpgrade(t, protocol)
+			from := u.load()
+			first := u.start(u.current, t.TempDir(), slow)
+			u.awaitMiddleOfBacklog()
+			stop(first)
+			u.finish(u.start(u.current, t.TempDir(), fast))
+			u.wantLiveResults(from)
+		})
 	}
 }

@@ -32,19 +32,23 @@ type upgrade struct {
 	current, released []string // the Go programs
 }
 
+func newUpgrade(t *testing.T, protocol string) *upgrade {
+	return &upgrade{
+		T: t, id: fixture.Name(t, "app"), in: fixture.NewTopic(t, "in"), out: fixture.NewTopic(t, "out"), protocol: protocol,
+		client:   fixture.Connect(t, fixture.Bootstrap(t), kgo.RecordPartitioner(kgo.ManualPartitioner())),
+		next:     time.Now().Add(-5 * time.Hour).Truncate(time.Minute),
+		current:  []string{fixture.Cache("go", "streamsapp"), "Backlog"},
+		released: []string{fixture.Cache("go", "streamsapp-0.5"), "Backlog"},
+	}
+}
+
 func inBothGroups(t *testing.T, test func(*upgrade)) {
 	t.Parallel()
 	for _, protocol := range []string{"streams", "classic"} {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
 			fixture.OwnCluster(t, 1, append([]string{"group.initial.rebalance.delay.ms=0"}, quickStreamsGroups...)...)
-			test(&upgrade{
-				T: t, id: fixture.Name(t, "app"), in: fixture.NewTopic(t, "in"), out: fixture.NewTopic(t, "out"), protocol: protocol,
-				client:   fixture.Connect(t, fixture.Bootstrap(t), kgo.RecordPartitioner(kgo.ManualPartitioner())),
-				next:     time.Now().Add(-5 * time.Hour).Truncate(time.Minute),
-				current:  []string{fixture.Cache("go", "streamsapp"), "Backlog"},
-				released: []string{fixture.Cache("go", "streamsapp-0.5"), "Backlog"},
-			})
+			test(newUpgrade(t, protocol))
 		})
 	}
 }
