@@ -9,8 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/testing/await"
 	"gregor/interop/fixture"
 )
 
@@ -59,4 +61,15 @@ func TestStreamsLibraryOnKafka(t *testing.T) {
 			u.wantLiveResults(from)
 		})
 	}
+}
+
+// newReadyTopic waits for the leaders of a new topic, because Kafka confirms a creation before its brokers know of it.
+func newReadyTopic(t *testing.T, more string) string {
+	t.Helper()
+	topic, admin := fixture.NewTopic(t, more), kadm.NewClient(fixture.Connect(t, fixture.Bootstrap(t)))
+	await.True(t, "the leaders of "+topic, func() bool {
+		ends, err := admin.ListEndOffsets(t.Context(), topic)
+		return err == nil && ends.Error() == nil && len(ends[topic]) == fixture.Partitions
+	})
+	return topic
 }

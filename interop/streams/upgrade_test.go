@@ -34,7 +34,7 @@ type upgrade struct {
 
 func newUpgrade(t *testing.T, protocol string) *upgrade {
 	return &upgrade{
-		T: t, id: fixture.Name(t, "app"), in: fixture.NewTopic(t, "in"), out: fixture.NewTopic(t, "out"), protocol: protocol,
+		T: t, id: fixture.Name(t, "app"), in: newReadyTopic(t, "in"), out: newReadyTopic(t, "out"), protocol: protocol,
 		client:   fixture.Connect(t, fixture.Bootstrap(t), kgo.RecordPartitioner(kgo.ManualPartitioner())),
 		next:     time.Now().Add(-5 * time.Hour).Truncate(time.Minute),
 		current:  []string{fixture.Cache("go", "streamsapp"), "Backlog"},

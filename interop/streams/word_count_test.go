@@ -122,8 +122,8 @@ func testStreams(t *testing.T, startApp wordCountStarter, deployments []deployme
 // loses its state directory in their turn.
 func judgeWordCount(t *testing.T, startApp wordCountStarter, protocol string, brokers *fixture.Cluster) {
 	n, shares := 1000*fixture.Rounds(t), 4*fixture.Rounds(t)
-	left, right, counts, joined := fixture.NewTopic(t, "left"), fixture.NewTopic(t,
-		"right"), fixture.NewTopic(t, "counts"), fixture.NewTopic(t, "joined")
+	left, right := newReadyTopic(t, "left"), newReadyTopic(t, "right")
+	counts, joined := newReadyTopic(t, "counts"), newReadyTopic(t, "joined")
 	in := newStreamInput(left, right, n)
 	cl := fixture.Connect(t, fixture.Bootstrap(t), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	produce := func(rs ...*kgo.Record) {
