@@ -93,10 +93,10 @@ type chain struct {
 	client      func() *http.Client
 }
 
-func (c chain) retrieve(ctx context.Context) (credentials.Value, error) {
+func (c chain) retrieve(ctx context.Context) (retrieved, error) {
 	switch c.from {
 	case fromEnvironment:
-		return environmentKeys(), nil
+		return retrieved{Value: environmentKeys()}, nil
 	case fromProfile:
 		return c.retrieveProfile(ctx)
 	}
@@ -105,17 +105,18 @@ func (c chain) retrieve(ctx context.Context) (credentials.Value, error) {
 	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
 		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
 	}
-	return role.RetrieveWithCredContext(&credentials.CredContext{Client: c.client(), Context: ctx})
+	value, err := role.RetrieveWithCredContext(&credentials.CredContext{Client: c.client(), Context: ctx})
+	return retrieved{Value: value}, err
 }
 
-func (c chain) retrieveProfile(ctx context.Context) (credentials.Value, error) {
+func (c chain) retrieveProfile(ctx context.Context) (retrieved, error) {
 	p := readProfile(ctx, c.profileName)
 	defer p.close()
 	if p.base == 0 && !p.hasRole && !p.missing && p.invalid == nil {
 		p.invalid = errors.New("it has no keys")
 	}
 	if _, err := chooseProfile(p.profileFacts, c.machine); err != nil {
-		return credentials.Value{}, err
+		return retrieved{}, err
 	}
 
 	keys, err := p.retrieve(ctx, c.client(), c.region)
@@ -126,27 +127,25 @@ func (c chain) retrieveProfile(ctx context.Context) (credentials.Value, error) {
 	if keys.CanExpire {
 		value.Expiration = keys.Expires
 	}
-	return value, err
+	return retrieved{Value: value, isFromProcess: p.settings.CredentialProcess != "" && !p.settings.Credentials.HasKeys()}, err
 }
 
-// renewing keeps keys for most of their lifetime. Those without one are read for each request, so a file may be replaced.
-// The library calls it under a lock.
+// renewing gives the library of S3 the keys of a chain.
 type renewing struct {
-	credentials.Expiry
 	chain chain
+	cache keyCache
 }
+
+// IsExpired makes the library ask for each request, because its own cache drops valid keys when a renewal fails.
+func (*renewing) IsExpired() bool { return true }
 
 func (r *renewing) Retrieve() (credentials.Value, error) { return r.RetrieveWithCredContext(nil) }
 
 func (r *renewing) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
 	cc = cmp.Or(cc, &credentials.CredContext{})
-	value, err := r.chain.retrieve(cmp.Or(cc.Context, context.Background()))
+	value, err := r.cache.get(cmp.Or(cc.Context, context.Background()), r.chain.retrieve)
 	if err != nil {
 		return value, storehttp.NoCredentials(err)
-	}
-
-	if !value.Expiration.IsZero() {
-		r.SetExpiration(value.Expiration, credentials.DefaultExpiryWindow)
 	}
 	return value, nil
 }

@@ -29,9 +29,12 @@ type Login struct {
 
 	// Client sends every request to the metadata services and to STS.
 	Client *http.Client
+
+	// found has the keys that were looked for.
+	found keyCache
 }
 
-// Retrieve returns the present keys. It caches nothing.
+// Retrieve returns the present keys. It assumes Role again in each call.
 func (l *Login) Retrieve(ctx context.Context) (Keys, error) {
 	keys, err := l.ownKeys(ctx)
 	if err != nil || l.Role == "" {
@@ -57,7 +60,7 @@ func (l *Login) ownKeys(ctx context.Context) (Keys, error) {
 	c := chain{from: fromProfile, machine: machineLast, profileName: l.Profile, region: l.STSRegion}
 	c.client = func() *http.Client { return l.Client }
 	if l.Profile != "" {
-		return keysOf(c.retrieve(ctx))
+		return keysOf(l.found.get(ctx, c.retrieve))
 	}
 
 	from, err := findSource(ctx, c.machine)
@@ -66,7 +69,7 @@ func (l *Login) ownKeys(ctx context.Context) (Keys, error) {
 	}
 
 	c.from = from
-	keys, err := keysOf(c.retrieve(ctx))
+	keys, err := keysOf(l.found.get(ctx, c.retrieve))
 	if err != nil && from == fromMachine {
 		return keys, fmt.Errorf("%w, and the machine's role gives none: %w", ErrNoKeys, err)
 	}
