@@ -100,6 +100,9 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 // checkExactCopy refuses the properties with which a copy would differ from its table in a way that nobody has asked for.
 func checkExactCopy(c connect.Config) error {
 	if !c.Bool(event.ExactCopyProperty) {
+		if c.String(event.TruncateProperty) == "follow" {
+			return connect.InvalidSetting(event.TruncateProperty, "it needs %s=true", event.ExactCopyProperty)
+		}
 		return nil
 	}
 

@@ -144,3 +144,12 @@ func TestAnExactCopyRefusesLossyProperties(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnExactCopyFollowsTruncate(t *testing.T) {
+	for exact, want := range map[string]bool{"true": true, "false": false} {
+		_, err := Plugin().Configure(config("gregor.exact.copy="+exact, "gregor.exact.copy.truncate=follow"))
+		if (err == nil) != want {
+			t.Errorf("gregor.exact.copy=%s: %v, want it accepted: %t", exact, err, want)
+		}
+	}
+}

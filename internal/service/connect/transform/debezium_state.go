@@ -4,6 +4,7 @@ package transform
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -179,6 +180,9 @@ func (s *recordState) Apply(r *connect.Record) (bool, error) {
 	}
 	row, exists := envelope.Get("after").(connect.Struct)
 	if !exists {
+		if envelope.Get("op") == "t" && hasOnlyNulls(r.Key) {
+			return false, errExactTruncate
+		}
 		if row, ok = envelope.Get("before").(connect.Struct); !ok || s.deletes == deleteDropped {
 			return false, nil // An event with neither row is a truncation.
 		}
@@ -196,6 +200,15 @@ func (s *recordState) Apply(r *connect.Record) (bool, error) {
 		r.Value = dataOfStruct(l.row, s.values(l, envelope, row, !exists))
 	}
 	return true, s.dropping.apply(r)
+}
+
+var errExactTruncate = errors.New("the event is the TRUNCATE of an exact copy, and dropping it would leave the old rows in the target; " +
+	"use iceberg-sink without this transform, or empty the target and move the connector's offset past this record")
+
+// hasOnlyNulls recognizes the key that gregor.exact.copy.truncate=follow gives to a TRUNCATE. Debezium's event has no key.
+func hasOnlyNulls(key connect.Data) bool {
+	fields, ok := key.Value.(connect.Struct)
+	return ok && !slices.ContainsFunc(fields.Values, func(v any) bool { return v != nil })
 }
 
 func (s *recordState) values(l *stateLayout, envelope, row connect.Struct, deleted bool) []any {

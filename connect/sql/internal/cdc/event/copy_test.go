@@ -34,6 +34,7 @@ func TestRowsThatPassThroughADeferrableKeyAreNoticed(t *testing.T) {
 
 func TestWhatWouldMakeACopyDifferIsReported(t *testing.T) {
 	const exact, byName = "gregor.exact.copy=true", " message.key.columns=public.items:name"
+	const following = exact + " gregor.exact.copy.truncate=follow"
 	update := func(note string) []byte { return logtest.Change('U', 1, logtest.Row('N', "1", "a", note)) }
 	withDefault := func(r *Relation) { r.Columns[2].Default = "'new'::text" }
 	for _, c := range []struct {
@@ -43,6 +44,9 @@ func TestWhatWouldMakeACopyDifferIsReported(t *testing.T) {
 		want     string
 	}{
 		{exact, nil, logtest.Truncate(1), "cannot follow: TRUNCATE"},
+		{exact + " skipped.operations=none", nil, logtest.Truncate(1), "set gregor.exact.copy.truncate=follow"},
+		{following, nil, logtest.Truncate(1), "{id:null}"},
+		{following, nil, insert(logtest.Null, "a", "b"), "NULL in all columns of its key"},
 		{exact, nil, update(logtest.Unchanged), "cannot follow: the log lacks a large value"},
 		{exact + byName, nil, update("b"), "cannot follow: the log lacks the old key"},
 		{byName, nil, update("b"), "does not delete the old key"},

@@ -34,6 +34,8 @@ type Options struct {
 	EscapeTopics bool
 	// ExactCopy refuses every change that would leave a copy of the table different from it.
 	ExactCopy bool
+	// FollowsTruncate makes an exact copy send a TRUNCATE in a form that compaction keeps, instead of refusing it.
+	FollowsTruncate bool
 	// Strict refuses or repairs what gives a topic wrong keys or another table's rows. Earlier connectors only warn of that.
 	Strict bool
 	// KeepsNull is set if the connector's properties show that its converter does not replace null with a default.
@@ -43,6 +45,7 @@ type Options struct {
 // The properties that Debezium lacks.
 const (
 	ExactCopyProperty    = "gregor.exact.copy"
+	TruncateProperty     = "gregor.exact.copy.truncate"
 	EscapeTopicsProperty = "gregor.topic.escape"
 )
 
@@ -59,7 +62,8 @@ func ReadOptions(c connect.Config) (Options, error) {
 		Headers:       c.Bool("extended.headers.enabled"), Transactions: c.Bool("provide.transaction.metadata"),
 		FailUnrepresentable: c.String("event.converting.failure.handling.mode") == "fail" || c.Bool(ExactCopyProperty),
 		EscapeTopics:        c.Bool(EscapeTopicsProperty), ExactCopy: c.Bool(ExactCopyProperty),
-		Strict: c.Bool(ExactCopyProperty) || c.Behaviour() >= connect.Behaviour04,
+		FollowsTruncate: c.String(TruncateProperty) == "follow",
+		Strict:          c.Bool(ExactCopyProperty) || c.Behaviour() >= connect.Behaviour04,
 		KeepsNull: strings.EqualFold(c.String("value.converter.replace.null.with.default"), "false") ||
 			c.Bool("value.converter.ignore.default.for.nullables"),
 	}

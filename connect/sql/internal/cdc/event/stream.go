@@ -355,15 +355,10 @@ func (s *Stream) truncate(lsn offset.LSN, m *pglogrepl.TruncateMessage) error {
 		if t == nil || t.Table == nil || !s.isNew(lsn) {
 			continue
 		}
-		if s.options.ExactCopy && !t.hasSignals {
-			return CannotFollow(t.id, "TRUNCATE has removed its rows, and unlike DELETE does not name them in the log")
+		if err := s.addTruncate(t, lsn); err != nil {
+			return err
 		}
 		anyNew = true
-		if s.options.Skips(OpTruncate) {
-			s.warn("a table was truncated, and its topic does not show it; skipped.operations=none sends a record for that", t.id)
-		} else {
-			s.add(t.Table, lsn, event{op: OpTruncate})
-		}
 	}
 	if !anyNew {
 		return nil

@@ -233,6 +233,9 @@ func (t *Table) keyOf(row Row) (connect.Data, error) {
 		return connect.Data{}, nil
 	}
 	values, err := t.decode(t.keys, row, true)
+	if err == nil {
+		err = t.checkRowKey(values)
+	}
 	return connect.Data{Schema: t.key, Value: connect.Struct{Schema: t.key, Values: values}}, err
 }
 

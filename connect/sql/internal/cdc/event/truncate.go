@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package event
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/connect/sql/internal/cdc/offset"
+)
+
+// This file makes the record of a TRUNCATE.
+//
+// The log does not name the rows that a TRUNCATE removes, so they get no tombstones, and stay in a compacted topic. A reader who
+// starts later must therefore find the TRUNCATE behind these rows. Debezium's record has no key, and a compacted topic refuses it.
+//
+// With FollowsTruncate, the record has the table's key with NULL in every field. All fields of an exact copy are optional, so this key
+// needs no other schema. No row may have this key, so compaction replaces a TRUNCATE only by a later one, which removes no fewer rows.
+
+func (s *Stream) addTruncate(t *streamedTable, lsn offset.LSN) error {
+	switch {
+	case s.options.FollowsTruncate && t.key != nil:
+		s.add(t.Table, lsn, event{op: OpTruncate, key: dataOf(t.key, make([]any, len(t.keys))...)})
+	case s.options.ExactCopy && !t.hasSignals:
+		return CannotFollow(t.id, "TRUNCATE has removed its rows, and unlike DELETE does not name them in the log. If the copy is "+
+			"written by iceberg-sink from a topic with one partition, set "+TruncateProperty+"=follow")
+	case s.options.Skips(OpTruncate):
+		s.warn("a table was truncated, and its topic does not show it; skipped.operations=none sends a record for that", t.id)
+	default:
+		s.add(t.Table, lsn, event{op: OpTruncate})
+	}
+	return nil
+}
+
+// checkRowKey refuses the key of a TRUNCATE, which a unique index over nullable columns allows for a row.
+func (t *Table) checkRowKey(values []any) error {
+	if !t.options.FollowsTruncate || slices.ContainsFunc(values, func(v any) bool { return v != nil }) {
+		return nil
+	}
+	return fmt.Errorf("a row of %s has NULL in all columns of its key, so it cannot be told from other rows; give the table a primary key", t.id)
+}
