@@ -31,6 +31,8 @@ var (
 func workerProperties(settings, login connect.Config) (connect.Config, error) {
 	// Differs from Kafka, where the tasks of a dead worker wait for five minutes.
 	p := connect.Config{"scheduled.rebalance.max.delay.ms": "30000", "plugin.discovery": "service_load"}
+	// Differs from Kafka, whose sinks create a topic again as soon as it is deleted.
+	p["consumer.allow.auto.create.topics"] = "false"
 	for name, value := range settings {
 		if isInherited(name) && value != "" {
 			p[name] = value

@@ -16,6 +16,7 @@ import (
 	"gregor/connect"
 	"gregor/internal/base/wait"
 	"gregor/internal/client/bounded"
+	"gregor/internal/client/topics"
 )
 
 const (
@@ -36,6 +37,11 @@ func (w *writer) join() (leave func(), err error) {
 	}
 	if _, ok := w.tableSink(); ok {
 		cc.properties["auto.offset.reset"] = "none" // A reset would leave a silent gap in the table.
+	}
+	// Differs from Kafka, whose sinks create a topic again as soon as it is deleted. That topic would have the broker's default
+	// settings, and would stand in the way of a restore.
+	if cc.properties["allow.auto.create.topics"] == "" {
+		cc.properties["allow.auto.create.topics"] = "false"
 	}
 	w.pollRecords = int(max(limit, 1))
 	w.waits.begin(waitInput, noPartitions)
@@ -58,6 +64,7 @@ func (w *writer) join() (leave func(), err error) {
 	})
 	context.AfterFunc(w.ctx, leave)
 	w.followTopics(w.consumer)
+	w.awaitListedTopics(w.consumer)
 	return leave, nil
 }
 
@@ -85,6 +92,28 @@ func (a *attempt) followTopics(cl *kgo.Client) {
 			}
 			cl.AddConsumeTopics(found...)
 			_ = wait.Sleep(ctx, topicSearchInterval)
+		}
+		return nil
+	})
+}
+
+// awaitListedTopics tells the consumer of a topic that is created after the task, which it would find only after metadata.max.age.ms.
+func (a *attempt) awaitListedTopics(cl *kgo.Client) {
+	const firstDelay, lastDelay = 250 * time.Millisecond, 2 * time.Second
+	missing := a.config.List("topics")
+	isAssigned := func(topic string) bool { return a.TopicID(topic) != "" }
+
+	a.Go("waiting for topics", func(ctx context.Context) error {
+		exists := func(topic string) bool {
+			_, err := topics.Describe(ctx, cl, topic, false)
+			return err == nil
+		}
+		for delay := firstDelay; len(missing) > 0 && wait.Sleep(ctx, delay) == nil; delay = min(2*delay, lastDelay) {
+			unassigned := slices.DeleteFunc(missing, isAssigned)
+			missing = slices.DeleteFunc(unassigned, exists)
+			if len(missing) < len(unassigned) {
+				cl.ForceMetadataRefresh()
+			}
 		}
 		return nil
 	})
