@@ -22,16 +22,18 @@ func (s *Server) guarded(next http.Handler) http.Handler {
 			s.answerPreflight(w)
 			return
 		}
-		identity, refusal := s.identify(r)
-		if refusal != nil {
-			s.refuse(w, refusal)
-			return
+		if !s.hasOwnLogin(r) {
+			identity, refusal := s.Identify(r)
+			if refusal != nil {
+				s.refuse(w, refusal)
+				return
+			}
+			r = r.WithContext(service.WithIdentity(r.Context(), identity))
 		}
 		if refusal := s.checkBody(r); refusal != nil {
 			s.refuse(w, refusal)
 			return
 		}
-		r = r.WithContext(service.WithIdentity(r.Context(), identity))
 		if s.options.MaxBody > 0 && r.Body != http.NoBody {
 			r.Body = http.MaxBytesReader(w, r.Body, s.options.MaxBody)
 		}
@@ -41,14 +43,23 @@ func (s *Server) guarded(next http.Handler) http.Handler {
 	})
 }
 
+func (s *Server) hasOwnLogin(r *http.Request) bool {
+	return s.options.OwnLogin != nil && s.options.OwnLogin(r)
+}
+
 func (s *Server) refuse(w http.ResponseWriter, e *Error) {
+	e.SetHeaders(w.Header())
+	s.options.Error(w, e.Status, e.Message)
+}
+
+// SetHeaders adds the headers that tell a client how to go on after the refusal.
+func (e *Error) SetHeaders(response http.Header) {
 	switch e.Status {
 	case http.StatusUnauthorized:
-		w.Header().Set("WWW-Authenticate", `Basic realm="Gregor", charset="UTF-8"`)
+		response.Set("WWW-Authenticate", `Basic realm="Gregor", charset="UTF-8"`)
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		w.Header().Set("Retry-After", "1")
+		response.Set("Retry-After", "1")
 	}
-	s.options.Error(w, e.Status, e.Message)
 }
 
 // checkSite checks Host, against DNS rebinding, and Origin. With TLS the browser has checked the name.
@@ -88,9 +99,10 @@ func (s *Server) answerPreflight(w http.ResponseWriter) {
 // checkBody refuses the types that a form can send. A request without a body needs no type.
 func (s *Server) checkBody(r *http.Request) *Error {
 	t := MediaType(r)
+	isLoginForm := t == "application/x-www-form-urlencoded" && s.hasOwnLogin(r)
 	switch {
 	case r.ContentLength == 0:
-	case t != "application/json" && !strings.HasSuffix(t, "+json") && !slices.Contains(s.options.ContentTypes, t):
+	case t != "application/json" && !strings.HasSuffix(t, "+json") && !slices.Contains(s.options.ContentTypes, t) && !isLoginForm:
 		return Errorf(http.StatusUnsupportedMediaType, "HTTP 415 Unsupported Media Type: send the header Content-Type: application/json")
 	case s.options.MaxBody > 0 && r.ContentLength > s.options.MaxBody:
 		return TooLarge(s.options.MaxBody)

@@ -30,8 +30,8 @@ func (s *Server) loginRequired() bool {
 	return login == "required" || (login == "auto" && (asksCertificate || s.env.LoginRequired()))
 }
 
-// identify returns who has sent a request.
-func (s *Server) identify(r *http.Request) (service.Identity, *Error) {
+// Identify returns who has sent a request.
+func (s *Server) Identify(r *http.Request) (service.Identity, *Error) {
 	if sibling := service.IdentityOf(r.Context()); sibling.Principal != "" {
 		return sibling, nil
 	}

@@ -44,6 +44,8 @@ type Options struct {
 	ContentTypes []string
 	// Public selects requests that need no login; may be nil.
 	Public func(*http.Request) bool
+	// OwnLogin selects requests whose handler must call Identify itself, and whose body may be a form; may be nil.
+	OwnLogin func(*http.Request) bool
 	// Error writes a refusal; nil: WriteError.
 	Error func(w http.ResponseWriter, status int, message string)
 	// Unguarded leaves hosts, origins, bodies and logins to the handler.

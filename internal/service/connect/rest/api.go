@@ -34,6 +34,8 @@ type API struct {
 	Env     *service.Env
 	Server  *httpd.Server
 	Version string // Gregor's
+
+	catalogTokens catalogTokens
 }
 
 // request keeps its body, for the signature and for forwarding.

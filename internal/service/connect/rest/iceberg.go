@@ -44,6 +44,7 @@ func catalogErrorf(code int, kind, format string, args ...any) error {
 
 func (a *API) addCatalog(mux *http.ServeMux) {
 	const namespace = "/v1/namespaces/{namespace}"
+	bases := []string{CatalogPath, CatalogPath + "/connectors/{connector}"}
 	for path, handler := range map[string]func(*http.Request) (any, error){
 		"/v1/config":                  catalogConfig,
 		"/v1/namespaces":              a.listNamespaces,
@@ -54,9 +55,12 @@ func (a *API) addCatalog(mux *http.ServeMux) {
 			return nil, catalogErrorf(http.StatusNotFound, "NotFoundException", "The catalog has no such route")
 		},
 	} {
-		for _, base := range []string{CatalogPath, CatalogPath + "/connectors/{connector}"} {
+		for _, base := range bases {
 			mux.HandleFunc(base+path, func(w http.ResponseWriter, r *http.Request) { a.serveCatalog(w, r, handler) })
 		}
+	}
+	for _, base := range bases {
+		mux.HandleFunc("POST "+base+"/v1/oauth/tokens", a.issueCatalogToken)
 	}
 }
 
@@ -64,6 +68,13 @@ func (a *API) serveCatalog(w http.ResponseWriter, r *http.Request, handler func(
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	w.Header().Set("Server", "Gregor/"+a.Version)
+
+	identity, failure := a.catalogIdentity(r)
+	if failure != nil {
+		refuseCatalogLogin(w, failure)
+		return
+	}
+	ctx = service.WithIdentity(ctx, identity)
 
 	var body any
 	err := catalogErrorf(http.StatusForbidden, "ForbiddenException", "This catalog is read-only: only a table's connector changes it")

@@ -116,7 +116,7 @@ func (o Options) Start(ctx context.Context, given *service.Env) (_ *service.Runn
 }
 
 func (w *worker) listen(env *service.Env) (err error) {
-	w.api, err = httpd.Listen(env, httpd.Options{Default: DefaultURL, Public: rest.IsPublic})
+	w.api, err = httpd.Listen(env, httpd.Options{Default: DefaultURL, Public: rest.IsPublic, OwnLogin: rest.IsForCatalog})
 	if err != nil || env.Settings.Text("admin.listeners") == "" {
 		return err
 	}
