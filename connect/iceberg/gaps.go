@@ -20,6 +20,9 @@ import (
 //  1. At an assignment, the table's offset must lie within the log. Later the consumer fails if it leaves the log.
 //  2. Compaction removes a tombstone no sooner than delete.retention.ms after it was written, and leaves its offset out. So
 //     an upserting task stops if it meets missing offsets, and has not been at the partition's end for that long.
+//  3. A new table with upserts needs its topic from offset 0, because a row that never changes has no later record.
+//
+// A gap that the user accepts is stored with the table, and the status shows it from then on.
 
 // maxSilence is for how long a consumer must get nothing, until the offsets before the end of a compacted partition count as missing.
 const maxSilence = time.Minute
@@ -93,6 +96,11 @@ func (w *topicWriter) assign(ctx context.Context, ofGroup map[int32]int64, start
 	}
 
 	hasOffsets := len(w.table.Committed()) > 0
+	if w.upserts && !hasOffsets {
+		if err := w.checkFirstRecords(described); err != nil {
+			return err
+		}
+	}
 	for partition, inGroup := range ofGroup {
 		next, isStored := stored[partition]
 		log, isKnown := described.Partitions[partition]
@@ -106,10 +114,6 @@ func (w *topicWriter) assign(ctx context.Context, ofGroup map[int32]int64, start
 		if !isStored && hasOffsets {
 			next = min(next, w.awaitedOffset(partition, inGroup))
 		}
-		if !isStored && w.upserts && next > 0 {
-			w.task.Log().Warn("the topic no longer has its first records, so the table lacks the rows that have not changed since",
-				"topic", w.topic, "partition", partition, "start", log.Start)
-		}
 		if isKnown {
 			next, err = w.checkBounds(ctx, partition, next, log)
 			if err != nil {
@@ -121,18 +125,57 @@ func (w *topicWriter) assign(ctx context.Context, ofGroup map[int32]int64, start
 		w.task.monitor.start(w.origin(partition), next)
 		starts[w.origin(partition)] = next
 	}
+	w.reportGap()
 	w.task.monitor.observe(w.topic, described, asked)
 	return nil
+}
+
+// checkFirstRecords applies rule 3. Compaction does not move the start of a log.
+func (w *topicWriter) checkFirstRecords(described tablesink.Topic) error {
+	for _, partition := range slices.Sorted(maps.Keys(described.Partitions)) {
+		if start := described.Partitions[partition].Start; start > 0 {
+			return w.acceptGap(fmt.Errorf("%w: offsets 0 to %d of %s-%d were deleted, so a new table would lack every row that has not "+
+				"changed since; %s", table.ErrGap, start-1, w.topic, partition, snapshotAdvice))
+		}
+	}
+	return nil
+}
+
+const snapshotAdvice = "take a new snapshot into a compacted topic: for postgres-cdc or Debezium, create a source with a new name, " +
+	"topic.prefix and slot.name and with topic.creation.default.cleanup.policy=compact, and read its topics"
+
+// acceptGap returns the gap unless the user accepts it.
+func (w *topicWriter) acceptGap(gap error) error {
+	if !w.acceptsGaps() {
+		return gap
+	}
+	w.task.Count("accepted_gaps", 1)
+	w.task.Log().Warn("the table differs from its source from now on, as "+gapSetting+" allows", "cause", gap)
+	w.table.NoteGap()
+	return nil
+}
+
+// reportGap precedes anything that could let the monitor call the table complete.
+func (w *topicWriter) reportGap() {
+	isNews := false
+	for partition := range w.partitions {
+		isNews = w.task.monitor.setGap(w.origin(partition), w.table.HasGap()) || isNews
+	}
+	if isNews {
+		w.task.Log().Warn("the table has a gap and may differ from its source", "table", tableName(w.task.config, w.topic).String())
+	}
 }
 
 // awaitedOffset returns from where a table that has begun needs a partition of which it has no record, or MaxInt64 if that is
 // unknown. inGroup is the group's offset, or negative.
 func (w *topicWriter) awaitedOffset(partition int32, inGroup int64) int64 {
-	if inGroup >= 0 {
-		return inGroup
-	}
-	if start, known := w.table.LogStart(partition); known {
+	start, isKnown := w.table.LogStart(partition)
+	switch {
+	case isKnown && (w.upserts || inGroup < 0):
+		// The group's offset may be that of an earlier table. It is needed only if several tasks share this one.
 		return start
+	case inGroup >= 0:
+		return inGroup
 	}
 	return math.MaxInt64
 }
@@ -147,14 +190,15 @@ func (w *topicWriter) checkBounds(ctx context.Context, partition int32, next int
 		return next, nil
 	}
 
-	gap := fmt.Errorf("%w: offsets %d to %d of %s-%d were deleted before they were written; fill a new table from a complete topic",
-		table.ErrGap, next, log.Start-1, w.topic, partition)
-	if !w.acceptsGaps() {
-		return 0, gap
+	advice := "fill a new table from a complete topic"
+	if w.upserts {
+		advice = snapshotAdvice
 	}
-
-	w.task.Count("accepted_gaps", 1)
-	w.task.Log().Warn("the table differs from its source from now on, as "+gapSetting+" allows", "cause", gap)
+	gap := fmt.Errorf("%w: offsets %d to %d of %s-%d were deleted before they were written; %s",
+		table.ErrGap, next, log.Start-1, w.topic, partition, advice)
+	if err := w.acceptGap(gap); err != nil {
+		return 0, err
+	}
 	return log.Start, w.table.Skip(ctx, table.Origin{Partition: partition, Offset: log.Start - 1})
 }
 
@@ -163,18 +207,22 @@ func (w *topicWriter) acceptsGaps() bool { return w.task.config.String(gapSettin
 // checkTombstones follows the discovery of missing offsets behind the partition's position.
 func (w *topicWriter) checkTombstones(partition int32) error {
 	cleanup := w.task.monitor.cleanup(w.topic)
-	if !w.upserts || !cleanup.Compacts || w.acceptsGaps() {
+	if !w.upserts || !cleanup.Compacts {
 		return nil
 	}
 
 	// The bounds only say that the writer is behind, since rule 1 covers the log's own.
 	behind := table.Log{End: w.partitions[partition].given + 1, Compacted: true, DeleteRetention: cleanup.DeleteRetention}
+	behind.AcceptsLostTombstones = w.acceptsGaps()
+	defer w.reportGap()
 	return w.table.CheckLog(partition, behind)
 }
 
 // noteProgress tells the table's writer how far the consumer has come. Without that, a transaction marker at the end of a
 // partition would look like a lost record once retention has deleted it.
 func (w *topicWriter) noteProgress(ctx context.Context, drainedAt time.Time) error {
+	w.reportGap()
+
 	m := w.task.monitor
 	for partition, p := range w.partitions {
 		if p.consumed > p.given {

@@ -134,6 +134,14 @@ func (m *monitor) advance(tp connect.TopicPartition, next int64) time.Time {
 	return m.partitions[tp].caughtUp
 }
 
+// setGap reports whether the gap is new to the monitor.
+func (m *monitor) setGap(tp connect.TopicPartition, hasGap bool) bool {
+	defer m.lock()()
+	hadGap := m.partitions[tp].hasGap
+	m.partitions[tp].hasGap = hasGap
+	return hasGap && !hadGap
+}
+
 func (m *monitor) readToEnd(tp connect.TopicPartition) time.Time {
 	defer m.lock()()
 	return m.partitions[tp].readToEnd
@@ -180,7 +188,9 @@ func (m *monitor) reportLocked() {
 	now, expiring := time.Now(), ""
 	for tp, b := range m.partitions {
 		one := b.judge(now, m.interval, m.cleanups[tp.Topic].Retention)
+		hasGap := all.HasGap || b.hasGap
 		all = worst(all, one)
+		all.HasGap = hasGap
 		if one.State == tablesink.Expiring {
 			expiring = tp.Topic
 		}

@@ -56,6 +56,7 @@ func tableSettings() []connect.Setting {
 		{Name: "upkeep", Type: connect.SettingBoolean, Default: "true", Doc: "Merge files, expire snapshots and remove unused files. Turn it off if the catalog does that."},
 		{Name: "snapshot.max.age.ms", Type: connect.SettingLong, Default: "7200000", Check: connect.AtLeast(1), Doc: "For how long upkeep keeps snapshots, unless the table's properties say otherwise."},
 		{Name: gapSetting, Default: "stop", OneOf: []string{"stop", "accept"}, Doc: "What a task does if the topic has lost records or tombstones that the table lacks. After accept, the table differs from its source."},
+		{Name: restoredSetting, Type: connect.SettingList, Doc: "The new ids of topics that were restored from a backup. Their tables continue with the first record that they lack."},
 		{Name: truncateSetting, Default: "apply", OneOf: []string{"apply", "skip"}, Doc: "apply: a TRUNCATE event empties the table, or stops the task if the topic has several partitions. skip: the rows stay."},
 		{Name: partitionsSetting, Default: "stop", OneOf: []string{"stop", "accept"}, Doc: "What an upserting task does when its topic gets more partitions. After accept, it stops only at a key that has moved to another partition."},
 		{Name: shareSetting, Importance: "LOW", Doc: "The connector sets it for each task, to spread the topics of topics.regex."},

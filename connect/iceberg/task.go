@@ -189,6 +189,8 @@ func (t *task) explain(err error) error {
 		advice = fmt.Sprintf("; %s names a new table, and %s=accept goes on without what is missing", nameSetting, gapSetting)
 	case errors.Is(err, table.ErrNewPartitions):
 		advice = fmt.Sprintf(", or set %s=accept to go on until a key moves", partitionsSetting)
+	case errors.Is(err, table.ErrOtherTopicID):
+		advice = fmt.Sprintf(" (%s), or add the new id to %s if the topic was restored from its backup", nameSetting, restoredSetting)
 	case errors.Is(err, table.ErrOtherTopic):
 		advice = fmt.Sprintf("; %s names a new table", nameSetting)
 	}

@@ -36,6 +36,8 @@ type fakeWorker struct {
 	mu      sync.Mutex
 	topic   tablesink.Topic
 	backlog tablesink.Backlog
+	// restored is nil unless the topic comes from a backup.
+	restored map[int32]int64
 }
 
 func (w *fakeWorker) DescribeTopic(context.Context, string) (tablesink.Topic, error) {

@@ -85,6 +85,7 @@ func (t *task) openTopic(ctx context.Context, topic string, newTopics int) (_ *t
 	if t.runtime != nil {
 		o.CountPartitions = func(ctx context.Context) (int, error) { return t.runtime.CountPartitions(ctx, topic) }
 		o.AcceptsNewPartitions = c.String(partitionsSetting) == "accept"
+		o.RestoredEnds = t.restoredEnds(topic)
 	}
 	if period := c.String(periodSetting); period != "none" {
 		o.Period, o.PartitionBy = table.Period(period), rows.TimeColumn
@@ -262,6 +263,7 @@ func (w *topicWriter) truncate(ctx context.Context, at table.Origin) error {
 	if w.task.config.String(truncateSetting) == "skip" {
 		w.task.Count("skipped_truncates", 1)
 		w.task.Log().Warn("the source's table was truncated, and this one keeps its rows", "topic", w.topic, "offset", at.Offset)
+		w.table.NoteGap()
 		return w.table.Skip(ctx, at)
 	}
 

@@ -98,6 +98,10 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 			f.Do = diagnose.Command("connect status", connector)
 			return f
 		}
+		if b.HasGap {
+			found := fmt.Sprintf("a table of task %d has a gap and may differ from its source; the worker's log names the table", task)
+			return Finding{Check: check, State: stateWarning, Found: found, Do: diagnose.Command("connect status", connector)}
+		}
 		age, sampleAge = max(age, time.Duration(b.Age)*time.Millisecond), max(sampleAge, since)
 	}
 

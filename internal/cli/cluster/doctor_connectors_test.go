@@ -81,3 +81,14 @@ func TestTheBacklogOfTablesReachesDoctor(t *testing.T) {
 		}
 	})
 }
+
+func TestATableWithAGapIsNotCalledComplete(t *testing.T) {
+	var before, after store.Status
+	now := time.Now()
+	before.SetBacklog(tablesink.Backlog{State: tablesink.Complete}, now)
+	after.SetBacklog(tablesink.Backlog{State: tablesink.Complete, HasGap: true}, now)
+
+	if f := tablesFinding("lake", []store.BacklogSample{after.Backlog.Following(before.Backlog)}, now); f.State != stateWarning {
+		t.Errorf("the finding is %+v, want a warning of the gap", f)
+	}
+}

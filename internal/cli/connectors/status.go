@@ -130,6 +130,9 @@ func jobDetail(j rest.JobStatus) string {
 	if !p.StalledSince.IsZero() {
 		notes = append(notes, "stalled since "+p.StalledSince.Local().Format(time.DateTime))
 	}
+	if p.HasGap {
+		notes = append(notes, "a table has a gap and may differ from its source")
+	}
 	if p.HasTables {
 		notes = append(notes, backlogNote(p))
 	}
@@ -147,6 +150,9 @@ func jobDetail(j rest.JobStatus) string {
 func backlogNote(p *rest.Progress) string {
 	if p.PendingAgeMs == nil {
 		return "oldest record not in the table: unknown"
+	}
+	if *p.PendingAgeMs == 0 && p.HasGap {
+		return "no record is waiting"
 	}
 	if *p.PendingAgeMs == 0 {
 		return "the table has all records"

@@ -25,6 +25,12 @@ type Options struct {
 	URI string
 	// Warehouse selects one of the catalogs of a server, if it is set.
 	Warehouse string
+	// Prefix follows /v1 in all routes, unless the catalog overrides it. It is escaped.
+	Prefix string
+	// Headers are added to each request to the catalog's server.
+	Headers http.Header
+	// Vended asks the catalog for credentials to each table's files, and renews them.
+	Vended bool
 
 	// Token is a bearer token.
 	Token string
@@ -39,8 +45,8 @@ type Options struct {
 	// Root is the URI below which new tables are placed, as NAMESPACE/TABLE. If it is empty, the catalog places them.
 	Root string
 	// Storage returns a storage that holds a table's location, and is called for each answer. The location is the catalog's
-	// word, so Storage must apply the worker's rules for paths.
-	Storage func(location string) (catalog.Storage, error)
+	// word, so Storage must apply the worker's rules for paths. config has Iceberg's properties for the table's files.
+	Storage func(location string, config map[string]string) (catalog.Storage, error)
 }
 
 // Catalog implements catalog.Catalog. It repeats a request only after the catalog has rejected its token.
@@ -51,6 +57,7 @@ type Catalog struct {
 	options Options
 	client  *http.Client
 	tokens  tokenCache
+	access  accessCache
 
 	// routes is nil until the catalog has first sent its configuration.
 	routes atomic.Pointer[routes]
@@ -80,7 +87,7 @@ func (c *Catalog) Load(ctx context.Context, name catalog.Name) (*catalog.Table, 
 		return nil, err
 	}
 
-	table, err := c.requestTable(ctx, http.MethodGet, r.table(name), nil)
+	table, err := c.requestTable(ctx, name, call{method: http.MethodGet, address: r.table(name)})
 	if statusOf(err) == http.StatusNotFound {
 		return nil, fmt.Errorf("%w: %s", catalog.ErrNoTable, name)
 	}
@@ -108,6 +115,7 @@ func (c *Catalog) Create(ctx context.Context, name catalog.Name, d metadata.Defi
 	request.Spec.Fields = append([]metadata.PartitionField{}, d.Spec.Fields...) // Catalogs refuse null.
 	maps.Copy(request.Properties, d.Properties)
 	request.Properties["format-version"] = "2"
+	request.Properties[catalog.ManifestNamesProperty] = "true"
 	if c.options.Root != "" {
 		request.Location = strings.TrimRight(c.options.Root, "/") + "/" + strings.Join(name.Namespace, "/") + "/" + name.Table
 	}
@@ -116,17 +124,40 @@ func (c *Catalog) Create(ctx context.Context, name catalog.Name, d metadata.Defi
 		return nil, err
 	}
 
-	table, err := c.requestTable(ctx, http.MethodPost, r.tables(name.Namespace), body)
+	if err := c.prepareNamespace(ctx, r, name.Namespace); err != nil {
+		return nil, err
+	}
+	create := call{method: http.MethodPost, address: r.tables(name.Namespace), body: body}
+	table, err := c.requestTable(ctx, name, create)
 	if statusOf(err) == http.StatusNotFound {
 		if err := c.createNamespaces(ctx, r, name.Namespace); err != nil {
 			return nil, err
 		}
-		table, err = c.requestTable(ctx, http.MethodPost, r.tables(name.Namespace), body)
+		table, err = c.requestTable(ctx, name, create)
 	}
 	if statusOf(err) == http.StatusConflict {
 		return nil, fmt.Errorf("%w: %w", catalog.ErrExists, err)
 	}
+	if statusOf(err) == http.StatusBadRequest && request.Location == "" {
+		return nil, fmt.Errorf("%w; if the catalog needs a location for a new table, as AWS Glue does, set warehouse", err)
+	}
 	return table, err
+}
+
+// prepareNamespace creates a namespace that is known to be missing. SeaweedFS cannot create a namespace any more once it was asked for
+// a table in it. A catalog that refuses to show the namespace may still create the table.
+func (c *Catalog) prepareNamespace(ctx context.Context, r *routes, namespace []string) error {
+	_, err := c.request(ctx, http.MethodGet, r.namespace(namespace), nil)
+	if statusOf(err) == http.StatusNotFound {
+		err = c.createNamespaces(ctx, r, namespace)
+	}
+
+	refusal, isRefused := errors.AsType[*statusError](err)
+	lacksRoute := isRefused && (refusal.status == http.StatusNotFound || refusal.status == http.StatusNotImplemented)
+	if lacksRoute || errors.Is(err, metadata.ErrUnsupported) {
+		return nil
+	}
+	return err
 }
 
 // createNamespaces creates the levels of a namespace that are missing. It asks first, because a user may lack the permission to
@@ -169,7 +200,8 @@ func (c *Catalog) Commit(ctx context.Context, name catalog.Name, change metadata
 		return nil, err
 	}
 
-	table, err := c.requestTable(ctx, http.MethodPost, r.table(name), body)
+	commit := call{method: http.MethodPost, address: r.table(name), body: body, isCommit: true, tableToken: c.access.of(name).token}
+	table, err := c.requestTable(ctx, name, commit)
 	switch status := statusOf(err); {
 	case status == http.StatusNotFound:
 		return nil, fmt.Errorf("%w: %s", catalog.ErrNoTable, name)
@@ -197,8 +229,8 @@ func (c *Catalog) explainInvalidCommit(ctx context.Context, name catalog.Name, b
 }
 
 // requestTable sends a request whose answer is a LoadTableResult or a CommitTableResponse.
-func (c *Catalog) requestTable(ctx context.Context, method, address string, body []byte) (*catalog.Table, error) {
-	text, err := c.request(ctx, method, address, body)
+func (c *Catalog) requestTable(ctx context.Context, name catalog.Name, q call) (*catalog.Table, error) {
+	text, err := c.perform(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -206,16 +238,20 @@ func (c *Catalog) requestTable(ctx context.Context, method, address string, body
 	var answer struct {
 		Location string          `json:"metadata-location"`
 		Metadata json.RawMessage `json:"metadata"`
+		tableConfig
 	}
 	if json.Unmarshal(text, &answer) != nil || answer.Metadata == nil {
-		return nil, fmt.Errorf("%s %s: the answer is not JSON with a table's metadata", method, address)
+		return nil, fmt.Errorf("%s %s: the answer is not JSON with a table's metadata", q.method, q.address)
 	}
 	m, err := metadata.Parse(answer.Metadata)
 	if err != nil {
 		return nil, err
 	}
 
-	storage, err := c.options.Storage(m.Location)
+	if !q.isCommit {
+		c.access.offer(name, newTableAccess(m.Location, answer.over(c.routes.Load().config, m.Location), time.Now()))
+	}
+	storage, err := c.storage(name, m.Location)
 	if err != nil {
 		return nil, fmt.Errorf("the catalog has the table at %.300q: %w", m.Location, err)
 	}

@@ -69,7 +69,9 @@ func newScripted(t *testing.T, o Options, expected ...exchange) (*Catalog, *scri
 
 	o.URI, o.Transport, o.Timeout = "http://catalog.test/", s, time.Minute
 	if o.Storage == nil {
-		o.Storage = func(location string) (catalog.Storage, error) { return catalog.Storage{Root: location + "/"}, nil }
+		o.Storage = func(location string, _ map[string]string) (catalog.Storage, error) {
+			return catalog.Storage{Root: location + "/"}, nil
+		}
 	}
 	return assert.Must(New(o)), s
 }
@@ -169,7 +171,9 @@ func TestInvalidNamesAndAddressesSendNothing(t *testing.T) {
 }
 
 func TestAForbiddenLocationIsRefused(t *testing.T) {
-	forbid := func(string) (catalog.Storage, error) { return catalog.Storage{}, connect.ErrNotAllowed }
+	forbid := func(string, map[string]string) (catalog.Storage, error) {
+		return catalog.Storage{}, connect.ErrNotAllowed
+	}
 	c, _ := newScripted(t, Options{Storage: forbid}, plainConfig, answer(load, 200, tableAt(1)))
 	_, err := c.Load(t.Context(), orders)
 	assert.Result(t, "Load", "", err, `error: at "s3://lake/t": not allowed`)
@@ -177,11 +181,12 @@ func TestAForbiddenLocationIsRefused(t *testing.T) {
 
 func TestCreateMakesTheMissingLevels(t *testing.T) {
 	const create, namespaces = "POST /v1/namespaces/a%1Fb%1Fc%1Fd/tables", "POST /v1/namespaces"
-	c, s := newScripted(t, Options{Root: "s3://lake/"}, plainConfig, refusal(create, 404),
+	const look = "GET /v1/namespaces/a%1Fb%1Fc%1Fd"
+	c, s := newScripted(t, Options{Root: "s3://lake/"}, plainConfig, refusal(look, 404),
 		refusal("GET /v1/namespaces/a", 403), answer("GET /v1/namespaces/a%1Fb", 200, "{}"),
 		refusal("GET /v1/namespaces/a%1Fb%1Fc", 404), refusal(namespaces, 409),
 		refusal("GET /v1/namespaces/a%1Fb%1Fc%1Fd", 404), answer(namespaces, 200, "{}"),
-		answer(create, 200, tableAt(0)), refusal(create, 409))
+		answer(create, 200, tableAt(0)), refusal(look, 403), refusal(create, 409))
 	name := catalog.Name{Namespace: []string{"a", "b", "c", "d"}, Table: "t"}
 	d := metadata.Definition{Schema: schema.Schema{Fields: []schema.Field{}}, Properties: map[string]string{"k": "v"}}
 
@@ -189,7 +194,8 @@ func TestCreateMakesTheMissingLevels(t *testing.T) {
 	assert.NoError(t, err)
 	assert.Equal(t, "the namespace", s.bodies[7], `{"namespace":["a","b","c","d"],"properties":{}}`)
 	for _, part := range []string{
-		`"name":"t"`, `"location":"s3://lake/a/b/c/d/t"`, `"partition-spec":{"spec-id":0,"fields":[]}`, `{"format-version":"2","k":"v"}`,
+		`"name":"t"`, `"location":"s3://lake/a/b/c/d/t"`, `"partition-spec":{"spec-id":0,"fields":[]}`,
+		`{"format-version":"2","gregor.manifest-names":"true","k":"v"}`,
 	} {
 		assert.Equal(t, part+" is in "+s.bodies[8], strings.Contains(s.bodies[8], part), true)
 	}

@@ -33,13 +33,13 @@ type SigV4 struct {
 }
 
 // authorize adds the login to a request, and returns the secret that the request then carries.
-func (c *Catalog) authorize(r *http.Request, body []byte) (secret string, err error) {
+func (c *Catalog) authorize(r *http.Request, q call) (secret string, err error) {
 	if c.options.SigV4 != nil {
-		return c.options.SigV4.sign(r, body)
+		return c.options.SigV4.sign(r, q.body)
 	}
 
-	token := c.options.Token
-	if c.options.OAuth != nil {
+	token := cmp.Or(q.tableToken, c.options.Token)
+	if c.options.OAuth != nil && q.tableToken == "" {
 		token, err = c.accessToken(r.Context())
 		if err != nil {
 			return "", fmt.Errorf("get a token for the catalog: %w", err)
@@ -115,6 +115,7 @@ func (c *Catalog) accessToken(ctx context.Context) (string, error) {
 		return "", permanent{err}
 	}
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	c.addHeaders(r)
 
 	asked := time.Now()
 	text, err := c.send(r, o.ClientSecret)

@@ -48,17 +48,35 @@ func statusOf(err error) int {
 	return 0
 }
 
-// request returns the body of a successful answer of the catalog.
+// call is a request to the catalog.
+type call struct {
+	method, address string
+	body            []byte
+	// isCommit is set if the answer has no configuration of the table.
+	isCommit bool
+	// tableToken, if it is set, is tried before the connector's own login.
+	tableToken string
+}
+
 func (c *Catalog) request(ctx context.Context, method, address string, body []byte) ([]byte, error) {
+	return c.perform(ctx, call{method: method, address: address, body: body})
+}
+
+// perform returns the body of a successful answer of the catalog.
+func (c *Catalog) perform(ctx context.Context, q call) ([]byte, error) {
 	for isRepeat := false; ; isRepeat = true {
-		r, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
+		r, err := http.NewRequestWithContext(ctx, q.method, q.address, bytes.NewReader(q.body))
 		if err != nil {
 			return nil, permanent{err}
 		}
-		if body != nil {
+		if q.body != nil {
 			r.Header.Set("Content-Type", "application/json")
 		}
-		secret, err := c.authorize(r, body)
+		if c.options.Vended {
+			r.Header.Set("X-Iceberg-Access-Delegation", "vended-credentials")
+		}
+		c.addHeaders(r)
+		secret, err := c.authorize(r, q)
 		if err != nil {
 			return nil, err
 		}
@@ -66,6 +84,10 @@ func (c *Catalog) request(ctx context.Context, method, address string, body []by
 		answer, err := c.send(r, secret)
 		refusal, isRefused := errors.AsType[*statusError](err)
 		isTokenRejected := isRefused && (refusal.status == http.StatusUnauthorized || refusal.status == statusTokenExpired)
+		if q.tableToken != "" && (isTokenRejected || statusOf(err) == http.StatusForbidden) {
+			q.tableToken = ""
+			return c.perform(ctx, q)
+		}
 		if !isTokenRejected || c.options.OAuth == nil || isRepeat {
 			return answer, err
 		}
@@ -101,6 +123,7 @@ func (c *Catalog) send(r *http.Request, secret string) ([]byte, error) {
 	if secret != "" {
 		reason = strings.ReplaceAll(reason, secret, "[hidden]")
 	}
+	reason = c.hideHeaders(reason)
 	refusal := &statusError{status: response.StatusCode, isFromCatalog: isFromCatalog}
 	refusal.text = fmt.Sprintf("%s: status %d", what, refusal.status)
 	if reason != "" {

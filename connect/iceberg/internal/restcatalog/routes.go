@@ -33,6 +33,8 @@ type routes struct {
 	namespaces string
 	// separator stands between the levels of a namespace, and is escaped.
 	separator string
+	// config has the catalog's properties, which a table's own replace.
+	config properties
 }
 
 func (r *routes) namespace(levels []string) string {
@@ -76,7 +78,7 @@ func (c *Catalog) routesFor(ctx context.Context, name catalog.Name) (*routes, er
 		return nil, err
 	}
 
-	r, err := parseRoutes(c.options.URI, text)
+	r, err := parseRoutes(c.options.URI, c.options.Prefix, text)
 	if err != nil {
 		return nil, permanent{fmt.Errorf("GET %s: %w", address, err)}
 	}
@@ -85,19 +87,16 @@ func (c *Catalog) routesFor(ctx context.Context, name catalog.Name) (*routes, er
 }
 
 // parseRoutes reads a CatalogConfig. It ignores an override of the address, which would send the credentials elsewhere.
-func parseRoutes(uri string, config []byte) (*routes, error) {
-	type properties struct {
-		Prefix    string `json:"prefix"`
-		Separator string `json:"namespace-separator"`
-	}
+func parseRoutes(uri, ownPrefix string, config []byte) (*routes, error) {
 	var answer struct{ Defaults, Overrides properties }
 	if json.Unmarshal(config, &answer) != nil {
 		return nil, errors.New("the answer is not the configuration of an Iceberg catalog; check the address")
 	}
 
 	// Both arrive escaped, and a prefix may have several segments.
-	prefix := strings.Trim(cmp.Or(answer.Overrides.Prefix, answer.Defaults.Prefix), "/")
-	r := &routes{namespaces: uri + "/v1/namespaces", separator: cmp.Or(answer.Overrides.Separator, answer.Defaults.Separator, "%1F")}
+	prefix := strings.Trim(cmp.Or(answer.Overrides["prefix"], ownPrefix, answer.Defaults["prefix"]), "/")
+	r := &routes{namespaces: uri + "/v1/namespaces", config: answer.Defaults.with(answer.Overrides)}
+	r.separator = cmp.Or(r.config["namespace-separator"], "%1F")
 	if prefix != "" {
 		r.namespaces = uri + "/v1/" + prefix + "/namespaces"
 	}

@@ -109,7 +109,7 @@ func (w *Writer) storeDeletedKeys(ctx context.Context, properties map[string]str
 
 	if w.deleted.unstored.Bytes() > 0 {
 		content := encodeKeyList(next.Newest, w.deleted.unstored)
-		next = keyLists{Newest: catalog.FileName(w.table.Metadata.UUID, w.now(), "-deleted-keys.bin"), Count: next.Count + 1}
+		next = keyLists{Newest: w.newName(metadataDir, "-deleted-keys.bin"), Count: next.Count + 1}
 		if err := w.put(ctx, locationIn(w.table, metadataDir+"/"+next.Newest), bytes.NewReader(content)); err != nil {
 			return err
 		}

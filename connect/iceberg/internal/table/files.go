@@ -36,7 +36,15 @@ func locationIn(t *catalog.Table, name string) string {
 
 // newLocation names a file that is begun now.
 func (w *Writer) newLocation(dir, extension string) string {
-	return locationIn(w.table, dir+"/"+catalog.FileName(w.table.Metadata.UUID, w.now(), extension))
+	return locationIn(w.table, dir+"/"+w.newName(dir, extension))
+}
+
+func (w *Writer) newName(dir, extension string) string {
+	m := w.table.Metadata
+	if dir == metadataDir && m.Properties[catalog.ManifestNamesProperty] == "true" {
+		return catalog.ManifestName(m.UUID, w.now())
+	}
+	return catalog.FileName(m.UUID, w.now(), extension)
 }
 
 func (w *Writer) put(ctx context.Context, location string, content io.Reader) error {

@@ -26,7 +26,7 @@ type descent int
 const (
 	descends descent = iota
 	doesNotDescend
-	// unknownDescent: the snapshots between the two have expired.
+	// unknownDescent: the snapshots between the two have expired, or the catalog does not name parents, as Nessie does not.
 	unknownDescent
 )
 
@@ -40,7 +40,9 @@ func descentFrom(m *metadata.Metadata, id, sequenceNumber int64) descent {
 		switch {
 		case s.ParentID != nil && *s.ParentID == id:
 			return descends
-		case s.ParentID == nil || s.SequenceNumber <= sequenceNumber+1:
+		case s.ParentID == nil && s.SequenceNumber > sequenceNumber:
+			return unknownDescent
+		case s.SequenceNumber <= sequenceNumber+1:
 			return doesNotDescend
 		}
 	}
@@ -91,7 +93,7 @@ func (w *Writer) checkMarker(ctx context.Context, last marker) error {
 	sum, err := w.sumRows(ctx)
 	if err == nil && sum != last.Checksum {
 		return fmt.Errorf("%w, or another writer has deleted rows: it does not have the rows of the snapshot %d, and the snapshots that "+
-			"would tell why have expired; use a new table, or accept its rows by removing its property %s",
+			"would tell why have expired or are not shown; use a new table, or accept its rows by removing its property %s",
 			ErrRolledBack, last.SnapshotID, markerProperty)
 	}
 	return err

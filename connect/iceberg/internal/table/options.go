@@ -29,6 +29,8 @@ type Options struct {
 	Name    catalog.Name
 	// Topic and TopicID are stored with the offsets. A table has one topic.
 	Topic, TopicID string
+	// RestoredEnds is set if the topic is a restored copy of the table's topic. It returns where each partition ended after the restore.
+	RestoredEnds func(context.Context) (map[int32]int64, error)
 
 	// Key has the primitive fields that identify a row. With a key, a row replaces the one that has the same key, and the
 	// table must have one Writer. Without one, rows are appended.

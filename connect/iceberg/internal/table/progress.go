@@ -22,6 +22,7 @@ const (
 	caughtUpProperty    = "gregor.caught-up-ms"
 	deletedKeysProperty = "gregor.deleted-keys"
 	logStartsProperty   = "gregor.log-starts"
+	gapProperty         = "gregor.has-gap"
 	markerProperty      = "gregor.last-snapshot"
 )
 
@@ -38,6 +39,7 @@ type Progress struct {
 	deletedKeys keyLists
 	// logStarts has the partitions whose logs began above 0 when the table was created. It is nil if that is unknown.
 	logStarts map[int32]int64
+	hasGap    bool
 	// marker is nil before the first commit, and after a person has removed it.
 	marker *marker
 }
@@ -52,7 +54,7 @@ type marker struct {
 
 // ProgressOf reads a table's properties. Topic is empty if no Writer has written to the table.
 func ProgressOf(m *metadata.Metadata) (Progress, error) {
-	p := Progress{Topic: m.Properties[topicProperty], TopicID: m.Properties[topicIDProperty]}
+	p := Progress{Topic: m.Properties[topicProperty], TopicID: m.Properties[topicIDProperty], hasGap: m.Properties[gapProperty] == "true"}
 	if err := readProperty(m, offsetsProperty, &p.Offsets); err != nil {
 		return Progress{}, err
 	}
@@ -143,6 +145,8 @@ type Log struct {
 	// Compacted is set if cleanup.policy includes compact.
 	Compacted       bool
 	DeleteRetention time.Duration
+	// AcceptsLostTombstones makes CheckLog note a gap instead of failing, if tombstones may be missing.
+	AcceptsLostTombstones bool
 }
 
 // SetLogStarts gives the first offsets of all partitions of the topic, for a table that is yet to be created.
@@ -154,6 +158,14 @@ func (w *Writer) SetLogStarts(starts map[int32]int64) {
 // LogStart returns where a partition began when the table was created. That is 0 for one that was added later.
 func (w *Writer) LogStart(partition int32) (_ int64, known bool) {
 	return w.progress.logStarts[partition], w.progress.logStarts != nil
+}
+
+// NoteGap says that the table may differ from its source permanently. The commit that moves the offsets past the gap stores that.
+func (w *Writer) NoteGap() { w.hasNewGap = true }
+
+// HasGap reports whether any Writer has noted a gap. Release 0.5 noted none, but its tables show if they began behind missing records.
+func (w *Writer) HasGap() bool {
+	return w.hasNewGap || w.progress.hasGap || (w.isKeyed() && len(w.progress.logStarts) > 0)
 }
 
 // CaughtUp says that the Writer has got every record that the partition had at a time.
@@ -184,10 +196,12 @@ func (w *Writer) CheckLog(partition int32, l Log) error {
 	case p.assigned > l.End:
 		return w.fail(fmt.Errorf("%w: it has the records before offset %d of %s-%d, but the log ends at %d, so the topic has lost "+
 			"records or was restored; use a new table", ErrGap, p.assigned, w.options.Topic, partition, l.End))
+	case l.AcceptsLostTombstones && mayLackTombstones:
+		w.NoteGap()
 	case mayLackTombstones:
 		return w.fail(fmt.Errorf("%w: it has been behind on %s-%d for %s, and compaction removes tombstones after %s "+
-			"(delete.retention.ms), so deleted rows could remain; use a new table, or accept that by removing the table's property %s",
-			ErrGap, w.options.Topic, partition, behind.Round(time.Second), l.DeleteRetention, caughtUpProperty))
+			"(delete.retention.ms), so deleted rows could remain; use a new table",
+			ErrGap, w.options.Topic, partition, behind.Round(time.Second), l.DeleteRetention))
 	}
 	return nil
 }

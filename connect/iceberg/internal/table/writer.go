@@ -40,6 +40,8 @@ type Writer struct {
 
 	// logStarts are stored with a new table. They are nil if they are unknown.
 	logStarts map[int32]int64
+	// hasNewGap is set by NoteGap.
+	hasNewGap bool
 
 	positions map[int32]*position
 	// batch has what is not committed, or is nil.
@@ -59,6 +61,10 @@ func Open(ctx context.Context, o Options) (*Writer, error) {
 	w.deletesMemory.memory = w.options.Memory
 	w.deleted = newDeletedKeys(w.options.Memory)
 	if err := w.refresh(ctx); err != nil {
+		w.Close()
+		return nil, w.fail(err)
+	}
+	if err := w.followRestore(ctx); err != nil {
 		w.Close()
 		return nil, w.fail(err)
 	}
@@ -141,14 +147,18 @@ func (w *Writer) adopt(ctx context.Context, t *catalog.Table) error {
 	return w.loadDeletedKeys(ctx)
 }
 
+func (w *Writer) hasOtherTopicID(p Progress) bool {
+	return len(p.Offsets) > 0 && p.TopicID != "" && p.TopicID != w.options.TopicID
+}
+
 func (w *Writer) checkOwner(t *catalog.Table, p Progress) error {
 	key, hasKey := t.Metadata.Properties[keyProperty]
 	switch {
 	case p.Topic != "" && p.Topic != w.options.Topic:
 		return fmt.Errorf("%w: it has the records of %.249q, not of %q; use another table", ErrOtherTopic, p.Topic, w.options.Topic)
-	case len(p.Offsets) > 0 && p.TopicID != "" && p.TopicID != w.options.TopicID:
+	case w.hasOtherTopicID(p) && w.options.RestoredEnds == nil:
 		return fmt.Errorf("%w: its offsets are those of a topic %q with the id %.40q, and that topic now has the id %q, because it was "+
-			"created again or is in another cluster; use a new table", ErrOtherTopic, p.Topic, p.TopicID, w.options.TopicID)
+			"created again, was restored or is in another cluster; use a new table", ErrOtherTopicID, p.Topic, p.TopicID, w.options.TopicID)
 	case hasKey && key != w.keyText():
 		return fmt.Errorf("%w: it was written with the key columns %.200s, and would now be written with %s; restore the mode, or use "+
 			"a new table", ErrUnsupported, key, w.keyText())
@@ -165,6 +175,9 @@ func (w *Writer) identity() map[string]string {
 	properties := map[string]string{topicProperty: w.options.Topic, topicIDProperty: w.options.TopicID, keyProperty: w.keyText()}
 	if count := max(w.progress.partitionCount, w.partitionCount); count > 0 {
 		properties[partitionsProperty] = propertyText(count)
+	}
+	if w.hasNewGap {
+		properties[gapProperty] = "true"
 	}
 	return properties
 }

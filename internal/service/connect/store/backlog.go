@@ -11,9 +11,11 @@ import (
 // BacklogInterval is how often a task that keeps tables renews its sample. Each is a record in the status topic.
 const BacklogInterval = time.Minute
 
-// BacklogSample says what a task's tables lacked at a time. Both are in milliseconds.
+// BacklogSample says what a task's tables lacked at a time. Times are in milliseconds.
 type BacklogSample struct {
 	At int64 `json:"at"`
+	// HasGap is as in tablesink.Backlog.
+	HasGap bool `json:"has_gap,omitempty"`
 	// Age is that of the oldest record that was not in its table. It is 0 if there was none, and -1 if that was unknown.
 	Age int64 `json:"age"`
 }
@@ -24,7 +26,7 @@ func (b BacklogSample) Following(last BacklogSample) BacklogSample {
 
 	// A task that has just started underestimates the age until it has read a record.
 	isMuchOlder := b.Age > last.Age+BacklogInterval.Milliseconds()
-	if isRecent && !isMuchOlder && (b.Age < 0) == (last.Age < 0) {
+	if isRecent && b.HasGap == last.HasGap && !isMuchOlder && (b.Age < 0) == (last.Age < 0) {
 		return last
 	}
 	return b
@@ -36,7 +38,7 @@ func (s *Status) SetBacklog(b tablesink.Backlog, now time.Time) {
 		return
 	}
 
-	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1}
+	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1, HasGap: b.HasGap}
 	if age, known := b.Age(now); known {
 		s.Backlog.Age = age.Milliseconds()
 	}

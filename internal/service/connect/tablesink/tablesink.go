@@ -28,6 +28,9 @@ type Sink interface {
 // ErrNoTable means that a topic has no table yet.
 var ErrNoTable = errors.New("the topic has no table")
 
+// ErrNotRestored means that a topic does not come from a backup.
+var ErrNotRestored = errors.New("the topic was not restored from a backup")
+
 // Name is that of a table in a catalog.
 type Name struct{ Namespace, Table string }
 
@@ -52,6 +55,8 @@ type Task interface {
 type Runtime interface {
 	// DescribeTopic asks the brokers. It may be called from the first call of Assigned on.
 	DescribeTopic(ctx context.Context, topic string) (Topic, error)
+	// RestoredEnds returns the offset at which each partition ended when the topic was restored from a backup, or ErrNotRestored.
+	RestoredEnds(ctx context.Context, topic string) (map[int32]int64, error)
 	// CountPartitions is as DescribeTopic, but its answer never comes from a cache.
 	CountPartitions(ctx context.Context, topic string) (int, error)
 	// SetBacklog replaces what the status and the metrics show.
@@ -87,7 +92,9 @@ type Cleanup struct {
 
 // Backlog describes the records that a task's tables lack.
 type Backlog struct {
-	State State
+	// HasGap is set if a table may differ from its source permanently. State covers only the records that the topics still have.
+	HasGap bool
+	State  State
 	// Oldest is the time of the oldest such record. It is zero unless State is Pending or later.
 	Oldest time.Time
 }

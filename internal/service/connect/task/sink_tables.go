@@ -84,11 +84,16 @@ func (a *attempt) SetBacklog(b tablesink.Backlog) {
 	if b.State >= tablesink.Pending {
 		a.stats.set(oldestPendingMillis, b.Oldest.UnixMilli())
 	}
+	gap := int64(0)
+	if b.HasGap {
+		gap = 1
+	}
+	a.stats.set(tableGap, gap)
 	a.stats.set(backlogState, int64(b.State))
 }
 
 func (s *stats) backlog() tablesink.Backlog {
-	b := tablesink.Backlog{State: tablesink.State(s.get(backlogState))}
+	b := tablesink.Backlog{State: tablesink.State(s.get(backlogState)), HasGap: s.get(tableGap) != 0}
 	if b.State >= tablesink.Pending {
 		b.Oldest = time.UnixMilli(s.get(oldestPendingMillis))
 	}

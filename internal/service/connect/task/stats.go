@@ -33,6 +33,7 @@ const (
 	abandoned
 	restarts
 	probationMillis // not 0 from a failure until the task has recovered; see recovery.go
+	tableGap        // 1 if a table has a gap
 	backlogState
 	oldestPendingMillis
 	statCount

@@ -122,6 +122,9 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 
 func (j *connectorJob) setBacklog(p *rest.Progress) {
 	j.HasTables = true
+	if p.HasGap && j.Health == jobHealth("RUNNING") {
+		j.Health = view.HealthOf(diagnose.Warning, "Table has a gap")
+	}
 	if p.PendingAgeMs == nil {
 		return
 	}
