@@ -50,7 +50,8 @@ func newTrial(t *testing.T, seed uint64, p place, current settings) *trial {
 	tr.sql(`CREATE TABLE customers (id int PRIMARY KEY, version int DEFAULT 0, at timestamptz, note text);
 		ALTER TABLE customers REPLICA IDENTITY FULL`)
 	tr.insert(300)
-	startWorker(t, tr.broker, "sources").apply(t, "shop", tr.source())
+	source := tr.source().with(settings{"topic.creation.default.partitions": "3", "topic.creation.default.cleanup.policy": "delete"})
+	startWorker(t, tr.broker, "sources").apply(t, "shop", source)
 
 	tr.workers = []*worker{startWorker(t, tr.broker, "sinks"), startWorker(t, tr.broker, "sinks")}
 	w := tr.workers[0]

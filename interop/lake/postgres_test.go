@@ -74,16 +74,6 @@ func (d database) sql(statements string) (rows []row) {
 
 func (d database) topic() string { return d.name + ".public.customers" }
 
-// source returns the settings of the guide's exact copy.
-func (d database) source() settings {
-	return withSchemas.with(settings{
-		"connector.class": "postgres-cdc", "database.hostname": "127.0.0.1", "database.port": d.port, "database.user": localpostgres.User,
-		"database.dbname": d.name, "topic.prefix": d.name, "slot.name": d.name, "table.include.list": "public.customers",
-		"publication.autocreate.mode": "filtered", "gregor.exact.copy": "true", "status.update.interval.ms": "200",
-		"topic.creation.default.partitions": "3", "topic.creation.default.replication.factor": "1",
-	})
-}
-
 const (
 	floatText  = "CASE WHEN $ = 'NaN' THEN 'NaN' ELSE encode(float8send($), 'hex') END"
 	microsText = "(extract(epoch FROM $) * 1000000)::bigint"

@@ -46,8 +46,9 @@ func TestRandomTablesUnderFaults(t *testing.T) {
 						randomCopy: newRandomCopy(newDatabase(t, server, fmt.Sprint("seed", seed)), seed),
 						sources:    sources, sinks: sinks, place: p, faults: f,
 					}
+					c.hasPartitions = seed%3 == 0
 					c.disturb()
-					c.wantEqual(readable.table(c.name), c.statements.Rand, 4)
+					c.wantEqual(readable.table(c.tableName("")), c.statements.Rand, 4)
 				})
 			}
 		})
@@ -66,11 +67,11 @@ type disturbedCopy struct {
 func (c *disturbedCopy) disturb() {
 	c.faults.begin(seeds.Fresh(c.t))
 	c.startSource(c.sources)
-	c.sinks[0].apply(c.t, c.name, sinkOf(c.topic(), c.name, c.place))
+	c.sinks[0].apply(c.t, c.name, c.sink(c.place, ""))
 	c.catchUp()
 
 	// A change of the schema has the table read again, which would hide a fault of the updates. So each state is compared first.
-	for _, statement := range []func() string{c.statements.Change, c.statements.Alter} {
+	for _, statement := range []func() string{c.statements.Change, c.truncate, c.statements.Alter} {
 		w := c.interrupt(statement, syscall.SIGKILL)
 		w.Wait()
 		w.start()
@@ -94,7 +95,7 @@ func (c *disturbedCopy) disturb() {
 func (c *disturbedCopy) catchUp() {
 	c.t.Helper()
 	want := c.content()
-	c.sources.awaitRows(c.t, c.place.table(c.name), want.columns, want.rows, c.name)
+	c.sources.awaitRows(c.t, c.place.table(c.tableName("")), want.columns, want.rows, c.name)
 }
 
 // change includes an insert, so that the table does not have the right rows without a commit.

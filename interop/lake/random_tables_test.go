@@ -7,10 +7,13 @@ package lake
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
+	"gregor/internal/testing/await"
+	"gregor/interop/fixture"
 	"gregor/interop/randomtable"
 )
 
@@ -33,13 +36,13 @@ func TestRandomTables(t *testing.T) {
 		seeds = 7 // These have all types.
 	}
 
-	server := startPostgres(t)
-	w := startWorker(t, startBroker(t), "lake")
+	server, broker := startPostgres(t), startBroker(t)
+	w := startWorker(t, broker, "lake")
 	directory := inDirectory(t)
 	places := []place{directory, directory.servedBy(w), directory, directory.servedBy(w), directory}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			copyRandomTable(newDatabase(t, server, fmt.Sprint("seed", seed)), w, places[seed%len(places)], seed)
+			copyRandomTable(newDatabase(t, server, fmt.Sprint("seed", seed)), broker, w, places[seed%len(places)], seed)
 		})
 	}
 }
@@ -50,6 +53,8 @@ type randomCopy struct {
 	statements *randomtable.Table
 	key        randomtable.Key
 	history    []string
+	// hasPartitions gives the topic several partitions, unlike the guide.
+	hasPartitions bool
 }
 
 func newRandomCopy(d database, seed int) *randomCopy {
@@ -80,16 +85,37 @@ func (c *randomCopy) run(statement string) {
 	c.sql(statement)
 }
 
-func (c *randomCopy) startSource(w *worker) {
-	w.apply(c.t, c.name, c.source().with(settings{"publish.via.partition.root": fmt.Sprint(c.statements.IsPartitioned())}))
+// truncate returns a transaction with rows before and after a TRUNCATE, or an insert if the copy would have to stop there.
+func (c *randomCopy) truncate() string {
+	if c.hasPartitions || c.statements.IsPartitioned() {
+		return c.statements.Insert()
+	}
+	return c.statements.Insert() + "; TRUNCATE customers; " + c.statements.Insert()
 }
 
-func copyRandomTable(d database, w *worker, p place, seed int) {
+// startSource waits for the topic, because a sink looks for new topics only every few seconds.
+func (c *randomCopy) startSource(w *worker) {
+	s := c.source()
+	if c.statements.IsPartitioned() {
+		s["publish.via.partition.root"] = "true"
+	}
+	if c.hasPartitions {
+		s["topic.creation.default.partitions"] = "3"
+	}
+	w.apply(c.t, c.name, s)
+
+	await.Until(c.t, "the topic or a refusal", func() (bool, string) {
+		_, topics := w.call(http.MethodGet, "/connectors/"+c.name+"/topics", nil)
+		return strings.Contains(string(topics), c.topic()) || w.failure(c.name) != "", string(topics)
+	})
+}
+
+func copyRandomTable(d database, broker *fixture.Server, w *worker, p place, seed int) {
 	rc := newRandomCopy(d, seed)
 	t, statements, run := d.t, rc.statements, rc.run
-	source, sink, lake := d.name, d.name+"-table", p.table(d.name)
+	source, sink, lake := d.name, d.name+"-table", p.table(d.tableName(""))
 	rc.startSource(w)
-	w.apply(t, sink, sinkOf(d.topic(), d.name, p))
+	w.apply(t, sink, d.sink(p, ""))
 	if rc.key.Refusal != "" {
 		w.wantFailure(t, cmp.Or(refusalsOfSink[rc.key.Columns], rc.key.Refusal), sink, source)
 		return
@@ -120,8 +146,11 @@ func copyRandomTable(d database, w *worker, p place, seed int) {
 			run(statements.Change())
 			run(randomtable.Pick(statements.Rand, []func() string{statements.Change, statements.Alter})())
 		}
+		run(rc.truncate())
+		run(statements.Change())
+		run(statements.Alter())
 		if isStopped {
-			w.apply(t, sink, sinkOf(d.topic(), d.name, p))
+			w.apply(t, sink, d.sink(p, ""))
 		}
 		catchUp()
 	}
@@ -130,4 +159,11 @@ func copyRandomTable(d database, w *worker, p place, seed int) {
 		filters = 4
 	}
 	d.wantEqual(lake, statements.Rand, filters)
+
+	// Compaction leaves the truncated rows in the topic, and a new table must not get them.
+	w.remove(sink)
+	compact(t, broker, d.topic(), func() { run(statements.Insert()) })
+	w.apply(t, sink, d.sink(p, "_rebuilt"))
+	c := d.content()
+	w.awaitRows(t, p.table(d.tableName("_rebuilt")), c.columns, c.rows, source, sink)
 }
