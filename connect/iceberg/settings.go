@@ -7,17 +7,21 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 	"unicode"
 
 	"gregor/connect"
 	"gregor/connect/iceberg/internal/rows"
 	"gregor/connect/iceberg/internal/schema"
+	"gregor/connect/iceberg/internal/table"
+	"gregor/internal/service/connect/tablesink"
 )
 
 const (
 	warehouseSetting   = "warehouse"
 	namespaceSetting   = "table.namespace"
 	nameSetting        = "table.name.format"
+	layoutSetting      = "table.layout"
 	modeSetting        = "mode"
 	periodSetting      = "partition.by"
 	timeFieldSetting   = "partition.field"
@@ -48,6 +52,7 @@ func tableSettings() []connect.Setting {
 		{Name: modeSetting, Default: "append", OneOf: []string{"append", modeUpsert}, Importance: "HIGH", Doc: "append: a row for each record. upsert: a row for each key, which a tombstone or a change event deletes."},
 		{Name: namespaceSetting, Default: "default", Check: checkNamespace, Doc: "The namespace of the tables. With catalog.uri, dots separate its levels."},
 		{Name: nameSetting, Default: topicPlaceholder, Check: checkNameFormat, Doc: "The name of a topic's table. ${topic} stands for the topic, with underscores for its dots."},
+		{Name: layoutSetting, Type: connect.SettingInt, Default: "2", Check: connect.Between(1, table.LatestVersion), Importance: "LOW", Doc: "The layout of new tables. Choose 1 only if a worker of release 0.5 must be able to write them."},
 		{Name: periodSetting, Default: "none", OneOf: []string{"none", "day", "hour"}, Doc: "How a new table is partitioned, in UTC."},
 		{Name: timeFieldSetting, Doc: "The field of dates or timestamps by which a new table is partitioned. The default is the record's timestamp."},
 		{Name: intervalSetting, Type: connect.SettingLong, Default: "60000", Check: connect.Between(1, 6*hour), Doc: "The time between the commits of a table."},
@@ -66,6 +71,10 @@ func valueSettings() []connect.Setting {
 	return inGroup("Values", []connect.Setting{
 		{Name: rows.EnvelopeSetting, Default: string(rows.DetectEnvelope), OneOf: []string{string(rows.DetectEnvelope), string(rows.DebeziumEnvelope), string(rows.NoEnvelope)}, Doc: "Which values are change events, whose field after is the row. auto: with mode=upsert, those in Debezium's form. debezium: all."},
 		{Name: schemalessSetting, Default: "stop", OneOf: []string{"stop", "accept"}, Doc: "What a task does with a change event that has no schema. After accept, dates and times may be numbers, and decimals base64."},
+		{Name: rows.ColumnsSetting, Check: checkColumns, Doc: "The types of new columns for JSON without schemas, such as price:decimal(12,2),user.id:long,extra:json. Other columns are inferred."},
+		{Name: rows.MaxColumnsSetting, Type: connect.SettingInt, Default: "1000", Check: connect.Between(0, rows.MaxInferred), Doc: "The number of columns, with nested ones, from which new fields of JSON without schemas go to the column _kafka_overflow. 0: only declared columns are added."},
+		{Name: rows.OverflowSetting, Default: "new", OneOf: []string{"new", "all"}, Doc: "Which tables keep JSON that fits no column in _kafka_overflow, and follow json.columns. new: tables of layout 2. all: also tables of layout 1, where such a record is otherwise bad."},
+		{Name: rows.EpochUnitSetting, Default: "auto", OneOf: []string{"auto", "seconds", "milliseconds", "microseconds", "nanoseconds"}, Doc: "The unit of numbers for timestamp columns, in JSON without schemas. auto: milliseconds, but seconds for a number below 10,000,000,000 in partition.field."},
 		{Name: "key.column", Default: "key", Required: true, Doc: "With mode=upsert, the column for a key that has no fields."},
 		{Name: rows.TimeTypeSetting, Default: "time", OneOf: []string{"time", "long"}, Doc: "The type of a time of day. long counts microseconds, and is for Spark, which cannot read the type time, and for MySQL's durations."},
 		{Name: rows.ExcessDigitsSetting, Default: "fail", OneOf: []string{"fail", "truncate"}, Doc: "Whether a time with digits after its microseconds is a bad record, or loses them."},
@@ -102,6 +111,11 @@ func checkNameFormat(format string) error {
 	return nil
 }
 
+func checkColumns(text string) error {
+	_, err := rows.ParseColumns(text)
+	return err
+}
+
 func checkPlaceholder(text string) error {
 	_, err := parsePlaceholder(text)
 	return err
@@ -134,16 +148,22 @@ func validateTables(c connect.Config) error {
 	return nil
 }
 
+var epochUnits = map[string]time.Duration{
+	"seconds": time.Second, "milliseconds": time.Millisecond, "microseconds": time.Microsecond, "nanoseconds": time.Nanosecond,
+}
+
 func rowOptions(c connect.Config) rows.Options {
 	o := rows.Options{
 		Upsert: c.String(modeSetting) == modeUpsert, Envelope: rows.Envelope(c.String(rows.EnvelopeSetting)),
 		PlainKeyColumn: c.String("key.column"), TimeField: c.String(timeFieldSetting),
 		LongTimes: c.String(rows.TimeTypeSetting) == "long", TruncateTimes: c.String(rows.ExcessDigitsSetting) == "truncate",
 		TextDecimals: c.String(rows.DecimalTypeSetting) == "string", VariableScale: -1,
+		EpochUnit: epochUnits[c.String(rows.EpochUnitSetting)], MaxColumns: c.Int(rows.MaxColumnsSetting), RawValue: tablesink.RawValue,
 	}
 	if c.Has(rows.VariableScaleSetting) {
 		o.VariableScale = c.Int(rows.VariableScaleSetting)
 	}
+	o.Declared, _ = rows.ParseColumns(c.String(rows.ColumnsSetting))  // The setting has been checked.
 	o.Placeholder, _ = parsePlaceholder(c.String(placeholderSetting)) // The setting has been checked.
 	return o
 }

@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,12 +63,12 @@ func (t *task) Assigned(ctx context.Context, committed map[connect.TopicPartitio
 		if t.topics[topic] == nil {
 			w, err := t.openTopic(ctx, topic, len(byTopic))
 			if err != nil {
-				return nil, t.explain(err)
+				return nil, t.explain(topic, err)
 			}
 			t.topics[topic] = w
 		}
 		if err := t.topics[topic].assign(ctx, byTopic[topic], starts); err != nil {
-			return nil, t.explain(err)
+			return nil, t.explain(topic, err)
 		}
 	}
 	t.silence.restart()
@@ -84,7 +85,7 @@ func (t *task) Write(ctx context.Context, records []connect.Record) error {
 			n++
 		}
 		if err := t.topics[topic].write(ctx, records[:n]); err != nil {
-			return t.explain(err)
+			return t.explain(topic, err)
 		}
 		records = records[n:]
 	}
@@ -93,7 +94,7 @@ func (t *task) Write(ctx context.Context, records []connect.Record) error {
 
 // Gap implements tablesink.Task.
 func (t *task) Gap(tp connect.TopicPartition) error {
-	return t.explain(t.topics[tp.Topic].checkTombstones(tp.Partition))
+	return t.explain(tp.Topic, t.topics[tp.Topic].checkTombstones(tp.Partition))
 }
 
 // Skipped implements tablesink.Task.
@@ -116,6 +117,7 @@ const upkeepSlice = 2 * time.Second
 
 func (t *task) Flush(ctx context.Context, force bool) (_ map[connect.TopicPartition]int64, err error) {
 	defer t.monitor.report()
+	defer t.reportOverflow()
 	began := time.Now()
 	drainedAt := t.silence.drainedAt(began)
 	defer func() { t.silence.noteFlush(began, err == nil && !force) }()
@@ -123,7 +125,7 @@ func (t *task) Flush(ctx context.Context, force bool) (_ map[connect.TopicPartit
 	durable := map[connect.TopicPartition]int64{}
 	for topic, w := range t.topics {
 		if err := w.flush(ctx, force, drainedAt); err != nil {
-			return nil, t.explain(err)
+			return nil, t.explain(topic, err)
 		}
 		for partition, offset := range w.table.Committed() {
 			if w.partitions[partition] != nil {
@@ -137,12 +139,35 @@ func (t *task) Flush(ctx context.Context, force bool) (_ map[connect.TopicPartit
 
 	// The order of a map differs each time, so no table waits for ever.
 	until := time.Now().Add(upkeepSlice)
-	for _, w := range t.topics {
+	for topic, w := range t.topics {
 		if err := w.upkeep(ctx, until); err != nil {
-			return nil, t.explain(err)
+			return nil, t.explain(topic, err)
 		}
 	}
 	return durable, nil
+}
+
+// reportOverflow leaves each table to the task that has partition 0, because the counts are those of the whole table.
+func (t *task) reportOverflow() {
+	if t.runtime == nil {
+		return
+	}
+
+	var all tablesink.Overflows
+	for topic, w := range t.topics {
+		if w.partitions[0] == nil {
+			continue
+		}
+		counted := w.table.Overflow()
+		for field, n := range counted.Fields {
+			all = append(all, tablesink.Overflow{Topic: topic, Field: field, Values: n, LastMillis: counted.LastMillis})
+		}
+	}
+
+	slices.SortFunc(all, func(a, b tablesink.Overflow) int {
+		return cmp.Or(cmp.Compare(b.Values, a.Values), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Field, b.Field))
+	})
+	t.runtime.SetOverflow(all)
 }
 
 // Revoked keeps the rows of a partition that is lost while others stay. Their commit is refused if the new owner was first.
@@ -161,6 +186,7 @@ func (t *task) Revoked(partitions []connect.TopicPartition) {
 		}
 	}
 	t.monitor.report()
+	t.reportOverflow()
 }
 
 func (t *task) Close() error {
@@ -176,7 +202,7 @@ func (t *task) Close() error {
 type rejection struct{ error }
 
 // explain adds the settings that help, and tells the runtime whether to repeat the call.
-func (t *task) explain(err error) error {
+func (t *task) explain(topic string, err error) error {
 	if rejected, ok := errors.AsType[rejection](err); ok || err == nil {
 		return rejected.error
 	}
@@ -196,11 +222,13 @@ func (t *task) explain(err error) error {
 
 	switch {
 	case needsPerson(err):
-		return connect.Permanent(err)
+		return &tablesink.TableError{Topic: topic, Err: connect.Permanent(err)}
+	case errors.Is(err, table.ErrColumnsChanged):
+		return fmt.Errorf("%w; %w", err, tablesink.ErrReadAgain)
 	case errors.Is(err, table.ErrMoved):
 		return fmt.Errorf("%w; the task restarts at the table's offsets", err)
 	}
-	return connect.Retriable(err)
+	return &tablesink.TableError{Topic: topic, Err: connect.Retriable(err)}
 }
 
 func needsPerson(err error) bool {

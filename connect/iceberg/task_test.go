@@ -33,9 +33,10 @@ import (
 type fakeWorker struct {
 	*tasktest.Task
 
-	mu      sync.Mutex
-	topic   tablesink.Topic
-	backlog tablesink.Backlog
+	mu       sync.Mutex
+	topic    tablesink.Topic
+	backlog  tablesink.Backlog
+	overflow tablesink.Overflows
 }
 
 func (w *fakeWorker) DescribeTopic(context.Context, string) (tablesink.Topic, error) {
@@ -55,6 +56,8 @@ func (w *fakeWorker) SetBacklog(b tablesink.Backlog) {
 	defer w.mu.Unlock()
 	w.backlog = b
 }
+
+func (w *fakeWorker) SetOverflow(all tablesink.Overflows) { w.overflow = all }
 
 func (w *fakeWorker) setLog(partition int32, start, end int64) {
 	w.mu.Lock()
@@ -184,8 +187,15 @@ func rowsIn(t *testing.T, tables catalog.Catalog, name string) string {
 	var rows []string
 	assert.NoError(t, table.Scan(t.Context(), loaded, func(row []schema.Value) error {
 		var cells []string
-		for _, v := range row {
-			if v.Form() == schema.IntegerForm {
+		for i, v := range row {
+			column := loaded.Metadata.Schema().Fields[i]
+			if v.IsNull() || isCopy(column) {
+				continue
+			}
+
+			if column.Type.Kind == schema.Decimal {
+				cells = append(cells, decimalOf(column.Type, v).RatString())
+			} else if v.Form() == schema.IntegerForm {
 				cells = append(cells, strconv.FormatInt(v.Int(), 10))
 			} else if v.Form() == schema.BytesForm {
 				cells = append(cells, strings.Clone(v.Text()))
@@ -259,7 +269,7 @@ func TestBadRecordsChangeNoRow(t *testing.T) {
 		`1=`:                                            "the key has the fields []",
 		`{"id":1}={"V":"b"}`:                            "ignore case",
 	} {
-		r := newRig(t, 1, "mode=upsert")
+		r := newRig(t, 1, "mode=upsert table.layout=1")
 		assert.Must(r.start())
 		assert.NoError(t, r.commit(0, `{"id":1}={"v":"a"}`))
 		assert.Must(r.start())

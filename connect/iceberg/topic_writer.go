@@ -23,8 +23,8 @@ const (
 	largestBuffer, smallestBuffer = 8 << 20, 128 << 10
 	// expectedTopics is how many topics a task with topics.regex plans for at least.
 	expectedTopics = 8
-	// maxShapes bounds the cache of shapes.
-	maxShapes = 1024
+	// maxShapeFields bounds the cache of shapes, each of which has an entry for each field of the table.
+	maxShapeFields = 32_000
 	// idleUpkeep is the pause after upkeep has found nothing to do, or has failed.
 	idleUpkeep = time.Minute
 )
@@ -35,10 +35,12 @@ type topicWriter struct {
 	topic   string
 	upserts bool
 
-	table  *table.Writer
-	keys   *keyRecorder
-	mapper *rows.Mapper
-	shapes map[*rows.Layout]*table.Shape
+	table *table.Writer
+	keys  *keyRecorder
+	// mapper is nil before the first record. mapsForTable is set if the table existed when it was made.
+	mapper       *rows.Mapper
+	mapsForTable bool
+	shapes       map[*rows.Layout]*table.Shape
 	// bufferBytes are reserved in the task's budget.
 	bufferBytes int
 
@@ -59,10 +61,9 @@ type position struct {
 
 func (t *task) openTopic(ctx context.Context, topic string, newTopics int) (_ *topicWriter, err error) {
 	c := t.config
-	options := rowOptions(c)
 	w := &topicWriter{
-		task: t, topic: topic, upserts: options.Upsert, keys: &keyRecorder{Catalog: t.lake.catalog},
-		mapper: rows.NewMapper(options), shapes: map[*rows.Layout]*table.Shape{}, partitions: map[int32]*position{},
+		task: t, topic: topic, upserts: c.String(modeSetting) == modeUpsert, keys: &keyRecorder{Catalog: t.lake.catalog},
+		shapes: map[*rows.Layout]*table.Shape{}, partitions: map[int32]*position{},
 	}
 	w.bufferBytes, err = t.reserveBuffer(newTopics)
 	if err != nil {
@@ -89,6 +90,7 @@ func (t *task) openTopic(ctx context.Context, topic string, newTopics int) (_ *t
 	if period := c.String(periodSetting); period != "none" {
 		o.Period, o.PartitionBy = table.Period(period), rows.TimeColumn
 	}
+	setLayout(&o, c)
 	if c.Has(timeFieldSetting) {
 		o.PartitionBy = schema.Path{c.String(timeFieldSetting)}
 	}
@@ -140,6 +142,11 @@ func (w *topicWriter) write(ctx context.Context, records []connect.Record) error
 		}
 
 		err := w.apply(ctx, records[i:])
+		if errors.Is(err, table.ErrBadRow) {
+			// Another writer may have made or changed the table since the mapper has looked at it.
+			w.renewMapper()
+			err = w.apply(ctx, records[i:])
+		}
 		if bad, ok := errors.AsType[badRecord](err); ok {
 			err = w.reject(ctx, r, bad.error)
 		}
@@ -154,12 +161,17 @@ func (w *topicWriter) write(ctx context.Context, records []connect.Record) error
 // badRecord is the fault of a record, of which nothing has been written.
 type badRecord struct{ error }
 
+func (b badRecord) Unwrap() error { return b.error }
+
 // apply writes the first of the records.
 func (w *topicWriter) apply(ctx context.Context, records []connect.Record) error {
 	at := table.Origin{Partition: records[0].Origin.Partition, Offset: records[0].Offset}
-	change, err := w.mapper.Map(records, w.table.Columns)
+	if w.mapper == nil || (!w.mapsForTable && w.table.Columns() != nil) {
+		w.renewMapper()
+	}
+	change, err := w.mapper.Map(records, w.table.DraftColumns)
 	if err != nil {
-		return badRecord{err}
+		return misfit(change, err)
 	}
 	if change.Op == rows.Write && change.IsUntypedEvent && w.task.config.String(schemalessSetting) != "accept" {
 		return w.refuseUntyped(at)
@@ -182,7 +194,7 @@ func (w *topicWriter) apply(ctx context.Context, records []connect.Record) error
 		err = w.put(ctx, at, change)
 	}
 	if errors.Is(err, table.ErrBadRow) {
-		return badRecord{err}
+		return misfit(change, err)
 	}
 	return err
 }
@@ -213,6 +225,10 @@ func (w *topicWriter) put(ctx context.Context, at table.Origin, change rows.Chan
 		return err
 	}
 	w.keys.isFixed = true
+
+	for _, field := range change.Overflowed {
+		w.table.CountOverflow(field)
+	}
 	return nil
 }
 
@@ -239,7 +255,7 @@ func (w *topicWriter) shape(ctx context.Context, layout *rows.Layout) (*table.Sh
 		return nil, err
 	}
 
-	if len(w.shapes) >= maxShapes {
+	if len(w.shapes)*schema.Count(w.table.DraftColumns()) >= maxShapeFields {
 		clear(w.shapes)
 	}
 	w.shapes[layout] = shape

@@ -142,7 +142,7 @@ func TestDeletedMarkersAreNoGapButDeletedRecordsAre(t *testing.T) {
 func TestBadRecordBecomesADeadLetter(t *testing.T) {
 	c := newCluster(t)
 	c.Produce("t", `{"n":1}`, `{"n":"two"}`, `{"n":3}`)
-	config := c.config("name=sink topics=t value.converter=JsonConverter value.converter.schemas.enable=false")
+	config := c.config("name=sink topics=t table.layout=1 value.converter=JsonConverter value.converter.schemas.enable=false")
 	c.awaitFailure(c.Start(config), "offset 1 of t-0 failed")
 	assert.Equal(t, "rows before the bad record", rowsOf(t, c.warehouse, "t"), "1")
 

@@ -83,6 +83,26 @@ func judgeConnectors(configs store.Snapshot, statuses store.StatusSnapshot) []Fi
 		if hasTables && !slices.ContainsFunc(causes, func(c diagnose.Cause) bool { return c.Subject == name }) {
 			list = append(list, tablesFinding(name, samples[name], time.Now()))
 		}
+		list = append(list, overflowFindings(name, samples[name], time.Now())...)
+	}
+	return list
+}
+
+// overflowFindings warns for a day after the last value that has fitted no column, since queries of that column miss the value.
+func overflowFindings(connector string, samples []store.BacklogSample, now time.Time) (list []Finding) {
+	for _, b := range samples {
+		if b.Overflow == "" {
+			continue
+		}
+
+		f := Finding{
+			Check: "columns of connector " + command.EscapeControls(connector), State: stateOK,
+			Found: "values that fit no column are kept in _kafka_overflow: " + command.EscapeControls(b.Overflow),
+		}
+		if now.Sub(time.UnixMilli(b.OverflowAt)) < 24*time.Hour {
+			f.State, f.Do = stateWarning, "read them from that column, or correct their producer"
+		}
+		list = append(list, f)
 	}
 	return list
 }

@@ -133,6 +133,9 @@ func jobDetail(j rest.JobStatus) string {
 	if p.HasTables {
 		notes = append(notes, backlogNote(p))
 	}
+	if len(p.Overflow) > 0 {
+		notes = append(notes, "values in _kafka_overflow: "+p.Overflow.Summary())
+	}
 	if p.Done {
 		notes = append(notes, "finished")
 	} else if p.Waiting != "" {

@@ -19,18 +19,31 @@ type orderedGroup struct {
 
 func (g orderedGroup) Fields() []parquet.Field { return slices.Clone(g.fields) }
 
-func groupOf(fields []schema.Field) parquet.Node {
+func (d dictionaries) groupOf(fields []schema.Field) parquet.Node {
 	g := orderedGroup{Group: parquet.Group{}}
 	for _, f := range fields {
-		node := nodeOf(f)
+		node := d.nodeOf(f)
 		g.Group[f.Name] = node
 		g.fields = append(g.fields, parquet.Group{f.Name: node}.Fields()[0])
 	}
 	return g
 }
 
-func nodeOf(f schema.Field) parquet.Node {
-	node := typeNode(f.Type)
+func (d dictionaries) nodeOf(f schema.Field) (node parquet.Node) {
+	switch t := f.Type; t.Kind {
+	case schema.Struct:
+		node = d.groupOf(t.Fields)
+	case schema.List:
+		node = parquet.List(d.nodeOf(t.Fields[0]))
+	case schema.Map:
+		node = parquet.Map(d.nodeOf(t.Fields[0]), d.nodeOf(t.Fields[1]))
+	default:
+		node = typeNode(t)
+	}
+
+	if d[f.ID] {
+		node = parquet.Encoded(node, &parquet.RLEDictionary)
+	}
 	if !f.Required {
 		node = parquet.Optional(node)
 	}
@@ -43,6 +56,7 @@ const (
 	int64Digits = 18
 )
 
+// typeNode is for primitive types.
 func typeNode(t schema.Type) parquet.Node {
 	switch t.Kind {
 	case schema.Boolean:
@@ -69,12 +83,6 @@ func typeNode(t schema.Type) parquet.Node {
 		return parquet.UUID()
 	case schema.Fixed:
 		return parquet.Leaf(parquet.FixedLenByteArrayType(t.Length))
-	case schema.Struct:
-		return groupOf(t.Fields)
-	case schema.List:
-		return parquet.List(nodeOf(t.Fields[0]))
-	case schema.Map:
-		return parquet.Map(nodeOf(t.Fields[0]), nodeOf(t.Fields[1]))
 	}
 	return parquet.Leaf(parquet.ByteArrayType)
 }

@@ -3,6 +3,7 @@
 package datafile
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -31,10 +32,20 @@ var pageBuffers = parquet.NewChunkBufferPool(8 << 10)
 const (
 	batchValues = 2048
 	batchBytes  = 64 << 10
+	// batchRows takes the place of batchValues in a wide table.
+	batchRows = 16
+	// valueBytes is the size of a parquet.Value.
+	valueBytes = 24
 )
 
 // Writer writes one file. After an error it must not be used.
 type Writer struct {
+	to           io.Writer
+	codec        string
+	bufferBytes  int
+	dictionaries dictionaries
+
+	// file is nil during the first batch, which is the sample for choosing dictionaries.
 	file   *parquet.Writer //nolint:staticcheck // The generic writer needs a Go type.
 	root   column
 	leaves []*column
@@ -63,15 +74,21 @@ type column struct {
 
 // NewWriter begins a file. bufferBytes is the size at which the caller means to end row groups.
 func NewWriter(to io.Writer, columns []schema.Field, codec string, bufferBytes int) *Writer {
-	w := &Writer{root: column{field: schema.Field{Type: schema.StructOf(columns...), Required: true}}}
+	w := &Writer{to: to, codec: codec, bufferBytes: bufferBytes}
+	w.root.field = schema.Field{Type: schema.StructOf(columns...), Required: true}
 	w.addParts(&w.root)
+	return w
+}
 
-	// Version 1 pages with plain values are what every reader knows.
-	layout := parquet.NewSchema("table", groupOf(columns))
+func (w *Writer) begin() {
+	w.dictionaries = chooseDictionaries(w.leaves)
+
+	// Version 1 pages with plain values or dictionaries are what every reader knows.
+	layout := parquet.NewSchema("table", w.dictionaries.groupOf(w.root.field.Type.Fields))
 	options := []parquet.WriterOption{
-		layout, parquet.Compression(codecs[codec]), parquet.DataPageVersion(1),
+		layout, parquet.Compression(codecs[w.codec]), parquet.DataPageVersion(1),
 		parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain),
-		parquet.PageBufferSize(min(maxPageBytes, max(1<<10, bufferBytes/4/len(w.leaves)))), parquet.ColumnPageBuffers(pageBuffers),
+		parquet.PageBufferSize(min(maxPageBytes, max(1<<10, w.bufferBytes/4/len(w.leaves)))), parquet.ColumnPageBuffers(pageBuffers),
 		parquet.DataPageStatistics(false), parquet.WriteBufferSize(0),
 	}
 
@@ -81,8 +98,7 @@ func NewWriter(to io.Writer, columns []schema.Field, codec string, bufferBytes i
 			options = append(options, parquet.SkipPageBounds(path...))
 		}
 	}
-	w.file = parquet.NewWriter(to, options...) //nolint:staticcheck // The generic writer needs a Go type.
-	return w
+	w.file = parquet.NewWriter(w.to, options...) //nolint:staticcheck // The generic writer needs a Go type.
 }
 
 func (w *Writer) addParts(c *column) {
@@ -109,7 +125,9 @@ func (w *Writer) Write(b *schema.Binding, row []schema.Value) error {
 	}
 	w.rows++
 
-	if w.batched >= batchValues || len(w.arena) >= batchBytes {
+	isSampling := w.file == nil && len(w.arena)+valueBytes*w.batched < w.bufferBytes/4
+	isFull := w.batched >= max(batchValues, batchRows*len(w.leaves)) || len(w.arena) >= batchBytes
+	if isFull && !isSampling {
 		return w.endBatch()
 	}
 	return nil
@@ -196,19 +214,42 @@ func (w *Writer) keep(b []byte) []byte {
 }
 
 func (w *Writer) endBatch() error {
+	isSample := w.file == nil
+	if isSample {
+		w.begin()
+	}
 	if w.batched == 0 {
 		return nil
 	}
 
 	for i, to := range w.file.ColumnWriters() {
 		c := w.leaves[i]
-		if _, err := to.WriteRowValues(c.batch); err != nil {
+		if err := writeValues(to, c.batch); err != nil {
 			return fmt.Errorf("write column %q: %w", c.field.Name, err)
 		}
 		c.batch = c.batch[:0]
+		if isSample {
+			c.batch, w.arena = nil, nil // Later batches are much smaller.
+		}
 	}
 	w.arena, w.batched = w.arena[:0], 0
 	w.size = w.file.Size()
+	return nil
+}
+
+// writeValues passes whole rows in portions, because the library ends a page only between calls.
+func writeValues(to *parquet.ColumnWriter, values []parquet.Value) error {
+	const portion = 256
+	for len(values) > 0 {
+		n := min(portion, len(values))
+		for n < len(values) && values[n].RepetitionLevel() > 0 {
+			n++
+		}
+		if _, err := to.WriteRowValues(values[:n]); err != nil {
+			return err
+		}
+		values = values[n:]
+	}
 	return nil
 }
 
@@ -219,7 +260,12 @@ func (w *Writer) Rows() int64 { return w.rows }
 func (w *Writer) Size() int64 { return w.size + int64(len(w.arena)+8*w.batched) }
 
 // Buffered is about the memory that EndRowGroup would free.
-func (w *Writer) Buffered() int { return int(w.Size() - w.flushed) }
+func (w *Writer) Buffered() int {
+	if len(w.dictionaries) > 0 {
+		return 2 * int(w.Size()-w.flushed) // The library's size lacks the hash tables, which have a copy of each value.
+	}
+	return int(w.Size() - w.flushed)
+}
 
 // EndRowGroup writes out the rows that are in memory.
 func (w *Writer) EndRowGroup() error {
@@ -247,7 +293,8 @@ func (w *Writer) Close() (manifest.DataFile, error) {
 
 	f := manifest.DataFile{Format: manifest.Parquet, Rows: w.rows}
 	for _, group := range w.file.File().Metadata().RowGroups {
-		f.SplitOffsets = append(f.SplitOffsets, group.Columns[0].MetaData.DataPageOffset)
+		first := &group.Columns[0].MetaData
+		f.SplitOffsets = append(f.SplitOffsets, cmp.Or(first.DictionaryPageOffset, first.DataPageOffset))
 	}
 	for _, c := range w.leaves {
 		if c.repetition == 0 && (len(f.ValueCounts) < maxCounted || c.isTimestamp()) {

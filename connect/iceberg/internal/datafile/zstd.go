@@ -14,7 +14,7 @@ type pageZstd struct{ compress.Codec }
 
 var zstdEncoders = sync.Pool{New: func() any {
 	e, _ := zstd.NewWriter(nil, // The options are valid.
-		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(2*maxPageBytes), zstd.WithEncoderConcurrency(1),
+		zstd.WithEncoderLevel(zstd.SpeedDefault), zstd.WithWindowSize(2*maxPageBytes), zstd.WithEncoderConcurrency(1),
 		zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false))
 	return e
 }}

@@ -27,6 +27,8 @@ type column struct {
 	// source is the schema of the values, or nil.
 	source *connect.Schema
 	named  logical.Type
+	// isTimeField is set for the column that Options.TimeField names, if its values have no schema.
+	isTimeField bool
 	// parts has a column for each of typ.Fields.
 	parts []*column
 	// positions has those of a struct's parts by their names, if it comes from objects.
@@ -113,8 +115,12 @@ func (c *compiler) compile(s *connect.Schema, existing schema.Type, depth int) *
 		return asJSON
 	case s.Name == connect.DecimalName || named.Meaning == logical.VariableDecimal:
 		return &column{typ: c.decimalType(s, existing), from: fromDecimal}
+	case isUnsigned(s) && isWideNumber(existing):
+		return &column{typ: existing, from: fromUnsigned}
 	case isUnsigned(s):
 		return &column{typ: schema.DecimalOf(20, 0), from: fromUnsigned}
+	case isWideNumber(existing) && named.Meaning == logical.Plain:
+		return &column{typ: existing} // The topic has begun without schemas.
 	case s.Kind < connect.KindArray:
 		return &column{typ: schema.Of(c.primitiveKind(s, named)), named: named}
 	case depth > maxDepth:

@@ -39,7 +39,7 @@ func inColumn(name string, err error) error {
 }
 
 // changedTypeAdvice is the next step after a value of another type than its column has.
-const changedTypeAdvice = "convert or rename the field with a transform such as Cast or ReplaceField, or fill a new table (table.name.format)"
+const changedTypeAdvice = "give the field a new column with the transform ReplaceField (renames), or fill a new table (table.name.format)"
 
 func mismatch(c *column, v any) error {
 	var found string

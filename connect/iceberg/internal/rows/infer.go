@@ -14,7 +14,9 @@ import (
 	"gregor/connect/iceberg/internal/schema"
 )
 
-// This file gives columns to data without a schema. A column that the table has keeps its type. A new one gets the type of its
+// This file gives columns to data without a schema in a table of layout 1. document.go does so for other tables.
+//
+// A column that the table has keeps its type. A new one gets the type of its
 // first value, except that later records of the same batch can show that whole numbers are doubles, or what a list holds.
 
 // errNewField asks for the inferred columns to grow.
@@ -55,6 +57,8 @@ func (m *Mapper) inferredPart(s *side, v any, ahead lookahead) (part, error) {
 
 	g := inference{}
 	s.inferred = g.object(s.inferred, schema.StructOf(table...), sample{[]any{object}, later}, 0)
+	m.markTimeField(s.inferred)
+	clear(m.layouts)
 	if g.added > maxFields {
 		return part{}, fmt.Errorf("the record has more than %d new fields; use a schema with a map", maxFields)
 	}

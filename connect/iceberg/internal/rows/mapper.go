@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"gregor/connect"
 	"gregor/connect/iceberg/internal/schema"
@@ -21,6 +22,10 @@ const (
 	DecimalTypeSetting   = "decimal.type"
 	VariableScaleSetting = "decimal.variable.scale"
 	EnvelopeSetting      = "envelope"
+	ColumnsSetting       = "json.columns"
+	MaxColumnsSetting    = "json.max.columns"
+	OverflowSetting      = "json.overflow"
+	EpochUnitSetting     = "json.timestamp.unit"
 )
 
 // KafkaColumn is the struct that has a row's place in the topic.
@@ -31,6 +36,9 @@ var (
 	KeyColumn  = schema.Path{KafkaColumn, "key"}
 	TimeColumn = schema.Path{KafkaColumn, "timestamp"}
 )
+
+// timestampPosition is that of TimeColumn in KafkaColumn.
+const timestampPosition = 2
 
 var kafkaField = schema.Field{Name: KafkaColumn, Type: schema.StructOf(
 	schema.Field{Name: "partition", Type: schema.Of(schema.Int)},
@@ -50,6 +58,23 @@ type Options struct {
 	PlainKeyColumn string
 	// TimeField is a field that a new table has as a timestamp, even if the records have no schema.
 	TimeField string
+	// EpochUnit is that of numbers for timestamps, in data without a schema. If it is 0, they are
+	// milliseconds, except that small numbers in TimeField are seconds.
+	EpochUnit time.Duration
+
+	// IsFirstLayout is set for a table of layout 1. CopiesKey and CopiesTime add RowKeyColumn and RecordTimeColumn.
+	IsFirstLayout, CopiesKey, CopiesTime bool
+
+	// Overflows makes values without a schema documents. The rest of this group applies only to documents.
+	Overflows bool
+	// Declared is the result of ParseColumns.
+	Declared []schema.Field
+	// MaxColumns is the number of fields, at all levels, from which no more are inferred.
+	MaxColumns int
+	// PartitionNames are the names of the table's partition fields.
+	PartitionNames []string
+	// RawValue returns a record's value as it was before its converter. It may be nil.
+	RawValue func(*connect.Record) []byte
 
 	// LongTimes stores a time of day as a number of microseconds.
 	LongTimes bool
@@ -85,6 +110,10 @@ type Change struct {
 	KeyFields []string
 	// IsUntypedEvent is set for a change event without a schema, which cannot tell dates and decimals from other values.
 	IsUntypedEvent bool
+	// CanOverflow is set if the row has no schema, and was not mapped as a document.
+	CanOverflow bool
+	// Overflowed has the paths of the fields whose values are in OverflowColumn.
+	Overflowed []string
 }
 
 // Layout has the columns of some rows. Rows of the same kind have the same Layout, so its address can be a key of a cache.
@@ -103,6 +132,7 @@ type Mapper struct {
 	placeholder placeholder
 
 	key, value side
+	documents  documents
 	layouts    map[[2]*column]*Layout
 	// envelopes has the positions of an event's fields in each schema of values.
 	envelopes map[*connect.Schema]eventFields
@@ -111,6 +141,8 @@ type Mapper struct {
 	arena   []schema.Value
 	keyText []byte
 	names   []string
+	// cells counts the values that take has returned for the record.
+	cells int
 }
 
 // side is the keys or the values of a topic. Each of its columns is a struct whose fields are columns of the table.
@@ -135,6 +167,7 @@ func (m *Mapper) Forget() {
 		return side{plainName: plainName, typed: map[*connect.Schema]*column{}, inferred: structColumn(fromObject, nil)}
 	}
 	m.key, m.value = newSide(m.options.PlainKeyColumn), newSide("value")
+	m.documents = documents{}
 	m.layouts = map[[2]*column]*Layout{}
 	m.envelopes = map[*connect.Schema]eventFields{}
 }
@@ -145,7 +178,7 @@ func (m *Mapper) Map(records []connect.Record, table func() []schema.Field) (c C
 	if len(m.layouts)+len(m.envelopes)+len(m.key.typed)+len(m.value.typed) > 4*maxCached {
 		m.Forget()
 	}
-	m.arena = m.arena[:0]
+	m.arena, m.cells = m.arena[:0], 0
 
 	r := &records[0]
 	e, err := m.eventOf(r.Value)
@@ -157,9 +190,15 @@ func (m *Mapper) Map(records []connect.Record, table func() []schema.Field) (c C
 		return c, err
 	}
 
+	if isDocument(e.row) && m.options.Overflows {
+		err = m.fillDocument(&c, e.row.Value, records, table)
+		return c, err
+	}
+
 	// What a bad record has added to the inferred columns must not reach the table with the next record.
 	inferredKey, inferredValue := m.key.inferred, m.value.inferred
 	err = m.fill(&c, e.row, records, table)
+	c.CanOverflow = isDocument(e.row) && !errors.Is(err, errPlaceholder)
 	if err != nil {
 		m.key.inferred, m.value.inferred = inferredKey, inferredValue
 	}
@@ -176,6 +215,9 @@ func (m *Mapper) fill(c *Change, row connect.Data, records []connect.Record, tab
 	r := &records[0]
 	if _, hasTypedFields := r.Key.Value.(connect.Struct); c.Op == Delete && !hasTypedFields {
 		return nil
+	}
+	if c.Op == Delete && indexOf(table(), OverflowColumn) >= 0 {
+		return nil // The key's columns have the types of documents, not those of its schema.
 	}
 
 	var key, value part
@@ -201,7 +243,7 @@ func (m *Mapper) fill(c *Change, row connect.Data, records []connect.Record, tab
 			c.Row[position] = key.values[i]
 		}
 	}
-	c.Row[len(c.Row)-1] = m.kafkaValue(r, c.Key)
+	m.fillOwn(c, r)
 	return nil
 }
 
@@ -229,8 +271,6 @@ func (m *Mapper) partOf(s *side, d connect.Data, ahead lookahead) (part, error) 
 	return part{columns, converted.Items()}, err
 }
 
-var errReservedName = errors.New("the field " + KafkaColumn + " has the name of the column for the record's place; rename it with ReplaceField")
-
 // layoutOf prefers the value's column to the key's of the same name. The key's is not lost, since KeyColumn has it.
 func (m *Mapper) layoutOf(key, value *column) (*Layout, error) {
 	if l := m.layouts[[2]*column{key, value}]; l != nil {
@@ -252,11 +292,13 @@ func (m *Mapper) layoutOf(key, value *column) (*Layout, error) {
 			l.keyPositions = append(l.keyPositions, position)
 		}
 	}
-	if indexOf(l.Fields, KafkaColumn) >= 0 {
-		return nil, errReservedName
-	}
 
-	l.Fields = append(l.Fields, kafkaField)
+	for _, own := range m.options.ownFields() {
+		if indexOf(l.Fields, own.Name) >= 0 {
+			return nil, fmt.Errorf("the field %s has the name of the column for the record's place; rename it with ReplaceField", own.Name)
+		}
+		l.Fields = append(l.Fields, own)
+	}
 	m.layouts[[2]*column{key, value}] = l
 	return l, nil
 }
@@ -286,7 +328,7 @@ func (m *Mapper) kafkaValue(r *connect.Record, key schema.Value) schema.Value {
 	fields[0] = schema.IntValue(int64(r.Origin.Partition))
 	fields[1] = schema.IntValue(r.Offset)
 	if micros, err := m.micros(r.Time); err == nil && !r.Time.IsZero() {
-		fields[2] = schema.IntValue(micros)
+		fields[timestampPosition] = schema.IntValue(micros)
 	}
 	fields[3] = key
 	fields[4] = schema.NestedValue(headers)
@@ -295,6 +337,7 @@ func (m *Mapper) kafkaValue(r *connect.Record, key schema.Value) schema.Value {
 
 // take returns n nulls that stay in place until the next record.
 func (m *Mapper) take(n int) []schema.Value {
+	m.cells += n
 	const largestKept = 1 << 14 // One record with a huge list must not keep its memory.
 	if n > largestKept {
 		return make([]schema.Value, n)

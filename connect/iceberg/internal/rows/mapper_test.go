@@ -242,7 +242,7 @@ func TestPlainJSON(t *testing.T) {
 		{{`{"o":{}}|{"o":{"a":1}}`, "o struct [null]"}, {`{"o":{"b":2}}`, "o struct [null 2]"}, {`{"o":3}`, "error: its type is struct"}},
 		{{`{"o":{}}`, "o string {}"}},
 		{{`{"a":1}`, "a long 1"}, {`{"a":"x","b":1}`, "error: column a"}, {`{"a":2}`, "a long 2"}},
-		{{`{"at":"1970-01-01T01:00:00+01:00"}`, "at timestamptz 0"}, {`{"at":5}`, "at timestamptz 5000"}, {`{"at":1700000000000000}`, "error: years 1 to 9999"}},
+		{{`{"at":"1970-01-01T01:00:00+01:00"}`, "at timestamptz 0"}, {`{"at":5}`, "at timestamptz 5000000"}, {`{"at":1700000000000000}`, "error: years 1 to 9999"}},
 		{{`"text"`, "value string text"}, {``, ""}},
 		{{`{"_kafka":1}`, "error: ReplaceField"}, {`{"a":1}`, "a long 1"}},
 		{{`{"b":"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="}`, "error: REPLICA IDENTITY FULL"}},

@@ -6,6 +6,7 @@ import (
 	"crypto/md5"
 	"encoding/base64"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -92,4 +93,19 @@ func standsFor(v any, code int64) bool {
 	}
 	f, isNumber := values.Float(v)
 	return isNumber && f == float64(code)
+}
+
+// isWithin searches a value that has no schema.
+func (p *placeholder) isWithin(v any) bool {
+	switch v := v.(type) {
+	case []any:
+		return p.isList(v) || slices.ContainsFunc(v, p.isWithin)
+	case map[string]any:
+		for name, member := range v {
+			if p.isScalar(name) || p.isWithin(member) {
+				return true
+			}
+		}
+	}
+	return p.isScalar(v)
 }

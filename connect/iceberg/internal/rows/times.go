@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 	"strings"
 	"time"
 
@@ -113,7 +114,7 @@ func parseTime(text string, meaning logical.Meaning) (time.Time, error) {
 	return t, nil
 }
 
-// untypedTemporal reads times as JSON without schemas has them: as text, as days for a date, and otherwise as milliseconds.
+// untypedTemporal reads times as JSON without schemas has them: as text, as days for a date, and otherwise as numbers.
 func (m *Mapper) untypedTemporal(c *column, v any) (schema.Value, error) {
 	named := logical.Type{Meaning: logical.ZonedTimestamp, Unit: time.Millisecond}
 	switch c.typ.Kind {
@@ -125,8 +126,15 @@ func (m *Mapper) untypedTemporal(c *column, v any) (schema.Value, error) {
 		named.Meaning = logical.Timestamp
 	}
 
+	if isTimestamp(c) && kindOf(v) == schema.Decimal {
+		t, err := m.epochTime(c, v)
+		if err != nil {
+			return schema.Value{}, err
+		}
+		v = t
+	}
+
 	// A result outside the usual range shows that the number has another unit.
-	const firstDay, lastDay = -719162, 2932896
 	if n, isNumber := values.Int(v); isNumber {
 		days := n / int64(logical.Day/named.Unit)
 		if days < firstDay || days > lastDay {
@@ -135,4 +143,82 @@ func (m *Mapper) untypedTemporal(c *column, v any) (schema.Value, error) {
 		}
 	}
 	return m.temporal(c, named, v)
+}
+
+// These are the first and the last day of the years 1 to 9999.
+const firstDay, lastDay = -719162, 2932896
+
+func isTimestamp(c *column) bool {
+	return c.typ.Kind == schema.Timestamp || c.typ.Kind == schema.TimestampTZ
+}
+
+// markTimeField completes a root column that is being built for data without a schema.
+func (m *Mapper) markTimeField(root *column) {
+	if i, ok := root.positions[m.options.TimeField]; ok {
+		root.parts[i].isTimeField = true
+	}
+}
+
+// looksLikeSeconds is true for the years 1653 to 2286 in seconds. As milliseconds, such a number
+// would lie within 116 days of 1 January 1970.
+func looksLikeSeconds(v any) bool {
+	f, isNumber := values.Float(v)
+	return isNumber && f != 0 && math.Abs(f) < 1e10
+}
+
+// epochTime reads a number of units since 1970, which may have a fraction.
+func (m *Mapper) epochTime(c *column, v any) (time.Time, error) {
+	unit := m.options.EpochUnit
+	if unit == 0 {
+		unit = time.Millisecond
+		if c.isTimeField && looksLikeSeconds(v) {
+			unit = time.Second
+		}
+	}
+
+	f, _ := values.Float(v)
+	days := f / float64(logical.Day/unit)
+	if math.IsNaN(f) || days < firstDay || days >= lastDay+1 {
+		return time.Time{}, fmt.Errorf("%g is not in the years 1 to 9999 in units of %v since 1970; set %s", f, unit, EpochUnitSetting)
+	}
+	if n, isWhole := values.Int(v); isWhole {
+		perSecond := int64(time.Second / unit)
+		return time.Unix(n/perSecond, n%perSecond*int64(unit)), nil
+	}
+
+	number, _ := values.Decimal(v) // It is finite.
+	nanos, isExact := number.Rescale(int32(math.Round(math.Log10(float64(unit)))))
+	if !isExact && !m.options.TruncateTimes {
+		return time.Time{}, errExcessDigits
+	}
+	seconds, rest := new(big.Int).DivMod(nanos.Unscaled, big.NewInt(int64(time.Second)), new(big.Int))
+	return time.Unix(seconds.Int64(), rest.Int64()), nil
+}
+
+// placeTime is untypedTemporal for a document. A time with digits after its microseconds is not held
+// whole, but the column still gets the microseconds, so that the row is in the right partition.
+func (m *Mapper) placeTime(c *column, v any) (_ schema.Value, isWhole bool) {
+	// Only the time of an event is sure to be far from 1970. A date of birth is not.
+	hasUnknownUnit := isTimestamp(c) && !c.isTimeField && m.options.EpochUnit == 0 && looksLikeSeconds(v)
+	if hasUnknownUnit {
+		return schema.Value{}, false
+	}
+
+	held, err := m.untypedTemporal(c, v)
+	isWhole = err == nil
+	if errors.Is(err, errExcessDigits) {
+		truncating := Mapper{options: m.options}
+		truncating.options.TruncateTimes = true
+		held, err = truncating.untypedTemporal(c, v)
+	}
+
+	// Some readers refuse a whole file for one year beyond 9999.
+	day := held.Int()
+	if c.typ.Kind != schema.Date {
+		day /= logical.Day.Microseconds()
+	}
+	if err != nil || day < firstDay || day > lastDay {
+		return schema.Value{}, false
+	}
+	return held, isWhole
 }

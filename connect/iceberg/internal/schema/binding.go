@@ -80,7 +80,7 @@ func (b *Binding) check(v *Value) error {
 		fits = float64(float32(v.Float())) == v.Float() || math.IsNaN(v.Float())
 	case Decimal:
 		n, ok := v.Unscaled()
-		fits = ok && n.hasAtMost(t.Precision)
+		fits = ok && n.HasAtMost(t.Precision)
 	case UUID:
 		fits = len(v.text) == 16
 	case Fixed:

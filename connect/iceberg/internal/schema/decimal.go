@@ -42,7 +42,8 @@ var powersOfTen = func() (powers [MaxPrecision + 1][2]uint64) {
 	return powers
 }()
 
-func (n Int128) hasAtMost(digits int) bool {
+// HasAtMost tells whether the number fits a precision.
+func (n Int128) HasAtMost(digits int) bool {
 	high, low := binary.BigEndian.Uint64(n[:8]), binary.BigEndian.Uint64(n[8:])
 	if int64(high) < 0 {
 		var borrow uint64
@@ -62,4 +63,16 @@ func DecimalBytes(precision int) int {
 		length = 64 + bits.Len64(limit[0])
 	}
 	return (length + 1 + 7) / 8
+}
+
+// ScaledInt returns n times 10 to the power of shift, which is at most 18.
+func ScaledInt(n int64, shift int) (scaled Int128) {
+	power := powersOfTen[shift][1]
+	high, low := bits.Mul64(uint64(n), power)
+	if n < 0 {
+		high -= power
+	}
+	binary.BigEndian.PutUint64(scaled[:8], high)
+	binary.BigEndian.PutUint64(scaled[8:], low)
+	return scaled
 }

@@ -160,3 +160,9 @@ func (s *Schema) UnmarshalJSON(b []byte) error {
 	}
 	return nil
 }
+
+// ParsePrimitive returns the type with a name such as "long" or "decimal(12, 2)".
+func ParsePrimitive(name string) (t Type, err error) {
+	err = t.parsePrimitive(name)
+	return t, err
+}

@@ -154,3 +154,12 @@ func HighestID(fields []Field) (id int) {
 	}
 	return id
 }
+
+// Count returns the number of the fields and their parts.
+func Count(fields []Field) int {
+	n := len(fields)
+	for _, f := range fields {
+		n += Count(f.Type.Fields)
+	}
+	return n
+}

@@ -33,7 +33,7 @@ import (
 //
 // The steps:
 //
-//  1. Close and upload the batch's data files, and seal the batch. From now on its rows and its
+//  1. Write and upload the batch's data files, and seal the batch. From now on its rows and its
 //     random snapshot id do not change, however often the commit is tried.
 //  2. Read the newest version of the table. If it already contains the snapshot id, an earlier
 //     attempt has succeeded, and the commit is done.
@@ -70,9 +70,9 @@ func (w *Writer) Commit(ctx context.Context) error {
 	return w.fail(w.commit(ctx))
 }
 
-// settle completes a commit whose outcome is unknown.
+// settle completes a commit that has begun, and whose outcome may be unknown.
 func (w *Writer) settle(ctx context.Context) error {
-	if w.batch == nil || !w.batch.isSealed {
+	if w.batch == nil || !w.batch.isClosed {
 		return nil
 	}
 	return w.commit(ctx)
@@ -90,15 +90,7 @@ func (w *Writer) commit(ctx context.Context) error {
 		return nil
 	}
 
-	for _, f := range b.files {
-		if f.writer == nil {
-			continue
-		}
-		if err := b.close(f); err != nil {
-			return w.giveUp(err)
-		}
-	}
-	if err := w.upload(ctx); err != nil {
+	if err := w.storeRows(ctx); err != nil {
 		return err
 	}
 	if !b.isSealed {
@@ -107,7 +99,7 @@ func (w *Writer) commit(ctx context.Context) error {
 		}
 	}
 
-	b.isSealed = true
+	b.isClosed, b.isSealed = true, true
 	return w.transact(ctx, transaction{snapshotID: b.snapshotID, began: b.began, derive: w.deriveBatch, onCommit: w.noteCommitted})
 }
 
@@ -212,18 +204,9 @@ func (w *Writer) deriveBatch(ctx context.Context) (*edit, error) {
 		return nil, w.giveUp(err)
 	}
 
-	e := &edit{properties: properties, checksum: b.checksum}
+	w.addOverflow(properties)
+	e := &edit{properties: properties, checksum: b.checksum, added: slices.Clone(b.files)}
 	deletes := deletesByPartition{}
-	for _, f := range b.files {
-		if f.replaced.Len() == f.described.Rows {
-			continue
-		}
-		e.added = append(e.added, f.described)
-		if f.replaced.Len() > 0 {
-			deletes.of(f.partition)[f.location] = &f.replaced
-		}
-	}
-
 	if b.truncates {
 		e.removed = w.contents.all()
 	} else {

@@ -40,6 +40,10 @@ type Options struct {
 	// PartitionBy is a timestamp, or a date for Day, by which a new table is partitioned. An existing table keeps its spec.
 	PartitionBy schema.Path
 	Period      Period
+	// Version is the layout of a new table. The default is 1.
+	Version int
+	// Identifier is the column that a new table names as its identifier field. The default is Key.
+	Identifier schema.Path
 	// Properties are given to a new table.
 	Properties map[string]string
 
@@ -47,9 +51,9 @@ type Options struct {
 	Codec string
 	// FileBytes is the size at which a data file is closed. The default is 128 MiB.
 	FileBytes int64
-	// BufferBytes bounds the rows in memory, for all open files together. The default is 8 MiB. The caller reserves it.
+	// BufferBytes bounds the rows in memory. The default is 8 MiB. The caller reserves it.
 	BufferBytes int
-	// SpoolDir holds files until they are uploaded. Without one they are kept in memory.
+	// SpoolDir holds rows and files until they are uploaded. Without one they are kept in memory.
 	SpoolDir string
 	// Memory is asked for the bytes of the index and of the sets of deleted rows. Without it there is no limit.
 	Memory Memory
@@ -63,6 +67,7 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
+	o.Version = cmp.Or(o.Version, 1)
 	o.Codec = cmp.Or(o.Codec, "zstd")
 	o.FileBytes = cmp.Or(o.FileBytes, 128<<20)
 	o.BufferBytes = cmp.Or(o.BufferBytes, 8<<20)

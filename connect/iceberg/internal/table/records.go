@@ -19,9 +19,6 @@ func (w *Writer) admit(ctx context.Context, at Origin) (*position, error) {
 	if err := w.settle(ctx); err != nil {
 		return nil, err
 	}
-	if err := w.upload(ctx); err != nil {
-		return nil, err
-	}
 
 	p := w.positions[at.Partition]
 	switch {
@@ -58,8 +55,8 @@ func (w *Writer) write(ctx context.Context, at Origin, s *Shape, row []schema.Va
 			return err
 		}
 	}
-	if s.layout != w.layout {
-		if err := w.bind(ctx, s); err != nil {
+	if s.layout != w.layout || s.generation != w.draft.generation {
+		if err := w.bind(s); err != nil {
 			return err
 		}
 	}
@@ -86,32 +83,6 @@ func (w *Writer) write(ctx context.Context, at Origin, s *Shape, row []schema.Va
 	}
 	w.take(p, at)
 	return nil
-}
-
-// maxFileRows keeps positions within the 32 bits that the index has for them.
-const maxFileRows = 1 << 31
-
-// addRow returns the file and the position that a row has got.
-func (w *Writer) addRow(target partition, s *Shape, row []schema.Value) (number, position uint32, _ error) {
-	f, err := w.fileFor(target, s.layout)
-	if err != nil {
-		return 0, 0, err
-	}
-
-	b := w.batch
-	position, f.lastUsed = uint32(f.writer.Rows()), b.records
-	b.count(f, -1)
-	if err := f.writer.Write(s.binding, row); err != nil {
-		return 0, 0, err
-	}
-	b.count(f, 1)
-
-	if f.writer.Size() >= w.options.FileBytes || f.writer.Rows() == maxFileRows {
-		if err := b.close(f); err != nil {
-			return 0, 0, err
-		}
-	}
-	return f.number, position, b.shrink(w.options.BufferBytes)
 }
 
 // prepareChange checks a key, and makes room for it in the batch.
@@ -146,7 +117,7 @@ func (b *batch) makeRoom(h index.Hash) bool {
 // note makes a change the last one of its key.
 func (b *batch) note(change index.Entry) {
 	if earlier, ok := b.changes.Get(change.Hash); ok && earlier.File != deletedKey {
-		b.replacedBytes += b.files[earlier.File-1].replaced.Add(int64(earlier.Row))
+		b.replacedBytes += b.parts[earlier.File-1].replaced.Add(int64(earlier.Row))
 		b.checksum -= earlier.Checksum
 	}
 	b.changes.Put(change)
@@ -174,7 +145,7 @@ func (w *Writer) delete(ctx context.Context, at Origin, key []schema.Value) erro
 }
 
 func (w *Writer) deleteKey(ctx context.Context, at Origin, key []schema.Value) error {
-	fields, err := findKey(w.Columns(), w.options.Key)
+	fields, err := findKey(w.DraftColumns(), w.options.Key)
 	if err != nil {
 		// A table that lacks the key's columns has no rows, or the index would have refused it.
 		return w.rememberEarlyDelete(key, at.Partition)

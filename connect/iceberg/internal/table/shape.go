@@ -23,8 +23,9 @@ type Shape struct {
 	origin originFields
 	key    keyFields
 
-	// The rest is renewed when the table's layout changes. timePositions is nil if rows lack the partitioning column.
+	// The rest is renewed with the table's layout and the draft. timePositions is nil if rows lack the partitioning column.
 	layout        layout
+	generation    int
 	binding       *schema.Binding
 	timePositions []int
 }
@@ -131,7 +132,7 @@ func (w *Writer) Columns() []schema.Field {
 	return w.table.Metadata.Schema().Fields
 }
 
-// Shape prepares for rows with these fields. It creates the table, or adds and widens columns, as they need.
+// Shape prepares for rows with these fields. It creates the table, or adds and widens columns in the draft.
 func (w *Writer) Shape(ctx context.Context, fields []schema.Field) (*Shape, error) {
 	origin, ok := findOrigin(fields)
 	if !ok {
@@ -142,68 +143,71 @@ func (w *Writer) Shape(ctx context.Context, fields []schema.Field) (*Shape, erro
 		return nil, w.fail(fmt.Errorf("%w: %w", ErrBadRow, err))
 	}
 
+	if err := w.fail(w.create(ctx, fields)); err != nil {
+		return nil, err
+	}
+
 	s := &Shape{fields: fields, origin: origin, key: key}
-	if err := w.fail(w.bind(ctx, s)); err != nil {
+	if err := w.fail(w.bind(s)); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-// bind makes the table hold rows of a shape. A new column is committed before any file has it, so that two writers never
-// give the same id to different columns.
-func (w *Writer) bind(ctx context.Context, s *Shape) error {
-	for attempt := 0; ; attempt++ {
-		isDone, err := w.extendTable(ctx, s.fields)
-		if isDone {
-			break
-		}
-
-		isRace := errors.Is(err, metadata.ErrConflict) || errors.Is(err, catalog.ErrExists)
-		if err != nil && !isRace {
-			return err
-		}
-		if attempt == maxAttempts {
-			return fmt.Errorf("its columns could not be changed in %d attempts: %w", maxAttempts, metadata.ErrConflict)
-		}
-		if err := w.refresh(ctx); err != nil {
-			return err
-		}
+// create makes the table if there is none.
+func (w *Writer) create(ctx context.Context, fields []schema.Field) error {
+	if w.failure != nil || w.table != nil {
+		return w.failure
 	}
 
-	s.layout, s.binding = w.layout, schema.Bind(w.Columns(), s.fields)
+	d, err := w.define(fields)
+	if err != nil {
+		return err
+	}
+	_, err = w.options.Catalog.Create(ctx, w.options.Name, d)
+	if err != nil && !errors.Is(err, metadata.ErrConflict) && !errors.Is(err, catalog.ErrExists) {
+		return err
+	}
+	if err := w.refresh(ctx); err != nil {
+		return err
+	}
+
+	switch {
+	case w.table == nil:
+		return fmt.Errorf("it is not found after its creation: %w", metadata.ErrConflict)
+	case w.Version() != w.options.Version:
+		return fmt.Errorf("%w: another task has just created the table with layout %d", ErrBadRow, w.Version())
+	}
+	return nil
+}
+
+// bind makes the draft hold rows of a shape.
+func (w *Writer) bind(s *Shape) error {
+	if err := w.extendDraft(s.fields); err != nil {
+		return err
+	}
+
+	s.layout, s.generation = w.layout, w.draft.generation
+	s.binding = schema.Bind(w.draft.columns, s.fields)
 	_, s.timePositions, _ = schema.Find(s.fields, schema.PathOf(w.Columns(), w.layout.sourceID))
 	return nil
 }
 
-// extendTable asks the catalog for what rows with some fields need, and returns true if they need nothing.
-func (w *Writer) extendTable(ctx context.Context, fields []schema.Field) (bool, error) {
-	if w.failure != nil {
-		return false, w.failure
-	}
+// PartitionNames returns the names of the table's partition fields, which no column may have.
+func (w *Writer) PartitionNames() (names []string) {
 	if w.table == nil {
-		d, err := w.define(fields)
-		if err == nil {
-			_, err = w.options.Catalog.Create(ctx, w.options.Name, d)
+		return []string{w.options.Period.fieldName()}
+	}
+
+	for _, spec := range w.table.Metadata.Specs {
+		for _, p := range spec.Fields {
+			names = append(names, p.Name)
 		}
-		return false, err
 	}
-
-	m := w.table.Metadata
-	columns, changed, err := schema.Evolve(m.Schema().Fields, m.LastColumnID, fields)
-	if err != nil || !changed {
-		return err == nil, err
-	}
-	if err := checkPartitionNames(m.Specs, columns); err != nil {
-		return false, err
-	}
-
-	next := schema.Schema{Fields: columns, IdentifierIDs: m.Schema().IdentifierIDs}
-	for _, s := range m.Schemas {
-		next.ID = max(next.ID, s.ID+1)
-	}
-	_, err = w.options.Catalog.Commit(ctx, w.options.Name, metadata.Change{Base: m, Schema: &next})
-	return false, err
+	return names
 }
+
+func (p Period) fieldName() string { return "_" + string(p) }
 
 // checkPartitionNames refuses a column with the name of a partition field, for which Java's library cannot load the table.
 func checkPartitionNames(specs []metadata.Spec, columns []schema.Field) error {
@@ -224,7 +228,11 @@ func (w *Writer) define(fields []schema.Field) (d metadata.Definition, _ error) 
 	if err != nil {
 		return d, err
 	}
-	for _, path := range w.options.Key {
+	identifier := w.options.Key
+	if w.options.Identifier != nil {
+		identifier = []schema.Path{w.options.Identifier}
+	}
+	for _, path := range identifier {
 		columns = schema.Require(columns, path)
 		f, _, _ := schema.Find(columns, path)
 		d.Schema.IdentifierIDs = append(d.Schema.IdentifierIDs, f.ID)
@@ -239,7 +247,7 @@ func (w *Writer) define(fields []schema.Field) (d metadata.Definition, _ error) 
 				"the record has %s there", ErrBadRow, period, by.String(), source.Type)
 		}
 		d.Spec.Fields = append(d.Spec.Fields, metadata.PartitionField{
-			SourceID: source.ID, ID: metadata.FirstPartitionID, Name: "_" + string(period), Transform: string(period),
+			SourceID: source.ID, ID: metadata.FirstPartitionID, Name: period.fieldName(), Transform: string(period),
 		})
 	}
 

@@ -12,7 +12,7 @@ import (
 	"gregor/connect/iceberg/internal/manifest"
 )
 
-// spool holds a new file until it is uploaded, so that a failed upload can be repeated.
+// spool holds the rows of a batch until its commit, or a new file until it is uploaded.
 type spool struct {
 	// file and buffer are nil if the content is in memory.
 	file   *os.File
@@ -41,7 +41,7 @@ func (s *spool) Write(b []byte) (int, error) {
 	return s.buffer.Write(b)
 }
 
-// end follows the last Write.
+// end makes all that was written readable.
 func (s *spool) end() error {
 	if s.file == nil {
 		return nil
@@ -49,9 +49,9 @@ func (s *spool) end() error {
 	return s.buffer.Flush()
 }
 
-func (s *spool) content() io.Reader {
+func (s *spool) content() *io.SectionReader {
 	if s.file == nil {
-		return bytes.NewReader(s.memory.Bytes())
+		return io.NewSectionReader(bytes.NewReader(s.memory.Bytes()), 0, s.size)
 	}
 	return io.NewSectionReader(s.file, 0, s.size)
 }

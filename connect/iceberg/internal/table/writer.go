@@ -11,7 +11,6 @@ import (
 
 	"gregor/connect/iceberg/internal/catalog"
 	"gregor/connect/iceberg/internal/manifest"
-	"gregor/connect/iceberg/internal/schema"
 )
 
 // Writer writes some partitions of a topic to one table. Its methods must not be called concurrently.
@@ -23,10 +22,12 @@ type Writer struct {
 	options Options
 	failure error
 
-	// table is the version that was last read, or nil while there is none. progress and layout are derived from it.
+	// table is the version that was last read, or nil while there is none. The next four fields are derived from it.
 	table    *catalog.Table
 	progress Progress
 	layout   layout
+	version  int
+	overflow Overflow
 	// contents and keys describe the current snapshot of table whenever refresh has succeeded.
 	contents contents
 	keys     *keyIndex
@@ -44,6 +45,9 @@ type Writer struct {
 	positions map[int32]*position
 	// batch has what is not committed, or is nil.
 	batch *batch
+	draft draft
+	// compression is how many times smaller the last batch's files were than its packed rows, or 0.
+	compression float64
 	// sweep is the state of the removal of unused files.
 	sweep sweep
 }
@@ -55,6 +59,7 @@ func Open(ctx context.Context, o Options) (*Writer, error) {
 		return nil, w.fail(err)
 	}
 
+	w.version = w.options.Version
 	w.keys = newKeyIndex(w.options.Memory)
 	w.deletesMemory.memory = w.options.Memory
 	w.deleted = newDeletedKeys(w.options.Memory)
@@ -128,6 +133,8 @@ func (w *Writer) adopt(ctx context.Context, t *catalog.Table) error {
 		return err
 	}
 	w.table, w.progress, w.layout = t, progress, layout
+	w.version, w.overflow = versionOf(t.Metadata), overflowOf(t.Metadata)
+	w.resetDraft()
 
 	if err := w.loadContents(ctx); err != nil {
 		return err
@@ -142,27 +149,24 @@ func (w *Writer) adopt(ctx context.Context, t *catalog.Table) error {
 }
 
 func (w *Writer) checkOwner(t *catalog.Table, p Progress) error {
-	key, hasKey := t.Metadata.Properties[keyProperty]
 	switch {
 	case p.Topic != "" && p.Topic != w.options.Topic:
 		return fmt.Errorf("%w: it has the records of %.249q, not of %q; use another table", ErrOtherTopic, p.Topic, w.options.Topic)
 	case len(p.Offsets) > 0 && p.TopicID != "" && p.TopicID != w.options.TopicID:
 		return fmt.Errorf("%w: its offsets are those of a topic %q with the id %.40q, and that topic now has the id %q, because it was "+
 			"created again or is in another cluster; use a new table", ErrOtherTopic, p.Topic, p.TopicID, w.options.TopicID)
-	case hasKey && key != w.keyText():
-		return fmt.Errorf("%w: it was written with the key columns %.200s, and would now be written with %s; restore the mode, or use "+
-			"a new table", ErrUnsupported, key, w.keyText())
+	}
+	if err := w.checkKeyAndVersion(t.Metadata); err != nil {
+		return err
 	}
 
 	_, err := t.Storage.Key(locationIn(t, metadataDir))
 	return err
 }
 
-func (w *Writer) keyText() string { return propertyText(append([]schema.Path{}, w.options.Key...)) }
-
 // identity returns the properties that say whose the table is.
 func (w *Writer) identity() map[string]string {
-	properties := map[string]string{topicProperty: w.options.Topic, topicIDProperty: w.options.TopicID, keyProperty: w.keyText()}
+	properties := map[string]string{topicProperty: w.options.Topic, topicIDProperty: w.options.TopicID, keyProperty: w.keyText(w.version)}
 	if count := max(w.progress.partitionCount, w.partitionCount); count > 0 {
 		properties[partitionsProperty] = propertyText(count)
 	}

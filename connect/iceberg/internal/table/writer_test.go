@@ -184,8 +184,8 @@ func TestOpenFilesStayWithinTheirMemoryAndLeaveNoSpool(t *testing.T) {
 	for i := range rows {
 		at, hour := k.origin(), time.Duration(i%100*(i/2500))*time.Hour
 		assert.NoError(t, k.Write(l.ctx, at, k.shape, itemRow(at, int64(i), strings.Repeat("x", 100), l.now.Add(hour))))
-		if b := k.batch; b.buffered > o.BufferBytes || len(b.open) > maxOpenFiles {
-			t.Fatalf("row %d: %d bytes in %d files, want at most %d in %d", i, b.buffered, len(b.open), o.BufferBytes, maxOpenFiles)
+		if b := k.batch; b.buffered > o.BufferBytes {
+			t.Fatalf("row %d: %d bytes are in memory, want at most %d", i, b.buffered, o.BufferBytes)
 		}
 	}
 

@@ -75,6 +75,7 @@ func (h *Herder) localStatus(in *instance) store.Status {
 	}
 	if s.State == store.Running {
 		status.SetBacklog(s.Backlog, time.Now())
+		status.SetOverflow(s.Overflow)
 	}
 	return status
 }

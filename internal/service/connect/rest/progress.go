@@ -36,6 +36,8 @@ type Progress struct {
 
 	// HasTables is set if the task keeps tables equal to its topics. Only then are the following fields set.
 	HasTables bool `json:"has_tables,omitempty"`
+	// Overflow counts the values that fit no column, by field.
+	Overflow tablesink.Overflows `json:"overflow,omitempty"`
 	// PendingAgeMs is the age of the oldest record that is not in its table. It is 0 if there is none, and absent if that is unknown.
 	PendingAgeMs *int64 `json:"pending_age_ms,omitempty"`
 	// Behind is set if that record is late, and Expiring if retention will also delete it soon.
@@ -102,6 +104,9 @@ func (a *API) localProgress(j plan.Job, state string) *Progress {
 	}
 
 	p.HasTables = s.Backlog.State != 0
+	if s.Overflow != nil {
+		p.Overflow = *s.Overflow
+	}
 	if age, known := s.Backlog.Age(time.Now()); known {
 		p.PendingAgeMs = new(age.Milliseconds())
 	}

@@ -11,8 +11,12 @@ import (
 // BacklogInterval is how often a task that keeps tables renews its sample. Each is a record in the status topic.
 const BacklogInterval = time.Minute
 
-// BacklogSample says what a task's tables lacked at a time. Both are in milliseconds.
+// BacklogSample says what a task's tables lacked at a time. Times are in milliseconds.
 type BacklogSample struct {
+	// Overflow and OverflowAt are the summary and the last time of the values that fit no column.
+	Overflow   string `json:"overflow,omitempty"`
+	OverflowAt int64  `json:"overflow_at,omitempty"`
+
 	At int64 `json:"at"`
 	// Age is that of the oldest record that was not in its table. It is 0 if there was none, and -1 if that was unknown.
 	Age int64 `json:"age"`
@@ -20,6 +24,9 @@ type BacklogSample struct {
 
 // Following returns the sample to store in the place of last. That is last itself while it is recent and says as much.
 func (b BacklogSample) Following(last BacklogSample) BacklogSample {
+	if (b.Overflow == "") != (last.Overflow == "") {
+		return b
+	}
 	isRecent := b.At >= last.At && b.At-last.At < BacklogInterval.Milliseconds()
 
 	// A task that has just started underestimates the age until it has read a record.
@@ -44,5 +51,12 @@ func (s *Status) SetBacklog(b tablesink.Backlog, now time.Time) {
 		// Each change is a record in the status topic, so the time is that of a whole minute.
 		s.OldestPending = max(1, b.Oldest.Truncate(time.Minute).UnixMilli())
 		s.Expiring = b.State == tablesink.Expiring
+	}
+}
+
+// SetOverflow follows SetBacklog. all is nil for a task without tables.
+func (s *Status) SetOverflow(all *tablesink.Overflows) {
+	if all != nil {
+		s.Backlog.Overflow, s.Backlog.OverflowAt = all.Summary(), all.LastMillis()
 	}
 }

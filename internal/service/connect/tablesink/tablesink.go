@@ -28,6 +28,20 @@ type Sink interface {
 // ErrNoTable means that a topic has no table yet.
 var ErrNoTable = errors.New("the topic has no table")
 
+// ErrReadAgain says that a task has dropped uncommitted rows in the course of its ordinary work. The
+// runtime opens the task again at once, and reports no failure.
+var ErrReadAgain = errors.New("the task starts again at its tables' offsets")
+
+// TableError is a permanent or retriable error of one table. The runtime may revoke the partitions of
+// that table's topic, and repeat the call for the other tables.
+type TableError struct {
+	Topic string
+	Err   error
+}
+
+func (e *TableError) Error() string { return e.Err.Error() }
+func (e *TableError) Unwrap() error { return e.Err }
+
 // Name is that of a table in a catalog.
 type Name struct{ Namespace, Table string }
 
@@ -56,12 +70,22 @@ type Runtime interface {
 	CountPartitions(ctx context.Context, topic string) (int, error)
 	// SetBacklog replaces what the status and the metrics show.
 	SetBacklog(Backlog)
+	// SetOverflow does the same for the values that have no column. The caller must not change the list afterwards.
+	SetOverflow(Overflows)
 }
 
 // RawKey returns a record's key as it was before its converter, or nil outside a worker.
 func RawKey(r *connect.Record) []byte {
 	if original, ok := r.Receipt.(*kgo.Record); ok {
 		return original.Key
+	}
+	return nil
+}
+
+// RawValue is RawKey for the value.
+func RawValue(r *connect.Record) []byte {
+	if original, ok := r.Receipt.(*kgo.Record); ok {
+		return original.Value
 	}
 	return nil
 }

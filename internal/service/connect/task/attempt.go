@@ -43,6 +43,9 @@ type attempt struct {
 	topicIDs   sync.Map // of a sink: name → [16]byte
 	// sinkConsumer is set when a sink has joined its group.
 	sinkConsumer atomic.Pointer[kgo.Client]
+	// tablesTrace is set once some of a sink's tables have stopped. stateMu keeps an earlier state from overwriting it.
+	tablesTrace atomic.Pointer[string]
+	stateMu     sync.Mutex
 
 	// Set before the connector is opened.
 	chain       *chain
@@ -204,7 +207,16 @@ func (a *attempt) conclude(err error) error {
 	return err
 }
 
-func (a *attempt) setState(state string) { a.handle.report(a.ctx, Status{State: state}) }
+func (a *attempt) setState(state string) {
+	a.stateMu.Lock()
+	defer a.stateMu.Unlock()
+
+	s := Status{State: state}
+	if trace := a.tablesTrace.Load(); trace != nil && state == Running {
+		s = Status{State: Failed, Trace: *trace}
+	}
+	a.handle.report(a.ctx, s)
+}
 
 // awaitResume returns once the task is not paused, or errStopped.
 func (a *attempt) awaitResume() error {

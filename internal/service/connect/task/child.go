@@ -19,6 +19,7 @@ import (
 	"gregor/connect"
 	"gregor/internal/base/memory"
 	"gregor/internal/service/connect/offsets"
+	"gregor/internal/service/connect/tablesink"
 )
 
 const (
@@ -72,6 +73,7 @@ func ServeChild(plugins []connect.Plugin) error {
 				Error: err.Error(), Permanent: isPermanent(err), Done: errors.Is(err, connect.ErrDone),
 				Interrupted:   c.handle.stopping.Err() != nil && isInterruption(err),
 				RecordFailure: isRecordFailure(err), Recurring: isRecurring(err), Letters: c.handle.letters.all(),
+				ReadAgain: errors.Is(err, tablesink.ErrReadAgain), TableRetry: errors.As(err, new(tableRetry)),
 			}})
 			return nil
 		case <-orphaned:

@@ -101,7 +101,9 @@ func (a *attempt) listenToChild(child *pipe, out io.Reader) *childExit {
 			a.memory.reserved.Store(m.Status.MemoryUsed)
 			a.Waiting(m.Status.Waiting)
 			a.waits.change(func(all *failureStreaks) { all.ofChild = m.Status.Stall })
-			if m.Status.State != Unassigned {
+			if m.Status.State == Failed { // Some of its tables have stopped.
+				a.handle.report(a.ctx, Status{State: Failed, Trace: m.Status.Trace})
+			} else if m.Status.State != Unassigned {
 				a.setState(m.Status.State)
 			}
 		case m.Topic != "":

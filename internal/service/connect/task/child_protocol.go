@@ -10,6 +10,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/service/connect/offsets"
+	"gregor/internal/service/connect/tablesink"
 )
 
 // A worker and its child exchange lines of JSON over the child's standard input and output.
@@ -71,6 +72,7 @@ type childExit struct {
 	Error                        string
 	Permanent, Done, Interrupted bool
 	RecordFailure, Recurring     bool
+	ReadAgain, TableRetry        bool
 	Letters                      []letterID
 }
 
@@ -80,6 +82,10 @@ func (e *childExit) err() error {
 		return connect.ErrDone
 	case e.Interrupted:
 		return errStopped
+	case e.ReadAgain:
+		return tablesink.ErrReadAgain
+	case e.TableRetry:
+		return tableRetry{errors.New(e.Error)}
 	}
 	err := errors.New(e.Error)
 	if e.Permanent {

@@ -37,6 +37,8 @@ type Status struct {
 	Done         bool // a source has nothing more to read
 	// Backlog is zero unless the task keeps tables.
 	Backlog tablesink.Backlog
+	// Overflow is nil unless the task keeps tables. It must not be changed.
+	Overflow *tablesink.Overflows `json:"-"`
 }
 
 // Handle controls a running connector or task.
@@ -127,6 +129,7 @@ func (h *Handle) Status() Status {
 	h.mu.Unlock()
 	s.Records = h.stats.get(recordsWritten)
 	s.Backlog = h.stats.backlog()
+	s.Overflow = h.stats.overflow.Load()
 	s.Restarts = int(h.stats.get(restarts))
 	if ms := h.stats.get(lastCommitMillis); ms > 0 {
 		s.PositionTime = time.UnixMilli(ms)

@@ -13,6 +13,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/base/wait"
+	"gregor/internal/service/connect/tablesink"
 )
 
 // supervise runs body until the handle is stopped, again after each failure that allows it.
@@ -39,6 +40,13 @@ func (h *Handle) supervise(body func(*attempt) error) {
 			h.stats.set(probationMillis, 0)
 			h.stayDone()
 			return
+		case errors.Is(err, tablesink.ErrReadAgain):
+			h.log.Info("starting again", "reason", err)
+			continue
+		case errors.As(err, new(tableRetry)):
+			h.stats.add(restarts, 1)
+			h.beginProbation(err, 10*settings.Millis("gregor.restart.backoff.ms"))
+			continue
 		case err == nil:
 			err = errStopped
 		}

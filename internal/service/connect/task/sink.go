@@ -34,6 +34,7 @@ type writer struct {
 	partitions map[connect.TopicPartition]*progress
 	records    []connect.Record
 	lastCommit time.Time
+	stopped    stoppedTables
 }
 
 func runSink(a *attempt) error {
@@ -90,6 +91,9 @@ func (w *writer) run(running context.Context) error {
 		if err := w.exclusively(func() error { return w.flush(false) }); err != nil {
 			return err
 		}
+		if err := w.exclusively(w.retryStoppedTables); err != nil {
+			return err
+		}
 	}
 	return w.exclusively(func() error { return w.flush(true) })
 }
@@ -99,7 +103,7 @@ func (w *writer) consumeFor(running context.Context, period time.Duration) error
 	defer cancel()
 	for ctx.Err() == nil {
 		fetches := w.reader.Poll(ctx, w.pollRecords)
-		err := w.exclusively(func() error { return w.deliver(fetches) })
+		err := w.exclusively(func() error { return w.deliverByTable(fetches) })
 		w.reader.AllowRebalance()
 		if err != nil {
 			return err
@@ -212,7 +216,7 @@ func (w *writer) write(records []connect.Record) (done int, err error) {
 			if tries > 1 && !w.pauseBetweenRetries() {
 				return errStopped
 			}
-			err := w.call("Write", func() error { return w.sink.Write(w.ctx, records[done:]) })
+			err := w.call("Write", func() error { return w.limitRetries(w.sink.Write(w.ctx, records[done:]), nil) })
 			accepted := 0
 			bad, _ = errors.AsType[*connect.RecordError](err)
 			if err == nil {

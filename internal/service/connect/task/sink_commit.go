@@ -75,7 +75,7 @@ func (w *writer) flush(force bool) error {
 	}
 	w.reportConsumed()
 	var durable map[connect.TopicPartition]int64
-	if err := w.callWithRetries("Flush", func() (err error) {
+	if err := w.callForTables("Flush", nil, func() (err error) {
 		durable, err = w.sink.Flush(w.ctx, force)
 		return err
 	}); err != nil {

@@ -106,12 +106,13 @@ func (w *writer) assign(starts startOffsets) error {
 			committed[connect.TopicPartition{Topic: topic, Partition: partition}] = w.committedOffset(offset)
 		}
 	}
+	w.leaveStoppedOut(committed)
 	// A rebalance that interrupts an assignment repeats it.
 	if err := w.release(slices.Collect(maps.Keys(committed))); err != nil || len(committed) == 0 {
 		return err
 	}
 	var chosen map[connect.TopicPartition]int64
-	if err := w.callWithRetries("Assigned", func() (err error) {
+	if err := w.callForTables("Assigned", committed, func() (err error) {
 		chosen, err = w.sink.Assigned(w.ctx, maps.Clone(committed))
 		return err
 	}); err != nil {

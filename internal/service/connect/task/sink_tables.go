@@ -81,6 +81,9 @@ func (w *writer) reportConsumed() {
 
 // SetBacklog implements tablesink.Runtime. The backlog is among the task's figures, so that it outlasts a failure.
 func (a *attempt) SetBacklog(b tablesink.Backlog) {
+	if a.tablesTrace.Load() != nil {
+		b.State = tablesink.Unknown // The sink no longer watches the topics of stopped tables.
+	}
 	if b.State >= tablesink.Pending {
 		a.stats.set(oldestPendingMillis, b.Oldest.UnixMilli())
 	}
@@ -99,6 +102,9 @@ func (s *stats) backlog() tablesink.Backlog {
 func (s *stats) endBacklog() {
 	s.values[backlogState].CompareAndSwap(int64(tablesink.Complete), int64(tablesink.Unknown))
 }
+
+// SetOverflow implements tablesink.Runtime.
+func (a *attempt) SetOverflow(all tablesink.Overflows) { a.stats.overflow.Store(&all) }
 
 var errNoConsumer = errors.New("the task has no consumer yet")
 

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/service/connect/tablesink"
 )
 
 type stat int
@@ -47,11 +49,14 @@ type stats struct {
 
 	mu     sync.Mutex
 	custom map[string]int64
+	// overflow is replaced as a whole.
+	overflow atomic.Pointer[tablesink.Overflows]
 }
 
 type statsSnapshot struct {
-	Values [statCount]int64
-	Custom map[string]int64
+	Values   [statCount]int64
+	Custom   map[string]int64
+	Overflow *tablesink.Overflows `json:",omitempty"`
 }
 
 func (s *stats) add(which stat, n int)   { s.values[which].Add(int64(n)) }
@@ -88,7 +93,7 @@ func (s *stats) addCustom(name string, n int64) {
 func (s *stats) snapshot() statsSnapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	snapshot := statsSnapshot{Custom: maps.Clone(s.custom)}
+	snapshot := statsSnapshot{Custom: maps.Clone(s.custom), Overflow: s.overflow.Load()}
 	for which := range statCount {
 		snapshot.Values[which] = s.get(which)
 	}
@@ -99,6 +104,7 @@ func (s *stats) restore(snapshot statsSnapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.custom = snapshot.Custom
+	s.overflow.Store(snapshot.Overflow)
 	for which := range statCount {
 		s.set(which, snapshot.Values[which])
 	}
