@@ -28,7 +28,7 @@ func TestExampleLake(t *testing.T) {
 	}
 
 	columns := []column{{"id", "int"}, {"name", "string"}, {"balance", "decimal(10,2)"}, {"since", "date"}, {"city", "string"}}
-	for _, reader := range allReaders {
+	for _, reader := range withFlink {
 		p.table("customers").wantRows(t, reader, columns, "", rowsOf("1|Ada|110.00|18240|London", "7|Edsger|-5.25|null|London"))
 	}
 }

@@ -1,8 +1,11 @@
-"""Reads Iceberg tables with PyIceberg or ClickHouse. Each line of the input is a query, and gets one line of JSON.
+"""Reads Iceberg tables with PyIceberg, ClickHouse or DuckDB. Each line of the input is a query, and gets one line of JSON.
 
 readers_test.go describes queries, answers and the texts of values.
 """
 
+import functools
+import importlib.resources
+import io
 import json
 import math
 import os
@@ -79,11 +82,46 @@ def clickhouse(query):
     return rows(pa.ipc.open_file(result).read_all(), query["columns"]) if result else []
 
 
+@functools.cache
+def duckdb_connection():
+    import duckdb
+
+    # The extensions come from packages, so DuckDB downloads nothing.
+    connection = duckdb.connect(config={"autoinstall_known_extensions": False, "threads": 1})
+    for name in "avro", "httpfs", "iceberg":
+        folder = importlib.resources.files("duckdb_extension_" + name) / "extensions" / f"v{duckdb.__version__}"
+        connection.load_extension(str(folder / f"{name}.duckdb_extension"))
+    return connection.execute("SET TimeZone = 'UTC'")
+
+
+def duckdb(query):
+    connection, properties = duckdb_connection(), query["table"]["properties"]
+    if "s3.endpoint" in properties:
+        connection.execute(
+            "CREATE OR REPLACE SECRET lake (TYPE s3, ENDPOINT ?, KEY_ID ?, SECRET ?, URL_STYLE 'path', USE_SSL false)",
+            [properties["s3.endpoint"].removeprefix("http://"), properties["s3.access-key-id"], properties["s3.secret-access-key"]],
+        )
+
+    names = ", ".join({f"`{column['name'].split('.')[0]}`" for column in query["columns"]})
+    sql = f"SELECT {names} FROM iceberg_scan('{load(query['table']).metadata_location}') WHERE {query['filter'] or 'true'}"
+    return rows(connection.execute(sql.replace("`", '"')).to_arrow_table(), query["columns"])
+
+
+def sizes(query):
+    """Returns the bytes of the data files, and those that PyArrow writes for the same rows with zstd."""
+    import pyarrow.parquet as parquet
+
+    files, again = [task.file for task in load(query["table"]).scan().plan_files()], io.BytesIO()
+    for file in files:
+        parquet.write_table(parquet.read_table(file.file_path), again, compression="zstd")
+    return [[str(sum(file.file_size_in_bytes for file in files)), str(again.tell())]]
+
+
 os.chdir(tempfile.gettempdir())  # ClickHouse reads only below its working directory.
 for line in sys.stdin:
     query = json.loads(line)
     try:
-        answer = {"rows": {"pyiceberg": pyiceberg, "clickhouse": clickhouse}[query["reader"]](query)}
+        answer = {"rows": {"pyiceberg": pyiceberg, "clickhouse": clickhouse, "duckdb": duckdb, "sizes": sizes}[query["reader"]](query)}
     except Exception as error:
         answer = {"error": repr(error)}
     print(json.dumps(answer), flush=True)

@@ -2,7 +2,7 @@
 
 // SPDX-License-Identifier: Apache-2.0
 
-// Package lake lets PyIceberg, ClickHouse and Spark judge the tables of iceberg-sink.
+// Package lake lets PyIceberg, ClickHouse, DuckDB, Spark and Flink judge the tables of iceberg-sink.
 package lake
 
 import (
@@ -29,11 +29,16 @@ const (
 	pyIceberg  = "pyiceberg"
 	clickHouse = "clickhouse"
 	spark      = "spark"
+	duckDB     = "duckdb"
+	flink      = "flink"
 )
 
-var allReaders = []string{pyIceberg, clickHouse, spark}
+var allReaders = []string{pyIceberg, clickHouse, duckDB, spark}
 
-// table tells readers where a table is. PyIceberg and Spark ask the catalog if there is one. ClickHouse always uses the location.
+// withFlink is for tests with few queries, because Flink starts a cluster for each query.
+var withFlink = append(slices.Clip(allReaders), flink)
+
+// table tells readers where a table is. ClickHouse always uses the location. The others ask the catalog if there is one.
 type table struct {
 	Name       string            `json:"name"`
 	Location   string            `json:"location"`
@@ -119,16 +124,22 @@ type program struct {
 
 var (
 	pythonProgram = &program{command: func() *exec.Cmd { return exec.Command(fixture.Cache("lake-python", "bin", "python"), "read.py") }}
-	sparkProgram  = &program{command: func() *exec.Cmd {
+	flinkProgram  = &program{command: func() *exec.Cmd {
+		return javaIn("lake-flink", "-Xmx768m", "--add-opens=java.base/java.util=ALL-UNNAMED", "Read")
+	}}
+	sparkProgram = &program{command: func() *exec.Cmd {
 		return java("-Xmx768m", "--add-opens=java.base/sun.util.calendar=ALL-UNNAMED", "--add-opens=java.base/java.nio=ALL-UNNAMED",
 			"--add-opens=java.base/sun.nio.ch=ALL-UNNAMED", "-Dio.netty.tryReflectionSetAccessible=true", "Read")
 	}}
 )
 
-func java(arguments ...string) *exec.Cmd {
+func java(arguments ...string) *exec.Cmd { return javaIn("lake", arguments...) }
+
+// javaIn uses the classes and libraries in a folder of the cache.
+func javaIn(folder string, arguments ...string) *exec.Cmd {
 	cmd := exec.Command("java", append([]string{
 		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djava.io.tmpdir=" + os.TempDir(),
-		"-cp", fixture.Cache("lake") + ":" + fixture.Cache("lake", "libs", "*"),
+		"-cp", fixture.Cache(folder) + ":" + fixture.Cache(folder, "libs", "*"),
 	}, arguments...)...)
 	cmd.Env = append(os.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "LC_ALL=C.UTF-8")
 	return cmd
@@ -139,7 +150,7 @@ func TestMain(m *testing.M) {
 	os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	m.Run()
 
-	for _, p := range []*program{pythonProgram, sparkProgram} {
+	for _, p := range []*program{pythonProgram, sparkProgram, flinkProgram} {
 		if p.process != nil {
 			p.input.Close()
 			p.process.Stop(await.Limit)
@@ -199,7 +210,10 @@ func (p *program) ask(q query) ([]row, error) {
 // read returns the rows that match a filter in the reader's own language, or all.
 func (tb table) read(reader string, columns []column, filter string) ([]row, error) {
 	q := query{Reader: reader, Table: tb, Columns: columns, Filter: filter}
-	if reader == spark {
+	switch reader {
+	case flink:
+		return flinkProgram.ask(q)
+	case spark:
 		return sparkProgram.ask(q)
 	}
 	return pythonProgram.ask(q)

@@ -39,14 +39,16 @@ func newTopic(t *testing.T, broker *fixture.Server, topic string) (produce func(
 	fixture.Check(t, err)
 
 	return func(records ...string) {
+		var batch []*kgo.Record
 		for _, text := range records {
 			key, value, _ := strings.Cut(text, "=")
 			r := kgo.KeyStringRecord(key, value)
 			if value == "" {
 				r.Value = nil
 			}
-			fixture.Check(t, client.ProduceSync(t.Context(), r).FirstErr())
+			batch = append(batch, r)
 		}
+		fixture.Check(t, client.ProduceSync(t.Context(), batch...).FirstErr())
 	}
 }
 
@@ -81,7 +83,7 @@ func TestNestedAndWidenedColumns(t *testing.T) {
 		"c|5000000000|3fb999999999999a|-184467440737095516.16|[[u,[]]]|[[6000000000,new]]")
 	w.awaitRows(t, lake, columns, want, "orders")
 
-	for _, reader := range allReaders {
+	for _, reader := range withFlink {
 		lake.wantRows(t, reader, columns, "", want)
 		lake.wantRows(t, reader, columns, "n < 0", want[:1])
 		lake.wantRows(t, reader, columns, "n > 3000000000", want[2:])
@@ -124,7 +126,7 @@ func TestChangesBySpark(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			produce, lake := newTopic(t, broker, name), p.table(name)
-			w.apply(t, name, sinkOf(name, name, p).with(plainJSON))
+			w.apply(t, name, sinkOf(name, name, p).with(plainJSON, settings{"json.columns": "n:long"}))
 			produce(`a={"n":1}`)
 			w.awaitRows(t, lake, columns, rowsOf("a|1"), name)
 			first, err := lake.runInSpark("SELECT snapshot_id FROM $CATALOG.$NAME.refs")

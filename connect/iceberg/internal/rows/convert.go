@@ -88,6 +88,10 @@ func jsonText(s *connect.Schema, v any) (schema.Value, error) {
 }
 
 func (m *Mapper) primitive(c *column, v any) (schema.Value, error) {
+	if text, isText := v.(string); isText && m.hasDroppedSchema {
+		v = fromJSONField(c.typ.Kind, text)
+	}
+
 	switch c.typ.Kind {
 	case schema.String:
 		switch v := v.(type) {

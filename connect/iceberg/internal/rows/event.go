@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/convert"
 )
 
 // Envelope says which values are change events in Debezium's form.
@@ -101,5 +102,8 @@ func (m *Mapper) eventFieldsOf(s *connect.Schema) eventFields {
 // rowOf returns the data of a record's row, or nil if the record is bad.
 func (m *Mapper) rowOf(r *connect.Record) any {
 	e, _ := m.eventOf(r.Value)
+	if m.dropped[e.row.Schema] {
+		return convert.ExactWithoutSchema(e.row)
+	}
 	return e.row.Value
 }

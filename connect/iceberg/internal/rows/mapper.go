@@ -136,6 +136,9 @@ type Mapper struct {
 	layouts    map[[2]*column]*Layout
 	// envelopes has the positions of an event's fields in each schema of values.
 	envelopes map[*connect.Schema]eventFields
+	// dropped has the answers of dropsSchema, and hasDroppedSchema that for the current record.
+	dropped          map[*connect.Schema]bool
+	hasDroppedSchema bool
 
 	// These are reused for each record.
 	arena   []schema.Value
@@ -168,6 +171,7 @@ func (m *Mapper) Forget() {
 	}
 	m.key, m.value = newSide(m.options.PlainKeyColumn), newSide("value")
 	m.documents = documents{}
+	m.dropped = map[*connect.Schema]bool{}
 	m.layouts = map[[2]*column]*Layout{}
 	m.envelopes = map[*connect.Schema]eventFields{}
 }
@@ -175,7 +179,7 @@ func (m *Mapper) Forget() {
 // Map returns the change that the first of the records makes. The others help to choose the types of new columns.
 // table returns the table's columns. An error is the fault of the record.
 func (m *Mapper) Map(records []connect.Record, table func() []schema.Field) (c Change, err error) {
-	if len(m.layouts)+len(m.envelopes)+len(m.key.typed)+len(m.value.typed) > 4*maxCached {
+	if len(m.layouts)+len(m.dropped)+len(m.envelopes)+len(m.key.typed)+len(m.value.typed) > 4*maxCached {
 		m.Forget()
 	}
 	m.arena, m.cells = m.arena[:0], 0
@@ -186,10 +190,14 @@ func (m *Mapper) Map(records []connect.Record, table func() []schema.Field) (c C
 	if err != nil || c.Op == Truncate {
 		return c, err
 	}
-	if err := m.identify(r.Key, &c); err != nil {
+	if err := m.identify(m.keyOf(r), &c); err != nil {
 		return c, err
 	}
 
+	m.hasDroppedSchema = m.dropsSchema(e.row.Schema, table)
+	if m.hasDroppedSchema {
+		e.row = connect.Data{Value: convert.ExactWithoutSchema(e.row)}
+	}
 	if isDocument(e.row) && m.options.Overflows {
 		err = m.fillDocument(&c, e.row.Value, records, table)
 		return c, err
@@ -202,6 +210,9 @@ func (m *Mapper) Map(records []connect.Record, table func() []schema.Field) (c C
 	if err != nil {
 		m.key.inferred, m.value.inferred = inferredKey, inferredValue
 	}
+	if err != nil && c.CanOverflow && m.hasDroppedSchema {
+		err = m.fillDocument(&c, e.row.Value, records[:1], table)
+	}
 	return c, err
 }
 
@@ -213,7 +224,7 @@ type part struct {
 
 func (m *Mapper) fill(c *Change, row connect.Data, records []connect.Record, table func() []schema.Field) (err error) {
 	r := &records[0]
-	if _, hasTypedFields := r.Key.Value.(connect.Struct); c.Op == Delete && !hasTypedFields {
+	if _, hasTypedFields := m.keyOf(r).Value.(connect.Struct); c.Op == Delete && !hasTypedFields {
 		return nil
 	}
 	if c.Op == Delete && indexOf(table(), OverflowColumn) >= 0 {
@@ -222,7 +233,7 @@ func (m *Mapper) fill(c *Change, row connect.Data, records []connect.Record, tab
 
 	var key, value part
 	if m.options.Upsert {
-		key, err = m.partOf(&m.key, r.Key, lookahead{records, table, func(r *connect.Record) any { return r.Key.Value }})
+		key, err = m.partOf(&m.key, m.keyOf(r), lookahead{records, table, func(r *connect.Record) any { return r.Key.Value }})
 		if err != nil {
 			return fmt.Errorf("in the key, %w", err)
 		}

@@ -200,7 +200,7 @@ func (m *Mapper) epochTime(c *column, v any) (time.Time, error) {
 func (m *Mapper) placeTime(c *column, v any) (_ schema.Value, isWhole bool) {
 	// Only the time of an event is sure to be far from 1970. A date of birth is not.
 	hasUnknownUnit := isTimestamp(c) && !c.isTimeField && m.options.EpochUnit == 0 && looksLikeSeconds(v)
-	if hasUnknownUnit {
+	if hasUnknownUnit && !m.hasDroppedSchema {
 		return schema.Value{}, false
 	}
 

@@ -131,7 +131,7 @@ func TestHowOftenARecordIsWritten(t *testing.T) {
 	}{"appends": {nil, 2}, "updates": {byID, 3.8}} {
 		l, random := newLake(t), rand.New(rand.NewPCG(1, 1))
 		o := l.options(c.key)
-		o.FileBytes = 64 << 10
+		o.FileBytes = 26 << 10
 		k := l.start(o)
 
 		written, counted := 0.0, int64(0)

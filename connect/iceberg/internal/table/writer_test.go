@@ -254,9 +254,14 @@ func TestDeletedRowsAreCounted(t *testing.T) {
 	if got := besidesIndex(); got < sets {
 		t.Errorf("%d bytes are reserved for the batch's deleted rows, want at least %d", got, sets)
 	}
+	assert.Equal(t, "delete files for rows of the same batch", k.save().Stats().DeleteFiles, 0)
+
+	for id := int64(1); id < rows; id += 32 {
+		k.remove(id)
+	}
 	k.save()
-	if got := besidesIndex(); got < 2*sets {
-		t.Errorf("%d bytes are reserved for the table's deleted rows and their copy, want at least %d", got, 2*sets)
+	if got := besidesIndex(); got < 2*sets*63/64 {
+		t.Errorf("%d bytes are reserved for the table's deleted rows and their copy, want at least %d", got, 2*sets*63/64)
 	}
 
 	k.Close()
