@@ -68,7 +68,12 @@ func (l leaves) addJSON(path string, v any) {
 			l.addJSON(fmt.Sprint(path, "/", i), element)
 		}
 	case json.Number:
-		l[path] += fraction(string(v)).String()
+		// The overflow is added last. It may correct a column's number only by a rounding error.
+		exact := fraction(string(v))
+		if held := fraction(l[path]); held != nil && held.Abs(held.Sub(held, exact)).Cmp(fraction("2e-9")) < 0 && held.Sign() != 0 {
+			l[path] = ""
+		}
+		l[path] += exact.String()
 	case string, bool:
 		l[path] += fmt.Sprintf("%#v", v)
 	}
@@ -106,17 +111,18 @@ func jsonOf(t schema.Type, v schema.Value) any {
 func (r *rig) documents() map[int64]leaves {
 	loaded, found := r.loadTable(), map[int64]leaves{}
 	assert.NoError(r.t, table.Scan(r.t.Context(), loaded, func(row []schema.Value) error {
-		l := leaves{"{}": "object"}
+		l, overflow := leaves{}, "{}"
 		for i, f := range loaded.Metadata.Schema().Fields {
 			switch {
 			case f.Name == rows.KafkaColumn:
 				found[row[i].Items()[1].Int()] = l
 			case f.Name == rows.OverflowColumn && !row[i].IsNull():
-				l.addText(row[i].Text())
+				overflow = row[i].Text()
 			case !isCopy(f):
 				l.addJSON(strconv.Quote(f.Name), jsonOf(f.Type, row[i]))
 			}
 		}
+		l.addText(overflow)
 		return nil
 	}))
 	return found
@@ -207,8 +213,10 @@ func TestNoValueOfAnyDocumentIsLostOrChanged(t *testing.T) {
 func TestWhereTheValuesOfDocumentsGo(t *testing.T) {
 	const byTime = "partition.by=hour partition.field=t "
 	for _, c := range []struct{ settings, commits, rows, counts string }{
-		{"", `={"v":20} | ={"v":19.99} ={"v":0.30000000000000004}`, "1999/100 20 7500000000000001/25000000000000000", ""},
+		{"", `={"v":20} | ={"v":19.99}`, "1999/100 20", ""},
+		{"", `={"v":0.30000000000000004} | ={"v":0.1234567891}`, `3/10:{"v":0.30000000000000004} {"v":0.1234567891}`, `2 of "v" in t`},
 		{"", `={"n":1,"v":[]} | ={"n":2,"v":[1]} ={"n":3,"v":[]}`, `1:{"v":[]} 2 3`, ""},
+		{"", `={"n":1} ={"n":2,"v":[]} ={"n":3,"v":[1]}`, "1 2 3", ""},
 		{"", `={"v":"SW1"} | ={"v":4711} | ={"v":[1]}`, `SW1 {"v":4711} {"v":[1]}`, `2 of "v" in t`},
 		{"", `={"v":"n/a"} ={"v":1} ={"v":2}`, `1 2 {"v":"n/a"}`, `1 of "v" in t`},
 		{"", `={"userId":1} ={"userid":2} ={"userid":3}`, `2 3 {"userId":1}`, `1 of "userId" in t`},
@@ -323,4 +331,11 @@ func TestTwoTasksInferDifferentTypes(t *testing.T) {
 	assert.NoError(t, second.commit(1))
 	assert.Equal(t, "rows", second.rows(), `1 2 {"a":"x"} {"b":"y"}`)
 	assert.Equal(t, "counts", second.overflow.Summary(), `1 of "a" in t, 1 of "b" in t`)
+}
+
+func TestTheConverterNeitherRefusesNorRoundsANumber(t *testing.T) {
+	c := newCluster(t)
+	c.Produce("t", `{"n":1}`, `{"n":1e999999}`, `{"n":1.00000000000000000001}`)
+	c.Start(c.config("name=sink topics=t" + plainJSON))
+	c.awaitRows("t", `1 {"n":1.00000000000000000001} {"n":1e999999}`)
 }

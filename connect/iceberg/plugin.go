@@ -15,6 +15,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/iceberg/internal/catalog"
 	"gregor/connect/iceberg/internal/table"
+	"gregor/internal/service/connect/convert"
 	"gregor/internal/service/connect/tablesink"
 )
 
@@ -27,7 +28,7 @@ func Plugins() []connect.Plugin {
 		Validate: func(c connect.Config) error {
 			return errors.Join(validateTables(c), validateStore(c), validateCatalog(c))
 		},
-		ChainDefaults: func(connect.Config) connect.Config { return connect.KeepNull() },
+		ChainDefaults: func(connect.Config) connect.Config { return connect.KeepNull().With(convert.KeepHugeNumbers, "true") },
 		Sink:          func() connect.Sink { return sink{} },
 	}}
 }

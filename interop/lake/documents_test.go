@@ -21,18 +21,23 @@ func TestOrdinaryJSON(t *testing.T) {
 	lake := p.servedBy(w).table("buys")
 	w.apply(t, "buys", sinkOf("buys", "buys", p).with(plainJSON, settings{"partition.by": "day"}))
 
-	columns := []column{{"key", "string"}, {"price", "decimal(38,18)"}, {"_kafka_overflow", "string"}, {"tags", "nested"}}
+	columns := []column{{"key", "string"}, {"price", "decimal(38,9)"}, {"_kafka_overflow", "string"}, {"tags", "nested"}}
 	produce(`a={"price":20,"tags":[],"userId":1}`, `b={"price":1}`, `gone={"price":2}`)
 	w.awaitRows(t, lake, columns[:1], rowsOf("a", "b", "gone"), "buys")
 
-	produce(`a={"price":20,"tags":[]}`, `gone=`, `b={"price":19.99,"tags":["x"],"userid":2}`,
+	produce(`gone=`, `b={"price":19.99,"tags":["x"],"userid":2}`, `a={"price":20,"tags":[]}`,
 		`c={"price":"free","tags":["y"],"":1,"_pos":1,"a b":1,"a-b":1,"1":1,"é":1,"x,y":1,"q\"'":1,"http.status":200}`)
-	want := rowsOf("a|20.000000000000000000|null|[]", `b|19.990000000000000000|{"userid":2}|[x]`, `c|null|{"":1,"_pos":1,"price":"free"}|[y]`)
+	want := rowsOf("a|20.000000000|null|[]", `b|19.990000000|{"userid":2}|[x]`, `c|null|{"":1,"_pos":1,"price":"free"}|[y]`)
 	w.awaitRows(t, lake, columns, want, "buys")
 
 	for _, reader := range withFlink {
 		lake.wantRows(t, reader, columns, "", want)
 		lake.wantRows(t, reader, columns, "_kafka_record_time IS NOT NULL AND _kafka_overflow IS NOT NULL", want[1:])
+	}
+
+	// The type must leave room for a product, since ClickHouse does not notice an overflow.
+	for _, reader := range []string{clickHouse, duckDB} {
+		lake.wantRows(t, reader, columns, "price * price = 400", want[:1])
 	}
 }
 

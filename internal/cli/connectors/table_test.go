@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/connect/rest"
+	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
 )
 
@@ -76,6 +77,8 @@ func TestStatusNamesTheBacklog(t *testing.T) {
 	for want, p := range map[string]rest.Progress{
 		"":                          {},
 		"the table has all records": {HasTables: true, PendingAgeMs: new(int64(0))},
+
+		`values in _kafka_overflow: 3 of "a\nb" in t`: {Overflow: tablesink.Overflows{{Topic: "t", Field: "a\nb", Values: 3}}},
 
 		"oldest record not in the table: unknown":         {HasTables: true},
 		"oldest record not in the table: 2s":              {HasTables: true, PendingAgeMs: new(int64(2000))},

@@ -20,6 +20,7 @@ import (
 // No name and no type of a field is an error. A value goes to its column if the column holds it
 // exactly. All other values go to OverflowColumn, at the paths that they have in the document. An
 // object is divided field by field. A list is never divided, since its positions would be lost.
+// Only placeDecimal and placeTime also give a column an approximation of a value that overflows.
 //
 // For example, with a numeric column user.id and a string column user.name, the document
 // {"user":{"id":"n/a","name":"Ann"}} gives a null, "Ann", and the overflow {"user":{"id":"n/a"}}.
@@ -178,7 +179,7 @@ func (m *Mapper) placeObject(c *column, object map[string]any) (schema.Value, an
 		d.path = append(d.path, name)
 		if i, hasColumn := c.positions[name]; hasColumn {
 			items[i], rest = m.place(c.parts[i], rest)
-		} else if !isEmpty(rest) {
+		} else if rest != nil {
 			d.hasNewField = true
 			d.count(rest)
 		}
@@ -226,6 +227,9 @@ func (m *Mapper) placePrimitive(c *column, v any) (_ schema.Value, isWhole bool)
 	if number, isDecimal := v.(connect.Decimal); isDecimal && hasHugeExponent(number) {
 		return schema.Value{}, false
 	}
+	if n, isLong := v.(int64); isLong && c.typ.Kind.Form() == schema.FloatForm && (n > exactInDouble || n < -exactInDouble) {
+		return schema.Value{}, false // Even if a double has this number, readers print other digits.
+	}
 
 	switch c.typ.Kind {
 	case schema.String:
@@ -233,11 +237,7 @@ func (m *Mapper) placePrimitive(c *column, v any) (_ schema.Value, isWhole bool)
 			return schema.StringValue(text), true
 		}
 	case schema.Decimal:
-		if n, ok := exactDecimal(c.typ, v); ok {
-			d := &m.documents
-			d.decimals = append(d.decimals, n[:]...)
-			return schema.BytesValue(d.decimals[len(d.decimals)-len(n):]), true
-		}
+		return m.documents.placeDecimal(c.typ, v)
 	case schema.Date, schema.Time, schema.Timestamp, schema.TimestampTZ:
 		return m.placeTime(c, v)
 	case schema.Float:
@@ -249,6 +249,21 @@ func (m *Mapper) placePrimitive(c *column, v any) (_ schema.Value, isWhole bool)
 		return held, err == nil
 	}
 	return schema.Value{}, false
+}
+
+// placeDecimal gives a price with a rounding error to both its column and OverflowColumn, so that sums include the price.
+func (d *documents) placeDecimal(t schema.Type, v any) (_ schema.Value, isWhole bool) {
+	n, isWhole := exactDecimal(t, v)
+	if !isWhole {
+		var fits bool
+		n, fits = exactDecimal(t, withoutRoundingError(v))
+		if !fits {
+			return schema.Value{}, false
+		}
+	}
+
+	d.decimals = append(d.decimals, n[:]...)
+	return schema.BytesValue(d.decimals[len(d.decimals)-len(n):]), isWhole
 }
 
 // count notes that the value at the current path goes to OverflowColumn. An empty list or object

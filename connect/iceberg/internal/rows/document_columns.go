@@ -26,9 +26,10 @@ const (
 	maxNameBytes = 255
 )
 
-// wideNumber holds each integer of 64 bits, and each double from 0.01 to 1e20 as JSON writes it.
-// Iceberg cannot turn a long into a type with a fraction, so whole numbers get this type too.
-var wideNumber = schema.DecimalOf(schema.MaxPrecision, 18)
+// wideNumber is for whole numbers too, because Iceberg cannot turn a long into a type with a fraction.
+// Its scale leaves room for products, whose scales add up. With a scale of 18, DuckDB refuses
+// 199.99 * 3, and ClickHouse returns a wrong number.
+var wideNumber = schema.DecimalOf(schema.MaxPrecision, 9)
 
 func isWideNumber(t schema.Type) bool {
 	return t.Precision == wideNumber.Precision && t.Scale == wideNumber.Scale
@@ -247,7 +248,7 @@ func documentNumberType(values []any) schema.Type {
 		if _, isDouble := v.(float64); !isDouble {
 			continue
 		}
-		if _, fits := exactDecimal(wideNumber, v); !fits {
+		if _, fits := exactDecimal(wideNumber, withoutRoundingError(v)); !fits {
 			needDouble++
 		}
 	}

@@ -22,7 +22,7 @@ func forDocuments(o Options, declared string) Options {
 }
 
 // short abbreviates the type of inferred numbers, their zeros, and the name of OverflowColumn.
-var short = strings.NewReplacer("decimal(38, 18)", "number", ".000000000000000000", "", "; _kafka_overflow string null", "",
+var short = strings.NewReplacer("decimal(38, 9)", "number", ".000000000", "", "; _kafka_overflow string null", "",
 	"_kafka_overflow string", "rest").Replace
 
 func TestTheFirstDocumentOfABatch(t *testing.T) {
@@ -31,7 +31,7 @@ func TestTheFirstDocumentOfABatch(t *testing.T) {
 		{"", `{"v":[1,"a",2]}`, `v list<number> null; rest {"v":[1,"a",2]}`},
 		{"", `{"v":{"a":true,"A":1,"":{}}} {"v":{"a":false}}`, `v struct [true]; rest {"v":{"":{},"A":1}}`},
 		{"", `{"v":1.5e-30} {"v":1}`, "v double 1.5e-30"},
-		{"", `{"s":"\"1.00000000000000001","v":[1234567890123456.78]}`, `s string "1.00000000000000001; v list<number> [1234567890123456.780000000000000000]`},
+		{"", `{"s":"\"1.12345678901234567","v":[1234567890123456.78]}`, `s string "1.12345678901234567; v list<number> [1234567890123456.780000000]`},
 		{"", `{"v":1e19999,"_kafka":1e30}`, `v number null; rest {"_kafka":1.0E30,"v":1e19999}`},
 		{"u.id:long, u.x:LIST<json>", `{"u":{"id":2.0,"x":["a",1],"y":-3}}`, `u struct [2 ["a" 1] -3]`},
 		{"m:map<string, float>", `{"m":{"b":0.5,"a":null}}`, "m map<string, float> [a null b 0.5]"},

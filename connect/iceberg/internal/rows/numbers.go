@@ -41,6 +41,21 @@ func exactDecimal(t schema.Type, v any) (_ schema.Int128, fits bool) {
 	return scaled, isExact && ok && scaled.HasAtMost(t.Precision)
 }
 
+// withoutRoundingError returns 59.97 for 59.96999999999999, as binary arithmetic makes such numbers of
+// prices. It returns v itself unless that is a double within a billionth of its first 14 digits.
+func withoutRoundingError(v any) any {
+	f, isDouble := v.(float64)
+	if !isDouble {
+		return v
+	}
+
+	rounded, err := strconv.ParseFloat(strconv.FormatFloat(f, 'g', 14, 64), 64)
+	if err != nil || math.Abs(rounded-f) >= 1e-9 {
+		return v
+	}
+	return rounded
+}
+
 // smallDecimal reads the usual numbers without big arithmetic. No two numbers of up to 15 digits
 // have the same double, so such a number that gives the double is its shortest text.
 func smallDecimal(v any) (unscaled int64, scale int, ok bool) {

@@ -39,7 +39,8 @@ func (w *Writer) Overflow() Overflow { return w.overflow }
 func (w *Writer) CountOverflow(field string) { countField(w.currentBatch().overflow, field, 1) }
 
 func countField(counts map[string]int64, field string, n int64) {
-	if counts[field] == 0 && len(counts) >= maxOverflowFields {
+	named := len(counts) - int(min(counts[OtherFields], 1))
+	if counts[field] == 0 && named >= maxOverflowFields {
 		field = OtherFields
 	}
 	counts[field] += n

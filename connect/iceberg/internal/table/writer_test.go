@@ -422,3 +422,39 @@ func TestAnIdleWriterStoresThatItIsCaughtUp(t *testing.T) {
 	assert.Equal(t, "pending after", k.save().Pending().Any, false)
 	assert.NoError(t, l.start(l.options(byID)).CheckLog(0, Log{End: 9, Compacted: true, DeleteRetention: time.Hour}))
 }
+
+func TestALaterLayoutIsRefused(t *testing.T) {
+	l := newLake(t)
+	o := l.options(nil)
+	o.Version = LatestVersion + 1
+	_, err := assert.Must(Open(l.ctx, o)).Shape(l.ctx, itemFields)
+	wantError(t, "a later layout", err, ErrUnsupported, "upgrade this worker")
+}
+
+func TestDamagedSpooledRowsAreReadAgain(t *testing.T) {
+	l := newLake(t)
+	k := l.start(l.options(nil)).put(1, "a")
+	assert.NoError(t, k.batch.shrink(0))
+	k.batch.spool.memory.Bytes()[2]++
+	wantError(t, "the commit", k.Commit(l.ctx), ErrMoved, "checksum")
+	assert.Equal(t, "rows", l.items(), "")
+}
+
+func TestOverflowIsCountedForALimitedNumberOfFields(t *testing.T) {
+	l := newLake(t)
+	for commit := range 2 {
+		k := l.start(l.options(nil)).put(1, "a")
+		k.CountOverflow("price")
+		for i := range maxOverflowFields {
+			k.CountOverflow(fmt.Sprint(commit, "-", i))
+		}
+		k.save()
+	}
+
+	counts := l.start(l.options(nil)).Overflow().Fields
+	total := int64(0)
+	for _, n := range counts {
+		total += n
+	}
+	assert.Equal(t, "names, price, total", []int64{int64(len(counts)), counts["price"], total}, []int64{maxOverflowFields + 1, 2, 202})
+}

@@ -13,11 +13,15 @@ func decimalFormatSetting() connect.Setting {
 	return connect.Setting{Name: "decimal.format", Default: "BASE64", OneOf: []string{"BASE64", "NUMERIC"}, Doc: "How decimals are written. Both forms are read."}
 }
 
+// KeepHugeNumbers is the setting of JsonConverter for a sink that can store a json.Number.
+const KeepHugeNumbers = "gregor.keep.huge.numbers"
+
 func jsonPlugin() connect.Plugin {
 	p := local(JSONClass, "Reads and writes JSON, plain or with its schema in every record.", newJSON,
 		flag("schemas.enable", true, `Whether records have the form {"schema":…,"payload":…}.`),
 		connect.Setting{Name: "schema.content", Doc: "With schemas.enable, the schema of all records that are read, which are then plain JSON."},
 		decimalFormatSetting(),
+		flag(KeepHugeNumbers, false, "Whether a number such as 1e999999 is passed on as written, instead of making a bad record. iceberg-sink sets it."),
 		flag("replace.null.with.default", true, "Whether null becomes the default of its schema."),
 	)
 	p.Settings = append(p.Settings, ignored("schemas.cache.size")...)
@@ -45,6 +49,7 @@ func newJSON(c connect.Config) (_ connect.Converter, err error) {
 	j := &jsonConverter{withSchemas: c.Bool("schemas.enable")}
 	j.envelope.Format = jsondata.Format{
 		NumericDecimals: c.String("decimal.format") == "NUMERIC",
+		KeepHuge:        c.Bool(KeepHugeNumbers),
 		KeepNull:        !c.Bool("replace.null.with.default"),
 	}
 	if j.withSchemas && c.Has("schema.content") {

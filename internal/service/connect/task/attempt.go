@@ -45,7 +45,9 @@ type attempt struct {
 	sinkConsumer atomic.Pointer[kgo.Client]
 	// tablesTrace is set once some of a sink's tables have stopped. stateMu keeps an earlier state from overwriting it.
 	tablesTrace atomic.Pointer[string]
-	stateMu     sync.Mutex
+	// tablesAreFinal is set if gregor.restart=never forbids to try one of them again.
+	tablesAreFinal atomic.Bool
+	stateMu        sync.Mutex
 
 	// Set before the connector is opened.
 	chain       *chain
@@ -213,7 +215,7 @@ func (a *attempt) setState(state string) {
 
 	s := Status{State: state}
 	if trace := a.tablesTrace.Load(); trace != nil && state == Running {
-		s = Status{State: Failed, Trace: *trace}
+		s = Status{State: Failed, Trace: *trace, Final: a.tablesAreFinal.Load()}
 	}
 	a.handle.report(a.ctx, s)
 }

@@ -102,7 +102,7 @@ func (a *attempt) listenToChild(child *pipe, out io.Reader) *childExit {
 			a.Waiting(m.Status.Waiting)
 			a.waits.change(func(all *failureStreaks) { all.ofChild = m.Status.Stall })
 			if m.Status.State == Failed { // Some of its tables have stopped.
-				a.handle.report(a.ctx, Status{State: Failed, Trace: m.Status.Trace})
+				a.handle.report(a.ctx, Status{State: Failed, Trace: m.Status.Trace, Final: m.Status.Final})
 			} else if m.Status.State != Unassigned {
 				a.setState(m.Status.State)
 			}

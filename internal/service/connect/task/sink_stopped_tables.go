@@ -147,6 +147,10 @@ func (w *writer) noteStopped(failure *tablesink.TableError) {
 		s.retryDelay = delay
 	}
 
+	if w.config.String("gregor.restart") == "never" && !errors.As(failure, new(tableOutage)) {
+		w.tablesAreFinal.Store(true)
+	}
+
 	next := "Remove the cause, then restart the task."
 	if s.retryDelay > 0 {
 		next = "The next attempt is at " + s.lastStop.Add(s.retryDelay).Format("15:04:05 MST") + "."

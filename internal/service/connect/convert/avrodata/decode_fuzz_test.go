@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/service/connect/convert/values"
 	"gregor/internal/schema"
+	"gregor/internal/service/connect/convert/values"
 	"gregor/internal/service/connect/datatest"
 )
 

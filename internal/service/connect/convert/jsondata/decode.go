@@ -4,6 +4,7 @@ package jsondata
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -19,6 +20,7 @@ type Format struct {
 	NumericDecimals bool // write decimals as numbers, not in base64
 	Unsigned        bool // write the number that the bits of a uint64 stand for
 	KeepNull        bool // do not replace null by the default
+	KeepHuge        bool // without a schema, read a number that is too long for a decimal as a json.Number
 	OmitNull        bool // leave out the fields of a struct that are null
 	JSONSchema      bool // a union is its member alone; an entry of a connect.Map is {"key","value"}
 	NameRecords     bool // with JSONSchema, name a record of an Avro union that would be read as another member
@@ -162,7 +164,12 @@ func (d *decoder) schemaless() (any, error) {
 	} else if f, err := strconv.ParseFloat(text, 64); err == nil && !isUnderflow(text, f) {
 		return f, nil
 	}
-	return connect.ParseDecimal(text)
+
+	number, err := connect.ParseDecimal(text)
+	if err != nil && d.KeepHuge && json.Valid([]byte(text)) {
+		return json.Number(text), nil
+	}
+	return number, err
 }
 
 func (d *decoder) boolean(what string) (bool, error) {
