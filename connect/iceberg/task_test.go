@@ -37,6 +37,8 @@ type fakeWorker struct {
 	topic    tablesink.Topic
 	backlog  tablesink.Backlog
 	overflow tablesink.Overflows
+	// restored is nil unless the topic comes from a backup.
+	restored map[int32]int64
 }
 
 func (w *fakeWorker) DescribeTopic(context.Context, string) (tablesink.Topic, error) {

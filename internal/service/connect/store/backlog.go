@@ -18,6 +18,8 @@ type BacklogSample struct {
 	OverflowAt int64  `json:"overflow_at,omitempty"`
 
 	At int64 `json:"at"`
+	// HasGap is as in tablesink.Backlog.
+	HasGap bool `json:"has_gap,omitempty"`
 	// Age is that of the oldest record that was not in its table. It is 0 if there was none, and -1 if that was unknown.
 	Age int64 `json:"age"`
 }
@@ -31,7 +33,7 @@ func (b BacklogSample) Following(last BacklogSample) BacklogSample {
 
 	// A task that has just started underestimates the age until it has read a record.
 	isMuchOlder := b.Age > last.Age+BacklogInterval.Milliseconds()
-	if isRecent && !isMuchOlder && (b.Age < 0) == (last.Age < 0) {
+	if isRecent && b.HasGap == last.HasGap && !isMuchOlder && (b.Age < 0) == (last.Age < 0) {
 		return last
 	}
 	return b
@@ -43,7 +45,7 @@ func (s *Status) SetBacklog(b tablesink.Backlog, now time.Time) {
 		return
 	}
 
-	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1}
+	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1, HasGap: b.HasGap}
 	if age, known := b.Age(now); known {
 		s.Backlog.Age = age.Milliseconds()
 	}
