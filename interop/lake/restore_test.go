@@ -45,7 +45,7 @@ func TestATableResumesAfterARestore(t *testing.T) {
 		gregor("backup now")
 		produce(round.lost)
 		catchUp()
-		gregor("topic delete orders --yes")
+		gregor("topic delete orders")
 		gregor("restore --topic orders --yes")
 		produce(round.early)
 
