@@ -34,11 +34,12 @@ type documents struct {
 	batchEnd recordPlace
 
 	// The rest describes the current record. path leads to the value that is being placed.
-	hasNewField bool
-	path        []string
-	overflowed  []string
-	text        []byte
-	decimals    []byte
+	hasNewField   bool
+	listedObjects int
+	path          []string
+	overflowed    []string
+	text          []byte
+	decimals      []byte
 }
 
 type recordPlace struct {
@@ -137,7 +138,7 @@ func haveSameNames(a, b []schema.Field) bool {
 
 func (m *Mapper) placeRoot(document map[string]any) (schema.Value, any) {
 	d := &m.documents
-	d.hasNewField = false
+	d.hasNewField, d.listedObjects = false, 0
 	d.overflowed, d.decimals = d.overflowed[:0], d.decimals[:0]
 	return m.placeObject(d.root, document)
 }
@@ -202,21 +203,26 @@ func (m *Mapper) placeObject(c *column, object map[string]any) (schema.Value, an
 
 // placeItems takes the elements of a list, or the alternating keys and values of a map.
 func (m *Mapper) placeItems(c *column, list []any) (_ schema.Value, isWhole bool) {
-	// Each element has a cell for each field, even if it is the two bytes "{}".
-	const maxCells = 1 << 20
-	if m.cells+len(list)*len(c.parts[len(c.parts)-1].parts) > maxCells {
-		return schema.Value{}, false
+	if containsStruct(c) {
+		if m.documents.listedObjects+len(list) > maxListedObjects {
+			return schema.Value{}, false
+		}
+		m.documents.listedObjects += len(list)
 	}
 
 	items := m.take(len(list))
 	for i, v := range list {
 		var rest any
 		items[i], rest = m.place(c.parts[i%len(c.parts)], v)
-		if rest != nil || m.cells > maxCells {
+		if rest != nil {
 			return schema.Value{}, false
 		}
 	}
 	return schema.NestedValue(items), true
+}
+
+func containsStruct(c *column) bool {
+	return c.typ.Kind == schema.Struct || slices.ContainsFunc(c.parts, containsStruct)
 }
 
 func (m *Mapper) placePrimitive(c *column, v any) (_ schema.Value, isWhole bool) {

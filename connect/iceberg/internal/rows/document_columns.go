@@ -24,6 +24,11 @@ const (
 	MaxInferred = schema.MaxColumns - 100
 	// maxNameBytes keeps the metadata small, which repeats each name in each schema.
 	maxNameBytes = 255
+
+	// An object in a list has a cell for each field that the list ever gets, even if the object is the two
+	// bytes "{}". So the memory of a row is bounded by limiting both the fields and a row's objects.
+	maxListedFields  = 200
+	maxListedObjects = 2500
 )
 
 // wideNumber is for whole numbers too, because Iceberg cannot turn a long into a type with a fraction.
@@ -154,11 +159,19 @@ func (p *proposal) grow(path string, t schema.Type, values []any, depth int) sch
 	case schema.Struct:
 		t.Fields = p.growStruct(path, t.Fields, values, depth+1)
 	case schema.List, schema.Map:
+		defer p.limitRoom(maxListedFields - schema.Count(t.Fields))()
 		t.Fields = slices.Clone(t.Fields)
 		last := &t.Fields[len(t.Fields)-1]
 		last.Type = p.grow(pathTo(path, last.Name), last.Type, elementsOf(values, t.Kind), depth+1)
 	}
 	return t
+}
+
+// limitRoom withholds the room beyond a limit until restore is called.
+func (p *proposal) limitRoom(limit int) (restore func()) {
+	withheld := max(0, p.room-limit)
+	p.room -= withheld
+	return func() { p.room += withheld }
 }
 
 // elementsOf returns the elements of the lists among the values, or for a map the members of the objects.
@@ -184,6 +197,7 @@ func (p *proposal) add(path string, values []any, depth int) (t schema.Type) {
 	case schema.Decimal:
 		t = documentNumberType(values)
 	case schema.List:
+		defer p.limitRoom(maxListedFields)()
 		if element := p.add(pathTo(path, "element"), elementsOf(values, kind), depth+1); element.Kind != 0 {
 			t = schema.ListOf(element)
 		}

@@ -4,6 +4,8 @@ package rows
 
 import (
 	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -97,5 +99,29 @@ func TestInferredColumnsTakeRecordsWithRecursiveFields(t *testing.T) {
 		got, err := table.apply(NewMapper(o), connect.Record{Value: value})
 		assert.Result(t, "row", short(got), err, c.want)
 		assert.Equal(t, "new columns", schema.Count(table.columns)-columns, c.added)
+	}
+}
+
+func TestLimitsOfObjectsInLists(t *testing.T) {
+	wide := func(fields int) []any {
+		object := map[string]any{}
+		for i := range fields {
+			object[strconv.Itoa(i)] = true
+		}
+		return []any{object}
+	}
+
+	o := forDocuments(defaults, "")
+	o.MaxColumns = MaxInferred
+	m, table := NewMapper(o), new(fakeTable)
+	for i, c := range []struct {
+		list      []any
+		overflows bool
+	}{
+		{slices.Repeat(wide(1), maxListedObjects), false}, {slices.Repeat(wide(1), maxListedObjects+1), true},
+		{wide(maxListedFields - 1), false}, {wide(maxListedFields), true},
+	} {
+		got := assert.Must(table.apply(m, connect.Record{Value: connect.Data{Value: c.list}, Offset: int64(i), Receipt: ""}))
+		assert.Equal(t, "list "+strconv.Itoa(i)+" overflows", strings.Contains(short(got), "rest"), c.overflows)
 	}
 }

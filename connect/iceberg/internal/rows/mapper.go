@@ -144,8 +144,6 @@ type Mapper struct {
 	arena   []schema.Value
 	keyText []byte
 	names   []string
-	// cells counts the values that take has returned for the record.
-	cells int
 }
 
 // side is the keys or the values of a topic. Each of its columns is a struct whose fields are columns of the table.
@@ -182,7 +180,7 @@ func (m *Mapper) Map(records []connect.Record, table func() []schema.Field) (c C
 	if len(m.layouts)+len(m.dropped)+len(m.envelopes)+len(m.key.typed)+len(m.value.typed) > 4*maxCached {
 		m.Forget()
 	}
-	m.arena, m.cells = m.arena[:0], 0
+	m.arena = m.arena[:0]
 
 	r := &records[0]
 	e, err := m.eventOf(r.Value)
@@ -348,7 +346,6 @@ func (m *Mapper) kafkaValue(r *connect.Record, key schema.Value) schema.Value {
 
 // take returns n nulls that stay in place until the next record.
 func (m *Mapper) take(n int) []schema.Value {
-	m.cells += n
 	const largestKept = 1 << 14 // One record with a huge list must not keep its memory.
 	if n > largestKept {
 		return make([]schema.Value, n)
