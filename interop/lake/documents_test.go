@@ -62,9 +62,10 @@ func TestWidenedColumnsWithDictionaries(t *testing.T) {
 
 	produce(narrow...)
 	w.apply(t, "items", sinkOf("items", "items", p).with(settings{"key.converter": "StringConverter", "upkeep": "false"}))
-	w.awaitRows(t, lake, []column{{"key", "string"}, {"n", "int"}, {"x", "float"}, {"s", "string"}, {"price", "decimal(4,2)"}}, want, "items")
+	columns := []column{{"key", "string"}, {"n", "int"}, {"x", "float"}, {"s", "string"}, {"price", "decimal(4,2)"}}
+	w.awaitRows(t, lake, columns, want, "items")
 	produce(append(wide[250:], "0=")...)
-	columns := []column{{"key", "string"}, {"n", "long"}, {"x", "double"}, {"s", "string"}, {"price", "decimal(30,2)"}}
+	columns = []column{{"key", "string"}, {"n", "long"}, {"x", "double"}, {"s", "string"}, {"price", "decimal(30,2)"}}
 	w.awaitRows(t, lake, columns, want[1:], "items")
 
 	for _, reader := range withFlink {

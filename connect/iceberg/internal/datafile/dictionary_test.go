@@ -23,7 +23,8 @@ func TestOnlyRepeatedValuesGetADictionary(t *testing.T) {
 	row := func(i int) []schema.Value {
 		price := schema.ScaledInt(int64(i%7-3), 18)
 		return []schema.Value{
-			schema.StringValue(fmt.Sprint("page ", i%50)), schema.IntValue(int64(i)), schema.NestedValue(doubles[i%4:]), schema.BytesValue(price[:]),
+			schema.StringValue(fmt.Sprint("page ", i%50)), schema.IntValue(int64(i)),
+			schema.NestedValue(doubles[i%4:]), schema.BytesValue(price[:]),
 		}
 	}
 

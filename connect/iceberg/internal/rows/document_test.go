@@ -68,7 +68,8 @@ func TestATableOfDocumentsGrowsAndTakesTypedRecords(t *testing.T) {
 
 func TestBadDeclarations(t *testing.T) {
 	for text, want := range map[string]string{
-		"price": "NAME:TYPE", "a:int,": "NAME:TYPE", "a:money": "the types are", "a:decimal(39,0)": "the types are", "a:list<int": "the types are",
+		"price": "NAME:TYPE", "a:int,": "NAME:TYPE",
+		"a:money": "the types are", "a:decimal(39,0)": "the types are", "a:list<int": "the types are",
 		"a:int,A:int": "declared already", "a:int,a.b:int": "declared already", "_kafka.x:int": "this name", "a..b:int": "this name",
 		strings.Repeat("a.", 20) + "a:int": "levels",
 	} {
