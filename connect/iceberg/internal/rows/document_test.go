@@ -4,6 +4,8 @@ package rows
 
 import (
 	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -66,7 +68,8 @@ func TestATableOfDocumentsGrowsAndTakesTypedRecords(t *testing.T) {
 
 func TestBadDeclarations(t *testing.T) {
 	for text, want := range map[string]string{
-		"price": "NAME:TYPE", "a:int,": "NAME:TYPE", "a:money": "the types are", "a:decimal(39,0)": "the types are", "a:list<int": "the types are",
+		"price": "NAME:TYPE", "a:int,": "NAME:TYPE",
+		"a:money": "the types are", "a:decimal(39,0)": "the types are", "a:list<int": "the types are",
 		"a:int,A:int": "declared already", "a:int,a.b:int": "declared already", "_kafka.x:int": "this name", "a..b:int": "this name",
 		strings.Repeat("a.", 20) + "a:int": "levels",
 	} {
@@ -97,5 +100,29 @@ func TestInferredColumnsTakeRecordsWithRecursiveFields(t *testing.T) {
 		got, err := table.apply(NewMapper(o), connect.Record{Value: value})
 		assert.Result(t, "row", short(got), err, c.want)
 		assert.Equal(t, "new columns", schema.Count(table.columns)-columns, c.added)
+	}
+}
+
+func TestLimitsOfObjectsInLists(t *testing.T) {
+	wide := func(fields int) []any {
+		object := map[string]any{}
+		for i := range fields {
+			object[strconv.Itoa(i)] = true
+		}
+		return []any{object}
+	}
+
+	o := forDocuments(defaults, "")
+	o.MaxColumns = MaxInferred
+	m, table := NewMapper(o), new(fakeTable)
+	for i, c := range []struct {
+		list      []any
+		overflows bool
+	}{
+		{slices.Repeat(wide(1), maxListedObjects), false}, {slices.Repeat(wide(1), maxListedObjects+1), true},
+		{wide(maxListedFields - 1), false}, {wide(maxListedFields), true},
+	} {
+		got := assert.Must(table.apply(m, connect.Record{Value: connect.Data{Value: c.list}, Offset: int64(i), Receipt: ""}))
+		assert.Equal(t, "list "+strconv.Itoa(i)+" overflows", strings.Contains(short(got), "rest"), c.overflows)
 	}
 }
