@@ -22,7 +22,8 @@ func (t *task) restoredEnds(topic string) func(context.Context) (map[int32]int64
 	return func(ctx context.Context) (map[int32]int64, error) {
 		ends, err := t.runtime.RestoredEnds(ctx, topic)
 		if errors.Is(err, tablesink.ErrNotRestored) {
-			return nil, connect.InvalidSetting(restoredSetting, "%s was created again, not restored; fill a new table (%s)", topic, nameSetting)
+			return nil, connect.InvalidSetting(restoredSetting, "%s was created again, not restored, or retention has deleted the end of "+
+				"its restored records; fill a new table (%s)", topic, nameSetting)
 		}
 		return ends, err
 	}

@@ -66,6 +66,7 @@ func azureOverrides(own, ofTable connect.Config, location string) connect.Config
 		return nil
 	}
 	return connect.Config{
-		"azure.account.name": account, "azure.sas.token": token, "azure.account.key": "", "azure.connection.string": "", "azure.identity": "",
+		"azure.account.name": account, "azure.sas.token": token,
+		"azure.account.key": "", "azure.connection.string": "", "azure.identity": "",
 	}
 }

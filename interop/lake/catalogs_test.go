@@ -57,7 +57,8 @@ func inSeaweedFS(t *testing.T) place {
 			"aws.access.key.id": "user", "aws.secret.access.key": "password",
 		},
 		properties: map[string]string{
-			"prefix": "lake", "s3.endpoint": store, "s3.region": "us-east-1", "s3.access-key-id": "user", "s3.secret-access-key": "password",
+			"prefix": "lake", "s3.endpoint": store, "s3.region": "us-east-1",
+			"s3.access-key-id": "user", "s3.secret-access-key": "password",
 		},
 	}
 }
@@ -131,6 +132,7 @@ func TestLoginsOfQueryEngines(t *testing.T) {
 	w.apply(t, "orders", sinkOf("orders", "orders", p).with(plainJSON))
 	w.awaitRows(t, p.table("orders"), []column{{"v", "string"}}, rowsOf("x"), "orders")
 
-	got := fixture.Tool(t, "", fixture.Cache("lake-python", "bin", "python"), "login.py", "http://"+address+"/iceberg", "ann", password, "wrong")
+	python := fixture.Cache("lake-python", "bin", "python")
+	got := fixture.Tool(t, "", python, "login.py", "http://"+address+"/iceberg", "ann", password, "wrong")
 	assert.Equal(t, "what the engines read\n"+got.Errs, strings.Fields(got.Out), []string{"['x']", "['x']", "refused", "refused"})
 }

@@ -49,9 +49,9 @@ func sinkOf(topic, name string, p place) settings {
 	})
 }
 
-func startBroker(t *testing.T, more ...string) *fixture.Server {
-	return fixture.StartGregor(t, append(more, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-		"gregor.durable=false", "group.min.session.timeout.ms=1000", "log.cleaner.backoff.ms=200")...)
+func startBroker(t *testing.T) *fixture.Server {
+	return fixture.StartGregor(t, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+		"gregor.durable=false", "group.min.session.timeout.ms=1000", "log.cleaner.backoff.ms=200")
 }
 
 // worker is a process of Connect.

@@ -21,7 +21,11 @@ import (
 // producers pass the table's offset before it resumes.
 func TestATableResumesAfterARestore(t *testing.T) {
 	t.Parallel()
-	broker, p := startBroker(t, "gregor.tier.url="+t.TempDir(), "gregor.backup.enable=true"), inDirectory(t)
+	backups := []string{
+		"gregor.tier.url=" + t.TempDir(), "gregor.backup.enable=true",
+		"group.min.session.timeout.ms=1000", "offsets.topic.num.partitions=1",
+	}
+	broker, p := fixture.StartGregor(t, backups...), inDirectory(t)
 	w, sink := startWorker(t, broker, "lake"), sinkOf("orders", "orders", p).with(plainJSON, settings{"mode": "append"})
 	gregor := func(line string) {
 		fixture.Tool(t, "", broker.Program, append(strings.Fields(line), "-b", broker.Addr)...).Good(t)
@@ -48,6 +52,11 @@ func TestATableResumesAfterARestore(t *testing.T) {
 		gregor("topic delete orders")
 		gregor("restore --topic orders --yes")
 		produce(round.early)
+		if round.early != "" { // The restart begins another leader epoch behind the restore's own.
+			broker.Stop()
+			broker.Start(backups...)
+			produce("z")
+		}
 
 		await.Until(t, "the advice", func() (bool, string) {
 			trace := w.failure("orders")

@@ -46,7 +46,8 @@ func TestVendedCredentialsAreRenewed(t *testing.T) {
 			return catalog.Storage{Store: keyedStore{key: config["s3.access-key-id"] + config["s3.session-token"], used: &used}}, nil
 		}
 		c, s := newScripted(t, Options{Vended: true, Storage: open}, plainConfig, vend("first", time.Hour), vend("early", time.Hour),
-			answer(commit, 200, tableAt(2)), refusal(load, 503), refusal(load, 503), vend("second", 3*time.Hour), vend("third", 3*time.Hour))
+			answer(commit, 200, tableAt(2)), refusal(load, 503), refusal(load, 503),
+			vend("second", 3*time.Hour), vend("third", 3*time.Hour))
 
 		assert.Must(c.Load(t.Context(), orders))
 		loaded := assert.Must(c.Load(t.Context(), orders))

@@ -15,11 +15,11 @@ func TestBacklogSamplesAreRenewedEachMinute(t *testing.T) {
 		next      BacklogSample
 		isRenewed bool
 	}{
-		"another age":          {BacklogSample{at + 59_000, 0}, false},
-		"a minute later":       {BacklogSample{at + 60_000, 5}, true},
-		"a much older record":  {BacklogSample{at + 2000, 500_000}, true},
-		"an unknown age":       {BacklogSample{at + 1, -1}, true},
-		"the clock went back":  {BacklogSample{at - 1, 5}, true},
+		"another age":          {BacklogSample{At: at + 59_000, Age: 0}, false},
+		"a minute later":       {BacklogSample{At: at + 60_000, Age: 5}, true},
+		"a much older record":  {BacklogSample{At: at + 2000, Age: 500_000}, true},
+		"an unknown age":       {BacklogSample{At: at + 1, Age: -1}, true},
+		"the clock went back":  {BacklogSample{At: at - 1, Age: 5}, true},
 		"the task has stopped": {BacklogSample{}, true},
 	} {
 		assert.Equal(t, name, c.next.Following(last) != last, c.isRenewed)

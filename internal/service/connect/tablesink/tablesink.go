@@ -42,7 +42,7 @@ type TableError struct {
 func (e *TableError) Error() string { return e.Err.Error() }
 func (e *TableError) Unwrap() error { return e.Err }
 
-// ErrNotRestored means that a topic does not come from a backup.
+// ErrNotRestored means that a topic does not come from a backup, or that retention has deleted the end of the restored records.
 var ErrNotRestored = errors.New("the topic was not restored from a backup")
 
 // Name is that of a table in a catalog.
