@@ -9,6 +9,7 @@ import io
 import json
 import math
 import os
+import re
 import struct
 import sys
 import tempfile
@@ -104,7 +105,9 @@ def duckdb(query):
 
     names = ", ".join({f"`{column['name'].split('.')[0]}`" for column in query["columns"]})
     sql = f"SELECT {names} FROM iceberg_scan('{load(query['table']).metadata_location}') WHERE {query['filter'] or 'true'}"
-    return rows(connection.execute(sql.replace("`", '"')).to_arrow_table(), query["columns"])
+    # Names have backticks, as for the other readers. Strings stay as they are.
+    sql = re.sub(r"'[^']*'|`([^`]*)`", lambda m: m[0] if m[1] is None else '"' + m[1].replace('"', '""') + '"', sql)
+    return rows(connection.execute(sql).to_arrow_table(), query["columns"])
 
 
 def sizes(query):

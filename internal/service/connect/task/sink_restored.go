@@ -110,7 +110,9 @@ func (s barrierSearch) fetchBatch(ctx context.Context, offset int64) (recordbatc
 	partition.PartitionMaxBytes = 1 // A broker sends the first batch whatever its size.
 	request := kmsg.NewPtrFetchRequest()
 	request.MinBytes, request.MaxWaitMillis = 1, 5000
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic, TopicID: s.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	request.Topics = []kmsg.FetchRequestTopic{
+		{Topic: s.topic, TopicID: s.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}},
+	}
 
 	response, err := request.RequestWith(ctx, s.client.Broker(int(s.partition.Leader)))
 	if err != nil {
