@@ -22,6 +22,7 @@ type javaProperties struct{ implemented, harmless, refused string }
 
 var ofRegistryClients = javaProperties{
 	implemented: `generalized.sum.type.support
+		gregor.recursive.schemas
 		schema.registry.url basic.auth.user.info schema.registry.basic.auth.user.info bearer.auth.token bearer.auth.logical.cluster
 		bearer.auth.identity.pool.id request.header.* schema.registry.ssl.* auto.register.schemas normalize.schemas use.latest.version use.schema.id
 		key.subject.name.strategy value.subject.name.strategy ignore.default.for.nullables`,
@@ -44,7 +45,7 @@ func (p javaProperties) withRegistry() javaProperties {
 
 // Kafka's converters also have converter.type, which the worker sets. Those that are not listed have no other.
 var javaConverters = map[string]javaProperties{
-	"Json":   {"schemas.enable schema.content decimal.format replace.null.with.default", "schemas.cache.size", "json.decimal.format=NUMERIC"},
+	"Json":   {"schemas.enable schema.content decimal.format replace.null.with.default gregor.keep.huge.numbers", "schemas.cache.size", "json.decimal.format=NUMERIC"},
 	"String": {implemented: "converter.encoding"},
 	"Avro": javaProperties{
 		"enhanced.avro.schema.support connect.meta.data allow.optional.map.keys scrub.invalid.names",
