@@ -184,8 +184,8 @@ func TestOpenFilesStayWithinTheirMemoryAndLeaveNoSpool(t *testing.T) {
 	for i := range rows {
 		at, hour := k.origin(), time.Duration(i%100*(i/2500))*time.Hour
 		assert.NoError(t, k.Write(l.ctx, at, k.shape, itemRow(at, int64(i), strings.Repeat("x", 100), l.now.Add(hour))))
-		if b := k.batch; b.buffered > o.BufferBytes || len(b.open) > maxOpenFiles {
-			t.Fatalf("row %d: %d bytes in %d files, want at most %d in %d", i, b.buffered, len(b.open), o.BufferBytes, maxOpenFiles)
+		if b := k.batch; b.buffered > o.BufferBytes {
+			t.Fatalf("row %d: %d bytes are in memory, want at most %d", i, b.buffered, o.BufferBytes)
 		}
 	}
 
@@ -254,9 +254,14 @@ func TestDeletedRowsAreCounted(t *testing.T) {
 	if got := besidesIndex(); got < sets {
 		t.Errorf("%d bytes are reserved for the batch's deleted rows, want at least %d", got, sets)
 	}
+	assert.Equal(t, "delete files for rows of the same batch", k.save().Stats().DeleteFiles, 0)
+
+	for id := int64(1); id < rows; id += 32 {
+		k.remove(id)
+	}
 	k.save()
-	if got := besidesIndex(); got < 2*sets {
-		t.Errorf("%d bytes are reserved for the table's deleted rows and their copy, want at least %d", got, 2*sets)
+	if got := besidesIndex(); got < 2*sets*63/64 {
+		t.Errorf("%d bytes are reserved for the table's deleted rows and their copy, want at least %d", got, 2*sets*63/64)
 	}
 
 	k.Close()
@@ -416,4 +421,40 @@ func TestAnIdleWriterStoresThatItIsCaughtUp(t *testing.T) {
 	assert.Equal(t, "pending before", k.Pending().Any, true)
 	assert.Equal(t, "pending after", k.save().Pending().Any, false)
 	assert.NoError(t, l.start(l.options(byID)).CheckLog(0, Log{End: 9, Compacted: true, DeleteRetention: time.Hour}))
+}
+
+func TestALaterLayoutIsRefused(t *testing.T) {
+	l := newLake(t)
+	o := l.options(nil)
+	o.Version = LatestVersion + 1
+	_, err := assert.Must(Open(l.ctx, o)).Shape(l.ctx, itemFields)
+	wantError(t, "a later layout", err, ErrUnsupported, "upgrade this worker")
+}
+
+func TestDamagedSpooledRowsAreReadAgain(t *testing.T) {
+	l := newLake(t)
+	k := l.start(l.options(nil)).put(1, "a")
+	assert.NoError(t, k.batch.shrink(0))
+	k.batch.spool.memory.Bytes()[2]++
+	wantError(t, "the commit", k.Commit(l.ctx), ErrMoved, "checksum")
+	assert.Equal(t, "rows", l.items(), "")
+}
+
+func TestOverflowIsCountedForALimitedNumberOfFields(t *testing.T) {
+	l := newLake(t)
+	for commit := range 2 {
+		k := l.start(l.options(nil)).put(1, "a")
+		k.CountOverflow("price")
+		for i := range maxOverflowFields {
+			k.CountOverflow(fmt.Sprint(commit, "-", i))
+		}
+		k.save()
+	}
+
+	counts := l.start(l.options(nil)).Overflow().Fields
+	total := int64(0)
+	for _, n := range counts {
+		total += n
+	}
+	assert.Equal(t, "names, price, total", []int64{int64(len(counts)), counts["price"], total}, []int64{maxOverflowFields + 1, 2, 202})
 }

@@ -81,14 +81,22 @@ func (w *writer) reportConsumed() {
 
 // SetBacklog implements tablesink.Runtime. The backlog is among the task's figures, so that it outlasts a failure.
 func (a *attempt) SetBacklog(b tablesink.Backlog) {
+	if a.tablesTrace.Load() != nil {
+		b.State = tablesink.Unknown // The sink no longer watches the topics of stopped tables.
+	}
 	if b.State >= tablesink.Pending {
 		a.stats.set(oldestPendingMillis, b.Oldest.UnixMilli())
 	}
+	gap := int64(0)
+	if b.HasGap {
+		gap = 1
+	}
+	a.stats.set(tableGap, gap)
 	a.stats.set(backlogState, int64(b.State))
 }
 
 func (s *stats) backlog() tablesink.Backlog {
-	b := tablesink.Backlog{State: tablesink.State(s.get(backlogState))}
+	b := tablesink.Backlog{State: tablesink.State(s.get(backlogState)), HasGap: s.get(tableGap) != 0}
 	if b.State >= tablesink.Pending {
 		b.Oldest = time.UnixMilli(s.get(oldestPendingMillis))
 	}
@@ -99,6 +107,9 @@ func (s *stats) backlog() tablesink.Backlog {
 func (s *stats) endBacklog() {
 	s.values[backlogState].CompareAndSwap(int64(tablesink.Complete), int64(tablesink.Unknown))
 }
+
+// SetOverflow implements tablesink.Runtime.
+func (a *attempt) SetOverflow(all tablesink.Overflows) { a.stats.overflow.Store(&all) }
 
 var errNoConsumer = errors.New("the task has no consumer yet")
 
