@@ -23,8 +23,8 @@ const (
 type backlog struct {
 	// next is the offset below which the task has all records, or -1 before the table has been read.
 	next int64
-	// hasGap is that of the partition's table.
-	hasGap bool
+	// hasGap and hasSkipped are those of the partition's table.
+	hasGap, hasSkipped bool
 	// uncommitted is the first record that was read since the last commit. It is zero if there is none.
 	uncommitted waitingRecord
 	// lastTime is the timestamp of the record that was last read, and lastRead is when that was.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
 	"math/rand/v2"
 	"strconv"
@@ -63,20 +64,33 @@ func (l leaves) addJSON(path string, v any) {
 			l.addJSON(path+strconv.Quote(name), member)
 		}
 	case []any:
-		l[path] += fmt.Sprint("list of ", len(v))
+		l.add(path, fmt.Sprint("list of ", len(v)))
 		for i, element := range v {
 			l.addJSON(fmt.Sprint(path, "/", i), element)
 		}
 	case json.Number:
-		// The overflow is added last. It may correct a column's number only by a rounding error.
 		exact := fraction(string(v))
-		if held := fraction(l[path]); held != nil && held.Abs(held.Sub(held, exact)).Cmp(fraction("2e-9")) < 0 && held.Sign() != 0 {
+		if held := fraction(l[path]); held != nil && isRounded(held, exact) {
 			l[path] = ""
 		}
-		l[path] += exact.String()
+		l.add(path, exact.String())
 	case string, bool:
-		l[path] += fmt.Sprintf("%#v", v)
+		l.add(path, fmt.Sprintf("%#v", v))
 	}
+}
+
+// add spoils an entry on which a column and the overflow disagree.
+func (l leaves) add(path, value string) {
+	if l[path] != value {
+		l[path] += value
+	}
+}
+
+// isRounded says by how much the overflow, which is added last, may correct a column's number.
+func isRounded(held, exact *big.Rat) bool {
+	a, _ := held.Float64()
+	b, _ := exact.Float64()
+	return a != 0 && math.Abs(a) < 1e13 && math.Abs(a-b) < 2e-9
 }
 
 func jsonOf(t schema.Type, v schema.Value) any {
@@ -214,7 +228,11 @@ func TestWhereTheValuesOfDocumentsGo(t *testing.T) {
 	const byTime = "partition.by=hour partition.field=t "
 	for _, c := range []struct{ settings, commits, rows, counts string }{
 		{"", `={"v":20} | ={"v":19.99}`, "1999/100 20", ""},
-		{"", `={"v":0.30000000000000004} | ={"v":0.1234567891}`, `3/10:{"v":0.30000000000000004} {"v":0.1234567891}`, `2 of "v" in t`},
+		{"", `={"v":0.30000000000000004}`, `3/10:{"v":0.30000000000000004}`, `1 of "v (rounded)" in t`},
+		{"", `={"v":2} | ={"v":0.1234567891}`, `123456789/1000000000:{"v":0.1234567891} 2`, `1 of "v (rounded)" in t`},
+		{"", `={"l":[{"a":1}]} | ={"l":[{"a":"x"},{"a":"y","b":[]}]}`, ` {"l":[{"a":"x"},{"a":"y","b":[]}]}`, `1 of "l.a" in t`},
+		{byTime, `={"t":20240131} ={"t":2024}`, `{"t":20240131} {"t":2024}`, `2 of "t" in t`},
+		{byTime + "json.timestamp.unit=seconds", `={"t":2024}`, "2024000000", ""},
 		{"", `={"n":1,"v":[]} | ={"n":2,"v":[1]} ={"n":3,"v":[]}`, `1:{"v":[]} 2 3`, ""},
 		{"", `={"n":1} ={"n":2,"v":[]} ={"n":3,"v":[1]}`, "1 2 3", ""},
 		{"", `={"v":"SW1"} | ={"v":4711} | ={"v":[1]}`, `SW1 {"v":4711} {"v":[1]}`, `2 of "v" in t`},
@@ -231,7 +249,7 @@ func TestWhereTheValuesOfDocumentsGo(t *testing.T) {
 		{byTime + "json.timestamp.unit=milliseconds", `={"t":-1700}`, "-1700000", ""},
 		{byTime + "json.timestamp.unit=microseconds", `={"t":1700000000000001}`, "1700000000000001", ""},
 		{byTime, `={"n":1} | ={"t":"now"} ={"t":1700000000000001}`, `1 {"t":"now"} {"t":1700000000000001}`, `2 of "t" in t`},
-		{byTime, `={"t":"1970-01-01T00:00:01.0000005Z"}`, `1000000:{"t":"1970-01-01T00:00:01.0000005Z"}`, `1 of "t" in t`},
+		{byTime, `={"t":"1970-01-01T00:00:01.0000005Z"}`, `1000000:{"t":"1970-01-01T00:00:01.0000005Z"}`, `1 of "t (rounded)" in t`},
 	} {
 		r := newRig(t, 1, c.settings)
 		for lines := range strings.SplitSeq(c.commits, "|") {
@@ -337,5 +355,12 @@ func TestTheConverterNeitherRefusesNorRoundsANumber(t *testing.T) {
 	c := newCluster(t)
 	c.Produce("t", `{"n":1}`, `{"n":1e999999}`, `{"n":1.00000000000000000001}`)
 	c.Start(c.config("name=sink topics=t" + plainJSON))
-	c.awaitRows("t", `1 {"n":1.00000000000000000001} {"n":1e999999}`)
+	c.awaitRows("t", `1 1:{"n":1.00000000000000000001} {"n":1e999999}`)
+}
+
+func TestRowsWithoutTheFieldForPartitionsAreCounted(t *testing.T) {
+	r := newRig(t, 1, "partition.by=day partition.field=t")
+	assert.Must(r.start())
+	assert.NoError(t, r.commit(0, `={"t":1700000000}`, `={"time":1700000000}`, `={"event":{"t":1700000000}}`))
+	assert.Equal(t, "rows without a time", r.Counter("rows_without_time"), 2)
 }

@@ -159,6 +159,7 @@ func (w *topicWriter) acceptGap(gap error) error {
 func (w *topicWriter) reportGap() {
 	isNews := false
 	for partition := range w.partitions {
+		w.task.monitor.setSkipped(w.origin(partition), w.table.HasSkipped())
 		isNews = w.task.monitor.setGap(w.origin(partition), w.table.HasGap()) || isNews
 	}
 	if isNews {

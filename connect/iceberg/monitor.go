@@ -142,6 +142,11 @@ func (m *monitor) setGap(tp connect.TopicPartition, hasGap bool) bool {
 	return hasGap && !hadGap
 }
 
+func (m *monitor) setSkipped(tp connect.TopicPartition, hasSkipped bool) {
+	defer m.lock()()
+	m.partitions[tp].hasSkipped = hasSkipped
+}
+
 func (m *monitor) readToEnd(tp connect.TopicPartition) time.Time {
 	defer m.lock()()
 	return m.partitions[tp].readToEnd
@@ -188,9 +193,9 @@ func (m *monitor) reportLocked() {
 	now, expiring := time.Now(), ""
 	for tp, b := range m.partitions {
 		one := b.judge(now, m.interval, m.cleanups[tp.Topic].Retention)
-		hasGap := all.HasGap || b.hasGap
+		hasGap, hasSkipped := all.HasGap || b.hasGap, all.HasSkipped || b.hasSkipped
 		all = worst(all, one)
-		all.HasGap = hasGap
+		all.HasGap, all.HasSkipped = hasGap, hasSkipped
 		if one.State == tablesink.Expiring {
 			expiring = tp.Topic
 		}

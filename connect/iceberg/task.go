@@ -98,11 +98,7 @@ func (t *task) Gap(tp connect.TopicPartition) error {
 }
 
 // Skipped implements tablesink.Task.
-func (t *task) Skipped(records int64) {
-	if t.config.String(modeSetting) == modeUpsert {
-		t.Count("stale_rows", records)
-	}
-}
+func (t *task) Skipped(topic string, records int64) { t.topics[topic].noteSkipped(records) }
 
 // Consumed implements tablesink.Task.
 func (t *task) Consumed(tp connect.TopicPartition, next int64) {

@@ -286,7 +286,7 @@ func TestBadRecordsChangeNoRow(t *testing.T) {
 		assert.NoError(t, r.commit(0))
 		assert.Equal(t, line+": rows", r.rows(), "a:1 c:2")
 		assert.Equal(t, line+": stale rows", r.Counter("stale_rows"), 1)
-		r.task.Skipped(2)
+		r.task.Skipped("t", 2)
 		assert.Equal(t, line+": with those that a converter has rejected", r.Counter("stale_rows"), 3)
 	}
 }

@@ -49,6 +49,8 @@ type topicWriter struct {
 	lastCommit time.Time
 	upkeepDue  time.Time
 	catchUp    catchUp
+	// hasWarnedOfTime is set after the first row that lacks the field for partitions.
+	hasWarnedOfTime bool
 }
 
 // position has the offsets of an assigned partition. Each is that of a next record.
@@ -230,7 +232,20 @@ func (w *topicWriter) put(ctx context.Context, at table.Origin, change rows.Chan
 	for _, field := range change.Overflowed {
 		w.table.CountOverflow(field)
 	}
+	if change.LacksTime {
+		w.noteMissingTime(at)
+	}
 	return nil
+}
+
+// noteMissingTime reveals a misspelled or nested field, with which all rows would share one partition.
+func (w *topicWriter) noteMissingTime(at table.Origin) {
+	w.task.Count("rows_without_time", 1)
+	if !w.hasWarnedOfTime {
+		w.hasWarnedOfTime = true
+		w.task.Log().Warn("a record lacks the top-level field that "+timeFieldSetting+" names; such rows go to the partition for null",
+			"field", w.task.config.String(timeFieldSetting), "topic", w.topic, "partition", at.Partition, "offset", at.Offset)
+	}
 }
 
 // delete checks the key's types as a row's, because a key of another type would silently match no row.
@@ -268,10 +283,15 @@ func (w *topicWriter) reject(ctx context.Context, r *connect.Record, cause error
 		return rejection{err}
 	}
 
-	if w.upserts {
-		w.task.Count("stale_rows", 1) // The table keeps the key's earlier row, if it has one.
-	}
+	w.noteSkipped(1)
 	return w.table.Skip(ctx, table.Origin{Partition: r.Origin.Partition, Offset: r.Offset})
+}
+
+func (w *topicWriter) noteSkipped(records int64) {
+	if w.upserts {
+		w.task.Count("stale_rows", records) // The table keeps each key's earlier row, if it has one.
+	}
+	w.table.NoteSkipped()
 }
 
 // truncate is no bad record, whatever errors.tolerance says: to skip it would leave every row in the table.

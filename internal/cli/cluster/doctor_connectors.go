@@ -97,10 +97,10 @@ func overflowFindings(connector string, samples []store.BacklogSample, now time.
 
 		f := Finding{
 			Check: "columns of connector " + command.EscapeControls(connector), State: stateOK,
-			Found: "values that fit no column are kept in _kafka_overflow: " + command.EscapeControls(b.Overflow),
+			Found: "values that fit no column exactly are kept in _kafka_overflow: " + command.EscapeControls(b.Overflow),
 		}
 		if now.Sub(time.UnixMilli(b.OverflowAt)) < 24*time.Hour {
-			f.State, f.Do = stateWarning, "read them from that column, or correct their producer"
+			f.State, f.Do = stateWarning, "read them from that column, correct their producer, or declare their types for a new table (json.columns)"
 		}
 		list = append(list, f)
 	}
@@ -125,9 +125,15 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 		age, sampleAge = max(age, time.Duration(b.Age)*time.Millisecond), max(sampleAge, since)
 	}
 
+	hasSkipped := slices.ContainsFunc(samples, func(b store.BacklogSample) bool { return b.HasSkipped })
 	found := "they had all records"
 	if age > 0 {
 		found = fmt.Sprintf("the oldest record that was not in its table was %v old", age.Round(time.Second))
+	} else if hasSkipped {
+		found = "no record was waiting"
+	}
+	if hasSkipped {
+		found += "; a table lacks bad records that were skipped, as errors.tolerance allows"
 	}
 	return Finding{Check: check, State: stateOK, Found: fmt.Sprintf("%v ago, %s", sampleAge.Round(time.Second), found)}
 }

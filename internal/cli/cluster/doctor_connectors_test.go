@@ -82,6 +82,16 @@ func TestTheBacklogOfTablesReachesDoctor(t *testing.T) {
 	})
 }
 
+func TestATableWithSkippedRecordsIsNotCalledComplete(t *testing.T) {
+	var before, after store.Status
+	now := time.Now()
+	before.SetBacklog(tablesink.Backlog{State: tablesink.Complete}, now)
+	after.SetBacklog(tablesink.Backlog{State: tablesink.Complete, HasSkipped: true}, now)
+
+	f := tablesFinding("lake", []store.BacklogSample{after.Backlog.Following(before.Backlog)}, now)
+	assert.Equal(t, "finding", f.Found, "0s ago, no record was waiting; a table lacks bad records that were skipped, as errors.tolerance allows")
+}
+
 func TestATableWithAGapIsNotCalledComplete(t *testing.T) {
 	var before, after store.Status
 	now := time.Now()

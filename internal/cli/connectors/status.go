@@ -133,6 +133,9 @@ func jobDetail(j rest.JobStatus) string {
 	if p.HasGap {
 		notes = append(notes, "a table has a gap and may differ from its source")
 	}
+	if p.HasSkipped {
+		notes = append(notes, "a table lacks bad records that were skipped")
+	}
 	if p.HasTables {
 		notes = append(notes, backlogNote(p))
 	}
@@ -154,7 +157,7 @@ func backlogNote(p *rest.Progress) string {
 	if p.PendingAgeMs == nil {
 		return "oldest record not in the table: unknown"
 	}
-	if *p.PendingAgeMs == 0 && p.HasGap {
+	if *p.PendingAgeMs == 0 && (p.HasGap || p.HasSkipped) {
 		return "no record is waiting"
 	}
 	if *p.PendingAgeMs == 0 {

@@ -76,6 +76,7 @@ func TestEventsWithoutSchemasAreRefused(t *testing.T) {
 func TestStatusNamesTheBacklog(t *testing.T) {
 	for want, p := range map[string]rest.Progress{
 		"": {},
+		"a table lacks bad records that were skipped; no record is waiting":      {HasTables: true, HasSkipped: true, PendingAgeMs: new(int64(0))},
 		"a table has a gap and may differ from its source; no record is waiting": {HasTables: true, HasGap: true, PendingAgeMs: new(int64(0))},
 
 		"the table has all records": {HasTables: true, PendingAgeMs: new(int64(0))},

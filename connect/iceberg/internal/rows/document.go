@@ -19,8 +19,11 @@ import (
 //
 // No name and no type of a field is an error. A value goes to its column if the column holds it
 // exactly. All other values go to OverflowColumn, at the paths that they have in the document. An
-// object is divided field by field. A list is never divided, since its positions would be lost.
-// Only placeDecimal and placeTime also give a column an approximation of a value that overflows.
+// object is divided field by field. A list overflows as a whole, since its positions would be lost.
+//
+// A null would drop its row from sums and filters. So a column also gets what it can hold of some
+// values that overflow: a number or a time without its last digits, and a list of such values or of
+// objects that fit in part. Where both have a value, that in OverflowColumn is the exact one.
 //
 // For example, with a numeric column user.id and a string column user.name, the document
 // {"user":{"id":"n/a","name":"Ann"}} gives a null, "Ann", and the overflow {"user":{"id":"n/a"}}.
@@ -99,6 +102,7 @@ func (m *Mapper) fillDocument(c *Change, row any, records []connect.Record, tabl
 	}
 
 	c.Layout, c.Overflowed = d.layout, d.overflowed
+	c.LacksTime = m.options.TimeField != "" && document[m.options.TimeField] == nil
 	c.Row = m.take(len(d.layout.Fields))
 	copy(c.Row, fields.Items())
 	m.fillOwn(c, &records[0])
@@ -167,9 +171,18 @@ func (m *Mapper) place(c *column, v any) (held schema.Value, rest any) {
 		return held, nil
 	}
 
-	// A list counts once, whatever its elements have counted.
-	m.documents.overflowed = m.documents.overflowed[:counted]
-	m.documents.count(v)
+	// A list counts each field once, however many elements have that field.
+	switch d := &m.documents; {
+	case held.IsNull():
+		d.overflowed = d.overflowed[:counted]
+		d.count(v)
+	case c.typ.Kind.IsNested():
+		within := d.overflowed[counted:]
+		slices.Sort(within)
+		d.overflowed = d.overflowed[:counted+len(slices.Compact(within))]
+	default:
+		d.overflowed = append(d.overflowed, d.fieldName()+" (rounded)")
+	}
 	return held, v
 }
 
@@ -210,15 +223,16 @@ func (m *Mapper) placeItems(c *column, list []any) (_ schema.Value, isWhole bool
 		m.documents.listedObjects += len(list)
 	}
 
-	items := m.take(len(list))
+	items, isWhole := m.take(len(list)), true
 	for i, v := range list {
 		var rest any
 		items[i], rest = m.place(c.parts[i%len(c.parts)], v)
-		if rest != nil {
+		if rest != nil && items[i].IsNull() {
 			return schema.Value{}, false
 		}
+		isWhole = isWhole && rest == nil
 	}
-	return schema.NestedValue(items), true
+	return schema.NestedValue(items), isWhole
 }
 
 func containsStruct(c *column) bool {
@@ -251,18 +265,19 @@ func (m *Mapper) placePrimitive(c *column, v any) (_ schema.Value, isWhole bool)
 			return schema.FloatValue(float64(float32(f))), true
 		}
 	default:
-		held, err := m.primitive(c, v)
-		return held, err == nil
+		if held, err := m.primitive(c, v); err == nil {
+			return held, true
+		}
 	}
-	return schema.Value{}, false
+	return nearestFloat(c.typ.Kind, v), false
 }
 
-// placeDecimal gives a price with a rounding error to both its column and OverflowColumn, so that sums include the price.
+// placeDecimal rounds a number that does not fit, if roundedFor allows that.
 func (d *documents) placeDecimal(t schema.Type, v any) (_ schema.Value, isWhole bool) {
 	n, isWhole := exactDecimal(t, v)
 	if !isWhole {
 		var fits bool
-		n, fits = exactDecimal(t, withoutRoundingError(v))
+		n, fits = exactDecimal(t, roundedFor(t, v))
 		if !fits {
 			return schema.Value{}, false
 		}
@@ -276,9 +291,11 @@ func (d *documents) placeDecimal(t schema.Type, v any) (_ schema.Value, isWhole 
 // goes there until its field has shown a type, and is not worth a warning.
 func (d *documents) count(v any) {
 	if !isEmpty(v) {
-		d.overflowed = append(d.overflowed, fmt.Sprintf("%.100s", strings.Join(d.path, ".")))
+		d.overflowed = append(d.overflowed, d.fieldName())
 	}
 }
+
+func (d *documents) fieldName() string { return fmt.Sprintf("%.100s", strings.Join(d.path, ".")) }
 
 // isEmpty tells whether a value has nothing but nulls, lists and objects.
 func isEmpty(v any) bool {

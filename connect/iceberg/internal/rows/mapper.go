@@ -114,6 +114,8 @@ type Change struct {
 	CanOverflow bool
 	// Overflowed has the paths of the fields whose values are in OverflowColumn.
 	Overflowed []string
+	// LacksTime is set for a document without Options.TimeField.
+	LacksTime bool
 }
 
 // Layout has the columns of some rows. Rows of the same kind have the same Layout, so its address can be a key of a cache.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"maps"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 
@@ -39,6 +40,45 @@ func exactDecimal(t schema.Type, v any) (_ schema.Int128, fits bool) {
 	unscaled := schema.BytesValue(number.Bytes())
 	scaled, ok := unscaled.Unscaled()
 	return scaled, isExact && ok && scaled.HasAtMost(t.Precision)
+}
+
+// roundedFor returns what a decimal column may hold in the place of a number with too many places, or
+// else v itself. The result is within a billionth of v, so decimal(12, 2) does not take 19.999 as 20.
+// It is never 0, which would have none of the number's digits.
+func roundedFor(t schema.Type, v any) any {
+	if t.Scale < wideNumber.Scale {
+		return withoutRoundingError(v)
+	}
+	number, isNumber := values.Decimal(v)
+	if !isNumber || hasHugeExponent(number) {
+		return v
+	}
+
+	tenths, _ := number.Rescale(int32(t.Scale) + 1)
+	rounded := big.NewInt(int64(5 * tenths.Unscaled.Sign()))
+	rounded.Quo(rounded.Add(rounded, tenths.Unscaled), big.NewInt(10))
+	if rounded.Sign() == 0 {
+		return v
+	}
+	return connect.Decimal{Unscaled: rounded, Scale: int32(t.Scale)}
+}
+
+// nearestFloat returns what a float or double column holds of a number with too many digits, such as
+// 0.10000000000000001 from C's %.17g. It returns null for other columns and values, and for a number
+// so large that its hundredths would change.
+func nearestFloat(kind schema.Kind, v any) schema.Value {
+	if kindOf(v) != schema.Decimal {
+		return schema.Value{}
+	}
+
+	f, _ := floatingPoint(v)
+	switch size := math.Abs(f); {
+	case kind == schema.Double && size > 0 && size < 1e13:
+		return schema.FloatValue(f)
+	case kind == schema.Float && size > 1e-37 && size < 1e5:
+		return schema.FloatValue(float64(float32(f)))
+	}
+	return schema.Value{}
 }
 
 // withoutRoundingError returns 59.97 for 59.96999999999999, as binary arithmetic makes such numbers of

@@ -195,12 +195,18 @@ func (m *Mapper) epochTime(c *column, v any) (time.Time, error) {
 	return time.Unix(seconds.Int64(), rest.Int64()), nil
 }
 
+// hasUnknownUnit finds the numbers that could silently become a time in 1970. Only the time of an event
+// is sure to be far from 1970; a date of birth is not. Even for an event, a number of up to eight
+// digits is more likely a year, a count of days, or a date such as 20240131 than a count of seconds.
+func hasUnknownUnit(c *column, v any) bool {
+	f, _ := values.Float(v)
+	return looksLikeSeconds(v) && (!c.isTimeField || math.Abs(f) < 1e8)
+}
+
 // placeTime is untypedTemporal for a document. A time with digits after its microseconds is not held
 // whole, but the column still gets the microseconds, so that the row is in the right partition.
 func (m *Mapper) placeTime(c *column, v any) (_ schema.Value, isWhole bool) {
-	// Only the time of an event is sure to be far from 1970. A date of birth is not.
-	hasUnknownUnit := isTimestamp(c) && !c.isTimeField && m.options.EpochUnit == 0 && looksLikeSeconds(v)
-	if hasUnknownUnit && !m.hasDroppedSchema {
+	if isTimestamp(c) && m.options.EpochUnit == 0 && hasUnknownUnit(c, v) && !m.hasDroppedSchema {
 		return schema.Value{}, false
 	}
 

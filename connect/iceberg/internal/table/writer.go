@@ -43,6 +43,8 @@ type Writer struct {
 	logStarts map[int32]int64
 	// hasNewGap is set by NoteGap.
 	hasNewGap bool
+	// hasNewSkip is set by NoteSkipped.
+	hasNewSkip bool
 
 	positions map[int32]*position
 	// batch has what is not committed, or is nil.
@@ -179,6 +181,9 @@ func (w *Writer) identity() map[string]string {
 	properties := map[string]string{topicProperty: w.options.Topic, topicIDProperty: w.options.TopicID, keyProperty: w.keyText(w.version)}
 	if count := max(w.progress.partitionCount, w.partitionCount); count > 0 {
 		properties[partitionsProperty] = propertyText(count)
+	}
+	if w.hasNewSkip {
+		properties[skippedProperty] = "true"
 	}
 	if w.hasNewGap {
 		properties[gapProperty] = "true"

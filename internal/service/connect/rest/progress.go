@@ -40,6 +40,8 @@ type Progress struct {
 	Overflow tablesink.Overflows `json:"overflow,omitempty"`
 	// HasGap is set if a table may differ from its source permanently, even when no record is pending.
 	HasGap bool `json:"has_gap,omitempty"`
+	// HasSkipped is set if a table lacks bad records that errors.tolerance has skipped.
+	HasSkipped bool `json:"has_skipped,omitempty"`
 	// PendingAgeMs is the age of the oldest record that is not in its table. It is 0 if there is none, and absent if that is unknown.
 	PendingAgeMs *int64 `json:"pending_age_ms,omitempty"`
 	// Behind is set if that record is late, and Expiring if retention will also delete it soon.
@@ -105,7 +107,7 @@ func (a *API) localProgress(j plan.Job, state string) *Progress {
 		p.PositionAgeMs = new(time.Since(s.PositionTime).Milliseconds())
 	}
 
-	p.HasGap = s.Backlog.HasGap
+	p.HasGap, p.HasSkipped = s.Backlog.HasGap, s.Backlog.HasSkipped
 	p.HasTables = s.Backlog.State != 0
 	if s.Overflow != nil {
 		p.Overflow = *s.Overflow

@@ -18,8 +18,9 @@ type BacklogSample struct {
 	OverflowAt int64  `json:"overflow_at,omitempty"`
 
 	At int64 `json:"at"`
-	// HasGap is as in tablesink.Backlog.
-	HasGap bool `json:"has_gap,omitempty"`
+	// HasGap and HasSkipped are as in tablesink.Backlog.
+	HasGap     bool `json:"has_gap,omitempty"`
+	HasSkipped bool `json:"has_skipped,omitempty"`
 	// Age is that of the oldest record that was not in its table. It is 0 if there was none, and -1 if that was unknown.
 	Age int64 `json:"age"`
 }
@@ -33,7 +34,7 @@ func (b BacklogSample) Following(last BacklogSample) BacklogSample {
 
 	// A task that has just started underestimates the age until it has read a record.
 	isMuchOlder := b.Age > last.Age+BacklogInterval.Milliseconds()
-	if isRecent && b.HasGap == last.HasGap && !isMuchOlder && (b.Age < 0) == (last.Age < 0) {
+	if isRecent && b.HasGap == last.HasGap && b.HasSkipped == last.HasSkipped && !isMuchOlder && (b.Age < 0) == (last.Age < 0) {
 		return last
 	}
 	return b
@@ -45,7 +46,7 @@ func (s *Status) SetBacklog(b tablesink.Backlog, now time.Time) {
 		return
 	}
 
-	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1, HasGap: b.HasGap}
+	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1, HasGap: b.HasGap, HasSkipped: b.HasSkipped}
 	if age, known := b.Age(now); known {
 		s.Backlog.Age = age.Milliseconds()
 	}

@@ -60,7 +60,7 @@ type Task interface {
 	// An error fails the task.
 	Gap(tp connect.TopicPartition) error
 	// Skipped counts bad records that were tolerated before they reached the task, as when a converter has rejected them.
-	Skipped(records int64)
+	Skipped(topic string, records int64)
 	// Consumed precedes each Flush. Every record below next was written, skipped or filtered out, or is a transaction marker.
 	Consumed(tp connect.TopicPartition, next int64)
 }
@@ -118,7 +118,9 @@ type Cleanup struct {
 type Backlog struct {
 	// HasGap is set if a table may differ from its source permanently. State covers only the records that the topics still have.
 	HasGap bool
-	State  State
+	// HasSkipped is set if a table lacks bad records that errors.tolerance has skipped.
+	HasSkipped bool
+	State      State
 	// Oldest is the time of the oldest such record. It is zero unless State is Pending or later.
 	Oldest time.Time
 }

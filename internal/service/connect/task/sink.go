@@ -173,7 +173,7 @@ func (w *writer) deliver(fetches kgo.Fetches) error {
 func (w *writer) convertAll(polled []*kgo.Record) (done int, err error) {
 	all := slices.Grow(w.records[:0], len(polled))[:len(polled)]
 	kept, read := 0, 0
-	defer w.reportSkipped(w.stats.get(recordsSkipped))
+	defer w.reportSkipped(polled, w.stats.get(recordsSkipped))
 	defer func() {
 		w.records = all[:kept]
 		w.stats.add(recordsRead, read)

@@ -64,10 +64,11 @@ func (w *writer) reportGaps(fetches kgo.Fetches) (err error) {
 }
 
 // reportSkipped follows the decoding of a poll, and gets the count of skipped records from before that.
-func (w *writer) reportSkipped(before int64) {
+// For a sink with tables, deliverByTable has divided the poll by topic.
+func (w *writer) reportSkipped(polled []*kgo.Record, before int64) {
 	skipped := w.stats.get(recordsSkipped) - before
 	if task, ok := w.sink.(tablesink.Task); ok && skipped > 0 {
-		task.Skipped(skipped)
+		task.Skipped(polled[0].Topic, skipped)
 	}
 }
 
@@ -87,16 +88,13 @@ func (a *attempt) SetBacklog(b tablesink.Backlog) {
 	if b.State >= tablesink.Pending {
 		a.stats.set(oldestPendingMillis, b.Oldest.UnixMilli())
 	}
-	gap := int64(0)
-	if b.HasGap {
-		gap = 1
-	}
-	a.stats.set(tableGap, gap)
+	a.stats.setFlag(tableGap, b.HasGap)
+	a.stats.setFlag(tableSkipped, b.HasSkipped)
 	a.stats.set(backlogState, int64(b.State))
 }
 
 func (s *stats) backlog() tablesink.Backlog {
-	b := tablesink.Backlog{State: tablesink.State(s.get(backlogState)), HasGap: s.get(tableGap) != 0}
+	b := tablesink.Backlog{State: tablesink.State(s.get(backlogState)), HasGap: s.get(tableGap) != 0, HasSkipped: s.get(tableSkipped) != 0}
 	if b.State >= tablesink.Pending {
 		b.Oldest = time.UnixMilli(s.get(oldestPendingMillis))
 	}

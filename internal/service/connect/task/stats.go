@@ -36,6 +36,7 @@ const (
 	restarts
 	probationMillis // not 0 from a failure until the task has recovered; see recovery.go
 	tableGap        // 1 if a table has a gap
+	tableSkipped    // 1 if a table lacks skipped records
 	backlogState
 	oldestPendingMillis
 	statCount
@@ -63,6 +64,14 @@ type statsSnapshot struct {
 func (s *stats) add(which stat, n int)   { s.values[which].Add(int64(n)) }
 func (s *stats) set(which stat, n int64) { s.values[which].Store(n) }
 func (s *stats) get(which stat) int64    { return s.values[which].Load() }
+
+func (s *stats) setFlag(which stat, isSet bool) {
+	if isSet {
+		s.set(which, 1)
+	} else {
+		s.set(which, 0)
+	}
+}
 
 func (s *stats) addBatch(records int, began time.Time) {
 	s.add(batches, 1)
