@@ -285,26 +285,34 @@ func TestSparkCompactsMeanwhile(t *testing.T) {
 }
 
 // race runs a statement of Spark during changes. If it loses to the sink, it runs again, and the changes become rarer until it wins.
+// The attempts are limited instead of their time, because the start of Spark alone can take minutes on a loaded machine.
 func (tr *trial) race(tb table, statement string) {
 	tr.t.Helper()
-	pause := 200 * time.Millisecond
-	await.Until(tr.t, statement, func() (bool, string) {
-		defer func() { pause *= 4 }()
-		done := make(chan error, 1)
-		go func() {
-			_, err := tb.runInSpark(statement)
-			done <- err
-		}()
-
-		for {
-			select {
-			case err := <-done:
-				tr.t.Logf("%.50s with a change every %v: %.150v", statement, pause, err)
-				tr.observe()
-				return err == nil, fmt.Sprint(err)
-			case <-time.After(pause):
-				tr.change()
-			}
+	var err error
+	for pause := 200 * time.Millisecond; pause < 5*time.Minute; pause *= 4 {
+		err = tr.changeDuring(tb, statement, pause)
+		tr.t.Logf("%.50s with a change every %v: %.150v", statement, pause, err)
+		tr.observe()
+		if err == nil {
+			return
 		}
-	})
+	}
+	tr.t.Fatalf("%s has failed each time: %v", statement, err)
+}
+
+func (tr *trial) changeDuring(tb table, statement string, pause time.Duration) error {
+	done := make(chan error, 1)
+	go func() {
+		_, err := tb.runInSpark(statement)
+		done <- err
+	}()
+
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(pause):
+			tr.change()
+		}
+	}
 }
