@@ -28,8 +28,7 @@ func (a *API) catalogIdentity(r *http.Request) (service.Identity, *httpd.Error) 
 		return a.Server.Identify(r)
 	}
 
-	shared, _ := a.Herder.SessionKey()
-	login, isValid := a.catalogTokens.open(shared.Key, token, time.Now())
+	login, isValid := a.catalogTokens.open(a.Herder.Snapshot(), token, time.Now())
 	if !isValid {
 		return service.Identity{}, httpd.Errorf(http.StatusUnauthorized, "The token has expired or is invalid; log in again")
 	}
@@ -85,9 +84,9 @@ func (a *API) issueCatalogToken(w http.ResponseWriter, r *http.Request) {
 		refuse(failure.Status, "invalid_client", failure.Message)
 		return
 	}
-	shared, _ := a.Herder.SessionKey()
+	token := a.catalogTokens.seal(a.Herder.Snapshot(), login)
 	httpd.WriteJSON(w, http.StatusOK, map[string]any{
-		"access_token": a.catalogTokens.seal(shared.Key, login), "token_type": "bearer", "expires_in": int(catalogTokenLifetime.Seconds()),
+		"access_token": token, "token_type": "bearer", "expires_in": int(catalogTokenLifetime.Seconds()),
 		"issued_token_type": "urn:ietf:params:oauth:token-type:access_token",
 	})
 }

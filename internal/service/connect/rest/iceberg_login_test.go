@@ -5,6 +5,7 @@ package rest
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gregor/internal/service"
+	"gregor/internal/service/connect/store"
 	"gregor/internal/service/httpd"
 	"gregor/internal/testing/assert"
 )
@@ -78,16 +80,28 @@ func TestLoginsAtTheCatalog(t *testing.T) {
 }
 
 func TestWhereAndWhenACatalogTokenIsValid(t *testing.T) {
+	groupWith := func(keys string) store.Snapshot {
+		configs := store.NewConfigs(slog.New(slog.DiscardHandler), nil, nil)
+		for key := range strings.FieldsSeq(keys) {
+			configs.Apply([]store.Record{store.SessionKey{Key: []byte(key)}.Record()})
+		}
+		return configs.Load()
+	}
 	var issuer catalogTokens
 	now := time.Now()
-	token := issuer.seal([]byte("key"), catalogLogin{User: "ann", Expires: now.Add(time.Hour)})
-	isValid := func(worker *catalogTokens, key string, after time.Duration) bool {
-		_, ok := worker.open([]byte(key), token, now.Add(after))
+	issue := func(keys, password string) string {
+		return issuer.seal(groupWith(keys), catalogLogin{User: "ann", Password: password, Expires: now.Add(time.Hour)})
+	}
+	isValid := func(worker *catalogTokens, issuedWith, keys string, after time.Duration) bool {
+		_, ok := worker.open(groupWith(keys), issue(issuedWith, "secret"), now.Add(after))
 		return ok
 	}
 
-	assert.Equal(t, "at another worker", isValid(new(catalogTokens), "key", 0), true)
-	assert.Equal(t, "in another group", isValid(new(catalogTokens), "other", 0), false)
-	assert.Equal(t, "after a rotation", isValid(&issuer, "next", time.Minute), true)
-	assert.Equal(t, "after its lifetime", isValid(&issuer, "next", time.Hour), false)
+	assert.Equal(t, "at another worker", isValid(new(catalogTokens), "key", "key", 0), true)
+	assert.Equal(t, "in another group", isValid(new(catalogTokens), "key", "other", 0), false)
+	assert.Equal(t, "at another worker after a rotation", isValid(new(catalogTokens), "key", "key next", time.Minute), true)
+	assert.Equal(t, "after its lifetime", isValid(&issuer, "key", "key", time.Hour), false)
+	assert.Equal(t, "without a group", isValid(&issuer, "", "", 0), true)
+	assert.Equal(t, "at another worker without a group", isValid(new(catalogTokens), "", "", 0), false)
+	assert.Equal(t, "the length with a long password", len(issue("key", strings.Repeat("x", 64))), len(issue("key", "x")))
 }

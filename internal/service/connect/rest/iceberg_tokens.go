@@ -14,13 +14,15 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gregor/internal/service/connect/store"
 )
 
 const (
 	catalogTokenPrefix   = "gregor-catalog."
 	catalogTokenLifetime = time.Hour
-	// keptTokenKeys lets a token outlast a rotation of the session key.
-	keptTokenKeys = 3
+	// tokenPadding keeps the length of a token from telling that of its password.
+	tokenPadding = 256
 )
 
 // catalogLogin is the content of a token.
@@ -32,21 +34,16 @@ type catalogLogin struct {
 // catalogTokens encrypts logins, so that no worker stores a token. The key is derived from the session key that the workers of a group
 // share. Knowing that key is not enough to forge a token, because a token must contain the user's password. The zero value is ready.
 type catalogTokens struct {
-	mu sync.Mutex // It is a leaf.
-	// keys has the session keys that were last seen, the newest first. A worker without a session key has a random one.
-	keys []string
+	once sync.Once
+	// ownKey is random, and serves while the worker has no session key.
+	ownKey string
 }
 
-func (t *catalogTokens) recentKeys(shared []byte) []string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch {
-	case len(shared) > 0 && !slices.Contains(t.keys, string(shared)):
-		t.keys = append([]string{string(shared)}, t.keys[:min(len(t.keys), keptTokenKeys-1)]...)
-	case len(t.keys) == 0:
-		t.keys = []string{rand.Text()}
-	}
-	return t.keys
+// keys returns the key for new tokens first. The previous session key lets a token outlast a rotation at every worker.
+func (t *catalogTokens) keys(shared store.Snapshot) []string {
+	t.once.Do(func() { t.ownKey = rand.Text() })
+	keys := []string{string(shared.SessionKey.Key), string(shared.PreviousKey), t.ownKey}
+	return slices.DeleteFunc(keys, func(key string) bool { return key == "" })
 }
 
 func tokenCipher(sessionKey string) cipher.AEAD {
@@ -59,19 +56,20 @@ func tokenCipher(sessionKey string) cipher.AEAD {
 	return aead
 }
 
-func (t *catalogTokens) seal(shared []byte, login catalogLogin) string {
+func (t *catalogTokens) seal(shared store.Snapshot, login catalogLogin) string {
 	plain, _ := json.Marshal(login) // Its fields always have a JSON form.
-	sealed := tokenCipher(t.recentKeys(shared)[0]).Seal(nil, nil, plain, nil)
+	plain = append(plain, strings.Repeat(" ", tokenPadding-len(plain)%tokenPadding)...)
+	sealed := tokenCipher(t.keys(shared)[0]).Seal(nil, nil, plain, nil)
 	return catalogTokenPrefix + base64.RawURLEncoding.EncodeToString(sealed)
 }
 
-func (t *catalogTokens) open(shared []byte, token string, now time.Time) (login catalogLogin, isValid bool) {
+func (t *catalogTokens) open(shared store.Snapshot, token string, now time.Time) (login catalogLogin, isValid bool) {
 	sealed, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(token, catalogTokenPrefix))
 	if err != nil {
 		return login, false
 	}
 
-	for _, key := range t.recentKeys(shared) {
+	for _, key := range t.keys(shared) {
 		plain, err := tokenCipher(key).Open(nil, nil, sealed, nil)
 		if err == nil && json.Unmarshal(plain, &login) == nil {
 			return login, now.Before(login.Expires)

@@ -23,6 +23,8 @@ type Snapshot struct {
 	Connectors map[string]Connector
 	SessionKey SessionKey
 	Java       Java
+	// PreviousKey is the session key before the last rotation, unless compaction had removed it when the worker started.
+	PreviousKey []byte
 }
 
 // Connector is the stored state of one connector.
@@ -142,7 +144,7 @@ func (c *Configs) apply(s *Snapshot, r Record) error {
 	case prefix == loggerPrefix && v.Level != "":
 		c.onLogger(name, v.Level)
 	case r.Key == sessionKeyName && len(v.Key) > 0:
-		s.SessionKey = v.SessionKey
+		s.PreviousKey, s.SessionKey = s.SessionKey.Key, v.SessionKey
 	case r.Value != nil:
 		return errUnknownRecord
 	}
