@@ -180,8 +180,8 @@ func (s *recordState) Apply(r *connect.Record) (bool, error) {
 	}
 	row, exists := envelope.Get("after").(connect.Struct)
 	if !exists {
-		if envelope.Get("op") == "t" && hasOnlyNulls(r.Key) {
-			return false, errExactTruncate
+		if envelope.Get("op") == "t" && slices.ContainsFunc(r.Headers, marksExactTruncate) {
+			return false, connect.Permanent(errExactTruncate) // errors.tolerance must not skip it either.
 		}
 		if row, ok = envelope.Get("before").(connect.Struct); !ok || s.deletes == deleteDropped {
 			return false, nil // An event with neither row is a truncation.
@@ -205,11 +205,8 @@ func (s *recordState) Apply(r *connect.Record) (bool, error) {
 var errExactTruncate = errors.New("the event is the TRUNCATE of an exact copy, and dropping it would leave the old rows in the target; " +
 	"use iceberg-sink without this transform, or empty the target and move the connector's offset past this record")
 
-// hasOnlyNulls recognizes the key that gregor.exact.copy.truncate=follow gives to a TRUNCATE. Debezium's event has no key.
-func hasOnlyNulls(key connect.Data) bool {
-	fields, ok := key.Value.(connect.Struct)
-	return ok && !slices.ContainsFunc(fields.Values, func(v any) bool { return v != nil })
-}
+// marksExactTruncate recognizes the header that gregor.exact.copy.truncate=follow gives to a TRUNCATE.
+func marksExactTruncate(h connect.Header) bool { return h.Key == "__gregor.truncate" }
 
 func (s *recordState) values(l *stateLayout, envelope, row connect.Struct, deleted bool) []any {
 	values := append(make([]any, 0, len(l.row.Fields)), row.Values...)

@@ -3,6 +3,7 @@
 package transform
 
 import (
+	"errors"
 	"testing"
 
 	"gregor/connect"
@@ -17,9 +18,13 @@ func TestTheTruncateOfAnExactCopyIsNotDropped(t *testing.T) {
 	}}
 	state := assert.Must(newRecordState(connect.Config{}))
 
-	for want, key := range map[string]connect.Data{"": {}, "error: TRUNCATE of an exact copy": dataOfStruct(row, []any{nil})} {
-		kept, err := state.Apply(&connect.Record{Key: key, Value: dataOfStruct(envelope, []any{nil, nil, "t"})})
-		assert.Result(t, "Apply", "", err, want)
-		assert.Equal(t, "kept", kept, false)
+	// An earlier transform may have extracted the key's field, or wrapped a missing key in a struct.
+	for _, key := range []connect.Data{{}, dataOfStruct(row, []any{nil})} {
+		for want, headers := range map[string][]connect.Header{"": nil, "error: TRUNCATE of an exact copy": {{Key: "__gregor.truncate"}}} {
+			kept, err := state.Apply(&connect.Record{Key: key, Headers: headers, Value: dataOfStruct(envelope, []any{nil, nil, "t"})})
+			assert.Result(t, "Apply", "", err, want)
+			assert.Equal(t, "kept", kept, false)
+			assert.Equal(t, "errors.tolerance cannot skip it", errors.As(err, new(*connect.PermanentError)), want != "")
+		}
 	}
 }

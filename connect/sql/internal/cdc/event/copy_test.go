@@ -46,6 +46,7 @@ func TestWhatWouldMakeACopyDifferIsReported(t *testing.T) {
 		{exact, nil, logtest.Truncate(1), "cannot follow: TRUNCATE"},
 		{exact + " skipped.operations=none", nil, logtest.Truncate(1), "set gregor.exact.copy.truncate=follow"},
 		{following, nil, logtest.Truncate(1), "{id:null}"},
+		{following, nil, logtest.Truncate(1), "__gregor.truncate"},
 		{following, nil, insert(logtest.Null, "a", "b"), "NULL in all columns of its key"},
 		{exact, nil, update(logtest.Unchanged), "cannot follow: the log lacks a large value"},
 		{exact + byName, nil, update("b"), "cannot follow: the log lacks the old key"},

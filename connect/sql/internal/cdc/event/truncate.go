@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/offset"
 )
 
@@ -17,10 +18,14 @@ import (
 // With FollowsTruncate, the record has the table's key with NULL in every field. All fields of an exact copy are optional, so this key
 // needs no other schema. No row may have this key, so compaction replaces a TRUNCATE only by a later one, which removes no fewer rows.
 
+// truncateHeader keeps ExtractNewRecordState from dropping the event, whatever converters and transforms have made of its key.
+const truncateHeader = "__gregor.truncate"
+
 func (s *Stream) addTruncate(t *streamedTable, lsn offset.LSN) error {
 	switch {
 	case s.options.FollowsTruncate && t.key != nil:
-		s.add(t.Table, lsn, event{op: OpTruncate, key: dataOf(t.key, make([]any, len(t.keys))...)})
+		mark := connect.Header{Key: truncateHeader, Data: connect.Data{Schema: requiredText, Value: "true"}}
+		s.add(t.Table, lsn, event{op: OpTruncate, key: dataOf(t.key, make([]any, len(t.keys))...)}, mark)
 	case s.options.ExactCopy && !t.hasSignals:
 		return CannotFollow(t.id, "TRUNCATE has removed its rows, and unlike DELETE does not name them in the log. If the copy is "+
 			"written by iceberg-sink from a topic with one partition, set "+TruncateProperty+"=follow")
