@@ -91,14 +91,14 @@ func TestTheOwnPrefixLiesBetweenDefaultsAndOverrides(t *testing.T) {
 }
 
 func TestHeadersGoOnlyToTheCatalogsServer(t *testing.T) {
-	headers := assert.Must(ParseHeaders("realm: a:b, c | X-Key: long secret"))
+	headers := assert.Must(ParseHeaders("realm: a:b, c | X-Key: long secret | X-Proxy: Bearer 12345678"))
 	for server, want := range map[string]string{"http://catalog.test": "a:b, c", "http://catalog": ""} {
 		login := answer("POST "+strings.TrimPrefix(server, "http://catalog.test")+"/token", 200, `{"access_token":"token"}`)
 		c, s := newScripted(t, Options{Headers: headers, OAuth: &OAuth{TokenURL: server + "/token"}},
-			login, plainConfig, answer(load, 403, `{"message":"not long secret"}`))
+			login, plainConfig, answer(load, 403, `{"message":"not long secret or 12345678"}`))
 
 		_, err := c.Load(t.Context(), orders)
-		assert.Result(t, "Load", "", err, "error: not [hidden]")
+		assert.Result(t, "Load", "", err, "error: not [hidden] or [hidden]")
 		assert.Equal(t, "the header for a token from "+server, s.requests[0].Header.Get("Realm"), want)
 		assert.Equal(t, "the header for the catalog", s.requests[2].Header.Get("Realm"), "a:b, c")
 	}

@@ -42,8 +42,11 @@ func (c *Catalog) hideHeaders(message string) string {
 	const shortestSecret = 8
 	for _, values := range c.options.Headers {
 		for _, value := range values {
-			if len(value) >= shortestSecret {
-				message = strings.ReplaceAll(message, value, "[hidden]")
+			_, credential, _ := strings.Cut(value, " ") // A server quotes a token without its scheme, such as Bearer.
+			for _, secret := range []string{value, credential} {
+				if len(secret) >= shortestSecret {
+					message = strings.ReplaceAll(message, secret, "[hidden]")
+				}
 			}
 		}
 	}
