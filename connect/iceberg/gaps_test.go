@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"gregor/connect/iceberg/internal/metadata"
 	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
@@ -123,15 +121,4 @@ func TestATableResumesAfterARestore(t *testing.T) {
 		assert.Must(r.start())
 		assert.Equal(t, "the offset after another start", r.task.topics["t"].table.Committed(), r.next)
 	}
-}
-
-func TestASinkCreatesNoTopic(t *testing.T) {
-	c := newCluster(t)
-	c.Produce("t", "a")
-	c.Start(c.config("name=sink topics=t,absent consumer.override.metadata.max.age.ms=3600000"))
-	c.awaitRows("t", "a")
-	assert.Equal(t, "the topic exists", assert.Must(kadm.NewClient(c.client()).ListTopics(t.Context())).Has("absent"), false)
-
-	c.Produce("absent", "b")
-	c.awaitRows("absent", "b")
 }

@@ -75,6 +75,11 @@ func (h *Herder) EnsureTopic(ctx context.Context, name string) error {
 	return topics.Ensure(ctx, h.client, topics.Spec{Name: name, Partitions: 1, Replicas: -1})
 }
 
+// AutoCreateTopic asks for a topic as a consumer does, so the brokers create it if auto.create.topics.enable is set.
+func (h *Herder) AutoCreateTopic(ctx context.Context, name string) {
+	_, _ = topics.Describe(ctx, h.client, name, true) // Even a topic that is being created is reported as unknown.
+}
+
 // Members returns the ids of the workers in this worker's group.
 func (h *Herder) Members(ctx context.Context) ([]string, error) {
 	return Members(ctx, h.client, h.Settings.String("group.id"))

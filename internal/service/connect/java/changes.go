@@ -67,12 +67,30 @@ func (r *Runtime) Save(ctx context.Context, c Change) (created bool, _ error) {
 		if err := r.createControlTopic(ctx, complete); err != nil {
 			return unsentError{err}
 		}
+		earlier := r.Connectors(ctx)[c.Name]
 		response, err := r.Call(ctx, request)
 		created = response.Status == http.StatusCreated
+		if err == nil && claim.Type == "sink" && earlier.Unknown == nil {
+			for _, topic := range topicsToCreate(r.settings, earlier.Config, sent) {
+				r.herder.AutoCreateTopic(ctx, topic)
+			}
+		}
 		return err
 	})
 	r.Refresh(ctx)
 	return created, r.secretsOf(sent, settingsOf(claim)).HideError(err)
+}
+
+// topicsToCreate returns the topics that a sink lists for the first time. The child's consumers create none, because they would create
+// deleted topics too.
+func topicsToCreate(settings, earlier, sent connect.Config) []string {
+	for _, name := range []string{"allow.auto.create.topics", "bootstrap.servers"} {
+		if sent.Has("consumer.override."+name) || settings.Has("consumer."+name) || settings.Has(workerPrefix+"consumer."+name) {
+			return nil
+		}
+	}
+	known := earlier.List("topics")
+	return slices.DeleteFunc(sent.List("topics"), func(topic string) bool { return slices.Contains(known, topic) })
 }
 
 // createControlTopic does what Iceberg's sink leaves to auto.create.topics.enable. Without the topic it never commits.

@@ -59,3 +59,19 @@ func TestConvertersGetJavaClasses(t *testing.T) {
 		assert.Result(t, c.what, fmt.Sprint(map[string]string(c.config)), err, c.want)
 	}
 }
+
+func TestOnlyNewlyListedTopicsAreCreated(t *testing.T) {
+	sink := connect.Config{"topics": "a, b"}
+	for what, c := range map[string]struct {
+		settings, earlier, sent connect.Config
+		want                    string
+	}{
+		"a new sink":      {nil, nil, sink, "[a b]"},
+		"another topic":   {nil, connect.Config{"topics": "a"}, sink, "[b]"},
+		"another setting": {nil, sink, sink.With("tasks.max", "2"), "[]"},
+		"another cluster": {nil, nil, sink.With("consumer.override.bootstrap.servers", "other:9092"), "[]"},
+		"a prohibition":   {connect.Config{"consumer.allow.auto.create.topics": "false"}, nil, sink, "[]"},
+	} {
+		assert.Equal(t, what, fmt.Sprint(topicsToCreate(c.settings, c.earlier, c.sent)), c.want)
+	}
+}

@@ -45,6 +45,7 @@ func runChild(a *attempt) error {
 		Letters: a.handle.letters.all(), Debug: a.log.Enabled(a.ctx, slog.LevelDebug), MemoryLimit: memory.Process().Limit(),
 	}
 	start.Spec.Paused = false
+	start.Topics = a.handle.topicHistory()
 	cleanUp, err := a.startRelays(&start)
 	defer cleanUp()
 	if err != nil {

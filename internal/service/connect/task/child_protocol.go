@@ -25,6 +25,7 @@ type childStart struct {
 	Spec     Spec
 	Stats    statsSnapshot
 	Letters  []letterID
+	Topics   TopicHistory
 	Debug    bool
 	// MemoryLimit is that of the worker, from which the defaults follow. Workers before 0.5 send none.
 	MemoryLimit int64 `json:",omitempty"`

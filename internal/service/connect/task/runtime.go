@@ -117,6 +117,8 @@ type Spec struct {
 	OnStatus func(Status)       `json:"-"` // called in order, when State, Trace or Done changes
 	OnTopic  func(topic string) `json:"-"` // called at the first use of a topic
 
+	TopicHistory func() TopicHistory `json:"-"` // may be nil
+
 	// An exactly-once source calls these before and after it initialises its producer (KIP-618).
 	BeforeProducer, AfterProducer func(context.Context) error `json:"-"`
 }

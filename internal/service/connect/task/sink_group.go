@@ -16,7 +16,6 @@ import (
 	"gregor/connect"
 	"gregor/internal/base/wait"
 	"gregor/internal/client/bounded"
-	"gregor/internal/client/topics"
 )
 
 const (
@@ -38,9 +37,8 @@ func (w *writer) join() (leave func(), err error) {
 	if _, ok := w.tableSink(); ok {
 		cc.properties["auto.offset.reset"] = "none" // A reset would leave a silent gap in the table.
 	}
-	// Differs from Kafka, whose sinks create a topic again as soon as it is deleted. That topic would have the broker's default
-	// settings, and would stand in the way of a restore.
-	if cc.properties["allow.auto.create.topics"] == "" {
+	createsNewTopics := cc.properties["allow.auto.create.topics"] == ""
+	if createsNewTopics { // The consumer itself would create deleted topics too.
 		cc.properties["allow.auto.create.topics"] = "false"
 	}
 	w.pollRecords = int(max(limit, 1))
@@ -48,7 +46,7 @@ func (w *writer) join() (leave func(), err error) {
 	w.turn <- struct{}{} // Callbacks wait until w.consumer is set.
 	defer func() { <-w.turn }()
 	connected, disconnect := context.WithCancel(context.Background())
-	w.consumer, err = cc.newClient(kgo.WithContext(connected), kgo.ConsumeTopics(w.config.List("topics")...), kgo.KeepControlRecords(),
+	w.consumer, err = cc.newClient(kgo.WithContext(connected), kgo.KeepControlRecords(),
 		kgo.BlockRebalanceOnPoll(), kgo.AdjustFetchOffsetsFn(w.onAssigned), kgo.OnPartitionsRevoked(w.onRevoked),
 		kgo.OnPartitionsLost(w.onLost))
 	if err != nil {
@@ -64,7 +62,7 @@ func (w *writer) join() (leave func(), err error) {
 	})
 	context.AfterFunc(w.ctx, leave)
 	w.followTopics(w.consumer)
-	w.awaitListedTopics(w.consumer)
+	w.followListedTopics(w.consumer, createsNewTopics)
 	return leave, nil
 }
 
@@ -92,28 +90,6 @@ func (a *attempt) followTopics(cl *kgo.Client) {
 			}
 			cl.AddConsumeTopics(found...)
 			_ = wait.Sleep(ctx, topicSearchInterval)
-		}
-		return nil
-	})
-}
-
-// awaitListedTopics tells the consumer of a topic that is created after the task, which it would find only after metadata.max.age.ms.
-func (a *attempt) awaitListedTopics(cl *kgo.Client) {
-	const firstDelay, lastDelay = 250 * time.Millisecond, 2 * time.Second
-	missing := a.config.List("topics")
-	isAssigned := func(topic string) bool { return a.TopicID(topic) != "" }
-
-	a.Go("waiting for topics", func(ctx context.Context) error {
-		exists := func(topic string) bool {
-			_, err := topics.Describe(ctx, cl, topic, false)
-			return err == nil
-		}
-		for delay := firstDelay; len(missing) > 0 && wait.Sleep(ctx, delay) == nil; delay = min(2*delay, lastDelay) {
-			unassigned := slices.DeleteFunc(missing, isAssigned)
-			missing = slices.DeleteFunc(unassigned, exists)
-			if len(missing) < len(unassigned) {
-				cl.ForceMetadataRefresh()
-			}
 		}
 		return nil
 	})

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/service/connect/task"
+	"gregor/internal/testing/assert"
+)
+
+func TestASinkCreatesNewTopicsButNoDeletedOnes(t *testing.T) {
+	tracked := task.Spec{TopicHistory: func() task.TopicHistory { return task.TopicHistory{Used: []string{"gone"}, IsComplete: true} }}
+	for name, c := range map[string]struct {
+		spec         task.Spec
+		settings     string
+		createsAdded bool
+	}{
+		"without a history":  {task.Spec{}, "", false},
+		"with a history":     {tracked, "", true},
+		"in its own process": {tracked, "gregor.isolation=process", true},
+		"if it is forbidden": {tracked, "consumer.override.allow.auto.create.topics=false", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(f.broker.Addr())))
+			defer cl.Close()
+			exists := func(topic string) bool {
+				request := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+				return assert.Must(request.RequestWith(t.Context(), cl)).Topics[0].ErrorCode == 0
+			}
+
+			h := f.start(sink, "topics=t,gone")
+			f.Await("the topics of a new sink", func() bool { return exists("t") && exists("gone") })
+			f.Produce("gone", "a")
+			f.Produce("t", "b")
+			f.awaitRecords(h, 2)
+			h.Stop()
+			assert.Must(kadm.NewClient(cl).DeleteTopic(t.Context(), "gone"))
+			f.Await("the deletion", func() bool { return !exists("gone") })
+
+			h = f.startSpec(c.spec, sink, "topics=t,gone,added consumer.override.metadata.max.age.ms=3600000", c.settings)
+			f.Produce("t", "c")
+			f.awaitRecords(h, 1)
+			f.Await("the added topic", func() bool { return exists("added") == c.createsAdded })
+			assert.Equal(t, "the deleted topic exists", exists("gone"), false)
+
+			f.broker.Topic("gone", 1)
+			f.check(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "gone", Value: []byte("d")}).FirstErr())
+			f.awaitRecords(h, 2)
+		})
+	}
+}
