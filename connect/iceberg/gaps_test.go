@@ -122,3 +122,21 @@ func TestATableResumesAfterARestore(t *testing.T) {
 		assert.Equal(t, "the offset after another start", r.task.topics["t"].table.Committed(), r.next)
 	}
 }
+
+func TestANewTableOfARestoredTopicMayLackChanges(t *testing.T) {
+	for settings, want := range map[string]bool{"mode=upsert": true, "mode=upsert envelope=none": false, "mode=append": false} {
+		r := newRig(t, 1, settings)
+		assert.Must(r.start())
+		assert.NoError(t, r.commit(0, `1={"v":"a"}`))
+
+		// The barrier is the last record, so only its offset is committed.
+		r.setLog(0, 0, 2)
+		r.task.MayHaveLost(origin(0))
+		r.task.Consumed(origin(0), 2)
+		assert.Must(r.task.Flush(t.Context(), true))
+		assert.Equal(t, settings+": a gap", r.showsGap(), want)
+
+		assert.Must(r.start())
+		assert.Equal(t, settings+": a gap after a restart", r.showsGap(), want)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/connect"
+	"gregor/connect/iceberg/internal/rows"
 	"gregor/internal/service/connect/tablesink"
 )
 
@@ -27,4 +28,16 @@ func (t *task) restoredEnds(topic string) func(context.Context) (map[int32]int64
 		}
 		return ends, err
 	}
+}
+
+// MayHaveLost implements tablesink.Task. A database does not send the lost changes again, so their rows stay outdated in a table that
+// was behind the backup or is new. The table does not stop, because the user has accepted the loss with the restore.
+func (t *task) MayHaveLost(tp connect.TopicPartition) {
+	w := t.topics[tp.Topic]
+	if !w.upserts || t.config.String(rows.EnvelopeSetting) == string(rows.NoEnvelope) {
+		return
+	}
+	t.Log().Warn("the topic may have lost changes in a restore or a failover; for a complete table, "+snapshotAdvice, "topic", tp.Topic)
+	w.table.NoteGap()
+	w.reportGap()
 }

@@ -213,6 +213,9 @@ func (t *task) explain(topic string, err error) error {
 		advice = fmt.Sprintf(", or set %s=accept to go on until a key moves", partitionsSetting)
 	case errors.Is(err, table.ErrOtherTopicID):
 		advice = fmt.Sprintf(" (%s), or add the new id to %s if the topic was restored from its backup", nameSetting, restoredSetting)
+		if t.config.String(modeSetting) == modeUpsert {
+			advice += "; a new copy of a database also needs a new snapshot, because the new topic lacks rows or changes"
+		}
 	case errors.Is(err, table.ErrOtherTopic):
 		advice = fmt.Sprintf("; %s names a new table", nameSetting)
 	}

@@ -59,6 +59,9 @@ type Task interface {
 	// Gap precedes the Write of a poll in which a partition lacks offsets, as after compaction or an aborted transaction.
 	// An error fails the task.
 	Gap(tp connect.TopicPartition) error
+	// MayHaveLost precedes the Write of a poll that passes the end of a restore, or of a link's copy after a failover. The original
+	// partition may have had more records, although no offset is missing.
+	MayHaveLost(tp connect.TopicPartition)
 	// Skipped counts bad records that were tolerated before they reached the task, as when a converter has rejected them.
 	Skipped(topic string, records int64)
 	// Consumed precedes each Flush. Every record below next was written, skipped or filtered out, or is a transaction marker.

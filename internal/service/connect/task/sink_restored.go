@@ -130,3 +130,9 @@ func (s barrierSearch) fetchBatch(ctx context.Context, offset int64) (recordbatc
 	}
 	return nil, fmt.Errorf("the leader has sent no batch for offset %d", offset)
 }
+
+// isInexactBarrier is View.IsInexactBarrier for a record that a consumer has decoded.
+func isInexactBarrier(r *kgo.Record) bool {
+	const exact = false
+	return r.ProducerID == recordbatch.BarrierProducer && r.ProducerEpoch == recordbatch.Barrier(0, exact).ProducerEpoch()
+}

@@ -56,6 +56,9 @@ func (w *writer) reportGaps(fetches kgo.Fetches) (err error) {
 			expected = w.progressOf(tp).consumed
 		}
 		next[tp] = last + 1
+		if slices.ContainsFunc(f.Records, isInexactBarrier) {
+			task.MayHaveLost(tp)
+		}
 		if last+1-expected > int64(len(f.Records)) {
 			err = task.Gap(tp)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	recordbatch "gregor/internal/protocol/batch"
 	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
 )
@@ -17,8 +18,10 @@ import (
 type gapCounter struct {
 	connect.SinkTask
 	tablesink.Task
-	gaps int
+	gaps, losses int
 }
+
+func (g *gapCounter) MayHaveLost(connect.TopicPartition) { g.losses++ }
 
 func (g *gapCounter) Gap(connect.TopicPartition) error {
 	g.gaps++
@@ -45,6 +48,21 @@ func TestMissingOffsetsAreReported(t *testing.T) {
 		w := &writer{sink: sink, partitions: map[connect.TopicPartition]*progress{{Topic: "t"}: newProgress(5, 5)}}
 		assert.NoError(t, w.reportGaps(fetches))
 		assert.Equal(t, fmt.Sprint("gaps from offset 5 in ", c.fetches), sink.gaps, c.want)
+	}
+}
+
+func TestOnlyAnInexactBarrierIsReportedAsALoss(t *testing.T) {
+	for exact, want := range map[bool]int{true: 0, false: 1} {
+		barrier := recordbatch.Barrier(0, exact)
+		partition := kgo.FetchPartition{Records: []*kgo.Record{
+			{Topic: "t", ProducerID: 7, ProducerEpoch: 1},
+			{Topic: "t", Offset: 1, ProducerID: barrier.ProducerID(), ProducerEpoch: barrier.ProducerEpoch()},
+		}}
+
+		sink := new(gapCounter)
+		w := &writer{sink: sink, partitions: map[connect.TopicPartition]*progress{{Topic: "t"}: newProgress(0, 0)}}
+		assert.NoError(t, w.reportGaps(kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: "t", Partitions: []kgo.FetchPartition{partition}}}}}))
+		assert.Equal(t, fmt.Sprint("losses with exact=", exact), sink.losses, want)
 	}
 }
 
