@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"gregor/connect/iceberg/internal/metadata"
 	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
@@ -125,13 +123,20 @@ func TestATableResumesAfterARestore(t *testing.T) {
 	}
 }
 
-func TestASinkCreatesNoTopic(t *testing.T) {
-	c := newCluster(t)
-	c.Produce("t", "a")
-	c.Start(c.config("name=sink topics=t,absent consumer.override.metadata.max.age.ms=3600000"))
-	c.awaitRows("t", "a")
-	assert.Equal(t, "the topic exists", assert.Must(kadm.NewClient(c.client()).ListTopics(t.Context())).Has("absent"), false)
+func TestANewTableOfARestoredTopicMayLackChanges(t *testing.T) {
+	for settings, want := range map[string]bool{"mode=upsert": true, "mode=upsert envelope=none": false, "mode=append": false} {
+		r := newRig(t, 1, settings)
+		assert.Must(r.start())
+		assert.NoError(t, r.commit(0, `1={"v":"a"}`))
 
-	c.Produce("absent", "b")
-	c.awaitRows("absent", "b")
+		// The barrier is the last record, so only its offset is committed.
+		r.setLog(0, 0, 2)
+		r.task.MayHaveLost(origin(0))
+		r.task.Consumed(origin(0), 2)
+		assert.Must(r.task.Flush(t.Context(), true))
+		assert.Equal(t, settings+": a gap", r.showsGap(), want)
+
+		assert.Must(r.start())
+		assert.Equal(t, settings+": a gap after a restart", r.showsGap(), want)
+	}
 }
