@@ -20,8 +20,10 @@ const (
 
 var (
 	datedName = lazyregexp.New(`(?i)^(.+?)[-._]` + anyDate + `(\.[a-z]\w*)?$`)
-	dateDir   = lazyregexp.New(`(?i)^(?:\d|[-._]|` + monthWords + `)+$`)
-	stampPart = lazyregexp.New(`(?i)\d+|` + timeWords)
+	// In app-1.2-2026-12-31.log, 1.2 may be a day or belong to the name of another log. Only the content can tell.
+	ambiguousDate = lazyregexp.New(`^[-._]\w+[-._]\w+[-._]` + year + `[-._][01]\d[-._][0-3]\d`)
+	dateDir       = lazyregexp.New(`(?i)^(?:\d|[-._]|` + monthWords + `)+$`)
+	stampPart     = lazyregexp.New(`(?i)\d+|` + timeWords)
 )
 
 func isZip(name string) bool { return filepath.Ext(name) == ".zip" }
@@ -44,7 +46,7 @@ func archivedNames(base string) (names []string) {
 	if !strings.Contains(plain, "20") && !strings.Contains(plain, "19") {
 		return names
 	}
-	if m := datedName().FindStringSubmatch(plain); m != nil {
+	if m := datedName().FindStringSubmatch(plain); m != nil && !ambiguousDate().MatchString(plain[len(m[1]):]) {
 		names = append(names, m[1]+m[2])
 	}
 	return names

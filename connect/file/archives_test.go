@@ -181,3 +181,44 @@ func TestFilesAreWatchedBetweenReads(t *testing.T) {
 		f.expect("b", "c")
 	})
 }
+
+func TestUpgradeWithAnEmptyLogReadsNoOldArchive(t *testing.T) {
+	f := newFixture(t)
+	f.write("app.log.old", "saved long ago\n")
+	f.write("app.log", "")
+	f.expect()
+	f.stop()
+	f.storeAsRelease05()
+	f.write("app-12-31-2026-1.log.gz", compress(".gz", "sent and forgotten by 0.5\n"))
+	f.write("app.log", "a\n")
+	f.expect("a")
+	f.expectWaiting("does not tell whether it was read")
+}
+
+func TestNumbersBeforeADateNameAnotherLog(t *testing.T) {
+	f := newFixture(t)
+	f.write("app.log", "a\n")
+	f.expect("a")
+	f.write("app-1.2-2026-12-31.log", "of version 1.2\n")
+	f.write("app-0-1.2026-12-31.0.log.gz", compress(".gz", "of instance 0-1\n"))
+	f.expect()
+
+	f.stop()
+	f.archive("app-12-31-2026-10-30.log.gz", "b\n")
+	f.archive("app-12-31-2026-10-31.log.gz", "c\n")
+	f.expect("b", "c")
+}
+
+func TestAnOldArchiveIsNotReadWhenItIsCompressedAfterAnUpgrade(t *testing.T) {
+	f := newFixture(t)
+	f.write("app.log", "a\n")
+	f.expect("a")
+	f.archive("app-12-30-2026.log", "b\n")
+	f.expect("b")
+	f.stop()
+	f.storeAsRelease05()
+	f.expect()
+	f.write("app-12-30-2026.log.zip", compress(".zip", "a\n"))
+	assert.NoError(t, os.Remove(f.path("app-12-30-2026.log")))
+	f.expect()
+}

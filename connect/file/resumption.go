@@ -37,7 +37,9 @@ func (t *tailer) resume(m matching, dirs *directories) {
 	if !m.knowsArchives {
 		m.knowsArchives, m.unsaved = true, true
 		m.archives.After = readUntil - 1
-		if isUpToDate || readUntil == 0 {
+		// A stored file such as app.log.old may be much older than archives that were read and forgotten.
+		isStoredArchive := func(c *candidate) bool { return c.claimed && c.archive }
+		if isUpToDate || (current == nil && !slices.ContainsFunc(m.candidates, isStoredArchive)) {
 			m.archives.After = m.endOfHistory(others)
 		}
 	}

@@ -213,7 +213,9 @@ func (m matching) adoptUnknown() error {
 				return err
 			}
 		}
-		isOld := c.modified() <= m.since || m.isHistory(c.entry)
+		// History that is not compressed yet is remembered by its content, because its compressed copy will look new.
+		isHistory := m.isHistory(c.entry)
+		isOld := c.modified() <= m.since || (isHistory && withoutCompression(c.path) != c.path)
 		if c.claimed || c.stray || (!c.live && (len(c.head.text) == 0 || isOld || m.isCopy(c))) {
 			continue
 		}
@@ -224,7 +226,7 @@ func (m matching) adoptUnknown() error {
 		c.content.rewind()
 		g := &generation{}
 		m.attach(g, c, h)
-		if m.fresh {
+		if m.fresh || isHistory {
 			if err := m.skipHistory(g, c); err != nil {
 				g.close()
 				return err
