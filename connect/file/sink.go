@@ -10,8 +10,8 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/base/vfs"
+	"gregor/internal/service/connect/convert"
 	"gregor/internal/service/connect/convert/jsondata"
-	"gregor/internal/service/connect/convert/values"
 )
 
 type sink struct{}
@@ -113,7 +113,7 @@ func (a *appender) encode(records []connect.Record) error {
 			}
 			a.buffer = extended
 		} else {
-			a.buffer = values.AppendText(a.buffer, records[i].Value.Value)
+			a.buffer = convert.AppendExactText(a.buffer, records[i].Value)
 		}
 		a.buffer = append(a.buffer, '\n')
 	}
@@ -142,3 +142,6 @@ func (a *appender) Close() error {
 	}
 	return a.file.Close()
 }
+
+// HandlesUnsigned implements convert.UnsignedSink.
+func (*appender) HandlesUnsigned(*connect.Record, bool) bool { return true }

@@ -127,3 +127,6 @@ func (s *sinkTask) Close() error {
 	}
 	return nil
 }
+
+// HandlesUnsigned implements convert.UnsignedSink.
+func (*sinkTask) HandlesUnsigned(_ *connect.Record, inKey bool) bool { return !inKey }

@@ -17,25 +17,50 @@ import (
 
 // followInferred reports whether the record has shown that its topic's columns are inferred, and so must be prepared again.
 func (w *writer) followInferred(ctx context.Context, r *connect.Record, row *row) (bool, error) {
-	if row.encoder == nil || !values.HasJSONFields(r.Value.Schema) || w.inferredTopics[r.Topic] || w.examined[r.Origin] {
+	if row.encoder == nil || !values.HasJSONFields(r.Value.Schema) || w.inferredTopics[r.Topic] {
 		return false, nil
 	}
-	w.examined[r.Origin] = true
+	if _, isNew := w.unexamined[r.Origin]; !isNew {
+		return false, nil
+	}
+	w.unexamined[r.Origin] = r.Offset
 
-	err := w.readLastFile(ctx, r, string(row.dir), func(file *io.SectionReader) (err error) {
-		w.inferredTopics[r.Topic], err = format.IsInferred(file)
-		return err
-	})
+	// The record's own partition may have no file yet.
+	for p, offset := range w.unexamined {
+		if p.Topic != r.Origin.Topic || w.partitions[p] == nil || w.inferredTopics[r.Topic] {
+			continue
+		}
+		delete(w.unexamined, p)
+
+		sample := *r
+		sample.Origin, sample.Offset = p, offset
+		dir, _ := w.layout.appendDir(nil, &sample, row.time) // It has succeeded for r.
+		err := w.readLastFile(ctx, &sample, string(dir), func(file *io.SectionReader) (err error) {
+			w.inferredTopics[r.Topic], err = format.IsInferred(file)
+			return err
+		})
+		if err != nil {
+			return false, err
+		}
+	}
 	if w.inferredTopics[r.Topic] {
 		w.task.Log().Warn("keeping the inferred columns of the last file, in which decimals are doubles and a uint64 can be negative; "+
 			"write to a new directory to get the types of the schema", "topic", r.Topic)
 	}
-	return w.inferredTopics[r.Topic], err
+	return w.inferredTopics[r.Topic], nil
 }
 
-func (w *writer) valueOf(r *connect.Record) connect.Data {
-	if w.inferredTopics[r.Topic] && values.HasJSONFields(r.Value.Schema) {
-		return connect.Data{Value: convert.WithoutSchema(r.Value)}
+// rereader is the runtime's task, which still has the bytes of a record.
+type rereader interface {
+	ReadWithoutSchema(r *connect.Record) (connect.Data, error)
+}
+
+func (w *writer) valueOf(r *connect.Record) (connect.Data, error) {
+	if !w.inferredTopics[r.Topic] || !values.HasJSONFields(r.Value.Schema) {
+		return r.Value, nil
 	}
-	return r.Value
+	if runtime, ok := w.task.(rereader); ok {
+		return runtime.ReadWithoutSchema(r)
+	}
+	return connect.Data{Value: convert.WithoutSchema(r.Value)}, nil
 }

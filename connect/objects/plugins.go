@@ -121,7 +121,8 @@ func HDFS() connect.Plugin {
 
 func chainDefaults(c connect.Config) connect.Config {
 	if name := shortClass(c.String("format.class")); name == "avro" || name == "parquet" {
-		return nil
+		// Without a schema, a decimal would turn an inferred column into doubles.
+		return connect.Config{convert.UnsignedSetting: convert.UnsignedInt64}
 	}
 	return convert.DocumentDefaults(c)
 }

@@ -26,7 +26,7 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	w := &writer{
 		task: task, format: newFormat(c, task.Budget()/4), now: time.Now, partitions: map[connect.TopicPartition]*partition{},
 		skipNull: c.String("behavior.on.null.values") == "ignore", filesPerPartition: c.Int("gregor.open.files"),
-		inferredTopics: map[string]bool{}, examined: map[connect.TopicPartition]bool{},
+		inferredTopics: map[string]bool{}, unexamined: map[connect.TopicPartition]int64{},
 	}
 	if c.Bool("report.null.values.to.dlq") && c.String("errors.tolerance") == "all" {
 		w.skipNull = false // The runtime skips a bad record too, and writes the dead letter.
@@ -71,8 +71,8 @@ type writer struct {
 	partitions map[connect.TopicPartition]*partition
 	files      []*openFile // oldest first
 
-	inferredTopics map[string]bool                 // see followInferred
-	examined       map[connect.TopicPartition]bool // by followInferred
+	inferredTopics map[string]bool                  // see followInferred
+	unexamined     map[connect.TopicPartition]int64 // the committed offsets of the partitions that followInferred has yet to look at
 }
 
 // row is a record that is ready for its file.
@@ -84,11 +84,12 @@ type row struct {
 }
 
 func (w *writer) Assigned(ctx context.Context, committed map[connect.TopicPartition]int64) (map[connect.TopicPartition]int64, error) {
-	for p := range committed {
+	for p, offset := range committed {
 		if err := w.target.Claim(ctx, p); err != nil {
 			return nil, err
 		}
 		w.Revoked([]connect.TopicPartition{p})
+		w.unexamined[p] = max(offset, 0)
 		w.partitions[p] = &partition{TopicPartition: p, directories: map[string]*directory{}}
 	}
 	return nil, nil
@@ -145,7 +146,11 @@ func (w *writer) prepare(row *row, r *connect.Record, now time.Time) (err error)
 		return err
 	}
 	row.otherDir = w.layout.appendOtherDir(row.otherDir[:0], row.dir, r, row.time)
-	row.data, row.encoder, err = w.formatOf(r.Topic).Spool(row.data[:0], r.Topic, w.valueOf(r))
+	value, err := w.valueOf(r)
+	if err != nil {
+		return err
+	}
+	row.data, row.encoder, err = w.formatOf(r.Topic).Spool(row.data[:0], r.Topic, value)
 	return err
 }
 

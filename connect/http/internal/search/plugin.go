@@ -62,7 +62,7 @@ func chainDefaults(c connect.Config) connect.Config {
 		chain = connect.KeepNull()
 	}
 	// An index has objects for recursive fields, and its type long refuses numbers from 2^63 on.
-	return chain.With(convert.RecursiveSetting, convert.RecursiveSigned)
+	return chain.With(convert.RecursiveSetting, convert.RecursiveSchemaless).With(convert.UnsignedSetting, convert.UnsignedInt64)
 }
 
 func connectionSettings() []connect.Setting {

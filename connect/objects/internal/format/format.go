@@ -17,8 +17,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/convert"
 	"gregor/internal/service/connect/convert/jsondata"
-	"gregor/internal/service/connect/convert/values"
 )
 
 // Format is a kind of file. It is used by one goroutine.
@@ -86,7 +86,7 @@ func AppendJSON(dst []byte, value connect.Data) ([]byte, error) {
 
 // AppendText is a value for Lines.Append.
 func AppendText(dst []byte, value connect.Data) ([]byte, error) {
-	return values.AppendText(dst, value.Value), nil
+	return convert.AppendExactText(dst, value), nil
 }
 
 // AppendBytes is a value for Lines.Append.

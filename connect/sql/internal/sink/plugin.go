@@ -61,7 +61,7 @@ func Plugin() connect.Plugin {
 		}, remote.Ignored("max.retries", "retry.backoff.ms", "table.types", "date.timezone", "mssql.use.merge.holdlock")),
 		Validate:      validate,
 		Defaults:      nullDefaults,
-		ChainDefaults: nullDefaults,
+		ChainDefaults: chainDefaults,
 		Isolated:      connect.Always,
 		Sink:          func() connect.Sink { return connector{} },
 	}

@@ -52,10 +52,10 @@ func exceedsInt64(d connect.Data) bool {
 func (t *task) warnOfSignedColumns(c *change) {
 	for _, fields := range [][]field{c.keys, c.values} {
 		for _, f := range fields {
-			if !exceedsInt64(f.Data) {
+			if _, found := convert.NegativeUnsigned(f.Schema, f.Value); !found {
 				continue
 			}
-			if i := database.Find(t.columns[c.table], f.name); i < 0 || !t.columns[c.table][i].Type.IsInteger() {
+			if i := database.Find(t.columns[c.table], f.name); i < 0 || !hasIntegers(t.columns[c.table][i]) {
 				continue
 			}
 
@@ -67,4 +67,16 @@ func (t *task) warnOfSignedColumns(c *change) {
 			}
 		}
 	}
+}
+
+func hasIntegers(c database.Column) bool {
+	return c.Type.IsInteger() || (c.IsArray && c.Element.IsInteger())
+}
+
+// HandlesUnsigned implements convert.UnsignedSink.
+func (*task) HandlesUnsigned(*connect.Record, bool) bool { return true }
+
+// chainDefaults keeps a uint64 without a schema within the BIGINT that was inferred for it.
+func chainDefaults(c connect.Config) connect.Config {
+	return nullDefaults(c).With(convert.UnsignedSetting, convert.UnsignedInt64)
 }

@@ -26,6 +26,8 @@ const (
 type Options struct {
 	// ReadsInside, if set, reports whether the connector needs the parts of a field, which JSON text would hide.
 	ReadsInside func(field string) bool
+	// OnNegativeUnsigned, if set, is called when Decode returns a uint64 as a negative number.
+	OnNegativeUnsigned func(field string)
 
 	IsKey       bool
 	RegistryURL string          // used if schema.registry.url is not set

@@ -22,6 +22,7 @@ func (o Options) protobufPlugin() connect.Plugin {
 		flag("generate.index.for.unions", true, "Whether the field for a oneof has a number after its name."),
 		flag("flatten.unions", false, "Whether the members of a oneof are read as fields of the message."),
 		scrubSetting(),
+		unsignedSetting(),
 		only("generate.struct.for.nulls", "an absent message is always read as null", "false"),
 		only("optional.for.proto2", "an absent field of proto2 is always read as null, or as its declared default", "true"),
 	}, ignored(
@@ -55,7 +56,7 @@ func (o Options) protobufMapping(c connect.Config) mapping {
 		}
 		message := format.New(descriptor, int32(r.Version))
 		encode := func(dst []byte, d connect.Data) ([]byte, error) { return message.Append(dst, d.Value) }
-		return codec{o.treeDecoder(c, message.Schema(), message.Decode, message.IsDynamic), encode, message.Schema()}, nil
+		return codec{o.protobufDecoder(c, message), encode, message.Schema()}, nil
 	}}
 }
 

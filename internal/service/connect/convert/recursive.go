@@ -23,15 +23,14 @@ const (
 	RecursiveAuto       = "auto"
 	RecursiveJSONFields = "json-fields"
 	RecursiveSchemaless = "schemaless"
-	RecursiveSigned     = "schemaless-signed"
 )
 
 func recursiveSetting() connect.Setting {
 	return connect.Setting{
 		Name: RecursiveSetting, Default: RecursiveAuto, Importance: "LOW",
-		OneOf: []string{RecursiveAuto, RecursiveJSONFields, RecursiveSchemaless, RecursiveSigned},
+		OneOf: []string{RecursiveAuto, RecursiveJSONFields, RecursiveSchemaless},
 		Doc: "How records of a recursive schema are read: with only the recursive fields as JSON text, or without a schema. " +
-			"auto is json-fields unless the connector reads inside such a field. With schemaless-signed, a uint64 from 2^63 on is negative.",
+			"auto is json-fields unless the connector reads inside such a field.",
 	}
 }
 
@@ -67,7 +66,7 @@ func (o Options) treeDecoder(c connect.Config, s *connect.Schema, decode decodeF
 	tree := planner.tree(s)
 	values.MarkJSONFields(tree)
 	isTyped := !isDynamic(innermost(s)) && values.Finite(tree) && o.usesJSONFields(c, tree)
-	form := schemaless{signed: c.String(RecursiveSetting) == RecursiveSigned, keepNull: isTyped && c.Bool(keepNullSetting)}
+	form := schemaless{signed: !isTyped && c.String(UnsignedSetting) == UnsignedInt64, keepNull: isTyped && c.Bool(keepNullSetting)}
 	return func(payload []byte) (connect.Data, error) {
 		d, err := decode(payload)
 		switch {
@@ -146,6 +145,8 @@ func (f schemaless) fit(tree, s *connect.Schema, v any) (_ any, err error) {
 	}
 
 	switch x := v.(type) {
+	case int64:
+		return values.Unsigned(x), nil // Only withDecimals changes the schema of a number.
 	case connect.Struct:
 		if len(x.Values) != len(tree.Fields) {
 			return nil, values.ErrNotFinite

@@ -54,7 +54,7 @@ func TestOnlyRecursiveFieldsBecomeJSON(t *testing.T) {
 func TestAConnectorCanReadInsideARecursiveField(t *testing.T) {
 	tree := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "parent", Schema: values.JSONField()}}}
 	o := Options{ReadsInside: func(field string) bool { return field == "parent" }}
-	for mode, want := range map[string]bool{RecursiveAuto: false, RecursiveJSONFields: true, RecursiveSigned: false} {
+	for mode, want := range map[string]bool{RecursiveAuto: false, RecursiveJSONFields: true, RecursiveSchemaless: false} {
 		if got := o.usesJSONFields(connect.Config{RecursiveSetting: mode}, tree); got != want {
 			t.Errorf("%s: got %v, want %v", mode, got, want)
 		}

@@ -55,7 +55,7 @@ var javaConverters = map[string]javaProperties{
 	}.withRegistry(),
 	"Protobuf": javaProperties{
 		`enhanced.protobuf.schema.support int.for.enums optional.for.nullables wrapper.for.nullables wrapper.for.raw.primitives
-			generate.index.for.unions flatten.unions scrub.invalid.names`,
+			generate.index.for.unions flatten.unions scrub.invalid.names gregor.uint64`,
 		"reference.lookup.only reference.subject.name.strategy skip.known.types derive.type specific.protobuf.key.type specific.protobuf.value.type",
 		"generate.struct.for.nulls=true optional.for.proto2=false",
 	}.withRegistry(),

@@ -49,6 +49,8 @@ type attempt struct {
 	positions   *offsets.View
 	deadLetters *deadLetters
 
+	schemalessChain *chain // The first call of ReadWithoutSchema sets it.
+
 	spoolMu   sync.Mutex
 	spool     string
 	spoolLock io.Closer

@@ -48,6 +48,9 @@ type chain struct {
 	headerClass string
 	steps       []transform.Step
 
+	// The converters set these to a field of the last decoded record whose uint64 is negative.
+	negativeKey, negativeValue string
+
 	// Scratch space, so that a record causes no allocation here.
 	record  connect.Record
 	headers []connect.Header
@@ -110,6 +113,7 @@ func (ch *chain) encode(r *connect.Record, out *kgo.Record) (keep bool, err erro
 
 // decode turns Kafka's record into a sink's.
 func (ch *chain) decode(in *kgo.Record, r *connect.Record) (keep bool, err error) {
+	ch.negativeKey, ch.negativeValue = "", ""
 	*r = connect.Record{Topic: in.Topic, Partition: in.Partition, Offset: in.Offset, Receipt: in, Origin: originOf(in)}
 	if in.Timestamp.Unix() >= 0 {
 		r.Time = in.Timestamp

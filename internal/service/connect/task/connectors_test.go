@@ -150,7 +150,10 @@ type listSink struct {
 	buffer []string
 }
 
-func (s listSink) Open(_ context.Context, c connect.Config, _ connect.Task) (connect.SinkTask, error) {
+func (s listSink) Open(_ context.Context, c connect.Config, running connect.Task) (connect.SinkTask, error) {
+	if c.Bool("reread") {
+		return rereadingSink{&s, running.(rereader)}, nil
+	}
 	s.config = c
 	return &s, nil
 }

@@ -19,8 +19,8 @@ import (
 func (rt *Runtime) newConverters(ctx context.Context, c connect.Config) (*chain, error) {
 	var ch chain
 	var keyErr, valueErr, headerErr error
-	ch.key, keyErr = rt.newConverter(ctx, c, "key.converter")
-	ch.value, valueErr = rt.newConverter(ctx, c, "value.converter")
+	ch.key, keyErr = rt.newConverter(ctx, c, "key.converter", &ch.negativeKey)
+	ch.value, valueErr = rt.newConverter(ctx, c, "value.converter", &ch.negativeValue)
 	class, settings := rt.converterConfig(c, "header.converter")
 	ch.headerClass = class
 	ch.header, headerErr = rt.newHeaderConverter(class, settings)
@@ -55,11 +55,11 @@ func (rt *Runtime) converterConfig(c connect.Config, name string) (class string,
 	return convert.JSONClass, settings.With("schemas.enable", cmp.Or(settings["schemas.enable"], "false"))
 }
 
-func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name string) (made converter, err error) {
+func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name string, negative *string) (made converter, err error) {
 	class, settings := rt.converterConfig(c, name)
 	builtIn := convert.Plugins(convert.Options{
 		RegistryURL: rt.options.RegistryURL, HTTP: rt.options.RegistryHTTP, Context: connect.WithAccess(ctx, rt.access),
-		ReadsInside: rt.readsInside(c, name),
+		ReadsInside: rt.readsInside(c, name), OnNegativeUnsigned: func(field string) { *negative = field },
 	})
 	p, known, _ := findPlugin(slices.Concat(rt.options.Plugins, builtIn), class)
 	if p.Converter == nil {

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/connect"
 	"gregor/internal/service/connect/convert"
 )
@@ -47,4 +49,34 @@ func propertyInside(c connect.Config, field string) string {
 		}
 	}
 	return ""
+}
+
+// ReadWithoutSchema converts and transforms a sink's record again, as release 0.5 did for a recursive schema.
+// The JSON text of a recursive field cannot give that value, since it does not tell a time from a number.
+// A sink may call this method only during Write.
+func (a *attempt) ReadWithoutSchema(r *connect.Record) (_ connect.Data, err error) {
+	if a.schemalessChain == nil {
+		c := a.config.With("value.converter."+convert.RecursiveSetting, convert.RecursiveSchemaless).
+			With("value.converter."+convert.UnsignedSetting, convert.UnsignedInt64)
+		ch, err := a.rt.newChain(a.ctx, c, true)
+		if err != nil {
+			return connect.Data{}, err
+		}
+		a.schemalessChain = ch
+	}
+
+	var again connect.Record
+	var isKept bool
+	if in, ok := r.Receipt.(*kgo.Record); ok {
+		isKept, err = a.schemalessChain.decode(in, &again)
+	}
+	if !isKept {
+		return connect.Data{Value: convert.WithoutSchema(r.Value)}, err
+	}
+	if a.schemalessChain.negativeValue != "" {
+		a.Count("negative_uint64", 1)
+		a.waits.set(waitNotice, "field "+a.schemalessChain.negativeValue+
+			": a uint64 from 2^63 on is negative in the inferred columns; write to a new directory")
+	}
+	return again.Value, nil
 }

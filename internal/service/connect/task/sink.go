@@ -34,6 +34,8 @@ type writer struct {
 	partitions map[connect.TopicPartition]*progress
 	records    []connect.Record
 	lastCommit time.Time
+
+	warnedOfSign map[string]bool // by the text of the warning
 }
 
 func runSink(a *attempt) error {
@@ -179,9 +181,12 @@ func (w *writer) convertAll(polled []*kgo.Record) (done int, err error) {
 			continue
 		}
 		read++
-		if keep, err := w.decode(in, &all[kept]); err != nil {
+		keep, err := w.decode(in, &all[kept])
+		if err != nil {
 			return i, err
-		} else if keep {
+		}
+		w.checkUnsigned(&all[kept], keep)
+		if keep {
 			kept++
 		}
 	}

@@ -16,6 +16,7 @@ const (
 	waitKafka
 	waitConnector
 	waitCall
+	waitNotice // It is no wait, but says more than that the task is idle.
 	waitInput
 	waitKinds
 )
