@@ -7,6 +7,7 @@ package capped
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -40,6 +41,9 @@ func (row peerRow) newScene(t *testing.T, program string) *scene {
 	if row.scene != nil {
 		return row.scene(t, program)
 	}
+	if slices.ContainsFunc(row.kinds, func(kind peerKind) bool { return kind.name == "followers" }) {
+		return newSceneOfSuperUsers(t, program)
+	}
 	return newScene(t, program)
 }
 
@@ -58,11 +62,7 @@ func peerRows() []peerRow {
 	}
 	for _, kind := range peerKinds() {
 		for _, m := range []manner{slow, stalled, idle} {
-			row := peerRow{name: fmt.Sprint(m, "-", kind.name), kinds: []peerKind{kind}, manners: []manner{m}}
-			if kind.name == "followers" {
-				row.scene = newSceneOfSuperUsers
-			}
-			all = append(all, row)
+			all = append(all, peerRow{name: fmt.Sprint(m, "-", kind.name), kinds: []peerKind{kind}, manners: []manner{m}})
 		}
 	}
 
@@ -91,9 +91,12 @@ func TestBesidePeers(t *testing.T) {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			s := row.newScene(t, os.Getenv("GREGOR"))
+			var overload error
 			for _, r := range s.run(row, period) {
 				t.Logf("%-14s %4d operations, p99 %v", r.client, len(r.times), r.p99())
-				if r.err != nil {
+				if errors.Is(r.err, errOverloaded) {
+					overload = r.err
+				} else if r.err != nil {
 					t.Errorf("the healthy %s: %v", r.client, r.err)
 				}
 			}
@@ -105,6 +108,9 @@ func TestBesidePeers(t *testing.T) {
 			}
 			if s.crowdBytes.Load() == 0 {
 				t.Error("the crowd has neither sent records nor received anything")
+			}
+			if overload != nil {
+				t.Skip(overload)
 			}
 		})
 	}
@@ -150,7 +156,8 @@ func comparison(present, former clientResult, wasKilled bool) string {
 		return line + "the baseline did not serve it: " + former.err.Error()
 	}
 	ratio := present.p99().Seconds() / former.p99().Seconds()
-	return line + fmt.Sprintf("baseline %8v of %4d; ratio %.2f", former.p99(), len(former.times), ratio)
+	return line + fmt.Sprintf("baseline %8v of %4d; ratio %.2f, of medians %.2f", former.p99(), len(former.times), ratio,
+		present.percentile(50).Seconds()/former.percentile(50).Seconds())
 }
 
 // A topicPlan is a topic of a scene. Node 1 leads all its partitions, each of which begins with some batches of one record.
@@ -247,11 +254,13 @@ type clientResult struct {
 	err    error
 }
 
-func (r clientResult) p99() time.Duration {
+func (r clientResult) p99() time.Duration { return r.percentile(99) }
+
+func (r clientResult) percentile(p int) time.Duration {
 	if len(r.times) == 0 {
 		return 0
 	}
-	return slices.Sorted(slices.Values(r.times))[len(r.times)*99/100].Round(100 * time.Microsecond)
+	return slices.Sorted(slices.Values(r.times))[len(r.times)*p/100].Round(100 * time.Microsecond)
 }
 
 const (
@@ -259,7 +268,49 @@ const (
 	leastOperations = 20
 	// starvation is the time after which an operation counts as not served. It is the default request.timeout.ms of clients.
 	starvation = 30 * time.Second
+	// A node that runs for less than fairShare of the time in which it could run gets longer in proportion, up to mostStretch times.
+	// The crowd does not slow down with the node, so on an overloaded machine every request waits for a processor, and not for memory.
+	fairShare   = 0.25
+	mostStretch = 5
 )
+
+// errOverloaded marks a failure that the load of the machine explains. The row is then skipped, unless it has another failure.
+var errOverloaded = errors.New("the machine is overloaded")
+
+// judge returns the error of an operation. share is the part of the time in which the node could run that it did run.
+func judge(err error, took time.Duration, share float64) error {
+	// A leader that is silent for some seconds rightly loses its partitions, and a follower its place in the ISR.
+	hasFailedOver := errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.NotEnoughReplicas) ||
+		errors.Is(err, kerr.NotEnoughReplicasAfterAppend)
+	isExplained := hasFailedOver && share < fairShare
+	if err == nil && took > starvation {
+		err = fmt.Errorf("an operation took %v, want at most %v", took, starvation)
+		isExplained = took.Seconds()*share < starvation.Seconds()*fairShare
+	}
+	if isExplained {
+		return fmt.Errorf("%w (the node got %.0f %% of the time that it needed): %w", errOverloaded, 100*share, err)
+	}
+	return err
+}
+
+func TestBesidePeersExcusesOnlyOverload(t *testing.T) {
+	for _, c := range []struct {
+		err       error
+		took      time.Duration
+		share     float64
+		isExcused bool
+	}{
+		{nil, 2 * starvation, 0.1, true},
+		{nil, 2 * starvation, 0.2, false},
+		{kerr.NotLeaderForPartition, time.Second, 0.1, true},
+		{kerr.NotLeaderForPartition, time.Second, 0.5, false},
+		{kerr.CorruptMessage, time.Second, 0.1, false},
+	} {
+		if err := judge(c.err, c.took, c.share); err == nil || errors.Is(err, errOverloaded) != c.isExcused {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
 
 // run lets the crowd of a row come, and then measures the healthy clients. It may be called on any goroutine.
 func (s *scene) run(row peerRow, period time.Duration) []clientResult {
@@ -267,6 +318,13 @@ func (s *scene) run(row peerRow, period time.Duration) []clientResult {
 	var crowd, measured sync.WaitGroup
 	defer crowd.Wait()
 	defer leave()
+	go func() { // Some clients would wait for a killed node until their limit.
+		for pause(ctx, 100*time.Millisecond) {
+			if s.leader.process.Ended() {
+				leave()
+			}
+		}
+	}()
 
 	kinds := row.healthyKinds()
 	results, operations := make([]clientResult, len(kinds)), make([]operation, len(kinds))
@@ -298,14 +356,22 @@ func (s *scene) run(row peerRow, period time.Duration) []clientResult {
 	}
 	time.Sleep(2 * time.Second)
 
-	end := time.Now().Add(period)
+	limit := mostStretch * starvation
+	if s.leader.mayBeKilled {
+		limit = starvation // A baseline fails no test.
+	}
+	end, before := time.Now().Add(period), s.leader.scheduling()
 	for i := range results {
 		measured.Go(func() {
 			for r := &results[i]; r.err == nil && (len(r.times) < leastOperations || time.Now().Before(end)); {
 				time.Sleep(25 * time.Millisecond)
 				began := time.Now()
-				r.err = operations[i](starvation)
-				r.times = append(r.times, time.Since(began))
+				r.err = operations[i](limit)
+				took := time.Since(began)
+				r.times = append(r.times, took)
+				if r.err != nil || took > starvation {
+					r.err = judge(r.err, took, s.leader.scheduling().shareSince(before))
+				}
 			}
 		})
 	}

@@ -83,6 +83,26 @@ func judgeConnectors(configs store.Snapshot, statuses store.StatusSnapshot) []Fi
 		if hasTables && !slices.ContainsFunc(causes, func(c diagnose.Cause) bool { return c.Subject == name }) {
 			list = append(list, tablesFinding(name, samples[name], time.Now()))
 		}
+		list = append(list, overflowFindings(name, samples[name], time.Now())...)
+	}
+	return list
+}
+
+// overflowFindings warns for a day after the last value that has fitted no column, since queries of that column miss the value.
+func overflowFindings(connector string, samples []store.BacklogSample, now time.Time) (list []Finding) {
+	for _, b := range samples {
+		if b.Overflow == "" {
+			continue
+		}
+
+		f := Finding{
+			Check: "columns of connector " + command.EscapeControls(connector), State: stateOK,
+			Found: "values that fit no column are kept in _kafka_overflow: " + command.EscapeControls(b.Overflow),
+		}
+		if now.Sub(time.UnixMilli(b.OverflowAt)) < 24*time.Hour {
+			f.State, f.Do = stateWarning, "read them from that column, or correct their producer"
+		}
+		list = append(list, f)
 	}
 	return list
 }
@@ -97,6 +117,10 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 			f := unknownFinding(check, fmt.Sprintf("task %d has not reported lately what its tables lack", task))
 			f.Do = diagnose.Command("connect status", connector)
 			return f
+		}
+		if b.HasGap {
+			found := fmt.Sprintf("a table of task %d has a gap and may differ from its source; the worker's log names the table", task)
+			return Finding{Check: check, State: stateWarning, Found: found, Do: diagnose.Command("connect status", connector)}
 		}
 		age, sampleAge = max(age, time.Duration(b.Age)*time.Millisecond), max(sampleAge, since)
 	}

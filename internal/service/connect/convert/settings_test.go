@@ -45,7 +45,7 @@ func (p javaProperties) withRegistry() javaProperties {
 
 // Kafka's converters also have converter.type, which the worker sets. Those that are not listed have no other.
 var javaConverters = map[string]javaProperties{
-	"Json":   {"schemas.enable schema.content decimal.format replace.null.with.default", "schemas.cache.size", "json.decimal.format=NUMERIC"},
+	"Json":   {"schemas.enable schema.content decimal.format replace.null.with.default gregor.keep.huge.numbers", "schemas.cache.size", "json.decimal.format=NUMERIC"},
 	"String": {implemented: "converter.encoding"},
 	"Avro": javaProperties{
 		"enhanced.avro.schema.support connect.meta.data allow.optional.map.keys scrub.invalid.names",

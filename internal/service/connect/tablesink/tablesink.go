@@ -28,6 +28,23 @@ type Sink interface {
 // ErrNoTable means that a topic has no table yet.
 var ErrNoTable = errors.New("the topic has no table")
 
+// ErrReadAgain says that a task has dropped uncommitted rows in the course of its ordinary work. The
+// runtime opens the task again at once, and reports no failure.
+var ErrReadAgain = errors.New("the task starts again at its tables' offsets")
+
+// TableError is a permanent or retriable error of one table. The runtime may revoke the partitions of
+// that table's topic, and repeat the call for the other tables.
+type TableError struct {
+	Topic string
+	Err   error
+}
+
+func (e *TableError) Error() string { return e.Err.Error() }
+func (e *TableError) Unwrap() error { return e.Err }
+
+// ErrNotRestored means that a topic does not come from a backup, or that retention has deleted the end of the restored records.
+var ErrNotRestored = errors.New("the topic was not restored from a backup")
+
 // Name is that of a table in a catalog.
 type Name struct{ Namespace, Table string }
 
@@ -52,16 +69,28 @@ type Task interface {
 type Runtime interface {
 	// DescribeTopic asks the brokers. It may be called from the first call of Assigned on.
 	DescribeTopic(ctx context.Context, topic string) (Topic, error)
+	// RestoredEnds returns the offset at which each partition ended when the topic was restored from a backup, or ErrNotRestored.
+	RestoredEnds(ctx context.Context, topic string) (map[int32]int64, error)
 	// CountPartitions is as DescribeTopic, but its answer never comes from a cache.
 	CountPartitions(ctx context.Context, topic string) (int, error)
 	// SetBacklog replaces what the status and the metrics show.
 	SetBacklog(Backlog)
+	// SetOverflow does the same for the values that have no column. The caller must not change the list afterwards.
+	SetOverflow(Overflows)
 }
 
 // RawKey returns a record's key as it was before its converter, or nil outside a worker.
 func RawKey(r *connect.Record) []byte {
 	if original, ok := r.Receipt.(*kgo.Record); ok {
 		return original.Key
+	}
+	return nil
+}
+
+// RawValue is RawKey for the value.
+func RawValue(r *connect.Record) []byte {
+	if original, ok := r.Receipt.(*kgo.Record); ok {
+		return original.Value
 	}
 	return nil
 }
@@ -87,7 +116,9 @@ type Cleanup struct {
 
 // Backlog describes the records that a task's tables lack.
 type Backlog struct {
-	State State
+	// HasGap is set if a table may differ from its source permanently. State covers only the records that the topics still have.
+	HasGap bool
+	State  State
 	// Oldest is the time of the oldest such record. It is zero unless State is Pending or later.
 	Oldest time.Time
 }
