@@ -117,7 +117,8 @@ func (s *sender) initTransactions() error {
 	if err := callHook(s.stopping, s.handle.spec.BeforeProducer); err != nil {
 		return err
 	}
-	if err := s.request(s.stopping, "initialise transactions", s.writer.Initialize); err != nil {
+	action := "initialise transactions with the id " + s.transactionalID(s.handle.spec.Index)
+	if err := s.request(s.stopping, action, s.writer.Initialize); err != nil {
 		return err
 	}
 	return callHook(s.stopping, s.handle.spec.AfterProducer)

@@ -35,10 +35,20 @@ func newHoistField(c connect.Config) (edit, error) {
 			return connect.Data{Value: map[string]any{name: d.Value}}, nil
 		}
 		s, err := schemas.Get(d.Schema, func(s *connect.Schema) (*connect.Schema, error) {
-			return &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: name, Schema: s}}}, nil
+			return structFrom(s, connect.Field{Name: name, Schema: s}), nil
 		})
 		return structData(connect.Struct{Schema: s, Values: []any{d.Value}}, err)
 	}, nil
+}
+
+// structFrom returns a new struct for data of the schema origin. It passes on the mark of a recursive
+// schema, by which sinks keep the columns and the keys that they had inferred for such data.
+func structFrom(origin *connect.Schema, fields ...connect.Field) *connect.Schema {
+	s := &connect.Schema{Kind: connect.KindStruct, Fields: fields}
+	if values.HasJSONFields(origin) {
+		values.MarkJSONFields(s)
+	}
+	return s
 }
 
 func valueToKey() []connect.Plugin {
@@ -71,7 +81,7 @@ func newValueToKey(c connect.Config) (change, error) {
 }
 
 func (k *keyMaker) layout(s *connect.Schema) (*layout, error) {
-	l := newLayout(&connect.Schema{})
+	l := newLayout(structFrom(s))
 	for i, p := range k.paths {
 		field, err := p.schema(s)
 		if err != nil {

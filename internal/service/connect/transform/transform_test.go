@@ -138,3 +138,18 @@ func TestProblemsNameTheirSetting(t *testing.T) {
 		t.Error("a source may insert offsets")
 	}
 }
+
+func TestNewStructsKeepTheMarkOfARecursiveSchema(t *testing.T) {
+	for _, isRecursive := range []bool{true, false} {
+		r := order(t, true)
+		if isRecursive {
+			values.MarkJSONFields(r.Value.Schema)
+		}
+		run(t, "ValueToKey;.fields=b,a", &r)
+		run(t, "Expr;.set.c=1", &r)
+		run(t, "HoistField$Value;.field=order", &r)
+		if key, value := values.HasJSONFields(r.Key.Schema), values.HasJSONFields(r.Value.Schema); key != isRecursive || value != isRecursive {
+			t.Errorf("the key is marked: %v, the value: %v; want %v", key, value, isRecursive)
+		}
+	}
+}
