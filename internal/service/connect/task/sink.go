@@ -34,10 +34,10 @@ type writer struct {
 	partitions map[connect.TopicPartition]*progress
 	records    []connect.Record
 	lastCommit time.Time
+	stopped    stoppedTables
 
 	warnedOfSign map[string]bool // by the text of the warning
 
-	stopped stoppedTables
 }
 
 func runSink(a *attempt) error {

@@ -33,7 +33,7 @@ func (w *writer) checkUnsigned(r *connect.Record, isKept bool) {
 
 func (w *writer) warnOfSign(r *connect.Record, who, converter, field string) {
 	warning := who + " a uint64 from 2^63 on as a negative number; for the right number, set " +
-		converter + "." + convert.UnsignedSetting + "=" + convert.UnsignedDecimal + ", which changes the field's type"
+		converter + "." + convert.UnsignedSetting + "=" + convert.UnsignedDecimal + " and write to a new table, directory or index"
 	if w.warnedOfSign[warning] {
 		return
 	}
