@@ -148,7 +148,8 @@ func TestNewStructsKeepTheMarkOfARecursiveSchema(t *testing.T) {
 		run(t, "ValueToKey;.fields=b,a", &r)
 		run(t, "Expr;.set.c=1", &r)
 		run(t, "HoistField$Value;.field=order", &r)
-		if key, value := values.HasJSONFields(r.Key.Schema), values.HasJSONFields(r.Value.Schema); key != isRecursive || value != isRecursive {
+		key, value := values.HasJSONFields(r.Key.Schema), values.HasJSONFields(r.Value.Schema)
+		if key != isRecursive || value != isRecursive {
 			t.Errorf("the key is marked: %v, the value: %v; want %v", key, value, isRecursive)
 		}
 	}
