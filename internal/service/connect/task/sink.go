@@ -35,6 +35,9 @@ type writer struct {
 	records    []connect.Record
 	lastCommit time.Time
 	stopped    stoppedTables
+
+	warnedOfSign map[string]bool // by the text of the warning
+
 }
 
 func runSink(a *attempt) error {
@@ -183,9 +186,12 @@ func (w *writer) convertAll(polled []*kgo.Record) (done int, err error) {
 			continue
 		}
 		read++
-		if keep, err := w.decode(in, &all[kept]); err != nil {
+		keep, err := w.decode(in, &all[kept])
+		if err != nil {
 			return i, err
-		} else if keep {
+		}
+		w.checkUnsigned(&all[kept], keep)
+		if keep {
 			kept++
 		}
 	}
