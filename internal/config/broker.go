@@ -42,6 +42,7 @@ type Broker struct {
 	LogDirs        []string
 	CordonedDirs   []string // of LogDirs; "*" is all
 	MetadataLogDir string   // one of LogDirs unless set otherwise
+	JournalDir     string   // empty: each journal is inside its log directory
 
 	Network  Network
 	Fetch    Fetch
@@ -452,6 +453,7 @@ func (s *Settings) dirs(b *Broker) error {
 	if b.MetadataLogDir == "" {
 		b.MetadataLogDir = b.LogDirs[0]
 	}
+	b.JournalDir = strings.TrimSpace(s.text("gregor.journal.dir"))
 	return nil
 }
 

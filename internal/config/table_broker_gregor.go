@@ -88,6 +88,10 @@ var gregorRows = []Property{
 		Doc:   "The largest size of the journal of each log directory, which makes appends to durable topics durable with one write. It grows with the load, and is removed at a clean stop. With 0 there is none, and each commit syncs the segments.",
 	},
 	{
+		Name: "gregor.journal.dir", Type: String, Null: true, Importance: Medium, Path: PathData,
+		Doc: "A directory on another disk for the journals of all log directories, so that the data disks write each record only once. Without it, each journal is inside its log directory. After an unclean stop the node starts only if it finds the journals. It can be set, changed or removed with a restart.",
+	},
+	{
 		Name: "gregor.tail.bytes", Type: Long, Default: "33554432", Importance: Low,
 		Valid: between(0, 1<<30),
 		Doc:   "The memory of a node in which busy partitions of durable topics keep their newest records, to write them in large pieces, which on fast disks bypass the page cache. Each takes at least 256 KiB of it, and an idle node none. It is used on ext4 and XFS, with the journal. With 0 all records go through the page cache. Unless it is set, it grows by 8 MiB for each core beyond four, but is at most 5 % of the memory limit (`gregor.memory.bytes`).",
