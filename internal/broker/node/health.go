@@ -90,13 +90,18 @@ func (n *Node) volumes() (all []metrics.Volume) {
 	conditions := n.health.monitor.State().Own
 	for _, d := range n.dirs.All() {
 		// The search for causes reads the usage again at each scrape.
-		v := metrics.Volume{Dir: d.Path(), Workload: d.Workload(), Space: d.LastUsage()}
+		all = append(all, metrics.Volume{Dir: d.Path(), Workload: d.Workload(), Space: d.LastUsage()})
+		if j := d.JournalDisk(); j != nil {
+			all = append(all, metrics.Volume{Dir: j.Path(), Workload: j.Workload(), Space: j.LastUsage()})
+		}
+	}
+
+	for i, v := range all {
 		for _, c := range conditions {
 			if c.Kind == condition.DiskSaturated && c.Dir == v.Dir {
-				v.SaturatedRate = c.Rate
+				all[i].SaturatedRate = c.Rate
 			}
 		}
-		all = append(all, v)
 	}
 	return all
 }

@@ -41,10 +41,13 @@ type backlog struct {
 	mu      sync.Mutex // a leaf; guards the rest
 	limit   backlogLimit
 	writers []*heldWriter
-	paused  bool
+	pauses  int // the number of probes that hold writers back
 	// held is the time in which writers have waited, up to heldSince. That is zero while none waits.
 	held      time.Duration
 	heldSince time.Time
+	// heldByJournal grows instead of held while inJournal is set, which is during a write to a journal on another disk.
+	heldByJournal time.Duration
+	inJournal     bool
 	// committed counts the bytes of all commits that have ended.
 	committed int64
 }
@@ -104,21 +107,43 @@ func (b *backlog) hasRoom() bool { return b.bytes()+b.admitted.Load() < b.most.L
 
 // admitLocked admits the writers for which there is room. It follows every change of the state.
 func (b *backlog) admitLocked() {
-	for len(b.writers) > 0 && !b.paused && b.hasRoom() {
+	for len(b.writers) > 0 && b.pauses == 0 && b.hasRoom() {
 		b.admitted.Add(b.writers[0].bytes)
 		close(b.writers[0].admitted)
 		b.writers = b.writers[1:]
 	}
 
 	holds := len(b.writers) > 0
-	b.closed.Store(holds || b.paused)
+	b.closed.Store(holds || b.pauses > 0)
 	switch {
 	case holds && b.heldSince.IsZero():
 		b.heldSince = time.Now()
 	case !holds && !b.heldSince.IsZero():
-		b.held += time.Since(b.heldSince)
+		b.countHeldLocked()
 		b.heldSince = time.Time{}
 	}
+}
+
+// countHeldLocked moves heldSince to the present.
+func (b *backlog) countHeldLocked() {
+	if b.heldSince.IsZero() {
+		return
+	}
+
+	now := time.Now()
+	if b.inJournal {
+		b.heldByJournal += now.Sub(b.heldSince)
+	} else {
+		b.held += now.Sub(b.heldSince)
+	}
+	b.heldSince = now
+}
+
+func (b *backlog) setInJournal(inJournal bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.countHeldLocked()
+	b.inJournal = inJournal
 }
 
 func (b *backlog) hold(w *heldWriter) {
@@ -140,10 +165,10 @@ func (b *backlog) letPass(w *heldWriter) {
 	}
 }
 
-func (b *backlog) setPaused(paused bool) {
+func (b *backlog) addPauses(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.paused = paused
+	b.pauses += n
 	b.admitLocked()
 }
 
@@ -204,7 +229,7 @@ func (d *Dir) EndAdmission(bytes int) {
 type Workload struct {
 	// Written are the bytes that were given to the file system for logs, and Committed those that commits have made durable.
 	Written, Committed int64
-	// Journalled are the bytes that commits have written to the journal besides.
+	// Journalled are the bytes that commits have written to a journal on the same disk besides.
 	Journalled int64
 	// Backlog are the bytes of durable logs that wait for the disk now.
 	Backlog int64
@@ -220,12 +245,13 @@ func (d *Dir) Workload() Workload {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
+	b.countHeldLocked()
 	w := Workload{
 		Written: b.written.Load(), Committed: b.committed, Journalled: b.journalled.Load(),
 		Backlog: b.bytes(), Held: b.held, Latency: b.limit.latency,
 	}
-	if !b.heldSince.IsZero() {
-		w.Held += time.Since(b.heldSince)
+	if d.journalDisk != nil {
+		w.Journalled = 0
 	}
 	return w
 }

@@ -60,6 +60,11 @@ func (b *bootNote) load() (sameBoot bool) {
 		if strings.HasPrefix(of, id) { // also when the id is unknown
 			d.dropCaches()
 		}
+		if strings.Contains(of, "\n"+journalDamagedLine) {
+			b.found[journalDamagedLine] = true
+			b.size = int64(len(noted))
+			return false
+		}
 		_ = d.fs.Remove(b.path()) // the next start assumes a loss too
 		return false
 	}
@@ -87,6 +92,18 @@ func (b *bootNote) noteJournalDamaged() {
 	if b.addLine(journalDamagedLine) == nil {
 		_ = errors.Join(b.dir.syncFile(b.path()), b.dir.syncDir(b.dir.path))
 	}
+}
+
+// noteJournalLost is noteJournalDamaged for all logs, with or without a tail. It is durable if it succeeds.
+func (b *bootNote) noteJournalLost() error {
+	b.found[journalDamagedLine], b.complete = true, false
+	if err := b.writeFrom(0, "\n"+journalDamagedLine); err != nil {
+		return err
+	}
+	if err := b.dir.syncFile(b.path()); err != nil {
+		return err
+	}
+	return b.dir.syncDir(b.dir.path)
 }
 
 // NoteBoot notes that the losses by power cuts and kills before this start have been handled: the
@@ -131,7 +148,11 @@ func (b *bootNote) noteFailure() {
 	b.writing.lock()
 	defer b.writing.unlock()
 	b.tails = nil
-	_ = b.writeFrom(0, failedMark+b.dir.fs.CacheID(b.dir.path))
+	note := failedMark + b.dir.fs.CacheID(b.dir.path)
+	if b.found[journalDamagedLine] && !b.handled.Load() {
+		note += "\n" + journalDamagedLine
+	}
+	_ = b.writeFrom(0, note)
 }
 
 func (b *bootNote) addLine(line string) error { return b.writeFrom(b.size, "\n"+line) }

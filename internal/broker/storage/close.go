@@ -334,6 +334,6 @@ func (d *Dir) releaseAll(logs []*Log) {
 	}
 	d.memory.stop()
 	d.tails.dropAll()
-	d.journal.close()
+	d.closeJournal()
 	d.files.CloseAll()
 }

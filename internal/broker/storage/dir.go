@@ -45,6 +45,8 @@ type DirConfig struct {
 	ReserveBytes       int64         // kept free for logs with LogConfig.Reserve; 0: none
 	SharedReserveBytes int64         // also kept free, for coordinators and retention; see reserved_space.go
 	JournalBytes       int64         // the largest size of the journal; 0: none
+	// JournalDir is an absolute path on another disk, which several directories may share. If it is empty, the journal is in Path.
+	JournalDir string
 	// Tails has the memory in which busy logs keep their ends, from NoteBoot on. With nil they keep none.
 	Tails *TailPool
 	// CallersCommit lets Commit run on its caller's goroutine. If the disk hangs, the caller does too, so it
@@ -69,6 +71,7 @@ type Dir struct {
 	files         *segment.Files
 	durablePoints *durablePoints
 	journal       dirJournal
+	journalDisk   *JournalDisk // nil: the journal is inside the directory
 	committer     committer
 	backlog       backlog
 	checkpoints   offsetCheckpoints
@@ -78,7 +81,7 @@ type Dir struct {
 
 	// writingMeta guards meta.properties and journalMarked.
 	writingMeta   ioLock
-	journalMarked bool
+	journalMarked journalMark
 	// syncingWhole guards syncfs and wholeSyncErr: only one of two concurrent calls would get an error.
 	syncingWhole ioLock
 	wholeSyncErr error
@@ -149,7 +152,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	}
 
 	if err = d.open(parents); err != nil {
-		d.journal.close()
+		d.closeJournal()
 		if d.durablePoints != nil {
 			_ = d.durablePoints.f.Close()
 		}
@@ -165,6 +168,9 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	go d.maintain()
 	go d.watch()
 	go d.prober()
+	if d.journalDisk != nil {
+		d.running.Go(d.journalDisk.prober)
+	}
 	return d, nil
 }
 
@@ -186,17 +192,24 @@ func makeDir(fsys vfs.FS, path string, private bool) ([]string, error) {
 	return parents, fsys.MkdirAll(path)
 }
 
+func (d *Dir) syncParents(parents []string) error {
+	for _, p := range parents {
+		// A parent without read permission was not created by this process.
+		if err := d.fs.SyncDir(p); err != nil && !errors.Is(err, fs.ErrPermission) {
+			return err
+		}
+	}
+	return nil
+}
+
 // open reads the content of the directory. The parents are synced after meta.properties was written,
 // and before anything else is.
 func (d *Dir) open(parents []string) error {
 	if err := d.openMeta(); err != nil {
 		return err
 	}
-	for _, p := range parents {
-		// A parent without read permission was not created by this process.
-		if err := d.fs.SyncDir(p); err != nil && !errors.Is(err, fs.ErrPermission) {
-			return err
-		}
+	if err := d.syncParents(parents); err != nil {
+		return err
 	}
 
 	if err := d.watcher.remember(d); err != nil {
@@ -226,7 +239,7 @@ func (d *Dir) open(parents []string) error {
 		d.cfg.Events.rebuilt(d.durablePoints.path, fmt.Sprintf("%d damaged slots", bad))
 	}
 
-	if err := d.replayJournal(); err != nil {
+	if err := d.openJournal(); err != nil {
 		if vfs.IsSystem(err) && !vfs.IsNoSpace(err) {
 			d.boot.noteFailure() // a sync may have failed
 		}

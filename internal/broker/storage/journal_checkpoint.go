@@ -33,15 +33,17 @@ const (
 	firstJournalFile = 256 << 10
 	// journalShareOfDisk: the journal takes at most this fraction of the free space.
 	journalShareOfDisk = 16
+	// journalShareOfOwnDisk applies instead where no segment needs the space.
+	journalShareOfOwnDisk = 2
 )
 
 // largestJournalFile returns the size of the last files of a journal with that bound.
 func largestJournalFile(bound int64) int64 { return max(bound/8/vfs.BlockSize, 1) * vfs.BlockSize }
 
 // nextJournalFile returns the size of the file to add to a journal, or 0 if it must not grow.
-func nextJournalFile(files int, size, bound, free int64) int64 {
+func nextJournalFile(files int, size, bound, allowed int64) int64 {
 	next := min(firstJournalFile<<min(files, 20), largestJournalFile(bound))
-	if size+next > min(bound, free/journalShareOfDisk) {
+	if size+next > min(bound, allowed) {
 		return 0
 	}
 	return next
@@ -121,11 +123,11 @@ func (d *Dir) growJournal(files *journal.Journal, wanted bool) (ready bool, err 
 		if count >= 2 && !wanted {
 			return true, nil
 		}
-		usage, err := d.Usage()
+		allowed, err := d.journalSpace()
 		if err != nil {
 			return false, err
 		}
-		next := nextJournalFile(count, size, d.cfg.JournalBytes, usage.Free)
+		next := nextJournalFile(count, size, d.cfg.JournalBytes, allowed)
 		if next == 0 {
 			return count >= 2, nil
 		}
@@ -134,6 +136,22 @@ func (d *Dir) growJournal(files *journal.Journal, wanted bool) (ready bool, err 
 		}
 		wanted = false
 	}
+}
+
+// journalSpace returns the size that the free space of the journal's disk allows.
+func (d *Dir) journalSpace() (int64, error) {
+	if d.journalDisk != nil {
+		usage, err := d.journalDisk.readUsage()
+		return usage.Free / journalShareOfOwnDisk, err
+	}
+	usage, err := d.Usage()
+	return usage.Free / journalShareOfDisk, err
+}
+
+func (k *dirJournal) setFiles(files *journal.Journal) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.files = files
 }
 
 func (k *dirJournal) setSize(size int64) {
@@ -152,6 +170,9 @@ func (d *Dir) checkpoint() error {
 	k.mu.Unlock()
 	err := d.syncJournalled(slices.Collect(maps.Keys(live.files.unwritten)))
 	live.files.release()
+	if err == nil && d.journalDisk != nil {
+		err = d.journalDisk.tracker.Load().NoteCheckpoint(live.next)
+	}
 	if err == nil {
 		err = files.Retire(live.next)
 	}

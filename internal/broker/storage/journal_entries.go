@@ -208,8 +208,14 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 	k.mu.Unlock()
 	if needed && ready {
 		began := time.Now()
+		if disk := c.dir.journalDisk; disk != nil {
+			disk.beginWrite(e.buffer.Size())
+		}
 		next, err := files.Write(&e.buffer)
 		ended := time.Now()
+		if disk := c.dir.journalDisk; disk != nil {
+			err = disk.endWrite(next, err)
+		}
 		k.noteWrite(e, next, err)
 		if err == nil {
 			c.speed.noteJournalWrite(ended, transfer{bytes: int64(e.buffer.Size()), took: ended.Sub(began)}, files.FastestHeadWrite())

@@ -28,22 +28,24 @@ func (d *Dir) journalPath() string { return filepath.Join(d.path, JournalName) }
 
 // createJournal makes an empty journal, in place of one that has no live entries.
 func (d *Dir) createJournal() (*journal.Journal, error) {
+	if d.journalDisk != nil {
+		return d.createBoundJournal()
+	}
+
 	files, err := journal.Create(d.fs, d.journalPath(), d.ID())
 	if err != nil {
 		return nil, err
 	}
-	if err := d.markJournal(true); err != nil {
+	if err := d.markJournal(innerJournal); err != nil {
 		return nil, errors.Join(err, files.Close())
 	}
-	d.journal.mu.Lock()
-	defer d.journal.mu.Unlock()
-	d.journal.files = files
+	d.journal.setFiles(files)
 	return files, nil
 }
 
 // removeJournal ends a clean stop's use of the journal. The logs are synced, and the goroutines have ended.
 func (d *Dir) removeJournal() error {
-	if d.journal.files == nil && d.journal.refused < commitsBeforeJournal {
+	if d.journal.files == nil && d.journal.refused < commitsBeforeJournal && d.journalMarked == noJournal {
 		return nil // Its creation was never begun.
 	}
 	if d.journal.files != nil {
@@ -51,25 +53,71 @@ func (d *Dir) removeJournal() error {
 			return err
 		}
 	}
+	return d.dropJournal()
+}
+
+// dropJournal removes a journal without live entries, with its mark and its binding.
+func (d *Dir) dropJournal() error {
 	d.journal.close()
-	if err := d.markJournal(false); err != nil {
+	if d.journalDisk != nil {
+		d.journalDisk.closeTracker()
+		if err := d.releaseCurrentBinding(); err != nil {
+			return err
+		}
+	}
+
+	if err := d.markJournal(noJournal); err != nil {
+		return err
+	}
+	if err := d.discardUnmarkedBinding(); err != nil {
 		return err
 	}
 	return journal.Remove(d.fs, d.journalPath())
 }
 
+// closeJournal writes nothing.
+func (d *Dir) closeJournal() {
+	d.journal.close()
+	if d.journalDisk != nil {
+		d.journalDisk.close()
+	}
+}
+
+// openJournal replays the journal of the last process, wherever that was, and prepares the place that is configured now.
+func (d *Dir) openJournal() error {
+	if err := d.replayJournal(); err != nil {
+		return err
+	}
+
+	// A mark that is still right stays, because a full disk could not take a new meta.properties.
+	if d.journalMarked != noJournal && (d.journalMarked == boundJournal) != d.wantsJournalDisk() {
+		if err := d.dropJournal(); err != nil {
+			return err
+		}
+	}
+	if !d.wantsJournalDisk() {
+		return nil
+	}
+	if err := d.openJournalDisk(); err != nil {
+		return fmt.Errorf("gregor.journal.dir: %w", err)
+	}
+	return nil
+}
+
 // replayJournal makes everything durable in its own place that the last process has left in its journal. It runs
 // before any log is opened, after a kill too: a page whose write-back has failed looks clean.
 func (d *Dir) replayJournal() error {
-	if !d.journalMarked {
+	if d.journalMarked == boundJournal {
+		return d.replayBoundJournal()
+	}
+	if err := d.discardUnmarkedBinding(); err != nil {
+		return err
+	}
+	if d.journalMarked == noJournal {
 		return d.discardUnmarkedJournal()
 	}
-	found, err := d.replayEntries()
-	if vfs.IsNoSpace(err) {
-		// A power cut has ended the reservations of blocks that were not written yet.
-		d.freeSpaceForReplay()
-		found, err = d.replayEntries()
-	}
+
+	found, err := d.replayMakingSpace(d.journalPath(), 0)
 	if errors.Is(err, journal.ErrNoHead) {
 		return d.setJournalAside("it has no valid head")
 	}
@@ -96,18 +144,35 @@ func (d *Dir) discardUnmarkedJournal() error {
 	if _, err := d.fs.Stat(d.journalPath()); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	hasFiles, err := journal.HasFiles(d.fs, d.journalPath())
+	hasRecords, err := d.journalMayHaveRecords(d.journalPath())
 	if err != nil {
 		return err
 	}
-	found, err := journal.Replay(d.fs, d.journalPath(), d.ID(), func(journal.Entry) error { return nil })
-	if err != nil && !errors.Is(err, journal.ErrNoHead) {
-		return err
-	}
-	if found.Commits > 0 || (err != nil && hasFiles) {
+	if hasRecords {
 		return d.setJournalAside(metaPropertiesName + " does not say that there is one")
 	}
+
+	// The removal of the mark may be in the page cache only.
+	if err := d.fs.SyncDir(d.path); err != nil {
+		return err
+	}
 	return journal.Remove(d.fs, d.journalPath())
+}
+
+func (d *Dir) journalMayHaveRecords(path string) (bool, error) {
+	hasFiles, err := journal.HasFiles(d.fs, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+
+	found, err := journal.Replay(d.fs, path, d.ID(), func(journal.Entry) error { return nil })
+	if errors.Is(err, journal.ErrNoHead) {
+		return hasFiles, nil
+	}
+	return found.Commits > 0, err
 }
 
 // setJournalAside reports a journal that cannot be used, and keeps its files under another name.
@@ -132,6 +197,17 @@ func (d *Dir) setJournalAside(reason string) error {
 	return err
 }
 
+func (d *Dir) replayMakingSpace(path string, first uint64) (journal.Replayed, error) {
+	found, err := d.replayEntries(path, first)
+	if !vfs.IsNoSpace(err) {
+		return found, err
+	}
+
+	// A power cut has ended the reservations of blocks that were not written yet.
+	d.freeSpaceForReplay()
+	return d.replayEntries(path, first)
+}
+
 // freeSpaceForReplay removes the reserve, and deleted logs and segments. The replay reports if that is not enough.
 func (d *Dir) freeSpaceForReplay() {
 	entries, _ := d.fs.List(d.path)
@@ -153,10 +229,10 @@ func (d *Dir) freeSpaceForReplay() {
 }
 
 // replayEntries writes and syncs the records of all live entries, and then raises the durable points.
-func (d *Dir) replayEntries() (journal.Replayed, error) {
+func (d *Dir) replayEntries(path string, first uint64) (journal.Replayed, error) {
 	r := &journalReplay{d: d, open: map[replayedSegment]*segment.Handle{}, points: map[string]replayedPoint{}}
 	defer r.closeSegments()
-	found, err := journal.Replay(d.fs, d.journalPath(), d.ID(), r.apply)
+	found, err := journal.ReplayFrom(d.fs, path, d.ID(), first, r.apply)
 	if err != nil {
 		return found, err
 	}

@@ -58,6 +58,10 @@ type journalSim struct {
 	size     int64 // of the journal
 	// tails is nil unless this is part of a tailSim.
 	tails *TailPool
+	// movesJournal draws the journal's place at each start.
+	movesJournal bool
+	// pair is nil unless /journal is a second disk beside disk.
+	pair vfs.FS
 
 	mem    *vfs.Mem
 	disk   *vfs.Faulty
@@ -159,8 +163,17 @@ func (s *journalSim) planEnd() {
 
 // start opens the directory and its logs, and makes what recovery has found durable.
 func (s *journalSim) start() error {
-	d, err := OpenDir(DirConfig{FS: s.disk, Path: "/data", NodeID: 1, ClusterID: "c", JournalBytes: s.size, Tails: s.tails,
-		CallersCommit: s.seed%2 == 0, Events: s.events()})
+	cfg := DirConfig{FS: s.disk, Path: "/data", NodeID: 1, ClusterID: "c", JournalBytes: s.size, Tails: s.tails,
+		CallersCommit: s.seed%2 == 0, Events: s.events()}
+	if s.pair != nil {
+		cfg.FS = s.pair
+	}
+	if s.movesJournal {
+		cfg.JournalDir = []string{"", "/journal/a", "/journal/a", "/journal/a", "/journal/b"}[s.rng.IntN(5)]
+		s.note("the journal's place is %q", cfg.JournalDir)
+	}
+
+	d, err := OpenDir(cfg)
 	if err != nil {
 		return err
 	}
@@ -432,7 +445,7 @@ func TestSimJournal(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 60, 2) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 2))}
+			s := &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 2)), movesJournal: seed%3 == 0}
 			s.mem = vfs.NewMemWith(vfs.DrawRules(s.rng.Int64N))
 			s.syncEach = s.rng.IntN(2) == 0
 			s.size = []int64{32 << 10, 128 << 10, 512 << 10}[s.rng.IntN(3)]

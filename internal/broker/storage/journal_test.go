@@ -25,13 +25,14 @@ const (
 
 // journalled is a directory whose log uses the journal. Tests run in a bubble.
 type journalled struct {
-	t      *testing.T
-	mem    *vfs.Mem
-	disk   *vfs.Faulty
-	d      *Dir
-	l      *Log
-	tails  *TailPool
-	damage []string
+	t          *testing.T
+	mem        *vfs.Mem
+	disk       *vfs.Faulty
+	d          *Dir
+	l          *Log
+	tails      *TailPool
+	damage     []string
+	journalDir string
 }
 
 func inJournalled(t *testing.T, test func(t *testing.T, j *journalled)) {
@@ -47,10 +48,11 @@ func inJournalled(t *testing.T, test func(t *testing.T, j *journalled)) {
 }
 
 func (j *journalled) open() error {
-	d, err := OpenDir(DirConfig{FS: j.disk, Path: "/data", NodeID: 1, JournalBytes: 1 << 20, ZeroAhead: -1, Tails: j.tails, Events: Events{
-		JournalDamaged: func(_, reason string) { j.damage = append(j.damage, reason) },
-		Corrupt:        func(Name, *CorruptError) { j.damage = append(j.damage, "records") },
-	}})
+	d, err := OpenDir(DirConfig{FS: j.disk, Path: "/data", NodeID: 1, JournalBytes: 1 << 20, ZeroAhead: -1, Tails: j.tails,
+		JournalDir: j.journalDir, Events: Events{
+			JournalDamaged: func(_, reason string) { j.damage = append(j.damage, reason) },
+			Corrupt:        func(Name, *CorruptError) { j.damage = append(j.damage, "records") },
+		}})
 	if err != nil {
 		return err
 	}
@@ -343,7 +345,7 @@ func TestNextJournalFile(t *testing.T) {
 		{"a nearly full disk", 0, 0, 128 * mib, 3 * mib, 0},
 		{"a bound below one block", 0, 0, 100, 1 << 40, 0},
 	} {
-		if got := nextJournalFile(c.files, c.size, c.bound, c.free); got != c.want {
+		if got := nextJournalFile(c.files, c.size, c.bound, c.free/journalShareOfDisk); got != c.want {
 			t.Errorf("%s: %d bytes, want %d", c.name, got, c.want)
 		}
 	}

@@ -20,13 +20,14 @@ import (
 
 // disk is a file system on a loop device whose image is in memory.
 type disk struct {
-	kind    string
-	journal int64 // DirConfig.JournalBytes
-	tails   *TailPool
-	tmp     string
-	image   *os.File
-	device  string
-	mounted []string // under tmp, in order
+	kind       string
+	journal    int64 // DirConfig.JournalBytes
+	journalDir string
+	tails      *TailPool
+	tmp        string
+	image      *os.File
+	device     string
+	mounted    []string // under tmp, in order
 }
 
 // newDisk needs root, loop devices and mkfs for the kind; otherwise it skips the test.
@@ -222,7 +223,9 @@ func (d *disk) openDir(t *testing.T) *Dir {
 	t.Helper()
 	commands.Lock()
 	defer commands.Unlock()
-	dir, err := OpenDir(DirConfig{FS: vfs.OS(), Path: d.data(), NodeID: 1, ClusterID: "c", JournalBytes: d.journal, Tails: d.tails})
+	dir, err := OpenDir(DirConfig{
+		FS: vfs.OS(), Path: d.data(), NodeID: 1, ClusterID: "c", JournalBytes: d.journal, JournalDir: d.journalDir, Tails: d.tails,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

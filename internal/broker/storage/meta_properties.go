@@ -32,17 +32,24 @@ type metaProperties struct {
 	nodeID      int32
 	directoryID [16]byte
 	hadID       bool // when parsed; else directoryID is a new one
-	journal     bool // records may be in the journal only
+	journal     journalMark
 }
 
-// journalMark precedes the usual version. Earlier releases refuse every version that they do not know. Kafka's
-// tools, which read the file of a running node, take the last one.
-const journalMark = "# Until the next clean stop, this directory is incomplete without " + JournalName + ".\nversion=2\n"
+// journalMark says that records may be in a journal only, and where that is. It is a version that precedes the usual
+// one. Earlier releases refuse every version that they do not know. Kafka's tools, which read the file of a running
+// node, take the last one.
+type journalMark string
+
+const (
+	noJournal    journalMark = ""
+	innerJournal journalMark = "2"
+	boundJournal journalMark = "4" // on another disk; see journal_binding.go
+)
 
 func (m metaProperties) encode() []byte {
 	first := "#\n"
-	if m.journal {
-		first = journalMark
+	if m.journal != noJournal {
+		first = "# Until the next clean stop, this directory is incomplete without " + JournalName + ".\nversion=" + string(m.journal) + "\n"
 	}
 	return fmt.Appendf(nil, "%sversion=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n",
 		first, m.clusterID, m.nodeID, encodeID(m.directoryID))
@@ -58,10 +65,13 @@ func parseMetaProperties(b []byte) (m metaProperties, err error) {
 		}
 		switch k {
 		case "version":
-			if v != "2" && v != "1" && v != "0" {
+			switch mark := journalMark(v); mark {
+			case "0", "1":
+			case innerJournal, boundJournal:
+				m.journal = mark
+			default:
 				return m, fmt.Errorf("meta.properties: unknown version %.20q", v)
 			}
-			m.journal = m.journal || v == "2"
 		case "cluster.id":
 			m.clusterID = v
 		case "node.id", "broker.id":
@@ -152,7 +162,7 @@ func (d *Dir) JoinCluster(id string) error {
 }
 
 // markJournal notes in meta.properties, durably, whether the directory has a journal.
-func (d *Dir) markJournal(marked bool) error {
+func (d *Dir) markJournal(marked journalMark) error {
 	d.writingMeta.lock()
 	defer d.writingMeta.unlock()
 	if d.journalMarked == marked {

@@ -72,6 +72,12 @@ func (d *Dir) checkFiles(now time.Time) {
 		d.fail(err)
 		return
 	}
+	if d.journalDisk != nil {
+		if err := d.journalDisk.watch(); err != nil {
+			d.fail(err)
+			return
+		}
+	}
 	for _, path := range d.journal.paths() {
 		if _, err := d.fs.Stat(path); errors.Is(err, fs.ErrNotExist) {
 			d.fail(fmt.Errorf("%s was removed or renamed while in use", path))

@@ -281,7 +281,7 @@ func TestSimTails(t *testing.T) {
 	var direct, runs int64
 	for seed := range seeds.All(t, 60, 2) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &tailSim{journalSim: &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 3))}}
+			s := &tailSim{journalSim: &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 3)), movesJournal: seed%3 == 0}}
 			s.rules = vfs.DrawRules(s.rng.Int64N)
 			s.mem = vfs.NewMemWith(s.rules)
 			s.syncEach = s.rng.IntN(2) == 0

@@ -26,12 +26,17 @@ const quickProbe = 50 * time.Millisecond
 
 // watchdog times a directory's disk. Its users take no lock, because whoever holds one may be waiting for that disk.
 type watchdog struct {
-	wake    chan struct{} // capacity 1
-	began   atomic.Int64  // when the probe under way began, relative to Dir.opened; 0: there is none
-	took    atomic.Int64  // the duration of the last probe
+	probeState
 	stalled atomic.Bool
 	reads   vfs.ReadTimer
 	usage   atomic.Pointer[vfs.Usage] // the last that was read
+}
+
+// probeState is the state of the probes of one disk.
+type probeState struct {
+	wake  chan struct{} // capacity 1
+	began atomic.Int64  // when the probe under way began, relative to Dir.opened; 0: there is none
+	took  atomic.Int64  // the duration of the last probe
 	// latencyDue is set from ProbeLatency until that probe has ended.
 	latencyDue atomic.Bool
 }
@@ -55,7 +60,11 @@ func (d *Dir) Delays(now time.Time) Delays {
 		return now.Sub(since)
 	}
 	delays := Delays{Probe: time.Duration(d.watchdog.took.Load()), Append: age(d.AppendSince(now))}
-	delays.Pending = max(delays.Append, age(d.CommitSince()))
+	commit := d.CommitSince()
+	if d.journalDisk != nil {
+		commit = d.journalDisk.dataDiskSince(commit)
+	}
+	delays.Pending = max(delays.Append, age(commit))
 	if began := d.watchdog.began.Load(); began != 0 {
 		delays.Pending = max(delays.Pending, now.Sub(d.opened)-time.Duration(began))
 	}
@@ -81,12 +90,19 @@ func (d *Dir) ProbeLatency() {
 func (d *Dir) ProbesLatency() bool { return d.watchdog.latencyDue.Load() }
 
 // Device returns the device below the directory, or nil if it is unknown. It may wait for the disk.
-func (d *Dir) Device() blockdev.Device {
-	if simulated, ok := d.cfg.FS.(blockdev.Device); ok {
+func (d *Dir) Device() blockdev.Device { return d.deviceOf(d.path) }
+
+func (d *Dir) deviceOf(path string) blockdev.Device {
+	switch simulated := d.cfg.FS.(type) {
+	case blockdev.Device:
 		return simulated
+	case interface {
+		DeviceOf(path string) blockdev.Device
+	}:
+		return simulated.DeviceOf(path)
 	}
 
-	info, err := d.fs.Stat(d.path)
+	info, err := d.fs.Stat(path)
 	if err != nil {
 		return nil
 	}
@@ -102,38 +118,49 @@ func (d *Dir) Stalled() bool { return d.watchdog.stalled.Load() }
 // prober is the goroutine that runs probes; quit ends it.
 func (d *Dir) prober() {
 	defer d.running.Done()
+	d.runProbes(&d.watchdog.probeState, d.probe, d.backlog.setLatency)
+}
+
+// runProbes times the calls of probe that p asks for, until quit is closed.
+func (d *Dir) runProbes(p *probeState, probe func(now time.Time), setLatency func(time.Duration)) {
+	timed := func() time.Duration {
+		began := time.Now()
+		p.began.Store(int64(max(1, began.Sub(d.opened))))
+		probe(began)
+
+		took := time.Since(began)
+		p.took.Store(int64(took))
+		p.began.Store(0)
+		return took
+	}
+
 	for {
 		select {
 		case <-d.quit:
 			return
-		case <-d.watchdog.wake:
+		case <-p.wake:
 		}
 
-		if d.watchdog.latencyDue.Load() {
-			d.probeLatency()
-			d.watchdog.latencyDue.Store(false)
+		if p.latencyDue.Load() {
+			d.probeLatency(timed, setLatency)
+			p.latencyDue.Store(false)
 		} else {
-			d.probe()
+			timed()
 		}
 	}
 }
 
-func (d *Dir) probe() (took time.Duration) {
-	began := time.Now()
-	d.watchdog.began.Store(int64(max(1, began.Sub(d.opened))))
+func (d *Dir) probe(now time.Time) {
 	// An error is an answer too. The logs find out by their own writes whether the disk is full or has failed.
 	_, _ = d.readUsage()
-	_ = d.writeProbe(began)
-
-	took = time.Since(began)
-	d.watchdog.took.Store(int64(took))
-	d.watchdog.began.Store(0)
-	return took
+	if took, isOneWrite := d.writeProbe(d.path, now); isOneWrite {
+		d.committer.speed.noteSyncedWrite(took)
+	}
 }
 
-func (d *Dir) probeLatency() {
-	d.backlog.setPaused(true)
-	defer d.backlog.setPaused(false)
+func (d *Dir) probeLatency(probe func() time.Duration, setLatency func(time.Duration)) {
+	d.backlog.addPauses(1)
+	defer d.backlog.addPauses(-1)
 
 	committed := d.committer.commitDone()
 	d.committer.wakeUp()
@@ -144,15 +171,16 @@ func (d *Dir) probeLatency() {
 	}
 
 	// The device may still have writes that no commit has waited for. The first probe then waits them out.
-	latency := d.probe()
+	latency := probe()
 	if latency >= quickProbe {
-		latency = d.probe()
+		latency = probe()
 	}
-	d.backlog.setLatency(latency)
+	setLatency(latency)
 }
 
-func (d *Dir) writeProbe(now time.Time) error {
-	path := filepath.Join(d.path, diskProbeName)
+// writeProbe syncs a small write in dir. isOneWrite is false after an error, and for a new file, which needs several writes in series.
+func (d *Dir) writeProbe(dir string, now time.Time) (took time.Duration, isOneWrite bool) {
+	path := filepath.Join(dir, diskProbeName)
 	// This file system does not wait for descriptors, whose lack says nothing about the disk.
 	f, err := d.cfg.FS.OpenRW(path)
 	isNew := errors.Is(err, fs.ErrNotExist)
@@ -160,19 +188,17 @@ func (d *Dir) writeProbe(now time.Time) error {
 		f, err = d.cfg.FS.Create(path)
 	}
 	if err != nil {
-		return err
+		return 0, false
 	}
+	defer func() { _ = f.Close() }()
 
 	began := time.Now()
 	// The content changes, because some file systems skip a write of the same bytes.
 	if _, err := f.WriteAt(binary.BigEndian.AppendUint64(nil, uint64(now.UnixNano())), 0); err != nil {
-		return errors.Join(err, f.Close())
+		return 0, false
 	}
 	err = f.Datasync()
-	if err == nil && !isNew { // A new file needs several writes in series.
-		d.committer.speed.noteSyncedWrite(time.Since(began))
-	}
-	return errors.Join(err, f.Close())
+	return time.Since(began), err == nil && !isNew
 }
 
 // readUsage asks the file system, unless the disk is stalled and has answered that before.

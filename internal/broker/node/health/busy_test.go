@@ -36,7 +36,10 @@ type busyRig struct {
 }
 
 // newBusyRig hides the counters of the device unless counted is set. There is only one directory then.
-func newBusyRig(t *testing.T, counted bool) *busyRig {
+func newBusyRig(t *testing.T, counted bool) *busyRig { return newBusyRigWith(t, counted, nil) }
+
+// newBusyRigWith has one directory with its journal on a second volume, unless that is nil.
+func newBusyRigWith(t *testing.T, counted bool, journal *simvolume.Volume) *busyRig {
 	img, _, err := meta.Empty().With([]meta.Record{
 		meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
 	})
@@ -53,10 +56,16 @@ func newBusyRig(t *testing.T, counted bool) *busyRig {
 		t.Cleanup(d.Abandon)
 		return d
 	}
-	if counted {
+	switch {
+	case journal != nil:
+		pair := assert.Must(simvolume.Mount(r.volume, "/journal", journal))
+		r.data = assert.Must(storage.OpenDir(storage.DirConfig{FS: pair, Path: "/data", JournalBytes: 64 << 20, JournalDir: "/journal"}))
+		t.Cleanup(r.data.Abandon)
+		r.Start([]Dir{{Dir: r.data, Data: true, Metadata: true}})
+	case counted:
 		r.data = open(r.volume, "/data")
 		r.Start([]Dir{{Dir: r.data, Data: true}, {Dir: open(r.volume, "/metadata"), Metadata: true}})
-	} else {
+	default:
 		r.data = open(r.volume.Faulty, "/data")
 		r.Start([]Dir{{Dir: r.data, Data: true, Metadata: true}})
 	}

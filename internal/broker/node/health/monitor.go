@@ -96,8 +96,8 @@ type Monitor struct {
 	// These belong to the goroutine that ticks. behind and connected are for how long metadata have waited, and the
 	// controller has answered.
 	dirs              []Dir
-	disks             []disk
-	mounts, mountOf   []*mount // mountOf has that of each directory.
+	places            [][]*watched // those of each directory
+	mounts            []*mount
 	processor         processor
 	behind, connected time.Duration
 
@@ -123,8 +123,13 @@ func (m *Monitor) Start(dirs []Dir) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	m.dirs = dirs
-	m.disks = make([]disk, len(dirs))
-	m.mounts, m.mountOf = findMounts(dirs)
+	for _, d := range dirs {
+		places := []*watched{m.watch(d.Dir)}
+		if journal := d.JournalDisk(); journal != nil {
+			places = append(places, m.watch(journal))
+		}
+		m.places = append(m.places, places)
+	}
 	m.running.Go(func() { m.run(ctx) })
 	m.running.Go(func() { m.resignWhileSlow(ctx) })
 }
@@ -238,27 +243,15 @@ func (m *Monitor) checkDisks(shared sample) *State {
 	s := &State{}
 	dataDiskAnswers := false
 	for i, dir := range m.dirs {
-		d := &m.disks[i]
 		if dir.Err() != nil { // It is reported as offline.
 			dir.SetStalled(false)
 			continue
 		}
-		m.measure(dir, d, m.mountOf[i], shared)
 
-		s.Stalled = s.Stalled || d.stalled()
-		s.Vitals.StayFenced = s.Vitals.StayFenced || (d.uncompared && !shared.noVitals)
-		s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
-		dataDiskAnswers = dataDiskAnswers || (dir.Data && !d.hangs)
-		if dir.Data && d.hangs {
+		hangs := m.checkDir(s, dir, m.places[i], shared)
+		dataDiskAnswers = dataDiskAnswers || (dir.Data && !hangs)
+		if dir.Data && hangs {
 			s.Hanging = append(s.Hanging, dir.Dir)
-		}
-		if dir.Metadata {
-			s.MetadataHangs, s.MetadataGivesWay = d.hangs, d.givesWay
-		}
-		if c, found := d.condition(); found {
-			c.Node = m.cfg.Node
-			c.Dir, c.DirID = dir.Path(), dir.ID()
-			s.Own = append(s.Own, c)
 		}
 	}
 
@@ -278,14 +271,40 @@ func (m *Monitor) checkDisks(shared sample) *State {
 	return s
 }
 
+// checkDir adds a directory's disks to the state. Each has its own condition, but all commits of the directory wait for both.
+func (m *Monitor) checkDir(s *State, dir Dir, places []*watched, shared sample) (hangs bool) {
+	stalled, givesWay := false, false
+	for _, w := range places {
+		d := &w.disk
+		m.measure(w.place, d, w.mount, shared)
+		hangs = hangs || d.hangs
+		stalled = stalled || d.stalled()
+		givesWay = givesWay || d.givesWay
+
+		s.Vitals.StayFenced = s.Vitals.StayFenced || (d.uncompared && !shared.noVitals)
+		s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
+		if c, found := d.condition(); found {
+			c.Node = m.cfg.Node
+			c.Dir, c.DirID = w.Path(), dir.ID()
+			s.Own = append(s.Own, c)
+		}
+	}
+
+	dir.SetStalled(stalled)
+	s.Stalled = s.Stalled || stalled
+	if dir.Metadata {
+		s.MetadataHangs, s.MetadataGivesWay = hangs, givesWay
+	}
+	return hangs
+}
+
 // measure gives a disk its sample, and starts a probe if one is due.
-func (m *Monitor) measure(dir Dir, d *disk, mount *mount, s sample) {
+func (m *Monitor) measure(dir place, d *disk, mount *mount, s sample) {
 	s.Delays = dir.Delays(time.Now())
 	s.progress = mount.progress
 	s.committed = dir.Workload().Committed
 	limits := m.cfg.Limits()
 	d.observe(s, limits)
-	dir.SetStalled(d.stalled())
 
 	delay := max(s.Probe, s.Pending)
 	seemsSlow := limits.Slow > 0 && delay >= limits.Slow

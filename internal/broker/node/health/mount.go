@@ -10,30 +10,46 @@ import (
 	"gregor/internal/broker/storage"
 )
 
+// place is a log directory, or its journal on another disk.
+type place interface {
+	Path() string
+	Err() error
+	Device() blockdev.Device
+	Workload() storage.Workload
+	Delays(now time.Time) storage.Delays
+	Probe()
+	ProbeLatency()
+	ProbesLatency() bool
+}
+
+// watched is a place with the judgement of its disk.
+type watched struct {
+	place
+	disk  disk
+	mount *mount
+}
+
 // mount has the directories of one file system. They are judged by their common work, because the metadata log waits
 // behind the records of another directory too. It belongs to the goroutine that ticks.
 type mount struct {
 	// device is nil if it is unknown. The mount then has one directory.
 	device blockdev.Device
-	dirs   []*storage.Dir
+	dirs   []place
 	volume volume
 	// progress is that of the last tick.
 	progress progress
 }
 
-// findMounts returns the mounts, and that of each directory.
-func findMounts(dirs []Dir) (mounts, byDir []*mount) {
-	for _, d := range dirs {
-		device := d.Device()
-		i := slices.IndexFunc(mounts, func(m *mount) bool { return device != nil && m.device == device })
-		if i < 0 {
-			i = len(mounts)
-			mounts = append(mounts, &mount{device: device})
-		}
-		mounts[i].dirs = append(mounts[i].dirs, d.Dir)
-		byDir = append(byDir, mounts[i])
+// watch adds a place to the mount of its file system.
+func (m *Monitor) watch(p place) *watched {
+	device := p.Device()
+	i := slices.IndexFunc(m.mounts, func(other *mount) bool { return device != nil && other.device == device })
+	if i < 0 {
+		i = len(m.mounts)
+		m.mounts = append(m.mounts, &mount{device: device})
 	}
-	return mounts, byDir
+	m.mounts[i].dirs = append(m.mounts[i].dirs, p)
+	return &watched{place: p, mount: m.mounts[i]}
 }
 
 func (m *mount) measure(now time.Time) {

@@ -138,6 +138,30 @@ func (s *Set) sharedReserve(path string) int64 {
 	return coordinatorReserve
 }
 
+// journalDir is empty for a directory without partitions, because the metadata log uses no journal.
+func (s *Set) journalDir(path string) (string, error) {
+	b := s.cfg.Settings.Broker()
+	if b.JournalDir == "" || !b.IsBroker || !slices.Contains(b.LogDirs, path) {
+		return "", nil
+	}
+
+	journalDir, err := filepath.Abs(b.JournalDir)
+	if err != nil {
+		return "", err
+	}
+	for _, dir := range s.Paths() {
+		absolute, err := filepath.Abs(dir)
+		if err != nil {
+			return "", err
+		}
+		// A log directory would take the subdirectory for a log, or for its own journal.
+		if inside, err := filepath.Rel(absolute, journalDir); err == nil && filepath.IsLocal(inside) {
+			return "", fmt.Errorf("%s is within the log directory %s; choose a directory on another disk", b.JournalDir, dir)
+		}
+	}
+	return journalDir, nil
+}
+
 func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, error) {
 	b := s.cfg.Settings.Broker()
 	reserve := int64(0)
@@ -148,8 +172,13 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 	if zeroAhead == 0 {
 		zeroAhead = -1 // storage takes 0 for its default
 	}
+	journalDir, err := s.journalDir(path)
+	if err != nil {
+		return nil, fmt.Errorf("gregor.journal.dir: %w", err)
+	}
+
 	d, err := storage.OpenDir(storage.DirConfig{
-		FS: s.cfg.FS, Path: path, Events: events, Private: b.IsSecured(),
+		FS: s.cfg.FS, Path: path, Events: events, Private: b.IsSecured(), JournalDir: journalDir,
 		ClusterID: cluster, NodeID: b.NodeID, DirectoryID: s.cfg.NewID(),
 		CheckpointInterval: b.Log.FlushCheckpoint, RetentionInterval: b.Log.RetentionCheck,
 		ScrubRate: b.ScrubBytesPerSecond, ReserveBytes: reserve, SharedReserveBytes: s.sharedReserve(path), ZeroAhead: zeroAhead,

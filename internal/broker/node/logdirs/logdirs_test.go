@@ -5,6 +5,7 @@ package logdirs
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,4 +69,23 @@ func TestMetadataDirectoryApart(t *testing.T) {
 		t.Errorf("the epoch of the last stop is %d", got)
 	}
 	s.Abandon()
+}
+
+func TestEachDirectoryWithPartitionsHasItsOwnPlaceOnTheJournalDisk(t *testing.T) {
+	t.Parallel()
+	s, err := open(t, vfs.NewMem(), "c", "log.dirs=/a,/b", "metadata.log.dir=/meta", "gregor.journal.dir=/a-journal")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Abandon()
+	if a, b := s.All()[0].JournalDisk(), s.All()[1].JournalDisk(); a.Path() == b.Path() || s.Metadata().JournalDisk() != nil {
+		t.Errorf("journals in %s and %s, want two places and none for the metadata", a.Path(), b.Path())
+	}
+
+	for _, inside := range []string{"/a", "/b/gregor-journal"} {
+		_, err := open(t, vfs.NewMem(), "c", "log.dirs=/a,/b", "gregor.journal.dir="+inside)
+		if err == nil || !strings.Contains(err.Error(), "is within the log directory") {
+			t.Errorf("a journal in %s: %v, want a refusal", inside, err)
+		}
+	}
 }

@@ -21,13 +21,14 @@ func TestOnlyASecuredNodeCreatesPrivateDirectories(t *testing.T) {
 
 	for _, settings := range [][]string{
 		{"log.dirs=open"},
-		{"log.dirs=parent/new,existing", "metadata.log.dir=meta", "authorizer.class.name=" + config.StandardAuthorizer},
+		{"log.dirs=parent/new,existing", "metadata.log.dir=meta", "gregor.journal.dir=journal",
+			"authorizer.class.name=" + config.StandardAuthorizer},
 	} {
 		assert.NoError(t, assert.Must(open(t, vfs.OS(), "c", settings...)).Close())
 	}
 
 	for dir, want := range map[string]os.FileMode{
-		"open": ordinary, "existing": ordinary, "parent": ordinary, "parent/new": 0o700, "meta": 0o700,
+		"open": ordinary, "existing": ordinary, "parent": ordinary, "parent/new": 0o700, "meta": 0o700, "journal": 0o700,
 	} {
 		assert.Equal(t, "mode of "+dir, mode(dir), want)
 	}

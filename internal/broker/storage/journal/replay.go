@@ -19,6 +19,8 @@ var ErrNoHead = errors.New("the journal has no valid head")
 type Replayed struct {
 	// Commits is the number of valid live commits.
 	Commits int
+	// Next follows the last valid commit, live or retired.
+	Next uint64
 	// Damage describes what is missing. The last commit may be incomplete without damage, because it was never
 	// acknowledged; damage to it cannot be told from that.
 	Damage []string
@@ -27,6 +29,11 @@ type Replayed struct {
 // Replay calls apply with the entries of every valid live commit, also of those behind an invalid or
 // unreadable one. Their order is arbitrary. The bytes of an entry are valid until apply returns.
 func Replay(fsys vfs.FS, path string, directoryID [16]byte, apply func(Entry) error) (Replayed, error) {
+	return ReplayFrom(fsys, path, directoryID, 0, apply)
+}
+
+// ReplayFrom is Replay, but takes the commits below first for retired, whatever the head says.
+func ReplayFrom(fsys vfs.FS, path string, directoryID [16]byte, first uint64, apply func(Entry) error) (Replayed, error) {
 	h, found, err := readHead(fsys, path)
 	if err != nil {
 		return Replayed{}, err
@@ -34,6 +41,7 @@ func Replay(fsys vfs.FS, path string, directoryID [16]byte, apply func(Entry) er
 	if !found || h.directoryID != directoryID {
 		return Replayed{}, ErrNoHead
 	}
+	h.first = max(h.first, first)
 	s := search{head: h, apply: apply, window: make([]byte, windowSize)}
 	var damage []string
 	for i := range h.files {
@@ -55,7 +63,7 @@ func Replay(fsys vfs.FS, path string, directoryID [16]byte, apply func(Entry) er
 			damage = append(damage, fmt.Sprintf("%d of %d commits are damaged", all-uint64(s.commits), all))
 		}
 	}
-	return Replayed{Commits: s.commits, Damage: damage}, nil
+	return Replayed{Commits: s.commits, Next: max(h.first, s.last+1), Damage: damage}, nil
 }
 
 const windowSize = 256 << 10

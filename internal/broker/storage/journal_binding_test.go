@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/journal"
+	"gregor/internal/testing/assert"
+)
+
+// runBound runs a subtest with a directory whose journal is below /journal, and has live commits.
+func runBound(t *testing.T, name string, test func(t *testing.T, j *journalled)) {
+	t.Run(name, func(t *testing.T) {
+		inJournalled(t, func(t *testing.T, j *journalled) {
+			j.journalDir = "/journal"
+			j.mem.SetCacheID("boot")
+			j.restart()
+			j.d.NoteBoot()
+			test(t, j)
+		})
+	})
+}
+
+// restart follows a kill, and makes enough commits for a new journal.
+func (j *journalled) restart() {
+	j.d.Abandon()
+	assert.NoError(j.t, j.open())
+	j.commit(commitsBeforeJournal + 3)
+}
+
+// copyTree replaces one directory by a copy of another, durably.
+func (j *journalled) copyTree(from, to string) {
+	assert.NoError(j.t, errors.Join(j.mem.RemoveAll(to), j.mem.MkdirAll(to), j.mem.SyncDir(filepath.Dir(to))))
+	for _, e := range assert.Must(j.mem.List(from)) {
+		source, target := filepath.Join(from, e.Name()), filepath.Join(to, e.Name())
+		if e.IsDir() {
+			j.copyTree(source, target)
+		} else {
+			assert.NoError(j.t, vfs.WriteFileAtomic(j.mem, target, j.read(source)))
+		}
+	}
+}
+
+func (j *journalled) wantRefusal(problem string) {
+	j.t.Helper()
+	err := j.open()
+	lost, ok := errors.AsType[*LostJournalError](err)
+	if !ok || !strings.Contains(lost.Problem, problem) || !strings.Contains(err.Error(), "gregor log accept-journal-loss /data") {
+		j.t.Fatalf("the start returned %v, want a refusal with %q and the command", err, problem)
+	}
+}
+
+func (j *journalled) checkpointAndCommit() {
+	time.Sleep(checkpointEvery + time.Second)
+	j.commit(3)
+}
+
+func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
+	t.Parallel()
+	remove := func(name string) func(*journalled, string) {
+		return func(j *journalled, path string) { assert.NoError(j.t, j.mem.RemoveAll(filepath.Join(path, name))) }
+	}
+	olderJournal := func(j *journalled, _ string) { j.copyTree("/older/journal", "/journal") }
+	commit := func(j *journalled) { j.commit(1) }
+
+	for _, c := range []struct {
+		name, problem string
+		// work runs between the older copies and the kill.
+		work  func(*journalled)
+		spoil func(j *journalled, journalPath string)
+	}{
+		{"not mounted", "is missing or empty", commit, remove("../..")},
+		{"no head", "has no valid head", commit, remove("head")},
+		{"no commits", "commits.0 is missing", commit, remove("commits.0")},
+		{"one commit older", "lacks the last 1 of", commit, olderJournal},
+		{"a checkpoint older", "lacks the last 3 of", (*journalled).checkpointAndCommit, olderJournal},
+		{"a run older", "another run", (*journalled).restart, olderJournal},
+		{"older, and a power cut", "lacks the last 1 of", func(j *journalled) {
+			j.commit(1)
+			time.Sleep(2 * watchEvery)
+			j.cutPower()
+		}, olderJournal},
+		{"older data", "is newer than", (*journalled).checkpointAndCommit, func(j *journalled, _ string) {
+			j.copyTree("/older/data", "/data")
+		}},
+		{"foreign", "another log directory", commit, func(j *journalled, path string) {
+			assert.NoError(j.t, assert.Must(journal.Create(j.mem, path, testID)).Close())
+		}},
+		{"damaged commit", "commits are damaged", commit, func(j *journalled, path string) { j.overwrite(path+"/commits.0", 50) }},
+		{"damaged binding", "binding is missing or damaged", commit, func(j *journalled, _ string) {
+			j.overwrite("/data/gregor-journal-binding", 8)
+		}},
+	} {
+		refuse := func(j *journalled) {
+			j.copyTree("/journal", "/older/journal")
+			j.copyTree("/data", "/older/data")
+			assert.NoError(j.t, j.mem.SyncDir("/"))
+			c.work(j)
+			j.d.Abandon()
+			j.copyTree("/journal", "/right/journal")
+			j.copyTree("/data", "/right/data")
+
+			c.spoil(j, j.d.journalDisk.journalPath())
+			for _, j.journalDir = range []string{"", "/elsewhere", "/journal"} {
+				j.wantRefusal(c.problem)
+			}
+		}
+
+		runBound(t, c.name+"/returns", func(t *testing.T, j *journalled) {
+			refuse(j)
+			end := j.l.End()
+			if c.name == "older data" || c.name == "damaged binding" {
+				j.copyTree("/right/data", "/data")
+			} else {
+				j.copyTree("/right/journal", "/journal")
+			}
+			j.cutPower()
+			assert.NoError(t, j.open())
+			j.want(end)
+			assert.Equal(t, "LostCommits", j.l.Recovery().LostCommits, false)
+		})
+
+		runBound(t, c.name+"/accepted", func(t *testing.T, j *journalled) {
+			refuse(j)
+			assert.Equal(t, "accepted", assert.Must(AcceptJournalLoss(j.mem, "/data")).LossAccepted, true)
+
+			// The loss counts until the controller knows it, however the starts before that end.
+			for _, end := range []func(){j.cutPower, func() { j.d.fail(syscall.EIO) }, func() { _ = j.d.Close() }, func() { j.d.NoteBoot() }} {
+				assert.NoError(t, j.open())
+				if r := j.l.Recovery(); !r.LostCommits || !r.LostEnd {
+					t.Fatalf("recovery %+v, want LostCommits and LostEnd", r)
+				}
+				end()
+				synctest.Wait()
+				j.d.Abandon()
+			}
+			j.restart()
+			assert.Equal(t, "LostCommits after NoteBoot", j.l.Recovery().LostCommits, false)
+
+			// The acceptance does not cover the next journal.
+			j.d.Abandon()
+			assert.NoError(t, j.mem.RemoveAll("/journal"))
+			j.wantRefusal("is missing")
+		})
+	}
+}
+
+func TestJournalOnAnotherDisk(t *testing.T) {
+	t.Parallel()
+	runBound(t, "a commit syncs only the journal", func(t *testing.T, j *journalled) {
+		commits := filepath.Join(j.d.journalDisk.journalPath(), "commits.0")
+		assert.Equal(t, "calls", j.changes(func() { j.commit(1) }),
+			[]string{"write " + firstSegment, "write " + commits, "sync " + commits, "write /data/gregor-journal-progress"})
+	})
+
+	runBound(t, "a clean stop ends the need for it", func(t *testing.T, j *journalled) {
+		end := j.l.End()
+		assert.NoError(t, j.d.Close())
+		for _, path := range []string{j.d.journalDisk.journalPath(), j.d.journalPath(), "/data/gregor-journal-binding"} {
+			if _, err := j.mem.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("%s: %v, want it removed", path, err)
+			}
+		}
+		assert.Equal(t, "versions", strings.Count(string(j.read("/data/meta.properties")), "version="), 1)
+		assert.NoError(t, errors.Join(j.mem.RemoveAll("/journal"), j.open()))
+		j.want(end)
+	})
+
+	runBound(t, "it is found at a new mount point, also after its loss was accepted", func(t *testing.T, j *journalled) {
+		end := j.l.End()
+		j.cutPower()
+		assert.NoError(t, j.mem.Rename("/journal", "/moved"))
+		assert.Must(AcceptJournalLoss(j.mem, "/data"))
+		j.journalDir = "/moved"
+		assert.NoError(t, j.open())
+		j.want(end)
+		assert.Equal(t, "LostCommits", j.l.Recovery().LostCommits, false)
+	})
+
+	runBound(t, "an older copy does not undo a truncation", func(t *testing.T, j *journalled) {
+		j.copyTree("/journal", "/older")
+		end := j.l.End() - 2
+		assert.NoError(t, j.l.TruncateTo(end))
+		j.cutPower()
+		j.copyTree("/older", "/journal")
+		assert.NoError(t, j.open())
+		j.want(end)
+	})
+
+	runBound(t, "only a real loss can be accepted", func(t *testing.T, j *journalled) {
+		if _, err := AcceptJournalLoss(j.mem, "/data"); !errors.Is(err, vfs.ErrLocked) {
+			t.Errorf("while the node runs: %v, want ErrLocked", err)
+		}
+		j.d.Abandon()
+		assert.Equal(t, "result", assert.Must(AcceptJournalLoss(j.mem, "/data")), BoundJournal{Needed: true, Path: j.d.journalDisk.journalPath()})
+	})
+
+	runBound(t, "a copy of a running directory leaves it alone", func(t *testing.T, j *journalled) {
+		j.copyTree("/data", "/copy")
+		if _, err := OpenDir(DirConfig{FS: j.mem, Path: "/copy", NodeID: 1}); !errors.Is(err, vfs.ErrLocked) {
+			t.Errorf("the start of the copy: %v, want ErrLocked", err)
+		}
+	})
+
+	runBound(t, "removing the mark does not hide the loss", func(t *testing.T, j *journalled) {
+		j.d.Abandon()
+		unmarked := strings.Replace(string(j.read("/data/meta.properties")), "version=4\n", "", 1)
+		assert.NoError(t, errors.Join(vfs.WriteFileAtomic(j.mem, "/data/meta.properties", []byte(unmarked)), j.open()))
+		assert.Equal(t, "LostCommits", j.l.Recovery().LostCommits, true)
+	})
+
+	runBound(t, "its full disk refuses no records", func(t *testing.T, j *journalled) {
+		j.d.Abandon()
+		j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "/journal/*/*/*", Err: syscall.ENOSPC})
+		j.restart()
+		assert.Equal(t, "full", j.d.Full(), false)
+		end := j.l.End()
+		j.cutPower()
+		assert.NoError(t, j.open())
+		j.want(end)
+	})
+
+	runBound(t, "a full data disk does not prevent the replay", func(t *testing.T, j *journalled) {
+		end := j.l.End()
+		j.d.Abandon()
+		j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "/data/*.tmp", Err: syscall.ENOSPC})
+		assert.NoError(t, j.open())
+		j.want(end)
+	})
+}
