@@ -97,6 +97,33 @@ func TestRenderedSelectorsAndClaimsAreThoseOfTheRelease(t *testing.T) {
 	}
 }
 
+func TestRenderedJournalVolume(t *testing.T) {
+	var with []string
+	for _, o := range renderObjects(t, "shop", chartDir, exampleValues("large"), "--set=journal.size=2Gi,storage.className=fast") {
+		if o.Kind != "StatefulSet" {
+			continue
+		}
+		var claims []corev1.PersistentVolumeClaim
+		noError(t, json.Unmarshal(o.Spec["volumeClaimTemplates"], &claims))
+		for _, c := range claims[1:] {
+			with = append(with, fmt.Sprint(o, " claims ", c.Name, " ", c.Spec.Resources.Requests.Storage(), " ", *c.Spec.StorageClassName))
+		}
+
+		node := o.pod(t).Spec.Containers[0]
+		if slices.Contains(node.VolumeMounts, corev1.VolumeMount{Name: "journal", MountPath: "/var/lib/kafka/journal"}) {
+			with = append(with, o.String()+" mounts it")
+		}
+		if slices.Contains(node.Env, corev1.EnvVar{Name: "KAFKA_GREGOR_JOURNAL_DIR", Value: "/var/lib/kafka/journal/log"}) {
+			with = append(with, o.String()+" uses it")
+		}
+	}
+
+	want := []string{"StatefulSet shop claims journal 2Gi fast", "StatefulSet shop mounts it", "StatefulSet shop uses it"}
+	if !slices.Equal(with, want) {
+		t.Errorf("got %q, want %q", with, want)
+	}
+}
+
 func TestRenderedUsualValues(t *testing.T) {
 	equal := func(o renderedObject, what string, got, want any) {
 		t.Helper()

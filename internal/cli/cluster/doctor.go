@@ -106,6 +106,7 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 	list = append(list, checkContainer()...)
 	for _, d := range dirs {
 		list = append(list, diskSpace(d), checkFileTimes(d, time.Now()), checkSegments(c, d))
+		list = append(list, checkBoundJournal(d)...)
 	}
 	return list
 }

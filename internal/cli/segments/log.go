@@ -70,7 +70,7 @@ func Command(e *command.Env) *cobra.Command {
 		},
 	}
 
-	cmd.AddCommand(show, verify, gapsCommand(c))
+	cmd.AddCommand(show, verify, gapsCommand(c), acceptJournalLossCommand(c))
 	return cmd
 }
 

@@ -15,6 +15,8 @@ type DetailsRequest struct {
 	ShareGroup string `json:"share_group,omitempty"`
 	// Permissions asks for Permissions.
 	Permissions bool `json:"permissions,omitempty"`
+	// JournalDisks asks for JournalDisks.
+	JournalDisks bool `json:"journal_disks,omitempty"`
 }
 
 // Details answer a DetailsRequest.
@@ -23,6 +25,20 @@ type Details struct {
 	Shares  []Share  `json:"shares,omitempty"`
 	// Permissions is nil if they were not asked for, or if the broker's release does not check them.
 	Permissions *Permissions `json:"permissions,omitempty"`
+	// JournalDisks is empty unless the broker has gregor.journal.dir.
+	JournalDisks []JournalDisk `json:"journal_disks,omitempty"`
+}
+
+// JournalDisk is the place of a journal outside its log directory.
+type JournalDisk struct {
+	Path   string `json:"path"`
+	LogDir string `json:"log_dir"`
+	// Total is 0 if the space is unknown. With less Free space than Wanted, the journal cannot reach its largest size.
+	Total  int64 `json:"total"`
+	Free   int64 `json:"free"`
+	Wanted int64 `json:"wanted"`
+	// SharesDataDisk reports that both paths are on one file system.
+	SharesDataDisk bool `json:"shares_data_disk,omitempty"`
 }
 
 // Permissions tell which of a node's stores and key files every user of its machine can read.

@@ -32,7 +32,8 @@ type Condition struct {
 	Node int32 `json:"node"`
 	// Peer is set for Unreachable only.
 	Peer int32 `json:"peer"`
-	// Dir and DirID are the path and the id of a log directory, for the conditions of disks.
+	// Dir and DirID are the path and the id of a log directory, for the conditions of disks. For the disk of
+	// gregor.journal.dir, Dir is the path of the directory's journal instead.
 	Dir   string        `json:"dir,omitempty"`
 	DirID [16]byte      `json:"dir_id,omitzero"`
 	Delay time.Duration `json:"delay_ns"`

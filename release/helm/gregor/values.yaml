@@ -30,6 +30,12 @@ storage:
   size: 10Gi
   className: "" # By default that of the Kubernetes cluster.
 
+# A second volume for each broker's journal, so that the first writes each record only once. docs/guide/journal-disk.md
+# says how to add it to an installed cluster.
+journal:
+  size: "" # Such as 1Gi. By default there is no such volume.
+  className: "" # By default storage.className.
+
 # A node sizes its buffers and its garbage collector by the memory limit, so it needs no GOMEMLIMIT. Under load it may use more
 # than it requests. docs/guide/planning.md has the formula for the limit.
 resources:

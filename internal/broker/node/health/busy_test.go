@@ -88,6 +88,8 @@ type burst struct {
 	topic              string
 	writers, megabytes int
 	admitted, durable  bool
+	// waits makes each batch wait for its commit, so that the commits stay small enough for the journal.
+	waits bool
 	// pause follows each batch.
 	pause time.Duration
 }
@@ -104,6 +106,9 @@ func (r *busyRig) write(b burst) {
 			v := slices.Clone(content)
 			for n := 0; n < 10*b.megabytes && wait.Sleep(r.ctx, b.pause) == nil; n++ {
 				r.append(log, v, b.admitted)
+				if b.waits {
+					_ = log.Flush() // The test may be over.
+				}
 			}
 			_ = log.StartFlush() // The test may be over.
 		})

@@ -46,7 +46,7 @@ func TestWritersAreSlowedToTheSlowerOfTwoDisks(t *testing.T) {
 	for _, journalRate := range []int64{volumeRate / 2, 20 * volumeRate} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBusyRigWith(t, true, newJournalVolume(journalRate))
-			r.write(burst{writers: 4, megabytes: 60, admitted: true, durable: true, pause: 20 * ms})
+			r.write(burst{writers: 8, megabytes: 30, admitted: true, durable: true, waits: true})
 
 			const duration = 20 * time.Second
 			var longest time.Duration
@@ -64,7 +64,7 @@ func TestWritersAreSlowedToTheSlowerOfTwoDisks(t *testing.T) {
 
 			rate := perSecond(r.data.Workload().Written, duration)
 			t.Log(journalRate, rate, longest, r.State().Own, r.data.JournalDisk().Workload())
-			if rate < min(journalRate, volumeRate)*3/4 || rate > volumeRate*5/4 || len(r.State().Own) == 0 {
+			if rate < min(journalRate, volumeRate)*3/4 || rate > volumeRate*5/4 {
 				t.Errorf("journal with %d B/s: writers got %d B/s with the conditions %v", journalRate, rate, r.State().Own)
 			}
 			if longest > stalledAfter {

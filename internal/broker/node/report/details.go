@@ -23,6 +23,9 @@ func (r *Reporter) Details(req activity.DetailsRequest, rights *acl.Rights) (d a
 	if req.Permissions {
 		d.Permissions = new(r.permissions(rights))
 	}
+	if req.JournalDisks {
+		d.JournalDisks = r.journalDisks()
+	}
 	if req.ShareGroup == "" || !rights.May(acl.Group, acl.Describe, req.ShareGroup) {
 		return d
 	}
@@ -35,6 +38,20 @@ func (r *Reporter) Details(req activity.DetailsRequest, rights *acl.Rights) (d a
 		}
 	}
 	return d
+}
+
+// journalDisks needs no further right, because DescribeLogDirs tells the same of the log directories.
+func (r *Reporter) journalDisks() (all []activity.JournalDisk) {
+	for _, d := range r.cfg.Dirs.Hosting() {
+		if j := d.JournalDisk(); j != nil {
+			usage := j.LastUsage()
+			all = append(all, activity.JournalDisk{
+				Path: j.Path(), LogDir: d.Path(), Total: usage.Total, Free: usage.Free, Wanted: j.WantedSpace(),
+				SharesDataDisk: j.SharesDataDisk(),
+			})
+		}
+	}
+	return all
 }
 
 // permissions needs the right to the settings, in which the paths are.

@@ -7,6 +7,7 @@ of a Secret, so that neither scaling nor a renewal restarts it.
 {{- range $broker := ternary (list true false) (list true) $v.controllers.separate }}
 {{- $name := ternary (include "gregor.name" $) (printf "%s-controller" (include "gregor.name" $)) $broker }}
 {{- $own := ternary $v $v.controllers $broker }}
+{{- $hasJournal := and $broker (default dict $v.journal).size }}
 {{- $replicas := int (ternary $v.replicas $v.voters $broker) }}
 {{- $label := printf "{app.kubernetes.io/name: %s}" $name }}
 {{- $labels := printf "{app.kubernetes.io/name: %s%s}" $name (include "gregor.moreLabels" $) }}
@@ -159,6 +160,9 @@ spec:
             - name: POD_INDEX
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
             {{- include "gregor.settings" (dict "root" $ "broker" $broker "host" $host) | trim | nindent 12 }}
+            {{- if $hasJournal }}
+            - {name: KAFKA_GREGOR_JOURNAL_DIR, value: /var/lib/kafka/journal/log}
+            {{- end }}
             {{- with $v.metrics.passwordSecret }}
             - name: GREGOR_HTTP_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}
@@ -201,6 +205,9 @@ spec:
             {{- toYaml $own.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
+            {{- if $hasJournal }}
+            - {name: journal, mountPath: /var/lib/kafka/journal}
+            {{- end }}
             - {name: config, mountPath: /mnt/shared/config}
             - {name: final-config, mountPath: /opt/kafka/config}
             - {name: tmp, mountPath: /tmp}
@@ -245,4 +252,13 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources: {requests: {storage: {{ $own.storage.size }}}}
+    {{- if $hasJournal }}
+    - metadata: {name: journal}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with default $v.storage.className $v.journal.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources: {requests: {storage: {{ $v.journal.size }}}}
+    {{- end }}
 {{- end }}

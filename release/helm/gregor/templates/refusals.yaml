@@ -52,7 +52,7 @@
 {{- $owned := list "node.id" "broker.id" "broker.rack" "process.roles" "log.dir" "log.dirs" "metadata.log.dir"
   "listeners" "advertised.listeners" "listener.security.protocol.map" "inter.broker.listener.name" "controller.listener.names"
   "controller.quorum.voters" "controller.quorum.bootstrap.servers" "authorizer.class.name" "super.users"
-  "sasl.enabled.mechanisms" "gregor.http.listener" "gregor.http.user" "gregor.http.password" }}
+  "sasl.enabled.mechanisms" "gregor.http.listener" "gregor.http.user" "gregor.http.password" "gregor.journal.dir" }}
 {{- range $owned }}
   {{- if hasKey $v.config . }}
     {{- fail (printf "config cannot have %s, which the chart sets from its other values" .) }}

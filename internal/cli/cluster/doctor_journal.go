@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage"
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/brokercall"
+)
+
+// checkJournalDisks checks the space and the mount of gregor.journal.dir. The causes report that disk's speed.
+func checkJournalDisks(ctx context.Context, cl *kgo.Client, brokers []int32) []Finding {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+
+	byBroker := make([][]Finding, len(brokers))
+	var asking sync.WaitGroup
+	for i, id := range brokers {
+		asking.Go(func() { byBroker[i] = askJournalDisks(ctx, id, cl.Broker(int(id))) })
+	}
+	asking.Wait()
+	return slices.Concat(byBroker...)
+}
+
+func askJournalDisks(ctx context.Context, id int32, broker kmsg.Requestor) (list []Finding) {
+	check := fmt.Sprint("journal disk of broker ", id)
+	resp, err := brokercall.Details.Send(ctx, broker, activity.DetailsRequest{JournalDisks: true})
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return []Finding{unknownFinding(check, client.ErrorText(err))}
+	}
+
+	details, _ := brokercall.Details.Response(&resp.UnknownTags) // A broker that lacks this call has no such disk.
+	for _, disk := range details.JournalDisks {
+		f := journalDiskFinding(check, disk)
+		f.Nodes = []int32{id}
+		list = append(list, f)
+	}
+	return list
+}
+
+func journalDiskFinding(check string, d activity.JournalDisk) Finding {
+	f := Finding{Check: check, State: stateWarning}
+	f.Found = fmt.Sprintf("%s has %s of %s free", d.Path, command.SizeText(d.Free), command.SizeText(d.Total))
+	switch {
+	case d.Total == 0:
+		return unknownFinding(check, d.Path+" cannot be read, or its log directory "+d.LogDir+" is offline")
+	case d.SharesDataDisk:
+		f.Found = d.Path + " is on the same file system as " + d.LogDir + ", which still writes records twice"
+		f.Do = "stop the broker cleanly, and then mount another disk at gregor.journal.dir or remove that setting"
+	case d.Free < d.Wanted:
+		f.Do = "keep " + command.SizeText(d.Wanted) + " free there. Without space for the journal, writes are still durable, but slower"
+	default:
+		f.State = stateOK
+	}
+	return f
+}
+
+// checkBoundJournal tells whether a stopped node will find the journal that a log directory needs from another disk.
+func checkBoundJournal(dir string) []Finding {
+	check := "journal of " + dir
+	j, err := storage.InspectJournal(vfs.OS(), dir)
+	switch {
+	case errors.Is(err, vfs.ErrLocked), errors.Is(err, fs.ErrNotExist):
+		return nil // The node runs and reports its own disks, or this is no log directory.
+	case err != nil:
+		return []Finding{unknownFinding(check, err.Error())}
+	case !j.Needed:
+		return nil
+	}
+	return []Finding{boundJournalFinding(check, dir, j)}
+}
+
+func boundJournalFinding(check, dir string, j storage.BoundJournal) Finding {
+	switch {
+	case j.Problem == "":
+		return Finding{Check: check, State: stateOK, Found: "the next start replays " + j.Path}
+	case j.LossAccepted:
+		return Finding{Check: check, State: stateWarning, Found: j.Problem + "; the loss was accepted", Do: "start the node"}
+	}
+	return Finding{
+		Check: check, State: stateProblem, Found: j.Problem,
+		Do: "mount the journal's disk at gregor.journal.dir. Only if it is lost permanently, run `gregor log accept-journal-loss " + dir + "`",
+	}
+}
