@@ -113,7 +113,7 @@ func TestRenderedJournalVolume(t *testing.T) {
 		if slices.Contains(node.VolumeMounts, corev1.VolumeMount{Name: "journal", MountPath: "/var/lib/kafka/journal"}) {
 			with = append(with, o.String()+" mounts it")
 		}
-		if slices.Contains(node.Env, corev1.EnvVar{Name: "KAFKA_GREGOR_JOURNAL_DIR", Value: "/var/lib/kafka/journal/log"}) {
+		if slices.Contains(node.Env, corev1.EnvVar{Name: "GREGOR_GREGOR_JOURNAL_DIR", Value: "/var/lib/kafka/journal/log"}) {
 			with = append(with, o.String()+" uses it")
 		}
 	}

@@ -41,7 +41,7 @@ type backlog struct {
 	mu      sync.Mutex // a leaf; guards the rest
 	limit   backlogLimit
 	writers []*heldWriter
-	pauses  int // the number of probes that hold writers back
+	pauses  int // how many probes, and the journalLead, hold writers back
 	// held is the time in which writers have waited, up to heldSince. That is zero while none waits.
 	held      time.Duration
 	heldSince time.Time

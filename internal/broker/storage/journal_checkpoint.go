@@ -80,6 +80,7 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 	files, used := k.files, k.refused >= commitsBeforeJournal
 	halfFull, grow := k.size > 0 && k.live.bytes >= k.size/2, k.tooSmall
 	awaited := (k.retired < k.awaited && k.awaited <= k.live.upTo) || k.writeFailed
+	farAhead, liveBytes := k.lead.needsCheckpoint(&k.live), k.live.bytes
 	k.tooSmall = false
 	k.mu.Unlock()
 	if !used {
@@ -90,16 +91,18 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 			return false, err
 		}
 	}
+	began := time.Now()
 	k.writeBehind()
 	if byTime {
 		files.EndFile()
 	}
-	if byTime || halfFull || awaited || grow {
+	if byTime || halfFull || awaited || grow || farAhead {
 		grow = grow || (halfFull && time.Since(*lastCheckpoint) < growBelow)
 		*lastCheckpoint = time.Now()
 		if err := d.checkpoint(); err != nil {
 			return false, err
 		}
+		k.noteCheckpointTime(liveBytes, began)
 	}
 	ready, err := d.growJournal(files, grow)
 	if err != nil {
@@ -167,6 +170,7 @@ func (d *Dir) checkpoint() error {
 	k.mu.Lock()
 	files, live, writeFailed := k.files, k.live, k.writeFailed
 	k.live.bytes, k.live.files = 0, heldFiles{}
+	k.paceLocked()
 	k.mu.Unlock()
 	err := d.syncJournalled(slices.Collect(maps.Keys(live.files.unwritten)))
 	live.files.release()

@@ -20,8 +20,8 @@ import (
 // JournalDisk is the place of a directory's journal on another disk. It measures that disk apart
 // from the data disk, and its exported methods mean the same as those of Dir.
 //
-// Writers are slowed to the slower disk. A slow journal makes commits slow. Behind a slow data disk
-// the journal fills up, and commits then sync the segments. Either way the backlog holds writers back.
+// Writers are slowed to the slower disk. A slow journal makes commits slow, which the backlog sees. For a
+// slow data disk, see journalLead.
 //
 // Concurrency: one goroutine probes, from OpenDir to Close. The exported methods take no lock that
 // is held during I/O.
@@ -69,6 +69,7 @@ func (d *Dir) openJournalDisk() error {
 		return err
 	}
 	d.journalDisk = j
+	d.journal.lead.backlog = &d.backlog
 	if j.lockFile, err = d.fs.Stat(filepath.Join(j.home, lockName)); err != nil {
 		return err
 	}

@@ -77,6 +77,7 @@ type dirJournal struct {
 	size           int64
 
 	live    liveEntries
+	lead    journalLead
 	retired ticket // No entry up to this one is live or will be written.
 	awaited ticket
 	// removed has the last tickets of deleted logs by their folded names, until they are retired.
@@ -250,6 +251,7 @@ func (k *dirJournal) noteWrite(e *entries, next uint64, err error) {
 	for _, f := range e.files {
 		k.live.files.add(f.handle, f.bytes)
 	}
+	k.paceLocked()
 	halfFull := before < k.size/2 && k.live.bytes >= k.size/2
 	if before == 0 || halfFull || k.writeFailed || k.live.files.excess() >= writeBehindStep {
 		k.wakeUp()

@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -94,7 +95,11 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 		return withUser(err)
 	}
 
-	warning := leaveWarning(e, s, settings.Broker().LogDirs, filepath.Join(filepath.Dir(file), container.WarningFile))
+	withRecords := settings.Broker().LogDirs
+	if dir := settings.Broker().JournalDir; dir != "" {
+		withRecords = slices.Concat(withRecords, []string{dir})
+	}
+	warning := leaveWarning(e, s, withRecords, filepath.Join(filepath.Dir(file), container.WarningFile))
 
 	waiting, stop := context.WithCancel(ctx)
 	told := make(chan struct{})

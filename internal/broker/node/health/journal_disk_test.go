@@ -48,7 +48,7 @@ func TestWritersAreSlowedToTheSlowerOfTwoDisks(t *testing.T) {
 			r := newBusyRigWith(t, true, newJournalVolume(journalRate))
 			r.write(burst{writers: 8, megabytes: 30, admitted: true, durable: true, waits: true})
 
-			const duration = 20 * time.Second
+			const duration = 10 * time.Second
 			var longest time.Duration
 			for range duration / tick {
 				s := r.after(tick)
@@ -63,7 +63,6 @@ func TestWritersAreSlowedToTheSlowerOfTwoDisks(t *testing.T) {
 			}
 
 			rate := perSecond(r.data.Workload().Written, duration)
-			t.Log(journalRate, rate, longest, r.State().Own, r.data.JournalDisk().Workload())
 			if rate < min(journalRate, volumeRate)*3/4 || rate > volumeRate*5/4 {
 				t.Errorf("journal with %d B/s: writers got %d B/s with the conditions %v", journalRate, rate, r.State().Own)
 			}

@@ -161,7 +161,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
             {{- include "gregor.settings" (dict "root" $ "broker" $broker "host" $host) | trim | nindent 12 }}
             {{- if $hasJournal }}
-            - {name: KAFKA_GREGOR_JOURNAL_DIR, value: /var/lib/kafka/journal/log}
+            - {name: GREGOR_GREGOR_JOURNAL_DIR, value: /var/lib/kafka/journal/log}
             {{- end }}
             {{- with $v.metrics.passwordSecret }}
             - name: GREGOR_HTTP_PASSWORD
