@@ -28,6 +28,15 @@ func lossProcedures() []procedure {
 			},
 		},
 		{
+			name: "JournalDisk", sections: []string{"journal-disk.md#Move the journal", "journal-disk.md#Recover from a missing journal"},
+			steps: []step{
+				onNode(2), acted(func(r *rehearsal) { r.host.settings = append(r.host.settings, "gregor.journal.dir=journal") }),
+				typed(stopService), typed(startService), finalCheck(), crashOf(2), acted(loseJournal),
+				typed(startService), checked("grep accept-journal-loss /var/lib/log", "is missing or empty"),
+				typed("accept-journal-loss").printing("the loss is accepted"), typed(startService), crashOf(2), finalCheck(),
+			},
+		},
+		{
 			name: "ReplaceLostBroker", sections: []string{lostBrokerSection}, required: true,
 			steps: []step{
 				acted(addOccupiedBroker), acted(loseBrokerDuringMove), typed("unregister"),
@@ -149,4 +158,13 @@ func startCopiesElsewhere(r *rehearsal) {
 		r.second.boot(n)
 	}
 	r.site = r.second
+}
+
+// loseJournal also removes the ends of the segments, as a power cut would.
+func loseJournal(r *rehearsal) {
+	r.site.awaitHealthy()
+	r.until("ls /var/lib/journal/*/gregor-journal", "commits.1")
+	r.ledger.resume(r.site)
+	r.host.kill()
+	r.must("rm -r /var/lib/journal && truncate -s '<500' /var/lib/gregor/" + countedTopic + "-*/*.log")
 }

@@ -40,6 +40,9 @@ func startModel(world logload.World) (*modelCluster, error) {
 	cfg := Config{Seed: world.Seed, Nodes: world.Controllers, Plain: world.Brokers - world.Controllers, Replicas: world.Replicas}
 	cfg.BootIDs = world.BootIDs
 	cfg.Overrides = append([]string{"log.dirs=" + strings.Join(c.Dirs(0), ",")}, world.Properties...)
+	if world.Seed%3 == 0 {
+		cfg.Overrides = append(cfg.Overrides, "gregor.journal.dir=/journal")
+	}
 	if cfg.Plain > 0 {
 		cfg.Overrides = append(cfg.Overrides, "controller.quorum.voters=1@10.0.0.1:9093")
 	}
