@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/journal"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/testing/assert"
@@ -42,15 +43,14 @@ func (n *journalNode) path(name string) string { return filepath.Join(n.dir, nam
 func journalEvent(i int) []byte { return fmt.Appendf(nil, `{"event":%d}`, i) }
 
 // eachLiveEntry visits the records that only the journal of a log directory has durably.
-func (n *journalNode) eachLiveEntry(dir string, visit func(journal.Entry)) {
-	meta := assert.Must(os.ReadFile(n.path(dir + "/meta.properties")))
+func eachLiveEntry(t *testing.T, dir string, visit func(journal.Entry)) {
+	meta := assert.Must(os.ReadFile(filepath.Join(dir, "meta.properties")))
 	name := string(regexp.MustCompile(`directory.id=(.*)`).FindSubmatch(meta)[1])
 	id := [16]byte(assert.Must(base64.RawURLEncoding.DecodeString(name)))
-	binding, err := journal.ReadBinding(vfs.OS(), n.path(dir))
-	if errors.Is(err, journal.ErrNoBinding) {
-		return
+	binding, err := journal.ReadBinding(vfs.OS(), dir)
+	if err != nil {
+		binding.Path = filepath.Join(dir, storage.JournalName)
 	}
-	assert.NoError(n.t, err)
 
 	_, err = journal.ReplayFrom(vfs.OS(), binding.Path, id, binding.First, func(e journal.Entry) error {
 		if e.Segment >= 0 {
@@ -58,7 +58,9 @@ func (n *journalNode) eachLiveEntry(dir string, visit func(journal.Entry)) {
 		}
 		return nil
 	})
-	assert.NoError(n.t, err)
+	if !errors.Is(err, journal.ErrNoHead) {
+		assert.NoError(t, err)
+	}
 }
 
 // fillAndCutPower leaves the last records of both partitions in the journals only.
@@ -70,19 +72,23 @@ func (n *journalNode) fillAndCutPower() {
 		clear(live)
 		for p, dir := range []string{"a", "b"} {
 			produceReleased(n.t, cl, &kgo.Record{Topic: "events", Partition: int32(p), Value: journalEvent(n.records)})
-			n.eachLiveEntry(dir, func(journal.Entry) { live[dir] = true })
+			eachLiveEntry(n.t, n.path(dir), func(journal.Entry) { live[dir] = true })
 		}
 	}
 	n.wantOutput("stop it first", "log", "accept-journal-loss", n.path("a"))
 	n.kill()
 
-	for _, dir := range []string{"a", "b"} {
-		n.eachLiveEntry(dir, func(e journal.Entry) {
-			f := assert.Must(vfs.OS().OpenRW(filepath.Join(n.path(dir), e.Log, segment.FileName(e.Segment, segment.LogSuffix))))
-			assert.Must(f.WriteAt(make([]byte, len(e.Bytes)), int64(e.Position)))
-			assert.NoError(n.t, f.Close())
-		})
-	}
+	eraseUnsynced(n.t, n.path("a"))
+	eraseUnsynced(n.t, n.path("b"))
+}
+
+// eraseUnsynced does to the segments of a killed node what a power cut could have done.
+func eraseUnsynced(t *testing.T, dir string) {
+	eachLiveEntry(t, dir, func(e journal.Entry) {
+		f := assert.Must(vfs.OS().OpenRW(filepath.Join(dir, e.Log, segment.FileName(e.Segment, segment.LogSuffix))))
+		assert.Must(f.WriteAt(make([]byte, len(e.Bytes)), int64(e.Position)))
+		assert.NoError(t, f.Close())
+	})
 }
 
 func (n *journalNode) wantOutput(text string, args ...string) {
@@ -173,5 +179,34 @@ func TestReleasedJournalDisk(t *testing.T) {
 			n.wantAllRecords()
 			n.stop()
 		}
+	}
+}
+
+// A node compresses commits only on a saturated disk. To add an archive, send 2,000 records of 10,000 times x to the 12 partitions
+// of the topic events on such a disk, with retention.ms=-1. Kill the node, and set KILLED to its log directory and RELEASED to its commit.
+func TestReleasedCompressedCommits(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(releasedData, "compressed")
+	if killed := os.Getenv("KILLED"); killed != "" {
+		eraseUnsynced(t, killed)
+		pack(t, killed, filepath.Join(dir, os.Getenv("RELEASED")+".tar.gz"))
+	}
+
+	want := strings.Repeat("x", 10_000)
+	for _, archive := range assert.Must(os.ReadDir(dir)) {
+		p := newProcess(t)
+		unpack(t, filepath.Join(dir, archive.Name()), p.dir)
+		p.start()
+
+		intact := 0
+		for partition := range int32(12) {
+			for _, r := range readReleased(t, p.addr, "events", partition) {
+				if string(r.Value) == want {
+					intact++
+				}
+			}
+		}
+		assert.Equal(t, "records of "+archive.Name(), intact, 2000)
+		p.stop()
 	}
 }

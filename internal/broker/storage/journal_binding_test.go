@@ -134,7 +134,9 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 			assert.Equal(t, "accepted", assert.Must(AcceptJournalLoss(j.mem, "/data")).LossAccepted, true)
 
 			// The loss counts until the controller knows it, however the starts before that end.
-			for _, end := range []func(){j.cutPower, func() { j.d.fail(syscall.EIO) }, func() { _ = j.d.Close() }, func() { j.d.NoteBoot() }} {
+			for _, end := range []func(){
+				j.cutPower, func() { j.d.fail(syscall.EIO) }, func() { _ = j.d.Close() }, func() { j.d.NoteBoot() },
+			} {
 				assert.NoError(t, j.open())
 				if r := j.l.Recovery(); !r.LostCommits || !r.LostEnd {
 					t.Fatalf("recovery %+v, want LostCommits and LostEnd", r)
@@ -201,7 +203,8 @@ func TestJournalOnAnotherDisk(t *testing.T) {
 			t.Errorf("while the node runs: %v, want ErrLocked", err)
 		}
 		j.d.Abandon()
-		assert.Equal(t, "result", assert.Must(AcceptJournalLoss(j.mem, "/data")), BoundJournal{Needed: true, Path: j.d.journalDisk.journalPath()})
+		assert.Equal(t, "result", assert.Must(AcceptJournalLoss(j.mem, "/data")),
+			BoundJournal{Needed: true, Path: j.d.journalDisk.journalPath()})
 	})
 
 	runBound(t, "a copy of a running directory leaves it alone", func(t *testing.T, j *journalled) {

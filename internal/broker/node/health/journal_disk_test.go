@@ -33,7 +33,8 @@ func TestOnlyTheImpairedOneOfTwoDisksIsNamed(t *testing.T) {
 				defer volume.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(delay) }})()
 
 				s := r.after(20 * time.Second)
-				if len(s.Own) != 1 || s.Own[0].Kind != kind || s.Own[0].Dir != path || s.Own[0].DirID != r.data.ID() || !s.MetadataGivesWay {
+				isNamed := len(s.Own) == 1 && s.Own[0].Kind == kind && s.Own[0].Dir == path && s.Own[0].DirID == r.data.ID()
+				if !isNamed || !s.MetadataGivesWay {
 					t.Errorf("state %+v, want only %s of %s, for which the log directory gives way", s, kind, path)
 				}
 			})
