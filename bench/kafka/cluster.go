@@ -34,6 +34,7 @@ type node struct {
 	quorum         string // Nodes reach the controller's listener here, or ZooKeeper's at the first bookie.
 	http           string
 	data           map[string]string // It has a log directory for each disk.
+	journal        string            // It is empty unless the journal has a volume of its own.
 	log            string
 	command        []string
 	process        *process.Process
@@ -77,6 +78,9 @@ func (s *session) addNodes(c *cluster, of side) error {
 			if disk != localDisk {
 				n.data[disk] = filepath.Join(s.volumes[disk][i].Dir, filepath.Base(c.dir))
 			}
+		}
+		if of.journalVolume {
+			n.journal = filepath.Join(s.volumes[journalsOf(of.disks[0])][i].Dir, filepath.Base(c.dir))
 		}
 
 		var err error
@@ -172,6 +176,9 @@ func (c *cluster) properties(index int, of side, pprof bool) []string {
 		return append(properties, "log.initial.task.delay.ms=100") // Kafka otherwise deletes no files in its first 30 seconds.
 	}
 	properties = append(properties, "gregor.http.listener="+n.http, "gregor.http.pprof.enable="+strconv.FormatBool(pprof))
+	if n.journal != "" {
+		properties = append(properties, "gregor.journal.dir="+n.journal)
+	}
 	return append(properties, of.properties...)
 }
 
@@ -293,6 +300,7 @@ func (c *cluster) stop() {
 		for _, dir := range n.data {
 			_ = os.RemoveAll(dir)
 		}
+		_ = os.RemoveAll(n.journal)
 	}
 	_ = os.RemoveAll(c.dir)
 }

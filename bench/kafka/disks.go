@@ -22,6 +22,9 @@ const (
 	serveVolume = "serve-volume"
 )
 
+// journalsOf is the key in session.volumes of the second volumes beside a disk.
+func journalsOf(disk string) string { return disk + "-journals" }
+
 func diskNames() []string {
 	names := []string{localDisk}
 	for _, p := range volume.Profiles {

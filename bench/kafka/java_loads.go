@@ -96,20 +96,26 @@ func (p producers) program(t *trial, records, instance int) []string {
 }
 
 // payloadFile is empty if the tool makes the records itself. That takes most of its CPU time, so that beside an emulator
-// the processor would set the limit, and not the volume.
+// the processor would set the limit, and not the volume. Many instances would take longer to read the file.
 func (p producers) payloadFile(t *trial) string {
 	switch {
 	case p.documents:
 		return filepath.Join(t.session.scratch, fmt.Sprintf("documents-%d", p.size))
-	case t.row.disk != localDisk:
+	case t.row.disk != localDisk && p.instances <= 1:
 		return filepath.Join(t.session.scratch, fmt.Sprintf("letters-%d", p.size))
 	}
 	return ""
 }
 
+// payloadBytes is far more than a commit of Gregor's journal. The tool draws records from its file at random, and
+// with a small file the journal would compress their repeats.
+const payloadBytes = 10_000_000
+
 func writePayloads(folder string) error {
 	for name, texts := range map[string][]string{
-		"documents-1000": documents(500, 1000), "letters-1000": letters(500, 1000), "letters-100": letters(500, 100),
+		"documents-1000": documents(payloadBytes/1000, 1000),
+		"letters-1000":   letters(payloadBytes/1000, 1000),
+		"letters-100":    letters(payloadBytes/100, 100),
 	} {
 		if err := os.WriteFile(filepath.Join(folder, name), []byte(strings.Join(texts, "\n")), 0o600); err != nil {
 			return err

@@ -70,6 +70,9 @@ func versionOf(s side, java javaPaths) (string, error) {
 		return "", err
 	}
 	version, _, _ = strings.Cut(version, "\n")
+	if s.journalVolume {
+		version += ", with its journal on a second volume"
+	}
 	build, err := checksumOf(s.binary) // Builds between two releases have the same version.
 	return strings.Join(append([]string{"`" + s.name + "` is " + version, "SHA-256 " + build}, s.properties...), ", "), err
 }

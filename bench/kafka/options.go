@@ -35,7 +35,8 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	rowNames := f.String("rows", "all", "`names` of rows or selections, or all; NAME@3:volume fixes the nodes and the disk")
 	nodes := f.String("nodes", "1,3", "`sizes` of the clusters: 1, 3, and 3z for three nodes that are 1 ms apart")
 	disks := f.String("disks", localDisk, "`names` of the disks: "+strings.Join(diskNames(), ", "))
-	sideNames := f.String("sides", "gregor,kafka,kafka-flush,floor,bookkeeper,bookkeeper-eager", "`names` of the sides")
+	sideNames := f.String("sides", "gregor,kafka,kafka-flush,floor,bookkeeper,bookkeeper-eager",
+		"`names` of the sides; there are also gregor-unsynced and gregor-two-volumes")
 	f.Func("side", "a further Gregor, as `'NAME [BINARY] [PROPERTY=VALUE...]'`; may be repeated", func(words string) error {
 		further = append(further, words)
 		return nil

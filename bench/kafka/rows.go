@@ -67,6 +67,11 @@ var rows = []row{
 		load:        producers{size: 1000}.run,
 	},
 	{
+		name: "json", title: "1 KB JSON records", kind: report.Throughput, partitions: 12, hasFloor: true,
+		description: "Like *1 KB records*, but records are JSON documents instead of random letters.",
+		load:        producers{size: 1000, documents: true}.run,
+	},
+	{
 		name: "small", title: "100 B records", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "Like *1 KB records*, but records have 100 bytes.",
 		load:        producers{size: 100}.run,
@@ -165,12 +170,12 @@ var rows = []row{
 	},
 	{
 		name: "highest-1", title: "highest throughput, 1 partition", kind: report.Throughput, partitions: 1, hasFloor: true,
-		description: "A client that needs little CPU time repeats an encoded request with a batch of 16 KB, with `acks=all`, without idempotence, and with five requests in flight.",
+		description: "A client that needs little CPU time repeats an encoded request with a batch of 16 KB, with `acks=all`, without idempotence, and with five requests in flight. A journal at the limit of its disk compresses these repeats far better than real records.",
 		load:        fullBatches.run,
 	},
 	{
 		name: "highest", title: "highest throughput, 12 partitions", kind: report.Throughput, partitions: 12, hasFloor: true,
-		description: "A client that needs little CPU time repeats encoded requests with batches of 16 KB and `acks=all`, without idempotence. It has a connection for each partition, each with five requests in flight.",
+		description: "A client that needs little CPU time repeats encoded requests with batches of 16 KB and `acks=all`, without idempotence. It has a connection for each partition, each with five requests in flight. A journal at the limit of its disk compresses these repeats far better than real records.",
 		load:        fullBatches.run,
 	},
 	{

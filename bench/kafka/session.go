@@ -49,7 +49,7 @@ func runPlan(ctx context.Context, o options, p plan, dir string, clients clients
 	}()
 	for _, disk := range diskNames() {
 		if disk != localDisk && slices.ContainsFunc(p.rows, func(r row) bool { return r.disk == disk }) {
-			s.volumes[disk], s.refused[disk] = attachVolumes(disk, p.nodes, dir)
+			s.refused[disk] = s.attach(disk)
 		}
 	}
 
@@ -66,6 +66,15 @@ func runPlan(ctx context.Context, o options, p plan, dir string, clients clients
 		}
 	}
 	return nil
+}
+
+// attach gives each node a volume, and a second one if a side keeps its journal apart.
+func (s *session) attach(disk string) (err error) {
+	s.volumes[disk], err = attachVolumes(disk, s.nodes, s.scratch)
+	if err == nil && slices.ContainsFunc(s.sides, func(of side) bool { return of.journalVolume }) {
+		s.volumes[journalsOf(disk)], err = attachVolumes(disk, s.nodes, s.scratch)
+	}
+	return err
 }
 
 // disks returns the local disk and those that have volumes.

@@ -19,15 +19,16 @@ const (
 
 // side is a system with its settings.
 type side struct {
-	name       string
-	cluster    string // Sides that have the same name here share their servers.
-	system     system
-	binary     string
-	properties []string
-	flush      bool     // Its topics have flush.messages=1.
-	withoutTLS bool     // It has no listener for TLS, which would lengthen its start.
-	disks      []string // Each node has a log directory on each of these. Empty means all disks of the session.
-	plain      string   // For a side on overlayfs, this names the same side without it.
+	name          string
+	cluster       string // Sides that have the same name here share their servers.
+	system        system
+	binary        string
+	properties    []string
+	flush         bool     // Its topics have flush.messages=1.
+	journalVolume bool     // Each node has a second volume of the same kind for its journal.
+	withoutTLS    bool     // It has no listener for TLS, which would lengthen its start.
+	disks         []string // Each node has a log directory on each of these. Empty means all disks of the session.
+	plain         string   // For a side on overlayfs, this names the same side without it.
 }
 
 func knownSides(binary, floorBinary string) []side {
@@ -35,6 +36,8 @@ func knownSides(binary, floorBinary string) []side {
 	const flushInterval = "flushInterval=1000"
 	return []side{
 		{name: "gregor", cluster: "gregor", system: gregor, binary: binary},
+		{name: "gregor-unsynced", cluster: "gregor-unsynced", system: gregor, binary: binary, properties: []string{"gregor.durable=false"}},
+		{name: "gregor-two-volumes", cluster: "gregor-two-volumes", system: gregor, binary: binary, journalVolume: true},
 		{name: "kafka", cluster: "kafka", system: kafka},
 		{name: "kafka-flush", cluster: "kafka", system: kafka, flush: true},
 		{name: "floor", cluster: "floor", system: floor, binary: floorBinary},
@@ -76,6 +79,8 @@ func sidesOf(r row, nodes int, chosen []side) []side {
 
 func takesPart(s side, r row, nodes int) bool {
 	switch {
+	case s.journalVolume:
+		return r.disk != localDisk
 	case s.system == gregor:
 		return true
 	case s.system == floor:

@@ -32,6 +32,20 @@ func TestComparisonsOfRows(t *testing.T) {
 	}
 }
 
+func TestOnlyVolumesHaveASideWithASecondVolume(t *testing.T) {
+	o, err := parse("-sides", "gregor-unsynced,gregor-two-volumes")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for disk, want := range map[string]int{localDisk: 1, "volume": 2} {
+		r := rowNamed("json")
+		r.disk = disk
+		if got := sidesOf(r, 1, o.sides); len(got) != want || got[0].journalVolume {
+			t.Errorf("sides on %s = %+v, want %d that begin with gregor-unsynced", disk, got, want)
+		}
+	}
+}
+
 func TestTurnsAlternate(t *testing.T) {
 	for round, want := range [][]int{{0, 1, 2}, {2, 1, 0}, {0, 1, 2}} {
 		if got := turns(3, round); !slices.Equal(got, want) {

@@ -13,7 +13,8 @@ func (f *Facts) saturatedDisks() (causes []Cause) {
 
 		c := brokerCause(DiskSaturated, d.Node, "A disk of node %d is saturated",
 			Say("The volume of {} works at its limit of {}/s, so producers and followers wait for it. "+
-				"If that lasts, raise the volume's throughput, add brokers, or set quotas.", Name(d.Dir), Size(d.Rate)))
+				"If that lasts, set compression.type in the producers, send larger batches, give the journal its own disk, "+
+				"raise the volume's throughput, add brokers, or set quotas.", Name(d.Dir), Size(d.Rate)))
 		c.Subject += ":" + d.Dir
 		c.Command = Command("cluster status")
 		causes = append(causes, c)

@@ -94,7 +94,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A volume of node {{ $labels.node }} works at its limit, and slows producers down."
-          description: "gregor doctor has its rate. Raise the volume's throughput, add brokers, or set quotas."
+          description: "gregor doctor has its rate. Compress in the producers, raise the volume's throughput, add brokers, or set quotas."
       # A node cannot tell by itself whether the majority is lost, or only its own contact with it.
       - alert: GregorNodeWithoutController
         expr: |

@@ -82,7 +82,7 @@ tests:
           - exp_labels: {job: gregor, kind: disk_saturated, node: "2", severity: warning}
             exp_annotations:
               summary: A volume of node 2 works at its limit, and slows producers down.
-              description: gregor doctor has its rate. Raise the volume's throughput, add brokers, or set quotas.
+              description: gregor doctor has its rate. Compress in the producers, raise the volume's throughput, add brokers, or set quotas.
 
   - name: a node that is cut off does not speak for the majority
     interval: 1m

@@ -34,6 +34,9 @@ const RecoveryLevel = 5
 // kept logs, and with protected topics.
 const SafeguardLevel = 6
 
+// JournalLevel is the lowest level of GregorVersion at which a node compresses the commits of its journals.
+const JournalLevel = 7
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.

@@ -42,7 +42,8 @@ type committer struct {
 	jobs       []commitJob
 	spareQueue []*Log
 
-	speed diskSpeed
+	speed      diskSpeed
+	compressor journalCompressor
 	// coldReads loads old records without delaying the commits.
 	coldReads pieceLoader
 
@@ -64,6 +65,7 @@ func (c *committer) init(d *Dir) {
 	c.nextDone = make(chan struct{})
 	c.committing = newIOLock()
 	c.speed.decide(d.opened)
+	c.compressor.leastBytes = leastCompressedBytes
 	c.coldReads.committer = c
 	c.commitEnded = make(chan struct{}, 1)
 }

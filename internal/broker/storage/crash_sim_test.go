@@ -91,6 +91,9 @@ func (s *crashSim) start() {
 	if err != nil {
 		s.failf("open: %v", err)
 	}
+	if s.seed%3 == 0 {
+		compressAlways(s.d)
+	}
 	s.open = s.open[:0]
 	for i, m := range s.logs {
 		id := testID

@@ -22,13 +22,15 @@ func TestFlushedRecordsSurviveDiskFailure(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{
 		"ext4", "xfs", "btrfs", "overlay", "ext4+journal", "xfs+journal", "btrfs+journal", "overlay+journal",
-		"overlay+many", "overlay+many+journal",
+		"overlay+many", "overlay+many+journal", "ext4+journal+compression", "xfs+journal+compression",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			kind, journalled := strings.CutSuffix(name, "+journal")
+			kind, compresses := strings.CutSuffix(name, "+compression")
+			kind, journalled := strings.CutSuffix(kind, "+journal")
 			kind, many := strings.CutSuffix(kind, "+many")
 			disk := newDisk(t, kind)
+			disk.compresses = compresses
 			if journalled {
 				disk.journal = 4 << 20
 			}

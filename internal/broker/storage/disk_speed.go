@@ -200,6 +200,26 @@ type transfer struct {
 	took  time.Duration
 }
 
+// excessTime rises while large writes to the journal take longer than a disk with spare bandwidth
+// needs, and falls while writes take less. It stays between 0 and switchThreshold.
+type excessTime time.Duration
+
+// add counts a write to a disk whose fastest write is given. It reports whether the write shows the limit of the bandwidth.
+func (e *excessTime) add(w transfer, fastest time.Duration) bool {
+	latency := max(fastest, latencyFloor)
+	allowed := (directCommitWrites + gatherLatencies) * latency
+	if fastest < fastDiskLatency {
+		allowed = directCommitWrites*latency + time.Duration(w.bytes)*time.Second/throttledRate
+	}
+	if w.took > allowed && w.bytes < largeWriteBytes(latency) {
+		return false
+	}
+
+	sum := time.Duration(*e) + min(w.took-allowed, switchThreshold/2)
+	*e = excessTime(min(max(sum, 0), switchThreshold))
+	return sum >= switchThreshold
+}
+
 // bandwidthLimit decides whether a disk is at the limit of its bandwidth. The zero value means that
 // it is not.
 type bandwidthLimit struct {

@@ -92,6 +92,9 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 		}
 	}
 	began := time.Now()
+	if err := d.markCompression(); err != nil {
+		return false, err
+	}
 	k.writeBehind()
 	if byTime {
 		files.EndFile()

@@ -82,6 +82,7 @@ func TestJournalDiskOnLoopDevices(t *testing.T) {
 				x := twoDisks{&tailedDisk{disk: newDisk(t, kind), t: t, random: rand.NewChaCha8([32]byte{})}, newDisk(t, kind)}
 				x.journal, x.journalDir = 4<<20, x.second.path("fs/journal")
 				x.tails = NewTailPool(1<<20, TailPieceBytes)
+				x.compresses = true
 				x.open()
 				assert.Equal(t, "SharesDataDisk", x.d.JournalDisk().SharesDataDisk(), false)
 

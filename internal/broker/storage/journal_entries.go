@@ -5,6 +5,7 @@ package storage
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -28,7 +29,7 @@ import (
 
 const (
 	// commitBytesMax bounds the memory of each of the two buffers.
-	commitBytesMax = 8 << 20
+	commitBytesMax = journal.MaxCommitBytes
 	// commitsBeforeJournal is the number of direct commits after which a directory gets a journal, so that
 	// a broker that is hardly used creates none.
 	commitsBeforeJournal = 8
@@ -45,6 +46,8 @@ type entries struct {
 	buffer journal.Buffer
 	logs   []*Log
 	files  []entryFile // none: the entries have no records
+	// batchBytes is the size of the entries' batches, and plainBytes that of the uncompressed ones.
+	batchBytes, plainBytes int
 }
 
 // entryFile is a retained segment, and how many of the entries' bytes went to its page cache.
@@ -58,6 +61,7 @@ func (e *entries) reset() {
 		f.handle.Release()
 	}
 	e.buffer.Reset()
+	e.batchBytes, e.plainBytes = 0, 0
 	clear(e.logs)
 	clear(e.files)
 	e.logs, e.files = e.logs[:0], e.files[:0]
@@ -67,6 +71,8 @@ func (e *entries) reset() {
 // and the checkpointer retires what was written.
 type dirJournal struct {
 	wake chan struct{} // of the checkpointer; capacity 1
+	// compressionAllowed is set by the node, and compressionMarked after it, when meta.properties says so.
+	compressionAllowed, compressionMarked atomic.Bool
 
 	mu             sync.Mutex       // taken after Log.mu, and before the lock of segment.Files
 	files          *journal.Journal // nil: there is none yet
@@ -91,7 +97,7 @@ type dirJournal struct {
 type liveEntries struct {
 	upTo  ticket // the last that the committer is done with
 	next  uint64 // the sequence number that follows their commits
-	bytes int64
+	bytes int64  // before compression
 	files heldFiles
 }
 
@@ -167,6 +173,8 @@ func (l *Log) addEntryLocked(h *segment.Handle, e journal.Entry, sum journal.Che
 	if h == nil {
 		return true
 	}
+	next.batchBytes += len(e.Bytes)
+	next.plainBytes += plainBytesOf(e.Bytes)
 	if l.commits.lastEntryFile < 0 || next.files[l.commits.lastEntryFile].handle != h {
 		l.commits.lastEntryFile = len(next.files)
 		next.files = append(next.files, entryFile{handle: h.Retain()})
@@ -206,21 +214,25 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 	}
 	k.mu.Lock()
 	files, ready := k.files, k.readyLocked()
+	mayCompress := k.mayCompressLocked()
 	k.mu.Unlock()
 	if needed && ready {
-		began := time.Now()
-		if disk := c.dir.journalDisk; disk != nil {
-			disk.beginWrite(e.buffer.Size())
+		began, stored := time.Now(), &e.buffer
+		if mayCompress {
+			stored = c.compressor.compress(began, e)
 		}
-		next, err := files.Write(&e.buffer)
+		if disk := c.dir.journalDisk; disk != nil {
+			disk.beginWrite(stored.Size())
+		}
+		next, err := files.Write(stored)
 		ended := time.Now()
 		if disk := c.dir.journalDisk; disk != nil {
 			err = disk.endWrite(next, err)
 		}
 		k.noteWrite(e, next, err)
 		if err == nil {
-			c.speed.noteJournalWrite(ended, transfer{bytes: int64(e.buffer.Size()), took: ended.Sub(began)}, files.FastestHeadWrite())
-			c.dir.backlog.journalled.Add(int64(e.buffer.Size()))
+			c.noteJournalWrite(ended, transfer{bytes: int64(e.buffer.Size()), took: ended.Sub(began)}, files.FastestHeadWrite())
+			c.dir.backlog.journalled.Add(int64(stored.Size()))
 			return journalWritten, nil
 		}
 		if !errors.Is(err, journal.ErrFull) && !vfs.IsNoSpace(err) {
@@ -234,6 +246,17 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 	}
 	// The next commit may have later entries of these files.
 	return journalDropped, writeTails(e.files, func(f entryFile) *segment.Tail { return f.handle.Tail() })
+}
+
+// noteJournalWrite takes a write with its size before compression. headWrite is the fastest write of
+// the journal's head, which is small under any load and so shows the latency.
+func (c *committer) noteJournalWrite(now time.Time, w transfer, headWrite time.Duration) {
+	latency := headWrite
+	if c.dir.journalDisk == nil { // A journal on another disk says nothing about the data disk.
+		c.speed.noteJournalWrite(now, w, headWrite)
+		latency = time.Duration(c.speed.fastest.Load())
+	}
+	c.compressor.periods.noteWrite(now, w, latency)
 }
 
 // noteWrite passes a commit to the next checkpoint. One that failed may be on the disk too.

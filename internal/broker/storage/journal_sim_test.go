@@ -178,6 +178,10 @@ func (s *journalSim) start() error {
 		return err
 	}
 	s.d = d
+	if s.rng != nil && s.rng.IntN(2) == 0 {
+		s.note("commits are compressed")
+		compressAlways(d)
+	}
 	for range commitsBeforeJournal {
 		d.journal.noteRefused()
 	}

@@ -23,6 +23,7 @@ type disk struct {
 	kind       string
 	journal    int64 // DirConfig.JournalBytes
 	journalDir string
+	compresses bool // The journal compresses every commit that shrinks.
 	tails      *TailPool
 	tmp        string
 	image      *os.File
@@ -230,6 +231,9 @@ func (d *disk) openDir(t *testing.T) *Dir {
 		t.Fatal(err)
 	}
 	t.Cleanup(dir.Abandon)
+	if d.compresses {
+		compressAlways(dir)
+	}
 	if d.tails != nil {
 		dir.NoteBoot()
 	}

@@ -41,9 +41,10 @@ type metaProperties struct {
 type journalMark string
 
 const (
-	noJournal    journalMark = ""
-	innerJournal journalMark = "2"
-	boundJournal journalMark = "4" // on another disk; see journal_binding.go
+	noJournal         journalMark = ""
+	innerJournal      journalMark = "2"
+	compressedJournal journalMark = "3" // an inner journal whose commits may be compressed
+	boundJournal      journalMark = "4" // on another disk; see journal_binding.go
 )
 
 func (m metaProperties) encode() []byte {
@@ -67,7 +68,7 @@ func parseMetaProperties(b []byte) (m metaProperties, err error) {
 		case "version":
 			switch mark := journalMark(v); mark {
 			case "0", "1":
-			case innerJournal, boundJournal:
+			case innerJournal, compressedJournal, boundJournal:
 				m.journal = mark
 			default:
 				return m, fmt.Errorf("meta.properties: unknown version %.20q", v)
@@ -165,7 +166,8 @@ func (d *Dir) JoinCluster(id string) error {
 func (d *Dir) markJournal(marked journalMark) error {
 	d.writingMeta.lock()
 	defer d.writingMeta.unlock()
-	if d.journalMarked == marked {
+	// The stricter mark stays, because a start on a full disk could not replace the file.
+	if d.journalMarked == marked || (d.journalMarked == compressedJournal && marked == innerJournal) {
 		return nil
 	}
 	m := d.meta

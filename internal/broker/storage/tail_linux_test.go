@@ -43,6 +43,9 @@ func (x *tailedDisk) open() {
 func (x *tailedDisk) produce() error {
 	value := make([]byte, 1+x.random.Uint64()%150_000)
 	_, _ = x.random.Read(value)
+	if x.compresses && len(value)%3 > 0 { // The other commits stay uncompressed.
+		clear(value[:len(value)/2])
+	}
 	b := batch.NewBuilder(batch.None)
 	b.Append(simNow, nil, value)
 	v := assert.Must(b.Bytes())

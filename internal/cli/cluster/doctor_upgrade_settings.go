@@ -150,8 +150,7 @@ func checkIgnoredSettings(ctx context.Context, cl *kgo.Client, all kadm.TopicDet
 	return list
 }
 
-// brokersBefore06 returns the brokers that run an earlier release, and those that do not report their release. Releases 0.5 and 0.6
-// support the same levels of gregor.version.
+// brokersBefore06 returns the brokers that run an earlier release, and those that do not report their release.
 func brokersBefore06(ctx context.Context, cl *kgo.Client, brokers kadm.BrokerDetails, release runningRelease) (earlier, unknown []int32) {
 	if release.supported < meta.SafeguardLevel {
 		return brokers.NodeIDs(), nil

@@ -55,7 +55,7 @@ func wholeBlocks(n int) int { return (n + vfs.BlockSize - 1) / vfs.BlockSize * v
 func (b *Buffer) Add(e Entry, sum Checksum, limit int) bool {
 	from := commitHeaderSize + b.entries
 	upTo := from + entryHeaderSize + len(e.Log) + len(e.Bytes)
-	if upTo > limit || len(e.Log) > math.MaxUint8 {
+	if upTo > limit || e.Log == "" || len(e.Log) > math.MaxUint8 {
 		return false
 	}
 	if upTo > len(b.blocks) {

@@ -43,11 +43,10 @@ func ReplayFrom(fsys vfs.FS, path string, directoryID [16]byte, first uint64, ap
 	}
 	h.first = max(h.first, first)
 	s := search{head: h, apply: apply, window: make([]byte, windowSize)}
-	var damage []string
 	for i := range h.files {
 		f, err := fsys.Open(filepath.Join(path, fileName(i)))
 		if errors.Is(err, fs.ErrNotExist) {
-			damage = append(damage, "the file "+fileName(i)+" is missing")
+			s.damage = append(s.damage, "the file "+fileName(i)+" is missing")
 			continue
 		}
 		if err != nil {
@@ -60,10 +59,10 @@ func ReplayFrom(fsys vfs.FS, path string, directoryID [16]byte, first uint64, ap
 	}
 	if s.commits > 0 {
 		if all := s.last - h.first + 1; all > uint64(s.commits) {
-			damage = append(damage, fmt.Sprintf("%d of %d commits are damaged", all-uint64(s.commits), all))
+			s.damage = append(s.damage, fmt.Sprintf("%d of %d commits are damaged", all-uint64(s.commits), all))
 		}
 	}
-	return Replayed{Commits: s.commits, Next: max(h.first, s.last+1), Damage: damage}, nil
+	return Replayed{Commits: s.commits, Next: max(h.first, s.last+1), Damage: s.damage}, nil
 }
 
 const windowSize = 256 << 10
@@ -74,6 +73,8 @@ type search struct {
 	apply func(Entry) error
 
 	window, commit []byte
+	decompressed   []byte
+	damage         []string
 	commits        int
 	last           uint64 // the highest sequence number that was found
 }
@@ -107,7 +108,17 @@ func (s *search) block(f vfs.File, h commitHeader, at, fileSize int64) error {
 	}
 	s.commits++
 	s.last = max(s.last, h.sequence)
-	for rest := s.commit[commitHeaderSize:]; len(rest) > 0; {
+
+	entries := s.commit[commitHeaderSize:]
+	if isCompressed(entries) {
+		var err error
+		if s.decompressed, err = decompress(s.decompressed, entries); err != nil {
+			// The commit was written completely, so this is damage even in the last one.
+			s.damage = append(s.damage, fmt.Sprintf("commit %d cannot be decompressed: %v", h.sequence, err))
+		}
+		entries = s.decompressed
+	}
+	for rest := entries; len(rest) > 0; {
 		e, after, err := nextEntry(rest)
 		if err != nil {
 			return fmt.Errorf("%s at %d: %w", f.Name(), at, err)

@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/journal"
+	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
+	"gregor/internal/testing/simvolume"
+)
+
+// wantCompression begins a period that has no end, for commits of any size.
+func wantCompression(d *Dir) {
+	d.committer.committing.lock()
+	defer d.committer.committing.unlock()
+	never := time.Now().AddDate(1, 0, 0)
+	d.committer.compressor = journalCompressor{periods: compressionPeriods{until: never, windowBegan: never}}
+}
+
+func compressAlways(d *Dir) {
+	wantCompression(d)
+	d.AllowJournalCompression()
+}
+
+// volumeModel is a volume with a latency of 1 ms, and a producer whose records shrink to two fifths.
+type volumeModel struct {
+	periods compressionPeriods
+	now     time.Time
+	waiting float64
+}
+
+// run takes megabytes a second. It returns the time with compression, and the number of its interruptions.
+func (m *volumeModel) run(bandwidth, load float64, length time.Duration) (compressed time.Duration, interruptions int) {
+	for end := m.now.Add(length); m.now.Before(end); {
+		size, copies := min(m.waiting, 480<<10), 2.0
+		active := m.periods.active(m.now)
+		if active {
+			copies = 1.4
+		}
+		took := max(time.Millisecond, time.Duration(size*copies/bandwidth*1000))
+		m.now = m.now.Add(took)
+		m.waiting = min(m.waiting-size+load*1e6*took.Seconds(), 32<<20)
+		m.periods.noteWrite(m.now, transfer{int64(size), took}, time.Millisecond)
+
+		if active {
+			compressed += took
+		}
+		if active && !m.periods.active(m.now) {
+			interruptions++
+		}
+	}
+	return compressed, interruptions
+}
+
+func TestCompressionFollowsTheLimitWithoutOscillating(t *testing.T) {
+	t.Parallel()
+	const s, length = time.Second, 5 * time.Minute
+	for _, c := range []struct {
+		name                        string
+		bandwidthBefore, loadBefore float64
+		before                      time.Duration
+		load                        float64
+		least, most                 time.Duration
+		interruptions               int
+	}{
+		{"a third of the volume", 125, 0, 0, 40, 0, 0, 0},
+		{"just below the limit", 125, 0, 0, 60, 0, 0, 0},
+		{"full speed", 125, 0, 0, 200, length - s, length, 10},
+		{"a load that only compression sustains", 125, 0, 0, 70, length - 5*s, length, 10},
+		{"the same, later", 125, 70, length, 70, length - 3*s, length, 5},
+		{"the load falls", 125, 200, 70 * s, 40, 0, 3 * s, 1},
+		{"another program has used the disk briefly", 60, 40, 3 * s, 40, 0, 3 * s, 1},
+		{"another program has used the disk for long", 60, 40, length, 40, 0, longestCompression, 1},
+	} {
+		m := volumeModel{now: time.Unix(0, 0)}
+		m.run(c.bandwidthBefore, c.loadBefore, c.before)
+		if got, interruptions := m.run(125, c.load, length); got < c.least || got > c.most || interruptions > c.interruptions {
+			t.Errorf("%s: compressed for %v with %d interruptions, want %v to %v with at most %d",
+				c.name, got, interruptions, c.least, c.most, c.interruptions)
+		}
+	}
+}
+
+// noisyBatch has one record, of which so many bytes are random and the others zero.
+func noisyBatch(rng *rand.Rand, codec batch.Codec, size, random int) batch.View {
+	value := make([]byte, size)
+	for i := range random {
+		value[i] = byte(rng.Uint32())
+	}
+	b := batch.NewBuilder(codec)
+	b.Append(1, nil, value)
+	return bytes.Clone(assert.Must(b.Bytes()))
+}
+
+func TestOnlyCommitsThatAreWorthItAreCompressed(t *testing.T) {
+	t.Parallel()
+	rng, now := rand.New(rand.NewPCG(1, 2)), time.Unix(0, 0)
+	c := journalCompressor{leastBytes: leastCompressedBytes, periods: compressionPeriods{until: now.Add(time.Second)}}
+	compresses := func(b []byte, times int) (compressed int) {
+		e := entries{batchBytes: len(b), plainBytes: plainBytesOf(b)}
+		e.buffer.Add(journal.Entry{Log: "t-0", Bytes: b}, journal.Checksum(0).Add(b), commitBytesMax)
+		for range times {
+			if c.compress(now, &e) != &e.buffer {
+				compressed++
+			}
+		}
+		return compressed
+	}
+
+	// Equal compressed batches would shrink, so they show whether an attempt was made.
+	text, gzipped := testBatch(1, 1, 40_000), noisyBatch(rng, batch.Gzip, 4000, 1000)
+	assert.Equal(t, "text", compresses(text, 3), 3)
+	assert.Equal(t, "a little text", compresses(testBatch(1, 1, 20_000), 1), 0)
+	assert.Equal(t, "text after some compressed batches", compresses(slices.Concat(slices.Repeat(gzipped, 40), text), 1), 1)
+	assert.Equal(t, "text before many", compresses(slices.Concat(text, slices.Repeat(gzipped, 400)), 1), 0)
+	assert.Equal(t, "random bytes", compresses(noisyBatch(rng, batch.None, 40_000, 40_000), 200), 0)
+	if skipped := 100 - compresses(text, 100); skipped == 0 || skipped > mostSkippedCommits {
+		t.Errorf("%d commits were skipped after random bytes, want 1 to %d", skipped, mostSkippedCommits)
+	}
+}
+
+func TestNoCommitIsCompressedBeforeEarlierReleasesAreLockedOut(t *testing.T) {
+	inJournalled(t, func(t *testing.T, j *journalled) {
+		want := func(when, versions string, compressed bool) {
+			t.Helper()
+			synctest.Wait()
+			before := j.d.Workload().Journalled
+			assert.Must(j.l.Append(testBatch(1, 1, 10_000), Append{}))
+			assert.NoError(t, j.l.Flush())
+			assert.Equal(t, when+": compressed", j.d.Workload().Journalled-before == vfs.BlockSize, compressed)
+			assert.Equal(t, when+": "+versions, strings.Contains(string(j.read("/data/meta.properties")), versions), true)
+		}
+		wantCompression(j.d)
+		want("below the level", "version=2", false)
+
+		freeSpace := j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "*meta.properties*", Err: syscall.ENOSPC})
+		j.d.AllowJournalCompression()
+		want("without space for the mark", "version=2", false)
+		freeSpace()
+		time.Sleep(checkpointEvery)
+		want("at the level", "version=3", true)
+
+		j.cutPower()
+		assert.NoError(t, j.open())
+		j.want(commitsBeforeJournal + 3)
+		wantCompression(j.d)
+		want("before the level is known again", "version=3", false)
+
+		assert.NoError(t, j.d.Close())
+		assert.Equal(t, "versions after a clean stop", bytes.Count(j.read("/data/meta.properties"), []byte("version=")), 1)
+	})
+}
+
+// Goal: a directory at the limit of its volume compresses by itself, and a power cut within such a commit loses nothing.
+func TestSimCompressionOnAVolume(t *testing.T) {
+	t.Parallel()
+	for seed := range seeds.All(t, 4, 1) {
+		synctest.Test(t, func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, 5))
+			mem := vfs.NewMemWith(vfs.DrawRules(rng.Int64N))
+			volume := simvolume.New(mem, simvolume.Speed{BytesPerSecond: 15e6 + rng.Int64N(5e6), Latency: time.Millisecond})
+			acknowledged := make([][]batch.View, 20+rng.IntN(4))
+			d, logs := openCompressing(t, volume, len(acknowledged))
+			defer d.Abandon()
+			commit := func(size int) (sent []batch.View) {
+				for _, l := range logs {
+					sent = append(sent, noisyBatch(rng, batch.None, size, rng.IntN(size/2)))
+					assert.Must(l.Append(sent[len(sent)-1], Append{CallerCommits: true}))
+				}
+				for _, l := range logs {
+					assert.NoError(t, l.Flush())
+				}
+				return sent
+			}
+
+			for round, compressed := 0, 0; compressed < 3; round++ {
+				if round == 100 {
+					t.Fatalf("seed %d: %d of 100 commits were compressed", seed, compressed)
+				}
+				before, size := d.Workload().Journalled, 14_000+rng.IntN(1000)
+				for i, v := range commit(size) {
+					acknowledged[i] = append(acknowledged[i], v)
+				}
+				if stored := d.Workload().Journalled - before; stored > 0 && stored < int64(size*len(logs)/2) {
+					compressed++
+				}
+			}
+
+			cut := make(chan *vfs.Mem, 1)
+			draws := rand.New(rand.NewPCG(seed, 6))
+			volume.Add(vfs.Rule{Ops: vfs.OpSync, Times: 1, Before: func(vfs.Call) { cut <- mem.CrashClone(draws.Int64N) }})
+			commit(15_000)
+
+			restarted, logs := openCompressing(t, <-cut, len(logs))
+			defer restarted.Abandon()
+			for i, want := range acknowledged {
+				got := assert.Must(readBatches(logs[i]))
+				equal := func(a modelBatch, b batch.View) bool { return bytes.Equal(batch.View(a.bytes).Records(), b.Records()) }
+				if !slices.EqualFunc(got[:min(len(got), len(want))], want, equal) {
+					t.Errorf("seed %d: the %d batches of log %d do not begin with the %d acknowledged ones", seed, len(got), i, len(want))
+				}
+			}
+		})
+	}
+}
+
+func openCompressing(t *testing.T, disk vfs.FS, partitions int) (d *Dir, logs []*Log) {
+	d = assert.Must(OpenDir(DirConfig{FS: disk, Path: "/data", NodeID: 1, JournalBytes: 4 << 20, ZeroAhead: -1, Events: Events{
+		JournalDamaged: func(_, reason string) { t.Error(reason) },
+		Corrupt:        func(_ Name, c *CorruptError) { t.Error(c) },
+	}}))
+	d.AllowJournalCompression()
+	for i := range partitions {
+		logs = append(logs, assert.Must(d.Open(journalSimName(i), testID, LogConfig{Create: true, Durable: true}.WithDefaults())))
+	}
+	return d, logs
+}
