@@ -110,7 +110,8 @@ func TestRenderedJournalVolume(t *testing.T) {
 		}
 
 		node := o.pod(t).Spec.Containers[0]
-		if slices.Contains(node.VolumeMounts, corev1.VolumeMount{Name: "journal", MountPath: "/var/lib/kafka/journal"}) {
+		isJournal := func(m corev1.VolumeMount) bool { return m.Name == "journal" && m.MountPath == "/var/lib/kafka/journal" }
+		if slices.ContainsFunc(node.VolumeMounts, isJournal) {
 			with = append(with, o.String()+" mounts it")
 		}
 		if slices.Contains(node.Env, corev1.EnvVar{Name: "GREGOR_GREGOR_JOURNAL_DIR", Value: "/var/lib/kafka/journal/log"}) {
