@@ -144,14 +144,7 @@ func (s *diskSpeed) noteSyncedWrite(took time.Duration) {
 // journal's head, which is small under any load and so shows the latency.
 func (s *diskSpeed) noteJournalWrite(now time.Time, w transfer, headWrite time.Duration) {
 	s.noteSyncedWrite(min(w.took, headWrite))
-
-	allowed := directCommitWrites * s.latency()
-	if s.isSlow() {
-		allowed += gatherLatencies * s.latency()
-	} else {
-		allowed += time.Duration(w.bytes) * time.Second / throttledRate
-	}
-	s.limit.noteJournalWrite(now, w, allowed, s.latency())
+	s.limit.noteJournalWrite(now, w, time.Duration(s.fastest.Load()))
 }
 
 // noteDirectCommit records a direct commit of several logs. If their parts were small, it asks the
@@ -200,22 +193,27 @@ type transfer struct {
 	took  time.Duration
 }
 
-// excessTime rises while large writes to the journal take longer than a disk with spare bandwidth
-// needs, and falls while writes take less. It stays between 0 and switchThreshold.
+// excess is how much longer a write to the journal has taken than a direct commit should, on a disk
+// whose fastest write is given.
+func (w transfer) excess(fastest time.Duration) time.Duration {
+	latency := max(fastest, latencyFloor)
+	if fastest < fastDiskLatency {
+		return w.took - directCommitWrites*latency - time.Duration(w.bytes)*time.Second/throttledRate
+	}
+	return w.took - (directCommitWrites+gatherLatencies)*latency
+}
+
+// isDelayed reports whether a write was slow although it is too small to be the cause.
+func (w transfer) isDelayed(fastest time.Duration) bool {
+	return w.excess(fastest) > 0 && w.bytes < largeWriteBytes(max(fastest, latencyFloor))
+}
+
+// excessTime sums the excess of writes, within 0 and switchThreshold.
 type excessTime time.Duration
 
-// add counts a write to a disk whose fastest write is given. It reports whether the write shows the limit of the bandwidth.
-func (e *excessTime) add(w transfer, fastest time.Duration) bool {
-	latency := max(fastest, latencyFloor)
-	allowed := (directCommitWrites + gatherLatencies) * latency
-	if fastest < fastDiskLatency {
-		allowed = directCommitWrites*latency + time.Duration(w.bytes)*time.Second/throttledRate
-	}
-	if w.took > allowed && w.bytes < largeWriteBytes(latency) {
-		return false
-	}
-
-	sum := time.Duration(*e) + min(w.took-allowed, switchThreshold/2)
+// add reports whether the sum has reached switchThreshold, which shows the limit of the bandwidth.
+func (e *excessTime) add(excess time.Duration) bool {
+	sum := time.Duration(*e) + min(excess, switchThreshold/2)
 	*e = excessTime(min(max(sum, 0), switchThreshold))
 	return sum >= switchThreshold
 }
@@ -224,7 +222,7 @@ func (e *excessTime) add(w transfer, fastest time.Duration) bool {
 // it is not.
 type bandwidthLimit struct {
 	// excess rises while large writes to the journal take longer than a direct commit should, and falls while writes take less.
-	excess time.Duration
+	excess excessTime
 	// journal sums the writes since excess was last 0, and so gives the speed of the journal under
 	// load. The sum ends, and measured is set, when excess first reaches switchThreshold.
 	journal  transfer
@@ -248,18 +246,14 @@ func largeWriteBytes(latency time.Duration) int64 {
 
 func (b *bandwidthLimit) reached(now time.Time) bool { return now.Before(b.reachedUntil) }
 
-func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, allowed, latency time.Duration) {
+func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, fastest time.Duration) {
 	// While the large parts bypass the journal, its writes say nothing about how it would do with them.
-	if b.reached(now) || now.Before(b.retryAt) {
-		return
-	}
-	excess := w.took - allowed
-	if excess > 0 && w.bytes < largeWriteBytes(latency) {
+	if b.reached(now) || now.Before(b.retryAt) || w.isDelayed(fastest) {
 		return
 	}
 
-	b.excess = min(b.excess+min(excess, switchThreshold/2), switchThreshold)
-	if b.excess <= 0 {
+	atLimit := b.excess.add(w.excess(fastest))
+	if b.excess == 0 {
 		*b = bandwidthLimit{}
 		return
 	}
@@ -267,7 +261,7 @@ func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, allowed, la
 		b.journal.bytes += w.bytes
 		b.journal.took += w.took
 	}
-	if b.excess == switchThreshold {
+	if atLimit {
 		b.measured = true
 		b.lost = min(b.lost, 0)
 		b.reachedUntil = now.Add(writeOnceFor)

@@ -68,7 +68,7 @@ func (p *compressionPeriods) noteWrite(now time.Time, w transfer, latency time.D
 		p.noteLoad(now, w.bytes)
 		return
 	}
-	if !p.excess.add(w, latency) {
+	if w.isDelayed(latency) || !p.excess.add(w.excess(latency)) {
 		return
 	}
 

@@ -251,12 +251,20 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 // noteJournalWrite takes a write with its size before compression. headWrite is the fastest write of
 // the journal's head, which is small under any load and so shows the latency.
 func (c *committer) noteJournalWrite(now time.Time, w transfer, headWrite time.Duration) {
-	latency := headWrite
-	if c.dir.journalDisk == nil { // A journal on another disk says nothing about the data disk.
-		c.speed.noteJournalWrite(now, w, headWrite)
-		latency = time.Duration(c.speed.fastest.Load())
+	periods := &c.compressor.periods
+	if c.dir.journalDisk != nil { // Its writes say nothing about the data disk.
+		periods.noteWrite(now, w, headWrite)
+		return
 	}
-	c.compressor.periods.noteWrite(now, w, latency)
+
+	c.speed.noteSyncedWrite(min(w.took, headWrite))
+	fastest := time.Duration(c.speed.fastest.Load())
+	// Compression is tried first, so that direct commits are compared with the compressed journal.
+	awaitsCompression := c.dir.journal.compressionMarked.Load() && !periods.active(now.Add(-w.took))
+	if !awaitsCompression || w.excess(fastest) <= 0 {
+		c.speed.noteJournalWrite(now, w, headWrite)
+	}
+	periods.noteWrite(now, w, fastest)
 }
 
 // noteWrite passes a commit to the next checkpoint. One that failed may be on the disk too.
