@@ -52,6 +52,8 @@ import (
 // 2 MiB, which takes 16 ms and adds 11 ms to the excess. After ten such commits the excess has
 // reached 100 ms. For the next second, every part above 20 KiB is committed directly.
 //
+// Records that shrink are compressed before step 3 applies to them (journal_compression.go).
+//
 // The result has a second use. On a slow or saturated disk, tails are written through the page
 // cache, so that consumers that are behind find the records in memory and do not compete with the
 // commits.

@@ -22,20 +22,24 @@ import (
 // The steps:
 //
 //  1. A period of compression begins when uncompressed writes show the limit (excessTime).
-//     The times of the writes within a period are ignored.
-//  2. After the period, commits are uncompressed until they show the limit again. Under full load
-//     the first one does.
-//  3. Each period is as long as the limit has lasted so far, from a second up to a minute. So a
-//     lasting limit is rarely tested, and a brief one costs little.
-//  4. A period ends early if the load falls by a third from the period's busiest second.
+//     Slow writes within a period are ignored.
+//  2. Two small, quick writes in a row show that no producer is waiting, and clear the excess. So
+//     a disk that often stalls, but catches up in between, is not at its limit.
+//  3. After the period, commits are uncompressed until they show the limit again. The first few
+//     periods omit that test if producers have been waiting all the time.
+//  4. If the limit returns soon, the next period is twice as long, up to a minute. So a lasting
+//     limit is rarely tested, and a brief one costs little.
+//  5. A period ends early if the load falls by a third from the period's busiest second, or pauses.
 //
 // For example, a volume of 125 MB/s takes 62 MB/s of records without compression. A load of 70 MB/s
-// is compressed for 1, 1, 2, 4 and up to 60 seconds at a time. If it falls to 40 MB/s, compression
+// is compressed for 0.25, 0.5, 1 and up to 60 seconds at a time. If it falls to 40 MB/s, compression
 // ends within two seconds.
 
 const (
-	shortestCompression = time.Second
+	shortestCompression = 250 * time.Millisecond
 	longestCompression  = time.Minute
+	// untestedBelow is the length up to which periods follow each other without a gap while producers wait.
+	untestedBelow = 2 * time.Second
 	// sameLimitWithin is the time after a period in which slow writes mean that the limit has lasted.
 	sameLimitWithin = 2 * time.Second
 	// loadWindow is the time over which the load is averaged.
@@ -50,8 +54,13 @@ const (
 // compressionPeriods decides when compression is wanted. The zero value means that it is not.
 type compressionPeriods struct {
 	excess excessTime
-	// limitSince is when the first of the consecutive periods began, and until is when the last one ends.
-	limitSince, until time.Time
+	// lastWasLight is set if the last write was small and quick.
+	lastWasLight bool
+	// caughtUp is set if two such writes have followed each other since the period began.
+	caughtUp bool
+	// until is when the last period ends, and length is how long that period is.
+	until  time.Time
+	length time.Duration
 
 	// windowBytes counts the bytes before compression since windowBegan. peakLoad is the highest
 	// rate of a window in this period, in bytes a second.
@@ -64,7 +73,17 @@ func (p *compressionPeriods) active(now time.Time) bool { return now.Before(p.un
 
 // noteWrite takes a write to the journal with its size before compression, and the latency of the journal's disk.
 func (p *compressionPeriods) noteWrite(now time.Time, w transfer, latency time.Duration) {
+	wasLight := p.lastWasLight
+	p.lastWasLight = w.excess(latency) <= 0 && w.bytes < largeWriteBytes(max(latency, latencyFloor))/2
+	if wasLight && p.lastWasLight {
+		p.excess, p.caughtUp = 0, true
+	}
+
 	if began := now.Add(-w.took); p.active(began) {
+		if !p.caughtUp && p.length < untestedBelow && p.until.Sub(now) < p.length/2 {
+			p.length *= 2
+			p.until = p.until.Add(p.length)
+		}
 		p.noteLoad(now, w.bytes)
 		return
 	}
@@ -73,24 +92,25 @@ func (p *compressionPeriods) noteWrite(now time.Time, w transfer, latency time.D
 	}
 
 	if now.Sub(p.until) > sameLimitWithin {
-		p.limitSince = now
+		p.length = 0
 	}
-	p.until = now.Add(min(max(now.Sub(p.limitSince), shortestCompression), longestCompression))
+	p.length = min(max(2*p.length, shortestCompression), longestCompression)
+	p.until, p.caughtUp = now.Add(p.length), false
 	p.windowBegan, p.windowBytes, p.peakLoad = now, 0, 0
 }
 
 func (p *compressionPeriods) noteLoad(now time.Time, bytes int64) {
 	p.windowBytes += bytes
-	length := now.Sub(p.windowBegan)
-	if length < loadWindow {
+	window := now.Sub(p.windowBegan)
+	if window < loadWindow {
 		return
 	}
 
-	load := float64(p.windowBytes) / length.Seconds()
+	load := float64(p.windowBytes) / window.Seconds()
 	p.windowBegan, p.windowBytes = now, 0
 	p.peakLoad = max(p.peakLoad, load)
-	if load < p.peakLoad*2/3 || length > 2*loadWindow {
-		p.limitSince, p.until = now, now
+	if load < p.peakLoad*2/3 || window > 2*loadWindow {
+		p.length, p.until = 0, now
 	}
 }
 
@@ -104,9 +124,18 @@ type journalCompressor struct {
 	out           journal.Buffer
 }
 
-// compress returns the buffer to write, which is valid until the next call.
+func (c *journalCompressor) isWorthAnAttempt(e *entries) bool {
+	return e.plainBytes >= max(c.leastBytes, e.batchBytes/4)
+}
+
+// wouldShrink tries compression on a commit that is already written.
+func (c *journalCompressor) wouldShrink(e *entries) bool {
+	return c.isWorthAnAttempt(e) && e.buffer.CompressInto(&c.out)
+}
+
+// compress returns the buffer to write, which is valid until the compressor is used again.
 func (c *journalCompressor) compress(now time.Time, e *entries) *journal.Buffer {
-	if !c.periods.active(now) || e.plainBytes < max(c.leastBytes, e.batchBytes/4) {
+	if !c.periods.active(now) || !c.isWorthAnAttempt(e) {
 		return &e.buffer
 	}
 	if c.skip > 0 {

@@ -76,11 +76,11 @@ func TestCompressionFollowsTheLimitWithoutOscillating(t *testing.T) {
 	}{
 		{"a third of the volume", 125, 0, 0, 40, 0, 0, 0},
 		{"just below the limit", 125, 0, 0, 60, 0, 0, 0},
-		{"full speed", 125, 0, 0, 200, length - s, length, 10},
-		{"a load that only compression sustains", 125, 0, 0, 70, length - 5*s, length, 10},
+		{"full speed", 125, 0, 0, 200, length - s, length, 12},
+		{"a load that only compression sustains", 125, 0, 0, 70, length - 5*s, length, 12},
 		{"the same, later", 125, 70, length, 70, length - 3*s, length, 5},
 		{"the load falls", 125, 200, 70 * s, 40, 0, 3 * s, 1},
-		{"another program has used the disk briefly", 60, 40, 3 * s, 40, 0, 3 * s, 1},
+		{"another program has used the disk briefly", 60, 40, 3 * s, 40, 0, 4 * s, 1},
 		{"another program has used the disk for long", 60, 40, length, 40, 0, longestCompression, 1},
 	} {
 		m := volumeModel{now: time.Unix(0, 0)}
@@ -90,6 +90,52 @@ func TestCompressionFollowsTheLimitWithoutOscillating(t *testing.T) {
 				c.name, got, interruptions, c.least, c.most, c.interruptions)
 		}
 	}
+}
+
+func TestADiskThatCatchesUpBetweenStallsIsNotAtItsLimit(t *testing.T) {
+	const ms = time.Millisecond
+	var periods compressionPeriods
+	now := time.Unix(0, 0)
+	for _, w := range slices.Repeat([]transfer{{400 << 10, 20 * ms}, {800 << 10, 12 * ms}, {60 << 10, ms}, {40 << 10, ms}}, 100) {
+		now = now.Add(w.took)
+		periods.noteWrite(now, w, ms)
+	}
+	assert.Equal(t, "the length of the last period", periods.length, 0)
+}
+
+func TestCompressionComesBeforeDirectCommits(t *testing.T) {
+	t.Parallel()
+	const size = 500_000
+	for _, c := range []struct {
+		name           string
+		random         int
+		marked         bool
+		journalDisk    *JournalDisk
+		writesToDirect int
+	}{
+		{"text", 0, true, nil, 4},
+		{"text below the level", 0, false, nil, 2},
+		{"random bytes", size, true, nil, 2},
+		{"a journal on another disk", size, true, &JournalDisk{}, 10},
+	} {
+		commits := committer{dir: &Dir{journalDisk: c.journalDisk}}
+		commits.dir.journal.compressionMarked.Store(c.marked)
+		e := entriesOf(noisyBatch(rand.New(rand.NewPCG(1, 2)), batch.None, size, c.random))
+
+		writes := 0
+		for now := time.Unix(0, 0); writes < 10 && !commits.speed.limit.reached(now); now = now.Add(switchThreshold) {
+			commits.noteJournalWrite(e, now, now.Add(switchThreshold), time.Millisecond)
+			writes++
+		}
+		assert.Equal(t, c.name+": slow writes, of ten, before direct commits", writes, c.writesToDirect)
+		assert.Equal(t, c.name+": the data disk is slow", commits.speed.isSlow(), c.journalDisk == nil)
+	}
+}
+
+func entriesOf(batches []byte) *entries {
+	e := &entries{batchBytes: len(batches), plainBytes: plainBytesOf(batches)}
+	e.buffer.Add(journal.Entry{Log: "t-0", Bytes: batches}, journal.Checksum(0).Add(batches), commitBytesMax)
+	return e
 }
 
 // noisyBatch has one record, of which so many bytes are random and the others zero.
@@ -108,10 +154,9 @@ func TestOnlyCommitsThatAreWorthItAreCompressed(t *testing.T) {
 	rng, now := rand.New(rand.NewPCG(1, 2)), time.Unix(0, 0)
 	c := journalCompressor{leastBytes: leastCompressedBytes, periods: compressionPeriods{until: now.Add(time.Second)}}
 	compresses := func(b []byte, times int) (compressed int) {
-		e := entries{batchBytes: len(b), plainBytes: plainBytesOf(b)}
-		e.buffer.Add(journal.Entry{Log: "t-0", Bytes: b}, journal.Checksum(0).Add(b), commitBytesMax)
+		e := entriesOf(b)
 		for range times {
-			if c.compress(now, &e) != &e.buffer {
+			if c.compress(now, e) != &e.buffer {
 				compressed++
 			}
 		}

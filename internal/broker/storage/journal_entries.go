@@ -231,7 +231,7 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 		}
 		k.noteWrite(e, next, err)
 		if err == nil {
-			c.noteJournalWrite(ended, transfer{bytes: int64(e.buffer.Size()), took: ended.Sub(began)}, files.FastestHeadWrite())
+			c.noteJournalWrite(e, began, ended, files.FastestHeadWrite())
 			c.dir.backlog.journalled.Add(int64(stored.Size()))
 			return journalWritten, nil
 		}
@@ -248,23 +248,24 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 	return journalDropped, writeTails(e.files, func(f entryFile) *segment.Tail { return f.handle.Tail() })
 }
 
-// noteJournalWrite takes a write with its size before compression. headWrite is the fastest write of
-// the journal's head, which is small under any load and so shows the latency.
-func (c *committer) noteJournalWrite(now time.Time, w transfer, headWrite time.Duration) {
-	periods := &c.compressor.periods
+// noteJournalWrite passes the time of a write to the decisions on compression and on direct commits.
+// headWrite is the fastest write of the journal's head, which shows the latency of its disk.
+func (c *committer) noteJournalWrite(e *entries, began, ended time.Time, headWrite time.Duration) {
+	w := transfer{bytes: int64(e.buffer.Size()), took: ended.Sub(began)}
+	periods, limit := &c.compressor.periods, &c.speed.limit
 	if c.dir.journalDisk != nil { // Its writes say nothing about the data disk.
-		periods.noteWrite(now, w, headWrite)
+		periods.noteWrite(ended, w, headWrite)
 		return
 	}
 
-	c.speed.noteSyncedWrite(min(w.took, headWrite))
-	fastest := time.Duration(c.speed.fastest.Load())
-	// Compression is tried first, so that direct commits are compared with the compressed journal.
-	awaitsCompression := c.dir.journal.compressionMarked.Load() && !periods.active(now.Add(-w.took))
-	if !awaitsCompression || w.excess(fastest) <= 0 {
-		c.speed.noteJournalWrite(now, w, headWrite)
+	// Records that shrink are compressed first. Direct commits follow only if the compressed writes
+	// are slow too, and must then be faster than those.
+	compressionIsUntried := c.dir.journal.compressionMarked.Load() && !periods.active(began) && !limit.measured
+	c.speed.noteJournalWrite(ended, w, headWrite)
+	periods.noteWrite(ended, w, time.Duration(c.speed.fastest.Load()))
+	if compressionIsUntried && (limit.reached(ended) || periods.active(ended)) && c.compressor.wouldShrink(e) {
+		*limit = bandwidthLimit{retryAt: limit.retryAt}
 	}
-	periods.noteWrite(now, w, fastest)
 }
 
 // noteWrite passes a commit to the next checkpoint. One that failed may be on the disk too.
