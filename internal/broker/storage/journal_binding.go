@@ -26,7 +26,7 @@ import (
 //  1. Before the first commit, the binding names the journal's path and salt, and meta.properties
 //     gets a mark that earlier releases refuse.
 //  2. After each commit, its number is written to the data disk's page cache. The watcher syncs
-//     that number every second.
+//     that number every second. Commits wait if it falls behind by maxProgressAge.
 //  3. Each checkpoint stores the number of the first commit that the segments may lack.
 //  4. A start looks for the journal at the configured path and at the stored one. It refuses the
 //     directory unless one of them has all commits between the two numbers.
@@ -172,7 +172,7 @@ func (d *Dir) releaseBinding(b journal.Binding) error {
 	}
 
 	for _, path := range d.journalPlaces(b) {
-		if b.Owns(d.fs, path) {
+		if b.Owns(d.fs, path) && !b.IsNeededByOrigin(d.fs, path) {
 			_ = journal.Remove(d.fs, path) // A disk that is being replaced may be read-only.
 		}
 	}

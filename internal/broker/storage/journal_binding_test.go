@@ -214,6 +214,40 @@ func TestJournalOnAnotherDisk(t *testing.T) {
 		}
 	})
 
+	runBound(t, "a copy of a crashed directory leaves the journal to the original", func(t *testing.T, j *journalled) {
+		end := j.l.End()
+		j.cutPower()
+		j.copyTree("/data", "/copy")
+		assert.NoError(t, assert.Must(OpenDir(DirConfig{FS: j.mem, Path: "/copy", NodeID: 1})).Close())
+		assert.NoError(t, j.open())
+		j.want(end)
+	})
+
+	runBound(t, "a moved directory removes the journal", func(t *testing.T, j *journalled) {
+		j.cutPower()
+		assert.NoError(t, j.mem.Rename("/data", "/moved"))
+		assert.NoError(t, assert.Must(OpenDir(DirConfig{FS: j.mem, Path: "/moved", NodeID: 1})).Close())
+		if _, err := j.mem.Stat(j.d.journalDisk.journalPath()); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("the journal: %v, want it removed", err)
+		}
+	})
+
+	runBound(t, "commits wait if the data disk has long had no trace of them", func(t *testing.T, j *journalled) {
+		thaw := make(chan struct{})
+		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "gregor-journal-progress", Before: func(vfs.Call) { <-thaw }})
+		time.Sleep(2 * time.Second)
+		j.commit(1)
+		assert.Equal(t, "waiting records after 2 s", j.l.End()-j.l.Flushed(), 0)
+
+		time.Sleep(2 * time.Second)
+		j.commit(1)
+		waiting := j.l.End() - j.l.Flushed()
+		close(thaw)
+		synctest.Wait()
+		assert.Equal(t, "waiting records after 4 s", waiting, 1)
+		assert.Equal(t, "waiting records after the sync", j.l.End()-j.l.Flushed(), 0)
+	})
+
 	runBound(t, "removing the mark does not hide the loss", func(t *testing.T, j *journalled) {
 		j.d.Abandon()
 		unmarked := strings.Replace(string(j.read("/data/meta.properties")), "version=4\n", "", 1)

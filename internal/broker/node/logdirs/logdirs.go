@@ -155,11 +155,22 @@ func (s *Set) journalDir(path string) (string, error) {
 			return "", err
 		}
 		// A log directory would take the subdirectory for a log, or for its own journal.
-		if inside, err := filepath.Rel(absolute, journalDir); err == nil && filepath.IsLocal(inside) {
+		if inside, err := filepath.Rel(withoutLinks(absolute), withoutLinks(journalDir)); err == nil && filepath.IsLocal(inside) {
 			return "", fmt.Errorf("%s is within the log directory %s; choose a directory on another disk", b.JournalDir, dir)
 		}
 	}
 	return journalDir, nil
+}
+
+// withoutLinks resolves the symbolic links in the part of an absolute path that exists.
+func withoutLinks(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(withoutLinks(parent), filepath.Base(path))
+	}
+	return path
 }
 
 func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, error) {

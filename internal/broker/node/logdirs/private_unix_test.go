@@ -6,6 +6,7 @@ package logdirs
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"gregor/internal/base/vfs"
@@ -31,5 +32,17 @@ func TestOnlyASecuredNodeCreatesPrivateDirectories(t *testing.T) {
 		"open": ordinary, "existing": ordinary, "parent": ordinary, "parent/new": 0o700, "meta": 0o700, "journal": 0o700,
 	} {
 		assert.Equal(t, "mode of "+dir, mode(dir), want)
+	}
+}
+
+func TestALinkDoesNotHideAJournalWithinALogDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	assert.NoError(t, os.Mkdir("data", 0o700))
+	assert.NoError(t, os.Symlink("data", "link"))
+	for logDir, journalDir := range map[string]string{"data": "link/journal-1", "link": "data/journal-1"} {
+		_, err := open(t, vfs.OS(), "c", "log.dirs="+logDir, "gregor.journal.dir="+journalDir)
+		if err == nil || !strings.Contains(err.Error(), "is within the log directory") {
+			t.Errorf("a journal in %s: %v, want a refusal", journalDir, err)
+		}
 	}
 }

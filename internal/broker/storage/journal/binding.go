@@ -30,6 +30,9 @@ const (
 
 	progressName = "gregor-journal-progress"
 	progressSize = 20
+
+	// originName is a file beside the journal. It has the absolute path of the log directory that was bound last.
+	originName = "gregor-log-directory"
 )
 
 // ErrNoBinding means that a log directory's binding is missing or damaged.
@@ -187,8 +190,21 @@ func (b Binding) Owns(fsys vfs.FS, path string) bool {
 	return found && h.salt == b.Salt
 }
 
+// IsNeededByOrigin tells whether the log directory that wrote the journal at a path has yet to replay it.
+// A copy of that directory has the same binding, and must not remove the journal.
+func (b Binding) IsNeededByOrigin(fsys vfs.FS, path string) bool {
+	logDir, err := vfs.ReadFile(fsys, originPath(path))
+	if err != nil {
+		return false
+	}
+	origin, err := ReadBinding(fsys, string(logDir))
+	return err == nil && origin.Salt == b.Salt && origin.State != Released
+}
+
+func originPath(journal string) string { return filepath.Join(filepath.Dir(journal), originName) }
+
 // Tracker keeps the binding of an open journal current. NoteWritten, SyncProgress and
-// NoteCheckpoint may each be called by one goroutine.
+// NoteCheckpoint may each be called by one goroutine at a time.
 type Tracker struct {
 	fs       vfs.FS
 	logDir   string
@@ -207,6 +223,14 @@ func (j *Journal) Bind(logDir string) (*Tracker, error) {
 	t.binding = Binding{State: Needed, Path: j.path, Salt: j.salt, First: 1, Next: 1}
 	t.next.Store(1)
 
+	origin, err := filepath.Abs(logDir)
+	if err != nil {
+		return nil, err
+	}
+	if err := vfs.WriteFileAtomic(j.fs, originPath(j.path), []byte(origin)); err != nil {
+		return nil, err
+	}
+
 	path := filepath.Join(logDir, progressName)
 	if err := vfs.WriteFileAtomic(j.fs, path, appendProgress(nil, j.salt, 1)); err != nil {
 		return nil, err
@@ -215,7 +239,6 @@ func (j *Journal) Bind(logDir string) (*Tracker, error) {
 		return nil, err
 	}
 
-	var err error
 	t.progress, err = j.fs.OpenRW(path)
 	return t, err
 }
@@ -233,8 +256,11 @@ func (t *Tracker) SyncProgress() error {
 	if next == t.synced {
 		return nil
 	}
+	if err := t.progress.Datasync(); err != nil {
+		return err
+	}
 	t.synced = next
-	return t.progress.Datasync()
+	return nil
 }
 
 // NoteCheckpoint must succeed before Journal.Retire is called with the same number.
