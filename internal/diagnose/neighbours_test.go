@@ -138,6 +138,9 @@ var neighbours = []struct {
 	{MemoryFull, "", "it is a fifth below the threshold", func(_ *Facts, b *Broker) {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 128e6}
 	}},
+	{JournalSpaceLow, "", "the space is just enough, or unknown", func(_ *Facts, b *Broker) {
+		b.JournalDisks = []activity.JournalDisk{{Total: 500e9, Free: 128e6, Wanted: 128e6}, {Wanted: 128e6}}
+	}},
 	{MemoryWait, "", "the wait has just begun", func(_ *Facts, b *Broker) {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, LongestWait: &activity.MemoryWait{Jobs: 500, Lasted: time.Second}}
 	}},

@@ -41,6 +41,7 @@ func (f *Facts) nodeCauses(now time.Time) (causes []Cause) {
 		causes = append(causes, b.processCauses(now)...)
 		causes = append(causes, MemoryCauses(b.ID, b.Memory)...)
 		causes = append(causes, memoryWaitCauses(b.ID, b.Memory)...)
+		causes = append(causes, journalCauses(b.ID, b.JournalDisks)...)
 		causes = append(causes, compactionCauses(b.ID, b.Uncleanable)...)
 	}
 	return slices.Concat(causes, clockCauses(reporting), clientCauses(reporting), backupCauses(reporting), schemaCauses(reporting, now),

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/broker/storage"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/brokercall"
 )
@@ -64,7 +65,8 @@ func journalDiskFinding(check string, d activity.JournalDisk) Finding {
 	case d.SharesDataDisk:
 		f.Found = d.Path + " is on the same file system as " + d.LogDir + ", which still writes records twice"
 		f.Do = "stop the broker cleanly, and then mount another disk at gregor.journal.dir or remove that setting"
-	case d.Free < d.Wanted:
+	case d.LacksSpace():
+		f.Kind = diagnose.JournalSpaceLow
 		f.Do = "keep " + command.SizeText(d.Wanted) + " free there. Without space for the journal, writes are still durable, but slower"
 	default:
 		f.State = stateOK

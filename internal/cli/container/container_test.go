@@ -200,6 +200,7 @@ func TestOtherDataOffTheVolume(t *testing.T) {
 	s, logs := Settings{mounts: parseMounts(mountInfo("a /data ext4"))}, []string{"/data/log"}
 	const lost = " are in /e, which is on no volume, and will not survive the container; they are not on the volume at /data"
 	assert.Equal(t, "metadata", s.VolumeWarning(DataDirs{Logs: logs, Metadata: "/e"}), "the metadata files"+lost)
+	assert.Equal(t, "journal", s.VolumeWarning(DataDirs{Logs: logs, Journal: "/e"}), "the journals"+lost)
 	assert.Equal(t, "store", s.VolumeWarning(DataDirs{Logs: logs, Store: "/e"}), "the uploaded records"+lost)
 	assert.Equal(t, "all on the volume", s.VolumeWarning(DataDirs{Logs: logs, Metadata: "/data/m", Store: "/data/s"}), "")
 

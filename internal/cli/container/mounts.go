@@ -94,6 +94,7 @@ func (all mounts) usersVolume(logDirs []string) string {
 type DataDirs struct {
 	Logs     []string
 	Metadata string
+	Journal  string // gregor.journal.dir, or "".
 	Store    string // The directory store of tiered storage and backups, or "".
 }
 
@@ -105,7 +106,11 @@ func (s Settings) VolumeWarning(dirs DataDirs) string {
 			return warning
 		}
 	}
-	return cmp.Or(s.lossWarning("metadata files", dirs.Metadata, volume), s.lossWarning("uploaded records", dirs.Store, volume))
+	return cmp.Or(
+		s.lossWarning("journals", dirs.Journal, volume),
+		s.lossWarning("metadata files", dirs.Metadata, volume),
+		s.lossWarning("uploaded records", dirs.Store, volume),
+	)
 }
 
 func (s Settings) lossWarning(content, dir, volume string) string {

@@ -135,6 +135,9 @@ func dataDirs(b *config.Broker) container.DataDirs {
 	for _, dir := range b.LogDirs {
 		dirs.Logs = append(dirs.Logs, realDir(dir))
 	}
+	if b.JournalDir != "" && b.IsBroker {
+		dirs.Journal = realDir(b.JournalDir)
+	}
 	if store := b.Tier.Store.Directory; store != "" && (b.Tier.Enabled || b.Tier.Backup) {
 		dirs.Store = realDir(store)
 	}

@@ -110,6 +110,8 @@ type Node struct {
 
 	// Memory is nil in the reports of releases without a memory limit.
 	Memory *Memory `json:"memory,omitempty"`
+	// JournalDisks is empty unless the broker has gregor.journal.dir.
+	JournalDisks []JournalDisk `json:"journal_disks,omitempty"`
 	// Conditions are the partial failures of this broker, and those of other nodes that it has heard of.
 	Conditions []condition.Condition `json:"conditions,omitempty"`
 	// StateLost has the partitions of internal topics that a coordinator has loaded without some of their records.

@@ -41,6 +41,9 @@ type JournalDisk struct {
 	SharesDataDisk bool `json:"shares_data_disk,omitempty"`
 }
 
+// LacksSpace is false if the space is unknown.
+func (d JournalDisk) LacksSpace() bool { return d.Total > 0 && d.Free < d.Wanted }
+
 // Permissions tell which of a node's stores and key files every user of its machine can read.
 type Permissions struct {
 	// Secured is false for a node that anybody may use anyway. It checks nothing.

@@ -156,6 +156,9 @@ var Examples = []Example{
 	{diagnose.MemoryFull, diagnose.Problem, "170 MB of 256 MB", func(_ *facts, b *broker) {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 170e6}
 	}},
+	{diagnose.JournalSpaceLow, diagnose.Warning, "still durable", func(_ *facts, b *broker) {
+		b.JournalDisks = []activity.JournalDisk{{Path: "/journal/a", Total: 1e9, Wanted: 128e6}, {Path: "/journal/b", Total: 1e9, Wanted: 128e6}}
+	}},
 	{diagnose.MemoryWait, diagnose.Warning, "the number of jobs is 15", func(_ *facts, b *broker) {
 		wait := &activity.MemoryWait{Use: "requests", Jobs: 15, Lasted: time.Minute}
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 100e6, LongestWait: wait}

@@ -143,6 +143,7 @@ func (r *Reporter) describeSelf() activity.Node {
 	}
 	self.NoController = r.cfg.Leaderless()
 	self.Conditions = r.cfg.Conditions()
+	self.JournalDisks = r.journalDisks()
 	self.Backup = r.cfg.Backup()
 	self.KeptLogs, _ = r.cfg.Table.KeptSize()
 	self.Uncleanable = r.cfg.Uncleanable()
