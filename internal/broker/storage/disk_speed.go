@@ -205,11 +205,6 @@ func (w transfer) excess(fastest time.Duration) time.Duration {
 	return w.took - (directCommitWrites+gatherLatencies)*latency
 }
 
-// isDelayed reports whether a write was slow although it is too small to be the cause.
-func (w transfer) isDelayed(fastest time.Duration) bool {
-	return w.excess(fastest) > 0 && w.bytes < largeWriteBytes(max(fastest, latencyFloor))
-}
-
 // excessTime sums the excess of writes, within 0 and switchThreshold.
 type excessTime time.Duration
 
@@ -250,11 +245,15 @@ func (b *bandwidthLimit) reached(now time.Time) bool { return now.Before(b.reach
 
 func (b *bandwidthLimit) noteJournalWrite(now time.Time, w transfer, fastest time.Duration) {
 	// While the large parts bypass the journal, its writes say nothing about how it would do with them.
-	if b.reached(now) || now.Before(b.retryAt) || w.isDelayed(fastest) {
+	if b.reached(now) || now.Before(b.retryAt) {
+		return
+	}
+	excess := w.excess(fastest)
+	if excess > 0 && w.bytes < largeWriteBytes(max(fastest, latencyFloor)) {
 		return
 	}
 
-	atLimit := b.excess.add(w.excess(fastest))
+	atLimit := b.excess.add(excess)
 	if b.excess == 0 {
 		*b = bandwidthLimit{}
 		return

@@ -21,12 +21,12 @@ import (
 //
 // The steps:
 //
-//  1. A period of compression begins when uncompressed writes show the limit (excessTime).
-//     Slow writes within a period are ignored.
-//  2. Two small, quick writes in a row show that no producer is waiting, and clear the excess. So
+//  1. A period of compression begins when uncompressed writes have been slow (excessTime), and have
+//     taken the time leastBusy in total. Slow writes within a period are ignored.
+//  2. Two small, quick writes in a row show that no producer is waiting, and clear both sums. So
 //     a disk that often stalls, but catches up in between, is not at its limit.
-//  3. After the period, commits are uncompressed until they show the limit again. The first few
-//     periods omit that test if producers have been waiting all the time.
+//  3. After the period, commits are uncompressed until they show the limit again. Under full load
+//     the first slow write does.
 //  4. If the limit returns soon, the next period is twice as long, up to a minute. So a lasting
 //     limit is rarely tested, and a brief one costs little.
 //  5. A period ends early if the load falls by a third from the period's busiest second, or pauses.
@@ -38,8 +38,8 @@ import (
 const (
 	shortestCompression = 250 * time.Millisecond
 	longestCompression  = time.Minute
-	// untestedBelow is the length up to which periods follow each other without a gap while producers wait.
-	untestedBelow = 2 * time.Second
+	// leastBusy is longer than the backlog of a few stalls lasts.
+	leastBusy = 400 * time.Millisecond
 	// sameLimitWithin is the time after a period in which slow writes mean that the limit has lasted.
 	sameLimitWithin = 2 * time.Second
 	// loadWindow is the time over which the load is averaged.
@@ -54,10 +54,10 @@ const (
 // compressionPeriods decides when compression is wanted. The zero value means that it is not.
 type compressionPeriods struct {
 	excess excessTime
+	// busy is the time of the uncompressed writes since the producers last caught up.
+	busy time.Duration
 	// lastWasLight is set if the last write was small and quick.
 	lastWasLight bool
-	// caughtUp is set if two such writes have followed each other since the period began.
-	caughtUp bool
 	// until is when the last period ends, and length is how long that period is.
 	until  time.Time
 	length time.Duration
@@ -73,21 +73,25 @@ func (p *compressionPeriods) active(now time.Time) bool { return now.Before(p.un
 
 // noteWrite takes a write to the journal with its size before compression, and the latency of the journal's disk.
 func (p *compressionPeriods) noteWrite(now time.Time, w transfer, latency time.Duration) {
+	excess := w.excess(latency)
+	if latency >= fastDiskLatency { // Unlike a direct commit, a compressed one needs no pause.
+		excess += gatherLatencies * max(latency, latencyFloor)
+	}
+	large := largeWriteBytes(max(latency, latencyFloor))
+
 	wasLight := p.lastWasLight
-	p.lastWasLight = w.excess(latency) <= 0 && w.bytes < largeWriteBytes(max(latency, latencyFloor))/2
+	p.lastWasLight = excess <= 0 && w.bytes < large/2
 	if wasLight && p.lastWasLight {
-		p.excess, p.caughtUp = 0, true
+		p.excess, p.busy = 0, 0
 	}
 
 	if began := now.Add(-w.took); p.active(began) {
-		if !p.caughtUp && p.length < untestedBelow && p.until.Sub(now) < p.length/2 {
-			p.length *= 2
-			p.until = p.until.Add(p.length)
-		}
 		p.noteLoad(now, w.bytes)
 		return
 	}
-	if w.isDelayed(latency) || !p.excess.add(w.excess(latency)) {
+	p.busy += min(w.took, leastBusy/4) // One stall proves nothing.
+	isDelayed := excess > 0 && w.bytes < large
+	if isDelayed || !p.excess.add(excess) || p.busy < leastBusy {
 		return
 	}
 
@@ -95,7 +99,7 @@ func (p *compressionPeriods) noteWrite(now time.Time, w transfer, latency time.D
 		p.length = 0
 	}
 	p.length = min(max(2*p.length, shortestCompression), longestCompression)
-	p.until, p.caughtUp = now.Add(p.length), false
+	p.until = now.Add(p.length)
 	p.windowBegan, p.windowBytes, p.peakLoad = now, 0, 0
 }
 

@@ -77,7 +77,7 @@ func TestCompressionFollowsTheLimitWithoutOscillating(t *testing.T) {
 		{"a third of the volume", 125, 0, 0, 40, 0, 0, 0},
 		{"just below the limit", 125, 0, 0, 60, 0, 0, 0},
 		{"full speed", 125, 0, 0, 200, length - s, length, 12},
-		{"a load that only compression sustains", 125, 0, 0, 70, length - 5*s, length, 12},
+		{"a load that only compression sustains", 125, 0, 0, 70, length - 6*s, length, 12},
 		{"the same, later", 125, 70, length, 70, length - 3*s, length, 5},
 		{"the load falls", 125, 200, 70 * s, 40, 0, 3 * s, 1},
 		{"another program has used the disk briefly", 60, 40, 3 * s, 40, 0, 4 * s, 1},
@@ -113,7 +113,7 @@ func TestCompressionComesBeforeDirectCommits(t *testing.T) {
 		journalDisk    *JournalDisk
 		writesToDirect int
 	}{
-		{"text", 0, true, nil, 4},
+		{"text", 0, true, nil, 6},
 		{"text below the level", 0, false, nil, 2},
 		{"random bytes", size, true, nil, 2},
 		{"a journal on another disk", size, true, &JournalDisk{}, 10},
