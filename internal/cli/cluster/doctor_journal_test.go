@@ -3,11 +3,16 @@
 package cluster
 
 import (
+	"context"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/internal/broker/storage"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/testing/assert"
 )
 
 func TestFindingsOfJournals(t *testing.T) {
@@ -29,5 +34,19 @@ func TestFindingsOfJournals(t *testing.T) {
 		if c.got.State != c.state || !strings.Contains(c.got.Found+c.got.Do, c.text) {
 			t.Errorf("%+v, want %s with %q", c.got, c.state, c.text)
 		}
+	}
+}
+
+// logDirsRefusal is a broker that answers DescribeLogDirs with this error code.
+type logDirsRefusal int16
+
+func (code logDirsRefusal) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+	return &kmsg.DescribeLogDirsResponse{ErrorCode: int16(code)}, nil
+}
+
+func TestAUserWithFewRightsIsNotWarnedOfJournalDisks(t *testing.T) {
+	t.Parallel()
+	for err, want := range map[*kerr.Error]int{kerr.ClusterAuthorizationFailed: 0, kerr.UnknownServerError: 1} {
+		assert.Equal(t, "findings after "+err.Message, len(askJournalDisks(t.Context(), 1, logDirsRefusal(err.Code))), want)
 	}
 }
