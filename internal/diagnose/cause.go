@@ -84,7 +84,8 @@ var Kinds = []Kind{
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	CompactionFailed, RetentionHeld, LogsKept,
-	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
+	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow,
+	CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }

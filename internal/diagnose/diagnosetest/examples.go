@@ -157,7 +157,7 @@ var Examples = []Example{
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 170e6}
 	}},
 	{diagnose.JournalSpaceLow, diagnose.Warning, "still durable", func(_ *facts, b *broker) {
-		b.JournalDisks = []activity.JournalDisk{{Path: "/journal/a", Total: 1e9, Wanted: 128e6}, {Path: "/journal/b", Total: 1e9, Wanted: 128e6}}
+		b.JournalDisks = []activity.JournalDisk{{Path: "/j/a", Total: 1e9, Wanted: 128e6}, {Path: "/j/b", Total: 1e9, Wanted: 128e6}}
 	}},
 	{diagnose.MemoryWait, diagnose.Warning, "the number of jobs is 15", func(_ *facts, b *broker) {
 		wait := &activity.MemoryWait{Use: "requests", Jobs: 15, Lasted: time.Minute}
