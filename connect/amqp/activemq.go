@@ -58,8 +58,6 @@ func jmsSinkPlugin() connect.Plugin {
 		Validate: validateBrokerURL,
 		Isolated: connect.Always,
 		Sink:     func() connect.Sink { return jmsSink{} },
-
-		ChainDefaults: convert.DocumentDefaults,
 	}
 }
 

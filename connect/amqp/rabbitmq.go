@@ -18,7 +18,6 @@ import (
 	"gregor/connect/amqp/internal/link"
 	"gregor/connect/amqp/internal/rabbitmq"
 	"gregor/connect/internal/remote"
-	"gregor/internal/service/connect/convert"
 )
 
 const (
@@ -65,8 +64,6 @@ func rabbitSinkPlugin() connect.Plugin {
 			remote.Ignored("rabbitmq.publish.ack.timeout", "rabbitmq.publish.max.retries")),
 		Isolated: connect.Always,
 		Sink:     func() connect.Sink { return rabbitSink{} },
-
-		ChainDefaults: convert.DocumentDefaults,
 	}
 }
 

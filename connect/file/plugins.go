@@ -12,7 +12,6 @@ import (
 	"regexp"
 
 	"gregor/connect"
-	"gregor/internal/service/connect/convert"
 )
 
 const javaPackage = "org.apache.kafka.connect.file."
@@ -70,8 +69,6 @@ func Sink() connect.Plugin {
 			return nil
 		},
 		Sink: func() connect.Sink { return sink{} },
-
-		ChainDefaults: convert.DocumentDefaults,
 	}
 }
 

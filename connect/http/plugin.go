@@ -17,7 +17,6 @@ import (
 	"gregor/connect"
 	"gregor/connect/http/internal/search"
 	"gregor/connect/internal/remote"
-	"gregor/internal/service/connect/convert"
 )
 
 // Plugins returns the HTTP sink and the search sink.
@@ -30,8 +29,6 @@ func Plugins() []connect.Plugin {
 			remote.Ignored("kafka.retry.backoff.ms", "max.outstanding.records", "http.ssl.trust.all.certs")),
 		Validate: validate,
 		Sink:     func() connect.Sink { return sink{} },
-
-		ChainDefaults: convert.DocumentDefaults,
 	}, search.Plugin()}
 }
 

@@ -28,8 +28,10 @@ func Plugins() []connect.Plugin {
 		Validate: func(c connect.Config) error {
 			return errors.Join(validateTables(c), validateStore(c), validateCatalog(c))
 		},
-		ChainDefaults: func(connect.Config) connect.Config { return connect.KeepNull().With(convert.KeepHugeNumbers, "true") },
-		Sink:          func() connect.Sink { return sink{} },
+		ChainDefaults: func(connect.Config) connect.Config {
+			return connect.KeepNull().With(convert.KeepHugeNumbers, "true").With(convert.RecursiveSetting, convert.RecursiveAuto)
+		},
+		Sink: func() connect.Sink { return sink{} },
 	}}
 }
 

@@ -122,7 +122,7 @@ func HDFS() connect.Plugin {
 func chainDefaults(c connect.Config) connect.Config {
 	if name := shortClass(c.String("format.class")); name == "avro" || name == "parquet" {
 		// Without a schema, a decimal would turn an inferred column into doubles.
-		return connect.Config{convert.UnsignedSetting: convert.UnsignedInt64}
+		return connect.Config{convert.UnsignedSetting: convert.UnsignedInt64, convert.RecursiveSetting: convert.RecursiveAuto}
 	}
-	return convert.DocumentDefaults(c)
+	return nil
 }

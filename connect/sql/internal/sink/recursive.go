@@ -78,5 +78,5 @@ func (*task) HandlesUnsigned(*connect.Record, bool) bool { return true }
 
 // chainDefaults keeps a uint64 without a schema within the BIGINT that was inferred for it.
 func chainDefaults(c connect.Config) connect.Config {
-	return nullDefaults(c).With(convert.UnsignedSetting, convert.UnsignedInt64)
+	return nullDefaults(c).With(convert.UnsignedSetting, convert.UnsignedInt64).With(convert.RecursiveSetting, convert.RecursiveAuto)
 }

@@ -25,19 +25,15 @@ const (
 	RecursiveSchemaless = "schemaless"
 )
 
+// recursiveSetting has the default of release 0.5, because the sinks that users have written expect maps.
+// A sink with typed columns chooses RecursiveAuto in its ChainDefaults.
 func recursiveSetting() connect.Setting {
 	return connect.Setting{
-		Name: RecursiveSetting, Default: RecursiveAuto, Importance: "LOW",
+		Name: RecursiveSetting, Default: RecursiveSchemaless, Importance: "LOW",
 		OneOf: []string{RecursiveAuto, RecursiveJSONFields, RecursiveSchemaless},
 		Doc: "How records of a recursive schema are read: with only the recursive fields as JSON text, or without a schema. " +
-			"auto is json-fields unless the connector reads inside such a field.",
+			"auto is json-fields unless the connector reads inside such a field; it is the default for tables, Parquet and Avro.",
 	}
-}
-
-// DocumentDefaults is the ChainDefaults of a sink that writes whole records as JSON or text, in which
-// a recursive field can remain a nested object.
-func DocumentDefaults(connect.Config) connect.Config {
-	return connect.Config{RecursiveSetting: RecursiveSchemaless}
 }
 
 // usesJSONFields reports whether records are read with a schema whose recursive fields were replaced.

@@ -14,6 +14,7 @@ import (
 
 func TestOnlyRecursiveFieldsBecomeJSON(t *testing.T) {
 	url, registry := startRegistry(t)
+	const typed = RecursiveSetting + "=" + RecursiveAuto
 	const node = `{"properties":{"n":{"type":"number"},"kids":{"type":"array","items":{"$ref":"#"}}}}`
 	for i, c := range []struct {
 		format            schema.Format
@@ -35,20 +36,21 @@ func TestOnlyRecursiveFieldsBecomeJSON(t *testing.T) {
 		registered := assert.Must(registry.Register(t.Context(), topic+"-value", schema.Source{Format: c.format, Text: c.text}, false))
 		record := assert.Must(registered.Encode([]byte(c.input), nil))
 
-		d := assert.Must(converter(class, url).Decode(topic, nil, record))
+		d := assert.Must(converter(class, url, typed).Decode(topic, nil, record))
 		if !values.Finite(d.Schema) || !values.HasJSONFields(d.Schema) {
 			t.Fatalf("%s has the schema %v", topic, d.Schema)
 		}
 		assert.NoError(t, d.Schema.Validate(d.Value))
 		expect(t, topic, string(assert.Must(AppendJSON(nil, d))), c.want)
 
-		whole := assert.Must(converter(class, url, RecursiveSetting+"="+RecursiveSchemaless).Decode(topic, nil, record))
+		whole := assert.Must(converter(class, url).Decode(topic, nil, record))
+		assert.Equal(t, topic+" has a schema by default", whole.Schema != nil, false)
 		expect(t, topic+" without a schema", outcome(connect.Data{Value: ExactWithoutSchema(d)}, nil), outcome(whole, nil))
 	}
 
 	registered := assert.Must(registry.Register(t.Context(), "open-value", schema.Source{Format: schema.JSON, Text: node}, false))
 	record := assert.Must(registered.Encode([]byte(`{"n":1,"undeclared":2}`), nil))
-	expect(t, "an undeclared property", outcome(converter("JsonSchema", url).Decode("open", nil, record)), `{"n":1,"undeclared":2}`)
+	expect(t, "an undeclared property", outcome(converter("JsonSchema", url, typed).Decode("open", nil, record)), `{"n":1,"undeclared":2}`)
 }
 
 func TestAConnectorCanReadInsideARecursiveField(t *testing.T) {

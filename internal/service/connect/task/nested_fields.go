@@ -3,6 +3,7 @@
 package task
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 
@@ -15,7 +16,7 @@ import (
 // readsInside returns convert.Options.ReadsInside for one converter of a connector.
 func (rt *Runtime) readsInside(c connect.Config, converter string) func(field string) bool {
 	return func(field string) bool {
-		property := propertyInside(c, field)
+		property := cmp.Or(propertyInside(c, field), usersStep(c, rt.options.Plugins))
 		if property != "" {
 			rt.options.Log.Warn("records are read without their schema, because a property needs the inside of a recursive field; "+
 				"to keep the types of the other fields, set "+converter+"."+convert.RecursiveSetting+"="+convert.RecursiveJSONFields,
@@ -23,6 +24,19 @@ func (rt *Runtime) readsInside(c connect.Config, converter string) func(field st
 		}
 		return property != ""
 	}
+}
+
+// usersStep returns the property that selects a transform or predicate among plugins, or "". Such code may read any field.
+func usersStep(c connect.Config, plugins []connect.Plugin) string {
+	for _, kind := range []string{"transforms", "predicates"} {
+		for _, alias := range c.List(kind) {
+			property := kind + "." + alias + ".type"
+			if _, _, found := findPlugin(plugins, c.String(property)); found {
+				return property
+			}
+		}
+	}
+	return ""
 }
 
 // propertyInside returns a property that would no longer find its data if the field were JSON text, or "".

@@ -26,3 +26,12 @@ func TestPropertiesThatReadInsideAField(t *testing.T) {
 		}
 	}
 }
+
+func TestAUsersTransformMayReadInsideAnyField(t *testing.T) {
+	for class, want := range map[string]string{"own": "transforms.a.type", "Cast$Value": ""} {
+		c := connect.Config{"transforms": "a", "transforms.a.type": class}
+		if got := usersStep(c, []connect.Plugin{{Name: "own"}}); got != want {
+			t.Errorf("%s: got %q, want %q", class, got, want)
+		}
+	}
+}
