@@ -32,6 +32,14 @@ func SleepUntil(due time.Time) {
 	time.Sleep(time.Until(due))
 }
 
+// BlockUntil is SleepUntil for a program whose goroutines block in system calls. The thread that leaves Go's poller for one
+// sleeper may block next, and a second sleeper would then wait up to 10 ms for the next poll. So this function holds a thread.
+func BlockUntil(due time.Time) {
+	for left := time.Until(due); left > 0; left = time.Until(due) {
+		_ = unix.Nanosleep(new(unix.NsecToTimespec(left.Nanoseconds())), nil) // After a signal, the loop sleeps for what is left.
+	}
+}
+
 func takeTimer() *timer {
 	if t, ok := idle.Get().(*timer); ok {
 		return t

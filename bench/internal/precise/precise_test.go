@@ -17,3 +17,13 @@ func TestTimerWaits(t *testing.T) {
 		}
 	}
 }
+
+func TestBlockUntilNeverReturnsEarly(t *testing.T) {
+	for _, d := range []time.Duration{-time.Second, 0, 300 * time.Microsecond, 3 * time.Millisecond} {
+		due := time.Now().Add(d)
+		BlockUntil(due)
+		if left := time.Until(due); left > 0 {
+			t.Errorf("a wait of %v has ended %v early", d, left)
+		}
+	}
+}

@@ -37,8 +37,8 @@ func Serve(args []string) error {
 		return err
 	}
 
-	runtime.GOMAXPROCS(24) // Up to 17 goroutines block in reads of /dev/fuse, and no reply may wait for their processors.
-	server, err := fuse.NewServer(newImage(profile, newContent(int64(memory)), precise.SleepUntil), args[2], &fuse.MountOptions{
+	runtime.GOMAXPROCS(64) // Goroutines block in sleeps and in reads of /dev/fuse, and no reply may wait for their processors.
+	server, err := fuse.NewServer(newImage(profile, newContent(int64(memory)), precise.BlockUntil), args[2], &fuse.MountOptions{
 		Name: "volume", DirectMountStrict: true, DisableXAttrs: true, DisableSplice: true,
 		MaxWrite: 2 * operationBytes, MaxBackground: 256, CongestionThreshold: 256, ExtraCapabilities: fuse.CAP_ASYNC_DIO,
 	})
