@@ -62,7 +62,7 @@ func (w *Writer) endBatch() {
 
 // dropRows deletes nothing from the store, because a commit that seems to have failed may have these files.
 func (b *batch) dropRows() {
-	b.stage.remove()
+	b.remove()
 	b.changes.Clear()
 	b.replacedBytes = 0
 	b.replacedMemory.resize(0)
