@@ -23,6 +23,7 @@ const (
 var notRun = map[string]string{
 	"access-control.md#Rules":                           notSteps,
 	"configuration.md#Configuration":                    notSteps,
+	"planning.md#When a volume is too slow":             notSteps,
 	"quotas.md#Which quota applies":                     notSteps,
 	"container.md#Build and load the image":             needsDocker,
 	"container.md#Volumes and users":                    needsDocker,

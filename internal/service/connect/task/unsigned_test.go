@@ -38,7 +38,7 @@ func TestNegativeUnsignedNumbersAreReported(t *testing.T) {
 	f.Produce("t", string(assert.Must(registered.Encode([]byte(`{"n":"18446744073709551615","parent":{"at":"2020-01-02T12:00:00Z"}}`), nil))))
 
 	for _, c := range []struct{ settings, value, notice string }{
-		{"name=plain", "-1", "field n: this sink gets a uint64"},
+		{"name=typed value.converter.gregor.recursive.schemas=auto", "-1", "field n: this sink gets a uint64"},
 		{"name=decimal value.converter.gregor.uint64=decimal", "18446744073709551615", ""},
 		{"name=inferred reread=true", "at:2020-01-02", "negative in the inferred columns"},
 	} {
