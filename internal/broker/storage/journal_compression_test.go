@@ -229,9 +229,19 @@ func TestSimCompressionOnAVolume(t *testing.T) {
 				return sent
 			}
 
+			// The size from which a commit shows the limit follows from the latency, which only a write to an idle volume measures.
+			for range 2 * commitsBeforeJournal {
+				small := noisyBatch(rng, batch.None, 100, 0)
+				assert.Must(logs[0].Append(small, Append{CallerCommits: true}))
+				assert.NoError(t, logs[0].Flush())
+				acknowledged[0] = append(acknowledged[0], small)
+				time.Sleep(100 * time.Millisecond)
+			}
+
 			for round, compressed := 0, 0; compressed < 3; round++ {
 				if round == 100 {
-					t.Fatalf("seed %d: %d of 100 commits were compressed", seed, compressed)
+					t.Fatalf("seed %d: %d of 100 commits were compressed, with a measured latency of %v and %d bytes in the journal",
+						seed, compressed, d.committer.speed.latency(), d.Workload().Journalled)
 				}
 				before, size := d.Workload().Journalled, 14_000+rng.IntN(1000)
 				for i, v := range commit(size) {
