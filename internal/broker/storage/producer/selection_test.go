@@ -18,6 +18,8 @@ func TestSelectionsAgreeWithTheWholeTable(t *testing.T) {
 	middle := random.IntN(len(log))
 	replayed(t, whole, log[:middle])
 	earlier := whole.AppendSnapshotOfAll(nil)
+	// In Kafka's format, a producer's last batch gets the timestamp of a later marker. So all tables must begin with the snapshot.
+	assert.NoError(t, whole.Load(earlier))
 	ended := replayed(t, whole, log[middle:])
 
 	var file memoryFile
