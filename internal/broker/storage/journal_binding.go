@@ -35,7 +35,8 @@ import (
 //
 // For example, a binding needs the commits 500 to 740. A journal that ends at 700 is an older copy.
 // A journal that begins at 900 shows that the log directory is the older copy. A journal with 500
-// to 760 is replayed, because a power cut can lose the last second of step 2.
+// to 760 is replayed, because a power cut can lose the last second of step 2. For the same
+// reason, only the original journal is accepted after a power cut, and no copy of it.
 
 // LostJournalError refuses a log directory whose journal is on another disk, and is not there in full.
 type LostJournalError struct {
@@ -50,11 +51,11 @@ func (e *LostJournalError) Error() string {
 }
 
 // findJournal returns the most complete journal. Its Problem describes all places.
-func findJournal(fsys vfs.FS, b journal.Binding, places []string, id [16]byte) journal.Match {
+func findJournal(fsys vfs.FS, b journal.Binding, logDir string, places []string, id [16]byte) journal.Match {
 	best := journal.Match{Problem: journal.ErrNoBinding.Error()}
 	var problems []string
 	for _, path := range places {
-		m := b.Compare(fsys, path, id)
+		m := b.Compare(fsys, logDir, path, id)
 		if m.Problem != "" {
 			problems = append(problems, "the journal "+path+" "+m.Problem)
 		}
@@ -106,7 +107,7 @@ func (d *Dir) replayBoundJournal() error {
 	}
 
 	if b.State != journal.Released {
-		found := findJournal(d.fs, b, places, d.ID())
+		found := findJournal(d.fs, b, d.path, places, d.ID())
 		if err := d.replayFound(b, found); err != nil {
 			return err
 		}
@@ -306,7 +307,7 @@ func withBoundJournal(fsys vfs.FS, dir string, act func(journal.Binding, *BoundJ
 	}
 
 	found := BoundJournal{Needed: true, Path: b.Path, LossAccepted: b.State == journal.LossAccepted}
-	found.Problem = findJournal(fsys, b, places, meta.directoryID).Problem
+	found.Problem = findJournal(fsys, b, dir, places, meta.directoryID).Problem
 	err = act(b, &found)
 	return found, err
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // maxProgressAge bounds the time in which commits are acknowledged without a durable trace on the data disk.
-// After a power cut, a copy of the journal from that time cannot be told from the journal itself.
+// After a power cut, a journal that was rolled back in place to that time cannot be told from the current one.
 const maxProgressAge = 3 * watchEvery
 
 // JournalDisk is the place of a directory's journal on another disk. It measures that disk apart

@@ -5,6 +5,7 @@ package storage
 import (
 	"errors"
 	"math/rand/v2"
+	"os"
 	"testing"
 
 	"gregor/internal/testing/assert"
@@ -59,6 +60,18 @@ func (x twoDisks) startFromSnapshot() {
 	assert.NoError(x.t, x.second.restore(current))
 }
 
+// startFromCopy uses a copy with all known commits, like one from the last second before the power cut.
+func (x twoDisks) startFromCopy() {
+	x.cutPowerOf(x.disk, x.second)
+	original := x.journalDir + ".original"
+	assert.NoError(x.t, os.Rename(x.journalDir, original))
+	assert.Must(x.run("cp", "-a", original, x.journalDir))
+	x.wantRefusal()
+
+	assert.NoError(x.t, os.RemoveAll(x.journalDir))
+	assert.NoError(x.t, os.Rename(original, x.journalDir))
+}
+
 func (x twoDisks) coverByMount() {
 	assert.Must(x.run("mount", "-t", "tmpfs", "none", x.journalDir))
 	defer func() { assert.Must(x.run("umount", x.journalDir)) }()
@@ -75,6 +88,7 @@ func TestJournalDiskOnLoopDevices(t *testing.T) {
 			"power cut of both":               func(x twoDisks) { x.cutPowerOf(x.disk, x.second) },
 			"not mounted":                     twoDisks.startUnmounted,
 			"older snapshot":                  twoDisks.startFromSnapshot,
+			"copy after a power cut":          twoDisks.startFromCopy,
 			"covered by a mount":              twoDisks.coverByMount,
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A log directory whose journal is on another disk has two files that describe that journal.
+// A log directory whose journal is on another disk has two files that describe that journal's content. For a third, see originals.
 //
 //	binding   "GJB1" | state (1) | salt | first | next | crc32c of all other bytes | path
 //	progress  salt | next | crc32c
@@ -131,10 +131,12 @@ func (b Binding) Update(fsys vfs.FS, logDir string) error {
 
 // RemoveBinding removes the files of a binding, if there are any.
 func RemoveBinding(fsys vfs.FS, logDir string) error {
-	if err := fsys.RemoveAll(filepath.Join(logDir, progressName)); err != nil {
-		return err
+	for _, name := range []string{originalsName, progressName, bindingName} {
+		if err := fsys.RemoveAll(filepath.Join(logDir, name)); err != nil {
+			return err
+		}
 	}
-	return fsys.RemoveAll(filepath.Join(logDir, bindingName))
+	return nil
 }
 
 // Match is how a journal relates to a binding.
@@ -149,7 +151,7 @@ type Match struct {
 }
 
 // Compare reads the journal at a path, and changes nothing.
-func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
+func (b Binding) Compare(fsys vfs.FS, logDir, path string, directoryID [16]byte) Match {
 	m := Match{Path: path}
 	h, found, err := readHead(fsys, path)
 	switch {
@@ -180,6 +182,8 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 		m.Problem = "is damaged: " + replayed.Damage[0]
 	case m.Next < b.Next:
 		m.Problem = fmt.Sprintf("is an older copy or is damaged: it lacks the last %d of %d commits", b.Next-m.Next, b.Next-1)
+	case b.isUnverifiableCopy(fsys, logDir, path):
+		m.Problem = "is a copy or is on another disk than before, and after a reboot the log directory cannot tell whether it lacks the last commits"
 	}
 	return m
 }
@@ -233,6 +237,9 @@ func (j *Journal) Bind(logDir string) (*Tracker, error) {
 
 	path := filepath.Join(logDir, progressName)
 	if err := vfs.WriteFileAtomic(j.fs, path, appendProgress(nil, j.salt, 1)); err != nil {
+		return nil, err
+	}
+	if err := t.binding.noteOriginals(j.fs, logDir); err != nil {
 		return nil, err
 	}
 	if err := t.binding.Replace(j.fs, logDir); err != nil {
