@@ -42,7 +42,7 @@ func (r *Rules) timeRange() (low, high int64) {
 
 // stamp corrects the timestamps in the header.
 func stamp(v View, r *Rules, w walked) Info {
-	info := Info{MaxTimestamp: w.maxTimestamp, OffsetOfMaxTimestamp: w.maxAt}
+	info := Info{MaxTimestamp: w.maxTimestamp, OffsetOfMaxTimestamp: w.maxAt, HasConditions: w.conditions}
 	if r.LogAppendTime {
 		info.MaxTimestamp, info.OffsetOfMaxTimestamp = r.Now, 0
 	}

@@ -43,6 +43,8 @@ type Info struct {
 	OffsetOfMaxTimestamp int32
 	// Recompressed: the batch was rebuilt.
 	Recompressed bool
+	// HasConditions is set if a record has a header of conditional appends. It is false for a batch that was not opened.
+	HasConditions bool
 }
 
 // RecordErrors: the batch is well-formed but not acceptable: INVALID_TIMESTAMP if Timestamp is set,
@@ -186,6 +188,7 @@ type walked struct {
 	maxTimestamp int64
 	maxAt        int32 // the first record that has it
 	numbered     bool  // offset deltas are 0, 1, 2, ...
+	conditions   bool  // a record has a header of conditional appends
 }
 
 // walk checks every record's form, key and timestamp. It is the hot loop of
@@ -221,7 +224,7 @@ func walk(body []byte, count int32, base int64, r *Rules) (walked, error) {
 			return w, malformed(k)
 		}
 		if headers > 0 {
-			i = skipHeaders(b, i, headers)
+			i = w.headers(b, i, headers)
 		}
 		if i != end {
 			return w, malformed(k)
@@ -341,7 +344,7 @@ func rebuild(v View, body []byte, codec Codec, r *Rules, w walked) (View, Info, 
 	if err != nil {
 		return nil, Info{}, err
 	}
-	info := Info{MaxTimestamp: w.maxTimestamp, OffsetOfMaxTimestamp: w.maxAt, Recompressed: true}
+	info := Info{MaxTimestamp: w.maxTimestamp, OffsetOfMaxTimestamp: w.maxAt, Recompressed: true, HasConditions: w.conditions}
 	if r.LogAppendTime {
 		info.MaxTimestamp, info.OffsetOfMaxTimestamp = r.Now, 0
 	}

@@ -194,6 +194,7 @@ func walkStream(in io.Reader, count int32, base int64, r *Rules) (walked, error)
 			if n < 0 {
 				s.fail(errMalformed)
 			}
+			w.conditions = w.conditions || s.atConditionHeader(n)
 			s.skip(n)
 			s.skip(s.number(5))
 		}
