@@ -30,6 +30,8 @@ import (
 //   - With acks=1 the response is sent after the append, with acks=-1 when the batches are
 //     committed or the timeout is over. The connection reads further requests meanwhile.
 //   - While the disk of a durable partition is behind, its batch waits before it is appended (produce_pace.go).
+//   - A conditional append whose condition does not hold gets INVALID_UPDATE_VERSION, once the records that
+//     decided this are committed (docs/architecture/keys-append.md).
 //   - With acks=0 there is no response, and an error closes the connection.
 //   - Other acks: INVALID_REQUIRED_ACKS. Unknown partitions, records that are not one batch and errors of
 //     the transaction are reported first.
@@ -174,6 +176,7 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 	s.turn = replica.Turn{Left: len(q.topics.B)}
 	defer s.turn.End()
 	o.Pacer, o.Turn = &s.pacer, &s.turn
+	o.Rights = producerRights{c}
 
 	var refusal error
 	badAcks := q.acks < -1 || q.acks > 1
@@ -288,6 +291,11 @@ func (s *produceState) appendPartition(
 		err = apierror.New(kerr.InvalidRecord, "records of an old format, which clients before Kafka 0.11 send")
 	} else {
 		done, err = part.Append(records, acks, o)
+	}
+
+	if conflict, ok := errors.AsType[*replica.Conflict](err); ok {
+		r.result, r.conflict, r.partition = conflict.Seen, conflict.Refusal, part
+		return true
 	}
 
 	m := s.p.cfg.Metrics

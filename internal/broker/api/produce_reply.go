@@ -44,6 +44,8 @@ type producePartitionResult struct {
 	leader    int // index in leaders; -1: none
 	message   string
 	records   []replica.RecordError
+	// conflict becomes the error when result is committed. Nothing was appended then.
+	conflict *replica.RecordErrors
 }
 
 func (p *Produce) newState(c *Call) *produceState {

@@ -105,6 +105,8 @@ func (w *produceWait) readOutcomes() {
 			if r.code == kerr.NotLeaderForPartition.Code && s.version >= 10 {
 				s.addLeader(w.listener, r, r.partition.Topic())
 			}
+		} else if r.conflict != nil {
+			s.fail(&Call{}, r, r.conflict)
 		}
 		r.partition = nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/broker/replica/verdict"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
 )
@@ -20,22 +21,37 @@ import (
 // earlier append is not written again; its Result is the original's, and is
 // waited for like the original.
 //
-// Errors are Kafka's, or a *RecordErrors around one.
+// Errors are Kafka's, or a *RecordErrors or a *Conflict around one.
 func (p *Partition) Append(records []byte, acks int16, o AppendOptions) (Result, error) {
-	v, err := p.check(records, o)
+	b, err := p.check(records, acks, o)
 	if err != nil {
 		return Result{}, err
 	}
+	if len(b.conditions) > 0 {
+		return p.appendIfExpected(&b, acks, o)
+	}
+	return p.admitAndAppend(&b, acks, o)
+}
+
+// checkedBatch is a batch as it will be stored, with the conditions that its records had; see conditional.go.
+type checkedBatch struct {
+	view       batch.View
+	conditions []verdict.Condition
+	search     conditionSearch
+}
+
+// admitAndAppend waits while the disk is behind, and then appends.
+func (p *Partition) admitAndAppend(b *checkedBatch, acks int16, o AppendOptions) (Result, error) {
 	if o.Pacer == nil || !p.role.Load().leads {
-		return p.append(v, acks, o)
+		return p.append(b, acks, o)
 	}
 
-	admission := o.Turn.admit(p, o.Pacer, len(v))
+	admission := o.Turn.admit(p, o.Pacer, len(b.view))
 	defer admission.End()
 	if admission.held && p.Unavailable() {
 		return Result{}, kerr.NotLeaderForPartition
 	}
-	return p.append(v, acks, o)
+	return p.append(b, acks, o)
 }
 
 // MaxBatch returns the present max.message.bytes.
@@ -45,18 +61,18 @@ func (p *Partition) MaxBatch() int { return p.config.Load().MaxMessageBytes }
 const maxRatio = 100
 
 // check is everything that needs no lock: frame, checksum, records.
-func (p *Partition) check(records []byte, o AppendOptions) (batch.View, error) {
+func (p *Partition) check(records []byte, acks int16, o AppendOptions) (checkedBatch, error) {
 	v, rest, err := batch.Next(records)
 	switch {
 	case errors.Is(err, batch.ErrIncomplete):
-		return nil, &Error{kerr.InvalidRecord, errors.New("no whole batch in the request")}
+		return checkedBatch{}, &Error{kerr.InvalidRecord, errors.New("no whole batch in the request")}
 	case err != nil:
-		return nil, refuse(err)
+		return checkedBatch{}, refuse(err)
 	}
 	if len(rest) > 0 {
 		// Kafka drops a torn end and refuses a second batch.
 		if _, _, err := batch.Next(rest); err == nil {
-			return nil, &Error{kerr.InvalidRecord, errors.New("more than one batch in the request")}
+			return checkedBatch{}, &Error{kerr.InvalidRecord, errors.New("more than one batch in the request")}
 		}
 	}
 
@@ -64,25 +80,32 @@ func (p *Partition) check(records []byte, o AppendOptions) (batch.View, error) {
 	attr := v.Attributes()
 	switch {
 	case o.NoZstd && attr.Codec() == batch.Zstd:
-		return nil, kerr.UnsupportedCompressionType
+		return checkedBatch{}, kerr.UnsupportedCompressionType
 	case len(v) > c.MaxMessageBytes && o.Origin == FromClient:
-		return nil, &Error{kerr.MessageTooLarge, fmt.Errorf("batch of %d bytes, max.message.bytes is %d", len(v), c.MaxMessageBytes)}
+		return checkedBatch{}, &Error{kerr.MessageTooLarge, fmt.Errorf("batch of %d bytes, max.message.bytes is %d", len(v), c.MaxMessageBytes)}
 	}
 	if o.Origin != FromClient {
-		return v, nil // built by this node
+		return checkedBatch{view: v}, nil // built by this node
 	}
 
 	if err := v.CheckCRC(); err != nil {
-		return nil, refuse(err)
+		return checkedBatch{}, refuse(err)
 	}
 	if v.BaseOffset() != 0 {
-		return nil, &Error{kerr.InvalidRecord, fmt.Errorf("base offset %d, must be 0", v.BaseOffset())}
+		return checkedBatch{}, &Error{kerr.InvalidRecord, fmt.Errorf("base offset %d, must be 0", v.BaseOffset())}
 	}
 
+	return p.checkRecords(c, v, acks, o.Rights)
+}
+
+// checkRecords applies the topic's rules to the records of a client's batch.
+func (p *Partition) checkRecords(c *TopicConfig, v batch.View, acks int16, rights ReadRights) (checkedBatch, error) {
+	isConditional := c.Keys.Conditional()
 	rules := c.Rules
+	rules.InflateAll = rules.InflateAll || isConditional
 	rules.Now = p.table.config.Now().UnixMilli()
-	if !rules.Compacted && rules.MaxInflated == 0 {
-		// The limit grows with max.message.bytes, except where the cleaner has to hold a whole body in memory.
+	if !rules.Compacted && !isConditional && rules.MaxInflated == 0 {
+		// The limit grows with max.message.bytes, except where the cleaner or the index has to hold a whole body in memory.
 		rules.MaxInflated = max(batch.DefaultMaxInflated, maxRatio*min(c.MaxMessageBytes, math.MaxInt32/maxRatio))
 	}
 	v, info, err := batch.Validate(v, rules)
@@ -90,12 +113,20 @@ func (p *Partition) check(records []byte, o AppendOptions) (batch.View, error) {
 		err = c.CheckSchemas(v)
 	}
 	if err != nil {
-		return nil, refuse(err)
+		return checkedBatch{}, refuse(err)
 	}
-	if info.Recompressed && len(v) > c.MaxMessageBytes {
-		return nil, &Error{kerr.MessageTooLarge, fmt.Errorf("batch of %d bytes after recompression, max.message.bytes is %d", len(v), c.MaxMessageBytes)}
+
+	b := checkedBatch{view: v}
+	if info.HasConditions {
+		err = p.checkWriter(c, v, acks, rights)
 	}
-	return v, nil
+	if err == nil && isConditional {
+		b, err = p.checkKeys(c, v, info.HasConditions)
+	}
+	if size := len(b.view); err == nil && size > c.MaxMessageBytes {
+		err = &Error{kerr.MessageTooLarge, fmt.Errorf("batch of %d bytes after recompression, max.message.bytes is %d", size, c.MaxMessageBytes)}
+	}
+	return b, err
 }
 
 // BeginTxn returns the verification guard for the first batch of a producer's transaction
@@ -122,10 +153,15 @@ func (p *Partition) BeginTxn(producerID int64, epoch int16, first int32, version
 }
 
 // append assigns offsets and writes.
-func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, error) {
+func (p *Partition) append(b *checkedBatch, acks int16, o AppendOptions) (Result, error) {
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
+	if p.config.Load().Keys.Conditional() {
+		p.appendMu.Lock()
+		defer p.appendMu.Unlock()
+	}
 
+	v := b.view
 	r := p.role.Load()
 	refusal := p.writeRefusal()
 	switch {
@@ -159,11 +195,21 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 	a.CallerCommits = o.CallerCommits && log.Dir().CallersCommit()
 	a.AwaitsCommit = acks == -1
 	a.Verified = o.Origin == FromClient
+	var commit Commit
+	if a.CallerCommits {
+		commit = Commit{dir: log.Dir(), hasPeers: r.hasPeers}
+	}
+	if len(b.conditions) > 0 {
+		a.Refusal = p.judge(b, log, r.epoch, commit)
+	}
 
 	n := len(v)
 	stamp := v.MaxTimestamp()
 	stamped := v.Attributes().LogAppendTime()
 	done, err := log.Append(v, a)
+	if a.Refusal != nil && errors.Is(err, a.Refusal) {
+		return Result{}, a.Refusal
+	}
 	if errors.Is(err, storage.ErrOutOfOrderSequence) && p.mayBeReplaced() {
 		// Differs from Kafka, which reports lost records although a newer leader may have the batches in between.
 		return Result{}, kerr.NotLeaderForPartition
@@ -179,10 +225,7 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 
 	res := Result{
 		BaseOffset: done.First, LastOffset: done.Last, LogAppendTime: batch.NoTimestamp,
-		LogStart: p.startOf(log), LeaderEpoch: r.epoch, Duplicate: done.Duplicate,
-	}
-	if a.CallerCommits {
-		res.Uncommitted = Commit{dir: log.Dir(), hasPeers: r.hasPeers}
+		LogStart: p.startOf(log), LeaderEpoch: r.epoch, Duplicate: done.Duplicate, Uncommitted: commit,
 	}
 	switch {
 	case done.Duplicate:

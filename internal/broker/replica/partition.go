@@ -59,6 +59,9 @@ type Partition struct {
 	compaction compactionState
 	gaps       gapState
 
+	// appendMu is held from the verdict to the write by every append to a conditional topic. It is taken after roleMu, before mu.
+	appendMu sync.Mutex
+
 	// firstDir was chosen for the log when the partition came here. It may be nil, and never changes.
 	firstDir *storage.Dir
 	// changedLane is set from the end of a follower's move, or a change of num.replica.fetchers, until its fetcher has seen that.

@@ -80,6 +80,8 @@ type AppendOptions struct {
 	Pacer Pacer
 	// Turn is shared by the appends of a request. It may be nil.
 	Turn *Turn
+	// Rights is asked if the batch has conditions, whose outcome tells which keys exist. With nil they are refused.
+	Rights ReadRights
 }
 
 // Result of an append.

@@ -106,6 +106,10 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 		}
 	}
 
+	if a.Refusal != nil {
+		return r, false, a.Refusal
+	}
+
 	lacksSpace := !cfg.Reserve && !l.dir.space.suffices(cfg.SegmentBytes, total)
 	if lacksSpace && !l.mayUseReserve(vs) {
 		return r, false, fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)

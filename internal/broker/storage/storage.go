@@ -97,6 +97,9 @@ type Append struct {
 	TimesRight bool
 	// History is that of the log from which the batches are replicated.
 	History History
+	// Refusal, if not nil, is returned instead of writing, unless the batch is a duplicate or has a wrong sequence or epoch.
+	// A conditional append that is sent again would otherwise conflict with its own record.
+	Refusal error
 }
 
 // Appended is the result of an append. For a duplicate, First and Last are those of the

@@ -91,6 +91,9 @@ func (c *composer) message(l inflight.Letter, offset int64) (message, error) {
 	}
 	m := message{c.current.Key, c.current.Value, append(plain.headers, batch.Header{Key: shareheader.Copied, Value: []byte("true")})}
 	for key, value := range c.current.Headers() {
+		if batch.IsConditionHeader(key) { // Kafka and older releases store these headers, and the topic would refuse them.
+			continue
+		}
 		// A producer must not be able to say where a letter is from.
 		if k := string(key); !strings.HasPrefix(k, shareheader.KafkaPrefix) && !strings.HasPrefix(k, shareheader.GregorPrefix) {
 			m.headers = append(m.headers, batch.Header{Key: k, Value: value})

@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+// A conditional append is written only if the last record of its key is at the expected offset. Nothing
+// may be appended between the look-up and the write. But a look-up can read a disk or the object store,
+// so one lock around both would let a single writer hold up all others. There are two steps instead:
+//
+//  1. Without a lock, search the log up to its present end.
+//  2. Under roleMu and appendMu, search what was appended meanwhile, judge, and write.
+//
+// For example, two writers expect offset 41, and both search up to the log end 50. The first one takes
+// the lock, sees that the end is still 50, and writes. The second one sees the end 51, finds its key at
+// offset 50, and gets a conflict as soon as that offset is committed.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/replica/keyread"
+	"gregor/internal/broker/replica/verdict"
+	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
+	"gregor/internal/protocol/expect"
+)
+
+// Conflict is the error of an append whose condition does not hold. The record that has won may still
+// vanish in a failover, so the client must not be told before Seen is committed.
+type Conflict struct {
+	Refusal *RecordErrors
+	// Seen ends with the last offset that the verdict has seen. It is awaited like the result of an append.
+	Seen Result
+}
+
+func (c *Conflict) Error() string { return c.Refusal.Error() }
+func (c *Conflict) Unwrap() error { return c.Refusal }
+
+// conditionCounts counts the batches with conditions of all partitions.
+type conditionCounts struct{ accepted, conflicts atomic.Int64 }
+
+// Conditions returns how many batches with conditions this node has appended, and how many had a conflict.
+func (t *Table) Conditions() (accepted, conflicts int64) {
+	return t.conditions.accepted.Load(), t.conditions.conflicts.Load()
+}
+
+// conditionSearch describes the log in which the first step has searched.
+type conditionSearch struct {
+	epoch   int32
+	history KeyHistory
+	end     int64
+	// err is why the search has failed. The append goes on, because a duplicate needs no verdict.
+	err error
+}
+
+const (
+	// maxSearches bounds how often an append starts again before it leaves that to its client.
+	maxSearches = 3
+	// maxCandidates bounds the offsets that are taken from the index at once.
+	maxCandidates = 1024
+)
+
+var (
+	errSearchOutdated = undecided(errors.New("the partition has changed during the look-up"))
+	errNotDownloaded  = errors.New("a record is still being loaded from the object store")
+)
+
+// undecided returns the error for a condition that cannot be checked. All clients retry NOT_ENOUGH_REPLICAS,
+// and know that this attempt has written nothing.
+func undecided(cause error) error {
+	if errors.Is(cause, keyread.ErrLost) { // No retry would help.
+		return &RecordErrors{Err: kerr.InvalidRecord, Message: "the condition cannot be checked, " +
+			"because the partition has lost records that may have the key; see gregor doctor"}
+	}
+	return &Error{kerr.NotEnoughReplicas, fmt.Errorf("the condition cannot be checked yet: %w", cause)}
+}
+
+// appendIfExpected appends a batch with conditions.
+func (p *Partition) appendIfExpected(b *checkedBatch, acks int16, o AppendOptions) (Result, error) {
+	for range maxSearches {
+		r, log := p.role.Load(), p.log.Load()
+		if !r.leads {
+			return Result{}, r.refusal
+		}
+		for i := range b.conditions {
+			b.conditions[i].Last = expect.Unknown
+		}
+		b.search = conditionSearch{epoch: r.epoch, history: p.KeyHistory(), end: log.End()}
+		b.search.err = p.findLastRecords(b.conditions, 0, b.search.end, downloadWait{o.Pacer, o.Turn})
+
+		res, err := p.admitAndAppend(b, acks, o)
+		if errors.Is(err, errSearchOutdated) {
+			continue
+		}
+
+		if _, isConflict := errors.AsType[*Conflict](err); isConflict {
+			p.table.conditions.conflicts.Add(1)
+		} else if err == nil && !res.Duplicate {
+			p.table.conditions.accepted.Add(1)
+		}
+		return res, err
+	}
+	return Result{}, errSearchOutdated
+}
+
+// judge is the second step. It returns why the batch must not be written, or nil. roleMu and appendMu are held.
+func (p *Partition) judge(b *checkedBatch, log *storage.Log, epoch int32, commit Commit) error {
+	end := log.End()
+	err := b.search.err
+	if err == nil {
+		err = p.findLastRecords(b.conditions, b.search.end, end, downloadWait{})
+	}
+	switch {
+	case epoch != b.search.epoch || p.KeyHistory() != b.search.history:
+		return errSearchOutdated
+	case err != nil:
+		return undecided(err)
+	}
+
+	err = verdict.Judge(b.conditions, p.startOf(log), end)
+	if conflict, ok := errors.AsType[*verdict.Conflict](err); ok {
+		seen := Result{BaseOffset: -1, LastOffset: end - 1, LogAppendTime: -1, LogStart: p.startOf(log), LeaderEpoch: epoch, Uncommitted: commit}
+		return &Conflict{Refusal: refuseRecord(kerr.InvalidUpdateVersion, conflict.Record, conflict), Seen: seen}
+	}
+	if beyondEnd, ok := errors.AsType[*verdict.Misuse](err); ok {
+		if p.mayBeReplaced() { // The client may have the offset from a newer leader.
+			return kerr.NotLeaderForPartition
+		}
+		return refuseRecord(kerr.InvalidRecord, beyondEnd.Record, beyondEnd)
+	}
+	return err
+}
+
+// findLastRecords sets Last in each condition whose key has a record in the offsets [from, upTo).
+func (p *Partition) findLastRecords(conditions []verdict.Condition, from, upTo int64, wait downloadWait) error {
+	from = max(from, p.LogStart())
+	if from >= upTo {
+		return nil
+	}
+	if err := p.IndexKeysToEnd(); err != nil {
+		return err
+	}
+
+	for i := range conditions {
+		c := &conditions[i]
+		first := max(from, c.From())
+		if first >= upTo {
+			continue
+		}
+		err := p.findLast(c, first, upTo, wait)
+		if loss := p.checkNoLoss(max(first, c.Last), upTo); loss != nil {
+			return loss
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findLast examines the index's candidates for one key, newest first. Nearly always the first one decides.
+func (p *Partition) findLast(c *verdict.Condition, from, upTo int64, wait downloadWait) error {
+	for limit := 1; from < upTo; limit = min(4*limit, maxCandidates) {
+		found := p.FindKey(keyindex.Query{Key: c.Key, From: from, UpTo: upTo, Backward: true, Limit: limit})
+		for _, offset := range found.Offsets {
+			has, err := p.hasKeyAt(c, offset, wait)
+			if err != nil {
+				return err
+			}
+			if has {
+				c.Last = offset
+				return nil
+			}
+		}
+
+		if gap := found.Unindexed; !gap.IsEmpty() {
+			return fmt.Errorf("the index by key lacks the offsets %d to %d", gap.First, gap.Next-1)
+		}
+		upTo = found.Reached
+	}
+	return nil
+}
+
+// hasKeyAt tells whether a candidate is a record of the key, and not a collision of hashes or a record that compaction has removed.
+func (p *Partition) hasKeyAt(c *verdict.Condition, offset int64, wait downloadWait) (bool, error) {
+	if offset == c.Expected && !p.log.Load().MayBeCompacted(offset+1) {
+		return true, nil // The client and the index agree, so the usual append reads no record.
+	}
+	for {
+		has, pending, err := p.confirmKey(c.Key, offset)
+		if err != nil || pending == nil {
+			return has, err
+		}
+		if !wait.until(pending) {
+			return false, errNotDownloaded
+		}
+	}
+}
+
+// downloadWait lets a look-up wait for the object store as long as its request may wait for a disk. The zero value never waits.
+type downloadWait struct {
+	pacer Pacer
+	turn  *Turn
+}
+
+// until tells whether the download has ended in time.
+func (w downloadWait) until(pending Pending) (inTime bool) {
+	if w.pacer == nil {
+		return false
+	}
+	if w.turn != nil {
+		w.turn.End() // Other writers can use the disk meanwhile.
+	}
+
+	ended := make(signal, 1)
+	pending.Notify(ended)
+	w.pacer.Hold(func(ctx context.Context) {
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+		inTime = ctx.Err() == nil
+	})
+	return inTime
+}
