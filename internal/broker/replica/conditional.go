@@ -81,16 +81,9 @@ func undecided(cause error) error {
 // appendIfExpected appends a batch with conditions.
 func (p *Partition) appendIfExpected(b *checkedBatch, acks int16, o AppendOptions) (Result, error) {
 	for range maxSearches {
-		r, log := p.role.Load(), p.log.Load()
-		if !r.leads {
-			return Result{}, r.refusal
+		if err := p.searchConditions(b, downloadWait{o.Pacer, o.Turn}); err != nil {
+			return Result{}, err
 		}
-		for i := range b.conditions {
-			b.conditions[i].Last = expect.Unknown
-		}
-		b.search = conditionSearch{epoch: r.epoch, history: p.KeyHistory(), end: log.End()}
-		b.search.err = p.findLastRecords(b.conditions, 0, b.search.end, downloadWait{o.Pacer, o.Turn})
-
 		res, err := p.admitAndAppend(b, acks, o)
 		if errors.Is(err, errSearchOutdated) {
 			continue
@@ -104,6 +97,21 @@ func (p *Partition) appendIfExpected(b *checkedBatch, acks int16, o AppendOption
 		return res, err
 	}
 	return Result{}, errSearchOutdated
+}
+
+// searchConditions is the first step. It fails only if this node does not lead.
+func (p *Partition) searchConditions(b *checkedBatch, wait downloadWait) error {
+	r := p.role.Load()
+	if !r.leads {
+		return r.refusal
+	}
+
+	for i := range b.conditions {
+		b.conditions[i].Last = expect.Unknown
+	}
+	b.search = conditionSearch{epoch: r.epoch, history: p.KeyHistory(), end: p.LogEnd()}
+	b.search.err = p.findLastRecords(b.conditions, 0, b.search.end, wait)
+	return nil
 }
 
 // judge is the second step. It returns why the batch must not be written, or nil. roleMu and appendMu are held.
@@ -120,9 +128,10 @@ func (p *Partition) judge(b *checkedBatch, log *storage.Log, epoch int32, commit
 		return undecided(err)
 	}
 
-	err = verdict.Judge(b.conditions, p.startOf(log), end)
+	start := p.startOf(log)
+	err = verdict.Judge(b.conditions, start, end)
 	if conflict, ok := errors.AsType[*verdict.Conflict](err); ok {
-		seen := Result{BaseOffset: -1, LastOffset: end - 1, LogAppendTime: -1, LogStart: p.startOf(log), LeaderEpoch: epoch, Uncommitted: commit}
+		seen := Result{BaseOffset: -1, LastOffset: end - 1, LogAppendTime: -1, LogStart: start, LeaderEpoch: epoch, Uncommitted: commit}
 		return &Conflict{Refusal: refuseRecord(kerr.InvalidUpdateVersion, conflict.Record, conflict), Seen: seen}
 	}
 	if beyondEnd, ok := errors.AsType[*verdict.Misuse](err); ok {

@@ -57,7 +57,8 @@
 //   - Applying metadata: table.go, openlogs.go, layout.go, disk_queues.go, brokers.go,
 //     left_closed.go.
 //   - One partition: partition.go, types.go, waiters.go, errors.go.
-//   - Writing as the leader: append.go, admission.go, caller_commit.go, import.go, log_start.go.
+//   - Writing as the leader: append.go, admission.go, caller_commit.go, import.go, log_start.go,
+//     conditional*.go.
 //   - Reading: read.go, batches.go, offsets.go.
 //   - Following: follow.go, follower_state.go, fetch*.go, flush_notices.go, throttle.go,
 //     truncate.go, keep_truncated.go, compaction.go.

@@ -96,6 +96,7 @@ type Table struct {
 	generation  int64 // the highest that a directory may have; it belongs to RaiseGeneration
 
 	truncationEvents TruncationEvents
+	conditions       conditionCounts
 
 	mu     sync.RWMutex
 	topics map[string]*topic

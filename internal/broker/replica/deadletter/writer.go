@@ -82,7 +82,7 @@ func (w *Writer) topic(ctx context.Context, name string) (*meta.Topic, error) {
 	if v, _ := img.Settings(meta.TopicResource, name).Get(enableConfig); !config.IsTrue(v) {
 		return nil, fmt.Errorf("it needs %s=true", enableConfig)
 	}
-	if v, _ := img.Settings(meta.TopicResource, name).Get(config.TopicKeys); config.ParseKeyMode(v).Conditional() {
+	if v, _ := img.Settings(meta.TopicResource, name).Get(config.TopicKeys); config.IsConditional(v) {
 		return nil, fmt.Errorf("it has %s=conditional, but dead letters are not partitioned by key", config.TopicKeys)
 	}
 	return topic, nil
