@@ -49,9 +49,9 @@ var RetentionKeys = []string{"cleanup.policy", "delete.retention.ms", "min.compa
 // limit, because a broker's properties file can change without the controller's consent.
 func IsRetentionLimit(key string) bool { return key == "retention.ms" || key == "retention.bytes" }
 
-// inheritsNoLimit tells whether a property of a topic with these settings is NoLimit unless the topic sets it.
-func inheritsNoLimit(key string, overrides map[string]string) bool {
-	return IsRetentionLimit(key) && IsProtected(overrides[TopicProtected])
+// InheritsNoLimit tells whether a property of a topic with these settings is NoLimit unless the topic sets it.
+func InheritsNoLimit(key string, overrides map[string]string) bool {
+	return IsRetentionLimit(key) && (IsProtected(overrides[TopicProtected]) || IsConditional(overrides[TopicKeys]))
 }
 
 // NoLimit is the value of a limit of retention that keeps all records.

@@ -3,7 +3,7 @@
 package config
 
 // topicTable holds the properties of topics, in the order of their names.
-var topicTable = byName(topicRows, schemaCheckRows("key"), schemaCheckRows("value"), consoleRows, readOnlyRows, protectedRows)
+var topicTable = byName(topicRows, schemaCheckRows("key"), schemaCheckRows("value"), consoleRows, readOnlyRows, protectedRows, keysRows)
 
 var topicRows = []Property{
 	{

@@ -57,6 +57,7 @@ type Topic struct {
 	MinInsyncReplicas int
 	ReadOnly          bool
 	Protected         bool
+	Keys              KeyMode
 
 	SchemaChecks SchemaChecks
 	Remote       RemoteTopic
@@ -140,7 +141,7 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 		if !ok {
 			return nil
 		}
-		if inheritsNoLimit(name, overrides) {
+		if InheritsNoLimit(name, overrides) {
 			raw = NoLimit
 		}
 		v, err := p.parse(raw)
@@ -201,6 +202,7 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 		MinInsyncReplicas: int(long("min.insync.replicas")),
 		ReadOnly:          flag(TopicReadOnly),
 		Protected:         flag(TopicProtected),
+		Keys:              ParseKeyMode(text(TopicKeys)),
 	}
 	t.Remote = readRemoteTopic(flag, long)
 	t.Remote.Backup = t.Remote.Backup && b.Tier.Backup && !IsInternal(name)
@@ -256,6 +258,11 @@ func (b *Broker) ValidateTopic(overrides map[string]string) error {
 	problems := Topics.validate(overrides)
 	if len(problems) == 0 {
 		all := overlay(b.topicDefaults, overrides)
+		for _, key := range RetentionKeys {
+			if _, own := overrides[key]; !own && IsRetentionLimit(key) && IsConditional(overrides[TopicKeys]) {
+				all[key] = NoLimit
+			}
+		}
 		if err := errors.Join(validateTopicTogether(all), b.validateTiering(all)); err != nil {
 			problems = append(problems, err)
 		}
@@ -330,7 +337,7 @@ func (s *Settings) describeResource(t *Table, defaults, overrides map[string]str
 			continue
 		}
 		d := Described{Name: p.Name, Type: p.Type, Doc: p.Doc, Source: SourceDefault}
-		if !given && own == SourceTopic && inheritsNoLimit(p.Name, overrides) {
+		if !given && own == SourceTopic && InheritsNoLimit(p.Name, overrides) {
 			d.Value = NoLimit
 			out = append(out, d)
 			continue

@@ -37,6 +37,10 @@ const SafeguardLevel = 6
 // JournalLevel is the lowest level of GregorVersion at which a node compresses the commits of its journals.
 const JournalLevel = 7
 
+// KeysLevel is the lowest level of GregorVersion with the topic setting gregor.keys. An earlier release would store conditions
+// unchecked, and would truncate a log without removing its key index.
+const KeysLevel = 8
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.

@@ -52,6 +52,9 @@ var released = map[string]int{
 	"TagGroupActivity":       10000,
 	"TagPolicy":              10000,
 	"TagAllMechanisms":       10000,
+	"TagKeyQuery":            10030,
+	"TagKeyPage":             10030,
+	"TagKeyIndex":            10001,
 
 	"KeyRaftStep":      32000,
 	"KeyQuorumFetch":   32001,
@@ -139,6 +142,10 @@ func TestReleasedJSONStays(t *testing.T) {
 	assert.Equal(t, "damage", string(assert.Must(json.Marshal(damage))),
 		`{"damaged":[[1,2]],"waits_for":[3],"repaired":4,"lost":[[5,6]],"gaps":[[7,8]],"gaps_open":true,"truncated":[[9,10]]}`)
 	assert.Equal(t, "no damage", string(assert.Must(json.Marshal(LogDamage{}))), `{}`)
+
+	index := KeyIndex{Bytes: 1, Runs: 2, Unindexed: 3, Incomplete: true, Problem: "p"}
+	assert.Equal(t, "key index", string(assert.Must(json.Marshal(index))),
+		`{"bytes":1,"runs":2,"unindexed":3,"incomplete":true,"problem":"p"}`)
 
 	problems := []CoordinatorProblem{{}, {Topic: "t", Partition: 1, Failing: "f", Lost: []LostOffsets{{2, 3, "r"}}, Losses: 4}}
 	assert.Equal(t, "problems", string(assert.Must(json.Marshal(problems))),

@@ -15,6 +15,19 @@ type LogDamage struct {
 	Truncated [][2]int64 `json:"truncated,omitempty"`
 }
 
+// KeyIndex is the JSON in TagKeyIndex: the state of one replica's key index.
+type KeyIndex struct {
+	// Bytes is the size of the index on disk, which is not part of the log's size.
+	Bytes int64 `json:"bytes"`
+	Runs  int   `json:"runs"`
+	// Unindexed is the number of offsets that a read by key has to scan.
+	Unindexed int64 `json:"unindexed,omitempty"`
+	// Incomplete tells that the index lacks more than the newest records, so that the replica cannot judge every condition.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// Problem is the error of the last attempt to extend the index. It is tried again.
+	Problem string `json:"problem,omitempty"`
+}
+
 // CoordinatorProblem is an element of the JSON in TagCoordinatorProblems: a partition of an internal topic that its
 // coordinator could not load, or not completely.
 type CoordinatorProblem struct {

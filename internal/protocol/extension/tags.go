@@ -33,6 +33,14 @@ const (
 	TagHistory = 10020
 )
 
+// The tags of a partition in a consumer's Fetch request that reads by key, and in its response.
+const (
+	// TagKeyQuery, in the request, has a KeyQuery.
+	TagKeyQuery = 10030
+	// TagKeyPage, in the response, has a KeyPage.
+	TagKeyPage = 10030
+)
+
 // The tags of DescribeLogDirs and its response. Each carries a Call; package diagnose/brokercall gives them their types.
 const (
 	// TagActivity asks for a page of the broker's activity report.
@@ -54,6 +62,9 @@ const TagAdopt = 10001
 
 // TagDamage, in a partition of a DescribeLogDirs response, has a LogDamage. A partition without damage has no tag.
 const TagDamage = 10000
+
+// TagKeyIndex, in a partition of a DescribeLogDirs response, has a KeyIndex. A partition without a key index has no tag.
+const TagKeyIndex = 10001
 
 // The tags of BrokerRegistration.
 const (

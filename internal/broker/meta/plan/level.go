@@ -24,7 +24,11 @@ func CheckLevel(img *meta.Image, level int16) error {
 
 // checkSettingsLevel refuses to make a topic tiered before the cluster can record pointers, and read-only while a leader
 // of an earlier release may still take its records. It refuses to protect one while such a node may still delete them.
+// The settings are checked from the highest level down.
 func checkSettingsLevel(img *meta.Image, r meta.Resource, settings map[string]string) error {
+	if _, set := settings[config.TopicKeys]; set && r.Type == meta.TopicResource {
+		return CheckLevel(img, meta.KeysLevel)
+	}
 	if _, set := settings[config.TopicProtected]; set && r.Type == meta.TopicResource {
 		return CheckLevel(img, meta.SafeguardLevel)
 	}

@@ -58,12 +58,15 @@ func checkTopicProtection(img *meta.Image, topic string, all map[string]string, 
 	}
 	for _, key := range config.RetentionKeys {
 		inherited, _ := schema.Default(meta.TopicResource, key)
+		if config.IsRetentionLimit(key) && isConditional(img, topic) {
+			inherited = config.NoLimit
+		}
 		from, had := old.Get(key)
 		to, has := all[key]
 		if !had {
 			from = inherited
 		}
-		if !had && config.IsRetentionLimit(key) && config.IsProtected(all[config.TopicProtected]) {
+		if !had && config.InheritsNoLimit(key, all) {
 			if !has {
 				continue
 			}

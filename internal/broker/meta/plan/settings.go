@@ -213,6 +213,9 @@ func alter(img *meta.Image, r meta.Resource, old meta.Settings, changes map[stri
 	if err := checkSettingsLevel(img, r, all); err != nil {
 		return nil, err
 	}
+	if err := checkKeyMode(img, r, all); err != nil {
+		return nil, err
+	}
 	if err := checkProtection(img, r, all, schema); err != nil {
 		return nil, err
 	}

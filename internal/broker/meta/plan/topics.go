@@ -116,7 +116,11 @@ func createTopic(
 	if err != nil {
 		return result, nil, err
 	}
-	if err := checkSettingsLevel(img, meta.Resource{Type: meta.TopicResource, Name: t.Topic}, set); err != nil {
+	resource := meta.Resource{Type: meta.TopicResource, Name: t.Topic}
+	if err := checkSettingsLevel(img, resource, set); err != nil {
+		return result, nil, err
+	}
+	if err := checkKeyMode(img, resource, set); err != nil {
 		return result, nil, err
 	}
 	parts, err := newTopicPartitions(img, t, env)
@@ -429,6 +433,8 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 		return nil, fail(kerr.InvalidPartitions, "Topic already has %d partition(s).", have)
 	case more < 0:
 		return nil, fail(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", t.Topic, have, t.Count)
+	case isConditional(img, t.Topic):
+		return nil, fail(kerr.PolicyViolation, "Topic %s has gregor.keys=conditional, so its number of partitions is fixed. More partitions would separate keys from their earlier records.", t.Topic)
 	case t.Assignment != nil && len(t.Assignment) != more:
 		return nil, fail(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", more, len(t.Assignment))
 	case more > room:
