@@ -42,6 +42,10 @@ type TopicConfig struct {
 	ReadOnly bool
 	// Protected refuses DeleteRecords.
 	Protected bool
+	// Keys is the value of gregor.keys.
+	Keys config.KeyMode
+	// Partitions is the number of partitions of a conditional topic, which never changes. It is 0 for other topics.
+	Partitions int32
 	// Import is the state of a topic whose batches come from elsewhere, or nil; see import.go.
 	Import *meta.Import
 	// Remote says what goes to the store; see tiered.go. Log has the local retention of a tiered topic, and these the total one.

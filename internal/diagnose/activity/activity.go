@@ -120,6 +120,10 @@ type Node struct {
 	Uncleanable int `json:"uncleanable,omitempty"`
 	// StuckMoves are the replicas that reassignments add to this broker, and that have long copied nothing.
 	StuckMoves []StuckMove `json:"stuck_moves,omitempty"`
+	// KeyIndexes are the key indexes of this broker that are incomplete.
+	KeyIndexes []KeyIndex `json:"key_indexes,omitempty"`
+	// UnsafeConditional are the conditional topics on this broker whose settings allow the loss of acknowledged records.
+	UnsafeConditional []string `json:"unsafe_conditional,omitempty"`
 	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
 	KeptLogs int64 `json:"kept_logs,omitempty"`
 	// RetentionHeld tells that the broker removes no records by retention or compaction.
@@ -137,6 +141,17 @@ type StuckMove struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Leader    int32  `json:"leader"`
+}
+
+// KeyIndex is the incomplete key index of one replica.
+type KeyIndex struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Unindexed int64  `json:"unindexed"` // offsets
+	// Judges tells that the replica leads a conditional topic, whose appends therefore wait for the index.
+	Judges bool `json:"judges,omitempty"`
+	// Problem is why the index makes no progress. It is empty while the index is being built.
+	Problem string `json:"problem,omitempty"`
 }
 
 // Damage is that of one replica.

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"iter"
 	"strconv"
+
+	"gregor/internal/protocol/batch"
 )
 
 // Setting is the topic setting that turns on the key index. Indexed and Conditional are its values.
@@ -21,9 +23,9 @@ const (
 
 const (
 	// Header has the offset at which the producer expects the last record of the key, as decimal text, or "none".
-	Header = "gregor.expect"
+	Header = batch.ExpectHeader
 	// TogetherHeader has a Group, as ID/COUNT.
-	TogetherHeader = "gregor.together"
+	TogetherHeader = batch.TogetherHeader
 )
 
 // None is the last offset of a key that has no record.
@@ -47,7 +49,7 @@ type Group struct {
 }
 
 // IsHeader tells whether a header belongs to a condition.
-func IsHeader(name []byte) bool { return string(name) == Header || string(name) == TogetherHeader }
+func IsHeader(name []byte) bool { return batch.IsConditionHeader(name) }
 
 // FromHeaders reads the condition of a record. found tells that the record has one of the two headers, even a malformed one.
 func FromHeaders(headers iter.Seq2[[]byte, []byte]) (c Condition, found bool, err error) {

@@ -35,6 +35,9 @@ type KeyPage struct {
 	End int64
 	// Done tells that nothing of the range is left to search.
 	Done bool
+	// Indexed tells that the topic has gregor.keys, and Conditional that its value is conditional. A client thus needs
+	// no right to describe the topic's settings.
+	Indexed, Conditional bool
 }
 
 const (
@@ -42,11 +45,21 @@ const (
 	keyPageSize        = 1 + 8 + 8
 )
 
+// flagBackward is the only flag of a query.
+const flagBackward = 1
+
+// The flags of a page.
+const (
+	flagDone = 1 << iota
+	flagIndexed
+	flagConditional
+)
+
 var errKeyPage = errors.New("the broker's answer to a read by key is malformed")
 
 // Append appends the content of TagKeyQuery to b.
 func (q KeyQuery) Append(b []byte) []byte {
-	b = appendFlag(b, q.Backward)
+	b = append(b, flagIf(q.Backward, flagBackward))
 	b = binary.BigEndian.AppendUint32(b, uint32(q.Limit))
 	b = binary.BigEndian.AppendUint64(b, uint64(q.Before))
 	return append(b, q.Key...)
@@ -58,11 +71,11 @@ func (q KeyQuery) Set(tags *kmsg.Tags) { tags.Set(TagKeyQuery, q.Append(nil)) }
 // ParseKeyQuery reads the content of TagKeyQuery. The key refers to b. An unknown flag could change the meaning of the
 // query, so it gets kerr.InvalidRequest like any malformed content.
 func ParseKeyQuery(b []byte) (KeyQuery, error) {
-	if len(b) < keyQueryHeaderSize || b[0] > 1 {
+	if len(b) < keyQueryHeaderSize || b[0]&^flagBackward != 0 {
 		return KeyQuery{}, kerr.InvalidRequest
 	}
 	q := KeyQuery{
-		Key: b[keyQueryHeaderSize:], Backward: b[0] == 1,
+		Key: b[keyQueryHeaderSize:], Backward: b[0]&flagBackward != 0,
 		Limit: int32(binary.BigEndian.Uint32(b[1:])), Before: int64(binary.BigEndian.Uint64(b[5:])),
 	}
 	if q.Limit < 0 || q.Before < 0 {
@@ -82,7 +95,7 @@ func FindKeyQuery(tags *kmsg.Tags) (q KeyQuery, found bool, err error) {
 
 // Append appends the content of TagKeyPage to b.
 func (p KeyPage) Append(b []byte) []byte {
-	b = appendFlag(b, p.Done)
+	b = append(b, flagIf(p.Done, flagDone)|flagIf(p.Indexed, flagIndexed)|flagIf(p.Conditional, flagConditional))
 	b = binary.BigEndian.AppendUint64(b, uint64(p.Reached))
 	return binary.BigEndian.AppendUint64(b, uint64(p.End))
 }
@@ -100,12 +113,15 @@ func FindKeyPage(tags *kmsg.Tags) (p KeyPage, found bool, err error) {
 	if len(b) < keyPageSize {
 		return KeyPage{}, true, errKeyPage
 	}
-	return KeyPage{Reached: int64(binary.BigEndian.Uint64(b[1:])), End: int64(binary.BigEndian.Uint64(b[9:])), Done: b[0]&1 != 0}, true, nil
+	return KeyPage{
+		Reached: int64(binary.BigEndian.Uint64(b[1:])), End: int64(binary.BigEndian.Uint64(b[9:])),
+		Done: b[0]&flagDone != 0, Indexed: b[0]&flagIndexed != 0, Conditional: b[0]&flagConditional != 0,
+	}, true, nil
 }
 
-func appendFlag(b []byte, set bool) []byte {
+func flagIf(set bool, flag byte) byte {
 	if set {
-		return append(b, 1)
+		return flag
 	}
-	return append(b, 0)
+	return 0
 }

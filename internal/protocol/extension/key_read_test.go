@@ -48,8 +48,8 @@ func TestAKeyPageIsAbsentWholeOrAnError(t *testing.T) {
 		t.Errorf("without the tag: %v, %v; want no page", found, err)
 	}
 
-	page := KeyPage{Reached: 1, End: 2, Done: true}
-	assert.Equal(t, "bytes", hex.EncodeToString(page.Append(nil)), "0100000000000000010000000000000002")
+	page := KeyPage{Reached: 1, End: 2, Done: true, Conditional: true}
+	assert.Equal(t, "bytes", hex.EncodeToString(page.Append(nil)), "0500000000000000010000000000000002")
 	page.Set(&tags)
 	if got, found, err := FindKeyPage(&tags); got != page || !found || err != nil {
 		t.Errorf("%v, %v, %v; want %v", got, found, err, page)

@@ -87,6 +87,10 @@ func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck S
 	if t.Remote.Tiered {
 		setLocalRetention(&c.Log, t.Remote)
 	}
+	c.Keys = t.Keys
+	if topic := img.Topic(name); topic != nil && t.Keys.Conditional() {
+		c.Partitions = int32(topic.Len())
+	}
 	c.CheckSchemas = schemaCheck(name, t.SchemaChecks)
 	if codec, ok := codecs[t.CompressionType]; ok {
 		c.Rules.Recompress, c.Rules.Codec = true, codec
