@@ -221,6 +221,9 @@ func (p *Partition) append(b *checkedBatch, acks int16, o AppendOptions) (Result
 
 	if !done.Duplicate {
 		p.wrote(log.End(), log.Flushed(), n, p.now())
+		if len(b.conditions) > 0 {
+			p.indexAppended(v) // The next condition then need not read this batch.
+		}
 	}
 
 	res := Result{

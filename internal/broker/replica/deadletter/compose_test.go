@@ -8,10 +8,24 @@ import (
 	"testing"
 
 	"gregor/internal/broker/replica"
+	"gregor/internal/broker/replica/inflight"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
 )
+
+func TestACopyLacksStoredConditions(t *testing.T) {
+	t.Parallel()
+	b := batch.NewBuilder(batch.None)
+	b.Append(1, nil, nil, batch.Header{Key: "kept"}, batch.Header{Key: batch.ExpectHeader}, batch.Header{Key: batch.TogetherHeader})
+	v := assert.Must(b.Bytes())
+	c := composer{source: &replica.Partition{}, copies: true, maxBytes: batchBytes, read: func(replica.ReadRequest) (replica.Read, error) {
+		return replica.Read{Slice: storage.Slice{Bytes: v, N: len(v)}}, nil
+	}}
+
+	m := assert.Must(c.message(inflight.Letter{}, 0))
+	assert.Equal(t, "the last header", m.headers[len(m.headers)-1].Key, "kept")
+}
 
 func TestALargeBatchIsCopiedInParts(t *testing.T) {
 	t.Parallel()
