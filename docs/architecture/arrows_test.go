@@ -20,7 +20,7 @@ import (
 
 var (
 	repository     = os.DirFS("../..")
-	productFolders = []string{"cmd", "internal", "broker", "streams", "connect"}
+	productFolders = []string{"cmd", "internal", "broker", "streams", "connect", "keys"}
 
 	impureImports = []string{"sync", "sync/atomic", "context", "os", "net", "math/rand", "math/rand/v2", "crypto/rand"}
 	impureCalls   = []string{

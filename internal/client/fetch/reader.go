@@ -96,10 +96,15 @@ func (r *Reader) fetch(ctx context.Context, req Request) (Response, error) {
 		via = r.Via(leader.ID, r.metadata.Brokers)
 	}
 	resp, err := req.Send(ctx, leader, via)
+	return resp, MarkConnectionError(err)
+}
+
+// MarkConnectionError makes kerr.IsRetriable accept the failure of a connection, and returns any other error unchanged.
+func MarkConnectionError(err error) error {
 	if isConnectionError(err) {
-		return Response{}, fmt.Errorf("%w: %w", kerr.NetworkException, err)
+		return fmt.Errorf("%w: %w", kerr.NetworkException, err)
 	}
-	return resp, err
+	return err
 }
 
 func (r *Reader) describe(ctx context.Context) error {
@@ -123,7 +128,7 @@ func isConnectionError(err error) bool {
 	if _, hasCode := errors.AsType[*kerr.Error](err); hasCode || err == nil {
 		return false
 	}
-	for _, final := range []error{context.Canceled, context.DeadlineExceeded, kgo.ErrClientClosed, ErrIncomplete} {
+	for _, final := range []error{context.Canceled, context.DeadlineExceeded, kgo.ErrClientClosed, ErrIncomplete, ErrLostRecords} {
 		if errors.Is(err, final) {
 			return false
 		}

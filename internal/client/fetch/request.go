@@ -20,6 +20,7 @@ import (
 	"gregor/internal/base/wait"
 	"gregor/internal/client/bounded"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/extension"
 )
 
 // ErrIncomplete means that a response lacks what was asked for, and gives no reason.
@@ -32,11 +33,16 @@ type Request struct {
 	MaxBytes  int32
 	Committed bool          // Open and aborted transactions are left out.
 	MaxWait   time.Duration // The leader waits so long for a first batch.
+	// Key asks only for the records of one key. A leader that does not filter the topic answers as if Key were nil.
+	Key *extension.KeyQuery
 }
 
-// Response is what a leader sent for a Request. It has no error, and is empty only if there is no batch below End.
+// Response is what a leader sent for a Request. It has no error. Without a Page, it is empty only if there is no batch below End.
 type Response struct {
 	*kmsg.FetchResponseTopicPartition
+	// Page is set if the leader has filtered by Request.Key. A page that is not done has searched at least one offset.
+	Page *extension.KeyPage
+
 	topic   string
 	request Request
 }
@@ -62,10 +68,10 @@ func (r Request) Send(ctx context.Context, leader Leader, via kmsg.Requestor) (R
 			continue
 		}
 		got := Response{FetchResponseTopicPartition: partition, topic: leader.Topic, request: r}
-		if len(got.RecordBatches) > 0 || r.Offset >= got.End() {
-			return got, nil
+		if got.Page, err = r.pageOf(partition); err != nil {
+			return Response{}, err
 		}
-		remote, err := r.isRemote(ctx, leader, via)
+		remote, err := got.awaitsStore(ctx, leader, via)
 		if err != nil {
 			return Response{}, err
 		}
@@ -76,6 +82,17 @@ func (r Request) Send(ctx context.Context, leader Leader, via kmsg.Requestor) (R
 			return Response{}, fmt.Errorf("the leader still reads offset %d from its store: %w", r.Offset, err)
 		}
 	}
+}
+
+// awaitsStore tells whether the response is empty only because the leader has not read the records yet.
+func (r Response) awaitsStore(ctx context.Context, leader Leader, via kmsg.Requestor) (bool, error) {
+	switch {
+	case r.Page != nil:
+		return !r.pageAdvances(), nil
+	case len(r.RecordBatches) > 0 || r.request.Offset >= r.End():
+		return false, nil
+	}
+	return r.request.isRemote(ctx, leader, via)
 }
 
 // remotePause is the time between two fetches of records that the leader downloads.
@@ -121,6 +138,10 @@ func (r Request) message(leader Leader) *kmsg.FetchRequest {
 		req.MinBytes = 1
 		req.MaxWaitMillis = int32(r.MaxWait.Milliseconds())
 	}
+	if r.Key != nil {
+		r.Key.Set(&partition.UnknownTags)
+		req.MinBytes, req.MaxWaitMillis = 0, keyWaitMillis
+	}
 	req.Topics = []kmsg.FetchRequestTopic{{
 		Topic:      leader.Topic,
 		TopicID:    leader.TopicID,
@@ -145,10 +166,14 @@ func (r Request) partitionOf(resp *kmsg.FetchResponse) (*kmsg.FetchResponseTopic
 	if partition.Partition != r.Partition {
 		return nil, ErrIncomplete
 	}
+	if r.Key != nil && partition.ErrorCode == kerr.CorruptMessage.Code {
+		return nil, fmt.Errorf("partition %d: %w", r.Partition, ErrLostRecords)
+	}
 	if err := kerr.ErrorForCode(partition.ErrorCode); err != nil {
 		return nil, err
 	}
-	if throttled && len(partition.RecordBatches) == 0 {
+	_, hasPage := extension.Find(&partition.UnknownTags, extension.TagKeyPage)
+	if throttled && len(partition.RecordBatches) == 0 && !hasPage {
 		return nil, nil
 	}
 	return partition, nil
@@ -195,7 +220,9 @@ func (r Response) Records(decompressor kgo.Decompressor, pools ...kgo.Pool) (_ [
 		options.IsolationLevel = kgo.ReadCommitted()
 	}
 	decoded, next := kgo.ProcessFetchPartition(options, r.FetchResponseTopicPartition, decompressor, nil)
-	if next > offset || len(r.RecordBatches) == 0 {
+	// The caller continues after the whole page, so a part of a page would hide the other records.
+	partOfPage := r.Page != nil && decoded.Err != nil
+	if (next > offset && !partOfPage) || len(r.RecordBatches) == 0 {
 		return decoded.Records, max(next, offset), nil
 	}
 	cause := decoded.Err

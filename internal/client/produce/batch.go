@@ -97,7 +97,7 @@ func (b *Batch) seal(s sequence, transactional bool, compressor kgo.Compressor) 
 		return nil, fmt.Errorf("%w: %w", kerr.InvalidRecord, err)
 	}
 	if compressor != nil {
-		encoded = compress(encoded, compressor)
+		encoded = Compress(encoded, compressor)
 	}
 	b.sealed = encoded
 	b.sealedFor = s
@@ -106,9 +106,9 @@ func (b *Batch) seal(s sequence, transactional bool, compressor kgo.Compressor) 
 
 var compressionBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-// compress returns plain itself unless compression makes it smaller, so that a batch
+// Compress returns plain itself unless compression makes it smaller, so that a batch
 // never exceeds a limit that its records were measured against.
-func compress(plain batch.View, compressor kgo.Compressor) batch.View {
+func Compress(plain batch.View, compressor kgo.Compressor) batch.View {
 	buffer := compressionBuffers.Get().(*bytes.Buffer)
 	defer compressionBuffers.Put(buffer)
 	buffer.Reset()
