@@ -84,7 +84,7 @@ func TestBesidePeers(t *testing.T) {
 		period = 5 * time.Second
 	}
 
-	for _, row := range peerRows() {
+	for _, row := range append(peerRows(), keyRows()...) {
 		if testing.Short() && !row.short {
 			continue
 		}
@@ -166,6 +166,7 @@ type topicPlan struct {
 	partitions           int
 	replicas             []int32
 	batches, recordBytes int
+	keys                 string // It is the value of gregor.keys, or empty.
 }
 
 var (
@@ -220,6 +221,9 @@ func newScene(t *testing.T, program string, properties ...string) *scene {
 func (s *scene) create(c conn, plan topicPlan) {
 	topic := kmsg.CreateTopicsRequestTopic{Topic: plan.name, NumPartitions: -1, ReplicationFactor: -1}
 	topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new(fmt.Sprint(len(plan.replicas)))}}
+	if plan.keys != "" {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "gregor.keys", Value: &plan.keys})
+	}
 	for p := range int32(plan.partitions) {
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment,
 			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: plan.replicas})

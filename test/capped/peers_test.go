@@ -26,6 +26,7 @@ const (
 	slow    manner = "slow"    // It moves slowRate bytes a second, without a pause.
 	stalled manner = "stalled" // It stops in the middle of a request or a response.
 	idle    manner = "idle"    // It has nothing to do. A consumer waits for records, and the others keep their connections open.
+	busy    manner = "busy"    // It asks again as fast as it gets responses.
 )
 
 const (
@@ -47,7 +48,9 @@ type peerKind struct {
 }
 
 func peerKinds() []peerKind {
-	counts := func(busy, idlers int) map[manner]int { return map[manner]int{slow: busy, stalled: busy, idle: idlers} }
+	counts := func(active, idlers int) map[manner]int {
+		return map[manner]int{slow: active, stalled: active, idle: idlers}
+	}
 	return []peerKind{
 		{name: "consumers", count: counts(60, 120), peer: crowdConsumer, healthy: healthyConsumer},
 		{name: "share-consumers", count: counts(10, 10), peer: crowdShareConsumer, healthy: healthyShareConsumer},

@@ -4,6 +4,7 @@ package api
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"time"
 
@@ -29,7 +30,7 @@ import (
 //     diverging epoch or a preferred replica is returned at once.
 //   - Records below the local start of a tiered partition are downloaded, for which the request waits up to
 //     remote.fetch.max.wait.ms. The download goes on for the next request if other partitions have min bytes before.
-//   - fetch_session.go describes sessions.
+//   - fetch_session.go describes sessions, and fetch_key.go reads by key.
 //   - Records are sent from the log's file without being copied.
 //
 // Versions:
@@ -84,6 +85,7 @@ type Fetch struct {
 
 	replicaSessions replicaSessions
 	turns           connectionTurns
+	keyTurns        *keyTurns
 }
 
 // NewFetch returns a Fetch.
@@ -95,7 +97,7 @@ func NewFetch(cfg FetchConfig) *Fetch {
 	if cfg.Sessions == nil {
 		cfg.Sessions = NewSessions(1000)
 	}
-	return &Fetch{cfg: cfg, replicaSessions: replicaSessions{byID: map[int32]*replicaSession{}}}
+	return &Fetch{cfg: cfg, keyTurns: newKeyTurns(runtime.GOMAXPROCS(0)), replicaSessions: replicaSessions{byID: map[int32]*replicaSession{}}}
 }
 
 // Routes returns the routes of Fetch and FlushNotice.
@@ -151,8 +153,12 @@ type recordPosition struct{ offset, partition int }
 const widePartitions = 64
 
 // newState waits for the memory of a request of so many partitions, and returns a state with room for them.
-func (f *Fetch) newState(ctx context.Context, pace wire.Pace, partitions int) (*fetchState, error) {
-	held, err := f.cfg.Memory.claim(ctx, pace, forFetch, bytesToServe(partitions))
+func (f *Fetch) newState(ctx context.Context, pace wire.Pace, use purpose, partitions int) (*fetchState, error) {
+	need := bytesToServe(partitions)
+	if use == forKeyReads {
+		need += keyReadBytes
+	}
+	held, err := f.cfg.Memory.claim(ctx, pace, use, need)
 	if err != nil {
 		return nil, err
 	}
@@ -231,8 +237,10 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	if bytesToServe(q.partitions) > largestRequest || q.partitions > maxElements {
 		return wire.Reply{None: true, Close: true, Why: "Fetch: too many partitions"}, nil
 	}
-	partitions := q.partitions
+	partitions, use := q.partitions, forFetch
 	switch {
+	case q.readsByKey():
+		use = forKeyReads
 	case q.replica >= 0:
 		c.setPace(c.rights.Super() || q.isOfRegisteredBroker(f.cfg.Images))
 	case q.sessionEpoch > 0:
@@ -241,7 +249,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	}
 
 	c.watch.pause()
-	s, err := f.newState(ctx, c.pace, partitions)
+	s, err := f.newState(ctx, c.pace, use, partitions)
 	c.watch.resume()
 	if err != nil {
 		return wire.Reply{None: true, Close: true}, nil
@@ -277,8 +285,16 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 		return s.reply(), nil
 	}
 
+	if q.readsByKey() {
+		return s.serveKeys(ctx, c)
+	}
 	s.read(c)
-	wait := time.Duration(q.maxWait) * time.Millisecond
+	return s.replyOrAwait(c)
+}
+
+// replyOrAwait follows the first read of a consumer's request.
+func (s *fetchState) replyOrAwait(c *Call) (wire.Reply, wire.Pending) {
+	wait := time.Duration(s.request.maxWait) * time.Millisecond
 	if s.downloading && f.cfg.RemoteWait != nil {
 		wait = f.cfg.RemoteWait()
 	}
@@ -371,7 +387,7 @@ func (s *fetchState) read(c *Call) {
 		if err == nil {
 			r.From, r.CurrentLeaderEpoch, r.LastFetchedEpoch = p.offset, p.leaderEpoch, p.lastFetchedEpoch
 			r.MaxBytes = max(0, min(int(p.maxBytes), left))
-			p.result, err = p.partition.Read(r)
+			p.result, err = p.read(r)
 		}
 		if err != nil {
 			s.fail(c, p, err)

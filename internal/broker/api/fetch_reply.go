@@ -189,6 +189,9 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	if hasHistory {
 		tags++
 	}
+	if r.Page != nil {
+		tags++
+	}
 	b = append(b, byte(tags))
 
 	if r.Diverging != nil {
@@ -225,6 +228,11 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 		b = append(b, 16)
 		b = fields.AppendInt64(b, r.History.CompactedBelow)
 		b = fields.AppendInt64(b, r.History.ExpiredBelow)
+	}
+	if r.Page != nil {
+		page := r.Page.Append(nil)
+		b = binary.AppendUvarint(b, extension.TagKeyPage)
+		b = append(binary.AppendUvarint(b, uint64(len(page))), page...)
 	}
 	return b
 }
@@ -267,6 +275,8 @@ func (s *fetchState) settle() {
 	for _, at := range s.recordPositions {
 		if r := &s.partitions[at.partition].result; r.Cold {
 			held += len(r.Slice.Bytes) // The cache of the tier may drop them meanwhile.
+		} else if r.Page != nil {
+			held += cap(r.Slice.Bytes)
 		}
 	}
 

@@ -21,6 +21,7 @@ type fetchRequest struct {
 	sessionEpoch int32
 	rack         []byte // borrowed
 	partitions   int    // number of those to fetch and to forget
+	hasKeyQuery  bool   // some partition has extension.TagKeyQuery
 }
 
 // fetchPartition is one partition of a request, and its part of the response.
@@ -31,10 +32,11 @@ type fetchPartition struct {
 	offset                  int64
 	leaderEpoch             int32
 	lastFetchedEpoch        int32
-	logStart                int64 // of the follower
-	flushed, lastTruncation int64 // of the follower, from extension.TagFlushed; -1: not given
-	recheck                 bool  // the follower has sent extension.TagRecheck
-	cleaned                 int64 // of the follower, from extension.TagCleaned
+	logStart                int64     // of the follower
+	flushed, lastTruncation int64     // of the follower, from extension.TagFlushed; -1: not given
+	recheck                 bool      // the follower has sent extension.TagRecheck
+	cleaned                 int64     // of the follower, from extension.TagCleaned
+	query                   *keyQuery // nil unless the partition is read by key
 
 	replicaPartition *replicaPartition // set for a replica's request
 	inRequest        bool              // the request names it; otherwise it has changed
@@ -93,6 +95,11 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 					p.recheck = true
 				case extension.TagCleaned:
 					p.cleaned = content.Int64()
+				case extension.TagKeyQuery:
+					q.hasKeyQuery = true
+					if s != nil && s.request.readsByKey() {
+						p.query = parseKeyQuery(content.Take(len(content.B)))
+					}
 				}
 			})
 

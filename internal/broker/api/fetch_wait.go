@@ -130,7 +130,7 @@ func (s *fetchState) park() *parkedFetch {
 
 // resume waits for the memory of a parked request, and returns its state.
 func (f *Fetch) resume(parked *parkedFetch) (*fetchState, error) {
-	s, err := f.newState(parked.call.connection, parked.call.pace, len(parked.partitions))
+	s, err := f.newState(parked.call.connection, parked.call.pace, forFetch, len(parked.partitions))
 	if err != nil {
 		return nil, err
 	}

@@ -39,6 +39,7 @@ type purpose int
 const (
 	forProduce purpose = iota
 	forFetch
+	forKeyReads // They hold their responses in memory, and must not make other fetches wait.
 	forOtherRequests
 	forOtherResponses
 	purposes
@@ -57,6 +58,7 @@ const (
 // NewMemory returns the memory of requests within a budget.
 func NewMemory(b *memory.Budget) *Memory {
 	// Half of the share is 24 units: two for each part of the prompt lane, one for each other part, and four for oversized requests.
+	// The parts for reads by key come on top, so that a node without such reads keeps the whole share for the others.
 	unit := b.Share(memory.Requests) / 2 / 24
 	part := func(bytes int64) *memory.Part { return b.NewPart(memory.Requests, bytes) }
 	m := &Memory{budget: b, oversized: part(4 * unit), narrowWaits: part(b.Limit() / 40), wideWaits: part(b.Limit() / 40)}

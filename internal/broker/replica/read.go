@@ -14,10 +14,14 @@ import (
 )
 
 // Read returns whole batches from r.From on, as far as the isolation level
-// lets see. It takes no lock of this package. Reading goes on while the disk
+// lets see. Only a read by key takes a lock of this package. Reading goes on while the disk
 // is full. Errors are Kafka's; with OFFSET_OUT_OF_RANGE the offsets of the
 // Read are filled in.
 func (p *Partition) Read(r ReadRequest) (Read, error) {
+	if r.Key != nil && p.config.Load().Keys.Indexed() {
+		return p.readKey(r)
+	}
+
 	for {
 		log := p.log.Load()
 		var localStart int64

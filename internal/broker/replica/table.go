@@ -80,6 +80,8 @@ type Config struct {
 // metadata; everything else may be called from any. mu guards the maps only;
 // nothing else is taken while it is held.
 type Table struct {
+	keyReads KeyReadCounts
+
 	config Config
 	dirs   []*storage.Dir
 	// found are the logs that directories had at the start. Until caughtUp is set, a

@@ -30,7 +30,7 @@ type Remote interface {
 	// Usable tells whether this broker has lately found the cluster's store where its settings say.
 	Usable() bool
 	// Read does not block. Without records it returns Pending, or else a Slice whose Next is where the store has the next ones.
-	// It uses From, MaxBytes, MinOne, Isolation, LastFetchedEpoch and Recheck of the request.
+	// It uses From, MaxBytes, MinOne, Isolation, LastFetchedEpoch, Recheck and Scattered of the request.
 	Read(u Uploaded, r ReadRequest, upTo, localStart int64) (Read, error)
 	// Epochs returns the leader epochs of the uploaded records.
 	Epochs(ctx context.Context, u Uploaded) ([]epoch.Entry, error)

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/extension"
 )
 
 // Isolation bounds what a reader sees.
@@ -119,6 +120,10 @@ type ReadRequest struct {
 	// AnyReplica lets a follower answer (KIP-392).
 	AnyReplica bool
 	Rack       string // of a consumer that may be sent elsewhere; "": it may not
+	// Key asks for the records of one key. A topic without gregor.keys ignores it.
+	Key *KeyRead
+	// Scattered tells the store not to read ahead, because the next read will be elsewhere.
+	Scattered bool
 }
 
 // Read is what a partition has for a reader. Slice.Release must be called once
@@ -151,6 +156,8 @@ type Read struct {
 	History storage.History
 	// TimesRight tells a follower that the timestamps in these batch headers are right, so that it need not decompress them.
 	TimesRight bool
+	// Page is set if Slice has only the records of ReadRequest.Key. Pending may then come with records.
+	Page *extension.KeyPage
 }
 
 // EpochEnd is where a leader epoch ends in this log.

@@ -25,7 +25,7 @@ type chunk struct {
 	loaded  time.Time
 	checked atomic.Pointer[time.Time]
 
-	depth    int          // how many chunks were read ahead together with it; 0: a reader has asked for it
+	depth    int          // of the read-ahead that has loaded it; 0: a reader has asked for it
 	reserved atomic.Int64 // its part of cache.ahead
 	used     atomic.Bool
 }

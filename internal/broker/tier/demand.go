@@ -41,12 +41,15 @@ var demandBackoff = wait.Backoff{First: 100 * time.Millisecond, Longest: 5 * tim
 // demandLife is how long a failed demand is remembered when nobody asks for it.
 const demandLife = 5 * time.Minute
 
-// demand has the chunk with an offset loaded. It returns an error if the chunk is damaged, or the store has failed for too long.
-func (r *reader) demand(u replica.Uploaded, offset int64) (replica.Pending, error) {
+// demand has the first chunk of a read loaded. It returns an error if the chunk is damaged, or the store has failed for too long.
+func (r *reader) demand(u replica.Uploaded, read replica.ReadRequest) (replica.Pending, error) {
 	settings, now := r.s.settings(), time.Now()
 	// Chunks that were asked for must not push each other out before they are read.
 	limit := max(min(settings.PendingReads, int(r.cache.capacity()/(2*plan.ChunkBytes))), 1)
-	key := demandKey{u.PartitionID, offset}
+	if read.Scattered { // One read by key asks for many chunks, and must leave room for consumers.
+		limit = (limit + 1) / 2
+	}
+	key := demandKey{u.PartitionID, read.From}
 	r.mu.Lock()
 	d := r.demands[key]
 	if d == nil && r.running >= limit {

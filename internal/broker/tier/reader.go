@@ -238,7 +238,7 @@ func (l lookup) find(m *plan.Manifest, offset int64) (at place, err error) {
 func (s *Service) Read(u replica.Uploaded, r replica.ReadRequest, upTo, localStart int64) (replica.Read, error) {
 	res, err := lookup{reader: s.reader, Uploaded: u}.read(r, upTo, localStart)
 	if errors.Is(err, errNotCached) || errors.Is(err, errEvicted) {
-		res.Pending, err = s.reader.demand(u, r.From)
+		res.Pending, err = s.reader.demand(u, r)
 	}
 	return res, err
 }
@@ -265,7 +265,9 @@ func (l lookup) read(r replica.ReadRequest, upTo, localStart int64) (res replica
 	if err != nil {
 		return res, err
 	}
-	l.readAhead(at, localStart)
+	if !r.Scattered {
+		l.readAhead(at, localStart)
+	}
 	slice, err := at.cut(whole, r.From, upTo, r.MaxBytes, r.MinOne)
 	if err != nil || slice.N == 0 {
 		whole.Release()
@@ -278,11 +280,23 @@ func (l lookup) read(r replica.ReadRequest, upTo, localStart int64) (res replica
 	return res, nil
 }
 
-// The number of chunks that are read ahead: 16 MiB at first, and 64 MiB while a reader goes on.
+// How much is read ahead, in chunks of the usual size: 16 MiB at first, and 64 MiB while a reader goes on.
 const (
 	firstDepth = 4
 	maxDepth   = 16
 )
+
+// hasSmallChunks tells whether an object has more chunks than it could have with those of the usual size.
+func hasSmallChunks(e plan.Entry) bool { return int64(e.Chunks-1) > e.DataBytes/plan.ChunkBytes }
+
+// aheadBytes returns how much one chunk of an object counts in the read-ahead. A small object counts
+// as a whole chunk, so that a log of tiny segments does not cause thousands of requests.
+func aheadBytes(e plan.Entry) int64 {
+	if hasSmallChunks(e) {
+		return max(e.DataBytes/int64(e.Chunks), plan.SmallChunkBytes)
+	}
+	return plan.ChunkBytes
+}
 
 // readAhead begins to download the chunks after one that is used for the first time.
 func (l lookup) readAhead(at place, localStart int64) {
@@ -294,14 +308,14 @@ func (l lookup) readAhead(at place, localStart int64) {
 	if at.depth > 0 { // This chunk was itself read ahead.
 		depth = maxDepth
 	}
-	left, first := depth, at.index+1
+	left, first := int64(depth)*plan.ChunkBytes, at.index+1
 	for _, e := range at.entries {
 		for index := first; index < e.Chunks; index++ {
 			// Where a chunk begins is estimated, because its footer may not be loaded.
-			if left == 0 || e.First+(e.Next-e.First)/int64(e.Chunks)*int64(index) >= localStart || !l.prefetch(e, index, depth) {
+			if left <= 0 || e.First+(e.Next-e.First)/int64(e.Chunks)*int64(index) >= localStart || !l.prefetch(e, index, depth) {
 				return
 			}
-			left--
+			left -= aheadBytes(e)
 		}
 		first = 0
 	}
@@ -313,7 +327,9 @@ func (l lookup) prefetch(e plan.Entry, index, depth int) bool {
 	if _, ok := l.cache.chunks.get(key); ok {
 		return true
 	}
-	if !l.cache.reserve(size) {
+	// The cache also limits the number of its chunks, and small ones reach that limit first.
+	areTooMany := hasSmallChunks(e) && l.cache.ahead.Load()/size >= int64(limits().chunks/2)
+	if areTooMany || !l.cache.reserve(size) {
 		return false
 	}
 	_, began := l.chunkLoads.start(l.s, key, func() (x *chunk, err error) {

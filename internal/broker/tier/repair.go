@@ -43,15 +43,24 @@ func (s *Service) Rebuild(ctx context.Context, id meta.PartitionID, epoch int32,
 	if log == nil || o.First < log.Start() || o.Next > log.End() {
 		return plan.ErrNotRebuilt
 	}
-	return s.uploads.do(ctx, func() error {
-		return putWritten(ctx, s.store, o.Key(l.dir), func(w io.Writer) error { return s.writeFromLog(ctx, w, log, o.Entry) })
-	})
+
+	// The manifest does not say which size of chunks the topic had at the time of the upload.
+	likely := hasSmallChunks(o.Entry)
+	for _, small := range []bool{likely, !likely} {
+		err = s.uploads.do(ctx, func() error {
+			return putWritten(ctx, s.store, o.Key(l.dir), func(w io.Writer) error { return s.writeFromLog(ctx, w, log, o.Entry, small) })
+		})
+		if !errors.Is(err, plan.ErrNotRebuilt) {
+			break
+		}
+	}
+	return err
 }
 
-func (s *Service) writeFromLog(ctx context.Context, w io.Writer, log *storage.Log, e plan.Entry) error {
+func (s *Service) writeFromLog(ctx context.Context, w io.Writer, log *storage.Log, e plan.Entry, smallChunks bool) error {
 	content := &objectContent{
 		ctx: ctx, rate: s.uploadRate, log: log, offsets: plan.Range{First: e.First, Next: e.Next},
-		from: e.First, now: s.cfg.Now, name: e.Name,
+		from: e.First, now: s.cfg.Now, name: e.Name, hasSmallChunks: smallChunks,
 	}
 	defer content.release()
 

@@ -84,7 +84,7 @@ func (s *Service) uploadRanges(
 	counts := s.counts.of(l.partition.Topic())
 	for _, r := range ranges {
 		object := &objectContent{
-			ctx: ctx, rate: s.uploadRate, log: log, offsets: r, from: r.First, now: s.cfg.Now,
+			ctx: ctx, rate: s.uploadRate, log: log, offsets: r, from: r.First, now: s.cfg.Now, hasSmallChunks: l.partition.Config().Keys.Indexed(),
 			name: meta.ObjectName{Number: r.First, Epoch: l.epoch, Nonce: newNonce()},
 		}
 		counts.CopyRequests.Add(1)
@@ -125,6 +125,8 @@ type objectContent struct {
 	log     *storage.Log
 	name    meta.ObjectName
 	offsets plan.Range
+	// hasSmallChunks is set for a topic that is read by key.
+	hasSmallChunks bool
 
 	from int64
 	// aborted has the range's aborted transactions from before the first read.
@@ -257,7 +259,11 @@ func (o *objectContent) check(b []byte, slice storage.Slice) error {
 		if err != nil {
 			return fmt.Errorf("the batch at offset %d in %s is damaged: %w", next, slice.Path, err)
 		}
-		o.footer.Add(v)
+		if o.hasSmallChunks {
+			o.footer.AddInChunksOf(plan.SmallChunkBytes, v)
+		} else {
+			o.footer.Add(v)
+		}
 		o.times.Add(v, timesRight)
 		next, b = v.NextOffset(), rest
 	}

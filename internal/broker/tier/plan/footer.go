@@ -15,6 +15,9 @@ import (
 // ChunkBytes is the size at which a chunk ends. It has whole batches, so it may be larger.
 const ChunkBytes = 4 << 20
 
+// SmallChunkBytes replaces ChunkBytes in topics that are read by key, where a reader wants one batch of each chunk.
+const SmallChunkBytes = 256 << 10
+
 // Chunk is the part of a data object that is downloaded and verified at a time.
 type Chunk struct {
 	First, Next    int64 // the offsets of its batches
@@ -32,9 +35,12 @@ type Footer struct {
 }
 
 // Add notes the next batch of the object.
-func (f *Footer) Add(v batch.View) {
+func (f *Footer) Add(v batch.View) { f.AddInChunksOf(ChunkBytes, v) }
+
+// AddInChunksOf is Add for an object whose chunks end at another size.
+func (f *Footer) AddInChunksOf(chunkBytes int64, v batch.View) {
 	n := len(f.Chunks)
-	if n == 0 || f.Chunks[n-1].Size >= ChunkBytes {
+	if n == 0 || f.Chunks[n-1].Size >= chunkBytes {
 		f.Chunks = append(f.Chunks, Chunk{First: v.BaseOffset(), Position: f.dataBytes(), MaxTimestamp: batch.NoTimestamp})
 	}
 	c := &f.Chunks[len(f.Chunks)-1]

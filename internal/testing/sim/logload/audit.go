@@ -49,9 +49,10 @@ func drawTime(d dice, l *logmodel.Log) int64 {
 	return timestamp + pick[int64](d, 0, 0, 1)
 }
 
-// search looks up the times of some records.
+// search looks up the times of some records, and some keys.
 func (w *Workload) search() {
 	for _, p := range w.partitions() {
+		w.readHistories(p)
 		for range 12 {
 			var timestamp int64
 			w.locked(func() { timestamp = drawTime(w.dice, p.log()) })

@@ -27,6 +27,9 @@ func (w *Workload) whileReading(action func()) {
 			for rest := 20 * time.Millisecond; !done.Load(); rest = min(2*rest, 800*time.Millisecond) {
 				w.refresh(c)
 				w.newReader(c, d).round(&done)
+				if w.world.ReadsByKey {
+					w.newReader(c, d).byKey().round(&done)
+				}
 				time.Sleep(rest)
 			}
 		})
@@ -193,6 +196,10 @@ func (r *reader) advance(i int, got kmsg.FetchResponseTopicPartition) {
 
 	if got.LogStartOffset >= 0 {
 		r.locked(func() { at.p.reportedStart = got.LogStartOffset })
+	}
+	if read := keyReadOf(&at.asked, &got); read != nil {
+		r.turnPage(i, *read)
+		return
 	}
 	for rest := got.RecordBatches; len(rest) > 0; {
 		v, after, err := batch.Next(rest)

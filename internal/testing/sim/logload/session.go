@@ -140,7 +140,7 @@ func (s *Session) observe(req *kmsg.FetchRequest, resp *kmsg.FetchResponse, sent
 				Diverging: got.DivergingEpoch.EndOffset >= 0,
 			}
 			part := at.reported
-			part.Batches = got.RecordBatches
+			part.Batches, part.KeyRead = got.RecordBatches, keyReadOf(&at.asked, &got)
 			for _, a := range got.AbortedTransactions {
 				part.Aborted = append(part.Aborted, logmodel.Aborted{Producer: a.ProducerID, First: a.FirstOffset})
 			}

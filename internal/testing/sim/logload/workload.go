@@ -65,7 +65,7 @@ type Simulation interface {
 }
 
 // Counts say how much a run has checked.
-type Counts struct{ Records, Fetches, FollowerFetches, Bytes int }
+type Counts struct{ Records, Fetches, FollowerFetches, KeyPages, Bytes int }
 
 // Workload is one run of a World.
 type Workload struct {
@@ -191,6 +191,9 @@ func (w *Workload) check() {
 		for i, s := range o.sources {
 			o.fetch.Parts[i].Logs = s.partition.histories[s.history:]
 			w.counts.Bytes += len(o.fetch.Parts[i].Batches)
+			if o.fetch.Parts[i].KeyRead != nil {
+				w.counts.KeyPages++
+			}
 		}
 
 		if err := errors.Join(o.fetch.Check(), o.fairness.Check(&o.fetch)); err != nil {

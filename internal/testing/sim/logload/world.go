@@ -45,6 +45,11 @@ type World struct {
 	// Each of these is left out of some worlds, so that the others get further.
 	Durable, Transactions, Tombstones, Compaction, Retention, Tiering, ClientLibrary bool
 	Operations                                                                       []string
+
+	// ReadsByKey is set if topics have an index of their keys most of the time. In a simulated node, its hashes
+	// have KeyHashBits, and its runs KeyRunEntries.
+	ReadsByKey                 bool
+	KeyHashBits, KeyRunEntries int
 }
 
 // dice draws random values. One goroutine uses it.
@@ -112,6 +117,8 @@ func Draw(seed uint64, simulated bool) World {
 		}
 	}
 	w.Properties = w.drawProperties(d)
+	w.ReadsByKey = !simulated || seed%2 == 1
+	w.KeyHashBits, w.KeyRunEntries = pick(d, 2, 8, 64), d.scale(4, 500)
 	return w
 }
 
@@ -160,6 +167,8 @@ type settings struct {
 	segmentBytes int
 	values       map[string]string
 }
+
+const keysSetting = "gregor.keys"
 
 // minSegmentBytes leaves room for a batch with one small record.
 const minSegmentBytes = 600
@@ -217,6 +226,9 @@ func (w *World) drawSettings(d dice, before settings) settings {
 		"min.compaction.lag.ms":     pick(d, "0", "0", "0", "400"),
 		"max.compaction.lag.ms":     strconv.Itoa(pick(d, 1<<30, d.scale(500, 10_000))),
 		"min.cleanable.dirty.ratio": pick(d, "0.01", "0.01", "0.5"),
+	}
+	if w.ReadsByKey {
+		s.values[keysSetting] = pick(d, "indexed", "indexed", "indexed", "indexed", "none")
 	}
 	return s
 }

@@ -38,6 +38,8 @@ type Part struct {
 	Diverging                    bool
 	Aborted                      []Aborted
 	Batches                      []byte
+	// KeyRead is set if Batches has only the records of one key.
+	KeyRead *KeyRead
 }
 
 // Known is what was certain when a request was sent.
@@ -97,7 +99,7 @@ func (f *Fetch) checkLimits() error {
 
 // hasRecords tells whether the broker could have returned records of the partition at once.
 func (f *Fetch) hasRecords(p *Part) bool {
-	if p.Code != 0 || p.Diverging || len(p.Logs) != 1 {
+	if p.Code != 0 || p.Diverging || p.KeyRead != nil || len(p.Logs) != 1 {
 		return false
 	}
 
@@ -143,6 +145,8 @@ func (f *Fetch) checkPart(l *Log, p *Part, known Known) error {
 		return fmt.Errorf("%w: the log ends at %d", ErrOffsets, l.End())
 	case p.Start > l.maxStart:
 		return fmt.Errorf("%w: nothing from offset %d on may be deleted", ErrOffsets, l.maxStart)
+	case p.KeyRead != nil:
+		return f.checkKeyPage(l, p, known)
 	case p.Offset < known.Deleted:
 		return fmt.Errorf("%w: a deletion below offset %d was acknowledged", ErrUndeleted, known.Deleted)
 	}

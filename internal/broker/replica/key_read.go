@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/replica/keyread"
+	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/extension"
+)
+
+// Package keyread searches a log that holds still. The log does not, and a search takes no lock. So
+// this file fixes the range first, and afterwards checks that nothing has happened that could have
+// hidden a record. docs/architecture/keys-read.md has the rules.
+
+// KeyRead makes a ReadRequest a read by key.
+type KeyRead struct {
+	extension.KeyQuery
+	// Budget is shared by the partitions of a request.
+	Budget *keyread.Budget
+}
+
+// KeyReadCounts are the totals of a table's reads by key.
+type KeyReadCounts struct {
+	// Pages counts the answers for one partition each.
+	Pages atomic.Int64
+	// ScannedBytes counts what was read because no index covered it.
+	ScannedBytes atomic.Int64
+}
+
+// KeyReads returns the totals since the start.
+func (t *Table) KeyReads() *KeyReadCounts { return &t.keyReads }
+
+// keyReadAttempts bounds how often a request searches a partition that keeps changing.
+const keyReadAttempts = 3
+
+var (
+	errOvertaken = &Error{kerr.OffsetNotAvailable, errors.New("the log has changed during a read by key")}
+	errNewLeader = &Error{kerr.OffsetNotAvailable, errors.New("the high watermark has not reached the start of the leader epoch")}
+)
+
+// readKey is Read for a request with a key.
+func (p *Partition) readKey(r ReadRequest) (res Read, err error) {
+	for range keyReadAttempts {
+		res, err = p.readKeyOnce(r)
+		if !errors.Is(err, errOvertaken) {
+			break
+		}
+	}
+	return res, err
+}
+
+func (p *Partition) readKeyOnce(r ReadRequest) (Read, error) {
+	history := p.KeyHistory()
+	log, role, err := p.readable(r.CurrentLeaderEpoch, true)
+	if err != nil {
+		return Read{}, err
+	}
+	res, err := p.keyReadBounds(log, role, r)
+	if err != nil {
+		return res, err
+	}
+
+	q := keyread.Query{
+		Key: r.Key.Key, From: max(r.From, res.LogStart), UpTo: min(r.Key.Before, res.Bound), Backward: r.Key.Backward,
+		Limit: int(r.Key.Limit), MaxBytes: r.MaxBytes, MinOne: r.MinOne,
+	}
+	source := p.newKeyLog(log, r.Isolation)
+	defer source.release()
+	source.scansForward = !q.Backward
+	page, err := keyread.Search(source, q, r.Key.Budget)
+
+	first, next := q.From, page.Reached
+	if q.Backward {
+		first, next = page.Reached, q.UpTo
+	}
+	if err == nil {
+		err = p.checkNoLoss(first, next)
+	}
+
+	switch start := p.LogStart(); {
+	case p.role.Load().epoch != role.epoch, p.KeyHistory() != history:
+		return res, errOvertaken
+	case start > res.LogStart && start > first: // The index has passed over what retention has deleted.
+		return res, errOvertaken
+	case r.Key.Before > res.Bound && p.cleanerMaySee(log, res.Bound):
+		return res, errOvertaken // A record above the range may have replaced the key's last one in the range.
+	case err != nil:
+		return res, translateKeyRead(err)
+	}
+
+	p.table.keyReads.Pages.Add(1)
+	p.table.keyReads.ScannedBytes.Add(int64(page.Scanned))
+	res.Slice, res.Pending = storage.Slice{Bytes: page.Batches, N: len(page.Batches)}, source.pending
+	res.Page = &extension.KeyPage{Reached: page.Reached, End: q.UpTo, Done: page.Done}
+	return res, nil
+}
+
+// cleanerMaySee tells whether compaction can have used records from an offset on. It uses only stable ones in closed segments.
+func (p *Partition) cleanerMaySee(log *storage.Log, offset int64) bool {
+	return p.config.Load().Log.Compact && p.LastStable() > offset && log.ActiveBase() > offset
+}
+
+// keyReadBounds returns the offsets of the partition, if its leader can answer a read by key.
+func (p *Partition) keyReadBounds(log *storage.Log, role *role, r ReadRequest) (Read, error) {
+	if err := p.readRefusal(r.Isolation); err != nil {
+		return Read{}, err
+	}
+
+	hw, stable := p.publishedEnds(ReadCommitted)
+	res := Read{HighWatermark: hw, LastStable: stable, LogStart: p.startOf(log), LogEnd: log.End(), Bound: hw}
+	if r.Isolation == ReadCommitted {
+		res.Bound = stable
+	}
+
+	switch {
+	case hw < role.epochFrom: // The former leader may have acknowledged records above this high watermark.
+		return res, errNewLeader
+	case r.From > res.LogEnd && p.mayBeReplaced():
+		return res, kerr.NotLeaderForPartition
+	case r.From > res.LogEnd || r.From < 0:
+		return res, &Error{kerr.OffsetOutOfRange, storage.ErrOffsetOutOfRange{Offset: r.From, Start: res.LogStart, End: res.LogEnd}}
+	}
+	return res, nil
+}
+
+// translateKeyRead gives CORRUPT_MESSAGE to the search's own errors: records that are lost for good, and
+// records that cannot be decoded although their checksum is right. Neither goes away with a retry.
+func translateKeyRead(err error) error {
+	if _, isKafkas := errors.AsType[*kerr.Error](err); isKafkas || err == nil {
+		return err
+	}
+	return &Error{kerr.CorruptMessage, err}
+}
+
+// checkNoLoss fails if the log is known to lack records in [from, upTo). In a compacted log only
+// this knowledge tells lost records from removed ones.
+func (p *Partition) checkNoLoss(from, upTo int64) error {
+	log := p.log.Load()
+	if log == nil {
+		return kerr.KafkaStorageError
+	}
+	if from >= upTo {
+		return nil
+	}
+	overlaps := func(r storage.LostRecords) bool { return r.First < upTo && from < r.Next }
+	if open, ok := p.gapRepair(log).Open(); ok && overlaps(open) {
+		return errGaps
+	}
+
+	lost, err := log.Lost()
+	if err != nil {
+		return &Error{kerr.KafkaStorageError, err}
+	}
+	for _, r := range append(lost, log.Gaps()...) {
+		if overlaps(r) {
+			return translateKeyRead(keyread.Lost(r.First, r.Next))
+		}
+	}
+	return nil
+}
+
+// confirmKey tells whether the retained record at an offset has a key. It also sees uncommitted
+// records. It never waits for the store: with pending, the caller asks again after the download.
+func (p *Partition) confirmKey(key []byte, offset int64) (has bool, pending Pending, _ error) {
+	log := p.log.Load()
+	if log == nil {
+		return false, nil, kerr.KafkaStorageError
+	}
+	source := p.newKeyLog(log, ReadAll)
+	defer source.release()
+
+	has, err := keyread.Has(source, key, offset)
+	switch {
+	case offset < p.LogStart():
+		return false, nil, nil
+	case errors.Is(err, keyread.ErrPending):
+		return false, source.pending, nil
+	}
+	return has, nil, translateKeyRead(err)
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/replica/keyread"
+	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
+	"gregor/internal/protocol/batch"
+)
+
+// keyLog implements keyread.Log with Partition.Read, so a read by key sees both tiers, damage and
+// transactions as a consumer does. It is pooled, and serves one search at a time.
+type keyLog struct {
+	p         *Partition
+	log       *storage.Log
+	isolation Isolation
+	// scansForward lets the store read ahead for a range without an index.
+	scansForward bool
+	// pending is set when Read returns keyread.ErrPending.
+	pending Pending
+
+	buffer []byte
+	views  []batch.View
+}
+
+var keyLogs = sync.Pool{New: func() any { return new(keyLog) }}
+
+// maxPooledKeyBuffer has room for a batch of the default max.message.bytes.
+const maxPooledKeyBuffer = 2 << 20
+
+func (p *Partition) newKeyLog(log *storage.Log, isolation Isolation) *keyLog {
+	k := keyLogs.Get().(*keyLog)
+	k.p, k.log, k.isolation = p, log, isolation
+	return k
+}
+
+func (k *keyLog) release() {
+	clear(k.views)
+	*k = keyLog{buffer: k.buffer, views: k.views[:0]}
+	if cap(k.buffer) <= maxPooledKeyBuffer {
+		keyLogs.Put(k)
+	}
+}
+
+func (k *keyLog) FindKey(q keyindex.Query) keyindex.Found { return k.p.FindKey(q) }
+func (k *keyLog) MayBeCompacted(next int64) bool          { return k.log.MayBeCompacted(next) }
+
+func (k *keyLog) ExplainsGap(first, next int64) bool {
+	if k.log.MayBeCompacted(next) {
+		return true
+	}
+	// The replica that uploaded the range may have compacted further than this one. An upload passes
+	// over no other gap, unless all replicas share that gap.
+	isCold := k.p.Tiered() != nil && first < k.log.Start()
+	return isCold && !k.p.gapRepair(k.log).Shared(storage.LostRecords{First: first, Next: next})
+}
+
+func (k *keyLog) request(from int64, maxBytes int) ReadRequest {
+	return ReadRequest{
+		From: from, MaxBytes: maxBytes, MinOne: true, Isolation: k.isolation, CurrentLeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch,
+		Scattered: maxBytes == keyread.OneBatch || !k.scansForward,
+	}
+}
+
+func (k *keyLog) Prefetch(offset int64) {
+	if offset >= k.log.Start() {
+		return
+	}
+	res, _ := k.p.Read(k.request(offset, keyread.OneBatch)) // The search reports an error when it gets there.
+	if res.Slice.Release != nil {
+		res.Slice.Release()
+	}
+}
+
+func (k *keyLog) Read(from int64, maxBytes int) (keyread.Batches, error) {
+	r := k.request(from, maxBytes)
+	read, err := k.load(r)
+	if errors.Is(err, batch.ErrCorrupt) || errors.Is(err, batch.ErrIncomplete) {
+		r.Recheck = true // The log has trusted these bytes. It must find the damage itself to repair it.
+		read, err = k.load(r)
+	}
+	return read, err
+}
+
+var errNotVisible = &Error{kerr.OffsetNotAvailable, errors.New("the readable part of the log has shrunk during a read by key")}
+
+func (k *keyLog) load(r ReadRequest) (keyread.Batches, error) {
+	res, err := k.p.Read(r)
+	if res.Slice.Release != nil {
+		defer res.Slice.Release()
+	}
+
+	switch {
+	case errors.Is(err, kerr.CorruptMessage): // A repair may still bring the records back.
+		return keyread.Batches{}, &Error{kerr.KafkaStorageError, err}
+	case err != nil:
+		return keyread.Batches{}, err
+	case res.Pending != nil:
+		k.pending = res.Pending
+		return keyread.Batches{}, keyread.ErrPending
+	case res.Slice.N == 0:
+		return keyread.Batches{}, k.checkEmpty(r.From, res.Bound)
+	}
+
+	if err := k.split(res.Slice); err != nil {
+		return keyread.Batches{}, &Error{kerr.KafkaStorageError, fmt.Errorf("read offset %d of %s: %w", r.From, k.log.Name(), err)}
+	}
+	return keyread.Batches{Views: k.views, Aborted: res.Aborted}, nil
+}
+
+// checkEmpty fails if a read may have returned nothing for another reason than that no batch is left.
+func (k *keyLog) checkEmpty(from, bound int64) error {
+	open := k.log.StableBound()
+	if from >= bound || (k.isolation == ReadCommitted && open >= 0 && open < bound) {
+		return errNotVisible
+	}
+	return k.p.CheckComplete()
+}
+
+// split loads the batches of a slice into views. It checks each one, because a page gets new
+// checksums, and because a damaged key would otherwise only look like another key.
+func (k *keyLog) split(s storage.Slice) error {
+	rest := s.Bytes
+	if rest == nil {
+		k.buffer = slices.Grow(k.buffer[:0], s.N)[:s.N]
+		rest = k.buffer
+		if n, err := s.File.ReadAt(rest, s.Off); n < s.N {
+			return errors.Join(batch.ErrIncomplete, err)
+		}
+	}
+
+	clear(k.views)
+	for k.views = k.views[:0]; len(rest) > 0; {
+		v, after, err := batch.Next(rest)
+		if err != nil {
+			return err
+		}
+		if err := v.CheckCRC(); err != nil {
+			return err
+		}
+		k.views, rest = append(k.views, v), after
+	}
+	return nil
+}
