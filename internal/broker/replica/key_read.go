@@ -96,7 +96,9 @@ func (p *Partition) readKeyOnce(r ReadRequest) (Read, error) {
 	p.table.keyReads.Pages.Add(1)
 	p.table.keyReads.ScannedBytes.Add(int64(page.Scanned))
 	res.Slice, res.Pending = storage.Slice{Bytes: page.Batches, N: len(page.Batches)}, source.pending
-	res.Page = &extension.KeyPage{Reached: page.Reached, End: q.UpTo, Done: page.Done}
+	res.Page = &extension.KeyPage{
+		Reached: page.Reached, End: q.UpTo, Done: page.Done, Indexed: true, Conditional: p.config.Load().Keys.Conditional(),
+	}
 	return res, nil
 }
 

@@ -188,3 +188,12 @@ func (l *Log) HasBatchAt(offset int64) bool {
 	}
 	return slice.N > 0 && slice.First <= offset
 }
+
+// ActiveBase returns the base offset of the segment that takes appends. It is the log end while the log's files are not open.
+func (l *Log) ActiveBase() int64 {
+	segs := l.segs.Load()
+	if segs == nil || len(*segs) == 0 {
+		return l.End()
+	}
+	return (*segs)[len(*segs)-1].Base()
+}
