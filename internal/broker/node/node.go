@@ -37,6 +37,7 @@ import (
 	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
@@ -69,6 +70,8 @@ type Config struct {
 	// Published is called with each image after it was applied, in order, and must not block.
 	// It is for tests and may be nil.
 	Published func(*meta.Image)
+	// KeyIndex is zero except in simulations.
+	KeyIndex keyindex.Tuning
 }
 
 // Node is one broker and controller. Start it once; Close or Kill it once.
@@ -253,7 +256,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 	n.replicas = &replicaHost{
 		env: shared, fs: files, dirs: n.dirs, entry: entry, self: n.self, connector: n.connector,
 		schemaCheck: n.services.SchemaCheck, inService: n.inService, quorumLost: n.quorum.stopping.MajorityLost,
-		links: link.New(), health: n.health.monitor,
+		links: link.New(), health: n.health.monitor, keyIndex: n.cfg.KeyIndex,
 		cleaner: cleaner.New(cleaner.Config{
 			FS: files, Settings: n.live, Image: n.Image, Now: n.cfg.Now, Logger: n.logs.Logger(logCleaner),
 		}),

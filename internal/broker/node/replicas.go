@@ -25,6 +25,7 @@ import (
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/delivery"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -45,6 +46,7 @@ type replicaHost struct {
 	remote      replica.Remote // nil: there is no store
 	quorumLost  func(context.Context) <-chan struct{}
 	inService   func() bool // tells whether this broker cannot have been fenced yet
+	keyIndex    keyindex.Tuning
 
 	table      *replica.Table
 	membership *membership.Membership
@@ -88,7 +90,7 @@ func (h *replicaHost) openDirs(context.Context) error {
 		Leftover: h.logLeftover,
 		Deleting: h.cleaner.Deleting, AppliedLate: h.appliedLate,
 		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.now,
-		Remote: h.remote, SkipUploaded: func() bool { return h.live.Broker().Tier.FollowersSkipUploaded },
+		Remote: h.remote, SkipUploaded: func() bool { return h.live.Broker().Tier.FollowersSkipUploaded }, KeyIndex: h.keyIndex,
 	})
 	h.live.Subscribe(h.settingsChanged)
 	err = h.dirs.Open(h.entry.Cluster, h.table.Events(), h.table.AddDir)

@@ -59,6 +59,7 @@
 //   - One partition: partition.go, types.go, waiters.go, errors.go.
 //   - Writing as the leader: append.go, admission.go, caller_commit.go, import.go, log_start.go.
 //   - Reading: read.go, batches.go, offsets.go.
+//   - The index by key: key_index.go.
 //   - Following: follow.go, follower_state.go, fetch*.go, flush_notices.go, throttle.go,
 //     truncate.go, keep_truncated.go, compaction.go.
 //   - Replicas that must not lead: membership.go, losses.go, outdated.go, impaired.go, damaged.go.

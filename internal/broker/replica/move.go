@@ -306,6 +306,7 @@ func (m *movers) copySome(v *move, buf *[]byte) (more bool, err error) {
 			return m.trySwap(v, buf)
 		}
 		copied += n
+		v.p.startKeyIndex(v.future)
 		v.damagedSince = time.Time{}
 		if err := v.flushIfDue(n); err != nil {
 			return false, err
@@ -331,6 +332,9 @@ func (v *move) flushIfDue(copied int) error {
 func (m *movers) trySwap(v *move, buf *[]byte) (more bool, err error) {
 	if err := v.future.Flush(); err != nil {
 		return false, err
+	}
+	if v.isIndexing() {
+		return true, wait.Sleep(v.ctx, moveIndexDelay)
 	}
 	return m.retryIfTransient(v, m.swap(v, buf))
 }
@@ -381,6 +385,7 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 	v.future.Watch(p.version)
 	p.future.Store(nil)
 	v.future.Configure(p.config.Load().Log) // after Store, so that a changed configuration reaches one of the two
+	p.startKeyIndex(v.future)
 	v.moved = true
 
 	p.mu.Lock()

@@ -206,6 +206,7 @@ func (t *Table) openLate(p *Partition) error {
 // attach gives the partition its log, before the partition can be found by others.
 func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
 	p.log.Store(log)
+	p.startKeyIndex(log)
 	if len(log.Recovery().Damage) > 0 {
 		p.producersUnknownUntil.Store(notLedYet)
 	}

@@ -370,6 +370,7 @@ func (p *Partition) configure(now time.Time) {
 	if log := p.log.Load(); log != nil {
 		log.Configure(c.Log)
 	}
+	p.applyKeySetting()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica/partition"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
 )
 
 // Controller is what the table asks of the cluster's controller. No method may
@@ -72,6 +73,8 @@ type Config struct {
 	// Now is the clock by whose wall time record timestamps are checked and set; nil is
 	// time.Now.
 	Now func() time.Time
+	// KeyIndex is zero except in tests.
+	KeyIndex keyindex.Tuning
 }
 
 // Table is the partitions hosted by this node.
@@ -114,7 +117,8 @@ type Table struct {
 	outdated  map[*storage.Dir]bool
 	leftovers []Leftover // until Strays returns them
 
-	movers *movers
+	movers   *movers
+	indexers indexers
 
 	failMu  sync.Mutex     // guards closed; a leaf
 	closed  bool           // no more goroutines are started in failing
@@ -532,6 +536,7 @@ func (t *Table) Tick(now time.Time) {
 
 func (t *Table) tick(p *Partition, now time.Time) {
 	_ = t.openLate(p) // A directory that is full or has failed is reported by its events.
+	p.applyKeySetting()
 
 	p.mu.Lock()
 	if p.leader != nil {
@@ -587,4 +592,5 @@ func (t *Table) Close() {
 	t.closed = true
 	t.failMu.Unlock()
 	t.failing.Wait()
+	t.indexers.close()
 }

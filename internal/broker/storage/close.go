@@ -319,6 +319,9 @@ func (d *Dir) stop() []*Log {
 		l.closed.Store(true)
 	}
 	close(d.quit)
+	for _, l := range logs {
+		l.keys.close()
+	}
 	d.running.Wait()
 	d.committer.stop()
 	d.committer.coldReads.stop()

@@ -57,6 +57,7 @@ func (l *Log) remove() {
 	l.dir.journal.noteRemoved(l.dir.folded(l.name), l.commits.lastEntry)
 	l.mu.Unlock()
 	l.dir.durablePoints.drop(l.key())
+	l.keys.close()
 }
 
 // deletedDirName returns topic-partition.<32 hex digits>-delete, with the topic shortened so that it is

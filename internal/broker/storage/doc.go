@@ -58,14 +58,14 @@
 //   - Removing records: retention.go, truncate.go, truncated_records.go, producer_expiry.go,
 //     tiered*.go.
 //   - Replacing segments, for compaction and repair: replace_segments.go, split_segment.go,
-//     history.go, persisted_range.go.
+//     history.go, persisted_range.go. key_index.go keeps the index by key true meanwhile.
 //   - Damage: scrub.go finds it, *damage.go records it, repair.go fills holes, gap*.go fill gaps,
 //     and lost.go lists what no replica had.
 //   - Logs out of service: future_log.go, kept_logs.go, set_aside.go.
 //   - Disks that fail, hang or fill up: dir_failure.go, missing_files.go, watchdog.go,
 //     stalled_appends.go, shortage.go, full_disk.go, reserved_space.go.
 //
-// The packages segment, index, epoch, producer, journal and timecheck each own one file format.
+// The packages segment, index, epoch, producer, journal, timecheck and keyindex each own one format.
 // Package clean compacts logs, and is built on this package. docs/architecture/storage.md gives the
 // reasons for the design, and docs/formats describes the bytes.
 package storage

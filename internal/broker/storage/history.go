@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/protocol/batch"
 )
 
@@ -50,6 +51,8 @@ func (l *Log) loadHistory() error {
 			err = l.txnIndexes.required.load()
 		case timelineName:
 			err = l.expiry.loadTimeline()
+		case keyindex.DirName:
+			l.EnsureKeyIndex() // Its runs must stay true even while the topic does not use them.
 		}
 		if err != nil {
 			return err

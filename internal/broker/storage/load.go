@@ -32,8 +32,14 @@ func (l *Log) load() error {
 	if err := l.loadHistory(); err != nil {
 		return err
 	}
+	isCatalogued, end := l.catalogueEntry != nil, l.End()
 	if err := l.loadSegments(); err != nil {
 		return err
+	}
+	if !isCatalogued || l.End() != end {
+		if err := l.forgetKeysAboveEnd(); err != nil {
+			return err
+		}
 	}
 	return l.settleHistory()
 }
@@ -248,7 +254,7 @@ func (l *Log) adopt(segs []*segment.Segment, start, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.active = segs[len(segs)-1]
-	l.publishLocked(segs)
+	l.publishLocked(segs, addsNoRecords)
 	l.start.Store(start)
 	l.end.Store(end)
 	l.changed()

@@ -60,6 +60,7 @@ type Log struct {
 	times      checkedTimes
 	txnIndexes txnIndexes
 	expiry     producerExpiry
+	keys       logKeys
 
 	opening ioLock // a lock for opening the files
 	// changingSegments is a lock for removing or replacing
@@ -152,6 +153,9 @@ func (l *Log) HighWatermark() int64 { return l.hw.Load() }
 func (l *Log) SetHighWatermark(hw int64) {
 	hw = min(hw, l.end.Load())
 	l.hw.Store(hw)
+	if x := l.KeyIndex(); x != nil {
+		x.Wake()
+	}
 	if l.ended.Load() {
 		l.mu.Lock()
 		l.producers.Committed(hw)

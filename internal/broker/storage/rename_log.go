@@ -31,6 +31,13 @@ var errRenameRefused = errors.New("storage: the file system refuses to rename a 
 
 // renameLog renames a log's directory; l is nil when it is not open. The caller holds no lock that the committer takes.
 func (d *Dir) renameLog(l *Log, from, to string) error {
+	if l == nil || l.KeyIndex() == nil {
+		return d.renameWithRetries(l, from, to)
+	}
+	return l.KeyIndex().Move(to, func() error { return d.renameWithRetries(l, from, to) })
+}
+
+func (d *Dir) renameWithRetries(l *Log, from, to string) error {
 	for attempts := 1; ; attempts++ {
 		err := d.renameOnce(l, from, to)
 		if !errors.Is(err, errRenameRefused) || attempts == renameAttempts {

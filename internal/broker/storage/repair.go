@@ -308,9 +308,17 @@ func (g *segmentCopy) finish() error {
 	return g.out.seg.Adopt(g.size, next)
 }
 
-// prepare allows for batches from a replica that is compacted differently. It may lack records that this log had, and have
+func (g *segmentCopy) prepare(next int64) (rewrite, error) {
+	change, err := g.l.beginRewrite(g.from.Base(), next)
+	if err != nil {
+		return change, g.l.ioError(err)
+	}
+	return change, g.allowForCompaction(next)
+}
+
+// allowForCompaction allows for batches from a replica that is compacted differently. It may lack records that this log had, and have
 // aborted ones that this log had removed together with their entries in the transaction index.
-func (g *segmentCopy) prepare(next int64) error {
+func (g *segmentCopy) allowForCompaction(next int64) error {
 	l := g.l
 	if !l.MayBeCompacted(g.from.Base() + 1) {
 		return nil

@@ -173,10 +173,12 @@ func (c *Cleaned) Discard() error {
 // renamed to .swap, then the old ones are removed, then .swap is renamed to the final names. A
 // start that finds .swap files completes the replacement.
 // The log counts as compacted up to the end of the old segments from then on.
-func (l *Log) Replace(old []int64, with *Cleaned) error { return l.replace(old, with, l.NoteCompacted) }
+func (l *Log) Replace(old []int64, with *Cleaned) error {
+	return l.replace(old, with, func(next int64) (rewrite, error) { return addsNoRecords, l.NoteCompacted(next) })
+}
 
 // replace calls prepare with the offset at which the old segments end, before it changes any of them.
-func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error) error {
+func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) (rewrite, error)) error {
 	if with != nil {
 		if err := with.finish(); err != nil {
 			_ = with.Discard()
@@ -198,8 +200,10 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 	if err == nil {
 		err = l.awaitRolledRetired()
 	}
+	var change rewrite
 	if err == nil {
-		err = prepare(next)
+		change, err = prepare(next)
+		defer change.end()
 	}
 	if err != nil {
 		if with != nil {
@@ -221,7 +225,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 	if with != nil {
 		list = append(list, with.seg)
 	}
-	l.publishLocked(append(list, segs[first+len(gone):]...))
+	l.publishLocked(append(list, segs[first+len(gone):]...), change)
 	l.commits.namesChanged()
 	l.mu.Unlock()
 

@@ -175,7 +175,7 @@ func (r *retention) deleteOldest(n int) error {
 	}
 	segs := *l.segs.Load()
 	gone := segs[:n:n]
-	l.publishLocked(segs[n:len(segs):len(segs)])
+	l.publishLocked(segs[n:len(segs):len(segs)], addsNoRecords)
 	err := l.renameAway(gone, true) // after a failure the next start deletes the files
 	l.removeSegments(gone)
 	l.commits.namesChanged()

@@ -12,8 +12,13 @@ import (
 	"gregor/internal/broker/storage/segment"
 )
 
-func (l *Log) publishLocked(segs []*segment.Segment) {
+// publishLocked replaces the list of segments. key_index.go explains the rewrite.
+func (l *Log) publishLocked(segs []*segment.Segment, change rewrite) {
 	l.segs.Store(&segs)
+	if x := l.KeyIndex(); x != nil && change == addsNoRecords {
+		x.RecordsRemoved()
+	}
+
 	var size int64
 	for _, s := range segs {
 		n, _ := s.End()

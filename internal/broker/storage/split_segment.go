@@ -40,6 +40,11 @@ func (c *filledCopy) replaceByParts() error {
 	if err != nil {
 		return err
 	}
+	change, err := l.beginRewrite(old.Base(), next)
+	defer change.end()
+	if err != nil {
+		return l.ioError(err)
+	}
 
 	// From here on the files are left to the next start if anything fails.
 	with := make([]*segment.Segment, len(parts))
@@ -60,7 +65,7 @@ func (c *filledCopy) replaceByParts() error {
 	l.mu.Lock()
 	segs := *l.segs.Load()
 	i := slices.Index(segs, old)
-	l.publishLocked(slices.Concat(segs[:i], with, segs[i+1:]))
+	l.publishLocked(slices.Concat(segs[:i], with, segs[i+1:]), change)
 	l.commits.namesChanged()
 	l.mu.Unlock()
 	l.removeSegments([]*segment.Segment{old})

@@ -5,6 +5,7 @@ package storage
 import (
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 
@@ -42,6 +43,11 @@ func (l *Log) TruncateTo(off int64) error {
 	defer l.changingSegments.unlock()
 	defer l.times.lock()()
 
+	var change rewrite
+	if err == nil {
+		change, err = l.beginRewrite(off, math.MaxInt64)
+		defer change.end()
+	}
 	if err == nil {
 		err = l.times.forget(off)
 	}
@@ -54,7 +60,7 @@ func (l *Log) TruncateTo(off int64) error {
 
 	var s *segment.Segment
 	if err == nil {
-		s, err = l.truncate(off)
+		s, err = l.truncate(off, change)
 	}
 	if err == nil {
 		// The truncation must be durable before anything is appended: if a power cut removed
@@ -112,7 +118,7 @@ func (l *Log) truncationOffset(off int64) (int64, error) {
 	}
 }
 
-func (l *Log) truncate(off int64) (*segment.Segment, error) {
+func (l *Log) truncate(off int64, change rewrite) (*segment.Segment, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
@@ -141,7 +147,7 @@ func (l *Log) truncate(off int64) (*segment.Segment, error) {
 	}
 	l.dropHandleLocked()
 	l.active = s
-	l.publishLocked(segs[:keep:keep])
+	l.publishLocked(segs[:keep:keep], change)
 	l.end.Store(end)
 	l.changed()
 	l.sealedUpTo = min(l.sealedUpTo, s.Base())
@@ -280,13 +286,19 @@ func (l *Log) truncateFully(start int64, snapshot startSnapshot) error {
 	l.changingSegments.lock()
 	defer l.changingSegments.unlock()
 	defer l.times.lock()()
+	change, err := l.beginRewrite(0, math.MaxInt64)
+	defer change.end()
+	if err != nil {
+		return l.ioError(err)
+	}
+
 	if err := l.times.forget(0); err != nil {
 		return l.ioError(err)
 	}
 	if err := l.expiry.truncateTimeline(start); err != nil {
 		return l.ioError(err)
 	}
-	err := l.lowerDurablePoint(start, start)
+	err = l.lowerDurablePoint(start, start)
 	if err == nil && snapshot.isOnDisk {
 		l.dir.sealAll()
 		err = readInPieces(l.dir.fs, l.snapshotPath(start), producer.CheckSnapshotFile)
@@ -301,7 +313,7 @@ func (l *Log) truncateFully(start int64, snapshot startSnapshot) error {
 		})
 	}
 	if err == nil {
-		err = l.restartAt(start, snapshot)
+		err = l.restartAt(start, snapshot, change)
 	}
 	if err == nil {
 		err = l.dir.fs.SyncDir(l.dirPath())
@@ -313,7 +325,7 @@ func (l *Log) truncateFully(start int64, snapshot startSnapshot) error {
 	return l.ioError(err)
 }
 
-func (l *Log) restartAt(start int64, snapshot startSnapshot) error {
+func (l *Log) restartAt(start int64, snapshot startSnapshot, change rewrite) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
@@ -340,7 +352,7 @@ func (l *Log) restartAt(start int64, snapshot startSnapshot) error {
 
 	l.active = s
 	l.start.Store(start) // Readers rely on this order.
-	l.publishLocked([]*segment.Segment{s})
+	l.publishLocked([]*segment.Segment{s}, change)
 	l.removeSegments(segs)
 	l.end.Store(start)
 	l.changed()
