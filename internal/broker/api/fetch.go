@@ -295,8 +295,8 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 // replyOrAwait follows the first read of a consumer's request.
 func (s *fetchState) replyOrAwait(c *Call) (wire.Reply, wire.Pending) {
 	wait := time.Duration(s.request.maxWait) * time.Millisecond
-	if s.downloading && f.cfg.RemoteWait != nil {
-		wait = f.cfg.RemoteWait()
+	if s.downloading && s.f.cfg.RemoteWait != nil {
+		wait = s.f.cfg.RemoteWait()
 	}
 	if wait <= 0 || len(s.partitions) == 0 || s.hasEnough() {
 		return s.reply(), nil
