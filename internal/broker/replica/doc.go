@@ -60,6 +60,7 @@
 //   - Writing as the leader: append.go, admission.go, caller_commit.go, import.go, log_start.go,
 //     conditional*.go.
 //   - Reading: read.go, batches.go, offsets.go.
+//   - The index by key: key_index.go.
 //   - Following: follow.go, follower_state.go, fetch*.go, flush_notices.go, throttle.go,
 //     truncate.go, keep_truncated.go, compaction.go.
 //   - Replicas that must not lead: membership.go, losses.go, outdated.go, impaired.go, damaged.go.
