@@ -18,6 +18,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica/partition"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/protocol/batch"
 )
 
@@ -36,6 +37,8 @@ type world struct {
 	raises  []raise
 	corrupt []*storage.CorruptError
 	strays  []storage.Name
+
+	keyIndex keyindex.Tuning
 
 	moves MoveEvents
 	ended chan ended // moves that ended
@@ -80,7 +83,7 @@ func (w *world) start(n int) {
 	moves := w.moves
 	moves.Ended = func(l, to *storage.Log, err error) { w.ended <- ended{l.Name(), to, err} }
 	w.table = NewTable(Config{
-		NodeID: 1, Controller: w, Moves: moves,
+		NodeID: 1, Controller: w, Moves: moves, KeyIndex: w.keyIndex,
 		Topic: func(_ *meta.Image, name string) *TopicConfig { return w.configs[name] },
 		Events: storage.Events{Corrupt: func(_ storage.Name, c *storage.CorruptError) {
 			w.mu.Lock()

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/link"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/sim/vnet"
 )
@@ -38,6 +39,8 @@ type Config struct {
 	WrapDisk func(vfs.FS) vfs.FS
 	// BootIDs lets nodes tell a kill from a power cut, as on Linux. Only then do their logs get tails.
 	BootIDs bool
+	// KeyIndex tunes the key indexes of every node.
+	KeyIndex keyindex.Tuning
 	// Around, if not nil, wraps the request handler of each node.
 	Around func(node int32, h wire.Handler) wire.Handler
 	// NewStore, if not nil, returns the object store that all nodes share.

@@ -127,7 +127,7 @@ func (m *machine) run(ctx context.Context, l *process, disk vfs.FS) error {
 		Settings: settings, FS: disk, Log: slog.NewTextHandler(m.log, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: noTime}),
 		Listen: func(ctx context.Context, addr string) (net.Listener, error) { return m.host.Listen(ctx, addr) },
 		Dial:   func(ctx context.Context, addr string) (net.Conn, error) { return m.host.Dial(ctx, addr) },
-		Around: m.around, Now: m.clock.Now, Store: store, BackupStore: backupStore,
+		Around: m.around, Now: m.clock.Now, Store: store, BackupStore: backupStore, KeyIndex: m.c.cfg.KeyIndex,
 		Published: func(img *meta.Image) {
 			select {
 			case <-l.kill: // the node was killed, and its disk may have been replaced
