@@ -21,8 +21,8 @@ import (
 
 var key = partitionKey{meta.UUID{1}, 0, "t"}
 
-// expect fails the test unless err contains want, or is nil if want is "".
-func expect(t *testing.T, err error, want string) {
+// expectViolation fails the test unless err contains want, or is nil if want is "".
+func expectViolation(t *testing.T, err error, want string) {
 	t.Helper()
 	if (want == "" && err != nil) || (want != "" && (err == nil || !strings.Contains(err.Error(), want))) {
 		t.Errorf("%v, want %q", err, want)
@@ -40,32 +40,32 @@ func TestImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expect(t, c.observe(1, img), "")
-	expect(t, c.observe(2, img), "")
-	expect(t, c.observe(3, other), "images differ: version 1 on node 3 is not what node 1 had")
+	expectViolation(t, c.observe(1, img), "")
+	expectViolation(t, c.observe(2, img), "")
+	expectViolation(t, c.observe(3, other), "images differ: version 1 on node 3 is not what node 1 had")
 }
 
 func TestLeaders(t *testing.T) {
 	t.Parallel()
 	c := newLeaders()
-	expect(t, c.recorded(key, 1, 1), "")
-	expect(t, c.leads(key, 1, 1), "")
-	expect(t, c.recorded(key, 2, 2), "")
-	expect(t, c.leads(key, 2, 1), "the metadata name 2")
-	expect(t, c.recorded(key, 2, 3), "two leaders")
-	expect(t, c.leads(key, 9, 1), "")
-	expect(t, c.leads(key, 9, 3), "two leaders")
+	expectViolation(t, c.recorded(key, 1, 1), "")
+	expectViolation(t, c.leads(key, 1, 1), "")
+	expectViolation(t, c.recorded(key, 2, 2), "")
+	expectViolation(t, c.leads(key, 2, 1), "the metadata name 2")
+	expectViolation(t, c.recorded(key, 2, 3), "two leaders")
+	expectViolation(t, c.leads(key, 9, 1), "")
+	expectViolation(t, c.leads(key, 9, 3), "two leaders")
 }
 
 func TestWatermarks(t *testing.T) {
 	t.Parallel()
 	c := newWatermarks()
-	expect(t, c.moved(key, 1, 5), "")
-	expect(t, c.moved(key, 1, 5), "")
-	expect(t, c.moved(key, 2, 3), "") // a new leader may have a lower one at first
-	expect(t, c.moved(key, 1, 4), "decreased")
-	expect(t, c.covered(key, 1, 5, 2, 5), "")
-	expect(t, c.covered(key, 1, 5, 2, 4), "too high")
+	expectViolation(t, c.moved(key, 1, 5), "")
+	expectViolation(t, c.moved(key, 1, 5), "")
+	expectViolation(t, c.moved(key, 2, 3), "") // a new leader may have a lower one at first
+	expectViolation(t, c.moved(key, 1, 4), "decreased")
+	expectViolation(t, c.covered(key, 1, 5, 2, 5), "")
+	expectViolation(t, c.covered(key, 1, 5, 2, 4), "too high")
 }
 
 // stack is a log that consists of batches.
@@ -130,12 +130,12 @@ func TestLogs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			all := newLogs()
-			expect(t, all.read(key, reader{id: 1}, good, 6), "")
+			expectViolation(t, all.read(key, reader{id: 1}, good, 6), "")
 			r := reader{id: 2}
 			if name == "a lower epoch" {
 				r.id = 1 // continues after offset 6
 			}
-			expect(t, all.read(key, r, c.log, c.hw), c.want)
+			expectViolation(t, all.read(key, r, c.log, c.hw), c.want)
 		})
 	}
 }
@@ -157,13 +157,13 @@ func TestProducers(t *testing.T) {
 		return batch.EndTxnMarker(batch.Commit, 1, 7, epoch, coordinator)
 	}
 	c := newProducers()
-	expect(t, c.batch(key, marker(1, 3)), "")
-	expect(t, c.batch(key, marker(2, 3)), "")
-	expect(t, c.batch(key, marker(1, 3)), "a producer epoch decreases")
-	expect(t, c.batch(key, marker(2, 2)), "a coordinator epoch decreases")
+	expectViolation(t, c.batch(key, marker(1, 3)), "")
+	expectViolation(t, c.batch(key, marker(2, 3)), "")
+	expectViolation(t, c.batch(key, marker(1, 3)), "a producer epoch decreases")
+	expectViolation(t, c.batch(key, marker(2, 2)), "a coordinator epoch decreases")
 	other := key
 	other.index = 1
-	expect(t, c.batch(other, marker(0, 0)), "")
+	expectViolation(t, c.batch(other, marker(0, 0)), "")
 }
 
 func TestCoordinators(t *testing.T) {
@@ -175,19 +175,19 @@ func TestCoordinators(t *testing.T) {
 		return coord.Record{Key: k.AppendTo(nil), Value: v.AppendTo(nil)}
 	}
 	c := newCoordinators()
-	expect(t, c.record(state("x", 0, 0)), "")
-	expect(t, c.record(state("x", 1, 0)), "")
-	expect(t, c.record(state("x", 2, 0)), "")
-	expect(t, c.record(state("x", 3, 0)), "invalid change")
+	expectViolation(t, c.record(state("x", 0, 0)), "")
+	expectViolation(t, c.record(state("x", 1, 0)), "")
+	expectViolation(t, c.record(state("x", 2, 0)), "")
+	expectViolation(t, c.record(state("x", 3, 0)), "invalid change")
 	c = newCoordinators()
-	expect(t, c.record(state("x", 1, 4)), "")
-	expect(t, c.record(state("x", 1, 3)), "invalid change")
+	expectViolation(t, c.record(state("x", 1, 4)), "")
+	expectViolation(t, c.record(state("x", 1, 3)), "invalid change")
 	c = newCoordinators()
-	expect(t, c.record(state("x", 4, 4)), "")
+	expectViolation(t, c.record(state("x", 4, 4)), "")
 	live := map[string]*txn.Txn{"x": c.last["x"]}
-	expect(t, c.same(live), "")
-	expect(t, c.same(map[string]*txn.Txn{"x": c.last["x"], "y": c.last["x"]}), "differs")
-	expect(t, c.same(nil), "differs")
-	expect(t, c.record(state("x", 0, 5)), "")
-	expect(t, c.same(live), "differs")
+	expectViolation(t, c.same(live), "")
+	expectViolation(t, c.same(map[string]*txn.Txn{"x": c.last["x"], "y": c.last["x"]}), "differs")
+	expectViolation(t, c.same(nil), "differs")
+	expectViolation(t, c.record(state("x", 0, 5)), "")
+	expectViolation(t, c.same(live), "differs")
 }

@@ -222,7 +222,6 @@ func (w *keyWriter) append(ctx context.Context, a linearize.Append) linearize.Ou
 			return linearize.Outcome{Kind: linearize.Conflict, Last: conflict.Last}
 		case !kerr.IsRetriable(err): // A leader that has just been deposed does not know the newest offsets and sequences.
 			w.cluster.Note("append %s: %v", a.ID, err)
-			println("NONRETRIABLE", w.cluster.cfg.Seed, err.Error())
 		}
 		w.changeBroker(partition)
 	}
