@@ -118,15 +118,15 @@ func (c *consumer) runPartitions(ctx context.Context, topics kadm.TopicDetails) 
 		return c.consume(ctx, append(c.at.Options(), kgo.ConsumeTopics(c.names...), kgo.ConsumerGroup(c.group),
 			kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))...)
 	}
-	if !c.needsRanges() {
+	if !c.needsRanges() && !c.followsConditionalKey(ctx, topics) {
 		return c.consume(ctx, kgo.ConsumeTopics(c.names...), kgo.ConsumeResetOffset(c.start.Offset))
 	}
 	ranges, err := c.findRanges(ctx, topics)
 	if err != nil {
 		return err
 	}
-	if c.last > 0 {
-		if err := c.printLast(ctx, ranges); err != nil {
+	if c.last > 0 || c.hasKey() {
+		if err := c.printSearched(ctx, ranges); err != nil {
 			return unlessInterrupted(ctx, err)
 		}
 	}

@@ -36,7 +36,7 @@ func (p *printFlags) add(cmd *cobra.Command) {
 	f.StringVarP(&p.format, "format", "F", `%v\n`, "how a record is printed")
 	f.BoolVar(&p.lines, "jsonl", false, "print JSON Lines with all bytes of each record, which gregor produce --jsonl and the console read")
 	f.BoolVar(&p.decode, "decode", false, "print Avro, Protobuf and JSON Schema records as JSON, with the schemas of the registry")
-	f.StringVarP(&p.key, "key", "k", "", "print only records with this key")
+	f.StringVarP(&p.key, "key", "k", "", "print only records with this key; fast if the topic has gregor.keys")
 	f.StringVar(&p.filter, "filter", "", "print only records that contain these words, or match an expression such as 'value.total > 100'")
 	f.StringVar(&p.keyFormat, "key-format", "", "read keys as text, hex, integer, cbor, msgpack or xml")
 	f.StringVar(&p.valueFormat, "value-format", "", "read values as text, hex, integer, cbor, msgpack or xml")
@@ -52,8 +52,9 @@ type printer struct {
 	format      recordFormat
 	json, lines bool
 	decoder     recordtext.Decoder
-	filter      *recordtext.Filter // nil: all records match
-	text        []byte             // reused
+	filter      *recordtext.Filter     // nil: all records match
+	registry    *registryclient.Client // nil without --decode
+	text        []byte                 // reused
 
 	suggestDecode bool  // at the first record that seems to have a schema
 	undecoded     bool  // a key or value was not in the expected format
@@ -89,6 +90,7 @@ func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 }
 
 func (p *printer) useRegistry(ctx context.Context, registry *registryclient.Client) {
+	p.registry = registry
 	p.decoder.Split = func(subject string, data, header []byte) (registryclient.Value, error) {
 		v, err := registry.SplitIn(ctx, subject, data, header)
 		_, refused := errors.AsType[*registryclient.Error](err)

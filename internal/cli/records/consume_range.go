@@ -15,6 +15,8 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/bykey"
+	"gregor/internal/client/fetch"
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/view"
 )
@@ -103,9 +105,6 @@ func (c *consumer) holdRanges(ranges topicRanges) map[string]map[int32]kgo.Offse
 	at := map[string]map[int32]int64{}
 	for topic, list := range ranges {
 		for _, r := range list {
-			if c.last > 0 {
-				r.From = max(r.From, r.To) // The range has been printed.
-			}
 			if !c.follow && r.From >= r.To {
 				continue
 			}
@@ -120,19 +119,49 @@ func (c *consumer) holdRanges(ranges topicRanges) map[string]map[int32]kgo.Offse
 	return from
 }
 
-// printLast prints the newest matches of each topic. It searches backwards for the offsets at which they begin, and
-// then reads forwards, so that it need not keep them in memory.
-func (c *consumer) printLast(ctx context.Context, ranges topicRanges) error {
+func (c *consumer) hasKey() bool {
+	return c.printer.filter != nil && c.printer.filter.KeyForms() != nil
+}
+
+// followsConditionalKey tells whether --follow can begin with a look-up. It then reads a fixed list of partitions, which stays
+// complete only for conditional topics.
+func (c *consumer) followsConditionalKey(ctx context.Context, topics kadm.TopicDetails) bool {
+	if !c.hasKey() || len(topics) == 0 || topics.Error() != nil {
+		return false
+	}
+	err := c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {
+		for _, t := range topics {
+			probe, err := client.FetchFrom(ctx, cl, t, fetch.ProbeKeys(0))
+			if err != nil || probe.Page == nil || !probe.Page.Conditional {
+				return bykey.ErrNotConditional
+			}
+		}
+		return nil
+	})
+	return err == nil
+}
+
+// printSearched prints the topics that need --last or have an index for --key, and empties their ranges. For --last, it searches
+// backwards for the offsets at which the newest matches begin, and then reads forwards, so that it need not keep them in memory.
+func (c *consumer) printSearched(ctx context.Context, ranges topicRanges) error {
 	return c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {
 		for _, topic := range slices.Sorted(maps.Keys(ranges)) {
 			log := &record.Log{Client: cl, Topic: topic, Committed: c.committed}
-			newest, err := c.findLast(ctx, log, ranges[topic])
+			source := record.Search{Log: log, Lookup: log.PlanLookup(ctx, c.printer.filter, c.printer.registry, ranges[topic])}
+			if source.Lookup == nil && c.last == 0 {
+				continue
+			}
+
+			wanted, err := c.findLast(ctx, source, ranges[topic])
 			if err != nil {
 				return err
 			}
-			err = c.printByTime(ctx, log, newest)
+			err = c.printByTime(ctx, source, wanted)
 			if err := errors.Join(err, c.printer.out.Flush()); err != nil {
 				return err
+			}
+			for i, r := range ranges[topic] {
+				ranges[topic][i].From = max(r.From, r.To)
 			}
 		}
 		return nil
@@ -140,8 +169,12 @@ func (c *consumer) printLast(ctx context.Context, ranges topicRanges) error {
 }
 
 // findLast narrows the ranges to those that contain the newest matches.
-func (c *consumer) findLast(ctx context.Context, log *record.Log, ranges []record.Range) ([]record.Range, error) {
-	search := record.Search{Log: log, Match: c.printer.matches}
+func (c *consumer) findLast(ctx context.Context, search record.Search, ranges []record.Range) ([]record.Range, error) {
+	if c.last == 0 {
+		return ranges, nil
+	}
+
+	search.Match = c.printer.matches
 	search.Start(ranges, nil)
 	oldest := map[int32]int64{}
 	for found := 0; found < c.last && !search.Done(); {
@@ -166,8 +199,8 @@ func (c *consumer) findLast(ctx context.Context, log *record.Log, ranges []recor
 	return narrowed, nil
 }
 
-func (c *consumer) printByTime(ctx context.Context, log *record.Log, ranges []record.Range) error {
-	search := record.Search{Log: log, Oldest: true, Match: func(*kgo.Record) bool { return true }}
+func (c *consumer) printByTime(ctx context.Context, search record.Search, ranges []record.Range) error {
+	search.Oldest, search.Match = true, func(*kgo.Record) bool { return true }
 	search.Start(ranges, nil)
 	for !search.Done() && !c.reachedLimit() {
 		r, err := search.Step(ctx)

@@ -16,6 +16,8 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/schemas"
+	"gregor/internal/client/partitioner"
+	"gregor/internal/protocol/expect"
 	"gregor/internal/service/recordtext"
 )
 
@@ -26,6 +28,11 @@ type producer struct {
 	schemas     schemaFlags
 	file, codec string
 	headers     []string
+
+	expect, partitioner string
+	everywhere          bool
+	expected            *int64                // nil without --expect
+	hasher              kgo.PartitionerHasher // nil without --partitioner
 }
 
 var compressionCodecs = map[string]kgo.CompressionCodec{
@@ -44,11 +51,14 @@ func Produce(e *command.Env) *cobra.Command {
 			`{"key":"a","value":"b","partition":0,"headers":[{"key":"h","value":"1"}]}` + "\n" +
 			"Only the value is required, and null is a tombstone.\n\n" +
 			"With --encode each value is JSON, and is sent as Avro, Protobuf or JSON Schema. The schema is\n" +
-			"the latest of the subject TOPIC-value. Keys use TOPIC-key, if that subject exists.",
+			"the latest of the subject TOPIC-value. Keys use TOPIC-key, if that subject exists.\n\n" +
+			"With --expect the whole input is written, or nothing. The topic needs gregor.keys=conditional.\n" +
+			"The exit status is 3 after a conflict, and 4 if it is unknown whether the records were written.",
 		Example: "  echo hello | gregor produce greetings\n" +
 			"  gregor produce orders --key-separator : < orders.txt\n" +
 			"  echo '{\"quantity\":42}' | gregor produce orders --encode\n" +
-			"  echo | gregor produce users --key ann --tombstone\n" +
+			"  echo | gregor produce users --key ann --tombstone --everywhere\n" +
+			"  echo withdrawn 30 | gregor produce accounts --key ann --expect 41\n" +
 			"  gregor produce images --file logo.png --whole\n" +
 			"  gregor produce orders --jsonl --file export.jsonl --compression zstd",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -65,6 +75,10 @@ func Produce(e *command.Env) *cobra.Command {
 	f.StringArrayVarP(&p.headers, "header", "H", nil, "name=value header of every record; may be repeated")
 	f.Int32VarP(&p.input.partition, "partition", "p", recordtext.AnyPartition, "partition of every record; with -1 the key or the line decides")
 	f.BoolVarP(&p.input.tombstones, "tombstone", "Z", false, "send an empty value as null, which deletes its key from a compacted topic")
+	f.BoolVar(&p.everywhere, "everywhere", false, "send each tombstone to every partition that has its key, whichever client wrote the key")
+	f.StringVar(&p.partitioner, "partitioner", "java", "place keys as this client does: java (murmur2), librdkafka (crc32) or sarama (fnv1a)")
+	command.CompleteFlag(cmd, "partitioner", "java", "librdkafka", "sarama")
+	f.StringVar(&p.expect, "expect", "", "append only if the key's last record is at this offset; none if the key must have no record")
 	f.BoolVar(&p.input.whole, "whole", false, "send the whole input as one record, byte for byte")
 	f.BoolVar(&p.input.lines, "jsonl", false, "each line is a record in JSON, with its own key, headers, partition and timestamp")
 	f.BoolVar(&p.input.repartition, "repartition", false, "with --jsonl, ignore the partitions of the lines")
@@ -109,9 +123,46 @@ func (p *producer) configure(cmd *cobra.Command) error {
 		if !ok {
 			return fmt.Errorf("--header %q: expected name=value", h)
 		}
+		if expect.IsHeader([]byte(name)) {
+			return errConditionHeader
+		}
 		p.input.headers = append(p.input.headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 	}
+	if err := p.configureKeys(cmd); err != nil {
+		return err
+	}
 	return p.schemas.configure(p.URL != "")
+}
+
+// configureKeys checks the flags that say where a key goes, and on which condition.
+func (p *producer) configureKeys(cmd *cobra.Command) error {
+	err := command.CheckExclusions(cmd, [][]string{
+		{"expect", "everywhere", "partitioner", "partition"}, {"everywhere", "partitioner", "partition"}, {"partitioner", "partition"},
+	})
+	if err != nil {
+		return err
+	}
+	if cmd.Flags().Changed("partitioner") {
+		if p.hasher, err = partitioner.Named(p.partitioner); err != nil {
+			return fmt.Errorf("--partitioner %q: %w", p.partitioner, err)
+		}
+	}
+	if cmd.Flags().Changed("expect") {
+		offset, err := expect.Parse([]byte(p.expect))
+		if err != nil {
+			return fmt.Errorf("--expect %q: expected an offset or none", p.expect)
+		}
+		p.expected = &offset
+	}
+
+	hasKeys := p.input.key != "" || p.input.separator != "" || p.input.lines
+	switch {
+	case (p.expected != nil || p.everywhere) && !hasKeys:
+		return errors.New("--expect and --everywhere need --key, --key-separator or --jsonl")
+	case p.everywhere && !p.input.tombstones && !p.input.lines:
+		return errors.New("--everywhere needs --tombstone")
+	}
+	return nil
 }
 
 func (p *producer) run(ctx context.Context, topic string) error {
@@ -133,6 +184,7 @@ func (p *producer) run(ctx context.Context, topic string) error {
 		return err
 	}
 	defer to.close()
+	to.hasher = p.hasher
 	to.mayGrow = p.input.lines && p.input.partition == recordtext.AnyPartition
 	if to.exists() && int(p.input.partition) >= to.partitions {
 		return missingPartition(topic, p.input.partition, to.partitions)
@@ -143,12 +195,23 @@ func (p *producer) run(ctx context.Context, topic string) error {
 	if p.file == "" && p.Env.Prompt {
 		fmt.Fprintln(p.Env.Err, "reading records from the terminal; Ctrl-D ends the input")
 	}
-	bar := command.ProgressBar(p.Env, size, "sending")
 	p.input.maxBytes = max(maxInputBytes, to.limit)
 	p.input.warnings = p.Env.Err
+	switch {
+	case p.expected != nil:
+		return p.appendInput(ctx, in, topic)
+	case p.everywhere:
+		err = to.finish(p.deleteEverywhere(ctx, in, to))
+		return p.report(ctx, topic, to.acknowledged.Load(), err)
+	}
+
+	bar := command.ProgressBar(p.Env, size, "sending")
 	err = p.input.each(ctx, io.TeeReader(in, progressWriter{bar}), to.send)
 	err = to.finish(err)
 	_ = bar.Finish()
+	if to.placedTombstone && p.hasher == nil && !to.conditional && !to.created {
+		fmt.Fprintln(p.Env.Err, "note: the tombstones went where Java's producer puts their keys; for keys of other clients, use --everywhere or --partitioner")
+	}
 	return p.report(ctx, topic, to.acknowledged.Load(), err)
 }
 

@@ -17,13 +17,15 @@ import (
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/protocol/expect"
 )
 
 // TopicFacts are what a producer must know of its topic.
 type TopicFacts struct {
-	name       string
-	partitions int // 0: the topic does not exist
-	limit      int // max.message.bytes; 0: unknown
+	name        string
+	partitions  int  // 0: the topic does not exist
+	limit       int  // max.message.bytes; 0: unknown
+	conditional bool // false also if the settings cannot be read
 }
 
 func (t *TopicFacts) exists() bool { return t.partitions > 0 }
@@ -52,8 +54,7 @@ func DescribeTarget(ctx context.Context, c *command.Connection, topic string) (f
 		if facts.partitions, _, err = countPartitions(ctx, cl, topic, false); err != nil || !facts.exists() {
 			return err
 		}
-		facts.limit, err = messageLimit(ctx, kadm.NewClient(cl), topic)
-		return err
+		return facts.readSettings(ctx, kadm.NewClient(cl))
 	})
 	return facts, err
 }
@@ -77,20 +78,23 @@ func countPartitions(ctx context.Context, to kmsg.Requestor, topic string, creat
 	return partitions, resp.Brokers, nil
 }
 
-// messageLimit returns max.message.bytes, or 0 for a user who may write to the topic but not read its settings.
-func messageLimit(ctx context.Context, a *kadm.Client, topic string) (int, error) {
-	found, err := a.DescribeTopicConfigs(ctx, topic)
+// readSettings changes nothing for a user who may write to the topic but not read its settings.
+func (t *TopicFacts) readSettings(ctx context.Context, a *kadm.Client) error {
+	found, err := a.DescribeTopicConfigs(ctx, t.name)
 	if _, denied := errors.AsType[*kadm.AuthError](err); denied {
-		return 0, nil
+		return nil
 	}
-	for _, t := range found {
-		for _, s := range t.Configs {
-			if s.Key == "max.message.bytes" {
-				return strconv.Atoi(s.MaybeValue())
+	for _, described := range found {
+		for _, s := range described.Configs {
+			switch s.Key {
+			case "max.message.bytes":
+				t.limit, err = strconv.Atoi(s.MaybeValue())
+			case expect.Setting:
+				t.conditional = s.MaybeValue() == expect.Conditional
 			}
 		}
 	}
-	return 0, err
+	return err
 }
 
 // topicPoll is the pause between two requests for a topic that is being changed.

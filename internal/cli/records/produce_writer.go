@@ -16,6 +16,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
+	"gregor/internal/client/bykey"
 	"gregor/internal/service/recordtext"
 )
 
@@ -36,7 +37,10 @@ var errDeliveryFailed = errors.New("a record was not delivered")
 type topicWriter struct {
 	*command.Connection
 	TopicFacts
-	codec kgo.CompressionCodec
+	codec  kgo.CompressionCodec
+	hasher kgo.PartitionerHasher // nil: Java's
+	// placedTombstone is set once a hash has chosen among several partitions for a tombstone.
+	placedTombstone bool
 	// mayGrow lets a topic that this writer has created get the partitions that records name. It ends with the first
 	// record that names none, because more partitions would send its key elsewhere.
 	mayGrow bool
@@ -67,6 +71,9 @@ func (w *topicWriter) send(r *kgo.Record) error {
 	if w.ctx.Err() != nil {
 		return errDeliveryFailed
 	}
+	if bykey.HasCondition(r) {
+		return errConditionHeader
+	}
 	if err := w.prepareTopic(r.Partition); err != nil {
 		return err
 	}
@@ -78,6 +85,9 @@ func (w *topicWriter) send(r *kgo.Record) error {
 		if err := w.connect(); err != nil {
 			return err
 		}
+	}
+	if r.Value == nil && r.Key != nil && r.Partition == recordtext.AnyPartition && w.partitions > 1 {
+		w.placedTombstone = true
 	}
 	r.Topic = w.name
 	w.sent.Add(1)
@@ -144,7 +154,8 @@ func (w *topicWriter) connect() error {
 		return err
 	}
 	// kgo.RecordDeliveryTimeout counts from a record's timestamp, and would fail every old one. watch has the timeout.
-	opts = append(opts, kgo.UnknownTopicRetries(20), kgo.RecordPartitioner(explicitOrDefault{}), kgo.ProducerBatchCompression(w.codec))
+	opts = append(opts, kgo.UnknownTopicRetries(20), kgo.ProducerBatchCompression(w.codec),
+		kgo.RecordPartitioner(explicitOrDefault{hasher: w.hasher}))
 	w.sender, err = client.NewSender(opts, client.Limits{Batch: w.BatchBytes(), Delivery: DeliveryTimeout})
 	return err
 }
@@ -167,6 +178,9 @@ func (w *topicWriter) finish(inputErr error) error {
 	err := w.flush()
 	if errors.Is(err, kerr.PolicyViolation) { // franz-go does not pass on the broker's reason.
 		err = errors.New("the topic is read-only: it is a mirror (see gregor link status), or has gregor.read.only=true")
+	}
+	if errors.Is(err, kerr.InvalidRecord) && w.conditional {
+		err = fmt.Errorf("%s. With gregor.keys=conditional, a key must be in the partition that --partitioner java chooses", w.ExplainError(err).Error())
 	}
 	return errors.Join(inputErr, w.ExplainError(err))
 }
@@ -206,12 +220,15 @@ func (w *topicWriter) watch(topic string) {
 	}
 }
 
-// explicitOrDefault sends a record to the partition that it names, and otherwise where Java's producer would.
-type explicitOrDefault struct{ kgo.TopicBackupPartitioner }
+// explicitOrDefault sends a record to the partition that it names, and otherwise where Java's producer would with the hasher.
+type explicitOrDefault struct {
+	kgo.TopicBackupPartitioner
+	hasher kgo.PartitionerHasher
+}
 
-func (explicitOrDefault) ForTopic(topic string) kgo.TopicPartitioner {
-	byDefault := kgo.UniformBytesPartitioner(64<<10, true, true, nil).ForTopic(topic)
-	return explicitOrDefault{byDefault.(kgo.TopicBackupPartitioner)}
+func (p explicitOrDefault) ForTopic(topic string) kgo.TopicPartitioner {
+	byDefault := kgo.UniformBytesPartitioner(64<<10, true, true, p.hasher).ForTopic(topic)
+	return explicitOrDefault{TopicBackupPartitioner: byDefault.(kgo.TopicBackupPartitioner)}
 }
 
 func (p explicitOrDefault) RequiresConsistency(r *kgo.Record) bool {

@@ -80,7 +80,7 @@ func (t *Topic) Append(ctx context.Context, key []byte, expected int64, records 
 		return Position{}, err
 	}
 	if !conditional {
-		_, err := t.currentMetadata(ctx) // The usual remedy is to create the topic again, which the caller must learn of.
+		err := t.CheckID(ctx) // The usual remedy is to create the topic again, which the caller must learn of.
 		if errors.Is(err, fetch.ErrRecreated) {
 			return Position{}, err
 		}

@@ -60,6 +60,12 @@ func Open(ctx context.Context, cl *kgo.Client, name string, timeout time.Duratio
 // ID returns the topic's id.
 func (t *Topic) ID() [16]byte { return t.id }
 
+// CheckID returns fetch.ErrRecreated if the name now belongs to another topic.
+func (t *Topic) CheckID(ctx context.Context) error {
+	_, err := t.currentMetadata(ctx)
+	return err
+}
+
 // Conditional tells whether the topic has gregor.keys=conditional. It asks the leader of the key's partition, so that other
 // partitions may be unavailable. The answer does not depend on the key.
 func (t *Topic) Conditional(ctx context.Context, key []byte) (bool, error) {

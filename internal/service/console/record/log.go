@@ -153,6 +153,10 @@ func (l *Log) Fetch(ctx context.Context, partition int32, offset int64, maxBytes
 	if err != nil {
 		return Chunk{}, err
 	}
+	return l.decode(ctx, resp)
+}
+
+func (l *Log) decode(ctx context.Context, resp fetch.Response) (Chunk, error) {
 	size := len(resp.RecordBatches)
 	if err := l.Budget.Spend(ctx, size); err != nil {
 		return Chunk{}, err

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"hash/crc32"
 	"math"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/client/partitioner"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/sizing"
 )
@@ -30,6 +30,8 @@ type Search struct {
 	Log    Fetcher
 	Match  func(*kgo.Record) bool
 	Oldest bool // first
+	// Lookup is nil for a scan. Match applies to the records of a look-up too.
+	Lookup *Lookup
 
 	Bytes   int64 // read so far
 	Reached int64 // the timestamp that it has come to
@@ -55,8 +57,7 @@ type hit struct {
 
 // KeyPartitions returns where the default partitioners of Java and of librdkafka put a key.
 func KeyPartitions(key []byte, partitions int) []int32 {
-	java := kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: key}, partitions)
-	return []int32{int32(java), int32(crc32.ChecksumIEEE(key) % uint32(partitions))}
+	return []int32{int32(partitioner.Java(key, partitions)), int32(partitioner.Librdkafka(key, partitions))}
 }
 
 // Start sets what to search. The preferred partitions come before all others.
@@ -119,6 +120,8 @@ func (s *Search) Step(ctx context.Context) (r *kgo.Record, err error) {
 	switch {
 	case len(c.pending) > 0:
 		r, err = s.deliver(ctx, c)
+	case s.Lookup != nil:
+		err = s.lookUp(ctx, c)
 	case s.Oldest:
 		err = s.readForward(ctx, c)
 	default:

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/client/bykey"
+	"gregor/internal/client/fetch"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service"
 	"gregor/internal/service/httpd"
@@ -24,6 +26,7 @@ const (
 	codeNoTopic         = 40401
 	codeNoPartition     = 40402
 	codeNoInstance      = 40403
+	codeNoKey           = 40404
 	codeWrongFormat     = 40601
 	codeRegistry        = 40801
 	codeSubscribed      = 40901
@@ -36,6 +39,7 @@ const (
 	codeInvalidSchema   = 42205
 	codeKafka           = 50002
 	codeRetriable       = 50003
+	codeUnknownOutcome  = 50401
 )
 
 type apiError struct {
@@ -59,6 +63,9 @@ func (e *apiError) status() int {
 func apiErrorOf(err error) *apiError { return &apiError{codeOf(err), err.Error()} }
 
 func codeOf(err error) int {
+	if code := keyCode(err); code != 0 {
+		return code
+	}
 	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
 		err = shards.Errs[0].Err
 	}
@@ -84,6 +91,23 @@ func codeOf(err error) int {
 	}
 	// What remains are failures of the network, and timeouts.
 	return codeRetriable
+}
+
+// keyCode returns the code for an error of package bykey, or 0 for any other error.
+func keyCode(err error) int {
+	switch {
+	case errors.Is(err, bykey.ErrUnknownOutcome):
+		return codeUnknownOutcome
+	case errors.Is(err, bykey.ErrConflict):
+		return http.StatusPreconditionFailed
+	case errors.Is(err, bykey.ErrGap):
+		return http.StatusGone
+	case errors.Is(err, bykey.ErrNotConditional), errors.Is(err, bykey.ErrInvalid), errors.Is(err, bykey.ErrSeveralPartitions):
+		return http.StatusBadRequest
+	case errors.Is(err, fetch.ErrLostRecords):
+		return codeKafka
+	}
+	return 0
 }
 
 func kafkaCode(e *kerr.Error) int {

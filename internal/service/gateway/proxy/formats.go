@@ -206,6 +206,38 @@ func (s *session) decodeRecord(ctx context.Context, f format, r *kgo.Record) (co
 	return consumed{Topic: r.Topic, Key: key, Value: value, Partition: r.Partition, Offset: r.Offset, protobufHints: hints}, nil
 }
 
+// readFormat returns the parameter format of a route that reads without a consumer instance.
+func (c *call) readFormat() (format, error) {
+	f, err := parseFormat(cmp.Or(c.r.URL.Query().Get("format"), string(formatString)))
+	if f.hasSchema() && c.registry == nil {
+		return "", errNoRegistry
+	}
+	return f, err
+}
+
+// timedRecord is a record in the response of such a route.
+type timedRecord struct {
+	consumed
+	Timestamp int64    `json:"timestamp"`
+	Headers   []header `json:"headers,omitempty"`
+}
+
+func (s *session) decodeTimed(ctx context.Context, f format, r *kgo.Record) (timedRecord, error) {
+	decoded, err := s.decodeRecord(ctx, f, r)
+	timed := timedRecord{consumed: decoded, Timestamp: r.Timestamp.UnixMilli()}
+	for _, h := range r.Headers {
+		timed.Headers = append(timed.Headers, header{h.Key, h.Value})
+	}
+	return timed, err
+}
+
+// jsonSize returns the bytes of embedded JSON, which a schema can make much larger than the record.
+func (r timedRecord) jsonSize() int {
+	key, _ := r.Key.(json.RawMessage)
+	value, _ := r.Value.(json.RawMessage)
+	return len(key) + len(value)
+}
+
 func schemaHeader(r *kgo.Record, isKey bool) []byte {
 	for _, h := range slices.Backward(r.Headers) {
 		if h.Key == schema.HeaderName(isKey) {

@@ -160,8 +160,8 @@ func v2Routes() map[string]route {
 
 		"GET /topics/{topic}/partitions/{partition}":         getPartitionsV2,
 		"GET /topics/{topic}/partitions/{partition}/offsets": getOffsetsV2,
-		"POST /topics/{topic}":                               produceV2,
-		"POST /topics/{topic}/partitions/{partition}":        produceV2,
+		"POST /topics/{topic}":                               unconditional(produceV2),
+		"POST /topics/{topic}/partitions/{partition}":        unconditional(produceV2),
 
 		"POST /consumers/{group}":                       createInstance,
 		"GET " + instancePath:                           probeInstance,
@@ -182,9 +182,11 @@ func v2Routes() map[string]route {
 
 func v3Routes() map[string]route {
 	routes := map[string]route{
-		"POST " + topicPath + "/records":       produceV3,
-		"POST " + topicPath + "/records:batch": produceBatch,
+		"POST " + topicPath + "/records":       unconditional(produceV3),
+		"POST " + topicPath + "/records:batch": unconditional(produceBatch),
 		"GET " + topicPath + "/records":        followTopic,
+		"GET " + topicPath + "/keys/{key}":     readKey,
+		"POST " + topicPath + "/keys/{key}":    appendToKey,
 		"POST " + clusterPath + "/topics":      createTopic,
 		"PATCH " + topicPath:                   addPartitions,
 		"DELETE " + topicPath:                  deleteTopic,

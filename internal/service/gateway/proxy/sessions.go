@@ -29,6 +29,7 @@ type session struct {
 	admin    *kadm.Client
 	registry *registryclient.Client // nil: there is none
 	cluster  atomic.Pointer[string]
+	keys     keyTopics
 
 	users    int // guarded by sessions.mu, like lastUsed
 	lastUsed time.Time
@@ -77,6 +78,7 @@ func (all *sessions) find(p service.Identity) (*session, error) {
 			return nil, err
 		}
 		all.open[key] = &session{producer: writer, kafka: writer.Client, admin: kadm.NewClient(writer.Client), registry: schemas}
+		all.open[key].keys.options = func() ([]kgo.Opt, error) { return all.env.ClientOptions(p) }
 	}
 	all.open[key].users++
 	return all.open[key], nil
@@ -104,6 +106,7 @@ func (all *sessions) close(selected func(*session) bool) {
 		if selected(s) {
 			delete(all.open, key)
 			closing.Go(s.producer.Close)
+			closing.Go(s.keys.close)
 		}
 	}
 }

@@ -3,7 +3,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,12 +23,9 @@ const keepAliveInterval = 15 * time.Second
 
 // followTopic sends the committed records of a topic as server-sent events. Confluent's proxy has no such route.
 func followTopic(c *call) (any, error) {
-	f, err := parseFormat(cmp.Or(c.r.URL.Query().Get("format"), string(formatString)))
+	f, err := c.readFormat()
 	if err != nil {
 		return nil, err
-	}
-	if f.hasSchema() && c.registry == nil {
-		return nil, errNoRegistry
 	}
 	positions, err := c.followFrom()
 	if err != nil || c.r.Method == http.MethodHead {
@@ -153,20 +149,12 @@ func (c *call) followAddedPartitions(ctx context.Context, cl *kgo.Client, positi
 // sendRecord reports whether the stream may pass the record. After an outage of the registry it must end
 // instead, so that the client asks for the record again.
 func (c *call) sendRecord(ctx context.Context, f format, r *kgo.Record) (passed bool) {
-	decoded, err := c.decodeRecord(ctx, f, r)
+	decoded, err := c.decodeTimed(ctx, f, r)
 	if err != nil {
 		c.sendEvent("event: failure\n", apiErrorOf(err))
 		return codeOf(err) != codeRetriable
 	}
-	event := struct {
-		consumed
-		Timestamp int64    `json:"timestamp"`
-		Headers   []header `json:"headers,omitempty"`
-	}{consumed: decoded, Timestamp: r.Timestamp.UnixMilli()}
-	for _, h := range r.Headers {
-		event.Headers = append(event.Headers, header{h.Key, h.Value})
-	}
-	c.sendEvent("", event)
+	c.sendEvent("", decoded)
 	return true
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/bykey"
 	"gregor/internal/schema"
 	"gregor/internal/service/gateway/producer"
 	"gregor/internal/service/httpd"
@@ -114,6 +115,9 @@ func (c *call) prepare(ctx context.Context, text json.RawMessage) (*delivery, er
 	r := &kgo.Record{Topic: c.path("topic"), Partition: producer.AnyPartition, Timestamp: sent.Timestamp}
 	for _, h := range sent.Headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
+	}
+	if bykey.HasCondition(r) {
+		return nil, errConditionElsewhere // The record would share its batch, and thus its refusal, with those of other requests.
 	}
 	d := &delivery{Cluster: c.path("cluster"), Topic: r.Topic, record: r}
 	if sent.Partition != nil {

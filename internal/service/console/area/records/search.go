@@ -85,10 +85,11 @@ func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err
 		return nil, err
 	}
 	var preferred []int32
-	if q.Key != "" {
+	lookup := s.log.PlanLookup(c.Ctx, s.filter, s.registry, s.ranges)
+	if q.Key != "" && lookup == nil {
 		preferred = record.KeyPartitions([]byte(q.Key), len(s.topic.Partitions))
 	}
-	s.Search = record.Search{Log: s.log, Oldest: q.Oldest, Match: func(r *kgo.Record) bool {
+	s.Search = record.Search{Log: s.log, Lookup: lookup, Oldest: q.Oldest, Match: func(r *kgo.Record) bool {
 		return c.Ctx.Err() == nil && (q.Since == 0 || r.Timestamp.UnixMilli() >= q.Since) && s.filter.Match(r)
 	}}
 	s.Start(s.ranges, preferred)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/client/bykey"
 	"gregor/internal/diagnose"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/security/acl"
@@ -61,6 +62,9 @@ func (o Options) send(c *route.Call, in recordsToSend) (*route.Plan, error) {
 	if err := recordtext.Address(records, t.Name, len(t.Partitions)); err != nil {
 		return nil, invalidRecords(err)
 	}
+	if slices.ContainsFunc(records, bykey.HasCondition) {
+		return nil, route.Invalid("The console does not send the headers of conditions. Use gregor produce --expect.")
+	}
 	p := sendPlan(records)
 	p.Summary += finder.describe(true, "Keys") + finder.describe(false, "Values")
 	p.Apply = func() error {
@@ -103,7 +107,8 @@ func sendPlan(records []*kgo.Record) *route.Plan {
 		Done:    "Sent " + count + ".",
 	}
 	if tombstones > 0 {
-		p.Warning = "This sends " + diagnose.Count(tombstones, "tombstone") + ". In a compacted topic a tombstone deletes its key."
+		p.Warning = "This sends " + diagnose.Count(tombstones, "tombstone") + ". In a compacted topic a tombstone deletes its key. " +
+			"It does so only in its own partition, so check where the key's records are."
 	}
 	return p
 }

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/kafka"
+	"gregor/internal/client/bykey"
+)
+
+// The exit statuses of gregor produce --expect, by which a script decides whether to try again.
+const (
+	statusConflict       command.ExitStatus = 3
+	statusUnknownOutcome command.ExitStatus = 4
+)
+
+// errConditionHeader keeps a condition from a topic that would store it unchecked, and from a batch with unrelated records.
+var errConditionHeader = errors.New("a record must not have the header gregor.expect or gregor.together; use --expect for a condition")
+
+// readAll returns the records of the whole input. An input that a signal has cut off is an error.
+func (p *producer) readAll(ctx context.Context, in io.Reader, check func(first, r *kgo.Record) error) (records []*kgo.Record, _ error) {
+	size := 0
+	err := p.input.each(ctx, in, func(r *kgo.Record) error {
+		size += bykey.Size(r)
+		if size > bykey.MaxAppendBytes {
+			return fmt.Errorf("the records take more than %d MiB of memory; divide the input", bykey.MaxAppendBytes>>20)
+		}
+		records = append(records, r)
+		return check(records[0], r)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return records, ctx.Err()
+}
+
+// appendInput sends the whole input as one conditional append.
+func (p *producer) appendInput(ctx context.Context, in io.Reader, topic string) error {
+	records, err := p.readAll(ctx, in, func(first, r *kgo.Record) error {
+		if r.Key == nil || !bytes.Equal(r.Key, first.Key) {
+			return errors.New("with --expect, all records need the same key")
+		}
+		return nil
+	})
+	if err == nil && len(records) == 0 {
+		err = errors.New("the input is empty, so the condition was not checked")
+	}
+	if err != nil {
+		return fmt.Errorf("0 records sent: %w", err)
+	}
+
+	at, err := p.append(ctx, topic, records)
+	switch {
+	case err != nil:
+		return p.reportFailedAppend(err)
+	case p.JSON:
+		result := map[string]any{"topic": topic, "records": len(records), "partition": at.Partition, "offset": at.Offset}
+		return command.PrintJSON(p.Env.Out, result)
+	}
+	fmt.Fprintf(p.Env.Err, "%s sent to %s; the key's last offset is %d\n", command.Counted(len(records), "record", "records"), topic, at.Offset)
+	return nil
+}
+
+func (p *producer) append(ctx context.Context, name string, records []*kgo.Record) (bykey.Position, error) {
+	cl, err := p.NewClient(kgo.ProducerBatchCompression(compressionCodecs[p.codec]))
+	if err != nil {
+		return bykey.Position{}, err
+	}
+	defer cl.Close()
+	defer p.Env.NoticeIfSlow("waiting for the cluster at %s to complete the append", p.Brokers)()
+
+	topic, err := bykey.Open(ctx, cl, name, p.Deadline())
+	if err != nil {
+		return bykey.Position{}, p.ExplainError(err)
+	}
+	ctx, release := kafka.Outlast(ctx, command.RequestTimeout) // A signal should not make the outcome unknown.
+	defer release()
+	return topic.Append(ctx, records[0].Key, *p.expected, records)
+}
+
+func (p *producer) reportFailedAppend(err error) error {
+	switch {
+	case errors.Is(err, bykey.ErrUnknownOutcome):
+		fmt.Fprintf(p.Env.Err, "gregor: %s. Check with gregor consume --key before you expect another offset\n", err)
+		return statusUnknownOutcome
+	case errors.Is(err, bykey.ErrConflict):
+		fmt.Fprintf(p.Env.Err, "gregor: 0 records sent: %s\n", err)
+		return statusConflict
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return errors.New("0 records sent: --expect needs the rights Read and Write on the topic")
+	}
+	return fmt.Errorf("0 records sent: %w", err)
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package record
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client/fetch"
+	"gregor/internal/protocol/extension"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/recordtext"
+)
+
+const (
+	// maxLookupRecords bounds the memory for decoding one page.
+	maxLookupRecords = 4096
+	// sampleOffsets at the end of a partition show how the topic's keys are written.
+	sampleOffsets = 16
+)
+
+// Lookup lets a Search ask the brokers' index for some keys, instead of reading all records.
+type Lookup struct {
+	Index Index
+	Keys  [][]byte
+}
+
+// Index reads the records of one key. FetchKey returns nil if the topic no longer has an index.
+type Index interface {
+	FetchKey(ctx context.Context, req fetch.Request) (*KeyChunk, error)
+}
+
+// KeyChunk has all records of a key in the requested range, except those from From up to To. They are valid until the next fetch.
+type KeyChunk struct {
+	Chunk
+	From, To int64
+}
+
+// PlanLookup returns nil if the filter needs a scan: it has no key, the topic has no index, or the key's bytes cannot be derived from
+// its text. The result is also nil after an error, because a scan gives the right answer or reports the error. The registry may be nil.
+func (l *Log) PlanLookup(ctx context.Context, f *recordtext.Filter, registry *registryclient.Client, ranges []Range) *Lookup {
+	if f == nil || f.KeyForms() == nil || len(ranges) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+
+	largest := slices.MaxFunc(ranges, func(a, b Range) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
+	probe, err := l.request(ctx, fetch.ProbeKeys(largest.Partition))
+	if err != nil || probe.Page == nil || !probe.Page.Indexed {
+		return nil
+	}
+
+	if registry != nil && f.KeyFormat == recordtext.Auto {
+		_, err := registry.Version(ctx, l.Topic+"-key", registryclient.Latest)
+		if !registryclient.IsNotFound(err) {
+			return nil
+		}
+	}
+	sample, err := l.Fetch(ctx, largest.Partition, int64(max(largest.From, largest.To-sampleOffsets)), 4<<10)
+	if err != nil || slices.ContainsFunc(sample.Records, func(r *kgo.Record) bool { return !f.FoundByForms(r) }) {
+		return nil
+	}
+	return &Lookup{Index: l, Keys: f.KeyForms()}
+}
+
+// FetchKey implements Index.
+func (l *Log) FetchKey(ctx context.Context, req fetch.Request) (*KeyChunk, error) {
+	limited, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	req.Committed = l.Committed
+	resp, err := l.request(limited, req)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return nil, nil
+	}
+	if err != nil || resp.Page == nil || !resp.Page.Indexed {
+		return nil, err
+	}
+
+	chunk, err := l.decode(ctx, resp)
+	from, to := resp.Unsearched()
+	return &KeyChunk{chunk, from, to}, err
+}
+
+// lookUp reads one page for each key. The pages end at different offsets, so only the part that all of them cover counts as searched.
+func (s *Search) lookUp(ctx context.Context, c *cursor) error {
+	from, to := c.from, c.to
+	var hits []hit
+	for _, key := range s.Lookup.Keys {
+		query := extension.KeyQuery{Key: key, Backward: !s.Oldest, Limit: int32(c.window), Before: to}
+		req := fetch.Request{Partition: c.partition, Offset: from, MaxBytes: int32(min(s.share(), besideBrokerBytes)), Key: &query}
+		chunk, err := s.Lookup.Index.FetchKey(ctx, req)
+		switch {
+		case err != nil:
+			return err
+		case chunk == nil:
+			s.Lookup = nil
+			return nil
+		case chunk.From >= chunk.To:
+		case s.Oldest:
+			to = chunk.From
+		default:
+			from = chunk.To
+		}
+
+		s.Bytes += int64(chunk.Bytes)
+		for _, r := range chunk.Records {
+			if s.Match(r) {
+				hits = append(hits, s.hold(r))
+			}
+		}
+	}
+
+	c.pending = slices.DeleteFunc(hits, func(h hit) bool { return h.offset < from || h.offset >= to })
+	slices.SortFunc(c.pending, func(a, b hit) int { return cmp.Compare(a.offset, b.offset) })
+	if s.Oldest {
+		c.from = to
+	} else {
+		c.to = from
+		slices.Reverse(c.pending)
+	}
+	c.window = min(c.window*4, maxLookupRecords)
+	return nil
+}
