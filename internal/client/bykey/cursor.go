@@ -38,6 +38,19 @@ type Range struct {
 	From, To  int64
 	// Continues is set if the reader has the key's records before From, so that a higher log start would leave a gap.
 	Continues bool
+	// CatchUp is the end that the log had when a read of several requests began. Meanwhile a newer record can arrive and compaction
+	// can remove the key's older ones, so that the key would seem to be absent. The read therefore continues from there, once.
+	// CatchUp is 0 until it is set, and noCatchUp when it is no longer needed.
+	CatchUp int64
+}
+
+const noCatchUp = -1
+
+// planCatchUp is called whenever a part of the range is left for a later request.
+func (r *Range) planCatchUp(end int64) {
+	if r.CatchUp == 0 {
+		r.CatchUp = end
+	}
 }
 
 // Ranges returns where the records of a key can be that follow an offset, or all its records for expect.None.
@@ -109,13 +122,21 @@ func (c *Cursor) Step(ctx context.Context) (r *kgo.Record, _ error) {
 	s := c.searches[0]
 	if c.Ready() {
 		r, s.pending = s.pending[0], s.pending[1:]
-		s.Continues = s.Continues || !c.query.Backward
+		if c.query.Backward {
+			s.CatchUp = noCatchUp
+		} else {
+			s.Continues = true
+		}
 	} else if err := c.read(ctx, s); err != nil {
 		return nil, err
 	}
 
+	if s.exhausted() && s.CatchUp > 0 {
+		s.From, s.To = s.CatchUp, extension.ToEnd
+		s.CatchUp, s.window = noCatchUp, 0
+	}
 	c.searches = slices.Delete(c.searches, 0, 1)
-	if s.From < s.To || len(s.pending) > 0 {
+	if !s.exhausted() {
 		i, _ := slices.BinarySearchFunc(c.searches, s, c.compare)
 		c.searches = slices.Insert(c.searches, i, s)
 	}
@@ -136,8 +157,10 @@ func (c *Cursor) Rest() (rest []Range) {
 		r := s.Range
 		if len(s.pending) > 0 && c.query.Backward {
 			r.To = s.pending[0].Offset + 1
+			r.planCatchUp(r.To)
 		} else if len(s.pending) > 0 {
 			r.From = s.pending[0].Offset
+			r.planCatchUp(r.To)
 		}
 		rest = append(rest, r)
 	}

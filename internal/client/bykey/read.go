@@ -38,6 +38,8 @@ type search struct {
 	window int64
 }
 
+func (s *search) exhausted() bool { return s.From >= s.To && len(s.pending) == 0 }
+
 // share is the memory for the pending records of one partition.
 func (c *Cursor) share() int { return min(pendingBytes/len(c.searches), fetchBytes) }
 
@@ -86,6 +88,9 @@ func (c *Cursor) lookUp(ctx context.Context, s *search) error {
 		slices.Reverse(s.pending)
 	}
 	s.From, s.To = resp.Unsearched()
+	if s.From < s.To {
+		s.planCatchUp(resp.Page.End)
+	}
 	return nil
 }
 
@@ -112,6 +117,9 @@ func (c *Cursor) limitToLog(ctx context.Context, s *search) error {
 		return kerr.OffsetOutOfRange
 	}
 	s.From, s.To = max(s.From, start), min(s.To, end)
+	if s.From < s.To {
+		s.planCatchUp(s.To)
+	}
 	return nil
 }
 

@@ -37,7 +37,7 @@ func (t pageToken) encode(scope uint32) string {
 		if r.Continues {
 			continues = 1
 		}
-		for _, n := range []int64{int64(r.Partition), r.From, r.To % extension.ToEnd, continues} {
+		for _, n := range []int64{int64(r.Partition), r.From, r.To % extension.ToEnd, continues, r.CatchUp + 1} {
 			b = binary.AppendUvarint(b, uint64(n))
 		}
 	}
@@ -59,14 +59,14 @@ func parsePageToken(text string, scope uint32) (pageToken, error) {
 		}
 		numbers, b = append(numbers, int64(n)), b[width:]
 	}
-	const perRange = 4
+	const perRange = 5
 	if len(numbers)%perRange != 1 {
 		return pageToken{}, errPageToken
 	}
 
 	t, seen := pageToken{last: numbers[0] - 1}, map[int32]bool{}
 	for n := range slices.Chunk(numbers[1:], perRange) {
-		r := bykey.Range{Partition: int32(n[0]), From: n[1], To: n[2], Continues: n[3] != 0}
+		r := bykey.Range{Partition: int32(n[0]), From: n[1], To: n[2], Continues: n[3] != 0, CatchUp: n[4] - 1}
 		if r.To == 0 {
 			r.To = extension.ToEnd
 		}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/registry/registrytest"
+	"gregor/internal/testing/assert"
+)
+
+func TestProduceExpect(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	b.Topic("t", 6, "gregor.keys=conditional")
+	b.Topic("plain", 1)
+	runSteps(t, "-b "+b.Addr(), []step{
+		{line: "produce t -k a --expect none", in: "1\n2\n", says: "2 records sent to t; the key's last offset is 1"},
+		{line: "produce t -k a --expect none", in: "x", status: 3, says: "conflict"},
+		{line: "produce t -k a --expect 0", in: "x\ny", status: 3, says: "0 records sent"},
+		{line: "produce t -K : --expect 1", in: "a:x\nb:y", status: 1, says: "line 2: with --expect, all records need the same key"},
+		{line: "produce t -k a --expect 1", status: 1, says: "empty"},
+		{line: "produce t -k a --expect 1 -z gzip", in: "3"},
+		{line: "produce t -k a --partitioner sarama", in: "x", status: 1, says: "--partitioner java"},
+		{line: "consume t -k a -F %o=%v,", out: "0=1,1=2,2=3,"},
+		{line: "consume t -k a -f -n 2", out: "1\n2\n"},
+		{line: "produce plain -k a --expect none", in: "x", status: 1, says: "gregor.keys=conditional"},
+		{line: "produce plain --jsonl", in: `{"value":1,"headers":[{"key":"gregor.expect","value":"0"}]}`, status: 1, says: "use --expect"},
+		{line: "produce missing -k a --expect none", in: "x", status: 1, says: "no such topic"},
+		{line: "produce t -k a --expect=", status: 2, says: "an offset or none"},
+		{line: "produce t -k a --expect -1", status: 2, says: "an offset or none"},
+		{line: "produce t --expect 1", status: 2, says: "need --key"},
+		{line: "produce t -k a --expect 1 -p 0", status: 2, says: "together"},
+		{line: "produce t -k a -H gregor.expect=1", status: 2, says: "use --expect"},
+	})
+
+	b.Fail(kmsg.Produce, kerr.RequestTimedOut, 1)
+	runSteps(t, "-b "+b.Addr(), []step{{line: "produce t -k a --expect 0", in: "x", status: 4, says: "unknown whether"}})
+}
+
+func TestKeysOfOtherClients(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	for _, mode := range []string{"none", "indexed"} {
+		b.Topic(mode, 6, "gregor.keys="+mode)
+		runSteps(t, mode+" -b "+b.Addr(), []step{
+			{line: "produce -k a --partitioner librdkafka", in: "1\n2"},
+			{line: "produce -k a --partitioner sarama", in: "3"},
+			{line: "produce -k other -p 3", in: strings.Repeat("x\n", 300)},
+			{line: "consume -k a -p 0", out: "3\n"},
+			{line: "consume -k a -p 3 --last 1", out: "2\n"},
+			{line: "consume -k a -p 3 --until 1", out: "1\n"},
+			{line: "consume -k a --filter value==2", out: "2\n"},
+			{line: "produce -k a -Z", in: "\n", says: "use --everywhere or --partitioner"},
+			{line: "produce -K : -Z --everywhere", in: "a:\nb:x", status: 1, says: "0 records sent: line 2"},
+			{line: "produce -K : -Z --everywhere", in: "a:\nb:\na:", says: "1 of 2 keys had no value in any partition\n2 records sent"},
+			{line: "consume -k a -p 0 -F %V,", out: "1,-1,"},
+			{line: "consume -k a -p 3 -F %V,", out: "1,1,-1,"},
+			{line: "produce -k a -Z --everywhere", in: "\n", says: "0 records sent"},
+			{line: "produce -k a -Z --everywhere", status: 1, says: "empty"},
+			{line: "produce -k a --everywhere", status: 2, says: "needs --tombstone"},
+			{line: "produce --partitioner python", status: 2, says: "librdkafka"},
+		})
+	}
+}
+
+func TestIndexDoesNotHideKeysWithASchema(t *testing.T) {
+	t.Parallel()
+	b, url := brokertest.Start(t), registrytest.Start(t)
+	registry := assert.Must(registryclient.New(registryclient.Config{URLs: []string{url}}))
+	assert.Must(registry.Register(t.Context(), "named-key", schema.Source{Format: schema.Avro, Text: `"string"`}, false))
+	b.Topic("named", 1, "gregor.keys=indexed")
+	b.Topic("copy", 1, "gregor.keys=indexed")
+	const avroKey = `{"keyBase64":"AAAAAAECYQ==","value":"found"}`
+	runSteps(t, "-b "+b.Addr(), []step{
+		{line: "produce named --jsonl", in: avroKey},
+		{line: "produce named -k plain", in: strings.Repeat("x\n", 100)},
+		{line: "consume named -k a --registry " + url, out: "found\n"},
+		{line: "produce copy --jsonl", in: avroKey},
+		{line: "consume copy -k a --registry " + url, out: "found\n"},
+	})
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package record
+
+import (
+	"bytes"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client/fetch"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
+)
+
+// memoryIndex ends its pages at random offsets, and is switched off after some pages.
+type memoryIndex struct {
+	log    memoryLog
+	random *rand.Rand
+	pages  int
+}
+
+func (m *memoryIndex) FetchKey(_ context.Context, req fetch.Request) (*KeyChunk, error) {
+	m.pages--
+	if m.pages < 0 {
+		return nil, nil
+	}
+
+	c := &KeyChunk{From: req.Offset, To: req.Key.Before}
+	if searched := min(1+m.random.Int64N(50), c.To-c.From); req.Key.Backward {
+		c.To -= searched
+	} else {
+		c.From += searched
+	}
+	for _, r := range m.log[req.Partition][req.Offset:req.Key.Before] {
+		if bytes.Equal(r.Key, req.Key.Key) && (r.Offset < c.From || r.Offset >= c.To) {
+			c.Records = append(c.Records, r)
+		}
+	}
+	return c, nil
+}
+
+func TestLookupOfSeveralKeysEqualsAScan(t *testing.T) {
+	random := seeds.Random(t)
+	match := func(r *kgo.Record) bool { return r.Key[0] < 3 }
+	for round := range 50 {
+		log := make(memoryLog, 1+random.IntN(3))
+		ranges := make([]Range, len(log))
+		var want, got []int64
+		for at := range random.Int64N(500) {
+			p := random.Int32N(int32(len(log)))
+			r := &kgo.Record{Key: []byte{byte(random.IntN(9))}, Partition: p, Offset: int64(len(log[p])), Timestamp: time.UnixMilli(at)}
+			log[p], ranges[p] = append(log[p], r), Range{p, 0, ranges[p].To + 1}
+			if match(r) {
+				want = append(want, at)
+			}
+		}
+
+		lookup := &Lookup{Index: &memoryIndex{log, random, random.IntN(300)}, Keys: [][]byte{{0}, {1}, {2}}}
+		for len(ranges) > 0 {
+			s := Search{Log: log, Lookup: lookup, Oldest: round%2 == 0, Match: match}
+			s.Start(ranges, nil)
+			for steps := random.IntN(100); steps > 0 && !s.Done(); steps-- {
+				if r := assert.Must(s.Step(t.Context())); r != nil {
+					got = append(got, r.Timestamp.UnixMilli())
+				}
+			}
+			ranges, _ = s.Rest()
+		}
+		if round%2 == 1 {
+			slices.Reverse(got)
+		}
+		assert.Equal(t, "the timestamps", got, want)
+	}
+}

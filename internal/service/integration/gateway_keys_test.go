@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package integration
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/testing/assert"
+)
+
+const (
+	accounts = cluster + "/topics/accounts"
+	oneEvent = `{"value":{"type":"JSON","data":1}}`
+	ifNew    = "If-None-Match: *"
+)
+
+// pages follows a read by key, and returns the offsets of each page with its ETag.
+func (c caller) pages(path string) string {
+	c.t.Helper()
+	var all strings.Builder
+	for path != "" {
+		var page struct {
+			Data     []struct{ Offset int }
+			Metadata struct{ Next string }
+		}
+		resp := c.open("GET "+path, nil)
+		assert.NoError(c.t, json.NewDecoder(resp.Body).Decode(&page))
+		assert.NoError(c.t, resp.Body.Close())
+		assert.Equal(c.t, path, resp.StatusCode, 200)
+		for _, r := range page.Data {
+			fmt.Fprint(&all, r.Offset)
+		}
+		all.WriteString(resp.Header.Get("ETag"))
+		path = strings.TrimPrefix(page.Metadata.Next, c.url)
+	}
+	return all.String()
+}
+
+func TestKeyRoutes(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options("gateway.producer.acks=1")...)
+	b.Topic("accounts", 1)
+	c, key := startProxy(t, b), accounts+"/keys/a%2Fb"
+	c.with(ifNew).want("POST "+key, oneEvent, 400, "gregor.keys=conditional")
+	for range 3 {
+		c.with(ifNew).want("POST "+accounts+"/records", `{"key":{"type":"STRING","data":"a/b"}}`, 200)
+	}
+	assert.Equal(t, "a scan", c.pages(key+"?limit=2"), "012")
+
+	c.want("DELETE "+accounts, "", 204)
+	b.Topic("accounts", 1, "gregor.keys=conditional")
+	c.with(ifNew).want("POST "+key, oneEvent, 200, `"offset":0`)
+	c.with(ifNew).want("POST "+key, oneEvent, 412)
+	c.with(`If-Match: "0"`).want("POST "+key, `{"records":[`+oneEvent+`,`+oneEvent+`]}`, 200, `"offset":2`)
+	c.with(`If-Match: "0"`).want("POST "+key, oneEvent, 412)
+	c.want("GET "+accounts+"/keys/a", "", 404, "40404")
+	c.want("GET "+accounts+"/keys/YS9i?key_format=binary&format=json", "", 200, `"key":"a/b","value":1`, `"next":null`)
+	for query, want := range map[string]string{
+		"": `012"2"`, "limit=1": `012"2"`, "order=newest&limit=1": `2"2"10`, "after=1": `2"2"`, "after=2": "",
+	} {
+		assert.Equal(t, query, c.pages(key+"?"+query), want)
+	}
+
+	for _, query := range []string{"limit=0", "limit=1001", "order=up", "after=x", "after=9", "format=x", "key_format=x", "page_token=x"} {
+		c.want("GET "+key+"?"+query, "", 400)
+	}
+	c.want("POST "+key, oneEvent, 428)
+	for _, header := range []string{"If-Match: *", `If-Match: W/"2"`, `If-Match: "1", "2"`, `If-Match: "-1"`, `If-None-Match: "2"`} {
+		c.with(header).want("POST "+key, oneEvent, 400, "one ETag")
+	}
+	current := c.with(`If-Match: "2"`)
+	for _, body := range []string{
+		"", "{}", `{"valeu":1}`, oneEvent + oneEvent, `{"records":[` + oneEvent + `,{}]}`, `{"key":{"type":"STRING","data":"b"}}`,
+		`{"value":null,"records":[` + oneEvent + `]}`,
+	} {
+		current.want("POST "+key, body, 400)
+	}
+	current.want("POST "+accounts+"/records", oneEvent, 400, "/keys/KEY")
+	c.want("POST "+accounts+"/records", `{"headers":[{"name":"gregor.expect","value":"Mg=="}]}`, 400, "/keys/KEY")
+
+	b.Fail(kmsg.Produce, kerr.RequestTimedOut, 1)
+	c.with(ifNew).want("POST "+key, oneEvent, 504, "50401")
+	wantStored(t, b, "accounts", 3)
+}
