@@ -126,7 +126,7 @@ func (c *consumer) hasKey() bool {
 // followsConditionalKey tells whether --follow can begin with a look-up. It then reads a fixed list of partitions, which stays
 // complete only for conditional topics.
 func (c *consumer) followsConditionalKey(ctx context.Context, topics kadm.TopicDetails) bool {
-	if !c.hasKey() || len(topics) == 0 || topics.Error() != nil {
+	if !c.hasKey() || len(topics) == 0 {
 		return false
 	}
 	err := c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/security/sasl/oauth/oauthtest"
 	"gregor/internal/testing/assert"
 )
 
@@ -88,4 +89,35 @@ func TestKeyRoutes(t *testing.T) {
 	b.Fail(kmsg.Produce, kerr.RequestTimedOut, 1)
 	c.with(ifNew).want("POST "+key, oneEvent, 504, "50401")
 	wantStored(t, b, "accounts", 3)
+}
+
+func TestKeyRoutesConfirmNoKeyWithoutRead(t *testing.T) {
+	t.Parallel()
+	issuer := oauthtest.New(t)
+	c := startProxy(t, brokertest.Start(t, options(saslSettings(issuer)...)...))
+	root, alice := c.as("root", "r"), c.with("Authorization: Bearer "+issuer.Token(nil))
+	root.want("POST "+cluster+"/topics", `{"topic_name":"accounts","configs":[{"name":"gregor.keys","value":"conditional"},`+
+		`{"name":"gregor.mask","value":"key"},{"name":"gregor.mask.preview","value":"true"}]}`, 201)
+	root.with(ifNew).want("POST "+accounts+"/keys/secret", oneEvent, 200)
+	root.allow("User:alice", "WRITE", "TOPIC", "accounts")
+
+	guess := func() {
+		for _, method := range []string{"GET ", "HEAD ", "POST "} {
+			for _, guesser := range []caller{alice.with(ifNew), alice.with(`If-Match: "0"`), alice.with(`If-Match: "9"`)} {
+				right := guesser.want(method+accounts+"/keys/secret", oneEvent, 403)
+				assert.Equal(t, method, right, guesser.want(method+accounts+"/keys/absent", oneEvent, 403))
+			}
+		}
+	}
+	guess()
+	alice.with(ifNew).want("POST "+accounts+"/records", oneEvent, 400, "/keys/KEY")
+
+	root.allow("User:alice", "READ", "TOPIC", "accounts")
+	alice.await("GET "+accounts+"/keys/secret", "", `"offset":0`)
+	alice.with(`If-Match: "0"`).want("POST "+accounts+"/keys/secret", oneEvent, 200)
+
+	// The gateway now knows the setting, so the broker must refuse the conditions.
+	root.want("DELETE "+cluster+"/acls?resource_type=TOPIC&pattern_type=ANY&operation=READ&permission=ALLOW", "", 200)
+	alice.await("GET "+accounts+"/keys/secret", "", "40301")
+	guess()
 }

@@ -41,7 +41,8 @@ func (f *Filter) FoundByForms(r *kgo.Record) bool {
 	if shown.IsJSON && text[0] == '"' {
 		text = jsontext.Unquote(text)
 	}
-	return shown.Problem == nil && slices.ContainsFunc(keyForms(text, f.KeyFormat), func(form []byte) bool { return bytes.Equal(form, r.Key) })
+	isStored := func(form []byte) bool { return bytes.Equal(form, r.Key) }
+	return shown.Problem == nil && slices.ContainsFunc(keyForms(text, f.KeyFormat), isStored)
 }
 
 func keyForms(text []byte, format Format) [][]byte {

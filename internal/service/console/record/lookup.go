@@ -51,7 +51,9 @@ func (l *Log) PlanLookup(ctx context.Context, f *recordtext.Filter, registry *re
 	defer cancel()
 
 	largest := slices.MaxFunc(ranges, func(a, b Range) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
-	probe, err := l.request(ctx, fetch.ProbeKeys(largest.Partition))
+	req := fetch.ProbeKeys(largest.Partition)
+	req.Offset = int64(largest.To) // A leader without an index would otherwise read its oldest batch, perhaps from a store.
+	probe, err := l.request(ctx, req)
 	if err != nil || probe.Page == nil || !probe.Page.Indexed {
 		return nil
 	}

@@ -31,7 +31,8 @@ func (m *memoryIndex) FetchKey(_ context.Context, req fetch.Request) (*KeyChunk,
 	}
 
 	c := &KeyChunk{From: req.Offset, To: req.Key.Before}
-	if searched := min(1+m.random.Int64N(50), c.To-c.From); req.Key.Backward {
+	searched := min(1+m.random.Int64N(50), c.To-c.From)
+	if req.Key.Backward {
 		c.To -= searched
 	} else {
 		c.From += searched

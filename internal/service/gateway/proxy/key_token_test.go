@@ -13,7 +13,8 @@ import (
 func TestPageTokenFitsOnlyItsRead(t *testing.T) {
 	id, key := [16]byte{1}, []byte("a")
 	scope := tokenScope(id, bykey.Query{Key: key})
-	token := pageToken{last: -1, rest: []bykey.Range{{To: extension.ToEnd}, {Partition: 7, From: 5, To: 1 << 40, Continues: true, CatchUp: -1}}}
+	rest := []bykey.Range{{To: extension.ToEnd}, {Partition: 7, From: 5, To: 1 << 40, Continues: true, CatchUp: -1}}
+	token := pageToken{last: -1, rest: rest}
 	text := token.encode(scope)
 	assert.Equal(t, "the token", assert.Must(parsePageToken(text, scope)), token)
 

@@ -47,7 +47,8 @@ func appendToKey(c *call) (any, error) {
 
 	c.setETag(at.Offset)
 	return object{
-		"cluster_id": c.path("cluster"), "topic_name": c.path("topic"), "partition_id": at.Partition, "offset": at.Offset, "records": len(records),
+		"cluster_id": c.path("cluster"), "topic_name": c.path("topic"),
+		"partition_id": at.Partition, "offset": at.Offset, "records": len(records),
 	}, nil
 }
 

@@ -65,7 +65,8 @@ func (c *call) key() ([]byte, error) {
 	case "", "string":
 		return []byte(c.path("key")), nil
 	case "binary":
-		key, err := base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", "/", "_").Replace(strings.TrimRight(c.path("key"), "=")))
+		urlSafe := strings.NewReplacer("+", "-", "/", "_").Replace(c.path("key"))
+		key, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(urlSafe, "="))
 		if err != nil {
 			return nil, errorf(http.StatusBadRequest, "With key_format=binary, the key must be in base64.")
 		}
