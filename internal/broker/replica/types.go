@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/extension"
 )
 
 // Isolation bounds what a reader sees.
@@ -84,6 +85,8 @@ type AppendOptions struct {
 	Pacer Pacer
 	// Turn is shared by the appends of a request. It may be nil.
 	Turn *Turn
+	// Rights is asked if the batch has conditions, whose outcome tells which keys exist. With nil they are refused.
+	Rights ReadRights
 }
 
 // Result of an append.
@@ -123,6 +126,10 @@ type ReadRequest struct {
 	// AnyReplica lets a follower answer (KIP-392).
 	AnyReplica bool
 	Rack       string // of a consumer that may be sent elsewhere; "": it may not
+	// Key asks for the records of one key. A topic without gregor.keys ignores it.
+	Key *KeyRead
+	// Scattered tells the store not to read ahead, because the next read will be elsewhere.
+	Scattered bool
 }
 
 // Read is what a partition has for a reader. Slice.Release must be called once
@@ -155,6 +162,8 @@ type Read struct {
 	History storage.History
 	// TimesRight tells a follower that the timestamps in these batch headers are right, so that it need not decompress them.
 	TimesRight bool
+	// Page is set if Slice has only the records of ReadRequest.Key. Pending may then come with records.
+	Page *extension.KeyPage
 }
 
 // EpochEnd is where a leader epoch ends in this log.
