@@ -17,6 +17,19 @@ import (
 	"gregor/connect/mirror/internal/offsets"
 )
 
+func TestTheCopyOfAConditionalTopicKeepsItsRecords(t *testing.T) {
+	c, _ := Plugins()[0].Configure(properties(validFlow))
+	for mode, want := range map[string]bool{"conditional": true, "indexed": false} {
+		wanted, err := wantedSettings(c, []topicConfig{
+			{Name: "gregor.keys", Value: &mode, Source: kmsg.ConfigSourceDynamicTopicConfig},
+			{Name: "retention.ms", Value: new("-1"), Source: kmsg.ConfigSourceDefaultConfig},
+		})
+		if (wanted["retention.ms"] != nil) != want || wanted["gregor.keys"] != nil || err != nil {
+			t.Errorf("%s: the copy gets %v, %v; want no gregor.keys, and retention.ms: %v", mode, wanted, err, want)
+		}
+	}
+}
+
 func TestSettingsOfOtherReleases(t *testing.T) {
 	const unlimited = "9223372036854775807"
 	of011 := []topicConfig{{Name: "retention.ms", Value: new("-1"), IsDefault: true}, {Name: "segment.ms", Value: new("5")}}

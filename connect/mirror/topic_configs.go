@@ -17,6 +17,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/client"
+	"gregor/internal/protocol/expect"
 )
 
 const excludeAdvice = "add the setting to config.properties.exclude"
@@ -78,6 +79,7 @@ func isDefault(c connect.Config, s topicConfig) bool {
 func wantedSettings(c connect.Config, source []topicConfig) (map[string]*string, error) {
 	excluded := patternsOf(c, "config.properties.exclude")
 	wanted := map[string]*string{}
+	isConditional := valueOf(source, expect.Setting) == expect.Conditional
 	for _, s := range source {
 		isExcluded, err := excluded.Match(s.Name)
 		if err != nil {
@@ -86,6 +88,8 @@ func wantedSettings(c connect.Config, source []topicConfig) (map[string]*string,
 		isLocal := s.Source == kmsg.ConfigSourceStaticBrokerConfig || strings.HasPrefix(s.Name, "gregor.")
 		switch {
 		case isExcluded || isLocal || s.ReadOnly || s.IsSensitive:
+		case isConditional && (s.Name == "retention.ms" || s.Name == "retention.bytes"):
+			wanted[s.Name] = s.Value // This default comes from gregor.keys, which the copy lacks.
 		case isDefault(c, s) && c.String("use.defaults.from") == "target":
 			wanted[s.Name] = nil
 		default:

@@ -155,6 +155,7 @@ func addReplica(rd *kmsg.DescribeLogDirsResponseDir, p *replica.Partition, size,
 	rp.IsFuture = future
 	if !future {
 		addDamage(&rp, p.Damage(), p.Truncated())
+		addKeyIndex(&rp, p.KeyIndex())
 	}
 	rt := &rd.Topics[len(rd.Topics)-1]
 	rt.Partitions = append(rt.Partitions, rp)

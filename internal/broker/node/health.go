@@ -15,6 +15,7 @@ import (
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/condition"
 )
@@ -55,8 +56,9 @@ func (n *Node) makeMonitor() {
 	h.monitor = health.New(health.Config{
 		Node: n.live.Broker().NodeID, Session: n.live.Broker().Quorum.BrokerSession, Limits: h.limits, Image: h.served.Image,
 		Behind: h.behind, Source: n.connector.Source, Incomplete: h.incomplete, Damaged: h.damaged, Act: h.act, Log: n.log,
-		IncompleteKnown: func() bool { return h.table().GapRepairsResumed() },
-		Resign:          func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
+		IncompleteKnown:  func() bool { return h.table().GapRepairsResumed() },
+		KeyIndexComplete: h.keyIndexComplete,
+		Resign:           func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
 	})
 }
 
@@ -76,6 +78,12 @@ func (h *healthHost) damaged() (replicas []plan.DamagedReplica) {
 		replicas = append(replicas, plan.DamagedReplica{Topic: x.Topic, Partition: x.Partition, Awaited: x.Awaited, Final: x.Final})
 	}
 	return replicas
+}
+
+// keyIndexComplete implements health.Config.KeyIndexComplete.
+func (h *healthHost) keyIndexComplete(topic string, partition int32) bool {
+	p := h.table().Named(topic, partition)
+	return p != nil && p.KeyIndex().State == keyindex.Ready
 }
 
 // Conditions returns the partial failures of this node and of the other brokers. It never waits.

@@ -96,6 +96,7 @@ func (h *replicaHost) openDirs(context.Context) error {
 	err = h.dirs.Open(h.entry.Cluster, h.table.Events(), h.table.AddDir)
 	h.entry.SetDirs(h.dirs.All(), h.dirs.Metadata())
 	h.registry.MustRegister(metrics.NewSafeguards(h.safeguards))
+	h.registry.MustRegister(metrics.NewKeys(func() metrics.Keys { return metrics.KeysOf(h.table) }))
 	return err
 }
 

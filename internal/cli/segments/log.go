@@ -45,7 +45,7 @@ func Command(e *command.Env) *cobra.Command {
 
 	verify := &cobra.Command{
 		Use: "verify DIR...", Short: "check every batch of the segments in data directories", Args: cobra.MinimumNArgs(1),
-		Long:    "Read every .log file under the directories and check the header, the checksum and the\nrecords of each batch, and that offsets and leader epochs rise from batch to batch.\nBytes after the last valid batch of a partition's newest segment are not damage,\nbecause a running broker writes there.",
+		Long:    "Read every .log file under the directories and check the header, the checksum and the\nrecords of each batch, and that offsets and leader epochs rise from batch to batch.\nBytes after the last valid batch of a partition's newest segment are not damage,\nbecause a running broker writes there. The checksums of key indexes are checked too.",
 		Example: "  gregor log verify gregor-data",
 		RunE: func(_ *cobra.Command, args []string) error {
 			var all []Damage
@@ -54,7 +54,11 @@ func Command(e *command.Env) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				all = append(all, bad...)
+				badIndexes, err := verifyKeyIndexes(dir)
+				if err != nil {
+					return err
+				}
+				all = slices.Concat(all, bad, badIndexes)
 			}
 			rows := [][]any{}
 			for _, d := range all {

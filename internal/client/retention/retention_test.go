@@ -76,6 +76,7 @@ func TestLosses(t *testing.T) {
 // If the brokers get a new rule by which a topic's settings hide a default, this package must learn it too.
 func TestEffectiveValuesAreThoseOfABroker(t *testing.T) {
 	choices := []string{
+		"gregor.keys=conditional",
 		"gregor.protected=true", "remote.storage.enable=true", "cleanup.policy=compact", "retention.ms=5", "retention.bytes=6",
 	}
 	for _, file := range []string{"", "log.cleanup.policy=compact,delete log.retention.bytes=9 log.retention.minutes=2"} {

@@ -62,12 +62,12 @@ type Topic struct {
 	Own, Inherited map[string]string
 }
 
-// defaults completes those of a broker by what the topic shows. A protected topic does not show the default limits.
+// defaults completes those of a broker by what the topic shows. A protected or conditional topic does not show the default limits.
 func (t Topic) defaults(ofBroker Values) Values {
 	all := Values{config.RemoteStorageEnable: "false"}
 	for _, key := range Keys {
 		_, isOwn := t.Own[key]
-		isHidden := isOwn || (config.IsRetentionLimit(key) && config.IsProtected(t.Own[config.TopicProtected]))
+		isHidden := isOwn || config.InheritsNoLimit(key, t.Own)
 		if value, known := ofBroker[key]; known {
 			all[key] = value
 		} else if value, known := t.Inherited[key]; known && !isHidden {
@@ -86,7 +86,7 @@ func effective(own map[string]string, defaults Values) Values {
 		switch {
 		case isOwn:
 			values[key] = value
-		case protected && config.IsRetentionLimit(key):
+		case config.InheritsNoLimit(key, own):
 			values[key] = config.NoLimit
 		default:
 			values[key] = defaults.get(key)

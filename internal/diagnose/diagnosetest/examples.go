@@ -163,6 +163,13 @@ var Examples = []Example{
 		wait := &activity.MemoryWait{Use: "requests", Jobs: 15, Lasted: time.Minute}
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 100e6, LongestWait: wait}
 	}},
+	{diagnose.KeyIndexIncomplete, diagnose.Warning, "orders-3 lack 7 offsets", func(_ *facts, b *broker) {
+		b.KeyIndexes = []activity.KeyIndex{{Topic: "orders", Partition: 3, Unindexed: 7}}
+	}},
+	{diagnose.KeyIndexIncomplete, diagnose.Problem, "has failed: no space", func(_ *facts, b *broker) {
+		b.KeyIndexes = []activity.KeyIndex{{Topic: "orders", Unindexed: 7, Judges: true, Problem: "no space"}}
+	}},
+	{diagnose.ConditionsUnsafe, diagnose.Warning, "settings of orders", func(_ *facts, b *broker) { b.UnsafeConditional = []string{"orders"} }},
 	{diagnose.CompactionFailed, diagnose.Warning, "number is 2", func(_ *facts, b *broker) { b.Uncleanable = 2 }},
 	{diagnose.RetentionHeld, diagnose.Warning, "disks fill", func(_ *facts, b *broker) { b.RetentionHeld = true }},
 	{diagnose.LogsKept, diagnose.Warning, "number is 3", func(_ *facts, b *broker) { b.KeptLogs = 3 }},

@@ -46,6 +46,9 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 	restored := map[meta.UUID]bool{}
 	for _, t := range chosen {
 		topic := newTopic(t, s, target.Image)
+		if err := settleKeyMode(t, topic.Settings); err != nil {
+			return nil, nil, err
+		}
 		if internaltopic.Is(topic.Name) || topic.Name == target.AuditTopic {
 			return nil, nil, fmt.Errorf("the cluster itself writes to %s. Choose another name with --as", topic.Name)
 		}
@@ -59,7 +62,7 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 		return nil, nil, namesTaken(taken, s.All)
 	}
 
-	plan.Notes = keepDefaults(p, topics, target)
+	plan.Notes = append(keepDefaults(p, topics, target), conditionalNotes(topics)...)
 	for i, t := range chosen {
 		planned := describeTopic(t, topics[i], target, p.Summary.Time)
 		if s.Replicas == 0 && planned.Replicas < t.Replicas {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/broker/meta"
 	"gregor/internal/config"
 	"gregor/internal/diagnose/linkstatus"
 )
@@ -24,6 +25,9 @@ type Survey struct {
 	GroupSettings map[string]SourceSettings
 	GroupsErr     error
 	UnreadAccess  []string
+
+	// Level is the gregor.version of this cluster.
+	Level int16
 }
 
 // PartitionSurvey is what the leader of a partition has told.
@@ -109,6 +113,15 @@ func (p *previewer) addTopic(name string) {
 		t.Offsets += partition.End.Offset - partition.Start.Offset
 	}
 	p.out.Topics = append(p.out.Topics, t)
+
+	if config.ParseKeyMode(settings.Values[config.TopicKeys].Text).Indexed() && p.Level < meta.KeysLevel {
+		needs := fmt.Sprintf("Its %s needs %s=%d in this cluster.", config.TopicKeys, meta.GregorVersion, meta.KeysLevel)
+		if config.IsConditional(settings.Values[config.TopicKeys].Text) {
+			p.problem("topic "+name, needs)
+		} else {
+			p.leaveOut("key index of topic "+name, needs)
+		}
+	}
 
 	_, oldFormats := settings.Values["message.format.version"]
 	if limit, ok := settings.Values["retention.bytes"]; ok && oldFormats && !strings.HasPrefix(limit.Text, "-") {

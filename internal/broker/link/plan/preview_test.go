@@ -69,3 +69,30 @@ func TestPreview(t *testing.T) {
 		{Key: "min.insync.replicas", Source: "2", Here: new("1"), Topics: []string{"a"}}, {Key: "old", Source: "x", Topics: []string{"a"}},
 	})
 }
+
+func TestBelowTheLevelOnlyAnIndexIsLeftOut(t *testing.T) {
+	t.Parallel()
+	selector := assert.Must(NewSelector(&meta.Link{Topics: []string{"a"}}, servicetopic.List{}))
+	for _, c := range []struct {
+		mode              string
+		level             int16
+		leftOut, problems int
+	}{
+		{"indexed", meta.KeysLevel, 0, 0}, {"conditional", meta.KeysLevel, 0, 0},
+		{"indexed", meta.KeysLevel - 1, 1, 0}, {"conditional", meta.KeysLevel - 1, 0, 1},
+	} {
+		s := &Survey{
+			Cluster: &Cluster{Topics: map[string]*SourceTopic{"a": {}}}, Topics: Topics{New: []string{"a"}}, Level: c.level,
+			Settings: map[string]SourceSettings{"a": {Values: map[string]SourceValue{"gregor.keys": {c.mode, true}}}},
+		}
+		p := s.Preview(selector, func(string) (string, bool) { return "", false })
+		if len(p.LeftOut) != c.leftOut || len(p.Problems) != c.problems {
+			t.Errorf("the preview leaves out %v and has the problems %v, want %+v", p.LeftOut, p.Problems, c)
+		}
+
+		changes := map[string]*string{"gregor.keys": &c.mode}
+		if leftOut := LeaveOutKeyIndex(changes, c.level); len(leftOut) != c.leftOut || len(changes) != 1-c.leftOut {
+			t.Errorf("a round leaves out %v and changes %v, want %+v", leftOut, changes, c)
+		}
+	}
+}

@@ -239,6 +239,17 @@ func CopySettings(table *config.Table, source SourceSettings, own meta.Settings)
 	return changes, unknown
 }
 
+// LeaveOutKeyIndex removes gregor.keys from the changes of a mirror if this cluster's feature level is too low for it, and then
+// returns its name. Reads only get slower. The value conditional stays, so that the controller's refusal holds up a promotion.
+func LeaveOutKeyIndex(changes map[string]*string, level int16) (leftOut []string) {
+	value := changes[config.TopicKeys]
+	if level >= meta.KeysLevel || value == nil || config.IsConditional(*value) {
+		return nil
+	}
+	delete(changes, config.TopicKeys)
+	return []string{config.TopicKeys}
+}
+
 func accepts(table *config.Table, key, value string) bool {
 	p := table.Lookup(key)
 	if p == nil {

@@ -109,8 +109,11 @@ func (a *adoption) ensureTopic() error {
 	for key, value := range a.settings() {
 		created.Configs = append(created.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
-	_, configs, err := newTopicSettings(&created, a.env.Schema)
+	settings, configs, err := newTopicSettings(&created, a.env.Schema)
 	if err != nil {
+		return err
+	}
+	if err := a.checkKeyMode(settings); err != nil {
 		return err
 	}
 	a.add(meta.TopicRecord{Name: a.req.Name, ID: a.topic})

@@ -32,7 +32,7 @@ import (
 // have arrived by then if the leader is at fault.
 const followerSilence = 9 * time.Second
 
-// GiveWay applies G1 to G4, and G6. It returns at most limit records; more is true if there are further ones.
+// GiveWay applies G1 to G4, G6, and K2 of key_indexes.go. It returns at most limit records; more is true if there are further ones.
 func GiveWay(img *meta.Image, limit int, env Env) (records []meta.Record, more bool) {
 	impaired := env.Vitals.Impaired()
 	if len(impaired) == 0 || !env.Vitals.Complete(img) {
@@ -71,6 +71,11 @@ func (s *partitionChange) giveWay(t *meta.Topic, index int32) (meta.Partition, b
 	}
 
 	if successor := s.moreComplete(t, index, p); successor != p.Leader {
+		target.Leader = successor
+		return s.decide(t, index, p, target, chosen)
+	}
+
+	if successor := s.betterIndexed(t, index, p); successor != p.Leader {
 		target.Leader = successor
 		return s.decide(t, index, p, target, chosen)
 	}

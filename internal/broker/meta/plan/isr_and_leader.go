@@ -187,7 +187,7 @@ func (s *partitionChange) decide(
 	rest := without(members, func(r int32) bool { return !may(r) })
 	next.ISR, next.Leader = s.lead(t, index, old, members, rest)
 	if kind == preferred && len(rest) > 0 && next.Leader != meta.NoLeader {
-		if first := target.Replicas[0]; slices.Contains(rest, first) && s.recentlyHeard(first) && s.fitToLead(t, index, &target, first) {
+		if first := target.Replicas[0]; slices.Contains(rest, first) && s.recentlyHeard(first) && s.readyToLead(t, index, &target, first) {
 			next.Leader = first
 		}
 	}
@@ -240,6 +240,11 @@ func (s *partitionChange) lead(t *meta.Topic, index int32, old *meta.Partition, 
 	others := slices.ContainsFunc(rest, s.recentlyHeard)
 	if b := s.broker(old.Leader); !others && len(rest) > 0 && b != nil && b.Stopping && !b.Fenced && !s.out[b.ID] && s.recentlyHeard(b.ID) {
 		return members, old.Leader // it goes on leading until another replica can
+	}
+	for _, r := range old.Replicas {
+		if slices.Contains(rest, r) && s.recentlyHeard(r) && s.readyToLead(t, index, old, r) {
+			return rest, r
+		}
 	}
 	for _, r := range old.Replicas {
 		if slices.Contains(rest, r) && s.recentlyHeard(r) && s.fitToLead(t, index, old, r) {

@@ -14,9 +14,9 @@ import (
 //
 // Differs from Kafka, which has no such setting.
 
-func isConditional(img *meta.Image, topic string) bool {
+func keyMode(img *meta.Image, topic string) config.KeyMode {
 	value, _ := img.Settings(meta.TopicResource, topic).Get(config.TopicKeys)
-	return config.IsConditional(value)
+	return config.ParseKeyMode(value)
 }
 
 // checkKeyMode checks gregor.keys among all settings that a new or existing resource would have.
@@ -36,4 +36,29 @@ func checkKeyMode(img *meta.Image, r meta.Resource, all map[string]string) error
 		return fail(kerr.InvalidConfig, "%v.", err)
 	}
 	return nil
+}
+
+// followKeyMode gives a mirror the value of its source, or removes the setting. A mirror has the records and partitions of its
+// source, so it may be conditional exactly if the source is. The two differ if a release without the setting has made the copy.
+func (d *roundDraft) followKeyMode(t *meta.Topic, value *string) error {
+	if err := CheckLevel(d.img, meta.KeysLevel); err != nil {
+		return err
+	}
+	d.add(meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: t.Name}, Key: config.TopicKeys, Value: value})
+	return nil
+}
+
+// checkKeyMode checks gregor.keys among the settings of a topic that an adoption creates, and which therefore has records.
+func (a *adoption) checkKeyMode(settings map[string]string) error {
+	wasConditional := a.former != nil && config.IsConditional(a.former.Settings[config.TopicKeys])
+	if config.IsConditional(settings[config.TopicKeys]) && !wasConditional {
+		return fail(kerr.InvalidConfig, "The logs are not known to be those of a conditional topic, so their keys may be in other "+
+			"partitions. Adopt them without gregor.keys=conditional, and copy their records to a new topic.")
+	}
+
+	r := meta.Resource{Type: meta.TopicResource, Name: a.req.Name}
+	if err := checkSettingsLevel(a.img, r, settings); err != nil {
+		return err
+	}
+	return checkKeyMode(a.img, r, settings)
 }

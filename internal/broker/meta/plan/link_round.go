@@ -3,10 +3,13 @@
 package plan
 
 import (
+	"maps"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config"
 )
 
 // LinkRound is what a round of a link has found. It may come late, from a broker that no longer runs
@@ -170,6 +173,12 @@ func (d *roundDraft) copySettings(s LinkSettings) {
 		return
 	}
 	t := d.img.TopicByID(s.Topic)
+	if mode, changes := s.Values[config.TopicKeys]; changes && d.mirror(s.Topic) != nil {
+		d.refuse(t.Name, d.followKeyMode(t, mode))
+		s.Values = maps.Clone(s.Values)
+		delete(s.Values, config.TopicKeys)
+	}
+
 	// A reverse link makes ordinary topics read-only before it compares them.
 	if t != nil && (d.mirror(t.ID) != nil || (d.link.Reverse && !d.img.Import(t.ID).Active())) {
 		d.refuse(t.Name, d.alterSettings(meta.Resource{Type: meta.TopicResource, Name: t.Name}, s.Values, d.env))

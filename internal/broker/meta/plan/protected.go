@@ -58,7 +58,7 @@ func checkTopicProtection(img *meta.Image, topic string, all map[string]string, 
 	}
 	for _, key := range config.RetentionKeys {
 		inherited, _ := schema.Default(meta.TopicResource, key)
-		if config.IsRetentionLimit(key) && isConditional(img, topic) {
+		if config.IsRetentionLimit(key) && keyMode(img, topic).Conditional() {
 			inherited = config.NoLimit
 		}
 		from, had := old.Get(key)

@@ -23,7 +23,8 @@ func (s *partitionChange) waitsForGaps(t *meta.Topic, index int32, p *meta.Parti
 
 	staying := difference(p.Replicas, p.Removing)
 	mayHaveGaps := func(r int32) bool { return s.mayHaveGaps(t, index, p, r) }
-	waits := slices.ContainsFunc(staying, mayHaveGaps) || s.repairsDamage(t, index, p.Leader, staying)
+	waits := slices.ContainsFunc(staying, mayHaveGaps) || s.repairsDamage(t, index, p.Leader, staying) ||
+		s.waitsForKeyIndexes(t, index, p, staying)
 	if waits && s.env.ReassignmentWaits != nil {
 		s.env.ReassignmentWaits()
 	}

@@ -433,7 +433,7 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 		return nil, fail(kerr.InvalidPartitions, "Topic already has %d partition(s).", have)
 	case more < 0:
 		return nil, fail(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", t.Topic, have, t.Count)
-	case isConditional(img, t.Topic):
+	case keyMode(img, t.Topic).Conditional():
 		return nil, fail(kerr.PolicyViolation, "Topic %s has gregor.keys=conditional, so its number of partitions is fixed. More partitions would separate keys from their earlier records.", t.Topic)
 	case t.Assignment != nil && len(t.Assignment) != more:
 		return nil, fail(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", more, len(t.Assignment))

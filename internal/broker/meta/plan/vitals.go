@@ -27,6 +27,8 @@ type Vitals struct {
 	Damaged []DamagedReplica `json:"damaged,omitempty"`
 	// MoreIncomplete tells that the lists may lack replicas: one is full, or the broker has not looked at its logs since its start.
 	MoreIncomplete bool `json:"more_incomplete,omitempty"`
+	// KeyIndexes is empty unless the broker has topics with gregor.keys.
+	KeyIndexes KeyIndexes `json:"key_indexes,omitzero"`
 	// Headroom is nil if the broker's release does not report it.
 	Headroom *Headroom `json:"room,omitempty"`
 }
@@ -121,7 +123,7 @@ func (v ClusterVitals) PeersOf(img *meta.Image, self int32) *PeerVitals {
 func (v ClusterVitals) Impaired() []int32 {
 	isFailure := func(c condition.Condition) bool { return c.Kind != condition.DiskSaturated }
 	return without(slices.Sorted(maps.Keys(v)), func(id int32) bool {
-		return len(v[id].Incomplete) == 0 && !slices.ContainsFunc(v[id].Conditions, isFailure)
+		return len(v[id].Incomplete)+len(v[id].KeyIndexes.Stalling) == 0 && !slices.ContainsFunc(v[id].Conditions, isFailure)
 	})
 }
 

@@ -51,6 +51,8 @@ type Config struct {
 	Damaged func() []plan.DamagedReplica
 	// IncompleteKnown tells whether Incomplete and Damaged have those of before the start too, without waiting. It may be nil.
 	IncompleteKnown func() bool
+	// KeyIndexComplete tells whether a replica is open and has a complete key index, without waiting. It may be nil.
+	KeyIndexComplete func(topic string, partition int32) bool
 	// Source connects to a broker.
 	Source func(leader int32, lane int) replica.Source
 	// Act is called at each tick, on the monitor's goroutine.
@@ -98,6 +100,7 @@ type Monitor struct {
 	dirs              []Dir
 	places            [][]*watched // those of each directory
 	mounts            []*mount
+	indexes           indexWatch
 	processor         processor
 	behind, connected time.Duration
 
@@ -209,6 +212,9 @@ func (m *Monitor) check(ctx context.Context, late time.Duration) *State {
 			s.Vitals.Damaged = m.cfg.Damaged()
 		}
 		s.Vitals.MoreIncomplete = !known || max(len(s.Vitals.Incomplete), len(s.Vitals.Damaged)) >= plan.MaxIncomplete
+	}
+	if m.cfg.KeyIndexComplete != nil {
+		s.Vitals.KeyIndexes = m.indexes.check(m.cfg.Image(), m.cfg.Node, m.cfg.KeyIndexComplete)
 	}
 	s.Own = slices.Concat(s.Own, m.checkLinks(ctx))
 	// A broker that was cut off from the controller too must probe its links again before it blames others.

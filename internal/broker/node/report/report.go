@@ -118,6 +118,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
 	self.StuckMoves = r.stuckMoves(rights)
+	r.describeKeys(&self, rights)
 	self.Clients = r.clients()
 	self.Memory.Uses = Memory().Uses
 	self.Requests = r.cfg.Metrics.RequestTimes(time.Now())

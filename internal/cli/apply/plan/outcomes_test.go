@@ -122,6 +122,22 @@ func TestRulesForNobody(t *testing.T) {
 	}
 }
 
+func TestAConditionalTopicKeepsItsModeAndPartitions(t *testing.T) {
+	const conditional = "gregor.keys: conditional"
+	topic := func(setting string) string { return "topics: [{name: t, config: {" + setting + "}}]" }
+	for _, c := range []outcomeCase{
+		{cluster: topic(conditional), file: topic(conditional)},
+		{cluster: topic(conditional), file: topic(""), refusal: "cannot be changed or removed"},
+		{cluster: topic(""), file: topic(conditional), refusal: "only when a topic is created"},
+		{cluster: topic(conditional), file: "topics: [{name: t, partitions: 3, config: {" + conditional + "}}]", refusal: "write partitions: 2"},
+		{cluster: topic(conditional), file: topic(conditional + ", retention.ms: 30d"), changes: "loss"},
+		{cluster: topic(conditional + ", retention.ms: 30d"), file: topic(conditional), changes: "change - retention.ms: 30d"},
+		{cluster: topic("gregor.keys: indexed"), file: topic(""), changes: "change - gregor.keys: indexed"},
+	} {
+		c.check(t, stateOf(c.cluster))
+	}
+}
+
 func TestWhatAMoveNeedsStays(t *testing.T) {
 	const mirror = "topics: [{name: mirror, config: {retention.ms: 7d, cleanup.policy: compact}}]"
 	const fence = "users: [{name: '*', acls: [{topic: t, deny: write, allow: [read, describe-configs]}, {topic: u, allow: read}]}]"

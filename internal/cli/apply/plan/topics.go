@@ -106,6 +106,9 @@ func (p *planner) resize(want manifest.Topic, have Topic, change *Change) {
 	}
 
 	switch {
+	case want.Partitions > have.Partitions && config.IsConditional(have.Own[config.TopicKeys]):
+		p.problems.Addf(want.PartitionsLine, "topic %s has gregor.keys: conditional, which fixes its number of partitions; write partitions: %d",
+			want.Name, have.Partitions)
 	case want.Partitions > have.Partitions:
 		p.Grow = append(p.Grow, want)
 		detail := fmt.Sprintf("~ partitions: %d -> %d (keys may go to other partitions than before)", have.Partitions, want.Partitions)
@@ -119,6 +122,11 @@ func (p *planner) resize(want manifest.Topic, have Topic, change *Change) {
 
 func (p *planner) configure(want manifest.Topic, have Topic, change *Change) {
 	step, after := p.settingsStep(want, have)
+	if err := config.ValidateKeysChange(have.Own[config.TopicKeys], after[config.TopicKeys]); err != nil {
+		p.problems.Addf(want.Line, "topic %s: %w", want.Name, err)
+		return
+	}
+
 	losses := p.losses(have, after)
 	for _, s := range step.Set {
 		detail := "+ " + settingText(s.Name, s.Value)
