@@ -17,6 +17,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/config"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
@@ -39,7 +40,8 @@ type voters struct {
 	// dynamic are bootstrap servers, in the place of a static list.
 	dynamic string
 	// store is shared by all nodes; nil: each has its own, if any.
-	store objstore.Store
+	store    objstore.Store
+	keyIndex keyindex.Tuning
 	// log has what all nodes have logged.
 	log process.Output
 }
@@ -114,7 +116,7 @@ func (v *voters) build(i int, more ...string) (*Node, error) {
 		return nil, err
 	}
 	log := slog.NewTextHandler(io.MultiWriter(v.t.Output(), &v.log), nil)
-	v.nodes[i] = New(Config{Settings: s, FS: v.disks[i], Log: log, Features: v.features, Store: v.store})
+	v.nodes[i] = New(Config{Settings: s, FS: v.disks[i], Log: log, Features: v.features, Store: v.store, KeyIndex: v.keyIndex})
 	return v.nodes[i], nil
 }
 
