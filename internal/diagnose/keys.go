@@ -34,7 +34,7 @@ func keyCauses(reporting []Broker) (causes []Cause) {
 		Kind: ConditionsUnsafe, Severity: Warning, Title: "A failure can undo conditional appends",
 		Detail: Say("The settings of {} allow the loss of acknowledged records, after which a second writer can meet the same condition.",
 			Name(List(slices.Compact(unsafe)))),
-		Command: Command("config set %s gregor.durable=true unclean.leader.election.enable=false", unsafe[0]),
+		Command: Command("config set {} gregor.durable=true unclean.leader.election.enable=false", unsafe[0]),
 	})
 }
 

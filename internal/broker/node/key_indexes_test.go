@@ -27,6 +27,7 @@ func TestAnIncompleteKeyIndexIsReportedAndHoldsAReassignment(t *testing.T) {
 	admin := kadm.NewClient(producer)
 	settings := map[string]*string{"gregor.keys": new("conditional"), "gregor.durable": new("false")}
 	assert.Must(admin.CreateTopic(t.Context(), 1, 1, settings, "t"))
+	v.await("the topic", func(n *Node) bool { return n.Image().Topic("t") != nil })
 	assert.NoError(t, producer.ProduceSync(t.Context(), kgo.KeyStringRecord("k", "value")).FirstErr())
 	from := v.nodes[0].Image().Partition("t", 0).Leader
 	to := from%3 + 1

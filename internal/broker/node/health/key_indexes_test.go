@@ -27,7 +27,9 @@ func TestVitalsOfKeyIndexes(t *testing.T) {
 		{"a replica that leaves", "indexed", 3, true, [3]int{}},
 		{"a replica that is still copying", "indexed", 4, true, [3]int{}},
 	} {
-		p := meta.Partition{Replicas: []int32{1, 2, 3, 4}, Dirs: make([]meta.UUID, 4), ISR: []int32{1, 2, 3}, Removing: []int32{3}, Leader: 1}
+		p := meta.Partition{
+			Replicas: []int32{1, 2, 3, 4}, Dirs: make([]meta.UUID, 4), ISR: []int32{1, 2, 3}, Removing: []int32{3}, Leader: 1,
+		}
 		img, _, err := meta.Empty().With([]meta.Record{
 			meta.TopicRecord{Name: "t", ID: meta.UUID{1}}, meta.PartitionRecord{Topic: meta.UUID{1}, Partition: p},
 			meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "t"}, Key: config.TopicKeys, Value: &c.mode},
