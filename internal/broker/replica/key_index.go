@@ -114,7 +114,13 @@ const moveIndexDelay = 20 * time.Millisecond
 
 // isIndexing tells whether a move should wait for the index of its copy, without which conditions would be refused.
 func (v *move) isIndexing() bool {
-	return v.p.startKeyIndex(v.future) && v.future.KeyIndex().Status().State == keyindex.Building
+	if !v.p.startKeyIndex(v.future) {
+		return false
+	}
+
+	state := v.future.KeyIndex().Status().State
+	judgesConditions := v.p.config.Load().Keys.Conditional() && !v.p.KeyIndex().Incomplete()
+	return state == keyindex.Building || (state == keyindex.Blocked && judgesConditions)
 }
 
 // indexers has an indexer for each directory with indexed logs, so that a disk that hangs delays no other.

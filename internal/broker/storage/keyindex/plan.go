@@ -79,9 +79,11 @@ func planBuild(pieces []piece, unreadable []Span, tableFirst, step int64, b Boun
 const (
 	// A merge takes neighbours that together are mergeGrowth times as large as the largest of them, such as four of about one
 	// size. So an entry is written once more each time that the index has grown by this factor.
-	mergeGrowth    = 3.5
-	minMergeInputs = 4
-	maxMergeInputs = 16
+	mergeGrowth = 3.5
+	// Less growth is enough if a small run precedes a large one, because the small run will get no neighbours of its size.
+	enclosingGrowth = 1.75
+	minMergeInputs  = 4
+	maxMergeInputs  = 16
 	// Above manyRuns, neighbours of any sizes are merged.
 	manyRuns = 40
 )
@@ -103,7 +105,8 @@ func planMerge(pieces []piece, start, least, most int64) (inputs []piece) {
 			largest = max(largest, p.run.Entries+1)
 			isExpired := max(start, first.First)-first.run.First > first.run.extent().length()/2
 			isBalanced := float64(total) >= mergeGrowth*float64(largest)
-			if isExpired || isBalanced || (isCrowded && len(window) == minMergeInputs) {
+			isEnclosing := n >= 2 && p.run.Entries > 2*window[n-1].run.Entries && float64(total) >= enclosingGrowth*float64(largest)
+			if isExpired || isBalanced || isEnclosing || (isCrowded && len(window) == minMergeInputs) {
 				if total < most {
 					inputs, most = window, total
 				}

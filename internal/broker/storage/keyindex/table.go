@@ -23,6 +23,8 @@ type table struct {
 	offsets []uint32 // relative to base
 	// isClosed is set when the next entry is too far from base.
 	isClosed bool
+	// sparseNext is the end of the last offsets at which the local log lacked records.
+	sparseNext int64
 }
 
 func newTable(first int64) table {
@@ -51,12 +53,17 @@ func (t *table) add(e entry) {
 // below returns the part below an offset. Appending to that part leaves the entries of t as they are.
 func (t *table) below(next int64) table {
 	n := t.countBelow(next)
-	return table{extent: t.part(Span{t.First, next}), base: t.base, hashes: t.hashes[:n:n], offsets: t.offsets[:n:n]}
+	return table{
+		extent: t.part(Span{t.First, next}), base: t.base, hashes: t.hashes[:n:n], offsets: t.offsets[:n:n], sparseNext: t.sparseNext,
+	}
 }
 
 // from returns a copy of the part from an offset on.
 func (t *table) from(first int64) table {
-	rest := table{extent: t.part(Span{first, t.Next})}
+	rest := table{extent: t.part(Span{first, t.Next}), sparseNext: t.sparseNext}
+	if first >= t.sparseNext {
+		rest.sparseFrom = math.MaxInt64
+	}
 	for i := t.countBelow(first); i < t.len(); i++ {
 		rest.add(entry{t.hashes[i], t.offset(i)})
 	}
@@ -134,7 +141,7 @@ func (f *filling) addBatch(v batch.View) error {
 		return err
 	}
 	if v.Count() <= v.LastOffsetDelta() {
-		f.noteSparse()
+		f.noteSparse(v.NextOffset())
 	}
 
 	var err error
@@ -181,7 +188,7 @@ func (f *filling) addMissing(next int64) error {
 		return nil
 	}
 
-	f.noteSparse()
+	f.noteSparse(next)
 	if f.source.MayBeCompacted(next) {
 		return f.advance(next)
 	}
@@ -218,8 +225,8 @@ func (f *filling) advance(next int64) error {
 	return nil
 }
 
-func (f *filling) noteSparse() {
+func (f *filling) noteSparse(next int64) {
 	if !f.fromStore {
-		f.sparseFrom = min(f.sparseFrom, f.Next)
+		f.sparseFrom, f.sparseNext = min(f.sparseFrom, f.Next), next
 	}
 }
