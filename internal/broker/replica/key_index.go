@@ -212,11 +212,18 @@ func (s keySource) ReadStore(ctx context.Context, from int64, visit func(batch.V
 	ctx, cancel := context.WithTimeout(ctx, storeWait)
 	defer cancel()
 	request := ReadRequest{From: from, MaxBytes: keySourceReadBytes, MinOne: true, LastFetchedEpoch: NoEpoch}
-	read, err := awaitDownloads(ctx, func() (Read, error) { return remote.Read(s.p.uploaded(pointer), request, math.MaxInt64, s.Start()) })
-	if err != nil {
-		return 0, err
+	download := func() (Read, error) { return remote.Read(s.p.uploaded(pointer), request, math.MaxInt64, s.Start()) }
+	for {
+		read, err := awaitDownloads(ctx, download)
+		if err != nil {
+			return 0, err
+		}
+		err = visitChecked(read.Slice, visit)
+		if !errors.Is(err, batch.ErrCorrupt) || request.Recheck {
+			return read.Slice.Next, err
+		}
+		request.Recheck = true // The cache then replaces its damaged copy.
 	}
-	return read.Slice.Next, visitChecked(read.Slice, visit)
 }
 
 var keySourceBuffers = sync.Pool{New: func() any { return new([keySourceReadBytes]byte) }}

@@ -4,7 +4,8 @@ package keyindex
 
 // build is the step of localLane and storeLane. It writes one run for offsets below the table.
 func (j job) build(l lane) (more bool, err error) {
-	x, b, runEntries := j.x, j.source.Bounds(), j.indexer.tuning.RunEntries
+	x, b := j.x, j.source.Bounds()
+	runEntries := j.indexer.tuning.RunEntries
 	if l == localLane && x.mayBeStale.Swap(false) {
 		j.markStale(b)
 	}

@@ -100,7 +100,8 @@ func TestATruncationCancelsWorkUnderWay(t *testing.T) {
 		fs := vfs.NewFaulty(vfs.NewMem())
 		withModel(t, fs, tinyRuns, func(m *model) {
 			arrived, proceed := make(chan struct{}), make(chan struct{})
-			fs.Add(vfs.Rule{Ops: vfs.OpWrite, Path: fmt.Sprintf("%020d-%020d-*", written.First, written.Next), Times: 1, Before: func(vfs.Call) {
+			name := fmt.Sprintf("%020d-%020d-*", written.First, written.Next)
+			fs.Add(vfs.Rule{Ops: vfs.OpWrite, Path: name, Times: 1, Before: func(vfs.Call) {
 				close(arrived)
 				<-proceed
 			}})

@@ -247,7 +247,8 @@ func (m *model) check(q Query) (unindexed int64) {
 
 		want := m.scan(string(q.Key), searched)
 		lacks := slices.ContainsFunc(want, func(o int64) bool { return !slices.Contains(found.Offsets, o) })
-		strays := slices.ContainsFunc(found.Offsets, func(o int64) bool { return o < max(searched.First, m.bounds.Start) || o >= searched.Next })
+		first := max(searched.First, m.bounds.Start)
+		strays := slices.ContainsFunc(found.Offsets, func(o int64) bool { return o < first || o >= searched.Next })
 		isOrdered := slices.IsSorted(found.Offsets) && len(slices.Compact(slices.Clone(found.Offsets))) == len(found.Offsets)
 		advances := q.From <= q.UpTo && q.UpTo-q.From < asked.UpTo-asked.From && (found.Unindexed.IsEmpty() || border == found.Reached)
 		if lacks || strays || !isOrdered || !advances || len(found.Offsets) > q.Limit {

@@ -36,7 +36,8 @@ func TestARunAnswersLikeItsTable(t *testing.T) {
 
 		for range 100 {
 			bounds := []int64{max(rng.Int64N(2*n+1)-n, 0), rng.Int64N(2*n + 1)}
-			s := search{Span: Span{slices.Min(bounds), slices.Max(bounds)}, hash: hash(), backward: rng.IntN(2) == 0, limit: 1 << rng.IntN(11)}
+			slices.Sort(bounds)
+			s := search{Span: Span{bounds[0], bounds[1]}, hash: hash(), backward: rng.IntN(2) == 0, limit: 1 << rng.IntN(11)}
 			want, _ := table.find(s)
 			assert.Equal(t, fmt.Sprintf("%+v in %d entries", s, n), assert.Must(r.findBelow(f, r.pages()-1, s, nil)), want)
 		}

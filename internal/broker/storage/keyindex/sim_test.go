@@ -146,7 +146,8 @@ func (s *simulation) disturb() {
 		first := s.between(0, b.End)
 		s.change(func() { s.unreadable = Span{first, first + s.rng.Int64N(3)} })
 	case 9:
-		s.faulty.Add(vfs.Rule{Ops: vfs.OpCreate | vfs.OpWrite | vfs.OpRead | vfs.OpRename, From: s.between(1, 9), Times: 1, Err: syscall.EIO})
+		const failing = vfs.OpCreate | vfs.OpWrite | vfs.OpRead | vfs.OpRename
+		s.faulty.Add(vfs.Rule{Ops: failing, From: s.between(1, 9), Times: 1, Err: syscall.EIO})
 	case 10:
 		to := s.logDir + "0"
 		assert.NoError(s.t, s.Move(to, func() error { return s.mem.Rename(s.logDir, to) }))
