@@ -49,6 +49,9 @@ func TestReadByKeyDownloadsOnlyItsChunksAndTogether(t *testing.T) {
 			KeyQuery: extension.KeyQuery{Key: []byte("k"), Before: extension.ToEnd}, Budget: &keyread.Budget{Work: 1 << 30, Bytes: 1 << 20},
 		}
 		res := assert.Must(b.partition.ReadWaiting(t.Context(), r))
+		if res.Slice.N == 0 {
+			t.Fatal("got no events")
+		}
 		assert.Equal(t, "events", res.Slice.N/batch.View(res.Slice.Bytes).Size(), 20)
 		assert.Equal(t, "round trips for the footer, and twice ten chunks", time.Since(began)/roundTrip, 3)
 		b.settle()
