@@ -24,6 +24,8 @@ type keyLog struct {
 	isolation Isolation
 	// scansForward lets the store read ahead for a range without an index.
 	scansForward bool
+	// hasTransactions is set once the shortcut has been in vain, as it probably would be again.
+	hasTransactions bool
 	// pending is set when Read returns keyread.ErrPending.
 	pending Pending
 
@@ -81,13 +83,37 @@ func (k *keyLog) Prefetch(offset int64) {
 }
 
 func (k *keyLog) Read(from int64, maxBytes int) (keyread.Batches, error) {
+	if maxBytes == keyread.OneBatch && k.copyBatch(from) {
+		return keyread.Batches{Views: k.views}, nil
+	}
+
 	r := k.request(from, maxBytes)
+	r.Recheck = from >= k.log.Start() // Only the log can check a base offset, and a damaged one would look like a gap.
 	read, err := k.load(r)
 	if errors.Is(err, batch.ErrCorrupt) || errors.Is(err, batch.ErrIncomplete) {
-		r.Recheck = true // The log has trusted these bytes. It must find the damage itself to repair it.
+		r.Recheck = true // The cache of the store must find the damage itself to download the chunk again.
 		read, err = k.load(r)
 	}
 	return read, err
+}
+
+// copyBatch takes the shortcut for a local batch, unless the reader needs the outcome of its transaction.
+func (k *keyLog) copyBatch(offset int64) bool {
+	if k.hasTransactions {
+		return false
+	}
+	v := k.log.CopyBatch(offset, k.buffer)
+	if v == nil {
+		return false
+	}
+	if len(v) > cap(k.buffer) {
+		k.buffer = v
+	}
+
+	clear(k.views)
+	k.views = append(k.views[:0], v)
+	k.hasTransactions = k.isolation == ReadCommitted && v.Attributes().Transactional()
+	return !k.hasTransactions
 }
 
 var errNotVisible = &Error{kerr.OffsetNotAvailable, errors.New("the readable part of the log has shrunk during a read by key")}

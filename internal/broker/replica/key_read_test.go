@@ -131,6 +131,31 @@ func TestReadByKeyNeverPassesOverDamage(t *testing.T) {
 	}
 }
 
+func TestReadByKeySurvivesDamageAtEachByte(t *testing.T) {
+	t.Parallel()
+	size := int64(len(lettersBatch(t, "k")))
+	for at := size; at < 2*size; at++ {
+		synctest.Test(t, func(t *testing.T) {
+			w := begin(t, vfs.NewMem(), 1)
+			defer w.stop()
+			p := w.topic(1, "t", 1, func(x *TopicConfig) { x.Keys, x.Log.Compact = config.KeysIndexed, true })[0]
+			for range 3 {
+				w.produce(p, lettersBatch(t, "k"), -1)
+			}
+			assert.Equal(t, "before the damage", pageOfKey(p, "k", 0), "[0 1 2]")
+			assert.Equal(t, "the size of a copied batch", len(p.Log().CopyBatch(1, nil)), int(size))
+
+			flip(t, w.fs, fmt.Sprintf("/data/d0/t-0/%020d.log", 0), at)
+			if v := p.Log().CopyBatch(1, nil); v != nil {
+				t.Errorf("byte %d: the damaged batch was copied", at-size)
+			}
+			if got := pageOfKey(p, "k", 0); strings.HasPrefix(got, "[") && got != "[0 1 2]" {
+				t.Errorf("byte %d: got the history %s", at-size, got)
+			}
+		})
+	}
+}
+
 // A replica that has copied a placeholder has no list of lost records, and its index has never seen their keys.
 func TestReadByKeyNoticesACopiedLoss(t *testing.T) {
 	t.Parallel()

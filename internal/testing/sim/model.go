@@ -39,6 +39,7 @@ func startModel(world logload.World) (*modelCluster, error) {
 	c := &modelCluster{world: world, workload: logload.New(world)}
 	cfg := Config{Seed: world.Seed, Nodes: world.Controllers, Plain: world.Brokers - world.Controllers, Replicas: world.Replicas}
 	cfg.BootIDs = world.BootIDs
+	cfg.KeyIndex.HashBits, cfg.KeyIndex.RunEntries = world.KeyHashBits, world.KeyRunEntries
 	cfg.Overrides = append([]string{"log.dirs=" + strings.Join(c.Dirs(0), ",")}, world.Properties...)
 	if world.Seed%3 == 0 {
 		cfg.Overrides = append(cfg.Overrides, "gregor.journal.dir=/journal")

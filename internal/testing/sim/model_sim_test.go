@@ -22,7 +22,7 @@ const modelCost = 100
 
 func TestSimModel(t *testing.T) {
 	t.Parallel()
-	var fetches, followerFetches int
+	var fetches, followerFetches, keyPages, keyedWorlds int
 	var replicated bool
 	for seed := range seeds.All(t, 6, modelCost) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
@@ -31,11 +31,18 @@ func TestSimModel(t *testing.T) {
 				counts := runModel(t, world)
 				fetches += counts.Fetches
 				followerFetches += counts.FollowerFetches
+				keyPages += counts.KeyPages
+				if world.ReadsByKey {
+					keyedWorlds++
+				}
 				replicated = replicated || world.Replicas > 1
 			})
 		})
 	}
 
+	if keyedWorlds >= 3 && !t.Failed() && keyPages == 0 {
+		t.Errorf("%d worlds have read by key, but got only ordinary responses", keyedWorlds)
+	}
 	// The tap passes over what it cannot parse, so a change of the protocol could end the checks of followers unnoticed.
 	if replicated && !t.Failed() && (fetches == 0 || followerFetches == 0) {
 		t.Errorf("%d fetches of consumers and %d of followers were checked, want some of each", fetches, followerFetches)

@@ -35,7 +35,7 @@ var rules = []struct{ name, file, old, new, test string }{
 	{"a placeholder is a loss", "keyread/filter.go", "storage.IsPlaceholder(v)", "OLD && KEPT", loss},
 	{"a gap is a loss", "keyread/search.go", "!s.log.ExplainsGap(first, next)", "OLD && KEPT", loss},
 	{"a noted loss counts in a compacted log", "key_read.go", "if overlaps(r)", "OLD && KEPT", damage},
-	{"checksums are verified", "key_read_log.go", "v.CheckCRC(); err != nil", "OLD && KEPT", damage},
+	{"recent bytes are checked too", "key_read_log.go", "from >= k.log.Start()", "OLD && KEPT", "replica TestReadByKeySurvivesDamageAtEachByte"},
 	{"a new leader waits", "key_read.go", "hw < role.epochFrom", "OLD && KEPT", newLeader},
 	{"only the leader answers", "key_read.go", "r.CurrentLeaderEpoch, true", "OLD && KEPT", newLeader},
 	{"uploaded records count", "key_read.go", "source.scansForward =", "if !KEPT { q.From = max(q.From, log.Start()) }\nOLD", tiered},
