@@ -14,7 +14,6 @@ package replica
 // offset 50, and gets a conflict as soon as that offset is committed.
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -81,7 +80,7 @@ func undecided(cause error) error {
 // appendIfExpected appends a batch with conditions.
 func (p *Partition) appendIfExpected(b *checkedBatch, acks int16, o AppendOptions) (Result, error) {
 	for range maxSearches {
-		if err := p.searchConditions(b, downloadWait{o.Pacer, o.Turn}); err != nil {
+		if err := p.searchConditions(b, lookupWait{o.Pacer, o.Turn}); err != nil {
 			return Result{}, err
 		}
 		res, err := p.admitAndAppend(b, acks, o)
@@ -100,7 +99,7 @@ func (p *Partition) appendIfExpected(b *checkedBatch, acks int16, o AppendOption
 }
 
 // searchConditions is the first step. It fails only if this node does not lead.
-func (p *Partition) searchConditions(b *checkedBatch, wait downloadWait) error {
+func (p *Partition) searchConditions(b *checkedBatch, wait lookupWait) error {
 	r := p.role.Load()
 	if !r.leads {
 		return r.refusal
@@ -119,7 +118,7 @@ func (p *Partition) judge(b *checkedBatch, log *storage.Log, epoch int32, commit
 	end := log.End()
 	err := b.search.err
 	if err == nil {
-		err = p.findLastRecords(b.conditions, b.search.end, end, downloadWait{})
+		err = p.findLastRecords(b.conditions, b.search.end, end, lookupWait{})
 	}
 	switch {
 	case epoch != b.search.epoch || p.KeyHistory() != b.search.history:
@@ -144,12 +143,12 @@ func (p *Partition) judge(b *checkedBatch, log *storage.Log, epoch int32, commit
 }
 
 // findLastRecords sets Last in each condition whose key has a record in the offsets [from, upTo).
-func (p *Partition) findLastRecords(conditions []verdict.Condition, from, upTo int64, wait downloadWait) error {
+func (p *Partition) findLastRecords(conditions []verdict.Condition, from, upTo int64, wait lookupWait) error {
 	from = max(from, p.LogStart())
 	if from >= upTo {
 		return nil
 	}
-	if err := p.IndexKeysToEnd(); err != nil {
+	if err := wait.forIndex(p); err != nil {
 		return err
 	}
 
@@ -171,7 +170,7 @@ func (p *Partition) findLastRecords(conditions []verdict.Condition, from, upTo i
 }
 
 // findLast examines the index's candidates for one key, newest first. Nearly always the first one decides.
-func (p *Partition) findLast(c *verdict.Condition, from, upTo int64, wait downloadWait) error {
+func (p *Partition) findLast(c *verdict.Condition, from, upTo int64, wait lookupWait) error {
 	for limit := 1; from < upTo; limit = min(4*limit, maxCandidates) {
 		found := p.FindKey(keyindex.Query{Key: c.Key, From: from, UpTo: upTo, Backward: true, Limit: limit})
 		for _, offset := range found.Offsets {
@@ -194,7 +193,7 @@ func (p *Partition) findLast(c *verdict.Condition, from, upTo int64, wait downlo
 }
 
 // hasKeyAt tells whether a candidate is a record of the key, and not a collision of hashes or a record that compaction has removed.
-func (p *Partition) hasKeyAt(c *verdict.Condition, offset int64, wait downloadWait) (bool, error) {
+func (p *Partition) hasKeyAt(c *verdict.Condition, offset int64, wait lookupWait) (bool, error) {
 	if offset == c.Expected && !p.log.Load().MayBeCompacted(offset+1) {
 		return true, nil // The client and the index agree, so the usual append reads no record.
 	}
@@ -203,35 +202,8 @@ func (p *Partition) hasKeyAt(c *verdict.Condition, offset int64, wait downloadWa
 		if err != nil || pending == nil {
 			return has, err
 		}
-		if !wait.until(pending) {
+		if !wait.forDownload(pending) {
 			return false, errNotDownloaded
 		}
 	}
-}
-
-// downloadWait lets a look-up wait for the object store as long as its request may wait for a disk. The zero value never waits.
-type downloadWait struct {
-	pacer Pacer
-	turn  *Turn
-}
-
-// until tells whether the download has ended in time.
-func (w downloadWait) until(pending Pending) (inTime bool) {
-	if w.pacer == nil {
-		return false
-	}
-	if w.turn != nil {
-		w.turn.End() // Other writers can use the disk meanwhile.
-	}
-
-	ended := make(signal, 1)
-	pending.Notify(ended)
-	w.pacer.Hold(func(ctx context.Context) {
-		select {
-		case <-ended:
-		case <-ctx.Done():
-		}
-		inTime = ctx.Err() == nil
-	})
-	return inTime
 }

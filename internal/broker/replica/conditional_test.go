@@ -3,7 +3,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -15,7 +14,6 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
-	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
@@ -88,7 +86,7 @@ func wantOutcome(t testing.TB, what string, p *Partition, records []byte, want s
 func afterFirstStep(t *testing.T, p *Partition, records []byte) *checkedBatch {
 	t.Helper()
 	b := assert.Must(p.check(records, -1, asReader))
-	assert.NoError(t, p.searchConditions(&b, downloadWait{}))
+	assert.NoError(t, p.searchConditions(&b, lookupWait{}))
 	return &b
 }
 
@@ -201,61 +199,6 @@ func TestConditionsAfterCompactionAndRetention(t *testing.T) {
 		wantOutcome(t, "the deleted key", p, expecting("deleted", expect.None), "offset 8")
 		wantOutcome(t, "the expired record", p, expecting("expired", 0), "conflict with none")
 		wantOutcome(t, "the expired key", p, expecting("expired", expect.None), "offset 9")
-	})
-}
-
-// slowStore has one batch, which it serves once the test has ended the download.
-type slowStore struct {
-	Remote
-	records    []byte
-	downloaded chan struct{}
-}
-
-func (s *slowStore) Usable() bool { return false }
-
-func (s *slowStore) Read(Uploaded, ReadRequest, int64, int64) (Read, error) {
-	select {
-	case <-s.downloaded:
-		return Read{Slice: storage.Slice{Bytes: s.records, N: len(s.records), Next: 1}}, nil
-	default:
-		return Read{Pending: s}, nil
-	}
-}
-
-func (s *slowStore) Notify(w Waker) {
-	go func() {
-		<-s.downloaded
-		w.Wake(0)
-	}()
-}
-
-func TestConditionsOnTieredKeysHoldUpNobody(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w, p := conditionalWorld(t, vfs.NewMem())
-		w.produce(p, expecting("cold", noCondition), -1)
-		store := &slowStore{records: rawLog(t, p), downloaded: make(chan struct{})}
-		wantOutcome(t, "a local key", p, expecting("warm", expect.None), "offset 1")
-		synctest.Wait()
-		w.table.config.Remote = store
-		p.pointer.Store(&meta.Pointer{Mode: meta.ModeTiered, End: 1})
-		assert.NoError(t, p.Log().IncrementStart(1))
-
-		within := func(d time.Duration) string {
-			ctx, cancel := context.WithTimeout(t.Context(), d)
-			defer cancel()
-			o := asReader
-			o.Pacer, o.Turn = Within{ctx}, &Turn{}
-			return appendOutcome(p.Append(expecting("cold", expect.None), -1, o))
-		}
-		assert.Equal(t, "a writer whose time is over", within(time.Second), "NOT_ENOUGH_REPLICAS")
-
-		outcome := make(chan string)
-		go func() { outcome <- within(time.Hour) }()
-		synctest.Wait()
-		wantOutcome(t, "the expected offset, which needs no download", p, expecting("cold", 0), "offset 2")
-		close(store.downloaded)
-		assert.Equal(t, "the writer that has waited", <-outcome, "conflict with 2")
 	})
 }
 

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build unix
+
 package replica
 
 import (
 	"fmt"
 	"strconv"
+	"syscall"
 	"testing"
 
 	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/expect"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 )
 
 // BenchmarkConditionalAppend appends single records to a log of a million keys. Without syncs, the difference
@@ -43,8 +47,13 @@ func benchmarkConditions(b *testing.B, durable bool, kind string) {
 		}
 	}
 
+	await.True(b, "the index is complete", func() bool {
+		return kind == "plain" || (p.IndexKeysToEnd() == nil && !p.KeyIndex().Incomplete())
+	})
+
 	value := make([]byte, 200)
 	b.ReportAllocs()
+	before := processCPU(b)
 	for i := 0; b.Loop(); i++ {
 		known := int(int64(i) * 7919 % int64(len(last)))
 		key, expected := known, last[known]
@@ -63,4 +72,11 @@ func benchmarkConditions(b *testing.B, durable bool, kind string) {
 		assert.NoError(b, p.Wait(b.Context(), r.LastOffset+1, r.LeaderEpoch))
 		last[known] = r.LastOffset
 	}
+	b.ReportMetric(float64(processCPU(b)-before)/float64(b.N), "cpu-ns/op")
+}
+
+func processCPU(b *testing.B) (nanoseconds int64) {
+	var usage syscall.Rusage
+	assert.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return usage.Utime.Nano() + usage.Stime.Nano()
 }
