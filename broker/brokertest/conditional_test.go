@@ -27,7 +27,8 @@ func TestConditionalAppends(t *testing.T) {
 	}
 	try := func(client *kgo.Client, expected string, want error) {
 		t.Helper()
-		record := &kgo.Record{Topic: "accounts", Key: []byte("ada"), Headers: []kgo.RecordHeader{{Key: "gregor.expect", Value: []byte(expected)}}}
+		record := &kgo.Record{Topic: "accounts", Key: []byte("ada")}
+		record.Headers = []kgo.RecordHeader{{Key: "gregor.expect", Value: []byte(expected)}}
 		if err := client.ProduceSync(ctx, record).FirstErr(); !errors.Is(err, want) {
 			t.Fatalf("gregor.expect=%s: got %v, want %v", expected, err, want)
 		}

@@ -174,7 +174,11 @@ func (p *Partition) findLast(c *verdict.Condition, from, upTo int64, wait lookup
 	for limit := 1; from < upTo; limit = min(4*limit, maxCandidates) {
 		found := p.FindKey(keyindex.Query{Key: c.Key, From: from, UpTo: upTo, Backward: true, Limit: limit})
 		for _, offset := range found.Offsets {
-			has, err := p.hasKeyAt(c, offset, wait)
+			if offset == c.Expected && !found.HasUnknown && !p.log.Load().MayBeCompacted(offset+1) {
+				c.Last = offset // The client and the index agree, so the usual append reads no record.
+				return nil
+			}
+			has, err := p.hasKeyAt(c.Key, offset, wait)
 			if err != nil {
 				return err
 			}
@@ -193,12 +197,9 @@ func (p *Partition) findLast(c *verdict.Condition, from, upTo int64, wait lookup
 }
 
 // hasKeyAt tells whether a candidate is a record of the key, and not a collision of hashes or a record that compaction has removed.
-func (p *Partition) hasKeyAt(c *verdict.Condition, offset int64, wait lookupWait) (bool, error) {
-	if offset == c.Expected && !p.log.Load().MayBeCompacted(offset+1) {
-		return true, nil // The client and the index agree, so the usual append reads no record.
-	}
+func (p *Partition) hasKeyAt(key []byte, offset int64, wait lookupWait) (bool, error) {
 	for {
-		has, pending, err := p.confirmKey(c.Key, offset)
+		has, pending, err := p.confirmKey(key, offset)
 		if err != nil || pending == nil {
 			return has, err
 		}

@@ -226,6 +226,7 @@ func TestConditionsNeverGuessAboutDamagedRecords(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 			wantOutcome(t, "a key that may be lost", p, expecting("lost", expect.None), "INVALID_RECORD")
+			wantOutcome(t, "the lost offset", p, expecting("other", 0), "INVALID_RECORD")
 			wantOutcome(t, "a key with a record after the loss", p, expecting("later", 1), "offset 2")
 		})
 	}

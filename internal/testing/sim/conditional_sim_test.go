@@ -122,7 +122,8 @@ func (r *keyRace) finalLog(ctx context.Context, c *Cluster) (map[string][]linear
 
 	ends := map[int32]int64{}
 	for i := 0; len(ends) < racePartitions; i++ {
-		end := &kgo.Record{Topic: "t", Key: fmt.Append(nil, "end-", i), Headers: []kgo.RecordHeader{{Key: expect.Header, Value: []byte("none")}}}
+		end := &kgo.Record{Topic: "t", Key: fmt.Append(nil, "end-", i)}
+		end.Headers = []kgo.RecordHeader{{Key: expect.Header, Value: []byte("none")}}
 		if err := client.ProduceSync(ctx, end).FirstErr(); err != nil {
 			return nil, fmt.Errorf("append a new key after the faults: %w", err)
 		}
@@ -132,7 +133,8 @@ func (r *keyRace) finalLog(ctx context.Context, c *Cluster) (map[string][]linear
 	log := map[string][]linearize.Record{}
 	for len(ends) > 0 && ctx.Err() == nil {
 		for record := range client.PollFetches(ctx).RecordsAll() {
-			if key := string(record.Key); record.Value != nil {
+			if record.Value != nil {
+				key := string(record.Key)
 				log[key] = append(log[key], linearize.Record{Offset: record.Offset, ID: string(record.Value)})
 			}
 			if record.Offset == ends[record.Partition] {
@@ -143,7 +145,8 @@ func (r *keyRace) finalLog(ctx context.Context, c *Cluster) (map[string][]linear
 	return log, ctx.Err()
 }
 
-// keyWriter has one append in flight. It asks for no metadata, but stays with a broker until that fails, so it also reaches deposed leaders.
+// keyWriter has one append in flight. It asks for no metadata, but stays with a broker until that fails,
+// so it also reaches deposed leaders.
 type keyWriter struct {
 	*keyRace
 	cluster  *Cluster
@@ -194,8 +197,8 @@ func (w *keyWriter) append(ctx context.Context, a linearize.Append) linearize.Ou
 	partition := expect.Partition([]byte(a.Key), racePartitions)
 	var headers []batch.Header
 	if !a.Unconditional {
-		group := expect.Group{ID: a.ID, Count: a.Count}
-		headers = []batch.Header{{Key: expect.Header, Value: expect.Format(a.Expected)}, {Key: expect.TogetherHeader, Value: group.Format()}}
+		group := expect.Group{ID: a.ID, Count: a.Count}.Format()
+		headers = []batch.Header{{Key: expect.Header, Value: expect.Format(a.Expected)}, {Key: expect.TogetherHeader, Value: group}}
 	}
 	b := batch.NewBuilder(batch.None)
 	b.SetProducer(w.producer, 0, w.sequence[partition])
