@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ import (
 
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/cgroup"
 	"gregor/internal/testing/freeport"
 	"gregor/internal/testing/process"
 )
@@ -36,7 +38,7 @@ type node struct {
 	limit  int64
 	folder string
 	log    string
-	group  *cgroup // It is nil where none can be made.
+	group  *cgroup.Group // It is nil where none can be made.
 
 	program         string
 	withoutServices bool
@@ -71,7 +73,7 @@ func newNode(t *testing.T, id int, limit int64) *node {
 	}
 
 	var err error
-	n.group, err = newCgroup(limit)
+	n.group, err = cgroup.New(limit)
 	if err != nil {
 		t.Logf("node %d has no cgroup (%v), so its peak resident size is judged", id, err)
 		n.set(fmt.Sprint("gregor.memory.bytes=", limit))
@@ -100,7 +102,7 @@ func (n *node) launch() {
 		command = append(command, "-o", p)
 	}
 	if n.group != nil {
-		command = n.group.enter(command)
+		command = n.group.Enter(command)
 	}
 
 	cmd := exec.Command(command[0], command[1:]...)
@@ -186,10 +188,10 @@ func (n *node) finish() {
 		n.process.Kill()
 	}
 	if n.group != nil {
-		if kills := n.group.kills(); kills > 0 && !n.mayBeKilled {
+		if kills := n.group.Kills(); kills > 0 && !n.mayBeKilled {
 			n.t.Errorf("node %d was KILLED for its limit of %d MiB", n.id, n.limit/mib)
 		}
-		if err := await.Success(time.Minute, n.group.remove); err != nil {
+		if err := await.Success(time.Minute, n.group.Remove); err != nil {
 			n.t.Errorf("removing the cgroup: %v", err)
 		}
 	}
@@ -289,4 +291,13 @@ func call(ctx context.Context, method, url, body string) (string, error) {
 	defer answer.Close()
 	text, err := io.ReadAll(answer)
 	return string(text), err
+}
+
+// numberAfter returns the number that follows the first line's beginning that is prefix, or 0.
+func numberAfter(text, prefix string) int64 {
+	_, rest, _ := strings.Cut("\n"+text, "\n"+prefix)
+	line, _, _ := strings.Cut(rest, "\n")
+	word, _, _ := strings.Cut(strings.TrimSpace(line), " ")
+	n, _ := strconv.ParseFloat(word, 64)
+	return int64(n)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/cgroup"
 	"gregor/internal/testing/process"
 )
 
@@ -22,6 +23,8 @@ type Node struct {
 	Dir     string
 	// Settings have the form key=value, and override all others.
 	Settings []string
+	// Memory is the group that limits the node, or nil.
+	Memory *cgroup.Group
 }
 
 // CommandLine returns the program and its arguments.
@@ -31,13 +34,17 @@ func (n Node) CommandLine() []string {
 	for _, setting := range append(settings, n.Settings...) {
 		line = append(line, "-o", setting)
 	}
+	if n.Memory != nil {
+		return n.Memory.Enter(line)
+	}
 	return line
 }
 
 // Start returns when the node answers. Otherwise it ends the node, and its error has the node's output.
 func (n Node) Start(ctx context.Context) (*process.Process, error) {
 	var output process.Output
-	cmd := exec.Command(n.Program, n.CommandLine()[1:]...)
+	line := n.CommandLine()
+	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Stdout = &output
 	cmd.Stderr = &output
 	running, err := process.Start(cmd)

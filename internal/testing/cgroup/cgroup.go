@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build cluster && linux
-
-package capped
+// Package cgroup limits the memory of the processes that a test or a benchmark starts. It needs Linux and root.
+package cgroup
 
 import (
 	"errors"
@@ -13,14 +12,15 @@ import (
 	"strings"
 )
 
-// A cgroup is a memory group of version 1 or 2, below that of the test.
-type cgroup struct {
+// Group is a memory group of version 1 or 2, below that of the test.
+type Group struct {
 	dir string
 }
 
 const cgroupRoot = "/sys/fs/cgroup"
 
-func newCgroup(limit int64) (*cgroup, error) {
+// New creates a group with a limit in bytes, which includes the page cache of its processes.
+func New(limit int64) (*Group, error) {
 	if os.Getenv("CGROUP") == "none" {
 		return nil, errors.New("CGROUP=none")
 	}
@@ -40,10 +40,10 @@ func newCgroup(limit int64) (*cgroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &cgroup{dir: dir}
+	g := &Group{dir: dir}
 	// In version 2 the file exists only if the test's group passes the controller on. The test does not change that group.
 	if err := g.write(limitFile, bytes); err != nil {
-		return nil, errors.Join(err, g.remove())
+		return nil, errors.Join(err, g.Remove())
 	}
 	_ = g.write(swapFile, swap) // A kernel that does not count swap lacks the file.
 	return g, nil
@@ -72,7 +72,7 @@ func ownCgroup() (dir string, isV1 bool, err error) {
 }
 
 // write creates no file, so a directory that is no cgroup is not taken for one.
-func (g *cgroup) write(name, value string) error {
+func (g *Group) write(name, value string) error {
 	f, err := os.OpenFile(filepath.Join(g.dir, name), os.O_WRONLY, 0)
 	if err != nil {
 		return err
@@ -81,27 +81,22 @@ func (g *cgroup) write(name, value string) error {
 	return errors.Join(err, f.Close())
 }
 
-// enter returns a command that joins the group before the program starts.
-func (g *cgroup) enter(command []string) []string {
+// Enter returns a command that joins the group before the program starts.
+func (g *Group) Enter(command []string) []string {
 	return append([]string{"sh", "-c", `echo $$ >"$0" && exec "$@"`, filepath.Join(g.dir, "cgroup.procs")}, command...)
 }
 
-// kills returns how many processes the kernel has killed for the group's limit.
-func (g *cgroup) kills() (n int64) {
+// Kills returns how many processes the kernel has killed for the group's limit.
+func (g *Group) Kills() (n int64) {
 	for _, name := range []string{"memory.oom_control", "memory.events"} {
 		text, _ := os.ReadFile(filepath.Join(g.dir, name)) // Each version has one of them.
-		n += numberAfter(string(text), "oom_kill ")
+		_, rest, _ := strings.Cut(string(text), "oom_kill ")
+		number, _, _ := strings.Cut(rest, "\n")
+		kills, _ := strconv.ParseInt(number, 10, 64)
+		n += kills
 	}
 	return n
 }
 
-func (g *cgroup) remove() error { return os.Remove(g.dir) }
-
-// numberAfter returns the number that follows the first line's beginning that is prefix, or 0.
-func numberAfter(text, prefix string) int64 {
-	_, rest, _ := strings.Cut("\n"+text, "\n"+prefix)
-	line, _, _ := strings.Cut(rest, "\n")
-	word, _, _ := strings.Cut(strings.TrimSpace(line), " ")
-	n, _ := strconv.ParseFloat(word, 64)
-	return int64(n)
-}
+// Remove deletes the group. It fails while the group has a process.
+func (g *Group) Remove() error { return os.Remove(g.dir) }
