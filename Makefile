@@ -93,6 +93,10 @@ bench-kafka: ## Gregor beside Apache Kafka and BookKeeper, into dist/bench-kafka
 bench-tier: ## tiered storage, also beside Kafka's LocalTieredStorage (see bench/README.md); ARGS="-rows cpu"
 	./bench/tier/run $(ARGS)
 
+.PHONY: bench-keys
+bench-keys: ## reads by key and conditional appends, beside PostgreSQL and NATS (see docs/performance-keys.md); ARGS="-rows rivals"
+	./bench/keys/run $(ARGS)
+
 .PHONY: bench-link
 bench-link: ## a link beside Java's MirrorMaker 2 and beside a new follower; then the two MirrorMakers
 	./bench/link/run

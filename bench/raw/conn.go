@@ -48,6 +48,11 @@ func Ask(ctx context.Context, addr string, request kmsg.Request, response kmsg.R
 		return err
 	}
 	defer c.Close()
+	return c.Ask(request, response)
+}
+
+// Ask sends a request and reads the response. The request's version must have no tagged fields.
+func (c *Conn) Ask(request kmsg.Request, response kmsg.Response) error {
 	if err := c.Send(request); err != nil {
 		return err
 	}
@@ -80,13 +85,18 @@ func (c *Conn) read(response kmsg.Response) error {
 // Repeat sends a request of Produce again and again, with at most depth of them in flight, as long as more says so.
 // It returns how long each took to be acknowledged.
 func (c *Conn) Repeat(request []byte, depth int, more func(sent int) bool) ([]time.Duration, error) {
+	return c.SendEach(func(int) []byte { return request }, depth, more)
+}
+
+// SendEach is Repeat for requests that differ. It is done with one request before it asks for the next.
+func (c *Conn) SendEach(request func(sent int) []byte, depth int, more func(sent int) bool) ([]time.Duration, error) {
 	var latencies []time.Duration
 	sentAt := make([]time.Time, depth)
 	sent := 0
 	for {
 		for sent-len(latencies) < depth && more(sent) {
 			sentAt[sent%depth] = time.Now()
-			if _, err := c.conn.Write(request); err != nil {
+			if _, err := c.conn.Write(request(sent)); err != nil {
 				return nil, err
 			}
 			sent++

@@ -23,10 +23,15 @@ var (
 func Batch(n, size int) []byte {
 	value := make([]byte, size)
 	rand.Read(value)
-	var records []byte
+	return KeyedBatch(n, func(int) []byte { return nil }, value)
+}
+
+// KeyedBatch is Batch with a key for each record and a given value.
+func KeyedBatch(n int, key func(i int) []byte, value []byte) []byte {
+	records := make([]byte, 0, n*(len(value)+32))
 	for i := range n {
-		r := kmsg.Record{OffsetDelta: int32(i), Value: value}
-		r.Length = int32(len(r.AppendTo(nil)) - 1)
+		r := kmsg.Record{OffsetDelta: int32(i), Key: key(i), Value: value}
+		r.Length = int32(len(r.AppendTo(records)) - len(records) - 1)
 		records = r.AppendTo(records)
 	}
 	now := time.Now().UnixMilli()

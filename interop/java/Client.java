@@ -14,6 +14,7 @@ import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.*;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.InvalidUpdateVersionException;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.serialization.*;
 
@@ -60,6 +61,7 @@ public class Client {
         }
         switch (args[0]) {
             case "produce": produce(); break;
+            case "append": append(); break;
             case "batches": batches(); break;
             case "consume": consume(); break;
             case "group": group(); break;
@@ -93,6 +95,36 @@ public class Client {
             prod.flush();
         }
         if (failed.get() != null) throw failed.get();
+        out("{\"done\":true}");
+    }
+
+    static void append() throws Exception {
+        Map<String, Object> p = base();
+        int timeout = num("timeout", 30) * 1000;
+        p.putAll(Map.of("enable.idempotence", true, "linger.ms", timeout / 3,
+            "request.timeout.ms", timeout / 2, "delivery.timeout.ms", timeout));
+        try (KafkaProducer<String, String> prod = new KafkaProducer<>(p, new StringSerializer(), new StringSerializer())) {
+            for (Scanner in = new Scanner(System.in); in.hasNextLine(); ) {
+                String[] words = in.nextLine().split(" ", 2);
+                String[] values = words[1].split("\\|");
+                List<Future<RecordMetadata>> sent = new ArrayList<>();
+                for (String value : values) {
+                    ProducerRecord<String, String> r = new ProducerRecord<>(arg("topic", ""), arg("key", ""), value);
+                    r.headers().add("gregor.expect", words[0].getBytes());
+                    if (values.length > 1) r.headers().add("gregor.together", ("command/" + values.length).getBytes());
+                    sent.add(prod.send(r));
+                }
+                prod.flush();
+                try {
+                    out("{\"step\":\"written\",\"o\":" + sent.get(0).get().offset() + "}");
+                } catch (ExecutionException e) {
+                    String step = "unknown";
+                    if (e.getCause() instanceof InvalidUpdateVersionException) step = "conflict";
+                    if (e.getCause() instanceof InvalidRecordException) step = "misuse";
+                    out("{\"step\":\"" + step + "\",\"error\":\"" + e.getCause().toString().replaceAll("[^\\w .:=]", " ") + "\"}");
+                }
+            }
+        }
         out("{\"done\":true}");
     }
 

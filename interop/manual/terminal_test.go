@@ -47,6 +47,7 @@ func newTerminal(t *testing.T) *terminal {
 	metrics := fixture.FreeAddr(t)
 	connect := fixture.FreeAddr(t)
 	registry := fixture.FreeAddr(t)
+	gateway := fixture.FreeAddr(t)
 	_, port, err := net.SplitHostPort(broker)
 	fixture.Check(t, err)
 	return &terminal{
@@ -54,9 +55,9 @@ func newTerminal(t *testing.T) *terminal {
 		env: append(os.Environ(), "PATH="+f.Dir+":"+fixture.Cache("python", "bin")+":"+os.Getenv("PATH"),
 			"KAFKA_BROKERS="+broker, "KAFKA_CONNECT_URL=http://"+connect),
 		serverFlags: fmt.Sprintf(" --port %s -o gregor.http.listener=%s -o connect.listeners=http://%s -o registry.listeners=http://%s",
-			port, metrics, connect, registry),
+			port, metrics, connect, registry) + " -o gateway.listeners=http://" + gateway,
 		localize: strings.NewReplacer(":9092", ":"+port, "127.0.0.1:9644", metrics, "127.0.0.1:8081", registry, "/home/you", f.Dir,
-			"gregor doctor", "gregor doctor --metrics "+metrics),
+			"localhost:8082", gateway, "gregor doctor", "gregor doctor --metrics "+metrics),
 	}
 }
 

@@ -49,6 +49,29 @@ def produce():
     out(done=True)
 
 
+def append():
+    steps = {KafkaError.INVALID_UPDATE_VERSION: "conflict", KafkaError.INVALID_RECORD: "misuse"}
+
+    def report(err, m):
+        if err:
+            out(step=steps.get(err.code(), "unknown"), error=err.name())
+        else:
+            out(step="written", o=m.offset())
+
+    p = Producer({**BASE, "enable.idempotence": True, "partitioner": "murmur2_random", "linger.ms": num("timeout", 30) * 1000 // 3,
+                  "delivery.timeout.ms": num("timeout", 30) * 1000, "reconnect.backoff.max.ms": 200,
+                  **{name: A[name] for name in ["enable.idempotence", "partitioner"] if name in A}})
+    for line in sys.stdin:
+        expected, text = line.strip().split(" ", 1)
+        values, headers = text.split("|"), {"gregor.expect": expected}
+        if len(values) > 1:
+            headers["gregor.together"] = f"command/{len(values)}"
+        for i, value in enumerate(values):
+            p.produce(A["topic"], value, key=A["key"], headers=headers, on_delivery=None if i else report)
+        p.flush()
+    out(done=True)
+
+
 def batches():
     room, errors = 16 << 20, []
     for codec, partition, lists in batches_by_codec():
@@ -277,4 +300,4 @@ def admin():
 
 
 {"produce": produce, "batches": batches, "consume": consume, "group": group, "admin": admin, "copy": copy,
- "work": work, "transact": transact}[VERB]()
+ "work": work, "transact": transact, "append": append}[VERB]()

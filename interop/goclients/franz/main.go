@@ -24,7 +24,7 @@ import (
 func main() {
 	Run(map[string]func(Args){
 		"produce": produce, "consume": consume, "group": group, "admin": admin, "create": create, "copy": copyAll,
-		"work": work, "transact": transact,
+		"work": work, "transact": transact, "append": appendEach,
 	})
 }
 
