@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -46,7 +45,7 @@ func (t *trial) compare(title string, sides ...side) {
 		}
 	}
 
-	fmt.Printf("\n| %s | Server CPU, µs | Ratio (range) | Client CPU, µs | Elapsed, µs |\n|---|--:|--:|--:|--:|\n", title)
+	fmt.Printf("\n| %s | Server CPU, µs | Ratio (quartiles) | Client CPU, µs | Elapsed, µs |\n|---|--:|--:|--:|--:|\n", title)
 	for i, s := range sides {
 		fmt.Println(all[i].row(s.name, all[0]))
 		if t.profiles != "" && s.server.pprof != "" {
@@ -61,7 +60,7 @@ func (c costs) row(name string, base costs) string {
 		ratios = append(ratios, cost/base.server[round])
 	}
 	return fmt.Sprintf("| %s | %.0f | %.2f (%.2f–%.2f) | %.0f | %.0f |", name, stats.Median(c.server),
-		stats.Median(ratios), slices.Min(ratios), slices.Max(ratios), stats.Median(c.client), stats.Median(c.elapsed))
+		stats.Median(ratios), stats.Percentile(ratios, 25), stats.Percentile(ratios, 75), stats.Median(c.client), stats.Median(c.elapsed))
 }
 
 func (t *trial) round(s side, c *costs) {

@@ -23,7 +23,8 @@ type postgres struct {
 func (t *trial) startPostgres(order []int) *postgres {
 	programs, err := localpostgres.Programs()
 	t.must(err)
-	running, err := localpostgres.Start(programs, "fsync=on", "wal_level=replica", "shared_buffers=1GB", "autovacuum=off", "max_wal_size=8GB")
+	running, err := localpostgres.Start(programs,
+		"fsync=on", "wal_level=replica", "shared_buffers=1GB", "autovacuum=off", "max_wal_size=8GB")
 	t.must(err)
 	t.atEnd(func() { warn(running.Stop()) })
 	conn, err := pgx.Connect(t.ctx, running.URL("postgres"))

@@ -56,7 +56,9 @@ func scale(t *trial) {
 		hot := anyOf(hotEntities)
 		return n.reader("events", func() int { return hot() * (entities/hotEntities - 1) }, eventsPerEntity)
 	})
-	both("Read 20 events of any key", func(n *node, entities int) func() error { return n.reader("events", anyOf(entities), eventsPerEntity) })
+	both("Read 20 events of any key", func(n *node, entities int) func() error {
+		return n.reader("events", anyOf(entities), eventsPerEntity)
+	})
 	both("Read a missing key", func(n *node, entities int) func() error { return n.reader("events", countFrom(2*entities), 0) })
 
 	appendAtScale(t, large)

@@ -139,7 +139,8 @@ func newCounter(t *testing.T, cluster *fixture.Cluster) *counter {
 	fixture.Check(t, err)
 	cluster.Await()
 
-	topic, err := keys.Open(t.Context(), keys.Config{Brokers: strings.Split(cluster.Seeds(), ","), Topic: counterTopic, Timeout: await.Limit})
+	brokers := strings.Split(cluster.Seeds(), ",")
+	topic, err := keys.Open(t.Context(), keys.Config{Brokers: brokers, Topic: counterTopic, Timeout: await.Limit})
 	fixture.Check(t, err)
 	t.Cleanup(topic.Close)
 	return &counter{t: t, cluster: cluster, topic: topic}

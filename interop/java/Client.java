@@ -107,11 +107,12 @@ public class Client {
             for (Scanner in = new Scanner(System.in); in.hasNextLine(); ) {
                 String[] words = in.nextLine().split(" ", 2);
                 String[] values = words[1].split("\\|");
+                String together = UUID.randomUUID() + "/" + values.length;
                 List<Future<RecordMetadata>> sent = new ArrayList<>();
                 for (String value : values) {
                     ProducerRecord<String, String> r = new ProducerRecord<>(arg("topic", ""), arg("key", ""), value);
                     r.headers().add("gregor.expect", words[0].getBytes());
-                    if (values.length > 1) r.headers().add("gregor.together", ("command/" + values.length).getBytes());
+                    if (values.length > 1) r.headers().add("gregor.together", together.getBytes());
                     sent.add(prod.send(r));
                 }
                 prod.flush();

@@ -4,6 +4,7 @@ import faulthandler
 import os
 import sys
 import time
+import uuid
 
 from args import A, VERB, batches_by_codec, num, out, payload, record, step, stop_event, yes
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -65,7 +66,7 @@ def append():
         expected, text = line.strip().split(" ", 1)
         values, headers = text.split("|"), {"gregor.expect": expected}
         if len(values) > 1:
-            headers["gregor.together"] = f"command/{len(values)}"
+            headers["gregor.together"] = f"{uuid.uuid4()}/{len(values)}"
         for i, value in enumerate(values):
             p.produce(A["topic"], value, key=A["key"], headers=headers, on_delivery=None if i else report)
         p.flush()

@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -43,7 +44,7 @@ func recordsOf(key, line string) (records []*kgo.Record) {
 	values := strings.Split(text, "|")
 	headers := []kgo.RecordHeader{{Key: "gregor.expect", Value: []byte(expected)}}
 	if len(values) > 1 {
-		headers = append(headers, kgo.RecordHeader{Key: "gregor.together", Value: fmt.Appendf(nil, "command/%d", len(values))})
+		headers = append(headers, kgo.RecordHeader{Key: "gregor.together", Value: fmt.Appendf(nil, "%s/%d", rand.Text(), len(values))})
 	}
 
 	for _, value := range values {
