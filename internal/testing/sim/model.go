@@ -32,11 +32,13 @@ type modelCluster struct {
 	workload *logload.Workload
 	// host is that of the workload's own connections.
 	host *vnet.Host
+	// hadPowerCut has the nodes whose small runs of a key index may be torn, because those are not synced.
+	hadPowerCut map[int32]bool
 }
 
 // startModel starts the cluster of a world. It must be closed even after an error.
 func startModel(world logload.World) (*modelCluster, error) {
-	c := &modelCluster{world: world, workload: logload.New(world)}
+	c := &modelCluster{world: world, workload: logload.New(world), hadPowerCut: map[int32]bool{}}
 	cfg := Config{Seed: world.Seed, Nodes: world.Controllers, Plain: world.Brokers - world.Controllers, Replicas: world.Replicas}
 	cfg.BootIDs = world.BootIDs
 	cfg.KeyIndex.HashBits, cfg.KeyIndex.RunEntries = world.KeyHashBits, world.KeyRunEntries
@@ -71,6 +73,9 @@ func (c *modelCluster) run() (logload.Counts, error) {
 
 	for _, m := range c.machines {
 		for line := range strings.Lines(m.log.String()) {
+			if c.hadPowerCut[m.id] && strings.Contains(line, "the run is damaged") {
+				continue
+			}
 			if strings.Contains(line, "is damaged") || strings.Contains(line, "this replica lacks records") {
 				all = append(all, fmt.Errorf("node %d reports damage: %s", m.id, line))
 				break
@@ -112,6 +117,7 @@ func (c *modelCluster) Down(node int32, how logload.Ending) {
 		m.kill()
 	case logload.PowerCut:
 		m.crash()
+		c.hadPowerCut[node] = true
 	case logload.LostDisk:
 		m.kill()
 		m.mem = vfs.NewMem()
