@@ -99,7 +99,9 @@ func (j job) load() error {
 			runs = append(runs, r)
 			continue
 		}
-		j.reportDamaged(name, err)
+		if !mayBeTorn(file, err) {
+			j.reportDamaged(name, err)
+		}
 		if err := j.removeDurably(name); err != nil { // The run might seem to fit again when the log has grown.
 			return err
 		}
@@ -122,6 +124,12 @@ func (j job) load() error {
 	x.pieces, x.obsolete, x.isLoaded = pieces, obsolete, true
 	x.mayBeStale.Store(true)
 	return nil
+}
+
+// mayBeTorn tells whether a power cut explains the error of a run, so that the disk is not to blame.
+func mayBeTorn(file fs.DirEntry, err error) bool {
+	info, statErr := file.Info()
+	return errors.Is(err, errDamaged) && statErr == nil && info.Size() <= unsyncedBytes
 }
 
 func (j job) removeDurably(name string) error {
@@ -256,7 +264,8 @@ func (j job) install(r *run, isValid func() bool) error {
 		return err
 	}
 	var err error
-	if r.size > unsyncedBytes {
+	replacesOthers := slices.ContainsFunc(x.snapshot().pieces, func(p piece) bool { return p.overlaps(r.extent().Span) })
+	if replacesOthers && r.size > unsyncedBytes {
 		err = fsys.SyncDir(j.dir) // A power cut would otherwise be able to take both this run and those that it replaces.
 	}
 

@@ -137,6 +137,16 @@ func TestADamagedPageDropsItsRun(t *testing.T) {
 	})
 }
 
+func TestATornSmallRunIsRebuiltWithoutAReport(t *testing.T) {
+	withModel(t, vfs.NewMem(), tinyRuns, func(m *model) {
+		m.write("a", 10)
+		m.wantReady("a1")
+		damage(m.fs, m.files()[0], pageHeaderBytes)
+		m.restartOn(m.fs)
+		assert.Equal(t, "runs reported as damaged", m.wantReady("a1").Dropped, 0)
+	})
+}
+
 func TestUnreadableRecordsBlockOnlyTheirOwnRange(t *testing.T) {
 	withModel(t, vfs.NewMem(), tinyRuns, func(m *model) {
 		m.settle()
