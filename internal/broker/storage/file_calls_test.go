@@ -16,7 +16,7 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files again")
+var rewriteCalls = flag.Bool("rewrite", false, "write the golden files again")
 
 // TestFileCalls compares the file calls of a short run with testdata/trace.txt: which files are
 // used, in which order, and what is synced before what. go test -rewrite writes the file; review
@@ -90,7 +90,7 @@ func TestFileCalls(t *testing.T) {
 func compareTrace(t *testing.T, name, got string) {
 	t.Helper()
 	golden := filepath.Join("testdata", name)
-	if *rewrite {
+	if *rewriteCalls {
 		if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
 		}
