@@ -5,6 +5,7 @@ package integration
 import (
 	"encoding/json"
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -79,7 +80,7 @@ func TestKeyRoutes(t *testing.T) {
 	current := c.with(`If-Match: "2"`)
 	for _, body := range []string{
 		"", "{}", `{"valeu":1}`, oneEvent + oneEvent, `{"records":[` + oneEvent + `,{}]}`, `{"key":{"type":"STRING","data":"b"}}`,
-		`{"value":null,"records":[` + oneEvent + `]}`,
+		`{"partition_id":0,"records":[` + oneEvent + `]}`, `{"value":null,"records":[` + oneEvent + `]}`,
 	} {
 		current.want("POST "+key, body, 400)
 	}
@@ -120,4 +121,19 @@ func TestKeyRoutesConfirmNoKeyWithoutRead(t *testing.T) {
 	root.want("DELETE "+cluster+"/acls?resource_type=TOPIC&pattern_type=ANY&operation=READ&permission=ALLOW", "", 200)
 	alice.await("GET "+accounts+"/keys/secret", "", "40301")
 	guess()
+}
+
+func TestKeyInAPathIsNotCleaned(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options()...)
+	b.Topic("accounts", 1, "gregor.keys=conditional")
+	c := startProxy(t, b)
+	for offset, key := range []string{"a", "b", "a/", "a/b", "a//b", "a/../b", "/", ".", ".."} {
+		c.with(ifNew).want("POST "+accounts+"/keys/"+key, oneEvent, 200)
+		assert.Equal(t, key, c.pages(accounts+"/keys/"+url.PathEscape(key)), fmt.Sprintf(`%d"%[1]d"`, offset))
+	}
+
+	c.with(ifNew).want("POST "+accounts+"/keys/", oneEvent, 400, "has no key")
+	c.with(ifNew).want("POST "+accounts+"/keys/=?key_format=binary", oneEvent, 200)
+	c.want("GET "+accounts+"/keys/=?key_format=binary", "", 200, `"key":""`)
 }

@@ -143,6 +143,7 @@ func (p *proxy) routes() http.Handler {
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { writeNoRoute(mux, w, r) })
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		escapeKey(r.URL)
 		if len(r.URL.Path) > 1 && r.URL.RawPath == "" {
 			r.URL.Path = strings.TrimSuffix(r.URL.Path, "/")
 		}
@@ -185,8 +186,8 @@ func v3Routes() map[string]route {
 		"POST " + topicPath + "/records":       unconditional(produceV3),
 		"POST " + topicPath + "/records:batch": unconditional(produceBatch),
 		"GET " + topicPath + "/records":        followTopic,
-		"GET " + topicPath + "/keys/{key}":     readKey,
-		"POST " + topicPath + "/keys/{key}":    appendToKey,
+		"GET " + topicPath + "/keys/{key...}":  readKey,
+		"POST " + topicPath + "/keys/{key...}": appendToKey,
 		"POST " + clusterPath + "/topics":      createTopic,
 		"PATCH " + topicPath:                   addPartitions,
 		"DELETE " + topicPath:                  deleteTopic,

@@ -75,14 +75,17 @@ func (c *call) readKeyRecords() (records []*kgo.Record, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	var members struct{ Records, Key, Value, Headers, Timestamp json.RawMessage }
+	var members struct {
+		Records, Key, Value, Headers, Timestamp json.RawMessage
+		Partition                               json.RawMessage `json:"partition_id"`
+	}
 	if err := httpd.DecodeJSON(body, &members); err != nil {
 		return nil, err
 	}
 
 	texts := []json.RawMessage{body}
 	if members.Records != nil {
-		if members.Key != nil || members.Value != nil || members.Headers != nil || members.Timestamp != nil {
+		if members.Key != nil || members.Value != nil || members.Headers != nil || members.Timestamp != nil || members.Partition != nil {
 			return nil, errorf(http.StatusBadRequest, "The body has either one record, or the list records.")
 		}
 		if err := checkList("records", members.Records, maxBatch); err != nil {

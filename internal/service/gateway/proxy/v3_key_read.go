@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -59,8 +61,25 @@ func readKey(c *call) (any, error) {
 	return page, err
 }
 
+var beforeKey = regexp.MustCompile(`^/v3/clusters/[^/]+/topics/[^/]+/keys/`)
+
+// escapeKey keeps the router from cleaning the key in a path. Many URL encoders leave slashes as they are, and "a/", "a//b" and
+// "a/../b" would otherwise read or write another key.
+func escapeKey(u *url.URL) {
+	if !strings.Contains(u.Path, "/keys/") { // This test spares other routes the cost of the expression.
+		return
+	}
+	if prefix := beforeKey.FindString(u.Path); prefix != "" {
+		u.RawPath = prefix + strings.ReplaceAll(url.PathEscape(u.Path[len(prefix):]), ".", "%2E")
+	}
+}
+
 // key returns the bytes of the key in the path.
 func (c *call) key() ([]byte, error) {
+	if c.path("key") == "" {
+		return nil, errorf(http.StatusBadRequest, "The URL has no key. The empty key is written as keys/=?key_format=binary.")
+	}
+
 	switch strings.ToLower(c.r.URL.Query().Get("key_format")) {
 	case "", "string":
 		return []byte(c.path("key")), nil
