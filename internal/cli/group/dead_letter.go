@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/client/bykey"
 	"gregor/internal/protocol/shareheader"
 )
 
@@ -36,13 +37,13 @@ func (l deadLetter) source() (client.TopicPartition, int64, error) {
 	return client.TopicPartition{Topic: l.header(shareheader.Topic), Partition: int32(partition)}, int64(offset), nil
 }
 
-// resent returns a new record with the content of r, without the headers of a dead letter and
+// resent returns a new record with the content of r, without the headers of a dead letter or a condition, and
 // without a time of expiry, which would make it one again.
 func resent(r *kgo.Record, to client.TopicPartition) *kgo.Record {
 	out := &kgo.Record{Topic: to.Topic, Partition: to.Partition, Key: r.Key, Value: r.Value}
 	for _, h := range r.Headers {
 		ofDeadLetter := strings.HasPrefix(h.Key, shareheader.KafkaPrefix) || strings.HasPrefix(h.Key, shareheader.GregorPrefix)
-		if !ofDeadLetter && h.Key != shareheader.ExpiresAt {
+		if !ofDeadLetter && h.Key != shareheader.ExpiresAt && !bykey.IsCondition(h) {
 			out.Headers = append(out.Headers, h)
 		}
 	}

@@ -37,7 +37,7 @@ func TestWhereADeadLetterComesFrom(t *testing.T) {
 func TestAResentRecordKeepsOnlyTheUsersHeaders(t *testing.T) {
 	letter := &kgo.Record{Topic: "dead", Offset: 9, Key: []byte("k"), Value: []byte("v"), Headers: []kgo.RecordHeader{
 		header(shareheader.Topic, "orders"), header("trace", "1"),
-		header(shareheader.GregorPrefix+"x", ""), header(shareheader.ExpiresAt, "5"),
+		header(shareheader.GregorPrefix+"x", ""), header(shareheader.ExpiresAt, "5"), header("gregor.expect", "3"),
 	}}
 
 	got := resent(letter, client.TopicPartition{Topic: "orders", Partition: 2})

@@ -197,11 +197,12 @@ func (p *producer) run(ctx context.Context, topic string) error {
 	}
 	p.input.maxBytes = max(maxInputBytes, to.limit)
 	p.input.warnings = p.Env.Err
+	defer p.reportDroppedConditions()
 	switch {
 	case p.expected != nil:
 		return p.appendInput(ctx, in, topic)
 	case p.everywhere:
-		err = to.finish(p.deleteEverywhere(ctx, in, to))
+		err = to.finish(unlessSignalled(ctx, p.deleteEverywhere(ctx, in, to)))
 		return p.report(ctx, topic, to.acknowledged.Load(), err)
 	}
 

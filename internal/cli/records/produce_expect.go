@@ -26,6 +26,13 @@ const (
 // errConditionHeader keeps a condition from a topic that would store it unchecked, and from a batch with unrelated records.
 var errConditionHeader = errors.New("a record must not have the header gregor.expect or gregor.together; use --expect for a condition")
 
+func (p *producer) reportDroppedConditions() {
+	if n := p.input.encoder.DroppedConditions; n > 0 {
+		fmt.Fprintf(p.Env.Err, "warning: the headers gregor.expect and gregor.together were removed from %s, and not checked\n",
+			command.Counted(n, "exported record", "exported records"))
+	}
+}
+
 // readAll returns the records of the whole input. An input that a signal has cut off is an error.
 func (p *producer) readAll(ctx context.Context, in io.Reader, check func(first, r *kgo.Record) error) (records []*kgo.Record, _ error) {
 	size := 0
@@ -43,6 +50,14 @@ func (p *producer) readAll(ctx context.Context, in io.Reader, check func(first, 
 	return records, ctx.Err()
 }
 
+// unlessSignalled drops an error only if the exit status reports a signal instead, so that unfinished work never ends with status 0.
+func unlessSignalled(ctx context.Context, err error) error {
+	if kafka.SignalStatus(ctx) != 0 {
+		return nil
+	}
+	return err
+}
+
 // appendInput sends the whole input as one conditional append.
 func (p *producer) appendInput(ctx context.Context, in io.Reader, topic string) error {
 	records, err := p.readAll(ctx, in, func(first, r *kgo.Record) error {
@@ -55,7 +70,7 @@ func (p *producer) appendInput(ctx context.Context, in io.Reader, topic string) 
 		err = errors.New("the input is empty, so the condition was not checked")
 	}
 	if err != nil {
-		return fmt.Errorf("0 records sent: %w", err)
+		return p.report(ctx, topic, 0, unlessSignalled(ctx, err))
 	}
 
 	at, err := p.append(ctx, topic, records)

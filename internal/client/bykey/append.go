@@ -56,10 +56,14 @@ var refusals = []error{
 // sequenceRefusals are refusals after which a new producer id can succeed.
 var sequenceRefusals = []error{kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch}
 
-// HasCondition tells whether a record has one of the headers that only Append may set.
-func HasCondition(r *kgo.Record) bool {
-	return slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == expect.Header || h.Key == expect.TogetherHeader })
+// IsCondition tells whether only Append may set a header. Kafka and older releases store such headers unchecked, so whatever copies
+// a stored record must leave them out, as a leader does. Otherwise the copy would be refused.
+func IsCondition(h kgo.RecordHeader) bool {
+	return h.Key == expect.Header || h.Key == expect.TogetherHeader
 }
+
+// HasCondition tells whether a record has such a header.
+func HasCondition(r *kgo.Record) bool { return slices.ContainsFunc(r.Headers, IsCondition) }
 
 // Position is where the last record of an append was written.
 type Position struct {

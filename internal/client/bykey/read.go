@@ -151,7 +151,7 @@ func (c *Cursor) scanForward(ctx context.Context, s *search) error {
 			s.From = r.Offset
 			break
 		}
-		s.pending = append(s.pending, clone(r))
+		s.pending = append(s.pending, Clone(r))
 		held += Size(r)
 	}
 	return nil
@@ -174,7 +174,7 @@ func (c *Cursor) scanBackward(ctx context.Context, s *search) error {
 		at = next
 
 		for _, r := range records {
-			found = append(found, clone(r))
+			found = append(found, Clone(r))
 			for held += Size(r); held > c.share() && len(found) > 1; found = found[1:] {
 				held -= Size(found[0])
 				start, found[0] = found[0].Offset+1, nil
@@ -200,8 +200,8 @@ func Size(r *kgo.Record) int {
 	return size
 }
 
-// clone keeps one record from holding the memory of a whole fetch.
-func clone(r *kgo.Record) *kgo.Record {
+// Clone keeps one record from holding the memory of a whole fetch.
+func Clone(r *kgo.Record) *kgo.Record {
 	own := *r
 	own.Key, own.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 	own.Headers, own.Context = nil, nil

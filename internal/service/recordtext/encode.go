@@ -43,6 +43,8 @@ type Encoder struct {
 	Message string
 	// Reencode makes ReadLine encode the decoded keys and values of a line in place of their bytes.
 	Reencode bool
+	// DroppedConditions counts the exported records from which ReadLine has removed the headers of conditional appends.
+	DroppedConditions int
 }
 
 // Compose makes a record without a topic.

@@ -18,6 +18,7 @@ import (
 
 	"gregor/internal/base/jsontext"
 	"gregor/internal/base/textfile"
+	"gregor/internal/client/bykey"
 	"gregor/internal/schema"
 )
 
@@ -29,6 +30,7 @@ type line struct {
 	Pair
 	partition, timestamp *int64
 	headers              []Pair
+	exported             bool // The line has an offset.
 	// keyDocument and valueDocument have the decoded forms of the line, and its hints.
 	keyDocument, valueDocument schema.Document
 }
@@ -215,6 +217,12 @@ func (e *Encoder) ReadLine(text []byte) (*kgo.Record, error) {
 	for _, h := range l.headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(literal(h.Key, h.KeyBase64)), Value: literal(h.Value, h.ValueBase64)})
 	}
+	// On any other line the user means a condition, which must be refused rather than dropped.
+	if l.exported && bykey.HasCondition(r) {
+		r.Headers = slices.DeleteFunc(r.Headers, bykey.IsCondition)
+		e.DroppedConditions++
+	}
+
 	if r.Key, err = e.field(r, &l, true); err != nil {
 		return nil, fmt.Errorf("the key: %w", err)
 	}
@@ -256,7 +264,9 @@ func fieldName(quoted []byte) string { return strings.ToLower(string(jsontext.Un
 // set takes a field of a record, whose value is valid JSON.
 func (l *line) set(name string, value []byte) (err error) {
 	switch name {
-	case "topic", "offset":
+	case "topic":
+	case "offset":
+		l.exported = true
 	case "keydecoded", "keymessage", "keybranches", "keyunknownfields":
 		return setDecoded(&l.keyDocument, strings.TrimPrefix(name, "key"), value)
 	case "valuedecoded", "valuemessage", "valuebranches", "valueunknownfields":

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/client/bykey"
 	"gregor/internal/service/connect/convert"
 )
 
@@ -70,7 +71,8 @@ func sourceLetter(r *connect.Record) letter {
 func (a *attempt) deadLetter(l letter, failure *stageError) *kgo.Record {
 	in := l.record
 	out := &kgo.Record{
-		Topic: a.config.String(deadLetterTopic), Partition: -1, Key: in.Key, Value: in.Value, Headers: slices.Clone(in.Headers),
+		Topic: a.config.String(deadLetterTopic), Partition: -1, Key: in.Key, Value: in.Value,
+		Headers: slices.DeleteFunc(slices.Clone(in.Headers), bykey.IsCondition),
 	}
 	if in.Timestamp.Unix() >= 0 && !in.Timestamp.After(time.Now()) { // A broker refuses times far ahead.
 		out.Timestamp = in.Timestamp

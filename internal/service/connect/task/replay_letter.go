@@ -14,6 +14,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/client"
+	"gregor/internal/client/bykey"
 	"gregor/internal/client/topics"
 )
 
@@ -80,7 +81,7 @@ func (r *replay) restore(l *kgo.Record) (*kgo.Record, error) {
 		Value: l.Value,
 	}
 	out.Headers = slices.DeleteFunc(slices.Clone(l.Headers), func(h kgo.RecordHeader) bool {
-		return isContextHeader(h) || h.Key == headerReplay
+		return isContextHeader(h) || h.Key == headerReplay || bykey.IsCondition(h)
 	})
 	if r.isSink() {
 		addHeader(out, headerReplay, r.name())

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/diagnose"
+	"gregor/internal/protocol/expect"
 	"gregor/internal/protocol/shareheader"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/recordtext"
@@ -66,9 +67,10 @@ func DeadLetterOf(r *kgo.Record) *DeadLetter {
 var transientPrefixes = []string{
 	shareheader.KafkaPrefix, shareheader.GregorPrefix, shareheader.ExpiresAt, connectPrefix, streamsPrefix, gregorPrefix, "kafka_dlt-",
 	"traceparent", "tracestate", "x-b3-", "uber-trace-id", "x-datadog-", "x-amzn-trace-id", "__replicator_id",
+	expect.Header, expect.TogetherHeader,
 }
 
-// IsTransient tells whether a header describes one delivery (its trace, replication or failure), and so does
+// IsTransient tells whether a header describes one delivery (its condition, trace, replication or failure), and so does
 // not belong to a record that is sent again.
 func IsTransient(header string) bool {
 	header = strings.ToLower(header)

@@ -45,7 +45,7 @@ func TestDeadLetterOf(t *testing.T) {
 
 func TestIsTransient(t *testing.T) {
 	for header, want := range map[string]bool{
-		"TraceParent": true, "b3": true, "__connect.errors.topic": true, "b32": false, "region": false,
+		"TraceParent": true, "b3": true, "__connect.errors.topic": true, "gregor.expect": true, "b32": false, "region": false,
 	} {
 		if got := IsTransient(header); got != want {
 			t.Errorf("IsTransient(%q) = %v, want %v", header, got, want)

@@ -55,7 +55,8 @@ func (o Options) send(c *route.Call, in recordsToSend) (*route.Plan, error) {
 			return nil, err
 		}
 	}
-	records, err := in.compose(&recordtext.Encoder{Schema: finder.find, Original: finder.original})
+	encoder := &recordtext.Encoder{Schema: finder.find, Original: finder.original}
+	records, err := in.compose(encoder)
 	if err != nil {
 		return nil, invalidRecords(err)
 	}
@@ -67,6 +68,9 @@ func (o Options) send(c *route.Call, in recordsToSend) (*route.Plan, error) {
 	}
 	p := sendPlan(records)
 	p.Summary += finder.describe(true, "Keys") + finder.describe(false, "Values")
+	if encoder.DroppedConditions > 0 {
+		p.Summary += " The headers gregor.expect and gregor.together are removed, and not checked."
+	}
 	p.Apply = func() error {
 		if err := produceRecords(c, records); err != nil {
 			return err
