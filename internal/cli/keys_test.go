@@ -87,3 +87,35 @@ func TestIndexDoesNotHideKeysWithASchema(t *testing.T) {
 		{line: "consume copy -k a --registry " + url, out: "found\n"},
 	})
 }
+
+func TestLookupNamesItsSpellings(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	b.Topic("t", 1, "gregor.keys=indexed")
+	runSteps(t, "t -b "+b.Addr(), []step{
+		{line: "produce -K :", in: "42 :padded\n\"42\":quoted\n42:plain\n" + strings.Repeat("other:x\n", 50)},
+		{line: "consume -k 42", out: "quoted\nplain\n", says: `stored as 42 or "42"; --scan`},
+		{line: "consume -k 42 --scan", out: "padded\nquoted\nplain\n"},
+		{line: "consume -k 42 --key-format text", out: "plain\n"},
+	})
+}
+
+func TestEntitiesOfAConditionalTopicStayApart(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	b.Topic("t", 1, "gregor.keys=conditional")
+	steps := []step{{line: "produce -K :", in: "\"42\":quoted\n42:plain\n42 :padded\n"}}
+	for _, flags := range []string{"-n 9", "--last 1", "--scan", "-f -n 1", "-g g -n 1"} {
+		steps = append(steps, step{line: "consume -k 42 " + flags, out: "plain\n"})
+	}
+	runSteps(t, "t -b "+b.Addr(), steps)
+}
+
+func TestExportWithStoredConditionsIsImported(t *testing.T) {
+	t.Parallel()
+	const exported = `{"offset":7,"value":"v","headers":[{"key":"gregor.expect","value":"3"},{"key":"h","value":"1"}]}`
+	runSteps(t, "t -b "+brokertest.Start(t).Addr(), []step{
+		{line: "produce --jsonl", in: exported, says: "removed from 1 exported record"},
+		{line: "consume --filter headers.h==1", out: "v\n"},
+	})
+}

@@ -33,6 +33,7 @@ type consumer struct {
 	limit, last   int
 	follow, share bool
 	committed     bool
+	scan          bool // no index is used
 	printer       *printer
 
 	// startMayBeTime is that of position.Position.
@@ -114,11 +115,13 @@ func (c *consumer) needsRanges() bool {
 // runPartitions reads as a member of a consumer group, or without a group.
 func (c *consumer) runPartitions(ctx context.Context, topics kadm.TopicDetails) error {
 	c.at = client.NewPositions(c.start, 5*time.Second)
+	allConditional := !c.needsRanges() && c.findConditional(ctx, topics)
 	if c.group != "" {
 		return c.consume(ctx, append(c.at.Options(), kgo.ConsumeTopics(c.names...), kgo.ConsumerGroup(c.group),
 			kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))...)
 	}
-	if !c.needsRanges() && !c.followsConditionalKey(ctx, topics) {
+	// After a look-up, --follow reads a fixed list of partitions, which stays complete only for conditional topics.
+	if !c.needsRanges() && !allConditional {
 		return c.consume(ctx, kgo.ConsumeTopics(c.names...), kgo.ConsumeResetOffset(c.start.Offset))
 	}
 	ranges, err := c.findRanges(ctx, topics)

@@ -65,6 +65,7 @@ func Consume(e *command.Env) *cobra.Command {
 	f.IntVarP(&c.limit, "number", "n", 0, "stop after so many records; 0 for no limit")
 	f.BoolVarP(&c.follow, "follow", "f", false, "wait for new records at the end")
 	f.BoolVar(&c.committed, "committed", false, "leave out the records of aborted transactions, and those from the oldest open transaction on (read_committed)")
+	f.BoolVar(&c.scan, "scan", false, "read all records for --key, even if the topic has an index")
 	c.AddClusterRegistryFlag(cmd, "--decode")
 	_ = cmd.RegisterFlagCompletionFunc("group", c.CompleteGroups)
 	command.CompleteFlag(cmd, "from", command.PositionWords...)

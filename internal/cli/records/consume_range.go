@@ -15,7 +15,6 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
-	"gregor/internal/client/bykey"
 	"gregor/internal/client/fetch"
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/view"
@@ -120,25 +119,41 @@ func (c *consumer) holdRanges(ranges topicRanges) map[string]map[int32]kgo.Offse
 }
 
 func (c *consumer) hasKey() bool {
-	return c.printer.filter != nil && c.printer.filter.KeyForms() != nil
+	return c.printer.filter != nil && c.printer.filter.MayLookUpKey()
 }
 
-// followsConditionalKey tells whether --follow can begin with a look-up. It then reads a fixed list of partitions, which stays
-// complete only for conditional topics.
-func (c *consumer) followsConditionalKey(ctx context.Context, topics kadm.TopicDetails) bool {
+// findConditional makes --key literal for the conditional topics, and reports whether all topics are conditional.
+func (c *consumer) findConditional(ctx context.Context, topics kadm.TopicDetails) bool {
 	if !c.hasKey() || len(topics) == 0 {
 		return false
 	}
+	ctx, cancel := context.WithTimeout(ctx, command.RequestTimeout)
+	defer cancel()
+
+	found := 0
 	err := c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {
-		for _, t := range topics {
+		for name, t := range topics {
 			probe, err := client.FetchFrom(ctx, cl, t, fetch.ProbeKeys(0))
-			if err != nil || probe.Page == nil || !probe.Page.Conditional {
-				return bykey.ErrNotConditional
+			if err == nil && probe.Page != nil && probe.Page.Conditional {
+				c.printer.filter.TakeKeyLiterally(name)
+				found++
 			}
 		}
 		return nil
 	})
-	return err == nil
+	return err == nil && found == len(topics)
+}
+
+// planLookup returns nil for a scan.
+func (c *consumer) planLookup(ctx context.Context, log *record.Log, ranges []record.Range) *record.Lookup {
+	lookup := log.PlanLookup(ctx, c.printer.filter, c.printer.registry, ranges) // --scan needs its effect on the filter too.
+	if lookup == nil || c.scan {
+		return nil
+	}
+	if lookup.Spellings != "" {
+		fmt.Fprintf(c.Env.Err, "note: looking up keys stored as %s; --scan finds other spellings\n", command.WithoutControlCodes(lookup.Spellings))
+	}
+	return lookup
 }
 
 // printSearched prints the topics that need --last or have an index for --key, and empties their ranges. For --last, it searches
@@ -147,7 +162,7 @@ func (c *consumer) printSearched(ctx context.Context, ranges topicRanges) error 
 	return c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {
 		for _, topic := range slices.Sorted(maps.Keys(ranges)) {
 			log := &record.Log{Client: cl, Topic: topic, Committed: c.committed}
-			source := record.Search{Log: log, Lookup: log.PlanLookup(ctx, c.printer.filter, c.printer.registry, ranges[topic])}
+			source := record.Search{Log: log, Lookup: c.planLookup(ctx, log, ranges[topic])}
 			if source.Lookup == nil && c.last == 0 {
 				continue
 			}

@@ -28,6 +28,7 @@ func TestKeyIndexServesReadersAndNotPreviews(t *testing.T) {
 	owner := f.logIn("owner")
 	owner.await("record", `{"topic":"cards"}`, "secret")
 	assert.Equal(t, "the matches", strings.Count(owner.call("records/search", present), "Oslo"), 2)
+	owner.call("records/search", present, `"spellings":"secret or \"secret\""`)
 	lastEvent := regexp.MustCompile(`.*"ended":true.*`)
 	if got := lastEvent.FindString(owner.call("records/search", absent)); !strings.Contains(got, `"bytes":0,`) {
 		t.Errorf("the search for an absent key has read records: %s", got)

@@ -23,6 +23,7 @@ type Filter struct {
 	Undecoded int
 
 	key, binaryKey []byte
+	literalIn      []string                                 // topics; see TakeKeyLiterally
 	condition      *expr.Expr                               // nil for words
 	needed         struct{ key, value, headers *selection } // nil: not at all
 	prefilter      *prefilter                               // may be nil
@@ -95,6 +96,9 @@ func (f *Filter) hasKey(r *kgo.Record) bool {
 	// This test spares most records the cost of detect.
 	if len(d.Bytes) == 0 || (d.Bytes[0] != '"' && !bytes.Equal(d.Bytes, f.binaryKey) && !bytes.Contains(d.Bytes, f.key)) {
 		return false
+	}
+	if d.Format == Auto && slices.Contains(f.literalIn, r.Topic) {
+		d = d.textOrHex()
 	}
 	switch shown := d.detect(); {
 	case bytes.Equal(d.Bytes, f.key), bytes.Equal(shown.Bytes, f.key):

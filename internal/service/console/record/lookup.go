@@ -28,6 +28,8 @@ const (
 type Lookup struct {
 	Index Index
 	Keys  [][]byte
+	// Spellings lists the Keys for the user, who must be told if a scan could match further bytes. Otherwise it is empty.
+	Spellings string
 }
 
 // Index reads the records of one key. FetchKey returns nil if the topic no longer has an index.
@@ -43,8 +45,9 @@ type KeyChunk struct {
 
 // PlanLookup returns nil if the filter needs a scan: it has no key, the topic has no index, or the key's bytes cannot be derived from
 // its text. The result is also nil after an error, because a scan gives the right answer or reports the error. The registry may be nil.
+// For a conditional topic, PlanLookup makes the filter take its key literally.
 func (l *Log) PlanLookup(ctx context.Context, f *recordtext.Filter, registry *registryclient.Client, ranges []Range) *Lookup {
-	if f == nil || f.KeyForms() == nil || len(ranges) == 0 {
+	if f == nil || !f.MayLookUpKey() || len(ranges) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
@@ -58,6 +61,14 @@ func (l *Log) PlanLookup(ctx context.Context, f *recordtext.Filter, registry *re
 		return nil
 	}
 
+	if probe.Page.Conditional {
+		f.TakeKeyLiterally(l.Topic)
+	}
+	forms, complete := f.KeyForms(l.Topic)
+	if complete {
+		return &Lookup{Index: l, Keys: forms}
+	}
+
 	if registry != nil && f.KeyFormat == recordtext.Auto {
 		_, err := registry.Version(ctx, l.Topic+"-key", registryclient.Latest)
 		if !registryclient.IsNotFound(err) {
@@ -68,7 +79,7 @@ func (l *Log) PlanLookup(ctx context.Context, f *recordtext.Filter, registry *re
 	if err != nil || slices.ContainsFunc(sample.Records, func(r *kgo.Record) bool { return !f.FoundByForms(r) }) {
 		return nil
 	}
-	return &Lookup{Index: l, Keys: f.KeyForms()}
+	return &Lookup{Index: l, Keys: forms, Spellings: recordtext.DescribeForms(forms)}
 }
 
 // FetchKey implements Index.

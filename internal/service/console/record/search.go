@@ -3,16 +3,15 @@
 package record
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/client/bykey"
 	"gregor/internal/client/partitioner"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/sizing"
@@ -256,13 +255,7 @@ func (s *Search) hold(r *kgo.Record) hit {
 	const recordOverhead, headerOverhead = 250, 40
 	h := hit{offset: r.Offset, time: r.Timestamp.UnixMilli(), size: recordOverhead + client.BatchSize(r) + headerOverhead*len(r.Headers)}
 	if h.size <= s.share() {
-		own := *r
-		own.Key, own.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-		own.Headers, own.Context = nil, nil
-		for _, header := range r.Headers {
-			own.Headers = append(own.Headers, kgo.RecordHeader{Key: strings.Clone(header.Key), Value: bytes.Clone(header.Value)})
-		}
-		h.record = &own
+		h.record = bykey.Clone(r)
 	}
 	return h
 }

@@ -46,6 +46,7 @@ type recordProgress struct {
 	Columns     []string
 	Unavailable []int32 // partitions
 	Undecoded   int
+	Spellings   string // see record.Lookup
 	Bytes       int64
 	Reached     int64
 	Total, Left int64 // offsets at the start, and now
@@ -61,6 +62,7 @@ type recordSearch struct {
 	filter      *recordtext.Filter
 	ranges      []record.Range
 	unavailable []int32
+	spellings   string
 }
 
 func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err error) {
@@ -86,7 +88,9 @@ func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err
 	}
 	var preferred []int32
 	lookup := s.log.PlanLookup(c.Ctx, s.filter, s.registry, s.ranges)
-	if q.Key != "" && lookup == nil {
+	if lookup != nil {
+		s.spellings = lookup.Spellings
+	} else if q.Key != "" {
 		preferred = record.KeyPartitions([]byte(q.Key), len(s.topic.Partitions))
 	}
 	s.Search = record.Search{Log: s.log, Lookup: lookup, Oldest: q.Oldest, Match: func(r *kgo.Record) bool {
@@ -180,7 +184,7 @@ func (o Options) search(c *route.Call, q recordQuery, send func(recordProgress) 
 		wanted -= len(rows)
 		p := s.progress(record.Update{Rows: rows})
 		p.Rest, p.Left = s.Rest()
-		p.Total = total
+		p.Total, p.Spellings = total, s.spellings
 		p.Ended = wanted <= 0 || s.Done()
 		if err := send(p); err != nil {
 			return err
