@@ -97,7 +97,9 @@ func NewFetch(cfg FetchConfig) *Fetch {
 	if cfg.Sessions == nil {
 		cfg.Sessions = NewSessions(1000)
 	}
-	return &Fetch{cfg: cfg, keyTurns: newKeyTurns(runtime.GOMAXPROCS(0)), replicaSessions: replicaSessions{byID: map[int32]*replicaSession{}}}
+	return &Fetch{
+		cfg: cfg, keyTurns: newKeyTurns(runtime.GOMAXPROCS(0)), replicaSessions: replicaSessions{byID: map[int32]*replicaSession{}},
+	}
 }
 
 // Routes returns the routes of Fetch and FlushNotice.

@@ -83,7 +83,7 @@ func (s *fetchState) readKeys(ctx context.Context, c *Call) error {
 	}
 	defer endTurn()
 
-	budget := &keyread.Budget{Work: work, Bytes: keyPageBytes}
+	budget := &keyread.Budget{Work: work, Bytes: keyPageBytes, Processors: s.f.keyTurns.decompressing}
 	for i := range s.partitions {
 		if q := s.partitions[i].query; q != nil {
 			q.Budget = budget

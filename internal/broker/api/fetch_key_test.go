@@ -83,7 +83,8 @@ func TestFetchByKey(t *testing.T) {
 
 		got := client.ask(req).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 		page, found, err := extension.FindKeyPage(&got.UnknownTags)
-		assert.Result(t, c.key, fmt.Sprintf("code %d, page %t, done %t, %q", got.ErrorCode, found, page.Done, got.RecordBatches), err, c.want)
+		answer := fmt.Sprintf("code %d, page %t, done %t, %q", got.ErrorCode, found, page.Done, got.RecordBatches)
+		assert.Result(t, c.key, answer, err, c.want)
 		assert.Equal(t, "waiters that are left", parts.log.waiting(), 0)
 	}
 }

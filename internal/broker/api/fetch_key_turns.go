@@ -12,13 +12,16 @@ import (
 // each busy goroutine 10 ms, so a produce request would wait half a second behind 100 scans on two
 // processors. Instead, searches use half of the processors, and the others wait in order of arrival.
 //
-// A search that takes unusually long is waiting for a disk. It then lets the next one begin, up to
+// A search that takes unusually long is probably waiting for a disk. It then lets the next one begin, up to
 // a second limit, which bounds the batches in memory. A search on a hanging disk gives up that
 // place too, so that the other disks are still served.
 type keyTurns struct {
 	// computing and running are semaphores. A search holds each for a limited time.
 	computing, running chan struct{}
 	waiting            atomic.Int32
+	// decompressing is a semaphore without a time limit. A search also takes long if its batches are huge or
+	// the machine is overloaded, and more searches at a time would then delay every other request.
+	decompressing chan struct{}
 }
 
 const (
@@ -34,7 +37,9 @@ const (
 
 func newKeyTurns(processors int) *keyTurns {
 	n := max(processors/2, 1)
-	return &keyTurns{computing: make(chan struct{}, n), running: make(chan struct{}, n*runningPerComputing)}
+	return &keyTurns{
+		computing: make(chan struct{}, n), running: make(chan struct{}, n*runningPerComputing), decompressing: make(chan struct{}, n),
+	}
 }
 
 // take waits for a turn, and returns how much work it allows. The caller calls end once.

@@ -50,7 +50,7 @@
 //   - Commits: commit.go, commit_state.go, caller_commit.go, journal_*.go, sync_segments.go,
 //     durable_points.go. The choice between the journal and a direct commit is in disk_speed.go.
 //     A journal on another disk is in journal_binding.go, journal_disk.go and journal_lead.go.
-//   - Reading: read.go, paced_reads.go, offset_for_timestamp.go, checked_times.go. Aborted
+//   - Reading: read.go, copy_batch.go, paced_reads.go, offset_for_timestamp.go, checked_times.go. Aborted
 //     transactions are in aborted.go and abort_free_run.go.
 //   - Opening and recovery: load.go, recover.go, catalogue.go, recovery_point.go, checkpoint.go,
 //     boot_id.go.

@@ -8,7 +8,6 @@ import (
 	"sort"
 
 	"gregor/internal/broker/storage/segment"
-	"gregor/internal/protocol/batch"
 )
 
 // segmentFor finds the segment that holds offset, or the last one below it.
@@ -197,27 +196,4 @@ func (l *Log) ActiveBase() int64 {
 		return l.End()
 	}
 	return (*segs)[len(*segs)-1].Base()
-}
-
-// CopyBatch is segment.Segment.CopyBatch for the log. If it returns nil, the caller uses Read.
-func (l *Log) CopyBatch(offset int64, buffer []byte) batch.View {
-	if l.usable() != nil || offset < l.Start() || offset >= l.End() || l.ensureOpen() != nil {
-		return nil
-	}
-	all := *l.segs.Load()
-	if len(all) == 0 {
-		return nil
-	}
-	s := all[segmentFor(all, offset)]
-	if !s.Acquire() {
-		return nil
-	}
-	defer s.Release()
-
-	h, err := s.File()
-	if err != nil {
-		return nil
-	}
-	defer h.Release()
-	return s.CopyBatch(h, offset, buffer)
 }

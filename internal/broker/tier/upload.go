@@ -84,8 +84,9 @@ func (s *Service) uploadRanges(
 	counts := s.counts.of(l.partition.Topic())
 	for _, r := range ranges {
 		object := &objectContent{
-			ctx: ctx, rate: s.uploadRate, log: log, offsets: r, from: r.First, now: s.cfg.Now, hasSmallChunks: l.partition.Config().Keys.Indexed(),
-			name: meta.ObjectName{Number: r.First, Epoch: l.epoch, Nonce: newNonce()},
+			ctx: ctx, rate: s.uploadRate, log: log, offsets: r, from: r.First, now: s.cfg.Now,
+			hasSmallChunks: l.partition.Config().Keys.Indexed(),
+			name:           meta.ObjectName{Number: r.First, Epoch: l.epoch, Nonce: newNonce()},
 		}
 		counts.CopyRequests.Add(1)
 		err := s.uploads.do(ctx, func() error {

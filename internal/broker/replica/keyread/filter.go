@@ -29,6 +29,10 @@ func (s *search) filter(v batch.View, aborted []storage.AbortedTxn) error {
 		return nil
 	}
 
+	if processors := s.budget.Processors; processors != nil && v.Attributes().Codec() != batch.None {
+		processors <- struct{}{}
+		defer func() { <-processors }()
+	}
 	if err := v.WithBody(func(body []byte) error { return s.filterBody(v, body) }); err != nil {
 		return fmt.Errorf("read the records at offset %d: %w", v.BaseOffset(), err)
 	}

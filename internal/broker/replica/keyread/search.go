@@ -88,6 +88,8 @@ type Budget struct {
 	Work int
 	// Bytes is the room for pages.
 	Bytes int
+	// Processors is a semaphore that a search holds while it has a compressed batch open. It may be nil.
+	Processors chan struct{}
 }
 
 const (

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sort"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/keyindex"
@@ -189,7 +190,8 @@ func TestOnlyCandidatesAreRead(t *testing.T) {
 		l.addKeys("abkcd", batch.None, 200)
 	}
 	page := assert.Must(Search(&l, l.query(), ample()))
-	assert.Equal(t, "records, reads, scanned bytes, done", fmt.Sprint(len(offsetsOf(t, page)), l.reads, page.Scanned, page.Done), "20 20 0 true")
+	assert.Equal(t, "records, reads, scanned bytes, done",
+		fmt.Sprint(len(offsetsOf(t, page)), l.reads, page.Scanned, page.Done), "20 20 0 true")
 
 	for offset, want := range []bool{false, false, true, false} {
 		assert.Equal(t, fmt.Sprint("the key is at ", offset), assert.Must(Has(&l, []byte("k"), int64(offset))), want)
@@ -247,6 +249,22 @@ func TestOnlyWantedCandidatesAreDownloadedTogether(t *testing.T) {
 	q.Limit = 3
 	assert.Equal(t, "the page", assert.Must(Search(&l, q, ample())), Page{Reached: 1})
 	assert.Equal(t, "prefetched", l.prefetched, []int64{2, 3})
+}
+
+func TestDecompressionWaitsForAProcessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l fakeLog
+		l.addKeys("kk", batch.Snappy, 1)
+		budget, pages := ample(), make(chan Page, 1)
+		budget.Processors = make(chan struct{}, 1)
+		budget.Processors <- struct{}{}
+
+		go func() { pages <- assert.Must(Search(&l, l.query(), budget)) }()
+		synctest.Wait()
+		assert.Equal(t, "pages without a processor", len(pages), 0)
+		<-budget.Processors
+		assert.Equal(t, "offsets", offsetsOf(t, <-pages), []int64{0, 1})
+	})
 }
 
 func TestALargeRecordStaysCompressed(t *testing.T) {

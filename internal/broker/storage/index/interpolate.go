@@ -14,7 +14,8 @@ func InterpolateFile(r io.ReaderAt, size, base, next, target int64) (Entry, bool
 	const block, guesses = 128, 4
 	// The result is among the entries [from, upTo), whose offsets lie between low and high.
 	from, upTo := int64(0), size/OffsetEntrySize
-	low, high, wanted := int64(0), next-base, target-base
+	low, high := int64(0), next-base
+	wanted := target - base
 
 	var entries []byte
 	entry := func(i int) []byte { return entries[i*OffsetEntrySize:] }

@@ -28,7 +28,8 @@ func drawQuery(d dice, l *logmodel.Log) extension.KeyQuery {
 
 // byKey makes a new reader read one key of each of its partitions.
 func (r *reader) byKey() *reader {
-	r.template.Version, r.template.SessionEpoch, r.sendsEpochs = max(r.template.Version, 12), -1, false
+	r.template.Version = max(r.template.Version, 12)
+	r.template.SessionEpoch, r.sendsEpochs = -1, false
 	r.locked(func() {
 		for _, at := range r.cursors {
 			at.asked.FetchOffset = pick(r.dice, 0, at.asked.FetchOffset)

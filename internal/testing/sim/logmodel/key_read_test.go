@@ -30,7 +30,8 @@ func TestKeyPages(t *testing.T) {
 		"done too early":    {[]int64{0}, 2, ErrOffsets},
 	} {
 		p := Part{Logs: []*Log{&l}, MaxBytes: 1000, HighWatermark: 3, KeyRead: &KeyRead{
-			extension.KeyQuery{Key: []byte("k"), Limit: 2, Before: extension.ToEnd}, extension.KeyPage{Reached: c.reached, End: 3, Done: true},
+			extension.KeyQuery{Key: []byte("k"), Limit: 2, Before: extension.ToEnd},
+			extension.KeyPage{Reached: c.reached, End: 3, Done: true},
 		}}
 		for _, offset := range c.offsets {
 			b := batch.NewBuilder(batch.None)
