@@ -50,7 +50,7 @@
 //   - Commits: commit.go, commit_state.go, caller_commit.go, journal_*.go, sync_segments.go,
 //     durable_points.go. The choice between the journal and a direct commit is in disk_speed.go.
 //     A journal on another disk is in journal_binding.go, journal_disk.go and journal_lead.go.
-//   - Reading: read.go, paced_reads.go, offset_for_timestamp.go, checked_times.go. Aborted
+//   - Reading: read.go, copy_batch.go, paced_reads.go, offset_for_timestamp.go, checked_times.go. Aborted
 //     transactions are in aborted.go and abort_free_run.go.
 //   - Opening and recovery: load.go, recover.go, catalogue.go, recovery_point.go, checkpoint.go,
 //     boot_id.go.
@@ -58,14 +58,14 @@
 //   - Removing records: retention.go, truncate.go, truncated_records.go, producer_expiry.go,
 //     tiered*.go.
 //   - Replacing segments, for compaction and repair: replace_segments.go, split_segment.go,
-//     history.go, persisted_range.go.
+//     history.go, persisted_range.go. key_index.go keeps the index by key true meanwhile.
 //   - Damage: scrub.go finds it, *damage.go records it, repair.go fills holes, gap*.go fill gaps,
 //     and lost.go lists what no replica had.
 //   - Logs out of service: future_log.go, kept_logs.go, set_aside.go.
 //   - Disks that fail, hang or fill up: dir_failure.go, missing_files.go, watchdog.go,
 //     stalled_appends.go, shortage.go, full_disk.go, reserved_space.go.
 //
-// The packages segment, index, epoch, producer, journal and timecheck each own one file format.
+// The packages segment, index, epoch, producer, journal, timecheck and keyindex each own one format.
 // Package clean compacts logs, and is built on this package. docs/architecture/storage.md gives the
 // reasons for the design, and docs/formats describes the bytes.
 package storage

@@ -3,17 +3,16 @@
 package record
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"hash/crc32"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/client/bykey"
+	"gregor/internal/client/partitioner"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/sizing"
 )
@@ -30,6 +29,8 @@ type Search struct {
 	Log    Fetcher
 	Match  func(*kgo.Record) bool
 	Oldest bool // first
+	// Lookup is nil for a scan. Match applies to the records of a look-up too.
+	Lookup *Lookup
 
 	Bytes   int64 // read so far
 	Reached int64 // the timestamp that it has come to
@@ -55,8 +56,7 @@ type hit struct {
 
 // KeyPartitions returns where the default partitioners of Java and of librdkafka put a key.
 func KeyPartitions(key []byte, partitions int) []int32 {
-	java := kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: key}, partitions)
-	return []int32{int32(java), int32(crc32.ChecksumIEEE(key) % uint32(partitions))}
+	return []int32{int32(partitioner.Java(key, partitions)), int32(partitioner.Librdkafka(key, partitions))}
 }
 
 // Start sets what to search. The preferred partitions come before all others.
@@ -119,6 +119,8 @@ func (s *Search) Step(ctx context.Context) (r *kgo.Record, err error) {
 	switch {
 	case len(c.pending) > 0:
 		r, err = s.deliver(ctx, c)
+	case s.Lookup != nil:
+		err = s.lookUp(ctx, c)
 	case s.Oldest:
 		err = s.readForward(ctx, c)
 	default:
@@ -253,13 +255,7 @@ func (s *Search) hold(r *kgo.Record) hit {
 	const recordOverhead, headerOverhead = 250, 40
 	h := hit{offset: r.Offset, time: r.Timestamp.UnixMilli(), size: recordOverhead + client.BatchSize(r) + headerOverhead*len(r.Headers)}
 	if h.size <= s.share() {
-		own := *r
-		own.Key, own.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-		own.Headers, own.Context = nil, nil
-		for _, header := range r.Headers {
-			own.Headers = append(own.Headers, kgo.RecordHeader{Key: strings.Clone(header.Key), Value: bytes.Clone(header.Value)})
-		}
-		h.record = &own
+		h.record = bykey.Clone(r)
 	}
 	return h
 }

@@ -46,6 +46,7 @@ type recordProgress struct {
 	Columns     []string
 	Unavailable []int32 // partitions
 	Undecoded   int
+	Spellings   string // see record.Lookup
 	Bytes       int64
 	Reached     int64
 	Total, Left int64 // offsets at the start, and now
@@ -61,6 +62,7 @@ type recordSearch struct {
 	filter      *recordtext.Filter
 	ranges      []record.Range
 	unavailable []int32
+	spellings   string
 }
 
 func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err error) {
@@ -85,10 +87,13 @@ func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err
 		return nil, err
 	}
 	var preferred []int32
-	if q.Key != "" {
+	lookup := s.log.PlanLookup(c.Ctx, s.filter, s.registry, s.ranges)
+	if lookup != nil {
+		s.spellings = lookup.Spellings
+	} else if q.Key != "" {
 		preferred = record.KeyPartitions([]byte(q.Key), len(s.topic.Partitions))
 	}
-	s.Search = record.Search{Log: s.log, Oldest: q.Oldest, Match: func(r *kgo.Record) bool {
+	s.Search = record.Search{Log: s.log, Lookup: lookup, Oldest: q.Oldest, Match: func(r *kgo.Record) bool {
 		return c.Ctx.Err() == nil && (q.Since == 0 || r.Timestamp.UnixMilli() >= q.Since) && s.filter.Match(r)
 	}}
 	s.Start(s.ranges, preferred)
@@ -179,7 +184,7 @@ func (o Options) search(c *route.Call, q recordQuery, send func(recordProgress) 
 		wanted -= len(rows)
 		p := s.progress(record.Update{Rows: rows})
 		p.Rest, p.Left = s.Rest()
-		p.Total = total
+		p.Total, p.Spellings = total, s.spellings
 		p.Ended = wanted <= 0 || s.Done()
 		if err := send(p); err != nil {
 			return err
