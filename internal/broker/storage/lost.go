@@ -26,8 +26,13 @@ type LostRecords struct{ First, Next int64 }
 // Lost lists the offsets of the log whose records are lost for good, without
 // those that lie below its start. It reads a file.
 func (l *Log) Lost() ([]LostRecords, error) {
+	if l.repairs.lostFileMissed.Load() && !l.repairs.lostFileWritten.Load() {
+		return nil, nil
+	}
+
 	b, err := vfs.ReadFile(l.dir.fs, filepath.Join(l.dirPath(), lostName))
 	if errors.Is(err, fs.ErrNotExist) {
+		l.repairs.lostFileMissed.Store(true)
 		return nil, nil
 	}
 	if err != nil {
@@ -53,6 +58,7 @@ func (p *repairs) addLost(more []LostRecords) error {
 	if len(more) == 0 {
 		return nil
 	}
+	p.lostFileWritten.Store(true)
 	lost, err := p.log.Lost()
 	if err != nil {
 		return err

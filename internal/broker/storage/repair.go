@@ -38,6 +38,10 @@ type repairs struct {
 	gaps atomic.Pointer[[]LostRecords]
 	// recompact is the range that compaction must read again; see Log.RepairedFrom.
 	recompact *persistedRange
+
+	// lostFileMissed is set once the file of lost records was not found, and lostFileWritten before that file is written.
+	// Together they save each look-up by key a system call.
+	lostFileMissed, lostFileWritten atomic.Bool
 }
 
 // Hole is a range of offsets of a log whose batches are damaged: no valid batch

@@ -3,6 +3,7 @@
 package keyindex
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"math"
@@ -21,6 +22,10 @@ type table struct {
 	base    int64 // the offset of the first entry
 	hashes  []uint64
 	offsets []uint32 // relative to base
+	// prefixes has the first byte of each hash. A search reads these with vector instructions, and only a few hashes.
+	prefixes []byte
+	// mayHaveAnyKey is set once an entry for every key was added.
+	mayHaveAnyKey bool
 	// isClosed is set when the next entry is too far from base.
 	isClosed bool
 	// sparseNext is the end of the last offsets at which the local log lacked records.
@@ -33,7 +38,9 @@ func newTable(first int64) table {
 
 func (t *table) len() int { return len(t.hashes) }
 
-func (t *table) memoryBytes() int64 { return int64(8*cap(t.hashes) + 4*cap(t.offsets)) }
+func (t *table) memoryBytes() int64 {
+	return int64(8*cap(t.hashes) + 4*cap(t.offsets) + cap(t.prefixes))
+}
 
 func (t *table) offset(i int) int64 { return t.base + int64(t.offsets[i]) }
 
@@ -47,6 +54,8 @@ func (t *table) add(e entry) {
 		t.base = e.offset
 	}
 	t.hashes = append(t.hashes, e.hash)
+	t.prefixes = append(t.prefixes, byte(e.hash>>56))
+	t.mayHaveAnyKey = t.mayHaveAnyKey || e.hash == anyKey
 	t.offsets = append(t.offsets, uint32(e.offset-t.base))
 }
 
@@ -55,6 +64,7 @@ func (t *table) below(next int64) table {
 	n := t.countBelow(next)
 	return table{
 		extent: t.part(Span{t.First, next}), base: t.base, hashes: t.hashes[:n:n], offsets: t.offsets[:n:n], sparseNext: t.sparseNext,
+		prefixes: t.prefixes[:n:n], mayHaveAnyKey: t.mayHaveAnyKey,
 	}
 }
 
@@ -71,8 +81,16 @@ func (t *table) from(first int64) table {
 }
 
 func (t *table) find(s search) (offsets []int64, hasUnknown bool) {
-	first := t.countBelow(s.First)
-	for i, hash := range t.hashes[first:t.countBelow(s.Next)] {
+	for i, end := t.countBelow(s.First), t.countBelow(s.Next); i < end; i++ {
+		if !t.mayHaveAnyKey {
+			skipped := bytes.IndexByte(t.prefixes[i:end], byte(s.hash>>56))
+			if skipped < 0 {
+				break
+			}
+			i += skipped
+		}
+
+		hash := t.hashes[i]
 		if hash != s.hash && hash != anyKey {
 			continue
 		}
@@ -82,7 +100,7 @@ func (t *table) find(s search) (offsets []int64, hasUnknown bool) {
 			}
 			offsets = offsets[1:]
 		}
-		offsets = append(offsets, t.offset(first+i))
+		offsets = append(offsets, t.offset(i))
 		hasUnknown = hasUnknown || hash == anyKey
 	}
 
