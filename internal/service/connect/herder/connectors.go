@@ -171,7 +171,7 @@ func (h *Herder) Delete(ctx context.Context, name string) error {
 			return err
 		}
 		// A new connector of this name must not inherit the topics. After an error the reporter removes them.
-		_ = within(ctx, requestTimeout, func(ctx context.Context) error { return h.ResetTopics(ctx, name) })
+		_ = within(ctx, requestTimeout, func(ctx context.Context) error { return h.forgetTopics(ctx, name) })
 		return nil
 	})
 }

@@ -120,6 +120,9 @@ func (h *Herder) start(j plan.Job, c store.Connector, b connect.Behaviour) *inst
 			TopicHistory:   func() task.TopicHistory { return h.topicHistory(j.Connector) },
 			BeforeProducer: func(ctx context.Context) error { return h.requestFencing(ctx, j.Connector, c.TasksRevision) },
 			AfterProducer:  func(ctx context.Context) error { return h.checkCurrent(ctx, j, c.TasksRevision) },
+			RememberTopics: func(ctx context.Context, added []string) ([]string, error) {
+				return h.rememberTopics(ctx, j.Connector, added)
+			},
 		})
 	case c.Target != store.TargetStopped:
 		in.handle = h.Runtime.StartConnector(task.ConnectorSpec{

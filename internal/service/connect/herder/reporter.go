@@ -164,6 +164,11 @@ func (r *reporter) removeOutdated(ctx context.Context) error {
 			records = append(records, unassigned(status, m.generation).Record(j))
 		}
 	}
+	for seen := range stored.Seen {
+		if !s.Has(plan.ConnectorJob(seen.Connector)) {
+			records = append(records, seen.Tombstone())
+		}
+	}
 	for use := range stored.Topics {
 		if !s.Has(plan.ConnectorJob(use.Connector)) {
 			records = append(records, use.Tombstone())

@@ -75,6 +75,7 @@ func TestLeaderCorrectsStatuses(t *testing.T) {
 		{"a deleted task", deletedTask, func(*membership) {}, "-status-task-c-1"},
 		{"a deleted task on a follower", deletedTask, func(m *membership) { m.leader = false }, ""},
 		{"a deleted task during a rebalance", deletedTask, func(m *membership) { m.stable = false }, ""},
+		{"a topic that a deleted sink has seen", store.SeenTopic{Connector: "d", Topic: "t"}.Record(), delayed, "-gregor-seen-topic-t:connector-d"},
 		{"a topic of a deleted connector", store.TopicUse{Connector: "d", Topic: "t"}.Record(0, time.Time{}), delayed, "-status-topic-t:connector-d"},
 		{"a topic of a connector", store.TopicUse{Connector: "c", Topic: "t"}.Record(0, time.Time{}), delayed, ""},
 		{"a task of an absent worker", runningAt(otherID, 4).Record(taskJob), delayed, "status-task-c-0"},

@@ -94,9 +94,10 @@ func (f *File) load() error {
 	return nil
 }
 
-// FilesOf returns the files that a File with this path keeps.
+// FilesOf returns the files that a File with this path and its SeenTopics keep.
 func FilesOf(path string) []string {
-	return []string{path, path + ".tmp", path + ".lock", path + ".java"}
+	seen := SeenTopicsBeside(path).path
+	return []string{path, path + ".tmp", path + ".lock", path + ".java", seen, seen + ".tmp", seen + ".lock"}
 }
 
 func (f *File) acquire() error {

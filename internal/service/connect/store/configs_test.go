@@ -102,10 +102,12 @@ status-task-a-1-2 broken
 status-task-7 {"state":"RUNNING"}
 status-connector-b {"state":"RUNNING"}
 status-connector-b
+gregor-seen-topic-u:connector-x {}
 status-topic-t:connector-x:connector-y {"topic":{}}`))
 	want := StatusSnapshot{
 		map[plan.Job]Status{{Connector: "a-1", Task: 2}: {State: Running, WorkerID: "h:1", Generation: 7}},
 		map[TopicUse]bool{{"x:connector-y", "t"}: true},
+		map[SeenTopic]bool{{"x", "u"}: true},
 		map[string]bool{"": true},
 	}
 	if got := s.Load(); !reflect.DeepEqual(got, want) {

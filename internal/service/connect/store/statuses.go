@@ -32,6 +32,9 @@ const (
 	topicSeparator        = ":connector-"
 )
 
+// seenTopicPrefix is Gregor's own. Kafka's workers and release 0.5 skip such a record with a warning.
+const seenTopicPrefix = "gregor-seen-topic-"
+
 // Status is what a worker reports about a job.
 type Status struct {
 	State      string `json:"state"`
@@ -74,10 +77,22 @@ func (s Status) Fact(j plan.Job) diagnose.ConnectorJob {
 // TopicUse says that a connector has read or written a topic (KIP-558).
 type TopicUse struct{ Connector, Topic string }
 
+// SeenTopic says that a sink has found a topic, even an empty one. Unlike a TopicUse, it stays as long as the connector.
+type SeenTopic struct{ Connector, Topic string }
+
+// Record returns the record that stores the fact.
+func (t SeenTopic) Record() Record { return newRecord(t.Tombstone().Key, struct{}{}) }
+
+// Tombstone removes the fact.
+func (t SeenTopic) Tombstone() Record {
+	return Record{Key: seenTopicPrefix + t.Topic + topicSeparator + t.Connector}
+}
+
 // StatusSnapshot is the content of the status topic. It is immutable.
 type StatusSnapshot struct {
 	Jobs   map[plan.Job]Status
 	Topics map[TopicUse]bool
+	Seen   map[SeenTopic]bool
 
 	// Versions has those of all statuses that were read, also of replaced ones.
 	Versions map[string]bool
@@ -114,14 +129,18 @@ type Statuses struct {
 // NewStatuses returns the state of an empty topic.
 func NewStatuses(log *slog.Logger) *Statuses {
 	s := &Statuses{log: log}
-	s.Store(StatusSnapshot{map[plan.Job]Status{}, map[TopicUse]bool{}, map[string]bool{}})
+	s.Store(StatusSnapshot{
+		Jobs: map[plan.Job]Status{}, Topics: map[TopicUse]bool{}, Seen: map[SeenTopic]bool{}, Versions: map[string]bool{},
+	})
 	return s
 }
 
 // Apply publishes the snapshot that follows from records. Like Kafka, it skips malformed ones.
 func (s *Statuses) Apply(records []Record) {
 	old := s.Load()
-	next := StatusSnapshot{maps.Clone(old.Jobs), maps.Clone(old.Topics), maps.Clone(old.Versions)}
+	next := StatusSnapshot{
+		Jobs: maps.Clone(old.Jobs), Topics: maps.Clone(old.Topics), Seen: maps.Clone(old.Seen), Versions: maps.Clone(old.Versions),
+	}
 	for _, r := range records {
 		if !next.apply(r) {
 			s.log.Warn("skipped a malformed record of the status topic", "key", r.Key, "offset", r.Offset)
@@ -138,14 +157,21 @@ func (s StatusSnapshot) apply(r Record) bool {
 		j, ok := parseTaskID(id)
 		return ok && s.setJob(j, r.Value)
 	}
-	rest, isTopic := strings.CutPrefix(r.Key, topicStatusPrefix)
-	switch topic, connector, ok := strings.Cut(rest, topicSeparator); {
-	case !isTopic || !ok:
+	if id, ok := strings.CutPrefix(r.Key, seenTopicPrefix); ok {
+		return setTopic(s.Seen, id, r.Value)
+	}
+	id, ok := strings.CutPrefix(r.Key, topicStatusPrefix)
+	return ok && setTopic(s.Topics, id, r.Value)
+}
+
+func setTopic[K TopicUse | SeenTopic](set map[K]bool, id string, value []byte) bool {
+	switch topic, connector, ok := strings.Cut(id, topicSeparator); {
+	case !ok:
 		return false
-	case r.Value == nil:
-		delete(s.Topics, TopicUse{connector, topic})
+	case value == nil:
+		delete(set, K{connector, topic})
 	default:
-		s.Topics[TopicUse{connector, topic}] = true
+		set[K{connector, topic}] = true
 	}
 	return true
 }

@@ -106,6 +106,7 @@ func (c *child) prepare(start *childStart) error {
 	spec.OnStatus = func(Status) { c.report() }
 	spec.OnTopic = func(topic string) { c.send(fromChild{Topic: topic}) }
 	spec.TopicHistory = func() TopicHistory { return start.Topics }
+	spec.RememberTopics = c.rememberTopics
 	spec.BeforeProducer = c.hook(beforeProducer)
 	spec.AfterProducer = c.hook(afterProducer)
 	c.handle = rt.newHandle(spec, start.Options.Log)
@@ -163,42 +164,50 @@ func (c *child) report() {
 	c.send(fromChild{Status: new(c.handle.Status()), Stats: new(c.handle.stats.snapshot())})
 }
 
-func (c *child) request(ctx context.Context, operation string, entries []offsets.Entry) ([]offsets.Entry, error) {
+func (c *child) request(ctx context.Context, r childRequest) (childReply, error) {
 	c.requestMu.Lock()
 	defer c.requestMu.Unlock()
 	c.requests++
-	c.send(fromChild{Request: &childRequest{c.requests, operation, entries}})
+	r.ID = c.requests
+	c.send(fromChild{Request: &r})
 	for {
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return childReply{}, ctx.Err()
 		case reply := <-c.replies:
 			if reply.ID != c.requests {
 				continue
 			}
 			if reply.Error != "" {
-				return nil, errors.New(reply.Error)
+				return childReply{}, errors.New(reply.Error)
 			}
-			return reply.Entries, nil
+			return *reply, nil
 		}
 	}
 }
 
 func (c *child) hook(operation string) func(context.Context) error {
 	return func(ctx context.Context) error {
-		_, err := c.request(ctx, operation, nil)
+		_, err := c.request(ctx, childRequest{Operation: operation})
 		return err
 	}
 }
 
+// rememberTopics ignores the caller's deadline, because the replies to abandoned requests would pile up. The worker has a deadline too.
+func (c *child) rememberTopics(_ context.Context, added []string) ([]string, error) {
+	reply, err := c.request(c.handle.stopping, childRequest{Operation: rememberTopics, Topics: added})
+	return reply.Topics, err
+}
+
 // Read implements offsets.Store with the worker's store.
 func (c *child) Read(ctx context.Context, _ string) ([]offsets.Entry, error) {
-	return c.request(ctx, readOffsets, nil)
+	reply, err := c.request(ctx, childRequest{Operation: readOffsets})
+	return reply.Entries, err
 }
 
 // Write implements offsets.Store with the worker's store.
 func (c *child) Write(ctx context.Context, entries []offsets.Entry) error {
-	_, err := c.request(ctx, writeOffsets, entries)
+	_, err := c.request(ctx, childRequest{Operation: writeOffsets, Entries: entries})
 	return err
 }
 

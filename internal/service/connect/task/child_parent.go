@@ -4,6 +4,7 @@ package task
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -126,6 +127,10 @@ func (a *attempt) serveChildRequest(request *childRequest) *childReply {
 			reply.Entries, err = store.Read(a.ctx, a.name())
 		case writeOffsets:
 			err = store.Write(a.ctx, request.Entries)
+		case rememberTopics:
+			ctx, cancel := context.WithTimeout(a.ctx, topicCreationTimeout)
+			defer cancel()
+			reply.Topics, err = a.handle.spec.rememberTopics(ctx, request.Topics)
 		case beforeProducer:
 			err = callHook(a.stopping, a.handle.spec.BeforeProducer)
 		case afterProducer:

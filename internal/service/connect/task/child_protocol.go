@@ -55,17 +55,20 @@ const (
 	writeOffsets   = "write-offsets"
 	beforeProducer = "before-producer"
 	afterProducer  = "after-producer"
+	rememberTopics = "remember-topics" // A worker of release 0.5 replies without topics.
 )
 
 type childRequest struct {
 	ID        int
 	Operation string
 	Entries   []offsets.Entry
+	Topics    []string `json:",omitempty"`
 }
 
 type childReply struct {
 	ID      int
 	Entries []offsets.Entry
+	Topics  []string `json:",omitempty"`
 	Error   string
 }
 

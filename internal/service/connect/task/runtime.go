@@ -118,6 +118,8 @@ type Spec struct {
 	OnTopic  func(topic string) `json:"-"` // called at the first use of a topic
 
 	TopicHistory func() TopicHistory `json:"-"` // may be nil
+	// RememberTopics durably adds to the topics that a sink has seen, and returns them all. A standalone worker's runtime uses a file.
+	RememberTopics func(ctx context.Context, added []string) ([]string, error) `json:"-"`
 
 	// An exactly-once source calls these before and after it initialises its producer (KIP-618).
 	BeforeProducer, AfterProducer func(context.Context) error `json:"-"`

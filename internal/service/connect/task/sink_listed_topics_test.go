@@ -3,6 +3,7 @@
 package task_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,6 +16,7 @@ import (
 
 func TestASinkCreatesNewTopicsButNoDeletedOnes(t *testing.T) {
 	tracked := task.Spec{TopicHistory: func() task.TopicHistory { return task.TopicHistory{Used: []string{"gone"}, IsComplete: true} }}
+	seen := task.Spec{RememberTopics: func(context.Context, []string) ([]string, error) { return []string{"gone"}, nil }}
 	for name, c := range map[string]struct {
 		spec         task.Spec
 		settings     string
@@ -23,6 +25,7 @@ func TestASinkCreatesNewTopicsButNoDeletedOnes(t *testing.T) {
 		"without a history":  {task.Spec{}, "", false},
 		"with a history":     {tracked, "", true},
 		"in its own process": {tracked, "gregor.isolation=process", true},
+		"by its seen topics": {seen, "gregor.isolation=process", true},
 		"if it is forbidden": {tracked, "consumer.override.allow.auto.create.topics=false", false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package offsets
+
+import (
+	"fmt"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"gregor/internal/testing/assert"
+)
+
+func TestWorkersShareTheirSeenTopics(t *testing.T) {
+	ofSources := &File{Path: filepath.Join(t.TempDir(), "offsets")}
+	defer ofSources.Close()
+	assert.Must(ofSources.Read(t.Context(), "source"))
+
+	s := SeenTopicsBeside(ofSources.Path)
+	remember := func(connector, cluster string, added ...string) string {
+		return fmt.Sprint(assert.Must(s.Remember(t.Context(), connector, cluster, added)))
+	}
+	var workers sync.WaitGroup
+	for _, topic := range []string{"a", "b", "c", "a"} {
+		workers.Go(func() { remember("sink", "one", topic) })
+	}
+	workers.Wait()
+	assert.Equal(t, "topics", remember("sink", "one"), "[a b c]")
+	assert.Equal(t, "topics in another cluster", remember("sink", "two"), "[]")
+
+	remember("other", "one", "d")
+	assert.NoError(t, s.Forget(t.Context(), "sink"))
+	assert.Equal(t, "topics after a deletion", remember("sink", "one")+remember("other", "one"), "[][d]")
+}
