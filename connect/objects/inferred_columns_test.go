@@ -3,9 +3,11 @@
 package objects
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"gregor/connect"
@@ -66,6 +68,40 @@ func TestAPartitionWithoutFilesKeepsTheInferredTimesOfItsTopic(t *testing.T) {
 	if !slices.Equal(columns[0], columns[1]) {
 		t.Errorf("the new file has %q, want %q", columns[1], columns[0])
 	}
+}
+
+func TestATaskWithoutFilesFollowsThoseOfOtherTasks(t *testing.T) {
+	for _, partitioner := range []string{"default", "daily"} {
+		settings := "gregor.behaviour=0.4 format.class=parquet timezone=UTC partitioner.class=" + partitioner
+		dir, other := t.TempDir(), connect.TopicPartition{Topic: origin.Topic, Partition: 7}
+		assert.NoError(t, writeAll(openDirectory(t, dir, settings), records(t, `{"parent":{"n":1}}`)))
+
+		w := openDirectory(t, dir, settings)
+		w.Revoked([]connect.TopicPartition{origin})
+		assert.Must(w.Assigned(t.Context(), map[connect.TopicPartition]int64{other: -1}))
+		assert.NoError(t, writeAll(w, []connect.Record{{Topic: "t", Origin: other, Time: noon, Value: withParent(`{"n":1}`)}}))
+
+		var columns [2][]string
+		for i, name := range filesIn(dir) {
+			columns[i] = assert.Must(format.Columns(sectionOf(assert.Must(os.ReadFile(filepath.Join(dir, name))))))
+		}
+		assert.Equal(t, partitioner+": the new columns", columns[1], columns[0])
+	}
+}
+
+func TestAnUnreadableDirectoryIsNotTakenForANewOne(t *testing.T) {
+	const settings = "gregor.behaviour=0.4 format.class=parquet "
+	dir := t.TempDir()
+	assert.NoError(t, writeAll(openDirectory(t, dir, settings), records(t, `{"parent":{"n":1}}`)))
+	assert.NoError(t, os.Truncate(filepath.Join(dir, filesIn(dir)[0]), 10))
+
+	next, w := []connect.Record{{Topic: "t", Origin: origin, Offset: 1, Value: withParent(`{"n":1}`)}}, openDirectory(t, dir, settings)
+	for range 2 {
+		if err := writeAll(w, next); !strings.Contains(fmt.Sprint(err), "it is unknown which columns") {
+			t.Fatalf("got %v, want a failure that says that the columns are unknown", err)
+		}
+	}
+	assert.NoError(t, writeAll(openDirectory(t, dir, settings+"value.converter.gregor.recursive.schemas=json-fields"), next))
 }
 
 func TestFormatsThatHandleUnsignedNumbers(t *testing.T) {

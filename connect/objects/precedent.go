@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"path"
@@ -179,13 +180,25 @@ func (w *writer) readLastFile(ctx context.Context, r *connect.Record, dir string
 		return err
 	}
 
+	err = w.readObject(ctx, *last, read)
+	if errors.As(err, new(unreadableError)) {
+		w.task.Log().Warn("the last file does not show which release wrote it", "directory", last.Dir, "error", err)
+		return nil
+	}
+	return err
+}
+
+// unreadableError is about a file that is damaged, or that the target refuses.
+type unreadableError struct{ error }
+
+func (w *writer) readObject(ctx context.Context, o store.Object, read func(*io.SectionReader) error) error {
 	copied, err := newSpool(w.spoolDir)
 	if err != nil {
 		return err
 	}
 	defer copied.remove()
 
-	refusal := w.target.Get(ctx, *last, copied)
+	refusal := w.target.Get(ctx, o, copied)
 	if refusal != nil && !errors.As(refusal, new(*connect.PermanentError)) && !errors.Is(refusal, fs.ErrPermission) {
 		return refusal
 	}
@@ -195,7 +208,7 @@ func (w *writer) readLastFile(ctx context.Context, r *connect.Record, dir string
 	}
 
 	if err := read(content); err != nil {
-		w.task.Log().Warn("the last file does not show which release wrote it", "directory", last.Dir, "error", cmp.Or(refusal, err))
+		return unreadableError{fmt.Errorf("the file of partition %d from offset %d in %s: %w", o.Partition, o.First, o.Dir, cmp.Or(refusal, err))}
 	}
 	return nil
 }
@@ -226,7 +239,7 @@ func (w *writer) lastObject(ctx context.Context, r *connect.Record, own string) 
 		}
 
 		for _, name := range names {
-			if strings.IndexAny(name, "._") != 0 { // Query engines leave files such as _SUCCESS.
+			if !isOfQueryEngine(name) {
 				pending = append(pending, path.Join(dir, name))
 			}
 		}
@@ -240,4 +253,9 @@ func (w *writer) lastObject(ctx context.Context, r *connect.Record, own string) 
 		}
 	}
 	return last, nil
+}
+
+// isOfQueryEngine knows names such as _SUCCESS, which unlike _id=1 are no directories of records.
+func isOfQueryEngine(name string) bool {
+	return strings.IndexAny(name, "._") == 0 && !strings.Contains(name, "=")
 }

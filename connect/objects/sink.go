@@ -13,6 +13,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/objects/internal/format"
 	"gregor/connect/objects/internal/store"
+	"gregor/internal/service/connect/convert"
 )
 
 // sink is a connector, given by the function that opens its target.
@@ -27,6 +28,7 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 		task: task, format: newFormat(c, task.Budget()/4), now: time.Now, partitions: map[connect.TopicPartition]*partition{},
 		skipNull: c.String("behavior.on.null.values") == "ignore", filesPerPartition: c.Int("gregor.open.files"),
 		inferredTopics: map[string]bool{}, unexamined: map[connect.TopicPartition]int64{},
+		wantsJSONFields: c.String(recursiveSetting) == convert.RecursiveJSONFields,
 	}
 	if c.Bool("report.null.values.to.dlq") && c.String("errors.tolerance") == "all" {
 		w.skipNull = false // The runtime skips a bad record too, and writes the dead letter.
@@ -42,11 +44,11 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	if w.spoolDir, err = task.SpoolDir(); err != nil {
 		return nil, err
 	}
-	naming := store.Naming{
+	w.naming = store.Naming{
 		Delimiter: cmp.Or(c.String("file.delim"), "+"), Extension: w.format.Extension(),
 		Width: c.Int("filename.offset.zero.pad.width"),
 	}
-	target, err := openTarget(ctx, c, naming)
+	target, err := openTarget(ctx, c, w.naming)
 	if err != nil {
 		return nil, err
 	}
@@ -59,6 +61,7 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 type writer struct {
 	task              connect.Task
 	target            store.Store
+	naming            store.Naming
 	format            format.Format
 	layout            layout
 	precedent         *precedent // nil if the version of behaviour is known
@@ -73,6 +76,9 @@ type writer struct {
 
 	inferredTopics map[string]bool                  // see followInferred
 	unexamined     map[connect.TopicPartition]int64 // the committed offsets of the partitions that followInferred has yet to look at
+
+	// wantsJSONFields is set if the user has chosen the columns for a directory whose files cannot be read.
+	wantsJSONFields bool
 }
 
 // row is a record that is ready for its file.

@@ -90,6 +90,23 @@ func (n Naming) parse(p connect.TopicPartition, dir string, files []fileInfo) (o
 	return objects
 }
 
+// ObjectOf parses the name of an object of any partition of a topic, or of an earlier topic of that name. The result is for Get.
+func (n Naming) ObjectOf(topic, dir, name string) (Object, bool) {
+	const idLength = 22
+	if end := len(topic+"@") + idLength; strings.HasPrefix(name, topic+"@") && len(name) > end {
+		topic = name[:end]
+	}
+	number, offsets, _ := strings.Cut(strings.TrimPrefix(name, topic+n.Delimiter), n.Delimiter)
+	partition, _ := strconv.ParseInt(number, 10, 32) // parse compares the whole name.
+	n.withLast = strings.Contains(strings.TrimSuffix(offsets, n.Extension), n.Delimiter)
+
+	found := n.parse(connect.TopicPartition{Topic: topic, Partition: int32(partition)}, dir, []fileInfo{{name: name}})
+	if len(found) == 0 {
+		return Object{}, false
+	}
+	return found[0], true
+}
+
 type fileInfo struct {
 	name     string
 	modified time.Time
