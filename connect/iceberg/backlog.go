@@ -3,6 +3,9 @@
 package iceberg
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/service/connect/tablesink"
@@ -22,9 +25,8 @@ const (
 // A record's timestamp is its producer's word. So it gives the age, but only the task's own clock makes a record late.
 type backlog struct {
 	// next is the offset below which the task has all records, or -1 before the table has been read.
-	next int64
-	// hasGap and hasSkipped are those of the partition's table.
-	hasGap, hasSkipped bool
+	next  int64
+	table tableState
 	// uncommitted is the first record that was read since the last commit. It is zero if there is none.
 	uncommitted waitingRecord
 	// lastTime is the timestamp of the record that was last read, and lastRead is when that was.
@@ -41,6 +43,22 @@ type backlog struct {
 	// wholeEnd is the end with those records that next must reach for it to advance. It is zero once that is reached.
 	readToEnd time.Time
 	wholeEnd  endSample
+}
+
+// tableState is what a partition's table may lack besides the records that are waiting.
+type tableState struct {
+	name                               string
+	hasGap, hasSkipped, awaitsSnapshot bool
+}
+
+// listTables keeps the status short, however many tables a task has.
+func listTables(names []string) string {
+	const maxListed = 10
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) > maxListed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
+	}
+	return strings.Join(names, ", ")
 }
 
 type waitingRecord struct {

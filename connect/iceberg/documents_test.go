@@ -364,3 +364,55 @@ func TestRowsWithoutTheFieldForPartitionsAreCounted(t *testing.T) {
 	assert.NoError(t, r.commit(0, `={"t":1700000000}`, `={"time":1700000000}`, `={"event":{"t":1700000000}}`))
 	assert.Equal(t, "rows without a time", r.Counter("rows_without_time"), 2)
 }
+
+func TestPlainJSONMayHaveKeysOfAnyForm(t *testing.T) {
+	r := newRig(t, 1, "mode=upsert")
+	assert.Must(r.start())
+	assert.NoError(t, r.commit(0, `1={"v":"a"}`, `{"id":1}={"v":"b"}`, `{"n":2}={"v":"c"}`))
+	assert.Must(r.start())
+	assert.NoError(t, r.commit(0, `{"id":1}={"v":"d"}`, `{"n":2}=`))
+	assert.Equal(t, "rows", r.rows(), "1:d a:1")
+}
+
+func TestAnotherKeyConverterDoesNotRepeatRows(t *testing.T) {
+	r := newRig(t, 1, "mode=upsert")
+	assert.Must(r.start())
+	asText := r.records(0, `={"v":"a"}`)
+	asText[0].Key = connect.Data{Schema: &connect.Schema{Kind: connect.KindString}, Value: `{"id":1}`}
+	assert.NoError(t, r.task.Write(t.Context(), asText))
+	if err := r.commit(0, `{"id":1}={"v":"b"}`); !strings.Contains(fmt.Sprint(err), "the key has the fields") {
+		t.Errorf("the same key as an object gives %v, want a refusal", err)
+	}
+}
+
+func TestATombstoneBeginsAPartitionedTable(t *testing.T) {
+	date := &connect.Schema{Kind: connect.KindInt32, Name: "io.debezium.time.Date"}
+	typed := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "at", Schema: date}}}
+	for name, c := range map[string]struct {
+		settings   string
+		value      connect.Data
+		firstBatch int
+		want       schema.Kind
+	}{
+		"alone":           {"", parsed(`{"at":1700000000}`), 1, schema.TimestampTZ},
+		"in layout 1":     {"table.layout=1", parsed(`{"at":1700000000}`), 1, schema.TimestampTZ},
+		"declared":        {"json.columns=at:date", parsed(`{"at":"2024-01-31"}`), 1, schema.Date},
+		"before a schema": {"", connect.Data{Schema: typed, Value: connect.Struct{Schema: typed, Values: []any{int32(9)}}}, 2, schema.Date},
+	} {
+		r := newRig(t, 1, "partition.by=day partition.field=at "+c.settings)
+		assert.Must(r.start())
+		records := r.records(0, `1=`, `2=`, `3=`)
+		records[1].Value = c.value
+		assert.NoError(t, r.task.Write(t.Context(), records[:c.firstBatch]))
+		assert.NoError(t, r.task.Write(t.Context(), records[c.firstBatch:]))
+		assert.NoError(t, r.commit(0))
+
+		hasTime := map[bool]int{}
+		assert.NoError(t, table.Scan(t.Context(), r.loadTable(), func(row []schema.Value) error {
+			hasTime[!row[0].IsNull()]++
+			return nil
+		}))
+		assert.Equal(t, name+": rows with a time", hasTime, map[bool]int{true: 1, false: 2})
+		assert.Equal(t, name+": type", r.loadTable().Metadata.Schema().Fields[0].Type.Kind, c.want)
+	}
+}

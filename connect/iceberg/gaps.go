@@ -157,13 +157,15 @@ func (w *topicWriter) acceptGap(gap error) error {
 
 // reportGap precedes anything that could let the monitor call the table complete.
 func (w *topicWriter) reportGap() {
+	now := tableState{
+		name: w.name, hasGap: w.table.HasGap(), hasSkipped: w.table.HasSkipped(), awaitsSnapshot: w.table.AwaitsSourceSnapshot(),
+	}
 	isNews := false
 	for partition := range w.partitions {
-		w.task.monitor.setSkipped(w.origin(partition), w.table.HasSkipped())
-		isNews = w.task.monitor.setGap(w.origin(partition), w.table.HasGap()) || isNews
+		isNews = w.task.monitor.setTable(w.origin(partition), now) || isNews
 	}
 	if isNews {
-		w.task.Log().Warn("the table has a gap and may differ from its source", "table", tableName(w.task.config, w.topic).String())
+		w.task.Log().Warn("the table has a gap and may differ from its source", "table", w.name)
 	}
 }
 

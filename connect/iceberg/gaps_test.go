@@ -46,6 +46,7 @@ func TestANewUpsertTableNeedsTheFirstRecords(t *testing.T) {
 	starts, err := r.start()
 	assert.Result(t, "an existing table", starts, err, "1 598")
 	assert.Equal(t, "its gap", r.showsGap(), true)
+	assert.Equal(t, "its name in the status", r.namesTable(), true)
 }
 
 func TestAnEarlierTablesGroupOffsetHidesNoGap(t *testing.T) {

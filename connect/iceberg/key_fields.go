@@ -9,12 +9,29 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/connect"
 	"gregor/connect/iceberg/internal/catalog"
 	"gregor/connect/iceberg/internal/metadata"
+	"gregor/connect/iceberg/internal/rows"
 )
 
 // keyFieldsProperty has the names of the key's fields as a JSON array.
 const keyFieldsProperty = "gregor.key-fields"
+
+// freeKeysProperty is "true" for a table of layout 2 that began with plain JSON in its keys and values.
+const freeKeysProperty = "gregor.free-keys"
+
+// checkKey lets plain JSON have keys of any form, each of which is a row of its own, as it is in a compacted topic. With a schema or
+// with change events, another form means that the same rows have got new keys. So it does after a change of the converter.
+func (w *topicWriter) checkKey(r *connect.Record, change rows.Change) error {
+	isPlain := r.Key.Schema == nil && r.Value.Schema == nil && !isCaptured(r, change)
+	if w.table.Columns() == nil {
+		w.keys.areFree = isPlain && w.table.Version() > 1
+	} else if isPlain && w.keys.areFree {
+		return nil
+	}
+	return w.keys.use(change.KeyFields)
+}
 
 // keyRecorder is the catalog of one table with upserts. It stores with the table what identifies its rows. A key with other
 // fields, as after a column was renamed, matches none of the rows, which would then never be updated or deleted.
@@ -28,6 +45,8 @@ type keyRecorder struct {
 	fields []string
 	// isFixed is set once a row with such a key has been written.
 	isFixed bool
+	// areFree is the value of freeKeysProperty that the table has, or will be created with.
+	areFree bool
 }
 
 // use precedes each upsert or delete. An error is the fault of the record.
@@ -58,6 +77,7 @@ func changedKey(found, stored string) error {
 func (k *keyRecorder) note(t *catalog.Table, err error) (*catalog.Table, error) {
 	if err == nil {
 		k.stored = t.Metadata.Properties[keyFieldsProperty]
+		k.areFree = t.Metadata.Properties[freeKeysProperty] == "true"
 	}
 	return t, err
 }
@@ -74,6 +94,9 @@ func (k *keyRecorder) Load(ctx context.Context, name catalog.Name) (*catalog.Tab
 
 func (k *keyRecorder) Create(ctx context.Context, name catalog.Name, d metadata.Definition) (*catalog.Table, error) {
 	d.Properties = k.with(d.Properties)
+	if k.areFree {
+		d.Properties[freeKeysProperty] = "true"
+	}
 	return k.note(k.Catalog.Create(ctx, name, d))
 }
 

@@ -134,17 +134,12 @@ func (m *monitor) advance(tp connect.TopicPartition, next int64) time.Time {
 	return m.partitions[tp].caughtUp
 }
 
-// setGap reports whether the gap is new to the monitor.
-func (m *monitor) setGap(tp connect.TopicPartition, hasGap bool) bool {
+// setTable reports whether the table has a gap that is new to the monitor.
+func (m *monitor) setTable(tp connect.TopicPartition, now tableState) bool {
 	defer m.lock()()
-	hadGap := m.partitions[tp].hasGap
-	m.partitions[tp].hasGap = hasGap
-	return hasGap && !hadGap
-}
-
-func (m *monitor) setSkipped(tp connect.TopicPartition, hasSkipped bool) {
-	defer m.lock()()
-	m.partitions[tp].hasSkipped = hasSkipped
+	hadGap := m.partitions[tp].table.hasGap
+	m.partitions[tp].table = now
+	return now.hasGap && !hadGap
 }
 
 func (m *monitor) readToEnd(tp connect.TopicPartition) time.Time {
@@ -193,9 +188,7 @@ func (m *monitor) reportLocked() {
 	now, expiring := time.Now(), ""
 	for tp, b := range m.partitions {
 		one := b.judge(now, m.interval, m.cleanups[tp.Topic].Retention)
-		hasGap, hasSkipped := all.HasGap || b.hasGap, all.HasSkipped || b.hasSkipped
 		all = worst(all, one)
-		all.HasGap, all.HasSkipped = hasGap, hasSkipped
 		if one.State == tablesink.Expiring {
 			expiring = tp.Topic
 		}
@@ -205,5 +198,21 @@ func (m *monitor) reportLocked() {
 		m.log.Warn("retention will soon delete records that the table lacks; raise the topic's retention.ms", "topic", expiring)
 	}
 	m.reported = all.State
-	m.runtime.SetBacklog(all)
+	m.runtime.SetBacklog(m.withTables(all))
+}
+
+func (m *monitor) withTables(all tablesink.Backlog) tablesink.Backlog {
+	var withGap, withoutSnapshot []string
+	for _, b := range m.partitions {
+		all.HasSkipped = all.HasSkipped || b.table.hasSkipped
+		if b.table.hasGap {
+			withGap = append(withGap, b.table.name)
+		} else if b.table.awaitsSnapshot {
+			withoutSnapshot = append(withoutSnapshot, b.table.name)
+		}
+	}
+
+	all.HasGap = len(withGap) > 0
+	all.Names = tablesink.TableNames{WithGap: listTables(withGap), WithoutSnapshot: listTables(withoutSnapshot)}
+	return all
 }

@@ -34,6 +34,8 @@ type topicWriter struct {
 	task    *task
 	topic   string
 	upserts bool
+	// name is that of the table, with its namespace.
+	name string
 
 	table *table.Writer
 	keys  *keyRecorder
@@ -65,7 +67,7 @@ func (t *task) openTopic(ctx context.Context, topic string, newTopics int) (_ *t
 	c := t.config
 	w := &topicWriter{
 		task: t, topic: topic, upserts: c.String(modeSetting) == modeUpsert, keys: &keyRecorder{Catalog: t.lake.catalog},
-		shapes: map[*rows.Layout]*table.Shape{}, partitions: map[int32]*position{},
+		shapes: map[*rows.Layout]*table.Shape{}, partitions: map[int32]*position{}, name: tableName(c, topic).String(),
 	}
 	w.bufferBytes, err = t.reserveBuffer(newTopics)
 	if err != nil {
@@ -179,6 +181,7 @@ func (w *topicWriter) apply(ctx context.Context, records []connect.Record) error
 	if change.Op == rows.Write && change.IsUntypedEvent && w.task.config.String(schemalessSetting) != "accept" {
 		return w.refuseUntyped(at)
 	}
+	w.lookForSnapshot(&records[0], change)
 	if change.Op == rows.Truncate {
 		return w.truncate(ctx, at)
 	}
@@ -186,7 +189,7 @@ func (w *topicWriter) apply(ctx context.Context, records []connect.Record) error
 		if lostBytes(change.Key.Text(), tablesink.RawKey(&records[0])) {
 			return badRecord{errBinaryKey}
 		}
-		if err := w.keys.use(change.KeyFields); err != nil {
+		if err := w.checkKey(&records[0], change); err != nil {
 			return badRecord{err}
 		}
 	}

@@ -87,7 +87,7 @@ func (c *randomCopy) run(statement string) {
 
 // truncate returns a transaction with rows before and after a TRUNCATE, or an insert if the copy would have to stop there.
 func (c *randomCopy) truncate() string {
-	if c.hasPartitions || c.statements.IsPartitioned() {
+	if c.hasPartitions {
 		return c.statements.Insert()
 	}
 	return c.statements.Insert() + "; TRUNCATE customers; " + c.statements.Insert()

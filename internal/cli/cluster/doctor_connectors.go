@@ -111,6 +111,7 @@ func overflowFindings(connector string, samples []store.BacklogSample, now time.
 func tablesFinding(connector string, samples []store.BacklogSample, now time.Time) Finding {
 	check := "tables of connector " + command.EscapeControls(connector)
 	var age, sampleAge time.Duration
+	var unknown string
 	for task, b := range samples {
 		since := now.Sub(time.UnixMilli(b.At))
 		if b.Age < 0 || since.Abs() > 3*store.BacklogInterval {
@@ -119,8 +120,11 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 			return f
 		}
 		if b.HasGap {
-			found := fmt.Sprintf("a table of task %d has a gap and may differ from its source; the worker's log names the table", task)
+			found := fmt.Sprintf("in task %d, %s", task, command.EscapeControls(b.GapNote()))
 			return Finding{Check: check, State: stateWarning, Found: found, Do: diagnose.Command("connect status", connector)}
+		}
+		if b.WithoutSnapshot != "" {
+			unknown += "; " + command.EscapeControls(b.SnapshotNote())
 		}
 		age, sampleAge = max(age, time.Duration(b.Age)*time.Millisecond), max(sampleAge, since)
 	}
@@ -129,11 +133,11 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 	found := "they had all records"
 	if age > 0 {
 		found = fmt.Sprintf("the oldest record that was not in its table was %v old", age.Round(time.Second))
-	} else if hasSkipped {
+	} else if hasSkipped || unknown != "" {
 		found = "no record was waiting"
 	}
 	if hasSkipped {
 		found += "; a table lacks bad records that were skipped, as errors.tolerance allows"
 	}
-	return Finding{Check: check, State: stateOK, Found: fmt.Sprintf("%v ago, %s", sampleAge.Round(time.Second), found)}
+	return Finding{Check: check, State: stateOK, Found: fmt.Sprintf("%v ago, %s", sampleAge.Round(time.Second), found+unknown)}
 }

@@ -102,3 +102,13 @@ func TestATableWithAGapIsNotCalledComplete(t *testing.T) {
 		t.Errorf("the finding is %+v, want a warning of the gap", f)
 	}
 }
+
+func TestATableWithoutASnapshotIsNotCalledComplete(t *testing.T) {
+	var before, after store.Status
+	now, names := time.Now(), tablesink.TableNames{WithoutSnapshot: "a.b"}
+	before.SetBacklog(tablesink.Backlog{State: tablesink.Complete}, now)
+	after.SetBacklog(tablesink.Backlog{State: tablesink.Complete, Names: names}, now)
+
+	f := tablesFinding("lake", []store.BacklogSample{after.Backlog.Following(before.Backlog)}, now)
+	assert.Equal(t, "finding", f.Found, "0s ago, no record was waiting; "+names.SnapshotNote())
+}

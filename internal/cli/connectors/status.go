@@ -131,7 +131,10 @@ func jobDetail(j rest.JobStatus) string {
 		notes = append(notes, "stalled since "+p.StalledSince.Local().Format(time.DateTime))
 	}
 	if p.HasGap {
-		notes = append(notes, "a table has a gap and may differ from its source")
+		notes = append(notes, p.GapNote())
+	}
+	if p.WithoutSnapshot != "" {
+		notes = append(notes, p.SnapshotNote())
 	}
 	if p.HasSkipped {
 		notes = append(notes, "a table lacks bad records that were skipped")
@@ -157,7 +160,7 @@ func backlogNote(p *rest.Progress) string {
 	if p.PendingAgeMs == nil {
 		return "oldest record not in the table: unknown"
 	}
-	if *p.PendingAgeMs == 0 && (p.HasGap || p.HasSkipped) {
+	if *p.PendingAgeMs == 0 && (p.HasGap || p.HasSkipped || p.WithoutSnapshot != "") {
 		return "no record is waiting"
 	}
 	if *p.PendingAgeMs == 0 {

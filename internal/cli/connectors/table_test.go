@@ -79,6 +79,11 @@ func TestStatusNamesTheBacklog(t *testing.T) {
 		"a table lacks bad records that were skipped; no record is waiting":      {HasTables: true, HasSkipped: true, PendingAgeMs: new(int64(0))},
 		"a table has a gap and may differ from its source; no record is waiting": {HasTables: true, HasGap: true, PendingAgeMs: new(int64(0))},
 
+		"a table has a gap and may differ from its source (a.b)": {HasGap: true, TableNames: tablesink.TableNames{WithGap: "a.b"}},
+		"it is unknown whether a table has all rows of its source, because its topic shows no whole snapshot (a.b); no record is waiting": {
+			HasTables: true, TableNames: tablesink.TableNames{WithoutSnapshot: "a.b"}, PendingAgeMs: new(int64(0)),
+		},
+
 		"the table has all records": {HasTables: true, PendingAgeMs: new(int64(0))},
 
 		`values in _kafka_overflow: 3 of "a\nb" in t`: {Overflow: tablesink.Overflows{{Topic: "t", Field: "a\nb", Values: 3}}},

@@ -23,9 +23,9 @@ const (
 
 // event is what a value asks for. Only a Write has a row, which is null for a tombstone that is appended.
 type event struct {
-	op        Op
-	row       connect.Data
-	isUntyped bool
+	op                 Op
+	row                connect.Data
+	isEvent, isUntyped bool
 }
 
 // eventFields has the positions of fields in a schema. They are -1 if it is no event's.
@@ -41,7 +41,7 @@ func (m *Mapper) eventOf(value connect.Data) (event, error) {
 	}
 
 	code, after, isEvent := m.unwrap(value.Value)
-	e := event{isUntyped: isEvent && after.Schema == nil}
+	e := event{isEvent: isEvent, isUntyped: isEvent && after.Schema == nil}
 	switch {
 	case !isEvent && o.Envelope == DebeziumEnvelope:
 		return e, errors.New("the value is not a change event with op, source and after; check value.converter, or set " + EnvelopeSetting + "=auto")

@@ -108,6 +108,8 @@ type Change struct {
 	Key schema.Value
 	// KeyFields has the sorted names of the key's fields, with upserts. It is empty for a key without fields.
 	KeyFields []string
+	// IsEvent is set for a change event.
+	IsEvent bool
 	// IsUntypedEvent is set for a change event without a schema, which cannot tell dates and decimals from other values.
 	IsUntypedEvent bool
 	// CanOverflow is set if the row has no schema, and was not mapped as a document.
@@ -186,12 +188,17 @@ func (m *Mapper) Map(records []connect.Record, table func() []schema.Field) (c C
 
 	r := &records[0]
 	e, err := m.eventOf(r.Value)
-	c = Change{Op: e.op, IsUntypedEvent: e.isUntyped}
+	c = Change{Op: e.op, IsEvent: e.isEvent, IsUntypedEvent: e.isUntyped}
 	if err != nil || c.Op == Truncate {
 		return c, err
 	}
 	if err := m.identify(m.keyOf(r), &c); err != nil {
 		return c, err
+	}
+
+	if c.Op == Write && e.row.Value == nil && m.options.TimeField != "" && len(table()) == 0 {
+		m.fillFirstTombstone(&c, records)
+		return c, nil
 	}
 
 	m.hasDroppedSchema = m.dropsSchema(e.row.Schema, table)

@@ -45,6 +45,8 @@ type Writer struct {
 	hasNewGap bool
 	// hasNewSkip is set by NoteSkipped.
 	hasNewSkip bool
+	// sourceSnapshot is the value of sourceSnapshotProperty to store, or empty.
+	sourceSnapshot string
 
 	positions map[int32]*position
 	// batch has what is not committed, or is nil.
@@ -181,6 +183,9 @@ func (w *Writer) identity() map[string]string {
 	properties := map[string]string{topicProperty: w.options.Topic, topicIDProperty: w.options.TopicID, keyProperty: w.keyText(w.version)}
 	if count := max(w.progress.partitionCount, w.partitionCount); count > 0 {
 		properties[partitionsProperty] = propertyText(count)
+	}
+	if w.sourceSnapshot != "" {
+		properties[sourceSnapshotProperty] = w.sourceSnapshot
 	}
 	if w.hasNewSkip {
 		properties[skippedProperty] = "true"

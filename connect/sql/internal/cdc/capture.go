@@ -36,6 +36,7 @@ type capture struct {
 	waited    bool // It is set if another reader had the slot.
 	warned    sync.Map
 	topics    map[string]table
+	watch     *topicWatch // It may be nil.
 
 	backlog *offset.Incremental   // It goes into every offset, and is never nil.
 	known   map[string]definition // These are the stored definitions, by SCHEMA.TABLE.
@@ -247,7 +248,7 @@ func (c *capture) newCatalog(s *session) *catalog {
 // Put implements event.Output.
 func (c *capture) Put(records []connect.Record, at *offset.Offset, size int) error {
 	at.Incremental = c.backlog
-	return c.queue.put(c.ctx, records, at, size)
+	return c.queue.put(c.ctx, c.watchTopics(records), at, size)
 }
 
 // Reject implements event.Output.

@@ -100,7 +100,7 @@ func (c *capture) queryChunk(r *reading, job offset.Job) (*chunk, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.endCheck != s.start.Check {
+	if r.endCheck != s.start.Check || job.Key == nil { // A TRUNCATE may precede the first chunk, so an older end would lose rows.
 		if r.end, err = c.highestKey(s); err != nil {
 			return nil, err
 		}

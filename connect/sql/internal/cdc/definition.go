@@ -3,11 +3,13 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"gregor/connect"
 )
@@ -54,6 +56,12 @@ type definition struct {
 	// Revision counts the changes that have needed an incremental snapshot, and Unread is set until the last of those is complete.
 	Revision int  `json:"revision,omitempty"`
 	Unread   bool `json:"unread,omitempty"`
+	// HasLostRows is set with Unread if rows may have gone without an event, so that the snapshot must begin with a TRUNCATE.
+	HasLostRows bool `json:"lost_rows,omitempty"`
+
+	// TopicID is the id of an exact copy's topic, if that is known. IsWhole is set if that topic has got or is getting all rows.
+	TopicID string `json:"topic_id,omitempty"`
+	IsWhole bool   `json:"whole,omitempty"`
 }
 
 type columnDefinition struct {
@@ -70,6 +78,7 @@ func (d definition) cause() string { return fmt.Sprintf("%d.%d", d.OID, d.Revisi
 // follow returns the definition to store in the place of d, which is zero for a new table.
 func (d definition) follow(now definition) definition {
 	isOutdated := d.OID != now.OID || d.Membership != now.Membership || len(now.Files) > len(d.Files)
+	isOutdated = isOutdated || d.hasLostTopic(now) || d.hasRewrittenPartition(now)
 	for name, c := range now.Columns {
 		isOutdated = isOutdated || d.Columns[name].Version != c.Version || d.Columns[name].printsDifferently(c)
 	}
@@ -80,11 +89,37 @@ func (d definition) follow(now definition) definition {
 		now.Columns = columns
 	}
 	now.Revision, now.Unread = d.Revision, d.Unread
+	if now.Columns != nil { // Only an exact copy has columns.
+		now.TopicID = cmp.Or(now.TopicID, d.TopicID)
+		now.IsWhole = d.IsWhole || isOutdated
+		now.HasLostRows = d.HasLostRows || d.hasRewrittenPartition(now)
+	}
 	if isOutdated {
 		now.Revision++
 		now.Unread = true
 	}
 	return now
+}
+
+func (d definition) hasLostTopic(now definition) bool {
+	return d.TopicID != "" && now.TopicID != "" && d.TopicID != now.TopicID
+}
+
+// hasRewrittenPartition reports whether a partition may have been truncated. The server does not publish that through the
+// partition's root, and the catalog shows only a new file, as after VACUUM FULL.
+func (d definition) hasRewrittenPartition(now definition) bool {
+	for oid, file := range d.Files {
+		if current, exists := now.Files[oid]; exists && oid != d.OID && current != file {
+			return true
+		}
+	}
+	return false
+}
+
+// attachment returns the part of a value of Files that changes when a partition is attached again.
+func attachment(file string) string {
+	_, version, _ := strings.Cut(file, ".")
+	return version
 }
 
 // printsDifferently reports whether existing values have got another text. A new label does not give them one.
@@ -123,10 +158,9 @@ func (d definition) obstacle(now definition) string {
 		}
 	}
 
-	// The server does not publish the truncation of a partition through its root, and the catalog shows only a new file.
 	for oid, file := range d.Files {
-		if oid != d.OID && now.Files[oid] != file {
-			return "a partition has been dropped, detached, or given a new file as by TRUNCATE, which the log does not show"
+		if current, exists := now.Files[oid]; !exists || attachment(current) != attachment(file) {
+			return "a partition has been dropped or detached, which the log does not show"
 		}
 	}
 	return ""

@@ -31,7 +31,9 @@ func TestWhatFollowsFromAChangedDefinition(t *testing.T) {
 		"a rewritten key":       {func(d *definition) { alterKey(d); d.Files[itemsOID] = "2" }, "may have been rewritten"},
 		"another key":           {func(d *definition) { d.Key = nil }, "its key has changed"},
 		"another type":          {func(d *definition) { d.Columns["mood"] = columnDefinition{Type: "text"} }, "from mood to text"},
-		"a truncated partition": {func(d *definition) { d.Files[5] = "2" }, "a partition"},
+		"a truncated partition": {func(d *definition) { d.Files[5] = "2" }, read},
+		"a dropped partition":   {func(d *definition) { delete(d.Files, 5) }, "dropped or detached"},
+		"a returned partition":  {func(d *definition) { d.Files[5] = "1.7" }, "dropped or detached"},
 		"another table":         {func(d *definition) { d.OID++ }, "taken its name"},
 		"a gap in publishing":   {func(d *definition) { d.Membership = "2" }, "deletes may be missing"},
 	} {

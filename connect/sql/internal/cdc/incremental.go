@@ -48,10 +48,11 @@ type incremental struct {
 	txID    uint32   // It is the last transaction that has begun.
 
 	retryAt, reviewAt time.Time
+	refills           map[string]refill // The keys are SCHEMA.TABLE.
 }
 
 func (c *capture) newIncremental() *incremental {
-	return &incremental{capture: c, alarm: time.AfterFunc(incrementalPoll, func() { c.feedback.send(true) })}
+	return &incremental{capture: c, refills: map[string]refill{}, alarm: time.AfterFunc(incrementalPoll, func() { c.feedback.send(true) })}
 }
 
 // Begin implements event.Observer.
@@ -262,6 +263,7 @@ func (i *incremental) send() error {
 		return err
 	}
 	i.task.Count("incremental_snapshot_rows", int64(len(records)))
+	records = slices.Insert(records, 0, i.truncateBefore(sent, at.Commit)...)
 
 	if sent.isLast {
 		i.task.Log().Info("an incremental snapshot has read all of a table", "table", sent.after.Table)
@@ -281,7 +283,7 @@ func (i *incremental) finish() []connect.Record {
 	if !d.Unread || d.cause() != job.Cause {
 		return nil
 	}
-	d.Unread = false
+	d.Unread, d.HasLostRows = false, false
 	return []connect.Record{i.remember(job.Table, d)}
 }
 

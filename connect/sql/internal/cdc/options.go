@@ -45,6 +45,7 @@ type options struct {
 	heartbeat      time.Duration
 	heartbeatQuery string
 	skipBadRows    bool
+	hasTransforms  bool
 }
 
 // identityRule is an item of replica.identity.autoset.values.
@@ -75,6 +76,7 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 		needsAllChanges:   hasOwnDefaults(c) || c.Bool(event.ExactCopyProperty),
 		heartbeat:         c.Millis("heartbeat.interval.ms"),
 		heartbeatQuery:    c.String("heartbeat.action.query"),
+		hasTransforms:     c.Has("transforms"),
 		skipBadRows:       c.String("event.processing.failure.handling.mode") != "fail",
 	}
 	errs := make([]error, 5)

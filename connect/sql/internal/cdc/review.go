@@ -38,6 +38,11 @@ func (c *capture) firstDefinitions(isFirstStart bool) (records []connect.Record,
 	}
 	current, err := c.readDefinitions(tables)
 	for id, d := range current {
+		included, err := c.snapshotTables.Includes(id)
+		if err != nil {
+			return nil, err
+		}
+		d.IsWhole = c.ExactCopy && included && c.snapshot != snapshotNever
 		records = append(records, c.remember(id, d))
 	}
 	return records, err
@@ -127,6 +132,7 @@ func (i *incremental) reviewIfDue() error {
 	if err != nil {
 		return err
 	}
+	i.addTopicIDs(current)
 	return i.review(current)
 }
 
@@ -176,6 +182,11 @@ func (i *incremental) forgetTables(current map[string]definition) (records []con
 
 // schedule makes sure that an unread table has a job, unless the properties of snapshots restrict the table.
 func (i *incremental) schedule(id string, d definition) (definition, error) {
+	if d.HasLostRows && !i.FollowsTruncate {
+		return d, event.CannotFollow(id, "a partition has been given a new file as by TRUNCATE, which the log does not show. If the "+
+			"copy is written by iceberg-sink from a topic with one partition, set "+event.TruncateProperty+"=follow")
+	}
+
 	isQueued := func(job offset.Job) bool { return job.Table == id && job.Cause == d.cause() }
 	if !d.Unread || (i.known[id].Unread && slices.ContainsFunc(i.backlog.Jobs, isQueued)) {
 		return d, nil
@@ -192,6 +203,11 @@ func (i *incremental) schedule(id string, d definition) (definition, error) {
 	}
 
 	i.dropJobs(id)
+	if d.HasLostRows {
+		if isDue, err := i.isRefillDue(id, d); !isDue {
+			return d, err
+		}
+	}
 	i.setJobs(append(i.backlog.Jobs, offset.Job{Table: id, Cause: d.cause()}))
 	return d, nil
 }

@@ -64,7 +64,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 	t.Go("capture", func(ctx context.Context) error {
 		c := &capture{
 			ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked,
-			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known,
+			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known, watch: o.newTopicWatch(t),
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil

@@ -47,6 +47,7 @@ type running struct {
 type mode struct {
 	kafkaclient.Runtime
 	dryRun, exactlyOnce bool
+	topic               *fakeTopic
 }
 
 func (m mode) IsDryRun() bool      { return m.dryRun }
@@ -59,6 +60,9 @@ type inMode struct {
 }
 
 func (m inMode) Open(ctx context.Context, c connect.Config, t connect.Task) (connect.SourceTask, error) {
+	if m.mode.topic != nil {
+		t = taskWithTopic{t, m.mode.topic}
+	}
 	return m.connector.Open(kafkaclient.WithRuntime(ctx, m.mode), c, t)
 }
 
@@ -103,7 +107,11 @@ func (r *running) next(n int) (records []connect.Record, events []string) {
 		}
 		records, r.unread = append(records, r.unread[0]), r.unread[1:]
 		if value, ok := records[len(records)-1].Value.Value.(connect.Struct); ok && value.Get("op") != nil {
-			events = append(events, fmt.Sprint(value.Get("op"), value.Get("after").(connect.Struct).Get("id")))
+			event := fmt.Sprint(value.Get("op"))
+			if row, ok := value.Get("after").(connect.Struct); ok {
+				event += fmt.Sprint(row.Get("id"))
+			}
+			events = append(events, event)
 		}
 	}
 	return records, events

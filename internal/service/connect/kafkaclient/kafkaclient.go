@@ -44,6 +44,14 @@ type Sampler interface {
 	Samples()
 }
 
+// Destination is the connect.Task that a worker gives to a source. Its methods are safe for concurrent use.
+type Destination interface {
+	// PrepareTopic creates a missing topic as a record for that topic would.
+	PrepareTopic(ctx context.Context, topic string) error
+	// DestinationIDs returns the ids of those topics that exist in the cluster that gets the records.
+	DestinationIDs(ctx context.Context, topics []string) (map[string]string, error)
+}
+
 // Runtime is what the context of each call to a connector carries.
 type Runtime interface {
 	// NewClient returns a client that the caller closes.

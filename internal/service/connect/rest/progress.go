@@ -40,6 +40,7 @@ type Progress struct {
 	Overflow tablesink.Overflows `json:"overflow,omitempty"`
 	// HasGap is set if a table may differ from its source permanently, even when no record is pending.
 	HasGap bool `json:"has_gap,omitempty"`
+	tablesink.TableNames
 	// HasSkipped is set if a table lacks bad records that errors.tolerance has skipped.
 	HasSkipped bool `json:"has_skipped,omitempty"`
 	// PendingAgeMs is the age of the oldest record that is not in its table. It is 0 if there is none, and absent if that is unknown.
@@ -108,6 +109,7 @@ func (a *API) localProgress(j plan.Job, state string) *Progress {
 	}
 
 	p.HasGap, p.HasSkipped = s.Backlog.HasGap, s.Backlog.HasSkipped
+	p.TableNames = s.Backlog.Names
 	p.HasTables = s.Backlog.State != 0
 	if s.Overflow != nil {
 		p.Overflow = *s.Overflow

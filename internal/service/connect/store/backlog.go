@@ -21,13 +21,14 @@ type BacklogSample struct {
 	// HasGap and HasSkipped are as in tablesink.Backlog.
 	HasGap     bool `json:"has_gap,omitempty"`
 	HasSkipped bool `json:"has_skipped,omitempty"`
+	tablesink.TableNames
 	// Age is that of the oldest record that was not in its table. It is 0 if there was none, and -1 if that was unknown.
 	Age int64 `json:"age"`
 }
 
 // Following returns the sample to store in the place of last. That is last itself while it is recent and says as much.
 func (b BacklogSample) Following(last BacklogSample) BacklogSample {
-	if (b.Overflow == "") != (last.Overflow == "") {
+	if (b.Overflow == "") != (last.Overflow == "") || b.TableNames != last.TableNames {
 		return b
 	}
 	isRecent := b.At >= last.At && b.At-last.At < BacklogInterval.Milliseconds()
@@ -46,7 +47,7 @@ func (s *Status) SetBacklog(b tablesink.Backlog, now time.Time) {
 		return
 	}
 
-	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1, HasGap: b.HasGap, HasSkipped: b.HasSkipped}
+	s.Backlog = BacklogSample{At: now.UnixMilli(), Age: -1, HasGap: b.HasGap, HasSkipped: b.HasSkipped, TableNames: b.Names}
 	if age, known := b.Age(now); known {
 		s.Backlog.Age = age.Milliseconds()
 	}

@@ -25,6 +25,10 @@ type Sink interface {
 	LoadTable(ctx context.Context, c connect.Config, topic string) (Metadata, error)
 }
 
+// WholeTableHeader is on a change event whose source sends every row of its table to this very topic, and would do so again if the
+// topic were deleted and created again.
+const WholeTableHeader = "__gregor.whole.table"
+
 // ErrNoTable means that a topic has no table yet.
 var ErrNoTable = errors.New("the topic has no table")
 
@@ -121,11 +125,33 @@ type Cleanup struct {
 type Backlog struct {
 	// HasGap is set if a table may differ from its source permanently. State covers only the records that the topics still have.
 	HasGap bool
+	Names  TableNames
 	// HasSkipped is set if a table lacks bad records that errors.tolerance has skipped.
 	HasSkipped bool
 	State      State
 	// Oldest is the time of the oldest such record. It is zero unless State is Pending or later.
 	Oldest time.Time
+}
+
+// TableNames names the tables that need attention. Each member is a short text for people, or empty.
+type TableNames struct {
+	WithGap string `json:"gap_tables,omitempty"`
+	// WithoutSnapshot are tables of change events for which it is unknown whether their topics have all rows of the source.
+	WithoutSnapshot string `json:"no_snapshot_tables,omitempty"`
+}
+
+// GapNote describes a gap.
+func (n TableNames) GapNote() string {
+	const note = "a table has a gap and may differ from its source"
+	if n.WithGap == "" {
+		return note
+	}
+	return note + " (" + n.WithGap + ")"
+}
+
+// SnapshotNote describes WithoutSnapshot.
+func (n TableNames) SnapshotNote() string {
+	return "it is unknown whether a table has all rows of its source, because its topic shows no whole snapshot (" + n.WithoutSnapshot + ")"
 }
 
 // Age returns that of the oldest record, or 0 if there is none.

@@ -41,6 +41,8 @@ type attempt struct {
 	effects    effects
 	goroutines sync.WaitGroup
 	topicIDs   sync.Map // of a sink: name → [16]byte
+	// sourceProducer is set before a source is opened, except in a dry run.
+	sourceProducer *producer
 	// sinkConsumer is set when a sink has joined its group.
 	sinkConsumer atomic.Pointer[kgo.Client]
 	// tablesTrace is set once some of a sink's tables have stopped. stateMu keeps an earlier state from overwriting it.

@@ -31,7 +31,7 @@
 //     behaviour.go, overrides.go, connector_file.go.
 //   - Rights: scope.go, legacy.go, owner_login.go.
 //   - Life of a task: attempt.go, services.go, restart*.go, recovery.go, child*.go.
-//   - Sources: source.go, batch.go, sender.go, delivery.go, window.go, producer.go, partitioner.go,
+//   - Sources: source*.go, batch.go, sender.go, delivery.go, window.go, producer.go, partitioner.go,
 //     exactly_once.go, topic_creation.go, packed_values.go, own_clients.go, preview.go.
 //   - Sinks: sink*.go.
 //   - Converters and transforms: chain*.go, converters.go, last_schemas.go.

@@ -91,6 +91,7 @@ func (a *attempt) SetBacklog(b tablesink.Backlog) {
 	if b.State >= tablesink.Pending {
 		a.stats.set(oldestPendingMillis, b.Oldest.UnixMilli())
 	}
+	a.stats.tableNames.Store(&b.Names)
 	a.stats.setFlag(tableGap, b.HasGap)
 	a.stats.setFlag(tableSkipped, b.HasSkipped)
 	a.stats.set(backlogState, int64(b.State))
@@ -98,6 +99,9 @@ func (a *attempt) SetBacklog(b tablesink.Backlog) {
 
 func (s *stats) backlog() tablesink.Backlog {
 	b := tablesink.Backlog{State: tablesink.State(s.get(backlogState)), HasGap: s.get(tableGap) != 0, HasSkipped: s.get(tableSkipped) != 0}
+	if names := s.tableNames.Load(); names != nil {
+		b.Names = *names
+	}
 	if b.State >= tablesink.Pending {
 		b.Oldest = time.UnixMilli(s.get(oldestPendingMillis))
 	}

@@ -43,6 +43,7 @@ func runSource(a *attempt) error {
 	if err != nil {
 		return err
 	}
+	a.sourceProducer = s.producer
 	r := &reader{attempt: a, sender: s, partitioner: newPartitioner(s.producer)}
 	if r.source, err = a.openSource(); err != nil {
 		return err

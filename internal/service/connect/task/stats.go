@@ -51,14 +51,16 @@ type stats struct {
 
 	mu     sync.Mutex
 	custom map[string]int64
-	// overflow is replaced as a whole.
-	overflow atomic.Pointer[tablesink.Overflows]
+	// tableNames and overflow are each replaced as a whole.
+	tableNames atomic.Pointer[tablesink.TableNames]
+	overflow   atomic.Pointer[tablesink.Overflows]
 }
 
 type statsSnapshot struct {
 	Values   [statCount]int64
 	Custom   map[string]int64
-	Overflow *tablesink.Overflows `json:",omitempty"`
+	Overflow *tablesink.Overflows  `json:",omitempty"`
+	Tables   *tablesink.TableNames `json:",omitempty"`
 }
 
 func (s *stats) add(which stat, n int)   { s.values[which].Add(int64(n)) }
@@ -107,6 +109,7 @@ func (s *stats) snapshot() statsSnapshot {
 	for which := range statCount {
 		snapshot.Values[which] = s.get(which)
 	}
+	snapshot.Tables = s.tableNames.Load()
 	return snapshot
 }
 
@@ -115,6 +118,7 @@ func (s *stats) restore(snapshot statsSnapshot) {
 	defer s.mu.Unlock()
 	s.custom = snapshot.Custom
 	s.overflow.Store(snapshot.Overflow)
+	s.tableNames.Store(snapshot.Tables)
 	for which := range statCount {
 		s.set(which, snapshot.Values[which])
 	}

@@ -33,9 +33,7 @@ func (r Row) Size() (size int) {
 // Chunk returns the records for rows of an incremental snapshot, which are sent at a position of the log.
 // It uses out only for the rows that cannot become records.
 func (e *Envelopes) Chunk(t *Table, rows []Row, lsn offset.LSN, out Output) ([]connect.Record, error) {
-	source := e.source(&context{at: instantOf(e.now())}, t.schemaName, t.name, "incremental", lsn)
-	source.Values[sourceSchema.Index("lsn")] = nil // A later transaction can have changes before the position.
-
+	source := e.chunkSource(t, lsn)
 	records := make([]connect.Record, 0, len(rows))
 	for _, row := range rows {
 		im, err := t.imagesOf(nil, row)
@@ -46,4 +44,10 @@ func (e *Envelopes) Chunk(t *Table, rows []Row, lsn offset.LSN, out Output) ([]c
 		}
 	}
 	return records, nil
+}
+
+func (e *Envelopes) chunkSource(t *Table, lsn offset.LSN) connect.Struct {
+	source := e.source(&context{at: instantOf(e.now())}, t.schemaName, t.name, "incremental", lsn)
+	source.Values[sourceSchema.Index("lsn")] = nil // A later transaction can have changes before the position.
+	return source
 }

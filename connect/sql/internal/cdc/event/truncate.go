@@ -21,11 +21,21 @@ import (
 // truncateHeader keeps ExtractNewRecordState from dropping the event, whatever converters and transforms have made of its key.
 const truncateHeader = "__gregor.truncate"
 
+var truncateMark = connect.Header{Key: truncateHeader, Data: connect.Data{Schema: requiredText, Value: "true"}}
+
+func (t *Table) truncateKey() connect.Data { return dataOf(t.key, make([]any, len(t.keys))...) }
+
+// Truncate returns a TRUNCATE that the log does not have, for an exact copy whose table is read again.
+func (e *Envelopes) Truncate(t *Table, lsn offset.LSN) connect.Record {
+	r := e.record(t, event{op: OpTruncate, key: t.truncateKey(), source: e.chunkSource(t, lsn)})
+	r.Headers = append([]connect.Header{truncateMark}, r.Headers...)
+	return r
+}
+
 func (s *Stream) addTruncate(t *streamedTable, lsn offset.LSN) error {
 	switch {
 	case s.options.FollowsTruncate && t.key != nil:
-		mark := connect.Header{Key: truncateHeader, Data: connect.Data{Schema: requiredText, Value: "true"}}
-		s.add(t.Table, lsn, event{op: OpTruncate, key: dataOf(t.key, make([]any, len(t.keys))...)}, mark)
+		s.add(t.Table, lsn, event{op: OpTruncate, key: t.truncateKey()}, truncateMark)
 	case s.options.ExactCopy && !t.hasSignals:
 		return CannotFollow(t.id, "TRUNCATE has removed its rows, and unlike DELETE does not name them in the log. If the copy is "+
 			"written by iceberg-sink from a topic with one partition, set "+TruncateProperty+"=follow")

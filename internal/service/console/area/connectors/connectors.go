@@ -125,6 +125,9 @@ func (j *connectorJob) setBacklog(p *rest.Progress) {
 	if p.HasGap && j.Health == jobHealth("RUNNING") {
 		j.Health = view.HealthOf(diagnose.Warning, "Table has a gap")
 	}
+	if p.WithoutSnapshot != "" && j.Health == jobHealth("RUNNING") {
+		j.Health = view.HealthOf("", "Completeness unknown")
+	}
 	if p.HasSkipped && j.Health == jobHealth("RUNNING") {
 		j.Health = view.HealthOf("", "Skipped records")
 	}

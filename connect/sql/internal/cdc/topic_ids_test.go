@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cdc
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"gregor/connect"
+	"gregor/internal/testing/assert"
+)
+
+// fakeTopic does not exist while its id is 0.
+type fakeTopic struct{ id atomic.Int32 }
+
+func (f *fakeTopic) PrepareTopic(context.Context, string) error {
+	f.id.CompareAndSwap(0, 1)
+	return nil
+}
+
+func (f *fakeTopic) DestinationIDs(_ context.Context, topics []string) (map[string]string, error) {
+	if id := f.id.Load(); id != 0 && len(topics) > 0 {
+		return map[string]string{topics[0]: fmt.Sprint(id)}, nil
+	}
+	return nil, nil
+}
+
+type taskWithTopic struct {
+	connect.Task
+	*fakeTopic
+}
+
+var recipe = []string{"gregor.exact.copy=true", "gregor.exact.copy.truncate=follow", "incremental.snapshot.chunk.size=2"}
+
+func newExactCopy(t *testing.T, ids ...int) *running {
+	r := newRunning(t)
+	r.mode.topic = &fakeTopic{}
+	r.ids = ids
+	r.tables[0].Identity = "f"
+	r.definitions = []definition{itemsDefinition()}
+	return r
+}
+
+func (r *running) wantAndCommit(events ...string) {
+	r.t.Helper()
+	r.task.Commit(r.want(events...)...)
+	r.task.Commit(r.unread...)
+}
+
+func TestAnExactCopyFillsATopicThatWasCreatedAgain(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.start(recipe...).wantAndCommit("r1")
+	r.mode.topic.id.Store(2)
+	r.wantAndCommit("r1")
+
+	r.task.Stop()
+	r.mode.topic.id.Store(3)
+	r.start(recipe...).wantAndCommit("r1")
+	assert.Equal(t, "revision", assert.Must(storedDefinitions(t.Context(), r.task, "shop"))["public.items"].Revision, 2)
+}
+
+func TestOnlyWholeTablesAreMarked(t *testing.T) {
+	for setting, want := range map[string]bool{
+		"snapshot.mode=initial": true, "snapshot.mode=no_data": false, "snapshot.include.collection.list=public.other": false,
+		"gregor.exact.copy.truncate=stop": false,
+	} {
+		r := newExactCopy(t).start(append(recipe, setting)...)
+		assert.NoError(t, r.read())
+		r.commit(7, itemsOID, "items", "7")
+		records := r.want("c7")
+		assert.Equal(t, setting, strings.Contains(fmt.Sprint(records[len(records)-1].Headers), "__gregor.whole.table"), want)
+	}
+}
