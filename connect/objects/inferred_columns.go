@@ -4,6 +4,9 @@ package objects
 
 // Up to release 0.5, records of a recursive schema had no schema, and so their files have inferred
 // columns. A query over a directory fails if its files disagree, so such a topic keeps these columns.
+//
+// A connector may lack the right to read its files. So a mark, which a listing shows, precedes the files with the schema's columns,
+// and unreadable files without that mark count as those of release 0.5.
 
 import (
 	"context"
@@ -31,24 +34,59 @@ func (w *writer) followInferred(ctx context.Context, r *connect.Record, row *row
 		return false, nil
 	}
 	if _, isNew := w.unexamined[r.Origin]; !isNew {
-		return false, nil
+		return false, w.markJSONFields(ctx, r.Topic)
 	}
 	w.unexamined[r.Origin] = r.Offset
 
 	isInferred, err := w.hasInferredFiles(ctx, r, row)
-	if err != nil && !w.wantsJSONFields {
-		return false, fmt.Errorf("the schema of %s is recursive, and it is unknown which columns its earlier files have; let the connector "+
-			"read them, or set %s to %s if release 0.5 or an earlier one began the directory, and otherwise to %s: %w",
-			r.Topic, recursiveSetting, convert.RecursiveSchemaless, convert.RecursiveJSONFields, err)
+	if isRefusal(err) || errors.As(err, new(unreadableError)) {
+		isInferred, err = w.assumeInferred(ctx, r.Topic, err)
+	}
+	if err != nil {
+		return false, fmt.Errorf("find the columns of the earlier files of %s: %w", r.Topic, err)
 	}
 	maps.DeleteFunc(w.unexamined, func(p connect.TopicPartition, _ int64) bool { return p.Topic == r.Origin.Topic })
 
-	w.inferredTopics[r.Topic] = isInferred
-	if w.inferredTopics[r.Topic] {
-		w.task.Log().Warn("keeping the inferred columns of the last file, in which decimals are doubles and a uint64 can be negative; "+
-			"write to a new directory to get the types of the schema", "topic", r.Topic)
+	if !isInferred {
+		return false, w.markJSONFields(ctx, r.Topic)
 	}
-	return w.inferredTopics[r.Topic], nil
+	w.inferredTopics[r.Topic] = true
+	w.task.Log().Warn("keeping the inferred columns of the last file, in which decimals are doubles and a uint64 can be negative; "+
+		"write to a new directory to get the types of the schema", "topic", r.Topic)
+	return true, nil
+}
+
+// assumeInferred decides for a topic whose files cannot be read, in the same way in every task.
+func (w *writer) assumeInferred(ctx context.Context, topic string, cause error) (bool, error) {
+	marks, err := w.target.Marks(ctx, store.ColumnsMarkDir(topic))
+	if err != nil && !isRefusal(err) {
+		return false, err
+	}
+	if w.wantsJSONFields || slices.Contains(marks, convert.RecursiveJSONFields) {
+		return false, nil
+	}
+
+	w.task.Log().Warn("cannot read the earlier files of a recursive schema, and assumes the columns of release 0.5; let the connector "+
+		"read them, or set "+recursiveSetting, "topic", topic, "error", cause)
+	return true, nil
+}
+
+// markJSONFields tolerates a refusal, because a stored connector must not need a new permission.
+func (w *writer) markJSONFields(ctx context.Context, topic string) error {
+	now := w.now()
+	if now.Sub(w.markedTopics[topic]) < store.MarkRenewal {
+		return nil
+	}
+
+	err := w.target.Mark(ctx, store.ColumnsMarkDir(topic), convert.RecursiveJSONFields)
+	if isRefusal(err) {
+		w.task.Log().Warn("cannot mark the columns of a recursive schema; if the connector may not read its files either, set "+
+			recursiveSetting+"="+convert.RecursiveJSONFields, "topic", topic, "error", err)
+	} else if err != nil {
+		return err
+	}
+	w.markedTopics[topic] = now
+	return nil
 }
 
 // hasInferredFiles fails if there are earlier files, and it can read none.

@@ -3,15 +3,20 @@
 package objects
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
+	"time"
 
 	"gregor/connect"
 	"gregor/connect/objects/internal/format"
+	"gregor/connect/objects/internal/store"
 	"gregor/internal/service/connect/convert/values"
 	"gregor/internal/testing/assert"
 )
@@ -89,19 +94,61 @@ func TestATaskWithoutFilesFollowsThoseOfOtherTasks(t *testing.T) {
 	}
 }
 
-func TestAnUnreadableDirectoryIsNotTakenForANewOne(t *testing.T) {
-	const settings = "gregor.behaviour=0.4 format.class=parquet "
-	dir := t.TempDir()
-	assert.NoError(t, writeAll(openDirectory(t, dir, settings), records(t, `{"parent":{"n":1}}`)))
-	assert.NoError(t, os.Truncate(filepath.Join(dir, filesIn(dir)[0]), 10))
+// writeOnlyStore answers each Get with err, or with an empty file.
+type writeOnlyStore struct {
+	store.Store
+	err error
+}
 
-	next, w := []connect.Record{{Topic: "t", Origin: origin, Offset: 1, Value: withParent(`{"n":1}`)}}, openDirectory(t, dir, settings)
-	for range 2 {
-		if err := writeAll(w, next); !strings.Contains(fmt.Sprint(err), "it is unknown which columns") {
-			t.Fatalf("got %v, want a failure that says that the columns are unknown", err)
+func (s writeOnlyStore) Get(context.Context, store.Object, io.Writer) error { return s.err }
+
+func writeWithoutReading(t *testing.T, dir, settings string, cause error, value connect.Data) error {
+	w := openDirectory(t, dir, "gregor.behaviour=0.4 format.class=parquet "+settings)
+	w.target = writeOnlyStore{w.target, cause}
+	return writeAll(w, []connect.Record{{Topic: "t", Origin: origin, Offset: int64(len(filesIn(dir))), Value: value}})
+}
+
+func inferredFilesIn(dir string) (areInferred []bool) {
+	for _, name := range filesIn(dir) {
+		areInferred = append(areInferred, assert.Must(format.IsInferred(sectionOf(assert.Must(os.ReadFile(filepath.Join(dir, name)))))))
+	}
+	return areInferred
+}
+
+func TestAnUnreadableDirectoryKeepsItsColumns(t *testing.T) {
+	typed, of05 := withParent(`{"n":1}`), records(t, `{"parent":{"n":1}}`)[0].Value
+	for _, cause := range []error{fs.ErrPermission, connect.Permanent(errors.New("access denied")), nil} {
+		for isOld, first := range map[bool]connect.Data{true: of05, false: typed} {
+			dir := t.TempDir()
+			for _, value := range []connect.Data{first, typed, typed} {
+				assert.NoError(t, writeWithoutReading(t, dir, "", cause, value))
+			}
+			assert.NoError(t, writeWithoutReading(t, dir, recursiveSetting+"=json-fields", cause, typed))
+			assert.Equal(t, fmt.Sprint("inferred columns after ", cause), inferredFilesIn(dir), []bool{isOld, isOld, isOld, false})
 		}
 	}
-	assert.NoError(t, writeAll(openDirectory(t, dir, settings+"value.converter.gregor.recursive.schemas=json-fields"), next))
+}
+
+func TestATransientErrorChoosesNoColumns(t *testing.T) {
+	dir := t.TempDir()
+	assert.NoError(t, writeWithoutReading(t, dir, "", nil, records(t, `{"parent":{"n":1}}`)[0].Value))
+	for _, settings := range []string{"", recursiveSetting + "=json-fields"} {
+		if err := writeWithoutReading(t, dir, settings, os.ErrDeadlineExceeded, withParent(`{}`)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("with %q: got %v, want the timeout", settings, err)
+		}
+	}
+}
+
+func TestAnExpiredMarkOfColumnsIsRenewed(t *testing.T) {
+	dir := t.TempDir()
+	w := openDirectory(t, dir, "gregor.behaviour=0.4 format.class=parquet")
+	for day := range 2 {
+		assert.NoError(t, os.RemoveAll(filepath.Join(dir, "_topic_ids", "t@columns")))
+		w.now = func() time.Time { return noon.AddDate(0, 0, day) }
+		assert.NoError(t, writeAll(w, []connect.Record{{Topic: "t", Origin: origin, Offset: int64(day), Value: withParent(`{"n":1}`)}}))
+	}
+	assert.NoError(t, writeWithoutReading(t, dir, "", fs.ErrPermission, withParent(`{"n":1}`)))
+	assert.Equal(t, "inferred columns", inferredFilesIn(dir), []bool{false, false, false})
 }
 
 func TestFormatsThatHandleUnsignedNumbers(t *testing.T) {

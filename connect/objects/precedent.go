@@ -191,6 +191,11 @@ func (w *writer) readLastFile(ctx context.Context, r *connect.Record, dir string
 // unreadableError is about a file that is damaged, or that the target refuses.
 type unreadableError struct{ error }
 
+// isRefusal reports whether the target would give the same error again.
+func isRefusal(err error) bool {
+	return errors.As(err, new(*connect.PermanentError)) || errors.Is(err, fs.ErrPermission)
+}
+
 func (w *writer) readObject(ctx context.Context, o store.Object, read func(*io.SectionReader) error) error {
 	copied, err := newSpool(w.spoolDir)
 	if err != nil {
@@ -199,7 +204,7 @@ func (w *writer) readObject(ctx context.Context, o store.Object, read func(*io.S
 	defer copied.remove()
 
 	refusal := w.target.Get(ctx, o, copied)
-	if refusal != nil && !errors.As(refusal, new(*connect.PermanentError)) && !errors.Is(refusal, fs.ErrPermission) {
+	if refusal != nil && !isRefusal(refusal) {
 		return refusal
 	}
 	content, err := copied.content()

@@ -28,7 +28,7 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 		task: task, format: newFormat(c, task.Budget()/4), now: time.Now, partitions: map[connect.TopicPartition]*partition{},
 		skipNull: c.String("behavior.on.null.values") == "ignore", filesPerPartition: c.Int("gregor.open.files"),
 		inferredTopics: map[string]bool{}, unexamined: map[connect.TopicPartition]int64{},
-		wantsJSONFields: c.String(recursiveSetting) == convert.RecursiveJSONFields,
+		wantsJSONFields: c.String(recursiveSetting) == convert.RecursiveJSONFields, markedTopics: map[string]time.Time{},
 	}
 	if c.Bool("report.null.values.to.dlq") && c.String("errors.tolerance") == "all" {
 		w.skipNull = false // The runtime skips a bad record too, and writes the dead letter.
@@ -75,6 +75,7 @@ type writer struct {
 	files      []*openFile // oldest first
 
 	inferredTopics map[string]bool                  // see followInferred
+	markedTopics   map[string]time.Time             // when markJSONFields last wrote each mark
 	unexamined     map[connect.TopicPartition]int64 // the committed offsets of the partitions that followInferred has yet to look at
 
 	// wantsJSONFields is set if the user has chosen the columns for a directory whose files cannot be read.

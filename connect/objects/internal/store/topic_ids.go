@@ -12,8 +12,8 @@ import (
 	"gregor/connect"
 )
 
-// markRenewal keeps a mark about as young as the newest object, for targets that delete by age.
-const markRenewal = time.Hour
+// MarkRenewal keeps a mark about as young as the newest object, for targets that delete by age.
+const MarkRenewal = time.Hour
 
 // ByTopicID returns a store that keeps the objects of topics with one name and different ids apart, since their
 // offsets overlap. The first topic marks the name as its own; the others appear in names as TOPIC@ID, and mark that.
@@ -33,6 +33,9 @@ type storedTopic struct {
 }
 
 func markDir(topic string) string { return path.Join("_topic_ids", topic) }
+
+// ColumnsMarkDir is where a sink marks which columns a topic's files have. It needs the same permissions as the marks of ids.
+func ColumnsMarkDir(topic string) string { return markDir(topic + "@columns") }
 
 func (s *topicIDStore) Claim(ctx context.Context, p connect.TopicPartition) error {
 	if s.topics[p.Topic] == nil {
@@ -69,7 +72,7 @@ func (s *topicIDStore) resolve(ctx context.Context, topic string) (*storedTopic,
 }
 
 func (s *topicIDStore) renewMark(ctx context.Context, t *storedTopic) (err error) {
-	if time.Since(t.marked) > markRenewal {
+	if time.Since(t.marked) > MarkRenewal {
 		if err = s.Mark(ctx, markDir(t.name), t.id); err == nil {
 			t.marked = time.Now()
 		}

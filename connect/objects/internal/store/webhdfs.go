@@ -132,6 +132,8 @@ func (w *webHDFS) send(ctx context.Context, method, address string, content tran
 	switch {
 	case r.RemoteException.Exception == "FileNotFoundException":
 		return r, fmt.Errorf("%s: %w", what, fs.ErrNotExist)
+	case r.RemoteException.Exception == "AccessControlException":
+		return r, fmt.Errorf("%s: %s %s: %w", what, resp.Status, message, fs.ErrPermission)
 	case r.status == http.StatusUnauthorized:
 		return r, connect.Permanent(fmt.Errorf("%s: the credentials were refused; check hdfs.authentication.kerberos and hdfs.user", what))
 	case r.status >= http.StatusBadRequest:

@@ -204,6 +204,7 @@ func TestWebHDFSRefusals(t *testing.T) {
 		{"op=LISTSTATUS", http.StatusOK, "<html>", "the response is not WebHDFS"},
 		{"op=LISTSTATUS", http.StatusOK, "{}", "has no listing"},
 		{"op=CREATE", http.StatusForbidden, `{"RemoteException":{"message":"Permission denied\n\tat a"}}`, "403 Forbidden Permission denied"},
+		{"op=CREATE", http.StatusForbidden, `{"RemoteException":{"exception":"AccessControlException"}}`, "permission denied"},
 		{"op=CREATE", http.StatusCreated, "", "expected a redirect to a DataNode"},
 		{"namenoderpcaddress", http.StatusAccepted, "", "the DataNode answered with status 202"},
 		{"op=RENAME", http.StatusOK, `{"boolean":false}`, "the NameNode refused op=RENAME"},
