@@ -4,6 +4,7 @@ package offsets
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -31,4 +32,14 @@ func TestWorkersShareTheirSeenTopics(t *testing.T) {
 	remember("other", "one", "d")
 	assert.NoError(t, s.Forget(t.Context(), "sink"))
 	assert.Equal(t, "topics after a deletion", remember("sink", "one")+remember("other", "one"), "[][d]")
+}
+
+func TestAnUnusablePathHasNoSeenTopics(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	assert.NoError(t, os.WriteFile(file, nil, 0o600))
+
+	s := SeenTopicsBeside(filepath.Join(file, "offsets"))
+	assert.Equal(t, "topics", len(assert.Must(s.Remember(t.Context(), "sink", "one", nil))), 0)
+	_, err := s.Remember(t.Context(), "sink", "one", []string{"a"})
+	assert.Equal(t, "storing fails", err != nil, true)
 }
