@@ -158,7 +158,7 @@ func (w *topicWriter) acceptGap(gap error) error {
 // reportGap precedes anything that could let the monitor call the table complete.
 func (w *topicWriter) reportGap() {
 	now := tableState{
-		name: w.name, hasGap: w.table.HasGap(), hasSkipped: w.table.HasSkipped(), awaitsSnapshot: w.table.AwaitsSourceSnapshot(),
+		name: w.name, hasGap: w.table.HasGap(), hasSkipped: w.table.HasSkipped(), awaitsSnapshot: w.awaitsSnapshot(),
 	}
 	isNews := false
 	for partition := range w.partitions {

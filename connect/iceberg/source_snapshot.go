@@ -4,9 +4,11 @@ package iceberg
 
 import (
 	"slices"
+	"strings"
 
 	"gregor/connect"
 	"gregor/connect/iceberg/internal/rows"
+	"gregor/connect/iceberg/internal/table"
 	"gregor/internal/service/connect/tablesink"
 )
 
@@ -31,23 +33,72 @@ func (w *topicWriter) lookForSnapshot(r *connect.Record, change rows.Change) {
 		return
 	}
 
-	w.table.ExpectSourceSnapshot()
-	if w.table.AwaitsSourceSnapshot() && showsWholeTable(r, change) {
-		w.table.NoteSourceSnapshot()
+	state := w.table.SourceSnapshot()
+	if state == "" && w.table.IsNew() {
+		state = table.SnapshotUnknown
 	}
+	w.table.SetSourceSnapshot(evidenceOf(r, change).follow(state, w.completeMark))
 }
 
-// showsWholeTable does not trust an incremental snapshot, which may have a filter or have begun in the deleted topic.
-func showsWholeTable(r *connect.Record, change rows.Change) bool {
-	switch member(member(r.Value.Value, "source"), "snapshot") {
-	case "first", "first_in_data_collection":
-		return true
-	case "last", "last_in_data_collection":
-		if r.Offset == 0 { // The only row of a table is marked as the last one.
-			return true
+// awaitsSnapshot includes a topic without records, which may be one of change events that was just created again.
+func (w *topicWriter) awaitsSnapshot() bool {
+	if state := w.table.SourceSnapshot(); state != "" {
+		return state != table.SnapshotSeen
+	}
+	isEmpty := w.table.IsNew() && !w.table.Pending().Any
+	return w.upserts && isEmpty && w.task.config.String(rows.EnvelopeSetting) != string(rows.NoEnvelope)
+}
+
+// evidence is what a change event says about its topic.
+type evidence struct {
+	// isStart is set if the table needs no earlier record.
+	isStart bool
+	// mark is a value of tablesink.WholeTableHeader. Without that header, it is derived from source.snapshot.
+	mark string
+}
+
+// evidenceOf does not trust an incremental snapshot without the header, which may have a filter or have begun in a deleted topic.
+func evidenceOf(r *connect.Record, change rows.Change) evidence {
+	snapshot, _ := member(member(r.Value.Value, "source"), "snapshot").(string)
+	e := evidence{isStart: change.Op == rows.Truncate || strings.HasPrefix(snapshot, "first"), mark: tablesink.TableComplete}
+	for _, h := range r.Headers {
+		if h.Key == tablesink.WholeTableHeader {
+			e.mark = textOf(h.Data)
+			return e
 		}
 	}
-	return change.Op == rows.Truncate || hasHeader(r, tablesink.WholeTableHeader)
+
+	switch snapshot {
+	case "true", "first_in_data_collection": // The mark "first" may be on a table's only row.
+		e.mark = tablesink.TableFilling
+	case "last", "last_in_data_collection": // So may these.
+		e.isStart = r.Offset == 0
+	}
+	return e
+}
+
+// follow trusts the end of a snapshot for another topic, such as the source of a mirror, only if this topic has its start too.
+func (e evidence) follow(state table.SourceSnapshot, completeMark string) table.SourceSnapshot {
+	switch {
+	case e.mark == completeMark:
+		return table.SnapshotSeen
+	case !e.isStart && (state == "" || state == table.SnapshotUnknown):
+		return state
+	case e.mark == tablesink.TableFilling:
+		return table.SnapshotBegun
+	case strings.HasPrefix(e.mark, tablesink.TableComplete):
+		return table.SnapshotSeen
+	}
+	return state
+}
+
+// textOf accepts what any header converter makes of a text.
+func textOf(d connect.Data) string {
+	if raw, ok := d.Value.([]byte); ok {
+		return string(raw)
+	}
+	text, _ := d.Value.(string)
+	return text
 }
 
 func member(object any, name string) any {

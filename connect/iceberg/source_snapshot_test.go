@@ -34,7 +34,7 @@ func TestChangesWithoutASnapshotAreNotCalledComplete(t *testing.T) {
 		"a snapshot of one row":   {event("r", "last"), insert, "", false},
 		"a later snapshot":        {insert, event("r", "first"), "", false},
 		"a TRUNCATE":              {insert, event("t", "false"), "", false},
-		"a table that was empty":  {insert, insert, "__gregor.whole.table", false},
+		"a snapshot under way":    {event("r", "first"), event("r", "true"), "", true},
 		"other records":           {`1={"v":"a"}`, `1=`, "", false},
 	} {
 		r := newRig(t, 1, "mode=upsert schemaless.events.handling=accept")
@@ -50,5 +50,41 @@ func TestChangesWithoutASnapshotAreNotCalledComplete(t *testing.T) {
 		assert.Must(r.start())
 		assert.Equal(t, name+": unknown after a restart", r.namesTable(), c.isUnknown)
 		assert.Equal(t, name+": a gap", r.showsGap(), false)
+	}
+}
+
+func TestATableIsCompleteOnlyWhileItsSourceSaysSo(t *testing.T) {
+	type step struct {
+		op, mark, header string
+		isUnknown        bool
+	}
+	for name, steps := range map[string][]step{
+		"a table that was empty": {{"c", "false", "complete:id", false}},
+		"an interrupted snapshot": {
+			{"r", "first", "filling", true}, {"u", "false", "unchanged", true}, {"r", "last", "complete:id", false},
+			{"u", "false", "unchanged", false},
+		},
+		"a topic that was created again": {
+			{"u", "false", "complete:old", true}, {"r", "incremental", "filling", true}, {"r", "incremental", "complete:id", false},
+		},
+		"a topic that was lost during a refill":   {{"r", "incremental", "filling", true}, {"r", "incremental", "complete:old", true}},
+		"a topic with the last row of a snapshot": {{"r", "last", "complete:old", true}},
+		"a truncated partition": {
+			{"c", "false", "complete:id", false}, {"t", "incremental", "filling", true}, {"r", "incremental", "complete:id", false},
+		},
+		"a mirror": {{"r", "first", "filling", true}, {"r", "last", "complete:other", false}},
+	} {
+		r := newRig(t, 1, "mode=upsert schemaless.events.handling=accept")
+		assert.Must(r.start())
+		assert.Equal(t, name+": unknown while the topic is empty", r.namesTable(), true)
+		for _, s := range steps {
+			records := r.records(0, fmt.Sprintf(`1={"op":%q,"source":{"snapshot":%q},"after":{"v":"a"}}`, s.op, s.mark))
+			records[0].Headers = []connect.Header{{Key: "__gregor.whole.table", Data: connect.Data{Value: s.header}}}
+			assert.NoError(t, r.task.Write(t.Context(), records))
+			assert.NoError(t, r.commit(0))
+			assert.Equal(t, fmt.Sprint(name, s), r.namesTable(), s.isUnknown)
+			assert.Must(r.start())
+			assert.Equal(t, fmt.Sprint(name, s, " after a restart"), r.namesTable(), s.isUnknown)
+		}
 	}
 }

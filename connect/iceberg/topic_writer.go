@@ -36,6 +36,8 @@ type topicWriter struct {
 	upserts bool
 	// name is that of the table, with its namespace.
 	name string
+	// completeMark is the value of tablesink.WholeTableHeader that vouches for this very topic.
+	completeMark string
 
 	table *table.Writer
 	keys  *keyRecorder
@@ -68,6 +70,7 @@ func (t *task) openTopic(ctx context.Context, topic string, newTopics int) (_ *t
 	w := &topicWriter{
 		task: t, topic: topic, upserts: c.String(modeSetting) == modeUpsert, keys: &keyRecorder{Catalog: t.lake.catalog},
 		shapes: map[*rows.Layout]*table.Shape{}, partitions: map[int32]*position{}, name: tableName(c, topic).String(),
+		completeMark: tablesink.TableComplete + t.TopicID(topic),
 	}
 	w.bufferBytes, err = t.reserveBuffer(newTopics)
 	if err != nil {

@@ -2,28 +2,29 @@
 
 package table
 
-// sourceSnapshotProperty says whether a table of change events is known to have the rows that its source had before the first change.
-// Tables of other records and those of release 0.5 lack the property.
+const sourceSnapshotProperty = "gregor.source-snapshot"
+
+// SourceSnapshot says whether a table of change events is known to have all rows of its source.
+// It is empty for tables of other records and for those of release 0.5.
+type SourceSnapshot string
+
+// The topic shows no snapshot, the start of one that is under way, or a whole one.
 const (
-	sourceSnapshotProperty = "gregor.source-snapshot"
-	snapshotUnknown        = "unknown"
-	snapshotSeen           = "seen"
+	SnapshotUnknown SourceSnapshot = "unknown"
+	SnapshotBegun   SourceSnapshot = "begun"
+	SnapshotSeen    SourceSnapshot = "seen"
 )
 
-// ExpectSourceSnapshot precedes a change event. It has an effect only before the table's first commit.
-func (w *Writer) ExpectSourceSnapshot() {
-	if w.sourceSnapshot == "" && len(w.progress.Offsets) == 0 {
-		w.sourceSnapshot = snapshotUnknown
-	}
-}
+// SetSourceSnapshot sets the value that the next commit stores.
+func (w *Writer) SetSourceSnapshot(s SourceSnapshot) { w.sourceSnapshot = s }
 
-// NoteSourceSnapshot says that the topic has all rows of the source. The next commit stores that.
-func (w *Writer) NoteSourceSnapshot() { w.sourceSnapshot = snapshotSeen }
-
-// AwaitsSourceSnapshot reports whether a Writer has expected a snapshot, and none has noted one.
-func (w *Writer) AwaitsSourceSnapshot() bool {
+// SourceSnapshot returns the value that was last set or stored.
+func (w *Writer) SourceSnapshot() SourceSnapshot {
 	if w.sourceSnapshot == "" && w.table != nil {
-		return w.table.Metadata.Properties[sourceSnapshotProperty] == snapshotUnknown
+		return SourceSnapshot(w.table.Metadata.Properties[sourceSnapshotProperty])
 	}
-	return w.sourceSnapshot == snapshotUnknown
+	return w.sourceSnapshot
 }
+
+// IsNew reports whether the table has stored no offset yet.
+func (w *Writer) IsNew() bool { return len(w.progress.Offsets) == 0 }

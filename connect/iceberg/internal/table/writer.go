@@ -46,7 +46,7 @@ type Writer struct {
 	// hasNewSkip is set by NoteSkipped.
 	hasNewSkip bool
 	// sourceSnapshot is the value of sourceSnapshotProperty to store, or empty.
-	sourceSnapshot string
+	sourceSnapshot SourceSnapshot
 
 	positions map[int32]*position
 	// batch has what is not committed, or is nil.
@@ -185,7 +185,7 @@ func (w *Writer) identity() map[string]string {
 		properties[partitionsProperty] = propertyText(count)
 	}
 	if w.sourceSnapshot != "" {
-		properties[sourceSnapshotProperty] = w.sourceSnapshot
+		properties[sourceSnapshotProperty] = string(w.sourceSnapshot)
 	}
 	if w.hasNewSkip {
 		properties[skippedProperty] = "true"

@@ -248,7 +248,7 @@ func (c *capture) newCatalog(s *session) *catalog {
 // Put implements event.Output.
 func (c *capture) Put(records []connect.Record, at *offset.Offset, size int) error {
 	at.Incremental = c.backlog
-	return c.queue.put(c.ctx, c.watchTopics(records), at, size)
+	return c.queue.put(c.ctx, c.watchTopics(records, at.Snapshot), at, size)
 }
 
 // Reject implements event.Output.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/connect/sql/internal/cdc/offset"
 	"gregor/internal/service/connect/kafkaclient"
 	"gregor/internal/service/connect/tablesink"
 )
@@ -23,9 +24,7 @@ import (
 
 const topicLookupTimeout = 10 * time.Second
 
-var wholeTableMark = connect.Header{
-	Key: tablesink.WholeTableHeader, Data: connect.Data{Schema: &connect.Schema{Kind: connect.KindString}, Value: "true"},
-}
+var markSchema = &connect.Schema{Kind: connect.KindString}
 
 // topicWatch belongs to the capture's goroutine.
 type topicWatch struct {
@@ -46,7 +45,7 @@ func (o *options) newTopicWatch(t connect.Task) *topicWatch {
 }
 
 // watchTopics marks the records of whole tables, and appends the positions that store the ids of new topics.
-func (c *capture) watchTopics(records []connect.Record) []connect.Record {
+func (c *capture) watchTopics(records []connect.Record, initial *offset.Progress) []connect.Record {
 	if c.watch == nil {
 		return records
 	}
@@ -59,11 +58,37 @@ func (c *capture) watchTopics(records []connect.Record) []connect.Record {
 		}
 
 		// Release 0.5 could not follow TRUNCATE, so the records of its connectors stay as they are.
-		if d := c.known[c.watch.tables[r.Topic]]; c.FollowsTruncate && d.IsWhole && d.TopicID != "" {
-			r.Headers = append(slices.Clip(r.Headers), wholeTableMark)
+		if d := c.known[c.watch.tables[r.Topic]]; c.FollowsTruncate && d.IsWhole {
+			mark := connect.Data{Schema: markSchema, Value: d.completeness(records[i:], initial)}
+			r.Headers = append(slices.Clip(r.Headers), connect.Header{Key: tablesink.WholeTableHeader, Data: mark})
 		}
 	}
 	return append(slices.Clip(records), positions...)
+}
+
+// completeness returns the value of tablesink.WholeTableHeader for the first of some records that are stored together.
+// The definition and the progress of the initial snapshot are those behind all of the records.
+func (d definition) completeness(records []connect.Record, initial *offset.Progress) string {
+	switch r := &records[0]; {
+	case d.Unread:
+		return tablesink.TableFilling
+	case initial != nil && !isOfSnapshot(r): // An interrupted snapshot sends the changes of read and unread tables before it goes on.
+		return tablesink.TableUnchanged
+	case initial != nil && (initial.Key != nil || initial.Partial):
+		return tablesink.TableFilling
+	case len(records) > 1 && records[1].Topic == r.Topic && isOfSnapshot(r): // The last chunk has more rows.
+		return tablesink.TableFilling
+	}
+	return tablesink.TableComplete + d.TopicID
+}
+
+func isOfSnapshot(r *connect.Record) bool {
+	envelope, ok := r.Value.Value.(connect.Struct)
+	if !ok {
+		return false
+	}
+	source, ok := envelope.Get("source").(connect.Struct)
+	return ok && source.Get("snapshot") != nil && source.Get("snapshot") != "false"
 }
 
 func (c *capture) beginTopic(topic string) []connect.Record {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/connect/sql/internal/cdc/offset"
 	"gregor/internal/testing/assert"
 )
 
@@ -73,4 +74,30 @@ func TestOnlyWholeTablesAreMarked(t *testing.T) {
 		records := r.want("c7")
 		assert.Equal(t, setting, strings.Contains(fmt.Sprint(records[len(records)-1].Headers), "__gregor.whole.table"), want)
 	}
+}
+
+func TestOnlyTheLastRowOfASnapshotCompletesItsTopic(t *testing.T) {
+	r := newExactCopy(t, 1, 2, 3, 4).start(recipe...)
+	for _, last := range []string{"complete:1", "complete:2"} {
+		var marks []any
+		for _, record := range r.want("r1", "r2", "r3", "r4") {
+			if n := len(record.Headers); n > 0 {
+				marks = append(marks, record.Headers[n-1].Data.Value)
+			}
+		}
+		assert.Equal(t, "marks", marks, []any{"filling", "filling", "filling", last})
+		r.mode.topic.id.Store(2)
+	}
+}
+
+func TestWhatAChangeSaysAboutItsTopic(t *testing.T) {
+	r := newExactCopy(t).start(recipe...)
+	assert.NoError(t, r.read())
+	r.commit(7, itemsOID, "items", "7")
+	records := r.want("c7")
+	changes := []connect.Record{records[len(records)-1], records[len(records)-1]}
+
+	assert.Equal(t, "in the stream", definition{TopicID: "1"}.completeness(changes, nil), "complete:1")
+	assert.Equal(t, "during a refill", definition{Unread: true}.completeness(changes, nil), "filling")
+	assert.Equal(t, "during an interrupted snapshot", definition{}.completeness(changes, &offset.Progress{Table: 1}), "unchanged")
 }

@@ -29,6 +29,17 @@ type Sink interface {
 // topic were deleted and created again.
 const WholeTableHeader = "__gregor.whole.table"
 
+// The values of WholeTableHeader describe the topic up to and including their record.
+const (
+	// TableFilling means that a snapshot has more rows to send.
+	TableFilling = "filling"
+	// TableUnchanged means that the previous record's value still holds.
+	TableUnchanged = "unchanged"
+	// TableComplete precedes the id of the topic that has got all rows, if the source knows it. A record can reach a later topic of
+	// that name before the source notices.
+	TableComplete = "complete:"
+)
+
 // ErrNoTable means that a topic has no table yet.
 var ErrNoTable = errors.New("the topic has no table")
 
@@ -151,7 +162,8 @@ func (n TableNames) GapNote() string {
 
 // SnapshotNote describes WithoutSnapshot.
 func (n TableNames) SnapshotNote() string {
-	return "it is unknown whether a table has all rows of its source, because its topic shows no whole snapshot (" + n.WithoutSnapshot + ")"
+	return "it is unknown whether a table has all rows of its source, because its topic shows no finished snapshot (" +
+		n.WithoutSnapshot + ")"
 }
 
 // Age returns that of the oldest record, or 0 if there is none.

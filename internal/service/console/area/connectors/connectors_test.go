@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package connectors
+
+import (
+	"testing"
+
+	"gregor/internal/service/connect/rest"
+	"gregor/internal/service/connect/tablesink"
+	"gregor/internal/testing/assert"
+)
+
+func TestTheLabelOfATaskWithTables(t *testing.T) {
+	unknown := tablesink.TableNames{WithoutSnapshot: "default.t"}
+	for label, c := range map[string]struct {
+		state    string
+		progress rest.Progress
+	}{
+		"Running":              {"RUNNING", rest.Progress{}},
+		"Completeness unknown": {"RUNNING", rest.Progress{TableNames: unknown}},
+		"Skipped records":      {"RUNNING", rest.Progress{HasSkipped: true}},
+		"Table has a gap":      {"RUNNING", rest.Progress{TableNames: unknown, HasGap: true}},
+		"Behind":               {"RUNNING", rest.Progress{TableNames: unknown, Behind: true, PendingAgeMs: new(int64(1))}},
+		"Failed":               {"FAILED", rest.Progress{TableNames: unknown}},
+	} {
+		c.progress.HasTables = true
+		var s rest.JobStatus
+		s.State, s.Progress = c.state, &c.progress
+		assert.Equal(t, "label", connectorJobOf("task 0", s).Health.State, label)
+	}
+}
