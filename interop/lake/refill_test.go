@@ -32,8 +32,10 @@ func TestTheRecipeRefillsACopy(t *testing.T) {
 		d.sql(statements)
 		c := d.content()
 		w.awaitRows(t, p.table(d.tableName(suffix)), c.columns, c.rows, "sink"+suffix)
-		_, status := w.call(http.MethodGet, "/gregor/status", nil)
-		assert.Equal(t, "a doubt in "+string(status), strings.Contains(string(status), "no_snapshot_tables"), false)
+		await.True(t, "a status without a doubt", func() bool {
+			_, status := w.call(http.MethodGet, "/gregor/status", nil)
+			return strings.Contains(string(status), "has_tables") && !strings.Contains(string(status), "no_snapshot_tables")
+		})
 	}
 	w.apply(t, "sink", d.sink(p, ""))
 	follow("", "INSERT INTO customers SELECT generate_series(1, 99)")

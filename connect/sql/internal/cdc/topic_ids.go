@@ -139,7 +139,7 @@ func (c *capture) addTopicIDs(current map[string]definition) {
 		d.TopicID = ids[topics[i]]
 		current[id] = d
 		if c.known[id].hasLostTopic(d) {
-			c.task.Log().Warn("the topic was deleted and created again, so its table is read again", "topic", topics[i])
+			c.task.Log().Warn("the topic was created again, was restored or is in another cluster, so its table is read again", "topic", topics[i])
 		}
 	}
 }
