@@ -25,6 +25,21 @@ type Sink interface {
 	LoadTable(ctx context.Context, c connect.Config, topic string) (Metadata, error)
 }
 
+// WholeTableHeader is on a change event whose source sends every row of its table to this very topic, and would do so again if the
+// topic were deleted and created again.
+const WholeTableHeader = "__gregor.whole.table"
+
+// The values of WholeTableHeader describe the topic up to and including their record.
+const (
+	// TableFilling means that a snapshot has more rows to send.
+	TableFilling = "filling"
+	// TableUnchanged means that the previous record's value still holds.
+	TableUnchanged = "unchanged"
+	// TableComplete precedes the id of the topic that has got all rows, if the source knows it. A record can reach a later topic of
+	// that name before the source notices.
+	TableComplete = "complete:"
+)
+
 // ErrNoTable means that a topic has no table yet.
 var ErrNoTable = errors.New("the topic has no table")
 
@@ -121,11 +136,34 @@ type Cleanup struct {
 type Backlog struct {
 	// HasGap is set if a table may differ from its source permanently. State covers only the records that the topics still have.
 	HasGap bool
+	Names  TableNames
 	// HasSkipped is set if a table lacks bad records that errors.tolerance has skipped.
 	HasSkipped bool
 	State      State
 	// Oldest is the time of the oldest such record. It is zero unless State is Pending or later.
 	Oldest time.Time
+}
+
+// TableNames names the tables that need attention. Each member is a short text for people, or empty.
+type TableNames struct {
+	WithGap string `json:"gap_tables,omitempty"`
+	// WithoutSnapshot are tables of change events for which it is unknown whether their topics have all rows of the source.
+	WithoutSnapshot string `json:"no_snapshot_tables,omitempty"`
+}
+
+// GapNote describes a gap.
+func (n TableNames) GapNote() string {
+	const note = "a table has a gap and may differ from its source"
+	if n.WithGap == "" {
+		return note
+	}
+	return note + " (" + n.WithGap + ")"
+}
+
+// SnapshotNote describes WithoutSnapshot.
+func (n TableNames) SnapshotNote() string {
+	return "it is unknown whether a table has all rows of its source, because its topic shows no finished snapshot (" +
+		n.WithoutSnapshot + ")"
 }
 
 // Age returns that of the oldest record, or 0 if there is none.
