@@ -27,11 +27,13 @@ func rivals(t *trial) {
 	syscall.Sync()
 
 	g.cache()
-	t.compare("Read 20 cached events",
-		side{"PostgreSQL", p.server, p.reader(anyOf(entities))},
-		side{"Gregor", g.server, g.reader("events", anyOf(entities), eventsPerEntity)},
-		side{"Gregor, written in batches of 100", g.server, g.reader("batched", anyOf(entities), eventsPerEntity)},
-		side{"NATS JetStream", j.server, j.reader(anyOf(entities))})
+	for _, among := range []int{entities, hotEntities} {
+		t.compare(fmt.Sprintf("Read one of %d entities", among),
+			side{"PostgreSQL", p.server, p.reader(anyOf(among))},
+			side{"Gregor", g.server, g.reader("events", anyOf(among), eventsPerEntity)},
+			side{"Gregor, written in batches of 100", g.server, g.reader("batched", anyOf(among), eventsPerEntity)},
+			side{"NATS JetStream", j.server, j.reader(anyOf(among))})
+	}
 	fmt.Printf("\nAnonymous memory: Gregor %.0f MiB, NATS %.0f MiB\n", proc.Status(g.pids[0], "RssAnon"), proc.Status(j.pids[0], "RssAnon"))
 
 	toGregor := writer{lastPositions(order), g.appendAfter}
