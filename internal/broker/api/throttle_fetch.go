@@ -71,8 +71,14 @@ func (s *fetchState) throttleReply() {
 	if s.quota.conn != nil {
 		s.quota.conn.Mute(wait)
 	}
+
+	// A search has spent its time already. If it takes longer than the quota of a window, each repetition would be withheld too.
+	withholdsForTime := forTime > 0 && !s.request.readsByKey()
+	if forBytes <= 0 && !withholdsForTime {
+		return
+	}
 	q.Fetch.TakeBack(who.user, who.id, bytes, now)
-	if bytes > q.Fetch.Largest(who.user, who.id) && q.Fetch.Record(who.user, who.id, 0, now) == 0 && forTime == 0 {
+	if bytes > q.Fetch.Largest(who.user, who.id) && q.Fetch.Record(who.user, who.id, 0, now) == 0 && !withholdsForTime {
 		// Differs from Kafka: one batch that is larger than the quota of a whole window is sent, and
 		// the client waits afterwards. Otherwise it would never get it.
 		q.Fetch.Record(who.user, who.id, bytes, now)

@@ -104,7 +104,7 @@ func (p *Partition) checkRecords(c *TopicConfig, v batch.View, acks int16, right
 	rules := c.Rules
 	rules.InflateAll = rules.InflateAll || isConditional
 	rules.Now = p.table.config.Now().UnixMilli()
-	if !rules.Compacted && !isConditional && rules.MaxInflated == 0 {
+	if !rules.Compacted && !c.Keys.Indexed() && rules.MaxInflated == 0 {
 		// The limit grows with max.message.bytes, except where the cleaner or the index has to hold a whole body in memory.
 		rules.MaxInflated = max(batch.DefaultMaxInflated, maxRatio*min(c.MaxMessageBytes, math.MaxInt32/maxRatio))
 	}
@@ -117,7 +117,7 @@ func (p *Partition) checkRecords(c *TopicConfig, v batch.View, acks int16, right
 	}
 
 	b := checkedBatch{view: v}
-	if info.HasConditions {
+	if info.HasConditions && (isConditional || !c.StoresConditionHeaders) {
 		err = p.checkWriter(c, v, acks, rights)
 	}
 	if err == nil && isConditional {

@@ -16,6 +16,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -128,6 +129,10 @@ func (p *Partition) judge(b *checkedBatch, log *storage.Log, epoch int32, commit
 	}
 
 	start := p.startOf(log)
+	if slices.ContainsFunc(b.conditions, func(c verdict.Condition) bool { return c.HasNewerRecord() && c.Last < start }) {
+		return errSearchOutdated // The search has stopped at a conflict that retention has since removed.
+	}
+
 	err = verdict.Judge(b.conditions, start, end)
 	if conflict, ok := errors.AsType[*verdict.Conflict](err); ok {
 		seen := Result{BaseOffset: -1, LastOffset: end - 1, LogAppendTime: -1, LogStart: start, LeaderEpoch: epoch, Uncommitted: commit}
@@ -142,7 +147,8 @@ func (p *Partition) judge(b *checkedBatch, log *storage.Log, epoch int32, commit
 	return err
 }
 
-// findLastRecords sets Last in each condition whose key has a record in the offsets [from, upTo).
+// findLastRecords sets Last in each condition whose key has a record in the offsets [from, upTo). It stops at the
+// first conflict, because a batch that has lost to a similar one would read the winner again for each of its keys.
 func (p *Partition) findLastRecords(conditions []verdict.Condition, from, upTo int64, wait lookupWait) error {
 	from = max(from, p.LogStart())
 	if from >= upTo {
@@ -162,7 +168,7 @@ func (p *Partition) findLastRecords(conditions []verdict.Condition, from, upTo i
 		if loss := p.checkNoLoss(max(first, c.Last), upTo); loss != nil {
 			return loss
 		}
-		if err != nil {
+		if err != nil || c.HasNewerRecord() {
 			return err
 		}
 	}

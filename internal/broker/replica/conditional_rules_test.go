@@ -34,6 +34,8 @@ var appendRules = []appendRule{
 		"TestConditionsSeeAnAppendThatIsUnderWay"},
 	{"a new epoch starts the search again", "conditional.go", "epoch != b.search.epoch || p.KeyHistory() != b.search.history",
 		"(OLD) && !OMITTED", "TestConditionsAreSearchedAgainInANewEpoch"},
+	{"an expired conflict starts the search again", "conditional.go", "c.Last < start", "OLD && !OMITTED",
+		"TestConditionsAreSearchedAgainWhenAConflictExpires"},
 	{"a conflict names the log end", "conditional.go", "seen := Result{", "if OMITTED { end = p.hw.Load() }\nOLD",
 		"TestConditionsSeeUncommittedRecords"},
 	{"a conflict waits for the commit", "../api/produce.go", "errors.AsType[*replica.Conflict](err); ok", "OLD && !OMITTED",

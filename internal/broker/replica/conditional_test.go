@@ -319,3 +319,40 @@ func TestConditionsGiveEachOffsetOneSuccessor(t *testing.T) {
 		assert.Equal(t, fmt.Sprint("records in the chain of key ", key), length, 4*writers)
 	}
 }
+
+// expectingNewKeys builds a batch that expects each of the keys from 0 to count-1 to be new.
+func expectingNewKeys(count int) []byte {
+	return expecting(fmt.Sprint(count-1), expect.None, func(b *batch.Builder) {
+		for key := range count - 1 {
+			b.Append(1, fmt.Append(nil, key), nil, batch.Header{Key: expect.Header, Value: expect.Format(expect.None)})
+		}
+	})
+}
+
+func TestConditionsAreSearchedOnlyUpToTheFirstConflict(t *testing.T) {
+	t.Parallel()
+	disk := vfs.NewFaulty(vfs.NewMem())
+	_, p := conditionalWorld(t, disk)
+	loser := afterFirstStep(t, p, expectingNewKeys(1000))
+	wantOutcome(t, "the winner", p, expectingNewKeys(1000), "offset 999")
+
+	var reads atomic.Int64
+	disk.Add(vfs.Rule{Ops: vfs.OpRead, Path: "*.log", Before: func(vfs.Call) { reads.Add(1) }})
+	assert.Equal(t, "the loser", appendOutcome(p.append(loser, -1, asReader)), "conflict with 0")
+	if n := reads.Load(); n > 50 {
+		t.Errorf("the loser has read the log %d times while it held up other writers, want at most 50", n)
+	}
+}
+
+func TestConditionsAreSearchedAgainWhenAConflictExpires(t *testing.T) {
+	t.Parallel()
+	w, p := conditionalWorld(t, vfs.NewMem())
+	w.produce(p, expecting("0", noCondition), -1)
+	w.produce(p, expecting("1", noCondition), -1)
+	slow := afterFirstStep(t, p, expectingNewKeys(2))
+
+	assert.Must(p.DeleteRecords(1))
+	_, err := p.append(slow, -1, asReader)
+	assert.Equal(t, "the first search is outdated", errors.Is(err, errSearchOutdated), true)
+	assert.Equal(t, "the second search", appendOutcome(p.appendIfExpected(slow, -1, asReader)), "conflict with 1")
+}

@@ -59,10 +59,10 @@ func (k *keyLog) ExplainsGap(first, next int64) bool {
 	if k.log.MayBeCompacted(next) {
 		return true
 	}
-	// The replica that uploaded the range may have compacted further than this one. An upload passes
-	// over no other gap, unless all replicas share that gap.
+	// The replica that uploaded the range may have compacted further than this one. Without any sign
+	// of compaction the gap counts as a loss, because a new replica has no note of the gaps that all replicas shared.
 	isCold := k.p.Tiered() != nil && first < k.log.Start()
-	return isCold && !k.p.gapRepair(k.log).Shared(storage.LostRecords{First: first, Next: next})
+	return isCold && k.log.CompactedBelow() > 0 && !k.p.gapRepair(k.log).Shared(storage.LostRecords{First: first, Next: next})
 }
 
 func (k *keyLog) request(from int64, maxBytes int) ReadRequest {

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/expect"
 	"gregor/internal/protocol/extension"
 	"gregor/internal/testing/assert"
 )
@@ -169,6 +170,82 @@ func TestReadByKeyNoticesACopiedLoss(t *testing.T) {
 	for from, want := range map[int64]string{0: "CORRUPT_MESSAGE", 3: "CORRUPT_MESSAGE", 5: "[5]"} {
 		assert.Equal(t, fmt.Sprint("from offset ", from), pageOfKey(p, "k", from), want)
 	}
+}
+
+// In a compacted log, only the list of lost records tells a loss from compaction.
+func TestReadByKeyKnowsOfALossAfterAMove(t *testing.T) {
+	t.Parallel()
+	withIndexedLog(t, 5, func(x *indexedLog) {
+		x.write("a", 0, 60)
+		assert.NoError(x.t, x.log().Flush())
+		assert.NoError(x.t, x.log().NoteCompacted(60))
+		x.settle()
+		flip(x.t, x.fs, assert.Must(x.log().Segments())[0].Path, int64(4*len(x.batch("a", 0))-2))
+		_ = x.log().CheckSegment(0)
+		assert.Must(x.log().Repair(0, func(h storage.Hole, add func(batch.View) error) (bool, error) {
+			return true, add(assert.Must(storage.Placeholder(h.First, h.Next, 0)))
+		}))
+		x.elect(1, 1, 2)
+		x.settle()
+		assert.Equal(t, "before the move", pageOfKey(x.partition(), "b", 0), "CORRUPT_MESSAGE")
+
+		assert.NoError(x.t, x.table.Move(x.partition(), x.other(x.partition())))
+		assert.NoError(x.t, (<-x.ended).err)
+		assert.Equal(t, "after the move", pageOfKey(x.partition(), "b", 0), "CORRUPT_MESSAGE")
+	})
+}
+
+// storeWithGap has a record with the key k at offset 0, and nothing at offset 1.
+type storeWithGap struct {
+	Remote
+	records []byte
+}
+
+func (storeWithGap) Usable() bool { return false }
+
+func (s storeWithGap) Read(_ Uploaded, r ReadRequest, _, _ int64) (Read, error) {
+	if r.From > 0 {
+		return Read{Slice: storage.Slice{Next: 2}}, nil
+	}
+	return Read{Slice: storage.Slice{Bytes: s.records, N: len(s.records), Next: 1, Release: func() {}}}, nil
+}
+
+func TestReadByKeyNoticesAGapInTheStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, p := conditionalWorld(t, vfs.NewMem())
+		for _, key := range []string{"k", "x", "k"} {
+			w.produce(p, lettersBatch(t, key), -1)
+		}
+		time.Sleep(time.Second)
+		synctest.Wait()
+		w.table.config.Remote = storeWithGap{records: lettersBatch(t, "k")}
+		p.pointer.Store(&meta.Pointer{Mode: meta.ModeTiered, End: 2})
+		assert.NoError(t, p.Log().IncrementStart(2))
+		assert.NoError(t, p.keyIndex().Remove()) // It is built from the store, as on a new replica.
+		p.applyKeySetting()
+		time.Sleep(time.Second)
+
+		assert.Equal(t, "a history across the gap", pageOfKey(p, "k", 0), "CORRUPT_MESSAGE")
+		assert.Equal(t, "a history above the gap", pageOfKey(p, "k", 2), "[2]")
+		wantOutcome(t, "the key of the lost record", p, expecting("x", expect.None), "INVALID_RECORD")
+
+		assert.NoError(t, p.Log().NoteCompacted(1))
+		assert.Equal(t, "a log that another replica may have compacted further", pageOfKey(p, "k", 0), "[0 2]")
+	})
+}
+
+// A batch that a search cannot open would be an error for every key of its partition.
+func TestIndexedTopicsRefuseWhatASearchCannotOpen(t *testing.T) {
+	w := begin(t, vfs.NewMem(), 1)
+	defer w.stop()
+	p := w.topic(1, "t", 1, func(c *TopicConfig) { c.Keys, c.MaxMessageBytes, c.Rules.InflateAll = config.KeysIndexed, 8<<20, true })[0]
+	huge := expecting("a", noCondition, withCodec(batch.LZ4), func(b *batch.Builder) {
+		b.Append(1, nil, make([]byte, batch.DefaultMaxInflated))
+	})
+	wantOutcome(t, "the batch", p, huge, "MESSAGE_TOO_LARGE")
+	w.produce(p, lettersBatch(t, "k"), -1)
+	assert.Equal(t, "another key", pageOfKey(p, "k", 0), "[0]")
 }
 
 func TestReadByKeyBeginsAgainWhenItIsOvertaken(t *testing.T) {

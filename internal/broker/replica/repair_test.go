@@ -125,13 +125,18 @@ func (c *cluster) told(lost []int64) {
 	c.t.Helper()
 	for _, m := range c.all() {
 		p := m.table.Named("t", 0)
-		c.eventually("word of the repair", func() bool { d := p.Damage(); return d.Repaired+len(d.Lost) > 0 && len(d.Open) == 0 })
 		var got []int64
-		for _, r := range p.Damage().Lost {
-			for o := r.First; o < r.Next; o++ {
-				got = append(got, o)
+		c.eventually("word of the repair", func() bool {
+			d := p.Damage()
+			got = nil
+			for _, r := range d.Lost {
+				for o := r.First; o < r.Next; o++ {
+					got = append(got, o)
+				}
 			}
-		}
+			// Nothing is open between the repairs of two segments either.
+			return d.Repaired+len(d.Lost) > 0 && len(d.Open) == 0 && len(got) >= len(lost)
+		})
 		if !slices.Equal(got, lost) {
 			c.t.Errorf("node %d says that %v are lost, not %v", m.id, got, lost)
 		}

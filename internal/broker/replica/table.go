@@ -353,9 +353,9 @@ func (t *Table) applyState(p *Partition, m *meta.Partition) error {
 }
 
 // configure passes on changed settings: a topic's to that topic, the broker's
-// to all.
+// and the levels of features to all.
 func (t *Table) configure(steps *round, d *meta.Delta) {
-	names := map[string]bool{}
+	names, affectsAll := map[string]bool{}, len(d.Features) > 0
 	for _, r := range d.Configs {
 		switch r.Type {
 		case meta.TopicResource:
@@ -364,11 +364,15 @@ func (t *Table) configure(steps *round, d *meta.Delta) {
 			if r.Name != "" && r.Name != strconv.Itoa(int(t.config.NodeID)) {
 				continue // The settings are those of another broker.
 			}
-			for n := range t.topics {
-				names[n] = true
-			}
+			affectsAll = true
 		}
 	}
+	if affectsAll {
+		for n := range t.topics {
+			names[n] = true
+		}
+	}
+
 	for n := range names {
 		if d.New.Topic(n) == nil {
 			continue

@@ -45,6 +45,8 @@ type TopicConfig struct {
 	Protected bool
 	// Keys is the value of gregor.keys.
 	Keys config.KeyMode
+	// StoresConditionHeaders is set below meta.KeysLevel, where gregor.expect and gregor.together are ordinary headers.
+	StoresConditionHeaders bool
 	// Partitions is the number of partitions of a conditional topic, which never changes. It is 0 for other topics.
 	Partitions int32
 	// Import is the state of a topic whose batches come from elsewhere, or nil; see import.go.

@@ -195,6 +195,9 @@ func (l *Log) copyStateFrom(old *Log) error {
 	if err := l.NoteCompacted(old.CompactedBelow()); err != nil {
 		return err
 	}
+	if err := l.repairs.copyLostFrom(old); err != nil {
+		return err
+	}
 	l.expiry.copyTimelineFrom(old)
 
 	// No other code holds the locks of two logs.

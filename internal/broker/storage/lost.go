@@ -15,8 +15,8 @@ import (
 )
 
 // lostName is a file beside the segments of a log that names the offsets whose
-// records were damaged on every replica. It is informative only: the log has placeholders at these
-// offsets.
+// records were damaged on every replica. The log has placeholders at these offsets. In a compacted
+// log, a read by key needs the file to tell them from what compaction has removed.
 const lostName = "gregor-lost-records"
 
 // LostRecords is a range of offsets [First, Next) whose records are lost for
@@ -70,4 +70,13 @@ func (p *repairs) addLost(more []LostRecords) error {
 		b = fmt.Appendf(b, "%d %d\n", r.First, r.Next)
 	}
 	return vfs.WriteFileAtomic(p.log.dir.fs, filepath.Join(p.log.dirPath(), lostName), b)
+}
+
+// copyLostFrom takes over the list of the log that this one replaces in a move.
+func (p *repairs) copyLostFrom(old *Log) error {
+	lost, err := old.Lost()
+	if err != nil {
+		return err
+	}
+	return p.addLost(lost)
 }

@@ -39,7 +39,7 @@ type Range struct {
 	// Continues is set if the reader has the key's records before From, so that a higher log start would leave a gap.
 	Continues bool
 	// CatchUp is the end that the log had when a read of several requests began. Meanwhile a newer record can arrive and compaction
-	// can remove the key's older ones, so that the key would seem to be absent. The read therefore continues from there, once.
+	// can remove the key's older ones, so that the key would seem to be absent. The read therefore continues from there.
 	// CatchUp is 0 until it is set, and noCatchUp when it is no longer needed.
 	CatchUp int64
 }
@@ -132,8 +132,7 @@ func (c *Cursor) Step(ctx context.Context) (r *kgo.Record, _ error) {
 	}
 
 	if s.exhausted() && s.CatchUp > 0 {
-		s.From, s.To = s.CatchUp, extension.ToEnd
-		s.CatchUp, s.window = noCatchUp, 0
+		s.beginCatchUp()
 	}
 	c.searches = slices.Delete(c.searches, 0, 1)
 	if !s.exhausted() {
@@ -141,6 +140,16 @@ func (c *Cursor) Step(ctx context.Context) (r *kgo.Record, _ error) {
 		c.searches = slices.Insert(c.searches, i, s)
 	}
 	return r, nil
+}
+
+// beginCatchUp turns to the records that have arrived during the read. If those take several requests too, a look-up that has
+// no record yet catches up again. A scan does not, because it always takes several requests, and would never end in a busy topic.
+func (s *search) beginCatchUp() {
+	s.From, s.To, s.CatchUp = s.CatchUp, extension.ToEnd, 0
+	if s.Continues || s.window > 0 {
+		s.CatchUp = noCatchUp
+	}
+	s.window = 0
 }
 
 // Next returns the next record, or nil at the end.

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/protocol/expect"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
@@ -98,4 +99,20 @@ func TestLogChangesDuringARead(t *testing.T) {
 		offset, _ = first(all)
 		assert.Equal(t, "the first retained record", offset, 2)
 	})
+}
+
+func TestOnlyALookUpWithoutARecordCatchesUpAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		search
+		want int64
+	}{
+		"a look-up without a record": {search{}, 20},
+		"a look-up with a record":    {search{Range: Range{Continues: true}}, noCatchUp},
+		"a scan":                     {search{window: firstWindow}, noCatchUp},
+	} {
+		c.planCatchUp(10)
+		c.beginCatchUp()
+		c.planCatchUp(20)
+		assert.Equal(t, name, c.Range, Range{From: 10, To: extension.ToEnd, Continues: c.Continues, CatchUp: c.want})
+	}
 }

@@ -87,7 +87,7 @@ func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck S
 	if t.Remote.Tiered {
 		setLocalRetention(&c.Log, t.Remote)
 	}
-	c.Keys = t.Keys
+	c.Keys, c.StoresConditionHeaders = t.Keys, img.Level() < meta.KeysLevel
 	if topic := img.Topic(name); topic != nil && t.Keys.Conditional() {
 		c.Partitions = int32(topic.Len())
 	}

@@ -34,6 +34,7 @@ var rules = []struct{ name, file, old, new, test string }{
 	{"unindexed ranges are scanned", "keyread/search.go", "for step :=", "if !KEPT && !span.IsEmpty() { s.pass(span.First, span.Next) }\nOLD", fullScan},
 	{"a placeholder is a loss", "keyread/filter.go", "storage.IsPlaceholder(v)", "OLD && KEPT", loss},
 	{"a gap is a loss", "keyread/search.go", "!s.log.ExplainsGap(first, next)", "OLD && KEPT", loss},
+	{"a gap in the store is a loss", "key_read_log.go", "k.log.CompactedBelow() > 0", "(OLD || !KEPT)", "replica TestReadByKeyNoticesAGapInTheStore"},
 	{"a noted loss counts in a compacted log", "key_read.go", "if overlaps(r)", "OLD && KEPT", damage},
 	{"recent bytes are checked too", "key_read_log.go", "from >= k.log.Start()", "OLD && KEPT", "replica TestReadByKeySurvivesDamageAtEachByte"},
 	{"a new leader waits", "key_read.go", "hw < role.epochFrom", "OLD && KEPT", newLeader},

@@ -20,6 +20,9 @@ type Condition struct {
 // From returns the first offset that must be searched. Older records cannot change the verdict.
 func (c *Condition) From() int64 { return max(c.Expected, 0) }
 
+// HasNewerRecord tells whether a record after the expected one was found.
+func (c *Condition) HasNewerRecord() bool { return c.Last > c.Expected }
+
 // Conflict refuses a batch because the condition of one record does not hold.
 type Conflict struct {
 	expect.Conflict
@@ -27,7 +30,7 @@ type Conflict struct {
 }
 
 // Judge returns nil, a *Conflict, or a *Misuse if an expected offset does not exist yet. The log has
-// the offsets from start to before end, and each key has been searched up to end.
+// the offsets from start to before end, and each key before the first conflict has been searched up to end.
 func Judge(conditions []Condition, start, end int64) error {
 	for _, c := range conditions {
 		if c.Expected >= end {

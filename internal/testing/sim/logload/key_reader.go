@@ -93,8 +93,18 @@ func (w *Workload) readPages(at *cursor) (err error) {
 			return errors.New("the leader has not answered")
 		}
 		if len(r.cursors) == 0 {
-			return err
+			return w.unlessGapIsUnknown(at.p, err)
 		}
 	}
 	return errors.New("the last page has not come")
+}
+
+// unlessGapIsUnknown allows for a leader that has not learnt of another replica's compaction, and so cannot rule out a loss.
+func (w *Workload) unlessGapIsUnknown(p *partition, err error) error {
+	w.locked(func() {
+		if errors.Is(err, kerr.CorruptMessage) && p.log().MayHaveGapsInStore() {
+			err = nil
+		}
+	})
+	return err
 }

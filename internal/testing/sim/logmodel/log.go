@@ -172,6 +172,9 @@ func (l *Log) Allow(p Policy, now int64) {
 	}
 }
 
+// MayHaveGapsInStore tells whether a replica may have uploaded a range that it had compacted.
+func (l *Log) MayHaveGapsInStore() bool { return l.wasTiered && l.compactedBelow > 0 }
+
 // optional tells whether compaction may have removed the record at an offset.
 func (l *Log) optional(offset int64) bool {
 	r := &l.records[offset]
