@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/extension"
 	"gregor/internal/testing/sim/logmodel"
 )
 
@@ -139,6 +140,7 @@ func (s *Session) observe(req *kmsg.FetchRequest, resp *kmsg.FetchResponse, sent
 				Code: got.ErrorCode, HighWatermark: got.HighWatermark, Stable: got.LastStableOffset, Start: got.LogStartOffset,
 				Diverging: got.DivergingEpoch.EndOffset >= 0,
 			}
+			_, at.reported.AsksForKey = extension.Find(&at.asked.UnknownTags, extension.TagKeyQuery)
 			part := at.reported
 			part.Batches, part.KeyRead = got.RecordBatches, keyReadOf(&at.asked, &got)
 			for _, a := range got.AbortedTransactions {

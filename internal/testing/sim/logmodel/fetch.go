@@ -40,6 +40,8 @@ type Part struct {
 	Batches                      []byte
 	// KeyRead is set if Batches has only the records of one key.
 	KeyRead *KeyRead
+	// AsksForKey is set if the request had a query, also if the answer is an error.
+	AsksForKey bool
 }
 
 // Known is what was certain when a request was sent.
@@ -165,6 +167,8 @@ func (f *Fetch) checkError(l *Log, p *Part, known Known) error {
 	switch err {
 	case kerr.OffsetOutOfRange:
 		allowed = !known.LeaderOnly || p.Offset < l.maxStart || p.Offset > known.End
+	case kerr.CorruptMessage:
+		allowed = p.AsksForKey && l.MayHaveGapsInStore()
 	case kerr.UnsupportedCompressionType:
 		allowed = f.Version < 10
 	case kerr.OffsetMovedToTieredStorage:
