@@ -3,6 +3,8 @@
 package plan
 
 import (
+	"maps"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/broker/meta"
@@ -17,6 +19,31 @@ import (
 func keyMode(img *meta.Image, topic string) config.KeyMode {
 	value, _ := img.Settings(meta.TopicResource, topic).Get(config.TopicKeys)
 	return config.ParseKeyMode(value)
+}
+
+// addRetentionLimits makes the unlimited retention of a new conditional topic its own setting. Tools that copy topics, such as
+// Kafka's MirrorMaker, leave out defaults, so the copy would delete old records.
+func addRetentionLimits(settings map[string]string) {
+	for _, key := range config.RetentionKeys {
+		if _, own := settings[key]; !own && config.IsRetentionLimit(key) && config.IsConditional(settings[config.TopicKeys]) {
+			settings[key] = config.NoLimit
+		}
+	}
+}
+
+// keepRetentionLimits turns the removal of a conditional topic's limit into the value that addRetentionLimits gives it.
+func keepRetentionLimits(old meta.Settings, changes map[string]*string) map[string]*string {
+	if mode, _ := old.Get(config.TopicKeys); !config.IsConditional(mode) {
+		return changes
+	}
+
+	kept := maps.Clone(changes)
+	for key, value := range changes {
+		if value == nil && config.IsRetentionLimit(key) {
+			kept[key] = new(config.NoLimit)
+		}
+	}
+	return kept
 }
 
 // checkKeyMode checks gregor.keys among all settings that a new or existing resource would have.

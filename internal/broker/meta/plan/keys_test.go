@@ -116,3 +116,23 @@ func TestOnlyConditionalLogsAreAdoptedAsSuch(t *testing.T) {
 		}
 	}
 }
+
+func TestAConditionalTopicAlwaysHasItsOwnRetention(t *testing.T) {
+	t.Parallel()
+	e := env()
+	e.Schema = defaultsSchema{}
+	img, asked := with(t, cluster(t, 1), keysLevel), topic("t", 1, 1)
+	asked.Configs = []kmsg.CreateTopicsRequestTopicConfig{
+		{Name: config.TopicKeys, Value: new("conditional")}, {Name: "retention.ms", Value: new("5")},
+	}
+	_, records, err := createTopic(img, nil, &asked, e)
+	assert.NoError(t, err)
+	img = with(t, img, records...)
+	r := meta.Resource{Type: meta.TopicResource, Name: "t"}
+	want := map[string]string{config.TopicKeys: "conditional", "retention.ms": "5", "retention.bytes": "-1"}
+	assert.Equal(t, "after the creation", img.Settings(r.Type, r.Name).Map(), want)
+
+	records = assert.Must(alter(img, r, img.Settings(r.Type, r.Name), changesOf("retention.ms retention.bytes"), e.Schema))
+	want["retention.ms"] = "-1"
+	assert.Equal(t, "after the removal", with(t, img, records...).Settings(r.Type, r.Name).Map(), want)
+}

@@ -189,6 +189,7 @@ func alterAll(img *meta.Image, r *kmsg.AlterConfigsRequestResource, schema Schem
 // there, and emits what differs. A broker's settings are written even when
 // equal: tools rely on that to make a broker read its files again.
 func alter(img *meta.Image, r meta.Resource, old meta.Settings, changes map[string]*string, schema Schema) ([]meta.Record, error) {
+	changes = keepRetentionLimits(old, changes)
 	all := old.Map()
 	var records []meta.Record
 	for _, k := range sortedKeys(changes) {

@@ -182,6 +182,7 @@ func newTopicSettings(t *kmsg.CreateTopicsRequestTopic, schema Schema) (map[stri
 	if len(nulls) > 0 {
 		return nil, nil, fail(kerr.InvalidConfig, "Null value not supported for topic configs: %s", strings.Join(nulls, ","))
 	}
+	addRetentionLimits(set)
 	res := meta.Resource{Type: meta.TopicResource, Name: t.Topic}
 	if err := checkSettings(schema, res, set, nil); err != nil {
 		return nil, nil, err

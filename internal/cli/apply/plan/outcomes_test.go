@@ -127,6 +127,7 @@ func TestAConditionalTopicKeepsItsModeAndPartitions(t *testing.T) {
 	topic := func(setting string) string { return "topics: [{name: t, config: {" + setting + "}}]" }
 	for _, c := range []outcomeCase{
 		{cluster: topic(conditional), file: topic(conditional)},
+		{cluster: topic(conditional + ", retention.ms: -1, retention.bytes: -1"), file: topic(conditional)},
 		{cluster: topic(conditional), file: topic(""), refusal: "cannot be changed or removed"},
 		{cluster: topic(""), file: topic(conditional), refusal: "only when a topic is created"},
 		{cluster: topic(conditional), file: "topics: [{name: t, partitions: 3, config: {" + conditional + "}}]", refusal: "write partitions: 2"},
