@@ -18,6 +18,7 @@ import (
 	"gregor/connect/mirror/internal/offsets"
 	"gregor/internal/client"
 	"gregor/internal/client/bounded"
+	"gregor/internal/protocol/expect"
 	"gregor/internal/service/connect/kafkaclient"
 )
 
@@ -302,9 +303,12 @@ func headersOf(r *kgo.Record) []connect.Header {
 	if len(r.Headers) == 0 {
 		return nil
 	}
-	headers := make([]connect.Header, len(r.Headers))
-	for i, h := range r.Headers {
-		headers[i] = connect.Header{Key: h.Key, Data: bytesData(h.Value)}
+	headers := make([]connect.Header, 0, len(r.Headers))
+	for _, h := range r.Headers {
+		// Differs from Kafka: a condition that the source has stored unchecked is left out, because the target would refuse it.
+		if !expect.IsHeader([]byte(h.Key)) {
+			headers = append(headers, connect.Header{Key: h.Key, Data: bytesData(h.Value)})
+		}
 	}
 	return headers
 }
