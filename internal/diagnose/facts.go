@@ -240,6 +240,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		b.Damage = keep(b.Damage, func(d activity.Damage) bool { return v.Topic(d.Topic) })
 		b.StuckMoves = keep(b.StuckMoves, func(m activity.StuckMove) bool { return v.Topic(m.Topic) })
 		b.KeyIndexes = keep(b.KeyIndexes, func(x activity.KeyIndex) bool { return v.Topic(x.Topic) })
+		b.LostKeys = keep(b.LostKeys, v.Topic)
 		b.UnsafeConditional = keep(b.UnsafeConditional, v.Topic)
 		b.SchemaRefusals = keep(b.SchemaRefusals, func(r activity.Refusal) bool { return v.Topic(r.Name) })
 		b.Tier = restrictedTier(b.Tier, v)

@@ -13,17 +13,23 @@ import (
 const (
 	// KeyIndexIncomplete is the kind of a broker whose key indexes lack more than the newest records.
 	KeyIndexIncomplete Kind = "key_index_incomplete"
+	// KeyHistoryLost is the kind of topics in which lost records make reads by key and conditions fail.
+	KeyHistoryLost Kind = "key_history_lost"
 	// ConditionsUnsafe is the kind of conditional topics whose settings allow the loss of acknowledged records.
 	ConditionsUnsafe Kind = "conditions_unsafe"
 )
 
 func keyCauses(reporting []Broker) (causes []Cause) {
-	var unsafe []string
+	var unsafe, lost []string
 	for _, b := range reporting {
 		unsafe = append(unsafe, b.UnsafeConditional...)
+		lost = append(lost, b.LostKeys...)
 		if len(b.KeyIndexes) > 0 {
 			causes = append(causes, keyIndexCause(b.ID, b.KeyIndexes))
 		}
+	}
+	if len(lost) > 0 {
+		causes = append(causes, lostHistoryCause(lost))
 	}
 	if len(unsafe) == 0 {
 		return causes
@@ -36,6 +42,18 @@ func keyCauses(reporting []Broker) (causes []Cause) {
 			Name(List(slices.Compact(unsafe)))),
 		Command: Command("config set {} gregor.durable=true unclean.leader.election.enable=false", unsafe[0]),
 	})
+}
+
+// lostHistoryCause is only a warning, because it does not end by itself and must not hold up restarts.
+func lostHistoryCause(topics []string) Cause {
+	slices.Sort(topics)
+	return Cause{
+		Kind: KeyHistoryLost, Severity: Warning, Title: "Lost records make reads by key and conditions fail",
+		Detail: Say("Records of {} are missing, and may have had any key. To accept the loss, remove gregor.keys from an indexed topic, "+
+			"or copy the records of a conditional topic to a new one with gregor consume --jsonl and gregor produce --jsonl.",
+			Name(List(slices.Compact(topics)))),
+		Command: Command("topic show {}", topics[0]),
+	}
 }
 
 func keyIndexCause(broker int32, indexes []activity.KeyIndex) Cause {

@@ -145,6 +145,7 @@ var neighbours = []struct {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, LongestWait: &activity.MemoryWait{Jobs: 500, Lasted: time.Second}}
 	}},
 	{KeyIndexIncomplete, "", "the indexes are built", func(_ *Facts, b *Broker) { b.KeyIndexes = nil }},
+	{KeyHistoryLost, "", "no record is lost", func(_ *Facts, b *Broker) { b.LostKeys = nil }},
 	{ConditionsUnsafe, "", "the topics are durable", func(_ *Facts, b *Broker) { b.UnsafeConditional = nil }},
 	{CompactionFailed, "", "the logs were compacted", func(_ *Facts, b *Broker) { b.Uncleanable = 0 }},
 	{RetentionHeld, "", "the hold has ended", func(_ *Facts, b *Broker) { b.RetentionHeld = false }},

@@ -32,6 +32,7 @@ type partitionImport struct {
 	from    tierplan.Dir
 	want    plan.Partition
 	reached func(offset int64)
+	filler  replica.Filler
 
 	buffer  []byte // the batches that are not appended yet
 	next    int64  // the offset after them
@@ -53,10 +54,11 @@ func (s *Service) importer(reached func(int64)) task {
 		}
 
 		x := &partitionImport{
-			tier: s.cfg.Tier, to: p, epoch: t.Epoch, want: t.Partition, reached: reached,
+			tier: s.cfg.Tier, to: p, epoch: t.Epoch, want: t.Partition, reached: reached, filler: p.SourceFiller,
 			store: from, from: tierplan.Dir{Cluster: call.Cluster, Topic: t.Source, Partition: t.Index},
 		}
 		if restore.SkipDamaged {
+			x.filler = batch.Filler // Any gap may stand for damaged records.
 			err = s.salvage(ctx, restore, t.Key, x)
 		} else {
 			err = x.run(ctx)
@@ -191,7 +193,7 @@ func (x *partitionImport) flush(ctx context.Context) error {
 		}
 		batches, rest = append(batches, v), after
 	}
-	result, err := x.to.Import(x.epoch, batches)
+	result, err := x.to.ImportWith(x.epoch, batches, x.filler)
 	if err != nil {
 		return err
 	}
@@ -214,7 +216,7 @@ func (x *partitionImport) finish(ctx context.Context) error {
 		x.next = x.want.Start
 	}
 	if x.next < x.want.End { // The last records were compacted away or lost, and groups may be at the end.
-		x.buffer = append(x.buffer, batch.Filler(x.want.End-1, 1)...)
+		x.buffer = append(x.buffer, x.filler(x.want.End-1, 1)...)
 	}
 	if err := x.flush(ctx); err != nil {
 		return err

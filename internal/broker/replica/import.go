@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/batch"
 )
@@ -100,10 +101,28 @@ func (p *Partition) readRefusal(iso Isolation) error {
 // Gaps are filled with empty batches. Recovery takes a gap in a log without compaction for damage, and in any log it
 // takes one before a recent segment for a lost write, and drops that segment.
 func (p *Partition) Import(epoch int32, batches []batch.View) (Result, error) {
+	return p.ImportWith(epoch, batches, p.SourceFiller)
+}
+
+// Filler makes an empty batch for n offsets.
+type Filler func(base int64, n int32) batch.View
+
+// SourceFiller is the Filler for offsets that the source lacks too. Compaction leaves such gaps, whereas a repair leaves a
+// placeholder, which is copied. A lost segment leaves a gap as well, and no source tells which it was. A wrong verdict cannot be
+// taken back, so a conditional topic passes over a gap only if the topic is compacted.
+func (p *Partition) SourceFiller(base int64, n int32) batch.View {
+	if c := p.config.Load(); c.Keys.Conditional() && !c.Log.Compact {
+		return batch.Filler(base, n)
+	}
+	return keyindex.LosslessFiller(base, n)
+}
+
+// ImportWith is Import with a choice of fillers. A caller that may have left out records passes batch.Filler.
+func (p *Partition) ImportWith(epoch int32, batches []batch.View, filler Filler) (Result, error) {
 	return p.importing(epoch, true, func(log *storage.Log) error {
-		batches = withFillers(batches)
+		batches = withFillers(batches, filler)
 		for len(batches) > 0 {
-			if err := p.fillTo(log, epoch, batches[0].BaseOffset()); err != nil {
+			if err := p.fillTo(log, epoch, batches[0].BaseOffset(), filler); err != nil {
 				return err
 			}
 			n := runLength(batches, log.Config().SegmentBytes)
@@ -117,13 +136,13 @@ func (p *Partition) Import(epoch int32, batches []batch.View) (Result, error) {
 }
 
 // withFillers fills the gaps between batches that one filler covers, so that a compacted log needs few appends.
-func withFillers(batches []batch.View) []batch.View {
+func withFillers(batches []batch.View, filler Filler) []batch.View {
 	filled := make([]batch.View, 0, len(batches))
 	for i, v := range batches {
 		if i > 0 {
 			from := batches[i-1].NextOffset()
 			if gap := v.BaseOffset() - from; gap > 0 && gap <= math.MaxInt32 {
-				filled = append(filled, batch.Filler(from, int32(gap)))
+				filled = append(filled, filler(from, int32(gap)))
 			}
 		}
 		filled = append(filled, v)
@@ -173,7 +192,7 @@ func (p *Partition) ImportSkip(epoch int32, offset int64) (Result, error) {
 				return err
 			}
 		}
-		return p.fillTo(log, epoch, offset)
+		return p.fillTo(log, epoch, offset, keyindex.LosslessFiller)
 	})
 }
 
@@ -252,9 +271,9 @@ func (p *Partition) importing(epoch int32, copies bool, write func(*storage.Log)
 const maxFilled = 64 * math.MaxInt32
 
 // fillTo appends empty batches until the log ends at offset.
-func (p *Partition) fillTo(log *storage.Log, epoch int32, offset int64) error {
+func (p *Partition) fillTo(log *storage.Log, epoch int32, offset int64, filler Filler) error {
 	for from := max(log.End(), offset-maxFilled); from < offset; from = log.End() {
-		if err := p.appendForeign(log, epoch, batch.Filler(from, int32(min(offset-from, math.MaxInt32)))); err != nil {
+		if err := p.appendForeign(log, epoch, filler(from, int32(min(offset-from, math.MaxInt32)))); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 // ErrLostRecords means that a read by key cannot give a complete answer. Another attempt does not help.
-var ErrLostRecords = errors.New("records that may have this key are damaged or lost; see gregor doctor")
+var ErrLostRecords = errors.New("records that may have this key are damaged or lost; " +
+	"gregor consume --key with --scan reads those that remain; see gregor doctor")
 
 // keyWaitMillis is how long a read by key may wait at the leader, for its store or after an election. It never waits for new records.
 const keyWaitMillis = 500

@@ -124,6 +124,8 @@ type Node struct {
 	KeyIndexes []KeyIndex `json:"key_indexes,omitempty"`
 	// UnsafeConditional are the conditional topics on this broker whose settings allow the loss of acknowledged records.
 	UnsafeConditional []string `json:"unsafe_conditional,omitempty"`
+	// LostKeys are the topics with a key index in which a partition that this broker leads has lost records.
+	LostKeys []string `json:"lost_keys,omitempty"`
 	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
 	KeptLogs int64 `json:"kept_logs,omitempty"`
 	// RetentionHeld tells that the broker removes no records by retention or compaction.

@@ -169,6 +169,7 @@ var Examples = []Example{
 	{diagnose.KeyIndexIncomplete, diagnose.Problem, "has failed: no space", func(_ *facts, b *broker) {
 		b.KeyIndexes = []activity.KeyIndex{{Topic: "orders", Unindexed: 7, Judges: true, Problem: "no space"}}
 	}},
+	{diagnose.KeyHistoryLost, diagnose.Warning, "Records of orders", func(_ *facts, b *broker) { b.LostKeys = []string{"orders"} }},
 	{diagnose.ConditionsUnsafe, diagnose.Warning, "settings of orders", func(_ *facts, b *broker) { b.UnsafeConditional = []string{"orders"} }},
 	{diagnose.CompactionFailed, diagnose.Warning, "number is 2", func(_ *facts, b *broker) { b.Uncleanable = 2 }},
 	{diagnose.RetentionHeld, diagnose.Warning, "disks fill", func(_ *facts, b *broker) { b.RetentionHeld = true }},

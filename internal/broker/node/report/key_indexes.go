@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/config"
 	"gregor/internal/diagnose/activity"
@@ -16,7 +17,7 @@ import (
 func (r *Reporter) describeKeys(self *activity.Node, rights *acl.Rights) {
 	img, b := r.cfg.Image(), r.cfg.Live.Broker()
 	var judging, others []activity.KeyIndex
-	var unsafe []string
+	var unsafe, lost []string
 	for _, p := range r.cfg.Table.All() {
 		mode := p.Config().Keys
 		if !mode.Indexed() || !rights.May(acl.Topic, acl.Describe, p.Topic()) {
@@ -27,6 +28,9 @@ func (r *Reporter) describeKeys(self *activity.Node, rights *acl.Rights) {
 		}
 
 		status, state := p.KeyIndex(), img.Partition(p.Topic(), p.Index())
+		if state != nil && state.Leader == b.NodeID && hasLostKeys(p, status) {
+			lost = append(lost, p.Topic())
+		}
 		if !status.Incomplete() || status.Unindexed == 0 || state == nil {
 			continue
 		}
@@ -46,6 +50,14 @@ func (r *Reporter) describeKeys(self *activity.Node, rights *acl.Rights) {
 	incomplete, unsafe := slices.Concat(judging, others), slices.Compact(unsafe)
 	self.KeyIndexes = incomplete[:min(len(incomplete), maxReported)]
 	self.UnsafeConditional = unsafe[:min(len(unsafe), maxReported)]
+	lost = slices.Compact(lost)
+	self.LostKeys = lost[:min(len(lost), maxReported)]
+}
+
+// hasLostKeys asks both the log and its index. An older index does not know of a loss, and a copy of the log has no list of losses.
+func hasLostKeys(p *replica.Partition, index keyindex.Status) bool {
+	d := p.Damage()
+	return len(d.Lost) > 0 || (!d.GapsOpen && (len(d.Gaps) > 0 || index.HasUnknown))
 }
 
 // mayLoseAcknowledged tells whether a topic's settings allow a power cut or an election to undo an append.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/keyindex"
 	"gregor/internal/protocol/batch"
 )
 
@@ -22,7 +23,7 @@ func (s *search) filter(v batch.View, aborted []storage.AbortedTxn) error {
 	switch {
 	case !s.awaits(v.BaseOffset(), v.NextOffset()):
 		return nil
-	case storage.IsPlaceholder(v) && !s.log.MayBeCompacted(v.NextOffset()):
+	case storage.IsPlaceholder(v) && !keyindex.IsLosslessFiller(v) && !s.log.MayBeCompacted(v.NextOffset()):
 		return Lost(v.BaseOffset(), v.NextOffset())
 	case v.Count() == 0, v.Attributes().Control(), isAborted(v, aborted):
 		s.pass(v.BaseOffset(), v.NextOffset())

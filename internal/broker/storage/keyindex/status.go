@@ -2,7 +2,10 @@
 
 package keyindex
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // State says how usable an index is.
 type State int8
@@ -31,6 +34,8 @@ type Status struct {
 	DiskBytes, MemoryBytes int64
 	// Dropped counts the runs that were found damaged since the log was opened.
 	Dropped int64
+	// HasUnknown tells that entries stand for lost or undecodable records. A run that begins below the log start counts as a whole.
+	HasUnknown bool
 	// Err is the error of work that is waiting for another attempt. An index whose merges fail is still Ready.
 	Err error
 }
@@ -60,6 +65,11 @@ func (x *Index) Status() Status {
 	}
 
 	b := x.source.Bounds()
+	s.HasUnknown = x.table.mayHaveAnyKey && slices.Contains(x.table.hashes[x.table.countBelow(b.Start):], anyKey)
+	for _, p := range x.pieces {
+		s.HasUnknown = s.HasUnknown || (p.run.AnyKeys > 0 && p.Next > b.Start)
+	}
+
 	spans := uncovered(x.pieces, Span{b.Start, b.Committed}, b)
 	if !x.table.isOutdated(b) {
 		spans = without(spans, x.table.Span)

@@ -164,7 +164,7 @@ func (f *filling) addBatch(v batch.View) error {
 
 	var err error
 	switch {
-	case v.IsFiller():
+	case v.IsFiller() && !IsLosslessFiller(v):
 		err = f.addMissing(v.NextOffset())
 	case v.Count() > 0 && !v.Attributes().Control():
 		err = f.addRecords(v)
