@@ -182,8 +182,8 @@ func (b Binding) Compare(fsys vfs.FS, logDir, path string, directoryID [16]byte)
 		m.Problem = "is damaged: " + replayed.Damage[0]
 	case m.Next < b.Next:
 		m.Problem = fmt.Sprintf("is an older copy or is damaged: it lacks the last %d of %d commits", b.Next-m.Next, b.Next-1)
-	case b.isUnverifiableCopy(fsys, logDir, path):
-		m.Problem = "is a copy or is on another disk than before, and after a reboot the log directory cannot tell whether it lacks the last commits"
+	default:
+		m.Problem = b.copyProblem(fsys, logDir, path)
 	}
 	return m
 }

@@ -4,6 +4,8 @@ package journal
 
 import (
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"path/filepath"
 
 	"gregor/internal/base/blockdev"
@@ -56,9 +58,16 @@ func (b Binding) noteOriginals(fsys vfs.FS, logDir string) error {
 	return vfs.WriteFileAtomic(fsys, filepath.Join(logDir, originalsName), content)
 }
 
-// isUnverifiableCopy is false if the originals are unknown, because the file is optional.
-func (b Binding) isUnverifiableCopy(fsys vfs.FS, logDir, journal string) bool {
+// copyProblem returns a Match.Problem for a journal that has every known commit.
+func (b Binding) copyProblem(fsys vfs.FS, logDir, journal string) string {
 	var noted originals
 	content, err := vfs.ReadFile(fsys, filepath.Join(logDir, originalsName))
-	return err == nil && json.Unmarshal(content, &noted) == nil && noted.rejects(b.identify(fsys, logDir, journal))
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // The file is optional.
+	case err != nil || json.Unmarshal(content, &noted) != nil:
+		return "cannot be told from a copy, because the file " + originalsName + " is unreadable or damaged"
+	case noted.rejects(b.identify(fsys, logDir, journal)):
+		return "is a copy or is on another disk than before, and after a reboot the log directory cannot tell whether it lacks the last commits"
+	}
+	return ""
 }

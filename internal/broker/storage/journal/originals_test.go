@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/blockdev"
+	"gregor/internal/base/vfs"
 	"gregor/internal/testing/assert"
 )
 
@@ -27,4 +28,14 @@ func TestOnlyACopiedJournalAfterARebootIsRejected(t *testing.T) {
 	} {
 		assert.Equal(t, name, noted.rejects(x.found), x.rejected)
 	}
+}
+
+func TestDamagedOriginalsAreAProblem(t *testing.T) {
+	t.Parallel()
+	fsys, logDir, b := vfs.OS(), t.TempDir(), Binding{Path: t.TempDir(), Salt: 1}
+	assert.Equal(t, "the problem without the file", b.copyProblem(fsys, logDir, b.Path), "")
+	assert.NoError(t, b.noteOriginals(fsys, logDir))
+	assert.Equal(t, "the problem with the file", b.copyProblem(fsys, logDir, b.Path), "")
+	assert.NoError(t, vfs.WriteFileAtomic(fsys, logDir+"/"+originalsName, []byte("{")))
+	assert.Equal(t, "a damaged file is a problem", b.copyProblem(fsys, logDir, b.Path) != "", true)
 }
