@@ -131,10 +131,11 @@ func askForKey(t *testing.T, f *Fetch, c *Call, key string) string {
 
 func TestFetchByKeyNeedsTheRightToRead(t *testing.T) {
 	t.Parallel()
-	const refused = "code 29, page false, 0 bytes"
-	for operation, want := range map[acl.Operation]string{acl.Read: "code 0, page true, 4 bytes", acl.Write: refused, acl.Describe: refused} {
+	const served, refused = "code 0, page true, 4 bytes", "code 29, page false, 0 bytes"
+	for operation, want := range map[acl.Operation]string{acl.Read: served, acl.Write: refused, acl.Describe: refused} {
 		rights := acl.NewRules(slices.Values([]acl.Entry{{
-			Resource: acl.Topic, Pattern: acl.Literal, Name: "orders", Principal: "User:ann", Host: "*", Operation: operation, Permission: acl.Allow,
+			Resource: acl.Topic, Pattern: acl.Literal, Name: "orders", Principal: "User:ann", Host: "*",
+			Operation: operation, Permission: acl.Allow,
 		}}), acl.Options{}).Of("User:ann", "127.0.0.1")
 		assert.Equal(t, fmt.Sprint("conditions with ", operation), producerRights{&Call{rights: rights}}.MayRead("orders"), want != refused)
 

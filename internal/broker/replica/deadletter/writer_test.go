@@ -16,7 +16,9 @@ func TestAConditionalTopicTakesNoDeadLetters(t *testing.T) {
 	for mode, want := range map[string]string{"indexed": "accepted", "conditional": "error: dead letters are not partitioned by key"} {
 		img, _, err := meta.Empty().With([]meta.Record{
 			meta.TopicRecord{Name: "dlq", ID: id},
-			meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: []int32{1}, Dirs: []meta.UUID{{}}, ISR: []int32{1}, Leader: 1}},
+			meta.PartitionRecord{Topic: id, Partition: meta.Partition{
+				Replicas: []int32{1}, Dirs: []meta.UUID{{}}, ISR: []int32{1}, Leader: 1,
+			}},
 			meta.ConfigRecord{Resource: resource, Key: enableConfig, Value: new("true")},
 			meta.ConfigRecord{Resource: resource, Key: config.TopicKeys, Value: &mode},
 		})
