@@ -40,6 +40,15 @@ func scatter(events int) []int {
 	return order
 }
 
+// rotate returns the entity of each event if the entities take turns.
+func rotate(events int) []int {
+	order := make([]int, events)
+	for i := range order {
+		order[i] = i % (events / eventsPerEntity)
+	}
+	return order
+}
+
 // anyOf returns a source of random entities below n.
 func anyOf(n int) func() int {
 	random := rand.New(rand.NewPCG(2, 2))
@@ -89,11 +98,16 @@ func (w writer) to(next func() int) func() error {
 	}
 }
 
-// checkConditions fails for a system that ignores conditions, which would look fast.
+// checkConditions fails for a system that ignores conditions, which would look fast. The writer must know entity 0.
 func (w writer) checkConditions() error {
-	_, err := w.appendAfter(0, none)
-	if errors.Is(err, errConflict) {
-		return nil
+	stale := w.last[0]
+	if err := w.to(countFrom(0))(); err != nil {
+		return err
 	}
-	return errors.Join(errors.New("an append with a false condition has caused no conflict"), err)
+	for _, last := range []int64{none, stale} {
+		if _, err := w.appendAfter(0, last); !errors.Is(err, errConflict) {
+			return errors.Join(fmt.Errorf("an append that falsely expects position %d has caused no conflict", last), err)
+		}
+	}
+	return nil
 }

@@ -10,7 +10,7 @@ func TestEveryEntityHasTwentyEvents(t *testing.T) {
 	for offset := range events {
 		stepped = append(stepped, entityInSteps(offset, perStep))
 	}
-	for name, order := range map[string][]int{"scattered": scatter(events), "in steps": stepped} {
+	for name, order := range map[string][]int{"scattered": scatter(events), "in turns": rotate(events), "in steps": stepped} {
 		counts := make([]int, events/eventsPerEntity)
 		for _, entity := range order {
 			counts[entity]++
@@ -37,10 +37,22 @@ func TestRatiosAreFormedWithinRounds(t *testing.T) {
 }
 
 func TestIgnoredConditionsAreNoticed(t *testing.T) {
-	for _, answer := range []error{nil, errConflict} {
-		w := writer{appendAfter: func(int, int64) (int64, error) { return 0, answer }}
-		if err := w.checkConditions(); (err == nil) == (answer == nil) {
-			t.Errorf("a system answers a false condition with %v, and the check returns %v", answer, err)
+	for name, accepts := range map[string]func(expected, last int64) bool{
+		"correct":          func(expected, last int64) bool { return expected == last },
+		"ignores none":     func(expected, last int64) bool { return expected == last || expected == none },
+		"checks only none": func(expected, _ int64) bool { return expected != none },
+		"refuses all":      func(_, _ int64) bool { return false },
+	} {
+		last := int64(7)
+		w := writer{map[int]int64{0: last}, func(_ int, expected int64) (int64, error) {
+			if !accepts(expected, last) {
+				return 0, errConflict
+			}
+			last++
+			return last, nil
+		}}
+		if err := w.checkConditions(); (err == nil) != (name == "correct") {
+			t.Errorf("%s: the check returns %v", name, err)
 		}
 	}
 }

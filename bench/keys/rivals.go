@@ -24,6 +24,8 @@ func rivals(t *trial) {
 	fmt.Printf("Gregor: %.1f bytes of index for each event, in %d files\n", float64(bytes)/float64(t.events), files)
 	p := t.startPostgres(order)
 	j := t.startJetStream(order)
+	// JetStream scans the messages between two events of a subject in one block of its files. In this order a block has only one.
+	inTurns := t.startJetStream(rotate(t.events))
 	syscall.Sync()
 
 	g.cache()
@@ -32,7 +34,8 @@ func rivals(t *trial) {
 			side{"PostgreSQL", p.server, p.reader(anyOf(among))},
 			side{"Gregor", g.server, g.reader("events", anyOf(among), eventsPerEntity)},
 			side{"Gregor, written in batches of 100", g.server, g.reader("batched", anyOf(among), eventsPerEntity)},
-			side{"NATS JetStream", j.server, j.reader(anyOf(among))})
+			side{"NATS JetStream", j.server, j.reader(anyOf(among))},
+			side{"NATS JetStream, entities written in turns", inTurns.server, inTurns.reader(anyOf(among))})
 	}
 	fmt.Printf("\nAnonymous memory: Gregor %.0f MiB, NATS %.0f MiB\n", proc.Status(g.pids[0], "RssAnon"), proc.Status(j.pids[0], "RssAnon"))
 

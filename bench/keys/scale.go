@@ -46,6 +46,8 @@ func scale(t *trial) {
 			records, proc.Status(pid, "VmHWM"), proc.Status(pid, "RssAnon"), float64(bytes)/float64(records), files, cost)
 	}
 	syscall.Sync()
+	_, files := small.indexSize("events")
+	fmt.Printf("\nThe index of the smaller node has %d files.\n", files)
 
 	both := func(title string, operation func(n *node, entities int) func() error) {
 		t.compare(title,
@@ -67,7 +69,7 @@ func scale(t *trial) {
 
 func appendAtScale(t *trial, n *node) {
 	entities := t.records / eventsPerEntity
-	w := writer{map[int]int64{}, n.appendAfter}
+	w := writer{map[int]int64{0: lastInSteps(0, t.records/steps)}, n.appendAfter}
 	existing := func(below int) func() int {
 		next := anyOf(below)
 		return func() int {
