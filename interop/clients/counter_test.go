@@ -192,11 +192,27 @@ func (c *counter) increment(client string, p *fixture.Program, attempt int) erro
 	if !slices.Contains([]string{"written", "conflict", "unknown"}, inc.outcome.Step) {
 		return fmt.Errorf("%q after offset %s has the outcome %q: %s", inc.value, header, inc.outcome.Step, inc.outcome.Error)
 	}
+	if err := c.checkAdvanced(inc); err != nil {
+		return err
+	}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.increments = append(c.increments, inc)
 	return nil
+}
+
+// checkAdvanced requires that the acknowledged record, or the one that has caused a conflict, can be read at once.
+// The final log cannot reveal an invented conflict, because later increments would explain it.
+func (c *counter) checkAdvanced(inc increment) error {
+	if inc.outcome.Step == "unknown" {
+		return nil
+	}
+	last, err := c.topic.Last(c.t.Context(), counterKey)
+	if err == nil && last.Offset <= inc.expect {
+		return fmt.Errorf("%q after offset %d has the outcome %q, but the last offset is %d", inc.value, inc.expect, inc.outcome.Step, last.Offset)
+	}
+	return err
 }
 
 func countIn(value []byte) int {
