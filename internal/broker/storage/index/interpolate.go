@@ -4,27 +4,25 @@ package index
 
 import (
 	"io"
+	"slices"
 	"sort"
 )
 
 // InterpolateFile is LookupFile for a segment that is known to end at offset next. Bisection takes
 // twelve reads in the index of a 1 GiB segment. Offsets mostly rise evenly, so guessing the place
-// takes two or three. After some wrong guesses, the rest is bisected.
-func InterpolateFile(r io.ReaderAt, size, base, next, target int64) (Entry, bool, error) {
+// takes two or three. After some wrong guesses, the rest is bisected. It reads into buffer if that is large enough.
+func InterpolateFile(r io.ReaderAt, size, base, next, target int64, buffer []byte) (Entry, bool, error) {
 	const block, guesses = 128, 4
 	// The result is among the entries [from, upTo), whose offsets lie between low and high.
 	from, upTo := int64(0), size/OffsetEntrySize
 	low, high := int64(0), next-base
 	wanted := target - base
 
-	var entries []byte
+	entries := slices.Grow(buffer[:0], block*OffsetEntrySize)[:block*OffsetEntrySize]
 	entry := func(i int) []byte { return entries[i*OffsetEntrySize:] }
 	for n := 0; n < guesses && upTo-from > block && low < high; n++ {
 		guess := from + int64(float64(upTo-from)*float64(wanted-low)/float64(high-low))
 		first := min(max(guess-block/2, from), upTo-block)
-		if entries == nil {
-			entries = make([]byte, block*OffsetEntrySize)
-		}
 		if err := readFull(r, entries, first*OffsetEntrySize); err != nil {
 			return Entry{}, false, err
 		}

@@ -28,7 +28,7 @@ func TestInterpolationEqualsBisection(t *testing.T) {
 		for range 100 {
 			target := base + random.Int64N(next-base)>>random.IntN(12)
 			want, wantOK, _ := LookupFile(r, r.Size(), base, target)
-			if got, ok, err := InterpolateFile(r, r.Size(), base, next, target); got != want || ok != wantOK || err != nil {
+			if got, ok, err := InterpolateFile(r, r.Size(), base, next, target, nil); got != want || ok != wantOK || err != nil {
 				t.Fatalf("offset %d: got %v, %t, %v; want %v, %t", target, got, ok, err, want, wantOK)
 			}
 		}

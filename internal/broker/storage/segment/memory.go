@@ -80,7 +80,7 @@ func (s *Segment) ForgetReads() {
 	if s.checked.newer != nil || s.checked.older != nil {
 		s.checked.freeExpired(time.Now())
 	}
-	s.logPath = ""
+	s.paths = nil
 	s.readBlock.Store(nil)
 }
 

@@ -119,9 +119,12 @@ type Segment struct {
 	// uncachedBelow is the end of the last append to a tail that bypasses the page cache.
 	uncachedBelow int64
 
-	// logPath is the log file's path. It is "" after a change of dir or suffix, and when the segment rests or is sealed.
-	logPath string
+	// paths is nil after a change of dir or suffix, and when the segment rests or is sealed.
+	paths *readPaths
 }
+
+// readPaths are the paths of the files that reads need.
+type readPaths struct{ log, index string }
 
 func newSegment(cfg *Config, dir string, base int64) *Segment {
 	s := &Segment{base: base, cfg: cfg, dir: dir, next: base, firstTime: -2,
@@ -182,15 +185,23 @@ func (s *Segment) Path(kind string) string {
 	return s.pathLocked(kind)
 }
 
-// pathLocked keeps the log file's path until the segment is sealed, because every read near the end of the log asks for it.
+// pathLocked keeps two paths until the segment is sealed, because most reads ask for them.
 func (s *Segment) pathLocked(kind string) string {
-	if kind != LogSuffix || s.offsets.Load() == nil {
+	if (kind != LogSuffix && kind != IndexSuffix) || s.offsets.Load() == nil {
 		return filepath.Join(s.dir, FileName(s.base, kind)+s.suffix)
 	}
-	if s.logPath == "" {
-		s.logPath = filepath.Join(s.dir, FileName(s.base, kind)+s.suffix)
+	if s.paths == nil {
+		s.paths = new(readPaths)
 	}
-	return s.logPath
+
+	path := &s.paths.log
+	if kind == IndexSuffix {
+		path = &s.paths.index
+	}
+	if *path == "" {
+		*path = filepath.Join(s.dir, FileName(s.base, kind)+s.suffix)
+	}
+	return *path
 }
 
 // End is the segment's size in bytes and the offset after its last batch.
@@ -260,7 +271,7 @@ func (s *Segment) Moved(dir string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	from := s.pathLocked(LogSuffix)
-	s.dir, s.logPath = dir, ""
+	s.dir, s.paths = dir, nil
 	s.txns.changes++
 	s.cfg.Files.Renamed(from, s.pathLocked(LogSuffix))
 }
@@ -289,7 +300,7 @@ func (s *Segment) Rename(suffix string) error {
 			s.cfg.Files.Forget(from) // another segment may get that name
 		}
 	}
-	s.suffix, s.logPath = suffix, ""
+	s.suffix, s.paths = suffix, nil
 	return nil
 }
 

@@ -84,6 +84,8 @@ func Walk(
 			if sum != v.CRC() {
 				return pos, "wrong checksum", nil
 			}
+		case size <= int64(len(h)): // It was read together with its header.
+			v = batch.View(h[:size])
 		}
 
 		if v.BaseOffset() > minOffset && (check || pos > from || pos == 0) {
