@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package table
+
+const sourceSnapshotProperty = "gregor.source-snapshot"
+
+// SourceSnapshot says whether a table of change events is known to have all rows of its source.
+// It is empty for tables of other records and for those of release 0.5.
+type SourceSnapshot string
+
+// The topic shows no snapshot, the start of one that is under way, or a whole one.
+const (
+	SnapshotUnknown SourceSnapshot = "unknown"
+	SnapshotBegun   SourceSnapshot = "begun"
+	SnapshotSeen    SourceSnapshot = "seen"
+)
+
+// SetSourceSnapshot sets the value that the next commit stores.
+func (w *Writer) SetSourceSnapshot(s SourceSnapshot) { w.sourceSnapshot = s }
+
+// SourceSnapshot returns the value that was last set or stored.
+func (w *Writer) SourceSnapshot() SourceSnapshot {
+	if w.sourceSnapshot == "" && w.table != nil {
+		return SourceSnapshot(w.table.Metadata.Properties[sourceSnapshotProperty])
+	}
+	return w.sourceSnapshot
+}
+
+// IsNew reports whether the table has stored no offset yet.
+func (w *Writer) IsNew() bool { return len(w.progress.Offsets) == 0 }
