@@ -22,7 +22,7 @@ import (
 )
 
 // publicRoots are the directories whose packages other programs may import.
-var publicRoots = []string{"broker", "connect", "streams"}
+var publicRoots = []string{"broker", "connect", "keys", "streams"}
 
 func main() {
 	if len(os.Args) != 2 {

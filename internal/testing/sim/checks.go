@@ -175,7 +175,8 @@ func (c *checks) compare(machines []*machine) {
 }
 
 // repaired waits until every log can be read to its end.
-func (c *checks) repaired(machines []*machine, d time.Duration) error {
+func (c *checks) repaired(machines []*machine) error {
+	const d = time.Minute
 	for limit := time.Now().Add(d); ; time.Sleep(100 * time.Millisecond) {
 		c.compare(machines)
 		c.mu.Lock()

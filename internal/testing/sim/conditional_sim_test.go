@@ -84,7 +84,7 @@ func (r *keyRace) run(t *testing.T, c *Cluster) []string {
 	running.Go(func() { r.stallIndexers(ctx, rand.New(rand.NewPCG(c.cfg.Seed, 4))) })
 	time.Sleep(3 * time.Second)
 	c.injectFaults(30 * time.Second)
-	err = errors.Join(c.AwaitUp(time.Minute), c.AwaitWhole(2*time.Minute), c.checks.repaired(c.machines, time.Minute))
+	err = errors.Join(c.AwaitUp(time.Minute), c.AwaitWhole(2*time.Minute), c.checks.repaired(c.machines))
 	time.Sleep(3 * time.Second)
 	stop()
 	running.Wait()

@@ -49,7 +49,7 @@ func TestSimFlips(t *testing.T) {
 		if err := c.AwaitWhole(2 * time.Minute); err != nil {
 			c.checks.report("not whole two minutes after the last fault: " + err.Error())
 		}
-		if err := c.checks.repaired(c.machines, time.Minute); err != nil {
+		if err := c.checks.repaired(c.machines); err != nil {
 			c.checks.report(err.Error())
 		}
 		w.Finish()
@@ -86,7 +86,7 @@ func TestSimFlipsUnderRunningBrokers(t *testing.T) {
 		if got := repairedRanges(damaged); flipped == 0 || got != flipped {
 			t.Errorf("%d batches were damaged and %d repaired, want the same number above 0", flipped, got)
 		}
-		if err := c.checks.repaired(c.machines, time.Minute); err != nil {
+		if err := c.checks.repaired(c.machines); err != nil {
 			c.checks.report(err.Error())
 		}
 		w.Finish()

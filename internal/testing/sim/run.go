@@ -30,7 +30,7 @@ func (c *Cluster) runWithFaults(d time.Duration) (acknowledged int64, wrong []st
 	if err := c.AwaitWhole(2 * time.Minute); err != nil {
 		c.checks.report("not whole two minutes after the last fault: " + err.Error())
 	}
-	if err := c.checks.repaired(c.machines, time.Minute); err != nil {
+	if err := c.checks.repaired(c.machines); err != nil {
 		c.checks.report(err.Error())
 	}
 	w.Finish()

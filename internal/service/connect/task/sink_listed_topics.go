@@ -79,7 +79,7 @@ func (l *listedTopics) watch(ctx context.Context) error {
 			delay = topicSearchInterval
 		}
 		if wait.Sleep(ctx, delay) != nil {
-			return nil
+			return nil //nolint:nilerr // The task is stopping.
 		}
 
 		_ = l.check(ctx) // The next check repeats what has failed.

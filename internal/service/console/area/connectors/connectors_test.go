@@ -26,6 +26,6 @@ func TestTheLabelOfATaskWithTables(t *testing.T) {
 		c.progress.HasTables = true
 		var s rest.JobStatus
 		s.State, s.Progress = c.state, &c.progress
-		assert.Equal(t, "label", connectorJobOf("task 0", s).Health.State, label)
+		assert.Equal(t, "label", connectorJobOf("task 0", s).State, label)
 	}
 }
