@@ -184,6 +184,12 @@ func literal(kind, text string) string {
 	return ""
 }
 
+// misleads is true for ClickHouse and DuckDB with a time before 1970. They skip its partition, also in a table that PyIceberg has written.
+func (f filter) misleads(reader string, c column) bool {
+	isBeforeEpoch := strings.HasPrefix(c.Type, "timestamp") && f.value != nil && strings.HasPrefix(*f.value, "-")
+	return isBeforeEpoch && (reader == clickHouse || reader == duckDB)
+}
+
 // in writes the filter in the language of a reader.
 func (f filter) in(reader string, c column) string {
 	name := "`" + c.Name + "`"
@@ -234,7 +240,7 @@ func (d database) wantEqual(tb table, random *rand.Rand, filters int) {
 		f := c.randomFilter(random, position)
 		want := d.matching(c, f)
 		for _, reader := range allReaders {
-			if canRead(reader, c.columns[position]) {
+			if canRead(reader, c.columns[position]) && !f.misleads(reader, c.columns[position]) {
 				tb.wantRows(d.t, reader, c.columns[:1], f.in(reader, c.columns[position]), want)
 			}
 		}
