@@ -153,13 +153,8 @@ func TestSlowReader(t *testing.T) {
 	cfg, events := withEvents(Config{Handler: newEcho(), WriteStall: time.Minute, BufferBytes: 64 << 20})
 	s, addr := start(t, cfg)
 	c := dial(t, addr)
-	go func() {
-		for i := range int32(100) {
-			if _, err := c.Write(frame(0, 0, i, make([]byte, 1<<20))); err != nil {
-				return
-			}
-		}
-	}()
+	// The response exceeds the socket buffers. A second request could be half received when the time jumps, which is a slow sender.
+	send(t, c, frame(0, 0, 0, make([]byte, 32<<20)))
 	until(t, "a stalled write", func() bool { return s.stalledWrites() == 1 })
 	s.sweepOnce(time.Now().Add(30 * time.Second))
 	if s.Connections() != 1 {
