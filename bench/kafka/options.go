@@ -113,6 +113,7 @@ func parseSide(text, binary string) (side, error) {
 		return side{}, fmt.Errorf("-side %q must begin with a name of small letters, digits and hyphens", text)
 	}
 	s := side{name: words[0], cluster: words[0], system: gregor, binary: binary}
+	s.journalVolume = strings.HasSuffix(s.name, "-two-volumes")
 	for i, word := range words[1:] {
 		switch {
 		case strings.Contains(word, "="):

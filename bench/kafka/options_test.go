@@ -88,6 +88,14 @@ func TestFurtherSides(t *testing.T) {
 	}
 }
 
+func TestAFurtherSideGetsASecondVolumeByItsName(t *testing.T) {
+	for name, want := range map[string]bool{"old-two-volumes": true, "old": false} {
+		if s, err := parseSide(name, "./GREGOR"); err != nil || s.journalVolume != want {
+			t.Errorf("%s: second volume = %t (%v), want %t", name, s.journalVolume, err, want)
+		}
+	}
+}
+
 func TestCommandLine(t *testing.T) {
 	got := commandLine([]string{"-rows", "steady@3,tail", "-side", "old ./it's $x"})
 	if want := `bench/kafka/run -rows steady@3,tail -side 'old ./it'\''s $x'`; got != want {
