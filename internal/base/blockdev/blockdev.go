@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package blockdev reads what the system counts of the device below a file system. A sync says nothing until it returns,
-// whereas these counters show whether the device works meanwhile. The package also tells a device or a file from its copies.
+// whereas these counters show whether the device works meanwhile.
 package blockdev
 
 import (

@@ -8,6 +8,3 @@ import "io/fs"
 
 // Of returns nil, because only the counters of Linux are read.
 func Of(fs.FileInfo) Device { return nil }
-
-// IdentityOf returns an empty identity, which differs from no other.
-func IdentityOf(string, fs.FileInfo) Identity { return nil }

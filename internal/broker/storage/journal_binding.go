@@ -25,8 +25,8 @@ import (
 //
 //  1. Before the first commit, the binding names the journal's path and salt, and meta.properties
 //     gets a mark that earlier releases refuse.
-//  2. After each commit, its number is written to the data disk's page cache. The watcher syncs
-//     that number every second. Commits wait if it falls behind by maxProgressAge.
+//  2. After each commit, its number is synced to the data disk. Only then are its records
+//     acknowledged, so a journal that lacks an acknowledged record also lacks a stored number.
 //  3. Each checkpoint stores the number of the first commit that the segments may lack.
 //  4. A start looks for the journal at the configured path and at the stored one. It refuses the
 //     directory unless one of them has all commits between the two numbers.
@@ -35,8 +35,10 @@ import (
 //
 // For example, a binding needs the commits 500 to 740. A journal that ends at 700 is an older copy.
 // A journal that begins at 900 shows that the log directory is the older copy. A journal with 500
-// to 760 is replayed, because a power cut can lose the last second of step 2. For the same
-// reason, only the original journal is accepted after a power cut, and no copy of it.
+// to 741 is replayed, because the power may have failed in step 2.
+//
+// The two writes of step 2 cannot overlap. If the number could reach its disk first, a power cut
+// between them would look like an older copy of the journal.
 
 // LostJournalError refuses a log directory whose journal is on another disk, and is not there in full.
 type LostJournalError struct {
@@ -51,11 +53,11 @@ func (e *LostJournalError) Error() string {
 }
 
 // findJournal returns the most complete journal. Its Problem describes all places.
-func findJournal(fsys vfs.FS, b journal.Binding, logDir string, places []string, id [16]byte) journal.Match {
+func findJournal(fsys vfs.FS, b journal.Binding, places []string, id [16]byte) journal.Match {
 	best := journal.Match{Problem: journal.ErrNoBinding.Error()}
 	var problems []string
 	for _, path := range places {
-		m := b.Compare(fsys, logDir, path, id)
+		m := b.Compare(fsys, path, id)
 		if m.Problem != "" {
 			problems = append(problems, "the journal "+path+" "+m.Problem)
 		}
@@ -107,7 +109,7 @@ func (d *Dir) replayBoundJournal() error {
 	}
 
 	if b.State != journal.Released {
-		found := findJournal(d.fs, b, d.path, places, d.ID())
+		found := findJournal(d.fs, b, places, d.ID())
 		if err := d.replayFound(b, found); err != nil {
 			return err
 		}
@@ -307,7 +309,7 @@ func withBoundJournal(fsys vfs.FS, dir string, act func(journal.Binding, *BoundJ
 	}
 
 	found := BoundJournal{Needed: true, Path: b.Path, LossAccepted: b.State == journal.LossAccepted}
-	found.Problem = findJournal(fsys, b, dir, places, meta.directoryID).Problem
+	found.Problem = findJournal(fsys, b, places, meta.directoryID).Problem
 	err = act(b, &found)
 	return found, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,7 +87,6 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 		{"a run older", "another run", (*journalled).restart, olderJournal},
 		{"older, and a power cut", "lacks the last 1 of", func(j *journalled) {
 			j.commit(1)
-			time.Sleep(2 * watchEvery)
 			j.cutPower()
 		}, olderJournal},
 		{"older data", "is newer than", (*journalled).checkpointAndCommit, func(j *journalled, _ string) {
@@ -98,6 +98,9 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 		{"damaged commit", "commits are damaged", commit, func(j *journalled, path string) { j.overwrite(path+"/commits.0", 50) }},
 		{"damaged binding", "binding is missing or damaged", commit, func(j *journalled, _ string) {
 			j.overwrite("/data/gregor-journal-binding", 8)
+		}},
+		{"damaged progress", "progress is missing or damaged", commit, func(j *journalled, _ string) {
+			j.overwrite("/data/gregor-journal-progress", 8)
 		}},
 	} {
 		refuse := func(j *journalled) {
@@ -118,7 +121,7 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 		runBound(t, c.name+"/returns", func(t *testing.T, j *journalled) {
 			refuse(j)
 			end := j.l.End()
-			if c.name == "older data" || c.name == "damaged binding" {
+			if c.name == "older data" || c.name == "damaged binding" || c.name == "damaged progress" {
 				j.copyTree("/right/data", "/data")
 			} else {
 				j.copyTree("/right/journal", "/journal")
@@ -158,10 +161,10 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 
 func TestJournalOnAnotherDisk(t *testing.T) {
 	t.Parallel()
-	runBound(t, "a commit syncs only the journal", func(t *testing.T, j *journalled) {
-		commits := filepath.Join(j.d.journalDisk.journalPath(), "commits.0")
+	runBound(t, "a commit syncs the journal, and then its own number", func(t *testing.T, j *journalled) {
+		commits, progress := filepath.Join(j.d.journalDisk.journalPath(), "commits.0"), "/data/gregor-journal-progress"
 		assert.Equal(t, "calls", j.changes(func() { j.commit(1) }),
-			[]string{"write " + firstSegment, "write " + commits, "sync " + commits, "write /data/gregor-journal-progress"})
+			[]string{"write " + firstSegment, "write " + commits, "sync " + commits, "write " + progress, "sync " + progress})
 	})
 
 	runBound(t, "a clean stop ends the need for it", func(t *testing.T, j *journalled) {
@@ -232,20 +235,33 @@ func TestJournalOnAnotherDisk(t *testing.T) {
 		}
 	})
 
-	runBound(t, "commits wait if the data disk has long had no trace of them", func(t *testing.T, j *journalled) {
+	runBound(t, "a commit waits until the data disk has its number", func(t *testing.T, j *journalled) {
 		thaw := make(chan struct{})
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "gregor-journal-progress", Before: func(vfs.Call) { <-thaw }})
-		time.Sleep(2 * time.Second)
-		j.commit(1)
-		assert.Equal(t, "waiting records after 2 s", j.l.End()-j.l.Flushed(), 0)
-
-		time.Sleep(2 * time.Second)
 		j.commit(1)
 		waiting := j.l.End() - j.l.Flushed()
 		close(thaw)
 		synctest.Wait()
-		assert.Equal(t, "waiting records after 4 s", waiting, 1)
+		assert.Equal(t, "waiting records during the sync", waiting, 1)
 		assert.Equal(t, "waiting records after the sync", j.l.End()-j.l.Flushed(), 0)
+	})
+
+	// A copy-on-write file system needs free space even to overwrite the number.
+	runBound(t, "a commit whose number cannot be stored syncs its segment", func(t *testing.T, j *journalled) {
+		j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "gregor-journal-progress", Times: 1, Err: syscall.ENOSPC})
+		calls := j.changes(func() { j.commit(1) })
+		assert.Equal(t, "the segment is synced", slices.Contains(calls, "sync "+firstSegment), true)
+		assert.Equal(t, "waiting records", j.l.End()-j.l.Flushed(), 0)
+	})
+
+	runBound(t, "a complete copy of it is accepted after a power cut", func(t *testing.T, j *journalled) {
+		end := j.l.End()
+		j.cutPower()
+		j.copyTree("/journal", "/copy")
+		j.journalDir = "/copy"
+		assert.NoError(t, errors.Join(j.mem.RemoveAll("/journal"), j.open()))
+		j.want(end)
+		assert.Equal(t, "LostCommits", j.l.Recovery().LostCommits, false)
 	})
 
 	runBound(t, "removing the mark does not hide the loss", func(t *testing.T, j *journalled) {

@@ -17,10 +17,6 @@ import (
 	"gregor/internal/broker/storage/journal"
 )
 
-// maxProgressAge bounds the time in which commits are acknowledged without a durable trace on the data disk.
-// After a power cut, a journal that was rolled back in place to that time cannot be told from the current one.
-const maxProgressAge = 3 * watchEvery
-
 // JournalDisk is the place of a directory's journal on another disk. It measures that disk apart
 // from the data disk, and its exported methods mean the same as those of Dir.
 //
@@ -37,9 +33,6 @@ type JournalDisk struct {
 	lockFile fs.FileInfo
 	// tracker is nil until the journal is created.
 	tracker atomic.Pointer[journal.Tracker]
-	// syncingProgress guards Tracker.SyncProgress. progressSynced is when the last successful call began, relative to Dir.opened.
-	syncingProgress ioLock
-	progressSynced  atomic.Int64
 
 	probes probeState
 	usage  atomic.Pointer[vfs.Usage]
@@ -59,7 +52,7 @@ func (d *Dir) journalHome() string { return filepath.Join(d.cfg.JournalDir, enco
 
 // openJournalDisk creates and locks the journal's place, so that a wrong setting fails the start.
 func (d *Dir) openJournalDisk() error {
-	j := &JournalDisk{dir: d, home: d.journalHome(), syncingProgress: newIOLock()}
+	j := &JournalDisk{dir: d, home: d.journalHome()}
 	j.probes.wake = make(chan struct{}, 1)
 	for _, path := range []string{d.cfg.JournalDir, j.home} {
 		parents, err := makeDir(d.fs, path, d.cfg.Private)
@@ -111,7 +104,7 @@ func (j *JournalDisk) journalPath() string { return filepath.Join(j.home, Journa
 // closeTracker and close follow the end of the directory's goroutines.
 func (j *JournalDisk) closeTracker() {
 	if tracker := j.tracker.Swap(nil); tracker != nil {
-		_ = tracker.Close() // The progress may lag behind.
+		_ = tracker.Close() // Every write was synced.
 	}
 }
 
@@ -131,25 +124,8 @@ func (j *JournalDisk) checkMounted() error {
 
 // watch does the watcher's work for the journal's disk.
 func (j *JournalDisk) watch() error {
-	if err := j.syncProgress(); err != nil && !vfs.IsNoSpace(err) {
-		return err
-	}
 	_, _ = j.readUsage() // The usage is unknown after an error.
 	return j.checkMounted()
-}
-
-func (j *JournalDisk) syncProgress() error {
-	j.syncingProgress.lock()
-	defer j.syncingProgress.unlock()
-
-	began := time.Since(j.dir.opened)
-	if tracker := j.tracker.Load(); tracker != nil {
-		if err := tracker.SyncProgress(); err != nil {
-			return err
-		}
-	}
-	j.progressSynced.Store(int64(began))
-	return nil
 }
 
 // beginWrite and endWrite surround the write of a commit, whose time then does not count against the data disk.
@@ -159,7 +135,7 @@ func (j *JournalDisk) beginWrite(bytes int) {
 	j.dir.backlog.setInJournal(true)
 }
 
-// endWrite takes the results of the write, and returns its error or that of the binding.
+// endWrite takes the results of the write, and stores the commit's number on the data disk. It returns the error of either disk.
 func (j *JournalDisk) endWrite(next uint64, err error) error {
 	j.dir.backlog.setInJournal(false)
 	ended := int64(time.Since(j.dir.opened))
@@ -173,13 +149,7 @@ func (j *JournalDisk) endWrite(next uint64, err error) error {
 	if latency := j.latency.Load(); took < latency {
 		j.latency.CompareAndSwap(latency, took)
 	}
-	if err := j.tracker.Load().NoteWritten(next); err != nil {
-		return err
-	}
-	if time.Duration(ended-j.progressSynced.Load()) > maxProgressAge {
-		return j.syncProgress()
-	}
-	return nil
+	return j.tracker.Load().NoteWritten(next)
 }
 
 // dataDiskSince returns since when a commit that began at a time has waited for the data disk, or the zero time.

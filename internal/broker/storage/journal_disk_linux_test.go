@@ -45,12 +45,13 @@ func (x twoDisks) startUnmounted() {
 	assert.NoError(x.t, x.second.mount())
 }
 
+// startFromSnapshot rolls the journal's disk back in place. The power cut leaves only what the data disk has synced.
 func (x twoDisks) startFromSnapshot() {
 	thaw := x.second.freeze(x.t)
 	older := assert.Must(x.second.snapshot())
 	thaw()
 	x.fillTail()
-	x.d.Abandon()
+	x.cutPowerOf(x.disk)
 
 	assert.NoError(x.t, x.second.detach())
 	current := assert.Must(x.second.snapshot())
@@ -60,16 +61,13 @@ func (x twoDisks) startFromSnapshot() {
 	assert.NoError(x.t, x.second.restore(current))
 }
 
-// startFromCopy uses a copy with all known commits, like one from the last second before the power cut.
+// startFromCopy moves the journal to other files, as a replacement of its disk does.
 func (x twoDisks) startFromCopy() {
 	x.cutPowerOf(x.disk, x.second)
 	original := x.journalDir + ".original"
 	assert.NoError(x.t, os.Rename(x.journalDir, original))
 	assert.Must(x.run("cp", "-a", original, x.journalDir))
-	x.wantRefusal()
-
-	assert.NoError(x.t, os.RemoveAll(x.journalDir))
-	assert.NoError(x.t, os.Rename(original, x.journalDir))
+	assert.NoError(x.t, os.RemoveAll(original))
 }
 
 func (x twoDisks) coverByMount() {

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"errors"
+	"io/fs"
 	"math/rand/v2"
 	"syscall"
 	"testing"
@@ -16,13 +17,15 @@ import (
 )
 
 // Goal: with the journal on a second disk, no acknowledged record is lost, no start with both disks is refused, and a
-// start without the second disk costs no record.
+// start without the second disk, or with a snapshot of it, costs no record.
 // Method: the operations and checks of TestSimJournal. At a random call, one of the disks or both lose what was not
 // synced. The journal's place is drawn at each start.
 type twoDiskSim struct {
 	*journalSim
 	second, secondAfterCut *vfs.Mem
-	refusals               int
+	// snapshot is the second disk shortly before the power cut.
+	snapshot                   *vfs.Mem
+	refusals, refusedSnapshots int
 }
 
 func (s *twoDiskSim) planEnd() {
@@ -41,12 +44,17 @@ func (s *twoDiskSim) planEnd() {
 	}
 
 	calls := 1 + s.rng.Int64N([]int64{60, 400, 900}[s.rng.IntN(3)])
-	s.note("the power will be cut at call %d", calls)
+	snapshotAge := 1 + s.rng.Int64N(40)
+	s.snapshot = nil
+	s.note("the power will be cut at call %d, %d calls after a snapshot", calls, snapshotAge)
 	// Every change takes the lock, so none begins between the two clones.
 	cut := vfs.Rule{Ops: vfs.AnyChange, Before: func(vfs.Call) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		calls--
+		if calls == snapshotAge {
+			s.snapshot = s.second.CrashClone(keepAll)
+		}
 		if calls == 0 {
 			s.afterCut, s.secondAfterCut = s.mem.CrashClone(ofData), s.second.CrashClone(ofJournal)
 		}
@@ -70,9 +78,23 @@ func (s *twoDiskSim) startUnmounted() {
 	}
 }
 
+// rollBackJournal goes on with the snapshot if a start would replay it. The next run then checks the records.
+func (s *twoDiskSim) rollBackJournal() {
+	found, err := InspectJournal(assert.Must(simvolume.Mount(s.mem, "/journal", s.snapshot)), "/data")
+	s.note("the snapshot of the journal: %+v, %v", found, err)
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist): // The power cut may come before the directory exists.
+		s.failf("%v", err)
+	case found.Problem != "":
+		s.refusedSnapshots++
+	case found.Needed:
+		s.second = s.snapshot
+	}
+}
+
 func TestSimJournalDisk(t *testing.T) {
 	t.Parallel()
-	refusals := 0
+	refusals, refusedSnapshots := 0, 0
 	for seed := range seeds.All(t, 40, 2) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &twoDiskSim{journalSim: &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 4)), movesJournal: true}}
@@ -90,15 +112,19 @@ func TestSimJournalDisk(t *testing.T) {
 				}
 				if s.afterCut != nil {
 					s.mem, s.second, s.afterCut = s.afterCut, s.secondAfterCut, nil
+					if s.snapshot != nil && s.rng.IntN(2) == 0 {
+						s.rollBackJournal()
+					}
 				}
 				if s.rng.IntN(3) == 0 {
 					s.startUnmounted()
 				}
 			}
 			refusals += s.refusals
+			refusedSnapshots += s.refusedSnapshots
 		})
 	}
-	if !seeds.One() && refusals == 0 {
-		t.Error("no start was refused")
+	if !seeds.One() && (refusals == 0 || refusedSnapshots == 0) {
+		t.Errorf("%d starts without the disk and %d snapshots were refused, want some of each", refusals, refusedSnapshots)
 	}
 }

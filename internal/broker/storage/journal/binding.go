@@ -14,15 +14,15 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A log directory whose journal is on another disk has two files that describe that journal's content. For a third, see originals.
+// A log directory whose journal is on another disk has two files that describe that journal's content.
 //
 //	binding   "GJB1" | state (1) | salt | first | next | crc32c of all other bytes | path
 //	progress  salt | next | crc32c
 //
-// The binding is overwritten in place, so that a full disk can take it. Only bytes of its first
-// sector change, so a power cut leaves the old content or the new one. The progress is overwritten
-// after every commit and synced later. It is a file of its own because it may be torn, and because
-// only one of two concurrent syncs of a file learns of a failure.
+// Both are overwritten in place, so that a full disk can take them. Only bytes of their first
+// sector change, so a power cut leaves the old content or the new one. Checkpoints write the binding
+// and commits write the progress. They are two files because only one of two concurrent syncs of a
+// file learns of a failure.
 const (
 	bindingName     = "gregor-journal-binding"
 	bindingMagic    = "GJB1"
@@ -59,8 +59,10 @@ type Binding struct {
 	Salt uint64
 	// First is the first commit that the segments may lack. It is durable before the head moves there.
 	First uint64
-	// Next follows the last commit that is known to be in the journal.
+	// Next follows the last commit that is known to be in the journal. No later commit was acknowledged.
 	Next uint64
+	// progressLost reports that the progress is missing or damaged, so Next is only that of the last checkpoint.
+	progressLost bool
 }
 
 func (b Binding) encode() []byte {
@@ -89,6 +91,17 @@ func appendProgress(out []byte, salt, next uint64) []byte {
 	return binary.BigEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
 }
 
+func parseProgress(in []byte, salt uint64) (next uint64, ok bool) {
+	if len(in) != progressSize {
+		return 0, false
+	}
+	next = binary.BigEndian.Uint64(in[8:])
+	if string(appendProgress(nil, salt, next)) != string(in) {
+		return 0, false
+	}
+	return next, true
+}
+
 // ReadBinding returns the binding of a log directory, with the progress since it was written.
 func ReadBinding(fsys vfs.FS, logDir string) (Binding, error) {
 	content, err := vfs.ReadFile(fsys, filepath.Join(logDir, bindingName))
@@ -104,11 +117,8 @@ func ReadBinding(fsys vfs.FS, logDir string) (Binding, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Binding{}, err
 	}
-	if len(progress) == progressSize {
-		if next := binary.BigEndian.Uint64(progress[8:]); string(appendProgress(nil, b.Salt, next)) == string(progress) {
-			b.Next = max(b.Next, next)
-		}
-	}
+	next, ok := parseProgress(progress, b.Salt)
+	b.Next, b.progressLost = max(b.Next, next), !ok
 	return b, nil
 }
 
@@ -131,7 +141,7 @@ func (b Binding) Update(fsys vfs.FS, logDir string) error {
 
 // RemoveBinding removes the files of a binding, if there are any.
 func RemoveBinding(fsys vfs.FS, logDir string) error {
-	for _, name := range []string{originalsName, progressName, bindingName} {
+	for _, name := range []string{progressName, bindingName} {
 		if err := fsys.RemoveAll(filepath.Join(logDir, name)); err != nil {
 			return err
 		}
@@ -151,7 +161,7 @@ type Match struct {
 }
 
 // Compare reads the journal at a path, and changes nothing.
-func (b Binding) Compare(fsys vfs.FS, logDir, path string, directoryID [16]byte) Match {
+func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 	m := Match{Path: path}
 	h, found, err := readHead(fsys, path)
 	switch {
@@ -182,8 +192,8 @@ func (b Binding) Compare(fsys vfs.FS, logDir, path string, directoryID [16]byte)
 		m.Problem = "is damaged: " + replayed.Damage[0]
 	case m.Next < b.Next:
 		m.Problem = fmt.Sprintf("is an older copy or is damaged: it lacks the last %d of %d commits", b.Next-m.Next, b.Next-1)
-	default:
-		m.Problem = b.copyProblem(fsys, logDir, path)
+	case b.progressLost:
+		m.Problem = "cannot be told from an older copy, because the log directory's file " + progressName + " is missing or damaged"
 	}
 	return m
 }
@@ -207,8 +217,8 @@ func (b Binding) IsNeededByOrigin(fsys vfs.FS, path string) bool {
 
 func originPath(journal string) string { return filepath.Join(filepath.Dir(journal), originName) }
 
-// Tracker keeps the binding of an open journal current. NoteWritten, SyncProgress and
-// NoteCheckpoint may each be called by one goroutine at a time.
+// Tracker keeps the binding of an open journal current. NoteWritten and NoteCheckpoint may each be
+// called by one goroutine at a time.
 type Tracker struct {
 	fs       vfs.FS
 	logDir   string
@@ -217,13 +227,12 @@ type Tracker struct {
 
 	next    atomic.Uint64
 	buffer  [progressSize]byte // belongs to NoteWritten
-	synced  uint64             // belongs to SyncProgress
 	binding Binding            // belongs to NoteCheckpoint
 }
 
 // Bind makes a log directory need a journal that has no commit yet, durably.
 func (j *Journal) Bind(logDir string) (*Tracker, error) {
-	t := &Tracker{fs: j.fs, logDir: logDir, salt: j.salt, synced: 1}
+	t := &Tracker{fs: j.fs, logDir: logDir, salt: j.salt}
 	t.binding = Binding{State: Needed, Path: j.path, Salt: j.salt, First: 1, Next: 1}
 	t.next.Store(1)
 
@@ -239,9 +248,6 @@ func (j *Journal) Bind(logDir string) (*Tracker, error) {
 	if err := vfs.WriteFileAtomic(j.fs, path, appendProgress(nil, j.salt, 1)); err != nil {
 		return nil, err
 	}
-	if err := t.binding.noteOriginals(j.fs, logDir); err != nil {
-		return nil, err
-	}
 	if err := t.binding.Replace(j.fs, logDir); err != nil {
 		return nil, err
 	}
@@ -250,24 +256,14 @@ func (j *Journal) Bind(logDir string) (*Tracker, error) {
 	return t, err
 }
 
-// NoteWritten follows a successful Journal.Write, with its result. It syncs nothing.
+// NoteWritten follows a successful Journal.Write, with its result. The commit's records may be
+// acknowledged only after it has succeeded.
 func (t *Tracker) NoteWritten(next uint64) error {
-	_, err := t.progress.WriteAt(appendProgress(t.buffer[:0], t.salt, next), 0)
 	t.next.Store(next)
-	return err
-}
-
-// SyncProgress makes durable what NoteWritten has written since the last call.
-func (t *Tracker) SyncProgress() error {
-	next := t.next.Load()
-	if next == t.synced {
-		return nil
-	}
-	if err := t.progress.Datasync(); err != nil {
+	if _, err := t.progress.WriteAt(appendProgress(t.buffer[:0], t.salt, next), 0); err != nil {
 		return err
 	}
-	t.synced = next
-	return nil
+	return t.progress.Datasync()
 }
 
 // NoteCheckpoint must succeed before Journal.Retire is called with the same number.

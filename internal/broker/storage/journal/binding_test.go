@@ -22,7 +22,7 @@ func bound(t *testing.T) vfs.FS {
 
 	first := write(t, j, "a")
 	assert.NoError(t, errors.Join(tracker.NoteWritten(first), tracker.NoteCheckpoint(first), j.Retire(first)))
-	assert.NoError(t, errors.Join(tracker.NoteWritten(write(t, j, "b", "c", "d")), tracker.SyncProgress(), tracker.Close()))
+	assert.NoError(t, errors.Join(tracker.NoteWritten(write(t, j, "b", "c", "d")), tracker.Close()))
 	return mem
 }
 
@@ -30,34 +30,41 @@ func TestABindingMatchesOnlyAJournalWithAllItsCommits(t *testing.T) {
 	t.Parallel()
 	mem := bound(t)
 	salt := assert.Must(ReadBinding(mem, testLogDir)).Salt
+	needs := func(path string, salt, first, next uint64) Binding {
+		return Binding{State: Needed, Path: path, Salt: salt, First: first, Next: next}
+	}
 	for name, x := range map[string]struct {
 		binding Binding
 		id      [16]byte
 		problem string
 		usable  bool
 	}{
-		"the same commits":       {Binding{Needed, testPath, salt, 2, 5}, testID, "", true},
-		"lost progress":          {Binding{Needed, testPath, salt, 2, 3}, testID, "", true},
-		"an older journal":       {Binding{Needed, testPath, salt, 2, 7}, testID, "lacks the last 2 of 6 commits", true},
-		"an older log directory": {Binding{Needed, testPath, salt, 1, 2}, testID, "is newer than the log directory", false},
-		"another run":            {Binding{Needed, testPath, salt + 1, 2, 5}, testID, "is from another run", false},
-		"another log directory":  {Binding{Needed, testPath, salt, 2, 5}, [16]byte{8}, "belongs to another", false},
-		"no journal":             {Binding{Needed, "/elsewhere", salt, 2, 5}, testID, "is missing or empty", false},
+		"the same commits":         {needs(testPath, salt, 2, 5), testID, "", true},
+		"an unacknowledged commit": {needs(testPath, salt, 2, 3), testID, "", true},
+		"an older journal":         {needs(testPath, salt, 2, 7), testID, "lacks the last 2 of 6 commits", true},
+		"an older log directory":   {needs(testPath, salt, 1, 2), testID, "is newer than the log directory", false},
+		"another run":              {needs(testPath, salt+1, 2, 5), testID, "is from another run", false},
+		"another log directory":    {needs(testPath, salt, 2, 5), [16]byte{8}, "belongs to another", false},
+		"no journal":               {needs("/elsewhere", salt, 2, 5), testID, "is missing or empty", false},
 	} {
-		m := x.binding.Compare(mem, testLogDir, x.binding.Path, x.id)
+		m := x.binding.Compare(mem, x.binding.Path, x.id)
 		if !strings.Contains(m.Problem, x.problem) || (m.Problem == "") != (x.problem == "") || m.Usable != x.usable {
 			t.Errorf("%s: got %+v, want the problem %q and Usable=%t", name, m, x.problem, x.usable)
 		}
 	}
 }
 
-func TestDamagedProgressIsIgnoredButADamagedBindingIsNot(t *testing.T) {
+func TestDamageToTheProgressOrTheBindingIsReported(t *testing.T) {
 	t.Parallel()
 	mem := bound(t)
 	assert.Equal(t, "Next from the progress", assert.Must(ReadBinding(mem, testLogDir)).Next, 5)
 
 	flip(t, mem, "../"+progressName, 10)
-	assert.Equal(t, "Next from the checkpoint", assert.Must(ReadBinding(mem, testLogDir)).Next, 2)
+	b := assert.Must(ReadBinding(mem, testLogDir))
+	assert.Equal(t, "Next from the checkpoint", b.Next, 2)
+	if m := b.Compare(mem, testPath, testID); !strings.Contains(m.Problem, progressName) || !m.Usable {
+		t.Errorf("with damaged progress: got %+v, want a usable journal and a problem that names the file", m)
+	}
 
 	flip(t, mem, "../"+bindingName, 20)
 	_, err := ReadBinding(mem, testLogDir)
