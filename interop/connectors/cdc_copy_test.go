@@ -100,7 +100,9 @@ func cdcCopyRandomTable(s cdcServer, seed int) {
 
 	obstacle := randomtable.Obstacles[seed%len(randomtable.Obstacles)]
 	if table.IsPartitioned() {
-		obstacle = [2]string{randomtable.Pick(table.Rand, []string{"TRUNCATE low", "DROP TABLE low"}), "a partition"}
+		add, name := table.AddPartition()
+		removal := randomtable.Pick(table.Rand, []string{"TRUNCATE ", "DROP TABLE "})
+		obstacle = [2]string{add + "; " + removal + randomtable.Pick(table.Rand, []string{"low", name}), "a partition"}
 	}
 	run(obstacle[0])
 	c.wantRefusal(obstacle[1])

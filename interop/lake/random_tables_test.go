@@ -90,6 +90,10 @@ func (c *randomCopy) truncate() string {
 	if c.hasPartitions {
 		return c.statements.Insert()
 	}
+	if c.statements.IsPartitioned() && c.statements.IntN(2) == 0 {
+		add, name := c.statements.AddPartition()
+		return add + "; TRUNCATE " + name + "; " + c.statements.Insert()
+	}
 	return c.statements.Insert() + "; TRUNCATE customers; " + c.statements.Insert()
 }
 

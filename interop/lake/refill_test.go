@@ -50,6 +50,8 @@ func TestTheRecipeRefillsACopy(t *testing.T) {
 	follow("_new", "INSERT INTO customers VALUES (0); TRUNCATE low; INSERT INTO customers VALUES (7)")
 	follow("_new", "TRUNCATE customers; INSERT INTO customers VALUES (8), (80); TRUNCATE high")
 	follow("_new", "TRUNCATE low")
+	follow("_new", `CREATE TABLE young PARTITION OF customers FOR VALUES FROM (200) TO (300); ALTER TABLE young REPLICA IDENTITY FULL;
+		INSERT INTO customers VALUES (200), (201); TRUNCATE young; INSERT INTO customers VALUES (201)`)
 	follow("_new", "INSERT INTO customers VALUES (9)")
 	assert.Equal(t, "the source's failure", w.failure(d.name), "")
 }

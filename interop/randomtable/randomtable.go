@@ -194,6 +194,14 @@ func (t *Table) Insert() string {
 	return fmt.Sprintf("INSERT INTO customers (%s) SELECT %s FROM generate_series(%d, %d) id", names, values, first, t.highestID)
 }
 
+// AddPartition returns the statements that create and fill a partition of a partitioned table, and the partition's name.
+func (t *Table) AddPartition() (statements, name string) {
+	t.names++
+	name, first := fmt.Sprint("part", t.names), 1_000_000*t.names
+	return fmt.Sprintf("CREATE TABLE %[1]s PARTITION OF customers FOR VALUES FROM (%[2]d) TO (%[2]d + 100); "+
+		"ALTER TABLE %[1]s REPLICA IDENTITY FULL; INSERT INTO customers (id) SELECT generate_series(%[2]d, %[2]d + 9)", name, first), name
+}
+
 // Change returns a statement of many rows.
 func (t *Table) Change() string {
 	some := fmt.Sprintf(" WHERE abs(id) %% %d = %d", 3+t.IntN(4), t.IntN(3))
@@ -201,6 +209,9 @@ func (t *Table) Change() string {
 	switch kind := t.IntN(9); {
 	case kind == 0:
 		return t.Insert()
+	case kind == 4 && t.IsPartitioned():
+		statements, _ := t.AddPartition()
+		return statements
 	case kind == 1:
 		return "DELETE FROM customers" + some
 	case kind == 2:

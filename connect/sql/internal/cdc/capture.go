@@ -238,6 +238,16 @@ func (c *capture) sendSnapshot(s start, exported export) (offset.Offset, error) 
 		return at, err
 	}
 	at.Snapshot = nil
+
+	for _, t := range rows.tables {
+		positions, err := c.noteReadPartitions(rows.session, t)
+		if err == nil && positions != nil {
+			err = c.Put(positions, &at, 0)
+		}
+		if err != nil {
+			return at, err
+		}
+	}
 	return at, nil
 }
 

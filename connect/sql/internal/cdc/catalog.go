@@ -74,7 +74,11 @@ func (t table) only() string {
 }
 
 func (o *options) listTables(ctx context.Context, s *session) ([]table, error) {
-	tables, err := query[table](ctx, s, tablesQuery, o.publication)
+	return o.markTables(query[table](ctx, s, tablesQuery, o.publication))
+}
+
+// markTables takes the result of tablesQuery.
+func (o *options) markTables(tables []table, err error) ([]table, error) {
 	for i := 0; i < len(tables) && err == nil; i++ {
 		tables[i].hasSignals = tables[i].id() == o.SignalTable
 		tables[i].captured, err = o.Captures(tables[i].Schema, tables[i].Name)
@@ -84,11 +88,16 @@ func (o *options) listTables(ctx context.Context, s *session) ([]table, error) {
 
 // pollTables fails with stateLocked where listTables would wait: newer servers open each table of a publication to list it.
 func (o *options) pollTables(ctx context.Context, s *session) ([]table, error) {
+	return o.markTables(poll[table](ctx, s, tablesQuery, o.publication))
+}
+
+// poll is a query that fails with stateLocked instead of waiting.
+func poll[T any](ctx context.Context, s *session, sql string, args ...string) ([]T, error) {
 	if err := s.exec(ctx, "BEGIN; "+shortLockWait); err != nil {
 		return nil, err
 	}
-	tables, err := o.listTables(ctx, s)
-	return tables, errors.Join(err, s.exec(ctx, "ROLLBACK"))
+	rows, err := query[T](ctx, s, sql, args...)
+	return rows, errors.Join(err, s.exec(ctx, "ROLLBACK"))
 }
 
 // shortLockWait is for the statements that run between the transactions of the stream, which they must not hold up.

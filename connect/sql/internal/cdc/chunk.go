@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/event"
 	"gregor/connect/sql/internal/cdc/offset"
 )
@@ -52,6 +53,8 @@ type chunk struct {
 	size    int
 	after   offset.Job // It is the job once the rows are sent.
 	isLast  bool
+	// positions note the new partitions that the chunk has read.
+	positions []connect.Record
 }
 
 // reading is what the task remembers of a job between its chunks.
@@ -110,7 +113,11 @@ func (c *capture) queryChunk(r *reading, job offset.Job) (*chunk, error) {
 
 	found := &chunk{view: v, records: s.records, after: job, isLast: true}
 	found.after.Check = s.start.Check
-	return found, c.fill(found, s, r)
+	if err := c.fill(found, s, r); err != nil {
+		return nil, err
+	}
+	found.positions, err = c.noteReadPartitions(c.session, r.table)
+	return found, err
 }
 
 // fill asks for one row more than it keeps, which shows whether the table goes on, and whether the key tells the two apart.

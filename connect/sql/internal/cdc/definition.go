@@ -58,6 +58,8 @@ type definition struct {
 	Unread   bool `json:"unread,omitempty"`
 	// HasLostRows is set with Unread if rows may have gone without an event, so that the snapshot must begin with a TRUNCATE.
 	HasLostRows bool `json:"lost_rows,omitempty"`
+	// NewPartitions has each partition from its first row or its first review, until a review has judged what preceded that review.
+	NewPartitions map[uint32]newPartition `json:"new_partitions,omitempty"`
 
 	// TopicID is the id of an exact copy's topic, if that is known. IsWhole is set if that topic has got or is getting all rows.
 	TopicID string `json:"topic_id,omitempty"`
@@ -76,9 +78,10 @@ type columnDefinition struct {
 func (d definition) cause() string { return fmt.Sprintf("%d.%d", d.OID, d.Revision) }
 
 // follow returns the definition to store in the place of d, which is zero for a new table.
+// In now, Unread and HasLostRows say what the new partitions need.
 func (d definition) follow(now definition) definition {
-	isOutdated := d.OID != now.OID || d.Membership != now.Membership || len(now.Files) > len(d.Files)
-	isOutdated = isOutdated || d.hasLostTopic(now) || d.hasRewrittenPartition(now)
+	hasLostRows := now.HasLostRows || d.hasRewrittenPartition(now)
+	isOutdated := d.OID != now.OID || d.Membership != now.Membership || d.hasLostTopic(now) || now.Unread || hasLostRows
 	for name, c := range now.Columns {
 		isOutdated = isOutdated || d.Columns[name].Version != c.Version || d.Columns[name].printsDifferently(c)
 	}
@@ -92,7 +95,7 @@ func (d definition) follow(now definition) definition {
 	if now.Columns != nil { // Only an exact copy has columns.
 		now.TopicID = cmp.Or(now.TopicID, d.TopicID)
 		now.IsWhole = d.IsWhole || isOutdated
-		now.HasLostRows = d.HasLostRows || d.hasRewrittenPartition(now)
+		now.HasLostRows = d.HasLostRows || hasLostRows
 	}
 	if isOutdated {
 		now.Revision++
@@ -134,6 +137,13 @@ func (c columnDefinition) printsDifferently(now columnDefinition) bool {
 
 // obstacle returns why reading the table again would not make its copy equal, or "".
 func (d definition) obstacle(now definition) string {
+	const partitionHasLeft = "a partition has been dropped or detached, which the log does not show"
+	for oid := range d.NewPartitions {
+		if d.OID == now.OID && now.Files[oid] == "" {
+			return partitionHasLeft
+		}
+	}
+
 	switch {
 	case d.Columns == nil:
 		return ""
@@ -160,7 +170,7 @@ func (d definition) obstacle(now definition) string {
 
 	for oid, file := range d.Files {
 		if current, exists := now.Files[oid]; !exists || attachment(current) != attachment(file) {
-			return "a partition has been dropped or detached, which the log does not show"
+			return partitionHasLeft
 		}
 	}
 	return ""

@@ -26,7 +26,7 @@ func TestWhatFollowsFromAChangedDefinition(t *testing.T) {
 		"a new label":           {func(d *definition) { d.Columns["mood"].Parts[2] = "glad" }, nothing},
 		"a renamed label":       {func(d *definition) { d.Columns["mood"].Parts[1] = "blue" }, read},
 		"a new column":          {func(d *definition) { d.Columns["more"] = columnDefinition{Version: "2"} }, read},
-		"a new partition":       {func(d *definition) { d.Files[6] = "1" }, read},
+		"a new partition":       {func(d *definition) { d.Files[6] = "1" }, nothing},
 		"a default for the key": {alterKey, read},
 		"a rewritten key":       {func(d *definition) { alterKey(d); d.Files[itemsOID] = "2" }, "may have been rewritten"},
 		"another key":           {func(d *definition) { d.Key = nil }, "its key has changed"},

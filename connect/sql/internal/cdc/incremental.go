@@ -48,11 +48,15 @@ type incremental struct {
 	txID    uint32   // It is the last transaction that has begun.
 
 	retryAt, reviewAt time.Time
-	refills           map[string]refill // The keys are SCHEMA.TABLE.
+	refills           map[string]refill        // The keys are SCHEMA.TABLE.
+	pasts             map[uint32]partitionPast // These are of the new partitions that wait for the stream.
 }
 
 func (c *capture) newIncremental() *incremental {
-	return &incremental{capture: c, refills: map[string]refill{}, alarm: time.AfterFunc(incrementalPoll, func() { c.feedback.send(true) })}
+	return &incremental{
+		capture: c, refills: map[string]refill{}, pasts: map[uint32]partitionPast{},
+		alarm: time.AfterFunc(incrementalPoll, func() { c.feedback.send(true) }),
+	}
 }
 
 // Begin implements event.Observer.
@@ -156,6 +160,11 @@ func (i *incremental) read(job offset.Job) (err error) {
 	found, err := i.readChunk(i.reading, job)
 	if err != nil {
 		return err
+	}
+	if found.positions != nil {
+		if err := i.store(found.positions, 0); err != nil {
+			return err
+		}
 	}
 	i.chunk = found
 	i.status.set(statusIncremental, fmt.Sprintf("the incremental snapshot of %s (tables left: %d)", job.Table, len(i.backlog.Jobs)))

@@ -121,6 +121,9 @@ func (i *incremental) reviewIfDue() error {
 	// An idle stream wakes once in each interval, and not exactly on time.
 	defer func() { i.reviewAt = time.Now().Add(i.statusInterval / 2) }()
 
+	if isVisible, err := i.seesFirstRows(); !isVisible || err != nil {
+		return err
+	}
 	tables, err := i.pollTables(i.ctx, i.session)
 	if stateOf(err) == stateLocked {
 		return nil
@@ -149,7 +152,15 @@ func (i *incremental) review(current map[string]definition) error {
 			return event.CannotFollow(id, cause)
 		}
 
-		d, err := i.schedule(id, old.follow(current[id]))
+		now, err := i.reviewPartitions(id, old, current[id])
+		if stateOf(err) == stateLocked {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+
+		d, err := i.schedule(id, old.follow(now))
 		if err != nil {
 			return err
 		}
@@ -183,8 +194,8 @@ func (i *incremental) forgetTables(current map[string]definition) (records []con
 // schedule makes sure that an unread table has a job, unless the properties of snapshots restrict the table.
 func (i *incremental) schedule(id string, d definition) (definition, error) {
 	if d.HasLostRows && !i.FollowsTruncate {
-		return d, event.CannotFollow(id, "a partition has been given a new file as by TRUNCATE, which the log does not show. If the "+
-			"copy is written by iceberg-sink from a topic with one partition, set "+event.TruncateProperty+"=follow")
+		return d, event.CannotFollow(id, "a partition has been given a new file or may have lost rows, as by TRUNCATE, which the log "+
+			"does not show. If the copy is written by iceberg-sink from a topic with one partition, set "+event.TruncateProperty+"=follow")
 	}
 
 	isQueued := func(job offset.Job) bool { return job.Table == id && job.Cause == d.cause() }

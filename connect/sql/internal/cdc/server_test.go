@@ -44,6 +44,8 @@ type server struct {
 	view                view
 	writers, otherSlots []map[string]string
 	definitions         []definition
+	pasts               []partitionPast
+	leaves              []leaf
 	isShuttingDown      bool
 	streams             int // It counts those that are open.
 }
@@ -210,6 +212,7 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string) {
 		factsQuery: []facts{s.facts}, slotQuery: []*slotState{s.slot}, publicationQuery: []*publicationState{s.publication},
 		tablesQuery: s.tables, rewrittenQuery: rewritten, keyQuery: keys,
 		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: s.definitions,
+		partitionsQuery: s.pasts, leavesQuery: s.leaves,
 		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true}},
 		typeQuery:       []typeRow{{Name: "int4", Kind: "b"}},
 	} {

@@ -63,9 +63,10 @@ func (r *recorder) Reject(letter connect.Record, cause error) error {
 	return nil
 }
 
-func (r *recorder) Begin(uint32) error { return nil }
-func (r *recorder) Signal(Row) error   { return nil }
-func (r *recorder) KeyConflict(string) { r.conflicts++ }
+func (r *recorder) Begin(uint32) error   { return nil }
+func (r *recorder) Signal(Row) error     { return nil }
+func (r *recorder) Changed(Change) error { return nil }
+func (r *recorder) KeyConflict(string)   { r.conflicts++ }
 
 func (r *recorder) warn(message, subject string) {
 	r.warnings = append(r.warnings, subject+": "+message)

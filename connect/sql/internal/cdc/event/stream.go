@@ -43,6 +43,9 @@ type Stream struct {
 	lsn     offset.LSN // It is that of the last change.
 	count   int64      // It counts the changes at lsn.
 	created createdKeys
+	// described is the last relation, until another message uses it. Before the first change that is published through an
+	// ancestor, the server describes the ancestor and then the partition.
+	described uint32
 
 	change        change
 	records       []connect.Record
@@ -131,7 +134,7 @@ func (s *Stream) begin(lsn offset.LSN, m *pglogrepl.BeginMessage) error {
 		return err
 	}
 
-	s.inside = true
+	s.inside, s.described = true, 0
 	s.created = createdKeys{}
 	s.txID = int64(m.Xid)
 	s.lsn, s.count = 0, 0
@@ -180,7 +183,7 @@ func (s *Stream) put(kind string, lsn offset.LSN, size int) error {
 
 func (s *Stream) describe(m *pglogrepl.RelationMessage) error {
 	described := &streamedTable{hasSignals: m.Namespace+"."+m.RelationName == s.options.SignalTable}
-	s.tables[m.RelationID] = described
+	s.tables[m.RelationID], s.described = described, m.RelationID
 	if captured, err := s.options.Captures(m.Namespace, m.RelationName); !captured {
 		return err
 	}
@@ -213,6 +216,11 @@ func (s *Stream) handleChange(lsn offset.LSN, data []byte) error {
 	if t == nil || !s.inside {
 		return errMalformed
 	}
+	partition := s.described
+	s.described = 0
+	if partition == c.relation {
+		partition = 0
+	}
 	if !s.isNew(lsn) {
 		return nil
 	}
@@ -236,6 +244,12 @@ func (s *Stream) handleChange(lsn offset.LSN, data []byte) error {
 	c.complete(t.identity)
 	if t.KeyIsDeferrable && s.created.conflicts(t.Table, c) {
 		s.observer.KeyConflict(t.id)
+	}
+	if s.options.ExactCopy && !t.hasSignals {
+		seen := Change{Table: t.Table, TableID: t.id, TableOID: c.relation, Partition: partition, LSN: lsn, Old: c.old, New: c.new}
+		if err := s.observer.Changed(seen); err != nil {
+			return err
+		}
 	}
 
 	kind, err := s.addChange(data[0], t, lsn)
@@ -349,6 +363,7 @@ func (s *Stream) add(t *Table, lsn offset.LSN, v event, headers ...connect.Heade
 }
 
 func (s *Stream) truncate(lsn offset.LSN, m *pglogrepl.TruncateMessage) error {
+	s.described = 0
 	anyNew := false
 	for _, id := range m.RelationIDs {
 		t := s.tables[id]

@@ -1,0 +1,235 @@
+//go:build interop
+
+// SPDX-License-Identifier: Apache-2.0
+
+package connectors
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/connect"
+	"gregor/internal/testing/await"
+	"gregor/interop/fixture"
+)
+
+// These are the most that a copy may do to become equal again.
+const (
+	onlyChanges = "only changes"
+	readsAgain  = "another snapshot"
+	refills     = "a TRUNCATE and another snapshot"
+	stops       = "dropped or detached"
+)
+
+// These statements give the table t the partition p, which has the ids from 10 to 19.
+const (
+	createP = "CREATE TABLE p PARTITION OF t FOR VALUES FROM (10) TO (20); ALTER TABLE p REPLICA IDENTITY FULL"
+	stageP  = "CREATE TABLE p (LIKE t INCLUDING DEFAULTS); ALTER TABLE p REPLICA IDENTITY FULL"
+	attachP = "ALTER TABLE t ATTACH PARTITION p FOR VALUES FROM (10) TO (20)"
+	detachP = "ALTER TABLE t DETACH PARTITION p"
+	fillP   = "INSERT INTO p VALUES (11), (12), (13)"
+
+	splitP = " PARTITION BY RANGE (id); ALTER TABLE p REPLICA IDENTITY FULL; " +
+		"CREATE TABLE leaf PARTITION OF p DEFAULT; ALTER TABLE leaf REPLICA IDENTITY FULL"
+	createTree = "CREATE TABLE p PARTITION OF t FOR VALUES FROM (10) TO (20)" + splitP
+	stageTree  = "CREATE TABLE p (LIKE t INCLUDING DEFAULTS)" + splitP
+)
+
+// newPartitionCases has a transaction between two bars.
+var newPartitionCases = []struct{ name, transactions, want string }{
+	{"filled", createP + "|" + fillP + "| DELETE FROM t WHERE id = 11 | ANALYZE p", onlyChanges},
+	{"filled at once", createP + ";" + fillP + "; UPDATE t SET n = 1 WHERE id > 9", onlyChanges},
+	{"filled at once and changed", createP + ";" + fillP + "| UPDATE t SET n = 1 | DELETE FROM p", onlyChanges},
+	{"filled in a subtransaction", "SAVEPOINT s;" + createP + "; RELEASE s;" + fillP, onlyChanges},
+	{"filled sub-partition", createTree + "|" + fillP, onlyChanges},
+	{"attached empty", stageP + "|" + attachP, onlyChanges},
+	{"never filled and dropped", createP + "; DROP TABLE p", onlyChanges},
+
+	{"attached with rows", stageP + ";" + fillP + ";" + attachP, readsAgain},
+	{"attached tree with rows", stageTree + "|" + fillP + "|" + attachP, readsAgain},
+	{"rewritten, attached and changed", stageP + "| TRUNCATE p |" + fillP + "|" + attachP + "| DELETE FROM t WHERE id = 11", readsAgain},
+	{"truncated before its rows", createP + "; SAVEPOINT s; TRUNCATE p |" + fillP, readsAgain},
+	{"filled while unlogged", createP + "; ALTER TABLE p SET UNLOGGED;" + fillP + "; ALTER TABLE p SET LOGGED", readsAgain},
+
+	{"truncated", createP + "|" + fillP + "| TRUNCATE p", refills},
+	{"truncated and filled again", createP + "|" + fillP + "| TRUNCATE p | INSERT INTO t VALUES (11)", refills},
+	{"truncated without its first row", createP + "|" + fillP + "| DELETE FROM t WHERE id = 11 | TRUNCATE p", refills},
+	{"truncated in place", createP + ";" + fillP + "; TRUNCATE p", refills},
+	{"truncated in place and filled at once", createP + ";" + fillP + "; TRUNCATE p; INSERT INTO t VALUES (11)", refills},
+	{"truncated in place and filled later", createP + ";" + fillP + "; TRUNCATE p | INSERT INTO t VALUES (11) | UPDATE t SET n = 1", refills},
+	{"truncated sub-partition", createTree + "|" + fillP + "| TRUNCATE p", refills},
+	{"attached and truncated", stageP + "|" + attachP + "|" + fillP + "| TRUNCATE p", refills},
+	{"attached and truncated at once", stageP + "|" + attachP + ";" + fillP + "; TRUNCATE p", refills},
+
+	{"dropped", createP + "|" + fillP + "| DROP TABLE p", stops},
+	{"dropped at once", createP + ";" + fillP + "; DROP TABLE p", stops},
+	{"detached", createP + "|" + fillP + "|" + detachP, stops},
+	{"dropped sub-partition", createTree + "|" + fillP + "| DROP TABLE leaf", stops},
+}
+
+// TestChangeCaptureOfNewPartitions changes a partition before the connector has seen it in the catalog.
+func TestChangeCaptureOfNewPartitions(t *testing.T) {
+	t.Parallel()
+	for version, programs := range cdcVersions(t) {
+		server := cdcStart(t, programs)
+		run := func(name string, test func(*partitionCopy)) {
+			t.Run(version+"/"+name, func(t *testing.T) { test(newPartitionCopy(server.emptied(t))) })
+		}
+
+		for _, c := range newPartitionCases {
+			run(c.name+" while stopped", func(p *partitionCopy) {
+				p.stop()
+				p.transact(c.transactions)
+				p.startFor(c.want)
+				p.want(c.want)
+			})
+			if !testing.Short() || c.want == refills {
+				run(c.name, func(p *partitionCopy) {
+					p.startFor(c.want)
+					p.transact(c.transactions)
+					p.want(c.want)
+				})
+			}
+		}
+
+		for name, transactions := range map[string]string{
+			"attached again":         createP + "|" + fillP + "|" + detachP + "| DELETE FROM p WHERE id = 12 |" + attachP,
+			"attached again at once": createP + "|" + fillP + ";" + detachP + "; DELETE FROM p WHERE id = 12;" + attachP,
+			"tree attached again":    createTree + "|" + fillP + "|" + detachP + "| DELETE FROM p WHERE id = 12 |" + attachP,
+		} {
+			run(name, func(p *partitionCopy) {
+				p.stop()
+				p.transact(transactions)
+				p.start(p.settings...)
+				p.want(refills)
+			})
+		}
+
+		run("without the setting for TRUNCATE", func(p *partitionCopy) {
+			p.stop()
+			p.transact(createP + "|" + fillP + "| TRUNCATE p")
+			p.start(append(p.settings, "gregor.exact.copy.truncate=stop")...)
+			p.wantFailure("gregor.exact.copy.truncate=follow")
+		})
+		run("a table that is new itself", func(p *partitionCopy) {
+			p.start(append(p.settings, "table.include.list=public.none")...)
+			p.transact("DROP TABLE t")
+			p.catchUp()
+			p.stop()
+			clear(p.rows)
+			p.transact(createT + "|" + createP + "|" + fillP + "| TRUNCATE p")
+			p.start(p.settings...)
+			p.want(refills)
+		})
+	}
+}
+
+const createT = `CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 0) PARTITION BY RANGE (id); ALTER TABLE t REPLICA IDENTITY FULL;
+	CREATE TABLE old PARTITION OF t FOR VALUES FROM (0) TO (10); ALTER TABLE old REPLICA IDENTITY FULL; INSERT INTO t VALUES (1)`
+
+// partitionCopy applies the events of the table t to a map.
+type partitionCopy struct {
+	*cdcTask
+	settings []string
+	rows     map[string]string
+	ops      map[string]bool
+}
+
+func newPartitionCopy(s cdcServer) *partitionCopy {
+	s.sql(createT)
+	p := &partitionCopy{cdcTask: s.newTask(), rows: map[string]string{}, ops: map[string]bool{}, settings: []string{
+		"gregor.exact.copy=true", "gregor.exact.copy.truncate=follow", "publish.via.partition.root=true", "table.include.list=public.t",
+	}}
+	p.start(p.settings...)
+	p.catchUp()
+	clear(p.ops)
+	return p
+}
+
+// startFor starts a task that would stop at a doubt, if all that the case may cause is another snapshot.
+func (p *partitionCopy) startFor(most string) {
+	if most == readsAgain {
+		p.settings = append(p.settings, "gregor.exact.copy.truncate=stop")
+	}
+	p.start(p.settings...)
+}
+
+func (p *partitionCopy) transact(transactions string) {
+	for statements := range strings.SplitSeq(transactions, "|") {
+		p.sql("BEGIN; " + statements + "; COMMIT")
+	}
+}
+
+func (p *partitionCopy) pump() error {
+	ctx, cancel := context.WithTimeout(p.Context(), 50*time.Millisecond)
+	defer cancel()
+	records, failure := p.source.Read(ctx)
+	for _, r := range records {
+		event, ok := r.Value.Value.(connect.Struct)
+		if !ok || r.Topic != "shop.public.t" {
+			continue
+		}
+
+		op, id := fmt.Sprint(event.Get("op")), fmt.Sprint(r.Key.Value.(connect.Struct).Get("id"))
+		p.ops[op] = true
+		delete(p.rows, id)
+		if after, ok := event.Get("after").(connect.Struct); ok {
+			p.rows[id] = fmt.Sprint(id, "=", after.Get("n"))
+		} else if op == "t" {
+			clear(p.rows)
+		}
+	}
+	p.Commit(records...)
+	return failure
+}
+
+var unfinishedWork = regexp.MustCompile(`gregor.incremental|snapshot:|"unread"|"new_partitions"`)
+
+// catchUp returns when the stream has passed the end of the log, and the task has reviewed each partition and has nothing left to do.
+func (p *partitionCopy) catchUp() {
+	p.Helper()
+	end := p.sql("SELECT pg_current_wal_flush_lsn() - '0/0'")[0]
+	partitions := p.sql("SELECT relid::oid FROM pg_partition_tree(to_regclass('t'))")
+	await.Until(p.T, "the end of the task's work", func() (bool, string) {
+		fixture.Check(p.T, p.pump())
+		positions, err := p.Offsets(p.Context())
+		fixture.Check(p.T, err)
+		stored := fmt.Sprint(positions)
+
+		at, _ := p.stored()["lsn_commit"].(int64)
+		isUnknown := func(oid string) bool { return !strings.Contains(stored, `"`+oid+`":`) }
+		isDone := !unfinishedWork.MatchString(stored) && !slices.ContainsFunc(partitions, isUnknown)
+		return isDone && p.sql(fmt.Sprint("SELECT ", at, " >= ", end))[0] == "t", stored
+	})
+}
+
+func (p *partitionCopy) want(most string) {
+	p.Helper()
+	if most == stops {
+		p.wantFailure(stops)
+		return
+	}
+
+	p.catchUp()
+	got, want := slices.Sorted(maps.Values(p.rows)), p.sql(`SELECT id || '=' || n FROM t ORDER BY (id || '=') COLLATE "C"`)
+	if !slices.Equal(got, want) {
+		p.Errorf("the copy has %v, want %v", got, want)
+	}
+	if (p.ops["t"] && most != refills) || (p.ops["r"] && most == onlyChanges) {
+		p.Errorf("the operations are %v, want at most %s", p.ops, most)
+	}
+}
+
+func (p *partitionCopy) wantFailure(cause string) {
+	p.Helper()
+	await.Until(p.T, "a failure with "+cause, func() (bool, string) {
+		failure := fmt.Sprint(p.pump())
+		return strings.Contains(failure, cause), failure
+	})
+}
