@@ -117,7 +117,7 @@ func (h *Herder) start(j plan.Job, c store.Connector, b connect.Behaviour) *inst
 			Config: c.Tasks[j.Task], Paused: in.paused,
 			OnStatus:       h.statusListener(&h.counters.tasks),
 			OnTopic:        func(topic string) { h.trackTopic(in, topic) },
-			TopicHistory:   func() task.TopicHistory { return h.topicHistory(j.Connector) },
+			UsedTopics:     func() []string { return h.Topics(j.Connector) },
 			BeforeProducer: func(ctx context.Context) error { return h.requestFencing(ctx, j.Connector, c.TasksRevision) },
 			AfterProducer:  func(ctx context.Context) error { return h.checkCurrent(ctx, j, c.TasksRevision) },
 			RememberTopics: func(ctx context.Context, added []string) ([]string, error) {
@@ -150,10 +150,6 @@ func (h *Herder) trackTopic(in *instance, topic string) {
 		in.topics.LoadOrStore(topic, false)
 		wait.Wake(h.statusChanged)
 	}
-}
-
-func (h *Herder) topicHistory(connector string) task.TopicHistory {
-	return task.TopicHistory{Used: h.Topics(connector), IsComplete: !h.Standalone && h.Settings.Bool("topic.tracking.enable")}
 }
 
 // restartCovered handles a restart record. Nothing runs while the topic is replayed, so old ones have no effect.

@@ -66,7 +66,8 @@ func (s SeenTopics) Forget(ctx context.Context, connector string) error {
 // read needs no lock, because the file is replaced as a whole.
 func (s SeenTopics) read(ctx context.Context, connector string) ([]Entry, error) {
 	entries, err := (&File{Path: s.path, ReadOnly: true}).Read(ctx, connector)
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) { // The path is unusable, so this worker has stored nothing.
+	// With an unusable path, this worker has stored nothing.
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.EISDIR) {
 		return nil, nil
 	}
 	return entries, err

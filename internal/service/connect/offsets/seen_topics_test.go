@@ -38,8 +38,12 @@ func TestAnUnusablePathHasNoSeenTopics(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	assert.NoError(t, os.WriteFile(file, nil, 0o600))
 
-	s := SeenTopicsBeside(filepath.Join(file, "offsets"))
-	assert.Equal(t, "topics", len(assert.Must(s.Remember(t.Context(), "sink", "one", nil))), 0)
-	_, err := s.Remember(t.Context(), "sink", "one", []string{"a"})
-	assert.Equal(t, "storing fails", err != nil, true)
+	assert.NoError(t, os.Mkdir(file+".topics", 0o700))
+
+	for _, path := range []string{filepath.Join(file, "offsets"), file} {
+		s := SeenTopicsBeside(path)
+		assert.Equal(t, path+": topics", len(assert.Must(s.Remember(t.Context(), "sink", "one", nil))), 0)
+		_, err := s.Remember(t.Context(), "sink", "one", []string{"a"})
+		assert.Equal(t, path+": storing fails", err != nil, true)
+	}
 }

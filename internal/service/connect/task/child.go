@@ -105,7 +105,7 @@ func (c *child) prepare(start *childStart) error {
 	spec := start.Spec
 	spec.OnStatus = func(Status) { c.report() }
 	spec.OnTopic = func(topic string) { c.send(fromChild{Topic: topic}) }
-	spec.TopicHistory = func() TopicHistory { return start.Topics }
+	spec.UsedTopics = func() []string { return start.UsedTopics }
 	spec.RememberTopics = c.rememberTopics
 	spec.BeforeProducer = c.hook(beforeProducer)
 	spec.AfterProducer = c.hook(afterProducer)

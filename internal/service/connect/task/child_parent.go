@@ -46,7 +46,7 @@ func runChild(a *attempt) error {
 		Letters: a.handle.letters.all(), Debug: a.log.Enabled(a.ctx, slog.LevelDebug), MemoryLimit: memory.Process().Limit(),
 	}
 	start.Spec.Paused = false
-	start.Topics = a.handle.topicHistory()
+	start.UsedTopics = a.handle.usedTopics()
 	cleanUp, err := a.startRelays(&start)
 	defer cleanUp()
 	if err != nil {

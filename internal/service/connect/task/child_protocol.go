@@ -20,13 +20,13 @@ import (
 const childProtocol = 2
 
 type childStart struct {
-	Protocol int
-	Options  Options
-	Spec     Spec
-	Stats    statsSnapshot
-	Letters  []letterID
-	Topics   TopicHistory
-	Debug    bool
+	Protocol   int
+	Options    Options
+	Spec       Spec
+	Stats      statsSnapshot
+	Letters    []letterID
+	UsedTopics []string
+	Debug      bool
 	// MemoryLimit is that of the worker, from which the defaults follow. Workers before 0.5 send none.
 	MemoryLimit int64 `json:",omitempty"`
 	// Unix sockets that lead to what the worker reaches in memory.

@@ -117,7 +117,8 @@ type Spec struct {
 	OnStatus func(Status)       `json:"-"` // called in order, when State, Trace or Done changes
 	OnTopic  func(topic string) `json:"-"` // called at the first use of a topic
 
-	TopicHistory func() TopicHistory `json:"-"` // may be nil
+	// UsedTopics returns the topics from which the connector has read records. It may be nil.
+	UsedTopics func() []string `json:"-"`
 	// RememberTopics durably adds to the topics that a sink has seen, and returns them all. A standalone worker's runtime uses a file.
 	RememberTopics func(ctx context.Context, added []string) ([]string, error) `json:"-"`
 

@@ -35,6 +35,7 @@ type writer struct {
 	records    []connect.Record
 	lastCommit time.Time
 	stopped    stoppedTables
+	note       topicsNote
 
 	warnedOfSign map[string]bool // by the text of the warning
 

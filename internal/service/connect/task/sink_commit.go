@@ -116,17 +116,22 @@ func (w *writer) commit() error {
 	var last []*kgo.Record
 	for tp, p := range w.partitions {
 		if p.durable >= 0 && p.durable != p.committed {
-			last = append(last, &kgo.Record{Topic: tp.Topic, Partition: tp.Partition, Offset: p.durable - 1, LeaderEpoch: -1})
+			last = append(last, recordBefore(tp, p.durable))
 		}
 	}
 	defer w.waits.begin(waitKafka, "the commit of offsets")()
-	if err := cmp.Or(w.deadLetters.flush(), context.Cause(w.ctx)); err != nil || len(last) == 0 {
+	if err := cmp.Or(w.deadLetters.flush(), context.Cause(w.ctx)); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, w.rt.worker.Millis("offset.flush.timeout.ms"))
 	defer cancel()
+	defer w.renewNote(ctx)
+	if len(last) == 0 {
+		return nil
+	}
+
 	w.lastCommit = time.Now()
-	err := w.consumer.CommitRecords(ctx, last...)
+	err := w.commitWithNote(ctx, last)
 	w.stats.addCommit(w.lastCommit, err)
 	switch {
 	case err == nil:
@@ -138,6 +143,11 @@ func (w *writer) commit() error {
 		w.log.Warn("cannot commit offsets", "error", err)
 	}
 	return nil
+}
+
+// recordBefore returns the record whose commit stores an offset.
+func recordBefore(tp connect.TopicPartition, offset int64) *kgo.Record {
+	return &kgo.Record{Topic: tp.Topic, Partition: tp.Partition, Offset: offset - 1, LeaderEpoch: -1}
 }
 
 func (w *writer) noteCommit() {

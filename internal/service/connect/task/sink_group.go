@@ -62,7 +62,7 @@ func (w *writer) join() (leave func(), err error) {
 	})
 	context.AfterFunc(w.ctx, leave)
 	w.followTopics(w.consumer)
-	w.followListedTopics(w.consumer, createsNewTopics)
+	w.followListedTopics(createsNewTopics)
 	return leave, nil
 }
 

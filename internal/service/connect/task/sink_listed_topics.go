@@ -6,9 +6,9 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,53 +20,53 @@ import (
 //
 // Differs from Kafka, whose sinks create a topic again as soon as it is deleted. That topic would have the broker's default settings,
 // and would stand in the way of a restore. So the worker stores each listed topic that a task has found, and a task creates only the
-// others. Release 0.5 stored only the topics that had records, and in standalone mode none, so other evidence counts too.
+// others. Release 0.5 stored only the topics that had records, and a standalone worker may lose its file, so the connector's used topics
+// and its group's offsets count too. A topic of which there is no evidence is created, as by release 0.5.
 
 const topicCreationTimeout = 10 * time.Second
 
-// TopicHistory has the topics from which a connector has read records.
-type TopicHistory struct {
-	Used []string
-	// IsComplete is set if Used also covers the time before the worker's start.
-	IsComplete bool
-}
-
-func (h *Handle) topicHistory() (history TopicHistory) {
-	if h.spec.TopicHistory != nil {
-		history = h.spec.TopicHistory()
+// usedTopics returns the topics from which the connector is known to have read records.
+func (h *Handle) usedTopics() (used []string) {
+	if h.spec.UsedTopics != nil {
+		used = slices.Clone(h.spec.UsedTopics())
 	}
 	for key := range h.topics.Range {
 		if topic, ok := key.(string); ok {
-			history.Used = append(history.Used, topic)
+			used = append(used, topic)
 		}
 	}
-	return history
+	return used
 }
 
 // listedTopics follows the topics of one attempt. One goroutine owns it.
 type listedTopics struct {
 	*attempt
-	client *kgo.Client
-	names  []string
+	client  *kgo.Client
+	names   []string
+	inGroup *topicsNote
 
 	// missing is the result of the last check.
 	missing []string
+	// reported is the text about missing topics that the status has.
+	reported string
 	// mayCreate is set until the brokers have been asked for the new topics.
 	mayCreate bool
 	// isStored has the topics that the attempt must not forget, and whether the worker has stored each.
 	isStored map[string]bool
 }
 
-func (a *attempt) followListedTopics(cl *kgo.Client, createsNewTopics bool) {
-	l := &listedTopics{attempt: a, client: cl, names: a.config.List("topics"), mayCreate: createsNewTopics, isStored: map[string]bool{}}
+func (w *writer) followListedTopics(createsNewTopics bool) {
+	l := &listedTopics{
+		attempt: w.attempt, client: w.consumer, names: w.config.List("topics"), inGroup: &w.note,
+		mayCreate: createsNewTopics, isStored: map[string]bool{},
+	}
 	if len(l.names) > 0 {
-		a.Go("watching topics", l.watch)
+		w.Go("watching topics", l.watch)
 	}
 }
 
 // watch tells the consumer of a topic that is created or restored, which it would find only after metadata.max.age.ms.
 func (l *listedTopics) watch(ctx context.Context) error {
-	// The first check precedes the subscription, which creates the group that hasRunUntracked looks for.
 	if err := l.check(ctx); err != nil && ctx.Err() == nil {
 		l.log.Warn("cannot check or store which of the sink's topics exist; trying again", "error", err)
 	}
@@ -104,8 +104,15 @@ func (l *listedTopics) check(ctx context.Context) (err error) {
 		}
 		l.mayCreate = false
 	}
+
+	l.report()
+	if l.rt.options.Standalone {
+		l.inGroup.found.Store(new(l.found()))
+	}
 	return l.store(ctx)
 }
+
+func (l *listedTopics) found() []string { return slices.Sorted(maps.Keys(l.isStored)) }
 
 func (l *listedTopics) note(topics ...string) {
 	for _, topic := range topics {
@@ -116,7 +123,7 @@ func (l *listedTopics) note(topics ...string) {
 }
 
 func (l *listedTopics) store(ctx context.Context) error {
-	added := slices.DeleteFunc(slices.Sorted(maps.Keys(l.isStored)), func(topic string) bool { return l.isStored[topic] })
+	added := slices.DeleteFunc(l.found(), func(topic string) bool { return l.isStored[topic] })
 	if len(added) == 0 {
 		return nil
 	}
@@ -130,51 +137,46 @@ func (l *listedTopics) store(ctx context.Context) error {
 
 // createNew lets the brokers decide as for any consumer, by auto.create.topics.enable and the consumer's permissions.
 func (l *listedTopics) createNew(ctx context.Context) error {
-	history := l.handle.topicHistory()
-	unused := without(l.missing, slices.AppendSeq(history.Used, maps.Keys(l.isStored)))
-	l.note(without(l.missing, unused)...)
-	if !history.IsComplete {
-		l.note(trackedMark)
-	}
-	if len(unused) == 0 {
+	if len(l.missing) == 0 {
 		return nil
 	}
-
-	// The group is looked up first, because another task stores its topics before it joins.
-	hasRun, err := l.hasRunUntracked(ctx, history)
+	ofGroup, err := topicsOfGroup(ctx, l.client)
 	if err != nil {
 		return err
 	}
-	seen, err := l.rememberTopics(ctx, l.client, nil)
+	stored, err := l.rememberTopics(ctx, l.client, nil)
 	if err != nil {
 		return err
 	}
-	if hasRun && len(seen) == 0 {
-		l.note(unused...)
+
+	unseen := without(l.missing, slices.Concat(l.found(), l.handle.usedTopics(), ofGroup, stored))
+	l.note(without(l.missing, unseen)...)
+	if len(unseen) == 0 {
 		return nil
 	}
-
-	request := metadataRequest(without(unused, seen))
+	request := metadataRequest(unseen)
 	request.AllowAutoTopicCreation = true
-	if len(request.Topics) > 0 {
-		_, err = request.RequestWith(ctx, l.client)
-	}
+	_, err = request.RequestWith(ctx, l.client)
 	return err
 }
 
-// trackedMark is stored like a topic, and tells a sink that has found no topic yet from a sink of release 0.5.
-const trackedMark = "*"
-
-// hasRunUntracked reports whether the sink may have read topics that its history lacks.
-func (l *listedTopics) hasRunUntracked(ctx context.Context, history TopicHistory) (bool, error) {
-	if history.IsComplete {
-		return false, nil
+// report lets the status say why the task does not read a topic.
+func (l *listedTopics) report() {
+	text := ""
+	if len(l.missing) > 0 {
+		text = "the topic " + l.missing[0] + ", which does not exist or which the sink may not see"
+		if slices.Contains(l.found(), l.missing[0]) {
+			text = "the topic " + l.missing[0] + ", which has been deleted or hidden; restore or create it, or remove it from topics"
+		}
+	}
+	if len(l.missing) > 1 {
+		text += "; also missing: " + strings.Join(l.missing[1:], ", ")
 	}
 
-	own, _ := l.client.OptValue(kgo.ConsumerGroup).(string)
-	groups, err := kadm.NewClient(l.client).ListGroups(ctx)
-	_, exists := groups[own]
-	return exists, err
+	if text != l.reported {
+		l.reported = text
+		l.waits.begin(waitTopics, text)
+	}
 }
 
 func without(topics, excluded []string) []string {

@@ -4,6 +4,9 @@ package task_test
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,15 +17,39 @@ import (
 	"gregor/internal/testing/assert"
 )
 
+// withoutFile makes the worker a standalone one that cannot store anything.
+func (f *fixture) withoutFile() {
+	f.options.Standalone = true
+	f.Worker["offset.storage.file.filename"] = filepath.Join(os.Args[0], "offsets")
+}
+
+func TestASinkWithTooManyTopicsForANoteCommits(t *testing.T) {
+	f := newFixture(t)
+	f.withoutFile()
+	topics := "topics=t"
+	for i := range 20 {
+		name := fmt.Sprintf("%0240d", i)
+		f.broker.Topic(name, 1)
+		topics += "," + name
+	}
+
+	f.Produce("t", "a")
+	h := f.start(sink, topics)
+	f.awaitRecords(h, 1)
+	h.Stop()
+	f.equal(f.offsets(sink, topics), "[map[kafka_offset:1]]")
+}
+
 func TestASinkCreatesNewTopicsButNoDeletedOnes(t *testing.T) {
-	tracked := task.Spec{TopicHistory: func() task.TopicHistory { return task.TopicHistory{Used: []string{"gone"}, IsComplete: true} }}
+	tracked := task.Spec{UsedTopics: func() []string { return []string{"gone"} }}
 	seen := task.Spec{RememberTopics: func(context.Context, []string) ([]string, error) { return []string{"gone"}, nil }}
+	const byGroup = "by its group's offsets"
 	for name, c := range map[string]struct {
 		spec         task.Spec
 		settings     string
 		createsAdded bool
 	}{
-		"without a history":  {task.Spec{}, "", false},
+		byGroup:              {task.Spec{}, "", true},
 		"with a history":     {tracked, "", true},
 		"in its own process": {tracked, "gregor.isolation=process", true},
 		"by its seen topics": {seen, "gregor.isolation=process", true},
@@ -30,6 +57,9 @@ func TestASinkCreatesNewTopicsButNoDeletedOnes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
+			if name == byGroup {
+				f.withoutFile()
+			}
 			cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(f.broker.Addr())))
 			defer cl.Close()
 			exists := func(topic string) bool {

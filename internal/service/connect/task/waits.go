@@ -16,6 +16,7 @@ const (
 	waitKafka
 	waitConnector
 	waitCall
+	waitTopics
 	waitNotice // It is no wait, but says more than that the task is idle.
 	waitInput
 	waitKinds

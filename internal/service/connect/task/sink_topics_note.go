@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// This file keeps the topics that a standalone sink has found in the cluster too, because the worker's file may be read-only, or may
+// vanish with its container.
+//
+// The only thing that every sink may write is its group's offsets, and those of a topic are deleted with it. So the metadata of each
+// topic's offsets name all found topics. With the topics a and b, the note "gregor-seen-topics:a,b" on a-0 outlasts b.
+
+const topicsNotePrefix = "gregor-seen-topics:"
+
+// topicsNote is that of one attempt.
+type topicsNote struct {
+	// found is set by the goroutine that watches the listed topics. It is nil if the sink needs no note.
+	found atomic.Pointer[[]string]
+
+	stored     string
+	failedAt   time.Time
+	isTooLarge bool
+}
+
+// noteText adds the assigned topics, which may be newer than the last check. A single topic gets no note, which would not outlast it.
+func (w *writer) noteText() string {
+	found := w.note.found.Load()
+	if found == nil || w.note.isTooLarge {
+		return ""
+	}
+
+	names := slices.Clone(*found)
+	for tp := range w.partitions {
+		names = append(names, tp.Topic)
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(names) < 2 {
+		return ""
+	}
+	return topicsNotePrefix + strings.Join(names, ",")
+}
+
+// commitWithNote puts the note on one partition of each topic. It gives up the note if the brokers refuse its size.
+func (w *writer) commitWithNote(ctx context.Context, last []*kgo.Record) error {
+	if text := w.noteText(); text != "" {
+		addNote := func(request *kmsg.OffsetCommitRequest) error {
+			for _, t := range request.Topics {
+				t.Partitions[0].Metadata = &text
+			}
+			return nil
+		}
+		err := w.consumer.CommitRecords(kgo.PreCommitFnContext(ctx, addNote), last...)
+		w.note.isTooLarge = errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)
+		if !w.note.isTooLarge {
+			return err
+		}
+	}
+	return w.consumer.CommitRecords(ctx, last...)
+}
+
+// renewNote repeats the committed offsets if the note has changed, since the topics may have no new records.
+func (w *writer) renewNote(ctx context.Context) {
+	text := w.noteText()
+	if text == "" || text == w.note.stored || time.Since(w.note.failedAt) < topicSearchInterval {
+		return
+	}
+
+	var last []*kgo.Record
+	for tp, p := range w.partitions {
+		if p.committed >= 0 && p.committed == p.durable {
+			last = append(last, recordBefore(tp, p.committed))
+		}
+	}
+	if len(last) == 0 {
+		return
+	}
+
+	err := w.commitWithNote(ctx, last)
+	if err != nil {
+		w.note.failedAt = time.Now()
+		return
+	}
+	w.note.stored = text
+}
+
+// topicsOfGroup returns the topics that have offsets in a consumer's group, or that the notes of those offsets name.
+func topicsOfGroup(ctx context.Context, consumer *kgo.Client) (found []string, _ error) {
+	group, _ := consumer.OptValue(kgo.ConsumerGroup).(string)
+	committed, err := fetchOffsets(ctx, consumer, group)
+	for _, offset := range committed.Sorted() {
+		found = append(found, offset.Topic)
+		if names, isNote := strings.CutPrefix(offset.Metadata, topicsNotePrefix); isNote {
+			found = append(found, strings.Split(names, ",")...)
+		}
+	}
+	slices.Sort(found)
+	return slices.Compact(found), err
+}
