@@ -125,6 +125,7 @@ func (w *topicWriter) assign(ctx context.Context, ofGroup map[int32]int64, start
 		w.task.monitor.start(w.origin(partition), next)
 		starts[w.origin(partition)] = next
 	}
+	w.doubtUnrecordedGaps()
 	w.reportGap()
 	w.task.monitor.observe(w.topic, described, asked)
 	return nil

@@ -40,6 +40,17 @@ func (w *topicWriter) lookForSnapshot(r *connect.Record, change rows.Change) {
 	w.table.SetSourceSnapshot(evidenceOf(r, change).follow(state, w.completeMark))
 }
 
+// doubtUnrecordedGaps is for a table with upserts that release 0.5 may have written. That release did not store the gaps which it
+// accepted. It stored where the topic began, but only in a table that it created itself.
+func (w *topicWriter) doubtUnrecordedGaps() {
+	if !w.upserts || w.table.Version() > 1 || w.table.IsNew() || w.table.SourceSnapshot() != "" {
+		return
+	}
+	if _, hasStart := w.table.LogStart(0); !hasStart || w.acceptsGaps() {
+		w.table.SetSourceSnapshot(table.SnapshotUnknown)
+	}
+}
+
 // awaitsSnapshot includes a topic without records, which may be one of change events that was just created again.
 func (w *topicWriter) awaitsSnapshot() bool {
 	if state := w.table.SourceSnapshot(); state != "" {

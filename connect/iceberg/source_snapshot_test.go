@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/connect/iceberg/internal/metadata"
 	"gregor/internal/testing/assert"
 )
 
@@ -86,5 +87,41 @@ func TestATableIsCompleteOnlyWhileItsSourceSaysSo(t *testing.T) {
 			assert.Must(r.start())
 			assert.Equal(t, fmt.Sprint(name, s, " after a restart"), r.namesTable(), s.isUnknown)
 		}
+	}
+}
+
+func TestATableOfTheFirstLayoutIsCompleteOnlyWithEvidence(t *testing.T) {
+	for name, c := range map[string]struct {
+		settings, removed string
+		isUnknown         bool
+	}{
+		"begun at offset 0":     {"table.layout=1", "", false},
+		"with an unknown start": {"table.layout=1", "gregor.log-starts", true},
+		"with accepted gaps":    {"table.layout=1 gap.handling=accept", "", true},
+		"that records its gaps": {"gap.handling=accept", "", false},
+	} {
+		r := newRig(t, 1, "mode=upsert "+c.settings)
+		assert.Must(r.start())
+		assert.NoError(t, r.commit(0, `1={"v":"a"}`))
+		setProperty := func(name, value string) {
+			tables, table := r.task.lake.catalog, tableName(r.task.config, "t")
+			base := assert.Must(tables.Load(t.Context(), table)).Metadata
+			assert.Must(tables.Commit(t.Context(), table, metadata.Change{Base: base, Properties: map[string]string{name: value}}))
+		}
+		if c.removed != "" {
+			setProperty(c.removed, "null")
+		}
+
+		assert.Must(r.start())
+		assert.Equal(t, name+": unknown", r.namesTable(), c.isUnknown)
+		assert.Must(r.task.Flush(t.Context(), true))
+		delete(r.config, gapSetting)
+		assert.Must(r.start())
+		assert.Equal(t, name+": unknown without the setting", r.namesTable(), c.isUnknown)
+		assert.Equal(t, name+": a gap", r.showsGap(), false)
+
+		setProperty("gregor.source-snapshot", "seen")
+		assert.Must(r.start())
+		assert.Equal(t, name+": unknown after a person has vouched for it", r.namesTable(), false)
 	}
 }

@@ -92,7 +92,7 @@ func (w *Writer) Pending() Pending {
 	if b := w.batch; b != nil {
 		return Pending{Any: true, Records: b.records, Bytes: int64(float64(b.bytes) / max(1, w.compression)), Since: b.since}
 	}
-	if w.caughtUpIsDue() {
+	if w.emptyCommitIsDue() {
 		return Pending{Any: true, Since: w.options.Now().Add(-renewCaughtUpAfter)}
 	}
 	return Pending{}

@@ -64,7 +64,7 @@ func newSnapshotID() int64 { return 1 + rand.Int64N(1<<62) }
 
 // Commit stores the rows and the offsets in one snapshot. It does nothing if nothing is pending.
 func (w *Writer) Commit(ctx context.Context) error {
-	if w.caughtUpIsDue() {
+	if w.emptyCommitIsDue() {
 		w.currentBatch()
 	}
 	return w.fail(w.commit(ctx))

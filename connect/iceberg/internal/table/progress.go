@@ -209,14 +209,15 @@ func (w *Writer) CheckLog(partition int32, l Log) error {
 // renewCaughtUpAfter is how old the stored time may get in an idle topic before it is worth an empty commit.
 const renewCaughtUpAfter = time.Hour
 
-func (w *Writer) caughtUpIsDue() bool {
+func (w *Writer) emptyCommitIsDue() bool {
 	if !w.isKeyed() || w.table == nil {
 		return false
 	}
 
 	for partition, p := range w.positions {
 		isOwned := p.next != noOffset && p.stored == w.progress.offset(partition)
-		if isOwned && p.caughtUp.Sub(time.UnixMilli(w.progress.caughtUp[partition])) > renewCaughtUpAfter {
+		isOutdated := p.caughtUp.Sub(time.UnixMilli(w.progress.caughtUp[partition])) > renewCaughtUpAfter
+		if isOwned && (isOutdated || w.hasUnstoredDoubt()) {
 			return true
 		}
 	}

@@ -5,7 +5,7 @@ package table
 const sourceSnapshotProperty = "gregor.source-snapshot"
 
 // SourceSnapshot says whether a table of change events is known to have all rows of its source.
-// It is empty for tables of other records and for those of release 0.5.
+// It is empty for tables of other records and for those of release 0.5, unless such a table may have a gap that it does not show.
 type SourceSnapshot string
 
 // The topic shows no snapshot, the start of one that is under way, or a whole one.
@@ -24,6 +24,11 @@ func (w *Writer) SourceSnapshot() SourceSnapshot {
 		return SourceSnapshot(w.table.Metadata.Properties[sourceSnapshotProperty])
 	}
 	return w.sourceSnapshot
+}
+
+// hasUnstoredDoubt is worth an empty commit, because its cause may be gone at the next start.
+func (w *Writer) hasUnstoredDoubt() bool {
+	return w.sourceSnapshot == SnapshotUnknown && !w.IsNew() && w.table.Metadata.Properties[sourceSnapshotProperty] == ""
 }
 
 // IsNew reports whether the table has stored no offset yet.
