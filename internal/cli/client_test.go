@@ -5,12 +5,14 @@ package cli
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -213,6 +215,30 @@ func TestTopicsWithoutLeader(t *testing.T) {
 			!strings.Contains(errs, "the offsets of 1 partition are not known:") {
 			t.Errorf("%s: status %d, %s%s", line, status, out, errs)
 		}
+	}
+}
+
+// The list counts the records of an internal topic, and does not report its partitions as leaderless.
+func TestListOfInternalTopics(t *testing.T) {
+	t.Parallel()
+	on := " -b " + brokertest.Start(t).Addr()
+	for _, line := range []string{"topic create orders -p 1", "produce orders", "consume orders --group billing"} {
+		if _, errs, status := typed(t.Context(), strings.NewReader("kettle\n"), line+on); status != 0 {
+			t.Fatalf("%s: status %d, %s", line, status, errs)
+		}
+	}
+
+	out, errs, status := typed(t.Context(), nil, "topic list --internal --json"+on)
+	if status != 0 || errs != "" {
+		t.Errorf("status %d with the message %q, want status 0 and no message", status, errs)
+	}
+	var list []topicRow
+	if err := json.Unmarshal([]byte(out), &list); err != nil {
+		t.Fatal(err)
+	}
+	hasCommit := func(r topicRow) bool { return r.Topic == "__consumer_offsets" && r.Records > 0 }
+	if !slices.ContainsFunc(list, hasCommit) {
+		t.Errorf("the list is %+v, want records in __consumer_offsets", list)
 	}
 }
 

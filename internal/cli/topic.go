@@ -47,7 +47,11 @@ func topicList(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				offsets, err := listPartitionOffsets(ctx, a)
+				var names []string // Without names, kadm lists the offsets of all topics except the internal ones.
+				if internal {
+					names = topics.Names()
+				}
+				offsets, err := listPartitionOffsets(ctx, a, names...)
 				if err != nil {
 					return err
 				}
