@@ -24,7 +24,7 @@ public class PageViews {
         return spark.table("pages");
     }
 
-    /** The sink infers the columns from JSON, so later files can have more of them. */
+    /** The sink infers the columns from JSON, so later files can have more of them. Spark fails if a type differs. */
     static Dataset<Row> countFiles(SparkSession spark) {
         return spark.read().option("mergeSchema", true).parquet("s3a://lake/topics/web.pageviews").groupBy("path").count();
     }
