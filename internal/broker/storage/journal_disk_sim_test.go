@@ -19,7 +19,7 @@ import (
 // Goal: with the journal on a second disk, no acknowledged record is lost, no start with both disks is refused, and a
 // start without the second disk, or with a snapshot of it, costs no record.
 // Method: the operations and checks of TestSimJournal. At a random call, one of the disks or both lose what was not
-// synced. The journal's place is drawn at each start.
+// synced. Before that, a write or sync of a commit may fail. The journal's place is drawn at each start.
 type twoDiskSim struct {
 	*journalSim
 	second, secondAfterCut *vfs.Mem
@@ -61,6 +61,26 @@ func (s *twoDiskSim) planEnd() {
 	}}
 	s.disk.Add(cut)
 	second.Add(cut)
+	s.planFailure(second, 1+s.rng.Int64N(1+calls/30))
+}
+
+// planFailure may fail one of the two writes of a commit, from that commit on.
+func (s *twoDiskSim) planFailure(second *vfs.Faulty, commit int64) {
+	disk, rule := s.disk, vfs.Rule{Path: "gregor-journal-progress", From: commit, Times: 1 + s.rng.Int64N(3)}
+	if s.rng.IntN(2) == 0 {
+		disk, rule.Path = second, "commits.*"
+	}
+
+	switch s.rng.IntN(6) {
+	case 0, 1:
+		rule.Ops, rule.Err = vfs.OpWrite, syscall.ENOSPC
+	case 2:
+		rule.Ops, rule.Err = vfs.OpSync, syscall.EIO
+	default:
+		return
+	}
+	s.note("%d calls of %v on %s will return %q, from call %d on", rule.Times, rule.Ops, rule.Path, rule.Err, commit)
+	disk.Add(rule)
 }
 
 // startUnmounted succeeds only if the directory needs no journal. Otherwise the next run would miss records.
