@@ -29,13 +29,13 @@ import (
 //     acknowledged, so a journal that lacks an acknowledged record also lacks a stored number.
 //  3. Each checkpoint stores the number of the first commit that the segments may lack.
 //  4. A start looks for the journal at the configured path and at the stored one. It refuses the
-//     directory unless one of them has all commits between the two numbers.
+//     directory unless one of them has all commits between the two numbers, and at most one more.
 //  5. After the replay, and at a clean stop, the binding is released. Only then is the journal
 //     removed, so the setting can change at any start.
 //
 // For example, a binding needs the commits 500 to 740. A journal that ends at 700 is an older copy.
-// A journal that begins at 900 shows that the log directory is the older copy. A journal with 500
-// to 741 is replayed, because the power may have failed in step 2.
+// A journal with 500 to 741 is replayed, because the power may have failed in step 2. A journal
+// that begins at 501, or reaches 742, shows that the log directory is the older copy.
 //
 // The two writes of step 2 cannot overlap. If the number could reach its disk first, a power cut
 // between them would look like an older copy of the journal.

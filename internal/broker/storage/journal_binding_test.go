@@ -71,6 +71,7 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 		return func(j *journalled, path string) { assert.NoError(j.t, j.mem.RemoveAll(filepath.Join(path, name))) }
 	}
 	olderJournal := func(j *journalled, _ string) { j.copyTree("/older/journal", "/journal") }
+	olderData := func(j *journalled, _ string) { j.copyTree("/older/data", "/data") }
 	commit := func(j *journalled) { j.commit(1) }
 
 	for _, c := range []struct {
@@ -89,9 +90,8 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 			j.commit(1)
 			j.cutPower()
 		}, olderJournal},
-		{"older data", "is newer than", (*journalled).checkpointAndCommit, func(j *journalled, _ string) {
-			j.copyTree("/older/data", "/data")
-		}},
+		{"older data", "is newer than", (*journalled).checkpointAndCommit, olderData},
+		{"older data, by two commits", "is newer than", func(j *journalled) { j.commit(2) }, olderData},
 		{"foreign", "another log directory", commit, func(j *journalled, path string) {
 			assert.NoError(j.t, assert.Must(journal.Create(j.mem, path, testID)).Close())
 		}},
@@ -121,7 +121,7 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 		runBound(t, c.name+"/returns", func(t *testing.T, j *journalled) {
 			refuse(j)
 			end := j.l.End()
-			if c.name == "older data" || c.name == "damaged binding" || c.name == "damaged progress" {
+			if strings.HasPrefix(c.name, "older data") || c.name == "damaged binding" || c.name == "damaged progress" {
 				j.copyTree("/right/data", "/data")
 			} else {
 				j.copyTree("/right/journal", "/journal")

@@ -160,6 +160,8 @@ type Match struct {
 	Next uint64
 }
 
+const newerThanLogDir = "is newer than the log directory, which must be an older copy"
+
 // Compare reads the journal at a path, and changes nothing.
 func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 	m := Match{Path: path}
@@ -177,7 +179,7 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 	case h.salt != b.Salt:
 		m.Problem = "is from another run of the node, so one of the two disks is an older copy"
 	case h.first > b.First:
-		m.Problem = "is newer than the log directory, which must be an older copy"
+		m.Problem = newerThanLogDir
 	}
 	if m.Problem != "" {
 		return m
@@ -188,6 +190,9 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 	switch {
 	case err != nil:
 		m.Problem = "cannot be read: " + err.Error()
+	case b.isOlderThan(m.Next):
+		// The segments may lack direct commits and truncations that came before the journal's later entries.
+		return Match{Path: path, Problem: newerThanLogDir}
 	case len(replayed.Damage) > 0:
 		m.Problem = "is damaged: " + replayed.Damage[0]
 	case m.Next < b.Next:
@@ -196,6 +201,13 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 		m.Problem = "cannot be told from an older copy, because the log directory's file " + progressName + " is missing or damaged"
 	}
 	return m
+}
+
+// isOlderThan tells whether a journal that ends before next has more commits than a crash can
+// hide from the binding. A commit is written only when the previous one is durably known: by its
+// number in the progress or, if it has failed, by a checkpoint that has moved First past it.
+func (b Binding) isOlderThan(next uint64) bool {
+	return !b.progressLost && next > max(b.First, b.Next)+1
 }
 
 // Owns tells whether the journal at a path is the bound one.

@@ -40,7 +40,9 @@ func TestABindingMatchesOnlyAJournalWithAllItsCommits(t *testing.T) {
 		usable  bool
 	}{
 		"the same commits":         {needs(testPath, salt, 2, 5), testID, "", true},
-		"an unacknowledged commit": {needs(testPath, salt, 2, 3), testID, "", true},
+		"an unacknowledged commit": {needs(testPath, salt, 2, 4), testID, "", true},
+		"one after a failed write": {needs(testPath, salt, 4, 3), testID, "", true},
+		"two unknown commits":      {needs(testPath, salt, 2, 3), testID, "is newer than the log directory", false},
 		"an older journal":         {needs(testPath, salt, 2, 7), testID, "lacks the last 2 of 6 commits", true},
 		"an older log directory":   {needs(testPath, salt, 1, 2), testID, "is newer than the log directory", false},
 		"another run":              {needs(testPath, salt+1, 2, 5), testID, "is from another run", false},
