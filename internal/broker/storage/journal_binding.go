@@ -40,26 +40,35 @@ import (
 // The two writes of step 2 cannot overlap. If the number could reach its disk first, a power cut
 // between them would look like an older copy of the journal.
 
-// LostJournalError refuses a log directory whose journal is on another disk, and is not there in full.
+// LostJournalError refuses a log directory whose journal is on another disk, and is missing or does not match.
 type LostJournalError struct {
 	Dir string
 	// Problem says what was found at each place where the journal could be.
 	Problem string
+	// LogDirAtFault reports that the log directory is damaged or is an older copy, so that no other journal would help.
+	LogDirAtFault bool
 }
 
 func (e *LostJournalError) Error() string {
-	return fmt.Sprintf("the last stop was not clean, and %s. The journal may have the only copy of acknowledged records. "+
-		"Mount its disk and start again. Only if the journal is lost permanently, run: gregor log accept-journal-loss %s", e.Problem, e.Dir)
+	advice := "The journal may have the only copy of acknowledged records. Mount its disk and start again. " +
+		"Only if the journal is lost permanently"
+	if e.LogDirAtFault {
+		advice = "Leave the journal in place. If the log directory is a copy, mount the current data disk and start again. " +
+			"Otherwise, to start at the risk of losing acknowledged records"
+	}
+	return fmt.Sprintf("the last stop was not clean, and %s. %s, run: gregor log accept-journal-loss %s", e.Problem, advice, e.Dir)
 }
 
-// findJournal returns the most complete journal. Its Problem describes all places.
+// findJournal returns the most complete journal. Its Problem and LogDirAtFault describe all places.
 func findJournal(fsys vfs.FS, b journal.Binding, places []string, id [16]byte) journal.Match {
 	best := journal.Match{Problem: journal.ErrNoBinding.Error()}
 	var problems []string
+	logDirAtFault := len(places) == 0
 	for _, path := range places {
 		m := b.Compare(fsys, path, id)
 		if m.Problem != "" {
 			problems = append(problems, "the journal "+path+" "+m.Problem)
+			logDirAtFault = logDirAtFault || m.LogDirAtFault
 		}
 		if m.Usable && (m.Next > best.Next || (m.Next == best.Next && m.Problem == "")) {
 			best = m
@@ -69,6 +78,7 @@ func findJournal(fsys vfs.FS, b journal.Binding, places []string, id [16]byte) j
 	if best.Problem != "" && len(problems) > 0 {
 		best.Problem = strings.Join(problems, ", and ")
 	}
+	best.LogDirAtFault = best.Problem != "" && logDirAtFault
 	return best
 }
 
@@ -87,7 +97,7 @@ func (d *Dir) journalPlaces(b journal.Binding) (places []string) {
 func (d *Dir) replayBoundJournal() error {
 	b, err := journal.ReadBinding(d.fs, d.path)
 	if errors.Is(err, journal.ErrNoBinding) {
-		return &LostJournalError{Dir: d.path, Problem: err.Error()}
+		return &LostJournalError{Dir: d.path, Problem: err.Error(), LogDirAtFault: true}
 	}
 	if err != nil {
 		return err
@@ -130,7 +140,7 @@ func (d *Dir) shareHome(a, b string) bool {
 func (d *Dir) replayFound(b journal.Binding, found journal.Match) error {
 	if found.Problem != "" {
 		if b.State != journal.LossAccepted {
-			return &LostJournalError{Dir: d.path, Problem: found.Problem}
+			return &LostJournalError{Dir: d.path, Problem: found.Problem, LogDirAtFault: found.LogDirAtFault}
 		}
 		if err := d.noteJournalLost(b.Path, "its loss was accepted: "+found.Problem); err != nil {
 			return err
@@ -254,8 +264,10 @@ type BoundJournal struct {
 	Needed bool
 	Path   string
 	// Problem is empty if the journal is at Path, with all known commits.
-	Problem      string
-	LossAccepted bool
+	Problem string
+	// LogDirAtFault is that of LostJournalError.
+	LogDirAtFault bool
+	LossAccepted  bool
 }
 
 // InspectJournal reads the journal of a stopped node's log directory. It returns vfs.ErrLocked if the node runs.
@@ -309,7 +321,8 @@ func withBoundJournal(fsys vfs.FS, dir string, act func(journal.Binding, *BoundJ
 	}
 
 	found := BoundJournal{Needed: true, Path: b.Path, LossAccepted: b.State == journal.LossAccepted}
-	found.Problem = findJournal(fsys, b, places, meta.directoryID).Problem
+	match := findJournal(fsys, b, places, meta.directoryID)
+	found.Problem, found.LogDirAtFault = match.Problem, match.LogDirAtFault
 	err = act(b, &found)
 	return found, err
 }

@@ -51,13 +51,14 @@ func (j *journalled) copyTree(from, to string) {
 	}
 }
 
-func (j *journalled) wantRefusal(problem string) {
+func (j *journalled) wantRefusal(problem string) (message string) {
 	j.t.Helper()
 	err := j.open()
 	lost, ok := errors.AsType[*LostJournalError](err)
 	if !ok || !strings.Contains(lost.Problem, problem) || !strings.Contains(err.Error(), "gregor log accept-journal-loss /data") {
 		j.t.Fatalf("the start returned %v, want a refusal with %q and the command", err, problem)
 	}
+	return err.Error()
 }
 
 func (j *journalled) checkpointAndCommit() {
@@ -103,6 +104,7 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 			j.overwrite("/data/gregor-journal-progress", 8)
 		}},
 	} {
+		dataIsWrong := strings.HasPrefix(c.name, "older data") || c.name == "damaged binding" || c.name == "damaged progress"
 		refuse := func(j *journalled) {
 			j.copyTree("/journal", "/older/journal")
 			j.copyTree("/data", "/older/data")
@@ -114,14 +116,16 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 
 			c.spoil(j, j.d.journalDisk.journalPath())
 			for _, j.journalDir = range []string{"", "/elsewhere", "/journal"} {
-				j.wantRefusal(c.problem)
+				refusal := j.wantRefusal(c.problem)
+				assert.Equal(j.t, "advice to mount the journal's disk", strings.Contains(refusal, "Mount its disk"), !dataIsWrong)
 			}
+			assert.Equal(j.t, "LogDirAtFault", assert.Must(InspectJournal(j.mem, "/data")).LogDirAtFault, dataIsWrong)
 		}
 
 		runBound(t, c.name+"/returns", func(t *testing.T, j *journalled) {
 			refuse(j)
 			end := j.l.End()
-			if strings.HasPrefix(c.name, "older data") || c.name == "damaged binding" || c.name == "damaged progress" {
+			if dataIsWrong {
 				j.copyTree("/right/data", "/data")
 			} else {
 				j.copyTree("/right/journal", "/journal")

@@ -99,8 +99,11 @@ func boundJournalFinding(check, dir string, j storage.BoundJournal) Finding {
 	case j.LossAccepted:
 		return Finding{Check: check, State: stateWarning, Found: j.Problem + "; the loss was accepted", Do: "start the node"}
 	}
-	return Finding{
-		Check: check, State: stateProblem, Found: j.Problem,
-		Do: "mount the journal's disk at gregor.journal.dir. Only if it is lost permanently, run `gregor log accept-journal-loss " + dir + "`",
+
+	advice := "mount the journal's disk at gregor.journal.dir. Only if it is lost permanently"
+	if j.LogDirAtFault {
+		advice = "leave the journal in place. If the log directory is a copy, mount the current data disk. " +
+			"Otherwise, to start at the risk of losing acknowledged records"
 	}
+	return Finding{Check: check, State: stateProblem, Found: j.Problem, Do: advice + ", run `gregor log accept-journal-loss " + dir + "`"}
 }

@@ -29,6 +29,7 @@ func TestFindingsOfJournals(t *testing.T) {
 		{running(activity.JournalDisk{}), stateWarning, "unknown"},
 		{stopped(storage.BoundJournal{Path: "/journal"}), stateOK, "replays /journal"},
 		{stopped(storage.BoundJournal{Problem: "missing"}), stateProblem, "accept-journal-loss /data"},
+		{stopped(storage.BoundJournal{Problem: "newer", LogDirAtFault: true}), stateProblem, "current data disk"},
 		{stopped(storage.BoundJournal{Problem: "missing", LossAccepted: true}), stateWarning, "accepted"},
 	} {
 		if c.got.State != c.state || !strings.Contains(c.got.Found+c.got.Do, c.text) {

@@ -154,6 +154,8 @@ type Match struct {
 	Path string
 	// Problem completes the sentence "The journal ...". It is empty if the journal has every known commit.
 	Problem string
+	// LogDirAtFault reports that the cause of the problem is in the log directory, and not in the journal.
+	LogDirAtFault bool
 	// Usable reports that the commits from Binding.First on may be replayed, even if some are missing.
 	Usable bool
 	// Next follows the last commit of a usable journal.
@@ -179,7 +181,7 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 	case h.salt != b.Salt:
 		m.Problem = "is from another run of the node, so one of the two disks is an older copy"
 	case h.first > b.First:
-		m.Problem = newerThanLogDir
+		m.Problem, m.LogDirAtFault = newerThanLogDir, true
 	}
 	if m.Problem != "" {
 		return m
@@ -192,13 +194,14 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 		m.Problem = "cannot be read: " + err.Error()
 	case b.isOlderThan(m.Next):
 		// The segments may lack direct commits and truncations that came before the journal's later entries.
-		return Match{Path: path, Problem: newerThanLogDir}
+		return Match{Path: path, Problem: newerThanLogDir, LogDirAtFault: true}
 	case len(replayed.Damage) > 0:
 		m.Problem = "is damaged: " + replayed.Damage[0]
 	case m.Next < b.Next:
 		m.Problem = fmt.Sprintf("is an older copy or is damaged: it lacks the last %d of %d commits", b.Next-m.Next, b.Next-1)
 	case b.progressLost:
 		m.Problem = "cannot be told from an older copy, because the log directory's file " + progressName + " is missing or damaged"
+		m.LogDirAtFault = true
 	}
 	return m
 }
