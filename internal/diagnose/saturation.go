@@ -2,7 +2,12 @@
 
 package diagnose
 
-import "gregor/internal/diagnose/condition"
+import (
+	"slices"
+
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/condition"
+)
 
 // saturatedDisks returns the disks that work at their limit. They are no partial failures, so no partition is blamed on them.
 func (f *Facts) saturatedDisks() (causes []Cause) {
@@ -11,9 +16,14 @@ func (f *Facts) saturatedDisks() (causes []Cause) {
 			continue
 		}
 
+		moveJournal := "give the journal its own disk, "
+		if slices.ContainsFunc(f.broker(d.Node).JournalDisks, func(j activity.JournalDisk) bool { return !j.SharesDataDisk }) {
+			moveJournal = ""
+		}
+
 		c := brokerCause(DiskSaturated, d.Node, "A disk of node %d is saturated",
 			Say("The volume of {} works at its limit of {}/s, so producers and followers wait for it. "+
-				"If that lasts, set compression.type in the producers, send larger batches, give the journal its own disk, "+
+				"If that lasts, set compression.type in the producers, send larger batches, "+moveJournal+
 				"raise the volume's throughput, add brokers, or set quotas.", Name(d.Dir), Size(d.Rate)))
 		c.Subject += ":" + d.Dir
 		c.Command = Command("cluster status")
