@@ -23,6 +23,7 @@ import (
 //
 // Most commits are one write to the journal (journal_entries.go). The logs that it does not cover are
 // committed directly, by syncs of their files (sync_segments.go). A caller may run a commit itself (Dir.Commit).
+// If the journal is on another disk, a small write to the data disk follows (journal_binding.go).
 //
 // A sync that fails takes the directory offline. It is not repeated, and the next start does
 // not trust the page cache (boot_id.go).

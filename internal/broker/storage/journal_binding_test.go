@@ -244,8 +244,12 @@ func TestJournalOnAnotherDisk(t *testing.T) {
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "gregor-journal-progress", Before: func(vfs.Call) { <-thaw }})
 		j.commit(1)
 		waiting := j.l.End() - j.l.Flushed()
+		later := time.Now().Add(time.Second)
+		ofData, ofJournal := j.d.Delays(later).Pending, j.d.JournalDisk().Delays(later).Pending
 		close(thaw)
 		synctest.Wait()
+		assert.Equal(t, "delay of the data disk", ofData.Round(time.Second), time.Second)
+		assert.Equal(t, "delay of the journal's disk", ofJournal, 0)
 		assert.Equal(t, "waiting records during the sync", waiting, 1)
 		assert.Equal(t, "waiting records after the sync", j.l.End()-j.l.Flushed(), 0)
 	})

@@ -20,8 +20,8 @@ import (
 // JournalDisk is the place of a directory's journal on another disk. It measures that disk apart
 // from the data disk, and its exported methods mean the same as those of Dir.
 //
-// Writers are slowed to the slower disk. A slow journal makes commits slow, which the backlog sees. For a
-// slow data disk, see journalLead.
+// Writers are slowed to the slower disk. Each commit waits for both disks, which the backlog sees.
+// A commit writes only its number to the data disk, so journalLead watches that disk's bandwidth.
 //
 // Concurrency: one goroutine probes, from OpenDir to Close. The exported methods take no lock that
 // is held during I/O.
