@@ -51,13 +51,14 @@ func (j *journalled) copyTree(from, to string) {
 	}
 }
 
-func (j *journalled) wantRefusal(problem string) {
+func (j *journalled) wantRefusal(problem string) (message string) {
 	j.t.Helper()
 	err := j.open()
 	lost, ok := errors.AsType[*LostJournalError](err)
 	if !ok || !strings.Contains(lost.Problem, problem) || !strings.Contains(err.Error(), "gregor log accept-journal-loss /data") {
 		j.t.Fatalf("the start returned %v, want a refusal with %q and the command", err, problem)
 	}
+	return err.Error()
 }
 
 func (j *journalled) checkpointAndCommit() {
@@ -71,6 +72,7 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 		return func(j *journalled, path string) { assert.NoError(j.t, j.mem.RemoveAll(filepath.Join(path, name))) }
 	}
 	olderJournal := func(j *journalled, _ string) { j.copyTree("/older/journal", "/journal") }
+	olderData := func(j *journalled, _ string) { j.copyTree("/older/data", "/data") }
 	commit := func(j *journalled) { j.commit(1) }
 
 	for _, c := range []struct {
@@ -89,9 +91,8 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 			j.commit(1)
 			j.cutPower()
 		}, olderJournal},
-		{"older data", "is newer than", (*journalled).checkpointAndCommit, func(j *journalled, _ string) {
-			j.copyTree("/older/data", "/data")
-		}},
+		{"older data", "is newer than", (*journalled).checkpointAndCommit, olderData},
+		{"older data, by two commits", "is newer than", func(j *journalled) { j.commit(2) }, olderData},
 		{"foreign", "another log directory", commit, func(j *journalled, path string) {
 			assert.NoError(j.t, assert.Must(journal.Create(j.mem, path, testID)).Close())
 		}},
@@ -103,6 +104,7 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 			j.overwrite("/data/gregor-journal-progress", 8)
 		}},
 	} {
+		dataIsWrong := strings.HasPrefix(c.name, "older data") || c.name == "damaged binding" || c.name == "damaged progress"
 		refuse := func(j *journalled) {
 			j.copyTree("/journal", "/older/journal")
 			j.copyTree("/data", "/older/data")
@@ -114,14 +116,16 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 
 			c.spoil(j, j.d.journalDisk.journalPath())
 			for _, j.journalDir = range []string{"", "/elsewhere", "/journal"} {
-				j.wantRefusal(c.problem)
+				refusal := j.wantRefusal(c.problem)
+				assert.Equal(j.t, "advice to mount the journal's disk", strings.Contains(refusal, "Mount its disk"), !dataIsWrong)
 			}
+			assert.Equal(j.t, "LogDirAtFault", assert.Must(InspectJournal(j.mem, "/data")).LogDirAtFault, dataIsWrong)
 		}
 
 		runBound(t, c.name+"/returns", func(t *testing.T, j *journalled) {
 			refuse(j)
 			end := j.l.End()
-			if c.name == "older data" || c.name == "damaged binding" || c.name == "damaged progress" {
+			if dataIsWrong {
 				j.copyTree("/right/data", "/data")
 			} else {
 				j.copyTree("/right/journal", "/journal")
@@ -240,8 +244,12 @@ func TestJournalOnAnotherDisk(t *testing.T) {
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "gregor-journal-progress", Before: func(vfs.Call) { <-thaw }})
 		j.commit(1)
 		waiting := j.l.End() - j.l.Flushed()
+		later := time.Now().Add(time.Second)
+		ofData, ofJournal := j.d.Delays(later).Pending, j.d.JournalDisk().Delays(later).Pending
 		close(thaw)
 		synctest.Wait()
+		assert.Equal(t, "delay of the data disk", ofData.Round(time.Second), time.Second)
+		assert.Equal(t, "delay of the journal's disk", ofJournal, 0)
 		assert.Equal(t, "waiting records during the sync", waiting, 1)
 		assert.Equal(t, "waiting records after the sync", j.l.End()-j.l.Flushed(), 0)
 	})

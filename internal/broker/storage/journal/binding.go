@@ -154,11 +154,15 @@ type Match struct {
 	Path string
 	// Problem completes the sentence "The journal ...". It is empty if the journal has every known commit.
 	Problem string
+	// LogDirAtFault reports that the cause of the problem is in the log directory, and not in the journal.
+	LogDirAtFault bool
 	// Usable reports that the commits from Binding.First on may be replayed, even if some are missing.
 	Usable bool
 	// Next follows the last commit of a usable journal.
 	Next uint64
 }
+
+const newerThanLogDir = "is newer than the log directory, which must be an older copy"
 
 // Compare reads the journal at a path, and changes nothing.
 func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
@@ -177,7 +181,7 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 	case h.salt != b.Salt:
 		m.Problem = "is from another run of the node, so one of the two disks is an older copy"
 	case h.first > b.First:
-		m.Problem = "is newer than the log directory, which must be an older copy"
+		m.Problem, m.LogDirAtFault = newerThanLogDir, true
 	}
 	if m.Problem != "" {
 		return m
@@ -188,14 +192,25 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 	switch {
 	case err != nil:
 		m.Problem = "cannot be read: " + err.Error()
+	case b.isOlderThan(m.Next):
+		// The segments may lack direct commits and truncations that came before the journal's later entries.
+		return Match{Path: path, Problem: newerThanLogDir, LogDirAtFault: true}
 	case len(replayed.Damage) > 0:
 		m.Problem = "is damaged: " + replayed.Damage[0]
 	case m.Next < b.Next:
 		m.Problem = fmt.Sprintf("is an older copy or is damaged: it lacks the last %d of %d commits", b.Next-m.Next, b.Next-1)
 	case b.progressLost:
 		m.Problem = "cannot be told from an older copy, because the log directory's file " + progressName + " is missing or damaged"
+		m.LogDirAtFault = true
 	}
 	return m
+}
+
+// isOlderThan tells whether a journal that ends before next has more commits than a crash can
+// hide from the binding. A commit is written only when the previous one is durably known: by its
+// number in the progress or, if it has failed, by a checkpoint that has moved First past it.
+func (b Binding) isOlderThan(next uint64) bool {
+	return !b.progressLost && next > max(b.First, b.Next)+1
 }
 
 // Owns tells whether the journal at a path is the bound one.
