@@ -16,7 +16,7 @@ import (
 
 // A log directory whose journal is on another disk has two files that describe that journal's content.
 //
-//	binding   "GJB1" | state (1) | salt | first | next | crc32c of all other bytes | path
+//	binding   "GJB2" | state (1) | salt | first | next | crc32c of all other bytes | path
 //	progress  salt | next | crc32c
 //
 // Both are overwritten in place, so that a full disk can take them. Only bytes of their first
@@ -25,8 +25,13 @@ import (
 // file learns of a failure.
 const (
 	bindingName     = "gregor-journal-binding"
-	bindingMagic    = "GJB1"
+	bindingMagic    = "GJB2"
 	bindingPathFrom = 33
+
+	// laggingMagic marks a binding of format version 8, whose progress was synced only once a second.
+	laggingMagic = "GJB1"
+	// originalsName is a further file of such a binding. It is only removed.
+	originalsName = "gregor-journal-originals"
 
 	progressName = "gregor-journal-progress"
 	progressSize = 20
@@ -63,10 +68,17 @@ type Binding struct {
 	Next uint64
 	// progressLost reports that the progress is missing or damaged, so Next is only that of the last checkpoint.
 	progressLost bool
+	// mayLag is set with laggingMagic. A power cut may then have left Next any number of commits behind.
+	mayLag bool
 }
 
 func (b Binding) encode() []byte {
-	out := append([]byte(bindingMagic), byte(b.State))
+	magic := bindingMagic
+	if b.mayLag {
+		magic = laggingMagic
+	}
+
+	out := append([]byte(magic), byte(b.State))
 	out = binary.BigEndian.AppendUint64(out, b.Salt)
 	out = binary.BigEndian.AppendUint64(out, b.First)
 	out = binary.BigEndian.AppendUint64(out, b.Next)
@@ -80,7 +92,7 @@ func parseBinding(in []byte) (b Binding, ok bool) {
 	}
 	b = Binding{
 		State: State(in[4]), Salt: binary.BigEndian.Uint64(in[5:]), First: binary.BigEndian.Uint64(in[13:]),
-		Next: binary.BigEndian.Uint64(in[21:]), Path: string(in[bindingPathFrom:]),
+		Next: binary.BigEndian.Uint64(in[21:]), Path: string(in[bindingPathFrom:]), mayLag: string(in[:4]) == laggingMagic,
 	}
 	return b, b.State >= Needed && b.State <= LossAccepted && string(b.encode()) == string(in)
 }
@@ -141,7 +153,7 @@ func (b Binding) Update(fsys vfs.FS, logDir string) error {
 
 // RemoveBinding removes the files of a binding, if there are any.
 func RemoveBinding(fsys vfs.FS, logDir string) error {
-	for _, name := range []string{progressName, bindingName} {
+	for _, name := range []string{originalsName, progressName, bindingName} {
 		if err := fsys.RemoveAll(filepath.Join(logDir, name)); err != nil {
 			return err
 		}
@@ -210,7 +222,7 @@ func (b Binding) Compare(fsys vfs.FS, path string, directoryID [16]byte) Match {
 // hide from the binding. A commit is written only when the previous one is durably known: by its
 // number in the progress or, if it has failed, by a checkpoint that has moved First past it.
 func (b Binding) isOlderThan(next uint64) bool {
-	return !b.progressLost && next > max(b.First, b.Next)+1
+	return !b.progressLost && !b.mayLag && next > max(b.First, b.Next)+1
 }
 
 // Owns tells whether the journal at a path is the bound one.

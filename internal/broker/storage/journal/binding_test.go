@@ -3,7 +3,11 @@
 package journal
 
 import (
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -87,4 +91,23 @@ func TestAJournalIsNeededUntilItsBindingIsReleased(t *testing.T) {
 	for _, e := range assert.Must(mem.List(testLogDir)) {
 		assert.Equal(t, e.Name()+" is a file of the binding", strings.HasPrefix(e.Name(), "gregor-journal-"), false)
 	}
+}
+
+// Format version 8 synced the progress once a second, so a power cut could leave it many commits behind.
+func TestTheProgressOfAnOldBindingMayLag(t *testing.T) {
+	t.Parallel()
+	mem := bound(t)
+	current := assert.Must(ReadBinding(mem, testLogDir))
+	assert.NoError(t, vfs.WriteFileAtomic(mem, filepath.Join(testLogDir, progressName), appendProgress(nil, current.Salt, 2)))
+	assert.Equal(t, "problem with the current format",
+		assert.Must(ReadBinding(mem, testLogDir)).Compare(mem, testPath, testID).Problem, newerThanLogDir)
+
+	content := assert.Must(vfs.ReadFile(mem, filepath.Join(testLogDir, bindingName)))
+	copy(content, "GJB1")
+	const sumAt = bindingPathFrom - 4
+	binary.BigEndian.PutUint32(content[sumAt:], crc32.Checksum(slices.Concat(content[:sumAt], content[bindingPathFrom:]), castagnoli))
+	assert.NoError(t, vfs.WriteFileAtomic(mem, filepath.Join(testLogDir, bindingName), content))
+
+	assert.Equal(t, "match with the old format",
+		assert.Must(ReadBinding(mem, testLogDir)).Compare(mem, testPath, testID), Match{Path: testPath, Usable: true, Next: 5})
 }
