@@ -172,6 +172,7 @@ func (c *cdcTask) stop() {
 	if c.source != nil {
 		c.Stop()
 		c.source.Close()
+		c.Waiting("")
 		c.source, c.pending = nil, nil
 	}
 }

@@ -24,7 +24,6 @@ const (
 	onlyChanges = "only changes"
 	readsAgain  = "another snapshot"
 	refills     = "a TRUNCATE and another snapshot"
-	stops       = "dropped or detached"
 )
 
 // These statements give the table t the partition p, which has the ids from 10 to 19.
@@ -35,14 +34,18 @@ const (
 	detachP = "ALTER TABLE t DETACH PARTITION p"
 	fillP   = "INSERT INTO p VALUES (11), (12), (13)"
 
+	deleteFromP = "DELETE FROM p WHERE id = 12"
+
 	splitP = " PARTITION BY RANGE (id); ALTER TABLE p REPLICA IDENTITY FULL; " +
 		"CREATE TABLE leaf PARTITION OF p DEFAULT; ALTER TABLE leaf REPLICA IDENTITY FULL"
 	createTree = "CREATE TABLE p PARTITION OF t FOR VALUES FROM (10) TO (20)" + splitP
 	stageTree  = "CREATE TABLE p (LIKE t INCLUDING DEFAULTS)" + splitP
 )
 
-// newPartitionCases has a transaction between two bars.
-var newPartitionCases = []struct{ name, transactions, want string }{
+// partitionCase has a transaction between two bars.
+type partitionCase struct{ name, transactions, want string }
+
+var newPartitionCases = []partitionCase{
 	{"filled", createP + "|" + fillP + "| DELETE FROM t WHERE id = 11 | ANALYZE p", onlyChanges},
 	{"filled at once", createP + ";" + fillP + "; UPDATE t SET n = 1 WHERE id > 9", onlyChanges},
 	{"filled at once and changed", createP + ";" + fillP + "| UPDATE t SET n = 1 | DELETE FROM p", onlyChanges},
@@ -50,8 +53,13 @@ var newPartitionCases = []struct{ name, transactions, want string }{
 	{"filled sub-partition", createTree + "|" + fillP, onlyChanges},
 	{"attached empty", stageP + "|" + attachP, onlyChanges},
 	{"never filled and dropped", createP + "; DROP TABLE p", onlyChanges},
+	{"first row deleted at once", createP + ";" + fillP + "; DELETE FROM t WHERE id = 11", onlyChanges},
+	{"keys changed at once", createP + ";" + fillP + "; UPDATE p SET id = id + 5", onlyChanges},
+	{"truncated and filled with the same keys", createP + ";" + fillP + "; TRUNCATE p;" + fillP, onlyChanges},
 
 	{"attached with rows", stageP + ";" + fillP + ";" + attachP, readsAgain},
+	{"attached and filled", stageP + "|" + attachP + "|" + fillP, readsAgain},
+	{"attached in a subtransaction and filled", stageP + "| SAVEPOINT s;" + attachP + "; RELEASE s;" + fillP, readsAgain},
 	{"attached tree with rows", stageTree + "|" + fillP + "|" + attachP, readsAgain},
 	{"rewritten, attached and changed", stageP + "| TRUNCATE p |" + fillP + "|" + attachP + "| DELETE FROM t WHERE id = 11", readsAgain},
 	{"truncated before its rows", createP + "; SAVEPOINT s; TRUNCATE p |" + fillP, readsAgain},
@@ -66,11 +74,22 @@ var newPartitionCases = []struct{ name, transactions, want string }{
 	{"truncated sub-partition", createTree + "|" + fillP + "| TRUNCATE p", refills},
 	{"attached and truncated", stageP + "|" + attachP + "|" + fillP + "| TRUNCATE p", refills},
 	{"attached and truncated at once", stageP + "|" + attachP + ";" + fillP + "; TRUNCATE p", refills},
+	{"dropped at once", createP + ";" + fillP + "; DROP TABLE p", refills},
+}
 
-	{"dropped", createP + "|" + fillP + "| DROP TABLE p", stops},
-	{"dropped at once", createP + ";" + fillP + "; DROP TABLE p", stops},
-	{"detached", createP + "|" + fillP + "|" + detachP, stops},
-	{"dropped sub-partition", createTree + "|" + fillP + "| DROP TABLE leaf", stops},
+// stoppedPartitionCases would stop a task that saw the partition between their transactions.
+var stoppedPartitionCases = []partitionCase{
+	{"emptied and dropped", createP + "|" + fillP + "| DELETE FROM p | DROP TABLE p", onlyChanges},
+	{"rewritten without its first row", createP + "|" + fillP + "| DELETE FROM t WHERE id = 11 | CLUSTER p USING p_pkey", readsAgain},
+	{"updated while detached", createP + "|" + fillP + "|" + detachP + "| UPDATE p SET n = 5 |" + attachP, readsAgain},
+
+	{"dropped", createP + "|" + fillP + "| DROP TABLE p", refills},
+	{"detached", createP + "|" + fillP + "|" + detachP, refills},
+	{"dropped sub-partition", createTree + "|" + fillP + "| DROP TABLE leaf", refills},
+	{"attached again", createP + "|" + fillP + "|" + detachP + "|" + deleteFromP + "|" + attachP, refills},
+	{"attached again at once", createP + "|" + fillP + ";" + detachP + ";" + deleteFromP + ";" + attachP, refills},
+	{"created and attached again at once", createP + ";" + fillP + ";" + detachP + ";" + deleteFromP + ";" + attachP, refills},
+	{"tree attached again", createTree + "|" + fillP + "|" + detachP + "|" + deleteFromP + "|" + attachP, refills},
 }
 
 // TestChangeCaptureOfNewPartitions changes a partition before the connector has seen it in the catalog.
@@ -82,40 +101,97 @@ func TestChangeCaptureOfNewPartitions(t *testing.T) {
 			t.Run(version+"/"+name, func(t *testing.T) { test(newPartitionCopy(server.emptied(t))) })
 		}
 
-		for _, c := range newPartitionCases {
+		for _, c := range slices.Concat(newPartitionCases, stoppedPartitionCases) {
 			run(c.name+" while stopped", func(p *partitionCopy) {
 				p.stop()
 				p.transact(c.transactions)
-				p.startFor(c.want)
+				p.startWithoutRefills()
+				if c.want == refills {
+					p.wantFailure("gregor.exact.copy.truncate=follow")
+					p.startWithoutRefills()
+					p.wantFailure("gregor.exact.copy.truncate=follow")
+					p.start(p.settings...)
+				}
 				p.want(c.want)
 			})
+		}
+		for _, c := range newPartitionCases {
 			if !testing.Short() || c.want == refills {
 				run(c.name, func(p *partitionCopy) {
-					p.startFor(c.want)
+					if c.want == readsAgain && strings.Contains(c.transactions, "TRUNCATE") {
+						p.startWithoutRefills()
+					}
 					p.transact(c.transactions)
 					p.want(c.want)
 				})
 			}
 		}
 
-		for name, transactions := range map[string]string{
-			"attached again":         createP + "|" + fillP + "|" + detachP + "| DELETE FROM p WHERE id = 12 |" + attachP,
-			"attached again at once": createP + "|" + fillP + ";" + detachP + "; DELETE FROM p WHERE id = 12;" + attachP,
-			"tree attached again":    createTree + "|" + fillP + "|" + detachP + "| DELETE FROM p WHERE id = 12 |" + attachP,
-		} {
-			run(name, func(p *partitionCopy) {
-				p.stop()
-				p.transact(transactions)
-				p.start(p.settings...)
-				p.want(refills)
-			})
-		}
-
-		run("without the setting for TRUNCATE", func(p *partitionCopy) {
+		run("attached under an older writer", func(p *partitionCopy) {
 			p.stop()
-			p.transact(createP + "|" + fillP + "| TRUNCATE p")
-			p.start(append(p.settings, "gregor.exact.copy.truncate=stop")...)
-			p.wantFailure("gregor.exact.copy.truncate=follow")
+			writer := p.another()
+			writer.sql("BEGIN; INSERT INTO t VALUES (2)")
+			p.transact(stageP + "|" + attachP)
+			writer.sql(fillP + "; COMMIT")
+			p.start(p.settings...)
+			p.want(readsAgain)
+		})
+		run("a queue with asynchronous commits", func(p *partitionCopy) {
+			p.startWithoutRefills()
+			p.sql("SET synchronous_commit = off")
+			p.transact(createP + ";" + fillP)
+			for range 300 {
+				p.transact("DELETE FROM p WHERE id = 11 | INSERT INTO t VALUES (11)")
+			}
+			p.sql("RESET synchronous_commit", "UPDATE t SET n = 2")
+			p.want(onlyChanges)
+		})
+		run("more rows than the task can remember", func(p *partitionCopy) {
+			p.stop()
+			p.Memory = 1 << 20
+			p.transact(createLarge + ";" + fillLarge)
+			p.startWithoutRefills()
+			p.want(onlyChanges)
+		})
+		run("too many rows to judge", func(p *partitionCopy) {
+			p.stop()
+			p.Memory = 1 << 20
+			p.transact(createLarge + ";" + fillLarge + "; DELETE FROM t WHERE id = 100")
+			p.startWithoutRefills()
+			p.wantEqual(readsAgain)
+			p.wantWarning(surplusUnknown, "public.t")
+			p.startWithoutRefills()
+			p.wantStatus(surplusUnknown)
+
+			p.start(p.settings...)
+			p.want(refills)
+		})
+		run("too many rows after an ATTACH", func(p *partitionCopy) {
+			p.stop()
+			p.Memory = 1 << 20
+			p.transact(stageP + "| ALTER TABLE t ATTACH PARTITION p DEFAULT |" + fillLarge)
+			p.startWithoutRefills()
+			p.wantEqual(readsAgain)
+			p.wantStatus(surplusUnknown)
+
+			p.startWithoutRefills()
+			p.transact("UPDATE t SET n = 1 WHERE id = 1")
+			p.want(readsAgain)
+		})
+		run("an unlogged partition", func(p *partitionCopy) {
+			p.transact(strings.Replace(createP, "TABLE", "UNLOGGED TABLE", 1))
+			p.wantStatus("ALTER TABLE public.p SET LOGGED")
+			p.transact(fillP + "| ALTER TABLE p SET LOGGED")
+			await.True(p.T, "the refill", func() bool { return p.pump() == nil && p.ops["t"] })
+			p.want(refills)
+		})
+		run("a table that comes and goes", func(p *partitionCopy) {
+			p.settings = append(p.settings, "table.include.list=public.t,public.brief")
+			p.stop()
+			p.transact(`CREATE TABLE brief (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE b PARTITION OF brief DEFAULT;
+				INSERT INTO brief VALUES (1) | DROP TABLE brief`)
+			p.startWithoutRefills()
+			p.want(onlyChanges)
 		})
 		run("a table that is new itself", func(p *partitionCopy) {
 			p.start(append(p.settings, "table.include.list=public.none")...)
@@ -129,6 +205,12 @@ func TestChangeCaptureOfNewPartitions(t *testing.T) {
 		})
 	}
 }
+
+const (
+	createLarge    = "CREATE TABLE p PARTITION OF t DEFAULT; ALTER TABLE p REPLICA IDENTITY FULL"
+	fillLarge      = "INSERT INTO t SELECT generate_series(100, 5000)"
+	surplusUnknown = "it is unknown whether the copy of public.t has surplus rows"
+)
 
 const createT = `CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 0) PARTITION BY RANGE (id); ALTER TABLE t REPLICA IDENTITY FULL;
 	CREATE TABLE old PARTITION OF t FOR VALUES FROM (0) TO (10); ALTER TABLE old REPLICA IDENTITY FULL; INSERT INTO t VALUES (1)`
@@ -152,12 +234,9 @@ func newPartitionCopy(s cdcServer) *partitionCopy {
 	return p
 }
 
-// startFor starts a task that would stop at a doubt, if all that the case may cause is another snapshot.
-func (p *partitionCopy) startFor(most string) {
-	if most == readsAgain {
-		p.settings = append(p.settings, "gregor.exact.copy.truncate=stop")
-	}
-	p.start(p.settings...)
+// startWithoutRefills starts a task with the settings of release 0.5.
+func (p *partitionCopy) startWithoutRefills() {
+	p.start(append(slices.Clip(p.settings), "gregor.exact.copy.truncate=stop")...)
 }
 
 func (p *partitionCopy) transact(transactions string) {
@@ -211,15 +290,18 @@ func (p *partitionCopy) catchUp() {
 
 func (p *partitionCopy) want(most string) {
 	p.Helper()
-	if most == stops {
-		p.wantFailure(stops)
-		return
+	p.wantEqual(most)
+	if status := p.WaitingFor(); strings.Contains(status, "unknown") || strings.Contains(status, "LOGGED") {
+		p.Errorf("the status is %q, want no doubt", status)
 	}
+}
 
+func (p *partitionCopy) wantEqual(most string) {
+	p.Helper()
 	p.catchUp()
 	got, want := slices.Sorted(maps.Values(p.rows)), p.sql(`SELECT id || '=' || n FROM t ORDER BY (id || '=') COLLATE "C"`)
 	if !slices.Equal(got, want) {
-		p.Errorf("the copy has %v, want %v", got, want)
+		p.Errorf("the copy has %.200s, want %.200s", fmt.Sprint(got), fmt.Sprint(want))
 	}
 	if (p.ops["t"] && most != refills) || (p.ops["r"] && most == onlyChanges) {
 		p.Errorf("the operations are %v, want at most %s", p.ops, most)

@@ -40,6 +40,9 @@ type capture struct {
 
 	backlog *offset.Incremental   // It goes into every offset, and is never nil.
 	known   map[string]definition // These are the stored definitions, by SCHEMA.TABLE.
+
+	sent      map[string]*sentKeys // It has each table with a new partition that has got a change in this run.
+	sentBytes int                  // It is the memory of all sent keys.
 }
 
 // run returns connect.ErrDone after a snapshot without a stream, and otherwise the cause of its failure.

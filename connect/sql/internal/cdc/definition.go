@@ -25,9 +25,7 @@ const (
 const definitionsQuery = `SELECT c.oid::int8,
 		(SELECT string_agg(r.oid::text, ',' ORDER BY r.oid) FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
 			WHERE pubname = $2 AND prrelid = c.oid AND NOT c.relispartition) AS membership,
-		(WITH RECURSIVE tree (oid) AS (SELECT c.oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = oid AND c.relkind = 'p')
-			SELECT jsonb_object_agg(oid, concat_ws('.', relfilenode, i.xmin)) FROM tree JOIN pg_class USING (oid)
-				LEFT JOIN pg_inherits i ON inhrelid = oid AND oid <> c.oid) AS files,
+		tree.files, tree.unlogged,
 		(SELECT jsonb_object_agg(attname, jsonb_build_object('number', attnum, 'version', a.xmin::text, 'generated', attgenerated::text,
 				'type', CASE WHEN atttypid IN (20, 21, 23) THEN 'integer' WHEN atttypid IN (25, 1043) THEN 'text'
 					ELSE format_type(atttypid, atttypmod) END,
@@ -42,7 +40,13 @@ const definitionsQuery = `SELECT c.oid::int8,
 			FROM pg_index JOIN pg_class i ON i.oid = indexrelid
 			WHERE indrelid = c.oid AND indisunique AND indisvalid AND indexprs IS NULL AND indpred IS NULL
 			ORDER BY indisprimary DESC, indisreplident DESC, i.relname LIMIT 1) AS key
-	FROM pg_class c WHERE c.oid = ANY ($1::oid[])`
+	FROM pg_class c, LATERAL (WITH RECURSIVE tree (oid) AS (SELECT c.oid
+				UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = oid AND c.relkind = 'p')
+			SELECT jsonb_object_agg(oid, concat_ws('.', relfilenode, i.xmin)) AS files,
+				array_agg(format('%s.%I', relnamespace::regnamespace, relname) ORDER BY oid)
+					FILTER (WHERE relkind = 'r' AND relpersistence = 'u') AS unlogged
+			FROM tree JOIN pg_class USING (oid) LEFT JOIN pg_inherits i ON inhrelid = oid AND oid <> c.oid) tree
+	WHERE c.oid = ANY ($1::oid[])`
 
 // definition is a row of definitionsQuery. The log does not show what DDL does to rows, so the task stores this and compares.
 type definition struct {
@@ -52,12 +56,15 @@ type definition struct {
 	Files      map[uint32]string           `json:"files,omitempty"`      // The keys are the table and its partitions.
 	Columns    map[string]columnDefinition `json:"columns,omitempty"`    // Dropped ones stay, as they do in a copy.
 	Key        []string                    `json:"key,omitempty"`
+	Unlogged   []string                    `json:"unlogged,omitempty"` // These are the quoted names of the partitions that the log omits.
 
 	// Revision counts the changes that have needed an incremental snapshot, and Unread is set until the last of those is complete.
 	Revision int  `json:"revision,omitempty"`
 	Unread   bool `json:"unread,omitempty"`
 	// HasLostRows is set with Unread if rows may have gone without an event, so that the snapshot must begin with a TRUNCATE.
 	HasLostRows bool `json:"lost_rows,omitempty"`
+	// MayHaveSurplus is set if it is unknown whether rows have gone without an event, and the task may not send such a TRUNCATE.
+	MayHaveSurplus bool `json:"surplus_unknown,omitempty"`
 	// NewPartitions has each partition from its first row or its first review, until a review has judged what preceded that review.
 	NewPartitions map[uint32]newPartition `json:"new_partitions,omitempty"`
 
@@ -137,13 +144,6 @@ func (c columnDefinition) printsDifferently(now columnDefinition) bool {
 
 // obstacle returns why reading the table again would not make its copy equal, or "".
 func (d definition) obstacle(now definition) string {
-	const partitionHasLeft = "a partition has been dropped or detached, which the log does not show"
-	for oid := range d.NewPartitions {
-		if d.OID == now.OID && now.Files[oid] == "" {
-			return partitionHasLeft
-		}
-	}
-
 	switch {
 	case d.Columns == nil:
 		return ""
@@ -170,7 +170,7 @@ func (d definition) obstacle(now definition) string {
 
 	for oid, file := range d.Files {
 		if current, exists := now.Files[oid]; !exists || attachment(current) != attachment(file) {
-			return partitionHasLeft
+			return "a partition has been dropped or detached, which the log does not show"
 		}
 	}
 	return ""

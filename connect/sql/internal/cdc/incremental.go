@@ -50,11 +50,12 @@ type incremental struct {
 	retryAt, reviewAt time.Time
 	refills           map[string]refill        // The keys are SCHEMA.TABLE.
 	pasts             map[uint32]partitionPast // These are of the new partitions that wait for the stream.
+	doubtedUntil      map[string]time.Time     // It says how long the status shows the verdict lossIfDetached of a table.
 }
 
 func (c *capture) newIncremental() *incremental {
 	return &incremental{
-		capture: c, refills: map[string]refill{}, pasts: map[uint32]partitionPast{},
+		capture: c, refills: map[string]refill{}, pasts: map[uint32]partitionPast{}, doubtedUntil: map[string]time.Time{},
 		alarm: time.AfterFunc(incrementalPoll, func() { c.feedback.send(true) }),
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/event"
-	"gregor/connect/sql/internal/cdc/offset"
 )
 
 // This file finds out what has happened to a partition of an exact copy before a review first saw it.
@@ -17,72 +17,81 @@ import (
 // A review notices a TRUNCATE, a DROP or a DETACH by comparing a partition's file with the stored one, and a new partition has none.
 // To empty the copy for every new partition would be safe, but tables get one every day. So the task collects evidence.
 //
-//  1. The log names the partition of a change. The task stores the first row that it sends of an unknown partition, and follows that row.
-//  2. A review stops the task if such a partition is gone. Otherwise it stores the file, and later reviews compare that as usual.
-//     It has the table read again only if the partition may have brought rows along.
-//  3. Once the stream has passed the end that the log had at the review, hasLostRows decides about the time before the review.
+//  1. The log names the partition of a change. At the first change of an unknown partition, the task stores the transaction, and begins
+//     to remember the keys that it sends of the table (sent_keys.go).
+//  2. A review stores the partition's file, and later reviews compare that as usual. It has the table read again only if the partition
+//     may have brought rows along.
+//  3. The stream passes the end that the log had at the review. If the catalog allows that the partition has lost rows before the review,
+//     the task looks up the remembered keys in the table.
+//  4. The stream passes the end that the log had at the lookup. A missing row that the stream has not deleted by then is lost.
 //
 // For example, transaction 700 creates a partition, inserts the ids 11 and 12, and truncates it. PostgreSQL then empties the file in place,
-// so the catalog shows nothing. But the table lacks the id 11, for which the stream has had no delete.
+// so the catalog shows nothing. But the table lacks the ids 11 and 12, for which the stream has had no delete.
 
 // newPartition is what the copy has got of a partition that no review has judged yet.
 type newPartition struct {
+	// TxID is the transaction of the first change, or 0.
+	TxID uint32 `json:"txid,omitempty"`
 	// ReadFile is the file from which a snapshot has read the partition, if that was before the first review.
 	ReadFile string `json:"read_file,omitempty"`
 	// IsOfNewTable is set if the first review of the table has found the partition, which may then be years old.
 	IsOfNewTable bool `json:"new_table,omitempty"`
-
-	// TxID is the transaction of the first change, or 0. The other fields describe the row of that change.
-	TxID uint32 `json:"txid,omitempty"`
-	// LSN is that of the row's last change, so that a change which is read again after a restart has no effect.
-	LSN offset.LSN `json:"lsn,omitempty"`
-	// Key is nil if it is unusable, or if the row has been deleted, has got another key, or has lost its key to another row.
-	Key map[string]string `json:"key,omitempty"`
-	// HasOutlivedTx is set once a later transaction has changed the row.
-	HasOutlivedTx bool `json:"outlived,omitempty"`
-}
-
-// follow takes a change of the table, and reports whether that was one of the first row.
-func (p *newPartition) follow(c event.Change, txID uint32) bool {
-	had, has := c.HasKey(c.Old, p.Key), c.HasKey(c.New, p.Key)
-	if c.LSN <= p.LSN || (!had && !has) {
-		return false
-	}
-
-	p.LSN = c.LSN
-	p.HasOutlivedTx = p.HasOutlivedTx || (had && txID != p.TxID)
-	if had != has {
-		p.Key = nil
-	}
-	return true
 }
 
 // Changed implements event.Observer, and is step 1.
 func (i *incremental) Changed(c event.Change) error {
+	var firstOf uint32
+	if c.Partition != 0 {
+		d := i.known[c.TableID]
+		if p, isNew := d.NewPartitions[c.Partition]; p.TxID == 0 && (isNew || d.Files[c.Partition] == "") {
+			firstOf = c.Partition
+			if err := i.noteFirstChange(c); err != nil {
+				return err
+			}
+		}
+	}
+
+	if sent := i.sent[c.TableID]; sent != nil {
+		before := sent.bytes
+		sent.follow(c, i.txID, firstOf, i.sentBytes < i.task.Budget()/8)
+		i.sentBytes += sent.bytes - before
+	}
+	return nil
+}
+
+func (i *incremental) noteFirstChange(c event.Change) error {
 	d := i.known[c.TableID]
-	isNews := false
-	for oid, p := range d.NewPartitions {
-		if p.follow(c, i.txID) {
-			d.NewPartitions[oid] = p
-			isNews = true
-		}
+	if i.sent[c.TableID] == nil {
+		i.sent[c.TableID] = &sentKeys{isPartial: d.firstChanges() != nil}
+	}
+	if d.OID == 0 { // The table is new too.
+		d.OID, d.Schema = c.TableOID, c.Schema
 	}
 
-	p, isNew := d.NewPartitions[c.Partition]
-	if c.Partition != 0 && p.TxID == 0 && (isNew || d.Files[c.Partition] == "") {
-		p.TxID, p.LSN = i.txID, c.LSN
-		p.Key = c.KeyOf(c.New)
-		if d.OID == 0 { // The table is new too.
-			d.OID, d.Schema = c.TableOID, c.Schema
-		}
-		d.setNewPartition(c.Partition, p)
-		isNews = true
-	}
-
-	if !isNews {
-		return nil
-	}
+	p := d.NewPartitions[c.Partition]
+	p.TxID = i.txID
+	d.setNewPartition(c.Partition, p)
 	return i.store([]connect.Record{i.remember(c.TableID, d)}, 0)
+}
+
+// firstChanges returns the transactions that have begun to fill the new partitions.
+func (d definition) firstChanges() (txIDs []uint32) {
+	for _, p := range d.NewPartitions {
+		if p.TxID != 0 {
+			txIDs = append(txIDs, p.TxID)
+		}
+	}
+	return txIDs
+}
+
+// forgetSentKeys releases the keys of the tables that have nothing left to judge.
+func (c *capture) forgetSentKeys() {
+	for id, sent := range c.sent {
+		if c.known[id].firstChanges() == nil {
+			c.sentBytes -= sent.bytes
+			delete(c.sent, id)
+		}
+	}
 }
 
 func (d *definition) setNewPartition(oid uint32, p newPartition) {
@@ -123,11 +132,7 @@ func (c *capture) noteReadPartitions(s *session, t table) (records []connect.Rec
 func (i *incremental) seesFirstRows() (bool, error) {
 	var txIDs []uint32
 	for _, d := range i.known {
-		for _, p := range d.NewPartitions {
-			if p.TxID != 0 {
-				txIDs = append(txIDs, p.TxID)
-			}
-		}
+		txIDs = append(txIDs, d.firstChanges()...)
 	}
 	unseen, err := i.awaitVisible(txIDs)
 	return len(unseen) == 0, err
@@ -155,10 +160,9 @@ type partitionPast struct {
 	HasNewFile, IsAlteredAsPartition bool
 	IsEmpty, BeganAsPartition        bool
 
-	// txID is that of the newPartition for which the rest was read.
-	txID        uint32
-	hasFirstRow bool
-	view        view
+	isGone bool    // It is set if the table no longer had the partition at the review.
+	view   view    // It was read after the review had got the partition's file.
+	lookup *lookup // It is nil until step 3.
 }
 
 // mayHaveUnloggedRows includes a new file, because that is all that remains of SET UNLOGGED and SET LOGGED.
@@ -166,45 +170,67 @@ func (past partitionPast) mayHaveUnloggedRows() bool {
 	return !past.BeganAsPartition || past.HasNewFile
 }
 
-// hasLostRows is step 3. canRefill is set if a doubt does not stop the task.
-func (p newPartition) hasLostRows(past partitionPast, canRefill bool) bool {
-	if p.TxID == 0 {
-		return false
-	}
+// mayBeTruncated takes a partition whose first change the view sees.
+func (past partitionPast) mayBeTruncated(p newPartition) bool {
 	isSinceFirstRow := func(txID uint32) bool { return txID-p.TxID < past.view.Next-p.TxID }
 
-	// Rows may have been deleted while the partition was detached, and nothing shows whether an ATTACH was the first one. The order of
-	// the ids is only a hint, but a task that cannot refill would otherwise stop whenever a table is attached and then written.
-	mayHaveLeft := func(txID uint32) bool { return canRefill || (isSinceFirstRow(txID) && txID != p.TxID) }
-	if slices.ContainsFunc(past.AttachedBy, mayHaveLeft) {
-		return true
-	}
-
-	if p.Key != nil && past.hasFirstRow {
-		return false
-	}
-
 	// A transaction that began before the first row can truncate too, so any change after the attachment counts.
-	mayBeTruncated := past.HasNewFile && (isSinceFirstRow(past.AlteredBy) || (past.IsAlteredAsPartition && !p.IsOfNewTable))
-	mayBeTruncatedInPlace := isSinceFirstRow(past.CreatedBy) && !p.HasOutlivedTx
-	return mayBeTruncated || mayBeTruncatedInPlace
+	withNewFile := past.HasNewFile && (isSinceFirstRow(past.AlteredBy) || (past.IsAlteredAsPartition && !p.IsOfNewTable))
+	inPlace := isSinceFirstRow(past.CreatedBy)
+	return withNewFile || inPlace
 }
 
-// reviewPartitions has steps 2 and 3. It returns the current definition with NewPartitions, and with what follow must do for them.
+// needsLookup reports whether the catalog allows that rows of the stream have gone before the review.
+// Nothing shows whether an ATTACH was the first one, and rows may have been deleted while the partition was detached.
+func (past partitionPast) needsLookup(p newPartition) bool {
+	if p.TxID == 0 || !past.view.sees(p.TxID) {
+		return false
+	}
+	return past.isGone || len(past.AttachedBy) > 0 || past.mayBeTruncated(p)
+}
+
+// verdict says whether the copy has rows that its table has lost. The worst one has the highest value.
+type verdict int
+
+const (
+	noLoss verdict = iota
+	// lossIfDetached is also what an ordinary ATTACH gets, if the task could not remember all keys.
+	lossIfDetached
+	lossUnknown
+	lossProven
+)
+
+// verdictWithoutLoss is that of a partition whose lookup has found no lost row.
+func (past partitionPast) verdictWithoutLoss(p newPartition) verdict {
+	switch {
+	case past.lookup.isWhole:
+		return noLoss
+	case past.isGone || (past.mayBeTruncated(p) && !past.lookup.hasFirstRow[past.OID]):
+		return lossUnknown
+	case len(past.AttachedBy) > 0:
+		return lossIfDetached
+	}
+	return noLoss
+}
+
+// reviewPartitions has steps 2 to 4. It returns the current definition with NewPartitions, and with what follow must do for them.
 func (i *incremental) reviewPartitions(id string, old, now definition) (definition, error) {
+	if !i.ExactCopy {
+		return now, nil
+	}
+
 	now.NewPartitions = maps.Clone(old.NewPartitions)
 	var added []uint32
-	for oid, file := range now.Files {
-		if oid == now.OID || old.Files[oid] != "" {
-			continue
+	for oid := range now.Files {
+		if oid != now.OID && old.Files[oid] == "" {
+			p := old.NewPartitions[oid]
+			p.IsOfNewTable = old.Files == nil
+			now.setNewPartition(oid, p)
+			delete(i.pasts, oid)
+			added = append(added, oid)
 		}
-		p := old.NewPartitions[oid]
-		now.HasLostRows = now.HasLostRows || (p.ReadFile != "" && !strings.HasPrefix(file, p.ReadFile+"."))
-		p.IsOfNewTable = old.Files == nil
-		now.setNewPartition(oid, p)
-		added = append(added, oid)
 	}
-	if err := i.readPasts(id, now); err != nil {
+	if err := i.readPasts(now); err != nil {
 		return now, err
 	}
 
@@ -212,23 +238,29 @@ func (i *incremental) reviewPartitions(id string, old, now definition) (definiti
 	now.Unread = slices.ContainsFunc(added, func(oid uint32) bool { return i.pasts[oid].mayHaveUnloggedRows() }) &&
 		slices.ContainsFunc(added, func(oid uint32) bool { return !i.pasts[oid].IsEmpty })
 
-	at, _ := i.changes.Position()
-	for oid, p := range now.NewPartitions {
-		if past, isRead := i.pasts[oid]; isRead && at.Commit >= past.view.LogEnd {
-			now.HasLostRows = now.HasLostRows || p.hasLostRows(past, i.FollowsTruncate)
-			delete(now.NewPartitions, oid)
-			delete(i.pasts, oid)
-		}
+	if err := i.lookUpIfDue(id, now); err != nil {
+		return now, err
 	}
+	switch v := i.judge(id, now); {
+	case v == lossProven || (i.FollowsTruncate && (v != noLoss || old.MayHaveSurplus)):
+		now.HasLostRows = true
+		return now, nil
+	case v == lossUnknown:
+		now.MayHaveSurplus, now.Unread = true, true
+	case v == lossIfDetached:
+		i.doubtedUntil[id] = time.Now().Add(passingDoubt)
+	}
+	now.MayHaveSurplus = now.MayHaveSurplus || old.MayHaveSurplus
 	return now, nil
 }
 
 // readPasts completes i.pasts. It fails with stateLocked instead of holding up the stream.
-func (i *incremental) readPasts(id string, d definition) error {
+func (i *incremental) readPasts(d definition) error {
+	pasts := map[uint32]partitionPast{}
 	var oids []string
-	for oid, p := range d.NewPartitions {
-		if past, isRead := i.pasts[oid]; !isRead || past.txID != p.TxID {
-			delete(i.pasts, oid)
+	for oid := range d.NewPartitions {
+		if _, isRead := i.pasts[oid]; !isRead {
+			pasts[oid] = partitionPast{OID: oid, isGone: true}
 			oids = append(oids, oidText(oid))
 		}
 	}
@@ -236,44 +268,69 @@ func (i *incremental) readPasts(id string, d definition) error {
 		return nil
 	}
 
-	pasts, err := poll[partitionPast](i.ctx, i.session, partitionsQuery, "{"+strings.Join(oids, ",")+"}")
+	rows, err := poll[partitionPast](i.ctx, i.session, partitionsQuery, "{"+strings.Join(oids, ",")+"}")
 	if err != nil {
 		return err
 	}
-	for n := range pasts {
-		p := d.NewPartitions[pasts[n].OID]
-		pasts[n].txID = p.TxID
-		pasts[n].hasFirstRow, err = i.hasRow(event.Quote(d.Schema, strings.TrimPrefix(id, d.Schema+".")), p.Key)
-		if err != nil {
-			return err
-		}
+	for _, past := range rows {
+		past.isGone = d.Files[past.OID] == ""
+		pasts[past.OID] = past
 	}
 
 	v, err := i.readView("")
 	if err != nil {
 		return err
 	}
-	for _, past := range pasts {
+	for oid, past := range pasts {
 		past.view = v
-		i.pasts[past.OID] = past
+		i.pasts[oid] = past
 	}
 	return nil
 }
 
-// hasRow is false if the row cannot be looked up, as without the permission.
-func (i *incremental) hasRow(table string, key map[string]string) (bool, error) {
-	if key == nil {
-		return false, nil
+// lookUpIfDue is step 3. One lookup serves all partitions of a table that are due.
+func (i *incremental) lookUpIfDue(id string, d definition) (err error) {
+	at, _ := i.changes.Position()
+	var due []partitionPast
+	for oid, p := range d.NewPartitions {
+		if past := i.pasts[oid]; past.lookup == nil && at.Commit >= past.view.LogEnd && past.needsLookup(p) {
+			due = append(due, past)
+		}
 	}
 
-	var conditions, values []string
-	for name, value := range key {
-		conditions = append(conditions, event.Quote(name)+" = "+parameters(len(values), 1))
-		values = append(values, value)
+	found := &lookup{} // An earlier run has sent the rows, unless this one has their keys.
+	if sent := i.sent[id]; sent != nil && due != nil {
+		found, err = i.lookUp(event.Quote(d.Schema, strings.TrimPrefix(id, d.Schema+".")), sent)
 	}
-	rows, err := poll[struct{}](i.ctx, i.session, "SELECT FROM "+table+" WHERE "+strings.Join(conditions, " AND "), values...)
-	if state := stateOf(err); state == stateNoPrivilege || (state != "" && !isTemporary(state)) {
-		return false, nil
+	for _, past := range due {
+		past.lookup = found
+		i.pasts[past.OID] = past
 	}
-	return len(rows) > 0, err
+	return err
+}
+
+// judge is step 4. It removes the partitions that it has judged from NewPartitions.
+func (i *incremental) judge(id string, d definition) (worst verdict) {
+	at, _ := i.changes.Position()
+	for oid, p := range d.NewPartitions {
+		past := i.pasts[oid]
+		awaitsLookup := past.needsLookup(p) && (past.lookup == nil || at.Commit < past.lookup.logEnd)
+		if at.Commit < past.view.LogEnd || awaitsLookup {
+			continue
+		}
+
+		if past.lookup != nil {
+			worst = max(worst, past.verdictWithoutLoss(p))
+		}
+		if p.ReadFile != "" && !strings.HasPrefix(d.Files[oid], p.ReadFile+".") { // The keys of a snapshot are not remembered.
+			worst = max(worst, lossUnknown)
+		}
+		delete(d.NewPartitions, oid)
+		delete(i.pasts, oid)
+	}
+
+	if sent := i.sent[id]; sent != nil && sent.takeLostRows(at.Commit) {
+		return lossProven
+	}
+	return worst
 }

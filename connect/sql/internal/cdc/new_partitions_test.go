@@ -3,9 +3,7 @@
 package cdc
 
 import (
-	"fmt"
 	"math"
-	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -31,14 +29,40 @@ func (r *running) commitToPartition(txID uint32, id string) {
 	r.view.LogEnd = r.facts.LogEnd
 }
 
+const surplusUnknown = "it is unknown whether the copy of public.items has surplus rows"
+
+func (r *running) truncatePartition() {
+	r.definitions[0].Files[partitionOID] = "9.1"
+	r.pasts = []partitionPast{{OID: partitionOID, AlteredBy: 1001, HasNewFile: true}}
+}
+
+func TestAMissingRowOfANewPartitionStopsEveryRun(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.start("gregor.exact.copy=true").wantAndCommit("r1")
+	r.change(func() {
+		r.commitToPartition(1000, "7")
+		r.missing = []map[string]int{{"place": 0}}
+		r.view.Next = 1002
+	})
+	r.want("c7")
+	r.wantFailure("has lost rows")
+	r.task.Commit(r.unread...)
+
+	r.start("gregor.exact.copy=true").wantFailure("has lost rows")
+	r.start(recipe...).want("t", "r1")
+}
+
 func TestANewPartitionIsJudgedAfterARestart(t *testing.T) {
 	for name, then := range map[string]func(*running){
-		"dropped": func(r *running) { r.start(recipe...).wantFailure("a partition has been dropped or detached") },
+		"dropped": func(r *running) { r.start(recipe...).want("t", "r1") },
 		"truncated": func(r *running) {
-			r.change(func() {
-				r.definitions[0].Files[partitionOID] = "9.1"
-				r.pasts = []partitionPast{{OID: partitionOID, AlteredBy: 1001, HasNewFile: true}}
-			})
+			r.change(r.truncatePartition)
+			r.start(recipe...).want("t", "r1")
+		},
+		"without refills": func(r *running) {
+			r.change(r.truncatePartition)
+			r.start("gregor.exact.copy=true").wantAndCommit("r1")
+			r.wantStatus(surplusUnknown)
 			r.start(recipe...).want("t", "r1")
 		},
 	} {
@@ -64,7 +88,7 @@ func TestANewPartitionIsJudgedAfterARestart(t *testing.T) {
 	}
 }
 
-func TestAPartitionThatOnlyASnapshotHasSeenMustStay(t *testing.T) {
+func TestAPartitionThatOnlyASnapshotHasSeenIsJudged(t *testing.T) {
 	newCopy := func() *running {
 		r := newExactCopy(t, 1)
 		r.tables[0].Partitioned = true
@@ -74,16 +98,16 @@ func TestAPartitionThatOnlyASnapshotHasSeenMustStay(t *testing.T) {
 
 	r := newCopy()
 	attach(r)
-	r.start(recipe...).want("r1")
-	assert.Equal(t, "after the first snapshot", strings.Contains(r.failure().Error(), "dropped or detached"), true)
+	r.start("gregor.exact.copy=true").want("r1", "r1")
+	r.wantStatus(surplusUnknown)
 
 	r = newCopy()
-	r.start(recipe...).wantAndCommit("r1")
+	r.start("gregor.exact.copy=true").wantAndCommit("r1")
 	r.change(func() {
 		attach(r)
 		r.definitions[0].Columns["more"] = columnDefinition{Version: "2"}
 	})
-	assert.Equal(t, "after a later one", strings.Contains(r.failure().Error(), "dropped or detached"), true)
+	r.wantStatus(surplusUnknown)
 
 	r = newCopy()
 	attach(r)
@@ -95,31 +119,46 @@ func TestAPartitionThatOnlyASnapshotHasSeenMustStay(t *testing.T) {
 	r.start(recipe...).want("t", "r1")
 }
 
-func TestWhenANewPartitionHasLostRows(t *testing.T) {
+func TestTheVerdictOfANewPartitionWithoutAllItsKeys(t *testing.T) {
 	const before, first, after uint32 = math.MaxUint32 - 1, math.MaxUint32, 3
-	const never, onlyIfFollowed, always = "[false false]", "[false true]", "[true true]"
-	kept, deleted := newPartition{TxID: first, Key: map[string]string{"id": "1"}}, newPartition{TxID: first, HasOutlivedTx: true}
+	written := newPartition{TxID: first}
+	truncated := partitionPast{CreatedBy: before, AlteredBy: after, HasNewFile: true}
 	rewrittenEarlier := partitionPast{CreatedBy: before, AlteredBy: before, HasNewFile: true, IsAlteredAsPartition: true}
 
 	for name, c := range map[string]struct {
-		partition newPartition
-		past      partitionPast
-		want      string
+		partition                     newPartition
+		past                          partitionPast
+		withFirstRow, withoutFirstRow verdict
 	}{
-		"never written":              {newPartition{}, partitionPast{CreatedBy: before, AlteredBy: after, HasNewFile: true}, never},
-		"truncated":                  {kept, partitionPast{CreatedBy: before, AlteredBy: after, HasNewFile: true}, always},
-		"rewritten with its rows":    {kept, partitionPast{CreatedBy: before, AlteredBy: after, HasNewFile: true, hasFirstRow: true}, never},
-		"truncated in place":         {kept, partitionPast{CreatedBy: first}, always},
-		"changed after its creation": {deleted, partitionPast{CreatedBy: first}, never},
-		"by an older transaction":    {deleted, rewrittenEarlier, always},
-		"rewritten long ago":         {newPartition{TxID: first, IsOfNewTable: true}, rewrittenEarlier, never},
-		"attached":                   {deleted, partitionPast{CreatedBy: before, AttachedBy: []uint32{before}}, onlyIfFollowed},
-		"attached an epoch ago":      {deleted, partitionPast{CreatedBy: 1000, AttachedBy: []uint32{1001}}, onlyIfFollowed},
-		"attached by its writer":     {deleted, partitionPast{CreatedBy: before, AttachedBy: []uint32{first}}, onlyIfFollowed},
-		"attached again":             {kept, partitionPast{CreatedBy: before, AttachedBy: []uint32{after}, hasFirstRow: true}, always},
+		"never written":            {newPartition{}, truncated, noLoss, noLoss},
+		"written after the review": {newPartition{TxID: after + 1}, truncated, noLoss, noLoss},
+		"created earlier":          {written, partitionPast{CreatedBy: before}, noLoss, noLoss},
+		"created by its writer":    {written, partitionPast{CreatedBy: first}, noLoss, lossUnknown},
+		"with a new file":          {written, truncated, noLoss, lossUnknown},
+		"by an older transaction":  {written, rewrittenEarlier, noLoss, lossUnknown},
+		"rewritten long ago":       {newPartition{TxID: first, IsOfNewTable: true}, rewrittenEarlier, noLoss, noLoss},
+		"gone":                     {written, partitionPast{isGone: true}, lossUnknown, lossUnknown},
+		"attached":                 {written, partitionPast{CreatedBy: before, AttachedBy: []uint32{after}}, lossIfDetached, lossIfDetached},
 	} {
 		c.past.view.Next = after + 1
-		got := []bool{c.partition.hasLostRows(c.past, false), c.partition.hasLostRows(c.past, true)}
-		assert.Equal(t, name, fmt.Sprint(got), c.want)
+		verdictFor := func(found lookup) verdict {
+			if !c.past.needsLookup(c.partition) {
+				return noLoss
+			}
+			c.past.lookup = &found
+			return c.past.verdictWithoutLoss(c.partition)
+		}
+		assert.Equal(t, name+", with all keys", verdictFor(lookup{isWhole: true}), noLoss)
+		assert.Equal(t, name+", with the first row", verdictFor(lookup{hasFirstRow: map[uint32]bool{0: true}}), c.withFirstRow)
+		assert.Equal(t, name+", without it", verdictFor(lookup{}), c.withoutFirstRow)
 	}
+}
+
+func TestAnUnloggedPartitionKeepsACopyFromBeingComplete(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.definitions[0].Unlogged = []string{"public.part"}
+	records := r.start(recipe...).want("r1")
+	headers := records[len(records)-1].Headers
+	assert.Equal(t, "the mark", headers[len(headers)-1].Data.Value, any("filling"))
+	r.wantStatus("ALTER TABLE public.part SET LOGGED;")
 }

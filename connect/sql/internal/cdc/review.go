@@ -120,6 +120,8 @@ func (i *incremental) reviewIfDue() error {
 	}
 	// An idle stream wakes once in each interval, and not exactly on time.
 	defer func() { i.reviewAt = time.Now().Add(i.statusInterval / 2) }()
+	defer i.reportDoubts(time.Now())
+	defer i.forgetSentKeys()
 
 	if isVisible, err := i.seesFirstRows(); !isVisible || err != nil {
 		return err
@@ -160,6 +162,14 @@ func (i *incremental) review(current map[string]definition) error {
 			return err
 		}
 
+		if now.HasLostRows && !i.FollowsTruncate { // The proof is only in memory, and must also stop the next run.
+			old.HasLostRows, old.Unread = true, true
+			old.Revision++
+			if err := i.store([]connect.Record{i.remember(id, old)}, 0); err != nil {
+				return err
+			}
+		}
+
 		d, err := i.schedule(id, old.follow(now))
 		if err != nil {
 			return err
@@ -177,11 +187,11 @@ func (i *incremental) review(current map[string]definition) error {
 
 // forgetTables returns the positions that remove the tables which are no longer sent.
 func (i *incremental) forgetTables(current map[string]definition) (records []connect.Record, _ error) {
-	for id := range i.known {
+	for id, d := range i.known {
 		if _, exists := current[id]; exists {
 			continue
 		}
-		if i.ExactCopy {
+		if i.ExactCopy && d.Files != nil { // Without files, only the stream has seen the table.
 			return nil, event.CannotFollow(id, "it has been dropped, renamed or removed from the publication")
 		}
 
@@ -194,7 +204,7 @@ func (i *incremental) forgetTables(current map[string]definition) (records []con
 // schedule makes sure that an unread table has a job, unless the properties of snapshots restrict the table.
 func (i *incremental) schedule(id string, d definition) (definition, error) {
 	if d.HasLostRows && !i.FollowsTruncate {
-		return d, event.CannotFollow(id, "a partition has been given a new file or may have lost rows, as by TRUNCATE, which the log "+
+		return d, event.CannotFollow(id, "a partition has been given a new file or has lost rows, as by TRUNCATE or DROP, which the log "+
 			"does not show. If the copy is written by iceberg-sink from a topic with one partition, set "+event.TruncateProperty+"=follow")
 	}
 

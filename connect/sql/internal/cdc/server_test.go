@@ -46,6 +46,7 @@ type server struct {
 	definitions         []definition
 	pasts               []partitionPast
 	leaves              []leaf
+	missing             []map[string]int // It is the answer to a lookup of one key.
 	isShuttingDown      bool
 	streams             int // It counts those that are open.
 }
@@ -212,7 +213,8 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string) {
 		factsQuery: []facts{s.facts}, slotQuery: []*slotState{s.slot}, publicationQuery: []*publicationState{s.publication},
 		tablesQuery: s.tables, rewrittenQuery: rewritten, keyQuery: keys,
 		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: s.definitions,
-		partitionsQuery: s.pasts, leavesQuery: s.leaves,
+		partitionsQuery: s.pasts, leavesQuery: s.leaves, insertEndQuery: []view{s.view},
+		missingKeysQuery(`"public"."items"`, []string{"id"}, 1): s.missing,
 		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true}},
 		typeQuery:       []typeRow{{Name: "int4", Kind: "b"}},
 	} {
@@ -224,6 +226,9 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string) {
 				rows = append(rows, []string{string(document)})
 			}
 		}
+	}
+	if strings.Contains(sql, leavesQuery) { // The partitions are dropped right after they were read.
+		s.leaves = nil
 	}
 	sendRows(b, []string{"to_jsonb"}, rows...)
 }

@@ -16,6 +16,7 @@ const (
 	statusStart
 	statusIncremental
 	statusSlot
+	statusDoubts
 	statusParts
 )
 

@@ -65,6 +65,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 		c := &capture{
 			ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked,
 			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known, watch: o.newTopicWatch(t),
+			sent: map[string]*sentKeys{},
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil

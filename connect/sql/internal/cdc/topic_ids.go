@@ -70,7 +70,7 @@ func (c *capture) watchTopics(records []connect.Record, initial *offset.Progress
 // The definition and the progress of the initial snapshot are those behind all of the records.
 func (d definition) completeness(records []connect.Record, initial *offset.Progress) string {
 	switch r := &records[0]; {
-	case d.Unread:
+	case d.Unread || len(d.Unlogged) > 0:
 		return tablesink.TableFilling
 	case initial != nil && !isOfSnapshot(r): // An interrupted snapshot sends the changes of read and unread tables before it goes on.
 		return tablesink.TableUnchanged

@@ -27,35 +27,7 @@ type Change struct {
 	// Partition is the OID of the partition, if the table is its ancestor. It is set for the first change of each partition in a
 	// stream, and is 0 for most others.
 	Partition uint32
-	LSN       offset.LSN
 	Old, New  Row
-}
-
-// KeyOf returns the values of a row's key by their columns. It is nil if one is null or unknown, or if the records hide it.
-func (c Change) KeyOf(row Row) map[string]string {
-	if len(row) == 0 || len(c.Key) == 0 {
-		return nil
-	}
-
-	key := map[string]string{}
-	for _, name := range c.Key {
-		i := c.Index(name)
-		if i < 0 || row[i].Kind != Text || !c.Reveals(i) {
-			return nil
-		}
-		key[name] = row[i].Text
-	}
-	return key
-}
-
-// HasKey reports whether a row has a key that KeyOf has returned.
-func (c Change) HasKey(row Row, key map[string]string) bool {
-	for name, value := range key {
-		if i := c.Index(name); i < 0 || len(row) == 0 || row[i] != (Cell{Text, value}) {
-			return false
-		}
-	}
-	return key != nil
 }
 
 // Position returns the stream's offset, and whether that lies between transactions.

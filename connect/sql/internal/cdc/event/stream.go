@@ -246,7 +246,7 @@ func (s *Stream) handleChange(lsn offset.LSN, data []byte) error {
 		s.observer.KeyConflict(t.id)
 	}
 	if s.options.ExactCopy && !t.hasSignals {
-		seen := Change{Table: t.Table, TableID: t.id, TableOID: c.relation, Partition: partition, LSN: lsn, Old: c.old, New: c.new}
+		seen := Change{Table: t.Table, TableID: t.id, TableOID: c.relation, Partition: partition, Old: c.old, New: c.new}
 		if err := s.observer.Changed(seen); err != nil {
 			return err
 		}
