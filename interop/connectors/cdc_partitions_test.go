@@ -52,6 +52,8 @@ var newPartitionCases = []partitionCase{
 	{"filled in a subtransaction", "SAVEPOINT s;" + createP + "; RELEASE s;" + fillP, onlyChanges},
 	{"filled sub-partition", createTree + "|" + fillP, onlyChanges},
 	{"attached empty", stageP + "|" + attachP, onlyChanges},
+	{"filled beside an empty attached one", createP + ";" + fillP + `; CREATE TABLE q (LIKE t); ALTER TABLE q REPLICA IDENTITY FULL;
+		ALTER TABLE t ATTACH PARTITION q DEFAULT`, onlyChanges},
 	{"never filled and dropped", createP + "; DROP TABLE p", onlyChanges},
 	{"first row deleted at once", createP + ";" + fillP + "; DELETE FROM t WHERE id = 11", onlyChanges},
 	{"keys changed at once", createP + ";" + fillP + "; UPDATE p SET id = id + 5", onlyChanges},

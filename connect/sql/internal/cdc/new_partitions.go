@@ -147,16 +147,19 @@ const partitionsQuery = `SELECT c.oid::int8, created.xmin::text::int8 AS created
 		relkind IN ('r', 'p') AND relpersistence = 'p' AND created.xmin = i.xmin AND EXISTS (SELECT FROM pg_attribute a
 			WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.xmin = i.xmin
 				AND a.cmin::text::int8 < i.cmin::text::int8) AS beganaspartition,
-		ARRAY (SELECT up.xmin::text::int8 FROM pg_partition_ancestors(c.oid) JOIN pg_inherits up ON up.inhrelid = relid
-			JOIN pg_attribute a ON a.attrelid = relid AND a.attnum = -1 WHERE NOT a.xmin = up.xmin) AS attachedby
+		ARRAY (SELECT relid::oid::int8 FROM pg_partition_ancestors(c.oid)) AS lineage,
+		EXISTS (SELECT FROM pg_partition_ancestors(c.oid) JOIN pg_inherits up ON up.inhrelid = relid
+			JOIN pg_attribute a ON a.attrelid = relid AND a.attnum = -1 WHERE NOT a.xmin = up.xmin) AS isattachedlater
 	FROM pg_class c JOIN pg_inherits i ON inhrelid = c.oid JOIN pg_attribute created ON attrelid = c.oid AND attnum = -1
 	WHERE c.oid = ANY ($1::oid[])`
 
 // partitionPast is a row of partitionsQuery, with what the task has found out right afterwards.
 type partitionPast struct {
 	OID, CreatedBy, AlteredBy uint32
-	// AttachedBy has the transactions that have attached the partition or an ancestor, other than those that created them.
-	AttachedBy                       []uint32
+	// Lineage has the OIDs of the partition and its ancestors.
+	Lineage []uint32
+	// IsAttachedLater is set if the partition or an ancestor was attached by another transaction than the one that created it.
+	IsAttachedLater                  bool
 	HasNewFile, IsAlteredAsPartition bool
 	IsEmpty, BeganAsPartition        bool
 
@@ -186,7 +189,7 @@ func (past partitionPast) needsLookup(p newPartition) bool {
 	if p.TxID == 0 || !past.view.sees(p.TxID) {
 		return false
 	}
-	return past.isGone || len(past.AttachedBy) > 0 || past.mayBeTruncated(p)
+	return past.isGone || past.IsAttachedLater || past.mayBeTruncated(p)
 }
 
 // verdict says whether the copy has rows that its table has lost. The worst one has the highest value.
@@ -207,7 +210,7 @@ func (past partitionPast) verdictWithoutLoss(p newPartition) verdict {
 		return noLoss
 	case past.isGone || (past.mayBeTruncated(p) && !past.lookup.hasFirstRow[past.OID]):
 		return lossUnknown
-	case len(past.AttachedBy) > 0:
+	case past.IsAttachedLater:
 		return lossIfDetached
 	}
 	return noLoss
@@ -235,8 +238,13 @@ func (i *incremental) reviewPartitions(id string, old, now definition) (definiti
 	}
 
 	// The rows of a sub-partition are also missing from the log if only its parent was attached.
-	now.Unread = slices.ContainsFunc(added, func(oid uint32) bool { return i.pasts[oid].mayHaveUnloggedRows() }) &&
-		slices.ContainsFunc(added, func(oid uint32) bool { return !i.pasts[oid].IsEmpty })
+	bringsRows := func(oid uint32) bool {
+		return old.Files[oid] == "" && oid != now.OID && i.pasts[oid].mayHaveUnloggedRows()
+	}
+	for _, oid := range added {
+		past := i.pasts[oid]
+		now.Unread = now.Unread || (!past.IsEmpty && slices.ContainsFunc(past.Lineage, bringsRows))
+	}
 
 	if err := i.lookUpIfDue(id, now); err != nil {
 		return now, err

@@ -138,7 +138,7 @@ func TestTheVerdictOfANewPartitionWithoutAllItsKeys(t *testing.T) {
 		"by an older transaction":  {written, rewrittenEarlier, noLoss, lossUnknown},
 		"rewritten long ago":       {newPartition{TxID: first, IsOfNewTable: true}, rewrittenEarlier, noLoss, noLoss},
 		"gone":                     {written, partitionPast{isGone: true}, lossUnknown, lossUnknown},
-		"attached":                 {written, partitionPast{CreatedBy: before, AttachedBy: []uint32{after}}, lossIfDetached, lossIfDetached},
+		"attached":                 {written, partitionPast{CreatedBy: before, IsAttachedLater: true}, lossIfDetached, lossIfDetached},
 	} {
 		c.past.view.Next = after + 1
 		verdictFor := func(found lookup) verdict {
