@@ -38,6 +38,14 @@ func TestASinkWithTooManyTopicsForANoteCommits(t *testing.T) {
 	f.awaitRecords(h, 1)
 	h.Stop()
 	f.equal(f.offsets(sink, topics), "[map[kafka_offset:1]]")
+
+	// The client's own metadata would not fit into a small offset.metadata.max.bytes either.
+	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(f.broker.Addr())))
+	defer cl.Close()
+	admin := kadm.NewClient(cl)
+	group := assert.Must(admin.ListGroups(t.Context())).Groups()[0]
+	stored, _ := assert.Must(admin.FetchOffsets(t.Context(), group)).Lookup("t", 0)
+	assert.Equal(t, "the metadata", stored.Metadata, "")
 }
 
 func TestASinkCreatesNewTopicsButNoDeletedOnes(t *testing.T) {

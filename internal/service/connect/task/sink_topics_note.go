@@ -52,22 +52,29 @@ func (w *writer) noteText() string {
 	return topicsNotePrefix + strings.Join(names, ",")
 }
 
-// commitWithNote puts the note on one partition of each topic. It gives up the note if the brokers refuse its size.
+// commitWithNote gives up the note if the brokers refuse its size.
 func (w *writer) commitWithNote(ctx context.Context, last []*kgo.Record) error {
-	if text := w.noteText(); text != "" {
-		addNote := func(request *kmsg.OffsetCommitRequest) error {
-			for _, t := range request.Topics {
-				t.Partitions[0].Metadata = &text
-			}
-			return nil
-		}
-		err := w.consumer.CommitRecords(kgo.PreCommitFnContext(ctx, addNote), last...)
-		w.note.isTooLarge = errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)
-		if !w.note.isTooLarge {
-			return err
-		}
+	text := w.noteText()
+	err := w.consumer.CommitRecords(withMetadata(ctx, text), last...)
+	if text != "" && (errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)) {
+		w.note.isTooLarge = true
+		return w.consumer.CommitRecords(withMetadata(ctx, ""), last...)
 	}
-	return w.consumer.CommitRecords(ctx, last...)
+	return err
+}
+
+// withMetadata makes a commit put a text on one partition of each topic. The others get no metadata, as from Kafka's workers,
+// because the member's id, which kgo would send, can exceed offset.metadata.max.bytes.
+func withMetadata(ctx context.Context, text string) context.Context {
+	return kgo.PreCommitFnContext(ctx, func(request *kmsg.OffsetCommitRequest) error {
+		for _, t := range request.Topics {
+			for i := range t.Partitions {
+				t.Partitions[i].Metadata = new("")
+			}
+			t.Partitions[0].Metadata = &text
+		}
+		return nil
+	})
 }
 
 // renewNote repeats the committed offsets if the note has changed, since the topics may have no new records.
