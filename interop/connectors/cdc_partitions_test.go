@@ -138,6 +138,30 @@ func TestChangeCaptureOfNewPartitions(t *testing.T) {
 			p.start(p.settings...)
 			p.want(readsAgain)
 		})
+		run("detached concurrently", func(p *partitionCopy) {
+			if !p.isVersion(14) {
+				p.Skip("the server cannot do that")
+			}
+			p.stop()
+			p.transact(createP + "|" + fillP)
+			p.sql(detachP + " CONCURRENTLY")
+			p.startWithoutRefills()
+			p.wantFailure("has lost rows")
+		})
+		run("a key of several types", func(p *partitionCopy) {
+			p.stop()
+			p.transact(`CREATE TYPE mood AS ENUM ('sad'); CREATE DOMAIN code AS char(3) NOT NULL;
+				CREATE TABLE odd (m mood, "A b" code, at timestamptz, u bytea, f float8, other code DEFAULT 'x',
+					PRIMARY KEY (m, "A b", at, u, f)) PARTITION BY HASH (m); ALTER TABLE odd REPLICA IDENTITY FULL`)
+			p.settings = append(p.settings, "table.include.list=public.t,public.odd")
+			p.startWithoutRefills()
+			p.catchUp()
+			p.stop()
+			p.transact(`CREATE TABLE o PARTITION OF odd FOR VALUES WITH (MODULUS 1, REMAINDER 0); ALTER TABLE o REPLICA IDENTITY FULL;
+				INSERT INTO odd SELECT 'sad', 'q', now(), '\x00ff', n / 3.0 FROM generate_series(1, 4500) n; DELETE FROM o WHERE f < 1`)
+			p.startWithoutRefills()
+			p.want(onlyChanges)
+		})
 		run("a queue with asynchronous commits", func(p *partitionCopy) {
 			p.startWithoutRefills()
 			p.sql("SET synchronous_commit = off")

@@ -32,7 +32,8 @@ func (d definition) doubts(id string, hasPassingDoubt bool) (problems []string) 
 
 	if len(d.Unlogged) > 0 {
 		problems = append(problems, "the log lacks the changes of unlogged partitions, so the copy of "+id+" may differ from the table; "+
-			"run: ALTER TABLE "+strings.Join(d.Unlogged, " SET LOGGED; ALTER TABLE ")+" SET LOGGED;")
+			"run: ALTER TABLE "+strings.Join(d.Unlogged, " SET LOGGED; ALTER TABLE ")+" SET LOGGED; unless "+event.TruncateProperty+
+			"=follow is set, the task then fails until you copy the table anew")
 	}
 	return problems
 }
