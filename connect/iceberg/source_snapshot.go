@@ -34,7 +34,10 @@ func (w *topicWriter) lookForSnapshot(r *connect.Record, change rows.Change) {
 	}
 
 	state := w.table.SourceSnapshot()
-	if state == "" && w.table.IsNew() {
+	if state == table.MayHideGap && change.Op != rows.Truncate {
+		return
+	}
+	if state == table.MayHideGap || (state == "" && w.table.IsNew()) {
 		state = table.SnapshotUnknown
 	}
 	w.table.SetSourceSnapshot(evidenceOf(r, change).follow(state, w.completeMark))
@@ -47,7 +50,7 @@ func (w *topicWriter) doubtUnrecordedGaps() {
 		return
 	}
 	if _, hasStart := w.table.LogStart(0); !hasStart || w.acceptsGaps() {
-		w.table.SetSourceSnapshot(table.SnapshotUnknown)
+		w.table.SetSourceSnapshot(table.MayHideGap)
 	}
 }
 

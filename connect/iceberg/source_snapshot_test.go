@@ -125,3 +125,24 @@ func TestATableOfTheFirstLayoutIsCompleteOnlyWithEvidence(t *testing.T) {
 		assert.Equal(t, name+": unknown after a person has vouched for it", r.namesTable(), false)
 	}
 }
+
+// The source's header describes the topic. It says nothing about the records that the table may have skipped.
+func TestOnlyATruncateEndsTheDoubtAboutAnUnrecordedGap(t *testing.T) {
+	r := newRig(t, 1, "mode=upsert schemaless.events.handling=accept table.layout=1 gap.handling=accept")
+	send := func(op, snapshot string) {
+		records := r.records(0, fmt.Sprintf(`1={"op":%q,"source":{"snapshot":%q},"after":{"v":"a"}}`, op, snapshot))
+		records[0].Headers = []connect.Header{{Key: "__gregor.whole.table", Data: connect.Data{Value: "complete:id"}}}
+		assert.NoError(t, r.task.Write(t.Context(), records))
+		assert.NoError(t, r.commit(0))
+	}
+	assert.Must(r.start())
+	assert.NoError(t, r.commit(0, `1={"v":"a"}`))
+
+	assert.Must(r.start())
+	send("u", "false")
+	assert.Equal(t, "unknown after a change", r.namesTable(), true)
+	send("r", "first")
+	assert.Equal(t, "unknown after a snapshot, which repeats no delete", r.namesTable(), true)
+	send("t", "false")
+	assert.Equal(t, "unknown after a TRUNCATE", r.namesTable(), false)
+}

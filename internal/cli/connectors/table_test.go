@@ -80,7 +80,7 @@ func TestStatusNamesTheBacklog(t *testing.T) {
 		"a table has a gap and may differ from its source; no record is waiting": {HasTables: true, HasGap: true, PendingAgeMs: new(int64(0))},
 
 		"a table has a gap and may differ from its source (a.b)": {HasGap: true, TableNames: tablesink.TableNames{WithGap: "a.b"}},
-		"it is unknown whether a table has all rows of its source, because its topic shows no finished snapshot (a.b); no record is waiting": {
+		"it is unknown whether a table has all rows of its source, for example because its topic shows no finished snapshot (a.b); no record is waiting": {
 			HasTables: true, TableNames: tablesink.TableNames{WithoutSnapshot: "a.b"}, PendingAgeMs: new(int64(0)),
 		},
 

@@ -15,6 +15,9 @@ const (
 	SnapshotSeen    SourceSnapshot = "seen"
 )
 
+// MayHideGap is for a table that may have skipped records without a trace. No snapshot repeats the deletes among those records.
+const MayHideGap SourceSnapshot = "may-hide-gap"
+
 // SetSourceSnapshot sets the value that the next commit stores.
 func (w *Writer) SetSourceSnapshot(s SourceSnapshot) { w.sourceSnapshot = s }
 
@@ -28,7 +31,7 @@ func (w *Writer) SourceSnapshot() SourceSnapshot {
 
 // hasUnstoredDoubt is worth an empty commit, because its cause may be gone at the next start.
 func (w *Writer) hasUnstoredDoubt() bool {
-	return w.sourceSnapshot == SnapshotUnknown && !w.IsNew() && w.table.Metadata.Properties[sourceSnapshotProperty] == ""
+	return w.sourceSnapshot == MayHideGap && w.table.Metadata.Properties[sourceSnapshotProperty] == ""
 }
 
 // IsNew reports whether the table has stored no offset yet.

@@ -162,7 +162,7 @@ func (n TableNames) GapNote() string {
 
 // SnapshotNote describes WithoutSnapshot.
 func (n TableNames) SnapshotNote() string {
-	return "it is unknown whether a table has all rows of its source, because its topic shows no finished snapshot (" +
+	return "it is unknown whether a table has all rows of its source, for example because its topic shows no finished snapshot (" +
 		n.WithoutSnapshot + ")"
 }
 
