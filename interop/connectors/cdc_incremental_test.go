@@ -69,6 +69,21 @@ func cdcSignals(s cdcServer) {
 	c.want("items r null {id:2,n:7}")
 }
 
+// hiddenCitext creates the type hidden.citext, whose operators are not in the search path.
+const hiddenCitext = "DROP SCHEMA IF EXISTS hidden CASCADE; CREATE SCHEMA hidden; CREATE EXTENSION citext SCHEMA hidden"
+
+// cdcCitextKey has a key that the server sorts without regard to case, but compares as text.
+func cdcCitextKey(s cdcServer) {
+	s.sql(hiddenCitext, "CREATE DOMAIN email AS hidden.citext; CREATE TABLE users (id email PRIMARY KEY)",
+		"INSERT INTO users VALUES ('a'), ('B'), ('c'), ('D')")
+	defer s.sql("DROP SCHEMA hidden CASCADE")
+	c := s.newTask().start(append(s.withSignals(), "incremental.snapshot.chunk.size=1")...).ready()
+
+	s.sql(cdcSignal("execute-snapshot", `{"data-collections":["public.users"]}`))
+	c.want("users r null {id:B}")
+	c.want("users r null {id:D}", "users r null {id:a}", "users r null {id:c}")
+}
+
 // cdcEarlyWriter has a row that is written before its table is published, and committed afterwards.
 func cdcEarlyWriter(s cdcServer) {
 	c := s.newTask().start(cdcNew, cdcOwnName, cdcFiltered, "table.include.list=public.none").ready()

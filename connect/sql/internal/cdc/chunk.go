@@ -192,7 +192,7 @@ func (c *capture) highestKey(s scan) (key []string, _ error) {
 	for _, name := range s.order {
 		columns = append(columns, event.Quote(name))
 	}
-	sql := "SELECT " + strings.Join(columns, ", ") + " FROM " + s.only() + " ORDER BY " + strings.Join(columns, " DESC, ") + " DESC LIMIT 1"
+	sql := "SELECT " + strings.Join(columns, ", ") + " FROM " + s.only() + s.orderBy("DESC", "USING >") + " LIMIT 1"
 
 	result := c.session.ExecParams(c.ctx, sql, nil, nil, nil, nil).Read()
 	for _, value := range slices.Concat(result.Rows...) {

@@ -256,9 +256,30 @@ func (s scan) statement() string {
 		sql += " WHERE " + strings.Join(conditions, " AND ")
 	}
 	if order != nil {
-		sql += " ORDER BY " + strings.Join(order, ", ")
+		sql += s.orderBy("ASC", "USING <")
 	}
 	return sql
+}
+
+// orderBy sorts by the key in a direction, which it takes as a keyword and as an operator.
+//
+// The keyword sorts citext without regard to case, but a condition compares citext as text unless the extension is in the search path.
+// A snapshot that continues behind a key would then skip rows. The server finds the operator in the same way as that of a condition.
+func (s scan) orderBy(keyword, operator string) string {
+	var terms []string
+	for _, name := range s.order {
+		direction := keyword
+		if isCitext(s.records, name) {
+			direction = operator
+		}
+		terms = append(terms, event.Quote(name)+" "+direction)
+	}
+	return " ORDER BY " + strings.Join(terms, ", ")
+}
+
+func isCitext(t *event.Table, column string) bool {
+	i := t.Index(column)
+	return i >= 0 && t.Columns[i].Type.Name == "citext"
 }
 
 // parameters returns a row of n parameters that follow some others.
