@@ -10,6 +10,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -179,6 +180,31 @@ func TestChangeCaptureOfNewPartitions(t *testing.T) {
 			p.startWithoutRefills()
 			p.want(onlyChanges)
 		})
+		run("a lookup does not scan the old rows", func(p *partitionCopy) {
+			p.transact("CREATE TABLE past PARTITION OF t FOR VALUES FROM (MINVALUE) TO (0); ALTER TABLE past REPLICA IDENTITY FULL")
+			p.catchUp()
+			p.transact("INSERT INTO t SELECT -generate_series(1, 10000) | ANALYZE t")
+			p.catchUp()
+
+			p.transact(createLarge + ";" + fillLarge)
+			p.want(onlyChanges)
+			p.wantScannedRows("past", 0)
+		})
+		run("a lookup without an index does not scan for each key", func(p *partitionCopy) {
+			p.transact(hiddenCitext + `; CREATE TABLE users (id hidden.citext PRIMARY KEY) PARTITION BY HASH (id);
+				ALTER TABLE users REPLICA IDENTITY FULL`)
+			p.start(append(p.settings, "table.include.list=public.t,public.users")...)
+			await.True(p.T, "the review of the new table", func() bool {
+				positions, err := p.Offsets(p.Context())
+				return p.pump() == nil && err == nil && strings.Contains(fmt.Sprint(positions), "public.users")
+			})
+			p.catchUp()
+
+			p.transact(`CREATE TABLE u PARTITION OF users FOR VALUES WITH (MODULUS 1, REMAINDER 0); ALTER TABLE u REPLICA IDENTITY FULL;
+				INSERT INTO users SELECT generate_series(1, 1000)`)
+			p.want(onlyChanges)
+			p.wantScannedRows("u", 10_000)
+		})
 		run("too many rows to judge", func(p *partitionCopy) {
 			p.stop()
 			p.Memory = 1 << 20
@@ -331,6 +357,19 @@ func (p *partitionCopy) wantEqual(most string) {
 	}
 	if (p.ops["t"] && most != refills) || (p.ops["r"] && most == onlyChanges) {
 		p.Errorf("the operations are %v, want at most %s", p.ops, most)
+	}
+}
+
+// wantScannedRows stops the task, because a session reports its statistics when it ends.
+func (p *partitionCopy) wantScannedRows(partition string, most int) {
+	p.Helper()
+	p.stop()
+	p.awaitTrue("SELECT NOT EXISTS (SELECT FROM pg_stat_activity WHERE application_name <> '')")
+
+	got, err := strconv.Atoi(p.sql("SELECT pg_stat_get_tuples_returned('" + partition + "'::regclass)")[0])
+	fixture.Check(p.T, err)
+	if got > most {
+		p.Errorf("the task has scanned %d rows of the partition %s, want at most %d", got, partition, most)
 	}
 }
 

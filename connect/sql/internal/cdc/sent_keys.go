@@ -34,6 +34,8 @@ type sentKeys struct {
 	bytes   int
 	// isPartial is set once rows lacks a key, as after a restart or for want of memory.
 	isPartial bool
+	// mayLackIndex is set if the key has a citext, whose index is of no use unless the extension is in the search path.
+	mayLackIndex bool
 }
 
 type sentRow struct {
@@ -48,6 +50,7 @@ type sentRow struct {
 func (s *sentKeys) follow(c event.Change, txID, firstOf uint32, hasRoom bool) {
 	if !slices.Equal(s.columns, c.Key) {
 		*s = sentKeys{columns: c.Key, rows: map[string]sentRow{}, isPartial: s.isPartial || s.rows != nil}
+		s.mayLackIndex = slices.ContainsFunc(c.Key, func(name string) bool { return isCitext(c.Table, name) })
 	}
 
 	oldKey, _ := keyOf(c.Table, c.Old)
@@ -119,7 +122,7 @@ func (c *capture) lookUp(table string, s *sentKeys) (*lookup, error) {
 		return nil, err
 	}
 
-	missing, err := c.missingKeys(table, s.columns, keys)
+	missing, err := c.missingKeys(table, s, keys)
 	if state := stateOf(err); state == stateNoPrivilege || (state != "" && !isTemporary(state)) {
 		return &lookup{}, nil
 	}
@@ -146,14 +149,14 @@ func (c *capture) lookUp(table string, s *sentKeys) (*lookup, error) {
 	return found, nil
 }
 
-func (c *capture) missingKeys(table string, columns, keys []string) (map[string]bool, error) {
+func (c *capture) missingKeys(table string, s *sentKeys, keys []string) (map[string]bool, error) {
 	missing := map[string]bool{}
 	for batch := range slices.Chunk(keys, keysPerLookup) {
 		var values []string
 		for _, key := range batch {
 			values = append(values, strings.Split(key, keySeparator)[1:]...)
 		}
-		rows, err := poll[struct{ Place int }](c.ctx, c.session, missingKeysQuery(table, columns, len(batch)), values...)
+		rows, err := poll[struct{ Place int }](c.ctx, c.session, s.missingKeysQuery(table, len(batch)), values...)
 		if err != nil {
 			return nil, err
 		}
@@ -165,9 +168,9 @@ func (c *capture) missingKeys(table string, columns, keys []string) (map[string]
 }
 
 // missingKeysQuery returns the places of those of n keys that a table lacks. Its first row only gives the parameters their types.
-func missingKeysQuery(table string, columns []string, n int) string {
+func (s *sentKeys) missingKeysQuery(table string, n int) string {
 	var types, names, conditions []string
-	for i, column := range columns {
+	for i, column := range s.columns {
 		types = append(types, fmt.Sprintf("(NULL::%s).%s", table, event.Quote(column)))
 		names = append(names, fmt.Sprint("k", i))
 		conditions = append(conditions, fmt.Sprintf("t.%s = sent.k%d", event.Quote(column), i))
@@ -175,8 +178,15 @@ func missingKeysQuery(table string, columns []string, n int) string {
 
 	rows := []string{"(-1, " + strings.Join(types, ", ") + ")"}
 	for place := range n {
-		rows = append(rows, fmt.Sprintf("(%d, %s", place, strings.TrimPrefix(parameters(place*len(columns), len(columns)), "(")))
+		rows = append(rows, fmt.Sprintf("(%d, %s", place, strings.TrimPrefix(parameters(place*len(s.columns), len(s.columns)), "(")))
 	}
-	return fmt.Sprintf("SELECT place FROM (VALUES %s) sent (place, %s) WHERE place >= 0 AND NOT EXISTS (SELECT FROM %s t WHERE %s)",
-		strings.Join(rows, ", "), strings.Join(names, ", "), table, strings.Join(conditions, " AND "))
+
+	// OFFSET 0 makes the server look up each key in the index. For a join, the planner counts the cost of every partition for each key,
+	// and therefore scans the whole table or spends a long time compiling the query.
+	search := "SELECT FROM " + table + " t WHERE " + strings.Join(conditions, " AND ")
+	if !s.mayLackIndex {
+		search += " OFFSET 0"
+	}
+	return fmt.Sprintf("SELECT place FROM (VALUES %s) sent (place, %s) WHERE place >= 0 AND NOT EXISTS (%s)",
+		strings.Join(rows, ", "), strings.Join(names, ", "), search)
 }

@@ -214,7 +214,7 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string) {
 		tablesQuery: s.tables, rewrittenQuery: rewritten, keyQuery: keys,
 		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: s.definitions,
 		partitionsQuery: s.pasts, leavesQuery: s.leaves, insertEndQuery: []view{s.view},
-		missingKeysQuery(`"public"."items"`, []string{"id"}, 1): s.missing,
+		(&sentKeys{columns: []string{"id"}}).missingKeysQuery(`"public"."items"`, 1): s.missing,
 		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true}},
 		typeQuery:       []typeRow{{Name: "int4", Kind: "b"}},
 	} {
