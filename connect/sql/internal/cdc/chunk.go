@@ -36,6 +36,10 @@ func (v view) sees(txID uint32) bool {
 
 func (c *capture) readView(table string) (view, error) {
 	rows, err := query[view](c.ctx, c.session, viewQuery, table)
+	if stateOf(err) == stateWrongState && c.facts.Standby { // An incremental snapshot refuses a standby before it gets here.
+		return view{}, connect.Permanent(fmt.Errorf("an exact copy cannot check a new partition, because the server is a standby; "+
+			"connect to the primary: %w", err))
+	}
 	if err != nil {
 		return view{}, err
 	}

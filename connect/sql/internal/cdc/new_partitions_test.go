@@ -162,3 +162,13 @@ func TestAnUnloggedPartitionKeepsACopyFromBeingComplete(t *testing.T) {
 	assert.Equal(t, "the mark", headers[len(headers)-1].Data.Value, any("filling"))
 	r.wantStatus("ALTER TABLE public.part SET LOGGED;")
 }
+
+func TestAStandbyIsNamedAsTheCauseWhenANewPartitionCannotBeChecked(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.facts.Standby = true
+	r.failures = map[string]string{"SELECT to_jsonb(r) FROM (" + viewQuery: stateWrongState}
+	r.start("gregor.exact.copy=true").wantAndCommit("r1")
+
+	r.change(func() { r.definitions[0].Files[partitionOID] = "9.1" })
+	r.wantFailure("new partition", "the server is a standby")
+}
