@@ -36,6 +36,10 @@ func (v view) sees(txID uint32) bool {
 
 func (c *capture) readView(table string) (view, error) {
 	rows, err := query[view](c.ctx, c.session, viewQuery, table)
+	if stateOf(err) == stateWrongState && c.facts.Standby { // An incremental snapshot refuses a standby before it gets here.
+		return view{}, connect.Permanent(fmt.Errorf("an exact copy cannot check a new partition, because the server is a standby; "+
+			"connect to the primary: %w", err))
+	}
 	if err != nil {
 		return view{}, err
 	}
@@ -192,7 +196,7 @@ func (c *capture) highestKey(s scan) (key []string, _ error) {
 	for _, name := range s.order {
 		columns = append(columns, event.Quote(name))
 	}
-	sql := "SELECT " + strings.Join(columns, ", ") + " FROM " + s.only() + " ORDER BY " + strings.Join(columns, " DESC, ") + " DESC LIMIT 1"
+	sql := "SELECT " + strings.Join(columns, ", ") + " FROM " + s.only() + s.orderBy("DESC", "USING >") + " LIMIT 1"
 
 	result := c.session.ExecParams(c.ctx, sql, nil, nil, nil, nil).Read()
 	for _, value := range slices.Concat(result.Rows...) {
