@@ -144,7 +144,8 @@ func TestSimJournalDisk(t *testing.T) {
 			refusedSnapshots += s.refusedSnapshots
 		})
 	}
-	if !seeds.One() && (refusals == 0 || refusedSnapshots == 0) {
+	// The few seeds of -short may draw no outdated snapshot.
+	if !seeds.One() && (refusals == 0 || (refusedSnapshots == 0 && !testing.Short())) {
 		t.Errorf("%d starts without the disk and %d snapshots were refused, want some of each", refusals, refusedSnapshots)
 	}
 }
