@@ -84,6 +84,10 @@ func (d *disk) attach() error {
 		return fmt.Errorf("losetup: %w: %s", err, out)
 	}
 	d.device = strings.TrimSpace(out)
+
+	// A loop device keeps this setting from its last user, such as a benchmark that was killed, and then gets no flushes.
+	// In a container, /sys may be read-only.
+	_ = os.WriteFile("/sys/block/"+filepath.Base(d.device)+"/queue/write_cache", []byte("write back"), 0)
 	return d.mount()
 }
 
