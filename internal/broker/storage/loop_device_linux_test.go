@@ -116,6 +116,12 @@ func (d *disk) fail() error {
 // data of an ext4; the journal keeps working.
 func (d *disk) failData() error {
 	const begins, piece = diskSize / 4 * 3, 1 << 20
+
+	// Earlier writes must get their blocks now. In the last quarter they would be synced without an error, and then be cut off.
+	if out, err := d.run("sync", "-f", d.path("fs")); err != nil {
+		return fmt.Errorf("sync: %w: %s", err, out)
+	}
+
 	for i := 0; ; i++ { // allocate all free space
 		f, err := os.Create(d.path(fmt.Sprintf("fs/taken%d", i)))
 		if err != nil {
