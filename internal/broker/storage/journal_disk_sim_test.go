@@ -115,7 +115,8 @@ func (s *twoDiskSim) rollBackJournal() {
 func TestSimJournalDisk(t *testing.T) {
 	t.Parallel()
 	refusals, refusedSnapshots := 0, 0
-	for seed := range seeds.All(t, 40, 2) {
+	// About one seed in four refuses a snapshot, and -short runs only a fifth of the seeds.
+	for seed := range seeds.All(t, 150, 2) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &twoDiskSim{journalSim: &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 4)), movesJournal: true}}
 			s.mem, s.second = vfs.NewMemWith(vfs.DrawRules(s.rng.Int64N)), vfs.NewMemWith(vfs.DrawRules(s.rng.Int64N))
@@ -144,8 +145,7 @@ func TestSimJournalDisk(t *testing.T) {
 			refusedSnapshots += s.refusedSnapshots
 		})
 	}
-	// The few seeds of -short may draw no outdated snapshot.
-	if !seeds.One() && (refusals == 0 || (refusedSnapshots == 0 && !testing.Short())) {
+	if !seeds.One() && (refusals == 0 || refusedSnapshots == 0) {
 		t.Errorf("%d starts without the disk and %d snapshots were refused, want some of each", refusals, refusedSnapshots)
 	}
 }
