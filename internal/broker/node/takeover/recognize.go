@@ -46,6 +46,18 @@ func Refuse(fsys vfs.FS, paths []string) error {
 	return nil
 }
 
+// RefuseWithoutKafka returns an error if the user expects a takeover, and none of the directories is Kafka's or was taken
+// over. The node would otherwise begin an empty cluster at Kafka's address, where consumers lose their positions.
+func RefuseWithoutKafka(fsys vfs.FS, s *config.Settings) error {
+	paths := Paths(s.Broker())
+	if !s.TakesOver() || Concerns(fsys, paths) {
+		return nil
+	}
+	return fmt.Errorf("%s is set, and Kafka's data is not in %s.\n"+
+		"  Use the same log.dirs and volumes as Kafka; a service of systemd may have its own /tmp.\n"+
+		"  If this node is new or has a new disk, remove the setting", config.Takeover, strings.Join(paths, ", "))
+}
+
 func refusal(d directory) error {
 	return fmt.Errorf("%s %w with %s. No file was changed.\n"+
 		"  To take this data over, stop all nodes of Kafka and set %s=true (in a container: GREGOR_KAFKA_TAKEOVER=true).\n"+
@@ -81,7 +93,7 @@ func recognize(fsys vfs.FS, dir string) source {
 	switch {
 	case isOfZooKeeper && !wasServed(fsys, dir):
 		return zooKeeper
-	case slices.ContainsFunc(entries, isOfGregor), !slices.ContainsFunc(entries, isTopicLog):
+	case slices.ContainsFunc(entries, isOfGregor), exists(fsys, dir, metadataLog, quorum.StateFile), !slices.ContainsFunc(entries, isTopicLog):
 		return "" // Kafka's tool may have formatted the directory for Gregor.
 	}
 	return kraft

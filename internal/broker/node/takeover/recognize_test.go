@@ -38,6 +38,7 @@ func TestKafkasDirectoriesAreToldFromGregors(t *testing.T) {
 		{"the same after Gregor has served it", forZooKeeper, []string{segment, "gregor-boot"}, ""},
 		{"only formatted by Kafka's tool", byJava, []string{"bootstrap.checkpoint"}, ""},
 		{"formatted by Kafka's tool, and used by Gregor", byJava, []string{segment, "gregor-durable-points"}, ""},
+		{"the same with only the metadata log left", byJava, []string{segment, metadataLog + "/gregor-quorum-state"}, ""},
 		{"Gregor's directory that has lost files", byGregor, []string{segment}, ""},
 	} {
 		fsys := vfs.NewMem()
@@ -51,4 +52,19 @@ func TestKafkasDirectoriesAreToldFromGregors(t *testing.T) {
 		assert.Equal(t, c.name, recognize(fsys, "/data"), c.want)
 		assert.Equal(t, c.name+" is refused", errors.Is(Refuse(fsys, []string{"/empty", "/data"}), ErrKafkaDirectory), c.want != "")
 	}
+}
+
+func TestATakeoverNeedsKafkasData(t *testing.T) {
+	mem, _, _ := kafkaNode(t)
+	want := func(what, failure string, settings ...string) {
+		t.Helper()
+		assert.Result(t, what, "", RefuseWithoutKafka(mem, newTakeover(mem, settings...).cfg.Live.Settings()), failure)
+	}
+
+	want("another directory", "error: Kafka's data is not in /c", "log.dirs=/c")
+	want("another directory without the setting", "", "log.dirs=/c", "gregor.kafka.takeover=false")
+	want("Kafka's directories", "")
+	startAndJoin(t, mem)
+	assert.NoError(t, Finish(mem, bothPaths, agree))
+	want("after finishing", "")
 }
