@@ -31,10 +31,9 @@ import (
 
 // Container returns `gregor container`.
 func Container(e *command.Env) *cobra.Command {
-	hostname, _ := os.Hostname() // The start reports the error.
-	dirs := containerDirs{spares: map[string]string{container.FinalDir: container.SpareDir(hostname)}}
+	dirs := imageDirs()
 	c := command.Parent("container", "run and check a broker in a container, as the image apache/kafka does")
-	c.PersistentFlags().StringVar(&dirs.final, "final-configs-dir", container.FinalDir, "directory of the server.properties that the broker reads")
+	c.PersistentFlags().StringVar(&dirs.final, "final-configs-dir", dirs.final, "directory of the server.properties that the broker reads")
 
 	run := &cobra.Command{
 		Use:   "run [NAME=value]...",
@@ -52,8 +51,8 @@ func Container(e *command.Env) *cobra.Command {
 			return runContainer(cmd.Context(), e, dirs, append(os.Environ(), args...))
 		},
 	}
-	run.Flags().StringVar(&dirs.defaults, "default-configs-dir", "/etc/kafka/docker", "directory of the server.properties for a broker that nothing configures")
-	run.Flags().StringVar(&dirs.mounted, "mounted-configs-dir", "/mnt/shared/config", "directory in which the user may mount a server.properties")
+	run.Flags().StringVar(&dirs.defaults, "default-configs-dir", dirs.defaults, "directory of the server.properties for a broker that nothing configures")
+	run.Flags().StringVar(&dirs.mounted, "mounted-configs-dir", dirs.mounted, "directory in which the user may mount a server.properties")
 
 	configure := &cobra.Command{
 		Use: "configure", Short: "only write the server.properties that run would start with", Args: cobra.NoArgs,
@@ -83,6 +82,9 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 	// What cannot run must leave no directories behind that are formatted for it.
 	settings, err := config.Load(config.Options{File: file, Environ: os.Environ()})
 	if err != nil {
+		return err
+	}
+	if err := takeover.RefuseWithoutKafka(vfs.OS(), settings); err != nil {
 		return err
 	}
 	// A takeover makes its own checks of ZooKeeper, and keeps the ids of Kafka's directories.
@@ -170,17 +172,21 @@ func withUser(err error) error {
 	return err
 }
 
-// configure writes the server.properties that the broker reads.
-func (d containerDirs) configure(environ []string) (container.Settings, error) {
+func (d containerDirs) read(environ []string, writable func(dir string) bool) (container.Settings, error) {
 	hostname, err := os.Hostname()
 	if err != nil {
 		return container.Settings{}, err
 	}
 
-	s, err := container.Read(container.Input{
-		Environ: environ, Hostname: hostname, ReadFile: os.ReadFile, Writable: isWritable,
+	return container.Read(container.Input{
+		Environ: environ, Hostname: hostname, ReadFile: os.ReadFile, Writable: writable,
 		MountedFile: filepath.Join(d.mounted, propertiesFile), DefaultsFile: filepath.Join(d.defaults, propertiesFile),
 	})
+}
+
+// configure writes the server.properties that the broker reads.
+func (d containerDirs) configure(environ []string) (container.Settings, error) {
+	s, err := d.read(environ, isWritable)
 	if err != nil || d.configured {
 		return s, err
 	}

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"gregor/internal/cli/container"
 )
 
 // containerDirs are the directories in which apache/kafka looks for a
@@ -16,6 +18,15 @@ type containerDirs struct {
 	defaults, mounted, final string
 	spares                   map[string]string // The replacement for the default final directory, if that cannot be written.
 	configured               bool              // The final file is already written, and a script may have changed it since.
+}
+
+// imageDirs returns the directories that the image has.
+func imageDirs() containerDirs {
+	hostname, _ := os.Hostname() // The start reports the error.
+	return containerDirs{
+		defaults: "/etc/kafka/docker", mounted: "/mnt/shared/config", final: container.FinalDir,
+		spares: map[string]string{container.FinalDir: container.SpareDir(hostname)},
+	}
 }
 
 const propertiesFile = "server.properties"

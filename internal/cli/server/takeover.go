@@ -17,6 +17,7 @@ import (
 	"gregor/internal/broker/node"
 	"gregor/internal/broker/node/takeover"
 	"gregor/internal/cli/command"
+	"gregor/internal/cli/container"
 	"gregor/internal/config"
 )
 
@@ -31,7 +32,7 @@ type takeoverCommand struct {
 func Takeover(e *command.Env) *cobra.Command {
 	t := &takeoverCommand{env: e}
 	c := command.Parent("takeover", "check, undo or finish a start on Kafka's data directories")
-	c.PersistentFlags().StringVarP(&t.node.file, "config", "c", "", "server.properties of the node")
+	c.PersistentFlags().StringVarP(&t.node.file, "config", "c", "", "server.properties of the node; in the image, the default is the container's settings")
 	c.PersistentFlags().StringArrayVarP(&t.node.overrides, "override", "o", nil, "name=value that wins over file and environment; may be repeated")
 	c.PersistentFlags().StringVar(&t.node.dataDir, "data-dir", "", "the node's only directory, in place of log.dirs")
 
@@ -63,19 +64,43 @@ func Takeover(e *command.Env) *cobra.Command {
 	return c
 }
 
-// with loads the node's settings as gregor server does.
+// with loads the node's settings as gregor server does, or in the image as gregor container run does.
 func (t *takeoverCommand) with(run func(context.Context, *config.Settings) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, _ []string) error {
 		if err := t.node.applyLocation(c, os.Environ()); err != nil {
 			return err
 		}
 		overrides := append(slices.Clone(t.node.overrides), config.Takeover+"=true")
-		settings, err := config.Load(config.Options{File: t.node.file, Environ: os.Environ(), Overrides: overrides})
+		options := config.Options{File: t.node.file, Environ: os.Environ(), Overrides: overrides}
+		if options.File == "" && !isMissing(container.StartScript) {
+			if err := imageDirs().addSettings(&options); err != nil {
+				return err
+			}
+		}
+
+		settings, err := config.Load(options)
 		if err != nil {
 			return err
 		}
 		return run(c.Context(), settings)
 	}
+}
+
+// addSettings adds the settings of the container's broker, and writes no file. A broker that runs in this container has
+// left its server.properties, which a start script may have changed.
+func (d containerDirs) addSettings(o *config.Options) error {
+	if !isMissing(d.finalFile()) {
+		o.File = d.finalFile()
+		return nil
+	}
+
+	s, err := d.read(append(slices.Clone(o.Environ), "GREGOR_KAFKA_TAKEOVER=true"), func(string) bool { return true })
+	if err != nil {
+		return err
+	}
+	assignments, err := config.ParseProperties(s.File)
+	o.Preset = config.Last(assignments)
+	return err
 }
 
 func (t *takeoverCommand) check(ctx context.Context, settings *config.Settings) error {

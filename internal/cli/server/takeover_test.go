@@ -59,6 +59,26 @@ func TestTakeoverCommands(t *testing.T) {
 	takeOver()
 }
 
+func TestTakeoverCommandsUseTheSettingsOfTheContainer(t *testing.T) {
+	t.Parallel()
+	dirs := containerDirs{defaults: t.TempDir(), mounted: t.TempDir(), final: t.TempDir()}
+	load := func() *config.Settings {
+		o := config.Options{Overrides: []string{config.Takeover + "=true"}, Environ: []string{
+			"KAFKA_BROKER_ID=7", "KAFKA_ZOOKEEPER_CONNECT=keeper:2181", "KAFKA_LOG_DIRS=" + t.TempDir(),
+		}}
+		assert.NoError(t, dirs.addSettings(&o))
+		return assert.Must(config.Load(o))
+	}
+
+	s := load()
+	assert.Equal(t, "the id", s.Broker().NodeID, 7)
+	assert.Equal(t, "ZooKeeper", s.ZooKeeper(), "keeper:2181")
+	assert.Equal(t, "no file is written", isMissing(dirs.finalFile()), true)
+
+	assert.NoError(t, dirs.writeFinal([]byte("process.roles=broker,controller\nnode.id=8\nlisteners=PLAINTEXT://:9092\n")))
+	assert.Equal(t, "the id of the running broker", load().Broker().NodeID, 8)
+}
+
 func withLock(files map[string]string, dir string) map[string]string {
 	files[dir+"/.lock"] = ""
 	return files
