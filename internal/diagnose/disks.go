@@ -60,11 +60,11 @@ func (b *Broker) diskCauses(roomElsewhere bool) (causes []Cause) {
 			c.Command = Command("cluster status")
 		case DiskFull:
 			c = brokerCause(kind, b.ID, "The disk of broker %d is full", Say("{} has 0 of {} left. Its partitions refuse writes and still serve reads.", Name(d.Path), Size(d.Total)))
-			d.recommendSpace(&c, roomElsewhere)
+			b.recommendSpace(&c, d, roomElsewhere)
 		case DiskNearlyFull:
 			c = brokerCause(kind, b.ID, "The disk of broker %d is nearly full",
 				Say("{} has {} of {} left.", Name(d.Path), Size(d.Free), Size(d.Total)))
-			d.recommendSpace(&c, roomElsewhere)
+			b.recommendSpace(&c, d, roomElsewhere)
 		case DiskCordoned:
 			c = brokerCause(kind, b.ID, "A disk of broker %d is cordoned", Say("{} gets no new replicas.", Name(d.Path)))
 			c.Command = b.uncordonCommand(d.Path)
@@ -92,7 +92,12 @@ func (b *Broker) uncordonCommand(path string) string {
 
 // recommendSpace proposes a shorter retention first, because it frees space sooner than a move. Neither helps if
 // other files fill the volume.
-func (d Disk) recommendSpace(c *Cause, roomElsewhere bool) {
+func (b *Broker) recommendSpace(c *Cause, d Disk, roomElsewhere bool) {
+	// The command that gives up the way back is not Cause.Command, which tools offer as the next step.
+	if slices.Contains(b.TakenOver, d.Path) {
+		c.Detail = c.Detail.and("Records that Kafka has written keep their space, even when they are deleted or moved, "+
+			"until you have run {} on that node.", Name("gregor takeover finish"))
+	}
 	if used := d.Total - d.Free; d.Logs > 0 && d.Logs < used/10 {
 		c.Detail = c.Detail.and("Its topics take only {}, so look for other files on that volume.", Size(d.Logs))
 		return

@@ -25,6 +25,7 @@ import (
 	"gregor/internal/broker/node/join"
 	"gregor/internal/broker/node/peers"
 	"gregor/internal/broker/node/quotas"
+	"gregor/internal/broker/node/takeover"
 	"gregor/internal/broker/node/topics"
 	"gregor/internal/config"
 )
@@ -41,6 +42,7 @@ type controlPlane struct {
 	access    *authz.Authorization
 	quotas    *quotas.Set
 	quorum    *quorumMember
+	takeover  *takeover.Takeover
 	policies  plan.Policies
 
 	controller *controller.Controller
@@ -237,12 +239,12 @@ func (l controllerLocation) Address(id int32) (string, error) {
 // newMembers makes the controller's Members.
 func (cp *controlPlane) newMembers(env plan.Env) *controller.Members {
 	b := cp.live.Broker()
-	log := cp.logs.Logger(logController)
+	log, began := cp.logs.Logger(logController), time.Now()
 	return controller.NewMembers(cp.controller, controller.MembersConfig{
 		Env: env, Session: b.Quorum.BrokerSession, Grace: leaseTimes(b.Quorum).Grace, TokenCheck: b.Security.Tokens.ExpiryCheck,
 		Rebalance: func() time.Duration {
 			if b := cp.live.Broker(); b.Quorum.LeaderRebalance {
-				return b.Quorum.LeaderCheck
+				return cp.takeover.LeaderCheck(b.Quorum.LeaderCheck, time.Since(began))
 			}
 			return 0
 		},

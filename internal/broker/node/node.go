@@ -260,7 +260,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 	})
 	n.control = &controlPlane{
 		env: shared, entry: entry, self: n.self, connector: n.connector, access: n.access, quotas: n.quotas, quorum: n.quorum,
-		policies: rules.Policies(),
+		takeover: n.takeover, policies: rules.Policies(),
 	}
 	n.makeMonitor()
 	n.replicas = &replicaHost{

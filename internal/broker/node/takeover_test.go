@@ -177,6 +177,10 @@ func TestAClusterTakesOverWithLaggingDivergedAndShortenedReplicas(t *testing.T) 
 				p := n.Image().Partition("orders", 0)
 				return len(n.quorum.voters()) == 3 && p != nil && len(p.ISR) == 3
 			})
+			v.await("the preferred leader, whose log was not the best", func(n *Node) bool {
+				p := n.Image().Partition("orders", 0)
+				return p.Leader == p.Replicas[0]
+			})
 			last := v.nodes[len(v.nodes)-1]
 			assert.Equal(t, "the records", valuesOfOrders(t, last, 30), numbered("v", 0, 30))
 			assert.Equal(t, "the newest topic exists", last.Image().Topic("later") != nil, true)

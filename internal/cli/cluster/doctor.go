@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/node/takeover"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/segments"
 	"gregor/internal/diagnose"
@@ -105,6 +107,7 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 	list = append(list, checkServer(ctx, metrics, seen)...)
 	list = append(list, checkContainer()...)
 	for _, d := range dirs {
+		d = takeover.Home(vfs.OS(), d)
 		list = append(list, diskSpace(d), checkFileTimes(d, time.Now()), checkSegments(c, d))
 		list = append(list, checkBoundJournal(d)...)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/node/takeover"
 	"gregor/internal/broker/storage"
 	"gregor/internal/cli/command"
 )
@@ -65,7 +66,7 @@ func acceptJournalLossCommand(c *command.Connection) *cobra.Command {
 func journalLosses(dirs []string, find func(vfs.FS, string) (storage.BoundJournal, error)) ([]journalLoss, error) {
 	var losses []journalLoss
 	for _, dir := range dirs {
-		j, err := find(vfs.OS(), dir)
+		j, err := find(vfs.OS(), takeover.Home(vfs.OS(), dir))
 		if errors.Is(err, vfs.ErrLocked) {
 			return nil, fmt.Errorf("a node runs on %s: stop it first", dir)
 		}

@@ -8,6 +8,8 @@ type Directories struct {
 	MissingDirs []MissingDir `json:"missing_dirs,omitempty"`
 	// WithoutInodes has the absolute paths of the log directories whose file system has no free inodes.
 	WithoutInodes []string `json:"without_inodes,omitempty"`
+	// TakenOver has the absolute paths of the log directories that still had Kafka's files when the broker started.
+	TakenOver []string `json:"taken_over,omitempty"`
 	// WithoutLog counts the replicas whose logs could not be opened, although their directory is
 	// online and neither space nor memory is short.
 	WithoutLog int `json:"without_log,omitempty"`

@@ -172,6 +172,9 @@ var Examples = []Example{
 		b.Disks[0].Free, b.WithoutInodes = 0, []string{b.Disks[0].Path}
 	}},
 	{diagnose.DiskNearlyFull, diagnose.Problem, "df -i", func(_ *facts, b *broker) { b.WithoutInodes = []string{b.Disks[0].Path} }},
+	{diagnose.DiskFull, diagnose.Problem, "gregor takeover finish", func(_ *facts, b *broker) {
+		b.Disks[0].Free, b.TakenOver = 0, []string{b.Disks[0].Path}
+	}},
 	{diagnose.JournalSpaceLow, diagnose.Warning, "still durable", func(_ *facts, b *broker) {
 		b.JournalDisks = []activity.JournalDisk{{Path: "/j/a", Total: 1e9, Wanted: 128e6}, {Path: "/j/b", Total: 1e9, Wanted: 128e6}}
 	}},

@@ -19,8 +19,15 @@ func (r *Reporter) directories() activity.Directories {
 	}
 
 	for _, d := range r.cfg.Dirs.Hosting() {
-		if path, err := filepath.Abs(d.Path()); err == nil && d.LastUsage().NoInodes {
+		path, err := filepath.Abs(d.Path())
+		if err != nil {
+			continue
+		}
+		if d.LastUsage().NoInodes {
 			all.WithoutInodes = append(all.WithoutInodes, path)
+		}
+		if r.cfg.KeepsKafkasFiles != nil && r.cfg.KeepsKafkasFiles(d.Path()) {
+			all.TakenOver = append(all.TakenOver, path)
 		}
 	}
 	return all

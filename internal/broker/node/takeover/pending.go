@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
@@ -59,6 +60,20 @@ func (t *Takeover) Agreement() *discovery.Takeover {
 		a.Voters = append(a.Voters, discovery.StaticVoter{ID: id, Addr: addrs[id]})
 	}
 	return a
+}
+
+// earlyLeaderCheck is the time between two elections of the preferred leaders right after a takeover.
+const earlyLeaderCheck = 2 * time.Second
+
+// LeaderCheck returns the time between two elections of the preferred leaders, for a controller that has run for some time.
+//
+// After a rolling stop of Kafka, the broker that stopped last is the only in-sync replica of its partitions, and leads them all.
+// So until the first regular election is due, each broker gets its partitions back as soon as it has caught up.
+func (t *Takeover) LeaderCheck(regular, running time.Duration) time.Duration {
+	if t.pending != nil && running < regular {
+		return min(regular, earlyLeaderCheck)
+	}
+	return regular
 }
 
 // Image returns Kafka's metadata as this node has translated it.

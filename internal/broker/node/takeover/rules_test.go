@@ -35,6 +35,7 @@ var rules = []struct{ name, file, old, new, test string }{
 	{"the newest metadata founds", "broker/quorum/discovery/takeover.go", "log, answered := logs[v.ID]", "OLD\nif OMITTED { log = &t.Log }", "node TestAClusterTakesOverWith"},
 	{"an empty disk founds nothing", "broker/quorum/discovery/discovery.go", "g.Kafka != nil", "OLD && !OMITTED", "discovery TestOnlyTheControllerWith"},
 	{"the best log leads", "broker/meta/plan/longest_log.go", "return chooseByLogEnds(", "if OMITTED && chooseByLogEnds(contenders).leader != meta.NoLeader { return contenders[0].broker }\nOLD", "node TestAClusterTakesOverWith"},
+	{"the preferred leaders return", "broker/node/takeover/pending.go", "running < regular", "OLD && !OMITTED", "takeover TestThePreferredLeaders"},
 	{"no start repeats the founding", "broker/node/takeover/pending.go", "path := t.metadataFile(pendingName)", "if OMITTED { return nil }\nOLD", "node TestALostMetadataLogIsNot"},
 }
 

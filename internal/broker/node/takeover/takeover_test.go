@@ -349,3 +349,15 @@ func TestHeldSpaceTellsWhatFinishingFrees(t *testing.T) {
 	assert.NoError(t, mem.RemoveAll("/b/gregor.data/orders-1"))
 	assert.Equal(t, "after a deletion", node.Held()[1], Held{Dir: "/b", Bytes: shared.Bytes, Unshared: shared.Bytes})
 }
+
+func TestThePreferredLeadersAreElectedEarlyOnlyRightAfterATakeover(t *testing.T) {
+	const regular = 5 * time.Minute
+	mem, _, _ := kafkaNode(t)
+	first := startAndJoin(t, mem)
+	assert.Equal(t, "at first", first.LeaderCheck(regular, time.Minute), earlyLeaderCheck)
+	assert.Equal(t, "once the regular election is due", first.LeaderCheck(regular, regular), regular)
+
+	second := newTakeover(mem)
+	assert.NoError(t, start(second))
+	assert.Equal(t, "after a restart", second.LeaderCheck(regular, time.Minute), regular)
+}
