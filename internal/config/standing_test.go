@@ -14,6 +14,7 @@ var readByName = map[string]string{
 	"gregor.broker.drain":            "the controller, in the metadata",
 	"gregor.broker.maintenance":      "the controller, in the metadata",
 	"gregor.founding.abandon":        "the node, at its start",
+	"gregor.kafka.takeover":          "the node, at its start",
 	"unclean.leader.election.enable": "the controller, in the metadata",
 }
 
