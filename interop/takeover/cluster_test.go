@@ -21,6 +21,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/security/certs/certstest"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/process"
 	"gregor/interop/fixture"
@@ -42,6 +43,8 @@ type source struct {
 	withZooKeeper bool
 	dynamicQuorum bool
 	killed        bool
+	// secured nodes use SASL over TLS between brokers, and certificates between controllers.
+	secured bool
 }
 
 // hasUsers tells whether the release stores SCRAM credentials and delegation tokens.
@@ -49,10 +52,10 @@ func (s source) hasUsers() bool { return s.release != "3.3" }
 
 // node runs Kafka or Gregor with the same properties file.
 type node struct {
-	id                             int
-	roles, dir                     string
-	addr, saslAddr, controllerAddr string
-	process                        *process.Process
+	id                                         int
+	roles, dir                                 string
+	addr, saslAddr, secureAddr, controllerAddr string
+	process                                    *process.Process
 }
 
 func (n *node) file() string { return filepath.Join(n.dir, "server.properties") }
@@ -63,6 +66,8 @@ type cluster struct {
 	t         *testing.T
 	nodes     []*node
 	zooKeeper string
+	// trust and keys are the paths of the certificates that all nodes share.
+	trust, keys string
 }
 
 // newCluster formats the nodes, and starts ZooKeeper if the source has one.
@@ -71,10 +76,11 @@ func newCluster(t *testing.T, s source) *cluster {
 	for i, roles := range s.roles {
 		c.nodes = append(c.nodes, &node{
 			id: i + 1, roles: roles, dir: t.TempDir(),
-			addr: fixture.FreeAddr(t), saslAddr: fixture.FreeAddr(t), controllerAddr: fixture.FreeAddr(t),
+			addr: fixture.FreeAddr(t), saslAddr: fixture.FreeAddr(t), secureAddr: fixture.FreeAddr(t), controllerAddr: fixture.FreeAddr(t),
 		})
 	}
 	t.Cleanup(c.showLogs)
+	c.trust, c.keys = certstest.New(t, "authority").Files(t, t.TempDir(), "node")
 	if s.withZooKeeper {
 		c.startZooKeeper()
 	}
@@ -126,12 +132,16 @@ func (c *cluster) brokers() int  { return strings.Count(c.seeds(), ",") + 1 }
 func (c *cluster) settings(n *node) []string {
 	replicas, minimum := c.brokers(), min(c.brokers(), 2)
 	settings := []string{
-		"log.dirs=" + filepath.Join(n.data(), "a") + "," + filepath.Join(n.data(), "b"), "super.users=User:ANONYMOUS",
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+		"log.dirs=" + filepath.Join(n.data(), "a") + "," + filepath.Join(n.data(), "b"),
 		"group.initial.rebalance.delay.ms=0", "log.cleaner.dedupe.buffer.size=8388608", "log.cleaner.backoff.ms=200",
 		"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2",
 		fmt.Sprint("offsets.topic.replication.factor=", replicas), fmt.Sprint("transaction.state.log.replication.factor=", replicas),
 		fmt.Sprint("transaction.state.log.min.isr=", minimum),
+	}
+	settings = append(settings, c.securitySettings()...)
+	if c.release == "4.4" {
+		settings = append(settings, "share.coordinator.state.topic.num.partitions=2",
+			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")
 	}
 	if c.hasUsers() {
 		settings = append(settings, "delegation.token.secret.key=a secret of this test", "sasl.enabled.mechanisms=SCRAM-SHA-256",
@@ -148,6 +158,21 @@ func (c *cluster) settings(n *node) []string {
 	})
 }
 
+func (c *cluster) securitySettings() []string {
+	const protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,"
+	if !c.secured {
+		return []string{protocols + "CONTROLLER:PLAINTEXT", "super.users=User:ANONYMOUS"}
+	}
+	return []string{
+		protocols + "SECURE:SASL_SSL,CONTROLLER:SSL", "super.users=User:ANONYMOUS;User:node;User:CN=node",
+		"ssl.keystore.type=PEM", "ssl.keystore.location=" + c.keys, "ssl.truststore.type=PEM", "ssl.truststore.location=" + c.trust,
+		"listener.name.controller.ssl.client.auth=required", "inter.broker.listener.name=SECURE",
+		"sasl.mechanism.inter.broker.protocol=PLAIN", "listener.name.secure.sasl.enabled.mechanisms=PLAIN",
+		"listener.name.secure.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
+			`username="node" password="plum" user_node="plum";`,
+	}
+}
+
 func (c *cluster) listeners(n *node, roles string) string {
 	var all []string
 	if strings.Contains(roles, broker) {
@@ -155,6 +180,9 @@ func (c *cluster) listeners(n *node, roles string) string {
 	}
 	if strings.Contains(roles, broker) && c.hasUsers() {
 		all = append(all, "SASL://"+n.saslAddr)
+	}
+	if strings.Contains(roles, broker) && c.secured {
+		all = append(all, "SECURE://"+n.secureAddr)
 	}
 	if strings.Contains(roles, controller) {
 		all = append(all, "CONTROLLER://"+n.controllerAddr)

@@ -31,10 +31,9 @@ type sample struct {
 	// till has an open transaction.
 	till  *kgo.Client
 	token scram.Auth
+	// topics are compared record by record.
+	topics []string
 }
-
-// topicsWithRecords are compared record by record.
-var topicsWithRecords = []string{"orders", "payments", "recreated", "trimmed"}
 
 func (s *sample) producer(opts ...kgo.Opt) *kgo.Client {
 	return fixture.Connect(s.t, s.seeds(), append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100),
@@ -63,6 +62,7 @@ func fill(c *cluster) *sample {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 6*patience)
 	c.t.Cleanup(cancel)
 	s := &sample{cluster: c, ctx: ctx, admin: kadm.NewClient(fixture.Connect(c.t, c.seeds()))}
+	s.topics = []string{"orders", "payments", "recreated", "trimmed"}
 
 	s.create("recreated", 1, map[string]*string{"retention.bytes": new("999999999")})
 	s.produce(s.producer(), "recreated", 0, 50, 10)
@@ -168,6 +168,9 @@ func (s *sample) topicFacts(admin *kadm.Client, note func(...any)) error {
 	}
 	note("cluster", m.Cluster)
 	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
+		if p.Topic == "moving" { // Its reassignment ends after the takeover.
+			p.Replicas = nil
+		}
 		note("partition", p.Topic, m.Topics[p.Topic].ID, p.Partition, p.Replicas)
 	})
 
@@ -183,8 +186,8 @@ func (s *sample) topicFacts(admin *kadm.Client, note func(...any)) error {
 }
 
 func (s *sample) recordFacts(admin *kadm.Client, note func(...any)) error {
-	all := append([]string{"table"}, topicsWithRecords...)
-	starts, err := admin.ListStartOffsets(s.ctx, topicsWithRecords...)
+	all := append([]string{"table"}, s.topics...)
+	starts, err := admin.ListStartOffsets(s.ctx, s.topics...)
 	if err != nil || starts.Error() != nil {
 		return fmt.Errorf("list the starts: %w, %w", err, starts.Error())
 	}

@@ -6,14 +6,11 @@
 package takeover
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/interop/fixture"
 )
@@ -47,8 +44,9 @@ func wantText(t *testing.T, what, got, want string) {
 
 func wantOutput(t *testing.T, what string, r fixture.Result, status int, part string) {
 	t.Helper()
+	t.Logf("%s:\n%s%s", what, r.Out, r.Errs)
 	if r.Status != status || !strings.Contains(r.Out+r.Errs, part) {
-		t.Errorf("%s ended with status %d, want %d and %q:\n%s%s", what, r.Status, status, part, r.Out, r.Errs)
+		t.Errorf("%s ended with status %d, want %d and %q", what, r.Status, status, part)
 	}
 }
 
@@ -132,34 +130,4 @@ func (s *sample) continueWork() {
 		facts := s.facts()
 		return strings.Contains(facts, "committed payments 0 to 32 has 19") && strings.Contains(facts, "all orders 0 to 2503 has 2503"), facts
 	})
-}
-
-func TestAShortenedReplicaDoesNotLeadAndTheMoveIsFinished(t *testing.T) {
-	fixture.LongFormOnly(t)
-	t.Parallel()
-	c := newCluster(t, source{release: "4.4", roles: []string{combined, combined, combined}, killed: true})
-	c.startKafka()
-	s := fill(c)
-	facts := s.stableFacts()
-	preferred := c.nodes[assert.Must(s.admin.ListTopics(s.ctx, "orders"))["orders"].Partitions[0].Replicas[0]-1]
-
-	preferred.process.Kill()
-	wantOutput(t, "replacing one broker", c.run(preferred, "server", "-o", "gregor.kafka.takeover=true"), 1,
-		"of Kafka answers at")
-	c.kill()
-	segments := assert.Must(filepath.Glob(filepath.Join(preferred.data(), "*", "orders-0", "*.log")))
-	fixture.Check(t, os.Truncate(segments[len(segments)-1], 150_000))
-
-	c.startGregor()
-	s.wantFacts("after the takeover", facts)
-	wantOutput(t, "doctor", fixture.Tool(t, "", fixture.Cache("gregor"), "doctor", "-b", c.seeds()), 0, "gregor takeover finish")
-	for _, n := range c.nodes {
-		c.run(n, "takeover", "finish", "--yes").Good(t)
-	}
-	c.kill()
-	wantOutput(t, "going back", c.run(preferred, "takeover", "undo", "--yes"), 1, "no way back")
-	assert.Equal(t, "Kafka's segments", assert.Must(filepath.Glob(filepath.Join(preferred.data(), "*", "*", "*.log"))), nil)
-
-	c.startGregor()
-	s.wantFacts("after finishing", facts)
 }

@@ -58,7 +58,7 @@ func TestATakeoverNeedsKafkasData(t *testing.T) {
 	mem, _, _ := kafkaNode(t)
 	want := func(what, failure string, settings ...string) {
 		t.Helper()
-		assert.Result(t, what, "", RefuseWithoutKafka(mem, newTakeover(mem, settings...).cfg.Live.Settings()), failure)
+		assert.Result(t, what, "", start(newTakeover(mem, settings...)), failure)
 	}
 
 	want("another directory", "error: Kafka's data is not in /c", "log.dirs=/c")

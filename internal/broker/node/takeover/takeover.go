@@ -36,7 +36,7 @@ type Config struct {
 // Takeover is the part of a node's start that concerns Kafka's directories.
 //
 // The goroutine that starts the node calls Prepare, Run and Join, in this order, and Close at the end. On a
-// node without Kafka's files they do nothing. After Run, the other methods may be called on any goroutine.
+// node without Kafka's files they change nothing. After Run, the other methods may be called on any goroutine.
 type Takeover struct {
 	cfg   Config
 	locks locks
@@ -61,7 +61,7 @@ func (t *Takeover) Prepare() error {
 	case slices.ContainsFunc(dirs, isUndone):
 		return errors.New("the way back to Kafka was interrupted: run gregor takeover undo again")
 	case !hasBegun && !slices.ContainsFunc(dirs, isKafkas):
-		return nil
+		return RefuseWithoutKafka(t.cfg.FS, t.cfg.Live.Settings())
 	case !hasBegun && !t.cfg.Live.Settings().TakesOver():
 		return refusal(dirs[slices.IndexFunc(dirs, isKafkas)])
 	}
