@@ -149,6 +149,7 @@ func (c *cluster) settings(n *node) []string {
 	}
 	if c.withZooKeeper {
 		return append(settings, fmt.Sprint("broker.id=", n.id),
+			"password.encoder.secret=another secret of this test",
 			"listeners="+c.listeners(n, broker), "zookeeper.connect="+c.zooKeeper+"/shop",
 			"zookeeper.connection.timeout.ms=60000", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer")
 	}

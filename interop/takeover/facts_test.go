@@ -58,15 +58,19 @@ func (s *sample) create(topic string, partitions int32, settings map[string]*str
 	}))
 }
 
-func fill(c *cluster) *sample {
+func newSample(c *cluster) *sample {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 6*patience)
 	c.t.Cleanup(cancel)
-	s := &sample{cluster: c, ctx: ctx, admin: kadm.NewClient(fixture.Connect(c.t, c.seeds()))}
+	return &sample{cluster: c, ctx: ctx, admin: kadm.NewClient(fixture.Connect(c.t, c.seeds()))}
+}
+
+func fill(c *cluster) *sample {
+	s := newSample(c)
 	s.topics = []string{"orders", "payments", "recreated", "trimmed"}
 
 	s.create("recreated", 1, map[string]*string{"retention.bytes": new("999999999")})
 	s.produce(s.producer(), "recreated", 0, 50, 10)
-	assert.Must(s.admin.DeleteTopic(ctx, "recreated"))
+	assert.Must(s.admin.DeleteTopic(s.ctx, "recreated"))
 	s.create("orders", 3, map[string]*string{"segment.bytes": new("1048576"), "retention.ms": new("-1")})
 	s.create("table", 1, map[string]*string{"segment.bytes": new("1048576"), "cleanup.policy": new("compact")})
 	for _, topic := range []string{"payments", "trimmed", "recreated"} {
@@ -76,9 +80,10 @@ func fill(c *cluster) *sample {
 
 	s.fillRecords()
 	s.fillAccess()
+	assert.Must(s.admin.AlterBrokerConfigs(s.ctx, []kadm.AlterConfig{{Name: "log.retention.bytes", Value: new("7000000000")}}))
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: "orders", Partition: 0, At: 1234, LeaderEpoch: -1, Metadata: "noted"})
-	fixture.Check(c.t, await.Success(patience, func() error { return s.admin.CommitAllOffsets(ctx, "billing", offsets) }))
+	fixture.Check(c.t, await.Success(patience, func() error { return s.admin.CommitAllOffsets(s.ctx, "billing", offsets) }))
 	c.awaitInSync()
 	return s
 }
@@ -150,7 +155,9 @@ func (s *sample) facts() string {
 		defer client.Close()
 		lines = nil
 		note := func(parts ...any) { lines = append(lines, strings.TrimSpace(fmt.Sprintln(parts...))) }
-		for _, gather := range []func(*kadm.Client, func(...any)) error{s.topicFacts, s.recordFacts, s.coordinatorFacts, s.accessFacts} {
+		for _, gather := range []func(*kadm.Client, func(...any)) error{
+			s.topicFacts, s.brokerFacts, s.recordFacts, s.coordinatorFacts, s.accessFacts,
+		} {
 			if err := gather(kadm.NewClient(client), note); err != nil {
 				return err
 			}
@@ -179,6 +186,18 @@ func (s *sample) topicFacts(admin *kadm.Client, note func(...any)) error {
 		for _, setting := range topic.Configs {
 			if setting.Source == kmsg.ConfigSourceDynamicTopicConfig {
 				note("setting", topic.Name, setting.Key, setting.MaybeValue())
+			}
+		}
+	}
+	return err
+}
+
+func (s *sample) brokerFacts(admin *kadm.Client, note func(...any)) error {
+	described, err := admin.DescribeBrokerConfigs(s.ctx)
+	for _, all := range described {
+		for _, setting := range all.Configs {
+			if setting.Key != "min.insync.replicas" { // Gregor stores it for the cluster, whether Kafka did or not.
+				note("brokers", setting.Key, setting.MaybeValue())
 			}
 		}
 	}

@@ -6,11 +6,14 @@
 package takeover
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/interop/fixture"
 )
@@ -42,11 +45,12 @@ func wantText(t *testing.T, what, got, want string) {
 	}
 }
 
-func wantOutput(t *testing.T, what string, r fixture.Result, status int, part string) {
+func wantOutput(t *testing.T, what string, r fixture.Result, status int, parts ...string) {
 	t.Helper()
 	t.Logf("%s:\n%s%s", what, r.Out, r.Errs)
-	if r.Status != status || !strings.Contains(r.Out+r.Errs, part) {
-		t.Errorf("%s ended with status %d, want %d and %q", what, r.Status, status, part)
+	isMissing := func(part string) bool { return !strings.Contains(r.Out+r.Errs, part) }
+	if r.Status != status || slices.ContainsFunc(parts, isMissing) {
+		t.Errorf("%s ended with status %d, want %d and %q", what, r.Status, status, parts)
 	}
 }
 
@@ -66,7 +70,7 @@ func (s *sample) wantFacts(when, want string) {
 func (s *sample) stableFacts() (facts string) {
 	s.t.Helper()
 	parts := []string{"billing orders 0 1234 noted", "all orders 0 to 2500 has 2500",
-		"committed payments 0 to 22 has 10", "producer_byte_rate", "acl {User:ann"}
+		"committed payments 0 to 22 has 10", "producer_byte_rate", "brokers log.retention.bytes", "acl {User:ann"}
 	if s.hasUsers() {
 		parts = append(parts, "her token sees [orders]")
 	}
@@ -105,10 +109,11 @@ func TestTakeOverAndGoBack(t *testing.T) {
 			c.startGregor()
 			s.wantFacts("after the takeover", facts)
 			s.continueWork()
+			s.changeAccess()
 			c.stop()
 			wantText(t, "Kafka's files after the takeover", c.checksums(), checksums)
 
-			wantOutput(t, "going back without consent", c.run(last, "takeover", "undo"), 1, "new records in orders: 3")
+			wantOutput(t, "going back without consent", c.run(last, "takeover", "undo"), 1, "new records in orders: 3", "User:bob", "ann (SCRAM")
 			for _, n := range c.nodes {
 				c.run(n, "takeover", "undo", "--yes").Good(t)
 			}
@@ -130,4 +135,18 @@ func (s *sample) continueWork() {
 		facts := s.facts()
 		return strings.Contains(facts, "committed payments 0 to 32 has 19") && strings.Contains(facts, "all orders 0 to 2503 has 2503"), facts
 	})
+}
+
+// changeAccess makes changes that going back must list and undo. It waits until every broker has them.
+func (s *sample) changeAccess() {
+	assert.Must(s.admin.AlterUserSCRAMs(s.ctx, nil,
+		[]kadm.UpsertSCRAM{{User: "ann", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "another"}}))
+	assert.Must(s.admin.CreateACLs(s.ctx, kadm.NewACLs().Deny("User:bob").DenyHosts("*").Topics("payments").
+		Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)))
+	s.create("later", 1, nil)
+	for seed := range strings.SplitSeq(s.seeds(), ",") {
+		await.Match(s.t, func() string {
+			return fixture.Tool(s.t, "", fixture.Cache("gregor"), "topic", "list", "-b", seed).Out
+		}, "later")
+	}
 }
