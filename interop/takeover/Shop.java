@@ -104,9 +104,11 @@ public final class Shop {
         return null;
     }
 
+    // By default, a client that reaches no broker drops its metadata, after which a classic member rebalances.
     static Void consume(String group, String protocol, String topic) {
         var consumer = new KafkaConsumer<>(settings("group.id", group, "group.protocol", protocol, "auto.offset.reset", "earliest",
-            "isolation.level", "read_committed", "auto.commit.interval.ms", 1000), new StringDeserializer(), new StringDeserializer());
+            "isolation.level", "read_committed", "auto.commit.interval.ms", 1000, "metadata.recovery.strategy", "none"),
+            new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of(topic), new ConsumerRebalanceListener() {
             public void onPartitionsAssigned(Collection<TopicPartition> partitions) { }
             public void onPartitionsRevoked(Collection<TopicPartition> partitions) { tell("revoked from " + group, partitions.size()); }

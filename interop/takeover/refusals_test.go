@@ -51,6 +51,9 @@ func TestRefusalsAndTheirRemedies(t *testing.T) {
 	wantText(t, "Kafka's files after the refusal", c.checksums(), checksums)
 
 	c.startKafka()
-	assert.Must(s.admin.DeleteTopic(s.ctx, "ancient"))
+	fixture.Check(t, await.Success(patience, func() error { // The broker answers before it knows the topics.
+		_, err := s.admin.DeleteTopic(s.ctx, "ancient")
+		return err
+	}))
 	c.awaitDryRun("can be taken over")
 }

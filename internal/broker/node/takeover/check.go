@@ -131,6 +131,9 @@ func (t *Takeover) readDirectory(p *plan, d directory) error {
 		return fmt.Errorf("%s is a directory of Gregor, and other directories of this node are Kafka's", d.path)
 	}
 
+	if err := t.checkOwner(d); err != nil {
+		return err
+	}
 	k, err := storage.ReadKafkaDir(t.cfg.FS, d.path)
 	if err != nil {
 		return err
@@ -152,6 +155,18 @@ func (t *Takeover) readDirectory(p *plan, d directory) error {
 		}
 	}
 	return nil
+}
+
+// checkOwner finds out without a write whether this user may link Kafka's files. Linux asks for the right to write them.
+func (t *Takeover) checkOwner(d directory) error {
+	f, err := t.cfg.FS.OpenRW(filepath.Join(d.path, "recovery-point-offset-checkpoint"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }
 
 // checkQuorum makes sure that exactly one controller will found the cluster, and with the settings that the brokers had.

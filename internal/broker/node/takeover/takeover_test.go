@@ -128,6 +128,20 @@ func TestAFileSystemWithoutHardLinksIsLeftAsItWas(t *testing.T) {
 	assert.Equal(t, "the files", k.Files(mem, "/", true), before)
 }
 
+func TestTheDryRunOfAnotherUserFails(t *testing.T) {
+	mem, _, b := kafkaNode(t)
+	b.Append("recovery-point-offset-checkpoint", []byte("0\n0\n"))
+	refusals := func(fsys vfs.FS) error { return errors.Join(assert.Must(newTakeover(fsys).Check(t.Context())).Refusals...) }
+
+	assert.NoError(t, refusals(mem))
+	assert.Result(t, "the dry run", "", refusals(onlyReadable{mem}), "error: as the user who owns")
+}
+
+// onlyReadable has the files of another user.
+type onlyReadable struct{ vfs.FS }
+
+func (onlyReadable) OpenRW(string) (vfs.File, error) { return nil, syscall.EACCES }
+
 // answering returns a network in which every node answers with these features, or never if there are none.
 func answering(features ...string) func(context.Context, string, string) (net.Conn, error) {
 	resp := kmsg.ApiVersionsResponse{Version: 3}
