@@ -146,7 +146,7 @@ func TestSystemdTakesOverKafkasDirectories(t *testing.T) {
 	})
 	k := fixture.NewKafka(t)
 	k.Start(t)
-	writeFirstRecord(t, kcat{broker: k.Addr})
+	fixture.Tool(t, "before\n", fixture.Cache("gregor"), "produce", "orders", "-b", k.Addr).Good(t)
 	k.Stop(t)
 	run(t, "podman", "cp", k.Data(), string(c)+":"+data)
 	run(t, "podman", "cp", k.File(), string(c)+":"+settings)
@@ -170,5 +170,5 @@ func TestSystemdTakesOverKafkasDirectories(t *testing.T) {
 	wantText(t, "going back", takeover("undo", "--yes"), "new records in orders: 1")
 	c.run(t, "systemctl start gregor")
 	wantText(t, "finishing", takeover("finish", "--yes"), "is finished")
-	assert.Equal(t, "the records", c.run(t, "systemctl restart gregor && gregor consume orders -b "+k.Addr), kcatRecord)
+	assert.Equal(t, "the records", c.run(t, "systemctl restart gregor && gregor consume orders -b "+k.Addr), "before\n")
 }

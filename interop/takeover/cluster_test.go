@@ -139,7 +139,7 @@ func (c *cluster) settings(n *node) []string {
 		fmt.Sprint("transaction.state.log.min.isr=", minimum),
 	}
 	settings = append(settings, c.securitySettings()...)
-	if c.release == "4.4" {
+	if strings.HasPrefix(c.release, "4.") {
 		settings = append(settings, "share.coordinator.state.topic.num.partitions=2",
 			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")
 	}
@@ -239,10 +239,14 @@ func (c *cluster) startKafka() {
 	c.awaitInSync()
 }
 
-func (c *cluster) startGregor() {
+func (c *cluster) launchGregor(flags ...string) {
 	for _, n := range c.nodes {
-		c.launch(n, append([]string{fixture.Cache("gregor")}, c.gregor(n, "server", "-o", "gregor.kafka.takeover=true")...))
+		c.launch(n, slices.Concat([]string{fixture.Cache("gregor")}, c.gregor(n, "server", "-o", "gregor.kafka.takeover=true"), flags))
 	}
+}
+
+func (c *cluster) startGregor() {
+	c.launchGregor()
 	c.awaitInSync()
 }
 

@@ -140,3 +140,24 @@ func (s *sample) finish(facts string) {
 	s.startGregor()
 	s.wantFacts("after finishing", facts)
 }
+
+// The steps are those of the guide.
+func TestATakeoverWithoutALostNode(t *testing.T) {
+	fixture.LongFormOnly(t)
+	t.Parallel()
+	c := newCluster(t, source{release: "3.3", roles: []string{combined, combined, combined}, killed: true})
+	c.startKafka()
+	s := fill(c)
+	facts := s.stableFacts()
+	c.kill()
+
+	c.nodes = c.nodes[:2]
+	c.launchGregor("-o", "gregor.kafka.takeover.lost.controllers=3")
+	s.awaitPartition("orders", `leader -1 replicas \[\d \d \d\]`)
+	await.Until(t, "the unclean election gives all partitions a leader", func() (bool, string) {
+		r := fixture.Tool(t, "", fixture.Cache("gregor"), "kafka-leader-election", "--bootstrap-server", c.seeds(),
+			"--election-type", "unclean", "--all-topic-partitions")
+		return r.Status == 0, r.Out + r.Errs
+	})
+	s.wantFacts("without the lost node", facts)
+}
