@@ -178,6 +178,34 @@ var recipeCases = map[string]func(*recipeCopy){
 		c.copyAnew()
 		c.wantComplete()
 	},
+	"kept": func(c *recipeCopy) {
+		c.setSource(settings{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "skipped"})
+		c.sql("UPDATE customers SET price = 'NaN' WHERE id = 1; DELETE FROM customers WHERE id = 1")
+		c.wantStatus("the source has skipped a row or a change of public.customers")
+
+		c.control(http.MethodPut, "stop")
+		c.control(http.MethodDelete, "offsets")
+		c.control(http.MethodPut, "resume")
+		c.wantStatus("has records of an earlier copy")
+		c.copyAnew()
+		c.wantComplete()
+	},
+	"moved": func(c *recipeCopy) {
+		c.control(http.MethodPut, "stop")
+		c.wantStatus("the source connector " + c.name + " is stopped")
+		c.sql("DELETE FROM customers WHERE id = 1")
+		end := *c.sql("SELECT pg_current_wal_lsn() - '0/0'")[0][0]
+		moved := []byte(`{"offsets":[{"partition":{"server":"` + c.name + `"},"offset":{"lsn":` + end + `,"lsn_commit":` + end + `}}]}`)
+		await.Until(c.t, "altered offsets", func() (bool, string) {
+			status, answer := c.worker.call(http.MethodPatch, "/connectors/"+c.name+"/offsets", moved)
+			return status == http.StatusOK, string(answer)
+		})
+
+		c.control(http.MethodPut, "resume")
+		c.wantStatus("may have skipped a row or a change of public.customers")
+		c.copyAnew()
+		c.wantComplete()
+	},
 	"unlisted": func(c *recipeCopy) {
 		c.takeOffTheLists()
 		c.sql("DELETE FROM customers WHERE id = 1")

@@ -46,6 +46,8 @@ type capture struct {
 	skipped *skippedTopics
 	// interrupted has the ids of the topics that may lack deletes, by their names.
 	interrupted map[string]string
+	// wasExact is set if the stored offsets say that the last run has made an exact copy.
+	wasExact bool
 	// hasReviewed is set once a review of this run has compared all tables.
 	hasReviewed bool
 	// doubtedUntil says for how long the verdict lossIfDetached of a table is reported.
@@ -143,7 +145,8 @@ func (c *capture) prepare(stored *offset.Offset) (start, error) {
 	if err != nil {
 		return start{}, err
 	}
-	if c.waited && slot != nil && stored != nil && slot.Confirmed > stored.Reach() && !c.trustSlot {
+	isSlotAhead := slot != nil && stored != nil && slot.Confirmed > stored.Reach()
+	if c.waited && isSlotAhead && (!c.trustSlot || c.ExactCopy) {
 		return start{}, errSlotMoved
 	}
 	if err := c.readFacts(); err != nil { // The end of the log must be newer than the wait.
@@ -176,15 +179,19 @@ func (c *capture) prepare(stored *offset.Offset) (start, error) {
 	if err := c.checkPublished(); err != nil {
 		return s, err
 	}
+	s.beginsCopy = c.beginsCopy(stored)
 	if s.definitions, err = c.firstDefinitions(stored == nil); err != nil {
 		return s, err
 	}
-	if stored == nil && s.newSlot { // An existing slot has all changes that the topics lack.
-		marks, err := c.markUsedTopics()
+	if s.beginsCopy {
+		marks, err := c.markUsedTopics(s)
 		if err != nil {
 			return s, err
 		}
 		s.definitions = append(s.definitions, marks...)
+	}
+	if isSlotAhead {
+		s.definitions = append(s.definitions, c.doubtAllTables()...)
 	}
 
 	if s.dropSlot {
@@ -206,6 +213,11 @@ func (c *capture) storeDueSnapshot() error {
 	if err := c.Put(nil, &offset.Offset{LSN: c.facts.LogEnd, Snapshot: &offset.Progress{}}, 0); err != nil {
 		return err
 	}
+	return c.awaitFirstOffset()
+}
+
+// awaitFirstOffset returns once the first offset of this run is durable.
+func (c *capture) awaitFirstOffset() error {
 	select {
 	case <-c.acked:
 		return nil
@@ -239,6 +251,12 @@ func (c *capture) begin(s start) (offset.Offset, error) {
 	if err := c.Put(s.definitions, &s.from, 0); err != nil { // With an offset, a later start notices a lost slot.
 		return s.from, err
 	}
+	if s.beginsCopy { // Otherwise the start after a crash could take this run's records for those of an earlier copy.
+		if err := c.awaitFirstOffset(); err != nil {
+			return s.from, err
+		}
+	}
+	c.noteExactness()
 	c.reportCopies(s.from.Snapshot != nil)
 	if s.from.Snapshot == nil {
 		return s.from, nil

@@ -18,7 +18,7 @@ type copyFacts struct {
 	id string
 	// hasSkipped is set if a record of the table was skipped as an error.
 	hasSkipped bool
-	// wasInterrupted is set if the topic has records from before a time in which nobody followed the table.
+	// wasInterrupted is set if the topic has records for which the exact copy cannot vouch.
 	wasInterrupted bool
 	// hasPassingDoubt is set for an hour after a partition has got the verdict lossIfDetached.
 	hasPassingDoubt bool
@@ -70,8 +70,11 @@ func (f copyFacts) completeness() judgement {
 		return judge(unknown, "the log lacks the changes of unlogged partitions, so the copy of "+f.id+" may differ from the table",
 			"run: ALTER TABLE "+strings.Join(f.Unlogged, " SET LOGGED; ALTER TABLE ")+" SET LOGGED; unless "+event.TruncateProperty+
 				"=follow is set, the task then fails until you copy the table anew")
+	case f.wasInterrupted && f.TopicID == "":
+		return judge(unknown, "the topic that the transforms choose for "+f.id+" may have records of an earlier copy, and may lack deletes",
+			"if that topic was empty or the copy equals the table, stop the connector and remove its offset with the member "+interruptedMember)
 	case f.wasInterrupted:
-		return judge(unknown, "the topic of "+f.id+" has records of an earlier copy, and lacks the deletes between the two copies",
+		return judge(unknown, "the topic of "+f.id+" has records of an earlier copy, and may lack deletes",
 			"if "+surplusRemedy)
 	case f.MayHaveSurplus:
 		return judge(unknown, surplusReason(f.id, "a new partition may have been truncated or removed"),
@@ -82,7 +85,7 @@ func (f copyFacts) completeness() judgement {
 			"that does no harm unless the partition was detached in between. If it was, and "+surplusRemedy)
 	case f.MayHaveSkipped:
 		return judge(unknown, "the source may have skipped a row or a change of "+f.id+" without recording it",
-			"if the log or the dead letter queue shows such a record, "+event.CopyAnew)
+			"if the copy differs from the table, or the log or the dead letter queue shows such a record, "+event.CopyAnew)
 	case f.omitsReplicated:
 		return judge(unknown, "slot.stream.params leaves out the changes that replication has written", "")
 	case f.Unread:

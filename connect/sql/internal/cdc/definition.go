@@ -67,7 +67,8 @@ type definition struct {
 	ColumnNames []string `json:"column_names,omitempty"`
 	// Child is SCHEMA.TABLE of one table that inherits from this table, or is empty.
 	Child string `json:"child,omitempty"`
-	// MayHaveSkipped is set if an earlier release, which left no marks, was allowed to skip records.
+	// MayHaveSkipped is set if an earlier release, which left no marks, was allowed to skip records, or
+	// if somebody else has moved the slot or the stored position in the log.
 	MayHaveSkipped bool `json:"skipped_unknown,omitempty"`
 
 	// Revision counts the changes that have needed an incremental snapshot, and Unread is set until the last of those is complete.

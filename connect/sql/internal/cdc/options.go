@@ -47,6 +47,7 @@ type options struct {
 	skipBadRows    bool
 	maySkip        bool // It is set if any setting lets the task go on without a bad record.
 	hasTransforms  bool
+	mayRoute       bool // It is set if a transform may send records to another topic.
 }
 
 // identityRule is an item of replica.identity.autoset.values.
@@ -78,6 +79,7 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 		heartbeat:         c.Millis("heartbeat.interval.ms"),
 		heartbeatQuery:    c.String("heartbeat.action.query"),
 		hasTransforms:     c.Has("transforms"),
+		mayRoute:          mayRoute(c),
 		skipBadRows:       c.String("event.processing.failure.handling.mode") != "fail",
 	}
 	o.maySkip = o.skipBadRows || c.String("errors.tolerance") == "all"
@@ -99,6 +101,16 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 		}
 	}
 	return o, errors.Join(errs...)
+}
+
+// keepsTopic matches the types of the transforms that never change the topic of a record.
+var keepsTopic = lazyregexp.New(`^(org\.apache\.kafka\.connect\.transforms\.)?(ReplaceField|InsertField|MaskField|Cast|TimestampConverter|` +
+	`ExtractField|HoistField|Flatten|ValueToKey|SetSchemaMetadata|InsertHeader|DropHeaders|HeaderFrom|Filter)(\$Key|\$Value)?$`)
+
+func mayRoute(c connect.Config) bool {
+	return slices.ContainsFunc(c.List("transforms"), func(alias string) bool {
+		return !keepsTopic().MatchString(c.String("transforms." + alias + ".type"))
+	})
 }
 
 // checkExactCopy refuses the properties with which a copy would differ from its table in a way that nobody has asked for.

@@ -68,7 +68,7 @@ func (connector) ExactlyOnce(connect.Config) bool { return true }
 
 func (connector) ValidateOffsets(c connect.Config, positions []connect.Position) error {
 	for _, p := range positions {
-		if p.Offset == nil || p.Partition[skippedMember] != nil || p.Partition[interruptedMember] != nil {
+		if p.Offset == nil || p.Partition[skippedMember] != nil || p.Partition[interruptedMember] != nil || p.Partition[exactMember] != nil {
 			continue
 		}
 		if p.Partition[tableMember] != nil {

@@ -25,7 +25,8 @@ const passingDoubt = time.Hour
 // copyFacts returns the facts that last longer than a review or a snapshot.
 func (c *capture) copyFacts(id, topic string) copyFacts {
 	f := copyFacts{definition: c.known[id], id: id, hasSkipped: c.skipped.has(topic), omitsReplicated: c.origin == "none"}
-	f.wasInterrupted = f.TopicID != "" && f.TopicID == c.interrupted[topic]
+	markedID, isMarked := c.interrupted[topic]
+	f.wasInterrupted = isMarked && markedID == f.TopicID
 	if until, isDoubted := c.doubtedUntil[id]; isDoubted {
 		f.hasPassingDoubt = time.Now().Before(until)
 	}

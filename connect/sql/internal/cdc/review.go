@@ -25,7 +25,8 @@ func (c *capture) firstDefinitions(isFirstStart bool) (records []connect.Record,
 		if err != nil {
 			return nil, err
 		}
-		if !captured && d.TopicID != "" {
+		mayHaveRecords := d.TopicID != "" || (c.mayRoute && d.Columns != nil)
+		if (!captured || !c.ExactCopy) && mayHaveRecords {
 			records = append(records, c.markInterrupted(c.topicOf(id, d), d.TopicID))
 		}
 		if isFirstStart || !c.readsNewTables || !captured || id == c.SignalTable {

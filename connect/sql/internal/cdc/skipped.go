@@ -3,11 +3,14 @@
 package cdc
 
 import (
+	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/event"
+	"gregor/connect/sql/internal/cdc/offset"
 	"gregor/internal/service/connect/kafkaclient"
 )
 
@@ -19,8 +22,9 @@ import (
 const skippedMember = "gregor.skipped"
 
 var (
-	_ kafkaclient.SkipRecorder = (*task)(nil)
-	_ kafkaclient.Shrinker     = (*task)(nil)
+	_ kafkaclient.SkipRecorder  = (*task)(nil)
+	_ kafkaclient.Shrinker      = (*task)(nil)
+	_ kafkaclient.OffsetAmender = connector{}
 )
 
 // skippedTopics has the topics with a mark. It is safe for concurrent use.
@@ -83,6 +87,9 @@ func (t *task) Skipped(topic string) *connect.Position {
 	return t.skipped.add(topic)
 }
 
+// LogPartition implements kafkaclient.SkipRecorder.
+func (t *task) LogPartition() map[string]any { return t.partition }
+
 // Shrink implements kafkaclient.Shrinker. An update has the row twice, so it can be too large for a
 // topic that has accepted the row from a snapshot. A copy needs only the new row.
 func (t *task) Shrink(r connect.Record) (connect.Record, bool) {
@@ -109,4 +116,46 @@ func (c *capture) Reject(r connect.Record, cause error) error {
 		c.unstored = append(c.unstored, connect.Record{Position: c.skipped.add(r.Topic)})
 	}
 	return nil
+}
+
+// doubtAllTables returns the positions which store that any table of an exact copy may lack changes.
+func (c *capture) doubtAllTables() (records []connect.Record) {
+	for id, d := range c.known {
+		if d.Columns != nil && !d.MayHaveSkipped {
+			d.MayHaveSkipped = true
+			records = append(records, c.remember(id, d))
+		}
+	}
+	return records
+}
+
+// AmendOffsets implements kafkaclient.OffsetAmender. If a user replaces the position in the log, the
+// next run may pass over changes, and could not tell that position from one of its own.
+func (connector) AmendOffsets(c connect.Config, stored, requested []connect.Position) (notes []connect.Position) {
+	prefix := c.String("topic.prefix")
+	offsetIn := func(positions []connect.Position, partition map[string]any) map[string]any {
+		for _, p := range slices.Backward(positions) {
+			if reflect.DeepEqual(p.Partition, partition) {
+				return p.Offset
+			}
+		}
+		return nil
+	}
+	before, after := offsetIn(stored, offset.Partition(prefix)), offsetIn(requested, offset.Partition(prefix))
+	if after == nil || reflect.DeepEqual(before, after) {
+		return nil
+	}
+
+	all := slices.Concat(stored, requested)
+	for _, p := range stored {
+		if p.Partition[tableMember] == nil || p.Partition["server"] != prefix {
+			continue
+		}
+		p.Offset = offsetIn(all, p.Partition)
+		if d, err := parseDefinition(p); err == nil && d.Columns != nil {
+			d.MayHaveSkipped = true
+			notes = append(notes, connect.Position{Partition: p.Partition, Offset: map[string]any{definitionMember: d.encode()}})
+		}
+	}
+	return notes
 }

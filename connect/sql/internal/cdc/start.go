@@ -16,6 +16,7 @@ type start struct {
 	dropSlot bool
 	gap      string // If it is not empty, it says why changes are lost, which the snapshot makes up for.
 
+	beginsCopy  bool             // It is set if the topics of an exact copy were checked for earlier records.
 	definitions []connect.Record // They are stored with the first offset.
 }
 

@@ -63,6 +63,10 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 	if err != nil {
 		return nil, err
 	}
+	exact, err := t.Offset(ctx, o.exactPartition())
+	if err != nil {
+		return nil, err
+	}
 	opened.skipped = newSkippedTopics(o.Prefix, positions)
 	setSourceReport(t, o.firstReport())
 
@@ -76,7 +80,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 			ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked,
 			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known, watch: o.newTopicWatch(t),
 			sent: map[string]*sentKeys{}, skipped: opened.skipped, doubtedUntil: map[string]time.Time{},
-			interrupted: interruptedTopics(o.Prefix, positions),
+			interrupted: interruptedTopics(o.Prefix, positions), wasExact: exact != nil,
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil

@@ -3,6 +3,7 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type running struct {
 	source connect.SourceTask
 	unread []connect.Record
 	mode   mode
+
+	hasAcked bool // It is set once this run has returned an offset.
 }
 
 // mode is the part of the runtime that the connector asks.
@@ -80,7 +83,7 @@ func (r *running) start(settings ...string) *running {
 	if r.source, err = r.task.OpenSource(plugin, config(settings...)); err != nil {
 		r.t.Fatal(err)
 	}
-	r.unread = nil
+	r.unread, r.hasAcked = nil, false
 	return r
 }
 
@@ -92,6 +95,15 @@ func (r *running) read() error {
 		r.t.Fatal("no record has come")
 	}
 	r.unread = append(r.unread, records...)
+
+	// Like a worker, the test stores the first offset of an exact copy at once.
+	if r.mode.topic != nil && !r.hasAcked && len(records) > 0 && records[len(records)-1].Receipt != nil {
+		r.hasAcked = true
+		if first := slices.IndexFunc(records, func(record connect.Record) bool { return record.Topic != "" }); first < 0 {
+			r.task.Commit(records...)
+			return cmp.Or(err, r.source.(connect.Acknowledger).Acked(ctx, records))
+		}
+	}
 	return err
 }
 

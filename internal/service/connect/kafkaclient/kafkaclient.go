@@ -50,6 +50,16 @@ type SkipRecorder interface {
 	// stores the result, unless it is nil, no later than any position behind the record. Skipped runs
 	// concurrently with Read and with itself.
 	Skipped(topic string) *connect.Position
+	// LogPartition returns the source partition whose offset says where the task continues. The
+	// runtime stores that offset no earlier than the other offsets that Read has returned before it.
+	LogPartition() map[string]any
+}
+
+// OffsetAmender is a connect.Source that must remember that a user has altered its offsets.
+type OffsetAmender interface {
+	// AmendOffsets returns positions that the runtime stores before the requested positions. A
+	// returned position replaces a requested position of the same partition.
+	AmendOffsets(c connect.Config, stored, requested []connect.Position) []connect.Position
 }
 
 // Shrinker is a connect.SourceTask whose records have a part that their readers can do without.

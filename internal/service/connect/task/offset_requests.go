@@ -96,6 +96,11 @@ func (c *configured) alterOffsets(ctx context.Context, o connectorOffsets, posit
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalidOffsets, err)
 	}
+
+	positions, err = c.amendOffsets(ctx, o, positions)
+	if err != nil {
+		return err
+	}
 	return o.alter(ctx, positions)
 }
 

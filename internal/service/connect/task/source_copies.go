@@ -27,6 +27,9 @@ func (a *attempt) SetSourceReport(r tablesink.SourceReport) { a.stats.sourceRepo
 type skipMarks struct {
 	// recorder is nil if the source does not ask for its skipped records.
 	recorder kafkaclient.SkipRecorder
+	// failure is set once marks could not be stored. It refuses the last commit of the failing task,
+	// which would move the position past those marks. Only the sender uses it.
+	failure error
 
 	mu      sync.Mutex
 	changes offsets.Changes
@@ -50,19 +53,58 @@ func (s *sender) skip(l letter, cause error) error {
 	return s.positions.Stage(s.marks.changes, *mark)
 }
 
-// storeSkipMarks precedes the commit of positions. Without a transaction, the positions of one
-// commit are not stored atomically, so the marks get a commit of their own.
+// storeSkipMarks precedes the commit of s.changes. Without a transaction, the positions of one commit
+// are not stored atomically. So the marks, and all else that the source has noted, get a commit of
+// their own before the source's position in its log moves and before any offset is removed.
 func (s *sender) storeSkipMarks(ctx context.Context) error {
+	if s.marks.recorder == nil || s.marks.failure != nil {
+		return s.marks.failure
+	}
+
 	s.marks.mu.Lock()
-	marks := s.marks.changes
+	maps.Copy(s.changes, s.marks.changes)
 	s.marks.changes = nil
 	s.marks.mu.Unlock()
-
 	if s.boundary != "" {
-		maps.Copy(s.changes, marks)
 		return nil
 	}
-	return s.positions.Commit(ctx, marks)
+
+	ofLog := offsets.Changes{}
+	if err := s.positions.Stage(ofLog, connect.Position{Partition: s.marks.recorder.LogPartition()}); err != nil {
+		return err
+	}
+
+	notes := offsets.Changes{}
+	for key, value := range s.changes {
+		if _, isOfLog := ofLog[key]; !isOfLog && value != nil {
+			notes[key] = value
+		}
+	}
+	s.marks.failure = s.positions.Commit(ctx, notes)
+	if s.marks.failure != nil {
+		return s.marks.failure
+	}
+	maps.DeleteFunc(s.changes, func(key string, _ []byte) bool { return notes[key] != nil })
+	return nil
+}
+
+// amendOffsets stores what a source notes about a request to alter its offsets, and returns the
+// positions that remain to be stored.
+func (c *configured) amendOffsets(ctx context.Context, o connectorOffsets, requested []connect.Position) ([]connect.Position, error) {
+	if !isConnector(c.plugin) {
+		return requested, nil
+	}
+	amender, ok := c.newConnector().(kafkaclient.OffsetAmender)
+	if !ok {
+		return requested, nil
+	}
+
+	stored, err := o.Positions()
+	if err != nil {
+		return requested, nil //nolint:nilerr // An offset that cannot be read must stay replaceable.
+	}
+	notes := amender.AmendOffsets(c.config, stored, requested)
+	return append(requested, notes...), o.alter(ctx, notes)
 }
 
 // admitShrunk follows an error of admit, which it returns unless the record is too large and the

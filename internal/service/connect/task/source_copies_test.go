@@ -46,6 +46,12 @@ func (copySource) Skipped(topic string) *connect.Position {
 	return &connect.Position{Partition: map[string]any{"p": "mark"}, Offset: map[string]any{"skipped": topic}}
 }
 
+func (copySource) LogPartition() map[string]any { return map[string]any{"p": "log"} }
+
+func (copySource) AmendOffsets(_ connect.Config, stored, _ []connect.Position) []connect.Position {
+	return []connect.Position{{Partition: map[string]any{"p": "mark"}, Offset: map[string]any{"altered": len(stored)}}}
+}
+
 func (copySource) Shrink(r connect.Record) (connect.Record, bool) {
 	smaller, _, hasOldPart := strings.Cut(fmt.Sprint(r.Value.Value), "+")
 	r.Value.Value = smaller
@@ -108,4 +114,20 @@ func TestASourceLearnsWhichTopicsHaveHadRecords(t *testing.T) {
 		f.equal(h.Status().SourceReport, want)
 		h.Stop()
 	}
+}
+
+func TestASourceNotesThatItsOffsetsWereAltered(t *testing.T) {
+	f := newFixture(t)
+	f.options.Plugins = append(f.options.Plugins, connect.Plugin{
+		Name: "copy", Source: func() connect.Source { return copySource{[]string{"a"}} },
+	})
+	f.broker.Topic("t", 1)
+	const settings = "name=c connector.class=copy key.converter=StringConverter value.converter=StringConverter"
+	f.finish(settings)
+
+	f.check(f.rt().AlterOffsets(t.Context(), "c", properties(settings), []connect.Position{
+		{Partition: map[string]any{"p": "log"}, Offset: map[string]any{"next": 7}},
+		{Partition: map[string]any{"p": "mark"}, Offset: map[string]any{"altered": "no"}},
+	}))
+	f.equal(f.offsets(settings), "[map[next:7] map[altered:1]]")
 }
