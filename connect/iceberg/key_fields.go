@@ -71,7 +71,7 @@ func (k *keyRecorder) use(fields []string) error {
 
 func changedKey(found, stored string) error {
 	return fmt.Errorf("the key has the fields %.300s, but the table's rows have keys with %.300s; restore the key with the transform "+
-		"ReplaceField or key.converter, or fill a new table (%s) from a topic that has only the new keys", found, stored, nameSetting)
+		"ReplaceField$Key or with key.converter, or fill a new table (%s) from a topic that has only the new keys", found, stored, nameSetting)
 }
 
 func (k *keyRecorder) note(t *catalog.Table, err error) (*catalog.Table, error) {

@@ -101,7 +101,7 @@ func (m *Mapper) compileRoot(s *connect.Schema, plainName string, table []schema
 	}
 
 	if c.fields > maxFields {
-		return nil, fmt.Errorf("the schema has more than %d fields; drop some"+withReplaceField, maxFields)
+		return nil, fmt.Errorf("the schema has more than %d fields; drop top-level fields"+withReplaceField, maxFields)
 	}
 	return root, nil
 }

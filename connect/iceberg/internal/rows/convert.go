@@ -38,12 +38,16 @@ func inColumn(name string, err error) error {
 	return &columnError{[]string{name}, err}
 }
 
-// withReplaceField ends each advice that needs that transform, which does not reach the row inside
-// a change event.
-const withReplaceField = " with the transform ReplaceField, unless the record is a change event"
+// withReplaceField ends each advice that needs that transform. The transform reaches only top-level
+// fields, and so not the row inside a change event.
+const withReplaceField = " with the transform ReplaceField$Value, unless the record is a change event"
 
-// changedTypeAdvice is the next step after a value of another type than its column has.
-const changedTypeAdvice = "fill a new table (table.name.format), or rename the field" + withReplaceField
+// changedTypeAdvice is the next step after a value of another type than its column has. A new table
+// reads the topic from its start, so it would meet both types again.
+const changedTypeAdvice = "fill a new table (table.name.format) from a topic without the earlier type, or rename the top-level field" +
+	withReplaceField
+
+var errNullKey = errors.New("a key of the map is null, which Iceberg does not allow; drop the top-level field" + withReplaceField)
 
 func mismatch(c *column, v any) error {
 	var found string
@@ -183,7 +187,7 @@ func decimal(c *column, v any) (schema.Value, error) {
 	scaled, exact := number.Rescale(int32(c.typ.Scale))
 	if !exact || !hasAtMostDigits(scaled.Unscaled, c.typ.Precision) {
 		return schema.Value{}, fmt.Errorf("its type is %s, which cannot hold this decimal with %d digits after the point, and Iceberg changes "+
-			"no scale; fill a new table (table.name.format) with %s=string, or rename the field"+withReplaceField,
+			"no scale; fill a new table (table.name.format) with %s=string, or rename the top-level field"+withReplaceField,
 			c.typ, max(number.Scale, 0), DecimalTypeSetting)
 	}
 	return schema.BytesValue(scaled.Bytes()), nil
@@ -276,7 +280,7 @@ func (m *Mapper) entries(c *column, entries connect.Map) (_ schema.Value, err er
 	items := m.take(2 * len(entries))
 	for i, e := range entries {
 		if e.Key == nil {
-			return schema.Value{}, errors.New("a key of the map is null, which Iceberg does not allow; drop the field" + withReplaceField)
+			return schema.Value{}, errNullKey
 		}
 		items[2*i], err = m.convert(c.parts[0], e.Key)
 		if err != nil {

@@ -316,7 +316,11 @@ func (m *Mapper) layoutOf(key, value *column) (*Layout, error) {
 
 	for _, own := range m.options.ownFields() {
 		if indexOf(l.Fields, own.Name) >= 0 {
-			return nil, fmt.Errorf("the field %s has the name of the column for the record's place; rename it"+withReplaceField, own.Name)
+			how := " with the transform ReplaceField$Key"
+			if value != nil && indexOf(value.typ.Fields, own.Name) >= 0 {
+				how = withReplaceField
+			}
+			return nil, fmt.Errorf("the field %s has the name of the column for the record's place; rename it%s", own.Name, how)
 		}
 		l.Fields = append(l.Fields, own)
 	}

@@ -114,7 +114,8 @@ func (e *evolution) merge(path Path, current, wanted Type) (_ Type, err error) {
 		e.changed = true
 		return wanted, nil
 	}
-	return current, mismatch(path, "has the type %s, and the record has %s; convert the field, rename it, or use a new table", current, wanted)
+	return current, mismatch(path, "has the type %s, and the record has %s; convert the field, rename it, or fill a new table from a topic "+
+		"without the earlier type", current, wanted)
 }
 
 func (e *evolution) mergeCollection(path Path, current, wanted Type) (Type, error) {
