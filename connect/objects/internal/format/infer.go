@@ -49,6 +49,21 @@ type shape struct {
 type survey struct {
 	newFields, listedObjects int
 	lacksValue               bool // A field without a known type is null or empty.
+	hasRounded               bool // A number would become another one in a column of doubles.
+}
+
+// isRounded reports whether a value is a decimal that no double stands for, such as most integers of 30 digits.
+func isRounded(v any) bool {
+	number, isDecimal := v.(connect.Decimal)
+	if !isDecimal {
+		return false
+	}
+	nearest, isFinite := values.Decimal(number.Float64())
+	if !isFinite {
+		return true
+	}
+	scaled, isExact := nearest.Rescale(number.Scale)
+	return !isExact || scaled.Unscaled.Cmp(number.Unscaled) != 0
 }
 
 // widen makes the shape fit v as well.
@@ -70,6 +85,7 @@ func (s *shape) widen(v any, depth int, seen *survey) {
 		}
 	case float32, float64, connect.Decimal:
 		s.kinds |= sawFloat
+		seen.hasRounded = seen.hasRounded || isRounded(v)
 	case time.Time:
 		s.kinds |= sawTime
 	case []any:
@@ -162,11 +178,13 @@ func (c *columnChoice) fieldsOf(s, earlier *shape, path string) map[string]*shap
 	return fields
 }
 
-// omitted returns the part of a value for which the shape has no column, or nil. The shape may be nil.
+// omitted returns the part of a value that the shape's columns do not hold, or nil. The shape may be nil.
 // A list is returned whole, because the positions of its elements would be lost.
 func (s *shape) omitted(v any) any {
 	switch {
 	case s == nil || v == nil:
+		return v
+	case s.kinds&sawFloat != 0 && isRounded(v):
 		return v
 	case s.kinds == sawArray && slices.ContainsFunc(v.([]any), func(e any) bool { return s.elem.omitted(e) != nil }):
 		return v

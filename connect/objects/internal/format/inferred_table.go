@@ -7,7 +7,8 @@ package format
 //
 //   - the fields of a value that has more than maxColumns of them;
 //   - an empty list or object in a field that has not shown its type yet;
-//   - a field whose lists would take more than maxPadding nulls for the absent fields of their objects.
+//   - a field whose lists would take more than maxPadding nulls for the absent fields of their objects;
+//   - a number that a double cannot hold. Its column stays a double, and has the nearest value.
 //
 // A line of the spool has the value, and after a tab the fields that were too many.
 
@@ -39,8 +40,8 @@ type inferredTable struct {
 	columns   int // of shape
 
 	// These fields describe the values so far.
-	hasNaN, sawNoValue, sawWideValue bool
-	mostListedObjects                int // in one value
+	hasNaN, sawNoValue, sawWideValue, sawRounded bool
+	mostListedObjects                            int // in one value
 
 	report Report
 }
@@ -67,6 +68,7 @@ func (f *tableFormat) spoolSchemaless(dst []byte, topic string, value any) ([]by
 	t.shape.widen(object, 0, &seen)
 	t.columns += seen.newFields
 	t.sawNoValue = t.sawNoValue || seen.lacksValue
+	t.sawRounded = t.sawRounded || seen.hasRounded
 	t.mostListedObjects = max(t.mostListedObjects, seen.listedObjects)
 	t.hasNaN = t.hasNaN || mayHaveNaN(dst[start:])
 	return append(dst, '\n'), t, nil
@@ -126,7 +128,7 @@ func (t *inferredTable) fileShape() (root *shape, overflowKey string) {
 	}
 	t.report = Report{MixedFields: slices.Sorted(slices.Values(choice.mixed))}
 
-	if t.sawWideValue || choice.omitsEmpty || t.mostListedObjects*t.columns > maxPadding {
+	if t.sawWideValue || t.sawRounded || choice.omitsEmpty || t.mostListedObjects*t.columns > maxPadding {
 		overflowKey = OverflowColumn
 		for root.fields[overflowKey] != nil {
 			overflowKey += "_"
