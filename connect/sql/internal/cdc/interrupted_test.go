@@ -126,6 +126,18 @@ func TestRemovingTheOffsetOfTheOnlyTableCausesNoDoubt(t *testing.T) {
 	r.start(recipe...).wantMark("r1", "complete:1")
 }
 
+// Release 0.6 has stored definitions, but not that the copy is exact.
+func TestAnUpgradeAndARestartCauseNoDoubt(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.start(recipe...).wantAndCommit("r1")
+	r.mode.topic.isUsed.Store(true)
+	r.removeOffsets(func(p connect.Position) bool { return p.Partition[exactMember] != nil })
+	for range 2 {
+		assert.NoError(t, r.start(recipe...).read())
+		r.wantVerdict(itemsTopic, tablesink.CopyComplete)
+	}
+}
+
 func TestAFirstStartOnASlotThatWasMadeBeforehand(t *testing.T) {
 	for transform, want := range map[string]tablesink.Completeness{
 		"": tablesink.CopyComplete, "org.apache.kafka.connect.transforms.MaskField$Value": tablesink.CopyComplete,

@@ -68,7 +68,8 @@ func (connector) ExactlyOnce(connect.Config) bool { return true }
 
 func (connector) ValidateOffsets(c connect.Config, positions []connect.Position) error {
 	for _, p := range positions {
-		if p.Offset == nil || p.Partition[skippedMember] != nil || p.Partition[interruptedMember] != nil || p.Partition[exactMember] != nil {
+		isMark := p.Partition[skippedMember] != nil || p.Partition[interruptedMember] != nil || p.Partition[exactMember] != nil
+		if p.Offset == nil || isMark {
 			continue
 		}
 		if p.Partition[tableMember] != nil {
