@@ -216,6 +216,7 @@ func TestChangeCaptureOfNewPartitions(t *testing.T) {
 			p.wantStatus(surplusUnknown)
 
 			p.start(p.settings...)
+			await.True(p.T, "the refill", func() bool { return p.pump() == nil && p.ops["t"] })
 			p.want(refills)
 		})
 		run("too many rows after an ATTACH", func(p *partitionCopy) {

@@ -276,11 +276,16 @@ var recipeCases = map[string]func(*recipeCopy){
 // TestTheRecipeIsCompleteOrSaysWhy makes ordinary changes, and runs the remedies that errors advise.
 func TestTheRecipeIsCompleteOrSaysWhy(t *testing.T) {
 	t.Parallel()
+	places := map[string]place{} // A deleted sink may still write, so its directory must outlast the worker.
+	for name := range recipeCases {
+		places[name] = inDirectory(t)
+	}
+
 	server, broker := startPostgres(t), startBroker(t)
 	w, admin := startWorker(t, broker, "lake"), kadm.NewClient(fixture.Connect(t, broker.Addr))
 	for name, run := range recipeCases {
 		t.Run(name, func(t *testing.T) {
-			c := &recipeCopy{database: newDatabase(t, server, name), worker: w, admin: admin, place: inDirectory(t)}
+			c := &recipeCopy{database: newDatabase(t, server, name), worker: w, admin: admin, place: places[name]}
 			c.sql(`CREATE TABLE customers (id serial PRIMARY KEY, n int, price numeric(5,2), body text, at timestamp(3));
 				ALTER TABLE customers REPLICA IDENTITY FULL; INSERT INTO customers (n, price) VALUES (1, 1), (2, 2), (3, 3)`)
 			c.setSource(nil)

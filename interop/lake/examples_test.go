@@ -33,6 +33,15 @@ func TestExampleLake(t *testing.T) {
 	}
 }
 
+// prints compares only the standard output, because a reader may warn of things such as control
+// groups. It also returns all that the command has printed.
+func prints(cmd *exec.Cmd, want string) (bool, string) {
+	var warnings strings.Builder
+	cmd.Stderr = &warnings
+	output, _ := cmd.Output()
+	return string(output) == want, string(output) + warnings.String()
+}
+
 // TestPageViewsEndInATable runs the recipe of the guide's page, with free ports in place of its own.
 func TestPageViewsEndInATable(t *testing.T) {
 	t.Parallel()
@@ -67,8 +76,7 @@ func TestPageViewsEndInATable(t *testing.T) {
 	}
 	await.Until(t, "the result "+blocks[3][1], func() (bool, string) {
 		time.Sleep(5 * readPause)
-		output, _ := shell(blocks[2][1]).CombinedOutput()
-		return string(output) == blocks[3][1], string(output)
+		return prints(shell(blocks[2][1]), blocks[3][1])
 	})
 
 	// Whatever visitors send, the table goes on, and its numbers stay numbers.
@@ -96,8 +104,7 @@ func TestPageViewsEndInATable(t *testing.T) {
 		query := fmt.Sprintf(`python -m chdb "SELECT %s FROM icebergLocal('$PWD/lake/default/web_pageviews')" CSV`, c.query)
 		await.Until(t, c.query+" = "+c.want, func() (bool, string) {
 			time.Sleep(5 * readPause)
-			output, _ := shell(query).CombinedOutput()
-			return string(output) == c.want+"\n", string(output)
+			return prints(shell(query), c.want+"\n")
 		})
 	}
 }

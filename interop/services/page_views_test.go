@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"gregor/internal/testing/await"
@@ -32,8 +33,11 @@ func TestExamplePageViews(t *testing.T) {
 	await.Until(t, "the views in Parquet", func() (bool, string) {
 		// The files that upkeep has merged stay for a while, so a view can be in two files.
 		query := "import duckdb, sys; print(duckdb.execute('select path, count(distinct _collector.id) from read_parquet(?, union_by_name=true) group by 1', sys.argv[1:]).fetchall())"
-		out, _ := exec.Command(fixture.Cache("objects-python", "bin", "python"),
-			"-c", query, archive+"/default/web_pageviews/**/*.parquet").CombinedOutput()
-		return string(out) == "[('/robot', 25)]\n", string(out)
+		reader := exec.Command(fixture.Cache("objects-python", "bin", "python"),
+			"-c", query, archive+"/default/web_pageviews/**/*.parquet")
+		var warnings strings.Builder
+		reader.Stderr = &warnings
+		out, _ := reader.Output()
+		return string(out) == "[('/robot', 25)]\n", string(out) + warnings.String()
 	})
 }
