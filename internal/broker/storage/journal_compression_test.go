@@ -145,7 +145,7 @@ func TestNoCommitIsCompressedBeforeEarlierReleasesAreLockedOut(t *testing.T) {
 // Goal: a directory at the limit of its volume compresses by itself, and a power cut within such a commit loses nothing.
 func TestSimCompressionOnAVolume(t *testing.T) {
 	t.Parallel()
-	for seed := range seeds.All(t, 4, 1) {
+	for seed := range seeds.All(t, 4, 20) {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 5))
 			mem := vfs.NewMemWith(vfs.DrawRules(rng.Int64N))

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/overlay"
+	"gregor/internal/testing/seeds"
 )
 
 // This file shows that the simulation would notice if the Writer lost one of the safety rules of
@@ -156,15 +158,12 @@ func TestTheOmissionsMatchTheSource(t *testing.T) {
 }
 
 func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
-	block := os.Getenv("SEED_BLOCK")
-	switch {
-	case os.Getenv(inOverlayVariable) != "":
+	if os.Getenv(inOverlayVariable) != "" {
 		findEachOmission(t)
 		return
-	case os.Getenv("SEEDS") == "":
-		t.Skip("this compiles the package again, so it runs only if SEEDS is set, as in make sim")
-	case block != "" && block != "0":
-		t.Skip("this has its own seeds, so only the first block of a soak runs it")
+	}
+	if !slices.Contains(slices.Collect(seeds.All(t, 0, 2000)), 0) {
+		t.Skip("this compiles the package again and has its own seeds, so only make sim and the first block of a soak run it")
 	}
 
 	path := assert.Must(filesWithOmissions(t).Write(t.TempDir()))
