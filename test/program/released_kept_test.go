@@ -51,8 +51,14 @@ func TestReleasedKeptLogs(t *testing.T) {
 // wantStatus runs a command against the process, and returns its output.
 func (p *process) wantStatus(want int, input, line string) string {
 	p.t.Helper()
+	return p.wantLocalStatus(want, input, line+" -b "+p.addr)
+}
+
+// wantLocalStatus is wantStatus for a command that connects to no broker.
+func (p *process) wantLocalStatus(want int, input, line string) string {
+	p.t.Helper()
 	var out, errs bytes.Buffer
-	args := append(strings.Fields("gregor "+line), "-b", p.addr)
+	args := strings.Fields("gregor " + line)
 	if got := cli.Main(p.t.Context(), args, &cli.Env{In: strings.NewReader(input), Out: &out, Err: &errs}); got != want {
 		p.t.Fatalf("%s: status %d, want %d\n%s%s", line, got, want, &out, &errs)
 	}
