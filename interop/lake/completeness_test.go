@@ -178,6 +178,34 @@ var recipeCases = map[string]func(*recipeCopy){
 		c.copyAnew()
 		c.wantComplete()
 	},
+	"kept": func(c *recipeCopy) {
+		c.setSource(settings{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "skipped"})
+		c.sql("UPDATE customers SET price = 'NaN' WHERE id = 1; DELETE FROM customers WHERE id = 1")
+		c.wantStatus("the source has skipped a row or a change of public.customers")
+
+		c.control(http.MethodPut, "stop")
+		c.control(http.MethodDelete, "offsets")
+		c.control(http.MethodPut, "resume")
+		c.wantStatus("has records of an earlier copy")
+		c.copyAnew()
+		c.wantComplete()
+	},
+	"moved": func(c *recipeCopy) {
+		c.control(http.MethodPut, "stop")
+		c.wantStatus("the source connector " + c.name + " is stopped")
+		c.sql("DELETE FROM customers WHERE id = 1")
+		end := *c.sql("SELECT pg_current_wal_lsn() - '0/0'")[0][0]
+		moved := []byte(`{"offsets":[{"partition":{"server":"` + c.name + `"},"offset":{"lsn":` + end + `,"lsn_commit":` + end + `}}]}`)
+		await.Until(c.t, "altered offsets", func() (bool, string) {
+			status, answer := c.worker.call(http.MethodPatch, "/connectors/"+c.name+"/offsets", moved)
+			return status == http.StatusOK, string(answer)
+		})
+
+		c.control(http.MethodPut, "resume")
+		c.wantStatus("may have skipped a row or a change of public.customers")
+		c.copyAnew()
+		c.wantComplete()
+	},
 	"unlisted": func(c *recipeCopy) {
 		c.takeOffTheLists()
 		c.sql("DELETE FROM customers WHERE id = 1")
@@ -248,11 +276,16 @@ var recipeCases = map[string]func(*recipeCopy){
 // TestTheRecipeIsCompleteOrSaysWhy makes ordinary changes, and runs the remedies that errors advise.
 func TestTheRecipeIsCompleteOrSaysWhy(t *testing.T) {
 	t.Parallel()
+	places := map[string]place{} // A deleted sink may still write, so its directory must outlast the worker.
+	for name := range recipeCases {
+		places[name] = inDirectory(t)
+	}
+
 	server, broker := startPostgres(t), startBroker(t)
 	w, admin := startWorker(t, broker, "lake"), kadm.NewClient(fixture.Connect(t, broker.Addr))
 	for name, run := range recipeCases {
 		t.Run(name, func(t *testing.T) {
-			c := &recipeCopy{database: newDatabase(t, server, name), worker: w, admin: admin, place: inDirectory(t)}
+			c := &recipeCopy{database: newDatabase(t, server, name), worker: w, admin: admin, place: places[name]}
 			c.sql(`CREATE TABLE customers (id serial PRIMARY KEY, n int, price numeric(5,2), body text, at timestamp(3));
 				ALTER TABLE customers REPLICA IDENTITY FULL; INSERT INTO customers (n, price) VALUES (1, 1), (2, 2), (3, 3)`)
 			c.setSource(nil)
