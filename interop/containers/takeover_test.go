@@ -85,7 +85,7 @@ func writeFirstRecord(t *testing.T, client kcat) {
 // The steps are those of the guide's page on the takeover.
 func TestTakeoverInAComposeFile(t *testing.T) {
 	type form struct{ name, release string }
-	for _, form := range fixture.Cases([]form{{"confluent-zookeeper", "kafka-3.9"}}, form{"apache", "java"}, form{"confluent", "kafka-3.9"}) {
+	for _, form := range []form{{"apache", "java"}, {"confluent", "kafka-3.9"}, {"confluent-zookeeper", "kafka-3.9"}} {
 		t.Run(form.name, func(t *testing.T) {
 			useImage(t)
 			f := &editedFile{t: t, path: "testdata/takeover/" + form.name + ".yml", services: map[string]service{}}
@@ -102,7 +102,6 @@ func TestTakeoverInAComposeFile(t *testing.T) {
 			client.read(t, "orders")
 			f.services["kafka"] = gregor
 			report := f.compose("run", "--rm", "--no-deps", "kafka", "gregor", "takeover", "check")
-			t.Log(report)
 			wantText(t, "the dry run", report, "can be taken over")
 
 			f.up(gregor)
@@ -153,7 +152,8 @@ func TestSystemdTakesOverKafkasDirectories(t *testing.T) {
 	c.run(t, fmt.Sprintf("busybox chown -R kafka:kafka %s && busybox chmod 644 %s && busybox sed -i 's|%s|%[1]s|' %[2]s", data, settings, k.Data()))
 	c.run(t, "printf '\\ngregor.kafka.takeover=true\\n' >>"+settings)
 	takeover := func(args ...string) string {
-		return run(t, "podman", slices.Concat([]string{"exec", "--user=901:901", string(c), "gregor", "takeover", "--config", settings}, args)...)
+		asKafka := []string{"exec", "--user=901:901", string(c), "gregor", "takeover", "--config", settings}
+		return run(t, "podman", append(asKafka, args...)...)
 	}
 	wantText(t, "the dry run", takeover("check"), "can be taken over")
 	_, err := try("podman", "exec", "--user=900:900", string(c), "gregor", "takeover", "check", "--config", settings)

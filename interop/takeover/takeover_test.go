@@ -113,7 +113,8 @@ func TestTakeOverAndGoBack(t *testing.T) {
 			c.stop()
 			wantText(t, "Kafka's files after the takeover", c.checksums(), checksums)
 
-			wantOutput(t, "going back without consent", c.run(last, "takeover", "undo"), 1, "new records in orders: 3", "User:bob", "ann (SCRAM")
+			wantOutput(t, "going back without consent", c.run(last, "takeover", "undo"), 1,
+				"new records in orders: 3", "User:bob", "ann (SCRAM")
 			for _, n := range c.nodes {
 				c.run(n, "takeover", "undo", "--yes").Good(t)
 			}
@@ -133,13 +134,15 @@ func (s *sample) continueWork() {
 	s.produce(s.producer(), "orders", 0, 3, 10)
 	await.Until(s.t, "the new records are there", func() (bool, string) {
 		facts := s.facts()
-		return strings.Contains(facts, "committed payments 0 to 32 has 19") && strings.Contains(facts, "all orders 0 to 2503 has 2503"), facts
+		return strings.Contains(facts, "committed payments 0 to 32 has 19") &&
+			strings.Contains(facts, "all orders 0 to 2503 has 2503"), facts
 	})
 }
 
 // changeAccess makes changes that going back must list and undo. It waits until every broker has them.
 func (s *sample) changeAccess() {
-	assert.Must(s.admin.AlterUserSCRAMs(s.ctx, nil,
+	admin := kadm.NewClient(s.producer()) // The old client remembers that Kafka 3.3 lacks this request.
+	assert.Must(admin.AlterUserSCRAMs(s.ctx, nil,
 		[]kadm.UpsertSCRAM{{User: "ann", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "another"}}))
 	assert.Must(s.admin.CreateACLs(s.ctx, kadm.NewACLs().Deny("User:bob").DenyHosts("*").Topics("payments").
 		Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)))

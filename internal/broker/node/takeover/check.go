@@ -95,7 +95,9 @@ func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.
 		Cluster: p.Cluster, Created: t.cfg.Now().UnixMilli(), Features: t.cfg.Features, MinISR: minISR,
 		TokenKey: meta.Secret(t.written.Security.Tokens.Key.Reveal()),
 	})
-	p.image, p.Refusals, p.Notes = translated.Image, append(p.Refusals, translated.Refusals...), append(p.Notes, translated.Notes...)
+	p.image = translated.Image
+	p.Refusals = append(p.Refusals, translated.Refusals...)
+	p.Notes = append(p.Notes, translated.Notes...)
 	if p.image != nil && hasAllLogs {
 		t.matchLogs(p)
 	}

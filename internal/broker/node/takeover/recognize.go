@@ -90,10 +90,11 @@ func recognize(fsys vfs.FS, dir string) source {
 		return ""
 	}
 
+	isUsedByGregor := slices.ContainsFunc(entries, isOfGregor) || exists(fsys, dir, metadataLog, quorum.StateFile)
 	switch {
 	case isOfZooKeeper && !wasServed(fsys, dir):
 		return zooKeeper
-	case slices.ContainsFunc(entries, isOfGregor), exists(fsys, dir, metadataLog, quorum.StateFile), !slices.ContainsFunc(entries, isTopicLog):
+	case isUsedByGregor, !slices.ContainsFunc(entries, isTopicLog):
 		return "" // Kafka's tool may have formatted the directory for Gregor.
 	}
 	return kraft

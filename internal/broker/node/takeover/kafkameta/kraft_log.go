@@ -38,7 +38,8 @@ func ReadKRaft(fsys vfs.FS, dir string) (*Cluster, error) {
 		if m := snapshotName().FindStringSubmatch(e.Name()); m != nil {
 			end, _ := strconv.ParseInt(m[1], 10, 64) // A number that is too large gives the largest one, which no log continues.
 			epoch, _ := strconv.ParseInt(m[2], 10, 32)
-			snapshot, r.End, r.Epoch = e.Name(), end, int32(epoch)
+			snapshot = e.Name()
+			r.End, r.Epoch = end, int32(epoch)
 		} else if m := segmentName().FindStringSubmatch(e.Name()); m != nil {
 			base, _ := strconv.ParseInt(m[1], 10, 64)
 			bases = append(bases, base)

@@ -266,7 +266,8 @@ func (s *replay) changePartition(r *reader) {
 func changeOf[T any](r *reader, field *[]T, read func() []T) func() {
 	return func() {
 		isNull := bytes.HasPrefix(r.B, []byte{0})
-		if changed := read(); !isNull {
+		changed := read()
+		if !isNull {
 			*field = changed
 		}
 	}

@@ -104,7 +104,8 @@ func TestRecordsAreTranslated(t *testing.T) {
 		{"their removal", [][]byte{scram, token, k.Record(22, 0, k.Text("ann"), []byte{1}, k.Tags()), k.Record(26, 0, k.Text("t"), k.Tags())}, all},
 		{"producer ids", [][]byte{k.Record(15, 0, k.Int32(1), k.Int64(7), k.Int64(3000), k.Tags())}, all + "; producers 3000"},
 		{"the old limit of timestamps", [][]byte{
-			k.TopicSetting("orders", "message.timestamp.difference.max.ms", "5"), k.TopicSetting("orders", "message.timestamp.after.max.ms", "7"),
+			k.TopicSetting("orders", "message.timestamp.difference.max.ms", "5"),
+			k.TopicSetting("orders", "message.timestamp.after.max.ms", "7"),
 		}, all + "; message.timestamp.after.max.ms=7; message.timestamp.before.max.ms=5"},
 		{"a finished migration", [][]byte{k.Record(21, 0, []byte{1}, k.Tags()), k.Record(21, 0, []byte{3}, k.Tags())}, all},
 
