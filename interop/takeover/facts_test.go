@@ -69,6 +69,7 @@ func fill(c *cluster) *sample {
 	s.topics = []string{"orders", "payments", "recreated", "trimmed"}
 
 	s.create("recreated", 1, map[string]*string{"retention.bytes": new("999999999")})
+	c.awaitInSync()
 	s.produce(s.producer(), "recreated", 0, 50, 10)
 	assert.Must(s.admin.DeleteTopic(s.ctx, "recreated"))
 	s.create("orders", 3, map[string]*string{"segment.bytes": new("1048576"), "retention.ms": new("-1")})

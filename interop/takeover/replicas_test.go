@@ -145,7 +145,7 @@ func (s *sample) finish(facts string) {
 func TestATakeoverWithoutALostNode(t *testing.T) {
 	fixture.LongFormOnly(t)
 	t.Parallel()
-	c := newCluster(t, source{release: "3.3", roles: []string{combined, combined, combined}, killed: true})
+	c := newCluster(t, source{release: "3.9", roles: []string{combined, combined, combined}, killed: true})
 	c.startKafka()
 	s := fill(c)
 	facts := s.stableFacts()

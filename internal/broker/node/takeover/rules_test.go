@@ -24,6 +24,7 @@ const internalFolder = "../../.."
 // In the new text, OLD stands for the old text, and OMITTED is true while the rule is left out.
 var rules = []struct{ name, file, old, new, test string }{
 	{"the lock sees Kafka", "base/vfs/lock_linux.go", "err := setRecordLock(fd, unix.F_WRLCK)", "if OMITTED { return nil }\nOLD", "vfs TestALockExcludesKafkaAndEarlierReleases"},
+	{"the data of Kafka is there", "broker/node/takeover/recognize.go", "!s.TakesOver() ||", "OMITTED || OLD", "takeover TestATakeoverNeedsKafkasData"},
 	{"no node of Kafka runs", "broker/node/takeover/takeover.go", "len(p.Running) > 0", "OLD && !OMITTED", "takeover TestNoOtherNodeOfKafkaMayRun"},
 	{"a linked file is copied", "broker/node/takeover/takeover.go", "return vfs.CopyOnWrite(t.cfg.FS)", "if !OMITTED { OLD }", "node TestAClusterTakesOverWith"},
 	{"a new segment begins", "broker/storage/kafka_links.go", "if err := createWith(fsys, filepath.Join(to, segment.FileName(l.End", "if OMITTED { break }\nOLD", "storage TestALinkedLogHas"},
