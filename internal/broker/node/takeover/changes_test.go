@@ -36,9 +36,11 @@ func TestGoingBackListsWhatItDiscards(t *testing.T) {
 		}
 	}
 	assert.NoError(t, loader.Add(meta.ScramRecord{
-		ScramUser: meta.ScramUser{Name: "ann", Mechanism: 1}, Scram: meta.Scram{Salt: key, StoredKey: key, ServerKey: key, Iterations: 4096},
+		ScramUser: meta.ScramUser{Name: "ann", Mechanism: 1},
+		Scram:     meta.Scram{Salt: key, StoredKey: key, ServerKey: key, Iterations: 4096},
 	}))
-	first := quorum.Bootstrap{Node: 1, Directory: meta.UUID{9}, Cluster: k.Cluster, Voters: []quorum.Voter{{ID: 1, Directory: meta.UUID{9}}}}
+	self := quorum.Voter{ID: 1, Directory: meta.UUID{9}}
+	first := quorum.Bootstrap{Node: self.ID, Directory: self.Directory, Cluster: k.Cluster, Voters: []quorum.Voter{self}}
 	assert.NoError(t, (&quorum.Salvage{Image: loader.Image()}).Restore(mem, "/a/"+HomeName+"/"+metadataLog, first))
 	(&k.Dir{T: t, FS: mem, Path: "/b/" + HomeName}).Records("orders-1", 10, 10, 13, 1, "v")
 

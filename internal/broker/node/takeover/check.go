@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/broker/meta"
@@ -89,6 +90,7 @@ func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.
 	}
 	hasAllLogs := len(p.Refusals) == 0
 	t.checkQuorum(p, cluster)
+	t.checkAddresses(p)
 
 	minISR, _ := t.written.TopicDefault(kafkameta.MinISR)
 	translated := cluster.Translate(kafkameta.Target{
@@ -199,6 +201,20 @@ func (t *Takeover) checkQuorum(p *plan, c *kafkameta.Cluster) {
 	if minISR, _ := config.Integer(written); minISR > 1 && !b.IsController && !isOfZooKeeper && !c.HasClusterDefault(kafkameta.MinISR) {
 		p.refusef("%s=%d is only in the properties of this broker, and Gregor needs it for the whole cluster: while Kafka runs, use "+
 			"kafka-configs --alter --entity-type brokers --entity-default --add-config %[1]s=%[2]d", kafkameta.MinISR, minISR)
+	}
+}
+
+// checkAddresses refuses the settings by which Kafka 2.8 may get its addresses. Gregor ignores them, so it would listen or
+// be advertised elsewhere.
+func (t *Takeover) checkAddresses(p *plan) {
+	isSet := func(name string) bool {
+		value, _, _ := t.cfg.Live.Settings().Written(name)
+		return strings.TrimSpace(value) != ""
+	}
+	for _, prefix := range []string{"", "advertised."} {
+		if p.Source == string(zooKeeper) && !isSet(prefix+"listeners") && (isSet(prefix+"host.name") || isSet(prefix+"port")) {
+			p.refusef("Gregor does not read %[1]shost.name and %[1]sport: write %[1]slisteners=PLAINTEXT://HOST:PORT in their place", prefix)
+		}
 	}
 }
 

@@ -131,7 +131,9 @@ func TestAFileSystemWithoutHardLinksIsLeftAsItWas(t *testing.T) {
 func TestTheDryRunOfAnotherUserFails(t *testing.T) {
 	mem, _, b := kafkaNode(t)
 	b.Append("recovery-point-offset-checkpoint", []byte("0\n0\n"))
-	refusals := func(fsys vfs.FS) error { return errors.Join(assert.Must(newTakeover(fsys).Check(t.Context())).Refusals...) }
+	refusals := func(fsys vfs.FS) error {
+		return errors.Join(assert.Must(newTakeover(fsys).Check(t.Context())).Refusals...)
+	}
 
 	assert.NoError(t, refusals(mem))
 	assert.Result(t, "the dry run", "", refusals(onlyReadable{mem}), "error: as the user who owns")
@@ -201,6 +203,9 @@ func TestABrokerWithZooKeeper(t *testing.T) {
 		{"killed a moment ago", connect, alone, 18 * time.Second, ""},
 		{"still registered", connect, alone, time.Hour, "error: registered in ZooKeeper: 1"},
 		{"without the address", "", alone, 0, "error: keep zookeeper.connect"},
+		{"with an old address", connect + "host.name=10.0.0.1", alone, 0, "error: write listeners="},
+		{"with an old advertised address", connect + "listeners=PLAINTEXT://:9092 advertised.port=1", alone, 0, "error: write advertised."},
+		{"with an old address without effect", connect + "listeners=PLAINTEXT://:9092 port=1", alone, 0, ""},
 		{"one of several", connect, several, 0, "error: controller.quorum.voters"},
 		{"with new controllers only", connect + "process.roles=broker controller.quorum.voters=9@c:1", several, 0, "error: some of Kafka's brokers"},
 		{"with controllers", connect + "controller.quorum.voters=1@a:1,2@b:1", several, 0, ""},
