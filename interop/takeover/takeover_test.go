@@ -116,7 +116,7 @@ func TestTakeOverAndGoBack(t *testing.T) {
 			wantOutput(t, "going back without consent", c.run(last, "takeover", "undo"), 1,
 				"new records in orders: 3", "User:bob", "ann (SCRAM")
 			for _, n := range c.nodes {
-				c.run(n, "takeover", "undo", "--yes").Good(t)
+				c.run(n, "takeover", "undo", "--yes", "--none-finished").Good(t)
 			}
 			wantText(t, "Kafka's files after going back", c.checksums(), checksums)
 			c.startKafka()

@@ -37,7 +37,7 @@ func BenchmarkTakeover(b *testing.B) {
 
 				b.StopTimer()
 				assert.NoError(b, n.Close(b.Context()))
-				assert.NoError(b, takeover.Undo(vfs.OS(), []string{dir}, func([]string) error { return nil }))
+				assert.NoError(b, takeover.Undo(vfs.OS(), []string{dir}, "", func(takeover.Undoing) error { return nil }))
 				b.StartTimer()
 			}
 		})

@@ -77,8 +77,8 @@ func TestOneNodeTakesOverAndGoesBack(t *testing.T) {
 	assert.Equal(t, "directories with Kafka's files", len(n.kafkaFiles()), 1)
 	stop(t, n)
 
-	assert.NoError(t, takeover.Undo(mem, []string{"/data"}, func(discarded []string) error {
-		assert.Equal(t, "what is discarded", discarded, []string{"new records in orders: 1", "new topics: later"})
+	assert.NoError(t, takeover.Undo(mem, []string{"/data"}, "", func(u takeover.Undoing) error {
+		assert.Equal(t, "what is discarded", u.Discarded, []string{"new records in orders: 1", "new topics: later"})
 		return nil
 	}))
 	assert.Equal(t, "Kafka's files", kafkadir.Files(mem, "/data", false), before)

@@ -26,6 +26,8 @@ type takeoverCommand struct {
 	env  *command.Env
 	node nodeFlags
 	yes  bool
+	// noneFinished is the user's word that every node of the cluster can still go back.
+	noneFinished bool
 }
 
 // Takeover returns `gregor takeover`.
@@ -46,7 +48,8 @@ func Takeover(e *command.Env) *cobra.Command {
 	undo := &cobra.Command{
 		Use: "undo", Short: "give the directories of a stopped node back to Kafka", Args: cobra.NoArgs,
 		Long: "Delete Gregor's data, so that Kafka starts with what it had before the takeover. The command first lists\n" +
-			"what that discards. Stop all nodes, and run it on each of them.",
+			"what that discards. Stop all nodes, and run it on each of them. In a cluster of several nodes, it changes nothing\n" +
+			"without --none-finished. Add that flag once every node has answered that it can go back.",
 		Example: "  gregor takeover undo --config /etc/kafka/server.properties",
 		RunE:    t.with(t.undo),
 	}
@@ -59,6 +62,7 @@ func Takeover(e *command.Env) *cobra.Command {
 	for _, changing := range []*cobra.Command{undo, finish} {
 		changing.Flags().BoolVarP(&t.yes, "yes", "y", false, "do not ask")
 	}
+	undo.Flags().BoolVar(&t.noneFinished, "none-finished", false, "state that no node of the cluster has finished its takeover")
 
 	c.AddCommand(check, undo, finish)
 	return c
@@ -126,11 +130,17 @@ func (t *takeoverCommand) check(ctx context.Context, settings *config.Settings) 
 }
 
 func (t *takeoverCommand) undo(_ context.Context, settings *config.Settings) error {
-	err := takeover.Undo(vfs.OS(), takeover.Paths(settings.Broker()), func(discarded []string) error {
-		if len(discarded) == 0 {
+	b := settings.Broker()
+	err := takeover.Undo(vfs.OS(), takeover.Paths(b), b.JournalDir, func(u takeover.Undoing) error {
+		if len(u.Discarded) == 0 {
 			fmt.Fprintln(t.env.Out, "This node has no new records, and knows of no changes since the takeover.")
 		}
-		t.printList("Going back discards what has happened since the takeover:", discarded)
+		t.printList("Going back discards what has happened since the takeover:", u.Discarded)
+		if len(u.Others) > 0 && !t.noneFinished {
+			return fmt.Errorf("nothing was changed. This node can go back, but cannot know whether the nodes %v can.\n"+
+				"  If one of them has finished, going back here destroys the only cluster that works.\n"+
+				"  Run this command on each of them. If all can go back, repeat it everywhere with --none-finished", u.Others)
+		}
 		return t.confirm("Go back to Kafka?")
 	})
 	if err == nil {

@@ -54,6 +54,12 @@ func TestTakeoverCommands(t *testing.T) {
 	assert.Equal(t, "Kafka's files", kafkadir.Files(d.FS, d.Path, true), withLock(before, d.Path))
 
 	takeOver()
+	ofCluster := `{"directories":["one"],"others":[2,3]}`
+	assert.NoError(t, vfs.WriteFileAtomic(d.FS, d.Path+"/gregor.data/gregor-takeover", []byte(ofCluster)))
+	want("undo --yes", "", "", "error: cannot know whether the nodes [2 3] can")
+	want("undo --yes --none-finished", "", "Kafka's again", "")
+
+	takeOver()
 	want("finish --yes", "", "is finished", "")
 	want("undo --yes", "", "", "error: no way back")
 	takeOver()

@@ -67,6 +67,8 @@ type LogDirs struct {
 	Links *Links
 	// Missing is zero if the broker serves no requests about missing directories.
 	Missing MissingDirs
+	// HomeName is the folder that a takeover makes in a log directory. A move may name either of the two.
+	HomeName string
 }
 
 // HostedDirs gives access to this broker's log directories and partitions. replica.Table implements
@@ -215,7 +217,8 @@ func (l *LogDirs) move(dir, topic string, index int32) error {
 		return kerr.InvalidTopicException
 	}
 	dirs := l.Hosted.Dirs()
-	i := slices.IndexFunc(dirs, func(d *storage.Dir) bool { return absolute(d.Path()) == absolute(dir) })
+	named := []string{absolute(dir), absolute(filepath.Join(dir, l.HomeName))}
+	i := slices.IndexFunc(dirs, func(d *storage.Dir) bool { return slices.Contains(named, absolute(d.Path())) })
 	switch {
 	case i < 0:
 		return kerr.LogDirNotFound

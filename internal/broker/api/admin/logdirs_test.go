@@ -74,6 +74,10 @@ func TestLogDirsOfRealLogs(t *testing.T) {
 		}
 	}
 	s.AwaitMove(t, "t", 0, there)
+	l.HomeName = there[1:]
+	if err := l.move("/", "t", 0); err != nil {
+		t.Errorf("move to the directory around a home: %v", err)
+	}
 	s.Produce(t, "t", 0, 5, 3, 2, 1)
 	// A move that is slow shows both logs, and how far the future one is behind.
 	s.Rate.Store(1)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -48,6 +49,7 @@ type plan struct {
 	dirs    []*storage.KafkaDir
 	image   *meta.Image
 	pending Pending
+	others  []int32
 }
 
 // Check makes all checks of a takeover in the place of Prepare and Run. It writes nothing, and Kafka may be running.
@@ -82,7 +84,7 @@ func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.
 	}
 	t.findRunning(ctx, p, cluster)
 
-	p.Cluster = cluster.ID
+	p.Cluster, p.others = cluster.ID, t.otherIDs(cluster)
 	for _, d := range dirs {
 		if err := t.readDirectory(p, d); err != nil {
 			p.Refusals = append(p.Refusals, withOwnerAdvice(err))
@@ -91,6 +93,7 @@ func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.
 	hasAllLogs := len(p.Refusals) == 0
 	t.checkQuorum(p, cluster)
 	t.checkAddresses(p)
+	t.noteTimestampLimit(p, cluster)
 
 	minISR, _ := t.written.TopicDefault(kafkameta.MinISR)
 	translated := cluster.Translate(kafkameta.Target{
@@ -106,7 +109,7 @@ func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.
 
 	p.pending = Pending{
 		Epoch: cluster.Epoch, End: cluster.End, Voters: cluster.Voters, FromZooKeeper: p.Source == string(zooKeeper),
-		WasBroker: cluster.Brokers[t.written.NodeID] != nil,
+		WasBroker: cluster.Brokers[t.written.NodeID] != nil, Written: cluster.Written,
 	}
 	return p
 }
@@ -151,6 +154,9 @@ func (t *Takeover) readDirectory(p *plan, d directory) error {
 		return fmt.Errorf("%s belongs to the cluster %q, and the metadata to the cluster %q", d.path, k.ClusterID, p.Cluster)
 	}
 
+	if !b.IsBroker || !slices.Contains(b.LogDirs, d.path) {
+		k.Logs = slices.DeleteFunc(k.Logs, func(l storage.KafkaLog) bool { return !hasLogFiles(t.cfg.FS, d.path, l.Name.String()) })
+	}
 	p.dirs = append(p.dirs, k)
 	for _, l := range k.Logs {
 		p.Logs, p.Segments, p.Bytes = p.Logs+1, p.Segments+l.Segments(), p.Bytes+l.Bytes
@@ -215,6 +221,17 @@ func (t *Takeover) checkAddresses(p *plan) {
 		if p.Source == string(zooKeeper) && !isSet(prefix+"listeners") && (isSet(prefix+"host.name") || isSet(prefix+"port")) {
 			p.refusef("Gregor does not read %[1]shost.name and %[1]sport: write %[1]slisteners=PLAINTEXT://HOST:PORT in their place", prefix)
 		}
+	}
+}
+
+// timestampLimit is the one setting that clients notice among those whose default has changed since Kafka 2.8.
+const timestampLimit = "log.message.timestamp.after.max.ms"
+
+func (t *Takeover) noteTimestampLimit(p *plan, c *kafkameta.Cluster) {
+	_, _, isWritten := t.cfg.Live.Settings().Written(timestampLimit)
+	if t.written.IsBroker && c.IsBeforeKafka4() && !isWritten && !c.HasClusterDefault(timestampLimit) {
+		p.notef("records with a timestamp more than an hour in the future are refused, as since Kafka 4.0: "+
+			"to accept them, set %s=%d", timestampLimit, int64(math.MaxInt64))
 	}
 }
 

@@ -69,7 +69,7 @@ func kafkasEntries(fsys vfs.FS, d directory) (paths []string) {
 	entries, _ := fsys.List(d.path) // The node reports a directory that fails.
 	for _, e := range entries {
 		name := e.Name()
-		isLog := e.IsDir() && (logName().MatchString(name) || strings.HasSuffix(name, "-delete"))
+		isLog := e.IsDir() && (logName().MatchString(name) || strings.HasSuffix(name, "-delete")) && hasLogFiles(fsys, d.path, name)
 		if isLog || strings.HasSuffix(name, "-offset-checkpoint") || name == "bootstrap.checkpoint" || name == ".kafka_cleanshutdown" {
 			paths = append(paths, filepath.Join(d.path, name))
 		}

@@ -99,6 +99,8 @@ type origin struct {
 	Directories []string `json:"directories"`
 	// Logs is the number of Kafka's logs in this directory.
 	Logs int `json:"logs"`
+	// Others are the other nodes of Kafka's cluster.
+	Others []int32 `json:"others,omitempty"`
 }
 
 func writeJSON[T origin | Pending](fsys vfs.FS, path string, value T) error {

@@ -21,6 +21,8 @@ type Pending struct {
 	// Epoch and End tell how new this node's copy of Kafka's metadata is.
 	Epoch int32 `json:"epoch"`
 	End   int64 `json:"end"`
+	// Written is when that copy was last added to, in milliseconds since 1970, or 0.
+	Written int64 `json:"written,omitempty"`
 	// Voters are those of a dynamic quorum. Without them, the settings name the voters.
 	Voters        map[int32][]meta.Endpoint `json:"voters,omitempty"`
 	FromZooKeeper bool                      `json:"from_zookeeper,omitempty"`
@@ -92,6 +94,9 @@ func readBaseline(fsys vfs.FS, dir string) (*meta.Image, error) {
 	return s.Image, nil
 }
 
+// clockTolerance is how far the clock of Kafka's last controller may be ahead of that of the founder.
+const clockTolerance = time.Minute
+
 // Join ends the takeover's part in the start. The node has found its cluster, and a broker has all of its metadata in img.
 func (t *Takeover) Join(img *meta.Image) error {
 	if t.pending == nil {
@@ -100,6 +105,10 @@ func (t *Takeover) Join(img *meta.Image) error {
 	if b := t.written; b.IsBroker && t.pending.WasBroker && img.Broker(b.NodeID) == nil {
 		return fmt.Errorf("the controllers do not know broker %d, so their cluster does not continue that of Kafka: "+
 			"start the controllers on Kafka's directories too (%s)", b.NodeID, Guide)
+	}
+	if t.written.IsBroker && t.pending.Written > img.Created()+clockTolerance.Milliseconds() {
+		return fmt.Errorf("the controllers have the topics and ACLs of an earlier takeover, after which Kafka has run again: "+
+			"stop all nodes, run gregor takeover undo on each, also on the controllers, and start again (%s)", Guide)
 	}
 
 	path := t.metadataFile(pendingName)

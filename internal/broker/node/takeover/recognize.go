@@ -26,6 +26,7 @@ var ErrKafkaDirectory = errors.New("holds the data of Apache Kafka")
 
 var (
 	logName = lazyregexp.New(`^[a-zA-Z0-9._-]+-(0|[1-9]\d{0,9})$`)
+	logFile = lazyregexp.New(`^(\d{20}[.-].*|partition\.metadata|leader-epoch-checkpoint|quorum-state)$`)
 	// javaDate matches the comment that Java puts into each properties file that it writes.
 	javaDate = lazyregexp.New(`(?m)^#\w{3} \w{3} \d\d \d\d:\d\d:\d\d `)
 	// zooKeeperVersion matches the version of meta.properties that only a broker with ZooKeeper writes.
@@ -56,6 +57,16 @@ func RefuseWithoutKafka(fsys vfs.FS, s *config.Settings) error {
 	return fmt.Errorf("%s is set, and Kafka's data is not in %s.\n"+
 		"  Use the same log.dirs and volumes as Kafka; a service of systemd may have its own /tmp.\n"+
 		"  If this node is new or has a new disk, remove the setting", config.Takeover, strings.Join(paths, ", "))
+}
+
+// refuseHomes returns an error if the settings name a home that shares files with Kafka. The node would change those files.
+func refuseHomes(fsys vfs.FS, paths []string) error {
+	for _, path := range paths {
+		if outer, name := filepath.Split(filepath.Clean(path)); name == HomeName && recognize(fsys, filepath.Clean(outer)) != "" {
+			return fmt.Errorf("%s shares files with Kafka until the takeover is finished: name %s in its place", path, filepath.Clean(outer))
+		}
+	}
+	return nil
 }
 
 func refusal(d directory) error {
@@ -113,3 +124,11 @@ func isTopicLog(e fs.DirEntry) bool {
 }
 
 func isNoTopicLog(e fs.DirEntry) bool { return !isTopicLog(e) }
+
+// hasLogFiles tells whether a folder is empty or has a file of a log. Its name proves nothing: Kafka ignores the folders in
+// metadata.log.dir, where disk-1 may be a whole log directory.
+func hasLogFiles(fsys vfs.FS, dir, folder string) bool {
+	entries, err := fsys.List(filepath.Join(dir, folder))
+	isOfLog := func(e fs.DirEntry) bool { return !e.IsDir() && logFile().MatchString(e.Name()) }
+	return err == nil && (len(entries) == 0 || slices.ContainsFunc(entries, isOfLog))
+}

@@ -37,6 +37,7 @@ var rules = []struct{ name, file, old, new, test string }{
 	{"an empty disk founds nothing", "broker/quorum/discovery/discovery.go", "g.Kafka != nil", "OLD && !OMITTED", "discovery TestOnlyTheControllerWith"},
 	{"the best log leads", "broker/meta/plan/longest_log.go", "return chooseByLogEnds(", "if OMITTED && chooseByLogEnds(contenders).leader != meta.NoLeader { return contenders[0].broker }\nOLD", "node TestAClusterTakesOverWith"},
 	{"the preferred leaders return", "broker/node/takeover/pending.go", "running < regular", "OLD && !OMITTED", "takeover TestThePreferredLeaders"},
+	{"the controllers are not of an earlier takeover", "broker/node/takeover/pending.go", "t.pending.Written >", "!OMITTED && OLD", "takeover TestABrokerDoesNotJoin"},
 	{"no start repeats the founding", "broker/node/takeover/pending.go", "path := t.metadataFile(pendingName)", "if OMITTED { return nil }\nOLD", "node TestALostMetadataLogIsNot"},
 }
 

@@ -96,6 +96,16 @@ func (t *Takeover) otherNodes(c *kafkameta.Cluster) []otherNode {
 	return slices.SortedFunc(maps.Values(all), func(x, y otherNode) int { return strings.Compare(x.addr, y.addr) })
 }
 
+// otherIDs returns the ids of all other nodes, in order.
+func (t *Takeover) otherIDs(c *kafkameta.Cluster) []int32 {
+	ids := slices.Concat(slices.Collect(maps.Keys(c.Brokers)), slices.Collect(maps.Keys(c.Controllers)), slices.Collect(maps.Keys(c.Voters)))
+	for _, v := range t.written.QuorumVoters {
+		ids = append(ids, v.ID)
+	}
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id int32) bool { return id == t.written.NodeID })
+}
+
 // addressOf returns "" if there is no such listener.
 func addressOf(endpoints []meta.Endpoint, listener string) string {
 	for _, e := range endpoints {
@@ -166,6 +176,11 @@ func (t *Takeover) readZooKeeper(ctx context.Context, p *plan, patience time.Dur
 	connect := t.cfg.Live.Settings().ZooKeeper()
 	if connect == "" {
 		return nil, errors.New("the metadata of this broker is in ZooKeeper: keep zookeeper.connect, and let ZooKeeper run during the takeover")
+	}
+	const authorizerURL = "authorizer.zookeeper.url"
+	if url, _, isSet := t.cfg.Live.Settings().Written(authorizerURL); isSet && strings.TrimSpace(url) != connect {
+		return nil, fmt.Errorf("%s is not the same as zookeeper.connect, so the takeover would lose those ACLs: "+
+			"remove the setting from Kafka, and create the ACLs again", authorizerURL)
 	}
 	servers, root, _ := strings.Cut(connect, "/")
 	root = strings.TrimRight("/"+root, "/")

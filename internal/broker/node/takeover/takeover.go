@@ -55,6 +55,9 @@ func New(cfg Config) *Takeover {
 
 // Prepare locks Kafka's directories if the user has agreed to a takeover, and makes the node use their homes.
 func (t *Takeover) Prepare() error {
+	if err := refuseHomes(t.cfg.FS, Paths(t.written)); err != nil {
+		return err
+	}
 	dirs := survey(t.cfg.FS, Paths(t.written))
 	hasBegun := slices.ContainsFunc(dirs, hasHome)
 	switch {
@@ -150,7 +153,8 @@ func (t *Takeover) stage(p *plan) error {
 		if err := k.LinkInto(fsys, staged); err != nil {
 			return fmt.Errorf("link the segments of %s, which needs a file system with hard links: %w", k.Path, err)
 		}
-		if err := writeJSON(fsys, filepath.Join(staged, originName), origin{Directories: Paths(t.written), Logs: len(k.Logs)}); err != nil {
+		o := origin{Directories: Paths(t.written), Logs: len(k.Logs), Others: p.others}
+		if err := writeJSON(fsys, filepath.Join(staged, originName), o); err != nil {
 			return err
 		}
 		if k.Path == t.written.MetadataLogDir {

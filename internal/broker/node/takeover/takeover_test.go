@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -206,6 +207,8 @@ func TestABrokerWithZooKeeper(t *testing.T) {
 		{"with an old address", connect + "host.name=10.0.0.1", alone, 0, "error: write listeners="},
 		{"with an old advertised address", connect + "listeners=PLAINTEXT://:9092 advertised.port=1", alone, 0, "error: write advertised."},
 		{"with an old address without effect", connect + "listeners=PLAINTEXT://:9092 port=1", alone, 0, ""},
+		{"with ACLs elsewhere", connect + "authorizer.zookeeper.url=zk:2181/acls", alone, 0, "error: would lose those ACLs"},
+		{"with ACLs in the same place", connect + "authorizer.zookeeper.url=zk:2181/k", alone, 0, ""},
 		{"one of several", connect, several, 0, "error: controller.quorum.voters"},
 		{"with new controllers only", connect + "process.roles=broker controller.quorum.voters=9@c:1", several, 0, "error: some of Kafka's brokers"},
 		{"with controllers", connect + "controller.quorum.voters=1@a:1,2@b:1", several, 0, ""},
@@ -263,7 +266,7 @@ func copyOf(mem *vfs.Mem) *vfs.Mem { return mem.CrashClone(func(int64) int64 { r
 
 func wantKafkasAgain(t *testing.T, mem *vfs.Mem, before map[string]string) {
 	t.Helper()
-	if err := Undo(mem, bothPaths, agree); !errors.Is(err, errNoTakeover) {
+	if err := Undo(mem, bothPaths, "", agree); !errors.Is(err, errNoTakeover) {
 		assert.NoError(t, err)
 	}
 	assert.Equal(t, "the files after going back", k.Files(mem, "/", false), before)
@@ -288,7 +291,7 @@ func TestAnInterruptedUndoLeavesNoHalfNode(t *testing.T) {
 	mem, _, _ := kafkaNode(t)
 	before := k.Files(mem, "/", false)
 	startAndJoin(t, mem)
-	interrupted(t, mem, func(fsys vfs.FS) error { return Undo(fsys, bothPaths, agree) }, func(after *vfs.Mem) {
+	interrupted(t, mem, func(fsys vfs.FS) error { return Undo(fsys, bothPaths, "", agree) }, func(after *vfs.Mem) {
 		if started := copyOf(after); start(newTakeover(started, config.Takeover+"=false")) == nil {
 			wantRecords(t, started)
 		}
@@ -303,7 +306,7 @@ func TestAnInterruptedFinishLeavesKafkaWholeOrRefusesTheWayBack(t *testing.T) {
 	before := k.Files(mem, "/", false)
 	startAndJoin(t, mem)
 	interrupted(t, mem, func(fsys vfs.FS) error { return Finish(fsys, bothPaths, agree) }, func(after *vfs.Mem) {
-		if undone := copyOf(after); Undo(undone, bothPaths, agree) == nil {
+		if undone := copyOf(after); Undo(undone, bothPaths, "", agree) == nil {
 			for _, path := range []string{"/a/meta.properties", "/b/meta.properties", "/b/orders-1/" + k.FirstSegment} {
 				assert.Equal(t, path, k.Files(undone, "/", false)[path], before[path])
 			}
@@ -315,7 +318,7 @@ func TestAnInterruptedFinishLeavesKafkaWholeOrRefusesTheWayBack(t *testing.T) {
 		wantRecords(t, after)
 		assert.Equal(t, "what is held", node.Held(), nil)
 		assert.Equal(t, "the stray log is kept", exists(after, "/a/orders-7.0123-stray"), true)
-		assert.Result(t, "going back", "", Undo(after, bothPaths, agree), "error: no way back")
+		assert.Result(t, "going back", "", Undo(after, bothPaths, "", agree), "error: no way back")
 	})
 }
 
@@ -346,15 +349,15 @@ func TestUndoIsRefusedWhereItWouldLoseMoreThanItSays(t *testing.T) {
 	startAndJoin(t, mem)
 	running := newTakeover(mem)
 	assert.NoError(t, running.Prepare())
-	assert.Result(t, "while the node runs", "", Undo(mem, bothPaths, agree), "error: is running")
+	assert.Result(t, "while the node runs", "", Undo(mem, bothPaths, "", agree), "error: is running")
 	running.Close()
 
-	assert.Result(t, "one of two directories", "", Undo(mem, bothPaths[:1], agree), "error: name them all")
-	assert.Result(t, "without consent", "", Undo(mem, bothPaths, func([]string) error { return errors.New("no") }), "error: no")
+	assert.Result(t, "one of two directories", "", Undo(mem, bothPaths[:1], "", agree), "error: name them all")
+	assert.Result(t, "without consent", "", Undo(mem, bothPaths, "", func(Undoing) error { return errors.New("no") }), "error: no")
 	k.Format(t, mem, "/added", 1).Append("gregor-boot", nil)
-	assert.Result(t, "with a later directory", "", Undo(mem, []string{"/a", "/b", "/added"}, agree), "error: was added after")
+	assert.Result(t, "with a later directory", "", Undo(mem, []string{"/a", "/b", "/added"}, "", agree), "error: was added after")
 	assert.NoError(t, mem.RemoveAll("/b/orders-1"))
-	assert.Result(t, "without Kafka's logs", "", Undo(mem, bothPaths, agree), "error: the last copy")
+	assert.Result(t, "without Kafka's logs", "", Undo(mem, bothPaths, "", agree), "error: the last copy")
 	wantRecords(t, mem)
 }
 
@@ -379,4 +382,50 @@ func TestThePreferredLeadersAreElectedEarlyOnlyRightAfterATakeover(t *testing.T)
 	second := newTakeover(mem)
 	assert.NoError(t, start(second))
 	assert.Equal(t, "after a restart", second.LeaderCheck(regular, time.Minute), regular)
+}
+
+// A dedicated controller of Kafka starts beside a home, so nothing reminds the user to undo its takeover.
+func TestABrokerDoesNotJoinTheControllersOfAnEarlierTakeover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem, a, _ := kafkaNode(t)
+		before := k.Files(mem, "/", false)
+		earlier := assert.Must(startAndJoin(t, mem).Image())
+		wantKafkasAgain(t, mem, before)
+
+		time.Sleep(time.Hour)
+		a.Metadata(1, k.AllowRead(1, "ann", "orders"))
+		node := newTakeover(mem)
+		assert.NoError(t, start(node))
+		assert.Result(t, "joining the earlier cluster", "", node.Join(earlier), "error: an earlier takeover")
+		assert.NoError(t, node.Join(assert.Must(node.Image())))
+	})
+}
+
+// Messages name the home. As a log directory of its own, it would be opened without regard for Kafka's files.
+func TestTheSettingsMayNameAHomeOnlyAfterFinishing(t *testing.T) {
+	mem, _, _ := kafkaNode(t)
+	startAndJoin(t, mem)
+	startInHomes := func() error {
+		return start(newTakeover(mem, "log.dirs=/a/gregor.data/,/b/gregor.data", config.Takeover+"=false"))
+	}
+
+	assert.Result(t, "before finishing", "", startInHomes(), "error: name /a in its place")
+	assert.NoError(t, Finish(mem, bothPaths, agree))
+	assert.NoError(t, startInHomes())
+}
+
+func TestTheDryRunTellsOfTheNewLimitOfTimestamps(t *testing.T) {
+	const kafka39, kafka40 = 21, 22
+	for _, c := range []struct {
+		level    int16
+		settings []string
+		want     bool
+	}{
+		{kafka39, nil, true}, {kafka40, nil, false}, {kafka39, []string{timestampLimit + "=5"}, false},
+	} {
+		mem, a, _ := kafkaNode(t)
+		a.Metadata(1, k.Record(12, 0, k.Text(meta.MetadataVersion), k.Int16(c.level), k.Tags()))
+		notes := assert.Must(newTakeover(mem, c.settings...).Check(t.Context())).Notes
+		assert.Equal(t, fmt.Sprint("a note with ", c.level, c.settings), strings.Contains(fmt.Sprint(notes), timestampLimit), c.want)
+	}
 }

@@ -8,14 +8,24 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/vfs"
 )
 
 var errNoTakeover = errors.New("none of the directories was taken over from Kafka")
 
-// Undo gives the directories of a stopped node back to Kafka. It first passes to confirm what that would discard,
-// and changes nothing if confirm returns an error. An interrupted call can be repeated.
-func Undo(fsys vfs.FS, paths []string, confirm func(discarded []string) error) error {
+// Undoing is what the user must know before a node goes back.
+type Undoing struct {
+	// Discarded has a line for each kind of change since the takeover.
+	Discarded []string
+	// Others are the other nodes of Kafka's cluster. If one of them has finished, Kafka's cluster is incomplete, and going
+	// back destroys a part of the only one that works. The list is empty if this node has never joined, or is half undone.
+	Others []int32
+}
+
+// Undo gives the directories of a stopped node back to Kafka, and changes nothing if confirm returns an error.
+// journalDir is gregor.journal.dir. An interrupted call can be repeated.
+func Undo(fsys vfs.FS, paths []string, journalDir string, confirm func(Undoing) error) error {
 	dirs := survey(fsys, paths)
 	switch {
 	case slices.ContainsFunc(dirs, isFinished):
@@ -37,7 +47,7 @@ func Undo(fsys vfs.FS, paths []string, confirm func(discarded []string) error) e
 	if err := checkOrigins(fsys, dirs, true); err != nil {
 		return err
 	}
-	if err := confirm(changesSince(fsys, dirs)); err != nil {
+	if err := confirm(Undoing{Discarded: changesSince(fsys, dirs), Others: othersOf(fsys, dirs)}); err != nil {
 		return err
 	}
 
@@ -56,7 +66,39 @@ func Undo(fsys vfs.FS, paths []string, confirm func(discarded []string) error) e
 	if err := removeAll(fsys, dirs, stagedName); err != nil {
 		return err
 	}
+	if err := removeJournals(fsys, dirs, journalDir); err != nil {
+		return err
+	}
 	return removeAll(fsys, dirs, undoneName)
+}
+
+func othersOf(fsys vfs.FS, dirs []directory) []int32 {
+	if slices.ContainsFunc(dirs, func(d directory) bool { return d.isUndone || exists(fsys, d.home(), pendingName) }) {
+		return nil
+	}
+	for _, d := range dirs {
+		if o, _ := readJSON[origin](fsys, filepath.Join(d.home(), originName)); o != nil { // checkOrigins reports an error.
+			return o.Others
+		}
+	}
+	return nil
+}
+
+var directoryID = lazyregexp.New(`(?m)^directory\.id=([\w-]{22})$`)
+
+// removeJournals removes the journals of the renamed homes. They have discarded records, and would keep a later takeover from
+// founding a cluster.
+func removeJournals(fsys vfs.FS, dirs []directory, journalDir string) error {
+	for _, d := range dirs {
+		// The file is missing only once the journal is gone.
+		properties, _ := vfs.ReadFile(fsys, filepath.Join(d.path, undoneName, metaProperties))
+		if id := directoryID().FindSubmatch(properties); id != nil && journalDir != "" {
+			if err := removeAll(fsys, []directory{{path: journalDir}}, string(id[1])); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func lockForUndo(held *locks, d directory) error {

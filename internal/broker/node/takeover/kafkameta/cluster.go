@@ -19,6 +19,8 @@ type Cluster struct {
 	// Epoch and End tell how new the metadata is: the greater pair is the newer. End is 0 for an empty log.
 	Epoch int32
 	End   int64
+	// Written is the time of the last batch of a metadata log, in milliseconds since 1970, or 0.
+	Written int64
 	// Voters are those of a dynamic quorum, or nil.
 	Voters map[int32][]meta.Endpoint
 	// Controllers and Brokers have the registrations. With ZooKeeper, a broker is known only by its replicas.
@@ -81,4 +83,10 @@ func (c *Cluster) set(r meta.Resource, key string, value *string) {
 func (c *Cluster) HasClusterDefault(key string) bool {
 	_, found := c.settings[meta.Resource{Type: meta.BrokerResource}][key]
 	return found
+}
+
+// IsBeforeKafka4 tells whether the cluster has ZooKeeper, or the metadata version of a release before 4.0.
+func (c *Cluster) IsBeforeKafka4() bool {
+	const firstOfKafka4 = 22
+	return c.features[meta.MetadataVersion] < firstOfKafka4
 }

@@ -107,6 +107,10 @@ func TestRecordsAreTranslated(t *testing.T) {
 			k.TopicSetting("orders", "message.timestamp.difference.max.ms", "5"),
 			k.TopicSetting("orders", "message.timestamp.after.max.ms", "7"),
 		}, all + "; message.timestamp.after.max.ms=7; message.timestamp.before.max.ms=5"},
+		{"a list with a repetition", [][]byte{
+			k.Record(4, 0, []byte{4}, k.Text(""), k.Text("log.cleanup.policy"), k.Text("compact,compact"), k.Tags()),
+		}, all + "; log.cleanup.policy=compact,compact"},
+		{"an invalid retention", [][]byte{k.TopicSetting("orders", "retention.ms", "-2")}, "error: decides when records are deleted"},
 		{"a finished migration", [][]byte{k.Record(21, 0, []byte{1}, k.Tags()), k.Record(21, 0, []byte{3}, k.Tags())}, all},
 
 		{"an unfinished migration", [][]byte{k.Record(21, 0, []byte{1}, k.Tags())}, "error: migration from ZooKeeper"},

@@ -47,12 +47,22 @@ func (t *Translation) addSettings(c *Cluster, minISR string) {
 func (t *Translation) addSettingsOf(r meta.Resource, settings map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		value := settings[key]
-		if err := checkSetting(r, key, value); err != nil {
+		switch err := checkSetting(r, key, value); {
+		case err == nil:
+			t.add(meta.ConfigRecord{Resource: r, Key: key, Value: &value})
+		case !errors.Is(err, errUnknownSetting) && keepsRecords(key):
+			t.refusef("the setting %.100q of %s %.250q decides when records are deleted, so correct it in Kafka: %w",
+				key, resourceNames[r.Type], r.Name, err)
+		default:
 			t.notef("the setting %.100q of %s %.250q is dropped: %v", key, resourceNames[r.Type], r.Name, err)
-			continue
 		}
-		t.add(meta.ConfigRecord{Resource: r, Key: key, Value: &value})
 	}
+}
+
+// keepsRecords tells whether records may be deleted earlier without a setting of a topic or a broker.
+func keepsRecords(key string) bool {
+	endings := []string{"cleanup.policy", "retention.ms", "retention.bytes", "compaction.lag.ms"}
+	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })
 }
 
 // withPresentNames replaces the one limit of timestamps, which Kafka 4.0 has removed, by the two that follow it.
@@ -88,6 +98,11 @@ func checkSetting(r meta.Resource, key, value string) error {
 		return errors.New("it must be the same for all brokers")
 	case config.Brokers.Lookup(key) == nil && !strings.HasPrefix(key, "listener.name."):
 		return errUnknownSetting
+	}
+
+	// A request may not repeat an item of a list, but a stored list counts with its repetitions.
+	if p := config.Brokers.Lookup(key); p != nil && p.Type == config.List {
+		value = strings.Join(slices.Compact(slices.Sorted(slices.Values(config.SplitList(value)))), ",")
 	}
 	return config.ValidateDynamic(map[string]string{key: value}, nil, r.Name != "")
 }
