@@ -150,7 +150,9 @@ func (t *Takeover) stage(p *plan) error {
 		if err := t.makeFolder(staged); err != nil {
 			return err
 		}
-		if err := k.LinkInto(fsys, staged); err != nil {
+		if err := k.LinkInto(fsys, staged); vfs.IsNoSpace(err) {
+			return fmt.Errorf("the disk of %s is full: %w", k.Path, err)
+		} else if err != nil {
 			return fmt.Errorf("link the segments of %s, which needs a file system with hard links: %w", k.Path, err)
 		}
 		o := origin{Directories: Paths(t.written), Logs: len(k.Logs), Others: p.others}

@@ -129,6 +129,16 @@ func TestAFileSystemWithoutHardLinksIsLeftAsItWas(t *testing.T) {
 	assert.Equal(t, "the files", k.Files(mem, "/", true), before)
 }
 
+func TestAFullDiskIsNotBlamedOnHardLinks(t *testing.T) {
+	mem, _, _ := kafkaNode(t)
+	before := k.Files(mem, "/", true)
+	faulty := vfs.NewFaulty(mem)
+	faulty.Add(vfs.Rule{Ops: vfs.OpCreate, Path: "/b/*/*/" + k.FirstSegment, Err: syscall.ENOSPC})
+
+	assert.Result(t, "the start", "", start(newTakeover(faulty)), "error: /b is full")
+	assert.Equal(t, "the files", k.Files(mem, "/", true), before)
+}
+
 func TestTheDryRunOfAnotherUserFails(t *testing.T) {
 	mem, _, b := kafkaNode(t)
 	b.Append("recovery-point-offset-checkpoint", []byte("0\n0\n"))

@@ -175,7 +175,11 @@ func (m *Discovery) Run(ctx context.Context) (Outcome, error) {
 func (m *Discovery) round(ctx context.Context) (heard map[string]Handshake, missing map[string]error) {
 	var addrs []string
 	for _, s := range m.cfg.StaticVoters {
-		addrs = append(addrs, s.Addr) // this node's own too, in case another node uses it
+		// A node also asks its own address, in case another node uses it. The only voter of a takeover does not, because
+		// it need not be a super user, and would refuse itself.
+		if m.cfg.Takeover == nil || len(m.cfg.StaticVoters) > 1 || s.ID != m.cfg.Node {
+			addrs = append(addrs, s.Addr)
+		}
 	}
 	if t := m.cfg.Takeover; t != nil {
 		for _, v := range t.Voters {

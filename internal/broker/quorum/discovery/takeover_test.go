@@ -3,6 +3,7 @@
 package discovery
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -56,4 +57,19 @@ func TestOnlyTheControllerWithTheNewestMetadataOfKafkaFounds(t *testing.T) {
 		}
 		assert.Equal(t, "the founders if "+c.name, founders, c.want)
 	}
+}
+
+// A single voter with an authorizer need not be a super user, and would refuse its own handshake.
+func TestASingleVoterFoundsWithoutAskingItself(t *testing.T) {
+	t.Parallel()
+	voters := []StaticVoter{{ID: 1, Addr: "localhost:9093"}}
+	found := func() (Outcome, error) { return Outcome{Voters: []quorum.Voter{{ID: 1}}}, nil }
+	_, err := New(Config{
+		Node: 1, Directory: meta.UUID{1}, Cluster: "c", StaticVoters: voters,
+		Takeover: &Takeover{Log: KafkaLog{1, 10}, Voters: voters, NeedsMajority: true, Found: found},
+		Handshake: func(context.Context, string, Handshake) (Handshake, error) {
+			return Handshake{Node: 1, Refusal: "it needs a place in super.users"}, nil
+		},
+	}).Run(t.Context())
+	assert.NoError(t, err)
 }
