@@ -98,7 +98,8 @@ func (t *Takeover) otherNodes(c *kafkameta.Cluster) []otherNode {
 
 // otherIDs returns the ids of all other nodes, in order.
 func (t *Takeover) otherIDs(c *kafkameta.Cluster) []int32 {
-	ids := slices.Concat(slices.Collect(maps.Keys(c.Brokers)), slices.Collect(maps.Keys(c.Controllers)), slices.Collect(maps.Keys(c.Voters)))
+	ids := slices.Collect(maps.Keys(c.Brokers))
+	ids = slices.AppendSeq(slices.AppendSeq(ids, maps.Keys(c.Controllers)), maps.Keys(c.Voters))
 	for _, v := range t.written.QuorumVoters {
 		ids = append(ids, v.ID)
 	}

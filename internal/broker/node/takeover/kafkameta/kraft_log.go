@@ -97,7 +97,8 @@ func (r *logReader) readSegment(path string, isLast bool) error {
 		case v.BaseOffset() != r.End || v.LeaderEpoch() < r.Epoch:
 			return fmt.Errorf("it does not continue the log, which ends at offset %d in epoch %d", r.End, r.Epoch)
 		}
-		r.End, r.Epoch, r.Written = v.NextOffset(), v.LeaderEpoch(), v.MaxTimestamp()
+		r.End, r.Epoch = v.NextOffset(), v.LeaderEpoch()
+		r.Written = v.MaxTimestamp()
 		r.fromLog++
 		return r.apply(v)
 	})
