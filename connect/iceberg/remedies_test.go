@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/connect"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
@@ -35,9 +36,11 @@ func priceField(scale int) string {
 
 // remedy is one way out of an error. TRANSFORM in its settings stands for the transform that the error names.
 type remedy struct {
-	// records have the form KEY=VALUE, and the last one stops the sink.
+	// records have the form KEY=VALUE, and one of them stops the sink.
 	records []string
 	config  string
+	// earlier has the settings with which a sink has written the first record, if it is not empty.
+	earlier string
 	// advice is a part of the error, and settings are what a reader makes of it.
 	advice, settings string
 	// trimmed is the number of records that are deleted from the topic before the remedy.
@@ -67,7 +70,25 @@ func remedies() map[string]remedy {
 	keys := []string{
 		typed(`{"id":1}`, id) + "=" + typed(`{"n":"a"}`, text), typed(`{"nr":1}`, field("nr", "int32")) + "=" + typed(`{"n":"b"}`, text),
 	}
+	clock := `{"field":"t","type":"int64","name":"io.debezium.time.MicroTime"}`
+	times := []string{"=" + typed(`{"t":1}`, clock), "=" + typed(`{"t":86400000000}`, clock)}
+	event := func(op, n string) string {
+		return typed(`{"id":1}`, id) + "=" + typed(`{"op":"`+op+`","after":{"n":"`+n+`"}}`,
+			field("op", "string"), structField("source", id), structField("after", text))
+	}
 	return map[string]remedy{
+		"the end of a day": {records: times,
+			advice: "(table.name.format) with time.type=long", settings: "table.name.format=long time.type=long",
+			table: "long", rows: "1 86400000000"},
+		"a time in microseconds": {records: []string{`={"t":1700000000000001}`}, config: plain + "partition.by=day partition.field=t",
+			advice: "set json.timestamp.unit", settings: "json.timestamp.unit=microseconds", rows: "1700000000000001"},
+		"the placeholder": {records: []string{event("c", "a"), event("u", "__debezium_unavailable_value"), event("u", "b")}, config: upserts,
+			advice: "skip this record (errors.tolerance=all) and update the row again", settings: "errors.tolerance=all", rows: "b:1"},
+		"an unknown operation": {records: []string{event("c", "a"), event("x", "x"), event("u", "b")}, config: upserts,
+			advice: "skip such events with errors.tolerance=all", settings: "errors.tolerance=all", rows: "b:1"},
+		"another key converter": {records: []string{keys[0], typed(`{"id":1}`, id) + "=" + typed(`{"n":"b"}`, text)},
+			config: "mode=upsert key.converter=StringConverter", earlier: upserts,
+			advice: "or with key.converter", settings: "key.converter=JsonConverter", rows: "b:1"},
 		"another type": {records: plainTypes, config: plain,
 			advice: "rename the top-level field", settings: transform + "renames=n:m", rows: "1 two"},
 		"another type, with overflow": {records: plainTypes, config: plain,
@@ -117,16 +138,28 @@ func TestTheRemediesThatErrorsAdviseWork(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			topic := strings.NewReplacer(" ", "_", ",", "").Replace(name)
 			c.broker.Topic(topic, 1)
-			for _, record := range r.records {
+			config := c.config("name=" + topic + " topics=" + topic + " value.converter=JsonConverter " + r.config)
+			with := func(settings string) connect.Config {
+				changed := maps.Clone(config)
+				maps.Copy(changed, configOf(settings))
+				return changed
+			}
+
+			for i, record := range r.records {
 				key, value, _ := strings.Cut(record, "=")
 				produced := &kgo.Record{Topic: topic, Value: []byte(value)}
 				if key != "" {
 					produced.Key = []byte(key)
 				}
 				assert.NoError(t, producer.ProduceSync(t.Context(), produced).FirstErr())
+
+				if i == 0 && r.earlier != "" {
+					earlier := c.Start(with(r.earlier))
+					await.True(t, "the first row", func() bool { return rowsOf(t, c.warehouse, topic) != "" })
+					earlier.Stop()
+				}
 			}
 
-			config := c.config("name=" + topic + " topics=" + topic + " value.converter=JsonConverter " + r.config)
 			failed := c.Start(config)
 			await.True(t, "a failure", func() bool { return failed.Err() != nil })
 			failure := failed.Err().Error()
@@ -141,9 +174,7 @@ func TestTheRemediesThatErrorsAdviseWork(t *testing.T) {
 			if named := namedTransform.FindStringSubmatch(failure); named != nil {
 				r.settings = strings.Replace(r.settings, "TRANSFORM", named[1], 1)
 			}
-			config = maps.Clone(config)
-			maps.Copy(config, configOf(r.settings))
-			remedied := c.Start(config)
+			remedied := c.Start(with(r.settings))
 			defer remedied.Stop()
 			await.Until(t, "the rows "+r.rows, func() (bool, string) {
 				assert.NoError(t, remedied.Err())

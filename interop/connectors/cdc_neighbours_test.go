@@ -6,8 +6,10 @@ package connectors
 
 import (
 	"fmt"
+	"slices"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 	"gregor/interop/fixture"
 )
 
@@ -41,6 +43,26 @@ func cdcSharedTopic(s cdcServer) {
 	c.wantFailure("share the topic shop.public.__")
 	c.start(cdcNew, cdcOwnName).want("_u9867_u5ba2 c null {id:1}")
 	c.start().wantWarning("share the topic", "shop.public.__")
+}
+
+// cdcDottedNames follows both remedies for two tables whose names differ only in the place of a dot.
+func cdcDottedNames(s cdcServer) {
+	s.sql(`CREATE SCHEMA a`, `CREATE SCHEMA "a.b"`, `CREATE TABLE a."b.c" (id int PRIMARY KEY)`, `CREATE TABLE "a.b".c (id int PRIMARY KEY)`,
+		`INSERT INTO a."b.c" VALUES (1)`, `INSERT INTO "a.b".c VALUES (2)`)
+	wantTopics := func(c *cdcTask, want ...string) {
+		var got []string
+		for _, r := range c.next(len(want)) {
+			got = append(got, r.Topic)
+		}
+		assert.Equal(s.T, "the topics", slices.Sorted(slices.Values(got)), want)
+		c.stop()
+	}
+	const once = "snapshot.mode=initial_only" // The connectors then need no slots.
+
+	s.newTask().start(cdcNew, once).wantFailure("another connector and another topic.prefix", "another topic.delimiter")
+	wantTopics(s.newTask().start(cdcNew, once, "topic.delimiter=-"), "shop-a-b.c", "shop-a.b-c")
+	wantTopics(s.newTask().start(cdcNew, once, "schema.include.list=a"), "shop.a.b.c")
+	wantTopics(s.newTask().start(cdcNew, once, "schema.exclude.list=a", "topic.prefix=other"), "other.a.b.c")
 }
 
 func cdcSharedPublication(s cdcServer) {

@@ -47,7 +47,7 @@ var cdcTraps = map[string]func(cdcServer){
 	"partitions": cdcPartitions, "truncate": cdcTruncate, "lost slot": cdcLostSlot, "invalidated slot": cdcInvalidatedSlot,
 	"young publication": cdcYoungPublication, "table added later": cdcTableAddedLater, "interrupted snapshot": cdcInterruptedSnapshot,
 	"rewritten table": cdcRewrittenTable, "other plugin": cdcOtherPlugin, "slot in use": cdcSlotInUse, "bad rows": cdcBadRows,
-	"snapshot options": cdcSnapshotOptions, "shutdown": cdcShutdown, "swapped tables": cdcSwappedTables,
+	"snapshot options": cdcSnapshotOptions, "shutdown": cdcShutdown, "swapped tables": cdcSwappedTables, "dotted names": cdcDottedNames,
 	"Debezium's forms": cdcDebeziumForms, "copy anew": cdcCopyAnew, "renamed key": cdcRenamedKey, "shared topic": cdcSharedTopic,
 	"shared publication": cdcSharedPublication, "updates stay possible": cdcUpdatesStayPossible, "paused shutdown": cdcPausedShutdown,
 	"timeouts": cdcTimeouts, "signals": cdcSignals, "early writer": cdcEarlyWriter, "invisible commit": cdcInvisibleCommit,
@@ -353,6 +353,8 @@ func cdcOtherPlugin(s cdcServer) {
 	c.start().wantFailure(step)
 	s.sql(step)
 	c.start("slot.name=debezium_pgoutput", "snapshot.mode=no_data").want("items c null {id:1,n:0}")
+	s.sql("SELECT pg_drop_replication_slot('debezium')", "INSERT INTO items VALUES (2)")
+	c.want("items c null {id:2,n:0}")
 }
 
 func cdcSlotInUse(s cdcServer) {
@@ -376,6 +378,11 @@ func cdcBadRows(s cdcServer) {
 	c.wantFailure("public.items.a", "several dimensions")
 	c.Tolerant = true
 	c.start().want("items c null {id:2,n:0,a:[1]}")
+
+	c.Tolerant = false
+	s.sql("INSERT INTO items VALUES (3, 0, '{{1,2},{3,4}}')")
+	c.start().wantFailure("column.exclude.list")
+	c.start("column.exclude.list=public.items.a").want("items c null {id:3,n:0}")
 }
 
 func cdcSnapshotOptions(s cdcServer) {

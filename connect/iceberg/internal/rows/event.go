@@ -55,7 +55,7 @@ func (m *Mapper) eventOf(value connect.Data) (event, error) {
 	case code == "t":
 		e.op = Truncate
 	case code != "c" && code != "r" && code != "u":
-		return e, fmt.Errorf("the change event has the unknown operation %.20q; drop such events with the transform Filter", code)
+		return e, fmt.Errorf("the change event has the unknown operation %.20q; skip such events with errors.tolerance=all", code)
 	case after.Value == nil:
 		return e, errors.New("the change event has no row in its field after; make the source send whole rows")
 	default:

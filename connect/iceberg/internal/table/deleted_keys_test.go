@@ -93,6 +93,25 @@ func TestDeletedKeysAreForgottenWhileDeletesGoOn(t *testing.T) {
 	assert.Equal(t, "rows", l.items(), "0=newer")
 }
 
+func TestARestoredListOfDeletedKeysLetsTheWriterContinue(t *testing.T) {
+	l := newLake(t)
+	k := l.startOnTwo(l.options(byID))
+	assert.NoError(t, k.deleteInSecond(l, 7))
+	k.save()
+	file := l.keyListFiles()[0]
+	var intact []byte
+	l.store.Change(file, func(b []byte) []byte {
+		intact = slices.Clone(b)
+		return b[:len(b)-listEntryBytes]
+	})
+
+	_, err := Open(l.ctx, l.options(byID))
+	wantError(t, "Open", err, ErrUnsupported, "restore that file")
+	l.store.Change(file, func([]byte) []byte { return intact })
+	l.startOnTwo(l.options(byID)).put(1, "a").save()
+	assert.Equal(t, "rows", l.items(), "1=a")
+}
+
 func TestALostListOfDeletedKeysStopsTheWriter(t *testing.T) {
 	for name, damage := range map[string]func([]byte) []byte{
 		"missing":   func([]byte) []byte { return nil },

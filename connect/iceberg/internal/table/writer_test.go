@@ -349,12 +349,21 @@ func TestTablesThatCannotBeWrittenAreRefused(t *testing.T) {
 	} {
 		l := newLake(t)
 		k := l.start(l.options(byID)).put(1, "a").save().put(2, "b").save().put(3, "c")
+		intact := assert.Must(l.load().Metadata.Encode())
 		l.rewrite(c.edit)
 
 		_, err := Open(l.ctx, l.options(byID))
 		wantError(t, "Open", err, c.want, c.words)
 		wantError(t, "Commit", k.Commit(l.ctx), c.want, c.words)
 		wantError(t, "a later call", k.Skip(l.ctx, k.origin()), c.want, c.words)
+
+		// The errors advise restoring the property or the current snapshot.
+		if c.words == `format version "3"` || c.words == "cannot be moved" { // Such a table cannot even be loaded.
+			continue
+		}
+		l.rewrite(func(m *metadata.Metadata) { *m = *assert.Must(metadata.Parse(intact)) })
+		l.start(l.options(byID)).put(3, "c").save()
+		assert.Equal(t, "rows after the repair of: "+c.words, l.items(), "1=a 2=b 3=c")
 	}
 }
 

@@ -25,7 +25,7 @@ func (c *capture) claimTopic(t table) error {
 
 	remedy := "set " + event.EscapeTopicsProperty + "=true, which renames the topics of all tables with such names"
 	if c.EscapeTopics || owner.id() == t.id() {
-		remedy = "capture one of them with another connector, or choose another topic.delimiter"
+		remedy = "capture one of them with another connector and another topic.prefix, or choose another topic.delimiter"
 	}
 	err := fmt.Errorf("the tables %s and %s share the topic %s; %s", owner.quoted(), t.quoted(), topic, remedy)
 	if c.Strict {

@@ -80,7 +80,7 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 	case r.Value.Value == nil && m.deletes:
 		c.op = opDelete
 	case r.Value.Value == nil:
-		return c, errors.New("the value is null; set delete.enabled=true, or drop tombstones with the transform Filter")
+		return c, errors.New("the value is null; set delete.enabled=true, or drop tombstones with the transform Filter and the predicate RecordIsTombstone")
 	case isString && !structured:
 		return c, errors.New("the value must be a struct or a JSON object, not a string; check value.converter, or set " + stringColumnSetting)
 	case !structured:
