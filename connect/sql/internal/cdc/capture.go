@@ -44,8 +44,10 @@ type capture struct {
 	unstored []connect.Record
 
 	skipped *skippedTopics
-	// interrupted has the ids of the topics that may lack deletes, by their names.
-	interrupted map[string]string
+	// interrupted has the marks of the topics that may lack deletes, by their names.
+	interrupted map[string]interruption
+	// token is random, and goes into the marks that this run makes for routed topics.
+	token string
 	// wasExact is set if the stored offsets say that the last run has made an exact copy.
 	wasExact bool
 	// hasReviewed is set once a review of this run has compared all tables.
@@ -184,12 +186,13 @@ func (c *capture) prepare(stored *offset.Offset) (start, error) {
 		return s, err
 	}
 	if s.beginsCopy {
-		marks, err := c.markUsedTopics(s)
+		marks, err := c.markUsedTopics()
 		if err != nil {
 			return s, err
 		}
 		s.definitions = append(s.definitions, marks...)
 	}
+	s.definitions = append(s.definitions, c.removeConfirmedMarks()...)
 	if isSlotAhead {
 		s.definitions = append(s.definitions, c.doubtAllTables()...)
 	}

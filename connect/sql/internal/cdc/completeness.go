@@ -20,6 +20,11 @@ type copyFacts struct {
 	hasSkipped bool
 	// wasInterrupted is set if the topic has records for which the exact copy cannot vouch.
 	wasInterrupted bool
+	// isHidden is set until the connector has been allowed to look for such records.
+	isHidden bool
+	// routingToken is set until a user has confirmed the topics that transforms choose, and connector
+	// is the name for the command that does so.
+	routingToken, connector string
 	// hasPassingDoubt is set for an hour after a partition has got the verdict lossIfDetached.
 	hasPassingDoubt bool
 	// omitsReplicated is set if slot.stream.params leaves out changes that replication has written.
@@ -43,10 +48,12 @@ type judgement struct {
 //	the table has child tables (INHERITS)                incomplete  yes
 //	a partition is unlogged                              unknown     yes
 //	the topic has records from before an interruption    unknown     yes
+//	the topic that a transform chooses may have them     unknown     yes
 //	a new partition may have lost rows unseen            unknown     yes
 //	an attached partition may have been detached unseen  unknown     yes
 //	records may have been skipped without a mark         unknown     yes
 //	the stream omits replicated changes                  unknown     no
+//	the connector could not look at the topic            unknown     no
 //	a snapshot is due or under way                       filling     no
 //	no snapshot has been known to cover the whole table  unknown     no
 //	the table or a new partition awaits its review       unknown     no
@@ -70,12 +77,12 @@ func (f copyFacts) completeness() judgement {
 		return judge(unknown, "the log lacks the changes of unlogged partitions, so the copy of "+f.id+" may differ from the table",
 			"run: ALTER TABLE "+strings.Join(f.Unlogged, " SET LOGGED; ALTER TABLE ")+" SET LOGGED; unless "+event.TruncateProperty+
 				"=follow is set, the task then fails until you copy the table anew")
-	case f.wasInterrupted && f.TopicID == "":
-		return judge(unknown, "the topic that the transforms choose for "+f.id+" may have records of an earlier copy, and may lack deletes",
-			"if that topic was empty or the copy equals the table, stop the connector and remove its offset with the member "+interruptedMember)
 	case f.wasInterrupted:
 		return judge(unknown, "the topic of "+f.id+" has records of an earlier copy, and may lack deletes",
 			"if "+surplusRemedy)
+	case f.routingToken != "":
+		return judge(unknown, "the topics that the source's transforms choose may have records of an earlier copy, and may lack deletes",
+			"if those topics were new or the copies equal their tables, run: gregor connect set "+f.connector+" "+confirmProperty+"="+f.routingToken)
 	case f.MayHaveSurplus:
 		return judge(unknown, surplusReason(f.id, "a new partition may have been truncated or removed"),
 			"if "+surplusRemedy+". If the copy is written by iceberg-sink from a topic with one partition, set "+
@@ -88,6 +95,8 @@ func (f copyFacts) completeness() judgement {
 			"if the copy differs from the table, or the log or the dead letter queue shows such a record, "+event.CopyAnew)
 	case f.omitsReplicated:
 		return judge(unknown, "slot.stream.params leaves out the changes that replication has written", "")
+	case f.isHidden:
+		return judge(unknown, "the source has not been allowed to look for earlier records in the topic of "+f.id, "")
 	case f.Unread:
 		return judge(tablesink.CopyFilling, "the source is reading "+f.id+" again", "")
 	case f.isInSnapshot:

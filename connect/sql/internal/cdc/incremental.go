@@ -23,7 +23,7 @@ const (
 	// causeKeyConflict is the cause of a job that restores rows with a deferrable key.
 	causeKeyConflict = "key"
 	// causeNewColumn is the cause of a job that sends only one row, from which a sink learns of a
-	// column that is NULL in all rows.
+	// column that is NULL in all rows, or of the end of a doubt.
 	causeNewColumn = "column"
 )
 

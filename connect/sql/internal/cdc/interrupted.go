@@ -3,6 +3,7 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,6 +11,8 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/offset"
+	"gregor/connect/sql/internal/cdc/signals"
+	"gregor/internal/service/connect/kafkaclient"
 )
 
 // This file remembers the topics with records for which the exact copy cannot vouch. That happens if a
@@ -18,13 +21,28 @@ import (
 // reset also erases the marks of skipped records. A snapshot repeats no delete.
 //
 // A mark has the id of its topic, so it stops applying when the topic is deleted. If a transform may
-// send the records to another topic, the mark has no id, and applies while the table's own topic has none.
+// send the records to another topic, the task cannot look at that topic. The mark then has a random
+// token instead, and applies until the user repeats that token in confirmProperty. A plain flag would
+// stay in the configuration, and would also confirm the next reset.
 
 // The members of a mark's source partition and of its offset.
 const (
 	interruptedMember = "gregor.interrupted"
 	topicIDMember     = "topic_id"
+	tokenMember       = "token"
 )
+
+const confirmProperty = "gregor.exact.copy.confirm"
+
+// routedTopics is the name under which all topics that transforms choose have one mark.
+const routedTopics = "*"
+
+// interruption is the mark of a topic. One of its fields is set.
+type interruption struct {
+	// topicID is kafkaclient.HiddenTopicID until the connector has been allowed to look at the topic.
+	topicID string
+	token   string
+}
 
 // exactMember is the member of the source partition whose offset says that an exact copy has begun.
 // The definitions alone do not show that, because a user may remove all of them to end a doubt.
@@ -53,28 +71,70 @@ func (c *capture) noteExactness() {
 	c.unstored = append(c.unstored, connect.Record{Position: p})
 }
 
-// interruptedTopics takes the stored positions of the connector, and returns the marked ids by topic.
-func interruptedTopics(prefix string, positions []connect.Position) map[string]string {
-	ids := map[string]string{}
+// interruptedTopics takes the stored positions of the connector, and returns the marks by topic.
+func interruptedTopics(prefix string, positions []connect.Position) map[string]interruption {
+	marks := map[string]interruption{}
 	for _, p := range positions {
 		if topic, isMark := p.Partition[interruptedMember].(string); isMark && p.Partition["server"] == prefix && p.Offset != nil {
-			ids[topic], _ = p.Offset[topicIDMember].(string)
+			topicID, _ := p.Offset[topicIDMember].(string)
+			token, _ := p.Offset[tokenMember].(string)
+			marks[topic] = interruption{topicID, token}
 		}
 	}
-	return ids
+	return marks
 }
 
-// markInterrupted returns the position that stores the mark of a topic.
+func (o *options) interruptedPartition(topic string) map[string]any {
+	return map[string]any{"server": o.Prefix, interruptedMember: topic}
+}
+
+// markInterrupted returns the position that stores the mark of a topic. Without an id, the mark gets this run's token.
 func (c *capture) markInterrupted(topic, topicID string) connect.Record {
-	c.interrupted[topic] = topicID
-	return connect.Record{Position: &connect.Position{
-		Partition: map[string]any{"server": c.Prefix, interruptedMember: topic}, Offset: map[string]any{topicIDMember: topicID},
-	}}
+	mark, members := interruption{topicID: topicID}, map[string]any{topicIDMember: topicID}
+	if topicID == "" {
+		mark, members = interruption{token: c.token}, map[string]any{tokenMember: c.token}
+	}
+	c.interrupted[topic] = mark
+	return connect.Record{Position: &connect.Position{Partition: c.interruptedPartition(topic), Offset: members}}
+}
+
+// unmark returns the position that removes the mark of a topic.
+func (c *capture) unmark(topic string) connect.Record {
+	delete(c.interrupted, topic)
+	return connect.Record{Position: &connect.Position{Partition: c.interruptedPartition(topic)}}
+}
+
+// routingToken returns the token with which a user can confirm the routed records of a table, or "".
+func (c *capture) routingToken(topic string) string {
+	if !c.mayRoute {
+		return ""
+	}
+	return cmp.Or(c.interrupted[routedTopics].token, c.interrupted[topic].token)
+}
+
+// removeConfirmedMarks returns the positions that remove the marks with the confirmed token. Each of
+// their tables sends one row again, because the header of its last record still shows the doubt.
+func (c *capture) removeConfirmedMarks() (records []connect.Record) {
+	if c.confirmed == "" {
+		return nil
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(c.known)) {
+		if c.FollowsTruncate && c.routingToken(c.topicOf(id, c.known[id])) == c.confirmed {
+			c.backlog = new(signals.Enqueue(*c.backlog, offset.Job{Table: id, Cause: causeNewColumn}))
+		}
+	}
+	for topic, mark := range c.interrupted {
+		if mark.token == c.confirmed {
+			records = append(records, c.unmark(topic))
+		}
+	}
+	return records
 }
 
 // markUsedTopics marks the topics that have had records before an exact copy begins. It includes the
 // tables that are not on the connector's lists, because they may be added later.
-func (c *capture) markUsedTopics(s start) (records []connect.Record, _ error) {
+func (c *capture) markUsedTopics() (records []connect.Record, _ error) {
 	tables, err := c.listTables(c.ctx, c.session)
 	if err != nil {
 		return nil, err
@@ -91,17 +151,45 @@ func (c *capture) markUsedTopics(s start) (records []connect.Record, _ error) {
 		return nil, fmt.Errorf("find out whether the topics have earlier records: %w", err)
 	}
 
+	if c.mayRoute {
+		records = append(records, c.markInterrupted(routedTopics, ""))
+	}
 	for i, t := range tables {
 		topicID := ids[topics[i]]
-		mayHaveRouted := c.mayRoute && !s.newSlot && isSent(t)
-		if topicID == "" && !mayHaveRouted {
-			continue
-		}
-		records = append(records, c.markInterrupted(topics[i], topicID))
-		if d, isKnown := c.known[t.id()]; isKnown && d.Columns != nil { // The mark must apply before the first review.
-			d.TopicID = topicID
-			records = append(records, c.remember(t.id(), d))
+		// A connector with few permissions gets no mark for each table that it has nothing to do with.
+		isForeign := topicID == kafkaclient.HiddenTopicID && (c.mayRoute || !isSent(t))
+		if topicID != "" && !isForeign {
+			records = append(records, c.markUsedTopic(t.id(), topics[i], topicID)...)
 		}
 	}
 	return records, nil
+}
+
+// markUsedTopic also gives the table's definition the id, because the mark must apply before the first review.
+func (c *capture) markUsedTopic(id, topic, topicID string) []connect.Record {
+	records := []connect.Record{c.markInterrupted(topic, topicID)}
+	if d := c.known[id]; d.Columns != nil && topicID != kafkaclient.HiddenTopicID {
+		d.TopicID = topicID
+		records = append(records, c.remember(id, d))
+	}
+	return records
+}
+
+// checkHiddenTopic precedes the first record of a topic in each run. No earlier run of this copy can
+// have written to a topic while that topic was hidden.
+func (c *capture) checkHiddenTopic(id, topic string) []connect.Record {
+	if c.interrupted[topic].topicID != kafkaclient.HiddenTopicID {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(c.ctx, topicLookupTimeout)
+	defer cancel()
+	ids, err := c.watch.UsedDestinationIDs(ctx, []string{topic})
+	switch {
+	case err != nil:
+		return nil
+	case ids[topic] == "":
+		return []connect.Record{c.unmark(topic)}
+	}
+	return c.markUsedTopic(id, topic, ids[topic])
 }

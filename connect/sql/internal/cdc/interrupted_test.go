@@ -3,6 +3,7 @@
 package cdc
 
 import (
+	"regexp"
 	"slices"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"gregor/internal/service/connect/kafkaclient"
 	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 )
 
 // wantDoubtUntilTheTopicIsDeleted also checks that the doubt survives a restart.
@@ -58,7 +60,7 @@ func TestOnlyTheMarksOfThisConnectorApply(t *testing.T) {
 		}
 	}
 	got := interruptedTopics("shop", []connect.Position{mark("shop", "a"), mark("other", "b")})
-	assert.Equal(t, "the marked topics", got, map[string]string{"a": "7"})
+	assert.Equal(t, "the marked topics", got, map[string]interruption{"a": {topicID: "7"}})
 }
 
 // removeOffsets removes the stored positions that match, as a request of the REST API does.
@@ -199,4 +201,108 @@ func TestAnAlteredPositionMayHaveSkippedChanges(t *testing.T) {
 	}
 	r.start(recipe...).wantStatus("may have skipped")
 	r.wantVerdict(itemsTopic, tablesink.CopyUnknown)
+}
+
+var routed = append(slices.Clone(recipe), "transforms=t", "transforms.t.type=RegexRouter")
+
+// advisedSetting waits for the command in the status, and returns its setting.
+func (r *running) advisedSetting() (setting string) {
+	r.t.Helper()
+	command := regexp.MustCompile(`run: gregor connect set \S+ (\S+=\w+)`)
+	await.Until(r.t, "a command in the status", func() (bool, string) {
+		match := command.FindStringSubmatch(r.task.WaitingFor())
+		if match != nil {
+			setting = match[1]
+		}
+		return match != nil, r.task.WaitingFor()
+	})
+	return setting
+}
+
+func TestARoutedCopyIsUnknownUntilItsStartIsConfirmed(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.start(routed...).wantAndCommit("r1")
+	confirmed := append(slices.Clone(routed), r.advisedSetting())
+	r.wantVerdict("elsewhere", tablesink.CopyUnknown)
+
+	// The row is sent again, because the last record of an idle table must vouch for the topic too.
+	r.start(confirmed...).wantMark("r1", tablesink.TableComplete)
+	r.task.Commit(r.unread...)
+	r.wantVerdict("elsewhere", tablesink.CopyComplete)
+	assert.NoError(t, r.start(routed...).read())
+	r.wantVerdict("elsewhere", tablesink.CopyComplete)
+
+	// A setting that is left in the configuration does not confirm a later start.
+	r.removeOffsets(isAny)
+	r.change(func() { r.slot = nil })
+	r.start(confirmed...).wantAndCommit("r1")
+	assert.NoError(t, r.start(confirmed...).read())
+	assert.Equal(t, "the command is the same", slices.Contains(confirmed, r.advisedSetting()), false)
+	r.wantVerdict("elsewhere", tablesink.CopyUnknown)
+}
+
+func TestTheDoubtOfARoutedCopyCoversATableThatIsAddedLater(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.mode.topic.id.Store(1) // The table's own topic says nothing about the topic that gets its records.
+	r.definitions = nil
+	assert.NoError(t, r.start(append(slices.Clone(routed), "table.include.list=public.none")...).read())
+
+	r.task.Stop()
+	r.change(func() { r.definitions = []definition{itemsDefinition()} })
+	r.start(routed...).wantAndCommit("r1")
+	r.wantStatus("may have records of an earlier copy")
+}
+
+func TestARoutedTableThatWasOffTheListsNeedsAnotherConfirmation(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.start(routed...).wantAndCommit("r1")
+	confirmed := append(slices.Clone(routed), r.advisedSetting())
+	r.start(confirmed...).wantAndCommit("r1")
+	assert.NoError(t, r.start(append(slices.Clone(confirmed), "table.include.list=public.none")...).read())
+	r.task.Commit(r.unread...)
+
+	r.start(confirmed...).wantAndCommit("r1")
+	r.start(append(confirmed, r.advisedSetting())...).wantMark("r1", tablesink.TableComplete)
+}
+
+func TestAnUpgradeOfARoutedCopyCausesNoDoubt(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.start(routed...).wantAndCommit("r1")
+	r.removeOffsets(func(p connect.Position) bool {
+		return p.Partition[exactMember] != nil || p.Partition[interruptedMember] != nil
+	})
+	assert.NoError(t, r.start(routed...).read())
+	r.wantVerdict("elsewhere", tablesink.CopyComplete)
+}
+
+func TestUnwrappingRoutesOnlyByAField(t *testing.T) {
+	for _, name := range []string{"ExtractNewRecordState", "io.debezium.transforms.ExtractNewRecordState"} {
+		unwrapping := config("transforms=t", "transforms.t.type="+name)
+		assert.Equal(t, name, mayRoute(unwrapping), false)
+		assert.Equal(t, name+" with route.by.field", mayRoute(unwrapping.With("transforms.t.route.by.field", "kind")), true)
+	}
+}
+
+// The owner gets the permissions for the topic only after the first start has failed.
+func TestATopicThatWasHiddenAtTheFirstStartIsCheckedLater(t *testing.T) {
+	for isUsed, mark := range map[bool]string{false: "complete:1", true: tablesink.TableFilling} {
+		r := newExactCopy(t, 1)
+		r.mode.topic.id.Store(1)
+		r.mode.topic.isUsed.Store(isUsed)
+		r.mode.topic.isHidden.Store(true)
+		r.start(recipe...).want("r1")
+		r.wantVerdict(itemsTopic, tablesink.CopyUnknown)
+
+		r.task.Stop()
+		r.mode.topic.isHidden.Store(false)
+		r.start(recipe...).wantMark("r1", mark)
+		r.task.Commit(r.unread...)
+		r.mode.topic.isUsed.Store(true)
+		if isUsed {
+			r.wantDoubtUntilTheTopicIsDeleted()
+			continue
+		}
+		assert.NoError(t, r.start(recipe...).read())
+		r.wantVerdict(itemsTopic, tablesink.CopyComplete)
+	}
 }

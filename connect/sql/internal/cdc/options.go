@@ -48,6 +48,9 @@ type options struct {
 	maySkip        bool // It is set if any setting lets the task go on without a bad record.
 	hasTransforms  bool
 	mayRoute       bool // It is set if a transform may send records to another topic.
+
+	name      string // It is the connector's name.
+	confirmed string // It is the value of confirmProperty.
 }
 
 // identityRule is an item of replica.identity.autoset.values.
@@ -80,6 +83,8 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 		heartbeatQuery:    c.String("heartbeat.action.query"),
 		hasTransforms:     c.Has("transforms"),
 		mayRoute:          mayRoute(c),
+		name:              c.String("name"),
+		confirmed:         c.String(confirmProperty),
 		skipBadRows:       c.String("event.processing.failure.handling.mode") != "fail",
 	}
 	o.maySkip = o.skipBadRows || c.String("errors.tolerance") == "all"
@@ -109,7 +114,11 @@ var keepsTopic = lazyregexp.New(`^(org\.apache\.kafka\.connect\.transforms\.)?(R
 
 func mayRoute(c connect.Config) bool {
 	return slices.ContainsFunc(c.List("transforms"), func(alias string) bool {
-		return !keepsTopic().MatchString(c.String("transforms." + alias + ".type"))
+		class := c.String("transforms." + alias + ".type")
+		if strings.TrimPrefix(class, "io.debezium.transforms.") == "ExtractNewRecordState" {
+			return c.Has("transforms." + alias + ".route.by.field")
+		}
+		return !keepsTopic().MatchString(class)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/offset"
+	"gregor/internal/service/connect/kafkaclient"
 	"gregor/internal/service/connect/tablesink"
 )
 
@@ -25,8 +26,10 @@ const passingDoubt = time.Hour
 // copyFacts returns the facts that last longer than a review or a snapshot.
 func (c *capture) copyFacts(id, topic string) copyFacts {
 	f := copyFacts{definition: c.known[id], id: id, hasSkipped: c.skipped.has(topic), omitsReplicated: c.origin == "none"}
-	markedID, isMarked := c.interrupted[topic]
-	f.wasInterrupted = isMarked && markedID == f.TopicID
+	markedID := c.interrupted[topic].topicID
+	f.wasInterrupted = markedID != "" && markedID == f.TopicID
+	f.isHidden = markedID == kafkaclient.HiddenTopicID && !c.mayRoute
+	f.connector, f.routingToken = c.name, c.routingToken(topic)
 	if until, isDoubted := c.doubtedUntil[id]; isDoubted {
 		f.hasPassingDoubt = time.Now().Before(until)
 	}
@@ -51,8 +54,11 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 
 		j := f.completeness()
 		if j.remedy != "" {
-			c.warn(j.Reason+"; "+j.remedy, id)
-			doubts = append(doubts, "an administrator, because "+j.Reason+"; "+j.remedy)
+			doubt := j.Reason + "; " + j.remedy
+			c.warn(doubt, id)
+			if shown := "an administrator, because " + doubt; !slices.Contains(doubts, shown) {
+				doubts = append(doubts, shown)
+			}
 		}
 		if j.Reason == notWholeReason { // A sink may have seen a snapshot that an earlier release has sent.
 			j.Verdict = tablesink.Verdict{}

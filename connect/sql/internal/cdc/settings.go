@@ -174,6 +174,7 @@ func recordSettings() []connect.Setting {
 		flag(event.EscapeTopicsProperty, "false", "Write a character that a topic cannot have as _u and its code, instead of _. Under the name postgres-cdc it is true from gregor.behaviour=0.4 on."),
 		{Name: event.TruncateProperty, Default: "stop", OneOf: []string{"stop", "follow"}, Doc: "What an exact copy does at a TRUNCATE. follow sends an event that compaction keeps, and that iceberg-sink applies if the topic has one partition."},
 		flag(event.ExactCopyProperty, "false", "Send every value without loss, read a table again after its columns have changed, and fail on what a copy cannot follow."),
+		{Name: confirmProperty, Importance: "LOW", Doc: "The token from the status of an exact copy whose transforms choose its topics. It confirms that those topics had no earlier records."},
 		{Name: "skipped.operations", Type: connect.SettingList, Default: "t", Check: matching(`none|[cudt](\s*,\s*[cudt])*`, "must be none, or a list of c, u, d and t"), Doc: "Operations without records: c, u, d, t or none."},
 		flag("tombstones.on.delete", "true", "Send a tombstone after a delete."),
 		flag("skip.messages.without.change", "false", "Skip updates that change no captured column. It needs REPLICA IDENTITY FULL."),

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/offset"
 	"gregor/internal/base/wait"
@@ -80,7 +82,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 			ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked,
 			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known, watch: o.newTopicWatch(t),
 			sent: map[string]*sentKeys{}, skipped: opened.skipped, doubtedUntil: map[string]time.Time{},
-			interrupted: interruptedTopics(o.Prefix, positions), wasExact: exact != nil,
+			interrupted: interruptedTopics(o.Prefix, positions), wasExact: exact != nil, token: uuid.NewString()[:8],
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil

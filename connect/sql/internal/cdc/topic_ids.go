@@ -53,6 +53,7 @@ func (c *capture) watchTopics(records []connect.Record, initial *offset.Progress
 	for i := range records {
 		r := &records[i]
 		if c.watch.tables[r.Topic] == "" {
+			positions = append(positions, c.checkHiddenTopic(c.topics[r.Topic].id(), r.Topic)...)
 			positions = append(positions, c.beginTopic(r.Topic)...)
 		}
 

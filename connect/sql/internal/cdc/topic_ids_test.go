@@ -12,6 +12,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/offset"
+	"gregor/internal/service/connect/kafkaclient"
 	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/process"
@@ -23,6 +24,8 @@ type fakeTopic struct {
 	report atomic.Value
 	log    process.Output
 	isUsed atomic.Bool
+	// isHidden is set while the connector may not describe the topic.
+	isHidden atomic.Bool
 }
 
 func (f *fakeTopic) PrepareTopic(context.Context, string) error {
@@ -31,13 +34,16 @@ func (f *fakeTopic) PrepareTopic(context.Context, string) error {
 }
 
 func (f *fakeTopic) DestinationIDs(_ context.Context, topics []string) (map[string]string, error) {
-	if id := f.id.Load(); id != 0 && len(topics) > 0 {
+	if id := f.id.Load(); id != 0 && len(topics) > 0 && !f.isHidden.Load() {
 		return map[string]string{topics[0]: fmt.Sprint(id)}, nil
 	}
 	return nil, nil
 }
 
 func (f *fakeTopic) UsedDestinationIDs(ctx context.Context, topics []string) (map[string]string, error) {
+	if f.isHidden.Load() && len(topics) > 0 {
+		return map[string]string{topics[0]: kafkaclient.HiddenTopicID}, nil
+	}
 	if !f.isUsed.Load() {
 		return nil, nil
 	}

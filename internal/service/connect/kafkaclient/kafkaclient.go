@@ -75,8 +75,12 @@ type Destination interface {
 	// DestinationIDs returns the ids of those topics that exist in the cluster that gets the records.
 	DestinationIDs(ctx context.Context, topics []string) (map[string]string, error)
 	// UsedDestinationIDs is like DestinationIDs, but leaves out the topics that have never had a record.
+	// It returns HiddenTopicID for each topic that the connector may not describe.
 	UsedDestinationIDs(ctx context.Context, topics []string) (map[string]string, error)
 }
+
+// HiddenTopicID stands for the id of a topic of which the brokers do not tell whether it exists.
+const HiddenTopicID = "?"
 
 // Runtime is what the context of each call to a connector carries.
 type Runtime interface {

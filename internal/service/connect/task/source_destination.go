@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/service/connect/kafkaclient"
 )
@@ -26,28 +28,44 @@ func (a *attempt) PrepareTopic(ctx context.Context, topic string) error {
 
 // DestinationIDs implements kafkaclient.Destination.
 func (a *attempt) DestinationIDs(ctx context.Context, topics []string) (map[string]string, error) {
-	ids := map[string]string{}
+	ids, _, err := a.lookUpTopics(ctx, topics)
+	return ids, err
+}
+
+// lookUpTopics returns the ids of the topics that exist, and kafkaclient.HiddenTopicID for the topics
+// that the connector may not describe.
+func (a *attempt) lookUpTopics(ctx context.Context, topics []string) (ids, hidden map[string]string, _ error) {
 	if a.sourceProducer == nil || len(topics) == 0 {
-		return ids, nil
+		return nil, nil, nil
 	}
 
 	response, err := metadataRequest(topics).RequestWith(ctx, a.sourceProducer.Client)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	ids, hidden = topicIDsIn(response)
+	return ids, hidden, nil
+}
+
+func topicIDsIn(response *kmsg.MetadataResponse) (ids, hidden map[string]string) {
+	ids, hidden = map[string]string{}, map[string]string{}
 	for _, t := range response.Topics {
-		if t.Topic != nil && t.TopicID != [16]byte{} {
+		switch {
+		case t.Topic == nil:
+		case t.TopicID != [16]byte{}:
 			ids[*t.Topic] = base64.RawURLEncoding.EncodeToString(t.TopicID[:])
+		case t.ErrorCode == kerr.TopicAuthorizationFailed.Code:
+			hidden[*t.Topic] = kafkaclient.HiddenTopicID
 		}
 	}
-	return ids, nil
+	return ids, hidden
 }
 
 // UsedDestinationIDs implements kafkaclient.Destination.
 func (a *attempt) UsedDestinationIDs(ctx context.Context, topics []string) (map[string]string, error) {
-	ids, err := a.DestinationIDs(ctx, topics)
+	ids, hidden, err := a.lookUpTopics(ctx, topics)
 	if len(ids) == 0 {
-		return nil, err
+		return hidden, err
 	}
 	ends, err := kadm.NewClient(a.sourceProducer.Client).ListEndOffsets(ctx, slices.Collect(maps.Keys(ids))...)
 	if err == nil {
@@ -57,7 +75,7 @@ func (a *attempt) UsedDestinationIDs(ctx context.Context, topics []string) (map[
 		return nil, err
 	}
 
-	used := map[string]string{}
+	used := maps.Clone(hidden)
 	ends.Each(func(end kadm.ListedOffset) {
 		if end.Offset > 0 {
 			used[end.Topic] = ids[end.Topic]
