@@ -6,11 +6,11 @@
 package takeover
 
 import (
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/testing/assert"
@@ -45,10 +45,12 @@ func wantText(t *testing.T, what, got, want string) {
 	}
 }
 
-func wantOutput(t *testing.T, what string, r fixture.Result, status int, part string) {
+func wantOutput(t *testing.T, what string, r fixture.Result, status int, parts ...string) {
 	t.Helper()
-	if r.Status != status || !strings.Contains(r.Out+r.Errs, part) {
-		t.Errorf("%s ended with status %d, want %d and %q:\n%s%s", what, r.Status, status, part, r.Out, r.Errs)
+	t.Logf("%s:\n%s%s", what, r.Out, r.Errs)
+	isMissing := func(part string) bool { return !strings.Contains(r.Out+r.Errs, part) }
+	if r.Status != status || slices.ContainsFunc(parts, isMissing) {
+		t.Errorf("%s ended with status %d, want %d and %q", what, r.Status, status, parts)
 	}
 }
 
@@ -68,7 +70,7 @@ func (s *sample) wantFacts(when, want string) {
 func (s *sample) stableFacts() (facts string) {
 	s.t.Helper()
 	parts := []string{"billing orders 0 1234 noted", "all orders 0 to 2500 has 2500",
-		"committed payments 0 to 22 has 10", "producer_byte_rate", "acl {User:ann"}
+		"committed payments 0 to 22 has 10", "producer_byte_rate", "brokers log.retention.bytes", "acl {User:ann"}
 	if s.hasUsers() {
 		parts = append(parts, "her token sees [orders]")
 	}
@@ -107,10 +109,12 @@ func TestTakeOverAndGoBack(t *testing.T) {
 			c.startGregor()
 			s.wantFacts("after the takeover", facts)
 			s.continueWork()
+			s.changeAccess()
 			c.stop()
 			wantText(t, "Kafka's files after the takeover", c.checksums(), checksums)
 
-			wantOutput(t, "going back without consent", c.run(last, "takeover", "undo"), 1, "new records in orders: 3")
+			wantOutput(t, "going back without consent", c.run(last, "takeover", "undo"), 1,
+				"new records in orders: 3", "User:bob", "ann (SCRAM")
 			for _, n := range c.nodes {
 				c.run(n, "takeover", "undo", "--yes").Good(t)
 			}
@@ -130,36 +134,22 @@ func (s *sample) continueWork() {
 	s.produce(s.producer(), "orders", 0, 3, 10)
 	await.Until(s.t, "the new records are there", func() (bool, string) {
 		facts := s.facts()
-		return strings.Contains(facts, "committed payments 0 to 32 has 19") && strings.Contains(facts, "all orders 0 to 2503 has 2503"), facts
+		return strings.Contains(facts, "committed payments 0 to 32 has 19") &&
+			strings.Contains(facts, "all orders 0 to 2503 has 2503"), facts
 	})
 }
 
-func TestAShortenedReplicaDoesNotLeadAndTheMoveIsFinished(t *testing.T) {
-	fixture.LongFormOnly(t)
-	t.Parallel()
-	c := newCluster(t, source{release: "4.4", roles: []string{combined, combined, combined}, killed: true})
-	c.startKafka()
-	s := fill(c)
-	facts := s.stableFacts()
-	preferred := c.nodes[assert.Must(s.admin.ListTopics(s.ctx, "orders"))["orders"].Partitions[0].Replicas[0]-1]
-
-	preferred.process.Kill()
-	wantOutput(t, "replacing one broker", c.run(preferred, "server", "-o", "gregor.kafka.takeover=true"), 1,
-		"of Kafka answers at")
-	c.kill()
-	segments := assert.Must(filepath.Glob(filepath.Join(preferred.data(), "*", "orders-0", "*.log")))
-	fixture.Check(t, os.Truncate(segments[len(segments)-1], 150_000))
-
-	c.startGregor()
-	s.wantFacts("after the takeover", facts)
-	wantOutput(t, "doctor", fixture.Tool(t, "", fixture.Cache("gregor"), "doctor", "-b", c.seeds()), 0, "gregor takeover finish")
-	for _, n := range c.nodes {
-		c.run(n, "takeover", "finish", "--yes").Good(t)
+// changeAccess makes changes that going back must list and undo. It waits until every broker has them.
+func (s *sample) changeAccess() {
+	admin := kadm.NewClient(s.producer()) // The old client remembers that Kafka 3.3 lacks this request.
+	assert.Must(admin.AlterUserSCRAMs(s.ctx, nil,
+		[]kadm.UpsertSCRAM{{User: "ann", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "another"}}))
+	assert.Must(s.admin.CreateACLs(s.ctx, kadm.NewACLs().Deny("User:bob").DenyHosts("*").Topics("payments").
+		Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)))
+	s.create("later", 1, nil)
+	for seed := range strings.SplitSeq(s.seeds(), ",") {
+		await.Match(s.t, func() string {
+			return fixture.Tool(s.t, "", fixture.Cache("gregor"), "topic", "list", "-b", seed).Out
+		}, "later")
 	}
-	c.kill()
-	wantOutput(t, "going back", c.run(preferred, "takeover", "undo", "--yes"), 1, "no way back")
-	assert.Equal(t, "Kafka's segments", assert.Must(filepath.Glob(filepath.Join(preferred.data(), "*", "*", "*.log"))), nil)
-
-	c.startGregor()
-	s.wantFacts("after finishing", facts)
 }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/broker/meta"
@@ -89,13 +90,16 @@ func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.
 	}
 	hasAllLogs := len(p.Refusals) == 0
 	t.checkQuorum(p, cluster)
+	t.checkAddresses(p)
 
 	minISR, _ := t.written.TopicDefault(kafkameta.MinISR)
 	translated := cluster.Translate(kafkameta.Target{
 		Cluster: p.Cluster, Created: t.cfg.Now().UnixMilli(), Features: t.cfg.Features, MinISR: minISR,
 		TokenKey: meta.Secret(t.written.Security.Tokens.Key.Reveal()),
 	})
-	p.image, p.Refusals, p.Notes = translated.Image, append(p.Refusals, translated.Refusals...), append(p.Notes, translated.Notes...)
+	p.image = translated.Image
+	p.Refusals = append(p.Refusals, translated.Refusals...)
+	p.Notes = append(p.Notes, translated.Notes...)
 	if p.image != nil && hasAllLogs {
 		t.matchLogs(p)
 	}
@@ -131,6 +135,9 @@ func (t *Takeover) readDirectory(p *plan, d directory) error {
 		return fmt.Errorf("%s is a directory of Gregor, and other directories of this node are Kafka's", d.path)
 	}
 
+	if err := t.checkOwner(d); err != nil {
+		return err
+	}
 	k, err := storage.ReadKafkaDir(t.cfg.FS, d.path)
 	if err != nil {
 		return err
@@ -152,6 +159,18 @@ func (t *Takeover) readDirectory(p *plan, d directory) error {
 		}
 	}
 	return nil
+}
+
+// checkOwner finds out without a write whether this user may link Kafka's files. Linux asks for the right to write them.
+func (t *Takeover) checkOwner(d directory) error {
+	f, err := t.cfg.FS.OpenRW(filepath.Join(d.path, "recovery-point-offset-checkpoint"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }
 
 // checkQuorum makes sure that exactly one controller will found the cluster, and with the settings that the brokers had.
@@ -182,6 +201,20 @@ func (t *Takeover) checkQuorum(p *plan, c *kafkameta.Cluster) {
 	if minISR, _ := config.Integer(written); minISR > 1 && !b.IsController && !isOfZooKeeper && !c.HasClusterDefault(kafkameta.MinISR) {
 		p.refusef("%s=%d is only in the properties of this broker, and Gregor needs it for the whole cluster: while Kafka runs, use "+
 			"kafka-configs --alter --entity-type brokers --entity-default --add-config %[1]s=%[2]d", kafkameta.MinISR, minISR)
+	}
+}
+
+// checkAddresses refuses the settings by which Kafka 2.8 may get its addresses. Gregor ignores them, so it would listen or
+// be advertised elsewhere.
+func (t *Takeover) checkAddresses(p *plan) {
+	isSet := func(name string) bool {
+		value, _, _ := t.cfg.Live.Settings().Written(name)
+		return strings.TrimSpace(value) != ""
+	}
+	for _, prefix := range []string{"", "advertised."} {
+		if p.Source == string(zooKeeper) && !isSet(prefix+"listeners") && (isSet(prefix+"host.name") || isSet(prefix+"port")) {
+			p.refusef("Gregor does not read %[1]shost.name and %[1]sport: write %[1]slisteners=PLAINTEXT://HOST:PORT in their place", prefix)
+		}
 	}
 }
 
