@@ -49,6 +49,7 @@ func cdcSharedTopic(s cdcServer) {
 func cdcDottedNames(s cdcServer) {
 	s.sql(`CREATE SCHEMA a`, `CREATE SCHEMA "a.b"`, `CREATE TABLE a."b.c" (id int PRIMARY KEY)`, `CREATE TABLE "a.b".c (id int PRIMARY KEY)`,
 		`INSERT INTO a."b.c" VALUES (1)`, `INSERT INTO "a.b".c VALUES (2)`)
+	defer s.sql(`DROP SCHEMA a, "a.b" CASCADE`)
 	wantTopics := func(c *cdcTask, want ...string) {
 		var got []string
 		for _, r := range c.next(len(want)) {
@@ -57,12 +58,11 @@ func cdcDottedNames(s cdcServer) {
 		assert.Equal(s.T, "the topics", slices.Sorted(slices.Values(got)), want)
 		c.stop()
 	}
-	const once = "snapshot.mode=initial_only" // The connectors then need no slots.
 
-	s.newTask().start(cdcNew, once).wantFailure("another connector and another topic.prefix", "another topic.delimiter")
-	wantTopics(s.newTask().start(cdcNew, once, "topic.delimiter=-"), "shop-a-b.c", "shop-a.b-c")
-	wantTopics(s.newTask().start(cdcNew, once, "schema.include.list=a"), "shop.a.b.c")
-	wantTopics(s.newTask().start(cdcNew, once, "schema.exclude.list=a", "topic.prefix=other"), "other.a.b.c")
+	s.newTask().start(cdcNew).wantFailure("another connector and another topic.prefix", "another topic.delimiter")
+	wantTopics(s.newTask().start(cdcNew, "slot.name=second", "topic.delimiter=-"), "shop-a-b.c", "shop-a.b-c")
+	wantTopics(s.newTask().start(cdcNew, "slot.name=third", "schema.include.list=a"), "shop.a.b.c")
+	wantTopics(s.newTask().start(cdcNew, "slot.name=fourth", "schema.exclude.list=a", "topic.prefix=other"), "other.a.b.c")
 }
 
 func cdcSharedPublication(s cdcServer) {

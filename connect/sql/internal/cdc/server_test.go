@@ -135,6 +135,9 @@ func (s *server) serve(conn net.Conn) {
 			case *pgproto3.Sync:
 				b.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 			case *pgproto3.CopyData:
+				if s.slot == nil { // The last feedback of a stopped task can arrive after a test has dropped the slot.
+					return
+				}
 				s.slot.Confirmed = max(s.slot.Confirmed, offset.LSN(binary.BigEndian.Uint64(m.Data[9:])))
 				for _, message := range s.live {
 					b.Send(message)
