@@ -55,6 +55,9 @@ func New(cfg Config) *Takeover {
 
 // Prepare locks Kafka's directories if the user has agreed to a takeover, and makes the node use their homes.
 func (t *Takeover) Prepare() error {
+	if err := refuseHomes(t.cfg.FS, Paths(t.written)); err != nil {
+		return err
+	}
 	dirs := survey(t.cfg.FS, Paths(t.written))
 	hasBegun := slices.ContainsFunc(dirs, hasHome)
 	switch {
@@ -147,10 +150,13 @@ func (t *Takeover) stage(p *plan) error {
 		if err := t.makeFolder(staged); err != nil {
 			return err
 		}
-		if err := k.LinkInto(fsys, staged); err != nil {
+		if err := k.LinkInto(fsys, staged); vfs.IsNoSpace(err) {
+			return fmt.Errorf("the disk of %s is full: %w", k.Path, err)
+		} else if err != nil {
 			return fmt.Errorf("link the segments of %s, which needs a file system with hard links: %w", k.Path, err)
 		}
-		if err := writeJSON(fsys, filepath.Join(staged, originName), origin{Directories: Paths(t.written), Logs: len(k.Logs)}); err != nil {
+		o := origin{Directories: Paths(t.written), Logs: len(k.Logs), Others: p.others}
+		if err := writeJSON(fsys, filepath.Join(staged, originName), o); err != nil {
 			return err
 		}
 		if k.Path == t.written.MetadataLogDir {
