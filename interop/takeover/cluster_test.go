@@ -212,7 +212,7 @@ func (c *cluster) format(n *node) {
 
 // gregor returns the arguments of a command of Gregor for a node.
 func (c *cluster) gregor(n *node, command ...string) []string {
-	args := append(command, "--config", n.file(), "-o", "gregor.http.listener=none")
+	args := slices.Concat(command, []string{"--config", n.file(), "-o", "gregor.http.listener=none"})
 	if c.withZooKeeper && len(c.nodes) > 1 {
 		for _, setting := range c.quorumSettings(n) {
 			args = append(args, "-o", setting)
