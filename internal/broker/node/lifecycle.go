@@ -104,14 +104,14 @@ type phase struct {
 
 func (n *Node) phases() []phase {
 	return []phase{
-		{"check log directories", func(context.Context) error { return n.takeover.Prepare() }},
+		{"check log directories", func(context.Context) error { return n.replicas.takeover.Prepare() }},
 		{"open the audit log", n.audit.Start},
 		{"read certificates", n.authenticator.OpenCertificates},
 		{"read the keys for authentication", n.authenticator.OpenMechanisms},
 		{"open the store", n.openTier},
 		{"listen", n.server.bind},
 		{"serve metrics", n.startAdmin},
-		{"take over from Kafka", n.takeover.Run},
+		{"take over from Kafka", n.replicas.takeover.Run},
 		{"open log directories", n.replicas.openDirs},
 		{"serve other nodes", n.startServer},
 		{"find the cluster", n.self.entry.FindCluster},
@@ -160,7 +160,7 @@ func (n *Node) Close(ctx context.Context) error {
 	n.replicas.handOver(ctx)
 	n.quorum.handOver(ctx)
 	err := n.stop(ctx)
-	defer n.takeover.Close()
+	defer n.replicas.takeover.Close()
 	return errors.Join(err, n.dirs.Close())
 }
 
@@ -169,7 +169,7 @@ func (n *Node) Kill() {
 	n.dirs.Abandon()
 	n.replicas.stopHeartbeats()
 	_ = n.stop(cancelled()) // The quorum fails to close, because its log is closed.
-	n.takeover.Close()
+	n.replicas.takeover.Close()
 }
 
 // stop does steps 2 to 6 of the order that Node describes.

@@ -33,7 +33,6 @@ import (
 	"gregor/internal/broker/node/report"
 	"gregor/internal/broker/node/services"
 	"gregor/internal/broker/node/shutdown"
-	"gregor/internal/broker/node/takeover"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/replica"
@@ -112,7 +111,6 @@ type Node struct {
 	connector     *peers.Connector
 	server        *server
 	services      *services.Host
-	takeover      *takeover.Takeover
 	dirs          *logdirs.Set
 	quorum        *quorumMember
 	control       *controlPlane
@@ -241,14 +239,14 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 	files := shortage.FS(n.cfg.FS)
 	shared := n.env()
 
-	n.takeover = n.newTakeover()
+	fromKafka := n.newTakeover()
 	n.dirs = logdirs.New(logdirs.Config{
 		FS: n.cfg.FS, Settings: n.live, Now: n.cfg.Now, NewID: join.NewID, RecoveryCheckpoints: n.cfg.RecoveryCheckpoints,
-		FSOf:          n.takeover.FSOf,
+		FSOf:          fromKafka.FSOf,
 		HoldsOnlyCopy: func(id meta.UUID) bool { return n.replicas.holdsOnlyCopy(id) },
 	})
 	entry := join.New(join.Config{
-		Live: n.live, FS: files, Log: n.logs.Logger(logQuorum), Peer: n.connector.ToControllers, Takeover: n.takeover,
+		Live: n.live, FS: files, Log: n.logs.Logger(logQuorum), Peer: n.connector.ToControllers, Takeover: fromKafka,
 		OrphanedJournal: func() error { return n.dirs.OrphanedJournal() },
 		Endpoints:       func() []meta.Endpoint { return n.self.controllerEndpoints() },
 		InitialRecords:  func() []meta.Record { return n.control.initialRecords() },
@@ -260,13 +258,13 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 	})
 	n.control = &controlPlane{
 		env: shared, entry: entry, self: n.self, connector: n.connector, access: n.access, quotas: n.quotas, quorum: n.quorum,
-		takeover: n.takeover, policies: rules.Policies(),
+		takeover: fromKafka, policies: rules.Policies(),
 	}
 	n.makeMonitor()
 	n.replicas = &replicaHost{
 		env: shared, fs: files, dirs: n.dirs, entry: entry, self: n.self, connector: n.connector,
 		schemaCheck: n.services.SchemaCheck, inService: n.inService, quorumLost: n.quorum.stopping.MajorityLost,
-		links: link.New(), health: n.health.monitor, keyIndex: n.cfg.KeyIndex, keepsKafkasFiles: n.takeover.KeepsKafkasFiles,
+		links: link.New(), health: n.health.monitor, keyIndex: n.cfg.KeyIndex, takeover: fromKafka,
 		cleaner: cleaner.New(cleaner.Config{
 			FS: files, Settings: n.live, Image: n.Image, Now: n.cfg.Now, Logger: n.logs.Limited(logCleaner),
 		}),

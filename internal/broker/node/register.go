@@ -13,7 +13,7 @@ import (
 // register registers this broker, and waits until its own image contains the registration.
 func (n *Node) register(ctx context.Context) error {
 	if !n.live.Broker().IsBroker {
-		return n.takeover.Join(n.Image())
+		return n.replicas.takeover.Join(n.Image())
 	}
 	ctx, cancel := n.state.untilFailure(ctx)
 	defer cancel()
@@ -28,7 +28,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 	if err := n.awaitMetadata(ctx); err != nil {
 		return fmt.Errorf("the active controller is not reached: %w", err)
 	}
-	if err := n.takeover.Join(n.Image()); err != nil {
+	if err := n.replicas.takeover.Join(n.Image()); err != nil {
 		return err
 	}
 	if err := n.tier.checkTieredTopics(); err != nil {

@@ -19,7 +19,7 @@ func (h *replicaHost) storageEvents() storage.Events {
 	noSpace, dirFailed := e.NoSpace, e.DirFailed
 	e.NoSpace = func(dir string, full bool) {
 		noSpace(dir, full)
-		if full && h.keepsKafkasFiles(dir) {
+		if full && h.takeover.KeepsKafkasFiles(dir) {
 			h.log.Error("Kafka's files keep the space of deleted records until you run gregor takeover finish", "dir", dir)
 		}
 		h.requests.DiskChanged()

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/broker/node/logdirs"
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/broker/node/peers"
+	"gregor/internal/broker/node/takeover"
 	"gregor/internal/broker/node/throttle"
 	"gregor/internal/broker/node/topics"
 	"gregor/internal/broker/replica"
@@ -45,8 +46,7 @@ type replicaHost struct {
 	quorumLost  func(context.Context) <-chan struct{}
 	inService   func() bool // tells whether this broker cannot have been fenced yet
 	keyIndex    keyindex.Tuning
-	// keepsKafkasFiles tells whether finishing a takeover would free space in a directory.
-	keepsKafkasFiles func(dir string) bool
+	takeover    *takeover.Takeover
 
 	table      *replica.Table
 	membership *membership.Membership

@@ -36,8 +36,9 @@ func (n *Node) newReporter() *report.Reporter {
 		Sessions: func() map[int32]time.Duration {
 			return controllerapi.RegisteredSessions(n.Image(), n.quorum.voterIDs())
 		},
-		Foundings: &n.self.entry.Founding, KafkaFiles: n.kafkaFiles, KeepsKafkasFiles: n.takeover.KeepsKafkasFiles,
-		Conditions: n.Conditions, Permissions: n.health.permissions, Peers: peers, Background: background,
+		Foundings: &n.self.entry.Founding, KafkaFiles: n.kafkaFiles,
+		KeepsKafkasFiles: n.replicas.takeover.KeepsKafkasFiles,
+		Conditions:       n.Conditions, Permissions: n.health.permissions, Peers: peers, Background: background,
 	})
 	background(reporter.WatchMoves)
 	return reporter

@@ -46,11 +46,11 @@ func (n *Node) CheckTakeover(ctx context.Context) (takeover.Report, error) {
 	if err := n.authenticator.OpenMechanisms(ctx); err != nil {
 		return takeover.Report{}, err
 	}
-	return n.takeover.Check(ctx)
+	return n.replicas.takeover.Check(ctx)
 }
 
 func (n *Node) kafkaFiles() (all []activity.KafkaFiles) {
-	for _, h := range n.takeover.Held() {
+	for _, h := range n.replicas.takeover.Held() {
 		all = append(all, activity.KafkaFiles(h))
 	}
 	return all
