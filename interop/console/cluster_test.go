@@ -97,7 +97,7 @@ func TestConsoleCluster(t *testing.T) {
 	}
 	p.click("<img src=x onerror=alert(1)>/?#%‹U+202E›‹U+0001›")
 	p.see("‹U+202E›‹U+0001› classic group", "612 612 0")
-	p.visit("topics", "payments 3 612 0")
+	p.visit("topics", "payments 3 ≤ 612 0")
 	p.visit("groups/fraud-score", "500 records")
 	p.until(`document.querySelector(".spark .scale")?.innerText.split("\n").join() == "500,0"`)
 	p.screenshot(os.Getenv("CONSOLE_SHOTS"), "group-lag-light")
