@@ -186,6 +186,7 @@ func restartOf(id int) []step {
 
 func advertiseOtherPort(r *rehearsal) {
 	addr := r.lab.addr(r.host.id)
+	r.host.port = "9192"
 	r.host.settings = []string{
 		"listeners=CLIENTS://:9192,NODES://:9094,CONTROLLER://:9093", "advertised.listeners=CLIENTS://" + addr + ":9192,NODES://" + addr + ":9094",
 	}

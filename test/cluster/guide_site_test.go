@@ -5,6 +5,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -192,7 +193,7 @@ func (s *site) holdCopies(id int) {
 
 func (s *site) releaseCopies(id int) { s.lab.runIn(s.node(id).id, "iptables", "-w", "-F", "OUTPUT") }
 
-func (s *site) address(n *node) string { return s.lab.addr(n.id) + ":" + s.port }
+func (s *site) address(n *node) string { return s.lab.addr(n.id) + ":" + cmp.Or(n.port, s.port) }
 
 func (s *site) bootstrap() string {
 	var addrs []string

@@ -70,6 +70,7 @@ type node struct {
 	mounted bool // data is a file system of its own
 
 	settings []string // further ones of this node
+	port     string   // is the port for clients if settings has another one than the node's site
 	output   *os.File // takes the place of the log file, if it is set
 
 	syncs *syncDelay // may be set together with output

@@ -12,8 +12,10 @@ import (
 )
 
 // synctest fails the test if a goroutine is left, and the second start fails if a port or a directory is still held.
+//
+// The test is not parallel. The metrics of memory ask the coordinators of every node in the process, and Go ends a program in which
+// such a request crosses the border of a synctest bubble.
 func TestCloseAfterEachPhaseReleasesEverything(t *testing.T) {
-	t.Parallel()
 	settings, err := config.Load(config.Options{SingleNode: true, Overrides: []string{
 		"listeners=PLAINTEXT://10.0.0.1:9092", "log.dirs=/data", "gregor.http.listener=none",
 	}})

@@ -17,8 +17,8 @@ import (
 	"gregor/internal/testing/sim/vnet"
 )
 
+// The test is not parallel, because the nodes of other tests would ask this node for its memory from outside the synctest bubble.
 func TestLongRecoveryIsNoRegistrationTimeout(t *testing.T) {
-	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		settings, err := config.Load(config.Options{SingleNode: true, Overrides: []string{
 			"listeners=PLAINTEXT://10.0.0.1:9092", "log.dirs=/data", "gregor.http.listener=none", "initial.broker.registration.timeout.ms=5000",
