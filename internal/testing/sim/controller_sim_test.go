@@ -7,6 +7,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,6 +89,33 @@ func killController(t *testing.T, c *Cluster) {
 	if err := c.AwaitUp(time.Minute); err != nil {
 		t.Error(err)
 	}
+}
+
+// A controller that loses power closes no connection. The brokers that are no controllers must still
+// find its successor before their first sessions with that successor end.
+func TestSimControllerLosesPower(t *testing.T) {
+	t.Parallel()
+	for seed := range seeds.All(t, 2, cost) {
+		synctest.Test(t, func(t *testing.T) { one(t, Config{Seed: seed, Nodes: 3, Plain: 2, Replicas: 3}, cutPowerOfControllers) })
+	}
+}
+
+func cutPowerOfControllers(t *testing.T, c *Cluster) (wrong []string) {
+	for range 4 {
+		time.Sleep(10*time.Second + time.Duration(c.random.Int64N(int64(time.Second))))
+		id, _ := active(t, c)
+		controller, survivor := c.machines[id-1], c.machines[int(id)%c.cfg.Nodes]
+		c.Note("controller %d loses power", id)
+		controller.crash()
+
+		for began := time.Now(); time.Since(began) < 5*time.Second; time.Sleep(5 * time.Millisecond) {
+			if got, want := inService(survivor), len(c.machines)-1; got < want {
+				return []string{fmt.Sprintf("%d brokers are in service %v after the power cut, want %d", got, time.Since(began), want)}
+			}
+		}
+		disks{t, c}.start(controller)
+	}
+	return c.checks.violations()
 }
 
 // inService counts the brokers that are not fenced by the metadata of a node.

@@ -60,7 +60,9 @@ const (
 	anyController = -1
 	// maxWait is the duration of a long poll, below any idle timeout of connections.
 	maxWait = 500 * time.Millisecond
-	// responseTimeout bounds the wait for a response, in addition to the long poll.
+	// responseTimeout bounds the wait for a response, including the long poll. A broker needs that
+	// long to notice a leader without power. With default settings, the next leader is elected after
+	// 0.4 s at the earliest, and fences the brokers that have not found it 2 s later.
 	responseTimeout = 2 * time.Second
 	fetchBytes      = 1 << 20
 	// maxSnapshot bounds what is assembled in memory.
@@ -134,9 +136,20 @@ func (o *Observer) run() {
 		if o.leader != nil && o.atLeader {
 			o.unreachable, o.unreachableUntil = o.addr, time.Now().Add(unreachablePause)
 		}
+		o.skipFailedSource()
 		o.leader = nil
 		_ = wait.Sleep(o.ctx, retryPause(o.failures, len(o.cfg.Sources())))
 		o.failures++
+	}
+}
+
+// skipFailedSource makes the next attempt go to another source than the one that has just failed.
+// A leader without power fails only by a timeout, and during a second timeout the next leader would
+// fence this broker.
+func (o *Observer) skipFailedSource() {
+	sources := o.cfg.Sources()
+	if len(sources) > 0 && sources[o.nextSource%len(sources)] == o.addr {
+		o.nextSource++
 	}
 }
 
@@ -290,7 +303,7 @@ func (o *Observer) fetchSnapshot(of quorum.FetchResponse) error {
 
 func (o *Observer) request(q quorum.FetchRequest) (quorum.FetchResponse, func(), error) {
 	q.Cluster, q.Node, q.Directory, q.Controller = o.cfg.Cluster, o.cfg.Node, o.cfg.Directory, o.cfg.Controller
-	ctx, cancel := context.WithTimeout(o.ctx, q.Wait+responseTimeout)
+	ctx, cancel := context.WithTimeout(o.ctx, responseTimeout)
 	defer cancel()
 	answer, err := o.peer.Do(ctx, peer.Request{Key: extension.KeyQuorumFetch, Flexible: true, Body: q.Append(nil)})
 	if err != nil {

@@ -224,6 +224,29 @@ func TestAsksTheLeader(t *testing.T) {
 	})
 }
 
+// A second attempt at a leader without power would take as long as the first.
+func TestAsksAnotherControllerAfterTheLeaderFails(t *testing.T) {
+	t.Parallel()
+	sources := []string{"leader0", "leader1", "leader2"}
+	for leader, addr := range sources {
+		synctest.Test(t, func(t *testing.T) {
+			r := start(sources...)
+			defer r.close()
+			for _, source := range sources {
+				r.set(source, entries("", int32(leader)))
+			}
+			time.Sleep(3 * time.Second)
+
+			r.who()
+			r.set(addr, nil)
+			time.Sleep(3 * time.Second)
+			if got := r.who(); slices.Contains(got, addr+" (down)") || got[len(got)-1] == addr {
+				t.Errorf("after the failure of %s it asked %q, want only another controller", addr, got)
+			}
+		})
+	}
+}
+
 // A snapshot comes in pieces; when another takes its place in between, it is
 // begun again.
 func TestSnapshotInPieces(t *testing.T) {
