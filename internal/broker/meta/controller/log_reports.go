@@ -33,6 +33,9 @@ type brokerLogs struct {
 	answeredAt time.Time
 	// heardFencedAt is the time of the last heartbeat if the broker was fenced then, or zero.
 	heardFencedAt time.Time
+	// returnedAt is the time of the last heartbeat that arrived while the broker was fenced, which is
+	// the heartbeat that unfences it. review resets it to zero when the patience has passed.
+	returnedAt time.Time
 }
 
 type logQuestion struct {
@@ -86,9 +89,19 @@ func (l *logReports) RunsFenced(b *meta.Broker) bool {
 	return logs != nil && logs.epoch == b.Epoch && l.now().Sub(logs.heardFencedAt) < l.patience/2
 }
 
+// JustReturned implements plan.Logs.
+func (l *logReports) JustReturned(b *meta.Broker) bool {
+	logs := l.brokers[b.ID]
+	return logs != nil && logs.epoch == b.Epoch && l.now().Sub(logs.returnedAt) < l.patience
+}
+
 // note keeps what a heartbeat reports. It tells whether an election may have another result now.
 func (l *logReports) note(b *meta.Broker, heartbeat plan.HeartbeatRequest) (isNews bool) {
 	logs := l.of(b)
+	if b.Fenced {
+		logs.returnedAt = l.now()
+	}
+
 	for _, report := range heartbeat.LogEnds {
 		if q := logs.questions[report.PartitionAtEpoch]; q != nil && q.answer == nil {
 			q.answer = &report.LogEnd
@@ -138,6 +151,9 @@ func (l *logReports) review(img *meta.Image) (isNews bool) {
 		if !b.Active() && !l.RunsFenced(b) {
 			isNews = isNews || len(logs.questions) > 0
 			clear(logs.questions)
+		}
+		if !logs.returnedAt.IsZero() && !l.JustReturned(b) {
+			logs.returnedAt, isNews = time.Time{}, true
 		}
 		isNews = l.reviewQuestions(img, logs) || isNews
 	}

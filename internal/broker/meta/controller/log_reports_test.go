@@ -117,6 +117,21 @@ func TestFencedBrokerRunsWhileItSendsHeartbeats(t *testing.T) {
 	assert.Equal(t, "it runs half a session later", a.RunsFenced(a.broker), false)
 }
 
+func TestTheEndOfABrokersFirstSessionIsNewsOnce(t *testing.T) {
+	t.Parallel()
+	a := newAskedBroker()
+	img := a.image(t, 1, 7)
+	assert.Equal(t, "it has just returned without a heartbeat", a.JustReturned(a.broker), false)
+	a.note(&meta.Broker{ID: a.broker.ID, Epoch: a.broker.Epoch, Fenced: true}, plan.HeartbeatRequest{})
+
+	for second := range 4 {
+		a.note(a.broker, plan.HeartbeatRequest{})
+		assert.Equal(t, "news", a.review(img), second == 2)
+		assert.Equal(t, "it has just returned", a.JustReturned(a.broker), second < 2)
+		a.time = a.time.Add(time.Second)
+	}
+}
+
 func TestEachChangeOfTheReplicasWithoutALogIsNews(t *testing.T) {
 	t.Parallel()
 	a := newAskedBroker()

@@ -327,7 +327,7 @@ func (s *partitionChange) electOutside(t *meta.Topic, index int32, next, old *me
 		s.choice.leader = *s.named
 	case len(next.ELR) == 0 && len(last) == 1 && may(last[0]) && lost(last[0]) != LostAll && slices.Contains(next.Replicas, last[0]):
 		s.choice = s.chooseUnclean(t, index, next, old, last[0])
-	case kind == unclean || s.uncleanAllowed(t):
+	case kind == unclean, s.uncleanAllowed(t) && !s.expectsMoreReplicas(next):
 		s.choice = s.chooseUnclean(t, index, next, old, meta.NoLeader)
 	}
 	if dirty := s.choice.leader; dirty != meta.NoLeader {

@@ -57,6 +57,9 @@ type Logs interface {
 	WithoutLog(b *meta.Broker) map[PartitionID]bool
 	// RunsFenced tells whether a fenced broker sends heartbeats, as it does while it starts.
 	RunsFenced(b *meta.Broker) bool
+	// JustReturned tells whether a broker was unfenced less than one session ago. The controller
+	// repeats the postponed elections when that time has passed.
+	JustReturned(b *meta.Broker) bool
 }
 
 // reportsLogEnds tells whether the release of a broker answers the questions.

@@ -22,6 +22,9 @@ import (
 //	U4  A replica whose broker is down, or whose directory is offline or missing, is not awaited.
 //	U5  The only running replica is elected without a question. So is the first running replica
 //	    if one of the brokers runs a release that does not answer.
+//	U6  An automatic election waits while every replica in service has only just returned, and the
+//	    broker of another replica is still fenced. After an outage of the network or of the power,
+//	    the brokers return almost together, and the first one would otherwise win by U5.
 //
 // For example, broker 1 has no records, broker 2 has 900 up to epoch 4, and broker 3 has 700 up to
 // epoch 5. Broker 3 is elected. If only broker 1 answers, the partition stays without a leader.
@@ -105,6 +108,16 @@ func (s *partitionChange) isRunning(p *meta.Partition, r int32) bool {
 	}
 	b := s.broker(r)
 	return b != nil && b.Fenced && dirOnline(b, p.Dir(r)) && s.env != nil && s.env.Logs != nil && s.env.Logs.RunsFenced(b)
+}
+
+// expectsMoreReplicas applies U6.
+func (s *partitionChange) expectsMoreReplicas(p *meta.Partition) bool {
+	if s.env == nil || s.env.Logs == nil {
+		return false
+	}
+	isFenced := func(r int32) bool { return s.broker(r) != nil && s.broker(r).Fenced }
+	hasWaited := func(r int32) bool { return s.mayLead(p, r) && !s.env.Logs.JustReturned(s.broker(r)) }
+	return slices.ContainsFunc(p.Replicas, isFenced) && !slices.ContainsFunc(p.Replicas, hasWaited)
 }
 
 func (s *partitionChange) canAsk(brokers []int32) bool {

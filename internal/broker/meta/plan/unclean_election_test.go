@@ -55,7 +55,7 @@ type reportedLogs struct {
 	ends               map[int32]*LogEnd
 	overdue            bool
 	unopened, starting []int32
-	asked              []int32
+	returned, asked    []int32
 }
 
 func (l *reportedLogs) End(b *meta.Broker, at PartitionAtEpoch) (*LogEnd, bool) {
@@ -74,6 +74,8 @@ func (l *reportedLogs) WithoutLog(b *meta.Broker) map[PartitionID]bool {
 }
 
 func (l *reportedLogs) RunsFenced(b *meta.Broker) bool { return slices.Contains(l.starting, b.ID) }
+
+func (l *reportedLogs) JustReturned(b *meta.Broker) bool { return slices.Contains(l.returned, b.ID) }
 
 func (l *reportedLogs) env(unclean string) Env {
 	e := env()
@@ -144,6 +146,31 @@ func TestUncleanElectionAsksTheRunningReplicas(t *testing.T) {
 	logs := &reportedLogs{ends: all}
 	says(t, "no election is allowed", afterPostponed(t, img, logs.env("false")), membersOf(img))
 	assert.Equal(t, "the questions without an election", len(logs.asked), 0)
+}
+
+func TestAutomaticElectionWaitsForBrokersThatReturnTogether(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name                 string
+		fenced, returned     []int32
+		automatic, requested int32
+	}{
+		{"the first has just returned", []int32{2, 3}, []int32{1}, meta.NoLeader, 1},
+		{"two have just returned", []int32{3}, []int32{1, 2}, meta.NoLeader, 2},
+		{"all have just returned", nil, []int32{1, 2, 3}, 3, 3},
+		{"the first has waited", []int32{3}, []int32{2}, 2, 2},
+	} {
+		img := changedTrio(t, loseLeader)
+		for _, id := range c.fenced {
+			img = with(t, img, fence(img, id))
+		}
+		logs := &reportedLogs{ends: map[int32]*LogEnd{1: emptyLog, 2: shortLog, 3: longLog}, returned: c.returned}
+
+		automatic := afterPostponed(t, img, logs.env("true"))
+		assert.Equal(t, "the automatic leader if "+c.name, automatic.Partition("trio", 0).Leader, c.automatic)
+		requested, _ := requestUnclean(t, img, logs.env("true"))
+		assert.Equal(t, "the requested leader if "+c.name, requested.Partition("trio", 0).Leader, c.requested)
+	}
 }
 
 func TestRequestedElectionNamesTheSilentBrokers(t *testing.T) {
