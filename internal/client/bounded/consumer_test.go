@@ -58,7 +58,7 @@ func (l *log) write(producer *kgo.Client, partition int32, size int) {
 func (l *log) consumer(b *memory.Budget, more ...kgo.Opt) *kgo.Client {
 	cl := assert.Must(bounded.NewClientIn(b, append(more, kgo.SeedBrokers(l.broker.Addr()), kgo.ConsumeTopics("t"),
 		kgo.FetchMaxWait(20*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))...))
-	l.t.Cleanup(cl.Close)
+	l.t.Cleanup(cl.CloseAllowingRebalance) // Close would wait forever after a failure between a poll and AllowRebalance.
 	return cl
 }
 

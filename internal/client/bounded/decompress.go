@@ -96,11 +96,22 @@ func decompress(b *memory.Budget, src []byte, codec batch.Codec, former, most in
 		if room := b.Limit() / 3; cost > room && cost > spare() {
 			return nil, 0, &TooLargeError{Most: max(room, spare()), Limit: b.Limit()}
 		}
-		if ask(cost) < cost {
-			return nil, 0, ErrPostponed
-		}
+		return fitInto(ask(cost), records, cost)
+	}
+}
+
+// fitInto returns records of some cost if the given memory can hold them. If only the unused end of their buffer does not fit, it
+// returns a copy without that end. Each further attempt would allocate the same buffer, so the batch would be postponed forever.
+func fitInto(given int64, records []byte, cost int64) ([]byte, int64, error) {
+	if cost <= given {
 		return records, cost, nil
 	}
+
+	cost -= int64(cap(records) - len(records))
+	if cost > given {
+		return nil, 0, ErrPostponed
+	}
+	return append(make([]byte, 0, len(records)), records...), cost, nil
 }
 
 // decompressUpTo holds a reservation only while it works, so a reader that stalls later keeps nobody waiting.

@@ -69,6 +69,23 @@ func TestAFirstBatchMayExceedTheShareButNotTheLimit(t *testing.T) {
 	}
 }
 
+// The buffer of a large batch may take all the room. Its unused end must not keep the batch out.
+func TestABatchIsPostponedOnlyIfItsRecordsDoNotFit(t *testing.T) {
+	r := seeds.Random(t)
+	for _, codec := range codecs {
+		plain, compressed := bodyOf(codec, 1000+r.IntN(5000), 1000)
+		needed := int64(len(plain)) + overheadOf(plain)
+		for _, room := range []int64{needed - 1, needed, needed + r.Int64N(needed/2), 3 * needed} {
+			got, cost, err := decompress(memory.New(1<<30), compressed, codec, 0, maxBatchBytes, func(n int64) int64 { return min(n, room) })
+			name := fmt.Sprintf("%v, %d bytes with room for %d", codec, needed, room)
+			assert.Equal(t, name+": postponed", errors.Is(err, ErrPostponed), room < needed)
+			if room >= needed && (!bytes.Equal(got, plain) || cost > room || cost != int64(cap(got))+overheadOf(plain)) {
+				t.Errorf("%s: %d bytes in a buffer of %d cost %d, want the batch at its real cost", name, len(got), cap(got), cost)
+			}
+		}
+	}
+}
+
 func TestAFrameWithoutADeclaredSizeIsReadWhateverTheGuess(t *testing.T) {
 	r := seeds.Random(t)
 	for _, count := range []int{1, 1000, 1000 + r.IntN(20_000)} {
