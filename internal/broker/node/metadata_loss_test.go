@@ -250,6 +250,8 @@ func emptiedVoter(t *testing.T, upgraded bool) (v *voters, earlier int64) {
 	wantError("the voter is not ready", v.nodes[0].ready, fmt.Sprint("gregor.founding.abandon=", earlier))
 	broker := v.nodes[1]
 	wantError("the broker knows why", func() error { return broker.quorum.foundingProblem(broker.cfg.Now()) }, "belongs to founding")
+	// The voter names its founding before it publishes its first image, and a restarted broker has no image either.
+	await.Until(t, "the first image of the voter", func() (bool, string) { return v.nodes[0].Image().Created() != 0, "none" })
 	if v.nodes[0].Image().Broker(2) != nil || v.nodes[1].Image().Created() == v.nodes[0].Image().Created() {
 		t.Fatal("the broker has joined the new founding")
 	}
