@@ -184,7 +184,7 @@ func (a *keptAdopt) send(ctx context.Context, cl *kgo.Client) (adopted []int32, 
 // awaitBrokers waits until each adopted partition serves all records of its most recent log.
 func (a *keptAdopt) awaitBrokers(ctx context.Context, cl *kgo.Client, adopted []int32) error {
 	for len(adopted) > 0 {
-		err := a.checkLeaders(ctx, kadm.NewClient(cl), adopted)
+		err := a.checkLeaders(ctx, cl, adopted)
 		if err == nil {
 			return nil
 		}
@@ -195,8 +195,16 @@ func (a *keptAdopt) awaitBrokers(ctx context.Context, cl *kgo.Client, adopted []
 	return nil
 }
 
-func (a *keptAdopt) checkLeaders(ctx context.Context, adm *kadm.Client, adopted []int32) error {
-	ends, err := adm.ListEndOffsets(ctx, a.request.Name)
+func (a *keptAdopt) checkLeaders(ctx context.Context, cl *kgo.Client, adopted []int32) error {
+	var brokers []kmsg.Requestor
+	for _, b := range cl.DiscoveredBrokers() {
+		brokers = append(brokers, b)
+	}
+	if err := checkSameLeaderEpochs(ctx, brokers, a.request.Name, adopted); err != nil {
+		return err
+	}
+
+	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, a.request.Name)
 	if err != nil {
 		return err
 	}
