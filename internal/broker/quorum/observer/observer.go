@@ -46,7 +46,8 @@ type Config struct {
 	Controller bool // this node may become a voter
 	Log        Log
 	Peer       peer.Config
-	// Sources returns addresses of controllers. The leader need not be among them.
+	// Sources returns addresses of controllers. The leader need not be among them. The known voters
+	// come first, with the addresses that Leader returns.
 	Sources func() []string
 	// Leader returns the address of a voter that leads.
 	Leader func(quorum.Voter) (string, error)
@@ -135,6 +136,7 @@ func (o *Observer) run() {
 		o.disconnect()
 		if o.leader != nil && o.atLeader {
 			o.unreachable, o.unreachableUntil = o.addr, time.Now().Add(unreachablePause)
+			o.nextSource = 0 // A source after the voters may be another name of the failed leader.
 		}
 		o.skipFailedSource()
 		o.leader = nil

@@ -247,6 +247,32 @@ func TestAsksAnotherControllerAfterTheLeaderFails(t *testing.T) {
 	}
 }
 
+// A bootstrap address may be another name of the failed leader, such as localhost for 127.0.0.1.
+func TestAsksNoAliasOfTheFailedLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		sources := []string{"leader0", "leader1", "leader2", "alias0", "alias1", "alias2"}
+		r := start(sources...)
+		defer r.close()
+		for round := range 2 * len(sources) {
+			leader := int32(round % 2)
+			for _, source := range sources {
+				r.set(source, entries("", leader))
+			}
+			time.Sleep(2 * unreachablePause)
+
+			r.who()
+			addr, alias := fmt.Sprint("leader", leader), fmt.Sprint("alias", leader)
+			r.set(addr, nil)
+			r.set(alias, nil)
+			time.Sleep(3 * time.Second)
+			if got := r.who(); slices.Contains(got, alias+" (down)") || slices.Contains(got, addr+" (down)") {
+				t.Errorf("round %d: after the failure of %s it asked %q, want only another controller", round, addr, got)
+			}
+		}
+	})
+}
+
 // A snapshot comes in pieces; when another takes its place in between, it is
 // begun again.
 func TestSnapshotInPieces(t *testing.T) {
