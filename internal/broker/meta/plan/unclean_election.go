@@ -25,6 +25,7 @@ import (
 //	U6  An automatic election waits while every replica in service has only just returned, and the
 //	    broker of another replica is still fenced. After an outage of the network or of the power,
 //	    the brokers return almost together, and the first one would otherwise win by U5.
+//	    The election of the last known leader (R6) does not wait.
 //
 // For example, broker 1 has no records, broker 2 has 900 up to epoch 4, and broker 3 has 700 up to
 // epoch 5. Broker 3 is elected. If only broker 1 answers, the partition stays without a leader.
