@@ -5,20 +5,40 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"gregor/broker/brokertest"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/freeport"
 )
+
+// addLogins gives a node of threeConfs an authorizer and a SASL listener, and returns that listener's address.
+func addLogins(t *testing.T, conf string) string {
+	addr := assert.Must(freeport.Addr())
+	withListener := strings.NewReplacer("listeners=", "listeners=USERS://"+addr+",", "protocol.map=", "protocol.map=USERS:SASL_PLAINTEXT,")
+	properties := withListener.Replace(string(assert.Must(os.ReadFile(conf)))) + `sasl.enabled.mechanisms=SCRAM-SHA-512
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:ANONYMOUS
+`
+	assert.NoError(t, os.WriteFile(conf, []byte(properties), 0o600))
+	return addr
+}
 
 // TestKeptLogs rebuilds the quorum from a controller that has missed two topics and a partition.
 func TestKeptLogs(t *testing.T) {
 	t.Parallel()
 	addrs, confs := threeConfs(t)
+	var saslAddrs []string
+	for _, conf := range confs {
+		saslAddrs = append(saslAddrs, addLogins(t, conf))
+	}
 	stops := startNodes(t, confs...)
 	local, user := terminal{t, nil}, terminal{t, []string{"-b", addrs[0]}}
 	data := func(i int) string { return filepath.Join(filepath.Dir(confs[i]), "data") }
+	user.expect("operator-password\n", "user add operator", 0, "added")
+	user.expect("", "acl add operator alter --cluster", 0, "")
 	user.expect("", "topic create reused grown -p 1", 0, "created")
 	assert.NoError(t, stops[2]())
 
@@ -53,6 +73,7 @@ func TestKeptLogs(t *testing.T) {
 	user.expect("", "config set grown gregor.protected=true", 0, "changed")
 	user.expect("", "cluster kept adopt grown --replace", 1, "is protected")
 	user.expect("", "config set grown gregor.protected=false", 0, "changed")
+	loggedIn(t, saslAddrs[0], "operator", "operator-password").expect("", "cluster kept adopt grown --replace", 1, "Describe permission")
 	user.expect("", "cluster kept adopt grown --replace", 0, "in partitions 1")
 	assert.Equal(t, "records of grown", user.expect("", "consume grown", 0, ""), "c\n")
 	user.expect("", "cluster kept list", 0, "grown")

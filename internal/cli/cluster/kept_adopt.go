@@ -70,6 +70,10 @@ func (a *keptAdopt) run(ctx context.Context, cl *kgo.Client) (err error) {
 	if err != nil {
 		return err
 	}
+	if len(adopted) == 0 && len(a.refused) == 0 {
+		return fmt.Errorf("nothing was adopted, because the cluster has partitions of %s that this command did not see: "+
+			"check that you have the Describe permission on the topic, and try again", a.request.Name)
+	}
 	if err := a.awaitBrokers(ctx, cl, adopted); err != nil {
 		return err
 	}
