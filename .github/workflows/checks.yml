@@ -26,7 +26,7 @@ jobs:
   run:
     if: github.event_name != 'workflow_dispatch'
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ github.event_name == 'schedule' && 150 || 60 }}
+    timeout-minutes: ${{ github.event_name == 'schedule' && 240 || 90 }}
     # The suites install Debian's packages as root, and some create network namespaces.
     container:
       image: golang:1.26-bookworm
