@@ -76,7 +76,8 @@ func TestABatchIsPostponedOnlyIfItsRecordsDoNotFit(t *testing.T) {
 		plain, compressed := bodyOf(codec, 1000+r.IntN(5000), 1000)
 		needed := int64(len(plain)) + overheadOf(plain)
 		for _, room := range []int64{needed - 1, needed, needed + r.Int64N(needed/2), 3 * needed} {
-			got, cost, err := decompress(memory.New(1<<30), compressed, codec, 0, maxBatchBytes, func(n int64) int64 { return min(n, room) })
+			grant := func(n int64) int64 { return min(n, room) }
+			got, cost, err := decompress(memory.New(1<<30), compressed, codec, 0, maxBatchBytes, grant)
 			name := fmt.Sprintf("%v, %d bytes with room for %d", codec, needed, room)
 			assert.Equal(t, name+": postponed", errors.Is(err, ErrPostponed), room < needed)
 			if room >= needed && (!bytes.Equal(got, plain) || cost > room || cost != int64(cap(got))+overheadOf(plain)) {
