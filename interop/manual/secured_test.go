@@ -138,6 +138,8 @@ func (r reader) rotatePasswords() {
 		"> billing-2.conf": func(string) {
 			second = r.startApplication("billing-2.conf second billing")
 			second.awaitProgress()
+			// The rebalance must end first. If librdkafka closes during one, it can leave the group before it commits.
+			second.awaitPrinted("read ")
 			first.awaitProgress()
 			first.stop()
 		},
