@@ -95,7 +95,7 @@ func (f *Cluster) describe(_ context.Context, c *api.Call, req *kmsg.DescribeClu
 		if !c.MayOnCluster(acl.Alter) {
 			return nil, apierror.New(kerr.ClusterAuthorizationFailed, "This needs the operation Alter on the cluster.")
 		}
-		return f.controllers(img, c.Listener(), resp)
+		return f.controllers(img, c, resp)
 	default:
 		return nil, apierror.New(kerr.UnsupportedEndpointType, "Unsupported endpoint type %d", asked)
 	}
@@ -120,11 +120,17 @@ func (f *Cluster) describe(_ context.Context, c *api.Call, req *kmsg.DescribeClu
 // Differs from Kafka, which requires controller.listener.names. If the controllers have no listener
 // of their own, a broker's listener also returns the controllers, so that tools may use either
 // address.
-func (f *Cluster) controllers(img *meta.Image, listener string, resp *kmsg.DescribeClusterResponse) (kmsg.Response, error) {
+func (f *Cluster) controllers(img *meta.Image, c *api.Call, resp *kmsg.DescribeClusterResponse) (kmsg.Response, error) {
 	for n := range img.Controllers() {
-		if e, ok := n.Endpoint(listener); ok {
+		if e, ok := n.Endpoint(c.Listener()); ok {
 			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.ID, Host: e.Host, Port: int32(e.Port)})
 		}
+	}
+	if len(resp.Brokers) == 0 && c.ListenerKinds == api.ControllerListener {
+		// A controller answers before it has received the metadata. Java's admin client gives up after MISMATCHED_ENDPOINT_TYPE.
+		//
+		// Differs from Kafka, which returns an empty list. A tool would print that list as if it were the cluster's.
+		return nil, apierror.New(kerr.NotController, "This controller does not know the cluster's controllers yet. Try again.")
 	}
 	if len(resp.Brokers) == 0 {
 		return nil, apierror.New(kerr.MismatchedEndpointType, "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")

@@ -46,3 +46,16 @@ func TestDescribeCluster(t *testing.T) {
 		t.Errorf("controllers: %+v %v", r, err)
 	}
 }
+
+func TestAControllerThatKnowsNoControllersYetAsksForARetry(t *testing.T) {
+	t.Parallel()
+	f := &Cluster{Images: &apitest.OneImage{Current: apitest.MetadataImage(t)}, NodeID: 1}
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.EndpointType = controllerEndpoints
+
+	_, err := f.describe(t.Context(), &api.Call{Version: 1, ListenerKinds: api.ControllerListener}, req)
+
+	if !errors.Is(err, kerr.NotController) {
+		t.Errorf("got %v, want NOT_CONTROLLER, after which clients try again", err)
+	}
+}
