@@ -90,15 +90,33 @@ func describeQuorumCommand(ctx context.Context, e *Env, a clusterClient, ns *jav
 	if replication {
 		return q.printReplication(e, ns.On("human_readable"))
 	}
-	req := kmsg.NewPtrDescribeClusterRequest()
-	if a.direct != nil {
-		req.EndpointType = 2 // a controller answers nothing else
-	}
-	resp, err := a.request(ctx, req)
+	id, err := askClusterID(ctx, a.request, a.direct != nil)
 	if err != nil {
 		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "describeCluster")))
 	}
-	return q.printStatus(e, resp.(*kmsg.DescribeClusterResponse).ClusterID)
+	return q.printStatus(e, id)
+}
+
+// askClusterID asks a broker or a controller for the cluster's id.
+//
+// Differs from Kafka, whose tool fails at a controller without the right to alter the cluster. Gregor's controllers also describe the
+// brokers, which needs no rights, so a user who may only describe the quorum gets the id too.
+func askClusterID(ctx context.Context, send func(context.Context, kmsg.Request) (kmsg.Response, error), controller bool) (string, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	if controller {
+		req.EndpointType = 2 // Kafka's controllers answer nothing else.
+	}
+	raw, err := send(ctx, req)
+	if err != nil {
+		return "", err
+	}
+	resp := raw.(*kmsg.DescribeClusterResponse)
+	if resp.ErrorCode != 0 && controller {
+		if id, err := askClusterID(ctx, send, false); err == nil && id != "" {
+			return id, nil
+		}
+	}
+	return resp.ClusterID, client.CodeError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // quorumInfo is an answer of DescribeQuorum.
