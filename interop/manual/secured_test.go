@@ -139,7 +139,7 @@ func (r reader) rotatePasswords() {
 			second = r.startApplication("billing-2.conf second billing")
 			second.awaitProgress()
 			// The rebalance must end first. If librdkafka closes during one, it can leave the group before it commits.
-			second.awaitPrinted("read ")
+			await.Match(r.t, second.output.String, `(?m)^read `)
 			first.awaitProgress()
 			first.stop()
 		},

@@ -127,7 +127,7 @@ func (f *Cluster) controllers(img *meta.Image, c *api.Call, resp *kmsg.DescribeC
 		}
 	}
 	if len(resp.Brokers) == 0 && c.ListenerKinds == api.ControllerListener {
-		// A controller answers before it has received the metadata. Java's admin client gives up after MISMATCHED_ENDPOINT_TYPE.
+		// A controller can answer before it has received the metadata. Java's admin client gives up after MISMATCHED_ENDPOINT_TYPE.
 		//
 		// Differs from Kafka, which returns an empty list. A tool would print that list as if it were the cluster's.
 		return nil, apierror.New(kerr.NotController, "This controller does not know the cluster's controllers yet. Try again.")
