@@ -99,7 +99,7 @@ func describeQuorumCommand(ctx context.Context, e *Env, a clusterClient, ns *jav
 
 // askClusterID asks a broker or a controller for the cluster's id.
 //
-// Differs from Kafka, whose tool fails at a controller without the right to alter the cluster. Gregor's controllers also describe the
+// Differs from Kafka, whose tool fails at a controller if the user may not alter the cluster. Gregor's controllers also describe the
 // brokers, which needs no rights, so a user who may only describe the quorum gets the id too.
 func askClusterID(ctx context.Context, send func(context.Context, kmsg.Request) (kmsg.Response, error), controller bool) (string, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
@@ -112,7 +112,9 @@ func askClusterID(ctx context.Context, send func(context.Context, kmsg.Request) 
 	}
 	resp := raw.(*kmsg.DescribeClusterResponse)
 	if resp.ErrorCode != 0 && controller {
-		if id, err := askClusterID(ctx, send, false); err == nil && id != "" {
+		// If the request for the brokers fails too, the first error is reported, because the first error names the cause.
+		id, err := askClusterID(ctx, send, false)
+		if err == nil && id != "" {
 			return id, nil
 		}
 	}

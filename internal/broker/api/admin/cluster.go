@@ -129,7 +129,7 @@ func (f *Cluster) controllers(img *meta.Image, c *api.Call, resp *kmsg.DescribeC
 	if len(resp.Brokers) == 0 && c.ListenerKinds == api.ControllerListener {
 		// A controller can answer before it has received the metadata. Java's admin client gives up after MISMATCHED_ENDPOINT_TYPE.
 		//
-		// Differs from Kafka, which returns an empty list. A tool would print that list as if it were the cluster's.
+		// Differs from Kafka, which returns an empty list. A tool would then report that the cluster has no controllers.
 		return nil, apierror.New(kerr.NotController, "This controller does not know the cluster's controllers yet. Try again.")
 	}
 	if len(resp.Brokers) == 0 {
