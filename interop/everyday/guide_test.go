@@ -22,7 +22,6 @@ var (
 	shellComment = regexp.MustCompile(`(?m)(^| +)# .*$`)
 	continuation = regexp.MustCompile(`(\\|(\|))\n *`)
 	heading      = regexp.MustCompile(`(?m)^## (.*)$`)
-	linkedPage   = regexp.MustCompile(`\]\(([\w/-]+\.md)\)`)
 )
 
 func readFile(name string) string {
@@ -44,6 +43,12 @@ func commandsOf(section string) (commands []string) {
 		commands = append(commands, strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })...)
 	}
 	return commands
+}
+
+// everydayPages are the pages of the guide on which a test must run every shell block.
+var everydayPages = []string{
+	"topics.md", "copying-topics.md", "offsets.md", "large-messages.md",
+	"new-cluster.md", "rotating-passwords.md", "partitions.md", "nearest-replica.md",
 }
 
 // runElsewhere has the pages that the suite manual follows from top to bottom, and the sections that
@@ -71,23 +76,17 @@ func TestEveryBlockOfTheEverydayPagesIsRun(t *testing.T) {
 		followed[name] = strings.Contains(readFile(by.file), by.call)
 	}
 
-	_, index, _ := strings.Cut(readPage("README.md"), "\n## Everyday jobs\n")
-	index, _, _ = strings.Cut(index, "\n## ")
-	links := linkedPage.FindAllStringSubmatch(index, -1)
-	if len(links) == 0 {
-		t.Fatal(`the guide's index has no pages below the heading "Everyday jobs"`)
-	}
-	for _, link := range links {
-		page := readPage(link[1])
+	for _, name := range everydayPages {
+		page := readPage(name)
 		for _, title := range heading.FindAllStringSubmatch(page, -1) {
-			section := link[1] + "#" + title[1]
-			withPage := followed[link[1]] && title[1] != "" // The suite manual leaves out a page's introduction.
+			section := name + "#" + title[1]
+			withPage := followed[name] && title[1] != "" // The suite manual leaves out a page's introduction.
 			if len(commandsOf(section)) > 0 && !followed[section] && !withPage {
 				t.Errorf("no test runs the commands of %s", section)
 			}
 		}
 		if regexp.MustCompile(`<!-- test: skip,? *-->`).MatchString(page) {
-			t.Errorf("%s skips a block without a reason", link[1])
+			t.Errorf("%s skips a block without a reason", name)
 		}
 	}
 }

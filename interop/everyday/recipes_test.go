@@ -12,19 +12,19 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-// recipes are the jobs of the page recipes.md. Their numbers follow those of the forty jobs.
+// recipes are the short jobs that combine commands. Their numbers follow those of the forty jobs.
 var recipes = []job{
-	{name: "delete many topics", do: deleteManyTopics, follows: in("recipes.md#Delete many topics")},
-	{name: "find inactive groups", do: findInactiveGroups, alone: true, follows: in("recipes.md#Find inactive groups")},
+	{name: "delete many topics", do: deleteManyTopics, follows: in("topics.md#Delete many topics")},
+	{name: "find inactive groups", do: findInactiveGroups, alone: true, follows: in("groups.md#Find inactive groups")},
 	{
 		name: "find an offset and a partition", do: findOffsetAndPartition,
-		follows: in("recipes.md#Find the offset for a time", "recipes.md#Find the partition of a key"),
+		follows: in("topics.md#Find the offset for a time", "topics.md#Find the partition of a key"),
 	},
-	{name: "save a topic", do: saveTopic, follows: in("recipes.md#Save a topic to a file")},
-	{name: "replay dead letters", do: replayDeadLetters, follows: in("recipes.md#Replay a dead-letter topic")},
+	{name: "save a topic", do: saveTopic, follows: in("copying-topics.md#Save a topic to a file")},
+	{name: "replay dead letters", do: replayDeadLetters, follows: in("copying-topics.md#Replay a dead-letter topic")},
 	{
 		name: "change settings of topics", do: changeTopicSettings,
-		follows: in("recipes.md#Turn compaction on or off", "recipes.md#Compress a topic", "recipes.md#Choose min.insync.replicas"),
+		follows: in("topics.md#Turn compaction on or off", "topics.md#Compress a topic", "topics.md#Choose min.insync.replicas"),
 	},
 }
 

@@ -69,8 +69,8 @@ func TestPages(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{
 		"docs/guide/clients.md", "README.md", "release/README.archive.md", "docs/guide/getting-started.md",
-		"docs/guide/concepts.md", "docs/guide/connect/README.md", "docs/guide/queues.md",
-		"docs/guide/backup.md", "docs/guide/transactions.md", "docs/guide/registry-client.md",
+		"docs/guide/concepts.md", "docs/guide/connect/README.md", "docs/guide/share-groups.md",
+		"docs/guide/backup.md", "docs/guide/transactions.md", "docs/guide/schema-registry.md",
 		"docs/guide/uses/event-sourcing.md", "docs/guide/uses/commit-log.md", "docs/guide/keys.md", "docs/guide/conditional-appends.md",
 	} {
 		t.Run(strings.ReplaceAll(page, "/", "-"), func(t *testing.T) {

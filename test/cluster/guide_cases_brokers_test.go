@@ -110,7 +110,7 @@ func brokerProcedures() []procedure {
 		{
 			name: "Upgrade",
 			sections: []string{
-				"upgrade-from-0.1.md#Prevent data loss from a retention of zero", "upgrade-from-0.3.md#Skipped records",
+				"upgrade-from-0.4.md#Prevent data loss from a retention of zero", "upgrade-from-0.4.md#Skipped records",
 				"upgrading.md#Procedure", "rolling-restart.md#Rolling restart",
 			},
 			// Without the program of an earlier release, the nodes begin with this one and a lower feature version.
@@ -149,7 +149,7 @@ func brokerProcedures() []procedure {
 		},
 		{
 			// The disks have room here. The scenario FullDisk fills one.
-			name: "FreeDiskSpace", sections: []string{"operating.md#A full disk"},
+			name: "FreeDiskSpace", sections: []string{"disk-failures.md#A full disk"},
 			steps: []step{
 				acted(func(r *rehearsal) { r.createTopic("clicks", "1:2:3") }), typed("gregor doctor").repeated(),
 				typed("topic trim clicks"), crashOf(1), finalCheck(),

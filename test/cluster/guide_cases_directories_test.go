@@ -14,7 +14,7 @@ import (
 func directoryProcedures() []procedure {
 	return []procedure{
 		{
-			name: "UnmountedVolume", sections: []string{"missing-directory.md#Bring the disk back"},
+			name: "UnmountedVolume", sections: []string{"disk-failures.md#Bring the disk back"},
 			prepare: func(r *rehearsal) { r.replace("mount /disk2", "rm -r disk2 && mv volume disk2") },
 			steps: []step{
 				onNode(3), acted(startWithoutSecondDisk), crashOf(1), typed(stopService), typed("mount /disk2"), typed(startService),
@@ -22,7 +22,7 @@ func directoryProcedures() []procedure {
 			},
 		},
 		{
-			name: "LostVolume", sections: []string{"missing-directory.md#Accept the loss"},
+			name: "LostVolume", sections: []string{"disk-failures.md#Accept the loss of a directory"},
 			steps: []step{
 				onNode(3), acted(startWithoutSecondDisk), typed("--dry-run").printing("clicks-0 starts again"), crashOf(1),
 				typed("accept-directory-loss 3").printing("the loss is accepted"), finalCheck(),

@@ -64,7 +64,7 @@ func lossProcedures() []procedure {
 			},
 		},
 		{
-			name: "AcceptLoss", sections: []string{"data-loss.md#Accept the loss of records"},
+			name: "AcceptLoss", sections: []string{"disk-failures.md#Accept the loss of records"},
 			steps: []step{
 				acted(loseRecordOnEveryReplica), typed("gregor topic accept-loss names").printing("FIRST OFFSET").repeated(),
 				checked("! "+claimLostKey, "has lost records"), typed("--execute").printing("the loss is accepted"), crashOf(1),
@@ -73,7 +73,7 @@ func lossProcedures() []procedure {
 			},
 		},
 		{
-			name: "CopyToNewAddresses", sections: []string{"other-copies.md#Copy the data directories", "replacing.md#Changed addresses"},
+			name: "CopyToNewAddresses", sections: []string{"backup.md#Copy the data directories", "replacing.md#Changed addresses"},
 			steps: slices.Concat(
 				onEachNode(typed(stopService)),
 				onEachNode(typed("tar -C"), acted(func(r *rehearsal) { r.must("mv backup.tar.gz /var/lib") })),

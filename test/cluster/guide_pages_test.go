@@ -97,15 +97,18 @@ func (s *section) addBlock(language, text string) {
 	}
 }
 
+// pagesOfOtherSuites are the pages for operators that the suites manual and takeover follow.
+var pagesOfOtherSuites = []string{"new-cluster.md", "rotating-passwords.md", "partitions.md", "nearest-replica.md", "takeover.md"}
+
 // operatingPages returns all pages of the guide's folder but those that its contents list only for other readers than operators.
 // So a new page counts, also if the contents lack it.
 func operatingPages(t *testing.T) []string {
 	forOthers := map[string]bool{"README.md": true}
-	forOperators := map[string]bool{"migrating.md": true, "link-sources.md": true, "mirrormaker.md": true, "troubleshooting.md": true}
+	forOperators := map[string]bool{"protected-topics.md": true, "watching-topics.md": true, "troubleshooting.md": true}
 	for part := range strings.SplitSeq(readPage(t, "README.md"), "\n## ") {
 		listed := forOthers
 		title, _, _ := strings.Cut(part, "\n")
-		if slices.Contains([]string{"Operate", "Recover", "Secure"}, title) {
+		if slices.Contains([]string{"Migrate", "Deploy", "Secure", "Operate", "Recover"}, title) {
 			listed = forOperators
 		}
 		for _, link := range pageLink.FindAllStringSubmatch(part, -1) {
@@ -115,7 +118,8 @@ func operatingPages(t *testing.T) []string {
 
 	var pages []string
 	for _, path := range assert.Must(filepath.Glob(filepath.Join(guideDir, "*.md"))) {
-		if page := filepath.Base(path); forOperators[page] || !forOthers[page] {
+		page := filepath.Base(path)
+		if (forOperators[page] || !forOthers[page]) && !slices.Contains(pagesOfOtherSuites, page) {
 			pages = append(pages, page)
 		}
 	}

@@ -33,7 +33,7 @@ var (
 func fileText(path string) string { return string(assert.Must(os.ReadFile(path))) }
 
 func inGuide(pattern *regexp.Regexp) (commands []string) {
-	for _, page := range []string{"kubernetes.md", "kubernetes-operations.md", "kubernetes-manifest.md"} {
+	for _, page := range []string{"kubernetes.md", "kubernetes-operations.md"} {
 		for _, match := range pattern.FindAllStringSubmatch(fileText("../../docs/guide/"+page), -1) {
 			commands = append(commands, strings.TrimSpace(match[1]))
 		}
