@@ -30,15 +30,19 @@ test: ## all tests; PKG=./internal/broker/storage for one package, RUN=Name for 
 	$(go) test $(if $(value RUN),-run '$(value RUN)') $(PKG)
 
 .PHONY: check
-check: ## the suites that this branch's changes can affect; BASE=commit for the changes since another one
+check: ## the suites that this branch's changes can affect, and its tests 20 times; BASE=commit for the changes since another one
 	.ci/check
 
 .PHONY: race
 race: ## all tests under the race detector
 	.ci/suites/race long
 
+.PHONY: style
+style: ## formatting and the style rules, in seconds; run it before each commit
+	.ci/suites/style
+
 .PHONY: lint
-lint: ## formatting, style, golangci-lint, other systems' types, the public API and the workflow
+lint: style ## formatting, style, golangci-lint, other systems' types, the public API and the workflow
 	.ci/suites/lint
 
 .PHONY: arrows

@@ -9,12 +9,14 @@ mkdir -p "$results"
 touch "$results/steps.tsv" "$results/times.tsv"
 
 # step runs one step of a suite, and records its result, its start, its duration and its processor time. It sets result.
-step() { # suite, step
+step() { # suite, step, and a command if the step is not that of a script in .ci/suites
   local name=$1${PART:+/$PART} start=$SECONDS user system TIMEFORMAT='%0U %0S'
+  local command=(".ci/suites/$1" "$2")
+  [ $# = 2 ] || command=("${@:3}")
   result=ok
   printf '\n== %s %s (%s)\n' "$name" "$2" "$(date +%T)"
   # The subshell keeps out the time of a background step that ends meanwhile.
-  (time ".ci/suites/$1" "$2" </dev/null 2>&1) 2>"$results/$1-$2.cpu" || result=FAILED
+  (time "${command[@]}" </dev/null 2>&1) 2>"$results/$1-$2.cpu" || result=FAILED
   if [[ $2 == long ]] && ((SECONDS - start > 30 * 60)); then
     echo "$name took more than 30 minutes: divide it into more parts"
     result=FAILED

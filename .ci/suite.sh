@@ -96,6 +96,7 @@ main() {
     if [ "$form" = short ]; then
       short
     else
+      export EXHAUSTIVE=1 # The tests that sample their cases try all of them.
       for PART in ${PART:-$(parts)}; do long; done
     fi
     ;;

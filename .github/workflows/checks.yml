@@ -49,6 +49,22 @@ jobs:
           git config --global --add safe.directory "$PWD"
           .ci/run "$SCOPE"
 
+  # A vulnerability can be published without any change here, so this check runs daily and does not decide whether a change lands.
+  vulnerabilities:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    container:
+      image: golang:1.26-bookworm # It has the newest patch release of Go, whose standard library is checked too.
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Look for known vulnerabilities
+        run: |
+          git config --global --add safe.directory "$PWD"
+          go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
+
   # The program runs on the real file systems of macOS and Windows.
   native:
     name: ${{ matrix.system }}
@@ -116,6 +132,7 @@ jobs:
           - sim
           - streams
           - streams-soak
+          - style
           - systems
           - takeover
           - tools
