@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -136,33 +135,11 @@ func schemaRegister(c *RegistryConnection) *cobra.Command {
 			v, err = r.Lookup(ctx, args[0], src, *normalize)
 		}
 		if err != nil {
-			return err
+			return withRemedy(err)
 		}
 		return c.PrintResult(schemaRow{
 			Subject: v.Subject, Version: v.Version, ID: v.ID, Type: v.Format,
 		}, "%s version %d has id %d (%s)", v.Subject, v.Version, v.ID, v.Format)
-	})
-	return cmd
-}
-
-func schemaCheck(c *RegistryConnection) *cobra.Command {
-	var file schemaFile
-	cmd := &cobra.Command{Use: "check SUBJECT FILE", Short: "test whether a schema is compatible with a subject; status 1 if not", Args: cobra.ExactArgs(2)}
-	file.addFlags(cmd)
-	cmd.RunE = c.withRegistry(func(ctx context.Context, r *registryclient.Client, args []string) error {
-		src, err := file.read(c, args[1])
-		if err != nil {
-			return err
-		}
-		var result struct {
-			Compatible bool     `json:"is_compatible"`
-			Messages   []string `json:"messages"`
-		}
-		path := "/compatibility" + registryclient.SubjectPath(args[0]) + "/versions?verbose=true"
-		if err := r.Do(ctx, http.MethodPost, path, src, &result); err != nil {
-			return err
-		}
-		return c.printVerdict("compatible", result.Compatible, result.Messages...)
 	})
 	return cmd
 }

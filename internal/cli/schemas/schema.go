@@ -59,6 +59,9 @@ func schemaList(c *RegistryConnection) *cobra.Command {
 			return err
 		}
 		found = slices.DeleteFunc(found, func(row schemaRow) bool { return subject != "" && row.Subject != subject })
+		if subject != "" && len(found) == 0 && !*deleted {
+			return fmt.Errorf("subject %q does not exist; --deleted also lists deleted versions", subject)
+		}
 		if subject != "" && len(found) == 0 {
 			return fmt.Errorf("subject %q does not exist", subject)
 		}
@@ -76,6 +79,7 @@ func schemaGet(c *RegistryConnection) *cobra.Command {
 	cmd := &cobra.Command{Use: "get [SUBJECT]", Short: "print a schema", Args: cobra.MaximumNArgs(1)}
 	version := cmd.Flags().String("version", "latest", "the version of the subject")
 	id := cmd.Flags().Int("id", 0, "the id of the schema, instead of a subject")
+	deleted := cmd.Flags().Bool("deleted", false, "also find a softly deleted version")
 	cmd.MarkFlagsMutuallyExclusive("version", "id")
 	cmd.RunE = c.withRegistry(func(ctx context.Context, r *registryclient.Client, args []string) error {
 		path := "/schemas/ids/" + strconv.Itoa(*id)
@@ -89,6 +93,9 @@ func schemaGet(c *RegistryConnection) *cobra.Command {
 				return err
 			}
 			path = registryclient.VersionPath(args[0], number)
+			if *deleted {
+				path += "?deleted=true"
+			}
 		}
 		if err := r.Do(ctx, http.MethodGet, path, nil, &entry); err != nil {
 			return err
@@ -111,30 +118,6 @@ func parseSchemaVersion(text string) (int, error) {
 		return number, nil
 	}
 	return 0, command.Usagef("version %q: expected a positive number or latest", text)
-}
-
-func schemaDelete(c *RegistryConnection) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete SUBJECT", Short: "delete a subject or a version; its data stays readable", Args: cobra.ExactArgs(1)}
-	version := cmd.Flags().String("version", "", "only this version")
-	permanent := cmd.Flags().Bool("permanent", false, "remove what was deleted before; its data can no longer be read")
-	cmd.RunE = c.withRegistry(func(ctx context.Context, r *registryclient.Client, args []string) error {
-		versions := []int{0}
-		path, response := registryclient.SubjectPath(args[0]), any(&versions)
-		if cmd.Flags().Changed("version") {
-			number, err := parseSchemaVersion(*version)
-			if err != nil {
-				return err
-			}
-			path = registryclient.VersionPath(args[0], number)
-			response = &versions[0]
-		}
-		if err := r.Do(ctx, http.MethodDelete, path+"?permanent="+strconv.FormatBool(*permanent), nil, response); err != nil {
-			return err
-		}
-		result := map[string]any{"subject": args[0], "versions": versions, "permanent": *permanent}
-		return c.PrintResult(result, "deleted %s of %s", command.Counted(len(versions), "version", "versions"), args[0])
-	})
-	return cmd
 }
 
 // changeSchemaSetting sets or resets a configuration or mode, and reads the one in effect.
