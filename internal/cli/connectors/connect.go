@@ -27,6 +27,7 @@ func Commands(e *command.Env) []*cobra.Command {
 	commands := []*cobra.Command{
 		connectStatus(c), connectShow(c), connectCreate(c), connectApply(c), connectSet(c),
 		connectPause(c), connectResume(c), connectStop(c), connectRestart(c), connectDelete(c), connectPlugins(c), connectUninstall(c),
+		connectOffsets(c), connectResetOffsets(c),
 	}
 	for _, cmd := range commands {
 		addURLFlag(cmd, &c.address)

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/service/connect/rest"
 )
 
 // stateChange is a request without a body that applies to one connector.
@@ -60,16 +62,24 @@ func connectStop(c *workerConnection) *cobra.Command {
 
 func connectDelete(c *workerConnection) *cobra.Command {
 	cmd := &cobra.Command{Use: "delete CONNECTOR...", Aliases: []string{"rm"}, Short: "delete connectors; their topics and offsets stay"}
-	return c.stateCommand(cmd, stateChange{http.MethodDelete, "", "deleted"})
+	dryRun := cmd.Flags().Bool("dry-run", false, "only list the connectors that would be deleted")
+	execute := c.stateCommand(cmd, stateChange{http.MethodDelete, "", "deleted"}).RunE
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		if *dryRun {
+			return c.changeEach(cmd.Context(), names, stateChange{http.MethodGet, "", "would delete"})
+		}
+		return execute(cmd, names)
+	}
+	return cmd
 }
 
 func connectRestart(c *workerConnection) *cobra.Command {
 	var onlyFailed bool
 	var task int
 	cmd := &cobra.Command{
-		Use: "restart CONNECTOR...", Short: "restart connectors with their tasks",
-		Args: namesConnectors(cobra.MinimumNArgs(1)), ValidArgsFunction: c.completeConnectors,
-		Example: "  gregor connect restart orders\n  gregor connect restart orders --failed\n  gregor connect restart orders --task 2",
+		Use: "restart [CONNECTOR...]", Short: "restart connectors with their tasks, or all that have failed",
+		Args: namesConnectors(cobra.ArbitraryArgs), ValidArgsFunction: c.completeConnectors,
+		Example: "  gregor connect restart orders\n  gregor connect restart --failed\n  gregor connect restart orders --task 2",
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if err := command.CheckExclusions(cmd, [][]string{{"task", "failed"}}); err != nil {
 				return err
@@ -77,14 +87,51 @@ func connectRestart(c *workerConnection) *cobra.Command {
 			if task < 0 {
 				return command.Usagef("--task must not be negative")
 			}
+			if len(names) == 0 && !onlyFailed {
+				return command.Usagef("name connectors, or use --failed for all that have failed")
+			}
+
 			route := fmt.Sprintf("/restart?includeTasks=true&onlyFailed=%t", onlyFailed)
 			if cmd.Flags().Changed("task") {
 				route = fmt.Sprintf("/tasks/%d/restart", task)
 			}
-			return c.changeEach(cmd.Context(), names, stateChange{http.MethodPost, route, "restarting"})
+			restart := stateChange{http.MethodPost, route, "restarting"}
+			if len(names) == 0 {
+				return c.restartFailed(cmd.Context(), restart)
+			}
+			return c.changeEach(cmd.Context(), names, restart)
 		},
 	}
-	cmd.Flags().BoolVar(&onlyFailed, "failed", false, "restart only the connectors and tasks that have failed")
+	cmd.Flags().BoolVar(&onlyFailed, "failed", false, "restart only the connectors and tasks that have failed; without names, in all connectors")
 	cmd.Flags().IntVar(&task, "task", 0, "restart only the task with this number")
 	return cmd
+}
+
+// restartFailed sends the request for each connector that has failed, or has a task that has failed.
+func (c *workerConnection) restartFailed(ctx context.Context, restart stateChange) error {
+	var all []rest.ConnectorStatus
+	err := c.withWorker(func(address string, web *http.Client) (err error) {
+		all, err = rest.FetchStatuses(ctx, web, address)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	var names []string
+	var skipped []error
+	for _, s := range all {
+		jobs := append([]rest.JobStatus{s.Connector}, s.Tasks...)
+		if slices.ContainsFunc(jobs, func(j rest.JobStatus) bool { return j.HasFailed() && !j.WorkerFailed }) {
+			names = append(names, s.Name)
+		}
+		if slices.ContainsFunc(jobs, func(j rest.JobStatus) bool { return j.WorkerFailed }) {
+			skipped = append(skipped, fmt.Errorf("%s: its Java worker has failed, which a restart of tasks does not repair "+
+				"(see gregor connect status)", command.EscapeControls(s.Name)))
+		}
+	}
+	if len(names)+len(skipped) == 0 {
+		fmt.Fprintln(c.Env.Err, "no connector or task has failed")
+	}
+	return errors.Join(c.changeEach(ctx, names, restart), errors.Join(skipped...))
 }
