@@ -204,6 +204,7 @@ func TestRestoreWithDamagedObjects(t *testing.T) {
 	assert.NoError(r.t, os.Remove(data))
 	r.expect("backup verify", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
 	r.expect("restore --topic orders --as copy --groups", "1: .*gregor: the restore cannot go on: copy-0: .*"+name+".* --cancel")
+	r.expect("restore --cancel --dry-run", "0: would cancel the restore")
 
 	// Meanwhile the topic is closed to clients, and the point is protected.
 	once := r.client(kgo.RequestRetries(0))

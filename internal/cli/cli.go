@@ -148,6 +148,7 @@ func Root(e *Env) *cobra.Command {
 	root.SetHelpCommandGroupID("setup")
 	root.SetCompletionCommandGroupID("setup")
 	countArguments(root)
+	pairDryRunFlags(root)
 	addSynonyms(root)
 	addOverview(root)
 	root.AddGroup(&cobra.Group{ID: ToolsGroup, Title: "Kafka's own tools, flag for flag"})

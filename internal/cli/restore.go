@@ -59,7 +59,7 @@ func newRestore(e *Env) *cobra.Command {
 	flags.BoolVar(&s.WithoutPoint, "without-point", false, "recover all that topics have uploaded; --topic may be a topic's id")
 	flags.IntVarP(&s.Replicas, "replicas", "r", 0, "replicas of each partition; by default as in the point, but at most one for each broker")
 	flags.StringArrayVarP(&f.configs, "config", "c", nil, "name=value to set on the restored topics; may be repeated")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be restored")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be restored or cancelled")
 	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask about a partial point, or about records that retention would delete")
 	flags.BoolVar(&f.wait, "wait", false, "follow the restore that is running")
 	flags.BoolVar(&f.cancel, "cancel", false, "end the restore that is running, and delete its topics")
@@ -69,11 +69,11 @@ func newRestore(e *Env) *cobra.Command {
 
 func (f *restoreFlags) check(cmd *cobra.Command) error {
 	starting := []string{
-		"topic", "as", "groups", "all", "except", "connect", "cluster", "point", "replicas", "config", "dry-run", "store", "without-point",
+		"topic", "as", "groups", "all", "except", "connect", "cluster", "point", "replicas", "config", "store", "without-point",
 	}
 	err := command.CheckExclusions(cmd, [][]string{
 		{"all", "topic", "as", "groups"}, {"topic", "except", "connect"}, {"without-point", "point", "groups"},
-		append([]string{"wait", "cancel"}, starting...), append([]string{"cancel", "skip-damaged"}, starting...),
+		append([]string{"wait", "cancel", "dry-run"}, starting...), append([]string{"cancel", "skip-damaged"}, starting...),
 	})
 	if err != nil {
 		return err
@@ -149,6 +149,9 @@ func (f *restoreFlags) runOnLatest(ctx context.Context, s *backupSession) error 
 		return err
 	case r == nil || (f.cancel && r.State != backupapi.Running):
 		return errors.New("no restore is running")
+	case f.cancel && f.dryRun:
+		result := map[string]any{"point": r.Point, "state": r.State, "dry_run": true}
+		return s.PrintResult(result, "would cancel the restore that began at %s, and delete its topics", r.Began.Local().Format(time.DateTime))
 	case f.cancel:
 		if _, err := s.ask(ctx, backupapi.Request{Op: backupapi.Cancel, ID: r.ID}); err != nil {
 			return err

@@ -103,6 +103,7 @@ func (n *journalNode) wantOutput(text string, args ...string) {
 
 func (n *journalNode) wantRefusal(dir string) {
 	n.t.Helper()
+	n.wantOutput("would accept the loss", "log", "accept-journal-loss", n.path(dir), "--dry-run")
 	if status := n.tryStart(); status == 0 || !strings.Contains(n.log.String(), "gregor log accept-journal-loss "+n.path(dir)) {
 		n.t.Fatalf("status %d, want a refusal of %s that names the command:\n%s", status, dir, n.log)
 	}

@@ -57,6 +57,9 @@ func Command(e *command.Env) *cobra.Command {
 		Example: "  gregor apply -f cluster.yaml --dry-run\n  gregor apply -f cluster.yaml\n  gregor apply -f cluster.yaml --check\n" +
 			"  gregor apply -f shop/ --prune --prefix shop.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.check && cmd.Flags().Changed("execute") && !a.dryRun {
+				return command.Usagef("--check and --execute cannot be used together")
+			}
 			if err := a.prune.checkFlags(); err != nil {
 				return err
 			}

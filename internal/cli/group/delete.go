@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,13 +20,16 @@ import (
 )
 
 func groupDelete(c *command.Connection) *cobra.Command {
-	force := false
+	var force, dryRun bool
 	cmd := &cobra.Command{
 		Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "delete groups that have no members",
 		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Example: "  gregor group delete old-billing\n  gregor group delete old-billing --force",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+				if dryRun {
+					return listDeletions(ctx, c, cl, admin.SortedSet(args), force)
+				}
 				if force {
 					if err := emptyGroups(ctx, c, cl, args); err != nil {
 						return err
@@ -37,7 +41,39 @@ func groupDelete(c *command.Connection) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&force, "force", false, forceHelp)
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list the groups that would be deleted")
 	return cmd
+}
+
+// listDeletions is the dry run. Like the deletion, it fails for a group that is missing or has members.
+func listDeletions(ctx context.Context, c *command.Connection, cl *kgo.Client, ids []string, force bool) error {
+	groups, err := admin.DescribeGroups(ctx, cl, ids)
+	if err != nil {
+		return err
+	}
+
+	var failures []string
+	for _, id := range ids {
+		switch i := slices.IndexFunc(groups, func(g *admin.Group) bool { return g.ID == id }); {
+		case i < 0:
+			failures = append(failures, fmt.Sprintf("there is no group %s (see gregor group list)", id))
+		case groups[i].Err != nil:
+			failures = append(failures, id+": "+client.ErrorText(groups[i].Err))
+		case len(groups[i].Members) > 0 && !force:
+			failures = append(failures, id+" has members. Stop its consumers, or add --force to remove stuck members.")
+		default:
+			for _, m := range groups[i].Members {
+				fmt.Fprintln(c.Env.Err, "would remove the member", memberText(m))
+			}
+			if err := c.PrintResult(map[string]any{"group": id, "deleted": false, "dry_run": true}, "would delete %s", id); err != nil {
+				return err
+			}
+		}
+	}
+	if len(failures) > 0 {
+		return errors.New(strings.Join(failures, "\n"))
+	}
+	return nil
 }
 
 func emptyGroups(ctx context.Context, c *command.Connection, cl *kgo.Client, ids []string) error {

@@ -21,6 +21,7 @@ import (
 
 func groupDeleteOffsets(c *command.Connection) *cobra.Command {
 	var topics []string
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use: "delete-offsets GROUP --topic TOPIC", Aliases: []string{"offset-delete"}, Short: "delete a group's offsets for topics",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
@@ -30,23 +31,28 @@ func groupDeleteOffsets(c *command.Connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topics = admin.SortedSet(topics)
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				if err := deleteOffsets(ctx, cl, args[0], topics); err != nil {
+				if err := deleteOffsets(ctx, cl, args[0], topics, dryRun); err != nil {
 					return err
 				}
 
-				result := map[string]any{"group": args[0], "topics": topics, "deleted": true}
+				result := map[string]any{"group": args[0], "topics": topics, "deleted": !dryRun}
+				if dryRun {
+					result["dry_run"] = true
+					return c.PrintResult(result, "would delete the offsets of %s for %s", args[0], strings.Join(topics, ", "))
+				}
 				return c.PrintResult(result, "deleted the offsets of %s for %s", args[0], strings.Join(topics, ", "))
 			})
 		},
 	}
 
 	cmd.Flags().StringArrayVarP(&topics, "topic", "t", nil, "topic whose offsets to delete; may be repeated")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list the topics whose offsets would be deleted")
 	_ = cmd.MarkFlagRequired("topic")
 	_ = cmd.RegisterFlagCompletionFunc("topic", c.CompleteTopics)
 	return cmd
 }
 
-func deleteOffsets(ctx context.Context, cl *kgo.Client, group string, topics []string) error {
+func deleteOffsets(ctx context.Context, cl *kgo.Client, group string, topics []string, dryRun bool) error {
 	g, err := admin.GroupWithLag(ctx, cl, group)
 	if err != nil {
 		return err
@@ -65,6 +71,9 @@ func deleteOffsets(ctx context.Context, cl *kgo.Client, group string, topics []s
 		chosen[topic] = committed[topic]
 	}
 
+	if dryRun {
+		return nil
+	}
 	if g.Type == admin.ShareGroup {
 		return deleteShareOffsets(ctx, cl, group, topics)
 	}

@@ -28,6 +28,8 @@ func (l journalLoss) String() string {
 	case l.Accepted:
 		return l.Dir + ": " + l.Problem + "\nthe loss is accepted: start the node now\n" +
 			"partitions with other replicas get their records back; the others may lack their last acknowledged records"
+	case l.Problem != "":
+		return l.Dir + ": " + l.Problem + "\nwould accept the loss"
 	case l.Journal != "":
 		return l.Dir + ": nothing was changed, because the next start can replay " + l.Journal
 	}
@@ -35,7 +37,8 @@ func (l journalLoss) String() string {
 }
 
 func acceptJournalLossCommand(c *command.Connection) *cobra.Command {
-	return &cobra.Command{
+	var dryRun bool
+	cmd := &cobra.Command{
 		Use: "accept-journal-loss DIR...", Short: "let a node start although the disk of its journal is lost", Args: cobra.MinimumNArgs(1),
 		Long: "For a node that does not start because the journal in gregor.journal.dir is missing, outdated\n" +
 			"or damaged. If the disk is merely not mounted, mount it instead. The node must be stopped.\n" +
@@ -46,10 +49,10 @@ func acceptJournalLossCommand(c *command.Connection) *cobra.Command {
 		Example: "  gregor log accept-journal-loss /var/lib/gregor",
 		RunE: func(_ *cobra.Command, dirs []string) error {
 			// A mistake in one argument must not leave the others accepted without a report.
-			if _, err := journalLosses(dirs, storage.InspectJournal); err != nil {
-				return err
+			losses, err := journalLosses(dirs, storage.InspectJournal)
+			if err == nil && !dryRun {
+				losses, err = journalLosses(dirs, storage.AcceptJournalLoss)
 			}
-			losses, err := journalLosses(dirs, storage.AcceptJournalLoss)
 			if err != nil {
 				return err
 			}
@@ -61,6 +64,8 @@ func acceptJournalLossCommand(c *command.Connection) *cobra.Command {
 			return c.PrintResult(losses, "%s", strings.Join(lines, "\n"))
 		},
 	}
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show which directories have lost their journal")
+	return cmd
 }
 
 func journalLosses(dirs []string, find func(vfs.FS, string) (storage.BoundJournal, error)) ([]journalLoss, error) {

@@ -23,9 +23,9 @@ import (
 
 // takeoverCommand has the flags that all commands of gregor takeover share.
 type takeoverCommand struct {
-	env  *command.Env
-	node nodeFlags
-	yes  bool
+	env         *command.Env
+	node        nodeFlags
+	yes, dryRun bool
 	// noneFinished is the user's word that every node of the cluster can still go back.
 	noneFinished bool
 }
@@ -61,6 +61,7 @@ func Takeover(e *command.Env) *cobra.Command {
 	}
 	for _, changing := range []*cobra.Command{undo, finish} {
 		changing.Flags().BoolVarP(&t.yes, "yes", "y", false, "do not ask")
+		changing.Flags().BoolVar(&t.dryRun, "dry-run", false, "only list what would be deleted")
 	}
 	undo.Flags().BoolVar(&t.noneFinished, "none-finished", false, "state that no node of the cluster has finished its takeover")
 
@@ -86,7 +87,13 @@ func (t *takeoverCommand) with(run func(context.Context, *config.Settings) error
 		if err != nil {
 			return err
 		}
-		return run(c.Context(), settings)
+
+		err = run(c.Context(), settings)
+		if errors.Is(err, errDryRun) {
+			fmt.Fprintln(t.env.Out, "This was a dry run, so nothing was changed.")
+			return nil
+		}
+		return err
 	}
 }
 
@@ -136,7 +143,7 @@ func (t *takeoverCommand) undo(_ context.Context, settings *config.Settings) err
 			fmt.Fprintln(t.env.Out, "This node has no new records, and knows of no changes since the takeover.")
 		}
 		t.printList("Going back discards what has happened since the takeover:", u.Discarded)
-		if len(u.Others) > 0 && !t.noneFinished {
+		if len(u.Others) > 0 && !t.noneFinished && !t.dryRun {
 			return fmt.Errorf("nothing was changed. This node can go back, but cannot know whether the nodes %v can.\n"+
 				"  If one of them has finished, going back here destroys the only cluster that works.\n"+
 				"  Run this command on each of them. If all can go back, repeat it everywhere with --none-finished", u.Others)
@@ -180,7 +187,13 @@ func textsOf(errs []error) (texts []string) {
 	return texts
 }
 
+// errDryRun ends a command at the point where it would ask for confirmation.
+var errDryRun = errors.New("dry run")
+
 func (t *takeoverCommand) confirm(question string) error {
+	if t.dryRun {
+		return errDryRun
+	}
 	if t.yes {
 		return nil
 	}

@@ -49,6 +49,8 @@ func TestTakeoverCommands(t *testing.T) {
 	takeOver()
 	want("check", "", "", "error: already")
 	want("undo", "", "no new records", "error: add --yes")
+	want("undo --dry-run --yes", "", "nothing was changed", "")
+	want("finish --dry-run --yes", "", "nothing was changed", "")
 	want("undo", "n\n", "Go back to Kafka?", "error: nothing was changed")
 	want("undo", "y\n", "Kafka's again", "")
 	assert.Equal(t, "Kafka's files", kafkadir.Files(d.FS, d.Path, true), withLock(before, d.Path))
