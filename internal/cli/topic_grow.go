@@ -5,14 +5,12 @@ package cli
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/client/admin"
 	"gregor/internal/client/usage"
 )
 
@@ -74,19 +72,9 @@ func (g *growth) run(ctx context.Context, cl *kgo.Client) error {
 	return g.PrintResult(result, "%s has %s now", g.topic, partitions)
 }
 
-// skipWarning returns "" if all brokers start the groups at the beginning of new partitions.
+// skipWarning returns "" if no group can skip records of the new partitions.
 func (g *growth) skipWarning(ctx context.Context, cl *kgo.Client) string {
 	ctx, cancel := context.WithTimeout(ctx, planTime(ctx))
 	defer cancel()
-
-	skip := usage.SkipWarning(admin.StartsAddedPartitions(ctx, cl))
-	if skip == "" {
-		return ""
-	}
-	if t := surveyTopics(ctx, cl, g.topic)[g.topic]; t != nil {
-		users := t.Users()
-		users.LastWrite = time.Time{}
-		skip += " " + users.Describe(time.Now())
-	}
-	return skip
+	return usage.SkipWarning(ctx, cl, g.topic)
 }

@@ -146,6 +146,7 @@ func TestDeleteAndGrowSayWhatTheyDo(t *testing.T) {
 
 		{"topic grow orders -p 1 --dry-run", 1, "already has 1"},
 		{"topic grow orders -p 2 --dry-run", 0, "orders would have 2 partitions warning: Keys move"},
+		{"topic grow orders -p 2 --dry-run", 0, "no committed offsets can skip records of the new partitions: billing."},
 		{"topic show orders", 0, "groups: audit (0 members), billing (1 member)"},
 		{"topic grow orders -p 2", 0, "orders has 2 partitions now warning: Keys move"},
 		{"topic delete orders", 0, "deleted orders note: orders held up to about 3 records"},

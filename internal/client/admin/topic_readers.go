@@ -16,6 +16,9 @@ type Reader struct {
 	Type  string `json:"type"`
 	// Members is 0 also if the members of the group consume only other topics.
 	Members int `json:"members"`
+	// LacksOffsets reports that the group has no committed offset in any topic that the user may describe. It is false if the
+	// offsets could not be read, and for a share group, which needs none.
+	LacksOffsets bool `json:"-"`
 }
 
 // ReadersByTopic returns the readers of each topic, in the order of their ids. The result is not complete if a listed group
@@ -47,11 +50,12 @@ func ReadersByTopic(ctx context.Context, cl *kgo.Client) (readers map[string][]R
 				topics = append(topics, tp.Topic)
 			}
 		}
+		lacksOffsets := err == nil && g.Err == nil && g.Type != ShareGroup && len(topics) == len(g.Subscribed)
 
 		topics = SortedSet(topics)
 		left := g.leftTopics(topics)
 		for _, topic := range topics {
-			r := Reader{Group: g.ID, Type: g.Type, Members: len(g.Members)}
+			r := Reader{Group: g.ID, Type: g.Type, Members: len(g.Members), LacksOffsets: lacksOffsets}
 			if _, hasLeft := slices.BinarySearch(left, topic); hasLeft {
 				r.Members = 0
 			}

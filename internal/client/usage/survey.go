@@ -101,16 +101,18 @@ func AddDetails(ctx context.Context, cl *kgo.Client, topics []*Topic) {
 			eachLeader(topics, func(leader int32, led []*Partition) { addSizes(ctx, cl.Broker(int(leader)), led) })
 		}
 	})
-	step(func(ctx context.Context) {
-		readers, complete := admin.ReadersByTopic(ctx, cl)
-		complete = complete && cluster.listsAllGroups(ctx, cl)
-		for _, t := range topics {
-			t.Readers, t.ReadersComplete = readers[t.Name], complete
-		}
-	})
+	step(func(ctx context.Context) { addReaders(ctx, cl, cluster, topics...) })
 	step(func(ctx context.Context) {
 		eachLeader(topics, func(leader int32, led []*Partition) { addLastWrites(ctx, cl.Broker(int(leader)), led) })
 	})
+}
+
+func addReaders(ctx context.Context, cl *kgo.Client, cluster clusterView, topics ...*Topic) {
+	readers, complete := admin.ReadersByTopic(ctx, cl)
+	complete = complete && cluster.listsAllGroups(ctx, cl)
+	for _, t := range topics {
+		t.Readers, t.ReadersComplete = readers[t.Name], complete
+	}
 }
 
 // clusterView is what DescribeCluster tells. Its zero value stands for a request that has failed.

@@ -59,9 +59,20 @@ func TestUsers(t *testing.T) {
 
 func TestWarningsOfGrowth(t *testing.T) {
 	t.Parallel()
-	assert.Equal(t, "warning for brokers that prevent the skip", SkipWarning(true, nil), "")
+	committing := Topic{Readers: []admin.Reader{{Group: "billing", Members: 1}}, ReadersComplete: true}
+	assert.Equal(t, "warning for brokers that prevent the skip", committing.skipWarning(true, nil), "")
+	mixed := []admin.Reader{{Group: "alerts", LacksOffsets: true}, {Group: "billing"}, {Group: "live", LacksOffsets: true}}
+	for want, topic := range map[string]Topic{
+		"can skip records of the new partitions: alerts, live.": {Readers: mixed, ReadersComplete: true},
+		"It is unknown whether other such groups":               {Readers: mixed},
+		"It is unknown whether such groups":                     {Readers: committing.Readers},
+	} {
+		if got := topic.skipWarning(true, nil); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
 	for want, err := range map[string]error{"do not start": nil, "unknown": errors.New("timeout")} {
-		got := SkipWarning(false, err)
+		got := committing.skipWarning(false, err)
 		if !strings.Contains(got, want) || !strings.Contains(got, "auto.offset.reset") {
 			t.Errorf("got %q, want %q and the name of the setting", got, want)
 		}

@@ -3,10 +3,14 @@
 package usage
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
 	"gregor/internal/protocol/internaltopic"
 )
@@ -100,15 +104,44 @@ func HarmOfGrowing(topic string) string {
 const KeysMove = "Keys move: new records with a key may go to another partition than earlier ones with that key. " +
 	"Partitions cannot be removed again."
 
-// SkipWarning takes the result of admin.StartsAddedPartitions, and returns "" if no group can skip records of new partitions.
-func SkipWarning(starts bool, err error) string {
+// SkipWarning says which groups can skip records if partitions are added to a topic. It returns "" if no group can. The warning
+// contains the names of groups as their clients have chosen them.
+func SkipWarning(ctx context.Context, cl *kgo.Client, topic string) string {
+	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
+	defer cancel()
+
+	starts, err := admin.StartsAddedPartitions(ctx, cl)
+	t := &Topic{Name: topic}
+	addReaders(ctx, cl, describeCluster(ctx, cl), t)
+	return t.skipWarning(starts, err)
+}
+
+// skipWarning takes the result of admin.StartsAddedPartitions.
+func (t *Topic) skipWarning(starts bool, err error) string {
 	const skip = " A consumer with auto.offset.reset=latest, which is the default, skips the records that are written there before it " +
 		"notices the partitions. With auto.offset.reset=earliest it reads them."
+	users := " " + t.Users().Describe(time.Now())
 	switch {
 	case err != nil:
-		return "It is unknown whether these brokers start groups at the beginning of new partitions." + skip
+		return "It is unknown whether these brokers start groups at the beginning of new partitions." + skip + users
 	case !starts:
-		return "These brokers do not start groups at the beginning of new partitions." + skip
+		return "These brokers do not start groups at the beginning of new partitions." + skip + users
+	}
+
+	var groups []string
+	for _, r := range t.Readers {
+		if r.LacksOffsets {
+			groups = append(groups, r.Group)
+		}
+	}
+	const rule = "Groups that have no committed offsets can skip records of the new partitions"
+	switch {
+	case len(groups) > 0 && t.ReadersComplete:
+		return rule + ": " + strings.Join(groups, ", ") + "." + skip
+	case len(groups) > 0:
+		return rule + ": " + strings.Join(groups, ", ") + "." + skip + " It is unknown whether other such groups read the topic."
+	case !t.ReadersComplete:
+		return rule + "." + skip + " It is unknown whether such groups read the topic."
 	}
 	return ""
 }

@@ -36,6 +36,9 @@ import (
 // coordinator finds the size 2, and commits offset 0 in partitions 2 to 5. A group that first commits after the growth stores the
 // size 6, and gets no such offsets.
 //
+// A group that has no offset in any topic, committed or pending, gets none. Such a group may never commit, because it wants only
+// new records. It would never advance the offset 0, and would read the added partitions again at every restart.
+//
 // Mirrors, topics that are being restored, and adopted logs are left out: their partitions are not new, and have offsets of their
 // own. Share groups have no offsets, and start added partitions at 0 by themselves (sharegroup/state.go).
 //
@@ -145,11 +148,23 @@ func (s *Shard) follows(e *entry, t *meta.Topic) bool {
 	if e == nil || e.group == nil || s.image.Importing(t.Name) {
 		return false
 	}
-	_, hasOffsets := e.newestCommit(t)
-	return hasOffsets || e.consumes(t.Name)
+	_, hasOffsetInTopic := e.newestCommit(t)
+	return hasOffsetInTopic || (e.consumes(t.Name) && e.hasAnyOffset())
 }
 
-// consumes tells whether a member of the group is known to subscribe to a topic, and commits offsets.
+// hasAnyOffset tells whether the group has a written or a pending offset in any topic.
+func (e *entry) hasAnyOffset() bool {
+	for _, slots := range e.topics {
+		for _, sl := range slots {
+			if sl.hasOffset() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// consumes tells whether a member of the group is known to subscribe to a topic. It is false for share groups.
 func (e *entry) consumes(topic string) bool {
 	switch g := e.group.(type) {
 	case *classic.Group:

@@ -116,12 +116,49 @@ var readersOfATopic = map[string]func(t *testing.T, partitions int) *rig{
 	},
 }
 
+// ensureOffset gives a group without offsets one in another topic than "in".
+func (r *rig) ensureOffset(group string) {
+	if len(r.s.groups[group].topics) == 0 {
+		o := Offset{LeaderEpoch: -1, CommittedAt: r.now.UnixMilli(), ExpiresAt: -1}
+		r.carry(0, coord.Result{Records: []coord.Record{offsetRecord(group, "other", 0, o)}})
+	}
+}
+
+func TestAGroupThatNeverCommitsGetsNoOffsets(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"classic", "consumer", "consumer with a regular expression", "streams"} {
+		for way, see := range waysToSeeAChange {
+			r := readersOfATopic[kind](t, 2)
+			see(r, r.growth(4)...)
+			assert.Equal(t, kind+", "+way, r.offsetsIn("app"), []int64{-1, -1, -1, -1})
+			r.failOver()
+			assert.Equal(t, kind+", "+way+", after another failover", r.offsetsIn("app"), []int64{-1, -1, -1, -1})
+		}
+	}
+}
+
+func TestAPendingOffsetInAnotherTopicCountsUntilItIsAborted(t *testing.T) {
+	t.Parallel()
+	for way, see := range waysToSeeAChange {
+		for isAborted, want := range map[bool]int64{false: 0, true: -1} {
+			r := readersOfATopic["consumer"](t, 1)
+			assert.Equal(t, "error of the commit", r.txnCommit("app", "", -1, 7, "other", 0, 5), nil)
+			if isAborted {
+				r.endTxn(7, false)
+			}
+			see(r, r.growth(2)...)
+			assert.Equal(t, fmt.Sprint(way, ", aborted: ", isAborted), r.offsetsIn("app"), []int64{-1, want})
+		}
+	}
+}
+
 func TestGroupsBeginAddedPartitionsAtTheirStart(t *testing.T) {
 	t.Parallel()
 	for kind, start := range readersOfATopic {
 		for way, see := range waysToSeeAChange {
 			t.Run(kind+", "+way, func(t *testing.T) {
 				r := start(t, 2)
+				r.ensureOffset("app")
 				see(r, r.growth(4)...)
 				assert.Equal(t, "offsets", r.offsetsIn("app"), []int64{-1, -1, 0, 0})
 				assert.Equal(t, "partitions that still wait", len(r.s.added.first), 0)
@@ -139,6 +176,7 @@ func TestAGroupThatComesAfterTheGrowthGetsNoOffsets(t *testing.T) {
 	t.Parallel()
 	for kind, start := range readersOfATopic {
 		r := start(t, 4)
+		r.ensureOffset("app")
 		r.failOver()
 		assert.Equal(t, kind, r.offsetsIn("app"), []int64{-1, -1, -1, -1})
 	}
@@ -151,6 +189,9 @@ func TestGroupsOfOtherTopicsGetNoOffsets(t *testing.T) {
 	assert.Equal(t, "error of the commit", r.commitOffset("simple", "", -1, "other", 0, 5), nil)
 	for group, topic := range map[string]string{"joining": "other", "joining reader": "in"} {
 		r.join(group, "", instance("i"), func(q *kmsg.JoinGroupRequest) { q.Protocols[0].Metadata = subscribe(topic) })
+	}
+	for group := range r.s.groups {
+		r.ensureOffset(group)
 	}
 
 	r.applyMetadata(r.growth(2)...)
@@ -167,6 +208,7 @@ func TestPartitionsThatAreChangingOwnersAreNotAddedOnes(t *testing.T) {
 		OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "in", Partitions: []int32{0, 1, 2, 3}}},
 	}
 	r.joinClassic(owner.AppendTo(nil), 0, 1)
+	r.ensureOffset("app")
 	r.failOver()
 	assert.Equal(t, "offsets during a cooperative rebalance", r.offsetsIn("app"), []int64{-1, -1, -1, -1})
 
@@ -174,6 +216,7 @@ func TestPartitionsThatAreChangingOwnersAreNotAddedOnes(t *testing.T) {
 		r = rigWithTopic(t, 4)
 		members := []*beater{r.beater("app", "one", "in"), r.beater("app", "two", "in")}
 		r.settle(members...)
+		r.ensureOffset("app")
 		members[leaving].epoch = -1
 		members[leaving].beat()
 		r.failOver()

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/client"
-	"gregor/internal/client/admin"
 	"gregor/internal/client/observe"
 	"gregor/internal/client/retention"
 	"gregor/internal/client/usage"
@@ -145,7 +144,7 @@ func growTopic(c *route.Call, in struct{ Topic, Partitions string }) (*route.Pla
 	if harm != "" {
 		confirm = t.Name
 	}
-	skip := usage.SkipWarning(admin.StartsAddedPartitions(c.Ctx, c.Client()))
+	skip := usage.SkipWarning(c.Ctx, c.Client(), t.Name)
 	return &route.Plan{
 		Summary: fmt.Sprintf("%s grows from %d to %s partitions.", t.Name, len(t.Partitions), diagnose.Number(count)),
 		Warning: sentences(harm, usage.KeysMove, skip),
