@@ -158,7 +158,7 @@ func checkEmpty(b *config.Broker) error {
 			switch {
 			case e.Name() == "meta.properties", path == log && formatted:
 				return fmt.Errorf("%s has the data of a cluster that began without --secure, which is for new ones.\n"+
-					"  Begin another cluster with --override log.dirs=DIRECTORY, or see \"An existing cluster\" in docs/guide/security.md", d)
+					"  Begin another cluster with --override log.dirs=DIRECTORY, or see \"An existing node\" in docs/guide/security.md", d)
 			case e.Name() == "lost+found", path == log, e.Name() == Dir+".tmp": // of a file system, or of an attempt that was interrupted
 			default:
 				other = path

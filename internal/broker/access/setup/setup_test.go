@@ -194,11 +194,11 @@ func TestRefused(t *testing.T) {
 	}{
 		"an open cluster": {func(dir string) error {
 			return errors.Join(os.WriteFile(dir+"/.kafka_cleanshutdown", nil, 0o600), os.WriteFile(dir+"/meta.properties", nil, 0o600))
-		}, "", "An existing cluster"},
+		}, "", "An existing node"},
 		"other files": {func(dir string) error { return os.WriteFile(dir+"/thesis.txt", nil, 0o600) }, "", "thesis.txt"},
 		"a metadata log": {func(dir string) error {
 			return quorum.Format(vfs.OS(), dir+"/__cluster_metadata-0", quorum.Bootstrap{Node: 1, Cluster: "c"})
-		}, "", "An existing cluster"},
+		}, "", "An existing node"},
 		"no TLS":          {nil, "listeners=PLAINTEXT://localhost:9092,NODES://localhost:9093", "SASL_SSL"},
 		"several nodes":   {nil, "controller.quorum.bootstrap.servers=other:9093", "one node"},
 		"invalid setting": {nil, "num.partitions=x", "num.partitions"},

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/store"
 )
@@ -60,7 +61,7 @@ func (h *Herder) checkObeyed(changed, stored connect.Config) error {
 	for _, name := range h.Runtime.Disregarded(changed).Names() {
 		if stored != nil && changed[name] != stored[name] {
 			return Errorf(http.StatusBadRequest, "%s has no effect with the behaviour of the release that created this connector; "+
-				"remove it, or set %s=%s", name, connect.BehaviourProperty, connect.LatestBehaviour())
+				"remove it, or set %s=%s", name, connect.BehaviourProperty, connect.Behaviour(release.Minor()))
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/client"
 	"gregor/internal/config"
 	"gregor/internal/service/connect/owner"
@@ -105,8 +106,8 @@ func (a *attempt) warnAboutSettings() {
 	}
 	a.warnOfAmbiguity()
 	for _, name := range a.disregarded().Names() {
-		a.log.Warn("property has no effect, as in release 0.2; with "+connect.BehaviourProperty+"="+connect.LatestBehaviour().String()+
-			" it is obeyed or refused", "property", name)
+		a.log.Warn("property has no effect, as in release 0.2; with "+connect.BehaviourProperty+"="+
+			connect.Behaviour(release.Minor()).String()+" it is obeyed or refused", "property", name)
 	}
 	for _, name := range a.rt.unknownInheritedProperties(a.config, settings) {
 		a.log.Warn("unknown property of the worker", "property", name)
