@@ -106,3 +106,13 @@ func TestExamplesHaveTheBehaviourOfTheRunningRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestSecurityPageNamesEachReleaseWithASecurityFix(t *testing.T) {
+	page := read(t, "SECURITY.md")
+	for section := range strings.SplitSeq(read(t, "CHANGELOG.md"), "\n## ") {
+		version, _, _ := strings.Cut(section, " ")
+		if strings.Contains(section, "\n### Security\n") && !strings.Contains(page, "\n| "+version+" |") {
+			t.Errorf("SECURITY.md has no row for %s, whose changelog has security fixes", version)
+		}
+	}
+}
