@@ -54,7 +54,7 @@ func newTerminal(t *testing.T) *terminal {
 	return &terminal{
 		Folder: f,
 		env: append(os.Environ(), "PATH="+f.Dir+":"+fixture.Cache("python", "bin")+":"+os.Getenv("PATH"),
-			"KAFKA_BROKERS="+broker, "KAFKA_CONNECT_URL=http://"+connect),
+			"KAFKA_BROKERS="+broker, "KAFKA_CONNECT_URL=http://"+connect, "SCHEMA_REGISTRY_URL=http://"+registry),
 		serverFlags: fmt.Sprintf(" --port %s -o gregor.http.listener=%s -o connect.listeners=http://%s -o registry.listeners=http://%s",
 			port, metrics, connect, registry) + " -o gateway.listeners=http://" + gateway,
 		localize: strings.NewReplacer(":9092", ":"+port, "127.0.0.1:9644", metrics, "127.0.0.1:8081", registry, "/home/you", f.Dir,

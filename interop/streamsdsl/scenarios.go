@@ -29,7 +29,7 @@ func (s Scenario) Modes() []string {
 	return []string{Cached, Uncached}
 }
 
-// ignored returns a topic that differs on purpose (docs/guide/streams/java-names.md).
+// ignored returns a topic that differs on purpose (docs/reference/streams-operators.md).
 func (s Scenario) ignored(mode string) string {
 	switch {
 	case s.Name == "versioned-join-table": // Java logs versions that it refuses
