@@ -21,8 +21,8 @@ import (
 
 func newTopic(e *Env) *cobra.Command {
 	c := &command.Connection{Env: e}
-	cmd := c.AddFlags(command.Parent("topic", "list, show, create, extend, trim and delete topics"))
-	cmd.AddCommand(topicList(c), topicShow(c), topicCreate(c), topicGrow(c), topicTrim(c), topicDelete(c))
+	cmd := c.AddFlags(command.Parent("topic", "list, show, create, copy, extend, trim and delete topics"))
+	cmd.AddCommand(topicList(c), topicShow(c), topicCreate(c), topicCopy(c), topicGrow(c), topicTrim(c), topicDelete(c))
 	cmd.AddCommand(topicAcceptLoss(c), connectors.TopicTable(c))
 	for _, likeRpk := range []*cobra.Command{records.Produce(e), records.Consume(e)} {
 		likeRpk.Hidden = true

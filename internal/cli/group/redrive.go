@@ -300,7 +300,7 @@ func (r *redrive) send(ctx context.Context, batch []*kgo.Record, tp client.Topic
 			if errors.Is(err, kerr.MessageTooLarge) {
 				err = r.targets[sent.Topic].TooLarge(sent)
 			}
-			results <- err
+			results <- records.ExplainDeniedWrite(sent.Topic, err)
 		})
 	}
 	if err := r.sender.Flush(ctx); err != nil {

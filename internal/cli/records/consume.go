@@ -36,6 +36,12 @@ type consumer struct {
 	scan          bool // no index is used
 	printer       *printer
 
+	// commits is false without a group, and with -X enable.auto.commit=false.
+	commits bool
+	// autoCommitGiven and isolationGiven report that the command line has chosen commits and committed.
+	autoCommitGiven, isolationGiven bool
+	// uncommittedEnd is where reading would end if no transaction were open.
+	uncommittedEnd client.Start
 	// startMayBeTime is that of position.Position.
 	startMayBeTime bool
 	// missing is nil unless the consumer begins at an offset, without a group.
@@ -78,6 +84,8 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 		}
 		c.printer.useRegistry(ctx, registry)
 	}
+	c.reportIgnoredProperties()
+	heldBack := c.openTransactionWarning(ctx, topics)
 	if c.share {
 		err = c.runShared(ctx)
 	} else {
@@ -91,6 +99,9 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 	}
 	if status := kafka.SignalStatus(ctx); status != 0 && !c.follow {
 		return command.ExitStatus(status) // It was interrupted before the end.
+	}
+	if heldBack != "" && !c.reachedLimit() {
+		fmt.Fprintln(c.Env.Err, "warning:", heldBack)
 	}
 	return c.printer.result()
 }
@@ -119,7 +130,11 @@ func (c *consumer) runPartitions(ctx context.Context, topics kadm.TopicDetails) 
 	c.at = client.NewPositions(c.start, 5*time.Second)
 	allConditional := !c.needsRanges() && c.findConditional(ctx, topics)
 	if c.group != "" {
-		return c.consume(ctx, append(c.at.Options(), kgo.ConsumeTopics(c.names...), kgo.ConsumerGroup(c.group),
+		opts := c.at.Options()
+		if !c.commits {
+			opts = append(opts, kgo.OnPartitionsRevoked(c.at.Lost))
+		}
+		return c.consume(ctx, append(opts, kgo.ConsumeTopics(c.names...), kgo.ConsumerGroup(c.group),
 			kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))...)
 	}
 	// After a look-up, --follow reads a fixed list of partitions, which stays complete only for conditional topics.
@@ -168,7 +183,7 @@ func (c *consumer) consume(ctx context.Context, opts ...kgo.Opt) error {
 	if c.printer.out.Flush() != nil {
 		c.forgetPositions(ctx)
 	}
-	if c.group != "" {
+	if c.commits {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), command.RequestTimeout)
 		defer cancel()
 		if bad := c.at.Commit(last, c.cl); bad != nil {
@@ -207,7 +222,7 @@ func (c *consumer) read(ctx context.Context) error {
 		if err := c.printFetches(fetches); err != nil || failed != nil {
 			return unlessInterrupted(ctx, errors.Join(failed, err))
 		}
-		if c.group != "" {
+		if c.commits {
 			c.at.CommitDue(ctx, c.cl)
 		}
 		if fetches.NumRecords() > 0 {
@@ -235,6 +250,8 @@ func pollError(fetches kgo.Fetches) error {
 		case errors.Is(f.Err, kerr.CorruptMessage):
 			return fmt.Errorf("%s-%d: the data after the last record shown is damaged on the broker's disk; `gregor doctor --data` finds the place, --from OFFSET continues after it", f.Topic, f.Partition)
 		case f.Err == nil, client.IsTransient(f.Err), kerr.IsRetriable(f.Err):
+		case errors.Is(f.Err, kerr.TopicAuthorizationFailed) && f.Topic != "":
+			return missingRight("Read", f.Topic)
 		case f.Topic == "":
 			return errors.New(client.ErrorText(f.Err))
 		default:

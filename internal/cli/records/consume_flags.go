@@ -20,6 +20,7 @@ import (
 // consumeFlags are those that must be parsed before a consumer can use them.
 type consumeFlags struct {
 	printFlags
+	proto       protoFlags
 	from, until string
 }
 
@@ -39,8 +40,8 @@ func Consume(e *command.Env) *cobra.Command {
 			"  gregor consume orders --last 10 --follow --format '%T %k %v\\n'\n" +
 			"  gregor consume orders --partition 0,2 --from 2026-12-26 --until 1h\n" +
 			"  gregor consume orders --decode --filter 'value.total > 100'\n" +
-			"  gregor topic create orders-copy --like orders &&\n" +
-			"    gregor consume orders --committed --jsonl | gregor produce orders-copy --jsonl\n" +
+			"  gregor consume orders --proto order.proto --message Order\n" +
+			"  gregor consume orders --group billing -n 5 -X enable.auto.commit=false\n" +
 			"  gregor consume jobs --share --group workers --follow",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.takeProperties(cmd); err != nil {
@@ -52,17 +53,23 @@ func Consume(e *command.Env) *cobra.Command {
 			if err := c.configure(cmd, flags, time.Now()); err != nil {
 				return command.Usage(err)
 			}
+			if err := flags.proto.load(&c.RegistryConnection, c.printer); err != nil {
+				return err
+			}
+			c.takeAutoCommit()
+			c.isolationGiven = cmd.Flags().Changed("committed")
 			return c.run(cmd.Context(), flags.decode)
 		},
 	})
 	flags.add(cmd)
+	flags.proto.add(cmd)
 	f := cmd.Flags()
 	f.StringVarP(&flags.from, "from", "o", "start", "where to begin")
 	f.Bool("from-beginning", false, "the same as --from start, which is the default")
 	f.StringVar(&flags.until, "until", "end", "where to stop; the record at that offset or time is not printed")
 	f.IntVar(&c.last, "last", 0, "print only the newest N records of each topic, the oldest of them first")
 	f.Int32SliceVarP(&c.partitions, "partition", "p", nil, "partitions to read, with commas between; without it all")
-	f.StringVarP(&c.group, "group", "g", "", "consumer group to read as, and to commit for")
+	f.StringVarP(&c.group, "group", "g", "", "consumer group to read as, and to commit for unless -X enable.auto.commit=false is given")
 	f.BoolVar(&c.share, "share", false, "the group is a share group: take records as from a queue, and accept those that are printed")
 	f.IntVarP(&c.limit, "number", "n", 0, "stop after so many records; 0 for no limit")
 	f.BoolVarP(&c.follow, "follow", "f", false, "wait for new records at the end")
@@ -99,6 +106,9 @@ func (c *consumer) configure(cmd *cobra.Command, flags consumeFlags, now time.Ti
 	if err := command.CheckNotEmpty(cmd, "key", "filter", "registry", "key-format", "value-format"); err != nil {
 		return err
 	}
+	if err := flags.proto.check(cmd); err != nil {
+		return err
+	}
 	switch {
 	case c.share && c.group == "":
 		return errors.New("--share needs the name of the share group: --group")
@@ -130,6 +140,11 @@ func (c *consumer) parseRange(flags consumeFlags, now time.Time) error {
 	if until.IsNotAfter(from) {
 		return fmt.Errorf("--until %s is not after --from %s; the range ends before --until", flags.until, flags.from)
 	}
+	uncommitted, err := command.ParsePosition("--until", flags.until, now, false)
+	if err != nil {
+		return err
+	}
+	c.uncommittedEnd = uncommitted.Start
 	c.start, c.end = from.Start, until.Start
 	c.startMayBeTime = from.MayBeTime
 	if offset, isOffset := from.AsOffset(); isOffset && c.group == "" {

@@ -29,7 +29,15 @@ type printFlags struct {
 }
 
 // dataFormats are the values of --key-format and --value-format.
-var dataFormats = []string{"text", "hex", "integer", "cbor", "msgpack", "xml"}
+var dataFormats = []string{"text", "hex", "integer", "short", "int", "long", "float", "double", "cbor", "msgpack", "xml"}
+
+// readingFormat also takes the formats of gregor produce. A reader sees from the bytes how wide a number is.
+func readingFormat(name string) recordtext.Format {
+	if number, isNumber := numberFormats[name]; isNumber {
+		return number.kind
+	}
+	return recordtext.Format(name)
+}
 
 func (p *printFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
@@ -38,8 +46,8 @@ func (p *printFlags) add(cmd *cobra.Command) {
 	f.BoolVar(&p.decode, "decode", false, "print Avro, Protobuf and JSON Schema records as JSON, with the schemas of the registry")
 	f.StringVarP(&p.key, "key", "k", "", "print only records with this key; fast if the topic has gregor.keys")
 	f.StringVar(&p.filter, "filter", "", "print only records that contain these words, or match an expression such as 'value.total > 100'")
-	f.StringVar(&p.keyFormat, "key-format", "", "read keys as text, hex, integer, cbor, msgpack or xml")
-	f.StringVar(&p.valueFormat, "value-format", "", "read values as text, hex, integer, cbor, msgpack or xml")
+	f.StringVar(&p.keyFormat, "key-format", "", "read keys as text, hex, integer, float, double, cbor, msgpack or xml")
+	f.StringVar(&p.valueFormat, "value-format", "", "read values as text, hex, integer, float, double, cbor, msgpack or xml")
 	command.CompleteFlag(cmd, "key-format", dataFormats...)
 	command.CompleteFlag(cmd, "value-format", dataFormats...)
 }
@@ -65,7 +73,7 @@ type printer struct {
 func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 	for _, name := range []string{p.keyFormat, p.valueFormat} {
 		if name != "" && !slices.Contains(dataFormats, name) {
-			return nil, fmt.Errorf("there is no format %q: use text, hex, integer, cbor, msgpack or xml, or --decode for a schema", name)
+			return nil, fmt.Errorf("there is no format %q: use text, hex, integer, float, double, cbor, msgpack or xml, or --decode or --proto for a schema", name)
 		}
 		if name == string(recordtext.Hex) && (c.JSON || p.lines) {
 			return nil, errors.New("JSON has binary data as base64; the format hex applies only to --format")
@@ -76,8 +84,8 @@ func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 		return nil, err
 	}
 	pr := &printer{out: bufio.NewWriterSize(c.Env.Out, 64<<10), warnings: c.Env.Err, format: format, json: c.JSON, lines: p.lines}
-	pr.decoder.KeyFormat = recordtext.Format(p.keyFormat)
-	pr.decoder.ValueFormat = recordtext.Format(p.valueFormat)
+	pr.decoder.KeyFormat = readingFormat(p.keyFormat)
+	pr.decoder.ValueFormat = readingFormat(p.valueFormat)
 	pr.decoder.OnProblem = pr.reportProblem
 	pr.decoder.OnUnknownFields = pr.reportUnknownFields
 	if p.key != "" || p.filter != "" {

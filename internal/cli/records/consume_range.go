@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 
@@ -48,13 +49,17 @@ func missingPartition(topic string, partition int32, count int) error {
 	return fmt.Errorf("topic %s has no partition %d: it has %s, counted from 0", topic, partition, command.Counted(count, "partition", "partitions"))
 }
 
-func (c *consumer) findRanges(ctx context.Context, topics kadm.TopicDetails) (ranges topicRanges, _ error) {
-	var chosen []client.TopicPartition
+func (c *consumer) chosenPartitions(topics kadm.TopicDetails) (chosen []client.TopicPartition) {
 	topics.EachPartition(func(p kadm.PartitionDetail) {
 		if c.partitions == nil || slices.Contains(c.partitions, p.Partition) {
 			chosen = append(chosen, client.TopicPartition{Topic: p.Topic, Partition: p.Partition})
 		}
 	})
+	return chosen
+}
+
+func (c *consumer) findRanges(ctx context.Context, topics kadm.TopicDetails) (ranges topicRanges, _ error) {
+	chosen := c.chosenPartitions(topics)
 	err := c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		starts, err := listChosen(ctx, a, c.start, chosen)
 		if err != nil {
@@ -219,19 +224,33 @@ func (c *consumer) findLast(ctx context.Context, search record.Search, ranges []
 }
 
 func (c *consumer) printByTime(ctx context.Context, search record.Search, ranges []record.Range) error {
-	search.Oldest, search.Match = true, func(*kgo.Record) bool { return true }
-	search.Start(ranges, nil)
-	for !search.Done() && !c.reachedLimit() {
-		r, err := search.Step(ctx)
+	if c.reachedLimit() {
+		return nil
+	}
+	for r, err := range mergeByTime(ctx, search, ranges) {
 		if err != nil {
 			return err
 		}
-		if r == nil {
-			continue
-		}
-		if err := c.printRecord(r); err != nil {
+		if err := c.printRecord(r); err != nil || c.reachedLimit() {
 			return err
 		}
 	}
 	return nil
+}
+
+// mergeByTime yields the records of the ranges with the oldest first, and keeps the order within each partition.
+func mergeByTime(ctx context.Context, search record.Search, ranges []record.Range) iter.Seq2[*kgo.Record, error] {
+	return func(yield func(*kgo.Record, error) bool) {
+		search.Oldest, search.Match = true, func(*kgo.Record) bool { return true }
+		search.Start(ranges, nil)
+		for !search.Done() {
+			r, err := search.Step(ctx)
+			if r == nil && err == nil {
+				continue
+			}
+			if !yield(r, err) {
+				return
+			}
+		}
+	}
 }

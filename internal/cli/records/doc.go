@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package records has the commands that send and read records: `gregor produce`, `consume` and `perf`.
+// Package records has the commands that send and read records: `gregor produce`, `consume`, `topic copy` and `perf`.
 package records

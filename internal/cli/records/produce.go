@@ -72,6 +72,10 @@ func Produce(e *command.Env) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVarP(&p.input.key, "key", "k", "", "key of every record")
 	f.StringVarP(&p.input.separator, "key-separator", "K", "", "text between key and value in each line")
+	f.StringVar(&p.input.keyFormat, "key-format", "", "write keys as text, hex, short, int, long, float or double")
+	f.StringVar(&p.input.valueFormat, "value-format", "", "write values as text, hex, short, int, long, float or double")
+	command.CompleteFlag(cmd, "key-format", inputFormats...)
+	command.CompleteFlag(cmd, "value-format", inputFormats...)
 	f.StringArrayVarP(&p.headers, "header", "H", nil, "name=value header of every record; may be repeated")
 	f.Int32VarP(&p.input.partition, "partition", "p", recordtext.AnyPartition, "partition of every record; with -1 the key or the line decides")
 	f.BoolVarP(&p.input.tombstones, "tombstone", "Z", false, "send an empty value as null, which deletes its key from a compacted topic")
@@ -81,7 +85,7 @@ func Produce(e *command.Env) *cobra.Command {
 	f.StringVar(&p.expect, "expect", "", "append only if the key's last record is at this offset; none if the key must have no record")
 	f.BoolVar(&p.input.whole, "whole", false, "send the whole input as one record, byte for byte")
 	f.BoolVar(&p.input.lines, "jsonl", false, "each line is a record in JSON, with its own key, headers, partition and timestamp")
-	f.BoolVar(&p.input.repartition, "repartition", false, "with --jsonl, ignore the partitions of the lines")
+	f.BoolVar(&p.input.repartition, "repartition", false, "with --jsonl, ignore the partitions of the lines; for a whole topic, use gregor topic copy")
 	f.BoolVar(&p.input.newTimestamps, "new-timestamps", false, "with --jsonl, ignore the timestamps of the lines")
 	f.StringVarP(&p.file, "file", "f", "", "file to read instead of standard input")
 	f.StringVarP(&p.codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
@@ -99,12 +103,18 @@ func (p *producer) configure(cmd *cobra.Command) error {
 
 	err := command.CheckExclusions(cmd, [][]string{
 		{"jsonl", "whole", "key", "key-separator", "tombstone"}, {"whole", "key-separator"}, {"repartition", "partition"},
+		{"key-format", "jsonl", "key-schema"}, {"value-format", "jsonl", "value-schema", "encode"},
 	})
 	if err != nil {
 		return err
 	}
-	if err := command.CheckNotEmpty(cmd, "registry", "key-schema", "value-schema", "message"); err != nil {
+	if err := command.CheckNotEmpty(cmd, "registry", "key-schema", "value-schema", "message", "key-format", "value-format"); err != nil {
 		return err
+	}
+	for _, format := range []string{p.input.keyFormat, p.input.valueFormat} {
+		if err := checkInputFormat(format); err != nil {
+			return err
+		}
 	}
 	if _, known := compressionCodecs[p.codec]; !known {
 		return fmt.Errorf("--compression %s: none, gzip, snappy, lz4 or zstd", p.codec)
@@ -159,6 +169,8 @@ func (p *producer) configureKeys(cmd *cobra.Command) error {
 	switch {
 	case (p.expected != nil || p.everywhere) && !hasKeys:
 		return errors.New("--expect and --everywhere need --key, --key-separator or --jsonl")
+	case p.input.keyFormat != "" && !hasKeys:
+		return errors.New("--key-format needs --key or --key-separator")
 	case p.everywhere && !p.input.tombstones && !p.input.lines:
 		return errors.New("--everywhere needs --tombstone")
 	}
@@ -197,7 +209,9 @@ func (p *producer) run(ctx context.Context, topic string) error {
 	}
 	p.input.maxBytes = max(maxInputBytes, to.limit)
 	p.input.warnings = p.Env.Err
+	p.input.onFirstValue = func(r *kgo.Record) { p.warnIfUnencoded(ctx, topic, r) }
 	defer p.reportDroppedConditions()
+	defer p.reportIgnoredDecoded()
 	switch {
 	case p.expected != nil:
 		return p.appendInput(ctx, in, topic)
@@ -231,8 +245,11 @@ func (p *producer) printNotes(to *topicWriter) {
 			fmt.Fprintln(p.Env.Err, "warning:", warning)
 		}
 	}
+	if p.input.repartition {
+		fmt.Fprintln(p.Env.Err, repartitionAdvice(p.input.origin))
+	}
 	if limits := to.retention; to.created && p.input.lines && limits.known && limits.millis >= 0 {
-		fmt.Fprintf(p.Env.Err, "note: %s has the brokers' default settings, with retention.ms=%s; gregor topic create --like gives a copy "+
+		fmt.Fprintf(p.Env.Err, "note: %s has the brokers' default settings, with retention.ms=%s; gregor topic copy gives a copy "+
 			"the settings of its original\n", to.name, limits.timeText())
 	}
 }

@@ -114,7 +114,7 @@ func (p *producer) append(ctx context.Context, name string, records []*kgo.Recor
 // checkNewKey keeps a key that was typed as text from beginning a second history beside the same key
 // with a schema. A line of --jsonl states the key's bytes, so it is taken as it is.
 func (p *producer) checkNewKey(ctx context.Context, topic *bykey.Topic, r *kgo.Record) error {
-	if *p.expected != expect.None || p.input.lines || keyschema.HasSchema(r) {
+	if *p.expected != expect.None || p.input.lines || p.input.keyFormat != "" || keyschema.HasSchema(r) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
@@ -140,7 +140,7 @@ func (p *producer) reportFailedAppend(err error) error {
 	case errors.Is(err, bykey.ErrConflict):
 		fmt.Fprintf(p.Env.Err, "gregor: 0 records sent: %s\n", err)
 		return statusConflict
-	case errors.Is(err, kerr.TopicAuthorizationFailed):
+	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return errors.New("0 records sent: --expect needs the rights Read and Write on the topic")
 	}
 	return fmt.Errorf("0 records sent: %w", err)

@@ -25,6 +25,7 @@ const maxInputBytes = 128 << 20
 // inputFormat says how the input of gregor produce becomes records.
 type inputFormat struct {
 	key, separator             string
+	keyFormat, valueFormat     string
 	headers                    []kgo.RecordHeader
 	partition                  int32
 	whole, lines, tombstones   bool
@@ -39,6 +40,8 @@ type inputFormat struct {
 
 	// warnings gets the first warning about a line, and is nil afterwards.
 	warnings io.Writer
+	// onFirstValue gets the first record with a value before that is sent, and is nil afterwards.
+	onFirstValue func(*kgo.Record)
 }
 
 // each calls send for the records of the input until it or ctx ends. A line that a signal has cut off is not sent.
@@ -96,10 +99,11 @@ func (f *inputFormat) warn(number int, line []byte) {
 }
 
 func (f *inputFormat) sendLine(line []byte, send func(*kgo.Record) error) (err error) {
-	// An empty line is a record with an empty value, unless the line must contain JSON or a key.
-	needsJSON := f.lines || (f.encodeValues && !f.tombstones)
+	// An empty line is a record with an empty value, unless the line must contain JSON, a number or a key.
+	_, isNumber := numberFormats[f.valueFormat]
+	needsValue := f.lines || ((f.encodeValues || isNumber) && !f.tombstones)
 	needsKey := f.separator != "" && !bytes.Contains(line, []byte(f.separator))
-	if (needsJSON || needsKey) && len(bytes.TrimSpace(line)) == 0 {
+	if (needsValue || needsKey) && len(bytes.TrimSpace(line)) == 0 {
 		return nil
 	}
 
@@ -112,7 +116,15 @@ func (f *inputFormat) sendLine(line []byte, send func(*kgo.Record) error) (err e
 	if err != nil {
 		return err
 	}
+	f.noticeValue(r)
 	return send(r)
+}
+
+func (f *inputFormat) noticeValue(r *kgo.Record) {
+	if f.onFirstValue != nil && len(r.Value) > 0 {
+		f.onFirstValue(r)
+		f.onFirstValue = nil
+	}
 }
 
 func (f *inputFormat) sendWhole(ctx context.Context, in io.Reader, send func(*kgo.Record) error) error {
@@ -134,7 +146,7 @@ func (f *inputFormat) sendWhole(ctx context.Context, in io.Reader, send func(*kg
 		return err
 	case len(content) > f.maxBytes:
 		return fmt.Errorf("the input: %w", tooLong(f.maxBytes))
-	case f.encodeValues:
+	case f.encodeValues, f.valueFormat != "" && f.valueFormat != "text":
 		if content, err = textfile.Decode(content); err != nil {
 			return err
 		}
@@ -143,6 +155,7 @@ func (f *inputFormat) sendWhole(ctx context.Context, in io.Reader, send func(*kg
 	if err != nil {
 		return err
 	}
+	f.noticeValue(r)
 	return send(r)
 }
 
@@ -159,7 +172,7 @@ func (f *inputFormat) plainRecord(text []byte) (r *kgo.Record, err error) {
 		r.Key, r.Value = key, value
 	}
 	if r.Key != nil {
-		if r.Key, err = f.encoder.EncodeBytes(r.Key, true); err != nil {
+		if r.Key, err = f.encode(r.Key, true); err != nil {
 			return nil, fmt.Errorf("the key: %w", err)
 		}
 	}
@@ -167,7 +180,7 @@ func (f *inputFormat) plainRecord(text []byte) (r *kgo.Record, err error) {
 		r.Value = nil
 		return r, nil
 	}
-	if r.Value, err = f.encoder.EncodeBytes(r.Value, false); err != nil {
+	if r.Value, err = f.encode(r.Value, false); err != nil {
 		return nil, fmt.Errorf("the value: %w", err)
 	}
 	return r, nil

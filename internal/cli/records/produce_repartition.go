@@ -39,3 +39,18 @@ func keptPartitionsWarning(input *partitioner.Detector, topic string, partitions
 		"Producers send these keys to other partitions, so a key's records may be read out of order. "+
 		"To place records by their keys, use --repartition and --partitioner", partitions, topic)
 }
+
+// keysMayBeSpread reports that no known partitioner has placed all keys, so that one key may be in several partitions.
+func keysMayBeSpread(input *partitioner.Detector) bool {
+	contradicts, fitting := input.Contradicts(partitioner.Java)
+	return contradicts && len(fitting) == 0
+}
+
+// repartitionAdvice points to the command that keeps the order of a key's records. The input is nil if its keys were not examined.
+func repartitionAdvice(input *partitioner.Detector) string {
+	const remedy = "gregor topic copy --partitions copies a whole topic, merges its partitions by timestamp, and checks the result"
+	if input != nil && keysMayBeSpread(input) {
+		return "warning: if a key was in several partitions, its older records may now follow its newer ones. " + remedy
+	}
+	return "note: " + remedy
+}

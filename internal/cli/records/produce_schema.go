@@ -125,3 +125,10 @@ func findSchema(ctx context.Context, registry *registryclient.Client, name strin
 	}
 	return v, err
 }
+
+func (p *producer) reportIgnoredDecoded() {
+	if p.input.encoder.IgnoredDecoded {
+		fmt.Fprintln(p.Env.Err, "warning: the fields keyDecoded and valueDecoded were ignored, with any edits, and the original bytes were used. "+
+			"--reencode encodes those fields with the registry's schemas instead")
+	}
+}

@@ -27,6 +27,8 @@ type TopicFacts struct {
 	limit       int  // max.message.bytes; 0: unknown
 	conditional bool // false also if the settings cannot be read
 	retention   topicRetention
+	checked     []checkedPart
+	compacted   bool
 }
 
 func (t *TopicFacts) exists() bool { return t.partitions > 0 }
@@ -57,7 +59,7 @@ func DescribeTarget(ctx context.Context, c *command.Connection, topic string) (f
 	facts.name = topic
 	err := c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) (err error) {
 		if facts.partitions, _, err = countPartitions(ctx, cl, topic, false); err != nil || !facts.exists() {
-			return err
+			return ExplainDeniedWrite(topic, err)
 		}
 		return facts.readSettings(ctx, kadm.NewClient(cl))
 	})
@@ -102,6 +104,8 @@ func (t *TopicFacts) readSettings(ctx context.Context, a *kadm.Client) error {
 		}
 	}
 	t.retention = retentionOf(settings)
+	parsed := parseTopicSettings(t.name, settings)
+	t.checked, t.compacted = checkedParts(parsed.SchemaChecks), parsed.Compact
 	return err
 }
 
@@ -113,6 +117,9 @@ func createTarget(ctx context.Context, c *command.Connection, topic string) (Top
 	err := c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
 		for began, asked := time.Now(), false; time.Since(began) < command.RequestTimeout; asked = true {
 			partitions, brokers, err := countPartitions(ctx, cl, topic, true)
+			if errors.Is(err, kerr.TopicAuthorizationFailed) {
+				return fmt.Errorf("there is no topic %s, and %w", topic, missingRight("Create", topic))
+			}
 			if err != nil {
 				return err
 			}

@@ -23,6 +23,8 @@ import (
 const (
 	// DeliveryTimeout is how long a record may wait for its acknowledgement.
 	DeliveryTimeout = 6 * command.RequestTimeout
+	// compressorLinger lets the batches of a copy fill, so that they compress as well as those of its source.
+	compressorLinger = 500 * time.Millisecond
 	// maxGrownPartitions keeps a mistyped line from creating a huge topic.
 	maxGrownPartitions = 1000
 )
@@ -30,7 +32,7 @@ const (
 // errDeliveryFailed ends the input after the brokers have refused an earlier record. finish returns the cause.
 var errDeliveryFailed = errors.New("a record was not delivered")
 
-// topicWriter sends the records of gregor produce. It creates the topic at the first record.
+// topicWriter sends the records of gregor produce and gregor topic copy. It creates the topic at the first record.
 //
 // One goroutine calls send, then finish, then close. The callbacks of the sender and the goroutine of watch use only
 // the counters, fail, and fields that change while no record is on its way.
@@ -39,6 +41,8 @@ type topicWriter struct {
 	TopicFacts
 	codec  kgo.CompressionCodec
 	hasher kgo.PartitionerHasher // nil: Java's
+	// compressor replaces the codec unless it is nil.
+	compressor kgo.Compressor
 	// placedTombstone is set once a hash has chosen among several partitions for a tombstone.
 	placedTombstone bool
 	// mayGrow lets a topic that this writer has created get the partitions that records name. It ends with the first
@@ -79,7 +83,7 @@ func (w *topicWriter) send(r *kgo.Record) error {
 		return err
 	}
 	// Only the broker knows whether a compressed record fits, or one within a few bytes of the limit.
-	if w.limit > 0 && len(r.Key)+len(r.Value) > w.limit && w.codec == kgo.NoCompression() {
+	if w.limit > 0 && len(r.Key)+len(r.Value) > w.limit && w.codec == kgo.NoCompression() && w.compressor == nil {
 		return w.TooLarge(r)
 	}
 	if w.sender == nil {
@@ -159,6 +163,9 @@ func (w *topicWriter) connect() error {
 	// kgo.RecordDeliveryTimeout counts from a record's timestamp, and would fail every old one. watch has the timeout.
 	opts = append(opts, kgo.UnknownTopicRetries(20), kgo.ProducerBatchCompression(w.codec),
 		kgo.RecordPartitioner(explicitOrDefault{hasher: w.hasher}))
+	if w.compressor != nil {
+		opts = append(opts, kgo.WithCompressor(w.compressor), kgo.ProducerLinger(compressorLinger))
+	}
 	w.sender, err = client.NewSender(opts, client.Limits{Batch: w.BatchBytes(), Delivery: DeliveryTimeout})
 	return err
 }
@@ -180,13 +187,32 @@ func (w *topicWriter) finish(inputErr error) error {
 	}
 	err := w.flush()
 	w.expiry.report(w.retention)
-	if errors.Is(err, kerr.PolicyViolation) { // franz-go does not pass on the broker's reason.
-		err = errors.New("the topic is read-only: it is a mirror (see gregor link status), or has gregor.read.only=true")
+	return errors.Join(inputErr, w.explainRefusal(err))
+}
+
+// explainRefusal derives the reason from the topic's settings, because franz-go does not pass on that of the broker.
+func (w *topicWriter) explainRefusal(err error) error {
+	switch {
+	case errors.Is(err, kerr.PolicyViolation):
+		return errors.New("the topic is read-only: it is a mirror (see gregor link status), or has gregor.read.only=true")
+	case errors.Is(err, kerr.InvalidTimestamp):
+		return fmt.Errorf("the timestamp of a record is out of the range that %s accepts; raise its message.timestamp.before.max.ms or message.timestamp.after.max.ms", w.name)
+	case !errors.Is(err, kerr.InvalidRecord):
+		return w.ExplainError(ExplainDeniedWrite(w.name, err))
 	}
-	if errors.Is(err, kerr.InvalidRecord) && w.conditional {
-		err = fmt.Errorf("%s. With gregor.keys=conditional, a key must be in the partition that --partitioner java chooses", w.ExplainError(err).Error())
+
+	reason := w.ExplainError(err).Error()
+	if len(w.checked) > 0 {
+		reason = "the brokers have refused a record. " + describeChecks(w.name, w.checked) +
+			" (see gregor schema list, gregor schema validate and gregor produce --encode)"
+		if w.compacted {
+			reason += ". A compacted topic also needs keys"
+		}
 	}
-	return errors.Join(inputErr, w.ExplainError(err))
+	if w.conditional {
+		reason += ". With gregor.keys=conditional, a key must be in the partition that --partitioner java chooses"
+	}
+	return errors.New(reason)
 }
 
 func (w *topicWriter) close() {

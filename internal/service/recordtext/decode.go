@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"unicode/utf8"
 
@@ -21,12 +22,14 @@ import (
 // Format is how a key or a value is read or written.
 type Format string
 
-// The formats. Only those of Choices can be asked for when reading.
+// The formats. Only Float, Protobuf and those of Choices can be asked for when reading.
 const (
 	Auto        Format = ""
 	Text        Format = "text"
 	Hex         Format = "hex"
 	Integer     Format = "integer"
+	Float       Format = "float"
+	Protobuf    Format = "protobuf"
 	CBOR        Format = "cbor"
 	MessagePack Format = "msgpack"
 	XML         Format = "xml"
@@ -38,7 +41,7 @@ const (
 	Original    Format = "original" // the bytes of the record that is sent again
 )
 
-// Choices are the formats of a Decoder.
+// Choices are the formats of a Decoder that the console offers.
 var Choices = []Format{Auto, Text, Hex, Integer, CBOR, MessagePack, XML}
 
 const (
@@ -99,6 +102,8 @@ func (d Data) Excerpt(limit int) Excerpt {
 // Decoder decodes the records of one topic. The zero value knows JSON, text and hex.
 type Decoder struct {
 	KeyFormat, ValueFormat Format
+	// KeyMessage and ValueMessage must be set for the format Protobuf.
+	KeyMessage, ValueMessage Message
 	// Split finds the schema of data; see UseRegistry.
 	Split func(subject string, data, header []byte) (registryclient.Value, error)
 	// Internal converts a record of an internal topic to JSON, and returns nil for any other.
@@ -192,13 +197,15 @@ func (d *Decoder) render(r *kgo.Record, isKey bool, as rendering) Data {
 }
 
 func (d *Decoder) convert(r *kgo.Record, isKey bool, as rendering) Data {
-	raw, format := r.Value, d.ValueFormat
+	raw, format, message := r.Value, d.ValueFormat, &d.ValueMessage
 	if isKey {
-		raw, format = r.Key, d.KeyFormat
+		raw, format, message = r.Key, d.KeyFormat, &d.KeyMessage
 	}
 	switch {
 	case raw == nil:
 		return Data{Format: Null}
+	case format == Protobuf && d.Mask == nil:
+		return message.decode(raw)
 	case format != Auto && d.Mask == nil:
 		return decodeAs(format, raw)
 	case d.Internal != nil:
@@ -283,6 +290,8 @@ func decodeAs(format Format, raw []byte) Data {
 		err = errTooLarge
 	case format == Integer:
 		text, err = integerToJSON(raw)
+	case format == Float:
+		text, err = transcode(raw, (*transcoder).javaFloat)
 	case format == CBOR:
 		text, err = transcode(raw, (*transcoder).cbor)
 	case format == MessagePack:
@@ -309,6 +318,18 @@ func integerToJSON(raw []byte) ([]byte, error) {
 		return nil, errors.New("an integer has 2, 4 or 8 bytes")
 	}
 	return strconv.AppendInt(nil, (&transcoder{in: raw}).signed(len(raw)), 10), nil
+}
+
+// javaFloat reads what Java's serializers of float and double write.
+func (t *transcoder) javaFloat() {
+	switch len(t.in) {
+	case 4:
+		t.float(float64(math.Float32frombits(uint32(t.unsigned(4)))), 32)
+	case 8:
+		t.float(math.Float64frombits(t.unsigned(8)), 64)
+	default:
+		t.fail(errors.New("a float has 4 bytes, and a double has 8"))
+	}
 }
 
 // detect tells JSON, text and binary data apart, unless the format is known.

@@ -45,6 +45,8 @@ type Encoder struct {
 	Reencode bool
 	// DroppedConditions counts the exported records from which ReadLine has removed the headers of conditional appends.
 	DroppedConditions int
+	// IgnoredDecoded is set once ReadLine has taken the bytes of a key or a value that also had a decoded form.
+	IgnoredDecoded bool
 }
 
 // Compose makes a record without a topic.

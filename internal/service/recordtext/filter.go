@@ -115,6 +115,7 @@ func (f *Filter) hasWords(r *kgo.Record) bool {
 	f.text = f.appendSearchable(f.text, f.part(r, false, inPlace))
 	for _, h := range r.Headers {
 		f.text = appendLower(f.text, []byte(h.Key))
+		f.text[len(f.text)-1] = '=' // A header is found as it is printed, as name=value.
 		f.text = f.appendSearchable(f.text, f.Header(h))
 	}
 	return !slices.ContainsFunc(f.words, func(w word) bool { return !w.occursIn(f.text) })

@@ -379,7 +379,8 @@ func (e *Encoder) field(r *kgo.Record, l *line, isKey bool) ([]byte, error) {
 		text, binary, d = l.Key, l.KeyBase64, l.keyDocument
 	}
 
-	reencodes := e.Reencode && d.JSON != nil
+	hasDecoded := d.JSON != nil
+	reencodes := e.Reencode && hasDecoded
 	if !reencodes {
 		d.JSON = text
 	}
@@ -388,6 +389,7 @@ func (e *Encoder) field(r *kgo.Record, l *line, isKey bool) ([]byte, error) {
 		if e.Reencode && namesSchema(r, data, isKey) {
 			return nil, errors.New("it has a schema id, and the line has no decoded form of it; use gregor consume --decode --jsonl")
 		}
+		e.IgnoredDecoded = e.IgnoredDecoded || (hasDecoded && data != nil)
 		return data, nil
 	}
 

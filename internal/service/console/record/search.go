@@ -31,6 +31,8 @@ type Search struct {
 	Oldest bool // first
 	// Lookup is nil for a scan. Match applies to the records of a look-up too.
 	Lookup *Lookup
+	// PendingBytes is the memory for the matches that wait for their turn. 0 stands for a default.
+	PendingBytes int64
 
 	Bytes   int64 // read so far
 	Reached int64 // the timestamp that it has come to
@@ -140,6 +142,7 @@ func (s *Search) deliver(ctx context.Context, c *cursor) (r *kgo.Record, err err
 		r, err = Get(ctx, s.Log, c.partition, c.pending[0].offset)
 	}
 	if err == nil {
+		c.pending[0] = hit{} // The slice's memory would keep the record alive.
 		c.pending = c.pending[1:]
 	}
 	return r, err
@@ -158,7 +161,9 @@ func (s *Search) fetch(ctx context.Context, c *cursor, at, offsets int64) (Chunk
 	return chunk, err
 }
 
-func (s *Search) share() int { return int(sizing.Shrunk(pendingBytes)) / len(s.cursors) }
+func (s *Search) share() int {
+	return int(sizing.Shrunk(cmp.Or(s.PendingBytes, pendingBytes))) / len(s.cursors)
+}
 
 func (s *Search) readForward(ctx context.Context, c *cursor) error {
 	chunk, err := s.fetch(ctx, c, c.from, c.window)
@@ -171,6 +176,7 @@ func (s *Search) readForward(ctx context.Context, c *cursor) error {
 	for _, r := range chunk.Records {
 		if held > s.share() {
 			c.from = r.Offset
+			c.window = r.Offset - chunk.Records[0].Offset // A larger fetch would be read only to be dropped again.
 			break
 		}
 		c.frontier = r.Timestamp.UnixMilli()
