@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,12 +24,6 @@ type topicShape struct {
 	partitions int32
 	replicas   int16
 	settings   map[string]*string
-}
-
-// uncopiedSettings describe the state of one topic: a move of its replicas, that its producers are
-// shut out, or which of its records are lost.
-var uncopiedSettings = []string{
-	"leader.replication.throttled.replicas", "follower.replication.throttled.replicas", config.TopicReadOnly, config.TopicAcceptedLosses,
 }
 
 // like completes the shape by that of an existing topic. It fails if the settings cannot be read, because a copy with
@@ -56,7 +49,7 @@ func (s topicShape) like(ctx context.Context, cl *kgo.Client, model string) (top
 	}
 	copied := map[string]*string{}
 	for name, value := range settings.Own {
-		if !slices.Contains(uncopiedSettings, name) {
+		if config.NewTopicScopes.Includes(name) {
 			copied[name] = &value
 		}
 	}

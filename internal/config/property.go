@@ -104,6 +104,12 @@ type Property struct {
 	Standing  Standing
 	// Path is set if the value names files or directories. Connectors are kept from them accordingly.
 	Path PathUse
+	// Scope decides which copies of a topic take a topic property. Other properties have none.
+	Scope Scope
+	// Level is the lowest level of gregor.version at which a topic property may be set, because
+	// earlier releases would ignore the property. LevelOnlyIfTrue allows false at every level.
+	Level           int16
+	LevelOnlyIfTrue bool
 	// From names, for topic and group properties, the broker properties that
 	// give the default, in order of precedence.
 	From []Synonym

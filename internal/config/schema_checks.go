@@ -36,6 +36,7 @@ func schemaCheckRows(part string) []Property {
 	}
 	for i := range rows {
 		rows[i].Importance, rows[i].Mode, rows[i].Listing = Low, ClusterWide, OnlyWhenSet
+		rows[i].Scope = PolicyScope
 	}
 	return rows
 }

@@ -310,8 +310,7 @@ func (r *runner) newMirror(name string, t *plan.SourceTopic, settings plan.Sourc
 // settingsOf returns the changes of a mirror's settings, and notes what they tell of the source.
 func (r *runner) settingsOf(name string, source plan.SourceSettings, own meta.Settings) map[string]*string {
 	changes, unknown := plan.CopySettings(config.Topics, source, own)
-	unknown = append(unknown, plan.LeaveOutKeyIndex(changes, r.s.cfg.Image().Level())...)
-	unknown = append(unknown, plan.LeaveOutAcceptedLosses(changes, r.s.cfg.Image().Level())...)
+	unknown = append(unknown, plan.LeaveOutAboveLevel(changes, r.s.cfg.Image().Level())...)
 	if len(unknown) > 0 {
 		r.found.Unknown[name] = unknown
 	}

@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
+	"gregor/internal/config"
 	"gregor/internal/config/servicetopic"
 	"gregor/internal/protocol/backupapi"
 	"gregor/internal/protocol/internaltopic"
@@ -30,9 +31,6 @@ type Target struct {
 	// Services has the topics that services here would take for theirs.
 	Services servicetopic.List
 }
-
-// boundToBrokers are the settings of a topic that name brokers of its cluster.
-var boundToBrokers = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
 
 // Restore returns what a restore of a point would do, and the topics that the controller has to create for it.
 func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, []metaplan.RestoredTopic, error) {
@@ -145,9 +143,7 @@ func newTopic(t *Topic, s backupapi.Selection, img *meta.Image) metaplan.Restore
 		Name: cmp.Or(s.As, t.Name), Source: t.ID, Partitions: int32(len(t.Partitions)),
 		Replicas: cmp.Or(s.Replicas, min(t.Replicas, brokers)), Settings: t.Settings.Map(),
 	}
-	for _, key := range boundToBrokers {
-		delete(topic.Settings, key)
-	}
+	maps.DeleteFunc(topic.Settings, func(name, _ string) bool { return !config.RecoveredScopes.Includes(name) })
 	maps.Copy(topic.Settings, s.Configs)
 	for _, p := range t.Partitions {
 		topic.LeaderEpoch = max(topic.LeaderEpoch, p.LeaderEpoch)

@@ -92,7 +92,7 @@ func TestBelowTheLevelOnlyAnIndexIsLeftOut(t *testing.T) {
 		}
 
 		changes := map[string]*string{"gregor.keys": &c.mode}
-		if leftOut := LeaveOutKeyIndex(changes, c.level); len(leftOut) != c.leftOut || len(changes) != 1-c.leftOut {
+		if leftOut := LeaveOutAboveLevel(changes, c.level); len(leftOut) != c.leftOut || len(changes) != 1-c.leftOut {
 			t.Errorf("a round leaves out %v and changes %v, want %+v", leftOut, changes, c)
 		}
 	}
@@ -101,7 +101,7 @@ func TestBelowTheLevelOnlyAnIndexIsLeftOut(t *testing.T) {
 func TestAcceptedLossesAreCopiedOnlyAtTheirLevel(t *testing.T) {
 	for level, want := range map[int16]int{meta.LossLevel - 1: 0, meta.LossLevel: 1} {
 		changes := map[string]*string{config.TopicAcceptedLosses: new("0:7")}
-		if leftOut := LeaveOutAcceptedLosses(changes, level); len(changes) != want || len(leftOut) != 1-want {
+		if leftOut := LeaveOutAboveLevel(changes, level); len(changes) != want || len(leftOut) != 1-want {
 			t.Errorf("level %d: got %d changes and left out %v, want %d changes", level, len(changes), leftOut, want)
 		}
 	}

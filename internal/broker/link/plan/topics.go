@@ -203,28 +203,18 @@ var effectiveKeys = []string{
 	"max.message.bytes",
 }
 
-// isLocalKey tells whether a setting of a topic concerns the cluster that stores it.
-func isLocalKey(key string) bool {
-	switch key {
-	case "min.insync.replicas", "unclean.leader.election.enable", "gregor.durable", "gregor.backup",
-		config.TopicReadOnly, config.TopicProtected:
-		return true
-	}
-	return strings.HasSuffix(key, ".throttled.replicas") || strings.HasPrefix(key, "remote.") || strings.HasPrefix(key, "local.retention.")
-}
-
 // CopySettings returns the changes that give a topic or a group the settings of the source; a nil value removes a key.
 // unknown are the source's own settings whose names or values this cluster does not accept.
 func CopySettings(table *config.Table, source SourceSettings, own meta.Settings) (changes map[string]*string, unknown []string) {
 	changes = map[string]*string{}
 	for _, s := range own {
-		if !isLocalKey(s.Key) {
+		if config.MirrorScopes.Includes(s.Key) {
 			changes[s.Key] = nil
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(source.Values)) {
 		value := source.Values[key]
-		if isLocalKey(key) || (!value.Own && !slices.Contains(effectiveKeys, key)) {
+		if !config.MirrorScopes.Includes(key) || (!value.Own && !slices.Contains(effectiveKeys, key)) {
 			continue
 		}
 		if !accepts(table, key, value.Text) {
@@ -239,25 +229,21 @@ func CopySettings(table *config.Table, source SourceSettings, own meta.Settings)
 	return changes, unknown
 }
 
-// LeaveOutKeyIndex removes gregor.keys from the changes of a mirror if this cluster's feature level is too low for it, and then
-// returns its name. Reads only get slower. The value conditional stays, so that the controller's refusal holds up a promotion.
-func LeaveOutKeyIndex(changes map[string]*string, level int16) (leftOut []string) {
-	value := changes[config.TopicKeys]
-	if level >= meta.KeysLevel || value == nil || config.IsConditional(*value) {
-		return nil
+// LeaveOutAboveLevel removes the changes of a mirror for which this cluster's feature level is too
+// low, and returns their names. The change to gregor.keys=conditional stays, so that the controller's
+// refusal holds up a promotion.
+func LeaveOutAboveLevel(changes map[string]*string, level int16) (leftOut []string) {
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		value := changes[name]
+		if value == nil || (name == config.TopicKeys && config.IsConditional(*value)) {
+			continue
+		}
+		if config.Topics.RequiredLevel(name, *value) > level {
+			delete(changes, name)
+			leftOut = append(leftOut, name)
+		}
 	}
-	delete(changes, config.TopicKeys)
-	return []string{config.TopicKeys}
-}
-
-// LeaveOutAcceptedLosses removes gregor.accepted.losses from the changes of a mirror if this
-// cluster's feature level is too low for the setting, and then returns the setting's name.
-func LeaveOutAcceptedLosses(changes map[string]*string, level int16) (leftOut []string) {
-	if level >= meta.LossLevel || changes[config.TopicAcceptedLosses] == nil {
-		return nil
-	}
-	delete(changes, config.TopicAcceptedLosses)
-	return []string{config.TopicAcceptedLosses}
+	return leftOut
 }
 
 func accepts(table *config.Table, key, value string) bool {

@@ -132,9 +132,7 @@ func (a *adoption) settings() map[string]string {
 		maps.Copy(settings, a.former.Settings)
 	}
 
-	// Throttles belong to reassignments that have ended.
-	delete(settings, "leader.replication.throttled.replicas")
-	delete(settings, "follower.replication.throttled.replicas")
+	maps.DeleteFunc(settings, func(name, _ string) bool { return !config.RecoveredScopes.Includes(name) })
 	settings["retention.ms"] = "-1"
 	settings["retention.bytes"] = "-1"
 	maps.Copy(settings, a.req.Settings)

@@ -22,23 +22,16 @@ func CheckLevel(img *meta.Image, level int16) error {
 		img.Level(), meta.GregorVersion, level, meta.GregorVersion, level)
 }
 
-// checkSettingsLevel refuses to make a topic tiered before the cluster can record pointers, and read-only while a leader
-// of an earlier release may still take its records. It refuses to protect one while such a node may still delete them.
-// The settings are checked from the highest level down.
+// checkSettingsLevel refuses a topic's settings while a node of an earlier release may still ignore
+// one of them. The refusal names the highest level that is needed.
 func checkSettingsLevel(img *meta.Image, r meta.Resource, settings map[string]string) error {
-	if _, set := settings[config.TopicAcceptedLosses]; set && r.Type == meta.TopicResource {
-		return CheckLevel(img, meta.LossLevel)
-	}
-	if _, set := settings[config.TopicKeys]; set && r.Type == meta.TopicResource {
-		return CheckLevel(img, meta.KeysLevel)
-	}
-	if _, set := settings[config.TopicProtected]; set && r.Type == meta.TopicResource {
-		return CheckLevel(img, meta.SafeguardLevel)
+	if r.Type != meta.TopicResource {
+		return nil
 	}
 
-	_, readOnly := settings[config.TopicReadOnly]
-	if r.Type == meta.TopicResource && (readOnly || config.IsTiered(settings[config.RemoteStorageEnable])) {
-		return CheckLevel(img, meta.RemoteLevel)
+	var level int16
+	for name, value := range settings {
+		level = max(level, config.Topics.RequiredLevel(name, value))
 	}
-	return nil
+	return CheckLevel(img, level)
 }

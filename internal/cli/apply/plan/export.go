@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
+	"gregor/internal/config"
 )
 
 // File returns the sorted declarations for which New finds nothing to change.
@@ -18,9 +19,9 @@ func (s State) File() manifest.File {
 	for _, name := range slices.Sorted(maps.Keys(s.Topics)) {
 		have := s.Topics[name]
 		topic := manifest.Topic{Name: name, Partitions: have.Partitions, Replicas: have.Replicas}
-		for _, setting := range slices.DeleteFunc(slices.Sorted(maps.Keys(have.Own)), isThrottle) {
-			if slices.Contains(guards, setting) && !have.isOn(setting) {
-				continue // In a file, false would lift the guard whenever an operator sets it.
+		for _, setting := range slices.Sorted(maps.Keys(have.Own)) {
+			if !config.DeclaredScopes.Includes(setting) && !have.isOn(setting) {
+				continue // In a file, false would lift a protection whenever an operator sets it.
 			}
 			topic.Config = append(topic.Config, manifest.Setting{Name: setting, Value: have.Own[setting]})
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	linkplan "gregor/internal/broker/link/plan"
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
 	"gregor/internal/config"
@@ -21,15 +20,11 @@ import (
 // protected is the setting with which brokers refuse to delete or trim a topic.
 const protected = "gregor.protected"
 
-// guards are the settings that an operator makes by hand, to restrict a topic or to accept a loss.
-// A file that leaves out such a setting does not remove it.
-var guards = []string{config.TopicReadOnly, protected, config.TopicAcceptedLosses}
-
 func (t Topic) isOn(guard string) bool { return strings.EqualFold(t.Own[guard], "true") }
 
-// keepsGuard tells whether a setting that the file leaves out stays.
-func (p *planner) keepsGuard(want manifest.Topic, have Topic, name string) bool {
-	if !slices.Contains(guards, name) {
+// keepsUndeclared tells whether a setting that the file leaves out stays.
+func (p *planner) keepsUndeclared(want manifest.Topic, have Topic, name string) bool {
+	if config.DeclaredScopes.Includes(name) {
 		return false
 	}
 
@@ -84,7 +79,7 @@ func (p *planner) withoutCopied(want manifest.Topic, have Topic) manifest.Topic 
 	for _, s := range want.Config {
 		value, isSet := have.Own[s.Name]
 		switch {
-		case !linkplan.FollowsSource(s.Name):
+		case !config.MirrorScopes.Includes(s.Name):
 			settings = append(settings, s)
 		case !isSet:
 			p.Unmet.Addf(s.Line, waits, want.Name, have.Link, "no "+s.Name)
@@ -93,7 +88,7 @@ func (p *planner) withoutCopied(want manifest.Topic, have Topic) manifest.Topic 
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(have.Own)) {
-		if linkplan.FollowsSource(name) {
+		if config.MirrorScopes.Includes(name) {
 			settings = append(settings, manifest.Setting{Line: want.Line, Name: name, Value: have.Own[name]})
 		}
 	}
@@ -103,8 +98,8 @@ func (p *planner) withoutCopied(want manifest.Topic, have Topic) manifest.Topic 
 }
 
 func (p *planner) warnOfUnknownMirror(step Settings) {
-	follows := func(s manifest.Setting) bool { return linkplan.FollowsSource(s.Name) }
-	mayBeUndone := slices.ContainsFunc(step.Set, follows) || slices.ContainsFunc(step.Remove, linkplan.FollowsSource)
+	follows := func(s manifest.Setting) bool { return config.MirrorScopes.Includes(s.Name) }
+	mayBeUndone := slices.ContainsFunc(step.Set, follows) || slices.ContainsFunc(step.Remove, config.MirrorScopes.Includes)
 	if p.state.MirrorsUnknown && mayBeUndone {
 		p.Warnings.Addf(step.Topic.Line, "if topic %s is a mirror, its link undoes this change; to tell, this user needs describe on the cluster",
 			step.Topic.Name)

@@ -22,9 +22,6 @@ type Settings struct {
 	Remove []string
 }
 
-// isThrottle tells the settings that a move of replicas sets for its duration. A file need not list them.
-func isThrottle(name string) bool { return strings.HasSuffix(name, ".replication.throttled.replicas") }
-
 // isImplied tells the settings that the controller gives to a conditional topic. A file need not list them.
 func (t Topic) isImplied(name string) bool {
 	return config.IsConditional(t.Own[config.TopicKeys]) && config.IsRetentionLimit(name) && t.Own[name] == config.NoLimit
@@ -184,7 +181,7 @@ func (p *planner) settingsStep(want manifest.Topic, have Topic) (step Settings, 
 	for _, name := range slices.Sorted(maps.Keys(have.Own)) {
 		switch _, declared := after[name]; {
 		case declared:
-		case isThrottle(name) || have.isImplied(name) || p.keepsGuard(want, have, name):
+		case have.isImplied(name) || p.keepsUndeclared(want, have, name):
 			after[name] = have.Own[name]
 		default:
 			step.Remove = append(step.Remove, name)
