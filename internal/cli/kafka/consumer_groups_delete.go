@@ -51,8 +51,8 @@ func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[
 		return
 	}
 	t.problem("Deletion of some " + t.noun + " groups failed:")
-	ids = slices.DeleteFunc(ids, func(id string) bool { return failed[id] == "" })
-	for _, id := range java.HashOrder(ids, capacity, java.StringHash) {
+	remaining := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return failed[id] == "" })
+	for _, id := range java.HashOrder(remaining, capacity, java.StringHash) {
 		t.env.println("* Group '" + id + "' could not be deleted due to: " + failed[id])
 	}
 	if len(ok) > 0 {

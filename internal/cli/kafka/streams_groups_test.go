@@ -110,7 +110,8 @@ func TestStreamsTools(t *testing.T) {
 	expect(groups+"--reset-offsets --input-topic in --to-current --dry-run --export", 0, "in,0,1")
 	expect(groups+"--delete-offsets --all-input-topics", 0, "in 0 Successful")
 	b.Topic("app-store-changelog", 1)
-	expect(groups+"--delete --delete-all-internal-topics", 0, "internal topics of the streams groups ('app') was successful")
+	// A group that cannot be deleted must not keep the topics of the other group.
+	expect(groups+"--group absent --delete --delete-all-internal-topics", 0, "internal topics of the streams groups ('app') was successful")
 	expect(groups+"--describe", 1, "Group app not found")
 	expect("kafka-topics --list", 0, "app-output in")
 

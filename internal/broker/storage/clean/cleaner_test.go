@@ -143,6 +143,39 @@ func TestDirtiestLogFirst(t *testing.T) {
 	})
 }
 
+// interruptedLog runs a function when a worker looks at the log's segments.
+type interruptedLog struct {
+	Log
+	interrupt func()
+}
+
+func (l *interruptedLog) Segments() ([]storage.SegmentInfo, error) {
+	l.interrupt()
+	return l.Log.Segments()
+}
+
+// Another worker, or a move between directories, can take the dirtiest log during a worker's search.
+func TestTheNextLogIsCleanedIfTheDirtiestIsTakenMeanwhile(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newCleanerTest(t, vfs.NewMem(), 3, storage.LogConfig{}.WithDefaults(), nil)
+		fill(t, b.logs[2], 20)
+		b.cleaner.NewWorker().Step(t.Context()) // The third log now has nothing to clean.
+		b.order = nil
+
+		fill(t, b.logs[0], 20)
+		fill(t, b.logs[1], 20)
+		logs := b.cleaner.cfg.Logs()
+		logs[1] = &interruptedLog{logs[1], func() { b.cleaner.busy[keyOf(logs[0])] = &task{} }}
+		b.cleaner.cfg.Logs = func() []Log { return logs }
+
+		b.cleaner.NewWorker().Step(t.Context())
+		if fmt.Sprint(b.order) != "[t-1]" {
+			t.Errorf("cleaned logs: got %v, want [t-1]", b.order)
+		}
+	})
+}
+
 func TestCompactionLags(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -4,7 +4,6 @@ package clean
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"gregor/internal/broker/storage"
@@ -157,9 +156,8 @@ func indexSize(n int64, c storage.LogConfig) int64 {
 
 // dirtiest chooses the log to clean next; ok is false if none should be cleaned.
 func dirtiest(candidates []candidate) (best candidate, ok bool) {
-	candidates = slices.DeleteFunc(candidates, func(c candidate) bool { return !c.dirty.shouldClean(c.log.Config()) })
 	for _, c := range candidates {
-		if !ok || c.dirty.Ratio() > best.dirty.Ratio() {
+		if c.dirty.shouldClean(c.log.Config()) && (!ok || c.dirty.Ratio() > best.dirty.Ratio()) {
 			best, ok = c, true
 		}
 	}
