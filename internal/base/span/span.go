@@ -29,18 +29,6 @@ func Of(n int64, unit time.Duration) time.Duration {
 // Millis is a time given in milliseconds.
 func Millis(ms int64) time.Duration { return Of(ms, time.Millisecond) }
 
-// Seconds is a time computed in seconds, such as bytes by bytes per second.
-func Seconds(s float64) time.Duration {
-	switch ns := s * float64(time.Second); {
-	case ns >= math.MaxInt64:
-		return Forever
-	case ns <= -math.MaxInt64:
-		return -Forever
-	default:
-		return time.Duration(ns)
-	}
-}
-
 // Add is a+b: of timestamps in milliseconds, of sizes, of times.
 func Add[T ~int64](a, b T) T {
 	switch sum := a + b; {

@@ -30,16 +30,6 @@ func TestOf(t *testing.T) {
 	}
 }
 
-func TestSeconds(t *testing.T) {
-	t.Parallel()
-	cases := map[float64]time.Duration{0: 0, 1.5: 1500 * time.Millisecond, 1e30: Forever, -1e30: -Forever, math.Inf(1): Forever}
-	for s, want := range cases {
-		if got := Seconds(s); got != want {
-			t.Errorf("%g s is %v, want %v", s, got, want)
-		}
-	}
-}
-
 func TestAdd(t *testing.T) {
 	t.Parallel()
 	for _, c := range [][3]int64{

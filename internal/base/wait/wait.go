@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package wait has the ways in which goroutines wait: sleeping that a context ends, exponential backoff, waking a loop,
-// and a bounded number of calls at a time.
+// a bounded number of calls at a time, and a limit of bytes a second.
 package wait
 
 import (

@@ -107,27 +107,17 @@ var errReadingOff = errors.New("gregor.backup.verify.bytes.per.second is 0 now")
 
 // readPace bounds the bytes a second of one goroutine.
 type readPace struct {
-	rate func() int64
-	owed int64 // bytes that were read and not waited for
+	rate  func() int64
+	bytes wait.Limiter
 }
 
-// wait sleeps in steps, so that a changed rate takes effect.
+// wait returns when the rate permits the bytes that were read. It fails if reading has been turned off.
 func (p *readPace) wait(ctx context.Context, bytes int) error {
-	const stepsPerSecond = 10
-	p.owed += int64(bytes)
-	for {
-		rate := p.rate()
-		if rate == 0 {
-			return errReadingOff
-		}
-		step := max(rate/stepsPerSecond, 1)
-		if p.owed < step {
-			return nil
-		}
-
-		p.owed -= step
-		if err := wait.Sleep(ctx, time.Second/time.Duration(min(rate, stepsPerSecond))); err != nil {
-			return err
-		}
+	if err := p.bytes.Wait(ctx, int64(bytes), func() float64 { return float64(p.rate()) }); err != nil {
+		return err
 	}
+	if p.rate() == 0 {
+		return errReadingOff
+	}
+	return nil
 }

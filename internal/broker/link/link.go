@@ -73,7 +73,7 @@ type Service struct {
 	ctx     context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	pace    pacer
+	pace    wait.Limiter // keeps the fetches of all links within gregor.link.bytes.per.second
 	answers answerMemory
 	// links belongs to the loop, which replaces the map after each change.
 	links atomic.Pointer[map[string]*link]
@@ -235,23 +235,5 @@ func (s *Service) Copied() map[string]int64 {
 	return bytes
 }
 
-// pacer keeps the fetches of all links within gregor.link.bytes.per.second.
-type pacer struct {
-	mu   sync.Mutex // a leaf
-	free time.Time  // when the bytes so far are paid for
-}
-
-// charge returns how long to wait after a fetch of n bytes.
-func (p *pacer) charge(n int, rate int64) time.Duration {
-	if rate <= 0 || n == 0 {
-		return 0
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := time.Now()
-	if p.free.Before(now) {
-		p.free = now
-	}
-	p.free = p.free.Add(time.Duration(float64(n) / float64(rate) * float64(time.Second)))
-	return p.free.Sub(now)
-}
+// rate returns gregor.link.bytes.per.second.
+func (s *Service) rate() float64 { return float64(s.cfg.Settings().BytesPerSecond) }

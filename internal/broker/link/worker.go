@@ -223,8 +223,8 @@ func (w *worker) fetch(ctx context.Context) {
 	if complete {
 		w.heard.Store(asked)
 	}
-	if pause := s.pace.charge(bytes, rate); pause > 0 {
-		_ = wait.Sleep(ctx, pause) // The caller notices the end of ctx.
+	if bytes > 0 {
+		_ = s.pace.Wait(ctx, int64(bytes), s.rate) // The caller notices the end of ctx.
 	}
 }
 

@@ -67,7 +67,7 @@
 //   - Replicas that must not lead: membership.go, losses.go, outdated.go, impaired.go, damaged.go.
 //   - Repair from other replicas: repair.go and attempt.go for holes, gap*.go for gaps.
 //   - Logs that are no longer assigned: proof.go, kept.go, strays.go.
-//   - Moves between directories: move.go, movethrottle.go.
+//   - Moves between directories: move.go.
 //   - Tiered storage and backups: tiered*.go, backup.go.
 //
 // docs/architecture/replication.md describes the protocol.

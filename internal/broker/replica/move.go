@@ -73,7 +73,7 @@ type MoveEvents struct {
 // while there is something to move.
 type movers struct {
 	table *Table
-	limit throttle
+	limit wait.Limiter
 	// changing is a lock, as a channel of capacity 1: one goroutine at a time begins or
 	// cancels a move. It is held while files are created and renamed.
 	changing chan struct{}
@@ -311,7 +311,7 @@ func (m *movers) copySome(v *move, buf *[]byte) (more bool, err error) {
 		if err := v.flushIfDue(n); err != nil {
 			return false, err
 		}
-		if err := m.limit.wait(v.ctx, n, m.table.config.Moves.BytesPerSecond); err != nil {
+		if err := m.limit.Wait(v.ctx, int64(n), m.rate); err != nil {
 			return false, err
 		}
 	}
@@ -594,4 +594,12 @@ func (v *move) truncateToMatch() error {
 		return f.IncrementStart(start)
 	}
 	return nil
+}
+
+// rate returns the bytes a second of all moves together, or 0 if they have no limit.
+func (m *movers) rate() float64 {
+	if rate := m.table.config.Moves.BytesPerSecond; rate != nil {
+		return float64(rate())
+	}
+	return 0
 }

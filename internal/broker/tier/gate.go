@@ -7,11 +7,9 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/wait"
-	"gregor/internal/config"
 )
 
 // gate limits concurrent requests to the store. It halves the limit when the store is overloaded, and raises it again by one
@@ -83,33 +81,11 @@ func (g *gate) queued() int {
 
 // pace limits the bytes a second of all uploads, or of all downloads.
 type pace struct {
-	rate func() int64
-
-	mu   sync.Mutex
-	free time.Time // from when on further bytes may be moved
+	rate  func() int64
+	bytes wait.Limiter
 }
 
 // wait returns when n bytes may be moved.
 func (p *pace) wait(ctx context.Context, n int64) error {
-	rate := p.rate()
-	if rate == config.Unthrottled {
-		return nil
-	}
-	p.mu.Lock()
-	now := time.Now()
-	delay := max(p.free.Sub(now), 0)
-	p.free = now.Add(delay + time.Duration(float64(n)/float64(rate)*float64(time.Second)))
-	p.mu.Unlock()
-	// It sleeps in steps, so that a raised rate takes effect.
-	for ; delay > 0 && p.rate() <= rate; delay -= time.Second {
-		if err := wait.Sleep(ctx, min(delay, time.Second)); err != nil {
-			return err
-		}
-	}
-	if delay > 0 {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.free = time.Time{}
-	}
-	return nil
+	return p.bytes.WaitTurn(ctx, n, func() float64 { return float64(p.rate()) })
 }

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/base/span"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
@@ -69,8 +69,7 @@ func (c *Cleaner) Start(table *replica.Table) {
 	}
 
 	log := c.cfg.Logger
-	t := &threads{limiter: &limiter{}, changed: make(chan struct{}, 1)}
-	t.limiter.setRate(s.MaxBytesPerSecond)
+	t := &threads{limiter: &limiter{settings: c.cfg.Settings}, changed: make(chan struct{}, 1)}
 	t.cleaner = clean.New(clean.Config{
 		FS: c.cfg.FS, Logs: func() []clean.Log { return c.compactedLogs(table) }, Limiter: t.limiter, Now: c.cfg.Now,
 		Events: clean.Events{
@@ -99,7 +98,6 @@ func (c *Cleaner) Start(table *replica.Table) {
 		if old.Cleaner == now.Cleaner {
 			return
 		}
-		t.limiter.setRate(now.Cleaner.MaxBytesPerSecond)
 		select {
 		case t.changed <- struct{}{}:
 		default:
@@ -285,45 +283,16 @@ func mapBytes(s config.Cleaner) int {
 }
 
 // limiter limits the cleaner's I/O to a rate. It implements clean.Limiter.
-type limiter struct {
-	mu        sync.Mutex // leaf
-	perSecond float64    // 0: no limit
-	next      time.Time  // when the next bytes may pass
-}
-
-// setRate changes the rate of what passes from now on.
 //
 // Differs from Kafka: 0 and less mean no limit; Kafka's cleaner sleeps forever
 // after its first log.
-func (l *limiter) setRate(perSecond float64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.perSecond = perSecond
-	if perSecond <= 0 || perSecond >= math.MaxInt64 {
-		l.perSecond = 0
-	}
-	l.next = time.Time{}
+type limiter struct {
+	settings *config.Live
+	bytes    wait.Limiter
 }
 
+func (l *limiter) rate() float64 { return l.settings.Broker().Cleaner.MaxBytesPerSecond }
+
 func (l *limiter) Wait(ctx context.Context, bytes int) error {
-	l.mu.Lock()
-	if l.perSecond == 0 {
-		l.mu.Unlock()
-		return ctx.Err()
-	}
-	now := time.Now()
-	if l.next.Before(now) {
-		l.next = now
-	}
-	l.next = l.next.Add(span.Seconds(float64(bytes) / l.perSecond))
-	wait := l.next.Sub(now)
-	l.mu.Unlock()
-	t := time.NewTimer(wait)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return l.bytes.Wait(ctx, int64(bytes), l.rate)
 }

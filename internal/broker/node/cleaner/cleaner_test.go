@@ -3,12 +3,10 @@
 package cleaner
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"math"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -34,20 +32,6 @@ func TestCleanerMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// A rate close to zero makes the cleaner wait, and is not taken for "no limit".
-func TestTinyRate(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var l limiter
-		l.setRate(1e-9)
-		ctx, cancel := context.WithTimeout(t.Context(), 1000*time.Hour)
-		defer cancel()
-		if err := l.Wait(ctx, 1<<20); err == nil {
-			t.Error("1 MiB passed within 1000 hours")
-		}
-	})
-}
-
 // Other settings reach the limiter, and the threads are started again with them.
 func TestSettingsChange(t *testing.T) {
 	t.Parallel()
@@ -66,12 +50,7 @@ func TestSettingsChange(t *testing.T) {
 	}
 	c.Start(replica.NewTable(replica.Config{}))
 	defer c.Close()
-	rate := func() float64 {
-		l := c.threads.Load().limiter
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return l.perSecond
-	}
+	rate := c.threads.Load().limiter.rate
 	if got := rate(); got != 1000 {
 		t.Errorf("the limiter starts with %v bytes per second", got)
 	}

@@ -5,9 +5,9 @@ package throttle
 
 import (
 	"slices"
-	"sync"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
 	"gregor/internal/config"
@@ -88,26 +88,10 @@ func throttled(img *meta.Image, setting, topic string, index, broker int32) bool
 	return config.ListsReplica(list, index, broker)
 }
 
-// budget is a token bucket whose rate may change at any time.
-type budget struct {
-	mu   sync.Mutex // a leaf
-	debt float64    // bytes above the rate
-	at   time.Time  // of the last spend
-}
+// budget limits one kind of replication. A rate of 0 all but stops that replication.
+type budget struct{ bytes wait.Limiter }
 
-// maxThrottleWait bounds each wait, so that a higher rate takes effect soon.
-const maxThrottleWait = time.Second
-
-// spend counts n bytes and returns how long to wait before the next ones, at most
-// maxThrottleWait.
+// spend counts n bytes, and returns how long to wait before asking again.
 func (b *budget) spend(n int, rate int64, now time.Time) time.Duration {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	rate = max(rate, 1)
-	b.debt = max(b.debt-float64(rate)*now.Sub(b.at).Seconds(), 0) + float64(n)
-	b.at = now
-	if b.debt < 1 {
-		return 0
-	}
-	return max(min(time.Duration(b.debt/float64(rate)*float64(time.Second)), maxThrottleWait), time.Millisecond)
+	return b.bytes.Spend(int64(n), float64(max(rate, 1)), now)
 }

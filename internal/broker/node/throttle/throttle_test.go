@@ -20,7 +20,7 @@ func TestBudget(t *testing.T) {
 	passed, began := 0, now
 	for range 500 {
 		if wait := b.spend(0, 1000, now); wait > 0 {
-			if wait > maxThrottleWait {
+			if wait > time.Second {
 				t.Fatalf("sent away for %v", wait)
 			}
 			now = now.Add(wait)
@@ -33,7 +33,7 @@ func TestBudget(t *testing.T) {
 		t.Errorf("%d bytes in %v at 1000 B/s", passed, now.Sub(began))
 	}
 	b.spend(1<<30, 1, now)
-	now = now.Add(maxThrottleWait)
+	now = now.Add(time.Second)
 	b.spend(0, 1<<40, now)
 	if b.spend(0, 1<<40, now) > 0 {
 		t.Error("a rate that was raised does not count")
@@ -59,5 +59,5 @@ func TestListedFollowersInSyncCountButAreNotDelayed(t *testing.T) {
 	assert.Equal(t, "the wait of a replica that is not listed", c.copy("t", otherInSync, 1<<20), 0)
 	assert.Equal(t, "the wait of the copy after that", c.copy("t", copied, 0), 0)
 	assert.Equal(t, "the wait of a listed replica in sync", c.copy("t", listedInSync, 1<<20), 0)
-	assert.Equal(t, "the wait of the copy after that", c.copy("t", copied, 0), maxThrottleWait)
+	assert.Equal(t, "the wait of the copy after that", c.copy("t", copied, 0), time.Second)
 }
