@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"weak"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/snappy"
@@ -37,10 +38,12 @@ func Compress(codec Codec, level int, dst, src []byte) ([]byte, error) {
 	case None:
 		return append(dst, src...), nil
 	case Gzip:
+		defer encoderSlots.take(encoderBytes).release()
 		return compressGzip(level, dst, src)
 	case Snappy:
 		return compressXerial(dst, src), nil
 	case LZ4:
+		defer encoderSlots.take(encoderBytes).release()
 		return compressLZ4(level, dst, src)
 	case Zstd:
 		return compressZstd(level, dst, src)
@@ -138,7 +141,7 @@ var (
 	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 	lz4Writers  = sync.Pool{New: func() any { return lz4.NewWriter(nil) }}
 	lz4Readers  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
-	zstdWriters [zstd.SpeedBestCompression + 1]sync.Pool // by klauspost's level
+	zstdWriters [zstd.SpeedBestCompression]sync.Pool // by klauspost's level
 )
 
 func compressGzip(level int, dst, src []byte) ([]byte, error) {
@@ -212,18 +215,42 @@ func compressZstd(level int, dst, src []byte) ([]byte, error) {
 		level = 3
 	}
 	speed := zstd.EncoderLevelFromZstd(level)
-	w := appender{dst}
-	// As a stream with concurrency 1 an encoder uses no channels; EncodeAll would create one.
+	if speed == zstd.SpeedBestCompression {
+		return compressZstdBest(dst, src)
+	}
+
+	defer encoderSlots.take(encoderBytes).release()
 	z, _ := zstdWriters[speed].Get().(*zstd.Encoder)
 	if z == nil {
-		var err error
-		z, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(speed),
-			zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true))
-		if err != nil {
-			return dst, err
-		}
+		z = newZstdEncoder(speed)
 	}
 	defer zstdWriters[speed].Put(z)
+	return encodeZstd(z, dst, src)
+}
+
+// compressZstdBest keeps its encoder in the slot. A sync.Pool would keep one for each processor,
+// however few slots the memory allows.
+func compressZstdBest(dst, src []byte) ([]byte, error) {
+	held := largeEncoderSlots.take(largeEncoderBytes)
+	defer held.release()
+
+	z := held.encoder.Value()
+	if z == nil {
+		z = newZstdEncoder(zstd.SpeedBestCompression)
+		held.encoder = weak.Make(z)
+	}
+	return encodeZstd(z, dst, src)
+}
+
+func newZstdEncoder(speed zstd.EncoderLevel) *zstd.Encoder {
+	z, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(speed), // The options are valid.
+		zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true))
+	return z
+}
+
+// encodeZstd writes a stream, which uses no channels with concurrency 1. EncodeAll would create one.
+func encodeZstd(z *zstd.Encoder, dst, src []byte) ([]byte, error) {
+	w := appender{dst}
 	z.ResetContentSize(&w, int64(len(src)))
 	_, err := z.Write(src)
 	err = cmp.Or(err, z.Close())

@@ -6,6 +6,9 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"weak"
+
+	"github.com/klauspost/compress/zstd"
 
 	"gregor/internal/base/memory"
 )
@@ -27,11 +30,25 @@ var (
 	nextSlot        atomic.Uint32
 )
 
+// These are the most bytes that an encoder takes. The large encoder is that of zstd's levels from 10 on.
+const (
+	encoderBytes      = 8 << 20
+	largeEncoderBytes = 40 << 20
+)
+
+// A goroutine holds one of these slots while it compresses. It may already hold a slot for a body, and takes no further slot.
+var (
+	encoderSlots      = make(slotSet, 2*runtime.GOMAXPROCS(0))
+	largeEncoderSlots = make(slotSet, runtime.GOMAXPROCS(0))
+)
+
 // A slot is a mutex because a channel or a condition variable cannot be shared by testing/synctest bubbles.
 type slot struct {
 	mu     sync.Mutex
 	bytes  atomic.Int64   // It is the most that its holder takes, or 0 while it is free.
 	lender *memory.Budget // It is set while bytes is a loan.
+	// encoder is the large encoder that the last holder used, until the garbage collector frees it.
+	encoder weak.Pointer[zstd.Encoder]
 }
 
 type slotSet []slot
@@ -88,9 +105,9 @@ func (s *slot) release() {
 	s.mu.Unlock()
 }
 
-// DecompressionBytes returns the most memory that the bodies take which this process is checking now.
+// DecompressionBytes returns the most memory that the bodies and encoders take which this process is using now.
 func DecompressionBytes() (n int64) {
-	for _, set := range []slotSet{slots, largeSlots, checkSlots, largeCheckSlots} {
+	for _, set := range []slotSet{slots, largeSlots, checkSlots, largeCheckSlots, encoderSlots, largeEncoderSlots} {
 		for i := range set {
 			n += set[i].bytes.Load()
 		}
