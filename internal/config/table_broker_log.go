@@ -154,8 +154,8 @@ var logRows = []Property{
 		Doc:   "Whether a record's time is the producer's (`CreateTime`) or the broker's (`LogAppendTime`).",
 	},
 	{
-		Name: "log.preallocate", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide,
-		Doc: "Reserve the whole size of a segment's file when it is created.",
+		Name: "log.preallocate", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Standing: NoEffect,
+		Doc: "Kafka creates each segment as a sparse file of its full size. Gregor's segment files grow with their records.",
 	},
 	{
 		Name: "log.retention.bytes", Type: Long, Default: "-1", Importance: High, Mode: ClusterWide,

@@ -161,9 +161,9 @@ var topicRows = []Property{
 		Doc:   "In-sync replicas below which a write with acks=all is refused.",
 	},
 	{
-		Name: "preallocate", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Scope: PolicyScope,
+		Name: "preallocate", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Scope: PolicyScope, Standing: NoEffect,
 		From: []Synonym{{"log.preallocate", 1}},
-		Doc:  "Reserve the whole size of a segment's file when it is created.",
+		Doc:  "Kafka creates each segment as a sparse file of its full size. Gregor's segment files grow with their records.",
 	},
 	{
 		Name: "remote.copy.lag.bytes", Type: Long, Default: "-1", Importance: Medium, Mode: ClusterWide, Scope: ClusterScope,

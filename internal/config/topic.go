@@ -36,7 +36,6 @@ type Topic struct {
 	SegmentJitterMs    int64
 	SegmentIndexBytes  int32
 	IndexIntervalBytes int32
-	Preallocate        bool
 	FileDeleteDelayMs  int64
 
 	FlushMessages int64
@@ -183,7 +182,6 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 		SegmentJitterMs:    long("segment.jitter.ms"),
 		SegmentIndexBytes:  int32(long("segment.index.bytes")),
 		IndexIntervalBytes: int32(long("index.interval.bytes")),
-		Preallocate:        flag("preallocate"),
 		FileDeleteDelayMs:  long("file.delete.delay.ms"),
 
 		FlushMessages: long("flush.messages"),

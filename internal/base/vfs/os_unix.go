@@ -97,3 +97,12 @@ func retry(call func() error) error {
 // lacksOnlyInodes is false for a file system without free blocks. XFS and ZFS make inodes from free
 // blocks, so they can report no free inodes when only the bytes have run out.
 func lacksOnlyInodes(st *unix.Statfs_t) bool { return st.Files > 0 && st.Ffree == 0 && st.Bavail > 0 }
+
+// AllocatedBytes returns the disk space of the file that a result of Stat describes, if the file system reports it.
+func AllocatedBytes(info fs.FileInfo) (n int64, known bool) {
+	st, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return 0, false
+	}
+	return st.Blocks * 512, true
+}

@@ -122,3 +122,6 @@ func lock(name string) (*os.File, error) {
 	}
 	return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
 }
+
+// AllocatedBytes reports that a result of Stat does not include the file's disk space.
+func AllocatedBytes(fs.FileInfo) (n int64, known bool) { return 0, false }

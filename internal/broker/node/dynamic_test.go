@@ -106,7 +106,6 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		"log.message.timestamp.after.max.ms":  {"12345", topic},
 		"log.message.timestamp.before.max.ms": {"12345", topic},
 		"log.message.timestamp.type":          {"LogAppendTime", topic},
-		"log.preallocate":                     {"true", topic},
 		"log.retention.bytes":                 {"123456789", topic},
 		"log.retention.ms":                    {"12345678", topic},
 		"log.roll.jitter.ms":                  {"1234", topic},

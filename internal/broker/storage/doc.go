@@ -67,7 +67,7 @@
 //     and lost.go lists the loss markers. Package missing decides why offsets have no records.
 //   - Logs out of service: future_log.go, kept_logs.go, set_aside.go.
 //   - Disks that fail, hang or fill up: dir_failure.go, missing_files.go, watchdog.go,
-//     stalled_appends.go, shortage.go, full_disk.go, reserved_space.go.
+//     stalled_appends.go, shortage.go, full_disk.go, reserved_space.go, preallocate.go.
 //
 // The packages segment, index, epoch, producer, journal, points, timecheck and keyindex each own one
 // format. Package pace makes the decisions that affect only speed. Package clean compacts logs, and

@@ -20,6 +20,7 @@ type maintenance struct {
 	mu       sync.Mutex
 	seals    []sealJob
 	removals []removal
+	reopened []*Log        // logs of an earlier process that releasePreallocated has yet to check
 	wake     chan struct{} // capacity 1
 	clock    retentionClock
 }
@@ -107,6 +108,7 @@ func (d *Dir) maintain() {
 		case now := <-idle.C:
 			d.closeIdle(now)
 			d.sealAll()
+			d.releasePreallocated()
 		case <-check.C:
 			if d.Err() == nil {
 				if err := d.checkpoints.write(); err != nil {

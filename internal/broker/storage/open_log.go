@@ -115,6 +115,8 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 	listed := d.list(l)
 	if listed != l {
 		l.memory.uncount()
+	} else if exists {
+		d.checkBlocksLater(l)
 	}
 	return listed, nil
 }

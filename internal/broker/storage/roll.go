@@ -101,12 +101,6 @@ func (l *Log) rollLocked(base int64) error {
 	if err != nil {
 		return l.ioError(err)
 	}
-	if cfg.Preallocate && !l.dir.Full() {
-		if h, err := s.File(); err == nil {
-			_ = h.Preallocate(0, cfg.SegmentBytes)
-			h.Release()
-		}
-	}
 
 	next := *l.segs.Load()
 	if size == 0 { // an empty segment with another base offset is removed
@@ -123,9 +117,6 @@ func (l *Log) rollLocked(base int64) error {
 	if size == 0 {
 		old.Remove()
 	} else {
-		if cfg.Preallocate { // by this or an earlier process
-			old.Preallocated()
-		}
 		old.Retire()
 		l.dir.sealLater(sealJob{log: l, seg: old, base: base, snapshot: l.snapshotForSealLocked(), truncations: l.commits.truncations})
 	}

@@ -53,7 +53,6 @@ type LogConfig struct {
 	FlushMessages int64         // flush.messages; 0 and negative: never
 	FlushEvery    time.Duration // flush.ms; negative: never
 
-	Preallocate    bool          // preallocate: reserve a segment's blocks at roll
 	ProducerExpiry time.Duration // producer.id.expiration.ms, 1 day
 	// Reserve lets this log use the directory's reserved space when the disk is full (the
 	// metadata log).

@@ -54,14 +54,14 @@ func (t *logTail) chooseLocked(cfg *LogConfig, h *segment.Handle, n int64, await
 
 	begin := t.choice.Note(time.Now(), n, pool.PieceBytes())
 	if begin && t.current == nil {
-		t.current = t.beginLocked(cfg, h)
+		t.current = t.beginLocked(h)
 		t.choice.Interrupted = t.current == nil
 	}
 	return nil
 }
 
 // beginLocked returns nil if the log cannot have a tail now. The append then finds out whether the disk has failed.
-func (t *logTail) beginLocked(cfg *LogConfig, h *segment.Handle) *segment.Tail {
+func (t *logTail) beginLocked(h *segment.Handle) *segment.Tail {
 	d := t.log.dir
 	if !d.cfg.Tails.HasRoom() || !d.tails.diskHasRoom() {
 		return nil
@@ -69,7 +69,7 @@ func (t *logTail) beginLocked(cfg *LogConfig, h *segment.Handle) *segment.Tail {
 
 	config := segment.TailConfig{
 		Pool: d.cfg.Tails, Due: d.tails.enqueue, Failed: d.fail,
-		Cached: d.committer.speed.isBandwidthLimited, Preallocated: cfg.Preallocate,
+		Cached: d.committer.speed.isBandwidthLimited,
 	}
 	tail, err := t.log.active.BeginTail(h, config)
 	if errors.Is(err, vfs.ErrUnsupported) {

@@ -57,8 +57,6 @@ type TailConfig struct {
 	Failed func(error)
 	// Cached, if not nil, tells whether writes go through the page cache, where readers that are behind find them. It may change.
 	Cached func() bool
-	// Preallocated leaves the space beyond the end of the file allocated when the tail ends.
-	Preallocated bool
 }
 
 const (
@@ -313,11 +311,9 @@ func (t *Tail) end() error {
 		return err
 	}
 
-	if !t.cfg.Preallocated {
-		err := t.handle.File.Truncate(t.size)
-		if err != nil && !vfs.IsNoSpace(err) {
-			return t.failLocked(err)
-		}
+	err := t.handle.File.Truncate(t.size)
+	if err != nil && !vfs.IsNoSpace(err) {
+		return t.failLocked(err)
 	}
 	t.handle.tail.Store(nil)
 	t.releaseLocked()
