@@ -24,6 +24,8 @@
 //     but where a leaving broker takes the last of its rack along (a Problem
 //     says so).
 //   - No new replica is placed on a broker that leaves, is fenced or is unknown.
+//   - A broker in maintenance gets a replica only if that replica must be placed,
+//     and every other broker would leave the partition on fewer racks, or cannot take it.
 //   - A plan made on the outcome of a plan is empty.
 //   - Without racks in the way, each topic and the total differ by at most one
 //     replica between two brokers, and no plan moves more replicas than it
@@ -40,7 +42,8 @@ type Broker struct {
 	Down bool
 	// Leaving: all replicas are to be moved to other brokers.
 	Leaving bool
-	// Maintenance: the broker keeps its share of replicas, but is to lead no partition.
+	// Maintenance: the broker is about to be stopped. It keeps its replicas, takes no part in
+	// evening them out, and is to lead no partition.
 	Maintenance bool
 }
 

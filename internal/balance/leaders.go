@@ -22,7 +22,7 @@ func (s *state) vacateLeaders(parts []*partition) {
 			continue
 		}
 
-		candidates := slices.DeleteFunc(inSync, func(b int) bool { return !s.canLead(b) })
+		candidates := slices.DeleteFunc(inSync, func(b int) bool { return !s.takesLoad(b) })
 		switch {
 		case p.Busy:
 			s.report(p, "cannot get another leader than broker %d while it is being moved", s.ids[resting])
@@ -35,8 +35,6 @@ func (s *state) vacateLeaders(parts []*partition) {
 		}
 	}
 }
-
-func (s *state) canLead(b int) bool { return s.canReceive[b] && !s.resting[b] }
 
 // balanceLeaders orders replicas so that first ones are spread evenly, each topic
 // first and then all. Leadership is handed from broker to broker along a chain
@@ -68,7 +66,7 @@ func (s *state) balanceLeadersOf(parts []*partition, by []load, ok func(p *parti
 		}
 		for _, p := range free {
 			for _, b := range p.replicas[1:] {
-				if a := p.replicas[0]; hop[a][b] == nil && s.canLead(b) && ok(p, a, b) {
+				if a := p.replicas[0]; hop[a][b] == nil && s.takesLoad(b) && ok(p, a, b) {
 					hop[a][b] = p
 				}
 			}

@@ -152,6 +152,9 @@ func (s *state) rackOf(p *partition, i, k, b int) string {
 	return s.rack[p.replicas[i]]
 }
 
+// takesLoad reports whether broker b may be given replicas and leaders to even out the load.
+func (s *state) takesLoad(b int) bool { return s.canReceive[b] && !s.resting[b] }
+
 // canMove tells whether the k-th replica of p can move to b: b is in service and
 // has no replica of p, and p is on no fewer racks then.
 func (s *state) canMove(p *partition, k, b int) bool {

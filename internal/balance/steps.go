@@ -80,7 +80,7 @@ func (s *state) repair(p *partition) {
 		if now >= min(len(p.replicas), s.racks) {
 			return
 		}
-		if to, spread := s.bestBroker(p, k); to >= 0 && spread > now {
+		if to, spread := s.bestBroker(p, k); to >= 0 && spread > now && s.takesLoad(to) {
 			s.moveReplica(p, k, to)
 		}
 	}
@@ -90,8 +90,8 @@ func (s *state) report(p *partition, format string, args ...any) {
 	s.problems = append(s.problems, Problem{Topic: p.Topic, Index: p.Index, Text: fmt.Sprintf(format, args...)})
 }
 
-// bestBroker is the best broker for the k-th place of p: on most racks, then with
-// the fewest of the topic, the fewest in all, the fewest bytes. -1: none.
+// bestBroker is the best broker for the k-th place of p: on most racks, then not in maintenance,
+// then with the fewest of the topic, the fewest in all, the fewest bytes. -1: none.
 func (s *state) bestBroker(p *partition, k int) (best, spread int) {
 	best = -1
 	for b := range s.ids {
@@ -99,7 +99,7 @@ func (s *state) bestBroker(p *partition, k int) (best, spread int) {
 			continue
 		}
 		n := s.racksWith(p, k, b)
-		if best < 0 || cmp.Or(cmp.Compare(spread, n), s.compareLoad(p.topic, b, best)) < 0 {
+		if best < 0 || cmp.Or(cmp.Compare(spread, n), oneIf(s.resting[b])-oneIf(s.resting[best]), s.compareLoad(p.topic, b, best)) < 0 {
 			best, spread = b, n
 		}
 	}
@@ -119,7 +119,7 @@ func (s *state) balanceReplicas(parts []*partition, of func(b int) int, ok func(
 	var brokers []int
 	on := make([][]*partition, len(s.ids)) // may hold parts that have left
 	for b := range s.ids {
-		if s.canReceive[b] {
+		if s.takesLoad(b) {
 			brokers = append(brokers, b)
 		}
 	}
@@ -197,7 +197,7 @@ func (s *state) balanceBytes(slack int) (moved bool) {
 	var brokers []int
 	var sum int64
 	for b := range s.ids {
-		if s.canReceive[b] {
+		if s.takesLoad(b) {
 			brokers = append(brokers, b)
 			sum += s.total[b].bytes
 		}

@@ -114,3 +114,33 @@ func TestMaintenanceNeedsAReplicaInSync(t *testing.T) {
 	assert.Equal(t, "the moves", [][]int32{plan.Moves[0].To, plan.Moves[1].To}, [][]int32{{2, 1, 3}, {2, 3, 1}})
 	assert.Equal(t, "the problems", plan.Problems, []Problem{{Index: 2, Text: "has no replica in sync that could lead instead of broker 3"}})
 }
+
+func TestBalancingGivesABrokerInMaintenanceNoReplica(t *testing.T) {
+	t.Parallel()
+	r := seeds.Random(t)
+	for range 200 {
+		c := random(r)
+		for i := range c.Brokers {
+			c.Brokers[i].Leaving = false
+		}
+		c.Brokers = append(c.Brokers, Broker{ID: 999}) // No replica has to move, because no broker is unregistered.
+		resting := &c.Brokers[r.IntN(len(c.Brokers))]
+		resting.Maintenance = true
+
+		for _, m := range slices.Concat(Compute(c, Options{}).Moves, ComputeTopic(c, Target{Topic: "t0"}).Moves) {
+			if has(m.To, resting.ID) && !has(m.From, resting.ID) {
+				t.Fatalf("%+v gives a replica to broker %d, which is in maintenance", m, resting.ID)
+			}
+		}
+	}
+}
+
+func TestABrokerInMaintenanceIsTheLastResort(t *testing.T) {
+	t.Parallel()
+	plan := Compute(Cluster{
+		Brokers:    []Broker{{ID: 1, Leaving: true}, {ID: 2}, {ID: 3, Maintenance: true}},
+		Partitions: []Partition{{Index: 0, Replicas: []int32{1}}, {Index: 1, Replicas: []int32{1, 2}}},
+	}, Options{RepairOnly: true})
+	assert.Equal(t, "the moves", [][]int32{plan.Moves[0].To, plan.Moves[1].To}, [][]int32{{2}, {2, 3}})
+	assert.Equal(t, "the number of problems", len(plan.Problems), 0)
+}

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,7 @@ type balanceTask struct {
 	batch                int
 	throttle             string
 	rate                 int64 // of throttle, 0 for none
+	hasThrottle          bool  // Only a --throttle that is given changes the rate of moves that are under way.
 	slack                int
 	// electionsEnd is when the run stops waiting for new leaders. It is zero while it waits for none.
 	electionsEnd time.Time
@@ -90,6 +92,7 @@ func (t *balanceTask) checkFlags(cmd *cobra.Command) (err error) {
 	if t.rate, err = parseThrottle(t.throttle); err != nil {
 		return command.Usagef("--throttle: %w", err)
 	}
+	t.hasThrottle = cmd.Flags().Changed("throttle")
 	if t.batch < 1 {
 		return command.Usagef("--batch must be 1 or more")
 	}
@@ -269,7 +272,11 @@ func (t *balanceTask) planAndExecute(ctx context.Context, cl *kgo.Client, adm *k
 	}
 	if t.target.Topic != "" {
 		t.warnOfTarget(ctx, adm, v, &plan)
+		v.fetchThrottles(ctx, adm) // Only a run for one topic does not wait for the moves of others.
+		runner.Rate = t.rateBesideOtherMoves(v, &plan)
 	}
+	t.warnOfMaintenance(v, &plan)
+
 	switch {
 	case !t.execute:
 		return nil
@@ -321,13 +328,47 @@ func (t *balanceTask) awaitEarlierWork(ctx context.Context, v *clusterView, runn
 		return nil
 	}
 	t.say("waiting for %d partitions that are being moved already", len(underWay))
-	t.say("the throttle of moves that an earlier run has begun is now: %s", throttleText(t.rate))
-	err := runner.Adopt(ctx, underWay)
+	var err error
+	if t.hasThrottle {
+		t.say("the throttle of moves that an earlier run has begun is now: %s", throttleText(t.rate))
+		err = runner.Adopt(ctx, underWay)
+	} else {
+		t.say("those moves keep their throttle unless you give --throttle; gregor cluster status shows their progress")
+		err = runner.Await(ctx, underWay)
+	}
 	// A new plan for the topic would begin the very moves again that someone has just cancelled.
 	if err != nil && (t.target.Topic != "" || !errors.Is(err, reassign.ErrNotMoved)) {
 		return err
 	}
 	return errPlanAgain
+}
+
+// rateBesideOtherMoves returns the throttle for a plan. A broker has one rate for all its moves, so the default would replace
+// the throttle that an operator has chosen for the move of another topic.
+func (t *balanceTask) rateBesideOtherMoves(v *clusterView, plan *balance.Plan) int64 {
+	copying := map[int32]bool{}
+	for _, m := range plan.Moves {
+		for _, id := range slices.Concat(m.From, m.To) {
+			copying[id] = copying[id] || m.Copies() > 0
+		}
+	}
+	affected := slices.DeleteFunc(v.moveStatuses(), func(m moveStatus) bool {
+		sharesBroker := slices.ContainsFunc(slices.Concat(m.From, m.To), func(id int32) bool { return copying[id] })
+		return m.Throttle == noThrottle || !sharesBroker || t.concerns(client.TopicPartition{Topic: m.Topic, Partition: m.Partition})
+	})
+	if len(affected) == 0 || t.rate == 0 {
+		return t.rate
+	}
+
+	slowest := slices.MinFunc(affected, func(a, b moveStatus) int { return cmp.Compare(a.Throttle, b.Throttle) })
+	if t.hasThrottle || slowest.Throttle == unknownThrottle {
+		t.say("warning: --throttle also applies to the move of %s-%d, whose throttle was %s",
+			slowest.Topic, slowest.Partition, throttleText(slowest.Throttle))
+		return t.rate
+	}
+	t.say("this run shares the throttle of %s with the move of %s-%d; --throttle changes it for both",
+		throttleText(slowest.Throttle), slowest.Topic, slowest.Partition)
+	return slowest.Throttle
 }
 
 func (t *balanceTask) plan(v *clusterView) balance.Plan {

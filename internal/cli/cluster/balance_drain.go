@@ -68,6 +68,25 @@ func (t *balanceTask) dropFutileMoves(plan *balance.Plan) {
 	}
 }
 
+// warnOfMaintenance names the brokers in maintenance that a plan cannot do without.
+func (t *balanceTask) warnOfMaintenance(v *clusterView, plan *balance.Plan) {
+	for _, b := range v.Brokers {
+		if !v.isSet(b.ID, maintenanceSetting) || slices.Contains(t.undrain, b.ID) {
+			continue
+		}
+		added := 0
+		for _, m := range plan.Moves {
+			if slices.Contains(m.To, b.ID) && !slices.Contains(m.From, b.ID) {
+				added++
+			}
+		}
+		if added > 0 {
+			t.say("warning: broker %d is in maintenance, but gets %s for which no other broker fits; keep it running until the moves end",
+				b.ID, command.Counted(added, "replica", "replicas"))
+		}
+	}
+}
+
 // checkUndrain fails unless all brokers of --undrain are up, because only such a broker takes a setting.
 func (t *balanceTask) checkUndrain(v *clusterView) error {
 	for _, id := range t.undrain {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/process"
 )
 
 // operator runs gregor cluster against three brokers.
@@ -85,6 +87,46 @@ func TestMaintenanceAndFailedDrain(t *testing.T) {
 	o.settled(`3 \S+ maintenance \w+ 0 12 `)
 	o.run("balance --undrain 3 --leaders --execute", "OK")
 	o.settled(`3 \S+ up \w+ 4 12 `)
+}
+
+// interruptAt runs a command until it has printed a match of the pattern, and the check has run.
+func (o operator) interruptAt(line, pattern string, check func()) {
+	o.Helper()
+	var out process.Output
+	cmd := Command(&command.Env{Out: &out, Err: &out})
+	cmd.SilenceUsage, cmd.SilenceErrors = true, true
+	cmd.SetArgs(append([]string{"-b", o.Addrs()[0]}, strings.Fields(line)...))
+
+	ctx, interrupt := context.WithCancel(o.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer interrupt()
+	running.Go(func() { _ = cmd.ExecuteContext(ctx) }) // The interruption makes it fail.
+	await.Match(o.T, out.String, pattern)
+	check()
+}
+
+func TestOnlyAGivenThrottleChangesThatOfOtherMoves(t *testing.T) {
+	t.Parallel()
+	o := operator{t, brokertest.StartCluster(t, 3)}
+	for _, topic := range []string{"big", "small"} {
+		o.Topic(topic, 1)
+		o.run("balance --to 1 --replicas 1 --execute -t "+topic, "OK$")
+	}
+	o.settled(`2 \S+ up \w+ 0 0 .* 3 \S+ up \w+ 0 0 `)
+	o.run("balance --drain 3 --leaders --execute", "OK$")
+	o.await("balance -t small --replicas 3", "warning: broker 3 is in maintenance, but gets 1 replica")
+
+	fillTopic(o, "big")
+	hasThrottle := func(rate string) func() { return func() { o.settled(`big-0 1 1,2 [^%]*%\) ` + rate) } }
+	o.interruptAt("balance -t big --replicas 2 --throttle 1KiB --execute", "big-0", hasThrottle("1.0 KiB/s"))
+	o.interruptAt("balance --drain 3 --leaders --execute", "keep their throttle", hasThrottle("1.0 KiB/s"))
+	o.interruptAt("balance -t big --throttle 2KiB --execute", "is now: 2.0 KiB/s", hasThrottle("2.0 KiB/s"))
+	o.run("balance -t small --replicas 2 --throttle 1MiB", "warning: --throttle also applies to the move of big-0")
+	o.interruptAt("balance -t small --replicas 2 --execute", "shares the throttle of 2.0 KiB/s", func() {
+		o.settled(`2 \S+ up \w+ 0 2 `) // The move has begun, so its throttle is set.
+		hasThrottle("2.0 KiB/s")()
+	})
 }
 
 func TestMovesOfATopic(t *testing.T) {

@@ -48,7 +48,7 @@ type clusterView struct {
 	unresponsive map[int32]error                                         // brokers that do not respond
 	draining     map[int32]bool                                          // brokers that are being drained
 	settings     map[int32]map[string]*string                            // of the brokers that have described them
-	throttles    map[string]throttleLists                                // see fetchThrottles; set by status only
+	throttles    map[string]throttleLists                                // see fetchThrottles; set by status and balance
 	snapshot     *observe.Snapshot                                       // see fetchReports
 	stalled      map[replicaLink]bool                                    // see markStalled; set by status only
 }

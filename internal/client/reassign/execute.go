@@ -89,14 +89,19 @@ func (r *Runner) Execute(ctx context.Context, moves []balance.Move, batchSize in
 
 // Adopt waits for moves that are under way. Those of an earlier run get the rate of this one.
 func (r *Runner) Adopt(ctx context.Context, moving map[client.TopicPartition]Ongoing) error {
+	if err := r.retry(ctx, func() error { return r.changeTemporaryRate(ctx, moving) }); err != nil {
+		return r.giveUp(ctx, err)
+	}
+	return r.Await(ctx, moving)
+}
+
+// Await waits for moves that are under way, and leaves their rate as it is.
+func (r *Runner) Await(ctx context.Context, moving map[client.TopicPartition]Ongoing) error {
 	targets := map[client.TopicPartition][]int32{}
 	for p, m := range moving {
 		targets[p] = Target(m)
 	}
 
-	if err := r.retry(ctx, func() error { return r.changeTemporaryRate(ctx, moving) }); err != nil {
-		return r.giveUp(ctx, err)
-	}
 	if err := r.await(ctx, targets); err != nil {
 		return r.giveUp(ctx, err)
 	}
