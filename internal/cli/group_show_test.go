@@ -104,7 +104,7 @@ func TestGroupShowExplainsLag(t *testing.T) {
 	r := newGroupRig(t, "gregor.http.listener="+admin)
 	r.Topic("orders", 1)
 	r.produce(r.client(), "orders", "a", "b")
-	r.expect("group seek billing --to start -t orders", "0: .* orders 0 -1 0 nothing is changed")
+	r.expect("group seek billing --to start -t orders", "0: .* orders 0 -1 0 billing is created as .* nothing is changed")
 	r.expect("group show billing", "1: gregor: there is no group billing")
 	r.expect("group seek billing --to start -t orders --execute", "0:")
 	r.await("group show billing --tolerance 1ms", `0: .* orders 0 0 2 2 2h\S+ unassigned classic group billing is Empty`)

@@ -21,11 +21,17 @@ import (
 // offsets has an offset for each of some partitions.
 type offsets = map[client.TopicPartition]int64
 
+// offsetsFile is what a file says of a group.
+type offsetsFile struct {
+	offsets   offsets
+	groupType string // It is "" for a table, which does not name the type.
+}
+
 // maxOffsetsFile is several times the output of gregor group show --json for 100,000 partitions.
 const maxOffsetsFile = 128 << 20
 
 // readOffsetsFile reads the offsets that a file has for a group. The path "-" stands for stdin.
-func readOffsetsFile(path string, stdin io.Reader, group string) (offsets, error) {
+func readOffsetsFile(path string, stdin io.Reader, group string) (*offsetsFile, error) {
 	in := stdin
 	if path != "-" {
 		f, err := os.Open(path)
@@ -55,18 +61,20 @@ func readOffsetsFile(path string, stdin io.Reader, group string) (offsets, error
 type offsetRow struct{ place, group, topic, partition, offset string }
 
 // parseOffsets reads the JSON of gregor group show, or a table.
-func parseOffsets(data []byte, group string) (offsets, error) {
+func parseOffsets(data []byte, group string) (*offsetsFile, error) {
 	data, err := textfile.Decode(data)
 	if err != nil {
 		return nil, err
 	}
 
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data))
-	parse := tableRows
+	found := &offsetsFile{offsets: offsets{}}
+	var rows []offsetRow
 	if strings.HasPrefix(strings.TrimSpace(text), "{") {
-		parse = jsonRows
+		rows, found.groupType, err = jsonRows(text)
+	} else {
+		rows, err = tableRows(text)
 	}
-	rows, err := parse(text)
 	if err != nil {
 		return nil, err
 	}
@@ -74,13 +82,12 @@ func parseOffsets(data []byte, group string) (offsets, error) {
 		return nil, err
 	}
 
-	found := offsets{}
 	for _, r := range rows {
-		if err := r.addTo(found); err != nil {
+		if err := r.addTo(found.offsets); err != nil {
 			return nil, fmt.Errorf("%s: %w", r.place, err)
 		}
 	}
-	if len(found) == 0 {
+	if len(found.offsets) == 0 {
 		return nil, errors.New("the file has no offsets")
 	}
 	return found, nil
@@ -128,25 +135,26 @@ func (r offsetRow) addTo(found offsets) error {
 	return nil
 }
 
-func jsonRows(text string) (rows []offsetRow, _ error) {
+func jsonRows(text string) (rows []offsetRow, groupType string, _ error) {
 	var doc struct {
+		Type       string
 		Partitions []struct {
 			Topic                string
 			Partition, Committed json.Number
 		}
 	}
 	if err := json.Unmarshal([]byte(text), &doc); err != nil {
-		return nil, fmt.Errorf("expected the output of gregor group show --json: %w", err)
+		return nil, "", fmt.Errorf("expected the output of gregor group show --json: %w", err)
 	}
 
 	for i, p := range doc.Partitions {
 		place := fmt.Sprintf("entry %d of partitions", i+1)
 		if p.Committed == "" {
-			return nil, fmt.Errorf(`%s has no "committed"; expected the output of gregor group show --json`, place)
+			return nil, "", fmt.Errorf(`%s has no "committed"; expected the output of gregor group show --json`, place)
 		}
 		rows = append(rows, offsetRow{place: place, topic: p.Topic, partition: p.Partition.String(), offset: p.Committed.String()})
 	}
-	return rows, nil
+	return rows, doc.Type, nil
 }
 
 // separators are those of tables. A space stands for any run of white space.

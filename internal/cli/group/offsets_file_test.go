@@ -40,8 +40,9 @@ func TestOffsetsFilesAsPeopleSaveThem(t *testing.T) {
 		got, err := readOffsetsFile("-", strings.NewReader(text), "billing")
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
+			continue
 		}
-		assert.Equal(t, name, got, want)
+		assert.Equal(t, name, got.offsets, want)
 	}
 }
 

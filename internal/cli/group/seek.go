@@ -26,9 +26,10 @@ type seek struct {
 	selection
 	group                 string
 	share, force, execute bool
+	namesType             bool // --share is given, with either value.
 
 	// The new offsets come from fromFile, from fromGroup, from by if relative is set, and otherwise from to.
-	fromFile  offsets
+	fromFile  *offsetsFile
 	fromGroup string
 	relative  bool
 	by        int64
@@ -52,6 +53,7 @@ func groupSeek(c *command.Connection) *cobra.Command {
 			"  gregor group show billing --json > offsets.json && gregor group seek billing --file offsets.json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s.group = args[0]
+			s.namesType = cmd.Flags().Changed("share")
 			if err := s.readSource(cmd, to, file); err != nil {
 				return err
 			}
@@ -66,7 +68,7 @@ func groupSeek(c *command.Connection) *cobra.Command {
 	f.StringVar(&file, "file", "", "file with the offsets, or - for standard input")
 	f.StringArrayVarP(&s.topics, "topic", "t", nil, "topic to set offsets in, default all of the group's; may be repeated")
 	f.Int32SliceVarP(&s.partitions, "partition", "p", nil, "partitions to set offsets in, default all")
-	f.BoolVar(&s.share, "share", false, "create the group as a share group if it does not exist")
+	f.BoolVar(&s.share, "share", false, "create the group as a share group if it does not exist; by default a copy or a JSON file keeps its type")
 	f.BoolVar(&s.force, "force", false, forceHelp)
 	f.BoolVar(&s.execute, "execute", false, "make the changes")
 	_ = cmd.RegisterFlagCompletionFunc("topic", c.CompleteTopics)

@@ -104,6 +104,18 @@ func TestSeek(t *testing.T) {
 	}
 	assert.Equal(t, "the type of a share group's copy", u.group("workers2").Type, admin.ShareGroup)
 
+	export := u.run("", "show workers --json", "OK")
+	for _, c := range []struct{ input, id, flags, says, want string }{
+		{export, "restored", "--file -", "^restored is created as a share group", admin.ShareGroup},
+		{export, "converted", "--file - --share=false", "^TOPIC", admin.ClassicGroup},
+		{export, "converted", "--file -", "^warning: .* of a share group, but converted is a classic group", admin.ClassicGroup},
+		{"orders,0,1", "untyped", "--file -", "untyped is created as a consumer group.* --share", admin.ClassicGroup},
+		{"", "new", "-t orders --to start", "new is created as a consumer group.* --share", admin.ClassicGroup},
+	} {
+		u.run(c.input, "seek --execute "+c.id+" "+c.flags, c.says+".* OK$")
+		assert.Equal(t, "the type of "+c.id, u.group(c.id).Type, c.want)
+	}
+
 	u.run("", "delete copy absent imported", "deleted copy deleted imported FAILED: absent: ")
 }
 
@@ -166,6 +178,8 @@ func TestStuckMembersAreRemoved(t *testing.T) {
 		assert.Equal(t, kind+" without its member", len(u.group(kind).Members), 0)
 
 		u.joinAndHang(kind)
+		u.run("", "delete "+kind+" --dry-run", "FAILED: .* --force")
+		u.run("", "delete "+kind+" --dry-run --force", "^would remove the member .* would delete "+kind+" OK")
 		u.run("", "delete "+kind, "FAILED: .* --force")
 		u.run("", "delete "+kind+" --force", "deleted "+kind+" OK")
 	}

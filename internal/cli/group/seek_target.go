@@ -93,7 +93,8 @@ func (s *seek) plan(ctx context.Context, cl *kgo.Client, g *admin.Group) (*seekP
 	a := kadm.NewClient(cl)
 	switch {
 	case s.fromFile != nil:
-		return p, s.planCopy(ctx, a, p, s.fromFile, "the file")
+		s.planType(p, g, s.fromFile.groupType)
+		return p, s.planCopy(ctx, a, p, s.fromFile.offsets, "the file")
 	case s.fromGroup != "":
 		source, err := admin.GroupWithLag(ctx, cl, s.fromGroup)
 		if err != nil {
@@ -105,12 +106,29 @@ func (s *seek) plan(ctx context.Context, cl *kgo.Client, g *admin.Group) (*seekP
 		if len(source.Members) > 0 {
 			p.note("%s has members, so its offsets may advance after they are copied", s.fromGroup)
 		}
-		p.share = p.share || (g.Type == "" && source.Type == admin.ShareGroup)
+		s.planType(p, g, source.Type)
 		return p, s.planCopy(ctx, a, p, source.Committed(), s.fromGroup)
 	case s.relative:
 		return p, s.planShift(p, g)
 	}
+	s.planType(p, g, "")
 	return p, s.planPosition(ctx, a, p, g)
+}
+
+// planType gives a new group the type of the group that the offsets come from, which is "" if it is unknown. The type matters
+// because a share consumer cannot join any other kind of group.
+func (s *seek) planType(p *seekPlan, g *admin.Group, sourceType string) {
+	switch isNew := g.Type == ""; {
+	case s.namesType:
+	case isNew && sourceType == admin.ShareGroup:
+		p.share = true
+		p.note("%s is created as a share group, because the offsets are those of one", s.group)
+	case isNew && sourceType == "":
+		p.note("%s is created as a consumer group, which share consumers cannot join; a share group needs --share", s.group)
+	case sourceType == admin.ShareGroup && !p.share:
+		p.note("warning: the offsets are those of a share group, but %s is a %s group, which share consumers cannot join. "+
+			"To change its type, delete it first with gregor group delete", s.group, g.Type)
+	}
 }
 
 func (s *seek) planPosition(ctx context.Context, a *kadm.Client, p *seekPlan, g *admin.Group) error {
