@@ -148,8 +148,10 @@ func (l limits) describe(partitions []Extent, firstKept []int64) string {
 		sentences = append(sentences, "The topic then keeps records for "+timeText(l.millis)+".")
 	}
 	switch {
+	case deleted != Deletion{} && l.bytes > 0 && l.segment != noLimit && beyondLimit > 0:
+		sentences = append(sentences, "That puts "+deleted.String()+" beyond what the topic keeps.", l.segmentRule(beyondLimit, certain))
 	case deleted != Deletion{}:
-		sentences = append(sentences, "That deletes "+deleted.String()+".", l.segmentRule(beyondLimit, certain))
+		sentences = append(sentences, "That deletes "+deleted.String()+".", "Only whole segments are deleted.")
 	case !l.deletesMore:
 		sentences = append(sentences, "That deletes no records now.")
 	}
@@ -171,18 +173,13 @@ func cutBySize(p Extent, bytes int64) int64 {
 // segmentRule explains why a size limit frees less than the bytes beyond it. A segment is deleted only if the partition
 // still reaches the limit without the segment, so up to one segment beyond the limit stays.
 func (l limits) segmentRule(beyondLimit, certain int64) string {
-	const rule = "Only whole segments are deleted"
-	if l.bytes <= 0 || l.segment == noLimit || beyondLimit == 0 {
-		return rule + "."
-	}
-
-	frees := "may free nothing"
+	frees := "may free nothing until the topic grows"
 	if certain > 0 {
 		frees = fmt.Sprintf("frees between %s and %s of each copy", diagnose.Size(certain), diagnose.Size(beyondLimit))
 	}
-	return fmt.Sprintf("%s, and a partition can exceed retention.bytes by one segment (%s is %s), so the size limit %s. "+
-		"To free space at once, trim the topic (gregor topic trim).",
-		rule, segmentBytes, Format(segmentBytes, strconv.FormatInt(l.segment, 10)), frees)
+	return fmt.Sprintf("Only whole segments are deleted, and a partition can exceed retention.bytes by one segment (%s is %s), "+
+		"so the size limit %s. To free space at once, trim the topic (gregor topic trim).",
+		segmentBytes, Format(segmentBytes, strconv.FormatInt(l.segment, 10)), frees)
 }
 
 // timeText spells out the unit, because 6m may be meant as six months, and 7 as seven days.

@@ -15,7 +15,7 @@ func TestEstimates(t *testing.T) {
 	partitions, firstKept := []Extent{{100, 1100, 10_000_000}, {0, 0, 0}}, []int64{500, 0}
 	for _, c := range []struct{ own, after, want string }{
 		{"", "retention.ms=7", "for 7 milliseconds. That deletes up to about 400 records (4 MB). Only whole segments are deleted."},
-		{"", "retention.bytes=3000000", "700 records (7 MB). Only whole segments are deleted, and a partition can exceed"},
+		{"", "retention.bytes=3000000", "That puts up to about 700 records (7 MB) beyond what the topic keeps. Only whole segments"},
 		{"", "retention.bytes=3000000", "(segment.bytes is 1GiB), so the size limit may free nothing"},
 		{"segment.bytes=2000000", "segment.bytes=1 retention.bytes=3000000", "frees between 5 MB and 7 MB of each copy"},
 		{"", "retention.bytes=9000000 retention.ms=5000", "400 records"},
@@ -39,7 +39,8 @@ func TestEstimates(t *testing.T) {
 		}
 
 		deniesLoss := strings.Contains(got, "no records now") && strings.Contains(got, "cannot be estimated")
-		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) || deniesLoss {
+		contradicts := strings.Contains(got, "That deletes") && strings.Contains(got, "may free nothing")
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) || deniesLoss || contradicts {
 			t.Errorf("%q to %q: got %q, want %q", c.own, c.after, got, c.want)
 		}
 	}
