@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package api_test
+package all_test
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/broker/access/audit"
 	"gregor/internal/broker/access/authorizer"
 	"gregor/internal/broker/api"
@@ -168,18 +169,24 @@ type namesOnly struct{ api.Partitions }
 
 func (namesOnly) TopicName([16]byte) string { return foreign }
 
+// eagerCreator allows the automatic creation of topics, and panics if a handler asks for one.
+type eagerCreator struct{}
+
+func (eagerCreator) Allowed() bool { return true }
+
+func (eagerCreator) Create(context.Context, []string) map[string]error { panic("creates a topic") }
+
 // routes returns all routes with their real handlers. These have the metadata and the controller, and nothing else of a broker.
 func (s *stranger) routes() map[kmsg.Key]api.Route {
 	yes := func() bool { return true }
-	create := api.NewCreatorFunc(func([]string) map[string]error { panic("creates a topic") })
 	routes := map[kmsg.Key]api.Route{}
 	for _, r := range slices.Concat(append(all.Families(),
 		api.NewProduce(api.ProduceConfig{Partitions: namesOnly{}}).Routes(),
 		api.NewFetch(api.FetchConfig{Partitions: namesOnly{}}).Routes(),
 		(&api.ShareFetch{
-			Enabled: yes, Memory: api.OrProcessMemory(nil), Quotas: new(api.Quotas), Errors: func(int16, int16, int) {},
+			Enabled: yes, Memory: api.NewMemory(memory.Process()), Quotas: new(api.Quotas), Errors: func(int16, int16, int) {},
 		}).Routes(),
-		(&api.Metadata{Images: s.images, Creator: create, DescribeLimit: func() int { return 10 }}).Routes(),
+		(&api.Metadata{Images: s.images, Creator: eagerCreator{}, DescribeLimit: func() int { return 10 }}).Routes(),
 		(&admin.Topics{Controller: s, DeleteEnabled: yes}).Routes(), (&admin.Cluster{Images: s.images, Controller: s}).Routes(),
 		(&admin.Configs{Controller: s}).Routes(), (&admin.Elections{Controller: s}).Routes(), (&admin.ACLs{Controller: s}).Routes(),
 		(&admin.ScramUsers{Controller: s}).Routes(), (&admin.ClientQuotas{Controller: s}).Routes(),
@@ -209,10 +216,11 @@ func TestNoWorkWithoutRights(t *testing.T) {
 func TestEveryRuleIsWalked(t *testing.T) {
 	t.Parallel()
 	routes := newStranger(t).routes()
-	for key := range kmsg.Key(api.MaxKey + 1) {
+	notServed := []kmsg.Key{kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.FetchSnapshot}
+	for key := range api.FirstPrivate {
 		_, isWalked := routes[key]
 		needsRights := authorizer.KindOf(key) != authorizer.Unknown && authorizer.KindOf(key) != authorizer.Open
-		if needsRights && !isWalked && api.NotServed[key] == "" {
+		if needsRights && !isWalked && !slices.Contains(notServed, key) {
 			t.Errorf("%s has a rule, want its route in all.Families", key.Name())
 		}
 	}
@@ -223,7 +231,7 @@ func (s *stranger) checkRefusal(t *testing.T, r api.Route, req kmsg.Request) err
 	// What the authorizer checks must not reach the handler. The other handlers run, and must need nothing that they lack.
 	var served []kmsg.Request
 	if authorizer.KindOf(r.Key) != authorizer.InHandler && !authorizer.OnController(r.Key) {
-		r.SetHandler(func(_ context.Context, _ *api.Call, part kmsg.Request) (kmsg.Response, error) {
+		r = api.On(r.Key, r.Min, r.Max, func(_ context.Context, _ *api.Call, part kmsg.Request) (kmsg.Response, error) {
 			served = append(served, part)
 			return part.ResponseKind(), nil
 		})
@@ -265,7 +273,7 @@ func TestTaggedRequestsAreCheckedFirst(t *testing.T) {
 			t.Fatalf("%s has no version with tagged fields", key.Name())
 		}
 		reflect.ValueOf(req).Elem().FieldByName("UnknownTags").Addr().Interface().(*kmsg.Tags).Set(20000, []byte{1})
-		r.SetHandler(func(_ context.Context, _ *api.Call, part kmsg.Request) (kmsg.Response, error) {
+		r = api.On(r.Key, r.Min, r.Max, func(_ context.Context, _ *api.Call, part kmsg.Request) (kmsg.Response, error) {
 			b := part.AppendTo(nil)
 			if authorizer.KindOf(key) == authorizer.OnCluster || bytes.Contains(b, []byte(foreign)) || bytes.Contains(b, foreignID[:]) {
 				t.Errorf("%s: the handler gets %+v", key.Name(), part)
