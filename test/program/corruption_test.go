@@ -309,13 +309,13 @@ func TestFlippedBits(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 30*time.Minute) // The subtests wait for their turn among all parallel tests of the package.
 	im := takeImages(ctx, t)
-	seed := seeds.Fresh(t)
-	for name, image := range map[string]string{"killed": im.killed, "stopped": im.stopped} {
-		t.Run(name, func(t *testing.T) { im.flipAll(ctx, t, image, seed) })
-	}
+	sample := seeds.OneIn(t, 3)
+	t.Run("killed", func(t *testing.T) { im.flipAll(ctx, t, im.killed, sample) })
+	t.Run("stopped", func(t *testing.T) { im.flipAll(ctx, t, im.stopped, sample) })
 }
 
-func (im images) flipAll(ctx context.Context, t *testing.T, image string, seed uint64) {
+func (im images) flipAll(ctx context.Context, t *testing.T, image string, sample *seeds.Sample) {
+	seed := sample.Seed
 	killed := image == im.killed
 	size := int64(len(im.batches[0]))
 	logs := filesMatching(t, image, "t-0/*.log")
@@ -359,6 +359,9 @@ func (im images) flipAll(ctx context.Context, t *testing.T, image string, seed u
 	// No checksum covers the leader epoch: it is compared with the log's list of epochs and with
 	// its neighbours.
 	for _, n := range []int64{0, base(logs[1]) - 1, base(logs[2]), bitBatches - 1} {
+		if sample.Skip() {
+			continue
+		}
 		t.Run(fmt.Sprintf("leader epoch of offset %d", n), func(t *testing.T) {
 			t.Parallel()
 			dir := copyOf(t, image)
@@ -393,6 +396,9 @@ func (im images) flipAll(ctx context.Context, t *testing.T, image string, seed u
 		derived = append(derived, "gregor-catalogue")
 	}
 	for _, pattern := range derived {
+		if sample.Skip() {
+			continue
+		}
 		if matches, _ := filepath.Glob(filepath.Join(image, pattern)); len(matches) == 0 {
 			t.Logf("%s: not there yet", pattern)
 			continue

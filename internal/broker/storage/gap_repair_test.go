@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
 )
 
 // wholeLog has one record in each batch. Producer 7 aborts offsets 2 to 12, and commits 30 to 35. Producer 8 aborts 14 to
@@ -160,7 +161,11 @@ func TestAPowerCutDuringARepairOfGapsLosesNoRecord(t *testing.T) {
 
 	mu.Lock()
 	defer mu.Unlock()
+	sample := seeds.OneIn(t, 4)
 	for i, disk := range disks {
+		if sample.Skip() {
+			continue
+		}
 		d, l := openOne(t, disk, smallSegments)
 		has := offsetsOf(t, l, whole)
 		if lost := slices.DeleteFunc(slices.Clone(had), func(o int64) bool { return slices.Contains(has, o) }); len(lost) > 0 {

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/seeds"
 )
 
 // Goal: any file call may fail without a loss of flushed records. Method: the same short run is
@@ -242,6 +243,7 @@ func flip(t *testing.T, fsys vfs.FS, name string, pos int64) {
 func TestFlippedBit(t *testing.T) {
 	t.Parallel()
 	const batches = 40
+	sample := seeds.OneIn(t, 4)
 	for _, clean := range []bool{true, false} {
 		build := func() (*vfs.Mem, [][]byte) {
 			mem := vfs.NewMem()
@@ -300,6 +302,9 @@ func TestFlippedBit(t *testing.T) {
 			}
 			step := max(fi.Size()/23, 1)
 			for pos := int64(0); pos < fi.Size(); pos += step {
+				if sample.Skip() {
+					continue
+				}
 				mem, want := build()
 				if fi, err := mem.Stat(name); err != nil || fi.Size() <= pos {
 					continue // maintenance had not written it yet

@@ -12,6 +12,9 @@ import (
 // It divides the cases into runs of equal length, and chooses one case of each run at random, so the
 // chosen cases are spread over the whole loop. A Sample is not safe for concurrent use.
 type Sample struct {
+	// Seed has chosen the cases. A test takes its other random numbers from Seed too, so that one SEED repeats the run.
+	Seed uint64
+
 	random   *rand.Rand
 	length   int // of a run
 	position int // of the next case in its run
@@ -25,7 +28,9 @@ func OneIn(t testing.TB, n int) *Sample {
 	if os.Getenv("EXHAUSTIVE") != "" {
 		n = 1
 	}
-	return &Sample{random: Random(t), length: n}
+
+	seed := Fresh(t)
+	return &Sample{Seed: seed, random: rand.New(rand.NewPCG(seed, 0)), length: n}
 }
 
 // Skip advances to the next case, and reports whether the loop should leave that case out.

@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
+	"gregor/internal/testing/seeds"
 )
 
 // prepare writes a log that needs cleaning, and stops cleanly.
@@ -100,6 +101,7 @@ func (m *model) reopen(t *testing.T, mem *vfs.Mem, what string) {
 
 func TestCrashAtEveryCall(t *testing.T) {
 	t.Parallel()
+	sample := seeds.OneIn(t, 3)
 	for seed := range uint64(1) {
 		mem, m := prepare(t, seed)
 		end := int64(0)
@@ -125,6 +127,9 @@ func TestCrashAtEveryCall(t *testing.T) {
 			}
 			crashes += len(after)
 			for _, a := range after {
+				if sample.Skip() {
+					continue
+				}
 				m.reopen(t, a, "")
 				if m.log.End() != end {
 					t.Fatalf("seed %d, crash before change %d: log ends at %d, not %d", seed, call, m.log.End(), end)
