@@ -19,6 +19,7 @@ import (
 	"gregor/internal/diagnose/condition"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
 	"gregor/internal/testing/simvolume"
 )
 
@@ -36,10 +37,30 @@ type busyRig struct {
 }
 
 // newBusyRig hides the counters of the device unless counted is set. There is only one directory then.
-func newBusyRig(t *testing.T, counted bool) *busyRig { return newBusyRigWith(t, counted, nil) }
+func newBusyRig(t *testing.T, counted bool) *busyRig {
+	return newBusyRigWith(t, counted, nil, usualCheckpoints)
+}
+
+// These are intervals between recovery checkpoints. Checkpoints take a few percent of a volume's time,
+// so a test compares rates with the speed of the volume only while checkpoints are postponed.
+const (
+	usualCheckpoints     time.Duration = 0 // the default of package storage
+	postponedCheckpoints               = time.Hour
+)
+
+// withSampledCheckpoints runs a test that checks both verdicts and rates, in simulated time. The seed
+// chooses one of the two intervals, and an exhaustive run tries both.
+func withSampledCheckpoints(t *testing.T, test func(t *testing.T, checkpoints time.Duration)) {
+	sample := seeds.OneIn(t, 2)
+	for _, checkpoints := range []time.Duration{usualCheckpoints, postponedCheckpoints} {
+		if !sample.Skip() {
+			synctest.Test(t, func(t *testing.T) { test(t, checkpoints) })
+		}
+	}
+}
 
 // newBusyRigWith has one directory with its journal on a second volume, unless that is nil.
-func newBusyRigWith(t *testing.T, counted bool, journal *simvolume.Volume) *busyRig {
+func newBusyRigWith(t *testing.T, counted bool, journal *simvolume.Volume, checkpoints time.Duration) *busyRig {
 	img, _, err := meta.Empty().With([]meta.Record{
 		meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
 	})
@@ -52,8 +73,7 @@ func newBusyRigWith(t *testing.T, counted bool, journal *simvolume.Volume) *busy
 	})
 
 	open := func(fs vfs.FS, path string) *storage.Dir {
-		// The tests compare rates with the speed of the volume, so recovery checkpoints must take none of its time.
-		config := storage.DirConfig{FS: fs, Path: path, JournalBytes: 16 << 20, RecoveryCheckpointInterval: time.Hour}
+		config := storage.DirConfig{FS: fs, Path: path, JournalBytes: 16 << 20, RecoveryCheckpointInterval: checkpoints}
 		d := assert.Must(storage.OpenDir(config))
 		t.Cleanup(d.Abandon)
 		return d
@@ -62,7 +82,7 @@ func newBusyRigWith(t *testing.T, counted bool, journal *simvolume.Volume) *busy
 	case journal != nil:
 		pair := assert.Must(simvolume.Mount(r.volume, "/journal", journal))
 		r.data = assert.Must(storage.OpenDir(storage.DirConfig{
-			FS: pair, Path: "/data", JournalBytes: 64 << 20, JournalDir: "/journal", RecoveryCheckpointInterval: time.Hour,
+			FS: pair, Path: "/data", JournalBytes: 64 << 20, JournalDir: "/journal", RecoveryCheckpointInterval: checkpoints,
 		}))
 		t.Cleanup(r.data.Abandon)
 		r.Start([]Dir{{Dir: r.data, Data: true, Metadata: true}})
@@ -167,8 +187,8 @@ func TestBusyVolumeIsSaturatedAndNothingElse(t *testing.T) {
 		{"the flush of a log that is not durable", true, burst{writers: 1, megabytes: 80}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := newBusyRig(t, c.counted)
+			withSampledCheckpoints(t, func(t *testing.T, checkpoints time.Duration) {
+				r := newBusyRigWith(t, c.counted, nil, checkpoints)
 				r.write(c.burst)
 
 				var rate, backlog int64
@@ -184,10 +204,12 @@ func TestBusyVolumeIsSaturatedAndNothingElse(t *testing.T) {
 					}
 				}
 
-				if rate < volumeRate*3/4 || rate > volumeRate*5/4 {
+				comparesRates := checkpoints == postponedCheckpoints
+				assert.Equal(t, "saturation is reported", rate > 0, true)
+				if comparesRates && (rate < volumeRate*3/4 || rate > volumeRate*5/4) {
 					t.Errorf("saturated at %d bytes a second, want about %d", rate, volumeRate)
 				}
-				if c.burst.admitted && backlog > volumeRate {
+				if comparesRates && c.burst.admitted && backlog > volumeRate {
 					t.Errorf("a backlog of %d bytes, want what the volume writes within a second", backlog)
 				}
 				assert.Equal(t, "megabytes committed", r.data.Workload().Committed/1e6, 80)
@@ -214,8 +236,8 @@ func TestVolumeBelowItsLimitHasNoCondition(t *testing.T) {
 func TestSlowDiskGivesWayUnderLoad(t *testing.T) {
 	t.Parallel()
 	for _, latency := range []time.Duration{300 * ms, 1200 * ms} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newBusyRig(t, true)
+		withSampledCheckpoints(t, func(t *testing.T, checkpoints time.Duration) {
+			r := newBusyRigWith(t, true, nil, checkpoints)
 			r.volume.SetSpeed(simvolume.Speed{BytesPerSecond: 100 * volumeRate, Latency: ms})
 			r.write(burst{writers: 1, megabytes: 200, admitted: true, durable: true, pause: 25 * ms})
 			r.after(4 * time.Second)
@@ -232,7 +254,7 @@ func TestSlowDiskGivesWayUnderLoad(t *testing.T) {
 			}
 
 			// With the least backlog the producer would get 4 MiB for each two commits.
-			if rate := (r.data.Workload().Committed - before) / 25; rate < 2_000_000 {
+			if rate := (r.data.Workload().Committed - before) / 25; checkpoints == postponedCheckpoints && rate < 2_000_000 {
 				t.Errorf("syncs of %v: the producer gets %d bytes a second, want at least half of its 4 MB", latency, rate)
 			}
 		})
