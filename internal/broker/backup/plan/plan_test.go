@@ -133,6 +133,7 @@ func TestSchedule(t *testing.T) {
 	}
 	const complete, partial, day = meta.PointComplete, meta.PointPartial, 24 * time.Hour
 	restore := meta.RestoreRecord{Restore: meta.Restore{State: meta.RestoreRunning, Point: 1}}
+	damaged := meta.PointRecord{Point: meta.Point{Number: 2, State: complete, Time: noon.Add(-2 * day).UnixMilli(), Problem: "damage"}}
 	for _, c := range []struct {
 		name    string
 		records []meta.Record
@@ -146,6 +147,7 @@ func TestSchedule(t *testing.T) {
 		{"an older partial one", []meta.Record{point(1, partial, 20*time.Minute)}, true, nil},
 		{"one from the future", []meta.Record{point(1, complete, -day)}, true, nil},
 		{"one that is being restored", []meta.Record{point(1, complete, 3*day), point(2, complete, 2*day), restore}, true, nil},
+		{"a damaged one after the last intact one", []meta.Record{point(1, complete, 3*day), damaged}, true, nil},
 		{"an unfinished one", []meta.Record{point(1, meta.PointCut, 2*day)}, true, nil},
 	} {
 		img := imageOf(t, meta.Empty(), c.records...)

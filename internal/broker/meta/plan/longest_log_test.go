@@ -49,3 +49,21 @@ func TestOnlyAnOperatorEndsTheWaitForAStoppedCandidate(t *testing.T) {
 	img, _ = requestUnclean(t, img, e)
 	says(t, "after an unclean election", img, "leader 2 epoch 7.10 isr [2] elr [] last []")
 }
+
+func TestACandidateThatLostItsWholeLogIsNotAwaited(t *testing.T) {
+	t.Parallel()
+	img := takenOver(t, 1, 2, 3)
+	e := (&reportedLogs{ends: map[int32]*LogEnd{1: shortLog, 2: longLog}}).env("false")
+
+	assert.Equal(t, "the leader after the loss of a whole log", afterLoss(img, e, 3, LostAll).Leader, 2)
+	assert.Equal(t, "the leader after the loss of a log's end", afterLoss(img, e, 3, LostEnd).Leader, meta.NoLeader)
+}
+
+// afterLoss returns the partition of the topic trio after the decision that learns of a replica's loss.
+func afterLoss(img *meta.Image, e Env, replica int32, loss Loss) meta.Partition {
+	losses := map[int32]Loss{replica: loss}
+	s := &partitionChange{img: img, env: &e, lost: func(_ meta.UUID, _, r int32) Loss { return losses[r] }}
+	old := img.Partition("trio", 0)
+	next, _ := s.decide(img.Topic("trio"), 0, old, *old, online)
+	return next
+}

@@ -303,3 +303,12 @@ func TestRefusedElectionNamesTheMissingDirectory(t *testing.T) {
 		t.Errorf("error %d, %s; want one that names the directory of broker 3", result.ErrorCode, *result.ErrorMessage)
 	}
 }
+
+func TestLogEndsFromTheEpochOfTheLastLeaderDoNotCount(t *testing.T) {
+	t.Parallel()
+	img := changedTrio(t, func(p *meta.Partition) { p.ISR, p.LeaderEpoch = []int32{1}, 6 })
+	logs := &reportedLogs{ends: map[int32]*LogEnd{2: shortLog, 3: longLog}}
+
+	img = with(t, img, FenceBrokers(img, []int32{1}, logs.env("true"))...)
+	says(t, "with answers for epoch 6", img, "leader -1 epoch 7.10 isr [] elr [1] last [1]")
+}

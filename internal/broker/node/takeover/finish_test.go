@@ -3,6 +3,7 @@
 package takeover
 
 import (
+	"errors"
 	"syscall"
 	"testing"
 
@@ -52,4 +53,26 @@ func TestFinishingDeletesOnlyKafkasLogs(t *testing.T) {
 	} {
 		assert.Equal(t, path+" exists", exists(mem, "/data", path), want)
 	}
+}
+
+// A directory that was left out would still offer the way back, to a node that has lost some of Kafka's logs.
+func TestFinishingNeedsAllDirectories(t *testing.T) {
+	mem, _, _ := kafkaNode(t)
+	startAndJoin(t, mem)
+	before := k.Files(mem, "/", false)
+
+	for _, path := range bothPaths {
+		assert.Result(t, "finishing only "+path, "", Finish(mem, []string{path}, agree), "error: name them all")
+	}
+	assert.Equal(t, "the files", k.Files(mem, "/", false), before)
+}
+
+func TestFinishingChangesNothingUnlessItIsConfirmed(t *testing.T) {
+	mem, _, _ := kafkaNode(t)
+	startAndJoin(t, mem)
+	before := k.Files(mem, "/", false)
+
+	decline := func([]Held) error { return errors.New("declined") }
+	assert.Result(t, "finishing", "", Finish(mem, bothPaths, decline), "error: declined")
+	assert.Equal(t, "the files", k.Files(mem, "/", false), before)
 }

@@ -240,3 +240,17 @@ func TestConsecutiveTransactions(t *testing.T) {
 	}
 	f.expect(t, one(t, 25, txnOf(7), "a", "1"), "[25,25] a@25")
 }
+
+// A follower can get a marker from a leader that has cleaned further. Without the marker, its own records would stay undecided.
+func TestAnExpiredMarkerStaysWhileItsTransactionHasRecords(t *testing.T) {
+	t.Parallel()
+	stamped, _, err := filterOf(50, nil).apply(marker(batch.Commit, 11, 7))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	f := filterOf(50, map[string]int64{"a": 10})
+	f.now = 1100
+	f.expect(t, one(t, 10, txnOf(7), "a", "1"), "[10,10] a@10")
+	f.expect(t, stamped, "[11,11] until 1100 marker")
+}

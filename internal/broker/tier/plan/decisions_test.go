@@ -149,3 +149,32 @@ func TestThePointerSaysWhetherItsEndIsInAGap(t *testing.T) {
 		}
 	}
 }
+
+func TestRetentionKeepsRecordsInDoubt(t *testing.T) {
+	p := meta.Pointer{Mode: meta.ModeTiered, Start: 5, End: 20, Bytes: 200, MaxTimestamp: 50}
+	for name, c := range map[string]struct {
+		policy               Policy
+		highWatermark, start int64
+	}{
+		"no doubt":             {Policy{Tiered: true, RetentionMs: -1}, 40, 40},
+		"uncommitted records":  {Policy{Tiered: true, RetentionMs: -1}, 39, 30},
+		"a restore":            {Policy{Tiered: true, RetentionMs: -1, Restoring: true}, 40, 5},
+		"unchecked timestamps": {Policy{Tiered: true, RetentionMs: 10, RetentionBytes: -1}, 40, 5},
+	} {
+		local := threeSegments()
+		local.HighWatermark = c.highWatermark
+		if start, _ := Expire(c.policy, p, nil, local, 9999); start != c.start {
+			t.Errorf("%s: got the start %d, want %d", name, start, c.start)
+		}
+	}
+}
+
+// Metadata that was started from an older copy does not know the newest backup points, which may still be restored.
+func TestObjectsOfUnknownPointsAreNotDeleted(t *testing.T) {
+	unneeded, ofUnknownPoint := Removed{Name: meta.ObjectName{Number: 1}}, Removed{Name: meta.ObjectName{Number: 2}, Point: 1}
+	m := &Manifest{Removed: []Removed{unneeded, ofUnknownPoint}}
+
+	if got := Deletable(m, meta.Empty(), nil); len(got) != 1 || got[0].Name != unneeded.Name {
+		t.Errorf("deletable objects: got %+v, want only %+v", got, unneeded)
+	}
+}
