@@ -257,15 +257,15 @@ func TestTopicCopyOfAConditionalTopic(t *testing.T) {
 	r.expect("", "topic copy missing d", 1, "there is no topic missing")
 }
 
-func TestMissingRightsAreNamed(t *testing.T) {
+func TestMissingPermissionsAreNamed(t *testing.T) {
 	t.Parallel()
 	_, root, sasl := startWithLogins(t)
 	root.expect("1", "produce a", 0, "")
 	root.expect("a-long-password\n", "user add ann", 0, "")
 	ann := loggedIn(t, sasl, "ann", "a-long-password")
-	ann.expect("1", "produce a", 1, "lacks the right Write on topic a")
+	ann.expect("1", "produce a", 1, "lacks the permission Write on topic a")
 	root.expect("", "acl add ann describe --topic a", 0, "")
-	ann.expect("1", "produce a", 1, "lacks the right Write on topic a")
+	ann.expect("1", "produce a", 1, "lacks the permission Write on topic a")
 
 	for _, grant := range []string{
 		"describe-configs --topic a", "read --topic a",
@@ -275,5 +275,5 @@ func TestMissingRightsAreNamed(t *testing.T) {
 		root.expect("", "acl add ann "+grant, 0, "")
 	}
 	ann.expect("", "topic copy a b", 0, "copied 1 record")
-	ann.expect("1", "produce a", 1, "lacks the right Write on topic a")
+	ann.expect("1", "produce a", 1, "lacks the permission Write on topic a")
 }

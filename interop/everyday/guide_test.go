@@ -67,7 +67,7 @@ var runElsewhere = map[string]struct{ file, call string }{
 // A job fails unless it runs every command of the sections that it follows, so this test needs no cluster.
 func TestEveryBlockOfTheEverydayPagesIsRun(t *testing.T) {
 	followed := map[string]bool{}
-	for _, j := range slices.Concat(jobs, recipes, guardedJobs) {
+	for _, j := range slices.Concat(jobs, recipes, guardedJobs, recordJobs) {
 		for _, section := range j.follows {
 			followed[section] = true
 		}
@@ -93,7 +93,7 @@ func TestEveryBlockOfTheEverydayPagesIsRun(t *testing.T) {
 
 func TestEachJobHasItsSections(t *testing.T) {
 	assert.Equal(t, "the number of jobs", len(jobs), 40)
-	for _, j := range slices.Concat(jobs, recipes, guardedJobs) {
+	for _, j := range slices.Concat(jobs, recipes, guardedJobs, recordJobs) {
 		for _, section := range slices.Concat(j.follows, j.consults) {
 			if len(commandsOf(section)) == 0 {
 				t.Errorf("%s needs the commands of %s, and the guide has none there", j.name, section)

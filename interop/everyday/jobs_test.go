@@ -109,7 +109,7 @@ func TestJobs(t *testing.T) {
 	startApplication(t, filepath.Join(cluster.Dir, "billing.conf"))
 	administrator := writeAdministratorsFile(t, cluster.Dir)
 
-	for i, j := range slices.Concat(jobs, recipes, guardedJobs) {
+	for i, j := range slices.Concat(jobs, recipes, guardedJobs, recordJobs) {
 		t.Run(fmt.Sprintf("%02d %s", i+1, j.name), func(t *testing.T) {
 			if !j.alone {
 				t.Parallel()

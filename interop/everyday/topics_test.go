@@ -94,17 +94,16 @@ func (o *operator) createWithOldRecords(topic string) []record {
 
 func copyTopic(o *operator) {
 	original := o.createWithOldRecords(o.name("customers"))
-	o.run("--like")
-	o.run("| gregor produce").omits("warning")
+	o.run("topic copy").prints("copied 300 records").omits("warning")
+	o.refused("topic copy").says("has records already")
 
 	// The end of a careless copy also proves that the brokers have applied retention since the good copy.
+	// The careless copy fails if retention is quicker than its check.
 	careless := o.name("careless")
 	o.create(careless, 3, nil)
-	o.run("| gregor produce", "produce clients", "produce "+careless).says("warning: .*retention")
+	o.try(o.find("topic copy", "clients", careless)).says("warning: .*retention", "older than retention|deleted already")
 	o.wantRecords(careless, nil)
 
-	o.run("show customers").says(" has 300 records$")
-	o.run("show clients").says(" has 300 records$")
 	assert.Equal(o.t, "the copy", o.read(o.name("clients")), original)
 	o.wantSettings(o.name("clients"), settings{"retention.ms": "-1"})
 
@@ -117,8 +116,7 @@ func renameTopic(o *operator) {
 	original := o.createWithOldRecords(customers)
 	o.commit(billing, customers, 100, 100, 100)
 
-	o.run("--like")
-	o.run("| gregor produce")
+	o.run("topic copy")
 	o.run("group seek")
 	later := numbered("later", 6, 3)
 	o.produce(clients, later)
@@ -139,9 +137,7 @@ func reducePartitions(o *operator) {
 	o.create(events, 7, nil)
 	o.produce(events, records)
 
-	o.run("--like")
-	o.run("--repartition").omits("warning")
-	o.run("--scan").says(" has 60 records$")
+	o.run("topic copy").prints("copied 60 records").omits("warning")
 	o.wantPartitions(smaller, 3)
 
 	o.produce(smaller, records)
@@ -154,8 +150,7 @@ func reducePartitions(o *operator) {
 		assert.Equal(o.t, "the partitions of the copied and the new record of "+key, partitions, []int{partitions[0], partitions[0]})
 	}
 
-	o.create(o.name("careless"), 3, nil)
-	o.run("--repartition", "events-3", o.name("careless"), "--partitioner librdkafka", "").says("warning: .*--partitioner librdkafka")
+	o.run("topic copy", "events-3", o.name("careless"), "--partitioner librdkafka", "").says("warning: .*--partitioner librdkafka")
 }
 
 func addPartitions(o *operator) {

@@ -251,7 +251,7 @@ func pollError(fetches kgo.Fetches) error {
 			return fmt.Errorf("%s-%d: the data after the last record shown is damaged on the broker's disk; `gregor doctor --data` finds the place, --from OFFSET continues after it", f.Topic, f.Partition)
 		case f.Err == nil, client.IsTransient(f.Err), kerr.IsRetriable(f.Err):
 		case errors.Is(f.Err, kerr.TopicAuthorizationFailed) && f.Topic != "":
-			return missingRight("Read", f.Topic)
+			return missingPermission("Read", f.Topic)
 		case f.Topic == "":
 			return errors.New(client.ErrorText(f.Err))
 		default:

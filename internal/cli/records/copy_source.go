@@ -42,7 +42,7 @@ type copySource struct {
 
 	// begin resets the following fields for each pass over the records.
 	activity string
-	reached  []int64 // It has the offset of the last fetch of each partition.
+	reached  []int64 // It has the offset up to which each partition was fetched.
 	reported time.Time
 	sawGap   bool // An offset had neither a record nor the marker of a transaction.
 }
@@ -60,7 +60,7 @@ func openSource(ctx context.Context, c *command.Connection, cl *kgo.Client, topi
 	// A user who may not read learns that before the target is created. Other errors come again, or pass.
 	_, err = s.reader.Fetch(ctx, fetch.Request{Offset: s.ends[0], MaxBytes: 1})
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return nil, missingRight("Read", topic)
+		return nil, missingPermission("Read", topic)
 	}
 	return s, nil
 }
@@ -161,7 +161,6 @@ func (s *copySource) readByTime(ctx context.Context, visit func(*kgo.Record) err
 // Fetch implements record.Fetcher. It always advances, and never beyond the partition's end. The
 // records stay valid after the next fetch.
 func (s *copySource) Fetch(ctx context.Context, partition int32, offset int64, maxBytes int) (record.Chunk, error) {
-	s.reached[partition] = offset
 	s.reportProgress(time.Now())
 
 	end := s.ends[partition]
@@ -189,6 +188,7 @@ func (s *copySource) Fetch(ctx context.Context, partition int32, offset int64, m
 	if next == offset || next > end { // If the leader has sent nothing, compaction has left nothing.
 		next = end
 	}
+	s.reached[partition] = max(s.reached[partition], next)
 	records = slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= end })
 	return record.Chunk{Records: records, Next: next, Bytes: len(resp.RecordBatches)}, s.inspectBatches(resp, offset, next)
 }

@@ -50,7 +50,7 @@ func readState(ctx context.Context, c *command.Connection, topic string) (t topi
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
 			return nil
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
-			return missingRight("Describe", topic)
+			return missingPermission("Describe", topic)
 		case errors.Is(err, kerr.InvalidTopicException):
 			return fmt.Errorf("%q is not a valid name for a topic", topic)
 		case err != nil:
@@ -63,7 +63,7 @@ func readState(ctx context.Context, c *command.Connection, topic string) (t topi
 
 		described, err := retention.ReadTopic(ctx, cl.Request, topic)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
-			return missingRight("DescribeConfigs", topic)
+			return missingPermission("DescribeConfigs", topic)
 		} else if err != nil {
 			return err
 		}

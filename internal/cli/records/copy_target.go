@@ -111,7 +111,7 @@ func (c *copier) createTarget(ctx context.Context) error {
 		created, err := a.CreateTopic(ctx, shape.Partitions, shape.Replicas, shape.Settings, c.Target)
 		switch {
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
-			return missingRight("Create", c.Target)
+			return missingPermission("Create", c.Target)
 		case created.Err != nil:
 			return command.TopicError(c.Target, created.Err, created.ErrMessage)
 		case err == nil:

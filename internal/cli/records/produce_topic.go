@@ -118,7 +118,7 @@ func createTarget(ctx context.Context, c *command.Connection, topic string) (Top
 		for began, asked := time.Now(), false; time.Since(began) < command.RequestTimeout; asked = true {
 			partitions, brokers, err := countPartitions(ctx, cl, topic, true)
 			if errors.Is(err, kerr.TopicAuthorizationFailed) {
-				return fmt.Errorf("there is no topic %s, and %w", topic, missingRight("Create", topic))
+				return fmt.Errorf("there is no topic %s, and %w", topic, missingPermission("Create", topic))
 			}
 			if err != nil {
 				return err
