@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"gregor/internal/diagnose/activity"
 )
@@ -19,7 +20,7 @@ const (
 
 // lacksLogs tells whether the broker has replicas without a log, for a cause of directoryCauses.
 func (b *Broker) lacksLogs() bool {
-	holdsBack := slices.ContainsFunc(b.MissingDirs, func(d activity.MissingDir) bool { return d.HeldBack > 0 })
+	holdsBack := slices.ContainsFunc(b.MissingDirs, func(d activity.MissingDir) bool { return d.HeldBack+d.NeedRoom > 0 })
 	return holdsBack || b.WithoutLog > 0
 }
 
@@ -43,19 +44,57 @@ func missingDirCause(broker int32, d activity.MissingDir) Cause {
 		Say("{} is missing, empty, or hidden by another disk.", name))
 	c.Subject += ":" + d.ID
 	c.Command = Command("cluster status")
-	if d.HeldBack == 0 {
+	if d.HeldBack+d.NeedRoom == 0 {
 		c.Detail = c.Detail.and("The broker copies {} from other brokers. Unless the disk was replaced, stop the broker and mount it.",
 			Count(d.Copying, "replica"))
 		return c
 	}
 
-	// The command that gives up records is not Cause.Command, which tools offer as the next step.
+	// A command that can give up records is not Cause.Command, which tools offer as the next step.
 	c.Severity = Problem
-	c.Detail = c.Detail.and("It may have the only complete copy of {}. "+
-		"Mount its disk and restart the broker, and the partitions that wait lose nothing. "+
-		"Only if the disk is lost permanently, run {} to give it up.", Count(d.HeldBack, "partition"),
-		Name(fmt.Sprintf("gregor cluster accept-directory-loss %d %s", broker, d.ID)))
+	switch {
+	case d.Found > 0: // The loss of the other partitions is offered once these logs are adopted.
+		c.Detail = Say("The broker has found logs of {} in {}, but without the meta.properties of their former directory, "+
+			"so they may be older or incomplete copies. If the former disk still has the logs, mount it and restart the broker. "+
+			"If you have moved the logs after a clean stop, run {} to serve their records.", Count(d.Found, "partition"),
+			Name(strings.Join(d.FoundIn, ", ")), Name(fmt.Sprintf("gregor cluster adopt-logs %d %s", broker, d.ID)))
+		if absent := d.HeldBack - d.Found; absent > 0 {
+			c.Detail = c.Detail.and("The broker has found no log of {}.", Count(absent, "other partition"))
+		}
+	case d.HeldBack > 0:
+		c.Detail = c.Detail.and("It may have the only complete copy of {}. "+
+			"Mount its disk and restart the broker, and the partitions that wait lose nothing. "+
+			"Only if the disk is lost permanently, run {} to give it up.", Count(d.HeldBack, "partition"),
+			Name(fmt.Sprintf("gregor cluster accept-directory-loss %d %s", broker, d.ID)))
+	default:
+		c.Detail = c.Detail.and("Mount a disk there that the broker may write to. If the path stays unused, the broker's log has the reason.")
+	}
+
+	if d.NeedRoom > 0 {
+		c.Detail = c.Detail.and("Until then, the broker does not copy {}, because no other directory is known to have room.", waitingReplicas(d))
+	}
 	return c
+}
+
+func waitingReplicas(d activity.MissingDir) string {
+	count, names := Count(d.NeedRoom, "replica"), strings.Join(d.NeedRoomNames, ", ")
+	switch {
+	case names == "":
+		return count
+	case len(d.NeedRoomNames) < d.NeedRoom:
+		return count + " (such as " + names + ")"
+	}
+	return count + " (" + names + ")"
+}
+
+// restrictedDirs returns a copy that names no replica of a topic that is not visible.
+func restrictedDirs(dirs []activity.MissingDir, v Visible) (restricted []activity.MissingDir) {
+	isVisible := func(replica string) bool { return v.Topic(replica[:max(strings.LastIndex(replica, "-"), 0)]) }
+	for _, d := range dirs {
+		d.NeedRoomNames = keep(d.NeedRoomNames, isVisible)
+		restricted = append(restricted, d)
+	}
+	return restricted
 }
 
 // lacksInodes tells whether the file system of a log directory has no free inodes.

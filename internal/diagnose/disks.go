@@ -11,7 +11,7 @@ import (
 
 // Shares of free space below which a disk is a warning, and a problem.
 const (
-	lowFreeShare      = 0.10
+	LowFreeShare      = 0.10
 	criticalFreeShare = 0.02
 )
 
@@ -22,7 +22,7 @@ func (d Disk) State() (Kind, Severity) {
 		return DiskFailed, Problem
 	case d.Total > 0 && d.Free == 0:
 		return DiskFull, Problem
-	case d.Total > 0 && d.Free > 0 && float64(d.Free) < lowFreeShare*float64(d.Total):
+	case d.Total > 0 && d.Free > 0 && float64(d.Free) < LowFreeShare*float64(d.Total):
 		return DiskNearlyFull, problemIf(float64(d.Free) < criticalFreeShare*float64(d.Total))
 	case d.Cordoned:
 		return DiskCordoned, Warning

@@ -237,6 +237,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		if !v.Cluster {
 			b.Disks, b.Node, b.ClockOffset = nil, activity.Node{}, 0
 		}
+		b.MissingDirs = restrictedDirs(b.MissingDirs, v)
 		b.Damage = keep(b.Damage, func(d activity.Damage) bool { return v.Topic(d.Topic) })
 		b.StuckMoves = keep(b.StuckMoves, func(m activity.StuckMove) bool { return v.Topic(m.Topic) })
 		b.KeyIndexes = keep(b.KeyIndexes, func(x activity.KeyIndex) bool { return v.Topic(x.Topic) })

@@ -22,6 +22,13 @@ func directoryProcedures() []procedure {
 			},
 		},
 		{
+			name: "MovedFolders", sections: []string{"disk-failures.md#Adopt partition folders that you have moved"},
+			steps: []step{
+				onNode(3), acted(startWithoutSecondDisk), acted(moveFolderToNewDisk), crashOf(1),
+				typed("adopt-logs 3").printing("the logs are adopted"), finalCheck(), acted(func(r *rehearsal) { r.checkClicks(1, 2) }),
+			},
+		},
+		{
 			name: "LostVolume", sections: []string{"disk-failures.md#Accept the loss of a directory"},
 			steps: []step{
 				onNode(3), acted(startWithoutSecondDisk), typed("--dry-run").printing("clicks-0 starts again"), crashOf(1),
@@ -30,6 +37,13 @@ func directoryProcedures() []procedure {
 			},
 		},
 	}
+}
+
+func moveFolderToNewDisk(r *rehearsal) {
+	r.host.stop()
+	r.must("mv volume/clicks-0 disk2")
+	r.site.boot(r.host)
+	r.until("gregor cluster status", "has found logs of 1 partition")
 }
 
 // startWithoutSecondDisk puts the only replica of clicks on a second disk of node 3, and restarts the node without that disk.

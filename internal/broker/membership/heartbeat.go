@@ -57,7 +57,7 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 
 		m.reportDirs(ctx, request.Offline, err == nil)
 		if err == nil {
-			m.updateEndpoints(ctx)
+			m.updateRegistration(ctx)
 		}
 
 		if err == nil && ((reply.Fenced && !request.Fence) || request.ShutDown) {

@@ -67,6 +67,8 @@ type Config struct {
 	Offline, Cordoned func() []meta.UUID
 	// Health is nil if the broker reports no vitals.
 	Health Health
+	// Online returns the log directories that have not failed. It may be nil.
+	Online func() []meta.UUID
 	// Logs is nil if the broker reports nothing about its logs.
 	Logs Logs
 	// Misplaced returns the replicas here that are in another directory than in img.
@@ -242,17 +244,23 @@ func (m *Membership) withoutLosses() plan.Registration {
 	return r
 }
 
-// updateEndpoints registers this broker again if listeners were added or removed.
-func (m *Membership) updateEndpoints(ctx context.Context) {
+// hasNewDir tells whether a log directory is online that the registration lacks.
+func (m *Membership) hasNewDir(registered *meta.Broker) bool {
+	isNew := func(dir meta.UUID) bool { return !slices.Contains(registered.Dirs, dir) }
+	return m.cfg.Online != nil && slices.ContainsFunc(m.cfg.Online(), isNew)
+}
+
+// updateRegistration registers this broker again if its listeners have changed, or it has a new disk.
+func (m *Membership) updateRegistration(ctx context.Context) {
 	s := m.cfg.Settings()
 	b := m.cfg.Image().Broker(s.NodeID)
-	if b == nil || b.Incarnation != m.cfg.Incarnation || slices.Equal(b.Endpoints, m.cfg.Endpoints()) {
+	if b == nil || b.Incarnation != m.cfg.Incarnation || (slices.Equal(b.Endpoints, m.cfg.Endpoints()) && !m.hasNewDir(b)) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Quorum.BrokerSession/2)
 	defer cancel()
 	if _, err := m.controller.Register(ctx, m.withoutLosses(), false); err != nil && ctx.Err() == nil {
-		m.cfg.Logger.Warn("the controller was not told of other listeners", "error", err)
+		m.cfg.Logger.Warn("the controller was not told of other listeners or directories", "error", err)
 	}
 }
 

@@ -21,6 +21,7 @@ func (h *replicaHost) newMembership() *membership.Membership {
 		Registration: h.registration, Endpoints: func() []meta.Endpoint { return network.Endpoints(h.self.advertised()) },
 		Registered: h.registeredAgain, Offline: h.dirs.Offline, Cordoned: h.dirs.Cordoned, Misplaced: h.misplacedReplicas,
 		QuorumLost: h.quorumLost, Fail: h.state.fail, Failed: h.state.failed, Err: h.state.err, Logger: h.log,
+		Online: h.dirs.Online,
 	})
 }
 
@@ -82,6 +83,12 @@ func (h *replicaHost) misplacedReplicas(img *meta.Image) []plan.DirAssignment {
 	}
 	h.table.Unopened(compare) // These come first, because one may get its log meanwhile.
 	h.table.Locations(compare)
+
+	// The controller would take a new disk for an offline directory until the registration has it.
+	if self := img.Broker(id); self != nil {
+		unregistered := slices.DeleteFunc(h.dirs.Online(), func(dir meta.UUID) bool { return slices.Contains(self.Dirs, dir) })
+		out = slices.DeleteFunc(out, func(a plan.DirAssignment) bool { return slices.Contains(unregistered, a.Dir) })
+	}
 
 	slices.SortStableFunc(out, func(a, b plan.DirAssignment) int { return slices.Compare(a.Dir[:], b.Dir[:]) })
 	return out

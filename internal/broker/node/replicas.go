@@ -54,6 +54,7 @@ type replicaHost struct {
 	requests   *membership.Requests // of partitions, to the controller
 	cleaner    *cleaner.Cleaner
 	ticker     *ticker
+	room       roomSearch
 	links      *link.Service
 	// linkPeers carry the requests of links to other brokers.
 	linkPeers *peer.Pool
@@ -84,7 +85,7 @@ func (h *replicaHost) openDirs(context.Context) error {
 		},
 		Leftover:   h.logLeftover,
 		EmptiedDir: h.dirs.EmptiedLogDir, StandsIn: h.standsIn, AllowsUnclean: h.allowsUnclean, OpenedLate: h.membership.ReplicaMoved,
-		GivenUp:  h.logGivenUp,
+		GivenUp: h.logGivenUp, LeftOut: h.dirs.LeftOut,
 		Deleting: h.cleaner.Deleting, AppliedLate: h.appliedLate,
 		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.now,
 		Remote: h.remote, SkipUploaded: func() bool { return h.live.Broker().Tier.FollowersSkipUploaded }, KeyIndex: h.keyIndex,
@@ -143,9 +144,11 @@ func (h *replicaHost) startMaintenance() {
 		h.metrics.Sample(now)
 	})
 	h.cleaner.Start(h.table)
+	h.startRoomSearch()
 }
 
 func (h *replicaHost) stopMaintenance() {
+	h.stopRoomSearch()
 	if h.ticker != nil {
 		h.ticker.close()
 	}

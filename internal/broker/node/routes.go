@@ -78,7 +78,7 @@ func (n *Node) buildAPI() error {
 			Partitions: here, Hosted: n.replicas.table, Cordoned: n.dirs.IsCordoned, Activity: n.reporter.Activity,
 			Details: n.reporter.Details, Tier: admin.TierService{Serve: n.tier.serve, Audit: n.audit.Log()},
 			Links: &admin.Links{Do: n.replicas.links.Do, Audit: n.audit.Log()}, Images: n.health.served,
-			Missing:  admin.MissingDirs{List: n.replicas.table.MissingDirs, Accept: n.replicas.acceptDirectoryLoss},
+			Missing:  n.replicas.missingDirs(),
 			HomeName: takeover.HomeName,
 		}).Routes(),
 		(&admin.Elections{Controller: controller, Resign: n.quorum.resign}).Routes(),

@@ -128,7 +128,7 @@ func (r *round) pending() bool {
 // a stalled one too, at the end of a move for example. A broker that starts waits for all, to know its Losses.
 func (r *round) markStuck(progress map[*diskQueue]int) {
 	t := r.table
-	stalled := t.caughtUp.Load() && slices.ContainsFunc(t.dirs, (*storage.Dir).Stalled)
+	stalled := t.caughtUp.Load() && slices.ContainsFunc(t.Dirs(), (*storage.Dir).Stalled)
 
 	t.queues.mu.Lock()
 	defer t.queues.mu.Unlock()

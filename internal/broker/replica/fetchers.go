@@ -188,9 +188,9 @@ func laneOf(p *Partition, lanes int) int {
 		h = h*31 + uint32(b)
 	}
 
-	dirs := min(len(p.table.dirs), maxDirsWithOwnLanes)
+	dirs := min(len(p.table.Dirs()), maxDirsWithOwnLanes)
 	perDir := max(1, lanes/dirs)
-	return slices.Index(p.table.dirs, p.dir())%dirs*perDir + int(h%uint32(perDir))
+	return slices.Index(p.table.Dirs(), p.dir())%dirs*perDir + int(h%uint32(perDir))
 }
 
 // forPartition returns the fetcher for a partition; nil if this node never follows.

@@ -92,7 +92,7 @@ func (g *gapRepairs) run(ctx context.Context) {
 // were found before the start.
 func (g *gapRepairs) watch(ctx context.Context) {
 	t := g.r.t
-	for _, d := range t.dirs {
+	for _, d := range t.Dirs() {
 		d.OnGap(func(log *storage.Log, gap missing.Range) {
 			if p := t.ofLog(log); p != nil && p.log.Load() == log {
 				p.noteGap(log, gap)

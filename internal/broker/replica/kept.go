@@ -170,7 +170,7 @@ func (t *Table) clearName(img *meta.Image, d *storage.Dir, n storage.Name) error
 
 // clearNameEverywhere queues clearName for all directories.
 func (t *Table) clearNameEverywhere(r *round, img *meta.Image, n storage.Name) {
-	for _, d := range t.dirs {
+	for _, d := range t.Dirs() {
 		r.addForDir(d, func() error {
 			if !d.HasLog(n) {
 				return nil

@@ -143,7 +143,7 @@ func (n *indexers) of(t *Table, d *storage.Dir) *keyindex.Indexer {
 
 	if n.byDir[d] == nil {
 		budget := memory.Process()
-		n.byDir[d] = keyindex.NewIndexer(t.config.KeyIndex, budget.Share(memory.Indexes)/2/int64(len(t.dirs)))
+		n.byDir[d] = keyindex.NewIndexer(t.config.KeyIndex, budget.Share(memory.Indexes)/2/int64(len(t.Dirs())))
 		n.uncount = append(n.uncount, budget.Count(memory.Indexes, n.byDir[d].MemoryBytes))
 	}
 	return n.byDir[d]

@@ -20,15 +20,15 @@ type layout struct {
 }
 
 func (t *Table) layout() *layout {
-	l := &layout{dirs: t.dirs, table: t, caughtUp: t.caughtUp.Load()}
-	if len(t.dirs) == 1 {
+	l := &layout{dirs: t.Dirs(), table: t, caughtUp: t.caughtUp.Load()}
+	if len(l.dirs) == 1 {
 		return l
 	}
 	if t.config.StandsIn != nil {
 		l.standsIn = t.config.StandsIn()
 	}
 	l.count = map[*storage.Dir]int{}
-	for _, d := range t.dirs {
+	for _, d := range l.dirs {
 		_, l.count[d] = d.LogCount()
 	}
 	return l

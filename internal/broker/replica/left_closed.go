@@ -64,7 +64,7 @@ func joinOpenErrors(errs []error) error {
 
 // LeftClosed returns how many logs are not opened for lack of memory. It does not wait for a disk.
 func (t *Table) LeftClosed() (logs int) {
-	for _, d := range t.dirs {
+	for _, d := range t.Dirs() {
 		logs += d.LeftClosed()
 	}
 	return logs

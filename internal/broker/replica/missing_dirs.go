@@ -25,10 +25,15 @@ import (
 //  2. The registration names the directories of such replicas. The controller treats the replicas
 //     as offline, so they leave the ISR and stay eligible as leaders.
 //  3. As soon as another broker leads the partition without this replica, the replica gets a log
-//     in another directory. The report of that directory takes the replica out of the ELR.
+//     in another directory. The report of that directory takes the replica out of the ELR. If
+//     the broker has left the missing directory's path unused, the replica first waits for room:
+//     the node calls CopyTo if another directory has enough, or else UseNewDisk in the end.
 //  4. While replicas are held back, the broker reports no new generation. A directory that returns
 //     can therefore be told from an older copy of it (outdated.go), and its replicas lead again.
 //  5. If the disk is lost, the operator accepts the loss, which does step 3 without another leader.
+//  6. Another directory may have a log of the replica, because the operator has moved its folder.
+//     Nothing proves that this log is complete, so it waits too, until the operator adopts it. In
+//     every step the replica gets that log instead of a new log.
 //
 // For example, the missing directory has orders-0 with three replicas, and clicks-0 with one. The
 // broker copies orders-0 from its leader. clicks-0 is offline until the directory returns.
@@ -36,8 +41,13 @@ import (
 // MissingDir is a log directory that the metadata names for replicas, and that this broker lacks.
 type MissingDir struct {
 	ID meta.UUID
-	// HeldBack are the replicas that have no log.
+	// HeldBack are the replicas that have no log, and whose partitions no other broker leads.
 	HeldBack []storage.Name
+	// Found are those of HeldBack of which another directory has a log. FoundIn has the paths of these directories.
+	Found   []storage.Name
+	FoundIn []string
+	// NeedRoom are the replicas that have no log, and wait for a directory to be copied to.
+	NeedRoom []storage.Name
 	// Copying counts the replicas that have a new log, and are not in sync yet.
 	Copying int
 }
@@ -49,7 +59,7 @@ func (t *Table) missingDirOf(o *opening) meta.UUID {
 	switch {
 	case o.adopted != nil, want == meta.DirLost, want == meta.DirMigrating:
 	case want != meta.DirUnassigned:
-		if !slices.ContainsFunc(t.dirs, func(d *storage.Dir) bool { return d.ID() == want }) {
+		if !slices.ContainsFunc(t.Dirs(), func(d *storage.Dir) bool { return d.ID() == want }) {
 			return want
 		}
 	case t.config.EmptiedDir != nil && !t.caughtUp.Load() && !t.found[o.name]:
@@ -58,15 +68,58 @@ func (t *Table) missingDirOf(o *opening) meta.UUID {
 	return meta.UUID{}
 }
 
-// mustHoldBack tells whether a replica in a missing directory may be the only one with all records.
-// While the metadata has the replica in the ISR, the metadata may be older than the failure of all
-// other replicas. A topic that allows unclean elections prefers a leader to its records.
-func (t *Table) mustHoldBack(img *meta.Image, topic string, m *meta.Partition) bool {
-	self := t.config.NodeID
-	if m.Leader != meta.NoLeader && m.Leader != self && !m.InSync(self) {
-		return false
+// findLog returns the path of a directory with a log that may be the replica's, or "".
+func (t *Table) findLog(n storage.Name, topic meta.UUID) string {
+	for _, d := range t.Dirs() {
+		if !d.HasLog(n) {
+			continue
+		}
+		if id, err := d.TopicID(n); err != nil || id == topic || id == (meta.UUID{}) {
+			return d.Path()
+		}
 	}
-	return t.config.AllowsUnclean == nil || !t.config.AllowsUnclean(img, topic)
+	return ""
+}
+
+// fate is what becomes of a replica in a missing directory, until its partition changes.
+type fate int
+
+const (
+	getsLog fate = iota
+	awaitsDirectory
+	awaitsRoom
+)
+
+// situation is what decides a fate, beside the state of the partition.
+type situation struct {
+	self int32
+	// allowsUnclean is set if the topic prefers a leader to its records.
+	allowsUnclean bool
+	// lacksDisk is set if a copy would take space on a disk that was not meant for the replica.
+	lacksDisk bool
+}
+
+// situationOf describes a replica in a missing directory. The caller holds Table.applying.
+func (t *Table) situationOf(topic string, missing meta.UUID, foundIn string) situation {
+	return situation{
+		self:          t.config.NodeID,
+		allowsUnclean: t.config.AllowsUnclean != nil && t.config.AllowsUnclean(t.image, topic),
+		lacksDisk:     foundIn == "" && t.newDisks[missing] == nil && t.config.LeftOut != nil && t.config.LeftOut(missing),
+	}
+}
+
+// fate holds back a replica that may be the only one with all records. While the metadata has the
+// replica in the ISR, the metadata may be older than the failure of all other replicas.
+func (s situation) fate(m *meta.Partition) fate {
+	goesOnWithout := m.Leader != meta.NoLeader && m.Leader != s.self && !m.InSync(s.self)
+	hasSource := slices.ContainsFunc(m.ISR, func(id int32) bool { return id != s.self })
+	switch {
+	case !goesOnWithout && !s.allowsUnclean:
+		return awaitsDirectory
+	case s.lacksDisk && hasSource:
+		return awaitsRoom
+	}
+	return getsLog
 }
 
 // tellIfGivenUp reports a replica in a missing directory that is not held back, if it was the only
@@ -74,7 +127,7 @@ func (t *Table) mustHoldBack(img *meta.Image, topic string, m *meta.Partition) b
 func (t *Table) tellIfGivenUp(p *Partition, m *meta.Partition) {
 	isOnly := len(m.Replicas) == 1 || slices.Equal(slices.Concat(m.ISR, m.ELR), []int32{t.config.NodeID})
 	if t.config.GivenUp != nil && isOnly {
-		t.config.GivenUp(*p.missingDir.Load(), storage.Name{Topic: p.topic, Partition: p.index})
+		t.config.GivenUp(*p.missingDir.Load(), storage.Name{Topic: p.topic, Partition: p.index}, p.foundIn)
 	}
 }
 
@@ -84,9 +137,11 @@ func (t *Table) noteMissingDir(p *Partition, o *opening) {
 		return
 	}
 	p.missingDir.Store(new(o.missingDir))
-	p.heldBack.Store(o.heldBack)
+	p.foundIn = o.foundIn
+	p.needsRoom.Store(o.fate == awaitsRoom)
+	p.heldBack.Store(o.fate != getsLog)
 	t.dirsMissing.Store(true)
-	if !o.heldBack {
+	if o.fate == getsLog {
 		t.tellIfGivenUp(p, o.meta)
 	}
 }
@@ -98,25 +153,30 @@ func (t *Table) reviewMissingDir(r *round, p *Partition, m *meta.Partition) {
 	switch {
 	case missing == nil:
 	case p.heldBack.Load():
-		if !t.mustHoldBack(t.image, p.topic, m) {
+		fate := t.situationOf(p.topic, *missing, p.foundIn).fate(m)
+		if fate == getsLog {
 			t.tellIfGivenUp(p, m)
-			t.release(r, p, m)
+			t.release(r, p, m, t.newDisks[*missing])
 		}
+		p.needsRoom.Store(fate == awaitsRoom)
 	case m.InSync(self) && m.Dir(self) != *missing:
 		p.missingDir.Store(nil)
 	}
 }
 
-// release gives a log to a replica that was held back. The caller holds Table.applying.
-func (t *Table) release(r *round, p *Partition, m *meta.Partition) {
+// release gives a log to a replica that was held back. A new log is created in dir, unless dir is
+// nil. The caller holds Table.applying.
+func (t *Table) release(r *round, p *Partition, m *meta.Partition, dir *storage.Dir) {
 	if r.layout == nil {
 		r.layout = t.layout()
 	}
 	o := &opening{
 		place: place{p.id, p.index}, name: storage.Name{Topic: p.topic, Partition: p.index}, config: p.config.Load(),
-		table: t, img: t.image, meta: m,
+		table: t, img: t.image, meta: m, dir: dir,
 	}
-	o.dir = r.layout.choose(o.name, p.id, m)
+	if dir == nil || p.foundIn != "" {
+		o.dir = r.layout.choose(o.name, p.id, m)
+	}
 	p.heldBack.Store(false)
 
 	r.add(p, func() error {
@@ -128,14 +188,55 @@ func (t *Table) release(r *round, p *Partition, m *meta.Partition) {
 
 // AcceptLoss gives up the records in a missing directory. The replicas that wait for the directory
 // get logs in other directories, and AcceptLoss returns their names. They then need an election.
-func (t *Table) AcceptLoss(dir meta.UUID) (released []storage.Name, _ error) {
+func (t *Table) AcceptLoss(dir meta.UUID) ([]storage.Name, error) {
+	return t.releaseEach(func(p *Partition) (*storage.Dir, bool) {
+		return t.newDisks[dir], *p.missingDir.Load() == dir && !p.needsRoom.Load()
+	})
+}
+
+// AdoptFound is AcceptLoss for the replicas in MissingDir.Found alone.
+func (t *Table) AdoptFound(dir meta.UUID) ([]storage.Name, error) {
+	return t.releaseEach(func(p *Partition) (*storage.Dir, bool) { return nil, *p.missingDir.Load() == dir && p.foundIn != "" })
+}
+
+// CopyTo creates the logs of replicas that wait for room, each in the given directory.
+func (t *Table) CopyTo(dirs map[storage.Name]*storage.Dir) error {
+	_, err := t.releaseEach(func(p *Partition) (*storage.Dir, bool) {
+		dir := dirs[storage.Name{Topic: p.topic, Partition: p.index}]
+		return dir, dir != nil && p.needsRoom.Load()
+	})
+	return err
+}
+
+// UseNewDisk adds an empty directory to a running table, in the place of missing directories. The
+// new logs of their replicas are created there, at once for those that wait for room.
+func (t *Table) UseNewDisk(d *storage.Dir, replaced []meta.UUID) error {
+	t.applying.Lock()
+	t.appendDir(d)
+	for _, id := range replaced {
+		t.newDisks[id] = d
+	}
+	t.applying.Unlock()
+
+	t.SpreadFetchers() // Each directory has its own lanes.
+	_, err := t.releaseEach(func(p *Partition) (*storage.Dir, bool) {
+		return d, p.needsRoom.Load() && slices.Contains(replaced, *p.missingDir.Load())
+	})
+	return err
+}
+
+// releaseEach releases the held-back replicas that choose selects, and returns their names.
+func (t *Table) releaseEach(choose func(*Partition) (*storage.Dir, bool)) (released []storage.Name, _ error) {
 	t.applying.Lock()
 	defer t.applying.Unlock()
 
 	r := t.newRound()
 	for _, p := range t.All() {
-		if p.heldBack.Load() && *p.missingDir.Load() == dir {
-			t.release(r, p, partitionByID(t.image, p.id, p.index))
+		if !p.heldBack.Load() {
+			continue
+		}
+		if dir, chosen := choose(p); chosen {
+			t.release(r, p, partitionByID(t.image, p.id, p.index), dir)
 			released = append(released, storage.Name{Topic: p.topic, Partition: p.index})
 		}
 	}
@@ -160,19 +261,32 @@ func (t *Table) MissingDirs() (all []MissingDir) {
 			i = len(all)
 			all = append(all, MissingDir{ID: *id})
 		}
-		if p.heldBack.Load() {
-			all[i].HeldBack = append(all[i].HeldBack, storage.Name{Topic: p.topic, Partition: p.index})
-		} else {
-			all[i].Copying++
-		}
+		all[i].add(p)
 	}
 	return all
 }
 
-// AwaitedDirs returns the missing directories for which replicas are held back.
+func (d *MissingDir) add(p *Partition) {
+	name := storage.Name{Topic: p.topic, Partition: p.index}
+	switch {
+	case !p.heldBack.Load():
+		d.Copying++
+	case p.needsRoom.Load():
+		d.NeedRoom = append(d.NeedRoom, name)
+	case p.foundIn == "":
+		d.HeldBack = append(d.HeldBack, name)
+	default:
+		d.HeldBack, d.Found = append(d.HeldBack, name), append(d.Found, name)
+		if !slices.Contains(d.FoundIn, p.foundIn) {
+			d.FoundIn = append(d.FoundIn, p.foundIn)
+		}
+	}
+}
+
+// AwaitedDirs returns the missing directories that have replicas without a log.
 func (t *Table) AwaitedDirs() (ids []meta.UUID) {
 	for _, d := range t.MissingDirs() {
-		if len(d.HeldBack) > 0 {
+		if len(d.HeldBack)+len(d.NeedRoom) > 0 {
 			ids = append(ids, d.ID)
 		}
 	}

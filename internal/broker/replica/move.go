@@ -129,7 +129,7 @@ func (t *Table) Move(p *Partition, to *storage.Dir) error {
 	case log.Dir() == to, m.get(p) != nil:
 		return nil
 	}
-	for _, d := range t.dirs {
+	for _, d := range t.Dirs() {
 		if d.Err() != nil {
 			// There may be a future log in it already.
 			return &Error{kerr.KafkaStorageError, fmt.Errorf("no log moves while %s is offline: %w", d.Path(), d.Err())}
@@ -160,7 +160,7 @@ func (m *movers) preferred(n storage.Name) *storage.Dir {
 // ResumeMoves continues the moves that the last stop interrupted. It is called once, after
 // the partitions were opened and before anything is compacted.
 func (t *Table) ResumeMoves() {
-	for _, d := range t.dirs {
+	for _, d := range t.Dirs() {
 		for _, n := range d.Futures() {
 			p := t.Named(n.Topic, n.Partition)
 			switch {
@@ -252,7 +252,7 @@ func (m *movers) queueLocked(v *move) {
 		threads = f()
 	}
 	if threads <= 0 {
-		threads = len(m.table.dirs)
+		threads = len(m.table.Dirs())
 	}
 	if m.running < threads && !m.closed {
 		m.running++

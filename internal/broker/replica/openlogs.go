@@ -33,9 +33,10 @@ type opening struct {
 	meta *meta.Partition
 	// adopted is the kept log that becomes the partition's, or nil.
 	adopted *keptLog
-	// missingDir is the replica's directory if this broker lacks it. With heldBack, no log is opened.
+	// missingDir is the replica's directory if this broker lacks it. The next two fields are set with it.
 	missingDir meta.UUID
-	heldBack   bool
+	foundIn    string
+	fate       fate
 
 	// Until ended is set, the result belongs to the queue of dir.
 	ended   atomic.Bool
@@ -75,8 +76,11 @@ func (t *Table) openAll(r *round, d *meta.Delta) map[place]*opening {
 			}
 			jobs[o.place] = o
 			o.missingDir = t.missingDirOf(o)
-			o.heldBack = o.missingDir != meta.UUID{} && t.mustHoldBack(d.New, c.Name, pc.New)
-			if o.heldBack {
+			if o.missingDir != (meta.UUID{}) {
+				o.foundIn = t.findLog(o.name, c.New.ID)
+				o.fate = t.situationOf(c.Name, o.missingDir, o.foundIn).fate(pc.New)
+			}
+			if o.fate != getsLog {
 				continue
 			}
 

@@ -102,7 +102,7 @@ func (t *Table) findOutdatedDirs(img *meta.Image) {
 	if registered == nil || t.previous == nil || registered.Epoch != t.previous.Epoch {
 		return
 	}
-	for _, d := range t.dirs {
+	for _, d := range t.Dirs() {
 		if t.histories[d].returned(registered, img.BrokerCount() > 1) {
 			t.dirReturned.Store(true)
 			continue
@@ -128,7 +128,7 @@ func (t *Table) isOutdated(log *storage.Log, m *meta.Partition) bool {
 	}
 	want := m.Dir(t.config.NodeID)
 	isBack := func(d *storage.Dir) bool { return d.ID() == want && !slices.Contains(t.previous.Dirs, want) }
-	return t.previous != nil && want != log.Dir().ID() && slices.ContainsFunc(t.dirs, isBack)
+	return t.previous != nil && want != log.Dir().ID() && slices.ContainsFunc(t.Dirs(), isBack)
 }
 
 // DirReturned tells whether a directory that the last run lacked is back, and is up to date. The
@@ -146,7 +146,7 @@ func (p *Partition) markOutdated(log *storage.Log) {
 func (t *Table) OutdatedDirs() []*storage.Dir {
 	t.applying.Lock()
 	defer t.applying.Unlock()
-	return slices.DeleteFunc(slices.Clone(t.dirs), func(d *storage.Dir) bool { return !t.outdated[d] })
+	return slices.DeleteFunc(slices.Clone(t.Dirs()), func(d *storage.Dir) bool { return !t.outdated[d] })
 }
 
 // Progress returns a number that changes when records are appended.
@@ -164,8 +164,9 @@ func (t *Table) Progress() int64 {
 // controller must already know the Losses. While a directory is awaited, it returns the generation
 // in self, by which that directory will be judged. Calls must not overlap.
 func (t *Table) RaiseGeneration(self *meta.Broker) (int64, error) {
+	isAwaiting := len(t.AwaitedDirs()) > 0 // This is read first, because a new disk may end the wait during the loop.
 	t.generation = max(t.generation, self.Generation) + 1
-	for _, d := range t.dirs {
+	for _, d := range t.Dirs() {
 		if d.Err() != nil {
 			continue
 		}
@@ -173,7 +174,7 @@ func (t *Table) RaiseGeneration(self *meta.Broker) (int64, error) {
 			return 0, fmt.Errorf("%s: %w", d.Path(), err)
 		}
 	}
-	if len(t.AwaitedDirs()) > 0 {
+	if isAwaiting {
 		return self.Generation, nil
 	}
 	return t.generation, nil

@@ -56,6 +56,10 @@ type Partition struct {
 	// heldBack is set while the replica waits for that directory; see missing_dirs.go.
 	missingDir atomic.Pointer[meta.UUID]
 	heldBack   atomic.Bool
+	// needsRoom is set beside heldBack while the replica only lacks a directory to be copied to.
+	needsRoom atomic.Bool
+	// foundIn is the path of another directory that had a log of such a replica at the start, or "".
+	foundIn string
 	// pointer is nil while nothing is uploaded; see tiered.go.
 	pointer atomic.Pointer[meta.Pointer]
 	// producersUnknownUntil: the last batches of producers may be damaged, see producersKnown.

@@ -28,7 +28,7 @@ func (t *Table) Strays(img *meta.Image, except ...storage.Name) []Leftover {
 	t.caughtUp.Store(true)
 	defer t.kept.takeFormer(true)
 
-	for _, d := range t.dirs {
+	for _, d := range t.Dirs() {
 		for _, n := range d.Logs() {
 			if slices.Contains(except, n) || t.uses(d, n) {
 				continue

@@ -60,11 +60,15 @@ type Config struct {
 	// StandsIn returns a test for directories at the path of a directory that is awaited. They get no
 	// new partitions, which the returning disk would hide. It may be nil.
 	StandsIn func() func(*storage.Dir) bool
+	// LeftOut tells whether the path of a missing directory is configured, and was not opened at
+	// the start. It may be nil.
+	LeftOut func(dir meta.UUID) bool
 	// AllowsUnclean tells whether a topic has unclean.leader.election.enable. It may be nil.
 	AllowsUnclean func(img *meta.Image, topic string) bool
 	// GivenUp is called for a replica in a missing directory that gets a new log although no other
 	// broker is known to have its records, because its topic allows unclean elections. It may be nil.
-	GivenUp func(dir meta.UUID, n storage.Name)
+	// foundIn is the path of the directory whose log the replica uses instead of a new log, or "".
+	GivenUp func(dir meta.UUID, n storage.Name, foundIn string)
 	// OpenedLate is called when a hosted partition has got the log that it lacked. It may be nil.
 	OpenedLate func()
 	// Stray is called for a log on disk that no partition uses, and that stays in its place.
@@ -99,7 +103,7 @@ type Table struct {
 	keyReads KeyReadCounts
 
 	config Config
-	dirs   []*storage.Dir
+	dirs   atomic.Pointer[[]*storage.Dir] // UseNewDisk replaces the list while the broker runs.
 	// found are the logs that directories had at the start. Until caughtUp is set, a
 	// partition that is not among them may have lost its log; see wasMissing.
 	found       map[storage.Name]bool
@@ -129,13 +133,14 @@ type Table struct {
 	kept   keptLogs
 
 	// applying is held by Apply, and taken before mu. It guards the fields below it.
-	applying  sync.Mutex
+	applying  applyLock
 	dropped   map[storage.Name]*Partition // whose logs may not be deleted yet
 	image     *meta.Image                 // the metadata of the last Apply
 	compared  bool                        // previous was looked up
 	previous  *meta.Broker                // the registration of the process before this one; nil: there is none
 	outdated  map[*storage.Dir]bool
-	leftovers []Leftover // until Strays returns them
+	newDisks  map[meta.UUID]*storage.Dir // by the id of the missing directory that each one replaces
+	leftovers []Leftover                 // until Strays returns them
 
 	movers   *movers
 	indexers indexers
@@ -144,6 +149,13 @@ type Table struct {
 	closed  bool           // no more goroutines are started in failing
 	failing sync.WaitGroup // goroutines of inBackground
 }
+
+// applyLock is held while its owner waits for disks. It is a channel, because the time of
+// testing/synctest stands still while a goroutine waits for a mutex.
+type applyLock chan struct{}
+
+func (l applyLock) Lock()   { l <- struct{}{} }
+func (l applyLock) Unlock() { <-l }
 
 // topic holds the partitions hosted here at their index; others are nil. It
 // belongs to the table's mutex.
@@ -167,6 +179,9 @@ func NewTable(c Config) *Table {
 		topics: map[string]*topic{}, ids: map[meta.UUID]*topic{}, byLog: map[*storage.Log]*Partition{},
 		dropped: map[storage.Name]*Partition{}, histories: map[*storage.Dir]dirHistory{}, outdated: map[*storage.Dir]bool{},
 	}
+	t.dirs.Store(new([]*storage.Dir))
+	t.applying = make(applyLock, 1)
+	t.newDisks = map[meta.UUID]*storage.Dir{}
 	t.queues.byDir = map[*storage.Dir]*diskQueue{}
 	t.movers, t.repairs = newMovers(t), newRepairs(t)
 	t.brokers.Store(&map[int32]knownBroker{})
@@ -223,7 +238,7 @@ func (t *Table) inBackground(f func()) {
 // AddDir adds a directory, which the caller goes on to own and closes after
 // the table.
 func (t *Table) AddDir(d *storage.Dir) {
-	t.dirs = append(t.dirs, d)
+	t.appendDir(d)
 	t.histories[d] = historyOf(d)
 	t.generation = max(t.generation, t.histories[d].generation.Number)
 	t.unclean[d] = !d.Clean()
@@ -234,7 +249,9 @@ func (t *Table) AddDir(d *storage.Dir) {
 }
 
 // Dirs are the table's directories.
-func (t *Table) Dirs() []*storage.Dir { return t.dirs }
+func (t *Table) Dirs() []*storage.Dir { return *t.dirs.Load() }
+
+func (t *Table) appendDir(d *storage.Dir) { t.dirs.Store(new(append(slices.Clone(t.Dirs()), d))) }
 
 // Get returns a hosted partition, or nil. topic is borrowed.
 func (t *Table) Get(topic []byte, index int32) *Partition {
@@ -429,7 +446,7 @@ func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (
 	p.role.Store(&role{epoch: -1, refusal: kerr.KafkaStorageError})
 
 	t.noteMissingDir(p, o)
-	if o.heldBack {
+	if o.fate != getsLog {
 		p.offline = true
 		t.insert(p)
 		return p, nil

@@ -13,6 +13,6 @@ func Command(e *command.Env) *cobra.Command {
 	c := &command.Connection{Env: e}
 	cmd := c.AddFlags(command.Parent("cluster", "show a cluster's state, balance its load, run one for development"))
 	cmd.AddCommand(newClusterShow(c), newClusterStatus(c), newClusterBalance(c), server.DevCluster(e), newReplaceController(c))
-	cmd.AddCommand(newRepairMetadata(c), newPrepareUpdate(c), newFinishUpdate(c), newKept(c), newAcceptDirectoryLoss(c))
+	cmd.AddCommand(newRepairMetadata(c), newPrepareUpdate(c), newFinishUpdate(c), newKept(c), newAcceptDirectoryLoss(c), newAdoptLogs(c))
 	return cmd
 }

@@ -31,6 +31,8 @@ type lostReplica struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Outcome   string `json:"outcome"`
+	// Found is set if the replica uses a log that the broker has found in another directory.
+	Found bool `json:"found,omitempty"`
 }
 
 // The values of lostReplica.Outcome.
@@ -38,6 +40,7 @@ const (
 	startsAgain    = "starts again without the directory's records"
 	anotherReplica = "continues on another replica, which may lack records"
 	awaitsReplica  = "has no leader until its offline replicas return"
+	usesFoundLog   = "continues with the log that was found, unless another replica has a better log"
 )
 
 // directoryLoss is one run of the command.
@@ -45,38 +48,64 @@ type directoryLoss struct {
 	client    *kgo.Client
 	broker    int32
 	directory string
+	onlyFound bool
 }
 
 func newAcceptDirectoryLoss(c *command.Connection) *cobra.Command {
-	var dryRun bool
-	cmd := &cobra.Command{
+	return withDirectoryRun(c, allReplicas, &cobra.Command{
 		Use: "accept-directory-loss BROKER DIRECTORY-ID", Short: "give up the records in a missing log directory", Args: cobra.ExactArgs(2),
 		Long: "For partitions that have no leader because a broker has started without one of its log\n" +
 			"directories. If the disk is merely not mounted, mount it and restart the broker instead.\n" +
 			"gregor cluster status prints this command with its arguments.\n\n" +
 			"A partition with other replicas gets one of those as its leader, by an unclean election.\n" +
 			"If one of those replicas is offline, the partition waits for it. A partition without other\n" +
-			"replicas loses all records that were in the directory.",
+			"replicas loses all records that were in the directory. A log that the broker has found in another\n" +
+			"directory is never replaced: the command adopts it, like gregor cluster adopt-logs.",
 		Example: "  gregor cluster accept-directory-loss 3 mC3dY0yQRn2hV1oZk8Xw4A --dry-run",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := strconv.ParseInt(args[0], 10, 32)
-			if err != nil || id < 0 {
-				return command.Usagef("%q is no node id", args[0])
-			}
+	})
+}
 
-			var result []lostReplica
-			err = c.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {
-				loss := directoryLoss{client: cl, broker: int32(id), directory: args[1]}
-				if result, err = loss.plan(ctx); err != nil || dryRun {
-					return err
-				}
-				return loss.accept(ctx, result)
-			})
-			if err != nil {
+func newAdoptLogs(c *command.Connection) *cobra.Command {
+	return withDirectoryRun(c, foundReplicas, &cobra.Command{
+		Use: "adopt-logs BROKER DIRECTORY-ID", Short: "serve partition folders that were moved to another disk", Args: cobra.ExactArgs(2),
+		Long: "For partitions that have no leader because their folders were moved without the other files\n" +
+			"of their log directory. gregor cluster status prints this command with its arguments.\n\n" +
+			"The broker cannot prove that such logs are complete. If they are older copies, or were moved\n" +
+			"after a crash, the newest records are lost. A partition with other replicas gets the replica\n" +
+			"with the best log as its leader. Partitions whose folders were not found keep waiting.",
+		Example: "  gregor cluster adopt-logs 3 mC3dY0yQRn2hV1oZk8Xw4A --dry-run",
+	})
+}
+
+// replicaScope selects among the replicas that wait for a missing directory.
+type replicaScope int
+
+const (
+	allReplicas replicaScope = iota
+	foundReplicas
+)
+
+// withDirectoryRun completes a command that ends the wait for a missing directory.
+func withDirectoryRun(c *command.Connection, scope replicaScope, cmd *cobra.Command) *cobra.Command {
+	var dryRun bool
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		id, err := strconv.ParseInt(args[0], 10, 32)
+		if err != nil || id < 0 {
+			return command.Usagef("%q is no node id", args[0])
+		}
+
+		var result []lostReplica
+		err = c.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {
+			loss := directoryLoss{client: cl, broker: int32(id), directory: args[1], onlyFound: scope == foundReplicas}
+			if result, err = loss.plan(ctx); err != nil || dryRun {
 				return err
 			}
-			return c.PrintResult(result, "%s", directoryLossText(result, dryRun))
-		},
+			return loss.accept(ctx, result)
+		})
+		if err != nil {
+			return err
+		}
+		return c.PrintResult(result, "%s", directoryLossText(result, dryRun))
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the partitions, and change nothing")
 	return cmd
@@ -90,21 +119,26 @@ func directoryLossText(replicas []lostReplica, dryRun bool) string {
 	if dryRun {
 		return strings.Join(append(lines, "nothing was changed"), "\n")
 	}
+	if !slices.ContainsFunc(replicas, func(r lostReplica) bool { return !r.Found }) {
+		return strings.Join(append(lines, "the logs are adopted; if they lack records, reset the offsets of the groups that read them"), "\n")
+	}
 	return strings.Join(append(lines, "the loss is accepted; reset the offsets of the groups that read these partitions"), "\n")
 }
 
 // outcomeOf elects no replica while another one is offline, because that one may have more records.
-func outcomeOf(p kmsg.MetadataResponseTopicPartition, broker int32) string {
+func outcomeOf(p kmsg.MetadataResponseTopicPartition, broker int32, isFound bool) string {
 	switch {
-	case len(p.Replicas) == 1:
-		return startsAgain
 	case slices.ContainsFunc(p.OfflineReplicas, func(r int32) bool { return r != broker }):
 		return awaitsReplica
+	case isFound:
+		return usesFoundLog
+	case len(p.Replicas) == 1:
+		return startsAgain
 	}
 	return anotherReplica
 }
 
-func (l directoryLoss) ask(ctx context.Context, req activity.DirectoryLossRequest) (map[string][]int32, error) {
+func (l directoryLoss) ask(ctx context.Context, req activity.DirectoryLossRequest) (*activity.DirectoryLoss, error) {
 	resp, err := brokercall.DirectoryLoss.Do(ctx, l.client.Broker(int(l.broker)), req)
 	switch {
 	case errors.Is(err, extension.ErrAbsent):
@@ -114,7 +148,7 @@ func (l directoryLoss) ask(ctx context.Context, req activity.DirectoryLossReques
 	case resp.Error != "":
 		return nil, fmt.Errorf("broker %d: %s", l.broker, resp.Error)
 	}
-	return resp.HeldBack, nil
+	return &resp, nil
 }
 
 // states returns the current state of some partitions, without those that are deleted.
@@ -145,21 +179,26 @@ func (l directoryLoss) states(ctx context.Context, of map[string][]int32) (map[s
 
 // plan returns the partitions that wait for the directory, ordered by topic and partition.
 func (l directoryLoss) plan(ctx context.Context) (replicas []lostReplica, _ error) {
-	held, err := l.ask(ctx, activity.DirectoryLossRequest{Directory: l.directory})
+	answer, err := l.ask(ctx, activity.DirectoryLossRequest{Directory: l.directory, OnlyFound: l.onlyFound})
 	if err != nil {
 		return nil, err
 	}
-	if len(held) == 0 {
+	if l.onlyFound && len(answer.Found) == 0 {
+		return nil, fmt.Errorf("broker %d has no logs of the directory %s to adopt; it looks for them when it starts", l.broker, l.directory)
+	}
+	if len(answer.HeldBack) == 0 {
 		return nil, fmt.Errorf("no partition of broker %d waits for the directory %s; see gregor cluster status", l.broker, l.directory)
 	}
-	states, err := l.states(ctx, held)
+	states, err := l.states(ctx, answer.HeldBack)
 	if err != nil {
 		return nil, err
 	}
 
 	for topic, partitions := range states {
 		for _, p := range partitions {
-			replicas = append(replicas, lostReplica{topic, p.Partition, outcomeOf(p, l.broker)})
+			_, isFound := slices.BinarySearch(answer.Found[topic], p.Partition)
+			outcome := outcomeOf(p, l.broker, isFound)
+			replicas = append(replicas, lostReplica{Topic: topic, Partition: p.Partition, Outcome: outcome, Found: isFound})
 		}
 	}
 	slices.SortFunc(replicas, func(a, b lostReplica) int {
@@ -174,8 +213,11 @@ func (l directoryLoss) accept(ctx context.Context, replicas []lostReplica) error
 	if err := l.elect(ctx, replicas, anotherReplica); err != nil {
 		return err
 	}
-	if _, err := l.ask(ctx, activity.DirectoryLossRequest{Directory: l.directory, Accept: true}); err != nil {
+	if _, err := l.ask(ctx, activity.DirectoryLossRequest{Directory: l.directory, Accept: true, OnlyFound: l.onlyFound}); err != nil {
 		return err
+	}
+	if err := l.elect(ctx, replicas, usesFoundLog); err != nil {
+		return fmt.Errorf("the logs are adopted, but some partitions have no leader yet; see gregor cluster status: %w", err)
 	}
 	if err := l.elect(ctx, replicas, startsAgain); err != nil {
 		return fmt.Errorf("the loss is accepted, but some partitions still need kafka-leader-election --election-type unclean: %w", err)
@@ -205,13 +247,28 @@ func (l directoryLoss) elect(ctx context.Context, replicas []lostReplica, outcom
 		if len(leaderless) == 0 {
 			return nil
 		}
-		if err := l.electOnce(ctx, leaderless); err != nil {
-			return err
+		// An election without the found log would truncate that log to the length of another replica.
+		if outcome != usesFoundLog || !lacksCandidate(states) {
+			if err := l.electOnce(ctx, leaderless); err != nil {
+				return err
+			}
 		}
 		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
 			return fmt.Errorf("no leader was elected in topic %s: %w", leaderless.Topics()[0], err)
 		}
 	}
+}
+
+// lacksCandidate tells whether a partition without a leader has an offline replica.
+func lacksCandidate(states map[string][]kmsg.MetadataResponseTopicPartition) bool {
+	for _, partitions := range states {
+		for _, p := range partitions {
+			if p.Leader < 0 && len(p.OfflineReplicas) > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // maxElections keeps a request below the controller's limit of records.

@@ -21,6 +21,13 @@ type MissingDir struct {
 	Path string `json:"path,omitempty"` // It is empty if the broker does not know the path.
 	// HeldBack counts the replicas that wait for the directory, because no other broker leads them.
 	HeldBack int `json:"held_back,omitempty"`
+	// Found counts those of HeldBack of which another directory has a log. FoundIn has the paths of these directories.
+	Found   int      `json:"found,omitempty"`
+	FoundIn []string `json:"found_in,omitempty"`
+	// NeedRoom counts the replicas that are not copied, because no other directory is known to have room.
+	NeedRoom int `json:"need_room,omitempty"`
+	// NeedRoomNames names the first of those replicas that the client may describe.
+	NeedRoomNames []string `json:"need_room_names,omitempty"`
 	// Copying counts the replicas that have a new log, and are not in sync yet.
 	Copying int `json:"copying,omitempty"`
 }
@@ -30,11 +37,16 @@ type DirectoryLossRequest struct {
 	Directory string `json:"directory"`
 	// Accept gives up the records in the directory, so that the partitions get new logs.
 	Accept bool `json:"accept,omitempty"`
+	// OnlyFound limits the request to the partitions in DirectoryLoss.Found. A broker of release 0.7
+	// ignores the field, so a client sets it with Accept only after an answer that had such partitions.
+	OnlyFound bool `json:"only_found,omitempty"`
 }
 
 // DirectoryLoss answers a DirectoryLossRequest.
 type DirectoryLoss struct {
 	// HeldBack has the partitions that waited when the request arrived, by topic.
 	HeldBack map[string][]int32 `json:"held_back,omitempty"`
-	Error    string             `json:"error,omitempty"`
+	// Found has those of HeldBack that continue with a log in another directory instead of a new log.
+	Found map[string][]int32 `json:"found,omitempty"`
+	Error string             `json:"error,omitempty"`
 }

@@ -167,6 +167,12 @@ var Examples = []Example{
 	{diagnose.DirectoryMissing, diagnose.Warning, "copies 3 replicas", func(_ *facts, b *broker) {
 		b.MissingDirs = []activity.MissingDir{{ID: "abc", Copying: 3}}
 	}},
+	{diagnose.DirectoryMissing, diagnose.Problem, "gregor cluster adopt-logs 2 abc", func(_ *facts, b *broker) {
+		b.MissingDirs = []activity.MissingDir{{ID: "abc", HeldBack: 2, Found: 1, FoundIn: []string{"/disk2"}}}
+	}},
+	{diagnose.DirectoryMissing, diagnose.Problem, "2 replicas (orders-1, orders-3)", func(_ *facts, b *broker) {
+		b.MissingDirs = []activity.MissingDir{{ID: "abc", HeldBack: 1, NeedRoom: 2, NeedRoomNames: []string{"orders-1", "orders-3"}}}
+	}},
 	{diagnose.LogUnopened, diagnose.Problem, "no log for 2 partitions", func(_ *facts, b *broker) { b.WithoutLog = 2 }},
 	{diagnose.DiskFull, diagnose.Problem, "df -i", func(_ *facts, b *broker) {
 		b.Disks[0].Free, b.WithoutInodes = 0, []string{b.Disks[0].Path}

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/security/acl"
@@ -21,6 +22,10 @@ type MissingDirs struct {
 	List func() []replica.MissingDir
 	// Accept gives up the records of the replicas that wait for a directory.
 	Accept func(dir meta.UUID) error
+	// Adopt lets those replicas use the logs that other directories have of them.
+	Adopt func(dir meta.UUID) error
+	// CheckAbsent returns an error if one of the logs is on a disk, and the broker has not read it.
+	CheckAbsent func([]storage.Name) error
 }
 
 // addDirectoryLoss answers a request about a missing directory, if there is one.
@@ -39,10 +44,14 @@ func (l *LogDirs) addDirectoryLoss(c *api.Call, asked, answer *kmsg.Tags) error 
 
 // directoryLoss needs Alter on the cluster also for the list, which has the names of all topics.
 func (l *LogDirs) directoryLoss(c *api.Call, req activity.DirectoryLossRequest) (loss activity.DirectoryLoss, _ error) {
+	request, act := "AcceptDirectoryLoss", l.Missing.Accept
+	if req.OnlyFound {
+		request, act = "AdoptLogs", l.Missing.Adopt
+	}
 	record := func(outcome audit.Outcome, detail string) {
 		if l.Tier.Audit != nil {
 			l.Tier.Audit.Record(c.AuditClient(), audit.Action{
-				Request: "AcceptDirectoryLoss", Operation: acl.Alter.String(), ResourceType: acl.Cluster.String(),
+				Request: request, Operation: acl.Alter.String(), ResourceType: acl.Cluster.String(),
 				Resource: acl.ClusterName, Detail: detail, Outcome: outcome,
 			})
 		}
@@ -60,20 +69,32 @@ func (l *LogDirs) directoryLoss(c *api.Call, req activity.DirectoryLossRequest) 
 		if d.ID != id {
 			continue
 		}
-		loss.HeldBack = map[string][]int32{}
-		for _, n := range d.HeldBack {
-			loss.HeldBack[n.Topic] = append(loss.HeldBack[n.Topic], n.Partition)
+		concerned := d.HeldBack
+		if req.OnlyFound {
+			concerned = d.Found
 		}
+		if err := l.Missing.CheckAbsent(concerned); err != nil {
+			return loss, err
+		}
+		loss.HeldBack, loss.Found = partitionsByTopic(concerned), partitionsByTopic(d.Found)
 	}
 	if !req.Accept || len(loss.HeldBack) == 0 {
 		return loss, nil
 	}
 
 	detail := "directory " + meta.FormatUUID(id)
-	if err := l.Missing.Accept(id); err != nil {
+	if err := act(id); err != nil {
 		record(audit.Failed, detail+": "+err.Error())
 		return loss, err
 	}
 	record(audit.Succeeded, detail)
 	return loss, nil
+}
+
+func partitionsByTopic(names []storage.Name) map[string][]int32 {
+	partitions := map[string][]int32{}
+	for _, n := range names {
+		partitions[n.Topic] = append(partitions[n.Topic], n.Partition)
+	}
+	return partitions
 }

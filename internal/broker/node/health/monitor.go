@@ -112,6 +112,7 @@ type Monitor struct {
 	behind, connected time.Duration
 
 	mu                 sync.Mutex // a leaf; guards the rest
+	added              []Dir      // the directories that the next tick begins to watch
 	links              map[int32]*link
 	peers              *plan.PeerVitals
 	peersAt, repliedAt time.Time
@@ -126,26 +127,43 @@ func New(cfg Config) *Monitor {
 
 // Start begins to watch.
 func (m *Monitor) Start(dirs []Dir) {
-	for _, d := range dirs {
-		_, _ = d.Usage() // Reports get this value if the disk stalls before its first probe.
-	}
+	m.Add(dirs...)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
-	m.dirs = dirs
 	m.startedAt = time.Now()
 	if m.cfg.Names != nil {
 		m.addresses = m.cfg.Names.OwnAddresses()
 	}
+	m.watchAdded()
+	m.running.Go(func() { m.run(ctx) })
+	m.running.Go(func() { m.resignWhileSlow(ctx) })
+}
+
+// Add has further directories watched. Unlike the other methods, it waits for their disks.
+func (m *Monitor) Add(dirs ...Dir) {
 	for _, d := range dirs {
+		_, _ = d.Usage() // Reports get this value if the disk stalls before its first probe.
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.added = append(m.added, dirs...)
+}
+
+func (m *Monitor) watchAdded() {
+	m.mu.Lock()
+	added := m.added
+	m.added = nil
+	m.mu.Unlock()
+
+	for _, d := range added {
 		places := []*watched{m.watch(d.Dir)}
 		if journal := d.JournalDisk(); journal != nil {
 			places = append(places, m.watch(journal))
 		}
-		m.places = append(m.places, places)
+		m.dirs, m.places = append(m.dirs, d), append(m.places, places)
 	}
-	m.running.Go(func() { m.run(ctx) })
-	m.running.Go(func() { m.resignWhileSlow(ctx) })
 }
 
 // Close ends the goroutines.
@@ -206,6 +224,7 @@ func (m *Monitor) resignWhileSlow(ctx context.Context) {
 }
 
 func (m *Monitor) check(ctx context.Context, late time.Duration) *State {
+	m.watchAdded()
 	m.behind = lasted(m.behind, m.cfg.Behind())
 	shared, ofPeers := m.readReplies()
 	m.processor.observe(late)

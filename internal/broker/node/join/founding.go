@@ -6,11 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"gregor/internal/broker/node/founding"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/quorum/voting"
+	"gregor/internal/broker/storage"
 	"gregor/internal/config"
 )
 
@@ -102,6 +104,14 @@ func (e *Entry) SaveFounding() error {
 	e.savingFounding.Lock()
 	defer e.savingFounding.Unlock()
 	return e.writeFounding(e.Founding.Record())
+}
+
+// AddDir stores Founding in a directory that the node has opened after its start, now and at each change.
+func (e *Entry) AddDir(d *storage.Dir) error {
+	e.savingFounding.Lock()
+	defer e.savingFounding.Unlock()
+	e.dirs = append(slices.Clone(e.dirs), d)
+	return founding.Write(e.cfg.FS, d.Path(), e.Founding.Record())
 }
 
 func (e *Entry) writeFounding(r founding.Record) error {

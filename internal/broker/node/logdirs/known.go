@@ -81,7 +81,7 @@ func (s *Set) indexOf(id string) int {
 }
 
 func (s *Set) has(id string) bool {
-	return slices.ContainsFunc(s.all, func(d *storage.Dir) bool { return meta.FormatUUID(d.ID()) == id })
+	return slices.ContainsFunc(s.All(), func(d *storage.Dir) bool { return meta.FormatUUID(d.ID()) == id })
 }
 
 // Remember lets the directories and the journals know each other. lacking has the ids of missing
@@ -108,7 +108,7 @@ func (s *Set) writeKnown(list []knownDir) error {
 	}
 
 	var errs []error
-	for _, d := range s.all {
+	for _, d := range s.All() {
 		path := filepath.Join(d.Path(), KnownFile)
 		if stored, err := vfs.ReadFile(s.cfg.FS, path); d.Err() != nil || (err == nil && slices.Equal(stored, content)) {
 			continue
@@ -122,7 +122,7 @@ func (s *Set) writeKnown(list []knownDir) error {
 func (s *Set) updateKnown(lacking []meta.UUID) (list []knownDir) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, d := range s.all {
+	for _, d := range s.All() {
 		list = append(list, knownDir{ID: meta.FormatUUID(d.ID()), Path: absolute(d.Path())})
 	}
 
@@ -138,7 +138,7 @@ func (s *Set) updateKnown(lacking []meta.UUID) (list []knownDir) {
 	}
 
 	for _, d := range s.known {
-		if !s.has(d.ID) && len(list) < len(s.all)+maxFormer {
+		if !s.has(d.ID) && len(list) < len(s.All())+maxFormer {
 			d.Former = d.Former || !slices.Contains(s.skipped, d.Path) // The next start names a skipped path again.
 			list = append(list, d)
 		}
@@ -199,27 +199,8 @@ func (s *Set) StandsIn(d *storage.Dir, missing []meta.UUID) bool {
 	})
 }
 
-// mayDoWithout tells whether the node can start although it cannot format a path. A mount point
-// often belongs to root, so that an unmounted volume shows as an error.
-func (s *Set) mayDoWithout(path string, err error) bool {
-	_, isOfFiles := errors.AsType[*fs.PathError](err)
-	return isOfFiles && len(s.dispensableAt(path)) > 0
-}
-
-// isAwaited tells whether an empty path stays unformatted, because partitions will wait for the disk
-// that belongs there. That disk would hide whatever the node wrote to the path.
-func (s *Set) isAwaited(path string) bool {
-	return s.cfg.HoldsOnlyCopy != nil && slices.ContainsFunc(s.dispensableAt(path), s.cfg.HoldsOnlyCopy)
-}
-
-// dispensableAt returns the ids of the directories that an unformatted path had before. It returns
-// none if the node needs the path, for the metadata log or as its only log directory.
-func (s *Set) dispensableAt(path string) (ids []meta.UUID) {
-	paths, hosting := s.paths()
-	if path == s.cfg.Settings.Broker().MetadataLogDir || s.isFormatted(path) || !slices.ContainsFunc(paths[:hosting], s.isFormatted) {
-		return nil
-	}
-
+// formerAt returns the ids of the directories that a path had before.
+func (s *Set) formerAt(path string) (ids []meta.UUID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range s.known {

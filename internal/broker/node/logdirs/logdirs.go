@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -32,6 +33,8 @@ type Config struct {
 	// HoldsOnlyCopy tells whether a missing directory has the only complete replica of a partition.
 	// It is called before the metadata log is open, and may be nil.
 	HoldsOnlyCopy func(id meta.UUID) bool
+	// HasAnyTopic tells whether the cluster has a topic with one of the ids. It is set with HoldsOnlyCopy.
+	HasAnyTopic func(ids []meta.UUID) bool
 
 	// FSOf returns the file system through which a directory is opened. If it is nil, that is FS.
 	FSOf func(path string) vfs.FS
@@ -56,11 +59,11 @@ type CheckpointTuning struct {
 // metadata log, which may be one of them.
 //
 // Concurrency: Open is called once, before all other methods but Paths and ClusterID.
-// After it nothing changes but the directories themselves, and the fields that mu guards.
+// After it nothing changes but the directories themselves, the fields that mu guards, and the
+// lists, which OpenNewDisk replaces.
 type Set struct {
 	cfg      Config
-	all      []*storage.Dir
-	hosting  int // how many of all host partitions; they come first
+	lists    atomic.Pointer[dirLists]
 	metadata *storage.Dir
 	skipped  []string // the absolute paths that Open has left out
 	tails    *storage.TailPool
@@ -70,11 +73,43 @@ type Set struct {
 	known       []knownDir
 	unformatted []string   // the absolute paths that had no directory at this start
 	emptied     []knownDir // the directories that were at those paths before
+	isClosed    bool       // Close or Abandon was called, so no directory is added
+}
+
+// dirLists has the open directories. It is never changed.
+type dirLists struct {
+	all     []*storage.Dir
+	hosting int // how many of all host partitions; they come first
+}
+
+// add adds an open directory, unless the Set is closed.
+func (s *Set) add(d *storage.Dir, hosts bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isClosed {
+		return fs.ErrClosed
+	}
+
+	next := *s.lists.Load()
+	next.all = slices.Insert(slices.Clone(next.all), next.hosting, d)
+	if hosts {
+		next.hosting++
+	}
+	s.lists.Store(&next)
+	return nil
+}
+
+func (s *Set) markClosed() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isClosed = true
 }
 
 // New makes a Set that has opened nothing yet.
 func New(cfg Config) *Set {
-	return &Set{cfg: cfg, tails: storage.NewTailPool(cfg.Settings.Broker().TailBytes, storage.TailPieceBytes)}
+	s := &Set{cfg: cfg, tails: storage.NewTailPool(cfg.Settings.Broker().TailBytes, storage.TailPieceBytes)}
+	s.lists.Store(&dirLists{})
+	return s
 }
 
 // Tails is the memory in which the busy logs of all directories keep their ends.
@@ -121,26 +156,24 @@ func (s *Set) ClusterID() (string, error) {
 
 // Open locks the directories, formats empty ones and checks the others. host is called
 // with each that hosts partitions. A missing log directory is left out if it must not or cannot
-// be formatted.
+// be formatted (unformatted.go).
 func (s *Set) Open(cluster string, events storage.Events, host func(*storage.Dir)) error {
 	paths, hosting := s.paths()
 	s.readKnown()
 	for i, p := range paths {
-		if s.isAwaited(p) {
-			s.skipped = append(s.skipped, absolute(p))
-			continue
-		}
-		d, err := s.open(p, cluster, events)
-		if s.mayDoWithout(p, err) {
-			s.skipped = append(s.skipped, absolute(p))
-			continue
-		}
+		d, err := s.openUnlessLeftOut(p, cluster, events)
 		if err != nil {
 			return err
 		}
-		s.all = append(s.all, d)
+		if d == nil {
+			s.skipped = append(s.skipped, absolute(p))
+			continue
+		}
+		if err := s.add(d, i < hosting); err != nil {
+			d.Abandon()
+			return err
+		}
 		if i < hosting {
-			s.hosting++
 			host(d)
 		}
 		if p == s.cfg.Settings.Broker().MetadataLogDir {
@@ -149,7 +182,7 @@ func (s *Set) Open(cluster string, events storage.Events, host func(*storage.Dir
 	}
 	s.cfg.Settings.Subscribe(func(old, now *config.Broker) {
 		if old.ScrubBytesPerSecond != now.ScrubBytesPerSecond {
-			for _, d := range s.all {
+			for _, d := range s.All() {
 				d.SetScrubRate(now.ScrubBytesPerSecond)
 			}
 		}
@@ -249,10 +282,13 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 }
 
 // All are all directories.
-func (s *Set) All() []*storage.Dir { return s.all }
+func (s *Set) All() []*storage.Dir { return s.lists.Load().all }
 
 // Hosting are the directories that host partitions.
-func (s *Set) Hosting() []*storage.Dir { return s.all[:s.hosting] }
+func (s *Set) Hosting() []*storage.Dir {
+	lists := s.lists.Load()
+	return lists.all[:lists.hosting]
+}
 
 // Metadata is the directory of the metadata log.
 func (s *Set) Metadata() *storage.Dir { return s.metadata }
@@ -261,7 +297,7 @@ func (s *Set) Metadata() *storage.Dir { return s.metadata }
 // failed for a reason: it is that of the metadata log, or no other is online.
 func (s *Set) CheckFailed(path string, reason error) error {
 	if path != s.cfg.Settings.Broker().MetadataLogDir &&
-		slices.ContainsFunc(s.all, func(d *storage.Dir) bool { return d.Path() != path && d.Err() == nil }) {
+		slices.ContainsFunc(s.All(), func(d *storage.Dir) bool { return d.Path() != path && d.Err() == nil }) {
 		return nil
 	}
 	return fmt.Errorf("log directory %s failed, and the node cannot go on without it: %w", path, reason)
@@ -300,7 +336,7 @@ func (s *Set) IsCordoned(d *storage.Dir) bool {
 
 // SetBrokerEpoch writes the epoch of a registration to all directories.
 func (s *Set) SetBrokerEpoch(epoch int64) {
-	for _, d := range s.all {
+	for _, d := range s.All() {
 		d.SetBrokerEpoch(epoch)
 	}
 }
@@ -321,9 +357,10 @@ func (s *Set) CleanShutdownEpoch() int64 {
 
 // Close closes all directories, so that the next start finds a clean shutdown.
 func (s *Set) Close() error {
-	errs := make([]error, len(s.all))
+	s.markClosed()
+	errs := make([]error, len(s.All()))
 	var closing sync.WaitGroup // each directory may have a disk of its own
-	for i, d := range s.all {
+	for i, d := range s.All() {
 		closing.Go(func() {
 			if err := d.Close(); err != nil {
 				errs[i] = fmt.Errorf("close %s: %w", d.Path(), err)
@@ -336,7 +373,8 @@ func (s *Set) Close() error {
 
 // Abandon ends all writing to the directories, as when the process is killed.
 func (s *Set) Abandon() {
-	for _, d := range s.all {
+	s.markClosed()
+	for _, d := range s.All() {
 		d.Abandon()
 	}
 }
