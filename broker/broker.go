@@ -26,34 +26,41 @@ import (
 	"gregor/internal/config"
 )
 
-// Config is the configuration of a Broker. Without a File it is one node for this machine, as
-// `gregor server` without arguments.
+// Config holds the settings of a [Broker], for [New]. Without a File, the defaults describe a
+// single node for this machine, like `gregor server` without arguments.
 type Config struct {
-	// File is a server.properties, "" for none.
+	// File is the path of a server.properties file. If File is empty, no file is read.
 	File string
-	// Environ has NAME=value pairs, as os.Environ returns them; only GREGOR_* are used. nil is
-	// none.
+	// Environ holds environment variables as NAME=value pairs, in the format of os.Environ. Only
+	// GREGOR_* variables are used. If Environ is nil, no variables set properties.
 	Environ []string
-	// Overrides has key=value pairs that override file and environment.
+	// Overrides holds broker properties as key=value pairs, which take precedence over
+	// [Config.File] and [Config.Environ].
 	Overrides []string
-	// Log gets the broker's log records of every level; gregor.log.level selects them. nil discards
-	// them. It is called on the goroutines that serve clients, so it must not wait for a pipe or a network.
+	// Log receives the broker's log records at the levels that gregor.log.level selects. If Log is
+	// nil, the records are discarded. The handler is called on the goroutines that serve clients,
+	// so the handler must not wait for a pipe or a network.
 	Log slog.Handler
-	// StopTimeout bounds how long Run waits at the end for requests in flight;
-	// 0 means 30 s.
+	// StopTimeout limits how long [Broker.Stop] and the end of [Broker.Run] wait for requests in
+	// flight. The default is 30 seconds.
 	StopTimeout time.Duration
-	// Rules replace built-in rules of security and quotas.
+	// Rules replace the built-in rules for principals, authorization, policies and quotas with your
+	// own code.
 	Rules Rules
-	// Services run beside the broker. Package broker/registry has the schema registry, and package broker/services
-	// has all that `gregor server` has. nil is none.
+	// Services are the services that run beside the broker. By default there are none. Package
+	// broker/registry provides the schema registry, and package broker/services provides all
+	// services of `gregor server`.
 	Services Services
 }
 
-// Services are the parts of `gregor server` that a program links only if it asks for them. Its methods are for the broker,
-// and may change with any release.
+// Services is a set of optional parts of `gregor server`, such as the schema registry, for
+// [Config.Services]. Get a set from package broker/registry or broker/services. A program links
+// only the services that it imports. The methods of Services are for the broker's own use, and may
+// change with any release.
 type Services = attached.Services
 
-// Broker is one node.
+// Broker is one Gregor node that runs inside this process. Create a broker with [New], and then
+// call either [Broker.Run], or [Broker.Start] and [Broker.Stop].
 type Broker struct {
 	node runner
 	stop time.Duration
@@ -83,8 +90,8 @@ type runner interface {
 	Services() *node.Services
 }
 
-// New reads the configuration; its error names all problems. It does not touch any file before
-// Start.
+// New reads and validates the configuration, and returns a broker that is not started yet. An error
+// names all problems of the configuration. No file is created or changed before [Broker.Start].
 func New(c Config) (*Broker, error) {
 	linked := attached.OrNone(c.Services)
 	c.Overrides = slices.Concat(linked.Overrides(), c.Overrides, node.RuleOverrides(c.Rules))
@@ -103,7 +110,8 @@ func New(c Config) (*Broker, error) {
 	}, nil
 }
 
-// Run is Start, and Stop when ctx ends or the broker has failed.
+// Run starts the broker, serves clients until ctx ends or the broker fails, and then stops the
+// broker. The result is nil after a clean stop.
 func (b *Broker) Run(ctx context.Context) error {
 	if err := b.Start(ctx); err != nil {
 		return err
@@ -115,7 +123,8 @@ func (b *Broker) Run(ctx context.Context) error {
 	return errors.Join(b.Err(), b.Stop())
 }
 
-// Start starts the broker; when it returns nil, clients are served. ctx limits only the start.
+// Start starts the broker and its services, and returns nil once clients are being served. ctx
+// limits only the start: the broker runs until [Broker.Stop] is called.
 func (b *Broker) Start(ctx context.Context) error {
 	if err := b.node.Start(ctx); err != nil {
 		_ = b.services.Stop(ctx) // None has started, so this only releases what Attach has made.
@@ -143,7 +152,8 @@ func (b *Broker) watch() {
 	close(b.failed)
 }
 
-// Stop stops a started broker cleanly.
+// Stop shuts a started broker and its services down cleanly. [Config.StopTimeout] limits the wait
+// for the broker's requests in flight.
 func (b *Broker) Stop() error {
 	b.stopOnce.Do(func() { close(b.stopping) })
 	if err := b.services.Stop(context.Background()); err != nil {
@@ -158,8 +168,8 @@ func (b *Broker) stopNode() error {
 	return b.node.Close(ctx)
 }
 
-// Failed is closed when the broker or one of its services cannot continue; Err then returns the reason. Stop must
-// still be called.
+// Failed returns a channel that is closed when the broker or one of its services cannot continue.
+// [Broker.Err] then returns the reason, and you must still call [Broker.Stop].
 func (b *Broker) Failed() <-chan struct{} {
 	if b.hasServices() {
 		return b.failed
@@ -167,7 +177,8 @@ func (b *Broker) Failed() <-chan struct{} {
 	return b.node.Failed()
 }
 
-// Err returns why Failed was closed, nil before that.
+// Err returns the reason why the broker or one of its services cannot continue, or nil if nothing
+// has failed. Use [Broker.Failed] to wait for a failure.
 func (b *Broker) Err() error {
 	select {
 	case <-b.failed:
@@ -177,22 +188,25 @@ func (b *Broker) Err() error {
 	}
 }
 
-// URL returns the first address of a service of a started broker, such as "registry", or "" if that does not run.
+// URL returns the first URL of the named service, such as "registry", on a started broker. The
+// result is empty if the service is not running.
 func (b *Broker) URL(service string) string { return attached.URL(b.services, service) }
 
 // StartedServices returns the services that run beside a started broker, in the order of their start.
 func (b *Broker) StartedServices() []StartedService { return b.services.Started() }
 
-// StartedService has the Name and the URLs of a service.
+// StartedService describes a running service by the fields Name and URLs. [Broker.StartedServices]
+// lists these services.
 type StartedService = attached.Service
 
-// Addr is the address of the first listener, as host:port.
+// Addr returns the address of a started broker's first listener, as host:port.
 func (b *Broker) Addr() string { return b.node.Addr("") }
 
-// Listening returns all bound addresses, as NAME://host:port.
+// Listening returns the addresses to which the broker's listeners are bound, as NAME://host:port.
 func (b *Broker) Listening() []string { return b.node.Listening() }
 
-// Advertised returns the addresses that clients get, as NAME://host:port.
+// Advertised returns the addresses to which the broker tells clients to connect, as
+// NAME://host:port.
 func (b *Broker) Advertised() []string {
 	var out []string
 	for _, e := range b.node.Advertised() {
@@ -201,12 +215,13 @@ func (b *Broker) Advertised() []string {
 	return out
 }
 
-// HTTPAddr is the address of metrics and health checks, "" if they are off.
+// HTTPAddr returns the address that serves metrics and health checks. The result is empty if that
+// listener is turned off.
 func (b *Broker) HTTPAddr() string { return b.node.HTTPAddr() }
 
-// Dirs returns the log directories.
+// Dirs returns the log directories, in which the broker stores its data.
 func (b *Broker) Dirs() []string { return b.node.Dirs() }
 
-// Services is how Connect, the schema registry, the gateway and the console of `gregor server` use a
-// started broker. Its methods may change with any release.
+// Services returns the internal interface through which Connect, the schema registry, the gateway
+// and the console use a started broker. The methods of the result may change with any release.
 func (b *Broker) Services() *node.Services { return b.node.Services() }

@@ -15,9 +15,10 @@ import (
 
 const dialTimeout = 10 * time.Second // for each address of a host
 
-// DialContext dials as net.Dialer does, but refuses link-local addresses, where clouds serve credentials,
-// unless they are listed. It resolves a name once and dials the addresses it checked.
-// A Unix socket is checked as a path.
+// DialContext connects to an address like net.Dialer, but refuses link-local addresses that
+// [Access.LinkLocal] does not list, because clouds serve credentials there. A host name is resolved
+// once, and only the checked addresses are dialed. A Unix socket is checked with
+// [Access.CheckPath].
 func (a Access) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	dial := a.Dial
 	if dial == nil {

@@ -12,14 +12,17 @@ import (
 	"strings"
 )
 
-// CheckPath returns an error unless connectors may use path, which need not exist. Symbolic links are followed.
-// Check each file before opening it, not just the pattern that found it.
+// CheckPath returns an error unless connectors may use path, which need not exist. Symbolic links
+// are followed. Check each file before you open it, and not only the pattern that found the file.
 //
-// It allows the user's credentials, because the path may be that of a login. For a connector's input and output, call
-// [Access.CheckRead] and [Access.CheckWrite] instead.
+// CheckPath allows the credential files of the worker's user, because a connector may need such a
+// file to log in. For a connector's input and output, call [Access.CheckRead] and
+// [Access.CheckWrite] instead.
 func (a Access) CheckPath(path string) error { return a.checkPath(path, connecting) }
 
-// CheckRead is [Access.CheckPath] for a path whose content becomes records. It also refuses the user's credentials.
+// CheckRead returns an error unless connectors may turn the content of path into records. In
+// addition to the rules of [Access.CheckPath], CheckRead refuses the credential files of the
+// worker's user.
 func (a Access) CheckRead(path string) error { return a.checkPath(path, reading) }
 
 // pathUse is what a connector does with a path.

@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// CheckWrite is [Access.CheckPath] for a path that a connector creates, changes or removes.
+// CheckWrite returns an error unless connectors may create, change or remove path. In addition to
+// the rules of [Access.CheckPath], CheckWrite applies [Access.ReadOnly] and [Access.CheckData].
 func (a Access) CheckWrite(path string) error {
 	if err := a.checkPath(path, writing); err != nil || len(a.ReadOnly) == 0 {
 		return err
@@ -25,8 +26,10 @@ func (a Access) CheckWrite(path string) error {
 	return nil
 }
 
-// CheckCredential is [Access.CheckPath] for a key store, trust store or keytab, whose content the connector uses for
-// TLS or a login and never passes on. Unless it is confined, it may share those of the server.
+// CheckCredential returns an error unless connectors may use path as a key store, trust store or
+// keytab. The connector must use the content only for TLS or a login, and never pass the content
+// on. Unlike [Access.CheckPath], CheckCredential allows the server's own [Access.Credentials] to a
+// connector that is not confined.
 func (a Access) CheckCredential(path string) error {
 	if !a.Confined {
 		a.Credentials = nil
@@ -34,8 +37,9 @@ func (a Access) CheckCredential(path string) error {
 	return a.CheckPath(path)
 }
 
-// CheckSecret is [Access.CheckPath] for reading one key from a file of properties. Unless the connector is confined, it
-// may read those keys of the server's files that the server does not use. The empty key stands for the whole file.
+// CheckSecret returns an error unless connectors may read the given key from the properties file at
+// path. An empty key stands for the whole file. A connector that is not confined may read from the
+// files in [Access.Secrets], except for the keys that the server itself uses.
 func (a Access) CheckSecret(path, key string) error {
 	if a.Confined {
 		return a.CheckPath(path)
@@ -59,8 +63,9 @@ func (a Access) CheckSecret(path, key string) error {
 	return nil
 }
 
-// CheckInherited returns an error unless connectors may use something of the worker's process that their settings do
-// not name, such as credentials in its environment or its standard output. what names it for the error.
+// CheckInherited returns an error if the connector is confined. Call CheckInherited before you use
+// a resource of the worker's process that the connector's settings do not name, such as standard
+// output or credentials in the environment. The argument what names the resource in the error.
 func (a Access) CheckInherited(what string) error {
 	if !a.Confined {
 		return nil

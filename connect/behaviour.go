@@ -15,23 +15,28 @@ import (
 // on to the connector's tasks, converters, transforms and predicates.
 const BehaviourProperty = "gregor.behaviour"
 
-// Behaviour is a version of the defaults. Its number is the N of the release 0.N that introduced
-// these defaults, so a newer default applies if c.Behaviour() >= the version of that default.
+// Behaviour is a version of the connectors' defaults. The value N stands for the defaults that
+// release 0.N introduced. A newer default applies to a connector if [Config.Behaviour] is at least
+// the version of that default.
 type Behaviour int
 
 // The versions of behaviour.
 const (
-	// Unversioned connectors were stored before 0.4, or come from a file that names no version.
+	// Unversioned is the [Behaviour] of a connector that was stored before release 0.4, or that
+	// comes from a file which names no version.
 	Unversioned Behaviour = 0
+	// Behaviour02 selects the defaults that release 0.2 introduced.
 	Behaviour02 Behaviour = 2
+	// Behaviour03 selects the defaults that release 0.3 introduced.
 	Behaviour03 Behaviour = 3
+	// Behaviour04 selects the defaults that release 0.4 introduced.
 	Behaviour04 Behaviour = 4
 )
 
 // behaviours has all versions in ascending order. A release that changes no default adds none.
 var behaviours = []Behaviour{Behaviour02, Behaviour03, Behaviour04}
 
-// LatestBehaviour returns the version that new connectors get.
+// LatestBehaviour returns the newest version of the defaults, which new connectors get.
 func LatestBehaviour() Behaviour { return behaviours[len(behaviours)-1] }
 
 // String returns the value of [BehaviourProperty], which is empty for Unversioned.
@@ -59,7 +64,8 @@ func (c Config) Behaviour() Behaviour {
 	return Unversioned
 }
 
-// WithBehaviour returns a copy with that version, or without any if b is Unversioned.
+// WithBehaviour returns a copy of the configuration with [BehaviourProperty] set to b. If b is
+// [Unversioned], the copy lacks that property.
 func (c Config) WithBehaviour(b Behaviour) Config {
 	changed := c.With(BehaviourProperty, b.String())
 	if b == Unversioned {

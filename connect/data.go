@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// Data is a key, a value or the value of a header. Value is nil or has the Go
-// type of its schema:
+// Data is a record's key, a record's value or a header's value, together with its schema. Value is
+// nil, or has the Go type that belongs to the schema's kind or logical type:
 //
 //	KindInt8 … KindInt64      int8, int16, int32, int64 (never int)
 //	KindFloat32, KindFloat64  float32, float64
@@ -21,28 +21,47 @@ import (
 //	TimeName                  time.Time, on 1 January 1970 UTC
 //	TimestampName             time.Time, of which milliseconds are kept
 //
-// Values are shared between records: copy a map or a slice to change it.
+// Values are shared between records, so copy a map or a slice before you change it.
 type Data struct {
-	Schema *Schema // nil for data without a schema, such as plain JSON
-	Value  any
+	// Schema describes the value. Schema is nil for data without a schema, such as plain JSON.
+	Schema *Schema
+	// Value is nil for null, and otherwise has one of the Go types that [Data] lists.
+	Value any
 }
 
-// Kind is the type of a schema.
+// Kind is the basic type of a [Schema], such as [KindString] or [KindStruct]. The kinds match
+// Kafka's Schema.Type.
 type Kind uint8
 
 // The kinds are those of Kafka's Schema.Type.
 const (
+	// KindInt8 is the kind of a schema whose values have the Go type int8.
 	KindInt8 Kind = iota + 1
+	// KindInt16 is the kind of a schema whose values have the Go type int16.
 	KindInt16
+	// KindInt32 is the kind of a schema whose values have the Go type int32. Dates and times of day
+	// are also stored as this kind.
 	KindInt32
+	// KindInt64 is the kind of a schema whose values have the Go type int64. Timestamps are also
+	// stored as this kind.
 	KindInt64
+	// KindFloat32 is the kind of a schema whose values have the Go type float32.
 	KindFloat32
+	// KindFloat64 is the kind of a schema whose values have the Go type float64.
 	KindFloat64
+	// KindBool is the kind of a schema whose values have the Go type bool.
 	KindBool
+	// KindString is the kind of a schema whose values have the Go type string.
 	KindString
+	// KindBytes is the kind of a schema whose values have the Go type []byte. Decimals are also
+	// stored as this kind.
 	KindBytes
+	// KindArray is the kind of a schema whose values have the Go type []any.
 	KindArray
+	// KindMap is the kind of a schema whose values have the Go type map[string]any, or [Map] if the
+	// keys are not strings.
 	KindMap
+	// KindStruct is the kind of a schema whose values have the Go type [Struct].
 	KindStruct
 )
 
@@ -58,29 +77,42 @@ func (k Kind) String() string {
 	return kindNames[k]
 }
 
-// Schema describes a value. It must not change once a record uses it. Make a
-// schema once and use it for many records: converters and transforms cache
-// their work by its address.
+// Schema describes the type of a value. A schema must not change once a record uses it. Create a
+// schema once for many records, because converters and transforms cache their work by the schema's
+// address.
 type Schema struct {
-	Kind     Kind
+	// Kind is the basic type of the values.
+	Kind Kind
+	// Optional allows a value to be nil.
 	Optional bool
-	Name     string // any name, or that of a logical type such as DateName
-	Version  int32  // 0 for none
-	Doc      string
-	Params   map[string]string
-	Default  any     // stands in for nil
-	Fields   []Field // of a struct
-	Key      *Schema // the keys of a map
-	Elem     *Schema // the elements of an array, the values of a map
+	// Name is the schema's optional name. Some names, such as [DateName], select a logical type.
+	Name string
+	// Version is the schema's version, or 0 if the schema has no version.
+	Version int32
+	// Doc describes the schema for people.
+	Doc string
+	// Params holds further attributes of the schema, such as the [ScaleParam] of a decimal.
+	Params map[string]string
+	// Default is the value that stands in for nil. A nil Default means that there is no default.
+	Default any
+	// Fields lists the fields of a [KindStruct] schema, in order.
+	Fields []Field
+	// Key is the schema of a map's keys.
+	Key *Schema
+	// Elem is the schema of an array's elements or of a map's values.
+	Elem *Schema
 }
 
 // Field is a field of a struct schema.
 type Field struct {
-	Name   string
+	// Name is the name of the field within its struct.
+	Name string
+	// Schema describes the field's values.
 	Schema *Schema
 }
 
-// Index returns the position of the named field in Fields, or -1.
+// Index returns the position of the named field in [Schema.Fields], or -1 if there is no such
+// field.
 func (s *Schema) Index(name string) int {
 	for i := range s.Fields {
 		if s.Fields[i].Name == name {
@@ -97,16 +129,19 @@ func (s *Schema) AsOptional() *Schema {
 	return &c
 }
 
-// Struct is a value of KindStruct.
+// Struct is a value with named fields, whose schema has the kind [KindStruct]. [NewStruct] creates
+// an empty Struct.
 type Struct struct {
+	// Schema gives the names and types of the struct's fields.
 	Schema *Schema
-	Values []any // one for each of Schema.Fields
+	// Values holds one value for each field, in the order of [Schema.Fields].
+	Values []any
 }
 
-// NewStruct returns a struct whose fields are all nil.
+// NewStruct returns a struct with the schema s, in which the value of every field is nil.
 func NewStruct(s *Schema) Struct { return Struct{Schema: s, Values: make([]any, len(s.Fields))} }
 
-// At returns the value of field i, or the field's default if that is nil.
+// At returns the value of the field at position i, or the field's default if the value is nil.
 func (s Struct) At(i int) any {
 	if v := s.Values[i]; v != nil {
 		return v
@@ -114,7 +149,8 @@ func (s Struct) At(i int) any {
 	return s.Schema.Fields[i].Schema.Default
 }
 
-// Get is At for the named field. It returns nil if there is no such field.
+// Get returns the value of the named field, or the field's default if the value is nil. The result
+// is nil if there is no such field.
 func (s Struct) Get(name string) any {
 	if i := s.Schema.Index(name); i >= 0 {
 		return s.At(i)
@@ -130,15 +166,24 @@ type MapEntry struct{ Key, Value any }
 
 // A schema with one of these names has a logical type.
 const (
-	DecimalName   = "org.apache.kafka.connect.data.Decimal"
-	DateName      = "org.apache.kafka.connect.data.Date"
-	TimeName      = "org.apache.kafka.connect.data.Time"
+	// DecimalName is the [Schema.Name] of exact decimal numbers, whose Go type is [Decimal].
+	DecimalName = "org.apache.kafka.connect.data.Decimal"
+	// DateName is the [Schema.Name] of calendar days. A value is a time.Time at midnight UTC.
+	DateName = "org.apache.kafka.connect.data.Date"
+	// TimeName is the [Schema.Name] of times of day. A value is a time.Time on 1 January 1970 UTC.
+	TimeName = "org.apache.kafka.connect.data.Time"
+	// TimestampName is the [Schema.Name] of points in time. A value is a time.Time, which is stored
+	// in whole milliseconds.
 	TimestampName = "org.apache.kafka.connect.data.Timestamp"
 )
 
 // The parameters of a decimal's schema. The precision is optional.
 const (
-	ScaleParam     = "scale"
+	// ScaleParam is the key in [Schema.Params] for a decimal's number of digits after the point. A
+	// decimal's schema requires this parameter.
+	ScaleParam = "scale"
+	// PrecisionParam is the key in [Schema.Params] for a decimal's total number of digits. This
+	// parameter is optional.
 	PrecisionParam = "connect.decimal.precision"
 )
 
@@ -156,7 +201,8 @@ func TimeSchema() *Schema { return &Schema{Kind: KindInt32, Name: TimeName, Vers
 // TimestampSchema returns a schema for points in time.
 func TimestampSchema() *Schema { return &Schema{Kind: KindInt64, Name: TimestampName, Version: 1} }
 
-// Scale returns the scale of a decimal's schema, and whether it has a valid one.
+// Scale returns the number of digits after the point in a decimal's schema, and reports whether the
+// schema has a valid [ScaleParam].
 func (s *Schema) Scale() (int32, bool) {
 	n, err := strconv.ParseInt(s.Params[ScaleParam], 10, 32)
 	if err != nil || n < -maxDecimalDigits || n > maxDecimalDigits {

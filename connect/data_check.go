@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// KindOf returns the kind that has the Go type of v. It returns 0 for nil, for
-// values of logical types and for types that Data does not allow.
+// KindOf returns the [Kind] whose values have the Go type of v. The result is 0 for nil, for values
+// of logical types, and for types that [Data] does not allow.
 func KindOf(v any) Kind {
 	switch v.(type) {
 	case int8:
@@ -43,7 +43,8 @@ func KindOf(v any) Kind {
 	return 0
 }
 
-// TypeName names the type of a value in messages.
+// TypeName returns the name of v's type for use in messages: "null", the name of a [Kind], or else
+// the name of the Go type.
 func TypeName(v any) string {
 	if v == nil {
 		return "null"
@@ -64,8 +65,8 @@ func (s *Schema) Equal(o *Schema) bool {
 		slices.EqualFunc(s.Fields, o.Fields, func(a, b Field) bool { return a.Name == b.Name && a.Schema.Equal(b.Schema) })
 }
 
-// Validate returns an error unless v and all values in it fit the schema.
-// Everything fits a nil schema.
+// Validate returns an error unless v and all its nested values fit the schema. Every value fits a
+// nil schema.
 func (s *Schema) Validate(v any) error {
 	if s == nil {
 		return nil
@@ -98,9 +99,10 @@ func (s *Schema) Validate(v any) error {
 
 const millisPerDay = 24 * 60 * 60 * 1000
 
-// Physical returns v as it is stored, in the Go type of the schema's kind: a date
-// as days, a time as milliseconds, a decimal as bytes, and a required nil as the
-// default. It returns an error if v does not fit, but does not look at values in v.
+// Physical converts v to its stored form, which has the Go type of the schema's kind. A date
+// becomes days, a time or timestamp becomes milliseconds, and a decimal becomes bytes. If the
+// schema is not optional, nil becomes the default. Physical returns an error if v does not fit the
+// schema, but neither checks nor converts nested values.
 func (s *Schema) Physical(v any) (any, error) {
 	switch x := v.(type) {
 	case nil:
@@ -172,7 +174,9 @@ func (s *Schema) physicalDecimal(d Decimal) (any, error) {
 	return d.Bytes(), nil
 }
 
-// Logical is the inverse of Physical.
+// Logical converts a stored value to the Go type of the schema's logical type, and so reverses
+// [Schema.Physical]. Days and milliseconds become a time.Time, and a decimal's bytes become a
+// [Decimal]. Other values are returned unchanged.
 func (s *Schema) Logical(v any) (any, error) {
 	switch x := v.(type) {
 	case int64:

@@ -15,8 +15,11 @@ const maxDecimalDigits = 20000
 
 // Decimal is the exact number Unscaled × 10^-Scale. Its zero value is 0.
 type Decimal struct {
+	// Unscaled holds the number's digits without the decimal point, such as 1250 for 12.50. Nil
+	// means 0.
 	Unscaled *big.Int
-	Scale    int32
+	// Scale is the number of digits after the decimal point. A negative scale appends zeros.
+	Scale int32
 }
 
 // ParseDecimal reads a number such as "-12.50" or "1.2e3" and keeps its scale.
@@ -41,7 +44,8 @@ func ParseDecimal(text string) (Decimal, error) {
 	return Decimal{n, int32(scale)}, nil
 }
 
-// DecimalFromBytes is the inverse of Decimal.Bytes.
+// DecimalFromBytes returns the decimal with the given scale whose unscaled number is b, in
+// big-endian two's complement. [Decimal.Bytes] returns that encoding.
 func DecimalFromBytes(b []byte, scale int32) Decimal {
 	n := new(big.Int).SetBytes(b)
 	if len(b) > 0 && b[0] >= 0x80 {
@@ -71,8 +75,8 @@ func (d Decimal) Bytes() []byte {
 	return b
 }
 
-// Rescale returns the number with another scale, cut towards zero, and whether
-// no digit was lost.
+// Rescale returns the number with the given scale, truncated towards zero. The result exact reports
+// whether the number's value is unchanged.
 func (d Decimal) Rescale(scale int32) (_ Decimal, exact bool) {
 	shift := int64(scale) - int64(d.Scale)
 	if shift == 0 {

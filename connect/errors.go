@@ -8,22 +8,32 @@ import (
 	"time"
 )
 
-// ErrDone, returned by Read, ends a task successfully and for good, as after a finished import.
+// ErrDone is the error that [SourceTask.Read] returns to end its task successfully and permanently,
+// for example after a finished import.
 var ErrDone = errors.New("nothing more to read")
 
-// RetriableError makes the runtime repeat the call that returned it. Other errors close the task and restart it.
+// RetriableError marks a temporary failure, after which the worker repeats the call that failed.
+// After other errors, the worker closes and restarts the task. [Retriable] and [RetryAfter] create
+// a RetriableError.
 type RetriableError struct {
-	Err   error
-	After time.Duration // 0: exponential back-off
+	// Err is the cause of the failure.
+	Err error
+	// After is the delay before the call is repeated. Zero selects exponential back-off.
+	After time.Duration
 }
 
+// Error returns the message of the wrapped error.
 func (e *RetriableError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the wrapped error, for errors.Is and errors.As.
 func (e *RetriableError) Unwrap() error { return e.Err }
 
-// Retriable marks err as temporary. It returns nil for nil.
+// Retriable marks err as temporary, so that the worker repeats the failed call with exponential
+// back-off. If err is nil, the result is nil.
 func Retriable(err error) error { return RetryAfter(err, 0) }
 
-// RetryAfter is [Retriable] with a delay of the caller's choice.
+// RetryAfter marks err as temporary, so that the worker repeats the failed call after the given
+// delay. If err is nil, the result is nil.
 func RetryAfter(err error, delay time.Duration) error {
 	if err == nil {
 		return nil
@@ -31,13 +41,18 @@ func RetryAfter(err error, delay time.Duration) error {
 	return &RetriableError{Err: err, After: delay}
 }
 
-// PermanentError needs a person, as a refused login does. The task restarts only at the longest back-off.
+// PermanentError marks a failure that a person must fix, such as a refused login. The worker
+// restarts the task only after the longest back-off.
 type PermanentError struct{ Err error }
 
+// Error returns the message of the wrapped error.
 func (e *PermanentError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the wrapped error, for errors.Is and errors.As.
 func (e *PermanentError) Unwrap() error { return e.Err }
 
-// Permanent marks err as a [PermanentError]. It returns nil for nil.
+// Permanent wraps err in a [PermanentError], which marks a failure that a person must fix. If err
+// is nil, the result is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -45,14 +60,19 @@ func Permanent(err error) error {
 	return &PermanentError{Err: err}
 }
 
-// RecurringError is a failure that harms the origin or the target each time that a restart meets it again, as one does
-// that uses up the deliveries of queued messages. A task that has three of them without recovering stays failed.
+// RecurringError marks a failure that harms the external system each time that a restart repeats
+// the failure, for example by using up the delivery attempts of queued messages. After three such
+// failures without a recovery, the task stays failed.
 type RecurringError struct{ Err error }
 
+// Error returns the message of the wrapped error.
 func (e *RecurringError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the wrapped error, for errors.Is and errors.As.
 func (e *RecurringError) Unwrap() error { return e.Err }
 
-// Recurring marks err as a [RecurringError]. It returns nil for nil.
+// Recurring wraps err in a [RecurringError], which limits how often the task restarts. If err is
+// nil, the result is nil.
 func Recurring(err error) error {
 	if err == nil {
 		return nil
@@ -60,24 +80,35 @@ func Recurring(err error) error {
 	return &RecurringError{Err: err}
 }
 
-// RecordError says which record of a Write is at fault. Those before it were accepted.
+// RecordError is the error with which [SinkTask.Write] names one bad record. The worker treats the
+// records before the bad record as accepted.
 type RecordError struct {
+	// Index is the position of the bad record in the slice that was passed to Write.
 	Index int
-	Err   error
+	// Err says why the record was refused.
+	Err error
 }
 
+// Error returns the index of the bad record and the message of the wrapped error.
 func (e *RecordError) Error() string { return fmt.Sprintf("record %d: %v", e.Index, e.Err) }
+
+// Unwrap returns the wrapped error, for errors.Is and errors.As.
 func (e *RecordError) Unwrap() error { return e.Err }
 
-// SettingError says which setting is wrong. It counts as permanent.
+// SettingError reports an invalid setting. The worker treats a SettingError like a
+// [PermanentError]. [InvalidSetting] creates a SettingError.
 type SettingError struct {
-	Name    string
-	Message string // names the setting too
+	// Name is the name of the invalid setting.
+	Name string
+	// Message is the complete text of the error, which should also name the setting.
+	Message string
 }
 
+// Error returns [SettingError.Message].
 func (e *SettingError) Error() string { return e.Message }
 
-// InvalidSetting returns a [*SettingError] with the given reason.
+// InvalidSetting returns a [*SettingError] for the named setting. The reason is formatted as by
+// fmt.Sprintf.
 func InvalidSetting(name, format string, args ...any) error {
 	return &SettingError{name, fmt.Sprintf("Invalid value for configuration %s: %s", name, fmt.Sprintf(format, args...))}
 }

@@ -4,41 +4,58 @@ package connect
 
 import "time"
 
-// AnyPartition lets the producer choose the partition of a source record, by its key if it has one.
+// AnyPartition is the value of [Record.Partition] that lets the producer choose the partition of a
+// source record. The producer chooses by the record's key, if there is a key.
 const AnyPartition int32 = -1
 
-// Record is one record on its way into Kafka or out of it.
+// Record is a record that a source sends to Kafka, or that a sink receives from Kafka.
 type Record struct {
-	Topic      string
-	Partition  int32     // sources: usually AnyPartition, since 0 is a partition
-	Offset     int64     // sinks: the record's offset; sources: set for Acked, -1 if the record was dropped
-	Time       time.Time // sources: zero means now
+	// Topic is the topic to which a source record goes, or from which a sink record comes.
+	// Transforms may change the topic.
+	Topic string
+	// Partition is the record's partition. A source usually sets [AnyPartition], because the zero
+	// value selects partition 0.
+	Partition int32
+	// Offset is the record's offset in Kafka. For a source record, the worker sets Offset before
+	// calling [Acknowledger.Acked], and -1 means that the record was dropped.
+	Offset int64
+	// Time is the record's timestamp. In a source record, the zero time stands for the current
+	// time.
+	Time time.Time
+	// Key and Value are the record's key and value, each with its schema.
 	Key, Value Data
-	Headers    []Header
+	// Headers are the record's headers, in order.
+	Headers []Header
 
-	// Position is where a source resumes once this record and all before it are in Kafka. It may be nil:
-	// for speed, set it only on the last record of each source partition in a Read.
+	// Position is where a source resumes once this record and all earlier records are in Kafka.
+	// Position may be nil. For speed, set a position only on the last record of each source
+	// partition in a Read.
 	Position *Position
-	// Receipt is for a source's own use, such as a delivery tag. It comes back in Acked.
-	// In a sink it belongs to the runtime.
+	// Receipt holds any value that a source wants to get back in [Acknowledger.Acked], such as a
+	// delivery tag. In a sink record, the field is reserved for the worker.
 	Receipt any
 	// Origin is the partition a sink record was read from. Transforms may change Topic, so track offsets by Origin.
 	Origin TopicPartition
 }
 
-// Header is a record header. Keys may repeat.
+// Header is a header of a [Record]. Several headers of a record may have the same key.
 type Header struct {
-	Key  string
+	// Key is the name of the header.
+	Key string
+	// Data is the header's value with its schema.
 	Data Data
 }
 
 // TopicPartition names a Kafka partition.
 type TopicPartition struct {
-	Topic     string
+	// Topic is the name of the topic.
+	Topic string
+	// Partition is the number of the partition, counted from 0.
 	Partition int32
 }
 
-// Position is a source partition and an offset in it. Both are flat maps of strings, numbers and booleans,
-// stored as a Java worker stores them. A nil Offset deletes the stored one.
-// The maps must not change after Read has returned them.
+// Position records how far a source has read. Partition identifies a part of the input, such as a
+// file, and Offset is a place within that part. Both are flat maps of strings, numbers and
+// booleans, which are stored in the format of Java workers. A nil Offset deletes the stored offset.
+// The maps must not change after [SourceTask.Read] has returned them.
 type Position struct{ Partition, Offset map[string]any }

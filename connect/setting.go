@@ -13,35 +13,66 @@ import (
 
 // The types of a [Setting], named as in Kafka's ConfigDef.
 const (
-	SettingString   = "STRING"
-	SettingBoolean  = "BOOLEAN"
-	SettingShort    = "SHORT"
-	SettingInt      = "INT"
-	SettingLong     = "LONG"
-	SettingDouble   = "DOUBLE"
-	SettingList     = "LIST"
-	SettingClass    = "CLASS"
-	SettingPassword = "PASSWORD" // hidden in logs, traces and views
+	// SettingString is the [Setting.Type] of text.
+	SettingString = "STRING"
+	// SettingBoolean is the [Setting.Type] of a value that is true or false.
+	SettingBoolean = "BOOLEAN"
+	// SettingShort is the [Setting.Type] of a 16-bit integer.
+	SettingShort = "SHORT"
+	// SettingInt is the [Setting.Type] of a 32-bit integer.
+	SettingInt = "INT"
+	// SettingLong is the [Setting.Type] of a 64-bit integer.
+	SettingLong = "LONG"
+	// SettingDouble is the [Setting.Type] of a 64-bit floating-point number.
+	SettingDouble = "DOUBLE"
+	// SettingList is the [Setting.Type] of a comma-separated list.
+	SettingList = "LIST"
+	// SettingClass is the [Setting.Type] of a class name.
+	SettingClass = "CLASS"
+	// SettingPassword is the [Setting.Type] of a secret, which is hidden in logs, traces and views.
+	SettingPassword = "PASSWORD"
 )
 
-// Setting defines one property. Validation, the REST API and the reference pages all come from it.
-// A property without a Setting is hidden if it may be a credential. So is one whose Setting stands for a prefix and has no Type.
+// Setting defines one property of a [Plugin]. Validation, the REST API and the reference pages all
+// use this definition.
+//
+// If a property may be a credential, the worker hides its value in two further cases besides
+// [SettingPassword]: the property has no Setting, or its Setting stands for a prefix and has no
+// Type.
 type Setting struct {
-	Name       string // a name that ends in ".*" stands for all properties with that prefix
-	Type       string // empty: SettingString
-	Default    string
-	Doc        string
-	Group      string
-	Importance string // HIGH, MEDIUM or LOW; empty: HIGH if required, else MEDIUM
-	Required   bool
-	Ignored    bool // known from the Java class but without effect here; its use is logged
+	// Name is the name of the property. A name that ends in ".*" stands for all properties with
+	// that prefix.
+	Name string
+	// Type is the type of the value, such as [SettingInt]. The default is [SettingString].
+	Type string
+	// Default is the value that the plugin gets if the property is not set.
+	Default string
+	// Doc describes the property for the plugin's users.
+	Doc string
+	// Group names the group of related settings to which the property belongs.
+	Group string
+	// Importance is HIGH, MEDIUM or LOW. The default is HIGH for a required setting, and otherwise
+	// MEDIUM.
+	Importance string
+	// Required makes validation fail if the property is missing or blank after defaults are
+	// applied.
+	Required bool
+	// Ignored marks a property of the Java class that has no effect in this plugin. The worker logs
+	// the use of such a property.
+	Ignored bool
 
-	OneOf   []string                 // the allowed values, in any case; the plugin gets this spelling
-	Check   func(value string) error // called with trimmed, non-empty values of the right type
-	Choices func(Config) []string    // suggestions for forms, not enforced
+	// OneOf, if set, lists the allowed values. Validation ignores case, and the plugin gets the
+	// spelling of this list.
+	OneOf []string
+	// Check, if set, returns an error for an invalid value. The function gets only trimmed,
+	// non-empty values of the right type.
+	Check func(value string) error
+	// Choices, if set, returns values that a form can suggest. Validation also accepts other
+	// values.
+	Choices func(Config) []string
 }
 
-// Between returns a [Setting.Check] for whole numbers from low to high.
+// Between returns a [Setting.Check] that accepts whole numbers from low to high, inclusive.
 func Between(low, high int64) func(string) error {
 	return func(value string) error {
 		switch n, err := strconv.ParseInt(value, 10, 64); {
@@ -56,11 +87,12 @@ func Between(low, high int64) func(string) error {
 	}
 }
 
-// AtLeast returns a [Setting.Check] for whole numbers from low upwards.
+// AtLeast returns a [Setting.Check] that accepts whole numbers of low or more.
 func AtLeast(low int64) func(string) error { return Between(low, 1<<63-1) }
 
-// Configure validates properties and returns a copy with the defaults filled in, even if some are wrong.
-// The error joins a [*SettingError] for each wrong one. Unknown properties are kept.
+// Configure validates properties against the plugin's settings, and returns a copy with the
+// defaults filled in. Unknown properties are kept. If properties are invalid, the copy is still
+// returned, and the error joins a [*SettingError] for each invalid property.
 func (p Plugin) Configure(properties map[string]string) (Config, error) {
 	c := make(Config, len(properties)+len(p.Settings))
 	maps.Copy(c, properties)

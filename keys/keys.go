@@ -29,29 +29,35 @@ import (
 	"gregor/internal/client/fetch"
 )
 
-// None is the last offset of a key that has no record.
+// None stands for the last offset of a key that has no record. Pass None to [Topic.Append] to write
+// a key's first events.
 const None int64 = -1
 
 // Compare these errors with [errors.Is].
 var (
-	// ErrConflict means that the key's last record is not at the expected offset. Nothing was written. Read again, and decide again.
+	// ErrConflict means that [Topic.Append] wrote nothing, because the key's last record is not at
+	// the expected offset. Read the key again, and decide again.
 	ErrConflict = bykey.ErrConflict
-	// ErrUnknownOutcome means that the events may have been written, or may still be. It is safe to repeat the append with the same
-	// expected offset. If that conflicts, look for your events in the history, for example by an id, before you repeat the command.
+	// ErrUnknownOutcome means that the events of [Topic.Append] may have been written, or may still
+	// be written. You can safely repeat the append with the same expected offset. If the repeated
+	// append returns [ErrConflict], look for your events in the key's history, for example by an
+	// id, before you repeat the command.
 	ErrUnknownOutcome = bykey.ErrUnknownOutcome
-	// ErrNotConditional means that the topic does not check conditions. Nothing was sent.
+	// ErrNotConditional means that [Topic.Append] sent nothing, because the topic does not check
+	// conditions. The topic needs gregor.keys=conditional.
 	ErrNotConditional = bykey.ErrNotConditional
-	// ErrGap means that the partition's old records were deleted beyond the offset at which a read should continue.
+	// ErrGap means that a read cannot continue from its offset, because the partition's records at
+	// that offset have been deleted.
 	ErrGap = bykey.ErrGap
 	// ErrRecreated means that the topic was deleted and created again. Forget all offsets, and call [Open] again.
 	ErrRecreated = fetch.ErrRecreated
 )
 
-// Config says which topic to open. Brokers and Topic are required.
+// Config holds the settings for [Open]. Brokers and Topic are required.
 type Config struct {
 	// Brokers are bootstrap servers, as host, host:port or NAME://host:port.
 	Brokers []string
-	// Topic must exist.
+	// Topic is the name of the topic, which must already exist.
 	Topic string
 	// Timeout is how long a request is retried, for example during a failover. The default is 30 seconds.
 	Timeout time.Duration
@@ -59,29 +65,34 @@ type Config struct {
 	Kafka []kgo.Opt
 }
 
-// Event is the content of a record.
+// Event is the content of a record without its key, as passed to [Topic.Append].
 type Event struct {
-	// Value is nil for a tombstone.
-	Value   []byte
+	// Value is the record's value, or nil for a tombstone.
+	Value []byte
+	// Headers are the record's headers, which are optional.
 	Headers []kgo.RecordHeader
 	// Time is the record's timestamp. [Topic.Append] replaces the zero time by the current time.
 	Time time.Time
 }
 
-// Record is an event in the log.
+// Record is an [Event] that was read from a topic, with its partition and offset.
 type Record struct {
 	Event
+	// Partition is the partition that contains the record.
 	Partition int32
-	Offset    int64
+	// Offset is the record's offset in its partition, or [None] if no record was found.
+	Offset int64
 }
 
-// Topic is a connection to one topic. It is safe for concurrent use, and a program needs only one for each topic.
+// Topic is a client that reads and appends the records of one topic by key. [Open] creates a Topic.
+// A Topic is safe for concurrent use, so a program needs only one for each topic.
 type Topic struct {
 	client *kgo.Client
 	topic  *bykey.Topic
 }
 
-// Open connects to the brokers and finds the topic. The context applies only to this call.
+// Open connects to the brokers, and returns a client for an existing topic. The context applies
+// only to this call. Call [Topic.Close] to release the connections.
 func Open(ctx context.Context, c Config) (*Topic, error) {
 	if len(c.Brokers) == 0 || c.Topic == "" || c.Timeout < 0 {
 		return nil, errors.New("keys: the Config needs Brokers and a Topic, and its Timeout must not be negative")
@@ -109,17 +120,19 @@ func Open(ctx context.Context, c Config) (*Topic, error) {
 // Close closes the connections. Appends that are waiting for an answer end with [ErrUnknownOutcome].
 func (t *Topic) Close() { t.client.Close() }
 
-// History returns all retained records of a key, including tombstones, oldest first. It also returns the offset to pass to
-// [Topic.Append]: the offset of the last record, or [None]. Records from different partitions are merged by timestamp.
-// Use [Topic.Load] if you must know whether older records have been removed.
+// History returns all retained records of a key, including tombstones, oldest first. Records from
+// different partitions are merged by timestamp. The result last is the offset to pass to
+// [Topic.Append]: the offset of the last record, or [None]. Use [Topic.Load] if you must know
+// whether older records have been removed.
 func (t *Topic) History(ctx context.Context, key string) (records []Record, last int64, _ error) {
 	h, err := t.Load(ctx, key)
 	return h.Records, h.Last, err
 }
 
-// History is the result of [Topic.Load].
+// History holds the retained records of one key, as returned by [Topic.Load].
 type History struct {
-	// Records are those that the topic still has, oldest first.
+	// Records are the key's records that the topic still contains, including tombstones, oldest
+	// first.
 	Records []Record
 	// Last is the offset to pass to [Topic.Append]: the offset of the last record, or [None].
 	Last int64
@@ -129,7 +142,9 @@ type History struct {
 	MayBeIncomplete bool
 }
 
-// Load is [Topic.History] that also tells whether the history may lack records, such as its first ones.
+// Load returns all retained records of a key, oldest first, with the offset to pass to
+// [Topic.Append]. Unlike [Topic.History], Load also reports whether some of the key's records may
+// have been removed.
 func (t *Topic) Load(ctx context.Context, key string) (History, error) {
 	h := History{Last: None}
 	cursor, err := t.each(ctx, bykey.Query{Key: []byte(key)}, None, func(r Record, _ error) bool {
@@ -143,8 +158,9 @@ func (t *Topic) Load(ctx context.Context, key string) (History, error) {
 	return h, nil
 }
 
-// After yields the records of a key that follow an offset, such as the offset of a snapshot, in bounded memory. With [None] it yields
-// the whole history. Any other offset needs a topic that is conditional or has one partition. An error ends the sequence.
+// After iterates in bounded memory over a key's records that follow an offset, such as the offset
+// of a snapshot. The offset [None] selects the whole history. Any other offset needs a topic that
+// has gregor.keys=conditional or only one partition. An error ends the sequence.
 func (t *Topic) After(ctx context.Context, key string, offset int64) iter.Seq2[Record, error] {
 	return t.read(ctx, bykey.Query{Key: []byte(key)}, offset)
 }
@@ -183,10 +199,13 @@ func (t *Topic) each(ctx context.Context, q bykey.Query, after int64, yield func
 	}
 }
 
-// Append writes the events if the key's last record is at the expected offset, or, for [None], if the key has no record. The events
-// are written together or not at all, so they must fit into the topic's max.message.bytes. Append returns the last event's offset.
+// Append writes the events if the key's last record is at the expected offset, and returns the
+// offset of the last event. Pass [None] to expect a key without records. If the expectation is
+// wrong, the error is [ErrConflict]. The events are written together or not at all, so together
+// they must fit into the topic's max.message.bytes.
 //
-// After every error except [ErrUnknownOutcome], nothing was written. That includes the errors of the context.
+// After any error other than [ErrUnknownOutcome], nothing was written. This rule also holds for the
+// errors of the context.
 func (t *Topic) Append(ctx context.Context, key string, expected int64, events ...Event) (last int64, _ error) {
 	records := make([]*kgo.Record, len(events))
 	for i, e := range events {

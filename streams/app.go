@@ -14,7 +14,8 @@ import (
 	"gregor/streams/internal/status"
 )
 
-// App is a running instance of an application. It is safe for concurrent use.
+// App is a running instance of an application, as returned by [Start]. An App is safe for
+// concurrent use.
 type App struct {
 	topology *Topology
 	instance instance
@@ -31,7 +32,8 @@ type instance interface {
 	Handler() *http.ServeMux
 }
 
-// Run is [Start] followed by [App.Wait].
+// Run runs the topology until ctx ends or the instance fails, and returns nil after an orderly
+// stop. To query or control the running instance, use [Start] instead.
 func Run(ctx context.Context, t *Topology, c Config) error {
 	app, err := Start(ctx, t, c)
 	if err != nil {
@@ -40,8 +42,8 @@ func Run(ctx context.Context, t *Topology, c Config) error {
 	return app.Wait()
 }
 
-// Start checks the topology against the brokers' topics, and runs it in the
-// background. When ctx ends, the instance stops as with [App.Close].
+// Start checks the topology against the brokers' topics, and starts an instance that runs the
+// topology in the background. When ctx ends, the instance stops as with [App.Close].
 func Start(ctx context.Context, t *Topology, c Config) (*App, error) {
 	program, err := t.compile()
 	if err := errors.Join(err, c.check()); err != nil {
@@ -63,33 +65,39 @@ func Start(ctx context.Context, t *Topology, c Config) (*App, error) {
 	return &App{t, instance}, nil
 }
 
-// Ready waits until the instance has joined its group and restored the tasks
-// that it has been given so far. It fails if the instance stops first.
+// Ready waits until the instance has joined its group and restored the state of the tasks that were
+// assigned so far. Ready returns an error if the instance stops or ctx ends first.
 func (a *App) Ready(ctx context.Context) error { return a.instance.Ready(ctx) }
 
-// Wait waits until the instance has stopped. It returns nil after an orderly stop.
+// Wait waits until the instance has stopped. The result is nil after an orderly stop, and otherwise
+// the error that stopped the instance.
 func (a *App) Wait() error { return a.instance.Wait() }
 
-// Close commits, leaves the group and returns the result of [App.Wait]. It gives
-// up the commit when ctx ends or after 30 s, but waits for your functions to return.
+// Close stops the instance, which commits its work and leaves its group. Close returns the same
+// result as [App.Wait]. The commit is abandoned when ctx ends or after 30 seconds, but Close still
+// waits for your functions to return.
 func (a *App) Close(ctx context.Context) error { return a.instance.Close(ctx) }
 
-// Pause stops the processing of records and timers after those in progress. The instance
-// keeps its tasks, commits what it has done, restores state and answers queries.
+// Pause suspends the processing of records and timers until [App.Resume] is called. Records and
+// timers in progress are finished first. A paused instance keeps its tasks, commits finished work,
+// restores state and answers queries.
 //
-// Differs from Kafka, which also pauses restores and standbys. Here they stay ready to take over.
+// Differs from Kafka, which also pauses restores and standbys. Here the standbys stay ready to take
+// over.
 func (a *App) Pause() { a.instance.SetPaused(true) }
 
-// Resume ends a pause.
+// Resume continues the processing of records and timers after [App.Pause].
 func (a *App) Resume() { a.instance.SetPaused(false) }
 
-// Status describes the instance. Tasks report four times a second.
+// Status returns the state and the counters of the instance and its tasks. The tasks update their
+// figures four times a second.
 func (a *App) Status() Status { return a.instance.Status() }
 
-// Handler serves /metrics for Prometheus, /status as JSON, and /topology as text.
+// Handler returns an HTTP handler that serves /metrics for Prometheus, /status as JSON, and
+// /topology as text.
 func (a *App) Handler() http.Handler { return a.instance.Handler() }
 
-// Status describes an instance:
+// Status describes an instance, as returned by [App.Status]:
 //
 //	struct {
 //		App                string
@@ -101,7 +109,8 @@ func (a *App) Handler() http.Handler { return a.instance.Handler() }
 //	}
 type Status = status.Instance
 
-// TaskStatus describes a task. Its counters start when the instance opens it.
+// TaskStatus describes one task in a [Status]. The counters start at zero when the instance opens
+// the task.
 //
 //	struct {
 //		ID    string // subtopology_partition, or "global" for the global tables
@@ -121,12 +130,12 @@ type Status = status.Instance
 //
 //		Late           int64    // records that came after their windows had closed
 //		WaitsFor       []string // up to ten upstream tasks that have held the task up for 2 s or more
-//		WaitSeconds    float64  // how long they have
+//		WaitSeconds    float64  // how long the task has waited for them
 //		UnsafeToGoBack bool     // after the last commit, release 0.5 or Java would process records twice
 //	}
 type TaskStatus = status.Task
 
-// Latency sums up durations:
+// Latency summarises measured durations in a [Status] or a [TaskStatus]:
 //
 //	struct {
 //		Count      int64

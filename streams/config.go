@@ -20,74 +20,92 @@ import (
 	"gregor/streams/internal/run"
 )
 
-// Config says how an instance runs. Only Brokers is required.
+// Config holds the settings of an instance, for [Start] and [Run]. Only Brokers is required.
 type Config struct {
 	// Brokers are bootstrap servers, as host, host:port or NAME://host:port.
 	Brokers []string
-	// Dir holds local state, in a subdirectory named after the application. Each
-	// instance needs its own. The default is gregor-streams in [os.UserCacheDir].
+	// Dir is the directory for local state, which is kept in a subdirectory named after the
+	// application. Each instance needs its own directory. The default is gregor-streams in
+	// [os.UserCacheDir].
 	Dir string
-	// ExactlyOnce commits results, state and offsets in one transaction.
-	// Without it, records may be processed again after a failure.
+	// ExactlyOnce makes the instance commit results, state and offsets in one transaction. By
+	// default, records may be processed again after a failure.
 	ExactlyOnce bool
 	// Workers is the number of goroutines that run tasks, at most 1,024. The default is GOMAXPROCS.
 	Workers int
 	// CommitEvery is the pause between commits: by default 1 s, or 100 ms with ExactlyOnce.
 	CommitEvery time.Duration
-	// CacheBytes limits caches and uncommitted state, by default to 64 MiB. Caches
-	// merge the updates of a key until a commit; with -1, every update is sent.
+	// CacheBytes limits the memory for caches and uncommitted state. The default is 64 MiB. Caches
+	// merge the updates of a key until a commit. The value -1 turns caching off, so that every
+	// update is sent.
 	CacheBytes int64
-	// DeadLetter is the topic for records that fail.
+	// DeadLetter names the topic that receives failed records. By default there is no such topic,
+	// and a failed record stops the instance unless [Config.OnError] decides otherwise.
 	DeadLetter string
-	// OnError decides about a record that failed. Workers call it concurrently. The
-	// default returns [DeadLetter] if there is such a topic, and otherwise [Fail].
+	// OnError decides what happens to a record that failed, and must be safe for concurrent use. If
+	// OnError is nil, the verdict is [DeadLetter] when [Config.DeadLetter] names a topic, and
+	// otherwise [Fail].
 	OnError func(Failure) Verdict
-	// Listen is the host:port that serves the queries of other instances, and
-	// [App.Handler]. Whoever can connect to it can read all state: see TLS.
+	// Listen is the host:port at which the instance serves [App.Handler] and the queries of other
+	// instances. Anyone who can connect to this address can read all state, so restrict access, for
+	// example with client certificates in [Config.TLS].
 	Listen string
-	// Advertise is the host:port that other instances connect to, if it is not Listen.
+	// Advertise is the host:port at which other instances reach this instance, if that address
+	// differs from [Config.Listen].
 	Advertise string
-	// TLS is used both to serve Listen and to connect to other instances.
+	// TLS secures the listener at [Config.Listen] and the connections to other instances. For TLS
+	// to the brokers, use [Config.Kafka].
 	TLS *tls.Config
-	// Classic uses the group and transaction protocols of Kafka 3, even if the brokers have newer ones.
+	// Classic makes the instance use the group and transaction protocols of Kafka 3, even if the
+	// brokers support newer protocols.
 	Classic bool
 	// Standbys is the number of extra copies of each task's state in a classic
 	// group. A streams group has the setting streams.num.standby.replicas instead.
 	Standbys int
-	// Timeout is how long the brokers may fail before the instance gives up. The default is 5 minutes.
+	// Timeout is how long requests to the brokers may keep failing before the instance stops with
+	// an error. The default is 5 minutes.
 	Timeout time.Duration
-	// Kafka holds options for connecting and producing, such as TLS, SASL and compression.
+	// Kafka holds franz-go options for connecting to the brokers and producing, such as TLS, SASL
+	// and compression.
 	Kafka []kgo.Opt
-	// Log is [slog.Default] if nil.
+	// Log receives the instance's log messages. The default is [slog.Default].
 	Log *slog.Logger
 
-	// MaxTimeAhead is how far the time of an input record may be ahead of the clock. A record
-	// beyond it is a [Failure], and does not move stream time. A committed stream time beyond it
-	// begins anew. The default is no bound.
+	// MaxTimeAhead is how far the time of an input record may be ahead of the wall clock. A record
+	// beyond this limit is a [Failure], and does not move stream time. A committed stream time
+	// beyond the limit is reset. By default there is no limit.
 	MaxTimeAhead time.Duration
-	// MaxTaskIdle is how long a task with several inputs waits for one that has run out of records,
-	// to keep the order of time (Java's max.task.idle.ms). By default it waits only for records that
-	// the brokers have already; with -1, not even for those.
+	// MaxTaskIdle is how long a task with several inputs waits for an input that has run out of
+	// records, in order to process records in time order (Java's max.task.idle.ms). By default, a
+	// task waits only for records that the brokers already have. With -1, a task never waits.
 	//
-	// The tasks that write to a repartition topic count as inputs of its readers, which merge them by
-	// time wherever the order affects the results. With -1, such a topic is read in offset order.
+	// Each task that writes to a repartition topic counts as one input of the topic's readers. The
+	// readers merge these inputs by time wherever the order affects the results. With -1, a
+	// repartition topic is read in offset order.
 	MaxTaskIdle time.Duration
-	// InstanceID makes the instance a static member (Java's group.instance.id): when it stops, its
-	// tasks wait for its return until the session timeout. Each instance needs its own.
+	// InstanceID makes the instance a static member of its group (Java's group.instance.id). When a
+	// static member stops, its tasks are not reassigned before the session timeout. Each instance
+	// needs its own id.
 	InstanceID string
-	// TopicSettings are settings of all internal topics, such as min.insync.replicas. They apply
-	// when a topic is created, and the option [Changelog] overrides them.
+	// TopicSettings are settings for all internal topics, such as min.insync.replicas. The settings
+	// apply when a topic is created, and the option [Changelog] overrides them. [Start] refuses
+	// cleanup.policy here, and any retention.ms other than -1.
 	TopicSettings map[string]string
-	// ReplicationFactor is that of new internal topics. The default is that of the brokers.
+	// ReplicationFactor is the number of replicas of each new internal topic. By default, the
+	// brokers choose that number.
 	ReplicationFactor int
 
-	// LateTopic receives the records that are too late for a window, a join or a versioned table, unless the
-	// operator has the option [LateTo]. They are copied as the task has read them, with the header [LateHeader].
+	// LateTopic names the topic for records that are too late for a window, a join or a versioned
+	// table, unless the operator has the option [LateTo]. The topic receives each record as the
+	// task has read it, with the added header [LateHeader].
 	LateTopic string
-	// CloseIdleAfter lets the clock close the last windows of an input that has had no records for this long.
-	// The stream time of windows, joins and Suppress then follows the clock at this distance, so a record that is
-	// delayed by more than this plus the grace period can be late. The clock closes nothing that a backlog of the
-	// task, or of a task upstream, may still change. By default only records close windows.
+	// CloseIdleAfter lets the wall clock close the last windows of an input that has had no records
+	// for this long. By default, only later records close windows.
+	//
+	// While the input is idle, the stream time of windows, joins and [Table.Suppress] stays
+	// CloseIdleAfter behind the wall clock. So a record can be late if its delay exceeds
+	// CloseIdleAfter plus the grace period. The clock closes no window that a backlog of the task,
+	// or of an upstream task, may still change.
 	CloseIdleAfter time.Duration
 }
 

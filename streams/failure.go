@@ -7,15 +7,18 @@ import (
 	"gregor/streams/internal/task"
 )
 
-// Errors by which a function decides about a record. They are no failures.
+// Errors by which a function decides about a record. They are not failures.
 const (
-	// Skip drops the record.
+	// Skip is the error that an operator's function returns to drop the current record. Skip does
+	// not count as a [Failure].
 	Skip = engine.Skip
-	// Delete, returned by an aggregator, removes the entry.
+	// Delete is the error that an aggregating function returns to remove the key's entry from the
+	// table. Delete does not count as a [Failure].
 	Delete = engine.Delete
 )
 
-// Failure is the error of a record that could not be handled:
+// Failure is the error for a record that could not be decoded, processed, encoded or produced.
+// [Config.OnError] receives each Failure, and decides what happens to the record.
 //
 //	struct {
 //		Stage      Stage
@@ -30,7 +33,8 @@ const (
 //	}
 type Failure = task.Failure
 
-// Origin is the place of an input record. In a timer, Topic is empty and Offset is -1.
+// Origin is the topic, partition and offset of an input record. While a timer runs, Topic is empty
+// and Offset is -1.
 //
 //	struct {
 //		Topic     string
@@ -39,28 +43,40 @@ type Failure = task.Failure
 //	}
 type Origin = task.Origin
 
-// Stage is the step at which a record failed, as a string.
+// Stage is a string that names the step at which a record failed: [StageDecode], [StageProcess],
+// [StageEncode] or [StageProduce].
 type Stage = task.Stage
 
 // The stages of a [Failure].
 const (
-	StageDecode  Stage = task.Decoding
+	// StageDecode means that an input record or an entry of the task's own stores could not be
+	// decoded, or that the record's time was refused.
+	StageDecode Stage = task.Decoding
+	// StageProcess means that an operator failed, for example because its function returned an
+	// error or panicked.
 	StageProcess Stage = task.Processing
-	StageEncode  Stage = task.Encoding
+	// StageEncode means that a key or a value could not be encoded.
+	StageEncode Stage = task.Encoding
+	// StageProduce means that a result could not be written to its topic, for example because the
+	// result is too large.
 	StageProduce Stage = task.Producing
 )
 
-// Verdict says what becomes of a record that failed.
+// Verdict is the decision of [Config.OnError] about a record that failed: [Fail], [DeadLetter],
+// [Drop] or [Retry].
 type Verdict = task.Verdict
 
-// The verdicts. After DeadLetter and Drop, what other operators have done with the record remains.
+// The verdicts about a record that failed.
 const (
-	// Fail stops the application before the record is committed.
+	// Fail is the verdict that stops the application before the failed record is committed.
 	Fail Verdict = task.Fail
-	// DeadLetter sends the record to the dead-letter topic, with the headers of KIP-1034.
+	// DeadLetter is the verdict that sends the failed record to the topic [Config.DeadLetter], with
+	// the headers of KIP-1034. The record's effects on other operators remain.
 	DeadLetter Verdict = task.DeadLetter
-	// Drop counts the record and goes on.
+	// Drop is the verdict that counts the failed record as dropped, and continues. The record's
+	// effects on other operators remain.
 	Drop Verdict = task.Drop
-	// Retry tries again after 100 ms, and doubles the pause up to 3.2 s.
+	// Retry is the verdict that tries the failed step again after a pause. The pause begins at 100
+	// ms, and doubles with each attempt up to 3.2 s.
 	Retry Verdict = task.Retry
 )

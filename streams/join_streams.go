@@ -8,25 +8,29 @@ import (
 	"gregor/streams/internal/engine"
 )
 
-// Span says how far apart the times of two joined records may be.
+// Span says how far apart the times of two records may be for a [Join] of streams to pair them.
+// [Within] and [Between] create a Span.
 type Span struct{ engine engine.Span }
 
-// Within joins records whose times differ by at most d.
+// Within returns a [Span] that joins records whose times differ by at most d.
 func Within(d time.Duration) Span { return Between(d, d) }
 
-// Between joins a left record at t with the right records from t-before to t+after, inclusive.
+// Between returns a [Span] that joins a left record at time t with the right records from t-before
+// to t+after, inclusive.
 func Between(before, after time.Duration) Span {
 	return Span{engine.Span{Before: before, After: after}}
 }
 
-// Grace keeps records for out-of-order partners.
+// Grace returns a copy of the span with a grace period. The join keeps each record for an
+// additional d of stream time, so that a partner that arrives out of order still finds the record.
 func (s Span) Grace(d time.Duration) Span {
 	s.engine.Grace = d
 	return s
 }
 
-// Join emits a result for each pair of records with the same key whose times
-// are within the span. name is the prefix of its stores and repartition topics.
+// Join joins two streams. f computes a result for each pair of records that have the same key and
+// whose times are within the span. The argument name is the prefix of the join's stores and
+// repartition topics.
 //
 // Options: [Key], [InMemory], [LateTo].
 func Join[K, A, B, C any](left *Stream[K, A], right *Stream[K, B], name string, s Span, f func(A, B) C, o ...Option) *Stream[K, C] {
@@ -34,13 +38,23 @@ func Join[K, A, B, C any](left *Stream[K, A], right *Stream[K, B], name string, 
 	return &Stream[K, C]{engine.JoinStreams(c, left.engine, right.engine, name, s.engine, innerJoiner(f))}
 }
 
-// LeftJoin is [Join] that also emits a left record without a partner, after its span and the grace period.
+// LeftJoin joins two streams. f computes a result for each pair of records that have the same key
+// and whose times are within the span. If a left record has no partner when its span and the grace
+// period have passed, f gets nil as the right value. The argument name is the prefix of the join's
+// stores and repartition topics.
+//
+// Options: [Key], [InMemory], [LateTo].
 func LeftJoin[K, A, B, C any](left *Stream[K, A], right *Stream[K, B], name string, s Span, f func(A, *B) C, o ...Option) *Stream[K, C] {
 	c := call(left.engine, "LeftJoin", o, f)
 	return &Stream[K, C]{engine.JoinStreams(c, left.engine, right.engine, name, s.engine, leftJoiner(f))}
 }
 
-// OuterJoin is [LeftJoin] for both sides.
+// OuterJoin joins two streams. f computes a result for each pair of records that have the same key
+// and whose times are within the span. If a record of either stream has no partner when its span
+// and the grace period have passed, f gets nil for the other side. The argument name is the prefix
+// of the join's stores and repartition topics.
+//
+// Options: [Key], [InMemory], [LateTo].
 func OuterJoin[K, A, B, C any](left *Stream[K, A], right *Stream[K, B], name string, s Span, f func(*A, *B) C, o ...Option) *Stream[K, C] {
 	c := call(left.engine, "OuterJoin", o, f)
 	return &Stream[K, C]{engine.JoinStreams(c, left.engine, right.engine, name, s.engine, outerJoiner(f))}

@@ -9,13 +9,16 @@ import (
 	"gregor/streams/internal/task"
 )
 
-// Process adds a processor. start is called once for each task, and returns the
-// function for each record, including those with nulls. Variables in start
-// belong to that task; only stores survive it. start may read stores and set
-// timers, but not write or emit.
+// Process adds a custom processor to a stream, and returns the stream of the records that the
+// processor emits with [Context.Emit].
 //
-// The processor can use the stores that are listed. If there are any but global
-// tables, a stream with new keys first passes <app>-<name>-repartition.
+// start is called once for each task, and returns the function that handles each record, including
+// records with a null key or value. Variables declared in start belong to that task, and only
+// stores outlive the task. start itself may read stores and set timers, but must not write to
+// stores or emit records.
+//
+// The processor can use the listed stores. If any listed store is not a global table, a stream
+// whose keys were changed first passes through the topic <app>-<name>-repartition.
 func Process[K, V, K2, V2 any](
 	s *Stream[K, V], name string, start func(*Context[K2, V2]) func(Record[K, V]) error, stores ...Store,
 ) *Stream[K2, V2] {
@@ -23,8 +26,9 @@ func Process[K, V, K2, V2 any](
 	return &Stream[K2, V2]{s.engine.Process(c, typeOf[K2](), typeOf[V2](), name, starter(start), engineStores(stores))}
 }
 
-// ProcessValues is [Process] for a processor that emits only keys that its task
-// has received, so that its results need no repartition.
+// ProcessValues adds a custom processor whose results need no repartitioning. The processor must
+// emit only keys that its task has received. start is called once for each task, and returns the
+// function that handles each record. [Process] describes the rules for start and for the stores.
 func ProcessValues[K, V, W any](
 	s *Stream[K, V], name string, start func(*Context[K, W]) func(Record[K, V]) error, stores ...Store,
 ) *Stream[K, W] {
@@ -42,20 +46,24 @@ func starter[K, V, K2, V2 any](start func(*Context[K2, V2]) func(Record[K, V]) e
 	}
 }
 
-// Context is a processor's access to its task. K and V are the types that it
-// emits. It must be used only during the calls that the task makes.
+// Context lets a processor emit records, set timers and use the stores of its task. K and V are the
+// types of the emitted keys and values. Use a Context only within the functions that its task
+// calls.
 type Context[K, V any] struct{ engine *engine.Processor }
 
-// Task is a [Context] of any types. The methods of stores take it.
+// Task tells the methods of a store which task's entries to use. Pass the processor's [Context],
+// which implements Task.
 type Task interface{ processor() *engine.Processor }
 
 func (c *Context[K, V]) processor() *engine.Processor { return c.engine }
 
-// Emit passes a record to the next operators. If its Time is zero, it gets that of the record or timer in progress.
+// Emit passes a record to the next operators. If r.Time is zero, the record gets the time of the
+// input record or timer in progress.
 //
-// A later function of the task may keep the context, and feed records back with it. They pass
-// the operators at once or, while a window, join or buffer is being updated, right after that.
-// The task ends with an error if a record comes back more than 10,000 times in a row.
+// A downstream function in the same task may keep the Context, and call Emit to feed records back.
+// Such a record passes through the operators at once or, if a window, join or buffer is being
+// updated, right after that update. The task ends with an error if a record comes back more than
+// 10,000 times in a row.
 func (c *Context[K, V]) Emit(r Record[K, V]) {
 	c.engine.Emit(r.Time, r.Headers, engine.Null(r.Null), func(k, v ref) {
 		*k.(*K) = r.Key
@@ -63,31 +71,36 @@ func (c *Context[K, V]) Emit(r Record[K, V]) {
 	})
 }
 
-// Clock is the time that drives a timer.
+// Clock selects the time that drives a timer of [Context.Every]: [StreamTime] or [WallClock].
 type Clock int
 
 const (
-	// StreamTime advances only when records arrive. A timer fires after the task's
-	// first record, and whenever a record passes a multiple of the interval.
+	// StreamTime is the clock that follows the times of a task's records, and so advances only when
+	// records arrive. A timer on this clock fires after the task's first record, and whenever
+	// stream time passes a multiple of the interval.
 	StreamTime = Clock(task.StreamTime)
-	// WallClock is the time of the machine. A timer first fires one interval after it was set.
+	// WallClock is the clock of the machine. A timer on this clock first fires one interval after
+	// the timer was set.
 	WallClock = Clock(task.WallClock)
 )
 
-// Every calls f at an interval, between records, until stop is called. Intervals that were missed are skipped.
+// Every sets a timer that calls f once in each interval of the given clock, until stop is called.
+// The task calls f between records, and skips intervals that were missed.
 func (c *Context[K, V]) Every(interval time.Duration, clock Clock, f func(now time.Time) error) (stop func()) {
 	return c.engine.Every(interval, task.Clock(clock), f)
 }
 
-// OnClose calls f when the task ends or moves to another instance, to release
-// what start has acquired. f must not use the context.
+// OnClose registers f to be called when the task ends or moves to another instance. Use f to
+// release the processor's resources. f must not use the Context.
 func (c *Context[K, V]) OnClose(f func()) { c.engine.OnClose(f) }
 
 // StreamTime returns the greatest record time that the task has seen, or the zero time before its first record.
 func (c *Context[K, V]) StreamTime() time.Time { return c.engine.StreamTime() }
 
-// Now returns the wall-clock time at which the task began its current batch of records. Tests control it.
+// Now returns the wall-clock time at which the task began its current batch of records. With
+// package streamstest, the test controls this time.
 func (c *Context[K, V]) Now() time.Time { return c.engine.Now() }
 
-// Origin returns the place of the input record in progress. Its Partition is always that of the task.
+// Origin returns the topic, partition and offset of the input record in progress. While a timer
+// runs, the topic is empty and the offset is -1. The partition is always the task's partition.
 func (c *Context[K, V]) Origin() Origin { return c.engine.Origin() }

@@ -30,17 +30,21 @@ func entries[K, V any](scan engine.Scan) iter.Seq2[K, V] {
 	}
 }
 
-// Get returns the value of a key to a processor that was given the table.
+// Get returns the current value of a key, and reports whether the key exists. Get is for
+// processors: the table must be among the stores passed to [Process] or [ProcessValues].
 func (t *Table[K, V]) Get(in Task, k K) (V, bool) {
 	return valueOf[V](handleAt(in, t.store(), k).Get())
 }
 
-// GetAt is [Table.Get] for the version at a time. A table without [History] has only the current one.
+// GetAt returns the value that a key had at the given time, and reports whether there was a value.
+// A table without [History] has only the current value. GetAt is for processors: the table must be
+// among the stores passed to [Process] or [ProcessValues].
 func (t *Table[K, V]) GetAt(in Task, k K, at time.Time) (V, bool) {
 	return valueOf[V](handleAt(in, t.store(), k).GetAt(at))
 }
 
-// Get returns the value of a key to a processor that was given the table.
+// Get returns the current value of a key, and reports whether the key exists. Get is for
+// processors: the table must be among the stores passed to [Process] or [ProcessValues].
 func (g *Global[K, V]) Get(in Task, k K) (V, bool) {
 	return valueOf[V](handleAt(in, g.store(), k).Get())
 }

@@ -9,13 +9,19 @@ import (
 	"gregor/streams/internal/task"
 )
 
-// Record is a record with its time and headers.
+// Record is a decoded Kafka record: a key and a value, with their time and headers.
 type Record[K, V any] struct {
-	Key     K
-	Value   V
-	Time    time.Time // Kafka keeps milliseconds
-	Headers []Header  // shared with other operators: append or replace, but do not change them in place
-	Null    Null      // a null key or value is the zero value above
+	// Key is the record's key. A null key is the zero value, and is marked in [Record.Null].
+	Key K
+	// Value is the record's value. A null value is the zero value, and is marked in [Record.Null].
+	Value V
+	// Time is the record's event time, which Kafka stores in whole milliseconds.
+	Time time.Time
+	// Headers are the record's headers, which other operators share. You may append to the slice or
+	// replace the slice, but must not change a header in place.
+	Headers []Header
+	// Null says whether the key, the value or both are null.
+	Null Null
 }
 
 // Header is a record header:
@@ -26,12 +32,16 @@ type Record[K, V any] struct {
 //	}
 type Header = task.Header
 
-// Null says which parts of a record are null.
+// Null is a set of bits that says which parts of a [Record] are null: [NullKey], [NullValue], both
+// or neither.
 type Null uint8
 
 // The parts of a record that may be null. A null value is a tombstone.
 const (
-	NullKey   Null = Null(engine.NullKey)
+	// NullKey is the bit of [Record.Null] that marks a record without a key.
+	NullKey Null = Null(engine.NullKey)
+	// NullValue is the bit of [Record.Null] that marks a record without a value, which is called a
+	// tombstone.
 	NullValue Null = Null(engine.NullValue)
 )
 

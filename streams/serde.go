@@ -9,47 +9,53 @@ import (
 	"gregor/streams/internal/serde"
 )
 
-// Serde encodes and decodes keys or values. It never sees a null, and must be
-// safe for concurrent use.
+// Serde encodes and decodes keys or values of type T. A serde is never called for a null, and must
+// be safe for concurrent use.
 //
-// By default a string is its bytes, and so is a []byte. Numbers and bool are
-// big-endian as in Java's Serdes, where int is a Long. A named type has the serde
-// of its underlying type, and a pointer that of its element. Everything else is
-// JSON, which has only exported fields: a topology that would write a struct and keep
-// none of its data is refused. [Use], [Key] and [Value] change this.
+// By default, a string or a []byte is written as its bytes. Numbers and bool are big-endian as in
+// Java's Serdes, and an int is written as a Long. A named type uses the serde of its underlying
+// type, and a pointer uses the serde of its element type. All other types are written as JSON.
+// [Use], [Key] and [Value] choose other serdes.
 //
-// JSON refuses a string that is not UTF-8. It reads a number into an interface as a float64,
-// except an integer that this would change, which becomes a json.Number.
+// JSON contains only exported fields, so a topology is refused if it would write a struct without
+// any of the struct's data. The JSON serde also refuses a string that is not UTF-8. A number that
+// is decoded into an interface becomes a float64, except that an integer becomes a json.Number if a
+// float64 would change its value.
 type Serde[T any] interface {
-	// Append appends the encoding of v to dst.
+	// Append appends the encoding of v to dst, and returns the extended slice.
 	Append(dst []byte, v T) ([]byte, error)
-	// Decode must not keep or change b.
+	// Decode returns the value that b encodes. Decode must not keep or change b.
 	Decode(b []byte) (T, error)
 }
 
-// TopicSerde is a Serde that depends on its topic, as those of a schema registry do.
+// TopicSerde is a [Serde] whose encoding depends on the topic, such as a serde that uses a schema
+// registry.
 type TopicSerde[T any] interface {
 	Serde[T]
-	// At returns the serde of a topic's keys or values. It is not called for each record.
+	// At returns the serde for a topic's keys if key is true, and otherwise for the topic's values.
+	// The result is reused for many records.
 	At(topic string, key bool) Serde[T]
 }
 
-// Default returns the default serde of T.
+// Default returns the serde that a topology uses for T unless another serde is chosen. [Serde]
+// describes the default encodings.
 func Default[T any]() Serde[T] { return serde.Default[T]() }
 
-// String returns the default serde of strings.
+// String returns the default serde of strings, which writes a string's bytes unchanged.
 func String() Serde[string] { return Default[string]() }
 
-// Bytes returns the default serde of byte slices.
+// Bytes returns the default serde of byte slices, which writes the bytes unchanged.
 func Bytes() Serde[[]byte] { return Default[[]byte]() }
 
 // Int64 returns the default serde of int64: eight bytes, big-endian.
 func Int64() Serde[int64] { return Default[int64]() }
 
-// JSON returns the serde of encoding/json. It also writes numbers as text.
+// JSON returns a serde that encodes T with encoding/json. Unlike the default serde, this serde also
+// writes a plain number as text.
 func JSON[T any]() Serde[T] { return serde.JSON[T]{} }
 
-// Use makes s the serde of T and *T in the whole topology. It must be called before the first source.
+// Use makes s the serde of T and *T in the whole topology. Call Use before you add the first
+// source.
 func Use[T any](t *Topology, s Serde[T]) {
 	engine.Use(call(&t.engine, "Use", nil), reflect.TypeFor[T](), s, pointerSerde[T]{s})
 }

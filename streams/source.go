@@ -4,33 +4,36 @@ package streams
 
 import "gregor/streams/internal/engine"
 
-// From reads a topic as a stream. A topology reads each topic once; the stream
-// may feed any number of operators.
+// From reads a topic as a stream. A topology may have only one source for each topic, but the
+// stream may feed any number of operators.
 //
 // Options: [Key], [Value], [TimeOf], [StartAt], [StartAtLatest].
 func From[K, V any](t *Topology, topic string, o ...Option) *Stream[K, V] {
 	return &Stream[K, V]{engine.From(call(&t.engine, "From", o), typeOf[K](), typeOf[V](), topic)}
 }
 
-// FromTopics reads several topics as one stream. A task takes their records in the order of time.
+// FromTopics reads several topics as one stream. Each task merges the records of these topics by
+// time.
 //
-// Options: those of [From].
+// Options: [Key], [Value], [TimeOf], [StartAt], [StartAtLatest].
 func FromTopics[K, V any](t *Topology, topics []string, o ...Option) *Stream[K, V] {
 	return &Stream[K, V]{engine.FromTopics(call(&t.engine, "FromTopics", o), typeOf[K](), typeOf[V](), topics)}
 }
 
-// FromPattern reads all topics whose whole names match a regular expression, also those that are
-// created later. At least one must exist. The application uses a classic group: see [Config.Classic].
+// FromPattern reads all topics whose whole names match a regular expression as one stream,
+// including topics that are created later. At least one matching topic must exist. An application
+// with such a source uses a classic group: see [Config.Classic].
 //
-// Options: those of [From].
+// Options: [Key], [Value], [TimeOf], [StartAt], [StartAtLatest].
 func FromPattern[K, V any](t *Topology, pattern string, o ...Option) *Stream[K, V] {
 	return &Stream[K, V]{engine.FromPattern(call(&t.engine, "FromPattern", o), typeOf[K](), typeOf[V](), pattern)}
 }
 
-// TableFrom reads a topic as a table: each record replaces the value of its
-// key, and a tombstone deletes it.
+// TableFrom reads a topic as a table. Each record replaces the value of its key, and a tombstone
+// deletes the key. The argument store names the table's state store.
 //
-// Options: those of [From], [History], [InMemory], [TimeToLive], [LoadFirst].
+// Options: [Key], [Value], [TimeOf], [StartAt], [StartAtLatest], [History], [InMemory],
+// [TimeToLive], [LoadFirst].
 func TableFrom[K, V any](t *Topology, topic, store string, o ...Option) *Table[K, V] {
 	c := call(&t.engine, "TableFrom", o)
 	return &Table[K, V]{engine.From(c, typeOf[K](), typeOf[V](), topic).ToTable(c, store)}

@@ -4,9 +4,10 @@ package streams
 
 import "gregor/streams/internal/engine"
 
-// Store is state that a processor can use: a [KeyValueStore], a [WindowStore],
-// or, for reading, a [Table] or a [Global]. Each task has its own part of it.
-// Processors that share a store run in the same tasks.
+// Store is state that can be passed to [Process] or [ProcessValues]. A processor can read and write
+// a [KeyValueStore] or a [WindowStore], and can read a [Table] or a [Global]. Except for a global
+// table, each task has its own part of a store, and processors that share a store run in the same
+// tasks.
 type Store interface {
 	// store returns nil for a nil pointer.
 	store() engine.Store
@@ -19,8 +20,8 @@ func engineStore(s Store) engine.Store {
 	return s.store()
 }
 
-// Queryable is state that can be read from outside the topology: a [Table]
-// with a store, a [Global], a [KeyValueStore] or a [WindowStore].
+// Queryable is state that [Query] can read from outside the topology: a [Table] with a store, a
+// [Global], a [KeyValueStore] or a [WindowStore].
 type Queryable[K, V any] interface {
 	Store
 	// queried is never called. It lets the compiler infer and check K and V.

@@ -4,24 +4,27 @@ package streams
 
 import "time"
 
-// TimeToLive deletes an entry of a table when stream time reaches the entry's time plus d, so that
-// state does not grow for ever. The time of an entry is that of its last record, and for an
-// aggregate the greatest of its records. The deletion is a tombstone: it reaches the changelog and
-// all that is derived from the table. A record whose entry would have expired already is dropped.
+// TimeToLive makes a table delete an entry when stream time reaches the entry's time plus d, so
+// that state does not grow indefinitely. An entry has the time of its last record, and an aggregate
+// has the greatest time among its records. The deletion is a tombstone, which reaches the changelog
+// and everything that is derived from the table. A record whose entry would already have expired is
+// dropped.
 //
-// The wall clock has no effect, so a replay gives the same result. A record from the future makes
-// entries expire early: see [Config.MaxTimeAhead].
+// The wall clock has no effect, so a replay gives the same result. A record with a time in the
+// future makes entries expire early: see [Config.MaxTimeAhead].
 //
-// It is accepted by [TableFrom], [Stream.ToTable] and the aggregations of streams without windows,
+// [TableFrom], [Stream.ToTable] and the aggregations of streams without windows accept this option,
 // but not together with [History].
 func TimeToLive(d time.Duration) Option { return option("TimeToLive", d) }
 
-// LoadFirst makes a task read a table up to its end before the task takes any other record. So a
-// stream finds rows that were written after its own records. This happens whenever the task starts,
-// also after a restart or a rebalance. Afterwards the task takes all records in the order of time.
+// LoadFirst makes a task read a table up to its end before the task processes any other record. So
+// a stream's records also find table entries that were written later than the records. The table is
+// loaded whenever the task starts, including after a restart or a rebalance. Afterwards the task
+// processes all records in time order.
 //
-// Behind a repartition, the task waits until the upstream tasks have passed on all their input.
+// If the table follows a repartition topic, the task waits until the upstream tasks have passed on
+// all their input.
 //
-// It is accepted wherever a table gets a store, but not together with [History], and not for the
-// result of a foreign-key join.
+// Every operator that gives a table a store accepts this option, except a foreign-key join. The
+// option cannot be combined with [History].
 func LoadFirst() Option { return option("LoadFirst", true) }

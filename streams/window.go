@@ -10,14 +10,16 @@ import (
 	"gregor/streams/internal/serde"
 )
 
-// Window defines the windows of an aggregation. A window closes when stream
-// time has passed its end by the grace period, which is zero unless it is set.
+// Window defines the time windows of an aggregation, for [InWindows]. [Tumbling], [Hopping],
+// [CalendarDays], [Sliding] and [Sessions] create a Window. A window closes when stream time has
+// passed the window's end by the grace period, which is zero unless [Window.Grace] is used.
 type Window struct{ engine engine.Window }
 
 // Tumbling returns adjacent windows of one size, aligned to the Unix epoch.
 func Tumbling(size time.Duration) Window { return Hopping(size, size) }
 
-// Hopping returns overlapping windows of one size, which start at the multiples of every.
+// Hopping returns overlapping windows of one size. A window starts at each multiple of the duration
+// every, counted from the Unix epoch.
 func Hopping(size, every time.Duration) Window {
 	return Window{engine.Window{Kind: operator.Hopping, Size: size, Advance: every}}
 }
@@ -36,34 +38,39 @@ func Sliding(difference time.Duration) Window {
 	return Window{engine.Window{Kind: operator.Sliding, Size: difference}}
 }
 
-// Sessions returns windows that grow while a key's records are at most gap apart.
+// Sessions returns session windows. A session grows while a key's records are at most gap apart,
+// and a longer pause begins a new session.
 func Sessions(gap time.Duration) Window {
 	return Window{engine.Window{Kind: operator.Sessions, Size: gap}}
 }
 
-// Grace keeps windows open for out-of-order records.
+// Grace returns a copy of w whose windows stay open for an additional d of stream time, to accept
+// records that arrive out of order.
 func (w Window) Grace(d time.Duration) Window {
 	w.engine.Grace = d
 	return w
 }
 
-// OnClose emits one result for each window, when a later record or [Config.CloseIdleAfter] closes it.
+// OnClose returns a copy of w with which an aggregation emits only the final result of each window.
+// That result is emitted when a later record or [Config.CloseIdleAfter] closes the window.
 func (w Window) OnClose() Window {
 	w.engine.OnClose = true
 	return w
 }
 
-// Windowed is a key in a window. Times are in UTC. End belongs to sliding
-// windows and sessions, but not to tumbling and hopping windows.
+// Windowed is the key of a windowed result: the key of the records, and the bounds of their window.
 type Windowed[K any] struct {
-	Key        K
+	// Key is the key of the records in the window.
+	Key K
+	// Start and End are the bounds of the window, in UTC. Start is inclusive. End is inclusive for
+	// sliding windows and sessions, and exclusive for tumbling and hopping windows.
 	Start, End time.Time
 }
 
 func (w Windowed[K]) end() int64 { return w.End.UnixMilli() }
 
-// WindowedSerde returns the serde that the results of a windowed aggregation
-// have, which is Java's. It is needed to read them from a topic.
+// WindowedSerde returns the serde for the [Windowed] keys of an aggregation with the windows w. Use
+// this serde to read the aggregation's results from a topic. The encoding is the same as in Java.
 func WindowedSerde[K any](key Serde[K], w Window) Serde[Windowed[K]] {
 	return windowedSerde[K]{key, w.engine}
 }

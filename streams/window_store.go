@@ -9,12 +9,14 @@ import (
 	"gregor/streams/internal/engine"
 )
 
-// WindowStore is a processor's store of values by key and window start. Old windows expire.
+// WindowStore is a store in which a processor keeps one value for each key and window start. Old
+// windows expire. [Windows] declares a WindowStore.
 type WindowStore[K, V any] struct{ engine *engine.Declaration }
 
-// Windows declares a store of windows of one size, with the changelog
-// <app>-<name>-changelog. A window expires when one is set that starts size
-// later, or as much later as [Keep] says.
+// Windows declares a [WindowStore] for windows of one size, with the changelog topic
+// <app>-<name>-changelog. A window expires when the processor sets another window that starts at
+// least one retention period later. The retention period is size, unless [Keep] sets another
+// period.
 //
 // Options: [Key], [Value], [InMemory], [Keep].
 func Windows[K, V any](name string, size time.Duration, o ...Option) *WindowStore[K, V] {
@@ -36,24 +38,26 @@ func (s *WindowStore[K, V]) at(t Task, k K, start time.Time) *engine.Handle {
 	return handleAt(t, s.store(), Windowed[K]{Key: k, Start: start})
 }
 
-// Get returns the value of a window.
+// Get returns the key's value in the window that begins at start, and reports whether there is a
+// value.
 func (s *WindowStore[K, V]) Get(t Task, k K, start time.Time) (v V, ok bool) {
 	return valueOf[V](s.at(t, k, start).GetWindow(start))
 }
 
-// Set sets the value of a window. A nil pointer deletes it.
+// Set stores the key's value in the window that begins at start. A value that is a nil pointer
+// deletes the entry.
 func (s *WindowStore[K, V]) Set(t Task, k K, start time.Time, v V) {
 	h := s.at(t, k, start)
 	*h.Value.(*V) = v
 	h.Set(t.processor())
 }
 
-// Delete removes a window.
+// Delete removes the key's value from the window that begins at start.
 func (s *WindowStore[K, V]) Delete(t Task, k K, start time.Time) {
 	s.at(t, k, start).Delete(t.processor())
 }
 
-// Range visits the windows of a key that start from first to last, inclusive, in order.
+// Range iterates over the key's windows that start between first and last, inclusive, oldest first.
 func (s *WindowStore[K, V]) Range(t Task, k K, first, last time.Time) iter.Seq2[Windowed[K], V] {
 	return entries[Windowed[K], V](func(yield func(k, v ref) bool) { s.at(t, k, time.UnixMilli(0)).Windows(first, last, yield) })
 }

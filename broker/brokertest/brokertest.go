@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package brokertest gives a Go test a broker in one line: the real one, over
-// a real socket, with its data in memory unless asked otherwise, and with
-// faults on demand.
+// Package brokertest starts a real broker for a Go test. The broker listens on a real socket, keeps
+// its data in memory by default, and can simulate faults.
 //
 //	func TestOrders(t *testing.T) {
 //		b := brokertest.Start(t)
 //		client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
 //		...
 //		b.Fail(kmsg.Produce, kerr.NotEnoughReplicas, 2) // the next two
-//		b.CutPower()                                    // what was not synced is lost
+//		b.CutPower()                                    // unsynced writes may be lost
 //		b.Restart()
 //	}
 //
-// StartCluster gives a whole cluster, see Cluster.
+// [StartCluster] starts a cluster of several brokers.
 //
-// The broker stops when the test ends. The address stays the same across
-// restarts. Methods fail the test when they cannot do what they say; they may
-// be called from any goroutine but for CutPower, Kill and Restart, which
-// belong to one.
+// A broker stops when the test ends, and keeps its address across restarts. Methods fail the test
+// instead of returning errors. Any goroutine may call the methods, except that Stop, Kill, CutPower
+// and Restart must all be called from one goroutine.
 package brokertest
 
 import (
@@ -44,7 +42,7 @@ import (
 	"gregor/internal/testing/freeport"
 )
 
-// Option changes how a broker is started.
+// Option changes how [Start] or [StartCluster] starts brokers.
 type Option func(*options)
 
 type options struct {
@@ -57,23 +55,26 @@ type options struct {
 	services  broker.Services
 }
 
-// Rules gives custom rules to the broker, or to all of a cluster.
+// Rules gives custom rules, such as an authorizer, to the broker or to every broker of a cluster.
 func Rules(r broker.Rules) Option { return func(o *options) { o.rules = r } }
 
-// OnDisk keeps the data in files, in a directory of the test's own.
+// OnDisk makes a broker keep its data in a temporary directory of the test, instead of in memory.
+// [Broker.CutPower] does not work with this option.
 func OnDisk(t testing.TB) Option { return func(o *options) { o.disk = t.TempDir() } }
 
-// Override sets a property, as key=value.
+// Override sets one broker property, given as key=value. Repeat the option to set several
+// properties.
 func Override(kv string) Option { return func(o *options) { o.overrides = append(o.overrides, kv) } }
 
-// Seed decides what power cuts leave behind; without it every cut is drawn
-// at random and the seed is logged.
+// Seed sets the seed that decides which unsynced writes survive [Broker.CutPower]. By default, the
+// seed is random. The test's log shows the seed in use.
 func Seed(seed uint64) Option { return func(o *options) { o.seed = seed } }
 
-// Log writes the broker's lines to w instead of the test's output.
+// Log writes the broker's log messages to w instead of the test's output.
 func Log(w io.Writer) Option { return func(o *options) { o.log = w } }
 
-// Broker is a broker under test.
+// Broker is a broker that runs inside a test, alone or in a [Cluster]. [Start] creates a single
+// broker.
 type Broker struct {
 	t      testing.TB
 	o      options
@@ -105,7 +106,8 @@ type runner interface {
 	Services() *node.Services
 }
 
-// Start starts a broker and has it stopped when the test ends.
+// Start starts a single broker, and returns once clients can connect to [Broker.Addr]. The broker
+// stops when the test ends.
 func Start(t testing.TB, opts ...Option) *Broker {
 	t.Helper()
 	o := options{seed: rand.Uint64(), log: t.Output()}
@@ -214,13 +216,14 @@ func (b *Broker) boot() error {
 	return nil
 }
 
-// ID is the broker's node.id.
+// ID returns the broker's node.id.
 func (b *Broker) ID() int32 { return b.id }
 
-// Addr is where clients connect to, as host:port.
+// Addr returns the address to which clients connect, as host:port. The address stays the same
+// across restarts.
 func (b *Broker) Addr() string { return b.addr }
 
-// Stop stops the broker cleanly; Restart starts it again.
+// Stop shuts the running broker down cleanly. [Broker.Restart] starts the broker again.
 func (b *Broker) Stop() {
 	b.t.Helper()
 	if err := b.services.Stop(context.Background()); err != nil {
@@ -236,7 +239,8 @@ func (b *Broker) Stop() {
 	}
 }
 
-// Restart starts the broker after Stop, Kill or CutPower, or stops it first.
+// Restart starts the broker again with its data and its address. A broker that is still running is
+// first stopped cleanly.
 func (b *Broker) Restart() {
 	b.t.Helper()
 	if b.node != nil {
@@ -245,7 +249,8 @@ func (b *Broker) Restart() {
 	b.start()
 }
 
-// Kill ends the broker as kill -9 would: what was written stays written.
+// Kill ends the running broker as kill -9 would. All written data survives, even if the data was
+// not synced.
 func (b *Broker) Kill() {
 	n := b.node
 	b.node = nil
@@ -256,8 +261,8 @@ func (b *Broker) Kill() {
 	b.abortServices()
 }
 
-// CutPower ends the broker as a power cut would: of what was not synced, a
-// random part is lost or torn. Only in memory.
+// CutPower ends the running broker as a power cut would: a random part of the unsynced writes is
+// lost or torn. CutPower fails the test if the broker has the option [OnDisk].
 func (b *Broker) CutPower() {
 	b.t.Helper()
 	if b.mem == nil {
@@ -267,7 +272,7 @@ func (b *Broker) CutPower() {
 	b.mem = b.mem.CrashClone(b.random.Int64N)
 }
 
-// FillDisk leaves no room on the disk; FreeDisk gives it back.
+// FillDisk simulates a full disk, until [Broker.FreeDisk] is called or the broker restarts.
 func (b *Broker) FillDisk() {
 	// The journal grows in the background. A file of it that cannot be completed is truncated, which would make room.
 	lift := b.disk.Add(vfs.Rule{Ops: vfs.OpTruncate, Path: journalFiles, Err: syscall.ENOSPC})
@@ -284,36 +289,43 @@ func (b *Broker) replaceFullDiskRule(lift *func()) {
 	}
 }
 
-// FreeDisk undoes FillDisk.
+// FreeDisk makes disk space available again after [Broker.FillDisk].
 func (b *Broker) FreeDisk() {
 	b.disk.Limit(-1)
 	b.replaceFullDiskRule(nil)
 }
 
-// Disk is the file system that the running broker uses, for faults of other
-// kinds. A restart recreates it.
+// Disk returns the running broker's file system, to which a test can add faults such as failed or
+// slow calls. Each restart creates a new value without these faults.
 func (b *Broker) Disk() *vfs.Faulty { return b.disk }
 
-// Failed is closed when the running broker cannot go on; Kill it then.
+// Failed returns a channel that is closed when the running broker cannot continue. Read the reason
+// from [Broker.Err], and then call [Broker.Kill].
 func (b *Broker) Failed() <-chan struct{} { return b.node.Failed() }
 
-// Err tells why Failed was closed.
+// Err returns the reason why the running broker cannot continue, or nil if the broker has not
+// failed.
 func (b *Broker) Err() error { return b.node.Err() }
 
-// Delay holds every request of a key up by d; 0 ends it.
+// Delay makes the broker wait for d before serving each request with the given API key. A duration
+// of 0 removes the delay.
 func (b *Broker) Delay(key kmsg.Key, d time.Duration) { b.faults.delay(int16(key), d) }
 
-// Fail answers the next times requests of a key with an error, in every place
-// of the answer that has a code; times < 0: all, until Fail with 0 times.
+// Fail makes the broker answer the next requests with the given API key with err, instead of
+// serving them. Every error code in the response is set. The argument times is the number of
+// affected requests. A negative number affects all requests, and 0 ends the fault. Each call
+// replaces any earlier Fail or Drop for the API key.
 func (b *Broker) Fail(key kmsg.Key, err *kerr.Error, times int) {
 	b.faults.fail(int16(key), err, times)
 }
 
-// Drop closes the connection instead of serving the next times requests of a
-// key; times < 0: all, until Drop with 0 times.
+// Drop makes the broker close the connection instead of serving the next requests with the given
+// API key. The argument times is the number of affected requests. A negative number affects all
+// requests, and 0 ends the fault. Each call replaces any earlier Fail or Drop for the API key.
 func (b *Broker) Drop(key kmsg.Key, times int) { b.faults.fail(int16(key), nil, times) }
 
-// Topic creates a topic.
+// Topic creates a topic with one replica of each partition. configs are topic settings, given as
+// key=value.
 func (b *Broker) Topic(name string, partitions int32, configs ...string) {
 	b.t.Helper()
 	if err := createTopic([]string{b.addr}, b.security.adminOptions(), name, partitions, 1, configs); err != nil {

@@ -16,24 +16,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Cluster is some brokers under test that are one cluster; each is a
-// controller too.
+// Cluster is a cluster of brokers that run inside a test. Each broker is also a controller.
 //
 //	c := brokertest.StartCluster(t, 3)
-//	c.Topic("orders", 6)                 // three replicas, two of them in sync
+//	c.Topic("orders", 6)                 // three replicas, min.insync.replicas=2
 //	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
 //	...
 //	leader := c.Leader("orders", 0)
 //	leader.Kill()                        // or Pause, CutPower, Stop
-//	c.Restart()                          // whoever is down, all at once
+//	c.Restart()                          // starts all brokers that are down
 //	c.Await()                            // every replica is in sync again
 type Cluster struct {
 	t       testing.TB
 	brokers []*Broker
 }
 
-// StartCluster starts n brokers, with the ids 1 to n, and has them stopped when
-// the test ends.
+// StartCluster starts a cluster of n brokers with the ids 1 to n, and waits until all brokers have
+// joined. The brokers stop when the test ends.
 func StartCluster(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
 	o := options{seed: rand.Uint64(), log: t.Output()}
@@ -86,7 +85,7 @@ func (c *Cluster) stop() {
 	wg.Wait()
 }
 
-// Addrs are where clients connect to.
+// Addrs returns the client addresses of all brokers as host:port, including brokers that are down.
 func (c *Cluster) Addrs() []string {
 	var out []string
 	for _, b := range c.brokers {
@@ -95,14 +94,14 @@ func (c *Cluster) Addrs() []string {
 	return out
 }
 
-// Brokers are all of them, in the order of ids.
+// Brokers returns all brokers in the order of their ids, including brokers that are down.
 func (c *Cluster) Brokers() []*Broker { return c.brokers }
 
-// Broker returns the broker with that id.
+// Broker returns the broker with the given node.id. The ids begin at 1.
 func (c *Cluster) Broker(id int32) *Broker { return c.brokers[id-1] }
 
-// Restart starts all brokers that are down, at the same time: one alone may
-// have to wait for the others.
+// Restart starts all brokers that are down, and leaves running brokers alone. The brokers start at
+// the same time, because a single broker may have to wait for a majority.
 func (c *Cluster) Restart() {
 	c.t.Helper()
 	errs := make([]error, len(c.brokers))
@@ -122,9 +121,9 @@ func (c *Cluster) Restart() {
 	}
 }
 
-// Topic creates a topic with as many replicas as there are brokers, three at
-// most, of which all but one must be in sync. It returns when every broker that
-// is up knows the topic.
+// Topic creates a topic, and waits until every running broker knows the topic. The replication
+// factor is the number of brokers, but at most 3. By default, min.insync.replicas is one less, but
+// at least 1. configs are topic settings, given as key=value.
 func (c *Cluster) Topic(name string, partitions int32, configs ...string) {
 	c.t.Helper()
 	factor := min(len(c.brokers), 3)
@@ -144,7 +143,8 @@ func (c *Cluster) Topic(name string, partitions int32, configs ...string) {
 // awaitFor bounds the waits of Leader and Await.
 const awaitFor = 30 * time.Second
 
-// Leader is the broker that leads a partition, once there is one that is up.
+// Leader waits until a running broker leads the partition, and returns that broker. The test fails
+// if the wait exceeds 30 seconds.
 func (c *Cluster) Leader(topic string, partition int32) *Broker {
 	c.t.Helper()
 	var leader *Broker
@@ -159,8 +159,8 @@ func (c *Cluster) Leader(topic string, partition int32) *Broker {
 	return leader
 }
 
-// Await waits until every broker that is up sees all of those, and every
-// partition has a leader and all its replicas on them in sync.
+// Await waits until the running brokers all see each other, every partition has a leader, and all
+// replicas on running brokers are in sync. The test fails if the wait exceeds 30 seconds.
 func (c *Cluster) Await() {
 	c.t.Helper()
 	c.until("the cluster to be whole", c.lacks)
@@ -233,8 +233,9 @@ func metadata(ctx context.Context, addr string) (kadm.Metadata, error) {
 	return kadm.NewClient(client).Metadata(ctx)
 }
 
-// Pause holds everything that the broker of a cluster sends and hears, as if
-// its process were stopped: its connections stay open and nobody answers.
+// Pause holds back all network traffic of the broker until [Broker.Resume] is called, as if the
+// broker's process were suspended. Connections stay open, but get no responses. Only a broker of a
+// [Cluster] can be paused.
 func (b *Broker) Pause() {
 	b.t.Helper()
 	if b.gate == nil {
@@ -243,7 +244,7 @@ func (b *Broker) Pause() {
 	b.gate.close()
 }
 
-// Resume undoes Pause.
+// Resume lets the broker's network traffic pass again after [Broker.Pause].
 func (b *Broker) Resume() {
 	if b.gate != nil {
 		b.gate.open()

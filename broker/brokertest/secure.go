@@ -22,8 +22,9 @@ import (
 	"gregor/internal/config"
 )
 
-// Secure makes a broker with TLS, logins and access control, as gregor server --secure does. User
-// gives clients for it. It is for Start only, not for clusters.
+// Secure turns on TLS, authentication and access control, like `gregor server --secure`.
+// [Broker.User] returns clients for such a broker. [Start] accepts this option, but [StartCluster]
+// does not.
 func Secure() Option { return func(o *options) { o.secure = true } }
 
 // security is what a secured broker and its clients share.
@@ -86,9 +87,9 @@ func (s *security) adminOptions() []kgo.Opt {
 	return s.options(setup.Admin, s.passwords[setup.Admin])
 }
 
-// User returns a client of a secured broker that logs in as name, and is closed when the test ends.
-// The user is created if there is none; it has no rights until an ACL gives them. "admin" exists and
-// may do everything.
+// User returns a client that logs in as the named user, and is closed when the test ends. The
+// broker needs the option [Secure]. A user who does not exist is created, and has no permissions
+// until an ACL grants some. The user "admin" already exists, and may do everything.
 func (b *Broker) User(name string, opts ...kgo.Opt) *kgo.Client {
 	b.t.Helper()
 	if b.security == nil {

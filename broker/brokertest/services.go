@@ -13,12 +13,14 @@ import (
 	"gregor/internal/testing/freeport"
 )
 
-// With runs services beside the broker, or beside each of a cluster. Those without listeners in the settings get a free port.
+// With runs services beside the broker, or beside every broker of a cluster. A service without
+// configured listeners gets a free port, and [Broker.URL] returns the service's address.
 //
 //	b := brokertest.Start(t, brokertest.With(registry.Service()))
 func With(s broker.Services) Option { return func(o *options) { o.services = s } }
 
-// URL returns the address of a service, such as "registry", or "" if that does not run.
+// URL returns the URL of the named service, such as "registry". The result is empty if the service
+// is not running.
 func (b *Broker) URL(service string) string { return attached.URL(b.services, service) }
 
 // loadSettings gives a free port to each service that is enabled and has no listeners, so that tests can run side by side.
@@ -50,5 +52,7 @@ func (b *Broker) abortServices() {
 	_ = b.services.Stop(ended) // They report that they had no time.
 }
 
-// Services is broker.Broker.Services of the running broker. A restart recreates it.
+// Services returns the internal interface through which Connect, the schema registry, the gateway
+// and the console use a started broker. The methods of the result may change with any release. Each
+// restart creates a new value.
 func (b *Broker) Services() *node.Services { return b.node.Services() }

@@ -13,8 +13,8 @@ import (
 	"gregor/internal/service/hosted"
 )
 
-// Service returns the registry for [broker.Config.Services]. It implies registry.enable=true, and lets the broker check
-// the records of topics that require schemas.
+// Service returns the schema registry as a value for [broker.Config.Services]. The service implies
+// registry.enable=true, and lets the broker check the records of topics that require schemas.
 func Service() broker.Services {
 	return hosted.List{Services: []hosted.Service{hosted.Registry()}, Implied: []string{"registry.enable=true"}}
 }

@@ -15,11 +15,12 @@ import (
 	worker "gregor/internal/service/connect/server"
 )
 
-// All returns the schema registry, Connect with these plugins, the gateway, the console, cloud stores and links for
-// [broker.Config.Services]. The same settings turn them on as in `gregor server`.
+// All returns every optional part of `gregor server` as a value for [broker.Config.Services]: the
+// schema registry, Connect with the given plugins, the gateway, the console, cloud stores and
+// links. Each part is turned on by the same settings as in `gregor server`.
 //
-// Two things differ from that command: Connect runs all its tasks in this process, and the console shows the records of
-// the coordinators' topics as bytes.
+// Two things differ from that command: Connect runs all its tasks in this process, and the console
+// shows the records of the coordinators' topics as bytes.
 func All(plugins ...connect.Plugin) broker.Services {
 	return all.Services(all.Options{Worker: func() worker.Options { return worker.Options{Plugins: plugins, Version: "dev"} }})
 }

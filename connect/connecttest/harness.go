@@ -29,9 +29,11 @@ import (
 
 const patience = time.Minute
 
-// Harness is a worker for one test. Call its methods from the test's goroutine.
+// Harness runs connectors against a broker for one test, as a worker would. [New] creates a
+// Harness. Call its methods from the test's goroutine.
 type Harness struct {
-	// Worker holds the worker's properties, which Start reads. Keys and values are strings by default.
+	// Worker holds the worker's properties. Change the properties before you call [Harness.Start].
+	// By default, the keys and values of records are converted as strings.
 	Worker map[string]string
 
 	t       testing.TB
@@ -40,7 +42,7 @@ type Harness struct {
 	failure atomic.Pointer[error] // the latest of any connector
 }
 
-// New returns a harness for the broker at address.
+// New returns a harness that can run the given plugins against the broker at address.
 func New(t testing.TB, address string, plugins ...connect.Plugin) *Harness {
 	t.Helper()
 	cl, err := bounded.NewClient(kgo.SeedBrokers(strings.Split(bootstrap.Canonical(address), ",")...), kgo.ProducerLinger(0),
@@ -63,7 +65,7 @@ func (h *Harness) check(err error) {
 	}
 }
 
-// Connector is a running connector with its tasks.
+// Connector is a running connector with its tasks, as returned by [Harness.Start].
 type Connector struct {
 	runtime *task.Runtime
 	local   *task.Local
@@ -98,22 +100,25 @@ func (h *Harness) start(properties connect.Config, intercept func(string, bool) 
 	return c
 }
 
-// Stop lets the tasks flush and commit, and closes them.
+// Stop stops the connector cleanly: its tasks flush and commit before they are closed.
 func (c *Connector) Stop() {
 	c.local.Stop()
 	c.runtime.Close()
 }
 
-// Kill closes the tasks without a flush, a commit or an acknowledgement.
+// Kill simulates a crash: the connector's tasks are closed without a flush, a commit or an
+// acknowledgement.
 func (c *Connector) Kill() {
 	c.local.Kill()
 	c.runtime.Close()
 }
 
-// Err returns the latest failure of the connector or one of its tasks.
+// Err returns the latest failure of the connector or of one of its tasks, or nil if nothing has
+// failed.
 func (c *Connector) Err() error { return *cmp.Or(c.failure.Load(), new(error)) }
 
-// Produce writes values to a topic, which it creates with one partition if need be.
+// Produce writes one record without a key for each value. If the topic does not exist, Produce
+// creates the topic with one partition.
 func (h *Harness) Produce(topic string, values ...string) {
 	h.t.Helper()
 	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
@@ -126,7 +131,8 @@ func (h *Harness) Produce(topic string, values ...string) {
 	h.check(topics.Produce(ctx, h.client, records))
 }
 
-// Records returns the committed records of a topic, partition by partition; none if it does not exist.
+// Records returns the committed records of a topic, partition by partition. The result is nil if
+// the topic does not exist.
 func (h *Harness) Records(topic string) (records []*kgo.Record) {
 	h.t.Helper()
 	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
@@ -141,7 +147,8 @@ func (h *Harness) Records(topic string) (records []*kgo.Record) {
 	return records
 }
 
-// Values returns the values of Records.
+// Values returns the values of a topic's committed records as strings, partition by partition. The
+// result is nil if the topic does not exist.
 func (h *Harness) Values(topic string) (values []string) {
 	h.t.Helper()
 	for _, r := range h.Records(topic) {
@@ -150,7 +157,8 @@ func (h *Harness) Values(topic string) (values []string) {
 	return values
 }
 
-// Await polls until done returns true, and fails the test after a minute.
+// Await calls done repeatedly until the result is true, and fails the test if that takes more than
+// a minute. The argument what names the awaited condition in the failure message.
 func (h *Harness) Await(what string, done func() bool) {
 	h.t.Helper()
 	for began := time.Now(); !done(); time.Sleep(5*time.Millisecond + time.Since(began)/20) {

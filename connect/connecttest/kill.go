@@ -14,11 +14,16 @@ import (
 	"gregor/connect"
 )
 
-// Round is one run of a connector, on data of its own.
+// Round describes one run of a connector in [Harness.KillAtEveryCall]. Each round needs its own
+// data.
 type Round struct {
-	Config map[string]string // the name may be left out
-	Done   func() bool       // whether everything has arrived
-	Check  func()            // judges what has arrived, after the connector has stopped; may be nil
+	// Config holds the connector's properties. The property "name" defaults to the name of the
+	// round.
+	Config map[string]string
+	// Done reports whether all data of the round has arrived. The harness calls Done repeatedly.
+	Done func() bool
+	// Check, if set, verifies the delivered data after the connector has stopped.
+	Check func()
 }
 
 // callsPerMethod is how many calls of each method get rounds.
@@ -26,12 +31,14 @@ const callsPerMethod = 2
 
 var rounds atomic.Int64
 
-// KillAtEveryCall runs one undisturbed round to see which calls the connector's tasks get. Then, for the first
-// two calls of each method, it runs a round that kills the task just before the call and one that kills it
-// just after. The task restarts, and must finish the round.
+// KillAtEveryCall tests that a connector recovers from a crash at each step of its work. One
+// undisturbed round shows which methods of the tasks are called. Then each of the first two calls
+// of each method, except Plan and Revoked, gets two rounds: one kills the task just before the
+// call, and one just after the call. The task restarts, and must finish the round.
 //
-// prepare sets up a round. The name is unique in the process, and fit for a topic, a table or a queue.
-// A killed task is still closed, because it shares the test's process.
+// prepare sets up each round. The name is unique in the process, and is valid as the name of a
+// topic, a table or a queue. A killed task is still closed, because the task shares the test's
+// process.
 func (h *Harness) KillAtEveryCall(prepare func(name string) Round) {
 	h.t.Helper()
 	for _, point := range h.runRound(prepare, "") {

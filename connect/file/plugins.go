@@ -16,10 +16,11 @@ import (
 
 const javaPackage = "org.apache.kafka.connect.file."
 
-// Plugins returns the source and the sink.
+// Plugins returns the plugins file-source and file-sink. [SpoolSources] returns the package's other
+// sources.
 func Plugins() []connect.Plugin { return []connect.Plugin{Source(), Sink()} }
 
-// Source returns the plugin file-source.
+// Source returns the plugin file-source, which follows text files through rotation.
 func Source() connect.Plugin {
 	return connect.Plugin{
 		Name:    "file-source",
@@ -59,7 +60,7 @@ func Source() connect.Plugin {
 	}
 }
 
-// Sink returns the plugin file-sink.
+// Sink returns the plugin file-sink, which appends records to a file.
 func Sink() connect.Plugin {
 	return connect.Plugin{
 		Name:    "file-sink",

@@ -26,8 +26,9 @@ type spoolSource struct {
 	layoutSettings []string // those that decide which text is the nth row
 }
 
-// SpoolSources returns the sources that read each file of a directory once, as CSV, JSON or lines, and then move it away.
-// They answer to SpoolDir's classes.
+// SpoolSources returns the sources that read each file of a directory once, as CSV, JSON or lines,
+// and then move the file away. The class names of the SpoolDir connectors also select these
+// sources.
 func SpoolSources() []connect.Plugin {
 	csv := spoolSource{
 		newFormat: rows.CSV, charsetSetting: "csv.file.charset", firstOffset: 1,

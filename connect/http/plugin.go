@@ -19,7 +19,7 @@ import (
 	"gregor/connect/internal/remote"
 )
 
-// Plugins returns the HTTP sink and the search sink.
+// Plugins returns two sinks: one for HTTP endpoints, and one for Elasticsearch and OpenSearch.
 func Plugins() []connect.Plugin {
 	return []connect.Plugin{{
 		Name:    "http-sink",

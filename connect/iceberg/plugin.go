@@ -19,7 +19,9 @@ import (
 	"gregor/internal/service/connect/tablesink"
 )
 
-// Plugins returns the sink. It answers to no Java class: Apache's sink has other settings and other tables, and keeps its names.
+// Plugins returns the plugin iceberg-sink, which writes topics to Apache Iceberg tables. No Java
+// class name selects this plugin, because Apache's own sink has different settings and writes
+// different tables.
 func Plugins() []connect.Plugin {
 	return []connect.Plugin{{
 		Name:     "iceberg-sink",

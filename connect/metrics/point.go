@@ -13,7 +13,7 @@ import (
 	"gregor/connect"
 )
 
-// Plugins returns both sources.
+// Plugins returns the plugins statsd-source and prometheus-source.
 func Plugins() []connect.Plugin { return []connect.Plugin{StatsD(), Prometheus()} }
 
 func commonSettings() []connect.Setting {

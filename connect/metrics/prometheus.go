@@ -21,7 +21,8 @@ import (
 // shareSetting is added by Plan: "1/3" takes the second of every three targets.
 const shareSetting = "scrape.share"
 
-// Prometheus returns the plugin prometheus-source.
+// Prometheus returns the plugin prometheus-source, which scrapes Prometheus targets and writes a
+// record for each measurement.
 func Prometheus() connect.Plugin {
 	return connect.Plugin{
 		Name: "prometheus-source",

@@ -13,7 +13,8 @@ import (
 	"gregor/connect/internal/listener"
 )
 
-// StatsD returns the plugin statsd-source.
+// StatsD returns the plugin statsd-source, which receives StatsD metrics and writes a record for
+// each measurement.
 func StatsD() connect.Plugin {
 	return connect.Plugin{
 		Name: "statsd-source",

@@ -17,21 +17,29 @@ import (
 
 // File is the configuration of connect-mirror-maker (Kafka: MirrorMakerConfig.java).
 type File struct {
+	// Flows lists the work for each pair of a source cluster and a target cluster.
 	Flows []Flow
-	// Listener has the settings of the server for other MirrorMaker processes. It is nil if that is disabled.
+	// Listener holds the settings of the server to which other MirrorMaker processes connect.
+	// Listener is nil if that server is disabled.
 	Listener map[string]string
-	// Warnings name the properties that have no effect, or another one than they say.
+	// Warnings describe the properties that have no effect, or a different effect than their names
+	// suggest.
 	Warnings []string
 }
 
 // Flow is the work for one ordered pair of clusters: a Connect worker in the target, and its connectors.
 type Flow struct {
+	// Source and Target are the aliases of the clusters from which and to which the flow copies.
 	Source, Target string
 	// Enabled is false if the flow only writes heartbeats.
-	Enabled    bool
-	Worker     map[string]string
-	Connectors []map[string]string // They keep their references to config providers, so no secret is stored in a topic.
-	Plugins    []connect.Plugin
+	Enabled bool
+	// Worker holds the properties of the flow's Connect worker.
+	Worker map[string]string
+	// Connectors holds the properties of each connector. References to config providers stay
+	// unresolved, so that no secret is stored in a topic.
+	Connectors []map[string]string
+	// Plugins lists the plugins with which the flow's worker runs the connectors.
+	Plugins []connect.Plugin
 }
 
 const internalREST = "dedicated.mode.enable.internal.rest"
@@ -53,7 +61,8 @@ func hasAnyPrefix(name string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// ParseFile returns the flows into the clusters with the aliases targets, or into all clusters if there are none.
+// ParseFile interprets the properties of a MirrorMaker configuration file. The result has the flows
+// into the clusters whose aliases are listed in targets, or into all clusters if targets is empty.
 func ParseFile(properties map[string]string, targets []string) (File, error) {
 	raw := connect.Config(maps.Clone(properties))
 	dropUnusedProviders(raw)

@@ -13,10 +13,10 @@ import (
 	"gregor/internal/service/connect/convert"
 )
 
-// Plugins returns the three sinks.
+// Plugins returns the plugins s3-sink, hdfs-sink and directory-sink.
 func Plugins() []connect.Plugin { return []connect.Plugin{Directory(), S3(), HDFS()} }
 
-// Directory returns the plugin directory-sink.
+// Directory returns the plugin directory-sink, which writes topics as files to a directory.
 func Directory() connect.Plugin {
 	return connect.Plugin{
 		Name: "directory-sink",
@@ -31,7 +31,7 @@ func Directory() connect.Plugin {
 	}
 }
 
-// S3 returns the plugin s3-sink.
+// S3 returns the plugin s3-sink, which writes topics as objects to S3.
 func S3() connect.Plugin {
 	return connect.Plugin{
 		Name:    "s3-sink",
@@ -82,7 +82,7 @@ func S3() connect.Plugin {
 	}
 }
 
-// HDFS returns the plugin hdfs-sink.
+// HDFS returns the plugin hdfs-sink, which writes topics as files to HDFS.
 func HDFS() connect.Plugin {
 	return connect.Plugin{
 		Name: "hdfs-sink",

@@ -20,10 +20,10 @@ import (
 	"gregor/internal/service/connect/logevent"
 )
 
-// Plugins returns the source.
+// Plugins returns a list with the package's only plugin, scribe-source.
 func Plugins() []connect.Plugin { return []connect.Plugin{Source()} }
 
-// Source returns the plugin scribe-source.
+// Source returns the plugin scribe-source, which receives messages in place of a Scribe server.
 func Source() connect.Plugin {
 	return connect.Plugin{
 		Name: "scribe-source",

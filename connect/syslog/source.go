@@ -21,10 +21,10 @@ import (
 	"gregor/internal/service/connect/logevent"
 )
 
-// Plugins returns the source.
+// Plugins returns a list with the package's only plugin, syslog-source.
 func Plugins() []connect.Plugin { return []connect.Plugin{Source()} }
 
-// Source returns the plugin syslog-source.
+// Source returns the plugin syslog-source, which receives syslog messages by UDP, TCP and TLS.
 func Source() connect.Plugin {
 	return connect.Plugin{
 		Name:    "syslog-source",

@@ -17,14 +17,22 @@ import (
 	"gregor/internal/service/connect/position"
 )
 
-// Task is a [connect.Task] that keeps everything in memory. Set its fields before opening a connector with it.
-// To simulate a restart, call Stop, close the connector's task, and open another with the same Task.
+// Task is a [connect.Task] for unit tests, which keeps its state in memory. Create a Task with
+// [New], and set its fields before you open a connector. To simulate a restart, call [Task.Stop],
+// close the connector's task, and open the connector again with the same Task.
 type Task struct {
-	Name     string            // of the connector; "test" by default
-	Memory   int               // the budget; 64 MiB by default
-	Tolerant bool              // errors.tolerance=all
-	Access   connect.Access    // for OpenSource and OpenSink
-	TopicIDs map[string]string // by topic; "id" by default
+	// Name is the name of the connector. The default is "test".
+	Name string
+	// Memory is the task's memory budget in bytes. The default is 64 MiB.
+	Memory int
+	// Tolerant makes [Task.Reject] tolerate bad records, like errors.tolerance=all.
+	Tolerant bool
+	// Access holds the rules for files and addresses that [Task.OpenSource] and [Task.OpenSink]
+	// pass to the connector.
+	Access connect.Access
+	// TopicIDs maps topic names to the ids that [Task.TopicID] returns. Any other topic has the id
+	// "id".
+	TopicIDs map[string]string
 
 	t          testing.TB
 	spool      func() string
@@ -40,13 +48,16 @@ type Task struct {
 	err       error
 }
 
-// Rejection is a call of Reject.
+// Rejection holds the arguments of one call of [Task.Reject].
 type Rejection struct {
+	// Record is the record that the connector rejected.
 	Record connect.Record
-	Cause  error
+	// Cause is the error that the connector gave as the reason.
+	Cause error
 }
 
-// New returns a Task. When the test ends it waits for the goroutines that Go started.
+// New returns a [Task] with the default settings. The test's cleanup waits for the goroutines that
+// [Task.Go] has started.
 func New(t testing.TB) *Task {
 	task := &Task{
 		Name: "test", Memory: 64 << 20, t: t, spool: sync.OnceValue(t.TempDir),
@@ -56,7 +67,8 @@ func New(t testing.TB) *Task {
 	return task
 }
 
-// OpenSource validates the properties, plans one task and opens it. The caller closes it.
+// OpenSource validates the properties of a source plugin, plans one task, and opens that task. The
+// caller must close the returned task.
 func (t *Task) OpenSource(p connect.Plugin, properties map[string]string) (connect.SourceTask, error) {
 	ctx := t.context()
 	c, err := t.plan(ctx, p, p.Source(), properties)
@@ -66,7 +78,8 @@ func (t *Task) OpenSource(p connect.Plugin, properties map[string]string) (conne
 	return p.Source().Open(ctx, c, t)
 }
 
-// OpenSink validates the properties, plans one task and opens it. The caller closes it.
+// OpenSink validates the properties of a sink plugin, plans one task, and opens that task. The
+// caller must close the returned task.
 func (t *Task) OpenSink(p connect.Plugin, properties map[string]string) (connect.SinkTask, error) {
 	ctx := t.context()
 	c, err := t.plan(ctx, p, p.Sink(), properties)
@@ -104,7 +117,8 @@ func (t *Task) context() context.Context {
 	return ctx
 }
 
-// Stop ends the contexts given to Open and Go so far, as the runtime does before Close.
+// Stop cancels the contexts that were passed so far to the connector's Open and to the functions of
+// [Task.Go]. A worker does the same before closing a task.
 func (t *Task) Stop() {
 	defer t.lock()()
 	for _, cancel := range t.cancels {
@@ -113,7 +127,8 @@ func (t *Task) Stop() {
 	t.cancels = nil
 }
 
-// Commit stores the positions of records. They pass through JSON, as they do in a worker.
+// Commit stores the positions of source records, so that [Task.Offset] returns them. As in a
+// worker, the positions are encoded as JSON and decoded again.
 func (t *Task) Commit(records ...connect.Record) {
 	defer t.lock()()
 	for _, r := range records {
@@ -143,44 +158,64 @@ func key(partition map[string]any) string {
 	return string(b)
 }
 
-// Rejected returns the calls of Reject so far.
+// Rejected returns the records that the connector has passed to [Task.Reject] so far, with their
+// causes.
 func (t *Task) Rejected() []Rejection { defer t.lock()(); return slices.Clone(t.rejected) }
 
-// Counter returns the sum of what Count was given.
+// Counter returns the sum that the connector has added to the named metric with [Task.Count].
 func (t *Task) Counter(metric string) int64 { defer t.lock()(); return t.counters[metric] }
 
-// Reserved returns the bytes reserved and not released.
+// Reserved returns the number of bytes that the connector has reserved and not yet released.
 func (t *Task) Reserved() int { defer t.lock()(); return t.reserved }
 
-// WaitingFor returns the last reason given to Waiting.
+// WaitingFor returns the last reason that the connector has passed to [Task.Waiting].
 func (t *Task) WaitingFor() string { defer t.lock()(); return t.waiting }
 
-// Err returns the first error of a goroutine that Go started.
+// Err returns the first error that a function of [Task.Go] returned before its context ended, or
+// nil.
 func (t *Task) Err() error { defer t.lock()(); return t.err }
 
-// The remaining methods implement connect.Task.
+// ID returns the connector's name followed by "-0".
+func (t *Task) ID() string { return t.Name + "-0" }
 
-func (t *Task) ID() string                   { return t.Name + "-0" }
-func (t *Task) Connector() string            { return t.Name }
-func (t *Task) Log() *slog.Logger            { return slog.New(slog.NewTextHandler(t.t.Output(), nil)) }
-func (t *Task) Budget() int                  { return t.Memory }
-func (t *Task) SpoolDir() (string, error)    { return t.spool(), nil }
-func (t *Task) Release(n int)                { defer t.lock()(); t.reserved -= n }
+// Connector returns the connector's name, which is [Task.Name].
+func (t *Task) Connector() string { return t.Name }
+
+// Log returns a logger that writes to the test's output.
+func (t *Task) Log() *slog.Logger { return slog.New(slog.NewTextHandler(t.t.Output(), nil)) }
+
+// Budget returns the memory budget in bytes, which is [Task.Memory].
+func (t *Task) Budget() int { return t.Memory }
+
+// SpoolDir returns a temporary directory of the test. Every call returns the same directory.
+func (t *Task) SpoolDir() (string, error) { return t.spool(), nil }
+
+// Release returns n reserved bytes to the memory budget.
+func (t *Task) Release(n int) { defer t.lock()(); t.reserved -= n }
+
+// Count adds n to the named metric, which a test reads with [Task.Counter].
 func (t *Task) Count(metric string, n int64) { defer t.lock()(); t.counters[metric] += n }
-func (t *Task) Waiting(reason string)        { defer t.lock()(); t.waiting = reason }
 
+// Waiting records what the connector is waiting for, which a test reads with [Task.WaitingFor].
+func (t *Task) Waiting(reason string) { defer t.lock()(); t.waiting = reason }
+
+// Offset returns the offset that [Task.Commit] has stored for a source partition, or nil.
 func (t *Task) Offset(_ context.Context, partition map[string]any) (map[string]any, error) {
 	defer t.lock()()
 	return maps.Clone(t.positions[key(partition)].Offset), nil
 }
 
+// Offsets returns all positions that [Task.Commit] has stored, in no particular order.
 func (t *Task) Offsets(context.Context) ([]connect.Position, error) {
 	defer t.lock()()
 	return slices.Collect(maps.Values(t.positions)), nil
 }
 
+// TopicID returns the topic's entry in [Task.TopicIDs], or "id" if there is no entry.
 func (t *Task) TopicID(topic string) string { return cmp.Or(t.TopicIDs[topic], "id") }
 
+// Reserve counts n bytes against [Task.Memory], and reports whether there was room. Reserve always
+// succeeds while nothing is reserved.
 func (t *Task) Reserve(n int) bool {
 	defer t.lock()()
 	if t.reserved > 0 && t.reserved+n > t.Memory {
@@ -190,6 +225,8 @@ func (t *Task) Reserve(n int) bool {
 	return true
 }
 
+// Go runs f in a new goroutine, with a context that ends at [Task.Stop] or with the test. A test
+// reads the error of f with [Task.Err].
 func (t *Task) Go(_ string, f func(context.Context) error) {
 	ctx := t.context()
 	t.goroutines.Go(func() {
@@ -201,6 +238,8 @@ func (t *Task) Go(_ string, f func(context.Context) error) {
 	})
 }
 
+// Reject adds a bad record to [Task.Rejected]. The result is nil if [Task.Tolerant] is set, and
+// otherwise cause.
 func (t *Task) Reject(r connect.Record, cause error) error {
 	defer t.lock()()
 	t.rejected = append(t.rejected, Rejection{r, cause})

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package worker runs a Kafka Connect worker inside a Go program, with the program's own connectors.
+// Package worker runs a Kafka Connect worker inside a Go program, with the program's own
+// connectors.
 //
 //	func main() { worker.Main(myPlugin) }
 //
-// The worker has Connect's REST API, and Kafka's converters and transforms. To include Gregor's connectors, add
-// the plugins of their packages. With Main, tasks can run in child processes (gregor.isolation); with Start
-// and Run, all are in the program's own.
+// The worker has Connect's REST API, and Kafka's converters and transforms. To include Gregor's
+// connectors, add the plugins of their packages. With [Main], tasks can run in child processes
+// (gregor.isolation). With [Start] and [Run], all tasks run in the program's own process.
 package worker
 
 import (
@@ -27,20 +28,24 @@ import (
 	"gregor/internal/service/connect/task"
 )
 
-// Config describes a worker.
+// Config holds the settings of a worker, for [Start] and [Run].
 type Config struct {
-	// Plugins are the connectors, and further converters, transforms and predicates.
+	// Plugins lists the connectors that the worker can run, and any converters, transforms and
+	// predicates beyond the built-in ones.
 	Plugins []connect.Plugin
-	// File is a worker.properties; it may be empty. Properties override it.
-	File       string
+	// File is the path of a worker.properties file. If File is empty, no file is read.
+	File string
+	// Properties holds worker properties, which take precedence over [Config.File].
 	Properties map[string]string
 	// Standalone runs the worker without a group, with source offsets in offset.storage.file.filename.
 	Standalone bool
-	// ConnectorFiles, in JSON or as properties, are started at once. They imply Standalone.
+	// ConnectorFiles lists the paths of connector configurations, as JSON or properties files. The
+	// worker starts these connectors at once. Listing a file implies [Config.Standalone].
 	ConnectorFiles []string
-	// Version is reported for plugins that have none. The default is "dev".
+	// Version is the version that the worker reports for plugins without a version of their own.
+	// The default is "dev".
 	Version string
-	// Log is slog.Default() if nil.
+	// Log receives the worker's log messages. The default is [slog.Default].
 	Log *slog.Logger
 
 	childCommand []string
@@ -52,8 +57,8 @@ type Worker struct {
 	stop    func() error
 }
 
-// Start returns when the REST API listens. The worker connects to the brokers in the background, and runs
-// until Stop; ctx limits only the start.
+// Start starts a worker, and returns once the REST API is listening. The worker connects to the
+// brokers in the background, and runs until [Worker.Stop] is called. ctx limits only the start.
 func Start(ctx context.Context, c Config) (*Worker, error) {
 	env, err := server.Standalone(c.File, c.Properties, cmp.Or(c.Log, slog.Default()))
 	if err != nil {
@@ -71,14 +76,15 @@ func Start(ctx context.Context, c Config) (*Worker, error) {
 	return &Worker{running, sync.OnceValue(func() error { return running.Stop(context.Background()) })}, nil
 }
 
-// URL returns the first listener of the REST API, with its actual port.
+// URL returns the URL of the REST API's first listener, with the port that was actually bound.
 func (w *Worker) URL() string { return w.running.URLs[0] }
 
-// Failed delivers one error if the worker cannot continue, for example because its config topic is not
-// compacted. Failures of brokers and tasks are retried instead.
+// Failed returns a channel that delivers one error if the worker cannot continue, for example
+// because its config topic is not compacted. Failures of brokers and tasks are retried instead.
 func (w *Worker) Failed() <-chan error { return w.running.Failed }
 
-// Stop lets the tasks flush and commit, and leaves the group.
+// Stop shuts the worker down: the tasks flush and commit, and the worker leaves its group. Further
+// calls return the result of the first call.
 func (w *Worker) Stop() error { return w.stop() }
 
 // Run runs a worker until ctx ends or the worker fails.
@@ -97,9 +103,10 @@ func Run(ctx context.Context, c Config) error {
 // childFlag makes Main run one task for its parent.
 const childFlag = "--connect-task"
 
-// Main is a whole program with the arguments worker.properties [connector file ...]. It runs until it is
-// interrupted, and then exits, with status 1 after an error. It starts the program again for each isolated
-// task, so the program should do nothing else before.
+// Main runs a worker as the whole program, and never returns. The program's arguments are
+// worker.properties [connector file ...]. The worker runs until the process is interrupted, and the
+// exit status is 1 after an error. Main starts the program again for each isolated task, so the
+// program should do nothing else before calling Main.
 func Main(plugins ...connect.Plugin) {
 	if err := runProgram(os.Args[1:], plugins); err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -14,8 +14,8 @@ import (
 	"gregor/streams"
 )
 
-// Avro returns a serde that writes T with a schema, and reads data of all
-// schemas that resolve to it. Fields are mapped by the struct tags of
+// Avro returns a serde that writes T with the Avro schema in text, and reads data of any schema
+// that Avro can resolve to that schema. Fields are mapped by the struct tags of
 // github.com/twmb/avro. If text is empty, the schema is derived from the struct T.
 func Avro[T any](r *Registry, text string, references ...Reference) streams.TopicSerde[T] {
 	return newSerde(r, func() (c codec[T], err error) {

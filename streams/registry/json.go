@@ -15,8 +15,8 @@ import (
 	internalserde "gregor/streams/internal/serde"
 )
 
-// JSON returns a serde that uses encoding/json, and refuses to write values
-// that are not valid for a JSON schema. It does not validate what it reads.
+// JSON returns a serde that encodes T with encoding/json, and refuses to write a value that does
+// not match the JSON schema in text. Values are not validated when they are read.
 func JSON[T any](r *Registry, text string, references ...Reference) streams.TopicSerde[T] {
 	own := newSchema(sr.TypeJSON, text, references)
 	return newSerde(r, func() (c codec[T], err error) {

@@ -18,9 +18,9 @@ import (
 	"gregor/streams"
 )
 
-// Proto returns a serde for a generated message type, such as *pb.Order. The
-// files that its file imports are registered under their paths. Reading needs
-// no registry: all data is taken to be a version of T.
+// Proto returns a serde for a generated Protobuf message type, such as *pb.Order. Imported .proto
+// files are registered with their paths as subjects. Decoding sends no request to the registry, and
+// treats all data as a version of T.
 func Proto[T proto.Message](r *Registry) streams.TopicSerde[T] {
 	return newSerde(r, func() (c codec[T], err error) {
 		var zero T

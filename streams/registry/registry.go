@@ -31,17 +31,21 @@ import (
 // respond within [Config.Timeout], or refused the login. The record is not at fault.
 var ErrUnavailable = errors.New("the schema registry is not available")
 
-// Config describes a registry.
+// Config holds the settings of a schema registry client, for [New]. Only URLs is required.
 type Config struct {
-	// URLs are the addresses of its instances.
+	// URLs are the addresses of the registry's instances, such as http://localhost:8081.
 	URLs []string
-	// User and Password, or Token, log in.
+	// User and Password are the credentials for HTTP basic authentication. Token is a bearer token,
+	// which is used only if User is empty.
 	User, Password, Token string
-	// HTTP is an optional client, for example with TLS settings.
+	// HTTP replaces the default HTTP client for requests to the registry, for example to configure
+	// TLS.
 	HTTP *http.Client
-	// Subject derives subjects. The default is [TopicName].
+	// Subject chooses the subject under which each schema is registered. The default is
+	// [TopicName].
 	Subject Strategy
-	// LookupOnly requires that schemas are registered already, as auto.register.schemas=false does.
+	// LookupOnly stops serdes from registering schemas, like auto.register.schemas=false. Writing
+	// with a schema that is not registered then fails.
 	LookupOnly bool
 	// Timeout limits how long a request is retried. The default is 30 seconds.
 	Timeout time.Duration
@@ -51,7 +55,8 @@ type Config struct {
 // name of the Avro record or Protobuf message, or the title of the JSON schema.
 type Strategy func(topic string, key bool, record string) string
 
-// TopicName returns TOPIC-key or TOPIC-value.
+// TopicName is the default [Strategy]. The subject is the topic's name followed by "-key" or
+// "-value".
 func TopicName(topic string, key bool, _ string) string {
 	if key {
 		return topic + "-key"
@@ -59,25 +64,32 @@ func TopicName(topic string, key bool, _ string) string {
 	return topic + "-value"
 }
 
-// RecordName returns the name of the record.
+// RecordName is the [Strategy] whose subject is the full name of the record type, whatever the
+// topic is.
 func RecordName(_ string, _ bool, record string) string { return record }
 
-// TopicRecordName returns TOPIC-RECORD.
+// TopicRecordName is the [Strategy] whose subject is the topic's name, a hyphen, and the full name
+// of the record type.
 func TopicRecordName(topic string, _ bool, record string) string { return topic + "-" + record }
 
-// Reference binds a name in a schema, a type or a $ref, to a registered schema.
+// Reference points from a schema to another schema that is already registered.
 type Reference struct {
+	// Name is the Avro type name or JSON $ref that the referring schema uses. Subject is the
+	// subject of the referenced schema.
 	Name, Subject string
-	Version       int
+	// Version is the version of the referenced schema within its subject.
+	Version int
 }
 
-// Registry is a client that serdes share. It is safe for concurrent use.
+// Registry is a schema registry client that the serdes of [Avro], [JSON] and [Proto] can share. A
+// Registry is safe for concurrent use.
 type Registry struct {
 	config Config
 	client *sr.Client
 }
 
-// New returns a client. It does not connect.
+// New returns a schema registry client. The client does not connect until a serde needs the
+// registry.
 func New(c Config) (*Registry, error) {
 	if len(c.URLs) == 0 {
 		return nil, errors.New("registry: Config.URLs is empty")

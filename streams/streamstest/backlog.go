@@ -12,15 +12,18 @@ import (
 	"gregor/streams/internal/merge"
 )
 
-// Backlog tests the application after an outage or on a replay. The records that send writes pile up in their topics.
-// When send returns, the tasks work them off at very different speeds, and commit now and then. When Backlog returns,
-// all is processed and committed. Use it with several [Config.Partitions], and vary [Config.Seed].
+// Backlog tests how the application catches up after an outage or during a replay. The records that
+// send writes pile up in their topics. When send returns, the tasks process these records at very
+// different speeds, and commit at random moments. When Backlog returns, all records are processed
+// and committed. Set [Config.Partitions] above 1, and vary [Config.Seed].
 //
-// Inside send, [Driver.Advance] only moves the clock, [Driver.Commit] does nothing, and each [Driver.Crash] causes
-// a crash at some moment while the backlog is processed. Tables with streams.LoadFirst are loaded as at the start of a task.
+// Inside send, [Driver.Advance] only moves the clock, [Driver.Commit] does nothing, and each
+// [Driver.Crash] causes a crash at some moment while the backlog is processed. Tables with
+// streams.LoadFirst are loaded as at the start of a task.
 //
-// With [Config.CloseIdleAfter], a task may have to wait for the last windows of a task upstream, as it does in production.
-// Backlog then moves the clock by that period, until those windows have closed.
+// With [Config.CloseIdleAfter], a task may have to wait for the last windows of an upstream task,
+// as in production. Backlog then advances the clock in steps of CloseIdleAfter until those windows
+// have closed.
 func (d *Driver) Backlog(send func()) {
 	d.t.Helper()
 	d.Commit()

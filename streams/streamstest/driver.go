@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package streamstest runs a topology in a test, without a broker. The driver
-// has the tasks of a real application, with stores and topics in memory. When
-// a record has been sent, all its consequences are committed.
+// Package streamstest runs a topology in a test, without a broker. A [Driver] runs the same tasks
+// as a real application, but keeps stores and topics in memory. By default, all results of a record
+// are committed when [Pipe.Send] returns.
 package streamstest
 
 import (
@@ -17,33 +17,42 @@ import (
 	"gregor/streams/internal/testhook"
 )
 
-// Config adjusts a driver. With the zero value it behaves as Java's TopologyTestDriver.
+// Config holds the settings of a [Driver], for [NewWith]. With the zero Config, the driver behaves
+// like Java's TopologyTestDriver.
 type Config struct {
-	// Start is the first time of the wall clock. The default is the Unix epoch.
+	// Start is the initial time of the driver's wall clock. The default is the Unix epoch.
 	Start time.Time
 	// Partitions is the partition count of the application's input and output topics. The default is 1.
 	Partitions int
-	// NoCache makes tables pass on every update.
+	// NoCache turns caching off, so that tables pass on every update.
 	NoCache bool
-	// ManualCommit commits only at [Driver.Commit], so that caches merge updates and [Driver.Crash] loses work.
+	// ManualCommit stops the driver from committing after each record. Until the test calls
+	// [Driver.Commit], caches then merge updates, and [Driver.Crash] discards the uncommitted work.
 	ManualCommit bool
-	// DeadLetter and OnError are the error policy, as in streams.Config. The pauses of Retry advance the wall clock.
+	// DeadLetter names the topic that receives failed records, like [streams.Config.DeadLetter].
 	DeadLetter string
-	OnError    func(streams.Failure) streams.Verdict
+	// OnError decides what happens to a record that failed, like [streams.Config.OnError]. The
+	// pauses of [streams.Retry] advance the driver's wall clock, and take no real time.
+	OnError func(streams.Failure) streams.Verdict
 	// ExpectFailure keeps the test going when the application fails. [Driver.Err] returns the error.
 	ExpectFailure bool
-	// MaxTimeAhead is that of streams.Config, and refers to the driver's wall clock.
+	// MaxTimeAhead is how far the time of an input record may be ahead of the driver's wall clock.
+	// A record beyond this limit fails. By default there is no limit.
 	MaxTimeAhead time.Duration
-	// Topics are the topics among which streams.FromPattern chooses.
+	// Topics lists the topic names against which the pattern of [streams.FromPattern] is matched.
 	Topics []string
-	// LateTopic and CloseIdleAfter are those of streams.Config. [Driver.Advance] closes the windows of idle inputs.
-	LateTopic      string
+	// LateTopic names the topic for records that are too late for a window, a join or a versioned
+	// table, like [streams.Config.LateTopic].
+	LateTopic string
+	// CloseIdleAfter lets [Driver.Advance] close the last windows of an input that has had no
+	// records for this long, like [streams.Config.CloseIdleAfter].
 	CloseIdleAfter time.Duration
 	// Seed chooses the speeds of the tasks in [Driver.Backlog], and the moments of commits and crashes.
 	Seed uint64
 }
 
-// Driver runs a topology. It is used by the goroutine of its test.
+// Driver runs a topology in memory for one test. [New] creates a driver, and [Topic] gives access
+// to its topics. Use a driver only from the test's goroutine.
 type Driver struct {
 	t           testing.TB
 	config      Config
@@ -67,13 +76,15 @@ type Driver struct {
 // maxRetries ends a test whose OnError never gives up.
 const maxRetries = 1000
 
-// New starts the topology. A mistake in it, or a record that fails, fails the test.
+// New returns a driver that runs the topology until the test ends. A mistake in the topology, or a
+// record that fails, fails the test.
 func New(t testing.TB, topology *streams.Topology) *Driver {
 	t.Helper()
 	return NewWith(t, topology, Config{})
 }
 
-// NewWith is [New] with a configuration.
+// NewWith returns a driver that runs the topology with the settings c until the test ends. A
+// mistake in the topology fails the test.
 func NewWith(t testing.TB, topology *streams.Topology, c Config) *Driver {
 	t.Helper()
 	if topology == nil {
@@ -118,10 +129,11 @@ func (d *Driver) do(step func()) {
 	}
 }
 
-// Err returns the error that has stopped the application, or nil.
+// Err returns the error that has stopped the application, or nil. Such an error fails the test at
+// once, unless [Config.ExpectFailure] is set.
 func (d *Driver) Err() error { return d.err }
 
-// Now returns the time of the wall clock.
+// Now returns the time of the driver's simulated wall clock, in UTC.
 func (d *Driver) Now() time.Time { return time.UnixMilli(d.now).UTC() }
 
 // Advance moves the wall clock and fires the timers that are due. Only records move stream time,
@@ -143,7 +155,8 @@ func (d *Driver) Advance(by time.Duration) {
 	})
 }
 
-// Commit flushes the caches and makes all output visible. Only [Config.ManualCommit] needs it.
+// Commit flushes the caches and makes all output visible. A test needs to call Commit only if
+// [Config.ManualCommit] is set.
 func (d *Driver) Commit() {
 	d.t.Helper()
 	if d.backlog == nil {
@@ -151,10 +164,9 @@ func (d *Driver) Commit() {
 	}
 }
 
-// Crash replaces the application by a new instance with an empty disk, as with
-// exactly-once processing: uncommitted output is discarded, stores are restored
-// from their changelogs, and uncommitted input is processed again. It also
-// restarts an application that has failed.
+// Crash replaces the application by a new instance with an empty disk. As with exactly-once
+// processing, uncommitted output is discarded, stores are restored from their changelogs, and
+// uncommitted input is processed again. Crash also restarts an application that has failed.
 func (d *Driver) Crash() {
 	d.t.Helper()
 	if d.backlog != nil && d.err == nil {

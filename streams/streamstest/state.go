@@ -35,7 +35,7 @@ func stateOf(d *Driver, q streams.Store) state {
 	return s
 }
 
-// Get returns the committed value of a key in a table or store.
+// Get returns the committed value of a key in a table or store, and reports whether the key exists.
 func Get[K, V any](d *Driver, from streams.Queryable[K, V], k K) (v V, ok bool) {
 	d.t.Helper()
 	s := stateOf(d, from)

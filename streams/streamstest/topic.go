@@ -16,7 +16,8 @@ import (
 	"gregor/streams/internal/testhook"
 )
 
-// Pipe writes and reads a topic.
+// Pipe lets a test send records to one topic of a [Driver], and read that topic's records. [Topic]
+// creates a Pipe.
 type Pipe[K, V any] struct {
 	driver *Driver
 	topic  string
@@ -24,9 +25,10 @@ type Pipe[K, V any] struct {
 	value  *serde.Codec
 }
 
-// Topic returns a topic with the serdes that the topology uses for it. With
-// []byte as a type, any topic gives and takes its plain bytes. Changelogs and
-// the dead-letter topic have the default serdes of K and V.
+// Topic returns a [Pipe] for the named topic, with the serdes that the topology uses for that
+// topic. If K or V is []byte, the pipe passes those bytes unchanged, whatever the topic's types
+// are. Changelogs, the dead-letter topic and [Config.LateTopic] use the default serdes of K and V.
+// An unknown topic or a wrong type fails the test.
 func Topic[K, V any](d *Driver, name string) *Pipe[K, V] {
 	d.t.Helper()
 	c := d.codecs(name, testhook.Codecs{Key: serde.NewCodec(serde.Default[K]()), Value: serde.NewCodec(serde.Default[V]())})
@@ -66,25 +68,27 @@ func codec(declared, byDefault *serde.Codec) (*serde.Codec, bool) {
 	return declared, declared.Reflect == byDefault.Reflect
 }
 
-// Send sends a record with the time of the wall clock.
+// Send writes a record to the topic for the topology to process. The record's timestamp is
+// [Driver.Now].
 func (p *Pipe[K, V]) Send(k K, v V) {
 	p.driver.t.Helper()
 	p.SendRecord(streams.Record[K, V]{Key: k, Value: v})
 }
 
-// SendAt sends a record with a timestamp.
+// SendAt writes a record with the given timestamp to the topic, for the topology to process.
 func (p *Pipe[K, V]) SendAt(at time.Time, k K, v V) {
 	p.driver.t.Helper()
 	p.SendRecord(streams.Record[K, V]{Key: k, Value: v, Time: at})
 }
 
-// Delete sends a tombstone with the time of the wall clock.
+// Delete writes a tombstone for the key to the topic. The tombstone's timestamp is [Driver.Now].
 func (p *Pipe[K, V]) Delete(k K) {
 	p.driver.t.Helper()
 	p.SendRecord(streams.Record[K, V]{Key: k, Null: streams.NullValue})
 }
 
-// SendRecord sends a record. If its Time is zero, it gets that of the wall clock.
+// SendRecord writes a record, which may have headers or a null key or value, to the topic. If
+// r.Time is zero, the timestamp is [Driver.Now].
 func (p *Pipe[K, V]) SendRecord(r streams.Record[K, V]) {
 	d := p.driver
 	d.t.Helper()
@@ -107,7 +111,8 @@ func (p *Pipe[K, V]) SendRecord(r streams.Record[K, V]) {
 	d.do(func() { d.send(m) })
 }
 
-// Read returns the records that were committed to the topic since it was last read.
+// Read returns the topic's committed records that no earlier Read has returned. All pipes of a
+// topic share one read position.
 func (p *Pipe[K, V]) Read() []streams.Record[K, V] {
 	p.driver.t.Helper()
 	l := p.driver.log(p.topic)
@@ -135,7 +140,9 @@ func (p *Pipe[K, V]) records(messages []message) (records []streams.Record[K, V]
 	return records
 }
 
-// Latest returns what a topic would hold after compaction, whatever was read from it.
+// Latest returns the last committed value of each key in a topic, as compaction would leave it.
+// Deleted keys and records without a key are left out. Calls of [Pipe.Read] do not affect the
+// result.
 func Latest[K comparable, V any](d *Driver, topic string) map[K]V {
 	d.t.Helper()
 	latest, l := map[K]V{}, d.log(topic)
