@@ -28,6 +28,7 @@ import (
 type loginCommand struct {
 	command.Connection
 	user, mechanism, authority string
+	registry, worker           string
 	noTLS                      bool
 }
 
@@ -38,10 +39,16 @@ func newLogin(e *Env) *cobra.Command {
 		Args: cobra.ExactArgs(1), ValidArgsFunction: l.CompleteProfiles,
 		Long: "Connect to a cluster and, if that works, save addresses and credentials as a profile, which\n" +
 			"later commands use. The password of --user is asked for, or read from standard input.\n" +
-			"For client certificates, OAuth and Kerberos, give their properties with --client-config.",
+			"For client certificates, OAuth and Kerberos, give their properties with --client-config.\n" +
+			"--registry and --connect save the addresses that gregor schema and gregor connect use.",
 		Example: "  gregor login prod --brokers kafka-1.example:9092 --user alice --ca ca.pem\n" +
 			"  gregor login local --client-config gregor-data/security/admin.properties",
-		RunE: func(cmd *cobra.Command, args []string) error { return l.run(cmd.Context(), args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := command.CheckNotEmpty(cmd, "registry", "connect"); err != nil {
+				return err
+			}
+			return l.run(cmd.Context(), args[0])
+		},
 	}
 	f := cmd.Flags()
 	f.StringVarP(&l.Brokers, "brokers", "b", "", "brokers to connect to, host or host:port with commas between; without it those of --client-config, or "+command.DefaultBroker)
@@ -51,6 +58,8 @@ func newLogin(e *Env) *cobra.Command {
 	f.StringVar(&l.mechanism, "mechanism", "", "of --user: SCRAM-SHA-512 (default), SCRAM-SHA-256 or PLAIN")
 	f.StringVar(&l.authority, "ca", "", "PEM file of the authority of the brokers' certificates; without it, the system's count")
 	f.BoolVar(&l.noTLS, "no-tls", false, "connect without encryption")
+	f.StringVar(&l.registry, "registry", "", "URLs of the cluster's schema registry, with commas between")
+	f.StringVar(&l.worker, "connect", "", "URL of the REST API of one of the cluster's Connect workers")
 	f.BoolVar(&l.JSON, "json", false, "print JSON, for programs")
 	return cmd
 }
@@ -70,7 +79,7 @@ func (l *loginCommand) run(ctx context.Context, name string) error {
 	}
 	l.Brokers = bootstrap.Canonical(cmp.Or(l.Brokers, p["bootstrap.servers"], command.DefaultBroker))
 	p["bootstrap.servers"], p["security.protocol"] = l.Brokers, l.protocol(p["security.protocol"])
-	for _, step := range []func(client.Properties) error{absolutePaths, l.addAuthority, l.addUser} {
+	for _, step := range []func(client.Properties) error{absolutePaths, l.addServices, l.addAuthority, l.addUser} {
 		if err := step(p); err != nil {
 			return err
 		}
@@ -78,9 +87,12 @@ func (l *loginCommand) run(ctx context.Context, name string) error {
 	if err := l.try(ctx, p); err != nil {
 		return fmt.Errorf("the profile is not saved: %w", err)
 	}
+	l.shareLoginWithRegistry(p)
+	l.reportDroppedServices(name, p)
 	if err := l.Env.Profiles.Save(name, p); err != nil {
 		return err
 	}
+	l.tryServices(ctx, name)
 	return useProfile(&l.Connection, name)
 }
 

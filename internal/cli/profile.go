@@ -28,6 +28,8 @@ type profileSummary struct {
 	Brokers  string `json:"brokers"`
 	Protocol string `json:"protocol"`
 	User     string `json:"user"`
+	Registry string `json:"registry,omitempty"`
+	Connect  string `json:"connect,omitempty"`
 }
 
 func summarizeProfile(e *Env, name, inUse string) (profileSummary, error) {
@@ -40,6 +42,7 @@ func summarizeProfile(e *Env, name, inUse string) (profileSummary, error) {
 	return profileSummary{
 		Name: name, InUse: name == inUse, Brokers: p["bootstrap.servers"],
 		Protocol: cmp.Or(p["security.protocol"], "PLAINTEXT"), User: login.Username(),
+		Registry: withoutLogins(p[command.Registry.Property]), Connect: withoutLogins(p[command.Worker.Property]),
 	}, err
 }
 

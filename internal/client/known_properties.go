@@ -22,7 +22,7 @@ func (p Properties) checkNames(warnings io.Writer) Properties {
 		if config.Quoted(p[name]) {
 			fmt.Fprintf(warnings, "The quotes around the client property %s are part of its value.\n", name)
 		}
-		if slices.Contains(knownProperties, name) || strings.HasPrefix(name, "config.providers.") {
+		if slices.Contains(knownProperties, name) || strings.HasPrefix(name, "config.providers.") || isForServices(name) {
 			continue
 		}
 		if near := config.Nearest(name, knownProperties); near != "" {
@@ -32,6 +32,18 @@ func (p Properties) checkNames(warnings io.Writer) Properties {
 		}
 	}
 	return p
+}
+
+// These properties have the addresses of a cluster's services.
+const (
+	RegistryURLProperty = "schema.registry.url"
+	ConnectURLProperty  = "gregor.connect.url"
+)
+
+// isForServices reports whether the commands read a property to reach the schema registry or Connect.
+func isForServices(name string) bool {
+	return slices.Contains([]string{RegistryURLProperty, ConnectURLProperty, "basic.auth.user.info", "bearer.auth.token"}, name) ||
+		strings.HasPrefix(name, "schema.registry.ssl.")
 }
 
 // IsProperty reports whether one of Kafka's clients has a property of this name.

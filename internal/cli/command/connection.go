@@ -46,6 +46,10 @@ type Connection struct {
 	// ServesOthers is set by a service. Its callers would get the rights of Env.AdminConfig, so it never uses that file.
 	ServesOthers    bool
 	usesAdminConfig bool // File is Env.AdminConfig, which the user has not named
+
+	// ActsOnAnswers is set by a command that changes the cluster according to what it reads from a service.
+	ActsOnAnswers bool
+	check         *clusterCheck // It is nil until CheckCluster needs it.
 }
 
 // AddFlags adds the flags to a command and its subcommands.

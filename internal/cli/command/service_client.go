@@ -3,9 +3,11 @@
 package command
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 
@@ -16,14 +18,49 @@ import (
 	"gregor/internal/security/certs"
 )
 
-// ServiceClient returns the base URL of a REST service, and a client with the user, password and certificates
-// of --client-config or the profile.
-func (c *Connection) ServiceClient(address string) (string, *http.Client, error) {
+// WorkerURLHelp is the help of the flag --url, up to the default address.
+const WorkerURLHelp = "a worker's REST API; without it " + client.ConnectURLProperty +
+	" of --client-config or of the profile, $KAFKA_CONNECT_URL or "
+
+// WorkerClient is serviceClient for the Connect worker of the cluster. Its address is the given one, or
+// that of the properties or the environment. A worker at the fallback address must pass CheckCluster.
+func (c *Connection) WorkerClient(given, fallback string) (string, *http.Client, error) {
+	if err := c.FindProfile(); err != nil {
+		return "", nil, err
+	}
+	p, err := c.Properties()
+	if err != nil {
+		return "", nil, err
+	}
+
+	named := cmp.Or(given, strings.TrimSpace(p[Worker.Property]), os.Getenv("KAFKA_CONNECT_URL"))
+	address, web, err := c.serviceClient(cmp.Or(named, fallback))
+	if err == nil && named == "" {
+		web.Transport = c.CheckCluster(Worker, web.Transport)
+	}
+	return address, web, err
+}
+
+// ParseServiceURL returns nil for an invalid address. The scheme is http unless the address has one.
+func ParseServiceURL(address string) *url.URL {
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
 	u, err := url.Parse(strings.TrimRight(address, "/"))
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
+		return nil
+	}
+	return u
+}
+
+// refuseRedirect keeps a redirect from leading the password to another host.
+func refuseRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+// serviceClient returns the base URL of a REST service, and a client with the user, password and certificates
+// of --client-config or the profile.
+func (c *Connection) serviceClient(address string) (string, *http.Client, error) {
+	u := ParseServiceURL(address)
+	if u == nil {
 		return "", nil, Usagef("--url: expected http://HOST:PORT or https://HOST:PORT")
 	}
 	p, err := c.serviceProperties(u)
@@ -45,17 +82,13 @@ func (c *Connection) ServiceClient(address string) (string, *http.Client, error)
 	}
 	dialer := &net.Dialer{Timeout: RequestTimeout}
 	transport := &http.Transport{TLSClientConfig: endpoint.Client(u.Hostname()), DialContext: dialer.DialContext}
-	web := &http.Client{
-		Transport: loginTransport{transport, u.User},
-		// A redirect could lead the password to another host.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	web := &http.Client{Transport: loginTransport{transport, u.User}, CheckRedirect: refuseRedirect}
 	u.User = nil
 	return u.String(), web, nil
 }
 
-// serviceProperties uses a profile that no flag names only for the hosts of its brokers, and never over an
-// unencrypted network.
+// serviceProperties uses a profile that no flag names only for the hosts of its brokers and for
+// its own worker, and never over an unencrypted network.
 func (c *Connection) serviceProperties(u *url.URL) (client.Properties, error) {
 	named := c.NamesSettings()
 	if err := c.FindProfile(); err != nil {
@@ -65,18 +98,24 @@ func (c *Connection) serviceProperties(u *url.URL) (client.Properties, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !named && !IsBrokerHost(u, p["bootstrap.servers"]) {
+	saved := ParseServiceURL(strings.TrimSpace(c.loaded[Worker.Property]))
+	isOwnWorker := saved != nil && saved.Host == u.Host && IsProtected(u)
+	if !named && !isOwnWorker && !IsBrokerHost(u, p["bootstrap.servers"]) {
 		return client.Properties{}, nil
 	}
 	return p, config.ResolveProviders(p)
 }
 
+func isLocal(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+// IsProtected reports whether u is reached without an unencrypted network.
+func IsProtected(u *url.URL) bool { return u.Scheme == "https" || isLocal(u.Hostname()) }
+
 // IsBrokerHost reports whether u is on the host of one of the brokers, and is reached without an unencrypted network.
 func IsBrokerHost(u *url.URL, brokers string) bool {
-	local := func(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 	addresses, _ := bootstrap.Parse(brokers) // An invalid list has no hosts.
 	return slices.ContainsFunc(addresses, func(a bootstrap.Address) bool {
-		return (local(a.Host) && local(u.Hostname())) || (u.Scheme == "https" && strings.EqualFold(a.Host, u.Hostname()))
+		return (isLocal(a.Host) && isLocal(u.Hostname())) || (u.Scheme == "https" && strings.EqualFold(a.Host, u.Hostname()))
 	})
 }
 

@@ -5,6 +5,9 @@ package command
 import (
 	"net/url"
 	"testing"
+
+	"gregor/internal/cli/profile"
+	"gregor/internal/testing/assert"
 )
 
 func TestCurrentProfileIsOnlyForItsBrokersHosts(t *testing.T) {
@@ -22,5 +25,15 @@ func TestCurrentProfileIsOnlyForItsBrokersHosts(t *testing.T) {
 		if got := IsBrokerHost(&url.URL{Scheme: c.scheme, Host: c.host}, c.brokers); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
+	}
+}
+
+func TestCurrentProfileIsAlsoForItsEncryptedWorker(t *testing.T) {
+	t.Parallel()
+	env := &Env{Profiles: profile.Dir(t.TempDir()), Profile: "prod"}
+	assert.NoError(t, env.Profiles.Save("prod", map[string]string{Worker.Property: "https://w.example:8083"}))
+	for address, want := range map[string]bool{"https://w.example:8083": true, "http://w.example:8083": false, "https://x.example": false} {
+		c := &Connection{Env: env, Overrides: map[string]string{Worker.Property: address}}
+		assert.Equal(t, "whether "+address+" gets the login", len(assert.Must(c.serviceProperties(ParseServiceURL(address)))) > 0, want)
 	}
 }

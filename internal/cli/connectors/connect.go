@@ -3,14 +3,12 @@
 package connectors
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -42,7 +40,11 @@ func Commands(e *command.Env) []*cobra.Command {
 }
 
 func addURLFlag(cmd *cobra.Command, address *string) {
-	cmd.Flags().StringVar(address, "url", "", "a worker's REST API; without it $KAFKA_CONNECT_URL or "+server.DefaultURL)
+	help := command.WorkerURLHelp
+	if cmd.Name() == "install" || cmd.Name() == "uninstall" {
+		help = "the REST API of this machine's worker; without it $KAFKA_CONNECT_URL or "
+	}
+	cmd.Flags().StringVar(address, "url", "", help+server.DefaultURL)
 }
 
 func printWarnings(e *command.Env, warnings []string) {
@@ -59,13 +61,16 @@ type workerConnection struct {
 
 // withWorker runs do with a client of the worker, and explains the usual failures.
 func (c *workerConnection) withWorker(do func(address string, web *http.Client) error) error {
-	address, web, err := c.ServiceClient(cmp.Or(c.address, os.Getenv("KAFKA_CONNECT_URL"), server.DefaultURL))
+	address, web, err := c.WorkerClient(c.address, server.DefaultURL)
 	if err != nil {
 		return err
 	}
 	defer web.CloseIdleConnections()
 	defer c.Env.NoticeIfSlow("waiting for the Connect worker at %s", address)()
 	err = do(address, web)
+	if refusal := command.OtherClusterError(err); refusal != nil {
+		return refusal
+	}
 	if dial := command.DialError(err); dial != nil {
 		return fmt.Errorf("cannot connect to a Connect worker (%w). Is one running (gregor server --with connect), and is this its address (--url)?", dial)
 	}

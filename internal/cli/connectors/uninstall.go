@@ -3,10 +3,12 @@
 package connectors
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 
@@ -16,6 +18,7 @@ import (
 	"gregor/internal/cli/connectors/install"
 	"gregor/internal/config"
 	"gregor/internal/service/connect/plugindir"
+	"gregor/internal/service/connect/server"
 )
 
 func connectUninstall(c *workerConnection) *cobra.Command {
@@ -77,6 +80,9 @@ func (c *workerConnection) checkUnused(ctx context.Context, dir string, names []
 
 // checkNoneUses refuses a change of the directory that takes a class from a connector of the worker.
 func (c *workerConnection) checkNoneUses(ctx context.Context, before, after plugindir.Directory) error {
+	// The plug-ins are those of this machine, so the worker that a profile names is not the one to ask.
+	c.address = cmp.Or(c.address, os.Getenv("KAFKA_CONNECT_URL"), server.DefaultURL)
+
 	var connectors map[string]struct{ Info connectorDefinition }
 	err := c.call(ctx, http.MethodGet, "/connectors?expand=info", nil, &connectors)
 	if dial := command.DialError(err); dial != nil {

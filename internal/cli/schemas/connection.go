@@ -51,7 +51,7 @@ func (c *RegistryConnection) withRegistry(
 		if slices.Contains(args, "") {
 			return command.Usagef("an argument is empty")
 		}
-		r, _, err := c.registryClient(defaultRegistry)
+		r, err := c.Client()
 		if err != nil {
 			return err
 		}
@@ -69,6 +69,15 @@ func (c *RegistryConnection) withRegistry(
 	}
 }
 
+// Client returns a client of the registry. A registry at the default address must pass command.CheckCluster.
+func (c *RegistryConnection) Client() (*registryclient.Client, error) {
+	r, isFallback, err := c.registryClient(defaultRegistry)
+	if err == nil && isFallback {
+		r.WrapTransport(func(next http.RoundTripper) http.RoundTripper { return c.CheckCluster(command.Registry, next) })
+	}
+	return r, err
+}
+
 // RegistryObstacle says why a registry can store no change, or returns "". It asks the brokers of the profile or the
 // default ones, which count only if they are the registry's.
 func (c *RegistryConnection) RegistryObstacle(ctx context.Context, r *registryclient.Client) string {
@@ -83,6 +92,9 @@ func (c *RegistryConnection) RegistryObstacle(ctx context.Context, r *registrycl
 }
 
 func ExplainRegistryError(err error) error {
+	if refusal := command.OtherClusterError(err); refusal != nil {
+		return refusal
+	}
 	if command.DialError(err) != nil {
 		// The error is not wrapped, because it would be taken for a failed connection to a broker.
 		return errors.New(err.Error() + "\n  Start one with gregor server --with registry, or name another with --registry")
@@ -120,11 +132,9 @@ func registryBeside(brokers string) string {
 }
 
 func (c *RegistryConnection) CheckRegistryCluster(ctx context.Context, r *registryclient.Client, address string) error {
-	var identity struct {
-		Scope struct{ Clusters map[string]string }
-	}
+	var identity command.ServiceIdentity
 	stop := c.Env.NoticeIfSlow("waiting for the schema registry at %s", address)
-	err := r.Do(ctx, http.MethodGet, "/v1/metadata/id", nil, &identity)
+	err := r.Do(ctx, http.MethodGet, command.Registry.IdentityPath, nil, &identity)
 	stop()
 	if command.DialError(err) != nil {
 		return ExplainRegistryError(err)
@@ -134,7 +144,7 @@ func (c *RegistryConnection) CheckRegistryCluster(ctx context.Context, r *regist
 	}
 	return c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		cluster, err := a.BrokerMetadata(ctx)
-		if err == nil && cluster.Cluster != identity.Scope.Clusters["kafka-cluster"] {
+		if err == nil && cluster.Cluster != identity.Cluster() {
 			return fmt.Errorf("the schema registry at %s belongs to another cluster; name the registry with --registry", address)
 		}
 		return err
@@ -144,7 +154,7 @@ func (c *RegistryConnection) CheckRegistryCluster(ctx context.Context, r *regist
 // CompleteSubjects completes the names of subjects.
 func (c *RegistryConnection) CompleteSubjects(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	var subjects []string
-	if r, _, err := c.registryClient(defaultRegistry); err == nil {
+	if r, err := c.Client(); err == nil {
 		ctx, cancel := context.WithTimeout(cmd.Context(), command.CompletionTimeout)
 		defer cancel()
 		_ = r.Do(ctx, http.MethodGet, "/subjects", nil, &subjects) // After an error there is nothing to complete.
@@ -175,7 +185,7 @@ func (c *RegistryConnection) registryClient(fallback string) (r *registryclient.
 		return err != nil || u.User != nil || !command.IsBrokerHost(u, p["bootstrap.servers"])
 	})
 	if !foreign {
-		shareLoginWithRegistry(service.Settings(p))
+		ShareLogin(service.Settings(p))
 	} else if !named && (addresses != p["schema.registry.url"] || c.Overrides["schema.registry.url"] != "") {
 		clear(p) // the profile in use is for another registry
 		p.Merge(c.Overrides)
@@ -184,8 +194,8 @@ func (c *RegistryConnection) registryClient(fallback string) (r *registryclient.
 	return r, isFallback, err
 }
 
-// shareLoginWithRegistry uses the cluster's password and stores where the registry has none of its own.
-func shareLoginWithRegistry(s service.Settings) {
+// ShareLogin uses the cluster's password and stores where the registry has none of its own.
+func ShareLogin(s service.Settings) {
 	if len(s.Below("schema.registry.ssl.")) == 0 {
 		for name, value := range s.Below("ssl.") {
 			s["schema.registry.ssl."+name] = value

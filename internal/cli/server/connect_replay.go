@@ -3,7 +3,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -45,7 +44,7 @@ func newConnectReplay(e *command.Env) *cobra.Command {
 	}
 	r.addWorkerFlags(r.AddFlags(cmd))
 	f := cmd.Flags()
-	f.StringVar(&r.address, "url", "", "a worker's REST API; without it $KAFKA_CONNECT_URL or "+worker.DefaultURL)
+	f.StringVar(&r.address, "url", "", command.WorkerURLHelp+worker.DefaultURL)
 	f.BoolVar(&r.Execute, "execute", false, "send the records")
 	f.BoolVar(&r.Compacted, "compacted", false, "also to compacted topics, where they replace newer records of their keys")
 	f.Int64Var(&r.From, "from", 0, "give up on the dead-letter records below this offset of their topic")
@@ -92,7 +91,8 @@ func (r *connectorReplay) run(ctx context.Context, connector string) error {
 
 func (r *connectorReplay) fetchConfig(ctx context.Context, name string) (properties map[string]string, _ error) {
 	login := r.Connection // a copy, since finding the profile changes it
-	address, web, err := login.ServiceClient(cmp.Or(r.address, os.Getenv("KAFKA_CONNECT_URL"), worker.DefaultURL))
+	login.ActsOnAnswers = r.Execute
+	address, web, err := login.WorkerClient(r.address, worker.DefaultURL)
 	if err != nil {
 		return nil, err
 	}
@@ -103,6 +103,9 @@ func (r *connectorReplay) fetchConfig(ctx context.Context, name string) (propert
 		return nil, err
 	}
 	resp, err := web.Do(req)
+	if refusal := command.OtherClusterError(err); refusal != nil {
+		return nil, refusal
+	}
 	if err != nil {
 		return nil, fmt.Errorf("there is no file %s, and no Connect worker answers (--url): %w", name, err)
 	}

@@ -64,6 +64,11 @@ func New(c Config) (*Client, error) {
 	return &Client{config: c, cache: map[query]answer{}}, nil
 }
 
+// WrapTransport passes all requests through another transport. It must be called before the first request.
+func (c *Client) WrapTransport(wrap func(http.RoundTripper) http.RoundTripper) {
+	c.config.HTTP.Transport = wrap(cmp.Or(c.config.HTTP.Transport, http.DefaultTransport))
+}
+
 // Error is a registry's error response.
 type Error struct {
 	Status  int    `json:"-"`
