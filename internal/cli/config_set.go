@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -135,7 +134,7 @@ func (s *configChange) makePlan(ctx context.Context, cl *kgo.Client, changes []k
 		return p
 	}
 	if t := surveyTopics(ctx, cl, name)[name]; t != nil {
-		users := cmp.Or(usage.HarmOfLosingRecords(name), t.Users().Describe(time.Now()))
+		users := cmp.Or(usage.HarmOfLosingRecords(name), describeUsers(t, readOwners(ctx, cl, name)[name].HarmOfLoss(name)))
 		p.affected = sentences(retention.Estimate(ctx, cl, name, t.Extents(), change), users)
 	}
 	return p

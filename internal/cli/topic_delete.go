@@ -15,6 +15,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/retention"
+	"gregor/internal/client/topicowner"
 	"gregor/internal/client/usage"
 )
 
@@ -25,6 +26,7 @@ type deletion struct {
 	dryRun, force bool
 	// surveyed is found once, because a repeated attempt may come after the first one has deleted the topics.
 	surveyed map[string]*usage.Topic
+	owners   map[string]*topicowner.Owner
 }
 
 func topicDelete(c *command.Connection) *cobra.Command {
@@ -47,11 +49,14 @@ func topicDelete(c *command.Connection) *cobra.Command {
 	}
 
 	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, "show what would be deleted and who reads it, without deleting")
-	cmd.Flags().BoolVar(&d.force, "force", false, "allow it for a topic of the coordinators, such as __consumer_offsets")
+	cmd.Flags().BoolVar(&d.force, "force", false, forceHelp)
 	return cmd
 }
 
 func (d *deletion) run(ctx context.Context, cl *kgo.Client) error {
+	if err := d.checkOwners(ctx, cl); err != nil {
+		return err
+	}
 	if d.dryRun {
 		return d.showPlan(ctx, cl)
 	}
@@ -75,6 +80,17 @@ func (d *deletion) run(ctx context.Context, cl *kgo.Client) error {
 		}
 	}
 	return errors.Join(failed...)
+}
+
+// checkOwners asks again at each attempt, because the brokers may not have answered during the one before.
+func (d *deletion) checkOwners(ctx context.Context, cl *kgo.Client) error {
+	d.owners = readOwners(ctx, cl, d.names...)
+	for _, name := range d.names {
+		if owner := d.owners[name]; owner.Runs() && !d.force {
+			return fmt.Errorf("nothing was deleted. %s To delete it anyway, use --force", sentences(owner.HarmOfLoss(name)))
+		}
+	}
+	return nil
 }
 
 // showPlan fails for a missing or protected topic, as the deletion would. The protocol has no way to try a deletion, so only
@@ -107,9 +123,9 @@ func (d *deletion) showPlan(ctx context.Context, cl *kgo.Client) error {
 
 // content completes a sentence with what a topic holds, and adds who uses the topic.
 func (d *deletion) content(name string) string {
-	t := d.surveyed[name]
+	t, ownersHarm := d.surveyed[name], d.owners[name].HarmOfLoss(name)
 	if t == nil || len(t.Partitions) == 0 {
-		return "an unknown number of records. " + usage.Users{Incomplete: true}.Describe(time.Now())
+		return sentences("an unknown number of records.", ownersHarm, usage.Users{Incomplete: true}.Describe(time.Now()))
 	}
-	return sentences(retention.DeletionOfAll(t.Extents()).String()+".", t.Users().Describe(time.Now()), usage.HarmOfDeleting(name))
+	return sentences(retention.DeletionOfAll(t.Extents()).String()+".", describeUsers(t, ownersHarm), usage.HarmOfDeleting(name))
 }

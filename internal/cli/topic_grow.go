@@ -40,12 +40,17 @@ func topicGrow(c *command.Connection) *cobra.Command {
 
 	cmd.Flags().IntVarP(&g.partitions, "partitions", "p", 0, "new number of partitions")
 	cmd.Flags().BoolVar(&g.dryRun, "dry-run", false, "check the change and show its warnings, without making it")
-	cmd.Flags().BoolVar(&g.force, "force", false, "allow it for a topic of the coordinators, such as __consumer_offsets")
+	cmd.Flags().BoolVar(&g.force, "force", false, forceHelp)
 	_ = cmd.MarkFlagRequired("partitions")
 	return cmd
 }
 
 func (g *growth) run(ctx context.Context, cl *kgo.Client) error {
+	owner := readOwners(ctx, cl, g.topic)[g.topic]
+	if owner.Runs() && !g.force {
+		return fmt.Errorf("nothing was changed. %s To add partitions anyway, use --force", sentences(owner.HarmOfGrowing(g.topic)))
+	}
+
 	skip := g.skipWarning(ctx, cl)
 	update := kadm.NewClient(cl).UpdatePartitions
 	if g.dryRun {
@@ -59,7 +64,7 @@ func (g *growth) run(ctx context.Context, cl *kgo.Client) error {
 		return command.TopicError(r.Topic, r.Err, r.ErrMessage)
 	}
 
-	warn(g.Connection, usage.HarmOfGrowing(g.topic), usage.KeysMove)
+	warn(g.Connection, usage.HarmOfGrowing(g.topic), owner.HarmOfGrowing(g.topic), usage.KeysMove)
 	if skip != "" {
 		warn(g.Connection, skip)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/client/topicowner"
 	"gregor/internal/client/usage"
 )
 
@@ -27,6 +28,8 @@ type topicRow struct {
 	topicFigures
 	Groups           []string `json:"groups"`
 	GroupsIncomplete bool     `json:"groups_incomplete"`
+	// Owner is null unless a service or a Streams application keeps its state in the topic.
+	Owner *topicowner.Owner `json:"owner"`
 }
 
 // topicFigures are null where they are unknown. LastWrite is null without records too.
@@ -62,7 +65,8 @@ func topicList(c *command.Connection) *cobra.Command {
 		Long: "List the topics. RECORDS counts offsets, so compaction and transactions leave fewer records; gregor\n" +
 			"topic show --scan counts exactly. SIZE is that of one copy on the brokers' disks. NEWEST TIMESTAMP is\n" +
 			"the time of the last write, unless producers send other timestamps, as a copy does. GROUPS counts the\n" +
-			"groups that subscribe to the topic or have offsets in it.\n" +
+			"groups that subscribe to the topic or have offsets in it. Services and Streams applications read their\n" +
+			"own topics without a group, so notes on standard error name these owners.\n" +
 			"SIZE and GROUPS need Describe on the cluster, and GROUPS needs Describe on the groups.",
 		Example: "  gregor topic list\n  gregor topic list --json | jq '.[].topic'",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -82,7 +86,7 @@ func topicList(c *command.Connection) *cobra.Command {
 
 				usage.AddDetails(ctx, cl, topics)
 				usage.DropAddedReplicas(ctx, a, described)
-				return printTopics(c, described, topics)
+				return printTopics(c, described, topics, readOwners(ctx, cl, described.Names()...))
 			})
 		},
 	}
@@ -91,14 +95,14 @@ func topicList(c *command.Connection) *cobra.Command {
 	return cmd
 }
 
-func printTopics(c *command.Connection, described kadm.TopicDetails, topics []*usage.Topic) error {
+func printTopics(c *command.Connection, described kadm.TopicDetails, topics []*usage.Topic, owners map[string]*topicowner.Owner) error {
 	list, rows, unlisted := []topicRow{}, [][]any{}, 0
 	for _, t := range topics {
 		total := usage.Total(t.Partitions...)
 		r := topicRow{
 			Topic: t.Name, Partitions: len(t.Partitions), Replicas: usage.Replicas(described[t.Name]), Internal: t.Internal,
 			Records: total.Offsets, RecordsIncomplete: total.Unlisted > 0, topicFigures: figuresOf(total),
-			Groups: []string{}, GroupsIncomplete: !t.ReadersComplete,
+			Groups: []string{}, GroupsIncomplete: !t.ReadersComplete, Owner: owners[t.Name],
 		}
 		for _, reader := range t.Readers {
 			r.Groups = append(r.Groups, reader.Group)
@@ -112,6 +116,9 @@ func printTopics(c *command.Connection, described kadm.TopicDetails, topics []*u
 	}
 
 	reportUnknownOffsets(c, unlisted)
+	if !c.JSON {
+		defer reportOwners(c, owners)
+	}
 	return c.PrintTable(list, []string{"topic", "partitions", "replicas", upperBoundHeader, "size", timestampHeader, "groups"}, rows)
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/topicowner"
 	"gregor/internal/client/topics"
 	"gregor/internal/client/usage"
 	"gregor/internal/diagnose"
@@ -26,6 +27,7 @@ type shownTopic struct {
 	scan, clients bool
 
 	topic *usage.Topic
+	owner *topicowner.Owner
 	// producersMissing says which producers may be missing, and is empty if none is.
 	producers        []usage.Producer
 	producersMissing string
@@ -101,6 +103,7 @@ func (s *shownTopic) read(ctx context.Context, cl *kgo.Client, name string) erro
 	usage.AddDetails(ctx, cl, found)
 	s.topic = found[0]
 	if s.clients || !s.JSON {
+		s.owner = readOwners(ctx, cl, name)[name]
 		s.producers, s.producersMissing = usage.ReadProducers(ctx, cl, s.topic)
 	}
 	return nil
@@ -184,8 +187,15 @@ func (s *shownTopic) printSummary() {
 		producers = append(producers, cmp.Or(p.TransactionalID, p.Client, fmt.Sprintf("id %d", p.ID)))
 	}
 	slices.Sort(producers)
+	s.printOwner()
 	fmt.Fprintln(s.Env.Err, "groups:", cmp.Or(namesText(groups, s.groupsMissing()), "none"))
 	fmt.Fprintln(s.Env.Err, "producers:", cmp.Or(namesText(slices.Compact(producers), s.producersMissing), "none is connected"))
+}
+
+func (s *shownTopic) printOwner() {
+	if s.owner != nil && !s.JSON {
+		fmt.Fprintln(s.Env.Err, "owner:", command.EscapeControls(s.owner.String()))
+	}
 }
 
 func (s *shownTopic) groupsMissing() string {
@@ -226,6 +236,7 @@ func (s *shownTopic) printClients() error {
 		})
 	}
 
+	s.printOwner()
 	if missing := s.groupsMissing(); missing != "" {
 		fmt.Fprintln(s.Env.Err, "note: groups may be missing, because", missing)
 	}
@@ -234,7 +245,7 @@ func (s *shownTopic) printClients() error {
 	}
 	result := map[string]any{
 		"topic": s.topic.Name, "groups": append([]admin.Reader{}, s.topic.Readers...), "groups_incomplete": !s.topic.ReadersComplete,
-		"producers": append([]usage.Producer{}, s.producers...), "producers_incomplete": s.producersMissing != "",
+		"producers": append([]usage.Producer{}, s.producers...), "producers_incomplete": s.producersMissing != "", "owner": s.owner,
 	}
 	return s.PrintTable(result, []string{"kind", "name", "members", "software", "user", "host", "last write"}, rows)
 }

@@ -72,6 +72,10 @@ func (t *trim) run(ctx context.Context, cl *kgo.Client) (err error) {
 	if err := admin.CheckUnprotected(ctx, a, t.topic); err != nil {
 		return err
 	}
+	if harm := readOwners(ctx, cl, t.topic)[t.topic].HarmOfLoss(t.topic); harm != "" {
+		warn(t.Connection, harm)
+	}
+
 	// If the settings cannot be read, the brokers still refuse the trim itself.
 	settings, unreadable := retention.ReadTopic(ctx, cl.Request, t.topic)
 	if unreadable == nil && settings.RefusesTrim() {

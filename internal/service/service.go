@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 )
 
@@ -35,6 +36,8 @@ type Running struct {
 	Stop func(ctx context.Context) error
 	// Failed delivers the reason why the service cannot continue; may be nil.
 	Failed <-chan error
+	// Describe is set by a service that keeps its state in topics. It does not block.
+	Describe func() activity.Service
 }
 
 // Cluster is a cluster as a service uses it.

@@ -26,6 +26,8 @@ var recipes = []job{
 		name: "change settings of topics", do: changeTopicSettings,
 		follows: in("topics.md#Turn compaction on or off", "topics.md#Compress a topic", "topics.md#Choose min.insync.replicas"),
 	},
+	{name: "tidy up beside services", do: tidyUpBesideServices, consults: in(listing, "topics.md#Delete a topic")},
+	{name: "reach the services of a profile", do: reachServicesOfProfile, consults: in("tools.md#Save the addresses of the services")},
 }
 
 func deleteManyTopics(o *operator) {

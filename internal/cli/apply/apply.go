@@ -99,6 +99,7 @@ func (a *applier) run(ctx context.Context) error {
 	if err := a.printPlan(p); err != nil {
 		return err
 	}
+	a.warnOfOwners(ctx, p)
 
 	if irreversible := p.Irreversible(); a.reversibleOnly && len(irreversible) > 0 {
 		return fmt.Errorf("nothing was changed, because of --reversible-only:\n%s", a.explain(irreversible))

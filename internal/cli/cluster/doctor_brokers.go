@@ -234,6 +234,7 @@ func (d *doctor) checks(c *command.Connection, addresses []string, responding []
 			return checkSessions(ctx, brokersOf(cl, responding))
 		},
 		checkConnectors,
+		func(ctx context.Context, cl *kgo.Client) []Finding { return checkServiceState(ctx, cl, responding) },
 		func(ctx context.Context, cl *kgo.Client) []Finding {
 			topics, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx)
 			if err != nil {

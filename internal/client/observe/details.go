@@ -32,6 +32,7 @@ func (s *Snapshot) Details(ctx context.Context, cl *kgo.Client, ask activity.Det
 	asking.Wait()
 	for _, d := range answers {
 		all.Writers = append(all.Writers, d.Writers...)
+		all.Services = append(all.Services, d.Services...)
 		all.Shares = append(all.Shares, d.Shares...)
 	}
 	return all

@@ -236,6 +236,9 @@ func (s *Snapshot) commitsMayFail() bool {
 	return (t != nil && t.Leaderless+t.BelowMinISR > 0) || (silent && s.Facts.Quorum.Leaderless)
 }
 
+// Protocol returns the protocol type, such as "consumer" or "connect". It may be "".
+func (g *Group) Protocol() string { return g.protocol }
+
 // OfService tells whether the group coordinates the workers of Connect or the nodes of a schema registry. Such a
 // group consumes nothing.
 func (g *Group) OfService() bool { return g.protocol == "connect" || g.protocol == "sr" }

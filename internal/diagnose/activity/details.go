@@ -19,6 +19,8 @@ type DetailsRequest struct {
 	JournalDisks bool `json:"journal_disks,omitempty"`
 	// Sessions asks for Sessions.
 	Sessions bool `json:"sessions,omitempty"`
+	// Services asks for Services.
+	Services bool `json:"services,omitempty"`
 }
 
 // Details answer a DetailsRequest.
@@ -35,6 +37,29 @@ type Details struct {
 	KafkaFiles []KafkaFiles `json:"kafka_files,omitempty"`
 	// Sessions has broker.session.timeout.ms by controller, without those of releases before 0.7.
 	Sessions map[int32]time.Duration `json:"sessions_ns,omitempty"`
+	// Services is empty in the answers of releases before 0.8.
+	Services []Service `json:"services,omitempty"`
+}
+
+// These are the values of Service.Name.
+const (
+	RegistryService = "registry"
+	ConnectService  = "connect"
+	AuditService    = "audit"
+)
+
+// Service is a service that keeps its state in topics.
+type Service struct {
+	Name string `json:"name"`
+	// Group is set if the service runs in the broker's process. Otherwise the broker only knows the
+	// topics from its settings.
+	Group string `json:"group,omitempty"`
+	// Topics need not exist, because a service creates its topics at its first change.
+	Topics []string `json:"topics"`
+	// OrderedTopic is the one of a running service's Topics that must have a single partition.
+	OrderedTopic string `json:"ordered_topic,omitempty"`
+	// Problem is the reason why the service cannot start or work, or "".
+	Problem string `json:"problem,omitempty"`
 }
 
 // KafkaFiles is the space of Kafka's files in a directory that was taken over.

@@ -58,11 +58,12 @@ func (l List) Attach(node *services.Handle) attached.Set {
 	if l.Prepare != nil {
 		l.Prepare(node)
 	}
-	return &set{list: l.Services, newSet: newSet, closeSchemas: sync.OnceFunc(schemas.Close)}
+	return &set{node: node, list: l.Services, newSet: newSet, closeSchemas: sync.OnceFunc(schemas.Close)}
 }
 
 // set implements attached.Set.
 type set struct {
+	node *services.Handle
 	list []Service
 	// newSet may be called only when the node has started.
 	newSet       func() *service.Set
@@ -91,6 +92,9 @@ func (s *set) startIfEnabled(ctx context.Context, one Service) error {
 	r, err := s.running.Start(ctx, one.Name, one.Start)
 	if r != nil {
 		s.started = append(s.started, attached.Service{Name: one.Name, URLs: r.URLs})
+	}
+	if r != nil && r.Describe != nil {
+		s.node.AddDescription(r.Describe)
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 	"gregor/internal/service"
 	"gregor/internal/service/httpd"
@@ -49,7 +50,13 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 		defer s.Close()
 		return server.Close(ctx)
 	}
-	return &service.Running{URLs: server.URLs(), Handler: server.Handler(), Stop: stop}, nil
+	describe := func() activity.Service {
+		return activity.Service{
+			Name: activity.RegistryService, Group: settings.membership.Group, Problem: s.Problem(),
+			Topics: []string{settings.store.Topic}, OrderedTopic: settings.store.Topic,
+		}
+	}
+	return &service.Running{URLs: server.URLs(), Handler: server.Handler(), Stop: stop, Describe: describe}, nil
 }
 
 func writerGauge(s *store.Store) prometheus.Collector {

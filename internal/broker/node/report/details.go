@@ -29,6 +29,9 @@ func (r *Reporter) Details(req activity.DetailsRequest, rights *acl.Rights) (d a
 	if req.JournalDisks && r.cfg.KafkaFiles != nil {
 		d.KafkaFiles = r.cfg.KafkaFiles()
 	}
+	if req.Services {
+		d.Services = r.cfg.Services(rights)
+	}
 	if req.Sessions {
 		d.Sessions = r.cfg.Sessions()
 	}

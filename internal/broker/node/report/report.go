@@ -66,6 +66,8 @@ type Config struct {
 	Links func() []linkstatus.Health
 	// SchemaRefusals returns the topics that have lately refused batches, of those that rights may describe.
 	SchemaRefusals func(rights *acl.Rights) []activity.Refusal
+	// Services returns the services that keep their state in topics.
+	Services func(rights *acl.Rights) []activity.Service
 	// Tier describes the store, without the topics that rights may not describe; nil: there is none.
 	Tier func(rights *acl.Rights) *activity.Tier
 	// Foundings is what the node knows about foundings of its cluster.

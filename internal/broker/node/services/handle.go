@@ -15,6 +15,7 @@ import (
 	"gregor/internal/broker/link"
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 )
 
@@ -31,6 +32,7 @@ type methods interface {
 
 	SetLinkSources(open link.Opener)
 
+	AddDescription(describe func() activity.Service)
 	SetSchemaChecker(c SchemaChecker)
 
 	SetRelease(version string)

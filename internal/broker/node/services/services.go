@@ -82,6 +82,7 @@ type Services struct {
 	cfg Config
 	key []byte // signs tokens
 	schemaChecks
+	descriptions
 	linkSources
 	earlierRelease
 	release string // "": the broker is embedded in another program

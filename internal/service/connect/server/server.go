@@ -113,7 +113,7 @@ func (o Options) Start(ctx context.Context, given *service.Env) (_ *service.Runn
 		return nil, err
 	}
 	urls := w.serve(&env, &rest.API{Herder: h, Java: w.startJava(&env, h), Env: &env, Server: w.api, Version: o.Version})
-	return &service.Running{URLs: urls, Handler: w.api.Handler(), Stop: w.stop, Failed: failed}, nil
+	return &service.Running{URLs: urls, Handler: w.api.Handler(), Stop: w.stop, Failed: failed, Describe: h.Description}, nil
 }
 
 func (w *worker) listen(env *service.Env) (err error) {

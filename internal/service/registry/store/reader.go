@@ -30,6 +30,9 @@ const (
 	fetchTimeout = 10 * time.Second
 	fetchBytes   = 8 << 20
 	retryBackoff = 50 * time.Millisecond
+
+	// lastingFailures is the number of failed reads in a row that are reported.
+	lastingFailures = 5
 )
 
 // Config describes the topic and how to reach it.
@@ -53,6 +56,7 @@ type Reader struct {
 	config   Config
 	client   *kgo.Client
 	snapshot atomic.Pointer[snapshot]
+	problem  atomic.Pointer[string] // It is nil unless several reads in a row have failed.
 	requests chan chan error
 	stop     context.CancelFunc
 	done     chan struct{}
@@ -94,6 +98,14 @@ func (r *Reader) Close() {
 
 // State returns the latest snapshot, or nil until the topic has been read to its end.
 func (r *Reader) State() *subjects.State { return r.snapshot.Load().state }
+
+// Problem returns the reason why the topic cannot be read, or "".
+func (r *Reader) Problem() string {
+	if problem := r.problem.Load(); problem != nil {
+		return *problem
+	}
+	return ""
+}
 
 // Sync returns when State has all changes that were acknowledged before the call.
 func (r *Reader) Sync(ctx context.Context) error {
@@ -171,7 +183,11 @@ func (r *Reader) run(ctx context.Context) {
 		failures++
 		if err == nil {
 			failures = 0
-		} else if failures == 5 {
+			r.problem.Store(nil)
+		} else if failures >= lastingFailures {
+			r.problem.Store(new(fmt.Sprintf("cannot read topic %s: %v", r.config.Topic, err)))
+		}
+		if failures == lastingFailures {
 			r.config.Log.Warn("cannot read the schemas topic", "topic", r.config.Topic, "error", err)
 		}
 		for _, result := range waiting {

@@ -126,7 +126,7 @@ func (t newTopic) create(c *route.Call) error {
 }
 
 func growTopic(c *route.Call, in struct{ Topic, Partitions string }) (*route.Plan, error) {
-	_, t, err := c.Topic(in.Topic)
+	s, t, err := c.Topic(in.Topic)
 	if err != nil {
 		return nil, err
 	}
@@ -141,14 +141,15 @@ func growTopic(c *route.Call, in struct{ Topic, Partitions string }) (*route.Pla
 		return nil, route.Invalid("%s has %s. Enter a larger number.", t.Name, diagnose.Count(len(t.Partitions), "partition"))
 	}
 	harm, confirm := usage.HarmOfGrowing(t.Name), ""
-	if harm != "" {
+	owner := ownerOf(c, s, t)
+	if harm != "" || owner.Runs() {
 		confirm = t.Name
 	}
 	skip := usage.SkipWarning(c.Ctx, c.Client(), t.Name)
 	return &route.Plan{
 		Summary: fmt.Sprintf("%s grows from %d to %s partitions.", t.Name, len(t.Partitions), diagnose.Number(count)),
-		Warning: sentences(harm, usage.KeysMove, skip),
-		Command: commandFor(diagnose.Command("topic grow {} -p {}", t.Name, count), harm),
+		Warning: sentences(harm, owner.HarmOfGrowing(t.Name), usage.KeysMove, skip),
+		Command: commandFor(diagnose.Command("topic grow {} -p {}", t.Name, count), harm, owner),
 		Confirm: confirm,
 		Done:    "Added the partitions.",
 		Apply: func() error {
@@ -181,8 +182,9 @@ func truncateTopic(c *route.Call, in struct{ Topic, Partition, Before string }) 
 			return nil, route.Invalid("The records of this topic cannot be deleted. %s", harm)
 		}
 		allow, _ := settings.TrimSteps()
-		return nil, route.Invalid("Records can be deleted only if cleanup.policy contains delete. "+
-			"Set %s, delete the records, and then restore these settings.", allow)
+		return nil, route.Invalid("%s", sentences(ownerOf(c, s, t).HarmOfLoss(t.Name),
+			"Records can be deleted only if cleanup.policy contains delete.",
+			fmt.Sprintf("Set %s, delete the records, and then restore these settings.", allow)))
 	}
 	before, err := findCuts(c, t, only, in.Before)
 	if err != nil {
@@ -283,10 +285,11 @@ func deleteTopic(c *route.Call, in topicName) (*route.Plan, error) {
 	if err := needOnTopicOrCluster(c, acl.Delete, t.Name); err != nil {
 		return nil, err
 	}
+	owner := ownerOf(c, s, t)
 	return &route.Plan{
 		Summary: fmt.Sprintf("Deletes %s with %s.", t.Name, retention.DeletionOfAll(Extents(t))),
-		Warning: LossWarning(c, s, t),
-		Command: commandFor(diagnose.Command("topic delete", t.Name), usage.HarmOfDeleting(t.Name)),
+		Warning: lossWarning(c, s, t, owner),
+		Command: commandFor(diagnose.Command("topic delete", t.Name), usage.HarmOfDeleting(t.Name), owner),
 		Confirm: t.Name,
 		Done:    "Deleted " + t.Name + ".",
 		Apply: func() error {

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/client/observe"
 	"gregor/internal/client/retention"
+	"gregor/internal/client/topicowner"
 	"gregor/internal/client/usage"
 	"gregor/internal/service/console/area/groups"
 	"gregor/internal/service/console/route"
@@ -26,6 +27,10 @@ func Extents(t *observe.Topic) (extents []retention.Extent) {
 
 // LossWarning says who uses a topic whose records are to be deleted.
 func LossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic) string {
+	return lossWarning(c, s, t, ownerOf(c, s, t))
+}
+
+func lossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic, owner *topicowner.Owner) string {
 	users := usage.Users{Written: t.Written > 0}
 	for _, g := range groups.ReadersOf(s, c.Visible(), t.Name) {
 		if g.Members > 0 {
@@ -40,12 +45,12 @@ func LossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic) string {
 		harm = "The cluster itself needs this topic."
 	}
 	// A snapshot lacks hidden groups and those without a commit, so the console never says that no group reads a topic.
-	return sentences("This cannot be undone.", users.Describe(s.At), harm)
+	return sentences("This cannot be undone.", owner.HarmOfLoss(t.Name), users.Describe(s.At), harm)
 }
 
-// commandFor adds --force to the command of a plan if that is about a topic of the coordinators.
-func commandFor(command, harm string) string {
-	if harm != "" {
+// commandFor adds --force to the command of a plan if that is about a topic of the coordinators or of a running service.
+func commandFor(command, harm string, owner *topicowner.Owner) string {
+	if harm != "" || owner.Runs() {
 		return command + " --force"
 	}
 	return command

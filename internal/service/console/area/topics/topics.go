@@ -31,6 +31,7 @@ func Area() route.Area {
 		route.Read("topic/traffic", "Describe on the topic", readTopicTraffic).Every(activity.Step),
 		route.Read("topic/latest", "Describe on the topic", readLastRecords).Every(5 * time.Second),
 		route.Read("topic/remote", "Describe on the topic", readRemoteSizes).Every(5 * time.Second),
+		route.Read("topic/owner", "Describe on the topic", readOwner).Every(30 * time.Second),
 		route.List("topic/producers", "Read on the topic", listProducers).Every(5 * time.Second),
 		route.Change("topic/create", "Create on the topic or the cluster", createTopic),
 		route.Change("topic/grow", "Alter on the topic", growTopic),

@@ -43,7 +43,8 @@ function Topic({ path }: { path: string[] }) {
   const { data: t, error, retry } = useView("topic", { topic: path[0] });
   const link = useView("links/topic", { topic: path[0] }).data;
   const remote = useView("topic/remote", { topic: path[0] }).data?.bytes ?? -1;
-  const note = t && [link && `read-only mirror of link ${link}`, format.counted(t.partitions, "partition"), format.counted(t.replicas, "replica"), Number(t.records) >= 0 && `${recordCount(t)} ${t.records == "1" ? "record" : "records"}`,
+  const owner = useView("topic/owner", { topic: path[0] }).data;
+  const note = t && [owner && `owned by ${owner}`, link && `read-only mirror of link ${link}`, format.counted(t.partitions, "partition"), format.counted(t.replicas, "replica"), Number(t.records) >= 0 && `${recordCount(t)} ${t.records == "1" ? "record" : "records"}`,
     t.size >= 0 && format.bytes(t.size) + (remote >= 0 ? " local" : ""), remote >= 0 && `${format.bytes(remote)} remote`,
     t.appended > 0 && `${format.decimal(t.appended)} records/s`, t.written > 0 && `${format.byteRate(t.written)} written`];
   return (

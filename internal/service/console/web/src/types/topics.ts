@@ -20,6 +20,7 @@ declare global {
     "topic/traffic": { in: TopicName; out: Traffic };
     "topic/latest": { in: TopicName; out: number[] };
     "topic/remote": { in: TopicName; out: RemoteSizes };
+    "topic/owner": { in: TopicName; out: string };
     "topic/producers": { in: TopicName; out: ListWindow<ProducerRow> };
     "topic/create": { in: { topic: string; partitions: string; replicas: string; settings: string; }; out: Plan };
     "topic/grow": { in: { topic: string; partitions: string; }; out: Plan };
