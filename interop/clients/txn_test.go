@@ -95,6 +95,17 @@ func TestExactlyOnce(t *testing.T) {
 	}
 }
 
+// KafkaJS does not repeat AddOffsetsToTxn, so that request must wait for the markers of the previous transaction.
+func TestKafkaJSSendsOffsetsRightAfterACommit(t *testing.T) {
+	t.Parallel()
+	const n = 200
+	fixture.OwnCluster(t, 1, "add.partitions.to.txn.retry.backoff.max.ms=10000") // The test must pass on a stalled machine too.
+	topic := fixture.NewTopic(t, "")
+	runGregor(t, fixture.Bootstrap(t), "group", "seek", "copy", "-t", topic, "--to", "0", "--execute").Good(t)
+	fixture.KafkaJS.Run(t, "commits", "topic="+topic, "group=copy", "id=copier", fmt.Sprint("n=", n))
+	wantOnce(t, fixture.Franz.Run(t, "consume", "topic="+topic, fmt.Sprint("n=", n), "isolation=read_committed"), n)
+}
+
 // committed returns the number of records that a line of the verb copy confirms.
 func committed(l fixture.Line) int {
 	if l.Step != "commit" {

@@ -113,6 +113,19 @@ async function append () {
   out({ done: true })
 }
 
+async function commits () {
+  const p = kafka.producer({ transactionalId: a.id, idempotent: true, maxInFlightRequests: 1 })
+  await p.connect()
+  for (let i = 1; i <= num('n', 1); i++) {
+    const transaction = await p.transaction()
+    await transaction.sendOffsets({ consumerGroupId: a.group, topics: [{ topic: a.topic, partitions: [{ partition: 0, offset: `${i}` }] }] })
+    await transaction.send({ topic: a.topic, messages: [{ value: payload(i, 100) }] })
+    await transaction.commit()
+  }
+  await p.disconnect()
+  out({ done: true })
+}
+
 // asked asks again after errors that pass, such as a leader that has just gone:
 // kafkajs' admin client does not.
 async function asked (f) {
@@ -214,5 +227,5 @@ async function admin () {
   out({ done: true })
 }
 
-zstd.init().then(() => ({ produce, append, batches, consume, group, admin })[verb]())
+zstd.init().then(() => ({ produce, append, batches, commits, consume, group, admin })[verb]())
   .then(() => process.exit(0), e => { console.error(e); process.exit(1) })

@@ -56,7 +56,7 @@ type Txns struct {
 	WriteRefusal func(topic string) error
 
 	// AddWait is how long a partition leader's request may wait for the markers of the previous
-	// transaction (add.partitions.to.txn.retry.backoff.max.ms).
+	// transaction (add.partitions.to.txn.retry.backoff.max.ms). See also clientAddWait.
 	AddWait time.Duration
 
 	// Pending returns the partitions that have no marker yet, for a transaction in the state
@@ -193,6 +193,18 @@ func (x *Txns) initProducer(ctx context.Context, c *api.Call, req *kmsg.InitProd
 
 // --- AddPartitionsToTxn and AddOffsetsToTxn
 
+// clientAddWait returns how long a client's request may wait for the markers of the previous
+// transaction. A busy broker can need more than the default AddWait for the markers.
+//
+// Differs from Kafka, which returns CONCURRENT_TRANSACTIONS at once. KafkaJS does not repeat
+// AddOffsetsToTxn after that error, so its transaction fails.
+func (x *Txns) clientAddWait() time.Duration {
+	if x.AddWait == 0 {
+		return 0
+	}
+	return max(x.AddWait, time.Second)
+}
+
 func (x *Txns) addPartitions(ctx context.Context, c *api.Call, req *kmsg.AddPartitionsToTxnRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	if c.Version < 4 {
@@ -205,7 +217,7 @@ func (x *Txns) addPartitions(ctx context.Context, c *api.Call, req *kmsg.AddPart
 		producer := coord.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
 		errs := x.check(ps, c)
 		if errs == nil {
-			errs = repeatError(len(ps), x.Add(ctx, req.TransactionalID, producer, ps, 0, 0))
+			errs = repeatError(len(ps), x.Add(ctx, req.TransactionalID, producer, ps, 0, x.clientAddWait()))
 		}
 		n := 0
 		for _, t := range req.Topics {
@@ -332,7 +344,8 @@ func (x *Txns) addOffsets(ctx context.Context, c *api.Call, req *kmsg.AddOffsets
 		return resp, nil
 	}
 	at := txn.Partition{Topic: internaltopic.Offsets, Partition: coord.PartitionFor(req.Group, n)}
-	err := x.Add(ctx, req.TransactionalID, coord.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}, []txn.Partition{at}, 0, 0)
+	producer := coord.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
+	err := x.Add(ctx, req.TransactionalID, producer, []txn.Partition{at}, 0, x.clientAddWait())
 	resp.ErrorCode = errorCodeFor(err, c.Version, 2)
 	return resp, ctx.Err()
 }
