@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""aiokafka. It has only the verb append."""
+"""aiokafka. It has only the verbs append and consume, and consumes only from the start."""
 import asyncio
 
-from aiokafka import AIOKafkaProducer
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from aiokafka.errors import KafkaError
-from args import A, VERB, appends, out, yes
+from args import A, VERB, appends, num, out, record, yes
 
 
 async def connect():
@@ -28,4 +28,13 @@ async def append():
     out(done=True)
 
 
-asyncio.run({"append": append}[VERB]())
+async def consume():
+    async with AIOKafkaConsumer(A["topic"], bootstrap_servers=A["bootstrap"], auto_offset_reset="earliest") as c:
+        out(ready=True)
+        for _ in range(num("n", 1)):
+            m = await asyncio.wait_for(c.getone(), num("timeout", 30))
+            record(m.partition, m.offset, m.key, m.value, m.headers)
+    out(done=True)
+
+
+asyncio.run({"append": append, "consume": consume}[VERB]())

@@ -31,6 +31,7 @@ import (
 //   - Records below the local start of a tiered partition are downloaded, for which the request waits up to
 //     remote.fetch.max.wait.ms. The download goes on for the next request if other partitions have min bytes before.
 //   - fetch_session.go describes sessions, and fetch_key.go reads by key.
+//   - segmentio/kafka-go gets no barriers and no empty batches (replica/plain_read.go).
 //   - Records are sent from the log's file without being copied.
 //
 // Versions:
@@ -355,6 +356,14 @@ func (s *fetchState) isolation() replica.Isolation {
 	return replica.ReadUncommitted
 }
 
+// isOfKafkaGo tells whether a consumer's request has the form in which segmentio/kafka-go reads: version 10, no session, one
+// partition, and the same limit for the partition and the response. That library does not send its name, and applications choose
+// the client id. Another client with this form still gets every record. Links and sinks of all releases use later versions.
+func (s *fetchState) isOfKafkaGo() bool {
+	q := &s.request
+	return q.version == 10 && q.sessionEpoch == finalEpoch && len(s.partitions) == 1 && s.partitions[0].maxBytes == q.maxBytes
+}
+
 // read reads all partitions, up to max bytes.
 func (s *fetchState) read(c *Call) {
 	s.releaseRecords()
@@ -362,6 +371,7 @@ func (s *fetchState) read(c *Call) {
 	s.leaders = s.leaders[:0]
 	left := s.maxBytes()
 	r := replica.ReadRequest{Isolation: s.isolation(), Rack: s.rack, MinOne: true, AnyReplica: s.request.version >= 11}
+	r.Plain = s.isOfKafkaGo()
 	first := 0
 	if s.session == nil {
 		first = s.f.turns.first(s.conn, s.partitions)
@@ -401,7 +411,7 @@ func (s *fetchState) read(c *Call) {
 			r.MinOne = false
 		}
 		// No append wakes a request that has the end of a downloaded chunk.
-		if p.result.Diverging != nil || p.result.Nearer != nil || (p.result.Cold && p.result.Slice.N > 0) {
+		if p.result.Diverging != nil || p.result.Nearer != nil || p.result.Shortened || (p.result.Cold && p.result.Slice.N > 0) {
 			s.respondNow = true
 		}
 		s.downloading = s.downloading || p.result.Pending != nil

@@ -27,6 +27,10 @@ const (
 // Differs from Kafka, which returns the empty batches alone. Kafka's compaction removes such batches
 // in the end, whereas a loss marker stays.
 func (p *Partition) ReadPastEmptyBatches(r ReadRequest) (Read, error) {
+	if r.Plain {
+		return p.readPlain(r)
+	}
+
 	first, err := p.Read(r)
 	if err != nil || first.Slice.Next >= first.Bound || !hasOnlyEmptyBatches(first.Slice) {
 		return first, err

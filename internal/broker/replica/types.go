@@ -135,6 +135,8 @@ type ReadRequest struct {
 	Key *KeyRead
 	// Scattered tells the store not to read ahead, because the next read will be elsewhere.
 	Scattered bool
+	// Plain makes ReadPastEmptyBatches omit barriers and empty batches; see plain_read.go.
+	Plain bool
 }
 
 // Read is what a partition has for a reader. Slice.Release must be called once
@@ -171,6 +173,8 @@ type Read struct {
 	Page *extension.KeyPage
 	// Joined is set if Slice is a copy of several reads; see ReadPastEmptyBatches.
 	Joined bool
+	// Shortened is set if a plain read has omitted a part of what it has read. Waiting may not make such a read larger.
+	Shortened bool
 }
 
 // EpochEnd is where a leader epoch ends in this log.
