@@ -139,6 +139,7 @@ func (f *restoreFlags) run(ctx context.Context, s *backupSession, _ []string) er
 	if err := s.PrintResult(plan, "restored %s%s", planText(plan), missingText(plan.Missing)); err != nil {
 		return err
 	}
+	s.NoteBarrier()
 	return incomplete(plan.Missing)
 }
 
@@ -179,6 +180,7 @@ func (f *restoreFlags) runOnLatest(ctx context.Context, s *backupSession) error 
 	if err := s.PrintResult(result, "restored %s of cluster %s%s", what, r.Cluster, missingText(missing)); err != nil {
 		return err
 	}
+	s.NoteBarrier()
 	return incomplete(missing)
 }
 

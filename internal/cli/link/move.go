@@ -245,6 +245,7 @@ func (l *linkClient) printEnded(status *linkstatus.Link, names []string, obstacl
 		if !l.JSON {
 			printLines(l.Connection, linkNotes(&linkstatus.Link{Mirrors: writable}))
 		}
+		l.NoteBarrier()
 	}
 	for _, m := range mirrors {
 		switch {
