@@ -5,11 +5,15 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
 	"gregor/broker/brokertest"
 	"gregor/broker/services"
+	"gregor/internal/cli/command"
+	"gregor/internal/client/topicowner"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
@@ -66,4 +70,27 @@ func TestTopicsOfRunningServicesNeedForce(t *testing.T) {
 	awaitDoctor(t, b, "the schema registry cannot start with the topic types")
 	user.expect("", "topic delete types --force", 0, "deleted types")
 	awaitDoctor(t, b, "cannot work: cannot read topic types: it was deleted")
+}
+
+func TestProblemOfAServiceNamesNoHiddenTopic(t *testing.T) {
+	t.Parallel()
+	b, root, sasl := startWithLogins(t)
+	b.Services().AddDescription(func() activity.Service {
+		return activity.Service{Name: activity.ConnectService, Group: "g", Topics: []string{"jobs"}, OrderedTopic: "jobs", Problem: "jobs"}
+	})
+	root.expect("secret\n", "user add ann", 0, "")
+	root.expect("users: [{name: ann, acls: [{cluster: true, allow: [describe]}]}]", "apply -f -", 0, "")
+
+	c := command.Connection{Env: &Env{Err: t.Output()}, Brokers: sasl, Overrides: map[string]string{
+		"security.protocol": "SASL_PLAINTEXT", "sasl.username": "ann", "sasl.password": "secret",
+	}}
+	cl := assert.Must(c.NewClient())
+	defer cl.Close()
+
+	var reports string
+	await.Until(t, "the report of the problem", func() (bool, string) {
+		reports = fmt.Sprint(topicowner.ReadServices(t.Context(), cl))
+		return strings.Contains(reports, "shown only to a user"), reports
+	})
+	assert.Equal(t, "whether "+reports+" names the topic", strings.Contains(reports, "jobs"), false)
 }
