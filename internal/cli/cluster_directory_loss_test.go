@@ -89,3 +89,31 @@ func TestAcceptedLossPrefersAReplicaWithRecords(t *testing.T) {
 	awaitHealthy(t, c.Broker(1).Addr())
 	assert.Equal(t, "the records", user.expect("", "consume t", 0, ""), "kept\n")
 }
+
+func TestStatusNamesTheReplicasThatWaitForRoom(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3, brokertest.Override("log.dirs=/one,/two"), brokertest.Override("cordoned.log.dirs=/one"))
+	addr := c.Broker(1).Addr()
+	local, user := terminal{t, nil}, terminal{t, []string{"-b", addr}}
+	for topic, replicas := range map[string]string{"scratch": "3", "orders": "2:3"} {
+		local.expect("", "kafka-topics --create --topic "+topic+" --replica-assignment "+replicas+" --bootstrap-server "+addr, 0, "")
+		user.expect("record\n", "produce "+topic, 0, "")
+	}
+	for range 2 { // Whenever the first run ends, the second one leaves the replicas' directory in the stored metadata.
+		c.Restart()
+		awaitHealthy(t, addr)
+		c.Broker(3).Stop()
+	}
+	replaceSecondDisk(t, c.Broker(3).Disk())
+	c.Restart()
+
+	await.Until(t, "the status names the replica", func() (bool, string) {
+		out, _ := runLine(t, "cluster status -b "+addr)
+		return strings.Contains(out, "does not copy 1 replica (orders-0)"), out
+	})
+	user.expect("", awaitAcceptCommand(t, addr), 0, "scratch-0 starts again")
+	await.True(t, "the replica on the new disk", func() bool {
+		_, err := c.Broker(3).Disk().Stat("/two/orders-0")
+		return err == nil
+	})
+}

@@ -130,6 +130,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self.Tier = r.describeStore(rights)
 	self.StuckMoves = r.stuckMoves(rights)
 	r.describeKeys(&self, rights)
+	r.nameWaitingReplicas(self.MissingDirs, rights)
 	self.Clients = r.clients()
 	self.Memory.Uses = Memory().Uses
 	self.Requests = r.cfg.Metrics.RequestTimes(time.Now())
