@@ -16,8 +16,10 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/deadletters"
 	"gregor/internal/client/retention"
 	"gregor/internal/client/usage"
+	"gregor/internal/config/dlq"
 )
 
 // configChange is one run of gregor config set.
@@ -42,6 +44,8 @@ type configPlan struct {
 	affected     string
 	ignoresLimit bool
 	notSet       []missingSetting
+	// deadLetters says why the dead-letter topic that a group gets cannot work, and is empty otherwise.
+	deadLetters string
 }
 
 func configSet(c *command.Connection) *cobra.Command {
@@ -125,6 +129,9 @@ func (s *configChange) makePlan(ctx context.Context, cl *kgo.Client, changes []k
 	ctx, cancel := context.WithTimeout(ctx, planTime(ctx))
 	defer cancel()
 	p.notSet = s.target.findMissing(ctx, cl, changes)
+	if topic := change[dlq.GroupTopic]; topic != nil && s.target.kind == groupSettings {
+		p.deadLetters = deadletters.Warning(ctx, cl, *topic)
+	}
 	if s.target.kind != topicSettings {
 		return p
 	}
@@ -169,6 +176,9 @@ func (s *configChange) printWarnings() {
 	}
 	if s.plan.ignoresLimit {
 		warn(s.Connection, retention.NoEffect)
+	}
+	if s.plan.deadLetters != "" {
+		warn(s.Connection, s.plan.deadLetters)
 	}
 	for _, unknown := range s.target.unknownNameWarnings(s.changes) {
 		warn(s.Connection, unknown)

@@ -26,6 +26,7 @@ var guardedJobs = []job{
 		consults: in(maintaining, "maintenance.md#End the maintenance", "moving-partitions.md#Change the replication factor"),
 	},
 	{name: "import a share group", do: importShareGroup, consults: in(exporting)},
+	{name: "name a dead-letter topic", do: nameDeadLetterTopic, alone: true, consults: in("share-groups.md#Dead-letter records")},
 	{name: "check and restore a schema", do: checkAndRestoreSchema, follows: in("schema-registry.md#Commands"), consults: in(registering)},
 	{
 		name: "restart and reset connectors", do: restartAndResetConnectors,
@@ -68,6 +69,18 @@ func importShareGroup(o *operator) {
 	o.run("--json")
 	o.run("--file", "billing", "billing-v2").says("created as a share group")
 	o.repeat("gregor consume "+orders+" --share -n 1 -g "+o.name("billing")+"-v2", "^v2$")
+}
+
+func nameDeadLetterTopic(o *operator) {
+	const doctor = "gregor doctor || true" // Only the finding on dead letters matters here.
+	o.run("config set", "dlq.jobs", "jobs.dlq").says(`warning: .* must begin with "dlq\."`)
+	o.repeat(doctor, `^warning +dead letters +topic jobs\.dlq`)
+	o.run("config set").says("warning: .* does not exist")
+
+	o.run("topic create")
+	o.wantReplicas("dlq.jobs", 1, 2, 3)
+	o.run("config set").omits("warning")
+	o.try(doctor).prints("^ok ").omits("dead letters")
 }
 
 // useOwnService directs the job's commands to a node of its own that runs a service, because the guide's cluster runs none.

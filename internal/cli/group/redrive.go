@@ -13,12 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/records"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/deadletters"
+	"gregor/internal/config/dlq"
 	"gregor/internal/protocol/shareheader"
 )
 
@@ -160,26 +161,11 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 }
 
 func deadLetterTopic(ctx context.Context, cl *kgo.Client, group string) (string, error) {
-	const name = "errors.deadletterqueue.topic.name"
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group, ConfigNames: []string{name}},
+	topic, err := deadletters.TopicOf(ctx, cl, group)
+	if err != nil || topic != "" {
+		return topic, err
 	}
-	resp, err := req.RequestWith(ctx, cl)
-	if err != nil {
-		return "", err
-	}
-	for _, resource := range resp.Resources {
-		if err := client.CodeError(resource.ErrorCode, resource.ErrorMessage); err != nil {
-			return "", err
-		}
-		for _, c := range resource.Configs {
-			if c.Name == name && c.Value != nil && *c.Value != "" {
-				return *c.Value, nil
-			}
-		}
-	}
-	return "", fmt.Errorf("%s has no dead-letter topic (%s): specify one with --from", group, name)
+	return "", fmt.Errorf("%s has no dead-letter topic (%s): specify one with --from", group, dlq.GroupTopic)
 }
 
 // newSender returns a producer whose batches fit into all topics that it may write to.

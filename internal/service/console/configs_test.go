@@ -34,6 +34,7 @@ func TestRetentionPlanEstimatesTheLoss(t *testing.T) {
 		v.call("configs/set", fmt.Sprintf(`{"kind":"topic","name":%q,"setting":%q,"value":%q}`, c[0], c[1], c[2]), c[3])
 	}
 	v.call("configs/set", `{"kind":"topic","name":"t","setting":"retention.ms","unset":true}`, `"warning":""`)
+	v.call("configs/set", `{"kind":"group","name":"g","setting":"errors.deadletterqueue.topic.name","value":"t"}`, "must begin with")
 	v.call("configs/set", `{"kind":"topic","name":"table","setting":"cleanup.policy","unset":true}`, "from compact to delete")
 	v.call("configs/set", `{"kind":"topic","name":"ledger","setting":"gregor.protected","unset":true}`, "from -1 to 7d", "does not keep are deleted")
 	v.call("configs/set", `{"kind":"topic","name":"ledger","setting":"gregor.protected","value":"false"}`, "from -1 to 7d")

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,12 +18,10 @@ import (
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/inflight"
 	"gregor/internal/config"
+	"gregor/internal/config/dlq"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/wire/peer"
 )
-
-// enableConfig is the config by which a topic accepts dead letters.
-const enableConfig = "errors.deadletterqueue.group.enable"
 
 // Writer writes dead letters. It is safe for concurrent use.
 type Writer struct {
@@ -66,8 +63,8 @@ func (w *Writer) Write(
 // topic returns a topic that accepts dead letters, which it creates if it may.
 func (w *Writer) topic(ctx context.Context, name string) (*meta.Topic, error) {
 	settings := w.Settings().Delivery
-	if !strings.HasPrefix(name, settings.DeadLetterPrefix) {
-		return nil, fmt.Errorf("its name must begin with %q (errors.deadletterqueue.topic.name.prefix)", settings.DeadLetterPrefix)
+	if err := dlq.CheckName(name, settings.DeadLetterPrefix); err != nil {
+		return nil, err
 	}
 	if settings.CreateDeadLetterTopics && w.Image().Topic(name) == nil {
 		if err := w.create(ctx, name); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
@@ -77,13 +74,10 @@ func (w *Writer) topic(ctx context.Context, name string) (*meta.Topic, error) {
 	img := w.Image()
 	topic := img.Topic(name)
 	if topic == nil || topic.Len() == 0 {
-		return nil, fmt.Errorf("it does not exist; create it with %s=true", enableConfig)
+		return nil, dlq.ErrMissing
 	}
-	if v, _ := img.Settings(meta.TopicResource, name).Get(enableConfig); !config.IsTrue(v) {
-		return nil, fmt.Errorf("it needs %s=true", enableConfig)
-	}
-	if v, _ := img.Settings(meta.TopicResource, name).Get(config.TopicKeys); config.IsConditional(v) {
-		return nil, fmt.Errorf("it has %s=conditional, but dead letters are not partitioned by key", config.TopicKeys)
+	if err := dlq.CheckSettings(img.Settings(meta.TopicResource, name).Get); err != nil {
+		return nil, err
 	}
 	return topic, nil
 }
@@ -97,7 +91,7 @@ func (w *Writer) create(ctx context.Context, name string) error {
 		Topics: []kmsg.CreateTopicsRequestTopic{{
 			Topic: name, NumPartitions: -1, ReplicationFactor: -1,
 			Configs: []kmsg.CreateTopicsRequestTopicConfig{
-				{Name: enableConfig, Value: new("true")},
+				{Name: dlq.TopicEnable, Value: new("true")},
 				{Name: "message.timestamp.type", Value: new("CreateTime")},
 			},
 		}},

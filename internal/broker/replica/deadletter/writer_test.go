@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
+	"gregor/internal/config/dlq"
 	"gregor/internal/testing/assert"
 )
 
@@ -19,7 +20,7 @@ func TestAConditionalTopicTakesNoDeadLetters(t *testing.T) {
 			meta.PartitionRecord{Topic: id, Partition: meta.Partition{
 				Replicas: []int32{1}, Dirs: []meta.UUID{{}}, ISR: []int32{1}, Leader: 1,
 			}},
-			meta.ConfigRecord{Resource: resource, Key: enableConfig, Value: new("true")},
+			meta.ConfigRecord{Resource: resource, Key: dlq.TopicEnable, Value: new("true")},
 			meta.ConfigRecord{Resource: resource, Key: config.TopicKeys, Value: &mode},
 		})
 		assert.NoError(t, err)

@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/client/deadletters"
 	"gregor/internal/config"
+	"gregor/internal/config/dlq"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
@@ -174,6 +176,9 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 		p.AddRow(old.Value, in.Value)
 	}
 	describeRetention(c, p, in)
+	if in.Setting == dlq.GroupTopic && !in.Unset {
+		p.Warning = deadletters.Warning(c.Ctx, c.Client(), in.Value)
+	}
 	return p, nil
 }
 

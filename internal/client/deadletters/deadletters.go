@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package deadletters finds out whether the dead-letter topic of a share group can work. The brokers
+// accept any name as the setting, and notice an obstacle only when the first record fails.
+package deadletters
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/client"
+	"gregor/internal/config"
+	"gregor/internal/config/dlq"
+)
+
+// warningTimeout keeps a broker that hangs from delaying the change that Warning is about.
+const warningTimeout = 5 * time.Second
+
+// Warning returns a sentence if a value of dlq.GroupTopic names a topic that is not known to work.
+// Otherwise it returns "".
+func Warning(ctx context.Context, cl *kgo.Client, value string) string {
+	topic := strings.TrimSpace(value)
+	if topic == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
+	defer cancel()
+
+	var obstacle string
+	cluster, err := kadm.NewClient(cl).BrokerMetadata(ctx)
+	if err == nil {
+		obstacle, err = Obstacle(ctx, cl, cluster.Controller, topic) // Clients are told a live broker as the controller.
+	}
+	switch {
+	case err != nil:
+		return fmt.Sprintf("It is unknown whether the topic %s can take dead letters: %s", topic, client.ErrorText(err))
+	case obstacle != "":
+		return fmt.Sprintf("The topic %s cannot take dead letters: %s.", topic, obstacle)
+	}
+	return ""
+}
+
+// TopicOf returns the dead-letter topic of a group, or "" if the group has none.
+func TopicOf(ctx context.Context, to kmsg.Requestor, group string) (string, error) {
+	s, err := describe(ctx, to, kmsg.ConfigResourceTypeGroupConfig, group, dlq.GroupTopic)
+	return s[dlq.GroupTopic], err
+}
+
+// Obstacle asks one broker what keeps a topic from taking dead letters, and returns "" if nothing does.
+func Obstacle(ctx context.Context, cl *kgo.Client, broker int32, topic string) (string, error) {
+	to := cl.Broker(int(broker))
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", "1"
+	versions, err := req.RequestWith(ctx, to)
+	if err == nil {
+		err = kerr.ErrorForCode(versions.ErrorCode)
+	}
+	if err != nil {
+		return "", err
+	}
+	if !slices.ContainsFunc(versions.FinalizedFeatures, bringsDeadLetters) {
+		return "the feature share.version is below 2; raise it with gregor kafka-features", nil
+	}
+
+	ofBroker, err := describe(ctx, to, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), dlq.BrokerPrefix, dlq.BrokerAutoCreate)
+	if err != nil {
+		return "", err
+	}
+	ofTopic, err := describe(ctx, to, kmsg.ConfigResourceTypeTopic, topic)
+	if errors.Is(err, kerr.InvalidTopicException) {
+		return "that is not a valid name for a topic", nil
+	}
+	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return "", err
+	}
+
+	obstacle := ""
+	if err := judge(topic, ofBroker, ofTopic); err != nil {
+		obstacle = err.Error()
+	}
+	return obstacle, nil
+}
+
+func bringsDeadLetters(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+	return f.Name == "share.version" && f.MaxVersionLevel >= 2
+}
+
+// judge gets nil as the settings of a topic that does not exist.
+func judge(topic string, ofBroker, ofTopic settings) error {
+	if err := dlq.CheckName(topic, ofBroker[dlq.BrokerPrefix]); err != nil {
+		return err
+	}
+	switch {
+	case ofTopic == nil && config.IsTrue(ofBroker[dlq.BrokerAutoCreate]):
+		return nil
+	case ofTopic == nil:
+		return dlq.ErrMissing
+	case config.IsTrue(ofTopic[config.TopicReadOnly]):
+		return fmt.Errorf("it has %s=true", config.TopicReadOnly)
+	case slices.Contains(config.SplitList(ofTopic["cleanup.policy"]), "compact"):
+		return errors.New("it is compacted, so it refuses those without a key, and keeps only one for each key; set cleanup.policy=delete")
+	}
+	return dlq.CheckSettings(ofTopic.get)
+}
+
+type settings map[string]string
+
+func (s settings) get(name string) (string, bool) {
+	value, found := s[name]
+	return value, found
+}
+
+// describe returns all settings if no keys are given.
+func describe(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string, keys ...string) (settings, error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+
+	found := settings{}
+	for _, resource := range resp.Resources {
+		if err := client.CodeError(resource.ErrorCode, resource.ErrorMessage); err != nil {
+			return nil, err
+		}
+		for _, c := range resource.Configs {
+			if c.Value != nil {
+				found[c.Name] = strings.TrimSpace(*c.Value)
+			}
+		}
+	}
+	return found, nil
+}
