@@ -37,6 +37,8 @@ type checkpoint struct {
 type unsent struct {
 	Back int64 `json:"back"`           // how far before the position the first entry with such text begins
 	Skip int   `json:"skip,omitempty"` // the bytes of that entry's text that have been sent
+
+	Kind recordKind `json:"kind,omitempty"` // set if the text is the rest of a record that is sent in pieces
 }
 
 func (c *checkpoint) hasUnsent() bool { return c.Stdout.Back > 0 || c.Stderr.Back > 0 }

@@ -15,6 +15,10 @@ package file
 // rotated at 16,600. The line of stderr is sent, with the position 16,600 and the note that stdout
 // is unsent from 16,500 bytes back. The first entry of stdout in the next file completes the line,
 // and one offset then covers both files.
+//
+// One multiline.start applies to all containers of a machine, and most of them print other formats.
+// So a line that does not match joins only a record that began with a match. Such a record also ends
+// at a certain age, because a busy container that has matched once by chance is never idle.
 
 import (
 	"regexp"
@@ -24,6 +28,18 @@ import (
 
 // maxHeldParts bounds the memory for a record that is written in very small fragments.
 const maxHeldParts = 16 << 10
+
+// maxOpenTimeouts is the age at which a multiline record ends, in multiples of multiline.timeout.ms.
+const maxOpenTimeouts = 30
+
+// recordKind says whether the first line of a record has matched multiline.start. Offsets store the values.
+type recordKind string
+
+const (
+	undecided  recordKind = "" // There is no pattern, or the first line is incomplete.
+	multiline  recordKind = "multiline"
+	singleLine recordKind = "line"
+)
 
 // heldPart says where a part of the held text comes from.
 type heldPart struct {
@@ -47,12 +63,19 @@ type joiner struct {
 	stream   string
 	maxBytes int
 	start    *regexp.Regexp // of multiline records, or nil
+	timeout  time.Duration  // multiline.timeout.ms
 
 	text      []byte // Each complete line ends with LF.
 	parts     []heldPart
 	lineStart int               // where the last line begins while it may yet begin a record; otherwise 0
 	labels    map[string]string // of the last fragment
 	grew      time.Time         // when the last fragment was read
+	lineTime  time.Time         // of the first entry of the last line
+
+	// These fields describe the record with which text begins.
+	kind            recordKind
+	isCut           bool      // A piece of the record has been sent.
+	written, opened time.Time // when the record's first line was written, and when it was read
 }
 
 // add appends to done the records that a fragment completes. The caller sets the file, position and skip of from.
@@ -65,7 +88,9 @@ func (j *joiner) add(done []joinedRecord, f fragment, from heldPart) []joinedRec
 
 	before := len(j.text)
 	if j.hasLineEnd() {
-		j.lineStart = before
+		j.lineStart, j.lineTime = before, f.time
+	} else if before == 0 {
+		j.written, j.opened = f.time, j.grew
 	}
 	j.text = append(j.text, f.text[min(from.skip, len(f.text)):]...)
 	if f.endsLine {
@@ -77,18 +102,25 @@ func (j *joiner) add(done []joinedRecord, f fragment, from heldPart) []joinedRec
 	from.size, from.time = len(j.text)-before, f.time
 	j.parts = append(j.parts, from)
 
-	if (f.endsLine && j.start == nil) || len(j.parts) >= maxHeldParts {
-		done = j.flush(done)
-		done[len(done)-1].continued = !f.endsLine || j.start != nil
-		return done
-	}
-	if f.endsLine || len(j.text)-j.lineStart > j.maxBytes {
+	if f.endsLine || len(j.text)-j.lineStart > j.maxBytes || len(j.parts) > maxHeldParts {
 		done = j.settleLine(done)
+	}
+	if f.endsLine && j.kind != multiline {
+		return j.flush(done)
 	}
 	if j.lineStart == 0 {
 		done, _ = j.cutPieces(done, j.length())
 	}
+	if len(j.parts) > maxHeldParts {
+		done = j.cutPiece(done, len(j.text)-from.size)
+	}
 	return done
+}
+
+// isTooOld reports whether a multiline record of this age must end. A timeout of 0 joins the lines
+// that are in the file already, so it sets no limit.
+func (j *joiner) isTooOld(age time.Duration) bool {
+	return j.timeout > 0 && age/maxOpenTimeouts >= j.timeout
 }
 
 func (j *joiner) hasLineEnd() bool { return len(j.text) > 0 && j.text[len(j.text)-1] == '\n' }
@@ -101,17 +133,31 @@ func (j *joiner) length() int {
 	return len(j.text)
 }
 
-// settleLine ends the multiline record before the last line if that line begins a new record.
+// settleLine ends the multiline record before the last line if that line begins a new record,
+// and decides the kind of the new record.
 func (j *joiner) settleLine(done []joinedRecord) []joinedRecord {
 	lineStart := j.lineStart
 	j.lineStart = 0
-	if lineStart == 0 || !j.start.Match(j.text[lineStart:j.length()]) {
+	if j.start == nil || (lineStart == 0 && j.kind != undecided) {
 		return done
 	}
 
-	done, rest := j.cutPieces(done, lineStart-1)
-	done = append(done, j.record(rest, false))
-	j.drop(rest + 1)
+	matches := j.start.Match(j.text[lineStart:j.length()])
+	if lineStart > 0 {
+		if !matches && !j.isTooOld(j.lineTime.Sub(j.written)) {
+			return done
+		}
+		var rest int
+		done, rest = j.cutPieces(done, lineStart-1)
+		done = append(done, j.record(rest, false))
+		j.drop(rest + 1)
+		j.written, j.opened = j.lineTime, j.grew
+	}
+
+	j.kind, j.isCut = singleLine, false
+	if matches {
+		j.kind = multiline
+	}
 	return done
 }
 
@@ -121,6 +167,7 @@ func (j *joiner) flush(done []joinedRecord) []joinedRecord {
 	done, rest := j.cutPieces(done, j.length())
 	done = append(done, j.record(rest, !j.hasLineEnd()))
 	j.text, j.parts = nil, nil
+	j.kind, j.isCut = undecided, false
 	return done
 }
 
@@ -128,11 +175,17 @@ func (j *joiner) flush(done []joinedRecord) []joinedRecord {
 func (j *joiner) cutPieces(done []joinedRecord, length int) (_ []joinedRecord, rest int) {
 	for length > j.maxBytes {
 		size := utf8Charset.boundary(string(j.text[:j.maxBytes+1]), j.maxBytes)
-		done = append(done, j.record(size, true))
-		j.drop(size)
+		done = j.cutPiece(done, size)
 		length -= size
 	}
 	return done, length
+}
+
+func (j *joiner) cutPiece(done []joinedRecord, size int) []joinedRecord {
+	done = append(done, j.record(size, true))
+	j.drop(size)
+	j.isCut = true
+	return done
 }
 
 func (j *joiner) record(size int, continued bool) joinedRecord {
@@ -155,9 +208,13 @@ func (j *joiner) drop(size int) {
 
 // unsentIn returns where the held text begins in a file.
 func (j *joiner) unsentIn(g *generation) unsent {
-	for _, part := range j.parts {
+	for i, part := range j.parts {
 		if part.file == g {
-			return unsent{Back: g.Position - part.position, Skip: part.skip}
+			from := unsent{Back: g.Position - part.position, Skip: part.skip}
+			if i == 0 && j.isCut {
+				from.Kind = j.kind // A restarted task does not see the record's beginning.
+			}
+			return from
 		}
 	}
 	return unsent{}

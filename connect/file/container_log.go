@@ -75,7 +75,7 @@ func (l *log) readContainer(r *reader, now time.Time) (failure error) {
 	if !r.full() {
 		l.flushStreams(r, func(j *joiner) bool {
 			if j.hasLineEnd() {
-				return now.Sub(j.grew) >= r.multilineTimeout
+				return now.Sub(j.grew) >= j.timeout || j.isTooOld(now.Sub(j.opened))
 			}
 			return now.Sub(j.grew) >= r.partialTimeout
 		})
@@ -116,7 +116,9 @@ func (l *log) noteUnsent() {
 func (l *log) restoreContainer(r *reader, now time.Time) error {
 	l.container = &containerLog{attributes: containerOf(l.name, l.target)}
 	for i, name := range streamNames {
-		l.container.streams[i] = joiner{stream: name, maxBytes: r.rules.maxBytes, start: r.rules.start, grew: now}
+		l.container.streams[i] = joiner{
+			stream: name, maxBytes: r.rules.maxBytes, start: r.rules.start, timeout: r.multilineTimeout, grew: now,
+		}
 	}
 
 	var done []joinedRecord // The same text can complete records if the settings have changed.
@@ -125,10 +127,14 @@ func (l *log) restoreContainer(r *reader, now time.Time) error {
 			if from.Back <= 0 || g.content == nil {
 				continue
 			}
+			j := &l.container.streams[stream]
+			if from.Kind != undecided && j.start != nil {
+				j.kind, j.isCut = from.Kind, true
+			}
 			skip := max(from.Skip, 0)
 			err := g.eachEntry(max(g.Position-from.Back, 0), g.Position, func(f fragment, position int64) bool {
 				if f.stream == stream {
-					done = l.container.streams[stream].add(done, f, heldPart{file: g, position: position, skip: skip})
+					done = j.add(done, f, heldPart{file: g, position: position, skip: skip})
 					skip = 0
 				}
 				return true
@@ -197,7 +203,8 @@ func (r *reader) fillFromContainer(s *splitter, l *log, g *generation, now time.
 
 		if f, ok := parseEntry(line); ok {
 			j := &l.container.streams[f.stream]
-			done, j.grew = j.add(done, f, heldPart{file: g, position: position}), now
+			j.grew = now
+			done = j.add(done, f, heldPart{file: g, position: position})
 		} else {
 			done = r.appendUnparsed(done, line, l.name, now)
 		}

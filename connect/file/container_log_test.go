@@ -206,6 +206,10 @@ func simulateContainer(t *testing.T, random *rand.Rand) {
 
 	want, unwritten := map[string][]string{}, map[string]string{}
 	for _, stream := range streamNames {
+		for range random.IntN(3) { // These lines do not match, although their pieces would.
+			line := "-" + strings.Repeat("#", random.IntN(150))
+			want[stream], unwritten[stream] = append(want[stream], line), unwritten[stream]+line+"\n"
+		}
 		for i := range 4 {
 			record := fmt.Sprint("#", i, strings.Repeat("aä€😀", random.IntN(15)))
 			for isMultiline && random.IntN(2) == 0 {
