@@ -135,10 +135,13 @@ func (b *batch) addLine(template *connect.Record, event *logevent.Event, p piece
 		r.Value = event.Data()
 	}
 	if p.continued {
-		r.Headers = []connect.Header{{Key: "gregor.continued", Data: connect.Data{Schema: stringSchema, Value: "true"}}}
+		r.Headers = logevent.Continued(nil)
 		b.task.Count("split_lines", 1)
 	}
 }
+
+// Cut implements logevent.Cutter.
+func (*batch) Cut(r connect.Record, n int) []connect.Record { return logevent.Cut(r, n) }
 
 // Pack implements packed.Source.
 func (b *batch) Pack(kind connect.Kind) {

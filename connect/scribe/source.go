@@ -112,6 +112,9 @@ func (r *receiver) Acked(_ context.Context, records []connect.Record) error {
 	return nil
 }
 
+// Cut implements logevent.Cutter.
+func (*receiver) Cut(r connect.Record, n int) []connect.Record { return logevent.Cut(r, n) }
+
 func (r *receiver) Close() error { return r.sockets.Close() }
 
 var (

@@ -119,7 +119,8 @@ type receiver struct {
 func (r *receiver) Read(ctx context.Context) ([]connect.Record, error) {
 	messages, err := r.Next(ctx)
 	records := make([]connect.Record, 0, len(messages))
-	for _, in := range messages {
+	for i := range messages {
+		in := &messages[i]
 		in.Text = logevent.ToUTF8(strings.TrimRight(in.Text, "\r\n\x00"))
 		if in.Text != "" {
 			records = append(records, r.record(in))
@@ -129,21 +130,43 @@ func (r *receiver) Read(ctx context.Context) ([]connect.Record, error) {
 }
 
 // record has the time of arrival: a sender's wrong clock must not affect retention, or have the broker refuse it.
-func (r *receiver) record(in listener.Message) connect.Record {
+func (r *receiver) record(in *listener.Message) connect.Record {
 	m := parse(in.Text, in.Received.In(r.zone))
 	if m.form == unknownForm {
 		r.task.Count("messages_unparsed", 1)
 	}
-	record := connect.Record{Topic: r.topic, Partition: connect.AnyPartition, Time: in.Received}
-	record.Key = connect.Data{Schema: stringSchema, Value: cmp.Or(m.host, in.Sender)}
-	if r.java {
-		record.Value = javaValue(m, in)
-	} else {
-		record.Value = eventValue(m, in)
-	}
+	record := connect.Record{Topic: r.topic, Partition: connect.AnyPartition, Time: in.Received, Receipt: in}
+	record.Key, record.Value = r.keyAndValue(m, *in)
 	if in.Truncated {
 		r.task.Count("messages_truncated", 1)
 		record.Headers = []connect.Header{{Key: "gregor.truncated", Data: connect.Data{Schema: stringSchema, Value: "true"}}}
 	}
 	return record
+}
+
+func (r *receiver) keyAndValue(m message, in listener.Message) (key, value connect.Data) {
+	key = connect.Data{Schema: stringSchema, Value: cmp.Or(m.host, in.Sender)}
+	if r.java {
+		return key, javaValue(m, in)
+	}
+	return key, eventValue(m, in)
+}
+
+// Cut implements logevent.Cutter. Each piece repeats the fields before the text. If those fields are
+// longer than a piece of the text, they may be what does not fit, so the message is cut unparsed.
+func (r *receiver) Cut(whole connect.Record, n int) (pieces []connect.Record) {
+	in := *whole.Receipt.(*listener.Message)
+	m := parse(in.Text, in.Received.In(r.zone))
+	head := strings.TrimSuffix(in.Text, m.text)
+	if len(head) > len(m.text)/n {
+		m, head = message{form: unknownForm, text: in.Text}, ""
+	}
+
+	for _, text := range logevent.CutText(m.text, n) {
+		m.text, in.Text = text, head+text
+		key, value := r.keyAndValue(m, in)
+		pieces = append(pieces, connect.Record{Key: key, Value: value})
+		head = ""
+	}
+	return pieces
 }

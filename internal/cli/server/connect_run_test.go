@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -50,12 +51,22 @@ func TestConnectRunAndReplay(t *testing.T) {
 		cast     = "transforms=n\ntransforms.n.type=org.apache.kafka.connect.transforms.Cast$Value\ntransforms.n.spec=int8\n"
 		tolerant = "errors.tolerance=all\nerrors.deadletterqueue.topic.name=dead\n"
 	)
+	guide, err := os.ReadFile("../../../docs/guide/uses/container-logs.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	restartOfDaemonSet := string(regexp.MustCompile(`(?m)^    gregor\.restart=.*`).Find(guide))
+	if restartOfDaemonSet == "" {
+		t.Fatal("the guide's DaemonSet does not set gregor.restart, so its pod would look healthy with a failed task")
+	}
+
 	for _, step := range []struct {
 		settings, command, want string
 		fails                   bool
 	}{
 		{"tasks.max=none", "run", "tasks.max", true},
 		{cast, "run --dry", "TRANSFORMATION", true},
+		{cast + restartOfDaemonSet, "run", "TRANSFORMATION", true},
 		{"", "run --dry -n 2", `"value":"\"x\""`, false},
 		{cast + tolerant, "run", "records=2", false},
 		{cast + tolerant, "run", "records=0", false},

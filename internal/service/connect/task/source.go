@@ -32,6 +32,8 @@ type reader struct {
 	target      *target      // of the previous record of this Read
 	extensible  bool         // the last batch may take further Reads
 	lastBytes   int64        // of that batch
+
+	cuts map[*connect.Record]cutRecord // the records of this Read that are sent in pieces
 }
 
 func runSource(a *attempt) error {
@@ -45,7 +47,7 @@ func runSource(a *attempt) error {
 		return err
 	}
 	a.sourceProducer = s.producer
-	r := &reader{attempt: a, sender: s, partitioner: newPartitioner(s.producer)}
+	r := &reader{attempt: a, sender: s, partitioner: newPartitioner(s.producer), cuts: map[*connect.Record]cutRecord{}}
 	if r.source, err = a.openSource(); err != nil {
 		return err
 	}
@@ -193,6 +195,7 @@ func (r *reader) forward(records []connect.Record) error {
 		}
 		records = records[:r.salvage(records, done)]
 	}
+	records = r.insertPieces(records)
 	changes := offsets.Changes{}
 	if err := r.stagePositions(records, changes); err != nil {
 		return err
@@ -270,11 +273,12 @@ func (r *reader) convertOne(in *connect.Record, out *kgo.Record) (keep bool, err
 	if in.Topic == "" || packed.Of(in) != nil {
 		return false, nil
 	}
-	if keep, err = r.chain.encode(in, out); err != nil {
-		keep, err = r.retryChain(err, func() (bool, error) { return r.chain.encode(in, out) })
-	}
+	keep, err = r.encode(in, out)
 	if keep {
 		err = r.admit(out)
+	}
+	if keep && err != nil {
+		err = r.admitPieces(in, out, err)
 	}
 	if keep && err != nil {
 		keep, err = r.admitShrunk(in, out, err)
@@ -285,13 +289,28 @@ func (r *reader) convertOne(in *connect.Record, out *kgo.Record) (keep bool, err
 	return keep, nil
 }
 
-// admit checks a record against its topic.
-func (r *reader) admit(out *kgo.Record) error {
+func (r *reader) encode(in *connect.Record, out *kgo.Record) (keep bool, err error) {
+	if keep, err = r.chain.encode(in, out); err != nil {
+		return r.retryChain(err, func() (bool, error) { return r.chain.encode(in, out) })
+	}
+	return keep, nil
+}
+
+// selectTarget sets r.target to the topic of a record.
+func (r *reader) selectTarget(out *kgo.Record) error {
 	if r.target == nil || r.target.name != out.Topic || out.Partition >= r.target.partitions {
 		if err := r.switchTarget(out); err != nil {
 			return err
 		}
 		r.handle.useTopic(r.target.name)
+	}
+	return nil
+}
+
+// admit checks a record against its topic.
+func (r *reader) admit(out *kgo.Record) error {
+	if err := r.selectTarget(out); err != nil {
+		return err
 	}
 	if fits(out, r.target.maxBytes) {
 		return nil
