@@ -5,7 +5,9 @@ package cli
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"gregor/internal/cli/command"
@@ -14,6 +16,8 @@ import (
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service"
 )
+
+const registryLogin = "basic.auth.user.info"
 
 // addServices sets the addresses of --registry and --connect.
 func (l *loginCommand) addServices(p client.Properties) error {
@@ -49,7 +53,17 @@ func setServiceURLs(p client.Properties, s command.Service, list string) error {
 
 // shareLoginWithRegistry saves the cluster's login for the registry of --registry. Without that, the
 // commands would send the login only to a registry on the host of a broker.
+//
+// The password becomes part of the saved URLs. As a property, it would also go to any other registry
+// that a command with --profile names.
 func (l *loginCommand) shareLoginWithRegistry(p client.Properties) {
+	shared := maps.Clone(p)
+	schemas.ShareLogin(service.Settings(shared))
+	name, password, hasLogin := strings.Cut(shared[registryLogin], ":")
+	delete(shared, registryLogin)
+	isFromProvider := strings.Contains(name+password, "${") // A URL cannot hold such a reference.
+
+	var urls []string
 	isElsewhere := false
 	for _, address := range registryclient.SplitURLs(l.registry) {
 		u := command.ParseServiceURL(address)
@@ -57,9 +71,14 @@ func (l *loginCommand) shareLoginWithRegistry(p client.Properties) {
 			return
 		}
 		isElsewhere = isElsewhere || !command.IsBrokerHost(u, l.Brokers)
+		if hasLogin && !isFromProvider && p[registryLogin] == "" {
+			u.User = url.UserPassword(name, password)
+		}
+		urls = append(urls, strings.ReplaceAll(u.String(), ",", "%2C"))
 	}
 	if isElsewhere {
-		schemas.ShareLogin(service.Settings(p))
+		maps.Copy(p, shared)
+		p[command.Registry.Property] = strings.Join(urls, ",")
 	}
 }
 

@@ -131,12 +131,13 @@ func TestLoginSavesTheAddressesOfServices(t *testing.T) {
 func TestLoginIsSavedOnlyForAnEncryptedRegistry(t *testing.T) {
 	t.Parallel()
 	for registry, want := range map[string]string{
-		"https://r.example": "ann:secret", "http://r.example": "", "https://r.example,http://s.example": "",
+		"https://r.example": "https://ann:a%2C%20b%40@r.example", "http://r.example": "", "https://r.example,http://s.example": "",
 		"https://bob:x@r.example": "", "": "",
 	} {
 		p := client.Properties{}
-		command.SetLogin(p, "PLAIN", "ann", "secret")
+		command.SetLogin(p, "PLAIN", "ann", "a, b@")
 		(&loginCommand{registry: registry}).shareLoginWithRegistry(p)
-		assert.Equal(t, "the login for "+registry, p["basic.auth.user.info"], want)
+		assert.Equal(t, "the address with the login for "+registry, p[command.Registry.Property], want)
+		assert.Equal(t, "the login for other registries than "+registry, p[registryLogin], "")
 	}
 }

@@ -34,7 +34,11 @@ func (c *Connection) WorkerClient(given, fallback string) (string, *http.Client,
 	}
 
 	named := cmp.Or(given, strings.TrimSpace(p[Worker.Property]), os.Getenv("KAFKA_CONNECT_URL"))
-	address, web, err := c.serviceClient(cmp.Or(named, fallback))
+	login := *c
+	if given == "" && c.Overrides[Worker.Property] == "" && p[Worker.Property] != "" {
+		login.Profile = "" // A saved address gets the same login with and without --profile, so none over plain HTTP.
+	}
+	address, web, err := login.serviceClient(cmp.Or(named, fallback))
 	if err == nil && named == "" {
 		web.Transport = c.CheckCluster(Worker, web.Transport)
 	}

@@ -37,3 +37,20 @@ func TestCurrentProfileIsAlsoForItsEncryptedWorker(t *testing.T) {
 		assert.Equal(t, "whether "+address+" gets the login", len(assert.Must(c.serviceProperties(ParseServiceURL(address)))) > 0, want)
 	}
 }
+
+func TestNamedProfileSendsNoPasswordToItsUnencryptedWorker(t *testing.T) {
+	t.Parallel()
+	env := &Env{Profiles: profile.Dir(t.TempDir())}
+	for _, c := range []struct {
+		saved, given string
+		want         bool
+	}{{"https://w.example", "", true}, {"http://w.example", "", false}, {"http://w.example", "http://w.example", true}} {
+		p := map[string]string{Worker.Property: c.saved}
+		SetLogin(p, "PLAIN", "ann", "secret")
+		assert.NoError(t, env.Profiles.Save("prod", p))
+
+		_, web, err := (&Connection{Env: env, Profile: "prod"}).WorkerClient(c.given, "")
+		assert.NoError(t, err)
+		assert.Equal(t, "a login for "+c.saved+" with --url="+c.given, web.Transport.(loginTransport).user != nil, c.want)
+	}
+}
