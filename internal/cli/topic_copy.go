@@ -35,6 +35,7 @@ func topicCopy(c *command.Connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			job.Connection = *c
 			job.Source, job.Target = args[0], args[1]
+			job.Losses = (&lossAcceptance{topic: job.Source}).findLosses
 			if err := checkCopy(cmd, &job); err != nil {
 				return err
 			}

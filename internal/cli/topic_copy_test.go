@@ -277,3 +277,19 @@ func TestMissingPermissionsAreNamed(t *testing.T) {
 	ann.expect("", "topic copy a b", 0, "copied 1 record")
 	ann.expect("1", "produce a", 1, "lacks the permission Write on topic a")
 }
+
+func TestTopicCopyHidesNoLoss(t *testing.T) {
+	t.Parallel()
+	r := newBackupRig(t, t.TempDir()) // Its logs are on a real disk.
+	r.Topic("a", 1, "cleanup.policy=compact", "gregor.backup=false")
+	for _, record := range []string{"bob:old", "alice:owned-by-ann", "cat:new"} {
+		runSteps(t, "-b "+r.addr, []step{{line: "produce a -K :", in: record}})
+	}
+	r.loseRecord("a", "owned-by-ann")
+	r.await("topic accept-loss a", "0: PARTITION")
+
+	r.expect("topic copy a b", "1: .*a-0 has lost the records at the offsets 1 to 1.*gregor topic accept-loss a.*Nothing was copied")
+	r.expect("topic accept-loss a --execute", "0: ")
+	r.await("topic accept-loss a", "0: no replica")
+	r.expect("topic copy a b", "0: copied 2 records.*whose loss was accepted")
+}

@@ -25,6 +25,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli/command"
@@ -57,6 +58,8 @@ type Copy struct {
 	// Chosen is what the user has asked for, and Like returns Chosen completed by the source's shape.
 	Chosen Shape
 	Like   func(context.Context, *kgo.Client) (Shape, error)
+	// Losses returns the lost offsets of the source that nobody has accepted.
+	Losses func(context.Context, *kgo.Client) ([]config.AcceptedLoss, error)
 	// Partitioner is empty unless the user has named one.
 	Partitioner string
 	// Wait is how long the source's open transactions may take to end.
@@ -111,6 +114,9 @@ func (c *copier) prepare(ctx context.Context, cl *kgo.Client) (err error) {
 	if err := c.planTarget(ctx); err != nil {
 		return err
 	}
+	if err := c.checkLosses(ctx); err != nil {
+		return err
+	}
 	if err := c.source.awaitTransactions(ctx, c.Wait); err != nil {
 		return err
 	}
@@ -159,6 +165,11 @@ func (c *copier) sendAll(ctx context.Context) error {
 		if err := read(ctx, c.send); err != nil {
 			return err
 		}
+		if c.source.sawGap { // The brokers may have found the damage only through this read.
+			if err := c.checkLosses(ctx); err != nil {
+				return err
+			}
+		}
 
 		hasMore, err := c.source.advance(ctx)
 		if err != nil || !hasMore {
@@ -175,6 +186,34 @@ func (c *copier) sendAll(ctx context.Context) error {
 		}
 	}
 	return fmt.Errorf("compaction removes records of %s faster than they are copied; stop the topic's producers", c.Source)
+}
+
+// checkLosses fails if records that are to be copied are lost. Readers skip lost offsets, and the target
+// cannot remember them, so it would answer reads by key and conditions as if nothing were missing.
+func (c *copier) checkLosses(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, command.RequestTimeout)
+	defer cancel()
+
+	losses, err := c.Losses(ctx, c.source.reader.Client)
+	if i := slices.IndexFunc(losses, c.source.includes); i >= 0 {
+		return fmt.Errorf("%s-%d has lost the records at the offsets %d to %d, and a copy would hide that. "+
+			"To copy the remaining records, first run gregor topic accept-loss %[1]s", c.Source, losses[i].Partition, losses[i].First, losses[i].Last)
+	}
+
+	accepted, _ := config.ParseAcceptedLosses(c.source.config.AcceptedLosses) // The controller has validated them.
+	switch {
+	case !c.source.sawGap:
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		c.say("warning: some offsets of %s have no record. Without Describe on the cluster, it is unknown whether those records "+
+			"were compacted or lost", c.Source)
+	case err != nil:
+		c.say("warning: some offsets of %s have no record, and it is unknown whether those records were compacted or lost: %v", c.Source, err)
+	case slices.ContainsFunc(accepted, c.source.includes):
+		c.say("warning: the copy lacks the records of %s whose loss was accepted (see gregor config show %[1]s)", c.Source)
+	case !c.source.config.Compact:
+		c.say("warning: some offsets of %s have no record, although the topic is not compacted (see gregor doctor)", c.Source)
+	}
+	return nil
 }
 
 func (c *copier) send(r *kgo.Record) error {

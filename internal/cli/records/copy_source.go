@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/fetch"
+	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/view"
@@ -63,6 +64,11 @@ func openSource(ctx context.Context, c *command.Connection, cl *kgo.Client, topi
 		return nil, missingPermission("Read", topic)
 	}
 	return s, nil
+}
+
+// includes reports whether some of the offsets are between the starts and the ends.
+func (s *copySource) includes(loss config.AcceptedLoss) bool {
+	return int(loss.Partition) < len(s.ends) && loss.Last >= s.starts[loss.Partition] && loss.First < s.ends[loss.Partition]
 }
 
 // awaitTransactions returns when every record before the ends is committed or aborted.
