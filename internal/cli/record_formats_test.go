@@ -54,7 +54,8 @@ func TestNumbersAndHeadersAsTyped(t *testing.T) {
 		{line: "consume t -F %k:%v, --key-format long --value-format double", out: `-2:1.5,258:0.1,1:"+Inf",`},
 		{line: "consume t -F %o --value-format double --filter value==1.5", out: "0"},
 		{line: "consume t -F %k -o 2 --key-format double", status: 1, out: "\x00\x01", says: "a double has 8"},
-		{line: "consume t -F %h --filter trace-id=t77", out: "trace-id=t77"},
+		{line: "consume t -F %h --filter trace-id=t77", says: "records such as offset 0 of t-0 are left out"},
+		{line: `consume t -F %h --filter headers["trace-id"]=="t77"`, out: "trace-id=t77"},
 		{line: "consume t -F %o --filter t77", out: "01"},
 	})
 }
@@ -104,7 +105,14 @@ func TestProduceSaysWhatItDoesNotEncode(t *testing.T) {
 	r.expect(edited, "produce t --jsonl --encode"+with, 0, "valueDecoded were ignored")
 	silent(edited, "produce t --jsonl --reencode")
 
-	silent(`{"n":1}`, "produce other")
+	silent(`{"n":1}`, "produce t")
+	typed := func(topic string) string {
+		var said strings.Builder
+		env := &Env{In: strings.NewReader(`{"n":1}`), Out: t.Output(), Err: &said, Terminal: true}
+		Main(t.Context(), append(strings.Fields("gregor produce "+topic+with), r.flags...), env)
+		return said.String()
+	}
+	assert.Equal(t, "a warning for a topic without a schema", strings.Contains(typed("other"), "warning"), false)
 	// A registry that is slow gives no hint.
-	await.Match(t, func() string { return errorsOf(t, r.broker, `{"n":1}`, "produce t"+with) }, "the subject t-value has a schema.*--encode")
+	await.Match(t, func() string { return typed("t") }, "the subject t-value has a schema.*--encode")
 }

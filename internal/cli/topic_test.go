@@ -82,7 +82,8 @@ func TestRepartitionNamesAnotherPartitioner(t *testing.T) {
 
 	terminal{t, []string{"-b", b.Addr()}}.expect(lines, "produce fewer --jsonl --repartition", 0, "with --partitioner librdkafka")
 	assert.Equal(t, "messages with the right partitioner", errorsOf(t, b, lines, "produce fewer --jsonl --repartition --partitioner crc32"),
-		"10 records sent to fewer\n")
+		"note: gregor topic copy --partitions copies a whole topic, merges its partitions by timestamp, and checks the result\n"+
+			"10 records sent to fewer\n")
 }
 
 func TestRecordsThatKeepThePartitionsOfASmallerTopic(t *testing.T) {

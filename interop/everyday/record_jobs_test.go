@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/service/registry/registrytest"
@@ -77,7 +78,8 @@ func useLongKeys(o *operator) {
 func filterByHeader(o *operator) {
 	o.create(o.name("orders"), 1, nil)
 	o.produce(o.name("orders"), []record{{Value: "wanted", Header: "t77"}, {Value: "t77", Header: "t8"}})
-	assert.Equal(o.t, "the matches", o.run("--filter", "apples", "header=t77").lines(), []string{"wanted"})
+	o.run("--filter", "apples", "header=t77").omits("wanted").says("To search a header")
+	assert.Equal(o.t, "the matches", o.run("--filter", "apples", `'headers["header"] == "t77"'`).lines(), []string{"wanted"})
 }
 
 func readProtobuf(o *operator) {
@@ -110,5 +112,6 @@ func editRecordsWithSchema(o *operator) {
 
 	o.refused("topic copy", "customers", "-c gregor.value.schema.check=id orders").says("schema register " + o.name("clients") + "-value")
 	o.wantPartitions(o.name("clients"), 0)
-	o.repeat(o.find("--encode", "--encode", ""), "sent as plain JSON")
+	unencoded := strings.ReplaceAll(o.find("--encode", "--encode", ""), "'", `'\''`)
+	o.repeat("script -qec '"+unencoded+"' /dev/null", "sent as plain JSON") // The hint needs a terminal.
 }

@@ -67,6 +67,7 @@ type printer struct {
 	suggestDecode bool  // at the first record that seems to have a schema
 	undecoded     bool  // a key or value was not in the expected format
 	incomplete    bool  // a key or value was printed without some of its fields
+	sawHeaderPair bool  // a record was left out although it has a word of the filter as a header
 	registryErr   error // why the registry could not be asked
 }
 
@@ -92,6 +93,7 @@ func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 		if pr.filter, err = recordtext.NewFilter(&pr.decoder, p.key, p.filter); err != nil {
 			return nil, fmt.Errorf("--filter: %w", err)
 		}
+		pr.filter.OnHeaderPair = pr.reportHeaderPair
 	}
 	pr.suggestDecode = !p.decode && p.valueFormat == "" && (c.Env.Terminal || pr.filter != nil)
 	return pr, nil
@@ -126,6 +128,16 @@ func (p *printer) reportUnknownFields(r *kgo.Record, isKey bool, fields []string
 	p.incomplete = true
 	fmt.Fprintf(p.warnings, "the %s at offset %d of %s-%d is printed without fields that its schema lacks (%.200s), "+
 		"and later ones may be too; --jsonl keeps all bytes\n", partName(isKey), r.Offset, r.Topic, r.Partition, strings.Join(fields, ", "))
+}
+
+// reportHeaderPair warns instead of printing the record, because scripts search values for words such as region=eu.
+func (p *printer) reportHeaderPair(r *kgo.Record) {
+	if p.sawHeaderPair {
+		return
+	}
+	p.sawHeaderPair = true
+	fmt.Fprintf(p.warnings, "warning: NAME=VALUE in --filter does not match a header, so records such as offset %d of %s-%d are left out. "+
+		`To search a header, use --filter 'headers["NAME"] == "VALUE"'`+"\n", r.Offset, r.Topic, r.Partition)
 }
 
 func partName(isKey bool) string {

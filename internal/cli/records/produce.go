@@ -209,7 +209,9 @@ func (p *producer) run(ctx context.Context, topic string) error {
 	}
 	p.input.maxBytes = max(maxInputBytes, to.limit)
 	p.input.warnings = p.Env.Err
-	p.input.onFirstValue = func(r *kgo.Record) { p.warnIfUnencoded(ctx, topic, r) }
+	if p.Env.Terminal { // An unattended script must not wait for a registry that it does not need, or log in to it.
+		p.input.onFirstValue = func(r *kgo.Record) { p.warnIfUnencoded(ctx, topic, r) }
+	}
 	defer p.reportDroppedConditions()
 	defer p.reportIgnoredDecoded()
 	switch {

@@ -21,6 +21,9 @@ type Filter struct {
 	*Decoder
 	// Undecoded counts the keys and values that the condition needed and that were not in the expected format.
 	Undecoded int
+	// OnHeaderPair, if it is set, gets the records that have the words only if a header is read as name=value.
+	// Those records then do not match.
+	OnHeaderPair func(*kgo.Record)
 
 	key, binaryKey []byte
 	literalIn      []string                                 // topics; see TakeKeyLiterally
@@ -30,6 +33,7 @@ type Filter struct {
 	columns        []expr.Path
 	words          []word
 	hexWord        bool        // one of the words could be in a hex dump
+	pairWord       bool        // one of the words could be a header as name=value
 	text           []byte      // reused
 	current        expr.Record // reused
 }
@@ -46,6 +50,7 @@ func NewFilter(d *Decoder, key, text string) (*Filter, error) {
 	}
 	for _, w := range e.Words() {
 		f.words = append(f.words, newWord(w))
+		f.pairWord = f.pairWord || strings.Contains(w, "=")
 		f.hexWord = f.hexWord || strings.Trim(w, "0123456789abcdef") == ""
 	}
 	var variables selection
@@ -115,9 +120,26 @@ func (f *Filter) hasWords(r *kgo.Record) bool {
 	f.text = f.appendSearchable(f.text, f.part(r, false, inPlace))
 	for _, h := range r.Headers {
 		f.text = appendLower(f.text, []byte(h.Key))
-		f.text[len(f.text)-1] = '=' // A header is found as it is printed, as name=value.
 		f.text = f.appendSearchable(f.text, f.Header(h))
 	}
+	if found := f.textHasWords(); found || !f.pairWord || len(r.Headers) == 0 {
+		return found
+	}
+
+	for _, h := range r.Headers {
+		f.text = appendLower(f.text, []byte(h.Key))
+		f.text[len(f.text)-1] = '=' // It replaces the zero that ends the name.
+		f.text = appendLower(f.text, f.Header(h).Bytes)
+	}
+	found := f.textHasWords()
+	if found && f.OnHeaderPair != nil {
+		f.OnHeaderPair(r)
+		return false
+	}
+	return found
+}
+
+func (f *Filter) textHasWords() bool {
 	return !slices.ContainsFunc(f.words, func(w word) bool { return !w.occursIn(f.text) })
 }
 

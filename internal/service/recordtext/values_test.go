@@ -140,3 +140,16 @@ func TestFieldsThatJSONLacksAreNotDropped(t *testing.T) {
 	_, err = encoderOf(s).ReadLine(withDecodedParts(decoderOf(s).Line(r)))
 	assert.Result(t, "a copy by JSON", "", err, "error: lacks the fields 7")
 }
+
+func TestHeaderAsNameAndValue(t *testing.T) {
+	f := assert.Must(NewFilter(&Decoder{}, "", "apples region=eu"))
+	inHeader := &kgo.Record{Value: []byte("apples"), Headers: []kgo.RecordHeader{{Key: "Region", Value: []byte("EU")}}}
+	assert.Equal(t, "the match of a header", f.Match(inHeader), true)
+
+	reported := 0
+	f.OnHeaderPair = func(*kgo.Record) { reported++ }
+	for value, want := range map[string]bool{"apples": false, "pears": false, "apples region=eu": true} {
+		assert.Equal(t, "the match of "+value, f.Match(&kgo.Record{Value: []byte(value), Headers: inHeader.Headers}), want)
+	}
+	assert.Equal(t, "the reported records", reported, 1)
+}
