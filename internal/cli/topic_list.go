@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,6 +31,8 @@ type topicRow struct {
 	GroupsIncomplete bool     `json:"groups_incomplete"`
 	// Owner is null unless a service or a Streams application keeps its state in the topic.
 	Owner *topicowner.Owner `json:"owner"`
+	// Compacted is null if the topic's settings cannot be read.
+	Compacted *bool `json:"compacted"`
 }
 
 // topicFigures are null where they are unknown. LastWrite is null without records too.
@@ -86,7 +89,7 @@ func topicList(c *command.Connection) *cobra.Command {
 
 				usage.AddDetails(ctx, cl, topics)
 				usage.DropAddedReplicas(ctx, a, described)
-				return printTopics(c, described, topics, readOwners(ctx, cl, described.Names()...))
+				return printTopics(ctx, c, cl, described, topics)
 			})
 		},
 	}
@@ -95,7 +98,13 @@ func topicList(c *command.Connection) *cobra.Command {
 	return cmd
 }
 
-func printTopics(c *command.Connection, described kadm.TopicDetails, topics []*usage.Topic, owners map[string]*topicowner.Owner) error {
+func printTopics(ctx context.Context, c *command.Connection, cl *kgo.Client, described kadm.TopicDetails, topics []*usage.Topic) error {
+	owners := readOwners(ctx, cl, described.Names()...)
+	var policies map[string]string
+	if c.JSON {
+		policies = topicowner.CleanupPolicies(ctx, cl, described.Names())
+	}
+
 	list, rows, unlisted := []topicRow{}, [][]any{}, 0
 	for _, t := range topics {
 		total := usage.Total(t.Partitions...)
@@ -103,6 +112,9 @@ func printTopics(c *command.Connection, described kadm.TopicDetails, topics []*u
 			Topic: t.Name, Partitions: len(t.Partitions), Replicas: usage.Replicas(described[t.Name]), Internal: t.Internal,
 			Records: total.Offsets, RecordsIncomplete: total.Unlisted > 0, topicFigures: figuresOf(total),
 			Groups: []string{}, GroupsIncomplete: !t.ReadersComplete, Owner: owners[t.Name],
+		}
+		if policy, isKnown := policies[t.Name]; isKnown {
+			r.Compacted = new(strings.Contains(policy, "compact"))
 		}
 		for _, reader := range t.Readers {
 			r.Groups = append(r.Groups, reader.Group)

@@ -9,9 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/brokertest"
 	"gregor/broker/services"
 	"gregor/internal/cli/command"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/topicowner"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/testing/assert"
@@ -44,6 +47,7 @@ func TestTopicsOfRunningServicesNeedForce(t *testing.T) {
 	assert.NoError(t, json.Unmarshal([]byte(user.expect("", "topic list --json", 0, "")), &rows))
 	for _, r := range rows {
 		assert.Equal(t, "whether "+r.Topic+" has an owner", r.Owner != nil, r.Topic != "table")
+		assert.Equal(t, "whether "+r.Topic+" is compacted", r.Compacted != nil && *r.Compacted, true)
 	}
 	table := user.expect("", "topic list", 0, "note: owned by the schema registry (running as group schema-registry): types")
 	assert.Equal(t, "whether the table names an owner", strings.Contains(table, "registry"), false)
@@ -93,4 +97,22 @@ func TestProblemOfAServiceNamesNoHiddenTopic(t *testing.T) {
 		return strings.Contains(reports, "shown only to a user"), reports
 	})
 	assert.Equal(t, "whether "+reports+" names the topic", strings.Contains(reports, "jobs"), false)
+}
+
+func TestGlobalTableNamesItsApplication(t *testing.T) {
+	t.Parallel()
+	r := newGroupRig(t, "group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0",
+		"group.streams.max.session.timeout.ms=600000", "group.streams.session.timeout.ms=600000")
+	r.Topic("lines", 1)
+	r.Topic("rates", 1)
+	r.joinStreams("shop")
+	r.expect("topic list --json", `0: .*"topic": "rates"[^}]*"owner": null, "compacted": false`)
+
+	req := &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: "shop", MemberID: "m"}
+	req.TopologyDescription.GlobalStores = []kmsg.TopologyDescriptionGlobalStore{{
+		Source:    kmsg.TopologyDescriptionNode{Name: "source", NodeType: 1, SourceTopics: []string{"rates"}},
+		Processor: kmsg.TopologyDescriptionNode{Name: "table", NodeType: 2},
+	}}
+	assert.Must(admin.AskCoordinator(t.Context(), r.client(), "shop", req))
+	r.await("topic delete rates --dry-run", `0: .*the Streams application shop \(as a global table\)`)
 }

@@ -34,6 +34,8 @@ type Evidence string
 const (
 	// Running means that a registry or a Connect worker runs with this topic.
 	Running Evidence = "running"
+	// GlobalTable means that the topology of a Streams application has the topic as a global table.
+	GlobalTable Evidence = "global_table"
 	// Named means that only the topic's name, or a broker's setting, points to the owner.
 	Named Evidence = "name"
 	// Possible means that the topic is compacted, and that a service runs whose topics are not known.
@@ -86,6 +88,8 @@ func (o *Owner) String() string {
 	switch o.Evidence {
 	case Running:
 		return fmt.Sprintf("%s (running as group %s)", name, o.Group)
+	case GlobalTable:
+		return name + " (as a global table)"
 	case Possible:
 		return name + " (possibly: it runs, and its topics are not known)"
 	default:
@@ -103,7 +107,7 @@ func (o *Owner) HarmOfLoss(topic string) string {
 
 // HarmOfGrowing returns sentences about adding partitions to the topic, or "".
 func (o *Owner) HarmOfGrowing(topic string) string {
-	if o == nil || texts[o.Kind].growth == "" {
+	if o == nil || o.Evidence == GlobalTable || texts[o.Kind].growth == "" {
 		return ""
 	}
 	return o.claim(topic) + " " + texts[o.Kind].growth

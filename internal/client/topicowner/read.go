@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/streamsapp"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/brokercall"
 )
@@ -26,7 +27,10 @@ func Read(ctx context.Context, cl *kgo.Client, topics ...string) map[string]*Own
 	c.Topics = listTopics(ctx, cl, topics)
 
 	var asking sync.WaitGroup
-	asking.Go(func() { c.Groups = listGroups(ctx, cl) })
+	asking.Go(func() {
+		c.Groups = listGroups(ctx, cl)
+		c.GlobalTables = ReadGlobalTables(ctx, cl, c.Groups)
+	})
 	for _, report := range ReadServices(ctx, cl) {
 		c.Services = append(c.Services, report.Services...)
 	}
@@ -54,6 +58,39 @@ func listGroups(ctx context.Context, cl *kgo.Client) (groups []Group) {
 		groups = append(groups, Group{g.Group, g.ProtocolType, !slices.Contains([]string{"", "Empty", "Dead"}, g.State)})
 	}
 	return groups
+}
+
+// ReadGlobalTables returns one application for each topic of a global table. Only the applications
+// that use the streams protocol describe their topology to the brokers.
+func ReadGlobalTables(ctx context.Context, cl *kgo.Client, groups []Group) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+
+	stores := make([][]kmsg.TopologyDescriptionGlobalStore, len(groups))
+	var asking sync.WaitGroup
+	for i, g := range groups {
+		if g.Protocol != "streams" {
+			continue
+		}
+		asking.Go(func() {
+			const withDescription = true
+			described, err := streamsapp.Describe(ctx, cl, g.ID, withDescription)
+			if err == nil && described.TopologyDescription != nil {
+				stores[i] = described.TopologyDescription.GlobalStores
+			}
+		})
+	}
+	asking.Wait()
+
+	applications := map[string]string{}
+	for i, g := range groups {
+		for _, store := range stores[i] {
+			for _, topic := range store.Source.SourceTopics {
+				applications[topic] = g.ID
+			}
+		}
+	}
+	return applications
 }
 
 // Report is one broker's answer about its services.
@@ -99,11 +136,22 @@ func CleanupPolicies(ctx context.Context, cl *kgo.Client, topics []string) map[s
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 
+	described, err := kadm.NewClient(cl).ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), topics...)
+	if err != nil {
+		return nil
+	}
+
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for _, topic := range topics {
+		if !slices.Contains(described[topic].AuthorizedOperations, kadm.OpDescribeConfigs) {
+			continue // Each refusal would be a record in the audit log.
+		}
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{"cleanup.policy"},
 		})
+	}
+	if len(req.Resources) == 0 {
+		return nil
 	}
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {

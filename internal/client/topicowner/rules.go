@@ -18,6 +18,8 @@ type Cluster struct {
 	Topics   []string
 	Groups   []Group
 	Services []activity.Service
+	// GlobalTables is the result of ReadGlobalTables.
+	GlobalTables map[string]string
 	// Compacted returns those of some topics that may be compacted. It is called at most once, and seldom.
 	Compacted func(topics []string) []string
 }
@@ -72,6 +74,8 @@ func (c *Cluster) Owners(topics ...string) map[string]*Owner {
 			owners[topic] = &Owner{Kind: kind, Evidence: Named}
 		case isOfStreams(topic):
 			owners[topic] = &Owner{Kind: Streams, Group: applicationOf(topic, applications), Evidence: Named}
+		case c.GlobalTables[topic] != "":
+			owners[topic] = &Owner{Kind: Streams, Group: c.GlobalTables[topic], Evidence: GlobalTable}
 		case !strings.HasPrefix(topic, "__"):
 			ordinary = append(ordinary, topic)
 		}

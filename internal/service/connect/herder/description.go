@@ -5,7 +5,9 @@ package herder
 import (
 	"cmp"
 	"slices"
+	"strings"
 
+	"gregor/internal/client"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -23,6 +25,15 @@ func (h *Herder) Description() activity.Service {
 	} else if started.ready && h.LacksTopic != nil {
 		if i := slices.IndexFunc(s.Topics, h.LacksTopic); i >= 0 {
 			s.Problem = "topic " + s.Topics[i] + " was deleted; save the connectors with gregor connect show before the worker restarts"
+		}
+	}
+
+	// A connector's task creates this topic, so a missing one is no problem.
+	stored := h.configs.Load()
+	for _, name := range stored.Names() {
+		topic := strings.TrimSpace(stored.Connectors[name].Config["offsets.storage.topic"])
+		if topic != "" && client.CheckTopicName(topic) == nil && !slices.Contains(s.Topics, topic) {
+			s.Topics = append(s.Topics, topic)
 		}
 	}
 	return s

@@ -27,6 +27,7 @@ func ownerOf(c *route.Call, s *observe.Snapshot, t *observe.Topic) *topicowner.O
 			cluster.Groups = append(cluster.Groups, topicowner.Group{ID: g.ID, Protocol: g.Protocol(), HasMembers: g.Members > 0})
 		}
 	}
+	cluster.GlobalTables = topicowner.ReadGlobalTables(c.Ctx, c.Client(), cluster.Groups)
 	if visible.Cluster {
 		cluster.Services = s.Details(c.Ctx, c.Client(), activity.DetailsRequest{Services: true}).Services
 	}
