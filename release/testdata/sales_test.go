@@ -76,8 +76,13 @@ func expect[V any](t *testing.T, topology func() *streams.Topology, topic string
 }
 
 func TestRollup(t *testing.T) {
-	want := map[string]int64{}
-	eachSale(func(at time.Time, s Sale) { want[at.Format(time.DateOnly)] += s.Cents })
+	cents := map[string]int64{}
+	eachSale(func(at time.Time, s Sale) { cents[at.Format(time.DateOnly)] += s.Cents })
+
+	want := map[string][]byte{}
+	for day, total := range cents {
+		want[day] = fmt.Append(nil, total)
+	}
 	expect(t, Rollup, "daily-revenue", want)
 }
 

@@ -89,6 +89,8 @@ type Plan struct {
 	Prompt map[*Node]bool
 	// Rows has, for each source whose records are looked up in tables, the sources that fill those tables.
 	Rows map[*Node][]*Node
+	// FirstOnTie has, for each source, the sources whose records go first at equal times. It has no cycle.
+	FirstOnTie map[*Node][]*Node
 	// BeforeLookups has the merged topics whose records are later looked up in tables.
 	BeforeLookups map[string]bool
 }
@@ -125,6 +127,7 @@ func New(app string, nodes []*Node, globals []*Store) *Plan {
 	p.Merged = p.findMerged()
 	p.Prompt = p.findPrompt()
 	p.findRows()
+	p.FirstOnTie = p.findFirstOnTie()
 	return p
 }
 

@@ -40,6 +40,11 @@ type App struct {
 	guarantee Guarantee
 	random    *rand.Rand
 	names     int
+
+	// declared has the sources that were added to the topology before all other operators.
+	declared map[string]*stream
+	// lookedUpBy has, for each source that fills a table, the sources whose records are looked up there.
+	lookedUpBy map[string][]string
 }
 
 type stream = streams.Stream[string, string]
@@ -52,9 +57,20 @@ type flow struct {
 	scattered  bool // They may be in different tasks.
 }
 
-// New returns the application of a seed.
+// New returns the application of a seed. The seed also decides the order in which the sources are declared.
 func New(seed uint64, g Guarantee) *App {
+	draft := build(seed, g, nil)
+	sources := draft.Sources
+	draft.random.Shuffle(len(sources), func(i, j int) { sources[i], sources[j] = sources[j], sources[i] })
+	return build(seed, g, sources[:draft.random.IntN(len(sources)+1)])
+}
+
+func build(seed uint64, g Guarantee, declareFirst []string) *App {
 	a := &App{Topology: streams.New("app"), OnInput: func() {}, guarantee: g, random: rand.New(rand.NewPCG(seed, 1))}
+	a.declared, a.lookedUpBy = map[string]*stream{}, map[string][]string{}
+	for _, topic := range declareFirst {
+		a.declared[topic] = a.source(topic)
+	}
 	a.finish(a.chain(a.random.IntN(4)))
 	return a
 }
@@ -78,11 +94,19 @@ func combineOptional(a string, b *string) string {
 	return combine(a, *b)
 }
 
+func (a *App) source(topic string) *stream {
+	if s := a.declared[topic]; s != nil {
+		return s
+	}
+	return streams.From[string, string](a.Topology, topic).Peek(func(_, _ string) { a.OnInput() })
+}
+
 func (a *App) chain(length int) flow {
+	first := len(a.Sources)
 	a.Sources = append(a.Sources, a.name())
-	f := flow{stream: streams.From[string, string](a.Topology, a.Sources[len(a.Sources)-1]).Peek(func(_, _ string) { a.OnInput() })}
+	f := flow{stream: a.source(a.Sources[first])}
 	for range length {
-		f = a.step(a.maybeShuffle(f), length-1)
+		f = a.step(a.maybeShuffle(f), a.Sources[first], length-1)
 		if a.random.IntN(4) == 0 {
 			a.finish(f)
 		}
@@ -109,7 +133,8 @@ func (a *App) shuffle(f flow) flow {
 	return flow{s.Repartition(name), f.multiplied, f.multiplied}
 }
 
-func (a *App) step(f flow, depth int) flow {
+// step adds an operator to a flow that begins at a source.
+func (a *App) step(f flow, source string, depth int) flow {
 	name, kinds := a.name(), 13
 	if a.guarantee == AtLeastOnce {
 		kinds = 4
@@ -120,6 +145,13 @@ func (a *App) step(f flow, depth int) flow {
 		return o
 	}
 	other := func() *stream { return otherFlow().stream }
+	earlierSources := len(a.Sources)
+	lookUp := func(t *table) *stream {
+		for _, rows := range a.Sources[earlierSources:] {
+			a.lookedUpBy[rows] = append(a.lookedUpBy[rows], source)
+		}
+		return streams.LeftJoinTable(f.stream, t, combineOptional)
+	}
 
 	switch a.random.IntN(kinds) {
 	case 0: // It may leave whole partitions without records.
@@ -133,14 +165,14 @@ func (a *App) step(f flow, depth int) flow {
 	case 4:
 		f.stream, f.multiplied = streams.LeftJoin(f.stream, other(), name, streams.Within(a.duration()/4), combineOptional), true
 	case 5:
-		f.stream = streams.LeftJoinTable(f.stream, other().ToTable(name), combineOptional)
+		f.stream = lookUp(other().ToTable(name))
 	case 6:
 		counts := streams.MapTable(other().GroupByKey().Count(name), func(n int64) string { return fmt.Sprint(n) })
-		f.stream = streams.LeftJoinTable(f.stream, counts, combineOptional)
+		f.stream = lookUp(counts)
 	case 7:
 		f.stream = f.Distinct(name, a.duration())
 	case 8, 9:
-		f.stream = streams.LeftJoinTable(f.stream, a.derivedTable(otherFlow()), combineOptional)
+		f.stream = lookUp(a.derivedTable(otherFlow()))
 	case 10: // The foreign-key join leads from the tasks behind the repartition back to those before it.
 		before, shuffled := f.stream, a.shuffle(f)
 		f = shuffled
@@ -216,10 +248,18 @@ type Record struct {
 	Time              time.Time
 }
 
-// Input returns records with increasing times, about a second apart. Some keys are rare, and some partitions may stay empty.
+// Input returns records in the order of time, about a second apart. Some keys are rare, and some partitions may stay empty.
+// The times are coarse wherever equal times have a defined order: a record often has the time of the row before it.
 func (a *App) Input(start time.Time, count int) (records []Record) {
 	keys := 2 + a.random.IntN(12)
 	for i := range count {
+		if i > 0 && len(a.lookedUpBy[records[i-1].Topic]) > 0 && a.random.IntN(2) == 0 {
+			row := records[i-1]
+			topics := a.lookedUpBy[row.Topic]
+			records = append(records, Record{Topic: topics[a.random.IntN(len(topics))], Key: row.Key, Value: fmt.Sprint(i), Time: row.Time})
+			continue
+		}
+
 		start = start.Add(time.Duration(1+a.random.IntN(2000)) * time.Millisecond)
 		key := fmt.Sprint("k", a.random.IntN(1+a.random.IntN(keys)))
 		records = append(records, Record{Topic: a.Sources[a.random.IntN(len(a.Sources))], Key: key, Value: fmt.Sprint(i), Time: start})

@@ -55,6 +55,7 @@ func (t *Task) openRows(p *plan.Plan) {
 				in.rows = append(in.rows, other)
 			}
 		}
+		in.firstOnTie = p.FirstOnTie[in.node]
 		in.needsEntry = len(in.rows) > 0 || slices.ContainsFunc(t.merger.sinks, func(s mergedSink) bool { return s.beforeLookups })
 	}
 }

@@ -62,6 +62,7 @@ type Input struct {
 	needsEntry bool           // The records may be looked up in a table, in this task or in a later one.
 	rows       []*Input       // the inputs that fill the tables in which this task looks the records up
 	rowsBelow  int64          // During merger.rowsFirst, only the records below this offset are processed.
+	firstOnTie []*plan.Node   // The records of these sources go first at equal times.
 }
 
 // Input returns the queue of a source topic, or nil.
@@ -200,6 +201,9 @@ func (t *Task) step() bool {
 			next = in
 		}
 	}
+	if next != nil && len(next.firstOnTie) > 0 {
+		next = t.breakTie(next)
+	}
 	t.setWaiting(next != nil && !waiting && len(t.merger.inputs) > 0 && t.heldUp(next))
 	if next == nil || waiting || t.merger.waiting {
 		return false
@@ -232,6 +236,19 @@ func (t *Task) step() bool {
 	t.fire(StreamTime, t.streamTime)
 	t.flushPrompt()
 	return true
+}
+
+// breakTie returns next, or an input whose first record has the same time and must go before it.
+//
+// Differs from Kafka: Java defines no order for equal times, so a record can miss the row of its own time.
+func (t *Task) breakTie(next *Input) *Input {
+	for _, in := range t.inputs {
+		isTied := len(in.parsed) > 0 && in.mergeTime == next.mergeTime
+		if isTied && slices.Contains(next.firstOnTie, in.node) && !in.givesWay() {
+			return t.breakTie(in)
+		}
+	}
+	return next
 }
 
 // waitsFor reports whether an empty input holds up the others, as with Java's max.task.idle.ms.
