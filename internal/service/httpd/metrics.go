@@ -62,6 +62,17 @@ func (s *Server) panicked(w http.ResponseWriter, r *http.Request, cause any) {
 	s.options.Error(w, http.StatusInternalServerError, "Internal error; see the server's log")
 }
 
+// CountAs sets the status under which the metrics count a response. It is for a protocol that
+// sends its errors with the status 200.
+func CountAs(w http.ResponseWriter, status int) {
+	switch w := w.(type) {
+	case *statusRecorder:
+		w.status = status
+	case pacedWriter:
+		CountAs(w.ResponseWriter, status)
+	}
+}
+
 type statusRecorder struct {
 	http.ResponseWriter
 	status int

@@ -50,6 +50,9 @@ type Options struct {
 	Error func(w http.ResponseWriter, status int, message string)
 	// Unguarded leaves hosts, origins, bodies and logins to the handler.
 	Unguarded bool
+	// GRPC accepts HTTP/2 also without TLS, and keeps a request whose body is not being read from
+	// stalling the other requests of its connection.
+	GRPC bool
 }
 
 const (
@@ -92,6 +95,9 @@ func Listen(env *service.Env, o Options) (*Server, error) {
 	s.http = &http.Server{
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: cmp.Or(o.BodyTimeout, 30*time.Second), IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeaderBytes, ErrorLog: slog.NewLogLogger(env.Log.Handler(), slog.LevelDebug),
+	}
+	if o.GRPC {
+		allowGRPC(s.http)
 	}
 	if err := s.configure(env.Settings.Below(o.Prefix)); err != nil {
 		return nil, err

@@ -49,12 +49,21 @@ func (r *request) body(limit int) ([]byte, error) {
 type bodyReader struct{ request *request }
 
 func (b bodyReader) Read(p []byte) (int, error) {
-	if r := b.request; r.memory.waited > r.extension+time.Second/10 {
-		r.extension = r.memory.waited
+	if r := b.request; r.isDeadlineLifted || r.memory.waited > r.extension+time.Second/10 {
+		r.extension, r.isDeadlineLifted = r.memory.waited, false
 		// This fails only for a connection that is closed, which the read then reports.
 		_ = http.NewResponseController(r.w).SetReadDeadline(r.received.Add(bodyTimeout + r.extension))
 	}
 	return b.request.Body.Read(p)
+}
+
+// liftDeadline comes before a possible wait for memory. In HTTP/2, a deadline that passes during the
+// wait would end the body for good, so bodyReader could not extend that deadline afterwards.
+func (r *request) liftDeadline() {
+	if r.ProtoMajor == 2 && !r.isDeadlineLifted {
+		r.isDeadlineLifted = true
+		_ = http.NewResponseController(r.w).SetReadDeadline(time.Time{}) // It cannot fail in HTTP/2.
+	}
 }
 
 // read takes memory as bytes arrive, not as they are announced.
@@ -63,6 +72,7 @@ func (r *request) read(from io.Reader, limit int) ([]byte, error) {
 	for {
 		if len(b) == cap(b) {
 			size := min(max(2*len(b), int(min(r.ContentLength+1, reservationStep)), 256), limit+1)
+			r.liftDeadline()
 			if err := r.memory.grow(size - len(b)); err != nil {
 				return nil, err
 			}

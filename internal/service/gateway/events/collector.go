@@ -55,7 +55,7 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 		return nil, err
 	}
 	server, err := httpd.Listen(env, httpd.Options{
-		Setting: Prefix + "listener", Prefix: Prefix, BodyTimeout: bodyTimeout, Unguarded: true,
+		Setting: Prefix + "listener", Prefix: Prefix, BodyTimeout: bodyTimeout, Unguarded: true, GRPC: true,
 	})
 	if err != nil {
 		c.writer.Close()
@@ -109,6 +109,9 @@ func (c *collector) routes() http.Handler {
 	mux.Handle("POST /v1/metrics", c.handler(c.postMetrics, writeOTLPError))
 	mux.Handle("POST /v1/logs", c.handler(c.postLogs, writeOTLPError))
 	mux.Handle("POST /v1/traces", c.handler(func(*request) error { return errNotFound }, writeOTLPError))
+	mux.Handle("POST "+otlpServices+"metrics.v1.MetricsService/Export", c.grpcExport(c.metricsTopic, metricsSignal))
+	mux.Handle("POST "+otlpServices+"logs.v1.LogsService/Export", c.grpcExport(c.logsTopic, logsSignal))
+	mux.Handle("POST "+otlpServices+"trace.v1.TraceService/Export", c.grpcExport("", signal{}))
 	mux.Handle("POST /api/v1/write", c.handler(c.postRemoteWrite, writeRemoteWriteError))
 	return c.crossOrigin(mux)
 }
@@ -155,6 +158,8 @@ type request struct {
 	records  []*kgo.Record
 	// extension is the time that has been added to bodyTimeout.
 	extension time.Duration
+	// isDeadlineLifted is set from liftDeadline until the next read of the body.
+	isDeadlineLifted bool
 }
 
 var (

@@ -29,29 +29,47 @@ type signal struct {
 	rejectedMember string
 }
 
+var (
+	metricsSignal = signal{payload.OTLPMetrics, payload.OTLPMetricsBytes, "rejectedDataPoints"}
+	logsSignal    = signal{payload.OTLPLogs, payload.OTLPLogsBytes, "rejectedLogRecords"}
+)
+
 func (c *collector) postMetrics(r *request) error {
-	return c.postOTLP(r, c.metricsTopic, signal{payload.OTLPMetrics, payload.OTLPMetricsBytes, "rejectedDataPoints"})
+	return c.postOTLP(r, c.metricsTopic, metricsSignal)
 }
 
 func (c *collector) postLogs(r *request) error {
-	return c.postOTLP(r, c.logsTopic, signal{payload.OTLPLogs, payload.OTLPLogsBytes, "rejectedLogRecords"})
+	return c.postOTLP(r, c.logsTopic, logsSignal)
 }
 
 func (c *collector) postOTLP(r *request, topic string, s signal) error {
 	kind := httpd.MediaType(r.Request)
-	isJSON := kind == "application/json"
-	if !isJSON && kind != protobufType {
+	if kind != "application/json" && kind != protobufType {
 		return httpd.Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s or application/json", protobufType)
 	}
-	body, err := c.pushedBody(r, topic)
+	response, err := c.export(r, topic, s)
 	if err != nil {
 		return err
 	}
+
+	r.w.Header().Set("Content-Type", kind)
+	_, _ = r.w.Write(response) // It fails only if the sender has gone.
+	return nil
+}
+
+// export stores an OTLP request that has come over HTTP or gRPC.
+func (c *collector) export(r *request, topic string, s signal) (response []byte, err error) {
+	body, err := c.pushedBody(r, topic)
+	if err != nil {
+		return nil, err
+	}
+	isJSON := httpd.MediaType(r.Request) == "application/json"
 	if isJSON {
 		if body, err = textfile.Decode(body); err != nil {
-			return err
+			return nil, err
 		}
 	}
+
 	decodedBytes := s.decodedBytes(body, isJSON)
 	rejected, err := c.push(r, topic, func(emit payload.Emit) error {
 		release, err := r.memory.reserveDecoded(c.process, decodedBytes)
@@ -62,11 +80,9 @@ func (c *collector) postOTLP(r *request, topic string, s signal) error {
 		return s.convert(body, isJSON, r.received, emit)
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	r.w.Header().Set("Content-Type", kind)
-	_, _ = r.w.Write(s.response(isJSON, rejected)) // It fails only if the sender has gone.
-	return nil
+	return s.response(isJSON, rejected), nil
 }
 
 const refusalReason = "the broker refuses their records; the collector's log has the reason"
