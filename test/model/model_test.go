@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-//go:build cluster
+//go:build cluster && linux
 
 package model
 
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
@@ -14,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -26,23 +28,38 @@ import (
 	"gregor/internal/testing/sim/logload"
 )
 
+// The short form of the suite runs shortSeeds seeds, with shortSteps steps each.
+const shortSeeds, shortSteps = 2, 9
+
 func TestRealProcesses(t *testing.T) {
 	if os.Getenv("GREGOR") == "" {
 		t.Fatal("set GREGOR to the absolute path of the program")
 	}
 
-	for seed := range seeds.All(t, 2, 1) {
+	for seed := range seeds.All(t, shortSeeds, 1) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			t.Parallel()
 			world := logload.Draw(seed, false)
+			if seed < shortSeeds {
+				world.Steps = shortSteps
+			}
 			t.Logf("world: %+v", world)
 			c := start(t, world)
 
 			counts, err := logload.New(world).Run(c)
 			t.Logf("%+v", counts)
+			if err == nil && seed >= shortSeeds {
+				err = c.compressForMany()
+			}
+			for i := range int32(world.Brokers) {
+				c.checkProcess(i + 1)
+			}
 			if err != nil {
+				t.Error(err)
+			}
+			if t.Failed() {
 				c.showLogs()
-				t.Fatalf("SEED=%d: %v", seed, err)
+				t.Fatalf("SEED=%d has failed", seed)
 			}
 			if counts.Records == 0 || counts.Bytes == 0 {
 				t.Error("nothing was written and read")
@@ -106,9 +123,7 @@ func (c *cluster) Up(node int32) {
 
 func (c *cluster) Down(node int32, how logload.Ending) {
 	p := c.processes[node-1]
-	if p.Ended() {
-		c.t.Errorf("node %d has ended by itself: %v", node, p.Wait())
-	}
+	c.checkProcess(node)
 	if how == logload.Kill {
 		p.Kill()
 		return
@@ -116,6 +131,39 @@ func (c *cluster) Down(node int32, how logload.Ending) {
 	if err := p.Stop(time.Minute); err != nil {
 		c.t.Logf("node %d stops with %v", node, err) // It may have had no controller to hand its partitions over.
 	}
+}
+
+// checkProcess requires that a node still runs, and has never exceeded its memory limit.
+func (c *cluster) checkProcess(node int32) {
+	p := c.processes[node-1]
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid()))
+	_, peak, isRunning := strings.Cut(string(status), "VmHWM:")
+	if !isRunning {
+		c.t.Errorf("node %d has ended by itself: %v", node, p.Wait())
+		return
+	}
+
+	peakBytes := assert.Must(strconv.Atoi(strings.Fields(peak)[0])) << 10
+	c.Note("node %d has used up to %d MiB", node, peakBytes>>20)
+	if peakBytes > logload.MemoryLimit {
+		c.t.Errorf("memory of node %d: got %d MiB, want at most %d MiB", node, peakBytes>>20, logload.MemoryLimit>>20)
+	}
+}
+
+// Files counts blocks, because the size of a file does not show the space that is allocated ahead.
+func (c *cluster) Files(node int32) map[string]int64 {
+	files := map[string]int64{}
+	for _, dir := range c.Dirs(node) {
+		// The node may remove any file during the walk, so errors are ignored.
+		_ = filepath.WalkDir(dir, func(name string, entry fs.DirEntry, _ error) error {
+			var stat syscall.Stat_t
+			if entry != nil && !entry.IsDir() && syscall.Stat(name, &stat) == nil {
+				files[name] = stat.Blocks * 512
+			}
+			return nil
+		})
+	}
+	return files
 }
 
 func (c *cluster) Dial(ctx context.Context, node int32) (net.Conn, error) {

@@ -55,6 +55,7 @@ func withBackups(cfg Config) Config {
 }
 
 func runBackups(t *testing.T, cfg Config) {
+	cfg.DrawsSettings = true
 	eachSeed(t, withBackups(cfg), 1, 4*cost, func(t *testing.T, c *Cluster) []string {
 		w, err := c.txnLoad()
 		if err != nil {

@@ -21,9 +21,23 @@ import (
 )
 
 // coordinators replays one partition of the transaction log on one node.
-type coordinators struct{ last map[string]*txn.Txn }
+type coordinators struct {
+	last map[string]*txn.Txn
+	// next is the offset that follows the last record.
+	next int64
+	// sinceGap has the ids with a record after the last gap that compaction has left. It is nil before the first gap.
+	sinceGap map[string]bool
+}
 
-func newCoordinators() coordinators { return coordinators{map[string]*txn.Txn{}} }
+func newCoordinators() coordinators { return coordinators{last: map[string]*txn.Txn{}} }
+
+// reach notes the offset of the next record. A gap may hide states of any transactional id.
+func (c *coordinators) reach(offset int64) {
+	if offset > c.next {
+		c.sinceGap = map[string]bool{}
+	}
+	c.next = offset + 1
+}
 
 // record replays the next record of the log.
 func (c *coordinators) record(r coord.Record) error {
@@ -31,7 +45,9 @@ func (c *coordinators) record(r coord.Record) error {
 	if err != nil || id == "" {
 		return err
 	}
-	if err := txn.Follows(c.last[id], t); err != nil {
+	if c.sinceGap != nil && !c.sinceGap[id] {
+		c.sinceGap[id] = true
+	} else if err := txn.Follows(c.last[id], t); err != nil {
 		return fmt.Errorf("invalid change of a transaction: %w", err)
 	}
 	if t == nil {
@@ -121,6 +137,7 @@ func (c *coordinators) read(l source, hw int64) error {
 			}
 			if !v.Attributes().Control() {
 				if err := v.Each(nil, func(r batch.Record) error {
+					c.reach(v.BaseOffset() + int64(r.OffsetDelta))
 					return c.record(coord.Record{Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)})
 				}); err != nil {
 					return fmt.Errorf("batch at offset %d: %w", at, err)

@@ -179,6 +179,10 @@ func TestCoordinators(t *testing.T) {
 	expectViolation(t, c.record(state("x", 1, 0)), "")
 	expectViolation(t, c.record(state("x", 2, 0)), "")
 	expectViolation(t, c.record(state("x", 3, 0)), "invalid change")
+	c.reach(9) // Compaction excuses one change, and no further one.
+	expectViolation(t, c.record(state("x", 3, 0)), "")
+	c.reach(10)
+	expectViolation(t, c.record(state("x", 2, 0)), "invalid change")
 	c = newCoordinators()
 	expectViolation(t, c.record(state("x", 1, 4)), "")
 	expectViolation(t, c.record(state("x", 1, 3)), "invalid change")

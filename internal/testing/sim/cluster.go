@@ -18,7 +18,9 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/link"
 	"gregor/internal/broker/storage/keyindex"
+	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/wire"
+	"gregor/internal/testing/drawn"
 	"gregor/internal/testing/sim/vnet"
 )
 
@@ -34,6 +36,8 @@ type Config struct {
 	Replicas int
 	// Overrides are properties of every node, as key=value.
 	Overrides []string
+	// DrawsSettings lets the seed draw the other properties, and change settings while faults are injected.
+	DrawsSettings bool
 	// WrapDisk, if not nil, replaces the disk of each node, for example with a faulty one
 	// whose faults the checkers must find.
 	WrapDisk func(vfs.FS) vfs.FS
@@ -67,6 +71,8 @@ type Cluster struct {
 
 	backupStore *objstore.Memory // nil without Config.NewBackupStore
 
+	examples *drawn.Source // nil without Config.DrawsSettings
+
 	duplicates *duplicates
 	diskLost   bool // see lostDisk
 
@@ -97,6 +103,9 @@ func Start(cfg Config) (*Cluster, error) {
 	}
 	if cfg.NewBackupStore != nil {
 		c.backupStore = cfg.NewBackupStore()
+	}
+	if cfg.DrawsSettings {
+		c.drawSettings()
 	}
 	for i := range cfg.Nodes + cfg.Plain {
 		m := newMachine(c, int32(i+1))
@@ -172,8 +181,18 @@ func (c *Cluster) optionsFrom(host *vnet.Host) []kgo.Opt {
 		kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(5 * time.Second),
 		kgo.RetryBackoffFn(func(tries int) time.Duration { return min(time.Duration(tries)*50*time.Millisecond, time.Second) }),
 		kgo.RequestRetries(1 << 30), kgo.RequestTimeoutOverhead(3 * time.Second), kgo.RetryTimeout(0),
-		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithDecompressor(decompressor{}),
 	}
+}
+
+// decompressor replaces that of franz-go, whose finalizer for zstd would close a channel from outside the bubble.
+type decompressor struct{}
+
+func (decompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if codec == kgo.CodecNone {
+		return src, nil
+	}
+	return batch.Decompress(batch.Codec(codec), nil, src, batch.DefaultMaxInflated)
 }
 
 // Client returns a new franz-go client on a host of its own.

@@ -42,7 +42,7 @@ func TestSimConditionalAppends(t *testing.T) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 3))
 			race := &keyRace{settings: map[string]string{expect.Setting: expect.Conditional, "min.insync.replicas": "2"}}
-			cfg := Config{Seed: seed, Nodes: 3, Replicas: 3, BootIDs: random.IntN(2) == 0}
+			cfg := Config{Seed: seed, Nodes: 3, Replicas: 3, BootIDs: random.IntN(2) == 0, DrawsSettings: true}
 			cfg.KeyIndex = keyindex.Tuning{HashBits: 2 + random.IntN(7), RunEntries: 4 + random.IntN(60), Stalled: race.stalled.Load}
 			if seed%3 == 1 {
 				cfg.NewStore, cfg.Overrides = objstore.NewMemory, tierSettings

@@ -8,7 +8,7 @@
 //	SEEDS=1000 make sim            more seeds
 //	SEED=17 make sim               the faults of seed 17 again
 //
-// The seed determines the faults, their times, the delays and losses of the network, and
+// The seed determines the settings, the faults, their times, the network's delays and losses, and
 // what a power cut leaves on a disk. It does not determine the order in which goroutines
 // run, so a failure may need several runs of its seed to occur again. A failing test prints
 // the faults with their times and the last lines of the nodes' logs. Code that must be
@@ -24,6 +24,7 @@
 //	check_coordinators.go the states in the transaction log
 //	check_leaders.go      one leader for each epoch
 //	check_images.go       one metadata image for each version
+//	disk_use.go           the space that files take
 //
 // The build tag synctests replaces franz-go's mutexes with channels, because the clock of a
 // synctest bubble stops while a goroutine waits for a sync.Mutex.

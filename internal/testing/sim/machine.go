@@ -38,6 +38,9 @@ type machine struct {
 	// overrides are properties of this node alone. They may change while the machine is down.
 	overrides []string
 
+	// allocations are those since the last start.
+	allocations *allocations
+
 	mem     *vfs.Mem
 	disk    *vfs.Faulty
 	process *process // nil while the machine is down
@@ -81,6 +84,7 @@ func (m *machine) boot() {
 		m.mem.SetCacheID(fmt.Sprint(m.c.random.Uint64()))
 	}
 	m.disk = vfs.NewFaulty(m.mem)
+	m.allocations = trackAllocations(m.disk)
 	var disk vfs.FS = m.disk
 	if m.c.cfg.WrapDisk != nil {
 		disk = m.c.cfg.WrapDisk(disk)

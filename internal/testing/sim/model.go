@@ -14,12 +14,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
-	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/sim/logload"
 	"gregor/internal/testing/sim/vnet"
@@ -92,21 +89,9 @@ func (c *modelCluster) Dial(ctx context.Context, node int32) (net.Conn, error) {
 	return c.host.Dial(ctx, c.machines[node-1].addr())
 }
 
-// Client replaces franz-go's decompressor, whose finalizer for zstd would close a channel from outside the bubble.
-func (c *modelCluster) Client(opts ...kgo.Opt) *kgo.Client {
-	return c.Cluster.Client(append(opts, kgo.WithDecompressor(decompressor{}))...)
-}
-
-type decompressor struct{}
-
-func (decompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if codec == kgo.CodecNone {
-		return src, nil
-	}
-	return batch.Decompress(batch.Codec(codec), nil, src, batch.DefaultMaxInflated)
-}
-
 func (c *modelCluster) Dirs(int32) []string { return []string{"/data", "/data2"}[:c.world.Dirs] }
+
+func (c *modelCluster) Files(node int32) map[string]int64 { return c.machines[node-1].files() }
 
 func (c *modelCluster) Down(node int32, how logload.Ending) {
 	m := c.machines[node-1]

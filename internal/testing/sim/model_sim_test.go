@@ -9,7 +9,6 @@ package sim
 
 import (
 	"strconv"
-	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -20,11 +19,11 @@ import (
 // modelCost is the cost of a seed (seeds.All): SEEDS=100000 runs a thousand worlds.
 const modelCost = 100
 
+// TestSimModel is not parallel, because runModel measures the heap.
 func TestSimModel(t *testing.T) {
-	t.Parallel()
 	var fetches, followerFetches, keyPages, keyedWorlds int
 	var replicated bool
-	for seed := range seeds.All(t, 6, modelCost) {
+	for seed := range seeds.All(t, 4, modelCost) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				world := logload.Draw(seed, true)
@@ -40,34 +39,11 @@ func TestSimModel(t *testing.T) {
 		})
 	}
 
-	if keyedWorlds >= 3 && !t.Failed() && keyPages == 0 {
+	if keyedWorlds >= 2 && !t.Failed() && keyPages == 0 {
 		t.Errorf("%d worlds have read by key, but got only ordinary responses", keyedWorlds)
 	}
 	// The tap passes over what it cannot parse, so a change of the protocol could end the checks of followers unnoticed.
 	if replicated && !t.Failed() && (fetches == 0 || followerFetches == 0) {
 		t.Errorf("%d fetches of consumers and %d of followers were checked, want some of each", fetches, followerFetches)
 	}
-}
-
-func runModel(t *testing.T, world logload.World) logload.Counts {
-	c, err := startModel(world)
-	var counts logload.Counts
-	if err == nil {
-		counts, err = c.run()
-	}
-	c.Close()
-	t.Logf("%+v", counts)
-	if err == nil {
-		return counts
-	}
-
-	if seeds.One() {
-		for _, m := range c.machines {
-			t.Logf("node %d:\n%s", m.id, m.log)
-		}
-		t.Logf("metadata: %s", c.checks.state())
-	}
-	t.Logf("world: %+v\n%s", world, strings.Join(c.Events(), "\n"))
-	t.Errorf("SEED=%d: %v", world.Seed, err)
-	return counts
 }

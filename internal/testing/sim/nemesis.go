@@ -62,6 +62,11 @@ var faults = []fault{
 
 // injectFaults injects random faults for the duration d, and then ends all of them.
 func (c *Cluster) injectFaults(d time.Duration) {
+	if c.cfg.DrawsSettings {
+		defer c.checkDiskUse()
+		defer c.keepChangingSettings()()
+	}
+
 	type active struct {
 		until time.Time
 		undo  func()

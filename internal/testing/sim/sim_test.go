@@ -42,6 +42,7 @@ const cost = 500
 
 // run tries seeds with clusters of one kind.
 func run(t *testing.T, cfg Config, few int) {
+	cfg.DrawsSettings = true
 	eachSeed(t, cfg, few, cost, func(t *testing.T, c *Cluster) []string {
 		acknowledged, wrong := c.runWithFaults(30 * time.Second)
 		t.Logf("%d records acknowledged", acknowledged)

@@ -34,7 +34,7 @@ var tieredTopic = map[string]string{
 
 func TestSimTiered(t *testing.T) {
 	t.Parallel()
-	cfg := Config{Nodes: 3, Replicas: 3, NewStore: objstore.NewMemory, Overrides: tierSettings}
+	cfg := Config{Nodes: 3, Replicas: 3, NewStore: objstore.NewMemory, Overrides: tierSettings, DrawsSettings: true}
 	eachSeed(t, cfg, 1, 2*cost, func(t *testing.T, c *Cluster) []string {
 		defer c.tierUnderFaults(t, "t")()
 		_, wrong := c.runWithFaults(tierFaults)
@@ -44,7 +44,7 @@ func TestSimTiered(t *testing.T) {
 
 func TestSimTieredTransactions(t *testing.T) {
 	t.Parallel()
-	cfg := Config{Nodes: 3, Replicas: 3, NewStore: objstore.NewMemory, Overrides: tierSettings}
+	cfg := Config{Nodes: 3, Replicas: 3, NewStore: objstore.NewMemory, Overrides: tierSettings, DrawsSettings: true}
 	eachSeed(t, cfg, 1, 4*cost, func(t *testing.T, c *Cluster) []string {
 		defer c.tierUnderFaults(t, "in", "mid", "out")()
 		_, wrong := c.runTxnsWithFaults(tierFaults)

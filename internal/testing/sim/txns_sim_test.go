@@ -30,6 +30,7 @@ func TestSimTransactionsFiveNodes(t *testing.T) {
 
 // runTxns tries seeds with clusters of one kind.
 func runTxns(t *testing.T, cfg Config, few int) {
+	cfg.DrawsSettings = true
 	eachSeed(t, cfg, few, 2*cost, func(t *testing.T, c *Cluster) []string {
 		w, wrong := c.runTxnsWithFaults(30 * time.Second)
 		if w == nil {

@@ -76,16 +76,7 @@ func (w *Workload) compareReplicas(p *partition) {
 	for _, node := range w.viewOf(p).replicas {
 		var err error
 		for range attempts {
-			var offsets []int64
-			var from int64
-			w.persist(w.admin, fmt.Sprintf("read %s on node %d", p, node), func() (err error) {
-				offsets, err = w.readReplica(p, node, from)
-				w.check()
-				if errors.Is(err, kerr.OffsetOutOfRange) { // A former leader may have deleted more than its successor knows.
-					w.locked(func() { from = p.log().MaxStart() })
-				}
-				return err
-			})
+			offsets := w.offsetsOf(p, node)
 			err = w.verify(p, func(l *logmodel.Log) error { return l.CheckReplica(offsets) })
 			if err == nil {
 				break
@@ -95,6 +86,20 @@ func (w *Workload) compareReplicas(p *partition) {
 			w.fail(fmt.Errorf("%s on node %d: %w", p, node, err))
 		}
 	}
+}
+
+// offsetsOf reads a replica whole, and returns the offsets of its records.
+func (w *Workload) offsetsOf(p *partition, node int32) (offsets []int64) {
+	var from int64
+	w.persist(w.admin, fmt.Sprintf("read %s on node %d", p, node), func() (err error) {
+		offsets, err = w.readReplica(p, node, from)
+		w.check()
+		if errors.Is(err, kerr.OffsetOutOfRange) { // A former leader may have deleted more than its successor knows.
+			w.locked(func() { from = p.log().MaxStart() })
+		}
+		return err
+	})
+	return offsets
 }
 
 // readReplica returns the offsets of a replica's records, from the leader's log start or a higher offset.

@@ -4,6 +4,7 @@ package logload
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/testing/drawn"
 	"gregor/internal/testing/sim/logmodel"
 )
 
@@ -41,6 +43,7 @@ func operations() []operation {
 		{name: "absence", weight: 2, possible: replicated, do: (*Workload).absence},
 		{name: "unclean election", weight: 1, possible: func(w *World) bool { return w.Replicas == 2 }, do: (*Workload).electUncleanly},
 		{name: "disturb", weight: 1, possible: func(w *World) bool { return w.Simulated }, do: (*Workload).disturb},
+		{name: "crowd", weight: 1, possible: func(w *World) bool { return w.Simulated && w.BatchBytes < 10_000 }, do: (*Workload).crowd},
 	}
 }
 
@@ -70,16 +73,10 @@ func (w *Workload) tierAll() {
 }
 
 func (w *Workload) changeSettingsOf(t *topic) {
-	before := t.settings()
-	s := w.world.drawSettings(w.dice, before)
-	w.cluster.Note("change %s to %v", t.name, s.values)
-	w.locked(func() { t.inForce, t.untiering = append(t.inForce, s), t.untiering || (before.Tiered && !s.Tiered) })
-
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name}
-	for name, value := range s.values {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(value)})
-	}
-	w.underLoad(func() { w.configure(resource) })
+	s, change := w.world.drawSettings(w.dice, t.settings()), w.examples.TopicChange()
+	maps.Copy(change, s.values)
+	w.expect(t, s)
+	w.underLoad(func() { w.configure(kmsg.ConfigResourceTypeTopic, t.name, change) })
 
 	// A restarted broker and a new replica know only the new settings, and the logs are still those of the former ones.
 	w.check()
@@ -95,15 +92,49 @@ func (w *Workload) mayFollowWith(name string) bool {
 	return len(w.present()) == w.world.Brokers && slices.Contains(w.world.Operations, name) && w.dice.oneIn(2)
 }
 
-func (w *Workload) configure(resource kmsg.IncrementalAlterConfigsRequestResource) {
-	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	w.persist(w.admin, "change the settings of "+resource.ResourceName, func() error {
-		resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](w.admin, w.anyNode(), req)
-		if err != nil {
-			return err
-		}
-		return codeError(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+// expect tells the model of settings that a topic is about to get.
+func (w *Workload) expect(t *topic, s settings) {
+	w.locked(func() {
+		t.untiering = t.untiering || (t.settings().Tiered && !s.Tiered)
+		t.inForce = append(t.inForce, s)
 	})
+}
+
+// amend changes some of a topic's settings, after which the topic has the given policy.
+func (w *Workload) amend(t *topic, policy logmodel.Policy, change drawn.Change) {
+	s := t.settings()
+	s.Policy, s.values = policy, maps.Clone(s.values)
+	maps.Copy(s.values, change)
+	w.expect(t, s)
+	w.configure(kmsg.ConfigResourceTypeTopic, t.name, change)
+}
+
+func (w *Workload) configure(kind kmsg.ConfigResourceType, name string, change drawn.Change) {
+	w.cluster.Note("change %v %q: %v", kind, name, change)
+	w.persist(w.admin, "change the settings of "+name, func() error { return w.sendChange(w.anyNode(), change.Request(kind, name)) })
+}
+
+func (w *Workload) sendChange(node int32, req *kmsg.IncrementalAlterConfigsRequest) error {
+	resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](w.admin, node, req)
+	if err != nil {
+		return err
+	}
+	return codeError(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+}
+
+// changeBrokerSettings changes one broker or all. It makes one attempt, so that the step's fault still meets the writes.
+func (w *Workload) changeBrokerSettings() {
+	node, change := pick(w.dice, w.present()...), w.examples.BrokerChange()
+	name := pick(w.dice, "", "", strconv.Itoa(int(node)))
+	err := w.sendChange(node, change.Request(kmsg.ConfigResourceTypeBroker, name))
+	w.cluster.Note("change BROKER %q: %v: %v", name, change, err)
+
+	switch {
+	case err == nil:
+		w.locked(func() { w.counts.BrokerChanges++ })
+	case drawn.IsRefusal(err):
+		w.fail(fmt.Errorf("node %d refuses valid settings: %w", node, err))
+	}
 }
 
 // deleteRecords makes one attempt. If that fails, the records may be deleted or not.
@@ -194,12 +225,8 @@ func (w *Workload) moveToOtherDir() {
 	}}}
 
 	// A low rate lets the move last until other operations meet it.
-	rate := kmsg.IncrementalAlterConfigsRequestResourceConfig{
-		Name: "replica.alter.log.dirs.io.max.bytes.per.second", Value: new(strconv.Itoa(w.world.BatchBytes * w.dice.scale(1, 1000))),
-	}
-	w.configure(kmsg.IncrementalAlterConfigsRequestResource{
-		ResourceType: kmsg.ConfigResourceTypeBroker, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{rate},
-	})
+	rate := w.world.BatchBytes * w.dice.scale(1, 1000)
+	w.configure(kmsg.ConfigResourceTypeBroker, "", drawn.Change{moveRateSetting: strconv.Itoa(rate)})
 
 	w.underLoad(func() {
 		w.persist(w.admin, fmt.Sprintf("move %s on node %d", p, node), func() error {

@@ -6,6 +6,9 @@
 // operation changes settings, deletes records or causes a fault. A writer repeats a request until it knows the outcome. So at the
 // end of a step the model is exact, and the responses of the step are checked against it.
 //
+// Package drawn provides the settings that the model need not know, and changes of them. At the end of a run,
+// compaction and retention must finish their work.
+//
 // The same workload runs against a simulated cluster and against real processes.
 //
 // Concurrency: Run's goroutine performs the operations and is the only one that calls Cluster's methods for faults. Workload.mu
@@ -24,6 +27,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/testing/drawn"
 	"gregor/internal/testing/sim/logmodel"
 )
 
@@ -44,6 +48,8 @@ type Cluster interface {
 	Client(opts ...kgo.Opt) *kgo.Client
 	// Dirs returns the log directories of a node.
 	Dirs(node int32) []string
+	// Files returns the disk space of each file in the log directories of a node, by its path.
+	Files(node int32) map[string]int64
 	// Note records a step for the report of a failure.
 	Note(format string, args ...any)
 
@@ -65,15 +71,16 @@ type Simulation interface {
 }
 
 // Counts say how much a run has checked.
-type Counts struct{ Records, Fetches, FollowerFetches, KeyPages, Bytes int }
+type Counts struct{ Records, Fetches, FollowerFetches, KeyPages, Bytes, BrokerChanges, CompactedReplicas int }
 
 // Workload is one run of a World.
 type Workload struct {
 	world   World
 	cluster Cluster
-	// dice and admin belong to Run's goroutine.
-	dice  dice
-	admin *client
+	// dice, examples and admin belong to Run's goroutine.
+	dice     dice
+	examples *drawn.Source
+	admin    *client
 	// filler has the bytes of all values.
 	filler []byte
 	// clock is the logical time, which also provides producer ids.
@@ -93,6 +100,7 @@ type Workload struct {
 // New returns the workload of a world.
 func New(world World) *Workload {
 	w := &Workload{world: world, dice: newDice(world.Seed, 1), byID: map[[16]byte]*topic{}}
+	w.examples = world.newSource(w.dice.Uint64())
 	w.filler = make([]byte, 2*world.BatchBytes+4096)
 	for i := range w.filler {
 		w.filler[i] = byte(w.dice.Uint32() % 16) // Codecs halve such bytes.
@@ -113,6 +121,7 @@ func (w *Workload) Run(cluster Cluster) (Counts, error) {
 	for step := 0; step < w.world.Steps && !w.failed(); step++ {
 		w.step(func(operation) bool { return true })
 		w.settle()
+		w.checkDiskUse()
 	}
 
 	w.search()
@@ -125,6 +134,7 @@ func (w *Workload) Run(cluster Cluster) (Counts, error) {
 		w.compareReplicas(p)
 	}
 	w.check()
+	w.finishUpkeep()
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -160,7 +170,14 @@ func (w *Workload) underLoad(action func()) {
 	if w.dice.oneIn(4) {
 		written = nil
 	}
-	w.whileReading(func() { w.whileWriting(written, false, action) })
+	w.whileReading(func() {
+		w.whileWriting(written, false, func() {
+			if w.dice.oneIn(3) {
+				w.changeBrokerSettings()
+			}
+			action()
+		})
+	})
 }
 
 // observation is a fetch that waits for the end of its step.

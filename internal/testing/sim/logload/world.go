@@ -8,9 +8,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/drawn"
 	"gregor/internal/testing/sim/logmodel"
 )
 
@@ -30,6 +33,8 @@ type World struct {
 	Dirs int
 	// Properties are those of every node, as key=value.
 	Properties []string
+	// fixed has the settings that package drawn must leave alone.
+	fixed []string
 	// PauseOneIn is the share of a read's file operations that are paused, for up to MaxPause. With 0 none is.
 	PauseOneIn int
 	MaxPause   time.Duration
@@ -116,12 +121,15 @@ func Draw(seed uint64, simulated bool) World {
 			w.Operations = append(w.Operations, op.name)
 		}
 	}
-	w.Properties = w.drawProperties(d)
+	own := w.drawProperties(d)
+	w.fixed = w.fixedSettings(own)
+	w.Properties = append(own, w.newSource(seed).Properties()...)
 	w.ReadsByKey = !simulated || seed%2 == 1
 	w.KeyHashBits, w.KeyRunEntries = pick(d, 2, 8, 64), d.scale(4, 500)
 	return w
 }
 
+// drawProperties draws the properties that must fit the sizes and times of the world.
 func (w *World) drawProperties(d dice) []string {
 	all := []string{
 		// The workload writes the markers itself, so that the model knows their offsets.
@@ -134,11 +142,10 @@ func (w *World) drawProperties(d dice) []string {
 
 	set("log.retention.check.interval.ms", d.scale(100, 1000))
 	set("log.cleaner.backoff.ms", d.scale(100, 1000))
-	set("log.cleaner.dedupe.buffer.size", 2<<20)
+	set("log.segment.delete.delay.ms", d.scale(1, 1000)-1)
 	set("log.flush.offset.checkpoint.interval.ms", d.scale(500, 60_000))
 	set("replica.fetch.max.bytes", w.drawLimit(d))
 	set("replica.fetch.response.max.bytes", w.drawLimit(d))
-	set("num.replica.fetchers", pick(d, 1, 1, 2))
 	set("fetch.max.bytes", pick(d, 55<<20, max(1024, w.drawLimit(d))))
 	set("max.incremental.fetch.session.cache.slots", pick(d, 1000, 1000, 1000, 2))
 	set("gregor.tail.bytes", d.scale(256<<10, 2<<20))
@@ -148,14 +155,43 @@ func (w *World) drawProperties(d dice) []string {
 	} else {
 		set("gregor.journal.bytes", d.scale(1<<20, 8<<20))
 	}
-	if d.oneIn(3) { // The cleaner's map then has room for a few dozen keys.
-		all = append(all, "log.cleaner.io.buffer.load.factor=0.0003")
+	if d.oneIn(3) { // The cleaner's maps then have room for a few dozen keys.
+		set("log.cleaner.dedupe.buffer.size", 5<<20)
+		all = append(all, loadFactorSetting+"=0.0002")
+	}
+	if w.Simulated && d.oneIn(8) {
+		set("replica.fetch.min.bytes", w.drawLimit(d))
+	}
+	if !w.Simulated {
+		set(config.MemoryProperty, MemoryLimit)
 	}
 	if w.Tiering {
 		all = append(all, "remote.log.storage.system.enable=true")
 		set("remote.log.manager.task.interval.ms", d.scale(200, 1000))
 	}
 	return all
+}
+
+// MemoryLimit is the memory limit of each real process.
+const MemoryLimit = 256 << 20
+
+// fixedSettings returns the names of the world's own properties, and of those that it cannot vary.
+func (w *World) fixedSettings(own []string) []string {
+	names := []string{
+		config.MemoryProperty,     // Simulated nodes share the limit of their process.
+		moveRateSetting,           // Each move draws its own rate.
+		"gregor.validate.records", // The writers misstate timestamps, so brokers must not trust them.
+	}
+	for _, property := range own {
+		name, _, _ := strings.Cut(property, "=")
+		names = append(names, name)
+	}
+	return names
+}
+
+// newSource returns a source of all other settings. The model must know when records expire, so drawSettings decides that.
+func (w *World) newSource(seed uint64) *drawn.Source {
+	return drawn.New(seed, drawn.Options{Fixed: w.fixed, KeepExpiry: true})
 }
 
 // drawLimit draws the size of a fetch, from a part of a batch to many.
@@ -168,7 +204,11 @@ type settings struct {
 	values       map[string]string
 }
 
-const keysSetting = "gregor.keys"
+const (
+	keysSetting       = "gregor.keys"
+	loadFactorSetting = "log.cleaner.io.buffer.load.factor"
+	moveRateSetting   = "replica.alter.log.dirs.io.max.bytes.per.second"
+)
 
 // minSegmentBytes leaves room for a batch with one small record.
 const minSegmentBytes = 600
@@ -216,7 +256,7 @@ func (w *World) drawSettings(d dice, before settings) settings {
 		"segment.ms":            strconv.Itoa(pick(d, 1<<30, 1<<30, d.scale(200, 10_000))),
 		"segment.index.bytes":   strconv.Itoa(pick(d, 1<<20, d.scale(24, 4096))),
 		"index.interval.bytes":  strconv.Itoa(d.scale(1, 100_000)),
-		"preallocate":           strconv.FormatBool(d.oneIn(8)),
+		"preallocate":           strconv.FormatBool(d.oneIn(3)),
 		"file.delete.delay.ms":  strconv.Itoa(d.scale(1, 5000) - 1),
 		"delete.retention.ms":   strconv.Itoa(d.scale(1, 5000) - 1),
 		"retention.bytes":       strconv.FormatInt(s.RetentionBytes, 10),
@@ -226,6 +266,9 @@ func (w *World) drawSettings(d dice, before settings) settings {
 		"min.compaction.lag.ms":     pick(d, "0", "0", "0", "400"),
 		"max.compaction.lag.ms":     strconv.Itoa(pick(d, 1<<30, d.scale(500, 10_000))),
 		"min.cleanable.dirty.ratio": pick(d, "0.01", "0.01", "0.5"),
+	}
+	if d.oneIn(10) { // As in production, a segment is far larger than its records, and rolls by its age.
+		s.values["internal.segment.bytes"], s.values["segment.ms"] = strconv.Itoa(128<<20), strconv.Itoa(d.scale(200, 3000))
 	}
 	if w.ReadsByKey {
 		s.values[keysSetting] = pick(d, "indexed", "indexed", "indexed", "indexed", "none")

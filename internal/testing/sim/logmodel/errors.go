@@ -16,5 +16,6 @@ var (
 	ErrWithheld    = errors.New("withheld records")
 	ErrStarved     = errors.New("starved partition")
 	ErrResurrected = errors.New("record outlives its tombstone or marker")
+	ErrUncompacted = errors.New("unfinished compaction")
 	ErrSearch      = errors.New("wrong search result")
 )

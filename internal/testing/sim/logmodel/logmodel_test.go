@@ -170,3 +170,20 @@ func TestOtherReads(t *testing.T) {
 		}
 	}
 }
+
+func TestFinishedCompaction(t *testing.T) {
+	for name, c := range map[string]struct {
+		offsets []int64
+		want    error
+	}{
+		"with markers and a tombstone": {[]int64{2, 3, 5, 6, 7}, nil},
+		"without them":                 {[]int64{3, 7}, nil},
+		"a replaced record":            {[]int64{0, 3, 7}, ErrUncompacted},
+		"an aborted record":            {[]int64{1, 2, 3, 7}, ErrUncompacted},
+		"a deleted record":             {[]int64{3, 4, 5, 6, 7}, ErrUncompacted},
+	} {
+		if err := example().CheckCompacted(c.offsets); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
+	}
+}

@@ -30,6 +30,29 @@ func (l *Log) CheckReplica(offsets []int64) error {
 	return nil
 }
 
+// CheckCompacted is CheckReplica for a replica whose compaction has finished: no aborted or replaced record is left.
+func (l *Log) CheckCompacted(offsets []int64) error {
+	if err := l.CheckReplica(offsets); err != nil {
+		return err
+	}
+
+	for _, offset := range offsets {
+		r := &l.records[offset]
+		if last := l.latest[string(r.Key)]; r.aborted() || (r.Key != nil && last > offset) {
+			return fmt.Errorf("%w: offset %d is left (aborted: %t), and its key's last record is at %d", ErrUncompacted, offset, r.aborted(), last)
+		}
+	}
+	return nil
+}
+
+// MaxSize returns an upper bound of the bytes that all records take in segments.
+func (l *Log) MaxSize() (size int64) {
+	for i := range l.records {
+		size += int64(l.records[i].MaxSize())
+	}
+	return size
+}
+
 // LastRequired returns the offset of the last record that a consumer must get, or -1.
 func (l *Log) LastRequired(committedOnly bool) int64 {
 	offset := l.End() - 1
