@@ -92,6 +92,7 @@ func connectors(port, warehouse string) []connect.Config {
 			"name": "shop", "connector.class": "postgres-cdc", "topic.prefix": "shop", "table.include.list": "public.customers",
 			"database.hostname": "127.0.0.1", "database.port": port, "database.user": localpostgres.User, "database.dbname": "postgres",
 			"publication.autocreate.mode": "filtered", "gregor.exact.copy": "true", "gregor.exact.copy.truncate": "follow",
+			"gregor.exact.copy.on.failure":      "stop_table",
 			"topic.creation.default.partitions": "1", "topic.creation.default.cleanup.policy": "compact",
 			"status.update.interval.ms": "200", // This shortens the wait for the new column.
 		},

@@ -133,7 +133,7 @@ var recipeCases = map[string]func(*recipeCopy){
 		c.wantComplete()
 	},
 	"follow": func(c *recipeCopy) {
-		c.setSource(settings{"gregor.exact.copy.truncate": "stop"})
+		c.setSource(settings{"gregor.exact.copy.truncate": "stop", "gregor.exact.copy.on.failure": "stop_task"})
 		await.True(c.t, "a failure of the source", func() bool {
 			c.sql("ALTER TABLE customers ALTER id TYPE bigint USING id + 10") // The task with the earlier settings follows it.
 			time.Sleep(readPause)
@@ -144,8 +144,9 @@ var recipeCases = map[string]func(*recipeCopy){
 	},
 	"generated": func(c *recipeCopy) {
 		c.sql("ALTER TABLE customers ADD twice int GENERATED ALWAYS AS (2 * n) STORED; UPDATE customers SET n = 7")
-		c.worker.wantFailure(c.t, "leave it out with column.exclude.list", c.name)
+		c.wantStatus("leave it out with column.exclude.list")
 		c.setSource(settings{"column.exclude.list": "public.customers.twice"})
+		c.runAdvice()
 		c.sql("UPDATE customers SET n = 8")
 		c.wantRows("SELECT id, n FROM customers", idAndN...)
 	},

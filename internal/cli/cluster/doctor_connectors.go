@@ -77,6 +77,7 @@ func judgeConnectors(configs store.Snapshot, statuses store.StatusSnapshot) []Fi
 	for _, job := range configs.Jobs() {
 		if job.IsTask() {
 			samples[job.Connector] = append(samples[job.Connector], statuses.Jobs[job].Backlog)
+			list = append(list, givenUpFindings(job.Connector, statuses.Jobs[job].SourceReport)...)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(samples)) {
@@ -85,6 +86,25 @@ func judgeConnectors(configs store.Snapshot, statuses store.StatusSnapshot) []Fi
 			list = append(list, tablesFinding(name, samples[name], time.Now()))
 		}
 		list = append(list, overflowFindings(name, samples[name], time.Now())...)
+	}
+	return list
+}
+
+// givenUpFindings names the tables without which a source keeps running.
+func givenUpFindings(connector string, report tablesink.SourceReport) (list []Finding) {
+	warn := func(found, do string) {
+		list = append(list, Finding{
+			Check: "tables of connector " + command.EscapeControls(connector), State: stateWarning,
+			Found: command.EscapeControls(found), Do: command.EscapeControls(do),
+		})
+	}
+
+	tables, count := report.GivenUp()
+	for _, t := range tables {
+		warn(t.Reason, t.Remedy)
+	}
+	if count > len(tables) {
+		warn(fmt.Sprintf("the source has given up %d tables in all", count), diagnose.Command("connect status", connector))
 	}
 	return list
 }

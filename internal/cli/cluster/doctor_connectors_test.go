@@ -123,3 +123,20 @@ func TestADoubtOfASourceIsAWarning(t *testing.T) {
 		assert.Equal(t, "unknown for "+reason, f.Unknown, want == stateWarning)
 	}
 }
+
+func TestDoctorNamesTheTablesThatASourceHasGivenUp(t *testing.T) {
+	configs := store.Snapshot{Connectors: map[string]store.Connector{"shop": {Tasks: make([]map[string]string, 1)}}}
+	for count, want := range map[int]string{1: "warning: table 0: copy it", 150: "warning: the source has given up 150 tables in all: gregor connect status shop"} {
+		var tables []tablesink.GivenUpTable
+		for i := range count {
+			tables = append(tables, tablesink.GivenUpTable{Reason: fmt.Sprint("table ", i), Remedy: "copy it"})
+		}
+		status := store.Status{State: store.Running, SourceReport: tablesink.NewSourceReport(nil, tablesink.Verdict{}).WithGivenUp(tables)}
+
+		last := ""
+		for _, f := range judgeConnectors(configs, store.StatusSnapshot{Jobs: map[plan.Job]store.Status{{Connector: "shop"}: status}}) {
+			last = fmt.Sprintf("%s: %s: %s", f.State, f.Found, f.Do)
+		}
+		assert.Equal(t, "the last finding", last, want)
+	}
+}

@@ -44,6 +44,11 @@ type capture struct {
 	unstored []connect.Record
 
 	skipped *skippedTopics
+	givenUp givenUpTables
+	// hasNewMarks is set while a mark in givenUp may not be durable.
+	hasNewMarks bool
+	// isRestart is set if the connector has an offset. A first start refuses a table that a later one gives up.
+	isRestart bool
 	// interrupted has the marks of the topics that may lack deletes, by their names.
 	interrupted map[string]interruption
 	// token is random, and goes into the marks that this run makes for routed topics.
@@ -175,6 +180,8 @@ func (c *capture) prepare(stored *offset.Offset) (start, error) {
 			return s, err
 		}
 	}
+	c.isRestart = stored != nil
+	c.acceptTokens()
 	if err := c.preparePublication(s, c.facts.missingForStreaming()); err != nil {
 		return s, err
 	}

@@ -16,6 +16,8 @@ type copyFacts struct {
 	definition
 	// id has the form SCHEMA.TABLE.
 	id string
+	// givenUpReason is set if the task does not send the table. givenUpRemedy is set too if a person must act.
+	givenUpReason, givenUpRemedy string
 	// hasSkipped is set if a record of the table was skipped as an error.
 	hasSkipped bool
 	// wasInterrupted is set if the topic has records for which the exact copy cannot vouch.
@@ -44,6 +46,7 @@ type judgement struct {
 // completeness judges a copy. The first matching row decides:
 //
 //	facts                                                result      needs a person
+//	the table was given up                               incomplete  yes
 //	a record was skipped                                 incomplete  yes
 //	the table has child tables (INHERITS)                incomplete  yes
 //	a partition is unlogged                              unknown     yes
@@ -69,6 +72,8 @@ func (f copyFacts) completeness() judgement {
 	}
 
 	switch {
+	case f.givenUpReason != "":
+		return judge(incomplete, f.givenUpReason, f.givenUpRemedy)
 	case f.hasSkipped:
 		return judge(incomplete, "the source has skipped a row or a change of "+f.id, "remove the cause, and "+event.CopyAnew)
 	case f.Child != "":

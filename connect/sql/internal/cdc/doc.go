@@ -23,7 +23,7 @@
 //   - The start of a task: capture.go, start.go, slot.go, publication.go, identity.go.
 //   - The initial snapshot and the stream: snapshot.go, repeats.go, stream.go, topics.go.
 //   - Incremental snapshots: incremental.go, chunk.go, channels.go.
-//   - Migrations: definition.go, columns.go, review.go, refill.go.
+//   - Migrations: definition.go, columns.go, review.go, refill.go, given_up.go.
 //   - Partitions before their first review: new_partitions.go, sent_keys.go.
 //   - Whether a copy is complete: completeness.go decides, from the definitions, from the skipped
 //     records (skipped.go), from the ids of the topics (topic_ids.go) and from their earlier records

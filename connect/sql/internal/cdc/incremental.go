@@ -66,6 +66,7 @@ func (c *capture) newIncremental() *incremental {
 // Begin implements event.Observer.
 func (i *incremental) Begin(txID uint32) error {
 	i.txID = txID
+	i.dropGivenUpJobs()
 	if i.chunk != nil && !i.chunk.sees(txID) {
 		if err := i.send(); err != nil {
 			return err
@@ -118,6 +119,7 @@ func (i *incremental) advance() error {
 		return err
 	}
 
+	i.dropGivenUpJobs()
 	if i.chunk != nil && at.Commit >= i.chunk.LogEnd {
 		if err := i.send(); err != nil {
 			return err
@@ -136,7 +138,13 @@ func (i *incremental) advance() error {
 	if i.chunk != nil || time.Now().Before(i.retryAt) {
 		return nil
 	}
-	return i.settle(i.read(i.backlog.Jobs[0]))
+
+	job := i.backlog.Jobs[0]
+	err := i.settle(i.read(job))
+	if d, isKnown := i.known[job.Table]; isKnown && err != nil {
+		return i.GiveUp(job.Table, i.topicOf(job.Table, d), err)
+	}
+	return err
 }
 
 func (i *incremental) read(job offset.Job) (err error) {
@@ -259,6 +267,8 @@ func (i *incremental) settle(err error) error {
 		return err
 	case job.Cause == causeNewColumn: // The copy gets the column with the next change.
 		return i.store(i.finish(), 0)
+	case i.GivesUpTables && i.known[job.Table].Unread && errors.Is(err, errNotSent): // Finishing the job would call the copy complete.
+		return event.CannotFollow(job.Table, causeGone)
 	case job.Cause != "" && i.ExactCopy && !errors.Is(err, errNotSent):
 		return connect.Permanent(fmt.Errorf("an exact copy needs an incremental snapshot of %s: %w", job.Table, err))
 	}
@@ -302,6 +312,7 @@ func (i *incremental) finish() []connect.Record {
 	job := i.backlog.Jobs[0]
 	i.setJobs(i.backlog.Jobs[1:])
 	i.restart()
+	i.dropGivenUpJobs()
 
 	d := i.known[job.Table]
 	if !d.Unread || d.cause() != job.Cause {

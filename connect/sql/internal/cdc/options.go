@@ -49,8 +49,9 @@ type options struct {
 	hasTransforms  bool
 	mayRoute       bool // It is set if a transform may send records to another topic.
 
-	name      string // It is the connector's name.
-	confirmed string // It is the value of confirmProperty.
+	name        string   // It is the connector's name.
+	confirmed   string   // It is the value of confirmProperty.
+	againTokens []string // They are the items of againProperty.
 }
 
 // identityRule is an item of replica.identity.autoset.values.
@@ -85,6 +86,7 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 		mayRoute:          mayRoute(c),
 		name:              c.String("name"),
 		confirmed:         c.String(confirmProperty),
+		againTokens:       c.List(againProperty),
 		skipBadRows:       c.String("event.processing.failure.handling.mode") != "fail",
 	}
 	o.maySkip = o.skipBadRows || c.String("errors.tolerance") == "all"
@@ -100,6 +102,10 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 	}
 
 	errs = append(errs, checkExactCopy(c))
+	if o.GivesUpTables && !o.FollowsTruncate {
+		errs = append(errs, connect.InvalidSetting(event.OnFailureProperty,
+			"stop_table needs %s=follow, because a copy is emptied before it is filled again", event.TruncateProperty))
+	}
 	for _, name := range []string{"slot.name", "publication.name", "topic.delimiter"} {
 		if !c.Has(name) {
 			errs = append(errs, connect.InvalidSetting(name, "it must not be empty"))

@@ -229,7 +229,13 @@ func (c *capture) preparePublication(s start, missing []string) error {
 	if err := c.dropTables(tables); err != nil {
 		return err
 	}
-	return c.addTables(c.ctx, c.session, *state, tables)
+
+	err = c.addTables(c.ctx, c.session, *state, tables)
+	if c.GivesUpTables && c.isRestart && isPermanent(err) { // The table that is left out must not stop the others.
+		c.warn("checking the publication has failed: "+err.Error(), c.Database)
+		return nil
+	}
+	return err
 }
 
 func (c *capture) createPublication(s start, tables []table, missing []string) error {
@@ -295,8 +301,14 @@ func (c *capture) checkUnsent(tables []table) error {
 		switch {
 		case slices.ContainsFunc(sent, func(s table) bool { return s.OID == family || s.Root == family }):
 		case c.needsAllChanges && c.Tables.IsInclusive && c.publish != publishNothing && !hasNoRows:
-			return connect.InvalidSetting("table.include.list", "the publication %s sends no changes under the name %s; %s. "+
+			err := connect.InvalidSetting("table.include.list", "the publication %s sends no changes under the name %s; %s. "+
 				"If it is another connector's, choose another publication.name", c.publication, t.id(), remedy)
+			if c.isRestart {
+				err = c.giveUpTable(t, err)
+			}
+			if err != nil {
+				return err
+			}
 		default:
 			c.warn("the publication sends no changes under the name of a table, so it is not captured; "+remedy, t.id())
 		}

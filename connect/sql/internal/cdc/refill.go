@@ -32,7 +32,7 @@ func (i *incremental) isRefillDue(id string, d definition) (bool, error) {
 			return false, err
 		}
 		i.refills[id] = refill{d.cause(), v.LogEnd}
-		i.task.Log().Warn("a partition was truncated or rewritten, or the key was rewritten, so the copy is emptied and its table is read again", "table", id)
+		i.task.Log().Warn("a partition was truncated or rewritten, the key was rewritten, or the table was given up, so the copy is emptied and its table is read again", "table", id)
 	}
 
 	at, _ := i.changes.Position()

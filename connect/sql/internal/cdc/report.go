@@ -26,6 +26,9 @@ const passingDoubt = time.Hour
 // copyFacts returns the facts that last longer than a review or a snapshot.
 func (c *capture) copyFacts(id, topic string) copyFacts {
 	f := copyFacts{definition: c.known[id], id: id, hasSkipped: c.skipped.has(topic), omitsReplicated: c.origin == "none"}
+	if mark, isMarked := c.givenUp[id]; isMarked {
+		f.givenUpReason, f.givenUpRemedy = mark.reason(id), c.givenUpRemedy(mark)
+	}
 	markedID := c.interrupted[topic].topicID
 	f.wasInterrupted = markedID != "" && markedID == f.TopicID
 	f.isHidden = markedID == kafkaclient.HiddenTopicID && !c.mayRoute
@@ -45,10 +48,18 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		return
 	}
 
+	topics := map[string]string{}
+	for id, mark := range c.givenUp {
+		topics[id] = mark.topic
+	}
+	for id, d := range c.known {
+		topics[id] = c.topicOf(id, d)
+	}
+
 	var doubts []string
 	verdicts := map[string]tablesink.Verdict{}
-	for _, id := range slices.Sorted(maps.Keys(c.known)) {
-		topic := c.topicOf(id, c.known[id])
+	for _, id := range slices.Sorted(maps.Keys(topics)) {
+		topic := topics[id]
 		f := c.copyFacts(id, topic)
 		f.isInSnapshot, f.awaitsReview = isInSnapshot, !c.hasReviewed || len(f.NewPartitions) > 0
 
@@ -79,7 +90,7 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		}
 	}
 	c.status.set(statusDoubts, strings.Join(doubts, ", and for "))
-	setSourceReport(c.task, tablesink.NewSourceReport(verdicts, others))
+	setSourceReport(c.task, tablesink.NewSourceReport(verdicts, others).WithGivenUp(c.listGivenUp(c.givenUp)))
 }
 
 func setSourceReport(t connect.Task, report tablesink.SourceReport) {

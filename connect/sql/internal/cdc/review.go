@@ -17,9 +17,15 @@ import (
 
 const readNewTables = "gregor.snapshot.new.tables"
 
+const causeGone = "it has been dropped, renamed or removed from the publication"
+
 // firstDefinitions returns the positions to store at the start. A connector without an offset takes its tables as they are.
 // It does so before the snapshot, so that a change in between is noticed.
-func (c *capture) firstDefinitions(isFirstStart bool) (records []connect.Record, _ error) {
+func (c *capture) firstDefinitions(isFirstStart bool) ([]connect.Record, error) {
+	records, err := c.releaseGivenUp(isFirstStart)
+	if err != nil {
+		return nil, err
+	}
 	for id, d := range c.known {
 		captured, err := c.Captures(d.Schema, strings.TrimPrefix(id, d.Schema+"."))
 		if err != nil {
@@ -51,7 +57,10 @@ func (c *capture) firstDefinitions(isFirstStart bool) (records []connect.Record,
 	if err := c.checkChildren(tables); err != nil {
 		return nil, err
 	}
-	current, err := c.readDefinitions(tables)
+	current, err := c.readDefinitions(tables, func(_ table, refusal error) error { return refusal })
+	if err != nil {
+		return nil, err
+	}
 	for id, d := range current {
 		included, err := c.snapshotTables.Includes(id)
 		if err != nil {
@@ -60,7 +69,7 @@ func (c *capture) firstDefinitions(isFirstStart bool) (records []connect.Record,
 		d.IsWhole = c.ExactCopy && included && c.snapshot != snapshotNever
 		records = append(records, c.remember(id, d))
 	}
-	return records, err
+	return records, c.checkFullIdentity(tables)
 }
 
 // checkChildren refuses a new exact copy if no topic would get the rows of a child table. A copy that
@@ -83,9 +92,12 @@ func (c *capture) checkChildren(all []table) error {
 	return nil
 }
 
+func hasDefinition(t table) bool { return isSent(t) && !t.hasSignals }
+
 // readDefinitions returns those of the tables that are sent. Only an exact copy needs their columns.
-func (c *capture) readDefinitions(all []table) (map[string]definition, error) {
-	sent := keep(all, func(t table) bool { return isSent(t) && !t.hasSignals })
+// refuse gets each table that cannot be copied, and returns nil to go on.
+func (c *capture) readDefinitions(all []table, refuse func(table, error) error) (map[string]definition, error) {
+	sent := keep(all, hasDefinition)
 	byOID := map[uint32]table{}
 	var oids []string
 	for _, t := range sent {
@@ -104,7 +116,9 @@ func (c *capture) readDefinitions(all []table) (map[string]definition, error) {
 		if !c.ExactCopy {
 			d = definition{OID: d.OID, Membership: d.Membership}
 		} else if err := c.checkCopyable(t, d); err != nil {
-			return nil, err
+			if err := refuse(t, err); err != nil {
+				return nil, err
+			}
 		}
 		d.Schema = t.Schema
 		if c.ExactCopy {
@@ -115,7 +129,7 @@ func (c *capture) readDefinitions(all []table) (map[string]definition, error) {
 		}
 		current[t.id()] = d
 	}
-	return current, c.checkFullIdentity(withPartitions(sent, all))
+	return current, nil
 }
 
 // checkCopyable refuses a table whose records would lack something.
@@ -145,9 +159,9 @@ func (c *capture) checkCopyable(t table, d definition) error {
 }
 
 // checkFullIdentity refuses early what would otherwise fail at the first update of a row with a large value, when it is too late.
-func (c *capture) checkFullIdentity(tables []table) error {
+func (c *capture) checkFullIdentity(all []table) error {
 	var statements []string
-	for _, t := range tables {
+	for _, t := range withPartitions(keep(all, hasDefinition), all) {
 		if c.ExactCopy && t.Identity != "f" {
 			statements = append(statements, "ALTER TABLE "+t.quoted()+" REPLICA IDENTITY FULL; -- for "+event.ExactCopyProperty)
 		}
@@ -155,8 +169,26 @@ func (c *capture) checkFullIdentity(tables []table) error {
 	return unprepared(statements)
 }
 
+// reviewIdentities is checkFullIdentity for a copy that has begun.
+func (c *capture) reviewIdentities(all []table) error {
+	if !c.GivesUpTables {
+		return c.checkFullIdentity(all)
+	}
+
+	lacking := keep(withPartitions(keep(all, hasDefinition), all), func(t table) bool { return t.Identity != "f" })
+	for _, t := range keep(all, hasDefinition) {
+		for _, part := range withPartitions([]table{t}, lacking) {
+			refusal := event.CannotFollow(t.id(), "it needs ALTER TABLE "+part.quoted()+" REPLICA IDENTITY FULL")
+			if err := c.giveUpTable(t, refusal); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func (i *incremental) reviewIfDue() error {
-	if !i.readsNewTables || time.Now().Before(i.reviewAt) {
+	if !i.readsNewTables || (time.Now().Before(i.reviewAt) && !i.hasNewMarks) {
 		return nil
 	}
 	// An idle stream wakes once in each interval, and not exactly on time.
@@ -164,6 +196,9 @@ func (i *incremental) reviewIfDue() error {
 	defer i.reportCopies(false)
 	defer i.forgetSentKeys()
 
+	if err := i.storeNewMarks(); err != nil {
+		return err
+	}
 	if isVisible, err := i.seesFirstRows(); !isVisible || err != nil {
 		return err
 	}
@@ -174,8 +209,11 @@ func (i *incremental) reviewIfDue() error {
 	if err != nil {
 		return err
 	}
-	current, err := i.readDefinitions(tables)
+	current, err := i.readDefinitions(tables, i.giveUpTable)
 	if err != nil {
+		return err
+	}
+	if err := i.reviewIdentities(tables); err != nil {
 		return err
 	}
 	i.addTopicIDs(current)
@@ -192,43 +230,59 @@ func (i *incremental) review(current map[string]definition) error {
 		return err
 	}
 	for _, id := range slices.Sorted(maps.Keys(current)) {
-		old := i.known[id]
-		if cause := old.obstacle(current[id], i.FollowsTruncate); cause != "" && i.ExactCopy {
-			return event.CannotFollow(id, cause)
-		}
-
-		now, err := i.reviewPartitions(id, old, current[id])
-		if stateOf(err) == stateLocked {
-			continue
-		}
-		if err != nil {
+		positions, err := i.reviewTable(id, current[id])
+		if err := i.GiveUp(id, i.topicOf(id, current[id]), err); err != nil {
 			return err
 		}
+		records = append(records, positions...)
+	}
 
-		if now.HasLostRows && !i.FollowsTruncate { // The proof is only in memory, and must also stop the next run.
-			old.HasLostRows, old.Unread = true, true
-			old.Revision++
-			if err := i.store([]connect.Record{i.remember(id, old)}, 0); err != nil {
-				return err
-			}
-		}
-
-		d, err := i.schedule(id, old.follow(now))
-		if err != nil {
+	if records != nil {
+		if err := i.store(records, 0); err != nil {
 			return err
 		}
-		if !d.Unread && len(d.Columns) > len(old.Columns) {
-			i.announceColumn(id)
-		}
-		if d.encode() != old.encode() {
-			records = append(records, i.remember(id, d))
+	}
+	return i.storeNewMarks()
+}
+
+// reviewTable returns the position to store if the table's definition has changed.
+func (i *incremental) reviewTable(id string, current definition) ([]connect.Record, error) {
+	if i.HasGivenUp(id) {
+		return nil, i.resumeIfDue(id, current)
+	}
+
+	old := i.known[id]
+	if cause := old.obstacle(current, i.FollowsTruncate); cause != "" && i.ExactCopy {
+		return nil, event.CannotFollow(id, cause)
+	}
+
+	now, err := i.reviewPartitions(id, old, current)
+	if stateOf(err) == stateLocked {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	if now.HasLostRows && !i.FollowsTruncate { // The proof is only in memory, and must also stop the next run.
+		old.HasLostRows, old.Unread = true, true
+		old.Revision++
+		if err := i.store([]connect.Record{i.remember(id, old)}, 0); err != nil {
+			return nil, err
 		}
 	}
 
-	if records == nil {
-		return nil
+	d, err := i.schedule(id, old.follow(now))
+	if err != nil {
+		return nil, err
 	}
-	return i.store(records, 0)
+	if !d.Unread && len(d.Columns) > len(old.Columns) {
+		i.announceColumn(id)
+	}
+	if d.encode() == old.encode() {
+		return nil, nil
+	}
+	return []connect.Record{i.remember(id, d)}, nil
 }
 
 // announceColumn queues the job that gives a copy a new column without reading the table again.
@@ -267,8 +321,16 @@ func (i *incremental) forgetTables(current map[string]definition) (records []con
 		if _, exists := current[id]; exists {
 			continue
 		}
-		if i.ExactCopy && d.Files != nil { // Without files, only the stream has seen the table.
-			return nil, event.CannotFollow(id, "it has been dropped, renamed or removed from the publication")
+		if i.ExactCopy && d.Files != nil && !i.HasGivenUp(id) { // Without files, only the stream has seen the table.
+			if err := i.GiveUp(id, i.topicOf(id, d), event.CannotFollow(id, causeGone)); err != nil {
+				return nil, err
+			}
+		}
+		if i.givenUp[id].token != "" {
+			continue
+		}
+		if i.HasGivenUp(id) && d.TopicID != "" { // This doubt remains if somebody removes the other mark.
+			records = append(records, i.markInterrupted(i.topicOf(id, d), d.TopicID))
 		}
 
 		i.dropJobs(id)

@@ -174,6 +174,8 @@ func recordSettings() []connect.Setting {
 		flag(event.EscapeTopicsProperty, "false", "Write a character that a topic cannot have as _u and its code, instead of _. Under the name postgres-cdc it is true from gregor.behaviour=0.4 on."),
 		{Name: event.TruncateProperty, Default: "stop", OneOf: []string{"stop", "follow"}, Doc: "What an exact copy does at a TRUNCATE. follow sends an event that compaction keeps, and that iceberg-sink applies if the topic has one partition."},
 		flag(event.ExactCopyProperty, "false", "Send every value without loss, read a table again after its columns have changed, and fail on what a copy cannot follow."),
+		choice(event.OnFailureProperty, "stop_task stop_table", "What an exact copy does if it cannot follow a migration of one table. stop_table gives up that table, reports it as incomplete, and continues the others. It needs gregor.exact.copy.truncate=follow."),
+		{Name: againProperty, Type: connect.SettingList, Importance: "LOW", Check: matching(`[0-9a-f]{8}(\s*,\s*[0-9a-f]{8})*`, "must be a list of the tokens that the connector's status shows, such as 38b06d76"), Doc: "The tokens, from the status, of tables that were given up. Their copies are emptied and filled again. Each token works once."},
 		{Name: confirmProperty, Importance: "LOW", Doc: "The token from the status of an exact copy whose transforms choose its topics. It confirms that those topics had no earlier records."},
 		{Name: "skipped.operations", Type: connect.SettingList, Default: "t", Check: matching(`none|[cudt](\s*,\s*[cudt])*`, "must be none, or a list of c, u, d and t"), Doc: "Operations without records: c, u, d, t or none."},
 		flag("tombstones.on.delete", "true", "Send a tombstone after a delete."),

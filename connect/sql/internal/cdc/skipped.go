@@ -38,7 +38,8 @@ type skippedTopics struct {
 func newSkippedTopics(prefix string, positions []connect.Position) *skippedTopics {
 	s := &skippedTopics{prefix: prefix}
 	for _, p := range positions {
-		if topic, isMark := p.Partition[skippedMember].(string); isMark && p.Partition["server"] == prefix && p.Offset != nil {
+		topic, isMark := p.Partition[skippedMember].(string)
+		if isMark && p.Partition["server"] == prefix && p.Offset != nil && givenUpID(p) == "" {
 			s.add(topic)
 		}
 	}

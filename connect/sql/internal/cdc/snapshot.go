@@ -144,6 +144,15 @@ func (s *snapshot) read(at offset.Offset) error {
 	at.Snapshot = &resumed
 	rows := s.envelopes.NewSnapshot(at, s.facts.NextTransaction, s.capture)
 	for i := resumed.Table; i < len(scans); i++ {
+		if s.GivesUpTables && s.isRestart && !scans[i].hasSignals {
+			if err := s.giveUpTable(scans[i].table, scans[i].records.CheckKey()); err != nil {
+				return err
+			}
+		}
+		if s.HasGivenUp(scans[i].id()) {
+			continue
+		}
+
 		if i == resumed.Table && len(resumed.Key) == len(scans[i].order) {
 			scans[i].start.Key = resumed.Key
 		}

@@ -70,7 +70,8 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 		return nil, err
 	}
 	opened.skipped = newSkippedTopics(o.Prefix, positions)
-	setSourceReport(t, o.firstReport())
+	givenUp := o.readGivenUp(positions)
+	setSourceReport(t, o.firstReport().WithGivenUp(o.listGivenUp(givenUp)))
 
 	inbox, err := opened.openSignalTopic(ctx, c, t)
 	if err != nil {
@@ -81,7 +82,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 		c := &capture{
 			ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked,
 			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known, watch: o.newTopicWatch(t),
-			sent: map[string]*sentKeys{}, skipped: opened.skipped, doubtedUntil: map[string]time.Time{},
+			sent: map[string]*sentKeys{}, skipped: opened.skipped, doubtedUntil: map[string]time.Time{}, givenUp: givenUp,
 			interrupted: interruptedTopics(o.Prefix, positions), wasExact: exact != nil, token: uuid.NewString()[:8],
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
@@ -123,6 +124,11 @@ func (t *task) Read(ctx context.Context) ([]connect.Record, error) {
 }
 
 func (t *task) Acked(_ context.Context, records []connect.Record) error {
+	for i := range records {
+		if stored, ok := records[i].Receipt.(durableReceipt); ok {
+			wait.Wake(stored)
+		}
+	}
 	for _, r := range slices.Backward(records) {
 		if lsn, ok := r.Receipt.(offset.LSN); ok {
 			t.feedback.confirm(lsn)

@@ -68,6 +68,9 @@ const maxReportedVerdicts, maxReportedTopics = 100, 10_000
 type reportContent struct {
 	Groups []topicGroup `json:"groups,omitempty"`
 	Others Verdict      `json:"others"`
+	// GivenUp has the first of the GivenUpCount tables that wait for a person.
+	GivenUp      []GivenUpTable `json:"given_up,omitempty"`
+	GivenUpCount int            `json:"given_up_count,omitempty"`
 }
 
 // topicGroup has the hashes of the names of the topics that share a verdict.
@@ -111,4 +114,31 @@ func (r SourceReport) About(topic string) Verdict {
 		}
 	}
 	return content.Others
+}
+
+// GivenUpTable is a table that a running source does not copy until a person acts.
+type GivenUpTable struct {
+	Table  string `json:"table"`
+	Reason string `json:"reason"`
+	Remedy string `json:"remedy"`
+}
+
+// WithGivenUp returns the report with the tables that the source has given up.
+func (r SourceReport) WithGivenUp(tables []GivenUpTable) SourceReport {
+	var content reportContent
+	if len(tables) == 0 || json.Unmarshal([]byte(r), &content) != nil {
+		return r
+	}
+	content.GivenUp, content.GivenUpCount = tables[:min(len(tables), maxReportedVerdicts)], len(tables)
+	text, _ := json.Marshal(content) // Strings and numbers can always be encoded.
+	return SourceReport(text)
+}
+
+// GivenUp returns the first tables that the source has given up, and the number of all of them.
+func (r SourceReport) GivenUp() (first []GivenUpTable, count int) {
+	var content reportContent
+	if json.Unmarshal([]byte(r), &content) != nil {
+		return nil, 0
+	}
+	return content.GivenUp, content.GivenUpCount
 }

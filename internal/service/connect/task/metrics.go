@@ -73,6 +73,10 @@ func (m taskMetrics) common(s Status) {
 	if age, known := s.Backlog.Age(time.Now()); known {
 		m.emit(own+"pending_age_seconds", "Age of the oldest record that is not in its table; 0 if there is none.", age.Seconds())
 	}
+	givenUp, _ := s.SourceReport.GivenUp()
+	for _, t := range givenUp {
+		m.emit(own+"table_given_up", "1 for a table whose copy is incomplete because the source has given it up.", 1, "table", t.Table)
+	}
 	for name, n := range m.Custom {
 		m.emit(own+"events_total", "Counters of the connector's own.", float64(n), "event", name)
 	}

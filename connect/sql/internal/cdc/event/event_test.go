@@ -68,6 +68,9 @@ func (r *recorder) Signal(Row) error     { return nil }
 func (r *recorder) Changed(Change) error { return nil }
 func (r *recorder) KeyConflict(string)   { r.conflicts++ }
 
+func (r *recorder) GiveUp(_, _ string, failure error) error { return failure }
+func (r *recorder) HasGivenUp(string) bool                  { return false }
+
 func (r *recorder) warn(message, subject string) {
 	r.warnings = append(r.warnings, subject+": "+message)
 }

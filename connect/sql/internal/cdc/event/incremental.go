@@ -17,6 +17,10 @@ type Observer interface {
 	KeyConflict(table string)
 	// Changed takes each insert, update and delete of an exact copy. It must not keep the rows.
 	Changed(Change) error
+	// GiveUp takes a failure that concerns one table. It returns that failure, unless the task goes on without the table.
+	GiveUp(table, topic string, failure error) error
+	// HasGivenUp reports whether the changes of a table are passed over.
+	HasGivenUp(table string) bool
 }
 
 // Change is an insert, an update or a delete. A row that the change lacks is empty.

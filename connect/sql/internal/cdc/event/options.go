@@ -36,6 +36,8 @@ type Options struct {
 	ExactCopy bool
 	// FollowsTruncate makes an exact copy send a TRUNCATE in a form that compaction keeps, instead of refusing it.
 	FollowsTruncate bool
+	// GivesUpTables makes an exact copy go on without a table that it cannot follow.
+	GivesUpTables bool
 	// Strict refuses or repairs what gives a topic wrong keys or another table's rows. Earlier connectors only warn of that.
 	Strict bool
 	// KeepsNull is set if the connector's properties show that its converter does not replace null with a default.
@@ -46,6 +48,7 @@ type Options struct {
 const (
 	ExactCopyProperty    = "gregor.exact.copy"
 	TruncateProperty     = "gregor.exact.copy.truncate"
+	OnFailureProperty    = "gregor.exact.copy.on.failure"
 	EscapeTopicsProperty = "gregor.topic.escape"
 )
 
@@ -63,6 +66,7 @@ func ReadOptions(c connect.Config) (Options, error) {
 		FailUnrepresentable: c.String("event.converting.failure.handling.mode") == "fail" || c.Bool(ExactCopyProperty),
 		EscapeTopics:        c.Bool(EscapeTopicsProperty), ExactCopy: c.Bool(ExactCopyProperty),
 		FollowsTruncate: c.String(TruncateProperty) == "follow",
+		GivesUpTables:   c.String(OnFailureProperty) == "stop_table",
 		Strict:          c.Bool(ExactCopyProperty) || c.Behaviour() >= connect.Behaviour04,
 		KeepsNull: strings.EqualFold(c.String("value.converter.replace.null.with.default"), "false") ||
 			c.Bool("value.converter.ignore.default.for.nullables"),

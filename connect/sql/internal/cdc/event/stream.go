@@ -57,6 +57,9 @@ type streamedTable struct {
 	*Table
 	identity   []bool
 	hasSignals bool
+	// failure says why the table's changes cannot become records. It counts only at a change, because the server also
+	// describes partitions whose changes it sends under another name.
+	failure error
 }
 
 // StreamConfig is what a stream needs besides the options.
@@ -195,7 +198,26 @@ func (s *Stream) describe(m *pglogrepl.RelationMessage) error {
 		described.identity = append(described.identity, c.Flags&1 != 0)
 	}
 	described.Table, err = s.options.NewTable(relation, s.warn)
-	return err
+	if !s.options.GivesUpTables || described.hasSignals {
+		return err
+	}
+
+	described.failure = err
+	if err == nil {
+		described.failure = described.CheckKey()
+	}
+	return nil
+}
+
+// admit reports whether a change of a captured table is to be sent.
+func (s *Stream) admit(t *streamedTable) (bool, error) {
+	switch {
+	case s.observer.HasGivenUp(t.id):
+		return false, nil
+	case t.failure != nil:
+		return false, s.observer.GiveUp(t.id, t.topic, t.failure)
+	}
+	return true, nil
 }
 
 // isNew counts a change, and reports whether no earlier run has handled it.
@@ -238,6 +260,10 @@ func (s *Stream) handleChange(lsn offset.LSN, data []byte) error {
 		return nil
 	}
 
+	isAdmitted, err := s.admit(t)
+	if !isAdmitted {
+		return err
+	}
 	if !c.fits(data[0], len(t.Columns)) {
 		return errMalformed
 	}
@@ -253,6 +279,9 @@ func (s *Stream) handleChange(lsn offset.LSN, data []byte) error {
 	}
 
 	kind, err := s.addChange(data[0], t, lsn)
+	if err != nil && !t.hasSignals {
+		err = s.observer.GiveUp(t.id, t.topic, err)
+	}
 	if err != nil {
 		if err := s.out.Reject(t.letter(slices.Concat(c.new, c.old)), err); err != nil {
 			return err
@@ -343,6 +372,9 @@ func (s *Stream) addDelete(t *Table, lsn offset.LSN) error {
 
 // Differs from Debezium, which fills the key with zeros and so deletes another row in a copy of the table.
 func errKeyMissing(t *Table) error {
+	if t.options.GivesUpTables {
+		return CannotFollow(t.id, "the log lacks a column of its key, because the table did not have REPLICA IDENTITY FULL")
+	}
 	return fmt.Errorf("the log lacks a column of the key of %s; for later changes, run: ALTER TABLE %s REPLICA IDENTITY FULL;",
 		t.id, Quote(t.Schema, t.Name))
 }

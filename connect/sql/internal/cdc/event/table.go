@@ -292,7 +292,23 @@ const CopyAnew = "take the table off the connector's lists until the connector h
 
 // CannotFollow returns the error for something that has happened to a table and that no record can do to its copy.
 func CannotFollow(table, cause string) error {
-	return connect.Permanent(fmt.Errorf("a copy of %s cannot follow: %s. To copy it anew, %s", table, cause, CopyAnew))
+	return connect.Permanent(&ObstacleError{table, cause})
+}
+
+// ObstacleError is the error of [CannotFollow].
+type ObstacleError struct{ Table, Cause string }
+
+func (e *ObstacleError) Error() string {
+	return fmt.Sprintf("a copy of %s cannot follow: %s. To copy it anew, %s", e.Table, e.Cause, CopyAnew)
+}
+
+// CheckKey refuses a table without a key, whose records a compacted topic would refuse. The key comes
+// from the catalog, so the last changes of a dropped table have none either.
+func (t *Table) CheckKey() error {
+	if t.key == nil {
+		return CannotFollow(t.id, "it has no primary key, or has been dropped")
+	}
+	return nil
 }
 
 // widen changes a column so that it takes a value for which decoding gave an error, or null if that is nil.

@@ -33,7 +33,10 @@ func (e *Envelopes) Truncate(t *Table, lsn offset.LSN) connect.Record {
 }
 
 func (s *Stream) addTruncate(t *streamedTable, lsn offset.LSN) error {
+	isAdmitted, err := s.admit(t)
 	switch {
+	case !isAdmitted:
+		return err
 	case s.options.FollowsTruncate && t.key != nil:
 		s.add(t.Table, lsn, event{op: OpTruncate, key: t.truncateKey()}, truncateMark)
 	case s.options.ExactCopy && !t.hasSignals:

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cdc
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"gregor/connect"
+	"gregor/connect/sql/internal/cdc/event"
+	"gregor/connect/sql/internal/cdc/offset"
+	"gregor/internal/diagnose"
+	"gregor/internal/service/connect/tablesink"
+)
+
+// This file lets an exact copy give up one table and continue the others. All tables share one slot,
+// so the changes of that table cannot wait. The task passes over them, and only a refill makes up for that.
+//
+//  1. The work on a table fails permanently. The task stores a mark before any later position in the
+//     log, and sends no more records of the table.
+//  2. The user repeats the mark's token in againProperty. A table's name would stay in the
+//     configuration, and would empty the copy unasked after the next migration.
+//  3. The stream passes the end of the log, so that no change in the table's earlier form is left.
+//  4. The task stores a definition that demands a refill, and then removes the mark.
+//
+// The mark is that of a skipped record (skipped.go) with more members. Release 0.7 therefore calls the
+// table incomplete too, whereas it would drop a new member of the definition.
+
+const againProperty = "gregor.exact.copy.again"
+
+// givenUpTable is the mark of a table that the task does not send.
+type givenUpTable struct {
+	topic, cause string
+	// token is empty from step 2 on. A table that is gone stays in that state until it returns.
+	token string
+	// logEnd is the position for step 3, or 0 before that step. It is not stored.
+	logEnd offset.LSN
+}
+
+// givenUpTables has the marks by SCHEMA.TABLE.
+type givenUpTables map[string]givenUpTable
+
+// The members that the mark's offset has besides tokenMember and that of a skipped record.
+const (
+	givenUpMember = "given_up"
+	causeMember   = "cause"
+)
+
+// givenUpID returns SCHEMA.TABLE if a position is the mark of a table that was given up, and otherwise "".
+func givenUpID(p connect.Position) string {
+	id, _ := p.Offset[givenUpMember].(string)
+	return id
+}
+
+// readGivenUp takes the stored positions of the connector.
+func (o *options) readGivenUp(positions []connect.Position) givenUpTables {
+	marks := givenUpTables{}
+	for _, p := range positions {
+		topic, isMark := p.Partition[skippedMember].(string)
+		if id := givenUpID(p); o.ExactCopy && isMark && id != "" && p.Partition["server"] == o.Prefix {
+			cause, _ := p.Offset[causeMember].(string)
+			token, _ := p.Offset[tokenMember].(string)
+			marks[id] = givenUpTable{topic: topic, cause: cause, token: token}
+		}
+	}
+	return marks
+}
+
+// markGivenUp stores a mark with the next offset.
+func (c *capture) markGivenUp(id string, mark givenUpTable) {
+	c.givenUp[id], c.hasNewMarks = mark, true
+	members := map[string]any{"skipped": true, givenUpMember: id, causeMember: mark.cause, tokenMember: mark.token}
+	position := &connect.Position{Partition: c.skipped.partition(mark.topic), Offset: members}
+	c.unstored = append(c.unstored, connect.Record{Position: position})
+}
+
+// unmarkGivenUp returns the position that removes a mark.
+func (c *capture) unmarkGivenUp(id string) connect.Record {
+	topic := c.givenUp[id].topic
+	delete(c.givenUp, id)
+	return connect.Record{Position: &connect.Position{Partition: c.skipped.partition(topic)}}
+}
+
+// HasGivenUp implements event.Observer.
+func (c *capture) HasGivenUp(id string) bool {
+	_, isMarked := c.givenUp[id]
+	return isMarked
+}
+
+// GiveUp implements event.Observer, and is step 1.
+func (c *capture) GiveUp(id, topic string, failure error) error {
+	if !c.GivesUpTables || !isPermanent(failure) {
+		return failure
+	}
+	if c.givenUp[id].token != "" {
+		return nil
+	}
+
+	cause := failure.Error()
+	if obstacle, ok := errors.AsType[*event.ObstacleError](failure); ok {
+		cause = obstacle.Cause
+	}
+	c.markGivenUp(id, givenUpTable{topic: topic, cause: cause, token: uuid.NewString()[:8]})
+	return nil
+}
+
+func isPermanent(err error) bool {
+	_, isFinal := errors.AsType[*connect.PermanentError](err)
+	_, isOfSetting := errors.AsType[*connect.SettingError](err)
+	return isFinal || isOfSetting
+}
+
+func (c *capture) giveUpTable(t table, failure error) error {
+	return c.GiveUp(t.id(), c.Topic(t.Schema, t.Name), failure)
+}
+
+// acceptTokens is step 2.
+func (c *capture) acceptTokens() {
+	for id, mark := range c.givenUp {
+		if c.FollowsTruncate && mark.token != "" && slices.Contains(c.againTokens, mark.token) {
+			c.requestRefill(id)
+		}
+	}
+}
+
+func (c *capture) requestRefill(id string) {
+	mark := c.givenUp[id]
+	mark.token = ""
+	c.markGivenUp(id, mark)
+}
+
+// releaseGivenUp returns the positions to store at the start. A table that is off the lists needs no
+// token when it returns. Where no refill can follow, interrupted.go takes over the doubt.
+func (c *capture) releaseGivenUp(isFirstStart bool) (records []connect.Record, _ error) {
+	for id, mark := range c.givenUp {
+		schema, _, _ := strings.Cut(id, ".")
+		schema = cmp.Or(c.known[id].Schema, schema)
+		captured, err := c.Captures(schema, strings.TrimPrefix(id, schema+"."))
+		switch {
+		case err != nil:
+			return nil, err
+		case isFirstStart, !captured && !c.FollowsTruncate:
+			records = append(records, c.unmarkGivenUp(id))
+		case !captured && mark.token != "":
+			c.requestRefill(id)
+		}
+	}
+	return records, nil
+}
+
+// resumeIfDue has steps 3 and 4, for a table that exists and can be copied.
+func (i *incremental) resumeIfDue(id string, now definition) error {
+	mark := i.givenUp[id]
+	if mark.token != "" || !i.FollowsTruncate {
+		return nil
+	}
+	if mark.logEnd == 0 {
+		v, err := i.readView("")
+		if err != nil {
+			return err
+		}
+		mark.logEnd = v.LogEnd
+		i.givenUp[id] = mark
+	}
+	if at, _ := i.changes.Position(); at.Commit < mark.logEnd {
+		return nil
+	}
+
+	// The refill's TRUNCATE also ends all doubts about the topic's earlier records.
+	now.HasLostRows = true
+	d := i.known[id].follow(now)
+	d.TopicID, d.MayHaveSkipped = now.TopicID, false
+	records := []connect.Record{i.remember(id, d), i.unmarkGivenUp(id), i.unmark(mark.topic)}
+	records = append(records, i.skipped.remove(func(topic string) bool { return topic == mark.topic })...)
+
+	// Without the wait, the removal could overwrite the mark of a row that the refill skips.
+	return i.storeDurably(records)
+}
+
+// storeNewMarks precedes a report, so that no crash makes the task forget what it has reported.
+func (i *incremental) storeNewMarks() error {
+	if !i.hasNewMarks {
+		return nil
+	}
+	i.hasNewMarks = false
+
+	var records []connect.Record
+	for id, d := range i.known {
+		if i.HasGivenUp(id) && d.NewPartitions != nil { // No review will judge these partitions.
+			d.NewPartitions, d.MayHaveSurplus = nil, true
+			records = append(records, i.remember(id, d))
+		}
+	}
+	return i.storeDurably(records)
+}
+
+// durableReceipt is signalled once its record and all earlier positions are stored.
+type durableReceipt chan struct{}
+
+func (i *incremental) storeDurably(records []connect.Record) error {
+	stored := make(durableReceipt, 1)
+	at, _ := i.changes.Position()
+	at.Incremental = i.backlog
+	last := connect.Record{Position: &connect.Position{Partition: offset.Partition(i.Prefix), Offset: at.Members()}, Receipt: stored}
+	if err := i.store(append(records, last), 0); err != nil {
+		return err
+	}
+
+	select {
+	case <-stored:
+		return nil
+	case <-i.ctx.Done():
+		return i.ctx.Err()
+	}
+}
+
+// dropGivenUpJobs also discards a chunk of such a table that waits to be sent.
+func (i *incremental) dropGivenUpJobs() {
+	for len(i.backlog.Jobs) > 0 && i.HasGivenUp(i.backlog.Jobs[0].Table) {
+		i.setJobs(i.backlog.Jobs[1:])
+		i.restart()
+	}
+}
+
+func (mark givenUpTable) reason(id string) string {
+	return "the source has given up " + id + ", whose copy is incomplete (" + mark.cause + ")"
+}
+
+// givenUpRemedy is empty if nobody needs to act.
+func (o *options) givenUpRemedy(mark givenUpTable) string {
+	switch {
+	case !o.FollowsTruncate:
+		return event.CopyAnew
+	case mark.token == "":
+		return ""
+	}
+
+	setting := againProperty + "=" + mark.token
+	command := cmp.Or(diagnose.Command("connect set", o.name, setting), "gregor connect set -- NAME "+setting)
+	if mark.cause == causeGone {
+		return "to accept that, and to copy the table again if it returns, run: " + command
+	}
+	return "if the copy needs another key or column type, first delete the topic " + mark.topic + " and the copy. " +
+		"To empty the copy and fill it again, run: " + command
+}
+
+// listGivenUp returns the tables that wait for a person.
+func (o *options) listGivenUp(marks givenUpTables) (list []tablesink.GivenUpTable) {
+	for _, id := range slices.Sorted(maps.Keys(marks)) {
+		if remedy := o.givenUpRemedy(marks[id]); remedy != "" {
+			list = append(list, tablesink.GivenUpTable{Table: id, Reason: marks[id].reason(id), Remedy: remedy})
+		}
+	}
+	return list
+}
