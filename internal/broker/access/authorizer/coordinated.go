@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 )
 
@@ -143,7 +144,13 @@ func (c check) listGroups(q *kmsg.ListGroupsRequest) (kmsg.Response, func(kmsg.R
 	if c.cluster(acl.Describe) {
 		return nil, nil
 	}
-	q.UnknownTags = kmsg.Tags{} // ours, which return more than groups
+
+	// Our tags return more than groups. TagAddedPartitions only confirms a behaviour of the broker, so it needs no right.
+	asksForBehaviour := extension.Has(&q.UnknownTags, extension.TagAddedPartitions)
+	q.UnknownTags = kmsg.Tags{}
+	if asksForBehaviour {
+		q.UnknownTags.Set(extension.TagAddedPartitions, nil)
+	}
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.ListGroupsResponse)
 		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool {

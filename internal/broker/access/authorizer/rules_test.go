@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 	"gregor/internal/testing/assert"
 )
@@ -311,6 +312,17 @@ func TestOurOwnFieldsOfListsNeedTheCluster(t *testing.T) {
 		assert.Equal(t, "the tags of ListGroups with a right to "+rights[0].Name, groups.UnknownTags.Len(), want)
 		assert.Equal(t, "the tags of ListTransactions with a right to "+rights[0].Name, transactions.UnknownTags.Len(), want)
 	}
+}
+
+func TestAnyUserMayAskWhereGroupsBeginInAddedPartitions(t *testing.T) {
+	t.Parallel()
+	q := kmsg.NewPtrListGroupsRequest()
+	q.UnknownTags.Set(10_000, nil)
+	q.UnknownTags.Set(extension.TagAddedPartitions, nil)
+	Check(rightsOf(), meta.Empty(), q)
+
+	assert.Equal(t, "the question is passed on", extension.Has(&q.UnknownTags, extension.TagAddedPartitions), true)
+	assert.Equal(t, "the number of tags", q.UnknownTags.Len(), 1)
 }
 
 func TestBrokerChecksWhatItDoesMoreThanForward(t *testing.T) {
