@@ -100,6 +100,7 @@ func (a *applier) run(ctx context.Context) error {
 		return err
 	}
 	a.warnOfOwners(ctx, p)
+	a.warnOfSkips(ctx, p)
 
 	if irreversible := p.Irreversible(); a.reversibleOnly && len(irreversible) > 0 {
 		return fmt.Errorf("nothing was changed, because of --reversible-only:\n%s", a.explain(irreversible))

@@ -107,13 +107,26 @@ const KeysMove = "Keys move: new records with a key may go to another partition 
 // SkipWarning says which groups can skip records if partitions are added to a topic. It returns "" if no group can. The warning
 // contains the names of groups as their clients have chosen them.
 func SkipWarning(ctx context.Context, cl *kgo.Client, topic string) string {
+	return SkipWarnings(ctx, cl, topic)[topic]
+}
+
+// SkipWarnings returns the SkipWarning of each topic, and reads the groups only once.
+func SkipWarnings(ctx context.Context, cl *kgo.Client, names ...string) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
 
 	starts, err := admin.StartsAddedPartitions(ctx, cl)
-	t := &Topic{Name: topic}
-	addReaders(ctx, cl, describeCluster(ctx, cl), t)
-	return t.skipWarning(starts, err)
+	var topics []*Topic
+	for _, name := range names {
+		topics = append(topics, &Topic{Name: name})
+	}
+	addReaders(ctx, cl, describeCluster(ctx, cl), topics...)
+
+	warnings := map[string]string{}
+	for _, t := range topics {
+		warnings[t.Name] = t.skipWarning(starts, err)
+	}
+	return warnings
 }
 
 // skipWarning takes the result of admin.StartsAddedPartitions.
