@@ -99,6 +99,11 @@ func TestBelowTheLevelOnlyAnIndexIsLeftOut(t *testing.T) {
 }
 
 func TestAcceptedLossesAreCopiedOnlyAtTheirLevel(t *testing.T) {
+	both := map[string]*string{config.TopicAcceptedLosses: new("0:7"), config.TopicKeys: new("indexed")}
+	if got := LeaveOutAboveLevel(both, meta.KeysLevel-1); len(got) != 2 || got[0] != config.TopicKeys {
+		t.Errorf("left out %v, want both settings in the order of their levels", got)
+	}
+
 	for level, want := range map[int16]int{meta.LossLevel - 1: 0, meta.LossLevel: 1} {
 		changes := map[string]*string{config.TopicAcceptedLosses: new("0:7")}
 		if leftOut := LeaveOutAboveLevel(changes, level); len(changes) != want || len(leftOut) != 1-want {

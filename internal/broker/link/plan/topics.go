@@ -230,8 +230,8 @@ func CopySettings(table *config.Table, source SourceSettings, own meta.Settings)
 }
 
 // LeaveOutAboveLevel removes the changes of a mirror for which this cluster's feature level is too
-// low, and returns their names. The change to gregor.keys=conditional stays, so that the controller's
-// refusal holds up a promotion.
+// low, and returns their names in the order of their levels. The change to gregor.keys=conditional
+// stays, so that the controller's refusal holds up a promotion.
 func LeaveOutAboveLevel(changes map[string]*string, level int16) (leftOut []string) {
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		value := changes[name]
@@ -243,6 +243,7 @@ func LeaveOutAboveLevel(changes map[string]*string, level int16) (leftOut []stri
 			leftOut = append(leftOut, name)
 		}
 	}
+	slices.SortStableFunc(leftOut, func(a, b string) int { return int(config.Topics.Lookup(a).Level - config.Topics.Lookup(b).Level) })
 	return leftOut
 }
 
