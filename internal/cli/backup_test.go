@@ -102,7 +102,7 @@ func TestRestoreOfATopic(t *testing.T) {
 		{"restore --topic orders --as copy -c nope=1", "1: gregor: Topic copy cannot be created: .*nope"},
 		{"restore --topic orders --as copy -c retention.ms=3600000", "1: .*gregor: Retention would delete restored records of copy at once"},
 		{"restore --topic orders --as copy --groups --dry-run", `0: .* orders copy 2 1 3 \d+ B would restore topic copy, 1 group from point 1`},
-		{"restore --topic orders --as copy --groups", "0: restored topic copy, 1 group from point 1.*kafka-python 2.0.2"},
+		{"restore --topic orders --as copy --groups", "0: restored topic copy, 1 group from point 1.*kafka-go and kafka-python 2.0.2"},
 		{"restore --wait", "0: restored point 1.*kafka-python 2.0.2"},
 		{"config show copy", "0: .*retention.ms 86400000"},
 	} {

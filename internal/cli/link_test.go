@@ -101,7 +101,7 @@ func TestLinkBetweenTieredTopics(t *testing.T) {
 	restart()
 	source.fill()
 	source.expect("config set orders gregor.read.only=true", "0: ")
-	target.expect("link promote old orders", "0: .*kafka-python 2.0.2")
+	target.expect("link promote old orders", "0: .*kafka-go and kafka-python 2.0.2")
 	target.produce(target.client(), "orders", "new")
 
 	want := source.records(3000)

@@ -43,6 +43,7 @@ type writtenLog struct {
 	segments    map[int64][]byte
 	active, end int64
 	records     []int
+	barriers    []int
 }
 
 func (l *writtenLog) roll() { l.active = l.end }
@@ -51,6 +52,9 @@ func (l *writtenLog) add(batches ...batch.View) {
 	for _, v := range batches {
 		v.SetBaseOffset(l.end)
 		v.SetLeaderEpoch(0)
+		if v.IsBarrier() {
+			l.barriers = append(l.barriers, int(l.end))
+		}
 		l.segments[l.active] = append(l.segments[l.active], v...)
 		l.end = v.NextOffset()
 	}
@@ -103,18 +107,27 @@ func (l *writtenLog) serve(t *testing.T, topic string) {
 
 // checkOwnBatches lets a client read a log up to the batches at its end, and then a record that is written after them.
 func checkOwnBatches(t *testing.T, c fixture.Client, l *writtenLog) {
+	offsets := l.records
+	if c.Name == "segmentio" { // kafka-go hides no control records (docs/guide/troubleshooting.md).
+		offsets = slices.Sorted(slices.Values(slices.Concat(l.records, l.barriers)))
+	}
+
 	l.serve(t, "copied")
-	consumer := c.Start(t, "consume", "topic=copied", fmt.Sprint("n=", len(l.records)+1), "wait=200")
+	consumer := c.Start(t, "consume", "topic=copied", fmt.Sprint("n=", len(offsets)+1), "wait=200")
 	expect := func(offset int) {
 		line, ok := consumer.Next()
 		for ok && line.Ready {
 			line, ok = consumer.Next()
 		}
-		if !ok || line.O != offset || line.I != offset {
+		hasContent := line.I == offset
+		if slices.Contains(l.barriers, offset) {
+			hasContent = line.Key == "\x00\x00\x00\x00"
+		}
+		if !ok || line.O != offset || !hasContent {
 			t.Fatalf("got %+v, want the record at offset %d\n%s", line, offset, consumer.Stderr.String())
 		}
 	}
-	for _, offset := range l.records {
+	for _, offset := range offsets {
 		expect(offset)
 	}
 
@@ -128,6 +141,12 @@ func TestClientsReadPastGregorsOwnBatches(t *testing.T) {
 	t.Parallel()
 	for _, c := range append(fixture.Clients(), fixture.Aiokafka) {
 		t.Run(c.Name, func(t *testing.T) { checkOwnBatches(t, c, logWith(ownBatches())) })
+	}
+	for _, c := range fixture.Clients() {
+		if c.Name == "segmentio" {
+			l := logWith(slices.DeleteFunc(ownBatches(), batch.View.IsBarrier))
+			t.Run("segmentio with empty batches at the end", func(t *testing.T) { checkOwnBatches(t, c, l) })
+		}
 	}
 	t.Run("kcat", func(t *testing.T) {
 		l := logWith(ownBatches())

@@ -31,7 +31,7 @@ import (
 //   - Records below the local start of a tiered partition are downloaded, for which the request waits up to
 //     remote.fetch.max.wait.ms. The download goes on for the next request if other partitions have min bytes before.
 //   - fetch_session.go describes sessions, and fetch_key.go reads by key.
-//   - segmentio/kafka-go gets no barriers and no empty batches (replica/plain_read.go).
+//   - segmentio/kafka-go gets no empty batches (replica/plain_read.go).
 //   - Records are sent from the log's file without being copied.
 //
 // Versions:

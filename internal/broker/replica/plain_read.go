@@ -2,19 +2,21 @@
 
 package replica
 
-// A plain read leaves out barriers and batches without records, because segmentio/kafka-go misreads them:
+// A plain read leaves out batches without records, because segmentio/kafka-go misreads them:
 //
 //   - After two empty batches in a row, it takes the next header for a record, and panics.
 //   - After a response that has only an empty batch, it continues at offset 1, and repeats the log.
-//   - It hides no control records, so it passes a barrier to the application.
 //
 // The log cannot do without these batches, and every copy of the log needs them. So only the response
 // lacks them. The consumer sees a gap in the offsets, as it does after compaction.
 //
-// For example, a mirror has records at 0 and 3, a filler at 1, an emptied batch at 2 and a barrier at 4.
+// For example, a mirror has records at 0 and 3, fillers at 1 and 4, and an emptied batch at 2.
 // A read from 0 returns the batches 0 and 3. A read from 4 returns nothing until a record is written at 5.
 //
-// Differs from Kafka, which has no fillers or barriers, and sends emptied batches to every client.
+// Barriers stay in the response, although kafka-go passes them to the application. A promoted or restored
+// log ends with a barrier, so a program that reads up to the last offset would otherwise never finish.
+//
+// Differs from Kafka, which has no fillers, and sends emptied batches to every client.
 
 import (
 	"fmt"
@@ -27,12 +29,12 @@ import (
 // maxPlainCopy bounds the bytes that a plain read copies into memory. Adjacent batches need no copy, and have no such bound.
 const maxPlainCopy = 1 << 20
 
-// readPlain is Read without barriers and empty batches. It reads on until it has found another batch.
+// readPlain is Read without empty batches. It reads on until it has found another batch.
 func (p *Partition) readPlain(r ReadRequest) (Read, error) {
 	from := r.From
 	for {
 		res, err := p.Read(r)
-		if err != nil || res.Slice.N == 0 {
+		if err != nil || res.Slice.N == 0 || res.Slice.NoEmptyBatches {
 			if err == nil && r.From > from && r.From == res.HighWatermark {
 				res.endAt(from)
 			}
@@ -72,7 +74,7 @@ func plainRuns(s storage.Slice) (runs []storage.Slice, isComplete bool, _ error)
 		if err != nil {
 			return nil, false, err
 		}
-		if v.Count() == 0 || v.IsBarrier() {
+		if v.Count() == 0 {
 			isInRun = false
 			continue
 		}

@@ -31,7 +31,7 @@ func baseOffsetsIn(s storage.Slice) (offsets []int64) {
 	return offsets
 }
 
-func TestPlainReadsReturnEveryRecordAndNothingElse(t *testing.T) {
+func TestPlainReadsReturnOnlyRecordsAndBarriers(t *testing.T) {
 	t.Parallel()
 	random := seeds.Random(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -40,13 +40,15 @@ func TestPlainReadsReturnEveryRecordAndNothingElse(t *testing.T) {
 		p := w.topic(1, "t", 1, func(*TopicConfig) {})[0]
 		omitted := []batch.View{
 			batch.Filler(0, 2), missing.NewLosslessFiller(0, 3), missing.NewMarker(missing.Between(0, 1), 0),
-			batch.Barrier(time.Now().UnixMilli(), true), batch.Barrier(time.Now().UnixMilli(), false),
 		}
 		var records []int64
 		for i := range 60 {
 			v := slices.Clone(omitted[random.IntN(len(omitted))])
 			if i == 57 || (i < 57 && random.IntN(2) == 0) {
 				v = batchWithValueOf(random.IntN(2 * smallBatch))
+				if i == 57 || random.IntN(4) == 0 {
+					v = batch.Barrier(time.Now().UnixMilli(), random.IntN(2) == 0)
+				}
 				records = append(records, p.LogEnd())
 			}
 			v.SetBaseOffset(p.LogEnd())

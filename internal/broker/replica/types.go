@@ -135,7 +135,7 @@ type ReadRequest struct {
 	Key *KeyRead
 	// Scattered tells the store not to read ahead, because the next read will be elsewhere.
 	Scattered bool
-	// Plain makes ReadPastEmptyBatches omit barriers and empty batches; see plain_read.go.
+	// Plain makes ReadPastEmptyBatches omit empty batches; see plain_read.go.
 	Plain bool
 }
 

@@ -129,7 +129,9 @@ type Slice struct {
 	// First is the base offset of the first batch and Next the offset after
 	// the last one; the next read goes on at Next.
 	First, Next int64
-	Release     func()
+	// NoEmptyBatches is set if every batch is known to have a record.
+	NoEmptyBatches bool
+	Release        func()
 }
 
 // AbortedTxn is an aborted transaction as the transaction index keeps it.

@@ -27,6 +27,7 @@ func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) erro
 	latest := s.MaxTime()
 	at := pos
 	for _, v := range vs {
+		s.noteBatch(v)
 		last := v.LastOffset()
 		if ts := v.MaxTimestamp(); ts > latest.Timestamp {
 			latest = index.TimeEntry{Timestamp: ts, Offset: last}

@@ -48,6 +48,17 @@ func (s *Segment) check(h vfs.File, want span, first int64, trust Trust) (at int
 	return want.upTo, "", nil
 }
 
+// noteBatch must see each batch before a read may trust the batch's bytes.
+func (s *Segment) noteBatch(v batch.View) {
+	if v.Count() == 0 {
+		s.sawEmptyBatch.Store(true)
+	}
+}
+
+// SawEmptyBatch reports whether the segment has appended or checked a batch without records. A read
+// returns only appended or checked batches, so false means that no earlier read has returned an empty one.
+func (s *Segment) SawEmptyBatch() bool { return s.sawEmptyBatch.Load() }
+
 // batchFunc gets at least the header of a batch, and the position after it.
 type batchFunc func(v batch.View, end int64) bool
 
@@ -65,6 +76,7 @@ func (s *Segment) verify(h vfs.File, part span, first int64, enough batchFunc) (
 		if err := s.checkHeader(v); err != nil {
 			return err
 		}
+		s.noteBatch(v)
 		if enough != nil && enough(v, pos+int64(v.Size())) {
 			return errStop
 		}

@@ -109,6 +109,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 				}
 			}
 
+			s.noteBatch(v)
 			if ts := v.MaxTimestamp(); ts > latest.Timestamp {
 				latest = index.TimeEntry{Timestamp: ts, Offset: v.LastOffset()}
 			}

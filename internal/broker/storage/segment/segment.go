@@ -117,6 +117,9 @@ type Segment struct {
 	txns    txnIndex
 	removed bool
 
+	// sawEmptyBatch is set by noteBatch, and never cleared. It needs no lock.
+	sawEmptyBatch atomic.Bool
+
 	// paths is nil after a change of dir or suffix, and when the segment rests or is sealed.
 	paths *readPaths
 }
