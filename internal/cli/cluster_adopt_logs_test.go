@@ -13,6 +13,8 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/base/vfs"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
@@ -111,7 +113,33 @@ func TestMovedLogWinsAgainstAShorterReplica(t *testing.T) {
 	await.True(t, "broker 3 knows that broker 2 runs", func() bool {
 		return strings.Contains(user.expect("", adopt+" --dry-run", 0, "nothing was changed"), "the log that was found")
 	})
+	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(addr)))
+	defer cl.Close()
+	ofEarlierRelease := activity.DirectoryLossRequest{Directory: strings.Fields(adopt)[3]}
+	answer := assert.Must(brokercall.DirectoryLoss.Do(t.Context(), cl.Broker(3), ofEarlierRelease))
+	assert.Equal(t, "a command that would elect broker 2 is refused", strings.Contains(answer.Error, "a shorter log"), true)
+
 	user.expect("", adopt, 0, "the logs are adopted")
 	awaitHealthy(t, addr)
 	assert.Equal(t, "the records", user.expect("", "consume t", 0, ""), "both\nonly on 3\n")
+}
+
+func TestLogsThatWereMovedAfterACrashAreNotAdopted(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, brokertest.Override("log.dirs=/one,/two"))
+	user := terminal{t, []string{"-b", b.Addr()}}
+	b.Topic("t", 1)
+	user.expect("kept\n", "produce t", 0, "")
+	b.Stop()
+	b.Restart() // This run stores the replica's directory in the metadata, if the first run has not.
+	awaitHealthy(t, b.Addr())
+	b.Kill()
+	replaceSecondDisk(t, b.Disk())
+	assert.NoError(t, b.Disk().Rename("/old/t-0", "/two/t-0"))
+	b.Restart()
+
+	accept := awaitAcceptCommand(t, b.Addr())
+	user.expect("", strings.Replace(accept, "accept-directory-loss", "adopt-logs", 1), 1, "not stopped cleanly")
+	user.expect("", accept, 0, "the loss is accepted")
+	assert.Equal(t, "the records", user.expect("", "consume t", 0, ""), "kept\n")
 }

@@ -53,14 +53,17 @@ func missingDirCause(broker int32, d activity.MissingDir) Cause {
 	// A command that can give up records is not Cause.Command, which tools offer as the next step.
 	c.Severity = Problem
 	switch {
+	case d.Found > 0 && d.UncleanStop:
+		c.Detail = Say("The broker has found logs of {} in {}, but their former directory was not stopped cleanly, so its journal may "+
+			"have acknowledged records that these logs lack. Stop the broker, put the folders of the partitions without a leader back "+
+			"into the former directory, and start the broker with that whole directory. "+
+			"Only if it is lost permanently, run {} to serve the logs as they are.", Count(d.Found, "partition"),
+			Name(strings.Join(d.FoundIn, ", ")), Name(fmt.Sprintf("gregor cluster accept-directory-loss %d %s", broker, d.ID)))
 	case d.Found > 0: // The loss of the other partitions is offered once these logs are adopted.
 		c.Detail = Say("The broker has found logs of {} in {}, but without the meta.properties of their former directory, "+
 			"so they may be older or incomplete copies. If the former disk still has the logs, mount it and restart the broker. "+
 			"If you have moved the logs after a clean stop, run {} to serve their records.", Count(d.Found, "partition"),
 			Name(strings.Join(d.FoundIn, ", ")), Name(fmt.Sprintf("gregor cluster adopt-logs %d %s", broker, d.ID)))
-		if absent := d.HeldBack - d.Found; absent > 0 {
-			c.Detail = c.Detail.and("The broker has found no log of {}.", Count(absent, "other partition"))
-		}
 	case d.HeldBack > 0:
 		c.Detail = c.Detail.and("It may have the only complete copy of {}. "+
 			"Mount its disk and restart the broker, and the partitions that wait lose nothing. "+
@@ -70,6 +73,9 @@ func missingDirCause(broker int32, d activity.MissingDir) Cause {
 		c.Detail = c.Detail.and("Mount a disk there that the broker may write to. If the path stays unused, the broker's log has the reason.")
 	}
 
+	if absent := d.HeldBack - d.Found; d.Found > 0 && absent > 0 {
+		c.Detail = c.Detail.and("The broker has found no log of {}.", Count(absent, "other partition"))
+	}
 	if d.NeedRoom > 0 {
 		c.Detail = c.Detail.and("Until then, the broker does not copy {}, because no other directory is known to have room.", waitingReplicas(d))
 	}

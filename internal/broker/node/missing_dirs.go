@@ -55,10 +55,9 @@ func (h *replicaHost) noteMissingDirs() {
 			continue
 		}
 		if len(d.Found) > 0 {
-			command := fmt.Sprintf("gregor cluster adopt-logs %d %s", h.live.Broker().NodeID, meta.FormatUUID(d.ID))
 			h.log.Error("a log directory is missing, and another directory has logs of its replicas; "+
-				"they are held back until another broker leads them or they are adopted",
-				append(attrs, "replicas", len(d.Found), "found_in", d.FoundIn, "if_you_have_moved_them", command)...)
+				"they are held back until another broker leads them or they are adopted; see gregor cluster status",
+				append(attrs, "replicas", len(d.Found), "found_in", d.FoundIn, "unclean_stop", h.dirs.StoppedUncleanly(d.ID))...)
 			continue
 		}
 		command := fmt.Sprintf("gregor cluster accept-directory-loss %d %s", h.live.Broker().NodeID, meta.FormatUUID(d.ID))
@@ -97,6 +96,22 @@ func (h *replicaHost) holdsOnlyCopy(id meta.UUID) bool {
 	return err == nil && plan.HoldsOnlyCopy(stored.Image, h.live.Broker().NodeID, id, plan.Env{Schema: schema.Schema{Live: h.live}})
 }
 
+// holdsSingleReplica implements logdirs.Config.HoldsSingleReplica, by the same metadata as holdsOnlyCopy.
+func (h *replicaHost) holdsSingleReplica(id meta.UUID) bool {
+	stored, err := quorum.ReadSalvage(h.fs, h.entry.MetadataPath())
+	if err != nil {
+		return false
+	}
+
+	self := h.live.Broker().NodeID
+	for topic, i := range stored.Image.Hosted(self) {
+		if p := topic.Partition(i); len(p.Replicas) == 1 && p.Dir(self) == id {
+			return true
+		}
+	}
+	return false
+}
+
 // hasAnyTopic implements logdirs.Config.HasAnyTopic, by the same metadata as holdsOnlyCopy.
 func (h *replicaHost) hasAnyTopic(ids []meta.UUID) bool {
 	stored, err := quorum.ReadSalvage(h.fs, h.entry.MetadataPath())
@@ -105,7 +120,7 @@ func (h *replicaHost) hasAnyTopic(ids []meta.UUID) bool {
 
 func (h *replicaHost) missingDirs() admin.MissingDirs {
 	return admin.MissingDirs{
-		List: h.table.MissingDirs, Accept: h.acceptDirectoryLoss, Adopt: h.adoptFoundLogs,
+		List: h.table.MissingDirs, Accept: h.acceptDirectoryLoss, Adopt: h.adoptFoundLogs, StoppedUncleanly: h.dirs.StoppedUncleanly,
 		CheckAbsent: func(logs []storage.Name) error { return h.dirs.CheckAbsent(logs, takeover.HomeName) },
 	}
 }

@@ -242,9 +242,10 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 	fromKafka := n.newTakeover()
 	n.dirs = logdirs.New(logdirs.Config{
 		FS: n.cfg.FS, Settings: n.live, Now: n.cfg.Now, NewID: join.NewID, RecoveryCheckpoints: n.cfg.RecoveryCheckpoints,
-		FSOf:          fromKafka.FSOf,
-		HoldsOnlyCopy: func(id meta.UUID) bool { return n.replicas.holdsOnlyCopy(id) },
-		HasAnyTopic:   func(ids []meta.UUID) bool { return n.replicas.hasAnyTopic(ids) },
+		FSOf:               fromKafka.FSOf,
+		HoldsOnlyCopy:      func(id meta.UUID) bool { return n.replicas.holdsOnlyCopy(id) },
+		HoldsSingleReplica: func(id meta.UUID) bool { return n.replicas.holdsSingleReplica(id) },
+		HasAnyTopic:        func(ids []meta.UUID) bool { return n.replicas.hasAnyTopic(ids) },
 	})
 	entry := join.New(join.Config{
 		Live: n.live, FS: files, Log: n.logs.Logger(logQuorum), Peer: n.connector.ToControllers, Takeover: fromKafka,

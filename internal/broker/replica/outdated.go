@@ -68,6 +68,20 @@ func (h dirHistory) outdated(registered *meta.Broker) bool {
 	return h.generation.Number > 0 && h.generation.BrokerEpoch < registered.Epoch
 }
 
+// lostGeneration tells whether a directory without a generation is not new, because the metadata names
+// it for a replica. Its logs and its meta.properties were copied without the other files.
+func (h dirHistory) lostGeneration(registered *meta.Broker, img *meta.Image) bool {
+	if !h.dated || h.generation.Number > 0 || registered.Generation == 0 {
+		return false
+	}
+	for topic, i := range img.Hosted(registered.ID) {
+		if topic.Partition(i).Dir(registered.ID) == h.id {
+			return true
+		}
+	}
+	return false
+}
+
 // returned tells whether the last run of the broker lacked the directory, and the directory has the
 // generation that was reported last. A broker without peers reports no generations.
 func (h dirHistory) returned(registered *meta.Broker, hasPeers bool) bool {
@@ -107,7 +121,8 @@ func (t *Table) findOutdatedDirs(img *meta.Image) {
 			t.dirReturned.Store(true)
 			continue
 		}
-		if t.outdated[d] || !t.histories[d].outdated(registered) {
+		isOutdated := t.histories[d].outdated(registered) || t.histories[d].lostGeneration(registered, img)
+		if t.outdated[d] || !isOutdated {
 			continue
 		}
 		t.outdated[d] = true

@@ -71,8 +71,9 @@ func newAdoptLogs(c *command.Connection) *cobra.Command {
 		Long: "For partitions that have no leader because their folders were moved without the other files\n" +
 			"of their log directory. gregor cluster status prints this command with its arguments.\n\n" +
 			"The broker cannot prove that such logs are complete. If they are older copies, or were moved\n" +
-			"after a crash, the newest records are lost. A partition with other replicas gets the replica\n" +
-			"with the best log as its leader. Partitions whose folders were not found keep waiting.",
+			"after a crash, the newest records are lost. The command is refused if the broker knows of\n" +
+			"such a crash. A partition with other replicas gets the replica with the best log as its\n" +
+			"leader. Partitions whose folders were not found keep waiting.",
 		Example: "  gregor cluster adopt-logs 3 mC3dY0yQRn2hV1oZk8Xw4A --dry-run",
 	})
 }
@@ -105,21 +106,24 @@ func withDirectoryRun(c *command.Connection, scope replicaScope, cmd *cobra.Comm
 		if err != nil {
 			return err
 		}
-		return c.PrintResult(result, "%s", directoryLossText(result, dryRun))
+		return c.PrintResult(result, "%s", directoryLossText(result, scope, dryRun))
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the partitions, and change nothing")
 	return cmd
 }
 
-func directoryLossText(replicas []lostReplica, dryRun bool) string {
+func directoryLossText(replicas []lostReplica, scope replicaScope, dryRun bool) string {
 	var lines []string
 	for _, r := range replicas {
 		lines = append(lines, fmt.Sprintf("%s-%d %s", r.Topic, r.Partition, r.Outcome))
 	}
+	if slices.ContainsFunc(replicas, func(r lostReplica) bool { return r.Found }) {
+		lines = append(lines, "records that you have trimmed can reappear in the logs that were found, so trim them again")
+	}
 	if dryRun {
 		return strings.Join(append(lines, "nothing was changed"), "\n")
 	}
-	if !slices.ContainsFunc(replicas, func(r lostReplica) bool { return !r.Found }) {
+	if scope == foundReplicas {
 		return strings.Join(append(lines, "the logs are adopted; if they lack records, reset the offsets of the groups that read them"), "\n")
 	}
 	return strings.Join(append(lines, "the loss is accepted; reset the offsets of the groups that read these partitions"), "\n")
@@ -139,6 +143,7 @@ func outcomeOf(p kmsg.MetadataResponseTopicPartition, broker int32, isFound bool
 }
 
 func (l directoryLoss) ask(ctx context.Context, req activity.DirectoryLossRequest) (*activity.DirectoryLoss, error) {
+	req.KnowsFound = true
 	resp, err := brokercall.DirectoryLoss.Do(ctx, l.client.Broker(int(l.broker)), req)
 	switch {
 	case errors.Is(err, extension.ErrAbsent):

@@ -24,6 +24,8 @@ type MissingDir struct {
 	// Found counts those of HeldBack of which another directory has a log. FoundIn has the paths of these directories.
 	Found   int      `json:"found,omitempty"`
 	FoundIn []string `json:"found_in,omitempty"`
+	// UncleanStop is set if the directory has crashed or failed, so that its journal may have records that its logs lack.
+	UncleanStop bool `json:"unclean_stop,omitempty"`
 	// NeedRoom counts the replicas that are not copied, because no other directory is known to have room.
 	NeedRoom int `json:"need_room,omitempty"`
 	// NeedRoomNames names the first of those replicas that the client may describe.
@@ -40,6 +42,8 @@ type DirectoryLossRequest struct {
 	// OnlyFound limits the request to the partitions in DirectoryLoss.Found. A broker of release 0.7
 	// ignores the field, so a client sets it with Accept only after an answer that had such partitions.
 	OnlyFound bool `json:"only_found,omitempty"`
+	// KnowsFound is set by a client that reads DirectoryLoss.Found, which a client of release 0.7 does not.
+	KnowsFound bool `json:"knows_found,omitempty"`
 }
 
 // DirectoryLoss answers a DirectoryLossRequest.

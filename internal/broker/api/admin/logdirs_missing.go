@@ -3,6 +3,7 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,6 +27,8 @@ type MissingDirs struct {
 	Adopt func(dir meta.UUID) error
 	// CheckAbsent returns an error if one of the logs is on a disk, and the broker has not read it.
 	CheckAbsent func([]storage.Name) error
+	// StoppedUncleanly tells whether a directory may have left acknowledged records in its journal.
+	StoppedUncleanly func(dir meta.UUID) bool
 }
 
 // addDirectoryLoss answers a request about a missing directory, if there is one.
@@ -69,6 +72,9 @@ func (l *LogDirs) directoryLoss(c *api.Call, req activity.DirectoryLossRequest) 
 		if d.ID != id {
 			continue
 		}
+		if err := l.checkFound(req, d); err != nil {
+			return loss, err
+		}
 		concerned := d.HeldBack
 		if req.OnlyFound {
 			concerned = d.Found
@@ -89,6 +95,21 @@ func (l *LogDirs) directoryLoss(c *api.Call, req activity.DirectoryLossRequest) 
 	}
 	record(audit.Succeeded, detail)
 	return loss, nil
+}
+
+// checkFound refuses a request that would lose records of the found logs without saying so.
+func (l *LogDirs) checkFound(req activity.DirectoryLossRequest, d replica.MissingDir) error {
+	if req.OnlyFound && len(d.Found) > 0 && l.Missing.StoppedUncleanly(d.ID) {
+		return errors.New("the former directory was not stopped cleanly, so its journal may have acknowledged records " +
+			"that the moved logs lack; gregor cluster status says how to keep them")
+	}
+	for _, name := range d.Found {
+		if p := l.Images.Image().Partition(name.Topic, name.Partition); !req.KnowsFound && p != nil && len(p.Replicas) > 1 {
+			return fmt.Errorf("the broker has found a log of %s, which this release of the command could replace by a shorter log; "+
+				"run gregor cluster status with the broker's release", name)
+		}
+	}
+	return nil
 }
 
 func partitionsByTopic(names []storage.Name) map[string][]int32 {

@@ -30,6 +30,8 @@ type knownDir struct {
 	Path string `json:"path"`
 	// Former is set if the node lacked the directory when it wrote the file.
 	Former bool `json:"former,omitempty"`
+	// Stop says how the last run with the directory has ended. It is set once the directory is missing or has failed.
+	Stop stopKind `json:"stop,omitempty"`
 }
 
 func absolute(path string) string {
@@ -56,12 +58,7 @@ func (s *Set) readKnown() {
 			continue
 		}
 
-		var listed []knownDir
-		content, err := vfs.ReadFile(s.cfg.FS, filepath.Join(path, KnownFile))
-		if err != nil || json.Unmarshal(content, &listed) != nil {
-			continue
-		}
-		for _, d := range listed {
+		for _, d := range s.listedAt(path) {
 			if _, err := meta.ParseUUID(d.ID); err == nil && s.indexOf(d.ID) < 0 {
 				s.known = append(s.known, d)
 			}
@@ -73,6 +70,15 @@ func (s *Set) readKnown() {
 			s.emptied = append(s.emptied, d)
 		}
 	}
+}
+
+// listedAt returns the entries of one KnownFile.
+func (s *Set) listedAt(path string) (listed []knownDir) {
+	content, err := vfs.ReadFile(s.cfg.FS, filepath.Join(path, KnownFile))
+	if err != nil || json.Unmarshal(content, &listed) != nil {
+		return nil
+	}
+	return listed
 }
 
 // indexOf returns the place of an id in known, or -1. The caller holds mu.
@@ -88,6 +94,7 @@ func (s *Set) has(id string) bool {
 // directories that the metadata names for this node. One that no file lists is taken to belong to
 // the paths that were empty at this start. Calls must not overlap.
 func (s *Set) Remember(lacking []meta.UUID) error {
+	s.noteStops()
 	errs := []error{s.writeKnown(s.updateKnown(lacking))}
 	for _, d := range s.Hosting() {
 		if j := d.JournalDisk(); j != nil {
@@ -109,8 +116,11 @@ func (s *Set) writeKnown(list []knownDir) error {
 
 	var errs []error
 	for _, d := range s.All() {
+		if d.Err() != nil {
+			continue
+		}
 		path := filepath.Join(d.Path(), KnownFile)
-		if stored, err := vfs.ReadFile(s.cfg.FS, path); d.Err() != nil || (err == nil && slices.Equal(stored, content)) {
+		if stored, err := vfs.ReadFile(s.cfg.FS, path); err == nil && slices.Equal(stored, content) {
 			continue
 		}
 		errs = append(errs, vfs.WriteFileAtomic(s.cfg.FS, path, content))

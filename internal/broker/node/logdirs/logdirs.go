@@ -33,6 +33,9 @@ type Config struct {
 	// HoldsOnlyCopy tells whether a missing directory has the only complete replica of a partition.
 	// It is called before the metadata log is open, and may be nil.
 	HoldsOnlyCopy func(id meta.UUID) bool
+	// HoldsSingleReplica tells whether a missing directory has a partition without other replicas,
+	// even of a topic with unclean elections. It is set with HoldsOnlyCopy.
+	HoldsSingleReplica func(id meta.UUID) bool
 	// HasAnyTopic tells whether the cluster has a topic with one of the ids. It is set with HoldsOnlyCopy.
 	HasAnyTopic func(ids []meta.UUID) bool
 
@@ -278,6 +281,9 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 			path, d.NodeID(), d.ClusterID(), b.NodeID, cluster)
 		return nil, errors.Join(err, d.Close())
 	}
+	if err := s.dropForeignGeneration(d); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
 	return d, nil
 }
 
@@ -358,6 +364,8 @@ func (s *Set) CleanShutdownEpoch() int64 {
 // Close closes all directories, so that the next start finds a clean shutdown.
 func (s *Set) Close() error {
 	s.markClosed()
+	_ = s.writeKnown(s.noteStops()) // A node must stop cleanly on a full disk too.
+
 	errs := make([]error, len(s.All()))
 	var closing sync.WaitGroup // each directory may have a disk of its own
 	for i, d := range s.All() {

@@ -21,10 +21,13 @@ import (
 //	the path                                   its former directory     treatment
 //	had no directory before                                             use
 //	has logs of this cluster, and a journal    had an only copy         refuse
-//	has logs of this cluster                                            use
+//	has logs of this cluster                   had an only copy *       use
 //	is needed for the start                                             use
 //	any other                                  had an only copy         await
 //	any other                                                           useIfWritable
+//
+// The row with * also counts the single replica of a topic with unclean elections, which would
+// otherwise get an empty log at once.
 //
 // A path that is used gets a new directory id, never the former one. So its logs are not taken for
 // complete, and lead only after they have caught up or were adopted (replica/missing_dirs.go).
@@ -52,6 +55,8 @@ type pathState struct {
 	isNeeded bool
 	// hadOnlyCopy is set if partitions will wait for the former directory.
 	hadOnlyCopy bool
+	// hadSingleReplica is set if the former directory had a partition without other replicas.
+	hadSingleReplica bool
 	// hasOwnLogs is set if the path has a log that may belong to a topic of this cluster.
 	hasOwnLogs bool
 	// journal is the path of a journal that the former directory has left, or "".
@@ -62,7 +67,7 @@ func (p pathState) treatment() treatment {
 	switch {
 	case p.hasOwnLogs && p.hadOnlyCopy && p.journal != "":
 		return refuse
-	case !p.lostFormat, p.hasOwnLogs, p.isNeeded:
+	case !p.lostFormat, p.isNeeded, p.hasOwnLogs && (p.hadOnlyCopy || p.hadSingleReplica):
 		return use
 	case p.hadOnlyCopy:
 		return await
@@ -87,6 +92,7 @@ func (s *Set) inspect(path string) (state pathState) {
 
 	topics := s.topicsAt(path)
 	state.hasOwnLogs = len(topics) > 0 && (slices.Contains(topics, meta.UUID{}) || s.cfg.HasAnyTopic(topics))
+	state.hadSingleReplica = state.hasOwnLogs && slices.ContainsFunc(former, s.cfg.HoldsSingleReplica)
 	journals := []string{filepath.Join(path, storage.JournalName)}
 	for _, id := range former {
 		if !s.cfg.HoldsOnlyCopy(id) {

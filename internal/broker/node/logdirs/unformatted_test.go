@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -27,9 +28,10 @@ func replacedDisk(t *testing.T, second string, hadOnlyCopy bool, files map[strin
 	var drawn byte
 	cfg := Config{
 		FS: vfs.NewMem(), Settings: config.NewLive(settings), Now: time.Now,
-		NewID:         func() meta.UUID { drawn++; return meta.UUID{drawn} },
-		HoldsOnlyCopy: func(meta.UUID) bool { return hadOnlyCopy },
-		HasAnyTopic:   func(ids []meta.UUID) bool { return slices.Contains(ids, ownTopic) },
+		NewID:              func() meta.UUID { drawn++; return meta.UUID{drawn} },
+		HoldsOnlyCopy:      func(meta.UUID) bool { return hadOnlyCopy },
+		HoldsSingleReplica: func(meta.UUID) bool { return false },
+		HasAnyTopic:        func(ids []meta.UUID) bool { return slices.Contains(ids, ownTopic) },
 	}
 	s := New(cfg)
 	assert.NoError(t, s.Open("c", storage.Events{}, func(*storage.Dir) {}))
@@ -56,10 +58,10 @@ func TestTreatmentOfAPathWithoutMetaProperties(t *testing.T) {
 		{"other files", files{"/b/lost+found/x": {}, "/b/backup-1/x": {}}, await, useIfWritable},
 		{"logs of another cluster", files{log: foreignTopic}, await, useIfWritable},
 		{"empty after a crash", files{"/j/ID/gregor-journal/x": {}}, await, useIfWritable},
-		{"moved logs", files{log: ownTopic}, use, use},
-		{"logs that cannot be read", files{"/b/t-0/00000000000000000000.log.swap": {}}, use, use},
-		{"moved logs with their journal", files{log: ownTopic, "/b/gregor-journal/x": {}}, refuse, use},
-		{"moved logs with a journal on another disk", files{log: ownTopic, "/j/ID/gregor-journal/x": {}}, refuse, use},
+		{"moved logs", files{log: ownTopic}, use, useIfWritable},
+		{"logs that cannot be read", files{"/b/t-0/00000000000000000000.log.swap": {}}, use, useIfWritable},
+		{"moved logs with their journal", files{log: ownTopic, "/b/gregor-journal/x": {}}, refuse, useIfWritable},
+		{"moved logs with a journal on another disk", files{log: ownTopic, "/j/ID/gregor-journal/x": {}}, refuse, useIfWritable},
 		{"formatted", files{log: ownTopic, "/b/gregor-journal/x": {}, "/b/meta.properties": {}}, use, use},
 	} {
 		for hadOnlyCopy, want := range map[bool]treatment{true: c.withOnlyCopy, false: c.otherwise} {
@@ -88,5 +90,18 @@ func TestLogsThatTheStartHasNotReadAreLeftAlone(t *testing.T) {
 	}
 	if _, err := s.OpenNewDisk("/b/home", &meta.Broker{}, storage.Events{}); err == nil || s.isFormatted("/b/home") {
 		t.Errorf("got %v, want a refusal that leaves the path unformatted", err)
+	}
+}
+
+func TestMovedLogsThatCannotBeWritten(t *testing.T) {
+	t.Parallel()
+	for _, isSingle := range []bool{false, true} {
+		s := replacedDisk(t, "/b", false, map[string]meta.UUID{"/b/t-0/partition.metadata": ownTopic})
+		disk := vfs.NewFaulty(s.cfg.FS)
+		disk.Add(vfs.Rule{Ops: vfs.OpCreate, Path: "/b/*", Err: syscall.EACCES})
+		s.cfg.FS, s.cfg.HoldsSingleReplica = disk, func(meta.UUID) bool { return isSingle }
+
+		assert.Equal(t, "the start is refused", s.Open("c", storage.Events{}, func(*storage.Dir) {}) != nil, isSingle)
+		assert.NoError(t, s.Close())
 	}
 }
