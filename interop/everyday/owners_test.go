@@ -40,7 +40,8 @@ func (o *operator) startServerWithServices(registry, worker string) serverWithSe
 	})
 
 	o.succeeds(`echo '"long"' | gregor schema register order-value - -r ` + s.registry)
-	o.succeeds("gregor connect create lines connector.class=file-source topic=lines file=" + input + " --url " + s.worker)
+	o.succeeds("gregor connect create lines connector.class=file-source topic=lines offsets.storage.topic=places file=" + input +
+		" --url " + s.worker)
 	return s
 }
 
@@ -66,10 +67,12 @@ func tidyUpBesideServices(o *operator) {
 	s := o.startServerWithServices(assert.Must(freeport.Addr()), assert.Must(freeport.Addr()))
 	there := "export KAFKA_BROKERS=" + s.broker + "; "
 	o.succeeds(there + "gregor topic create legacy; gregor topic create shop-totals-changelog")
+	o.succeeds(there + "gregor topic create state-of-a-stopped-service -c cleanup.policy=compact")
+	o.repeat(there+"gregor topic list", "^places ")
 
 	unused := o.repeat(there+o.find("jq"), row("legacy"), row("lines")).lines()
 	assert.Equal(o.t, "the topics that the recipe offers", unused, []string{"legacy", "lines"})
-	for _, topic := range []string{"_schemas", "connect-configs", "connect-offsets", "connect-status"} {
+	for _, topic := range []string{"_schemas", "connect-configs", "connect-offsets", "connect-status", "places"} {
 		o.fails(there+o.find("topic delete", "orders", "legacy "+topic)).says("running as group", "--force")
 		o.fails(there+"gregor topic grow -p 60 "+topic).says("running as group", "--force")
 	}
