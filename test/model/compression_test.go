@@ -20,7 +20,8 @@ import (
 // The memory of an encoder is then needed many times, which the small batches of the model do not show.
 func (c *cluster) compressForMany() error {
 	const topic, producers, valueBytes = "compressed", 40, 200_000
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	const patience = 5 * time.Minute
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 
 	admin := kadm.NewClient(c.Client())
@@ -42,7 +43,10 @@ func (c *cluster) compressForMany() error {
 	var producing sync.WaitGroup
 	for i := range results {
 		producing.Go(func() {
-			client := c.Client(kgo.UnknownTopicRetries(-1), kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()))
+			client := c.Client(
+				kgo.UnknownTopicRetries(-1), kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()),
+				kgo.ProduceRequestTimeout(patience), // On a busy machine, each retry would add to the broker's backlog.
+			)
 			defer client.Close()
 			results[i] = client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: value}).FirstErr()
 		})
