@@ -4,6 +4,7 @@ package cli
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -57,8 +58,13 @@ func settleDryRun(c *cobra.Command, args []string) error {
 		return command.Usagef("--execute and --dry-run cannot be used together")
 	case f.Lookup("execute").Value.String() == "false":
 		return f.Set("dry-run", "true")
-	case len(args) > 1 && slices.Contains(args, "false"): // The word would count as one more name to delete.
-		return command.Usagef("--execute takes no separate value; to change nothing, use --dry-run")
+	case len(args) > 1 && slices.ContainsFunc(args, meansNo) && c.ValidateArgs(args[1:]) == nil:
+		// The command takes a list, so in "orders --execute false" the word would count as one more name to delete.
+		return command.Usagef("--execute takes no separate value; to change nothing, use --dry-run. If all arguments are names, omit --execute")
 	}
 	return nil
+}
+
+func meansNo(word string) bool {
+	return slices.Contains([]string{"false", "no", "off", "0"}, strings.ToLower(word))
 }

@@ -113,6 +113,10 @@ func TestDryRunsKeepTopicsGroupsAndOffsets(t *testing.T) {
 		r.expect("group delete-offsets billing -t typo"+flag, "1: .* no offsets for typo")
 		r.expect("group delete billing typo --force"+flag, "1: would delete billing gregor: there is no group typo")
 	}
+	for _, word := range []string{"False", "no", "0"} {
+		r.expect("group delete billing --execute "+word, "2: .* no separate value")
+	}
+	r.expect("cluster adopt-logs x 0 --execute", "2: .* no node id") // This command takes no list, so it gets both arguments.
 	r.expect("apply -f cluster.yaml --check --execute", "2: .* cannot be used together")
 	r.expect("group show billing", "0: .* jobs 0 0 0 ")
 	r.expect("group delete billing --execute", "0: deleted billing$")
