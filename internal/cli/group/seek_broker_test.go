@@ -109,6 +109,7 @@ func TestSeek(t *testing.T) {
 		{export, "restored", "--file -", "^restored is created as a share group", admin.ShareGroup},
 		{export, "converted", "--file - --share=false", "^TOPIC", admin.ClassicGroup},
 		{export, "converted", "--file -", "^warning: .* of a share group, but converted is a classic group", admin.ClassicGroup},
+		{"", "workers3", "--to group:workers --share=false", "workers3 is created as a share group", admin.ShareGroup},
 		{"orders,0,1", "untyped", "--file -", "untyped is created as a consumer group.* --share", admin.ClassicGroup},
 		{"", "new", "-t orders --to start", "new is created as a consumer group.* --share", admin.ClassicGroup},
 	} {

@@ -119,7 +119,7 @@ func (s *seek) plan(ctx context.Context, cl *kgo.Client, g *admin.Group) (*seekP
 // because a share consumer cannot join any other kind of group.
 func (s *seek) planType(p *seekPlan, g *admin.Group, sourceType string) {
 	switch isNew := g.Type == ""; {
-	case s.namesType:
+	case s.share, s.namesType && s.fromGroup == "": // The copy of a share group is always a share group.
 	case isNew && sourceType == admin.ShareGroup:
 		p.share = true
 		p.note("%s is created as a share group, because the offsets are those of one", s.group)
