@@ -120,7 +120,7 @@ func (t Topic) stricterLimits(after map[string]string, brokers []Values) (_ limi
 
 // describe takes the offset of the first record within the time limit in each partition, or nil if there is no such limit.
 func (l limits) describe(partitions []Extent, firstKept []int64) string {
-	var deleted Deletion
+	var deleted, expired Deletion // The time limit alone deletes the expired records.
 	var beyondLimit, certain int64
 	for i, p := range partitions {
 		if l.tiered {
@@ -129,6 +129,7 @@ func (l limits) describe(partitions []Extent, firstKept []int64) string {
 		cuts := []int64{p.Start}
 		if firstKept != nil {
 			cuts = append(cuts, firstKept[i])
+			expired.Add(p, firstKept[i])
 		}
 		if l.bytes != noLimit {
 			cuts = append(cuts, cutBySize(p, l.bytes))
@@ -148,8 +149,11 @@ func (l limits) describe(partitions []Extent, firstKept []int64) string {
 		sentences = append(sentences, "The topic then keeps records for "+timeText(l.millis)+".")
 	}
 	switch {
-	case deleted != Deletion{} && l.bytes > 0 && l.segment != noLimit && beyondLimit > 0:
-		sentences = append(sentences, "That puts "+deleted.String()+" beyond what the topic keeps.", l.segmentRule(beyondLimit, certain))
+	case deleted != expired && l.bytes > 0 && l.segment != noLimit && beyondLimit > 0:
+		if expired != (Deletion{}) {
+			sentences = append(sentences, "The time limit alone deletes "+expired.String()+".")
+		}
+		sentences = append(sentences, "The change lets the brokers delete "+deleted.String()+".", l.segmentRule(beyondLimit, certain))
 	case deleted != Deletion{}:
 		sentences = append(sentences, "That deletes "+deleted.String()+".", "Only whole segments are deleted.")
 	case !l.deletesMore:
