@@ -324,6 +324,10 @@ func (t *balanceTask) awaitEarlierWork(ctx context.Context, v *clusterView, runn
 	}
 
 	underWay := t.ownMoves(v.movesThatCanEnd())
+	if len(underWay) > 0 && t.leadersOnly && len(t.drain) > 0 {
+		t.say("warning: if another gregor cluster balance is running, restart it, because its plan does not know of this maintenance")
+	}
+	maps.DeleteFunc(underWay, func(_ client.TopicPartition, m reassign.Ongoing) bool { return t.mayOvertake(v, m) })
 	if len(underWay) == 0 {
 		return nil
 	}

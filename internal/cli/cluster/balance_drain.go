@@ -16,6 +16,7 @@ import (
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/reassign"
 )
 
 // This file has the parts of gregor cluster balance for --drain and --undrain.
@@ -66,6 +67,16 @@ func (t *balanceTask) dropFutileMoves(plan *balance.Plan) {
 	if copies, _ := plan.Copies(); copies == 0 && !t.leadersOnly && len(t.undrainable(plan)) > 0 {
 		plan.Moves, plan.After = nil, plan.Before
 	}
+}
+
+// mayOvertake reports whether a run that begins or ends a maintenance need not wait for a move, which can take hours under a low
+// throttle. The planner cannot change the leader of a moving partition, so the move must involve no broker whose leaders are to change.
+func (t *balanceTask) mayOvertake(v *clusterView, m reassign.Ongoing) bool {
+	named := slices.Concat(t.drain, t.undrain)
+	if !t.leadersOnly || len(named) == 0 || t.hasThrottle {
+		return false
+	}
+	return !slices.ContainsFunc(m.Replicas, func(id int32) bool { return slices.Contains(named, id) || v.isSet(id, maintenanceSetting) })
 }
 
 // warnOfMaintenance names the brokers in maintenance that a plan cannot do without.

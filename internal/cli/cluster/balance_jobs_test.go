@@ -120,7 +120,8 @@ func TestOnlyAGivenThrottleChangesThatOfOtherMoves(t *testing.T) {
 	fillTopic(o, "big")
 	hasThrottle := func(rate string) func() { return func() { o.settled(`big-0 1 1,2 [^%]*%\) ` + rate) } }
 	o.interruptAt("balance -t big --replicas 2 --throttle 1KiB --execute", "big-0", hasThrottle("1.0 KiB/s"))
-	o.interruptAt("balance --drain 3 --leaders --execute", "keep their throttle", hasThrottle("1.0 KiB/s"))
+	o.interruptAt("balance --drain 3 --leaders --execute", "(?s)restart it.*broker 3 is marked", hasThrottle("1.0 KiB/s"))
+	o.interruptAt("balance --drain 1 --leaders --execute", "keep their throttle", hasThrottle("1.0 KiB/s"))
 	o.interruptAt("balance -t big --throttle 2KiB --execute", "is now: 2.0 KiB/s", hasThrottle("2.0 KiB/s"))
 	o.run("balance -t small --replicas 2 --throttle 1MiB", "warning: --throttle also applies to the move of big-0")
 	o.interruptAt("balance -t small --replicas 2 --execute", "shares the throttle of 2.0 KiB/s", func() {

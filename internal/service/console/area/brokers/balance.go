@@ -162,6 +162,7 @@ func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
 	if staysOccupied {
 		p.Warning = strings.TrimSpace(p.Warning + " The broker cannot be emptied, so it is not marked as drained.")
 	}
+	p.Warning = strings.TrimSpace(p.Warning + " " + strings.Join(in.sideEffects(s, &computed), " "))
 	p.Command = diagnose.Command("cluster balance" + flags + " --execute")
 	p.Apply = func() error {
 		if staysOccupied {
@@ -173,6 +174,21 @@ func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
 		return m.startAsCaller(c, computed.Moves, in.markNote(s))
 	}
 	return p, nil
+}
+
+// sideEffects returns a warning for each way in which a plan interferes with the work of another operator.
+func (r balanceRequest) sideEffects(s *observe.Snapshot, computed *balance.Plan) (warnings []string) {
+	if copies, _ := computed.Copies(); copies > 0 && s.Moving > 0 {
+		warnings = append(warnings, "Other partitions are being moved. A broker has one throttle for all its moves, so this plan can "+
+			"change their throttle to "+diagnose.Size(moveThrottle)+"/s. To avoid that, wait until those moves have ended.")
+	}
+	for _, b := range s.Brokers {
+		addsReplica := func(m balance.Move) bool { return slices.Contains(m.To, b.ID) && !slices.Contains(m.From, b.ID) }
+		if b.Maintenance && !r.concerns(&b) && slices.ContainsFunc(computed.Moves, addsReplica) {
+			warnings = append(warnings, fmt.Sprintf("Broker %d is in maintenance, but gets replicas for which no other broker fits.", b.ID))
+		}
+	}
+	return warnings
 }
 
 // changesMark is true only for a running broker of Gregor, because no other takes the setting.
