@@ -5,6 +5,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestADeadLetterTopicThatCannotWorkIsReported(t *testing.T) {
@@ -23,4 +25,9 @@ func TestADeadLetterTopicThatCannotWorkIsReported(t *testing.T) {
 	if out := r.run("doctor"); strings.Contains(out, "dead letters") {
 		t.Errorf("got %s, want no finding on a topic that works", out)
 	}
+
+	r.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs", "dlq.jobs"))
+	r.await(set+"dlq.jobs", "0: .* warning: .* the group itself reads it")
+	r.await("doctor", ".* warning dead letters .* the group itself reads it")
+	r.expect("config set group:others errors.deadletterqueue.topic.name=dlq.jobs", "0: changed group:others$")
 }

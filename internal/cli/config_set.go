@@ -44,8 +44,6 @@ type configPlan struct {
 	affected     string
 	ignoresLimit bool
 	notSet       []missingSetting
-	// deadLetters says why the dead-letter topic that a group gets cannot work, and is empty otherwise.
-	deadLetters string
 }
 
 func configSet(c *command.Connection) *cobra.Command {
@@ -107,6 +105,7 @@ func (s *configChange) run(ctx context.Context, cl *kgo.Client) error {
 		return err
 	}
 	s.printWarnings()
+	s.warnOfDeadLetterTopic(ctx, cl)
 	if err := setLogLevels(ctx, cl, levels, s.dryRun); err != nil {
 		if len(stored) > 0 && !s.dryRun {
 			return fmt.Errorf("the other settings are changed, but %w", err)
@@ -129,9 +128,6 @@ func (s *configChange) makePlan(ctx context.Context, cl *kgo.Client, changes []k
 	ctx, cancel := context.WithTimeout(ctx, planTime(ctx))
 	defer cancel()
 	p.notSet = s.target.findMissing(ctx, cl, changes)
-	if topic := change[dlq.GroupTopic]; topic != nil && s.target.kind == groupSettings {
-		p.deadLetters = deadletters.Warning(ctx, cl, *topic)
-	}
 	if s.target.kind != topicSettings {
 		return p
 	}
@@ -164,6 +160,18 @@ func (s *configChange) store(ctx context.Context, cl *kgo.Client, changes []kadm
 	return nil
 }
 
+// warnOfDeadLetterTopic runs after the change, because it asks other brokers, and one that hangs must not make the change fail.
+func (s *configChange) warnOfDeadLetterTopic(ctx context.Context, cl *kgo.Client) {
+	for _, c := range s.changes {
+		if s.target.kind != groupSettings || c.Name != dlq.GroupTopic {
+			continue
+		}
+		if warning := deadletters.Warning(ctx, cl, s.target.name, command.Deref(c.Value)); warning != "" {
+			warn(s.Connection, warning)
+		}
+	}
+}
+
 func (s *configChange) printWarnings() {
 	switch {
 	case s.plan.loss != "" && s.dryRun:
@@ -176,9 +184,6 @@ func (s *configChange) printWarnings() {
 	}
 	if s.plan.ignoresLimit {
 		warn(s.Connection, retention.NoEffect)
-	}
-	if s.plan.deadLetters != "" {
-		warn(s.Connection, s.plan.deadLetters)
 	}
 	for _, unknown := range s.target.unknownNameWarnings(s.changes) {
 		warn(s.Connection, unknown)

@@ -5,7 +5,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,7 +34,7 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 	to := cl.Broker(int(broker))
 	groups, err := groupsWithSettings(ctx, to)
 	if err != nil { // The user may not list them, or the broker is an earlier release of Kafka.
-		groups, err = shareGroups(ctx, cl)
+		groups, err = deadletters.ShareGroups(ctx, cl)
 	}
 	if err != nil {
 		return []Finding{unknownFinding(check, "the share groups cannot be listed: "+client.ErrorText(err))}
@@ -46,7 +45,7 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 		var obstacle string
 		topic, err := deadletters.TopicOf(ctx, to, group)
 		if topic != "" {
-			obstacle, err = deadletters.Obstacle(ctx, cl, broker, topic)
+			obstacle, err = deadletters.Obstacle(ctx, cl, broker, group, topic)
 		}
 		if err != nil && unknown == nil {
 			unknown = append(unknown, unknownFinding(check, "the settings for group "+group+" cannot be read: "+client.ErrorText(err)))
@@ -72,19 +71,6 @@ func groupsWithSettings(ctx context.Context, to kmsg.Requestor) (groups []string
 	for _, r := range resp.ConfigResources {
 		if r.Type == kind {
 			groups = append(groups, r.Name)
-		}
-	}
-	return groups, client.CodeError(resp.ErrorCode, nil)
-}
-
-func shareGroups(ctx context.Context, cl *kgo.Client) (groups []string, _ error) {
-	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, cl)
-	if err != nil {
-		return nil, err
-	}
-	for _, g := range resp.Groups {
-		if strings.EqualFold(g.GroupType, admin.ShareGroup) {
-			groups = append(groups, g.Group)
 		}
 	}
 	return groups, client.CodeError(resp.ErrorCode, nil)

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 	"gregor/internal/config"
 	"gregor/internal/config/dlq"
 )
@@ -28,7 +29,7 @@ const warningTimeout = 5 * time.Second
 
 // Warning returns a sentence if a value of dlq.GroupTopic names a topic that is not known to work.
 // Otherwise it returns "".
-func Warning(ctx context.Context, cl *kgo.Client, value string) string {
+func Warning(ctx context.Context, cl *kgo.Client, group, value string) string {
 	topic := strings.TrimSpace(value)
 	if topic == "" {
 		return ""
@@ -39,7 +40,7 @@ func Warning(ctx context.Context, cl *kgo.Client, value string) string {
 	var obstacle string
 	cluster, err := kadm.NewClient(cl).BrokerMetadata(ctx)
 	if err == nil {
-		obstacle, err = Obstacle(ctx, cl, cluster.Controller, topic) // Clients are told a live broker as the controller.
+		obstacle, err = Obstacle(ctx, cl, cluster.Controller, group, topic) // Clients are told a live broker as the controller.
 	}
 	switch {
 	case err != nil:
@@ -56,8 +57,8 @@ func TopicOf(ctx context.Context, to kmsg.Requestor, group string) (string, erro
 	return s[dlq.GroupTopic], err
 }
 
-// Obstacle asks one broker what keeps a topic from taking dead letters, and returns "" if nothing does.
-func Obstacle(ctx context.Context, cl *kgo.Client, broker int32, topic string) (string, error) {
+// Obstacle asks one broker what keeps a topic from taking the dead letters of a group, and returns "" if nothing does.
+func Obstacle(ctx context.Context, cl *kgo.Client, broker int32, group, topic string) (string, error) {
 	to := cl.Broker(int(broker))
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", "1"
@@ -84,11 +85,49 @@ func Obstacle(ctx context.Context, cl *kgo.Client, broker int32, topic string) (
 		return "", err
 	}
 
-	obstacle := ""
-	if err := judge(topic, ofBroker, ofTopic); err != nil {
-		obstacle = err.Error()
+	if obstacle := judge(topic, ofBroker, ofTopic); obstacle != nil {
+		return obstacle.Error(), nil //nolint:nilerr // The obstacle is the result.
 	}
-	return obstacle, nil
+	return checkSubscriptions(ctx, cl, group, topic)
+}
+
+// checkSubscriptions returns an obstacle if a member of the group reads the topic. It lists the groups first, because the search for
+// a coordinator would create the offsets topic of a new cluster.
+func checkSubscriptions(ctx context.Context, cl *kgo.Client, group, topic string) (string, error) {
+	existing, err := ShareGroups(ctx, cl)
+	if err != nil || !slices.Contains(existing, group) {
+		return "", err
+	}
+	resp, err := (&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{group}}).RequestWith(ctx, cl)
+	if err != nil {
+		return "", err
+	}
+
+	for _, g := range resp.Groups {
+		if err := client.CodeError(g.ErrorCode, g.ErrorMessage); err != nil {
+			return "", err
+		}
+		for _, m := range g.Members {
+			if slices.Contains(m.SubscribedTopicNames, topic) {
+				return "the group itself reads it, so a record that fails there waits without end; read it with another group", nil
+			}
+		}
+	}
+	return "", nil
+}
+
+// ShareGroups lists the share groups that the user may describe.
+func ShareGroups(ctx context.Context, cl *kgo.Client) (groups []string, _ error) {
+	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range resp.Groups {
+		if strings.EqualFold(g.GroupType, admin.ShareGroup) {
+			groups = append(groups, g.Group)
+		}
+	}
+	return groups, client.CodeError(resp.ErrorCode, nil)
 }
 
 func bringsDeadLetters(f kmsg.ApiVersionsResponseFinalizedFeature) bool {

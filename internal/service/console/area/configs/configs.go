@@ -177,7 +177,7 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 	}
 	describeRetention(c, p, in)
 	if in.Setting == dlq.GroupTopic && !in.Unset {
-		p.Warning = deadletters.Warning(c.Ctx, c.Client(), in.Value)
+		p.Warning = deadletters.Warning(c.Ctx, c.Client(), in.Name, in.Value)
 	}
 	return p, nil
 }
