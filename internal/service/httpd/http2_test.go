@@ -5,10 +5,14 @@ package httpd
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -45,7 +49,10 @@ func TestUnreadBodiesDoNotStallTheirConnection(t *testing.T) {
 
 	large := make([]byte, 4<<20+seeds.Random(t).IntN(1<<20))
 	assert.NoError(t, post("/", nil)) // Now the client has the server's settings.
-	for i := range connection.Available() - 1 {
+	if got := connection.Available(); got < 100 {
+		t.Errorf("a connection takes %d requests, want at least the 100 that clients assume", got)
+	}
+	for i := range unreadPerConnection / requestWindow {
 		beginning, sender := io.Pipe()
 		go func() {
 			_ = beginning.CloseWithError(post("/waits", io.MultiReader(beginning, bytes.NewReader(large))))
@@ -56,4 +63,66 @@ func TestUnreadBodiesDoNotStallTheirConnection(t *testing.T) {
 		assert.NoError(t, sender.Close())
 	}
 	assert.NoError(t, post("/", bytes.NewReader(large)))
+}
+
+func TestWaitingRequestsLeaveFewBytesUnread(t *testing.T) {
+	poolMiB := 20 + seeds.Random(t).IntN(60)
+	for name, c := range map[string]struct {
+		protocol, connections int
+		length                int64
+		isRead                bool
+		waiting               int
+	}{
+		"large bodies on one connection":   {protocol: 2, connections: 1, length: 2 * mib, waiting: 16},
+		"bodies of unknown length":         {protocol: 2, connections: 1, length: -1, waiting: 16},
+		"large bodies on many connections": {protocol: 2, connections: 100, length: 2 * mib, waiting: poolMiB},
+		"small bodies":                     {protocol: 2, connections: 1, length: 100_000, waiting: 100},
+		"bodies that have been read":       {protocol: 2, connections: 1, length: -1, isRead: true, waiting: 100},
+		"HTTP/1":                           {protocol: 1, connections: 100, length: 2 * mib, waiting: 100},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := NewPool(budgetUsing(0), int64(poolMiB)*mib, 0)
+			first, results := holding(t, p, 1, 100*mib), make(chan error, 100)
+			for i := range cap(results) {
+				r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader("body"))
+				r.ProtoMajor, r.ContentLength = c.protocol, c.length
+				r.RemoteAddr = fmt.Sprint("127.0.0.1:", i%c.connections)
+				_, r = Paced(httptest.NewRecorder(), r)
+				if c.isRead {
+					assert.Must(io.ReadAll(r.Body))
+				}
+				go func() {
+					h := p.Open(r, networkNumber(1), mib)
+					defer h.Release()
+					results <- h.Resize(mib)
+				}()
+			}
+			synctest.Wait()
+
+			first.Release()
+			served := 0
+			for range cap(results) {
+				if <-results == nil {
+					served++
+				}
+			}
+			assert.Equal(t, name+": requests that were served after a wait", served, c.waiting)
+		})
+	}
+}
+
+func TestBodiesThatNobodyReadsAreClosed(t *testing.T) {
+	for method, want := range map[string]error{http.MethodGet: io.ErrClosedPipe, http.MethodPost: io.EOF} {
+		body, sender := io.Pipe()
+		assert.NoError(t, sender.Close())
+		r := httptest.NewRequest(method, "/", body)
+		r.ProtoMajor = 2
+
+		discardUnread(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			_, err := body.Read(nil)
+			assert.Equal(t, "a read in the handler of "+method, err, want)
+		})).ServeHTTP(httptest.NewRecorder(), r)
+		_, err := body.Read(nil)
+		assert.Equal(t, "a read after the handler of "+method, err, io.ErrClosedPipe)
+	}
 }

@@ -75,7 +75,8 @@ type Pool struct {
 }
 
 // NewPool returns a pool of size bytes for a server that strangers can reach. Loans may enlarge the
-// pool up to ceiling bytes, and the requests of one network get half of the pool.
+// pool up to ceiling bytes, and the requests of one network get half of the pool. The pool also limits
+// the unread bytes of waiting HTTP/2 requests (http2.go).
 func NewPool(b *memory.Budget, size, ceiling int64) *Pool {
 	return newPool(b, b.NewPart(memory.Services, size), max(size, ceiling))
 }
@@ -92,6 +93,8 @@ type Hold struct {
 	pace    *Pace
 	network netip.Prefix
 	began   time.Time
+	// connection is the client's address and port.
+	connection string
 	// expectedSize is the argument of Pool.Open.
 	expectedSize int64
 	// yieldsOverdraft makes the overdraft end whenever the reservation shrinks. Otherwise the
@@ -126,7 +129,7 @@ type demand struct {
 func (p *Pool) Open(r *http.Request, network netip.Prefix, expectedSize int64) *Hold {
 	return &Hold{
 		pool: p, ctx: r.Context(), pace: PaceOf(r.Context()), network: network, began: time.Now(), expectedSize: expectedSize,
-		reservation: p.part.Empty(),
+		connection: r.RemoteAddr, reservation: p.part.Empty(),
 	}
 }
 
@@ -165,6 +168,9 @@ func (h *Hold) ask(update func() demand) (dequeued <-chan struct{}) {
 	default:
 		p.enqueue(h)
 		p.serveQueue()
+		if p.ceiling > 0 && h.dequeued != nil && h.pace.unread.Load() > 0 {
+			p.limitUnread()
+		}
 	}
 	return h.dequeued
 }

@@ -4,9 +4,11 @@ package httpd
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -34,6 +36,8 @@ type Pace struct {
 	control *http.ResponseController
 	aborted context.Context
 	abort   context.CancelFunc
+	// unread is the most bytes that an HTTP/2 body has left. It is not positive in HTTP/1.
+	unread atomic.Int64
 
 	mu sync.Mutex // It is a leaf, and guards the following fields.
 	// waits counts the reads of the body and the writes of the response that are in progress.
@@ -67,6 +71,7 @@ func Paced(w http.ResponseWriter, r *http.Request) (http.ResponseWriter, *http.R
 	r = r.WithContext(context.WithValue(r.Context(), paceKey{}, p))
 	if r.Body != nil && r.Body != http.NoBody {
 		r.Body = pacedBody{r.Body, p}
+		p.unread.Store(bufferedLength(r))
 	}
 	return pacedWriter{w, p}, r
 }
@@ -191,6 +196,11 @@ func (b pacedBody) Read(p []byte) (n int, err error) {
 		n, err = b.ReadCloser.Read(p)
 	}
 	b.pace.end(forBody, n)
+
+	b.pace.unread.Add(-int64(n))
+	if errors.Is(err, io.EOF) {
+		b.pace.unread.Store(0)
+	}
 
 	if b.pace.aborted.Err() != nil {
 		// Otherwise net/http would wait for the rest of the body before it sends the refusal.

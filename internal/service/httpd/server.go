@@ -50,8 +50,8 @@ type Options struct {
 	Error func(w http.ResponseWriter, status int, message string)
 	// Unguarded leaves hosts, origins, bodies and logins to the handler.
 	Unguarded bool
-	// GRPC accepts HTTP/2 also without TLS, and keeps a request whose body is not being read from
-	// stalling the other requests of its connection.
+	// GRPC accepts HTTP/2 also without TLS, and keeps a request that waits in a Pool of NewPool from
+	// stalling the other requests of its connection. Handlers cannot read the body of a GET.
 	GRPC bool
 }
 
@@ -195,6 +195,9 @@ func (s *Server) Advertised() string {
 func (s *Server) Serve(h http.Handler) {
 	if !s.options.Unguarded {
 		h = s.guarded(s.withMetricsPage(h))
+	}
+	if s.options.GRPC {
+		h = discardUnread(h)
 	}
 	s.http.Handler = s.observed(h)
 	for _, l := range s.listeners {
