@@ -142,3 +142,30 @@ func TestAVersionedTableWithAGracePeriodIgnoresTheOrderOfArrival(t *testing.T) {
 	assert.Equal(t, "live", sortedOutput(live), "1+1 2+2 3+3 4+4")
 	assert.Equal(t, "in a backlog", sortedOutput(behind), "1+1 2+2 3+3 4+4")
 }
+
+// All rows and records of an hour have one time, and reach the join from different upstream tasks.
+func TestManyRowsOfOneTimeGoFirst(t *testing.T) {
+	random := seeds.Random(t)
+	topology := streams.New("app")
+	byAirport := func(topic string) *textStream {
+		records := streams.From[string, string](topology, topic)
+		return streams.SelectKey(records, func(_, v string) string { return v[:1] }).Repartition(topic)
+	}
+	lookUp(byAirport("flights"), byAirport("weather").ToTable("t"))
+
+	var want []string
+	d := NewWith(t, topology, Config{Partitions: 2 + random.IntN(4), Seed: random.Uint64()})
+	d.Backlog(func() {
+		for hour := range int64(20) {
+			for airport := range 1 + random.IntN(9) {
+				value := fmt.Sprint(airport, "@", hour)
+				want = append(want, value+"+"+value)
+				for _, topic := range []string{"flights", "weather"} {
+					Topic[string, string](d, topic).SendAt(time.Unix(3600*hour, 0), fmt.Sprint(random.Int()), value)
+				}
+			}
+		}
+	})
+	slices.Sort(want)
+	assert.Equal(t, "results", sortedOutput(d), strings.Join(want, " "))
+}
