@@ -64,15 +64,15 @@ type worker struct {
 }
 
 // startWorker starts a worker whose tasks move to another one of its group within seconds, if it is killed or paused.
-func startWorker(t *testing.T, broker *fixture.Server, group string) *worker {
+func startWorker(t *testing.T, broker *fixture.Server, group string, more ...string) *worker {
 	w := &worker{t: t, url: "http://" + fixture.FreeAddr(t), log: filepath.Join(t.TempDir(), "worker.log")}
 	w.arguments = []string{"connect", "--brokers", broker.Addr}
-	for _, setting := range []string{
+	for _, setting := range append([]string{
 		"listeners=" + w.url, "group.id=" + group, "config.storage.topic=" + group + "-configs",
 		"offset.storage.topic=" + group + "-offsets", "status.storage.topic=" + group + "-status", "offset.storage.partitions=1",
 		"status.storage.partitions=1", "session.timeout.ms=4000", "heartbeat.interval.ms=500", "scheduled.rebalance.max.delay.ms=0",
 		"consumer.session.timeout.ms=4000", "consumer.heartbeat.interval.ms=500", "gregor.connect.java.allow=false",
-	} {
+	}, more...) {
 		w.arguments = append(w.arguments, "-o", setting)
 	}
 

@@ -70,8 +70,10 @@ func TestAMigrationStopsOnlyItsTable(t *testing.T) {
 	for name, m := range map[string]struct {
 		migration, repair string
 		needsNewCopy      bool
+		worker            []string
 	}{
 		"jsonb":    {migration: alter + "ALTER body TYPE jsonb"},
+		"once":     {migration: alter + "ALTER body TYPE jsonb", worker: []string{"exactly.once.source.support=enabled"}},
 		"dropped":  {migration: update + "DROP TABLE customers", repair: createCustomers},
 		"keyless":  {migration: "DROP TABLE customers; CREATE TABLE customers (id int)", repair: "DROP TABLE customers;" + createCustomers},
 		"identity": {migration: alter + "REPLICA IDENTITY DEFAULT;" + update, repair: alter + "REPLICA IDENTITY FULL;"},
@@ -81,7 +83,7 @@ func TestAMigrationStopsOnlyItsTable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, broker := &recipeCopy{place: inDirectory(t), database: newDatabase(t, startPostgres(t), name)}, startBroker(t)
-			c.worker, c.admin = startWorker(t, broker, "lake"), kadm.NewClient(fixture.Connect(t, broker.Addr))
+			c.worker, c.admin = startWorker(t, broker, "lake", m.worker...), kadm.NewClient(fixture.Connect(t, broker.Addr))
 			c.sql(createCustomers + createOrders)
 			c.setSource(nil)
 			await.True(t, "the topics", func() bool { return assert.Must(c.admin.ListTopics(t.Context())).Has(name + ".public.orders") })
@@ -113,4 +115,26 @@ func TestAMigrationStopsOnlyItsTable(t *testing.T) {
 			c.wantEqual()
 		})
 	}
+}
+
+// The TRUNCATE that begins the new copy of customers also removes the rows of orders from their common table.
+func TestCopyingATableAgainKeepsTheOthersOfItsTopic(t *testing.T) {
+	t.Parallel()
+	c := &recipeCopy{place: inDirectory(t), database: newDatabase(t, startPostgres(t), "merged")}
+	c.worker = startWorker(t, startBroker(t), "lake")
+	c.sql(createCustomers + `CREATE TABLE orders (LIKE customers INCLUDING ALL); ALTER TABLE orders REPLICA IDENTITY FULL;
+		INSERT INTO orders VALUES (10, 10)`)
+	c.setSource(settings{
+		"transforms": "merge", "transforms.merge.type": "RegexRouter",
+		"transforms.merge.regex": `merged\.public\..*`, "transforms.merge.replacement": c.topic(),
+	})
+	c.setSink(nil)
+	const both = "SELECT id, n FROM customers UNION ALL SELECT id, n FROM orders"
+	c.wantRows(both, idAndN...)
+
+	c.sql("ALTER TABLE customers ALTER body TYPE jsonb")
+	c.advice("connect", "status", c.name)
+	c.sql("DELETE FROM customers WHERE id = 1")
+	c.runAdvice()
+	c.wantRows(both, idAndN...)
 }

@@ -182,6 +182,30 @@ func (i *incremental) resumeIfDue(id string, now definition) error {
 	return i.storeDurably(records)
 }
 
+// treatsTopicsAsShared reports whether a table that is given up or refilled affects all others, because
+// a transform may send them to one topic. A connector that has never given up tables keeps its behaviour.
+func (c *capture) treatsTopicsAsShared() bool {
+	return c.mayRoute && (c.GivesUpTables || len(c.givenUp) > 0 || len(c.againTokens) > 0)
+}
+
+// outdateRoutedTables precedes the TRUNCATE of a refill, which removes the rows of all tables in its
+// topic. The next review queues the jobs that bring those rows back, behind the job of the refill.
+func (i *incremental) outdateRoutedTables(refilled string) error {
+	if !i.treatsTopicsAsShared() {
+		return nil
+	}
+
+	var records []connect.Record
+	for id, d := range i.known {
+		if id != refilled && d.Columns != nil {
+			d.Revision++
+			d.Unread = true
+			records = append(records, i.remember(id, d))
+		}
+	}
+	return i.storeDurably(records)
+}
+
 // storeNewMarks precedes a report, so that no crash makes the task forget what it has reported.
 func (i *incremental) storeNewMarks() error {
 	if !i.hasNewMarks {
@@ -245,7 +269,12 @@ func (o *options) givenUpRemedy(mark givenUpTable) string {
 	if mark.cause == causeGone {
 		return "to accept that, and to copy the table again if it returns, run: " + command
 	}
-	return "if the copy needs another key or column type, first delete the topic " + mark.topic + " and the copy. " +
+
+	topic := mark.topic
+	if o.mayRoute {
+		topic = "that the transforms choose"
+	}
+	return "if the copy needs another key or column type, first delete the topic " + topic + " and the copy. " +
 		"To empty the copy and fill it again, run: " + command
 }
 

@@ -230,3 +230,31 @@ func TestWhatStillStopsTheWholeCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestATableThatGoesWhileItIsReadAgainIsNotComplete(t *testing.T) {
+	t.Parallel()
+	c := newTableCopy(t)
+	c.task.Stop()
+	c.mode.topic.id.Store(2)
+	c.change(func() { c.view.Table++ })              // The job begins again and again.
+	c.startWith("status.update.interval.ms=3600000") // No second review finds that the table is gone.
+	c.awaitVerdict(tablesink.CopyFilling)
+
+	c.change(func() { c.tables[0].Streamed = false })
+	c.wantFailure(causeGone)
+	assert.Equal(t, "the verdict", c.report().About(itemsTopic).State, tablesink.CopyFilling)
+}
+
+func TestATopicIsNotCompleteWhileATableThatMayBeRoutedToItIsGivenUp(t *testing.T) {
+	c := newTableCopy(t)
+	c.task.Stop()
+	c.task.Commit(connect.Record{Position: &connect.Position{
+		Partition: map[string]any{"server": "shop", skippedMember: "shop.public.old_items"},
+		Offset:    map[string]any{"skipped": true, givenUpMember: "public.old_items", tokenMember: "38b06d76"},
+	}})
+	c.startWith(stopTable)
+	c.awaitVerdict(tablesink.CopyComplete)
+
+	c.startWith(stopTable, "transforms=t", "transforms.t.type=RegexRouter")
+	c.awaitVerdict(tablesink.CopyIncomplete)
+}

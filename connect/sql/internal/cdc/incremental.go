@@ -267,7 +267,7 @@ func (i *incremental) settle(err error) error {
 		return err
 	case job.Cause == causeNewColumn: // The copy gets the column with the next change.
 		return i.store(i.finish(), 0)
-	case i.GivesUpTables && i.known[job.Table].Unread && errors.Is(err, errNotSent): // Finishing the job would call the copy complete.
+	case i.ExactCopy && i.known[job.Table].Unread && errors.Is(err, errNotSent): // Finishing the job would call the copy complete.
 		return event.CannotFollow(job.Table, causeGone)
 	case job.Cause != "" && i.ExactCopy && !errors.Is(err, errNotSent):
 		return connect.Permanent(fmt.Errorf("an exact copy needs an incremental snapshot of %s: %w", job.Table, err))
@@ -294,7 +294,12 @@ func (i *incremental) send() error {
 		return err
 	}
 	i.task.Count("incremental_snapshot_rows", int64(len(records)))
-	records = slices.Insert(records, 0, i.truncateBefore(sent, at.Commit)...)
+	if truncate := i.truncateBefore(sent, at.Commit); truncate != nil {
+		if err := i.outdateRoutedTables(sent.after.Table); err != nil {
+			return err
+		}
+		records = slices.Insert(records, 0, truncate...)
+	}
 
 	if sent.after.Cause == causeNewColumn {
 		return i.store(append(records, i.finish()...), sent.size)

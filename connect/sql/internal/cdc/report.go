@@ -84,6 +84,9 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 			others = others.Worse(verdicts[topic])
 		}
 	}
+	if c.treatsTopicsAsShared() { // A transform may also choose the topic that has another table's name.
+		clear(verdicts)
+	}
 	for _, topic := range []string{c.HeartbeatTopic, c.TransactionTopic} { // These topics are copies of no table.
 		if _, isOfTable := verdicts[topic]; !isOfTable {
 			verdicts[topic] = tablesink.Verdict{}
