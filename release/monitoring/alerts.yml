@@ -238,6 +238,12 @@ groups:
         annotations:
           summary: "The tables of the connector {{ $labels.connector }} are behind their topics."
           description: "gregor connect status has the age of the oldest missing record."
+      - alert: GregorTableGivenUp
+        expr: max by (job, connector, table) (gregor_connect_task_table_given_up) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The connector {{ $labels.connector }} no longer copies the table {{ $labels.table }}."
+          description: "gregor connect status has the reason, and the command that copies the table again."
       - alert: GregorMirrorMakerStopped
         expr: increase(gregor_connect_task_events_total{event="failed_partition_checks"}[5m]) > 0
         labels: {severity: warning}

@@ -153,6 +153,20 @@ tests:
             exp_annotations:
               summary: a cannot report all causes or all lag, so other alerts may be missing.
               description: Run gregor doctor. If gregor_metrics_groups_left_out is above 0, raise gregor.metrics.partition.limit.
+  - name: a table that a running source has given up raises an alert until it is copied again
+    interval: 1m
+    input_series:
+      - {series: 'gregor_connect_task_table_given_up{job="gregor", connector="shop", task="0", table="public.orders"}', values: 1 1 stale}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: GregorTableGivenUp
+        exp_alerts:
+          - exp_labels: {job: gregor, connector: shop, table: public.orders, severity: warning}
+            exp_annotations:
+              summary: The connector shop no longer copies the table public.orders.
+              description: gregor connect status has the reason, and the command that copies the table again.
+      - {eval_time: 2m, alertname: GregorTableGivenUp}
+
   - name: a MirrorMaker task that runs without one of its partitions
     interval: 1m
     input_series:
