@@ -5,7 +5,6 @@
 package lake
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -24,9 +23,6 @@ var beyondIceberg = map[string][]string{
 	"timestamp(3)": {"infinity", "-infinity", "294276-12-31 23:59:59"},
 	"timestamptz":  {"infinity", "-infinity"},
 }
-
-// refusalsOfSink has the causes for those keys that the source accepts and the sink does not.
-var refusalsOfSink = map[string]string{"id int": "has no key"}
 
 // TestRandomTables copies the tables of the change-capture tests to a lake. A copy must be equal, or be refused with the expected cause.
 func TestRandomTables(t *testing.T) {
@@ -121,7 +117,7 @@ func copyRandomTable(d database, broker *fixture.Server, w *worker, p place, see
 	rc.startSource(w)
 	w.apply(t, sink, d.sink(p, ""))
 	if rc.key.Refusal != "" {
-		w.wantFailure(t, cmp.Or(refusalsOfSink[rc.key.Columns], rc.key.Refusal), sink, source)
+		w.wantFailure(t, rc.key.Refusal, sink, source)
 		return
 	}
 
