@@ -7,7 +7,7 @@ var txnRows = []Property{
 	{
 		Name: "add.partitions.to.txn.retry.backoff.max.ms", Type: Int, Default: "100", Importance: High,
 		Valid: atLeast(0),
-		Doc:   "How long the first write of a transaction waits until the one before has its markers. After that the client has to ask again.",
+		Doc:   "How long the first write of a transaction waits until the one before has its markers. After that the client has to ask again. A client's own AddPartitionsToTxn or AddOffsetsToTxn waits for up to a second, or for this time if it is longer. 0 turns both waits off.",
 	},
 	{
 		Name: "add.partitions.to.txn.retry.backoff.ms", Type: Int, Default: "20", Importance: High, Standing: NoEffect,

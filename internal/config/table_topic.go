@@ -44,8 +44,9 @@ var topicRows = []Property{
 		Doc:   "How long tombstones stay after compaction, so that slow readers still see the deletion.",
 	},
 	{
-		Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Scope: PolicyScope,
-		Doc: "Permit share groups to use the topic as their dead-letter topic.",
+		Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide,
+		Scope: PolicyScope,
+		Doc:   "Permit share groups to use the topic as their dead-letter topic.",
 	},
 	{
 		Name: "file.delete.delay.ms", Type: Long, Default: "60000", Importance: Medium, Mode: ClusterWide, Scope: PolicyScope,
@@ -86,8 +87,9 @@ var topicRows = []Property{
 		Doc:   "Bytes of records between two entries of the offset index.",
 	},
 	{
-		Name: "internal.segment.bytes", Type: Int, Null: true, Importance: Medium, Mode: ClusterWide, Listing: Undocumented, Scope: PolicyScope,
-		Doc: "Segment size without the lower bound, for tests.",
+		Name: "internal.segment.bytes", Type: Int, Null: true, Importance: Medium, Mode: ClusterWide, Listing: Undocumented,
+		Scope: PolicyScope,
+		Doc:   "Segment size without the lower bound, for tests.",
 	},
 	{
 		Name: "leader.replication.throttled.replicas", Type: List, Default: "", Importance: Medium, Mode: ClusterWide, Scope: MoveScope,
@@ -107,7 +109,8 @@ var topicRows = []Property{
 		Doc:   "Time records stay on local disk when the topic is tiered; -2 means all of `retention.ms`.",
 	},
 	{
-		Name: "max.compaction.lag.ms", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Scope: PolicyScope,
+		Name: "max.compaction.lag.ms", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide,
+		Scope: PolicyScope,
 		Valid: atLeast(1),
 		From:  []Synonym{{"log.cleaner.max.compaction.lag.ms", 1}},
 		Doc:   "A record is compacted after this time, whatever the dirty ratio is. The active segment is rolled for that, also if no further records arrive. The cleaner needs up to two more rounds (`log.cleaner.backoff.ms`).",
@@ -131,7 +134,8 @@ var topicRows = []Property{
 		Doc:   "How far a record's timestamp may be ahead of the broker's clock.",
 	},
 	{
-		Name: "message.timestamp.before.max.ms", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Scope: PolicyScope,
+		Name: "message.timestamp.before.max.ms", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide,
+		Scope: PolicyScope,
 		Valid: atLeast(0),
 		From:  []Synonym{{"log.message.timestamp.before.max.ms", 1}},
 		Doc:   "How far a record's timestamp may be behind the broker's clock.",

@@ -20,7 +20,8 @@ var consoleRows = []Property{
 		Doc: "The fields that the console hides in a preview, such as `card,address.*`.",
 	},
 	{
-		Name: TopicMaskPreview, Type: Boolean, Default: "false", Importance: Low, Mode: ClusterWide, Listing: OnlyWhenSet, Scope: PolicyScope,
-		Doc: "Show masked records in the console to users who may describe the topic but not read it. Requires `gregor.mask`.",
+		Name: TopicMaskPreview, Type: Boolean, Default: "false", Importance: Low, Mode: ClusterWide, Listing: OnlyWhenSet,
+		Scope: PolicyScope,
+		Doc:   "Show masked records in the console to users who may describe the topic but not read it. Requires `gregor.mask`.",
 	},
 }
