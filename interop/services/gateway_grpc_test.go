@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,7 +52,7 @@ func exportThroughAPause(t *testing.T, program []string, scheme string, environm
 	var output process.Output
 	exporter := exec.CommandContext(t.Context(), program[0], program[1:]...)
 	exporter.Stdout, exporter.Stderr = &output, &output
-	exporter.Env = append(environment, "OTEL_EXPORTER_OTLP_ENDPOINT="+scheme+"://"+collector, "OTEL_SERVICE_NAME=shop",
+	exporter.Env = append(slices.Clone(environment), "OTEL_EXPORTER_OTLP_ENDPOINT="+scheme+"://"+collector, "OTEL_SERVICE_NAME=shop",
 		"OTEL_EXPORTER_OTLP_HEADERS=authorization=Bearer%20secret", "OTEL_EXPORTER_OTLP_TIMEOUT=120000", "OTEL_BLRP_EXPORT_TIMEOUT=120000")
 	input := assert.Must(exporter.StdinPipe())
 	fixture.Check(t, exporter.Start())
@@ -85,7 +86,10 @@ func exportThroughAPause(t *testing.T, program []string, scheme string, environm
 
 // unavailableCount returns the line of a gateway's metrics that counts the status 503, if there is one.
 func unavailableCount(addr string) string {
-	response := assert.Must(http.Get("http://" + addr + "/metrics"))
+	response, err := http.Get("http://" + addr + "/metrics")
+	if err != nil {
+		return ""
+	}
 	defer response.Body.Close()
 	for line := range strings.Lines(string(assert.Must(io.ReadAll(response.Body)))) {
 		if strings.HasPrefix(line, `gregor_http_request_duration_seconds_count{code="503"`) {

@@ -82,7 +82,10 @@ func (c *grpcClient) call(path, header, body string) (code, text string) {
 	if name, value, ok := strings.Cut(header, ": "); ok {
 		r.Header.Set(name, value)
 	}
-	response := assert.Must(c.Do(r))
+	response, err := c.Do(r)
+	if err != nil {
+		return "no response", err.Error()
+	}
 	defer response.Body.Close()
 
 	text = string(assert.Must(io.ReadAll(response.Body)))
@@ -160,7 +163,8 @@ func TestGRPCStoresTheSameRecordAsHTTP(t *testing.T) {
 	resource := nest(nest("service.name", 1)+nest("shop", 1, 2), 1, 1)
 	message := nest(resource+nest("\x09\x00\x00\x00\x01\x00\x00\x00\x00"+nest("Zürich", 1, 5), 2, 2), 1)
 	client.call(logsCall, "", framed(0, message))
-	overHTTP1 := assert.Must(http.Post(client.url+"/v1/logs", protobufType, strings.NewReader(message)))
+	overHTTP1, err := http.Post(client.url+"/v1/logs", protobufType, strings.NewReader(message))
+	assert.NoError(t, err)
 	assert.NoError(t, overHTTP1.Body.Close())
 
 	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumeTopics("t")))
@@ -212,7 +216,8 @@ func TestInHTTP2OnlyTheSendersTimeCountsForTheBody(t *testing.T) {
 		serving.Go(func() { _ = server.Serve(listener) })
 		client := http.Client{Transport: &http.Transport{Protocols: plainHTTP2(), DialContext: listener.dial}}
 		post := func(body io.Reader) int {
-			response := assert.Must(client.Post("http://localhost/", protobufType, body))
+			response, err := client.Post("http://localhost/", protobufType, body)
+			assert.NoError(t, err)
 			defer response.Body.Close()
 			return response.StatusCode
 		}

@@ -123,7 +123,7 @@ func Draw(seed uint64, simulated bool) World {
 	}
 	own := w.drawProperties(d)
 	w.fixed = w.fixedSettings(own)
-	w.Properties = append(own, w.newSource(seed).Properties()...)
+	w.Properties = slices.Concat(own, w.newSource(seed).Properties())
 	w.ReadsByKey = !simulated || seed%2 == 1
 	w.KeyHashBits, w.KeyRunEntries = pick(d, 2, 8, 64), d.scale(4, 500)
 	return w
