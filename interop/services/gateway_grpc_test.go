@@ -70,9 +70,9 @@ func exportThroughAPause(t *testing.T, program []string, scheme string, environm
 
 	var paused []string
 	s.WhilePaused(func() {
-		before := unavailableCount(proxy)
+		before := unavailableCount(t, proxy)
 		paused = send("paused")
-		await.True(t, "a call that is told to retry", func() bool { return unavailableCount(proxy) != before })
+		await.True(t, "a call that is told to retry", func() bool { return unavailableCount(t, proxy) != before })
 	})
 	fixture.Check(t, input.Close())
 	fixture.Check(t, exporter.Wait())
@@ -85,11 +85,9 @@ func exportThroughAPause(t *testing.T, program []string, scheme string, environm
 }
 
 // unavailableCount returns the line of a gateway's metrics that counts the status 503, if there is one.
-func unavailableCount(addr string) string {
+func unavailableCount(t *testing.T, addr string) string {
 	response, err := http.Get("http://" + addr + "/metrics")
-	if err != nil {
-		return ""
-	}
+	fixture.Check(t, err)
 	defer response.Body.Close()
 	for line := range strings.Lines(string(assert.Must(io.ReadAll(response.Body)))) {
 		if strings.HasPrefix(line, `gregor_http_request_duration_seconds_count{code="503"`) {
