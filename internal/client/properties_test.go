@@ -34,8 +34,8 @@ func TestClientPropertiesThatAreNotKnown(t *testing.T) {
 	var said bytes.Buffer
 	p := Properties{
 		"bootstrap.servers": "a:1", "acks": "all ", "group.id": "g", "sasl.jaas.config": `x required password="p";`, // all known
-		"config.providers.env.class": "x",
-		"linger.msec":                "5", "Client.Id": "c", "schema.registry.url": "http://a", "client.rack": `"r"`,
+		"config.providers.env.class": "x", "schema.registry.url": "http://a",
+		"linger.msec": "5", "Client.Id": "c", "specific.avro.reader": "true", "client.rack": `"r"`,
 	}.checkNames(&said)
 	if p["acks"] != "all" {
 		t.Errorf("acks is %q", p["acks"])
@@ -44,7 +44,7 @@ func TestClientPropertiesThatAreNotKnown(t *testing.T) {
 		"The client property Client.Id is not known and has no effect. Did you mean client.id?",
 		"The quotes around the client property client.rack are part of its value.",
 		"The client property linger.msec is not known and has no effect. Did you mean linger.ms?",
-		"The client property schema.registry.url is not known and has no effect.",
+		"The client property specific.avro.reader is not known and has no effect.",
 	}
 	if got := strings.Split(strings.TrimSpace(said.String()), "\n"); !slices.Equal(got, want) {
 		t.Errorf("said:\n%s", said.String())
