@@ -23,7 +23,7 @@ const modelCost = 100
 func TestSimModel(t *testing.T) {
 	var fetches, followerFetches, keyPages, keyedWorlds int
 	var replicated bool
-	for seed := range seeds.All(t, 4, modelCost) {
+	for seed := range seeds.All(t, 6, modelCost) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				world := logload.Draw(seed, true)
@@ -39,7 +39,7 @@ func TestSimModel(t *testing.T) {
 		})
 	}
 
-	if keyedWorlds >= 2 && !t.Failed() && keyPages == 0 {
+	if keyedWorlds >= 3 && !t.Failed() && keyPages == 0 {
 		t.Errorf("%d worlds have read by key, but got only ordinary responses", keyedWorlds)
 	}
 	// The tap passes over what it cannot parse, so a change of the protocol could end the checks of followers unnoticed.

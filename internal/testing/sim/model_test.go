@@ -22,6 +22,7 @@ func TestFixedWorlds(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				world := logload.Draw(seed, true)
 				world.ClientLibrary = false
+				world.Properties = append(world.Properties, "log.cleaner.threads=2")
 				world.Operations = slices.DeleteFunc(world.Operations, func(name string) bool { return name == "consume" })
 
 				counts := runModel(t, world)
@@ -35,6 +36,7 @@ func TestFixedWorlds(t *testing.T) {
 
 // runModel runs one world. No other test may run meanwhile.
 func runModel(t *testing.T, world logload.World) logload.Counts {
+	t.Logf("world: %+v", world) // A broker's panic would prevent a later report.
 	heapBefore := liveHeap()
 	c, err := startModel(world)
 	var counts logload.Counts
@@ -56,7 +58,7 @@ func runModel(t *testing.T, world logload.World) logload.Counts {
 		}
 		t.Logf("metadata: %s", c.checks.state())
 	}
-	t.Logf("world: %+v\n%s", world, strings.Join(c.Events(), "\n"))
+	t.Logf("events:\n%s", strings.Join(c.Events(), "\n"))
 	t.Errorf("SEED=%d: %v", world.Seed, err)
 	return counts
 }

@@ -69,6 +69,7 @@ func eachSeed(t *testing.T, cfg Config, few, cost int, run func(*testing.T, *Clu
 
 func one(t *testing.T, cfg Config, run func(*testing.T, *Cluster) []string) {
 	c, err := Start(cfg)
+	t.Logf("properties: %v", c.cfg.Overrides) // A broker's panic would prevent a later report.
 	var wrong []string
 	if err != nil {
 		wrong = append(c.checks.violations(), err.Error())
