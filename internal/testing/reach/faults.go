@@ -54,7 +54,8 @@ var faults = []fault{
 	},
 	{
 		// Followers learned the log start offset only with an append, so a new leader served deleted records.
-		name: "undeleted-records", symptom: "deleted records are back",
+		// Such a follower also keeps the deleted segments, which a world can notice first.
+		name: "undeleted-records", symptom: "deleted records are back|free the disks of node",
 		edits: []edit{
 			{replica + "follow.go", "starts := leaderStart > log.Start()", "starts := (len(records) > 0 || !ACTIVE) && leaderStart > log.Start()"},
 			{replica + "log_start.go", "if err != nil || low >= offset {", "if ACTIVE { low = offset }\nif err != nil || low >= offset {"},
