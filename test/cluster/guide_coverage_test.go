@@ -41,6 +41,7 @@ var notRun = map[string]string{
 	"kerberos.md#Broker":                                "its commands are those of a Kerberos server",
 
 	"upgrade-from-0.5.md#Records that are not on your volume": "it needs the image of 0.5",
+	"upgrade-from-0.7.md#Groups that never commit":            "it needs the offsets that 0.7 gave to such a group",
 }
 
 // TestProceduresAreCovered fails for a procedure, or a command in one, that nothing runs. It needs no cluster.
