@@ -82,7 +82,8 @@ var faults = []fault{
 	},
 	{
 		// After a crash, a new partition took the start offset of a deleted one with the same name.
-		name: "inherited-start", symptom: "wrong offsets|wrong refusal|lost or doubled records",
+		// If all replicas inherit such offsets, all count as damaged, and the partition has no leader.
+		name: "inherited-start", symptom: "wrong offsets|wrong refusal|lost or doubled records|has leader -1",
 		edits: []edit{{storage + "recovery_point.go", "_, named := o.recovery[n]\n", "_, named := o.recovery[n]\nnamed = named && !ACTIVE\n"}},
 	},
 }
