@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	maxViews      = 8
+	maxViews      = 12 // A topic's page of partitions has nine.
 	maxFindLength = 500
 	// ReorderAfter is how long rows keep their places while their figures change.
 	ReorderAfter = 10 * time.Second
