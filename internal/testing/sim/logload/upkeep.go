@@ -105,8 +105,14 @@ func (w *Workload) finishCompaction() {
 	for _, p := range compacted {
 		for _, node := range w.viewOf(p).replicas {
 			w.persist(w.admin, fmt.Sprintf("compact %s on node %d", p, node), func() error {
-				offsets := w.offsetsOf(p, node)
-				err := w.verify(p, func(l *logmodel.Log) error { return l.CheckCompacted(offsets) })
+				start, err := w.listOffset(p, earliest)
+				if err != nil {
+					return err
+				}
+
+				// The first batch may have records below the start offset. Those are deleted already, and need no compaction.
+				offsets := slices.DeleteFunc(w.offsetsOf(p, node), func(offset int64) bool { return offset < start })
+				err = w.verify(p, func(l *logmodel.Log) error { return l.CheckCompacted(offsets) })
 				if err != nil {
 					time.Sleep(time.Second) // Each attempt reads the whole replica.
 				}
