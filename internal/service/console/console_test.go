@@ -48,7 +48,7 @@ func TestRequestLimits(t *testing.T) {
 	v.with("Sec-Fetch-Site", "same-site").expect(403, "topics", `{}`)
 	v.expect(413, "login", strings.Repeat(" ", 65<<10))
 	v.expect(400, "stream?apply", `{"views":[{"route":"topic/create","input":{"topic":"t"}}]}`, "not a view")
-	v.expect(400, "stream", `{"views":[{},{},{},{},{},{},{},{},{}]}`, "at most 8")
+	v.expect(400, "stream", `{"views":[{},{},{},{},{},{},{},{},{},{},{},{},{}]}`, "at most 12")
 
 	size := 0
 	for name, file := range pageFiles() {
