@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/segment"
 )
@@ -150,13 +151,25 @@ func (d *Dir) removeDue(now time.Time) {
 		return true
 	})
 	d.maintenance.mu.Unlock()
+
+	isSynced := map[string]bool{}
 	for _, r := range due {
 		if r.seg != nil {
 			r.seg.Remove()
-		} else {
-			d.files.ForgetIn(r.path)   // a file that is open keeps its disk space
-			_ = d.fs.RemoveAll(r.path) // the next start tries again what is left
+			continue
 		}
+
+		// A folder's new name must be durable before its files go. After a power cut, the log could
+		// otherwise return under its former name without its first segments, and count as complete.
+		if parent := filepath.Dir(r.path); !isSynced[parent] {
+			err := d.fs.SyncDir(parent)
+			if err != nil && !vfs.IsNoSpace(err) { // Only the removal can end a lack of space.
+				continue
+			}
+			isSynced[parent] = true
+		}
+		d.files.ForgetIn(r.path)   // a file that is open keeps its disk space
+		_ = d.fs.RemoveAll(r.path) // the next start tries again what is left
 	}
 }
 
