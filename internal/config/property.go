@@ -106,7 +106,7 @@ type Property struct {
 	Path PathUse
 	// Scope decides which copies of a topic take a topic property. Other properties have none.
 	Scope Scope
-	// Level is the lowest level of gregor.version at which a topic property may be set, because
+	// Level is the lowest level of gregor.version at which a topic or group property may be set, because
 	// earlier releases would ignore the property. LevelOnlyIfTrue allows false at every level.
 	Level           int16
 	LevelOnlyIfTrue bool

@@ -9,6 +9,12 @@ import (
 	"time"
 )
 
+// ShareOrder is the group setting that makes a share group keep the order of each key.
+const ShareOrder = "gregor.share.order"
+
+// OrdersByKey reports whether a value of ShareOrder asks for the order of each key.
+func OrdersByKey(value string) bool { return strings.TrimSpace(value) == "key" }
+
 // ShareDelivery has the settings by which the leaders of partitions serve share groups.
 type ShareDelivery struct {
 	MaxSessions            int
@@ -32,6 +38,8 @@ type GroupDelivery struct {
 	Schedule        bool
 	DeadLetterTopic string // "": none
 	CopyRecords     bool
+	// Ordered is set if a record waits for the earlier records of its key.
+	Ordered bool
 
 	offsetReset string
 }
@@ -80,6 +88,7 @@ func (d *ShareDelivery) Of(own func(name string) (string, bool)) GroupDelivery {
 		Schedule:        flag("gregor.share.schedule.enable"),
 		DeadLetterTopic: text("errors.deadletterqueue.topic.name"),
 		CopyRecords:     flag("errors.deadletterqueue.copy.record.enable"),
+		Ordered:         OrdersByKey(text(ShareOrder)),
 		offsetReset:     text("share.auto.offset.reset"),
 	}
 }

@@ -37,6 +37,12 @@ var groupTable = []Property{
 		Doc: "Topic that gets the records that the share group could not process. Empty: none.",
 	},
 	{
+		Name: ShareOrder, Type: String, Default: "none", Importance: Medium, Mode: ClusterWide,
+		Valid: oneOf("none", "key"),
+		Level: 10,
+		Doc:   "With `key`, the share group gets a record only when all earlier records of its key in that partition are finished. The broker then decompresses the batches that it delivers.",
+	},
+	{
 		Name: "gregor.share.retry.delay.max.ms", Type: Int, Default: "300000", Importance: Low, Mode: ClusterWide,
 		Valid: atLeast(0),
 		Doc:   "The delay up to which `gregor.share.retry.delay.ms` doubles.",

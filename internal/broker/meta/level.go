@@ -45,6 +45,10 @@ const KeysLevel = 8
 // directories that a node no longer finds, and records that a log has lost.
 const LossLevel = 9
 
+// OrderLevel is the lowest level of GregorVersion with the group setting gregor.share.order. A leader
+// of an earlier release would ignore the setting, and deliver the records of a key in any order.
+const OrderLevel = 10
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.

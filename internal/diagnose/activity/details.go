@@ -118,4 +118,20 @@ type Share struct {
 	// MostDeliveries is the highest delivery count, and MostDelivered the first offset that has it.
 	MostDeliveries int16 `json:"most_deliveries"`
 	MostDelivered  int64 `json:"most_delivered"`
+	// KeyWait is nil unless records wait for an earlier record of their key.
+	KeyWait *KeyWait `json:"key_wait,omitempty"`
+}
+
+// KeyWait describes the records of a partition that wait because their share group keeps the order
+// of each key. It counts only the records that the broker has read so far.
+type KeyWait struct {
+	Records int64 `json:"records"`
+	// Offset is the unfinished record that holds back the most records, and Behind is their number.
+	Offset int64 `json:"offset"`
+	Behind int64 `json:"behind"`
+	// State is the state of that record: "held", "delayed", "archiving" or "available".
+	State      string `json:"state"`
+	Deliveries int16  `json:"deliveries"`
+	// Full is set if so many records wait that the broker begins no later record of any key.
+	Full bool `json:"full"`
 }

@@ -292,6 +292,10 @@ func openRestored(img *meta.Image, e *RestoreEnd) (records []meta.Record, err er
 	if err != nil {
 		return nil, fail(kerr.InvalidRequest, "The access rules cannot be read: %v.", err)
 	}
+	if err := CheckRestoredSettings(img, access); err != nil {
+		return nil, err
+	}
+
 	for _, r := range access {
 		// A user of this cluster keeps its password, because the nodes or the operator may log in with it.
 		if user, ok := r.(meta.ScramRecord); meta.IsAccessRecord(r) && (!ok || !img.HasUser(user.Name)) {

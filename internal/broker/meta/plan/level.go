@@ -22,16 +22,39 @@ func CheckLevel(img *meta.Image, level int16) error {
 		img.Level(), meta.GregorVersion, level, meta.GregorVersion, level)
 }
 
-// checkSettingsLevel refuses a topic's settings while a node of an earlier release may still ignore
-// one of them. The refusal names the highest level that is needed.
+// checkSettingsLevel refuses the settings of a topic or a group while a node of an earlier release may
+// still ignore one of them. The refusal names the highest level that is needed.
 func checkSettingsLevel(img *meta.Image, r meta.Resource, settings map[string]string) error {
-	if r.Type != meta.TopicResource {
-		return nil
-	}
-
 	var level int16
 	for name, value := range settings {
-		level = max(level, config.Topics.RequiredLevel(name, value))
+		level = max(level, settingLevel(r.Type, name, value))
 	}
 	return CheckLevel(img, level)
+}
+
+// CheckRestoredSettings refuses the records of a backup point if the cluster's level is too low for
+// one of the settings among them.
+func CheckRestoredSettings(img *meta.Image, records []meta.Record) error {
+	for _, r := range records {
+		c, ok := r.(meta.ConfigRecord)
+		if !ok || c.Value == nil {
+			continue
+		}
+		if level := settingLevel(c.Type, c.Key, *c.Value); level > img.Level() {
+			return fail(kerr.UnsupportedVersion, "The backup point has the setting %s for %s, which needs %s=%d. When all nodes run this version, use: kafka-features upgrade --feature %[3]s=%[4]d",
+				c.Key, c.Name, meta.GregorVersion, level)
+		}
+	}
+	return nil
+}
+
+func settingLevel(t meta.ResourceType, name, value string) int16 {
+	switch t {
+	case meta.TopicResource:
+		return config.Topics.RequiredLevel(name, value)
+	case meta.GroupResource:
+		return config.Groups.RequiredLevel(name, value)
+	default:
+		return 0
+	}
 }

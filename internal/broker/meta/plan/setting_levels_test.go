@@ -25,3 +25,17 @@ func TestTheTopicTableHasTheLevelsOfItsFeatures(t *testing.T) {
 		assert.Equal(t, "the level of "+name+"=false", config.Topics.RequiredLevel(name, "false"), want[name])
 	}
 }
+
+func TestOrderByKeyNeedsItsLevel(t *testing.T) {
+	t.Parallel()
+	group := meta.Resource{Type: meta.GroupResource, Name: "workers"}
+	access := meta.AppendRecord(nil, meta.ConfigRecord{Resource: group, Key: config.ShareOrder, Value: new("key")})
+	for level, want := range map[int16]string{meta.OrderLevel - 1: "error: gregor.version=10", meta.OrderLevel: ""} {
+		img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: level})
+		assert.Result(t, "a change", "", checkSettingsLevel(img, group, map[string]string{config.ShareOrder: "key"}), want)
+		assert.NoError(t, checkSettingsLevel(img, group, map[string]string{"gregor.share.retry.delay.ms": "5"}))
+
+		_, err := openRestored(img, &RestoreEnd{Access: access})
+		assert.Result(t, "a restore", "", err, want)
+	}
+}
