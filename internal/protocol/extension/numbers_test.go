@@ -56,6 +56,7 @@ var released = map[string]int{
 	"TagPartitionsRead":      10001,
 	"TagAddedPartitions":     10001,
 	"TagGroupActivity":       10000,
+	"TagKeepOffsets":         10000,
 	"TagPolicy":              10000,
 	"TagAllMechanisms":       10000,
 	"TagKeyQuery":            10030,

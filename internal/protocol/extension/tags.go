@@ -126,6 +126,9 @@ const (
 	TagAddedPartitions = 10001
 	// TagGroupActivity, in DescribeGroups, gives each group of the response, whatever its kind, the JSON of diagnosis.Activity.
 	TagGroupActivity = 10000
+	// TagKeepOffsets, in Heartbeat, renews the retention of the offsets of a group without members, instead of a session. The
+	// response has the milliseconds after which the client is to ask again, as a uvarint.
+	TagKeepOffsets = 10000
 )
 
 // TagPolicy is empty in DescribeAcls. The response has the JSON of acl.Policy if the client may alter the cluster.
