@@ -31,6 +31,7 @@ type modelCluster struct {
 	host *vnet.Host
 	// hadPowerCut has the nodes whose small runs of a key index may be torn, because those are not synced.
 	hadPowerCut map[int32]bool
+	pauses      *readPauses // It is nil in a world without pauses.
 }
 
 // startModel starts the cluster of a world. It must be closed even after an error.
@@ -50,7 +51,8 @@ func startModel(world logload.World) (*modelCluster, error) {
 		cfg.NewStore, cfg.Overrides = objstore.NewMemory, append(cfg.Overrides, "gregor.tier.url=/store")
 	}
 	if world.PauseOneIn > 0 {
-		cfg.WrapDisk = newReadPauses(world.Seed, world.PauseOneIn, world.MaxPause).wrap
+		c.pauses = newReadPauses(world.Seed, world.PauseOneIn, world.MaxPause)
+		cfg.WrapDisk = c.pauses.wrap
 	}
 	cfg.Around = func(node int32, h wire.Handler) wire.Handler { return newFollowerTap(c, node, h) }
 
@@ -110,6 +112,12 @@ func (c *modelCluster) Down(node int32, how logload.Ending) {
 }
 
 func (c *modelCluster) Up(node int32) { c.machines[node-1].restart() }
+
+func (c *modelCluster) EndPauses() {
+	if c.pauses != nil {
+		c.pauses.ended.Store(true)
+	}
+}
 
 func (c *modelCluster) RemoveIndexes(node int32) {
 	disk := c.machines[node-1].mem

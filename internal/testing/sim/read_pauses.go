@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -21,6 +22,7 @@ import (
 type readPauses struct {
 	oneIn   int
 	longest time.Duration
+	ended   atomic.Bool
 
 	mu     sync.Mutex // guards random; a leaf
 	random *rand.Rand
@@ -54,7 +56,7 @@ func (p *readPauses) pause(call vfs.Call) {
 	} else {
 		share *= share * share
 	}
-	if chosen && mayPause() {
+	if chosen && !p.ended.Load() && mayPause() {
 		time.Sleep(time.Duration(share * float64(p.longest)))
 	}
 }

@@ -66,11 +66,15 @@ func (w *Workload) finishUpkeep() {
 		return
 	}
 
+	if simulation, ok := w.cluster.(Simulation); ok {
+		simulation.EndPauses() // With a second for each of its small segments, one cleaning can take minutes.
+	}
+
 	// A slow move pauses compaction, and a tiny map needs thousands of passes over a long log.
 	change := drawn.Change{moveRateSetting: drawn.Unset}
 	for _, p := range w.partitions() {
 		w.endTransactions(p)
-		if p.log().End() > 500 {
+		if p.log().End() > 100 {
 			change[loadFactorSetting] = "0.9"
 		}
 	}

@@ -66,6 +66,8 @@ type Simulation interface {
 	RemoveIndexes(node int32)
 	// Disturb makes the network or the store slow and unreliable.
 	Disturb() (end func())
+	// EndPauses lets all further reads of logs run without pauses.
+	EndPauses()
 	// Uploaded returns an error unless the store has all closed segments of a tiered partition.
 	Uploaded(leader int32, topic string, partition int32) error
 }
