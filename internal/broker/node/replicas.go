@@ -86,7 +86,7 @@ func (h *replicaHost) openDirs(context.Context) error {
 		Leftover:   h.logLeftover,
 		EmptiedDir: h.dirs.EmptiedLogDir, StandsIn: h.standsIn, AllowsUnclean: h.allowsUnclean, OpenedLate: h.membership.ReplicaMoved,
 		GivenUp: h.logGivenUp, LeftOut: h.dirs.LeftOut,
-		Deleting: h.cleaner.Deleting, AppliedLate: h.appliedLate,
+		Creating: h.cleaner.Creating, Deleting: h.cleaner.Deleting, AppliedLate: h.appliedLate,
 		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.now,
 		Remote: h.remote, SkipUploaded: func() bool { return h.live.Broker().Tier.FollowersSkipUploaded }, KeyIndex: h.keyIndex,
 	})

@@ -142,10 +142,14 @@ func (o *opening) open() {
 // openOwn opens the partition's log. Another log of that name is deleted or kept first.
 func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 	if o.adopted != nil {
+		o.announceNewLog()
 		return o.table.openAdopted(o.adopted.ID, o.name, c)
 	}
 
 	o.created = !o.dir.HasLog(o.name)
+	if o.created {
+		o.announceNewLog()
+	}
 	log, err := o.dir.Open(o.name, o.place.topic, c)
 	if taken, ok := errors.AsType[*storage.NameError](err); ok && o.isLeftover(taken.Other) {
 		if err := o.table.deleteLeftover(o.dir, taken.Other); err != nil {
@@ -162,7 +166,14 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 		return nil, err
 	}
 	o.created = true
+	o.announceNewLog()
 	return o.dir.Open(o.name, o.place.topic, c)
+}
+
+func (o *opening) announceNewLog() {
+	if creating := o.table.config.Creating; creating != nil {
+		creating(o.dir, o.name)
+	}
 }
 
 // isLeftover tells whether the directory has a log of that name whose topic was deleted.

@@ -75,7 +75,9 @@ type Config struct {
 	Stray func(dir string, n storage.Name)
 	// Leftover is called when a log that no partition uses is deleted or kept (kept.go). It may be nil.
 	Leftover func(Leftover)
-	// Deleting is called before the log of a deleted topic is closed, and its result when the log is gone. It may be nil.
+	// Creating is called before a directory gets a new log under a name, which another log may have had. It may be nil.
+	Creating func(*storage.Dir, storage.Name)
+	// Deleting is called before the log of a dropped partition is closed, and its result when the log is gone. It may be nil.
 	Deleting func(*storage.Log) (deleted func())
 	// AppliedLate is called when a directory has carried out what Apply did not wait for, with the errors. It may be nil.
 	AppliedLate func(error)
@@ -541,7 +543,7 @@ func (t *Table) giveUpLog(p *Partition, d *meta.Delta) error {
 	if topicGone {
 		refusal = kerr.UnknownTopicOrPartition
 	}
-	if log := p.log.Load(); (topicGone || !obsolete) && log != nil && t.config.Deleting != nil {
+	if log := p.log.Load(); log != nil && t.config.Deleting != nil {
 		deleted := t.config.Deleting(log)
 		defer deleted()
 	}

@@ -32,17 +32,39 @@ type Config struct {
 }
 
 // Cleaner runs as many cleaner threads as log.cleaner.threads says. Until Start, and
-// where log.cleaner.enable is false, its other methods do nothing.
+// where log.cleaner.enable is false, its other methods do nothing, except Creating and Truncated.
 //
 // Concurrency: all methods are safe for concurrent use.
 type Cleaner struct {
 	cfg     Config
+	cleaner *clean.Cleaner
+	limiter *limiter
+	table   *replica.Table // Start sets it before any thread runs.
 	threads atomic.Pointer[threads]
 	permit  atomic.Pointer[func(*storage.Log) int64] // It is nil on a node without a store.
 }
 
 // New makes a Cleaner that does not clean yet.
-func New(cfg Config) *Cleaner { return &Cleaner{cfg: cfg} }
+func New(cfg Config) *Cleaner {
+	log := cfg.Logger
+	c := &Cleaner{cfg: cfg, limiter: &limiter{settings: cfg.Settings}}
+	c.cleaner = clean.New(clean.Config{
+		FS: c.cfg.FS, Logs: func() []clean.Log { return c.compactedLogs(c.table) }, Limiter: c.limiter, Now: c.cfg.Now,
+		Events: clean.Events{
+			Cleaned: func(l clean.Log, s clean.Stats) {
+				log.Info("log cleaned", "log", l.Name().String(), "up_to", s.End, "read_bytes", s.ReadBytes,
+					"kept_bytes", s.KeptBytes, "took", s.TotalTime)
+			},
+			Failed: func(l clean.Log, err error) {
+				log.Error("log cannot be cleaned; unless it lacks memory, it is not tried again until the node restarts", "log", l.Name().String(), "error", err)
+			},
+			Reset: func(dir string, name storage.Name, reason string) {
+				log.Warn("cleaning restarts at the beginning of the log", "dir", dir, "log", name.String(), "reason", reason)
+			},
+		},
+	})
+	return c
+}
 
 // UsePermits sets the function that tells how far a log that is backed up may be cleaned above its uploaded end.
 func (c *Cleaner) UsePermits(permit func(*storage.Log) int64) { c.permit.Store(&permit) }
@@ -50,7 +72,6 @@ func (c *Cleaner) UsePermits(permit func(*storage.Log) int64) { c.permit.Store(&
 // threads clean the logs. Start makes them once.
 type threads struct {
 	cleaner *clean.Cleaner
-	limiter *limiter
 	wg      sync.WaitGroup
 	stop    context.CancelFunc
 	// changed: log.cleaner.* settings changed; capacity 1.
@@ -68,25 +89,9 @@ func (c *Cleaner) Start(table *replica.Table) {
 		return
 	}
 
-	log := c.cfg.Logger
-	t := &threads{limiter: &limiter{settings: c.cfg.Settings}, changed: make(chan struct{}, 1)}
-	t.cleaner = clean.New(clean.Config{
-		FS: c.cfg.FS, Logs: func() []clean.Log { return c.compactedLogs(table) }, Limiter: t.limiter, Now: c.cfg.Now,
-		Events: clean.Events{
-			Cleaned: func(l clean.Log, s clean.Stats) {
-				log.Info("log cleaned", "log", l.Name().String(), "up_to", s.End, "read_bytes", s.ReadBytes,
-					"kept_bytes", s.KeptBytes, "took", s.TotalTime)
-			},
-			Failed: func(l clean.Log, err error) {
-				log.Error("log cannot be cleaned; unless it lacks memory, it is not tried again until the node restarts", "log", l.Name().String(), "error", err)
-			},
-			Reset: func(dir string, name storage.Name, reason string) {
-				log.Warn("cleaning restarts at the beginning of the log", "dir", dir, "log", name.String(), "reason", reason)
-			},
-		},
-	})
-
-	t.reconcileCheckpoints(table, log)
+	c.table = table
+	t := &threads{cleaner: c.cleaner, changed: make(chan struct{}, 1)}
+	t.reconcileCheckpoints(table, c.cfg.Logger)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.stop = cancel
 	c.threads.Store(t)
@@ -126,9 +131,7 @@ func (c *Cleaner) Settings() config.Cleaner {
 // Truncated lowers the checkpoint of a log that was truncated to end. An error is
 // not reported: the next Start corrects the checkpoint.
 func (c *Cleaner) Truncated(l *storage.Log, end int64) {
-	if t := c.threads.Load(); t != nil {
-		_ = t.cleaner.Truncated(l.Dir().Path(), l.Name(), end)
-	}
+	_ = c.cleaner.Truncated(l.Dir().Path(), l.Name(), end)
 }
 
 // Cleaned returns the offset up to which a log was cleaned, or -1.

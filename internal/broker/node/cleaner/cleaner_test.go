@@ -50,7 +50,7 @@ func TestSettingsChange(t *testing.T) {
 	}
 	c.Start(replica.NewTable(replica.Config{}))
 	defer c.Close()
-	rate := c.threads.Load().limiter.rate
+	rate := c.limiter.rate
 	if got := rate(); got != 1000 {
 		t.Errorf("the limiter starts with %v bytes per second", got)
 	}

@@ -14,9 +14,17 @@ func (c *Cleaner) Deleting(log *storage.Log) (deleted func()) {
 	dir, name := log.Dir().Path(), log.Name()
 	t.cleaner.Pause(dir, name)
 	return func() {
-		if err := t.cleaner.Deleted(dir, name); err != nil {
-			c.cfg.Logger.Warn("the cleaner's checkpoint keeps a deleted log", "log", name.String(), "error", err)
-		}
+		c.forget(dir, name)
 		t.cleaner.Resume(dir, name)
+	}
+}
+
+// Creating removes the checkpoint that an earlier log of that name has left, also while no threads run. The new log would
+// otherwise count as compacted below it, and would lose its tombstones there without the values that they delete.
+func (c *Cleaner) Creating(dir *storage.Dir, name storage.Name) { c.forget(dir.Path(), name) }
+
+func (c *Cleaner) forget(dir string, name storage.Name) {
+	if err := c.cleaner.Deleted(dir, name); err != nil {
+		c.cfg.Logger.Warn("the cleaner's checkpoint keeps a deleted log", "log", name.String(), "error", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
@@ -63,26 +64,47 @@ func formatCheckpoint(points map[storage.Name]int64) []byte {
 	return b.Bytes()
 }
 
-// checkpoints are the files of all directories, kept in memory. Its lock is a
-// channel, not a mutex: it is held while a file is written and synced, which a
-// simulation may make take time.
+// checkpoints are the files of all directories, kept in memory.
 type checkpoints struct {
 	fs   vfs.FS
-	lock chan struct{} // capacity 1, full while held; guards dirs and the files
-	dirs map[string]map[storage.Name]int64
+	mu   sync.Mutex // guards dirs, and is never held during I/O
+	dirs map[string]*checkpointFile
+}
+
+// checkpointFile is the file of one directory. It has its own lock, so that a stalled disk delays no other. The lock is a
+// channel, not a mutex: it is held while the file is written and synced, which a simulation may make take time.
+type checkpointFile struct {
+	lock   chan struct{}          // capacity 1, full while held
+	points map[storage.Name]int64 // nil until the file is read
 }
 
 func newCheckpoints(fsys vfs.FS) *checkpoints {
-	return &checkpoints{fs: fsys, lock: make(chan struct{}, 1), dirs: map[string]map[storage.Name]int64{}}
+	return &checkpoints{fs: fsys, dirs: map[string]*checkpointFile{}}
 }
+
+// lock returns the file of a directory, locked.
+func (c *checkpoints) lock(dir string) *checkpointFile {
+	c.mu.Lock()
+	f := c.dirs[dir]
+	if f == nil {
+		f = &checkpointFile{lock: make(chan struct{}, 1)}
+		c.dirs[dir] = f
+	}
+	c.mu.Unlock()
+
+	f.lock <- struct{}{}
+	return f
+}
+
+func (f *checkpointFile) unlock() { <-f.lock }
 
 // get returns a log's offset, -1 when there is none. damaged says why a file
 // could not be read; it is said once, and then all below counts as dirty:
 // cleaning it again costs time only.
 func (c *checkpoints) get(dir string, n storage.Name) (offset int64, damaged error) {
-	c.lock <- struct{}{}
-	defer func() { <-c.lock }()
-	points, damaged := c.load(dir)
+	f := c.lock(dir)
+	defer f.unlock()
+	points, damaged := f.load(c.fs, dir)
 	if o, ok := points[n]; ok {
 		return o, damaged
 	}
@@ -92,9 +114,9 @@ func (c *checkpoints) get(dir string, n storage.Name) (offset int64, damaged err
 // edit changes a directory's offsets and writes the file if change says that
 // it changed them.
 func (c *checkpoints) edit(dir string, change func(points map[storage.Name]int64) bool) error {
-	c.lock <- struct{}{}
-	defer func() { <-c.lock }()
-	points, _ := c.load(dir)
+	f := c.lock(dir)
+	defer f.unlock()
+	points, _ := f.load(c.fs, dir)
 	if !change(points) {
 		return nil
 	}
@@ -117,11 +139,11 @@ func (c *checkpoints) remove(dir string, n storage.Name) error {
 	})
 }
 
-func (c *checkpoints) load(dir string) (points map[storage.Name]int64, damaged error) {
-	if points, ok := c.dirs[dir]; ok {
-		return points, nil
+func (f *checkpointFile) load(fsys vfs.FS, dir string) (points map[storage.Name]int64, damaged error) {
+	if f.points != nil {
+		return f.points, nil
 	}
-	b, err := vfs.ReadFile(c.fs, filepath.Join(dir, CheckpointName))
+	b, err := vfs.ReadFile(fsys, filepath.Join(dir, CheckpointName))
 	if err == nil {
 		points, err = parseCheckpoint(b)
 	}
@@ -131,6 +153,6 @@ func (c *checkpoints) load(dir string) (points map[storage.Name]int64, damaged e
 	if points == nil {
 		points = map[storage.Name]int64{}
 	}
-	c.dirs[dir] = points
+	f.points = points
 	return points, err
 }

@@ -499,6 +499,10 @@ func (c *Cleaner) Checkpoint(dir string, n storage.Name) int64 {
 
 // Moved moves a log's checkpoint to another directory.
 func (c *Cleaner) Moved(n storage.Name, from, to string) error {
+	if err := c.Deleted(to, n); err != nil { // An earlier log of that name may have left a checkpoint there.
+		return err
+	}
+
 	c.mu.Lock()
 	if f, hasFailed := c.failed[key{from, n}]; hasFailed {
 		c.failed[key{to, n}] = f

@@ -388,6 +388,11 @@ func TestCheckpoints(t *testing.T) {
 		if string(raw) != "0\n1\nt 0 60\n" || b.point(t, 0) != -1 {
 			t.Fatalf("%q", raw)
 		}
+		check(b.cleaner.Moved(name, "d", "e")) // A log that was never cleaned does not get the checkpoint of an earlier one.
+		if got := b.cleaner.Checkpoint("e", name); got != -1 {
+			t.Fatalf("the checkpoint of the second log is %d, want none", got)
+		}
+		check(b.cleaner.checkpoints.set("e", name, 60))
 		check(b.cleaner.Deleted("e", name))
 		raw, err = vfs.ReadFile(mem, "e/"+CheckpointName)
 		check(err)
