@@ -32,7 +32,8 @@ type Config struct {
 	// File is the path of a server.properties file. If File is empty, no file is read.
 	File string
 	// Environ holds environment variables as NAME=value pairs, in the format of os.Environ. Only
-	// GREGOR_* variables are used. If Environ is nil, no variables set properties.
+	// GREGOR_* variables are used, and the JAAS file in KAFKA_OPTS if a SASL listener lacks a login
+	// that it needs. If Environ is nil, no variables set properties.
 	Environ []string
 	// Overrides holds broker properties as key=value pairs, which take precedence over
 	// [Config.File] and [Config.Environ].

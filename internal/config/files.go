@@ -43,7 +43,7 @@ type Files struct {
 func (s *Settings) Files() Files {
 	// Only the directories in force count, some of which are defaults or come from the settings of a plugin.
 	b := s.Broker()
-	f := Files{Private: []string{s.file}, Secrets: map[string][]string{}}
+	f := Files{Private: []string{s.file, s.jaasFile}, Secrets: map[string][]string{}}
 	f.Data = append(slices.Clone(b.LogDirs), b.MetadataLogDir, b.Tier.Store.Directory)
 	f.Data = slices.AppendSeq(f.Data, maps.Keys(s.homes))
 

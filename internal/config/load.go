@@ -17,7 +17,7 @@ import (
 // Options says where the static configuration is read from.
 type Options struct {
 	File      string   // server.properties; "" for none
-	Environ   []string // NAME=value, as os.Environ gives them; only GREGOR_* count
+	Environ   []string // NAME=value, as os.Environ gives them; only GREGOR_* count, and the JAAS file in KAFKA_OPTS
 	Overrides []string // key=value, later ones win
 	// Preset are the values of a program that embeds the broker. They have the precedence of a
 	// file's values, below file, environment and overrides, and like a file they disable the
@@ -115,12 +115,13 @@ func (o Options) settings(file []Assignment) (*Settings, error) {
 		return nil, err
 	}
 	s.warnings = append(s.warnings, s.deprecations()...)
+	s.useGeneratedNodeID()
 	s.unifyNodeID()
 	s.replaceZooKeeperAuthorizer()
 	if err := s.checkStatic(); err != nil {
 		return nil, err
 	}
-	if s.broker, err = s.view(); err != nil {
+	if s.broker, err = s.viewWithJAASFile(o.Environ); err != nil {
 		return nil, err
 	}
 	s.warnings = slices.Concat(s.warnings, s.creationElsewhere(), s.plaintextControllers(), s.ignoredTLS())

@@ -69,6 +69,7 @@ type Settings struct {
 	unused   [FromThisBroker + 1]map[string]ignoredValue
 	hostname string
 	file     string // from which the layer FromFile was read; "": none
+	jaasFile string // from which logins were read; "": none
 	warnings []string
 	// settled is set once Load has checked everything; the typed view is
 	// made then and kept.

@@ -20,7 +20,7 @@ var nodeRows = []Property{
 	},
 	{
 		Name: "broker.id", Type: Int, Default: "-1", Importance: High,
-		Doc: "The old name of `node.id`; where both are given they must agree.",
+		Doc: "The old name of `node.id`; where both are given they must agree. With -1 and no `node.id`, the node uses the id in its log directories.",
 	},
 	{
 		Name: "broker.rack", Type: String, Null: true, Importance: Medium,
@@ -54,12 +54,12 @@ var nodeRows = []Property{
 		Doc:   "Polling interval of Kafka's CSV metrics reporter; Gregor serves metrics on demand.",
 	},
 	{
-		Name: "kafka.metrics.reporters", Type: List, Default: "", Importance: Low, Standing: NotBuilt,
+		Name: "kafka.metrics.reporters", Type: List, Default: "", Importance: Low, Standing: NoEffect,
 		Valid: anyList(true),
 		Doc:   "Java classes that report Yammer metrics. Gregor serves `/metrics`.",
 	},
 	{
-		Name: "metric.reporters", Type: List, Default: "org.apache.kafka.common.metrics.JmxReporter", Importance: Low, Mode: ClusterWide, Standing: NotBuilt,
+		Name: "metric.reporters", Type: List, Default: "org.apache.kafka.common.metrics.JmxReporter", Importance: Low, Mode: ClusterWide, Standing: NoEffect,
 		Valid: anyList(true),
 		Doc:   "Java classes that report metrics. Gregor serves `/metrics` instead.",
 	},

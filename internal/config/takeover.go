@@ -3,6 +3,9 @@
 package config
 
 import (
+	"cmp"
+	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,6 +71,57 @@ func (s *Settings) replaceZooKeeperAuthorizer() {
 			layer[name] = e
 		}
 	}
+}
+
+// useGeneratedNodeID gives the id -1, which is Kafka's default, its meaning there: the other name of the property counts,
+// or else the id that ZooKeeper once generated. That id is only in meta.properties. If there is no such id, -1 stays and is refused.
+//
+// Differs from Kafka: since 4.0 it generates no ids, and refuses a -1 that is written out.
+func (s *Settings) useGeneratedNodeID() {
+	const generated = "-1"
+	names := []string{"node.id", "broker.id"}
+	hasID, wantsStored := false, s.TakesOver() && s.ZooKeeper() != ""
+	for _, name := range names {
+		if value, _, isWritten := s.Written(name); strings.TrimSpace(value) == generated {
+			wantsStored = true
+		} else if isWritten {
+			hasID = true
+		}
+	}
+
+	var stored entry
+	if wantsStored && !hasID {
+		stored = s.storedNodeID()
+	}
+	if !hasID && stored.value == "" {
+		return
+	}
+
+	for _, layer := range s.layers {
+		for _, name := range names {
+			if strings.TrimSpace(layer[name].value) == generated {
+				delete(layer, name)
+			}
+		}
+	}
+	if !hasID {
+		s.layers[FromOverride]["node.id"] = stored
+		s.warnings = append(s.warnings, fmt.Sprintf("the id of this node is only in %s; set node.id=%s", stored.where, stored.value))
+	}
+}
+
+// storedNodeID returns the id in the first log directory that has one. Opening a directory reports a file that cannot be read.
+func (s *Settings) storedNodeID() entry {
+	for _, dir := range SplitList(s.firstSet("log.dirs", "log.dir").value) {
+		path := filepath.Join(dir, "meta.properties")
+		text, _ := readAllowed(path, "")
+		assignments, _ := ParseProperties(text)
+		stored := Last(assignments)
+		if id := cmp.Or(stored["node.id"], stored["broker.id"]); id != "" {
+			return entry{value: id, where: path}
+		}
+	}
+	return entry{}
 }
 
 func isOfZooKeeper(name string) bool {

@@ -29,6 +29,7 @@ log.dirs=/tmp/x
 
 // otherwise are the settings where Gregor differs from Kafka's validation.
 var otherwise = map[string]string{
+	"broker.id=-1":                          "beside node.id it counts as unset, so that the file of a broker with ZooKeeper needs no other change",
 	"controller.quorum.voters":              "a node without voters is a cluster of its own",
 	"authorizer.class.name":                 "Kafka refuses the class when it loads it",
 	"config.providers":                      "providers without a class are refused when the file is read",
@@ -111,7 +112,7 @@ func TestAcceptsWhatKafkaAccepts(t *testing.T) {
 			}
 		}
 		for _, v := range quoted(t, columns[3]) {
-			if err := try[what](name, v); err == nil {
+			if err := try[what](name, v); err == nil && otherwise[name+"="+v] == "" {
 				t.Errorf("%s %s=%q: Kafka refuses it", what, name, v)
 			}
 		}

@@ -92,10 +92,6 @@ func (n *node) readLogin(listener, mechanism string) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 
-	entry := strings.ToLower(listener) + ".KafkaServer"
-	if file[entry] == nil {
-		entry = "KafkaServer"
-	}
-	n.setDefault(name, file.Login(entry, mechanism))
+	n.setDefault(name, file.ListenerLogin(listener, mechanism))
 	return nil
 }

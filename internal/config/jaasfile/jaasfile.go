@@ -123,3 +123,12 @@ func (f File) Login(entry, mechanism string) string {
 	}
 	return strings.Join(modules, " ")
 }
+
+// ListenerLogin is Login for a broker's listener. As in Kafka, the listener's own entry wins over the entry KafkaServer.
+func (f File) ListenerLogin(listener, mechanism string) string {
+	entry := strings.ToLower(listener) + ".KafkaServer"
+	if f[entry] == nil {
+		entry = "KafkaServer"
+	}
+	return f.Login(entry, mechanism)
+}
