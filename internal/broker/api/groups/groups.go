@@ -350,6 +350,10 @@ func (g *Groups) heartbeat(ctx context.Context, _ *api.Call, req *kmsg.Heartbeat
 	if req.Group == "" {
 		return nil, kerr.InvalidGroupID
 	}
+	if extension.Has(&req.UnknownTags, extension.TagKeepOffsets) {
+		return g.keepOffsets(ctx, req.Group)
+	}
+
 	reply, err := g.write(ctx, req.Group, func(s *group.Shard, now time.Time, _ coord.Ticket) coord.Result {
 		return s.Heartbeat(now, req)
 	})

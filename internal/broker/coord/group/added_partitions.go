@@ -175,12 +175,12 @@ func (e *entry) consumes(topic string) bool {
 	return false
 }
 
-// newestCommit returns when the group has last committed in a topic (ms).
+// newestCommit returns when the group has last committed in a topic, or had an offset renewed there (ms).
 func (e *entry) newestCommit(t *meta.Topic) (at int64, found bool) {
 	for _, sl := range e.topics[t.Name] {
 		for _, o := range sl.offsets() {
 			if o.BelongsTo(t.Name, t.ID) {
-				at, found = max(at, o.CommittedAt), true
+				at, found = max(at, o.retainedSince()), true
 			}
 		}
 	}
@@ -241,6 +241,9 @@ func (s *Shard) startOffsets(now time.Time, e *entry, t *meta.Topic, first int32
 
 		// The records may be divided into batches. With this size, a later coordinator continues after the last one written.
 		start := Offset{LeaderEpoch: -1, CommittedAt: committedAt, ExpiresAt: -1, TopicID: t.ID, TopicSize: partition + 1}
+		if epoch := emptyEpoch(e.group); epoch != 0 && e.isRenewedAt(epoch, t.Name) {
+			start.RenewedAt, start.EmptyEpoch = committedAt, epoch
+		}
 		records = append(records, offsetRecord(e.id, t.Name, partition, start))
 	}
 	return records, done

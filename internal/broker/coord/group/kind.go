@@ -54,8 +54,8 @@ type Group interface {
 	CheckDelete() error
 	// Subscribes tells whether a member consumes the topic, or may do so.
 	Subscribes(topic string) bool
-	// Retention returns when the retention of the group's offsets began (ms); -1: with the
-	// commit of each offset. If ok is false they do not expire.
+	// Retention returns the earliest time from which the retention of the group's offsets counts (ms), or -1 if
+	// only their commits and renewals count. If ok is false they do not expire.
 	Retention() (since int64, ok bool)
 
 	// Tombstones delete all records of the group, in the order in which they are

@@ -19,7 +19,7 @@ import (
 
 var errUnknownKey = fmt.Errorf("record of __consumer_offsets: %w", coord.ErrForeign)
 
-// expireAtOnce bounds the tombstones of one Tick, so that the expiry of a million offsets does
+// expireAtOnce bounds the records of one Tick, so that the expiry of a million offsets does
 // not block the loop.
 const expireAtOnce = 10_000
 
@@ -208,14 +208,16 @@ func (s *Shard) DeleteOffsets(req *kmsg.OffsetDeleteRequest) coord.Result {
 	return r
 }
 
-// expireOffsets deletes offsets whose retention is over, and empty groups without offsets.
+// expireOffsets deletes offsets whose retention is over, and empty groups without offsets. It renews the offsets that are
+// still needed (retention.go). Like a commit, a renewal has the time now, because the clock of expiry may lag.
 //
 // Differs from Kafka, where a clock that is briefly ahead deletes the offsets of all idle groups.
 func (s *Shard) expireOffsets(now time.Time) coord.Result {
 	r := coord.Result{Divisible: true}
 	s.expire = now.Add(s.cfg.RetentionCheck)
-	now = s.clock.Read(now)
+	expiryTime := s.clock.Read(now)
 
+	newestCopies := s.newestCopies()
 	for _, id := range s.sorted() {
 		e := s.groups[id]
 		g := e.group
@@ -235,12 +237,16 @@ func (s *Shard) expireOffsets(now time.Time) coord.Result {
 		since, ok := g.Retention()
 		left := e.open > 0
 		e.each(Written, func(topic string, partition int32, o *Offset) {
-			if !ok || g.Subscribes(topic) || !s.expired(now, since, o) || len(e.topics[topic][partition].pending) > 0 {
-				left = true
+			switch {
+			case !ok || s.Unstable(id, topic, partition):
+			case s.needsRenewal(expiryTime, g, topic, o, newestCopies):
+				r.Records = append(r.Records, e.renewal(now, topic, partition, *o))
+			case !g.Subscribes(topic) && s.expired(expiryTime, since, o):
+				r.Records = append(r.Records, offsetTombstone(id, topic, partition))
+				s.stats.OffsetsExpired++
 				return
 			}
-			r.Records = append(r.Records, offsetTombstone(id, topic, partition))
-			s.stats.OffsetsExpired++
+			left = true
 		})
 		if !left && convertible(g) {
 			r.Records = append(r.Records, g.Tombstones()...)
@@ -250,16 +256,4 @@ func (s *Shard) expireOffsets(now time.Time) coord.Result {
 		}
 	}
 	return r
-}
-
-// expired tells whether the retention of an offset is over. It begins at since, or with the
-// commit if since is -1. Old clients set the time of expiry themselves.
-func (s *Shard) expired(now time.Time, since int64, o *Offset) bool {
-	if o.ExpiresAt >= 0 {
-		return now.UnixMilli() >= o.ExpiresAt
-	}
-	if since < 0 {
-		since = o.CommittedAt
-	}
-	return now.UnixMilli()-since >= s.cfg.OffsetRetention.Milliseconds()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/coord"
+	"gregor/internal/protocol/fields"
 )
 
 // The kinds of record in __consumer_offsets by the first two bytes of the key.
@@ -45,6 +46,10 @@ const tagCopied = 10000
 // tagTopicSize is Gregor's tagged field with Offset.TopicSize, as a uvarint.
 const tagTopicSize = 10001
 
+// tagRenewed is Gregor's tagged field of a renewed offset: Offset.CommittedAt and Offset.EmptyEpoch, as varints. The record's commit
+// time is then Offset.RenewedAt, so that readers that skip the tag count the retention from the renewal too.
+const tagRenewed = 10002
+
 // Offset is a committed offset with its metadata.
 type Offset struct {
 	Offset      int64
@@ -57,6 +62,10 @@ type Offset struct {
 	// TopicSize is the number of partitions of the topic that the group knew at the commit; see added_partitions.go. It is 0 in
 	// all but one offset of a topic in a commit, and in the records of earlier releases.
 	TopicSize int32
+	// EmptyEpoch is the result of emptyEpoch at the last renewal, and RenewedAt is the time of that renewal (ms); see retention.go.
+	// Both are 0 after a commit.
+	EmptyEpoch int32
+	RenewedAt  int64
 
 	at int64 // of the record in the log
 }
@@ -76,6 +85,10 @@ func offsetRecord(group, topic string, partition int32, o Offset) coord.Record {
 	}
 	if o.TopicSize > 0 {
 		v.UnknownTags.Set(tagTopicSize, binary.AppendUvarint(nil, uint64(o.TopicSize)))
+	}
+	if o.RenewedAt != 0 {
+		v.CommitTimestamp = o.RenewedAt
+		v.UnknownTags.Set(tagRenewed, binary.AppendVarint(binary.AppendVarint(nil, o.CommittedAt), int64(o.EmptyEpoch)))
 	}
 	if o.ExpiresAt >= 0 {
 		v.Version, v.ExpireTimestamp = valueOffsetExpires, o.ExpiresAt
@@ -119,6 +132,11 @@ func readOffset(value []byte) (*Offset, error) {
 		case tagTopicSize:
 			size, _ := binary.Uvarint(content)
 			o.TopicSize = int32(min(size, math.MaxInt32))
+		case tagRenewed:
+			r := fields.Reader{B: content}
+			o.RenewedAt = v.CommitTimestamp
+			o.CommittedAt = r.Varint()
+			o.EmptyEpoch = int32(r.Varint())
 		}
 	})
 	if v.Version < 3 {

@@ -67,6 +67,14 @@ func (g *Group) FirstRecord() coord.Record {
 	return coord.Record{Key: Key(g.id), Value: v.AppendTo(nil)}
 }
 
+// EmptySinceRecord is the record of an empty group, with another time at which it became empty.
+func (g *Group) EmptySinceRecord(since time.Time) coord.Record {
+	v := kmsg.GroupMetadataValue{
+		Version: valueVersion, ProtocolType: deref(g.protocolType), Generation: g.generation, CurrentStateTimestamp: since.UnixMilli(),
+	}
+	return coord.Record{Key: Key(g.id), Value: v.AppendTo(nil)}
+}
+
 // Tombstones delete the group's record.
 func (g *Group) Tombstones() []coord.Record { return []coord.Record{{Key: Key(g.id)}} }
 
