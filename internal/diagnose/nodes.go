@@ -3,7 +3,6 @@
 package diagnose
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -14,7 +13,6 @@ import (
 const (
 	minFileLimit       = 8192
 	certificateWarning = 30 * day
-	maxClockDifference = 5 * time.Second
 	maxFailedLogins    = 0.2 // a second; a mistyped password stays below it
 )
 
@@ -89,24 +87,6 @@ func (b *Broker) processCauses(now time.Time) (causes []Cause) {
 		causes = append(causes, c)
 	}
 	return causes
-}
-
-func clockCauses(brokers []Broker) []Cause {
-	if len(brokers) == 0 {
-		return nil
-	}
-	byClock := func(a, b Broker) int { return cmp.Compare(a.ClockOffset, b.ClockOffset) }
-	behind, ahead := slices.MinFunc(brokers, byClock), slices.MaxFunc(brokers, byClock)
-	difference := ahead.ClockOffset - behind.ClockOffset
-	if difference <= maxClockDifference {
-		return nil
-	}
-	return []Cause{{
-		Kind: ClocksDiffer, Severity: Warning,
-		Title:   "The clocks of the brokers differ",
-		Affects: []Link{brokerLink(ahead.ID), brokerLink(behind.ID)},
-		Detail:  Say("Broker {} is {} ahead of broker {}. Retention and searches by time depend on the clocks: set them with NTP.", ahead.ID, Duration(difference), behind.ID),
-	}}
 }
 
 // clientCauses are for the whole cluster, because a client meets the same on every broker.

@@ -61,9 +61,9 @@ var applicationKinds = []Kind{
 // redundancyKinds mean, even as warnings, that the cluster survives one failure less than it should.
 var redundancyKinds = []Kind{BrokerDown, MoveStuck, VoterBehind, VoteLost}
 
-// resourceKinds are a lack of resources, or a fault of the store. A restart is as safe as ever, and an update with a higher
-// limit, another broker or new credentials is the repair, so they must not hold it up.
-var resourceKinds = []Kind{DiskNearlyFull, MemoryFull, FileLimit, StoreUnavailable, StoreMismatch}
+// resourceKinds are a lack of resources, a fault of the store, or a wrong clock. A restart is as safe as ever, and an update
+// with a higher limit, another broker, new credentials or another machine is the repair, so they must not hold it up.
+var resourceKinds = []Kind{DiskNearlyFull, MemoryFull, FileLimit, StoreUnavailable, StoreMismatch, ClocksDiffer}
 
 // OfCluster tells whether the kind lies in the nodes, their disks or their store, and not in what uses them.
 func (k Kind) OfCluster() bool { return !slices.Contains(applicationKinds, k) }

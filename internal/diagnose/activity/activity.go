@@ -120,6 +120,9 @@ type Node struct {
 	StateLost []string `json:"state_lost,omitempty"`
 	// Displaced counts, for each topic of coordinators, the keys whose state was left behind when the topic grew.
 	Displaced map[string]int `json:"displaced,omitempty"`
+	// ControllersAhead tells by how many seconds the clock of each controller is ahead of this broker's clock. A negative number
+	// means that it is behind. Controllers whose clocks agree with the broker's are left out.
+	ControllersAhead map[int32]int64 `json:"controllers_ahead,omitempty"`
 	// Uncleanable counts the logs whose compaction has failed.
 	Uncleanable int `json:"uncleanable,omitempty"`
 	// StuckMoves are the replicas that reassignments add to this broker, and that have long copied nothing.

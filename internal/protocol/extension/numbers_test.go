@@ -57,6 +57,7 @@ var released = map[string]int{
 	"TagAddedPartitions":     10001,
 	"TagGroupActivity":       10000,
 	"TagKeepOffsets":         10000,
+	"TagClock":               10000,
 	"TagPolicy":              10000,
 	"TagAllMechanisms":       10000,
 	"TagKeyQuery":            10030,

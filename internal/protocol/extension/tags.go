@@ -137,6 +137,9 @@ const TagPolicy = 10000
 // TagAllMechanisms is empty in AlterUserScramCredentials. A user may then appear once for each mechanism, and gets all changes or none.
 const TagAllMechanisms = 10000
 
+// TagClock is empty in ApiVersions. On a controller's listener, the response has the node's time; see package node/clocks.
+const TagClock = 10000
+
 // Find returns the content of a tagged field.
 func Find(tags *kmsg.Tags, wanted uint32) (content []byte, found bool) {
 	tags.Each(func(tag uint32, b []byte) {
