@@ -12,7 +12,6 @@ import (
 
 func TestOnlyLastingStepsForwardsAreFollowed(t *testing.T) {
 	t.Parallel()
-	const year = 365 * 24 * time.Hour
 	truth := time.Now()
 	reading := truth
 	now := Now(func() time.Time { return reading })

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/extension"
+	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 )
 
@@ -76,7 +78,8 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 		if c.Version >= 5 {
 			cluster, node = q.nullableString(), q.Int32()
 		}
-		q.tags(nil)
+		wantsTime := false
+		q.tags(func(tag int, _ *fields.Reader) { wantsTime = wantsTime || tag == extension.TagClock })
 		if q.Bad {
 			return wire.Reply{None: true, Close: true, Why: "ApiVersions: " + errMalformed.Error()}, nil
 		}
@@ -90,6 +93,9 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 			return a.encode(c, resp), nil
 		}
 
+		if wantsTime && a.cfg.Clock != nil && c.ListenerKinds&ControllerListener != 0 {
+			resp.UnknownTags.Set(extension.TagClock, a.cfg.Clock())
+		}
 		if c.Conn != nil {
 			c.Conn.SetSoftware(wire.Software{Name: string(name), Version: string(version)})
 		}

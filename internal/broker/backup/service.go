@@ -20,6 +20,7 @@ import (
 
 	"gregor/internal/base/memory"
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/steady"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/coord"
@@ -41,7 +42,9 @@ type Config struct {
 	Broker func() *config.Broker
 	Image  func() *meta.Image
 	Now    func() time.Time
-	Log    *slog.Logger
+	// Clock turns a reading of Now into the times by which points are stamped and expire.
+	Clock *steady.Clock
+	Log   *slog.Logger
 	// AuditTopic is that of this broker, or "".
 	AuditTopic string
 

@@ -137,7 +137,7 @@ func (s *Service) adoptPoints(ctx context.Context, unknown []int64) error {
 		header, err := loadHeader(ctx, store, cluster, number)
 		if errors.Is(err, errUnusable) {
 			// The number must not be used again, and the point expires like any other.
-			header.Summary = meta.Point{State: meta.PointPartial, Time: s.cfg.Now().UnixMilli(), Problem: "its object is damaged"}
+			header.Summary = meta.Point{State: meta.PointPartial, Time: s.stamp().UnixMilli(), Problem: "its object is damaged"}
 		} else if err != nil {
 			return err
 		}

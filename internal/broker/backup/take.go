@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/base/steady"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
@@ -53,7 +52,6 @@ type pointKeeper struct {
 	retryAt  time.Time // after a failure
 	sweepAt  time.Time
 	checked  checkedPoint
-	clock    steady.Clock // by which points expire
 }
 
 // runDue does what is due.
@@ -76,7 +74,7 @@ func (k *pointKeeper) runDue(ctx context.Context) {
 		k.checked = checkedPoint{} // An operator who asks for a point is about to rely on it.
 	}
 	var err error
-	if requested || (b.Tier.Backup && plan.Due(img, k.cfg.Now(), b.Backup.Interval)) {
+	if requested || (b.Tier.Backup && plan.Due(img, k.stamp(), b.Backup.Interval)) {
 		err = k.takeAndReport(ctx)
 	}
 	// Points expire after a failure too, or a full store would never get space again.
@@ -142,7 +140,7 @@ func (k *pointKeeper) take(ctx context.Context) (meta.Point, error) {
 	if err := k.sweep(ctx); err != nil && !errors.Is(err, errObjectsStay) {
 		return meta.Point{}, err
 	}
-	begun := meta.Point{Number: k.cfg.Image().LastPoint() + 1, Time: k.cfg.Now().UnixMilli()}
+	begun := meta.Point{Number: k.cfg.Image().LastPoint() + 1, Time: k.stamp().UnixMilli()}
 	if err := k.cfg.Change(ctx, metaplan.BackupChange{Begin: &begun}); err != nil {
 		return meta.Point{}, err
 	}
@@ -222,7 +220,7 @@ func (a *attempt) run(ctx context.Context) (point *plan.Point, err error) {
 	for _, step := range plan.WhileHeld {
 		a.step(ctx, step)
 	}
-	state := meta.Point{Number: a.number, State: meta.PointCut, Time: a.cfg.Now().UnixMilli()}
+	state := meta.Point{Number: a.number, State: meta.PointCut, Time: a.stamp().UnixMilli()}
 	a.step(ctx, plan.Release)
 	a.note(func(d *driverStatus) { d.held = time.Since(began) })
 	if a.givenUp() {
@@ -309,6 +307,9 @@ func (s *Service) stored(ctx context.Context, k plan.Key) plan.Partition {
 	return measured(p, m)
 }
 
+// stamp returns the time of a new point.
+func (s *Service) stamp() time.Time { return s.cfg.Clock.Stamp(s.cfg.Now()) }
+
 // expire removes expired points, and one that a former driver has left unfinished.
 func (k *pointKeeper) expire(ctx context.Context) error {
 	img, now := k.cfg.Image(), k.cfg.Now()
@@ -318,7 +319,7 @@ func (k *pointKeeper) expire(ctx context.Context) error {
 		}
 	}
 	b := k.cfg.Broker()
-	if expired := plan.Expired(img, k.clock.Read(now), b.Backup.Retention); len(expired) > 0 && !b.RetentionHeld {
+	if expired := plan.Expired(img, k.cfg.Clock.Read(now), b.Backup.Retention); len(expired) > 0 && !b.RetentionHeld {
 		removal := &metaplan.PointRemoval{Numbers: expired, ExpiredAt: now.UnixMilli()}
 		if err := k.cfg.Change(ctx, metaplan.BackupChange{Remove: removal}); err != nil {
 			return err

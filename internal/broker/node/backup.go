@@ -37,7 +37,8 @@ func (n *Node) makeBackups() error {
 
 	co := n.coordination
 	co.backups = backup.New(backup.Config{
-		Broker: n.live.Broker, Image: n.Image, Now: n.cfg.Now, Log: n.logs.Logger(logStorage), AuditTopic: n.cfg.Settings.Audit().Topic,
+		Broker: n.live.Broker, Image: n.Image, Now: n.cfg.Now, Clock: n.clock,
+		Log: n.logs.Logger(logStorage), AuditTopic: n.cfg.Settings.Audit().Topic,
 		Tier: n.tier.service, Table: n.replicas.table, Txns: co.txns, Groups: co.groups, ShareState: co.shareState.Do,
 		NewPeers: n.connector.NewPool, OwnStore: own, RestoreStore: source,
 		// These reach what is made later.

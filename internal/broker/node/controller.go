@@ -73,7 +73,7 @@ func (cp *controlPlane) prepare() {
 	b := cp.live.Broker()
 	cp.formerLeader.Store(-1)
 	cp.controller = controller.New(controller.Config{
-		BootstrapRecords: cp.initialRecords, Now: cp.now,
+		BootstrapRecords: cp.initialRecords, Now: cp.now, Clock: cp.clock,
 		Fault: func(name string, err error) {
 			cp.log.Error("controller contradicts itself", "request", name, "error", err)
 		},
@@ -90,7 +90,7 @@ func (cp *controlPlane) prepare() {
 	cp.service.Rights = cp.access.RightsOf
 	cp.service.Quota = cp.quotas.Mutation
 	cp.service.Tokens = authn.TokenIssuer(b)
-	cp.service.Now = cp.now
+	cp.service.Now = cp.stamp
 	cp.service.Times = leaseTimes(b.Quorum)
 	cp.service.DeletionDisabled = !b.Creation.DeleteEnabled
 	cp.service.RightsKnown = cp.access.Loaded

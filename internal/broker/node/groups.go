@@ -32,7 +32,8 @@ func (co *coordination) startGroups() {
 		Share:           co.shareGroups(),
 		Streams:         co.streamsGroups(),
 		Consumer:        co.consumerGroups(),
-		Classic:         classic.Config{InitialRebalanceDelay: b.Groups.InitialRebalanceDelay, MaxSize: b.Groups.MaxSize},
+		Classic:         classic.Config{InitialRebalanceDelay: b.Groups.InitialRebalanceDelay, MaxSize: b.Groups.MaxSize, Clock: co.clock},
+		Clock:           co.clock,
 		OffsetRetention: b.Offsets.Retention, RetentionCheck: b.Offsets.RetentionCheck, MaxMetadata: b.Offsets.MetadataMaxBytes,
 	}
 	co.groups = coord.New(coord.Config[*group.Shard]{

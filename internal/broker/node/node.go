@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/access/custom"
 	"gregor/internal/broker/link"
@@ -100,6 +101,7 @@ type Node struct {
 	log      *slog.Logger
 	image    atomic.Pointer[meta.Image]
 	state    *lifecycle
+	clock    *steady.Clock
 	self     *identity
 	metrics  *metrics.Metrics
 	registry *prometheus.Registry
@@ -130,6 +132,7 @@ type env struct {
 	logs     *loggers.Set
 	log      *slog.Logger
 	now      func() time.Time
+	clock    *steady.Clock
 	image    *atomic.Pointer[meta.Image]
 	state    *lifecycle
 	metrics  *metrics.Metrics
@@ -139,6 +142,7 @@ type env struct {
 func (n *Node) env() env {
 	return env{
 		live: n.live, logs: n.logs, log: n.log, now: n.cfg.Now, image: &n.image, state: n.state, metrics: n.metrics, registry: n.registry,
+		clock: n.clock,
 	}
 }
 
@@ -163,6 +167,7 @@ func New(cfg Config) *Node {
 	n.logs = loggers.New(cfg.Log, level(n.live.Broker().LogLevel),
 		logNode, logController, logStorage, logQuorum, logWire, logCoord, logAPI, logCleaner, logClients, logReplica)
 	n.log = n.logs.Logger(logNode)
+	n.clock = steady.New(cfg.Now(), n.live.Broker().Log.RetentionCheck)
 	n.image.Store(meta.Empty())
 	n.metrics = metrics.New()
 	n.registry = prometheus.NewRegistry()
@@ -200,7 +205,7 @@ func (n *Node) makeSecurity(rules *customrules.Rules) {
 	n.health = &healthHost{env: n.env(), served: newServedImage(n.live, n.access), server: n.server, essential: prometheus.NewRegistry()}
 	n.quotas = quotas.New(n.live.Broker(), n.cfg.Now, rules.QuotaOverride)
 	n.audit = auditlog.New(auditlog.Config{
-		Settings: n.cfg.Settings, Live: n.live, Image: n.Image, Now: n.cfg.Now, Log: n.log, Started: n.state.started,
+		Settings: n.cfg.Settings, Live: n.live, Image: n.Image, Now: n.cfg.Now, Clock: n.clock, Log: n.log, Started: n.state.started,
 		NewPeers: func() *peer.Pool { return n.connector.NewPool() },
 		Controller: func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 			return n.control.client.Do(ctx, req)
@@ -241,7 +246,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 
 	fromKafka := n.newTakeover()
 	n.dirs = logdirs.New(logdirs.Config{
-		FS: n.cfg.FS, Settings: n.live, Now: n.cfg.Now, NewID: join.NewID, RecoveryCheckpoints: n.cfg.RecoveryCheckpoints,
+		FS: n.cfg.FS, Settings: n.live, Now: n.cfg.Now, Clock: n.clock, NewID: join.NewID, RecoveryCheckpoints: n.cfg.RecoveryCheckpoints,
 		FSOf:               fromKafka.FSOf,
 		HoldsOnlyCopy:      func(id meta.UUID) bool { return n.replicas.holdsOnlyCopy(id) },
 		HoldsSingleReplica: func(id meta.UUID) bool { return n.replicas.holdsSingleReplica(id) },
@@ -268,7 +273,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 		schemaCheck: n.services.SchemaCheck, inService: n.inService, quorumLost: n.quorum.stopping.MajorityLost,
 		links: link.New(), health: n.health.monitor, keyIndex: n.cfg.KeyIndex, takeover: fromKafka,
 		cleaner: cleaner.New(cleaner.Config{
-			FS: files, Settings: n.live, Image: n.Image, Now: n.cfg.Now, Logger: n.logs.Limited(logCleaner),
+			FS: files, Settings: n.live, Image: n.Image, Now: n.cfg.Now, Clock: n.clock, Logger: n.logs.Limited(logCleaner),
 		}),
 	}
 	n.tier = &tierHost{env: shared}

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/controller"
 	"gregor/internal/broker/node/authz"
+	"gregor/internal/broker/node/clocks"
 	"gregor/internal/broker/node/join"
 	"gregor/internal/broker/node/logdirs"
 	"gregor/internal/broker/node/peers"
@@ -49,6 +50,9 @@ type quorumMember struct {
 	controllers  *peer.Pool
 	changes      *voting.Changes
 	voterUpdater *voting.Updater // nil: this node is no controller
+	// clocks asks the voters for their times through clockPeers.
+	clocks     *clocks.Poller
+	clockPeers *peer.Pool
 }
 
 // open opens the metadata log, replacing a damaged one, and connects to the other nodes. From then on publish
@@ -129,15 +133,8 @@ func (qm *quorumMember) connect() {
 	qm.sender.Start(qm.raft)
 	qm.startLocator()
 	qm.entry.Discovery().SetVoters(func() []quorum.Voter { return qm.raft.Membership().Voters })
-	qm.controllers = peer.NewPool(qm.connector.ToControllers(), func(id int32) (string, error) {
-		v, ok := qm.raft.Membership().ByID(id)
-		if !ok {
-			if v, ok = qm.raft.Leader(); !ok || v.ID != id {
-				return "", fmt.Errorf("node %d is no controller", id)
-			}
-		}
-		return qm.voterAddr(v)
-	})
+	qm.controllers = peer.NewPool(qm.connector.ToControllers(), qm.controllerAddr)
+	qm.pollClocks()
 	b := qm.live.Broker()
 	log := qm.logs.Logger(logQuorum)
 	toSources := qm.connector.ToControllers()
@@ -155,6 +152,17 @@ func (qm *quorumMember) connect() {
 	})
 }
 
+// controllerAddr returns the address of a voter or of the leader.
+func (qm *quorumMember) controllerAddr(id int32) (string, error) {
+	v, ok := qm.raft.Membership().ByID(id)
+	if !ok {
+		if v, ok = qm.raft.Leader(); !ok || v.ID != id {
+			return "", fmt.Errorf("node %d is no controller", id)
+		}
+	}
+	return qm.voterAddr(v)
+}
+
 // disconnect closes the connections to other controllers.
 func (qm *quorumMember) disconnect() {
 	if locator := qm.locator.Load(); locator != nil {
@@ -162,6 +170,10 @@ func (qm *quorumMember) disconnect() {
 	}
 	if qm.voterUpdater != nil {
 		qm.voterUpdater.Close()
+	}
+	if qm.clocks != nil {
+		qm.clocks.Close()
+		qm.clockPeers.Close()
 	}
 	if qm.controllers != nil {
 		qm.controllers.Close()

@@ -87,7 +87,7 @@ func (h *replicaHost) openDirs(context.Context) error {
 		EmptiedDir: h.dirs.EmptiedLogDir, StandsIn: h.standsIn, AllowsUnclean: h.allowsUnclean, OpenedLate: h.membership.ReplicaMoved,
 		GivenUp: h.logGivenUp, LeftOut: h.dirs.LeftOut,
 		Creating: h.cleaner.Creating, Deleting: h.cleaner.Deleting, AppliedLate: h.appliedLate,
-		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.now,
+		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.stamp,
 		Remote: h.remote, SkipUploaded: func() bool { return h.live.Broker().Tier.FollowersSkipUploaded }, KeyIndex: h.keyIndex,
 	})
 	h.live.Subscribe(h.settingsChanged)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node/report"
 	"gregor/internal/config"
@@ -72,7 +73,7 @@ func TestBackgroundReportsShowEveryChange(t *testing.T) {
 			return nil
 		}},
 		{"delete records", func() error { _, err := p.DeleteRecords(1); return err }},
-		{"retention", func() error { _, err := p.Log().Retain(time.Now().AddDate(1, 0, 0)); return err }},
+		{"retention", func() error { _, err := p.Log().Retain(steady.At(time.Now().AddDate(1, 0, 0))); return err }},
 	} {
 		before := reportedTopic(n, nil, false)
 		idle := n.reporter.CachedBucket("idle")

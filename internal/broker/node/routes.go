@@ -22,7 +22,7 @@ func (n *Node) startServer(context.Context) error {
 	n.server.memory = api.NewMemory(n.server.account.budget)
 	n.server.logins = n.authenticator.SASL()
 	cfg := api.Config{
-		Memory:    n.server.memory,
+		Memory: n.server.memory, Clock: n.clockTag,
 		Listeners: n.server.listenerKinds, Rules: n.access.Rules.Load, Images: n, Audit: n.audit.Log(), TopicLog: n.logs.Limited(logAPI),
 	}
 	first, err := api.New(cfg, n.quorum.routes(), n.services.Routes(), n.server.logins.Routes())
@@ -118,7 +118,7 @@ func (n *Node) buildAPI() error {
 	families = append(families, txnRows...)
 
 	table, err := api.New(api.Config{
-		Memory: requests,
+		Memory: requests, Clock: n.clockTag,
 		Quotas: limits, Failed: failed, Errors: n.metrics.Errors, Listeners: n.server.listenerKinds,
 		Features: features{n.self.features, &n.image}, Backups: n.coordination.backups.Serve,
 		Identity: func() (string, int32) { return n.self.entry.Cluster, b.NodeID },

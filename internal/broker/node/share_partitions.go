@@ -37,7 +37,7 @@ func (h *replicaHost) startSharePartitions(client *controllerapi.Client, store *
 			return (p != nil && len(p.Replicas) < 2) || h.inService()
 		},
 		DeadLetters: &deadletter.Writer{
-			Settings: h.live.Broker, Image: h.image.Load, Controller: client.Do, Table: h.table, Peers: h.deadLetterPeers, Now: h.now,
+			Settings: h.live.Broker, Image: h.image.Load, Controller: client.Do, Table: h.table, Peers: h.deadLetterPeers, Now: h.stamp,
 			MaxBatch: func(topic string) int { return h.topicConfig(h.image.Load(), topic).MaxMessageBytes },
 		},
 		Settings: h.groupDelivery, Store: store, MaxSessions: b.Delivery.MaxSessions, Now: h.now, Logger: h.logs.Logger(logReplica),

@@ -47,7 +47,7 @@ func (co *coordination) startTxns() {
 		New: func(int32) *txn.Shard {
 			return txn.New(&txn.Config{
 				MaxTimeout: b.Txn.MaxTimeout, Expiration: b.Txn.IDExpiration, ExpirationCheck: b.Txn.ExpirationCheck,
-				Level: co.image.Load().Feature(txnVersion),
+				Level: co.image.Load().Feature(txnVersion), Clock: co.clock,
 			})
 		},
 		LoadBytes: b.Txn.LoadBufferBytes,

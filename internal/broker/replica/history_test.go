@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
@@ -104,7 +105,7 @@ func TestANewReplicaRevivesNoProducer(t *testing.T) {
 			b.SetProducer(producer, 0, 0)
 			b.Append(1, nil, []byte("old"))
 			assert.Must(c.produce(c.member(1), "t", built(t, b)))
-			assert.Must(c.member(1).table.Named("t", 0).Log().Retain(time.Now()))
+			assert.Must(c.member(1).table.Named("t", 0).Log().Retain(steady.At(time.Now())))
 			time.Sleep(time.Minute)
 		}
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 )
 
@@ -139,7 +140,7 @@ func TestOnlyTheLeaderExpiresRecords(t *testing.T) {
 		defer c.close()
 		retain := func(id int32) int64 {
 			log := c.member(id).table.Named("t", 0).Log()
-			if _, err := log.Retain(time.Now().AddDate(1, 0, 0)); err != nil {
+			if _, err := log.Retain(steady.At(time.Now().AddDate(1, 0, 0))); err != nil {
 				t.Fatal(err)
 			}
 			return log.Size()

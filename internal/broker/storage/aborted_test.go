@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
@@ -61,7 +62,7 @@ const readWithItsAbort = "offset 0, aborted [{7 0 2 3}]"
 func TestAReadUsesOneViewOfTheLog(t *testing.T) {
 	t.Parallel()
 	retain := func(l *Log) error {
-		deleted, err := l.Retain(time.UnixMilli(simNow).AddDate(1, 0, 0))
+		deleted, err := l.Retain(steady.At(time.UnixMilli(simNow).AddDate(1, 0, 0)))
 		assert.Equal(t, "deleted segments", deleted, 3)
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
 )
@@ -114,7 +115,7 @@ func TestRetentionGoesByTheRecordsOfStoredBatches(t *testing.T) {
 	r.ok(r.Roll())
 	r.copyBatch(5, 5, time.Now().UnixMilli())
 	for _, c := range []struct{ days, start int }{{0, 2}, {8, 4}} {
-		_, err := r.Retain(time.Now().AddDate(0, 0, c.days))
+		_, err := r.Retain(steady.At(time.Now().AddDate(0, 0, c.days)))
 		if err != nil || r.Start() != int64(c.start) {
 			t.Errorf("after %d days the log starts at %d (%v), want %d", c.days, r.Start(), err, c.start)
 		}

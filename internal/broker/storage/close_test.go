@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
 )
@@ -119,7 +120,7 @@ func TestCloseRemovesDeletedSegments(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.SetHighWatermark(l.End())
-		if n, err := l.Retain(time.UnixMilli(simNow).Add(2 * time.Hour)); n == 0 || err != nil {
+		if n, err := l.Retain(steady.At(time.UnixMilli(simNow).Add(2 * time.Hour))); n == 0 || err != nil {
 			t.Fatal(n, err)
 		}
 		appendAt(t, l, simNow, 1)

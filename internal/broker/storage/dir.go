@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/points"
 	"gregor/internal/broker/storage/segment"
@@ -59,8 +60,10 @@ type DirConfig struct {
 	// CallersCommit lets Commit run on its caller's goroutine. If the disk hangs, the caller does too, so it
 	// is not for nodes whose callers also write to other disks.
 	CallersCommit bool
-	// Now is the wall clock that the age of records and producers is measured by; nil is time.Now.
-	Now       func() time.Time
+	// Now reads the machine's clock; nil is time.Now.
+	Now func() time.Time
+	// Clock turns that reading into the time by which records and producers expire.
+	Clock     *steady.Clock
 	ZeroAhead int64 // zeroes kept ahead of a log that is synced often, 256 KiB; negative: none
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
 )
@@ -98,7 +99,7 @@ func TestReplaceOnFullDisk(t *testing.T) {
 		if err := l.IncrementStart(3); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := l.Retain(time.UnixMilli(simNow)); err != nil {
+		if _, err := l.Retain(steady.At(time.UnixMilli(simNow))); err != nil {
 			t.Fatal(err)
 		}
 		appendAt(t, l, simNow, 3)

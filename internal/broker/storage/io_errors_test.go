@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/seeds"
@@ -55,7 +56,7 @@ func runFaulty(fsys vfs.FS) (flushed int64, err error) {
 			if ierr := l.IncrementStart(10); ierr != nil {
 				err = ierr
 			}
-			if _, rerr := l.Retain(time.Now()); rerr != nil {
+			if _, rerr := l.Retain(steady.At(time.Now())); rerr != nil {
 				err = rerr
 			}
 		}

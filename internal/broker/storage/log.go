@@ -323,7 +323,7 @@ func (l *Log) BeginTxn(producerID int64, epoch int16, first int32, version2 bool
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.producers.StartVerification(producerID, epoch, first, version2, l.dir.cfg.Now().UnixMilli())
+	return l.producers.StartVerification(producerID, epoch, first, version2, l.dir.cfg.Clock.Stamp(l.dir.cfg.Now()).UnixMilli())
 }
 
 // StartFlush asks for everything appended so far to be made durable, and returns without waiting.

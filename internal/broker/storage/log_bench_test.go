@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
 )
@@ -44,7 +45,7 @@ func BenchmarkAppend(b *testing.B) {
 					}
 					if i%256 == 255 && l.Size() > 768<<20 {
 						l.SetHighWatermark(l.End())
-						if _, err := l.Retain(now()); err != nil {
+						if _, err := l.Retain(steady.At(now())); err != nil {
 							b.Fatal(err)
 						}
 					}

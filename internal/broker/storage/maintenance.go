@@ -23,7 +23,6 @@ type maintenance struct {
 	removals []removal
 	reopened []*Log        // logs of an earlier process that releasePreallocated has yet to check
 	wake     chan struct{} // capacity 1
-	clock    retentionClock
 }
 
 // removal is a directory, file or segment to be deleted after file.delete.delay.ms.
@@ -66,7 +65,6 @@ func (k *maintenance) renamed(from, to string) {
 // maintain is the goroutine for background work: it seals segments, closes idle files, writes
 // checkpoints, applies retention, scrubs, and removes deleted files. quit ends it.
 func (d *Dir) maintain() {
-	d.maintenance.clock.read(d.cfg.Now(), time.Since(d.opened)) // The first round needs a reading before it.
 	defer d.running.Done()
 
 	idle := time.NewTicker(max(d.cfg.IdleClose/2, time.Millisecond))
@@ -117,7 +115,7 @@ func (d *Dir) maintain() {
 				}
 			}
 		case <-retain:
-			d.retainAll(d.maintenance.clock.read(d.cfg.Now(), time.Since(d.opened)))
+			d.retainAll(d.cfg.Clock.Read(d.cfg.Now()))
 		case <-scrub:
 			d.scrubber.step()
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/base/memory"
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
@@ -185,7 +186,7 @@ func TestBytesOfSegments(t *testing.T) {
 	for offset := range l.End() {
 		assert.Must(l.Read(offset, l.End(), len(v), true)).Release()
 	}
-	d.retainAll(time.Now())
+	d.retainAll(steady.At(time.Now()))
 	d.files.CloseUnused()
 
 	each := (heapAfterCollection() - before) / segments

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 )
 
@@ -118,7 +119,7 @@ func TestOwnDeletionsDoNotFailDirectory(t *testing.T) {
 		d.sealAll()
 		must(compactSome(l))
 		must(l.IncrementStart(6))
-		_, err = l.Retain(time.UnixMilli(simNow))
+		_, err = l.Retain(steady.At(time.UnixMilli(simNow)))
 		must(err)
 		must(l.TruncateTo(9))
 		must(l.TruncateFully(20))

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 )
 
@@ -134,10 +135,10 @@ func TestFlippedTimeIndexDeletesNothing(t *testing.T) {
 	flip(t, mem, "/data/t-0/00000000000000000000.timeindex", 3) // one year off
 	_, l = openOne(t, mem, c)
 	l.SetHighWatermark(6)
-	if n, err := l.Retain(time.UnixMilli(written)); n != 0 || err != nil {
+	if n, err := l.Retain(steady.At(time.UnixMilli(written))); n != 0 || err != nil {
 		t.Errorf("%d segments went, %v", n, err)
 	}
-	if n, err := l.Retain(time.UnixMilli(written).Add(2 * time.Hour)); n != 2 || err != nil {
+	if n, err := l.Retain(steady.At(time.UnixMilli(written).Add(2 * time.Hour))); n != 2 || err != nil {
 		t.Errorf("%d segments went when it was time, %v", n, err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/producer"
 )
@@ -41,14 +42,14 @@ func (x *producerExpiry) bound() producer.Mark {
 func (x *producerExpiry) publish() { x.published.Store(new(x.timeline.Expired)) }
 
 // expireLocked is the part of a round of retention that concerns producers. A log without any gets no file.
-func (x *producerExpiry) expireLocked(now time.Time, age time.Duration) {
+func (x *producerExpiry) expireLocked(now steady.Time, age time.Duration) {
 	l := x.log
 	l.producers.ExpireGuards(now.UnixMilli(), age.Milliseconds())
-	if l.producers.Len() == 0 {
+	if l.producers.Len() == 0 || !now.IsKnown() {
 		return
 	}
 
-	advanced := x.timeline.Advance(l.end.Load(), now.UnixMilli(), age.Milliseconds())
+	advanced := x.timeline.Advance(l.end.Load(), now, age.Milliseconds())
 	x.publish()
 	removed := l.producers.Expire(x.timeline.Expired)
 	l.memory.countLocked()

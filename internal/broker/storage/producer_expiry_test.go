@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/testing/assert"
 )
@@ -59,7 +60,7 @@ func (l *expiringLog) want(after string, want ...int64) {
 // wantAt runs a round of retention first.
 func (l *expiringLog) wantAt(hour time.Duration, after string, want ...int64) {
 	l.t.Helper()
-	assert.Must(l.Retain(l.began.Add(hour * time.Hour)))
+	assert.Must(l.Retain(steady.At(l.began.Add(hour * time.Hour))))
 	l.want(after, want...)
 }
 
@@ -93,7 +94,7 @@ func TestOffsetsThatAreAssignedAgainAreNew(t *testing.T) {
 		"a full truncation": func(l *expiringLog) { assert.NoError(t, l.TruncateFully(0)) },
 		"the loss of an end that was not flushed": func(l *expiringLog) {
 			l.mu.Lock()
-			l.expiry.timeline.Advance(5, l.began.Add(25*time.Hour).UnixMilli(), 0)
+			l.expiry.timeline.Advance(5, steady.At(l.began.Add(25*time.Hour)), 0)
 			l.expiry.unsaved = true
 			l.mu.Unlock()
 			l.expiry.saveTimeline()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
@@ -74,7 +75,7 @@ func TestProducerRules(t *testing.T) {
 	}
 	// The producer expires after a day.
 	for _, since := range []time.Duration{0, 25 * time.Hour} {
-		if _, err := l.Retain(time.UnixMilli(simNow).Add(since)); err != nil {
+		if _, err := l.Retain(steady.At(time.UnixMilli(simNow).Add(since))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -249,7 +250,7 @@ func TestDuplicateOfOldRecordsAfterRetention(t *testing.T) {
 	}
 	retain := func(at time.Time) {
 		t.Helper()
-		if _, err := l.Retain(at); err != nil {
+		if _, err := l.Retain(steady.At(at)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -297,7 +298,7 @@ func TestDuplicateOfOldRecordsInOpenLog(t *testing.T) {
 		}
 	}
 	now := time.Now()
-	if _, err := l.Retain(now); err != nil {
+	if _, err := l.Retain(steady.At(now)); err != nil {
 		t.Fatal(err)
 	}
 	again("after retention looked")
@@ -305,11 +306,11 @@ func TestDuplicateOfOldRecordsInOpenLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	d, l = openOne(t, mem, cfg)
-	if _, err := l.Retain(now); err != nil {
+	if _, err := l.Retain(steady.At(now)); err != nil {
 		t.Fatal(err)
 	}
 	again("after a clean restart")
-	if _, err := l.Retain(now.Add(25 * time.Hour)); err != nil {
+	if _, err := l.Retain(steady.At(now.Add(25 * time.Hour))); err != nil {
 		t.Fatal(err)
 	}
 	if ps, err := l.Producers(); err != nil || len(ps) != 0 {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/internaltopic"
@@ -135,7 +136,7 @@ func TestRetentionFreesAFullDisk(t *testing.T) {
 
 			c.refused.Err = syscall.ENOSPC
 			r.Add(c.refused)
-			if _, err := l.Retain(time.Now()); err != nil {
+			if _, err := l.Retain(steady.At(time.Now())); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 			time.Sleep(10 * time.Second)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/broker/storage/timecheck"
@@ -24,29 +25,9 @@ import (
 // Log.changingSegments is held throughout a deletion, and Log.mu during the first and last steps.
 type retention struct{ log *Log }
 
-// retentionClock is the wall clock by which records and producers expire. It follows a step
-// forwards only when two consecutive rounds of retention have seen it, so a clock that is wrong
-// for less than log.retention.check.interval.ms deletes nothing.
-//
-// Differs from Kafka, which deletes by whatever the clock says.
-type retentionClock struct {
-	origin time.Time // the wall time of the last reading, less the uptime then; zero: there was none
-}
-
-// read returns the time for a round that begins at the wall time now, after a monotonic uptime.
-func (c *retentionClock) read(now time.Time, uptime time.Duration) time.Time {
-	now = now.Round(0) // Comparisons must not use the monotonic reading.
-	last := c.origin
-	c.origin = now.Add(-uptime)
-	if expected := last.Add(uptime); !last.IsZero() && expected.Before(now) {
-		return expected
-	}
-	return now
-}
-
 // retainAll applies retention to every log. Logs whose files are not open yet are opened only
 // if a segment may have to be deleted.
-func (d *Dir) retainAll(now time.Time) {
+func (d *Dir) retainAll(now steady.Time) {
 	for _, l := range d.openLogs() {
 		if d.Err() != nil {
 			return
@@ -63,7 +44,7 @@ func (d *Dir) retainAll(now time.Time) {
 
 // mayExpire tells from the catalogue whether retention may delete a segment of a log whose
 // files are not open yet.
-func (r *retention) mayExpire(now time.Time) bool {
+func (r *retention) mayExpire(now steady.Time) bool {
 	cfg := r.log.cfg.Load()
 	k := r.log.catalogued()
 	if k == nil {
@@ -84,11 +65,11 @@ func (r *retention) mayExpire(now time.Time) bool {
 // Retain deletes the segments that retention permits to delete, and returns their number. The
 // directory calls it regularly. Only segments below the high watermark are deleted, and of a
 // follower only those below the log start offset: see deletableEnd.
-func (l *Log) Retain(now time.Time) (int, error) {
+func (l *Log) Retain(now steady.Time) (int, error) {
 	return l.retention.apply(now)
 }
 
-func (r *retention) apply(now time.Time) (int, error) {
+func (r *retention) apply(now steady.Time) (int, error) {
 	l := r.log
 	if err := l.ensureOpen(); err != nil {
 		return 0, err
@@ -160,7 +141,7 @@ func (r *retention) rollEmptied() (rolled bool, _ error) {
 }
 
 // startAfterExpired raises the log start offset past the expired segments, so that no reader opens them, and describes them.
-func (r *retention) startAfterExpired(now time.Time, follows bool, uploaded int64) (Deletion, error) {
+func (r *retention) startAfterExpired(now steady.Time, follows bool, uploaded int64) (Deletion, error) {
 	l := r.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -277,7 +258,7 @@ func (r *retention) deletableEnd(follows bool) int64 {
 }
 
 // expiredLocked returns how many of the oldest segments, which end at or below limit, are to be deleted.
-func (r *retention) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Time, limit int64) int {
+func (r *retention) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now steady.Time, limit int64) int {
 	start := r.log.start.Load()
 	total := r.log.size.Load()
 	n := 0
@@ -302,7 +283,7 @@ func (r *retention) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now t
 
 // isExpired tells whether a segment is older than the log's retention. In a tiered log, one with a timestamp in the future
 // is as old as its file, as in Kafka (KAFKA-20609). Its records stay in the store, whose retention goes by their timestamps.
-func (r *retention) isExpired(cfg *LogConfig, s *segment.Segment, now time.Time) bool {
+func (r *retention) isExpired(cfg *LogConfig, s *segment.Segment, now steady.Time) bool {
 	if cfg.Retention < 0 {
 		return false
 	}
@@ -321,11 +302,11 @@ func (r *retention) newestTimestamp(s *segment.Segment) int64 {
 }
 
 // IsOlder tells whether all segments with offsets in [from, upTo) are older than age, after their timestamps were verified.
-func (l *Log) IsOlder(from, upTo int64, age time.Duration, now time.Time) bool {
+func (l *Log) IsOlder(from, upTo int64, age time.Duration, now steady.Time) bool {
 	return l.retention.allOlder(from, upTo, age, now)
 }
 
-func (r *retention) allOlder(from, upTo int64, age time.Duration, now time.Time) bool {
+func (r *retention) allOlder(from, upTo int64, age time.Duration, now steady.Time) bool {
 	r.checkTimesOfOld(from, age, now)
 	for _, s := range *r.log.segs.Load() {
 		if size, next := s.End(); size > 0 && next > from && s.Base() < upTo && !r.olderThan(s, age, now) {
@@ -336,7 +317,7 @@ func (r *retention) allOlder(from, upTo int64, age time.Duration, now time.Time)
 }
 
 // checkTimesOfOld checks the timestamps that olderThan needs for the segments from an offset on. It is called without a lock.
-func (r *retention) checkTimesOfOld(from int64, age time.Duration, now time.Time) {
+func (r *retention) checkTimesOfOld(from int64, age time.Duration, now steady.Time) {
 	for _, s := range *r.log.segs.Load() {
 		live := r.log.times.liveRange(s)
 		if live.Next <= max(from, live.First) {
@@ -356,12 +337,12 @@ func (r *retention) checkTimesOfOld(from int64, age time.Duration, now time.Time
 
 // mayHideNewRecords tells whether a segment has unchecked headers and was written within age. An older file has been kept
 // for the whole retention time, so it is not read only to be deleted.
-func (r *retention) mayHideNewRecords(s *segment.Segment, age time.Duration, now time.Time) bool {
+func (r *retention) mayHideNewRecords(s *segment.Segment, age time.Duration, now steady.Time) bool {
 	_, unchecked := r.log.times.unchecked(r.log.times.liveRange(s))
 	return unchecked && now.Sub(s.Modified()) <= age
 }
 
-func (r *retention) olderThan(s *segment.Segment, age time.Duration, now time.Time) bool {
+func (r *retention) olderThan(s *segment.Segment, age time.Duration, now steady.Time) bool {
 	if !olderByHeaders(s, age, now) || r.mayHideNewRecords(s, age, now) {
 		return false
 	}
@@ -370,7 +351,7 @@ func (r *retention) olderThan(s *segment.Segment, age time.Duration, now time.Ti
 	})
 }
 
-func olderByHeaders(s *segment.Segment, age time.Duration, now time.Time) bool {
+func olderByHeaders(s *segment.Segment, age time.Duration, now steady.Time) bool {
 	old := func() bool {
 		ts := s.MaxTime().Timestamp
 		if ts < 0 {

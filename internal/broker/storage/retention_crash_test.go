@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 )
 
@@ -42,7 +43,7 @@ func TestPowerCutAfterRetentionLeavesNoGap(t *testing.T) {
 					}
 				}
 				l.SetHighWatermark(c.start)
-				if n, err := l.Retain(time.Now()); int64(n) != c.start || err != nil {
+				if n, err := l.Retain(steady.At(time.Now())); int64(n) != c.start || err != nil {
 					t.Fatalf("deleted %d segments, %v; want %d", n, err, c.start)
 				}
 				for seed := range uint64(60) {

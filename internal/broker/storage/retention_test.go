@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 )
 
@@ -30,7 +31,7 @@ func TestRetention(t *testing.T) {
 		wantBases(t, l, 0, 2, 4, 6, 8, 10, 12)
 		retain := func(at time.Time, want int) {
 			t.Helper()
-			if n, err := l.Retain(at); err != nil || n != want {
+			if n, err := l.Retain(steady.At(at)); err != nil || n != want {
 				t.Fatalf("deleted %d (%v), want %d", n, err, want)
 			}
 		}
@@ -110,7 +111,7 @@ func TestRetentionBytesZero(t *testing.T) {
 			appendAt(t, l, simNow, 1)
 		}
 		l.SetHighWatermark(3)
-		if n, err := l.Retain(time.UnixMilli(simNow)); err != nil || n != want {
+		if n, err := l.Retain(steady.At(time.UnixMilli(simNow))); err != nil || n != want {
 			t.Errorf("retention.bytes=%d: deleted %d (%v), want %d", bytes, n, err, want)
 		}
 		if want > 0 {
@@ -126,17 +127,17 @@ func TestRetentionOfFutureTimestamps(t *testing.T) {
 	_, l := openOne(t, vfs.NewMem(), LogConfig{Delete: true, Retention: time.Hour, RetentionBytes: -1, FileDeleteDelay: -1}.WithDefaults())
 	appendAt(t, l, simNow+10*time.Hour.Milliseconds(), 1)
 	l.SetHighWatermark(1)
-	if n, err := l.Retain(time.UnixMilli(simNow)); n != 0 || err != nil {
+	if n, err := l.Retain(steady.At(time.UnixMilli(simNow))); n != 0 || err != nil {
 		t.Fatal(n, err)
 	}
-	if n, err := l.Retain(time.UnixMilli(simNow).Add(12 * time.Hour)); n != 1 || err != nil {
+	if n, err := l.Retain(steady.At(time.UnixMilli(simNow).Add(12 * time.Hour))); n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
 	wantBases(t, l, 1)
 	l.Configure(LogConfig{Compact: true, Retention: time.Hour}.WithDefaults())
 	appendAt(t, l, simNow-100*time.Hour.Milliseconds(), 1)
 	l.SetHighWatermark(2)
-	if n, err := l.Retain(time.UnixMilli(simNow)); n != 0 || err != nil {
+	if n, err := l.Retain(steady.At(time.UnixMilli(simNow))); n != 0 || err != nil {
 		t.Fatal("a compacted log knows no age", n, err)
 	}
 }

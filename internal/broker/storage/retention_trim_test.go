@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/testing/assert"
 )
@@ -37,7 +38,7 @@ func TestATrimFreesTheActiveSegmentOnlyIfItEmptiesIt(t *testing.T) {
 				l.SetHighWatermark(3)
 
 				assert.NoError(t, l.IncrementStart(c.start))
-				assert.Must(l.Retain(time.Now()))
+				assert.Must(l.Retain(steady.At(time.Now())))
 				wantBases(t, l, c.wantBase)
 				assert.Equal(t, "start and end", []int64{l.Start(), l.End()}, []int64{c.start, 3})
 
@@ -62,7 +63,7 @@ func TestATrimBeforeAStopIsFreedAfterIt(t *testing.T) {
 	assert.NoError(t, d.Close())
 
 	d, l = openOne(t, mem, cfg)
-	d.retainAll(time.UnixMilli(simNow))
+	d.retainAll(steady.At(time.UnixMilli(simNow)))
 	wantBases(t, l, 3)
 }
 
@@ -81,12 +82,12 @@ func TestRetentionReportsWhatItDeletes(t *testing.T) {
 	each, now := l.Size()/4, time.UnixMilli(simNow)
 
 	assert.NoError(t, l.IncrementStart(3))
-	assert.Must(l.Retain(now))
-	assert.Must(l.Retain(now.Add(150 * time.Minute)))
+	assert.Must(l.Retain(steady.At(now)))
+	assert.Must(l.Retain(steady.At(now.Add(150 * time.Minute))))
 	cfg.RetentionBytes = each
 	l.Configure(cfg)
-	assert.Must(l.Retain(now))
-	assert.Must(l.Retain(now))
+	assert.Must(l.Retain(steady.At(now)))
+	assert.Must(l.Retain(steady.At(now)))
 
 	assert.Equal(t, "deletions", got, []Deletion{
 		{Segments: 1, Bytes: each, From: 3, Start: 3},

@@ -2,7 +2,7 @@
 
 package storage
 
-import "time"
+import "gregor/internal/base/steady"
 
 // tiering is the behaviour that differs for a tiered log (LogConfig.Tiered). Such a log stores only
 // the newest part of its partition. Log.Start is the local start, and the records below it are in
@@ -21,7 +21,7 @@ func (t *tiering) uploadedEnd() int64 {
 
 // rollForUploadLocked rolls the only segment of a tiered log if local retention would delete it, because only rolled segments
 // are uploaded.
-func (t *tiering) rollForUploadLocked(cfg *LogConfig, now time.Time) error {
+func (t *tiering) rollForUploadLocked(cfg *LogConfig, now steady.Time) error {
 	l := t.log
 	if !cfg.Tiered || len(*l.segs.Load()) > 1 {
 		return nil
@@ -44,7 +44,7 @@ func (l *Log) SegmentBase(offset int64) (int64, error) {
 
 // prepareLocalRetention returns the next local start of a tiered log, and makes sure that there is a producer snapshot at it.
 // A segment waits until it is sealed, unless the disk is too full for that. changingSegments is held.
-func (t *tiering) prepareLocalRetention(now time.Time, uploaded int64) (int64, error) {
+func (t *tiering) prepareLocalRetention(now steady.Time, uploaded int64) (int64, error) {
 	l := t.log
 	if uploaded <= l.start.Load() || l.dir.Full() {
 		return uploaded, nil

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
@@ -68,7 +69,7 @@ func (l *tieredLog) fill() {
 }
 
 func (l *tieredLog) deleteUploaded() {
-	_, err := l.Retain(time.Now())
+	_, err := l.Retain(steady.At(time.Now()))
 	l.succeed(err)
 }
 

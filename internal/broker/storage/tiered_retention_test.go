@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/testing/assert"
 )
@@ -34,9 +35,9 @@ func TestFutureTimestampsDoNotKeepUploadedSegments(t *testing.T) {
 				l.SetHighWatermark(3)
 
 				now := time.Now().Add(c.after)
-				assert.Equal(t, "past the total retention", l.IsOlder(0, 3, time.Hour, now), false)
+				assert.Equal(t, "past the total retention", l.IsOlder(0, 3, time.Hour, steady.At(now)), false)
 				for range 2 { // The first round rolls the segment.
-					assert.Must(l.Retain(now))
+					assert.Must(l.Retain(steady.At(now)))
 					synctest.Wait()
 				}
 

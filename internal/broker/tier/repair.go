@@ -60,7 +60,7 @@ func (s *Service) Rebuild(ctx context.Context, id meta.PartitionID, epoch int32,
 func (s *Service) writeFromLog(ctx context.Context, w io.Writer, log *storage.Log, e plan.Entry, smallChunks bool) error {
 	content := &objectContent{
 		ctx: ctx, rate: s.uploadRate, log: log, offsets: plan.Range{First: e.First, Next: e.Next},
-		from: e.First, now: s.cfg.Now, name: e.Name, hasSmallChunks: smallChunks,
+		from: e.First, now: s.stamp, name: e.Name, hasSmallChunks: smallChunks,
 	}
 	defer content.release()
 

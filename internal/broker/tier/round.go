@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/span"
+	"gregor/internal/base/steady"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
@@ -49,7 +50,7 @@ func (s *Service) runRounds() {
 // need the store.
 func (s *Service) round() {
 	wall := s.cfg.Now()
-	now := s.clock.read(wall, time.Since(s.began), s.cfg.Settings().Log.RetentionCheck)
+	now := s.cfg.Clock.Read(wall)
 	img := s.cfg.Image()
 	s.forgetDeposed(img)
 	s.counts.forgetDeleted(img)
@@ -91,12 +92,12 @@ func (s *Service) round() {
 }
 
 // nextPointer returns the change of the pointer that is due without a manifest, if there is one.
-func (l *ledPartition) nextPointer(v *view, now time.Time) (_ metaplan.PointerChange, differs bool) {
+func (l *ledPartition) nextPointer(v *view, now steady.Time) (_ metaplan.PointerChange, differs bool) {
 	if errors.Is(l.reported().upkeep.err, plan.ErrMismatch) {
 		return metaplan.PointerChange{}, false
 	}
 	next := plan.Follow(v.policy, v.pointer, v.local)
-	start, byAge := plan.Expire(v.policy, v.pointer, v.manifest, v.local, now.UnixMilli())
+	start, byAge := plan.Expire(v.policy, v.pointer, v.manifest, v.local, now)
 	if byAge && start > v.pointer.End && !v.log.IsOlder(v.pointer.End, start, span.Millis(v.policy.RetentionMs), now) {
 		// An index was wrong, or a segment has no timestamps and was written lately. The store's part goes all the same.
 		start = v.pointer.End
@@ -158,31 +159,6 @@ func oldestPoint(img *meta.Image) int64 {
 		return p.Number
 	}
 	return 0
-}
-
-// retentionClock is the wall clock by which records expire. It follows a step forwards only after it has lasted for
-// log.retention.check.interval.ms, like that of local retention.
-type retentionClock struct {
-	// The earliest wall times of the start that readings have implied, in the present period and the one before.
-	present, previous time.Time
-	periodBegan       time.Duration
-}
-
-func (c *retentionClock) read(wall time.Time, uptime, period time.Duration) time.Time {
-	origin := wall.Round(0).Add(-uptime)
-	switch {
-	case c.present.IsZero():
-		c.present, c.previous = origin, origin
-	case uptime-c.periodBegan >= period:
-		c.present, c.previous = origin, c.present
-		c.periodBegan = uptime
-	case origin.Before(c.present):
-		c.present = origin
-	}
-	if c.previous.Before(c.present) {
-		return c.previous.Add(uptime)
-	}
-	return c.present.Add(uptime)
 }
 
 // diskTrend has two samples of a disk's free space, the older of which is up to two periods old.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
@@ -40,7 +41,9 @@ type Config struct {
 	// PauseCleaner keeps a log from being compacted until resume is called.
 	PauseCleaner func(*storage.Log) (resume func())
 	Now          func() time.Time
-	Log          *slog.Logger
+	// Clock turns a reading of Now into the time by which records expire.
+	Clock *steady.Clock
+	Log   *slog.Logger
 	// RetentionLog gets a line for each deletion by retention, and should limit their rate. It may be nil.
 	RetentionLog *slog.Logger
 }
@@ -64,7 +67,6 @@ type Service struct {
 	store objstore.Store
 	ctx   context.Context //nolint:containedctx // It ends with Close.
 	stop  context.CancelFunc
-	began time.Time
 
 	uploads, deletions, reads, readsAhead *gate
 	uploadRate, downloadRate              *pace
@@ -90,7 +92,6 @@ type Service struct {
 	stalls  map[*storage.Log]plan.Stall // Only the loop of rounds replaces it.
 
 	// These belong to the loop of rounds.
-	clock retentionClock
 	disks map[*storage.Dir]*diskTrend
 	// emptying is held by the goroutine that deletes the objects of deleted topics, which owns emptiedAt.
 	emptying  atomic.Bool
@@ -105,7 +106,7 @@ var _ replica.Remote = (*Service)(nil)
 func New(cfg Config) *Service {
 	settings := func() *config.Tier { return &cfg.Settings().Tier }
 	s := &Service{
-		cfg: cfg, store: objstore.WithTimeout(cfg.Store, settings().Store.Timeout), began: time.Now(),
+		cfg: cfg, store: objstore.WithTimeout(cfg.Store, settings().Store.Timeout),
 		uploads:   &gate{limit: func() int { return settings().Uploads }},
 		deletions: &gate{limit: func() int { return settings().Deletions }},
 		reads:     &gate{limit: func() int { return settings().Reads }},
@@ -121,6 +122,9 @@ func New(cfg Config) *Service {
 	s.unreadable.failed = map[meta.PartitionID][]failedRead{}
 	return s
 }
+
+// stamp returns the time of an upload, from which records without a timestamp age.
+func (s *Service) stamp() time.Time { return s.cfg.Clock.Stamp(s.cfg.Now()) }
 
 // Start empties the cache, and begins the work of leaders.
 func (s *Service) Start() {

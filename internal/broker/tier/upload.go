@@ -84,7 +84,7 @@ func (s *Service) uploadRanges(
 	counts := s.counts.of(l.partition.Topic())
 	for _, r := range ranges {
 		object := &objectContent{
-			ctx: ctx, rate: s.uploadRate, log: log, offsets: r, from: r.First, now: s.cfg.Now,
+			ctx: ctx, rate: s.uploadRate, log: log, offsets: r, from: r.First, now: s.stamp,
 			hasSmallChunks: l.partition.Config().Keys.Indexed(),
 			name:           meta.ObjectName{Number: r.First, Epoch: l.epoch, Nonce: newNonce()},
 		}

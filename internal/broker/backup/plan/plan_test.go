@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 	"gregor/internal/protocol/backupapi"
 	"gregor/internal/protocol/internaltopic"
@@ -151,7 +152,8 @@ func TestSchedule(t *testing.T) {
 		{"an unfinished one", []meta.Record{point(1, meta.PointCut, 2*day)}, true, nil},
 	} {
 		img := imageOf(t, meta.Empty(), c.records...)
-		if due, expired := Due(img, noon, time.Hour), Expired(img, noon, day); due != c.due || !slices.Equal(expired, c.expired) {
+		due, expired := Due(img, noon, time.Hour), Expired(img, steady.At(noon), day)
+		if due != c.due || !slices.Equal(expired, c.expired) {
 			t.Errorf("%s: due %t, expired %v; want %t, %v", c.name, due, expired, c.due, c.expired)
 		}
 	}

@@ -5,6 +5,7 @@ package plan
 import (
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 )
 
@@ -41,7 +42,7 @@ func Due(img *meta.Image, now time.Time, interval time.Duration) bool {
 
 // Expired returns the finished points that are older than retention. The lasting ones never expire, and
 // neither does one that is being restored.
-func Expired(img *meta.Image, now time.Time, retention time.Duration) (numbers []int64) {
+func Expired(img *meta.Image, now steady.Time, retention time.Duration) (numbers []int64) {
 	intact, consistent := img.LastingPoints()
 	for p := range img.Points() {
 		old := now.Sub(time.UnixMilli(p.Time)) > retention

@@ -221,7 +221,7 @@ func (s *Shard) startAddedPartitions(now time.Time) coord.Result {
 // startOffsets returns the records of a group's missing offsets from partition first on. done tells that all are committed.
 func (s *Shard) startOffsets(now time.Time, e *entry, t *meta.Topic, first int32) (records []coord.Record, done bool) {
 	// The offsets of a group that does not subscribe expire together, so a growth does not keep an abandoned group.
-	committedAt := now.UnixMilli()
+	committedAt := s.stamp(now)
 	if !e.consumes(t.Name) {
 		committedAt, _ = e.newestCommit(t)
 	}

@@ -35,7 +35,7 @@ func (s *Shard) RestoreOffsets(now time.Time, offsets []RestoredOffset) coord.Re
 		}
 		// The leader epochs of the other cluster mean nothing here.
 		r.Records = append(r.Records, offsetRecord(o.Group, t.Name, o.Partition, Offset{
-			Offset: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata, CommittedAt: now.UnixMilli(), ExpiresAt: -1, TopicID: t.ID,
+			Offset: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata, CommittedAt: s.stamp(now), ExpiresAt: -1, TopicID: t.ID,
 		}))
 	}
 	return r

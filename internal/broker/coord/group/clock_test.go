@@ -16,6 +16,7 @@ func TestOffsetsExpireOnlyAfterALastingStepOfTheClock(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	r := newRig(t)
 	r.now, r.cfg.RetentionCheck = time.Now(), time.Second
+	r.cfg.Clock = steady.Alone(r.now)
 	r.s = New(&r.cfg)
 	r.carry(0, r.s.Loaded(r.now))
 	r.commitOffset("g", "", -1, "t", 0, 1)

@@ -40,12 +40,12 @@ func (s *Shard) CommitCopies(now time.Time, group string, offsets []CopiedOffset
 		if s.Unstable(group, c.Topic, c.Partition) || (old != nil && !old.Copied && old.CommittedAt >= replaceBefore) {
 			return coord.Result{Reply: false}
 		}
-		fresh := old != nil && old.Copied && now.UnixMilli()-old.CommittedAt < s.cfg.OffsetRetention.Milliseconds()/2
+		fresh := old != nil && old.Copied && s.stamp(now)-old.CommittedAt < s.cfg.OffsetRetention.Milliseconds()/2
 		if fresh && old.Offset == c.Offset && old.Metadata == c.Metadata {
 			continue
 		}
 		r.Records = append(r.Records, offsetRecord(group, c.Topic, c.Partition, Offset{
-			Offset: c.Offset, LeaderEpoch: -1, Metadata: c.Metadata, CommittedAt: now.UnixMilli(), ExpiresAt: -1, TopicID: c.TopicID,
+			Offset: c.Offset, LeaderEpoch: -1, Metadata: c.Metadata, CommittedAt: s.stamp(now), ExpiresAt: -1, TopicID: c.TopicID,
 			Copied: true,
 		}))
 	}

@@ -41,7 +41,7 @@ func (s *Shard) Commit(now time.Time, req *kmsg.OffsetCommitRequest) coord.Resul
 
 	expires := int64(-1)
 	if req.RetentionTimeMillis != -1 {
-		expires = span.Add(now.UnixMilli(), req.RetentionTimeMillis)
+		expires = span.Add(s.stamp(now), req.RetentionTimeMillis)
 	}
 
 	var r coord.Result
@@ -64,7 +64,7 @@ func (s *Shard) Commit(now time.Time, req *kmsg.OffsetCommitRequest) coord.Resul
 			} else {
 				o := Offset{
 					Offset: p.Offset, LeaderEpoch: max(p.LeaderEpoch, -1), Metadata: metadata,
-					CommittedAt: now.UnixMilli(), ExpiresAt: expires, TopicID: t.TopicID,
+					CommittedAt: s.stamp(now), ExpiresAt: expires, TopicID: t.TopicID,
 				}
 				if k == len(t.Partitions)-1 {
 					o.TopicSize = s.topicSize(req.Group, t.Topic)
@@ -209,13 +209,13 @@ func (s *Shard) DeleteOffsets(req *kmsg.OffsetDeleteRequest) coord.Result {
 }
 
 // expireOffsets deletes offsets whose retention is over, and empty groups without offsets. It renews the offsets that are
-// still needed (retention.go). Like a commit, a renewal has the time now, because the clock of expiry may lag.
+// still needed (retention.go). Like a commit, a renewal goes by the stamp, because the time of expiry may lag.
 //
 // Differs from Kafka, where a clock that is briefly ahead deletes the offsets of all idle groups.
 func (s *Shard) expireOffsets(now time.Time) coord.Result {
 	r := coord.Result{Divisible: true}
 	s.expire = now.Add(s.cfg.RetentionCheck)
-	expiryTime := s.clock.Read(now)
+	expiryTime := s.cfg.Clock.Read(now)
 
 	newestCopies := s.newestCopies()
 	for _, id := range s.sorted() {
@@ -239,8 +239,8 @@ func (s *Shard) expireOffsets(now time.Time) coord.Result {
 		e.each(Written, func(topic string, partition int32, o *Offset) {
 			switch {
 			case !ok || s.Unstable(id, topic, partition):
-			case s.needsRenewal(expiryTime, g, topic, o, newestCopies):
-				r.Records = append(r.Records, e.renewal(now, topic, partition, *o))
+			case s.needsRenewal(now, g, topic, o, newestCopies):
+				r.Records = append(r.Records, e.renewal(s.stamp(now), topic, partition, *o))
 			case !g.Subscribes(topic) && s.expired(expiryTime, since, o):
 				r.Records = append(r.Records, offsetTombstone(id, topic, partition))
 				s.stats.OffsetsExpired++

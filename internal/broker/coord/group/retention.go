@@ -5,6 +5,7 @@ package group
 import (
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group/classic"
 )
@@ -36,12 +37,15 @@ const renewalsPerRetention = 7
 
 func (s *Shard) renewalInterval() time.Duration { return s.cfg.OffsetRetention / renewalsPerRetention }
 
+// stamp returns the time to store with a commit or a renewal (ms). Another coordinator may expire the offset by that time.
+func (s *Shard) stamp(now time.Time) int64 { return s.cfg.Clock.Stamp(now).UnixMilli() }
+
 // retainedSince returns the later of the offset's commit and its renewal (ms).
 func (o *Offset) retainedSince() int64 { return max(o.CommittedAt, o.RenewedAt) }
 
 // expired tells whether the retention of an offset is over. emptySince is the time of Group.Retention. Old clients set the time of
 // expiry themselves.
-func (s *Shard) expired(now time.Time, emptySince int64, o *Offset) bool {
+func (s *Shard) expired(now steady.Time, emptySince int64, o *Offset) bool {
 	if o.ExpiresAt >= 0 {
 		return now.UnixMilli() >= o.ExpiresAt
 	}
@@ -49,7 +53,7 @@ func (s *Shard) expired(now time.Time, emptySince int64, o *Offset) bool {
 }
 
 func (s *Shard) isRenewalDue(now time.Time, since int64) bool {
-	return now.UnixMilli()-since >= s.renewalInterval().Milliseconds()
+	return s.stamp(now)-since >= s.renewalInterval().Milliseconds()
 }
 
 // emptyEpoch returns the epoch of a consumer or streams group without members, and 0 for any other group.
@@ -111,8 +115,8 @@ func (s *Shard) newestCopies() map[string]int64 {
 }
 
 // renewal returns the record that renews an offset. The partition must have no pending offset, which the record would replace.
-func (e *entry) renewal(now time.Time, topic string, partition int32, o Offset) coord.Record {
-	o.RenewedAt = max(o.retainedSince(), now.UnixMilli())
+func (e *entry) renewal(stamp int64, topic string, partition int32, o Offset) coord.Record {
+	o.RenewedAt = max(o.retainedSince(), stamp)
 	o.EmptyEpoch = emptyEpoch(e.group)
 	return offsetRecord(e.id, topic, partition, o)
 }
@@ -128,14 +132,14 @@ func (s *Shard) KeepOffsets(now time.Time, id string) coord.Result {
 
 	e.each(Written, func(topic string, partition int32, o *Offset) {
 		if o.ExpiresAt < 0 && s.isRenewalDue(now, o.retainedSince()) && !s.Unstable(id, topic, partition) {
-			r.Records = append(r.Records, e.renewal(now, topic, partition, *o))
+			r.Records = append(r.Records, e.renewal(s.stamp(now), topic, partition, *o))
 		}
 	})
 
 	// Kafka and release 0.7 look only at the record of an empty classic group, and either may become its coordinator.
 	if g, ok := e.group.(*classic.Group); ok && len(r.Records) > 0 {
 		if since, expires := g.Retention(); expires && since >= 0 && s.isRenewalDue(now, since) {
-			r.Records = append(r.Records, g.EmptySinceRecord(now))
+			r.Records = append(r.Records, g.EmptySinceRecord(s.cfg.Clock.Stamp(now)))
 		}
 	}
 	return r

@@ -54,6 +54,8 @@ type Config struct {
 	OffsetRetention time.Duration // offsets.retention.minutes
 	RetentionCheck  time.Duration // offsets.retention.check.interval.ms
 	MaxMetadata     int           // offset.metadata.max.bytes
+	// Clock stamps and expires offsets.
+	Clock *steady.Clock
 }
 
 // Stats are counters since the shard was loaded.
@@ -82,7 +84,6 @@ type Shard struct {
 	queue   []changeAt
 	timers  timerqueue.Queue[*entry]
 	expire  time.Time         // of the next search for expired offsets
-	clock   steady.Clock      // by which offsets expire
 	open    map[int64][]place // the pending offsets, by producer
 	epochs  map[int64]int16   // of those producers, in the records of the offsets
 	inDoubt map[int64]bool    // those of the producers whose marker may be lost
@@ -400,7 +401,6 @@ func (s *Shard) Loaded(now time.Time) coord.Result {
 			s.setTimer(e)
 		}
 	}
-	s.clock.Read(now)
 	s.expire = now.Add(s.cfg.RetentionCheck)
 	return r
 }

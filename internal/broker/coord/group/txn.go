@@ -69,7 +69,7 @@ func (s *Shard) TxnCommit(now time.Time, req *kmsg.TxnOffsetCommitRequest, guard
 			} else {
 				o := Offset{
 					Offset: p.Offset, LeaderEpoch: max(p.LeaderEpoch, -1), Metadata: metadata,
-					CommittedAt: now.UnixMilli(), ExpiresAt: -1, TopicID: t.TopicID,
+					CommittedAt: s.stamp(now), ExpiresAt: -1, TopicID: t.TopicID,
 				}
 				if k == len(t.Partitions)-1 {
 					o.TopicSize = s.topicSize(req.Group, t.Topic)

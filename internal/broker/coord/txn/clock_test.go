@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/clockstep"
 )
@@ -16,6 +17,7 @@ func TestIDsExpireOnlyAfterALastingStepOfTheClock(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	r := newRig(t)
 	r.now = time.Now()
+	r.cfg.Clock = steady.Alone(r.now)
 	r.s = New(&r.cfg)
 	r.carry(0, r.s.Loaded(r.now))
 	r.mustInit("a")

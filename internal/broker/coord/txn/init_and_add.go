@@ -44,7 +44,7 @@ func (s *Shard) Init(now time.Time, in Init) coord.Result {
 		return coord.Result{Err: err}
 	}
 
-	ms := now.UnixMilli()
+	ms := s.stamp(now)
 	t := s.written(in.ID)
 	if t == nil {
 		if in.NewProducer == NoProducer {

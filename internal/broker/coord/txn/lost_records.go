@@ -91,7 +91,7 @@ func (s *Shard) Resolve(now time.Time, id string, found Found) coord.Result {
 	if e == nil || !e.inDoubt || e.written == nil {
 		return coord.Result{Reply: true}
 	}
-	t, ms := e.written, now.UnixMilli()
+	t, ms := e.written, s.stamp(now)
 	if found.agrees(t) {
 		e.inDoubt, e.renew = false, true
 		s.setTimer(e)

@@ -55,6 +55,8 @@ type Config struct {
 	ExpirationCheck time.Duration // transaction.remove.expired.transaction.cleanup.interval.ms
 	// Level is the finalised transaction.version at the start; see SetLevel.
 	Level int16
+	// Clock stamps the changes of transactional ids, and expires the ids.
+	Clock *steady.Clock
 }
 
 // Order is the effect of a decision: the request to write a marker to each partition of the
@@ -82,9 +84,8 @@ type Shard struct {
 	ids    map[string]*entry
 	queue  []change
 	timers timerqueue.Queue[*entry]
-	expire time.Time    // of the next search for expired ids
-	clock  steady.Clock // by which ids expire
-	hold   *hold        // of commits; nil: none
+	expire time.Time // of the next search for expired ids
+	hold   *hold     // of commits; nil: none
 }
 
 // entry is one transactional id: its latest written and its latest committed state; nil is none.
@@ -265,14 +266,17 @@ func (s *Shard) timeOut(r *coord.Result, t *Txn, now time.Time) {
 	r.Notes = append(r.Notes, coord.Note{Text: "transaction aborted", Subject: t.ID, Reason: "it took longer than its time-out"})
 }
 
+// stamp returns the time of a change that may be the last one of its transactional id. The id expires from that time.
+func (s *Shard) stamp(now time.Time) int64 { return s.cfg.Clock.Stamp(now).UnixMilli() }
+
 func (s *Shard) expireIDs(r *coord.Result, now time.Time) {
 	r.Divisible = true
 	s.expire = now.Add(s.cfg.ExpirationCheck)
-	now = s.clock.Read(now)
+	idleSince := s.cfg.Clock.Read(now).UnixMilli() - s.cfg.Expiration.Milliseconds()
 
 	for _, id := range s.sorted() {
 		t := s.ids[id].written
-		if t == nil || s.ids[id].inDoubt || !t.State.ended() || t.Updated > now.UnixMilli()-s.cfg.Expiration.Milliseconds() {
+		if t == nil || s.ids[id].inDoubt || !t.State.ended() || t.Updated > idleSince {
 			continue
 		}
 		if len(r.Records) >= atOnce {
@@ -299,7 +303,6 @@ func (s *Shard) Loaded(now time.Time) coord.Result {
 			r.Effects = append(r.Effects, s.order(t))
 		}
 	}
-	s.clock.Read(now)
 	s.expire = now.Add(s.cfg.ExpirationCheck)
 	return r
 }

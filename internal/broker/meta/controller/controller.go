@@ -35,6 +35,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 )
 
@@ -62,6 +63,8 @@ type Config struct {
 	Fault func(name string, err error)
 	// Now is the clock whose wall time stamps changes; nil is time.Now.
 	Now func() time.Time
+	// Clock turns a reading of Now into the time by which expired tokens are removed.
+	Clock *steady.Clock
 }
 
 var (

@@ -11,13 +11,12 @@ import (
 
 // removeExpiredTokens enqueues the removal of expired delegation tokens when it is due. On the loop.
 func (m *Members) removeExpiredTokens(now time.Time) {
-	m.tokenClock.Read(m.c.cfg.Now()) // It knows the time before a step only if it is read regularly.
 	if m.img.TokenBytes() == 0 || now.Sub(m.tokensCheckedAt) < m.cfg.TokenCheck {
 		return
 	}
 	m.tokensCheckedAt = now
 	m.c.enqueue("remove expired tokens", func(img *meta.Image) ([]meta.Record, error) {
-		records, more := plan.RemoveExpiredTokens(img, m.tokenClock.Read(m.c.cfg.Now()).UnixMilli())
+		records, more := plan.RemoveExpiredTokens(img, m.c.cfg.Clock.Read(m.c.cfg.Now()))
 		if more {
 			m.tokensCheckedAt = time.Time{}
 		}

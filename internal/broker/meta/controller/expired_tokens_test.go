@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/clockstep"
@@ -17,7 +18,7 @@ func TestTokensAreRemovedOnlyAfterALastingStepOfTheClock(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	truth := time.Now()
 	now := truth
-	c := New(Config{Now: func() time.Time { return now }})
+	c := New(Config{Now: func() time.Time { return now }, Clock: steady.Alone(now)})
 	m := NewMembers(c, MembersConfig{Session: time.Second, TokenCheck: time.Hour})
 	defer m.Close()
 	token := meta.Token{ID: "token", Digest: meta.TokenDigest([]byte("mac")), Expires: truth.Add(24 * time.Hour).UnixMilli()}

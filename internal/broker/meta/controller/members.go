@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 )
@@ -81,8 +80,7 @@ type Members struct {
 	// leftOut are the brokers that had just started at the last preferred election, which is repeated for them.
 	leftOut []int32
 
-	tokensCheckedAt time.Time    // for expired delegation tokens, last
-	tokenClock      steady.Clock // by which they are removed
+	tokensCheckedAt time.Time // for expired delegation tokens, last
 
 	vitalsAt        map[int32]time.Time // when the last heartbeat of each broker arrived
 	vitalsCheckedAt time.Time

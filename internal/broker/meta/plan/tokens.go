@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 )
 
@@ -168,9 +169,9 @@ func (s TokenIssuer) find(img *meta.Image, mac []byte) (meta.Token, error) {
 }
 
 // RemoveExpiredTokens removes tokens that have expired; more tells that some are left.
-func RemoveExpiredTokens(img *meta.Image, now int64) (records []meta.Record, more bool) {
+func RemoveExpiredTokens(img *meta.Image, now steady.Time) (records []meta.Record, more bool) {
 	for t := range img.Tokens() {
-		if !t.Expired(now) {
+		if !t.Expired(now.UnixMilli()) {
 			continue
 		}
 		if len(records) == maxRecords {

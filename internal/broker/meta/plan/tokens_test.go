@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 )
 
@@ -104,10 +106,10 @@ func TestRenewAndExpireToken(t *testing.T) {
 	if got != "error 62" {
 		t.Errorf("with another key: %s", got)
 	}
-	if records, _ := RemoveExpiredTokens(img, 100); len(records) > 0 {
+	if records, _ := RemoveExpiredTokens(img, steady.At(time.UnixMilli(100))); len(records) > 0 {
 		t.Error("a valid token is removed")
 	}
-	if records, more := RemoveExpiredTokens(img, 101); more || with(t, img, records...).TokenBytes() != 0 {
+	if records, more := RemoveExpiredTokens(img, steady.At(time.UnixMilli(101))); more || with(t, img, records...).TokenBytes() != 0 {
 		t.Error("an expired token is left")
 	}
 }

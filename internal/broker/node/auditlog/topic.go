@@ -60,7 +60,7 @@ func (t auditTopic) attempt(ctx context.Context, records [][]byte) error {
 			return fmt.Errorf("create topic %s: %w", t.name, err)
 		}
 	}
-	b, now := batch.NewBuilder(batch.None), t.cfg.Now().UnixMilli()
+	b, now := batch.NewBuilder(batch.None), t.cfg.Clock.Stamp(t.cfg.Now()).UnixMilli()
 	for _, r := range records {
 		b.Append(now, nil, r)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/access/audit"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
@@ -25,7 +26,9 @@ type Config struct {
 	Live     *config.Live
 	Image    func() *meta.Image
 	Now      func() time.Time
-	Log      *slog.Logger
+	// Clock stamps the records of the audit topic.
+	Clock *steady.Clock
+	Log   *slog.Logger
 	// NewPeers returns a pool of connections to other brokers.
 	NewPeers func() *peer.Pool
 	// Started is closed when the node has started. Controller and Replica are not called before.

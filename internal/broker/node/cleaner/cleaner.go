@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
@@ -27,7 +28,9 @@ type Config struct {
 	Settings *config.Live
 	Image    func() *meta.Image
 	// Now is the wall clock.
-	Now    func() time.Time
+	Now func() time.Time
+	// Clock is the clock by which tombstones expire.
+	Clock  *steady.Clock
 	Logger *slog.Logger
 }
 
@@ -49,7 +52,7 @@ func New(cfg Config) *Cleaner {
 	log := cfg.Logger
 	c := &Cleaner{cfg: cfg, limiter: &limiter{settings: cfg.Settings}}
 	c.cleaner = clean.New(clean.Config{
-		FS: c.cfg.FS, Logs: func() []clean.Log { return c.compactedLogs(c.table) }, Limiter: c.limiter, Now: c.cfg.Now,
+		FS: c.cfg.FS, Logs: func() []clean.Log { return c.compactedLogs(c.table) }, Limiter: c.limiter, Now: c.cfg.Now, Clock: c.cfg.Clock,
 		Events: clean.Events{
 			Cleaned: func(l clean.Log, s clean.Stats) {
 				log.Info("log cleaned", "log", l.Name().String(), "up_to", s.End, "read_bytes", s.ReadBytes,

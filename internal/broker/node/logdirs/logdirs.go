@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
@@ -46,6 +47,8 @@ type Config struct {
 	Settings *config.Live
 	// Now is the wall clock.
 	Now func() time.Time
+	// Clock is the clock of retention.
+	Clock *steady.Clock
 	// NewID draws the id of a new directory.
 	NewID func() meta.UUID
 	// RecoveryCheckpoints is zero except in simulations.
@@ -268,7 +271,7 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 		ScrubRate: b.ScrubBytesPerSecond, ReserveBytes: reserve, SharedReserveBytes: s.sharedReserve(path), ZeroAhead: zeroAhead,
 		JournalBytes: b.JournalBytes, WideJournalBytes: b.WideJournalBytes,
 		RecoveryCheckpointInterval: s.cfg.RecoveryCheckpoints.Interval, RecoveryCheckpointBytes: s.cfg.RecoveryCheckpoints.Bytes,
-		Tails: s.tails, CallersCommit: len(b.LogDirs) == 1, Now: s.cfg.Now,
+		Tails: s.tails, CallersCommit: len(b.LogDirs) == 1, Now: s.cfg.Now, Clock: s.cfg.Clock,
 	})
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, fmt.Errorf("%s is in use by another process: %w", path, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/base/span"
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/clean"
@@ -112,7 +113,7 @@ func TestRetentionOfNothing(t *testing.T) {
 		{map[string]string{"retention.bytes": "0", "cleanup.policy": "compact"}, 0},
 	} {
 		l := openLog(t, vfs.NewMem(), c.overrides)
-		if _, err := l.Retain(time.Now()); err != nil {
+		if _, err := l.Retain(steady.At(time.Now())); err != nil {
 			t.Fatal(err)
 		}
 		if l.Start() != c.want {

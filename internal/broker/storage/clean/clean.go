@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/base/memory"
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
@@ -59,8 +60,8 @@ type cleaning struct {
 
 // run cleans c.log over the dirty range. It returns statistics also with an error: then End is the
 // first dirty offset as before.
-func (c *cleaning) run(dirt DirtyRange, now func() time.Time) (Stats, error) {
-	began := now()
+func (c *cleaning) run(dirt DirtyRange, now steady.Time) (Stats, error) {
+	began := time.Now()
 	c.stats = Stats{DirtyRange: dirt, End: dirt.From}
 	segments, err := c.log.Segments()
 	if err != nil {
@@ -81,22 +82,22 @@ func (c *cleaning) run(dirt DirtyRange, now func() time.Time) (Stats, error) {
 		return c.stats, err
 	}
 	c.stats.MapKeys, c.stats.MapUse = c.keys.used, c.keys.use()
-	c.stats.MapTime = now().Sub(began)
+	c.stats.MapTime = time.Since(began)
 
 	f := &filter{
-		keys: c.keys, txns: newTxns(aborted), highWatermark: c.log.HighWatermark(), now: began.UnixMilli(),
-		retention: retention(c.config, began), keepFrom: c.keepFrom(segments),
+		keys: c.keys, txns: newTxns(aborted), highWatermark: c.log.HighWatermark(), now: now,
+		retention: retention(c.config, now), keepFrom: c.keepFrom(segments),
 		builder: batch.NewBuilder(batch.None), stats: &c.stats, lastRecord: c.log.LastRecord, spare: memory.Process().Spare,
 	}
 	end := c.keys.latest + 1
 	for _, g := range group(segments, end, c.config) {
 		if err := c.cleanGroup(f, g); err != nil {
-			c.stats.TotalTime = now().Sub(began)
+			c.stats.TotalTime = time.Since(began)
 			return c.stats, err
 		}
 	}
 	c.stats.End = end
-	c.stats.TotalTime = now().Sub(began)
+	c.stats.TotalTime = time.Since(began)
 	return c.stats, nil
 }
 
@@ -139,9 +140,9 @@ func (c *cleaning) keepFrom(segments []storage.SegmentInfo) int64 {
 }
 
 // retention returns delete.retention.ms; without a limit, tombstones are never deleted.
-func retention(c storage.LogConfig, now time.Time) int64 {
+func retention(c storage.LogConfig, now steady.Time) int64 {
 	if c.DeleteRetention < 0 {
-		return math.MaxInt64 - now.UnixMilli()
+		return math.MaxInt64 - now.StampMilli()
 	}
 	return c.DeleteRetention.Milliseconds()
 }

@@ -37,8 +37,10 @@ type Config struct {
 	// Backoff is how long Run waits when no log needs cleaning (log.cleaner.backoff.ms, 15 s).
 	Backoff time.Duration
 	Events  Events
-	// Now is the wall clock that the age of records is measured by; nil is time.Now.
+	// Now reads the machine's clock; nil is time.Now.
 	Now func() time.Time
+	// Clock turns that reading into the time by which the age of records and tombstones is measured.
+	Clock *steady.Clock
 }
 
 // Events report what a cleaner did. They are called on its goroutines, without its lock. Any may be
@@ -130,7 +132,6 @@ func New(cfg Config) *Cleaner {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	cfg.Now = steady.Now(cfg.Now) // A clock that is briefly ahead must not remove tombstones and markers.
 	c := &Cleaner{
 		cfg: cfg, checkpoints: newCheckpoints(cfg.FS),
 		busy: map[key]*task{}, paused: map[key]int{}, failed: map[key]failure{}, known: map[key]assessment{}, truncations: map[key]uint64{},
@@ -188,7 +189,7 @@ func (w *Worker) Step(ctx context.Context) bool {
 		stop: func() bool { return ctx.Err() != nil },
 	}
 	run.truncations, _ = best.log.Truncations()
-	stats, err := run.run(best.dirty, w.c.cfg.Now)
+	stats, err := run.run(best.dirty, w.c.now())
 	if n, _ := best.log.Truncations(); err != nil && n != run.truncations {
 		err = errStopped // the records that were being read were truncated
 	}
@@ -273,10 +274,12 @@ func (c *Cleaner) mayClean(k key) bool {
 	return c.busy[k] == nil && c.paused[k] == 0 && (!hasFailed || f.isDue())
 }
 
+func (c *Cleaner) now() steady.Time { return c.cfg.Clock.Read(c.cfg.Now()) }
+
 // assess determines the dirty range of a log.
 func (c *Cleaner) assess(l Log) (DirtyRange, error) {
 	k, cfg := keyOf(l), l.Config()
-	s := logState{start: l.Start(), end: l.End(), stable: lastStable(l), config: cfg, now: c.cfg.Now()}
+	s := logState{start: l.Start(), end: l.End(), stable: lastStable(l), config: cfg, now: c.now()}
 	timeless := cfg.MinCompactionLag <= 0 && cfg.MaxCompactionLag <= 0
 	var damaged error
 	s.checkpoint, damaged = c.checkpoints.get(k.dir, k.name)

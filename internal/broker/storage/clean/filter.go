@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
@@ -21,7 +22,7 @@ type filter struct {
 	// does not seem to end before it.
 	highWatermark int64
 	keepFrom      int64 // Tombstones and markers from this offset on do not expire.
-	now           int64 // ms
+	now           steady.Time
 	retention     int64 // delete.retention.ms
 	// spare is memory.Budget.Spare.
 	spare func() int64
@@ -49,7 +50,7 @@ func (f *filter) apply(v batch.View) (out batch.View, aborted *storage.AbortedTx
 	}
 	control := v.Attributes().Control()
 	horizon, hasHorizon := v.DeleteHorizon()
-	expired := hasHorizon && horizon <= f.now && v.LastOffset() < f.keepFrom
+	expired := hasHorizon && horizon <= f.now.UnixMilli() && v.LastOffset() < f.keepFrom
 
 	var drop, emptyTxn bool // no record stays; the marker's transaction has no records left
 	if control {
@@ -104,13 +105,14 @@ func (f *filter) retain(v batch.View, body []byte, expired, emptyTxn bool) (reco
 	}
 
 	// A tombstone above the last offset in the map has not been cleaned yet: its time begins with the next cleaning.
+	// The time of any tombstone begins later if the clock is in doubt, because a horizon is never corrected.
 	horizon, hasHorizon := v.DeleteHorizon()
-	stamp := !hasHorizon && (emptyTxn || (tombstones && v.LastOffset() <= f.keys.latest))
+	stamp := !hasHorizon && f.now.IsSettled() && (emptyTxn || (tombstones && v.LastOffset() <= f.keys.latest))
 	if len(f.keep) == int(v.Count()) && !stamp {
 		return len(f.keep), false, nil
 	}
 	if stamp {
-		horizon, hasHorizon = f.now+f.retention, true
+		horizon, hasHorizon = f.now.StampMilli()+f.retention, true
 	}
 	return len(f.keep), true, f.rebuild(v, horizon, hasHorizon)
 }

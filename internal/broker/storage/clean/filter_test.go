@@ -9,7 +9,9 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
 )
@@ -60,7 +62,7 @@ func filterOf(latest int64, keys map[string]int64, aborted ...storage.AbortedTxn
 		lastRecord:    lastRecordIn(nil),
 		highWatermark: -1,
 		keepFrom:      1 << 62,
-		now:           1000,
+		now:           steady.At(time.UnixMilli(1000)),
 		retention:     100,
 		builder:       batch.NewBuilder(batch.None),
 		stats:         &Stats{},
@@ -211,9 +213,9 @@ func TestMarkers(t *testing.T) {
 			t.Fatal(got)
 		}
 		f.expect(t, v, "[20,20] until 1100 marker")
-		f.now = 1100
+		f.now = steady.At(time.UnixMilli(1100))
 		f.expect(t, v, "gone")
-		f.now = 1000
+		f.now = steady.At(time.UnixMilli(1000))
 	}
 	// Batches outside of transactions are not affected.
 	f.expect(t, marker(batch.LeaderChange, 30, 7), "[30,30] marker")
@@ -250,7 +252,7 @@ func TestAnExpiredMarkerStaysWhileItsTransactionHasRecords(t *testing.T) {
 	}
 
 	f := filterOf(50, map[string]int64{"a": 10})
-	f.now = 1100
+	f.now = steady.At(time.UnixMilli(1100))
 	f.expect(t, one(t, 10, txnOf(7), "a", "1"), "[10,10] a@10")
 	f.expect(t, stamped, "[11,11] until 1100 marker")
 }

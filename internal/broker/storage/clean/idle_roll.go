@@ -5,6 +5,7 @@ package clean
 import (
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/storage"
 )
 
@@ -21,7 +22,7 @@ type sighting struct {
 
 // rollIsDue tells whether an active segment is to be rolled. It has had records for at least seenFor, and the first of them has the
 // timestamp first, or -1.
-func rollIsDue(c storage.LogConfig, first int64, seenFor time.Duration, now time.Time) bool {
+func rollIsDue(c storage.LogConfig, first int64, seenFor time.Duration, now steady.Time) bool {
 	if seenFor < storage.CompactionRollPause {
 		return false
 	}
@@ -33,7 +34,7 @@ func rollIsDue(c storage.LogConfig, first int64, seenFor time.Duration, now time
 	// Timestamps count because the cleaner forgets its sightings at a restart. The pause keeps an import of old records from
 	// causing one cleaning of the whole log after the other.
 	pause := lag / 10
-	return first > 0 && first < now.Add(-lag).UnixMilli() && seenFor >= pause
+	return first > 0 && first < now.UnixMilli()-lag.Milliseconds() && seenFor >= pause
 }
 
 // rollIfOverdue rolls the active segment of l if its records must be compacted.
@@ -47,12 +48,12 @@ func (c *Cleaner) rollIfOverdue(l Log, s *logState) {
 	c.mu.Lock()
 	seen, ok := c.sightings[k]
 	if !ok || seen.base != active.Base {
-		seen = sighting{base: active.Base, since: s.now}
+		seen = sighting{base: active.Base, since: c.cfg.Now()}
 		c.sightings[k] = seen
 	}
 	c.mu.Unlock()
 
-	if rollIsDue(s.config, s.firstTimestamp(active.Base), s.now.Sub(seen.since), s.now) {
+	if rollIsDue(s.config, s.firstTimestamp(active.Base), c.cfg.Now().Sub(seen.since), s.now) {
 		_ = l.Roll() // The directory reports a failure or a lack of space, and the next round tries again.
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/span"
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
@@ -65,7 +66,7 @@ func TestADeletedValueOfAnIdleLogIsGoneAfterTheLag(t *testing.T) {
 
 func TestATinyLagRollsAnIdleSegmentOnlyAfterThePause(t *testing.T) {
 	t.Parallel()
-	cfg, now := storage.LogConfig{MaxCompactionLag: time.Millisecond}, time.Now()
+	cfg, now := storage.LogConfig{MaxCompactionLag: time.Millisecond}, steady.At(time.Now())
 	assert.Equal(t, "a roll before the pause has passed", rollIsDue(cfg, 1, storage.CompactionRollPause-1, now), false)
 	assert.Equal(t, "a roll after the pause", rollIsDue(cfg, 1, storage.CompactionRollPause, now), true)
 }

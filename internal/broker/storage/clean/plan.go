@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/storage"
 )
 
@@ -16,7 +17,7 @@ type logState struct {
 	segments   []storage.SegmentInfo
 	config     storage.LogConfig
 	checkpoint int64 // where the last cleaning ended, or -1
-	now        time.Time
+	now        steady.Time
 	// firstTimestamp returns the timestamp of a segment's first batch, in ms, or -1. It is called
 	// only if max.compaction.lag.ms is set.
 	firstTimestamp func(base int64) int64
@@ -64,7 +65,7 @@ func assess(s logState) DirtyRange {
 	bound := s.stable
 	for _, seg := range s.segments {
 		young := s.config.MinCompactionLag > 0 && seg.Next > d.From &&
-			seg.MaxTimestamp > s.now.Add(-s.config.MinCompactionLag).UnixMilli()
+			seg.MaxTimestamp > s.now.UnixMilli()-s.config.MinCompactionLag.Milliseconds()
 		if seg.Active || young || (seg.HasDamage && seg.Next > d.From) {
 			bound = min(bound, seg.Base)
 			break
@@ -98,7 +99,7 @@ func (s *logState) overdue(d DirtyRange) time.Duration {
 			oldest = min(oldest, s.beginning(seg))
 		}
 	}
-	if deadline := s.now.Add(-s.config.MaxCompactionLag).UnixMilli(); oldest < deadline {
+	if deadline := s.now.UnixMilli() - s.config.MaxCompactionLag.Milliseconds(); oldest < deadline {
 		return time.Duration(deadline-oldest) * time.Millisecond
 	}
 	return 0

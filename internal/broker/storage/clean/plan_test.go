@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/storage"
 )
 
@@ -54,7 +55,7 @@ func TestAssess(t *testing.T) {
 			DirtyRange{From: 100, UpTo: 400, CleanBytes: 1000, DirtyBytes: 3000, Overdue: time.Second}},
 	}
 	for _, c := range cases {
-		c.s.end, c.s.now = 500, time.UnixMilli(5000)
+		c.s.end, c.s.now = 500, steady.At(time.UnixMilli(5000))
 		c.s.firstTimestamp = func(base int64) int64 { return base * 10 }
 		if got := assess(c.s); got != c.want {
 			t.Errorf("%s:\ngot  %+v\nwant %+v", c.name, got, c.want)

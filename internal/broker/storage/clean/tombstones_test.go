@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
@@ -18,7 +19,7 @@ func TestMarkersStayWhileReplicasNeedThem(t *testing.T) {
 		stamped, _, _ := filterOf(20, nil).apply(marker(kind, 10, 7))
 		for keepFrom, want := range map[int64]bool{10: true, 11: false} {
 			f := filterOf(20, nil)
-			f.now, f.keepFrom = 5000, keepFrom
+			f.now, f.keepFrom = steady.At(time.UnixMilli(5000)), keepFrom
 			if out, _, err := f.apply(stamped); (out != nil) != want || err != nil {
 				t.Errorf("marker %v at offset 10, needed from %d: kept = %v (%v), want %v", kind, keepFrom, out != nil, err, want)
 			}

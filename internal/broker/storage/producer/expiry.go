@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/protocol/fields"
 )
 
@@ -58,12 +59,12 @@ type Timeline struct {
 
 // Advance notes that the log ends at end, and raises Expired to what is older than age. It returns whether a stored copy
 // is worth replacing.
-func (t *Timeline) Advance(end, now, age int64) (changed bool) {
-	if t.settleFuture(now, age) {
-		changed = t.mark(Mark{end, now}, age/marksPerAge)
+func (t *Timeline) Advance(end int64, now steady.Time, age int64) (changed bool) {
+	if t.settleFuture(now.StampMilli(), age) {
+		changed = t.mark(Mark{end, now.StampMilli()}, age/marksPerAge)
 	}
 
-	t.Expired.Time = now - age
+	t.Expired.Time = now.UnixMilli() - age
 	for len(t.marks) > 0 && t.marks[0].Time <= t.Expired.Time {
 		t.Expired.Offset = max(t.Expired.Offset, t.marks[0].Offset)
 		t.marks, changed = t.marks[1:], true

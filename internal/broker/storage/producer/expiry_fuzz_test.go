@@ -5,6 +5,9 @@ package producer
 import (
 	"bytes"
 	"testing"
+	"time"
+
+	"gregor/internal/base/steady"
 )
 
 // FuzzTimeline checks that a timeline is written as it was read, and that none of its offsets outlasts a truncation.
@@ -26,7 +29,7 @@ func FuzzTimeline(f *testing.F) {
 
 		timeline.Truncate(int64(end))
 		for round := range int64(3) {
-			timeline.Advance(int64(end), int64(now)+round*1000, 1000)
+			timeline.Advance(int64(end), steady.At(time.UnixMilli(int64(now)+round*1000)), 1000)
 			if timeline.Expired.Offset > int64(end) {
 				t.Fatalf("%x expires the producers below %d, want at most %d", content, timeline.Expired.Offset, end)
 			}

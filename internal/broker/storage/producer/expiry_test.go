@@ -5,7 +5,9 @@ package producer
 import (
 	"math/rand/v2"
 	"testing"
+	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/testing/assert"
 )
 
@@ -19,7 +21,7 @@ func TestATimelineIsNeverEarlyAndHardlyLate(t *testing.T) {
 		for range max(random.IntN(6)-3, 0) {
 			appended = append(appended, now)
 		}
-		timeline.Advance(int64(len(appended)), now, age)
+		timeline.Advance(int64(len(appended)), steady.At(time.UnixMilli(now)), age)
 		if random.IntN(50) == 0 {
 			timeline, _ = ParseTimeline(timeline.AppendTo(nil))
 		}
@@ -39,9 +41,9 @@ func TestATimelineIsNeverEarlyAndHardlyLate(t *testing.T) {
 func TestMarksOfAClockThatWasAheadExpireToo(t *testing.T) {
 	t.Parallel()
 	var timeline Timeline
-	timeline.Advance(5, 1_000_000, 100)
+	timeline.Advance(5, steady.At(time.UnixMilli(1_000_000)), 100)
 	for _, c := range []struct{ now, want int64 }{{1000, 0}, {1099, 0}, {1100, 5}} {
-		timeline.Advance(5, c.now, 100)
+		timeline.Advance(5, steady.At(time.UnixMilli(c.now)), 100)
 		assert.Equal(t, "the expired offsets", timeline.Expired.Offset, c.want)
 	}
 }

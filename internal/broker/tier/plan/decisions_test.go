@@ -5,7 +5,9 @@ package plan
 import (
 	"slices"
 	"testing"
+	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage/epoch"
 )
@@ -74,7 +76,7 @@ func TestRetentionCountsRecordsOnce(t *testing.T) {
 		{10, -1, 60, 5, false}, {10, -1, 61, 10, true}, {10, -1, 81, 20, true}, {10, -1, 2011, 30, true},
 	} {
 		policy := Policy{Tiered: true, RetentionMs: c.ms, RetentionBytes: c.bytes}
-		if start, byAge := Expire(policy, p, m, threeSegments(), c.now); start != c.start || byAge != c.byAge {
+		if start, byAge := Expire(policy, p, m, threeSegments(), steady.At(time.UnixMilli(c.now))); start != c.start || byAge != c.byAge {
 			t.Errorf("%+v: got the start %d, by age: %t", c, start, byAge)
 		}
 	}
@@ -163,7 +165,7 @@ func TestRetentionKeepsRecordsInDoubt(t *testing.T) {
 	} {
 		local := threeSegments()
 		local.HighWatermark = c.highWatermark
-		if start, _ := Expire(c.policy, p, nil, local, 9999); start != c.start {
+		if start, _ := Expire(c.policy, p, nil, local, steady.At(time.UnixMilli(9999))); start != c.start {
 			t.Errorf("%s: got the start %d, want %d", name, start, c.start)
 		}
 	}

@@ -6,7 +6,9 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 )
@@ -181,7 +183,7 @@ func (l *simLeader) expire() {
 	if l.oneIn(3) {
 		m = nil // Retention does not wait for the store.
 	}
-	start, byAge := Expire(simPolicy, l.pointer, m, l.local, l.now+l.broker.ahead)
+	start, byAge := Expire(simPolicy, l.pointer, m, l.local, steady.At(time.UnixMilli(l.now+l.broker.ahead)))
 	if l.oneIn(30) {
 		start, byAge = l.pointer.Start+l.random.Int64N(l.local.End-l.pointer.Start+1), false
 		l.asked = max(l.asked, start)

@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 	"gregor/internal/protocol/batch"
 )
@@ -61,7 +62,7 @@ func RaiseStart(p meta.Pointer, offset int64, m *Manifest, local *Local) meta.Po
 
 // Expire returns the start that retention gives a tiered partition, and whether age is a reason. Records count once, whichever
 // tiers have them. m is the manifest, or nil if that is not loaded: then the uploaded records expire only as a whole.
-func Expire(policy Policy, p meta.Pointer, m *Manifest, local *Local, now int64) (start int64, byAge bool) {
+func Expire(policy Policy, p meta.Pointer, m *Manifest, local *Local, now steady.Time) (start int64, byAge bool) {
 	start = p.Start
 	if !policy.Tiered || policy.Restoring || p.Mode != meta.ModeTiered || local.Start > p.End {
 		return start, false
@@ -70,7 +71,7 @@ func Expire(policy Policy, p meta.Pointer, m *Manifest, local *Local, now int64)
 	total := totalBytes(units)
 	for _, u := range units {
 		tooMuch := policy.RetentionBytes >= 0 && total-u.Bytes >= policy.RetentionBytes
-		tooOld := policy.RetentionMs >= 0 && u.Time >= 0 && now-u.Time > policy.RetentionMs
+		tooOld := policy.RetentionMs >= 0 && u.Time >= 0 && now.UnixMilli()-u.Time > policy.RetentionMs
 		if u.Next > local.HighWatermark || (!tooMuch && !tooOld) {
 			break
 		}

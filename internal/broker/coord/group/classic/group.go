@@ -38,6 +38,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/invariant"
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/coord"
 	"gregor/internal/diagnose/rebalance"
 )
@@ -68,6 +69,8 @@ const consumerType = "consumer"
 type Config struct {
 	InitialRebalanceDelay time.Duration // group.initial.rebalance.delay.ms
 	MaxSize               int           // group.max.size
+	// Clock stamps the changes of state. The offsets of an empty group expire from that time.
+	Clock *steady.Clock
 }
 
 // Protocol is one way of assigning that a member offers, with its metadata.
@@ -361,7 +364,7 @@ func (g *Group) become(s State, now time.Time) {
 	}
 	invariant.Holds(ok, "group %s cannot go from %s to %s", g.id, g.state, s)
 	g.previous, g.state = g.state, s
-	g.since = now.UnixMilli()
+	g.since = g.cfg.Clock.Stamp(now).UnixMilli()
 }
 
 // --- Parked calls
