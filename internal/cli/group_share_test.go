@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -90,8 +91,26 @@ func TestRedrive(t *testing.T) {
 			r.expect("group redrive workers --execute", "0: .* dlq.jobs jobs 0 1$")
 			r.expect("group redrive workers --execute --json", `0: .*"records": 0`)
 			r.expect(`consume jobs --share -g workers -F %o:%k:%v:%h\n`, "0: 3:a:job:trace=7 4:b:job:trace=7 5:c:job:trace=7$")
+			r.wantLastingOffset("workers.redrive", 3)
 		})
 	}
+}
+
+// wantLastingOffset checks that a group's commit of this offset outlasts the brokers' retention.
+func (r *groupRig) wantLastingOffset(group string, offset int64) {
+	cl := r.client(kgo.ConsumeTopics("__consumer_offsets"))
+	for r.ctx.Err() == nil {
+		for _, record := range cl.PollFetches(r.ctx).Records() {
+			var key kmsg.OffsetCommitKey
+			var value kmsg.OffsetCommitValue
+			if key.ReadFrom(record.Key) != nil || key.Group != group || value.ReadFrom(record.Value) != nil || value.Offset != offset {
+				continue
+			}
+			assert.Equal(r.t, "the offset lasts for ten years", value.ExpireTimestamp > time.Now().AddDate(10, 0, 0).UnixMilli(), true)
+			return
+		}
+	}
+	r.t.Errorf("%s has not committed offset %d", group, offset)
 }
 
 func TestRedriveSkipsWhatItCannotSend(t *testing.T) {

@@ -8,11 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/records"
@@ -28,6 +31,11 @@ const (
 	redriveSuffix = ".redrive"
 	// redriveChunk is the number of dead letters between two commits.
 	redriveChunk = 200
+	// redriveRetention is how long the position is kept. It must outlast the dead letters, or a later run would send them again.
+	// The position is deleted together with the dead-letter topic.
+	redriveRetention = 100 * 365 * 24 * time.Hour
+	// lastVersionWithRetention is the last version of OffsetCommit in which a client can choose the retention.
+	lastVersionWithRetention = 4
 )
 
 // redrive sends the dead letters of a share group back, at least once: its position is committed
@@ -78,14 +86,17 @@ func groupRedrive(c *command.Connection) *cobra.Command {
 }
 
 func (r *redrive) run(ctx context.Context) error {
-	if err := r.WithRequests(ctx, r.prepare); err != nil {
-		return err
-	}
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), lastVersionWithRetention)
 	var err error
-	if r.cl, err = r.NewClient(); err != nil {
+	if r.cl, err = r.NewClient(kgo.MaxVersions(versions)); err != nil {
 		return err
 	}
 	defer r.cl.Close()
+
+	if err := r.WithRequests(ctx, r.prepare); err != nil {
+		return err
+	}
 	if r.sender, err = r.newSender(ctx); err != nil {
 		return err
 	}
@@ -147,17 +158,37 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 		return err
 	}
 	committed := done.Committed()
-	positions := kadm.Offsets{}
 	for tp, start := range r.starts {
 		r.starts[tp] = max(start, committed[tp])
-		positions.AddOffset(tp.Topic, tp.Partition, r.starts[tp], -1)
 	}
 
 	if !r.execute {
 		return nil
 	}
-	// This renews the retention of the offsets, and fails before anything is sent if they cannot be committed.
-	return a.CommitAllOffsets(ctx, done.ID, positions)
+	// This fails before anything is sent if the offsets cannot be committed.
+	return r.commit(ctx, r.starts)
+}
+
+// commit stores positions in the dead-letter topic, with redriveRetention.
+func (r *redrive) commit(ctx context.Context, positions map[client.TopicPartition]int64) error {
+	topic := kmsg.OffsetCommitRequestTopic{Topic: r.from}
+	for tp, offset := range positions {
+		topic.Partitions = append(topic.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: tp.Partition, Offset: offset})
+	}
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group, req.RetentionTimeMillis = r.group+redriveSuffix, redriveRetention.Milliseconds()
+	req.Topics = append(req.Topics, topic)
+
+	resp, err := req.RequestWith(ctx, r.cl)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		if i := slices.IndexFunc(t.Partitions, func(p kmsg.OffsetCommitResponseTopicPartition) bool { return p.ErrorCode != 0 }); i >= 0 {
+			return kerr.ErrorForCode(t.Partitions[i].ErrorCode)
+		}
+	}
+	return nil
 }
 
 func deadLetterTopic(ctx context.Context, cl *kgo.Client, group string) (string, error) {
@@ -297,9 +328,7 @@ func (r *redrive) send(ctx context.Context, batch []*kgo.Record, tp client.Topic
 			return err
 		}
 	}
-	position := kadm.Offsets{}
-	position.AddOffset(tp.Topic, tp.Partition, next, -1)
-	return client.Retry(ctx, func() error { return kadm.NewClient(r.cl).CommitAllOffsets(ctx, r.group+redriveSuffix, position) })
+	return client.Retry(ctx, func() error { return r.commit(ctx, map[client.TopicPartition]int64{tp: next}) })
 }
 
 func (r *redrive) print() error {
