@@ -128,6 +128,9 @@ func jobDetail(j rest.JobStatus) string {
 	if cause, _, _ := strings.Cut(j.Trace, "\n"); cause != "" {
 		notes = append(notes, fmt.Sprintf("%.*s", causeWidth, cause))
 	}
+	if j.Warning != "" {
+		notes = append(notes, "warning: "+j.Warning)
+	}
 	if !p.StalledSince.IsZero() {
 		notes = append(notes, "stalled since "+p.StalledSince.Local().Format(time.DateTime))
 	}

@@ -51,6 +51,8 @@ type LeaderClient interface {
 // Herder is one worker. Its methods are safe for concurrent use.
 type Herder struct {
 	Options
+	Keeper OffsetKeeper // of the built-in sinks
+
 	client    *kgo.Client
 	clusterID atomic.Pointer[string]
 	level     atomic.Int32 // behaviour.Evidence.Level
@@ -97,7 +99,7 @@ func (h *Herder) Run(ctx context.Context) error {
 	}
 	h.configLog, h.statusLog = &store.Memory{Apply: h.configs.Apply}, &store.Memory{Apply: h.statuses.Apply}
 	h.membership.Store(membership{stable: true, leader: true, writer: h.configLog})
-	defer background(ctx, h.runJobs, h.reportStatuses)()
+	defer background(ctx, h.runJobs, h.reportStatuses, h.keepOffsets)()
 	h.startup.Store(startup{ready: true})
 	<-ctx.Done()
 	return nil

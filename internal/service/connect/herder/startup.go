@@ -57,7 +57,7 @@ func (h *Herder) runDistributed(ctx context.Context) error {
 	if err := h.load(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	defer background(ctx, h.runJobs, h.reportStatuses, h.rotateKeys,
+	defer background(ctx, h.runJobs, h.reportStatuses, h.rotateKeys, h.keepOffsets,
 		func(ctx context.Context) { configs.Follow(ctx, h.Log) },
 		func(ctx context.Context) { statuses.Follow(ctx, h.Log) })()
 	h.runGroup(ctx, configs)

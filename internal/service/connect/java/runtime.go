@@ -51,6 +51,8 @@ type Options struct {
 
 // Runtime is the Java side of one worker. Its methods are safe for concurrent use.
 type Runtime struct {
+	Keeper herder.OffsetKeeper // of the Java sinks
+
 	options  Options
 	herder   *herder.Herder
 	settings connect.Config
@@ -92,6 +94,7 @@ func (r *Runtime) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { r.supervise(ctx) })
 	loops.Go(func() { r.followTopics(ctx) })
+	loops.Go(func() { r.Keeper.Run(ctx, r.sinks, r.keepOffsets) })
 	loops.Go(func() { r.repeat(ctx, "cannot publish the state of the Java worker", r.publish) })
 	loops.Go(func() { r.repeat(ctx, "cannot tell which Java workers are alive", r.watchMembers) })
 	loops.Go(func() { r.repeat(ctx, "cannot check the names of Java connectors", r.lead) })

@@ -61,8 +61,10 @@ func (a *API) progress(ctx context.Context, r request) (response, error) {
 		var c ConnectorStatus
 		if s.Has(plan.ConnectorJob(name)) {
 			c = a.builtInProgress(s, name)
+			c.warnOfExpiry(a.Herder.Keeper.Err(name))
 		} else {
 			c = a.javaProgress(inJava[name])
+			c.warnOfExpiry(a.Java.Keeper.Err(name))
 		}
 		for i := range c.Tasks {
 			j, t := plan.Job{Connector: name, Task: i}, &c.Tasks[i]
@@ -84,6 +86,17 @@ func (a *API) progress(ctx context.Context, r request) (response, error) {
 		asking.Wait()
 	}
 	return ok(all)
+}
+
+// warnOfExpiry takes the reason why the worker cannot keep a sink's offsets, which may be nil. A task that works keeps them itself.
+func (c *ConnectorStatus) warnOfExpiry(reason error) {
+	works := func(t JobStatus) bool {
+		return t.State == store.Running && (t.Progress == nil || t.Progress.StalledSince.IsZero())
+	}
+	if reason != nil && !slices.ContainsFunc(c.Tasks, works) {
+		c.Connector.Warning = "the sink's offsets may expire after offsets.retention.minutes (7 days by default), " +
+			"and it would then read its topics again: " + reason.Error()
+	}
 }
 
 func (a *API) builtInProgress(s store.Snapshot, name string) ConnectorStatus {

@@ -36,6 +36,8 @@ type JobStatus struct {
 
 	// WorkerFailed says that the job is unassigned because a Java worker has failed. It is set only at ProgressPath.
 	WorkerFailed bool `json:"worker_failed,omitempty"`
+	// Warning says that a sink may lose its position. It is set only for the connector, and only at ProgressPath.
+	Warning string `json:"warning,omitempty"`
 }
 
 // HasFailed reports whether the job or its Java worker has failed. Trace then has the cause.

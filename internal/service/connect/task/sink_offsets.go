@@ -7,14 +7,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/client/keepoffsets"
 	"gregor/internal/client/topics"
 )
 
@@ -35,6 +38,34 @@ func loadSinkOffsets(ctx context.Context, c *configured) (connectorOffsets, erro
 	o := sinkOffsets{admin: kadm.NewClient(cl), group: strings.TrimSpace(consumer.properties["group.id"])}
 	o.committed, err = fetchOffsets(ctx, cl, o.group)
 	return o, err
+}
+
+// KeepOffsets calls keepoffsets.Ask for a sink's group. It logs in as the sink's consumer, which has the right for that.
+func (rt *Runtime) KeepOffsets(ctx context.Context, name string, properties map[string]string) (interval time.Duration, err error) {
+	err = rt.withConnector(ctx, name, properties, func(ctx context.Context, c *configured) error {
+		consumer := c.clientConfig(roleConsumer, "connector-offset-keeper-"+name)
+		consumer.warnings = io.Discard // The sink's tasks log them.
+		group, err := SinkGroup(consumer.properties)
+		if err != nil {
+			return err
+		}
+		cl, err := consumer.withoutRole().open(ctx)
+		if err != nil {
+			return err
+		}
+		interval, err = keepoffsets.Ask(ctx, cl, group)
+		return err
+	})
+	return interval, err
+}
+
+// SinkGroup returns the group in the properties of a sink's consumer.
+func SinkGroup(consumer map[string]string) (string, error) {
+	group := strings.TrimSpace(consumer["group.id"])
+	if group == "" || strings.Contains(group, "${") {
+		return "", errors.New("the worker cannot resolve the consumer's group.id")
+	}
+	return group, nil
 }
 
 func fetchOffsets(ctx context.Context, cl *kgo.Client, group string) (committed kadm.OffsetResponses, err error) {

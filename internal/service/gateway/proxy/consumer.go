@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client/bounded"
+	"gregor/internal/client/keepoffsets"
 	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/sizing"
@@ -23,6 +24,7 @@ import (
 
 const (
 	fetchBytes    = 4 << 20
+	keepTimeout   = time.Second
 	commitTimeout = 10 * time.Second
 )
 
@@ -77,6 +79,7 @@ type consumer struct {
 	reader  *bounded.Reader // It polls the client, and is replaced with it.
 	topics  []string
 	pattern string
+	keeping keepoffsets.Schedule // of keepOffsets
 
 	mu        sync.Mutex
 	positions offsets // of the assigned partitions
@@ -301,6 +304,18 @@ func (c *consumer) commitAutomatically(cl *kgo.Client) {
 	c.mu.Lock()
 	c.committed = positions
 	c.mu.Unlock()
+}
+
+// keepOffsets keeps the offsets of quiet partitions from expiring under a consumer that reads by assignment, and so is no member.
+// A failure does not fail the request for records, and a later one tries again.
+func (c *consumer) keepOffsets(ctx context.Context) {
+	if c.client == nil || c.subscribed() || !c.keeping.IsDue(time.Now()) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, keepTimeout)
+	defer cancel()
+	interval, err := keepoffsets.Ask(ctx, c.client, c.group)
+	c.keeping.Note(time.Now(), interval, err)
 }
 
 // commit commits as a member of the group if cl is one.

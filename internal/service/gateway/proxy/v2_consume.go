@@ -228,6 +228,7 @@ func readRecords(c *call, i *instance) (any, error) {
 	i.commitAutomatically(i.client)
 	lasting, done := c.lasting()
 	defer done()
+	i.keepOffsets(lasting)
 	waiting, cancel := context.WithTimeout(lasting, time.Duration(min(max(millis, minPollMillis), maxPollMillis))*time.Millisecond)
 	defer cancel()
 	records, err := i.peek(waiting, min(maxBytes, c.pollBytes))

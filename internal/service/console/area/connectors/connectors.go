@@ -94,7 +94,7 @@ func recordOfTrace(trace string) *diagnose.Link {
 
 func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 	j := connectorJob{
-		Name: name, Worker: s.WorkerID, Trace: s.Trace, Record: recordOfTrace(s.Trace),
+		Name: name, Worker: s.WorkerID, Trace: s.Trace, Record: recordOfTrace(s.Trace), Waiting: s.Warning,
 		Records: observe.Unknown, Restarts: observe.Unknown, PositionAge: observe.Unknown, PendingAge: observe.Unknown,
 		Health: jobHealth(cmp.Or(s.State, "UNASSIGNED")),
 	}
