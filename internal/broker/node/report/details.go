@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/broker/replica/inflight"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/security/acl"
@@ -42,11 +43,34 @@ func (r *Reporter) Details(req activity.DetailsRequest, rights *acl.Rights) (d a
 		if rights.May(acl.Topic, acl.Describe, p.Topic) {
 			d.Shares = append(d.Shares, activity.Share{
 				Topic: p.Topic, Partition: p.Index, Held: p.Held, Released: p.Released, Redelivered: p.Redelivered, Archiving: p.Archiving,
-				MostDeliveries: p.Most, MostDelivered: p.MostAt,
+				MostDeliveries: p.Most, MostDelivered: p.MostAt, KeyWait: keyWaitOf(p.Deliveries),
 			})
 		}
 	}
 	return d
+}
+
+// keyWaitOf returns nil if no record waits for its key.
+func keyWaitOf(d inflight.Deliveries) *activity.KeyWait {
+	if d.Blocked == 0 {
+		return nil
+	}
+
+	b := d.Blocker
+	wait := &activity.KeyWait{Records: d.Blocked, Offset: b.Offset, Behind: b.Behind, Deliveries: b.Count, Full: d.Full}
+	switch {
+	case b.Delayed:
+		wait.State = "delayed"
+	case b.State == inflight.Available:
+		wait.State = "available"
+	case b.State == inflight.Acquired:
+		wait.State = "held"
+	case b.State == inflight.Archiving:
+		wait.State = "archiving"
+	default:
+		wait.State = "finished"
+	}
+	return wait
 }
 
 // journalDisks needs no further right, because DescribeLogDirs tells the same of the log directories.

@@ -39,6 +39,8 @@ func (f *fetch) acquire(p *partition, out *Fetched) {
 	f.MaxRecords, out.Deliveries = claim.Records, claim.Deliveries
 	if out.Bytes == 0 {
 		out.Err = err
+	} else if f.settings.Ordered {
+		f.session.lastDelivery = time.Now()
 	}
 }
 
@@ -47,8 +49,8 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 	defer scanners.Put(s)
 	var from int64
 	for range maxReads {
-		first, count := f.next(p, claim, from)
-		if count == 0 {
+		first, count, needsKeys := f.next(p, claim, from)
+		if count == 0 || (needsKeys && !p.mayLearn()) {
 			return nil
 		}
 		read, err := f.read(p, first, min(readBytes, f.MaxBytes-f.bytes))
@@ -59,6 +61,13 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 			f.await(p, read)
 			return nil
 		}
+		if needsKeys {
+			if err := f.learn(p, s, read, first); err != nil {
+				return err
+			}
+			continue
+		}
+
 		if err := s.scan(read, first, count, f.settings.Schedule); err != nil {
 			release(read.Slice)
 			return p.scanError(err)
@@ -69,7 +78,10 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 		}
 		p.change(f.settings, func(w *inflight.Window, now time.Time) { w.Acquire(now, claim, s.spans) })
 		f.bytes += out.keep(read.Slice, s.batches, claim.Deliveries)
-		from = s.next
+		// No batch is sent twice. Until one is sent, an ordered group may need more keys of the same batch.
+		if !f.settings.Ordered || out.Bytes > 0 {
+			from = s.next
+		}
 	}
 	f.wake.Wake(0) // there is more to look at
 	return nil
@@ -86,13 +98,14 @@ func (p *partition) scanError(err error) error {
 }
 
 // next is inflight.Window.Next, if the share partition is in service.
-func (f *fetch) next(p *partition, claim *inflight.Claim, from int64) (first, count int64) {
+func (f *fetch) next(p *partition, claim *inflight.Claim, from int64) (first, count int64, needsKeys bool) {
 	p.change(f.settings, func(w *inflight.Window, _ time.Time) {
 		if p.verified == p.joins && !p.failing && p.ctx.Err() == nil {
 			first, count = w.Next(claim, from)
+			needsKeys = w.NeedsKeys(first)
 		}
 	})
-	return first, count
+	return first, count, needsKeys
 }
 
 // read reads the log. An offset outside of it has no records.
@@ -130,7 +143,7 @@ func (f *fetch) await(p *partition, read replica.Read) {
 
 // readable returns about how many of the wanted bytes the log has from the first available record on.
 func (f *fetch) readable(p *partition, wanted int) int {
-	first, count := f.next(p, &inflight.Claim{Records: 1}, 0)
+	first, count, _ := f.next(p, &inflight.Claim{Records: 1}, 0)
 	if count == 0 {
 		return 0
 	}

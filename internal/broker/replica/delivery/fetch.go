@@ -82,6 +82,9 @@ func (s *Session) Fetch(ctx context.Context, r FetchRequest) []Fetched {
 			return results
 		}
 
+		if limit := f.waitLimit(left); limit < left {
+			left, deadline = limit, time.Now().Add(limit)
+		}
 		r.Pause()
 		s.service.counts.waitingFetches.Add(1)
 		select {

@@ -106,11 +106,12 @@ func (p *partition) change(g config.GroupDelivery, f func(w *inflight.Window, no
 	}
 	now, before := p.service.cfg.Now(), w.Stats()
 	w.Rules = rulesOf(g)
+	w.KeepOrder(g.Ordered)
 	due := w.Tick(now)
 	w.Trim(p.log.LogStart())
 	f(w, now)
 	p.service.counts.add(w.TakeEvents())
-	if due || (before.Locked >= g.MaxLocks && w.Stats().Locked < g.MaxLocks) {
+	if due || (before.Blocked > 0 && !g.Ordered) || (before.Locked >= g.MaxLocks && w.Stats().Locked < g.MaxLocks) {
 		p.wakeLocked()
 	}
 	if next := w.Deadline(); w.Dirty() || (!next.IsZero() && next.Before(p.alarm)) {

@@ -19,6 +19,7 @@ import (
 type scanner struct {
 	reader  replica.BatchReader
 	spans   []inflight.Span
+	keys    []inflight.KeySpan
 	batches []extent // those that may be delivered
 	next    int64    // the offset after the spans
 }

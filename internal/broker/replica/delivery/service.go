@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/steady"
 	"gregor/internal/broker/coord/share"
 	"gregor/internal/broker/replica"
@@ -67,6 +68,8 @@ type Service struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+	// uncount takes the keys of ordered groups out of the memory budget.
+	uncount func()
 
 	slots  atomic.Int64 // partitions of all sessions
 	counts counters
@@ -81,6 +84,7 @@ func New(cfg Config) *Service {
 	cfg.Now = steady.Now(cfg.Now) // A clock that is briefly ahead must not expire records, nor deliver them early.
 	s := &Service{cfg: cfg, sessions: map[sessionKey]*Session{}, partitions: map[share.Key]*partition{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.uncount = memory.Process().Count(memory.Groups, s.keyBytes)
 	return s
 }
 
@@ -90,6 +94,7 @@ func (s *Service) Close() {
 	s.cancel()
 	s.mu.Unlock()
 	s.wg.Wait()
+	s.uncount()
 }
 
 // led returns a partition that this broker leads, and its leader epoch.

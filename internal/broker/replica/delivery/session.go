@@ -43,6 +43,8 @@ type Session struct {
 	slots      map[PartitionID]*slot
 	order      []*slot // those that are fetched; the last ones got records last
 	fetch      signal  // of the only fetch that may acquire records
+	// lastDelivery is when the member last got records of an ordered group.
+	lastDelivery time.Time
 }
 
 // slot is a partition in a session. One that is no longer fetched stays if it has a share partition,

@@ -85,10 +85,7 @@ type PartitionDeliveries struct {
 
 // Deliveries describes the loaded partitions of a group.
 func (s *Service) Deliveries(group string) (all []PartitionDeliveries) {
-	s.mu.Lock()
-	partitions := slices.Collect(maps.Values(s.partitions))
-	s.mu.Unlock()
-	for _, p := range slices.DeleteFunc(partitions, func(p *partition) bool { return p.key.Group != group }) {
+	for _, p := range slices.DeleteFunc(s.allPartitions(), func(p *partition) bool { return p.key.Group != group }) {
 		p.mu.Lock()
 		if p.window != nil && p.ended() == nil {
 			all = append(all, PartitionDeliveries{p.log.Topic(), p.key.Partition, p.window.Deliveries()})

@@ -38,22 +38,28 @@ type Claim struct {
 	closed     bool
 }
 
-// Next returns the first offsets at or after from that the claim may get, if the log has them.
+// Next returns the first offsets at or after from that the claim may get, if the log has them. A window
+// that keeps the order may need their keys first; see NeedsKeys.
 func (w *Window) Next(c *Claim, from int64) (first, count int64) {
 	count = min(c.Records, w.Rules.MaxLocks-w.locked)
 	if c.closed || count <= 0 {
 		return 0, 0
 	}
-	for i := w.find(from); i < len(w.runs) && w.available > 0; i++ {
+
+	unknown := w.firstUnknown()
+	if from > unknown {
+		return 0, 0
+	}
+	for i := w.find(from); i < len(w.runs) && w.available > w.blocked && w.runs[i].first < unknown; i++ {
 		if r := &w.runs[i]; r.acquirable() {
 			first = max(from, r.first)
 			return first, min(count, r.last-first+1)
 		}
 	}
-	if from > w.end || w.room() <= 0 {
+	if unknown == w.end && w.room() <= 0 {
 		return 0, 0
 	}
-	return w.end, count
+	return unknown, count
 }
 
 // Acquire locks records for a claim. The spans must follow one another without a gap, from an offset
@@ -87,6 +93,10 @@ type acquisition struct {
 // span handles the acquirable offsets of s. It returns false if the claim gets no more.
 func (a *acquisition) span(s Span) bool {
 	w := a.w
+	if w.order != nil {
+		s.Last = min(s.Last, w.order.known-1)
+	}
+
 	for at := max(s.First, w.start); at <= s.Last; {
 		last, count := s.Last, int16(0)
 		switch {
@@ -149,7 +159,7 @@ func (a *acquisition) deliver(first, last int64, count int16) bool {
 	c, all := a.c, last-first+1
 	most, suspect := a.w.Rules.portion(all, count)
 	n := min(all, most)
-	if c.Strict {
+	if c.Strict || a.w.order != nil { // A member with a whole batch would hold up all of its keys.
 		n = min(n, a.wanted)
 	}
 	if n <= 0 || (suspect && len(c.Deliveries) > 0) {

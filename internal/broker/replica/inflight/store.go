@@ -72,5 +72,8 @@ func (w *Window) BeginWrite() Write {
 // Written notes that a write has succeeded.
 func (w *Window) Written(number uint64) {
 	w.stored = max(w.stored, number)
+	if w.order != nil {
+		w.unblock()
+	}
 	w.settle()
 }

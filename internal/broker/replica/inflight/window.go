@@ -10,6 +10,7 @@
 //   - A record is not delivered again, and gets no dead letter, before its state is stored.
 //   - The pair of delivery count and state that is stored for a record only rises, so a write may
 //     be repeated or arrive late.
+//   - With KeepOrder, a record is not delivered before the ends of all earlier records of its key are stored.
 //
 // Concurrency: none.
 package inflight
@@ -50,7 +51,7 @@ type Rules struct {
 
 // No further offsets enter a window that has reached one of these limits.
 const (
-	// MaxWaiting limits the records that wait for their time, a member or their dead letter.
+	// MaxWaiting limits the records that wait for their time, their key, a member or their dead letter.
 	MaxWaiting = 10_000
 	// maxEntries limits the unfinished records plus the runs of finished ones, so that a snapshot of
 	// the state, with 20 bytes for each, fits one record batch.
@@ -71,6 +72,8 @@ func (r *run) size() int64 { return r.last - r.first + 1 }
 type status struct {
 	state State
 	count int16 // of deliveries
+	// blocked is set while the records wait for earlier records of their keys.
+	blocked bool
 	// write is the number of the write that stores the status; 0: none is needed.
 	write uint64
 	// until is the end of the lock or, for an available record, of its delay; zero: none.
@@ -78,7 +81,9 @@ type status struct {
 	History
 }
 
-func (s *status) acquirable() bool { return s.state == Available && s.write == 0 && s.until.IsZero() }
+func (s *status) acquirable() bool {
+	return s.state == Available && s.write == 0 && s.until.IsZero() && !s.blocked
+}
 
 // Window has the states of the records that a group has begun and not finished.
 type Window struct {
@@ -92,11 +97,13 @@ type Window struct {
 
 	summary
 	events Events
+	order  *order // It is nil unless the window keeps the order of each key.
 }
 
 // summary is what settle computes from the runs.
 type summary struct {
 	locked, available, archiving, complete int64
+	blocked                                int64 // These records also count as available.
 	entries                                int64
 	letters                                bool // some dead letter can be written
 	deadline                               time.Time
@@ -114,13 +121,17 @@ type Events struct {
 type Stats struct {
 	Runs                         int
 	Locked, Available, Archiving int64
+	// Blocked counts those of the available records that wait for their key.
+	Blocked int64
 	// Full: the window takes no further offsets.
 	Full bool
 }
 
 // Stats returns the present numbers.
 func (w *Window) Stats() Stats {
-	return Stats{Runs: len(w.runs), Locked: w.locked, Available: w.available, Archiving: w.archiving, Full: w.room() <= 0}
+	return Stats{
+		Runs: len(w.runs), Locked: w.locked, Available: w.available, Archiving: w.archiving, Blocked: w.blocked, Full: w.room() <= 0,
+	}
 }
 
 // TakeEvents returns the events since the last call.
@@ -132,7 +143,15 @@ func (w *Window) TakeEvents() Events {
 
 // room returns by how many records the window may grow.
 func (w *Window) room() int64 {
-	return min(MaxWaiting-w.available-w.archiving, maxEntries-w.entries)
+	return min(MaxWaiting-w.available-w.archiving, w.freeEntries())
+}
+
+// freeEntries also counts the finished records whose keys are kept until a slow write has succeeded.
+func (w *Window) freeEntries() int64 {
+	if w.order != nil {
+		return maxEntries - max(w.entries, int64(len(w.order.records)))
+	}
+	return maxEntries - w.entries
 }
 
 // find returns the index of the first run that ends at or after offset.
@@ -172,6 +191,9 @@ func (w *Window) set(r *run, s State) {
 	r.state, r.write, r.until = s, w.needed, time.Time{}
 	if s.done() {
 		r.History = History{}
+	}
+	if s.done() && w.order != nil {
+		w.order.finish(r)
 	}
 }
 
@@ -214,6 +236,9 @@ func (s *summary) add(r *run) {
 	switch r.state {
 	case Available:
 		s.available += r.size()
+		if r.blocked {
+			s.blocked += r.size()
+		}
 	case Acquired:
 		s.locked += r.size()
 	case Archiving:
@@ -234,6 +259,9 @@ func (w *Window) Trim(logStart int64) {
 	}
 	w.extend(logStart - 1)
 	w.archive(w.start, logStart-1, Available)
+	if w.order != nil {
+		w.learn(KeySpan{Last: logStart - 1, Key: EveryKey}) // The log no longer has the keys of the other records.
+	}
 	w.settle()
 }
 

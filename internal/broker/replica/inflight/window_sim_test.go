@@ -12,11 +12,14 @@ import (
 
 // simRecord is an offset of the log, with what the members and the coordinator know about it.
 type simRecord struct {
-	span       Span
-	holder     *Holder
-	lockEnd    time.Time
-	deliveries int
-	lastCount  int16
+	span Span
+	key  Key
+	// compacted is set while the log of the present leader lacks the record, and wasDeleted once any has.
+	compacted, wasDeleted bool
+	holder                *Holder
+	lockEnd               time.Time
+	deliveries            int
+	lastCount             int16
 	// lostLeaders counts the changes of leader before the outcome of a delivery was stored.
 	lostLeaders int
 	// finished: accepted, rejected or called a gap. That is confirmed when write has succeeded.
@@ -37,6 +40,9 @@ type simulation struct {
 	writing               *Write
 	late                  []Write // failed, and may still arrive
 	seen                  map[string]int
+	// keys is the number of different keys. It is 0 in a simulation that never keeps their order.
+	keys    int
+	ordered bool
 }
 
 func (s *simulation) require(ok bool, offset int64, what string) {
@@ -55,7 +61,7 @@ func (s *simulation) produce() {
 		if s.IntN(12) == 0 {
 			span.ExpiresAt = s.now.UnixMilli() + s.Int64N(60_000)
 		}
-		s.log = append(s.log, simRecord{span: span})
+		s.log = append(s.log, simRecord{span: span, key: s.drawKey()})
 	}
 }
 
@@ -63,10 +69,12 @@ func (s *simulation) produce() {
 func (s *simulation) spans(first, count int64) (spans []Span) {
 	for _, r := range s.log[first:] {
 		x, n := r.span, len(spans)
+		x.Skip = x.Skip || r.compacted
 		switch {
 		case x.First >= first+count && !x.Continues:
 			return spans
-		case n > 0 && x.Continues && x.NotBefore == spans[n-1].NotBefore && x.ExpiresAt == spans[n-1].ExpiresAt:
+		case n > 0 && x.Continues && x.Skip == spans[n-1].Skip &&
+			x.NotBefore == spans[n-1].NotBefore && x.ExpiresAt == spans[n-1].ExpiresAt:
 			spans[n-1].Last++
 		default:
 			spans = append(spans, x)
@@ -84,11 +92,16 @@ func (s *simulation) fetch(h *Holder) {
 		if count == 0 || first == int64(len(s.log)) {
 			break
 		}
+		s.require(first >= s.logStart, first, "an offset below the start of the log is read")
+		if s.w.NeedsKeys(first) {
+			s.learn(first)
+			continue
+		}
 		spans := s.spans(first, count)
 		s.w.Acquire(s.now, &c, spans)
 		from = spans[len(spans)-1].Last + 1
 	}
-	s.require(!c.Strict || c.Records >= 0, -1, "more records than the limit")
+	s.require((!c.Strict && !s.ordered) || c.Records >= 0, -1, "more records than the limit")
 	s.require(s.w.locked < s.w.Rules.MaxLocks+9, -1, "more locks than the limit and a batch")
 	for _, d := range c.Deliveries {
 		for o := d.First; o <= d.Last; o++ {
@@ -98,6 +111,7 @@ func (s *simulation) fetch(h *Holder) {
 			s.require(!r.span.Skip && o >= s.logStart, o, "delivered without a record")
 			s.require(r.span.NotBefore <= ms && (r.span.ExpiresAt == 0 || ms < r.span.ExpiresAt), o, "delivered outside of its time")
 			s.require(d.Count == r.stored.Count+1 && d.Count <= s.w.Rules.DeliveryLimit, o, "wrong delivery count")
+			s.require(!s.ordered || !s.hasPredecessor(o), o, "delivered before the end of its predecessor was stored")
 			r.holder, r.lockEnd, r.lastCount = h, s.now.Add(s.w.Rules.Lock), d.Count
 			r.deliveries++
 			s.require(r.deliveries <= int(s.w.Rules.DeliveryLimit)+r.lostLeaders, o, "delivered too often")
@@ -214,6 +228,8 @@ func (s *simulation) changeLeader() {
 		}
 	}
 	s.w = Load(s.now, s.w.Rules, s.storedStart, ranges)
+	s.w.KeepOrder(s.ordered)
+	s.changeReplica()
 }
 
 func (s *simulation) step() {
@@ -245,6 +261,8 @@ func (s *simulation) step() {
 	case n > 97:
 		s.changeLeader()
 	}
+	s.stepOrder()
+
 	at := s.w.start
 	for _, r := range s.w.runs {
 		s.require(r.first == at && r.last >= at, at, "the runs have a gap or overlap")
@@ -266,19 +284,23 @@ func (s *simulation) finish() {
 	for o := s.logStart; o < int64(len(s.log)); o++ {
 		r := s.log[o]
 		givenUp := r.finished || r.lastCount == s.w.Rules.DeliveryLimit || r.span.ExpiresAt != 0
-		s.require(r.span.Skip || r.accepted || (givenUp && r.lettered == s.w.Rules.DeadLetters), o, "lost")
+		s.require(r.span.Skip || r.wasDeleted || r.accepted || (givenUp && r.lettered == s.w.Rules.DeadLetters), o, "lost")
 	}
 }
 
 func TestSimWindow(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range seeds.All(t, 200, 1) {
+	for seed := range seeds.All(t, 400, 1) {
 		s := &simulation{T: t, Rand: rand.New(rand.NewPCG(seed, 932)), seed: seed, now: epoch, holders: []*Holder{{}, {}, {}}, seen: seen}
 		s.w = Load(s.now, Rules{
 			Lock: 15 * time.Second, DeliveryLimit: int16(2 + s.IntN(4)), MaxLocks: 5 + s.Int64N(50), Renew: true,
 			DeadLetters: s.IntN(2) == 0, RetryDelay: time.Duration(s.IntN(2)) * time.Second, MaxRetryDelay: 3 * time.Second,
 		}, 0, nil)
+		if seed%2 == 1 {
+			s.keys, s.ordered = 1+s.IntN(1<<s.IntN(6)), true
+			s.w.KeepOrder(true)
+		}
 		for range 800 {
 			s.step()
 		}
