@@ -43,6 +43,7 @@ func TestRemediesForDisks(t *testing.T) {
 		change               func(*Facts, *Disk)
 	}{
 		{retention, balance, func(_ *Facts, d *Disk) { d.Free = 0 }},
+		{"gregor takeover finish --dry-run", retention, func(f *Facts, d *Disk) { d.Free, f.Brokers[0].TakenOver = 0, []string{d.Path} }},
 		{"", "", func(_ *Facts, d *Disk) { d.Free, d.Logs = 0, 40e9 }},
 		{balance, "", func(_ *Facts, d *Disk) { d.Free, d.Largest = 20e9, nil }},
 		{retention, "", func(f *Facts, d *Disk) { d.Free, f.Brokers[1].Fenced, f.Brokers[2].Disks[0].Free = 0, true, 20e9 }},

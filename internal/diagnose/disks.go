@@ -93,10 +93,9 @@ func (b *Broker) uncordonCommand(path string) string {
 // recommendSpace proposes a shorter retention first, because it frees space sooner than a move. Neither helps if
 // other files fill the volume.
 func (b *Broker) recommendSpace(c *Cause, d Disk, roomElsewhere bool) {
-	// The command that gives up the way back is not Cause.Command, which tools offer as the next step.
 	if slices.Contains(b.TakenOver, d.Path) {
-		c.Detail = c.Detail.and("Records that Kafka has written keep their space, even when they are deleted or moved, "+
-			"until you have run {} on that node.", Name("gregor takeover finish"))
+		d.recommendFinishing(c)
+		return
 	}
 	if used := d.Total - d.Free; d.Logs > 0 && d.Logs < used/10 {
 		c.Detail = c.Detail.and("Its topics take only {}, so look for other files on that volume.", Size(d.Logs))
@@ -111,6 +110,16 @@ func (b *Broker) recommendSpace(c *Cause, d Disk, roomElsewhere bool) {
 	if c.Command == "" {
 		c.Command, c.Alternative = c.Alternative, ""
 	}
+}
+
+// recommendFinishing puts the end of a takeover before a shorter retention, which would delete records and free none of
+// Kafka's files. Tools offer the command as the next step, so it is the dry run, which does not give up the way back.
+func (d Disk) recommendFinishing(c *Cause) {
+	c.Detail = c.Detail.and("Records that Kafka has written keep their space, even when they are deleted or moved. "+
+		"So before you shorten a retention, run {} on that node, with its settings.", Name("gregor takeover finish"))
+	d.recommendRetention(c)
+	c.Alternative, c.Action = c.Command, nil
+	c.Command = Command("takeover finish --dry-run")
 }
 
 // recommendRetention proposes to halve the retention of the largest topic, if that makes a difference.

@@ -44,10 +44,10 @@ func TestRefusalsAndTheirRemedies(t *testing.T) {
 
 	s.create("ancient", 1, map[string]*string{"message.format.version": new("0.10.2")})
 	s.produce(s.producer(kgo.DisableIdempotentWrite()), "ancient", 0, 100, 100)
-	c.awaitDryRun(`(?s)ancient-0.*would be refused`)
+	c.awaitDryRun(`(?s)or 1: ancient.*would be refused`)
 	c.stop()
 	checksums := c.checksums()
-	wantOutput(t, "the start", c.run(c.nodes[0], "server", "-o", "gregor.kafka.takeover=true"), 1, "ancient-0")
+	wantOutput(t, "the start", c.run(c.nodes[0], "server", "-o", "gregor.kafka.takeover=true"), 1, "or 1: ancient")
 	wantText(t, "Kafka's files after the refusal", c.checksums(), checksums)
 
 	c.startKafka()

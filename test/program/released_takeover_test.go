@@ -37,12 +37,18 @@ func TestReleasedTakeover(t *testing.T) {
 		continueTakeover(t, p, archive)
 
 		discarded := p.wantLocalStatus(0, "", "takeover undo --yes --data-dir "+p.dir)
-		for _, want := range []string{"new records in orders: 2", "new topics: later"} {
+		for _, want := range []string{"new records in orders: 2", "new topics: later", "gregor handover"} {
 			if !strings.Contains(discarded, want) {
 				t.Errorf("%s: going back does not list %q:\n%s", archive, want, discarded)
 			}
 		}
-		assert.Equal(t, archive+": Kafka's files", kafkadir.Files(vfs.OS(), p.dir, false), ofKafka)
+		assert.Equal(t, archive+": Kafka's files", kafkadir.Files(vfs.OS(), p.dir, true), ofKafka)
+
+		p = newProcess(t)
+		unpack(t, archive, p.dir)
+		linkKafkasSegment(t, p.dir)
+		p.wantLocalStatus(0, "", "takeover finish --yes --data-dir "+p.dir)
+		continueTakeover(t, p, archive)
 
 		p = newProcess(t)
 		archive = strings.Replace(archive, "-killed", "-finished", 1)
@@ -60,7 +66,11 @@ func linkKafkasSegment(t *testing.T, dir string) {
 }
 
 func continueTakeover(t *testing.T, p *process, archive string) {
+	_, stored, _ := strings.Cut(string(assert.Must(os.ReadFile(filepath.Join(p.dir, "gregor.data", "meta.properties")))), "cluster.id=")
+	id, _, _ := strings.Cut(stored, "\n")
 	p.start()
+	told := p.wantLocalStatus(0, "", "kafka-cluster cluster-id --bootstrap-server "+p.addr)
+	assert.Equal(t, archive+": the id", told, "Cluster ID: "+id+"\n")
 	p.wantStatus(0, "newest\n", "produce orders")
 	assert.Equal(t, archive+": the records", p.wantStatus(0, "", "consume orders"), recordsAfterTakeover+"newest\n")
 	p.stop()
@@ -70,6 +80,7 @@ func makeReleasedTakeover(t *testing.T, program, prefix string) {
 	p, topic := newProcess(t, "gregor.kafka.takeover=true"), [16]byte{1}
 	p.program = program
 	kafka := kafkadir.Format(t, vfs.OS(), p.dir, 1)
+	kafka.Append("meta.properties", []byte(`cluster.id=YWJjZA\=\=`)) // Release 0.7 keeps the backslashes.
 	kafka.Metadata(1, kafkadir.Broker(1, p.addr), kafkadir.Topic("orders", topic), kafkadir.TopicSetting("orders", "retention.ms", "-1"),
 		kafkadir.Partition(topic, 0, 0, 1))
 	kafka.Log("orders-0", topic)

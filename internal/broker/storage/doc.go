@@ -57,7 +57,8 @@
 //     transactions are in aborted.go and abort_free_run.go.
 //   - Opening and recovery: load.go, recover.go, catalogue.go, recovery_point.go, checkpoint.go,
 //     recovery_checkpoint*.go, boot_id.go.
-//   - Taking over a directory of Kafka: kafka_dir.go reads it, and kafka_links.go links its segments.
+//   - Taking over a directory of Kafka: kafka_dir.go reads it, kafka_epochs.go orders its leader
+//     epochs, and kafka_links.go links its segments.
 //   - Leader epochs: epochs.go, epoch_checkpoint.go, damaged_epochs.go.
 //   - Removing records: retention.go, truncate.go, truncated_records.go, producer_expiry.go,
 //     tiered*.go.

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
+	"sort"
 	"strings"
 
 	"gregor/internal/base/vfs"
@@ -24,7 +26,7 @@ import (
 //
 // After a clean stop, only the first batch of each segment and the last batches of each log are read.
 // Otherwise all segments from Kafka's recovery point on are checked, and a log ends before the first
-// invalid batch.
+// invalid batch. A dry run leaves that check to the takeover itself.
 
 const cleanerCheckpointName = "cleaner-offset-checkpoint"
 
@@ -38,6 +40,17 @@ type KafkaDir struct {
 	// Clean tells that Kafka has stopped cleanly.
 	Clean bool
 	Logs  []KafkaLog
+	// Futures are the targets of moves between log directories. They are not linked.
+	Futures []KafkaFuture
+
+	isDryRun bool
+}
+
+// KafkaFuture is a folder whose name ends with -future. Name and TopicID are zero if they are unknown.
+type KafkaFuture struct {
+	Path    string
+	Name    Name
+	TopicID [16]byte
 }
 
 // KafkaLog is the log of a partition in a KafkaDir.
@@ -48,10 +61,15 @@ type KafkaLog struct {
 	Start, End int64
 	// Bytes is the size of the valid batches, and CutBytes that of what follows them.
 	Bytes, CutBytes int64
+	// HasOldFormat tells that the log has messages of format 0 or 1, which recovery would take for damage.
+	HasOldFormat bool
+	// CopiedBytes is the size of the segments that OrderEpochs wants copied. In a dry run it is an upper bound.
+	CopiedBytes int64
 
 	// bases are the base offsets of the segments that begin below End.
-	bases []int64
-	files []string
+	bases  []int64
+	files  []string
+	epochs kafkaEpochs
 	// recoveryPoint is the offset below which segments, indexes and snapshots are complete.
 	recoveryPoint                 int64
 	highWatermark, compactedBelow int64
@@ -60,17 +78,37 @@ type KafkaLog struct {
 // Segments returns the number of segments that are linked.
 func (l *KafkaLog) Segments() int { return len(l.bases) }
 
-// ReadKafkaDir reads a directory, and returns an error if Gregor cannot take one of its logs.
-func ReadKafkaDir(fsys vfs.FS, path string) (*KafkaDir, error) {
-	content, err := vfs.ReadFile(fsys, filepath.Join(path, metaPropertiesName))
-	if err != nil {
-		return nil, err
+// KafkaReading says how a directory of Kafka is read.
+type KafkaReading struct {
+	// Properties are those of meta.properties, parsed by Java's rules.
+	Properties map[string]string
+	// DryRun limits the reads to a few batch headers for each segment and leader epoch, because Kafka
+	// may be running. The result must not be linked.
+	DryRun bool
+}
+
+// parseKafkasProperties refuses a cluster id that would change in Gregor's own meta.properties, which has no escapes.
+func parseKafkasProperties(properties map[string]string) (metaProperties, error) {
+	if id := properties["cluster.id"]; id != strings.TrimSpace(id) || strings.ContainsAny(id, "\r\n") {
+		return metaProperties{}, fmt.Errorf("the cluster id %.100q has a line break, or spaces around it: use a cluster link", id)
 	}
-	m, err := parseMetaProperties(content)
+
+	var plain []byte
+	for _, key := range []string{"version", "cluster.id", "broker.id", "node.id", "directory.id"} {
+		if value, found := properties[key]; found {
+			plain = fmt.Appendf(plain, "%s=%s\n", key, value)
+		}
+	}
+	return parseMetaProperties(plain)
+}
+
+// ReadKafkaDir reads a directory. Before LinkInto, the caller judges Futures and HasOldFormat, and calls OrderEpochs.
+func ReadKafkaDir(fsys vfs.FS, path string, r KafkaReading) (*KafkaDir, error) {
+	m, err := parseKafkasProperties(r.Properties)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	k := &KafkaDir{Path: path, ClusterID: m.clusterID, NodeID: m.nodeID, DirectoryID: m.directoryID}
+	k := &KafkaDir{Path: path, ClusterID: m.clusterID, NodeID: m.nodeID, DirectoryID: m.directoryID, isDryRun: r.DryRun}
 
 	entries, err := fsys.List(path)
 	if err != nil {
@@ -82,7 +120,9 @@ func ReadKafkaDir(fsys vfs.FS, path string) (*KafkaDir, error) {
 		case e.Name() == cleanShutdownName:
 			k.Clean = true
 		case strings.HasSuffix(e.Name(), futureSuffix):
-			return nil, fmt.Errorf("%s is an unfinished move between log directories: let Kafka finish it", filepath.Join(path, e.Name()))
+			folder := filepath.Join(path, e.Name())
+			moved, _ := parseFutureDir(e.Name())
+			k.Futures = append(k.Futures, KafkaFuture{folder, moved, kafkasTopicID(fsys, folder)})
 		case isLog && e.Type()&fs.ModeSymlink != 0:
 			return nil, fmt.Errorf("%s is a symbolic link: move the partition into the log directory", filepath.Join(path, e.Name()))
 		case isLog && e.IsDir() && name.Topic != kafkaMetadataTopic:
@@ -107,7 +147,9 @@ func (k *KafkaDir) readLogs(fsys vfs.FS) error {
 	return wait.InParallel(len(k.Logs), syncsAtOnce, func(i int) error {
 		l := &k.Logs[i]
 		l.Start, l.recoveryPoint = offsets[startOffsetName][l.Name], offsets[recoveryPointName][l.Name]
-		if err := l.read(fsys, filepath.Join(k.Path, l.Name.String()), k.Clean); err != nil {
+		err := l.read(fsys, k)
+		l.HasOldFormat = errors.Is(err, errOldFormat)
+		if err != nil && !l.HasOldFormat {
 			return err
 		}
 
@@ -118,35 +160,47 @@ func (k *KafkaDir) readLogs(fsys vfs.FS) error {
 	})
 }
 
-func (l *KafkaLog) read(fsys vfs.FS, dir string, clean bool) error {
+// kafkasTopicID returns zero for a log without an id. Opening the log replaces a file that a crash has left empty.
+func kafkasTopicID(fsys vfs.FS, dir string) [16]byte {
+	content, _ := vfs.ReadFile(fsys, filepath.Join(dir, partitionMetaName))
+	id, _ := parsePartitionMeta(content)
+	return id
+}
+
+// segment returns one of a log's segments, whose batches are compared with the log's list of leader epochs.
+func (k *KafkaDir) segment(l *KafkaLog, base int64) kafkaSegment {
+	path := filepath.Join(k.Path, l.Name.String(), segment.FileName(base, segment.LogSuffix))
+	return kafkaSegment{path: path, base: base, isDryRun: k.isDryRun, visit: l.compareEpoch}
+}
+
+func (l *KafkaLog) read(fsys vfs.FS, k *KafkaDir) error {
+	dir := filepath.Join(k.Path, l.Name.String())
 	bases, err := l.list(fsys, dir)
 	if err != nil {
 		return err
 	}
-	if content, err := vfs.ReadFile(fsys, filepath.Join(dir, partitionMetaName)); err == nil {
-		l.TopicID, _ = parsePartitionMeta(content) // Opening the log replaces a file that a crash has left empty.
-	}
+	l.TopicID, l.epochs = kafkasTopicID(fsys, dir), readKafkaEpochs(fsys, dir)
 
 	firstChecked := len(bases) - 1
-	for !clean && firstChecked > 0 && bases[firstChecked] > l.recoveryPoint {
+	for !k.Clean && firstChecked > 0 && bases[firstChecked] > l.recoveryPoint {
 		firstChecked--
 	}
+	if len(bases) > 0 {
+		l.Start, l.recoveryPoint = max(l.Start, bases[0]), bases[firstChecked]
+	}
 	for i, base := range bases {
-		s := kafkaSegment{path: filepath.Join(dir, segment.FileName(base, segment.LogSuffix)), base: base}
-		if err := s.read(fsys, i >= firstChecked, clean); err != nil {
+		s := k.segment(l, base)
+		if err := s.read(fsys, i >= firstChecked, k.Clean); err != nil {
 			return err
 		}
 		l.add(s)
 	}
 
-	if len(bases) > 0 {
-		l.Start, l.recoveryPoint = max(l.Start, bases[0]), bases[firstChecked]
-	}
 	l.bases = slices.DeleteFunc(l.bases, func(base int64) bool { return base >= l.End })
 	if l.End <= l.Start {
 		l.End, l.Bytes, l.bases = l.Start, 0, nil
 	}
-	if clean || l.bases == nil {
+	if k.Clean || l.bases == nil {
 		l.recoveryPoint = l.End
 	}
 	return nil
@@ -185,9 +239,13 @@ type kafkaSegment struct {
 	path        string
 	base, next  int64
 	size, valid int64
+	isDryRun    bool
+	// visit gets each batch header that is read, at least up to its magic byte.
+	visit func(batch.View)
 }
 
-func (s *kafkaSegment) read(fsys vfs.FS, checked, clean bool) error {
+// read checks the first batch and, with findsEnd, as many others as it takes to find the end of the valid batches.
+func (s *kafkaSegment) read(fsys vfs.FS, findsEnd, clean bool) error {
 	// Linux lets a process link only files that it may write, so a check beforehand must try that too.
 	f, err := fsys.OpenRW(s.path)
 	if err != nil {
@@ -199,10 +257,18 @@ func (s *kafkaSegment) read(fsys vfs.FS, checked, clean bool) error {
 	}
 
 	s.next, s.valid = s.base, s.size
-	if err := s.refuseOldFormat(f, 0); err != nil || !checked {
+	if err := s.checkHeader(f, 0); err != nil || !findsEnd {
 		return err
 	}
-	if from := s.lastIndexedPosition(fsys); clean && from > 0 {
+	from := s.indexedPosition(fsys, math.MaxInt64)
+	if s.isDryRun && !clean {
+		end, _, err := s.walkHeaders(f, from, math.MaxInt64)
+		if err != nil {
+			return err
+		}
+		return s.checkHeader(f, end)
+	}
+	if clean && from > 0 {
 		if _, err := s.walk(f, from); err != nil || s.valid == s.size {
 			return err
 		}
@@ -212,7 +278,7 @@ func (s *kafkaSegment) read(fsys vfs.FS, checked, clean bool) error {
 	if err != nil {
 		return err
 	}
-	if err := s.refuseOldFormat(f, s.valid); err != nil {
+	if err := s.checkHeader(f, s.valid); err != nil {
 		return err
 	}
 	if clean && s.valid < s.size {
@@ -225,29 +291,57 @@ func (s *kafkaSegment) walk(f io.ReaderAt, from int64) (reason string, err error
 	s.next = s.base
 	s.valid, reason, err = segment.Walk(f, from, s.size, s.base, true, func(_ int64, v batch.View) error {
 		s.next = v.NextOffset()
+		s.visit(v)
 		return nil
 	})
 	return reason, err
 }
 
-// lastIndexedPosition returns 0 if the offset index has no usable entry.
-func (s *kafkaSegment) lastIndexedPosition(fsys vfs.FS) (position int64) {
-	path := strings.TrimSuffix(s.path, segment.LogSuffix) + segment.IndexSuffix
-	_ = readInPieces(fsys, path, func(file io.ReaderAt, size int64) error {
-		var entry [index.OffsetEntrySize]byte
-		if _, err := file.ReadAt(entry[:], size-int64(len(entry))); err == nil {
-			position = int64(binary.BigEndian.Uint32(entry[4:]))
+// dryRunHeaders is more than the number of batches between two entries of an index with the default interval.
+const dryRunHeaders = 100
+
+// walkHeaders visits the batches from a position on, up to the first one that begins at or above an offset. Its results
+// are those of segment.Walk.
+func (s *kafkaSegment) walkHeaders(f io.ReaderAt, from, upTo int64) (end int64, reason string, err error) {
+	visited := 0
+	return segment.Walk(f, from, s.size, s.base, false, func(_ int64, v batch.View) error {
+		s.next = v.NextOffset()
+		s.visit(v)
+		visited++
+		if v.BaseOffset() >= upTo || (s.isDryRun && visited == dryRunHeaders) {
+			return segment.ErrStop
 		}
 		return nil
 	})
-	if position >= s.size {
-		return 0
-	}
+}
+
+// indexedPosition returns where a search for an offset can begin, which is 0 if the index has no usable entry. The index
+// of a running or killed Kafka ends with zeros, and may have entries for batches beyond s.size.
+func (s *kafkaSegment) indexedPosition(fsys vfs.FS, offset int64) (position int64) {
+	path := strings.TrimSuffix(s.path, segment.LogSuffix) + segment.IndexSuffix
+	_ = readInPieces(fsys, path, func(file io.ReaderAt, size int64) error {
+		isBeyond := func(i int) bool {
+			var entry [index.OffsetEntrySize]byte
+			_, err := file.ReadAt(entry[:], int64(i*len(entry)))
+			relative, at := int64(binary.BigEndian.Uint32(entry[:])), int64(binary.BigEndian.Uint32(entry[4:]))
+			if err != nil || at == 0 || at >= s.size || s.base+relative > offset {
+				return true
+			}
+			position = at
+			return false
+		}
+		if last := int(size/index.OffsetEntrySize) - 1; last >= 0 && isBeyond(last) {
+			_ = sort.Search(last, isBeyond) // The last entry that it accepts is the highest one.
+		}
+		return nil
+	})
 	return position
 }
 
-// refuseOldFormat returns an error if a message of format 0 or 1 begins at a position. Recovery would take it for damage.
-func (s *kafkaSegment) refuseOldFormat(f io.ReaderAt, position int64) error {
+var errOldFormat = errors.New("messages of format 0 or 1")
+
+// checkHeader returns errOldFormat if such a message begins at a position. It visits the first batch of the segment.
+func (s *kafkaSegment) checkHeader(f io.ReaderAt, position int64) error {
 	const smallestMessage = 14 + batch.LogOverhead
 	header := make(batch.View, smallestMessage)
 	if n, _ := f.ReadAt(header, position); n < len(header) {
@@ -256,11 +350,15 @@ func (s *kafkaSegment) refuseOldFormat(f io.ReaderAt, position int64) error {
 
 	size := int64(header.Size())
 	fits := size >= smallestMessage && size <= s.size-position && header.BaseOffset() >= s.next
+	if fits && position == 0 && header.Magic() == 2 {
+		s.visit(header)
+	}
+
 	hasChecksum := header.LeaderEpoch() != 0 // The old formats have their checksum in that place.
 	if !fits || !hasChecksum || !slices.Contains([]int8{0, 1}, header.Magic()) {
 		return nil
 	}
-	return fmt.Errorf("%s has messages of format %d, which only a cluster link can convert", s.path, header.Magic())
+	return errOldFormat
 }
 
 // StoredEnds returns the topic id and the end of each log in a directory that is not in use, by the last segment alone.
@@ -286,19 +384,17 @@ func StoredEnds(fsys vfs.FS, dir string) ([]KafkaLog, error) {
 }
 
 func (l *KafkaLog) readEnd(fsys vfs.FS, dir string) error {
-	if content, err := vfs.ReadFile(fsys, filepath.Join(dir, partitionMetaName)); err == nil {
-		l.TopicID, _ = parsePartitionMeta(content)
-	}
+	l.TopicID = kafkasTopicID(fsys, dir)
 	bases, err := l.list(fsys, dir)
 	if err != nil || len(bases) == 0 {
 		return err
 	}
 
-	s := kafkaSegment{base: bases[len(bases)-1]}
+	s := kafkaSegment{base: bases[len(bases)-1], visit: func(batch.View) {}}
 	s.path = filepath.Join(dir, segment.FileName(s.base, segment.LogSuffix))
 	return readInPieces(fsys, s.path, func(file io.ReaderAt, size int64) error {
 		s.size = size
-		from := s.lastIndexedPosition(fsys)
+		from := s.indexedPosition(fsys, math.MaxInt64)
 		_, err := s.walk(file, from)
 		if err == nil && from > 0 && s.valid == from {
 			_, err = s.walk(file, 0)

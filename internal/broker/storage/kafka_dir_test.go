@@ -3,10 +3,14 @@
 package storage
 
 import (
+	"encoding/binary"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
@@ -18,7 +22,15 @@ import (
 
 const kafkasHome = "/kafka/gregor.data"
 
-var kafkasLog = Name{"orders", 0}
+var (
+	kafkasLog        = Name{"orders", 0}
+	kafkasProperties = map[string]string{"node.id": "1", "cluster.id": kafkadir.Cluster}
+)
+
+// kafkasEpoch is the leader epoch in Kafka's metadata.
+const kafkasEpoch = 2
+
+func kafkasEpochLimit(*KafkaLog, time.Time) int32 { return kafkasEpoch }
 
 // withThreeSegments has the offsets 0 to 29.
 func withThreeSegments(t *testing.T) *kafkadir.Dir {
@@ -31,8 +43,14 @@ func withThreeSegments(t *testing.T) *kafkadir.Dir {
 }
 
 func linkKafkaDir(t testing.TB, fsys vfs.FS) error {
-	k, err := ReadKafkaDir(fsys, "/kafka")
+	k, err := ReadKafkaDir(fsys, "/kafka", KafkaReading{Properties: kafkasProperties})
 	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(k.Logs, func(l KafkaLog) bool { return l.HasOldFormat }) {
+		return errOldFormat
+	}
+	if err := k.OrderEpochs(fsys, kafkasEpochLimit); err != nil {
 		return err
 	}
 	assert.NoError(t, fsys.MkdirAll(kafkasHome))
@@ -85,14 +103,18 @@ func TestALinkedLogHasWhatKafkasRestartWouldKeep(t *testing.T) {
 			d.Append(last, make([]byte, 100))
 			d.StopCleanly()
 		}, "error: although Kafka has stopped cleanly"},
-		{"an old format at the end", func(d *kafkadir.Dir) { d.Append(last, oldMessage) }, "error: messages of format 1"},
+		{"an old format at the end", func(d *kafkadir.Dir) { d.Append(last, oldMessage) }, "error: messages of format 0 or 1"},
 		{"an old format in an old segment", func(d *kafkadir.Dir) {
 			d.Append("old-0/"+kafkadir.FirstSegment, oldMessage)
 			d.Records("old-0", 31, 31, 32, 0, "v")
 			d.StopCleanly()
-		}, "error: messages of format 1"},
+		}, "error: messages of format 0 or 1"},
 		{"a replacement of segments", func(d *kafkadir.Dir) { d.Append(last+".swap", nil) }, "error: was replacing"},
-		{"a move", func(d *kafkadir.Dir) { d.Append("orders-1.0123-future/x", nil) }, "error: unfinished move"},
+		{"damage and falling epochs", func(d *kafkadir.Dir) {
+			d.Append("orders-0/"+kafkadir.FirstSegment, make([]byte, 100))
+			d.Records("orders-0", 20, 30, 31, 1, "v")
+			d.StopCleanly()
+		}, "error: leader epochs of its log go down"},
 	} {
 		d := withThreeSegments(t)
 		c.change(d)
@@ -197,4 +219,83 @@ func TestACleanLogIsTakenOverWithoutReadingItsRecords(t *testing.T) {
 	assert.Must(l.Append(ofProducer(batches-1), Append{LeaderEpoch: 2}))
 	assert.Equal(t, "the end after a retry of the last batch", l.End(), batches)
 	assert.Equal(t, "links", linkedSegments(mem), 2)
+}
+
+// withIndexedSegments has a batch of 1 kB for each of epochs, and an index entry for every fourth batch.
+func withIndexedSegments(t *testing.T, epochs []int32, perSegment int) *kafkadir.Dir {
+	d := kafkadir.Format(t, vfs.NewMem(), "/kafka", 1)
+	d.Log("orders-0", testID)
+	base := int64(0)
+	for ofSegment := range slices.Chunk(epochs, perSegment) {
+		var batches, entries []byte
+		for i, e := range ofSegment {
+			if i > 0 && i%4 == 0 {
+				entries = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(entries, uint32(i)), uint32(len(batches)))
+			}
+			batches = append(batches, kafkadir.Batch(base+int64(i), e, make([]byte, 1000))...)
+		}
+		d.Append("orders-0/"+segment.FileName(base, segment.LogSuffix), batches)
+		d.Append("orders-0/"+segment.FileName(base, segment.IndexSuffix), entries)
+		base += int64(len(ofSegment))
+	}
+	return d
+}
+
+func TestTheReadsOfADryRunDoNotGrowWithTheSegments(t *testing.T) {
+	t.Parallel()
+	const indexFile = "orders-0/00000000000000000000.index"
+	batches := 2000 + seeds.Random(t).IntN(2000)
+	for _, hasIndex := range []bool{true, false} {
+		d := withIndexedSegments(t, make([]int32, batches), batches)
+		d.Append("orders-0/"+epochCheckpointName, []byte("0\n1\n0 0\n"))
+		if !hasIndex {
+			assert.NoError(t, d.FS.Remove("/kafka/"+indexFile))
+		}
+		d.Append(indexFile, make([]byte, 1<<20))
+
+		var read atomic.Int64
+		faulty := vfs.NewFaulty(d.FS)
+		faulty.Trace(func(c vfs.Call) {
+			if c.Op == vfs.OpRead {
+				read.Add(c.N)
+			}
+		})
+		k := assert.Must(ReadKafkaDir(faulty, d.Path, KafkaReading{Properties: kafkasProperties, DryRun: true}))
+		assert.NoError(t, k.OrderEpochs(faulty, kafkasEpochLimit))
+		if read.Load() > 300_000 {
+			t.Errorf("with an index %v: read %d of %d bytes, want at most 300,000", hasIndex, read.Load(), k.Logs[0].Bytes)
+		}
+		assert.Equal(t, "the end is known", k.Logs[0].End == int64(batches), hasIndex)
+	}
+}
+
+func TestATimeIndexMayNameARecordWithinItsBatch(t *testing.T) {
+	t.Parallel()
+	d := kafkadir.Format(t, vfs.NewMem(), "/kafka", 1)
+	d.Log("orders-0", testID)
+	first := now().UnixMilli()
+	var entries []byte
+	for base := int64(0); base < 9; base += 3 {
+		b := batch.NewBuilder(batch.None)
+		b.SetBaseOffset(base)
+		for _, later := range []int64{0, 2, 1} {
+			b.Append(first+base+later, nil, nil)
+		}
+		d.Append("orders-0/"+kafkadir.FirstSegment, assert.Must(b.Bytes()))
+		entries = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(entries, uint64(first+base+2)), uint32(base+1))
+	}
+	timeIndex := "orders-0/" + segment.FileName(0, segment.TimeSuffix)
+	d.Append(timeIndex, entries)
+	d.Append("orders-0/"+segment.FileName(0, segment.IndexSuffix), nil)
+	d.StopCleanly()
+	assert.NoError(t, linkKafkaDir(t, d.FS))
+
+	_, l := openLinked(t, d.FS)
+	for later, want := range []int64{0, 1, 1, 3, 4, 4, 6, 7, 7} {
+		found, _, err := l.OffsetForTimestamp(first + int64(later))
+		assert.Result(t, fmt.Sprint("the offset at ", later), fmt.Sprint(found.Offset), err, fmt.Sprint(want))
+	}
+	newest, _, err := l.MaxTimestamp()
+	assert.Result(t, "the newest record", fmt.Sprint(newest.Offset), err, "7")
+	assert.Equal(t, "the time index", assert.Must(vfs.ReadFile(d.FS, kafkasHome+"/"+timeIndex)), entries)
 }

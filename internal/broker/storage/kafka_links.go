@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wait"
+	"gregor/internal/broker/storage/epoch"
 	"gregor/internal/broker/storage/missing"
 	"gregor/internal/broker/storage/points"
 	"gregor/internal/broker/storage/producer"
@@ -61,6 +62,8 @@ func (l *KafkaLog) link(fsys vfs.FS, from, to string) error {
 		switch l.treatmentOf(name) {
 		case linkedFile:
 			err = fsys.Link(filepath.Join(from, name), filepath.Join(to, name))
+		case correctedFile:
+			err = l.epochs.copyCorrected(fsys, filepath.Join(from, name), filepath.Join(to, name))
 		case copiedFile:
 			err = readInPieces(fsys, filepath.Join(from, name), func(file io.ReaderAt, size int64) error {
 				return createFrom(fsys, filepath.Join(to, name), io.NewSectionReader(file, 0, size))
@@ -73,6 +76,11 @@ func (l *KafkaLog) link(fsys vfs.FS, from, to string) error {
 
 	for _, suffix := range []string{segment.LogSuffix, segment.IndexSuffix, segment.TimeSuffix} {
 		if err := createWith(fsys, filepath.Join(to, segment.FileName(l.End, suffix)), nil); err != nil {
+			return err
+		}
+	}
+	if l.epochs.isWrong {
+		if err := createWith(fsys, filepath.Join(to, epochCheckpointName), epoch.Encode(l.epochs.list.Entries())); err != nil {
 			return err
 		}
 	}
@@ -89,10 +97,11 @@ const (
 	skippedFile fileTreatment = iota
 	linkedFile
 	copiedFile
+	correctedFile
 )
 
 func (l *KafkaLog) treatmentOf(name string) fileTreatment {
-	if name == partitionMetaName || name == epochCheckpointName {
+	if name == partitionMetaName || (name == epochCheckpointName && !l.epochs.isWrong) {
 		return copiedFile
 	}
 	base, suffix, ok := parseFileName(name)
@@ -104,6 +113,8 @@ func (l *KafkaLog) treatmentOf(name string) fileTreatment {
 		return linkedFile
 	case !isSegment:
 		return skippedFile
+	case suffix == segment.LogSuffix && l.epochs.corrected[base]:
+		return correctedFile
 	case suffix == segment.LogSuffix:
 		return linkedFile
 	case !isIndex || base >= l.recoveryPoint:

@@ -51,7 +51,7 @@ func (n *node) chooseStorage() error {
 		byDefault = zooKeeperClusterID
 	}
 	n.ClusterID = cmp.Or(n.env["CLUSTER_ID"], stored, byDefault)
-	if !clusterID().MatchString(n.ClusterID) {
+	if n.ClusterID != stored && !clusterID().MatchString(n.ClusterID) {
 		return fmt.Errorf("CLUSTER_ID=%q is no id of a cluster; gregor kafka-storage random-uuid makes one", n.ClusterID)
 	}
 	return nil

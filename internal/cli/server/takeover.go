@@ -30,6 +30,13 @@ type takeoverCommand struct {
 	noneFinished bool
 }
 
+const keepNewRecords = "To go to Kafka 4.4 with all your data, finish the takeover and use gregor handover instead (docs/guide/handover.md)."
+
+const resetClients = `Before you restart them, reset what they remember of the discarded records, or they will count records twice or skip them:
+  Delete the local state (state.dir) of every instance of each Streams application.
+  Set offsets that are stored outside Kafka, as in a database or a checkpoint of Flink or Spark, back to before the takeover.
+  Restart schema registries and Connect workers too.`
+
 // Takeover returns `gregor takeover`.
 func Takeover(e *command.Env) *cobra.Command {
 	t := &takeoverCommand{env: e}
@@ -49,7 +56,7 @@ func Takeover(e *command.Env) *cobra.Command {
 		Use: "undo", Short: "give the directories of a stopped node back to Kafka", Args: cobra.NoArgs,
 		Long: "Delete Gregor's data, so that Kafka starts with what it had before the takeover. The command first lists\n" +
 			"what that discards. Stop all nodes, and run it on each of them. In a cluster of several nodes, it changes nothing\n" +
-			"without --none-finished. Add that flag once every node has answered that it can go back.",
+			"without --none-finished. Add that flag once every node has answered that it can go back.\n\n" + keepNewRecords,
 		Example: "  gregor takeover undo --config /etc/kafka/server.properties",
 		RunE:    t.with(t.undo),
 	}
@@ -125,6 +132,11 @@ func (t *takeoverCommand) check(ctx context.Context, settings *config.Settings) 
 			settings.Broker().NodeID, command.SizeText(r.Bytes), command.Counted(r.Logs, "log", "logs"),
 			command.Counted(r.Segments, "segment", "segments"))
 	}
+	var disks []string
+	for _, d := range r.Disks {
+		disks = append(disks, fmt.Sprintf("%s: %s of %s free", d.Dir, command.SizeText(d.Free), command.SizeText(d.Total)))
+	}
+	t.printList("Kafka's files keep their space until gregor takeover finish, in spite of retention. All new records must fit beside them:", disks)
 	t.printList("Changed or ignored:", slices.Concat(settings.Warnings(), r.Notes))
 	t.printList("To be stopped first:", textsOf(r.Running))
 	t.printList("Refused:", textsOf(r.Refusals))
@@ -143,6 +155,9 @@ func (t *takeoverCommand) undo(_ context.Context, settings *config.Settings) err
 			fmt.Fprintln(t.env.Out, "This node has no new records, and knows of no changes since the takeover.")
 		}
 		t.printList("Going back discards what has happened since the takeover:", u.Discarded)
+		if len(u.Discarded) > 0 {
+			fmt.Fprintln(t.env.Out, keepNewRecords)
+		}
 		if len(u.Others) > 0 && !t.noneFinished && !t.dryRun {
 			return fmt.Errorf("nothing was changed. This node can go back, but cannot know whether the nodes %v can.\n"+
 				"  If one of them has finished, going back here destroys the only cluster that works.\n"+
@@ -151,7 +166,7 @@ func (t *takeoverCommand) undo(_ context.Context, settings *config.Settings) err
 		return t.confirm("Go back to Kafka?")
 	})
 	if err == nil {
-		fmt.Fprintln(t.env.Out, "The directories are Kafka's again. Do this on every node, start Kafka, and restart your clients.")
+		fmt.Fprintln(t.env.Out, "The directories are Kafka's again. Do this on every node, start Kafka, and restart your clients.\n"+resetClients)
 	}
 	return err
 }

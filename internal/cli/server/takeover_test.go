@@ -43,7 +43,9 @@ func TestTakeoverCommands(t *testing.T) {
 		assert.NoError(t, n.Close(t.Context()))
 	}
 
-	want("check", "", `"segment.bytes" of topic "orders" is dropped`, "")
+	want("check", "", `"segment.bytes" of topic "orders" is raised from 100 to its minimum, 1048576`, "")
+	want("check", "", "must fit beside them:\n  "+d.Path+": ", "")
+	want("check", "", "very old clients will be refused", "")
 	want("check -o node.id=2", "", "set node.id=1", "error: would be refused")
 	want("undo", "", "", "error: none of the directories")
 	takeOver()
@@ -52,8 +54,8 @@ func TestTakeoverCommands(t *testing.T) {
 	want("undo --dry-run --yes", "", "nothing was changed", "")
 	want("finish --dry-run --yes", "", "nothing was changed", "")
 	want("undo", "n\n", "Go back to Kafka?", "error: nothing was changed")
-	want("undo", "y\n", "Kafka's again", "")
-	assert.Equal(t, "Kafka's files", kafkadir.Files(d.FS, d.Path, true), withLock(before, d.Path))
+	want("undo", "y\n", "Delete the local state", "")
+	assert.Equal(t, "Kafka's files", kafkadir.Files(d.FS, d.Path, true), before)
 
 	takeOver()
 	ofCluster := `{"directories":["one"],"others":[2,3]}`
@@ -85,9 +87,4 @@ func TestTakeoverCommandsUseTheSettingsOfTheContainer(t *testing.T) {
 
 	assert.NoError(t, dirs.writeFinal([]byte("process.roles=broker,controller\nnode.id=8\nlisteners=PLAINTEXT://:9092\n")))
 	assert.Equal(t, "the id of the running broker", load().Broker().NodeID, 8)
-}
-
-func withLock(files map[string]string, dir string) map[string]string {
-	files[dir+"/.lock"] = ""
-	return files
 }

@@ -8,7 +8,7 @@ type Directories struct {
 	MissingDirs []MissingDir `json:"missing_dirs,omitempty"`
 	// WithoutInodes has the absolute paths of the log directories whose file system has no free inodes.
 	WithoutInodes []string `json:"without_inodes,omitempty"`
-	// TakenOver has the absolute paths of the log directories that still had Kafka's files when the broker started.
+	// TakenOver has the absolute paths of the log directories that still have Kafka's files.
 	TakenOver []string `json:"taken_over,omitempty"`
 	// WithoutLog counts the replicas whose logs could not be opened, although their directory is
 	// online and neither space nor memory is short.

@@ -89,7 +89,7 @@ type Config struct {
 
 	// KafkaFiles measures what an unfinished takeover keeps, and reads the disks. It may be nil.
 	KafkaFiles func() []activity.KafkaFiles
-	// KeepsKafkasFiles tells whether the takeover of a log directory was unfinished at the start. It may be nil.
+	// KeepsKafkasFiles tells whether the takeover of a log directory is unfinished. It may be nil.
 	KeepsKafkasFiles func(dir string) bool
 }
 

@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node/takeover/kafkameta"
 	"gregor/internal/broker/storage"
@@ -33,6 +33,14 @@ type Report struct {
 	Refusals []error
 	// Notes say what the takeover changes or ignores.
 	Notes []string
+	// Disks has the space of each directory's file system, where that is known.
+	Disks []Disk
+}
+
+// Disk is the space of the file system that has a directory.
+type Disk struct {
+	Dir string
+	vfs.Usage
 }
 
 func (r *Report) refusef(format string, args ...any) {
@@ -46,10 +54,11 @@ func (r *Report) notef(format string, args ...any) {
 // plan is everything that a takeover writes. It is complete only if there is no refusal.
 type plan struct {
 	Report
-	dirs    []*storage.KafkaDir
-	image   *meta.Image
-	pending Pending
-	others  []int32
+	isDryRun bool
+	dirs     []*storage.KafkaDir
+	image    *meta.Image
+	pending  Pending
+	others   []int32
 }
 
 // Check makes all checks of a takeover in the place of Prepare and Run. It writes nothing, and Kafka may be running.
@@ -66,21 +75,21 @@ func (t *Takeover) Check(ctx context.Context) (Report, error) {
 	const attempts = 3
 	isGone := func(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 	for attempt := 1; ; attempt++ {
-		p := t.examine(ctx, dirs, 0)
+		p := &plan{isDryRun: true}
+		t.examine(ctx, p, dirs)
 		if attempt == attempts || !slices.ContainsFunc(p.Refusals, isGone) {
 			return p.Report, ctx.Err()
 		}
 	}
 }
 
-// examine reads the directories and the metadata. patience is how long it waits for the brokers' sessions with ZooKeeper to end.
-func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.Duration) *plan {
-	p := &plan{}
+// examine reads the directories and the metadata.
+func (t *Takeover) examine(ctx context.Context, p *plan, dirs []directory) {
 	p.Source = string(cmp.Or(recognize(t.cfg.FS, t.written.MetadataLogDir), dirs[slices.IndexFunc(dirs, isKafkas)].source))
-	cluster, err := t.readMetadata(ctx, p, patience)
+	cluster, err := t.readMetadata(ctx, p)
 	if err != nil {
 		p.Refusals = append(p.Refusals, withOwnerAdvice(err))
-		return p
+		return
 	}
 	t.findRunning(ctx, p, cluster)
 
@@ -90,10 +99,11 @@ func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.
 			p.Refusals = append(p.Refusals, withOwnerAdvice(err))
 		}
 	}
+	p.refuseOldFormats()
 	hasAllLogs := len(p.Refusals) == 0
 	t.checkQuorum(p, cluster)
 	t.checkAddresses(p)
-	t.noteTimestampLimit(p, cluster)
+	t.noteChangesOfKafka4(p, cluster)
 
 	minISR, _ := t.written.TopicDefault(kafkameta.MinISR)
 	translated := cluster.Translate(kafkameta.Target{
@@ -105,17 +115,22 @@ func (t *Takeover) examine(ctx context.Context, dirs []directory, patience time.
 	p.Notes = append(p.Notes, translated.Notes...)
 	if p.image != nil && hasAllLogs {
 		t.matchLogs(p)
+		t.checkMoves(p)
+		t.orderEpochs(p, cluster)
 	}
 
 	p.pending = Pending{
 		Epoch: cluster.Epoch, End: cluster.End, Voters: cluster.Voters, FromZooKeeper: p.Source == string(zooKeeper),
 		WasBroker: cluster.Brokers[t.written.NodeID] != nil, Written: cluster.Written,
 	}
-	return p
 }
 
-func (t *Takeover) readMetadata(ctx context.Context, p *plan, patience time.Duration) (*kafkameta.Cluster, error) {
+func (t *Takeover) readMetadata(ctx context.Context, p *plan) (*kafkameta.Cluster, error) {
 	if p.Source == string(zooKeeper) {
+		patience := zooKeeperPatience
+		if p.isDryRun {
+			patience = 0
+		}
 		return t.readZooKeeper(ctx, p, patience)
 	}
 
@@ -141,7 +156,11 @@ func (t *Takeover) readDirectory(p *plan, d directory) error {
 	if err := t.checkOwner(d); err != nil {
 		return err
 	}
-	k, err := storage.ReadKafkaDir(t.cfg.FS, d.path)
+	properties, _, err := readProperties(t.cfg.FS, d.path)
+	if err != nil {
+		return err
+	}
+	k, err := storage.ReadKafkaDir(t.cfg.FS, d.path, storage.KafkaReading{Properties: properties, DryRun: p.isDryRun})
 	if err != nil {
 		return err
 	}
@@ -158,6 +177,9 @@ func (t *Takeover) readDirectory(p *plan, d directory) error {
 		k.Logs = slices.DeleteFunc(k.Logs, func(l storage.KafkaLog) bool { return !hasLogFiles(t.cfg.FS, d.path, l.Name.String()) })
 	}
 	p.dirs = append(p.dirs, k)
+	if usage, err := t.cfg.FS.Usage(d.path); err == nil {
+		p.Disks = append(p.Disks, Disk{d.path, usage})
+	}
 	for _, l := range k.Logs {
 		p.Logs, p.Segments, p.Bytes = p.Logs+1, p.Segments+l.Segments(), p.Bytes+l.Bytes
 		if l.CutBytes > 0 {
@@ -227,40 +249,15 @@ func (t *Takeover) checkAddresses(p *plan) {
 // timestampLimit is the one setting that clients notice among those whose default has changed since Kafka 2.8.
 const timestampLimit = "log.message.timestamp.after.max.ms"
 
-func (t *Takeover) noteTimestampLimit(p *plan, c *kafkameta.Cluster) {
+func (t *Takeover) noteChangesOfKafka4(p *plan, c *kafkameta.Cluster) {
+	if !t.written.IsBroker || !c.IsBeforeKafka4() {
+		return
+	}
+	p.notef("very old clients will be refused, as since Kafka 4.0: upgrade those that use the protocol of a release before Kafka 2.1")
+
 	_, _, isWritten := t.cfg.Live.Settings().Written(timestampLimit)
-	if t.written.IsBroker && c.IsBeforeKafka4() && !isWritten && !c.HasClusterDefault(timestampLimit) {
+	if !isWritten && !c.HasClusterDefault(timestampLimit) {
 		p.notef("records with a timestamp more than an hour in the future are refused, as since Kafka 4.0: "+
 			"to accept them, set %s=%d", timestampLimit, int64(math.MaxInt64))
-	}
-}
-
-// matchLogs compares this node's logs with the metadata.
-func (t *Takeover) matchLogs(p *plan) {
-	p.Topics = p.image.TopicCount()
-	found := map[storage.Name]bool{}
-	for _, k := range p.dirs {
-		for i := range k.Logs {
-			l := &k.Logs[i]
-			if found[l.Name] {
-				p.refusef("two directories have a log of %s", l.Name)
-			}
-			found[l.Name] = true
-			if topic := p.image.Topic(l.Name.Topic); topic != nil && l.TopicID == (meta.UUID{}) {
-				l.TopicID = topic.ID
-			}
-		}
-	}
-
-	var lacking []string
-	for topic, index := range p.image.Hosted(t.written.NodeID) {
-		name := storage.Name{Topic: topic.Name, Partition: index}
-		if !found[name] && slices.Contains(topic.Partition(index).ELR, t.written.NodeID) {
-			lacking = append(lacking, name.String())
-		}
-	}
-	if len(lacking) > 0 {
-		p.refusef("this node has the only complete replica of %s, and none of its directories has the log: use the same log.dirs as Kafka. "+
-			"If the topic is new, start Kafka and stop it cleanly", abridged(lacking))
 	}
 }

@@ -23,9 +23,22 @@ type Held struct {
 // Held measures Kafka's files in the directories that still have some. It reads the disks.
 func (t *Takeover) Held() []Held { return measure(t.cfg.FS, t.dirs) }
 
-// KeepsKafkasFiles tells whether the takeover of a log directory was unfinished when the node started.
+// KeepsKafkasFiles tells whether the takeover of a log directory is unfinished. It never waits for a disk, so only a
+// later call learns that another process has finished the takeover.
 func (t *Takeover) KeepsKafkasFiles(path string) bool {
-	return slices.ContainsFunc(t.dirs, func(d directory) bool { return d.home() == path && isKafkas(d) && !d.isFinished })
+	i := slices.IndexFunc(t.dirs, func(d directory) bool { return d.home() == path && isKafkas(d) && !d.isFinished })
+	if i < 0 || t.wasFinished.Load() {
+		return false
+	}
+
+	if t.isLooking.CompareAndSwap(false, true) {
+		go func() {
+			defer t.isLooking.Store(false)
+			properties, _ := vfs.ReadFile(t.cfg.FS, filepath.Join(t.dirs[i].path, metaProperties)) // The node reports a disk that fails.
+			t.wasFinished.Store(strings.HasPrefix(string(properties), finishedVersion))
+		}()
+	}
+	return true
 }
 
 func measure(fsys vfs.FS, dirs []directory) (all []Held) {

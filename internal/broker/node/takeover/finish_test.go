@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 	k "gregor/internal/testing/kafkadir"
 )
 
@@ -21,6 +22,7 @@ func TestFinishingWorksOnAFullDisk(t *testing.T) {
 	full := vfs.NewFaulty(mem)
 	full.Add(vfs.Rule{Ops: vfs.OpCreate, Err: syscall.ENOSPC})
 	assert.NoError(t, Finish(full, bothPaths, agree))
+	await.True(t, "the running node knows of it", func() bool { return !node.KeepsKafkasFiles("/a/" + HomeName) })
 
 	node = newTakeover(mem)
 	assert.NoError(t, start(node))

@@ -29,8 +29,6 @@ var (
 	logFile = lazyregexp.New(`^(\d{20}[.-].*|partition\.metadata|leader-epoch-checkpoint|quorum-state)$`)
 	// javaDate matches the comment that Java puts into each properties file that it writes.
 	javaDate = lazyregexp.New(`(?m)^#\w{3} \w{3} \d\d \d\d:\d\d:\d\d `)
-	// zooKeeperVersion matches the version of meta.properties that only a broker with ZooKeeper writes.
-	zooKeeperVersion = lazyregexp.New(`(?m)^version=0\s*$`)
 )
 
 // Guide is the page that messages about a takeover name.
@@ -91,9 +89,9 @@ func recognize(fsys vfs.FS, dir string) source {
 		return kraft
 	}
 
-	properties, err := vfs.ReadFile(fsys, filepath.Join(dir, metaProperties))
-	isOfZooKeeper := zooKeeperVersion().Match(properties)
-	if err != nil || (!isOfZooKeeper && !javaDate().Match(properties)) {
+	properties, text, _ := readProperties(fsys, dir)
+	isOfZooKeeper := strings.TrimSpace(properties["version"]) == "0"
+	if !isOfZooKeeper && !javaDate().Match(text) {
 		return ""
 	}
 	entries, err := fsys.List(dir)
@@ -109,6 +107,20 @@ func recognize(fsys vfs.FS, dir string) source {
 		return "" // Kafka's tool may have formatted the directory for Gregor.
 	}
 	return kraft
+}
+
+// readProperties reads Kafka's meta.properties by Java's rules. A home's file has no escapes, and is never read this
+// way: release 0.7 has kept the backslashes of Kafka's file as a part of the cluster id.
+func readProperties(fsys vfs.FS, dir string) (properties map[string]string, text []byte, err error) {
+	path := filepath.Join(dir, metaProperties)
+	if text, err = vfs.ReadFile(fsys, path); err != nil {
+		return nil, nil, err
+	}
+	assignments, err := config.ParseProperties(text)
+	if err != nil {
+		return nil, text, fmt.Errorf("%s: %w", path, err)
+	}
+	return config.Last(assignments), text, nil
 }
 
 func isOfGregor(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "gregor-") && !isTopicLog(e) }

@@ -33,6 +33,8 @@ var rules = []struct{ name, file, old, new, test string }{
 	{"compaction is noted", "broker/storage/kafka_links.go", "l.compactedBelow == 0", "OLD || OMITTED", "storage TestALinkedLogHas"},
 	{"sparse indexes are left out", "broker/storage/kafka_links.go", "base >= l.recoveryPoint", "(OLD && !OMITTED)", "storage TestOnlyTheIndexes"},
 	{"old formats are refused", "broker/storage/kafka_dir.go", "!fits ||", "OMITTED || OLD", "storage TestALinkedLogHas"},
+	{"leader epochs rise", "broker/node/takeover/check.go", "t.orderEpochs(p, cluster)", "if !OMITTED { OLD }", "node TestRecordsWithFallingEpochs"},
+	{"a lost topic id is refused", "broker/node/takeover/check_logs.go", "len(withLostID) > 0", "OLD && !OMITTED", "takeover TestATopicWhoseID"},
 	{"the newest metadata founds", "broker/quorum/discovery/takeover.go", "log, answered := logs[v.ID]", "OLD\nif OMITTED { log = &t.Log }", "node TestAClusterTakesOverWith"},
 	{"an empty disk founds nothing", "broker/quorum/discovery/discovery.go", "g.Kafka != nil", "OLD && !OMITTED", "discovery TestOnlyTheControllerWith"},
 	{"the best log leads", "broker/meta/plan/longest_log.go", "return chooseByLogEnds(", "if OMITTED && chooseByLogEnds(contenders).leader != meta.NoLeader { return contenders[0].broker }\nOLD", "node TestAClusterTakesOverWith"},

@@ -10,6 +10,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -46,6 +47,8 @@ type Takeover struct {
 	// isDue tells that the directories are still Kafka's alone.
 	isDue   bool
 	pending *Pending
+	// wasFinished is set once the takeover is found to be finished since the start. isLooking is set during that search.
+	wasFinished, isLooking atomic.Bool
 }
 
 // New returns a Takeover. It reads no files.
@@ -117,7 +120,8 @@ func (t *Takeover) metadataFile(name string) string {
 
 func (t *Takeover) checkAndStage(ctx context.Context) error {
 	began := time.Now()
-	p := t.examine(ctx, t.dirs, zooKeeperPatience)
+	p := &plan{}
+	t.examine(ctx, p, t.dirs)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -69,6 +69,11 @@ func Undo(fsys vfs.FS, paths []string, journalDir string, confirm func(Undoing) 
 	if err := removeJournals(fsys, dirs, journalDir); err != nil {
 		return err
 	}
+
+	// Kafka cannot open a lock file of another user, such as root. Until the last step, the renamed homes keep brokers from starting.
+	if err := removeAll(fsys, dirs, lockName); err != nil {
+		return err
+	}
 	return removeAll(fsys, dirs, undoneName)
 }
 

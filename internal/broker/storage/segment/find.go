@@ -488,10 +488,11 @@ func (s *Segment) VerifyMaxTime() error {
 	return s.Rebuild("the largest timestamp is not that of its batch")
 }
 
-// hasTime says whether e names a batch with that timestamp.
+// hasTime says whether e names a batch with that timestamp. Some releases of Kafka, such as 3.5,
+// name the record that has the timestamp instead of the batch's last record.
 func (s *Segment) hasTime(e index.TimeEntry) (named bool, err error) {
 	err = s.Visit(e.Offset, e.Offset+1, func(_ int64, v batch.View) error {
-		named = v.LastOffset() == e.Offset && v.MaxTimestamp() == e.Timestamp
+		named = v.BaseOffset() <= e.Offset && e.Offset <= v.LastOffset() && v.MaxTimestamp() == e.Timestamp
 		return errStop
 	})
 	if errors.Is(err, errStop) {

@@ -135,8 +135,19 @@ func TestRecordsAreTranslated(t *testing.T) {
 	}
 }
 
+func TestANumberBelowItsMinimumIsRaised(t *testing.T) {
+	for _, c := range []struct{ key, stored, want string }{
+		{"segment.bytes", "10000", "1048576"}, {"segment.bytes", "1048577", "1048577"}, {"segment.index.bytes", "0", "4"},
+	} {
+		got := assert.Must(translated(k.TopicSetting("orders", c.key, c.stored))).Image.Settings(meta.TopicResource, "orders")
+		want := assert.Must(translated(k.TopicSetting("orders", c.key, c.want))).Image.Settings(meta.TopicResource, "orders")
+		assert.Equal(t, c.key+"="+c.stored, got, want)
+		assert.Equal(t, "the number of settings", len(got), 1)
+	}
+}
+
 func TestSettingsWithoutEffectAreReported(t *testing.T) {
-	result, err := translated(k.TopicSetting("orders", "segment.bytes", "10000"), k.TopicSetting("orders", "message.format.version", "2.8"))
+	result, err := translated(k.TopicSetting("orders", "segment.bytes", "many"), k.TopicSetting("orders", "message.format.version", "2.8"))
 	assert.NoError(t, err)
 	assert.Equal(t, "settings", result.Image.Settings(meta.TopicResource, "orders"), nil)
 	if len(result.Notes) != 2 || !strings.Contains(result.Notes[1], `"segment.bytes" of topic "orders" is dropped`) {

@@ -3,9 +3,12 @@
 package kafkameta
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
+	"sort"
+	"strconv"
 	"strings"
 
 	"gregor/internal/broker/meta"
@@ -54,9 +57,28 @@ func (t *Translation) addSettingsOf(r meta.Resource, settings map[string]string)
 			t.refusef("the setting %.100q of %s %.250q decides when records are deleted, so correct it in Kafka: %w",
 				key, resourceNames[r.Type], r.Name, err)
 		default:
-			t.notef("the setting %.100q of %s %.250q is dropped: %v", key, resourceNames[r.Type], r.Name, err)
+			t.raiseOrDrop(r, key, value, err)
 		}
 	}
+}
+
+// raiseOrDrop replaces a number that is too small by the least valid one. Kafka has raised some minimums, such as that of
+// segment.bytes, and the default may be a thousand times what the user has chosen.
+func (t *Translation) raiseOrDrop(r meta.Resource, key, value string, why error) {
+	isValid := func(n int) bool { return checkSetting(r, key, strconv.Itoa(n)) == nil }
+	var byDefault int
+	if p := cmp.Or(resourceTables[r.Type], config.Brokers).Lookup(key); p != nil {
+		byDefault, _ = strconv.Atoi(p.Default)
+	}
+	stored, err := strconv.Atoi(strings.TrimSpace(value))
+	if err != nil || stored < 0 || stored >= byDefault || !isValid(byDefault) {
+		t.notef("the setting %.100q of %s %.250q is dropped: %v", key, resourceNames[r.Type], r.Name, why)
+		return
+	}
+
+	least := strconv.Itoa(stored + sort.Search(byDefault-stored, func(i int) bool { return isValid(stored + i) }))
+	t.add(meta.ConfigRecord{Resource: r, Key: key, Value: &least})
+	t.notef("the setting %.100q of %s %.250q is raised from %d to its minimum, %s", key, resourceNames[r.Type], r.Name, stored, least)
 }
 
 // keepsRecords tells whether records may be deleted earlier without a setting of a topic or a broker.
