@@ -236,7 +236,7 @@ func (a *adoption) addEmptyPartition(index int32) error {
 	if err := p.check(factor); err != nil {
 		return err
 	}
-	empty := newPartition(a.img, p.place(factor))
+	empty := newPartition(a.img, p.place(factor, 1)[0])
 	empty.LeaderEpoch = meta.FirstEpochBeside(meta.NextEra(newestEpoch)) // A broker that returns with a log of it then keeps that.
 	a.add(meta.PartitionRecord{Topic: a.topic, Index: index, Partition: *empty})
 	return a.err

@@ -103,14 +103,14 @@ func TestSpread(t *testing.T) {
 	for _, factor := range []int{1, 2, 3} {
 		for range 40 {
 			p := newPlacer(img, env().Random)
-			for range 7 {
-				if r := p.place(factor); len(difference([]int32{2}, r)) == 0 {
+			for _, r := range p.place(factor, 7) {
+				if len(difference([]int32{2}, r)) == 0 {
 					t.Fatalf("a new partition goes to %v", r)
 				}
 			}
 		}
 	}
-	if r := newPlacer(img, env().Random).place(4); len(r) != 4 || r[3] != 2 {
+	if r := newPlacer(img, env().Random).place(4, 1)[0]; len(r) != 4 || r[3] != 2 {
 		t.Errorf("where all are needed: %v", r)
 	}
 }

@@ -16,8 +16,7 @@ func TestBrokerInMaintenanceLeadsNoNewPartition(t *testing.T) {
 	img := with(t, trio(t), mark("2"))
 	for factor := 1; factor <= 3; factor++ {
 		p := newPlacer(img, env().Random)
-		for range 12 {
-			replicas := p.place(factor)
+		for _, replicas := range p.place(factor, 12) {
 			p.preferEvenly(replicas)
 			if len(replicas) != factor || replicas[0] == 2 {
 				t.Fatalf("a new partition with %d replicas goes to %v", factor, replicas)

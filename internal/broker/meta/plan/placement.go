@@ -11,46 +11,72 @@ import (
 	"gregor/internal/broker/meta"
 )
 
-// placer spreads replicas over racks, then over the brokers of a rack, in
-// stripes, as Kafka's StripedReplicaPlacer does:
+// placer chooses the brokers of new partitions.
 //
-//	racks A (1, 2), B (3), C (4, 5), factor 3, all offsets 0:
-//	  partition 0: 1 3 4
-//	  partition 1: 3 5 2
-//	  partition 2: 4 1 3 ...
-//
-// Mandatory: no broker twice in a partition, and the first replica is on a
-// broker that may lead. Preferred, in this order: racks evenly, brokers evenly,
-// fenced brokers last, and drained brokers only where there are no others. Brokers
+// Mandatory: no broker twice in a partition, and the first replica is on a broker that may lead.
+// Preferred, in this order: a partition's replicas evenly over the racks, the fenced brokers of a
+// rack last, and brokers evenly. Drained brokers are used only where there are no others. Brokers
 // without a rack form one rack.
+//
+// The placer chooses all leaders first, then all second replicas, and so on. The second replica
+// leads when the first fails, so the partitions that one broker or rack leads get different second
+// replicas. Each choice takes the broker with the lowest cost, and among equals the next one in a
+// random ring in which the racks alternate:
+//
+//	racks A (1, 4), B (2, 5), C (3, 6), six partitions:
+//	  leaders:         1 2 3 4 5 6
+//	  second replicas: 2 3 4 6 1 5    If A fails, 2 in B and 6 in C take over.
+//
+// Differs from Kafka, whose StripedReplicaPlacer takes the second replica from the rack after the
+// leader's, so that one rack can inherit all leaders of another.
 type placer struct {
-	racks   []*rack
+	ring    []*seat
 	drained []int32
-	offset  int
-	placed  int // since the last shuffle
 	all     int
 	usable  int
-	random  Random
 	// preferred counts the partitions that preferEvenly has given to each broker.
 	preferred map[int32]int
 	// maintenance is set if a broker in maintenance is placed like a fenced one, only behind a leader.
 	maintenance bool
 }
 
-type rack struct {
-	name           string
-	active, fenced stripe
+// seat is a broker in the ring. Its counts are of one topic, and grow with each choice.
+type seat struct {
+	id                int32
+	index             int     // in the ring
+	angle             float64 // orders the ring; from 0 to 1
+	rack              *rack
+	mayLead           bool
+	leaders, replicas int
+	seconds           tally // the second replicas of the partitions that it leads, by seat
 }
 
-// stripe hands out brokers round robin.
-type stripe struct {
-	ids    []int32
-	offset int // where the current partition starts
-	taken  int // by the current partition
+type rack struct {
+	index  int
+	seats  []*seat
+	usable int // how many of the seats may lead
+	// These count the second replicas of the partitions that the rack leads, by seat and by rack.
+	seconds, secondRacks tally
+}
+
+// tally counts by index. It grows on demand, because most topics use few brokers of a large cluster.
+type tally []int
+
+func (t *tally) of(index int) int {
+	if index < len(*t) {
+		return (*t)[index]
+	}
+	return 0
+}
+
+func (t *tally) add(index int) {
+	*t = append(*t, make([]int, max(0, index+1-len(*t)))...)
+	(*t)[index]++
 }
 
 func newPlacer(img *meta.Image, random Random) *placer {
-	p := &placer{random: random, preferred: map[int32]int{}}
+	p := &placer{preferred: map[int32]int{}}
+	var racks []*rack
 	byName := map[string]*rack{}
 	all := true // brokers that are drained are all there are
 	othersCanLead := false
@@ -69,9 +95,9 @@ func newPlacer(img *meta.Image, random Random) *placer {
 		}
 		r := byName[b.Rack]
 		if r == nil {
-			r = &rack{name: b.Rack}
+			r = &rack{index: len(racks)}
 			byName[b.Rack] = r
-			p.racks = append(p.racks, r)
+			racks = append(racks, r)
 		}
 		p.all++
 		onlyFollows := othersCanLead && InMaintenance(img, b.ID)
@@ -79,35 +105,41 @@ func newPlacer(img *meta.Image, random Random) *placer {
 		// Differs from Kafka: a broker that is stopping counts as fenced already. Kafka
 		// refuses a topic that needs all brokers while one of them stops, and clients
 		// do not retry.
-		if !b.Active() || onlyFollows {
-			r.fenced.ids = append(r.fenced.ids, b.ID)
-		} else {
-			r.active.ids = append(r.active.ids, b.ID)
+		s := &seat{id: b.ID, rack: r, mayLead: b.Active() && !onlyFollows}
+		r.seats = append(r.seats, s)
+		if s.mayLead {
+			r.usable++
 			p.usable++
 		}
 	}
-	slices.SortFunc(p.racks, func(a, b *rack) int { return cmp.Compare(a.name, b.name) })
-	p.shuffle()
+	p.ring = newRing(racks, random)
 	return p
 }
 
-// shuffle restarts the stripes at random positions, so that a topic of many partitions does
-// not repeat the same sets of brokers.
-func (p *placer) shuffle() {
-	if len(p.racks) == 0 {
-		return
-	}
-	p.offset = intN(p.random, len(p.racks))
-	for _, r := range p.racks {
-		for _, s := range []*stripe{&r.active, &r.fenced} {
-			for i := len(s.ids) - 1; i > 0; i-- {
-				j := intN(p.random, i+1)
-				s.ids[i], s.ids[j] = s.ids[j], s.ids[i]
-			}
-			s.offset = 0
+// newRing puts the brokers of each rack at equal distances, in a random order. Each broker that may
+// lead is equally likely to be first, so that small topics are spread too.
+func newRing(racks []*rack, random Random) (ring []*seat) {
+	for _, r := range racks {
+		const steps = 1 << 30
+		phase := float64(intN(random, steps)) / steps
+		for i := range r.seats {
+			j := i + intN(random, len(r.seats)-i)
+			r.seats[i], r.seats[j] = r.seats[j], r.seats[i]
+			r.seats[i].angle = (float64(i) + phase) / float64(len(r.seats))
 		}
+		ring = append(ring, r.seats...)
 	}
-	p.placed = 0
+	slices.SortStableFunc(ring, func(a, b *seat) int { return cmp.Compare(a.angle, b.angle) })
+
+	leaders := slices.DeleteFunc(slices.Clone(ring), func(s *seat) bool { return !s.mayLead })
+	if len(leaders) > 0 {
+		first := slices.Index(ring, leaders[intN(random, len(leaders))])
+		ring = slices.Concat(ring[first:], ring[:first])
+	}
+	for i, s := range ring {
+		s.index = i
+	}
+	return ring
 }
 
 // check tells why factor replicas cannot be placed.
@@ -123,36 +155,99 @@ func (p *placer) check(factor int) error {
 	return nil
 }
 
-// place picks the replicas of the next partition; check said that it can.
-func (p *placer) place(factor int) []int32 {
-	if p.placed >= p.usable && p.usable > 1 {
-		p.shuffle()
+// countExisting makes the new partitions of a topic complement those that it has.
+func (p *placer) countExisting(topic *meta.Topic) {
+	byID := map[int32]*seat{}
+	for _, s := range p.ring {
+		byID[s.id] = s
 	}
-	p.placed++
-	for _, r := range p.racks {
-		r.active.taken, r.fenced.taken = 0, 0
-	}
-	out := make([]int32, 0, factor)
-	others := min(factor, p.all-len(p.drained))
-	for i := p.offset; len(out) < others; i++ {
-		r := p.racks[i%len(p.racks)]
-		if b, ok := r.active.next(); ok {
-			out = append(out, b)
-		} else if len(out) > 0 {
-			// Only behind a leader; a rack of fenced brokers is passed over
-			// until there is one.
-			if b, ok := r.fenced.next(); ok {
-				out = append(out, b)
+
+	for _, partition := range topic.Partitions() {
+		var chosen []*seat
+		for _, id := range partition.Replicas {
+			if s := byID[id]; s != nil {
+				chosen = s.join(chosen)
 			}
 		}
 	}
-	out = append(out, p.drained[:factor-others]...)
-	p.offset = (p.offset + 1) % len(p.racks)
-	for _, r := range p.racks {
-		r.active.advance()
-		r.fenced.advance()
+}
+
+// place picks the replicas of n partitions; check said that it can.
+func (p *placer) place(factor, n int) [][]int32 {
+	chosen, out := make([][]*seat, n), make([][]int32, n)
+	inRing := min(factor, len(p.ring))
+	for range inRing {
+		for i := range chosen {
+			s := p.cheapest(chosen[i])
+			chosen[i] = s.join(chosen[i])
+			out[i] = append(out[i], s.id)
+		}
+	}
+
+	for i := range out {
+		out[i] = slices.Concat(out[i], p.drained[:factor-inRing])
 	}
 	return out
+}
+
+// cheapest returns the broker for the next replica of a partition that has the chosen ones.
+func (p *placer) cheapest(chosen []*seat) (best *seat) {
+	start := 0
+	if len(chosen) > 0 {
+		start = chosen[len(chosen)-1].index
+	}
+
+	var lowest seatCost
+	for _, arc := range [][]*seat{p.ring[start:], p.ring[:start]} {
+		for _, s := range arc {
+			if cost, ok := s.cost(chosen); ok && (best == nil || slices.Compare(cost[:], lowest[:]) < 0) {
+				best, lowest = s, cost
+			}
+		}
+	}
+	return best
+}
+
+// seatCost has the counts to keep low, the most important one first.
+type seatCost [5]int
+
+// cost returns the cost of s as the next replica after the chosen ones, and whether s may be that.
+func (s *seat) cost(chosen []*seat) (cost seatCost, ok bool) {
+	if len(chosen) == 0 {
+		return seatCost{s.leaders, s.replicas}, s.mayLead
+	}
+
+	inRack := 0
+	for _, other := range chosen {
+		if other == s {
+			return cost, false
+		}
+		if other.rack == s.rack {
+			inRack++
+		}
+	}
+	ok = s.mayLead || inRack >= s.rack.usable
+	if len(chosen) > 1 {
+		return seatCost{inRack, s.replicas}, ok
+	}
+
+	leader, home := chosen[0], chosen[0].rack
+	return seatCost{inRack, leader.seconds.of(s.index), home.seconds.of(s.index), home.secondRacks.of(s.rack.index), s.replicas}, ok
+}
+
+// join appends s to the replicas of a partition, and counts it.
+func (s *seat) join(chosen []*seat) []*seat {
+	s.replicas++
+	switch len(chosen) {
+	case 0:
+		s.leaders++
+	case 1:
+		leader := chosen[0]
+		leader.seconds.add(s.index)
+		leader.rack.seconds.add(s.index)
+		leader.rack.secondRacks.add(s.rack.index)
+	}
+	return append(chosen, s)
 }
 
 // preferEvenly puts the replica first whose broker is preferred least so far, if some brokers are fenced. Another
@@ -173,23 +268,6 @@ func (p *placer) preferEvenly(replicas []int32) {
 	}
 	replicas[0], replicas[least] = replicas[least], replicas[0]
 	p.preferred[replicas[0]]++
-}
-
-func (s *stripe) next() (int32, bool) {
-	if s.taken == len(s.ids) {
-		return 0, false
-	}
-	b := s.ids[(s.offset+s.taken)%len(s.ids)]
-	s.taken++
-	return b, true
-}
-
-// advance makes the next partition start one broker further, if this one took
-// any.
-func (s *stripe) advance() {
-	if s.taken > 0 {
-		s.offset = (s.offset + 1) % len(s.ids)
-	}
 }
 
 // newPartition is the state of a partition that is made now; nil when none of
@@ -229,9 +307,5 @@ func PlaceReplicas(img *meta.Image, factor, n int, random Random) ([][]int32, er
 	if err := p.check(factor); err != nil {
 		return nil, err
 	}
-	out := make([][]int32, n)
-	for i := range out {
-		out[i] = p.place(factor)
-	}
-	return out, nil
+	return p.place(factor, n), nil
 }

@@ -28,8 +28,7 @@ func TestPlacement(t *testing.T) {
 		t.Error("too many or too few replicas were let pass")
 	}
 	leaders := map[int32]int{}
-	for range 600 {
-		rs := p.place(3)
+	for _, rs := range p.place(3, 600) {
 		racks := map[int32]bool{}
 		for _, r := range rs {
 			racks[r%3] = true
@@ -45,7 +44,7 @@ func TestPlacement(t *testing.T) {
 		}
 	}
 	for range 10 {
-		if all := slices.Sorted(slices.Values(p.place(6))); !slices.Equal(all, []int32{0, 1, 2, 3, 4, 5}) {
+		if all := slices.Sorted(slices.Values(p.place(6, 1)[0])); !slices.Equal(all, []int32{0, 1, 2, 3, 4, 5}) {
 			t.Fatalf("all six: %v", all)
 		}
 	}
@@ -69,7 +68,7 @@ func TestPlacementWhileOneStops(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 10 {
-		made := newPartition(img, p.place(3))
+		made := newPartition(img, p.place(3, 1)[0])
 		isr := slices.Sorted(slices.Values(made.ISR))
 		if len(made.Replicas) != 3 || made.Leader == 1 || !slices.Equal(isr, []int32{0, 2}) {
 			t.Fatalf("%+v", made)

@@ -217,8 +217,7 @@ func newTopicPartitions(img *meta.Image, t *kmsg.CreateTopicsRequestTopic, env E
 		return nil, fail(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): %s", factor, *why)
 	}
 	parts := make([]*meta.Partition, n)
-	for i := range parts {
-		replicas := p.place(int(factor))
+	for i, replicas := range p.place(int(factor), int(n)) {
 		if internaltopic.Is(t.Topic) {
 			p.preferEvenly(replicas)
 		}
@@ -448,19 +447,21 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 
 	factor := len(topic.Partition(0).Replicas)
 	records := make([]meta.Record, 0, more)
-	var p *placer
+	var placed [][]int32
 	if t.Assignment == nil {
-		p = newPlacer(img, env.Random)
+		p := newPlacer(img, env.Random)
 		if err := p.check(factor); err != nil {
 			return nil, err
 		}
+		p.countExisting(topic)
+		placed = p.place(factor, more)
 	}
 
 	for i := range more {
 		index := have + int32(i)
 		var part *meta.Partition
-		if p != nil {
-			part = newPartition(img, p.place(factor))
+		if placed != nil {
+			part = newPartition(img, placed[i])
 		} else {
 			var err error
 			if part, err = assignedPartition(img, index, t.Assignment[i].Replicas, factor); err != nil {
