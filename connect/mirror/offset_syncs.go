@@ -118,7 +118,7 @@ func withSyncsAdvice(err error, location side) error {
 // syncWriter writes offset syncs in the background, so that a slow topic of syncs does not delay the records.
 // A sync that is lost makes groups repeat more records, and never skip one. A nil writer does nothing.
 type syncWriter struct {
-	producer *kgo.Client
+	producer *client.Producer
 	topic    string
 	location side
 	request  kafkaclient.Request
@@ -128,9 +128,12 @@ type syncWriter struct {
 func newSyncWriter(rt kafkaclient.Runtime, c connect.Config) (*syncWriter, error) {
 	w := &syncWriter{topic: syncsTopic(c), location: syncsSide(c)}
 	w.request = kafkaclient.Request{Cluster: w.location.alias(c), Action: "write to topic " + w.topic, Permission: "Write on the topic"}
-	var err error
-	w.producer, err = rt.NewClient(clientSpec(c, w.location, producerRole), kgo.MaxBufferedRecords(maxBufferedSyncs))
-	return w, err
+	cl, err := rt.NewClient(clientSpec(c, w.location, producerRole), kgo.MaxBufferedRecords(maxBufferedSyncs))
+	if err != nil {
+		return nil, err
+	}
+	w.producer = client.NewProducer(cl)
+	return w, nil
 }
 
 func (w *syncWriter) isCongested() bool {

@@ -4,7 +4,8 @@
 // their properties (bootstrap.servers, security.protocol, sasl.*, ssl.*, and
 // those of producers and consumers) into options of franz-go, with the same
 // defaults, ranges and refusals, and adds what Java's clients do and franz-go
-// does not: records larger than batch.size (Sender), positions that are
+// does not: records larger than batch.size (Sender), topics that a record
+// creates but a refresh does not (Producer), positions that are
 // committed behind transactions' markers (Positions), and the wait for a
 // coordinator that does not exist yet (AwaitCoordinators).
 //

@@ -21,7 +21,7 @@ const (
 
 // ProducerOptions translates producer configurations, for records of which the
 // largest takes that many bytes as a batch (see BatchSize); 0 where batch.size
-// is enough or a Sender takes the others.
+// is enough or a Sender takes the others. The client creates no topics: a Producer does that.
 //
 // franz-go counts delivery.timeout.ms from a record's timestamp. A caller that sets timestamps must add
 // kgo.RecordDeliveryTimeout(0) and bound the wait itself, or old records fail at once.
@@ -41,7 +41,7 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 		return nil, bad("acks")
 	}
 	add := func(o ...kgo.Opt) { opts = append(opts, o...) }
-	add(kgo.RequiredAcks(a), kgo.AllowAutoTopicCreation(), kgo.RecordPartitioner(kgo.UniformBytesPartitioner(64<<10, true, true, nil)))
+	add(kgo.RequiredAcks(a), kgo.RecordPartitioner(kgo.UniformBytesPartitioner(64<<10, true, true, nil)))
 	txn, idempotent := p["transactional.id"], true
 	switch idem := strings.ToLower(p["enable.idempotence"]); {
 	case txn != "":
@@ -128,7 +128,7 @@ func (p Properties) ProducerNumber(name string) int64 {
 func (p Properties) SenderLimits() Limits {
 	return Limits{
 		Batch: int(p.ProducerNumber("batch.size")), Record: int(p.ProducerNumber("max.request.size")),
-		Delivery: p.DeliveryTimeout(),
+		Delivery: p.DeliveryTimeout(), CreateTopics: true,
 	}
 }
 

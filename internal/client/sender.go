@@ -21,6 +21,8 @@ type Limits struct {
 	Batch    int           // bytes that a batch is filled up to
 	Record   int           // bytes that a batch with one record may have; 0 for what a request holds
 	Delivery time.Duration // how long records may wait for their acknowledgement
+	// CreateTopics lets a record create its topic, as with a Producer.
+	CreateTopics bool
 }
 
 // Sender produces records of any size. For Java batch.size is what a batch is
@@ -29,8 +31,9 @@ type Limits struct {
 // it are acknowledged: order stays, and batches stay below what a topic with a
 // small max.message.bytes takes.
 type Sender struct {
-	usual, large *kgo.Client
-	limits       Limits
+	usual, large               *kgo.Client
+	produceUsual, produceLarge produceFunc
+	limits                     Limits
 }
 
 // writeMargin is what a request holds besides one batch: ids and names.
@@ -48,7 +51,12 @@ func NewSender(opts []kgo.Opt, l Limits) (*Sender, error) {
 		usual.Close()
 		return nil, err
 	}
-	return &Sender{usual: usual, large: large, limits: l}, nil
+
+	s := &Sender{usual: usual, large: large, produceUsual: usual.Produce, produceLarge: large.Produce, limits: l}
+	if l.CreateTopics {
+		s.produceUsual, s.produceLarge = NewProducer(usual).Produce, NewProducer(large).Produce
+	}
+	return s, nil
 }
 
 func batchLimits(batch int) []kgo.Opt {
@@ -78,14 +86,14 @@ func (s *Sender) Produce(ctx context.Context, r *kgo.Record, done func(*kgo.Reco
 		return
 	}
 	if size <= s.limits.Batch {
-		s.usual.Produce(ctx, r, done)
+		s.produceUsual(ctx, r, done)
 		return
 	}
 	if err := Flush(ctx, s.usual, s.limits.Delivery); err != nil {
 		done(r, err)
 		return
 	}
-	s.large.Produce(ctx, r, done)
+	s.produceLarge(ctx, r, done)
 	// The record's error goes to done, and a timeout is reported again by the final Flush.
 	_ = Flush(ctx, s.large, s.limits.Delivery)
 }

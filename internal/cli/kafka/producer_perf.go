@@ -84,10 +84,12 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	if t.cl, err = kgo.NewClient(opts...); err != nil {
+	cl, err := kgo.NewClient(opts...)
+	if err != nil {
 		return java.Failf("%s", err)
 	}
-	defer t.cl.Close()
+	defer cl.Close()
+	t.cl = client.NewProducer(cl)
 	maxBlock := time.Duration(max(t.properties.ProducerNumber("max.block.ms"), 1)) * time.Millisecond
 	if err := client.AwaitBroker(ctx, t.cl, maxBlock); err != nil {
 		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "send")))
@@ -161,7 +163,7 @@ type producerPerf struct {
 	env        *Env
 	ns         *java.Namespace
 	properties client.Properties
-	cl         *kgo.Client
+	cl         *client.Producer
 	keyOf      func(i int64, r *rand.Rand) []byte
 	payloads   [][]byte
 	random     *rand.Rand
@@ -273,7 +275,7 @@ func (t *producerPerf) promise(ctx context.Context, sent time.Time, size int) fu
 // flush waits for all records and commits the open transaction. What was sent counts, also after a signal.
 func (t *producerPerf) flush(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
-	if err := client.Flush(ctx, t.cl, t.properties.DeliveryTimeout()); err != nil || t.txnStart.IsZero() {
+	if err := client.Flush(ctx, t.cl.Client, t.properties.DeliveryTimeout()); err != nil || t.txnStart.IsZero() {
 		return err
 	}
 	t.txnStart = time.Time{}

@@ -70,6 +70,7 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 		return java.Failf("%s", err)
 	}
 	defer cl.Close()
+	producer := client.NewProducer(cl)
 
 	out := &events{env: e}
 	topic := ns.Get("topic")
@@ -107,7 +108,7 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 			created += time.Since(start).Milliseconds()
 		}
 		sent++
-		cl.Produce(context.WithoutCancel(ctx), rec, func(r *kgo.Record, err error) {
+		producer.Produce(context.WithoutCancel(ctx), rec, func(r *kgo.Record, err error) {
 			if err != nil {
 				class, text, _ := strings.Cut(java.ExceptionText(client.RequestError(err, "send")), ": ")
 				out.say("producer_send_error", java.Object{

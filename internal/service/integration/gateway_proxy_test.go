@@ -156,6 +156,16 @@ func TestTopicIsDeletedAndCreatedAgain(t *testing.T) {
 	}
 }
 
+func TestARecordCreatesItsDeletedTopic(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options()...)
+	c, operator := startProxy(t, b), startProxy(t, b)
+	for _, deleter := range []caller{operator, c, operator} {
+		c.want("POST /topics/t", `{"records":[{}]}`, 200, `"offset":0`)
+		deleter.want("DELETE "+cluster+"/topics/t", "", 204)
+	}
+}
+
 func TestStreamsKeepOrderAndEndWithTheServer(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, options()...)

@@ -22,7 +22,7 @@ const maxDeadLetterBytes = "33554432"
 // It is safe for concurrent use.
 type deadLetters struct {
 	attempt  *attempt
-	producer *producer
+	producer *client.Producer
 	maxBytes int
 
 	mu      sync.Mutex
@@ -51,7 +51,7 @@ func (a *attempt) openDeadLetters() error {
 	if err != nil {
 		return fmt.Errorf("dead-letter topic: %w", err)
 	}
-	a.deadLetters = &deadLetters{attempt: a, producer: p, maxBytes: t.maxBytes}
+	a.deadLetters = &deadLetters{attempt: a, producer: client.NewProducer(p.Client), maxBytes: t.maxBytes}
 	return nil
 }
 

@@ -74,13 +74,14 @@ func ParseConfig(s service.Settings) (Config, error) {
 
 // Producer is safe for concurrent use.
 type Producer struct {
-	// Client may be used for other requests too.
+	// Client is the client of shared. It may be used for other requests too.
 	Client  *kgo.Client
+	shared  *client.Producer
 	timeout time.Duration
 	// alone holds a second client, which repeats the refused records of one request at a time; a writer takes it out.
-	alone chan *kgo.Client
+	alone chan *client.Producer
 	// small returns a third client, whose batches suit conditional topics. It creates that client at the first call.
-	small    func() (*kgo.Client, error)
+	small    func() (*client.Producer, error)
 	hasSmall atomic.Bool
 }
 
@@ -100,15 +101,18 @@ func New(cluster service.Cluster, p service.Identity, c Config) (*Producer, erro
 		shared.Close()
 		return nil, err
 	}
-	alone := make(chan *kgo.Client, 1)
-	alone <- second
+	alone := make(chan *client.Producer, 1)
+	alone <- client.NewProducer(second)
 
-	producer := &Producer{Client: shared, timeout: c.timeout, alone: alone}
-	producer.small = sync.OnceValues(func() (*kgo.Client, error) {
+	producer := &Producer{Client: shared, shared: client.NewProducer(shared), timeout: c.timeout, alone: alone}
+	producer.small = sync.OnceValues(func() (*client.Producer, error) {
 		usual, _ := shared.OptValue(kgo.ProducerBatchMaxBytes).(int32)
 		cl, err := kgo.NewClient(append(options, kgo.ProducerBatchMaxBytes(min(usual, expect.BatchBytes)))...)
-		producer.hasSmall.Store(err == nil)
-		return cl, err
+		if err != nil {
+			return nil, err
+		}
+		producer.hasSmall.Store(true)
+		return client.NewProducer(cl), nil
 	})
 	return producer, nil
 }
@@ -131,7 +135,7 @@ func (p *Producer) Close() {
 // cancelled may be stored all the same, and the sender's retry would store them again. Also, franz-go
 // fails all records of a partition when the context of one record ends.
 func (p *Producer) Write(records []*kgo.Record) (failed map[*kgo.Record]error) {
-	return p.write(p.Client, records)
+	return p.write(p.shared, records)
 }
 
 // WriteSmallBatches is Write for a conditional topic. If one record needs a larger batch, all records
@@ -144,7 +148,7 @@ func (p *Producer) WriteSmallBatches(records []*kgo.Record) (failed map[*kgo.Rec
 	return p.write(small, records)
 }
 
-func (p *Producer) write(cl *kgo.Client, records []*kgo.Record) (failed map[*kgo.Record]error) {
+func (p *Producer) write(cl *client.Producer, records []*kgo.Record) (failed map[*kgo.Record]error) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
 	defer cancel()
 	failed = produce(ctx, cl, records)
@@ -159,7 +163,7 @@ func (p *Producer) write(cl *kgo.Client, records []*kgo.Record) (failed map[*kgo
 
 // produce also writes to a topic that was deleted and created again, which a client refuses until it has
 // forgotten the old one.
-func produce(ctx context.Context, cl *kgo.Client, records []*kgo.Record) map[*kgo.Record]error {
+func produce(ctx context.Context, cl *client.Producer, records []*kgo.Record) map[*kgo.Record]error {
 	failed := produceOnce(ctx, cl, records)
 	var again []*kgo.Record
 	var topics []string
@@ -179,7 +183,7 @@ func produce(ctx context.Context, cl *kgo.Client, records []*kgo.Record) map[*kg
 
 // produceOnce leaves the records that fail ready to be produced again. After a refusal it gives the client no more
 // records, because they would be written before those that have to be repeated.
-func produceOnce(ctx context.Context, cl *kgo.Client, records []*kgo.Record) (failed map[*kgo.Record]error) {
+func produceOnce(ctx context.Context, cl *client.Producer, records []*kgo.Record) (failed map[*kgo.Record]error) {
 	var mu sync.Mutex
 	var pending sync.WaitGroup
 	var refusal atomic.Pointer[error]
