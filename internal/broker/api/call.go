@@ -30,6 +30,7 @@ type Call struct {
 	ListenerKinds Listeners   // the kinds of the listener that received the request
 	rights        *acl.Rights // the client's rights; nil allows everything
 	watch         Stopwatch
+	fromFollower  bool      // the handler of Fetch has found a replica id
 	pace          wire.Pace // selects the lane of Memory
 	response      claim     // the memory that admitResponse has granted, until the encoded response owns it
 }

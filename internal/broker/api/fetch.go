@@ -245,6 +245,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	case q.readsByKey():
 		use = forKeyReads
 	case q.replica >= 0:
+		c.fromFollower = true
 		c.setPace(c.rights.Super() || q.isOfRegisteredBroker(f.cfg.Images))
 	case q.sessionEpoch > 0:
 		// All partitions of the session are read. The request mostly names some of them, and seldom adds one.

@@ -21,6 +21,8 @@ type Request struct {
 	Size         int    // of the frame, without the length field
 	Conn         *Conn
 	Received     time.Time // when the frame was received completely
+	// FromFollower is set by the handler if the request is a Fetch with a replica id.
+	FromFollower bool
 }
 
 // Handler serves requests. Serve is called on the connection's reader goroutine, for one request at

@@ -63,7 +63,7 @@ func (c *Conn) serve(frame []byte) bool {
 	c.now = time.Now()
 	it := queuedResponse{reply: reply, pending: pending, correlation: h.correlation, ready: c.now,
 		timing: Timing{Key: h.key, Version: h.version, Listener: c.listener, Received: received,
-			Local: c.now.Sub(received), In: len(frame) + 4}}
+			Local: c.now.Sub(received), In: len(frame) + 4, FromFollower: c.req.FromFollower}}
 	c.in.releaseConsumed()
 
 	if work, ok := pending.(Deferred); ok {

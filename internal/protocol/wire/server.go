@@ -128,7 +128,8 @@ type Timing struct {
 	Listener            string
 	Received            time.Time
 	Local, Remote, Send time.Duration
-	In, Out             int // bytes
+	In, Out             int  // bytes
+	FromFollower        bool // as in Request
 }
 
 // Server accepts connections and serves them until Close.

@@ -233,7 +233,7 @@ var brokerRows = []row{
 	{controllerEnd, gauge, nil, "Committed end of the metadata log, told by the active controller.", "kafka.controller:type=KafkaController,name=LastCommittedRecordOffset"},
 	{imbalance, gauge, nil, "Partitions led by another than their preferred replica.", "kafka.controller:type=KafkaController,name=PreferredReplicaImbalanceCount"},
 
-	{requests, counter, []string{"request", "version"}, "Requests answered.", "kafka.network:type=RequestMetrics,name=RequestsPerSec"},
+	{requests, counter, []string{"request", "version"}, "Requests answered. Each Fetch also counts as FetchConsumer or as FetchFollower.", "kafka.network:type=RequestMetrics,name=RequestsPerSec"},
 	{errorsTotal, counter, []string{"request", "error"}, "Errors in answers, each topic's and partition's. Answers without one are not counted.", "kafka.network:type=RequestMetrics,name=ErrorsPerSec"},
 	{requestBytes, counter, []string{"request"}, "Bytes of requests.", "kafka.network:type=RequestMetrics,name=RequestBytes"},
 	{responseBytes, counter, []string{"request"}, "Bytes of answers.", "kafka.network:type=RequestMetrics,name=ResponseBytes"},

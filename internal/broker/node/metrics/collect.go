@@ -46,28 +46,28 @@ func (c *collection) requests() {
 		if s == nil {
 			continue
 		}
-		names := []string{s.name}
+		c.request(s)
 		if kmsg.Key(key) == kmsg.Fetch {
-			// Kafka tells consumers' fetches apart from followers'. All come
-			// from consumers as long as there is one node.
-			names = append(names, "FetchConsumer")
+			c.request(c.m.consumerFetches)
+			c.request(c.m.followerFetches)
 		}
-		for _, name := range names {
-			for version := range s.versions {
-				if n := s.versions[version].Load(); n > 0 {
-					c.send(requests, float64(n), "request", name, "version", strconv.Itoa(version))
-				}
-			}
-			c.send(requestBytes, float64(s.in.Load()), "request", name)
-			c.send(responseBytes, float64(s.out.Load()), "request", name)
-			c.timings(totalTime, s.total, name)
-			c.timings(localTime, s.local, name)
-			c.timings(remoteTime, s.remote, name)
-			c.timings(sendTime, s.send, name)
-			for _, q := range quantileLabels {
-				c.send(queueTime, 0, "request", name, "quantile", q)
-			}
+	}
+}
+
+func (c *collection) request(s *requestStats) {
+	for version := range s.versions {
+		if n := s.versions[version].Load(); n > 0 {
+			c.send(requests, float64(n), "request", s.name, "version", strconv.Itoa(version))
 		}
+	}
+	c.send(requestBytes, float64(s.in.Load()), "request", s.name)
+	c.send(responseBytes, float64(s.out.Load()), "request", s.name)
+	c.timings(totalTime, s.total, s.name)
+	c.timings(localTime, s.local, s.name)
+	c.timings(remoteTime, s.remote, s.name)
+	c.timings(sendTime, s.send, s.name)
+	for _, q := range quantileLabels {
+		c.send(queueTime, 0, "request", s.name, "quantile", q)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/protocol/extension"
@@ -101,6 +102,8 @@ type Metrics struct {
 	descs map[string]*row
 
 	keys [maxKey]atomic.Pointer[requestStats]
+	// Each Fetch is counted a second time, in one of these two.
+	consumerFetches, followerFetches *requestStats
 
 	// topics is published immutable; topicsMu serialises its replacement.
 	topics   atomic.Pointer[map[string]*topicStats]
@@ -191,6 +194,7 @@ func New() *Metrics {
 	m := &Metrics{
 		descs: map[string]*row{}, conns: map[string]*connStats{}, errors: map[errorKey]int64{}, flushes: newTimings(),
 		full: map[string]bool{}, failed: map[string]bool{}, ioAccount: ioAccount,
+		consumerFetches: newRequestStats("FetchConsumer"), followerFetches: newRequestStats("FetchFollower"),
 	}
 	m.topics.Store(&map[string]*topicStats{})
 	m.sources.Store(&Sources{})
@@ -229,6 +233,21 @@ func (m *Metrics) Request(t *wire.Timing) {
 	if s == nil {
 		s = m.firstOf(t.Key)
 	}
+	s.add(t)
+
+	switch {
+	case t.FromFollower:
+		m.followerFetches.add(t)
+	case kmsg.Key(t.Key) == kmsg.Fetch:
+		m.consumerFetches.add(t)
+	}
+}
+
+func newRequestStats(name string) *requestStats {
+	return &requestStats{name: name, total: newTimings(), local: newTimings(), remote: newTimings(), send: newTimings()}
+}
+
+func (s *requestStats) add(t *wire.Timing) {
 	s.versions[uint16(t.Version)%maxVersion].Add(1)
 	s.in.Add(int64(t.In))
 	s.out.Add(int64(t.Out))
@@ -239,7 +258,7 @@ func (m *Metrics) Request(t *wire.Timing) {
 }
 
 func (m *Metrics) firstOf(key int16) *requestStats {
-	s := &requestStats{name: keyName(key), total: newTimings(), local: newTimings(), remote: newTimings(), send: newTimings()}
+	s := newRequestStats(keyName(key))
 	if m.keys[key].CompareAndSwap(nil, s) {
 		return s
 	}

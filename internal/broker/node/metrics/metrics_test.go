@@ -129,6 +129,7 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 		Key: int16(kmsg.Produce), Version: 9, Local: 2 * time.Millisecond, Remote: 8 * time.Millisecond, In: 1100, Out: 60,
 	})
 	m.Request(&wire.Timing{Key: int16(kmsg.Fetch), Version: 13, Local: time.Millisecond, In: 90, Out: 600})
+	m.Request(&wire.Timing{Key: int16(kmsg.Fetch), Version: 13, Remote: 500 * time.Millisecond, FromFollower: true})
 	for key := range int16(4) { // the last is none of the quorum's
 		m.Request(&wire.Timing{Key: firstQuorumKey + key, In: 100, Out: 10})
 	}
@@ -170,6 +171,10 @@ func TestNamesAndValues(t *testing.T) {
 		"kafka_controller_kafkacontroller_preferredreplicaimbalancecount 1",
 		`kafka_network_requestmetrics_requests_total{request="Produce",version="9"} 1`,
 		`kafka_network_requestmetrics_requests_total{request="FetchConsumer",version="13"} 1`,
+		`kafka_network_requestmetrics_requests_total{request="FetchFollower",version="13"} 1`,
+		`kafka_network_requestmetrics_requests_total{request="Fetch",version="13"} 2`,
+		`kafka_network_requestmetrics_totaltimems_sum{request="FetchConsumer"} 1`,
+		`kafka_network_requestmetrics_totaltimems_sum{request="FetchFollower"} 500`,
 		`kafka_network_requestmetrics_totaltimems_count{request="Produce"} 1`,
 		`kafka_network_requestmetrics_totaltimems_sum{request="Produce"} 10`,
 		`kafka_network_requestmetrics_requestqueuetimems{quantile="0.99",request="Produce"} 0`,
