@@ -172,7 +172,7 @@ func (b *Broker) absence(lastContact time.Time) Cause {
 	at := Name(b.Address)
 	if b.Port == Expired {
 		c := brokerCause(CertificateEnds, b.ID, "The certificate of broker %d has expired",
-			Say("Clients refuse to connect to {}. Replace the key store of that listener; it is read again without a restart.", at))
+			Say("Clients refuse to connect to {}. Replace the key store of that listener; it is read again without a restart. If the CA has expired, replace the CA too.", at))
 		c.Severity = Problem
 		return c
 	}

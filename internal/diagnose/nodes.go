@@ -67,7 +67,14 @@ func (b *Broker) processCauses(now time.Time) (causes []Cause) {
 		if at.Before(now) {
 			when = "has expired"
 		}
-		add(CertificateEnds, problemIf(at.Before(now)), "The certificate of broker %d "+when, Say("Replace the key store of listener {}. It is read again without a restart.", Name(listener)), "")
+		title := "The certificate of broker %d "
+		advice := Say("Replace the key store of listener {}. It is read again without a restart.", Name(listener))
+		if ca := b.ExpiringCAs[listener]; ca != "" {
+			title = "The CA certificate of broker %d "
+			advice = Say("Listener {} depends on the CA {}. Replace that CA on the nodes and their clients: see docs/guide/tls.md.",
+				Name(listener), Name(ca))
+		}
+		add(CertificateEnds, problemIf(at.Before(now)), title+when, advice, "")
 	}
 	if severity := FileSeverity(b.OpenFiles, b.FileLimit); b.FileLimit > 0 && severity != "" {
 		add(FileLimit, severity, "Broker %d may run out of file descriptors",

@@ -35,6 +35,7 @@ var trials = map[string]trial{
 	"disaster-recovery.md#Try it on a laptop":          {output: "one\ntwo\nthree\nfour\n"},
 	"migrating.md#Try it on a laptop":                  {output: "three\nfour\n"},
 	"security.md#In one command":                       {separate: true, output: "added admin"},
+	"security.md#Replace the generated CA":             {before: securedNode, after: verifyWithNewCA, output: "Verification: OK"},
 	"services.md#Authentication and permissions":       {before: curlWithoutTerminal, output: "[]"},
 	"services.md#Services":                             {after: "cat server.log", output: ":9082"},
 	"tiered-storage.md#Tiered storage":                 {output: "1\n2\n3\n"},
@@ -46,6 +47,16 @@ var trials = map[string]trial{
 const curlWithoutTerminal = `curl() {
   sed -n 's/.*password="\(.*\)";/\1/p' gregor-data/security/admin.properties | setsid -w curl --silent --show-error --fail "$@"
 }`
+
+// securedNode leaves the files of a stopped node, and a copy of its CA.
+const securedNode = `serve gregor server --secure
+kill "$server"; wait "$server"; server=
+cp gregor-data/security/ca.pem old-ca.pem`
+
+// verifyWithNewCA requires that the node's certificate is of the new CA, and not of the old one.
+const verifyWithNewCA = `verify() { openssl s_client -connect localhost:9092 -verify_hostname localhost -verify_return_error -CAfile "$1" </dev/null; }
+if verify old-ca.pem; then exit 1; fi
+verify gregor-data/security/ca.pem`
 
 func trialSections() []string { return slices.Sorted(maps.Keys(trials)) }
 

@@ -144,7 +144,7 @@ func (d *doctor) askSeed(ctx context.Context, cl *kgo.Client) []Finding {
 func expiredFinding(what, addr string) Finding {
 	return Finding{
 		Check: what, State: stateProblem, Kind: diagnose.CertificateEnds, Found: "the certificate at " + addr + " has expired",
-		Do: "replace the key store of that listener; it is read again without a restart",
+		Do: "replace the key store of that listener, and the CA if that has expired; the files are read again without a restart",
 	}
 }
 

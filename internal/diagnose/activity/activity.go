@@ -96,6 +96,7 @@ type Node struct {
 	OpenFiles       int64                `json:"open_files"`
 	FileLimit       int64                `json:"file_limit"`             // 0: not known
 	Certificates    map[string]time.Time `json:"certificates,omitempty"` // when they expire, by listener
+	ExpiringCAs     map[string]string    `json:"expiring_cas,omitempty"` // by listener, if that date is a CA's
 	OpenListeners   []string             `json:"open_listeners,omitempty"`
 	FailedLogins    float64              `json:"failed_logins,omitempty"` // a second
 	Throttled       []string             `json:"throttled,omitempty"`     // clients

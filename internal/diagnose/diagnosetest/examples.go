@@ -142,6 +142,9 @@ var Examples = []Example{
 	{diagnose.CertificateEnds, diagnose.Warning, "in 9 days", func(_ *facts, b *broker) {
 		b.Certificates = map[string]time.Time{"A": Now.Add(99 * day), "B": Now.Add(9 * day)}
 	}},
+	{diagnose.CertificateEnds, diagnose.Warning, "The CA certificate", func(_ *facts, b *broker) {
+		b.Certificates, b.ExpiringCAs = map[string]time.Time{"A": Now.Add(5 * day)}, map[string]string{"A": "CN=root"}
+	}},
 	{diagnose.BackupDamaged, diagnose.Warning, "2 backup points cannot be restored", func(_ *facts, b *broker) {
 		b.Backup = &activity.Backup{Damaged: 2}
 	}},

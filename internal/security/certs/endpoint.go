@@ -27,6 +27,8 @@ type Endpoint struct {
 	mu      sync.Mutex
 	// refused is what the last failed Reload has read, so that its error is returned only once.
 	refused *inputs
+	// untimely is the certificate that Reload has refused for its dates, if that was the reason.
+	untimely *x509.Certificate
 }
 
 // inputs are what a state depends on.
@@ -45,7 +47,8 @@ type stamp struct {
 type state struct {
 	inputs
 	certificates []tls.Certificate
-	roots        *x509.CertPool // nil: those of the system
+	chains       [][]*x509.Certificate // the wholeChain of each certificate
+	roots        *x509.CertPool        // nil: those of the system
 	server       *tls.Config
 }
 
@@ -87,9 +90,9 @@ func load(in inputs) (*state, error) {
 			return nil, fmt.Errorf("ssl.keystore: %w", err)
 		}
 	}
+	var trusted []*x509.Certificate
 	if in.settings.TrustStore.Given() {
 		c, err := open(in.settings.TrustStore)
-		var trusted []*x509.Certificate
 		if err == nil {
 			trusted, err = c.authorities()
 		}
@@ -100,6 +103,9 @@ func load(in inputs) (*state, error) {
 		for _, cert := range trusted {
 			s.roots.AddCert(asIssuer(cert))
 		}
+	}
+	for _, c := range s.certificates {
+		s.chains = append(s.chains, wholeChain(c, trusted))
 	}
 	s.server = &tls.Config{
 		Certificates: s.certificates, ClientCAs: s.roots, CipherSuites: in.settings.CipherSuites,
@@ -179,19 +185,24 @@ func verify(chain []*x509.Certificate, roots *x509.CertPool, host string, checkH
 
 // Reload reads the stores again if their files or the settings have changed. If it returns an error,
 // the previous certificates stay in use; the same error is not returned again for the same files.
+// A certificate that was refused for its dates is read again when the clock is within those dates.
 func (e *Endpoint) Reload(settings config.TLS) (changed bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	in, old := inputsOf(settings), e.current.Load()
+	if e.untimely != nil && isValidAt(e.untimely, time.Now()) {
+		e.refused, e.untimely = nil, nil
+	}
 	if in.equal(&old.inputs) || (e.refused != nil && in.equal(e.refused)) {
 		return false, nil
 	}
 	next, err := replacement(old, in)
 	if err != nil {
-		e.refused = &in
+		dates, _ := errors.AsType[datesError](err)
+		e.refused, e.untimely = &in, dates.leaf
 		return false, err
 	}
-	e.refused = nil
+	e.refused, e.untimely = nil, nil
 	e.current.Store(next)
 	return true, nil
 }
@@ -218,14 +229,26 @@ func replacement(old *state, in inputs) (*state, error) {
 	now := time.Now()
 	for i := range next.certificates {
 		leaf := next.certificates[i].Leaf
-		if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-			return nil, fmt.Errorf("ssl.keystore: the certificate is valid from %s to %s only", leaf.NotBefore.Format(time.DateOnly), leaf.NotAfter.Format(time.DateOnly))
+		if !isValidAt(leaf, now) {
+			return nil, datesError{leaf}
 		}
 	}
 	if len(old.certificates) > 0 {
 		return next, compatible(old.certificates[0].Leaf, next.certificates[0].Leaf, in.settings)
 	}
 	return next, nil
+}
+
+func isValidAt(c *x509.Certificate, now time.Time) bool {
+	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)
+}
+
+// datesError means that a certificate has expired or is not valid yet.
+type datesError struct{ leaf *x509.Certificate }
+
+func (e datesError) Error() string {
+	return fmt.Sprintf("ssl.keystore: the certificate is valid from %s to %s only",
+		e.leaf.NotBefore.Format(time.DateOnly), e.leaf.NotAfter.Format(time.DateOnly))
 }
 
 // compatible checks that clients which know the old certificate accept the new one.
@@ -259,33 +282,15 @@ func altNames(c *x509.Certificate) []string {
 	return names
 }
 
-// Expires returns when the first certificate of the key store ends; zero if there is none.
-func (e *Endpoint) Expires() time.Time {
-	var first time.Time
-	for _, c := range e.current.Load().certificates {
-		if first.IsZero() || c.Leaf.NotAfter.Before(first) {
-			first = c.Leaf.NotAfter
-		}
-	}
-	return first
-}
-
 // CheckOwn tells whether other nodes with the same trust store accept this node's certificate.
 func (e *Endpoint) CheckOwn() error {
 	s := e.current.Load()
-	for _, c := range s.certificates {
-		others := x509.NewCertPool()
-		for _, der := range c.Certificate[1:] {
-			if cert, err := x509.ParseCertificate(der); err == nil {
-				others.AddCert(asIssuer(cert))
-			}
-		}
+	for _, chain := range s.chains {
 		for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 			if usage == x509.ExtKeyUsageClientAuth && s.settings.ClientAuth == config.NoClientAuth {
 				continue
 			}
-			options := x509.VerifyOptions{Roots: s.roots, Intermediates: others, KeyUsages: []x509.ExtKeyUsage{usage}}
-			if _, err := c.Leaf.Verify(options); err != nil {
+			if err := s.accepts(chain, usage, time.Now()); err != nil {
 				return fmt.Errorf("the trust store does not accept this node's own certificate, so other nodes would not either: %w",
 					explainSignature(err))
 			}

@@ -198,7 +198,7 @@ func TestReload(t *testing.T) {
 	reload(false, "neither PEM")
 	write("other")
 	reload(true, "")
-	if left := time.Until(e.Expires()); left < 23*time.Hour || left > 24*time.Hour {
+	if left := time.Until(e.Expiry(time.Now()).At); left < 23*time.Hour || left > 24*time.Hour {
 		t.Errorf("expires in %v", left)
 	}
 }

@@ -49,6 +49,10 @@ func NewAuthority(now time.Time) (Authority, error) {
 // Issue makes a certificate for a node, with which it can be a server at the hosts and a client, and
 // its private key.
 func (a Authority) Issue(name string, hosts []string, now time.Time) (cert, key string, err error) {
+	return a.issueUntil(name, hosts, now, now.Add(nodeLife))
+}
+
+func (a Authority) issueUntil(name string, hosts []string, now, end time.Time) (cert, key string, err error) {
 	parent, err := parseCertificate(a.Certificate)
 	if err != nil {
 		return "", "", fmt.Errorf("certificate of the authority: %w", err)
@@ -68,7 +72,7 @@ func (a Authority) Issue(name string, hosts []string, now time.Time) (cert, key 
 	c := &x509.Certificate{
 		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: name}, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(nodeLife),
+		NotBefore: now.Add(-clockSkew), NotAfter: end,
 	}
 	for _, h := range hosts {
 		if ip := net.ParseIP(h); ip != nil {
@@ -109,11 +113,12 @@ func parseCertificate(text string) (*x509.Certificate, error) {
 	return x509.ParseCertificate(block.Bytes)
 }
 
-// outdated tells whether a node needs another certificate: two thirds of its time are over, or it
-// lacks one of the hosts.
+// outdated tells whether a node needs another certificate: it is not valid yet, two thirds of its
+// time are over, or it lacks one of the hosts.
 func outdated(c *x509.Certificate, hosts []string, now time.Time) bool {
 	life := c.NotAfter.Sub(c.NotBefore)
-	return now.After(c.NotBefore.Add(life*2/3)) || slices.ContainsFunc(hosts, func(h string) bool { return c.VerifyHostname(h) != nil })
+	lacksHost := slices.ContainsFunc(hosts, func(h string) bool { return c.VerifyHostname(h) != nil })
+	return now.Before(c.NotBefore) || now.After(c.NotBefore.Add(life*2/3)) || lacksHost
 }
 
 // nodeHosts are the names and addresses of this machine now, and those that are advertised.

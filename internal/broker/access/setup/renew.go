@@ -38,7 +38,14 @@ func (n *Node) Renew(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	newCert, newKey, err := Authority{string(ca), string(key)}.Issue(cert.Subject.CommonName, hosts, now)
+
+	// If the old certificate is not valid yet, either the clock was ahead then or it is behind now.
+	// The node cannot tell which, so the new certificate is valid at both times.
+	end := now.Add(nodeLife)
+	if now.Before(cert.NotBefore) && cert.NotAfter.After(end) {
+		end = cert.NotAfter
+	}
+	newCert, newKey, err := Authority{string(ca), string(key)}.issueUntil(cert.Subject.CommonName, hosts, now, end)
 	if err != nil {
 		return err
 	}

@@ -144,6 +144,29 @@ func TestCertificateIsRenewed(t *testing.T) {
 	}
 }
 
+func TestRenewalUnderAWrongClock(t *testing.T) {
+	t.Parallel()
+	ahead, behind := start.AddDate(1, 0, 0), start.AddDate(-1, 0, 0)
+	for name, checks := range map[string][]time.Time{
+		"ahead, then corrected":  {ahead, start},
+		"behind":                 {behind, behind.Add(time.Hour)},
+		"behind, then corrected": {behind, start},
+	} {
+		n := open(t, options(t.TempDir(), true, start))
+		for _, now := range checks {
+			open(t, Options{Overrides: n.Overrides, Now: now})
+		}
+
+		c := certificate(t, n)
+		if start.Before(c.NotBefore) || start.After(c.NotAfter) {
+			t.Errorf("%s: valid from %v to %v, want it valid at %v", name, c.NotBefore, c.NotAfter, start)
+		}
+		if err := n.Renew(checks[len(checks)-1]); err != nil || !certificate(t, n).Equal(c) {
+			t.Errorf("%s: the next check must keep the certificate (error: %v)", name, err)
+		}
+	}
+}
+
 func TestFailedRenewal(t *testing.T) {
 	t.Parallel()
 	n := open(t, options(t.TempDir(), true, start))

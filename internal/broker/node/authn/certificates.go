@@ -172,16 +172,20 @@ func (c *certificates) reload() bool {
 		if err != nil {
 			c.log.Error("changed certificates are not used; the previous ones stay in use", "listener", name, "error", err)
 		}
+		end := e.Expiry(time.Now())
 		if changed && slices.EqualFunc(before, e.Server().Certificates, sameLeaf) {
-			c.log.Info("the stores were read again; the node's own certificate is unchanged", "listener", name, "expires", e.Expires())
+			c.log.Info("the stores were read again; the node's own certificate is unchanged", "listener", name, "expires", end.At)
 		} else if changed {
 			e.warned = time.Time{}
-			c.log.Info("new certificates are in use; open connections keep the old ones", "listener", name, "expires", e.Expires())
+			c.log.Info("new certificates are in use; open connections keep the old ones", "listener", name, "expires", end.At)
 		}
-		end := e.Expires()
-		if left := time.Until(end); !end.IsZero() && left < expiryWarning && time.Since(e.warned) > 24*time.Hour {
+		if left := time.Until(end.At); !end.At.IsZero() && left < expiryWarning && time.Since(e.warned) > 24*time.Hour {
 			e.warned = time.Now()
-			c.log.Warn("a certificate ends soon, or has ended", "listener", name, "expires", end, "days_left", int(left.Hours()/24))
+			log := c.log
+			if end.CA != "" {
+				log = log.With("ca", end.CA)
+			}
+			log.Warn("a certificate ends soon, or has ended", "listener", name, "expires", end.At, "days_left", int(left.Hours()/24))
 		}
 	}
 	return len(endpoints) > 0
@@ -251,13 +255,18 @@ func (c *certificates) recheck() {
 // RecheckCertificates reloads changed certificates in the background, before the next periodic check.
 func (a *Authenticator) RecheckCertificates() { a.certificates.recheck() }
 
-// CertificateExpiries returns when the certificates expire, by listener.
-func (a *Authenticator) CertificateExpiries() map[string]time.Time {
-	expiries := map[string]time.Time{}
+// CertificateExpiries returns when the certificates expire, by listener. cas has the name of the CA
+// for each listener whose CA expires before its own certificate.
+func (a *Authenticator) CertificateExpiries() (expiries map[string]time.Time, cas map[string]string) {
+	expiries, cas = map[string]time.Time{}, map[string]string{}
 	for listener, e := range a.certificates.all() {
-		if end := e.Expires(); !end.IsZero() {
-			expiries[listener] = end
+		end := e.Expiry(time.Now())
+		if !end.At.IsZero() {
+			expiries[listener] = end.At
+		}
+		if end.CA != "" {
+			cas[listener] = end.CA
 		}
 	}
-	return expiries
+	return expiries, cas
 }

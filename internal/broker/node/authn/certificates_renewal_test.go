@@ -60,17 +60,17 @@ func (r *renewal) issue(name string, change ...func(*x509.Certificate)) {
 func TestKeyStoreDirectoryIsRenewed(t *testing.T) {
 	t.Parallel()
 	r := newRenewal(t, ".")
-	before := r.endpoints["SSL"].Expires()
+	before := r.endpoints["SSL"].Expiry(time.Now()).At
 	end := before.Add(time.Hour)
 	cert, key := r.ca.Issue(t, "node", func(c *x509.Certificate) { c.NotAfter = end })
 
 	r.write("tls.crt", cert)
 	r.reload()
-	assert.Equal(t, "the expiry while the key is the old one", r.endpoints["SSL"].Expires().Unix(), before.Unix())
+	assert.Equal(t, "the expiry while the key is the old one", r.endpoints["SSL"].Expiry(time.Now()).At.Unix(), before.Unix())
 
 	r.write("tls.key", key)
 	r.reload()
-	assert.Equal(t, "the expiry after the renewal", r.endpoints["SSL"].Expires().Unix(), end.Unix())
+	assert.Equal(t, "the expiry after the renewal", r.endpoints["SSL"].Expiry(time.Now()).At.Unix(), end.Unix())
 }
 
 func TestLogNamesOnlyARealRenewal(t *testing.T) {
@@ -95,4 +95,20 @@ func TestRefusedCertificateBlocksOnlyItsOwnSettings(t *testing.T) {
 	if r.check(r.settings("joined.pem", "ssl.client.auth=required").Broker()) == nil {
 		t.Error("a TLS setting is accepted that cannot take effect")
 	}
+}
+
+func TestCAThatExpiresSoonIsReported(t *testing.T) {
+	t.Parallel()
+	const warning = `ends soon, or has ended" ca="CN=CA"`
+	r := newRenewal(t, "joined.pem")
+	end := time.Now().AddDate(0, 0, 5)
+	r.issue("node", func(c *x509.Certificate) { c.NotAfter = time.Now().AddDate(1, 0, 0) })
+	r.write("ca.crt", r.ca.Until(t, end, r.ca).PEM)
+	r.reload()
+	r.reload()
+	assert.Equal(t, "warnings in the log", strings.Count(r.logged.String(), warning), 1)
+
+	expiries, cas := (&Authenticator{certificates: r.certificates}).CertificateExpiries()
+	assert.Equal(t, "the expiry", expiries["SSL"].Unix(), end.Unix())
+	assert.Equal(t, "the CA", cas["SSL"], "CN=CA")
 }

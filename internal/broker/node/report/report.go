@@ -60,8 +60,8 @@ type Config struct {
 	Backup func() *activity.Backup
 	// Connections returns the open connections.
 	Connections func() []*wire.Conn
-	// Certificates returns when the certificates expire, by listener.
-	Certificates func() map[string]time.Time
+	// Certificates returns when the certificates expire, and the CAs that expire then, by listener.
+	Certificates func() (expiries map[string]time.Time, cas map[string]string)
 	// Links returns the links whose rounds this broker runs; it may be nil.
 	Links func() []linkstatus.Health
 	// SchemaRefusals returns the topics that have lately refused batches, of those that rights may describe.
@@ -151,10 +151,11 @@ func (r *Reporter) describeSelf() activity.Node {
 	throttled := r.cfg.Quotas.Metrics().Throttled()
 	self := activity.Node{
 		Now: r.cfg.Now(), Release: r.cfg.Release, MetadataVersion: img.Version(), Draining: plan.Draining(img, b.NodeID),
-		Maintenance:  plan.InMaintenance(img, b.NodeID),
-		Certificates: r.cfg.Certificates(), OpenListeners: append(authz.OpenListeners(b), authz.ExposedListeners(b)...),
-		FailedLogins: r.cfg.Metrics.FailedLogins(time.Now()), Throttled: throttled[:min(len(throttled), maxReported)],
+		Maintenance:   plan.InMaintenance(img, b.NodeID),
+		OpenListeners: append(authz.OpenListeners(b), authz.ExposedListeners(b)...),
+		FailedLogins:  r.cfg.Metrics.FailedLogins(time.Now()), Throttled: throttled[:min(len(throttled), maxReported)],
 	}
+	self.Certificates, self.ExpiringCAs = r.cfg.Certificates()
 	if r.cfg.Links != nil {
 		self.Links = r.cfg.Links()
 	}

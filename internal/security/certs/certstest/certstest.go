@@ -25,12 +25,12 @@ type Authority struct {
 	cert *x509.Certificate
 }
 
-// New makes an authority whose name is CN=<name>. It is valid for a day unless change makes it another one.
+// New makes an authority whose name is CN=<name>. It is valid for ten years unless change makes it another one.
 func New(t testing.TB, name string, change ...func(*x509.Certificate)) *Authority {
 	t.Helper()
 	a := &Authority{key: newKey(t)}
 	a.cert = &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour)}
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(10, 0, 0)}
 	for _, f := range change {
 		f(a.cert)
 	}
