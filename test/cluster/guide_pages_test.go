@@ -98,7 +98,9 @@ func (s *section) addBlock(language, text string) {
 }
 
 // pagesOfOtherSuites are the pages for operators that the suites manual and takeover follow.
-var pagesOfOtherSuites = []string{"new-cluster.md", "rotating-passwords.md", "partitions.md", "nearest-replica.md", "takeover.md"}
+var pagesOfOtherSuites = []string{
+	"new-cluster.md", "rotating-passwords.md", "partitions.md", "nearest-replica.md", "takeover.md", "handover.md",
+}
 
 // operatingPages returns all pages of the guide's folder but those that its contents list only for other readers than operators.
 // So a new page counts, also if the contents lack it.

@@ -104,7 +104,7 @@ type phase struct {
 
 func (n *Node) phases() []phase {
 	return []phase{
-		{"check log directories", func(context.Context) error { return n.replicas.takeover.Prepare() }},
+		{"check log directories", n.checkDirs},
 		{"open the audit log", n.audit.Start},
 		{"read certificates", n.authenticator.OpenCertificates},
 		{"read the keys for authentication", n.authenticator.OpenMechanisms},

@@ -39,8 +39,7 @@ func changesSince(fsys vfs.FS, dirs []directory) (lines []string) {
 }
 
 func newRecords(fsys vfs.FS, dirs []directory) (lines []string, _ error) {
-	ofKafka := map[storage.Name]storage.KafkaLog{}
-	var own []storage.KafkaLog
+	var ofKafka, own []storage.KafkaLog
 	wasKilled := false
 	for _, d := range dirs {
 		if !d.hasHome {
@@ -50,9 +49,7 @@ func newRecords(fsys vfs.FS, dirs []directory) (lines []string, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, l := range outer {
-			ofKafka[l.Name] = l
-		}
+		ofKafka = append(ofKafka, outer...)
 
 		inner, err := storage.StoredEnds(fsys, d.home())
 		if err != nil {
@@ -62,9 +59,23 @@ func newRecords(fsys vfs.FS, dirs []directory) (lines []string, _ error) {
 		wasKilled = wasKilled || exists(fsys, d.home(), storage.JournalName)
 	}
 
+	lines = AddedRecords(ofKafka, own)
+	if wasKilled {
+		lines = append(lines, "possibly further records, which are only in the journal because the node was not stopped cleanly")
+	}
+	return lines, nil
+}
+
+// AddedRecords has a line for each topic whose logs have grown between two results of storage.StoredEnds.
+func AddedRecords(before, now []storage.KafkaLog) (lines []string) {
+	byName := map[storage.Name]storage.KafkaLog{}
+	for _, l := range before {
+		byName[l.Name] = l
+	}
+
 	added := map[string]int64{}
-	for _, l := range own {
-		old := ofKafka[l.Name]
+	for _, l := range now {
+		old := byName[l.Name]
 		if old.TopicID != l.TopicID && old.TopicID != (meta.UUID{}) {
 			old.End = 0
 		}
@@ -75,10 +86,7 @@ func newRecords(fsys vfs.FS, dirs []directory) (lines []string, _ error) {
 	for _, topic := range slices.Sorted(maps.Keys(added)) {
 		lines = append(lines, fmt.Sprintf("new records in %s: %d%s", topic, added[topic], internalContent[topic]))
 	}
-	if wasKilled {
-		lines = append(lines, "possibly further records, which are only in the journal because the node was not stopped cleanly")
-	}
-	return lines, nil
+	return lines
 }
 
 var internalContent = map[string]string{
@@ -97,8 +105,12 @@ func metadataChanges(fsys vfs.FS, home string) (lines []string, _ error) {
 	if now.Image.ClusterID() == "" {
 		return nil, fmt.Errorf("%s has no metadata", home)
 	}
+	return ChangedMetadata(before, now.Image), nil
+}
 
-	old, present := factsOf(before), factsOf(now.Image)
+// ChangedMetadata has a line for each kind of change that users have made between two images.
+func ChangedMetadata(before, now *meta.Image) (lines []string) {
+	old, present := factsOf(before), factsOf(now)
 	changed := map[string][]string{}
 	for f, value := range present {
 		if was, existed := old[f]; !existed {
@@ -116,7 +128,7 @@ func metadataChanges(fsys vfs.FS, home string) (lines []string, _ error) {
 	for _, what := range slices.Sorted(maps.Keys(changed)) {
 		lines = append(lines, what+": "+abridged(changed[what]))
 	}
-	return lines, nil
+	return lines
 }
 
 // fact names something in the metadata that users change.

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package handover
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/node/takeover"
+	"gregor/internal/broker/node/takeover/kafkameta"
+	"gregor/internal/broker/storage"
+)
+
+// Finish deletes the files that Kafka's directories replace, also while Kafka runs. It first passes their sizes to confirm,
+// and changes nothing if confirm returns an error. An interrupted call can be repeated.
+func (n *Node) Finish(confirm func([]takeover.Held) error) error {
+	dirs := n.directories()
+	if !slices.ContainsFunc(dirs, func(d directory) bool { return hasFolder(n.FS, d.path) }) {
+		return errNoHandover
+	}
+	release, err := n.lock(homeOf)
+	if err != nil {
+		return err
+	}
+	defer release()
+
+	var all []string
+	var sizes []takeover.Held
+	for _, d := range dirs {
+		paths, err := n.replacedFiles(d)
+		if err != nil {
+			return err
+		}
+		held := takeover.Held{Dir: d.home}
+		for _, path := range paths {
+			n.measure(&held, path)
+		}
+		all, sizes = append(all, paths...), append(sizes, held)
+	}
+	if err := n.checkKafkaHasRun(); err != nil {
+		return err
+	}
+	if err := confirm(sizes); err != nil {
+		return err
+	}
+
+	// No file is deleted before every directory refuses the way back.
+	for _, d := range dirs {
+		if err := n.markFreed(d); err != nil {
+			return err
+		}
+	}
+	for _, path := range all {
+		if err := n.FS.RemoveAll(path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *Node) replacedFiles(d directory) ([]string, error) {
+	o, err := n.readOrigin(d)
+	if err != nil {
+		return nil, err
+	}
+	if !isFreed(n.FS, d.home) && stopOf(n.FS, d.home) != o.Stop {
+		return nil, fmt.Errorf("an earlier release of Gregor has run on %s since the handover, so it may have records that Kafka lacks", d.home)
+	}
+	paths, err := storage.ReplacedByExport(n.FS, d.home, o.Logs)
+	return append(paths, filepath.Join(d.home, metadataLog)), err
+}
+
+// checkKafkaHasRun asks for more than a start: Kafka must have joined its quorum, and a broker must have opened its logs.
+func (n *Node) checkKafkaHasRun() error {
+	b, dirs := n.Settings.Broker(), n.directories()
+	hasNotRun := errors.New("nothing was changed, because Kafka has not run on this node: start it with " + n.PropertiesFile() +
+		", and check your data first")
+	folder := filepath.Join(dirs[0].kafka(), metadataLog)
+	switch {
+	case n.isTakenOver(dirs[0]) && !takeover.IsUnfinished(n.FS, dirs[0].kafka()):
+		return nil // Finishing that takeover has deleted Kafka's metadata.
+	case !exists(n.FS, folder):
+		return hasNotRun
+	}
+
+	cluster, err := kafkameta.ReadKRaft(n.FS, folder)
+	if err != nil {
+		return fmt.Errorf("it is unknown whether Kafka has run on this node: %w", err)
+	}
+	_, isRegistered := cluster.Controllers[b.NodeID]
+	if b.IsBroker {
+		isUnopened := func(dir string) bool { return storage.IsUnopenedExport(n.FS, filepath.Join(dir, folderName)) }
+		isRegistered = cluster.Brokers[b.NodeID] != nil && !slices.ContainsFunc(b.LogDirs, isUnopened)
+	}
+	if !isRegistered {
+		return hasNotRun
+	}
+	return nil
+}
+
+// measure ignores errors, because the sizes are only shown.
+func (n *Node) measure(held *takeover.Held, path string) {
+	switch info, err := n.FS.Stat(path); {
+	case err != nil:
+	case info.IsDir():
+		entries, _ := n.FS.List(path)
+		for _, e := range entries {
+			n.measure(held, filepath.Join(path, e.Name()))
+		}
+	case vfs.IsLinked(info):
+		held.Bytes += info.Size()
+	default:
+		held.Bytes, held.Unshared = held.Bytes+info.Size(), held.Unshared+info.Size()
+	}
+}
+
+// markFreed overwrites one byte, which is atomic and works on a full disk.
+func (n *Node) markFreed(d directory) error {
+	path := filepath.Join(d.home, metaProperties)
+	properties, err := vfs.ReadFile(n.FS, path)
+	if err != nil {
+		return err
+	}
+	version := versionLine().FindSubmatchIndex(properties)
+	if version == nil {
+		return fmt.Errorf("%s has no version: add the line version=1", path)
+	}
+
+	f, err := n.FS.OpenRW(path)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt([]byte(freedVersion), int64(version[2]))
+	if err == nil {
+		err = f.Sync()
+	}
+	return cmp.Or(err, f.Close())
+}
