@@ -13,10 +13,10 @@ import (
 func (s *Settings) Static() map[string]string {
 	values := map[string]string{}
 	for src := FromShipped; src <= FromOverride; src++ {
-		for name, e := range s.layers[src] {
-			isOfTool := src == FromEnvironment && Declaration(name) == nil && !IsExtension(name) && !strings.HasPrefix(name, "config.providers.")
-			if !isOfTool && !isOfZooKeeper(name) && !s.ofTierPlugin(name) && removed[name] == "" {
-				values[name] = e.written()
+		for key, e := range s.layers[src] {
+			ofTool := src == FromEnvironment && Declaration(key) == nil && !IsExtension(key) && !strings.HasPrefix(key, "config.providers.")
+			if !ofTool && !isOfZooKeeper(key) && !s.ofTierPlugin(key) && removed[key] == "" {
+				values[key] = e.written()
 			}
 		}
 	}

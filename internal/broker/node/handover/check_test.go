@@ -191,6 +191,9 @@ func TestBarriersAreFound(t *testing.T) {
 	f.Confirmed.RestartedTopics = []string{"orders"}
 	f.handOver()
 
+	assert.NoError(t, f.mem.Remove(fmt.Sprintf("/b/orders-0/%020d.txnindex", batches)))
+	f.wantRefusal(nil, "txnindex is missing")
+
 	f = setup{fill: func(t *testing.T, l *storage.Log) {
 		appendBatch(l, 0, transactional())
 		appendBatch(l, 0, batch.Barrier(1, false))

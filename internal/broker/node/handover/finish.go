@@ -68,7 +68,8 @@ func (n *Node) replacedFiles(d directory) ([]string, error) {
 		return nil, err
 	}
 	if !isFreed(n.FS, d.home) && stopOf(n.FS, d.home) != o.Stop {
-		return nil, fmt.Errorf("an earlier release of Gregor has run on %s since the handover, so it may have records that Kafka lacks", d.home)
+		return nil, fmt.Errorf("an earlier release of Gregor has run on %s since the handover, so it may have records that Kafka lacks: "+
+			"keep both, and %s", d.home, mirrorMaker)
 	}
 	paths, err := storage.ReplacedByExport(n.FS, d.home, o.Logs)
 	return append(paths, filepath.Join(d.home, metadataLog)), err

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
@@ -111,10 +112,21 @@ func (e *examination) makeProperties() {
 	if e.plan.AddsListener {
 		e.addListener()
 	}
-	if e.properties["broker.session.timeout.ms"] != "" {
-		// Kafka does not fit its heartbeats to a short session.
-		q := e.effective.Quorum
-		e.set("broker.heartbeat.interval.ms", fmt.Sprint(min(q.BrokerHeartbeat, q.BrokerSession/3).Milliseconds()))
+	e.fitHeartbeat()
+}
+
+// fitHeartbeat leaves room for three heartbeats in a session, which Gregor does by itself.
+func (e *examination) fitHeartbeat() {
+	const heartbeatName, sessionName = "broker.heartbeat.interval.ms", "broker.session.timeout.ms"
+	heartbeat, session := 2*time.Second, 9*time.Second // These are Kafka's defaults.
+	if e.properties[heartbeatName] != "" {
+		heartbeat = e.effective.Quorum.BrokerHeartbeat
+	}
+	if e.properties[sessionName] != "" {
+		session = e.effective.Quorum.BrokerSession
+	}
+	if heartbeat > session/3 {
+		e.set(heartbeatName, fmt.Sprint(session.Milliseconds()/3))
 	}
 }
 

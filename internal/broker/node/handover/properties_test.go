@@ -42,6 +42,14 @@ func TestKafkaGetsWhatGregorDefaults(t *testing.T) {
 	})
 }
 
+func TestHeartbeatsFitTheSession(t *testing.T) {
+	t.Parallel()
+	const heartbeat, session = "broker.heartbeat.interval.ms", "broker.session.timeout.ms"
+	for set, want := range map[string]string{session + "=1500": "500", session + "=20000": "", heartbeat + "=10000": "3000"} {
+		wantProperties(t, []string{set}, map[string]string{heartbeat: want})
+	}
+}
+
 func TestKafkaGetsItsLoginClasses(t *testing.T) {
 	t.Parallel()
 	const prefix = "listener.name.sasl_plaintext."

@@ -181,6 +181,11 @@ func (e *examination) checkDefaults() {
 				"--override log.cleanup.policy=%s, and give all brokers that value", topic, own["cleanup.policy"])
 		}
 	}
+	if b.IsBroker {
+		// No file records the overrides of gregor server, so only the user can notice that one is missing here.
+		e.notef("Kafka's default retention on this node is retention.ms=%d retention.bytes=%d: check that Gregor has run with the same",
+			b.TopicDefaults.RetentionMs, b.TopicDefaults.RetentionBytes)
+	}
 	if !b.Creation.DeleteEnabled && e.plan.DeletesTopics {
 		e.refusef("Kafka reads delete.topic.enable=false only on controllers: set it on all of them, and make a new plan")
 	}
