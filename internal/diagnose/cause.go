@@ -43,6 +43,7 @@ const (
 	MoveStuck            Kind = "move_stuck"
 	TransactionOpen      Kind = "transaction_open"
 	GroupStuck           Kind = "group_stuck"
+	GroupTooLarge        Kind = "group_too_large"
 	SchemaRefused        Kind = "schema_refused"
 	ConnectUnavailable   Kind = "connect_unavailable"
 	ConnectorFailed      Kind = "connector_failed"
@@ -83,7 +84,8 @@ var Kinds = []Kind{
 	DirectoryMissing, DiskFailed, DiskFull, LogUnopened,
 	RecordsDamaged, RecordsTruncated, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
 	MemoryFull, MemoryWait, CPUStarved, DiskSlow, DiskSaturated, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
-	ReplicaBehind, MoveStuck, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
+	ReplicaBehind, MoveStuck, TransactionOpen, GroupTooLarge, GroupStuck,
+	SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	CoordinatorTopicGrown, KeyIndexIncomplete, KeyHistoryLost, ConditionsUnsafe, CompactionFailed, RetentionHeld, LogsKept,
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow,

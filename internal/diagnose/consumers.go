@@ -77,6 +77,8 @@ func transactionCause(blocked []Transaction, now time.Time) Cause {
 // commits, since consumers that assign partitions themselves are not members.
 func (g *Group) State() (Kind, Severity) {
 	switch {
+	case g.RefusedBytes > 0:
+		return GroupTooLarge, Problem
 	case g.Verdict == diagnosis.Stuck:
 		return GroupStuck, Problem
 	case g.Rebalances > maxRebalances && g.Members > 0:
@@ -104,6 +106,12 @@ func (f *Facts) groupCauses() (causes []Cause) {
 		c := Cause{Subject: g.ID, Command: Command("group show", g.ID), Affects: []Link{groupLink(g.ID)}}
 		c.Kind, c.Severity = g.State()
 		switch c.Kind {
+		case GroupTooLarge:
+			c.Title = "Group " + g.ID + " is too large to be stored"
+			c.Detail = Say("Its members and assignments take {}, so it cannot finish a rebalance. Raise max.message.bytes of the topic {}.",
+				Size(g.RefusedBytes), Name("__consumer_offsets"))
+			mebibytes := 2 * (g.RefusedBytes>>20 + 1) // The group gets room to grow.
+			c.Command = Command("config set __consumer_offsets max.message.bytes={}", mebibytes<<20)
 		case GroupStuck:
 			g.describeStuck(&c)
 		case GroupRebalancing:

@@ -169,6 +169,8 @@ type Group struct {
 	Uncommitted bool
 	// AlsoStuck counts the other partitions in which the same member is stuck.
 	AlsoStuck int
+	// RefusedBytes is activity.Group.RefusedBytes.
+	RefusedBytes int64
 }
 
 // Unread counts the records of a topic that were deleted before a group had committed them.

@@ -93,6 +93,7 @@ var neighbours = []struct {
 	{GroupStuck, "", "the group rebalances once", withGroup(Group{Members: 1, Lag: 9, Verdict: diagnosis.Rebalancing})},
 	{GroupSlow, "", "the group catches up", withGroup(Group{Members: 1, Verdict: diagnosis.Slow, Consumed: 2, Produced: 1})},
 	{GroupSlow, "", "a burst within the tolerance", withGroup(Group{Members: 1, Verdict: diagnosis.OK, Consumed: 1, Produced: 2})},
+	{GroupTooLarge, "", "a large group that is stored", withGroup(Group{Members: 1000})},
 	{GroupRebalancing, "", "ten rebalances", withGroup(Group{Members: 1, Rebalances: 10})},
 	{GroupRebalancing, "", "the members have left", withGroup(Group{Rebalances: 16})},
 	{GroupAbandoned, "", "nothing is written", withGroup(Group{Lag: 9, Verdict: diagnosis.Unassigned})},

@@ -52,8 +52,8 @@ func (v Verdict) Healthy() bool {
 // applicationKinds lie in what uses the cluster. They change no exit status, because a stuck application must not hold up
 // an update of the brokers. A kind that is not listed is one of the cluster, so that a new one cannot pass as healthy.
 var applicationKinds = []Kind{
-	TransactionOpen, GroupStuck, GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, SchemaRefused,
-	ConnectUnavailable, ConnectorFailed, ConnectorStalled, ConnectorBehind,
+	TransactionOpen, GroupTooLarge, GroupStuck, GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
+	SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled, ConnectorBehind,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	LoginsRefused, ClientsThrottled, ListenerOpen,
 }

@@ -184,6 +184,10 @@ func coordEvents(log *slog.Logger) coord.Events {
 			log.Warn("group coordinator cannot write", "partition", p, "error", err)
 		},
 		Note: func(_ int32, n coord.Note) {
+			if _, isTooLarge := n.Event.(group.TooLarge); isTooLarge {
+				log.Warn(n.Text, "group", n.Subject, "reason", n.Reason)
+				return
+			}
 			log.Info(n.Text, "group", n.Subject, "member", n.Member, "generation", n.Generation, "reason", n.Reason)
 		},
 	}

@@ -151,6 +151,7 @@ func (g *Group) addTopic(name string, old *Group, s *Snapshot) *Topic {
 func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, mark) {
 	g, now := &Group{Type: reported.Type, State: reported.State, reported: reported, protocol: reported.Protocol}, mark{at: s.At}
 	g.ID, g.Members, g.Rebalances, g.Verdict = reported.ID, reported.Members, reported.Rebalances, diagnosis.OK
+	g.RefusedBytes = reported.RefusedBytes
 	if g.OfService() {
 		g.Rebalances = 0 // Connect rebalances for each change of a connector.
 	}

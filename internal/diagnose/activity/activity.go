@@ -67,6 +67,8 @@ type Group struct {
 	Protocol        string // the protocol type, such as "consumer" or "connect"; "" if there is none or it is not reported
 	// Left has the topics in which the group has offsets, and to which none of its members subscribes. It is empty without members.
 	Left []string
+	// RefusedBytes is the size of a recent state of the group that was too large for __consumer_offsets, or 0.
+	RefusedBytes int64
 }
 
 // RecentRebalances is the time in which Group.Rebalances are counted.

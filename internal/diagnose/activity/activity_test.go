@@ -46,7 +46,7 @@ func TestMirrorGetsOnlyDifferences(t *testing.T) {
 	m, first, second := NewMirror(), new(Report), new(Report)
 	group := &Group{
 		"g\xff", "classic", "Stable", 2, 1, []Commit{{"b", 0, 7, 9}, {"a", 1, 5, 9}, {"a", 0, math.MaxInt64, 9}}, "connect",
-		[]string{"a", "b"},
+		[]string{"a", "b"}, 1_500_000,
 	}
 	first.AddGroup(group)
 	for i := range topics {

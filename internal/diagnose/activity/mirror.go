@@ -116,5 +116,8 @@ func readGroup(r *fields.Reader) *Group {
 			g.Left = append(g.Left, r.Text())
 		}
 	}
+	if len(r.B) > 0 { // Brokers up to release 0.7 end it here.
+		g.RefusedBytes = r.Varint()
+	}
 	return g
 }

@@ -102,7 +102,7 @@ func (r *Report) AddGroup(g *Group) {
 	for _, topic := range g.Left {
 		b = fields.AppendBytes(b, topic)
 	}
-	r.buckets[BucketOf(g.ID)].add(b)
+	r.buckets[BucketOf(g.ID)].add(appendNumbers(b, g.RefusedBytes))
 }
 
 // BucketOf returns the bucket of a topic or group.

@@ -90,6 +90,9 @@ var Examples = []Example{
 		f.Groups = []diagnose.Group{{ID: "billing", Verdict: diagnosis.Transaction}}
 	}},
 	{diagnose.TransactionOpen, diagnose.Problem, "txn end --at orders/3", func(f *facts, _ *broker) { f.Transactions = []diagnose.Transaction{{Topic: "orders", Partition: 3}} }},
+	{diagnose.GroupTooLarge, diagnose.Problem, "max.message.bytes", func(f *facts, _ *broker) {
+		f.Groups = []diagnose.Group{{ID: "fleet", Members: 1000, RefusedBytes: 1_500_000}}
+	}},
 	{diagnose.GroupStuck, diagnose.Problem, "offset 1,234", func(f *facts, _ *broker) {
 		f.Groups = []diagnose.Group{{ID: "billing", Verdict: diagnosis.Stuck, Offset: 1234}}
 	}},

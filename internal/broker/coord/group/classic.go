@@ -74,7 +74,7 @@ func (s *Shard) showWritten(e *entry, g *classic.Group, r coord.Result) coord.Re
 		}
 		return s.showWritten(e, g, next)
 	}
-	return r
+	return e.watchSize(r)
 }
 
 func joinAnswer(t coord.Ticket, member string, err error) coord.Result {

@@ -44,7 +44,7 @@ func (s *Shard) consumerResult(e *entry, g *consumer.Group, r coord.Result) coor
 			return coord.Result{}
 		}
 	}
-	return r
+	return e.watchSize(r)
 }
 
 // begin starts the classic group that a consumer group has become: with a rebalance, because members

@@ -81,5 +81,5 @@ func (s *Shard) decided(e *entry, g recorded, r coord.Result) coord.Result {
 	}
 	s.setTimer(e)
 	s.stats.Rebalances += g.Rebalances()
-	return r
+	return e.watchSize(r)
 }

@@ -19,6 +19,7 @@ func (s *Shard) Report(now time.Time) []activity.Group {
 		}
 		g := activity.Group{
 			ID: id, Type: e.visible.Type(), State: e.visible.StateName(), Members: e.visible.Size(), Protocol: e.visible.ProtocolType(),
+			RefusedBytes: e.tooLarge.recentBytes(now),
 		}
 		if h, ok := e.group.(interface{ History() *rebalance.History }); ok {
 			g.Rebalances = h.History().Recent(now, activity.RecentRebalances)

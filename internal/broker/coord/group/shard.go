@@ -106,6 +106,8 @@ type entry struct {
 	shown   Group                      // the written group of whose records visible consists
 	// conversion is under way from a consumer group to a classic one; nil: none.
 	conversion *consumer.Conversion
+	// tooLarge is set when the log refuses records of the group for their size, and is nil again when the group has recovered.
+	tooLarge *TooLarge
 }
 
 // Name and Timer implement timerqueue.Item.

@@ -114,6 +114,8 @@ func groupHealth(g *observe.Group, verdict diagnosis.Verdict, behind bool, count
 	facts.Verdict = verdict
 	overtaken := slices.ContainsFunc(g.Topics, func(t observe.TopicLag) bool { return t.Missed > 0 && counted(t.Topic) })
 	switch kind, severity := facts.State(); {
+	case kind == diagnose.GroupTooLarge:
+		return view.HealthOf(severity, "Too large")
 	case kind == diagnose.GroupRebalancing:
 		return view.HealthOf(severity, "Rebalances often")
 	case overtaken && diagnosis.Overtaken.WorseThan(verdict):
