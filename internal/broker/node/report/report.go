@@ -42,18 +42,20 @@ import (
 // Config is what a Reporter reads.
 type Config struct {
 	// Release is the version of the program.
-	Release    string
-	Live       *config.Live
-	Image      func() *meta.Image
-	Now        func() time.Time
-	Metrics    *metrics.Metrics
-	Quotas     *quotas.Set
-	Dirs       *logdirs.Set
-	Table      *replica.Table
-	Groups     *coord.Runtime[*group.Shard]
-	Txns       *coord.Runtime[*txn.Shard]
-	ShareState *coord.Runtime[*share.Shard]
-	Delivery   *delivery.Service
+	Release string
+	Live    *config.Live
+	Image   func() *meta.Image
+	Now     func() time.Time
+	// ControllersAhead returns the field of activity.Node with that name.
+	ControllersAhead func() map[int32]int64
+	Metrics          *metrics.Metrics
+	Quotas           *quotas.Set
+	Dirs             *logdirs.Set
+	Table            *replica.Table
+	Groups           *coord.Runtime[*group.Shard]
+	Txns             *coord.Runtime[*txn.Shard]
+	ShareState       *coord.Runtime[*share.Shard]
+	Delivery         *delivery.Service
 	// Uncleanable counts the logs whose compaction has failed.
 	Uncleanable func() int
 	// Backup returns nil if the broker expects no backup points.
@@ -166,6 +168,7 @@ func (r *Reporter) describeSelf() activity.Node {
 	self.Backup = r.cfg.Backup()
 	self.KeptLogs, _ = r.cfg.Table.KeptSize()
 	self.Uncleanable = r.cfg.Uncleanable()
+	self.ControllersAhead = r.cfg.ControllersAhead()
 	self.RetentionHeld = b.RetentionHeld
 	self.EarlierFounding = r.cfg.Foundings.Record().Earlier
 	for _, other := range r.cfg.Foundings.Others(self.Now) {
