@@ -40,7 +40,8 @@ func (h *replicaHost) startSharePartitions(client *controllerapi.Client, store *
 			Settings: h.live.Broker, Image: h.image.Load, Controller: client.Do, Table: h.table, Peers: h.deadLetterPeers, Now: h.stamp,
 			MaxBatch: func(topic string) int { return h.topicConfig(h.image.Load(), topic).MaxMessageBytes },
 		},
-		Settings: h.groupDelivery, Store: store, MaxSessions: b.Delivery.MaxSessions, Now: h.now, Logger: h.logs.Logger(logReplica),
+		Settings: h.groupDelivery, Store: store, MaxSessions: b.Delivery.MaxSessions, Now: h.now, Clock: h.clock,
+		Logger: h.logs.Logger(logReplica),
 	})
 	h.registry.MustRegister(metrics.NewSharePartitions(h.delivery.Stats, func() int { return h.live.Broker().MetricPartitionLimit }))
 }

@@ -76,6 +76,9 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 			release(read.Slice)
 			return err
 		}
+		if f.settings.Schedule {
+			claim.ExpiryTime = p.service.expiryTime()
+		}
 		p.change(f.settings, func(w *inflight.Window, now time.Time) { w.Acquire(now, claim, s.spans) })
 		f.bytes += out.keep(read.Slice, s.batches, claim.Deliveries)
 		// No batch is sent twice. Until one is sent, an ordered group may need more keys of the same batch.

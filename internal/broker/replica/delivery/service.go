@@ -54,6 +54,8 @@ type Config struct {
 	MaxSessions int
 	Now         func() time.Time
 	Logger      *slog.Logger
+	// Clock turns a reading of Now into the time by which records expire.
+	Clock *steady.Clock
 }
 
 // PartitionID identifies a partition of a topic.
@@ -68,6 +70,8 @@ type Service struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+	// expiryTime reads Config.Clock.
+	expiryTime func() steady.Time
 	// uncount takes the keys of ordered groups out of the memory budget.
 	uncount func()
 
@@ -81,8 +85,10 @@ type Service struct {
 
 // New returns a Service. It has no goroutine until it is used.
 func New(cfg Config) *Service {
-	cfg.Now = steady.Now(cfg.Now) // A clock that is briefly ahead must not expire records, nor deliver them early.
+	machine := cfg.Now
+	cfg.Now = steady.Now(machine) // A clock that is briefly ahead must not deliver records early.
 	s := &Service{cfg: cfg, sessions: map[sessionKey]*Session{}, partitions: map[share.Key]*partition{}}
+	s.expiryTime = func() steady.Time { return cfg.Clock.Read(machine()) }
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.uncount = memory.Process().Count(memory.Groups, s.keyBytes)
 	return s

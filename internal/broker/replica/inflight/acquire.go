@@ -5,6 +5,8 @@ package inflight
 import (
 	"math"
 	"time"
+
+	"gregor/internal/base/steady"
 )
 
 // Span is a range of offsets of the log that are treated alike: a record batch, or a part of one.
@@ -33,6 +35,8 @@ type Claim struct {
 	Strict  bool
 	// PieceSize is the size from which a Delivery ends with its batch; 0: none.
 	PieceSize int64
+	// ExpiryTime is the time by which records expire. It may be behind the time by which they become due.
+	ExpiryTime steady.Time
 
 	Deliveries []Delivery // ascending
 	closed     bool
@@ -129,13 +133,16 @@ func (a *acquisition) take(first, last int64) *run {
 	return &a.w.cut(first, last)[0]
 }
 
+// expiryRecheck is how often a waiting record is read again if only this machine's clock has reached its expiry.
+const expiryRecheck = 5 * time.Second
+
 // withhold handles records that must not be delivered now, and tells whether these are such.
 func (a *acquisition) withhold(s Span, first, last int64, count int16) bool {
 	w, now := a.w, a.now.UnixMilli()
 	switch {
 	case s.Skip:
 		w.set(a.take(first, last), Archived)
-	case s.ExpiresAt != 0 && s.ExpiresAt <= now:
+	case s.ExpiresAt != 0 && s.ExpiresAt <= a.c.ExpiryTime.UnixMilli():
 		w.events.Expired += last - first + 1
 		w.giveUp(a.take(first, last), Expired)
 	case count >= w.Rules.DeliveryLimit: // which was lowered
@@ -143,8 +150,10 @@ func (a *acquisition) withhold(s Span, first, last int64, count int16) bool {
 		w.giveUp(r, r.Cause)
 	case s.NotBefore > now:
 		due := s.NotBefore
-		if s.ExpiresAt != 0 {
+		if s.ExpiresAt > now {
 			due = min(due, s.ExpiresAt)
+		} else if s.ExpiresAt != 0 {
+			due = min(due, now+expiryRecheck.Milliseconds())
 		}
 		a.take(first, last).until = time.UnixMilli(due)
 	default:

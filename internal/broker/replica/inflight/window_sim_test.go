@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/testing/seeds"
 )
 
@@ -98,6 +99,7 @@ func (s *simulation) fetch(h *Holder) {
 			continue
 		}
 		spans := s.spans(first, count)
+		c.ExpiryTime = steady.At(s.now)
 		s.w.Acquire(s.now, &c, spans)
 		from = spans[len(spans)-1].Last + 1
 	}
