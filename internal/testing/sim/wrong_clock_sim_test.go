@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/extension"
+	"gregor/internal/protocol/fields"
 )
 
 const (
@@ -41,9 +44,7 @@ func TestSimClockAhead(t *testing.T) {
 		r.await("node 1 is the active controller", func() bool {
 			id := r.activeController()
 			if id != 1 {
-				r.machines[id-1].kill()
-				time.Sleep(3 * time.Second)
-				r.restart(id)
+				r.resignToFirstNode(id)
 			}
 			return id == 1
 		})
@@ -75,6 +76,21 @@ func (r *tierRig) activeController() int32 {
 	resp, err := (&kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{topic}}).RequestWith(r.ctx(), r.client)
 	r.must(err)
 	return resp.Topics[0].Partitions[0].LeaderID
+}
+
+// resignToFirstNode has node 2 or 3 give up the lead of the quorum while the other of the two is stopped.
+func (r *tierRig) resignToFirstNode(leader int32) {
+	other := r.others([]*machine{r.machines[0], r.machines[leader-1]})[0]
+	other.stop()
+	time.Sleep(5 * time.Second)
+
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "__cluster_metadata", Partitions: []int32{0}}}
+	req.UnknownTags.Set(extension.TagResign, fields.AppendInt32(nil, leader))
+	r.connect()
+	_, err := req.RequestWith(r.ctx(), r.client.SeedBrokers()[leader-1])
+	r.must(err)
+	r.restart(other.id)
 }
 
 func (r *tierRig) awaitPreferredLeaders() {
