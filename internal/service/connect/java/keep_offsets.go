@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 	"gregor/internal/client/keepoffsets"
 	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/secret"
@@ -68,7 +68,7 @@ func (r *Runtime) keepOffsetsAs(ctx context.Context, login client.Properties, gr
 	if err != nil {
 		return 0, err
 	}
-	cl, err := kgo.NewClient(options...)
+	cl, err := bounded.NewClient(options...)
 	if err != nil {
 		return 0, err
 	}
