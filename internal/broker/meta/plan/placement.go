@@ -34,6 +34,7 @@ type placer struct {
 	drained []int32
 	all     int
 	usable  int
+	random  Random
 	// preferred counts the partitions that preferEvenly has given to each broker.
 	preferred map[int32]int
 	// maintenance is set if a broker in maintenance is placed like a fenced one, only behind a leader.
@@ -75,7 +76,7 @@ func (t *tally) add(index int) {
 }
 
 func newPlacer(img *meta.Image, random Random) *placer {
-	p := &placer{preferred: map[int32]int{}}
+	p := &placer{random: random, preferred: map[int32]int{}}
 	var racks []*rack
 	byName := map[string]*rack{}
 	all := true // brokers that are drained are all there are
@@ -122,9 +123,8 @@ func newRing(racks []*rack, random Random) (ring []*seat) {
 	for _, r := range racks {
 		const steps = 1 << 30
 		phase := float64(intN(random, steps)) / steps
+		shuffle(r.seats, random)
 		for i := range r.seats {
-			j := i + intN(random, len(r.seats)-i)
-			r.seats[i], r.seats[j] = r.seats[j], r.seats[i]
 			r.seats[i].angle = (float64(i) + phase) / float64(len(r.seats))
 		}
 		ring = append(ring, r.seats...)
@@ -140,6 +140,13 @@ func newRing(racks []*rack, random Random) (ring []*seat) {
 		s.index = i
 	}
 	return ring
+}
+
+func shuffle[T any](list []T, random Random) {
+	for i := range list {
+		j := i + intN(random, len(list)-i)
+		list[i], list[j] = list[j], list[i]
+	}
 }
 
 // check tells why factor replicas cannot be placed.
@@ -186,6 +193,12 @@ func (p *placer) place(factor, n int) [][]int32 {
 
 	for i := range out {
 		out[i] = slices.Concat(out[i], p.drained[:factor-inRing])
+	}
+
+	// Each round of leaders gets its own order. A broker fills its disks in turn, so with a fixed
+	// period all its leaders could be on one disk.
+	for round := range slices.Chunk(out, p.usable) {
+		shuffle(round, p.random)
 	}
 	return out
 }

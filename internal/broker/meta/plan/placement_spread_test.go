@@ -139,6 +139,16 @@ func TestPlacementOfAddedPartitions(t *testing.T) {
 	assert.Equal(t, "brokers that lead", len(leaders), 9)
 }
 
+func TestPlacementOfLeadersHasNoPeriod(t *testing.T) {
+	t.Parallel()
+	const disks = 3
+	used := map[[2]int]bool{}
+	for i, ids := range assert.Must(PlaceReplicas(inRacks(t, 3, 3), 3, 300, seeds.Random(t))) {
+		used[[2]int{int(ids[0]), i % disks}] = true
+	}
+	assert.Equal(t, "disks with leaders", len(used), 3*disks)
+}
+
 func BenchmarkPlacement(b *testing.B) {
 	img := inRacks(b, 3, 500)
 	for b.Loop() {
