@@ -77,7 +77,7 @@ func (g *growth) run(ctx context.Context, cl *kgo.Client) error {
 	return g.PrintResult(result, "%s has %s now", g.topic, partitions)
 }
 
-// skipWarning returns "" if no group can skip records of the new partitions.
+// skipWarning returns "" if no group can skip records of the new partitions, or get them out of order.
 func (g *growth) skipWarning(ctx context.Context, cl *kgo.Client) string {
 	ctx, cancel := context.WithTimeout(ctx, planTime(ctx))
 	defer cancel()

@@ -236,6 +236,7 @@ func (d *doctor) checks(c *command.Connection, addresses []string, responding []
 		func(ctx context.Context, cl *kgo.Client) []Finding {
 			return checkDeadLetterTopics(ctx, cl, responding[0])
 		},
+		func(ctx context.Context, cl *kgo.Client) []Finding { return checkKeyOrder(ctx, cl, responding[0]) },
 		checkConnectors,
 		func(ctx context.Context, cl *kgo.Client) []Finding { return checkServiceState(ctx, cl, responding) },
 		func(ctx context.Context, cl *kgo.Client) []Finding {

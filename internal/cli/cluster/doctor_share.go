@@ -5,14 +5,17 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/deadletters"
 	"gregor/internal/config/dlq"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/diagnosis"
 )
 
 // fullSharePartitions finds share partitions that begin no further records, in the page of metrics from addr.
@@ -32,10 +35,7 @@ func fullSharePartitions(page, addr string) []Finding {
 func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (list []Finding) {
 	const check = "dead letters"
 	to := cl.Broker(int(broker))
-	groups, err := groupsWithSettings(ctx, to)
-	if err != nil { // The user may not list them, or the broker is an earlier release of Kafka.
-		groups, err = deadletters.ShareGroups(ctx, cl)
-	}
+	groups, err := configuredGroups(ctx, cl, broker)
 	if err != nil {
 		return []Finding{unknownFinding(check, "the share groups cannot be listed: "+client.ErrorText(err))}
 	}
@@ -61,17 +61,54 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 	return append(list, unknown...)
 }
 
-// groupsWithSettings includes the groups that no consumer has joined yet.
-func groupsWithSettings(ctx context.Context, to kmsg.Requestor) (groups []string, _ error) {
-	const kind = int8(kmsg.ConfigResourceTypeGroupConfig)
-	resp, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{kind}}).RequestWith(ctx, to)
+// configuredGroups returns at least the share groups that have settings.
+func configuredGroups(ctx context.Context, cl *kgo.Client, broker int32) ([]string, error) {
+	groups, err := admin.GroupsWithSettings(ctx, cl.Broker(int(broker)))
+	if err != nil { // The user may not list them, or the broker is an earlier release of Kafka.
+		return deadletters.ShareGroups(ctx, cl)
+	}
+	return groups, nil
+}
+
+// keyTolerance is how long a record of an ordered group may wait. It is the default of gregor group show.
+const keyTolerance = 30 * time.Second
+
+// checkKeyOrder finds the ordered groups that lag while records wait for their key.
+func checkKeyOrder(ctx context.Context, cl *kgo.Client, broker int32) (list []Finding) {
+	const check = "key order"
+	// checkDeadLetterTopics reads the same groups and settings, and reports if that fails.
+	groups, _ := configuredGroups(ctx, cl, broker)
+	ordered, _ := admin.OrderedGroups(ctx, cl.Broker(int(broker)), groups...)
+
+	for _, group := range ordered {
+		waits, err := longKeyWaits(ctx, cl, group)
+		if err != nil { // The other groups would usually fail for the same cause.
+			return append(list, unknownFinding(check, "the waiting keys of group "+group+" cannot be read: "+client.ErrorText(err)))
+		}
+		if len(waits) > 0 {
+			list = append(list, Finding{
+				Check: check, State: stateWarning, Found: "group " + group + " lags, and " + admin.KeyWaitNote(waits),
+				Do: "look at that record and at the logs of the workers. More workers do not make one key faster",
+			})
+		}
+	}
+	return list
+}
+
+// longKeyWaits leaves out the partitions that keep up, and those that lag for lack of members.
+func longKeyWaits(ctx context.Context, cl *kgo.Client, group string) ([]activity.Share, error) {
+	waits, err := admin.KeyWaits(ctx, cl, group)
+	if err != nil || len(waits) == 0 {
+		return nil, err
+	}
+	o, err := admin.ObserveGroup(ctx, cl, group)
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range resp.ConfigResources {
-		if r.Type == kind {
-			groups = append(groups, r.Name)
-		}
-	}
-	return groups, client.CodeError(resp.ErrorCode, nil)
+
+	return slices.DeleteFunc(waits, func(s activity.Share) bool {
+		facts := o.Facts[client.TopicPartition{Topic: s.Topic, Partition: s.Partition}]
+		verdict, _ := diagnosis.Judge(facts, keyTolerance)
+		return !facts.Assigned || (verdict == diagnosis.OK && !s.KeyWait.Full)
+	}), nil
 }

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/txn"
 	"gregor/internal/client/admin"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/diagnose/rebalance"
 )
@@ -61,8 +62,10 @@ type groupReport struct {
 	Partitions []partitionReport  `json:"partitions"`
 	Rebalances []rebalance.Report `json:"rebalances"`
 	lagNotes
+	// KeyWaitsUnknown is the reason why partitions of an ordered group may lack their KeyWait.
+	KeyWaitsUnknown string `json:"key_waits_unknown,omitempty"`
 
-	idleNote string
+	idleNote, keyNote string
 }
 
 type partitionReport struct {
@@ -77,6 +80,7 @@ type partitionReport struct {
 	LagSeconds int64             `json:"lag_seconds"` // -1: not known
 	Verdict    diagnosis.Verdict `json:"verdict"`
 	Reason     string            `json:"reason,omitempty"`
+	KeyWait    *activity.KeyWait `json:"key_wait,omitempty"`
 }
 
 func reportGroup(ctx context.Context, c *command.Connection, id string, tolerance, watch time.Duration) (*groupReport, error) {
@@ -125,6 +129,10 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 			r.Verdict = p.Verdict
 			r.Reason = fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, p.Reason)
 		}
+	}
+
+	if r.Type == admin.ShareGroup && r.Lag > 0 {
+		return r, c.WithRequests(ctx, r.addKeyWaits)
 	}
 	return r, nil
 }
@@ -200,6 +208,12 @@ func (r *groupReport) print(c *command.Connection) error {
 	}
 	if r.Reason != "" {
 		fmt.Fprintf(out, "%s: %s\n", r.Verdict, command.EscapeControls(r.Reason))
+	}
+	if r.keyNote != "" {
+		fmt.Fprintln(out, command.EscapeControls(r.keyNote))
+	}
+	if r.KeyWaitsUnknown != "" {
+		fmt.Fprintln(out, "it is unknown how many records wait for their key:", command.EscapeControls(r.KeyWaitsUnknown))
 	}
 	if r.idleNote != "" {
 		fmt.Fprintln(out, r.idleNote)

@@ -104,8 +104,8 @@ func HarmOfGrowing(topic string) string {
 const KeysMove = "Keys move: new records with a key may go to another partition than earlier ones with that key. " +
 	"Partitions cannot be removed again."
 
-// SkipWarning says which groups can skip records if partitions are added to a topic. It returns "" if no group can. The warning
-// contains the names of groups as their clients have chosen them.
+// SkipWarning says which groups can skip records, or get them out of order, if partitions are added to a topic. It returns ""
+// if no group can. The warning contains the names of groups as their clients have chosen them.
 func SkipWarning(ctx context.Context, cl *kgo.Client, topic string) string {
 	return SkipWarnings(ctx, cl, topic)[topic]
 }
@@ -124,9 +124,29 @@ func SkipWarnings(ctx context.Context, cl *kgo.Client, names ...string) map[stri
 
 	warnings := map[string]string{}
 	for _, t := range topics {
-		warnings[t.Name] = t.skipWarning(starts, err)
+		warnings[t.Name] = strings.TrimSpace(t.skipWarning(starts, err) + " " + t.orderWarning(ctx, cl))
 	}
 	return warnings
+}
+
+// orderWarning names the share groups that rely on each key being in one partition.
+func (t *Topic) orderWarning(ctx context.Context, cl *kgo.Client) string {
+	var groups, sentences []string
+	for _, r := range t.Readers {
+		if r.Type == admin.ShareGroup {
+			groups = append(groups, r.Group)
+		}
+	}
+
+	ordered, err := admin.OrderedGroups(ctx, cl, groups...)
+	if len(ordered) > 0 {
+		sentences = append(sentences, "These share groups keep the order of each key only within a partition: "+strings.Join(ordered, ", ")+".",
+			"A new record of a key that moves can overtake the key's unfinished records, unless the producers pause until these groups have no lag.")
+	}
+	if err != nil {
+		sentences = append(sentences, "It is unknown for some share groups whether they keep the order of each key.")
+	}
+	return strings.Join(sentences, " ")
 }
 
 // skipWarning takes the result of admin.StartsAddedPartitions.

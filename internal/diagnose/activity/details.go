@@ -129,7 +129,7 @@ type KeyWait struct {
 	// Offset is the unfinished record that holds back the most records, and Behind is their number.
 	Offset int64 `json:"offset"`
 	Behind int64 `json:"behind"`
-	// State is the state of that record: "held", "delayed", "archiving" or "available".
+	// State is the state of that record: "held", "delayed", "archiving", "available" or "finished".
 	State      string `json:"state"`
 	Deliveries int16  `json:"deliveries"`
 	// Full is set if so many records wait that the broker begins no later record of any key.

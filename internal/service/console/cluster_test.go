@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
@@ -99,6 +100,20 @@ func TestShareGroupLag(t *testing.T) {
 	fetched.Records()[0].Ack(kgo.AckRelease)
 	f.check(worker.FlushAcks(t.Context()))
 	v.await("group/deliveries", `{"group":"workers"}`, `"held":3`, `"redelivered":1`, `"mostDeliveries":2`, `"mostDelivered":"0"`)
+
+	ordered := kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "gregor.share.order", Value: new("key")}},
+	}
+	change := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{ordered}}
+	_, err := change.RequestWith(t.Context(), f.client)
+	f.check(err)
+	for range 3 {
+		f.check(f.client.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs", Key: []byte("same")}).FirstErr())
+	}
+	f.check(f.newClient(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs")).PollFetches(t.Context()).Err())
+	v.await("group/deliveries", `{"group":"workers"}`, `"blocked":2`, `"blocker":"3"`)
+	v.await("group", `{"group":"workers"}`, "offset 3 of jobs-0 holds back the most (2)")
 }
 
 func TestFullDiskIsOneCause(t *testing.T) {

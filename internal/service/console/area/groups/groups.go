@@ -210,6 +210,8 @@ type groupSummary struct {
 	Topics []string
 	Causes []diagnose.Cause
 	Note   string // on members without a partition
+	// KeyNote is about the records that wait for their key.
+	KeyNote string
 }
 
 func readGroup(c *route.Call, in GroupName) (groupSummary, error) {
@@ -231,6 +233,11 @@ func readGroup(c *route.Call, in GroupName) (groupSummary, error) {
 		// The error is ignored because the summary is of use without the note.
 		summary.Note, _ = route.Remember(c, "idle members of "+g.ID, groupPeriod, func() (string, error) {
 			return idleMembersNote(c, g.ID)
+		})
+	}
+	if g.Type == admin.ShareGroup && summary.Lag > 0 {
+		summary.KeyNote, _ = route.Remember(c, "waiting keys of "+g.ID, groupPeriod, func() (string, error) {
+			return admin.KeyWaitNote(visibleShares(c, s, g.ID)), nil
 		})
 	}
 	return summary, nil
@@ -303,9 +310,11 @@ type deliveryRow struct {
 	Held, Released, Redelivered, Archiving int64
 	MostDeliveries                         int16
 	MostDelivered                          view.Int64
+	// Blocked records wait for their key, and Blocker is the offset that holds back the most.
+	Blocked int64
+	Blocker view.Int64
 }
 
-// listDeliveries asks as the console, because the request needs Describe on the cluster.
 func listDeliveries(c *route.Call, in GroupName) (rows []deliveryRow, err error) {
 	s, g, err := c.Group(in.Group)
 	if err != nil {
@@ -314,21 +323,27 @@ func listDeliveries(c *route.Call, in GroupName) (rows []deliveryRow, err error)
 	if !s.HasReports() {
 		return nil, route.Fail(http.StatusNotImplemented, "Only Gregor's brokers report deliveries.")
 	}
-	shares := s.Details(c.Ctx, c.ClientOf(c.Env.Self()), activity.DetailsRequest{ShareGroup: g.ID}).Shares
+	for _, share := range visibleShares(c, s, g.ID) {
+		wait := cmp.Or(share.KeyWait, &activity.KeyWait{})
+		rows = append(rows, deliveryRow{
+			Key: fmt.Sprint(share.Topic, "-", share.Partition), Topic: share.Topic, Partition: share.Partition,
+			Held: share.Held, Released: share.Released, Redelivered: share.Redelivered, Archiving: share.Archiving,
+			MostDeliveries: share.MostDeliveries, MostDelivered: view.Int64(share.MostDelivered),
+			Blocked: wait.Records, Blocker: view.Int64(wait.Offset),
+		})
+	}
+	return rows, nil
+}
+
+// visibleShares asks as the console, because the request needs Describe on the cluster.
+func visibleShares(c *route.Call, s *observe.Snapshot, group string) []activity.Share {
+	shares := s.Details(c.Ctx, c.ClientOf(c.Env.Self()), activity.DetailsRequest{ShareGroup: group}).Shares
 	slices.SortFunc(shares, func(a, b activity.Share) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
+
 	v := c.Visible()
-	for _, share := range shares {
-		if v.Topic(share.Topic) {
-			rows = append(rows, deliveryRow{
-				Key: fmt.Sprint(share.Topic, "-", share.Partition), Topic: share.Topic, Partition: share.Partition,
-				Held: share.Held, Released: share.Released, Redelivered: share.Redelivered, Archiving: share.Archiving,
-				MostDeliveries: share.MostDeliveries, MostDelivered: view.Int64(share.MostDelivered),
-			})
-		}
-	}
-	return rows, nil
+	return slices.DeleteFunc(shares, func(share activity.Share) bool { return !v.Topic(share.Topic) })
 }
 
 type memberRow struct {

@@ -72,7 +72,7 @@ function Group({ path }: { path: string[] }) {
   return (
     <Page title={<Name text={path[0]} />} note={g && `${g.type} group, ${format.counted(g.members, "member")}, lag ${format.number(g.lag)}`} actions={actions}>
       {!!g?.causes.length && <Section title="Causes"><Causes causes={g.causes} /></Section>}
-      {g?.note && <Notice>{g.note[0].toUpperCase() + g.note.slice(1)}.</Notice>}
+      {[g?.note, g?.keyNote].map((note) => note && <Notice>{note[0].toUpperCase() + note.slice(1)}.</Notice>)}
       {g && <LagHistory of={g} />}
       {g?.type == "share" && <DeadLetters name={g.id} />}
       {error ? <Failed error={error} retry={retry} /> : <RegisteredTabs screen="groups" path={path} counts={{ members: g?.members }} without={(g ? g.type == "share" : path[1] == "deliveries") ? "" : "deliveries"} />}
@@ -108,6 +108,8 @@ function Deliveries({ name: group }: { name: string }) {
   const empty = <Empty title="No records are being delivered">A partition appears while members fetch from it.</Empty>;
   const most = ({ topic, partition, mostDeliveries, mostDelivered: offset }: DeliveryRow) =>
     mostDeliveries > 0 ? <Link to={["topics", topic, "records"]} params={{ partition, offset }}>{mostDeliveries} at offset {format.number(offset)}</Link> : format.unknown;
+  const waiting = ({ topic, partition, blocked, blocker: offset }: DeliveryRow) =>
+    blocked > 0 ? <Link to={["topics", topic, "records"]} params={{ partition, offset }}>{format.number(blocked)}</Link> : "0";
   return (
     <>
       <List route="group/deliveries" input={{ group }} label="Deliveries" filter="Filter by topic" empty={empty} columns={[
@@ -116,6 +118,7 @@ function Deliveries({ name: group }: { name: string }) {
         { title: "Released", sort: "released", numeric: true, width: 96, cell: (p) => format.number(p.released) },
         { title: "Redelivered", sort: "redelivered", numeric: true, width: 112, cell: (p) => format.number(p.redelivered) },
         { title: "To dead-letter", sort: "archiving", numeric: true, width: 136, optional: true, cell: (p) => format.number(p.archiving) },
+        { title: "Wait for key", sort: "blocked", numeric: true, width: 120, optional: "wide", cell: waiting },
         { title: "Most deliveries", sort: "mostDeliveries", numeric: true, width: 200, optional: true, cell: most },
       ]} />
       <small>These count unfinished records. Members work on the held ones; released ones wait for their next delivery.</small>

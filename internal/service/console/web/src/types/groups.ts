@@ -7,12 +7,12 @@ export interface Span { text: string; isName: boolean; }
 export interface Action { title: string; form: string; values: { [key: string]: unknown }; }
 export interface Link { title: string; path: string[]; params: { [key: string]: string }; }
 export interface Cause { kind: string; severity: string; subject: string; nodes: number[]; since: number; title: string; detail: Span[]; command: string; alternative: string; action: (Action | null); affects: Link[]; sinceBefore: boolean; }
-export interface GroupSummary { id: string; type: string; members: number; lag: string; wait: number; state: string; severity: string; urgency: number; topics: string[]; causes: Cause[]; note: string; }
+export interface GroupSummary { id: string; type: string; members: number; lag: string; wait: number; state: string; severity: string; urgency: number; topics: string[]; causes: Cause[]; note: string; keyNote: string; }
 export interface GroupName { group: string; }
 export interface LagHistory { end: number; step: number; lags: number[]; }
 export interface GroupPartitionRow { key: string; topic: string; partition: number; committed: string; next: string; end: string; lag: string; wait: number; member: string; reason: string; state: string; severity: string; urgency: number; }
 export interface MemberRow { id: string; client: string; host: string; partitions: number; lag: string; idle: boolean; }
-export interface DeliveryRow { key: string; topic: string; partition: number; held: number; released: number; redelivered: number; archiving: number; mostDeliveries: number; mostDelivered: string; }
+export interface DeliveryRow { key: string; topic: string; partition: number; held: number; released: number; redelivered: number; archiving: number; mostDeliveries: number; mostDelivered: string; blocked: number; blocker: string; }
 export interface RebalanceRow { began: number; took: number; why: string; moved: number; }
 export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
 
