@@ -155,7 +155,7 @@ func TestApplyExampleOfGuide(t *testing.T) {
 	assert.NoError(t, os.WriteFile(filepath.Join(dir, "alice.txt"), []byte("secret"), 0o600))
 	assert.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.yaml"), []byte(example), 0o600))
 	root.flags = append(root.flags, "-f", filepath.Join(dir, "cluster.yaml"))
-	root.expect("", "apply", 0, "Applied 4 changes.")
+	root.expect("", "apply", 0, "Applied 5 changes.")
 }
 
 // BenchmarkApply shows how the time grows with the topics. It includes the work of a broker with its files in memory.

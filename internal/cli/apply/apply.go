@@ -48,12 +48,13 @@ func Command(e *command.Env) *cobra.Command {
 		Use: "apply -f FILE|DIRECTORY", Short: "make topics, users, ACLs, roles and quotas match a YAML file", Args: cobra.NoArgs,
 		Long: "Check a file, print what differs in the cluster, and change it. gregor export writes such a file.\n\n" +
 			"What the file does not name stays; to delete it, declare it with absent: true. The settings of a\n" +
-			"declared topic, the ACLs and roles of a declared user and the limits of a quota are complete lists.\n" +
+			"declared topic or group, the ACLs and roles of a declared user and the limits of a quota are complete lists.\n" +
 			"--prune also deletes what has a --prefix and is not named, in the sections that the files have.\n\n" +
 			"  topics:\n    - {name: orders, partitions: 12, replicas: 3, config: {retention.ms: 7d}}\n" +
 			"  roles:\n    - {name: billing, acls: [{topic: orders, allow: [read]}]}\n" +
 			"  users:\n    - {name: alice, passwordFile: alice.txt, roles: [billing]}\n" +
-			"  quotas:\n    - {user: alice, limits: {consumer_byte_rate: 10MiB}}",
+			"  quotas:\n    - {user: alice, limits: {consumer_byte_rate: 10MiB}}\n" +
+			"  groups:\n    - {name: workers, config: {gregor.share.order: key}}",
 		Example: "  gregor apply -f cluster.yaml --dry-run\n  gregor apply -f cluster.yaml\n  gregor apply -f cluster.yaml --check\n" +
 			"  gregor apply -f shop/ --prune --prefix shop.",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -46,6 +46,7 @@ func (r requests) steps(p plan.Plan) []step {
 		stepsOf("create topics", p.Create, topicRecords, r.create),
 		stepsOf("add partitions", p.Grow, topicRecords, r.grow),
 		stepsOf("change settings", p.Configure, func(s plan.Settings) int { return len(s.Set) + len(s.Remove) }, r.configure),
+		stepsOf("change groups", p.Groups, func(s plan.GroupSettings) int { return len(s.Set) + len(s.Remove) }, r.configureGroups),
 		stepsOf("change quotas", p.Quotas, func(l plan.Limits) int { return len(l.Set) + len(l.Remove) }, r.setQuotas))
 }
 

@@ -30,14 +30,16 @@ func Export(e *command.Env) *cobra.Command {
 	cmd := c.AddBrokerFlags(&cobra.Command{
 		Use: "export", Short: "print topics, users, ACLs, roles and quotas as a file for gregor apply", Args: cobra.NoArgs,
 		Long: "Print the topics, users, ACLs, roles and quotas of a Gregor or Kafka cluster as YAML. Records,\n" +
-			"passwords and the brokers' internal topics are left out.",
+			"passwords and the brokers' internal topics are left out. The settings of groups are printed for the\n" +
+			"groups with gregor.share.order=key, or for all groups if --only names groups.",
 		Example: "  gregor export > cluster.yaml\n  gregor export --only topics -b kafka-1 | gregor apply -f - -b gregor-1",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			isUnknown := func(name string) bool { return !slices.Contains(manifest.Sections, name) }
 			if len(sections) == 0 || slices.ContainsFunc(sections, isUnknown) {
-				return command.Usagef("--only: expected topics, users, roles or quotas; ACLs belong to users and roles")
+				return command.Usagef("--only: expected topics, users, roles, quotas or groups; ACLs belong to users and roles")
 			}
-			return c.exitError(cmd.Context(), c.export(cmd.Context(), sections, withoutServices))
+			isChosen := cmd.Flags().Changed("only")
+			return c.exitError(cmd.Context(), c.export(cmd.Context(), sections, isChosen, withoutServices))
 		},
 	})
 
@@ -47,7 +49,7 @@ func Export(e *command.Env) *cobra.Command {
 	return cmd
 }
 
-func (c *cluster) export(ctx context.Context, sections []string, withoutServices bool) error {
+func (c *cluster) export(ctx context.Context, sections []string, isChosen, withoutServices bool) error {
 	if err := c.connect(); err != nil {
 		return err
 	}
@@ -55,11 +57,20 @@ func (c *cluster) export(ctx context.Context, sections []string, withoutServices
 
 	has := func(section string) bool { return slices.Contains(sections, section) }
 	needed := scope{allTopics: has("topics"), acls: has("users") || has("roles"), users: has("users"), quotas: has("quotas")}
+	if isChosen && has("groups") {
+		needed.otherGroups = everyGroup
+	}
 	state, err := c.observe(ctx, needed)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return fmt.Errorf("%w\nThat needs describe and describe-configs on the cluster; --only topics does not", err)
 	}
 	if err != nil {
+		return c.explain(err)
+	}
+	if !isChosen {
+		c.addOrderedGroups(ctx, &state)
+	}
+	if err := ctx.Err(); err != nil {
 		return c.explain(err)
 	}
 

@@ -24,10 +24,14 @@ type scope struct {
 	topics                         []manifest.Topic
 	allTopics, acls, users, quotas bool
 	policy                         bool // which also comes with the ACLs
+	groups                         []manifest.Group
+	// otherGroups selects further groups among those that have settings. It may be nil.
+	otherGroups func(name string) bool
 }
 
 func scopeOf(file manifest.File) scope {
 	s := scope{topics: file.Topics, acls: len(file.Principals) > 0, quotas: len(file.Quotas) > 0, policy: plan.NeedsPolicy(file.Quotas)}
+	s.groups = file.Groups
 	for _, p := range file.Principals {
 		s.users = s.users || p.Absent || p.PasswordFile != "" || len(p.Mechanisms) > 0
 	}
@@ -46,6 +50,7 @@ func (c *cluster) observe(ctx context.Context, s scope) (state plan.State, _ err
 		{s.policy && !s.acls, "ask for the rules of access control", c.readPolicy},
 		{s.users, "list the users", c.readUsers},
 		{s.quotas, "list the quotas", c.readQuotas},
+		{len(s.groups) > 0 || s.otherGroups != nil, "read the settings of groups", c.groupReader(s)},
 	} {
 		if !part.needed {
 			continue

@@ -55,6 +55,9 @@ func (p pruning) widen(s scope, file manifest.File, around plan.Surroundings) sc
 		}
 	}
 
+	if file.Sections["groups"] {
+		s.otherGroups = plan.Prefixes(p.prefixes).Match
+	}
 	s.users = s.users || file.Sections["users"]
 	s.quotas = s.quotas || file.Sections["quotas"]
 	s.acls = s.acls || file.Sections["users"] || file.Sections["roles"] || file.Sections["quotas"]

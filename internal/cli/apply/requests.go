@@ -122,20 +122,25 @@ func (r requests) grow(ctx context.Context, topics []manifest.Topic) error {
 	return results.problems.Err()
 }
 
-func (r requests) configure(ctx context.Context, steps []plan.Settings) error {
+func settingChanges(set []manifest.Setting, remove []string) (changes []kmsg.IncrementalAlterConfigsRequestResourceConfig) {
 	type operation = kmsg.IncrementalAlterConfigsRequestResourceConfig
+	for _, s := range set {
+		changes = append(changes, operation{Name: s.Name, Op: kmsg.IncrementalAlterConfigOpSet, Value: &s.Value})
+	}
+	for _, name := range remove {
+		changes = append(changes, operation{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
+	}
+	return changes
+}
+
+func (r requests) configure(ctx context.Context, steps []plan.Settings) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.ValidateOnly = r.validateOnly
 	var topics []manifest.Topic
 	for _, step := range steps {
-		resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: step.Topic.Name}
-		for _, s := range step.Set {
-			resource.Configs = append(resource.Configs, operation{Name: s.Name, Op: kmsg.IncrementalAlterConfigOpSet, Value: &s.Value})
-		}
-		for _, name := range step.Remove {
-			resource.Configs = append(resource.Configs, operation{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
-		}
-		req.Resources = append(req.Resources, resource)
+		req.Resources = append(req.Resources, kmsg.IncrementalAlterConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: step.Topic.Name, Configs: settingChanges(step.Set, step.Remove),
+		})
 		topics = append(topics, step.Topic)
 	}
 

@@ -19,6 +19,7 @@ type File struct {
 	Topics     []Topic
 	Principals []Principal
 	Quotas     []Quota
+	Groups     []Group
 	// Sections has the keys that are given, even if their lists are empty.
 	Sections map[string]bool
 	// Valueless has those of them that are followed by nothing, not even by an empty list.
@@ -47,7 +48,14 @@ type Topic struct {
 	Config                       []Setting // all that are set on the topic
 }
 
-// Setting is a setting of a topic, with its value as brokers describe it.
+// Group declares the settings of a group. Its members and offsets are no part of a file.
+type Group struct {
+	Entry
+	Name   string
+	Config []Setting // all that are set on the group
+}
+
+// Setting is a setting of a topic or a group, with its value as brokers describe it.
 type Setting struct {
 	Line        int
 	Name, Value string

@@ -3,6 +3,7 @@
 package manifest
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"math"
@@ -20,7 +21,7 @@ import (
 )
 
 // Sections are the keys at the top of a file.
-var Sections = []string{"topics", "users", "roles", "quotas"}
+var Sections = []string{"topics", "users", "roles", "quotas", "groups"}
 
 // Read reads a file, whose documents count as one. What is wrong with its lines is an error of the type Problems.
 func Read(in io.Reader) (File, error) {
@@ -53,7 +54,7 @@ func (s *Set) Add(name string, in io.Reader) error {
 		return err
 	}
 	if len(roots) == 0 {
-		return errors.New("the file is empty; expected topics, users, roles or quotas, or else {}")
+		return errors.New("the file is empty; expected topics, users, roles, quotas or groups, or else {}")
 	}
 
 	s.lines += lines
@@ -86,6 +87,7 @@ func (s *Set) addDocument(root *yaml.Node) {
 	file.Principals = append(file.Principals, readList(r, sections["roles"], r.role)...)
 	file.Principals = append(file.Principals, readList(r, sections["users"], r.user)...)
 	file.Quotas = append(file.Quotas, readList(r, sections["quotas"], r.quota)...)
+	file.Groups = append(file.Groups, readList(r, sections["groups"], r.group)...)
 }
 
 // File returns the declarations of all files, with their Problems.
@@ -140,13 +142,32 @@ func (r *reader) topic(f field) Topic {
 		Partitions: r.count(fields["partitions"], math.MaxInt32), PartitionsLine: fields["partitions"].line,
 		Replicas: r.count(fields["replicas"], math.MaxInt16), ReplicasLine: fields["replicas"].line,
 	}
-	for _, setting := range r.pairs(fields["config"]) {
-		t.Config = append(t.Config, Setting{setting.line, setting.key, r.settingValue(setting)})
-	}
+	t.Config = r.settings(config.Topics, fields["config"])
 	return t
 }
 
-func (r *reader) settingValue(f field) string {
+func (r *reader) group(f field) Group {
+	fields := r.fields(f, "name", "config", "absent")
+	name := r.requiredName(f, fields)
+	if name == "" {
+		return Group{}
+	}
+
+	g := Group{Entry: r.declare(f, fields, "group "+name), Name: name, Config: r.settings(config.Groups, fields["config"])}
+	if len(g.Config) == 0 && !g.Absent {
+		r.problems.Addf(f.line, "group %s has no config; absent: true removes its settings", name)
+	}
+	return g
+}
+
+func (r *reader) settings(table *config.Table, f field) (list []Setting) {
+	for _, setting := range r.pairs(f) {
+		list = append(list, Setting{setting.line, setting.key, r.settingValue(table, setting)})
+	}
+	return list
+}
+
+func (r *reader) settingValue(table *config.Table, f field) string {
 	parts := []field{f}
 	if f.node.Kind == yaml.SequenceNode {
 		parts = items(f)
@@ -161,16 +182,16 @@ func (r *reader) settingValue(f field) string {
 		words = append(words, word)
 	}
 
-	value, err := units.Setting(config.Topics, f.key, strings.Join(words, ","))
+	value, err := units.Setting(table, f.key, strings.Join(words, ","))
 	if err != nil {
 		r.problems.Addf(f.line, "%w", err)
 	}
 	return Canonical(f.key, value)
 }
 
-// Canonical gives all spellings of the value of a topic's setting one form.
+// Canonical gives all spellings of the value of a topic's or a group's setting one form.
 func Canonical(name, value string) string {
-	if p := config.Topics.Lookup(name); p != nil {
+	if p := cmp.Or(config.Topics.Lookup(name), config.Groups.Lookup(name)); p != nil {
 		return p.Canonical(value)
 	}
 	return strings.TrimSpace(value)

@@ -29,6 +29,9 @@ func Format(f File) ([]byte, error) {
 	for _, q := range f.Quotas {
 		sections["quotas"] = append(sections["quotas"], quotaNode(q))
 	}
+	for _, g := range f.Groups {
+		sections["groups"] = append(sections["groups"], groupNode(g))
+	}
 
 	root := mapping()
 	for _, name := range Sections {
@@ -53,9 +56,20 @@ func topicNode(t Topic) *yaml.Node {
 	if t.Replicas > 0 {
 		put(n, "replicas", plainNode(strconv.Itoa(t.Replicas)))
 	}
+	put(n, "config", settingsNode(t.Config))
+	return n
+}
 
+func groupNode(g Group) *yaml.Node {
+	n := mapping()
+	put(n, "name", textNode(g.Name))
+	put(n, "config", settingsNode(g.Config))
+	return n
+}
+
+func settingsNode(list []Setting) *yaml.Node {
 	settings := mapping()
-	for _, s := range t.Config {
+	for _, s := range list {
 		value := textNode(units.Format(s.Name, s.Value))
 		// Larger numbers keep their quotes, because Helm would round them.
 		if number, err := strconv.ParseInt(value.Value, 10, 53); err == nil && strconv.FormatInt(number, 10) == value.Value {
@@ -63,8 +77,7 @@ func topicNode(t Topic) *yaml.Node {
 		}
 		put(settings, s.Name, value)
 	}
-	put(n, "config", settings)
-	return n
+	return settings
 }
 
 func principalNode(p Principal) *yaml.Node {

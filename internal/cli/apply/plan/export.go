@@ -14,7 +14,7 @@ import (
 
 // File returns the sorted declarations for which New finds nothing to change.
 func (s State) File() manifest.File {
-	file := manifest.File{Principals: s.principals(), Quotas: s.sortedQuotas()}
+	file := manifest.File{Principals: s.principals(), Quotas: s.sortedQuotas(), Groups: s.groups()}
 
 	for _, name := range slices.Sorted(maps.Keys(s.Topics)) {
 		have := s.Topics[name]

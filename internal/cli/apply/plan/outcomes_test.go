@@ -30,6 +30,14 @@ func stateOf(text string) State {
 		s.Topics[t.Name] = topic
 	}
 
+	s.Groups = map[string]map[string]string{}
+	for _, g := range file.Groups {
+		s.Groups[g.Name] = map[string]string{}
+		for _, setting := range g.Config {
+			s.Groups[g.Name][setting.Name] = setting.Value
+		}
+	}
+
 	for _, p := range file.Principals {
 		for _, a := range p.ACLs {
 			s.ACLs = append(s.ACLs, a.ACL)
@@ -346,6 +354,7 @@ func TestPruneRefusesASectionWithoutAValue(t *testing.T) {
 	sections := map[string]string{
 		"topics": "[{name: s.old}]", "users": "[{name: s.ann, acls: [{topic: t, allow: read}]}]",
 		"roles": "[{name: s.role, acls: [{topic: t, allow: read}]}]", "quotas": "[{user: s.ann, limits: {producer_byte_rate: 1000}}]",
+		"groups": "[{name: s.workers, config: {gregor.share.order: key}}]",
 	}
 	for _, section := range manifest.Sections {
 		state := stateOf(section + ": " + sections[section])

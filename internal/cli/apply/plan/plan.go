@@ -30,6 +30,8 @@ type State struct {
 	Users  map[string]admin.User
 	Logins map[string]Logins
 	Quotas []manifest.Quota
+	// Groups has the settings that are set on each group.
+	Groups map[string]map[string]string
 	// Caller is the principal as which the command has logged in with a password, or "" if it is unknown.
 	Caller string
 }
@@ -57,6 +59,7 @@ type Plan struct {
 	Create, Grow, Delete []manifest.Topic
 	Configure            []Settings
 	Quotas               []Limits
+	Groups               []GroupSettings
 	// AddACLs begins with the entries that deny, and RemoveACLs ends with them, so that an interrupted run does not
 	// leave a permission without its exception.
 	AddACLs, RemoveACLs []client.ACL
@@ -113,6 +116,9 @@ func New(file manifest.File, state State) (Plan, error) {
 	p.topics(file.Topics)
 	p.principals(file.Principals)
 	p.quotas(file.Quotas)
+	for _, g := range file.Groups {
+		p.group(g)
+	}
 
 	if len(p.problems) > 0 {
 		return Plan{}, p.problems

@@ -74,6 +74,7 @@ func Prune(file manifest.File, state State, around Surroundings, prefixes Prefix
 	p.file.Topics = slices.Clone(file.Topics)
 	p.file.Principals = slices.Clone(file.Principals)
 	p.file.Quotas = slices.Clone(file.Quotas)
+	p.file.Groups = slices.Clone(file.Groups)
 
 	if file.Sections["topics"] {
 		if err := p.topics(around); err != nil {
@@ -83,6 +84,9 @@ func Prune(file manifest.File, state State, around Surroundings, prefixes Prefix
 	p.principals()
 	if file.Sections["quotas"] {
 		p.quotas()
+	}
+	if file.Sections["groups"] {
+		p.groups()
 	}
 
 	var problems manifest.Problems

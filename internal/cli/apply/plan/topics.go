@@ -77,7 +77,7 @@ func (p *planner) create(t manifest.Topic, change *Change) {
 	p.Create = append(p.Create, t)
 	change.Details = []string{"+ partitions: " + countOr(t.Partitions, "default") + ", replicas: " + countOr(t.Replicas, "default")}
 	for _, s := range t.Config {
-		p.checkSetting(s)
+		p.checkSetting(config.Topics, s)
 		change.Details = append(change.Details, "+ "+settingText(s.Name, s.Value))
 	}
 }
@@ -92,8 +92,8 @@ func countOr(n int, ifZero string) string {
 func settingText(name, value string) string { return name + ": " + units.Format(name, value) }
 
 // checkSetting leaves unknown names to the brokers, which may be of another make or version.
-func (p *planner) checkSetting(s manifest.Setting) {
-	property := config.Topics.Lookup(s.Name)
+func (p *planner) checkSetting(table *config.Table, s manifest.Setting) {
+	property := table.Lookup(s.Name)
 	if property == nil {
 		return
 	}
@@ -173,7 +173,7 @@ func (p *planner) settingsStep(want manifest.Topic, have Topic) (step Settings, 
 	for _, s := range want.Config {
 		after[s.Name] = s.Value
 		if old, isSet := have.Own[s.Name]; !isSet || old != s.Value {
-			p.checkSetting(s)
+			p.checkSetting(config.Topics, s)
 			step.Set = append(step.Set, s)
 		}
 	}

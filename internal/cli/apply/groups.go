@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package apply
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/apply/manifest"
+	"gregor/internal/cli/apply/plan"
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/config"
+)
+
+func everyGroup(string) bool { return true }
+
+// groupReader returns the part of observe for groups. After a refusal, the state has the other groups.
+func (c *cluster) groupReader(s scope) func(context.Context, *plan.State) error {
+	return func(ctx context.Context, state *plan.State) (err error) {
+		var names []string
+		if s.otherGroups != nil {
+			names, err = admin.GroupsWithSettings(ctx, c.client)
+			if err != nil {
+				return err
+			}
+			names = slices.DeleteFunc(names, func(name string) bool { return !s.otherGroups(name) })
+		}
+		for _, g := range s.groups {
+			names = append(names, g.Name)
+		}
+
+		state.Groups, err = admin.GroupSettings(ctx, c.client, names...)
+		for _, own := range state.Groups {
+			for name, value := range own {
+				own[name] = manifest.Canonical(name, value)
+			}
+		}
+		return err
+	}
+}
+
+// addOrderedGroups adds the groups that an export has unasked. Their workers would silently lose the
+// order in a cluster that is made from the file. Other groups are left out, and a failure is only noted,
+// because scripts for release 0.7 export and apply without any rights on groups.
+func (c *cluster) addOrderedGroups(ctx context.Context, state *plan.State) {
+	read := c.groupReader(scope{otherGroups: everyGroup})
+	err := c.call(ctx, "read the settings of groups", func(ctx context.Context) error { return read(ctx, state) })
+	if err != nil && c.isGregor {
+		fmt.Fprintf(c.Env.Err, "note: groups with %s may be missing: %s\n", config.ShareOrder, command.EscapeControls(err.Error()))
+	}
+	maps.DeleteFunc(state.Groups, func(_ string, own map[string]string) bool { return !config.OrdersByKey(own[config.ShareOrder]) })
+}
+
+func (r requests) configureGroups(ctx context.Context, steps []plan.GroupSettings) error {
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.ValidateOnly = r.validateOnly
+	lines := map[string]int{}
+	for _, step := range steps {
+		req.Resources = append(req.Resources, kmsg.IncrementalAlterConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: step.Group.Name, Configs: settingChanges(step.Set, step.Remove),
+		})
+		lines[step.Group.Name] = step.Group.Line
+	}
+
+	resp, err := req.RequestWith(ctx, r.to)
+	if err != nil {
+		return err
+	}
+
+	var problems manifest.Problems
+	for _, g := range resp.Resources {
+		if err := client.CodeError(g.ErrorCode, g.ErrorMessage); err != nil {
+			problems.Addf(lines[g.ResourceName], "group %s: %w", g.ResourceName, err)
+		}
+	}
+	return problems.Err()
+}
