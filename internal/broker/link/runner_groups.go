@@ -15,7 +15,6 @@ import (
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
-	"gregor/internal/config"
 	"gregor/internal/diagnose/linkstatus"
 )
 
@@ -212,9 +211,9 @@ func (r *runner) copyGroupSettings(ctx context.Context, img *meta.Image, groups 
 			skip(err.Error())
 			continue
 		}
-		changes, unknown := plan.CopySettings(config.Groups, settings[id], img.Settings(meta.GroupResource, id))
-		for _, key := range unknown {
-			skip("This cluster does not accept its " + key + ".")
+		changes, leftOut := plan.CopyGroupSettings(settings[id], img.Settings(meta.GroupResource, id), img.Level())
+		for _, reason := range leftOut {
+			skip(reason)
 		}
 		if len(changes) > 0 {
 			round.Settings = append(round.Settings, metaplan.LinkSettings{Group: id, Values: changes})

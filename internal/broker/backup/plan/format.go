@@ -18,6 +18,9 @@ import (
 const (
 	magic         = "GREGORB"
 	formatVersion = '1'
+	// orderedVersion has the same layout. It marks a point with an ordered group, because releases up
+	// to 0.7 would restore the group's setting and then ignore it.
+	orderedVersion = '2'
 	// HeaderSize is the size of the first part of a point's object, which a list reads alone.
 	HeaderSize   = 1024
 	maxClusterID = 255
@@ -32,6 +35,9 @@ var ErrDamaged = errors.New("it is damaged")
 // Encode returns the point's object.
 func (p *Point) Encode() []byte {
 	b := append([]byte(magic), formatVersion)
+	if len(p.orderedGroups()) > 0 {
+		b[len(magic)] = orderedVersion
+	}
 	b = fields.AppendBytes(b, p.Cluster)
 	b = meta.AppendRecord(b, meta.PointRecord{Point: p.Summary})
 	b = appendChecksum(append(b, make([]byte, HeaderSize-crc32.Size-len(b))...))
@@ -146,7 +152,7 @@ func DecodeHeader(b []byte) (Header, error) {
 	if !intact || string(b[:len(magic)]) != magic {
 		return Header{}, fmt.Errorf("%w: its header has a wrong checksum", ErrDamaged)
 	}
-	if version := b[len(magic)]; version != formatVersion {
+	if version := b[len(magic)]; version != formatVersion && version != orderedVersion {
 		return Header{}, fmt.Errorf("it has format %q, which needs a newer version of Gregor", version)
 	}
 	r := fields.Reader{B: b[len(magic)+1:]}

@@ -76,9 +76,36 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 		plan.Notes = append(plan.Notes, fmt.Sprintf("Without --groups, the offsets of these groups are left out: %s.", listed(groups)))
 	}
 	if s.All {
+		if err := metaplan.CheckRestoredSettings(target.Image, p.Access); err != nil {
+			return nil, nil, err
+		}
 		countAccess(plan, p.Access, target.Image)
+	} else if s.Groups {
+		plan.Notes = append(plan.Notes, orderNotes(p, groups, target.Image)...)
 	}
 	return plan, topics, nil
+}
+
+// orderNotes names the groups that get their offsets back, but not their order by key.
+func orderNotes(p *Point, groups []string, img *meta.Image) (notes []string) {
+	for _, group := range p.orderedGroups() {
+		here, _ := img.Settings(meta.GroupResource, group).Get(config.ShareOrder)
+		if slices.Contains(groups, group) && !config.OrdersByKey(here) {
+			notes = append(notes, fmt.Sprintf("Group %s had %s=key, which only --all restores. Set it before the workers start.",
+				group, config.ShareOrder))
+		}
+	}
+	return notes
+}
+
+// orderedGroups returns the groups that keep the order of each key.
+func (p *Point) orderedGroups() (groups []string) {
+	for _, r := range p.Access {
+		if c, ok := r.(meta.ConfigRecord); ok && c.Key == config.ShareOrder && c.Value != nil && config.OrdersByKey(*c.Value) {
+			groups = append(groups, c.Name)
+		}
+	}
+	return groups
 }
 
 // ErrNoTopic is wrapped by the error for a topic that a point lacks.

@@ -44,6 +44,21 @@ func TestRestoreKeepsTheClustersDefaults(t *testing.T) {
 	assert.Equal(t, "skipped", plan.Skipped, []backupapi.SkippedTopic{{Name: "scratch", Reason: excluded}})
 }
 
+func TestRestoreDoesNotDropTheOrderOfAGroupSilently(t *testing.T) {
+	t.Parallel()
+	target := Target{Image: meta.Empty(), Now: noon, Retention: func(string, map[string]string) int64 { return -1 }}
+	workers := meta.Resource{Type: meta.GroupResource, Name: "workers"}
+	p := &Point{Access: []meta.Record{meta.ConfigRecord{Resource: workers, Key: "gregor.share.order", Value: new("key")}}}
+	assert.Equal(t, "format with the order", string(p.Encode()[:8]), "GREGORB2")
+	assert.Equal(t, "format without it", string(new(Point).Encode()[:8]), "GREGORB1")
+	p = assert.Must(Decode(p.Encode()))
+
+	_, _, err := Restore(p, backupapi.Selection{All: true}, target)
+	assert.Result(t, "below the level", "", err, "error: gregor.share.order for workers, which needs gregor.version=10")
+	assert.Equal(t, "notes for the group", len(orderNotes(p, []string{"workers"}, target.Image)), 1)
+	assert.Equal(t, "notes for another group", len(orderNotes(p, []string{"other"}, target.Image)), 0)
+}
+
 func TestScanOfTransactions(t *testing.T) {
 	t.Parallel()
 	// Each letter is an offset: a record, a commit, an abort, a barrier, or a loss with (x) or without (?) a footer.

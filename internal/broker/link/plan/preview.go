@@ -234,8 +234,8 @@ func (p *previewer) addGroupSettings(id string) {
 	if settings.Err != nil {
 		p.problem(subject, settings.Err.Error())
 	}
-	_, unknown := CopySettings(config.Groups, settings, nil)
-	for _, key := range unknown {
-		p.leaveOut(subject, "This cluster does not accept its "+key+".")
+	_, leftOut := CopyGroupSettings(settings, nil, p.Level)
+	for _, reason := range leftOut {
+		p.leaveOut(subject, reason)
 	}
 }
