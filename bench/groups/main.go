@@ -33,11 +33,12 @@ type passer interface {
 }
 
 var (
-	rounds = flag.Int("rounds", 3, "rounds, after one that is not counted")
-	length = flag.Duration("time", 5*time.Second, "how long a round produces")
-	warm   = flag.Duration("warm", 20*time.Second, "how long a JVM is loaded before its first round")
-	size   = flag.Int("size", 1024, "bytes of a message, at least 8")
-	groups = flag.Int("groups", 1000, "consumer groups of 10 members at the first server")
+	rounds  = flag.Int("rounds", 3, "rounds, after one that is not counted")
+	length  = flag.Duration("time", 5*time.Second, "how long a round produces")
+	warm    = flag.Duration("warm", 20*time.Second, "how long a JVM is loaded before its first round")
+	size    = flag.Int("size", 1024, "bytes of a message, at least 8")
+	groups  = flag.Int("groups", 1000, "consumer groups of 10 members at the first server")
+	ordered = flag.Bool("ordered", false, "measure jobs that must keep the order of each key, instead of all else")
 )
 
 func main() {
@@ -56,6 +57,11 @@ func main() {
 	servers = slices.DeleteFunc(servers, func(s *server) bool { return s.addr == "" })
 	if len(servers) == 0 || *rounds < 1 || *size < 8 {
 		log.Fatal("a server, one round and 8 bytes are needed; see -help")
+	}
+
+	if *ordered {
+		compareOrdered(servers)
+		return
 	}
 
 	for _, s := range servers {

@@ -22,11 +22,15 @@ func openShareGroup(addr, name string) queue {
 	cl := must(kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(name), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(256<<10)))
 	must(kadm.NewClient(cl).CreateTopic(ctx, 1, 1, nil, name))
+	configureGroup(cl, name, "share.auto.offset.reset", "earliest")
+	return shareGroup{addr, name, cl}
+}
+
+func configureGroup(cl *kgo.Client, name, setting, value string) {
 	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	alter.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}}}}
-	check(kerr.ErrorForCode(must(alter.RequestWith(ctx, cl)).Resources[0].ErrorCode))
-	return shareGroup{addr, name, cl}
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: setting, Value: &value}}}}
+	check(kerr.ErrorForCode(must(alter.RequestWith(context.Background(), cl)).Resources[0].ErrorCode))
 }
 
 func (g shareGroup) send(message []byte) {

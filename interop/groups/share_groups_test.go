@@ -46,8 +46,8 @@ func TestShareGroups(t *testing.T) {
 			args := []string{c.Seeds(), shareGroup, shareTopic}
 			go q.follow(fixture.Launch(t, "java", append(fixture.JavaCommand("ShareWorker"), args...)))
 			go q.follow(fixture.Launch(t, "librdkafka", append(fixture.Python("share_worker.py"), args...)))
-			q.startFranz(c.Seeds())
-			q.startFranz(c.Seeds())
+			q.startFranz(c.Seeds(), q.note)
+			q.startFranz(c.Seeds(), q.note)
 			q.drain()
 			q.judge(0)
 			for kill := range nodes * fixture.Rounds(t) {
@@ -131,7 +131,7 @@ func (q *workQueue) note(library string, l fixture.Line) {
 }
 
 // startFranz runs a worker of franz-go until the test ends.
-func (q *workQueue) startFranz(seeds string) {
+func (q *workQueue) startFranz(seeds string, note func(library string, l fixture.Line)) {
 	var failed atomic.Bool
 	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(seeds, ",")...), kgo.ShareGroup(shareGroup), kgo.ConsumeTopics(shareTopic),
 		kgo.FetchMaxWait(200*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond), kgo.ShareMaxRecords(50), kgo.AlwaysRetryEOF(),
@@ -148,7 +148,7 @@ func (q *workQueue) startFranz(seeds string) {
 			var finished []fixture.Line
 			for _, r := range cl.PollFetches(ctx).Records() {
 				l := fixture.Line{Step: "delivered", P: int(r.Partition), O: int(r.Offset), Count: int(r.DeliveryCount())}
-				q.note("franz-go", l)
+				note("franz-go", l)
 				switch job := string(r.Value); {
 				case job == "release" || (job == "retry" && l.Count == 1):
 					r.Ack(kgo.AckRelease)
@@ -163,7 +163,7 @@ func (q *workQueue) startFranz(seeds string) {
 			}
 			if cl.FlushAcks(ctx) == nil && !failed.Swap(false) {
 				for _, l := range finished {
-					q.note("franz-go", l)
+					note("franz-go", l)
 				}
 			}
 		}

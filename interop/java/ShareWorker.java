@@ -41,6 +41,7 @@ public final class ShareWorker {
     }
 
     static void print(String step, ConsumerRecord<String, String> r) {
-        System.out.println("{\"step\":\"" + step + "\",\"p\":" + r.partition() + ",\"o\":" + r.offset() + ",\"count\":" + r.deliveryCount().get() + "}");
+        System.out.println("{\"library\":\"java\",\"step\":\"" + step + "\",\"p\":" + r.partition()
+            + ",\"o\":" + r.offset() + ",\"count\":" + r.deliveryCount().get() + "}");
     }
 }

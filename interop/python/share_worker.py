@@ -9,7 +9,8 @@ from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
 
 
 def report(step, m):
-    print(json.dumps({"step": step, "p": m.partition(), "o": m.offset(), "count": m.delivery_count()}), flush=True)
+    line = {"library": "librdkafka", "step": step, "p": m.partition(), "o": m.offset(), "count": m.delivery_count()}
+    print(json.dumps(line), flush=True)
 
 
 def work(consumer):

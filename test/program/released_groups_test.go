@@ -64,7 +64,7 @@ func (n *releasedNode) fillGroups(t *testing.T) {
 	ctx := within(t, time.Minute)
 	cl := client(t, n.addr, kgo.ManualFlushing())
 	for i := range 6 { // They form one batch, so that one poll gets them all.
-		cl.Produce(ctx, &kgo.Record{Topic: "jobs", Value: fmt.Append(nil, i)}, nil)
+		cl.Produce(ctx, &kgo.Record{Topic: "jobs", Key: []byte("key"), Value: fmt.Append(nil, i)}, nil)
 	}
 	assert.NoError(t, cl.Flush(ctx))
 	for group := range consumerGroups {
@@ -72,13 +72,11 @@ func (n *releasedNode) fillGroups(t *testing.T) {
 		assert.NoError(t, member.CommitRecords(ctx, pollUpTo(t, member, 5)[3]))
 		member.Close()
 	}
-	fromStart := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "share",
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
-	}}}
-	resp, err := fromStart.RequestWith(ctx, cl.SeedBrokers()[0])
-	assert.NoError(t, err)
-	assert.NoError(t, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
+	configureReleasedGroup(t, cl, "share", "share.auto.offset.reset", "earliest")
+	configureReleasedGroup(t, cl, orderedGroup, "share.auto.offset.reset", "earliest")
+	configureReleasedGroup(t, cl, orderedGroup, "gregor.share.order", "key")
+	assert.NoError(t, os.WriteFile(filepath.Join(n.work, orderedGroup), nil, 0o600))
+
 	member := joinReleasedShare(t, n.addr)
 	for _, r := range pollUpTo(t, member, 5) {
 		status := kgo.AckAccept
@@ -91,8 +89,33 @@ func (n *releasedNode) fillGroups(t *testing.T) {
 	member.Close()
 }
 
+// orderedGroup exists from version 13 on. A file with its name in the work folder says so.
+const orderedGroup = "ordered"
+
+func configureReleasedGroup(t *testing.T, cl *kgo.Client, group, name, value string) {
+	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
+	}}}
+	resp, err := req.RequestWith(within(t, time.Minute), cl.SeedBrokers()[0])
+	assert.NoError(t, err)
+	assert.NoError(t, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
+}
+
+// checkOrderedGroup expects a single job, because all jobs have the same key.
+func (n *releasedNode) checkOrderedGroup(t *testing.T) {
+	if _, err := os.Stat(filepath.Join(n.work, orderedGroup)); err != nil {
+		return
+	}
+
+	member := client(t, n.addr, kgo.ShareGroup(orderedGroup), kgo.ConsumeTopics("jobs"), kgo.FetchMaxWait(100*time.Millisecond))
+	assert.Equal(t, "jobs in a poll of the ordered group", len(pollUpTo(t, member, 0)), 1)
+	member.Close()
+}
+
 // checkGroups has a new member of each group get what the group has not finished. It finishes nothing.
 func (n *releasedNode) checkGroups(t *testing.T) {
+	n.checkOrderedGroup(t)
 	for group := range consumerGroups {
 		member := joinReleased(t, n.addr, group)
 		if got := offsetsOf(pollUpTo(t, member, 5)); !slices.Equal(got, []int64{4, 5}) {

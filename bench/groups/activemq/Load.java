@@ -50,11 +50,15 @@ public final class Load {
         if (!ROOM.tryAcquire(permits, 1, TimeUnit.MINUTES)) throw new RuntimeException("messages do not arrive");
     }
 
-    public static void main(String[] args) throws Exception {
+    static void haltAtFailure() {
         Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
             e.printStackTrace();
             Runtime.getRuntime().halt(1);
         });
+    }
+
+    public static void main(String[] args) throws Exception {
+        haltAtFailure();
         byte[] padding = new byte[Integer.parseInt(args[3]) - Integer.BYTES];
         new Random(1).nextBytes(padding);
         ConnectionFactory factory = factory(args[0], args[1], padding.length);

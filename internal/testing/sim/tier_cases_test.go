@@ -83,16 +83,42 @@ func TestSimTierServesShareGroups(t *testing.T) {
 	withTieredTopic(t, Config{Nodes: 1, Replicas: 1, Overrides: overrides}, func(r *tierRig) {
 		r.produce(r.client, 60)
 		r.awaitTiering(1)
-		earliest := []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}}
-		group := kmsg.IncrementalAlterConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g", Configs: earliest,
-		}
-		req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{group}}
-		_, err := r.client.Request(r.ctx(), req)
-		r.must(err)
+		r.configureShareGroup("share.auto.offset.reset", "earliest")
 		r.store.SetFaults(func(objstore.Operation, string) objstore.Fault { return objstore.Fault{Delay: 2 * time.Second} })
 		r.expectFrom(0, kgo.ShareGroup("g"))
 	})
+}
+
+func TestSimTierKeepsTheOrderOfAKey(t *testing.T) {
+	overrides := []string{"share.coordinator.state.topic.num.partitions=1"}
+	withTieredTopic(t, Config{Nodes: 1, Replicas: 1, Overrides: overrides}, func(r *tierRig) {
+		for ; r.next < 60; r.next++ {
+			record := &kgo.Record{Topic: "t", Key: []byte("k"), Value: fmt.Appendf(nil, "%-300d", r.next), Timestamp: recordTime(r.next)}
+			r.must(r.client.ProduceSync(r.ctx(), record).FirstErr())
+		}
+		r.awaitTiering(1)
+		r.configureShareGroup("share.auto.offset.reset", "earliest")
+		r.configureShareGroup("gregor.share.order", "key")
+		r.store.SetFaults(func(objstore.Operation, string) objstore.Fault { return objstore.Fault{Delay: 2 * time.Second} })
+
+		worker := r.Client(kgo.ShareGroup("g"), kgo.ConsumeTopics("t"))
+		defer worker.Close()
+		for offset := range r.next {
+			if got := worker.PollFetches(r.ctx()).Records(); len(got) != 1 || got[0].Offset != offset {
+				r.must(fmt.Errorf("got %d records, want only offset %d", len(got), offset))
+			}
+		}
+	})
+}
+
+func (r *tierRig) configureShareGroup(name, value string) {
+	group := kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
+	}
+	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{group}}
+	_, err := r.client.Request(r.ctx(), req)
+	r.must(err)
 }
 
 func TestSimTierNewReplicaSkipsWhatIsUploaded(t *testing.T) {
