@@ -192,6 +192,7 @@ func policyOf(img *meta.Image, p *replica.Partition) plan.Policy {
 		Tiered: c.Remote.Tiered, Backup: c.Remote.Backup, Compacted: c.Log.Compact, CopyDisabled: c.Remote.CopyDisabled,
 		Restoring: img.Restoring(p.ID()), RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes,
 		CopyLagMs: c.Remote.CopyLagMs, CopyLagBytes: c.Remote.CopyLagBytes, AheadMs: c.Rules.AfterMax,
+		CompactionLagMs: c.Log.MaxCompactionLag.Milliseconds(),
 	}
 }
 
@@ -220,6 +221,9 @@ func (s *Service) view(l *ledPartition) (*view, error) {
 	}
 	if m := l.manifest.Load(); m != nil && m.Name == v.pointer.Manifest {
 		v.manifest = m
+		if len(m.Entries) > 0 {
+			local.CopiedAt = m.Entries[0].Uploaded
+		}
 	} else if v.pointer.Manifest.IsZero() {
 		v.manifest = &plan.Manifest{Name: v.pointer.Manifest}
 	}

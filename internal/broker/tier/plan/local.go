@@ -19,6 +19,8 @@ type Policy struct {
 	CopyLagMs, CopyLagBytes     int64
 	// AheadMs is message.timestamp.after.max.ms.
 	AheadMs int64
+	// CompactionLagMs is max.compaction.lag.ms. It is 0 or less if compaction has no deadline.
+	CompactionLagMs int64
 }
 
 // Uploads tells whether the topic has objects.
@@ -33,6 +35,8 @@ type Local struct {
 	// CleanedBeyondCopy: the log was compacted above the uploaded end, while backups were off on this broker or uploads had
 	// stalled. Tombstones for keys in the copy may be gone.
 	CleanedBeyondCopy bool
+	// CopiedAt is when the first object of the log's copy was uploaded, in ms since 1970. It is 0 if that time is not known.
+	CopiedAt int64
 }
 
 // Segment is a local segment.

@@ -19,8 +19,22 @@ const (
 	commitBytes   = 1 << 30
 )
 
-// smallCopy is the size below which the copy of a compacted log is not worth replacing.
+// smallCopy is the size below which the copy of a compacted log is not worth replacing for its space.
 const smallCopy = 1 << 20
+
+// shortestCopyLifeMs is a week. It limits how often a whole log is uploaded only to get rid of deleted values.
+const shortestCopyLifeMs = 7 * 24 * 60 * 60 * 1000
+
+// isCopyStale reports whether the copy of a compacted log has kept removed values for too long.
+//
+// Each new backup point refers to the whole copy. So if a user is erased from a log of 1 GiB that hardly changes, the expiry
+// of points alone never removes that user from the store. A new copy costs a whole upload, and is therefore made only if the
+// topic has a deadline for compaction, or if the copy is small.
+func isCopyStale(policy Policy, p meta.Pointer, local *Local, now int64) bool {
+	isWorthUpload := policy.CompactionLagMs > 0 || p.Bytes <= smallCopy
+	isOld := local.CopiedAt > 0 && now-local.CopiedAt >= max(policy.CompactionLagMs, shortestCopyLifeMs)
+	return isWorthUpload && isOld && p.Bytes != totalBytes(local.Segments)-totalBytes(local.above(p.End))
+}
 
 // Uploads returns what is to be uploaded next. pointUnfinished tells that a backup point is being taken.
 func Uploads(policy Policy, p meta.Pointer, local *Local, now int64, pointUnfinished bool) Upload {
@@ -29,8 +43,9 @@ func Uploads(policy Policy, p meta.Pointer, local *Local, now int64, pointUnfini
 	}
 	if policy.Compacted {
 		// Replicas compact differently, so their copies are never mixed.
-		outgrown := p.Bytes > max(2*totalBytes(local.Segments), smallCopy) && !pointUnfinished && local.Stable >= p.End
-		if p.Start == p.End || outgrown {
+		outgrown := p.Bytes > max(2*totalBytes(local.Segments), smallCopy)
+		mayReplace := !pointUnfinished && local.Stable >= p.End
+		if p.Start == p.End || (mayReplace && (outgrown || isCopyStale(policy, p, local, now))) {
 			return Upload{Ranges: local.split(p.Start, local.Stable), Whole: true}
 		}
 	}
