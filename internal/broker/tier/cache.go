@@ -31,6 +31,9 @@ const (
 	maxFreeBytes = 1 << 30
 	// unreadLife is after how long a chunk that was read ahead and not asked for is dropped.
 	unreadLife = time.Minute
+	// unusedLife is after how long without a reader any chunk is dropped. Otherwise a cache that never fills up would keep
+	// expired records and deleted topics on the disk until the node stops.
+	unusedLife = 24 * time.Hour
 	// diskRetry is for how long chunks are kept in memory after a file could not be written.
 	diskRetry = time.Minute
 )
@@ -124,6 +127,7 @@ func (c *cache) tidy() {
 		return
 	}
 	c.checkDisk()
+	c.chunks.removeUnused(unusedLife)
 	if c.ahead.Load() > 0 && time.Since(c.lastSweep) > unreadLife {
 		c.lastSweep = time.Now()
 		c.chunks.removeIf(func(x *chunk) bool { return x.reserved.Load() > 0 && time.Since(x.loaded) > unreadLife })

@@ -127,6 +127,8 @@ func (l later) Notify(w replica.Waker) {
 // tidy is called every second.
 func (r *reader) tidy() {
 	r.cache.tidy()
+	r.footers.removeUnused(unusedLife)
+	r.chunkTimes.removeUnused(unusedLife)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.demands, func(_ demandKey, d *demand) bool { return !d.running && time.Since(d.asked) > demandLife })

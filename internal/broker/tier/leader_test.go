@@ -9,6 +9,7 @@ import (
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/epoch"
 	"gregor/internal/broker/tier/plan"
+	"gregor/internal/testing/assert"
 )
 
 // retainedLog has the offsets 0 to 29. Retention deletes those below 20 while Segments waits for it.
@@ -43,4 +44,16 @@ func TestRetentionDuringAViewLeavesNoGap(t *testing.T) {
 			t.Errorf("%s: got %+v, %v; want the start %d", name, next, err, c.want)
 		}
 	}
+}
+
+func TestAViewKnowsWhenACopyIsDueForRenewal(t *testing.T) {
+	withBroker(t, func(t *testing.T, b *testBroker) {
+		led := assert.Must(b.leading(b.partition))
+		assert.Equal(t, "the default deadline", assert.Must(b.view(led)).policy.CompactionLagMs, 0)
+
+		b.apply(topicSetting("max.compaction.lag.ms", "86400000"))
+		v := assert.Must(b.view(led))
+		assert.Equal(t, "the deadline", v.policy.CompactionLagMs, 86_400_000)
+		assert.Equal(t, "the time of the copy", v.local.CopiedAt, v.manifest.Entries[0].Uploaded)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"math"
 	"sync"
+	"time"
 )
 
 // lru keeps values up to a total weight, and drops those that were not used for the longest time.
@@ -18,13 +19,14 @@ type lru[K comparable, V any] struct {
 
 	mu    sync.Mutex
 	items map[K]*list.Element
-	order list.List // of lruItem, the last used first
+	order list.List // of *lruItem, the last used first
 	total int64
 }
 
 type lruItem[K comparable, V any] struct {
 	key   K
 	value V
+	used  time.Time
 }
 
 func (c *lru[K, V]) get(key K) (value V, ok bool) {
@@ -35,7 +37,9 @@ func (c *lru[K, V]) get(key K) (value V, ok bool) {
 		return value, false
 	}
 	c.order.MoveToFront(e)
-	return e.Value.(lruItem[K, V]).value, true
+	item := e.Value.(*lruItem[K, V])
+	item.used = time.Now()
+	return item.value, true
 }
 
 // put keeps at least the new value, whatever its weight.
@@ -52,7 +56,7 @@ func (c *lru[K, V]) put(key K, value V) {
 	if c.items == nil {
 		c.items = map[K]*list.Element{}
 	}
-	c.items[key] = c.order.PushFront(lruItem[K, V]{key, value})
+	c.items[key] = c.order.PushFront(&lruItem[K, V]{key, value, time.Now()})
 	c.total += c.weight(value)
 	for (c.total > limit || c.order.Len() > most) && c.order.Len() > 1 {
 		gone = append(gone, c.removeLocked(c.order.Back()))
@@ -66,7 +70,7 @@ func (c *lru[K, V]) removeIf(unwanted func(V) bool) {
 	var gone []V
 	c.mu.Lock()
 	for _, e := range c.items {
-		if unwanted(e.Value.(lruItem[K, V]).value) {
+		if unwanted(e.Value.(*lruItem[K, V]).value) {
 			gone = append(gone, c.removeLocked(e))
 		}
 	}
@@ -74,8 +78,19 @@ func (c *lru[K, V]) removeIf(unwanted func(V) bool) {
 	c.drop(gone)
 }
 
+// removeUnused drops the values that were not used for a time.
+func (c *lru[K, V]) removeUnused(life time.Duration) {
+	var gone []V
+	c.mu.Lock()
+	for e := c.order.Back(); e != nil && time.Since(e.Value.(*lruItem[K, V]).used) >= life; e = c.order.Back() {
+		gone = append(gone, c.removeLocked(e))
+	}
+	c.mu.Unlock()
+	c.drop(gone)
+}
+
 func (c *lru[K, V]) removeLocked(e *list.Element) V {
-	item := c.order.Remove(e).(lruItem[K, V])
+	item := c.order.Remove(e).(*lruItem[K, V])
 	delete(c.items, item.key)
 	c.total -= c.weight(item.value)
 	return item.value
