@@ -2,7 +2,7 @@ version: "2"
 run:
   # These tags add the tests that go test ./... leaves out. The simulations accept the tag lint in place of synctests,
   # because synctests also changes franz-go, so that all its users would be compiled and analysed a second time.
-  build-tags: [cluster, interop, lint]
+  build-tags: [cluster, interop, lint, years]
 linters:
   default: standard
   enable:

@@ -138,6 +138,7 @@ jobs:
           - tools
           - unit
           - wine
+          - years
     steps:
       - uses: actions/checkout@v4
         with:

@@ -5,6 +5,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,6 +75,9 @@ type node struct {
 	output   *os.File // takes the place of the log file, if it is set
 
 	syncs *syncDelay // may be set together with output
+
+	program string   // takes the place of the binary under test, if it is set
+	env     []string // further environment variables
 }
 
 // newCluster prepares n nodes, each a broker and controller. They end with the test.
@@ -123,7 +127,7 @@ func (n *node) start() {
 	for i := 1; i <= lab.nodes; i++ {
 		voters = append(voters, fmt.Sprintf("%d@%s:9093", i, lab.addr(i)))
 	}
-	args := []string{"netns", "exec", lab.namespace(n.id), gregor, "server"}
+	args := []string{"netns", "exec", lab.namespace(n.id), cmp.Or(n.program, gregor), "server"}
 	for _, o := range slices.Concat([]string{
 		fmt.Sprintf("node.id=%d", n.id), "process.roles=broker,controller", "log.dirs=" + n.data, "gregor.http.listener=none",
 		fmt.Sprintf("listeners=PLAINTEXT://%s:9092,CONTROLLER://%s:9093", lab.addr(n.id), lab.addr(n.id)),
@@ -134,6 +138,7 @@ func (n *node) start() {
 		args = append(args, "-o", o)
 	}
 	cmd := exec.Command("ip", args...) // ip executes the server in its place, so there is one process
+	cmd.Env = append(os.Environ(), n.env...)
 	// If this test is killed, so are the nodes.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var err error
