@@ -15,7 +15,7 @@ import (
 )
 
 // slowWrite is a write to the journal of which two in a row show the limit of the bandwidth.
-var slowWrite = pace.Transfer{Bytes: 1 << 20, Took: 100 * time.Millisecond}
+var slowWrite = pace.JournalWrite{Transfer: pace.Transfer{Bytes: 1 << 20, Took: 100 * time.Millisecond}}
 
 // commitDirectly makes every append count as large, or ends that.
 func commitDirectly(d *Dir, direct bool) {
@@ -145,4 +145,31 @@ func tailedWithLatency(t *testing.T, latency time.Duration) *tailed {
 	j.d.NoteBoot()
 	j.produceLong(j.l)
 	return j
+}
+
+func TestASaturatedFastDiskWritesSmallerPartsOnce(t *testing.T) {
+	inJournalled(t, func(t *testing.T, j *journalled) {
+		usesJournal := func(size int) bool {
+			return slices.Contains(j.changes(func() {
+				assert.Must(j.l.Append(testBatch(1, 1, size), Append{}))
+				synctest.Wait()
+			}), "write "+firstCommits)
+		}
+		assert.Equal(t, "a batch of 32 KB uses the journal at first", usesJournal(32_000), true)
+
+		c := &j.d.committer
+		c.committing.lock()
+		for range 40 {
+			began := time.Now()
+			time.Sleep(6 * time.Millisecond)
+			c.chooseWay([]commitJob{{bytes: 5e6}}, 0, 5e6, began)
+		}
+		c.committing.unlock()
+		assert.Equal(t, "a small batch uses the saturated journal", usesJournal(1000), true)
+		assert.Equal(t, "a batch of 32 KB uses the saturated journal", usesJournal(32_000), false)
+
+		j.cutPower()
+		assert.NoError(t, j.open())
+		j.want(commitsBeforeJournal + 3)
+	})
 }

@@ -59,7 +59,7 @@ func TestCompressionComesBeforeDirectCommits(t *testing.T) {
 
 		writes := 0
 		for now := time.Unix(0, 0); writes < 10 && commits.speed.chooser.Way(now) != pace.Direct; now = now.Add(slowWrite.Took) {
-			commits.noteJournalWrite(e, now, now.Add(slowWrite.Took), time.Millisecond)
+			commits.noteJournalWrite(e, slowWrite, now.Add(slowWrite.Took), time.Millisecond)
 			writes++
 		}
 		assert.Equal(t, c.name+": slow writes, of ten, before direct commits", writes, c.writesToDirect)

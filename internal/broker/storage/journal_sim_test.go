@@ -307,6 +307,48 @@ func (s *journalSim) flush(i int) error {
 	return nil
 }
 
+// mixedCommit makes one commit of all logs, in which log i has entries and then becomes direct. Further
+// appends come between the jobs and the journal's write.
+func (s *journalSim) mixedCommit(i int) error {
+	if err := s.runMixedCommit(i); err != nil {
+		return err
+	}
+	for k := range s.logs {
+		if err := s.flush(k); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *journalSim) runMixedCommit(i int) error {
+	c := &s.d.committer
+	c.committing.lock()
+	defer c.committing.unlock()
+	appendToAll := func() error { return errors.Join(s.append(0), s.append(1), s.append(2)) }
+
+	err := appendToAll()
+	commitDirectly(s.d, true)
+	err = errors.Join(err, s.append(i))
+	commitDirectly(s.d, false)
+	if err != nil {
+		return err
+	}
+
+	c.makeJobs(s.logs[:])
+	err = appendToAll()
+	if err := c.commit(c.jobs, s.d.journal.take()); err != nil {
+		s.d.fail(err)
+	}
+	for k := range c.jobs {
+		c.jobs[k].release()
+	}
+	for k, l := range s.logs {
+		s.acknowledge(k, l.Flushed())
+	}
+	return errors.Join(err, s.d.Err())
+}
+
 func (s *journalSim) truncate(i int) error {
 	m := s.models[i]
 	if len(m.batches) < 3 || m.batches[len(m.batches)-3].offset != m.end-3 || m.end-2 <= m.start {
@@ -397,6 +439,8 @@ var errKilled = errors.New("the process has ended")
 // operation returns a random operation on a log.
 func (s *journalSim) operation(i int) (name string, do func() error) {
 	switch k := s.rng.IntN(200); {
+	case k < 12:
+		return "mixed commit", func() error { return s.mixedCommit(i) }
 	case k < 70:
 		return "append", func() error { return s.append(i) }
 	case k < 160:

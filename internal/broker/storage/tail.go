@@ -4,6 +4,7 @@ package storage
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -30,12 +31,33 @@ func NewTailPool(bytes, pieceBytes int64) *TailPool {
 	return segment.NewPool(bytes, pieceBytes)
 }
 
-// logTail is a log's use of tails. Log.mu guards it.
+// logTail is a log's use of tails. Log.mu guards current and choice.
 type logTail struct {
 	log *Log
 	// current may have ended by itself.
 	current *segment.Tail
 	choice  pace.TailChoice
+
+	// readersMu is a leaf. The readers outlast a tail, so a consumer may pause across a roll.
+	readersMu sync.Mutex
+	readers   pace.Readers
+}
+
+// noteRead records that a read from an offset has returned a range of a segment.
+func (t *logTail) noteRead(from int64, s *segment.Segment, r segment.Range) {
+	if !t.log.dir.tails.enabled.Load() {
+		return
+	}
+
+	t.readersMu.Lock()
+	defer t.readersMu.Unlock()
+	t.readers.NoteRead(time.Now(), from, r.Next, pace.Place{Segment: s.Base(), Byte: r.Pos + r.N})
+}
+
+func (t *logTail) hasReaderBefore(place pace.Place) bool {
+	t.readersMu.Lock()
+	defer t.readersMu.Unlock()
+	return t.readers.AnyBefore(time.Now(), place)
 }
 
 // chooseLocked begins or ends the tail before an append of n bytes to the file h.
@@ -67,9 +89,12 @@ func (t *logTail) beginLocked(h *segment.Handle) *segment.Tail {
 		return nil
 	}
 
+	base := t.log.active.Base()
 	config := segment.TailConfig{
 		Pool: d.cfg.Tails, Due: d.tails.enqueue, Failed: d.fail,
-		Cached: d.committer.speed.isBandwidthLimited,
+		Cached: func(behindBelow int64) bool {
+			return d.committer.speed.isBandwidthLimited() || t.hasReaderBefore(pace.Place{Segment: base, Byte: behindBelow})
+		},
 	}
 	tail, err := t.log.active.BeginTail(h, config)
 	if errors.Is(err, vfs.ErrUnsupported) {

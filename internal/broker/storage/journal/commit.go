@@ -98,6 +98,29 @@ func allocate(size, limit int) (blocks []byte, mapping *[]byte) {
 // Size is the space that the commit takes in the journal.
 func (b *Buffer) Size() int { return wholeBlocks(commitHeaderSize + b.entries) }
 
+// End returns the place of the next entry, for a Span.
+func (b *Buffer) End() int { return b.entries }
+
+// Span is the entries that were added between two calls of Buffer.End.
+type Span struct{ From, UpTo int }
+
+// Remove takes entries out, and keeps the order of the others. The spans must ascend without overlaps.
+// All other spans are invalid afterwards.
+func (b *Buffer) Remove(spans []Span) {
+	if len(spans) == 0 {
+		return
+	}
+
+	entries := b.blocks[commitHeaderSize:][:b.entries]
+	size, from := spans[0].From, spans[0].UpTo
+	for _, s := range spans[1:] {
+		size += copy(entries[size:], entries[from:s.From])
+		from = s.UpTo
+	}
+	b.entries = size + copy(entries[size:], entries[from:])
+	b.sum = Checksum(0).Add(entries[:b.entries])
+}
+
 // Reset removes the entries, and keeps the memory.
 func (b *Buffer) Reset() {
 	b.entries = 0

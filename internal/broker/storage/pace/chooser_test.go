@@ -27,7 +27,7 @@ func (l steadyLoad) directShare(s *Chooser, latency time.Duration, now *time.Tim
 			s.NoteDirectCommit(*now, Transfer{l.bytes, l.direct}, 12, Latency(latency))
 		} else {
 			*now = now.Add(l.journal)
-			s.NoteJournalWrite(*now, Transfer{l.bytes, l.journal}, Latency(latency), neverShrinks)
+			s.NoteJournalWrite(*now, JournalWrite{Transfer: Transfer{l.bytes, l.journal}}, Latency(latency), neverShrinks)
 		}
 	}
 	return direct.Minutes()
@@ -70,7 +70,7 @@ func TestRecordsAreWrittenOnceOnlyAtTheLimitOfTheBandwidth(t *testing.T) {
 func TestOneStallIsNoLimitOfTheBandwidth(t *testing.T) {
 	var chooser Chooser
 	now := time.Unix(0, 0)
-	chooser.NoteJournalWrite(now, Transfer{1 << 20, time.Minute}, Latency(time.Millisecond), neverShrinks)
+	chooser.NoteJournalWrite(now, JournalWrite{Transfer: Transfer{1 << 20, time.Minute}}, Latency(time.Millisecond), neverShrinks)
 	assert.Equal(t, "the state", chooser.Way(now), Journal)
 }
 
@@ -79,7 +79,7 @@ func TestAFastDiskWritesOnlyLargePartsOnce(t *testing.T) {
 		var chooser Chooser
 		now := time.Unix(0, 0)
 		for range 2 {
-			chooser.NoteJournalWrite(now, Transfer{1 << 20, switchThreshold}, Latency(latency), neverShrinks)
+			chooser.NoteJournalWrite(now, JournalWrite{Transfer: Transfer{1 << 20, switchThreshold}}, Latency(latency), neverShrinks)
 		}
 		assert.Equal(t, "the size of a large part with a latency of "+latency.String(), chooser.DirectFrom(now, Latency(latency)), want)
 	}
@@ -94,7 +94,7 @@ func TestTransitions(t *testing.T) {
 	write := func(shrinks bool) func() {
 		return func() {
 			now = now.Add(30 * ms)
-			chooser.NoteJournalWrite(now, Transfer{1 << 20, 30 * ms}, latency, func() bool { return shrinks })
+			chooser.NoteJournalWrite(now, JournalWrite{Transfer: Transfer{1 << 20, 30 * ms}}, latency, func() bool { return shrinks })
 		}
 	}
 	slowText, slowNoise := write(true), write(false)
@@ -104,7 +104,7 @@ func TestTransitions(t *testing.T) {
 	}
 	slowSeparate := func() {
 		now = now.Add(30 * ms)
-		chooser.NoteSeparateJournalWrite(now, Transfer{1 << 20, 30 * ms}, latency)
+		chooser.NoteSeparateJournalWrite(now, JournalWrite{Transfer: Transfer{1 << 20, 30 * ms}}, latency)
 	}
 	idle := func() { now = now.Add(10 * ms) }
 

@@ -28,7 +28,7 @@ func (m *volumeModel) run(bandwidth, load float64, length time.Duration) (compre
 		took := max(time.Millisecond, time.Duration(size*copies/bandwidth*1000))
 		m.now = m.now.Add(took)
 		m.waiting = min(m.waiting-size+load*1e6*took.Seconds(), 32<<20)
-		m.periods.noteWrite(m.now, Transfer{int64(size), took}, Latency(time.Millisecond))
+		m.periods.noteWrite(m.now, JournalWrite{Transfer: Transfer{int64(size), took}}, Latency(time.Millisecond))
 
 		if active {
 			compressed += took
@@ -75,7 +75,59 @@ func TestADiskThatCatchesUpBetweenStallsIsNotAtItsLimit(t *testing.T) {
 	now := time.Unix(0, 0)
 	for _, w := range slices.Repeat([]Transfer{{400 << 10, 20 * ms}, {800 << 10, 12 * ms}, {60 << 10, ms}, {40 << 10, ms}}, 100) {
 		now = now.Add(w.Took)
-		periods.noteWrite(now, w, Latency(ms))
+		periods.noteWrite(now, JournalWrite{Transfer: w}, Latency(ms))
 	}
 	assert.Equal(t, "the length of the last period", periods.length, 0)
+}
+
+// A commit has 2 MB, which shrink to two fifths. The disk writes them to the segments too.
+func TestCompressionIsUsedOnlyIfItIsFasterThanTheDisk(t *testing.T) {
+	t.Parallel()
+	const size, saved = 2_000_000, 1_200_000
+	for _, c := range []struct {
+		name        string
+		disk, core  int64 // in MB/s
+		least, most float64
+	}{
+		{"a small volume", 125, 330, 0.98, 1},
+		{"a small volume and a busy core", 125, 150, 0.98, 1},
+		{"a large volume", 1000, 330, 0.001, 0.04},
+		{"a large volume and a very fast core", 1000, 2000, 0.98, 1},
+	} {
+		var periods compressionPeriods
+		var compressed time.Duration
+		for now := time.Unix(0, 0); now.Unix() < 60; {
+			var w JournalWrite
+			if periods.isActive(now) {
+				w.Compressing, w.SavedBytes = time.Duration(size*1000/c.core), saved
+			}
+			w.Transfer = Transfer{size, time.Duration((2*size - w.SavedBytes) * 1000 / c.disk)}
+			if w.SavedBytes > 0 {
+				compressed += w.total()
+			}
+			now = now.Add(w.total())
+			periods.noteWrite(now, w, Latency(time.Millisecond))
+		}
+		if share := compressed.Minutes(); share < c.least || share > c.most {
+			t.Errorf("%s: compressed for %.3f of the time, want %v to %v", c.name, share, c.least, c.most)
+		}
+	}
+}
+
+func TestTheTimeForCompressingDoesNotMakeTheDiskSlow(t *testing.T) {
+	const ms = time.Millisecond
+	var chooser Chooser
+	now := time.Unix(0, 0)
+	write := func(w JournalWrite) {
+		now = now.Add(w.total())
+		chooser.NoteJournalWrite(now, w, Latency(ms), func() bool { return true })
+	}
+	for !chooser.Compresses(now) {
+		write(JournalWrite{Transfer: Transfer{1 << 20, 30 * ms}})
+	}
+
+	for range 12 {
+		write(JournalWrite{Transfer{1 << 20, 4 * ms}, 15 * ms, 900 << 10})
+	}
+	assert.Equal(t, "the state", chooser.Way(now), CompressedJournal)
 }

@@ -56,7 +56,8 @@ type TailConfig struct {
 	// Failed reports that appended bytes could not be written.
 	Failed func(error)
 	// Cached, if not nil, tells whether writes go through the page cache, where readers that are behind find them. It may change.
-	Cached func() bool
+	// A reader is behind if it has not reached the given position.
+	Cached func(behindBelow int64) bool
 }
 
 const (
@@ -181,10 +182,12 @@ func (t *Tail) reserve(size int64) bool {
 	return t.reserveLocked(size+t.reservationStep()) == nil
 }
 
-func (t *Tail) reservationStep() int64 {
+func (t *Tail) reservationStep() int64 { return writesPerReservation * t.dueBytes() }
+
+func (t *Tail) dueBytes() int64 {
 	t.cfg.Pool.mu.Lock()
 	defer t.cfg.Pool.mu.Unlock()
-	return writesPerReservation * t.cfg.Pool.dueBytesLocked()
+	return t.cfg.Pool.dueBytesLocked()
 }
 
 func (t *Tail) reserveLocked(upTo int64) error {
@@ -213,10 +216,11 @@ func (t *Tail) WriteDue() {
 	t.due = false
 	enough, size := t.hasEnoughLocked(), t.size
 	pool.mu.Unlock()
-	if enough && t.writeLocked(roundDown(size, pool.pieceBytes)) != nil {
+	cached := enough && t.isCachedLocked()
+	if enough && t.writeLocked(roundDown(size, pool.pieceBytes), cached) != nil {
 		return
 	}
-	if enough && t.isCached() {
+	if cached {
 		t.handle.WriteBack() // A checkpoint of the journal then finds little left to write.
 	}
 
@@ -229,15 +233,15 @@ func (t *Tail) WriteDue() {
 func (t *Tail) WriteAll() error {
 	t.lock()
 	defer t.unlock()
-	return t.writeLocked(t.Size())
+	return t.writeLocked(t.Size(), t.isCachedLocked())
 }
 
 // writeLocked extends the file to a size. Partial blocks go through the page cache, and so does an amount that is
 // not worth waiting for the disk.
-func (t *Tail) writeLocked(size int64) error {
+func (t *Tail) writeLocked(size int64, cached bool) error {
 	block := t.direct.Alignment()
 	whole := span{roundDown(t.written+block-1, block), roundDown(size, block)}
-	if whole.upTo-whole.from < t.cfg.Pool.pieceBytes || t.isCached() {
+	if whole.upTo-whole.from < t.cfg.Pool.pieceBytes || cached {
 		return t.transferLocked(size, false)
 	}
 
@@ -250,7 +254,11 @@ func (t *Tail) writeLocked(size int64) error {
 	return t.transferLocked(size, false)
 }
 
-func (t *Tail) isCached() bool { return t.cfg.Cached != nil && t.cfg.Cached() }
+// isCachedLocked reports whether the next write goes through the page cache. A reader that keeps up
+// may still lack the bytes of this write and of the last one, which it finds in the pool.
+func (t *Tail) isCachedLocked() bool {
+	return t.cfg.Cached != nil && !t.Ended() && t.cfg.Cached(t.written-t.dueBytes())
+}
 
 // transferLocked extends the file to a size by writes of one kind.
 func (t *Tail) transferLocked(size int64, direct bool) error {
