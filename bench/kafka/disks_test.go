@@ -69,7 +69,8 @@ func TestOnlyKafkaKeepsItsServersAcrossDisks(t *testing.T) {
 }
 
 func TestCatchingUpHasOnlyTheLatencyAfterTheAbsence(t *testing.T) {
-	p := steadyProducer{recordsPerSecond: 4, recordsPerBatch: 10} // Each of two partitions gets three requests during the absence.
+	// Each of two partitions gets three requests during the absence.
+	p := steadyProducer{recordsPerSecond: 4, recordsPerBatch: 10, absence: longAbsence}
 	const ms = time.Millisecond
 	got, err := p.outcome([][]time.Duration{{ms, ms, ms, 9 * ms}, {ms, ms, ms, 9 * ms, 9 * ms}}, 2)
 	if err != nil || got.Records != 60 || got.appended != 90 || got.Latency.P50 != 9 {

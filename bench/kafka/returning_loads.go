@@ -13,13 +13,17 @@ import (
 	"gregor/bench/raw"
 )
 
-// absence is the time for which a consumer or a follower is away.
-const absence = 15 * time.Second
+const (
+	longAbsence  = 15 * time.Second
+	shortAbsence = 4 * time.Second
+)
 
 // steadyProducer sends encoded requests at a fixed rate, with a connection for each partition. Unlike Kafka's tool it can go on for
 // as long as a reader needs to catch up.
 type steadyProducer struct {
 	recordsPerSecond, recordsPerBatch int
+	// absence is the time for which the consumer or the follower is away.
+	absence time.Duration
 }
 
 // interval returns the time between two requests for a partition.
@@ -28,7 +32,7 @@ func (p steadyProducer) interval(partitions int) time.Duration {
 }
 
 // missed returns the number of records that are sent during the absence.
-func (p steadyProducer) missed() int { return recordsIn(absence, float64(p.recordsPerSecond)) }
+func (p steadyProducer) missed() int { return recordsIn(p.absence, float64(p.recordsPerSecond)) }
 
 // around produces during the absence and then during catchUp, which returns its time in seconds. The outcome has the missed records
 // in that time, and the producer's latency from the end of the absence on.
@@ -59,7 +63,7 @@ func (p steadyProducer) around(
 	}
 
 	select {
-	case <-time.After(absence):
+	case <-time.After(p.absence):
 	case <-ctx.Done():
 	}
 	seconds, err := catchUp()
@@ -73,7 +77,7 @@ func (p steadyProducer) around(
 
 func (p steadyProducer) outcome(latencies [][]time.Duration, seconds float64) (outcome, error) {
 	out := outcome{Load: report.Load{Records: p.missed(), RecordSize: encodedRecordSize, Seconds: seconds}, timesAPart: true}
-	duringAbsence := int(absence / p.interval(len(latencies)))
+	duringAbsence := int(p.absence / p.interval(len(latencies)))
 
 	var afterwards []time.Duration
 	for _, times := range latencies {
@@ -88,14 +92,37 @@ func (p steadyProducer) outcome(latencies [][]time.Duration, seconds float64) (o
 }
 
 func consumerCatchesUp(ctx context.Context, t *trial, _ time.Duration) (outcome, error) {
+	return steadyProducer{recordsPerSecond: 40_000, recordsPerBatch: 16, absence: longAbsence}.aroundConsumer(ctx, t)
+}
+
+// consumerHasPaused first lets the group read a batch of each partition.
+func consumerHasPaused(ctx context.Context, t *trial, _ time.Duration) (outcome, error) {
+	first, err := t.fill(ctx, 0)
+	if err != nil {
+		return outcome{}, err
+	}
+	output, err := t.session.clients.tools.run(ctx, consumerProgram(t, t.topic.name, first, false))
+	if err != nil {
+		return outcome{}, err
+	}
+	if _, err := parseConsumers(output, 1, first, first); err != nil {
+		return outcome{}, err
+	}
+
+	out, err := steadyProducer{recordsPerSecond: 80_000, recordsPerBatch: 64, absence: shortAbsence}.aroundConsumer(ctx, t)
+	out.appended += first
+	return out, err
+}
+
+// aroundConsumer is around for a consumer. On several nodes, it has the rate of replicatedProducer.
+func (p steadyProducer) aroundConsumer(ctx context.Context, t *trial) (outcome, error) {
 	leaders, err := t.topic.leaders(ctx)
 	if err != nil {
 		return outcome{}, err
 	}
 
-	p := steadyProducer{recordsPerSecond: 40_000, recordsPerBatch: 16}
 	if t.session.nodes > 1 {
-		p = replicatedProducer
+		p.recordsPerSecond, p.recordsPerBatch = replicatedProducer.recordsPerSecond, replicatedProducer.recordsPerBatch
 	}
 	return p.around(ctx, t.topic, leaders, func() (float64, error) {
 		output, err := t.session.clients.tools.run(ctx, consumerProgram(t, t.topic.name, p.missed(), false))
@@ -108,7 +135,7 @@ func consumerCatchesUp(ctx context.Context, t *trial, _ time.Duration) (outcome,
 }
 
 // replicatedProducer leaves CPU time for catching up, even where three nodes share two cores.
-var replicatedProducer = steadyProducer{recordsPerSecond: 20_000, recordsPerBatch: 64}
+var replicatedProducer = steadyProducer{recordsPerSecond: 20_000, recordsPerBatch: 64, absence: longAbsence}
 
 // followerCatchesUp needs a topic of which the last node leads no partition.
 func followerCatchesUp(ctx context.Context, t *trial, _ time.Duration) (outcome, error) {

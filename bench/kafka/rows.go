@@ -152,6 +152,11 @@ var rows = []row{
 		load:        consumerCatchesUp,
 	},
 	{
+		name: "paused", title: "consumer has paused", kind: report.Throughput, partitions: 12, withoutFlush: true, ownLength: true,
+		description: "Like *consumer catches up*, but the consumer has read the topic before, and pauses for 4 s. On one node the topic gets 80 MB/s in batches of 64 KB.",
+		load:        consumerHasPaused,
+	},
+	{
 		name: "from-start", title: "consumer from the start", kind: report.Throughput, partitions: 12, withoutFlush: true, keepsTopic: true,
 		description: "`kafka-consumer-perf-test` joins a new group and reads a topic that it has read before, which is in the page cache. Nothing is produced. MB/s leave out the time for joining.",
 		load:        consumeFromStart,
@@ -180,6 +185,11 @@ var rows = []row{
 		name: "highest", title: "highest throughput, 12 partitions", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "A client that needs little CPU time repeats encoded requests with batches of 16 KB and `acks=all`, without idempotence. It has a connection for each partition, each with five requests in flight. A journal at the limit of its disk compresses these repeats far better than real records.",
 		load:        fullBatches.run,
+	},
+	{
+		name: "saturated", title: "10 MB in flight", kind: report.Throughput, partitions: 48, sustained: true,
+		description: "Thirteen producers each repeat an encoded request with a batch of 16 KB for each of 48 partitions, with `acks=all`. The batches are random bytes, and all that are in flight differ.",
+		load:        manyInFlight,
 	},
 	{
 		name: "producers-50", title: "50 producers", kind: report.Throughput, partitions: 12, hasFloor: true,

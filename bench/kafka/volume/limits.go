@@ -19,12 +19,13 @@ type Profile struct {
 }
 
 // Profiles are a general-purpose volume at its base price, one with four times its limits, one with a third of its
-// bandwidth, as a small machine allows, and a local disk whose bandwidth is capped.
+// bandwidth, as a small machine allows, and two local disks whose bandwidth is capped.
 var Profiles = []Profile{
 	{Name: "volume", BytesPerSecond: 125e6, OperationsPerSecond: 3000, Read: 600 * time.Microsecond, Write: time.Millisecond},
 	{Name: "fast-volume", BytesPerSecond: 500e6, OperationsPerSecond: 12_000, Read: 600 * time.Microsecond, Write: time.Millisecond},
 	{Name: "slow-volume", BytesPerSecond: 40e6, OperationsPerSecond: 3000, Read: 600 * time.Microsecond, Write: time.Millisecond},
 	{Name: "throttled", BytesPerSecond: 80e6, OperationsPerSecond: 100_000},
+	{Name: "fast-throttled", BytesPerSecond: 200e6, OperationsPerSecond: 100_000},
 }
 
 const (
