@@ -57,7 +57,8 @@
 //     transactions are in aborted.go and abort_free_run.go.
 //   - Opening and recovery: load.go, recover.go, catalogue.go, recovery_point.go, checkpoint.go,
 //     recovery_checkpoint*.go, boot_id.go.
-//   - Handing a directory over to Kafka: stored_dir.go reads it, and stored_export.go writes Kafka's.
+//   - Handing a directory over to Kafka: stored_dir.go and stored_times.go read it, and
+//     stored_export.go writes Kafka's.
 //   - Taking over a directory of Kafka: kafka_dir.go reads it, kafka_epochs.go orders its leader
 //     epochs, and kafka_links.go links its segments.
 //   - Leader epochs: epochs.go, epoch_checkpoint.go, damaged_epochs.go.

@@ -279,29 +279,7 @@ var errEndOfSearch = errors.New("end of the search")
 // walk passes the headers of the batches from an offset on to visit, until visit returns false.
 func (l *StoredLog) walk(fsys vfs.FS, from int64, visit func(batch.View) bool) error {
 	for _, base := range l.bases[l.segmentOf(from):] {
-		var position int64
-		// Without an index, the search begins at the segment's start.
-		indexPath := filepath.Join(l.path, segment.FileName(base, segment.IndexSuffix))
-		_ = readInPieces(fsys, indexPath, func(file io.ReaderAt, size int64) error {
-			if entry, found, _ := index.LookupFile(file, size, base, from); found && from > base {
-				position = entry.Position
-			}
-			return nil
-		})
-
-		path := filepath.Join(l.path, segment.FileName(base, segment.LogSuffix))
-		err := readInPieces(fsys, path, func(file io.ReaderAt, size int64) error {
-			end, reason, err := segment.Walk(file, position, size, base, false, func(_ int64, v batch.View) error {
-				if v.NextOffset() > from && !visit(v) {
-					return errEndOfSearch
-				}
-				return nil
-			})
-			if err == nil && end != size && l.stopped != nil {
-				return fmt.Errorf("%s or its index is damaged at position %d: %s", path, end, reason)
-			}
-			return err
-		})
+		err := l.walkSegment(fsys, base, from, func(header batch.View, _ io.Reader) bool { return visit(header) })
 		if errors.Is(err, errEndOfSearch) {
 			return nil
 		}
@@ -310,4 +288,31 @@ func (l *StoredLog) walk(fsys vfs.FS, from int64, visit func(batch.View) bool) e
 		}
 	}
 	return nil
+}
+
+// walkSegment is walk for one segment. It returns errEndOfSearch if visit has returned false.
+func (l *StoredLog) walkSegment(fsys vfs.FS, base, from int64, visit func(header batch.View, whole io.Reader) bool) error {
+	var position int64
+	// Without an index, the search begins at the segment's start.
+	indexPath := filepath.Join(l.path, segment.FileName(base, segment.IndexSuffix))
+	_ = readInPieces(fsys, indexPath, func(file io.ReaderAt, size int64) error {
+		if entry, found, _ := index.LookupFile(file, size, base, from); found && from > base {
+			position = entry.Position
+		}
+		return nil
+	})
+
+	path := filepath.Join(l.path, segment.FileName(base, segment.LogSuffix))
+	return readInPieces(fsys, path, func(file io.ReaderAt, size int64) error {
+		end, reason, err := segment.Walk(file, position, size, base, false, func(at int64, v batch.View) error {
+			if v.NextOffset() > from && !visit(v, io.NewSectionReader(file, at, int64(v.Size()))) {
+				return errEndOfSearch
+			}
+			return nil
+		})
+		if err == nil && end != size && l.stopped != nil {
+			return fmt.Errorf("%s or its index is damaged at position %d: %s", path, end, reason)
+		}
+		return err
+	})
 }

@@ -113,6 +113,11 @@ func (l *StoredLog) export(fsys vfs.FS, to string, sharing Sharing) error {
 		}
 	}
 
+	for _, s := range l.stopped.segs {
+		if err := correctTimeIndex(fsys, to, s); err != nil {
+			return err
+		}
+	}
 	if err := createWith(fsys, filepath.Join(to, epochCheckpointName), epoch.Encode(l.epochs)); err != nil {
 		return err
 	}

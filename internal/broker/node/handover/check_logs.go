@@ -21,7 +21,7 @@ func (e *examination) checkLogs() error {
 				e.refusef("two directories have a log of %s: %s", l.Name, restartAdvice)
 			}
 			found[l.Name] = true
-			if err := e.checkLog(l); err != nil {
+			if err := e.checkLog(d, l); err != nil {
 				return err
 			}
 		}
@@ -93,7 +93,7 @@ func (e *examination) isAssigned(l *storage.StoredLog) bool {
 	return false
 }
 
-func (e *examination) checkLog(l *storage.StoredLog) error {
+func (e *examination) checkLog(d *storage.StoredDir, l *storage.StoredLog) error {
 	topic := l.Name.Topic
 	if l.Damage != "" {
 		e.refusef("the log %s is damaged (%s), and Kafka cannot repair it: run Gregor, read the topic, "+
@@ -117,5 +117,5 @@ func (e *examination) checkLog(l *storage.StoredLog) error {
 		e.refusef("the topic %s was restored or mirrored, and Kafka can lose records of a producer that has run since before that: "+
 			"restart its producers, and confirm with --producers-restarted %[1]s", topic)
 	}
-	return nil
+	return e.checkRetention(d, l)
 }

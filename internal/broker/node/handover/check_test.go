@@ -41,6 +41,7 @@ func TestWhatKafkaCannotContinueIsRefused(t *testing.T) {
 		"nobody has the role":        with(denial("Role:banned", "*")),
 		"ignore [deny Group:guests":  with(denial("Group:guests", "*")),
 		"ignore [deny Future:kind":   with(denial("Future:kind", "*")),
+		"adds the interface":         with(denial("User:bob", "fe80::1")),
 		"set authorizer.class.name":  with(denial("User:bob", "*")),
 		"kafka-features upgrade":     with(denial("User:bob", "10.0.0.0/8"), meta.FeatureRecord{Name: meta.MetadataVersion, Level: 29}),
 		"feature future.version":     with(meta.FeatureRecord{Name: "future.version", Level: 1}),

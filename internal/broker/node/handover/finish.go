@@ -72,7 +72,7 @@ func (n *Node) replacedFiles(d directory) ([]string, error) {
 			"keep both, and %s", d.home, mirrorMaker)
 	}
 	paths, err := storage.ReplacedByExport(n.FS, d.home, o.Logs)
-	return append(paths, filepath.Join(d.home, metadataLog)), err
+	return append(paths, filepath.Join(d.home, metadataLog), filepath.Join(d.path, takeover.GuardName)), err
 }
 
 // checkKafkaHasRun asks for more than a start: Kafka must have joined its quorum, and a broker must have opened its logs.
@@ -99,6 +99,11 @@ func (n *Node) checkKafkaHasRun() error {
 	}
 	if !isRegistered {
 		return hasNotRun
+	}
+	// A broker that cannot be handed over may have the only copy of some records, and needs Gregor's cluster to serve them.
+	if missing := cluster.UnregisteredHosts(); len(missing) > 0 {
+		return fmt.Errorf("nothing was changed, because the brokers %v have replicas and have not joined Kafka: hand them over too, "+
+			"or run gregor handover undo on all nodes. Never start them with empty directories", missing)
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ import (
 var ordersID = meta.UUID{1}
 
 const (
+	guard        = "/gregor.undone"
 	brokerEpoch  = 7
 	firstSegment = "orders-0/" + kafkadir.FirstSegment
 )
@@ -131,7 +132,7 @@ func (f *fixture) files() map[string]string { return kafkadir.Files(f.mem, "/", 
 
 func (f *fixture) gregorsFiles() map[string]string {
 	files := f.files()
-	maps.DeleteFunc(files, func(path, _ string) bool { return strings.Contains(path, "/kafka.") })
+	maps.DeleteFunc(files, func(path, _ string) bool { return strings.Contains(path, "/kafka.") || strings.HasSuffix(path, guard) })
 	return files
 }
 

@@ -33,6 +33,7 @@ const (
 	originName     = "handover.json"
 	propertiesName = "server.properties"
 	metaProperties = "meta.properties"
+	cleanStopName  = ".kafka_cleanshutdown"
 	metadataLog    = config.MetadataTopic + "-0"
 )
 
@@ -80,7 +81,8 @@ func exists(fsys vfs.FS, elements ...string) bool {
 }
 
 func hasFolder(fsys vfs.FS, path string) bool {
-	return exists(fsys, path, folderName) || exists(fsys, path, stagedName) || exists(fsys, path, undoneName)
+	return exists(fsys, path, folderName) || exists(fsys, path, stagedName) || exists(fsys, path, undoneName) ||
+		takeover.HasGuard(fsys, path)
 }
 
 func isFreed(fsys vfs.FS, home string) bool {
@@ -140,7 +142,7 @@ func (n *Node) readOrigin(d directory) (o origin, _ error) {
 
 // stopOf identifies a clean stop by its marker, which has a random number.
 func stopOf(fsys vfs.FS, dir string) string {
-	marker, _ := vfs.ReadFile(fsys, filepath.Join(dir, ".kafka_cleanshutdown"))
+	marker, _ := vfs.ReadFile(fsys, filepath.Join(dir, cleanStopName))
 	return string(marker)
 }
 

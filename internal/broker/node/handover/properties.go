@@ -89,6 +89,7 @@ var replacedProperties = []string{
 
 func (e *examination) makeProperties() {
 	e.properties = e.Settings.Static()
+	e.repeatDynamicSettings()
 	for name, value := range e.properties {
 		switch {
 		case isListed(replacedProperties, name) || !e.keepsBrokerSetting(name, value):
@@ -97,7 +98,7 @@ func (e *examination) makeProperties() {
 			e.refusef("Kafka cannot use %s=%s: name the provider's own class", name, value)
 		case strings.HasSuffix(name, "store.location") && value != "" && config.References(value) == nil:
 			e.properties[name] = e.absolute(strings.TrimSpace(value))
-		case strings.HasSuffix(name, ".throttled.rate"), name == "replica.alter.log.dirs.io.max.bytes.per.second":
+		case isThrottle(name):
 			e.notef("Kafka ignores %s in a file: set it with kafka-configs", name)
 		case strings.HasSuffix(name, ".reporters") && !isOff(config.Brokers.Lookup(name), value):
 			e.notef("Kafka needs the classes of %s on its class path", name)
@@ -113,6 +114,25 @@ func (e *examination) makeProperties() {
 		e.addListener()
 	}
 	e.fitHeartbeat()
+}
+
+func isThrottle(name string) bool {
+	return strings.HasSuffix(name, ".throttled.rate") || name == "replica.alter.log.dirs.io.max.bytes.per.second"
+}
+
+// repeatDynamicSettings puts the dynamic settings into the file too. A broker of Kafka starts from its file, and applies them
+// afterwards as one change. It ignores the whole change if it cannot make one part while it runs, such as a tripled number of
+// threads. It would then delete by the default retention, or admit clients without a certificate.
+func (e *examination) repeatDynamicSettings() {
+	ofAll, own := e.dynamicSettings()
+	for _, settings := range []map[string]string{ofAll, own} {
+		for name, value := range settings {
+			if config.Brokers.Lookup(config.WithoutListener(name)) != nil && !config.IsExtension(name) && !isThrottle(name) {
+				e.properties[name] = value
+				e.notef("%s repeats the dynamic settings of the brokers: to delete one later, remove it from that file too", propertiesName)
+			}
+		}
+	}
 }
 
 // fitHeartbeat leaves room for three heartbeats in a session, which Gregor does by itself.
@@ -223,12 +243,9 @@ func (e *examination) setListeners() {
 func (e *examination) addListener() {
 	b := e.effective
 	model := b.InterBrokerListener
-	ofAll, own := e.dynamicSettings()
-	for _, settings := range []map[string]string{maps.Clone(e.properties), ofAll, own} {
-		for name, value := range settings {
-			if rest, isOfModel := strings.CutPrefix(name, prefixOf(model)); isOfModel && !config.IsExtension(name) {
-				e.set(prefixOf(addedListener)+rest, value)
-			}
+	for name, value := range maps.Clone(e.properties) {
+		if rest, isOfModel := strings.CutPrefix(name, prefixOf(model)); isOfModel {
+			e.set(prefixOf(addedListener)+rest, value)
 		}
 	}
 	e.set("controller.listener.names", addedListener)

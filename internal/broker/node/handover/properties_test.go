@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
 	"gregor/internal/config"
 	"gregor/internal/config/jaas"
 	"gregor/internal/security/certs/certstest"
@@ -16,9 +17,9 @@ import (
 )
 
 // wantProperties takes "" for a property that is not set.
-func wantProperties(t *testing.T, settings []string, want map[string]string) {
+func wantProperties(t *testing.T, settings []string, want map[string]string, records ...meta.Record) {
 	t.Helper()
-	f := setup{settings: settings}.stopped(t)
+	f := setup{settings: settings, records: records}.stopped(t)
 	f.handOver()
 	got := config.Last(assert.Must(config.ParseProperties(assert.Must(vfs.ReadFile(f.mem, f.PropertiesFile())))))
 	for name, value := range want {
@@ -93,4 +94,16 @@ func TestKafkaGetsStoresThatItCanRead(t *testing.T) {
 		"ssl.keystore.location": "", prefix + "keystore.location": "",
 		prefix + "keystore.key": key, prefix + "keystore.certificate.chain": cert,
 	})
+}
+
+func TestKafkaStartsWithTheDynamicSettings(t *testing.T) {
+	t.Parallel()
+	const retention, threads, throttle = "log.retention.ms", "num.io.threads", "leader.replication.throttled.rate"
+	const clientAuth = "listener.name.plaintext.ssl.client.auth"
+	of := func(broker, name, value string) meta.Record { return setting(meta.BrokerResource, broker, name, value) }
+	want := map[string]string{
+		retention: "-1", threads: "30", throttle: "", clientAuth: "required", "listener.name.kraft.ssl.client.auth": "required",
+	}
+	wantProperties(t, []string{retention + "=5"}, want, of("", retention, "-1"), of("2", retention, "9"),
+		of("", threads, "20"), of("1", threads, "30"), of("1", throttle, "1"), of("1", clientAuth, "required"))
 }

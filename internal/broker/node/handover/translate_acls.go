@@ -37,6 +37,9 @@ func (e *examination) translateACLs() (records []meta.Record) {
 			e.refusef("Kafka would ignore [%s]: first add a plain entry for each user whom it concerns, and then remove it", entry)
 		case strings.Contains(a.Host, "/") && img.Feature(meta.MetadataVersion) < metadataVersion44:
 			e.refusef("[%s] needs the metadata version of Kafka 4.4: run kafka-features upgrade --release-version 4.4", entry)
+		case entry.Permission == acl.Deny && isLinkLocal6(a.Host):
+			e.refusef("Kafka would ignore [%s], because it adds the interface to such an address: "+
+				"first add the denial for all hosts, and then remove it", entry)
 		case entry.Resource == acl.User && strings.HasPrefix(a.Name, acl.ConnectorPrefix):
 			e.notef("the ACLs of connectors end with Gregor's Connect; Kafka's workers do not read them")
 		}
@@ -85,6 +88,11 @@ func (e *examination) replacementOf(ofRole acl.Entry) string {
 		return "an entry for a user if the resource has no other one (nobody has the role)"
 	}
 	return strings.Join(texts, " and ")
+}
+
+func isLinkLocal6(host string) bool {
+	address, err := netip.ParseAddr(host)
+	return err == nil && address.Unmap().Is6() && address.IsLinkLocalUnicast()
 }
 
 // javaHost spells an address as Java does. Gregor compares addresses as numbers, and Kafka as text.

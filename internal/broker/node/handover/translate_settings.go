@@ -175,14 +175,19 @@ func (e *examination) pinnedRecords() (records []meta.Record) {
 // checkDefaults finds what depends on the properties of this node, which the controller that made the plan does not know.
 func (e *examination) checkDefaults() {
 	img, b := e.plan.image, e.effective
+	ofAll, _ := e.dynamicSettings()
 	for topic, own := range e.pinnedSettings() {
-		if b.IsBroker && !maps.Equal(own, e.plan.Pinned[topic]) {
-			e.refusef("the topic %s has another cleanup policy on this node than in the plan: make the plan with "+
-				"--override log.cleanup.policy=%s, and give all brokers that value", topic, own["cleanup.policy"])
+		// Kafka cannot tell two plans of the same metadata apart. So in a cluster, the metadata alone must decide on the policy.
+		_, isOfTopic := img.Settings(meta.TopicResource, topic).Get("cleanup.policy")
+		_, isOfAll := ofAll["log.cleanup.policy"]
+		isLocal := !isOfTopic && !isOfAll && own["cleanup.policy"] != "delete"
+		if (isLocal && len(e.Nodes) > 1) || !maps.Equal(own, e.plan.Pinned[topic]) {
+			e.refusef("the topic %s may have another cleanup policy on this node than on others: set the brokers' present log.cleanup.policy "+
+				"only for the whole cluster, with kafka-configs --entity-type brokers --entity-default", topic)
 		}
 	}
 	if b.IsBroker {
-		// No file records the overrides of gregor server, so only the user can notice that one is missing here.
+		// No file records the overrides of gregor server, and checkRetention notices a missing one only by old records.
 		e.notef("Kafka's default retention on this node is retention.ms=%d retention.bytes=%d: check that Gregor has run with the same",
 			b.TopicDefaults.RetentionMs, b.TopicDefaults.RetentionBytes)
 	}

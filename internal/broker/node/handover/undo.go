@@ -98,10 +98,7 @@ func (n *Node) discard(allow func(map[directory]origin) error) error {
 			return err
 		}
 	}
-	if err := n.removeAll(stagedName); err != nil {
-		return err
-	}
-	return n.removeAll(undoneName)
+	return n.removeAll(stagedName, undoneName, takeover.GuardName)
 }
 
 // writtenByKafka has a line for each kind of change. What cannot be read is called unknown.

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node/takeover"
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
 )
@@ -46,7 +47,7 @@ func (n *Node) Write(plan *Plan, sharing storage.Sharing) (Report, error) {
 	dirs := n.directories()
 	for i, d := range dirs {
 		if err := e.stage(d, e.stored[i], sharing); err != nil {
-			return Report{}, errors.Join(withWriteAdvice(d, err), n.removeAll(stagedName))
+			return Report{}, errors.Join(withWriteAdvice(d, err), n.removeAll(stagedName, takeover.GuardName))
 		}
 	}
 	for _, d := range slices.Backward(dirs) {
@@ -66,6 +67,13 @@ func withWriteAdvice(d directory, err error) error {
 
 // stage builds and syncs one of Kafka's directories. Only its owner may enter it, because it has secrets.
 func (e *examination) stage(d directory, stored *storage.StoredDir, sharing storage.Sharing) error {
+	if err := createPrivate(e.FS, filepath.Join(d.path, takeover.GuardName), nil); err != nil {
+		return err
+	}
+	if err := e.FS.SyncDir(d.path); err != nil {
+		return err
+	}
+
 	staged := filepath.Join(d.path, stagedName)
 	if err := vfs.MkdirPrivate(e.FS, staged); err != nil {
 		return err
@@ -141,14 +149,16 @@ func (n *Node) rename(d directory, from, to string) error {
 	return n.FS.SyncDir(d.path)
 }
 
-// removeAll durably removes a folder from each directory.
-func (n *Node) removeAll(name string) error {
-	for _, d := range n.directories() {
-		if err := n.FS.RemoveAll(filepath.Join(d.path, name)); err != nil {
-			return err
-		}
-		if err := n.FS.SyncDir(d.path); err != nil {
-			return err
+// removeAll durably removes files or folders from each directory, in the order of their names here.
+func (n *Node) removeAll(names ...string) error {
+	for _, name := range names {
+		for _, d := range n.directories() {
+			if err := n.FS.RemoveAll(filepath.Join(d.path, name)); err != nil {
+				return err
+			}
+			if err := n.FS.SyncDir(d.path); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -43,6 +43,7 @@ func TestOnlyCommittedClosedSegmentsAreShared(t *testing.T) {
 		assert.Equal(t, "the linked files", linked, want)
 		assert.Equal(t, "the high watermarks", after["/b/kafka.data/replication-offset-checkpoint"], "0\n1\norders 0 15\n")
 		assert.Result(t, "a start of Gregor", "", Refuse(f.mem, []string{"/b"}), "error: handover undo")
+		assert.Equal(t, "the file that release 0.7 refuses exists", exists(f.mem, "/a", guard) && exists(f.mem, "/b", guard), true)
 		assert.Result(t, "a start on Kafka's folder", "", takeover.Refuse(f.mem, []string{"/b/kafka.data"}), "error: Apache Kafka")
 	}
 }
@@ -203,4 +204,17 @@ func TestFinishIsRefusedIfAnEarlierReleaseHasRun(t *testing.T) {
 	f.runKafka(f.handOver())
 	assert.NoError(t, f.open("/b").Close())
 	assert.Result(t, "finish", "", f.Finish(agree), "error: records that Kafka lacks")
+}
+
+func TestFinishWaitsForEveryBrokerWithReplicas(t *testing.T) {
+	t.Parallel()
+	f := with(secondBroker, partition(meta.Partition{Leader: 2, ISR: []int32{2}}, 1, 2)).stopped(t)
+	plan := f.handOver()
+	f.runKafka(plan)
+	assert.Result(t, "finish without broker 2", "", f.Finish(agree), "error: the brokers [2]")
+
+	s := plan.Snapshot
+	joins := kafkadir.Batch(s.End+2, s.Epoch+1, kafkadir.Broker(2, "second:9092"))
+	f.put(fmt.Sprintf("a/kafka.data/%s/%020d.log", metadataLog, s.End), string(joins))
+	assert.NoError(t, f.Finish(agree))
 }

@@ -2,7 +2,21 @@
 
 package takeover
 
-import "gregor/internal/base/vfs"
+import (
+	"path/filepath"
+
+	"gregor/internal/base/vfs"
+)
+
+// GuardName is the name of an empty file in a directory that was handed over. Release 0.7 knows nothing of handovers, and
+// would acknowledge records that Kafka never gets. It refuses to start beside this name, before it changes any file.
+const GuardName = undoneName
+
+// HasGuard tells whether a directory has that file, as opposed to the folder of an interrupted Undo.
+func HasGuard(fsys vfs.FS, path string) bool {
+	info, err := fsys.Stat(filepath.Join(path, GuardName))
+	return err == nil && !info.IsDir()
+}
 
 // IsUnfinished tells whether a directory was taken over, and still has Kafka's files.
 func IsUnfinished(fsys vfs.FS, path string) bool {

@@ -58,7 +58,8 @@ func survey(fsys vfs.FS, paths []string) (dirs []directory) {
 		dirs = append(dirs, directory{
 			path: path, source: recognize(fsys, path),
 			isFormatted: !errors.Is(err, fs.ErrNotExist), isFinished: bytes.HasPrefix(properties, []byte(finishedVersion)),
-			hasHome: exists(fsys, path, HomeName), isStaged: exists(fsys, path, stagedName), isUndone: exists(fsys, path, undoneName),
+			hasHome: exists(fsys, path, HomeName), isStaged: exists(fsys, path, stagedName),
+			isUndone: exists(fsys, path, undoneName) && !HasGuard(fsys, path),
 		})
 	}
 	return dirs

@@ -66,6 +66,21 @@ func NewSnapshot(records []meta.Record, end int64, epoch int32, now int64) (Snap
 	return s, nil
 }
 
+// UnregisteredHosts returns the brokers that have replicas and no registration. A Snapshot registers no broker.
+func (c *Cluster) UnregisteredHosts() (ids []int32) {
+	for _, t := range c.topics {
+		for _, p := range t.partitions {
+			for _, id := range p.Replicas {
+				if c.Brokers[id] == nil && !slices.Contains(ids, id) {
+					ids = append(ids, id)
+				}
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
 func encode(record meta.Record) writer {
 	switch r := record.(type) {
 	case meta.FeatureRecord:
