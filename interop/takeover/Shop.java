@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Shop runs one client of each kind until it is killed: Shop BOOTSTRAP STATE_DIRECTORY.
+// Shop runs one client of each kind until it is killed: Shop BOOTSTRAP STATE_DIRECTORY [NAME=VALUE...].
+// All clients get the further settings. With group.protocol=classic, there are only classic groups.
 // Both producers stop when the standard input ends. Each event is a line with its step and a number.
 import java.time.Duration;
 import java.util.*;
@@ -20,18 +21,23 @@ public final class Shop {
     static final int PATIENCE_MS = 600_000;
     static final Duration POLL = Duration.ofMillis(500);
 
-    static String bootstrap;
+    static final Map<String, Object> common = new HashMap<>();
     static volatile boolean producing = true;
 
     public static void main(String[] args) throws Exception {
-        bootstrap = args[0];
+        common.put("bootstrap.servers", args[0]);
+        for (int i = 2; i < args.length; i++) {
+            String[] pair = args[i].split("=", 2);
+            common.put(pair[0], pair[1]);
+        }
+
         start("producer", Shop::produce);
         start("transactional producer", Shop::transact);
         start("classic", () -> consume("classic", "classic", "events"));
         start("consumer", () -> consume("consumer", "consumer", "events"));
         start("auditor", () -> consume("auditor", "consumer", "ledger"));
         start("copies", () -> consume("copies", "classic", "copies"));
-        start("share", Shop::share);
+        if (!common.containsKey("group.protocol")) start("share", Shop::share);
         start("streams", () -> stream(args[1]));
         System.in.readAllBytes();
         producing = false;
@@ -57,8 +63,8 @@ public final class Shop {
     }
 
     static Map<String, Object> settings(Object... pairs) {
-        Map<String, Object> all = new HashMap<>(Map.of("bootstrap.servers", bootstrap));
-        for (int i = 0; i < pairs.length; i += 2) all.put((String) pairs[i], pairs[i + 1]);
+        Map<String, Object> all = new HashMap<>(common);
+        for (int i = 0; i < pairs.length; i += 2) all.putIfAbsent((String) pairs[i], pairs[i + 1]);
         return all;
     }
 
@@ -133,15 +139,19 @@ public final class Shop {
         }
     }
 
-    // The application copies the events through a table, exactly once.
+    // The application copies the events through a table, and counts them by key, exactly once.
     static Void stream(String directory) {
         StreamsBuilder builder = new StreamsBuilder();
         var store = Materialized.<String, String>as(Stores.inMemoryKeyValueStore("latest"))
             .withKeySerde(Serdes.String()).withValueSerde(Serdes.String()).withCachingDisabled();
-        builder.stream("events", Consumed.with(Serdes.String(), Serdes.String())).toTable(store).toStream().to("copies");
+        var counts = Materialized.<String, Long>as(Stores.inMemoryKeyValueStore("counts")).withCachingDisabled();
+        var events = builder.stream("events", Consumed.with(Serdes.String(), Serdes.String()));
+        events.toTable(store).toStream().to("copies");
+        events.groupByKey().count(counts).toStream().mapValues(n -> n.toString()).to("counts", Produced.valueSerde(Serdes.String()));
 
         KafkaStreams streams = new KafkaStreams(builder.build(), new StreamsConfig(settings("application.id", "streams",
-            "group.protocol", "streams", "processing.guarantee", "exactly_once_v2", "commit.interval.ms", 1000, "state.dir", directory)));
+            "group.protocol", "streams", "processing.guarantee", "exactly_once_v2", "commit.interval.ms", 1000, "state.dir", directory,
+            "transaction.timeout.ms", 60_000)));
         streams.setUncaughtExceptionHandler(e -> {
             fail("streams", e);
             return StreamThreadExceptionResponse.SHUTDOWN_CLIENT;

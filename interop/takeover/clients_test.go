@@ -23,6 +23,10 @@ type shop struct {
 	*fixture.Program
 	t     *testing.T
 	steps map[string][]int
+	// hasShareGroup is false if the first Kafka has only classic groups.
+	hasShareGroup bool
+	// mayRebalance allows members to lose their partitions.
+	mayRebalance bool
 }
 
 // shopWriters has the step of the producer for each step of a consumer that must read every record once.
@@ -30,12 +34,24 @@ var shopWriters = map[string]string{"classic": "written", "consumer": "written",
 
 func openShop(c *cluster) *shop {
 	admin := kadm.NewClient(fixture.Connect(c.t, c.seeds()))
-	fixture.Check(c.t, assert.Must(admin.CreateTopics(c.t.Context(), 2, -1, nil, "events", "ledger", "copies")).Error())
-	fixture.Tool(c.t, "", fixture.Cache("gregor"), "kafka-configs", "--bootstrap-server", c.seeds(), "--alter",
-		"--entity-type", "groups", "--entity-name", "share", "--add-config", "share.auto.offset.reset=earliest").Good(c.t)
+	fixture.Check(c.t, assert.Must(admin.CreateTopics(c.t.Context(), 2, -1, nil, "events", "ledger", "copies", "counts")).Error())
+	s := &shop{t: c.t, steps: map[string][]int{}, hasShareGroup: c.release == "4.4"}
+	args := []string{"Shop", c.seeds(), c.t.TempDir()}
+	if c.secured {
+		args[1] = c.each(broker, func(n *node) string { return n.secureAddr })
+		args = append(args, "security.protocol=SASL_SSL", "ssl.truststore.type=PEM", "ssl.truststore.location="+c.trust,
+			"sasl.mechanism=PLAIN", "sasl.jaas.config="+plainLogin)
+	}
+	if s.hasShareGroup {
+		fixture.Tool(c.t, "", fixture.Cache("gregor"), "kafka-configs", "--bootstrap-server", c.seeds(), "--alter",
+			"--entity-type", "groups", "--entity-name", "share", "--add-config", "share.auto.offset.reset=earliest").Good(c.t)
+	} else {
+		args = append(args, "group.protocol=classic")
+	}
 
 	java := fixture.JavaWith(fixture.Cache("takeover") + ":" + fixture.Cache("java", "libs", "*"))
-	return &shop{Program: fixture.Launch(c.t, "Shop", append(java, "Shop", c.seeds(), c.t.TempDir())), t: c.t, steps: map[string][]int{}}
+	s.Program = fixture.Launch(c.t, "Shop", append(java, args...))
+	return s
 }
 
 // until reads the program's lines until a condition holds.
@@ -59,7 +75,7 @@ func (s *shop) note(l fixture.Line) {
 		s.t.Fatalf("%s\n%s", l.Error, &s.Stderr)
 	case l.Step == "share" && slices.Contains(s.steps["confirmed"], l.I):
 		s.t.Errorf("the share group got record %d again after it was confirmed", l.I)
-	case strings.HasPrefix(l.Step, "revoked"):
+	case strings.HasPrefix(l.Step, "revoked") && !s.mayRebalance:
 		s.t.Errorf("%d partitions were %s", l.I, l.Step)
 	}
 	s.steps[l.Step] = append(s.steps[l.Step], l.I)
@@ -77,7 +93,7 @@ func (s *shop) awaitProgress(when string) {
 				return false
 			}
 		}
-		return slices.ContainsFunc(s.steps["confirmed"], func(i int) bool { return i >= next["written"] })
+		return !s.hasShareGroup || slices.ContainsFunc(s.steps["confirmed"], func(i int) bool { return i >= next["written"] })
 	})
 }
 
@@ -91,9 +107,13 @@ func (s *shop) wantEverything() {
 	hasAll := func(reader, writer string) bool { return len(slices.Compact(sorted(reader))) >= len(s.steps[writer]) }
 	for reader, writer := range shopWriters {
 		s.until(reader+" has all records", func() bool { return hasAll(reader, writer) })
-		assert.Equal(s.t, "the records of "+reader, sorted(reader), s.steps[writer])
+		read := sorted(reader)
+		if s.mayRebalance { // A member that has lost its partitions goes back to its last commit.
+			read = slices.Compact(read)
+		}
+		assert.Equal(s.t, "the records of "+reader, read, s.steps[writer])
 	}
-	s.until("the share group has all records", func() bool { return hasAll("share", "written") })
+	s.until("the share group has all records", func() bool { return !s.hasShareGroup || hasAll("share", "written") })
 }
 
 // groups lists the groups with their kinds, and the ids of the members of all but the Streams group.

@@ -34,6 +34,8 @@ const (
 
 	// patience covers the start of several JVMs on a loaded machine.
 	patience = 5 * time.Minute
+
+	plainLogin = `org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="plum" user_node="plum";`
 )
 
 // source is a kind of Kafka cluster.
@@ -56,9 +58,17 @@ type node struct {
 	roles, dir                                 string
 	addr, saslAddr, secureAddr, controllerAddr string
 	process                                    *process.Process
+	// isHandedOver tells that the node uses the properties file that gregor handover has written.
+	isHandedOver bool
 }
 
-func (n *node) file() string { return filepath.Join(n.dir, "server.properties") }
+func (n *node) file() string {
+	if n.isHandedOver {
+		return filepath.Join(n.data(), "a", "kafka.data", "server.properties")
+	}
+	return filepath.Join(n.dir, "server.properties")
+}
+
 func (n *node) data() string { return filepath.Join(n.dir, "data") }
 
 type cluster struct {
@@ -136,12 +146,12 @@ func (c *cluster) settings(n *node) []string {
 		"group.initial.rebalance.delay.ms=0", "log.cleaner.dedupe.buffer.size=8388608", "log.cleaner.backoff.ms=200",
 		"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2",
 		fmt.Sprint("offsets.topic.replication.factor=", replicas), fmt.Sprint("transaction.state.log.replication.factor=", replicas),
-		fmt.Sprint("transaction.state.log.min.isr=", minimum),
+		fmt.Sprint("transaction.state.log.min.isr=", minimum), fmt.Sprint("default.replication.factor=", replicas),
 	}
 	settings = append(settings, c.securitySettings()...)
 	if strings.HasPrefix(c.release, "4.") {
 		settings = append(settings, "share.coordinator.state.topic.num.partitions=2",
-			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")
+			fmt.Sprint("share.coordinator.state.topic.replication.factor=", replicas), "share.coordinator.state.topic.min.isr=1")
 	}
 	if c.hasUsers() {
 		settings = append(settings, "delegation.token.secret.key=a secret of this test", "sasl.enabled.mechanisms=SCRAM-SHA-256",
@@ -169,8 +179,7 @@ func (c *cluster) securitySettings() []string {
 		"ssl.keystore.type=PEM", "ssl.keystore.location=" + c.keys, "ssl.truststore.type=PEM", "ssl.truststore.location=" + c.trust,
 		"listener.name.controller.ssl.client.auth=required", "inter.broker.listener.name=SECURE",
 		"sasl.mechanism.inter.broker.protocol=PLAIN", "listener.name.secure.sasl.enabled.mechanisms=PLAIN",
-		"listener.name.secure.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
-			`username="node" password="plum" user_node="plum";`,
+		"listener.name.secure.plain.sasl.jaas.config=" + plainLogin,
 	}
 }
 

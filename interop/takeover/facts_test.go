@@ -305,7 +305,11 @@ func (s *sample) accessFacts(admin *kadm.Client, note func(...any)) error {
 		return nil
 	}
 
-	for name, login := range map[string]scram.Auth{"ann": {User: "ann", Pass: "secret"}, "her token": s.token} {
+	logins := map[string]scram.Auth{"ann": {User: "ann", Pass: "secret"}}
+	if s.token.IsToken {
+		logins["her token"] = s.token
+	}
+	for name, login := range logins {
 		user := s.as(login)
 		topics, err := user.ListTopics(s.ctx)
 		user.Close()
