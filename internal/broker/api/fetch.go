@@ -190,6 +190,9 @@ func bytesToServe(partitions int) int64 {
 // Release releases the records and returns the state to the pool. Package wire calls it when
 // the response is written.
 func (s *fetchState) Release() {
+	// A link's probe names hundreds of partitions. Followers would reuse its table for ever, because their states are never idle.
+	isProbe := s.request.replica >= 0 && s.request.sessionEpoch == finalEpoch && cap(s.partitions) >= widePartitions
+
 	s.releaseRecords()
 	s.claim.Release()
 	clear(s.partitions)
@@ -202,7 +205,7 @@ func (s *fetchState) Release() {
 	if len(s.names) > 256 {
 		clear(s.names)
 	}
-	if cap(s.partitions) <= 4096 && cap(s.recordPositions) <= 4096 && cap(s.body) <= maxPooledBody {
+	if !isProbe && cap(s.partitions) <= 4096 && cap(s.recordPositions) <= 4096 && cap(s.body) <= maxPooledBody {
 		s.pool.Put(s)
 	}
 }
