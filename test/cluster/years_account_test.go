@@ -59,7 +59,7 @@ func (y *years) audit() {
 		y.compare(y.accounts[name], name)
 	}
 	y.checkFiles()
-	y.checkBackupPoints()
+	y.checkObjects()
 }
 
 // compare requires that a topic has each record of an account whose retention has not ended, at its offset, and no other records.

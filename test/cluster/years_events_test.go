@@ -201,12 +201,11 @@ func (y *years) takeHoliday() {
 	y.onHoliday = false
 }
 
-// stopConsumers stops Streams and the groups for a night, at a time when the topic of the monthly jobs has been quiet
+// stopConsumers stops Streams and the groups for a night, after their topics have been quiet
 // for longer than the retention of offsets.
 func (y *years) stopConsumers() {
-	for y.months == 0 || y.today%daysPerMonth < 10 || y.today%daysPerMonth > 25 {
-		y.hurry(longestNight)
-	}
+	y.hurry(daysPerMonth - y.today) // Only the records of the monthly jobs stay long enough to be repeated.
+	y.takeHoliday()
 	y.note("the consumers and Streams are stopped for a night")
 	for _, stop := range y.consumers {
 		stop()

@@ -5,7 +5,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/testing/assert"
@@ -174,6 +177,34 @@ func (y *years) checkSegments(n *node, a *topicAccount) {
 			return
 		}
 	}
+}
+
+// checkObjects requires that no object outlives the longest retention, which is that of the audit log. Only the
+// store's id and the schemas never change.
+func (y *years) checkObjects() {
+	const auditRetention = 90 * oneDay
+	const longestPointLife = oneWeek + largestClockError*oneDay // A point from a clock that was ahead keeps older objects too.
+	var schemas kadm.TopicID
+	y.need("the topic of the schemas is found", func(ctx context.Context) error {
+		topics, err := listed(y.admin.ListTopics(ctx, "_schemas"))
+		schemas = topics["_schemas"].ID
+		return err
+	})
+
+	seen := map[string]time.Time{}
+	y.store.Edit(func(objects map[string][]byte) {
+		for key := range objects {
+			if !strings.Contains(key, "/store/") && !strings.Contains(key, base64.RawURLEncoding.EncodeToString(schemas[:])) {
+				seen[key] = cmp.Or(y.objectsSeen[key], wallTime())
+			}
+		}
+	})
+	for key, since := range seen {
+		if y.isOverdue(since, auditRetention+segmentSpan+longestPointLife) {
+			y.find("expired objects stay in the store", "%s has been there for %.0f days", key, ageInDays(since))
+		}
+	}
+	y.objectsSeen = seen
 }
 
 // checkBackupPoints requires that the schedule still takes points, and that old points go.

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -33,28 +32,25 @@ type usage struct {
 	amounts map[string]int64
 }
 
-// tolerances has the percentage by which each amount may differ by chance.
-var tolerances = map[string]int64{
-	"heap": 10, "goroutines": 10, "open files": 10, "series": 3,
-	"disk": 10, "files": 10, "log bytes": 20, "store bytes": 20, "objects": 20,
-}
-
-// checkGrowth compares the smallest amounts of the two periods. Segments and caches come and go, but a leak raises the floor.
+// checkGrowth fails if an amount stays above its whole earlier range. Segments and objects come and go, so that single
+// months differ by a third, while the heap and the series hardly vary.
 func (y *years) checkGrowth() {
-	floor := func(name string, from int) int64 {
-		smallest := int64(math.MaxInt64)
+	const tolerancePercent = 5
+	period := func(name string, from int) (smallest, largest int64) {
+		var amounts []int64
 		for _, u := range y.usage {
 			if u.day > from && u.day <= from+comparedDays {
-				smallest = min(smallest, u.amounts[name])
+				amounts = append(amounts, u.amounts[name])
 			}
 		}
-		return smallest
+		return slices.Min(amounts), slices.Max(amounts)
 	}
-	for _, name := range slices.Sorted(maps.Keys(tolerances)) {
-		early, late := floor(name, y.today-365), floor(name, y.today-comparedDays)
-		y.note("%s: %d at the start of the second year, and %d at its end", name, early, late)
-		if early == 0 || late > early+early*tolerances[name]/100 {
-			y.find("growth of "+name, "from %d to %d, want at most %d %% more", early, late, tolerances[name])
+	for _, name := range slices.Sorted(maps.Keys(y.usage[0].amounts)) {
+		earlyLow, earlyHigh := period(name, y.today-365)
+		lateLow, lateHigh := period(name, y.today-comparedDays)
+		y.note("%s: %d to %d at the start of the second year, and %d to %d at its end", name, earlyLow, earlyHigh, lateLow, lateHigh)
+		if earlyLow == 0 || lateLow > earlyHigh+earlyHigh*tolerancePercent/100 {
+			y.find("growth of "+name, "from at most %d to at least %d, want at most %d %% more", earlyHigh, lateLow, tolerancePercent)
 		}
 	}
 }

@@ -89,6 +89,7 @@ type years struct {
 	wrongClocks           []wrongClock
 	accounts              map[string]*topicAccount
 	usage                 []usage
+	objectsSeen           map[string]time.Time // has the first audit that saw each object of the store
 	applications
 
 	mu       sync.Mutex
@@ -134,6 +135,8 @@ func (y *years) passNights(days, shortest, longest int) {
 }
 
 func (y *years) endMonth() {
+	y.checkBackupPoints()
+	y.pauseBetweenPoints()
 	y.runMonthlyJobs()
 	y.audit()
 	y.measure()
@@ -141,6 +144,14 @@ func (y *years) endMonth() {
 		y.renewCertificates()
 		y.restoreBackup()
 	}
+}
+
+// pauseBetweenPoints skips less than the interval of backups. After a night, all periodic jobs start together with a
+// backup point, so the jobs that give way to a point, such as the pruning of the store, might never get their turn.
+func (y *years) pauseBetweenPoints() {
+	y.operate("backup now")
+	y.clock.Skip(12 * time.Minute)
+	y.awaitReplicas()
 }
 
 func (y *years) note(format string, args ...any) {
