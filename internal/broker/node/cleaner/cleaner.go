@@ -35,7 +35,7 @@ type Config struct {
 }
 
 // Cleaner runs as many cleaner threads as log.cleaner.threads says. Until Start, and
-// where log.cleaner.enable is false, its other methods do nothing, except Creating and Truncated.
+// where log.cleaner.enable is false, it only keeps the checkpoints true when logs are created, truncated, moved or deleted.
 //
 // Concurrency: all methods are safe for concurrent use.
 type Cleaner struct {
@@ -99,7 +99,7 @@ func (c *Cleaner) Start(table *replica.Table) {
 	t.stop = cancel
 	c.threads.Store(t)
 	c.compactedLogs(table) // The partitions must know their checkpoints before they lead.
-	table.ResumeMoves()    // after the Store: a move pauses the cleaning of its log
+	table.ResumeMoves()    // before the threads: a move pauses the cleaning of its log
 	t.wg.Go(func() { t.run(ctx, func() config.Cleaner { return c.cfg.Settings.Broker().Cleaner }) })
 
 	c.cfg.Settings.Subscribe(func(old, now *config.Broker) {
@@ -164,26 +164,18 @@ func (c *Cleaner) Progress() (clean.Progress, bool) {
 }
 
 // BeginMove pauses the cleaning of a log that is copied to another directory.
-func (c *Cleaner) BeginMove(l *storage.Log) {
-	if t := c.threads.Load(); t != nil {
-		t.cleaner.Pause(l.Dir().Path(), l.Name())
-	}
-}
+func (c *Cleaner) BeginMove(l *storage.Log) { c.cleaner.Pause(l.Dir().Path(), l.Name()) }
 
 // EndMove resumes cleaning after BeginMove. to is the log in the other directory,
 // whose checkpoint gets the position; nil: the log was not moved.
 func (c *Cleaner) EndMove(l, to *storage.Log) {
-	t := c.threads.Load()
-	if t == nil {
-		return
-	}
 	from, name := l.Dir().Path(), l.Name()
 	if to != nil {
-		if err := t.cleaner.Moved(name, from, to.Dir().Path()); err != nil {
+		if err := c.cleaner.Moved(name, from, to.Dir().Path()); err != nil {
 			c.cfg.Logger.Warn("cleaning of a moved log restarts at its beginning", "log", name.String(), "error", err)
 		}
 	}
-	t.cleaner.Resume(from, name)
+	c.cleaner.Resume(from, name)
 }
 
 // compactedLogs are the logs in table whose topic is compacted. It also tells each partition how far its log is cleaned.

@@ -6,16 +6,11 @@ import "gregor/internal/broker/storage"
 
 // Deleting pauses the cleaning of a log. The function that it returns is to be called once the log is deleted.
 func (c *Cleaner) Deleting(log *storage.Log) (deleted func()) {
-	t := c.threads.Load()
-	if t == nil {
-		return func() {}
-	}
-
 	dir, name := log.Dir().Path(), log.Name()
-	t.cleaner.Pause(dir, name)
+	c.cleaner.Pause(dir, name)
 	return func() {
 		c.forget(dir, name)
-		t.cleaner.Resume(dir, name)
+		c.cleaner.Resume(dir, name)
 	}
 }
 
@@ -25,6 +20,6 @@ func (c *Cleaner) Creating(dir *storage.Dir, name storage.Name) { c.forget(dir.P
 
 func (c *Cleaner) forget(dir string, name storage.Name) {
 	if err := c.cleaner.Deleted(dir, name); err != nil {
-		c.cfg.Logger.Warn("the cleaner's checkpoint keeps a deleted log", "log", name.String(), "error", err)
+		c.cfg.Logger.Warn("the cleaner's checkpoint cannot be written", "log", name.String(), "error", err)
 	}
 }

@@ -113,6 +113,9 @@ func (c *checkpoints) get(dir string, n storage.Name) (offset int64, damaged err
 
 // edit changes a directory's offsets and writes the file if change says that
 // it changed them.
+//
+// A file that cannot be replaced, as on a full disk, is removed. After a restart, its outdated offsets could make records count
+// as compacted that are not. Without the file, the logs are only cleaned again.
 func (c *checkpoints) edit(dir string, change func(points map[storage.Name]int64) bool) error {
 	f := c.lock(dir)
 	defer f.unlock()
@@ -120,7 +123,13 @@ func (c *checkpoints) edit(dir string, change func(points map[storage.Name]int64
 	if !change(points) {
 		return nil
 	}
-	return vfs.WriteFileAtomic(c.fs, filepath.Join(dir, CheckpointName), formatCheckpoint(points))
+
+	path := filepath.Join(dir, CheckpointName)
+	err := vfs.WriteFileAtomic(c.fs, path, formatCheckpoint(points))
+	if err != nil && c.fs.Remove(path) == nil {
+		_ = c.fs.SyncDir(dir) // The caller gets the first error.
+	}
+	return err
 }
 
 func (c *checkpoints) set(dir string, n storage.Name, offset int64) error {
