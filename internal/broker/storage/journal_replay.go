@@ -211,6 +211,11 @@ func (d *Dir) replayMakingSpace(path string, first uint64) (journal.Replayed, er
 
 // freeSpaceForReplay removes the reserve, and deleted logs and segments. The replay reports if that is not enough.
 func (d *Dir) freeSpaceForReplay() {
+	// As in removeDue, the new names of deleted logs must be durable before their files go.
+	if err := d.fs.SyncDir(d.path); err != nil && !vfs.IsNoSpace(err) {
+		return
+	}
+
 	entries, _ := d.fs.List(d.path)
 	for _, e := range entries {
 		path := filepath.Join(d.path, e.Name())
