@@ -148,6 +148,9 @@ func (a *acquisition) withhold(s Span, first, last int64, count int16) bool {
 	case count >= w.Rules.DeliveryLimit: // which was lowered
 		r := a.take(first, last)
 		w.giveUp(r, r.Cause)
+	case s.ExpiresAt != 0 && s.ExpiresAt <= now && !a.c.ExpiryTime.IsKnown():
+		// The records have probably expired, and no other clock says otherwise yet.
+		a.take(first, last).until = time.UnixMilli(now).Add(expiryRecheck)
 	case s.NotBefore > now:
 		due := s.NotBefore
 		if s.ExpiresAt > now {

@@ -25,3 +25,16 @@ func TestALeaderThatIsAheadDeliversEarlyButExpiresNothingEarly(t *testing.T) {
 	assert.Equal(t, "the expired records", w.TakeEvents().Expired, 1)
 	assert.Equal(t, "the time until the waiting record is read again", w.Deadline().Sub(ahead), expiryRecheck)
 }
+
+func TestAnExpiredRecordIsNotDeliveredWhileTheTimeIsUnknown(t *testing.T) {
+	w, c := newWindow(), Claim{Holder: worker, Records: 10}
+
+	w.Acquire(epoch, &c, []Span{
+		{First: 0, Last: 0, ExpiresAt: epoch.UnixMilli()},
+		{First: 1, Last: 1, ExpiresAt: epoch.UnixMilli() + 1},
+	})
+
+	assert.Equal(t, "the deliveries", c.Deliveries, []Delivery{{First: 1, Last: 1, Count: 1}})
+	assert.Equal(t, "the expired records", w.TakeEvents().Expired, 0)
+	assert.Equal(t, "the time until the record is read again", w.Deadline().Sub(epoch), expiryRecheck)
+}
