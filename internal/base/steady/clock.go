@@ -60,15 +60,16 @@ func (t Time) IsKnown() bool { return t.reached != 0 }
 func (t Time) IsSettled() bool { return t.IsKnown() && t.stamp-t.reached <= maxDoubt.Milliseconds() }
 
 // Clock is the one clock of a node for stored data. It does not read the machine's clock: each method takes an unchanged
-// reading of it as now, so code that only decides may use a Clock. Read and Stamp of a nil Clock trust that reading, for
+// reading of it as now, so code that only decides may use a Clock. A nil Clock reads and stamps by that reading, for
 // tests without a node.
 //
 // One goroutine calls Observe. The other methods are safe for concurrent use, and mu is a leaf.
 type Clock struct {
 	majority atomic.Pointer[majority] // nil before the first answers
 
-	mu    sync.Mutex
-	steps stepFilter
+	mu sync.Mutex
+	// Both filters get every reading. They differ only in their holds.
+	steps, retentionSteps stepFilter
 }
 
 // majority is what a node knows about the time that a majority of the controllers has reached.
@@ -82,9 +83,13 @@ type majority struct {
 // alone stands for a quorum that is too small to outvote a clock.
 var alone = new(majority)
 
-// New returns a Clock that waits for Observe. It ignores a step forwards for the longer of hold and Hold.
-func New(now time.Time, hold time.Duration) *Clock {
-	return &Clock{steps: stepFilter{hold: max(hold, Hold), trusted: now}}
+// New returns a Clock that waits for Observe. It ignores a step forwards for Hold. ReadForRetention does so for retentionHold,
+// if that is longer.
+func New(now time.Time, retentionHold time.Duration) *Clock {
+	return &Clock{
+		steps:          stepFilter{hold: Hold, trusted: now},
+		retentionSteps: stepFilter{hold: max(retentionHold, Hold), trusted: now},
+	}
 }
 
 // Alone returns the Clock of a single node.
@@ -98,6 +103,7 @@ func Alone(now time.Time) *Clock {
 func (c *Clock) Own(now time.Time) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.retentionSteps.read(now)
 	return c.steps.read(now).Round(0)
 }
 
@@ -114,6 +120,20 @@ func (c *Clock) Read(now time.Time) Time {
 	} else if m != alone {
 		t.reached = min(t.reached, m.earliest.Add(now.Sub(m.at)).UnixMilli())
 	}
+	return t
+}
+
+// ReadForRetention is Read for the retention of logs. An operator who has that retention checked rarely, or never, must not
+// thereby keep offsets, tombstones and tokens from following a step.
+func (c *Clock) ReadForRetention(now time.Time) Time {
+	t := c.Read(now)
+	if c == nil {
+		return t
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t.reached = min(t.reached, c.retentionSteps.read(now).UnixMilli())
 	return t
 }
 

@@ -64,15 +64,16 @@ func TestAMajorityOfTheControllersBoundsExpiryAndStamps(t *testing.T) {
 	}
 }
 
-func TestAStepIsHeldForTheLongerOfTheTwoHolds(t *testing.T) {
+func TestOnlyTheRetentionOfLogsHoldsAStepForLonger(t *testing.T) {
 	t.Parallel()
 	for configured, want := range map[time.Duration]time.Duration{time.Second: Hold, time.Hour: time.Hour} {
 		began := time.Now()
 		clock := New(began, configured)
 		clock.Observe(began, 1, nil)
 		for _, after := range []time.Duration{0, want - time.Second, want} {
-			age := clock.Read(clockstep.By(began.Add(after), year)).Sub(began)
-			assert.Equal(t, "the step counts after "+after.String(), age > year, after == want)
+			now := clockstep.By(began.Add(after), year)
+			assert.Equal(t, "the step counts after "+after.String(), clock.Read(now).Sub(began) > year, after >= Hold)
+			assert.Equal(t, "the step counts for logs after "+after.String(), clock.ReadForRetention(now).Sub(began) > year, after == want)
 		}
 	}
 }

@@ -320,7 +320,7 @@ func (k *pointKeeper) expire(ctx context.Context) error {
 	}
 	b := k.cfg.Broker()
 	if expired := plan.Expired(img, k.cfg.Clock.Read(now), b.Backup.Retention); len(expired) > 0 && !b.RetentionHeld {
-		removal := &metaplan.PointRemoval{Numbers: expired, ExpiredAt: now.UnixMilli()}
+		removal := &metaplan.PointRemoval{Numbers: expired, ExpiredAt: k.cfg.Clock.Stamp(now).UnixMilli()}
 		if err := k.cfg.Change(ctx, metaplan.BackupChange{Remove: removal}); err != nil {
 			return err
 		}

@@ -115,7 +115,7 @@ func (d *Dir) maintain() {
 				}
 			}
 		case <-retain:
-			d.retainAll(d.cfg.Clock.Read(d.cfg.Now()))
+			d.retainAll(d.cfg.Clock.ReadForRetention(d.cfg.Now()))
 		case <-scrub:
 			d.scrubber.step()
 		}

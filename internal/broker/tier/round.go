@@ -50,7 +50,7 @@ func (s *Service) runRounds() {
 // need the store.
 func (s *Service) round() {
 	wall := s.cfg.Now()
-	now := s.cfg.Clock.Read(wall)
+	now := s.cfg.Clock.ReadForRetention(wall)
 	img := s.cfg.Image()
 	s.forgetDeposed(img)
 	s.counts.forgetDeleted(img)
@@ -81,7 +81,7 @@ func (s *Service) round() {
 			due = append(due, l)
 		}
 	}
-	for i, err := range s.commitAll(wall, changes) {
+	for i, err := range s.commitAll(s.cfg.Clock.Stamp(wall), changes) {
 		s.noteRetention(changed[i], err)
 		if err == nil {
 			s.logExpired(changed[i].partition.Topic(), former[i], changes[i])

@@ -63,6 +63,20 @@ func TestSimClockBehind(t *testing.T) {
 	})
 }
 
+// TestSimClockBehindStillExpiresTieredRecords: the controller compares its stamp with the leader's stamp, not with the leader's machine.
+func TestSimClockBehindStillExpiresTieredRecords(t *testing.T) {
+	withTieredTopic(t, agingCluster, func(r *tierRig) {
+		r.restartWithClock(-time.Hour)
+		r.awaitPreferredLeaders()
+		r.alter(map[string]string{"retention.ms": fmt.Sprint(shortRetention.Milliseconds())})
+		r.must(r.client.ProduceSync(r.ctx(), &kgo.Record{Timestamp: time.Now().Add(-2 * time.Hour)}).FirstErr())
+		r.await("the old record has expired", func() bool {
+			starts, err := r.admin.ListStartOffsets(r.ctx(), "t")
+			return err == nil && starts["t"][0].Offset == 1
+		})
+	})
+}
+
 func (r *tierRig) restartWithClock(ahead time.Duration) {
 	m := r.machines[0]
 	m.stop()
