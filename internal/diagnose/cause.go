@@ -57,6 +57,7 @@ const (
 	BackupOld            Kind = "backup_old"
 	FileLimit            Kind = "file_limit"
 	ClocksDiffer         Kind = "clocks_differ"
+	ExpiryWaits          Kind = "expiry_waits"
 	GroupOvertaken       Kind = "group_overtaken"
 	GroupSlow            Kind = "group_slow"
 	GroupRebalancing     Kind = "group_rebalancing"
@@ -89,7 +90,7 @@ var Kinds = []Kind{
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	CoordinatorTopicGrown, KeyIndexIncomplete, KeyHistoryLost, ConditionsUnsafe, CompactionFailed, RetentionHeld, LogsKept,
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow,
-	CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
+	CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer, ExpiryWaits,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }

@@ -4,6 +4,7 @@ package diagnose
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -49,4 +50,14 @@ func clockCauses(brokers []Broker) []Cause {
 		}
 	}
 	return []Cause{cause}
+}
+
+// expiryCauses reports a broker that has not learnt the time of a majority of the controllers since its start.
+func expiryCauses(broker int32, awaited []int32) []Cause {
+	if len(awaited) == 0 {
+		return nil
+	}
+
+	return []Cause{brokerCause(ExpiryWaits, broker, "Broker %d deletes no old data",
+		Say(`The broker needs the time of a majority of the controllers, but controllers {} do not answer. Its disks fill meanwhile. Its log has the reasons, after "nothing expires".`, fmt.Sprint(awaited)))}
 }

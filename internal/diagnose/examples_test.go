@@ -48,6 +48,7 @@ func TestCausesHaveCommands(t *testing.T) {
 	// No command of gregor helps with these.
 	withoutCommand := []diagnose.Kind{
 		diagnose.NoMajority, diagnose.CertificateEnds, diagnose.FileLimit, diagnose.ClocksDiffer, diagnose.CompactionFailed,
+		diagnose.ExpiryWaits,
 	}
 	for _, e := range diagnosetest.Examples {
 		f := e.Facts()

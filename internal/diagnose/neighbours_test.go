@@ -161,6 +161,7 @@ var neighbours = []struct {
 	{ConditionsUnsafe, "", "the topics are durable", func(_ *Facts, b *Broker) { b.UnsafeConditional = nil }},
 	{CoordinatorTopicGrown, "", "the state that was left behind has expired", func(_ *Facts, b *Broker) { b.Displaced = nil }},
 	{CompactionFailed, "", "the logs were compacted", func(_ *Facts, b *Broker) { b.Uncleanable = 0 }},
+	{ExpiryWaits, "", "the controllers have answered", func(_ *Facts, b *Broker) { b.ExpiryAwaits = nil }},
 	{RetentionHeld, "", "the hold has ended", func(_ *Facts, b *Broker) { b.RetentionHeld = false }},
 	{LogsKept, "", "all logs were adopted", func(_ *Facts, b *Broker) { b.KeptLogs = 0 }},
 	{FoundingWaits, FoundingDiffers, "the cluster is in use", func(_ *Facts, b *Broker) { b.OfOtherFoundings = []int32{7} }},

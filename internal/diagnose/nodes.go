@@ -41,6 +41,7 @@ func (f *Facts) nodeCauses(now time.Time) (causes []Cause) {
 		causes = append(causes, memoryWaitCauses(b.ID, b.Memory)...)
 		causes = append(causes, journalCauses(b.ID, b.JournalDisks)...)
 		causes = append(causes, compactionCauses(b.ID, b.Uncleanable)...)
+		causes = append(causes, expiryCauses(b.ID, b.ExpiryAwaits)...)
 	}
 	return slices.Concat(causes, clockCauses(reporting), clientCauses(reporting), backupCauses(reporting), schemaCauses(reporting, now),
 		linkCauses(reporting), metadataLossCauses(reporting), keyCauses(reporting), grownTopicCauses(reporting))

@@ -23,7 +23,7 @@ func (n *Node) clockTag() []byte { return clocks.Tag(n.clock, n.cfg.Now()) }
 func (qm *quorumMember) pollClocks() {
 	qm.clockPeers = peer.NewPool(qm.connector.ToControllers(), qm.controllerAddr)
 	qm.clocks = clocks.Start(clocks.Config{
-		NodeID: qm.live.Broker().NodeID, Clock: qm.clock, Now: qm.now, Voters: qm.voterIDs, Started: qm.state.started,
+		NodeID: qm.live.Broker().NodeID, Clock: qm.clock, Now: qm.now, Voters: qm.voterIDs, Started: qm.state.started, Log: qm.log,
 		Ask: func(ctx context.Context, voter int32, req *kmsg.ApiVersionsRequest) (*kmsg.ApiVersionsResponse, error) {
 			return peer.Ask[*kmsg.ApiVersionsResponse](ctx, qm.clockPeers.To(voter), req)
 		},

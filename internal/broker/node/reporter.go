@@ -33,7 +33,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Backup:      n.coordination.backups.Health,
 		Connections: n.server.wire.OpenConns, Certificates: n.authenticator.CertificateExpiries, SchemaRefusals: n.services.SchemaRefusals,
 		Tier: n.tier.report, CheckStore: checkStore, Leaderless: n.quorum.leaderless, Links: n.replicas.linkHealth,
-		ControllersAhead: n.quorum.clocks.SecondsAhead,
+		ControllersAhead: n.quorum.clocks.SecondsAhead, ExpiryAwaits: n.quorum.clocks.Awaited,
 		Sessions: func() map[int32]time.Duration {
 			return controllerapi.RegisteredSessions(n.Image(), n.quorum.voterIDs())
 		},

@@ -126,6 +126,8 @@ type Node struct {
 	// ControllersAhead tells by how many seconds the clock of each controller is ahead of this broker's clock. A negative number
 	// means that it is behind. Controllers whose clocks agree with the broker's are left out.
 	ControllersAhead map[int32]int64 `json:"controllers_ahead,omitempty"`
+	// ExpiryAwaits has the controllers that do not tell this broker their time, if nothing expires for that reason.
+	ExpiryAwaits []int32 `json:"expiry_awaits,omitempty"`
 	// Uncleanable counts the logs whose compaction has failed.
 	Uncleanable int `json:"uncleanable,omitempty"`
 	// StuckMoves are the replicas that reassignments add to this broker, and that have long copied nothing.

@@ -206,6 +206,7 @@ var Examples = []Example{
 		b.Displaced = map[string]int{"__consumer_offsets": 7}
 	}},
 	{diagnose.CompactionFailed, diagnose.Warning, "number is 2", func(_ *facts, b *broker) { b.Uncleanable = 2 }},
+	{diagnose.ExpiryWaits, diagnose.Warning, "controllers [1 3]", func(_ *facts, b *broker) { b.ExpiryAwaits = []int32{1, 3} }},
 	{diagnose.RetentionHeld, diagnose.Warning, "disks fill", func(_ *facts, b *broker) { b.RetentionHeld = true }},
 	{diagnose.LogsKept, diagnose.Warning, "number is 3", func(_ *facts, b *broker) { b.KeptLogs = 3 }},
 	{diagnose.FoundingWaits, diagnose.Problem, "founding 1798632000000", func(_ *facts, b *broker) { b.EarlierFounding = 1798632000000 }},

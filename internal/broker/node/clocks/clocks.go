@@ -9,6 +9,9 @@ package clocks
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +29,8 @@ const (
 	interval = 10 * time.Second
 	// askTimeout includes the time to connect. It is also how outdated an answer can be.
 	askTimeout = steady.Agreement
+	// patience is how long after its start a node waits for a majority's answers before it reports that.
+	patience = 30 * time.Second
 )
 
 // retryBackoff shortens the first pauses after a voter has not answered.
@@ -45,6 +50,7 @@ type Config struct {
 	Started <-chan struct{}
 	// Ask sends a request to a voter.
 	Ask func(ctx context.Context, voter int32, req *kmsg.ApiVersionsRequest) (*kmsg.ApiVersionsResponse, error)
+	Log *slog.Logger
 }
 
 // Poller asks the voters in rounds, on one goroutine, until Close.
@@ -54,6 +60,8 @@ type Poller struct {
 	running sync.WaitGroup
 	// last has the answers of the last round.
 	last atomic.Pointer[[]answer]
+	// awaited has the result of Awaited, or is nil.
+	awaited atomic.Pointer[[]int32]
 }
 
 // answer has the times that a voter had reached when this machine's clock showed received.
@@ -99,13 +107,44 @@ func (p *Poller) SecondsAhead() map[int32]int64 {
 	return ahead
 }
 
+// Awaited returns the voters that do not answer, if nothing expires on this node for that reason. A broker needs only the active
+// controller for everything else, so it has no other symptom than disks that fill.
+func (p *Poller) Awaited() []int32 {
+	if voters := p.awaited.Load(); voters != nil {
+		return *voters
+	}
+	return nil
+}
+
+// reportWait updates Awaited after a round, and logs when the wait begins and ends.
+func (p *Poller) reportWait(silent map[int32]error) {
+	if p.cfg.Clock.Read(p.cfg.Now()).IsKnown() {
+		if p.awaited.Swap(nil) != nil {
+			p.cfg.Log.Info("a majority of the controllers has told its time; data expires again")
+		}
+		return
+	}
+
+	voters := slices.Sorted(maps.Keys(silent))
+	if p.awaited.Swap(&voters) == nil {
+		for _, id := range voters {
+			p.cfg.Log.Warn("nothing expires until a majority of the controllers tells its time", "controller", id, "error", silent[id])
+		}
+	}
+}
+
 func (p *Poller) run(ctx context.Context) {
 	starting, failures := p.cfg.Started, 0
+	var started time.Time
 	for {
 		p.cfg.Clock.Own(p.cfg.Now()) // The hold of a step begins with the first reading after it.
 		voters, isComplete := p.cfg.Voters(), false
 		if len(voters) >= steady.MinVoters || starting == nil {
-			isComplete = p.round(ctx, voters)
+			silent := p.round(ctx, voters)
+			isComplete = len(silent) == 0
+			if starting == nil && time.Since(started) >= patience {
+				p.reportWait(silent)
+			}
 		}
 
 		pause := interval
@@ -120,14 +159,15 @@ func (p *Poller) run(ctx context.Context) {
 			return
 		case <-starting:
 			starting, failures = nil, 0
+			started = time.Now()
 		case <-time.After(pause):
 		}
 	}
 }
 
-// round asks all voters, and reports whether all have answered. The clock gets each answer at once, so that it does not wait
-// for a silent voter.
-func (p *Poller) round(ctx context.Context, voters []int32) (isComplete bool) {
+// round asks all voters, and returns the errors of those that have not answered. The clock gets each answer at once, so that it
+// does not wait for a silent voter.
+func (p *Poller) round(ctx context.Context, voters []int32) (silent map[int32]error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	results := make(chan answer, len(voters))
@@ -136,9 +176,12 @@ func (p *Poller) round(ctx context.Context, voters []int32) (isComplete bool) {
 	}
 
 	var answers []answer
+	silent = map[int32]error{}
 	for range voters {
 		if a := <-results; a.err == nil {
 			answers = append(answers, a)
+		} else {
+			silent[a.voter] = a.err
 		}
 		now := p.cfg.Now()
 		times := make([]time.Time, len(answers))
@@ -149,7 +192,7 @@ func (p *Poller) round(ctx context.Context, voters []int32) (isComplete bool) {
 	}
 
 	p.last.Store(&answers)
-	return len(answers) == len(voters)
+	return silent
 }
 
 func (p *Poller) ask(ctx context.Context, voter int32) answer {
@@ -164,7 +207,7 @@ func (p *Poller) ask(ctx context.Context, voter int32) answer {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return answer{err: err}
+		return answer{voter: voter, err: err}
 	}
 
 	content, found := extension.Find(&resp.UnknownTags, extension.TagClock)

@@ -5,6 +5,8 @@ package clocks
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,7 +56,7 @@ func TestTheAnswersDecideHowFarAheadAWrongNodeExpiresData(t *testing.T) {
 			now := func() time.Time { return time.Now().Add(time.Hour) }
 			clock, started := steady.New(now(), 0), make(chan struct{})
 			p := Start(Config{
-				Clock: clock, Now: now, Started: started,
+				Clock: clock, Now: now, Started: started, Log: slog.New(slog.DiscardHandler),
 				Voters: func() []int32 { return []int32{0, 1, 2}[:1+len(c.others)] },
 				Ask: func(ctx context.Context, id int32, _ *kmsg.ApiVersionsRequest) (*kmsg.ApiVersionsResponse, error) {
 					resp := &kmsg.ApiVersionsResponse{}
@@ -78,4 +80,35 @@ func TestTheAnswersDecideHowFarAheadAWrongNodeExpiresData(t *testing.T) {
 			assert.Equal(t, c.name+", the report", fmt.Sprint(p.SecondsAhead()), c.reported)
 		})
 	}
+}
+
+func TestABrokerThatReachesOnlyOneVoterReportsThatExpiryWaits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		started, repaired := make(chan struct{}), time.Now().Add(time.Hour)
+		close(started)
+		p := Start(Config{
+			NodeID: 9, Clock: steady.New(time.Now(), 0), Now: time.Now, Started: started, Log: slog.New(slog.NewTextHandler(&log, nil)),
+			Voters: func() []int32 { return []int32{1, 2, 3} },
+			Ask: func(ctx context.Context, id int32, _ *kmsg.ApiVersionsRequest) (*kmsg.ApiVersionsResponse, error) {
+				resp := &kmsg.ApiVersionsResponse{}
+				if id == 1 || (id == 2 && time.Now().After(repaired)) {
+					return resp, right(ctx, resp)
+				}
+				return resp, silent(ctx, resp)
+			},
+		})
+
+		time.Sleep(patience / 2)
+		assert.Equal(t, "soon after the start", fmt.Sprint(p.Awaited()), "[]")
+		time.Sleep(time.Minute)
+		assert.Equal(t, "a minute later", fmt.Sprint(p.Awaited()), "[2 3]")
+		time.Sleep(time.Hour)
+		assert.Equal(t, "when a second voter answers", fmt.Sprint(p.Awaited()), "[]")
+
+		p.Close()
+		assert.Equal(t, "the warnings", strings.Count(log.String(), "nothing expires"), 2)
+		assert.Equal(t, "the lines about the end of the wait", strings.Count(log.String(), "expires again"), 1)
+	})
 }

@@ -46,8 +46,9 @@ type Config struct {
 	Live    *config.Live
 	Image   func() *meta.Image
 	Now     func() time.Time
-	// ControllersAhead returns the field of activity.Node with that name.
+	// ControllersAhead and ExpiryAwaits return the fields of activity.Node with those names.
 	ControllersAhead func() map[int32]int64
+	ExpiryAwaits     func() []int32
 	Metrics          *metrics.Metrics
 	Quotas           *quotas.Set
 	Dirs             *logdirs.Set
@@ -169,6 +170,7 @@ func (r *Reporter) describeSelf() activity.Node {
 	self.KeptLogs, _ = r.cfg.Table.KeptSize()
 	self.Uncleanable = r.cfg.Uncleanable()
 	self.ControllersAhead = r.cfg.ControllersAhead()
+	self.ExpiryAwaits = r.cfg.ExpiryAwaits()
 	self.RetentionHeld = b.RetentionHeld
 	self.EarlierFounding = r.cfg.Foundings.Record().Earlier
 	for _, other := range r.cfg.Foundings.Others(self.Now) {
