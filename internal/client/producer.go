@@ -46,11 +46,15 @@ type Producer struct {
 	defaultTopic string
 	topics       sync.Map      // *usedTopic by name
 	busy         chan struct{} // capacity 1: records may be waiting
+	marks        atomic.Int64  // grows whenever the client begins a topic from scratch
+	purging      sync.Mutex    // is held while the client forgets a topic
 }
 
 // usedTopic is a topic that a Producer has got records for.
 type usedTopic struct {
 	name string
+	// begun is the value of Producer.marks from the topic's first use or its last Forget.
+	begun atomic.Int64
 	// waiting counts the records without a result. It is negative once the topic is being forgotten.
 	waiting atomic.Int64
 	// written tells whether the last record with a result was written.
@@ -133,8 +137,9 @@ func (p *Producer) use(topic string) *usedTopic {
 	for {
 		found, ok := p.topics.Load(topic)
 		if !ok {
-			name := strings.Clone(topic)
-			found, _ = p.topics.LoadOrStore(name, &usedTopic{name: name, forgotten: make(chan struct{})})
+			fresh := &usedTopic{name: strings.Clone(topic), forgotten: make(chan struct{})}
+			fresh.begun.Store(p.marks.Add(1))
+			found, _ = p.topics.LoadOrStore(fresh.name, fresh)
 		}
 
 		t, _ := found.(*usedTopic)
@@ -244,7 +249,33 @@ func (p *Producer) forgetIfDeleted(t *usedTopic) {
 	if answer != kerr.UnknownTopicOrPartition || !t.waiting.CompareAndSwap(0, math.MinInt64) {
 		return
 	}
+
+	p.purging.Lock()
+	defer p.purging.Unlock()
 	p.PurgeTopicsFromProducing(t.name)
 	p.topics.Delete(t.name)
 	close(t.forgotten)
+}
+
+// Mark is a moment in the life of a Producer.
+type Mark int64
+
+// Mark returns the present moment, for a later call of Forget.
+func (p *Producer) Mark() Mark { return Mark(p.marks.Load()) }
+
+// Forget lets the client write to the successor of a deleted topic. The caller takes the mark before
+// the request from which it learns of the deletion.
+//
+// Many callers may learn of one deletion, but only the first makes the client forget the topic. A
+// second time, the client would repeat its sequence numbers in the new topic, and the broker would
+// acknowledge the next records as duplicates without storing them.
+func (p *Producer) Forget(topic string, before Mark) {
+	p.purging.Lock()
+	defer p.purging.Unlock()
+
+	found, _ := p.topics.Load(topic)
+	if t, isUsed := found.(*usedTopic); isUsed && Mark(t.begun.Load()) <= before {
+		p.PurgeTopicsFromClient(topic)
+		t.begun.Store(p.marks.Add(1))
+	}
 }

@@ -161,21 +161,26 @@ func (p *Producer) write(cl *client.Producer, records []*kgo.Record) (failed map
 	return failed
 }
 
+// BeforeDeletion returns the function to call when the topic has been deleted, so that the next record need not fail once first.
+func (p *Producer) BeforeDeletion(topic string) (forget func()) {
+	before := p.shared.Mark()
+	return func() { p.shared.Forget(topic, before) }
+}
+
 // produce also writes to a topic that was deleted and created again, which a client refuses until it has
 // forgotten the old one.
 func produce(ctx context.Context, cl *client.Producer, records []*kgo.Record) map[*kgo.Record]error {
+	before := cl.Mark()
 	failed := produceOnce(ctx, cl, records)
 	var again []*kgo.Record
-	var topics []string
 	for _, r := range records {
 		if errors.Is(failed[r], kerr.UnknownTopicID) {
 			again = append(again, r)
-			topics = append(topics, r.Topic)
+			cl.Forget(r.Topic, before)
 			delete(failed, r)
 		}
 	}
 	if again != nil {
-		cl.PurgeTopicsFromClient(slices.Compact(topics)...)
 		maps.Copy(failed, produceOnce(ctx, cl, again))
 	}
 	return failed

@@ -131,6 +131,7 @@ func addPartitions(c *call) (any, error) {
 }
 
 func deleteTopic(c *call) (any, error) {
+	forget := c.producer.BeforeDeletion(c.path("topic"))
 	deleted, err := c.admin.DeleteTopic(c.ctx, c.path("topic"))
 	if errors.Is(err, kerr.PolicyViolation) {
 		return nil, client.WithMessage(err, &deleted.ErrMessage)
@@ -138,6 +139,6 @@ func deleteTopic(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.kafka.PurgeTopicsFromClient(c.path("topic"))
+	forget()
 	return nil, nil
 }
