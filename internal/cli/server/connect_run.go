@@ -23,6 +23,7 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/config"
 	"gregor/internal/config/backslash"
+	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/task"
 	"gregor/internal/service/recordtext"
 )
@@ -176,6 +177,7 @@ func (r *connectorRun) run(ctx context.Context, path string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+	defer r.keepOffsets(ctx, rt, local, properties)()
 	r.watch(ctx, local)
 	local.Stop()
 	r.reportProgress(local, "stopped", map[int]string{})
@@ -183,6 +185,36 @@ func (r *connectorRun) run(ctx context.Context, path string) error {
 		return cause
 	}
 	return nil
+}
+
+// keepOffsets keeps the offsets of a sink from expiring, as a worker does, because the command keeps running after the tasks have failed.
+func (r *connectorRun) keepOffsets(ctx context.Context, rt *task.Runtime, local *task.Local, properties map[string]string) (stop func()) {
+	if plugin, _ := rt.Find(strings.TrimSpace(properties["connector.class"])); r.dry || !herder.IsSink(plugin.Type, properties) {
+		return func() {}
+	}
+
+	sinks := func(context.Context) herder.Sinks {
+		return herder.Sinks{strings.TrimSpace(properties["name"]): properties}
+	}
+	keep := func(limited context.Context, name string, properties map[string]string) (time.Duration, error) {
+		interval, err := rt.KeepOffsets(limited, name, properties)
+		if err != nil && ctx.Err() == nil && !slices.ContainsFunc(local.Tasks(), isWorking) {
+			r.log.Warn(herder.ExpiryWarning, "error", err)
+		}
+		return interval, err
+	}
+
+	var keeper sync.WaitGroup
+	keeper.Go(func() { new(herder.OffsetKeeper).Run(ctx, sinks, keep) })
+	return func() {
+		r.stop(nil)
+		keeper.Wait()
+	}
+}
+
+func isWorking(h *task.Handle) bool {
+	s := h.Status()
+	return s.State == task.Running && s.Stall.Since.IsZero()
 }
 
 func (r *connectorRun) onStatus(id string, s task.Status) {

@@ -18,6 +18,10 @@ import (
 // Every worker asks for every sink, whatever its state. The position then depends on no assignment and no leader, a task that
 // counts as running while it waits outside its group is covered, and each worker knows the outcome when it reports a status.
 
+// ExpiryWarning is for a sink that does not work, if its offsets cannot be kept.
+const ExpiryWarning = "the sink's offsets may expire after offsets.retention.minutes (7 days by default), " +
+	"and it would then read its topics again"
+
 // Sinks has the configurations of sinks by their names.
 type Sinks map[string]map[string]string
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/service/connect/behaviour"
+	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/connect/tablesink"
@@ -94,8 +95,7 @@ func (c *ConnectorStatus) warnOfExpiry(reason error) {
 		return t.State == store.Running && (t.Progress == nil || t.Progress.StalledSince.IsZero())
 	}
 	if reason != nil && !slices.ContainsFunc(c.Tasks, works) {
-		c.Connector.Warning = "the sink's offsets may expire after offsets.retention.minutes (7 days by default), " +
-			"and it would then read its topics again: " + reason.Error()
+		c.Connector.Warning = herder.ExpiryWarning + ": " + reason.Error()
 	}
 }
 
