@@ -29,3 +29,8 @@ func TestTheLabelOfATaskWithTables(t *testing.T) {
 		assert.Equal(t, "label", connectorJobOf("task 0", s).State, label)
 	}
 }
+
+func TestTheWarningOfAConnectorStandsBesideItsState(t *testing.T) {
+	s := rest.JobStatus{Warning: "the offsets may expire"}
+	assert.Equal(t, "the text beside the state", connectorJobOf("connector", s).Waiting, s.Warning)
+}
