@@ -27,12 +27,10 @@ import (
 )
 
 const (
-	// redriveSuffix makes the name of the group whose offsets say which dead letters were sent back.
-	redriveSuffix = ".redrive"
 	// redriveChunk is the number of dead letters between two commits.
 	redriveChunk = 200
 	// redriveRetention is how long the position is kept. It must outlast the dead letters, or a later run would send them again.
-	// The position is deleted together with the dead-letter topic.
+	// Only Kafka and older releases need it, because Gregor's coordinator knows the group by its name.
 	redriveRetention = 100 * 365 * 24 * time.Hour
 	// lastVersionWithRetention is the last version of OffsetCommit in which a client can choose the retention.
 	lastVersionWithRetention = 4
@@ -65,7 +63,7 @@ func groupRedrive(c *command.Connection) *cobra.Command {
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Append the records that a share group has given up to their partitions again. All groups of these topics\n" +
 			"receive them. Without --execute they are counted and not sent.\n\n" +
-			"The dead-letter records stay in their topic. The offsets of the group GROUP" + redriveSuffix + " say which were sent.",
+			"The dead-letter records stay in their topic. The offsets of the group GROUP" + dlq.RedriveSuffix + " say which were sent.",
 		Example: "  gregor group redrive workers\n  gregor group redrive workers -n 10 --execute",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.limit < 0 {
@@ -153,7 +151,7 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 		return err
 	}
 
-	done, err := admin.GroupWithLag(ctx, cl, r.group+redriveSuffix)
+	done, err := admin.GroupWithLag(ctx, cl, r.group+dlq.RedriveSuffix)
 	if err != nil {
 		return err
 	}
@@ -176,7 +174,7 @@ func (r *redrive) commit(ctx context.Context, positions map[client.TopicPartitio
 		topic.Partitions = append(topic.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: tp.Partition, Offset: offset})
 	}
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.RetentionTimeMillis = r.group+redriveSuffix, redriveRetention.Milliseconds()
+	req.Group, req.RetentionTimeMillis = r.group+dlq.RedriveSuffix, redriveRetention.Milliseconds()
 	req.Topics = append(req.Topics, topic)
 
 	resp, err := req.RequestWith(ctx, r.cl)

@@ -19,6 +19,9 @@ const (
 	BrokerAutoCreate = "errors.deadletterqueue.auto.create.topics.enable"
 )
 
+// RedriveSuffix makes the name of the group whose offsets say which dead letters of a share group were sent back.
+const RedriveSuffix = ".redrive"
+
 // ErrMissing is the error for a topic that does not exist.
 var ErrMissing = fmt.Errorf("it does not exist; create it with %s=true", TopicEnable)
 

@@ -239,7 +239,7 @@ func (s *Shard) expireOffsets(now time.Time) coord.Result {
 		e.each(Written, func(topic string, partition int32, o *Offset) {
 			switch {
 			case !ok || s.Unstable(id, topic, partition):
-			case s.needsRenewal(now, g, topic, o, newestCopies):
+			case s.needsRenewal(now, e, topic, o, newestCopies):
 				r.Records = append(r.Records, e.renewal(s.stamp(now), topic, partition, *o))
 			case !g.Subscribes(topic) && s.expired(expiryTime, since, o):
 				r.Records = append(r.Records, offsetTombstone(id, topic, partition))

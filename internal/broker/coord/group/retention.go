@@ -3,11 +3,13 @@
 package group
 
 import (
+	"strings"
 	"time"
 
 	"gregor/internal/base/steady"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group/classic"
+	"gregor/internal/config/dlq"
 )
 
 // An offset must not expire while its owner exists.
@@ -25,6 +27,7 @@ import (
 //  2. regularly while a member subscribes to the topic. That covers the restart of the only subscriber in a group with other members.
 //  3. regularly while a restore or a link holds them for consumers that cannot work here yet.
 //  4. regularly while an owner that is no member asks for it, such as the worker of a stopped sink (KeepOffsets).
+//  5. regularly if they are the position of a redrive, whose command may not run for months.
 //
 // For example, a group commits on day 0 and runs until day 30, with a retention of 7 days. Its offset is renewed every day, and once
 // more at the first check after the stop. It expires on day 37, however often the coordinator changes.
@@ -75,14 +78,20 @@ func (e *entry) isRenewedAt(epoch int32, topic string) bool {
 }
 
 // needsRenewal tells whether a check renews an offset. newestCopies is the result of the method of that name.
-func (s *Shard) needsRenewal(now time.Time, g Group, topic string, o *Offset, newestCopies map[string]int64) bool {
+func (s *Shard) needsRenewal(now time.Time, e *entry, topic string, o *Offset, newestCopies map[string]int64) bool {
 	if o.ExpiresAt >= 0 {
 		return false
 	}
+	g := e.group
 	if o.EmptyEpoch != emptyEpoch(g) {
 		return true
 	}
-	return s.isRenewalDue(now, o.retainedSince()) && (g.Subscribes(topic) || s.awaitsImport(topic, o, newestCopies[topic]))
+	if !s.isRenewalDue(now, o.retainedSince()) {
+		return false
+	}
+
+	isOfRedrive := strings.HasSuffix(e.id, dlq.RedriveSuffix) && s.image.Topic(topic) != nil
+	return isOfRedrive || g.Subscribes(topic) || s.awaitsImport(topic, o, newestCopies[topic])
 }
 
 // awaitsImport tells whether an offset is held for the time after a restore or a promotion.

@@ -227,3 +227,29 @@ func TestRetentionWaitsForARestore(t *testing.T) {
 	r.pass(3 * time.Hour)
 	assert.Equal(t, "offsets", r.offsetsIn("app"), []int64{3})
 }
+
+// A restore, a link and release 0.7 store that position without a retention of its own.
+func TestRetentionSparesThePositionOfARedrive(t *testing.T) {
+	t.Parallel()
+	r := rigWithTopic(t, 1)
+	for _, group := range []string{"app", "app.redrive"} {
+		assert.NoError(t, r.commitOffset(group, "", -1, "in", 0, 3))
+	}
+	r.repeat(3*time.Hour, time.Hour, func() { r.failOver() })
+	assert.Equal(t, "offsets of the redrive", r.offsetsIn("app.redrive"), []int64{3})
+	assert.Equal(t, "offsets of another group", r.offsetsIn("app"), []int64{-1})
+}
+
+func TestRenewalUndoesNoDeletion(t *testing.T) {
+	forEachApplication(t, func(t *testing.T, r *rig, run func(time.Duration)) {
+		r.commitIn(1, 3)
+		run(0)
+		r.hold = true
+		first := kmsg.OffsetDeleteRequestTopic{Topic: "in", Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)}
+		r.carry(0, r.s.DeleteOffsets(&kmsg.OffsetDeleteRequest{Group: "app", Topics: []kmsg.OffsetDeleteRequestTopic{first}}))
+		r.repeat(30*time.Minute, time.Minute, r.keepOffsets)
+		r.hold = false
+		r.commitIn(1, 4)
+		assert.Equal(t, "offsets", r.offsetsIn("app"), []int64{-1, 4})
+	})
+}
