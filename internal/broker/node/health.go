@@ -13,6 +13,7 @@ import (
 	"gregor/internal/broker/node/admin"
 	"gregor/internal/broker/node/health"
 	"gregor/internal/broker/node/metrics"
+	"gregor/internal/broker/node/report"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/keyindex"
@@ -38,6 +39,8 @@ type healthHost struct {
 	table func() *replica.Table
 	// admin serves metrics and health checks. The start sets it, unless they are turned off.
 	admin *admin.Server
+	// reporter describes the node to doctor and the console. The start sets it.
+	reporter *report.Reporter
 	// permissions checks who can read the node's files. The start sets it before any request is served.
 	permissions func() activity.Permissions
 	// essential has the metrics that never wait for a disk.

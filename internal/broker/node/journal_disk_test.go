@@ -23,6 +23,6 @@ func TestTheJournalDiskIsInTheMetricsAndTheCauses(t *testing.T) {
 	path := n.dirs.Hosting()[0].JournalDisk().Path()
 	hasSeries := slices.ContainsFunc(n.volumes(), func(v metrics.Volume) bool { return v.Dir == path && v.Space.Total > 0 })
 	assert.Equal(t, "the metrics have its space", hasSeries, true)
-	hasCause := slices.ContainsFunc(n.reporter.Causes(), func(c diagnose.Cause) bool { return c.Kind == diagnose.JournalSpaceLow })
+	hasCause := slices.ContainsFunc(n.health.reporter.Causes(), func(c diagnose.Cause) bool { return c.Kind == diagnose.JournalSpaceLow })
 	assert.Equal(t, "it is too small for the journal", hasCause, true)
 }

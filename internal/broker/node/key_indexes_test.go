@@ -33,7 +33,7 @@ func TestAnIncompleteKeyIndexIsReportedAndHoldsAReassignment(t *testing.T) {
 	to := from%3 + 1
 	source, target := v.nodes[from-1], v.nodes[to-1]
 	has := func(n *Node, kind diagnose.Kind) bool {
-		return slices.ContainsFunc(n.reporter.Causes(), func(c diagnose.Cause) bool { return c.Kind == kind })
+		return slices.ContainsFunc(n.health.reporter.Causes(), func(c diagnose.Cause) bool { return c.Kind == kind })
 	}
 	assert.Equal(t, "a warning that the topic is not durable", has(source, diagnose.ConditionsUnsafe), true)
 	v.await("the first index", func(*Node) bool { return source.health.keyIndexComplete("t", 0) })

@@ -26,14 +26,14 @@ func (n *Node) causes() []diagnose.Cause {
 	if !n.state.up.Load() {
 		return nil
 	}
-	return n.reporter.Causes()
+	return n.health.reporter.Causes()
 }
 
 func (n *Node) conditionCauses() []diagnose.Cause {
 	if !n.state.up.Load() {
 		return nil
 	}
-	return n.reporter.ConditionCauses()
+	return n.health.reporter.ConditionCauses()
 }
 
 // Kafka's numbers of a broker's states (BrokerState.java).
@@ -74,7 +74,7 @@ func (n *Node) metricSources() metrics.Sources {
 			if !up() {
 				return metrics.Groups{}
 			}
-			return n.reporter.GroupMetrics()
+			return n.health.reporter.GroupMetrics()
 		},
 		Txns: func() metrics.Txns {
 			t := metrics.Txns{LoadMax: math.NaN(), LoadAvg: math.NaN()}

@@ -31,7 +31,6 @@ import (
 	"gregor/internal/broker/node/network"
 	"gregor/internal/broker/node/peers"
 	"gregor/internal/broker/node/quotas"
-	"gregor/internal/broker/node/report"
 	"gregor/internal/broker/node/services"
 	"gregor/internal/broker/node/shutdown"
 	"gregor/internal/broker/quorum"
@@ -121,9 +120,6 @@ type Node struct {
 	coordination  *coordination
 	publisher     *publisher
 	health        *healthHost
-
-	// The start sets the reporter.
-	reporter *report.Reporter
 }
 
 // env is what the parts in this package share. Its fields never change.

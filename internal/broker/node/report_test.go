@@ -23,7 +23,7 @@ import (
 
 func reportedTopic(n *Node, rights *acl.Rights, background bool) (topic activity.Topic) {
 	page, mirror := new(activity.Report), activity.NewMirror()
-	n.reporter.AddTopics(page, rights, background, &report.Pacer{})
+	n.health.reporter.AddTopics(page, rights, background, &report.Pacer{})
 	mirror.Set(page)
 	mirror.Topics.Read("t", &topic)
 	return topic
@@ -76,12 +76,12 @@ func TestBackgroundReportsShowEveryChange(t *testing.T) {
 		{"retention", func() error { _, err := p.Log().Retain(steady.At(time.Now().AddDate(1, 0, 0))); return err }},
 	} {
 		before := reportedTopic(n, nil, false)
-		idle := n.reporter.CachedBucket("idle")
+		idle := n.health.reporter.CachedBucket("idle")
 		if err := step.do(); err != nil {
 			t.Fatal(step.name, err)
 		}
 		got := reportedTopic(n, nil, true)
-		if idle == nil || n.reporter.CachedBucket("idle") != idle {
+		if idle == nil || n.health.reporter.CachedBucket("idle") != idle {
 			t.Errorf("%s: the idle topic was read again", step.name)
 		}
 		if want := reportedTopic(n, nil, false); !reflect.DeepEqual(got, want) || reflect.DeepEqual(want, before) {

@@ -54,7 +54,7 @@ func (n *Node) buildAPI() error {
 	account.count(memory.Producers, shardBytes(n.coordination.txns))
 
 	n.replicas.startSharePartitions(n.control.client, n.coordination.shareState)
-	n.reporter = n.newReporter()
+	n.health.reporter = n.newReporter()
 
 	families := [][]api.Route{
 		api.NewProduce(api.ProduceConfig{
@@ -75,8 +75,8 @@ func (n *Node) buildAPI() error {
 		(&api.Records{Partitions: here, BeginDeletion: n.coordination.backups.BeginDeletion}).Routes(),
 		(&api.Producers{Partitions: here, ValidName: plan.CheckName}).Routes(),
 		(&admin.LogDirs{
-			Partitions: here, Hosted: n.replicas.table, Cordoned: n.dirs.IsCordoned, Activity: n.reporter.Activity,
-			Details: n.reporter.Details, Tier: admin.TierService{Serve: n.tier.serve, Audit: n.audit.Log()},
+			Partitions: here, Hosted: n.replicas.table, Cordoned: n.dirs.IsCordoned, Activity: n.health.reporter.Activity,
+			Details: n.health.reporter.Details, Tier: admin.TierService{Serve: n.tier.serve, Audit: n.audit.Log()},
 			Links: &admin.Links{Do: n.replicas.links.Do, Audit: n.audit.Log()}, Images: n.health.served,
 			Missing:  n.replicas.missingDirs(),
 			HomeName: takeover.HomeName,

@@ -125,7 +125,7 @@ func TestTheReportHasGroupsThatAGrowthHasLeftBehind(t *testing.T) {
 		commitOffset(t, admin, group, "orders", 1)
 	}
 	report := func() string {
-		page, err := n.reporter.Activity(t.Context(), activity.Request{}, nil)
+		page, err := n.health.reporter.Activity(t.Context(), activity.Request{}, nil)
 		assert.NoError(t, err)
 		return string(page)
 	}

@@ -93,6 +93,6 @@ func TestBrokerKnowsTheSessionOfADedicatedController(t *testing.T) {
 	v.stopNode(0)
 	v.startWhole(0, "broker.session.timeout.ms=77000")
 	v.await("the session", func(*Node) bool {
-		return v.nodes[1].reporter.Details(activity.DetailsRequest{Sessions: true}, nil).Sessions[1] == 77*time.Second
+		return v.nodes[1].health.reporter.Details(activity.DetailsRequest{Sessions: true}, nil).Sessions[1] == 77*time.Second
 	})
 }
