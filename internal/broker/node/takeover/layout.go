@@ -151,6 +151,7 @@ func (l *locks) take(dir string) error {
 	l.held = append(l.held, lock)
 	if !existed {
 		l.created = append(l.created, path)
+		giveToKafkasUser(l.fs, path)
 	}
 	return nil
 }
