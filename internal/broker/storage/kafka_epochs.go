@@ -31,12 +31,16 @@ import (
 //
 //  1. It compares some batches with the checkpoint: the first of each segment, the last of the log,
 //     and those on both sides of each listed epoch's start. Usually they agree, and nothing more is read.
-//  2. Otherwise it makes the list from all batch headers. As in Kafka, an epoch removes the higher
-//     ones before it. Their offsets join the epoch that remains before them, or else epoch 0.
-//  3. A segment with such offsets is copied with the listed epochs, instead of being linked.
+//  2. Otherwise it makes the list from all batch headers. Each batch gets the lowest epoch that it or a
+//     later batch has. Earlier batches do not count, because another replica may have deleted them.
+//  3. A segment in which that changes a batch is copied with the listed epochs, instead of being linked.
 //
 // For example, the epochs 1, 5 and 2 begin at the offsets 0, 100 and 200. The checkpoint has only
-// 1 and 2, so the batch at offset 199 disagrees. The batches from 100 to 199 get epoch 1.
+// 1 and 2, so the batch at offset 199 disagrees. The batches from 100 to 199 get epoch 2.
+//
+// Step 1 misses epochs that leave the listed value and return to it within a segment. To find those, every
+// takeover would have to read all logs. Their first reader finds a hole instead, and its repair gives
+// the intact batches the listed epoch (correctKafkasEpoch).
 
 // kafkaEpochs is what is known of the leader epochs of a KafkaLog.
 type kafkaEpochs struct {
@@ -165,27 +169,34 @@ func (k *KafkaDir) rebuildEpochs(fsys vfs.FS, l *KafkaLog, highest int32) error 
 }
 
 // risingEpochs returns the list for a log in which each of runs begins a series of batches with one epoch.
+//
+// If the last epoch is above highest, nothing was written since the metadata was rebuilt. The whole log then gets
+// epoch 0, so that it loses an election against a replica that has newer records.
 func risingEpochs(runs []epoch.Entry, highest int32) (list []epoch.Entry) {
-	removeAbove := func(e int32) {
-		for len(list) > 1 && list[len(list)-1].Epoch > e {
-			list = list[:len(list)-1]
-		}
-		if len(list) == 1 && list[0].Epoch > e {
-			list[0].Epoch = 0
-		}
-	}
-
-	for _, run := range runs {
-		if run.Epoch < 0 {
-			continue
-		}
-		removeAbove(run.Epoch)
-		if len(list) == 0 || list[len(list)-1].Epoch < run.Epoch {
+	for _, run := range slices.Backward(runs) {
+		switch n := len(list); {
+		case run.Epoch < 0:
+		case n == 0 && run.Epoch > highest:
+			list = append(list, epoch.Entry{Start: run.Start})
+		case n == 0 || run.Epoch < list[n-1].Epoch:
 			list = append(list, run)
+		default:
+			list[n-1].Start = run.Start
 		}
 	}
-	removeAbove(highest)
+	slices.Reverse(list)
 	return list
+}
+
+// correctKafkasEpoch returns a function that gives a batch its listed epoch if Kafka has written the batch. In any
+// other batch, a wrong epoch may mean that the disk has brought back truncated records.
+func (l *Log) correctKafkasEpoch() func(batch.View) {
+	takenOver := newPersistedRange(l, takenOverName)
+	return func(v batch.View) {
+		if l.epochMismatch(v) != "" && v.NextOffset() <= takenOver.get().Next {
+			v.SetLeaderEpoch(l.epochs.At(v.BaseOffset()))
+		}
+	}
 }
 
 // copyCorrected copies a segment, and gives each batch its listed epoch. No position changes, so the indexes stay valid.

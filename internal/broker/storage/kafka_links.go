@@ -84,6 +84,11 @@ func (l *KafkaLog) link(fsys vfs.FS, from, to string) error {
 			return err
 		}
 	}
+	if len(l.bases) > 0 {
+		if err := createWith(fsys, filepath.Join(to, takenOverName), encodeRange(missing.Between(0, l.End))); err != nil {
+			return err
+		}
+	}
 	if l.compactedBelow == 0 {
 		return nil
 	}

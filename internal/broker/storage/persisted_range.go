@@ -21,6 +21,7 @@ const (
 	recompactName    = "gregor-recompact"
 	compactedName    = "gregor-compacted"
 	txnIndexedName   = "gregor-txn-indexed"
+	takenOverName    = "gregor-taken-over"
 )
 
 func encodeRange(s missing.Range) []byte {

@@ -249,7 +249,7 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 		return g.l.times.checkRepaired(v)
 	}
 
-	if whole, err = g.from.Reread(hole.damage, add); err == nil && !whole {
+	if whole, err = g.from.Reread(hole.damage, g.l.correctKafkasEpoch(), add); err == nil && !whole {
 		whole, err = fill(hole, add)
 	}
 

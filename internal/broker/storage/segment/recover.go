@@ -132,6 +132,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 			}
 			return visit(p, v)
 		})
+		hasWrongHeader := errors.As(err, new(*headerError))
 		if reason, err = asReason(reason, err); err != nil {
 			return r, err
 		}
@@ -143,6 +144,18 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 		if end >= content && r.Next >= how.kept {
 			r.Size, r.Good = end, end
 			break
+		}
+
+		if hasWrongHeader {
+			d := &Damage{Path: path, Pos: end, First: r.Next, Reason: reason}
+			if err := s.coverWrongHeaders(h, d, how); err != nil {
+				return r, err
+			}
+			if d.End > d.Pos { // Otherwise the second reading has found other bytes.
+				r.Damage = append(r.Damage, d)
+				r.Next, pos = d.Next, d.End
+				continue
+			}
 		}
 
 		// The damaged bytes held a batch of at least one offset. (A batch that a power cut has torn
@@ -199,6 +212,19 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 	s.checked, s.damage = checked, r.Damage
 	s.mu.Unlock()
 	return r, nil
+}
+
+// coverWrongHeaders sets the end of a hole that begins with an intact batch which Config.CheckHeader refuses. The hole covers
+// all such batches in a row, because a segment of Kafka can have millions of them. It covers no other damage.
+func (s *Segment) coverWrongHeaders(h vfs.File, d *Damage, how scan) error {
+	_, _, err := Walk(h, d.Pos, how.size, d.First, true, func(pos int64, v batch.View) error {
+		if pos > d.Pos && (v.NextOffset() > how.maxNext || s.checkHeader(v) == nil) {
+			return errStop
+		}
+		d.End, d.Next = pos+int64(v.Size()), v.NextOffset()
+		return nil
+	})
+	return err
 }
 
 // skipAmbiguous returns where valid batches continue, as Resync does, after the batches at positions

@@ -79,8 +79,9 @@ func holesBelow(holes []*Damage, end int64) []*Damage {
 
 // Reread reads a hole again, past the page cache where that is possible, and
 // visits the batches that it holds after all, whole. It is true when they fill
-// the hole: then the bytes were wrong in memory and not on the disk.
-func (s *Segment) Reread(d *Damage, visit func(v batch.View) error) (bool, error) {
+// the hole: then the bytes were wrong in memory and not on the disk, or correct has
+// mended them. correct may change the fields of a header that the checksum does not cover.
+func (s *Segment) Reread(d *Damage, correct func(batch.View), visit func(v batch.View) error) (bool, error) {
 	if d.End-d.Pos < batch.HeaderSize {
 		return false, nil
 	}
@@ -96,6 +97,7 @@ func (s *Segment) Reread(d *Damage, visit func(v batch.View) error) (bool, error
 		if next > d.Next {
 			return errOffsetTooFar
 		}
+		correct(v)
 		return s.checkHeader(v)
 	}
 	end, reason, err := Walk(h, d.Pos, d.End, d.First, true, check)
@@ -107,6 +109,7 @@ func (s *Segment) Reread(d *Damage, visit func(v batch.View) error) (bool, error
 		if err != nil {
 			return false, err
 		}
+		correct(v)
 		if err := visit(v); err != nil {
 			return false, err
 		}
