@@ -68,7 +68,7 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 			continue
 		}
 
-		if err := s.scan(read, first, count, f.settings.Schedule); err != nil {
+		if err := f.scan(s, read, first, count); err != nil {
 			release(read.Slice)
 			return p.scanError(err)
 		}
@@ -79,7 +79,10 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 		if f.settings.Schedule {
 			claim.ExpiryTime = p.service.expiryTime()
 		}
-		p.change(f.settings, func(w *inflight.Window, now time.Time) { w.Acquire(now, claim, s.spans) })
+		p.change(f.settings, func(w *inflight.Window, now time.Time) {
+			w.Forget(s.deleted)
+			w.Acquire(now, claim, s.spans)
+		})
 		f.bytes += out.keep(read.Slice, s.batches, claim.Deliveries)
 		// No batch is sent twice. Until one is sent, an ordered group may need more keys of the same batch.
 		if !f.settings.Ordered || out.Bytes > 0 {
@@ -88,6 +91,15 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 	}
 	f.wake.Wake(0) // there is more to look at
 	return nil
+}
+
+// scan describes a read as far as the group's settings need it.
+func (f *fetch) scan(s *scanner, read replica.Read, first, count int64) error {
+	err := s.scan(read, first, count, f.settings.Schedule)
+	if err != nil || !f.settings.Ordered {
+		return err
+	}
+	return s.findDeleted(read, first)
 }
 
 // scanError returns the error for a request whose batches could not be read. A former leader

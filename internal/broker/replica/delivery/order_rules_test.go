@@ -38,7 +38,7 @@ var orderRules = []struct{ name, file, old, new, test string }{
 	{"a change learns locked records", "inflight/order.go", "; r.state.done() {", "; r.state.done() || r.state == Acquired {", windowTest},
 	{"a change waits for the write", "inflight/order.go", "w.order.holdAllUntil(w.needed, w.start-1)", "", windowTest},
 	{"the level is needed", "../meta/plan/level.go", "config.Groups.RequiredLevel(name, value)", "0", levelTest},
-	{"schedules need their setting", "delivery/acquire.go", "f.settings.Schedule", "f.settings.Schedule || f.settings.Ordered", scheduleTest},
+	{"schedules need their setting", "delivery/acquire.go", "count, f.settings.Schedule", "count, f.settings.Schedule || f.settings.Ordered", scheduleTest},
 }
 
 // The edits are always checked against the source. Only make sim and the first block of a soak compile them.

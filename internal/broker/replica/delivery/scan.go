@@ -22,6 +22,9 @@ type scanner struct {
 	keys    []inflight.KeySpan
 	batches []extent // those that may be delivered
 	next    int64    // the offset after the spans
+	// sparse is set if compaction has removed records among the spans. findDeleted lists them in deleted.
+	sparse  bool
+	deleted []inflight.KeySpan
 }
 
 var scanners = sync.Pool{New: func() any { return new(scanner) }}
@@ -37,12 +40,14 @@ type extent struct {
 func (s *scanner) scan(read replica.Read, first, count int64, schedule bool) error {
 	s.reader.Reset(read.Slice)
 	s.spans, s.batches, s.next = s.spans[:0], s.batches[:0], first
+	s.sparse, s.deleted = false, s.deleted[:0]
 	for count > 0 && s.reader.More() {
 		header, err := s.reader.Next()
 		if err != nil {
 			return err
 		}
 		b := extent{first: header.BaseOffset(), last: header.LastOffset()}
+		s.sparse = s.sparse || b.first > s.next || int64(header.Count()) <= b.last-b.first
 		if header.Attributes().Control() || header.Count() == 0 || aborted(header, read.Aborted) {
 			s.add(inflight.Span{Last: b.last, Skip: true, Continues: true})
 			continue

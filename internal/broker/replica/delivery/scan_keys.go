@@ -47,6 +47,28 @@ func (s *scanner) scanKeys(read replica.Read, first int64) error {
 	return nil
 }
 
+// findDeleted follows scan, and lists the offsets among its spans that have nothing to deliver. It
+// decodes records only if compaction has removed some.
+func (s *scanner) findDeleted(read replica.Read, first int64) error {
+	end := s.next
+	for at := first; s.sparse && at < end; at = s.next {
+		if err := s.scanKeys(read, at); err != nil {
+			return err
+		}
+		if s.next == at {
+			return batch.ErrCorrupt // The file has changed since scan.
+		}
+
+		for _, span := range s.keys {
+			if span.Skip {
+				s.deleted = append(s.deleted, span)
+			}
+		}
+	}
+	s.next = end
+	return nil
+}
+
 // addKeysOf adds the records of a batch. If the batch is damaged, none of its keys is trusted. Its
 // records are then delivered one by one, and the consumer reports them.
 func (s *scanner) addKeysOf(v batch.View) {

@@ -162,6 +162,22 @@ func (w *Window) learn(s KeySpan) {
 	}
 }
 
+// Forget archives the available records that compaction has removed since their keys were learned.
+// Otherwise each of them would be delivered alone, as an offset without a record, and its key would
+// wait for the member to report the gap. librdkafka does not always do that.
+func (w *Window) Forget(deleted []KeySpan) {
+	if w.order == nil || len(deleted) == 0 {
+		return
+	}
+
+	for _, s := range deleted {
+		if s.First < w.order.known {
+			w.archive(s.First, min(s.Last, w.order.known-1), Available)
+		}
+	}
+	w.settle()
+}
+
 // find returns the index of the first record at or after offset.
 func (o *order) find(offset int64) int {
 	return sort.Search(len(o.records), func(i int) bool { return o.records[i].offset >= offset })

@@ -35,6 +35,14 @@ func (s *simulation) learn(first int64) {
 	s.require(!s.w.NeedsKeys(first), first, "the key was not learned")
 }
 
+func (s *simulation) forgetCompacted(first, last int64) {
+	for at := first; at <= last; at++ {
+		if s.log[at].compacted {
+			s.w.Forget([]KeySpan{{First: at, Last: at, Key: EveryKey, Skip: true}})
+		}
+	}
+}
+
 // hasPredecessor judges only by the log and by the state at the coordinator.
 func (s *simulation) hasPredecessor(offset int64) bool {
 	key := s.log[offset].key

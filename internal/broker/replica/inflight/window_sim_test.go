@@ -100,6 +100,7 @@ func (s *simulation) fetch(h *Holder) {
 		}
 		spans := s.spans(first, count)
 		c.ExpiryTime = steady.At(s.now)
+		s.forgetCompacted(first, spans[len(spans)-1].Last)
 		s.w.Acquire(s.now, &c, spans)
 		from = spans[len(spans)-1].Last + 1
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/broker/brokertest"
 	"gregor/internal/broker/replica/inflight"
 	"gregor/internal/protocol/shareheader"
 	"gregor/internal/testing/await"
@@ -90,6 +91,34 @@ func TestOrderSkipsAbortedRecords(t *testing.T) {
 	a := r.member("a")
 	a.gets("3-3#1")
 	a.gets("4-4#1", acking(3, 3, accept))
+}
+
+func TestOrderSkipsRecordsThatAreCompactedWhileTheyWait(t *testing.T) {
+	r := start(t, brokertest.Override("log.cleaner.backoff.ms=20"))
+	r.configure(byKey)
+	r.produce(keyed("aaaaa")...)
+	a := r.member("a")
+	a.gets("0-0#1")
+
+	_, err := r.admin.AlterTopicConfigs(r.ctx, []kadm.AlterConfig{
+		{Name: "cleanup.policy", Value: new("compact")}, {Name: "segment.ms", Value: new("1")},
+	}, topic)
+	r.ok(err)
+	await.True(r, "the key is compacted", func() bool {
+		r.produce(keyed("b")...)
+		reader := r.client(kgo.ConsumeTopics(topic))
+		defer reader.Close()
+		records := reader.PollRecords(r.ctx, 1).Records()
+		return len(records) > 0 && records[0].Offset == 4
+	})
+
+	r.ok(a.ack(0, 0, accept))
+	await.True(r, "the last record of the key a is delivered", func() bool {
+		got, err := a.fetch(exactly(1), noWait)
+		r.ok(err)
+		r.equal(got == "1-1#1", "false")
+		return got == "4-4#1"
+	})
 }
 
 func TestOrderObeysSchedulesOnlyWithTheirSetting(t *testing.T) {
