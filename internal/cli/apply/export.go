@@ -30,8 +30,8 @@ func Export(e *command.Env) *cobra.Command {
 	cmd := c.AddBrokerFlags(&cobra.Command{
 		Use: "export", Short: "print topics, users, ACLs, roles and quotas as a file for gregor apply", Args: cobra.NoArgs,
 		Long: "Print the topics, users, ACLs, roles and quotas of a Gregor or Kafka cluster as YAML. Records,\n" +
-			"passwords and the brokers' internal topics are left out. The settings of groups are printed for the\n" +
-			"groups with gregor.share.order=key, or for all groups if --only names groups.",
+			"passwords and the brokers' internal topics are left out. The settings of groups are printed only\n" +
+			"if a group has gregor.share.order=key, or if --only names groups.",
 		Example: "  gregor export > cluster.yaml\n  gregor export --only topics -b kafka-1 | gregor apply -f - -b gregor-1",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			isUnknown := func(name string) bool { return !slices.Contains(manifest.Sections, name) }
@@ -68,7 +68,7 @@ func (c *cluster) export(ctx context.Context, sections []string, isChosen, witho
 		return c.explain(err)
 	}
 	if !isChosen {
-		c.addOrderedGroups(ctx, &state)
+		c.addGroupsIfOrdered(ctx, &state)
 	}
 	if err := ctx.Err(); err != nil {
 		return c.explain(err)

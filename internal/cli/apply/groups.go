@@ -5,7 +5,6 @@ package apply
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,16 +44,23 @@ func (c *cluster) groupReader(s scope) func(context.Context, *plan.State) error 
 	}
 }
 
-// addOrderedGroups adds the groups that an export has unasked. Their workers would silently lose the
-// order in a cluster that is made from the file. Other groups are left out, and a failure is only noted,
-// because scripts for release 0.7 export and apply without any rights on groups.
-func (c *cluster) addOrderedGroups(ctx context.Context, state *plan.State) {
+// addGroupsIfOrdered adds the groups to an export if one of them is ordered, because its workers would
+// silently lose the order in a cluster that is made from the file. It adds all groups, because --prune
+// would remove the settings of those that the section lacks. A failure is only noted, because scripts
+// for release 0.7 export and apply without any rights on groups.
+func (c *cluster) addGroupsIfOrdered(ctx context.Context, state *plan.State) {
 	read := c.groupReader(scope{otherGroups: everyGroup})
 	err := c.call(ctx, "read the settings of groups", func(ctx context.Context) error { return read(ctx, state) })
 	if err != nil && c.isGregor {
 		fmt.Fprintf(c.Env.Err, "note: groups with %s may be missing: %s\n", config.ShareOrder, command.EscapeControls(err.Error()))
 	}
-	maps.DeleteFunc(state.Groups, func(_ string, own map[string]string) bool { return !config.OrdersByKey(own[config.ShareOrder]) })
+
+	for _, own := range state.Groups {
+		if config.OrdersByKey(own[config.ShareOrder]) {
+			return
+		}
+	}
+	state.Groups = nil
 }
 
 func (r requests) configureGroups(ctx context.Context, steps []plan.GroupSettings) error {

@@ -29,8 +29,8 @@ func TestGroupSettings(t *testing.T) {
 	root.expect(file, "apply -f - --dry-run", true, "create group settings s.workers + gregor.share.order: key")
 	root.expect(file, "apply -f -", true, "Applied 2 changes")
 	root.expect(file, "apply -f - --check", true, "Nothing to change")
-	root.expect("", "export", true, "groups: - name: s.workers config: gregor.share.order: key gregor.share.retry.delay.ms: 2000 <nil>")
-	root.expect("", "export --only groups", true, "groups: - name: other")
+	root.expect("", "export", true, "- name: s.workers config: gregor.share.order: key gregor.share.retry.delay.ms: 2000 <nil>")
+	root.expect("", "export", true, "groups: - name: other") // Otherwise --prune would remove its settings.
 	root.expect("", "export --only topics", true, "{} <nil>")
 
 	dir := t.TempDir()
@@ -43,6 +43,9 @@ func TestGroupSettings(t *testing.T) {
 
 	root.expect("groups: [{name: s.workers, config: {gregor.share.order: none}}]", "apply -f -", true,
 		"~ gregor.share.order: key -> none - gregor.share.retry.delay.ms: 2000 Applied")
+	assert.Equal(t, "groups are exported although none is ordered", strings.Contains(root.expect("", "export", true, ""), "groups:"), false)
+	root.expect("", "export --only groups", true, "groups: - name: other")
+
 	const prune = "apply -f - --prune --prefix s. --yes"
 	root.expect("quotas: []", prune, true, "Nothing to change")
 	root.expect("groups:", prune, false, "groups has no value")
