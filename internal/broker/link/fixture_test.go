@@ -48,6 +48,8 @@ type scene struct {
 	committed int64 // by the group
 	links     []linkstatus.Link
 
+	groupSettings map[string]plan.SourceValue
+
 	describeErr, topicErr, settingsErr, groupsErr, offsetsErr, fetchErr error
 
 	controllerErr error
@@ -245,8 +247,8 @@ func (s scriptedSource) TopicSettings(context.Context, []string) (map[string]pla
 	return map[string]plan.SourceSettings{"t": {Values: now.settings, Err: now.settingsErr}}, nil
 }
 
-func (scriptedSource) GroupSettings(context.Context, []string) (map[string]plan.SourceSettings, error) {
-	return map[string]plan.SourceSettings{"g": {}}, nil
+func (s scriptedSource) GroupSettings(context.Context, []string) (map[string]plan.SourceSettings, error) {
+	return map[string]plan.SourceSettings{"g": {Values: s.site.current().groupSettings}}, nil
 }
 
 func (s scriptedSource) Groups(_ context.Context, wanted func(string) bool) ([]plan.SourceGroup, error) {

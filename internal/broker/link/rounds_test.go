@@ -5,6 +5,7 @@ package link
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/broker/link/plan"
@@ -177,5 +178,20 @@ func TestFailoverReportsLaterWritesToTheSource(t *testing.T) {
 
 		s.do(linkstatus.Request{Action: linkstatus.Delete})
 		assert.Equal(t, "the links that run after the deletion", len(s.service.Statuses())+len(s.service.Copied()), 0)
+	})
+}
+
+// Whoever reads the status after a sync must learn that a group would lose its order.
+func TestASyncReportsTheGroupSettingsThatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(s *testSite) {
+		s.createLink()
+		ordered := map[string]plan.SourceValue{config.ShareOrder: {Text: "key", Own: true}}
+		for _, settings := range []map[string]plan.SourceValue{ordered, ordered, nil} {
+			s.change(func(now *scene) { now.groupSettings = settings })
+			assert.Must(s.service.Do(&linkstatus.Request{Action: linkstatus.Sync, Link: "old"}))
+			synctest.Wait()
+			assert.Equal(t, "settings that are left out", len(s.status().Skipped), len(settings))
+		}
 	})
 }

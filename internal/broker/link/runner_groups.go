@@ -202,6 +202,9 @@ func (r *runner) copyGroupSettings(ctx context.Context, img *meta.Image, groups 
 	if err != nil {
 		return // The next round reports a source that is away.
 	}
+
+	// copyTopics has ended the list with the settings that the previous round has left out.
+	others := r.found.Skipped[:len(r.found.Skipped)-len(r.skipped)]
 	r.skipped = nil
 	for _, id := range groups {
 		skip := func(reason string) {
@@ -219,4 +222,5 @@ func (r *runner) copyGroupSettings(ctx context.Context, img *meta.Image, groups 
 			round.Settings = append(round.Settings, metaplan.LinkSettings{Group: id, Values: changes})
 		}
 	}
+	r.found.Skipped = slices.Concat(others, r.skipped)
 }
