@@ -198,7 +198,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Share partitions of {{ $labels.instance }} deliver no further records."
-          description: "Too many records wait for their time or for the dead-letter topic. See gregor doctor."
+          description: "Too many records wait for their time, for their key or for the dead-letter topic. See gregor doctor."
       - alert: GregorDeadLettersFail
         expr: increase(gregor_share_dead_letter_failures_total[10m]) > 0
         labels: {severity: warning}

@@ -27,7 +27,7 @@ func fullSharePartitions(page, addr string) []Finding {
 	return []Finding{{
 		Check: "share groups", State: stateWarning,
 		Found: fmt.Sprintf("too many records wait in %.0f of the share partitions at %s, so later ones are not delivered", full, addr),
-		Do:    "the metric gregor_share_partition_records names them. If records are archiving, repair the dead-letter topic; if they are waiting, use more partitions or shorter delays",
+		Do:    "the metric gregor_share_partition_records names them. If records are archiving, repair the dead-letter topic; if they are waiting, use more partitions or shorter delays. For an ordered group, see the check \"key order\"",
 	}}
 }
 

@@ -45,7 +45,7 @@ var sharePartitionRows = []row{
 	shareDiscarded:         {"gregor_share_discarded_records_total", counter, nil, "Records that share groups without a dead-letter topic have given up.", ""},
 	shareLoads:             {"gregor_share_partition_loads_total", counter, nil, "Share partitions loaded from the share coordinator.", ""},
 	shareLoadTime:          {"gregor_share_partition_load_seconds_total", counter, nil, "Time that loading share partitions took.", ""},
-	shareFull:              {"gregor_share_partitions_full", gauge, nil, "Share partitions that begin no further records, because too many wait for their time or their dead-letter record.", ""},
+	shareFull:              {"gregor_share_partitions_full", gauge, nil, "Share partitions that begin no further records, because too many wait for their time, their key or their dead-letter record.", ""},
 	shareRecords:           {"gregor_share_partition_records", gauge, []string{"group", "topic", "partition", "state"}, "Unfinished records of a share partition: acquired, waiting (for their time or a consumer), or archiving (for their dead-letter record).", ""},
 	shareRuns:              {"kafka_server_sharepartitionmetrics_inflightbatchcount", gauge, []string{"group", "topic", "partition"}, "Ranges of offsets whose state a share partition keeps.", "kafka.server:type=SharePartitionMetrics,name=InFlightBatchCount"},
 }
