@@ -135,7 +135,7 @@ func (s *Service) upkeep(l *ledPartition) (more bool, err error) {
 	}
 	l.update(func(r *partitionReport) {
 		r.settled, r.settledPoint = v.pointer, oldestPoint(v.image)
-		r.hasSettled = true
+		r.hasSettled = len(l.uploaded.Entries) == 0
 	})
 	return false, nil
 }
@@ -272,8 +272,8 @@ func (s *Service) commitManifest(ctx context.Context, l *ledPartition, change pl
 		if err := s.compare(ctx, l, v); err != nil {
 			return err
 		}
-		if change.Replace && v.pointer.Start < v.pointer.End && v.image.PointUnfinished() {
-			return plan.ErrGap // The point may have been promised the old copy.
+		if v.awaitsPoint(change) {
+			return errAwaitsPoint
 		}
 
 		c := change

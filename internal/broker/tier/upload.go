@@ -21,6 +21,9 @@ import (
 
 // uploadDue uploads and commits the next segments of a partition, and returns whether there were any. The caller has the turn.
 func (s *Service) uploadDue(ctx context.Context, l *ledPartition, v *view) (uploaded bool, err error) {
+	if v.awaitsPoint(l.uploaded) {
+		return false, nil // The point gets pieces, because further entries would overtake the new copy.
+	}
 	if len(l.uploaded.Entries) > 0 {
 		return true, s.commitUploaded(ctx, l)
 	}
@@ -59,9 +62,20 @@ func (s *Service) probeAfterFailure(ctx context.Context, l *ledPartition) error 
 	return withAdvice(s.store.Put(ctx, l.dir.Data(name), strings.NewReader("probe")))
 }
 
+var errAwaitsPoint = errors.New("the new copy waits for the end of a backup point")
+
+// awaitsPoint reports whether a change would replace a copy that an unfinished backup point may have been promised.
+// The new copy is kept meanwhile. Otherwise an upload that takes longer than the interval of backups would be repeated for ever.
+func (v *view) awaitsPoint(change plan.Change) bool {
+	return change.Replace && v.pointer.Start < v.pointer.End && v.image.PointUnfinished()
+}
+
 // commitUploaded commits the entries that wait for it. After most errors they wait on, so that they are not uploaded twice.
 func (s *Service) commitUploaded(ctx context.Context, l *ledPartition) error {
 	err := s.commitManifest(ctx, l, l.uploaded)
+	if errors.Is(err, errAwaitsPoint) {
+		return nil
+	}
 	if err == nil || errors.Is(err, plan.ErrGap) {
 		l.uploaded = plan.Change{}
 	}
