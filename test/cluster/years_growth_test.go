@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -32,25 +33,30 @@ type usage struct {
 	amounts map[string]int64
 }
 
-// checkGrowth fails if an amount stays above its whole earlier range. Segments and objects come and go, so that single
-// months differ by a third, while the heap and the series hardly vary.
+// tolerances has the percentage by which the median of each amount may rise. Segments and objects come and go, so that
+// single months differ by a third, while the heap and the series hardly vary.
+var tolerances = map[string]int64{
+	"heap": 5, "series": 5, "goroutines": 10, "open files": 20,
+	"disk": 30, "files": 30, "log bytes": 30, "store bytes": 30, "objects": 30,
+}
+
+// checkGrowth compares the medians of the two periods, so that one unusual month neither hides a leak nor fails the test.
 func (y *years) checkGrowth() {
-	const tolerancePercent = 5
-	period := func(name string, from int) (smallest, largest int64) {
+	median := func(name string, from int) int64 {
 		var amounts []int64
 		for _, u := range y.usage {
 			if u.day > from && u.day <= from+comparedDays {
 				amounts = append(amounts, u.amounts[name])
 			}
 		}
-		return slices.Min(amounts), slices.Max(amounts)
+		slices.Sort(amounts)
+		return (amounts[(len(amounts)-1)/2] + amounts[len(amounts)/2]) / 2
 	}
-	for _, name := range slices.Sorted(maps.Keys(y.usage[0].amounts)) {
-		earlyLow, earlyHigh := period(name, y.today-365)
-		lateLow, lateHigh := period(name, y.today-comparedDays)
-		y.note("%s: %d to %d at the start of the second year, and %d to %d at its end", name, earlyLow, earlyHigh, lateLow, lateHigh)
-		if earlyLow == 0 || lateLow > earlyHigh+earlyHigh*tolerancePercent/100 {
-			y.find("growth of "+name, "from at most %d to at least %d, want at most %d %% more", earlyHigh, lateLow, tolerancePercent)
+	for _, name := range slices.Sorted(maps.Keys(tolerances)) {
+		early, late := median(name, y.today-365), median(name, y.today-comparedDays)
+		y.note("%s: %d at the start of the second year, and %d at its end", name, early, late)
+		if early == 0 || late > early+early*tolerances[name]/100 {
+			y.find("growth of "+name, "from %d to %d, want at most %d %% more", early, late, tolerances[name])
 		}
 	}
 }
@@ -126,8 +132,10 @@ func (y *years) measureFiles(n *node, amounts map[string]int64) {
 	for _, dir := range n.storedDirs() {
 		// The node may remove any file during the walk, so errors are ignored.
 		_ = filepath.WalkDir(dir, func(name string, _ fs.DirEntry, _ error) error {
+			// The reserve and the journal have fixed limits, and are so large that they would hide the growth of all other files.
+			isCounted := !strings.Contains(name, "gregor-reserve") && !strings.Contains(name, "gregor-journal")
 			var stat syscall.Stat_t
-			if syscall.Stat(name, &stat) == nil {
+			if isCounted && syscall.Stat(name, &stat) == nil {
 				amounts["files"]++
 				amounts["disk"] += stat.Blocks * 512
 				list = fmt.Appendln(list, name, stat.Size, stat.Blocks*512)

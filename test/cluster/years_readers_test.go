@@ -75,7 +75,13 @@ func (y *years) startReaders() {
 	y.billing, y.shipping = newDelivery("app-billing", ordersTopic, invoicesTopic), newDelivery("app-shipping", ordersTopic, invoicesTopic)
 	y.queue, y.sink = newDelivery("app-queue", jobsTopic), newDelivery("connect-copy", archiveTopic)
 	y.counts, y.lines = newExactResult("Streams"), newExactResult("the source")
-	y.watchResult(y.counts, countsTopic, func(r *kgo.Record) { y.counts.got[string(r.Key)] = assert.Must(strconv.Atoi(string(r.Value))) })
+	y.watchResult(y.counts, countsTopic, func(r *kgo.Record) {
+		count, previous := assert.Must(strconv.Atoi(string(r.Value))), y.counts.got[string(r.Key)]
+		if count <= previous {
+			y.find("Streams repeats results", "%s: got %d after %d", r.Key, count, previous)
+		}
+		y.counts.got[string(r.Key)] = count
+	})
 	y.watchResult(y.lines, linesTopic, func(r *kgo.Record) { y.lines.got[string(r.Value)]++ })
 	y.startConsumers()
 }
