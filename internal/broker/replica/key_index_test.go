@@ -344,6 +344,10 @@ func (x *indexedLog) disturb(rng *rand.Rand) {
 		x.setMode([]config.KeyMode{config.KeysNone, config.KeysIndexed, config.KeysIndexed}[rng.IntN(3)])
 	case 8:
 		x.stalled.Store(false)
+		// A truncation can end the log in a gap of compaction. A move fails then, until the log has another record.
+		if segments := assert.Must(log.Segments()); segments[0].Bytes == 0 && len(segments) == 1 && log.End() > log.Start() {
+			x.write("0", log.End(), log.End()+1)
+		}
 		x.move(x.partition(), x.other(x.partition()))
 	}
 }
