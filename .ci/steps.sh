@@ -17,7 +17,8 @@ step() { # suite, step, and a command if the step is not that of a script in .ci
   printf '\n== %s %s (%s)\n' "$name" "$2" "$(date +%T)"
   # The subshell keeps out the time of a background step that ends meanwhile.
   (time "${command[@]}" </dev/null 2>&1) 2>"$results/$1-$2.cpu" || result=FAILED
-  if [[ $2 == long ]] && ((SECONDS - start > 30 * 60)); then
+  # A seed of the suite years takes about half an hour, cannot be divided, and has its own timeout.
+  if [[ $2 == long && $1 != years ]] && ((SECONDS - start > 30 * 60)); then
     echo "$name took more than 30 minutes: divide it into more parts"
     result=FAILED
   fi
