@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol/extension"
-	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 )
 
@@ -78,8 +77,7 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 		if c.Version >= 5 {
 			cluster, node = q.nullableString(), q.Int32()
 		}
-		wantsTime := false
-		q.tags(func(tag int, _ *fields.Reader) { wantsTime = wantsTime || tag == extension.TagClock })
+		wantsTime := q.hasTag(extension.TagClock)
 		if q.Bad {
 			return wire.Reply{None: true, Close: true, Why: "ApiVersions: " + errMalformed.Error()}, nil
 		}
