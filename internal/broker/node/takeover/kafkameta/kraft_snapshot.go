@@ -84,23 +84,23 @@ func (c *Cluster) UnregisteredHosts() (ids []int32) {
 func encode(record meta.Record) writer {
 	switch r := record.(type) {
 	case meta.FeatureRecord:
-		return begin("FeatureLevel").text(r.Name).int16(r.Level)
+		return beginRecord("FeatureLevel").text(r.Name).int16(r.Level)
 	case meta.TopicRecord:
-		return begin("Topic").text(r.Name).id(r.ID)
+		return beginRecord("Topic").text(r.Name).id(r.ID)
 	case meta.PartitionRecord:
-		return begin("Partition").int32(r.Index).id(r.Topic).ints(r.Replicas).ints(r.ISR).ints(r.Removing).ints(r.Adding).
+		return beginRecord("Partition").int32(r.Index).id(r.Topic).ints(r.Replicas).ints(r.ISR).ints(r.Removing).ints(r.Adding).
 			int32(r.Leader).int32(r.LeaderEpoch).int32(r.PartitionEpoch)
 	case meta.ConfigRecord:
-		return begin("Config").int8(int8(r.Type)).text(r.Name).text(r.Key).nullable(r.Value)
+		return beginRecord("Config").int8(int8(r.Type)).text(r.Name).text(r.Key).nullable(r.Value)
 	case meta.ProducerIDsRecord:
-		return begin("ProducerIds").int32(r.Broker).int64(r.Epoch).int64(r.Next)
+		return beginRecord("ProducerIds").int32(r.Broker).int64(r.Epoch).int64(r.Next)
 	case meta.ACLRecord:
 		// Two snapshots of the same metadata must give an entry the same id.
 		hash := sha256.Sum256(meta.AppendRecord(nil, r))
-		return begin("AccessControlEntry").id(meta.UUID(hash[:])).int8(r.Resource).text(r.Name).int8(r.Pattern).
+		return beginRecord("AccessControlEntry").id(meta.UUID(hash[:])).int8(r.Resource).text(r.Name).int8(r.Pattern).
 			text(r.Principal).text(r.Host).int8(r.Operation).int8(r.Permission)
 	case meta.ScramRecord:
-		return begin("UserScramCredential").text(r.Name).int8(r.Mechanism).
+		return beginRecord("UserScramCredential").text(r.Name).int8(r.Mechanism).
 			text(string(r.Salt)).text(string(r.StoredKey)).text(string(r.ServerKey)).int32(r.Iterations)
 	case meta.QuotaRecord:
 		var parts []writer
@@ -108,7 +108,7 @@ func encode(record meta.Record) writer {
 			parts = append(parts, writer{}.text(kind).nullable(name).noTags())
 		}
 		const isNotRemoved = 0
-		w := append(begin("ClientQuota").length(len(parts)), slices.Concat(parts...)...)
+		w := append(beginRecord("ClientQuota").length(len(parts)), slices.Concat(parts...)...)
 		return w.text(r.Key).int64(int64(math.Float64bits(*r.Value))).int8(isNotRemoved)
 	}
 	return nil
@@ -117,8 +117,8 @@ func encode(record meta.Record) writer {
 // writer appends the fields that a reader reads.
 type writer []byte
 
-// begin returns the frame of one of recordTypes.
-func begin(name string) writer {
+// beginRecord returns the frame of one of recordTypes.
+func beginRecord(name string) writer {
 	const format, version = 1, 0
 	for number, kind := range recordTypes {
 		if kind.name == name {
