@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -195,8 +196,14 @@ func TestClusterLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	reassign := "kafka-reassign-partitions --reassignment-json-file " + file + kafka
-	if out, status := runLine(t, reassign+" --execute --disallow-replication-factor-change"); status != 1 || !strings.Contains(out, "t-0: The replication factor is changed from 2 to 3") {
-		t.Errorf("the factor may not change:\n%s", out)
+	refusal, code := runLine(t, reassign+" --execute --disallow-replication-factor-change")
+	holders := regexp.MustCompile(`"replicas":\[(\d),(\d)\]`).FindStringSubmatch(refusal)
+	if code != 1 || holders == nil || !strings.Contains(refusal, "t-0: The replication factor is changed from 2 to 3") {
+		t.Fatalf("the factor may not change:\n%s", refusal)
+	}
+	grown := []int{7, 7, 7} // Only the broker that lacks t-0 gains a replica.
+	for _, id := range holders[1:] {
+		grown[id[0]-'1'] = 6
 	}
 	if out := mustDo(t, reassign+" --execute --throttle 100000000"); !strings.Contains(out, "Successfully started partition reassignment for t-0\n") {
 		t.Errorf("execute:\n%s", out)
@@ -212,7 +219,7 @@ func TestClusterLife(t *testing.T) {
 	if out, status := runLine(t, "kafka-leader-election --election-type preferred --topic t --partition 0"+kafka); status != 0 || !strings.Contains(out, "partitions t-0\n") {
 		t.Errorf("election:\n%s", out)
 	}
-	shows("t-0 has three replicas and its first leads", "[6 7 6]", func(r cluster.StatusReport) bool { return r.Partitions.NotLedByPreferred == 0 })
+	shows("t-0 has three replicas and its first leads", fmt.Sprint(grown), func(r cluster.StatusReport) bool { return r.Partitions.NotLedByPreferred == 0 })
 	if out := mustDo(t, "kafka-topics --describe --topic t"+kafka); !strings.Contains(out, "Partition: 0\tLeader: 3\tReplicas: 3,2,1\t") {
 		t.Errorf("describe:\n%s", out)
 	}
