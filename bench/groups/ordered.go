@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"log"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -106,7 +105,7 @@ func (l jobLoad) measure(side jobSide, queue string) string {
 
 	_, early := t.counts()
 	if early > 0 && !side.unordered {
-		log.Fatalf("%s: %d jobs began before their predecessors had ended", side.name, early)
+		check(fmt.Errorf("%s: %d jobs began before their predecessors had ended", side.name, early))
 	}
 	return fmt.Sprintf("%s, %d out of order", result, early)
 }

@@ -103,7 +103,7 @@ func (q *orderedQueue) produceKeyed(n int) {
 	fixture.Check(q.t, q.cl.ProduceSync(q.t.Context(), records...).FirstErr())
 
 	for _, r := range records {
-		at, key := jobPlace{int(r.Partition), int(r.Offset)}, fmt.Sprint(r.Partition, r.Key)
+		at, key := jobPlace{int(r.Partition), int(r.Offset)}, fmt.Sprintf("%d %x", r.Partition, r.Key)
 		if last, exists := q.lastOfKey[key]; exists {
 			q.predecessors[at] = last
 		}

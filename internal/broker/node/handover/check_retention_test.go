@@ -23,7 +23,7 @@ func dated(ofRecord, ofHeader int64, settings ...string) setup {
 	return setup{settings: settings, fill: func(t *testing.T, l *storage.Log) {
 		b := batch.NewBuilder(batch.Gzip)
 		b.Append(ofRecord, nil, make([]byte, 1000))
-		v := batch.View(assert.Must(b.Bytes()))
+		v := assert.Must(b.Bytes())
 		v.SetMaxTimestamp(ofHeader, false)
 		v.UpdateCRC()
 		appendBatch(l, 0, v)
