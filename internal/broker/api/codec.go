@@ -87,17 +87,6 @@ func (c *bodyReader) tags(known func(tag int, content *fields.Reader)) {
 	}
 }
 
-// hasTag reads the tagged fields of a flexible version, and reports whether one has the wanted tag. Unlike a callback of tags, it
-// allocates nothing for a field, which matters in a request that precedes the login.
-func (c *bodyReader) hasTag(wanted int) (found bool) {
-	for n := c.Uvarint32(); n > 0 && !c.Bad; n-- {
-		tag := c.Uvarint32()
-		c.Take(c.Uvarint32())
-		found = found || tag == wanted
-	}
-	return found
-}
-
 // The following functions append fields of a response.
 
 func appendArrayLength(b []byte, flexible bool, n int) []byte {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol/extension"
+	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 )
 
@@ -77,7 +78,8 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 		if c.Version >= 5 {
 			cluster, node = q.nullableString(), q.Int32()
 		}
-		wantsTime := q.hasTag(extension.TagClock)
+		wantsTime := false
+		q.tags(func(tag int, _ *fields.Reader) { wantsTime = wantsTime || tag == extension.TagClock })
 		if q.Bad {
 			return wire.Reply{None: true, Close: true, Why: "ApiVersions: " + errMalformed.Error()}, nil
 		}

@@ -108,14 +108,19 @@ func (r *Reader) Uvarint32() int {
 }
 
 // Tags reads the tagged fields that end a structure in Kafka's flexible versions
-// (KIP-482), and passes the content of each to known, unless that is nil.
+// (KIP-482), and passes the content of each to known, unless that is nil. The
+// Reader that known gets is valid only during that call.
 func (r *Reader) Tags(known func(tag int, content *Reader)) {
+	var c *Reader // It escapes to the heap, so all fields share one, and a structure without fields needs none.
 	for n := r.Uvarint32(); n > 0 && !r.Bad; n-- {
 		tag := r.Uvarint32()
 		content := r.Take(r.Uvarint32())
 		if known != nil && !r.Bad {
-			c := Reader{B: content}
-			known(tag, &c)
+			if c == nil {
+				c = new(Reader)
+			}
+			*c = Reader{B: content}
+			known(tag, c)
 			if c.Bad {
 				r.Fail()
 			}
