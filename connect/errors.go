@@ -13,8 +13,8 @@ import (
 var ErrDone = errors.New("nothing more to read")
 
 // RetriableError marks a temporary failure, after which the worker repeats the call that failed.
-// After other errors, the worker closes and restarts the task. [Retriable] and [RetryAfter] create
-// a RetriableError.
+// After other errors, and after any error of Open or Plan, the task or connector is restarted
+// instead. [Retriable] and [RetryAfter] create a RetriableError.
 type RetriableError struct {
 	// Err is the cause of the failure.
 	Err error

@@ -25,6 +25,6 @@ func TimeToLive(d time.Duration) Option { return option("TimeToLive", d) }
 // If the table follows a repartition topic, the task waits until the upstream tasks have passed on
 // all their input.
 //
-// Every operator that gives a table a store accepts this option, except a foreign-key join. The
-// option cannot be combined with [History].
+// Every operator that gives a table a store accepts this option, except [GlobalFrom] and the
+// foreign-key joins. The option cannot be combined with [History].
 func LoadFirst() Option { return option("LoadFirst", true) }

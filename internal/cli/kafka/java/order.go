@@ -47,7 +47,7 @@ func PartitionHash(topic string, partition int32) int32 {
 // defaultCapacity is that of a HashMap for which none is given.
 const defaultCapacity = 16
 
-// PartitionOrder is hashOrder for partitions that were inserted in the order of the list.
+// PartitionOrder is HashOrder for partitions that were inserted in the order of the list.
 func PartitionOrder(list []client.TopicPartition) []client.TopicPartition {
 	return HashOrder(list, defaultCapacity, func(tp client.TopicPartition) int32 { return PartitionHash(tp.Topic, tp.Partition) })
 }
