@@ -45,6 +45,7 @@ type fakeLog struct {
 	appended int
 	aborted  []storage.AbortedTxn
 	open     int // slices not released
+	kept     int // slices not rewound
 
 	begin func() uint64 // gives guards; nil: every transaction is open
 	guard uint64        // of the last append
@@ -178,12 +179,20 @@ func (l *fakeLog) Read(r replica.ReadRequest) (replica.Read, error) {
 	}
 	out.Slice.File, out.Slice.Off = fakeFile{r: bytes.NewReader(l.bytes)}, int64(l.at[from])
 	l.open++
+	l.kept++
+	out.Slice.Reader = l
 	out.Slice.Release = func() {
 		l.mu.Lock()
 		l.open--
 		l.mu.Unlock()
 	}
 	return out, nil
+}
+
+func (l *fakeLog) Rewind(_, _ int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.kept--
 }
 
 func (l *fakeLog) AwaitReadable(iso replica.Isolation, seen int64, w replica.Waker) bool {

@@ -210,6 +210,18 @@ func (s *fetchState) Release() {
 	}
 }
 
+// dropRecords releases records that were read but are not sent, so that the client's next read begins at the same offsets.
+func (s *fetchState) dropRecords() {
+	for i := range s.partitions {
+		p := &s.partitions[i]
+		if r := &p.result.Slice; r.Reader != nil {
+			r.Reader.Rewind(p.offset, r.Next)
+			r.Reader = nil
+		}
+	}
+	s.releaseRecords()
+}
+
 // releaseRecords releases the records that were read.
 func (s *fetchState) releaseRecords() {
 	for _, release := range s.releases {
@@ -370,7 +382,7 @@ func (s *fetchState) isOfKafkaGo() bool {
 
 // read reads all partitions, up to max bytes.
 func (s *fetchState) read(c *Call) {
-	s.releaseRecords()
+	s.dropRecords()
 	s.recordBytes, s.respondNow, s.downloading = 0, false, false
 	s.leaders = s.leaders[:0]
 	left := s.maxBytes()

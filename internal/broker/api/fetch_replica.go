@@ -120,7 +120,7 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 		}
 	}
 
-	s.releaseRecords()
+	s.dropRecords()
 	s.claim.Release()
 	s.partitions, x.turns.order = s.partitions[:0], x.turns.order[:0]
 

@@ -468,3 +468,26 @@ func TestLargeReplyOfManyPartitionsReleasesItsRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestAFetchThatWaitsForMinBytesCountsAsOneReader(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		replica    int32
+		partitions int
+	}{{-1, 1}, {-1, widePartitions}, {2, 1}} {
+		var parts fakePartitions
+		l := parts.add("orders", 1, c.partitions)[0]
+		appendTo(t, l, testBatch(1, 100))
+		_, dial := serve(t, NewFetch(FetchConfig{Partitions: &parts}).Routes())
+
+		req := fetchFrom(12, "orders", 1, make([]int64, c.partitions)...)
+		req.ReplicaID, req.SessionEpoch, req.MaxWaitMillis, req.MinBytes = c.replica, initialEpoch, 1, 1000
+		dial().ask(req)
+
+		l.mu.Lock()
+		if l.kept != 1 {
+			t.Errorf("%+v: %d reads were not rewound, want only that of the response", c, l.kept)
+		}
+		l.mu.Unlock()
+	}
+}

@@ -82,11 +82,11 @@ func (s *fetchState) awaitRecords(wait time.Duration, room memory.Reservation) *
 		}
 	}
 
+	s.dropRecords()
 	s.quota.watch.Pause()
 	if len(s.partitions) >= widePartitions {
 		w.parked = s.park()
 	} else {
-		s.releaseRecords()
 		s.claim.Release()
 		w.state = s
 	}

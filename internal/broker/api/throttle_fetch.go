@@ -84,7 +84,7 @@ func (s *fetchState) throttleReply() {
 		q.Fetch.Record(who.user, who.id, bytes, now)
 		return
 	}
-	s.releaseRecords()
+	s.dropRecords()
 	clear(s.partitions)
 	s.partitions = s.partitions[:0]
 	s.quota.withheld = true

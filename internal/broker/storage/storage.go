@@ -131,7 +131,15 @@ type Slice struct {
 	First, Next int64
 	// NoEmptyBatches is set if every batch is known to have a record.
 	NoEmptyBatches bool
-	Release        func()
+	// Reader is nil unless the batches come from a local log.
+	Reader  Rewinder
+	Release func()
+}
+
+// Rewinder is told that the result of a read was dropped, and that the offsets [from, next) will be read again.
+// The log would otherwise see two readers, and keep its new records in the page cache for the first of them.
+type Rewinder interface {
+	Rewind(from, next int64)
 }
 
 // AbortedTxn is an aborted transaction as the transaction index keeps it.

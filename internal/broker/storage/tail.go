@@ -54,10 +54,17 @@ func (t *logTail) noteRead(from int64, s *segment.Segment, r segment.Range) {
 	t.readers.NoteRead(time.Now(), from, r.Next, pace.Place{Segment: s.Base(), Byte: r.Pos + r.N})
 }
 
-func (t *logTail) hasReaderBefore(place pace.Place) bool {
+// Rewind implements Rewinder.
+func (t *logTail) Rewind(from, next int64) {
 	t.readersMu.Lock()
 	defer t.readersMu.Unlock()
-	return t.readers.AnyBefore(time.Now(), place)
+	t.readers.Rewind(from, next)
+}
+
+func (t *logTail) hasReaderBefore(place pace.Place, slackBytes int64) bool {
+	t.readersMu.Lock()
+	defer t.readersMu.Unlock()
+	return t.readers.AnyBefore(time.Now(), place, slackBytes)
 }
 
 // chooseLocked begins or ends the tail before an append of n bytes to the file h.
@@ -92,8 +99,8 @@ func (t *logTail) beginLocked(h *segment.Handle) *segment.Tail {
 	base := t.log.active.Base()
 	config := segment.TailConfig{
 		Pool: d.cfg.Tails, Due: d.tails.enqueue, Failed: d.fail,
-		Cached: func(behindBelow int64) bool {
-			return d.committer.speed.isBandwidthLimited() || t.hasReaderBefore(pace.Place{Segment: base, Byte: behindBelow})
+		Cached: func(written, slackBytes int64) bool {
+			return d.committer.speed.isBandwidthLimited() || t.hasReaderBefore(pace.Place{Segment: base, Byte: written}, slackBytes)
 		},
 	}
 	tail, err := t.log.active.BeginTail(h, config)

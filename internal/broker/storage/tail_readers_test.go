@@ -16,6 +16,10 @@ func TestATailUsesThePageCacheWhileAReaderIsBehind(t *testing.T) {
 			for range 50 {
 				j.produce(j.l, 1)
 				for _, offset := range readers {
+					dropped := assert.Must(j.l.Read(*offset, j.l.End(), 1, true))
+					dropped.Reader.Rewind(*offset, dropped.Next)
+					dropped.Release()
+
 					slice := assert.Must(j.l.Read(*offset, j.l.End(), 1<<20, true))
 					slice.Release()
 					*offset = slice.Next

@@ -21,6 +21,9 @@ import (
 // For example, a follower and a consumer have both read up to offset 100. The follower's reads move
 // one of the two readers on. The other reader stays at 100 until the consumer returns.
 //
+// A reader that keeps up may lack the last write, because it has to wait for the commit. That slack
+// does not apply to a reader that has paused, which would later wait for the disk in every partition.
+//
 // A consumer that seeks, or reads records again, leaves a reader behind that never returns. That
 // mistake costs only CPU time, and ends after ReaderLifetime.
 
@@ -28,6 +31,8 @@ const (
 	// ReaderLifetime is how long a reader is expected to return. It covers the restart of a consumer,
 	// and is the default of max.poll.interval.ms.
 	ReaderLifetime = 5 * time.Minute
+	// PausedAfter is the time without a read after which a reader counts as paused.
+	PausedAfter = 100 * time.Millisecond
 	// mostReaders bounds the readers that are remembered. With so many readers the page cache is always
 	// used, and is a small part of what the log costs.
 	mostReaders = 8
@@ -47,32 +52,49 @@ type Readers struct {
 }
 
 type reader struct {
-	next    int64
-	place   Place
-	expires time.Time
+	next   int64
+	place  Place
+	readAt time.Time
 }
 
 // NoteRead records a read of the offsets [from, next), whose bytes end at a place.
 func (r *Readers) NoteRead(now time.Time, from, next int64, end Place) {
-	if i := slices.IndexFunc(r.recent, func(known reader) bool { return known.next == from }); i >= 0 {
+	if i := r.indexAt(from); i >= 0 {
 		r.recent = slices.Delete(r.recent, i, i+1)
 	}
 	r.expire(now)
 	if len(r.recent) == mostReaders {
 		r.recent = slices.Delete(r.recent, 0, 1)
 	}
-	r.recent = append(r.recent, reader{next, end, now.Add(ReaderLifetime)})
+	r.recent = append(r.recent, reader{next, end, now})
 }
 
-// AnyBefore reports whether a recent reader may not have reached a place.
-func (r *Readers) AnyBefore(now time.Time, place Place) bool {
+// Rewind records that the read of the offsets [from, next) will be repeated by the same reader.
+func (r *Readers) Rewind(from, next int64) {
+	if i := r.indexAt(next); i >= 0 {
+		r.recent[i].next = from
+	}
+}
+
+func (r *Readers) indexAt(offset int64) int {
+	return slices.IndexFunc(r.recent, func(known reader) bool { return known.next == offset })
+}
+
+// AnyBefore reports whether a recent reader may not have reached a place. A reader that has not paused
+// counts only if it lacks more than slackBytes.
+func (r *Readers) AnyBefore(now time.Time, place Place, slackBytes int64) bool {
 	r.expire(now)
-	isBehind := func(known reader) bool { return known.place.isBefore(place) }
+	isBehind := func(known reader) bool {
+		if now.Sub(known.readAt) >= PausedAfter {
+			return known.place.isBefore(place)
+		}
+		return known.place.isBefore(Place{place.Segment, place.Byte - slackBytes})
+	}
 	return len(r.recent) == mostReaders || slices.ContainsFunc(r.recent, isBehind)
 }
 
 func (r *Readers) expire(now time.Time) {
-	for len(r.recent) > 0 && !now.Before(r.recent[0].expires) {
+	for len(r.recent) > 0 && now.Sub(r.recent[0].readAt) >= ReaderLifetime {
 		r.recent = slices.Delete(r.recent, 0, 1)
 	}
 }

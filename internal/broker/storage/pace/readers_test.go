@@ -30,10 +30,25 @@ func TestTheSlowestReaderIsKnownWithoutItsName(t *testing.T) {
 		for range 100 {
 			read(rng.IntN(count))
 			slowest, name := slices.Min(offsets), fmt.Sprint("readers at ", offsets)
-			assert.Equal(t, name+": behind the next offset", readers.AnyBefore(now, placeOf(slowest+1)), true)
-			assert.Equal(t, name+": behind the slowest", readers.AnyBefore(now, placeOf(slowest)), count >= mostReaders)
+			assert.Equal(t, name+": behind the next offset", readers.AnyBefore(now, placeOf(slowest+1), 0), true)
+			assert.Equal(t, name+": behind the slowest", readers.AnyBefore(now, placeOf(slowest), 0), count >= mostReaders)
 		}
 		assert.Equal(t, "remembered readers", len(readers.recent), min(count, mostReaders))
-		assert.Equal(t, "an expired reader is behind", readers.AnyBefore(now.Add(ReaderLifetime), placeOf(1000)), false)
+		assert.Equal(t, "an expired reader is behind", readers.AnyBefore(now.Add(ReaderLifetime), placeOf(1000), 0), false)
 	}
+}
+
+func TestAPausedReaderHasNoSlack(t *testing.T) {
+	const reached = 100
+	slack, now := 1+seeds.Random(t).Int64N(1<<20), time.Unix(0, 0)
+	var readers Readers
+	readers.NoteRead(now, 0, 1, Place{Byte: reached})
+	isBehind := func(after time.Duration, lacks int64) bool {
+		return readers.AnyBefore(now.Add(after), Place{Byte: reached + lacks}, slack)
+	}
+
+	assert.Equal(t, "an active reader within the slack", isBehind(PausedAfter-1, slack), false)
+	assert.Equal(t, "an active reader beyond the slack", isBehind(PausedAfter-1, slack+1), true)
+	assert.Equal(t, "a paused reader that lacks nothing", isBehind(PausedAfter, 0), false)
+	assert.Equal(t, "a paused reader that lacks a byte", isBehind(PausedAfter, 1), true)
 }

@@ -56,8 +56,8 @@ type TailConfig struct {
 	// Failed reports that appended bytes could not be written.
 	Failed func(error)
 	// Cached, if not nil, tells whether writes go through the page cache, where readers that are behind find them. It may change.
-	// A reader is behind if it has not reached the given position.
-	Cached func(behindBelow int64) bool
+	// written is the size of the file, of which a reader that keeps up may lack the last slackBytes.
+	Cached func(written, slackBytes int64) bool
 }
 
 const (
@@ -257,7 +257,7 @@ func (t *Tail) writeLocked(size int64, cached bool) error {
 // isCachedLocked reports whether the next write goes through the page cache. A reader that keeps up
 // may still lack the bytes of this write and of the last one, which it finds in the pool.
 func (t *Tail) isCachedLocked() bool {
-	return t.cfg.Cached != nil && !t.Ended() && t.cfg.Cached(t.written-t.dueBytes())
+	return t.cfg.Cached != nil && !t.Ended() && t.cfg.Cached(t.written, t.dueBytes())
 }
 
 // transferLocked extends the file to a size by writes of one kind.
