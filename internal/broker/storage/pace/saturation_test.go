@@ -60,3 +60,21 @@ func TestAFastDiskIsSaturatedOnlyWhileDirectCommitsGain(t *testing.T) {
 		}
 	}
 }
+
+func TestAThrottledDiskStillHasSlowWritesWhileItIsSaturated(t *testing.T) {
+	t.Parallel()
+	const fast = Latency(time.Millisecond / 10)
+	for took, want := range map[time.Duration]bool{120 * time.Millisecond: true, 6 * time.Millisecond: false} {
+		var chooser Chooser
+		now, commit := time.Unix(0, 0), Transfer{5e6, took}
+		for range 100 {
+			now = now.Add(took)
+			chooser.NoteJournalWrite(now, JournalWrite{Transfer: commit}, fast, func() bool { return false })
+			chooser.NoteCommit(now, commit, commit.Bytes, fast)
+		}
+
+		if way, got := chooser.Way(now), chooser.HasSlowWrites(now); way != Saturated || got != want {
+			t.Errorf("5 MB in %v: the state is %d and HasSlowWrites is %t, want %d and %t", took, way, got, Saturated, want)
+		}
+	}
+}
