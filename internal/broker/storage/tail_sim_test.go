@@ -111,6 +111,9 @@ func (s *tailSim) read(i int) error {
 	if err != nil || slice.N == 0 {
 		return err
 	}
+	if s.seed%4 != 0 {
+		forgetReaders(s.logs[i])
+	}
 
 	held := heldSlice{Slice: slice}
 	for _, b := range m.batches {
@@ -123,6 +126,14 @@ func (s *tailSim) read(i int) error {
 	}
 	s.held = append(s.held, held)
 	return nil
+}
+
+// forgetReaders acts as if the log's readers had expired. A simulated reader never returns, so all
+// writes after its read would otherwise go through the page cache, and none would be direct.
+func forgetReaders(l *Log) {
+	l.tail.readersMu.Lock()
+	defer l.tail.readersMu.Unlock()
+	l.tail.readers = pace.Readers{}
 }
 
 func (s *tailSim) compareAndRelease(held heldSlice) error {
