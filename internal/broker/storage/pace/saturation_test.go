@@ -78,3 +78,23 @@ func TestAThrottledDiskStillHasSlowWritesWhileItIsSaturated(t *testing.T) {
 		}
 	}
 }
+
+func TestAThrottledDiskStillHasSlowWritesIfDirectEndsDuringACommit(t *testing.T) {
+	t.Parallel()
+	const fast, writing, syncing = Latency(time.Millisecond / 10), 60 * time.Millisecond, 60 * time.Millisecond
+	// The size of the commits decides after how many of them Saturated begins.
+	for bytes := int64(3e6); bytes <= 5e6; bytes += 1e5 {
+		var chooser Chooser
+		now := time.Unix(0, 0)
+		for range 100 {
+			now = now.Add(writing)
+			chooser.NoteJournalWrite(now, JournalWrite{Transfer: Transfer{bytes, writing}}, fast, func() bool { return false })
+			now = now.Add(syncing)
+			chooser.NoteCommit(now, Transfer{2 * bytes, writing + syncing}, bytes, fast)
+		}
+
+		if way, got := chooser.Way(now), chooser.HasSlowWrites(now); way != Saturated || !got {
+			t.Errorf("%d bytes of entries: the state is %d and HasSlowWrites is %t, want %d and true", bytes, way, got, Saturated)
+		}
+	}
+}
