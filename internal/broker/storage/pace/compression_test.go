@@ -85,23 +85,36 @@ func TestCompressionIsUsedOnlyIfItIsFasterThanTheDisk(t *testing.T) {
 	t.Parallel()
 	const size, saved = 2_000_000, 1_200_000
 	for _, c := range []struct {
-		name        string
-		disk, core  int64 // in MB/s
+		name string
+		// The rates are in MB/s. The compressed commits get the rates of core in turn.
+		disk int64
+		core []int64
+		// Every nth write waits while the disk writes the segments of n commits.
+		n           int64
 		least, most float64
 	}{
-		{"a small volume", 125, 330, 0.98, 1},
-		{"a small volume and a busy core", 125, 150, 0.98, 1},
-		{"a large volume", 1000, 330, 0.001, 0.04},
-		{"a large volume and a very fast core", 1000, 2000, 0.98, 1},
+		{"a small volume", 125, []int64{330}, 1, 0.98, 1},
+		{"a small volume and a busy core", 125, []int64{150}, 1, 0.98, 1},
+		{"a small volume, and most commits wait for a core", 125, append(slices.Repeat([]int64{40}, 25), 330), 1, 0.98, 1},
+		{"a large volume", 1000, []int64{330}, 1, 0.001, 0.04},
+		{"a large volume with uneven writes", 1000, []int64{330}, 8, 0.001, 0.04},
+		{"a large volume, and a few commits compress quickly", 1000, append(slices.Repeat([]int64{330}, 99), 2000), 1, 0.001, 0.06},
+		{"a large volume and a very fast core", 1000, []int64{2000}, 1, 0.98, 1},
 	} {
 		var periods compressionPeriods
 		var compressed time.Duration
+		var writes, attempts int64
 		for now := time.Unix(0, 0); now.Unix() < 60; {
 			var w JournalWrite
 			if periods.isActive(now) {
-				w.Compressing, w.SavedBytes = time.Duration(size*1000/c.core), saved
+				w.Compressing, w.SavedBytes = time.Duration(size*1000/c.core[attempts%int64(len(c.core))]), saved
+				attempts++
 			}
-			w.Transfer = Transfer{size, time.Duration((2*size - w.SavedBytes) * 1000 / c.disk)}
+			written := size - w.SavedBytes
+			if writes++; writes%c.n == 0 {
+				written += c.n * size
+			}
+			w.Transfer = Transfer{size, time.Duration(written * 1000 / c.disk)}
 			if w.SavedBytes > 0 {
 				compressed += w.total()
 			}
@@ -111,6 +124,30 @@ func TestCompressionIsUsedOnlyIfItIsFasterThanTheDisk(t *testing.T) {
 		if share := compressed.Minutes(); share < c.least || share > c.most {
 			t.Errorf("%s: compressed for %.3f of the time, want %v to %v", c.name, share, c.least, c.most)
 		}
+	}
+}
+
+// A volume allows short bursts above its limit, so the writes before the first period overstate its rate.
+func TestABurstDoesNotKeepCompressionOffForLong(t *testing.T) {
+	t.Parallel()
+	const ms, size, saved = time.Millisecond, 2_000_000, 1_400_000
+	var periods compressionPeriods
+	var uncompressed time.Duration
+	for now := time.Unix(0, 0); now.Unix() < 20; {
+		w := JournalWrite{Transfer: Transfer{size, 24 * ms}}
+		switch {
+		case periods.isActive(now):
+			w = JournalWrite{Transfer{size, 12 * ms}, 9 * ms, saved}
+		case now.UnixMilli() < 500:
+			w.Took = 9 * ms
+		default:
+			uncompressed += w.Took
+		}
+		now = now.Add(w.total())
+		periods.noteWrite(now, w, Latency(ms))
+	}
+	if periods.retryAt.IsZero() || uncompressed > 2*time.Second {
+		t.Errorf("compression was barred until %v, and was off for %v after the burst", periods.retryAt, uncompressed)
 	}
 }
 
