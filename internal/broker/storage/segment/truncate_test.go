@@ -3,10 +3,12 @@
 package segment
 
 import (
+	"errors"
 	"testing"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // onRead calls a function after a number of reads.
@@ -69,5 +71,32 @@ func TestTruncatedDuringARead(t *testing.T) {
 			}
 		}
 		h.Release()
+	}
+}
+
+// A hole without bytes has the position of the batch that is appended after a truncation into the hole.
+func TestReadBehindAHoleWithoutBytes(t *testing.T) {
+	t.Parallel()
+	w := begin(t, vfs.NewMem())
+	s := assert.Must(Create(w.config(), dir, 100, ""))
+	assert.NoError(t, w.append(t, s, 1))
+	s.Extend(120)
+	_, _, err := s.Truncate(110)
+	assert.NoError(t, err)
+	assert.NoError(t, w.append(t, s, 2))
+	h := assert.Must(s.File())
+	defer h.Release()
+
+	for from, next := range map[int64]int64{100: 102, 110: 114, 111: 114, 112: 114} {
+		r := assert.Must(s.Find(h, from, 114, 1<<20, true, TrustRecent))
+		if r.N == 0 || r.Next != next {
+			t.Errorf("from offset %d: %+v, want batches up to offset %d", from, r, next)
+		}
+	}
+	for _, from := range []int64{102, 109} {
+		_, err := s.Find(h, from, 114, 1<<20, true, TrustRecent)
+		if hole, ok := errors.AsType[*Damage](err); !ok || hole.First != 102 || hole.Next != 110 {
+			t.Errorf("from offset %d: %v, want the hole [102, 110)", from, err)
+		}
 	}
 }
