@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -325,6 +326,32 @@ func TestAFailedPieceTakesTheDirectoryOffline(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An open file would keep the failed disk from being unmounted.
+func TestAFailedTailLeavesNoFileOfItsCommitOpen(t *testing.T) {
+	inTailed(t, func(t *testing.T, j *tailed) {
+		other := j.openLog(1)
+		j.produce(other, 2)
+		commitDirectly(j.d, true)
+		assert.NoError(t, j.add(j.l))
+		commitDirectly(j.d, false)
+		assert.NoError(t, j.add(other))
+		jobs, taken := []commitJob{commitJobOf(j.l), commitJobOf(other)}, j.d.journal.take()
+		file := taken.files[0].handle.File
+
+		j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "*.log", Err: syscall.EIO})
+		if err := j.d.committer.commit(jobs, taken); !errors.Is(err, syscall.EIO) {
+			t.Fatalf("the commit returned %v, want the error of the tail", err)
+		}
+		for i := range jobs {
+			jobs[i].release()
+		}
+		j.d.Abandon()
+		if _, err := file.Size(); !errors.Is(err, fs.ErrClosed) {
+			t.Errorf("the other log's segment answers with %v, want a closed file", err)
+		}
+	})
 }
 
 func TestAPieceOutlastsALackOfMemory(t *testing.T) {
