@@ -111,7 +111,8 @@ func TestCompressionIsUsedOnlyIfItIsFasterThanTheDisk(t *testing.T) {
 				attempts++
 			}
 			written := size - w.SavedBytes
-			if writes++; writes%c.n == 0 {
+			writes++
+			if writes%c.n == 0 {
 				written += c.n * size
 			}
 			w.Transfer = Transfer{size, time.Duration(written * 1000 / c.disk)}
