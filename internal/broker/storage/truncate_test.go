@@ -3,9 +3,11 @@
 package storage
 
 import (
+	"errors"
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
 )
 
 // A cut below the high watermark takes it back, and no checkpoint of before
@@ -178,5 +180,39 @@ func TestTruncateKeepsEpochsOfDamage(t *testing.T) {
 		if got := l.EpochAt(int64(3 * i)); got != want {
 			t.Errorf("offset %d has leader epoch %d, want %d", 3*i, got, want)
 		}
+	}
+}
+
+// Damaged bytes that stayed in front of the next batch would make that batch part of a hole.
+func TestTruncateToTheStartOfAHole(t *testing.T) {
+	t.Parallel()
+	const path, magicAt = "/data/t-0/00000000000000000000.log", 16
+	for name, damage := range map[string]func(mem *vfs.Mem, position int64){
+		"wrong header": func(mem *vfs.Mem, position int64) { flip(t, mem, path, position+magicAt) },
+		"missing end": func(mem *vfs.Mem, position int64) {
+			f := assert.Must(mem.OpenRW(path))
+			assert.NoError(t, errors.Join(f.Truncate(position), f.Close()))
+		},
+	} {
+		mem, c := vfs.NewMem(), LogConfig{Durable: true, FileDeleteDelay: -1}.WithDefaults()
+		d, _, batches := producedLog(t, mem, c)
+		assert.NoError(t, d.durablePoints.Sync())
+		d.Abandon()
+		damage(mem, 4*int64(len(batches[0])))
+
+		d, l := openOne(t, mem, c)
+		assert.Equal(t, name+": holes before the truncation", len(find(t, l)), 1)
+		assert.NoError(t, l.TruncateTo(12))
+		for range 2 {
+			assert.Must(l.Append(testBatch(3, simNow, 50), Append{LeaderEpoch: 3}))
+		}
+		assert.NoError(t, l.Flush())
+		d.Abandon()
+
+		d, l = openOne(t, mem, c)
+		if holes := find(t, l); len(holes) > 0 || l.End() != 18 {
+			t.Errorf("%s: the log ends at %d with the holes %v, want 18 and none", name, l.End(), holes)
+		}
+		d.Abandon()
 	}
 }

@@ -47,7 +47,7 @@ func asReason(reason string, err error) (string, error) {
 }
 
 // holeAt returns the hole that offset falls into (inside), or else the first
-// one at or after pos.
+// one that lies ahead of a reader at offset and pos.
 func (s *Segment) holeAt(offset, pos int64) (d *Damage, inside bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -29,6 +29,11 @@ func (s *Segment) Truncate(offset int64) (size, next int64, err error) {
 	// Compaction leaves gaps: the batch may begin above offset, and what the
 	// log lost between is to be fetched again all the same.
 	base = min(base, offset)
+	for _, d := range s.Damages() {
+		if d.First >= base { // Locate skips the hole, whose bytes would then stay in front of the next batch.
+			pos = min(pos, d.Pos)
+		}
+	}
 	if err := s.rewindIndexes(pos, base); err != nil {
 		return 0, 0, err
 	}

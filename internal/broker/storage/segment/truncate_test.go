@@ -93,6 +93,7 @@ func TestReadBehindAHoleWithoutBytes(t *testing.T) {
 			t.Errorf("from offset %d: %+v, want batches up to offset %d", from, r, next)
 		}
 	}
+	assert.Equal(t, "the end of a read up to the hole's end", assert.Must(s.Find(h, 100, 110, 1<<20, true, TrustRecent)).Next, 102)
 	for _, from := range []int64{102, 109} {
 		_, err := s.Find(h, from, 114, 1<<20, true, TrustRecent)
 		if hole, ok := errors.AsType[*Damage](err); !ok || hole.First != 102 || hole.Next != 110 {
