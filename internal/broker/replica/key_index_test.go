@@ -29,6 +29,8 @@ type indexedLog struct {
 	*world
 	mem     *vfs.Mem
 	stalled atomic.Bool
+	// hasEndedInGap is set once a truncation has ended the log in a gap of compaction.
+	hasEndedInGap bool
 }
 
 func withIndexedLog(t *testing.T, runEntries int, test func(x *indexedLog)) {
@@ -324,17 +326,30 @@ func TestSimKeyIndexOfAChangingLog(t *testing.T) {
 	}
 }
 
+// repairGaps does what another replica would. If the log was durable up to the end of a gap, a recovery cannot tell that gap
+// from destroyed records, and reports a hole.
+func (x *indexedLog) repairGaps() {
+	for _, hole := range assert.Must(x.log().Holes()) {
+		if !x.hasEndedInGap {
+			x.t.Fatalf("a power cut has left the hole %+v", hole)
+		}
+		assert.Must(x.log().Repair(hole.Segment, func(storage.Hole, func(batch.View) error) (bool, error) { return true, nil }))
+	}
+}
+
 func (x *indexedLog) disturb(rng *rand.Rand) {
 	log := x.log()
 	switch rng.IntN(14) {
 	case 0, 1:
 		assert.NoError(x.t, log.TruncateTo(max(log.End()-rng.Int64N(40), log.Start())))
+		x.hasEndedInGap = x.hasEndedInGap || (log.End() > log.Start() && !log.HasBatchAt(log.End()-1))
 	case 2:
 		assert.NoError(x.t, log.IncrementStart(min(log.Start()+rng.Int64N(40), log.End())))
 	case 3:
 		x.compactOldest()
 	case 4:
 		x.cutPower(rng.Int64N)
+		x.repairGaps()
 	case 5:
 		x.stop()
 		x.start(2)
