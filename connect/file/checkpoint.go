@@ -43,6 +43,12 @@ type unsent struct {
 
 func (c *checkpoint) hasUnsent() bool { return c.Stdout.Back > 0 || c.Stderr.Back > 0 }
 
+// isDoneCompressed reports whether nothing is left to read in a compressed file of this size. A DoneSize that equals
+// the position can be that of the plain file, which may have grown before it was compressed to the same size.
+func (c *checkpoint) isDoneCompressed(size int64) bool {
+	return c.DoneSize == size && c.Position != size
+}
+
 func (c *checkpoint) matchesHead(h head) bool {
 	return c.HeadSize == 0 || (h.start == c.HeadStart && len(h.text) >= int(c.HeadSize) && xxhash.Sum64(h.text[:c.HeadSize]) == c.Head)
 }

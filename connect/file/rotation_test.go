@@ -214,6 +214,29 @@ func TestDamagedArchive(t *testing.T) {
 	f.expect("b")
 }
 
+func TestArchiveWithTheSizeOfTheTextThatWasRead(t *testing.T) {
+	// Compression shortens the first line, so for some length of it the whole archive is as long as that line.
+	first, archive := "\n", ""
+	for len(archive) != len(first) {
+		first = "a" + first
+		archive = compress(".gz", first+strings.Repeat("b", 300)+"\n")
+	}
+
+	for _, restarts := range []bool{false, true} {
+		f := newFixture(t)
+		f.append("app.log", first)
+		f.expect(strings.TrimSpace(first))
+		if restarts {
+			f.stop()
+		}
+		f.append("app.log.1.gz", archive)
+		assert.NoError(t, os.Truncate(f.path("app.log"), 0))
+		f.expect(strings.Repeat("b", 300))
+		f.stop()
+		f.expect()
+	}
+}
+
 func TestStateStaysSmall(t *testing.T) {
 	f := newFixture(t)
 	for i := range maxGenerations + 10 {
