@@ -32,7 +32,7 @@ const (
 	maxCommitInterval = 600_000
 )
 
-// pause is a time without a change, between two changes. Its length is a lower bound.
+// pause is a time without a change, between two changes.
 type pause struct{ end, length int64 }
 
 func (p pause) relevant(lastChange int64) bool {
@@ -58,10 +58,13 @@ func (a *activity) observe(changed bool, began, ended int64) {
 	}
 
 	if a.changes > 0 {
-		if ended-a.until <= minSilence {
+		latest := pause{end: ended, length: a.silence()}
+		if round := ended - a.until; round <= minSilence {
+			// The real pause can be two rounds longer than the silence, which is zero if every round finds a change.
+			// It counts with at least half of that bound, so that pauseFactor still leaves a margin.
+			latest.length = max(latest.length, (latest.length+2*round)/2)
 			a.measured++
 		}
-		latest := pause{end: ended, length: a.silence()}
 		a.pauses = slices.DeleteFunc(a.pauses, func(p pause) bool { return p.length <= latest.length || !p.relevant(ended) })
 		if latest.relevant(ended) {
 			a.pauses = append(a.pauses, latest)

@@ -122,7 +122,9 @@ func TestGroupsWithoutMembers(t *testing.T) {
 	// Each letter is a round: m finds members, c a commit without members, and a dot nothing new.
 	for rounds, want := range map[string]string{
 		"m.": "true ", ".": "false not_silent", "...": "true ", "m.c.": "false not_silent", "m.c..": "false unknown_interval",
-		".cccc..": "true ", ".c..c..c..c.....": "false not_silent", ".c..c..c..c......": "true ",
+		// Commits in successive rounds can be almost two rounds apart.
+		".cccc..": "false not_silent", ".cccc...": "true ", ".c.c.c.c....": "false not_silent", ".c.c.c.c.....": "true ",
+		".c..c..c..c.....": "false not_silent", ".c..c..c..c......": "true ",
 	} {
 		var w GroupWatch
 		for i, round := range rounds {
