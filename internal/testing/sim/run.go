@@ -33,9 +33,18 @@ func (c *Cluster) runWithFaults(d time.Duration) (acknowledged int64, wrong []st
 	if err := c.checks.repaired(c.machines); err != nil {
 		c.checks.report(err.Error())
 	}
+	continueUntil(func() bool { return w.Acknowledged() >= 600 })
 	w.Finish()
 	endWatch()
 	return w.Acknowledged(), append(c.checks.violations(), w.Wrong()...)
+}
+
+// continueUntil lets the clients go on for up to 20 seconds. The faults of some seeds leave the cluster hardly any time
+// to work, so that it would have too few records to fill a segment, for example.
+func continueUntil(isEnough func() bool) {
+	for limit := time.Now().Add(20 * time.Second); !isEnough() && time.Now().Before(limit); {
+		time.Sleep(100 * time.Millisecond)
+	}
 }
 
 // load starts the clients.

@@ -21,6 +21,7 @@ func (c *Cluster) runTxnsWithFaults(d time.Duration) (w *load.Txns, wrong []stri
 		endWatch()
 		return w, append(c.checks.violations(), err.Error())
 	}
+	continueUntil(func() bool { return w.Committed() >= 50 })
 	w.Finish()
 	endWatch()
 	c.checks.checkCoordinators(c.machines)
