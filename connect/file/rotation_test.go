@@ -264,3 +264,37 @@ func TestUnseenFileWithTheSameLongHeader(t *testing.T) {
 	f.append("app.log", header+"\nc\n")
 	f.expect(header, "b", header, "c")
 }
+
+// A scan during backpressure finds the archive while it is being written. It then grows to the size of the text that was read.
+func TestArchiveGrowsToTheSizeOfTheTextThatWasRead(t *testing.T) {
+	first, second, archive := "\n", strings.Repeat("b", 300), ""
+	for len(archive) != len(first) {
+		first = "a" + first
+		archive = compress(".gz", first+second+"\n")
+	}
+
+	f := newFixture(t)
+	f.append("app.log", first)
+	f.expect(strings.TrimSpace(first))
+	f.append("app.log.1.gz", archive[:len(archive)-4])
+	assert.NoError(t, os.Truncate(f.path("app.log"), 0))
+	f.tailer.scanIfOverdue(f.now.Add(time.Minute))
+	f.append("app.log.1.gz", archive[len(archive)-4:])
+	f.expect(second)
+}
+
+func TestArchiveWithTheSizeOfAnIncompleteCopy(t *testing.T) {
+	first, second := strings.Repeat("a", 200), strings.Repeat("b", 300)
+	archive := compress(".gz", first+"\n"+second+"\n")
+
+	f := newFixture(t)
+	f.append("app.log", first+"\n")
+	f.expect(first)
+	f.append("app.log.1", first[:len(archive)])
+	assert.NoError(t, os.Truncate(f.path("app.log"), 0))
+	f.expect()
+	f.stop()
+	assert.NoError(t, os.Remove(f.path("app.log.1")))
+	f.append("app.log.1.gz", archive)
+	f.expect(second)
+}
