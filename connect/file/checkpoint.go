@@ -43,10 +43,12 @@ type unsent struct {
 
 func (c *checkpoint) hasUnsent() bool { return c.Stdout.Back > 0 || c.Stderr.Back > 0 }
 
-// isDoneCompressed reports whether nothing is left to read in a compressed file of this size. A DoneSize that equals
-// the position can be that of the plain file, which may have grown before it was compressed to the same size.
-func (c *checkpoint) isDoneCompressed(size int64) bool {
-	return c.DoneSize == size && c.Position != size
+// isDoneWith reports whether nothing is left to read in a compressed file. The size alone does not tell that, because
+// DoneSize can be that of the plain file, which may have grown before it was compressed to the same size. A plain file
+// that was read to its end has the size Position. An archive that was skipped as history has no position.
+func (c *checkpoint) isDoneWith(archive *content) bool {
+	size := archive.info.Size()
+	return c.DoneSize == size && (c.Position == 0 || (c.Inode == archive.inode && c.Position != size))
 }
 
 func (c *checkpoint) matchesHead(h head) bool {

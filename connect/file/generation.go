@@ -95,7 +95,7 @@ func (g *generation) compare(c *content) (relation, head, error) {
 			return shorter, h, nil
 		}
 		return unrelated, h, nil
-	case c.compression != "" && g.isDoneCompressed(c.info.Size()):
+	case c.compression != "" && g.isDoneWith(c):
 		return same, h, nil
 	}
 	tail, err := c.read(make([]byte, g.tailSize()), g.tailStart())

@@ -185,6 +185,9 @@ func (m matching) try(g *generation, c *candidate, want relation) error {
 }
 
 func (m matching) attach(g *generation, c *candidate, h head) {
+	if c.content.compression != "" && !g.isDoneWith(c.content) {
+		g.DoneSize = 0 // Reading finds the end.
+	}
 	g.content = c.content
 	c.content = nil
 	c.claimed = true
@@ -193,9 +196,6 @@ func (m matching) attach(g *generation, c *candidate, h head) {
 	g.rotated = !c.live
 	g.missing = time.Time{}
 	g.damage = nil
-	if g.content.compression != "" && g.DoneSize == c.info.Size() && !g.isDoneCompressed(c.info.Size()) {
-		g.DoneSize = 0 // Reading finds the end.
-	}
 	g.modified = max(g.modified, c.info.ModTime().UnixNano())
 	g.changed = c.info.ModTime()
 	if g.changed.After(m.now) {

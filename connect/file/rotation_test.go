@@ -214,24 +214,28 @@ func TestDamagedArchive(t *testing.T) {
 	f.expect("b")
 }
 
-func TestArchiveWithTheSizeOfTheTextThatWasRead(t *testing.T) {
-	// Compression shortens the first line, so for some length of it the whole archive is as long as that line.
-	first, archive := "\n", ""
-	for len(archive) != len(first) {
-		first = "a" + first
-		archive = compress(".gz", first+strings.Repeat("b", 300)+"\n")
+// asLongAsItsFirstLine returns an archive of two lines whose size is that of the first line.
+func asLongAsItsFirstLine() (archive, first, second string) {
+	second = strings.Repeat("b", 300)
+	for len(archive) != len(first)+1 {
+		first += "a"
+		archive = compress(".gz", first+"\n"+second+"\n")
 	}
+	return archive, first, second
+}
 
+func TestArchiveWithTheSizeOfTheTextThatWasRead(t *testing.T) {
+	archive, first, second := asLongAsItsFirstLine()
 	for _, restarts := range []bool{false, true} {
 		f := newFixture(t)
-		f.append("app.log", first)
-		f.expect(strings.TrimSpace(first))
+		f.append("app.log", first+"\n")
+		f.expect(first)
 		if restarts {
 			f.stop()
 		}
 		f.append("app.log.1.gz", archive)
 		assert.NoError(t, os.Truncate(f.path("app.log"), 0))
-		f.expect(strings.Repeat("b", 300))
+		f.expect(second)
 		f.stop()
 		f.expect()
 	}
@@ -267,15 +271,10 @@ func TestUnseenFileWithTheSameLongHeader(t *testing.T) {
 
 // A scan during backpressure finds the archive while it is being written. It then grows to the size of the text that was read.
 func TestArchiveGrowsToTheSizeOfTheTextThatWasRead(t *testing.T) {
-	first, second, archive := "\n", strings.Repeat("b", 300), ""
-	for len(archive) != len(first) {
-		first = "a" + first
-		archive = compress(".gz", first+second+"\n")
-	}
-
+	archive, first, second := asLongAsItsFirstLine()
 	f := newFixture(t)
-	f.append("app.log", first)
-	f.expect(strings.TrimSpace(first))
+	f.append("app.log", first+"\n")
+	f.expect(first)
 	f.append("app.log.1.gz", archive[:len(archive)-4])
 	assert.NoError(t, os.Truncate(f.path("app.log"), 0))
 	f.tailer.scanIfOverdue(f.now.Add(time.Minute))
@@ -294,7 +293,7 @@ func TestArchiveWithTheSizeOfAnIncompleteCopy(t *testing.T) {
 	assert.NoError(t, os.Truncate(f.path("app.log"), 0))
 	f.expect()
 	f.stop()
-	assert.NoError(t, os.Remove(f.path("app.log.1")))
 	f.append("app.log.1.gz", archive)
+	assert.NoError(t, os.Remove(f.path("app.log.1")))
 	f.expect(second)
 }
