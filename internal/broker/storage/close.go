@@ -171,6 +171,9 @@ func (w *cleanStopFiles) write(l *Log) error {
 		entry = l.catalogueEntryLocked()
 		l.mu.Unlock()
 	}
+	if entry == nil {
+		return nil // The files differ from the catalogue, and their recovery has failed. The next start reads them again.
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.catalogue[l.name] = entry

@@ -179,14 +179,19 @@ func (l *Log) finishSwap(base int64, names map[string]bool) error {
 	return fsys.SyncDir(l.path)
 }
 
-// loadClean opens the log after a clean stop that left no catalogue.
+// loadClean opens the log after a clean stop, without an entry of the catalogue. If the files end below the
+// durable point, they have lost records since, and the recovery reports that.
 func (l *Log) loadClean() error {
 	f, err := l.list()
 	if err != nil {
 		return err
 	}
 	start := l.dir.checkpoints.starts[l.name]
+	point, _ := l.dir.durablePoints.Lookup(l.key())
 	if len(f.bases) == 0 {
+		if point.Durable > start {
+			return l.recover()
+		}
 		return l.startEmpty(start)
 	}
 	segs, err := l.openSealed(f.bases[:len(f.bases)-1], f.bases)
@@ -196,6 +201,9 @@ func (l *Log) loadClean() error {
 	active := segment.Open(l.dir.segmentConfig(l, l.cfg.Load()), l.path, segment.Known{Base: f.bases[len(f.bases)-1]})
 	if err := active.Measure(); err != nil {
 		return err
+	}
+	if _, end := active.End(); end < point.Durable {
+		return l.recover()
 	}
 	segs = append(segs, active)
 	l.start.Store(max(start, f.bases[0]))

@@ -304,10 +304,9 @@ func (r *logRecovery) scan(bases []int64) error {
 				Reason: "the segment ends before the next one begins",
 			})
 			if bases[i+1] <= r.durable {
-				if err := s.NoteMissing(bases[i+1]); err != nil && !vfs.IsNoSpace(err) {
+				if err := r.noteMissing(s, bases[i+1]); err != nil {
 					return err
 				}
-				s.Extend(bases[i+1]) // This has no effect if NoteMissing has succeeded.
 			}
 		}
 	}
@@ -448,6 +447,12 @@ func (l *Log) setAside(path string, from, upTo int64) error {
 	return err
 }
 
+// noteMissing makes a hole of the offsets between the end of s and next. If even the reserve has no room for the note,
+// the log does not open, because it would forget the loss.
+func (r *logRecovery) noteMissing(s *segment.Segment, next int64) error {
+	return r.l.withReserve(true, func() error { return s.NoteMissing(next) })
+}
+
 // finish publishes the result of the scan, and makes sure that no durable offset is assigned a
 // second time.
 func (r *logRecovery) finish(start int64) error {
@@ -471,12 +476,10 @@ func (r *logRecovery) finish(start int64) error {
 	ends := len(holes) > 0 && holes[len(holes)-1].End >= size
 	if lost || ends {
 		base := max(r.durable, r.end)
-		if !ends && !l.MayBeCompacted(base) { // Compaction may have removed the offsets on purpose.
-			if err := active.NoteMissing(base); err != nil && !vfs.IsNoSpace(err) {
-				return err
-			}
+		// Compaction may have removed these offsets on purpose, but only another replica can tell.
+		if err := r.noteMissing(active, base); err != nil {
+			return err
 		}
-		active.Extend(base) // This has no effect if NoteMissing has succeeded.
 		s, err := segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, base, "")
 		if err != nil {
 			return err

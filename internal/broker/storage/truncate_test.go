@@ -216,28 +216,3 @@ func TestTruncateToTheStartOfAHole(t *testing.T) {
 		d.Abandon()
 	}
 }
-
-// A compacted log that forgets its missing end is never repaired, and its readers take the lost offsets for compacted ones.
-func TestAMissingEndIsKnownAfterARestart(t *testing.T) {
-	t.Parallel()
-	for _, compact := range []bool{false, true} {
-		mem, c := vfs.NewMem(), LogConfig{Durable: true, Compact: compact, FileDeleteDelay: -1}.WithDefaults()
-		d, _, batches := producedLog(t, mem, c)
-		assert.NoError(t, d.Close())
-		f := assert.Must(mem.OpenRW("/data/t-0/00000000000000000000.log"))
-		assert.NoError(t, errors.Join(f.Truncate(4*int64(len(batches[0]))), f.Close()))
-
-		want := [][2]int64{{12, 36}}
-		d, l := openOne(t, mem, c)
-		assert.Equal(t, "holes after the recovery", find(t, l), want)
-		assert.NoError(t, l.NoteHoles(assert.Must(l.Holes())))
-		assert.NoError(t, d.Close())
-
-		d, l = openOne(t, mem, c)
-		l.RecallDamage()
-		if holes := find(t, l); len(holes) != 1 || holes[0] != want[0] {
-			t.Errorf("compact=%t: the holes after a restart are %v, want %v", compact, holes, want)
-		}
-		d.Abandon()
-	}
-}

@@ -55,8 +55,7 @@ func (s *Segment) holeAt(offset, pos int64) (d *Damage, inside bool) {
 		if d.First <= offset && offset < d.Next && d.End <= pos {
 			return d, true
 		}
-		// A hole without bytes has the position of the batch behind it, so only the offset tells whether it lies ahead.
-		if d.Pos >= pos && (d.End > pos || offset < d.Next) {
+		if d.Pos >= pos {
 			return d, d.First <= offset && offset < d.Next
 		}
 	}

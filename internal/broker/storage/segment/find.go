@@ -144,7 +144,7 @@ func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, chec
 			return Range{Pos: stop}, bad, err
 		}
 	}
-	if hole != nil && hole.Pos <= stop { // A hole without bytes can lie at stop, and Next must not skip it.
+	if hole != nil && hole.Pos <= stop { // Next must not skip a hole that lies at stop.
 		stop, stopOffset = hole.Pos, hole.First
 	}
 	if stop <= pos {

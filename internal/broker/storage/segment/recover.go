@@ -350,28 +350,12 @@ func (s *Segment) OpenSealed(next int64) error {
 	return s.Rebuild("the time index is empty") // Releases up to 0.4 left that behind after a rebuild and a power cut.
 }
 
-// Extend says that the offsets up to next belong to this segment, though
-// nothing valid is there.
-func (s *Segment) Extend(next int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if next <= s.next {
-		return
-	}
-	if n := len(s.damage); n > 0 && s.damage[n-1].End >= s.size {
-		s.damage[n-1].Next = next
-	} else {
-		s.damage = append(s.damage, &Damage{Path: s.pathLocked(LogSuffix), Pos: s.size, End: s.size,
-			First: s.next, Next: next, Reason: "the end of the segment is missing"})
-	}
-	s.next = next
-}
-
 // missing is written to the file where its end is missing. It is not a valid batch, so that later reads
-// find the damage too.
+// find the damage too. Without it, a restart would take the hole for a gap, which compaction may explain.
 const missing = "\nThe end of this segment is missing.\n"
 
-// NoteMissing is Extend for a segment whose end is missing, and notes that in the file.
+// NoteMissing says that the offsets up to next belong to this segment, though nothing valid is there. Unless the
+// file ends in damage already, it notes that in the file, durably. So every hole has bytes.
 func (s *Segment) NoteMissing(next int64) error {
 	h, err := s.File()
 	if err != nil {
@@ -380,19 +364,39 @@ func (s *Segment) NoteMissing(next int64) error {
 	defer h.Release()
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
-	size, _ := s.End()
+	size, end := s.End()
+	if next <= end {
+		return nil
+	}
+
+	holes := s.Damages()
+	endsInDamage := len(holes) > 0 && holes[len(holes)-1].End >= size
+	if !endsInDamage {
+		if err := s.writeMissingLocked(h, size); err != nil {
+			return err
+		}
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !endsInDamage {
+		s.size += int64(len(missing))
+		s.damage = append(s.damage, &Damage{
+			Path: s.pathLocked(LogSuffix), Pos: size, End: s.size, First: end, Reason: "the end of the segment is missing",
+		})
+	}
+	s.damage[len(s.damage)-1].Next, s.next = next, next
+	return nil
+}
+
+func (s *Segment) writeMissingLocked(h vfs.File, pos int64) error {
 	if err := s.trimLocked(h); err != nil {
 		return err
 	}
-	if _, err := h.WriteAt([]byte(missing), size); err != nil {
+	if _, err := h.WriteAt([]byte(missing), pos); err != nil {
 		return err
 	}
-	s.Extend(next)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.size += int64(len(missing))
-	s.damage[len(s.damage)-1].End = s.size
-	return nil
+	return s.Sync()
 }
 
 // SetNext says where the next segment begins; compaction may leave the offsets

@@ -58,9 +58,7 @@ func (s *Segment) ForgetHoles(offset int64) error {
 	return nil
 }
 
-// holesBelow are the holes that are left when the segment ends at offset end. They
-// are told by their offsets and not by their place in the file: of a hole at the end
-// of a segment there may be no bytes, and its records are still to be fetched.
+// holesBelow are the holes that are left when the segment ends at offset end.
 func holesBelow(holes []*Damage, end int64) []*Damage {
 	var left []*Damage
 	for _, d := range holes {

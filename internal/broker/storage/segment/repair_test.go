@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
 )
 
-// A segment whose end is missing has a hole without bytes. A truncation above it
-// must not make the log forget that these records are still to be fetched.
+// A truncation into the missing end of a segment must not make the log forget the records that are still to be fetched.
 func TestMissingEndOutlivesTruncation(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ at, end int64 }{{108, 108}, {107, 107}, {104, 104}, {102, 102}} {
@@ -21,7 +21,7 @@ func TestMissingEndOutlivesTruncation(t *testing.T) {
 		if err := w.append(t, s, 2); err != nil {
 			t.Fatal(err)
 		}
-		s.Extend(108) // [104, 108) is missing
+		assert.NoError(t, s.NoteMissing(108)) // [104, 108) is missing
 		if err := s.ForgetHoles(c.at); err != nil {
 			t.Fatal(err)
 		}

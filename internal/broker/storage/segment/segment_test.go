@@ -21,6 +21,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/index"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files again")
@@ -395,7 +396,7 @@ func TestTornTails(t *testing.T) {
 				t.Errorf("cut at %d, durable %d: %+v", cut, durable, r)
 			}
 			if durable == 124 {
-				s.Extend(124)
+				assert.NoError(t, s.NoteMissing(124))
 			}
 			got := read(t, s, 100)
 			if len(got) != whole {

@@ -74,13 +74,12 @@ func TestTruncatedDuringARead(t *testing.T) {
 	}
 }
 
-// A hole without bytes has the position of the batch that is appended after a truncation into the hole.
-func TestReadBehindAHoleWithoutBytes(t *testing.T) {
+func TestReadAfterATruncationIntoAMissingEnd(t *testing.T) {
 	t.Parallel()
 	w := begin(t, vfs.NewMem())
 	s := assert.Must(Create(w.config(), dir, 100, ""))
 	assert.NoError(t, w.append(t, s, 1))
-	s.Extend(120)
+	assert.NoError(t, s.NoteMissing(120))
 	_, _, err := s.Truncate(110)
 	assert.NoError(t, err)
 	assert.NoError(t, w.append(t, s, 2))
