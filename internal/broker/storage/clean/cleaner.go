@@ -210,8 +210,8 @@ func (c *Cleaner) pickLog(ctx context.Context) (candidate, *task, bool) {
 		}
 
 		d, err := c.assess(l)
-		if errors.Is(err, storage.ErrNoMemory) {
-			continue // The log is not opened yet.
+		if errors.Is(err, storage.ErrNoMemory) || vfs.IsNoSpace(err) {
+			continue // The log is not opened yet, or the checkpoint has no room. The next round tries again.
 		}
 		if err != nil {
 			c.fail(l, fmt.Errorf("look for dirt in %s: %w", k.name, err))

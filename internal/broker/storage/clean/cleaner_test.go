@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -479,6 +480,27 @@ func TestFailedLogIsCleanedOnlyAfterRetry(t *testing.T) {
 		if !w.Step(t.Context()) || len(b.cleaner.Uncleanable("d")) != 0 {
 			t.Errorf("the log was not cleaned after Retry; uncleanable = %v", b.cleaner.Uncleanable("d"))
 		}
+	})
+}
+
+// logOnFullDisk is a log that cannot be opened, because its recovery needs space.
+type logOnFullDisk struct{ Log }
+
+func (logOnFullDisk) Segments() ([]storage.SegmentInfo, error) {
+	return nil, errors.Join(storage.ErrNoSpace, syscall.ENOSPC)
+}
+
+func TestALogThatWaitsForSpaceIsCleanedAfterwards(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}.WithDefaults(), nil)
+		fill(t, b.logs[0], 100)
+		w, logs := b.cleaner.NewWorker(), b.cleaner.cfg.Logs
+
+		b.cleaner.cfg.Logs = func() []Log { return []Log{logOnFullDisk{logs()[0]}} }
+		assert.Equal(t, "cleaned on the full disk", w.Step(t.Context()), false)
+		b.cleaner.cfg.Logs = logs
+		assert.Equal(t, "cleaned afterwards", w.Step(t.Context()), true)
 	})
 }
 
