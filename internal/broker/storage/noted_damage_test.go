@@ -84,3 +84,31 @@ func TestMissingRecordsAreNoticedWithoutTheCatalogue(t *testing.T) {
 		d.Abandon()
 	}
 }
+
+// The catalogue has the former size of the segment. Without the catalogue, the lost offsets would look compacted.
+func TestTheMissingEndOfASealedSegmentIsKnownAfterARestart(t *testing.T) {
+	t.Parallel()
+	for _, isKilled := range []bool{false, true} {
+		mem, batchSize := vfs.NewMem(), int64(len(testProduced(t, 0)))
+		c := LogConfig{Durable: true, Compact: true, SegmentBytes: 4*batchSize + 100, FileDeleteDelay: -1}.WithDefaults()
+		d, _, _ := producedLog(t, mem, c)
+		assert.NoError(t, d.Close())
+		f := assert.Must(mem.OpenRW("/data/t-0/00000000000000000012.log"))
+		assert.NoError(t, errors.Join(f.Truncate(batchSize), f.Sync(), f.Close()))
+
+		want := [][2]int64{{15, 24}}
+		d, l := openOne(t, mem, c)
+		assert.Equal(t, "holes", find(t, l), want)
+		assert.NoError(t, l.NoteHoles(assert.Must(l.Holes())))
+		if isKilled {
+			d.Abandon()
+		} else {
+			assert.NoError(t, d.Close())
+		}
+
+		d, l = openOne(t, mem, c)
+		l.RecallDamage()
+		assert.Equal(t, fmt.Sprintf("holes after a restart (killed: %t)", isKilled), find(t, l), want)
+		d.Abandon()
+	}
+}

@@ -295,5 +295,5 @@ func (s *Segment) scanAgain(reason string, spill bool) error {
 			s.cfg.Hooks.Damaged(d)
 		}
 	}
-	return nil
+	return s.noteShortFile(h, r.Damage)
 }

@@ -355,7 +355,7 @@ func (s *Segment) OpenSealed(next int64) error {
 const missing = "\nThe end of this segment is missing.\n"
 
 // NoteMissing says that the offsets up to next belong to this segment, though nothing valid is there. Unless the
-// file ends in damage already, it notes that in the file, durably. So every hole has bytes.
+// file ends in damage already, it notes that in the file, durably.
 func (s *Segment) NoteMissing(next int64) error {
 	h, err := s.File()
 	if err != nil {
@@ -395,6 +395,22 @@ func (s *Segment) writeMissingLocked(h vfs.File, pos int64) error {
 	}
 	if _, err := h.WriteAt([]byte(missing), pos); err != nil {
 		return err
+	}
+	return s.Sync()
+}
+
+// noteShortFile writes the text missing if the file ends where the last hole begins. Otherwise only the size in memory
+// would tell of the loss. A file that cannot be written does not prevent the repair, so that is no error.
+func (s *Segment) noteShortFile(h vfs.File, holes []*Damage) error {
+	if len(holes) == 0 {
+		return nil
+	}
+	size, err := h.Size()
+	if err != nil || size != holes[len(holes)-1].Pos {
+		return err
+	}
+	if n, _ := h.WriteAt([]byte(missing), size); n == 0 {
+		return nil
 	}
 	return s.Sync()
 }
