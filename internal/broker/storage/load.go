@@ -187,11 +187,11 @@ func (l *Log) loadClean() error {
 		return err
 	}
 	start := l.dir.checkpoints.starts[l.name]
-	point, _ := l.dir.durablePoints.Lookup(l.key())
+	point, known := l.dir.durablePoints.Lookup(l.key())
+	if known && (l.lacksFirstSegment(f, point) || (len(f.bases) == 0 && point.Durable > start)) {
+		return l.recover()
+	}
 	if len(f.bases) == 0 {
-		if point.Durable > start {
-			return l.recover()
-		}
 		return l.startEmpty(start)
 	}
 	segs, err := l.openSealed(f.bases[:len(f.bases)-1], f.bases)

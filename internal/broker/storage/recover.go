@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/epoch"
+	"gregor/internal/broker/storage/points"
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
@@ -82,6 +83,11 @@ func (l *Log) recover() error {
 		}
 	}
 	durable := max(pt.Durable, recoveryPoint)
+	if known && l.lacksFirstSegment(f, pt) {
+		if f, err = l.keepStart(f, pt); err != nil {
+			return err
+		}
+	}
 
 	if len(f.bases) == 0 {
 		if err := l.checkpoint.discard(); err != nil {
@@ -128,6 +134,28 @@ func (l *Log) recover() error {
 	l.setHWAtOpen(hw)
 	l.noteRecovery(rec.r)
 	return nil
+}
+
+// lacksFirstSegment reports whether the files begin above the stored start of the log, which a deletion raises first.
+// The point says nothing about files that begin above its durable offset, as after an interrupted TruncateFully.
+// A tiered log reads what it lacks from the store.
+func (l *Log) lacksFirstSegment(f logFiles, pt points.Point) bool {
+	return len(f.bases) > 0 && pt.Start < f.bases[0] && f.bases[0] <= pt.Durable && !l.cfg.Load().Tiered
+}
+
+// keepStart puts an empty segment in place of the lost first ones, so that their offsets are repaired like those of any
+// other lost segment. If the start rose instead, the other replicas would delete their copies when this one leads.
+func (l *Log) keepStart(f logFiles, pt points.Point) (logFiles, error) {
+	s, err := segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, pt.Start, "")
+	if err != nil {
+		return f, err
+	}
+	if !l.MayBeCompacted(f.bases[0]) {
+		l.repairs.reportDamage(&CorruptError{
+			Path: s.Path(segment.LogSuffix), Offset: pt.Start, Next: f.bases[0], Reason: "the first segments are missing",
+		})
+	}
+	return l.list()
 }
 
 func (l *Log) noteRecovery(r Recovery) {
