@@ -179,8 +179,8 @@ func (l *Log) finishSwap(base int64, names map[string]bool) error {
 	return fsys.SyncDir(l.path)
 }
 
-// loadClean opens the log after a clean stop, without an entry of the catalogue. If the files end below the
-// durable point, they have lost records since, and the recovery reports that.
+// loadClean opens the log after a clean stop, without an entry of the catalogue. If the files lack the start
+// or the end that the durable point has, the log is recovered instead, which reports the loss.
 func (l *Log) loadClean() error {
 	f, err := l.list()
 	if err != nil {

@@ -399,8 +399,8 @@ func (s *Segment) writeMissingLocked(h vfs.File, pos int64) error {
 	return s.Sync()
 }
 
-// noteShortFile writes the text missing if the file ends where the last hole begins. Otherwise only the size in memory
-// would tell of the loss. A file that cannot be written does not prevent the repair, so that is no error.
+// noteShortFile notes a missing end in the file if the file ends where the last hole begins. Without the note, only the
+// size in memory would show the loss. A file that cannot be written does not prevent the repair, so that is no error.
 func (s *Segment) noteShortFile(h vfs.File, holes []*Damage) error {
 	if len(holes) == 0 {
 		return nil
@@ -409,7 +409,8 @@ func (s *Segment) noteShortFile(h vfs.File, holes []*Damage) error {
 	if err != nil || size != holes[len(holes)-1].Pos {
 		return err
 	}
-	if n, _ := h.WriteAt([]byte(missing), size); n == 0 {
+	written, _ := h.WriteAt([]byte(missing), size)
+	if written == 0 {
 		return nil
 	}
 	return s.Sync()
