@@ -187,7 +187,7 @@ func (r *avroReader) union(t *avro.Type, depth int) {
 
 	start := len(r.out)
 	r.value(branch, depth)
-	if r.trial != nil && r.Err == nil && branch.Kind != avro.Null && !r.trial.keeps(t, i, r.out[start:]) {
+	if r.trial != nil && r.Err == nil && branch.Kind != avro.Null && !r.trial.keeps(t, i, r.out[start:], r.pointer, r.branches) {
 		r.nameBranch(branch.Name, start)
 	}
 }

@@ -127,8 +127,9 @@ type branchTrial struct {
 }
 
 // keeps reports whether text, which is a value of branch i, selects that branch without naming it. When the steps are
-// used up the answer is no, because a name is always right.
-func (b *branchTrial) keeps(union *avro.Type, i int, text []byte) bool {
+// used up the answer is no, because a name is always right. The trial follows the hints for the places below pointer,
+// because those can make another branch fit, or keep it from fitting.
+func (b *branchTrial) keeps(union *avro.Type, i int, text, pointer []byte, branches map[string]string) bool {
 	if !mayBeMistaken(union, i, text) {
 		return true
 	}
@@ -141,6 +142,7 @@ func (b *branchTrial) keeps(union *avro.Type, i int, text []byte) bool {
 		return false
 	}
 	b.encoder.out = b.encoder.out[:0]
+	b.encoder.pointer, b.encoder.branches = append(b.encoder.pointer[:0], pointer...), branches
 	chosen, named, err := b.encoder.union(union, b.tokens)
 	return err == nil && chosen == i && !named && b.encoder.steps >= 0
 }

@@ -187,6 +187,19 @@ func TestHintsThatTheSchemaCannotFollowAreRefused(t *testing.T) {
 	}
 }
 
+// The number alone selects A, as a double. With its hint it is a decimal that has too many digits for A, but fits B.
+func TestHintForAFieldDoesNotChangeTheRecordAroundIt(t *testing.T) {
+	s := withField(t, `[{"type":"record","name":"A","fields":[{"name":"n","type":[
+		{"type":"bytes","logicalType":"decimal","precision":2},"double"]}]},
+		{"type":"record","name":"B","fields":[{"name":"n","type":"long"}]}]`)
+	const hundredInA = "\x00\x00\x02\x64"
+
+	d := assert.Must(s.ToDocument([]byte(hundredInA), nil, 1<<20))
+	payload, _, err := s.FromDocument(d, nil)
+	got, err := printedAs(s, payload, err)
+	assert.Result(t, fmt.Sprintf("%s with the hints %v", d.JSON, d.Branches), got, err, "error: 100 is too large for a decimal")
+}
+
 func TestAmbiguousUnionsTakeBoundedSteps(t *testing.T) {
 	s := withField(t, `["null","R",{"type":"record","name":"S","fields":[{"name":"f","type":["null","R","S"]}]}]`)
 	_, err := s.FromJSON([]byte(strings.Repeat(`{"f":`, 100)+"1"+strings.Repeat("}", 100)), nil)
