@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
 )
 
 // A log that a crash has left without any file is fetched again, from where it
@@ -31,18 +33,7 @@ func TestEmptiedLogIsFetchedAgain(t *testing.T) {
 			c.same("t", 500)
 			m := c.member(victim)
 			m.stop(false)
-			dir := fmt.Sprintf("/d%d/t-0", victim)
-			files, err := m.fs.List(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, f := range files {
-				if strings.HasSuffix(f.Name(), ".log") {
-					if err := m.fs.Remove(dir + "/" + f.Name()); err != nil {
-						t.Fatal(err)
-					}
-				}
-			}
+			m.removeSegments()
 			m = c.start(victim, m.fs)
 			p := m.table.Named("t", 0)
 			c.eventually("a whole log", func() bool {
@@ -59,6 +50,50 @@ func TestEmptiedLogIsFetchedAgain(t *testing.T) {
 				t.Errorf("node %d leads, for no reason", lead)
 			}
 		})
+	}
+}
+
+// removeSegments removes the segment files of t-0 from the disk of a node that is stopped.
+func (m *member) removeSegments() {
+	dir := fmt.Sprintf("/d%d/t-0/", m.id)
+	for _, f := range assert.Must(m.fs.List(dir)) {
+		if strings.HasSuffix(f.Name(), ".log") {
+			assert.NoError(m.c.t, m.fs.Remove(dir+f.Name()))
+		}
+	}
+}
+
+// After a clean stop, a broker notices the loss only when it first uses the log, so it may be the leader by then.
+func TestEmptiedLeaderDoesNotEmptyItsFollower(t *testing.T) {
+	t.Parallel()
+	for _, isClean := range []bool{true, false} {
+		c := newCluster(t, 2)
+		c.topic(1, "t", 1, func(x *TopicConfig) { x.Log.SegmentBytes = 2000; x.Log.FileDeleteDelay = -1 })
+		for i := range 50 {
+			_, err := c.produce(c.member(1), "t", records(t, 10*i, 10))
+			assert.NoError(t, err)
+		}
+		c.same("t", 500)
+
+		leader, follower := c.member(1), c.member(2)
+		follower.stop(true)
+		c.elect(1, 1, 1)
+		leader.stop(isClean)
+		leader.removeSegments()
+		p := c.start(1, leader.fs).table.Named("t", 0)
+		c.elect(1, 1, 1)
+		_, err := readVia(p, readRequest(0, ReadUncommitted))
+		assert.Equal(t, fmt.Sprintf("the start after a read that returned %v (clean stop: %t)", err, isClean), p.LogStart(), 0)
+
+		c.start(2, follower.fs)
+		c.eventually("both in sync, with all records", func() bool {
+			r := readRequest(0, ReadUncommitted)
+			r.AnyReplica = true
+			vs, err := readVia(p, r)
+			return err == nil && len(vs) == 500 && len(c.isr(1)) == 2
+		})
+		c.same("t", 500)
+		c.close()
 	}
 }
 

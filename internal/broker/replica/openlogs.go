@@ -240,7 +240,7 @@ func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
 	if len(log.Recovery().Damage) > 0 {
 		p.producersUnknownUntil.Store(notLedYet)
 	}
-	if len(log.Recovery().Damage) > 0 && log.Start() == log.End() {
+	if log.IsEmptied() {
 		p.noteLogLost()
 	}
 

@@ -324,6 +324,9 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 		}
 		repaired += r.report(p, filled, m.lost)
 	}
+	if repaired > 0 {
+		p.emptyLog.Store(false) // The log has records again, which fetching everything anew would discard.
+	}
 	if holes, err = log.Holes(); err != nil {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"sync"
@@ -101,7 +102,9 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 	l.unknownEpoch = newPersistedRange(l, unknownEpochName)
 	l.compacted = newPersistedRange(l, compactedName)
 
-	l.repairs = repairs{log: l, recompact: newPersistedRange(l, recompactName), lost: &lostList{log: l, changing: newIOLock()}}
+	l.repairs = repairs{
+		log: l, recompact: newPersistedRange(l, recompactName), lost: &lostList{log: l, changing: newIOLock()}, maxBytes: math.MaxInt32,
+	}
 	l.retention = retention{log: l}
 	l.tiering = tiering{log: l}
 	l.times = checkedTimes{log: l, working: newIOLock()}
@@ -182,6 +185,12 @@ func (l *Log) Recovery() Recovery {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.recovery
+}
+
+// IsEmptied reports whether the recovery found damage and no records, and nothing has been appended since.
+func (l *Log) IsEmptied() bool {
+	r := l.Recovery()
+	return len(r.Damage) > 0 && l.End() == r.End && (r.LostAll || l.Start() == l.End())
 }
 
 // Configure changes the configuration, from the next append on.

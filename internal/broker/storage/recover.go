@@ -83,6 +83,7 @@ func (l *Log) recover() error {
 		}
 	}
 	durable := max(pt.Durable, recoveryPoint)
+	hasLostAll := len(f.bases) == 0 && durable > start
 	if known && l.lacksFirstSegment(f, pt) {
 		if f, err = l.keepStart(f, pt); err != nil {
 			return err
@@ -96,8 +97,8 @@ func (l *Log) recover() error {
 		if err := l.startEmpty(max(start, durable)); err != nil {
 			return err
 		}
-		r := Recovery{From: start, End: l.end.Load(), LostEnd: !l.dir.sameBoot || durable > start}
-		if durable > start {
+		r := Recovery{From: start, End: l.end.Load(), LostEnd: !l.dir.sameBoot || hasLostAll, LostAll: hasLostAll}
+		if hasLostAll {
 			c := &CorruptError{Path: l.path, Offset: start, Next: durable, Reason: "all segments are missing"}
 			r.Damage = append(r.Damage, c)
 			l.repairs.reportDamage(c)
@@ -132,6 +133,7 @@ func (l *Log) recover() error {
 	}
 	l.removeStraySnapshots(f, f.bases[first])
 	l.setHWAtOpen(hw)
+	rec.r.LostAll = hasLostAll
 	l.noteRecovery(rec.r)
 	return nil
 }
@@ -140,7 +142,11 @@ func (l *Log) recover() error {
 // The point says nothing about files that begin above its durable offset, as after an interrupted TruncateFully.
 // A tiered log reads what it lacks from the store.
 func (l *Log) lacksFirstSegment(f logFiles, pt points.Point) bool {
-	return len(f.bases) > 0 && pt.Start < f.bases[0] && f.bases[0] <= pt.Durable && !l.cfg.Load().Tiered
+	first := pt.Durable
+	if len(f.bases) > 0 {
+		first = f.bases[0]
+	}
+	return pt.Start < first && first <= pt.Durable && !l.cfg.Load().Tiered
 }
 
 // keepStart puts an empty segment in place of the lost first ones, so that their offsets are repaired like those of any
@@ -150,7 +156,8 @@ func (l *Log) keepStart(f logFiles, pt points.Point) (logFiles, error) {
 	if err != nil {
 		return f, err
 	}
-	if !l.MayBeCompacted(f.bases[0]) {
+	// If no other segment is left, the scan reports a missing end.
+	if len(f.bases) > 0 && !l.MayBeCompacted(f.bases[0]) {
 		l.repairs.reportDamage(&CorruptError{
 			Path: s.Path(segment.LogSuffix), Offset: pt.Start, Next: f.bases[0], Reason: "the first segments are missing",
 		})

@@ -42,6 +42,8 @@ type repairs struct {
 	recompact *persistedRange
 	// lost lists the offsets whose records are lost.
 	lost *lostList
+	// maxBytes is the size up to which a repair extends a segment. Only tests change it.
+	maxBytes int64
 }
 
 // Hole is a range of offsets at which a log has damaged bytes instead of valid batches.
@@ -128,7 +130,7 @@ func (p *repairs) repairSegment(base int64, fill Fill) (filled []Hole, err error
 		if d.Next <= max(d.First, l.start.Load()) {
 			continue
 		}
-		whole, err := g.fill(hole, fill)
+		whole, err := g.fill(&hole, fill)
 		if err != nil {
 			return nil, errors.Join(l.ioError(err), g.discard())
 		}
@@ -212,7 +214,7 @@ type batchEpoch struct {
 	first, next int64
 }
 
-func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
+func (g *segmentCopy) fill(hole *Hole, fill Fill) (whole bool, err error) {
 	var back int64 // back is the size that the copy had before the hole.
 	begun := false
 	next := hole.First
@@ -234,6 +236,9 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 			}
 			begun, back = true, g.size
 		}
+		if g.isTooLargeWith(hole, v) {
+			return tooLargeError{v.BaseOffset()}
+		}
 
 		if _, err := g.out.h.WriteAt(v, g.size); err != nil {
 			return err
@@ -250,7 +255,11 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 	}
 
 	if whole, err = g.from.Reread(hole.damage, g.l.correctKafkasEpoch(), add); err == nil && !whole {
-		whole, err = fill(hole, add)
+		whole, err = fill(*hole, add)
+	}
+	if rest, ok := errors.AsType[tooLargeError](err); ok {
+		hole.Next, whole = rest.first, true
+		err = g.splitOff(rest.first)
 	}
 
 	switch {

@@ -218,6 +218,8 @@ type Recovery struct {
 	// before this replica leads again. Below the durable point nothing is lost except for
 	// Damage.
 	LostEnd bool
+	// LostAll: the log had durable records, and none of its segments was left.
+	LostAll bool
 	// LostCommits: the journal was damaged while it may have had the only copy of flushed records and of their durable point.
 	LostCommits bool
 	// Damage is the damage below the durable point.

@@ -45,6 +45,17 @@ func (s *Segment) Holes() []*Damage {
 	return slices.Clone(s.damage)
 }
 
+// EndLastHoleAt shortens the hole at the end of the segment, after another segment has taken over the offsets from next on.
+func (s *Segment) EndLastHoleAt(next int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	holes := slices.Clone(s.damage) // Readers go on with the list that they have.
+	shortened := *holes[len(holes)-1]
+	shortened.Next = next
+	holes[len(holes)-1] = &shortened
+	s.damage, s.next = holes, next
+}
+
 // ForgetHoles drops the holes from the batch on that holds offset, before that is
 // cut off. Who walks over the segment meanwhile goes on with the list that it has.
 func (s *Segment) ForgetHoles(offset int64) error {

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// If several segment files are lost, one hole at the end of a segment stands for all of them. An index has 31 bits for
+// positions and for offsets, so their batches may not fit into that segment. The repair then fills the segment as far as
+// it can, and moves the rest of the hole into a new segment, which the next repair fills.
+//
+// The new segment has only the note of a missing end. It gets its name before the copy replaces the old segment, so after
+// a crash at any point the offsets that are not repaired yet are still holes.
+
+// tooLargeError ends the filling of a hole before the batch with the base offset first.
+type tooLargeError struct{ first int64 }
+
+func (e tooLargeError) Error() string {
+	return fmt.Sprintf("storage: the segment has no room for the offsets from %d on", e.first)
+}
+
+// isTooLargeWith reports whether a batch for the hole at the end of the segment must begin another segment.
+func (g *segmentCopy) isTooLargeWith(hole *Hole, v batch.View) bool {
+	size, _ := g.from.End()
+	if hole.damage.End < size || v.BaseOffset() == g.from.Base() {
+		return false
+	}
+	return g.size+int64(len(v)) > g.l.repairs.maxBytes || v.LastOffset()-g.from.Base() > math.MaxInt32
+}
+
+// splitOff moves the offsets from first on out of the hole at the end of the copied segment.
+func (g *segmentCopy) splitOff(first int64) error {
+	l := g.l
+	rest, err := l.NewCleaned(first)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rest.Discard() }() // It cannot fail, and does nothing once the log has the segment.
+
+	l.changingSegments.lock()
+	defer l.changingSegments.unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	l.dir.sealAll()
+	old, next, err := l.sealedAt([]int64{g.from.Base()}, g.out)
+	if err != nil {
+		return err
+	}
+	if old[0] != g.from {
+		return fmt.Errorf("%w: segment %d of %s has changed meanwhile", ErrNotFound, g.from.Base(), l.name)
+	}
+
+	if err := rest.seg.NoteMissing(next); err != nil {
+		return err
+	}
+	if err := rest.finish(); err != nil {
+		return err
+	}
+	if err := rest.seg.Rename(""); err != nil {
+		return err
+	}
+	rest.done = true
+	rest.h.Release()
+	l.repairs.damage.add(damagedPlace{path: rest.seg.Path(segment.LogSuffix)})
+
+	l.mu.Lock()
+	segs := *l.segs.Load()
+	l.publishLocked(slices.Insert(slices.Clone(segs), slices.Index(segs, g.from)+1, rest.seg), addsNoRecords)
+	l.commits.namesChanged()
+	l.mu.Unlock()
+	g.from.EndLastHoleAt(first)
+	return l.dir.fs.SyncDir(l.dirPath())
+}
