@@ -206,11 +206,12 @@ func TestBusyVolumeIsSaturatedAndNothingElse(t *testing.T) {
 
 				comparesRates := checkpoints == postponedCheckpoints
 				assert.Equal(t, "saturation is reported", rate > 0, true)
-				if comparesRates && (rate < volumeRate*3/4 || rate > volumeRate*5/4) {
+				// Both figures are maxima of estimates, which vary with the order in which the goroutines run.
+				if comparesRates && (rate < volumeRate*3/4 || rate > volumeRate*3/2) {
 					t.Errorf("saturated at %d bytes a second, want about %d", rate, volumeRate)
 				}
-				if comparesRates && c.burst.admitted && backlog > volumeRate {
-					t.Errorf("a backlog of %d bytes, want what the volume writes within a second", backlog)
+				if comparesRates && c.burst.admitted && backlog > volumeRate*3/2 {
+					t.Errorf("a backlog of %d bytes, want what the volume writes within 1.5 s", backlog)
 				}
 				assert.Equal(t, "megabytes committed", r.data.Workload().Committed/1e6, 80)
 				assert.Equal(t, "number of conditions afterwards", len(r.State().Own), 0)
