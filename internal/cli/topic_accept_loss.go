@@ -136,7 +136,10 @@ func reportedLosses(resp *kmsg.DescribeLogDirsResponse) (losses []config.Accepte
 				if damage.GapsOpen {
 					damage.Gaps = nil
 				}
-				for _, r := range slices.Concat(damage.Lost, damage.Gaps) {
+				if !damage.Final {
+					damage.Damaged = nil
+				}
+				for _, r := range slices.Concat(damage.Lost, damage.Gaps, damage.Damaged) {
 					losses = append(losses, config.AcceptedLoss{Partition: p.Partition, First: r[0], Last: r[1] - 1})
 				}
 			}

@@ -94,3 +94,28 @@ func TestOffsetsThatARestoreSkipsAreALossInACompactedTopic(t *testing.T) {
 	r.expect("topic accept-loss copy --execute", "0: PARTITION FIRST OFFSET LAST OFFSET 0 0 ")
 	r.await("consume copy -k alice", "0: ?$")
 }
+
+func TestLostOffsetsOfGroupsAreReportedUntilTheLossIsAccepted(t *testing.T) {
+	t.Parallel()
+	r := newBackupRig(t, t.TempDir())
+	r.Topic("orders", 1)
+	runSteps(t, "-b "+r.addr, []step{{line: "produce orders", in: "one"}})
+	r.expect("group seek billing --topic orders --to end --execute", "0: ")
+	var dir string
+	for _, logs := range assert.Must(kadm.NewClient(r.client()).DescribeAllLogDirs(r.ctx, nil)) {
+		dir = logs.Sorted()[0].Dir
+	}
+
+	r.Stop()
+	for _, segment := range assert.Must(filepath.Glob(filepath.Join(dir, "__consumer_offsets-*", "*.log"))) {
+		assert.NoError(t, os.Remove(segment))
+	}
+	r.Restart()
+	r.await("cluster status --check", "1: .*which no replica has")
+
+	r.expect("topic accept-loss __consumer_offsets --execute", "0: ")
+	r.await("topic accept-loss __consumer_offsets", "0: no replica of __consumer_offsets lists a loss")
+	r.Stop()
+	r.Restart()
+	r.await("cluster status --check", "0: ")
+}

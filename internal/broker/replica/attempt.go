@@ -71,7 +71,7 @@ func (m *attempt) findSources() bool {
 
 // fill implements storage.Fill.
 func (m *attempt) fill(ctx context.Context, h storage.Hole, add func(batch.View) error) (whole bool, err error) {
-	for at := h.First; at < h.Next; {
+	for at := max(h.First, m.log.Start()); at < h.Next; {
 		next, err := m.next(ctx, at, h, add)
 		if err != nil || next <= at {
 			return false, err
@@ -120,7 +120,8 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 		}
 		return at, nil
 	}
-	if required := m.p.table.repairs.events.Required; required != nil && required(m.p.topic) {
+	isAccepted := m.p.acceptedLosses().Covers(missing.Between(at, none))
+	if required := m.p.table.repairs.events.Required; required != nil && required(m.p.topic) && !isAccepted {
 		m.refusedToSkip = true
 		return at, nil
 	}
@@ -218,9 +219,10 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 			}
 		}
 
+		holdsStart := at <= m.log.Start() && h.First <= v.BaseOffset() && missing.RangeOf(v).Covers(missing.Between(at, at+1))
 		lost := missing.MayStandForLoss(v)
 		switch {
-		case v.BaseOffset() != at || v.NextOffset() > h.Next || !m.fits(v.LeaderEpoch(), id, at, h):
+		case (v.BaseOffset() != at && !holdsStart) || v.NextOffset() > h.Next || !m.fits(v.LeaderEpoch(), id, at, h):
 			return answered{next: at}, nil // The batch belongs to a log that has diverged.
 		case lost && m.leads && at == from:
 			return answered{none: v.NextOffset()}, nil

@@ -318,7 +318,10 @@ func (p *Partition) outOfRange(epoch int32, leaderStart, leaderEnd int64) error 
 func (p *Partition) restartEmptyLog(epoch int32) error {
 	return p.truncate(epoch, func(f *partition.Follower, log *storage.Log) (func() error, error) {
 		start := log.Recovery().From
-		if !log.IsEmptied() || start >= log.End() {
+		if log.Start() < log.End() {
+			start = log.Start() // The log has kept its start, and has a hole from there on.
+		}
+		if !log.WasRecoveredEmpty() || start >= log.End() {
 			return nil, nil // it has records, which perhaps no other replica has
 		}
 		f.Restarted(start)

@@ -137,6 +137,9 @@ func (p *Partition) readComplete(log *storage.Log, r ReadRequest, bound int64) (
 // completeUpTo returns how far a read may go without passing over a gap, at most to bound.
 func (p *Partition) completeUpTo(log *storage.Log, r ReadRequest, bound int64) (int64, error) {
 	forRepair := r.Copies && r.AnyReplica
+	if r.Isolation == ReadCommitted && log.AwaitsReplay() {
+		return bound, errGaps
+	}
 	open, ok := p.gapRepair(log).Open()
 	if !ok || forRepair || r.From >= open.Next {
 		return bound, nil
@@ -164,7 +167,7 @@ func (p *Partition) CheckComplete() error {
 
 	repair := p.gapRepair(log)
 	open, ok := repair.Open()
-	if ok && (p.gaps.settledBelow.Load() < open.Next || repair.Filled()) {
+	if log.AwaitsReplay() || (ok && (p.gaps.settledBelow.Load() < open.Next || repair.Filled())) {
 		return errGaps
 	}
 	return nil

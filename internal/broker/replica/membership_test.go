@@ -97,6 +97,34 @@ func TestEmptiedLeaderDoesNotEmptyItsFollower(t *testing.T) {
 	}
 }
 
+func TestALogThatStartsWithinABatchIsRepaired(t *testing.T) {
+	t.Parallel()
+	for _, victim := range []int32{1, 2} {
+		c := newCluster(t, 2)
+		c.topic(1, "t", 1, nil)
+		_, err := c.produce(c.member(1), "t", records(t, 0, 100))
+		assert.NoError(t, err)
+		c.same("t", 100)
+		for _, m := range c.all() {
+			assert.NoError(t, m.table.Named("t", 0).Log().IncrementStart(50))
+		}
+
+		m := c.member(victim)
+		m.stop(true)
+		m.removeSegments()
+		p := c.start(victim, m.fs).table.Named("t", 0)
+		c.eventually(fmt.Sprint("the batch on node ", victim), func() bool {
+			r := readRequest(50, ReadUncommitted)
+			r.AnyReplica = true
+			vs, err := readVia(p, r)
+			return err == nil && len(vs) > 0 && vs[len(vs)-1].offset == 99
+		})
+		assert.Equal(t, "the start", p.LogStart(), 50)
+		assert.Equal(t, "lost ranges", len(p.Damage().Lost), 0)
+		c.close()
+	}
+}
+
 // A leader whose disk does not answer leaves the ISR, and joins it again
 // when it does.
 func TestSilentDiskResigns(t *testing.T) {

@@ -240,7 +240,7 @@ func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
 	if len(log.Recovery().Damage) > 0 {
 		p.producersUnknownUntil.Store(notLedYet)
 	}
-	if log.IsEmptied() {
+	if log.WasRecoveredEmpty() {
 		p.noteLogLost()
 	}
 

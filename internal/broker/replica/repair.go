@@ -57,7 +57,7 @@ import (
 //
 // The topics of coordinators get no loss markers, because an older commit would count as the newest
 // if a lost commit were skipped. Such a range stays damaged, so that the partition's coordinator
-// knows what it lacks (coord/load.go).
+// knows what it lacks (coord/load.go), until the operator accepts the loss.
 //
 // On a compacted topic the other replicas may have removed the damaged records, and nothing
 // replaces them. A tombstone is removed only when no replica has the value any more (compaction.go).
@@ -294,7 +294,11 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 	}
 	defer p.gaps.rewriting.Store(false)
 
-	holes, err := log.Holes()
+	err := log.FinishRepair()
+	var holes []storage.Hole
+	if err == nil {
+		holes, err = log.Holes()
+	}
 	if err != nil {
 		return errors.Is(err, storage.ErrClosed) && p.log.Load() == log
 	}
@@ -303,6 +307,9 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 	if len(holes) > 0 && !m.findSources() {
 		p.publishDamage(holes, nil, 0)
 		return false
+	}
+	if known := p.repair.Load(); len(holes) > 0 && (known == nil || len(known.Open) == 0) {
+		p.publishDamage(holes, nil, 0) // An attempt that copies whole segments can take minutes.
 	}
 	repaired := 0
 	for i, h := range holes {
@@ -375,7 +382,7 @@ func (p *Partition) publishDamage(holes []storage.Hole, asked *attempt, repaired
 	}
 	d.Repaired = repaired
 	for _, h := range holes {
-		d.Open = append(d.Open, missing.Range{First: h.First, Next: h.Next})
+		d.Open = append(d.Open, missing.Range{First: max(h.First, p.LogStart()), Next: h.Next})
 	}
 	p.repair.Store(d)
 	p.version.Raise()

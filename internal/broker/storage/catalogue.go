@@ -324,6 +324,9 @@ func (l *Log) openCatalogued() (ok bool, err error) {
 	}
 	active := segs[len(segs)-1]
 	fi, err := l.dir.fs.Stat(active.Path(segment.LogSuffix))
+	if err == nil && len(segs) > 1 { // People who free space by hand remove the oldest files.
+		_, err = l.dir.fs.Stat(segs[0].Path(segment.LogSuffix))
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}

@@ -152,7 +152,7 @@ func (g *GapRepair) noteShared(s missing.Range) error {
 // since, the repair stays open.
 func (g *GapRepair) Finish(open missing.Range) error {
 	if filled := g.filled.get(); !filled.IsEmpty() {
-		if err := g.replayTransactions(filled.First); err != nil {
+		if err := g.log.replayTransactions(filled.First); err != nil {
 			return err
 		}
 		g.filled.forget(filled)

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// A gap may have hidden the beginning or the marker of a transaction. Once it is filled, the transaction indexes, the
+// A gap or a hole may have hidden the beginning or the marker of a transaction. Once it is filled, the transaction indexes, the
 // producer snapshots and the state of the producers are made again from there on, while the log takes appends.
 
 // transactionReplay is one pass from a segment to the end of the log.
@@ -32,8 +32,7 @@ type transactionReplay struct {
 }
 
 // replayTransactions can be repeated after a crash or an error. ErrNotFound means that segments have changed meanwhile.
-func (g *GapRepair) replayTransactions(from int64) error {
-	l := g.log
+func (l *Log) replayTransactions(from int64) error {
 	if err := l.ensureOpen(); err != nil {
 		return err
 	}

@@ -104,6 +104,7 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 
 	l.repairs = repairs{
 		log: l, recompact: newPersistedRange(l, recompactName), lost: &lostList{log: l, changing: newIOLock()}, maxBytes: math.MaxInt32,
+		noted: newPersistedRange(l, damagedName), unreplayed: newPersistedRange(l, filledHolesName),
 	}
 	l.retention = retention{log: l}
 	l.tiering = tiering{log: l}
@@ -187,8 +188,8 @@ func (l *Log) Recovery() Recovery {
 	return l.recovery
 }
 
-// IsEmptied reports whether the recovery found damage and no records, and nothing has been appended since.
-func (l *Log) IsEmptied() bool {
+// WasRecoveredEmpty reports whether the recovery found damage and no records, and nothing has been appended since.
+func (l *Log) WasRecoveredEmpty() bool {
 	r := l.Recovery()
 	return len(r.Damage) > 0 && l.End() == r.End && (r.LostAll || l.Start() == l.End())
 }

@@ -7,14 +7,19 @@ import (
 	"gregor/internal/broker/storage/segment"
 )
 
-// damagedName is the file of a persisted range that covers the holes under repair. Without the
-// file, a restart would forget the damage until a reader or the scrubber finds it again. Earlier
-// releases ignore the file.
-const damagedName = "gregor-damaged"
+// Two persisted ranges let a repair of holes continue after a restart. Earlier releases ignore their files.
+const (
+	// damagedName covers the holes under repair. Without the file, a restart would forget the damage until a reader or the
+	// scrubber finds it again.
+	damagedName = "gregor-damaged"
+	// filledHolesName covers repaired batches that the state of producers and transactions does not reflect yet.
+	filledHolesName = "gregor-holes-filled"
+)
 
 // NoteHoles stores the result of Holes for RecallDamage. Only one goroutine calls it.
 func (l *Log) NoteHoles(holes []Hole) error {
-	noted := newPersistedRange(l, damagedName)
+	l.repairs.unscannedOffsets() // They are read from the note, before it changes.
+	noted := l.repairs.noted
 	if len(holes) == 0 {
 		noted.forget(noted.get())
 		return nil
@@ -25,9 +30,9 @@ func (l *Log) NoteHoles(holes []Hole) error {
 // RecallDamage reports whether the log had holes before it was opened. If so, the next call of
 // Holes reads the segments with those holes again.
 func (l *Log) RecallDamage() bool {
-	noted := newPersistedRange(l, damagedName).get()
+	noted := l.repairs.noted.get()
 	if noted.IsEmpty() {
-		return false
+		return l.AwaitsReplay()
 	}
 	if err := l.ensureOpen(); err != nil {
 		return true
@@ -40,4 +45,55 @@ func (l *Log) RecallDamage() bool {
 		}
 	}
 	return true
+}
+
+// unscannedOffsets covers the batches that a recovery may have missed when it built the state of producers and
+// transactions. These are the holes that this process has recovered or inherited. Damage that occurs later leaves the state right.
+func (p *repairs) unscannedOffsets() missing.Range {
+	p.unscanned.CompareAndSwap(nil, new(p.noted.get()))
+	return *p.unscanned.Load()
+}
+
+// noteUnscanned is called by the recovery for each hole, before any state is stored that lacks the hole's batches.
+func (p *repairs) noteUnscanned(hole missing.Range) {
+	if hole.IsEmpty() {
+		return
+	}
+	p.unscanned.Store(new(p.unscannedOffsets().With(hole)))
+	_ = p.log.withReserve(true, func() error { return cover(p.noted, hole) }) // Each attempt to repair writes the note again.
+}
+
+// noteUnreplayed must be called before the batches of the holes enter the log. It notes the holes that a recovery may have passed over.
+func (p *repairs) noteUnreplayed(filled []Hole) error {
+	recovery := p.log.Recovery()
+	var unreplayed missing.Range
+	for _, h := range filled {
+		r := missing.Between(h.First, h.Next)
+		isRecovered := recovery.End > 0 && h.Next > recovery.From
+		if isRecovered || r.Overlaps(p.unscannedOffsets()) {
+			unreplayed = unreplayed.With(r)
+		}
+	}
+	if unreplayed.IsEmpty() {
+		return nil
+	}
+	return p.unreplayed.update(func(old missing.Range) missing.Range { return old.With(unreplayed) })
+}
+
+// AwaitsReplay reports whether the log has repaired batches that its transaction indexes do not reflect yet. Aborted
+// records would pass for committed ones until FinishRepair has succeeded.
+func (l *Log) AwaitsReplay() bool { return !l.repairs.unreplayed.get().IsEmpty() }
+
+// FinishRepair rebuilds the state of producers and transactions if AwaitsReplay is true. Repair calls it, so only a failure or a
+// restart makes another call necessary. Repair must not run meanwhile.
+func (l *Log) FinishRepair() error {
+	unreplayed := l.repairs.unreplayed.get()
+	if unreplayed.IsEmpty() {
+		return nil
+	}
+	if err := l.replayTransactions(unreplayed.First); err != nil {
+		return err
+	}
+	l.repairs.unreplayed.forget(unreplayed)
+	return nil
 }

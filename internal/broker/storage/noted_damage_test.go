@@ -5,7 +5,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 
 	"gregor/internal/base/vfs"
@@ -111,33 +110,5 @@ func TestTheMissingEndOfASealedSegmentIsKnownAfterARestart(t *testing.T) {
 		l.RecallDamage()
 		assert.Equal(t, fmt.Sprintf("holes after a restart (killed: %t)", isKilled), find(t, l), want)
 		d.Abandon()
-	}
-}
-
-// If the start rose, the replica would pass it on as the leader, and the other replicas would delete their copies.
-func TestALogKeepsItsStartIfItsFirstSegmentsAreLost(t *testing.T) {
-	t.Parallel()
-	for _, lost := range [][]int64{{0}, {0, 12}} {
-		for _, isKilled := range []bool{false, true} {
-			mem, batchSize := vfs.NewMem(), int64(len(testProduced(t, 0)))
-			c := LogConfig{Durable: true, SegmentBytes: 4*batchSize + 100, FileDeleteDelay: -1}.WithDefaults()
-			d, _, _ := producedLog(t, mem, c)
-			if isKilled {
-				d.Abandon()
-			} else {
-				assert.NoError(t, errors.Join(d.Close(), mem.Remove("/data/"+catalogueName)))
-			}
-			for _, base := range lost {
-				assert.NoError(t, mem.Remove(fmt.Sprintf("/data/t-0/%020d.log", base)))
-			}
-
-			d, l := openOne(t, mem, c)
-			what, want := fmt.Sprintf("without the segments %v (killed: %t)", lost, isKilled), 12*int64(len(lost))
-			assert.Equal(t, "the start and the end "+what, [2]int64{l.Start(), l.End()}, [2]int64{0, 36})
-			gap, isGap := l.repairs.missingFrom(0, 36)
-			isHole := slices.Equal(find(t, l), [][2]int64{{0, want}}) // The recovery reads only segments that were not sealed yet.
-			assert.Equal(t, "the lost offsets are a hole or a gap "+what, isHole || (isGap && gap.Next == want), true)
-			d.Abandon()
-		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/epoch"
-	"gregor/internal/broker/storage/points"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
@@ -136,33 +136,6 @@ func (l *Log) recover() error {
 	rec.r.LostAll = hasLostAll
 	l.noteRecovery(rec.r)
 	return nil
-}
-
-// lacksFirstSegment reports whether the files begin above the stored start of the log, which a deletion raises first.
-// The point says nothing about files that begin above its durable offset, as after an interrupted TruncateFully.
-// A tiered log reads what it lacks from the store.
-func (l *Log) lacksFirstSegment(f logFiles, pt points.Point) bool {
-	first := pt.Durable
-	if len(f.bases) > 0 {
-		first = f.bases[0]
-	}
-	return pt.Start < first && first <= pt.Durable && !l.cfg.Load().Tiered
-}
-
-// keepStart puts an empty segment in place of the lost first ones, so that their offsets are repaired like those of any
-// other lost segment. If the start rose instead, the other replicas would delete their copies when this one leads.
-func (l *Log) keepStart(f logFiles, pt points.Point) (logFiles, error) {
-	s, err := segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, pt.Start, "")
-	if err != nil {
-		return f, err
-	}
-	// If no other segment is left, the scan reports a missing end.
-	if len(f.bases) > 0 && !l.MayBeCompacted(f.bases[0]) {
-		l.repairs.reportDamage(&CorruptError{
-			Path: s.Path(segment.LogSuffix), Offset: pt.Start, Next: f.bases[0], Reason: "the first segments are missing",
-		})
-	}
-	return l.list()
 }
 
 func (l *Log) noteRecovery(r Recovery) {
@@ -405,6 +378,7 @@ func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, l
 func (r *logRecovery) damaged(c *CorruptError) {
 	r.r.Damage = append(r.r.Damage, c)
 	r.l.repairs.reportDamage(c)
+	r.l.repairs.noteUnscanned(missing.Between(c.Offset, c.Next))
 }
 
 // truncate removes the invalid bytes above the durable point and everything that follows. If

@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/broker/storage/missing"
-	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
 )
@@ -42,6 +41,9 @@ type repairs struct {
 	recompact *persistedRange
 	// lost lists the offsets whose records are lost.
 	lost *lostList
+	// noted, unscanned and unreplayed are described in noted_damage.go.
+	noted, unreplayed *persistedRange
+	unscanned         atomic.Pointer[missing.Range]
 	// maxBytes is the size up to which a repair extends a segment. Only tests change it.
 	maxBytes int64
 }
@@ -151,6 +153,9 @@ func (p *repairs) repairSegment(base int64, fill Fill) (filled []Hole, err error
 	if err := p.noteRepair(base); err != nil {
 		return nil, errors.Join(l.ioError(err), g.discard())
 	}
+	if err := p.noteUnreplayed(g.learnt); err != nil {
+		return nil, errors.Join(l.ioError(err), g.discard())
+	}
 	if err := l.replace([]int64{base}, g.out, g.prepare); err != nil {
 		return nil, err
 	}
@@ -159,14 +164,7 @@ func (p *repairs) repairSegment(base int64, fill Fill) (filled []Hole, err error
 	p.damage.forget(s.Path(segment.LogSuffix))
 	p.damage.forget(filepath.Join(l.dirPath(), segment.FileName(base, segment.LogSuffix)))
 
-	learnt := slices.DeleteFunc(slices.Clone(filled), func(h Hole) bool { return g.hasLost(h) })
-	if len(learnt) == 0 {
-		return filled, nil
-	}
-	if err := p.reloadProducers(base, learnt); err != nil {
-		return filled, err
-	}
-	return filled, l.ioError(l.txnIndexes.writeRebuilt(base))
+	return filled, l.FinishRepair()
 }
 
 // RepairedFrom returns the base offset of the first segment that was repaired, or math.MaxInt64.
@@ -203,6 +201,8 @@ type segmentCopy struct {
 	taken       int64 // taken is the number of bytes of from that are copied or replaced.
 	size        int64 // size is the size of the copy in bytes.
 	lost        []missing.Range
+	// learnt has the filled holes that got more than loss markers.
+	learnt []Hole
 	// epochs has the leader epochs of added batches, where they differ from the log's list of
 	// epochs.
 	epochs []batchEpoch
@@ -216,7 +216,7 @@ type batchEpoch struct {
 
 func (g *segmentCopy) fill(hole *Hole, fill Fill) (whole bool, err error) {
 	var back int64 // back is the size that the copy had before the hole.
-	begun := false
+	begun, hasLearnt := false, false
 	next := hole.First
 
 	add := func(v batch.View) error {
@@ -245,6 +245,8 @@ func (g *segmentCopy) fill(hole *Hole, fill Fill) (whole bool, err error) {
 		}
 		if missing.MayStandForLoss(v) {
 			g.lost = append(g.lost, missing.RangeOf(v))
+		} else {
+			hasLearnt = true
 		}
 		if e := v.LeaderEpoch(); e != g.l.epochs.At(v.BaseOffset()) {
 			g.epochs = append(g.epochs, batchEpoch{e, v.BaseOffset(), v.NextOffset()})
@@ -272,6 +274,9 @@ func (g *segmentCopy) fill(hole *Hole, fill Fill) (whole bool, err error) {
 			}
 		}
 		g.taken = hole.damage.End
+		if hasLearnt {
+			g.learnt = append(g.learnt, *hole)
+		}
 	case begun:
 		g.size = back
 		g.lost = slices.DeleteFunc(g.lost, func(r missing.Range) bool { return r.First >= hole.First })
@@ -376,44 +381,4 @@ func (g *segmentCopy) discard() error {
 		return nil
 	}
 	return g.out.Discard()
-}
-
-// reloadProducers rebuilds the state of producers and transactions if recovery had built that state
-// while the repaired batches were missing. A recovery that begins at a checkpoint may have scanned
-// no byte, and still lack the batches behind that checkpoint.
-func (p *repairs) reloadProducers(base int64, filled []Hole) error {
-	l := p.log
-	r := l.Recovery()
-	if r.End == 0 || filled[len(filled)-1].Next <= r.From {
-		return nil
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.usable(); err != nil {
-		return err
-	}
-	entries, err := l.dir.fs.List(l.path)
-	if err != nil {
-		return l.ioError(err)
-	}
-	for _, e := range entries {
-		if o, suffix, ok := parseFileName(e.Name()); ok && suffix == segment.SnapshotSuffix && o > max(r.From, filled[0].First) {
-			if err := l.dir.fs.Remove(filepath.Join(l.path, e.Name())); err != nil {
-				return l.ioError(err)
-			}
-		}
-	}
-	if err := l.reloadProducersLocked(l.end.Load()); err != nil {
-		return l.ioError(err)
-	}
-	segs := *l.segs.Load()
-	for _, s := range segs[segmentFor(segs, base):] {
-		ts, err := replayAborted(producer.NewTableOfTransactions(), segs, l.start.Load(), s)
-		if err != nil {
-			return l.ioError(err)
-		}
-		s.SetAborted(ts)
-		l.txnIndexes.forgetRun()
-	}
-	return nil
 }

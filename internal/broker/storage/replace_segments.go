@@ -175,6 +175,9 @@ func (c *Cleaned) Discard() error {
 // The log counts as compacted up to the end of the old segments from then on.
 func (l *Log) Replace(old []int64, with *Cleaned) error {
 	return l.replace(old, with, func(next int64) (rewrite, error) {
+		if l.AwaitsReplay() { // The cleaner may have taken aborted records for committed ones.
+			return addsNoRecords, fmt.Errorf("%w: the transactions of %s are being replayed after a repair", ErrNotFound, l.name)
+		}
 		if err := l.checkpoint.discardBelow(next); err != nil {
 			return addsNoRecords, l.ioError(err)
 		}

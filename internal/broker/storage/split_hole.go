@@ -57,13 +57,7 @@ func (g *segmentCopy) splitOff(first int64) error {
 		return fmt.Errorf("%w: segment %d of %s has changed meanwhile", ErrNotFound, g.from.Base(), l.name)
 	}
 
-	if err := rest.seg.NoteMissing(next); err != nil {
-		return err
-	}
-	if err := rest.finish(); err != nil {
-		return err
-	}
-	if err := rest.seg.Rename(""); err != nil {
+	if err := l.commitAsMissing(rest.seg, next); err != nil {
 		return err
 	}
 	rest.done = true

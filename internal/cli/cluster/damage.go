@@ -46,6 +46,8 @@ type replicaDamage struct {
 	Damaged  []offsetRange `json:"damaged"`   // waits for a repair
 	WaitsFor []int32       `json:"waits_for"` // brokers that may have the records
 	Repaired int           `json:"repaired"`  // ranges, since the broker's start
+	// Final tells that no replica has the records of Damaged. Only the topics of coordinators keep such damage.
+	Final bool `json:"final,omitempty"`
 	// Truncated are acknowledged records that the leader lacked, and that this replica keeps aside.
 	Truncated []offsetRange `json:"truncated,omitempty"`
 	// Gaps are offsets that this replica lacks although its topic is not compacted.
@@ -90,7 +92,8 @@ func damageReport(told map[client.TopicPartition]map[int32]extension.LogDamage) 
 			if len(d.Damaged)+d.Repaired+len(d.Truncated)+len(d.Gaps) > 0 {
 				s.Replicas = append(s.Replicas, replicaDamage{
 					Broker: id, Damaged: inclusive(d.Damaged), WaitsFor: append([]int32{}, d.WaitsFor...),
-					Repaired: d.Repaired, Truncated: inclusive(d.Truncated), Gaps: inclusive(d.Gaps), GapsOpen: d.GapsOpen,
+					Final: d.Final, Repaired: d.Repaired,
+					Truncated: inclusive(d.Truncated), Gaps: inclusive(d.Gaps), GapsOpen: d.GapsOpen,
 				})
 			}
 		}
@@ -134,8 +137,11 @@ func (s *damageStatus) messages() (messages []string) {
 		case len(r.Damaged) > 0 && len(r.WaitsFor) > 0:
 			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which wait for broker %s; offsets %s",
 				name, r.Broker, command.JoinIDs(r.WaitsFor), offsetsText(r.Damaged)))
+		case len(r.Damaged) > 0 && r.Final:
+			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which no replica has (see gregor topic accept-loss); offsets %s",
+				name, r.Broker, offsetsText(r.Damaged)))
 		case len(r.Damaged) > 0: // Another replica may well have the records, for example if this one's disk is full.
-			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which cannot repair them at present (see its log); offsets %s",
+			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which has not repaired them yet (see its log); offsets %s",
 				name, r.Broker, offsetsText(r.Damaged)))
 		case r.Repaired > 0:
 			messages = append(messages, fmt.Sprintf("%s had damaged records on broker %d, which were replaced; check its disk", name, r.Broker))

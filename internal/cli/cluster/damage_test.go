@@ -84,6 +84,7 @@ func TestDamageReport(t *testing.T) {
 	at("mended", 1, `{"repaired":2}`)
 	at("waits", 1, `{"damaged":[[3,4],[10,20]],"waits_for":[2,3],"repaired":1}`)
 	at("none", 2, `{"damaged":[[3,4]]}`)
+	at("nowhere", 2, `{"damaged":[[3,4]],"final":true}`)
 	at("lost", 1, `{"lost":[[5,8]]}`)
 	at("lost", 2, `{"lost":[[5,8],[9,10]],"repaired":1}`)
 	at("x", 2, `{"truncated":[[100,1000]]}`)
@@ -97,7 +98,8 @@ func TestDamageReport(t *testing.T) {
 		"lost-0 has lost records for good: they were damaged on every replica; offsets 5-7, 9",
 		"lost-0 had damaged records on broker 2, which were replaced; check its disk",
 		"mended-0 had damaged records on broker 1, which were replaced; check its disk",
-		"none-0 has damaged records on broker 2, which cannot repair them at present (see its log); offsets 3",
+		"none-0 has damaged records on broker 2, which has not repaired them yet (see its log); offsets 3",
+		"nowhere-0 has damaged records on broker 2, which no replica has (see gregor topic accept-loss); offsets 3",
 		"waits-0 has damaged records on broker 1, which wait for broker 2,3; offsets 3, 10-19",
 		"x-0 has lost acknowledged records, which its leader lacked; broker 2 keeps them in x-0/gregor-truncated; offsets 100-999",
 		"y-0 lacks records on broker 3, unless it was compacted in the past; offsets 6-9",

@@ -9,6 +9,8 @@ type LogDamage struct {
 	Repaired int        `json:"repaired,omitempty"`
 	Lost     [][2]int64 `json:"lost,omitempty"`
 	Gaps     [][2]int64 `json:"gaps,omitempty"`
+	// Final tells that no replica has the records of Damaged, in a topic of coordinators. Only a leader sets it.
+	Final bool `json:"final,omitempty"`
 	// GapsOpen tells that other replicas may have the offsets of Gaps.
 	GapsOpen bool `json:"gaps_open,omitempty"`
 	// Truncated are committed records that the leader lacked, and that are kept aside.

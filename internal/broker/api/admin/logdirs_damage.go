@@ -26,7 +26,7 @@ func addDamage(rp *kmsg.DescribeLogDirsResponseDirTopicPartition, d replica.Dama
 		return out
 	}
 	tag := extension.LogDamage{
-		Damaged: ranges(d.Open), WaitsFor: d.Brokers, Repaired: d.Repaired,
+		Damaged: ranges(d.Open), WaitsFor: d.Brokers, Final: d.Final, Repaired: d.Repaired,
 		Lost: ranges(d.Lost), Gaps: ranges(d.Gaps), GapsOpen: d.GapsOpen,
 	}
 	for _, r := range truncated {

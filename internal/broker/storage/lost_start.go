@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"math"
+	"path/filepath"
+
+	"gregor/internal/broker/storage/missing"
+	"gregor/internal/broker/storage/points"
+	"gregor/internal/broker/storage/segment"
+)
+
+// A log that has lost its first segment files, or all of them, keeps its start. The lost offsets become a hole, which another
+// replica can fill. If the start rose instead, the other replicas would delete their copies when this one leads.
+
+// firstLeft returns the offset at which the remaining files begin.
+func (f logFiles) firstLeft(pt points.Point) int64 {
+	if len(f.bases) == 0 {
+		return pt.Durable
+	}
+	return f.bases[0]
+}
+
+// lacksFirstSegment reports whether the files begin above the stored start of the log, which a deletion raises first.
+// The point says nothing about files that begin above its durable offset, as after an interrupted TruncateFully.
+// A tiered log reads what it lacks from the store.
+func (l *Log) lacksFirstSegment(f logFiles, pt points.Point) bool {
+	return pt.Start < f.firstLeft(pt) && f.firstLeft(pt) <= pt.Durable && !l.cfg.Load().Tiered
+}
+
+// keepStart puts a segment with a hole in place of the lost first ones.
+func (l *Log) keepStart(f logFiles, pt points.Point) (logFiles, error) {
+	cfg, next := l.dir.segmentConfig(l, l.cfg.Load()), f.firstLeft(pt)
+	if len(f.bases) > 0 && l.MayBeCompacted(next) && next-pt.Start > math.MaxInt32/2 {
+		// A follower removes its empty first segment if the first batch of a compacted log is too far from the base offset.
+		if _, err := segment.Create(cfg, l.path, pt.Start, ""); err != nil {
+			return f, err
+		}
+		return l.list()
+	}
+
+	// The start may lie within a batch, which must fit into the segment. A snapshot is always between two batches.
+	var base int64
+	for _, offset := range f.snapshots {
+		if offset <= pt.Start {
+			base = offset
+		}
+	}
+
+	l.repairs.noteUnscanned(missing.Between(base, next))
+	err := l.withReserve(true, func() error {
+		s, err := segment.Create(cfg, l.path, base, segment.CleanedSuffix)
+		if err != nil {
+			return err
+		}
+		if err = l.commitAsMissing(s, next); err != nil {
+			s.Remove()
+		}
+		return err
+	})
+	if err != nil {
+		return f, err
+	}
+
+	path := filepath.Join(l.path, segment.FileName(base, segment.LogSuffix))
+	l.repairs.reportDamage(&CorruptError{Path: path, Offset: pt.Start, Next: next, Reason: "segment files are missing"})
+	return l.list()
+}
+
+// commitAsMissing makes s, a new segment with the suffix .cleaned, a hole up to next, and gives it its final name.
+// The caller syncs the directory.
+func (l *Log) commitAsMissing(s *segment.Segment, next int64) error {
+	// The index of a lost segment would list aborted transactions without markers, and consumers would drop later committed records.
+	err := l.dir.fs.Remove(filepath.Join(l.dirPath(), segment.FileName(s.Base(), segment.TxnSuffix)))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := s.NoteMissing(next); err != nil {
+		return err
+	}
+	s.Retire()
+	if err := s.Seal(); err != nil {
+		return err
+	}
+	return s.Rename("")
+}

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
+)
+
+// withoutFirstSegments returns a disk with a log that has lost the files of its first n segments, and the first offset that is left.
+// The indexes of those segments are still there.
+func withoutFirstSegments(t *testing.T, c LogConfig, whole []batch.View, n int, isKilled bool) (*vfs.Mem, int64) {
+	t.Helper()
+	mem := vfs.NewMem()
+	d, l := openOne(t, mem, c)
+	for _, v := range whole {
+		assert.Must(l.Append(bytes.Clone(v), Append{Origin: Replication}))
+	}
+	assert.NoError(t, l.Flush())
+	l.SetHighWatermark(l.End())
+	segments := assert.Must(l.Segments())
+	assert.NoError(t, d.Close())
+	if isKilled { // The segments are sealed by now, so the recovery reads only the last one.
+		d, l = openOne(t, mem, c)
+		assert.Must(l.Segments())
+		d.Abandon()
+	}
+
+	lost := segments[:min(n, len(segments))]
+	for _, s := range lost {
+		assert.NoError(t, mem.Remove(fmt.Sprintf("/data/t-0/%020d.log", s.Base)))
+	}
+	assert.NoError(t, mem.SyncDir("/data/t-0"))
+	return mem, lost[len(lost)-1].Next
+}
+
+const allSegments = 100
+
+// repairHoles makes the calls of package replica.
+func repairHoles(t *testing.T, l *Log, source []batch.View) {
+	t.Helper()
+	l.RecallDamage()
+	l.repairs.maxBytes = smallSegments.SegmentBytes
+	for {
+		assert.NoError(t, l.FinishRepair())
+		holes := assert.Must(l.Holes())
+		assert.NoError(t, l.NoteHoles(holes))
+		if len(holes) == 0 {
+			return
+		}
+		assert.Must(l.Repair(holes[0].Segment, fillHoleFrom(source)))
+	}
+}
+
+// If the start rose, the replica would pass it on as the leader, and the other replicas would delete their copies.
+func TestLostFirstSegmentsAreAHole(t *testing.T) {
+	t.Parallel()
+	whole := wholeLog(t)
+	for _, compact := range []bool{false, true} {
+		for _, n := range []int{1, 3, allSegments} {
+			for _, isKilled := range []bool{false, true} {
+				what := fmt.Sprintf("without %d segments (compacted: %t, killed: %t)", n, compact, isKilled)
+				c := smallSegments
+				c.Compact = compact
+				mem, left := withoutFirstSegments(t, c, whole, n, isKilled)
+
+				d, l := openOne(t, mem, c)
+				assert.Equal(t, "holes "+what, find(t, l), [][2]int64{{0, left}})
+				assert.Equal(t, "the start and the end "+what, [2]int64{l.Start(), l.End()}, [2]int64{0, 40})
+				assert.NoError(t, d.Close()) // The next process does not know what the recovery has missed.
+
+				d, l = openOne(t, mem, c)
+				repairHoles(t, l, whole)
+				checkWhole(t, what, l, whole)
+				d.Abandon()
+			}
+		}
+	}
+}
+
+// A consumer would wait for the marker of such a transaction, and drop the committed records of its producer meanwhile.
+func TestTheAbortedTransactionsOfALostSegmentAreNotListed(t *testing.T) {
+	t.Parallel()
+	c := smallSegments
+	c.SegmentBytes *= 3
+	mem, left := withoutFirstSegments(t, c, wholeLog(t), 1, true)
+	assert.Must(mem.Stat("/data/t-0/00000000000000000000.txnindex"))
+	assert.NoError(t, mem.Remove("/data/t-0/"+txnIndexedName)) // With this file, an empty index would replace the old one anyway.
+
+	d, l := openOne(t, mem, c)
+	defer d.Abandon()
+	for _, a := range assert.Must(l.Aborted(0, l.End())) {
+		if a.LastOffset < left {
+			t.Errorf("%+v is listed, although the offsets below %d are lost", a, left)
+		}
+	}
+}
+
+func TestAPowerCutDuringTheRepairOfLostSegmentsLosesNothing(t *testing.T) {
+	t.Parallel()
+	whole, sample := wholeLog(t), seeds.OneIn(t, 8)
+	for _, n := range []int{3, allSegments} {
+		mem, _ := withoutFirstSegments(t, smallSegments, whole, n, true)
+		faulty := vfs.NewFaulty(mem)
+		var mu sync.Mutex
+		var disks []*vfs.Mem
+		rng := rand.New(rand.NewPCG(1, 2))
+		faulty.Add(vfs.Rule{Ops: vfs.AnyChange, Before: func(vfs.Call) {
+			mu.Lock()
+			defer mu.Unlock()
+			disks = append(disks, mem.CrashClone(rng.Int64N))
+		}})
+		d, l := openOne(t, faulty, smallSegments)
+		repairHoles(t, l, whole)
+		d.Abandon()
+
+		for i, disk := range disks {
+			if sample.Skip() {
+				continue
+			}
+			d, l := openOne(t, disk, smallSegments)
+			repairHoles(t, l, whole)
+			checkWhole(t, fmt.Sprintf("without %d segments, power cut %d of %d", n, i, len(disks)), l, whole)
+			d.Abandon()
+		}
+	}
+}
