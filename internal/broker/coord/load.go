@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
 )
 
@@ -20,6 +21,8 @@ import (
 //	is in sync                     or another one becomes the leader
 //	lost                           they are skipped, and reported by an event, in LoadProblems
 //	                               and to the shard (Lost)
+//	lost, and accepted by the      a loss marker has their place, and only the shard is told
+//	operator
 //
 // Differs from Kafka: if one record cannot be read, its group coordinator does not serve the
 // partition, which has a fiftieth of all groups by default, until an operator removes the record.
@@ -240,9 +243,12 @@ func (l *loop[S]) replay(b []byte, from *int64, end int64, found *LoadProblem) (
 		}
 		b = rest
 		l.skipMissing(found, *from, v.BaseOffset())
-		if v.Attributes().Control() {
+		switch {
+		case missing.IsMarker(v):
+			l.shard.Lost(max(*from, v.BaseOffset()), v.NextOffset())
+		case v.Attributes().Control():
 			l.replayControl(v, *from, found)
-		} else {
+		default:
 			records += l.replayRecords(v, *from, found)
 		}
 		*from = max(*from, v.NextOffset())

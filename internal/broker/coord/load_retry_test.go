@@ -12,7 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // While the log cannot be read the load is tried again; an unreadable record
@@ -55,6 +57,21 @@ func TestLoadFailures(t *testing.T) {
 		if fmt.Sprint(f.bad) != "[1]" || len(f.errs) == 0 {
 			t.Errorf("bad records %v, errors %v", f.bad, f.errs)
 		}
+	})
+}
+
+// The operator has accepted such a loss, so it is no problem any more. The shard must still distrust what it has read before.
+func TestALossMarkerReachesTheShard(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, f *fixture) {
+		f.log.Append(mustBuild(t, number(3)), AppendOptions{})
+		f.log.Append(missing.NewMarker(missing.Between(1, 4), 0), AppendOptions{})
+		f.elect()
+
+		var lost []int64
+		assert.NoError(t, f.ReadAll(t.Context(), func(_ int32, s *sums) { lost = s.lost }))
+		assert.Equal(t, "the lost offsets", lost, []int64{1, 4})
+		assert.Equal(t, "problems", len(f.LoadProblems()), 0)
 	})
 }
 

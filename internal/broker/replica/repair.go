@@ -123,6 +123,9 @@ func (p *Partition) Damage() Damage {
 		return Damage{}
 	}
 	now := *d
+	if len(now.Open) == 0 && !log.Dir().Stalled() && log.AwaitsReplay() {
+		now.Open = []missing.Range{log.Unreplayed()}
+	}
 	p.describeGaps(log, &now)
 	lost, _ := log.LostFrom(p.startOf(log))
 	now.Lost = p.withoutAccepted(lost)
@@ -294,11 +297,10 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 	}
 	defer p.gaps.rewriting.Store(false)
 
-	err := log.FinishRepair()
-	var holes []storage.Hole
-	if err == nil {
-		holes, err = log.Holes()
+	if err := log.FinishRepair(); err != nil {
+		r.reportFailure(p, try, err)
 	}
+	holes, err := log.Holes()
 	if err != nil {
 		return errors.Is(err, storage.ErrClosed) && p.log.Load() == log
 	}
@@ -321,13 +323,8 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 			return m.fill(ctx, h, add)
 		})
 		if err != nil {
-			p.failed(err)
+			r.reportFailure(p, try, err)
 			m.failed = true
-			// Often the log was truncated or compacted meanwhile, and the next attempt succeeds.
-			if r.events.Failed != nil && try.failures%16 == 3 {
-				r.events.Failed(p.topic, p.index, err)
-			}
-			continue
 		}
 		repaired += r.report(p, filled, m.lost)
 	}
@@ -344,13 +341,22 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 	if m.leads && try.failures == repairAlone && slices.ContainsFunc(m.silent, inSync) {
 		p.leaveISR()
 	}
-	return len(holes) == 0 && !m.failed
+	return len(holes) == 0 && !m.failed && !log.AwaitsReplay()
+}
+
+// reportFailure leaves out the first failures. Often the log was truncated or compacted meanwhile, and the next attempt succeeds.
+func (r *repairs) reportFailure(p *Partition, try *repairTry, err error) {
+	p.failed(err)
+	if r.events.Failed != nil && try.failures%16 == 3 {
+		r.events.Failed(p.topic, p.index, err)
+	}
 }
 
 // report calls the events for repaired and lost ranges, and returns the number of repaired ranges.
 func (r *repairs) report(p *Partition, filled []storage.Hole, lost []missing.Range) (repaired int) {
 	for _, h := range filled {
-		if slices.ContainsFunc(lost, func(l missing.Range) bool { return l.First <= h.First && h.Next <= l.Next }) {
+		h.First = max(h.First, p.LogStart())
+		if h.First >= h.Next || slices.ContainsFunc(lost, func(l missing.Range) bool { return l.First <= h.First && h.Next <= l.Next }) {
 			continue
 		}
 		repaired++

@@ -91,10 +91,13 @@ func (c *filledCopy) changedError() error {
 	return fmt.Errorf("%w: segment %d of %s has changed meanwhile", ErrNotFound, c.from.Base(), c.l.name)
 }
 
-func (c *filledCopy) checkUndamaged() error {
-	for _, d := range c.from.Holes() {
-		if d.Next > max(d.First, c.start) {
-			return c.l.readError(d)
+func (c *filledCopy) checkUndamaged() error { return c.l.checkNoHole(c.from, c.start) }
+
+// checkNoHole returns a *CorruptError if s is known to have a hole at or above an offset.
+func (l *Log) checkNoHole(s *segment.Segment, from int64) error {
+	for _, d := range s.Holes() {
+		if d.Next > max(d.First, from) {
+			return l.readError(d)
 		}
 	}
 	return nil

@@ -32,13 +32,20 @@ type transactionReplay struct {
 }
 
 // replayTransactions can be repeated after a crash or an error. ErrNotFound means that segments have changed meanwhile.
+// It returns a *CorruptError while the log has a hole, because a marker in the hole would be dropped from the indexes.
 func (l *Log) replayTransactions(from int64) error {
 	if err := l.ensureOpen(); err != nil {
 		return err
 	}
 	r := &transactionReplay{l: l}
 	r.truncations, _ = l.Truncations()
+	if err := r.checkUndamaged(*l.segs.Load()...); err != nil {
+		return err
+	}
 	if err := r.begin(from); err != nil {
+		return err
+	}
+	if err := r.checkUndamaged(*l.segs.Load()...); err != nil { // The beginning has read earlier segments.
 		return err
 	}
 
@@ -134,7 +141,7 @@ func (r *transactionReplay) replay(s *segment.Segment) error {
 	if r.at >= next {
 		return nil
 	}
-	return s.Visit(r.at, next, func(_ int64, v batch.View) error {
+	err := s.Visit(r.at, next, func(_ int64, v batch.View) error {
 		if v.NextOffset() <= r.at {
 			return nil
 		}
@@ -144,6 +151,19 @@ func (r *transactionReplay) replay(s *segment.Segment) error {
 		}
 		return replay(r.table, v, func(t AbortedTxn) { r.aborted = append(r.aborted, t) })
 	})
+	if err != nil {
+		return err
+	}
+	return r.checkUndamaged(s) // Visit steps over the damage that it finds.
+}
+
+func (r *transactionReplay) checkUndamaged(segs ...*segment.Segment) error {
+	for _, s := range segs {
+		if err := r.l.checkNoHole(s, r.l.Start()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *transactionReplay) finishIfActive(s *segment.Segment) (active bool, _ error) {

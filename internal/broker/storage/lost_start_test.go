@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
@@ -84,6 +85,32 @@ func TestLostFirstSegmentsAreAHole(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A replay that passed over the second hole would drop the abort in it from the index, and no later repair would restore it.
+func TestTheReplayAfterARepairWaitsForOtherHoles(t *testing.T) {
+	t.Parallel()
+	whole := wholeLog(t)
+	mem, _ := withoutFirstSegments(t, smallSegments, whole, 1, true)
+	d, l := openOne(t, mem, smallSegments)
+	defer d.Abandon()
+	assert.Must(l.Holes())
+
+	const firstAbort = 12
+	s := (*l.segs.Load())[segmentFor(*l.segs.Load(), firstAbort)]
+	var position int64
+	for _, v := range whole[s.Base():firstAbort] {
+		position += int64(len(v))
+	}
+	f := assert.Must(mem.OpenRW(s.Path(segment.LogSuffix)))
+	assert.Must(f.WriteAt(make([]byte, len(whole[firstAbort])), position))
+	assert.NoError(t, f.Close())
+
+	assert.Must(l.Repair(0, fillHoleFrom(whole)))
+	assert.Equal(t, "the replay is due while the second hole is open", l.AwaitsReplay(), true)
+	repairHoles(t, l, whole)
+	assert.Equal(t, "the replay is due at the end", l.AwaitsReplay(), false)
+	checkWhole(t, "after both repairs", l, whole)
 }
 
 // A consumer would wait for the marker of such a transaction, and drop the committed records of its producer meanwhile.

@@ -3,6 +3,8 @@
 package storage
 
 import (
+	"errors"
+
 	"gregor/internal/broker/storage/missing"
 	"gregor/internal/broker/storage/segment"
 )
@@ -82,16 +84,23 @@ func (p *repairs) noteUnreplayed(filled []Hole) error {
 
 // AwaitsReplay reports whether the log has repaired batches that its transaction indexes do not reflect yet. Aborted
 // records would pass for committed ones until FinishRepair has succeeded.
-func (l *Log) AwaitsReplay() bool { return !l.repairs.unreplayed.get().IsEmpty() }
+func (l *Log) AwaitsReplay() bool { return !l.Unreplayed().IsEmpty() }
 
-// FinishRepair rebuilds the state of producers and transactions if AwaitsReplay is true. Repair calls it, so only a failure or a
-// restart makes another call necessary. Repair must not run meanwhile.
+// Unreplayed covers the batches that AwaitsReplay means.
+func (l *Log) Unreplayed() missing.Range { return l.repairs.unreplayed.get() }
+
+// FinishRepair rebuilds the state of producers and transactions if AwaitsReplay is true, unless the log still has a hole. Repair
+// calls it, so only a failure or a restart makes another call necessary. Repair must not run meanwhile.
 func (l *Log) FinishRepair() error {
 	unreplayed := l.repairs.unreplayed.get()
 	if unreplayed.IsEmpty() {
 		return nil
 	}
-	if err := l.replayTransactions(unreplayed.First); err != nil {
+	err := l.replayTransactions(unreplayed.First)
+	if errors.As(err, new(*CorruptError)) {
+		return nil // The damage is reported, and its repair calls this again.
+	}
+	if err != nil {
 		return err
 	}
 	l.repairs.unreplayed.forget(unreplayed)

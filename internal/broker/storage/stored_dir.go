@@ -171,7 +171,7 @@ func (l *StoredLog) read(fsys vfs.FS) error {
 	}
 
 	hasRange := func(file string) bool { return l.has(file) && !decodeRange(l.content(fsys, file)).IsEmpty() }
-	if slices.ContainsFunc([]string{damagedName, openGapsName, filledGapsName, unknownEpochName}, hasRange) {
+	if slices.ContainsFunc([]string{damagedName, filledHolesName, openGapsName, filledGapsName, unknownEpochName}, hasRange) {
 		l.Damage = "its repair is unfinished"
 	}
 	l.HasLosses = l.has(lostName) || hasRange(sharedGapsName)
