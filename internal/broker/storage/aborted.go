@@ -227,20 +227,6 @@ func mergeAborted(a, b []AbortedTxn) (merged []AbortedTxn) {
 	return merged
 }
 
-// writeRebuilt writes those indexes of the rolled segments from base on that are only in memory.
-func (x *txnIndexes) writeRebuilt(base int64) error {
-	x.log.changingSegments.lock()
-	defer x.log.changingSegments.unlock()
-
-	segs := *x.log.segs.Load()
-	for _, s := range segs[segmentFor(segs, base) : len(segs)-1] {
-		if err := x.write(s); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (x *txnIndexes) write(s *segment.Segment) error {
 	if err := x.note(s); err != nil {
 		return err
