@@ -138,7 +138,7 @@ func (p *Partition) readComplete(log *storage.Log, r ReadRequest, bound int64) (
 func (p *Partition) completeUpTo(log *storage.Log, r ReadRequest, bound int64) (int64, error) {
 	forRepair := r.Copies && r.AnyReplica
 	if r.Isolation == ReadCommitted && log.AwaitsReplay() {
-		p.markDamaged() // The start does not resume the repair of a log that is empty, or whose disk hangs.
+		p.markDamaged() // A starting broker does not resume the repair of a log that is empty, or whose disk hangs.
 		return bound, errGaps
 	}
 	open, ok := p.gapRepair(log).Open()

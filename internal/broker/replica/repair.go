@@ -326,6 +326,7 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 			r.reportFailure(p, try, err)
 			m.failed = true
 		}
+		// If only the replay after the repair has failed, filled still has the repaired holes.
 		repaired += r.report(p, filled, m.lost)
 	}
 	if repaired > 0 {

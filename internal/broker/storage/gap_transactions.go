@@ -45,7 +45,7 @@ func (l *Log) replayTransactions(from int64) error {
 	if err := r.begin(from); err != nil {
 		return err
 	}
-	if err := r.checkUndamaged(*l.segs.Load()...); err != nil { // The beginning has read earlier segments.
+	if err := r.checkUndamaged(*l.segs.Load()...); err != nil { // begin may have found damage in earlier segments.
 		return err
 	}
 

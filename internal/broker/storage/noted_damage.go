@@ -20,7 +20,7 @@ const (
 
 // NoteHoles stores the result of Holes for RecallDamage. Only one goroutine calls it.
 func (l *Log) NoteHoles(holes []Hole) error {
-	l.repairs.unscannedOffsets() // They are read from the note, before it changes.
+	l.repairs.unscannedOffsets() // The first call copies the stored range, so it must precede any change of that range.
 	noted := l.repairs.noted
 	if len(holes) == 0 {
 		noted.forget(noted.get())
@@ -86,7 +86,7 @@ func (p *repairs) noteUnreplayed(filled []Hole) error {
 // records would pass for committed ones until FinishRepair has succeeded.
 func (l *Log) AwaitsReplay() bool { return !l.Unreplayed().IsEmpty() }
 
-// Unreplayed covers the batches that AwaitsReplay means.
+// Unreplayed covers the repaired batches that the transaction indexes do not reflect yet.
 func (l *Log) Unreplayed() missing.Range { return l.repairs.unreplayed.get() }
 
 // FinishRepair rebuilds the state of producers and transactions if AwaitsReplay is true, unless the log still has a hole. Repair
@@ -98,7 +98,7 @@ func (l *Log) FinishRepair() error {
 	}
 	err := l.replayTransactions(unreplayed.First)
 	if errors.As(err, new(*CorruptError)) {
-		return nil // The damage is reported, and its repair calls this again.
+		return nil // The damage is reported, and its repair calls FinishRepair again.
 	}
 	if err != nil {
 		return err
