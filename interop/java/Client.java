@@ -331,6 +331,9 @@ public class Client {
                         out("{\"step\":\"commit\",\"ok\":true,\"i\":" + rs.count() + "}");
                         continue;
                     }
+                    // Without a flush, the producer can send EndTxn before these records, which then join the
+                    // next transaction. See "Known client bugs" in docs/guide/troubleshooting.md.
+                    p.flush();
                 } catch (org.apache.kafka.common.errors.ProducerFencedException | org.apache.kafka.common.errors.OutOfOrderSequenceException e) {
                     throw e;
                 } catch (KafkaException e) { System.err.println(e); }
