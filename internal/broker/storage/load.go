@@ -188,7 +188,7 @@ func (l *Log) loadClean() error {
 	}
 	start := l.dir.checkpoints.starts[l.name]
 	point, known := l.dir.durablePoints.Lookup(l.key())
-	if known && (l.lacksFirstSegment(f, point) || (len(f.bases) == 0 && point.Durable > start)) {
+	if known && (f.lacksFirstSegment(point) || (len(f.bases) == 0 && point.Durable > start)) {
 		return l.recover()
 	}
 	if len(f.bases) == 0 {

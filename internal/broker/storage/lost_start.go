@@ -15,6 +15,7 @@ import (
 
 // A log that has lost its first segment files, or all of them, keeps its start. The lost offsets become a hole, which another
 // replica can fill. If the start rose instead, the other replicas would delete their copies when this one leads.
+// That also holds for the local start of a tiered log, because the lost segments may not be uploaded yet.
 
 // firstLeft returns the offset at which the remaining files begin.
 func (f logFiles) firstLeft(pt points.Point) int64 {
@@ -26,9 +27,8 @@ func (f logFiles) firstLeft(pt points.Point) int64 {
 
 // lacksFirstSegment reports whether the files begin above the stored start of the log, which a deletion raises first.
 // The point says nothing about files that begin above its durable offset, as after an interrupted TruncateFully.
-// A tiered log reads what it lacks from the store.
-func (l *Log) lacksFirstSegment(f logFiles, pt points.Point) bool {
-	return pt.Start < f.firstLeft(pt) && f.firstLeft(pt) <= pt.Durable && !l.cfg.Load().Tiered
+func (f logFiles) lacksFirstSegment(pt points.Point) bool {
+	return pt.Start < f.firstLeft(pt) && f.firstLeft(pt) <= pt.Durable
 }
 
 // keepStart puts a segment with a hole in place of the lost first ones.

@@ -8,8 +8,11 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
@@ -65,12 +68,12 @@ func repairHoles(t *testing.T, l *Log, source []batch.View) {
 func TestLostFirstSegmentsAreAHole(t *testing.T) {
 	t.Parallel()
 	whole := wholeLog(t)
-	for _, compact := range []bool{false, true} {
+	for _, kind := range []string{"plain", "compacted", "tiered"} {
 		for _, n := range []int{1, 3, allSegments} {
 			for _, isKilled := range []bool{false, true} {
-				what := fmt.Sprintf("without %d segments (compacted: %t, killed: %t)", n, compact, isKilled)
+				what := fmt.Sprintf("without %d segments (%s, killed: %t)", n, kind, isKilled)
 				c := smallSegments
-				c.Compact = compact
+				c.Compact, c.Tiered = kind == "compacted", kind == "tiered"
 				mem, left := withoutFirstSegments(t, c, whole, n, isKilled)
 
 				d, l := openOne(t, mem, c)
@@ -84,6 +87,38 @@ func TestLostFirstSegmentsAreAHole(t *testing.T) {
 				d.Abandon()
 			}
 		}
+	}
+}
+
+// The segment that stands for the lost ones has a new file and no timestamps. While it is a hole, it may stand for newer records.
+func TestLossMarkersDoNotDelayRetention(t *testing.T) {
+	t.Parallel()
+	c := smallSegments
+	c.Delete, c.Retention, c.RetentionBytes = true, time.Hour, -1
+	written := time.Now().Add(-50 * time.Minute)
+	var whole []batch.View
+	for offset := range int64(20) {
+		whole = append(whole, testBatch(1, written.UnixMilli(), 10))
+		whole[offset].SetBaseOffset(offset)
+	}
+	for isMarked, startAtLast := range map[bool]int64{false: 0, true: 20} {
+		mem, left := withoutFirstSegments(t, c, whole, 1, true)
+		d, l := openOne(t, mem, c)
+		assert.Equal(t, "holes", find(t, l), [][2]int64{{0, left}})
+		if isMarked {
+			assert.Must(l.Repair(0, func(h Hole, add func(batch.View) error) (bool, error) {
+				return true, add(missing.NewMarker(missing.Between(h.First, h.Next), l.EpochAt(h.First)))
+			}))
+		}
+		l.SetHighWatermark(l.End())
+		for _, want := range []struct {
+			age   time.Duration
+			start int64
+		}{{59 * time.Minute, 0}, {61 * time.Minute, startAtLast}} {
+			assert.Must(l.Retain(steady.At(written.Add(want.age))))
+			assert.Equal(t, fmt.Sprintf("the start after %v (marked: %t)", want.age, isMarked), l.Start(), want.start)
+		}
+		d.Abandon()
 	}
 }
 

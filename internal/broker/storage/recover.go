@@ -84,7 +84,7 @@ func (l *Log) recover() error {
 	}
 	durable := max(pt.Durable, recoveryPoint)
 	hasLostAll := len(f.bases) == 0 && durable > start
-	if known && l.lacksFirstSegment(f, pt) {
+	if known && f.lacksFirstSegment(pt) {
 		if f, err = l.keepStart(f, pt); err != nil {
 			return err
 		}

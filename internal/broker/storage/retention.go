@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/broker/storage/timecheck"
 )
@@ -79,6 +80,7 @@ func (r *retention) apply(now steady.Time) (int, error) {
 	}
 	follows, uploaded := r.follows(), l.tiering.uploadedEnd()
 	if cfg := l.cfg.Load(); cfg.Delete && cfg.Retention >= 0 {
+		_, _ = l.repairs.lost.get() // If the list cannot be read, segments with loss markers are kept longer.
 		r.checkTimesOfOld(0, cfg.Retention, now)
 	}
 	l.changingSegments.lock()
@@ -270,7 +272,7 @@ func (r *retention) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now s
 		if next > limit || (size == 0 && i == len(segs)-1) {
 			break
 		}
-		tooOld := cfg.Delete && r.isExpired(cfg, s, now)
+		tooOld := cfg.Delete && (r.isExpired(cfg, s, now) || r.precedesExpired(cfg, segs[i:], now))
 		tooMuch := cfg.Delete && cfg.RetentionBytes >= 0 && total-size >= cfg.RetentionBytes
 		if !tooOld && !tooMuch && (next > start || i == len(segs)-1) {
 			break
@@ -279,6 +281,21 @@ func (r *retention) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now s
 		n++
 	}
 	return n
+}
+
+// precedesExpired tells whether segs begins with segments of lost records, and an expired segment follows them. Their files are
+// as new as the loss, so by their own age they would keep all later segments for another retention time.
+func (r *retention) precedesExpired(cfg *LogConfig, segs []*segment.Segment, now steady.Time) bool {
+	i := slices.IndexFunc(segs, func(s *segment.Segment) bool { return !r.isLost(s) })
+	return i > 0 && r.isExpired(cfg, segs[i], now)
+}
+
+// isLost tells whether all records of a segment are lost for good. It reads no file. A hole does not count, because
+// another replica may have its records, and their timestamps are unknown.
+func (r *retention) isLost(s *segment.Segment) bool {
+	lost := r.log.repairs.lost.ranges.Load()
+	live := r.log.times.liveRange(s)
+	return lost != nil && s.MaxTime().Timestamp < 0 && missing.NewSet(*lost).Covers(missing.Between(live.First, live.Next))
 }
 
 // isExpired tells whether a segment is older than the log's retention. In a tiered log, one with a timestamp in the future
@@ -320,7 +337,7 @@ func (r *retention) allOlder(from, upTo int64, age time.Duration, now steady.Tim
 func (r *retention) checkTimesOfOld(from int64, age time.Duration, now steady.Time) {
 	for _, s := range *r.log.segs.Load() {
 		live := r.log.times.liveRange(s)
-		if live.Next <= max(from, live.First) {
+		if live.Next <= max(from, live.First) || r.isLost(s) {
 			continue
 		}
 		if !olderByHeaders(s, age, now) {
