@@ -95,8 +95,8 @@ func (p *Partition) readRefusal(iso Isolation) error {
 }
 
 // Import appends batches of another cluster, and sets their leader epoch in place. The batches must
-// ascend from the log end on, and the caller must have verified their checksums. After an error,
-// some batches may have been appended. The caller calls Result.Commit.
+// ascend from the log end on, except that a loss marker may begin earlier. The caller must have verified
+// their checksums. After an error, some batches may have been appended. The caller calls Result.Commit.
 //
 // Gaps between the batches are filled with empty batches, because recovery would misread them. It
 // takes a gap in a log without compaction for damage. In any log, it takes a gap before a recent
@@ -122,7 +122,7 @@ func (p *Partition) SourceFiller(base int64, n int32) batch.View {
 // ImportWith is Import with a choice of fillers. A caller that may have left out records passes batch.Filler.
 func (p *Partition) ImportWith(epoch int32, batches []batch.View, filler Filler) (Result, error) {
 	return p.importing(epoch, true, func(log *storage.Log) error {
-		batches = withFillers(batches, filler)
+		batches = withFillers(batches, log.End(), filler)
 		for len(batches) > 0 {
 			if err := p.fillTo(log, epoch, batches[0].BaseOffset(), filler); err != nil {
 				return err
@@ -138,17 +138,15 @@ func (p *Partition) ImportWith(epoch int32, batches []batch.View, filler Filler)
 }
 
 // withFillers inserts a filler into each gap that a single filler can cover, so that the copy of a
-// compacted log needs few appends.
-func withFillers(batches []batch.View, filler Filler) []batch.View {
+// compacted log needs few appends. It also trims loss markers that overlap the log, which ends at end, or an earlier batch.
+func withFillers(batches []batch.View, end int64, filler Filler) []batch.View {
 	filled := make([]batch.View, 0, len(batches))
 	for i, v := range batches {
-		if i > 0 {
-			from := batches[i-1].NextOffset()
-			if gap := v.BaseOffset() - from; gap > 0 && gap <= math.MaxInt32 {
-				filled = append(filled, filler(from, int32(gap)))
-			}
+		if gap := v.BaseOffset() - end; i > 0 && gap > 0 && gap <= math.MaxInt32 {
+			filled = append(filled, filler(end, int32(gap)))
 		}
-		filled = append(filled, v)
+		filled = append(filled, missing.TrimMarker(v, end))
+		end = v.NextOffset()
 	}
 	return filled
 }

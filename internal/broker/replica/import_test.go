@@ -14,7 +14,9 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // foreign returns a batch of another cluster with one record.
@@ -198,4 +200,15 @@ func TestCompactedImportSurvivesAPowerCutAfterARollAtAGap(t *testing.T) {
 	if end := w.table.Named("t", 0).LogEnd(); end != 10 {
 		t.Errorf("the log ends at %d, want 10", end)
 	}
+}
+
+// A backup has such a marker if its partition has lost records of which the first ones were uploaded already.
+func TestImportKeepsTheRecordsThatALossMarkerOverlaps(t *testing.T) {
+	t.Parallel()
+	w := begin(t, vfs.NewMem(), 1)
+	defer w.stop()
+	p := w.topic(1, "t", 1, copying)[0]
+	awaitImport(t, p)(p.Import(0, []batch.View{foreign(t, 0, 1, false), missing.NewMarker(missing.Between(0, 3), 0), foreign(t, 3, 2, false)}))
+	awaitImport(t, p)(p.Import(0, []batch.View{missing.NewMarker(missing.Between(3, 6), 0)}))
+	assert.Equal(t, "the lost offsets", assert.Must(p.Log().Lost()), []missing.Range{{First: 1, Next: 3}, {First: 4, Next: 6}})
 }

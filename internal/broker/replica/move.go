@@ -16,6 +16,7 @@ import (
 	"gregor/internal/base/memory"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
 )
 
@@ -531,7 +532,7 @@ func (v *move) append(b []byte, path string) error {
 				return err
 			}
 		}
-		group = append(group, x)
+		group = append(group, missing.TrimMarker(x, v.future.End()))
 		bytes += int64(len(x))
 		b = rest
 	}

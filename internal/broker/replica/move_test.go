@@ -20,7 +20,9 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
 
@@ -377,6 +379,36 @@ func TestMoveOfDamage(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMoveKeepsCopiedRecordsThatTheLogThenLoses(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mem := vfs.NewMem()
+		w := begin(t, mem, 2)
+		defer w.kill()
+		p := w.topic(1, "t", 1, nil)[0]
+		for i := range 5 {
+			w.produce(p, records(t, i, 1), -1)
+		}
+		size := int64(len(rawLog(t, p)) / 5)
+		path := filepath.Join(p.Log().Dir().Path(), "t-0", "00000000000000000000.log")
+		flip(t, mem, path, 2*size+64)
+		assert.NoError(t, w.table.Move(p, w.other(p)))
+		time.Sleep(moveRepairTimeout / 2)
+		assert.Equal(t, "the end of the copy", p.Future().End(), 2)
+
+		flip(t, mem, path, size+64)
+		if _, err := p.Log().ReadRechecked(1, 5, 1, true); err == nil {
+			t.Fatal("the second damage is not found")
+		}
+		assert.Must(p.Log().Repair(0, func(h storage.Hole, add func(batch.View) error) (bool, error) {
+			assert.Equal(t, "the hole", [2]int64{h.First, h.Next}, [2]int64{1, 3})
+			return true, add(missing.NewMarker(missing.Between(h.First, h.Next), 0))
+		}))
+		assert.NoError(t, (<-w.ended).err)
+		assert.Equal(t, "the number of records", len(assert.Must(readAll(p, 0, ReadUncommitted))), 4)
+	})
 }
 
 // TestMoveOfDeleted: the topic goes while it moves.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
 )
 
@@ -188,6 +189,9 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 			return firstOf(step, failure)
 		}
 	}
+	if len(batches) > 0 {
+		batches[0] = missing.TrimMarker(batches[0], own.End)
+	}
 	c.agrees = true
 	c.clock.saw(f.HighWatermark, asked)
 	step := c.choose(own, f, batches)
@@ -234,6 +238,13 @@ func (c *Cursor) compareLast(own *Own, f *Fetched, batches []batch.View) ([]batc
 		return nil, Step{}
 	case batches[0].BaseOffset() >= own.End:
 		c.last = nil
+		return batches, Step{}
+	case missing.IsMarker(batches[0]) && !own.ByName:
+		// The source has lost the batch, so only the topic's id and the epochs vouch for its log, as after compaction.
+		c.last = nil
+		if batches[0].NextOffset() <= own.End {
+			return batches[1:], Step{}
+		}
 		return batches, Step{}
 	}
 

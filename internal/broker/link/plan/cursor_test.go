@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
 )
 
@@ -140,5 +141,30 @@ func TestMissingLastBatchNamesTheNextStep(t *testing.T) {
 	step := c.Take(own, &Fetched{HighWatermark: 13, Records: oneRecord(t, 12, 0)}, 1, 1)
 	if step.Stop != "" || !strings.HasSuffix(step.Problem, stopAdvice) {
 		t.Errorf("got %+v, want a problem with advice", step)
+	}
+}
+
+// The mirror then has the only copy of those records, so it must not be stopped with the advice to delete it.
+func TestMirrorContinuesIfTheSourceHasLostCopiedRecords(t *testing.T) {
+	t.Parallel()
+	for _, last := range []batch.View{oneRecord(t, 9, 0), nil} { // Without a last batch, nothing is compared.
+		for lostUpTo, want := range map[int64][]missing.Range{10: {{First: 10, Next: 11}}, 13: {{First: 10, Next: 13}, {First: 13, Next: 14}}} {
+			var c Cursor
+			own := &Own{End: 10}
+			c.Begin(own, last, Leader{}, 0, Offset{})
+			records := oneRecord(t, lostUpTo, 0)
+			if c.Offset(own) < lostUpTo {
+				records = slices.Concat(missing.NewMarker(missing.Between(4, lostUpTo), 0), records)
+			}
+			step := c.Take(own, &Fetched{HighWatermark: lostUpTo + 1, Records: records}, 1, 1)
+
+			var got []missing.Range
+			for _, v := range step.Batches {
+				got = append(got, missing.RangeOf(v))
+			}
+			if step.Stop != "" || step.Problem != "" || !slices.Equal(got, want) {
+				t.Errorf("lost up to %d: batches %v, stop %q, problem %q, want the batches %v", lostUpTo, got, step.Stop, step.Problem, want)
+			}
+		}
 	}
 }

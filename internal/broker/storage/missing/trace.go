@@ -53,6 +53,15 @@ func IsMarker(v batch.View) bool {
 	return trace == Marker
 }
 
+// TrimMarker returns the part of a loss marker from an offset on, and any other batch unchanged. A copy of a log
+// that ends at this offset may have records which the log has lost since, and it keeps those records.
+func TrimMarker(v batch.View, offset int64) batch.View {
+	if v.BaseOffset() >= offset || v.NextOffset() <= offset || !IsMarker(v) {
+		return v
+	}
+	return NewMarker(Between(offset, v.NextOffset()), v.LeaderEpoch())
+}
+
 // MayStandForLoss reports whether a batch is a loss marker, or a placeholder that an earlier release
 // may have written for lost records.
 func MayStandForLoss(v batch.View) bool {
