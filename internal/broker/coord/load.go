@@ -75,7 +75,7 @@ type LoadProblem struct {
 }
 
 // errRepair: the load waits for another replica.
-var errRepair = errors.New("another replica is in sync and has these records")
+var errRepair = errors.New("another replica is in sync and may have these records")
 
 var errBeyond = errors.New("a batch has offsets beyond the end of the log")
 
