@@ -208,7 +208,8 @@ func TestImportKeepsTheRecordsThatALossMarkerOverlaps(t *testing.T) {
 	w := begin(t, vfs.NewMem(), 1)
 	defer w.stop()
 	p := w.topic(1, "t", 1, copying)[0]
-	awaitImport(t, p)(p.Import(0, []batch.View{foreign(t, 0, 1, false), missing.NewMarker(missing.Between(0, 3), 0), foreign(t, 3, 2, false)}))
+	first := []batch.View{foreign(t, 0, 1, false), missing.NewMarker(missing.Between(0, 3), 0), foreign(t, 3, 2, false)}
+	awaitImport(t, p)(p.Import(0, first))
 	awaitImport(t, p)(p.Import(0, []batch.View{missing.NewMarker(missing.Between(3, 6), 0)}))
 	assert.Equal(t, "the lost offsets", assert.Must(p.Log().Lost()), []missing.Range{{First: 1, Next: 3}, {First: 4, Next: 6}})
 }

@@ -147,8 +147,9 @@ func TestMissingLastBatchNamesTheNextStep(t *testing.T) {
 // The mirror then has the only copy of those records, so it must not be stopped with the advice to delete it.
 func TestMirrorContinuesIfTheSourceHasLostCopiedRecords(t *testing.T) {
 	t.Parallel()
+	appended := map[int64][]missing.Range{10: {{First: 10, Next: 11}}, 13: {{First: 10, Next: 13}, {First: 13, Next: 14}}}
 	for _, last := range []batch.View{oneRecord(t, 9, 0), nil} { // Without a last batch, nothing is compared.
-		for lostUpTo, want := range map[int64][]missing.Range{10: {{First: 10, Next: 11}}, 13: {{First: 10, Next: 13}, {First: 13, Next: 14}}} {
+		for lostUpTo, want := range appended {
 			var c Cursor
 			own := &Own{End: 10}
 			c.Begin(own, last, Leader{}, 0, Offset{})
