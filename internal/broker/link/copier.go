@@ -60,6 +60,7 @@ func (c *copier) own(img *meta.Image) plan.Own {
 		own.Copied = x.Copied
 	}
 	if log := p.Log(); log != nil {
+		own.HasOpenTransaction = log.StableBound() >= 0
 		settings := log.Config()
 		// The source may lack records and tombstones from when the topic was compacted, whatever its policy is now.
 		own.Compacted, own.DeleteRetention = log.MayBeCompacted(log.Start()+1), settings.DeleteRetention.Milliseconds()

@@ -219,10 +219,9 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 			}
 		}
 
-		holdsStart := at <= m.log.Start() && h.First <= v.BaseOffset() && missing.RangeOf(v).Covers(missing.Between(at, at+1))
 		lost := missing.MayStandForLoss(v)
 		switch {
-		case (v.BaseOffset() != at && !holdsStart) || v.NextOffset() > h.Next || !m.fits(v.LeaderEpoch(), id, at, h):
+		case (v.BaseOffset() != at && !m.holdsStart(v, at, h)) || v.NextOffset() > h.Next || !m.fits(v.LeaderEpoch(), id, at, h):
 			return answered{next: at}, nil // The batch belongs to a log that has diverged.
 		case lost && m.leads && at == from:
 			return answered{none: v.NextOffset()}, nil
@@ -238,6 +237,11 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 		at = v.NextOffset()
 	}
 	return answered{next: at}, nil
+}
+
+// holdsStart reports whether at is the start of the log, and lies within a batch that belongs into the hole.
+func (m *attempt) holdsStart(v batch.View, at int64, h storage.Hole) bool {
+	return at <= m.log.Start() && h.First <= v.BaseOffset() && missing.RangeOf(v).Covers(missing.Between(at, at+1))
 }
 
 // missingUpTo interprets an answer without records to a fetch from the offset at. It returns the

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/epoch"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/protocol/batch"
 )
 
@@ -191,10 +192,10 @@ func UploadedEpochEnd(epochs []epoch.Entry, leaderEpoch int32, end int64) EpochE
 // store may have them although it gave none.
 func (m *attempt) fromStore(ctx context.Context, at int64, h storage.Hole, add func(batch.View) error) (next int64, silent bool, _ error) {
 	pointer, remote := m.p.Tiered(), m.p.table.config.Remote
-	if pointer == nil || at < pointer.Start || at >= pointer.End {
+	if pointer == nil || at >= pointer.End {
 		return at, false, nil
 	}
-	if remote == nil {
+	if remote == nil || at < pointer.Start { // The log's start is about to follow that of the store.
 		return at, true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, repairWait)
@@ -217,8 +218,9 @@ func (m *attempt) fromStore(ctx context.Context, at int64, h storage.Hole, add f
 		if err != nil {
 			return at, true, err
 		}
-		if v.BaseOffset() < at || v.NextOffset() > h.Next {
-			break
+		v = missing.TrimMarker(v, at)
+		if (v.BaseOffset() < at && !m.holdsStart(v, at, h)) || v.NextOffset() > h.Next {
+			return at, true, nil // The store has records at this offset, so they must not be marked as lost.
 		}
 		if err := add(v); err != nil {
 			return at, true, fmt.Errorf("put offsets %d to %d of the store in their place: %w", at, v.LastOffset(), err)

@@ -34,6 +34,7 @@ type testBroker struct {
 	*Service
 	t         *testing.T
 	memory    *objstore.Memory
+	disk      *vfs.Mem
 	table     *replica.Table
 	partition *replica.Partition
 
@@ -70,13 +71,12 @@ func testSettings(overrides ...string) *config.Settings {
 }
 
 func startTestBroker(t *testing.T, settings *config.Settings) *testBroker {
-	b := &testBroker{t: t, memory: objstore.NewMemory(), committing: make(chan struct{}, 1)}
+	b := &testBroker{t: t, memory: objstore.NewMemory(), disk: vfs.NewMem(), committing: make(chan struct{}, 1)}
 	b.image.Store(meta.Empty())
 	b.cleaned.Store(-1)
-	disk := vfs.NewMem()
 	b.Service = New(Config{
 		Store: b.memory, Settings: settings.Broker, Image: b.image.Load, Table: func() *replica.Table { return b.table },
-		Controller: b, FS: disk, Now: time.Now, Log: slog.New(slog.NewTextHandler(b, nil)),
+		Controller: b, FS: b.disk, Now: time.Now, Log: slog.New(slog.NewTextHandler(b, nil)),
 		RetentionLog: slog.New(slog.NewTextHandler(b, nil)),
 		Cleaned:      func(*storage.Log) int64 { return b.cleaned.Load() },
 		PauseCleaner: func(*storage.Log) func() {
@@ -93,7 +93,7 @@ func startTestBroker(t *testing.T, settings *config.Settings) *testBroker {
 		},
 	})
 	dir := assert.Must(storage.OpenDir(storage.DirConfig{
-		FS: disk, Path: "/data", NodeID: 1, Events: b.table.Events(), RetentionInterval: time.Second,
+		FS: b.disk, Path: "/data", NodeID: 1, Events: b.table.Events(), RetentionInterval: time.Second,
 	}))
 	b.table.AddDir(dir)
 	b.table.Strays(meta.Empty())

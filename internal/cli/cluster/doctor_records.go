@@ -16,7 +16,7 @@ import (
 
 var recordAdvice = map[diagnose.Kind]string{
 	diagnose.RecordsTruncated: "read the files in gregor-truncated with gregor kafka-dump-log, write the records again that are needed, and then remove that directory",
-	diagnose.RecordsDamaged:   "start the brokers that may have the records; if there are none, restore them from a backup",
+	diagnose.RecordsDamaged:   "start the brokers that may have the records, and check gregor tier status if the topic is tiered; if no copy is left, restore the records from a backup",
 	diagnose.RecordsMissing:   "start the brokers that may have the records, and upgrade those of release 0.4, which repair no gaps; if gaps remain, write the records again if their source still has them",
 	diagnose.RecordsLost:      "write the lost records again if their source still has them, and then run gregor topic accept-loss TOPIC; the damaged bytes are kept beside the partition's segments in files that end in .cut",
 }

@@ -22,6 +22,7 @@ type Own struct {
 	Compacted             bool
 	DeleteRetention       int64
 	ByName                bool // the source's topic has no id; see NameID
+	HasOpenTransaction    bool
 	Log                   BatchReader
 }
 
@@ -189,7 +190,11 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 			return firstOf(step, failure)
 		}
 	}
-	if len(batches) > 0 {
+	if len(batches) > 0 && missing.IsMarker(batches[0]) && batches[0].BaseOffset() < own.End {
+		if own.HasOpenTransaction {
+			return stop("The source has lost offsets %d to %d, which may have ended a transaction that is open in the mirror.",
+				batches[0].BaseOffset(), batches[0].LastOffset())
+		}
 		batches[0] = missing.TrimMarker(batches[0], own.End)
 	}
 	c.agrees = true

@@ -169,3 +169,18 @@ func TestMirrorContinuesIfTheSourceHasLostCopiedRecords(t *testing.T) {
 		}
 	}
 }
+
+// The producer's next commit would also commit the records of that transaction, although they may have been aborted.
+func TestMirrorStopsIfTheSourceMayHaveLostTheEndOfAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	for lostUpTo, stops := range map[int64]bool{10: false, 13: true} {
+		var c Cursor
+		own := &Own{End: 10, HasOpenTransaction: true}
+		c.Begin(own, oneRecord(t, 9, 0), Leader{}, 0, Offset{})
+		records := slices.Concat(missing.NewMarker(missing.Between(4, lostUpTo), 0), oneRecord(t, lostUpTo, 0))
+		step := c.Take(own, &Fetched{HighWatermark: lostUpTo + 1, Records: records}, 1, 1)
+		if strings.Contains(step.Stop, "offsets 4 to 12") != stops || (len(step.Batches) == 0) != stops {
+			t.Errorf("lost up to %d: stop %q and %d batches, want a stop: %t", lostUpTo, step.Stop, len(step.Batches), stops)
+		}
+	}
+}
