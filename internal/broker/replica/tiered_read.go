@@ -195,7 +195,7 @@ func (m *attempt) fromStore(ctx context.Context, at int64, h storage.Hole, add f
 	if pointer == nil || at >= pointer.End {
 		return at, false, nil
 	}
-	if remote == nil || at < pointer.Start { // The log's start is about to follow that of the store.
+	if remote == nil || at < pointer.Start { // The repair waits until the local start has risen to the store's start.
 		return at, true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, repairWait)

@@ -283,8 +283,8 @@ func (r *retention) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now s
 	return n
 }
 
-// precedesExpired tells whether segs begins with segments of lost records, and an expired segment follows them. Their files are
-// as new as the loss, so by their own age they would keep all later segments for another retention time.
+// precedesExpired tells whether segs begins with segments of lost records, and an expired segment follows them. A segment of
+// lost records has no timestamps and a new file, so it would otherwise delay the deletion of all later segments by retention.ms.
 func (r *retention) precedesExpired(cfg *LogConfig, segs []*segment.Segment, now steady.Time) bool {
 	i := slices.IndexFunc(segs, func(s *segment.Segment) bool { return !r.isLost(s) })
 	return i > 0 && r.isExpired(cfg, segs[i], now)

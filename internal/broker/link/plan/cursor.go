@@ -245,7 +245,7 @@ func (c *Cursor) compareLast(own *Own, f *Fetched, batches []batch.View) ([]batc
 		c.last = nil
 		return batches, Step{}
 	case missing.IsMarker(batches[0]) && !own.ByName:
-		// The source has lost the batch, so only the topic's id and the epochs vouch for its log, as after compaction.
+		// The source has lost the batch, so the logs are compared only by topic id and leader epochs, as after compaction.
 		c.last = nil
 		if batches[0].NextOffset() <= own.End {
 			return batches[1:], Step{}
