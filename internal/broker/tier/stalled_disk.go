@@ -102,11 +102,10 @@ func (s *Service) viewForRound(l *ledPartition) (*view, error) {
 
 	var v *view
 	err := disk.call(func() (err error) {
-		if v, err = s.view(l); err != nil {
-			return err
-		}
+		// This comes first, because a log under repair has no view, and the repair may wait for the new start.
 		_ = l.partition.FollowTieredStart() // A directory reports its failure itself.
-		return nil
+		v, err = s.view(l)
+		return err
 	}, nil)
 	if err != nil {
 		return nil, err

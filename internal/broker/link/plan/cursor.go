@@ -181,6 +181,11 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 		return firstOf(c.audit(own, batches), failure)
 	}
 
+	if own.HasOpenTransaction && len(batches) > 0 && own.endsInLoss(batches[0]) {
+		return stop("The source has lost offsets %d to %d, so it may also have lost the end of a transaction that is open in the mirror.",
+			batches[0].BaseOffset(), batches[0].LastOffset())
+	}
+
 	c.start = max(c.start, f.Start)
 	compared := c.last != nil
 	if c.last != nil {
@@ -190,11 +195,7 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 			return firstOf(step, failure)
 		}
 	}
-	if len(batches) > 0 && missing.IsMarker(batches[0]) && batches[0].BaseOffset() < own.End {
-		if own.HasOpenTransaction {
-			return stop("The source has lost offsets %d to %d, which may have ended a transaction that is open in the mirror.",
-				batches[0].BaseOffset(), batches[0].LastOffset())
-		}
+	if len(batches) > 0 {
 		batches[0] = missing.TrimMarker(batches[0], own.End)
 	}
 	c.agrees = true
@@ -216,6 +217,12 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 		step.Witness = c.search.found
 	}
 	return c.note(own, step)
+}
+
+// endsInLoss tells whether a batch of the source is a loss marker that includes the mirror's last offset. The loss may
+// continue in the next marker, because markers end with segments and leader epochs.
+func (own *Own) endsInLoss(v batch.View) bool {
+	return missing.IsMarker(v) && missing.RangeOf(v).Covers(missing.Between(own.End-1, own.End))
 }
 
 func firstOf(a, b Step) Step {

@@ -173,14 +173,22 @@ func TestMirrorContinuesIfTheSourceHasLostCopiedRecords(t *testing.T) {
 // The producer's next commit would also commit the records of that transaction, although they may have been aborted.
 func TestMirrorStopsIfTheSourceMayHaveLostTheEndOfAnOpenTransaction(t *testing.T) {
 	t.Parallel()
-	for lostUpTo, stops := range map[int64]bool{10: false, 13: true} {
-		var c Cursor
+	marker := func(first, next int64) batch.View { return missing.NewMarker(missing.Between(first, next), 0) }
+	for name, c := range map[string]struct {
+		records []byte
+		stops   bool
+	}{
+		"one marker across the end":      {marker(4, 13), true},
+		"two markers that meet there":    {slices.Concat(marker(4, 10), marker(10, 13)), true},
+		"the second in the next answer":  {marker(4, 10), true},
+		"the source has lost no records": {slices.Concat(oneRecord(t, 9, 0), oneRecord(t, 10, 0)), false},
+	} {
+		var cursor Cursor
 		own := &Own{End: 10, HasOpenTransaction: true}
-		c.Begin(own, oneRecord(t, 9, 0), Leader{}, 0, Offset{})
-		records := slices.Concat(missing.NewMarker(missing.Between(4, lostUpTo), 0), oneRecord(t, lostUpTo, 0))
-		step := c.Take(own, &Fetched{HighWatermark: lostUpTo + 1, Records: records}, 1, 1)
-		if strings.Contains(step.Stop, "offsets 4 to 12") != stops || (len(step.Batches) == 0) != stops {
-			t.Errorf("lost up to %d: stop %q and %d batches, want a stop: %t", lostUpTo, step.Stop, len(step.Batches), stops)
+		cursor.Begin(own, oneRecord(t, 9, 0), Leader{}, 0, Offset{})
+		step := cursor.Take(own, &Fetched{HighWatermark: 13, Records: c.records}, 1, 1)
+		if strings.Contains(step.Stop, "has lost offsets 4 to") != c.stops || (len(step.Batches) == 0) != c.stops {
+			t.Errorf("%s: stop %q and %d batches, want a stop: %t", name, step.Stop, len(step.Batches), c.stops)
 		}
 	}
 }
