@@ -162,3 +162,13 @@ func TestShowStreamsGroup(t *testing.T) {
 	r.expect("group seek counter --to start --execute", "0: .* repeats 1$")
 	r.expect("group list", "0: .* counter Empty streams 0 2 streams$")
 }
+
+func TestConsumeEndsWhenItsGroupIsBelowTheStartOfTheLog(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.produce(r.client(), "jobs", "a", "b", "c", "d")
+	r.expect("consume jobs -g readers -n 1", "0: a$")
+	r.expect("topic trim jobs --before end --execute", "0: ")
+	r.expect("consume jobs -g readers", "0:$")
+	r.expect("group show readers", "0: .* jobs 0 4 4 0 ")
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,36 +17,51 @@ import (
 )
 
 // Skip moves the position in a partition over offsets that hold no record, as
-// compaction leaves them before end: a consumer is never told of them. The same
+// compaction and retention leave them before end: a consumer is never told of them. The same
 // holds for aborted records if the client reads committed ones. It asks
 // the partition's leader, and fails when that does not answer.
 func (p *Positions) Skip(ctx context.Context, cl *kgo.Client, topic string, partition int32, end int64) error {
 	p.mu.Lock()
 	at := p.at[topic][partition]
 	p.mu.Unlock()
-	meta, err := kadm.NewClient(cl).Metadata(ctx, topic)
-	if err != nil {
+	next, err := nextRecord(ctx, cl, topic, partition, at.Offset, end)
+	if errors.Is(err, kerr.OffsetOutOfRange) && p.start.List != nil {
+		// The client has continued where a consumer without an offset begins, and only a record from there would tell.
+		var starts kadm.ListedOffsets
+		starts, err = p.start.List(ctx, kadm.NewClient(cl), topic)
+		if start, found := starts.Lookup(topic, partition); found {
+			next, err = min(start.Offset, end), start.Err
+		}
+	}
+	if err != nil || next <= at.Offset {
 		return err
 	}
-	isolation, _ := cl.OptValue(kgo.FetchIsolationLevel).(int8)
-	req := fetch.Request{Partition: partition, Offset: at.Offset, MaxBytes: 1 << 20, Committed: isolation == 1}
-	got, err := FetchFrom(ctx, cl, meta.Topics[topic], req)
-	if err != nil {
-		return err
-	}
-	next, err := firstRecord(got.RecordBatches, at.Offset, end)
-	if err == nil && len(got.AbortedTransactions) > 0 {
-		next, err = firstCommitted(got.FetchResponseTopicPartition, next)
-	}
-	if err != nil || next == at.Offset {
-		return err
-	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if o, held := p.at[topic][partition]; held && o == at {
 		p.at[topic][partition], p.changed = kgo.EpochOffset{Epoch: -1, Offset: next}, true
 	}
 	return nil
+}
+
+// nextRecord returns the offset of the first record from at on that the client would get, or an offset before which there is none.
+func nextRecord(ctx context.Context, cl *kgo.Client, topic string, partition int32, at, end int64) (int64, error) {
+	meta, err := kadm.NewClient(cl).Metadata(ctx, topic)
+	if err != nil {
+		return at, err
+	}
+	isolation, _ := cl.OptValue(kgo.FetchIsolationLevel).(int8)
+	req := fetch.Request{Partition: partition, Offset: at, MaxBytes: 1 << 20, Committed: isolation == 1}
+	got, err := FetchFrom(ctx, cl, meta.Topics[topic], req)
+	if err != nil {
+		return at, err
+	}
+	next, err := firstRecord(got.RecordBatches, at, end)
+	if err == nil && len(got.AbortedTransactions) > 0 {
+		return firstCommitted(got.FetchResponseTopicPartition, next)
+	}
+	return next, err
 }
 
 // firstRecord is the offset of the first record from at on in what a leader

@@ -179,13 +179,20 @@ func (g *Group) remedyForSlow() Text {
 // unreadCauses has one cause for each group and topic.
 func (f *Facts) unreadCauses() (causes []Cause) {
 	for _, u := range f.Unread {
-		causes = append(causes, Cause{
+		c := Cause{
 			Kind: GroupOvertaken, Severity: Warning, Subject: u.Group + ":" + u.Topic,
 			Title: "Records were deleted before group " + u.Group + " read them",
 			Detail: Say("Retention or an operator has deleted {} of {} beyond its committed offsets. Its consumers continue as "+
 				"auto.offset.reset says, and with latest they skip the remaining records too.", Count(u.Records, "record"), Name(u.Topic)),
 			Command: Command("group show", u.Group), Affects: []Link{groupLink(u.Group)},
-		})
+		}
+		if u.Share {
+			c.Title = "Records were deleted before group " + u.Group + " finished them"
+			c.Detail = Say("Retention or an operator has deleted {} of {} that the group had not finished. Its consumers continue with "+
+				"the oldest record that is left.", Count(u.Records, "record"), Name(u.Topic))
+		}
+		c.Detail = c.Detail.and("With the topic's setting gregor.retention.groups, retention waits for the group.")
+		causes = append(causes, c)
 	}
 	return causes
 }

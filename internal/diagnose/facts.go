@@ -177,6 +177,8 @@ type Group struct {
 type Unread struct {
 	Group, Topic string
 	Records      int64
+	// Share is set for a share group, which commits nothing: the records were deleted before it had finished them.
+	Share bool
 }
 
 // ConnectorJob is a task, or the connector itself.

@@ -180,7 +180,7 @@ groups:
         expr: max by (job, consumergroup, topic) (max_over_time(gregor_group_deleted_unread_records[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} records of {{ $labels.topic }} were deleted before the group {{ $labels.consumergroup }} read them."
+          summary: "At least {{ $value }} records of {{ $labels.topic }} were deleted before the group {{ $labels.consumergroup }} read them."
           description: "Lengthen the retention, speed up the consumers, or delete the group if it is no longer needed."
       - alert: GregorMetricsIncomplete
         expr: |

@@ -144,7 +144,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: gregor, consumergroup: g, topic: t, severity: warning}
             exp_annotations:
-              summary: 890 records of t were deleted before the group g read them.
+              summary: At least 890 records of t were deleted before the group g read them.
               description: Lengthen the retention, speed up the consumers, or delete the group if it is no longer needed.
       - eval_time: 6m
         alertname: GregorMetricsIncomplete

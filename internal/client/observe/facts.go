@@ -30,11 +30,7 @@ func (c *collector) buildFacts(ctx context.Context, s *Snapshot) {
 		if kind, _ := g.Group.State(); kind != "" {
 			f.Groups = append(f.Groups, g.Group)
 		}
-		for _, t := range g.Topics {
-			if t.Missed > 0 {
-				f.Unread = append(f.Unread, diagnose.Unread{Group: g.ID, Topic: t.Topic, Records: t.Missed})
-			}
-		}
+		f.Unread = append(f.Unread, g.Unread()...)
 	}
 	c.setOnsets(s)
 

@@ -3,6 +3,7 @@
 package observe
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -20,11 +21,12 @@ type Group struct {
 	Type, State string
 	Topics      []TopicLag
 
-	reported *activity.Group
-	protocol string
-	findings []finding     // of the last examination, one for each topic
-	idle     time.Duration // the longest of the partitions with lag
-	caughtUp time.Time     // when its members were last seen without lag; may be zero
+	reported    *activity.Group
+	deletedJobs map[string]int64 // of a share group, by topic
+	protocol    string
+	findings    []finding     // of the last examination, one for each topic
+	idle        time.Duration // the longest of the partitions with lag
+	caughtUp    time.Time     // when its members were last seen without lag; may be zero
 	// committed counts the partitions with a committed offset. uncommitted counts the offsets in the other partitions
 	// of its topics while it has members.
 	committed      int
@@ -62,6 +64,22 @@ func (g *Group) VerdictIn(counted func(topic string) bool) (diagnosis.Verdict, t
 	return worst.verdict, worst.waiting
 }
 
+// Unread returns the records that were deleted before the group had committed or finished them, for each topic that has any.
+func (g *Group) Unread() (all []diagnose.Unread) {
+	for _, t := range g.Topics {
+		if t.Missed > 0 {
+			all = append(all, diagnose.Unread{Group: g.ID, Topic: t.Topic, Records: t.Missed})
+		}
+	}
+	if len(g.deletedJobs) == 0 {
+		return all
+	}
+	for _, topic := range slices.Sorted(maps.Keys(g.deletedJobs)) {
+		all = append(all, diagnose.Unread{Group: g.ID, Topic: topic, Records: g.deletedJobs[topic], Share: true})
+	}
+	return all
+}
+
 // LagIncomplete tells whether the lag in some of the group's topics lacks the answer of a leader or of the coordinator.
 func (g *Group) LagIncomplete(counted func(topic string) bool) bool {
 	return g.outdated || slices.ContainsFunc(g.Topics, func(t TopicLag) bool { return t.unavailable && counted(t.Topic) })
@@ -91,7 +109,7 @@ func (c *collector) buildGroups(s *Snapshot) {
 	}
 
 	s.Groups = make([]*Group, 0, len(reported))
-	sameLayout, commitsMayFail := c.sameLayout(), s.commitsMayFail()
+	sameLayout, commitsMayFail, deletedJobs := c.sameLayout(), s.commitsMayFail(), c.deletedJobs()
 	add := func(r *activity.Group, old *Group) {
 		if sameLayout && old.unchanged(r, s, c.last) && old.outdated == outdated[r] {
 			s.Groups = append(s.Groups, old)
@@ -99,6 +117,9 @@ func (c *collector) buildGroups(s *Snapshot) {
 		}
 		g, now := measureGroup(r, old, s)
 		g.commitsMayFail = commitsMayFail
+		if g.Type == admin.ShareGroup {
+			g.deletedJobs = deletedJobs[g.ID]
+		}
 		if outdated[r] {
 			g.outdated = true
 			g.Verdict = diagnosis.Unavailable
@@ -120,6 +141,23 @@ func (c *collector) buildGroups(s *Snapshot) {
 		slices.SortFunc(s.Groups, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
 	}
 	c.examiner.judge(s.Groups, s.At)
+}
+
+// deletedJobs adds up what the brokers know of the losses of share groups, by group and topic.
+func (c *collector) deletedJobs() map[string]map[string]int64 {
+	sums := map[string]map[string]int64{}
+	for _, b := range c.brokers {
+		if b.absent() {
+			continue // Another broker may report the same records by now.
+		}
+		for _, d := range b.DeletedJobs {
+			if sums[d.Group] == nil {
+				sums[d.Group] = map[string]int64{}
+			}
+			sums[d.Group][d.Topic] += d.Records
+		}
+	}
+	return sums
 }
 
 // unchanged tells whether a group of the last snapshot, which has the same layout, is also that of the next one: it

@@ -146,8 +146,17 @@ type Node struct {
 	EarlierFounding int64 `json:"earlier_founding,omitempty"`
 	// OfOtherFoundings are the nodes of other foundings that this one has lately heard from.
 	OfOtherFoundings []int32 `json:"of_other_foundings,omitempty"`
+	// DeletedJobs has the share groups that have lost records, as far as this broker knows. The counts of the brokers add up.
+	DeletedJobs []DeletedJobs `json:"deleted_jobs,omitempty"`
 	// GroupsIncomplete reports that groups may be missing, because a coordinator is loading or has not answered.
 	GroupsIncomplete bool `json:"groups_incomplete,omitempty"`
+}
+
+// DeletedJobs counts the records of a topic that were deleted before a share group had finished them.
+type DeletedJobs struct {
+	Group   string `json:"group"`
+	Topic   string `json:"topic"`
+	Records int64  `json:"records"`
 }
 
 // StuckMove is a new replica that gets no records from its leader.

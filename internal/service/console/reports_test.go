@@ -94,6 +94,34 @@ func TestDeletedRecordsAndLeftTopicAreNamed(t *testing.T) {
 	}
 }
 
+func TestDeletedJobsOfAShareGroupAreNamed(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t, brokertest.Override("share.coordinator.state.topic.num.partitions=1"))
+	f.broker.Topic("jobs", 1)
+	f.produce("jobs", "a", "b", "c", "d", "e")
+	for group, start := range map[string]int64{"behind": 1, "ahead": 4} {
+		await.Until(t, "the group has a start offset", func() (bool, string) {
+			err := client.AlterShareOffsets(t.Context(), f.client, group, map[client.TopicPartition]int64{{Topic: "jobs"}: start})
+			return err == nil, fmt.Sprint(err)
+		})
+	}
+	v := f.visit().withChanges()
+	v.await("topic/truncate?apply=jobs", `{"topic":"jobs","partition":"0","before":"4"}`)
+	if page := v.await("overview", `{}`, "before group behind finished them", "3 records"); strings.Contains(page, "group ahead") {
+		t.Errorf("a group that has lost nothing is named: %s", page)
+	}
+	awaitSums(t, map[string]float64{"gregor_group_deleted_unread_records": 3}, f.broker)
+
+	// A consumer moves the stored state past the deleted records.
+	f.check(f.newClient(kgo.ShareGroup("behind"), kgo.ConsumeTopics("jobs")).PollFetches(t.Context()).Err())
+	await.Until(t, "the stored state has moved", func() (bool, string) {
+		g, err := admin.GroupWithLag(t.Context(), f.client, "behind")
+		return err == nil && g.Deleted() == 0, fmt.Sprint(err)
+	})
+	v.await("groups", `{"show":"share"}`, `"members":1`, "Unread records were deleted")
+	awaitSums(t, map[string]float64{"gregor_group_deleted_unread_records": 3}, f.broker)
+}
+
 // wantLagParts checks what the commands say of the group g.
 func (f *fixture) wantLagParts(ctx context.Context, deleted, left int64) {
 	g, err := admin.GroupWithLag(ctx, f.client, "g")

@@ -349,5 +349,5 @@ var brokerRows = []row{
 	{groupsIncomplete, gauge, nil, "1 if groups may be missing, because a coordinator is loading or has not answered.", ""},
 	{groupLagUnknown, gauge, []string{"consumergroup", "topic"}, "Partitions that the lag lacks, because no leader has answered; absent when there are none.", ""},
 	{groupUnsubscribed, gauge, []string{"consumergroup", "topic"}, "1 for a topic in which a group has offsets, and to which none of its members subscribes.", ""},
-	{groupMissed, gauge, []string{"consumergroup", "topic"}, "Records beyond a group's committed offsets that are already deleted; absent when there are none.", ""},
+	{groupMissed, gauge, []string{"consumergroup", "topic"}, "Records that were deleted before a group had committed or finished them; absent when there are none. For a share group, add up the brokers.", ""},
 }

@@ -22,6 +22,8 @@ type Groups struct {
 	Incomplete bool
 	// Ranges returns the offsets of those partitions whose leaders answer. It may be nil if there are no groups.
 	Ranges func([]Partition) map[Partition]Range
+	// DeletedJobs is activity.Node.DeletedJobs.
+	DeletedJobs []activity.DeletedJobs
 }
 
 // Partition names a partition.
@@ -48,6 +50,8 @@ func (c *collection) groups() {
 	c.flag(groupsIncomplete, groups.Incomplete)
 	c.groupCounts(groups.All)
 
+	c.deletedJobs(groups)
+
 	img := c.s.Image()
 	room := c.limit()
 	rest := liveFirst(groups.All)
@@ -67,6 +71,16 @@ func (c *collection) groups() {
 	ranges := groups.Ranges(partitionsOf(positions))
 	for _, p := range positions {
 		c.position(p, ranges)
+	}
+}
+
+// deletedJobs sends the losses of share groups under the name that those of other groups have.
+func (c *collection) deletedJobs(groups Groups) {
+	for _, d := range groups.DeletedJobs {
+		// A consumer group may have taken the name of a deleted share group, and a series must not be sent twice.
+		if !slices.ContainsFunc(groups.All, func(g activity.Group) bool { return g.ID == d.Group && len(g.Commits) > 0 }) {
+			c.send(groupMissed, float64(d.Records), "consumergroup", d.Group, "topic", d.Topic)
+		}
 	}
 }
 

@@ -50,11 +50,11 @@ func (r *Reporter) diskHangs() bool {
 }
 
 // readShards reads one partition after the other, but waits for all those that are slow at the same time.
-func readShards(partitions []int32, pace *Pacer, read func(int32) ([]activity.Group, error)) (all []activity.Group, complete bool) {
+func readShards[T any](partitions []int32, pace *Pacer, read func(int32) ([]T, error)) (all []T, complete bool) {
 	type result struct {
-		groups []activity.Group
-		err    error
-		done   chan struct{}
+		found []T
+		err   error
+		done  chan struct{}
 	}
 	results := make([]result, len(partitions))
 	for i, partition := range partitions {
@@ -63,7 +63,7 @@ func readShards(partitions []int32, pace *Pacer, read func(int32) ([]activity.Gr
 		r.done = make(chan struct{})
 		go func() {
 			defer close(r.done)
-			r.groups, r.err = read(partition)
+			r.found, r.err = read(partition)
 		}()
 		select {
 		case <-r.done:
@@ -75,7 +75,7 @@ func readShards(partitions []int32, pace *Pacer, read func(int32) ([]activity.Gr
 	for i := range results {
 		r := &results[i]
 		<-r.done
-		all = append(all, r.groups...)
+		all = append(all, r.found...)
 		if r.err != nil && !coord.Moved(r.err) {
 			complete = false
 		}

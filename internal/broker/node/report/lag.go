@@ -23,7 +23,7 @@ const leaderTimeout = time.Second
 // GroupMetrics implements metrics.Sources.Groups.
 func (r *Reporter) GroupMetrics() metrics.Groups {
 	groups, complete := r.readGroups(context.Background(), &Pacer{})
-	return metrics.Groups{All: groups, Incomplete: !complete, Ranges: r.ranges}
+	return metrics.Groups{All: groups, Incomplete: !complete, Ranges: r.ranges, DeletedJobs: r.deletedJobs(nil)}
 }
 
 // ranges asks the leaders of partitions, and leaves out those that do not answer.

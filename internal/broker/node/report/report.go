@@ -101,6 +101,7 @@ type Reporter struct {
 	cfg       Config
 	inventory atomic.Pointer[inventory] // nil unless a console is open
 	store     storeProbe
+	overtaken overtakenProbe
 	// stuck has the result of the last sample of WatchMoves. It is nil until there is one.
 	stuck atomic.Pointer[[]activity.StuckMove]
 
@@ -143,6 +144,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	if !self.GroupsIncomplete {                                        // Otherwise the report would wait for the same coordinators again.
 		self.Displaced = r.displaced(ctx)
 	}
+	self.DeletedJobs = r.deletedJobs(rights)
 	self.Damage = r.AddTopics(report, rights, req.Background, pace)
 	return report.Page(req, &self)
 }

@@ -108,7 +108,9 @@ func (p *partition) change(g config.GroupDelivery, f func(w *inflight.Window, no
 	w.Rules = rulesOf(g)
 	w.KeepOrder(g.Ordered)
 	due := w.Tick(now)
-	w.Trim(p.log.LogStart())
+	if undone := w.Trim(p.log.LogStart()); undone > 0 {
+		p.service.deleted.add(GroupTopic{p.key.Group, p.key.Topic}, undone, now)
+	}
 	f(w, now)
 	p.service.counts.add(w.TakeEvents())
 	if due || (before.Blocked > 0 && !g.Ordered) || (before.Locked >= g.MaxLocks && w.Stats().Locked < g.MaxLocks) {

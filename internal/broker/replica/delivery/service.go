@@ -75,8 +75,9 @@ type Service struct {
 	// uncount takes the keys of ordered groups out of the memory budget.
 	uncount func()
 
-	slots  atomic.Int64 // partitions of all sessions
-	counts counters
+	slots   atomic.Int64 // partitions of all sessions
+	counts  counters
+	deleted deletedJobs
 
 	mu         sync.Mutex // guards what follows
 	sessions   map[sessionKey]*Session

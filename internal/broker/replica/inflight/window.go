@@ -252,25 +252,31 @@ func (s *summary) add(r *run) {
 	}
 }
 
-// Trim archives the available records below the start of the log. Acquired ones keep their lock.
-func (w *Window) Trim(logStart int64) {
+// Trim archives the available records below the start of the log, and returns their number. Acquired ones keep their lock.
+func (w *Window) Trim(logStart int64) (undone int64) {
 	if logStart <= w.start {
-		return
+		return 0
+	}
+	if logStart == w.end+1 {
+		undone = -1 // A single offset that was never read can be the marker of the last transaction.
 	}
 	w.extend(logStart - 1)
-	w.archive(w.start, logStart-1, Available)
+	undone += w.archive(w.start, logStart-1, Available)
 	if w.order != nil {
 		w.learn(KeySpan{Last: logStart - 1, Key: EveryKey}) // The log no longer has the keys of the other records.
 	}
 	w.settle()
+	return undone
 }
 
-// archive archives those records from first to last that are in the state from.
-func (w *Window) archive(first, last int64, from State) {
+// archive archives those records from first to last that are in the state from, and returns their number.
+func (w *Window) archive(first, last int64, from State) (count int64) {
 	runs := w.cut(first, last)
 	for i := range runs {
 		if runs[i].state == from {
 			w.set(&runs[i], Archived)
+			count += runs[i].size()
 		}
 	}
+	return count
 }

@@ -128,3 +128,22 @@ func TestBadAcknowledgements(t *testing.T) {
 		}
 	}
 }
+
+func TestTrimCountsTheRecordsThatNobodyHasDone(t *testing.T) {
+	w := newWindow()
+	take(w, epoch, Claim{Records: 30}, 100)
+	answer(t, w, epoch, Delivery{First: 10, Last: 19}, Accept)
+	answer(t, w, epoch, Delivery{First: 20, Last: 29}, Release)
+	if got := w.Trim(50); got != 30 {
+		t.Errorf("10 records are locked, 10 accepted, 10 released and 20 not begun: got %d undone, want 30", got)
+	}
+
+	answer(t, w, epoch, Delivery{First: 0, Last: 8}, Accept)
+	answer(t, w, epoch, Delivery{First: 9, Last: 9}, Release)
+	if got := w.Trim(50); got != 1 {
+		t.Errorf("one locked record was released afterwards: got %d undone, want 1", got)
+	}
+	if got := w.Trim(51); got != 0 {
+		t.Errorf("one offset that may be a marker: got %d undone, want 0", got)
+	}
+}

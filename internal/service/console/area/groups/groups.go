@@ -112,7 +112,7 @@ func RowOf(g *observe.Group, now time.Time, counted func(topic string) bool) Gro
 func groupHealth(g *observe.Group, verdict diagnosis.Verdict, behind bool, counted func(topic string) bool) view.Health {
 	facts := g.Group
 	facts.Verdict = verdict
-	overtaken := slices.ContainsFunc(g.Topics, func(t observe.TopicLag) bool { return t.Missed > 0 && counted(t.Topic) })
+	overtaken := slices.ContainsFunc(g.Unread(), func(u diagnose.Unread) bool { return counted(u.Topic) })
 	switch kind, severity := facts.State(); {
 	case kind == diagnose.GroupTooLarge:
 		return view.HealthOf(severity, "Too large")
