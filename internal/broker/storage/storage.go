@@ -52,6 +52,8 @@ type LogConfig struct {
 	Durable       bool
 	FlushMessages int64         // flush.messages; 0 and negative: never
 	FlushEvery    time.Duration // flush.ms; negative: never
+	// AllButOne is gregor.flush.replicas=all-but-one: records may be committed before this log has flushed them (all_but_one.go).
+	AllButOne bool
 
 	ProducerExpiry time.Duration // producer.id.expiration.ms, 1 day
 	// Reserve lets this log use the directory's reserved space when the disk is full (the
