@@ -39,22 +39,28 @@ func (a Admission) End() {
 }
 
 // Admit waits until the disk can take so many bytes, the partition gets another role, or its disk hangs. The caller holds no lock.
-func (p *Partition) Admit(pacer Pacer, bytes int) Admission { return p.admit(pacer, bytes, bytes) }
+func (p *Partition) Admit(pacer Pacer, bytes int) Admission {
+	return p.admit(pacer, bytes, bytes, false)
+}
 
-// admit waits for the bytes of a whole turn if those of the append are not admitted at once.
-func (p *Partition) admit(pacer Pacer, bytes, turn int) Admission {
+// admit waits for the bytes of a whole turn if those of the append are not admitted at once. passesStalls is that of a Turn.
+func (p *Partition) admit(pacer Pacer, bytes, turn int, passesStalls bool) Admission {
 	log := p.log.Load()
 	if pacer == nil || log == nil || bytes == 0 || !p.config.Load().Log.Durable {
 		return Admission{}
 	}
 
 	dir := log.Dir()
-	if dir.TryAdmit(bytes) {
+	passesStalls = passesStalls || p.config.Load().Log.AllButOne
+	if dir.TryAdmit(bytes) || (passesStalls && dir.TryAdmitInStall(bytes)) {
 		return Admission{dir: dir, bytes: bytes}
 	}
 
 	before := p.role.Load()
 	wanted := func() bool {
+		if passesStalls && dir.HasStallRoom() {
+			return false
+		}
 		now := p.role.Load()
 		return now.epoch == before.epoch && now.leads == before.leads && now.follows == before.follows && !p.Unavailable()
 	}
@@ -70,6 +76,9 @@ const turnBytes = 1 << 20
 type Turn struct {
 	// Left is at least the size of the appends that are still to come.
 	Left int
+	// passesStalls gives every append the backlog's room for stalls. It is set for a fetcher that has a topic with
+	// gregor.flush.replicas=all-but-one, which would otherwise wait behind the other topics, such as that of the offsets.
+	passesStalls bool
 
 	// admission is that of the last wait, of whose bytes unused are left.
 	admission Admission
@@ -89,7 +98,7 @@ func (t *Turn) admit(p *Partition, pacer Pacer, bytes int) Admission {
 	}
 
 	t.End() // Nobody keeps the room of one disk while waiting for it again, or for another.
-	a := p.admit(pacer, bytes, max(bytes, min(bytes+t.Left, turnBytes)))
+	a := p.admit(pacer, bytes, max(bytes, min(bytes+t.Left, turnBytes)), t.passesStalls)
 	if !a.held {
 		return a
 	}

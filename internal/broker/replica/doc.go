@@ -29,7 +29,8 @@
 //
 //   - A consumer sees nothing at or above the high watermark. On a durable topic the high watermark
 //     counts only flushed records. So a record survives a power cut once a consumer has read it, or
-//     a producer with acks=all has got its acknowledgement.
+//     a producer with acks=all has got its acknowledgement. With gregor.flush.replicas=all-but-one,
+//     one replica may have only written the record, and that replica may be the leader.
 //   - An append is written whole or not at all. With acks=all it is refused beforehand if fewer
 //     replicas are in sync than the minimum.
 //   - A duplicate of an idempotent batch gets the original's offsets, and its response waits until

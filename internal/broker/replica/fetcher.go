@@ -58,6 +58,7 @@ type fetcher struct {
 	failures    int
 	views       []batch.View
 	uncommitted []*storage.Dir
+	allButOne   int          // the number of parts whose acknowledgements need this fetcher to go on while its disk stalls
 	held        []*Partition // a buffer of releaseNotices
 	request     FetchRequest
 }
@@ -79,6 +80,7 @@ type followed struct {
 	until     time.Time // in delayed until then; zero: it is not
 	failures  int
 	gone      bool
+	allButOne bool // its topic has gregor.flush.replicas=all-but-one, which never changes
 	compared  bool // the leader found no divergence of the logs
 	diverges  bool // or it did not compare them, in the last answer
 	recheck   bool // the leader is asked to check all that it sends; see fetched_batches.go
@@ -178,8 +180,11 @@ func (f *fetcher) runCommands() {
 		case c.add:
 			if x == nil || x.p != c.p {
 				f.drop(x)
-				x = &followed{p: c.p, id: id}
+				x = &followed{p: c.p, id: id, allButOne: c.p.config.Load().Log.AllButOne}
 				f.parts[id] = x
+				if x.allButOne {
+					f.allButOne++
+				}
 			}
 			x.epoch, x.failures, x.compared = c.epoch, 0, false
 			x.recheck = true // a new leader epoch begins
@@ -244,6 +249,9 @@ func (f *fetcher) drop(x *followed) {
 		return
 	}
 	x.gone = true
+	if x.allButOne {
+		f.allButOne--
+	}
 	if f.parts[x.id] == x {
 		delete(f.parts, x.id)
 	}
@@ -448,7 +456,7 @@ func (f *fetcher) failed(ctx context.Context, err error) time.Duration {
 
 // applyAll carries out an answer that has so many bytes of records.
 func (f *fetcher) applyAll(a *FetchAnswer, bytes int, now time.Time) {
-	turn := Turn{Left: bytes}
+	turn := Turn{Left: bytes, passesStalls: f.allButOne > 0}
 	defer turn.End()
 	for i := range a.Partitions {
 		part := &a.Partitions[i]

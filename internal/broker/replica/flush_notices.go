@@ -41,7 +41,11 @@ func (f *fetcher) commit() {
 	f.holdsNotices = true
 	f.mu.Unlock()
 	for _, d := range f.uncommitted {
-		d.Commit()
+		if f.allButOne > 0 {
+			d.RequestCommit() // A fetcher that hung in the commit would delay the records that need not wait for this disk.
+		} else {
+			d.Commit()
+		}
 	}
 	f.uncommitted = f.uncommitted[:0]
 }

@@ -253,7 +253,7 @@ func (p *Partition) keepRole(m *meta.Partition, self int32, now time.Time) bool 
 func stateOf(m *meta.Partition) partition.State {
 	return partition.State{
 		Leader: partition.Replica(m.Leader), LeaderEpoch: m.LeaderEpoch, PartitionEpoch: m.PartitionEpoch,
-		Replicas: replicas(m.Replicas), ISR: replicas(m.ISR),
+		Replicas: replicas(m.Replicas), ISR: replicas(m.ISR), Adding: replicas(m.Adding),
 	}
 }
 
@@ -361,7 +361,7 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 // leaderConfig is the configuration of partition.Leader.
 func (p *Partition) leaderConfig() partition.Config {
 	c := p.config.Load()
-	return partition.Config{MinISR: max(c.MinISR, 1), Durable: c.Log.Durable, MaxLag: p.table.config.MaxLag}
+	return partition.Config{MinISR: max(c.MinISR, 1), Durable: c.Log.Durable, AllButOne: c.Log.AllButOne, MaxLag: p.table.config.MaxLag}
 }
 
 // publishRole publishes the role that follows from the leader's state.

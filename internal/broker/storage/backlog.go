@@ -69,6 +69,8 @@ type heldWriter struct {
 type commitStart struct {
 	at    time.Time
 	bytes int64
+	// writtenAhead is the part of bytes that belongs to no job, because it was only written to the disk (all_but_one.go).
+	writtenAhead int64
 }
 
 func (b *backlog) init() { b.most.Store(b.limit.Bytes()) }
@@ -102,7 +104,7 @@ func (b *backlog) postpone(start commitStart, bytes int64) commitStart {
 }
 
 func (b *backlog) commitEnded(start commitStart, jobs []commitJob) {
-	var bytes int64
+	bytes := start.writtenAhead
 	for i := range jobs {
 		bytes += jobs[i].bytes
 	}
@@ -262,6 +264,8 @@ type Workload struct {
 	Journalled int64
 	// Backlog are the bytes of durable logs that wait for the disk now.
 	Backlog int64
+	// Lag is how long the oldest of those bytes have waited at least.
+	Lag time.Duration
 	// Held is the time in which writers have waited for admission.
 	Held time.Duration
 	// Latency is the result of ProbeLatency, or the duration of a quicker commit since that probe.
@@ -278,7 +282,7 @@ func (d *Dir) Workload() Workload {
 	b.countHeldLocked()
 	w := Workload{
 		Written: b.written.Load(), Committed: b.committed, Journalled: b.journalled.Load(),
-		Backlog: b.bytes(), Held: b.held, Latency: b.limit.Latency,
+		Backlog: b.bytes(), Lag: d.flushLag(), Held: b.held, Latency: b.limit.Latency,
 	}
 	if d.journalDisk != nil {
 		w.Journalled = 0

@@ -27,23 +27,31 @@ func (c *committer) makeJobs(logs []*Log) (postponedBytes int64) {
 	c.jobs = c.jobs[:0]
 	places := max(logsPerTurn, len(logs)/queueShareOfTurn)
 	var postponed []*Log
+	postponeLocked := func(l *Log) {
+		postponed = append(postponed, l)
+		if l.cfg.Load().Durable {
+			postponedBytes += l.commits.bytes
+		}
+	}
+
+	c.catchUp.beginStep(c.dir.backlog.most.Load())
 	for _, l := range logs {
 		l.mu.Lock()
 		switch {
 		case !l.commits.due():
+		case c.catchUp.postponesLocked(l):
+			postponeLocked(l)
 		case !l.takesTurnsLocked():
 			c.jobs = append(c.jobs, l.newCommitJobLocked())
 		case places > 0:
 			places--
 			c.jobs = append(c.jobs, l.newCommitJobLocked())
 		default:
-			postponed = append(postponed, l)
-			if l.cfg.Load().Durable {
-				postponedBytes += l.commits.bytes
-			}
+			postponeLocked(l)
 		}
 		l.mu.Unlock()
 	}
+	c.catchUp.jobsMade()
 
 	if len(postponed) > 0 {
 		c.requeueFirst(postponed)

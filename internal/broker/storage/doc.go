@@ -50,7 +50,7 @@
 //   - Appending: log.go, append.go, roll.go, seal.go, segments.go, small_writes.go, tail*.go.
 //     Backpressure on writers is in backlog.go.
 //   - Commits: commit.go, commit_state.go, commit_turns.go, caller_commit.go, journal_*.go,
-//     sync_segments.go.
+//     sync_segments.go. all_but_one.go has what differs for logs that need not wait for this disk.
 //     disk_speed.go applies the choice between the journal and a direct commit.
 //     A journal on another disk is in journal_binding.go, journal_disk.go and journal_lead.go.
 //   - Reading: read.go, copy_batch.go, paced_reads.go, offset_for_timestamp.go, checked_times.go. Aborted

@@ -153,8 +153,14 @@ func (l *Log) Size() int64 { return l.size.Load() }
 // SegmentCount is the number of segments, 0 while the log's files are not opened.
 func (l *Log) SegmentCount() int { return len(*l.segs.Load()) }
 
-// HighWatermark is the last value of SetHighWatermark, at first that of the checkpoint.
-func (l *Log) HighWatermark() int64 { return l.hw.Load() }
+// HighWatermark is the last value of SetHighWatermark, at first that of the checkpoint. With
+// LogConfig.AllButOne it leaves out the records that this log has not flushed (all_but_one.go).
+func (l *Log) HighWatermark() int64 {
+	if l.cfg.Load().AllButOne {
+		return min(l.hw.Load(), max(l.flushed.Load(), l.start.Load()))
+	}
+	return l.hw.Load()
+}
 
 // SetHighWatermark sets the log's high watermark, at most to the log end. Retention,
 // compaction, the last stable offset and the checkpoint depend on it.

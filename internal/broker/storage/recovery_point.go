@@ -152,7 +152,7 @@ func (o *offsetCheckpoints) collect() ([]checkpointed, error) {
 	logs := sorted()
 	all := make([]checkpointed, 0, len(logs)+len(unopened))
 	for _, l := range logs {
-		c := checkpointed{name: l.name, recovery: l.recoveryPoint(), hw: l.hw.Load(), start: noOffset}
+		c := checkpointed{name: l.name, recovery: l.recoveryPoint(), hw: l.HighWatermark(), start: noOffset}
 		if start := l.start.Load(); start > 0 && start > l.firstBase() {
 			c.start = start
 		}

@@ -159,7 +159,7 @@ func (r *retention) startAfterExpired(now steady.Time, follows bool, uploaded, a
 	segs := *l.segs.Load()
 	limit := r.deletableEnd(follows)
 	if cfg.Tiered {
-		limit = max(l.start.Load(), min(uploaded, l.hw.Load()))
+		limit = max(l.start.Load(), min(uploaded, l.HighWatermark()))
 	}
 	n := r.expiredLocked(cfg, segs, now, limit, agedUpTo)
 	if n == 0 {
@@ -260,7 +260,7 @@ func (r *retention) deletableEnd(follows bool) int64 {
 	if follows && !r.log.dir.Full() {
 		return r.log.start.Load()
 	}
-	return r.log.hw.Load()
+	return r.log.HighWatermark()
 }
 
 // expiredLocked returns how many of the oldest segments, which end at or below limit, are to be deleted.

@@ -96,8 +96,9 @@ type Append struct {
 	CallerCommits bool
 	// Verified promises that the checksums of the batches are right, so that the journal need not read them again.
 	Verified bool
-	// AwaitsCommit says that a durable log's records are not acknowledged before they are flushed. Until then a kill
-	// may lose them. Without it they are in the file when the append returns, and so is everything before them.
+	// AwaitsCommit says that a durable log's records are not acknowledged before they are flushed, with LogConfig.AllButOne
+	// by enough replicas. Until this log has flushed them, a kill may lose them. Without it they are in the file when the append
+	// returns, and so is everything before them.
 	AwaitsCommit bool
 	// TimesRight is set if the log from which the batches are replicated vouches for them; see Log.TimesRight.
 	TimesRight bool

@@ -14,6 +14,7 @@ import (
 
 // A busy log keeps the end of its active segment in memory (segment.Tail), which a kill loses. Invariants:
 //   - Only appends that are not acknowledged before their commit go to a tail. Any other ends it first.
+//     With LogConfig.AllButOne the commit may be that of the other replicas, and a kill counts as a loss.
 //   - Whatever takes the active segment out of use, or its name away, ends the tail first.
 //   - A byte without an entry in the journal is in the file before a later entry of its log is written.
 //   - The log is named in gregor-boot before its first tail (boot_id.go).

@@ -55,7 +55,7 @@ func (t *tiering) prepareLocalRetention(now steady.Time, uploaded int64) (int64,
 	}
 	l.mu.Lock()
 	segs, sealed := *l.segs.Load(), l.sealedUpTo
-	expired := l.retention.expiredLocked(l.cfg.Load(), segs, now, min(uploaded, sealed, l.hw.Load()), math.MaxInt64)
+	expired := l.retention.expiredLocked(l.cfg.Load(), segs, now, min(uploaded, sealed, l.HighWatermark()), math.MaxInt64)
 	l.mu.Unlock()
 	next := segs[min(expired, len(segs)-1)].Base()
 	return next, l.ioError(t.ensureSnapshot(next))

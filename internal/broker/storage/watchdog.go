@@ -162,12 +162,15 @@ func (d *Dir) probeLatency(probe func() time.Duration, setLatency func(time.Dura
 	d.backlog.addPauses(1)
 	defer d.backlog.addPauses(-1)
 
-	committed := d.committer.commitDone()
-	d.committer.wakeUp()
-	select {
-	case <-committed:
-	case <-d.quit:
-		return
+	for isBehind := true; isBehind; {
+		committed := d.committer.commitDone()
+		d.committer.wakeUp()
+		select {
+		case <-committed:
+		case <-d.quit:
+			return
+		}
+		isBehind = d.committer.catchUp.isUnderWay() && d.Err() == nil
 	}
 
 	// The device may still have writes that no commit has waited for. The first probe then waits them out.

@@ -11,6 +11,7 @@ import (
 
 var volumeRows = []row{
 	{"gregor_storage_backlog_bytes", gauge, []string{"dir"}, "Appended bytes of durable logs that wait for the disk.", ""},
+	{"gregor_storage_flush_lag_seconds", gauge, []string{"dir"}, "How long the oldest appended bytes of durable logs have waited for the disk, at least. It also shows a stall that clients do not notice.", ""},
 	{"gregor_storage_writers_held_seconds_total", counter, []string{"dir"}, "Time in which producers or followers have waited for the backlog to shrink.", ""},
 	{"gregor_storage_saturated_bytes_per_second", gauge, []string{"dir"}, "What the volume reads and writes while it is saturated, and otherwise 0.", ""},
 	{"gregor_storage_free_bytes", gauge, []string{"dir"}, "Free space of a log directory's file system; it can lag by one scrape. It is 0 while the directory is full, and absent if the directory has failed.", ""},
@@ -31,7 +32,7 @@ type Volume struct {
 func NewVolumes(volumes func() []Volume) prometheus.Collector {
 	return prometheus.CollectorFunc(func(c chan<- prometheus.Metric) {
 		for _, v := range volumes() {
-			values := []float64{float64(v.Backlog), v.Held.Seconds(), float64(v.SaturatedRate)}
+			values := []float64{float64(v.Backlog), v.Lag.Seconds(), v.Held.Seconds(), float64(v.SaturatedRate)}
 			if v.Space.Total > 0 {
 				values = append(values, float64(v.Space.Free), float64(v.Space.Total))
 			}

@@ -27,7 +27,8 @@
 //   - Within one leader epoch the high watermark never falls.
 //   - It never moves past the position of a member of the maximal in-sync set:
 //     the committed set and, while a change is on its way to the controller,
-//     the replicas which that change would add.
+//     the replicas which that change would add. With Config.AllButOne it may
+//     pass the flushed end of one member, but never a log end (all_but_one.go).
 //   - It does not move while the committed set is smaller than the minimum.
 //   - At most one proposed change is under way.
 //

@@ -27,6 +27,7 @@ type State struct {
 	PartitionEpoch int32
 	Replicas       []Replica // the assignment, preferred leader first
 	ISR            []Replica // the committed in-sync set
+	Adding         []Replica // the replicas that a reassignment adds
 }
 
 // Config is the part of the topic's and the broker's configuration that decides
@@ -35,6 +36,8 @@ type Config struct {
 	MinISR  int           // min.insync.replicas, at least 1
 	Durable bool          // count flushed ends
 	MaxLag  time.Duration // replica.lag.time.max.ms
+	// AllButOne lets one member's flush lag behind the high watermark; see all_but_one.go.
+	AllButOne bool
 }
 
 // ISRChange is a proposal to the controller. It holds for the named epochs
@@ -475,10 +478,12 @@ func (l *Leader) advance(now time.Time) Effects {
 	}
 	for i := range l.peers {
 		p := &l.peers[i]
-		mayJoin := !p.impaired && p.eligible() && p.mustReach == Unknown
-		if pos := l.position(p); pos < to && (l.member(p.id) || (mayJoin && l.caughtUp(p, now))) {
+		if pos := l.position(p); pos < to && l.awaits(p, now) {
 			to = pos
 		}
+	}
+	if l.mayLeaveOneOut() {
+		to = max(to, l.flushedByAllButOne(now))
 	}
 	if to <= l.hw {
 		return Effects{HW: l.hw}
@@ -488,6 +493,12 @@ func (l *Leader) advance(now time.Time) Effects {
 	}
 	l.hw = to
 	return Effects{HW: to, Wake: true}
+}
+
+// awaits tells whether the high watermark waits for p: it is in the maximal in-sync set, or is about to join.
+func (l *Leader) awaits(p *peer, now time.Time) bool {
+	mayJoin := !p.impaired && p.eligible() && p.mustReach == Unknown
+	return l.member(p.id) || (mayJoin && l.caughtUp(p, now))
 }
 
 func (l *Leader) peer(r Replica) *peer {

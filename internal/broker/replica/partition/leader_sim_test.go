@@ -20,6 +20,7 @@ import (
 //
 //   - within a leader epoch the high watermark never falls;
 //   - when it rises, every member of the maximal in-sync set has reached it;
+//     with Config.AllButOne all have written that far, and at most one has not flushed that far;
 //   - what was once below it is in the log of whoever is elected from the
 //     in-sync set, with the same content.
 func TestSimManyReplicas(t *testing.T) {
@@ -91,7 +92,7 @@ func newSim(seed uint64) *sim {
 }
 
 func (s *sim) config() Config {
-	return Config{MinISR: 1 + int(s.seed%2), Durable: s.durable, MaxLag: 5 * time.Second}
+	return Config{MinISR: 1 + int(s.seed%2), Durable: s.durable, AllButOne: s.durable && s.seed%8 > 1, MaxLag: 5 * time.Second}
 }
 
 func (s *sim) run(t *testing.T) {
@@ -267,6 +268,9 @@ func (s *sim) answer(t *testing.T) {
 	s.asked = slices.Delete(s.asked, i, i+1)
 	stale := c.LeaderEpoch != s.state.LeaderEpoch || c.PartitionEpoch != s.state.PartitionEpoch
 	dead := slices.ContainsFunc(c.ISR, func(r Replica) bool { return !s.node(r).up })
+	for i, r := range c.ISR { // A replica that has restarted since its last fetch may have lost what it reported.
+		stale = stale || (!slices.Contains(s.state.ISR, r) && c.Epochs[i] != s.known(s.node(r)))
+	}
 	if stale || dead || s.rng.IntN(5) == 0 {
 		s.note("refused %v", c.ISR)
 		if s.leader != nil && c.LeaderEpoch == s.state.LeaderEpoch {
@@ -379,9 +383,14 @@ func (s *sim) effects(t *testing.T, e Effects) {
 	}
 	lead := s.node(s.state.Leader)
 	s.note("high watermark %d", e.HW)
-	for r := range s.nodes {
-		r := Replica(r + 1)
-		if pos := s.position(s.node(r)); s.leader.member(r) && s.node(r).up && pos < e.HW {
+	maySpare := s.config().AllButOne
+	for i, n := range s.nodes {
+		r := Replica(i + 1)
+		switch pos := s.position(n); {
+		case !s.leader.member(r) || !n.up || pos >= e.HW:
+		case maySpare && int64(len(n.log)) >= e.HW:
+			maySpare = false
+		default:
 			t.Errorf("high watermark %d passed member %d, which is at %d", e.HW, r, pos)
 		}
 	}

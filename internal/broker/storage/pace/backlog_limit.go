@@ -28,6 +28,11 @@ const (
 
 	// commitHalfLife is the time after which a past commit has half its weight in the estimate.
 	commitHalfLife = 500 * time.Millisecond
+
+	// A commit stalls if it takes stallFactor times as long as its bytes need at the recent rate,
+	// and shortestStall and backlogSyncs latencies longer than that.
+	stallFactor   = 4
+	shortestStall = 100 * time.Millisecond
 )
 
 // BacklogLimit derives from recent commits how many bytes may wait for the disk. The zero value is
@@ -62,4 +67,11 @@ func (l *BacklogLimit) Bytes() int64 {
 	byRate := l.sumBytes * allowed.Seconds() / max(l.sumSeconds, time.Microsecond.Seconds())
 	byGrowth := max(backlogGrowth*l.largest, burstBacklog)
 	return max(int64(min(byRate, byGrowth, mostBacklog)), LeastBacklog)
+}
+
+// IsStall reports whether a running commit of this size and age waits for a disk that has stopped.
+// A disk that is merely at its limit takes about as long as the recent commits predict.
+func (l *BacklogLimit) IsStall(bytes int64, age time.Duration) bool {
+	beyondLatency := age - shortestStall - backlogSyncs*min(l.Latency, longestLatency)
+	return beyondLatency > 0 && beyondLatency.Seconds()*l.sumBytes >= stallFactor*float64(bytes)*l.sumSeconds
 }

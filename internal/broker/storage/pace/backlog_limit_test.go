@@ -43,3 +43,24 @@ func TestBacklogLimitFollowsTheCommits(t *testing.T) {
 		assert.Equal(t, "the limit in MiB after "+c.name, (limit.Bytes()+mib/2)/mib, c.want)
 	}
 }
+
+func TestAStallDiffersFromADiskAtItsLimit(t *testing.T) {
+	t.Parallel()
+	const ms, mib = time.Millisecond, 1 << 20
+	for _, c := range []struct {
+		name         string
+		latency, age time.Duration
+		bytes        int64
+		want         bool
+	}{
+		{name: "a small commit that is late", age: 150 * ms, bytes: 1000, want: true},
+		{name: "a small commit that has waited for a core", age: 50 * ms, bytes: 1000},
+		{name: "a distant disk", latency: 100 * ms, age: 500 * ms, bytes: 1000},
+		{name: "a full backlog that takes twice its time", age: 800 * ms, bytes: 8 * mib},
+		{name: "a full backlog that does not end", age: 2000 * ms, bytes: 8 * mib, want: true},
+	} {
+		limit := BacklogLimit{Latency: c.latency}
+		limit.Committed(time.Unix(1, 0), 20*mib, time.Second)
+		assert.Equal(t, "whether "+c.name+" is a stall", limit.IsStall(c.bytes, c.age), c.want)
+	}
+}

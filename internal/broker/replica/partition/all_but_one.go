@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package partition
+
+import (
+	"slices"
+	"time"
+)
+
+// This file has the rule for commits of a topic with gregor.flush.replicas=all-but-one.
+//
+// The problem. If a record is committed only when every member of the ISR has flushed it, one disk
+// that stalls delays every acknowledgement.
+//
+// The obvious solution is to commit what a majority has flushed. But the controller elects any member
+// of the ISR without comparing logs, so every member must have every committed record.
+//
+// So a record is committed when every member of the maximal ISR has written it, and all but one have
+// flushed it:
+//
+//  1. The one that is left out is the leader or another member of the committed ISR. A replica that
+//     is proposed or about to join must flush, because it joins by its flushed end. It would otherwise
+//     never reach the high watermark under load.
+//  2. The committed ISR must be larger than a minimum of at least two. The record is then on that many
+//     disks. Replicas that a reassignment adds do not count, because a cancellation removes them at once.
+//
+// Invariant: among the members of the ISR at the last commit, at most one lacks a committed record on
+// its disk. The controller relies on that after a power cut, when it elects the better of two logs.
+//
+// For example, three members have written up to 100, 100 and 90, and have flushed up to 40, 95 and 80.
+// All have written 90, and two have flushed 80. So the high watermark is 80.
+
+// mayLeaveOneOut applies step 2.
+func (l *Leader) mayLeaveOneOut() bool {
+	if !l.config.AllButOne {
+		return false
+	}
+
+	settled := 0
+	for _, r := range l.state.ISR {
+		if !slices.Contains(l.state.Adding, r) {
+			settled++
+		}
+	}
+	return l.minISR() >= 2 && settled > l.minISR()
+}
+
+// flushedByAllButOne returns the offset below which the records are committed by the rule of this file.
+func (l *Leader) flushedByAllButOne(now time.Time) int64 {
+	// lowest is the flushed end of the member that is left out. Every other position bounds the result.
+	to, lowest := l.end, l.flushed
+	for i := range l.peers {
+		p := &l.peers[i]
+		switch {
+		case slices.Contains(l.state.ISR, p.id):
+			to = min(to, p.end, max(lowest, p.flushed))
+			lowest = min(lowest, p.flushed)
+		case l.awaits(p, now):
+			to = min(to, p.flushed)
+		}
+	}
+	return to
+}
