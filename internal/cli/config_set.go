@@ -19,6 +19,7 @@ import (
 	"gregor/internal/client/deadletters"
 	"gregor/internal/client/retention"
 	"gregor/internal/client/usage"
+	"gregor/internal/config"
 	"gregor/internal/config/dlq"
 )
 
@@ -106,6 +107,7 @@ func (s *configChange) run(ctx context.Context, cl *kgo.Client) error {
 	}
 	s.printWarnings()
 	s.warnOfDeadLetterTopic(ctx, cl)
+	s.warnOfNamedGroups(ctx, cl)
 	if err := setLogLevels(ctx, cl, levels, s.dryRun); err != nil {
 		if len(stored) > 0 && !s.dryRun {
 			return fmt.Errorf("the other settings are changed, but %w", err)
@@ -169,6 +171,24 @@ func (s *configChange) warnOfDeadLetterTopic(ctx context.Context, cl *kgo.Client
 		if warning := deadletters.Warning(ctx, cl, s.target.name, command.Deref(c.Value)); warning != "" {
 			warn(s.Connection, warning)
 		}
+	}
+}
+
+// warnOfNamedGroups runs after the change too.
+func (s *configChange) warnOfNamedGroups(ctx context.Context, cl *kgo.Client) {
+	for _, c := range s.changes {
+		if s.target.kind != topicSettings || c.Name != config.TopicRetentionGroups || c.Value == nil {
+			continue
+		}
+		described, _ := describeTopic(ctx, kadm.NewClient(cl), s.target.name) // Without partitions, only a missing group is named.
+		warnOfNamedGroups(ctx, s.Connection, cl, s.target.name, len(described[s.target.name].Partitions), c.Value)
+	}
+}
+
+// warnOfNamedGroups takes a value of gregor.retention.groups, which may be nil.
+func warnOfNamedGroups(ctx context.Context, c *command.Connection, cl *kgo.Client, topic string, partitions int, value *string) {
+	for _, warning := range usage.NamedGroupWarnings(ctx, cl, topic, partitions, config.RetentionGroups(command.Deref(value))) {
+		warn(c, command.EscapeControls(warning))
 	}
 }
 

@@ -172,3 +172,22 @@ func TestConsumeEndsWhenItsGroupIsBelowTheStartOfTheLog(t *testing.T) {
 	r.expect("consume jobs -g readers", "0:$")
 	r.expect("group show readers", "0: .* jobs 0 4 4 0 ")
 }
+
+func TestCommandsNameTheGroupsThatRetentionWaitsFor(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.produce(r.client(), "jobs", "a", "b", "c", "d")
+	r.expect("consume jobs -g readers -n 1", "0: a$")
+	for _, step := range []struct{ line, want string }{
+		{"config set jobs gregor.retention.groups=readers,wrokers", "There is no group wrokers"},
+		{"topic show jobs", "retention waits for: readers, which holds up to about 3 records"},
+		{"topic show jobs", "retention waits for: wrokers, which does not exist, and so holds up to about 4 records"},
+		{"topic trim jobs --before 3", "readers loses up to 2 unfinished records"},
+		{"config set jobs gregor.retention.groups=readers", "no longer waits for a group whose name is removed"},
+		{"topic create mails -c gregor.retention.groups=readers", "gregor group seek readers --to start --topic mails --execute"},
+	} {
+		if _, errs, status := typed(r.ctx, nil, step.line+" -b "+r.Addr()); status != 0 || !strings.Contains(errs, step.want) {
+			t.Errorf("%s: got status %d and %q, want %q in it", step.line, status, errs, step.want)
+		}
+	}
+}

@@ -106,6 +106,7 @@ func topicCreate(c *command.Connection) *cobra.Command {
 					if err := c.PrintResult(result, "created %s with %s", r.Topic, partitions); err != nil {
 						return err
 					}
+					warnOfNamedGroups(ctx, c, cl, r.Topic, int(r.NumPartitions), shape.settings[config.TopicRetentionGroups])
 				}
 				return errors.Join(failed...)
 			})

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/retention"
 	"gregor/internal/client/topicowner"
 	"gregor/internal/client/topics"
 	"gregor/internal/client/usage"
@@ -31,6 +32,7 @@ type shownTopic struct {
 	// producersMissing says which producers may be missing, and is empty if none is.
 	producers        []usage.Producer
 	producersMissing string
+	named            []usage.NamedGroup
 	counts           map[int32]int64 // by partition; nil without --scan
 }
 
@@ -105,6 +107,10 @@ func (s *shownTopic) read(ctx context.Context, cl *kgo.Client, name string) erro
 	if s.clients || !s.JSON {
 		s.owner = readOwners(ctx, cl, name)[name]
 		s.producers, s.producersMissing = usage.ReadProducers(ctx, cl, s.topic)
+	}
+	if !s.clients && !s.JSON {
+		settings, _ := retention.ReadTopic(ctx, cl.Request, name) // A user who may not read the settings sees no such groups.
+		s.named = usage.ReadNamedGroups(ctx, cl, name, settings.Groups())
 	}
 	return nil
 }
@@ -190,6 +196,9 @@ func (s *shownTopic) printSummary() {
 	s.printOwner()
 	fmt.Fprintln(s.Env.Err, "groups:", cmp.Or(namesText(groups, s.groupsMissing()), "none"))
 	fmt.Fprintln(s.Env.Err, "producers:", cmp.Or(namesText(slices.Compact(producers), s.producersMissing), "none is connected"))
+	for _, g := range s.named {
+		fmt.Fprintln(s.Env.Err, "retention waits for:", command.EscapeControls(g.Describe(s.topic.Extents())))
+	}
 }
 
 func (s *shownTopic) printOwner() {

@@ -92,6 +92,13 @@ func (t *trim) run(ctx context.Context, cl *kgo.Client) (err error) {
 	if harm := settings.HarmOfTrimming(); harm != "" && deletes {
 		warn(t.Connection, harm)
 	}
+	deleted := map[int32]retention.Extent{}
+	for _, c := range t.cuts {
+		deleted[c.Partition] = retention.Extent{Start: c.Old, End: c.New}
+	}
+	if harm := usage.HarmOfTrimming(usage.ReadNamedGroups(ctx, cl, t.topic, settings.Groups()), deleted); harm != "" {
+		warn(t.Connection, command.EscapeControls(harm))
+	}
 	if !t.execute {
 		fmt.Fprintln(t.Env.Err, "nothing is changed without --execute")
 	} else if err := t.deleteRecords(ctx, a); err != nil {

@@ -92,7 +92,7 @@ var Kinds = []Kind{
 	CoordinatorTopicGrown, KeyIndexIncomplete, KeyHistoryLost, ConditionsUnsafe, CompactionFailed, RetentionHeld, LogsKept,
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow,
 	CertificateEnds, BackupDamaged, BackupOld, BackupUnpruned, FileLimit, ClocksDiffer, ExpiryWaits,
-	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
+	GroupOvertaken, RetentionWaits, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }
 

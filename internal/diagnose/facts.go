@@ -245,6 +245,8 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		b.Damage = keep(b.Damage, func(d activity.Damage) bool { return v.Topic(d.Topic) })
 		b.StuckMoves = keep(b.StuckMoves, func(m activity.StuckMove) bool { return v.Topic(m.Topic) })
 		b.KeyIndexes = keep(b.KeyIndexes, func(x activity.KeyIndex) bool { return v.Topic(x.Topic) })
+		b.Unfinished = keep(b.Unfinished, func(u activity.Unfinished) bool { return v.Topic(u.Topic) && v.Group(u.Group) })
+		b.DeletedJobs = keep(b.DeletedJobs, func(d activity.DeletedJobs) bool { return v.Topic(d.Topic) && v.Group(d.Group) })
 		b.LostKeys = keep(b.LostKeys, v.Topic)
 		b.UnsafeConditional = keep(b.UnsafeConditional, v.Topic)
 		b.SchemaRefusals = keep(b.SchemaRefusals, func(r activity.Refusal) bool { return v.Topic(r.Name) })

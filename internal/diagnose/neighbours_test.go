@@ -43,6 +43,9 @@ var neighbours = []struct {
 	}},
 	{StoreSlow, StoreUnavailable, "requests time out", func(_ *Facts, b *Broker) { b.Tier = &activity.Tier{Delay: day, Error: "late"} }},
 	{GroupOvertaken, "", "a topic that the group has left", withGroup(Group{Members: 1, Lag: 9, Verdict: diagnosis.Unsubscribed})},
+	{RetentionWaits, "", "a backlog within the retention time", func(_ *Facts, b *Broker) {
+		b.Unfinished = []activity.Unfinished{{Topic: "orders", Group: "billing", Led: 1, Records: 890}}
+	}},
 	{DiskFailed, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.Disks[0].Failed = true, true }},
 	{DirectoryMissing, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) {
 		b.Fenced, b.MissingDirs = true, []activity.MissingDir{{ID: "abc", HeldBack: 1}}

@@ -44,7 +44,8 @@ func (f *Facts) nodeCauses(now time.Time) (causes []Cause) {
 		causes = append(causes, expiryCauses(b.ID, b.ExpiryAwaits)...)
 	}
 	return slices.Concat(causes, clockCauses(reporting), clientCauses(reporting), backupCauses(reporting), schemaCauses(reporting, now),
-		linkCauses(reporting), metadataLossCauses(reporting), keyCauses(reporting), grownTopicCauses(reporting))
+		linkCauses(reporting), metadataLossCauses(reporting), keyCauses(reporting), grownTopicCauses(reporting),
+		unfinishedCauses(reporting, now))
 }
 
 // FirstExpiry returns the listener whose certificate expires first, "" if there is none.

@@ -53,7 +53,7 @@ func (v Verdict) Healthy() bool {
 // an update of the brokers. A kind that is not listed is one of the cluster, so that a new one cannot pass as healthy.
 var applicationKinds = []Kind{
 	TransactionOpen, GroupTooLarge, GroupStuck, GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
-	SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled, ConnectorBehind,
+	RetentionWaits, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled, ConnectorBehind,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	LoginsRefused, ClientsThrottled, ListenerOpen,
 }

@@ -14,6 +14,15 @@ type Extent struct{ Start, End, Size int64 }
 // Known tells whether the offsets are known.
 func (e Extent) Known() bool { return e.Start >= 0 && e.End >= 0 }
 
+// From returns the part that begins at an offset within the extent, as if all records had the same size.
+func (e Extent) From(offset int64) Extent {
+	if e.Size > 0 && e.End > e.Start {
+		e.Size = int64(float64(e.Size) * float64(e.End-offset) / float64(e.End-e.Start))
+	}
+	e.Start = offset
+	return e
+}
+
 // Deletion adds up the records that a plan deletes. The zero value is none.
 type Deletion struct {
 	records int64

@@ -94,9 +94,17 @@ func (t Topic) stricterLimits(after map[string]string, brokers []Values) (_ limi
 		brokers = []Values{nil}
 	}
 	l := limits{millis: noLimit, bytes: noLimit, segment: max(parseLimit(t.Value(segmentBytes)), parseLimit(after[segmentBytes]))}
+	waits := config.GroupRetentionOf(after).Waits()
 	for _, ofBroker := range brokers {
 		defaults := t.defaults(ofBroker)
 		from, to := effective(t.Own, defaults), effective(after, defaults)
+		// The time limit of a topic that waits for groups deletes only what they have finished, which offsets by time cannot tell.
+		if config.GroupRetentionOf(t.Own).Waits() {
+			from[byTime] = config.NoLimit
+		}
+		if waits {
+			to[byTime] = config.NoLimit
+		}
 		l.tiered = config.IsTiered(from[config.RemoteStorageEnable])
 		for key, limit := range map[string]*int64{byTime: &l.millis, bySize: &l.bytes} {
 			if !to.mayHave("delete") || (from.mayHave("delete") && !keepsLess(key, from.get(key), to.get(key))) {
@@ -113,6 +121,9 @@ func (t Topic) stricterLimits(after map[string]string, brokers []Values) (_ limi
 
 	l.deletesMore = slices.ContainsFunc(t.Losses(after, brokers), func(loss Loss) bool {
 		onlyAddsDelete := loss.Key == Policy && (strings.Contains(loss.From, "compact") || !strings.Contains(loss.To, "compact"))
+		if loss.Key == byTime || loss.Key == config.TopicRetentionGroups {
+			return waits
+		}
 		return !config.IsRetentionLimit(loss.Key) && !onlyAddsDelete
 	})
 	return l, l.millis != noLimit || l.bytes != noLimit

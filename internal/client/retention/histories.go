@@ -2,7 +2,12 @@
 
 package retention
 
-import "gregor/internal/config"
+import (
+	"slices"
+	"strings"
+
+	"gregor/internal/config"
+)
 
 // HarmOfTrimming returns sentences about what the deletion of its oldest records does to a
 // conditional topic. It returns "" for other topics.
@@ -14,13 +19,16 @@ func (t Topic) HarmOfTrimming() string {
 		"history is wrong. A key that loses all its records counts as unused."
 }
 
-// HarmOf is HarmOfTrimming for the losses of a change of settings. A change that only makes
-// compaction run sooner removes no record that the histories would have kept.
+// HarmOf returns what the losses of a change of settings mean beyond deleted records: HarmOfTrimming, and the effect on groups. A change
+// that only makes compaction run sooner removes no record that the histories would have kept.
 func (t Topic) HarmOf(losses []Loss) string {
+	var harms []string
 	for _, l := range losses {
-		if config.IsRetentionLimit(l.Key) || l.Key == Policy || l.Key == config.RemoteStorageEnable {
-			return t.HarmOfTrimming()
+		harms = append(harms, harmOfGroups(l))
+		if config.IsRetentionLimit(l.Key) || l.Key == Policy || l.Key == config.RemoteStorageEnable || l.Key == config.TopicRetentionGroups {
+			harms = append(harms, t.HarmOfTrimming())
 		}
 	}
-	return ""
+	slices.Sort(harms) // The caller's losses have no order.
+	return strings.TrimSpace(strings.Join(slices.Compact(harms), " "))
 }

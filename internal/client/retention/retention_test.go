@@ -78,6 +78,7 @@ func TestEffectiveValuesAreThoseOfABroker(t *testing.T) {
 	choices := []string{
 		"gregor.keys=conditional",
 		"gregor.protected=true", "remote.storage.enable=true", "cleanup.policy=compact", "retention.ms=5", "retention.bytes=6",
+		"gregor.retention.groups=workers",
 	}
 	for _, file := range []string{"", "log.cleanup.policy=compact,delete log.retention.bytes=9 log.retention.minutes=2"} {
 		loaded := assert.Must(config.Load(config.Options{Overrides: strings.Fields(file), SingleNode: true}))

@@ -94,7 +94,7 @@ func effective(own map[string]string, defaults Values) Values {
 	}
 
 	_, hasOwnPolicy := own[Policy]
-	if (protected && !hasOwnPolicy) || config.IsTiered(values[config.RemoteStorageEnable]) {
+	if (protected && !hasOwnPolicy) || config.IsTiered(values[config.RemoteStorageEnable]) || config.GroupRetentionOf(own).Waits() {
 		isCompact := func(word string) bool { return word == "compact" }
 		if values[Policy] == Unknown {
 			values[Policy] = "delete"
@@ -123,7 +123,7 @@ func (t Topic) Losses(after map[string]string, brokers []Values) (losses []Loss)
 			}
 		}
 	}
-	return losses
+	return append(losses, t.lossesOfGroups(after, brokers)...)
 }
 
 // heeds tells whether a key has an effect under the cleanup policy.

@@ -50,7 +50,8 @@ func Format(key, value string) string {
 // none. It must be called before the change. What cannot be read counts as a possible loss. An empty name means all brokers.
 func Warning(ctx context.Context, send client.Send, kind kmsg.ConfigResourceType, name string, change Change) string {
 	switch {
-	case kind == kmsg.ConfigResourceTypeTopic && (change.touches(Keys...) || change.touches(config.TopicProtected)):
+	case kind == kmsg.ConfigResourceTypeTopic && (change.touches(Keys...) || change.touches(config.TopicProtected) ||
+		change.touches(config.TopicRetentionGroups, config.TopicRetentionFinishedMs)):
 		return topicWarning(ctx, send, name, change)
 	case kind == kmsg.ConfigResourceTypeBroker && change.touches(brokerKeys()...):
 		return brokerWarning(readBrokers(ctx, send, name), name == "", change)

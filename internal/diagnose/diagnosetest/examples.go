@@ -44,6 +44,9 @@ var Examples = []Example{
 	{diagnose.GroupOvertaken, diagnose.Warning, "890 records of orders", func(f *facts, _ *broker) {
 		f.Unread = []diagnose.Unread{{Group: "billing", Topic: "orders", Records: 890}}
 	}},
+	{diagnose.RetentionWaits, diagnose.Warning, "older than retention.ms", func(_ *facts, b *broker) {
+		b.Unfinished = []activity.Unfinished{{Topic: "orders", Group: "billing", Led: 1, Records: 890, Bytes: 1 << 30, Overdue: true}}
+	}},
 	{diagnose.DiskFailed, diagnose.Problem, "/data is offline", func(f *facts, b *broker) { b.Disks[0].Failed = true; miss(f, -1, false, 2) }},
 	{diagnose.DiskFull, diagnose.Problem, "gregor config set clicks retention.ms=604800000", func(f *facts, b *broker) { b.Disks[0].Free = 0; miss(f, 0, true, 2) }},
 	{diagnose.DiskNearlyFull, diagnose.Warning, "20 GB of 500 GB", func(_ *facts, b *broker) { b.Disks[0].Free = 20e9 }},

@@ -100,7 +100,8 @@ func (f *fixture) prepareExamples() map[string][]routeExample {
 			{"topic/traffic", orders, ""}, {"topic/latest", orders, ""}, {"topic/producers", orders, ""}, {"topic/remote", orders, ""},
 			{"topic/create", `{"topic":"new"}`, ""}, {"topic/grow", `{"topic":"new","partitions":"3"}`, ""},
 			{"topic/truncate", `{"topic":"new"}`, "new"}, {"topic/move", `{"topic":"new","replicas":"1"}`, ""},
-			{"topic/owner", orders, ""}, {"topic/elect", orders, ""}, {"topic/delete", `{"topic":"new"}`, "new"},
+			{"topic/owner", orders, ""}, {"topic/unfinished", orders, ""},
+			{"topic/elect", orders, ""}, {"topic/delete", `{"topic":"new"}`, "new"},
 		},
 		"transactions": {{"transactions", `{}`, ""}, {"transaction/abort", `{"id":"billing-7"}`, ""}},
 	}

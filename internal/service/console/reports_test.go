@@ -122,6 +122,29 @@ func TestDeletedJobsOfAShareGroupAreNamed(t *testing.T) {
 	awaitSums(t, map[string]float64{"gregor_group_deleted_unread_records": 3}, f.broker)
 }
 
+func TestAGroupThatHoldsRecordsIsNamed(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t, brokertest.Override("log.retention.check.interval.ms=50"), brokertest.Override("log.initial.task.delay.ms=0"))
+	f.broker.Topic("jobs", 1)
+	f.produce("jobs", "a", "b", "c")
+	v := f.visit().withChanges()
+	const change = `{"kind":"topic","name":"jobs","setting":"gregor.retention.groups","value":"wrokers"}`
+	v.await("configs/set", change, "There is no group wrokers")
+	v.call("configs/set?apply", change)
+
+	v.await("topic/unfinished", `{"topic":"jobs"}`, "group wrokers held 3 records")
+	v.await("overview", `{}`, "retention_waits", "gregor group seek wrokers --to start --topic jobs")
+	v.await("topic/truncate", `{"topic":"jobs"}`, "wrokers loses up to 3 unfinished records")
+	families, err := f.broker.Services().Metrics().(prometheus.Gatherer).Gather()
+	f.check(err)
+	for _, family := range families {
+		if family.GetName() == "gregor_retention_held_bytes" && family.GetMetric()[0].GetGauge().GetValue() > 0 {
+			return
+		}
+	}
+	t.Error("no metric has the size of the held records")
+}
+
 // wantLagParts checks what the commands say of the group g.
 func (f *fixture) wantLagParts(ctx context.Context, deleted, left int64) {
 	g, err := admin.GroupWithLag(ctx, f.client, "g")

@@ -27,7 +27,7 @@ Quantiles speak of the last five to ten minutes. Figures of the whole cluster co
 |---|---|---|---|
 `)
 	for _, r := range slices.Concat(catalogue, loginRows, coordinatorRows, rebalanceRows, shareCoordinatorRows, sharePartitionRows,
-		damageRows, compactionRows, topicCompactionRows, keyRows, memoryRows, tailRows, volumeRows,
+		damageRows, compactionRows, topicCompactionRows, keyRows, unfinishedRows, memoryRows, tailRows, volumeRows,
 		safeguardRows, tierRows(), backupRows, linkRows, causeRows) {
 		kind := "gauge"
 		if r.kind == prometheus.CounterValue {

@@ -176,6 +176,7 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 		p.AddRow(old.Value, in.Value)
 	}
 	describeRetention(c, p, in)
+	warnOfNamedGroups(c, p, in)
 	if in.Setting == dlq.GroupTopic && !in.Unset {
 		p.Warning = deadletters.Warning(c.Ctx, c.Client(), in.Name, in.Value)
 	}

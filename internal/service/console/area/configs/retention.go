@@ -3,10 +3,27 @@
 package configs
 
 import (
+	"strings"
+
 	"gregor/internal/client/retention"
+	"gregor/internal/client/usage"
+	"gregor/internal/config"
 	"gregor/internal/service/console/area/topics"
 	"gregor/internal/service/console/route"
 )
+
+// warnOfNamedGroups adds the risks of the groups in a new value of gregor.retention.groups.
+func warnOfNamedGroups(c *route.Call, p *route.Plan, in ConfigChange) {
+	if in.Kind != "topic" || in.Setting != config.TopicRetentionGroups || in.Unset {
+		return
+	}
+	partitions := 0
+	if _, t, err := c.Topic(in.Name); err == nil {
+		partitions = len(t.Partitions)
+	}
+	warnings := usage.NamedGroupWarnings(c.Ctx, c.Client(), in.Name, partitions, config.RetentionGroups(in.Value))
+	p.Warning = strings.TrimSpace(p.Warning + " " + strings.Join(warnings, " "))
+}
 
 // describeRetention completes the plan for a change by which records are deleted sooner. Where the loss cannot be estimated, the
 // warning alone stays.

@@ -194,7 +194,16 @@ func truncateTopic(c *route.Call, in struct{ Topic, Partition, Before string }) 
 	if err != nil {
 		return nil, err
 	}
-	p.Warning = sentences(LossWarning(c, s, t), settings.HarmOfTrimming())
+	deleted := map[int32]retention.Extent{}
+	for partition, o := range offsets[t.Name] {
+		cut := retention.Extent{Start: t.Partitions[partition].Start, End: o.At}
+		if cut.End < 0 {
+			cut.End = t.Partitions[partition].End
+		}
+		deleted[partition] = cut
+	}
+	named := usage.ReadNamedGroups(c.Ctx, c.Client(), t.Name, settings.Groups())
+	p.Warning = sentences(LossWarning(c, s, t), settings.HarmOfTrimming(), usage.HarmOfTrimming(named, deleted))
 	p.Apply = func() error { return deleteRecords(c, offsets) }
 	return p, nil
 }

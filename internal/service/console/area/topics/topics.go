@@ -32,6 +32,7 @@ func Area() route.Area {
 		route.Read("topic/latest", "Describe on the topic", readLastRecords).Every(5 * time.Second),
 		route.Read("topic/remote", "Describe on the topic", readRemoteSizes).Every(5 * time.Second),
 		route.Read("topic/owner", "Describe on the topic", readOwner).Every(30 * time.Second),
+		route.Read("topic/unfinished", "Describe on the topic and each group", readUnfinished).Every(5 * time.Second),
 		route.List("topic/producers", "Read on the topic", listProducers).Every(5 * time.Second),
 		route.Change("topic/create", "Create on the topic or the cluster", createTopic),
 		route.Change("topic/grow", "Alter on the topic", growTopic),
@@ -268,6 +269,26 @@ func listTopicGroups(c *route.Call, in topicName) ([]groups.GroupRow, error) {
 		return nil, err
 	}
 	return groups.ReadersOf(s, c.Visible(), in.Topic), nil
+}
+
+// readUnfinished says how much of a topic each group of gregor.retention.groups holds.
+func readUnfinished(c *route.Call, in topicName) ([]string, error) {
+	s, t, err := c.Topic(in.Topic)
+	if err != nil {
+		return nil, err
+	}
+	held, visible := []string{}, c.Visible()
+	for _, u := range diagnose.SumUnfinished(s.Facts.Brokers) {
+		if u.Topic != t.Name || !visible.Group(u.Group) {
+			continue
+		}
+		text := diagnose.DescribeUnfinished(u).String()
+		if u.Led < len(t.Partitions) {
+			text += " That does not include " + diagnose.Count(len(t.Partitions)-u.Led, "partition") + " without a report."
+		}
+		held = append(held, text)
+	}
+	return held, nil
 }
 
 func readTopicTraffic(c *route.Call, in topicName) (observe.Traffic, error) {

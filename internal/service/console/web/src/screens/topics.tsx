@@ -44,12 +44,14 @@ function Topic({ path }: { path: string[] }) {
   const link = useView("links/topic", { topic: path[0] }).data;
   const remote = useView("topic/remote", { topic: path[0] }).data?.bytes ?? -1;
   const owner = useView("topic/owner", { topic: path[0] }).data;
+  const unfinished = useView("topic/unfinished", { topic: path[0] }).data ?? [];
   const note = t && [owner && `owned by ${owner}`, link && `read-only mirror of link ${link}`, format.counted(t.partitions, "partition"), format.counted(t.replicas, "replica"), Number(t.records) >= 0 && `${recordCount(t)} ${t.records == "1" ? "record" : "records"}`,
     t.size >= 0 && format.bytes(t.size) + (remote >= 0 ? " local" : ""), remote >= 0 && `${format.bytes(remote)} remote`,
     t.appended > 0 && `${format.decimal(t.appended)} records/s`, t.written > 0 && `${format.byteRate(t.written)} written`];
   return (
     <Page title={<Name text={path[0]} />} note={note?.filter(Boolean).join(", ")}
       actions={t && <>{t.severity && <State severity={t.severity}>{t.state}</State>}<PinButton screen="topics" name={t.name} /><Menu title="Actions" items={topicActions(t)} /></>}>
+      {unfinished.map((text) => <p class="dim">{format.visible(text)}</p>)}
       {error ? <Failed error={error} retry={retry} /> : <RegisteredTabs screen="topics" path={path} counts={{ groups: t?.groups }} />}
     </Page>
   );

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package retention
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/config"
+)
+
+// Groups returns the groups for which the topic's retention waits.
+func (t Topic) Groups() []string { return config.GroupRetentionOf(t.Own).Groups }
+
+// lossesOfGroups returns the part of Losses that the two settings about groups cause. Brokers have no defaults for them.
+func (t Topic) lossesOfGroups(after map[string]string, brokers []Values) (losses []Loss) {
+	from, to := config.GroupRetentionOf(t.Own), config.GroupRetentionOf(after)
+	deletesByAge := slices.ContainsFunc(brokers, func(ofBroker Values) bool {
+		values := effective(after, t.defaults(ofBroker))
+		return values.mayHave("delete") && keepsLess(byTime, config.NoLimit, values.get(byTime))
+	})
+
+	// A name that is replaced counts as removed: the records that only the former group held are no longer kept for it.
+	isRemoved := func(group string) bool { return !slices.Contains(to.Groups, group) }
+	if slices.ContainsFunc(from.Groups, isRemoved) && (deletesByAge || to.DeletesFinished()) {
+		losses = append(losses, Loss{config.TopicRetentionGroups, strings.Join(from.Groups, ","), strings.Join(to.Groups, ",")})
+	}
+	if to.DeletesFinished() && (!from.DeletesFinished() || to.FinishedMs < from.FinishedMs) {
+		losses = append(losses, Loss{config.TopicRetentionFinishedMs, strconv.FormatInt(from.FinishedMs, 10), strconv.FormatInt(to.FinishedMs, 10)})
+	}
+	return losses
+}
+
+// harmOfGroups explains one of the lossesOfGroups, and returns "" for another loss.
+func harmOfGroups(l Loss) string {
+	switch l.Key {
+	case config.TopicRetentionGroups:
+		return "Retention no longer waits for a group whose name is removed, and deletes records that this group has not finished."
+	case config.TopicRetentionFinishedMs:
+		return "Retention does not wait for other readers of the topic, or for links. " +
+			"A dead-letter record without a copy cannot be sent back once its original is deleted."
+	}
+	return ""
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package usage
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/client/retention"
+	"gregor/internal/diagnose"
+)
+
+// NamedGroup is a group of a topic's gregor.retention.groups, with its present positions in that topic.
+type NamedGroup struct {
+	ID, Topic string
+	// Type is "" if there is no such group.
+	Type string
+	// Err is why the type and the positions are unknown.
+	Err       error
+	positions map[int32]int64
+}
+
+// ReadNamedGroups asks the coordinators. So its result is newer than that of the brokers' last retention check.
+func ReadNamedGroups(ctx context.Context, cl *kgo.Client, topic string, ids []string) (all []NamedGroup) {
+	if len(ids) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+
+	described, err := admin.GroupsWithLag(ctx, cl, ids)
+	for _, id := range ids {
+		named := NamedGroup{ID: id, Topic: topic, Err: err, positions: map[int32]int64{}}
+		if i := slices.IndexFunc(described, func(g *admin.Group) bool { return g.ID == id }); i >= 0 {
+			named.Type, named.Err = described[i].Type, described[i].Err
+			for _, p := range described[i].Partitions {
+				if p.Topic == topic && p.Committed >= 0 {
+					named.positions[p.Partition] = p.Committed
+				}
+			}
+		}
+		all = append(all, named)
+	}
+	return all
+}
+
+// Unfinished counts the records of the partitions that the group has not finished. Without a position in its log, that is all of them.
+func (g NamedGroup) Unfinished(partitions []retention.Extent) (d retention.Deletion) {
+	for i, p := range partitions {
+		if position := g.positions[int32(i)]; p.Known() && position > p.Start && position <= p.End {
+			p = p.From(position)
+		}
+		d.Add(p, p.End)
+	}
+	return d
+}
+
+// Describe says how much of the partitions the group holds.
+func (g NamedGroup) Describe(partitions []retention.Extent) string {
+	switch {
+	case g.Err != nil:
+		return fmt.Sprintf("%s, whose position is unknown: %s", g.ID, strings.TrimSuffix(client.ErrorText(g.Err), "."))
+	case g.Type == "":
+		return fmt.Sprintf("%s, which does not exist, and so holds %s", g.ID, g.Unfinished(partitions))
+	}
+	return fmt.Sprintf("%s, which holds %s", g.ID, g.Unfinished(partitions))
+}
+
+// Warning returns the risks of naming the group in a topic with that many partitions, or "". The group may be misspelt, and it may
+// skip the records that wait for it. A named share group starts at the beginning by itself.
+func (g NamedGroup) Warning(partitions int) string {
+	var missing []string
+	for i := range partitions {
+		if _, has := g.positions[int32(i)]; !has {
+			missing = append(missing, strconv.Itoa(i))
+		}
+	}
+	seek := diagnose.Command("group seek {} --to start --topic {} --execute", g.ID, g.Topic)
+	if seek != "" && len(missing) < partitions {
+		seek += " --partition " + strings.Join(missing, ",")
+	}
+	risk := diagnose.MayStartAtEnd
+	if seek != "" {
+		risk += " To prevent that, run this before its first start: " + seek
+	}
+
+	switch {
+	case g.Err != nil:
+		return fmt.Sprintf("It is unknown whether group %s exists: %s.", g.ID, strings.TrimSuffix(client.ErrorText(g.Err), "."))
+	case g.Type == "":
+		return fmt.Sprintf("There is no group %s. Check the name, because %s keeps all its records until such a group has finished them. "+
+			"A share group needs no preparation. %s", g.ID, g.Topic, risk)
+	case g.Type == admin.ShareGroup || len(missing) == 0:
+		return ""
+	}
+	return fmt.Sprintf("Group %s has no offset in %s of %s. %s", g.ID, diagnose.Count(len(missing), "partition"), g.Topic, risk)
+}
+
+// NamedGroupWarnings returns the warnings for the groups of a value of gregor.retention.groups. They contain the names as they are.
+func NamedGroupWarnings(ctx context.Context, cl *kgo.Client, topic string, partitions int, ids []string) (warnings []string) {
+	for _, g := range ReadNamedGroups(ctx, cl, topic, ids) {
+		if warning := g.Warning(partitions); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
+}
+
+// HarmOfTrimming names the groups that have not finished the records before the new starts, or returns "". deleted has the offsets
+// that are deleted in each partition.
+func HarmOfTrimming(groups []NamedGroup, deleted map[int32]retention.Extent) string {
+	var losers []string
+	for _, g := range groups {
+		var records int64
+		for partition, cut := range deleted {
+			records += max(cut.End-max(cut.Start, g.positions[partition]), 0)
+		}
+		if records > 0 {
+			losers = append(losers, fmt.Sprintf("%s loses up to %s", g.ID, diagnose.Count(records, "unfinished record")))
+		}
+	}
+	if len(losers) == 0 {
+		return ""
+	}
+	return "Retention waits for groups in this topic, but this deletion does not: " + strings.Join(losers, ", and ") + "."
+}
