@@ -16,7 +16,7 @@ import (
 var (
 	behaviourSetting = regexp.MustCompile(`gregor\.behaviour"?[=:] ?"?([\d.]*\d)`)
 
-	linkToUpgradePage = regexp.MustCompile(`\[0\.\d+\]\([./]*upgrade-from-[^)]*\)`)
+	linkToUpgradePage = regexp.MustCompile(`\[0\.\d+\]\([./]*(?:reference/)?upgrade-from-[^)]*\)`)
 	smallNumber       = regexp.MustCompile(`^\W*0\.([1-9]\d?)(?:\.0)?(?:'s)?[^\w%]*$`)
 
 	// A unit after a number, or the border of a cell or Kafka's name before it, shows that the number

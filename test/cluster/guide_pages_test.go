@@ -103,7 +103,7 @@ var pagesOfOtherSuites = []string{
 }
 
 // operatingPages returns all pages of the guide's folder but those that its contents list only for other readers than operators.
-// So a new page counts, also if the contents lack it.
+// So a new page counts, also if the contents lack it. The upgrade pages of the reference count too.
 func operatingPages(t *testing.T) []string {
 	forOthers := map[string]bool{"README.md": true}
 	forOperators := map[string]bool{"protected-topics.md": true, "watching-topics.md": true, "troubleshooting.md": true}
@@ -124,6 +124,9 @@ func operatingPages(t *testing.T) []string {
 		if (forOperators[page] || !forOthers[page]) && !slices.Contains(pagesOfOtherSuites, page) {
 			pages = append(pages, page)
 		}
+	}
+	for _, path := range assert.Must(filepath.Glob(filepath.Join(guideDir, "../reference/upgrade-from-*.md"))) {
+		pages = append(pages, "../reference/"+filepath.Base(path))
 	}
 	return pages
 }

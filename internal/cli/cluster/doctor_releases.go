@@ -82,7 +82,7 @@ func upgradePageFindings(releases brokerReleases) (list []Finding) {
 		list = append(list, Finding{
 			Check: "upgrade", State: stateWarning,
 			Found: fmt.Sprintf("release 0.%d runs on broker %s, and this program is 0.%d", minor, firstNames(brokers), release.Minor()),
-			Do: fmt.Sprintf("before you upgrade, read the page Upgrade from 0.%d (docs/guide/upgrade-from-0.%[1]d.md) and the pages that follow it",
+			Do: fmt.Sprintf("before you upgrade, read the page Upgrade from 0.%d (docs/reference/upgrade-from-0.%[1]d.md) and the pages that follow it",
 				page),
 		})
 	}
