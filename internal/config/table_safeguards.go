@@ -52,6 +52,9 @@ func IsRetentionLimit(key string) bool { return key == "retention.ms" || key == 
 
 // InheritsNoLimit tells whether a property of a topic with these settings is NoLimit unless the topic sets it.
 func InheritsNoLimit(key string, overrides map[string]string) bool {
+	if key == "retention.bytes" && GroupRetentionOf(overrides).Waits() {
+		return true // A default for all topics must not delete what the groups have not finished.
+	}
 	return IsRetentionLimit(key) && (IsProtected(overrides[TopicProtected]) || IsConditional(overrides[TopicKeys]))
 }
 

@@ -30,6 +30,7 @@ type Topic struct {
 
 	RetentionMs    int64 // -1: for ever
 	RetentionBytes int64 // -1: no limit
+	GroupRetention GroupRetention
 
 	SegmentBytes       int32
 	SegmentMs          int64
@@ -176,6 +177,7 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 
 		RetentionMs:    long("retention.ms"),
 		RetentionBytes: long("retention.bytes"),
+		GroupRetention: GroupRetentionOf(overrides),
 
 		SegmentBytes:       int32(long("segment.bytes")),
 		SegmentMs:          long("segment.ms"),
@@ -210,6 +212,9 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 	if t.Remote.Tiered {
 		// Differs from Kafka, which ends tiering silently if the brokers' default becomes compact.
 		t.Compact = false
+	}
+	if t.GroupRetention.Waits() {
+		t.Compact = false // A default that later becomes compact must not remove unfinished records.
 	}
 	if _, ownPolicy := overrides["cleanup.policy"]; t.Protected && t.Compact && !ownPolicy {
 		t.MinCompactionLagMs = math.MaxInt64 // The default of a broker's file must not begin to compact a protected topic.
@@ -264,7 +269,7 @@ func (b *Broker) ValidateTopic(overrides map[string]string) error {
 				all[key] = NoLimit
 			}
 		}
-		if err := errors.Join(validateTopicTogether(all), b.validateTiering(all)); err != nil {
+		if err := errors.Join(validateTopicTogether(all), validateGroupRetention(all), b.validateTiering(all)); err != nil {
 			problems = append(problems, err)
 		}
 	}

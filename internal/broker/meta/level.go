@@ -49,6 +49,10 @@ const LossLevel = 9
 // of an earlier release would ignore the setting, and deliver the records of a key in any order.
 const OrderLevel = 10
 
+// FinishedLevel is the lowest level of GregorVersion with the topic settings gregor.retention.groups and
+// gregor.retention.finished.ms. A leader of an earlier release would ignore them, and delete unfinished records.
+const FinishedLevel = 11
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.

@@ -61,6 +61,8 @@ type TopicConfig struct {
 	// Remote says what goes to the store; see tiered.go. Log has the local retention of a tiered topic, and these the total one.
 	Remote                      config.RemoteTopic
 	RetentionMs, RetentionBytes int64
+	// GroupRetention names the groups for which RetentionMs waits. Log then has no retention by age; see finished.go.
+	GroupRetention config.GroupRetention
 }
 
 // Origin is who appends.

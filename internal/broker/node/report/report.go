@@ -220,7 +220,7 @@ func belowMinISR(p *replica.Partition, state *meta.Partition) bool {
 
 func reportedRetention(topic *replica.TopicConfig) int64 {
 	switch c := &topic.Log; {
-	case c.Tiered && topic.RetentionMs >= 0 && span.Millis(topic.RetentionMs) != span.Forever:
+	case (c.Tiered || topic.GroupRetention.Waits()) && topic.RetentionMs >= 0 && span.Millis(topic.RetentionMs) != span.Forever:
 		return topic.RetentionMs
 	case c.Tiered:
 	case c.Delete && c.Retention >= 0 && c.Retention != span.Forever:

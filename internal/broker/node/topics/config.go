@@ -50,6 +50,7 @@ func setLocalRetention(c *storage.LogConfig, r config.RemoteTopic) {
 // holdRetention removes the limits by which a topic loses records. Local copies of uploaded segments still expire.
 func holdRetention(t *config.Topic) {
 	t.RetentionMs, t.RetentionBytes = -1, -1
+	t.GroupRetention.FinishedMs = -1
 	t.MinCompactionLagMs = math.MaxInt64
 	if t.Remote.CopyDisabled {
 		t.Remote.LocalRetentionMs, t.Remote.LocalRetentionBytes = -1, -1
@@ -81,6 +82,13 @@ func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck S
 	c.Remote, c.RetentionMs, c.RetentionBytes = t.Remote, t.RetentionMs, t.RetentionBytes
 	if !t.Delete || c.Import.Active() {
 		c.RetentionMs, c.RetentionBytes = -1, -1
+	}
+	c.GroupRetention = t.GroupRetention
+	if t.GroupRetention.Waits() {
+		c.Log.Retention = -1 // No replica deletes by age on its own, not even on a full disk. Package finished moves the start.
+	}
+	if !t.Delete {
+		c.GroupRetention.FinishedMs = -1
 	}
 	if t.Remote.Tiered {
 		setLocalRetention(&c.Log, t.Remote)
