@@ -58,6 +58,8 @@ type backlog struct {
 	inJournal     bool
 	// committed counts the bytes of all commits that have ended.
 	committed int64
+	// durable is the part of committed that belongs to durable logs.
+	durable int64
 }
 
 type heldWriter struct {
@@ -111,6 +113,7 @@ func (b *backlog) commitEnded(start commitStart, jobs []commitJob) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.committed += bytes
+	b.durable += start.bytes
 	// Only the bytes that were queued when the commit began show the disk's rate. The kernel may
 	// have written the bytes of logs that are not durable long ago, and the bytes of a late append
 	// were part of the previous commit.
@@ -120,6 +123,12 @@ func (b *backlog) commitEnded(start commitStart, jobs []commitJob) {
 	}
 	b.committing.Store(0)
 	b.admitLocked()
+}
+
+func (b *backlog) durableBytes() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.durable
 }
 
 func (b *backlog) bytes() int64 { return b.queued.Load() + b.committing.Load() }

@@ -84,6 +84,7 @@ type Dir struct {
 	journalDisk   *JournalDisk // nil: the journal is inside the directory
 	committer     committer
 	backlog       backlog
+	background    backgroundIO
 	checkpoints   offsetCheckpoints
 	space         diskSpace
 	tails         tailWriter
@@ -144,6 +145,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d.watchdog.wake = make(chan struct{}, 1)
 	d.journal.init()
 	d.committer.init(d)
+	d.background.init(d)
 	d.backlog.init()
 	d.checkpoints = offsetCheckpoints{dir: d, writing: newIOLock()}
 	d.space.dir = d

@@ -55,6 +55,7 @@
 //     A journal on another disk is in journal_binding.go, journal_disk.go and journal_lead.go.
 //   - Reading: read.go, copy_batch.go, paced_reads.go, offset_for_timestamp.go, checked_times.go. Aborted
 //     transactions are in aborted.go and abort_free_run.go.
+//   - Background work reads and writes between commits: background_io.go.
 //   - Opening and recovery: load.go, recover.go, catalogue.go, recovery_point.go, checkpoint.go,
 //     recovery_checkpoint*.go, boot_id.go.
 //   - Handing a directory over to Kafka: stored_dir.go and stored_times.go read it, and

@@ -149,7 +149,7 @@ func (c *filledCopy) begin() (err error) {
 }
 
 func (c *filledCopy) beginPart(base int64) error {
-	part, err := c.l.NewCleaned(base)
+	part, err := c.l.newRepaired(base)
 	if err != nil {
 		return err
 	}

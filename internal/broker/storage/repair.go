@@ -259,7 +259,7 @@ func (g *segmentCopy) fill(hole *Hole, fill Fill) (whole bool, err error) {
 			return tooLargeError{v.BaseOffset()}
 		}
 
-		if _, err := g.out.h.WriteAt(v, g.size); err != nil {
+		if _, err := g.out.file.WriteAt(v, g.size); err != nil {
 			return err
 		}
 		if missing.MayStandForLoss(v) {
@@ -307,14 +307,14 @@ func (g *segmentCopy) fill(hole *Hole, fill Fill) (whole bool, err error) {
 // copyTo copies the segment up to a position.
 func (g *segmentCopy) copyTo(pos int64) error {
 	if g.out == nil {
-		out, err := g.l.NewCleaned(g.from.Base())
+		out, err := g.l.newRepaired(g.from.Base())
 		if err != nil {
 			return err
 		}
 		out.ExpectTruncations(g.truncations)
 		g.out = out
 	}
-	n, err := io.Copy(io.NewOffsetWriter(g.out.h, g.size), io.NewSectionReader(g.file, g.taken, pos-g.taken))
+	n, err := io.Copy(io.NewOffsetWriter(&g.out.file, g.size), io.NewSectionReader(g.file, g.taken, pos-g.taken))
 	if err == nil && n < pos-g.taken {
 		err = io.ErrUnexpectedEOF
 	}

@@ -50,7 +50,7 @@ func (l *Log) openSegment(base int64, check bool) (f vfs.File, n int64, release 
 		return nil, 0, nil, l.readError(err)
 	}
 	n, _ = s.End()
-	return h.File, n, func() { h.Release(); s.Release() }, nil
+	return &backgroundReader{File: h.File, disk: &l.dir.background, handle: h, size: n}, n, func() { h.Release(); s.Release() }, nil
 }
 
 // LastOffsetOf returns a producer's epoch and the last offset of its last data batch (-1 if a marker came since). Compaction
@@ -75,6 +75,7 @@ type Cleaned struct {
 	l           *Log
 	seg         *segment.Segment
 	h           *segment.Handle
+	file        backgroundWriter // All bytes of h are written through it.
 	buf         []byte
 	pending     []batch.View
 	size        int64
@@ -85,8 +86,15 @@ type Cleaned struct {
 
 const cleanedBuffer = 1 << 20
 
-// NewCleaned begins a segment at base; it is .cleaned on disk until Replace.
+// NewCleaned begins a compacted segment at base; it is .cleaned on disk until Replace.
 func (l *Log) NewCleaned(base int64) (*Cleaned, error) {
+	return l.newCleaned(base, l.dir.isNearlyFull())
+}
+
+// newRepaired is NewCleaned for a repair, which is always urgent, because readers wait for it.
+func (l *Log) newRepaired(base int64) (*Cleaned, error) { return l.newCleaned(base, true) }
+
+func (l *Log) newCleaned(base int64, urgent bool) (*Cleaned, error) {
 	if err := l.ensureOpen(); err != nil {
 		return nil, err
 	}
@@ -101,7 +109,8 @@ func (l *Log) NewCleaned(base int64) (*Cleaned, error) {
 		return nil, l.ioError(err)
 	}
 	n, _ := l.Truncations()
-	return &Cleaned{l: l, seg: s, h: h, next: base, truncations: n}, nil
+	file := backgroundWriter{disk: &l.dir.background, file: h, urgent: urgent}
+	return &Cleaned{l: l, seg: s, h: h, file: file, next: base, truncations: n}, nil
 }
 
 // Append adds a batch with its offsets as they are, above all earlier ones.
@@ -136,7 +145,11 @@ func (c *Cleaned) flush() error {
 		b = b[n:]
 	}
 	c.l.dir.backlog.appended(int64(len(c.buf)), false)
-	err := c.seg.Append(c.h, c.buf, vs, segment.Ahead{})
+	end, _ := c.seg.End()
+	_, err := c.file.WriteAt(c.buf, end)
+	if err == nil {
+		c.seg.Extend(vs)
+	}
 	c.buf, c.pending = c.buf[:0], c.pending[:0]
 	if err != nil {
 		return c.l.ioError(err)

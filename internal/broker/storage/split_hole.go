@@ -37,7 +37,7 @@ func (g *segmentCopy) isTooLargeWith(hole *Hole, v batch.View) bool {
 // splitOff moves the offsets from first on out of the hole at the end of the copied segment.
 func (g *segmentCopy) splitOff(first int64) error {
 	l := g.l
-	rest, err := l.NewCleaned(first)
+	rest, err := l.newRepaired(first)
 	if err != nil {
 		return err
 	}

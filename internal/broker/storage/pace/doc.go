@@ -8,6 +8,7 @@
 //   - Chooser chooses between the journal, the compressed journal and direct commits. Read
 //     chooser.go first. It uses compression.go, saturation.go and latency.go.
 //   - WantedJournalBytes and Checkpoint pace the checkpoints of many files (checkpoint.go).
+//   - Background sizes the pieces in which background work uses the disk (background.go).
 //   - BacklogLimit decides how many bytes may wait for the disk (backlog_limit.go).
 //   - TailChoice decides whether a log is busy enough for a write buffer (tail_choice.go).
 //   - Readers decides whether a reader needs that buffer's bytes in the page cache (readers.go).

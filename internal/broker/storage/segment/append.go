@@ -23,6 +23,20 @@ func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) erro
 	if err != nil {
 		return err
 	}
+	s.extendLocked(pos, vs, tail)
+	return nil
+}
+
+// Extend is Append for batches that the caller has already written at the end of the file.
+func (s *Segment) Extend(vs []batch.View) {
+	s.wmu.Lock()
+	defer s.wmu.Unlock()
+	pos, _ := s.End()
+	s.extendLocked(pos, vs, nil)
+}
+
+// extendLocked indexes the batches at pos, and moves the end past them. tail is nil if their bytes are in the file.
+func (s *Segment) extendLocked(pos int64, vs []batch.View, tail *Tail) {
 	offsets, times := s.offsets.Load(), s.times.Load()
 	latest := s.MaxTime()
 	at := pos
@@ -52,7 +66,6 @@ func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) erro
 		s.checked.add(span{pos, at}, now)
 	}
 	s.mu.Unlock()
-	return nil
 }
 
 // write gives b to the tail, and returns that. If there is none, or it has no room and therefore ends, b goes to the page cache.

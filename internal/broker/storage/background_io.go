@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"sync"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
+	"gregor/internal/broker/storage/pace"
+	"gregor/internal/broker/storage/segment"
+)
+
+// Background work shares the disk with commits. If it left a large file in the page cache and synced
+// it at the end, the disk would get the whole file at once, and commits would wait behind it: eight
+// seconds for a segment of 1 GiB at 125 MB/s. So the work has its file written to the disk piece by
+// piece, and its final sync finds at most one piece left. A directory has one such piece in flight,
+// which begins when the commit under way has ended:
+//
+//	commits  ──██───██───███───██───██──
+//	pieces   ────▒▒▒──▒▒▒───▒▒▒──▒▒▒────
+//
+// The loads of old records for consumers wait for the same signal (paced_reads.go). They have their
+// own queue, because a client waits for them, and must not wait behind a large piece of this file.
+// pace.Background sizes the pieces so that the work never starves.
+//
+// A piece makes nothing durable, so every file is still synced before it is used. But the system
+// reports a failed write-back only once, so the error of a piece counts as that of a sync.
+
+// nearlyFullShare: a disk is nearly full if less than this fraction of it is free.
+const nearlyFullShare = 10
+
+// backgroundIO gives the background work of one directory its turns at the disk.
+type backgroundIO struct {
+	dir *Dir
+	// turn is held while a piece that is not urgent waits for a commit or is in flight.
+	turn ioLock
+
+	mu    sync.Mutex // This lock is a leaf, and guards sizes.
+	sizes pace.Background
+}
+
+func (b *backgroundIO) init(d *Dir) { b.dir, b.turn = d, newIOLock() }
+
+func (b *backgroundIO) pieceBytes(urgent bool) int64 {
+	inHurry := urgent || b.dir.committer.isIdle()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.sizes.PieceBytes(inHurry)
+}
+
+// run calls transfer, which reads or writes one piece and waits for the disk. An urgent piece waits
+// neither for a commit nor for other pieces.
+func (b *backgroundIO) run(bytes int64, urgent bool, transfer func() error) error {
+	c := &b.dir.committer
+	if !urgent {
+		b.turn.lock()
+		defer b.turn.unlock()
+	}
+	due := time.Now()
+	if !urgent {
+		c.awaitCommitEnd()
+	}
+
+	began := time.Now()
+	if err := transfer(); err != nil {
+		return err
+	}
+	piece := pace.BackgroundPiece{
+		Transfer: pace.Transfer{Bytes: bytes, Took: time.Since(began)}, Waited: began.Sub(due), Appended: b.dir.backlog.durableBytes(),
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.sizes.NotePiece(time.Now(), piece, c.speed.latency())
+	return nil
+}
+
+// writePieces writes the whole pieces of [from, upTo) from the page cache to the disk, and returns
+// the position after the last of them.
+func (b *backgroundIO) writePieces(file vfs.File, from, upTo int64, urgent bool) (written int64, _ error) {
+	// Pieces are aligned, because a page that two pieces share would be written twice.
+	from -= from % pace.LeastBackgroundPiece
+	for n := b.pieceBytes(urgent); from+n <= upTo; n = b.pieceBytes(urgent) {
+		if err := b.run(n, urgent, func() error { return file.WriteRange(from, n) }); err != nil {
+			return from, err
+		}
+		from += n
+	}
+	return from, nil
+}
+
+// isNearlyFull reports whether work that frees space is urgent.
+func (d *Dir) isNearlyFull() bool {
+	usage := d.LastUsage()
+	return d.Full() || usage.Free < usage.Total/nearlyFullShare
+}
+
+// backgroundWriter writes a new file from its beginning to its end. One goroutine uses it, and
+// syncs the file afterwards. After an error it discards the file.
+type backgroundWriter struct {
+	disk   *backgroundIO
+	file   vfs.File
+	urgent bool
+	// written is the position below which the disk has got the file's bytes.
+	written int64
+}
+
+// WriteAt implements io.WriterAt. It may go back and overwrite the end of the file.
+func (w *backgroundWriter) WriteAt(b []byte, at int64) (n int, err error) {
+	w.written = min(w.written, at)
+	for n < len(b) {
+		// Linux may cache the bytes of one write as one large page, and writes back only whole pages.
+		// So no write is larger than the smallest piece.
+		from := at + int64(n)
+		upTo := min(roundUp(from+1, pace.LeastBackgroundPiece), at+int64(len(b)))
+		copied, err := w.file.WriteAt(b[n:upTo-at], from)
+		n += copied
+		if err != nil {
+			return n, err
+		}
+
+		w.written, err = w.disk.writePieces(w.file, w.written, upTo, w.urgent)
+		if err != nil {
+			return n, noSpaceAsWriteError(err)
+		}
+	}
+	return n, nil
+}
+
+// noSpaceAsWriteError keeps the directory online if a piece has found the disk full. The file holds
+// nothing that was acknowledged, and cannot be used by mistake, because its sync repeats the error.
+func noSpaceAsWriteError(err error) error {
+	if piece, ok := errors.AsType[*fs.PathError](err); ok && vfs.IsNoSpace(piece.Err) {
+		return &fs.PathError{Op: "write", Path: piece.Path, Err: piece.Err}
+	}
+	return err
+}
+
+// backgroundReader is a segment's file that background work reads from its beginning to its end.
+type backgroundReader struct {
+	vfs.File
+	disk   *backgroundIO
+	handle *segment.Handle
+	size   int64
+}
+
+// ReadAt first loads what the page cache lacks, in pieces. A fast disk, an idle one and a nearly
+// full one are left to the system's read-ahead, which lets the work go on while the disk reads.
+func (r *backgroundReader) ReadAt(b []byte, at int64) (int, error) {
+	if len(b) < pacedReadMin {
+		return r.File.ReadAt(b, at)
+	}
+	d := r.disk.dir
+	isPaced := d.committer.speed.isBandwidthLimited() && !d.committer.isIdle() && !d.isNearlyFull()
+	r.handle.ReadAhead(!isPaced)
+
+	for from, upTo := at, min(at+int64(len(b)), r.size); isPaced && from < upTo; {
+		absent := absentPieces(r.handle, from, upTo)
+		if len(absent) == 0 {
+			break
+		}
+		from = min(absent[0].at+r.disk.pieceBytes(false), r.size)
+		r.load(absentPieces(r.handle, absent[0].at, from))
+	}
+	return r.File.ReadAt(b, at)
+}
+
+// load loads the parts of one piece at the same time. The read that follows reports their errors.
+func (r *backgroundReader) load(parts []filePiece) {
+	var bytes int64
+	for _, part := range parts {
+		bytes += part.n
+	}
+	_ = r.disk.run(bytes, false, func() error {
+		return wait.InParallel(len(parts), syncsAtOnce, func(i int) error {
+			r.handle.Load(parts[i].at, parts[i].n)
+			return nil
+		})
+	})
+}
