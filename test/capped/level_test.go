@@ -110,7 +110,8 @@ type cluster struct {
 	admin *kadm.Client
 }
 
-func startCluster(t *testing.T) *cluster {
+// newCluster prepares three nodes.
+func newCluster(t *testing.T) *cluster {
 	c := &cluster{t: t}
 	var voters []string
 	for id := 1; id <= 3; id++ {
@@ -120,6 +121,12 @@ func startCluster(t *testing.T) *cluster {
 	for _, n := range c.nodes {
 		n.set(shortExpiry...)
 		n.set("controller.quorum.voters="+strings.Join(voters, ","), "default.replication.factor=3", "min.insync.replicas=2")
+	}
+	return c
+}
+
+func (c *cluster) start() {
+	for _, n := range c.nodes {
 		n.launch()
 	}
 	for _, n := range c.nodes {
@@ -127,7 +134,12 @@ func startCluster(t *testing.T) *cluster {
 	}
 
 	c.admin = kadm.NewClient(c.client())
-	t.Cleanup(c.admin.Close)
+	c.t.Cleanup(c.admin.Close)
+}
+
+func startCluster(t *testing.T) *cluster {
+	c := newCluster(t)
+	c.start()
 	for name, settings := range map[string]map[string]*string{
 		"load": {"retention.ms": new("180000")}, "churn": {"retention.ms": new("10000")}, "pageviews": {"retention.ms": new("10000")},
 		"table": {"cleanup.policy": new("compact")},

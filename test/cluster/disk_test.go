@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"syscall"
@@ -16,97 +15,31 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"gregor/internal/testing/loopdisk"
 )
 
-// disk is a node's ext4 on a loop device, whose image lies on a second such file system. While that one is frozen,
-// the device takes no writes and the page cache above it still does, as with a network volume that stalls.
+// disk is the disk of a node, which can also crawl and fill up.
 type disk struct {
-	t            testing.TB
-	lower, upper string // the mount points
+	*loopdisk.Disk
+	t testing.TB
 }
-
-// removeDisk runs when its input ends, so that even a test that is killed leaves nothing frozen or mounted.
-const removeDisk = `read _
-for m in "$1" "$2"; do mountpoint -q "$m" && fsfreeze -u "$m"; done
-umount -l "$2" "$1" "$3"`
 
 // newDisk moves the node's log directory to a new disk.
 func newDisk(n *node) *disk {
-	t, lab := n.c.t, n.c.lab
-	d := &disk{t: t, lower: filepath.Join(n.dir, "device"), upper: filepath.Join(n.dir, "disk")}
-	n.data = filepath.Join(d.upper, "data")
-
-	memory := filepath.Join(n.dir, "memory")
-	remover := exec.Command("sh", "-c", removeDisk, "sh", d.lower, d.upper, memory)
-	remover.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	input, err := remover.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := remover.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
+	d := loopdisk.New(n.c.t, loopdisk.Config{Folder: n.dir, InMemory: true, Kill: func() {
 		if n.process != nil {
-			n.signal(syscall.SIGKILL) // It can end only when its disk is thawed.
+			n.signal(syscall.SIGKILL)
 		}
-		input.Close()
-		if err := remover.Wait(); err != nil {
-			t.Errorf("unmount the disk of node %d: %v", n.id, err)
-		}
-	})
-
-	// The lowest layer is memory, so that other users of the machine's disk cannot make this one slow.
-	lab.run("mount", "-t", "tmpfs", "-o", "size=3G,X-mount.mkdir", "tmpfs", memory)
-	mount := func(image, size, dir string) {
-		lab.run("mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-N", "4096", "-J", "size=4", image, size)
-		lab.run("mount", "-o", "loop,X-mount.mkdir", image, dir)
-	}
-	mount(filepath.Join(memory, "image"), "3G", d.lower)
-	mount(filepath.Join(d.lower, "image"), "2G", d.upper)
-	return d
-}
-
-// These requests of ioctl are FIFREEZE and FITHAW.
-const (
-	freezeRequest = 0xc0045877
-	thawRequest   = 0xc0045878
-)
-
-func (d *disk) control(mount string, request uint) {
-	f, err := os.Open(mount)
-	if err != nil {
-		d.t.Error(err)
-		return
-	}
-	defer f.Close()
-
-	var own, parent unix.Stat_t
-	if unix.Fstat(int(f.Fd()), &own) != nil || unix.Stat(filepath.Dir(mount), &parent) != nil || own.Dev == parent.Dev {
-		d.t.Errorf("%s is not mounted, and the machine's own file system must not be frozen", mount)
-		return
-	}
-	if err := unix.IoctlSetInt(int(f.Fd()), request, 0); err != nil {
-		d.t.Errorf("freeze or thaw %s: %v", mount, err)
-	}
-}
-
-// hang makes flushes wait.
-func (d *disk) hang() (end func()) {
-	d.control(d.lower, freezeRequest)
-	return func() { d.control(d.lower, thawRequest) }
-}
-
-// freeze makes all calls wait that change a file.
-func (d *disk) freeze() (end func()) {
-	d.control(d.upper, freezeRequest)
-	return func() { d.control(d.upper, thawRequest) }
+	}})
+	n.data = filepath.Join(d.Path, "data")
+	return &disk{Disk: d, t: n.c.t}
 }
 
 // crawl lets the device work for a moment every 1.2 s. A sync may need several of these moments.
 func (d *disk) crawl() (end func()) {
 	return repeat(d.t, 2*time.Millisecond, func(context.Context) {
-		resume := d.hang()
+		resume := d.Hang()
 		time.Sleep(1200 * time.Millisecond)
 		resume()
 	})
@@ -146,7 +79,7 @@ func (d *disk) useUpInodes() (end func()) {
 
 // occupy plays another program that fills a directory of the disk again and again.
 func (d *disk) occupy(fill func(dir string) error) (end func()) {
-	dir, err := os.MkdirTemp(d.upper, "other")
+	dir, err := os.MkdirTemp(d.Path, "other")
 	if err != nil {
 		d.t.Fatal(err)
 	}

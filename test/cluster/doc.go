@@ -5,6 +5,7 @@
 // and disks fill up. internal/testing/sim/history checks what clients have seen; afterwards the replicas on
 // the disks must be equal. TestProduction gives a cluster with all features partial failures, and checks that
 // clients are served or operators are told. TestProcedures runs the procedures of the guide from its pages.
+// TestAllButOne, which only the long form runs, cuts the power of all brokers while one disk stalls.
 // TestYears, which the suite years runs, takes the cluster of TestProduction through two simulated years.
 //
 //	make cluster                 all of it, as CI runs it; needs root on Linux

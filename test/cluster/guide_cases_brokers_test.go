@@ -141,9 +141,11 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
-			name: "ChangeDurability", sections: []string{"operating.md#Acknowledgements"},
+			name: "ChangeDurability", sections: []string{"operating.md#Choose which disks a topic waits for"},
 			steps: []step{
-				acted(func(r *rehearsal) { r.createTopic("clicks", "1:2:3") }), typed("gregor.durable=false"), crashOf(1),
+				acted(func(r *rehearsal) { r.createTopic("clicks", "1:2:3") }),
+				typed("topic create payments"), typed("gregor.durable=false"), crashOf(1),
+				checked("gregor config show payments | grep gregor.flush.replicas", "all-but-one"),
 				checked("gregor config show clicks | grep gregor.durable", "false"),
 			},
 		},

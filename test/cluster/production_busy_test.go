@@ -72,7 +72,7 @@ func (p *production) checkOnlySaturated(node int, since time.Time) {
 // limit bounds the bytes a second that a process writes to the disk, by a control group of either version.
 func (d *disk) limit(pid, rate int) (end func()) {
 	var file unix.Stat_t
-	assert.NoError(d.t, unix.Stat(d.upper, &file))
+	assert.NoError(d.t, unix.Stat(d.Path, &file))
 	device := fmt.Sprintf("%d:%d", unix.Major(file.Dev), unix.Minor(file.Dev))
 
 	root, setting, format, unlimited := "/sys/fs/cgroup/blkio", "blkio.throttle.write_bps_device", "%s %s", "0"

@@ -43,9 +43,9 @@ type fault struct {
 var allNodes = []int{1, 2, 3}
 
 var faults = []fault{
-	{name: "DataDiskHangs", begin: onDisk(3, (*disk).hang), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true, short: true},
-	{name: "OnlyDiskHangs", begin: onDisk(2, (*disk).hang), kinds: []string{"disk_hangs"}, nodes: []int{2}, mustServe: true},
-	{name: "FileSystemFreezes", begin: onDisk(3, (*disk).freeze), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true},
+	{name: "DataDiskHangs", begin: onDisk(3, (*disk).Hang), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true, short: true},
+	{name: "OnlyDiskHangs", begin: onDisk(2, (*disk).Hang), kinds: []string{"disk_hangs"}, nodes: []int{2}, mustServe: true},
+	{name: "FileSystemFreezes", begin: onDisk(3, (*disk).Freeze), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true},
 	{name: "DataDiskCrawls", begin: onDisk(3, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{3}, mustServe: true},
 	{name: "OnlyDiskCrawls", begin: onDisk(2, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{2}},
 	{name: "OneOfTwoDisksFreezes", setUp: []func(*production){addSecondDisk}, begin: freezeOneOfTwo, kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true, mustName: true},
@@ -90,7 +90,7 @@ func addSecondDisk(p *production) {
 
 // freezeOneOfTwo checks before the end that node 3 is still in service, and applies changes.
 func freezeOneOfTwo(p *production) (end func()) {
-	thaw := p.disks[2].freeze()
+	thaw := p.disks[2].Freeze()
 	return func() {
 		defer thaw()
 		if _, err := p.call(p.t.Context(), http.MethodGet, p.nodes[2].url(metricsPort)+"/health/ready", ""); err != nil {

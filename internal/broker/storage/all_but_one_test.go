@@ -105,7 +105,7 @@ func TestAllButOneHasRoomDuringAStallAndCatchesUpInSteps(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		assert.Equal(t, "the MiB that are admitted in all", usual+d.fill(), 32)
 		assert.Equal(t, "whether other logs are admitted", d.TryAdmit(1), false)
-		assert.Equal(t, "the lag", d.Workload().Lag, 3*time.Second)
+		assert.Equal(t, "the lag", d.Workload().Lag.Round(time.Second), 3*time.Second)
 
 		// The disk now writes 10 MiB a second. A sync of the log writes what no earlier call has written.
 		var written atomic.Int64

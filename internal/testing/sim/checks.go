@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node"
 	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
 )
 
 // partitionKey identifies a partition. Its topic has an id, because a topic can be deleted
@@ -128,31 +129,37 @@ func (c *checks) sample(machines []*machine) {
 		if p == nil || p.LeaderEpoch != l.epoch {
 			continue
 		}
+		hasSpared := false
 		for _, member := range p.ISR {
-			if held, ok := heldEnd(tables[member], l.key); ok {
-				c.add(c.watermarks.covered(l.key, l.epoch, l.hw, member, held))
+			log := logOf(tables[member], l.key)
+			if log == nil {
+				continue
 			}
+			held := log.Flushed()
+			switch cfg := log.Config(); {
+			case !cfg.Durable:
+				held = log.End()
+			case cfg.AllButOne && held < l.hw && !hasSpared:
+				hasSpared = true
+				held = log.End()
+				if slices.Contains(p.Marked, member) {
+					continue
+				}
+			}
+			c.add(c.watermarks.covered(l.key, l.epoch, l.hw, member, held))
 		}
 	}
 }
 
-// heldEnd returns the log end of a replica; for durable topics, its flushed end.
-func heldEnd(t *replica.Table, key partitionKey) (int64, bool) {
+// logOf returns the log of a replica, or nil.
+func logOf(t *replica.Table, key partitionKey) *storage.Log {
 	if t == nil {
-		return 0, false
+		return nil
 	}
-	p := t.ByID(key.topic, key.index)
-	if p == nil {
-		return 0, false
+	if p := t.ByID(key.topic, key.index); p != nil {
+		return p.Log()
 	}
-	l := p.Log()
-	if l == nil {
-		return 0, false
-	}
-	if l.Config().Durable {
-		return l.Flushed(), true
-	}
-	return l.End(), true
+	return nil
 }
 
 // compare reads what was added below the high watermarks of every node since the last call,
@@ -241,8 +248,9 @@ func (m *moves) note(before *meta.Image, t *meta.Topic, i int32, p *meta.Partiti
 	if len(m.lines) >= maxMoves {
 		m.lines = m.lines[maxMoves/2:]
 	}
-	m.lines = append(m.lines, fmt.Sprintf("%9.3fs %s-%d: leader %d epoch %d.%d isr %v elr %v last %v", time.Since(m.began).Seconds(),
-		t.Name, i, p.Leader, p.LeaderEpoch, p.PartitionEpoch, p.ISR, p.ELR, p.LastELR))
+	m.lines = append(m.lines, fmt.Sprintf("%9.3fs %s-%d: leader %d epoch %d.%d isr %v elr %v last %v marked %v candidates %v of %v",
+		time.Since(m.began).Seconds(), t.Name, i, p.Leader, p.LeaderEpoch, p.PartitionEpoch, p.ISR, p.ELR, p.LastELR,
+		p.Marked, p.Candidates, p.Replicas))
 }
 
 // state describes the newest metadata, for failing tests.

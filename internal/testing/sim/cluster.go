@@ -32,8 +32,12 @@ type Config struct {
 	// Plain is the number of additional nodes that are only brokers. They can be drained
 	// and replaced.
 	Plain int
+	// SeparateControllers takes the role of a broker from the Nodes.
+	SeparateControllers bool
 	// Replicas is the replication factor. min.insync.replicas is one less.
 	Replicas int
+	// AllButOne gives the topics of the load gregor.flush.replicas=all-but-one.
+	AllButOne bool
 	// Overrides are properties of every node, as key=value.
 	Overrides []string
 	// DrawsSettings lets the seed draw the other properties, and change settings while faults are injected.
@@ -141,10 +145,17 @@ func (c *Cluster) properties() []string {
 // Addrs returns the addresses of the brokers.
 func (c *Cluster) Addrs() []string {
 	var out []string
-	for _, m := range c.machines {
+	for _, m := range c.brokers() {
 		out = append(out, m.addr())
 	}
 	return out
+}
+
+func (c *Cluster) brokers() []*machine {
+	if c.cfg.SeparateControllers {
+		return c.machines[c.cfg.Nodes:]
+	}
+	return c.machines
 }
 
 // AwaitUp waits until every node serves requests.

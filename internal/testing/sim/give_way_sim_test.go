@@ -34,6 +34,8 @@ type partialFailure struct {
 	leads, inSync int
 	// unserved reports that nothing can make the producer quick again.
 	unserved bool
+	// allButOne gives the topic gregor.flush.replicas=all-but-one.
+	allButOne bool
 }
 
 func partialFailures() []partialFailure {
@@ -60,6 +62,8 @@ func partialFailures() []partialFailure {
 		{name: "all disks slightly slow", inject: slow(crawl/4, 3), leads: 1, inSync: 3, unserved: true},
 		{name: "hanging disk", inject: slow(hang, 1), named: condition.DiskHangs},
 		{name: "hanging disk of the controller", controller: true, inject: slow(hang, 1), named: condition.DiskHangs},
+		{name: "slow disk that no producer waits for", allButOne: true, inject: slow(crawl, 1), named: condition.DiskSlow},
+		{name: "hanging disk that no producer waits for", allButOne: true, inject: slow(hang, 1), named: condition.DiskHangs},
 		{name: "cut off from both", plain: true, inject: cut(2), named: condition.Unreachable},
 		{name: "cut off from one", plain: true, inject: cut(1), named: condition.Unreachable, leads: 1, inSync: 2},
 		{name: "cut off one way", inject: refuse, named: condition.Unreachable, inSync: 3},
@@ -140,6 +144,9 @@ func (r *impairedRun) createTopic(ctx context.Context) error {
 	r.brokers = slices.Concat(three[first:], three[:first])
 
 	topic := kmsg.CreateTopicsRequestTopic{Topic: "t", NumPartitions: -1, ReplicationFactor: -1}
+	if r.allButOne {
+		topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "gregor.flush.replicas", Value: new("all-but-one")}}
+	}
 	for i := range int32(3) {
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{
 			Partition: i, Replicas: []int32{three[i].id, three[(i+1)%3].id, three[(i+2)%3].id},

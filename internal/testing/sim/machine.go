@@ -112,8 +112,11 @@ func (m *machine) boot() {
 // run runs the node until it ends.
 func (m *machine) run(ctx context.Context, l *process, disk vfs.FS) error {
 	roles, listeners := "broker,controller", fmt.Sprintf("PLAINTEXT://%s:9092,CONTROLLER://%s:9093", m.host.IP(), m.host.IP())
-	if m.plain {
+	switch {
+	case m.plain:
 		roles, listeners = "broker", fmt.Sprintf("PLAINTEXT://%s:9092", m.host.IP())
+	case m.c.cfg.SeparateControllers:
+		roles, listeners = "controller", fmt.Sprintf("CONTROLLER://%s:9093", m.host.IP())
 	}
 	overrides := append([]string{
 		fmt.Sprintf("node.id=%d", m.id), "process.roles=" + roles, "log.dirs=/data", "gregor.http.listener=none",
@@ -232,14 +235,22 @@ func (m *machine) kill() {
 // crash cuts the power: a random part of what was not synced is lost or torn, and
 // connections are not closed.
 func (m *machine) crash() {
+	if m.process != nil {
+		m.cutPower(m.c.random.Int64N)
+	}
+}
+
+// cutPower is crash with the numbers that decide what is lost. It also takes the page cache from a machine without a process.
+func (m *machine) cutPower(draw func(int64) int64) {
 	if m.process == nil {
+		m.mem = m.mem.CrashClone(draw)
 		return
 	}
 	close(m.process.kill)
 	m.killed.Store(true)
 	m.host.PowerOff()
 	m.mem.Kill() // before the clone, which would not have what is acknowledged afterwards
-	left := m.mem.CrashClone(m.c.random.Int64N)
+	left := m.mem.CrashClone(draw)
 	m.end()
 	m.mem = left
 }

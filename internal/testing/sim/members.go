@@ -62,7 +62,7 @@ func (c *Cluster) AwaitWhole(d time.Duration) error {
 	for limit := time.Now().Add(d); ; time.Sleep(100 * time.Millisecond) {
 		err := c.finishPending()
 		if err == nil {
-			err = c.checks.whole(len(c.machines))
+			err = c.checks.whole(len(c.brokers()))
 		}
 		if err == nil || time.Now().After(limit) {
 			return err

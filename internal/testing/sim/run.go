@@ -51,7 +51,7 @@ func continueUntil(isEnough func() bool) {
 func (c *Cluster) load() (*load.Load, error) {
 	return load.Start(load.Config{
 		Client: c.Client, Seed: c.cfg.Seed, Topic: "t", Partitions: 4, Replicas: int16(c.cfg.Replicas), MinISR: max(1, c.cfg.Replicas-1),
-		Producers: 3, Members: 2, Pause: 20 * time.Millisecond,
+		AllButOne: c.cfg.AllButOne, Producers: 3, Members: 2, Pause: 20 * time.Millisecond,
 	})
 }
 

@@ -32,6 +32,6 @@ func (c *Cluster) runTxnsWithFaults(d time.Duration) (w *load.Txns, wrong []stri
 func (c *Cluster) txnLoad() (*load.Txns, error) {
 	return load.StartTxns(load.TxnConfig{
 		Options: c.Options, Seed: c.cfg.Seed, Partitions: 3, Replicas: int16(c.cfg.Replicas), MinISR: max(1, c.cfg.Replicas-1),
-		Transformers: 2, Pause: 20 * time.Millisecond, Timeout: 5 * time.Second,
+		AllButOne: c.cfg.AllButOne, Transformers: 2, Pause: 20 * time.Millisecond, Timeout: 5 * time.Second,
 	})
 }

@@ -39,6 +39,7 @@ type Config struct {
 	Partitions int32
 	Replicas   int16
 	MinISR     int
+	AllButOne  bool // gives the topic gregor.flush.replicas=all-but-one
 	Producers  int
 	Members    int // of the group of consumers
 	// Pause is the mean time between two records of a producer.
@@ -79,9 +80,7 @@ func Start(c Config) (*Load, error) {
 	w.admin = kadm.NewClient(c.Client())
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	minISR := strconv.Itoa(c.MinISR)
-	configs := map[string]*string{"min.insync.replicas": &minISR, "segment.bytes": new("1048576")}
-	if _, err := w.admin.CreateTopic(ctx, c.Partitions, c.Replicas, configs, c.Topic); err != nil {
+	if _, err := w.admin.CreateTopic(ctx, c.Partitions, c.Replicas, topicSettings(c.MinISR, c.AllButOne), c.Topic); err != nil {
 		w.admin.Close()
 		return nil, fmt.Errorf("create the topic: %w", err)
 	}
@@ -96,6 +95,14 @@ func Start(c Config) (*Load, error) {
 	}
 	w.readers.Go(func() { w.watch(reading) })
 	return w, nil
+}
+
+func topicSettings(minISR int, allButOne bool) map[string]*string {
+	settings := map[string]*string{"min.insync.replicas": new(strconv.Itoa(minISR)), "segment.bytes": new("1048576")}
+	if allButOne {
+		settings["gregor.flush.replicas"] = new("all-but-one")
+	}
+	return settings
 }
 
 func (w *Load) fail(format string, args ...any) {

@@ -28,6 +28,7 @@ type TxnConfig struct {
 	Partitions int32 // of each topic
 	Replicas   int16
 	MinISR     int
+	AllButOne  bool // gives the topics gregor.flush.replicas=all-but-one
 	// Transformers is the number of transactional ids of each of the two stages.
 	Transformers int
 	// Pause is the mean time between two inputs.
@@ -71,7 +72,7 @@ func StartTxns(c TxnConfig) (*Txns, error) {
 	w.admin = kadm.NewClient(client)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	configs := map[string]*string{"min.insync.replicas": new(strconv.Itoa(c.MinISR)), "segment.bytes": new("1048576")}
+	configs := topicSettings(c.MinISR, c.AllButOne)
 	for _, topic := range []string{"in", "mid", "out"} {
 		if _, err := w.admin.CreateTopic(ctx, c.Partitions, c.Replicas, configs, topic); err != nil {
 			w.admin.Close()

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build cluster && linux
+
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
+	"gregor/internal/testing/sim/load"
+)
+
+// TestAllButOne stalls the disk of one of three brokers under load, cuts the power of all three, and starts that one first.
+// It lacks acknowledged records, so it must not lead alone. With a second broker it must be served again, and nothing may be missing.
+func TestAllButOne(t *testing.T) {
+	c := newCluster(t, 6)
+	c.startSeparateControllers(3)
+	var disks []*disk
+	for _, n := range c.nodes {
+		disks = append(disks, newDisk(n))
+	}
+	c.start()
+
+	l := assert.Must(load.Start(load.Config{
+		Client: c.client, Seed: seeds.Fresh(t), Topic: topic, Partitions: partitions, Replicas: 3, MinISR: 2, AllButOne: true,
+		Producers: 3, Members: 2, Pause: 2 * time.Millisecond,
+	}))
+	defer l.Abandon()
+	awaitMore(t, 2000, time.Minute, l.Acknowledged)
+	c.awaitBrokers(3)
+
+	// After six seconds the broker would give way, and the test would show nothing.
+	thaws := []func(){disks[0].Hang()}
+	awaitMore(t, 1000, 5*time.Second, l.Acknowledged)
+	for _, n := range c.nodes {
+		n.signal(syscall.SIGKILL)
+	}
+	thaws = append(thaws, disks[1].Hang(), disks[2].Hang())
+	for i, n := range c.nodes {
+		disks[i].CutPower(func() {
+			thaws[i]()
+			n.kill()
+		})
+	}
+
+	stalled := c.nodes[0]
+	stalled.start()
+	await.Until(t, "the stalled broker serves", func() (bool, string) { return c.brokersInService(t) == 1, "" })
+	for end := time.Now().Add(sessionExpiry); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+		for p := range partitions {
+			assert.Equal(t, fmt.Sprintf("the leader of partition %d while one broker runs", p), c.describe(t, topic, p).Leader, -1)
+		}
+	}
+
+	c.nodes[1].start()
+	awaitMore(t, 1000, time.Minute, l.Acknowledged)
+	c.nodes[2].start()
+	c.awaitBrokers(3)
+	l.Finish()
+	for _, wrong := range l.Wrong() {
+		t.Error(wrong)
+	}
+
+	c.awaitBrokers(3)
+	for _, n := range c.nodes {
+		n.stop()
+	}
+	c.compareReplicas(t, topic, partitions)
+	t.Logf("%d records acknowledged", l.Acknowledged())
+}
+
+func (c *cluster) brokersInService(t *testing.T) int {
+	client := c.client()
+	defer client.Close()
+	return len(assert.Must(kadm.NewClient(client).BrokerMetadata(t.Context())).Brokers)
+}
+
+// startSeparateControllers starts the last nodes as controllers. The others are only brokers, and stay in c.nodes.
+func (c *cluster) startSeparateControllers(count int) {
+	brokers := len(c.nodes) - count
+	controllers := slices.Clone(c.nodes[brokers:])
+	c.nodes = c.nodes[:brokers]
+	var voters []string
+	for _, n := range controllers {
+		voters = append(voters, fmt.Sprintf("%d@%s:9093", n.id, c.lab.addr(n.id)))
+	}
+	c.settings = append(c.settings, "controller.quorum.voters="+strings.Join(voters, ","))
+
+	for _, n := range c.nodes {
+		n.settings = []string{"process.roles=broker", "listeners=PLAINTEXT://" + n.addr()}
+	}
+	for _, n := range controllers {
+		n.settings = []string{"process.roles=controller", "listeners=CONTROLLER://" + c.lab.addr(n.id) + ":9093"}
+		n.start()
+		c.t.Cleanup(n.kill)
+	}
+}
