@@ -34,7 +34,7 @@ func TestTablesAreWellFormed(t *testing.T) {
 			}
 		}
 	}
-	own := len(consoleRows) + len(readOnlyRows) + len(protectedRows) + len(keysRows) + len(lossRows) + len(finishedRows)
+	own := len(consoleRows) + len(readOnlyRows) + len(protectedRows) + len(keysRows) + len(lossRows) + len(finishedRows) + len(flushRows)
 	if got := len(Topics.All()); got != 50+own {
 		t.Errorf("%d topic properties; Kafka 4.4 has 37 and an internal one, "+
 			"we add gregor.durable, gregor.backup, 10 for schema checks, those of the console, two switches, gregor.keys and gregor.accepted.losses", got)

@@ -4,7 +4,7 @@ package config
 
 // topicTable holds the properties of topics, in the order of their names.
 var topicTable = byName(topicRows, schemaCheckRows("key"), schemaCheckRows("value"), consoleRows, readOnlyRows, protectedRows,
-	keysRows, lossRows, finishedRows)
+	keysRows, lossRows, finishedRows, flushRows)
 
 var topicRows = []Property{
 	{

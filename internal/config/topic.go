@@ -42,6 +42,7 @@ type Topic struct {
 	FlushMessages int64
 	FlushMs       int64
 	Durable       bool // flush before it counts; always so for internal topics
+	AllButOne     bool // one in-sync replica need not have flushed a committed record; implies Durable
 
 	MaxMessageBytes      int32
 	MaxDecompressedBytes int32 // of one record in a compressed batch; 0: no bound
@@ -143,10 +144,7 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 		if !ok {
 			return nil
 		}
-		if InheritsNoLimit(name, overrides) {
-			raw = NoLimit
-		}
-		v, err := p.parse(raw)
+		v, err := p.parse(cmp.Or(ImpliedValue(name, overrides), raw))
 		if err != nil {
 			v, _ = p.parse(p.Default)
 		}
@@ -189,6 +187,7 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 		FlushMessages: long("flush.messages"),
 		FlushMs:       long("flush.ms"),
 		Durable:       flag("gregor.durable") || IsInternal(name),
+		AllButOne:     IsAllButOne(overrides[TopicFlushReplicas]),
 
 		MaxMessageBytes:      int32(long("max.message.bytes")),
 		MaxDecompressedBytes: int32(long("max.decompressed.message.bytes")),
@@ -343,8 +342,8 @@ func (s *Settings) describeResource(t *Table, defaults, overrides map[string]str
 			continue
 		}
 		d := Described{Name: p.Name, Type: p.Type, Doc: p.Doc, Source: SourceDefault}
-		if !given && own == SourceTopic && InheritsNoLimit(p.Name, overrides) {
-			d.Value = NoLimit
+		if implied := ImpliedValue(p.Name, overrides); !given && own == SourceTopic && implied != "" {
+			d.Value = implied
 			out = append(out, d)
 			continue
 		}

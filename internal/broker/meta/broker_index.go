@@ -60,6 +60,9 @@ type dirUse struct {
 // their first replica.
 const NotPreferred int32 = -2
 
+// WithMarks stands for a broker in Hosted: the partitions whose ISR has a marked member.
+const WithMarks int32 = -3
+
 const leafLen = 64
 
 // chunkBits.bits has a bit for each partition of a chunk.
@@ -131,7 +134,7 @@ func chunkOf(topic string, index int32) (chunkKey, uint64) {
 }
 
 // indexKeys yields the keys under which a partition is in the index: the brokers that
-// have a replica, with its directory there, then NoLeader and NotPreferred.
+// have a replica, with its directory there, then NoLeader, WithMarks and NotPreferred.
 func (p *Partition) indexKeys() iter.Seq2[int32, UUID] {
 	return func(yield func(int32, UUID) bool) {
 		if p == nil {
@@ -143,6 +146,9 @@ func (p *Partition) indexKeys() iter.Seq2[int32, UUID] {
 			}
 		}
 		if p.Leader == NoLeader && !yield(NoLeader, UUID{}) {
+			return
+		}
+		if len(p.Marked) > 0 && !yield(WithMarks, UUID{}) {
 			return
 		}
 		if p.Leader != p.Replicas[0] {
@@ -157,6 +163,8 @@ func (p *Partition) hasIndexKey(broker int32) bool {
 		return false
 	case broker == NotPreferred:
 		return p.Leader != p.Replicas[0]
+	case broker == WithMarks:
+		return len(p.Marked) > 0
 	case broker == NoLeader:
 		return p.Leader == NoLeader
 	}

@@ -162,9 +162,10 @@ const (
 	brokerGeneration = 8 // the generation follows
 
 	partitionRecovering = 1
-	partitionDirs       = 2 // a directory is named for each replica
-	partitionISRIsAll   = 4 // ISR = Replicas, in that order: not written
-	partitionExtra      = 8 // ELR, LastELR, Adding, Removing follow
+	partitionDirs       = 2  // a directory is named for each replica
+	partitionISRIsAll   = 4  // ISR = Replicas, in that order: not written
+	partitionExtra      = 8  // ELR, LastELR, Adding, Removing follow
+	partitionUnflushed  = 16 // Marked and Candidates follow
 )
 
 func (r ClusterRecord) appendBody(b []byte) []byte {
@@ -232,7 +233,7 @@ func (r PartitionRecord) appendBody(b []byte) []byte {
 	allInSync := equalInts(r.Replicas, r.ISR)
 	rare := len(r.ELR)+len(r.LastELR)+len(r.Adding)+len(r.Removing) > 0
 	b = append(b, flag(r.Recovering, partitionRecovering)|flag(hasDirs, partitionDirs)|
-		flag(allInSync, partitionISRIsAll)|flag(rare, partitionExtra))
+		flag(allInSync, partitionISRIsAll)|flag(rare, partitionExtra)|flag(r.HasUnflushedLoss(), partitionUnflushed))
 	b = appendInts(b, r.Replicas)
 	if hasDirs {
 		for _, d := range r.Dirs {
@@ -251,12 +252,16 @@ func (r PartitionRecord) appendBody(b []byte) []byte {
 		b = appendInts(b, r.Adding)
 		b = appendInts(b, r.Removing)
 	}
+	if r.HasUnflushedLoss() {
+		b = appendInts(b, r.Marked)
+		b = appendInts(b, r.Candidates)
+	}
 	return b
 }
 
 func (r *reader) partition() PartitionRecord {
 	p := PartitionRecord{Topic: r.UUID(), Index: r.int32()}
-	flags := r.flags(partitionRecovering | partitionDirs | partitionISRIsAll | partitionExtra)
+	flags := r.flags(partitionRecovering | partitionDirs | partitionISRIsAll | partitionExtra | partitionUnflushed)
 	p.Recovering = flags&partitionRecovering != 0
 	p.Replicas = r.ints()
 	p.Dirs = make([]UUID, len(p.Replicas))
@@ -278,6 +283,10 @@ func (r *reader) partition() PartitionRecord {
 		p.LastELR = r.ints()
 		p.Adding = r.ints()
 		p.Removing = r.ints()
+	}
+	if flags&partitionUnflushed != 0 {
+		p.Marked = r.ints()
+		p.Candidates = r.ints()
 	}
 	return p
 }

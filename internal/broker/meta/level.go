@@ -53,6 +53,10 @@ const OrderLevel = 10
 // gregor.retention.finished.ms. A leader of an earlier release would ignore them, and delete unfinished records.
 const FinishedLevel = 11
 
+// AllButOneLevel is the lowest level of GregorVersion with the topic setting gregor.flush.replicas, Partition.Marked and
+// Partition.Candidates. A controller of an earlier release would elect a replica that has lost its unflushed end.
+const AllButOneLevel = 12
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.
@@ -110,6 +114,9 @@ func RequiredLevel(r Record) int16 {
 	}
 	if restore, ok := r.(RestoreRecord); ok && restore.Salvages() {
 		return RecoveryLevel
+	}
+	if p, ok := r.(PartitionRecord); ok && p.HasUnflushedLoss() {
+		return AllButOneLevel
 	}
 	return requiredLevels[r.kind()]
 }

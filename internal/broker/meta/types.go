@@ -63,6 +63,10 @@ type Partition struct {
 	Adding   []int32 // replicas that a reassignment adds
 	Removing []int32 // replicas that a reassignment takes away
 
+	// Marked and Candidates may lack their unflushed end, and exist only with gregor.flush.replicas=all-but-one.
+	Marked     []int32 // members of the ISR that must not be elected
+	Candidates []int32 // outside the ISR and the ELR; of any two, one has every committed record
+
 	Leader         int32 // NoLeader when offline
 	LeaderEpoch    int32 // grows with each new leader
 	PartitionEpoch int32 // grows with each change
@@ -74,6 +78,9 @@ func (p *Partition) HasReplica(broker int32) bool { return slices.Contains(p.Rep
 
 // InSync tells whether broker is in the ISR.
 func (p *Partition) InSync(broker int32) bool { return slices.Contains(p.ISR, broker) }
+
+// HasUnflushedLoss tells whether a replica is marked or a candidate.
+func (p *Partition) HasUnflushedLoss() bool { return len(p.Marked)+len(p.Candidates) > 0 }
 
 // Dir is the directory that broker uses for the partition, DirUnassigned when
 // it was not chosen or broker is no replica.
@@ -89,7 +96,8 @@ func (p *Partition) Equal(q *Partition) bool {
 	return p == q || (p.Leader == q.Leader && p.LeaderEpoch == q.LeaderEpoch && p.PartitionEpoch == q.PartitionEpoch &&
 		p.Recovering == q.Recovering && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.Dirs, q.Dirs) &&
 		slices.Equal(p.ISR, q.ISR) && slices.Equal(p.ELR, q.ELR) && slices.Equal(p.LastELR, q.LastELR) &&
-		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing))
+		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing) &&
+		slices.Equal(p.Marked, q.Marked) && slices.Equal(p.Candidates, q.Candidates))
 }
 
 // Topic is one topic with its partitions, numbered from 0 without gaps. The

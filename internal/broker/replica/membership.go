@@ -27,22 +27,23 @@ type membership struct {
 	dirs         []meta.UUID // of the replicas
 	removing     []int32
 	isr          []int32
-	elr          []int32
-	member       bool // in the ISR or the ELR
-	othersInSync bool // another replica is in the ISR
+	elr          []int32 // with the candidates, which can be elected too
+	member       bool    // in isr or elr
+	othersInSync bool    // another replica is in the ISR
 	inSync       bool
 }
 
 func membershipOf(m *meta.Partition, self int32) *membership {
+	elr := slices.Concat(m.ELR, m.Candidates)
 	return &membership{
 		epoch:        m.LeaderEpoch,
 		replicas:     m.Replicas,
 		dirs:         m.Dirs,
 		removing:     m.Removing,
 		isr:          m.ISR,
-		elr:          m.ELR,
+		elr:          elr,
 		inSync:       m.InSync(self),
-		member:       m.InSync(self) || slices.Contains(m.ELR, self) || m.Leader == self,
+		member:       m.InSync(self) || slices.Contains(elr, self) || m.Leader == self,
 		othersInSync: slices.ContainsFunc(m.ISR, func(r int32) bool { return r != self }),
 	}
 }

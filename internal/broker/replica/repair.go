@@ -153,7 +153,7 @@ func (p *Partition) repairAwaits(id int32) bool {
 	return d != nil && len(d.Open) > 0 && slices.Contains(d.Brokers, id)
 }
 
-// hasCommitted tells whether the controller vouches that a replica has all committed records.
+// hasCommitted tells whether the controller vouches that a replica has all committed records, up to the end of its log.
 func (p *Partition) hasCommitted(id int32) bool {
 	s := p.membership.Load()
 	return s != nil && (slices.Contains(s.isr, id) || slices.Contains(s.elr, id))

@@ -116,6 +116,9 @@ func (a *adoption) ensureTopic() error {
 	if err := a.checkKeyMode(settings); err != nil {
 		return err
 	}
+	if err := checkFlushReplicas(a.img, meta.Resource{Type: meta.TopicResource, Name: a.req.Name}, settings); err != nil {
+		return err
+	}
 	a.add(meta.TopicRecord{Name: a.req.Name, ID: a.topic})
 	a.add(configs...)
 	return a.err

@@ -150,7 +150,7 @@ func (r *Registration) lost(img *meta.Image, old *meta.Broker) func(meta.UUID, i
 		p := img.TopicByID(topic).Partition(index)
 		if d := p.Dir(r.ID); d != meta.DirUnassigned && d != meta.DirMigrating && !slices.Contains(r.Dirs, d) {
 			if slices.Contains(r.Awaited, d) {
-				return LostNothing
+				return LostUnflushed // Nothing tells how the directory was left.
 			}
 			return LostAll
 		}
@@ -163,6 +163,11 @@ func (r *Registration) lost(img *meta.Image, old *meta.Broker) func(meta.UUID, i
 		}
 		if outdated || (!clean && !r.Checked) {
 			return LostEnd
+		}
+		if !clean {
+			// Only a clean stop proves that everything was flushed. Its marker has the epoch of a registration, so a
+			// process that stops before it has registered cannot hide an earlier crash.
+			return LostUnflushed
 		}
 		return LostNothing
 	}
@@ -345,7 +350,7 @@ func FenceBrokers(img *meta.Image, ids []int32, env Env) []meta.Record {
 }
 
 // ElectPostponed decides on the partitions that R4 has postponed: those without a leader, or
-// with a member of the ISR that is out of service or has no log. It is called when a broker has
+// with a member of the ISR that is out of service, has no log or is marked. It is called when a broker has
 // sent a heartbeat again, or has news about its logs. It returns at most limit records; more is
 // true if there are further ones.
 func ElectPostponed(img *meta.Image, limit int, env Env) (records []meta.Record, more bool) {
@@ -365,9 +370,9 @@ func ElectPostponed(img *meta.Image, limit int, env Env) (records []meta.Record,
 	return records, false
 }
 
-// unavailableBrokers returns the brokers that have a replica which may not lead, and NoLeader.
+// unavailableBrokers returns the brokers that have a replica which may not lead, NoLeader and WithMarks.
 func (s *partitionChange) unavailableBrokers() []int32 {
-	ids := []int32{meta.NoLeader}
+	ids := []int32{meta.NoLeader, meta.WithMarks}
 	for id, dirs := range s.img.Hosts() {
 		b := s.broker(id)
 		isOffline := func(d meta.UUID) bool { return !dirOnline(b, d) }

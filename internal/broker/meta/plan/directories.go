@@ -93,7 +93,7 @@ func HoldsOnlyCopy(img *meta.Image, broker int32, dir meta.UUID, env Env) bool {
 	s := &partitionChange{img: img, env: &env}
 	for t, i := range img.Hosted(broker) {
 		p := t.Partition(i)
-		isOnly := len(p.Replicas) == 1 || slices.Equal(slices.Concat(p.ISR, p.ELR), []int32{broker})
+		isOnly := len(p.Replicas) == 1 || needsOneOf(p, []int32{broker})
 		if isOnly && p.Dir(broker) == dir && !s.uncleanAllowed(t) {
 			return true
 		}

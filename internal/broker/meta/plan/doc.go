@@ -17,14 +17,15 @@
 //
 //   - What all decisions share: plan.go, level.go, policies.go.
 //   - Topics: topics.go, topic_names.go, disk_names.go, deletion_disabled.go, protected.go. The
-//     conditions for conditional topics are in keys.go.
+//     conditions for conditional topics are in keys.go, and those for gregor.flush.replicas in flush_replicas.go.
 //   - Settings: settings.go, minisr.go, effective_minisr.go. Feature levels are in features.go.
 //   - Brokers and their log directories: brokers.go, directories.go. adopt.go makes kept logs replicas
 //     again.
 //   - The ISR: isr_and_leader.go has the rules. alter_partition.go and leave_isr.go decide on the
 //     requests of leaders and followers.
 //   - Elections on request and of preferred leaders: elect_leaders.go, preferred_leaders.go.
-//   - Elections among replicas that may lack records: unclean_election.go, longest_log.go, log_ends.go.
+//   - Elections among replicas that may lack records: unclean_election.go, longest_log.go, candidates.go,
+//     log_ends.go.
 //   - Leaders that give way although they are alive: give_way.go, vitals.go, key_indexes.go.
 //   - Placing and moving replicas: placement.go, reassign*.go, auto_balance.go, throttle_expiry.go.
 //   - Security and quotas: acls.go, scram.go, tokens.go, quotas.go.

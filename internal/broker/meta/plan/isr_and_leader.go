@@ -39,6 +39,8 @@ import (
 //	R8  After a takeover from Kafka, the former members of ISR and ELR all report their logs,
 //	    and the best one leads (longest_log.go). The topic's setting does not end that wait.
 //
+// candidates.go adds the rules for topics with gregor.flush.replicas=all-but-one.
+//
 // Differs from Kafka: R4. Kafka removes the members of an ISR one by one as their sessions
 // end. If all brokers fail at the same moment, only the last min.insync.replicas of them
 // stay eligible, with min.insync.replicas=1 a single one.
@@ -68,7 +70,17 @@ const (
 	LostEnd
 	// LostAll: the log is lost, or is an older copy.
 	LostAll
+	// LostUnflushed: the log may lack records that it had not flushed. That matters only in a topic with
+	// gregor.flush.replicas=all-but-one. The controller infers this loss, so no broker sends it.
+	LostUnflushed
 )
+
+func (s *partitionChange) loss(t *meta.Topic, index, r int32) Loss {
+	if s.lost == nil {
+		return LostNothing
+	}
+	return s.lost(t.ID, index, r)
+}
 
 func (s *partitionChange) broker(id int32) *meta.Broker {
 	if s.in != nil && s.in.ID == id {
@@ -77,9 +89,9 @@ func (s *partitionChange) broker(id int32) *meta.Broker {
 	return s.img.Broker(id)
 }
 
-// mayLead tells whether the broker is in service and the replica's directory online.
+// mayLead tells whether the broker is in service, and the replica is unmarked and its directory online.
 func (s *partitionChange) mayLead(p *meta.Partition, id int32) bool {
-	if s.out[id] {
+	if s.out[id] || slices.Contains(p.Marked, id) {
 		return false
 	}
 	b := s.broker(id)
@@ -127,10 +139,19 @@ func (s *partitionChange) uncleanAllowed(t *meta.Topic) bool {
 
 // setting returns the value that is in effect for a topic, or "" if there is none.
 func (s *partitionChange) setting(t *meta.Topic, key string) string {
-	for _, r := range []meta.Resource{{Type: meta.TopicResource, Name: t.Name}, {Type: meta.BrokerResource}} {
-		if v, ok := s.img.Settings(r.Type, r.Name).Get(key); ok {
-			return v
-		}
+	if fixed := config.FixedByAllButOne(key); fixed != "" && IsAllButOne(s.img, t.Name) {
+		return fixed
+	}
+	if v, ok := s.img.Settings(meta.TopicResource, t.Name).Get(key); ok {
+		return v
+	}
+	return s.defaultSetting(key)
+}
+
+// defaultSetting returns the value that a topic inherits, or "" if there is none.
+func (s *partitionChange) defaultSetting(key string) string {
+	if v, ok := s.img.Settings(meta.BrokerResource, "").Get(key); ok {
+		return v
 	}
 	if s.env == nil || s.env.Schema == nil {
 		return ""
@@ -180,19 +201,24 @@ func (s *partitionChange) finish(t *meta.Topic, index int32, target *meta.Partit
 func (s *partitionChange) decide(
 	t *meta.Topic, index int32, old *meta.Partition, target meta.Partition, kind election,
 ) (meta.Partition, bool) {
+	var lacksEnd func(int32) bool // It is nil unless the topic has gregor.flush.replicas=all-but-one.
+	if IsAllButOne(s.img, t.Name) {
+		lacksEnd = s.mark(t, index, &target)
+	}
 	s.finish(t, index, &target)
 	next := target
-	lost := func(r int32) Loss {
-		if s.lost == nil {
-			return LostNothing
+	lost := func(r int32) Loss { // These are the losses of R5.
+		if loss := s.loss(t, index, r); loss != LostUnflushed {
+			return loss
 		}
-		return s.lost(t.ID, index, r)
+		return LostNothing
 	}
 
 	members := without(target.ISR, func(r int32) bool { return lost(r) != LostNothing || !slices.Contains(target.Replicas, r) })
 	may := func(r int32) bool { return s.mayServe(t, index, &next, r) }
 	rest := without(members, func(r int32) bool { return !may(r) })
 	next.ISR, next.Leader = s.lead(t, index, old, members, rest)
+	s.keepMarked(&next, old, members)
 	if kind == preferred && len(rest) > 0 && next.Leader != meta.NoLeader {
 		if first := target.Replicas[0]; slices.Contains(rest, first) && s.recentlyHeard(first) && s.readyToLead(t, index, &target, first) {
 			next.Leader = first
@@ -203,6 +229,9 @@ func (s *partitionChange) decide(
 	}
 
 	s.eligible(t, &next, old, func(r int32) bool { return lost(r) != LostNothing })
+	if lacksEnd != nil {
+		separateCandidates(&next, lacksEnd)
+	}
 	if len(next.ISR) == 0 {
 		s.electOutside(t, index, &next, old, kind, lost)
 		// No replica of an unregistered broker will join the ISR, so no later change would end a move away from those.
@@ -274,16 +303,15 @@ func (s *partitionChange) lead(t *meta.Topic, index int32, old *meta.Partition, 
 	return nil, meta.NoLeader
 }
 
-// eligible applies R2, R3 and R5 to the ELR.
+// eligible applies R2, R3 and R5 to the ELR. The same rules hold for candidates (F3), so the result includes them.
 func (s *partitionChange) eligible(t *meta.Topic, next, old *meta.Partition, lost func(int32) bool) {
-	elr := next.ELR
+	elr := slices.Concat(next.ELR, next.Candidates)
 	switch {
 	case len(next.ISR) > 0 && next.Leader == meta.NoLeader:
 		// Nothing is committed, so the ELR stays as it is.
 	case len(next.ISR) >= s.minISR(t, next):
 		elr = nil
 	default:
-		elr = slices.Clone(elr)
 		for _, r := range old.ISR {
 			if !slices.Contains(elr, r) {
 				elr = append(elr, r)
@@ -295,8 +323,8 @@ func (s *partitionChange) eligible(t *meta.Topic, next, old *meta.Partition, los
 	})
 }
 
-// electOutside elects a leader for a partition with an empty ISR: from the ELR, then by R6 to
-// R8.
+// electOutside elects a leader for a partition with an empty ISR: from the ELR, from the
+// candidates, and then by R6 to R8.
 func (s *partitionChange) electOutside(t *meta.Topic, index int32, next, old *meta.Partition, kind election, lost func(int32) Loss) {
 	may := func(r int32) bool { return s.mayServe(t, index, next, r) && s.recentlyHeard(r) }
 
@@ -304,14 +332,13 @@ func (s *partitionChange) electOutside(t *meta.Topic, index int32, next, old *me
 	// replicas makes the preferred leader win.
 	for _, r := range next.Replicas {
 		if slices.Contains(next.ELR, r) && may(r) {
-			next.Leader, next.ISR = r, []int32{r}
-			next.ELR = without(next.ELR, func(x int32) bool { return x == r })
-			if s.minISR(t, next) <= 1 {
-				// The new leader can commit alone, so the other members will soon lack committed records.
-				next.ELR = nil
-			}
+			s.electCleanly(t, next, r)
 			return
 		}
+	}
+	if best := s.bestCandidate(t, index, next, old); best != meta.NoLeader {
+		s.electCleanly(t, next, best)
+		return
 	}
 
 	s.choice = uncleanChoice{leader: meta.NoLeader}
@@ -330,6 +357,9 @@ func (s *partitionChange) electOutside(t *meta.Topic, index int32, next, old *me
 	if len(last) == 0 && old.Leader != meta.NoLeader {
 		last = []int32{old.Leader}
 	}
+	if IsAllButOne(s.img, t.Name) {
+		last = nil // F5: the last leader may be the replica that had not flushed.
+	}
 	switch {
 	case s.named != nil:
 		s.choice.leader = *s.named
@@ -344,6 +374,17 @@ func (s *partitionChange) electOutside(t *meta.Topic, index int32, next, old *me
 	if dirty := s.choice.leader; dirty != meta.NoLeader {
 		// The leader's log now defines the partition, so no other replica is known to have all of it.
 		next.Leader, next.ISR, next.ELR, next.Recovering = dirty, []int32{dirty}, nil, true
+		next.Candidates = nil
+	}
+}
+
+// electCleanly makes a replica with every committed record the leader of a partition with an empty ISR.
+func (s *partitionChange) electCleanly(t *meta.Topic, next *meta.Partition, leader int32) {
+	next.Leader, next.ISR = leader, []int32{leader}
+	next.ELR, next.Candidates = difference(next.ELR, next.ISR), difference(next.Candidates, next.ISR)
+	if s.minISR(t, next) <= 1 {
+		// The new leader can commit alone, so the others will soon lack committed records.
+		next.ELR, next.Candidates = nil, nil
 	}
 }
 

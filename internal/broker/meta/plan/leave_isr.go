@@ -29,7 +29,7 @@ func LeaveISR(img *meta.Image, broker int32, epoch int64, asked []PartitionAtEpo
 			continue
 		}
 		p := t.Partition(a.Partition)
-		if p == nil || p.LeaderEpoch != a.Epoch || (!p.InSync(broker) && !slices.Contains(p.ELR, broker)) {
+		if p == nil || p.LeaderEpoch != a.Epoch || !slices.Contains(slices.Concat(p.ISR, p.ELR, p.Candidates), broker) {
 			continue
 		}
 		mayTakeOver := func(r int32) bool { return r != broker && s.mayServe(t, a.Partition, p, r) && s.recentlyHeard(r) }

@@ -26,9 +26,9 @@ func checkMinISR(r meta.Resource, changes map[string]*string) error {
 	return nil
 }
 
-// trimELRs clears the eligible leader replicas (ELR) of partitions whose min.insync.replicas
-// is lowered to the size of their ISR: from then on the leader commits records that the
-// eligible replicas do not have. The result belongs into the same change as the settings,
+// trimELRs clears the eligible leader replicas (ELR) and the candidates of partitions whose
+// min.insync.replicas is lowered to the size of their ISR: from then on the leader commits records
+// that those replicas do not have. The result belongs into the same change as the settings,
 // because a leader applies those as soon as it sees them.
 //
 // Differs from Kafka, which clears them at any change of that setting, also where the leader
@@ -67,7 +67,7 @@ func trimELRs(img *meta.Image, settings []meta.Record, env Env) []meta.Record {
 
 func (s *partitionChange) trimELR(t *meta.Topic) (records []meta.Record) {
 	for i, p := range t.Partitions() {
-		if len(p.ELR) == 0 {
+		if len(p.ELR)+len(p.Candidates) == 0 {
 			continue
 		}
 		if next, changed := s.decide(t, i, p, *p, online); changed {

@@ -59,8 +59,7 @@ func FinishReassignment(next *meta.Partition) bool {
 		return false
 	}
 	setReplicas(next, target, nil)
-	next.ISR = inSync
-	next.ELR, next.LastELR = difference(next.ELR, next.Removing), difference(next.LastELR, next.Removing)
+	forget(next, next.Removing)
 	next.Adding, next.Removing = nil, nil
 	return true
 }
@@ -83,16 +82,19 @@ func withoutMoveTo(lost int32, img *meta.Image, p meta.Partition) meta.Partition
 	if len(complete) == 0 {
 		complete = p.ELR
 	}
-	if !slices.Contains(awaitedReplicas(&p), lost) || len(difference(complete, p.Adding)) == 0 {
+	if !slices.Contains(awaitedReplicas(&p), lost) || len(difference(complete, p.Adding)) == 0 || needsAddedReplica(&p) {
 		return p
 	}
 
-	p.ISR = difference(p.ISR, p.Adding)
-	p.ELR = difference(p.ELR, p.Adding)
-	p.LastELR = difference(p.LastELR, p.Adding)
+	forget(&p, p.Adding)
 	setReplicas(&p, difference(p.Replicas, p.Adding), img)
 	p.Adding, p.Removing = nil, nil
 	return p
+}
+
+// needsAddedReplica tells whether a cancellation would leave a single replica that may lack its unflushed end (F5).
+func needsAddedReplica(p *meta.Partition) bool {
+	return p.HasUnflushedLoss() && needsOneOf(p, p.Adding)
 }
 
 // ReplicasLeft tells whether next lacks a replica of before. Then the leader epoch must be
@@ -190,6 +192,9 @@ func withReplicas(
 	if err := checkReplicas(img, target, p.Replicas); err != nil {
 		return *p, err
 	}
+	if err := checkAllButOneTarget(img, t, p, target); err != nil {
+		return *p, err
+	}
 	if have := len(difference(p.Replicas, p.Removing)); !mayResize && have != len(target) {
 		return *p, fail(kerr.InvalidReplicationFactor, "The replication factor is changed from %d to %d", have, len(target))
 	}
@@ -227,11 +232,9 @@ func cancelled(img *meta.Image, t *meta.Topic, index int32, p *meta.Partition, e
 		return *p, fail(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d: it has damaged records, of which "+
 			"broker %d may have the only undamaged copy. Start that broker, or unregister it to give the copy up.", topic, index, added)
 	}
-	next.ISR = difference(p.ISR, p.Adding)
-	next.ELR = difference(p.ELR, p.Adding)
-	next.LastELR = difference(p.LastELR, p.Adding)
+	forget(&next, p.Adding)
 	nobody := len(p.ISR) == 0 && len(p.ELR)+len(p.LastELR) > 0 && len(next.ELR)+len(next.LastELR) == 0
-	if (len(p.ISR) > 0 && len(next.ISR) == 0) || nobody { // only added replicas have all records
+	if (len(p.ISR) > 0 && len(next.ISR) == 0) || nobody || needsAddedReplica(p) { // only added replicas have all records
 		if !dirty {
 			return *p, fail(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", topic, index)
 		}

@@ -15,6 +15,8 @@ func TestTheTopicTableHasTheLevelsOfItsFeatures(t *testing.T) {
 	want := map[string]int16{
 		config.RemoteStorageEnable: meta.RemoteLevel, config.TopicReadOnly: meta.RemoteLevel, config.TopicProtected: meta.SafeguardLevel,
 		config.TopicKeys: meta.KeysLevel, config.TopicAcceptedLosses: meta.LossLevel,
+		config.TopicRetentionGroups: meta.FinishedLevel, config.TopicRetentionFinishedMs: meta.FinishedLevel,
+		config.TopicFlushReplicas: meta.AllButOneLevel,
 	}
 	for _, name := range config.Topics.Names() {
 		assert.Equal(t, "the level of "+name, config.Topics.RequiredLevel(name, "true"), want[name])

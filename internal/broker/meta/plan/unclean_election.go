@@ -86,10 +86,7 @@ func (s *partitionChange) chooseUnclean(t *meta.Topic, index int32, next, old *m
 		return uncleanChoice{leader: meta.NoLeader}
 	}
 
-	at := PartitionAtEpoch{Topic: t.ID, Partition: index, Epoch: old.LeaderEpoch}
-	if old.Leader != meta.NoLeader {
-		at.Epoch++ // The followers may still fetch. This decision begins the epoch without a leader.
-	}
+	at := epochWithoutLeader(t, index, old)
 	contenders := make([]contender, len(running))
 	for i, r := range running {
 		end, overdue := s.env.Logs.End(s.broker(r), at)
@@ -99,6 +96,15 @@ func (s *partitionChange) chooseUnclean(t *meta.Topic, index int32, next, old *m
 		}
 	}
 	return chooseByLogEnds(contenders)
+}
+
+// epochWithoutLeader returns the leader epoch for which a decision on old asks for the ends of the logs.
+func epochWithoutLeader(t *meta.Topic, index int32, old *meta.Partition) PartitionAtEpoch {
+	at := PartitionAtEpoch{Topic: t.ID, Partition: index, Epoch: old.LeaderEpoch}
+	if old.Leader != meta.NoLeader {
+		at.Epoch++ // The followers may still fetch. This decision begins the epoch without a leader.
+	}
+	return at
 }
 
 // isRunning applies U4. It is also true for a broker that has sent no heartbeat lately, and for one
@@ -151,6 +157,9 @@ func ElectReplica(img *meta.Image, topic string, index, replica int32, env Env) 
 		return nil, fail(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	case p.Leader != meta.NoLeader:
 		return nil, fail(kerr.InvalidRequest, "Broker %d already leads %s-%d.", p.Leader, topic, index)
+	case slices.Contains(p.Marked, replica):
+		return nil, fail(kerr.EligibleLeadersNotAvailable, "The controller does not know yet whether the other in-sync replicas of %s-%d run. "+
+			"Try again in a few seconds.", topic, index)
 	case !s.mayServe(t, index, p, replica) || !s.recentlyHeard(replica):
 		return nil, fail(kerr.EligibleLeadersNotAvailable, "Broker %d is not in service, or has no log of %s-%d.", replica, topic, index)
 	}

@@ -63,6 +63,9 @@ func hasLostKeys(p *replica.Partition) bool {
 
 // mayLoseAcknowledged tells whether a topic's settings allow a power cut or an election to undo an append.
 func mayLoseAcknowledged(own meta.Settings, b *config.Broker) bool {
+	if value, _ := own.Get(config.TopicFlushReplicas); config.IsAllButOne(value) {
+		return false // The brokers' defaults do not apply.
+	}
 	effective := func(key string) string {
 		value, isOwn := own.Get(key)
 		if !isOwn {

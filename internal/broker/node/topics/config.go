@@ -24,6 +24,7 @@ func logConfig(t config.Topic, b *config.Broker) storage.LogConfig {
 		Delete: t.Delete, Compact: t.Compact, Retention: span.Millis(t.RetentionMs), RetentionBytes: t.RetentionBytes,
 		FileDeleteDelay: span.Millis(t.FileDeleteDelayMs),
 		Durable:         t.Durable, FlushMessages: t.FlushMessages, FlushEvery: span.Millis(t.FlushMs),
+		AllButOne:       t.AllButOne,
 		ProducerExpiry:  b.ProducerIDExpiration,
 		DeleteRetention: span.Millis(t.DeleteRetentionMs), MinCompactionLag: span.Millis(t.MinCompactionLagMs),
 		MaxCompactionLag: span.Millis(t.MaxCompactionLagMs), MinDirtyRatio: t.MinCleanableDirtyRatio,

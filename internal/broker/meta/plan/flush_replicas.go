@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/config"
+)
+
+// A replica with a stalled disk cannot record that a commit has left it out. So the rules of candidates.go must apply for the whole
+// life of a topic with gregor.flush.replicas=all-but-one, and the setting is fixed when the topic is created.
+//
+// Differs from Kafka, which has no such setting.
+
+// IsAllButOne tells whether a topic has gregor.flush.replicas=all-but-one.
+func IsAllButOne(img *meta.Image, topic string) bool {
+	value, _ := img.Settings(meta.TopicResource, topic).Get(config.TopicFlushReplicas)
+	return config.IsAllButOne(value)
+}
+
+// checkFlushReplicas checks gregor.flush.replicas among all settings that a new or existing resource would have.
+func checkFlushReplicas(img *meta.Image, r meta.Resource, all map[string]string) error {
+	if r.Type != meta.TopicResource {
+		return nil
+	}
+	if img.Topic(r.Name) != nil {
+		old, _ := img.Settings(r.Type, r.Name).Get(config.TopicFlushReplicas)
+		if err := config.ValidateFlushChange(old, all[config.TopicFlushReplicas]); err != nil {
+			return settingsError(err)
+		}
+	}
+	return settingsError(config.ValidateAllButOne(r.Name, all))
+}
+
+// checkAllButOneSize refuses a new topic whose commits could never leave out a replica.
+func checkAllButOneSize(img *meta.Image, settings map[string]string, replicas int, env Env) error {
+	if !config.IsAllButOne(settings[config.TopicFlushReplicas]) {
+		return nil
+	}
+
+	value, isOwn := settings[setMinISR]
+	if !isOwn {
+		value = (&partitionChange{img: img, env: &env}).defaultSetting(setMinISR)
+	}
+	minISR, _ := config.Integer(value)
+	return settingsError(config.ValidateAllButOneSize(replicas, int(minISR)))
+}
+
+// checkAllButOneTarget refuses a reassignment to one replica. That replica may be the one that has not flushed the
+// acknowledged records, and the others would delete the only copies on disk.
+func checkAllButOneTarget(img *meta.Image, t *meta.Topic, p *meta.Partition, target []int32) error {
+	if len(target) > 1 || len(p.Replicas) == 1 || !IsAllButOne(img, t.Name) {
+		return nil
+	}
+	return fail(kerr.InvalidReplicationFactor, "Topic %s has gregor.flush.replicas=all-but-one, so it needs at least 2 replicas: a single "+
+		"replica may not have flushed every acknowledged record. To write while only one replica runs, set min.insync.replicas=1.", t.Name)
+}
