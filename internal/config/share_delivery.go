@@ -41,7 +41,8 @@ type GroupDelivery struct {
 	// Ordered is set if a record waits for the earlier records of its key.
 	Ordered bool
 
-	offsetReset string
+	offsetReset    string
+	hasOffsetReset bool // The group has its own share.auto.offset.reset.
 }
 
 func (s *Settings) shareDelivery() ShareDelivery {
@@ -77,6 +78,7 @@ func (d *ShareDelivery) Of(own func(name string) (string, bool)) GroupDelivery {
 		}
 		return n.standard
 	}
+	_, hasOffsetReset := own("share.auto.offset.reset")
 	return GroupDelivery{
 		Lock:            time.Duration(bounded("share.record.lock.duration.ms", d.lockMillis)) * time.Millisecond,
 		DeliveryLimit:   int16(bounded("share.delivery.count.limit", d.deliveryLimit)),
@@ -90,7 +92,17 @@ func (d *ShareDelivery) Of(own func(name string) (string, bool)) GroupDelivery {
 		CopyRecords:     flag("errors.deadletterqueue.copy.record.enable"),
 		Ordered:         OrdersByKey(text(ShareOrder)),
 		offsetReset:     text("share.auto.offset.reset"),
+		hasOffsetReset:  hasOffsetReset,
 	}
+}
+
+// AsNamedGroup returns the settings for a topic that names the group in gregor.retention.groups. There the group begins at the
+// earliest offset by default, because the records that have waited for it would otherwise count as finished.
+func (g GroupDelivery) AsNamedGroup() GroupDelivery {
+	if !g.hasOffsetReset {
+		g.offsetReset = "earliest"
+	}
+	return g
 }
 
 // StartTime returns share.auto.offset.reset as a timestamp of ListOffsets: -1 for the latest offset,

@@ -34,7 +34,7 @@ var finishedRows = []Property{
 type GroupRetention struct {
 	// Groups is sorted. It is empty if retention waits for no group.
 	Groups []string
-	// FinishedMs is how long finished records stay, or -1 if they stay until retention.ms. It is -1 without Groups.
+	// FinishedMs is how long finished records stay, or -1 if they stay until retention.ms. It has no effect without Groups.
 	FinishedMs int64
 }
 
@@ -54,24 +54,25 @@ func RetentionGroups(value string) []string {
 // GroupRetentionOf reads the two properties from a topic's own settings. Brokers have no defaults for them.
 func GroupRetentionOf(own map[string]string) GroupRetention {
 	r := GroupRetention{Groups: RetentionGroups(own[TopicRetentionGroups]), FinishedMs: -1}
-	if r.Waits() {
-		r.FinishedMs = finishedMs(own)
+	if ms, ok := Integer(own[TopicRetentionFinishedMs]); ok {
+		r.FinishedMs = max(ms, -1)
 	}
 	return r
 }
 
-func finishedMs(own map[string]string) int64 {
-	ms, ok := Integer(own[TopicRetentionFinishedMs])
-	if !ok {
-		return -1
+// ValidateGroupRetentionOf checks what ValidateTopic cannot, because it does not know the topic's name.
+func ValidateGroupRetentionOf(topic string, own map[string]string) error {
+	if GroupRetentionOf(own).Waits() && IsInternal(topic) {
+		return fmt.Errorf("an internal topic cannot have %s", TopicRetentionGroups)
 	}
-	return max(ms, -1)
+	return nil
 }
 
 // validateGroupRetention checks the two properties against the other settings that a topic would have, so the order in which
 // an operator sets them does not matter.
 func validateGroupRetention(v settingValues) error {
-	waits, deletesFinished := GroupRetentionOf(v).Waits(), finishedMs(v) >= 0
+	r := GroupRetentionOf(v)
+	waits, deletesFinished := r.Waits(), r.FinishedMs >= 0
 	policy := policies(v["cleanup.policy"])
 	switch {
 	case deletesFinished && !waits:

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/broker/coord/share"
 	"gregor/internal/broker/coord/share/persister"
 	"gregor/internal/broker/coord/txn"
+	"gregor/internal/broker/finished"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node/coordinators"
 	"gregor/internal/broker/node/hosted"
@@ -63,6 +64,10 @@ type coordination struct {
 	shareGroupAPI *groups.ShareGroups
 
 	backups *backup.Service // nil: the broker has no store
+
+	// finished applies the retention that waits for groups. It has its own connections, so that it delays no transaction markers.
+	finished      *finished.Service
+	finishedPeers *peer.Pool
 }
 
 // start makes the coordinators, whose logs are partitions of table.
@@ -90,12 +95,16 @@ func (co *coordination) apply(img *meta.Image, d *meta.Delta) {
 	if co.backups != nil {
 		co.backups.Applied(img)
 	}
+	co.finished.Changed(d)
 }
 
 // close stops the work in the background first, because it uses the coordinators.
 func (co *coordination) close() {
 	if co.topics != nil {
 		co.topics.Close()
+	}
+	if co.finishedPeers != nil {
+		co.finishedPeers.Close()
 	}
 	if co.groups == nil { // start was not called.
 		return

@@ -31,7 +31,7 @@
 //   - Joining the cluster: register.go, membership.go, log_reports.go.
 //   - Replicas and their disks: replicas.go, replica_events.go, repairs.go, full_disks.go,
 //     missing_dirs.go, new_disk.go.
-//   - Coordinators: coordination.go, groups.go, txns.go, share_*.go.
+//   - Coordinators: coordination.go, groups.go, txns.go, share_*.go, finished.go.
 //   - Copies outside the cluster: tier.go, backup.go, links.go.
 //   - Health and monitoring: health.go, rollout.go, reporter.go, admin.go, metrics.go, telemetry.go.
 package node

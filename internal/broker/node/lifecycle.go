@@ -129,6 +129,7 @@ func (n *Node) startControl(ctx context.Context) error {
 	if err := n.makeBackups(); err != nil {
 		return err
 	}
+	n.makeFinished()
 	n.control.prepare()
 	if err := n.quorum.open(ctx, n.control.controller, n.publisher.publish); err != nil {
 		return err
@@ -151,6 +152,7 @@ func (n *Node) serve(context.Context) error {
 	n.replicas.startMaintenance()
 	n.tier.start()
 	n.coordination.startBackups()
+	n.coordination.topics.Background(n.coordination.finished.Run)
 	return nil
 }
 

@@ -27,7 +27,7 @@ func (n *Node) newReporter() *report.Reporter {
 
 	reporter := report.New(report.Config{
 		Release: n.services.Release(), Live: n.live, Image: n.Image, Now: n.cfg.Now, Metrics: n.metrics, Quotas: n.quotas,
-		Dirs: n.dirs, Table: n.replicas.table, Delivery: n.replicas.delivery,
+		Dirs: n.dirs, Table: n.replicas.table, Delivery: n.replicas.delivery, Finished: n.coordination.finished,
 		Groups: n.coordination.groups, Txns: n.coordination.txns, ShareState: n.coordination.shareShards,
 		Uncleanable: func() int { return n.replicas.cleaner.Uncleanable(n.dirs.All()) },
 		Backup:      n.coordination.backups.Health,

@@ -58,7 +58,7 @@
 //     left_closed.go.
 //   - One partition: partition.go, types.go, waiters.go, errors.go.
 //   - Writing as the leader: append.go, admission.go, caller_commit.go, import.go, log_start.go,
-//     conditional*.go.
+//     finished.go, conditional*.go.
 //   - Reading: read.go, batches.go, empty_batches.go, plain_read.go, offsets.go. By key: key_read.go,
 //     key_read_log.go, missing.go.
 //   - The index by key: key_index.go.

@@ -197,6 +197,11 @@ func (p *Partition) checkDeletion(offset int64) (int64, error) {
 func (p *Partition) raiseLocalStart(offset int64) (low int64, err error) {
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
+	return p.raiseStartAsLeader(offset)
+}
+
+// raiseStartAsLeader returns the low watermark. roleMu is read-held.
+func (p *Partition) raiseStartAsLeader(offset int64) (low int64, err error) {
 	// A high watermark below the offset means that this node has followed another leader since the check.
 	if !p.role.Load().leads || offset > p.hw.Load() {
 		return -1, kerr.NotLeaderForPartition

@@ -52,7 +52,7 @@ func (r *retention) mayExpire(now steady.Time) bool {
 		return true
 	}
 	s := k.segs[0]
-	if (len(k.segs) > 1 && k.start >= k.segs[1].Base) || (s.Size > 0 && isEmptied(cfg, k.start, k.end)) {
+	if (len(k.segs) > 1 && k.start >= k.segs[1].Base) || (s.Size > 0 && isSpent(cfg, s.Base, k.start, k.end)) {
 		return true
 	}
 	if !cfg.Delete || s.Size == 0 {
@@ -75,7 +75,7 @@ func (r *retention) apply(now steady.Time) (int, error) {
 	if err := l.ensureOpen(); err != nil {
 		return 0, err
 	}
-	if err := r.sealEmptied(); err != nil {
+	if err := r.sealSpent(); err != nil {
 		return 0, err
 	}
 	follows, uploaded := r.follows(), l.tiering.uploadedEnd()
@@ -107,22 +107,26 @@ func (r *retention) apply(now steady.Time) (int, error) {
 	return deletion.Segments, r.deleteOldest(deletion.Segments)
 }
 
-// isEmptied tells whether all records of a log lie below its start, so that its active segment is of no use. The metadata log,
-// which has the reserve and no cleanup policy, is left out: the quorum decides when its segments begin.
-func isEmptied(cfg *LogConfig, start, end int64) bool {
-	return start == end && (cfg.Delete || !cfg.Reserve)
+// isSpent tells whether the active segment, which begins at base, should end so that it can be deleted. That is so if all records
+// of the log lie below its start. The metadata log, which has the reserve and no cleanup policy, is left out: the quorum decides
+// when its segments begin.
+//
+// A queue may never be empty, so with RollsAtStart one record below the start is enough. The next roll has to wait until the start
+// has passed the rolled segment, so such rolls do not make the number of segments grow.
+func isSpent(cfg *LogConfig, base, start, end int64) bool {
+	return (start == end && (cfg.Delete || !cfg.Reserve)) || (cfg.RollsAtStart && start > base)
 }
 
-// sealEmptied rolls an active segment that a trim has emptied, so that this round deletes it like any segment below the start.
+// sealSpent rolls a spent active segment, so that retention deletes it like any other segment once it lies below the start.
 // The producers of its records may be running, so their snapshot is written first. It is called without a lock.
 //
 // Differs from Kafka, where that segment keeps its space and its records until retention by age deletes it.
-func (r *retention) sealEmptied() error {
+func (r *retention) sealSpent() error {
 	l := r.log
-	if !isEmptied(l.cfg.Load(), l.start.Load(), l.end.Load()) {
+	if segs := *l.segs.Load(); !isSpent(l.cfg.Load(), segs[len(segs)-1].Base(), l.start.Load(), l.end.Load()) {
 		return nil
 	}
-	rolled, err := r.rollEmptied()
+	rolled, err := r.rollSpent()
 	if rolled {
 		l.dir.sealAll()
 	}
@@ -132,14 +136,14 @@ func (r *retention) sealEmptied() error {
 	return err
 }
 
-func (r *retention) rollEmptied() (rolled bool, _ error) {
+func (r *retention) rollSpent() (rolled bool, _ error) {
 	l := r.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
 		return false, err
 	}
-	if size, _ := l.active.End(); size == 0 || l.start.Load() != l.end.Load() {
+	if size, _ := l.active.End(); size == 0 || !isSpent(l.cfg.Load(), l.active.Base(), l.start.Load(), l.end.Load()) {
 		return false, nil
 	}
 	err := l.rollWithReserveLocked(l.end.Load(), true)
@@ -342,6 +346,43 @@ func (r *retention) newestTimestamp(s *segment.Segment) int64 {
 		newest = max(newest, m.MaxTimestamp)
 	}
 	return newest
+}
+
+// ExpiredEnd returns the offset up to which a retention of age would delete the segments of a leader's log. It deletes nothing.
+// It is for logs whose start is moved from outside, and whose own Retention is therefore unlimited.
+func (l *Log) ExpiredEnd(age time.Duration, now steady.Time) (int64, error) {
+	if err := l.ensureOpen(); err != nil {
+		return 0, err
+	}
+	r, cfg := &l.retention, l.Config()
+	cfg.Retention, cfg.RetentionBytes = age, -1
+	_, _ = l.repairs.lost.get() // If the list cannot be read, segments with loss markers are kept longer.
+	r.checkTimesOfOld(0, age, now)
+	agedUpTo := r.beforeYoungGap(&cfg, now)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return 0, err
+	}
+	segs := *l.segs.Load()
+	if n := r.expiredLocked(&cfg, segs, now, l.end.Load(), agedUpTo); n < len(segs) {
+		return segs[n].Base(), nil
+	}
+	return l.end.Load(), nil
+}
+
+// SizeFrom returns the size of the segments that retention keeps for the records from an offset on.
+func (l *Log) SizeFrom(offset int64) (bytes int64, _ error) {
+	if err := l.ensureOpen(); err != nil {
+		return 0, err
+	}
+	segs := *l.segs.Load()
+	for _, s := range segs[segmentFor(segs, offset):] {
+		size, _ := s.End()
+		bytes += size
+	}
+	return bytes, nil
 }
 
 // IsOlder tells whether all segments with offsets in [from, upTo) are older than age, after their timestamps were verified.

@@ -44,6 +44,8 @@ type LogConfig struct {
 	Retention       time.Duration // retention.ms, 7 days
 	RetentionBytes  int64         // retention.bytes; 0: keep nothing; negative: no limit
 	FileDeleteDelay time.Duration // file.delete.delay.ms, 1 minute; 0 and negative: at once
+	// RollsAtStart makes retention roll the active segment once the log start offset lies inside it.
+	RollsAtStart bool
 	// Tiered makes Retention and RetentionBytes the local ones; see tiered.go.
 	Tiered bool
 

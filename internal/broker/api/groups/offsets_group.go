@@ -134,6 +134,11 @@ func setCommitOutcome(resp *kmsg.OffsetCommitResponse, reply any, err error) {
 	}
 }
 
+// FetchForBroker answers an OffsetFetch request that a part of this broker makes itself.
+func (g *Groups) FetchForBroker(ctx context.Context, req *kmsg.OffsetFetchRequest) (kmsg.Response, error) {
+	return g.fetchOffsets(ctx, &api.Call{Version: req.Version}, req)
+}
+
 func (g *Groups) fetchOffsets(ctx context.Context, c *api.Call, req *kmsg.OffsetFetchRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrOffsetFetchResponse()
 	if c.Version >= 8 {

@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"slices"
 	"strings"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config"
 	"gregor/internal/protocol/fields"
 )
 
@@ -21,6 +23,9 @@ const (
 	// orderedVersion has the same layout. It marks a point with an ordered group, because releases up
 	// to 0.7 would restore the group's setting and then ignore it.
 	orderedVersion = '2'
+	// namedGroupsVersion has the same layout too. It marks a point with a topic whose retention waits for groups, because
+	// releases up to 0.8 would restore the topic's setting and then delete its unfinished records.
+	namedGroupsVersion = '3'
 	// HeaderSize is the size of the first part of a point's object, which a list reads alone.
 	HeaderSize   = 1024
 	maxClusterID = 255
@@ -37,6 +42,9 @@ func (p *Point) Encode() []byte {
 	b := append([]byte(magic), formatVersion)
 	if len(p.orderedGroups()) > 0 {
 		b[len(magic)] = orderedVersion
+	}
+	if slices.ContainsFunc(p.Topics, func(t Topic) bool { return config.GroupRetentionOf(t.Settings.Map()).Waits() }) {
+		b[len(magic)] = namedGroupsVersion
 	}
 	b = fields.AppendBytes(b, p.Cluster)
 	b = meta.AppendRecord(b, meta.PointRecord{Point: p.Summary})
@@ -152,7 +160,7 @@ func DecodeHeader(b []byte) (Header, error) {
 	if !intact || string(b[:len(magic)]) != magic {
 		return Header{}, fmt.Errorf("%w: its header has a wrong checksum", ErrDamaged)
 	}
-	if version := b[len(magic)]; version != formatVersion && version != orderedVersion {
+	if version := b[len(magic)]; version < formatVersion || version > namedGroupsVersion {
 		return Header{}, fmt.Errorf("it has format %q, which needs a newer version of Gregor", version)
 	}
 	r := fields.Reader{B: b[len(magic)+1:]}

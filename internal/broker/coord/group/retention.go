@@ -3,12 +3,15 @@
 package group
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"gregor/internal/base/steady"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group/classic"
+	"gregor/internal/broker/meta"
+	"gregor/internal/config"
 	"gregor/internal/config/dlq"
 )
 
@@ -28,6 +31,8 @@ import (
 //  3. regularly while a restore or a link holds them for consumers that cannot work here yet.
 //  4. regularly while an owner that is no member asks for it, such as the worker of a stopped sink (KeepOffsets).
 //  5. regularly if they are the position of a redrive, whose command may not run for months.
+//  6. regularly while their topic names the group in gregor.retention.groups. A group that lost its offsets could begin at the end,
+//     and the records that have waited for it would then count as finished.
 //
 // For example, a group commits on day 0 and runs until day 30, with a retention of 7 days. Its offset is renewed every day, and once
 // more at the first check after the stop. It expires on day 37, however often the coordinator changes.
@@ -91,7 +96,13 @@ func (s *Shard) needsRenewal(now time.Time, e *entry, topic string, o *Offset, n
 	}
 
 	isOfRedrive := strings.HasSuffix(e.id, dlq.RedriveSuffix) && s.image.Topic(topic) != nil
-	return isOfRedrive || g.Subscribes(topic) || s.awaitsImport(topic, o, newestCopies[topic])
+	return isOfRedrive || g.Subscribes(topic) || s.awaitsImport(topic, o, newestCopies[topic]) || s.isNamedBy(topic, e.id)
+}
+
+// isNamedBy tells whether the retention of a topic waits for a group.
+func (s *Shard) isNamedBy(topic, group string) bool {
+	value, _ := s.image.Settings(meta.TopicResource, topic).Get(config.TopicRetentionGroups)
+	return slices.Contains(config.RetentionGroups(value), group)
 }
 
 // awaitsImport tells whether an offset is held for the time after a restore or a promotion.

@@ -128,6 +128,11 @@ func (p *previewer) addTopic(name string) {
 		}
 	}
 
+	if isEssential(config.TopicRetentionGroups, settings.Values[config.TopicRetentionGroups].Text) && p.Level < meta.FinishedLevel {
+		p.problem("topic "+name,
+			fmt.Sprintf("Its %s needs %s=%d in this cluster.", config.TopicRetentionGroups, meta.GregorVersion, meta.FinishedLevel))
+	}
+
 	_, oldFormats := settings.Values["message.format.version"]
 	if limit, ok := settings.Values["retention.bytes"]; ok && oldFormats && !strings.HasPrefix(limit.Text, "-") {
 		p.sizeLimited = append(p.sizeLimited, name)

@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -55,6 +56,15 @@ func checkTopicProtection(img *meta.Image, topic string, all map[string]string, 
 
 	if isTiered(old) && !config.IsTiered(all[config.RemoteStorageEnable]) {
 		return checkUnprotected(img, topic, "its tiering cannot be turned off")
+	}
+	named, _ := old.Get(config.TopicRetentionGroups)
+	for _, group := range config.RetentionGroups(named) {
+		if !slices.Contains(config.GroupRetentionOf(all).Groups, group) {
+			return checkUnprotected(img, topic, "group "+strconv.Quote(group)+" cannot be removed from "+config.TopicRetentionGroups)
+		}
+	}
+	if config.GroupRetentionOf(all).DeletesFinished() {
+		return checkUnprotected(img, topic, "it cannot get "+config.TopicRetentionFinishedMs)
 	}
 	for _, key := range config.RetentionKeys {
 		inherited, _ := schema.Default(meta.TopicResource, key)

@@ -68,7 +68,10 @@ func (s Schema) Validate(r meta.Resource, all, old map[string]string) error {
 	var err error
 	switch r.Type {
 	case meta.TopicResource:
-		err = settings.Broker().ValidateTopic(all)
+		err = config.ValidateGroupRetentionOf(r.Name, all)
+		if err == nil {
+			err = settings.Broker().ValidateTopic(all)
+		}
 		if err == nil {
 			err = config.ValidateTieringChange(r.Name, all, old)
 		}

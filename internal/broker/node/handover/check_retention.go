@@ -19,7 +19,7 @@ func (e *examination) checkRetention(d *storage.StoredDir, l *storage.StoredLog)
 	topic := l.Name.Topic
 	own := e.plan.image.Settings(meta.TopicResource, topic).Map()
 	settings := e.effective.Topic(topic, own)
-	deletesByAge := settings.Delete && settings.RetentionMs >= 0
+	deletesByAge := settings.Delete && settings.RetentionMs >= 0 && !settings.GroupRetention.Waits() // see pinnedSettings
 
 	switch times, err := l.Times(e.FS); {
 	case err != nil:

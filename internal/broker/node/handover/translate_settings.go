@@ -128,17 +128,20 @@ func (e *examination) refuseUnlessDropped(setting, problem string) {
 	}
 }
 
-// pinnedSettings returns the effective retention of each topic that ignores the brokers' limits. Without it, Kafka would
-// delete what is older than its default of a week.
+// pinnedSettings returns the effective retention of each topic that ignores the brokers' limits, or waits for groups. Without it,
+// Kafka would delete what is older than its default of a week, or than the topic's retention.ms.
 func (e *examination) pinnedSettings() map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for name, settings := range e.plan.image.ConfigsOf(meta.TopicResource) {
 		own := settings.Map()
-		if !config.InheritsNoLimit("retention.ms", own) {
+		if !config.InheritsNoLimit("retention.bytes", own) {
 			continue
 		}
 
 		t := e.effective.Topic(name, own)
+		if t.GroupRetention.Waits() {
+			t.RetentionMs = -1 // Kafka does not know which records are finished.
+		}
 		var policies []string
 		if t.Compact {
 			policies = append(policies, "compact")

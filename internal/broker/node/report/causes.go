@@ -11,6 +11,7 @@ import (
 // its process.
 func (r *Reporter) Causes() []diagnose.Cause {
 	img, self := r.cfg.Image(), diagnose.Broker{ID: r.cfg.Live.Broker().NodeID, Node: r.describeSelf()}
+	self.Unfinished = r.cfg.Finished.Unfinished()
 	self.SchemaRefusals = r.cfg.SchemaRefusals(nil)
 	self.Tier = r.describeStore(nil)
 	self.StuckMoves = r.stuckMoves(nil)

@@ -20,6 +20,7 @@ import (
 	"gregor/internal/broker/coord/group"
 	"gregor/internal/broker/coord/share"
 	"gregor/internal/broker/coord/txn"
+	"gregor/internal/broker/finished"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/node/authz"
@@ -57,6 +58,7 @@ type Config struct {
 	Txns             *coord.Runtime[*txn.Shard]
 	ShareState       *coord.Runtime[*share.Shard]
 	Delivery         *delivery.Service
+	Finished         *finished.Service
 	// Uncleanable counts the logs whose compaction has failed.
 	Uncleanable func() int
 	// Backup returns nil if the broker expects no backup points.
@@ -128,7 +130,14 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 		}
 		return report.Page(activity.Request{}, &activity.Node{History: r.cfg.Metrics.History(req.HistoryOf)})
 	}
+	if req.UnfinishedOf != "" {
+		if !rights.May(acl.Topic, acl.Describe, req.UnfinishedOf) {
+			return nil, kerr.TopicAuthorizationFailed
+		}
+		return report.Page(activity.Request{}, r.unfinishedOf(req.UnfinishedOf, rights))
+	}
 	self := r.describeSelf()
+	setUnfinished(&self, r.cfg.Finished.Unfinished(), rights, maxReported)
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
 	self.StuckMoves = r.stuckMoves(rights)

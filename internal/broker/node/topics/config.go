@@ -90,6 +90,7 @@ func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck S
 	if !t.Delete {
 		c.GroupRetention.FinishedMs = -1
 	}
+	c.Log.RollsAtStart = c.GroupRetention.DeletesFinished()
 	if t.Remote.Tiered {
 		setLocalRetention(&c.Log, t.Remote)
 	}

@@ -4,6 +4,7 @@ package delivery
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -135,6 +136,9 @@ func (p *partition) load(state share.State) (*inflight.Window, error) {
 	g, now := p.settings(), p.service.cfg.Now()
 	p.stateEpoch, p.storedStart = state.StateEpoch, state.Start
 	if state.Start < 0 {
+		if slices.Contains(p.log.Config().GroupRetention.Groups, p.key.Group) {
+			g = g.AsNamedGroup()
+		}
 		start, err := p.offsetAt(g.StartTime(now), isolationOf(g))
 		if err == nil {
 			err = p.store(inflight.Write{Start: start})

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package finished
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"gregor/internal/base/span"
+	"gregor/internal/broker/coord/share"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
+	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
+)
+
+// ledPartition is what the rounds remember of a partition during one leader epoch.
+type ledPartition struct {
+	*replica.Partition
+	epoch   int32
+	holders []*holder // one for each named group
+	history history
+
+	// settings and stable were read before the present round asked the groups.
+	settings *replica.TopicConfig
+	stable   int64
+}
+
+// holder is one named group in one partition.
+type holder struct {
+	key      share.Key
+	position position
+	// foreign is the group's position for as long as it is one that was found beyond the log, and zero otherwise.
+	foreign position
+	// waitingSince is since when records have waited for an unknown position, or zero.
+	waitingSince time.Time
+}
+
+// deletion is a start that a round has found for a partition.
+type deletion struct {
+	partition *ledPartition
+	start     int64
+	// limit and value are the setting that lets the records go.
+	limit string
+	value int64
+}
+
+// survey asks the groups of all led partitions, publishes the figures, and returns what may be deleted.
+func (s *Service) survey(ctx context.Context) (deletions []deletion) {
+	all := s.findLed()
+	byGroup := map[string][]*holder{}
+	for _, l := range all {
+		for _, h := range l.holders {
+			byGroup[h.key.Group] = append(byGroup[h.key.Group], h)
+		}
+	}
+	s.askPositions(ctx, byGroup)
+
+	figures := newFigures()
+	for _, l := range all {
+		log := l.Log()
+		if log == nil || log.Dir().Stalled() || ctx.Err() != nil {
+			l.history = nil
+			continue
+		}
+		d, err := s.examine(l, log, figures)
+		if err != nil {
+			s.cfg.Log.Debug("retention cannot examine a log", "topic", l.Topic(), "partition", l.Index(), "error", err)
+		} else if d.start > l.LogStart() {
+			deletions = append(deletions, d)
+		}
+	}
+	s.figures.Store(figures)
+	return deletions
+}
+
+// findLed returns the led partitions with named groups in the order of the table, and forgets all others.
+func (s *Service) findLed() (all []*ledPartition) {
+	former := s.led
+	s.led = map[*replica.Partition]*ledPartition{}
+	for _, p := range s.cfg.Table.All() {
+		settings := p.Config()
+		epoch, leads := p.LeaderEpoch()
+		// A mirror follows the start of its source, and a restore writes the groups' offsets after the records.
+		if !leads || !settings.GroupRetention.Waits() || settings.Import.Active() {
+			continue
+		}
+
+		l := former[p]
+		if l == nil || l.epoch != epoch {
+			l = &ledPartition{Partition: p, epoch: epoch} // The offsets that were finished may have other records now.
+		}
+		if l.settings == nil || !slices.Equal(l.settings.GroupRetention.Groups, settings.GroupRetention.Groups) {
+			l.name(settings.GroupRetention.Groups)
+		}
+		l.settings, l.stable = settings, p.LastStable()
+		s.led[p] = l
+		all = append(all, l)
+	}
+	return all
+}
+
+// name replaces the groups. The history begins again, because it says nothing about a new group.
+func (l *ledPartition) name(groups []string) {
+	former := l.holders
+	l.holders, l.history = make([]*holder, len(groups)), nil
+	for i, group := range groups {
+		l.holders[i] = &holder{key: share.Key{Group: group, Topic: l.ID(), Partition: l.Index()}}
+		if at := slices.IndexFunc(former, func(h *holder) bool { return h.key.Group == group }); at >= 0 {
+			l.holders[i] = former[at]
+		}
+	}
+}
+
+// examine adds the figures of a partition, and returns the start to which its log may move.
+func (s *Service) examine(l *ledPartition, log *storage.Log, figures *figures) (deletion, error) {
+	now, finished := time.Now(), l.stable
+	for _, h := range l.holders {
+		h.checkAgainst(l.Partition, log)
+		if h.position.why != "" {
+			finished = 0
+			continue
+		}
+		h.position.offset = l.SkipMarkers(h.position.offset, l.stable)
+		finished = min(finished, h.position.offset)
+	}
+
+	d := deletion{partition: l, limit: config.TopicRetentionFinishedMs, value: l.settings.GroupRetention.FinishedMs}
+	if l.settings.GroupRetention.DeletesFinished() {
+		d.start = l.history.note(now, finished, span.Millis(d.value))
+	} else {
+		l.history = nil
+	}
+
+	var expiredEnd int64
+	if l.settings.RetentionMs >= 0 && log.Start() < log.End() {
+		var err error
+		expiredEnd, err = log.ExpiredEnd(span.Millis(l.settings.RetentionMs), s.cfg.Clock.ReadForRetention(s.cfg.Now()))
+		if err != nil {
+			return deletion{}, err
+		}
+	}
+	if byAge := min(finished, expiredEnd); byAge > d.start {
+		d.start, d.limit, d.value = byAge, "retention.ms", l.settings.RetentionMs
+	}
+	return d, figures.add(l, log, expiredEnd, now)
+}
+
+// checkAgainst makes a position unknown unless it is one of this log.
+//
+// After an unclean election, a failover or a restore, a group may have an offset for records that the log lacks. New records then
+// take those offsets, and would look finished. So such an offset stays unknown until the group commits another one.
+func (h *holder) checkAgainst(p *replica.Partition, log *storage.Log) {
+	at := h.position
+	if at.why != "" {
+		return
+	}
+	end := log.End()
+	if at.epoch >= 0 {
+		_, end = log.EpochEnd(at.epoch) // It is -1 for an epoch that the log has not reached.
+	}
+	isForeign := at.offset > log.Start() && (at.offset > end || at == h.foreign)
+	h.foreign = position{}
+	if isForeign {
+		h.foreign = at
+	}
+
+	// The high watermark of a new leader can be below a right position for a moment.
+	if isForeign || at.offset > p.HighWatermark() {
+		h.position = position{why: activity.PositionBeyondLog}
+	}
+}
+
+// carryOut raises the starts.
+func (s *Service) carryOut(ctx context.Context, deletions []deletion) {
+	if len(deletions) == 0 {
+		return
+	}
+
+	// An operator may have named another group, or another broker may lead, without this broker having heard of it yet.
+	catchUpCtx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if err := s.cfg.CatchUp(catchUpCtx); err != nil {
+		if ctx.Err() == nil {
+			s.cfg.Log.Warn("retention keeps finished records, because the controller does not confirm the topics' settings", "error", err)
+		}
+		return
+	}
+
+	for _, d := range deletions {
+		l := d.partition
+		done, err := s.cfg.BeginDeletion(ctx, l.ID(), l.Index())
+		if err != nil {
+			return // The node stops.
+		}
+		from := l.LogStart()
+		err = l.RaiseStart(d.start, l.epoch, l.settings)
+		done()
+
+		if err != nil {
+			s.cfg.Log.Debug("retention keeps records until its next check", "topic", l.Topic(), "partition", l.Index(), "error", err)
+		} else if d.start > from {
+			s.cfg.Log.Info("retention deleted records", "topic", l.Topic(), "partition", l.Index(),
+				"first_offset", from, "last_offset", d.start-1, "limit", d.limit, "limit_value", d.value)
+		}
+	}
+}
