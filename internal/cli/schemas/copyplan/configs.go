@@ -70,11 +70,15 @@ func (p *planner) planConfigs() {
 		}
 
 		p.checkInheritors(name, changes)
-		after.Configs[name] = want
 		// Some registries replace a configuration and others add to it, so the request has all fields.
 		all := subjects.Object{}
 		maps.Copy(all, have)
-		maps.Copy(all, want)
+		for field, value := range want {
+			if value != nil {
+				all[field] = value
+			}
+		}
+		after.Configs[name] = all // The subjects also inherit the fields that only the target has.
 		p.Configs = append(p.Configs, Config{name, all})
 	}
 }
