@@ -3,8 +3,6 @@
 package replica
 
 import (
-	"slices"
-
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica/partition"
 	"gregor/internal/broker/storage"
@@ -64,10 +62,7 @@ func (p *Partition) mayLack() bool {
 }
 
 // lostDurable does not count damage that valid batches follow, which is repaired in place, also by a leader.
-// Damage at the end of the log hides what the producers wrote last.
-func lostDurable(r storage.Recovery) bool {
-	return r.LostCommits || slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
-}
+func lostDurable(r storage.Recovery) bool { return r.LostCommits || r.DamagedEnd }
 
 // Locations yields every hosted partition and the id of the directory that its log
 // is in, where it has one.

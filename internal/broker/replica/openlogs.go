@@ -33,6 +33,8 @@ type opening struct {
 	meta *meta.Partition
 	// adopted is the kept log that becomes the partition's, or nil.
 	adopted *keptLog
+	// absence is decided before the log is created, which removes the evidence.
+	absence storage.Absence
 	// missingDir is the replica's directory if this broker lacks it. The next two fields are set with it.
 	missingDir meta.UUID
 	foundIn    string
@@ -94,6 +96,7 @@ func (t *Table) openAll(r *round, d *meta.Delta) map[place]*opening {
 			if o.dir == nil {
 				o.dir = where.choose(o.name, c.New.ID, pc.New)
 			}
+			o.absence = t.absenceOf(o)
 			byDir[o.dir] = append(byDir[o.dir], o)
 		}
 	}
@@ -110,11 +113,26 @@ func (t *Table) openAll(r *round, d *meta.Delta) map[place]*opening {
 }
 
 func openEach(queue []*opening) {
+	// One sync serves all missing logs of the directory. If it fails, each opening tries again, and keeps the error.
+	var absent []storage.AbsentLog
+	for _, o := range queue {
+		if o.absence.Missing {
+			absent = append(absent, o.absentLog())
+		}
+	}
+	if len(absent) > 0 {
+		_ = queue[0].dir.NoteAbsent(absent...)
+	}
+
 	_ = wait.InParallel(len(queue), openers, func(i int) error { // Each opening keeps its own error.
 		queue[i].open()
 		queue[i].ended.Store(true)
 		return nil
 	})
+}
+
+func (o *opening) absentLog() storage.AbsentLog {
+	return storage.AbsentLog{Name: o.name, ID: o.place.topic, Absence: o.absence}
 }
 
 func (o *opening) open() {
@@ -146,6 +164,9 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 		return o.table.openAdopted(o.adopted.ID, o.name, c)
 	}
 
+	if err := o.dir.NoteAbsent(o.absentLog()); err != nil {
+		return nil, err
+	}
 	o.created = !o.dir.HasLog(o.name)
 	if o.created {
 		o.announceNewLog()
@@ -189,7 +210,6 @@ func (o *opening) isLeftover(n storage.Name) bool {
 type pendingOpen struct {
 	opening *opening
 	meta    *meta.Partition // as it is now
-	gone    bool
 }
 
 // openLate gives a partition the log that it still lacks, if any. It is a step of the partition.
@@ -218,7 +238,7 @@ func (t *Table) openLate(p *Partition) error {
 		p.markDamaged()
 	}
 	p.mu.Lock()
-	p.attach(o.log, l.meta, l.gone)
+	p.attach(o.log, l.meta, o.absence)
 	p.offline = false
 	p.mu.Unlock()
 	o.log.Watch(p.version)
@@ -234,7 +254,7 @@ func (t *Table) openLate(p *Partition) error {
 }
 
 // attach gives the partition its log, before the partition can be found by others.
-func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
+func (p *Partition) attach(log *storage.Log, m *meta.Partition, absence storage.Absence) {
 	p.log.Store(log)
 	p.startKeyIndex(log)
 	if len(log.Recovery().Damage) > 0 {
@@ -245,7 +265,7 @@ func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
 	}
 
 	p.standing.Opened(partition.Found{
-		Missing: gone, HadDurablePoint: gone && log.HasDurablePoint(), LostEnd: log.Recovery().LostEnd,
+		Missing: absence.Missing, HadDurablePoint: absence.HadDurablePoint, LostEnd: log.Recovery().LostEnd,
 		Outdated: !p.table.caughtUp.Load() && p.table.isOutdated(log, m), Epoch: max(log.LatestEpoch(), m.LeaderEpoch),
 		Repaired: wasRepaired(m),
 	})

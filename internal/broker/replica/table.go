@@ -463,7 +463,7 @@ func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (
 	if err := o.err; err != nil {
 		p.offline = true
 		if o.mayBeRepeated() {
-			p.pendingOpen = &pendingOpen{o, m, t.wasMissing(o)}
+			p.pendingOpen = &pendingOpen{opening: o, meta: m}
 		}
 		t.insert(p)
 		p.noteOpened(err)
@@ -471,7 +471,7 @@ func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (
 	}
 
 	p.role.Store(&role{epoch: -1, refusal: kerr.NotLeaderForPartition})
-	p.attach(o.log, m, t.wasMissing(o))
+	p.attach(o.log, m, o.absence)
 	if o.created && t.caughtUp.Load() && wasRepaired(m) && m.InSync(t.config.NodeID) && len(m.ISR) > 1 {
 		p.noteLogLost() // This broker has deleted the log after a move that the metadata have lost.
 	}
@@ -503,13 +503,19 @@ func (t *Table) insert(p *Partition) {
 	}
 }
 
-// wasMissing tells whether a log that was created just now may have existed before the start.
-// After a clean stop that needs evidence, because its topic may be newer than the stop.
-func (t *Table) wasMissing(o *opening) bool {
-	if o.dir == nil || t.caughtUp.Load() || t.found[o.name] || o.adopted != nil {
-		return false
+// absenceOf tells whether a log that is about to be opened was missing, at this start or at an earlier one that has not
+// registered. After a clean stop that needs evidence, because its topic may be newer than the stop.
+func (t *Table) absenceOf(o *opening) storage.Absence {
+	if o.dir == nil || t.caughtUp.Load() || o.adopted != nil {
+		return storage.Absence{}
 	}
-	return t.unclean[o.dir] || wasRepaired(o.meta) || (o.log != nil && o.log.HasDurablePoint())
+
+	a := o.dir.NotedAbsence(o.name, o.place.topic)
+	if !t.found[o.name] {
+		a.HadDurablePoint = a.HadDurablePoint || o.dir.HasDurablePoint(o.name, o.place.topic)
+		a.Missing = a.Missing || a.HadDurablePoint || t.unclean[o.dir] || wasRepaired(o.meta)
+	}
+	return a
 }
 
 // drop stops hosting a partition, and deletes or keeps its log.

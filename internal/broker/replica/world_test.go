@@ -39,6 +39,8 @@ type world struct {
 	strays  []storage.Name
 
 	keyIndex keyindex.Tuning
+	// reportsLosses makes the directories keep their losses until the test calls noteBoot.
+	reportsLosses bool
 
 	moves MoveEvents
 	ended chan ended // moves that ended
@@ -79,6 +81,16 @@ func begin(t testing.TB, fs vfs.FS, n int) *world {
 
 func (w *world) start(n int) {
 	w.t.Helper()
+	w.open(n)
+	if err := w.table.Apply(meta.Diff(meta.Empty(), w.img)); err != nil {
+		w.t.Fatal(err)
+	}
+	w.table.Strays(w.img)
+}
+
+// open is the part of a start that comes before the metadata.
+func (w *world) open(n int) {
+	w.t.Helper()
 	w.ended = make(chan ended, 100)
 	moves := w.moves
 	moves.Ended = func(l, to *storage.Log, err error) { w.ended <- ended{l.Name(), to, err} }
@@ -106,6 +118,7 @@ func (w *world) start(n int) {
 			Path:              w.root + "/d" + strconv.Itoa(i),
 			Events:            w.table.Events(),
 			NodeID:            1,
+			ReportsLosses:     w.reportsLosses,
 			RetentionInterval: -1,
 			ZeroAhead:         100,
 		})
@@ -115,10 +128,6 @@ func (w *world) start(n int) {
 		w.dirs = append(w.dirs, d)
 		w.table.AddDir(d)
 	}
-	if err := w.table.Apply(meta.Diff(meta.Empty(), w.img)); err != nil {
-		w.t.Fatal(err)
-	}
-	w.table.Strays(w.img)
 }
 
 // stop ends the node cleanly.

@@ -106,9 +106,16 @@ func (b *bootNote) noteJournalLost() error {
 	return b.dir.syncDir(b.dir.path)
 }
 
-// NoteBoot notes that the losses by power cuts and kills before this start have been handled: the
-// next start after a kill does not assume them again.
+// NoteBoot notes that the controller has recorded the losses before this start: the next start
+// does not report them again.
 func (d *Dir) NoteBoot() {
+	if d.Err() != nil {
+		return
+	}
+	if err := d.unreported.forget(); err != nil && !vfs.IsNoSpace(err) {
+		d.fail(err)
+	}
+
 	b := &d.boot
 	id := d.fs.CacheID(d.path)
 	b.writing.lock()

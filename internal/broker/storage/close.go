@@ -106,7 +106,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 	}
 	d.mu.Unlock()
 
-	if !d.clean && (unknown > 0 || d.boot.hasUnhandledLosses()) {
+	if d.unreported.forbidsCleanStop() || (!d.clean && (unknown > 0 || d.boot.hasUnhandledLosses())) {
 		// They were not recovered after the last unclean stop, or their losses were not reported, so the
 		// next start must do that: no marker is written.
 		return d.checkpoints.write()

@@ -37,6 +37,9 @@ type DirConfig struct {
 	DirectoryID [16]byte
 	// BrokerEpoch is written to .kafka_cleanshutdown; see SetBrokerEpoch.
 	BrokerEpoch int64
+	// ReportsLosses is set for a broker, which calls NoteBoot when the controller has recorded what the logs have lost.
+	// Until then every start finds those losses again; see unreported_losses.go.
+	ReportsLosses bool
 
 	MaxOpenFiles       int           // files kept open when unused, 1024
 	IdleClose          time.Duration // an unused file is closed after, 10 s
@@ -88,6 +91,7 @@ type Dir struct {
 	space         diskSpace
 	tails         tailWriter
 	boot          bootNote
+	unreported    unreportedLosses
 
 	// writingMeta guards meta.properties and journalMarked.
 	writingMeta   ioLock
@@ -150,6 +154,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d.tails.init(d)
 	d.memory.init(d)
 	d.boot = bootNote{dir: d, writing: newIOLock()}
+	d.unreported = unreportedLosses{dir: d, writing: newIOLock()}
 	d.waitInShortages()
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
 	d.brokerEpoch.Store(cfg.BrokerEpoch)
@@ -231,6 +236,9 @@ func (d *Dir) open(parents []string) error {
 	}
 
 	d.sameBoot = d.boot.load()
+	if err := d.unreported.load(); err != nil {
+		return err
+	}
 	marker, err := d.removeCleanMarker()
 	if err != nil {
 		return err

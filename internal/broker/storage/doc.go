@@ -56,7 +56,7 @@
 //   - Reading: read.go, copy_batch.go, paced_reads.go, offset_for_timestamp.go, checked_times.go. Aborted
 //     transactions are in aborted.go and abort_free_run.go.
 //   - Opening and recovery: load.go, recover.go, catalogue.go, recovery_point.go, checkpoint.go,
-//     recovery_checkpoint*.go, boot_id.go.
+//     recovery_checkpoint*.go, boot_id.go, unreported_losses.go.
 //   - Handing a directory over to Kafka: stored_dir.go and stored_times.go read it, and
 //     stored_export.go writes Kafka's.
 //   - Taking over a directory of Kafka: kafka_dir.go reads it, kafka_epochs.go orders its leader

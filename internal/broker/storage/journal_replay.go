@@ -179,6 +179,9 @@ func (d *Dir) journalMayHaveRecords(path string) (bool, error) {
 // setJournalAside reports a journal that cannot be used, and keeps its files under another name.
 func (d *Dir) setJournalAside(reason string) error {
 	d.sameBoot = false // Records may be missing without a trace, as after a power cut.
+	if err := d.unreported.add(finding{everyLog, lostEnd}); err != nil {
+		return err
+	}
 	d.boot.noteJournalDamaged()
 	aside, err := d.unusedName(d.journalPath() + ".damaged")
 	if err != nil {

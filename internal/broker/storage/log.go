@@ -193,7 +193,7 @@ func (l *Log) Recovery() Recovery {
 // WasRecoveredEmpty reports whether the recovery found damage and no records, and nothing has been appended since.
 func (l *Log) WasRecoveredEmpty() bool {
 	r := l.Recovery()
-	return len(r.Damage) > 0 && l.End() == r.End && (r.LostAll || l.Start() == l.End())
+	return r.LostAll && l.End() == r.End
 }
 
 // Configure changes the configuration, from the next append on.
@@ -274,13 +274,6 @@ func (l *Log) ioError(err error) error {
 	}
 	l.dir.suspect(l)
 	return fmt.Errorf("%w: log %s: %w", ErrDirFailed, l.name, err)
-}
-
-// HasDurablePoint tells whether the directory has a durable point that says that records of
-// the log must be on the disk. If the log was created just now, an earlier one was lost.
-func (l *Log) HasDurablePoint() bool {
-	pt, known := l.dir.durablePoints.Lookup(l.key())
-	return known && pt.Durable > 0
 }
 
 // AssignEpoch notes that the leader epoch e begins at offset start.

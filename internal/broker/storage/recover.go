@@ -84,6 +84,9 @@ func (l *Log) recover() error {
 	}
 	durable := max(pt.Durable, recoveryPoint)
 	hasLostAll := len(f.bases) == 0 && durable > start
+	if err := l.noteLosses(Recovery{LostEnd: hasLostAll, DamagedEnd: hasLostAll, LostAll: hasLostAll}); err != nil {
+		return err
+	}
 	if known && f.lacksFirstSegment(pt) {
 		if f, err = l.keepStart(f, pt); err != nil {
 			return err
@@ -97,7 +100,7 @@ func (l *Log) recover() error {
 		if err := l.startEmpty(max(start, durable)); err != nil {
 			return err
 		}
-		r := Recovery{From: start, End: l.end.Load(), LostEnd: !l.dir.sameBoot || hasLostAll, LostAll: hasLostAll}
+		r := Recovery{From: start, End: l.end.Load(), LostEnd: !l.dir.sameBoot || hasLostAll, DamagedEnd: hasLostAll, LostAll: hasLostAll}
 		if hasLostAll {
 			c := &CorruptError{Path: l.path, Offset: start, Next: durable, Reason: "all segments are missing"}
 			r.Damage = append(r.Damage, c)
@@ -133,12 +136,13 @@ func (l *Log) recover() error {
 	}
 	l.removeStraySnapshots(f, f.bases[first])
 	l.setHWAtOpen(hw)
-	rec.r.LostAll = hasLostAll
+	rec.r.LostAll = rec.r.LostAll || hasLostAll
 	l.noteRecovery(rec.r)
 	return nil
 }
 
 func (l *Log) noteRecovery(r Recovery) {
+	r = l.withEarlierLosses(r)
 	r.LostEnd = r.LostEnd || l.dir.boot.hadTail(l.dirName)
 	r.LostCommits = l.dir.boot.lostCommits(l.dirName)
 
@@ -387,6 +391,10 @@ func (r *logRecovery) damaged(c *CorruptError) {
 func (r *logRecovery) truncate(s *segment.Segment, got segment.Recovered, later []int64) error {
 	l := r.l
 	r.r.CutBytes += got.Size - got.Good
+	if err := l.noteLosses(Recovery{LostEnd: r.r.CutBytes > 0}); err != nil {
+		return err
+	}
+
 	path := s.Path(segment.LogSuffix)
 	if got.Followed {
 		if err := l.setAside(path, got.Good, got.Size); err != nil {
@@ -410,6 +418,10 @@ func (r *logRecovery) dropSegments(bases []int64) error {
 			return err
 		}
 		r.r.CutBytes += fi.Size()
+		if err := l.noteLosses(Recovery{LostEnd: r.r.CutBytes > 0}); err != nil {
+			return err
+		}
+
 		for _, kind := range []string{segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix, segment.SnapshotSuffix} {
 			_ = l.dir.fs.Remove(filepath.Join(l.path, segment.FileName(base, kind)))
 		}
@@ -480,6 +492,10 @@ func (r *logRecovery) finish(start int64) error {
 		})
 	}
 
+	if err := r.conclude(start); err != nil {
+		return err
+	}
+
 	// Nothing is appended to a segment that ends in damage, and offsets below the durable
 	// point are not assigned a second time.
 	holes := active.Damages()
@@ -529,8 +545,17 @@ func (r *logRecovery) finish(start int64) error {
 			l.dir.sealLater(sealJob{log: l, seg: s, base: r.segs[i+1].Base(), truncations: l.commits.truncations})
 		}
 	}
-
-	r.r.End = r.end
-	r.r.LostEnd = !l.dir.sameBoot || r.r.CutBytes > 0 || len(r.r.Damage) > 0
 	return nil
+}
+
+// conclude decides what the log has lost, and stores that. A later recovery skips the segments that are sealed meanwhile,
+// and so may not find their damage again.
+func (r *logRecovery) conclude(start int64) error {
+	result := &r.r
+	result.End = max(r.durable, r.end)
+	hasDamage := len(result.Damage) > 0
+	result.LostEnd = !r.l.dir.sameBoot || result.CutBytes > 0 || hasDamage
+	result.DamagedEnd = slices.ContainsFunc(result.Damage, func(c *CorruptError) bool { return c.Next < 0 || c.Next >= result.End })
+	result.LostAll = hasDamage && start >= result.End
+	return r.l.noteLosses(*result)
 }

@@ -204,7 +204,8 @@ type Deletion struct {
 	ByAge bool
 }
 
-// Recovery is what opening a log after an unclean stop has found.
+// Recovery is what opening a log after an unclean stop has found. LostEnd, DamagedEnd, LostAll and LostCommits also
+// have the findings of earlier starts that have ended before NoteBoot.
 type Recovery struct {
 	// From is the base offset of the first segment that was recovered. ScannedBytes were read and checked
 	// from there on, without the bytes that a recovery checkpoint covers.
@@ -218,7 +219,9 @@ type Recovery struct {
 	// before this replica leads again. Below the durable point nothing is lost except for
 	// Damage.
 	LostEnd bool
-	// LostAll: the log had durable records, and none of its segments was left.
+	// DamagedEnd: no valid batch follows some damage, which therefore hides what the producers wrote last.
+	DamagedEnd bool
+	// LostAll: the log had durable records, and none of them is left.
 	LostAll bool
 	// LostCommits: the journal was damaged while it may have had the only copy of flushed records and of their durable point.
 	LostCommits bool

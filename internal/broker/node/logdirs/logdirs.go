@@ -266,7 +266,7 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 
 	d, err := storage.OpenDir(storage.DirConfig{
 		FS: fsys, Path: path, Events: events, Private: b.IsSecured(), JournalDir: journalDir,
-		ClusterID: cluster, NodeID: b.NodeID, DirectoryID: s.cfg.NewID(),
+		ClusterID: cluster, NodeID: b.NodeID, DirectoryID: s.cfg.NewID(), ReportsLosses: b.IsBroker,
 		CheckpointInterval: b.Log.FlushCheckpoint, RetentionInterval: b.Log.RetentionCheck,
 		ScrubRate: b.ScrubBytesPerSecond, ReserveBytes: reserve, SharedReserveBytes: s.sharedReserve(path), ZeroAhead: zeroAhead,
 		JournalBytes: b.JournalBytes, WideJournalBytes: b.WideJournalBytes,

@@ -4,6 +4,7 @@ package logdirs
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
+	"gregor/internal/testing/assert"
 )
 
 // open opens the directories that settings name, in fs.
@@ -54,6 +56,9 @@ func TestMetadataDirectoryApart(t *testing.T) {
 		t.Errorf("the metadata log's directory failed: %v", err)
 	}
 	s.SetBrokerEpoch(7)
+	for _, d := range s.All() {
+		d.NoteBoot()
+	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -87,5 +92,29 @@ func TestEachDirectoryWithPartitionsHasItsOwnPlaceOnTheJournalDisk(t *testing.T)
 		if err == nil || !strings.Contains(err.Error(), "is within the log directory") {
 			t.Errorf("a journal in %s: %v, want a refusal", inside, err)
 		}
+	}
+}
+
+// A node that is only a controller never registers as a broker, and a handover needs its clean stop too.
+func TestOnlyABrokerMustRegisterBeforeItsStopIsClean(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		roles                string
+		registers, wantClean bool
+	}{{"broker,controller", false, false}, {"broker,controller", true, true}, {"controller", false, true}} {
+		fs, settings := vfs.NewMem(), []string{"log.dirs=/a", "process.roles=" + c.roles}
+		if c.roles == "controller" {
+			settings = append(settings, "listeners=CONTROLLER://localhost:9093", "controller.listener.names=CONTROLLER")
+		}
+		assert.Must(open(t, fs, "c", settings...)).Abandon()
+		s := assert.Must(open(t, fs, "c", settings...))
+		if c.registers {
+			s.Metadata().NoteBoot()
+		}
+		assert.NoError(t, s.Close())
+
+		s = assert.Must(open(t, fs, "c", settings...))
+		assert.Equal(t, fmt.Sprintf("%+v: the stop was clean", c), s.Metadata().Clean(), c.wantClean)
+		s.Abandon()
 	}
 }
