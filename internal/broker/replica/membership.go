@@ -130,7 +130,7 @@ func (t *Table) CheckLostLogs() {
 		return
 	}
 	for _, p := range t.All() {
-		if p.emptyLog.Load() || p.openError.Load() != nil {
+		if p.emptyLog.Load() || p.whyNoLog().err != nil {
 			t.logsLost.Store(true)
 			p.leaveISR()
 		}

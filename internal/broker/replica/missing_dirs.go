@@ -127,7 +127,8 @@ func (s situation) fate(m *meta.Partition) fate {
 func (t *Table) tellIfGivenUp(p *Partition, m *meta.Partition) {
 	isOnly := len(m.Replicas) == 1 || slices.Equal(slices.Concat(m.ISR, m.ELR), []int32{t.config.NodeID})
 	if t.config.GivenUp != nil && isOnly {
-		t.config.GivenUp(*p.missingDir.Load(), storage.Name{Topic: p.topic, Partition: p.index}, p.foundIn)
+		s := p.whyNoLog()
+		t.config.GivenUp(s.missingDir, storage.Name{Topic: p.topic, Partition: p.index}, s.foundIn)
 	}
 }
 
@@ -136,10 +137,7 @@ func (t *Table) noteMissingDir(p *Partition, o *opening) {
 	if o.missingDir == (meta.UUID{}) {
 		return
 	}
-	p.missingDir.Store(new(o.missingDir))
-	p.foundIn = o.foundIn
-	p.needsRoom.Store(o.fate == awaitsRoom)
-	p.heldBack.Store(o.fate != getsLog)
+	p.logless.Store(&logless{missingDir: o.missingDir, foundIn: o.foundIn, fate: o.fate})
 	t.dirsMissing.Store(true)
 	if o.fate == getsLog {
 		t.tellIfGivenUp(p, o.meta)
@@ -149,18 +147,19 @@ func (t *Table) noteMissingDir(p *Partition, o *opening) {
 // reviewMissingDir applies a partition's new state to a replica that was in a missing directory.
 // The caller holds Table.applying.
 func (t *Table) reviewMissingDir(r *round, p *Partition, m *meta.Partition) {
-	missing, self := p.missingDir.Load(), t.config.NodeID
+	state, self := p.whyNoLog(), t.config.NodeID
 	switch {
-	case missing == nil:
-	case p.heldBack.Load():
-		fate := t.situationOf(p.topic, *missing, p.foundIn).fate(m)
-		if fate == getsLog {
-			t.tellIfGivenUp(p, m)
-			t.release(r, p, m, t.newDisks[*missing])
+	case !state.wasInMissingDir():
+	case state.isHeldBack():
+		fate := t.situationOf(p.topic, state.missingDir, state.foundIn).fate(m)
+		if fate != getsLog {
+			p.changeLogless(func(s *logless) { s.fate = fate })
+			return
 		}
-		p.needsRoom.Store(fate == awaitsRoom)
-	case m.InSync(self) && m.Dir(self) != *missing:
-		p.missingDir.Store(nil)
+		t.tellIfGivenUp(p, m)
+		t.release(r, p, m, t.newDisks[state.missingDir])
+	case m.InSync(self) && m.Dir(self) != state.missingDir:
+		p.changeLogless(func(s *logless) { s.missingDir, s.foundIn = meta.UUID{}, "" })
 	}
 }
 
@@ -174,14 +173,14 @@ func (t *Table) release(r *round, p *Partition, m *meta.Partition, dir *storage.
 		place: place{p.id, p.index}, name: storage.Name{Topic: p.topic, Partition: p.index}, config: p.config.Load(),
 		table: t, img: t.image, meta: m, dir: dir,
 	}
-	if dir == nil || p.foundIn != "" {
+	if dir == nil || p.whyNoLog().foundIn != "" {
 		o.dir = r.layout.choose(o.name, p.id, m)
 	}
-	p.heldBack.Store(false)
+	p.changeLogless(func(s *logless) { s.fate = getsLog })
 
 	r.add(p, func() error {
 		o.open()
-		p.pendingOpen = &pendingOpen{opening: o, meta: m}
+		p.setPending(pendingOpen{o, m})
 		return t.openLate(p)
 	})
 }
@@ -189,21 +188,22 @@ func (t *Table) release(r *round, p *Partition, m *meta.Partition, dir *storage.
 // AcceptLoss gives up the records in a missing directory. The replicas that wait for the directory
 // get logs in other directories, and AcceptLoss returns their names. They then need an election.
 func (t *Table) AcceptLoss(dir meta.UUID) ([]storage.Name, error) {
-	return t.releaseEach(func(p *Partition) (*storage.Dir, bool) {
-		return t.newDisks[dir], *p.missingDir.Load() == dir && !p.needsRoom.Load()
+	return t.releaseEach(func(_ storage.Name, s logless) (*storage.Dir, bool) {
+		return t.newDisks[dir], s.missingDir == dir && s.fate == awaitsDirectory
 	})
 }
 
 // AdoptFound is AcceptLoss for the replicas in MissingDir.Found alone.
 func (t *Table) AdoptFound(dir meta.UUID) ([]storage.Name, error) {
-	return t.releaseEach(func(p *Partition) (*storage.Dir, bool) { return nil, *p.missingDir.Load() == dir && p.foundIn != "" })
+	return t.releaseEach(func(_ storage.Name, s logless) (*storage.Dir, bool) {
+		return nil, s.missingDir == dir && s.foundIn != ""
+	})
 }
 
 // CopyTo creates the logs of replicas that wait for room, each in the given directory.
 func (t *Table) CopyTo(dirs map[storage.Name]*storage.Dir) error {
-	_, err := t.releaseEach(func(p *Partition) (*storage.Dir, bool) {
-		dir := dirs[storage.Name{Topic: p.topic, Partition: p.index}]
-		return dir, dir != nil && p.needsRoom.Load()
+	_, err := t.releaseEach(func(n storage.Name, s logless) (*storage.Dir, bool) {
+		return dirs[n], dirs[n] != nil && s.fate == awaitsRoom
 	})
 	return err
 }
@@ -219,25 +219,26 @@ func (t *Table) UseNewDisk(d *storage.Dir, replaced []meta.UUID) error {
 	t.applying.Unlock()
 
 	t.SpreadFetchers() // Each directory has its own lanes.
-	_, err := t.releaseEach(func(p *Partition) (*storage.Dir, bool) {
-		return d, p.needsRoom.Load() && slices.Contains(replaced, *p.missingDir.Load())
+	_, err := t.releaseEach(func(_ storage.Name, s logless) (*storage.Dir, bool) {
+		return d, s.fate == awaitsRoom && slices.Contains(replaced, s.missingDir)
 	})
 	return err
 }
 
 // releaseEach releases the held-back replicas that choose selects, and returns their names.
-func (t *Table) releaseEach(choose func(*Partition) (*storage.Dir, bool)) (released []storage.Name, _ error) {
+func (t *Table) releaseEach(choose func(storage.Name, logless) (*storage.Dir, bool)) (released []storage.Name, _ error) {
 	t.applying.Lock()
 	defer t.applying.Unlock()
 
 	r := t.newRound()
 	for _, p := range t.All() {
-		if !p.heldBack.Load() {
+		name, state := storage.Name{Topic: p.topic, Partition: p.index}, p.whyNoLog()
+		if !state.isHeldBack() {
 			continue
 		}
-		if dir, chosen := choose(p); chosen {
+		if dir, chosen := choose(name, state); chosen {
 			t.release(r, p, partitionByID(t.image, p.id, p.index), dir)
-			released = append(released, storage.Name{Topic: p.topic, Partition: p.index})
+			released = append(released, name)
 		}
 	}
 	r.wait()
@@ -252,33 +253,32 @@ func (t *Table) MissingDirs() (all []MissingDir) {
 	}
 
 	for _, p := range t.All() {
-		id := p.missingDir.Load()
-		if id == nil {
+		state := p.whyNoLog()
+		if !state.wasInMissingDir() {
 			continue
 		}
-		i := slices.IndexFunc(all, func(d MissingDir) bool { return d.ID == *id })
+		i := slices.IndexFunc(all, func(d MissingDir) bool { return d.ID == state.missingDir })
 		if i < 0 {
 			i = len(all)
-			all = append(all, MissingDir{ID: *id})
+			all = append(all, MissingDir{ID: state.missingDir})
 		}
-		all[i].add(p)
+		all[i].add(storage.Name{Topic: p.topic, Partition: p.index}, state)
 	}
 	return all
 }
 
-func (d *MissingDir) add(p *Partition) {
-	name := storage.Name{Topic: p.topic, Partition: p.index}
+func (d *MissingDir) add(name storage.Name, s logless) {
 	switch {
-	case !p.heldBack.Load():
+	case s.fate == getsLog:
 		d.Copying++
-	case p.needsRoom.Load():
+	case s.fate == awaitsRoom:
 		d.NeedRoom = append(d.NeedRoom, name)
-	case p.foundIn == "":
+	case s.foundIn == "":
 		d.HeldBack = append(d.HeldBack, name)
 	default:
 		d.HeldBack, d.Found = append(d.HeldBack, name), append(d.Found, name)
-		if !slices.Contains(d.FoundIn, p.foundIn) {
-			d.FoundIn = append(d.FoundIn, p.foundIn)
+		if !slices.Contains(d.FoundIn, s.foundIn) {
+			d.FoundIn = append(d.FoundIn, s.foundIn)
 		}
 	}
 }

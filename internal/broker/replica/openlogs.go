@@ -214,19 +214,16 @@ type pendingOpen struct {
 
 // openLate gives a partition the log that it still lacks, if any. It is a step of the partition.
 func (t *Table) openLate(p *Partition) error {
-	l := p.pendingOpen
-	if l == nil {
+	l := p.whyNoLog().pending
+	o := l.opening
+	if o == nil {
 		return nil
 	}
-	o := l.opening
 	if o.mayBeRepeated() {
 		o.config, o.err = p.config.Load(), nil
 		o.open()
 	}
-	if !o.mayBeRepeated() {
-		p.pendingOpen = nil
-	}
-	p.noteOpened(o.err)
+	p.noteOpened(o, l.meta)
 	if o.err != nil {
 		return o.err
 	}

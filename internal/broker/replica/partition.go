@@ -50,16 +50,8 @@ type Partition struct {
 	damaged    atomic.Bool // the log has damage to be repaired
 	emptyLog   atomic.Bool // the log has lost everything, and other replicas may not
 	repair     atomic.Pointer[Damage]
-	// openError is set while the last attempt to open the log has failed; see without_log.go.
-	openError atomic.Pointer[error]
-	// missingDir is the missing directory that had the replica, until the replica is in sync again.
-	// heldBack is set while the replica waits for that directory; see missing_dirs.go.
-	missingDir atomic.Pointer[meta.UUID]
-	heldBack   atomic.Bool
-	// needsRoom is set beside heldBack while the replica only lacks a directory to be copied to.
-	needsRoom atomic.Bool
-	// foundIn is the path of another directory that had a log of such a replica at the start, or "".
-	foundIn string
+	// logless is nil for a replica that has its log, and was in no missing directory; see without_log.go.
+	logless atomic.Pointer[logless]
 	// pointer is nil while nothing is uploaded; see tiered.go.
 	pointer atomic.Pointer[meta.Pointer]
 	// producersUnknownUntil: the last batches of producers may be damaged, see producersKnown.
@@ -81,8 +73,6 @@ type Partition struct {
 	// steps counts the partition's steps in queue; see diskQueues.
 	steps int
 	queue *diskQueue
-	// pendingOpen is set while the log is still to be made. It belongs to the steps.
-	pendingOpen *pendingOpen
 
 	mu          sync.Mutex
 	leader      *partition.Leader   // nil: not the leader

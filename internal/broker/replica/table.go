@@ -381,13 +381,13 @@ func (t *Table) applyStates(r *round, d *meta.Delta, opened map[place]*opening) 
 }
 
 func (t *Table) applyState(p *Partition, m *meta.Partition) error {
-	if p.pendingOpen != nil {
-		p.pendingOpen.meta = m
+	if o := p.whyNoLog().pending.opening; o != nil {
+		p.setPending(pendingOpen{o, m})
 	}
 	yields := p.yieldsToOthers(m)
 	err := p.applyState(m, t.config.NodeID, time.Now())
 	t.askForEpoch(p, m, yields)
-	if p.openError.Load() != nil && t.caughtUp.Load() { // Before that, the registration reports the loss.
+	if p.whyNoLog().err != nil && t.caughtUp.Load() { // Before that, the registration reports the loss.
 		p.leaveISR()
 	}
 	return err
@@ -429,7 +429,7 @@ func (t *Table) configure(steps *round, d *meta.Delta) {
 				continue
 			}
 			p.config.Store(config)
-			if p.heldBack.Load() { // The topic may allow unclean elections now.
+			if p.whyNoLog().isHeldBack() { // The topic may allow unclean elections now.
 				t.reviewMissingDir(steps, p, partitionByID(d.New, p.id, p.index))
 			}
 			steps.add(p, func() error {
@@ -455,18 +455,15 @@ func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (
 	}
 	if !o.ended.Load() {
 		p.offline = true
-		p.pendingOpen = &pendingOpen{opening: o, meta: m}
+		p.setPending(pendingOpen{o, m})
 		t.insert(p)
 		r.add(p, func() error { return t.openLate(p) })
 		return p, nil
 	}
 	if err := o.err; err != nil {
 		p.offline = true
-		if o.mayBeRepeated() {
-			p.pendingOpen = &pendingOpen{opening: o, meta: m}
-		}
 		t.insert(p)
-		p.noteOpened(err)
+		p.noteOpened(o, m)
 		return p, err
 	}
 
@@ -543,8 +540,8 @@ func (t *Table) drop(r *round, d *meta.Delta, mt *meta.Topic, i int32) {
 // giveUpLog closes a partition that d has dropped. It deletes its log if there is a proof (proof.go), and otherwise keeps it.
 func (t *Table) giveUpLog(p *Partition, d *meta.Delta) error {
 	topicGone, obsolete := d.New.TopicByID(p.id) == nil, isObsolete(d, p.id, p.index)
-	pending := p.pendingOpen
-	p.pendingOpen = nil
+	pending := p.whyNoLog().pending.opening
+	p.setPending(pendingOpen{})
 	refusal := kerr.NotLeaderForPartition
 	if topicGone {
 		refusal = kerr.UnknownTopicOrPartition
@@ -561,7 +558,7 @@ func (t *Table) giveUpLog(p *Partition, d *meta.Delta) error {
 	delete(t.byLog, log)
 	t.mu.Unlock()
 	if pending != nil && obsolete {
-		return pending.opening.deleteIfLeftClosed()
+		return pending.deleteIfLeftClosed()
 	}
 	if log == nil {
 		return nil
