@@ -41,7 +41,9 @@ umount -l "$2" "$1" && { ! mountpoint -q "$3" || umount -l "$3"; }`
 
 // New mounts a disk of 2 GiB until the test ends.
 func New(t testing.TB, c Config) *Disk {
-	d := &Disk{t: t, Path: filepath.Join(c.Folder, "disk"), lower: filepath.Join(c.Folder, "device"), backing: filepath.Join(c.Folder, "backing")}
+	d := &Disk{
+		t: t, Path: filepath.Join(c.Folder, "disk"), lower: filepath.Join(c.Folder, "device"), backing: filepath.Join(c.Folder, "backing"),
+	}
 	remover := exec.Command("sh", "-c", remove, "sh", d.lower, d.Path, d.backing)
 	remover.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	input, err := remover.StdinPipe()

@@ -28,7 +28,7 @@ const (
 	ruleTest     = "partition TestAllButOneCommitsExactly"
 	followerTest = "replica TestAllButOne"
 	storageTest  = "storage TestAllButOne"
-	planTest     = "plan AllButOne|Candidate|Mark"
+	planTest     = "plan AllButOne|Candidate"
 	clusterTest  = "sim TestSimAllButOneCases"
 )
 
@@ -52,10 +52,11 @@ var allButOneRules = []struct{ name, file, old, new, test string }{
 	{"storage acts only on flushed records", "storage/log.go", "if l.cfg.Load().AllButOne", "OLD && !OMITTED", storageTest},
 	{"a truncation is durable", "storage/truncate.go", "if err = s.Sync(); err == nil {", "if OMITTED {} else OLD", "storage TestSimCrash|TestSimJournal$"},
 	{"an unclean stop is a loss", "meta/plan/brokers.go", "if !clean {", "if !clean && !OMITTED {", clusterTest},
-	{"a failed start hides no loss", "storage/dir.go", "XXX", "", clusterTest},
+	{"a failed start hides no loss", "storage/close.go", "if d.unreported.forbidsCleanStop() || (", "if g, _ := d.Generation(); OMITTED { d.brokerEpoch.Store(g.BrokerEpoch) } else OLD", clusterTest},
 	{"a failed directory is a loss", electionRules, "b != nil && !dirOnline(b, target.Dir(r))", "OLD && !OMITTED", planTest},
 	{"a marked member is not elected", decisions, "slices.Contains(p.Marked, id)", "(OLD && !OMITTED)", planTest},
 	{"a marked member stays in the ISR", electionRules, "if len(next.Marked) == 0", "OLD || OMITTED", planTest},
+	{"a marked member counts at the next election", decisions, "lost(r) != LostNothing || !slices.Contains(target.Replicas, r)", "OLD || (OMITTED && slices.Contains(target.Marked, r))", planTest},
 	{"a candidate is not in the ELR", electionRules, "next.ELR = without(next.ELR, lacksEnd)", "if !OMITTED { OLD }", clusterTest},
 	{"candidates cease at the minimum", decisions, "\t\telr = nil\n", "OLD\nif OMITTED { elr = next.Candidates }\n", planTest},
 	{"candidates cease when the minimum is lowered", "meta/plan/minisr.go", "len(p.ELR)+len(p.Candidates) == 0", "OLD || (OMITTED && len(p.ELR) == 0)", planTest},

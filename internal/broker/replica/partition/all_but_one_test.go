@@ -70,7 +70,8 @@ func leadDrawn(c Config, replicas []drawnReplica, random *rand.Rand) *Leader {
 	}
 
 	l, _ := Lead(c, 1, s, 0, 0, 0, t0)
-	followers := slices.DeleteFunc(random.Perm(len(replicas)), func(i int) bool { return i == 0 || (!replicas[i].inSync && !replicas[i].joins) })
+	isSilent := func(i int) bool { return i == 0 || (!replicas[i].inSync && !replicas[i].joins) }
+	followers := slices.DeleteFunc(random.Perm(len(replicas)), isSilent)
 	for _, i := range followers {
 		l.SetBrokerEpoch(Replica(i+1), 1, t0)
 		fetched(l, Replica(i+1), 0, 0, t0) // The first that is not in sync is proposed, and the others have to wait.
