@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
@@ -53,14 +54,8 @@ func TestAllButOne(t *testing.T) {
 		})
 	}
 
-	stalled := c.nodes[0]
-	stalled.start()
-	await.Until(t, "the stalled broker serves", func() (bool, string) { return c.brokersInService(t) == 1, "" })
-	for end := time.Now().Add(sessionExpiry); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-		for p := range partitions {
-			assert.Equal(t, fmt.Sprintf("the leader of partition %d while one broker runs", p), c.describe(t, topic, p).Leader, -1)
-		}
-	}
+	c.nodes[0].start()
+	c.expectNoLeaders(t, c.nodes[0])
 
 	c.nodes[1].start()
 	awaitMore(t, 1000, time.Minute, l.Acknowledged)
@@ -79,10 +74,25 @@ func TestAllButOne(t *testing.T) {
 	t.Logf("%d records acknowledged", l.Acknowledged())
 }
 
-func (c *cluster) brokersInService(t *testing.T) int {
-	client := c.client()
-	defer client.Close()
-	return len(assert.Must(kadm.NewClient(client).BrokerMetadata(t.Context())).Brokers)
+// expectNoLeaders waits until a broker is the only one in service, and checks that no partition gets a leader afterwards.
+func (c *cluster) expectNoLeaders(t *testing.T, n *node) {
+	describe := func() (kadm.Metadata, error) {
+		client := c.client(kgo.SeedBrokers(n.addr()))
+		defer client.Close()
+		return kadm.NewClient(client).Metadata(t.Context(), topic)
+	}
+	await.Until(t, "the broker is alone in service", func() (bool, string) {
+		m, err := describe()
+		return err == nil && slices.Equal(m.Brokers.NodeIDs(), []int32{int32(n.id)}), fmt.Sprint(m.Brokers, err)
+	})
+
+	for end := time.Now().Add(sessionExpiry); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+		described := assert.Must(describe()).Topics[topic].Partitions
+		assert.Equal(t, "the partitions", len(described), partitions)
+		for _, p := range described {
+			assert.Equal(t, fmt.Sprintf("the leader of partition %d while one broker runs", p.Partition), p.Leader, -1)
+		}
+	}
 }
 
 // startSeparateControllers starts the last nodes as controllers. The others are only brokers, and stay in c.nodes.

@@ -86,8 +86,8 @@ func TestSimEachAllButOneRuleIsNeeded(t *testing.T) {
 
 func omitEachAllButOneRule(t *testing.T, overlayFile string) {
 	programs := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-tags=synctests", "-overlay", overlayFile, "-o", programs+"/",
-		"./replica/partition", "./replica", "./storage", "./meta/plan", "../testing/sim")
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-tags=synctests", "-overlay", overlayFile,
+		"-o", programs+"/", "./replica/partition", "./replica", "./storage", "./meta/plan", "../testing/sim")
 	build.Dir = brokerFolder
 	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build with the overlay: %v\n%s", err, output)
@@ -95,7 +95,8 @@ func omitEachAllButOneRule(t *testing.T, overlayFile string) {
 
 	passes := func(test, omitted string) bool {
 		name, pattern, _ := strings.Cut(test, " ")
-		run := exec.CommandContext(t.Context(), filepath.Join(programs, name+".test"), "-test.timeout=20m", "-test.failfast", "-test.run="+pattern)
+		program := filepath.Join(programs, name+".test")
+		run := exec.CommandContext(t.Context(), program, "-test.timeout=20m", "-test.failfast", "-test.run="+pattern)
 		run.Env = append(os.Environ(), "OMITTED_RULE="+omitted, "SEED=", "SEED_BLOCK=", "SEEDS=")
 		if test == clusterTest {
 			run.Env = append(run.Env, fmt.Sprint("SEEDS=", len(stallCases)*stallCaseCost))
