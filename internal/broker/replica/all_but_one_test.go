@@ -3,6 +3,7 @@
 package replica
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -39,7 +40,10 @@ func TestAllButOneCommitsBesideAStalledDiskWithAFullBacklog(t *testing.T) {
 			spare, all := leader.table.Named("spare", 0), leader.table.Named("all", 0)
 			expectCommit := func(when string, within time.Duration) {
 				began := time.Now()
-				r := assert.Must(spare.Append(records(t, 0, 1), -1, AppendOptions{ExpectedEpoch: NoEpoch, Pacer: Within{t.Context()}}))
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				r := assert.Must(spare.Append(records(t, 0, 1), -1, AppendOptions{ExpectedEpoch: NoEpoch, Pacer: Within{ctx}}))
+				assert.Equal(t, "whether the append is admitted in time", time.Since(began) <= within, true)
 				time.Sleep(within - time.Since(began))
 				what := fmt.Sprintf("whether a record is committed %s of node %d", when, stalled)
 				assert.Equal(t, what, spare.Committed(r.LastOffset+1, r.LeaderEpoch) == nil, true)
