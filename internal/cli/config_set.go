@@ -108,6 +108,7 @@ func (s *configChange) run(ctx context.Context, cl *kgo.Client) error {
 	s.printWarnings()
 	s.warnOfDeadLetterTopic(ctx, cl)
 	s.warnOfNamedGroups(ctx, cl)
+	s.warnOfMinISR(ctx, cl)
 	if err := setLogLevels(ctx, cl, levels, s.dryRun); err != nil {
 		if len(stored) > 0 && !s.dryRun {
 			return fmt.Errorf("the other settings are changed, but %w", err)
@@ -169,6 +170,18 @@ func (s *configChange) warnOfDeadLetterTopic(ctx context.Context, cl *kgo.Client
 			continue
 		}
 		if warning := deadletters.Warning(ctx, cl, s.target.name, command.Deref(c.Value)); warning != "" {
+			warn(s.Connection, warning)
+		}
+	}
+}
+
+// warnOfMinISR runs after the change too, so that it finds the value that a topic inherits once its own is removed.
+func (s *configChange) warnOfMinISR(ctx context.Context, cl *kgo.Client) {
+	for _, c := range s.changes {
+		if s.target.kind != topicSettings || c.Name != "min.insync.replicas" {
+			continue
+		}
+		if warning := usage.AllButOneWarning(ctx, kadm.NewClient(cl), s.target.name, 0, command.Deref(c.Value)); warning != "" {
 			warn(s.Connection, warning)
 		}
 	}

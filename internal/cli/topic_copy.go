@@ -19,7 +19,7 @@ func topicCopy(c *command.Connection) *cobra.Command {
 	var configs []string
 	chosen := &job.Chosen
 	job.Like = func(ctx context.Context, cl *kgo.Client) (records.Shape, error) {
-		shape, err := topicShape{chosen.Partitions, chosen.Replicas, chosen.Settings}.like(ctx, cl, job.Source)
+		shape, err := topicShape{chosen.Partitions, chosen.Replicas, chosen.Settings}.like(ctx, c, cl, job.Source, job.Target)
 		return records.Shape{Partitions: shape.partitions, Replicas: shape.replicas, Settings: shape.settings}, err
 	}
 

@@ -28,7 +28,7 @@ type topicShape struct {
 
 // like completes the shape by that of an existing topic. It fails if the settings cannot be read, because a copy with
 // the brokers' default retention could lose its records.
-func (s topicShape) like(ctx context.Context, cl *kgo.Client, model string) (topicShape, error) {
+func (s topicShape) like(ctx context.Context, c *command.Connection, cl *kgo.Client, model string, names ...string) (topicShape, error) {
 	t, err := describeTopic(ctx, kadm.NewClient(cl), model)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return s, command.TopicError(model, err, "")
@@ -47,6 +47,9 @@ func (s topicShape) like(ctx context.Context, cl *kgo.Client, model string) (top
 		usage.DropAddedReplicas(ctx, kadm.NewClient(cl), t)
 		s.replicas = int16(usage.Replicas(t[model]))
 	}
+	for _, note := range s.fitFlushReplicas(settings, names) {
+		fmt.Fprintln(c.Env.Err, "note:", note)
+	}
 	copied := map[string]*string{}
 	for name, value := range settings.Own {
 		if config.NewTopicScopes.Includes(name) {
@@ -56,6 +59,26 @@ func (s topicShape) like(ctx context.Context, cl *kgo.Client, model string) (top
 	maps.Copy(copied, s.settings)
 	s.settings = copied
 	return s, nil
+}
+
+// fitFlushReplicas removes gregor.flush.replicas=all-but-one from the model's settings, if the new topics cannot have it. A value
+// that the user has chosen stays, so that the brokers refuse it.
+func (s topicShape) fitFlushReplicas(model retention.Topic, names []string) (notes []string) {
+	if _, isChosen := s.settings[config.TopicFlushReplicas]; isChosen {
+		return nil
+	}
+	after := maps.Clone(model.Own)
+	for name, value := range s.settings {
+		after[name] = command.Deref(value)
+	}
+
+	for _, name := range names {
+		if err := config.ValidateNewAllButOne(name, after, int(s.replicas), model.Inherited["min.insync.replicas"]); err != nil {
+			config.DropAllButOne(model.Own)
+			notes = append(notes, config.FlushAllNote(name, err))
+		}
+	}
+	return notes
 }
 
 func topicCreate(c *command.Connection) *cobra.Command {
@@ -78,7 +101,7 @@ func topicCreate(c *command.Connection) *cobra.Command {
 			}
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) (err error) {
 				if like != "" {
-					shape, err = shape.like(ctx, cl, like)
+					shape, err = shape.like(ctx, c, cl, like, args...)
 				}
 				if err != nil {
 					return err

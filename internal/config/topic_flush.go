@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -31,15 +32,9 @@ func IsAllButOne(value string) bool { return strings.TrimSpace(value) == FlushAl
 
 // FixedByAllButOne returns the value that every topic with FlushAllButOne has for a property, or "" if the property is free.
 // Such a topic does not inherit those values, because a broker's properties file can change without the controller's consent.
-func FixedByAllButOne(key string) string {
-	switch key {
-	case "gregor.durable":
-		return "true"
-	case "unclean.leader.election.enable":
-		return "false"
-	}
-	return ""
-}
+func FixedByAllButOne(key string) string { return fixedByAllButOne[key] }
+
+var fixedByAllButOne = map[string]string{"gregor.durable": "true", "unclean.leader.election.enable": "false"}
 
 // ImpliedValue returns the value that a topic's own settings give a property in place of the brokers' default, or "".
 func ImpliedValue(key string, own map[string]string) string {
@@ -69,8 +64,8 @@ func ValidateAllButOne(topic string, own map[string]string) error {
 	return nil
 }
 
-// ValidateAllButOneSize checks the replication factor and the effective min.insync.replicas of a new topic with FlushAllButOne.
-func ValidateAllButOneSize(replicas, minISR int) error {
+// validateAllButOneSize checks the replication factor and the effective min.insync.replicas of a new topic with FlushAllButOne.
+func validateAllButOneSize(replicas, minISR int) error {
 	switch {
 	case replicas < 3:
 		return fmt.Errorf("gregor.flush.replicas=all-but-one needs at least 3 replicas, and the topic would have %d", replicas)
@@ -92,4 +87,48 @@ func ValidateFlushChange(from, to string) error {
 			"Create a new topic and copy the records")
 	}
 	return nil
+}
+
+// ValidateNewAllButOne also checks the size of a topic that is to be created. inheritedMinISR counts
+// unless the topic has its own min.insync.replicas.
+func ValidateNewAllButOne(topic string, own map[string]string, replicas int, inheritedMinISR string) error {
+	if err := ValidateAllButOne(topic, own); err != nil || !IsAllButOne(own[TopicFlushReplicas]) {
+		return err
+	}
+	minISR, _ := Integer(cmp.Or(own["min.insync.replicas"], inheritedMinISR))
+	return validateAllButOneSize(replicas, int(minISR))
+}
+
+// DropAllButOne removes FlushAllButOne from the settings of a copy. The values that it has fixed become the copy's own, so that
+// the brokers' defaults cannot make the copy less safe than its original.
+func DropAllButOne(own map[string]string) {
+	delete(own, TopicFlushReplicas)
+	for key, value := range fixedByAllButOne {
+		own[key] = cmp.Or(own[key], value)
+	}
+}
+
+// FlushAllNote tells the user that a copy gets FlushAll, although its original has FlushAllButOne.
+func FlushAllNote(topic string, reason error) string {
+	return fmt.Sprintf("Topic %s gets gregor.flush.replicas=all, so its acknowledgements wait for every disk: %v.", topic, reason)
+}
+
+// AllButOneWarning says what it means for a topic with FlushAllButOne to have these numbers of replicas and min.insync.replicas.
+// It returns "" if the topic still hides a stalled disk. A number of 0 is unknown.
+func AllButOneWarning(topic string, replicas, minISR int) string {
+	const waits = "Topic %s has gregor.flush.replicas=all-but-one, but with %s its acknowledgements wait for every disk. "
+	switch {
+	case replicas == 1:
+		return fmt.Sprintf("Topic %s has gregor.flush.replicas=all-but-one, so the controller refuses to reduce it to one replica.", topic)
+	case minISR == 1:
+		return fmt.Sprintf(waits, topic, "min.insync.replicas=1") + "Its rules for elections stay: if the only in-sync replica of a " +
+			"partition crashes, the partition has no leader until you request an unclean election."
+	case replicas == 2:
+		return fmt.Sprintf(waits, topic, "2 replicas") + "Its rules for elections stay: if both replicas crash, a partition needs both " +
+			"to elect a leader. Do not remove a replica while a disk stalls, because the newest records may then be on only one disk."
+	case replicas > 0 && minISR >= replicas:
+		return fmt.Sprintf(waits, topic, fmt.Sprintf("%d replicas and min.insync.replicas=%d", replicas, minISR)) +
+			"Its rules for elections stay: if all replicas crash, a partition needs two of them to elect a leader."
+	}
+	return ""
 }

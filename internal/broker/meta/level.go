@@ -57,6 +57,9 @@ const FinishedLevel = 11
 // Partition.Candidates. A controller of an earlier release would elect a replica that has lost its unflushed end.
 const AllButOneLevel = 12
 
+// ErrBelowAllButOneLevel is a reason for which the copy of a topic does not get gregor.flush.replicas=all-but-one.
+var ErrBelowAllButOneLevel = fmt.Errorf("gregor.flush.replicas=all-but-one needs %s=%d", GregorVersion, AllButOneLevel)
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,6 +47,7 @@ func (c *cluster) observe(ctx context.Context, s scope) (state plan.State, _ err
 	}{
 		{true, "list the brokers", c.readID},
 		{len(s.topics) > 0, "read the brokers' defaults", c.readDefaults},
+		{slices.ContainsFunc(s.topics, plan.DeclaresAllButOne), "read the default replication factor", c.readDefaultReplicas},
 		{s.acls, "list the ACLs", c.readACLs},
 		{s.policy && !s.acls, "ask for the rules of access control", c.readPolicy},
 		{s.users, "list the users", c.readUsers},

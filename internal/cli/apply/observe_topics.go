@@ -154,6 +154,24 @@ func (c *cluster) readDefaults(ctx context.Context, state *plan.State) error {
 	return nil
 }
 
+// readDefaultReplicas leaves the number unknown if no broker tells it. The brokers then refuse a topic that gets too few replicas.
+func (c *cluster) readDefaultReplicas(ctx context.Context, state *plan.State) error {
+	resp, err := describeCluster(ctx, c.client)
+	if err != nil {
+		return err
+	}
+
+	described, _ := kadm.NewClient(c.client).DescribeBrokerConfigs(ctx, resp.Brokers[0].NodeID)
+	for _, broker := range described {
+		for _, s := range broker.Configs {
+			if n, isNumber := config.Integer(s.MaybeValue()); isNumber && s.Key == "default.replication.factor" {
+				state.DefaultReplicas = int(n)
+			}
+		}
+	}
+	return nil
+}
+
 // firstCause unwraps the error of a request that went to several brokers.
 func firstCause(err error) error {
 	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
+	"gregor/internal/client/usage"
 )
 
 // This file has the parts of gregor cluster balance for a single topic (--topic), and for cancelling moves (--cancel).
@@ -79,6 +80,9 @@ func (t *balanceTask) warnOfTarget(ctx context.Context, adm *kadm.Client, v *clu
 	shrinks := slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
 	if shrinks {
 		t.say("warning: %s", fewerReplicasWarning(topic, factor, minInSync(ctx, adm, map[string]bool{topic: true})[topic]))
+		if warning := usage.AllButOneWarning(ctx, adm, topic, factor, ""); warning != "" {
+			t.say("warning: %s", warning)
+		}
 	}
 	if n := len(plan.Warnings); n > 0 {
 		w := plan.Warnings[0]

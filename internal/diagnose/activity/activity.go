@@ -145,6 +145,8 @@ type Node struct {
 	Unfinished []Unfinished `json:"unfinished,omitempty"`
 	// UnfinishedOmitted counts the entries that are left out, because the list is bounded or the user may not describe the group.
 	UnfinishedOmitted int `json:"unfinished_omitted,omitempty"`
+	// Elections are the partitions of the whole cluster that wait for a second candidate, by this broker's metadata.
+	Elections []Election `json:"elections,omitempty"`
 	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
 	KeptLogs int64 `json:"kept_logs,omitempty"`
 	// RetentionHeld tells that the broker removes no records by retention or compaction.

@@ -61,6 +61,7 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 	}
 
 	plan.Notes = append(keepDefaults(p, topics, target), conditionalNotes(topics)...)
+	plan.Notes = append(plan.Notes, settleFlushReplicas(topics, s, target)...) // It needs the min.insync.replicas of keepDefaults.
 	for i, t := range chosen {
 		planned := describeTopic(t, topics[i], target, p.Summary.Time)
 		if s.Replicas == 0 && planned.Replicas < t.Replicas {

@@ -40,7 +40,7 @@ func keepDefaults(p *Point, topics []metaplan.RestoredTopic, target Target) (not
 		}
 		var names []string
 		for _, t := range topics {
-			inherits := !config.InheritsNoLimit(old.Key, t.Settings)
+			inherits := config.ImpliedValue(old.Key, t.Settings) == ""
 			if _, own := t.Settings[old.Key]; !own && inherits {
 				t.Settings[old.Key] = old.Value
 				names = append(names, t.Name)
@@ -62,7 +62,7 @@ func unknownDefaults(topics []metaplan.RestoredTopic, target Target) []string {
 	for _, key := range safetySettings {
 		inherits := func(t metaplan.RestoredTopic) bool {
 			_, own := t.Settings[key]
-			return !own && !config.InheritsNoLimit(key, t.Settings)
+			return !own && config.ImpliedValue(key, t.Settings) == ""
 		}
 		if here, known := target.Defaults[key]; known && slices.ContainsFunc(topics, inherits) {
 			inherited = append(inherited, key+"="+here)

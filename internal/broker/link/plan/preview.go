@@ -32,6 +32,8 @@ type Survey struct {
 
 	// Level is the gregor.version of this cluster.
 	Level int16
+	// Brokers counts the registered brokers of this cluster.
+	Brokers int
 }
 
 // PartitionSurvey is what the leader of a partition has told.
@@ -139,6 +141,9 @@ func (p *previewer) addTopic(name string) {
 	}
 
 	copied, _ := CopySettings(config.Topics, settings, nil)
+	for key, value := range p.flushSettings(name) {
+		copied[key] = &value
+	}
 	for key, value := range settings.Values {
 		if copied[key] == nil && p.differs(key, value) {
 			s := setting{key, value.Text}

@@ -115,6 +115,17 @@ func isBetterCandidate(a, b LogEnd) bool {
 	return a.Compare(b) > 0
 }
 
+// LoneCandidate returns the only candidate in service of a partition that F4 and F5 keep without a leader, and the other replicas
+// of which one would end the wait. It returns NoLeader for any other partition.
+func LoneCandidate(img *meta.Image, p *meta.Partition) (candidate int32, awaited []int32) {
+	s := &partitionChange{img: img}
+	inService := without(slices.Concat(p.ELR, p.Candidates), func(r int32) bool { return !s.mayLead(p, r) })
+	if len(p.ISR) > 0 || len(inService) != 1 || !slices.Contains(p.Candidates, inService[0]) {
+		return meta.NoLeader, nil
+	}
+	return inService[0], slices.Sorted(slices.Values(difference(slices.Concat(p.ELR, p.Candidates), inService)))
+}
+
 // electsCleanly tells whether a partition can get a leader with every committed record, once its replicas run.
 func electsCleanly(p *meta.Partition) bool {
 	return len(p.ISR)+len(p.ELR) > len(p.Marked) || len(p.Marked)+len(p.Candidates) >= 2

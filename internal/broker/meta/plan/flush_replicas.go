@@ -3,6 +3,8 @@
 package plan
 
 import (
+	"maps"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/broker/meta"
@@ -34,18 +36,22 @@ func checkFlushReplicas(img *meta.Image, r meta.Resource, all map[string]string)
 	return settingsError(config.ValidateAllButOne(r.Name, all))
 }
 
-// checkAllButOneSize refuses a new topic whose commits could never leave out a replica.
-func checkAllButOneSize(img *meta.Image, settings map[string]string, replicas int, env Env) error {
-	if !config.IsAllButOne(settings[config.TopicFlushReplicas]) {
-		return nil
-	}
+// checkNewAllButOne refuses a new topic whose commits could never leave out a replica.
+func checkNewAllButOne(img *meta.Image, topic string, settings map[string]string, replicas int, env Env) error {
+	inherited := (&partitionChange{img: img, env: &env}).defaultSetting(setMinISR)
+	return settingsError(config.ValidateNewAllButOne(topic, settings, replicas, inherited))
+}
 
-	value, isOwn := settings[setMinISR]
-	if !isOwn {
-		value = (&partitionChange{img: img, env: &env}).defaultSetting(setMinISR)
+// fitMirror returns the settings of a new mirror without gregor.flush.replicas, if the mirror cannot have its source's value.
+// The link has sent the source's min.insync.replicas only for the sake of that value.
+func (d *roundDraft) fitMirror(m *NewMirror, replicas int) map[string]string {
+	if checkNewAllButOne(d.img, m.Name, m.Settings, replicas, d.env) == nil {
+		return m.Settings
 	}
-	minISR, _ := config.Integer(value)
-	return settingsError(config.ValidateAllButOneSize(replicas, int(minISR)))
+	settings := maps.Clone(m.Settings)
+	delete(settings, config.TopicFlushReplicas)
+	delete(settings, setMinISR)
+	return settings
 }
 
 // checkAllButOneTarget refuses a reassignment to one replica. That replica may be the one that has not flushed the

@@ -78,3 +78,16 @@ func TestAnAllButOneTopicKeepsTwoReplicas(t *testing.T) {
 	_, code = reassign(t, img, "trio", 0, []int32{1})
 	check(t, "one replica", code, kerr.InvalidReplicationFactor)
 }
+
+func TestAMirrorWithTooFewReplicasWaitsForAllDisks(t *testing.T) {
+	t.Parallel()
+	settings := map[string]string{config.TopicFlushReplicas: config.FlushAllButOne, setMinISR: "2"}
+	for brokers, want := range map[int]map[string]string{1: {}, 3: settings} {
+		l := &linked{t: t, env: env(), now: 1000, img: with(t, cluster(t, brokers), allButOneLevel)}
+		l.env.Schema = defaultsSchema{}
+		l.command(LinkCommand{Action: CreateLink, Link: meta.Link{Cluster: "other"}}, nil)
+		refused := l.round(LinkRound{New: []NewMirror{{Name: "m", Source: meta.UUID{7}, Partitions: 1, Replicas: 3, Settings: settings}}})
+		assert.Equal(t, "refusals", len(refused), 0)
+		assert.Equal(t, "settings", l.img.Settings(meta.TopicResource, "m").Map(), want)
+	}
+}

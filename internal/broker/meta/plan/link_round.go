@@ -127,8 +127,9 @@ func (d *roundDraft) create(m *NewMirror) error {
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions = m.Name, min(m.Partitions, maxRecords)
 	t.ReplicationFactor = max(d.env.Replication, int16(min(int(m.Replicas), newPlacer(d.img, d.env.Random).all)))
-	for _, key := range sortedKeys(m.Settings) {
-		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(m.Settings[key])})
+	settings := d.fitMirror(m, int(t.ReplicationFactor))
+	for _, key := range sortedKeys(settings) {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(settings[key])})
 	}
 	records, _, err := BeginImport(d.img, &t, meta.Import{Link: d.link.Name, Source: m.Source, Since: d.now}, d.env)
 	d.add(records...)

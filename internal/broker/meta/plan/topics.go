@@ -123,14 +123,11 @@ func createTopic(
 	if err := checkKeyMode(img, resource, set); err != nil {
 		return result, nil, err
 	}
-	if err := checkFlushReplicas(img, resource, set); err != nil {
-		return result, nil, err
-	}
 	parts, err := newTopicPartitions(img, t, env)
 	if err != nil {
 		return result, nil, err
 	}
-	if err := checkAllButOneSize(img, set, len(parts[0].Replicas), env); err != nil {
+	if err := checkNewAllButOne(img, t.Topic, set, len(parts[0].Replicas), env); err != nil {
 		return result, nil, err
 	}
 	if err := env.Policies.checkTopic(t.Topic, parts, set, configs); err != nil {

@@ -86,7 +86,8 @@ func (e *examination) candidates(t *meta.Topic, p *meta.Partition) (eligible, la
 
 // completeReplicas returns the replicas with all committed records, beginning with the last leader.
 func completeReplicas(p *meta.Partition) (ordered []int32) {
-	complete := slices.Concat(p.ISR, p.ELR)
+	// A marked member may have lost its unflushed end. The others have flushed theirs, because every node must stop cleanly.
+	complete := slices.DeleteFunc(slices.Concat(p.ISR, p.ELR), func(id int32) bool { return slices.Contains(p.Marked, id) })
 	for _, id := range slices.Concat([]int32{p.Leader}, p.LastELR, complete) {
 		if slices.Contains(complete, id) && !slices.Contains(ordered, id) {
 			ordered = append(ordered, id)

@@ -37,6 +37,8 @@ func TestKafkasFirstElection(t *testing.T) {
 		{"a stop at once", onThree("1", meta.Partition{Leader: 2, ISR: []int32{1, 2, 3}}), "ELR [2], last [1]", ""},
 		{"a minimum of one", onThree("1", meta.Partition{Leader: 3, ISR: []int32{3}}), "ELR [3], last []", oneDisk},
 		{"an incomplete last leader", onThree("2", meta.Partition{Leader: none, ELR: []int32{2}, LastELR: []int32{3}}), "ELR [2], last []", oneDisk},
+		{"a marked member", onThree("2", meta.Partition{Leader: 2, ISR: []int32{1, 2, 3}, Marked: []int32{1}}), "ELR [2], last [3]", ""},
+		{"a candidate", onThree("2", meta.Partition{Leader: 3, ISR: []int32{3}, Candidates: []int32{2}}), "ELR [3], last []", oneDisk},
 		{"a minimum of three", onThree("3", meta.Partition{Leader: 3, ISR: []int32{3}, ELR: []int32{1, 2}}), "ELR [3 1 2], last [3]", anyOrder},
 	} {
 		f := c.stopped(t)

@@ -19,6 +19,7 @@ import (
 var (
 	harmlessForTopics = []string{
 		config.TopicAcceptedLosses, "gregor.backup", "gregor.doc", "gregor.durable", "gregor.mask", "gregor.mask.preview",
+		config.TopicFlushReplicas,
 	}
 	harmlessForBrokers = []string{
 		// These belong to services, which end as a whole.

@@ -142,6 +142,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
 	self.StuckMoves = r.stuckMoves(rights)
+	self.Elections = waitingElections(r.cfg.Image(), func(topic string) bool { return rights.May(acl.Topic, acl.Describe, topic) })
 	r.describeKeys(&self, rights)
 	r.nameWaitingReplicas(self.MissingDirs, rights)
 	self.Clients = r.clients()

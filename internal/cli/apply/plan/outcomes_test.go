@@ -147,6 +147,34 @@ func TestAConditionalTopicKeepsItsModeAndPartitions(t *testing.T) {
 	}
 }
 
+func TestAllButOneIsFixedAndNeedsThreeReplicas(t *testing.T) {
+	const allButOne = "gregor.flush.replicas: all-but-one"
+	topic := func(setting string) string { return "topics: [{name: t, config: {" + setting + "}}]" }
+	for _, c := range []outcomeCase{
+		{cluster: topic(allButOne), file: topic(allButOne)},
+		{cluster: topic(allButOne), file: topic(""), refusal: "cannot be changed or removed"},
+		{cluster: topic(""), file: topic(allButOne), refusal: "only when a topic is created"},
+		{cluster: topic(allButOne), file: topic(allButOne + ", gregor.durable: false"), refusal: "cannot have gregor.durable=false"},
+		{cluster: topic(allButOne), file: topic(allButOne + ", min.insync.replicas: 1"), changes: "change + min.insync.replicas: 1", warning: "every disk"},
+		{cluster: "topics: [{name: mirror}]", file: "topics: [{name: mirror, config: {" + allButOne + "}}]", unmet: "link old has created it"},
+	} {
+		state := stateOf(c.cluster)
+		for name, have := range state.Topics {
+			have.Replicas = 3
+			state.Topics[name] = have
+		}
+		c.check(t, state)
+	}
+
+	onOneNode := outcomeCase{cluster: topic(""), file: topic(allButOne), unmet: "needs at least 3 replicas"}
+	onOneNode.check(t, stateOf(onOneNode.cluster))
+	for replicas, wantsIt := range map[int]bool{0: true, 1: false, 3: true} {
+		p := assert.Must(New(read(topic(allButOne)), State{DefaultReplicas: replicas}))
+		assert.Equal(t, "a new topic has the setting", DeclaresAllButOne(p.Create[0]), wantsIt)
+		assert.Equal(t, "a note", len(p.Unmet) > 0, !wantsIt)
+	}
+}
+
 func TestWhatAMoveNeedsStays(t *testing.T) {
 	const mirror = "topics: [{name: mirror, config: {retention.ms: 7d, cleanup.policy: compact}}]"
 	const fence = "users: [{name: '*', acls: [{topic: t, deny: write, allow: [read, describe-configs]}, {topic: u, allow: read}]}]"

@@ -19,6 +19,8 @@ type State struct {
 	Topics map[string]Topic
 	// Brokers has the settings of each broker that has told them. Topics inherit from these.
 	Brokers []map[string]string
+	// DefaultReplicas is default.replication.factor, or 0 if it was not read.
+	DefaultReplicas int
 	// MirrorsUnknown is set if the cluster may have mirrors, and does not tell this user.
 	MirrorsUnknown bool
 	ACLs           []client.ACL

@@ -37,12 +37,12 @@ func (p *planner) topics(topics []manifest.Topic) {
 			p.delete(want, have, &change)
 		case want.Absent:
 		case exists:
-			want = p.withoutCopied(want, have)
+			want = p.withFittingFlush(p.withoutCopied(want, have), have)
 			p.resize(want, have, &change)
 			p.configure(want, have, &change)
 		default:
 			p.checkCollision(want, created)
-			p.create(want, &change)
+			p.create(p.withFittingFlush(want, have), &change)
 		}
 		p.record(want.Entry, exists, change)
 	}
@@ -126,6 +126,10 @@ func (p *planner) resize(want manifest.Topic, have Topic, change *Change) {
 func (p *planner) configure(want manifest.Topic, have Topic, change *Change) {
 	step, after := p.settingsStep(want, have)
 	if err := config.ValidateKeysChange(have.Own[config.TopicKeys], after[config.TopicKeys]); err != nil {
+		p.problems.Addf(want.Line, "topic %s: %w", want.Name, err)
+		return
+	}
+	if err := p.checkFlushReplicas(want, have, after); err != nil {
 		p.problems.Addf(want.Line, "topic %s: %w", want.Name, err)
 		return
 	}

@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/client/deadletters"
+	"gregor/internal/client/usage"
 	"gregor/internal/config"
 	"gregor/internal/config/dlq"
 	"gregor/internal/diagnose"
@@ -177,6 +179,9 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 	}
 	describeRetention(c, p, in)
 	warnOfNamedGroups(c, p, in)
+	if in.Kind == "topic" && in.Setting == "min.insync.replicas" && !in.Unset {
+		p.Warning = usage.AllButOneWarning(c.Ctx, kadm.NewClient(c.Client()), in.Name, 0, in.Value)
+	}
 	if in.Setting == dlq.GroupTopic && !in.Unset {
 		p.Warning = deadletters.Warning(c.Ctx, c.Client(), in.Name, in.Value)
 	}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"gregor/internal/broker/meta"
+	"gregor/internal/config"
+)
+
+// A link leaves most settings about storage to the mirror's cluster. gregor.flush.replicas is the exception, because it cannot be
+// chosen after the promotion. So a mirror gets it when it is created, with the min.insync.replicas that it needs.
+
+const minISR = "min.insync.replicas"
+
+func (s SourceSettings) isAllButOne() bool {
+	return config.IsAllButOne(s.Values[config.TopicFlushReplicas].Text)
+}
+
+// FlushSettings returns the settings that give a new mirror the source's gregor.flush.replicas=all-but-one, or nil. The controller
+// leaves them out if the mirror gets too few replicas.
+func (s SourceSettings) FlushSettings(level int16) map[string]string {
+	if !s.isAllButOne() || level < meta.AllButOneLevel {
+		return nil
+	}
+	return map[string]string{config.TopicFlushReplicas: config.FlushAllButOne, minISR: s.Values[minISR].Text}
+}
+
+// HasLostAllButOne tells whether a mirror with these settings waits for all disks, although its source does not.
+func (s SourceSettings) HasLostAllButOne(own meta.Settings) bool {
+	value, _ := own.Get(config.TopicFlushReplicas)
+	return s.isAllButOne() && !config.IsAllButOne(value)
+}
+
+// flushSettings returns the FlushSettings that a mirror would keep, and notes if it would lose them.
+func (p *previewer) flushSettings(name string) map[string]string {
+	source := p.Settings[name]
+	if !source.isAllButOne() {
+		return nil
+	}
+
+	settings := source.FlushSettings(p.Level)
+	err := config.ValidateNewAllButOne(name, settings, min(int(p.Cluster.Topics[name].Replicas), p.Brokers), "")
+	if settings == nil {
+		err = meta.ErrBelowAllButOneLevel
+	}
+	if err != nil {
+		p.note(config.FlushAllNote(name, err))
+		return nil
+	}
+	return settings
+}
