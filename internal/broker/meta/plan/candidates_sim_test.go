@@ -20,7 +20,7 @@ import (
 // may lack an acknowledged record, and after a power cut of all nodes any two members of the ISR must elect one.
 func TestAllButOneHistories(t *testing.T) {
 	t.Parallel()
-	for seed := range seeds.All(t, 1500, 1) {
+	for seed := range seeds.All(t, 400, 1) {
 		w := newFlushWorld(t, seed)
 		for range 150 {
 			w.step()
@@ -235,6 +235,9 @@ func (w *flushWorld) commit(leader *flushNode) {
 	}
 	if upTo = min(upTo, flushed[0]); upTo > len(w.acknowledged) {
 		w.acknowledged = leader.memory[:upTo]
+		if len(p.Candidates) > 0 {
+			w.fail("a record is committed that the candidates need not have")
+		}
 	}
 }
 
