@@ -22,7 +22,7 @@ func (p *Partition) SkipMarkers(from, upTo int64) int64 {
 		return from
 	}
 	slice, err := log.ReadRechecked(from, upTo, markerBytes, false)
-	if err != nil {
+	if err != nil || slice.N == 0 {
 		return from
 	}
 	defer slice.Release()

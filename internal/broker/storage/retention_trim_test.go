@@ -95,3 +95,21 @@ func TestRetentionReportsWhatItDeletes(t *testing.T) {
 		{Segments: 1, Bytes: each, From: 4, Start: 6},
 	})
 }
+
+func TestAQueueRollsOnceWhenItsStartEntersTheActiveSegment(t *testing.T) {
+	t.Parallel()
+	d := openTestDir(t, vfs.NewMem(), "/data", Events{Follows: func(*Log) bool { return true }})
+	defer d.Abandon()
+	cfg := LogConfig{Create: true, Delete: true, RollsAtStart: true, Retention: -1, RetentionBytes: -1}
+	l := assert.Must(d.Open(Name{"t", 0}, testID, cfg.WithDefaults()))
+	for _, step := range []struct {
+		start int64
+		bases []int64
+	}{{0, []int64{0}}, {1, []int64{0, 6}}, {5, []int64{0, 6}}, {6, []int64{6}}, {7, []int64{6, 15}}} {
+		assert.Must(l.Append(testBatch(3, time.Now().UnixMilli(), 10), Append{}))
+		l.SetHighWatermark(l.End())
+		assert.NoError(t, l.IncrementStart(step.start))
+		assert.Must(l.Retain(steady.At(time.Now())))
+		wantBases(t, l, step.bases...)
+	}
+}

@@ -139,3 +139,10 @@ func TestRecordsOfUnknownAgeAreAsOldAsTheirPoint(t *testing.T) {
 		assert.Equal(t, fmt.Sprint("expires at the age ", age), got.Expires, want)
 	}
 }
+
+func TestEarlierReleasesRefuseAPointWithNamedGroups(t *testing.T) {
+	t.Parallel()
+	p := &Point{Topics: []Topic{{Name: "jobs", Settings: meta.Settings{{Key: "gregor.retention.groups", Value: "workers"}}}}}
+	assert.Equal(t, "format", string(p.Encode()[:8]), "GREGORB3")
+	assert.Equal(t, "settings", assert.Must(Decode(p.Encode())).Topics[0].Settings, p.Topics[0].Settings)
+}

@@ -240,6 +240,19 @@ func TestRetentionSparesThePositionOfARedrive(t *testing.T) {
 	assert.Equal(t, "offsets of another group", r.offsetsIn("app"), []int64{-1})
 }
 
+func TestRetentionSparesTheOffsetsOfANamedGroup(t *testing.T) {
+	t.Parallel()
+	r := rigWithTopic(t, 1)
+	topic := meta.Resource{Type: meta.TopicResource, Name: "in"}
+	r.applyMetadata(meta.ConfigRecord{Resource: topic, Key: "gregor.retention.groups", Value: new("audit, named")})
+	for _, group := range []string{"app", "named"} {
+		assert.NoError(t, r.commitOffset(group, "", -1, "in", 0, 3))
+	}
+	r.repeat(3*time.Hour, time.Hour, func() { r.failOver() })
+	assert.Equal(t, "offsets of the named group", r.offsetsIn("named"), []int64{3})
+	assert.Equal(t, "offsets of another group", r.offsetsIn("app"), []int64{-1})
+}
+
 func TestRenewalUndoesNoDeletion(t *testing.T) {
 	forEachApplication(t, func(t *testing.T, r *rig, run func(time.Duration)) {
 		r.commitIn(1, 3)

@@ -111,3 +111,22 @@ func TestAcceptedLossesAreCopiedOnlyAtTheirLevel(t *testing.T) {
 		}
 	}
 }
+
+func TestNamedGroupsAreNotLeftOutBelowTheirLevel(t *testing.T) {
+	t.Parallel()
+	selector := assert.Must(NewSelector(&meta.Link{Topics: []string{"a"}}, servicetopic.List{}))
+	source := SourceSettings{Values: map[string]SourceValue{
+		config.TopicRetentionGroups: {"workers", true}, config.TopicRetentionFinishedMs: {"5", true},
+	}}
+	for level, problems := range map[int16]int{meta.FinishedLevel - 1: 1, meta.FinishedLevel: 0} {
+		s := &Survey{
+			Cluster: &Cluster{Topics: map[string]*SourceTopic{"a": {}}}, Topics: Topics{New: []string{"a"}}, Level: level,
+			Settings: map[string]SourceSettings{"a": source},
+		}
+		assert.Equal(t, "problems", len(s.Preview(selector, func(string) (string, bool) { return "", false }).Problems), problems)
+
+		changes, _ := CopySettings(config.Topics, source, nil)
+		assert.Equal(t, "settings that are left out", len(LeaveOutAboveLevel(changes, level)), problems)
+		assert.Equal(t, "the groups", changes[config.TopicRetentionGroups], new("workers"))
+	}
+}

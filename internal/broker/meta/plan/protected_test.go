@@ -158,3 +158,20 @@ func TestAProtectedTopicCannotMakeAnInheritedCompactionItsOwn(t *testing.T) {
 		check(t, changes, apierror.Code(err), want)
 	}
 }
+
+func TestAProtectedTopicKeepsItsNamedGroups(t *testing.T) {
+	t.Parallel()
+	img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.FinishedLevel})
+	img = withChanges(t, img, oldTopic, "gregor.protected=true gregor.retention.groups=a,b")
+	for changes, want := range map[string]*kerr.Error{
+		"gregor.retention.groups=c,b,a":                   nil,
+		"gregor.protected":                                nil,
+		"gregor.retention.groups=a":                       kerr.PolicyViolation,
+		"gregor.retention.groups":                         kerr.PolicyViolation,
+		"gregor.protected gregor.retention.groups":        kerr.PolicyViolation,
+		"gregor.protected gregor.retention.finished.ms=0": kerr.PolicyViolation,
+	} {
+		_, err := alter(img, oldTopic, img.Settings(oldTopic.Type, oldTopic.Name), changesOf(changes), defaultsSchema{})
+		check(t, changes, apierror.Code(err), want)
+	}
+}

@@ -15,6 +15,7 @@ func TestTheTopicTableHasTheLevelsOfItsFeatures(t *testing.T) {
 	want := map[string]int16{
 		config.RemoteStorageEnable: meta.RemoteLevel, config.TopicReadOnly: meta.RemoteLevel, config.TopicProtected: meta.SafeguardLevel,
 		config.TopicKeys: meta.KeysLevel, config.TopicAcceptedLosses: meta.LossLevel,
+		config.TopicRetentionGroups: meta.FinishedLevel, config.TopicRetentionFinishedMs: meta.FinishedLevel,
 	}
 	for _, name := range config.Topics.Names() {
 		assert.Equal(t, "the level of "+name, config.Topics.RequiredLevel(name, "true"), want[name])
@@ -37,5 +38,14 @@ func TestOrderByKeyNeedsItsLevel(t *testing.T) {
 
 		_, err := openRestored(img, &RestoreEnd{Access: access})
 		assert.Result(t, "a restore", "", err, want)
+	}
+}
+
+func TestNamedGroupsNeedTheirLevel(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[int16]string{meta.FinishedLevel - 1: "error: gregor.version=11", meta.FinishedLevel: ""} {
+		img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: level})
+		_, err := alter(img, oldTopic, nil, changesOf("gregor.retention.groups=workers"), defaultsSchema{})
+		assert.Result(t, "a change", "", err, want)
 	}
 }

@@ -100,3 +100,12 @@ func TestThePlansOfOneStopPinTheSamePolicy(t *testing.T) {
 	f.Confirmed.PlainTopics = []string{"orders"}
 	assert.Equal(t, "the policy", f.handOver().Pinned["orders"]["cleanup.policy"], "compact")
 }
+
+func TestKafkaKeepsTheRecordsOfATopicWithNamedGroups(t *testing.T) {
+	t.Parallel()
+	f := with(ofOrders(config.TopicRetentionGroups, "workers"), ofOrders("retention.ms", "1000")).stopped(t)
+	f.wantRefusal(nil, "--plain-topic orders")
+	f.Confirmed.PlainTopics = []string{"orders"}
+	assert.Equal(t, "pinned settings", f.handOver().Pinned["orders"],
+		map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"})
+}

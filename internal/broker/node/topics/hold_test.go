@@ -34,3 +34,22 @@ func TestHeldRetentionRemovesNoRecords(t *testing.T) {
 		assert.Equal(t, c.name+": no compaction", got.Log.MinCompactionLag == span.Forever, c.want)
 	}
 }
+
+func TestTheHoldKeepsFinishedRecords(t *testing.T) {
+	t.Parallel()
+	topic := meta.Resource{Type: meta.TopicResource, Name: "t"}
+	img, _, err := meta.Empty().With([]meta.Record{
+		meta.TopicRecord{Name: "t", ID: meta.UUID{1}},
+		meta.ConfigRecord{Resource: topic, Key: config.TopicRetentionGroups, Value: new("workers")},
+		meta.ConfigRecord{Resource: topic, Key: config.TopicRetentionFinishedMs, Value: new("0")},
+	})
+	assert.NoError(t, err)
+	for _, held := range []bool{false, true} {
+		b := *assert.Must(config.Load(config.Options{SingleNode: true})).Broker()
+		b.RetentionHeld = held
+		got := ReplicaConfig(&b, img, "t", func(string, config.SchemaChecks) func(batch.View) error { return nil })
+		assert.Equal(t, "the log has no retention by age", got.Log.Retention < 0, true)
+		assert.Equal(t, "deletions by age and of finished records", []bool{got.RetentionMs >= 0, got.GroupRetention.DeletesFinished()},
+			[]bool{!held, !held})
+	}
+}
