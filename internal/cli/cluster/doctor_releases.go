@@ -23,8 +23,8 @@ type brokerReleases map[int32]int
 const unknownRelease = 0
 
 // releaseOfLevel identifies a release by the highest gregor.version that it supports. It serves for the releases before 0.5, which
-// report no version, and for a user who may not read the reports. The releases from 0.8 on are told apart only by their reports.
-var releaseOfLevel = map[int16]int{1: 1, 2: 2, 4: 3, 5: 4, 6: 5, 8: 6, 9: 7}
+// report no version, and for a user who may not read the reports.
+var releaseOfLevel = map[int16]int{1: 1, 2: 2, 4: 3, 5: 4, 6: 5, 8: 6, 9: 7, 10: 8}
 
 // askReleases takes the highest gregor.version of each broker, which is 0 for a broker that has not responded.
 func askReleases(ctx context.Context, cl *kgo.Client, levels map[int32]int16) brokerReleases {
