@@ -173,3 +173,32 @@ func TestASaturatedFastDiskWritesSmallerPartsOnce(t *testing.T) {
 		j.want(commitsBeforeJournal + 3)
 	})
 }
+
+func TestRecordsThatGatherBehindAStallStayInTheJournal(t *testing.T) {
+	t.Parallel()
+	for interval, wantDirect := range map[time.Duration]bool{10 * time.Millisecond: false, 100 * time.Microsecond: true} {
+		synctest.Test(t, func(t *testing.T) {
+			j := &journalled{t: t, mem: vfs.NewMem()}
+			j.disk = vfs.NewFaulty(j.mem)
+			j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(time.Millisecond) }})
+			j.d = assert.Must(OpenDir(DirConfig{FS: j.disk, Path: "/data", NodeID: 1, JournalBytes: 8 << 20}))
+			j.l = assert.Must(j.d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}.WithDefaults()))
+			defer j.d.Abandon()
+			for range 2 * commitsBeforeJournal {
+				assert.Must(j.l.Append(testBatch(1, 1, 100), Append{}))
+				time.Sleep(100 * time.Millisecond)
+			}
+
+			var isDirect atomic.Bool
+			j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: firstSegment, Before: func(vfs.Call) { isDirect.Store(true) }})
+			j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "commits.*", Times: 1, Before: func(vfs.Call) { time.Sleep(300 * time.Millisecond) }})
+			for range 20 { // All but the first wait for the stall, and are more than a large part together.
+				assert.Must(j.l.Append(testBatch(1, 1, 10_000), Append{}))
+				time.Sleep(interval)
+			}
+			time.Sleep(time.Second)
+			assert.Equal(t, "all records are flushed", j.l.Flushed(), j.l.End())
+			assert.Equal(t, "10 KB every "+interval.String()+" are committed directly", isDirect.Load(), wantDirect)
+		})
+	}
+}
