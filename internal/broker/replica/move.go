@@ -42,8 +42,6 @@ const (
 	moveChunk = 1 << 20 // bytes read at a time
 	// moveSlice is how much of one log is copied before the next move in the queue goes on.
 	moveSlice = 16 << 20
-	// moveUnflushed is how much is copied between two flushes. Other logs of the directory wait for each of them.
-	moveUnflushed = 4 << 20
 	// moveRepairTimeout is how long a move waits for the repair of damage before it is given up.
 	moveRepairTimeout = time.Minute
 	// moveRetry is how long a move waits before it tries a full disk or a damaged batch again.
@@ -101,8 +99,6 @@ type move struct {
 	moved  bool // written before done is closed
 	// damagedSince is when the copy first stopped at its present damage; zero: it has not.
 	damagedSince time.Time
-	// unflushed is what was copied since the last flush.
-	unflushed int
 }
 
 func newMovers(t *Table) *movers {
@@ -309,7 +305,7 @@ func (m *movers) copySome(v *move, buf *[]byte) (more bool, err error) {
 		copied += n
 		v.p.startKeyIndex(v.future)
 		v.damagedSince = time.Time{}
-		if err := v.flushIfDue(n); err != nil {
+		if err := v.future.WriteCopied(n); err != nil {
 			return false, err
 		}
 		if err := m.limit.Wait(v.ctx, int64(n), m.rate); err != nil {
@@ -317,16 +313,6 @@ func (m *movers) copySome(v *move, buf *[]byte) (more bool, err error) {
 		}
 	}
 	return true, nil
-}
-
-// flushIfDue keeps a copy at the pace of its disk. One flush of a whole segment would hold up the directory for seconds.
-func (v *move) flushIfDue(copied int) error {
-	v.unflushed += copied
-	if v.unflushed < moveUnflushed {
-		return nil
-	}
-	v.unflushed = 0
-	return v.future.Flush()
 }
 
 // trySwap flushes what has been copied before it makes producers wait for the rest.

@@ -5,6 +5,7 @@ package storage
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"sync"
 	"time"
 
@@ -80,17 +81,56 @@ func (b *backgroundIO) run(bytes int64, urgent bool, transfer func() error) erro
 }
 
 // writePieces writes the whole pieces of [from, upTo) from the page cache to the disk, and returns
-// the position after the last of them.
+// the position after the last of them. It leaves the rest to the final sync if the directory stops.
 func (b *backgroundIO) writePieces(file vfs.File, from, upTo int64, urgent bool) (written int64, _ error) {
 	// Pieces are aligned, because a page that two pieces share would be written twice.
 	from -= from % pace.LeastBackgroundPiece
-	for n := b.pieceBytes(urgent); from+n <= upTo; n = b.pieceBytes(urgent) {
+	for n := b.pieceBytes(urgent); from+n <= upTo && !b.dir.isQuitting(); n = b.pieceBytes(urgent) {
 		if err := b.run(n, urgent, func() error { return file.WriteRange(from, n) }); err != nil {
 			return from, err
 		}
 		from += n
 	}
 	return from, nil
+}
+
+// writeSegment is writePieces for a segment of a log. from is ignored unless it lies in that segment.
+func (l *Log) writeSegment(s *segment.Segment, from logEnd) (written logEnd, _ error) {
+	if !s.Acquire() {
+		return from, nil
+	}
+	defer s.Release()
+	h, err := s.File()
+	if err != nil {
+		return from, nil // The log may be in the middle of a rename. Its sync reports a lasting error.
+	}
+	defer h.Release()
+
+	size, _ := s.End()
+	if from.base != s.Base() {
+		from = logEnd{base: s.Base()}
+	}
+	from.size, err = l.dir.background.writePieces(h, min(from.size, size), size, false)
+	return from, l.ioError(err)
+}
+
+// writeRolledSegments prepares the seals of logs that are not durable, whose bytes no commit has
+// written. It holds no lock, so a truncation that needs one of those seals does not wait for it.
+func (d *Dir) writeRolledSegments() {
+	d.maintenance.mu.Lock()
+	jobs := slices.Clone(d.maintenance.seals)
+	d.maintenance.mu.Unlock()
+
+	for _, j := range jobs {
+		if j.seg == nil || j.log.cfg.Load().Durable || j.log.usable() != nil || d.isNearlyFull() {
+			continue
+		}
+		var synced logEnd
+		if covered := j.log.checkpoint.covered.Load(); covered != nil {
+			synced = *covered
+		}
+		_, _ = j.log.writeSegment(j.seg, synced) // A failed piece has taken the directory offline.
+	}
 }
 
 // isNearlyFull reports whether work that frees space is urgent.

@@ -21,7 +21,7 @@ import (
 	"gregor/internal/testing/seeds"
 )
 
-// backgroundRig has a log with one sealed segment of 6 MiB, on a disk that takes 1 ms for a sync and 20 ms for a MiB.
+// backgroundRig has a log with one sealed segment of 4 MiB, on a disk that takes 1 ms for a sync and 20 ms for a MiB.
 type backgroundRig struct {
 	t       *testing.T
 	mem     *vfs.Mem
@@ -47,7 +47,7 @@ func inBackgroundRig(t *testing.T, test func(r *backgroundRig)) {
 		r.disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(time.Millisecond) }})
 		r.d, r.l = openOne(t, r.cold, backgroundRigLog)
 		defer func() { r.d.Abandon() }()
-		for r.l.Size() < 6<<20 {
+		for r.l.Size() < 4<<20 {
 			r.batches = append(r.batches, testBatch(1, simNow, batchBytes))
 			assert.Must(r.l.Append(r.batches[len(r.batches)-1], Append{}))
 		}
@@ -228,4 +228,49 @@ func TestCompactionLoadsColdSegmentsBetweenCommits(t *testing.T) {
 		assert.Equal(t, "loads beside commits", loads.Load(), roundUp(r.l.Size(), pacedPieceBytes)/pacedPieceBytes)
 		assert.Equal(t, "the system reads ahead", r.cold.ahead[firstSegment], false)
 	})
+}
+
+// Without the pieces, the seal or the flush would write all of these bytes at once.
+func TestLogsWithoutCommitsReachTheDiskInPieces(t *testing.T) {
+	t.Parallel()
+	config := LogConfig{Create: true}.WithDefaults()
+	for name, write := range map[string]func(r *backgroundRig) error{
+		"a roll": func(r *backgroundRig) error {
+			l := assert.Must(r.d.Open(Name{"u", 0}, testID, config))
+			assert.Must(l.AppendAll(r.batches, Append{}))
+			assert.NoError(t, l.Roll())
+			time.Sleep(time.Second)
+			return r.d.Err()
+		},
+		"a move": func(r *backgroundRig) error {
+			l := assert.Must(r.d.OpenFuture(Name{"u", 0}, testID, config))
+			for _, v := range r.batches {
+				assert.Must(l.Append(v, Append{Origin: Replication}))
+				if err := l.WriteCopied(len(v)); err != nil {
+					return err
+				}
+			}
+			assert.NoError(t, l.Flush())
+			assert.Equal(t, "the directory is idle after the move's own commit", r.d.committer.isIdle(), true)
+			return nil
+		},
+	} {
+		for _, cause := range []error{nil, syscall.EIO} {
+			inBackgroundRig(t, func(r *backgroundRig) {
+				time.Sleep(2 * busyAfterCommit)
+				const path = "/data/u-0*/00000000000000000000.log"
+				r.cached = r.l.Size()
+				r.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: path, Before: r.noteCall})
+				r.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: path, From: 2, Times: 1, Err: cause})
+
+				err := write(r)
+				if !errors.Is(err, cause) || !errors.Is(r.d.Err(), cause) {
+					t.Errorf("%s: %v, and the directory has %v; want %v", name, err, r.d.Err(), cause)
+				}
+				if cause == nil && (r.pieces < 2 || r.unwritten > 2<<20) {
+					t.Errorf("%s: %d pieces, and a sync of %d bytes", name, r.pieces, r.unwritten)
+				}
+			})
+		}
+	}
 }

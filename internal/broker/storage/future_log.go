@@ -121,6 +121,33 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 	return l, nil
 }
 
+// copyFlushBytes is how much of a future log is copied between two flushes, at least. The flushes
+// bound what is unwritten where pieces have no effect: in small segments, and on some systems.
+const copyFlushBytes = 4 << 20
+
+// copyProgress is how much of a future log the disk has got. Only the move's goroutine uses it.
+type copyProgress struct {
+	written   logEnd
+	unflushed int
+}
+
+// WriteCopied follows the append of that many bytes to a future log, and keeps the copy at the pace
+// of its disk. One flush of a whole segment would hold up the directory for seconds.
+func (l *Log) WriteCopied(bytes int) error {
+	segs := *l.segs.Load()
+	active, before := segs[len(segs)-1], l.copied.written
+	written, err := l.writeSegment(active, before)
+	l.copied = copyProgress{written: written, unflushed: l.copied.unflushed + bytes}
+
+	// The other logs wait for a flush, so it comes right after a piece or a roll, when little is unwritten.
+	if err != nil || written == before || l.copied.unflushed < copyFlushBytes {
+		return err
+	}
+	written.size, _ = active.End()
+	l.copied = copyProgress{written: written}
+	return l.Flush()
+}
+
 // DropFuture deletes a future log, because the move was cancelled.
 func (d *Dir) DropFuture(n Name) error {
 	d.mu.Lock()

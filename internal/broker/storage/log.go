@@ -90,6 +90,8 @@ type Log struct {
 
 	// watchedEnd is the log end at the watcher's last check. Only the watcher uses it.
 	watchedEnd int64
+	// copied is used while the log is a future log.
+	copied copyProgress
 	// queued is set while the log is in the committer's queue. The committer's mu guards it.
 	queued bool
 }

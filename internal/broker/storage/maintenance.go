@@ -102,10 +102,12 @@ func (d *Dir) maintain() {
 		case <-d.quit:
 			return
 		case <-d.maintenance.wake:
+			d.writeRolledSegments()
 			d.sealAll()
 		case <-due:
 		case now := <-idle.C:
 			d.closeIdle(now)
+			d.writeRolledSegments()
 			d.sealAll()
 			d.releasePreallocated()
 		case <-check.C:

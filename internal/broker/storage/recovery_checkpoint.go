@@ -183,7 +183,8 @@ func (c *recoveryCheckpoint) writeAhead() bool {
 		}
 		for ; written+writeAheadBytes <= size; written += writeAheadBytes {
 			began := time.Now()
-			if l.usable() != nil || l.ioError(active.WriteRange(written, writeAheadBytes)) != nil {
+			write := func() error { return active.WriteRange(written, writeAheadBytes) }
+			if l.usable() != nil || l.ioError(l.dir.background.run(writeAheadBytes, false, write)) != nil {
 				return false
 			}
 			if time.Since(began) > slowestWriteAhead {

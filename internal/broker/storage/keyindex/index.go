@@ -5,12 +5,14 @@ package keyindex
 import (
 	"cmp"
 	"context"
+	"io"
 	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -26,6 +28,8 @@ type Config struct {
 	History func() (version uint64, steady bool)
 	// Damaged is called for a run that is dropped because it cannot be used.
 	Damaged func(path, reason string)
+	// InBackground returns a writer that fills a new file without delaying the directory's commits. It may be nil.
+	InBackground func(vfs.File) io.WriterAt
 }
 
 // Index is the key index of one log. It is safe for concurrent use.

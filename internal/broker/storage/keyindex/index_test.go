@@ -5,7 +5,9 @@ package keyindex
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -158,6 +160,24 @@ func TestUnreadableRecordsBlockOnlyTheirOwnRange(t *testing.T) {
 		}
 		m.change(func() { m.unreadable = Span{} })
 		m.wantReady("a3")
+	})
+}
+
+// A client may wait for a table to be written, but none waits for a merge.
+func TestOnlyMergesAreWrittenInTheBackground(t *testing.T) {
+	withModel(t, vfs.NewMem(), tinyRuns, func(m *model) {
+		var files atomic.Int64
+		m.inBackground = func(f vfs.File) io.WriterAt {
+			files.Add(1)
+			return f
+		}
+		m.restartOn(m.fs)
+		m.settle()
+		for _, step := range []struct{ records, merges int }{{30, 0}, {10, 1}} {
+			m.write("a", step.records)
+			m.wantReady("a3")
+			assert.Equal(t, "files that were written in the background", int(files.Load()), step.merges)
+		}
 	})
 }
 

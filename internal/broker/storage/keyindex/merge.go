@@ -5,19 +5,15 @@ package keyindex
 import (
 	"math"
 	"slices"
-	"time"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/base/wait"
 )
 
 const (
 	// A merge of more entries than this many new runs have belongs to largeMergeLane.
 	largeMergeRuns = 32
-	// A merge syncs and pauses after each mergeStepBytes, so that commits never wait behind much of it. It writes at most
-	// 200 MiB a second.
+	// After each mergeStepBytes, a merge checks whether it should go on.
 	mergeStepBytes = 4 << 20
-	mergePause     = 20 * time.Millisecond
 )
 
 // merge is the step of smallMergeLane and largeMergeLane.
@@ -87,6 +83,10 @@ type mergeInput struct {
 }
 
 func (m *merging) write(w *runWriter, out vfs.File) error {
+	if inBackground := m.x.config.InBackground; inBackground != nil {
+		w.file = inBackground(out)
+	}
+
 	var inputs []mergeInput
 	for _, p := range m.inputs {
 		f, err := m.x.config.Files.FS().Open(m.path(p.run.name))
@@ -101,7 +101,7 @@ func (m *merging) write(w *runWriter, out vfs.File) error {
 		}
 	}
 
-	for synced := int64(0); len(inputs) > 0; {
+	for checked := int64(0); len(inputs) > 0; {
 		lowest, hash := 0, inputs[0].hash // Among equal hashes, the first input has the lowest offsets.
 		for i, input := range inputs {
 			if input.hash < hash {
@@ -113,8 +113,8 @@ func (m *merging) write(w *runWriter, out vfs.File) error {
 		if err == nil {
 			inputs, err = m.advance(inputs, lowest)
 		}
-		if err == nil && w.run.size-synced >= mergeStepBytes {
-			synced, err = w.run.size, m.pause(out)
+		if err == nil && w.run.size-checked >= mergeStepBytes {
+			checked, err = w.run.size, m.checkWanted()
 		}
 		if err != nil {
 			return err
@@ -139,15 +139,12 @@ func (m *merging) advance(inputs []mergeInput, i int) ([]mergeInput, error) {
 	return slices.Delete(inputs, i, i+1), nil
 }
 
-func (m *merging) pause(out vfs.File) error {
+func (m *merging) checkWanted() error {
 	if !m.hasInputs() {
 		return errOvertaken
 	}
 	if !m.source.HasRoom(mergeStepBytes) {
 		return errNoRoom
 	}
-	if err := out.Datasync(); err != nil {
-		return err
-	}
-	return wait.Sleep(m.ctx, mergePause)
+	return m.ctx.Err()
 }

@@ -5,6 +5,7 @@ package keyindex
 import (
 	"context"
 	"errors"
+	"io"
 	"math"
 	"slices"
 	"sort"
@@ -34,6 +35,8 @@ type model struct {
 	stalled atomic.Bool
 	isFull  atomic.Bool
 	reads   atomic.Int64
+	// inBackground is the index's Config.InBackground from the next restart on.
+	inBackground func(vfs.File) io.WriterAt
 
 	mu sync.Mutex
 	// The store has every batch as it was appended, and compaction changes only the local ones.
@@ -66,6 +69,7 @@ func (m *model) open() {
 	assert.NoError(m.t, m.fs.SyncDir("/"))
 	m.Index = New(Config{
 		Files: segment.NewFiles(m.fs, 8), LogDir: m.logDir, Topic: m.topic, Damaged: func(string, string) {},
+		InBackground: m.inBackground,
 		History: func() (uint64, bool) {
 			version := m.history.Load()
 			return version, version%3 == 0

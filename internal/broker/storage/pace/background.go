@@ -69,9 +69,12 @@ func (b *Background) PieceBytes(inHurry bool) int64 {
 
 // NotePiece records a piece that has just ended.
 func (b *Background) NotePiece(now time.Time, piece BackgroundPiece, latency Latency) {
-	// A volume allows short bursts above its limit, so one quick piece at most doubles the size.
-	fits := float64(piece.Bytes) * pieceLatencies * latency.Unit().Seconds() / max(piece.Took, time.Microsecond).Seconds()
-	b.byTime = min(fits, 2*max(b.byTime, LeastBackgroundPiece), mostBackgroundPiece)
+	// A piece that was much quicker than the latency has not used the disk, because the system had
+	// written it already. A volume allows short bursts, so any other piece at most doubles the size.
+	if piece.Took >= time.Duration(latency)/2 {
+		fits := float64(piece.Bytes) * pieceLatencies * latency.Unit().Seconds() / max(piece.Took, time.Microsecond).Seconds()
+		b.byTime = min(fits, 2*max(b.byTime, LeastBackgroundPiece), mostBackgroundPiece)
+	}
 
 	elapsed := max(now.Sub(b.last), time.Microsecond).Seconds()
 	weight := math.Exp2(-elapsed / loadHalfLife.Seconds())

@@ -59,4 +59,7 @@ func TestOneQuickPieceOnlyDoublesTheSize(t *testing.T) {
 	var sizes Background
 	sizes.NotePiece(time.Unix(0, 0), BackgroundPiece{Transfer: Transfer{Bytes: LeastBackgroundPiece}, Appended: 1 << 40}, 0)
 	assert.Equal(t, "the next piece", sizes.PieceBytes(false), 2*LeastBackgroundPiece)
+
+	sizes.NotePiece(time.Unix(1, 0), BackgroundPiece{Transfer: Transfer{Bytes: 1 << 20}, Appended: 1 << 40}, Latency(time.Millisecond))
+	assert.Equal(t, "the piece after one that was written already", sizes.PieceBytes(false), 2*LeastBackgroundPiece)
 }
