@@ -17,12 +17,12 @@ import (
 //
 //  1. What the disk moves in pieceLatencies, at the rate of the previous piece. That bounds the delay
 //     of small commits.
-//  2. What the producers append in the time that the previous piece took, including its wait. The
-//     work then gets at least the throughput of the producers, whatever their commits do to the disk.
+//  2. shareFactor times what the producers append in the time that the previous piece took, including
+//     its wait. The work then keeps up with the producers, whatever their commits do to the disk.
 //
 // For example, take a volume with a latency of 1 ms and 125 MB/s. Beside a small load, a piece has
-// 512 KiB and takes 5 ms. If producers append 60 MB/s and a piece waits 30 ms for their commits, the
-// pieces grow to 3.5 MB, and the work gets the other half of the volume.
+// 512 KiB and takes 5 ms. If producers append 40 MB/s and a piece waits 9 ms for their commits, the
+// pieces grow to 2.2 MB. From 60 MB/s on they have the largest size.
 
 const (
 	// LeastBackgroundPiece is the smallest piece. Every piece is a multiple of it.
@@ -33,6 +33,9 @@ const (
 	// hurryFactor enlarges the pieces of work that is in a hurry. One latency is then a negligible
 	// part of a piece's time.
 	hurryFactor = 4
+	// shareFactor is above 1, because the work also spends time without the disk, in which the
+	// producers catch up. Beside producers that take half of the disk, its writes get nearly all of it.
+	shareFactor = 2
 	// loadHalfLife is the time after which a past append has half its weight in the producers' rate.
 	loadHalfLife = 100 * time.Millisecond
 )
@@ -81,7 +84,7 @@ func (b *Background) NotePiece(now time.Time, piece BackgroundPiece, latency Lat
 	if !b.last.IsZero() {
 		b.sumBytes = weight*b.sumBytes + float64(piece.Appended-b.appended)
 		b.sumSeconds = weight*b.sumSeconds + elapsed
-		b.byShare = b.sumBytes / b.sumSeconds * (piece.Waited + piece.Took).Seconds()
+		b.byShare = shareFactor * b.sumBytes / b.sumSeconds * (piece.Waited + piece.Took).Seconds()
 	}
 	b.last, b.appended = now, piece.Appended
 }

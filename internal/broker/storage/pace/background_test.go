@@ -41,7 +41,8 @@ func TestBackgroundPiecesAreShortAndNeverStarve(t *testing.T) {
 		longestPiece    time.Duration
 	}{
 		{"a volume with a small load", sharedDisk{ms, ms, 125e6, 1e6}, false, 80e6, 6 * ms},
-		{"a volume that producers fill by half", sharedDisk{ms, 30 * ms, 125e6, 60e6}, false, 55e6, 35 * ms},
+		{"a volume that producers fill by a third", sharedDisk{ms, 9 * ms, 125e6, 40e6}, false, 75e6, 22 * ms},
+		{"a volume that producers fill by half", sharedDisk{ms, 30 * ms, 125e6, 60e6}, false, 95e6, 140 * ms},
 		{"a volume at its limit", sharedDisk{ms, 400 * ms, 125e6, 100e6}, false, 25e6, 140 * ms},
 		{"an idle volume", sharedDisk{ms, 0, 125e6, 0}, true, 125e6 / 1.1, 26 * ms},
 		{"an idle hard disk", sharedDisk{8 * ms, 0, 150e6, 0}, true, 150e6 / 1.1, 125 * ms},
