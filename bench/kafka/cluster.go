@@ -25,7 +25,8 @@ type cluster struct {
 	dir     string
 	nodes   []*node
 	proxies []*delay.Proxy
-	ended   clocks // This is the CPU time of the processes that were shut down.
+	ended   clocks          // This is the CPU time of the processes that were shut down.
+	warmed  map[string]bool // It has the warm-ups that the nodes have had, by their rows.
 }
 
 type node struct {
@@ -56,7 +57,7 @@ func (s *session) newCluster(ctx context.Context, of side, parent string) (*clus
 		of.disks = s.disks()
 	}
 
-	c := &cluster{system: of.system, dir: dir}
+	c := &cluster{system: of.system, dir: dir, warmed: map[string]bool{}}
 	if err := s.addNodes(c, of); err != nil {
 		c.stop()
 		return nil, err
@@ -113,7 +114,11 @@ func (s *session) configure(ctx context.Context, c *cluster, of side) error {
 			continue
 		}
 		file := filepath.Join(c.dir, strconv.Itoa(i+1)+".properties")
-		if err := os.WriteFile(file, []byte(strings.Join(c.properties(i, of, s.pprof), "\n")+"\n"), 0o600); err != nil {
+		properties := c.properties(i, of, s.pprof)
+		if s.hasDay() {
+			properties = slices.Concat(dayProperties, properties) // A side's own properties come last, so they win.
+		}
+		if err := os.WriteFile(file, []byte(strings.Join(properties, "\n")+"\n"), 0o600); err != nil {
 			return err
 		}
 		if of.system == gregor {

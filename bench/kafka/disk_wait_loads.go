@@ -87,9 +87,8 @@ func newTopicBesideDirtyFile(ctx context.Context, t *trial, d time.Duration) (ou
 		return outcome{}, err
 	}
 
-	t.session.topics++
 	added := t.topic
-	added.name, added.partitions = fmt.Sprintf("bench%d", t.session.topics), 3
+	added.name, added.partitions = t.session.newTopicName(), 3
 	var firstRecords time.Duration
 	start := time.Now()
 	latencies, err := besideProducer(ctx, t.topic, 0, func() error {
@@ -189,11 +188,12 @@ func producerBesideUncachedReads(ctx context.Context, t *trial, d time.Duration)
 		return outcome{}, err
 	}
 	var reading time.Duration
+	batchBytes := len(raw.Batch(largeBatchRecords, encodedRecordSize))
 	beside, err := besideProducer(ctx, t.topic, uncachedPartitions, func() error {
 		start := time.Now()
 		defer func() { reading = time.Since(start) }()
 		return wait.InParallel(consumers, consumers, func(i int) error {
-			return readBatches(ctx, t.topic, []int32{int32(i), int32(i + consumers)}, batches)
+			return readBatches(ctx, t.topic, []int32{int32(i), int32(i + consumers)}, batches, batchBytes)
 		})
 	})
 	if err != nil {
@@ -219,15 +219,14 @@ func partitionsUpTo(n int) []int32 {
 	return partitions
 }
 
-// readBatches fetches the batches that fill has written to each of the partitions, with the sizes of Kafka's consumer.
-func readBatches(ctx context.Context, from topic, partitions []int32, batches int) error {
+// readBatches fetches so many large batches of one size from each of the partitions, with the sizes of Kafka's consumer.
+func readBatches(ctx context.Context, from topic, partitions []int32, batches, batchBytes int) error {
 	conn, err := raw.Dial(ctx, from.cluster.bootstrap())
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 
-	batchBytes := len(raw.Batch(largeBatchRecords, encodedRecordSize))
 	read := map[int32]int{}
 	for {
 		asked := kmsg.FetchRequestTopic{Topic: from.name}

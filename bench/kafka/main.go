@@ -54,6 +54,10 @@ func run(o options) error {
 		for _, s := range selections {
 			fmt.Printf("%-16s The same as %s.\n", s.name, s.rows)
 		}
+		fmt.Println("\nThe events of a working day:")
+		for _, e := range events {
+			fmt.Printf("%-16s %s\n", e.name, e.description)
+		}
 		return nil
 	case o.render != "":
 		return renderAgain(strings.Split(o.render, ","), o.out)

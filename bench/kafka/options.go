@@ -35,6 +35,7 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	rowNames := f.String("rows", "all", "`names` of rows or selections, or all; NAME@3:volume fixes the nodes and the disk")
 	nodes := f.String("nodes", "1,3", "`sizes` of the clusters: 1, 3, and 3z for three nodes that are 1 ms apart")
 	disks := f.String("disks", localDisk, "`names` of the disks: "+strings.Join(diskNames(), ", "))
+	eventNames := f.String("events", "usual", "`names` of the events of a working day, usual, or all")
 	sideNames := f.String("sides", "gregor,kafka,kafka-flush,floor,bookkeeper,bookkeeper-eager",
 		"`names` of the sides; there are also gregor-unsynced and gregor-two-volumes")
 	f.Func("side", "a further Gregor, as `'NAME [BINARY] [PROPERTY=VALUE...]'`; may be repeated", func(words string) error {
@@ -48,7 +49,7 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	f.StringVar(&o.out, "out", "dist/bench-kafka", "`folder` for results, plots and profiles")
 	f.BoolVar(&o.pprof, "pprof", false, "save Go's CPU profile of each Gregor node, from a further round of each row")
 	f.BoolVar(&o.perf, "perf", false, "run perf record on each Gregor, in a further round of each row")
-	f.BoolVar(&o.list, "list", false, "list the rows")
+	f.BoolVar(&o.list, "list", false, "list the rows and the events")
 	f.StringVar(&o.render, "render", "", "measure nothing, and render these results.json `files`, separated by commas")
 	if err := f.Parse(args); err != nil {
 		return o, err
@@ -65,8 +66,11 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	case getenv("GREGOR") == "" || o.java.kafka == "":
 		return o, errors.New("start this program with bench/kafka/run, which installs Kafka and builds Gregor")
 	}
-	var err error
-	o.plans, err = choosePlans(*rowNames, *nodes, *disks)
+	chosenEvents, err := chooseEvents(*eventNames)
+	if err != nil {
+		return o, err
+	}
+	o.plans, err = choosePlans(*rowNames, *nodes, *disks, chosenEvents)
 	if err != nil {
 		return o, err
 	}

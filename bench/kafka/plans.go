@@ -38,6 +38,10 @@ func (p plan) hasFarClients() bool {
 	return slices.ContainsFunc(p.rows, func(r row) bool { return r.farClient })
 }
 
+func (p plan) hasDay() bool {
+	return slices.ContainsFunc(p.rows, func(r row) bool { return r.kind == report.Day })
+}
+
 // selections are further names for -rows.
 var selections = []struct{ name, rows string }{
 	{"headline", "defaults@1:local,defaults@3:local,start@1:local,defaults@1:volume,defaults@3:volume"},
@@ -96,7 +100,7 @@ func parseChoices(names, sizes, disks string) (map[choice]bool, error) {
 }
 
 // choosePlans keeps the order of the table of rows, whatever the order of the names.
-func choosePlans(names, sizes, disks string) ([]plan, error) {
+func choosePlans(names, sizes, disks string, events []event) ([]plan, error) {
 	chosen, err := parseChoices(names, sizes, disks)
 	if err != nil {
 		return nil, err
@@ -109,9 +113,13 @@ func choosePlans(names, sizes, disks string) ([]plan, error) {
 		for _, r := range rows {
 			for _, disk := range diskNames() {
 				r.disk = disk
-				inAll := chosen[choice{"all", l.String(), disk}] && (l.nodes == 1 || r.setting == usual)
+				// A day is not among all rows, because the other rows would run with its properties.
+				inAll := chosen[choice{"all", l.String(), disk}] && (l.nodes == 1 || r.setting == usual) && r.kind != report.Day
 				if !inAll && !chosen[choice{r.name, l.String(), disk}] {
 					continue
+				}
+				if r.kind == report.Day {
+					r.events = possibleEvents(events, l, disk)
 				}
 				obstacle = r.obstacle(l)
 				if obstacle == "" {
@@ -136,6 +144,8 @@ func (r row) obstacle(l layout) string {
 		return "can only run on one node"
 	case r.kind == report.DiskWait && (l.nodes > 1 || r.disk == localDisk):
 		return "can only run on one node with a volume"
+	case r.kind == report.Day && len(r.events) == 0:
+		return "needs three nodes or a volume for these events"
 	case l.nodes == 1 && r.stopsFollower:
 		return "can only run on three nodes"
 	case l.zones && r.setting == besideBookKeeper:

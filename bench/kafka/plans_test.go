@@ -33,15 +33,17 @@ func TestRowsOnDisksAndInZones(t *testing.T) {
 
 func TestRefusedRows(t *testing.T) {
 	for args, want := range map[string]string{
-		"-disks ssd":               `no disk "ssd"`,
-		"-rows steady@1:ssd":       `no disk "ssd"`,
-		"-nodes 1z":                `not "1z"`,
-		"-rows steady@":            "is not NAME",
-		"-rows headline@3":         "has its own nodes and disks",
-		"-rows follower-returns@1": "only run on three nodes",
-		"-rows overlay@1:volume":   "only run on the local disk",
-		"-rows killed@1":           "only run on one node with a volume",
-		"-rows appends-1@3z":       "cannot run in zones",
+		"-disks ssd":                        `no disk "ssd"`,
+		"-rows steady@1:ssd":                `no disk "ssd"`,
+		"-nodes 1z":                         `not "1z"`,
+		"-rows steady@":                     "is not NAME",
+		"-rows headline@3":                  "has its own nodes and disks",
+		"-rows follower-returns@1":          "only run on three nodes",
+		"-rows overlay@1:volume":            "only run on the local disk",
+		"-rows killed@1":                    "only run on one node with a volume",
+		"-rows day -events lunch":           `no event "lunch"`,
+		"-rows day@1 -events move,stall-3s": "needs three nodes or a volume",
+		"-rows appends-1@3z":                "cannot run in zones",
 	} {
 		if _, err := parse(strings.Fields(args)...); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: error = %v, want one with %q", args, err, want)

@@ -16,15 +16,16 @@ type row struct {
 	kind                     report.Kind
 	partitions               int
 	setting                  setting
-	disk                     string // A plan sets it.
-	withoutFlush             bool   // flush.messages makes no difference, or would keep Kafka far below the row's rate.
-	ownLength                bool   // A round takes as long as it needs, on a new topic. There is no warm-up, and a third of the rounds.
-	farClient                bool   // Its client needs the listener that is 40 ms away.
-	stopsFollower            bool   // The last node leads no partition of its topic.
-	keepsTopic               bool   // Its topic is not replaced or dropped from the page cache, because later rounds read it.
-	hasFloor                 bool   // It needs only the requests that the floor serves.
-	sustained                bool   // Each round follows an unmeasured one at once, so the server has adapted to the load.
-	readAheadKiB             int    // It replaces the read-ahead of the volumes, unless it is 0.
+	disk                     string  // A plan sets it.
+	withoutFlush             bool    // flush.messages makes no difference, or would keep Kafka far below the row's rate.
+	ownLength                bool    // A round takes as long as it needs, on a new topic. There is no warm-up, and a third of the rounds.
+	farClient                bool    // Its client needs the listener that is 40 ms away.
+	stopsFollower            bool    // The last node leads no partition of its topic.
+	keepsTopic               bool    // Its topic is not replaced or dropped from the page cache, because later rounds read it.
+	hasFloor                 bool    // It needs only the requests that the floor serves.
+	sustained                bool    // Each round follows an unmeasured one at once, so the server has adapted to the load.
+	readAheadKiB             int     // It replaces the read-ahead of the volumes, unless it is 0.
+	events                   []event // A plan sets them, if the row is of the kind report.Day.
 	load                     load
 }
 
@@ -37,6 +38,7 @@ type outcome struct {
 	appended   int             // The topic must have grown by so many records.
 	markers    bool            // Transaction markers come on top of them.
 	figures    []report.Figure // Only the rows of the kind report.DiskWait have them.
+	events     []report.Event  // Only the rows of the kind report.Day have them.
 	timesAPart bool            // Seconds covers only a part of the load, so the work of a volume is no bound for it.
 }
 
@@ -287,5 +289,15 @@ var rows = []row{
 		withoutFlush: true, ownLength: true, stopsFollower: true,
 		description: "One of three nodes, which leads no partition, is shut down for 15 s while a new topic gets 20 MB/s. MB/s are what it has missed, divided by the time from the start of its process until it is in sync. Latency is the producer's in that time.",
 		load:        followerCatchesUp,
+	},
+	{
+		name: "day", title: "working day", kind: report.Day, partitions: 12, withoutFlush: true, ownLength: true,
+		description: "A producer sends 1,000 records of 1,000 bytes a second to 12 partitions, with `acks=all` and no linger, and a consumer in a group reads them. Meanwhile one event after another happens. Latencies count from when a record was due.",
+		load:        workingDay{recordsPerSecond: 1000}.run,
+	},
+	{
+		name: "day-10k", title: "working day at 10,000 records/s", kind: report.Day, partitions: 12, withoutFlush: true, ownLength: true,
+		description: "Like *working day*, but the producer sends 10,000 records a second.",
+		load:        workingDay{recordsPerSecond: 10_000}.run,
 	},
 }

@@ -23,7 +23,6 @@ type session struct {
 	scratch      string
 	clients      clients
 	clusters     map[string]*cluster
-	warmed       map[string]bool
 	volumes      map[string]volumes // It has them by disk, from the start to the end of the session.
 	refused      map[string]error   // It says why a disk has no volumes.
 	clientIsWarm bool               // A side has warmed the client's JVM, or Kafka will.
@@ -37,7 +36,7 @@ func runPlan(ctx context.Context, o options, p plan, dir string, clients clients
 
 	s := &session{
 		options: o, plan: p, scratch: dir, clients: clients,
-		clusters: map[string]*cluster{}, warmed: map[string]bool{}, volumes: map[string]volumes{}, refused: map[string]error{},
+		clusters: map[string]*cluster{}, volumes: map[string]volumes{}, refused: map[string]error{},
 		clientIsWarm: slices.ContainsFunc(o.sides, func(s side) bool { return s.system == kafka }),
 	}
 	defer func() {
@@ -82,6 +81,19 @@ func (s *session) attach(disk string) (err error) {
 // disks returns the local disk and those that have volumes.
 func (s *session) disks() []string {
 	return slices.DeleteFunc(diskNames(), func(disk string) bool { return disk != localDisk && len(s.volumes[disk]) == 0 })
+}
+
+// folderOn returns a folder for other programs' files on the first node's disk.
+func (s *session) folderOn(disk string) string {
+	if disk == localDisk {
+		return s.scratch
+	}
+	return s.volumes[disk][0].Dir
+}
+
+func (s *session) newTopicName() string {
+	s.topics++
+	return fmt.Sprintf("bench%d", s.topics)
 }
 
 // runRow returns an error only if the session cannot go on. The failure of a side's load is part of the result.
@@ -190,11 +202,11 @@ func (s *session) ensureCluster(ctx context.Context, side side, disk *mount) err
 // warmJVMs has the code of the client and of a cluster compiled, before the first row in which they meet.
 func (s *session) warmJVMs(ctx context.Context, r row, side side) error {
 	names, total := warmUpFor(r, side, s.nodes, s.warm)
-	key := fmt.Sprint(side.cluster, names)
-	if total <= 0 || s.warmed[key] {
+	warmed, key := s.clusters[side.cluster].warmed, fmt.Sprint(names)
+	if total <= 0 || warmed[key] {
 		return nil
 	}
-	s.warmed[key] = true
+	warmed[key] = true
 	if side.system == gregor && r.setting == usual {
 		if s.clientIsWarm {
 			total = min(total, 2*time.Second) // That is enough to create its internal topics.
@@ -231,7 +243,9 @@ func warmUpFor(r row, side side, nodes int, warm time.Duration) ([]string, time.
 		return []string{"appends-8", "appends-64"}, warm / 2
 	case r.setting == besideBookKeeper:
 		return []string{"appends-8"}, warm / 6
-	case r.setting != usual || side.system == floor:
+	case r.kind == report.Day && side.system == kafka:
+		return []string{"highest", "day", "day"}, warm
+	case r.kind == report.Day || r.setting != usual || side.system == floor:
 		return nil, 0
 	case side.system == kafka:
 		return []string{"highest", "round-trip", "tls", "tail"}, warm

@@ -31,6 +31,14 @@ type side struct {
 	plain         string   // For a side on overlayfs, this names the same side without it.
 }
 
+// topicConfigs returns the settings of the topics that the side is measured on.
+func (s side) topicConfigs() map[string]string {
+	if s.flush {
+		return map[string]string{"flush.messages": "1"}
+	}
+	return nil
+}
+
 func knownSides(binary, floorBinary string) []side {
 	// A bookie writes each entry a second time, into its entry log. The interval brings that work into the bookie's own round.
 	const flushInterval = "flushInterval=1000"

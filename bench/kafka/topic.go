@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,15 +19,18 @@ import (
 	"gregor/bench/raw"
 )
 
-// topic has a replica on every node of its cluster.
+// topic has a replica on every node of its cluster, unless it names its replicas.
 type topic struct {
 	cluster     *cluster
 	name        string
 	partitions  int
-	flush       bool
+	configs     map[string]string
 	disk        string
-	lastFollows bool // The last node leads no partition.
+	lastFollows bool    // The last node leads no partition.
+	replicas    []int32 // If it is not empty, these nodes have each partition, and the first leads.
 }
+
+func (t topic) replicationFactor() int { return cmp.Or(len(t.replicas), len(t.cluster.nodes)) }
 
 const metadataVersion = 8
 
@@ -43,17 +47,20 @@ func (n *node) knowsBrokers(ctx context.Context, want int) error {
 }
 
 func (t topic) requestCreation(ctx context.Context) error {
-	replicas := int16(len(t.cluster.nodes))
+	replicas := int16(t.replicationFactor())
 	wanted := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: int32(t.partitions), ReplicationFactor: replicas}
-	if t.lastFollows {
+	if t.lastFollows || len(t.replicas) > 0 {
 		wanted.NumPartitions, wanted.ReplicationFactor = -1, -1
 		for p := range int32(t.partitions) {
-			assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: []int32{1 + p%2, 2 - p%2, 3}}
+			assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: t.replicas}
+			if t.lastFollows {
+				assignment.Replicas = []int32{1 + p%2, 2 - p%2, 3}
+			}
 			wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, assignment)
 		}
 	}
-	if t.flush {
-		wanted.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "flush.messages", Value: new("1")}}
+	for name, value := range t.configs {
+		wanted.Configs = append(wanted.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	request := kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{wanted}}
 	var response kmsg.CreateTopicsResponse
@@ -82,7 +89,7 @@ func (t topic) create(ctx context.Context) error {
 	}
 
 	return t.cluster.until(ctx, 20*time.Millisecond, func() error {
-		if want := t.partitions * len(t.cluster.nodes); choosesDisk && len(t.files("")) != want {
+		if want := t.partitions * t.replicationFactor(); choosesDisk && len(t.files("")) != want {
 			return fmt.Errorf("%d of the %d replicas of %s are on the disk %s", len(t.files("")), want, t.name, t.disk)
 		}
 		_, err := t.size(ctx)
@@ -121,7 +128,7 @@ func (t topic) leaders(ctx context.Context) (map[string][]int32, error) {
 	nodes := t.cluster.nodes
 	leaders := map[string][]int32{}
 	for _, p := range response.Topics[0].Partitions {
-		if p.Leader < 1 || len(p.ISR) != len(nodes) {
+		if p.Leader < 1 || len(p.ISR) != t.replicationFactor() {
 			return nil, fmt.Errorf("partition %d of %s has the leader %d and the in-sync replicas %v", p.Partition, t.name, p.Leader, p.ISR)
 		}
 		addr := nodes[p.Leader-1].addr

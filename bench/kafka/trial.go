@@ -55,7 +55,11 @@ func (t *trial) attempt(ctx context.Context, step func(context.Context) error) {
 	if t.result.Failure != "" || ctx.Err() != nil {
 		return
 	}
-	limited, cancel := context.WithTimeout(ctx, stepLimit+10*t.length)
+	limit := stepLimit + 10*t.length
+	if t.row.kind == report.Day {
+		limit = dayLimit
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := step(limited)
 	if err != nil && ctx.Err() == nil { // An interrupted row is dropped as a whole.
@@ -134,6 +138,12 @@ func (t *trial) round(ctx context.Context) error {
 		return ctx.Err()
 	}
 
+	if t.row.kind == report.Day { // The day before may have ended with a restart.
+		if err := t.session.warmJVMs(ctx, t.row, t.side); err != nil {
+			return fmt.Errorf("warm-up: %w", err)
+		}
+	}
+
 	measure := t.measureLoad
 	if t.row.setting == newNode {
 		measure = t.measureStart
@@ -175,7 +185,8 @@ func (t *trial) measureLoad(ctx context.Context) (report.Sample, error) {
 		return report.Sample{}, err
 	}
 	t.flush()
-	return report.Sample{Load: out.Load, Usage: usage, Device: device, Figures: out.figures}, t.verify(ctx, out)
+	sample := report.Sample{Load: out.Load, Usage: usage, Device: device, Figures: out.figures, Events: out.events}
+	return sample, t.verify(ctx, out)
 }
 
 func (t *trial) ensureTopic(ctx context.Context) error {
@@ -194,11 +205,9 @@ func (t *trial) ensureTopic(ctx context.Context) error {
 	if t.topic.name != "" {
 		return nil
 	}
-	t.session.topics++
-	name := fmt.Sprintf("bench%d", t.session.topics)
 	created := topic{
-		cluster: t.cluster, disk: t.row.disk, name: name, partitions: t.row.partitions,
-		flush: t.side.flush, lastFollows: t.row.stopsFollower,
+		cluster: t.cluster, disk: t.row.disk, name: t.session.newTopicName(), partitions: t.row.partitions,
+		configs: t.side.topicConfigs(), lastFollows: t.row.stopsFollower,
 	}
 	if err := created.create(ctx); err != nil {
 		return err

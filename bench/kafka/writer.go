@@ -17,11 +17,7 @@ const writerBytesPerSecond = 100e6
 // besideWriter runs a load while a file on the same file system grows.
 func besideWriter(inner load) load {
 	return func(ctx context.Context, t *trial, d time.Duration) (outcome, error) {
-		folder := t.session.scratch
-		if volumes := t.session.volumes[t.row.disk]; len(volumes) > 0 {
-			folder = volumes[0].Dir
-		}
-		f, err := os.CreateTemp(folder, "writer-")
+		f, err := os.CreateTemp(t.session.folderOn(t.row.disk), "writer-")
 		if err != nil {
 			return outcome{}, err
 		}

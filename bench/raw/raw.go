@@ -28,15 +28,16 @@ func Batch(n, size int) []byte {
 
 // KeyedBatch is Batch with a key for each record and a given value.
 func KeyedBatch(n int, key func(i int) []byte, value []byte) []byte {
-	return batchOf(n, key, func(int) []byte { return value })
+	return BatchOf(n, key, func(int) []byte { return value })
 }
 
 // BatchOfValues is Batch with a record for each value.
 func BatchOfValues(values [][]byte) []byte {
-	return batchOf(len(values), func(int) []byte { return nil }, func(i int) []byte { return values[i] })
+	return BatchOf(len(values), func(int) []byte { return nil }, func(i int) []byte { return values[i] })
 }
 
-func batchOf(n int, key, value func(i int) []byte) []byte {
+// BatchOf is Batch with a key and a value for each record.
+func BatchOf(n int, key, value func(i int) []byte) []byte {
 	records := make([]byte, 0, n*(len(value(0))+32))
 	for i := range n {
 		r := kmsg.Record{OffsetDelta: int32(i), Key: key(i), Value: value(i)}

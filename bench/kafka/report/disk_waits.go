@@ -38,26 +38,13 @@ func figureTitled(title string) metric {
 // diskWaitTable has a line for each figure of each workload, and a column for each side. Where rows have the same workload,
 // they are separate runs, and a cell has the range of their medians.
 func diskWaitTable(rows []Row) string {
-	var sides, names []string
-	notes := ""
-	for _, row := range rows {
-		notes += row.notes()
-		if !slices.Contains(names, row.Name) {
-			names = append(names, row.Name)
-		}
-		for _, side := range row.Sides {
-			if !slices.Contains(sides, side.Name) {
-				sides = append(sides, side.Name)
-			}
-		}
-	}
+	sides, notes := sideNames(rows), notesOf(rows)
 	if len(sides) == 0 {
 		return notes
 	}
 
 	lines := [][]string{append([]string{"workload", "figure"}, sides...)}
-	for _, name := range names {
-		runs := slices.DeleteFunc(slices.Clone(rows), func(row Row) bool { return row.Name != name })
+	for _, runs := range byWorkload(rows) {
 		title := runs[0].Title
 		for _, m := range runs[0].ownMetrics() {
 			line := []string{title, m.title}

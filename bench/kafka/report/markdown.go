@@ -53,7 +53,7 @@ var sections = []struct {
 	title string
 }{
 	{Throughput, "Throughput"}, {Latency, "End-to-end latency"}, {Appends, "Durable appends"}, {Start, "Start"},
-	{DiskWait, "Waiting for the disk"},
+	{DiskWait, "Waiting for the disk"}, {Day, "A working day"},
 }
 
 // headline is the comparison of the summary and of the plot of CPU time.
@@ -97,10 +97,13 @@ func summary(rows []Row) string {
 	return "\n### Gregor divided by Kafka\n\n" + table(lines, 1)
 }
 
+// ownTables renders the kinds whose figures are not the usual metrics. These tables also show separate runs.
+var ownTables = map[Kind]func([]Row) string{DiskWait: diskWaitTable, Day: dayTables}
+
 // Table renders rows of one kind. What was skipped or has failed is listed below the table.
 func Table(rows ...Row) string {
-	if rows[0].Kind == DiskWait {
-		return diskWaitTable(rows)
+	if own := ownTables[rows[0].Kind]; own != nil {
+		return own(rows)
 	}
 	metrics := rows[0].Kind.metrics()
 	if rows[0].Volume != "" && rows[0].Kind != Start {
@@ -139,6 +142,14 @@ func (r Row) notes() string {
 		if side.Failure != "" {
 			fmt.Fprintf(&b, "\n%s: **%s has failed**: %s\n", r.Title, side.Name, firstLine(side.Failure))
 		}
+	}
+	return b.String()
+}
+
+func notesOf(rows []Row) string {
+	var b strings.Builder
+	for _, row := range rows {
+		b.WriteString(row.notes())
 	}
 	return b.String()
 }

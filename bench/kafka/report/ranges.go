@@ -150,8 +150,8 @@ func rangeOf(runs []Row, figure func(Row) (Spread, bool)) string {
 
 // rangeTable leaves out the columns that no workload has. What was skipped or has failed is listed below the table.
 func rangeTable(rows []Row) string {
-	if rows[0].Kind == DiskWait {
-		return diskWaitTable(rows)
+	if own := ownTables[rows[0].Kind]; own != nil {
+		return own(rows)
 	}
 	var titles []string
 	var notes strings.Builder

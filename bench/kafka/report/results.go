@@ -31,6 +31,7 @@ const (
 	Appends    Kind = "appends"    // Figures are for each append.
 	Start      Kind = "start"      // Figures are for a start.
 	DiskWait   Kind = "disk-wait"  // Each row has figures of its own.
+	Day        Kind = "day"        // Figures are for each event.
 )
 
 // Setup is where a row runs.
@@ -88,6 +89,7 @@ type Sample struct {
 	Usage
 	Device  *Device  `json:"device,omitempty"`
 	Figures []Figure `json:"figures,omitempty"`
+	Events  []Event  `json:"events,omitempty"`
 }
 
 // Figure is a result that only one workload has. Its title includes the unit.
@@ -180,6 +182,29 @@ func (r Row) ratio(c Comparison, m metric) (Spread, bool) {
 		ratios = append(ratios, numerators[i]/denominator)
 	}
 	return spreadOf(ratios)
+}
+
+// byWorkload groups the rows that are separate runs of one workload.
+func byWorkload(rows []Row) (workloads [][]Row) {
+	for _, row := range rows {
+		i := slices.IndexFunc(workloads, func(runs []Row) bool { return runs[0].Name == row.Name })
+		if i < 0 {
+			i, workloads = len(workloads), append(workloads, nil)
+		}
+		workloads[i] = append(workloads[i], row)
+	}
+	return workloads
+}
+
+func sideNames(rows []Row) (names []string) {
+	for _, row := range rows {
+		for _, side := range row.Sides {
+			if !slices.Contains(names, side.Name) {
+				names = append(names, side.Name)
+			}
+		}
+	}
+	return names
 }
 
 func (r Results) setups() []Setup {

@@ -22,12 +22,13 @@ const DefaultReadAheadKiB = 128
 
 const readAheadAttribute = "queue/read_ahead_kb"
 
-// Volume is a mounted ext4 on an emulated volume. Its last call is Detach.
+// Volume is a mounted file system on an emulated volume. Its last call is Detach.
 type Volume struct {
 	Dir     string
 	Profile Profile
 
 	server *process.Process
+	device string
 	sysfs  string // This is the loop device's folder.
 	undo   []func() error
 }
@@ -85,7 +86,7 @@ func (v *Volume) mount(file string) error {
 	if err != nil {
 		return err
 	}
-	v.sysfs = filepath.Join("/sys/block", filepath.Base(device))
+	v.device, v.sysfs = device, filepath.Join("/sys/block", filepath.Base(device))
 	v.undo = append(v.undo, func() error {
 		_, err := run("losetup", "--detach", device)
 		return err
@@ -106,13 +107,17 @@ func (v *Volume) mount(file string) error {
 
 	// Nothing may be left for the kernel to initialize during a round.
 	const eager = "lazy_itable_init=0,lazy_journal_init=0"
-	if _, err := run("mkfs.ext4", "-q", "-T", "largefile", "-N", "131072", "-E", eager, device); err != nil {
+	fileSystem, flags := "ext4", []string{"-q", "-T", "largefile", "-N", "131072", "-E", eager}
+	if v.Profile.XFS {
+		fileSystem, flags = "xfs", []string{"-q"}
+	}
+	if _, err := run("mkfs."+fileSystem, append(flags, device)...); err != nil {
 		return err
 	}
 	if err := os.Mkdir(v.Dir, 0o700); err != nil {
 		return err
 	}
-	if err := syscall.Mount(device, v.Dir, "ext4", 0, ""); err != nil {
+	if err := syscall.Mount(device, v.Dir, fileSystem, 0, ""); err != nil {
 		return fmt.Errorf("mount %s: %w", device, err)
 	}
 	v.undo = append(v.undo, func() error { return syscall.Unmount(v.Dir, 0) })

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package volume emulates a cloud's block volume. A process serves one file by FUSE, with the volume's limits, and ext4 is on a
-// loop device above that file. So the file system, the page cache and O_DIRECT are the kernel's own.
+// Package volume emulates a cloud's block volume. A process serves one file by FUSE, with the volume's limits, and ext4 or XFS
+// is on a loop device above that file. So the file system, the page cache and O_DIRECT are the kernel's own.
 package volume
 
 import (
@@ -16,16 +16,18 @@ type Profile struct {
 	BytesPerSecond      float64
 	OperationsPerSecond float64
 	Read, Write         time.Duration // A request takes at least this long. Any number may be under way.
+	XFS                 bool          // Its file system is XFS instead of ext4.
 }
 
 // Profiles are a general-purpose volume at its base price, one with four times its limits, one with a third of its
-// bandwidth, as a small machine allows, and two local disks whose bandwidth is capped.
+// bandwidth, as a small machine allows, two local disks whose bandwidth is capped, and the first volume with XFS.
 var Profiles = []Profile{
 	{Name: "volume", BytesPerSecond: 125e6, OperationsPerSecond: 3000, Read: 600 * time.Microsecond, Write: time.Millisecond},
 	{Name: "fast-volume", BytesPerSecond: 500e6, OperationsPerSecond: 12_000, Read: 600 * time.Microsecond, Write: time.Millisecond},
 	{Name: "slow-volume", BytesPerSecond: 40e6, OperationsPerSecond: 3000, Read: 600 * time.Microsecond, Write: time.Millisecond},
 	{Name: "throttled", BytesPerSecond: 80e6, OperationsPerSecond: 100_000},
 	{Name: "fast-throttled", BytesPerSecond: 200e6, OperationsPerSecond: 100_000},
+	{Name: "xfs-volume", BytesPerSecond: 125e6, OperationsPerSecond: 3000, Read: 600 * time.Microsecond, Write: time.Millisecond, XFS: true},
 }
 
 const (
@@ -46,8 +48,12 @@ func Named(name string) (Profile, bool) {
 }
 
 func (p Profile) String() string {
-	return fmt.Sprintf("an emulated volume with %g MB/s, %g operations a second, %v for a read and %v for a write",
+	text := fmt.Sprintf("an emulated volume with %g MB/s, %g operations a second, %v for a read and %v for a write",
 		p.BytesPerSecond/1e6, p.OperationsPerSecond, p.Read, p.Write)
+	if p.XFS {
+		text += ", with XFS"
+	}
+	return text
 }
 
 // Seconds returns the least time in which the volume can do so much work, again and again.
