@@ -268,7 +268,11 @@ func (c *cluster) await(ctx context.Context) error {
 
 // until repeats an attempt until it succeeds, a node has ended, or two minutes have passed.
 func (c *cluster) until(ctx context.Context, pause time.Duration, attempt func() error) error {
-	deadline := time.Now().Add(2 * time.Minute)
+	return c.untilWithin(ctx, 2*time.Minute, pause, attempt)
+}
+
+func (c *cluster) untilWithin(ctx context.Context, limit, pause time.Duration, attempt func() error) error {
+	deadline := time.Now().Add(limit)
 	for {
 		err := attempt()
 		if err == nil {

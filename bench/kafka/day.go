@@ -166,7 +166,8 @@ func (d *day) createOther(ctx context.Context, t topic) error {
 // cleanUp removes what the last event has left. Volumes get the memory back.
 func (d *day) cleanUp(ctx context.Context) error {
 	deleted, file := d.other, d.leftover
-	d.other, d.intact, d.leftover = topic{}, false, ""
+	d.other, d.leftover = topic{}, ""
+	d.intact = false
 	if (deleted.name == "" && file == "") || ctx.Err() != nil {
 		return nil
 	}

@@ -36,7 +36,7 @@ var events = []event{
 	},
 	{
 		name: "rolls", title: "another topic rolls segments", prepare: (*day).createHistory, happen: (*day).roll,
-		description: "Another topic gets 600 MB at 40 MB/s, or at 20 MB/s on three nodes, and rolls six segments of 100 MB.",
+		description: "Another topic gets 600 MB at 40 MB/s, or at 20 MB/s on three nodes, and rolls three segments of 200 MB.",
 	},
 	{
 		name: "replay", title: "a consumer replays 600 MB", usesHistory: true, prepare: (*day).ensureHistory, happen: (*day).replay,

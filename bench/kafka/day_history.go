@@ -20,7 +20,7 @@ import (
 // This file has the events of a working day that work on a large topic. They watch the nodes' files to see the work's effect.
 
 // closedSegments is the number of segments that a history rolls.
-const closedSegments = 6
+const closedSegments = 3
 
 // history is the content of a partition of 600 MB. Each batch is written twice in a row, so compaction halves every segment, and
 // the partition has half its size only when the cleaner has finished the last one. The active segment has one pair of batches.
@@ -30,7 +30,7 @@ type history struct {
 }
 
 func newHistory(length time.Duration) *history {
-	h := &history{pairsPerSegment: max(3, scaled(200, length)), values: make([]byte, 10e6)} // A segment has at least 1 MiB.
+	h := &history{pairsPerSegment: scaled(400, length), values: make([]byte, 10e6)}
 	rand.Read(h.values)
 	return h
 }
@@ -171,7 +171,7 @@ func (d *day) move(ctx context.Context) error {
 // share is a range for the size of a replica, divided by the size of the history.
 type share struct{ least, most float64 }
 
-// The ranges allow for the active segment, whose end may be in a server's memory or preallocated.
+// The ranges allow for the active segment, which is not compacted, and whose end may still be in a server's memory.
 var (
 	whole     = share{0.94, 1.06}
 	compacted = share{0.47, 0.55}
@@ -187,13 +187,15 @@ func (s share) check(stored, history int) error {
 
 // awaitShare returns when the history has the wanted size on each of the nodes.
 func (d *day) awaitShare(ctx context.Context, ids []int32, wanted share) error {
+	const limit = 10 * time.Minute // A server that puts its clients first may take long on a slow disk.
 	total := d.history.bytes()
-	return d.cluster.until(ctx, dayPoll, func() error {
+	return d.cluster.untilWithin(ctx, limit, dayPoll, func() error {
 		// The pattern includes the segments that are being cleaned or deleted, because those mean that the work goes on.
 		files := d.other.files("*.log*")
 		for _, id := range ids {
 			dir := d.cluster.nodes[id-1].data[d.row.disk]
-			stored, err := totalSize(slices.DeleteFunc(slices.Clone(files), func(f string) bool { return filepath.Dir(filepath.Dir(f)) != dir }))
+			elsewhere := func(file string) bool { return filepath.Dir(filepath.Dir(file)) != dir }
+			stored, err := totalSize(slices.DeleteFunc(slices.Clone(files), elsewhere))
 			if err != nil {
 				return err
 			}

@@ -88,7 +88,9 @@ func (t topic) create(ctx context.Context) error {
 		return err
 	}
 
-	return t.cluster.until(ctx, 20*time.Millisecond, func() error {
+	// Checking a wide topic more often would take much of the servers' CPU time.
+	pause := max(20*time.Millisecond, time.Duration(t.partitions)*200*time.Microsecond)
+	return t.cluster.until(ctx, pause, func() error {
 		if want := t.partitions * t.replicationFactor(); choosesDisk && len(t.files("")) != want {
 			return fmt.Errorf("%d of the %d replicas of %s are on the disk %s", len(t.files("")), want, t.name, t.disk)
 		}
