@@ -21,6 +21,7 @@ declare global {
     "topic/latest": { in: TopicName; out: number[] };
     "topic/remote": { in: TopicName; out: RemoteSizes };
     "topic/owner": { in: TopicName; out: string };
+    "topic/unfinished": { in: TopicName; out: string[] };
     "topic/producers": { in: TopicName; out: ListWindow<ProducerRow> };
     "topic/create": { in: { topic: string; partitions: string; replicas: string; settings: string; }; out: Plan };
     "topic/grow": { in: { topic: string; partitions: string; }; out: Plan };
