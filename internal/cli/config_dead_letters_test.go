@@ -16,7 +16,7 @@ func TestADeadLetterTopicThatCannotWorkIsReported(t *testing.T) {
 	r.expect(set+"dlq.jobs --dry-run", "0: would change group:workers warning: .* does not exist")
 	r.expect(set+"dlq.a/b --dry-run", "0: .* warning: .* not a valid name")
 	r.expect(set+"jobs.dlq", `0: changed group:workers warning: .* must begin with "dlq."`)
-	r.await("doctor", ".* warning dead letters topic jobs.dlq cannot take the dead letters of group workers")
+	r.await("doctor", ".* warning dead letters Topic jobs.dlq cannot take the dead letters of group workers")
 	r.expect(set, "0: changed group:workers$")
 
 	r.Topic("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")

@@ -32,6 +32,6 @@ func TestCommandsExplainWaitingKeys(t *testing.T) {
 	held[1].Ack(kgo.AckRelease)
 	assert.NoError(t, worker.FlushAcks(r.ctx))
 	r.expect("group show workers --json", `0: .*"key_wait": { "records": 3, "offset": 1, "behind": 2, "state": "delayed"`)
-	r.await("doctor", ".* group workers lags, .* "+note+"it waits for its retry")
+	r.await("doctor", ".* warning key order .* group workers lags, .* "+note+"it waits for its retry")
 	r.expect("topic grow jobs -p 2 --dry-run", `0: .* only within a partition: workers\.`)
 }

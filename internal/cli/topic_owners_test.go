@@ -71,7 +71,7 @@ func TestTopicsOfRunningServicesNeedForce(t *testing.T) {
 	awaitDoctor(t, b, "gregor config set _schemas cleanup.policy=compact")
 	terminal{t, []string{"-r", b.URL("registry")}}.expect(`"long"`, "schema register orders-value -", 0, "")
 	user.expect("", "topic grow types -p 2 --force", 0, "cannot use a topic with more than one partition")
-	awaitDoctor(t, b, "the schema registry cannot start with the topic types")
+	awaitDoctor(t, b, "The schema registry cannot start with the topic types")
 	user.expect("", "topic delete types --force", 0, "deleted types")
 	awaitDoctor(t, b, "cannot work: cannot read topic types: it was deleted")
 }

@@ -161,10 +161,13 @@ func brokerLink(id int32) Link {
 }
 
 func brokerCause(kind Kind, id int32, title string, detail Text) Cause {
-	return Cause{
-		Kind: kind, Severity: Warning, Subject: fmt.Sprint(id), Nodes: []int32{id},
-		Title: fmt.Sprintf(title, id), Detail: detail, Affects: []Link{brokerLink(id)},
-	}
+	return Cause{Kind: kind, Severity: Warning, Title: fmt.Sprintf(title, id), Detail: detail}.atBroker(id)
+}
+
+func (c Cause) atBroker(id int32) Cause {
+	c.Subject, c.Nodes = fmt.Sprint(id), []int32{id}
+	c.Affects = []Link{brokerLink(id)}
+	return c
 }
 
 // absence explains why a broker is fenced or silent.

@@ -2,7 +2,8 @@
 
 // Package diagnose decides what is wrong with a cluster, why, and what to do. gregor doctor, gregor cluster status and the
 // console get their facts from package observe. For the metrics, a node gives it the facts that it has by itself.
-// docs/reference/causes.md describes each kind of cause.
+// A check of doctor that gathers facts itself passes them to the function of their kind, so that each fault has one
+// text and one remedy. docs/reference/causes.md describes each kind of cause.
 //
 // The package is pure.
 package diagnose
@@ -10,6 +11,7 @@ package diagnose
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -85,6 +87,7 @@ var Kinds = []Kind{
 	FoundingWaits, FoundingDiffers, NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff, BrokerNameStale,
 	DirectoryMissing, DiskFailed, DiskFull, LogUnopened,
 	RecordsDamaged, RecordsTruncated, RepairLacksSpace, TransactionUndecided, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
+	InternalTopicBlocked, ServiceFailed, SharePartitionsFull, JournalDiskUnsuitable, DirectoryEmptied,
 	MemoryFull, MemoryWait, CPUStarved, DiskSlow, DiskSaturated, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupTooLarge, GroupStuck,
 	SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
@@ -93,7 +96,15 @@ var Kinds = []Kind{
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow,
 	CertificateEnds, BackupDamaged, BackupOld, BackupUnpruned, FileLimit, ClocksDiffer, ExpiryWaits,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
+	TableGivenUp, TableGap, TableOverflow, SessionTimeoutsDiffer, TakeoverUnfinished, FilesExposed,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
+}
+
+// CheckKinds are the kinds whose facts only a check of gregor doctor gathers, because that takes many requests or reads topics.
+// The check passes the facts to the function of the kind, and Causes does not return them.
+var CheckKinds = []Kind{
+	RecordsRepaired, DeadLettersBlocked, KeyOrderWaits, ServiceTopicUnsuitable, ServiceExposed,
+	JavaWorkerFailed, JavaPluginsDiffer, ConnectorNameShared,
 }
 
 // Severity says how urgent a cause is.
@@ -132,6 +143,23 @@ type Cause struct {
 	// replicasMissing reports that partitions have fewer in-sync replicas than they should, because of this cause.
 	replicasMissing bool
 	ofInodes        bool
+	// remedy is the part of Detail that says what to do, if the cause keeps that apart.
+	remedy string
+}
+
+// withRemedy adds what to do to Detail.
+func (c Cause) withRemedy(pattern string, args ...any) Cause {
+	c.Detail, c.remedy = c.Detail.and(pattern, args...), Say(pattern, args...).String()
+	return c
+}
+
+// Advice splits Detail into what was found and what to do, for a reader that shows these apart. Without a remedy in
+// words, what to do is Command.
+func (c Cause) Advice() (found, do string) {
+	if c.remedy == "" {
+		return c.Detail.String(), c.Command
+	}
+	return strings.Replace(c.Detail.String(), " "+c.remedy, "", 1), c.remedy
 }
 
 // IsOfInodes tells whether a disk lacks inodes, which its free bytes do not show.
@@ -158,7 +186,7 @@ type Link struct {
 func Causes(f *Facts, now time.Time) []Cause {
 	return Merge(
 		f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses(),
-		f.moveCauses(), f.replicationCauses(), f.unreadCauses(), f.connectCauses(), f.applicationCauses(), f.saturatedDisks(),
+		f.moveCauses(), f.replicationCauses(), f.unreadCauses(), f.connectCauses(now), f.applicationCauses(), f.saturatedDisks(),
 	)
 }
 

@@ -35,6 +35,11 @@ func (d Disk) unusable() bool {
 	return kind == DiskFailed || kind == DiskFull
 }
 
+func (d Disk) lacksSpace() bool {
+	kind, _ := d.State()
+	return kind == DiskFull || kind == DiskNearlyFull
+}
+
 // roomBeside tells whether another running broker has a disk that can take replicas.
 func (f *Facts) roomBeside(id int32) bool {
 	return slices.ContainsFunc(f.Brokers, func(b Broker) bool {
@@ -71,6 +76,9 @@ func (b *Broker) diskCauses(roomElsewhere bool) (causes []Cause) {
 			c.Action = &Action{"Uncordon…", "cordon", map[string]any{"broker": b.ID, "path": d.Path, "cordon": false}}
 		default:
 			continue
+		}
+		if c.Command == "" && d.lacksSpace() {
+			c = c.withRemedy("Free space, or enlarge the disk.")
 		}
 		c.Severity = severity
 		c.Subject += ":" + d.Path

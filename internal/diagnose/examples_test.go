@@ -37,7 +37,13 @@ func TestEachFaultHasOneCause(t *testing.T) {
 		}
 		seen[e.Kind] = true
 	}
-	for _, kind := range diagnose.Kinds {
+	for _, c := range diagnosetest.OfChecks {
+		if found, do := c.Advice(); c.Title == "" || found == "" || do == "" || strings.Contains(found, do) {
+			t.Errorf("%s has the title %q, finds %q and advises %q, want three separate texts", c.Kind, c.Title, found, do)
+		}
+		seen[c.Kind] = true
+	}
+	for _, kind := range slices.Concat(diagnose.Kinds, diagnose.CheckKinds) {
 		if !seen[kind] || !bytes.Contains(guide, []byte("| `"+kind+"` |")) {
 			t.Errorf("%s lacks an example or a row in the reference", kind)
 		}
@@ -48,12 +54,25 @@ func TestCausesHaveCommands(t *testing.T) {
 	// No command of gregor helps with these.
 	withoutCommand := []diagnose.Kind{
 		diagnose.NoMajority, diagnose.CertificateEnds, diagnose.FileLimit, diagnose.ClocksDiffer, diagnose.CompactionFailed,
-		diagnose.ExpiryWaits,
+		diagnose.ExpiryWaits, diagnose.InternalTopicBlocked, diagnose.SessionTimeoutsDiffer, diagnose.JournalDiskUnsuitable,
+		diagnose.DirectoryEmptied, diagnose.ServiceFailed,
 	}
 	for _, e := range diagnosetest.Examples {
 		f := e.Facts()
 		if c := diagnose.Causes(f, now)[0]; (c.Command == "") != slices.Contains(withoutCommand, c.Kind) {
 			t.Errorf("%s has the command %q", c.Kind, c.Command)
+		}
+	}
+}
+
+// A warning raises no critical alert and changes no exit status. The faults that only doctor knew in 0.8 did neither.
+func TestTheSetupOfNodesIsNeverUnhealthy(t *testing.T) {
+	for _, e := range diagnosetest.Examples {
+		c := diagnose.Causes(e.Facts(), now)[0]
+		isOfNodes := slices.Contains(diagnose.SetupKinds, c.Kind) ||
+			c.Kind == diagnose.ServiceFailed || c.Kind == diagnose.SharePartitionsFull
+		if isOfNodes && (c.Severity != diagnose.Warning || c.IsUnhealthy()) {
+			t.Errorf("%s is a %s, and unhealthy is %v; want a warning that lets updates pass", c.Kind, c.Severity, c.IsUnhealthy())
 		}
 	}
 }

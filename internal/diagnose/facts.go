@@ -33,6 +33,7 @@ type Facts struct {
 	// The console asks for the following in each caller's name, so Restricted leaves them out.
 	ConnectError  string // why Connect has not listed its connectors
 	ConnectorJobs []ConnectorJob
+	Tables        []Tables
 	Applications  []Application
 }
 
@@ -246,6 +247,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		b.LostKeys = keep(b.LostKeys, v.Topic)
 		b.UnsafeConditional = keep(b.UnsafeConditional, v.Topic)
 		b.SchemaRefusals = keep(b.SchemaRefusals, func(r activity.Refusal) bool { return v.Topic(r.Name) })
+		b.FailedServices = restrictedServices(b.FailedServices, v)
 		b.Tier = restrictedTier(b.Tier, v)
 		b.Links = restrictedLinks(b.Links, v.Topic)
 		b.Disks = slices.Clone(b.Disks)

@@ -17,12 +17,6 @@ const MemoryWait Kind = "memory_wait"
 // longMemoryWait is well below the time after which clients give up a request.
 const longMemoryWait = 10 * time.Second
 
-// MemoryAdvice is what to do about MemoryFull.
-const MemoryAdvice = "raise the limit, add brokers, or delete topics and groups that are not needed"
-
-// ClosedLogsAdvice is what to do about logs that are left closed.
-const ClosedLogsAdvice = "restart it with a higher limit, or delete topics that are not needed"
-
 // MemorySeverity judges the memory of a process. It is empty if that is fine.
 func MemorySeverity(m *activity.Memory) Severity {
 	switch {
@@ -41,12 +35,13 @@ func MemoryCauses(broker int32, m *activity.Memory) []Cause {
 	}
 
 	c := brokerCause(MemoryFull, broker, "Broker %d is near its memory limit",
-		Say("It uses {} of {}. From {} on it refuses new partitions, and then groups, producers and connections: {}.",
-			Size(m.InUse), Size(m.Limit), Size(m.Threshold), MemoryAdvice))
+		Say("It uses {} of {}.", Size(m.InUse), Size(m.Limit)))
+	c = c.withRemedy("From {} on it refuses new partitions, and then groups, producers and connections: "+
+		"raise the limit, add brokers, or delete topics and groups that are not needed.", Size(m.Threshold))
 	if m.ClosedLogs > 0 {
 		c = brokerCause(MemoryFull, broker, "Broker %d has no memory for some of its partitions",
-			Say("Its stored state exceeds its limit of {}, so it has left logs closed: {}. They are unchanged, and offline on this broker: {}.",
-				Size(m.Limit), m.ClosedLogs, ClosedLogsAdvice))
+			Say("Its stored state exceeds its limit of {}, so it has left logs closed: {}.", Size(m.Limit), m.ClosedLogs))
+		c = c.withRemedy("They are unchanged, and offline on this broker: restart it with a higher limit, or delete topics that are not needed.")
 	}
 	c.Severity = MemorySeverity(m)
 	c.Command = Command("doctor")

@@ -178,6 +178,22 @@ var neighbours = []struct {
 			f.Brokers[i].ClockOffset = time.Hour + time.Duration(i)*time.Second
 		}
 	}},
+	{InternalTopicBlocked, "", "nobody has needed the topic yet", func(_ *Facts, b *Broker) { b.AbsentTopics = []activity.AbsentTopic{{Factor: 3}} }},
+	{InternalTopicBlocked, BrokerDown, "the third broker is down", func(f *Facts, b *Broker) {
+		b.Fenced, f.Brokers[0].AbsentTopics = true, []activity.AbsentTopic{{Factor: 3}}
+	}},
+	{SessionTimeoutsDiffer, "", "they are equal", func(_ *Facts, b *Broker) { b.Sessions = map[int32]time.Duration{1: day, 2: day} }},
+	{JournalDiskUnsuitable, "", "the disk cannot be read", func(_ *Facts, b *Broker) { b.JournalDisks = []activity.JournalDisk{{SharesDataDisk: true}} }},
+	{DirectoryEmptied, DirectoryMissing, "replicas wait for the directory", func(_ *Facts, b *Broker) {
+		b.EmptiedDirs, b.MissingDirs = []string{"/a"}, []activity.MissingDir{{ID: "abc", Path: "/a", HeldBack: 1}}
+	}},
+	{TakeoverUnfinished, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.TakenOver = true, []string{"/a"} }},
+	{FilesExposed, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.ExposedFiles = true, 1 }},
+	{SharePartitionsFull, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.FullSharePartitions = true, 1 }},
+	{ServiceFailed, "", "the service works again", func(_ *Facts, b *Broker) { b.FailedServices = []activity.Service{{Name: activity.ConnectService}} }},
+	{TableGivenUp, TableGap, "the sink sees the gap", func(f *Facts, _ *Broker) { f.Tables = []Tables{{Gap: "a table was given up"}} }},
+	{TableGap, "", "the tables are complete", func(f *Facts, _ *Broker) { f.Tables = []Tables{{Connector: "c"}} }},
+	{TableOverflow, "", "the last value is a day old", func(f *Facts, _ *Broker) { f.Tables = []Tables{{Overflow: "1", OverflowAt: now.Add(-day)}} }},
 	{LoginsRefused, "", "a mistyped password", func(_ *Facts, b *Broker) { b.FailedLogins = 3.0 / 60 }},
 	{ClientsThrottled, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.Throttled = true, []string{"ann"} }},
 	{ListenerOpen, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.OpenListeners = true, []string{"A"} }},

@@ -3,6 +3,7 @@
 package diagnose
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -42,7 +43,9 @@ func (f *Facts) nodeCauses(now time.Time) (causes []Cause) {
 		causes = append(causes, journalCauses(b.ID, b.JournalDisks)...)
 		causes = append(causes, compactionCauses(b.ID, b.Uncleanable)...)
 		causes = append(causes, expiryCauses(b.ID, b.ExpiryAwaits)...)
+		causes = append(causes, ServiceCauses(b.ID, b.FailedServices)...)
 	}
+	causes = slices.Concat(causes, f.setupCauses(reporting), shareCauses(reporting))
 	return slices.Concat(causes, clockCauses(reporting), clientCauses(reporting), backupCauses(reporting), schemaCauses(reporting, now),
 		linkCauses(reporting), metadataLossCauses(reporting), keyCauses(reporting), grownTopicCauses(reporting))
 }
@@ -58,11 +61,6 @@ func (b *Broker) FirstExpiry() (listener string, at time.Time) {
 }
 
 func (b *Broker) processCauses(now time.Time) (causes []Cause) {
-	add := func(kind Kind, severity Severity, title string, detail Text, command string) {
-		c := brokerCause(kind, b.ID, title, detail)
-		c.Severity, c.Command = severity, command
-		causes = append(causes, c)
-	}
 	if listener, at := b.FirstExpiry(); listener != "" && at.Sub(now) < certificateWarning {
 		when := "expires in " + Duration(at.Sub(now))
 		if at.Before(now) {
@@ -75,26 +73,52 @@ func (b *Broker) processCauses(now time.Time) (causes []Cause) {
 			advice = Say("Listener {} depends on the CA {}. Replace that CA on the nodes and their clients: see docs/guide/tls.md.",
 				Name(listener), Name(ca))
 		}
-		add(CertificateEnds, problemIf(at.Before(now)), title+when, advice, "")
+		c := brokerCause(CertificateEnds, b.ID, title+when, advice)
+		c.Severity = problemIf(at.Before(now))
+		causes = append(causes, c)
 	}
-	if severity := FileSeverity(b.OpenFiles, b.FileLimit); b.FileLimit > 0 && severity != "" {
-		add(FileLimit, severity, "Broker %d may run out of file descriptors",
-			Say("{} of {} are in use. From {} on it accepts no clients: raise LimitNOFILE or ulimit -n to at least 65536 and restart it.",
-				Number(b.OpenFiles), Number(b.FileLimit), Number(descriptors.Limit(b.FileLimit).Clients())), "")
+	for _, c := range FileLimitCauses(fmt.Sprint("Broker ", b.ID), b.OpenFiles, b.FileLimit) {
+		causes = append(causes, c.atBroker(b.ID))
 	}
 	if len(b.Unloaded) > 0 {
-		add(CoordinatorFailed, Problem, "A coordinator on broker %d cannot start", Say("The groups or transactions of {} wait. The broker retries; its log has the reason.", Name(List(b.Unloaded))),
-			Command("cluster status"))
-		causes[len(causes)-1].partitions = b.Unloaded
+		c := brokerCause(CoordinatorFailed, b.ID, "A coordinator on broker %d cannot start",
+			Say("The groups or transactions of {} wait.", Name(List(b.Unloaded))))
+		c.Severity, c.partitions = Problem, b.Unloaded
+		c.Command = Command("cluster status")
+		causes = append(causes, c.withRemedy("The broker retries; its log has the reason."))
 	}
 	if len(b.StateLost) > 0 {
 		c := brokerCause(RecordsLost, b.ID, "A coordinator on broker %d has lost records",
-			Say("The newest state of some groups or transactions in {} is lost. Check the disk.", Name(List(b.StateLost))))
+			Say("The newest state of some groups or transactions in {} is lost.", Name(List(b.StateLost))))
 		c.Subject, c.partitions = CoordinatorSubject+c.Subject, b.StateLost
 		c.Command = Command("cluster status")
-		causes = append(causes, c)
+		causes = append(causes, c.withRemedy("Check the disk. To survive the loss of a disk, set offsets.topic.replication.factor and "+
+			"transaction.state.log.replication.factor to 3 before these topics are created."))
 	}
 	return causes
+}
+
+// FileLimitCauses judges the open files of a process, such as "Broker 2". A limit of 0 is not known.
+func FileLimitCauses(process string, open, limit int64) []Cause {
+	severity := FileSeverity(open, limit)
+	if limit <= 0 || severity == "" {
+		return nil
+	}
+	c := Cause{
+		Kind: FileLimit, Severity: severity, Title: process + " may run out of file descriptors",
+		Detail: Say("{} of {} are in use. From {} on it accepts no clients.",
+			Number(open), Number(limit), Number(descriptors.Limit(limit).Clients())),
+	}
+	return []Cause{c.withRemedy("Raise LimitNOFILE or ulimit -n to at least 65536, and restart it.")}
+}
+
+// OpenListenerCause takes the names or the addresses of the listeners.
+func OpenListenerCause(listeners Name) Cause {
+	c := Cause{
+		Kind: ListenerOpen, Severity: Warning, Title: "A listener is open to everybody", Command: Command("doctor"),
+		Detail: Say("Whoever reaches {} may read and change everything without authentication.", listeners),
+	}
+	return c.withRemedy("Turn on authentication and access control (docs/guide/security.md), unless you trust everybody on the network.")
 }
 
 // clientCauses are for the whole cluster, because a client meets the same on every broker.
@@ -120,10 +144,7 @@ func clientCauses(brokers []Broker) (causes []Cause) {
 		})
 	}
 	if len(open) > 0 {
-		causes = append(causes, Cause{
-			Kind: ListenerOpen, Severity: Warning, Title: "A listener is open to everybody", Command: Command("doctor"),
-			Detail: Say("Whoever reaches {} may read and change everything without authentication.", distinct(open)),
-		})
+		causes = append(causes, OpenListenerCause(distinct(open)))
 	}
 	return causes
 }

@@ -18,6 +18,21 @@ const (
 	TransactionUndecided Kind = "transaction_undecided"
 )
 
+// RecordsRepaired is the kind of a partition whose damage was repaired since a broker's start.
+const RecordsRepaired Kind = "records_repaired"
+
+// RepairedCause takes a description of the repairs. The records are whole again, but their disk deserves a look.
+func RepairedCause(partition, repairs string) Cause {
+	c := Cause{
+		Kind: RecordsRepaired, Severity: Warning, Subject: partition, Title: "Stored records of " + partition + " had changed",
+		Detail: Say("{}", repairs),
+	}
+	return c.withRemedy("Check the disks of these brokers.")
+}
+
+// RepairSpaceRemedy is what to do about RepairLacksSpace.
+const RepairSpaceRemedy = "Free that much disk space, shorten the retention, or move partitions away. The repair then begins by itself."
+
 // AcceptingUndecided says what the acceptance of a loss means for the records of a transaction whose marker may be lost.
 const AcceptingUndecided = "Once the loss is accepted, consumers can get aborted records of that transaction, or miss committed ones."
 
@@ -39,26 +54,35 @@ func partitionOf(d activity.Damage) string { return fmt.Sprintf("%s-%d", d.Topic
 
 // replicaFaults are the causes that lie in the records of a single replica. The text of each names the partitions at {}.
 var replicaFaults = []struct {
-	kind                   Kind
-	severity               Severity
-	applies                func(activity.Damage) bool
-	title, detail, command string
+	kind                           Kind
+	severity                       Severity
+	applies                        func(activity.Damage) bool
+	title, detail, remedy, command string
 }{
 	{
 		RecordsDamaged, Problem, func(d activity.Damage) bool { return d.Damaged > 0 }, "Records on broker %d are damaged",
-		"Records of {} wait for a repair from another replica. Start the brokers that may have them, and check this broker's disk.", "cluster status",
+		"Records of {} wait for a repair from another replica.",
+		"Start the brokers that may have the records, and check this broker's disk, and gregor tier status if the topic is tiered. " +
+			"If no copy is left, restore the records from a backup.",
+		"cluster status",
 	},
 	{
 		RecordsTruncated, Problem, func(d activity.Damage) bool { return d.Truncated > 0 }, "Broker %d keeps records that their leader lacked",
-		"Acknowledged records of {} are only in gregor-truncated there. Write those again that are needed, and then remove that directory.", "cluster status",
+		"Acknowledged records of {} are only in gregor-truncated there.",
+		"Read the files in gregor-truncated with gregor kafka-dump-log, write the records again that are needed, and then remove that directory.",
+		"cluster status",
 	},
 	{
 		RecordsMissing, Problem, func(d activity.Damage) bool { return d.Gaps > 0 && d.GapsOpen }, "Replicas on broker %d lack records",
-		"Records of {} are missing there. The broker copies them from the other replicas, so start those that are down.", "doctor",
+		"Records of {} are missing there.",
+		"The broker copies them from the other replicas, so start those that are down.",
+		"doctor",
 	},
 	{
 		RecordsMissing, Warning, func(d activity.Damage) bool { return d.Gaps > 0 && !d.GapsOpen }, "Replicas on broker %d lack offsets",
-		"Records of {} are missing there, unless the topic was compacted in the past.", "doctor",
+		"Records of {} are missing there, unless the topic was compacted in the past.",
+		"Upgrade any brokers of release 0.4, which repair no gaps. If gaps remain, write the records again if their source still has them.",
+		"doctor",
 	},
 }
 
@@ -76,7 +100,7 @@ func (f *Facts) damageCauses() (causes []Cause) {
 			c := brokerCause(fault.kind, b.ID, fault.title, Say(fault.detail, Name(List(partitions))))
 			c.Severity, c.partitions = fault.severity, partitions
 			c.Command = Command(fault.command)
-			causes = append(causes, c)
+			causes = append(causes, c.withRemedy(fault.remedy))
 		}
 		if waiting := keep(b.Damage, func(d activity.Damage) bool { return d.LacksSpace > 0 }); len(waiting) > 0 {
 			causes = append(causes, lackOfSpaceCause(b.ID, waiting))
@@ -85,12 +109,12 @@ func (f *Facts) damageCauses() (causes []Cause) {
 
 	causes = append(causes, f.undecidedCauses()...)
 	if records, partitions := f.LostRecords(); records > 0 {
-		causes = append(causes, Cause{
+		c := Cause{
 			Kind: RecordsLost, Severity: Warning, Title: "Records are lost", Command: Command("cluster status"), partitions: partitions,
-			Detail: Say("Damage to every copy has destroyed {} of {}. Write them again if their source still has them, "+
-				"and then end this warning with gregor topic accept-loss.",
-				Count(records, "record"), Name(List(partitions))),
-		})
+			Detail: Say("Damage to every copy has destroyed {} of {}.", Count(records, "record"), Name(List(partitions))),
+		}
+		causes = append(causes, c.withRemedy("Write the records again if their source still has them, and then end this warning with "+
+			"gregor topic accept-loss TOPIC. The damaged bytes are kept beside the partition's segments, in files that end in .cut."))
 	}
 	return causes
 }
@@ -103,10 +127,9 @@ func lackOfSpaceCause(broker int32, waiting []activity.Damage) Cause {
 	}
 
 	c := brokerCause(RepairLacksSpace, broker, "Repairs on broker %d wait for disk space",
-		Say("The missing records of {} do not fit on the disk. Free at least {} there, shorten the retention, or move partitions away. "+
-			"The repair then begins by itself.", Name(List(partitions)), Size(most)))
+		Say("The missing records of {} do not fit on the disk, which lacks at least {}.", Name(List(partitions)), Size(most)))
 	c.Severity, c.Command = Warning, Command("cluster status")
-	return c
+	return c.withRemedy(RepairSpaceRemedy)
 }
 
 // undecidedCauses returns one cause for each topic, because the command takes one topic.

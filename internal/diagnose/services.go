@@ -14,7 +14,11 @@ import (
 const ConnectorBehind Kind = "connector_behind"
 
 // connectCauses has one cause for a connector, however many of its jobs have failed, are stalled or are behind.
-func (f *Facts) connectCauses() (causes []Cause) {
+// The faults of its tables come on top, because they outlast a restart.
+func (f *Facts) connectCauses(now time.Time) (causes []Cause) {
+	for _, t := range f.Tables {
+		causes = append(causes, t.Causes(now)...)
+	}
 	if f.ConnectError != "" {
 		causes = append(causes, Cause{
 			Kind: ConnectUnavailable, Severity: Problem, Title: "Connect is not available", Command: Command("connect status"),

@@ -54,6 +54,7 @@ func (v Verdict) Healthy() bool {
 var applicationKinds = []Kind{
 	TransactionOpen, GroupTooLarge, GroupStuck, GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
 	SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled, ConnectorBehind,
+	TableGivenUp, TableGap, TableOverflow, ServiceFailed, SharePartitionsFull, DeadLettersBlocked, KeyOrderWaits,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	LoginsRefused, ClientsThrottled, ListenerOpen,
 }

@@ -244,6 +244,13 @@ groups:
         annotations:
           summary: "The connector {{ $labels.connector }} no longer copies the table {{ $labels.table }}."
           description: "gregor connect status has the reason, and the command that copies the table again."
+      - alert: GregorTableIncomplete
+        expr: max by (job, connector, kind) (gregor_connect_task_cause_active{kind=~"table_gap|table_overflow"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A table of the connector {{ $labels.connector }} has the fault {{ $labels.kind }}."
+          description: "The console and gregor doctor explain it."
       - alert: GregorMirrorMakerStopped
         expr: increase(gregor_connect_task_events_total{event="failed_partition_checks"}[5m]) > 0
         labels: {severity: warning}

@@ -223,6 +223,20 @@ tests:
               summary: The tables of the connector lake are behind their topics.
               description: gregor connect status has the age of the oldest missing record.
 
+  - name: a lasting fault of a table raises a warning
+    interval: 5m
+    input_series:
+      - {series: 'gregor_connect_task_cause_active{job="gregor", connector="brief", task="0", kind="table_gap"}', values: 1 stale}
+      - {series: 'gregor_connect_task_cause_active{job="gregor", connector="lake", task="0", kind="table_gap"}', values: 1x3}
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: GregorTableIncomplete
+        exp_alerts:
+          - exp_labels: {job: gregor, connector: lake, kind: table_gap, severity: warning}
+            exp_annotations:
+              summary: A table of the connector lake has the fault table_gap.
+              description: The console and gregor doctor explain it.
+
   - name: a controller that waits for an operator raises an alert until it continues
     interval: 1m
     input_series:

@@ -65,7 +65,9 @@ func (r *StatusReport) setVerdict(v diagnose.Verdict) {
 	r.Causes, r.Unknown = v.Causes, v.Unknown
 	for _, c := range v.Causes {
 		isShown := slices.Contains(shownByStatus, c.Kind) && c.Subject != diagnose.StoreSubject && !c.IsOfInodes()
-		if c.Kind.OfCluster() && !isShown {
+		if slices.Contains(diagnose.SetupKinds, c.Kind) {
+			r.setupWarnings = append(r.setupWarnings, causeText(c))
+		} else if c.Kind.OfCluster() && !isShown {
 			r.Problems = append(r.Problems, causeText(c))
 		}
 	}

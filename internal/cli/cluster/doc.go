@@ -14,7 +14,8 @@
 //   - Recovery from lost disks and controllers: directory_loss.go, kept*.go, repair_metadata.go,
 //     replace_controller.go.
 //   - `doctor`: doctor.go runs the checks, and doctor_causes.go prints the causes of package diagnose,
-//     with doctor_records.go and doctor_memory.go.
+//     with doctor_records.go and doctor_memory.go. A check of the cluster only gathers facts, and
+//     package diagnose words the fault; doctor_bypass_test.go enforces that.
 //   - Its checks of the cluster: doctor_brokers.go lists them. They are in doctor_access.go,
 //     doctor_paths.go, doctor_sessions.go, doctor_share.go, doctor_clock.go and doctor_journal.go.
 //   - Its checks of the services: doctor_services.go, doctor_connectors.go, doctor_java.go,

@@ -7,22 +7,20 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node/takeover"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/segments"
 	"gregor/internal/diagnose"
-	"gregor/internal/protocol/internaltopic"
 )
 
-// Finding is the result of one of doctor's checks.
+// Finding is the result of one of doctor's checks. A check builds one itself only if it has passed, or is about the caller's
+// machine. A fault of the cluster is a cause of package diagnose, which findingOf prints.
 type Finding struct {
 	Check string `json:"check"`
 	State string `json:"state"` // ok, warning, problem
@@ -33,10 +31,18 @@ type Finding struct {
 	Nodes []int32       `json:"nodes,omitempty"`
 	// Unknown reports that the check could not be made. The state is then not ok.
 	Unknown bool `json:"unknown,omitempty"`
+
+	// subject is that of the cause, if the finding is one.
+	subject string
 }
 
 func unknownFinding(check, reason string) Finding {
 	return Finding{Check: check, State: stateWarning, Found: "unknown: " + reason, Unknown: true}
+}
+
+// clientFinding is for options from which no client can be made.
+func clientFinding(err error) []Finding {
+	return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}
 }
 
 const (
@@ -86,14 +92,12 @@ const defaultMetrics = "127.0.0.1:9644"
 func runChecks(ctx context.Context, c *command.Connection, dirs []string, metrics string) []Finding {
 	var list []Finding
 	if err := c.FindBrokers(); err != nil {
-		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --client-config"}}
+		return clientFinding(err)
 	}
 	var reached []string
 	for _, addr := range strings.Split(c.Brokers, ",") {
-		f := dialCheck(ctx, "broker "+addr, addr)
-		if f.State != stateOK {
-			f.Do = "check that the server is running and that its `listeners` contain this address. " + listenHint(addr)
-		} else {
+		f := checkSeed(ctx, addr)
+		if f.State == stateOK {
 			reached = append(reached, addr)
 		}
 		list = append(list, f)
@@ -114,6 +118,14 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 	return list
 }
 
+func checkSeed(ctx context.Context, addr string) Finding {
+	f := dialCheck(ctx, "broker "+addr, addr)
+	if f.State != stateOK {
+		f.Do = "check that the server is running and that its `listeners` contain this address. " + listenHint(addr)
+	}
+	return f
+}
+
 func listenHint(addr string) string {
 	host, _, err := net.SplitHostPort(addr)
 	if ip := net.ParseIP(host); err == nil && (host == "localhost" || ip.IsLoopback()) {
@@ -131,42 +143,6 @@ func dialCheck(ctx context.Context, what, addr string) Finding {
 	}
 	conn.Close()
 	return Finding{Check: what, State: stateOK, Found: fmt.Sprintf("answers in %s", time.Since(began).Round(100*time.Microsecond))}
-}
-
-// checkInternalTopics finds internal topics that cannot be created because their replication factor is
-// higher than the number of brokers. Groups or transactions do not work without them.
-func checkInternalTopics(ctx context.Context, a *kadm.Client, ask int32, topics kadm.TopicDetails, brokers int) []Finding {
-	if topics.Has(internaltopic.Offsets) && topics.Has(internaltopic.Transactions) {
-		return nil
-	}
-	found, err := a.DescribeBrokerConfigs(ctx, ask)
-	if err != nil || len(found) == 0 {
-		return []Finding{unknownFinding("internal topics", fmt.Sprintf("broker %d has not described its settings", ask))}
-	}
-	var list []Finding
-	for _, c := range found[0].Configs {
-		topic := map[string]string{
-			"offsets.topic.replication.factor":         internaltopic.Offsets,
-			"transaction.state.log.replication.factor": internaltopic.Transactions,
-		}[c.Key]
-		if topic == "" || topics.Has(topic) {
-			continue
-		}
-		if f, bad := factorFinding(topic, c.Key, c.MaybeValue(), brokers); bad {
-			list = append(list, f)
-		}
-	}
-	return list
-}
-
-func factorFinding(topic, setting, value string, brokers int) (Finding, bool) {
-	factor, err := strconv.Atoi(value)
-	if err != nil || factor <= brokers {
-		return Finding{}, false
-	}
-	return Finding{Check: "internal topic " + topic, State: stateWarning,
-		Found: fmt.Sprintf("cannot be created: %s is %d, available brokers: %d", setting, factor, brokers),
-		Do:    fmt.Sprintf("start more brokers, or set %s to %d", setting, brokers)}, true
 }
 
 func diskSpace(dir string) Finding {

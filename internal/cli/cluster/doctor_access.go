@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"regexp"
 	"slices"
@@ -16,8 +15,6 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 )
-
-const secureAdvice = "turn on authentication and access control (docs/guide/security.md), unless you trust everybody on the network"
 
 // checkAccess finds a cluster that other machines reach, and that clients without a login may change. It tries that from
 // here, so it also works with brokers that report no listeners.
@@ -33,8 +30,7 @@ func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, add
 	if err != nil || resp.ErrorCode != 0 || !mayAlter(resp.ClusterAuthorizedOperations) {
 		return nil
 	}
-	return []Finding{{Check: accessCheck, State: stateWarning, Found: "everybody who reaches the brokers may read and change everything, without authentication",
-		Do: secureAdvice, Kind: diagnose.ListenerOpen}}
+	return named(accessCheck, diagnose.OpenListenerCause("the brokers"))
 }
 
 // serviceAccess finds the unprotected listeners of services in a page of metrics.
@@ -49,18 +45,7 @@ func exposedServices(metricsPage string) (list []Finding) {
 	series := regexp.MustCompile(`gregor_http_listener_exposed\{lacks="(\w+)",listener="([^"]*)",service="(\w+)"`)
 	for _, labels := range series.FindAllStringSubmatch(metricsPage, -1) {
 		lacks, listener, service := labels[1], labels[2], labels[3]
-		f := Finding{Check: service, State: stateWarning, Found: fmt.Sprintf("everybody who reaches %s may use it, without authentication", listener),
-			Do: "set its listeners to 127.0.0.1, or turn on authentication (docs/guide/services.md)"}
-		if lacks == "tls" {
-			f.Found = fmt.Sprintf("passwords and tokens reach %s unencrypted", listener)
-			f.Do = "use https in its listeners (docs/guide/services.md)"
-		} else if service == "connect" {
-			f.Found += ", and so read and write files as its process"
-		}
-		if service == "metrics" {
-			f.Do = "set gregor.http.password, and use https in gregor.http.listener (docs/guide/security.md)"
-		}
-		list = append(list, f)
+		list = append(list, named(service, diagnose.ExposedServiceCause(service, listener, lacks))...)
 	}
 	return list
 }

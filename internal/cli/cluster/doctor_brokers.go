@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -21,6 +22,8 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/protocol/internaltopic"
 )
 
 // checkTimeout is the time for a check that may well be waiting for a broker that hangs.
@@ -31,6 +34,15 @@ type clusterSeen struct {
 	addresses []string
 	// reportsFiles tells whether any broker has reported its limit of open files.
 	reportsFiles bool
+	// reportsFullShares tells whether any broker has reported full share partitions.
+	reportsFullShares bool
+}
+
+// freshlyChecked are the kinds that checks ask each broker about. The brokers' reports have them too, but a few seconds late,
+// so the verdict could still name a fault that the user has just corrected.
+var freshlyChecked = []diagnose.Kind{
+	diagnose.SessionTimeoutsDiffer, diagnose.JournalDiskUnsuitable, diagnose.DirectoryEmptied, diagnose.TakeoverUnfinished,
+	diagnose.FilesExposed, diagnose.ServiceFailed,
 }
 
 // diagnoseCluster prints the verdict of the judge, after the checks of what no broker can know, such as whether its
@@ -38,7 +50,7 @@ type clusterSeen struct {
 func diagnoseCluster(ctx context.Context, c *command.Connection, seeds []string) (list []Finding, seen clusterSeen) {
 	options, err := c.Quiet().Options()
 	if err != nil {
-		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, seen
+		return clientFinding(err), seen
 	}
 	d := &doctor{options: options}
 	failures := d.findSeed(ctx, seeds)
@@ -70,7 +82,9 @@ func diagnoseCluster(ctx context.Context, c *command.Connection, seeds []string)
 
 	collecting.Wait()
 	seen.reportsFiles = slices.ContainsFunc(snapshot.Facts.Brokers, func(b diagnose.Broker) bool { return b.FileLimit > 0 })
-	return append(list, verdictFindings(snapshot, list)...), seen
+	found := verdictFindings(snapshot, list, freshlyChecked...)
+	seen.reportsFullShares = slices.ContainsFunc(found, func(f Finding) bool { return f.Kind == diagnose.SharePartitionsFull })
+	return append(list, found...), seen
 }
 
 // doctor runs checks of a cluster. Its fields do not change after findSeed.
@@ -86,7 +100,7 @@ type check func(context.Context, *kgo.Client) []Finding
 func (d *doctor) run(ctx context.Context, timeout time.Duration, do check) []Finding {
 	cl, err := kgo.NewClient(append(slices.Clip(d.options), kgo.SeedBrokers(d.seed))...)
 	if err != nil {
-		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}
+		return clientFinding(err)
 	}
 	defer cl.Close()
 
@@ -261,7 +275,7 @@ func (d *doctor) checkTopics(ctx context.Context, cl *kgo.Client, responding []i
 	a := kadm.NewClient(cl)
 	topics, err := a.ListTopicsWithInternal(ctx)
 	if err != nil {
-		return []Finding{{Check: partitionsCheck, State: stateProblem, Found: client.ErrorText(err), Unknown: true}}
+		return []Finding{unlistedTopicsFinding(err)}
 	}
 
 	// Fenced brokers get replicas too, so an outage is no reason to lower a replication factor.
@@ -276,6 +290,34 @@ func (d *doctor) checkTopics(ctx context.Context, cl *kgo.Client, responding []i
 		return append(list, unknownFinding(partitionsCheck, "topics may be hidden from this user: "+client.ErrorText(err)))
 	case hidden > 0:
 		return append(list, unknownFinding(partitionsCheck, hidden.String()))
+	}
+	return list
+}
+
+// unlistedTopicsFinding is the one unknown result that is a problem, because no client can work without the list of topics.
+func unlistedTopicsFinding(err error) Finding {
+	return Finding{Check: partitionsCheck, State: stateProblem, Found: client.ErrorText(err), Unknown: true}
+}
+
+// checkInternalTopics reads the replication factors from the settings, because Kafka and releases before 0.9 do not report them.
+func checkInternalTopics(ctx context.Context, a *kadm.Client, ask int32, topics kadm.TopicDetails, brokers int) (list []Finding) {
+	if topics.Has(internaltopic.Offsets) && topics.Has(internaltopic.Transactions) {
+		return nil
+	}
+	found, err := a.DescribeBrokerConfigs(ctx, ask)
+	if err != nil || len(found) == 0 {
+		return []Finding{unknownFinding("internal topics", fmt.Sprintf("broker %d has not described its settings", ask))}
+	}
+
+	topicOf := map[string]string{
+		"offsets.topic.replication.factor": internaltopic.Offsets, "transaction.state.log.replication.factor": internaltopic.Transactions,
+	}
+	for _, c := range found[0].Configs {
+		factor, err := strconv.Atoi(c.MaybeValue())
+		if topic := topicOf[c.Key]; topic != "" && !topics.Has(topic) && err == nil {
+			absent := activity.AbsentTopic{Topic: topic, Setting: c.Key, Factor: factor}
+			list = append(list, blockedTopicFindings(nil, diagnose.BlockedTopicCauses(absent, brokers))...)
+		}
 	}
 	return list
 }

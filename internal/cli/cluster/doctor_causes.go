@@ -19,6 +19,7 @@ const (
 	recordsCheck    = "damaged records"
 	filesCheck      = "file limit"
 	accessCheck     = "access"
+	sharesCheck     = "share groups"
 )
 
 // section prints some kinds of causes under the released names of their checks, and a line for what is in order. It
@@ -42,7 +43,9 @@ var sections = []section{
 	{kinds: []diagnose.Kind{diagnose.NoLeader, diagnose.ReplicaBehind}, findings: partitionFindings, aspect: diagnose.OfPartitions},
 	{kinds: []diagnose.Kind{diagnose.MemoryFull}, findings: memoryFindings},
 	{kinds: []diagnose.Kind{diagnose.FileLimit}, findings: fileFindings, aspect: diagnose.OfFiles},
-	{kinds: []diagnose.Kind{diagnose.ListenerOpen}, findings: accessFindings},
+	{kinds: []diagnose.Kind{diagnose.ListenerOpen}, findings: allNamed(accessCheck)},
+	{kinds: []diagnose.Kind{diagnose.InternalTopicBlocked}, findings: blockedTopicFindings},
+	{kinds: []diagnose.Kind{diagnose.SharePartitionsFull}, findings: allNamed(sharesCheck)},
 	{kinds: []diagnose.Kind{diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind}, findings: connectorFindings},
 }
 
@@ -51,8 +54,9 @@ var unknownChecks = map[diagnose.Aspect]string{
 	diagnose.OfEverything: "controllers, store and groups", diagnose.OfRecords: recordsCheck, diagnose.OfFiles: filesCheck,
 }
 
-// verdictFindings prints the verdict on a snapshot. own are the findings of doctor's own checks.
-func verdictFindings(s *observe.Snapshot, own []Finding) (list []Finding) {
+// verdictFindings prints the verdict on a snapshot. own are the findings of doctor's own checks, and
+// omitted are the kinds that only those checks report.
+func verdictFindings(s *observe.Snapshot, own []Finding, omitted ...diagnose.Kind) (list []Finding) {
 	v := s.Verdict()
 	for _, u := range v.Unknown {
 		list = append(list, findingOfUnknown(u))
@@ -63,7 +67,10 @@ func verdictFindings(s *observe.Snapshot, own []Finding) (list []Finding) {
 
 	unknown := slices.Concat(own, list)
 	rest := slices.DeleteFunc(v.Causes, func(c diagnose.Cause) bool {
-		return slices.ContainsFunc(own, func(f Finding) bool { return f.Kind == c.Kind && slices.Equal(f.Nodes, c.Nodes) })
+		isSame := func(f Finding) bool {
+			return f.Kind == c.Kind && slices.Equal(f.Nodes, c.Nodes) && (f.subject == "" || f.subject == c.Subject)
+		}
+		return slices.Contains(omitted, c.Kind) || slices.ContainsFunc(own, isSame)
 	})
 	for _, section := range sections {
 		isOwn := func(c diagnose.Cause) bool { return slices.Contains(section.kinds, c.Kind) }
@@ -87,7 +94,11 @@ func verdictFindings(s *observe.Snapshot, own []Finding) (list []Finding) {
 // findingOf has the state problem only for a problem of the cluster, because scripts take doctor's exit status for the
 // state of the brokers, which a stuck application does not change.
 func findingOf(c diagnose.Cause) Finding {
-	f := Finding{Check: string(c.Kind), State: stateWarning, Found: causeText(c), Do: c.Command, Kind: c.Kind, Nodes: c.Nodes}
+	found, do := c.Advice()
+	f := Finding{
+		Check: string(c.Kind), State: stateWarning, Found: command.EscapeControls(c.Title + ". " + found), Do: command.EscapeControls(do),
+		Kind: c.Kind, Nodes: c.Nodes, subject: c.Subject,
+	}
 	if c.IsClusterProblem() {
 		f.State = stateProblem
 	}
@@ -117,10 +128,10 @@ func limited(list []Finding) []Finding {
 }
 
 // named returns the findings of causes under one name.
-func named(check string, causes []diagnose.Cause) (list []Finding) {
+func named(check string, causes ...diagnose.Cause) (list []Finding) {
 	for _, c := range causes {
 		f := findingOf(c)
-		f.Check = check
+		f.Check = command.EscapeControls(check)
 		list = append(list, f)
 	}
 	return list
@@ -130,10 +141,7 @@ func named(check string, causes []diagnose.Cause) (list []Finding) {
 func diskFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
 	for _, c := range causes {
 		id, path, _ := strings.Cut(c.Subject, ":")
-		f := findingOf(c)
-		f.Check = command.EscapeControls("disk of broker " + id + ", " + path)
-		f.Do = cmp.Or(f.Do, "free space, or enlarge the disk")
-		list = append(list, f)
+		list = append(list, named("disk of broker "+id+", "+path, c)...)
 	}
 
 	for _, b := range s.Facts.Brokers {
@@ -175,13 +183,13 @@ func partitionFindings(s *observe.Snapshot, causes []diagnose.Cause) []Finding {
 	default:
 		f = Finding{Check: partitionsCheck, State: stateOK, Found: fmt.Sprintf("%d, all with a leader and in sync", all)}
 	}
-	return append([]Finding{f}, named(partitionsCheck, causes)...)
+	return append([]Finding{f}, named(partitionsCheck, causes...)...)
 }
 
 func fileFindings(s *observe.Snapshot, causes []diagnose.Cause) []Finding {
 	known := slices.DeleteFunc(slices.Clone(s.Facts.Brokers), func(b diagnose.Broker) bool { return !b.Reporting() || b.FileLimit <= 0 })
 	if len(causes) > 0 || len(known) == 0 {
-		return named(filesCheck, causes)
+		return named(filesCheck, causes...)
 	}
 
 	b := slices.MinFunc(known, func(a, b diagnose.Broker) int { return cmp.Compare(a.FileLimit-a.OpenFiles, b.FileLimit-b.OpenFiles) })
@@ -192,21 +200,22 @@ func fileFindings(s *observe.Snapshot, causes []diagnose.Cause) []Finding {
 	return []Finding{{Check: filesCheck, State: stateOK, Found: found}}
 }
 
-func accessFindings(_ *observe.Snapshot, causes []diagnose.Cause) []Finding {
-	list := named(accessCheck, causes)
-	for i := range list {
-		list[i].Do = secureAdvice
+func allNamed(check string) func(*observe.Snapshot, []diagnose.Cause) []Finding {
+	return func(_ *observe.Snapshot, causes []diagnose.Cause) []Finding { return named(check, causes...) }
+}
+
+func blockedTopicFindings(_ *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
+	for _, c := range causes {
+		list = append(list, named("internal topic "+c.Subject, c)...)
 	}
 	return list
 }
 
+// connectorFindings leaves out the titles, which would repeat the names of the checks.
 func connectorFindings(_ *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
 	for _, c := range causes {
-		f := findingOf(c)
-		f.Check, f.Found = "connector "+command.EscapeControls(c.Subject), command.EscapeControls(c.Detail.String())
-		if c.Kind == diagnose.ConnectorFailed {
-			f.Do = "read the cause with gregor connect status, correct it, and restart the connector"
-		}
+		f := named("connector "+c.Subject, c)[0]
+		f.Found = command.EscapeControls(c.Detail.String())
 		list = append(list, f)
 	}
 	return list

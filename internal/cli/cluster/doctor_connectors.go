@@ -19,6 +19,8 @@ import (
 	"gregor/internal/service/connect/tablesink"
 )
 
+const tablesCheck = "tables of connector "
+
 // checkConnectors names the failed and stalled connectors of built-in and Java workers alike. It calls none healthy, because
 // the last status of a worker that has died is RUNNING. Only what tasks say about their tables has a time.
 func checkConnectors(ctx context.Context, cl *kgo.Client) (list []Finding) {
@@ -77,7 +79,9 @@ func judgeConnectors(configs store.Snapshot, statuses store.StatusSnapshot) []Fi
 	for _, job := range configs.Jobs() {
 		if job.IsTask() {
 			samples[job.Connector] = append(samples[job.Connector], statuses.Jobs[job].Backlog)
-			list = append(list, givenUpFindings(job.Connector, statuses.Jobs[job].SourceReport)...)
+			// A gap and an overflow are reported below, where they replace lines that say ok.
+			source := store.Status{SourceReport: statuses.Jobs[job].SourceReport}
+			list = append(list, named(tablesCheck+job.Connector, source.TablesFact(job).Causes(time.Now())...)...)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(samples)) {
@@ -90,59 +94,39 @@ func judgeConnectors(configs store.Snapshot, statuses store.StatusSnapshot) []Fi
 	return list
 }
 
-// givenUpFindings names the tables without which a source keeps running.
-func givenUpFindings(connector string, report tablesink.SourceReport) (list []Finding) {
-	warn := func(found, do string) {
-		list = append(list, Finding{
-			Check: "tables of connector " + command.EscapeControls(connector), State: stateWarning,
-			Found: command.EscapeControls(found), Do: command.EscapeControls(do),
-		})
-	}
-
-	tables, count := report.GivenUp()
-	for _, t := range tables {
-		warn(t.Reason, t.Remedy)
-	}
-	if count > len(tables) {
-		warn(fmt.Sprintf("the source has given up %d tables in all", count), diagnose.Command("connect status", connector))
+// overflowFindings still names the values once they are no cause any more, since queries of their column miss them.
+func overflowFindings(connector string, samples []store.BacklogSample, now time.Time) (list []Finding) {
+	check := "columns of connector " + command.EscapeControls(connector)
+	for task, b := range samples {
+		t := diagnose.Tables{Connector: connector, Task: task, Overflow: b.Overflow, OverflowAt: time.UnixMilli(b.OverflowAt)}
+		if causes := t.Causes(now); len(causes) > 0 {
+			list = append(list, named(check, causes...)...)
+		} else if t.Overflow != "" {
+			list = append(list, Finding{Check: check, State: stateOK, Found: command.EscapeControls(t.OverflowNote())})
+		}
 	}
 	return list
 }
 
-// overflowFindings warns for a day after the last value that has fitted no column, since queries of that column miss the value.
-func overflowFindings(connector string, samples []store.BacklogSample, now time.Time) (list []Finding) {
-	for _, b := range samples {
-		if b.Overflow == "" {
-			continue
-		}
-
-		f := Finding{
-			Check: "columns of connector " + command.EscapeControls(connector), State: stateOK,
-			Found: "values that fit no column exactly are kept in _kafka_overflow: " + command.EscapeControls(b.Overflow),
-		}
-		if now.Sub(time.UnixMilli(b.OverflowAt)) < 24*time.Hour {
-			f.State, f.Do = stateWarning, "read them from that column, correct their producer, or declare their types for a new table (json.columns)"
-		}
-		list = append(list, f)
-	}
-	return list
+// unknownTables points to the command that can say more.
+func unknownTables(connector, reason string) Finding {
+	f := unknownFinding(tablesCheck+command.EscapeControls(connector), reason)
+	f.Do = diagnose.Command("connect status", connector)
+	return f
 }
 
 // tablesFinding gets a sample for each task of a connector that is not behind. An old one may be that of a worker that has died.
 func tablesFinding(connector string, samples []store.BacklogSample, now time.Time) Finding {
-	check := "tables of connector " + command.EscapeControls(connector)
+	check := tablesCheck + command.EscapeControls(connector)
 	var age, sampleAge time.Duration
 	var unknown string
 	for task, b := range samples {
 		since := now.Sub(time.UnixMilli(b.At))
 		if b.Age < 0 || since.Abs() > 3*store.BacklogInterval {
-			f := unknownFinding(check, fmt.Sprintf("task %d has not reported lately what its tables lack", task))
-			f.Do = diagnose.Command("connect status", connector)
-			return f
+			return unknownTables(connector, fmt.Sprintf("task %d has not reported lately what its tables lack", task))
 		}
 		if b.HasGap {
-			found := fmt.Sprintf("in task %d, %s", task, command.EscapeControls(b.GapNote()))
-			return Finding{Check: check, State: stateWarning, Found: found, Do: diagnose.Command("connect status", connector)}
+			return named(check, diagnose.Tables{Connector: connector, Task: task, Gap: b.GapNote()}.Causes(now)...)[0]
 		}
 		if b.WithoutSnapshot != "" {
 			unknown += "; " + command.EscapeControls(b.SnapshotNote())
@@ -164,13 +148,11 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 	if hasSkipped {
 		found += "; a table lacks bad records that were skipped, as errors.tolerance allows"
 	}
-	f := Finding{Check: check, State: stateOK, Found: fmt.Sprintf("%v ago, %s", sampleAge.Round(time.Second), found+unknown)}
+	found = fmt.Sprintf("%v ago, %s", sampleAge.Round(time.Second), found+unknown)
 	if slices.ContainsFunc(samples, hasCauseForDoubt) {
-		f.State = stateWarning
-		f.Unknown = true
-		f.Do = diagnose.Command("connect status", connector)
+		return unknownTables(connector, found)
 	}
-	return f
+	return Finding{Check: check, State: stateOK, Found: found}
 }
 
 // hasCauseForDoubt is false if a topic merely shows no snapshot, which is permanent and harmless for a

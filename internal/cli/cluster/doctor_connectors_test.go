@@ -126,7 +126,10 @@ func TestADoubtOfASourceIsAWarning(t *testing.T) {
 
 func TestDoctorNamesTheTablesThatASourceHasGivenUp(t *testing.T) {
 	configs := store.Snapshot{Connectors: map[string]store.Connector{"shop": {Tasks: make([]map[string]string, 1)}}}
-	for count, want := range map[int]string{1: "warning: table 0: copy it", 150: "warning: the source has given up 150 tables in all: gregor connect status shop"} {
+	const title = "warning: Connector shop no longer copies all tables. "
+	for count, want := range map[int]string{
+		1: title + "The reason: table 0.: copy it", 150: title + "The source has given up 150 tables in all.: gregor connect status shop",
+	} {
 		var tables []tablesink.GivenUpTable
 		for i := range count {
 			tables = append(tables, tablesink.GivenUpTable{Reason: fmt.Sprint("table ", i), Remedy: "copy it"})

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/diagnose"
 	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/store"
@@ -72,41 +74,38 @@ func javaFindings(s store.Snapshot, members []string) (list []Finding) {
 	}
 
 	for _, id := range members {
-		f := javaWorkerFinding(s.Java.Reports[id])
-		f.Check = "Java worker of " + command.EscapeControls(id)
-		f.Found = command.EscapeControls(f.Found)
-		list = append(list, f)
+		list = append(list, javaWorkerFinding(id, s.Java.Reports[id]))
 	}
 	for _, name := range s.Names() {
 		if _, claimed := s.Java.Claims[name]; claimed {
-			list = append(list, Finding{
-				Check: "connector " + command.EscapeControls(name), State: stateProblem,
-				Found: "a built-in and a Java connector have this name; two such sinks each get only a part of the records",
-				Do:    "delete the connector, which removes the built-in one; then check the offsets of the Java one, and resume it",
-			})
+			list = append(list, named("connector "+name, diagnose.SharedNameCause(name))...)
 		}
 	}
 	return append(list, differingPlugins(s.Java.Reports, members)...)
 }
 
-func javaWorkerFinding(r store.JavaReport) Finding {
+func javaWorkerFinding(id string, r store.JavaReport) Finding {
+	check, w := "Java worker of "+command.EscapeControls(id), diagnose.JavaWorker{ID: id}
 	switch {
 	case r.State == "":
-		return unknownFinding("", "it has reported nothing, which workers before Gregor 0.4 never do")
+		return unknownFinding(check, "it has reported nothing, which workers before Gregor 0.4 never do")
 	case r.State == store.JavaFailed:
-		return Finding{State: stateProblem, Found: r.Problem}
+		w.Failure = r.Problem
 	case r.State == store.JavaAbsent:
-		return Finding{State: stateWarning, Found: r.Problem, Do: "run gregor connect install on this node too"}
+		w.Absence = cmp.Or(r.Problem, "the worker has found none")
 	case r.State != store.JavaReady && r.Crash != "":
-		return Finding{State: stateProblem, Found: r.Crash}
+		w.Failure = r.Crash
 	case r.State != store.JavaReady:
-		return unknownFinding("", r.Problem)
+		return unknownFinding(check, command.EscapeControls(r.Problem))
 	case r.Warning != "":
-		return Finding{State: stateProblem, Found: r.Warning}
+		w.Failure = r.Warning
 	case r.Crash != "":
-		return Finding{State: stateWarning, Found: "runs again; a short time ago " + r.Crash}
+		w.PastCrash = r.Crash
+	default:
+		found := "runs on Java " + command.EscapeControls(r.Java) + " and has joined its group; its files match their sums"
+		return Finding{Check: check, State: stateOK, Found: found}
 	}
-	return Finding{State: stateOK, Found: "runs on Java " + r.Java + " and has joined its group; its files match their sums"}
+	return named(check, w.Cause())[0]
 }
 
 // differingPlugins compares the workers that have any.
@@ -124,11 +123,7 @@ func differingPlugins(reports map[string]store.JavaReport, members []string) (li
 
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
 		if i := slices.IndexFunc(members, func(id string) bool { return sums[name][id] != sums[name][members[0]] }); i >= 0 {
-			list = append(list, Finding{
-				Check: "Java plug-in " + command.EscapeControls(name), State: stateWarning,
-				Found: command.EscapeControls("differs between " + members[0] + " and " + members[i]),
-				Do:    "compare gregor connect plugins on both, and install the same version on all nodes",
-			})
+			list = append(list, named("Java plug-in "+name, diagnose.DifferingPluginCause(name, members[0], members[i]))...)
 		}
 	}
 	return list

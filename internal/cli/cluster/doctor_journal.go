@@ -53,61 +53,28 @@ func askJournalDisks(ctx context.Context, id int32, broker kmsg.Requestor) (list
 
 	details, _ := brokercall.Details.Response(&resp.UnknownTags) // A broker that lacks this call has no such disk.
 	for _, disk := range details.JournalDisks {
-		f := journalDiskFinding(check, disk)
+		f := journalDiskFinding(check, id, disk)
 		f.Nodes = []int32{id}
 		list = append(list, f)
 	}
 	for _, path := range details.EmptiedDirs {
-		list = append(list, emptiedDirFinding(id, path))
+		list = append(list, named(fmt.Sprint("directories of broker ", id), diagnose.EmptiedDirCause(id, path))...)
 	}
 	for _, files := range details.KafkaFiles {
-		list = append(list, kafkaFilesFinding(id, files))
+		list = append(list, named(fmt.Sprint("takeover of broker ", id), diagnose.TakeoverCause(id, files))...)
 	}
 	return list
 }
 
-// kafkaFilesFinding is a warning, because the disk fills up in spite of retention until the takeover is finished.
-func kafkaFilesFinding(broker int32, f activity.KafkaFiles) Finding {
-	return Finding{
-		Check: fmt.Sprint("takeover of broker ", broker), State: stateWarning, Nodes: []int32{broker},
-		Found: fmt.Sprintf("Kafka's files in %s hold %s, of which Gregor no longer needs %s",
-			command.EscapeControls(f.Dir), command.SizeText(f.Bytes), command.SizeText(f.Unshared)),
-		Do: "deleted records free no space until you give up the way back to Kafka: run gregor takeover finish on that node",
+func journalDiskFinding(check string, broker int32, d activity.JournalDisk) Finding {
+	if causes := diagnose.JournalDiskCauses(broker, d); len(causes) > 0 {
+		return named(check, causes...)[0] // The verdict adds a lack of space, if that is not the first.
 	}
-}
-
-// emptiedDirFinding lasts until the broker's next start, because an unmounted volume looks like a
-// replaced disk once the replicas are copied.
-func emptiedDirFinding(broker int32, path string) Finding {
-	return Finding{
-		Check: fmt.Sprint("directories of broker ", broker), State: stateWarning, Nodes: []int32{broker},
-		Found: command.EscapeControls(path) + " was missing or empty when the broker started",
-		Do:    "if its disk is not mounted, stop the broker and mount it. If you have replaced the disk, this warning ends with the next start",
-	}
-}
-
-func journalDiskFinding(check string, d activity.JournalDisk) Finding {
-	f := Finding{Check: check, State: stateWarning}
-	f.Found = fmt.Sprintf("%s has %s of %s free", d.Path, command.SizeText(d.Free), command.SizeText(d.Total))
-	switch {
-	case d.InMemory && !d.SharesDataDisk:
-		f.Found = d.Path + " is on a RAM disk, so a power cut or a reboot after a crash loses acknowledged records"
-		f.Do = "stop the broker cleanly, and then set gregor.journal.dir to a persistent disk or remove that setting"
-	case d.Total == 0:
+	if d.Total == 0 {
 		return unknownFinding(check, d.Path+" cannot be read, or its log directory "+d.LogDir+" is offline")
-	case d.SharesDataDisk:
-		f.Found = d.Path + " is on the same file system as " + d.LogDir + ", which still writes records twice"
-		f.Do = "stop the broker cleanly, and then mount another disk at gregor.journal.dir or remove that setting"
-	case d.NoInodes:
-		f.Found += ", but it has run out of inodes"
-		f.Do = "remove files from that volume. If the journal cannot grow, writes are still durable, but slower"
-	case d.LacksSpace():
-		f.Kind = diagnose.JournalSpaceLow
-		f.Do = "keep " + command.SizeText(d.Wanted) + " free there. Without space for the journal, writes are still durable, but slower"
-	default:
-		f.State = stateOK
 	}
-	return f
+	found := fmt.Sprintf("%s has %s of %s free", d.Path, command.SizeText(d.Free), command.SizeText(d.Total))
+	return Finding{Check: check, State: stateOK, Found: found}
 }
 
 // checkBoundJournal tells whether a stopped node will find the journal that a log directory needs from another disk.

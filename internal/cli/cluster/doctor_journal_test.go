@@ -17,7 +17,7 @@ import (
 
 func TestFindingsOfJournals(t *testing.T) {
 	t.Parallel()
-	running := func(d activity.JournalDisk) Finding { return journalDiskFinding("", d) }
+	running := func(d activity.JournalDisk) Finding { return journalDiskFinding("", 1, d) }
 	stopped := func(j storage.BoundJournal) Finding { return boundJournalFinding("", "/data", j) }
 	for _, c := range []struct {
 		got         Finding

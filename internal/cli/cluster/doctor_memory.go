@@ -25,14 +25,12 @@ func memoryFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Findin
 		f := Finding{State: stateOK}
 		if i := slices.IndexFunc(causes, func(c diagnose.Cause) bool { return slices.Contains(c.Nodes, b.ID) }); i >= 0 {
 			f = findingOf(causes[i])
-			f.Do = fmt.Sprintf("from %s on it refuses new work of clients: %s", diagnose.Size(m.Threshold), diagnose.MemoryAdvice)
 		}
 		f.Check = fmt.Sprintf("memory of broker %d", b.ID)
 		f.Found = command.EscapeControls(
 			fmt.Sprintf("%s of %s (%s) in use%s", diagnose.Size(m.InUse), diagnose.Size(m.Limit), m.Source, largestUses(m)))
 		if m.ClosedLogs > 0 {
 			f.Found += fmt.Sprintf("; logs left closed for lack of memory: %d", m.ClosedLogs)
-			f.Do = "they are unchanged, and offline on this broker: " + diagnose.ClosedLogsAdvice
 		}
 		list = append(list, f)
 	}

@@ -44,7 +44,11 @@ func serverFindings(page, addr string, isDefault bool, cluster clusterSeen) (lis
 	if isForeign {
 		return list
 	}
-	return append(append(list, fullSharePartitions(page, addr)...), serviceAccess(page)...)
+	// Releases before 0.9 have full share partitions only in their metrics.
+	if full, _ := metricValue(page, "gregor_share_partitions_full"); full > 0 && (!cluster.reportsFullShares || !isBroker) {
+		list = append(list, named(sharesCheck, diagnose.FullSharesCause("the server at "+addr, int(full)))...)
+	}
+	return append(list, serviceAccess(page)...)
 }
 
 // shellFileLimit checks the limit that a server would inherit if it were started from this shell.
@@ -60,15 +64,12 @@ func serverFileLimit(page, addr string) Finding {
 		return shellFileLimit("; no server has metrics at " + addr)
 	}
 
-	f := fileLimitFinding(uint64(limit))
-	if open, ok := metricValue(page, "process_open_fds"); ok {
-		f.Found += fmt.Sprintf(" in the server at %s, %.0f are open", addr, open)
-		if diagnose.FileSeverity(int64(open), int64(min(limit, math.MaxInt32))) == diagnose.Problem {
-			f.State = stateProblem
-			f.Do = "at the limit the server accepts no connections: raise LimitNOFILE (at least 65536) and restart it"
-		}
+	open, _ := metricValue(page, "process_open_fds")
+	if causes := diagnose.FileLimitCauses("The server at "+addr, int64(open), int64(min(limit, math.MaxInt32))); len(causes) > 0 {
+		return named(filesCheck, causes...)[0]
 	}
-	return f
+	found := fmt.Sprintf("%.0f files may be open in the server at %s, %.0f are open", limit, addr, open)
+	return Finding{Check: filesCheck, State: stateOK, Found: found}
 }
 
 // metricsListBroker tells whether a page of metrics is from a cluster with one of the brokers.

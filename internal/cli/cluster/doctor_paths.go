@@ -19,6 +19,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/brokercall"
 )
@@ -113,11 +114,7 @@ func namedBrokers(ids []int32) string {
 }
 
 func openPathFinding(node, path string) Finding {
-	return Finding{
-		Check: permissionsCheck, State: stateWarning,
-		Found: "every user of the machine of " + node + " can read the records or credentials in " + path,
-		Do:    "remove their access with chmod o-rwx; users who need it can get it through its group",
-	}
+	return named(permissionsCheck, diagnose.ExposedFilesCause(node, path))[0]
 }
 
 // exposedPaths finds the same in the metrics of a node that takes no requests from clients, such as a controller.

@@ -11,7 +11,7 @@ import (
 
 func TestExposedPaths(t *testing.T) {
 	got := exposedPaths("# TYPE gregor_path_exposed gauge\ngregor_path_exposed{path=\"/srv/my \\\"store\\\"\"} 1\nother{path=\"/a\"} 1\n")
-	if len(got) != 1 || got[0].State != stateWarning || !strings.HasSuffix(got[0].Found, `/srv/my "store"`) {
+	if len(got) != 1 || got[0].State != stateWarning || !strings.HasSuffix(got[0].Found, `/srv/my "store".`) {
 		t.Errorf("the findings are %+v, want one warning about the store", got)
 	}
 }
@@ -27,7 +27,7 @@ func TestPermissionsOfAllBrokers(t *testing.T) {
 	}{
 		"no security":       {answers{1: {}, 2: old}, false, ""},
 		"all are closed":    {answers{1: closed, 2: closed}, false, "ok no store or key file of brokers 1, 2 is open to all users"},
-		"one is open":       {answers{1: closed, 2: open}, true, "warning every user of the machine of broker 2 can read the records or credentials in /keys"},
+		"one is open":       {answers{1: closed, 2: open}, true, "warning Files of broker 2 are open to all users. Every user of its machine can read the records or credentials in /keys."},
 		"one does not tell": {answers{1: closed, 2: old}, false, "warning unknown: broker 2: old"},
 		"none tells":        {answers{1: old, 2: old}, true, "warning unknown: brokers 1, 2: old"},
 	} {

@@ -17,6 +17,7 @@ import (
 
 func TestSessionFindings(t *testing.T) {
 	t.Parallel()
+	sessionFindings := func(s knownSessions) []Finding { return checkSessions(t.Context(), []kmsg.Requestor{s}) }
 	assert.Equal(t, "findings without sessions", len(sessionFindings(nil)), 0)
 	assert.Equal(t, "findings of equal sessions", len(sessionFindings(map[int32]time.Duration{1: time.Second, 2: time.Second})), 0)
 

@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -14,22 +13,10 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/client/deadletters"
 	"gregor/internal/config/dlq"
+	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/diagnosis"
 )
-
-// fullSharePartitions finds share partitions that begin no further records, in the page of metrics from addr.
-func fullSharePartitions(page, addr string) []Finding {
-	full, _ := metricValue(page, "gregor_share_partitions_full")
-	if full == 0 {
-		return nil
-	}
-	return []Finding{{
-		Check: "share groups", State: stateWarning,
-		Found: fmt.Sprintf("too many records wait in %.0f of the share partitions at %s, so later ones are not delivered", full, addr),
-		Do:    "the metric gregor_share_partition_records names them. If records are archiving, repair the dead-letter topic; if they are waiting, use more partitions or shorter delays. For an ordered group, see the check \"key order\"",
-	}}
-}
 
 // checkDeadLetterTopics asks a broker for the groups whose dead-letter topics cannot work.
 func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (list []Finding) {
@@ -51,11 +38,7 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 			unknown = append(unknown, unknownFinding(check, "the settings for group "+group+" cannot be read: "+client.ErrorText(err)))
 		}
 		if obstacle != "" {
-			list = append(list, Finding{
-				Check: check, State: stateWarning,
-				Found: fmt.Sprintf("topic %s cannot take the dead letters of group %s: %s", topic, group, obstacle),
-				Do:    "correct that, or name another topic with gregor config set group:GROUP " + dlq.GroupTopic + "=TOPIC",
-			})
+			list = append(list, named(check, diagnose.DeadLettersCause(group, dlq.GroupTopic, topic, obstacle))...)
 		}
 	}
 	return append(list, unknown...)
@@ -86,10 +69,7 @@ func checkKeyOrder(ctx context.Context, cl *kgo.Client, broker int32) (list []Fi
 			return append(list, unknownFinding(check, "the waiting keys of group "+group+" cannot be read: "+client.ErrorText(err)))
 		}
 		if len(waits) > 0 {
-			list = append(list, Finding{
-				Check: check, State: stateWarning, Found: "group " + group + " lags, and " + admin.KeyWaitNote(waits),
-				Do: "look at that record and at the logs of the workers. More workers do not make one key faster",
-			})
+			list = append(list, named(check, diagnose.KeyOrderCause(group, admin.KeyWaitNote(waits)))...)
 		}
 	}
 	return list

@@ -24,11 +24,11 @@ func TestFilesOfTheServer(t *testing.T) {
 		page, state, found string
 		brokers            []string
 	}{
-		{head + "process_max_fds 1024\nprocess_open_fds 12\n", stateWarning, "1024 files may be open in the server", nil},
+		{head + "process_max_fds 1024\nprocess_open_fds 12\n", stateWarning, "12 of 1,024 are in use", nil},
 		{head + "process_max_fds 100000\nprocess_open_fds 12\n", stateOK, "12 are", nil},
-		{head + "process_max_fds 1e+05\nprocess_open_fds 99000\n", stateProblem, "99000 are", nil},
+		{head + "process_max_fds 1e+05\nprocess_open_fds 99000\n", stateProblem, "99,000 of", nil},
 		{"SSH-2.0\r\n", "", "in this shell", nil},
-		{head + info + "process_max_fds 1e+05\nprocess_open_fds 99000\n", stateProblem, "99000 are", ours},
+		{head + info + "process_max_fds 1e+05\nprocess_open_fds 99000\n", stateProblem, "99,000 of", ours},
 		{head + info + "process_max_fds 1e+05\nprocess_open_fds 99000\n", "", "belongs to another cluster", other},
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -70,18 +70,6 @@ func TestFindings(t *testing.T) {
 		if c.f.State != c.state || (c.state == stateOK) != (c.f.Do == "") {
 			t.Errorf("%+v: want %s", c.f, c.state)
 		}
-	}
-}
-
-func TestFactorThatCannotBe(t *testing.T) {
-	t.Parallel()
-	f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor",
-		"3", 1)
-	if !bad || f.State != stateWarning || f.Do == "" {
-		t.Errorf("three replicas on one broker: %+v", f)
-	}
-	if f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor", "3", 3); bad {
-		t.Errorf("three replicas on three brokers: %+v", f)
 	}
 }
 

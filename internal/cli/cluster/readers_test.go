@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/diagnosetest"
 	"gregor/internal/testing/assert"
 )
@@ -29,7 +30,8 @@ var releasedChecks = map[diagnose.Kind][]string{
 	diagnose.MemoryFull: {"memory of broker 2"},
 	diagnose.FileLimit:  {"file limit"}, diagnose.ListenerOpen: {"access"},
 	diagnose.ConnectorFailed: {"connector copy"}, diagnose.ConnectorStalled: {"connector copy"},
-	diagnose.ConnectorBehind: {"connector copy"},
+	diagnose.ConnectorBehind:      {"connector copy"},
+	diagnose.InternalTopicBlocked: {"internal topic __consumer_offsets"}, diagnose.SharePartitionsFull: {"share groups"},
 }
 
 // repairedByUpdates fail doctor, and must pass the check before an update.
@@ -75,7 +77,7 @@ func TestEveryKindReachesEveryReader(t *testing.T) {
 		// The console adds the causes of services in each caller's name.
 		visible := s.Facts.Restricted(diagnose.Visible{Cluster: true, Topic: all, Group: all, Transaction: all})
 		visible.ConnectError, visible.ConnectorJobs = s.Facts.ConnectError, s.Facts.ConnectorJobs
-		visible.Applications = s.Facts.Applications
+		visible.Applications, visible.Tables = s.Facts.Applications, s.Facts.Tables
 		shown := s.Causes(visible)
 		if len(shown) != 1 || shown[0].Kind != e.Kind || shown[0].Severity != e.Severity {
 			t.Errorf("%s: the console shows %v, want one %s", name, shown, e.Severity)
@@ -138,6 +140,23 @@ func TestDoctorSaysOKOnlyOfWhatItKnows(t *testing.T) {
 		}
 		assert.Equal(t, c.name, got, c.want)
 	}
+}
+
+func TestDoctorReportsAFaultOnceIfACheckFindsItToo(t *testing.T) {
+	t.Parallel()
+	offsets, shares := activity.AbsentTopic{Topic: "offsets", Factor: 4}, activity.AbsentTopic{Topic: "shares", Factor: 4}
+	s := &observe.Snapshot{At: diagnosetest.Now, Facts: *diagnosetest.Healthy()}
+	s.Facts.Brokers[0].Setup = activity.Setup{AbsentTopics: []activity.AbsentTopic{offsets, shares}, ExposedFiles: 1}
+
+	// The check of permissions has found nothing, because the user has just closed the file.
+	own := blockedTopicFindings(nil, diagnose.BlockedTopicCauses(offsets, 3))
+	var got []string
+	for _, f := range verdictFindings(s, own, freshlyChecked...) {
+		if f.State != stateOK {
+			got = append(got, f.Check)
+		}
+	}
+	assert.Equal(t, "what the verdict adds", got, []string{"internal topic shares"})
 }
 
 func TestManyWarningsHideNoProblem(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/client/observe"
+	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/diagnose/diagnosetest"
@@ -123,13 +123,13 @@ func findingsOfChecks(ctx context.Context) map[string][]Finding {
 	}
 
 	now := time.Now().UnixMilli()
-	factor, _ := factorFinding("__consumer_offsets", "offsets.topic.replication.factor", "3", 1)
+	factor := diagnose.BlockedTopicCauses(activity.AbsentTopic{Topic: "__consumer_offsets", Factor: 3}, 1)
 	open := map[int32]activity.Permissions{2: {Secured: true, Open: []string{"/a", "/b"}}}
-	schemas := kadm.TopicDetail{Topic: "_schemas", Partitions: kadm.PartitionDetails{0: {}, 1: {}}}
+	schemas := diagnose.ServiceTopic{Service: activity.RegistryService, NeedsOnePartition: true, Partitions: 2, Policy: "delete"}
 	repaired := observe.Inspection{Damage: map[client.TopicPartition]extension.LogDamage{{Topic: "t"}: {Repaired: 1}}}
 	return map[string][]Finding{
-		"replication factor":       {factor},
-		"sessions":                 sessionFindings(map[int32]time.Duration{1: time.Second, 2: time.Minute}),
+		"replication factor":       blockedTopicFindings(nil, factor),
+		"sessions":                 checkSessions(ctx, []kmsg.Requestor{knownSessions{1: time.Second, 2: time.Minute}}),
 		"journal":                  journal(activity.JournalDisk{Total: 9, Free: 9}),
 		"journal in memory":        journal(activity.JournalDisk{InMemory: true}),
 		"journal unknown":          journal(activity.JournalDisk{SharesDataDisk: true}),
@@ -145,7 +145,7 @@ func findingsOfChecks(ctx context.Context) map[string][]Finding {
 		"server with full shares":  server("gregor_share_partitions_full 2"),
 		"server with a low limit":  files("process_max_fds 1024\n"),
 		"server at its limit":      files("process_max_fds 100000\nprocess_open_fds 99000\n"),
-		"topic of a service":       stateTopic{activity.RegistryService, true}.judge(schemas, "delete"),
+		"topic of a service":       named(serviceStateCheck, schemas.Causes()...),
 		"repaired records":         recordFindings(&observe.Snapshot{Inspections: map[int32]observe.Inspection{2: repaired}}, nil),
 		"Java has failed":          java(store.JavaReport{State: store.JavaFailed, Problem: "why"}),
 		"Java is absent":           java(store.JavaReport{State: store.JavaAbsent, Problem: "why"}),

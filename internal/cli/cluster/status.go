@@ -43,6 +43,8 @@ type StatusReport struct {
 
 	// visibleOnly lets the cluster be healthy although topics are hidden.
 	visibleOnly bool
+	// setupWarnings are printed after Problems. They are not among them, because programs may wait until that list is empty.
+	setupWarnings []string
 }
 
 type brokerStatus struct {
@@ -380,7 +382,7 @@ func (r *StatusReport) print(c *command.Connection) error {
 	}
 	fmt.Fprintf(c.Env.Out, "\n%s\n", summary)
 
-	for _, line := range r.Problems {
+	for _, line := range slices.Concat(r.Problems, r.setupWarnings) {
 		fmt.Fprintln(c.Env.Out, line)
 	}
 	for i, s := range r.Damage {

@@ -113,6 +113,7 @@ type Node struct {
 	History         History              `json:"history,omitempty"`
 
 	Directories
+	Setup
 	// Memory is nil in the reports of releases without a memory limit.
 	Memory *Memory `json:"memory,omitempty"`
 	// JournalDisks is empty unless the broker has gregor.journal.dir.

@@ -10,6 +10,8 @@ type Directories struct {
 	WithoutInodes []string `json:"without_inodes,omitempty"`
 	// TakenOver has the absolute paths of the log directories that still have Kafka's files.
 	TakenOver []string `json:"taken_over,omitempty"`
+	// EmptiedDirs is as in Details. Releases before 0.9 leave it out.
+	EmptiedDirs []string `json:"emptied_dirs,omitempty"`
 	// WithoutLog counts the replicas whose logs could not be opened, although their directory is
 	// online and neither space nor memory is short.
 	WithoutLog int `json:"without_log,omitempty"`

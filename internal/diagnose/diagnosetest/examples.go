@@ -65,7 +65,7 @@ var Examples = []Example{
 	{diagnose.RecordsMissing, diagnose.Problem, "orders-0", func(_ *facts, b *broker) {
 		b.Damage = []activity.Damage{{Topic: "orders", Gaps: 1, GapsOpen: true}}
 	}},
-	{diagnose.RepairLacksSpace, diagnose.Warning, "Free at least 3", func(_ *facts, b *broker) {
+	{diagnose.RepairLacksSpace, diagnose.Warning, "lacks at least 3", func(_ *facts, b *broker) {
 		b.Damage = []activity.Damage{{Topic: "orders", LacksSpace: 3e9}}
 	}},
 	{diagnose.TransactionUndecided, diagnose.Warning, "--execute. Once the loss is accepted", func(f *facts, b *broker) {
@@ -256,7 +256,46 @@ var Examples = []Example{
 			{ID: "ready", Tasks: []diagnose.ApplicationTask{{Active: true, Behind: 0}, {Active: false, Behind: 9}}},
 		}
 	}},
+	{diagnose.InternalTopicBlocked, diagnose.Warning, "set offsets.topic.replication.factor to 3", func(f *facts, b *broker) {
+		b.AbsentTopics = []activity.AbsentTopic{{Topic: "__consumer_offsets", Setting: "offsets.topic.replication.factor", Factor: 4}}
+		f.Brokers[0].AbsentTopics = b.AbsentTopics
+	}},
+	{diagnose.SessionTimeoutsDiffer, diagnose.Warning, "2000 on node 1, 9000 on node 2, 2000 on node 3", func(f *facts, b *broker) {
+		b.Sessions = map[int32]time.Duration{3: 2 * time.Second, 1: 2 * time.Second, 2: 9 * time.Second}
+		f.Brokers[0].Sessions = b.Sessions
+	}},
+	{diagnose.JournalDiskUnsuitable, diagnose.Warning, "/j/a is on a RAM disk", func(_ *facts, b *broker) {
+		b.JournalDisks = []activity.JournalDisk{{Path: "/j/a", InMemory: true}, {Path: "/j/b", InMemory: true}}
+	}},
+	{diagnose.DirectoryEmptied, diagnose.Warning, "/data was missing", func(_ *facts, b *broker) { b.EmptiedDirs = []string{"/data"} }},
+	{diagnose.TakeoverUnfinished, diagnose.Warning, "/data still has Kafka's files", func(_ *facts, b *broker) { b.TakenOver = []string{"/data"} }},
+	{diagnose.FilesExposed, diagnose.Warning, "in 2 paths", func(_ *facts, b *broker) { b.ExposedFiles = 2 }},
+	{diagnose.SharePartitionsFull, diagnose.Warning, "wait in 3 share partitions", func(_ *facts, b *broker) { b.FullSharePartitions = 3 }},
+	{diagnose.ServiceFailed, diagnose.Warning, "Connect cannot work: orders was deleted", func(_ *facts, b *broker) {
+		b.FailedServices = []activity.Service{{Name: activity.ConnectService, Topics: []string{"orders"}, Problem: "orders was deleted"}}
+	}},
+	{diagnose.TableGivenUp, diagnose.Warning, "it has no key. add one", func(f *facts, _ *broker) {
+		f.Tables = []diagnose.Tables{{Connector: "copy", GivenUp: []diagnose.GivenUpTable{{Reason: "it has no key", Remedy: "add one"}}}}
+	}},
+	{diagnose.TableGap, diagnose.Warning, "In task 1, a table has a gap", func(f *facts, _ *broker) {
+		f.Tables = []diagnose.Tables{{Connector: "copy"}, {Connector: "copy", Task: 1, Gap: "a table has a gap"}}
+	}},
+	{diagnose.TableOverflow, diagnose.Warning, "_kafka_overflow: 3 of price", func(f *facts, _ *broker) {
+		f.Tables = []diagnose.Tables{{Connector: "copy", Overflow: "3 of price", OverflowAt: Now.Add(-23 * time.Hour)}}
+	}},
 	{diagnose.LoginsRefused, diagnose.Warning, "About 60", func(_ *facts, b *broker) { b.FailedLogins = 1 }},
 	{diagnose.ClientsThrottled, diagnose.Warning, "ann exceeded", func(_ *facts, b *broker) { b.Throttled = []string{"ann"} }},
 	{diagnose.ListenerOpen, diagnose.Warning, "PLAINTEXT", func(_ *facts, b *broker) { b.OpenListeners = []string{"PLAINTEXT"} }},
+}
+
+// OfChecks has a cause of each kind in diagnose.CheckKinds.
+var OfChecks = []diagnose.Cause{
+	diagnose.RepairedCause("orders-0", "broker 2 has repaired 1 range"),
+	diagnose.DeadLettersCause("billing", "errors.deadletterqueue.topic.name", "dlq.orders", "it does not exist"),
+	diagnose.KeyOrderCause("billing", "offset 7 holds back 3 records"),
+	diagnose.ServiceTopic{Service: activity.RegistryService, Topic: "_schemas", Policy: "delete"}.Causes()[0],
+	diagnose.ExposedServiceCause("connect", "http://0.0.0.0:8083", "login"),
+	diagnose.JavaWorker{ID: "a:8083", Absence: "no Java was found"}.Cause(),
+	diagnose.DifferingPluginCause("jdbc", "a:8083", "b:8083"),
+	diagnose.SharedNameCause("copy"),
 }

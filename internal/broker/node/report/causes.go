@@ -14,6 +14,7 @@ func (r *Reporter) Causes() []diagnose.Cause {
 	self.SchemaRefusals = r.cfg.SchemaRefusals(nil)
 	self.Tier = r.describeStore(nil)
 	self.StuckMoves = r.stuckMoves(nil)
+	self.Setup = r.describeSetup(nil)
 	r.describeKeys(&self.Node, nil)
 	f := &diagnose.Facts{}
 	for _, d := range r.cfg.Table.Dirs() {

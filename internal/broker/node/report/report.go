@@ -77,6 +77,10 @@ type Config struct {
 	Foundings *founding.State
 	// Sessions returns broker.session.timeout.ms of the controllers that have registered it.
 	Sessions func() map[int32]time.Duration
+	// Voters returns the ids of the controllers that vote.
+	Voters func() []int32
+	// CreationFailed tells whether a client has asked for an internal topic that could not be created.
+	CreationFailed func(topic string) bool
 	// Leaderless tells whether this node knows no active controller.
 	Leaderless func() bool
 	// CheckStore reads a small object, and updates what Tier returns. It is nil without a store.
@@ -103,6 +107,8 @@ type Reporter struct {
 	store     storeProbe
 	// stuck has the result of the last sample of WatchMoves. It is nil until there is one.
 	stuck atomic.Pointer[[]activity.StuckMove]
+	// setup has the last sample of WatchSetup. It is nil while the node starts.
+	setup atomic.Pointer[activity.Setup]
 
 	displacedGroups, displacedTxns, displacedShares displacedCount
 }
@@ -132,6 +138,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
 	self.StuckMoves = r.stuckMoves(rights)
+	self.Setup = r.describeSetup(rights)
 	r.describeKeys(&self, rights)
 	r.nameWaitingReplicas(self.MissingDirs, rights)
 	self.Clients = r.clients()

@@ -49,7 +49,7 @@ func (h *Host) DescribeServices(rights *acl.Rights) []activity.Service {
 			all[i].OrderedTopic = ""
 		}
 		if s.Problem != "" && len(all[i].Topics) < len(s.Topics) {
-			all[i].Problem = "the reason is shown only to a user who may describe the service's topics"
+			all[i].Problem = activity.HiddenProblem
 		}
 	}
 	return all

@@ -61,6 +61,13 @@ func NewCreator(live *config.Live, c api.Controller, image *atomic.Pointer[meta.
 // Allowed implements api.Creator.
 func (c *Creator) Allowed() bool { return c.live.Broker().Creation.Auto }
 
+// HasFailed tells whether the last attempt to create an internal topic for a client has failed.
+func (c *Creator) HasFailed(topic string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.logged[topic] != ""
+}
+
 // Spec is the request to create a topic.
 func Spec(b *config.Broker, name string) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.NewCreateTopicsRequestTopic()

@@ -11,15 +11,17 @@ import (
 
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
+	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
 )
 
 func TestJavaJobsAreInTheMetrics(t *testing.T) {
-	h := &Herder{}
+	h, givenUp := &Herder{}, []tablesink.GivenUpTable{{Table: "a"}, {Table: "b"}}
 	h.SetJavaJobs(map[plan.Job]store.Status{
 		plan.ConnectorJob("c"):    {State: store.Running},
 		{Connector: "c", Task: 0}: {State: store.Failed},
 		{Connector: "c", Task: 1}: {State: store.Paused},
+		{Connector: "c", Task: 2}: {State: store.Running, SourceReport: tablesink.NewSourceReport(nil, tablesink.Verdict{}).WithGivenUp(givenUp)},
 	})
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(h)
@@ -38,7 +40,8 @@ func TestJavaJobsAreInTheMetrics(t *testing.T) {
 	}
 
 	want := []string{
-		"gregor_connect_task_cause_active c connector_failed 0", "kafka_connect_connector_task_status c failed 0",
+		"gregor_connect_task_cause_active c connector_failed 0", "gregor_connect_task_cause_active c table_given_up 2",
+		"kafka_connect_connector_task_status c failed 0",
 		"kafka_connect_worker_connector_failed_task_count c",
 	}
 	if !slices.Equal(got, want) {

@@ -3,6 +3,7 @@
 package herder
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -97,9 +98,12 @@ func (h *Herder) collectJobs(out chan<- prometheus.Metric) {
 
 	collectStates(out, jobs)
 	for j, status := range jobs {
-		for _, c := range diagnose.Causes(&diagnose.Facts{ConnectorJobs: []diagnose.ConnectorJob{status.Fact(j)}}, time.Now()) {
+		facts := &diagnose.Facts{ConnectorJobs: []diagnose.ConnectorJob{status.Fact(j)}, Tables: []diagnose.Tables{status.TablesFact(j)}}
+		// A task can give up several tables, and a series may be sent only once. The causes are sorted by kind.
+		causes := slices.CompactFunc(diagnose.Causes(facts, time.Now()), func(a, b diagnose.Cause) bool { return a.Kind == b.Kind })
+		for _, c := range causes {
 			labels := prometheus.Labels{"connector": j.Connector, "task": taskLabel(j), "kind": string(c.Kind)}
-			emitNamed(out, "gregor_connect_task_cause_active", "1 while a task or its connector has failed, is stalled or is behind.", 1, labels)
+			emitNamed(out, "gregor_connect_task_cause_active", "1 while a task or its connector has a fault of this kind.", 1, labels)
 		}
 	}
 }

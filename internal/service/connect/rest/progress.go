@@ -34,6 +34,8 @@ type Progress struct {
 	// StalledSince and Obstacle are set while the task runs and fails at its work.
 	StalledSince time.Time `json:"stalled_since,omitzero"`
 	Obstacle     string    `json:"obstacle,omitempty"`
+	// GivenUp has the first tables without which a source keeps running.
+	GivenUp []tablesink.GivenUpTable `json:"given_up,omitempty"`
 
 	// HasTables is set if the task keeps tables equal to its topics. Only then are the following fields set.
 	HasTables bool `json:"has_tables,omitempty"`
@@ -121,6 +123,7 @@ func (a *API) localProgress(j plan.Job, state string) *Progress {
 		p.PositionAgeMs = new(time.Since(s.PositionTime).Milliseconds())
 	}
 
+	p.GivenUp, _ = s.SourceReport.GivenUp()
 	p.HasGap, p.HasSkipped = s.Backlog.HasGap, s.Backlog.HasSkipped
 	p.TableNames = s.Backlog.Names
 	p.HasTables = s.Backlog.State != 0

@@ -78,6 +78,21 @@ func (s Status) Fact(j plan.Job) diagnose.ConnectorJob {
 	return fact
 }
 
+// TablesFact returns what a task says about its tables, as the judge takes it.
+func (s Status) TablesFact(j plan.Job) diagnose.Tables {
+	b := s.Backlog
+	t := diagnose.Tables{Connector: j.Connector, Task: j.Task, Overflow: b.Overflow, OverflowAt: time.UnixMilli(b.OverflowAt)}
+	if b.HasGap {
+		t.Gap = b.GapNote()
+	}
+	tables, count := s.SourceReport.GivenUp()
+	t.GivenUpCount = count
+	for _, table := range tables {
+		t.GivenUp = append(t.GivenUp, diagnose.GivenUpTable(table))
+	}
+	return t
+}
+
 // TopicUse says that a connector has read or written a topic (KIP-558).
 type TopicUse struct{ Connector, Topic string }
 

@@ -73,7 +73,8 @@ type connectorJob struct {
 	PendingAge time.Duration
 	view.Health
 
-	fact diagnose.ConnectorJob // without the connector's name
+	fact   diagnose.ConnectorJob // without the connector's name
+	tables diagnose.Tables
 }
 
 // blamedRecord matches how Gregor's sink tasks name a record in an error.
@@ -109,6 +110,9 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 		j.Health = view.HealthOf(diagnose.Problem, "Stalled")
 		j.fact.StalledSince, j.fact.Obstacle = p.StalledSince, p.Obstacle
 	}
+	if p := s.Progress; p != nil && s.State == "RUNNING" {
+		j.tables = tablesFact(p)
+	}
 	if p := s.Progress; p != nil {
 		j.Waiting = p.Waiting
 		j.Records = view.Int64(p.Records)
@@ -118,6 +122,17 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 		}
 	}
 	return j
+}
+
+func tablesFact(p *rest.Progress) diagnose.Tables {
+	t := diagnose.Tables{Overflow: p.Overflow.Summary(), OverflowAt: time.UnixMilli(p.Overflow.LastMillis())}
+	if p.HasGap {
+		t.Gap = p.GapNote()
+	}
+	for _, table := range p.GivenUp {
+		t.GivenUp = append(t.GivenUp, diagnose.GivenUpTable(table))
+	}
+	return t
 }
 
 func (j *connectorJob) setBacklog(p *rest.Progress) {
@@ -162,6 +177,7 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 	var failed, stalled, behind int
 	for i, task := range s.Tasks {
 		j := connectorJobOf(fmt.Sprint("Task ", *cmp.Or(task.ID, &i)), task)
+		j.tables.Connector, j.tables.Task = s.Name, *cmp.Or(task.ID, &i)
 		row.jobs = append(row.jobs, j)
 		row.PositionAge = max(row.PositionAge, j.PositionAge)
 		if task.Progress != nil {
@@ -267,11 +283,16 @@ func connectError(c *route.Call, err error) string {
 
 func (w worker) connectorCauses(c *route.Call) []diagnose.Cause {
 	rows, err := w.listConnectors(c, route.None{})
-	f := &diagnose.Facts{ConnectError: connectError(c, err)}
+	return causesOf(rows, connectError(c, err))
+}
+
+func causesOf(rows []connectorRow, connectError string) []diagnose.Cause {
+	f := &diagnose.Facts{ConnectError: connectError}
 	for _, r := range rows {
 		for _, j := range r.jobs {
 			j.fact.Connector = r.Name
 			f.ConnectorJobs = append(f.ConnectorJobs, j.fact)
+			f.Tables = append(f.Tables, j.tables)
 		}
 	}
 	return diagnose.Causes(f, time.Now())

@@ -4,7 +4,9 @@ package connectors
 
 import (
 	"testing"
+	"time"
 
+	"gregor/internal/diagnose"
 	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/assert"
@@ -33,4 +35,22 @@ func TestTheLabelOfATaskWithTables(t *testing.T) {
 func TestTheWarningOfAConnectorStandsBesideItsState(t *testing.T) {
 	s := rest.JobStatus{Warning: "the offsets may expire"}
 	assert.Equal(t, "the text beside the state", connectorJobOf("connector", s).Waiting, s.Warning)
+}
+
+func TestTheFaultsOfTablesAreCauses(t *testing.T) {
+	progress := &rest.Progress{
+		HasGap: true, GivenUp: []tablesink.GivenUpTable{{Table: "t", Reason: "it has no key", Remedy: "add one"}},
+		Overflow: tablesink.Overflows{{Topic: "buys", Field: "price", Values: 3, LastMillis: time.Now().UnixMilli()}},
+	}
+	for state, want := range map[string][]diagnose.Kind{
+		"RUNNING": {diagnose.TableGivenUp, diagnose.TableGap, diagnose.TableOverflow}, "FAILED": {diagnose.ConnectorFailed},
+	} {
+		row := connectorRowOf(rest.ConnectorStatus{Name: "lake", Tasks: []rest.JobStatus{{State: state, Progress: progress}}})
+		var got []diagnose.Kind
+		for _, c := range causesOf([]connectorRow{row}, "") {
+			got = append(got, c.Kind)
+			assert.Equal(t, "page of "+string(c.Kind), c.Affects[0].Path, []string{"connectors", "lake"})
+		}
+		assert.Equal(t, "causes of a task that is "+state, got, want)
+	}
 }

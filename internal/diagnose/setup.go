@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package diagnose
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/diagnose/activity"
+)
+
+// These kinds lie in the settings of the nodes. They are always warnings, because a restart is as safe as ever and is often
+// the remedy. Brokers report their facts, and doctor also asks for them, which works with Kafka and earlier releases too.
+const (
+	InternalTopicBlocked  Kind = "internal_topic_blocked"
+	SessionTimeoutsDiffer Kind = "session_timeouts_differ"
+	JournalDiskUnsuitable Kind = "journal_disk_unsuitable"
+	DirectoryEmptied      Kind = "directory_emptied"
+	TakeoverUnfinished    Kind = "takeover_unfinished"
+	FilesExposed          Kind = "files_exposed"
+)
+
+// SetupKinds lists those kinds.
+var SetupKinds = []Kind{
+	InternalTopicBlocked, SessionTimeoutsDiffer, JournalDiskUnsuitable, DirectoryEmptied, TakeoverUnfinished, FilesExposed,
+}
+
+// setupCauses takes the brokers that report.
+func (f *Facts) setupCauses(brokers []Broker) (causes []Cause) {
+	var ofCluster []Cause
+	for _, b := range brokers {
+		for _, t := range b.AbsentTopics {
+			// Fenced brokers get replicas too, so an outage is no reason to lower a replication factor.
+			ofCluster = append(ofCluster, BlockedTopicCauses(t, len(f.Brokers))...)
+		}
+		ofCluster = append(ofCluster, SessionCauses(b.Sessions)...)
+
+		for _, path := range b.EmptiedDirs {
+			// While replicas still miss the directory, DirectoryMissing says more.
+			if !slices.ContainsFunc(b.MissingDirs, func(d activity.MissingDir) bool { return d.Path == path }) {
+				causes = append(causes, EmptiedDirCause(b.ID, path))
+			}
+		}
+		for _, path := range b.TakenOver {
+			// The cause of a disk that lacks space already recommends the end of the takeover.
+			if !slices.ContainsFunc(b.Disks, func(d Disk) bool { return d.Path == path && d.lacksSpace() }) {
+				causes = append(causes, TakeoverCause(b.ID, activity.KafkaFiles{Dir: path, Bytes: activity.Unknown}))
+			}
+		}
+		if b.ExposedFiles > 0 {
+			c := ExposedFilesCause(fmt.Sprint("broker ", b.ID), Count(b.ExposedFiles, "path")+" that gregor doctor names")
+			causes = append(causes, c.atBroker(b.ID))
+		}
+	}
+
+	// Every broker reports the same faults of the whole cluster.
+	for _, c := range ofCluster {
+		if !slices.ContainsFunc(causes, func(other Cause) bool { return other.Kind == c.Kind && other.Subject == c.Subject }) {
+			causes = append(causes, c)
+		}
+	}
+	return causes
+}
+
+// BlockedTopicCauses returns a cause if a topic needs more replicas than there are registered brokers.
+func BlockedTopicCauses(t activity.AbsentTopic, brokers int) []Cause {
+	if t.Factor <= brokers {
+		return nil
+	}
+	c := Cause{
+		Kind: InternalTopicBlocked, Severity: Warning, Subject: t.Topic, Title: "The internal topic " + t.Topic + " cannot be created",
+		Detail: Say("{} is {}, and the cluster has {}. The groups or transactions that need the topic wait.",
+			Name(t.Setting), t.Factor, Count(brokers, "broker")),
+	}
+	return []Cause{c.withRemedy("Start more brokers, or set {} to {}.", Name(t.Setting), brokers)}
+}
+
+// SessionCauses returns a cause if the controllers' timeouts differ. A broker's lease has the length that the
+// last controller has granted, so a successor with a shorter session can fence the broker earlier.
+func SessionCauses(sessions map[int32]time.Duration) []Cause {
+	if len(slices.Compact(slices.Sorted(maps.Values(sessions)))) < 2 {
+		return nil
+	}
+
+	ids := slices.Sorted(maps.Keys(sessions))
+	var values []string
+	for _, id := range ids {
+		values = append(values, fmt.Sprintf("%d on node %d", sessions[id].Milliseconds(), id))
+	}
+	c := Cause{
+		Kind: SessionTimeoutsDiffer, Severity: Warning, Nodes: ids, Title: "The controllers differ in broker.session.timeout.ms",
+		Detail: Say("It is {}. After a change of the active controller, a broker that was replaced can serve stale offsets.",
+			strings.Join(values, ", ")),
+	}
+	return []Cause{c.withRemedy("Set the same value on all controllers, and restart those that you have changed.")}
+}
+
+// EmptiedDirCause lasts until the broker's next start, because an unmounted volume looks like a
+// replaced disk once the replicas are copied.
+func EmptiedDirCause(broker int32, path string) Cause {
+	c := brokerCause(DirectoryEmptied, broker, "A directory of broker %d has lost its contents",
+		Say("{} was missing or empty when the broker started.", Name(path)))
+	c.Subject += ":" + path
+	return c.withRemedy("If its disk is not mounted, stop the broker and mount it. " +
+		"If you have replaced the disk, this warning ends with the next start.")
+}
+
+// TakeoverCause warns that the disk fills up in spite of retention. Only doctor has the sizes, which take a walk through the files.
+func TakeoverCause(broker int32, f activity.KafkaFiles) Cause {
+	c := brokerCause(TakeoverUnfinished, broker, "The takeover of broker %d is not finished", Say("{} still has Kafka's files.", Name(f.Dir)))
+	if f.Bytes != activity.Unknown {
+		c.Detail = Say("Kafka's files in {} hold {}, of which Gregor no longer needs {}.", Name(f.Dir), Size(f.Bytes), Size(f.Unshared))
+	}
+	c.Subject += ":" + f.Dir
+	c.Command = Command("takeover finish --dry-run")
+	return c.withRemedy("Deleted records free no space until you give up the way back to Kafka: run {} on that node.",
+		Name("gregor takeover finish"))
+}
+
+// ExposedFilesCause takes the name of a node, such as "broker 2".
+func ExposedFilesCause(node, path string) Cause {
+	c := Cause{
+		Kind: FilesExposed, Severity: Warning, Title: "Files of " + node + " are open to all users", Command: Command("doctor"),
+		Detail: Say("Every user of its machine can read the records or credentials in {}.", path),
+	}
+	return c.withRemedy("Remove their access with {}. Users who need it can get it through the file's group.", Name("chmod o-rwx"))
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package diagnose
+
+import "fmt"
+
+// The kinds of share groups.
+const (
+	SharePartitionsFull Kind = "share_partitions_full"
+	DeadLettersBlocked  Kind = "dead_letters_blocked"
+	KeyOrderWaits       Kind = "key_order_waits"
+)
+
+func shareCauses(brokers []Broker) (causes []Cause) {
+	for _, b := range keep(brokers, func(b Broker) bool { return b.FullSharePartitions > 0 }) {
+		causes = append(causes, FullSharesCause(fmt.Sprint("broker ", b.ID), b.FullSharePartitions).atBroker(b.ID))
+	}
+	return causes
+}
+
+// FullSharesCause takes the name of a node, and the number of its share partitions that begin no further records.
+func FullSharesCause(node string, full int) Cause {
+	c := Cause{
+		Kind: SharePartitionsFull, Severity: Warning, Title: "Share partitions of " + node + " are full", Command: Command("group list"),
+		Detail: Say("Too many records wait in {}, so later ones are not delivered.", Count(full, "share partition")),
+	}
+	return c.withRemedy("The metric {} names the partitions. If records are archiving, repair the dead-letter topic; if they are "+
+		"waiting, use more partitions or shorter delays. For an ordered group, gregor group show names the record that holds them back.",
+		Name("gregor_share_partition_records"))
+}
+
+// DeadLettersCause takes the group's setting that names the topic, and what keeps the topic from taking dead letters.
+func DeadLettersCause(group, setting, topic, obstacle string) Cause {
+	c := Cause{
+		Kind: DeadLettersBlocked, Severity: Warning, Subject: group, Title: "Topic " + topic + " cannot take the dead letters of group " + group,
+		Detail: Say("The reason: {}.", obstacle),
+	}
+	return c.withRemedy("Correct that, or name another topic with gregor config set group:GROUP {}=TOPIC.", setting)
+}
+
+// KeyOrderCause takes a note on the record that holds back the most records of an ordered group.
+func KeyOrderCause(group, note string) Cause {
+	c := Cause{
+		Kind: KeyOrderWaits, Severity: Warning, Subject: group, Title: "Records wait for their key",
+		Detail: Say("The group {} lags, and {}.", Name(group), note), Command: Command("group show", group),
+	}
+	return c.withRemedy("Look at that record and at the logs of the workers. More workers do not make one key faster.")
+}
