@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 	"gregor/internal/protocol/backupapi"
@@ -53,7 +54,7 @@ func printPoints(c *command.Connection, s *backupapi.Status, own bool) error {
 			taken = "-"
 		}
 		rows = append(rows, []any{
-			p.Number, taken, p.State, p.Topics, p.Partitions, command.SizeText(p.Bytes), command.EscapeControls(p.Problem),
+			p.Number, taken, p.State, p.Topics, p.Partitions, bytesize.Text(p.Bytes), command.EscapeControls(p.Problem),
 		})
 	}
 	err := c.PrintTable(s, []string{"point", "taken", "state", "topics", "partitions", "size", "problem"}, rows)
@@ -83,7 +84,7 @@ func upkeepText(u backupapi.Upkeep) string {
 	}
 	if !u.Checked.IsZero() {
 		text += fmt.Sprintf(" At %s they needed %s, of which %s were kept only for them.",
-			u.Checked.Local().Format(time.DateTime), command.SizeText(u.StoredBytes), command.SizeText(u.HeldBytes))
+			u.Checked.Local().Format(time.DateTime), bytesize.Text(u.StoredBytes), bytesize.Text(u.HeldBytes))
 	}
 	return text
 }
@@ -109,7 +110,7 @@ func backupNow(c *command.Connection) *cobra.Command {
 
 func contentOf(p backupapi.Point) string {
 	return fmt.Sprintf("%s, %s, %s",
-		diagnose.Count(p.Topics, "topic"), diagnose.Count(p.Partitions, "partition"), command.SizeText(p.Bytes))
+		diagnose.Count(p.Topics, "topic"), diagnose.Count(p.Partitions, "partition"), bytesize.Text(p.Bytes))
 }
 
 func (s *backupSession) takePoint(ctx context.Context) (backupapi.Point, error) {
@@ -176,12 +177,12 @@ func (s *backupSession) verify(ctx context.Context, req backupapi.Request) (*bac
 			return all, nil
 		}
 		req.Point, req.From = part.Point.Number, part.Next
-		s.progress("verified %s of %s", command.SizeText(all.Bytes), command.SizeText(part.Point.Bytes))
+		s.progress("verified %s of %s", bytesize.Text(all.Bytes), bytesize.Text(part.Point.Bytes))
 	}
 }
 
 func printVerified(c *command.Connection, v *backupapi.Verified, read bool) error {
-	text := fmt.Sprintf("point %d is intact: %s, %s", v.Point.Number, diagnose.Count(v.Objects, "object"), command.SizeText(v.Bytes))
+	text := fmt.Sprintf("point %d is intact: %s, %s", v.Point.Number, diagnose.Count(v.Objects, "object"), bytesize.Text(v.Bytes))
 	if !read {
 		text = fmt.Sprintf("point %d has its %s, whose records were not read", v.Point.Number, diagnose.Count(v.Objects, "object"))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/backups"
@@ -236,7 +237,7 @@ func planText(p *backupapi.Plan) string {
 func printRestorePlan(c *command.Connection, p *backupapi.Plan) error {
 	var rows [][]any
 	for _, t := range p.Topics {
-		rows = append(rows, []any{t.Name, t.As, t.Partitions, t.Replicas, t.Offsets, command.SizeText(t.Bytes)})
+		rows = append(rows, []any{t.Name, t.As, t.Partitions, t.Replicas, t.Offsets, bytesize.Text(t.Bytes)})
 	}
 	if err := c.PrintTable(p, []string{"topic", "as", "partitions", "replicas", "offsets", "size"}, rows); err != nil || c.JSON {
 		return err

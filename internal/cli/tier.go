@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
@@ -199,7 +200,7 @@ func (r *tierReport) topicTable() (header []string, rows [][]any) {
 		}
 		rows = append(rows, []any{
 			p.Topic, use, partitions,
-			command.SizeText(sum.LocalBytes), command.SizeText(sum.RemoteBytes), sum.Objects, command.SizeText(sum.LagBytes),
+			bytesize.Text(sum.LocalBytes), bytesize.Text(sum.RemoteBytes), sum.Objects, bytesize.Text(sum.LagBytes),
 		})
 		sum, partitions = activity.TierPartition{}, 0
 	}
@@ -210,7 +211,7 @@ func (r *tierReport) partitionTable() (header []string, rows [][]any) {
 	for _, p := range r.Partitions {
 		rows = append(rows, []any{
 			p.Partition, p.Leader, p.Start, p.LocalStart, p.UploadedEnd, p.End,
-			command.SizeText(p.LocalBytes), command.SizeText(p.RemoteBytes), p.Objects, command.SizeText(p.LagBytes),
+			bytesize.Text(p.LocalBytes), bytesize.Text(p.RemoteBytes), p.Objects, bytesize.Text(p.LagBytes),
 		})
 	}
 	return []string{"partition", "leader", "start", "local start", "uploaded end", "end", "local", "remote", "objects", "to upload"}, rows

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/backups"
 	"gregor/internal/protocol/backupapi"
@@ -52,5 +53,5 @@ func (p *tierPoints) String() string {
 		return "How much more it keeps only for backup points is unknown: " + command.EscapeControls(p.Unknown)
 	}
 	return fmt.Sprintf("At %s it kept another %s only for backup points",
-		p.Measured.Local().Format(time.DateTime), command.SizeText(*p.HeldBytes))
+		p.Measured.Local().Format(time.DateTime), bytesize.Text(*p.HeldBytes))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
@@ -47,7 +48,7 @@ func tierVerify(c *command.Connection) *cobra.Command {
 				return err
 			}
 			err = c.PrintResult(all, "checked %s of %s: %s", command.Counted(all.Objects, "object", "objects"),
-				command.Counted(all.Partitions, "partition", "partitions"), command.SizeText(all.Bytes))
+				command.Counted(all.Partitions, "partition", "partitions"), bytesize.Text(all.Bytes))
 			if err != nil {
 				return err
 			}

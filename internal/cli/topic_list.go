@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/topicowner"
 	"gregor/internal/client/usage"
@@ -152,7 +153,7 @@ func sizeCell(t usage.Totals) string {
 	if t.Size < 0 {
 		return unknownCell
 	}
-	return command.SizeText(t.Size)
+	return bytesize.Text(t.Size)
 }
 
 func lastWriteCell(t usage.Totals) string {

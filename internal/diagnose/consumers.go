@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/diagnosis"
 )
@@ -109,7 +110,7 @@ func (f *Facts) groupCauses() (causes []Cause) {
 		case GroupTooLarge:
 			c.Title = "Group " + g.ID + " is too large to be stored"
 			c.Detail = Say("Its members and assignments take {}, so it cannot finish a rebalance. Raise max.message.bytes of the topic {}.",
-				Size(g.RefusedBytes), Name("__consumer_offsets"))
+				bytesize.Text(g.RefusedBytes), Name("__consumer_offsets"))
 			mebibytes := 2 * (g.RefusedBytes>>20 + 1) // The group gets room to grow.
 			c.Command = Command("config set __consumer_offsets max.message.bytes={}", mebibytes<<20)
 		case GroupStuck:

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gregor/internal/base/bytesize"
 )
 
 // Shares of free space below which a disk is a warning, and a problem.
@@ -64,11 +66,11 @@ func (b *Broker) diskCauses(roomElsewhere bool) (causes []Cause) {
 			c = brokerCause(kind, b.ID, "A disk of broker %d has failed", Say("{} is offline. The broker's log has the first error; repair or replace the disk and restart the broker.", Name(d.Path)))
 			c.Command = Command("cluster status")
 		case DiskFull:
-			c = brokerCause(kind, b.ID, "The disk of broker %d is full", Say("{} has 0 of {} left. Its partitions refuse writes and still serve reads.", Name(d.Path), Size(d.Total)))
+			c = brokerCause(kind, b.ID, "The disk of broker %d is full", Say("{} has 0 of {} left. Its partitions refuse writes and still serve reads.", Name(d.Path), bytesize.Text(d.Total)))
 			b.recommendSpace(&c, d, roomElsewhere)
 		case DiskNearlyFull:
 			c = brokerCause(kind, b.ID, "The disk of broker %d is nearly full",
-				Say("{} has {} of {} left.", Name(d.Path), Size(d.Free), Size(d.Total)))
+				Say("{} has {} of {} left.", Name(d.Path), bytesize.Text(d.Free), bytesize.Text(d.Total)))
 			b.recommendSpace(&c, d, roomElsewhere)
 		case DiskCordoned:
 			c = brokerCause(kind, b.ID, "A disk of broker %d is cordoned", Say("{} gets no new replicas.", Name(d.Path)))
@@ -106,7 +108,7 @@ func (b *Broker) recommendSpace(c *Cause, d Disk, roomElsewhere bool) {
 		return
 	}
 	if used := d.Total - d.Free; d.Logs > 0 && d.Logs < used/10 {
-		c.Detail = c.Detail.and("Its topics take only {}, so look for other files on that volume.", Size(d.Logs))
+		c.Detail = c.Detail.and("Its topics take only {}, so look for other files on that volume.", bytesize.Text(d.Logs))
 		return
 	}
 	d.recommendRetention(c)
@@ -136,7 +138,7 @@ func (d Disk) recommendRetention(c *Cause) {
 		return
 	}
 	t := d.Largest[0]
-	c.Detail = c.Detail.and("The largest topic, {}, takes {}.", Name(t.Topic), Size(t.Bytes))
+	c.Detail = c.Detail.and("The largest topic, {}, takes {}.", Name(t.Topic), bytesize.Text(t.Bytes))
 	if t.Retention < (4*time.Minute).Milliseconds() || t.Bytes < d.Total/100 {
 		return
 	}

@@ -2,7 +2,10 @@
 
 package diagnose
 
-import "gregor/internal/diagnose/activity"
+import (
+	"gregor/internal/base/bytesize"
+	"gregor/internal/diagnose/activity"
+)
 
 // JournalSpaceLow is the kind of a broker whose gregor.journal.dir has too little space. Unlike DiskFull, it refuses no records.
 const JournalSpaceLow Kind = "journal_space_low"
@@ -40,9 +43,9 @@ func JournalDiskCauses(broker int32, d activity.JournalDisk) (causes []Cause) {
 	if d.LacksSpace() {
 		c := brokerCause(JournalSpaceLow, broker, "The journal's disk of broker %d is low on space",
 			Say("{} has {} of {} left. Writes are still durable, but they are slower if the journal cannot grow.",
-				Name(d.Path), Size(d.Free), Size(d.Total)))
+				Name(d.Path), bytesize.Text(d.Free), bytesize.Text(d.Total)))
 		c.Command = Command("doctor")
-		causes = append(causes, c.withRemedy("Keep {} free there.", Size(d.Wanted)))
+		causes = append(causes, c.withRemedy("Keep {} free there.", bytesize.Text(d.Wanted)))
 	}
 	return causes
 }

@@ -5,6 +5,7 @@ package diagnose
 import (
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -35,12 +36,12 @@ func MemoryCauses(broker int32, m *activity.Memory) []Cause {
 	}
 
 	c := brokerCause(MemoryFull, broker, "Broker %d is near its memory limit",
-		Say("It uses {} of {}.", Size(m.InUse), Size(m.Limit)))
+		Say("It uses {} of {}.", bytesize.Text(m.InUse), bytesize.Text(m.Limit)))
 	c = c.withRemedy("From {} on it refuses new partitions, and then groups, producers and connections: "+
-		"raise the limit, add brokers, or delete topics and groups that are not needed.", Size(m.Threshold))
+		"raise the limit, add brokers, or delete topics and groups that are not needed.", bytesize.Text(m.Threshold))
 	if m.ClosedLogs > 0 {
 		c = brokerCause(MemoryFull, broker, "Broker %d has no memory for some of its partitions",
-			Say("Its stored state exceeds its limit of {}, so it has left logs closed: {}.", Size(m.Limit), m.ClosedLogs))
+			Say("Its stored state exceeds its limit of {}, so it has left logs closed: {}.", bytesize.Text(m.Limit), m.ClosedLogs))
 		c = c.withRemedy("They are unchanged, and offline on this broker: restart it with a higher limit, or delete topics that are not needed.")
 	}
 	c.Severity = MemorySeverity(m)
@@ -57,7 +58,7 @@ func memoryWaitCauses(broker int32, m *activity.Memory) []Cause {
 	c := brokerCause(MemoryWait, broker, "Work waits for memory on broker %d",
 		Say("Work of the use {} has been waiting for {}; the number of jobs is {}. The broker uses {} of {}: "+
 			"look for clients and connectors that are slow, or raise the limit.",
-			Name(w.Use), Duration(w.Lasted), Number(w.Jobs), Size(m.InUse), Size(m.Limit)))
+			Name(w.Use), Duration(w.Lasted), Number(w.Jobs), bytesize.Text(m.InUse), bytesize.Text(m.Limit)))
 	c.Severity, c.Command = Warning, Command("doctor")
 	return []Cause{c}
 }

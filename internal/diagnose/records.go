@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -127,7 +128,7 @@ func lackOfSpaceCause(broker int32, waiting []activity.Damage) Cause {
 	}
 
 	c := brokerCause(RepairLacksSpace, broker, "Repairs on broker %d wait for disk space",
-		Say("The missing records of {} do not fit on the disk, which lacks at least {}.", Name(List(partitions)), Size(most)))
+		Say("The missing records of {} do not fit on the disk, which lacks at least {}.", Name(List(partitions)), bytesize.Text(most)))
 	c.Severity, c.Command = Warning, Command("cluster status")
 	return c.withRemedy(RepairSpaceRemedy)
 }

@@ -5,6 +5,7 @@ package diagnose
 import (
 	"slices"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/condition"
 )
@@ -24,7 +25,7 @@ func (f *Facts) saturatedDisks() (causes []Cause) {
 		c := brokerCause(DiskSaturated, d.Node, "A disk of node %d is saturated",
 			Say("The volume of {} works at its limit of {}/s, so producers and followers wait for it. "+
 				"If that lasts, set compression.type in the producers, send larger batches, "+moveJournal+
-				"raise the volume's throughput, add brokers, or set quotas.", Name(d.Dir), Size(d.Rate)))
+				"raise the volume's throughput, add brokers, or set quotas.", Name(d.Dir), bytesize.Text(d.Rate)))
 		c.Subject += ":" + d.Dir
 		c.Command = Command("cluster status")
 		causes = append(causes, c)

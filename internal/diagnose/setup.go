@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -112,7 +113,7 @@ func EmptiedDirCause(broker int32, path string) Cause {
 func TakeoverCause(broker int32, f activity.KafkaFiles) Cause {
 	c := brokerCause(TakeoverUnfinished, broker, "The takeover of broker %d is not finished", Say("{} still has Kafka's files.", Name(f.Dir)))
 	if f.Bytes != activity.Unknown {
-		c.Detail = Say("Kafka's files in {} hold {}, of which Gregor no longer needs {}.", Name(f.Dir), Size(f.Bytes), Size(f.Unshared))
+		c.Detail = Say("Kafka's files in {} hold {}, of which Gregor no longer needs {}.", Name(f.Dir), bytesize.Text(f.Bytes), bytesize.Text(f.Unshared))
 	}
 	c.Subject += ":" + f.Dir
 	c.Command = Command("takeover finish --dry-run")

@@ -71,20 +71,6 @@ func Count[N ~int | ~int32 | ~int64](n N, noun string) string {
 	return Number(n) + " " + noun
 }
 
-// Size formats bytes in decimal units.
-func Size(bytes int64) string {
-	units := []string{"B", "KB", "MB", "GB", "TB", "PB", "EB"}
-	n := float64(bytes)
-	unit, decimals := 0, 0
-	for ; n >= 999.5; unit++ {
-		n /= 1000
-	}
-	if n < 100 {
-		decimals = 1
-	}
-	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', decimals, 64), ".0") + " " + units[unit]
-}
-
 const day = 24 * time.Hour
 
 // Duration formats a duration in one unit.

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+
+	"gregor/internal/base/bytesize"
 )
 
 // Resolver returns the schema that a reference names.
@@ -39,7 +41,7 @@ func (r *resolution) visit(src Source, depth int) error {
 		case depth == maxReferenceDepth:
 			return fmt.Errorf("references are nested more than %d levels deep", maxReferenceDepth)
 		case len(r.done) == MaxReferences || r.size > maxTotalSize:
-			return fmt.Errorf("the schema references more than %d schemas or %d MiB", MaxReferences, maxTotalSize>>20)
+			return fmt.Errorf("the schema references more than %d schemas or %s", MaxReferences, bytesize.Text(maxTotalSize))
 		case r.resolve == nil:
 			return fmt.Errorf("reference %q needs a schema registry", ref.Name)
 		}

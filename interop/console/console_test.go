@@ -98,7 +98,7 @@ func (p *consolePage) tryParts() {
 	p.until(`document.querySelector("dialog canvas") != null`)
 	p.screenshot(os.Getenv("CONSOLE_SHOTS"), "chart")
 	p.click("Show as a table")
-	p.see("80 MB/s")
+	p.see("76.3 MiB/s")
 	p.click("Close", "More", "Preferences…")
 	p.choose("Colours", "Dark")
 	p.until(`getComputedStyle(document.body).backgroundColor == "rgb(16, 19, 22)"`)

@@ -265,7 +265,7 @@ func moveTopic(o *operator) {
 
 	// At this rate the move would take over an hour.
 	slowMove := process.StartInTest(o.t, o.shell(o.t.Context(), "exec "+o.find("--to 1,2", "10MB", "1KiB")))
-	o.watch("cluster status", row(`%s-0 [23],[23] [12],[12] .* of 6\.0 MiB \(\d\d?%%\) 1\.0 KiB/s`, clicks)).omits("(?i)network|cannot reach")
+	o.watch("cluster status", row(`%s-0 [23],[23] [12],[12] .* of 6 MiB \(\d\d?%%\) 1 KiB/s`, clicks)).omits("(?i)network|cannot reach")
 	assert.NoError(o.t, slowMove.Signal(os.Interrupt))
 	assert.Equal(o.t, "the interrupted command fails", slowMove.Wait() != nil, true)
 

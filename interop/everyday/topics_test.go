@@ -54,8 +54,8 @@ func seeSizes(o *operator) {
 	o.create(orders, 2, nil)
 	o.produce(orders, append(sized(32, 64<<10), slices.Repeat([]record{{Partition: 1, Size: 64 << 10}}, 16)...))
 
-	o.watch("topic list", row(`%s 2 3 48 3\.0 MiB`, orders))
-	o.watch("topic show", row(`0 .* 32 2\.0 MiB`), row(`1 .* 16 1\.0 MiB`))
+	o.watch("topic list", row(`%s 2 3 48 3 MiB`, orders))
+	o.watch("topic show", row(`0 .* 32 2 MiB`), row(`1 .* 16 1 MiB`))
 }
 
 func findClients(o *operator) {
@@ -244,7 +244,7 @@ func limitSize(o *operator) {
 	orders = o.name("orders")
 	o.create(orders, 1, settings{"segment.bytes": fmt.Sprint(mebibyte)})
 	o.produce(orders, sized(96, 64<<10))
-	o.repeat(o.find("--dry-run", "10GiB", "2MiB"), `frees between 3\.1 MB and 4\.2 MB`)
+	o.repeat(o.find("--dry-run", "10GiB", "2MiB"), `frees between 3 MiB and 4 MiB`)
 	o.run("retention.bytes", "10GiB", "2MiB")
 	o.wantOnDisk(orders, "2 to 3 MiB", func(bytes int64) bool { return bytes >= 2*mebibyte && bytes <= 3*mebibyte })
 	if left := len(o.read(orders)); left < 32 || left > 48 {

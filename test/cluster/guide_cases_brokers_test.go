@@ -98,7 +98,7 @@ func brokerProcedures() []procedure {
 			steps: []step{
 				typed("gregor cluster balance --topic orders --replicas 3").printing("this is a plan"),
 				typed("--replicas 3 --execute").printing("4 of 4 partitions moved"), crashOf(2), acted(beginSlowMove),
-				typed("gregor cluster status").printing("1.0 KiB/s").repeated(), acted(func(r *rehearsal) { r.running.killGroup() }),
+				typed("gregor cluster status").printing("1 KiB/s").repeated(), acted(func(r *rehearsal) { r.running.killGroup() }),
 				typed("--cancel").printing("cancelled"), checked(listMoves, "No partition reassignments"),
 				typed("--to 1,2").printing("1 of 1 partitions moved"),
 			},

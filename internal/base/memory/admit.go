@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/base/bytesize"
 )
 
 // This file decides whether the process has memory for new long-lived state, such as a partition, a
@@ -184,7 +186,7 @@ type LimitError struct {
 }
 
 func (e *LimitError) Error() string {
-	return fmt.Sprintf("the node has no memory for more %s within its limit of %d MiB%s", e.Use, e.Limit>>20, e.Source.remark())
+	return fmt.Sprintf("the node has no memory for more %s within its limit of %s%s", e.Use, bytesize.Text(e.Limit), e.Source.remark())
 }
 
 func (s Source) remark() string {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/memory"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
@@ -86,8 +87,8 @@ func (p *PartitionAdmission) admit(img *meta.Image, g growth) (done func(), refu
 func peerRefusal(peers []plan.Headroom, partitions int, each, bytes int64) error {
 	for _, r := range peers {
 		if unseen := int64(max(partitions-r.Partitions, 0)); unseen*each+bytes > r.Bytes {
-			return apierror.New(kerr.PolicyViolation, "broker %d has no memory for more partitions within its limit of %d MiB",
-				r.Broker, r.Limit>>20)
+			return apierror.New(kerr.PolicyViolation, "broker %d has no memory for more partitions within its limit of %s",
+				r.Broker, bytesize.Text(r.Limit))
 		}
 	}
 	return nil

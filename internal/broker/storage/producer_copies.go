@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/memory"
 	"gregor/internal/broker/storage/producer"
 )
@@ -31,7 +32,7 @@ func (m *dirMemory) admitRetried(n Name, bytes int64) error {
 	}
 	if err := m.budget.Admit(memory.Producers, bytes); err != nil {
 		time.AfterFunc(retryShownFor, m.budget.BeginWait(memory.Producers))
-		return fmt.Errorf("the producer snapshot of %s needs %d MiB: %w", n, bytes>>20, err)
+		return fmt.Errorf("the producer snapshot of %s needs %s: %w", n, bytesize.Text(bytes), err)
 	}
 	return nil
 }
@@ -54,7 +55,7 @@ func (l *Log) AdmitCopyOf(old *Log) error {
 	}
 
 	limit := &memory.LimitError{Use: memory.Producers, Limit: m.budget.Limit(), Source: m.budget.Source()}
-	return fmt.Errorf("the move of %s needs %d MiB for a copy of its producers: %w", l.name, all>>20, limit)
+	return fmt.Errorf("the move of %s needs %s for a copy of its producers: %w", l.name, bytesize.Text(all), limit)
 }
 
 // AdmittedSnapshot is ProducerSnapshot, unless the process has no room for the snapshot and for its copy in a response.

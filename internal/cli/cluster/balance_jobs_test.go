@@ -119,14 +119,14 @@ func TestOnlyAGivenThrottleChangesThatOfOtherMoves(t *testing.T) {
 
 	fillTopic(o, "big")
 	hasThrottle := func(rate string) func() { return func() { o.settled(`big-0 1 1,2 [^%]*%\) ` + rate) } }
-	o.interruptAt("balance -t big --replicas 2 --throttle 1KiB --execute", "big-0", hasThrottle("1.0 KiB/s"))
-	o.interruptAt("balance --drain 3 --leaders --execute", "(?s)restart it.*broker 3 is marked", hasThrottle("1.0 KiB/s"))
-	o.interruptAt("balance --drain 1 --leaders --execute", "keep their throttle", hasThrottle("1.0 KiB/s"))
-	o.interruptAt("balance -t big --throttle 2KiB --execute", "is now: 2.0 KiB/s", hasThrottle("2.0 KiB/s"))
+	o.interruptAt("balance -t big --replicas 2 --throttle 1KiB --execute", "big-0", hasThrottle("1 KiB/s"))
+	o.interruptAt("balance --drain 3 --leaders --execute", "(?s)restart it.*broker 3 is marked", hasThrottle("1 KiB/s"))
+	o.interruptAt("balance --drain 1 --leaders --execute", "keep their throttle", hasThrottle("1 KiB/s"))
+	o.interruptAt("balance -t big --throttle 2KiB --execute", "is now: 2 KiB/s", hasThrottle("2 KiB/s"))
 	o.run("balance -t small --replicas 2 --throttle 1MiB", "warning: --throttle also applies to the move of big-0")
-	o.interruptAt("balance -t small --replicas 2 --execute", "shares the throttle of 2.0 KiB/s", func() {
+	o.interruptAt("balance -t small --replicas 2 --execute", "shares the throttle of 2 KiB/s", func() {
 		o.settled(`2 \S+ up \w+ 0 2 `) // The move has begun, so its throttle is set.
-		hasThrottle("2.0 KiB/s")()
+		hasThrottle("2 KiB/s")()
 	})
 }
 
@@ -150,7 +150,7 @@ func TestMovesOfATopic(t *testing.T) {
 	defer interrupt()
 	ended := make(chan string, 1)
 	go func() { ended <- o.output(ctx, "balance -t orders --replicas 2 --throttle 1KiB --execute") }()
-	o.await("status", `MOVING FROM TO COPIED THROTTLE orders-0 2 2,\d [\d.]+ \w+ of 4.\d MiB \(\d+%\) 1.0 KiB/s OK`)
+	o.await("status", `MOVING FROM TO COPIED THROTTLE orders-0 2 2,\d [\d.]+ \w+ of 4(\.\d)? MiB \(\d+%\) 1 KiB/s OK`)
 	if out := o.output(ctx, "status"); strings.Contains(out, "network") {
 		t.Errorf("a throttle is blamed on the network: %s", out)
 	}

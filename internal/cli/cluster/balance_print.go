@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 )
 
@@ -49,7 +50,7 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		}
 		rows = append(rows, []any{
 			b.Broker, rack, beforeAfterText(b.Replicas, a.Replicas),
-			beforeAfterText(b.Leaders, a.Leaders), beforeAfterText(command.SizeText(b.Bytes), command.SizeText(a.Bytes)),
+			beforeAfterText(b.Leaders, a.Leaders), beforeAfterText(bytesize.Text(b.Bytes), bytesize.Text(a.Bytes)),
 		})
 	}
 	if err := t.c.PrintTable(nil, []string{"broker", "rack", "replicas", "first", "on disk"}, rows); err != nil {
@@ -79,7 +80,7 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 	}
 
 	copies, bytes := plan.Copies()
-	fmt.Fprintf(out, "\n%d partitions change, %d replicas are copied (%s)\n", len(plan.Moves), copies, command.SizeText(bytes))
+	fmt.Fprintf(out, "\n%d partitions change, %d replicas are copied (%s)\n", len(plan.Moves), copies, bytesize.Text(bytes))
 	for i, m := range plan.Moves {
 		if i == maxListed {
 			fmt.Fprintf(out, "  ... and %d more (--json shows all)\n", len(plan.Moves)-i)

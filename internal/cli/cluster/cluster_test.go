@@ -82,7 +82,7 @@ func TestClusterReport(t *testing.T) {
 		t.Errorf("%+v", r.Brokers[2])
 	}
 	grows := v.Partitions[1]
-	if why := v.outOfSyncReason(grows, 2); why != "broker 2 is copying the partition, 2.0 MiB behind" {
+	if why := v.outOfSyncReason(grows, 2); why != "broker 2 is copying the partition, 2 MiB behind" {
 		t.Error(why)
 	}
 	v.unresponsive = map[int32]error{2: errors.New("timeout")}
@@ -130,7 +130,7 @@ func TestBrokerProblems(t *testing.T) {
 	want := []string{
 		"broker 1 has lost the log directory /gone: the disk failed or the directory was removed; see the broker's log",
 		"broker 1 has a full disk under /full, and refuses records for the partitions there",
-		"broker 1 has little free space under /near: 1.0 MiB of 100.0 MiB",
+		"broker 1 has little free space under /near: 1 MiB of 100 MiB",
 		"broker 1 creates no new replicas in /closed, because it is cordoned (cordoned.log.dirs)",
 		"controller 3 has a new metadata directory, and the voter is still the old one. To replace it: gregor cluster replace-controller 3 -b ",
 	}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/observe"
-	"gregor/internal/diagnose"
 	"gregor/internal/protocol/extension"
 )
 
@@ -180,7 +180,7 @@ func (r *replicaDamage) gapsText() string {
 }
 
 func (r *replicaDamage) lackOfSpaceText() string {
-	return "which needs " + diagnose.Size(r.LacksSpace) + " more free disk space to repair them"
+	return "which needs " + bytesize.Text(r.LacksSpace) + " more free disk space to repair them"
 }
 
 // maxRanges bounds the ranges in a line; --json has all.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node/takeover"
 	"gregor/internal/cli/command"
@@ -164,7 +165,7 @@ func diskSpace(dir string) Finding {
 func diskFinding(what string, free, size uint64) Finding {
 	kind, severity := diagnose.Disk{Total: int64(max(size, 1)), Free: int64(free)}.State()
 	f := Finding{Check: what, State: stateOK, Kind: kind}
-	f.Found = fmt.Sprintf("%s of %s are free", command.SizeText(int64(free)), command.SizeText(int64(size)))
+	f.Found = fmt.Sprintf("%s of %s are free", bytesize.Text(int64(free)), bytesize.Text(int64(size)))
 	switch severity {
 	case diagnose.Problem:
 		f.State = stateProblem

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
-	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
@@ -73,7 +73,7 @@ func journalDiskFinding(check string, broker int32, d activity.JournalDisk) Find
 	if d.Total == 0 {
 		return unknownFinding(check, d.Path+" cannot be read, or its log directory "+d.LogDir+" is offline")
 	}
-	found := fmt.Sprintf("%s has %s of %s free", d.Path, command.SizeText(d.Free), command.SizeText(d.Total))
+	found := fmt.Sprintf("%s has %s of %s free", d.Path, bytesize.Text(d.Free), bytesize.Text(d.Total))
 	return Finding{Check: check, State: stateOK, Found: found}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
@@ -28,7 +29,7 @@ func memoryFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Findin
 		}
 		f.Check = fmt.Sprintf("memory of broker %d", b.ID)
 		f.Found = command.EscapeControls(
-			fmt.Sprintf("%s of %s (%s) in use%s", diagnose.Size(m.InUse), diagnose.Size(m.Limit), m.Source, largestUses(m)))
+			fmt.Sprintf("%s of %s (%s) in use%s", bytesize.Text(m.InUse), bytesize.Text(m.Limit), m.Source, largestUses(m)))
 		if m.ClosedLogs > 0 {
 			f.Found += fmt.Sprintf("; logs left closed for lack of memory: %d", m.ClosedLogs)
 		}
@@ -45,7 +46,7 @@ func largestUses(m *activity.Memory) string {
 	var parts []string
 	for _, u := range uses {
 		if u.Held > 0 && u.Held >= m.InUse/100 {
-			parts = append(parts, u.Name+" "+diagnose.Size(u.Held))
+			parts = append(parts, u.Name+" "+bytesize.Text(u.Held))
 		}
 	}
 	if len(parts) == 0 {

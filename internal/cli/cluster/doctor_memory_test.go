@@ -17,7 +17,7 @@ func TestMemoryFinding(t *testing.T) {
 	m := &activity.Memory{Limit: 256 << 20, Source: "cgroup", Threshold: 160 << 20, InUse: 100 << 20, Uses: []activity.MemoryUse{
 		{Name: "tails", Held: 1 << 10}, {Name: "groups", Held: 20 << 20}, {Name: "partitions", Held: 70 << 20},
 	}}
-	const want = "105 MB of 268 MB (cgroup) in use: partitions 73.4 MB, groups 21 MB"
+	const want = "100 MiB of 256 MiB (cgroup) in use: partitions 70 MiB, groups 20 MiB"
 	facts := diagnose.Facts{Brokers: []diagnose.Broker{{ID: 1, Node: activity.Node{Now: time.Unix(1, 0), Memory: m}}, {ID: 2}}}
 	findings := func() []Finding { return memoryFindings(&observe.Snapshot{Facts: facts}, diagnose.MemoryCauses(1, m)) }
 	assert.Equal(t, "findings", findings(), []Finding{{Check: "memory of broker 1", State: stateOK, Found: want}})

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/config"
 	"gregor/internal/diagnose/brokercall"
@@ -103,7 +104,7 @@ func (v keptView) ofTopic(topic string) (logs []keptapi.Log, _ error) {
 func printKept(c *command.Connection, view keptView) error {
 	var rows [][]any
 	for _, l := range view.Logs {
-		rows = append(rows, []any{l.Topic, l.TopicID, l.Partition, l.Broker, l.Start, l.End, command.SizeText(l.Bytes)})
+		rows = append(rows, []any{l.Topic, l.TopicID, l.Partition, l.Broker, l.Start, l.End, bytesize.Text(l.Bytes)})
 	}
 	return c.PrintTable(view, []string{"topic", "topic id", "partition", "broker", "start", "end", "size"}, rows)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
@@ -162,7 +163,7 @@ func (s moveStatus) progressText() string {
 	case s.Bytes == 0:
 		return "nothing to copy"
 	}
-	return fmt.Sprintf("%s of %s (%d%%)", command.SizeText(s.Copied), command.SizeText(s.Bytes), s.Copied*100/s.Bytes)
+	return fmt.Sprintf("%s of %s (%d%%)", bytesize.Text(s.Copied), bytesize.Text(s.Bytes), s.Copied*100/s.Bytes)
 }
 
 func throttleText(rate int64) string {
@@ -172,7 +173,7 @@ func throttleText(rate int64) string {
 	case unknownThrottle:
 		return "unknown"
 	}
-	return command.SizeText(rate) + "/s"
+	return bytesize.Text(rate) + "/s"
 }
 
 func printMoves(c *command.Connection, moves []moveStatus) error {

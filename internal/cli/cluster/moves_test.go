@@ -36,11 +36,11 @@ func TestThrottledMoveIsNotBlamedOnTheNetwork(t *testing.T) {
 		leader, follower settings
 		throttle         string
 	}{
-		"on the follower":     {&throttleLists{followers: "0:1"}, nil, settings{balance.FollowerRate: rate}, "100.0 KiB/s"},
-		"on the leader":       {&throttleLists{leaders: "*"}, settings{balance.LeaderRate: rate}, nil, "100.0 KiB/s"},
-		"automatic balancing": {&throttleLists{}, nil, settings{autoBalanceSetting: new("true"), autoBalanceRate: rate}, "100.0 KiB/s"},
+		"on the follower":     {&throttleLists{followers: "0:1"}, nil, settings{balance.FollowerRate: rate}, "100 KiB/s"},
+		"on the leader":       {&throttleLists{leaders: "*"}, settings{balance.LeaderRate: rate}, nil, "100 KiB/s"},
+		"automatic balancing": {&throttleLists{}, nil, settings{autoBalanceSetting: new("true"), autoBalanceRate: rate}, "100 KiB/s"},
 		"the lower one": {
-			&throttleLists{"0:0", "0:1"}, settings{balance.LeaderRate: new("999999")}, settings{balance.FollowerRate: rate}, "100.0 KiB/s",
+			&throttleLists{"0:0", "0:1"}, settings{balance.LeaderRate: new("999999")}, settings{balance.FollowerRate: rate}, "100 KiB/s",
 		},
 		"a hidden rate":         {&throttleLists{followers: "0:1"}, nil, settings{balance.FollowerRate: nil}, "unknown"},
 		"hidden topic settings": {nil, nil, nil, "unknown"},
@@ -57,7 +57,7 @@ func TestThrottledMoveIsNotBlamedOnTheNetwork(t *testing.T) {
 
 		move := v.moveStatuses()[0]
 		assert.Equal(t, name+": the throttle", throttleText(move.Throttle), c.throttle)
-		assert.Equal(t, name+": the progress", move.progressText(), "1.0 MiB of 4.0 MiB (25%)")
+		assert.Equal(t, name+": the progress", move.progressText(), "1 MiB of 4 MiB (25%)")
 		assert.Equal(t, name+": the brokers", [][]int32{move.From, move.To}, [][]int32{{0}, {1}})
 	}
 }

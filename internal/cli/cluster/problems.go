@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/cli/command"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
 )
@@ -73,7 +73,7 @@ func (d dirView) problemText() string {
 	case diagnose.DiskFull:
 		return fmt.Sprintf("has a full disk under %s, and refuses records for the partitions there", d.path)
 	case diagnose.DiskNearlyFull:
-		return fmt.Sprintf("has little free space under %s: %s of %s", d.path, command.SizeText(d.avail), command.SizeText(d.total))
+		return fmt.Sprintf("has little free space under %s: %s of %s", d.path, bytesize.Text(d.avail), bytesize.Text(d.total))
 	case diagnose.DiskCordoned:
 		return fmt.Sprintf("creates no new replicas in %s, because it is cordoned (cordoned.log.dirs)", d.path)
 	}

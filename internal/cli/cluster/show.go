@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -54,7 +55,7 @@ func showCluster(ctx context.Context, c *command.Connection, cl *kgo.Client) err
 	for _, b := range meta.Brokers {
 		r := describeBroker(b, meta.Topics, dirs[b.NodeID])
 		r.Controller = b.NodeID == controller
-		role, size := "", command.SizeText(r.Bytes)
+		role, size := "", bytesize.Text(r.Bytes)
 		if r.Controller {
 			role = "controller"
 		}

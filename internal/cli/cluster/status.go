@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/observe"
@@ -366,7 +367,7 @@ func (r *StatusReport) print(c *command.Connection) error {
 	fmt.Fprintln(c.Env.Out)
 	var rows [][]any
 	for _, b := range r.Brokers {
-		rows = append(rows, []any{b.ID, b.Address, b.Rack, b.State, b.Roles, b.Leaders, b.Replicas, b.OutOfSync, command.SizeText(b.Bytes)})
+		rows = append(rows, []any{b.ID, b.Address, b.Rack, b.State, b.Roles, b.Leaders, b.Replicas, b.OutOfSync, bytesize.Text(b.Bytes)})
 	}
 	header := []string{"id", "address", "rack", "state", "role", "leaders", "replicas", "behind", "on disk"}
 	if err := c.PrintTable(nil, header, rows); err != nil {

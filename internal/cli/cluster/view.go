@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -374,7 +375,7 @@ func (v *clusterView) outOfSyncReason(p partitionView, r int32) string {
 		return fmt.Sprintf("broker %d %s, %d records behind", r, doing, l.lag)
 	}
 	if lead := v.logs[p.TopicPartition][p.Leader].bytes; lead > l.bytes {
-		return fmt.Sprintf("broker %d %s, %s behind", r, doing, command.SizeText(lead-l.bytes))
+		return fmt.Sprintf("broker %d %s, %s behind", r, doing, bytesize.Text(lead-l.bytes))
 	}
 	return fmt.Sprintf("broker %d %s", r, doing)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/connectors/install"
 	"gregor/internal/service/connect/plugindir"
@@ -83,7 +84,7 @@ func (c *workerConnection) printAvailable() error {
 		plugins = append(plugins, javaPlugin{
 			Name: short.Name, State: "available", Version: list.Version, License: list.License, Source: short.Name, Classes: short.Classes,
 		})
-		rows = append(rows, []any{short.Name, list.Version, command.SizeText(list.Size()), short.Summary})
+		rows = append(rows, []any{short.Name, list.Version, bytesize.Text(list.Size()), short.Summary})
 	}
 	return c.PrintTable(plugins, []string{"name", "version", "size", "description"}, rows)
 }

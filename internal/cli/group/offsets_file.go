@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/textfile"
 	"gregor/internal/client"
 )
@@ -47,7 +48,7 @@ func readOffsetsFile(path string, stdin io.Reader, group string) (*offsetsFile, 
 		return nil, err
 	}
 	if len(data) > maxOffsetsFile {
-		return nil, fmt.Errorf("%s is larger than %d MiB, which is the limit for a file of offsets", path, maxOffsetsFile>>20)
+		return nil, fmt.Errorf("%s is larger than %s, which is the limit for a file of offsets", path, bytesize.Text(maxOffsetsFile))
 	}
 
 	found, err := parseOffsets(data, group)

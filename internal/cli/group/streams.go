@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/streamsapp"
@@ -150,5 +151,5 @@ func knownSize(bytes int64) string {
 	if bytes < 0 {
 		return "-"
 	}
-	return command.SizeText(bytes)
+	return bytesize.Text(bytes)
 }

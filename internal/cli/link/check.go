@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/linkstatus"
@@ -115,9 +116,9 @@ func totalSize(topics []linkstatus.PreviewTopic) string {
 
 	switch unknown {
 	case 0:
-		return diagnose.Size(bytes)
+		return bytesize.Text(bytes)
 	case len(topics):
 		return "unknown"
 	}
-	return diagnose.Size(bytes) + ", and " + diagnose.Count(unknown, "topic") + " of unknown size"
+	return bytesize.Text(bytes) + ", and " + diagnose.Count(unknown, "topic") + " of unknown size"
 }

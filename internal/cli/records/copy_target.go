@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/retention"
 	"gregor/internal/protocol/expect"
@@ -182,7 +183,7 @@ func (c *copier) warnOfRetention(ctx context.Context) {
 	}
 	if size := c.largestPartition(ctx); size > limits.bytes {
 		c.say("warning: a partition of %s has up to %s, and retention.bytes is %s, so its oldest records can be deleted within minutes. "+
-			"To prevent that, run gregor config set %[1]s retention.bytes=-1", c.Target, command.SizeText(size), command.SizeText(limits.bytes))
+			"To prevent that, run gregor config set %[1]s retention.bytes=-1", c.Target, bytesize.Text(size), bytesize.Text(limits.bytes))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client/bykey"
@@ -45,7 +46,7 @@ func (p *producer) readAll(ctx context.Context, in io.Reader, check func(first, 
 	err := p.input.each(ctx, in, func(r *kgo.Record) error {
 		size += bykey.Size(r)
 		if size > bykey.MaxAppendBytes {
-			return fmt.Errorf("the records take more than %d MiB of memory; divide the input", bykey.MaxAppendBytes>>20)
+			return fmt.Errorf("the records take more than %s of memory; divide the input", bytesize.Text(bykey.MaxAppendBytes))
 		}
 		records = append(records, r)
 		return check(records[0], r)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/cli/command"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/client/retention"
 	"gregor/internal/diagnose"
 )
@@ -109,6 +109,6 @@ func (c *retentionCheck) report(limits topicRetention) {
 	if len(c.written) > 0 && most > limits.bytes {
 		fmt.Fprintf(c.warnings, "warning: one partition got %s before compression, and %s has retention.bytes=%s, "+
 			"so retention may delete some of these records\n",
-			command.SizeText(most), c.topic, retention.Format("retention.bytes", strconv.FormatInt(limits.bytes, 10)))
+			bytesize.Text(most), c.topic, retention.Format("retention.bytes", strconv.FormatInt(limits.bytes, 10)))
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/textfile"
 	"gregor/internal/cli/command"
 	"gregor/internal/schema"
@@ -43,7 +44,7 @@ func (c *RegistryConnection) readText(file string) ([]byte, error) {
 		return nil, err
 	}
 	if len(data) > maxSchemaInput {
-		return nil, fmt.Errorf("%s is larger than %s", file, command.SizeText(maxSchemaInput))
+		return nil, fmt.Errorf("%s is larger than %s", file, bytesize.Text(maxSchemaInput))
 	}
 	data, err = textfile.Decode(data)
 	if err != nil {

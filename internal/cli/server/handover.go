@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/access/setup"
 	"gregor/internal/broker/node/handover"
@@ -221,7 +222,7 @@ func writePlan(path string, plan *handover.Plan) error {
 
 func readPlanFile(path string) ([]byte, error) {
 	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > handover.MaxPlanBytes) {
-		return nil, fmt.Errorf("%s cannot be a plan, which is a regular file of at most %s", path, command.SizeText(handover.MaxPlanBytes))
+		return nil, fmt.Errorf("%s cannot be a plan, which is a regular file of at most %s", path, bytesize.Text(handover.MaxPlanBytes))
 	}
 	return os.ReadFile(path)
 }
@@ -262,7 +263,7 @@ func (h *handoverCommand) free([]string) error {
 	err := h.target.Finish(func(all []takeover.Held) error {
 		fmt.Fprintln(h.env.Out, "Finishing deletes Gregor's files. Kafka's directories, logs that were set aside, certificates and stores stay.")
 		for _, held := range all {
-			size, freed := command.SizeText(held.Bytes), command.SizeText(held.Unshared)
+			size, freed := bytesize.Text(held.Bytes), bytesize.Text(held.Unshared)
 			fmt.Fprintf(h.env.Out, "  %s: %s, which frees %s now\n", held.Dir, size, freed)
 		}
 		return h.confirm("Delete Gregor's files?")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node"
 	"gregor/internal/broker/node/takeover"
@@ -129,12 +130,12 @@ func (t *takeoverCommand) check(ctx context.Context, settings *config.Settings) 
 
 	if r.Cluster != "" {
 		fmt.Fprintf(t.env.Out, "Kafka with %s, cluster %s, node %d: %s in %s and %s\n", r.Source, command.EscapeControls(r.Cluster),
-			settings.Broker().NodeID, command.SizeText(r.Bytes), command.Counted(r.Logs, "log", "logs"),
+			settings.Broker().NodeID, bytesize.Text(r.Bytes), command.Counted(r.Logs, "log", "logs"),
 			command.Counted(r.Segments, "segment", "segments"))
 	}
 	var disks []string
 	for _, d := range r.Disks {
-		disks = append(disks, fmt.Sprintf("%s: %s of %s free", d.Dir, command.SizeText(d.Free), command.SizeText(d.Total)))
+		disks = append(disks, fmt.Sprintf("%s: %s of %s free", d.Dir, bytesize.Text(d.Free), bytesize.Text(d.Total)))
 	}
 	t.printList("Kafka's files keep their space until gregor takeover finish, in spite of retention. All new records must fit beside them:", disks)
 	t.printList("Changed or ignored:", slices.Concat(settings.Warnings(), r.Notes))
@@ -175,7 +176,7 @@ func (t *takeoverCommand) finish(_ context.Context, settings *config.Settings) e
 	err := takeover.Finish(vfs.OS(), takeover.Paths(settings.Broker()), func(all []takeover.Held) error {
 		var lines []string
 		for _, h := range all {
-			lines = append(lines, fmt.Sprintf("%s: %s, which frees %s now", h.Dir, command.SizeText(h.Bytes), command.SizeText(h.Unshared)))
+			lines = append(lines, fmt.Sprintf("%s: %s, which frees %s now", h.Dir, bytesize.Text(h.Bytes), bytesize.Text(h.Unshared)))
 		}
 		t.printList("Finishing deletes Kafka's files. Gregor keeps the segments that it still uses.", lines)
 		return t.confirm("Give up the way back to Kafka?")

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/memory"
 	"gregor/internal/protocol/batch"
 )
@@ -42,8 +43,8 @@ type TooLargeError struct {
 }
 
 func (e *TooLargeError) Error() string {
-	return fmt.Sprintf("the records of a batch take more than the %d MiB that this reader may use; the memory limit is %d MiB",
-		e.Most>>20, e.Limit>>20)
+	return fmt.Sprintf("the records of a batch take more than the %s that this reader may use; the memory limit is %s",
+		bytesize.Text(e.Most), bytesize.Text(e.Limit))
 }
 
 // A grant is asked for the memory of one batch before that is used. It replaces the former amount by as much of n as it can give.

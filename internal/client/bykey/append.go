@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/client/fetch"
 	"gregor/internal/client/produce"
 	"gregor/internal/protocol/batch"
@@ -131,7 +132,7 @@ func (a *appending) encode(key []byte, expected int64, records []*kgo.Record, no
 	a.builder.Reset()
 	for _, r := range records {
 		if a.builder.Size()+Size(r) > MaxAppendBytes {
-			return fmt.Errorf("an append has at most %d MiB", MaxAppendBytes>>20)
+			return fmt.Errorf("an append has at most %s", bytesize.Text(MaxAppendBytes))
 		}
 		headers = headers[:shared]
 		for _, h := range r.Headers {

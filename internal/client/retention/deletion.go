@@ -5,6 +5,7 @@ package retention
 import (
 	"fmt"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/diagnose"
 )
 
@@ -49,7 +50,7 @@ func (d *Deletion) Add(p Extent, before int64) {
 func (d Deletion) String() string {
 	size := "size unknown"
 	if !d.unsized {
-		size = diagnose.Size(int64(d.size))
+		size = bytesize.Text(int64(d.size))
 	}
 	known := fmt.Sprintf("up to about %s (%s)", diagnose.Count(d.records, "record"), size)
 	switch {

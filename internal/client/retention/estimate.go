@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/config"
 	"gregor/internal/diagnose"
 )
@@ -179,7 +180,7 @@ func cutBySize(p Extent, bytes int64) int64 {
 func (l limits) segmentRule(beyondLimit, certain int64) string {
 	frees := "may free nothing until the topic grows"
 	if certain > 0 {
-		frees = fmt.Sprintf("frees between %s and %s of each copy", diagnose.Size(certain), diagnose.Size(beyondLimit))
+		frees = fmt.Sprintf("frees between %s and %s of each copy", bytesize.Text(certain), bytesize.Text(beyondLimit))
 	}
 	return fmt.Sprintf("Only whole segments are deleted, and a partition can exceed retention.bytes by one segment (%s is %s), "+
 		"so the size limit %s. To free space at once, trim the topic (gregor topic trim).",

@@ -14,15 +14,15 @@ func TestEstimates(t *testing.T) {
 	// The first partition has 1,000 records of 10 KB, and 400 of them are older than any time limit.
 	partitions, firstKept := []Extent{{100, 1100, 10_000_000}, {0, 0, 0}}, []int64{500, 0}
 	for _, c := range []struct{ own, after, want string }{
-		{"", "retention.ms=7", "for 7 milliseconds. That deletes up to about 400 records (4 MB). Only whole segments are deleted."},
-		{"", "retention.bytes=3000000", "The change lets the brokers delete up to about 700 records (7 MB). Only whole segments"},
+		{"", "retention.ms=7", "for 7 milliseconds. That deletes up to about 400 records (3.8 MiB). Only whole segments are deleted."},
+		{"", "retention.bytes=3000000", "The change lets the brokers delete up to about 700 records (6.7 MiB). Only whole segments"},
 		{"", "retention.bytes=3000000", "(segment.bytes is 1GiB), so the size limit may free nothing"},
-		{"segment.bytes=2000000", "segment.bytes=1 retention.bytes=3000000", "frees between 5 MB and 7 MB of each copy"},
+		{"segment.bytes=2000000", "segment.bytes=1 retention.bytes=3000000", "frees between 4.8 MiB and 6.7 MiB of each copy"},
 		{"", "retention.bytes=9000000 retention.ms=5000", "That deletes up to about 400 records"},
 		{"", "retention.bytes=3000000 retention.ms=5000", "The time limit alone deletes up to about 400 records"},
 		{"", "retention.bytes=20000000", "That deletes no records now."},
 		{"retention.ms=-1", "", "keeps records for about 7 days. That deletes up to about 400 records"},
-		{"cleanup.policy=compact", "cleanup.policy=compact,delete", "400 records (4 MB). Only whole segments are deleted."},
+		{"cleanup.policy=compact", "cleanup.policy=compact,delete", "400 records (3.8 MiB). Only whole segments are deleted."},
 		{"", "cleanup.policy=compact,delete retention.bytes=20000000", "What the other changes delete cannot be estimated."},
 		{"remote.storage.enable=true", "remote.storage.enable=true retention.bytes=20000000", "an unknown number of records"},
 

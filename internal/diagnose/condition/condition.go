@@ -7,6 +7,8 @@ package condition
 import (
 	"fmt"
 	"time"
+
+	"gregor/internal/base/bytesize"
 )
 
 // Kind is a kind of condition. Its values are part of reports and metrics, and readers skip those that they do not know.
@@ -73,7 +75,7 @@ func (c Condition) String() string {
 	case c.Kind == DiskSlow:
 		return fmt.Sprintf("the disk of node %d under %s is slow: a sync takes %v", c.Node, c.Dir, c.Delay.Round(10*time.Millisecond))
 	case c.Kind == DiskSaturated:
-		return fmt.Sprintf("the disk of node %d under %s is saturated at %.1f MB/s", c.Node, c.Dir, float64(c.Rate)/1e6)
+		return fmt.Sprintf("the disk of node %d under %s is saturated at %s/s", c.Node, c.Dir, bytesize.Text(c.Rate))
 	case c.Kind == Starved:
 		return fmt.Sprintf("node %d lacks CPU time: its work waits %v for a processor", c.Node, c.Delay.Round(10*time.Millisecond))
 	case c.Kind == Unreachable && c.StaleName.Host != "":

@@ -31,7 +31,7 @@ var Examples = []Example{
 	{diagnose.Unreplicated, diagnose.Warning, "__transaction_state", func(f *facts, _ *broker) { f.NoteReplicas("__transaction_state", 1) }},
 	{diagnose.DiskHangs, diagnose.Problem, "A disk of node 2 hangs", func(f *facts, _ *broker) { relay(f, hangs) }},
 	{diagnose.DiskSlow, diagnose.Warning, "takes 1.2s", func(f *facts, _ *broker) { relay(f, crawls) }},
-	{diagnose.DiskSaturated, diagnose.Warning, "at its limit of 8 MB/s", func(f *facts, _ *broker) {
+	{diagnose.DiskSaturated, diagnose.Warning, "at its limit of 7.6 MiB/s", func(f *facts, _ *broker) {
 		relay(f, condition.Condition{Kind: condition.DiskSaturated, Node: 2, Dir: "/data", Rate: 8e6})
 	}},
 	{diagnose.BrokerCutOff, diagnose.Problem, "cannot be reached from broker 0, broker 1", func(f *facts, _ *broker) { relay(f, cut(0), cut(1)) }},
@@ -46,7 +46,7 @@ var Examples = []Example{
 	}},
 	{diagnose.DiskFailed, diagnose.Problem, "/data is offline", func(f *facts, b *broker) { b.Disks[0].Failed = true; miss(f, -1, false, 2) }},
 	{diagnose.DiskFull, diagnose.Problem, "gregor config set clicks retention.ms=604800000", func(f *facts, b *broker) { b.Disks[0].Free = 0; miss(f, 0, true, 2) }},
-	{diagnose.DiskNearlyFull, diagnose.Warning, "20 GB of 500 GB", func(_ *facts, b *broker) { b.Disks[0].Free = 20e9 }},
+	{diagnose.DiskNearlyFull, diagnose.Warning, "18.6 GiB of 465.7 GiB", func(_ *facts, b *broker) { b.Disks[0].Free = 20e9 }},
 	{diagnose.DiskCordoned, diagnose.Warning, "no new replicas", func(_ *facts, b *broker) { b.Disks[0].Cordoned = true }},
 	{diagnose.RecordsDamaged, diagnose.Problem, "orders-0", func(_ *facts, b *broker) { b.Damage = []activity.Damage{{Topic: "orders", Damaged: 1}} }},
 	{diagnose.StoreUnavailable, diagnose.Problem, "orders-0: it is archived", withTierProblem(activity.TierUnreadable, "it is archived")},
@@ -65,7 +65,7 @@ var Examples = []Example{
 	{diagnose.RecordsMissing, diagnose.Problem, "orders-0", func(_ *facts, b *broker) {
 		b.Damage = []activity.Damage{{Topic: "orders", Gaps: 1, GapsOpen: true}}
 	}},
-	{diagnose.RepairLacksSpace, diagnose.Warning, "lacks at least 3", func(_ *facts, b *broker) {
+	{diagnose.RepairLacksSpace, diagnose.Warning, "lacks at least 2.8 GiB", func(_ *facts, b *broker) {
 		b.Damage = []activity.Damage{{Topic: "orders", LacksSpace: 3e9}}
 	}},
 	{diagnose.TransactionUndecided, diagnose.Warning, "--execute. Once the loss is accepted", func(f *facts, b *broker) {
@@ -177,7 +177,7 @@ var Examples = []Example{
 	{diagnose.BackupOld, diagnose.Warning, "gregor backup list", func(_ *facts, b *broker) {
 		b.Backup = &activity.Backup{Interval: time.Hour, Started: Now.Add(-day), Newest: Now.Add(-3 * time.Hour), Partial: true}
 	}},
-	{diagnose.MemoryFull, diagnose.Problem, "170 MB of 256 MB", func(_ *facts, b *broker) {
+	{diagnose.MemoryFull, diagnose.Problem, "162.1 MiB of 244.1 MiB", func(_ *facts, b *broker) {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 170e6}
 	}},
 	{diagnose.DirectoryMissing, diagnose.Problem, "gregor cluster accept-directory-loss 2 abc", func(_ *facts, b *broker) {

@@ -17,8 +17,8 @@ import (
 func TestNextLimitIsTheDiskThatFillsFirst(t *testing.T) {
 	disks := []diagnose.Disk{{Total: 100e9, Free: 50e9}, {Total: 100e9, Free: 20e9}, {Total: 100e9, Free: 72e9}, {Total: 100e9, Free: 30e9}}
 	for want, growth := range map[brokers.NextLimit][]float64{
-		{Title: "Fullest disk", Value: "20 GB free", Detail: "80 % used on broker 0"}:                              {0, 0, observe.Unknown, 0},
-		{Title: "Next disk to fill", Value: "72 GB free", Detail: "28 % used on broker 0, full in about 20 hours"}: {1e5, 0, 1e6, 1e5},
+		{Title: "Fullest disk", Value: "18.6 GiB free", Detail: "80 % used on broker 0"}:                              {0, 0, observe.Unknown, 0},
+		{Title: "Next disk to fill", Value: "67.1 GiB free", Detail: "28 % used on broker 0, full in about 20 hours"}: {1e5, 0, 1e6, 1e5},
 	} {
 		s := &observe.Snapshot{Brokers: []observe.Broker{{Broker: diagnose.Broker{Disks: disks}, Growth: growth}}}
 		if got := brokers.NextLimits(s); len(got) != 1 || got[0] != want {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/memory"
 )
 
@@ -207,7 +208,7 @@ func (h *Hold) await(dequeued <-chan struct{}) error {
 	p.dequeue(h)
 	p.serveQueue()
 	return Errorf(http.StatusServiceUnavailable,
-		"Other large requests use the services' part of the memory limit of %d MiB. Try again", p.budget.Limit()>>20)
+		"Other large requests use the services' part of the memory limit of %s. Try again", bytesize.Text(p.budget.Limit()))
 }
 
 // force grants the request's demand without regard to any limit.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/jsontext"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
@@ -54,7 +55,7 @@ const (
 )
 
 var (
-	errTooLarge = fmt.Errorf("it is larger than %d MiB", maxDecoded>>20)
+	errTooLarge = fmt.Errorf("it is larger than %s", bytesize.Text(maxDecoded))
 	errTooDeep  = fmt.Errorf("it is nested more than %d levels deep", maxDepth)
 )
 

@@ -15,6 +15,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/iceberg/internal/metadata"
+	"gregor/internal/base/bytesize"
 )
 
 // maxAnswerBytes is the size of the metadata of a table with tens of thousands of snapshots.
@@ -114,7 +115,7 @@ func (c *Catalog) send(r *http.Request, secret string) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", what, err)
 	case len(body) > maxAnswerBytes:
-		return nil, permanent{fmt.Errorf("%s: the answer has more than %d MiB; expire the table's snapshots", what, maxAnswerBytes>>20)}
+		return nil, permanent{fmt.Errorf("%s: the answer has more than %s; expire the table's snapshots", what, bytesize.Text(maxAnswerBytes))}
 	case response.StatusCode/100 == 2:
 		return body, nil
 	}

@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"gregor/internal/base/bytesize"
 )
 
 const (
@@ -89,7 +91,7 @@ func (m *monitor) reportSlot(ctx context.Context) error {
 	}
 	reason := ""
 	if slot.Retained >= noticeableSlot {
-		reason = fmt.Sprintf("the slot %s to advance; it retains %d MiB of the server's log", m.slot, slot.Retained>>20)
+		reason = fmt.Sprintf("the slot %s to advance; it retains %s of the server's log", m.slot, bytesize.Text(slot.Retained))
 	}
 	m.status.set(statusSlot, reason)
 	if slot.Retained >= m.alarm {

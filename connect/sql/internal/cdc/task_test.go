@@ -353,7 +353,7 @@ func TestWhatIsDueAtIntervals(t *testing.T) {
 		await.Until(t, statement, func() (bool, string) { return r.ran(statement) >= 0, "" })
 	}
 	await.Until(t, "the slot's size", func() (bool, string) {
-		return strings.Contains(r.task.WaitingFor(), "2048 MiB"),
+		return strings.Contains(r.task.WaitingFor(), "2 GiB"),
 			r.task.WaitingFor()
 	})
 	if err := r.read(); err != nil || r.unread[0].Topic != "__debezium-heartbeat.shop" {

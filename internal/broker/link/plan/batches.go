@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/legacy"
 )
@@ -18,8 +19,8 @@ func split(records []byte, offset int64) (batches []batch.View, failure Step) {
 			break // Kafka cuts its answers at a size.
 		}
 		if errors.Is(err, batch.ErrTooLarge) {
-			return batches, problem("The source's message at offset %d has a format from before Kafka 0.11, and more than %d MiB without compression, so it cannot be converted.",
-				offset, batch.DefaultMaxInflated>>20)
+			return batches, problem("The source's message at offset %d has a format from before Kafka 0.11, and more than %s without compression, so it cannot be converted.",
+				offset, bytesize.Text(batch.DefaultMaxInflated))
 		}
 		if err != nil || v.LastOffsetDelta() < 0 {
 			return batches, damaged(offset)

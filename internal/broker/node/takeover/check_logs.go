@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node/takeover/kafkameta"
 	"gregor/internal/broker/storage"
@@ -149,6 +150,6 @@ func (t *Takeover) orderEpochs(p *plan, c *kafkameta.Cluster) {
 	}
 	if len(names) > 0 {
 		p.notef("the leader epochs of %s are inconsistent, as after a rebuilt metadata store: the takeover reads these logs, "+
-			"and needs up to %d MiB of free space for corrected copies", abridged(names), bytes>>20+1)
+			"and needs up to %s of free space for corrected copies", abridged(names), bytesize.Text(bytes))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/steady"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/missing"
@@ -177,7 +178,7 @@ func (f *filter) rebuild(v batch.View, horizon int64, hasHorizon bool) error {
 		size += len(k.rec.Raw())
 	}
 	if need := 2 * int64(size); size > largeCopy && need > f.spare() {
-		return fmt.Errorf("the batch at offset %d needs %d MiB of free memory to be compacted; %w", v.BaseOffset(), need>>20, errNoMemory)
+		return fmt.Errorf("the batch at offset %d needs %s of free memory to be compacted; %w", v.BaseOffset(), bytesize.Text(need), errNoMemory)
 	}
 
 	f.begin(v, v.Attributes().Codec())

@@ -14,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/lazyregexp"
 	"gregor/internal/base/textfile"
 )
@@ -34,7 +35,7 @@ func readText(r io.Reader) (string, error) {
 		return "", err
 	}
 	if len(data) > maxBytes {
-		return "", fmt.Errorf("the file is larger than %d MiB; split it", maxBytes>>20)
+		return "", fmt.Errorf("the file is larger than %s; split it", bytesize.Text(maxBytes))
 	}
 
 	data, err = textfile.Decode(data)
@@ -167,8 +168,8 @@ func (s *size) add(n *yaml.Node, depth int) error {
 	case depth > maxDepth:
 		problems.Addf(line, "this is nested more than %d levels deep, or an alias contains itself", maxDepth)
 	case s.values > maxValues || s.bytes > maxBytes:
-		problems.Addf(line, "with its aliases written out, the input has more than %d values or %d MiB; apply it in several runs",
-			maxValues, maxBytes>>20)
+		problems.Addf(line, "with its aliases written out, the input has more than %d values or %s; apply it in several runs",
+			maxValues, bytesize.Text(maxBytes))
 	case len(n.Value) > maxValueBytes:
 		problems.Addf(line, "a value is longer than %d bytes", maxValueBytes)
 	case !strings.HasPrefix(n.Tag, "!!") || n.Tag == "!!binary":

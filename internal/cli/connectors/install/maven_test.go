@@ -44,7 +44,7 @@ func TestMavenDownloadsWithoutARepository(t *testing.T) {
 	staged := &folder{path: t.TempDir()}
 	assert.NoError(t, m.fetchList(t.Context(), "mongodb", staged))
 	assert.Equal(t, "staged jars", staged.jars, 2)
-	assert.Equal(t, "the log", log.String(), "Fetching mongodb 1.0 (2 jars, 0 MiB) with Maven\n  first.jar (1.5 MB at 3.0 MB/s)\n")
+	assert.Equal(t, "the log", log.String(), "Fetching mongodb 1.0 (2 jars, 290 B) with Maven\n  first.jar (1.5 MB at 3.0 MB/s)\n")
 }
 
 func TestFailuresOfMavenNameTheirCause(t *testing.T) {

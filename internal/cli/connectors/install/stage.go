@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/service/connect/plugindir"
 )
 
@@ -106,7 +107,7 @@ func (in *Installer) fetchList(ctx context.Context, name string, to *folder) err
 	if name == plugindir.WorkerFolder {
 		title = "Kafka's worker"
 	}
-	title += fmt.Sprintf(" %s (%d jars, %d MiB)", list.Version, len(missing.jars), missing.Size()>>20)
+	title += fmt.Sprintf(" %s (%d jars, %s)", list.Version, len(missing.jars), bytesize.Text(missing.Size()))
 	files, err := in.downloadAll(ctx, title, missing.jars)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -137,7 +138,7 @@ func calculate(op byte, a, b any) (any, error) {
 
 func concatenate(a, b string) (any, error) {
 	if len(a)+len(b) > maxText {
-		return nil, fmt.Errorf("the text would be longer than %d MiB", maxText>>20)
+		return nil, fmt.Errorf("the text would be longer than %s", bytesize.Text(maxText))
 	}
 	return a + b, nil
 }

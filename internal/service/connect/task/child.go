@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/base/memory"
 	"gregor/internal/service/connect/offsets"
 	"gregor/internal/service/connect/tablesink"
@@ -128,7 +129,7 @@ func runLimited(a *attempt) error {
 		for range time.Tick(100 * time.Millisecond) {
 			metrics.Read(samples)
 			if used := int64(samples[0].Value.Uint64() - samples[1].Value.Uint64()); used > 2*limit {
-				fmt.Fprintf(os.Stderr, "out of memory: the task uses %d MiB, and %s allows its process %d MiB\n", used>>20, taskMemory, 2*limit>>20)
+				fmt.Fprintf(os.Stderr, "out of memory: the task uses %s, and %s allows its process %s\n", bytesize.Text(used), taskMemory, bytesize.Text(2*limit))
 				os.Exit(1)
 			}
 		}

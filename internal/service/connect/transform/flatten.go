@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"gregor/connect"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/service/connect/cache"
 	"gregor/internal/service/connect/convert/values"
 )
@@ -18,7 +19,7 @@ func flatten() []connect.Plugin {
 // maxNameBytes bounds the names of one record, since a long name is repeated for every field below it.
 const maxNameBytes = 16 << 20
 
-var errLongNames = fmt.Errorf("the flattened names would take more than %d MiB", maxNameBytes>>20)
+var errLongNames = fmt.Errorf("the flattened names would take more than %s", bytesize.Text(maxNameBytes))
 
 type flattener struct {
 	nameBytes int // made for this record

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
@@ -180,7 +181,7 @@ func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
 func (r balanceRequest) sideEffects(s *observe.Snapshot, computed *balance.Plan) (warnings []string) {
 	if copies, _ := computed.Copies(); copies > 0 && s.Moving > 0 {
 		warnings = append(warnings, "Other partitions are being moved. A broker has one throttle for all its moves, so this plan can "+
-			"change their throttle to "+diagnose.Size(moveThrottle)+"/s. To avoid that, wait until those moves have ended.")
+			"change their throttle to "+bytesize.Text(moveThrottle)+"/s. To avoid that, wait until those moves have ended.")
 	}
 	for _, b := range s.Brokers {
 		addsReplica := func(m balance.Move) bool { return slices.Contains(m.To, b.ID) && !slices.Contains(m.From, b.ID) }
@@ -250,7 +251,7 @@ func describeBalance(computed *balance.Plan) *route.Plan {
 		copies, size := computed.Copies()
 		p.Summary = fmt.Sprintf("Changes %s, %d at a time, and copies %s (%s) at up to %s/s.",
 			diagnose.Count(len(computed.Moves), "partition"), moveBatch,
-			diagnose.Count(copies, "replica"), diagnose.Size(size), diagnose.Size(moveThrottle))
+			diagnose.Count(copies, "replica"), bytesize.Text(size), bytesize.Text(moveThrottle))
 		p.Done = "The moves have begun."
 	}
 	for i, before := range computed.Before {
@@ -258,7 +259,7 @@ func describeBalance(computed *balance.Plan) *route.Plan {
 		p.AddRow(before.Broker,
 			transition(diagnose.Number(before.Replicas), diagnose.Number(after.Replicas)),
 			transition(diagnose.Number(before.Leaders), diagnose.Number(after.Leaders)),
-			transition(diagnose.Size(before.Bytes), diagnose.Size(after.Bytes)))
+			transition(bytesize.Text(before.Bytes), bytesize.Text(after.Bytes)))
 	}
 	if n := len(computed.Problems); n > 0 {
 		first := computed.Problems[0]

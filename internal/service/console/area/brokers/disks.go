@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/client"
 	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
@@ -154,10 +155,10 @@ func moveToDisk(c *route.Call, in struct {
 		}
 	}
 	if free := b.Disks[index].Free; free >= 0 && size > free {
-		return nil, route.Invalid("The replicas take %s, and the disk has %s left.", diagnose.Size(size), diagnose.Size(free))
+		return nil, route.Invalid("The replicas take %s, and the disk has %s left.", bytesize.Text(size), bytesize.Text(free))
 	}
 	return &route.Plan{
-		Summary: fmt.Sprintf("Moves %s of %s (%s) to %s.", diagnose.Count(len(moves), "replica"), t.Name, diagnose.Size(size), in.Path),
+		Summary: fmt.Sprintf("Moves %s of %s (%s) to %s.", diagnose.Count(len(moves), "replica"), t.Name, bytesize.Text(size), in.Path),
 		Done:    "The move has begun.",
 		Apply: func() error {
 			_, refused, err := reassign.AlterDirs(c.Ctx, c.Client(), moves)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 )
@@ -33,7 +34,7 @@ func nextDisk(s *observe.Snapshot) (limit NextLimit) {
 }
 
 func diskLimit(d diskRow) NextLimit {
-	limit := NextLimit{"Fullest disk", diagnose.Size(d.Free) + " free", fmt.Sprintf("%d %% used on broker %d", int(100*d.Used), d.Broker)}
+	limit := NextLimit{"Fullest disk", bytesize.Text(d.Free) + " free", fmt.Sprintf("%d %% used on broker %d", int(100*d.Used), d.Broker)}
 	if d.FullIn >= 0 {
 		limit.Title = "Next disk to fill"
 		limit.Detail += ", full in about " + diagnose.Duration(d.FullIn)

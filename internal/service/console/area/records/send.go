@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/client"
 	"gregor/internal/client/bykey"
 	"gregor/internal/diagnose"
@@ -107,7 +108,7 @@ func sendPlan(records []*kgo.Record) *route.Plan {
 	}
 	count := diagnose.Count(len(records), "record")
 	p := &route.Plan{
-		Summary: fmt.Sprintf("%s (%s) will be appended to %s.", count, diagnose.Size(int64(size)), records[0].Topic),
+		Summary: fmt.Sprintf("%s (%s) will be appended to %s.", count, bytesize.Text(int64(size)), records[0].Topic),
 		Done:    "Sent " + count + ".",
 	}
 	if tombstones > 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/bytesize"
 	"gregor/internal/client"
 	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
@@ -46,7 +47,7 @@ func moveReplicas(c *route.Call, in struct {
 	copied := int64(balance.Move{From: partition.Replicas, To: to}.Copies()) * max(partition.Size, 0)
 	p := &route.Plan{
 		Summary: fmt.Sprintf("Moves %s from brokers %s to %s. That copies %s, without a throttle.",
-			at, joinIDs(partition.Replicas), joinIDs(to), diagnose.Size(copied)),
+			at, joinIDs(partition.Replicas), joinIDs(to), bytesize.Text(copied)),
 		Done: "The move has begun.",
 		Apply: func() error {
 			refused, err := reassign.Alter(c.Ctx, c.Client().Request, map[client.TopicPartition][]int32{at: to}, false)

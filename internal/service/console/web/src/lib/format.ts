@@ -22,11 +22,12 @@ export const number = (n: number | string) => (Number(n) < 0 ? unknown : whole.f
 export const decimal = (n: number) => (n < 0 ? unknown : (n < 100 ? tenths : whole).format(n));
 export const counted = (n: number, one: string, many = `${one}s`) => `${number(n)} ${n == 1 ? one : many}`;
 
+/** Formats a size in the units of bytesize.Text, which the commands and the causes use. */
 export function bytes(n: number) {
   if (n < 0) return unknown;
   let unit = 0;
-  for (; n >= 999.5 && unit < 6; unit++) n /= 1000;
-  return `${unit ? decimal(n) : number(n)} ${["B", "KB", "MB", "GB", "TB", "PB", "EB"][unit]}`;
+  for (; n >= 1023.95 && unit < 6; unit++) n /= 1024;
+  return `${(unit ? tenths : whole).format(n)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"][unit]}`;
 }
 
 export const byteRate = (n: number) => (n < 0 ? unknown : `${bytes(n)}/s`);
