@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -53,7 +54,8 @@ func DescribeUnfinished(u activity.Unfinished) Text {
 	if u.Records == 0 {
 		return Say("At the last retention check, group {} held no records.", Name(u.Group))
 	}
-	text := Say("At the last retention check, group {} held {} in segments of {}.", Name(u.Group), Count(u.Records, "record"), Size(u.Bytes))
+	text := Say("At the last retention check, group {} held {} in segments of {}.",
+		Name(u.Group), Count(u.Records, "record"), bytesize.Text(u.Bytes))
 	if u.UnknownSince.IsZero() {
 		return text
 	}

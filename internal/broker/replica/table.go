@@ -381,13 +381,13 @@ func (t *Table) applyStates(r *round, d *meta.Delta, opened map[place]*opening) 
 }
 
 func (t *Table) applyState(p *Partition, m *meta.Partition) error {
-	if p.pendingOpen != nil {
-		p.pendingOpen.meta = m
+	if o := p.whyNoLog().pending.opening; o != nil {
+		p.setPending(pendingOpen{o, m})
 	}
 	yields := p.yieldsToOthers(m)
 	err := p.applyState(m, t.config.NodeID, time.Now())
 	t.askForEpoch(p, m, yields)
-	if p.openError.Load() != nil && t.caughtUp.Load() { // Before that, the registration reports the loss.
+	if p.whyNoLog().err != nil && t.caughtUp.Load() { // Before that, the registration reports the loss.
 		p.leaveISR()
 	}
 	return err
@@ -429,7 +429,7 @@ func (t *Table) configure(steps *round, d *meta.Delta) {
 				continue
 			}
 			p.config.Store(config)
-			if p.heldBack.Load() { // The topic may allow unclean elections now.
+			if p.whyNoLog().isHeldBack() { // The topic may allow unclean elections now.
 				t.reviewMissingDir(steps, p, partitionByID(d.New, p.id, p.index))
 			}
 			steps.add(p, func() error {
@@ -455,23 +455,20 @@ func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (
 	}
 	if !o.ended.Load() {
 		p.offline = true
-		p.pendingOpen = &pendingOpen{opening: o, meta: m}
+		p.setPending(pendingOpen{o, m})
 		t.insert(p)
 		r.add(p, func() error { return t.openLate(p) })
 		return p, nil
 	}
 	if err := o.err; err != nil {
 		p.offline = true
-		if o.mayBeRepeated() {
-			p.pendingOpen = &pendingOpen{o, m, t.wasMissing(o)}
-		}
 		t.insert(p)
-		p.noteOpened(err)
+		p.noteOpened(o, m)
 		return p, err
 	}
 
 	p.role.Store(&role{epoch: -1, refusal: kerr.NotLeaderForPartition})
-	p.attach(o.log, m, t.wasMissing(o))
+	p.attach(o.log, m, o.absence)
 	if o.created && t.caughtUp.Load() && wasRepaired(m) && m.InSync(t.config.NodeID) && len(m.ISR) > 1 {
 		p.noteLogLost() // This broker has deleted the log after a move that the metadata have lost.
 	}
@@ -503,13 +500,19 @@ func (t *Table) insert(p *Partition) {
 	}
 }
 
-// wasMissing tells whether a log that was created just now may have existed before the start.
-// After a clean stop that needs evidence, because its topic may be newer than the stop.
-func (t *Table) wasMissing(o *opening) bool {
-	if o.dir == nil || t.caughtUp.Load() || t.found[o.name] || o.adopted != nil {
-		return false
+// absenceOf tells whether a log that is about to be opened was missing, at this start or at an earlier one that has not
+// registered. After a clean stop that needs evidence, because its topic may be newer than the stop.
+func (t *Table) absenceOf(o *opening) storage.Absence {
+	if o.dir == nil || t.caughtUp.Load() || o.adopted != nil {
+		return storage.Absence{}
 	}
-	return t.unclean[o.dir] || wasRepaired(o.meta) || (o.log != nil && o.log.HasDurablePoint())
+
+	a := o.dir.NotedAbsence(o.name, o.place.topic)
+	if !t.found[o.name] {
+		a.HadDurablePoint = a.HadDurablePoint || o.dir.HasDurablePoint(o.name, o.place.topic)
+		a.Missing = a.Missing || a.HadDurablePoint || t.unclean[o.dir] || wasRepaired(o.meta)
+	}
+	return a
 }
 
 // drop stops hosting a partition, and deletes or keeps its log.
@@ -537,8 +540,8 @@ func (t *Table) drop(r *round, d *meta.Delta, mt *meta.Topic, i int32) {
 // giveUpLog closes a partition that d has dropped. It deletes its log if there is a proof (proof.go), and otherwise keeps it.
 func (t *Table) giveUpLog(p *Partition, d *meta.Delta) error {
 	topicGone, obsolete := d.New.TopicByID(p.id) == nil, isObsolete(d, p.id, p.index)
-	pending := p.pendingOpen
-	p.pendingOpen = nil
+	pending := p.whyNoLog().pending.opening
+	p.setPending(pendingOpen{})
 	refusal := kerr.NotLeaderForPartition
 	if topicGone {
 		refusal = kerr.UnknownTopicOrPartition
@@ -555,7 +558,7 @@ func (t *Table) giveUpLog(p *Partition, d *meta.Delta) error {
 	delete(t.byLog, log)
 	t.mu.Unlock()
 	if pending != nil && obsolete {
-		return pending.opening.deleteIfLeftClosed()
+		return pending.deleteIfLeftClosed()
 	}
 	if log == nil {
 		return nil

@@ -90,6 +90,8 @@ type Log struct {
 
 	// watchedEnd is the log end at the watcher's last check. Only the watcher uses it.
 	watchedEnd int64
+	// copied is used while the log is a future log.
+	copied copyProgress
 	// queued is set while the log is in the committer's queue. The committer's mu guards it.
 	queued bool
 }
@@ -193,7 +195,7 @@ func (l *Log) Recovery() Recovery {
 // WasRecoveredEmpty reports whether the recovery found damage and no records, and nothing has been appended since.
 func (l *Log) WasRecoveredEmpty() bool {
 	r := l.Recovery()
-	return len(r.Damage) > 0 && l.End() == r.End && (r.LostAll || l.Start() == l.End())
+	return r.LostAll && l.End() == r.End
 }
 
 // Configure changes the configuration, from the next append on.
@@ -274,13 +276,6 @@ func (l *Log) ioError(err error) error {
 	}
 	l.dir.suspect(l)
 	return fmt.Errorf("%w: log %s: %w", ErrDirFailed, l.name, err)
-}
-
-// HasDurablePoint tells whether the directory has a durable point that says that records of
-// the log must be on the disk. If the log was created just now, an earlier one was lost.
-func (l *Log) HasDurablePoint() bool {
-	pt, known := l.dir.durablePoints.Lookup(l.key())
-	return known && pt.Durable > 0
 }
 
 // AssignEpoch notes that the leader epoch e begins at offset start.

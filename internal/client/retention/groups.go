@@ -27,7 +27,8 @@ func (t Topic) lossesOfGroups(after map[string]string, brokers []Values) (losses
 		losses = append(losses, Loss{config.TopicRetentionGroups, strings.Join(from.Groups, ","), strings.Join(to.Groups, ",")})
 	}
 	if to.DeletesFinished() && (!from.DeletesFinished() || to.FinishedMs < from.FinishedMs) {
-		losses = append(losses, Loss{config.TopicRetentionFinishedMs, strconv.FormatInt(from.FinishedMs, 10), strconv.FormatInt(to.FinishedMs, 10)})
+		before, now := strconv.FormatInt(from.FinishedMs, 10), strconv.FormatInt(to.FinishedMs, 10)
+		losses = append(losses, Loss{config.TopicRetentionFinishedMs, before, now})
 	}
 	return losses
 }

@@ -9,9 +9,8 @@ import (
 )
 
 func TestLossesOfGroups(t *testing.T) {
-	settings := func(text string) map[string]string {
-		return settingsOf(strings.NewReplacer("groups=", "gregor.retention.groups=", "finished=", "gregor.retention.finished.ms=").Replace(text))
-	}
+	fullNames := strings.NewReplacer("groups=", "gregor.retention.groups=", "finished=", "gregor.retention.finished.ms=")
+	settings := func(text string) map[string]string { return settingsOf(fullNames.Replace(text)) }
 	for _, c := range []struct{ before, after, want string }{
 		{"", "groups=a", "[]"},
 		{"groups=a", "groups=b,a", "[]"},
