@@ -86,8 +86,8 @@ const (
 var Kinds = []Kind{
 	FoundingWaits, FoundingDiffers, NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff, BrokerNameStale,
 	DirectoryMissing, DiskFailed, DiskFull, LogUnopened,
-	RecordsDamaged, RecordsTruncated, RepairLacksSpace, TransactionUndecided, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
-	InternalTopicBlocked, ServiceFailed, SharePartitionsFull, JournalDiskUnsuitable, DirectoryEmptied,
+	RecordsDamaged, RecordsTruncated, RepairLacksSpace, TransactionUndecided, RecordsLost, RecordsMissing, CoordinatorFailed,
+	ElectionWaits, NoLeader, InternalTopicBlocked, ServiceFailed, SharePartitionsFull, JournalDiskUnsuitable, DirectoryEmptied,
 	MemoryFull, MemoryWait, CPUStarved, DiskSlow, DiskSaturated, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupTooLarge, GroupStuck,
 	SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
@@ -187,6 +187,7 @@ func Causes(f *Facts, now time.Time) []Cause {
 	return Merge(
 		f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses(),
 		f.moveCauses(), f.replicationCauses(), f.unreadCauses(), f.connectCauses(now), f.applicationCauses(), f.saturatedDisks(),
+		f.electionCauses(),
 	)
 }
 

@@ -244,6 +244,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		}
 		b.MissingDirs = restrictedDirs(b.MissingDirs, v)
 		b.Damage = keep(b.Damage, func(d activity.Damage) bool { return v.Topic(d.Topic) })
+		b.Elections = keep(b.Elections, func(e activity.Election) bool { return v.Topic(e.Topic) })
 		b.StuckMoves = keep(b.StuckMoves, func(m activity.StuckMove) bool { return v.Topic(m.Topic) })
 		b.KeyIndexes = keep(b.KeyIndexes, func(x activity.KeyIndex) bool { return v.Topic(x.Topic) })
 		b.Unfinished = keep(b.Unfinished, func(u activity.Unfinished) bool { return v.Topic(u.Topic) && v.Group(u.Group) })

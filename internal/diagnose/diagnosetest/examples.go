@@ -44,6 +44,9 @@ var Examples = []Example{
 	{diagnose.GroupOvertaken, diagnose.Warning, "890 records of orders", func(f *facts, _ *broker) {
 		f.Unread = []diagnose.Unread{{Group: "billing", Topic: "orders", Records: 890}}
 	}},
+	{diagnose.ElectionWaits, diagnose.Problem, "Bring one of the brokers 0, 1 back", withElection(0, 1)},
+	{diagnose.ElectionWaits, diagnose.Problem, "Partitions wait for broker 1", withElection(1)},
+	{diagnose.ElectionWaits, diagnose.Problem, "No other replica is known", withElection()},
 	{diagnose.RetentionWaits, diagnose.Warning, "older than retention.ms", func(_ *facts, b *broker) {
 		b.Unfinished = []activity.Unfinished{{Topic: "orders", Group: "billing", Led: 1, Records: 890, Bytes: 1 << 30, Overdue: true}}
 	}},

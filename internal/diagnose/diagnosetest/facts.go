@@ -55,6 +55,17 @@ func miss(f *diagnose.Facts, leader int32, belowMin bool, brokers ...int32) {
 	f.Partitions = append(f.Partitions, slices.Repeat([]diagnose.Partition{p}, 10)...)
 }
 
+// withElection lets every broker report that the candidate on broker 2 waits for one of some brokers.
+func withElection(awaited ...int32) func(*diagnose.Facts, *diagnose.Broker) {
+	return func(f *diagnose.Facts, _ *diagnose.Broker) {
+		for i := range f.Brokers {
+			f.Brokers[i].Elections = []activity.Election{
+				{Topic: "clicks", Partitions: 2, Candidate: 2, Awaited: awaited}, {Topic: "orders", Partitions: 1, Candidate: 2, Awaited: awaited},
+			}
+		}
+	}
+}
+
 var (
 	hangs  = condition.Condition{Kind: condition.DiskHangs, Node: 2, Dir: "/data", Delay: time.Minute}
 	crawls = condition.Condition{Kind: condition.DiskSlow, Node: 2, Dir: "data", Delay: 1200 * time.Millisecond}
