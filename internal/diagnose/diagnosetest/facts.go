@@ -60,7 +60,8 @@ func withElection(awaited ...int32) func(*diagnose.Facts, *diagnose.Broker) {
 	return func(f *diagnose.Facts, _ *diagnose.Broker) {
 		for i := range f.Brokers {
 			f.Brokers[i].Elections = []activity.Election{
-				{Topic: "clicks", Partitions: 2, Candidate: 2, Awaited: awaited}, {Topic: "orders", Partitions: 1, Candidate: 2, Awaited: awaited},
+				{Topic: "clicks", Partitions: 2, Candidate: 2, Awaited: awaited},
+				{Topic: "orders", Partitions: 1, Candidate: 2, Awaited: awaited},
 			}
 		}
 	}

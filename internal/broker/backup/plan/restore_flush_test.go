@@ -19,7 +19,9 @@ func TestRestoringAnAllButOneTopic(t *testing.T) {
 	dropped := settings{minISR: "2", "gregor.durable": "true", "unclean.leader.election.enable": "false"}
 	point := &Point{
 		Defaults: meta.Settings{{Key: "gregor.durable", Value: "false"}, {Key: minISR, Value: "2"}},
-		Topics:   []Topic{{Name: "t", Replicas: 3, Settings: meta.Settings{{Key: flush, Value: "all-but-one"}}, Partitions: make([]Partition, 1)}},
+		Topics: []Topic{
+			{Name: "t", Replicas: 3, Settings: meta.Settings{{Key: flush, Value: "all-but-one"}}, Partitions: make([]Partition, 1)},
+		},
 	}
 
 	for _, c := range []struct {
@@ -41,7 +43,8 @@ func TestRestoringAnAllButOneTopic(t *testing.T) {
 		}
 		img, _, err := meta.Empty().With(records)
 		assert.NoError(t, err)
-		target := Target{Image: img, Defaults: settings{"gregor.durable": "true", minISR: "1"}, Retention: func(string, settings) int64 { return -1 }}
+		defaults := settings{"gregor.durable": "true", minISR: "1"}
+		target := Target{Image: img, Defaults: defaults, Retention: func(string, settings) int64 { return -1 }}
 
 		plan, topics, err := Restore(point, backupapi.Selection{Topic: "t", Configs: c.asked}, target)
 		assert.NoError(t, err)

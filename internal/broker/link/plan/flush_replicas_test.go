@@ -30,7 +30,8 @@ func TestAMirrorGetsAllButOneWhereItCan(t *testing.T) {
 			Settings: map[string]SourceSettings{"a": source}, Level: c.level, Brokers: c.brokers,
 		}
 		p := s.Preview(selector, func(string) (string, bool) { return "1", true })
-		assert.Equal(t, c.name+": problems, differences and notes", []int{len(p.Problems), len(p.Settings), len(p.Notes)}, []int{0, c.differences, c.notes})
+		found := []int{len(p.Problems), len(p.Settings), len(p.Notes)}
+		assert.Equal(t, c.name+": problems, differences and notes", found, []int{0, c.differences, c.notes})
 	}
 
 	own := meta.Settings{{Key: config.TopicFlushReplicas, Value: "all-but-one"}}

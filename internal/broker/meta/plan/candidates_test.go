@@ -26,7 +26,9 @@ func allButOneTrio(t *testing.T, changes ...func(*meta.Partition)) *meta.Image {
 	})
 	for b := range img.Brokers() {
 		next := *b
-		next.Features = []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.AllButOneLevel}, {Name: meta.MetadataVersion, Min: 1, Max: 5}}
+		next.Features = []meta.FeatureRange{
+			{Name: meta.GregorVersion, Min: 1, Max: meta.AllButOneLevel}, {Name: meta.MetadataVersion, Min: 1, Max: 5},
+		}
 		img = with(t, img, meta.BrokerRecord{Broker: next})
 	}
 	return withChanges(t, with(t, img, allButOneLevel), trioTopic, "gregor.flush.replicas=all-but-one min.insync.replicas=2")

@@ -158,8 +158,8 @@ func ElectReplica(img *meta.Image, topic string, index, replica int32, env Env) 
 	case p.Leader != meta.NoLeader:
 		return nil, fail(kerr.InvalidRequest, "Broker %d already leads %s-%d.", p.Leader, topic, index)
 	case slices.Contains(p.Marked, replica):
-		return nil, fail(kerr.EligibleLeadersNotAvailable, "The controller does not know yet whether the other in-sync replicas of %s-%d run. "+
-			"Try again in a few seconds.", topic, index)
+		return nil, fail(kerr.EligibleLeadersNotAvailable, "The controller does not know yet whether the other in-sync replicas "+
+			"of %s-%d run. Try again in a few seconds.", topic, index)
 	case !s.mayServe(t, index, p, replica) || !s.recentlyHeard(replica):
 		return nil, fail(kerr.EligibleLeadersNotAvailable, "Broker %d is not in service, or has no log of %s-%d.", replica, topic, index)
 	}

@@ -13,11 +13,11 @@ import (
 
 func TestWaitingElections(t *testing.T) {
 	t.Parallel()
-	id := meta.UUID{1}
+	id, topic := meta.UUID{1}, meta.Resource{Type: meta.TopicResource, Name: "t"}
 	records := []meta.Record{
 		meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
 		meta.BrokerRecord{Broker: meta.Broker{ID: 3, Fenced: true}}, meta.TopicRecord{Name: "t", ID: id},
-		meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "t"}, Key: config.TopicFlushReplicas, Value: new("all-but-one")},
+		meta.ConfigRecord{Resource: topic, Key: config.TopicFlushReplicas, Value: new("all-but-one")},
 	}
 	for i, p := range []meta.Partition{
 		{ISR: []int32{2}, Candidates: []int32{1}},
