@@ -127,8 +127,9 @@ func TestAMarkerAfterAGapIsNotSkipped(t *testing.T) {
 		assert.NoError(t, r.partition().Log().NoteCompacted(8)) // A read would fail at a gap that has no explanation.
 		marker := batch.EndTxnMarker(batch.Commit, time.Now().UnixMilli(), 1, 0, 0)
 		marker.SetBaseOffset(8)
+		marker.SetLeaderEpoch(0)
 		assert.Must(r.partition().Log().Append(marker, storage.Append{Origin: storage.Replication}))
-		assert.Equal(t, "the position", r.partition().SkipMarkers(5, 9), 5)
+		assert.Equal(t, "the positions", []int64{r.partition().SkipMarkers(5, 9), r.partition().SkipMarkers(8, 9)}, []int64{5, 9})
 	})
 }
 

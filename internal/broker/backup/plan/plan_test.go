@@ -84,7 +84,7 @@ func TestPointIsReadBackOrRefused(t *testing.T) {
 			t.Fatalf("the first %d bytes give %v, want ErrDamaged", i, err)
 		}
 	}
-	object[len(magic)] = orderedVersion + 1
+	object[len(magic)] = namedGroupsVersion + 1
 	if _, err := DecodeHeader(appendChecksum(object[:HeaderSize-4])); err == nil || !strings.Contains(err.Error(), "newer version") {
 		t.Errorf("a later format gives %v, want the advice of a newer version", err)
 	}
