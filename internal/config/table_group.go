@@ -71,7 +71,7 @@ var groupTable = []Property{
 	{
 		Name: "share.auto.offset.reset", Type: String, Default: "latest", Importance: Medium, Mode: ClusterWide,
 		Valid: offsetReset(),
-		Doc:   "Where a share group starts: `latest`, `earliest` or `by_duration:` and an ISO 8601 duration.",
+		Doc:   "Where a share group starts: `latest`, `earliest` or `by_duration:` and an ISO 8601 duration. In a topic that names the group in `gregor.retention.groups`, the default is `earliest`.",
 	},
 	{
 		Name: "share.delivery.count.limit", Type: Int, Default: "5", Importance: Medium, Mode: ClusterWide,

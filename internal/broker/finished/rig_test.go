@@ -119,7 +119,8 @@ func (r *rig) LeaveISR([16]byte, int32, int32)                 {}
 
 func ledBy(topic meta.UUID, index, broker, epoch int32) meta.Record {
 	return meta.PartitionRecord{Topic: topic, Index: index, Partition: meta.Partition{
-		Replicas: []int32{broker}, Dirs: make([]meta.UUID, 1), ISR: []int32{broker}, Leader: broker, LeaderEpoch: epoch, PartitionEpoch: epoch,
+		Replicas: []int32{broker}, Dirs: make([]meta.UUID, 1), ISR: []int32{broker}, Leader: broker,
+		LeaderEpoch: epoch, PartitionEpoch: epoch,
 	}}
 }
 

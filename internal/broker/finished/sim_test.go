@@ -77,7 +77,8 @@ func (s *simulation) drawSettings() string {
 	}
 	const off = -time.Millisecond
 	s.settings = simulatedSettings{
-		groups: groups, retention: oneOf(s.random, off, time.Second, time.Minute), wait: oneOf(s.random, off, 0, 15*time.Second, time.Minute),
+		groups: groups, retention: oneOf(s.random, off, time.Second, time.Minute),
+		wait: oneOf(s.random, off, 0, 15*time.Second, time.Minute),
 	}
 	return fmt.Sprintf("groups=%s retention.ms=%d finished.ms=%d",
 		strings.Join(groups, ","), s.settings.retention.Milliseconds(), s.settings.wait.Milliseconds())

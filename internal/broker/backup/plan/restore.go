@@ -63,6 +63,9 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 	plan.Notes = append(keepDefaults(p, topics, target), conditionalNotes(topics)...)
 	for i, t := range chosen {
 		planned := describeTopic(t, topics[i], target, p.Summary.Time)
+		if !s.All && !s.Groups && config.GroupRetentionOf(topics[i].Settings).Waits() {
+			planned.Expires = false // The named groups have no offsets in the restored topic, so all of its records stay.
+		}
 		if s.Replicas == 0 && planned.Replicas < t.Replicas {
 			planned.ReducedFrom = t.Replicas
 		}

@@ -146,3 +146,15 @@ func TestEarlierReleasesRefuseAPointWithNamedGroups(t *testing.T) {
 	assert.Equal(t, "format", string(p.Encode()[:8]), "GREGORB3")
 	assert.Equal(t, "settings", assert.Must(Decode(p.Encode())).Topics[0].Settings, p.Topics[0].Settings)
 }
+
+func TestRecordsDoNotExpireWhileTheirNamedGroupsAreNotRestored(t *testing.T) {
+	t.Parallel()
+	target := Target{Image: meta.Empty(), Now: noon, Retention: func(string, map[string]string) int64 { return 1 }}
+	settings := meta.Settings{{Key: "gregor.retention.groups", Value: "workers"}}
+	p := &Point{Topics: []Topic{{Name: "jobs", Settings: settings, Partitions: []Partition{{End: 1}}}}}
+	for _, withGroups := range []bool{false, true} {
+		plan, _, err := Restore(p, backupapi.Selection{Topic: "jobs", Groups: withGroups}, target)
+		assert.NoError(t, err)
+		assert.Equal(t, "expires", plan.Topics[0].Expires, withGroups)
+	}
+}

@@ -15,7 +15,8 @@ func TestUnfinishedIsBoundedAndHidesGroups(t *testing.T) {
 	t.Parallel()
 	mayDescribe := func(kind acl.ResourceType, name string) acl.Entry {
 		return acl.Entry{
-			Resource: kind, Pattern: acl.Literal, Name: name, Principal: "User:ann", Host: "*", Operation: acl.Describe, Permission: acl.Allow,
+			Resource: kind, Pattern: acl.Literal, Name: name, Principal: "User:ann", Host: "*",
+			Operation: acl.Describe, Permission: acl.Allow,
 		}
 	}
 	rules := acl.NewRules(slices.Values([]acl.Entry{mayDescribe(acl.Topic, "jobs"), mayDescribe(acl.Group, "workers")}), acl.Options{})
