@@ -44,7 +44,7 @@ func (f *figures) add(l *ledPartition, log *storage.Log, expiredEnd int64, now t
 	start, end := log.Start(), l.HighWatermark()
 	for _, h := range l.holders {
 		x := held{replica: l.Partition, epoch: l.epoch, dir: dir, group: h.key.Group, problem: h.position.problem}
-		x.Partition, x.Finished, x.Why = l.Index(), h.position.offset, h.position.why
+		x.UnfinishedPartition = activity.UnfinishedPartition{Partition: l.Index(), Finished: h.position.offset, Why: h.position.why}
 		if x.Why != "" {
 			x.Finished = activity.Unknown
 		}
