@@ -127,8 +127,9 @@ func TestAMarkerAfterAGapIsNotSkipped(t *testing.T) {
 		assert.NoError(t, r.partition().Log().NoteCompacted(8)) // A read would fail at a gap that has no explanation.
 		marker := batch.EndTxnMarker(batch.Commit, time.Now().UnixMilli(), 1, 0, 0)
 		marker.SetBaseOffset(8)
+		marker.SetLeaderEpoch(0)
 		assert.Must(r.partition().Log().Append(marker, storage.Append{Origin: storage.Replication}))
-		assert.Equal(t, "the position", r.partition().SkipMarkers(5, 9), 5)
+		assert.Equal(t, "the positions", []int64{r.partition().SkipMarkers(5, 9), r.partition().SkipMarkers(8, 9)}, []int64{5, 9})
 	})
 }
 
@@ -197,7 +198,8 @@ func TestFigures(t *testing.T) {
 			{Topic: "t", Group: "audit", Led: 1, Records: 5, Bytes: segment},
 		})
 		assert.Equal(t, "an error is named", got[3].Problem != "", true)
-		assert.Equal(t, "a partition", r.UnfinishedOf("t")[4].Partitions, []activity.UnfinishedPartition{{Finished: 15, Records: 5, Bytes: segment}})
+		assert.Equal(t, "a partition", r.UnfinishedOf("t")[4].Partitions,
+			[]activity.UnfinishedPartition{{Finished: 15, Records: 5, Bytes: segment}})
 		assert.Equal(t, "entries of another topic", len(r.UnfinishedOf("other")), 0)
 
 		r.apply(settingRecords("groups=audit")...)
