@@ -254,12 +254,13 @@ func (n *node) bookieReady() error {
 
 // await returns when every node serves clients and knows all others.
 func (c *cluster) await(ctx context.Context) error {
+	const limit = 10 * time.Minute // A JVM that restarts beside two busy ones can take minutes on few cores.
 	for _, n := range c.nodes {
 		ready := func() error { return n.knowsBrokers(ctx, len(c.nodes)) }
 		if c.system == bookKeeper {
 			ready = n.bookieReady
 		}
-		if err := c.until(ctx, 20*time.Millisecond, ready); err != nil {
+		if err := c.untilWithin(ctx, limit, 20*time.Millisecond, ready); err != nil {
 			return err
 		}
 	}
