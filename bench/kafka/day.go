@@ -158,7 +158,8 @@ func (d *day) prepare(ctx context.Context, e event) error {
 
 // createOther gives a topic its cluster, disk and name. It does not get the settings of the side's topics.
 func (d *day) createOther(ctx context.Context, t topic) error {
-	t.cluster, t.disk, t.name = d.cluster, d.row.disk, d.session.newTopicName()
+	t.cluster, t.disk = d.cluster, d.row.disk
+	t.name = d.session.newTopicName()
 	d.other = t
 	return t.create(ctx)
 }
