@@ -20,13 +20,15 @@ type figures struct {
 
 // held is what one group holds in one partition.
 type held struct {
-	activity.UnfinishedPartition
-	replica      *replica.Partition
-	epoch        int32
-	dir          *storage.Dir
-	group        string
-	problem      error
-	waitingSince time.Time
+	records, bytes int64
+	overdue        bool
+	why            activity.UnknownPosition
+	replica        *replica.Partition
+	epoch          int32
+	dir            *storage.Dir
+	group          string
+	problem        error
+	waitingSince   time.Time
 }
 
 func newFigures() *figures { return &figures{free: map[*storage.Dir]int64{}} }
@@ -44,19 +46,20 @@ func (f *figures) add(l *ledPartition, log *storage.Log, expiredEnd int64, now t
 	start, end := log.Start(), l.HighWatermark()
 	for _, h := range l.holders {
 		x := held{replica: l.Partition, epoch: l.epoch, dir: dir, group: h.key.Group, problem: h.position.problem}
-		x.UnfinishedPartition = activity.UnfinishedPartition{Partition: l.Index(), Finished: h.position.offset, Why: h.position.why}
-		if x.Why != "" {
-			x.Finished = activity.Unknown
+		x.why = h.position.why
+		first := start
+		if x.why == "" {
+			first = max(h.position.offset, start)
 		}
-		if first := max(x.Finished, start); first < end {
+		if first < end {
 			bytes, err := log.SizeFrom(first)
 			if err != nil {
 				return err
 			}
-			x.Records, x.Bytes, x.Overdue = end-first, bytes, first < expiredEnd
+			x.records, x.bytes, x.overdue = end-first, bytes, first < expiredEnd
 		}
 
-		if x.Why == "" || x.Records == 0 {
+		if x.why == "" || x.records == 0 {
 			h.waitingSince = time.Time{}
 		} else if h.waitingSince.IsZero() {
 			h.waitingSince = now
@@ -73,14 +76,9 @@ func (x *held) isCurrent() bool {
 	return leads && epoch == x.epoch && slices.Contains(x.replica.Config().GroupRetention.Groups, x.group)
 }
 
-// Unfinished returns what each named group holds of each topic, without the partitions. Entries that need attention come first,
-// and then the largest. s may be nil.
-func (s *Service) Unfinished() []activity.Unfinished { return s.sum("") }
-
-// UnfinishedOf is Unfinished for one topic, with its partitions.
-func (s *Service) UnfinishedOf(topic string) []activity.Unfinished { return s.sum(topic) }
-
-func (s *Service) sum(only string) (all []activity.Unfinished) {
+// Unfinished returns what each named group holds of each topic. Entries that need attention come first, and then the largest.
+// s may be nil.
+func (s *Service) Unfinished() (all []activity.Unfinished) {
 	if s == nil {
 		return nil
 	}
@@ -94,7 +92,7 @@ func (s *Service) sum(only string) (all []activity.Unfinished) {
 	for i := range f.held {
 		x := &f.held[i]
 		e := entry{x.replica.Topic(), x.group}
-		if (only != "" && e.topic != only) || !x.isCurrent() {
+		if !x.isCurrent() {
 			continue
 		}
 		if _, has := indexOf[e]; !has {
@@ -104,17 +102,10 @@ func (s *Service) sum(only string) (all []activity.Unfinished) {
 
 		u := &all[indexOf[e]]
 		x.addTo(u, wall)
-		bytesIn[entryInDir{e, x.dir}] += x.Bytes
+		bytesIn[entryInDir{e, x.dir}] += x.bytes
 		if free := f.free[x.dir]; free >= 0 && bytesIn[entryInDir{e, x.dir}] > free {
 			u.ExceedsFreeSpace = true
 		}
-		if only != "" {
-			u.Partitions = append(u.Partitions, x.UnfinishedPartition)
-		}
-	}
-
-	for _, u := range all {
-		slices.SortFunc(u.Partitions, func(a, b activity.UnfinishedPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 	}
 	slices.SortFunc(all, compareUrgency)
 	return all
@@ -122,13 +113,13 @@ func (s *Service) sum(only string) (all []activity.Unfinished) {
 
 func (x *held) addTo(u *activity.Unfinished, wall time.Time) {
 	u.Led++
-	u.Records += x.Records
-	u.Bytes += x.Bytes
-	u.Overdue = u.Overdue || x.Overdue
+	u.Records += x.records
+	u.Bytes += x.bytes
+	u.Overdue = u.Overdue || x.overdue
 	if limit := x.replica.Config().RetentionBytes; limit >= 0 {
-		u.LimitPercent = max(u.LimitPercent, 100*x.Bytes/max(limit, 1))
+		u.LimitPercent = max(u.LimitPercent, 100*x.bytes/max(limit, 1))
 	}
-	if x.Why == "" {
+	if x.why == "" {
 		return
 	}
 
@@ -139,7 +130,7 @@ func (x *held) addTo(u *activity.Unfinished, wall time.Time) {
 	}
 	waitsLongest := !since.IsZero() && (u.UnknownSince.IsZero() || since.Before(u.UnknownSince))
 	if u.Why == "" || waitsLongest {
-		u.UnknownSince, u.Why, u.Problem = since, x.Why, ""
+		u.UnknownSince, u.Why, u.Problem = since, x.why, ""
 		if x.problem != nil {
 			u.Problem = x.problem.Error()
 		}

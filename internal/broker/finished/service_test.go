@@ -198,9 +198,6 @@ func TestFigures(t *testing.T) {
 			{Topic: "t", Group: "audit", Led: 1, Records: 5, Bytes: segment},
 		})
 		assert.Equal(t, "an error is named", got[3].Problem != "", true)
-		assert.Equal(t, "a partition", r.UnfinishedOf("t")[4].Partitions,
-			[]activity.UnfinishedPartition{{Finished: 15, Records: 5, Bytes: segment}})
-		assert.Equal(t, "entries of another topic", len(r.UnfinishedOf("other")), 0)
 
 		r.apply(settingRecords("groups=audit")...)
 		assert.Equal(t, "entries after the removal of names", len(r.Unfinished()), 1)

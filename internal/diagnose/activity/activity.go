@@ -33,8 +33,6 @@ type Request struct {
 	Background bool `json:"background,omitempty"`
 	// HistoryOf asks for nothing but the history of this topic.
 	HistoryOf string `json:"history_of,omitempty"`
-	// UnfinishedOf asks for nothing but Node.Unfinished of this topic, with its partitions and without a bound.
-	UnfinishedOf string `json:"unfinished_of,omitempty"`
 }
 
 // Topic is a topic on one broker.
@@ -144,8 +142,6 @@ type Node struct {
 	// Unfinished is what the groups of gregor.retention.groups hold in the partitions that this broker leads. Entries that need
 	// attention come first, and then the largest.
 	Unfinished []Unfinished `json:"unfinished,omitempty"`
-	// UnfinishedOmitted counts the entries that are left out, because the list is bounded or the user may not describe the group.
-	UnfinishedOmitted int `json:"unfinished_omitted,omitempty"`
 	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
 	KeptLogs int64 `json:"kept_logs,omitempty"`
 	// RetentionHeld tells that the broker removes no records by retention or compaction.

@@ -31,20 +31,6 @@ type Unfinished struct {
 	// Why is the reason in that partition, or in any of them if all are empty. Problem is the error of PositionUnanswered.
 	Why     UnknownPosition `json:"why,omitempty"`
 	Problem string          `json:"problem,omitempty"`
-
-	// Partitions is sorted. Only the answer to Request.UnfinishedOf has it.
-	Partitions []UnfinishedPartition `json:"partitions,omitempty"`
-}
-
-// UnfinishedPartition is the part of an Unfinished that lies in one partition.
-type UnfinishedPartition struct {
-	Partition int32 `json:"partition"`
-	// Finished is the offset below which the group has finished all records, or Unknown.
-	Finished int64           `json:"finished"`
-	Records  int64           `json:"records"`
-	Bytes    int64           `json:"bytes"`
-	Overdue  bool            `json:"overdue,omitempty"`
-	Why      UnknownPosition `json:"why,omitempty"`
 }
 
 // UnknownPosition is the reason why a leader does not know how far a group has come.

@@ -137,14 +137,8 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 		}
 		return report.Page(activity.Request{}, &activity.Node{History: r.cfg.Metrics.History(req.HistoryOf)})
 	}
-	if req.UnfinishedOf != "" {
-		if !rights.May(acl.Topic, acl.Describe, req.UnfinishedOf) {
-			return nil, kerr.TopicAuthorizationFailed
-		}
-		return report.Page(activity.Request{}, r.unfinishedOf(req.UnfinishedOf, rights))
-	}
 	self := r.describeSelf()
-	setUnfinished(&self, r.cfg.Finished.Unfinished(), rights, maxReported)
+	self.Unfinished = visibleUnfinished(r.cfg.Finished.Unfinished(), rights, maxReported)
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
 	self.StuckMoves = r.stuckMoves(rights)

@@ -22,9 +22,6 @@ func TestUnfinishedIsBoundedAndHidesGroups(t *testing.T) {
 	rules := acl.NewRules(slices.Values([]acl.Entry{mayDescribe(acl.Topic, "jobs"), mayDescribe(acl.Group, "workers")}), acl.Options{})
 	all := []activity.Unfinished{{Topic: "secret", Group: "workers"}, {Topic: "jobs", Group: "secret"}, {Topic: "jobs", Group: "workers"}}
 
-	var restricted, bounded activity.Node
-	setUnfinished(&restricted, all, rules.Of("User:ann", "127.0.0.1"), 5)
-	assert.Equal(t, "with ACLs", restricted, activity.Node{Unfinished: all[2:], UnfinishedOmitted: 1})
-	setUnfinished(&bounded, all, nil, 1)
-	assert.Equal(t, "with a bound", bounded, activity.Node{Unfinished: all[:1], UnfinishedOmitted: 2})
+	assert.Equal(t, "with ACLs", visibleUnfinished(all, rules.Of("User:ann", "127.0.0.1"), 5), all[2:])
+	assert.Equal(t, "with a bound", visibleUnfinished(all, nil, 1), all[:1])
 }
