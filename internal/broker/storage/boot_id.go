@@ -48,6 +48,8 @@ type bootNote struct {
 	// tails has the logs that were added since NoteBoot. It is nil before that, and after a failure.
 	tails map[string]bool
 	size  int64
+	// isMarkedFailed is set by noteFailure. A directory that stays online replaces that mark in NoteBoot.
+	isMarkedFailed bool
 }
 
 // load tells whether the page cache still holds everything that was written since the last call of NoteBoot.
@@ -126,7 +128,7 @@ func (d *Dir) NoteBoot() {
 		return
 	}
 
-	if len(b.found) > 0 || (id != "" && !b.complete) {
+	if len(b.found) > 0 || b.isMarkedFailed || (id != "" && !b.complete) {
 		if err := b.writeFrom(0, id); err != nil {
 			return
 		}
@@ -154,7 +156,7 @@ func (b *bootNote) addTail(log string) bool {
 func (b *bootNote) noteFailure() {
 	b.writing.lock()
 	defer b.writing.unlock()
-	b.tails = nil
+	b.tails, b.isMarkedFailed = nil, true
 	note := failedMark + b.dir.fs.CacheID(b.dir.path)
 	if b.found[journalDamagedLine] && !b.handled.Load() {
 		note += "\n" + journalDamagedLine

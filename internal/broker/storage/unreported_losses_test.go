@@ -182,6 +182,15 @@ func TestLossesOnAFullDisk(t *testing.T) {
 		d.Abandon()
 	}
 
+	mem = afterARun(t, false, false)
+	cutOnlySegment(t, mem)
+	d, _ := mustStartBroker(t, withoutRoom(mem), false)
+	d.NoteBoot()
+	d.Abandon()
+	d, l := mustStartBroker(t, mem, false)
+	assert.Equal(t, "the losses after the registration and a kill", lossesOf(l), noLoss)
+	d.Abandon()
+
 	mem = afterARun(t, true, true)
 	removeOnlySegment(t, mem)
 	d, _, err := startBroker(withoutRoom(mem), true)
