@@ -80,13 +80,36 @@ func (b *backgroundIO) run(bytes int64, urgent bool, transfer func() error) erro
 	return nil
 }
 
-// writePieces writes the whole pieces of [from, upTo) from the page cache to the disk, and returns
-// the position after the last of them. It leaves the rest to the final sync if the directory stops.
-func (b *backgroundIO) writePieces(file vfs.File, from, upTo int64, urgent bool) (written int64, _ error) {
+// pieceSeries writes the pieces of one file from the page cache to the disk. One goroutine uses it.
+type pieceSeries struct {
+	disk   *backgroundIO
+	urgent bool
+	// wroteNothing is set if the last piece has not used the disk. The system had written its bytes
+	// already, or pieces have no effect there. The next piece then waits for nothing, because thousands
+	// of such pieces would each wait for a commit, and hold up retention or a stop for minutes.
+	wroteNothing bool
+}
+
+// rangeWriter is a file or a segment.
+type rangeWriter interface{ WriteRange(at, n int64) error }
+
+func (s *pieceSeries) writeOne(file rangeWriter, at, n int64) error {
+	return s.disk.run(n, s.urgent || s.wroteNothing, func() error {
+		began := time.Now()
+		err := file.WriteRange(at, n)
+		s.wroteNothing = !s.disk.dir.committer.speed.latency().HasUsedDisk(time.Since(began))
+		return err
+	})
+}
+
+// write writes the whole pieces of [from, upTo), and returns the position after the last of them. It
+// leaves the rest to the final sync if the directory stops.
+func (s *pieceSeries) write(file rangeWriter, from, upTo int64) (written int64, _ error) {
+	b := s.disk
 	// Pieces are aligned, because a page that two pieces share would be written twice.
 	from -= from % pace.LeastBackgroundPiece
-	for n := b.pieceBytes(urgent); from+n <= upTo && !b.dir.isQuitting(); n = b.pieceBytes(urgent) {
-		if err := b.run(n, urgent, func() error { return file.WriteRange(from, n) }); err != nil {
+	for n := b.pieceBytes(s.urgent); from+n <= upTo && !b.dir.isQuitting(); n = b.pieceBytes(s.urgent) {
+		if err := s.writeOne(file, from, n); err != nil {
 			return from, err
 		}
 		from += n
@@ -94,7 +117,7 @@ func (b *backgroundIO) writePieces(file vfs.File, from, upTo int64, urgent bool)
 	return from, nil
 }
 
-// writeSegment is writePieces for a segment of a log. from is ignored unless it lies in that segment.
+// writeSegment writes the whole pieces of a segment of a log. from is ignored unless it lies in that segment.
 func (l *Log) writeSegment(s *segment.Segment, from logEnd) (written logEnd, _ error) {
 	if !s.Acquire() {
 		return from, nil
@@ -110,7 +133,8 @@ func (l *Log) writeSegment(s *segment.Segment, from logEnd) (written logEnd, _ e
 	if from.base != s.Base() {
 		from = logEnd{base: s.Base()}
 	}
-	from.size, err = l.dir.background.writePieces(h, min(from.size, size), size, false)
+	pieces := pieceSeries{disk: &l.dir.background}
+	from.size, err = pieces.write(h, min(from.size, size), size)
 	return from, l.ioError(err)
 }
 
@@ -142,9 +166,8 @@ func (d *Dir) isNearlyFull() bool {
 // backgroundWriter writes a new file from its beginning to its end. One goroutine uses it, and
 // syncs the file afterwards. After an error it discards the file.
 type backgroundWriter struct {
-	disk   *backgroundIO
+	pieces pieceSeries
 	file   vfs.File
-	urgent bool
 	// written is the position below which the disk has got the file's bytes.
 	written int64
 }
@@ -163,7 +186,7 @@ func (w *backgroundWriter) WriteAt(b []byte, at int64) (n int, err error) {
 			return n, err
 		}
 
-		w.written, err = w.disk.writePieces(w.file, w.written, upTo, w.urgent)
+		w.written, err = w.pieces.write(w.file, w.written, upTo)
 		if err != nil {
 			return n, noSpaceAsWriteError(err)
 		}

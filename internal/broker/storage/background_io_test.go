@@ -274,3 +274,33 @@ func TestLogsWithoutCommitsReachTheDiskInPieces(t *testing.T) {
 		}
 	}
 }
+
+// Retention, the removal of files and all other seals wait for the pieces of a rolled segment.
+func TestPiecesThatWriteNothingDoNotWaitForCommits(t *testing.T) {
+	t.Parallel()
+	inBackgroundRig(t, func(r *backgroundRig) {
+		l := assert.Must(r.d.Open(Name{"u", 0}, testID, LogConfig{Create: true}.WithDefaults()))
+		for l.Size() < 16<<20 {
+			assert.Must(l.Append(testBatch(1, simNow, 500_000), Append{}))
+		}
+		defer r.produce(0)()
+		r.d.committer.speed.fastest.Store(int64(time.Millisecond))
+
+		// Every commit is slow from now on, and the pieces take no time, as if the system had written the segment.
+		r.disk.Clear()
+		r.disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(c vfs.Call) {
+			if c.N == 0 {
+				time.Sleep(5 * pacedWaitMax)
+			}
+		}})
+		time.Sleep(pacedWaitMax)
+
+		began := time.Now()
+		assert.Equal(t, "a recovery checkpoint may follow", l.checkpoint.writeAhead(), true)
+		assert.Equal(t, "its pieces have waited at most once", time.Since(began) <= pacedWaitMax, true)
+
+		began = time.Now()
+		assert.Must(l.writeSegment(l.active, logEnd{}))
+		assert.Equal(t, "the pieces before a seal have waited at most once", time.Since(began) <= pacedWaitMax, true)
+	})
+}

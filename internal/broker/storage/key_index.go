@@ -107,7 +107,9 @@ func (l *Log) EnsureKeyIndex() *keyindex.Index {
 	l.keys.index.CompareAndSwap(nil, keyindex.New(keyindex.Config{
 		Files: l.dir.files, LogDir: l.path, Topic: l.id, Partition: l.name.Partition,
 		History: l.Rewrites, Damaged: l.dir.cfg.Events.rebuilt,
-		InBackground: func(f vfs.File) io.WriterAt { return &backgroundWriter{disk: &l.dir.background, file: f} },
+		InBackground: func(f vfs.File) io.WriterAt {
+			return &backgroundWriter{pieces: pieceSeries{disk: &l.dir.background}, file: f}
+		},
 	}))
 	l.mu.Unlock()
 	if l.closed.Load() {

@@ -176,6 +176,7 @@ func (c *recoveryCheckpoint) writeAhead() bool {
 	if covered := c.covered.Load(); covered != nil && covered.base == active.Base() {
 		written = covered.size
 	}
+	pieces := pieceSeries{disk: &l.dir.background}
 	for range writeAheadPasses {
 		size, _ := active.End()
 		if size-written <= writeAheadBytes {
@@ -183,8 +184,7 @@ func (c *recoveryCheckpoint) writeAhead() bool {
 		}
 		for ; written+writeAheadBytes <= size; written += writeAheadBytes {
 			began := time.Now()
-			write := func() error { return active.WriteRange(written, writeAheadBytes) }
-			if l.usable() != nil || l.ioError(l.dir.background.run(writeAheadBytes, false, write)) != nil {
+			if l.usable() != nil || l.ioError(pieces.writeOne(active, written, writeAheadBytes)) != nil {
 				return false
 			}
 			if time.Since(began) > slowestWriteAhead {

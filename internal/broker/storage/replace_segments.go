@@ -109,7 +109,7 @@ func (l *Log) newCleaned(base int64, urgent bool) (*Cleaned, error) {
 		return nil, l.ioError(err)
 	}
 	n, _ := l.Truncations()
-	file := backgroundWriter{disk: &l.dir.background, file: h, urgent: urgent}
+	file := backgroundWriter{pieces: pieceSeries{disk: &l.dir.background, urgent: urgent}, file: h}
 	return &Cleaned{l: l, seg: s, h: h, file: file, next: base, truncations: n}, nil
 }
 

@@ -70,11 +70,13 @@ func (b *Background) PieceBytes(inHurry bool) int64 {
 	return int64(math.Round(min(size, mostBackgroundPiece)/LeastBackgroundPiece)) * LeastBackgroundPiece
 }
 
+// HasUsedDisk is false for a piece that was much quicker than the latency, because it had nothing to write.
+func (l Latency) HasUsedDisk(piece time.Duration) bool { return piece >= time.Duration(l)/2 }
+
 // NotePiece records a piece that has just ended.
 func (b *Background) NotePiece(now time.Time, piece BackgroundPiece, latency Latency) {
-	// A piece that was much quicker than the latency has not used the disk, because the system had
-	// written it already. A volume allows short bursts, so any other piece at most doubles the size.
-	if piece.Took >= time.Duration(latency)/2 {
+	// A volume allows short bursts, so a piece at most doubles the size.
+	if latency.HasUsedDisk(piece.Took) {
 		fits := float64(piece.Bytes) * pieceLatencies * latency.Unit().Seconds() / max(piece.Took, time.Microsecond).Seconds()
 		b.byTime = min(fits, 2*max(b.byTime, LeastBackgroundPiece), mostBackgroundPiece)
 	}
