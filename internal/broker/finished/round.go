@@ -122,8 +122,10 @@ func (s *Service) examine(l *ledPartition, log *storage.Log, figures *figures) (
 			finished = 0
 			continue
 		}
-		h.position.offset = l.SkipMarkers(h.position.offset, l.stable)
+		// The start must not pass a position even by a transaction marker. A consumer that resumes below the start is reset, by
+		// default to the end, and would skip all records that have waited for it. Only the figures leave out the markers.
 		finished = min(finished, h.position.offset)
+		h.position.offset = l.SkipMarkers(h.position.offset, l.stable)
 	}
 
 	d := deletion{partition: l, limit: config.TopicRetentionFinishedMs, value: l.settings.GroupRetention.FinishedMs}

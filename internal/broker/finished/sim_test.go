@@ -57,9 +57,8 @@ type simulatedSettings struct {
 }
 
 type simulatedRecord struct {
-	written  time.Time
-	epoch    int32
-	isMarker bool
+	written time.Time
+	epoch   int32
 }
 
 // simulatedSurvey has what a round can have learnt: the offset below which each group had finished all stable records.
@@ -89,8 +88,8 @@ func (s *simulation) recreateTopic() {
 	s.open, s.finished = map[int64]int64{}, map[string]int64{}
 }
 
-func (s *simulation) wrote(n int, isMarker bool) {
-	s.records = append(s.records, slices.Repeat([]simulatedRecord{{time.Now(), s.epoch, isMarker}}, n)...)
+func (s *simulation) wrote(n int) {
+	s.records = append(s.records, slices.Repeat([]simulatedRecord{{time.Now(), s.epoch}}, n)...)
 }
 
 func (s *simulation) logEnd() int64 { return int64(len(s.records)) }
@@ -108,7 +107,7 @@ func (s *simulation) endTransactions() {
 	for producer := int64(1); producer <= s.producers; producer++ {
 		if _, isOpen := s.open[producer]; isOpen {
 			s.end(producer)
-			s.wrote(1, true)
+			s.wrote(1)
 		}
 	}
 	clear(s.open)
@@ -153,11 +152,11 @@ func (s *simulation) event(group string, n int) {
 	switch draw := s.random.IntN(100); {
 	case draw < 22:
 		s.produce(n)
-		s.wrote(n, false)
+		s.wrote(n)
 	case draw < 27:
 		first := s.logEnd()
 		s.open[s.begin(n)] = first
-		s.wrote(n, false)
+		s.wrote(n)
 	case draw < 34:
 		s.endTransactions()
 	case draw < 68:
@@ -271,10 +270,8 @@ func (s *simulation) checkedRound() {
 
 // whyKeep returns "" if a record may be deleted.
 func (s *simulation) whyKeep(offset int64, surveys []simulatedSurvey) string {
+	// A marker is no exception, because a consumer whose offset lies below the start of the log may continue at its end.
 	record, last := s.records[offset], surveys[len(surveys)-1]
-	if record.isMarker {
-		return ""
-	}
 	holder := func(survey simulatedSurvey) int {
 		return slices.IndexFunc(s.settings.groups, func(group string) bool { return offset >= survey.finished[group] })
 	}
@@ -305,7 +302,7 @@ func (s *simulation) drain() {
 	s.apply(settingRecords(oneOf(s.random, "finished.ms=1000 retention.ms=-1", "finished.ms=-1 retention.ms=1000"))...)
 	s.begin(1)
 	s.open[s.producers] = s.logEnd()
-	s.wrote(1, false)
+	s.wrote(1)
 	afterRecords := s.logEnd()
 	s.endTransactions()
 	for _, group := range simulatedGroups {
@@ -317,5 +314,6 @@ func (s *simulation) drain() {
 	}
 
 	s.round(2 * time.Hour)
-	assert.Equal(s.t, fmt.Sprintf("seed %d: the start at the end", s.seed), s.round(time.Minute), s.logEnd())
+	assert.Equal(s.t, fmt.Sprintf("seed %d: the start at the end", s.seed), s.round(time.Minute), afterRecords)
+	assert.Equal(s.t, fmt.Sprintf("seed %d: records that are reported as held", s.seed), s.Unfinished()[0].Records, 0)
 }

@@ -14,8 +14,8 @@ import (
 const markerBytes = 16 << 10
 
 // SkipMarkers returns the offset after the transaction markers that begin at from, but no higher one than upTo. A consumer
-// commits the offset after its last record, so a marker would otherwise stay unfinished for as long as the partition is idle.
-// An error ends the search, like a record.
+// commits the offset after its last record, so a marker would otherwise be reported as unfinished for as long as the partition
+// is idle. An error ends the search, like a record.
 func (p *Partition) SkipMarkers(from, upTo int64) int64 {
 	log := p.log.Load()
 	if log == nil || from >= upTo {
