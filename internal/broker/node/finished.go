@@ -22,7 +22,8 @@ func (n *Node) makeFinished() {
 		CatchUp: tierController{n.control}.CatchUp, BeginDeletion: co.backups.BeginDeletion,
 		Now: n.cfg.Now, Clock: n.clock, Log: n.logs.Limited(logStorage),
 	})
-	n.replicas.registry.MustRegister(metrics.NewUnfinished(co.finished.Unfinished, func() int { return n.live.Broker().MetricPartitionLimit }))
+	limit := func() int { return n.live.Broker().MetricPartitionLimit }
+	n.replicas.registry.MustRegister(metrics.NewUnfinished(co.finished.Unfinished, limit))
 }
 
 // askForPositions implements finished.Config.Ask. A single node may have no listener at which it can log in to itself.

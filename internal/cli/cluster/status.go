@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/observe"
@@ -43,6 +44,8 @@ type StatusReport struct {
 
 	// visibleOnly lets the cluster be healthy although topics are hidden.
 	visibleOnly bool
+	// setupWarnings are printed after Problems. They are not among them, because programs may wait until that list is empty.
+	setupWarnings []string
 }
 
 type brokerStatus struct {
@@ -364,7 +367,7 @@ func (r *StatusReport) print(c *command.Connection) error {
 	fmt.Fprintln(c.Env.Out)
 	var rows [][]any
 	for _, b := range r.Brokers {
-		rows = append(rows, []any{b.ID, b.Address, b.Rack, b.State, b.Roles, b.Leaders, b.Replicas, b.OutOfSync, command.SizeText(b.Bytes)})
+		rows = append(rows, []any{b.ID, b.Address, b.Rack, b.State, b.Roles, b.Leaders, b.Replicas, b.OutOfSync, bytesize.Text(b.Bytes)})
 	}
 	header := []string{"id", "address", "rack", "state", "role", "leaders", "replicas", "behind", "on disk"}
 	if err := c.PrintTable(nil, header, rows); err != nil {
@@ -380,7 +383,7 @@ func (r *StatusReport) print(c *command.Connection) error {
 	}
 	fmt.Fprintf(c.Env.Out, "\n%s\n", summary)
 
-	for _, line := range r.Problems {
+	for _, line := range slices.Concat(r.Problems, r.setupWarnings) {
 		fmt.Fprintln(c.Env.Out, line)
 	}
 	for i, s := range r.Damage {

@@ -109,7 +109,8 @@ func (c *collector) buildGroups(s *Snapshot) {
 	}
 
 	s.Groups = make([]*Group, 0, len(reported))
-	sameLayout, commitsMayFail, deletedJobs := c.sameLayout(), s.commitsMayFail(), c.deletedJobs()
+	sameLayout, commitsMayFail := c.sameLayout(), s.commitsMayFail()
+	deletedJobs := c.deletedJobs()
 	add := func(r *activity.Group, old *Group) {
 		if sameLayout && old.unchanged(r, s, c.last) && old.outdated == outdated[r] {
 			s.Groups = append(s.Groups, old)

@@ -25,7 +25,7 @@ func (t Topic) HarmOf(losses []Loss) string {
 	var harms []string
 	for _, l := range losses {
 		harms = append(harms, harmOfGroups(l))
-		if config.IsRetentionLimit(l.Key) || l.Key == Policy || l.Key == config.RemoteStorageEnable || l.Key == config.TopicRetentionGroups {
+		if config.IsRetentionLimit(l.Key) || slices.Contains([]string{Policy, config.RemoteStorageEnable, config.TopicRetentionGroups}, l.Key) {
 			harms = append(harms, t.HarmOfTrimming())
 		}
 	}

@@ -31,7 +31,7 @@ var Examples = []Example{
 	{diagnose.Unreplicated, diagnose.Warning, "__transaction_state", func(f *facts, _ *broker) { f.NoteReplicas("__transaction_state", 1) }},
 	{diagnose.DiskHangs, diagnose.Problem, "A disk of node 2 hangs", func(f *facts, _ *broker) { relay(f, hangs) }},
 	{diagnose.DiskSlow, diagnose.Warning, "takes 1.2s", func(f *facts, _ *broker) { relay(f, crawls) }},
-	{diagnose.DiskSaturated, diagnose.Warning, "at its limit of 8 MB/s", func(f *facts, _ *broker) {
+	{diagnose.DiskSaturated, diagnose.Warning, "at its limit of 7.6 MiB/s", func(f *facts, _ *broker) {
 		relay(f, condition.Condition{Kind: condition.DiskSaturated, Node: 2, Dir: "/data", Rate: 8e6})
 	}},
 	{diagnose.BrokerCutOff, diagnose.Problem, "cannot be reached from broker 0, broker 1", func(f *facts, _ *broker) { relay(f, cut(0), cut(1)) }},
@@ -49,7 +49,7 @@ var Examples = []Example{
 	}},
 	{diagnose.DiskFailed, diagnose.Problem, "/data is offline", func(f *facts, b *broker) { b.Disks[0].Failed = true; miss(f, -1, false, 2) }},
 	{diagnose.DiskFull, diagnose.Problem, "gregor config set clicks retention.ms=604800000", func(f *facts, b *broker) { b.Disks[0].Free = 0; miss(f, 0, true, 2) }},
-	{diagnose.DiskNearlyFull, diagnose.Warning, "20 GB of 500 GB", func(_ *facts, b *broker) { b.Disks[0].Free = 20e9 }},
+	{diagnose.DiskNearlyFull, diagnose.Warning, "18.6 GiB of 465.7 GiB", func(_ *facts, b *broker) { b.Disks[0].Free = 20e9 }},
 	{diagnose.DiskCordoned, diagnose.Warning, "no new replicas", func(_ *facts, b *broker) { b.Disks[0].Cordoned = true }},
 	{diagnose.RecordsDamaged, diagnose.Problem, "orders-0", func(_ *facts, b *broker) { b.Damage = []activity.Damage{{Topic: "orders", Damaged: 1}} }},
 	{diagnose.StoreUnavailable, diagnose.Problem, "orders-0: it is archived", withTierProblem(activity.TierUnreadable, "it is archived")},
@@ -68,7 +68,7 @@ var Examples = []Example{
 	{diagnose.RecordsMissing, diagnose.Problem, "orders-0", func(_ *facts, b *broker) {
 		b.Damage = []activity.Damage{{Topic: "orders", Gaps: 1, GapsOpen: true}}
 	}},
-	{diagnose.RepairLacksSpace, diagnose.Warning, "Free at least 3", func(_ *facts, b *broker) {
+	{diagnose.RepairLacksSpace, diagnose.Warning, "lacks at least 2.8 GiB", func(_ *facts, b *broker) {
 		b.Damage = []activity.Damage{{Topic: "orders", LacksSpace: 3e9}}
 	}},
 	{diagnose.TransactionUndecided, diagnose.Warning, "--execute. Once the loss is accepted", func(f *facts, b *broker) {
@@ -180,7 +180,7 @@ var Examples = []Example{
 	{diagnose.BackupOld, diagnose.Warning, "gregor backup list", func(_ *facts, b *broker) {
 		b.Backup = &activity.Backup{Interval: time.Hour, Started: Now.Add(-day), Newest: Now.Add(-3 * time.Hour), Partial: true}
 	}},
-	{diagnose.MemoryFull, diagnose.Problem, "170 MB of 256 MB", func(_ *facts, b *broker) {
+	{diagnose.MemoryFull, diagnose.Problem, "162.1 MiB of 244.1 MiB", func(_ *facts, b *broker) {
 		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 170e6}
 	}},
 	{diagnose.DirectoryMissing, diagnose.Problem, "gregor cluster accept-directory-loss 2 abc", func(_ *facts, b *broker) {
@@ -259,7 +259,46 @@ var Examples = []Example{
 			{ID: "ready", Tasks: []diagnose.ApplicationTask{{Active: true, Behind: 0}, {Active: false, Behind: 9}}},
 		}
 	}},
+	{diagnose.InternalTopicBlocked, diagnose.Warning, "set offsets.topic.replication.factor to 3", func(f *facts, b *broker) {
+		b.AbsentTopics = []activity.AbsentTopic{{Topic: "__consumer_offsets", Setting: "offsets.topic.replication.factor", Factor: 4}}
+		f.Brokers[0].AbsentTopics = b.AbsentTopics
+	}},
+	{diagnose.SessionTimeoutsDiffer, diagnose.Warning, "2000 on node 1, 9000 on node 2, 2000 on node 3", func(f *facts, b *broker) {
+		b.Sessions = map[int32]time.Duration{3: 2 * time.Second, 1: 2 * time.Second, 2: 9 * time.Second}
+		f.Brokers[0].Sessions = b.Sessions
+	}},
+	{diagnose.JournalDiskUnsuitable, diagnose.Warning, "/j/a is on a RAM disk", func(_ *facts, b *broker) {
+		b.JournalDisks = []activity.JournalDisk{{Path: "/j/a", InMemory: true}, {Path: "/j/b", InMemory: true}}
+	}},
+	{diagnose.DirectoryEmptied, diagnose.Warning, "/data was missing", func(_ *facts, b *broker) { b.EmptiedDirs = []string{"/data"} }},
+	{diagnose.TakeoverUnfinished, diagnose.Warning, "/data still has Kafka's files", func(_ *facts, b *broker) { b.TakenOver = []string{"/data"} }},
+	{diagnose.FilesExposed, diagnose.Warning, "in 2 paths", func(_ *facts, b *broker) { b.ExposedFiles = 2 }},
+	{diagnose.SharePartitionsFull, diagnose.Warning, "wait in 3 share partitions", func(_ *facts, b *broker) { b.FullSharePartitions = 3 }},
+	{diagnose.ServiceFailed, diagnose.Warning, "Connect cannot work: orders was deleted", func(_ *facts, b *broker) {
+		b.FailedServices = []activity.Service{{Name: activity.ConnectService, Topics: []string{"orders"}, Problem: "orders was deleted"}}
+	}},
+	{diagnose.TableGivenUp, diagnose.Warning, "it has no key. add one", func(f *facts, _ *broker) {
+		f.Tables = []diagnose.Tables{{Connector: "copy", GivenUp: []diagnose.GivenUpTable{{Reason: "it has no key", Remedy: "add one"}}}}
+	}},
+	{diagnose.TableGap, diagnose.Warning, "In task 1, a table has a gap", func(f *facts, _ *broker) {
+		f.Tables = []diagnose.Tables{{Connector: "copy"}, {Connector: "copy", Task: 1, Gap: "a table has a gap"}}
+	}},
+	{diagnose.TableOverflow, diagnose.Warning, "_kafka_overflow: 3 of price", func(f *facts, _ *broker) {
+		f.Tables = []diagnose.Tables{{Connector: "copy", Overflow: "3 of price", OverflowAt: Now.Add(-23 * time.Hour)}}
+	}},
 	{diagnose.LoginsRefused, diagnose.Warning, "About 60", func(_ *facts, b *broker) { b.FailedLogins = 1 }},
 	{diagnose.ClientsThrottled, diagnose.Warning, "ann exceeded", func(_ *facts, b *broker) { b.Throttled = []string{"ann"} }},
 	{diagnose.ListenerOpen, diagnose.Warning, "PLAINTEXT", func(_ *facts, b *broker) { b.OpenListeners = []string{"PLAINTEXT"} }},
+}
+
+// OfChecks has a cause of each kind in diagnose.CheckKinds.
+var OfChecks = []diagnose.Cause{
+	diagnose.RepairedCause("orders-0", "broker 2 has repaired 1 range"),
+	diagnose.DeadLettersCause("billing", "errors.deadletterqueue.topic.name", "dlq.orders", "it does not exist"),
+	diagnose.KeyOrderCause("billing", "offset 7 holds back 3 records"),
+	diagnose.ServiceTopic{Service: activity.RegistryService, Topic: "_schemas", Policy: "delete"}.Causes()[0],
+	diagnose.ExposedServiceCause("connect", "http://0.0.0.0:8083", "login"),
+	diagnose.JavaWorker{ID: "a:8083", Absence: "no Java was found"}.Cause(),
+	diagnose.DifferingPluginCause("jdbc", "a:8083", "b:8083"),
+	diagnose.SharedNameCause("copy"),
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
@@ -124,8 +125,9 @@ func TestDeletedJobsOfAShareGroupAreNamed(t *testing.T) {
 
 func TestAGroupThatHoldsRecordsIsNamed(t *testing.T) {
 	t.Parallel()
-	f := startFixture(t, brokertest.Override("log.retention.check.interval.ms=50"), brokertest.Override("log.initial.task.delay.ms=0"))
-	f.broker.Topic("jobs", 1)
+	f := startFixture(t, brokertest.Override("log.retention.check.interval.ms=50"))
+	_, err := kadm.NewClient(f.client).CreateTopic(t.Context(), 1, 1, map[string]*string{"gregor.retention.groups": new("workers")}, "jobs")
+	f.check(err)
 	f.produce("jobs", "a", "b", "c")
 	v := f.visit().withChanges()
 	const change = `{"kind":"topic","name":"jobs","setting":"gregor.retention.groups","value":"wrokers"}`

@@ -71,7 +71,8 @@ func (p *overtakenProbe) read(
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			close(p.running)
-			p.found, p.at, p.running = found, time.Now(), nil
+			p.running = nil
+			p.found, p.at = found, time.Now()
 		})
 	}
 
@@ -98,7 +99,8 @@ func (r *Reporter) findOvertaken(ctx context.Context) map[delivery.GroupTopic]in
 	}
 
 	shards, consumed := r.cfg.ShareState.Owned(), map[metrics.Partition]bool{}
-	for _, k := range readShareStates(ctx, r.cfg.ShareState, shards, func(s *share.Shard) []share.Key { return slices.Collect(s.SharePartitions()) }) {
+	keysOf := func(s *share.Shard) []share.Key { return slices.Collect(s.SharePartitions()) }
+	for _, k := range readShareStates(ctx, r.cfg.ShareState, shards, keysOf) {
 		if p, exists := partitionOf(k); exists {
 			consumed[p] = true
 		}
