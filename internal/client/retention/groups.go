@@ -33,9 +33,13 @@ func (t Topic) lossesOfGroups(after map[string]string, brokers []Values) (losses
 	return losses
 }
 
-// harmOfGroups explains one of the lossesOfGroups, and returns "" for another loss.
-func harmOfGroups(l Loss) string {
+// harmOfGroups explains what a loss means for the named groups and for other readers, or returns "".
+func (t Topic) harmOfGroups(l Loss) string {
 	switch l.Key {
+	case bySize:
+		if len(t.Groups()) > 0 {
+			return "The limit of retention.bytes also deletes records that the groups of gregor.retention.groups have not finished."
+		}
 	case config.TopicRetentionGroups:
 		return "Retention no longer waits for a group whose name is removed, and deletes records that this group has not finished."
 	case config.TopicRetentionFinishedMs:

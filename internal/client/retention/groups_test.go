@@ -45,3 +45,12 @@ func TestNoEstimateByAgeWhileRetentionWaitsForGroups(t *testing.T) {
 		t.Errorf("without the group: got the limits %+v, want the topic's 9 ms alone", l)
 	}
 }
+
+func TestALimitOfBytesIsSaidToDeleteUnfinishedRecords(t *testing.T) {
+	for own, want := range map[string]bool{"gregor.retention.groups=a": true, "": false} {
+		got := Topic{Own: settingsOf(own)}.HarmOf([]Loss{{bySize, "-1", "9"}})
+		if strings.Contains(got, "have not finished") != want {
+			t.Errorf("with the settings %q: got %q", own, got)
+		}
+	}
+}

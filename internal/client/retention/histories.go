@@ -24,7 +24,7 @@ func (t Topic) HarmOfTrimming() string {
 func (t Topic) HarmOf(losses []Loss) string {
 	var harms []string
 	for _, l := range losses {
-		harms = append(harms, harmOfGroups(l))
+		harms = append(harms, t.harmOfGroups(l))
 		if config.IsRetentionLimit(l.Key) || slices.Contains([]string{Policy, config.RemoteStorageEnable, config.TopicRetentionGroups}, l.Key) {
 			harms = append(harms, t.HarmOfTrimming())
 		}

@@ -35,7 +35,12 @@ func ReadNamedGroups(ctx context.Context, cl *kgo.Client, topic string, ids []st
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 
-	described, err := admin.GroupsWithLag(ctx, cl, ids)
+	// A new cluster has no coordinator until the first request for one has created its topic.
+	var described []*admin.Group
+	err := client.Retry(ctx, func() (err error) {
+		described, err = admin.GroupsWithLag(ctx, cl, ids)
+		return err
+	})
 	for _, id := range ids {
 		named := NamedGroup{ID: id, Topic: topic, Err: err, positions: map[int32]int64{}}
 		if i := slices.IndexFunc(described, func(g *admin.Group) bool { return g.ID == id }); i >= 0 {
