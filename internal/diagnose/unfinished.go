@@ -98,7 +98,7 @@ func unfinishedCauses(reporting []Broker, now time.Time) (causes []Cause) {
 		}
 		c.Detail = c.Detail.and("Let the group catch up. If its name is misspelt or no longer used, correct gregor.retention.groups.")
 		if isMissing {
-			c.Detail = c.Detail.and(MayStartAtEnd + " Give such a group its offsets before it starts.")
+			c.Detail = c.Detail.and("A share group needs no preparation. " + MayStartAtEnd + " Give such a group its offsets before it starts.")
 		}
 		if isMissing && u.UnknownIn == u.Led { // Otherwise the command would also move the offsets that the group has.
 			c.Command = Command("group seek {} --to start --topic {}", u.Group, u.Topic)

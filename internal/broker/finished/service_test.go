@@ -77,7 +77,8 @@ func TestFinishedRecordsWaitAgain(t *testing.T) {
 	}
 }
 
-func TestOnlyMarkersAreSkipped(t *testing.T) {
+// A consumer that resumes below the start of the log is reset, and may skip all records that have waited for it.
+func TestMarkersAtAPositionAreKeptAndNotReported(t *testing.T) {
 	t.Parallel()
 	withRig(t, "groups=audit finished.ms=0", func(t *testing.T, r *rig) {
 		first, second := r.begin(1), r.begin(1)
@@ -86,7 +87,8 @@ func TestOnlyMarkersAreSkipped(t *testing.T) {
 		assert.Equal(t, "the start at an open transaction", r.round(0), 1)
 		r.end(second)
 		r.produce(1)
-		assert.Equal(t, "the start at the next record", r.round(0), 4)
+		assert.Equal(t, "the start at the markers", r.round(0), 2)
+		assert.Equal(t, "unfinished records", r.Unfinished()[0].Records, 1)
 	})
 }
 
