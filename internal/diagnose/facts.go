@@ -33,6 +33,7 @@ type Facts struct {
 	// The console asks for the following in each caller's name, so Restricted leaves them out.
 	ConnectError  string // why Connect has not listed its connectors
 	ConnectorJobs []ConnectorJob
+	Tables        []Tables
 	Applications  []Application
 }
 
@@ -243,6 +244,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		}
 		b.MissingDirs = restrictedDirs(b.MissingDirs, v)
 		b.Damage = keep(b.Damage, func(d activity.Damage) bool { return v.Topic(d.Topic) })
+		b.Elections = keep(b.Elections, func(e activity.Election) bool { return v.Topic(e.Topic) })
 		b.StuckMoves = keep(b.StuckMoves, func(m activity.StuckMove) bool { return v.Topic(m.Topic) })
 		b.KeyIndexes = keep(b.KeyIndexes, func(x activity.KeyIndex) bool { return v.Topic(x.Topic) })
 		b.Unfinished = keep(b.Unfinished, func(u activity.Unfinished) bool { return v.Topic(u.Topic) && v.Group(u.Group) })
@@ -250,6 +252,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		b.LostKeys = keep(b.LostKeys, v.Topic)
 		b.UnsafeConditional = keep(b.UnsafeConditional, v.Topic)
 		b.SchemaRefusals = keep(b.SchemaRefusals, func(r activity.Refusal) bool { return v.Topic(r.Name) })
+		b.FailedServices = restrictedServices(b.FailedServices, v)
 		b.Tier = restrictedTier(b.Tier, v)
 		b.Links = restrictedLinks(b.Links, v.Topic)
 		b.Disks = slices.Clone(b.Disks)

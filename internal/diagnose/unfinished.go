@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/bytesize"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -53,7 +54,8 @@ func DescribeUnfinished(u activity.Unfinished) Text {
 	if u.Records == 0 {
 		return Say("At the last retention check, group {} held no records.", Name(u.Group))
 	}
-	text := Say("At the last retention check, group {} held {} in segments of {}.", Name(u.Group), Count(u.Records, "record"), Size(u.Bytes))
+	text := Say("At the last retention check, group {} held {} in segments of {}.",
+		Name(u.Group), Count(u.Records, "record"), bytesize.Text(u.Bytes))
 	if u.UnknownSince.IsZero() {
 		return text
 	}
@@ -96,7 +98,7 @@ func unfinishedCauses(reporting []Broker, now time.Time) (causes []Cause) {
 		}
 		c.Detail = c.Detail.and("Let the group catch up. If its name is misspelt or no longer used, correct gregor.retention.groups.")
 		if isMissing {
-			c.Detail = c.Detail.and(MayStartAtEnd + " Give such a group its offsets before it starts.")
+			c.Detail = c.Detail.and("A share group needs no preparation. " + MayStartAtEnd + " Give such a group its offsets before it starts.")
 		}
 		if isMissing && u.UnknownIn == u.Led { // Otherwise the command would also move the offsets that the group has.
 			c.Command = Command("group seek {} --to start --topic {}", u.Group, u.Topic)

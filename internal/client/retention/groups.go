@@ -27,14 +27,19 @@ func (t Topic) lossesOfGroups(after map[string]string, brokers []Values) (losses
 		losses = append(losses, Loss{config.TopicRetentionGroups, strings.Join(from.Groups, ","), strings.Join(to.Groups, ",")})
 	}
 	if to.DeletesFinished() && (!from.DeletesFinished() || to.FinishedMs < from.FinishedMs) {
-		losses = append(losses, Loss{config.TopicRetentionFinishedMs, strconv.FormatInt(from.FinishedMs, 10), strconv.FormatInt(to.FinishedMs, 10)})
+		before, now := strconv.FormatInt(from.FinishedMs, 10), strconv.FormatInt(to.FinishedMs, 10)
+		losses = append(losses, Loss{config.TopicRetentionFinishedMs, before, now})
 	}
 	return losses
 }
 
-// harmOfGroups explains one of the lossesOfGroups, and returns "" for another loss.
-func harmOfGroups(l Loss) string {
+// harmOfGroups explains what a loss means for the named groups and for other readers, or returns "".
+func (t Topic) harmOfGroups(l Loss) string {
 	switch l.Key {
+	case bySize:
+		if len(t.Groups()) > 0 {
+			return "The limit of retention.bytes also deletes records that the groups of gregor.retention.groups have not finished."
+		}
 	case config.TopicRetentionGroups:
 		return "Retention no longer waits for a group whose name is removed, and deletes records that this group has not finished."
 	case config.TopicRetentionFinishedMs:

@@ -9,9 +9,8 @@ import (
 )
 
 func TestLossesOfGroups(t *testing.T) {
-	settings := func(text string) map[string]string {
-		return settingsOf(strings.NewReplacer("groups=", "gregor.retention.groups=", "finished=", "gregor.retention.finished.ms=").Replace(text))
-	}
+	fullNames := strings.NewReplacer("groups=", "gregor.retention.groups=", "finished=", "gregor.retention.finished.ms=")
+	settings := func(text string) map[string]string { return settingsOf(fullNames.Replace(text)) }
 	for _, c := range []struct{ before, after, want string }{
 		{"", "groups=a", "[]"},
 		{"groups=a", "groups=b,a", "[]"},
@@ -44,5 +43,14 @@ func TestNoEstimateByAgeWhileRetentionWaitsForGroups(t *testing.T) {
 	}
 	if l, known := topic.stricterLimits(settingsOf("retention.ms=9"), defaults); !known || l.millis != 9 || l.deletesMore {
 		t.Errorf("without the group: got the limits %+v, want the topic's 9 ms alone", l)
+	}
+}
+
+func TestALimitOfBytesIsSaidToDeleteUnfinishedRecords(t *testing.T) {
+	for own, want := range map[string]bool{"gregor.retention.groups=a": true, "": false} {
+		got := Topic{Own: settingsOf(own)}.HarmOf([]Loss{{bySize, "-1", "9"}})
+		if strings.Contains(got, "have not finished") != want {
+			t.Errorf("with the settings %q: got %q", own, got)
+		}
 	}
 }

@@ -33,8 +33,6 @@ type Request struct {
 	Background bool `json:"background,omitempty"`
 	// HistoryOf asks for nothing but the history of this topic.
 	HistoryOf string `json:"history_of,omitempty"`
-	// UnfinishedOf asks for nothing but Node.Unfinished of this topic, with its partitions and without a bound.
-	UnfinishedOf string `json:"unfinished_of,omitempty"`
 }
 
 // Topic is a topic on one broker.
@@ -115,6 +113,7 @@ type Node struct {
 	History         History              `json:"history,omitempty"`
 
 	Directories
+	Setup
 	// Memory is nil in the reports of releases without a memory limit.
 	Memory *Memory `json:"memory,omitempty"`
 	// JournalDisks is empty unless the broker has gregor.journal.dir.
@@ -143,8 +142,8 @@ type Node struct {
 	// Unfinished is what the groups of gregor.retention.groups hold in the partitions that this broker leads. Entries that need
 	// attention come first, and then the largest.
 	Unfinished []Unfinished `json:"unfinished,omitempty"`
-	// UnfinishedOmitted counts the entries that are left out, because the list is bounded or the user may not describe the group.
-	UnfinishedOmitted int `json:"unfinished_omitted,omitempty"`
+	// Elections are the partitions of the whole cluster that wait for a second candidate, by this broker's metadata.
+	Elections []Election `json:"elections,omitempty"`
 	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
 	KeptLogs int64 `json:"kept_logs,omitempty"`
 	// RetentionHeld tells that the broker removes no records by retention or compaction.

@@ -61,8 +61,12 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 	}
 
 	plan.Notes = append(keepDefaults(p, topics, target), conditionalNotes(topics)...)
+	plan.Notes = append(plan.Notes, settleFlushReplicas(topics, s, target)...) // It needs the min.insync.replicas of keepDefaults.
 	for i, t := range chosen {
 		planned := describeTopic(t, topics[i], target, p.Summary.Time)
+		if !s.All && !s.Groups && config.GroupRetentionOf(topics[i].Settings).Waits() {
+			planned.Expires = false // The named groups have no offsets in the restored topic, so all of its records stay.
+		}
 		if s.Replicas == 0 && planned.Replicas < t.Replicas {
 			planned.ReducedFrom = t.Replicas
 		}

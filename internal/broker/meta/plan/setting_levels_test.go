@@ -41,3 +41,12 @@ func TestOrderByKeyNeedsItsLevel(t *testing.T) {
 		assert.Result(t, "a restore", "", err, want)
 	}
 }
+
+func TestNamedGroupsNeedTheirLevel(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[int16]string{meta.FinishedLevel - 1: "error: gregor.version=11", meta.FinishedLevel: ""} {
+		img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: level})
+		_, err := alter(img, oldTopic, nil, changesOf("gregor.retention.groups=workers"), defaultsSchema{})
+		assert.Result(t, "a change", "", err, want)
+	}
+}
