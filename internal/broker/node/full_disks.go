@@ -9,6 +9,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
+	"gregor/internal/config"
 )
 
 // Records cannot be written to replicas in a directory that is full or offline. In-sync
@@ -64,11 +65,22 @@ func (h *replicaHost) pauseWhileFull(t replica.Throttle) replica.Throttle {
 	paced := t.Copy
 	t.Copy = func(p *replica.Partition, bytes int) time.Duration {
 		if log := p.Log(); log != nil && log.Dir().Full() {
-			if at := h.image.Load().Partition(p.Topic(), p.Index()); at != nil && !at.InSync(h.live.Broker().NodeID) {
+			at := h.image.Load().Partition(p.Topic(), p.Index())
+			if at != nil && pausesOnFullDisk(p.Topic(), at, h.live.Broker().NodeID, p.Config().MinISR) {
 				return membership.DiskCheckInterval
 			}
 		}
 		return paced(p, bytes)
 	}
 	return t
+}
+
+// pausesOnFullDisk tells whether self fetches no records of p while its disk is full.
+//
+// Disks with the same replicas become full at the same moment. Each broker then finds that the others are enough, and together they
+// leave too few in-sync replicas. Groups could no longer commit, and so could not drain the topics whose retention waits for them.
+// The logs of coordinators can grow into the reserve, so their replicas join again while they are needed.
+func pausesOnFullDisk(topic string, p *meta.Partition, self int32, minISR int) bool {
+	isNeeded := config.IsInternal(topic) && len(p.ISR) < min(minISR, len(p.Replicas))
+	return !p.InSync(self) && !isNeeded
 }

@@ -50,6 +50,26 @@ func TestMayLeaveISR(t *testing.T) {
 	}
 }
 
+func TestOnlyNeededReplicasOfCoordinatorsFetchToAFullDisk(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		topic  string
+		isr    []int32
+		pauses bool
+	}{
+		{"__consumer_offsets", []int32{3}, false},
+		{"__share_group_state", []int32{3}, false},
+		{"__consumer_offsets", []int32{2, 3}, true},
+		{"jobs", []int32{3}, true},
+		{"jobs", []int32{1, 3}, false},
+	} {
+		p := &meta.Partition{Replicas: []int32{1, 2, 3}, ISR: c.isr}
+		if got := pausesOnFullDisk(c.topic, p, 1, 2); got != c.pauses {
+			t.Errorf("%s with the in-sync set %v: got the pause %v, want %v", c.topic, c.isr, got, c.pauses)
+		}
+	}
+}
+
 // A broker whose disk is full loses its leaderships and its places in the in-sync
 // sets while a producer writes with acks=all, and gets the places back when there
 // is room. The same when a log directory is removed, but for good.
