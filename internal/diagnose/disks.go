@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/diagnose/activity"
 )
 
 // Shares of free space below which a disk is a warning, and a problem.
@@ -111,7 +112,7 @@ func (b *Broker) recommendSpace(c *Cause, d Disk, roomElsewhere bool) {
 		c.Detail = c.Detail.and("Its topics take only {}, so look for other files on that volume.", bytesize.Text(d.Logs))
 		return
 	}
-	d.recommendRetention(c)
+	b.recommendDeleting(c, d)
 	if !roomElsewhere {
 		return
 	}
@@ -120,6 +121,21 @@ func (b *Broker) recommendSpace(c *Cause, d Disk, roomElsewhere bool) {
 	if c.Command == "" {
 		c.Command, c.Alternative = c.Alternative, ""
 	}
+}
+
+// recommendDeleting names the groups that hold records of the largest topic, because a shorter retention would not free those.
+func (b *Broker) recommendDeleting(c *Cause, d Disk) {
+	i := slices.IndexFunc(b.Unfinished, func(u activity.Unfinished) bool {
+		return len(d.Largest) > 0 && u.Topic == d.Largest[0].Topic && u.Records > 0
+	})
+	if i < 0 {
+		d.recommendRetention(c)
+		return
+	}
+	t := d.Largest[0]
+	c.Detail = c.Detail.and("The largest topic, {}, takes {}. Its retention waits for group {}, so let that group catch up.",
+		Name(t.Topic), bytesize.Text(t.Bytes), Name(b.Unfinished[i].Group))
+	c.Command = Command("topic show", t.Topic)
 }
 
 // recommendFinishing puts the end of a takeover before a shorter retention, which would delete records and free none of

@@ -49,6 +49,9 @@ var Examples = []Example{
 	}},
 	{diagnose.DiskFailed, diagnose.Problem, "/data is offline", func(f *facts, b *broker) { b.Disks[0].Failed = true; miss(f, -1, false, 2) }},
 	{diagnose.DiskFull, diagnose.Problem, "gregor config set clicks retention.ms=604800000", func(f *facts, b *broker) { b.Disks[0].Free = 0; miss(f, 0, true, 2) }},
+	{diagnose.DiskNearlyFull, diagnose.Warning, "waits for group billing, so let that group catch up", func(_ *facts, b *broker) {
+		b.Disks[0].Free, b.Unfinished = 20e9, []activity.Unfinished{{Topic: "clicks", Group: "billing", Led: 1, Records: 890}}
+	}},
 	{diagnose.DiskNearlyFull, diagnose.Warning, "18.6 GiB of 465.7 GiB", func(_ *facts, b *broker) { b.Disks[0].Free = 20e9 }},
 	{diagnose.DiskCordoned, diagnose.Warning, "no new replicas", func(_ *facts, b *broker) { b.Disks[0].Cordoned = true }},
 	{diagnose.RecordsDamaged, diagnose.Problem, "orders-0", func(_ *facts, b *broker) { b.Damage = []activity.Damage{{Topic: "orders", Damaged: 1}} }},
