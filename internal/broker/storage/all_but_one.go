@@ -129,7 +129,7 @@ func (c *committer) writePiece() (bytes int64) {
 
 	// The write counts as a commit, so that the watchdog notices if it hangs.
 	c.flushing.Store(int64(max(1, time.Since(c.dir.opened))))
-	defer c.noteCommitEnded(true)
+	defer c.flushing.Store(0)
 	err := piece.segment.WriteRange(piece.position, piece.bytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // The log may have been deleted meanwhile.
 		c.dir.fail(err)
