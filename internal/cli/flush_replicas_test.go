@@ -29,6 +29,6 @@ func TestCommandsKnowAllButOne(t *testing.T) {
 	expect("", "config set same gregor.durable=false", 1, "cannot have gregor.durable=false")
 	expect("", "topic copy orders single -r 1", 0, "note: Topic single gets gregor.flush.replicas=all")
 
-	expect("", "cluster balance --topic orders --replicas 2", 0, "with 2 replicas its acknowledgements wait for every disk")
+	expect("", "cluster balance --topic orders --replicas 2", 0, "refuses to reduce it to fewer than 3 replicas")
 	expect("", "config set orders min.insync.replicas=1", 0, "until you request an unclean election")
 }

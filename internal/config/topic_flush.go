@@ -118,14 +118,11 @@ func FlushAllNote(topic string, reason error) string {
 func AllButOneWarning(topic string, replicas, minISR int) string {
 	const waits = "Topic %s has gregor.flush.replicas=all-but-one, but with %s its acknowledgements wait for every disk. "
 	switch {
-	case replicas == 1:
-		return fmt.Sprintf("Topic %s has gregor.flush.replicas=all-but-one, so the controller refuses to reduce it to one replica.", topic)
+	case replicas == 1 || replicas == 2:
+		return fmt.Sprintf("Topic %s has gregor.flush.replicas=all-but-one, so the controller refuses to reduce it to fewer than 3 replicas.", topic)
 	case minISR == 1:
 		return fmt.Sprintf(waits, topic, "min.insync.replicas=1") + "Its rules for elections stay: if the only in-sync replica of a " +
 			"partition crashes, the partition has no leader until you request an unclean election."
-	case replicas == 2:
-		return fmt.Sprintf(waits, topic, "2 replicas") + "Its rules for elections stay: if both replicas crash, a partition needs both " +
-			"to elect a leader. Do not remove a replica while a disk stalls, because the newest records may then be on only one disk."
 	case replicas > 0 && minISR >= replicas:
 		return fmt.Sprintf(waits, topic, fmt.Sprintf("%d replicas and min.insync.replicas=%d", replicas, minISR)) +
 			"Its rules for elections stay: if all replicas crash, a partition needs two of them to elect a leader."

@@ -50,7 +50,7 @@ func TestReleaseOfABroker(t *testing.T) {
 	}{
 		"no report before 0.5":          {level: 5, want: 4},
 		"a report that may not be read": {level: 9, want: 7},
-		"the level of this release":     {level: 11, want: unknownRelease},
+		"the level of this release":     {level: 12, want: unknownRelease},
 		"0.8 without a report":          {level: 10, want: 8},
 		"a broker that is silent":       {want: unknownRelease},
 		"a report of 0.8":               {level: 10, report: reporting("0.8.0"), want: 8},

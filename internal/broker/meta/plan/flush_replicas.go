@@ -54,12 +54,12 @@ func (d *roundDraft) fitMirror(m *NewMirror, replicas int) map[string]string {
 	return settings
 }
 
-// checkAllButOneTarget refuses a reassignment to one replica. That replica may be the one that has not flushed the
-// acknowledged records, and the others would delete the only copies on disk.
+// checkAllButOneTarget refuses a reassignment to fewer than three replicas. One of the replicas that stay may not have flushed the
+// acknowledged records. Those would then be on one disk or on none, because the removed replicas delete their logs.
 func checkAllButOneTarget(img *meta.Image, t *meta.Topic, p *meta.Partition, target []int32) error {
-	if len(target) > 1 || len(p.Replicas) == 1 || !IsAllButOne(img, t.Name) {
+	if len(target) >= min(3, len(p.Replicas)) || !IsAllButOne(img, t.Name) {
 		return nil
 	}
-	return fail(kerr.InvalidReplicationFactor, "Topic %s has gregor.flush.replicas=all-but-one, so it needs at least 2 replicas: a single "+
-		"replica may not have flushed every acknowledged record. To write while only one replica runs, set min.insync.replicas=1.", t.Name)
+	return fail(kerr.InvalidReplicationFactor, "Topic %s has gregor.flush.replicas=all-but-one, so it needs at least 3 replicas: one of "+
+		"them may not have flushed every acknowledged record. To write while only one replica runs, set min.insync.replicas=1.", t.Name)
 }

@@ -71,10 +71,12 @@ func TestAllButOneIsFixed(t *testing.T) {
 	assert.Result(t, "AlterConfigs without the setting", "", err, "error: cannot be changed or removed")
 }
 
-func TestAnAllButOneTopicKeepsTwoReplicas(t *testing.T) {
+func TestAnAllButOneTopicKeepsThreeReplicas(t *testing.T) {
 	t.Parallel()
-	img, code := reassign(t, allButOneTrio(t), "trio", 0, []int32{1, 2})
-	check(t, "two replicas", code, nil)
+	img, code := reassign(t, allButOneTrio(t), "trio", 0, []int32{3, 2, 1})
+	check(t, "three replicas", code, nil)
+	_, code = reassign(t, img, "trio", 0, []int32{1, 2})
+	check(t, "two replicas", code, kerr.InvalidReplicationFactor)
 	_, code = reassign(t, img, "trio", 0, []int32{1})
 	check(t, "one replica", code, kerr.InvalidReplicationFactor)
 }
