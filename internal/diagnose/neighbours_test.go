@@ -43,6 +43,9 @@ var neighbours = []struct {
 	}},
 	{StoreSlow, StoreUnavailable, "requests time out", func(_ *Facts, b *Broker) { b.Tier = &activity.Tier{Delay: day, Error: "late"} }},
 	{GroupOvertaken, "", "a topic that the group has left", withGroup(Group{Members: 1, Lag: 9, Verdict: diagnosis.Unsubscribed})},
+	{ElectionWaits, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) {
+		b.Fenced, b.Elections = true, []activity.Election{{Topic: "t", Partitions: 1, Awaited: []int32{1}}}
+	}},
 	{RetentionWaits, "", "a backlog within the retention time", func(_ *Facts, b *Broker) {
 		b.Unfinished = []activity.Unfinished{{Topic: "orders", Group: "billing", Led: 1, Records: 890}}
 	}},

@@ -121,7 +121,7 @@ type stallRound struct {
 	*Cluster
 	stalled  *machine
 	endStall func()
-	// isEmergency is set if the operator has gone below two in-sync replicas or three replicas. No disk is destroyed then.
+	// isEmergency is set if the operator has gone below two in-sync replicas. No disk is destroyed then.
 	isEmergency bool
 	// hasChanges is set if the operator has changed anything.
 	hasChanges bool

@@ -17,10 +17,15 @@ func (s SourceSettings) isAllButOne() bool {
 }
 
 // FlushSettings returns the settings that give a new mirror the source's gregor.flush.replicas=all-but-one, or nil. The controller
-// leaves them out if the mirror gets too few replicas.
+// leaves them out if the mirror gets too few replicas. A mirror without the setting is made durable, whatever the brokers' default is.
 func (s SourceSettings) FlushSettings(level int16) map[string]string {
-	if !s.isAllButOne() || level < meta.AllButOneLevel {
+	if !s.isAllButOne() {
 		return nil
+	}
+	if level < meta.AllButOneLevel {
+		pinned := map[string]string{}
+		config.DropAllButOne(pinned)
+		return pinned
 	}
 	return map[string]string{config.TopicFlushReplicas: config.FlushAllButOne, minISR: s.Values[minISR].Text}
 }
@@ -40,7 +45,7 @@ func (p *previewer) flushSettings(name string) map[string]string {
 
 	settings := source.FlushSettings(p.Level)
 	err := config.ValidateNewAllButOne(name, settings, min(int(p.Cluster.Topics[name].Replicas), p.Brokers), "")
-	if settings == nil {
+	if p.Level < meta.AllButOneLevel {
 		err = meta.ErrBelowAllButOneLevel
 	}
 	if err != nil {

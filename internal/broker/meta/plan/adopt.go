@@ -139,6 +139,10 @@ func (a *adoption) settings() map[string]string {
 	settings["retention.ms"] = "-1"
 	settings["retention.bytes"] = "-1"
 	maps.Copy(settings, a.req.Settings)
+	isSingle := func(logs []keptapi.Log) bool { return len(logs) < 2 }
+	if config.IsAllButOne(settings[config.TopicFlushReplicas]) && slices.ContainsFunc(slices.Collect(maps.Values(a.logs)), isSingle) {
+		config.DropAllButOne(settings) // A single replica could not lead after a crash.
+	}
 	return settings
 }
 

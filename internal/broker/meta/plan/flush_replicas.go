@@ -49,7 +49,7 @@ func (d *roundDraft) fitMirror(m *NewMirror, replicas int) map[string]string {
 		return m.Settings
 	}
 	settings := maps.Clone(m.Settings)
-	delete(settings, config.TopicFlushReplicas)
+	config.DropAllButOne(settings)
 	delete(settings, setMinISR)
 	return settings
 }

@@ -84,7 +84,8 @@ func TestAnAllButOneTopicKeepsThreeReplicas(t *testing.T) {
 func TestAMirrorWithTooFewReplicasWaitsForAllDisks(t *testing.T) {
 	t.Parallel()
 	settings := map[string]string{config.TopicFlushReplicas: config.FlushAllButOne, setMinISR: "2"}
-	for brokers, want := range map[int]map[string]string{1: {}, 3: settings} {
+	pinned := map[string]string{"gregor.durable": "true", "unclean.leader.election.enable": "false"}
+	for brokers, want := range map[int]map[string]string{1: pinned, 3: settings} {
 		l := &linked{t: t, env: env(), now: 1000, img: with(t, cluster(t, brokers), allButOneLevel)}
 		l.env.Schema = defaultsSchema{}
 		l.command(LinkCommand{Action: CreateLink, Link: meta.Link{Cluster: "other"}}, nil)

@@ -4,6 +4,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"gregor/internal/cli/apply/manifest"
@@ -34,6 +35,15 @@ func (p *planner) withFittingFlush(want manifest.Topic, have Topic) manifest.Top
 		return want
 	}
 	want.Config = slices.DeleteFunc(slices.Clone(want.Config), isAllButOne)
+
+	// The brokers' defaults must not make the topic less safe than the file says.
+	pinned := map[string]string{}
+	config.DropAllButOne(pinned)
+	for _, key := range slices.Sorted(maps.Keys(pinned)) {
+		if !slices.ContainsFunc(want.Config, func(s manifest.Setting) bool { return s.Name == key }) {
+			want.Config = append(want.Config, manifest.Setting{Name: key, Value: pinned[key]})
+		}
+	}
 	return want
 }
 
