@@ -32,7 +32,8 @@ func TestReleasedQueue(t *testing.T) {
 
 		// All jobs are older than retention.ms, so only the group keeps them.
 		assert.Equal(t, archive+": the next job", p.wantStatus(0, "", "consume jobs -g workers -n 1"), "3\n")
-		awaitReleased(t, "the finished jobs were deleted", func() bool { return !strings.Contains(p.wantStatus(0, "", "consume jobs"), "3") })
+		isDeleted := func() bool { return !strings.Contains(p.wantStatus(0, "", "consume jobs"), "3") }
+		awaitReleased(t, "the finished jobs were deleted", isDeleted)
 		assert.Equal(t, archive+": the unfinished jobs", p.wantStatus(0, "", "consume jobs"), "4\n5\n")
 		p.stop()
 	}

@@ -183,7 +183,8 @@ func TestAPieceWaitsForTheCommitButNotForEver(t *testing.T) {
 
 func TestAFailedPieceCountsAsAFailedSync(t *testing.T) {
 	t.Parallel()
-	for name, copySegment := range map[string]func(*backgroundRig) error{"compaction": (*backgroundRig).compact, "repair": (*backgroundRig).repair} {
+	copies := map[string]func(*backgroundRig) error{"compaction": (*backgroundRig).compact, "repair": (*backgroundRig).repair}
+	for name, copySegment := range copies {
 		for cause, want := range map[error]error{syscall.EIO: ErrDirFailed, syscall.ENOSPC: ErrNoSpace} {
 			inBackgroundRig(t, func(r *backgroundRig) {
 				r.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "*.log.cleaned", From: 2, Times: 1, Err: cause})

@@ -191,7 +191,8 @@ func TestRecordsThatGatherBehindAStallStayInTheJournal(t *testing.T) {
 
 			var isDirect atomic.Bool
 			j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: firstSegment, Before: func(vfs.Call) { isDirect.Store(true) }})
-			j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "commits.*", Times: 1, Before: func(vfs.Call) { time.Sleep(300 * time.Millisecond) }})
+			stall := func(vfs.Call) { time.Sleep(300 * time.Millisecond) }
+			j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "commits.*", Times: 1, Before: stall})
 			for range 20 { // All but the first wait for the stall, and are more than a large part together.
 				assert.Must(j.l.Append(testBatch(1, 1, 10_000), Append{}))
 				time.Sleep(interval)

@@ -14,7 +14,9 @@ import (
 func TestANamedGroupThatDoesNotExistGetsAWarning(t *testing.T) {
 	t.Parallel()
 	root := terminal{T: t, flags: "-b " + brokertest.Start(t).Addr()}
-	file := func(groups string) string { return "topics: [{name: jobs, config: {gregor.retention.groups: '" + groups + "'}}]" }
+	file := func(groups string) string {
+		return "topics: [{name: jobs, config: {gregor.retention.groups: '" + groups + "'}}]"
+	}
 	root.expect(file("wrokers"), "apply -f - --dry-run", true, "warning: There is no group wrokers.")
 	root.expect(file("wrokers"), "apply -f -", true, "warning: There is no group wrokers.")
 	root.expect(file("wrokers,audit"), "apply -f -", true, "warning: There is no group audit.")

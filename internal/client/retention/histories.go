@@ -25,7 +25,8 @@ func (t Topic) HarmOf(losses []Loss) string {
 	var harms []string
 	for _, l := range losses {
 		harms = append(harms, t.harmOfGroups(l))
-		if config.IsRetentionLimit(l.Key) || slices.Contains([]string{Policy, config.RemoteStorageEnable, config.TopicRetentionGroups}, l.Key) {
+		deletesOldest := slices.Contains([]string{Policy, config.RemoteStorageEnable, config.TopicRetentionGroups}, l.Key)
+		if deletesOldest || config.IsRetentionLimit(l.Key) {
 			harms = append(harms, t.HarmOfTrimming())
 		}
 	}

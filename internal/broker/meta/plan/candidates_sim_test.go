@@ -233,7 +233,8 @@ func (w *flushWorld) commit(leader *flushNode) {
 	if minimum >= 2 && len(p.ISR) > minimum {
 		flushed = flushed[1:]
 	}
-	if upTo = min(upTo, flushed[0]); upTo > len(w.acknowledged) {
+	upTo = min(upTo, flushed[0])
+	if upTo > len(w.acknowledged) {
 		w.acknowledged = leader.memory[:upTo]
 		if len(p.Candidates) > 0 {
 			w.fail("a record is committed that the candidates need not have")
