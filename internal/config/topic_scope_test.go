@@ -32,6 +32,7 @@ func TestSettingsThatCopiesLeaveOut(t *testing.T) {
 			"min.insync.replicas", "unclean.leader.election.enable", "gregor.durable", "gregor.backup", "gregor.read.only",
 			"gregor.protected", "local.retention.bytes", "local.retention.ms", "remote.copy.lag.bytes", "remote.copy.lag.ms",
 			"remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable", "remote.unknown",
+			"gregor.flush.replicas",
 		}},
 	} {
 		got := slices.DeleteFunc(append(Topics.Names(), "unknown", "remote.unknown"), c.scopes.Includes)

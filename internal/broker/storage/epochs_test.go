@@ -323,6 +323,7 @@ func TestFiledEpochs(t *testing.T) {
 	} {
 		f := epochsInFile{c.filed, crc32.Checksum(epoch.Encode(c.filed), castagnoli)}
 		l := &Log{epochs: epoch.New(c.now), epochsFile: epochCheckpoint{content: f, stale: true}}
+		l.cfg.Store(&LogConfig{})
 		l.start.Store(c.start)
 		pt := l.durablePointLocked(c.durable)
 		if l.epochsDueLocked(c.durable) == c.ok || (pt.Epochs != 0) != c.ok {

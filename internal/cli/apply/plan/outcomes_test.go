@@ -149,6 +149,7 @@ func TestAConditionalTopicKeepsItsModeAndPartitions(t *testing.T) {
 
 func TestAllButOneIsFixedAndNeedsThreeReplicas(t *testing.T) {
 	const allButOne = "gregor.flush.replicas: all-but-one"
+	const staysDurable = "change + gregor.durable: true, + unclean.leader.election.enable: false"
 	topic := func(setting string) string { return "topics: [{name: t, config: {" + setting + "}}]" }
 	for _, c := range []outcomeCase{
 		{cluster: topic(allButOne), file: topic(allButOne)},
@@ -156,7 +157,10 @@ func TestAllButOneIsFixedAndNeedsThreeReplicas(t *testing.T) {
 		{cluster: topic(""), file: topic(allButOne), refusal: "only when a topic is created"},
 		{cluster: topic(allButOne), file: topic(allButOne + ", gregor.durable: false"), refusal: "cannot have gregor.durable=false"},
 		{cluster: topic(allButOne), file: topic(allButOne + ", min.insync.replicas: 1"), changes: "change + min.insync.replicas: 1", warning: "every disk"},
-		{cluster: "topics: [{name: mirror}]", file: "topics: [{name: mirror, config: {" + allButOne + "}}]", unmet: "link old has created it"},
+		{
+			cluster: "topics: [{name: mirror}]", file: "topics: [{name: mirror, config: {" + allButOne + "}}]",
+			unmet: "link old has created it", changes: staysDurable,
+		},
 	} {
 		state := stateOf(c.cluster)
 		for name, have := range state.Topics {
@@ -166,7 +170,7 @@ func TestAllButOneIsFixedAndNeedsThreeReplicas(t *testing.T) {
 		c.check(t, state)
 	}
 
-	onOneNode := outcomeCase{cluster: topic(""), file: topic(allButOne), unmet: "needs at least 3 replicas"}
+	onOneNode := outcomeCase{cluster: topic(""), file: topic(allButOne), unmet: "needs at least 3 replicas", changes: staysDurable}
 	onOneNode.check(t, stateOf(onOneNode.cluster))
 	for replicas, wantsIt := range map[int]bool{0: true, 1: false, 3: true} {
 		p := assert.Must(New(read(topic(allButOne)), State{DefaultReplicas: replicas}))
