@@ -64,6 +64,9 @@ var topicReasons = []reason{
 	{"The model of the log draws the setting itself, because its checks depend on the value.", []string{
 		"gregor.keys", "internal.segment.bytes", "remote.log.delete.on.disable", "remote.storage.enable",
 	}},
+	{"The setting changes which results are right, so a simulation of its own draws it.", []string{
+		"gregor.flush.replicas", "gregor.retention.finished.ms", "gregor.retention.groups",
+	}},
 	{"The setting is a step of an operator's procedure.", []string{
 		"*.replication.throttled.replicas", "gregor.accepted.losses", "gregor.protected", "gregor.read.only",
 		"remote.log.copy.disable",
