@@ -170,7 +170,7 @@ func (d *day) cleanUp(ctx context.Context) error {
 	d.other, d.leftover = topic{}, ""
 	d.intact = false
 	if (deleted.name == "" && file == "") || ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // An interrupted run removes its whole directory.
 	}
 
 	if err := os.RemoveAll(file); err != nil {

@@ -63,7 +63,10 @@ func TestWhatProgramsReadOfABrokerThatCannotServeGroups(t *testing.T) {
 	for route, want := range map[string]int{"live": 200, "ready": 200, "in-sync": 200, "may-stop": 200} {
 		await.Until(t, fmt.Sprintf("status %d of /health/%s", want, route), func() (bool, string) {
 			req := assert.Must(http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+admin+"/health/"+route, nil))
-			resp := assert.Must(direct.Do(req))
+			resp, err := direct.Do(req)
+			if err != nil {
+				return false, err.Error()
+			}
 			defer resp.Body.Close()
 			return resp.StatusCode == want, resp.Status
 		})

@@ -3,6 +3,7 @@
 package config
 
 import (
+	"fmt"
 	"testing"
 
 	"gregor/internal/testing/assert"
@@ -11,7 +12,8 @@ import (
 func TestAnAllButOneTopicInheritsNoUnsafeDefault(t *testing.T) {
 	t.Parallel()
 	s := mustLoad(t, "gregor.durable=false\nunclean.leader.election.enable=true\n", Options{})
-	for value, isAllButOne := range map[string]bool{FlushAll: false, FlushAllButOne: true, " all-but-one ": true} {
+	padded := fmt.Sprintf(" %s ", FlushAllButOne)
+	for value, isAllButOne := range map[string]bool{FlushAll: false, FlushAllButOne: true, padded: true} {
 		own := map[string]string{TopicFlushReplicas: value}
 		assert.NoError(t, s.Broker().ValidateTopic(own))
 		topic := s.Broker().Topic("t", own)

@@ -80,7 +80,7 @@ func needsNoProbe(s *segment.Segment, pos, end int64) bool {
 	return rest < pacedReadMin || (rest <= pacedReadMax && s.UsedLately(pos, end))
 }
 
-func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }
+func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit } //nolint:unparam // Two independent sizes have the same value.
 
 // isIdle tells whether no commit is under way, and none has ended lately.
 func (c *committer) isIdle() bool {

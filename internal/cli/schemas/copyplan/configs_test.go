@@ -35,7 +35,7 @@ func TestTheFieldsThatAreSent(t *testing.T) {
 		plan := New(configured(t, "", c.source), configured(t, "", c.target))
 		sent := map[string]subjects.Object{}
 		for _, config := range plan.Configs {
-			sent[config.Name.String()] = config.Fields
+			sent[config.String()] = config.Fields
 		}
 		assert.Equal(t, c.what+": the conflicts", plan.Conflicts, nil)
 		assert.Equal(t, c.what, strings.ReplaceAll(string(assert.Must(json.Marshal(sent))), LevelField, "level"), c.want)
