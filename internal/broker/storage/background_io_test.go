@@ -241,6 +241,7 @@ func TestLogsWithoutCommitsReachTheDiskInPieces(t *testing.T) {
 			assert.Must(l.AppendAll(r.batches, Append{}))
 			assert.NoError(t, l.Roll())
 			time.Sleep(time.Second)
+			synctest.Wait()
 			return r.d.Err()
 		},
 		"a move": func(r *backgroundRig) error {
