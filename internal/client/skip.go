@@ -26,7 +26,7 @@ func (p *Positions) Skip(ctx context.Context, cl *kgo.Client, topic string, part
 	p.mu.Unlock()
 	next, err := nextRecord(ctx, cl, topic, partition, at.Offset, end)
 	if errors.Is(err, kerr.OffsetOutOfRange) && p.start.List != nil {
-		// The client has continued where a consumer without an offset begins, and only a record from there would tell.
+		// The client resets an offset that is out of range, but reports its new position only with the next record.
 		var starts kadm.ListedOffsets
 		starts, err = p.start.List(ctx, kadm.NewClient(cl), topic)
 		if start, found := starts.Lookup(topic, partition); found {
