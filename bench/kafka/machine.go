@@ -70,6 +70,9 @@ func versionOf(s side, java javaPaths) (string, error) {
 		return "", err
 	}
 	version, _, _ = strings.Cut(version, "\n")
+	if s.allButOne {
+		version += ", with `gregor.flush.replicas=all-but-one` on the topic"
+	}
 	if s.journalVolume {
 		version += ", with its journal on a second volume"
 	}

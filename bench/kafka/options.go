@@ -37,7 +37,7 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	disks := f.String("disks", localDisk, "`names` of the disks: "+strings.Join(diskNames(), ", "))
 	eventNames := f.String("events", "usual", "`names` of the events of a working day, usual, or all")
 	sideNames := f.String("sides", "gregor,kafka,kafka-flush,floor,bookkeeper,bookkeeper-eager",
-		"`names` of the sides; there are also gregor-unsynced and gregor-two-volumes")
+		"`names` of the sides; there are also gregor-all-but-one, gregor-unsynced and gregor-two-volumes")
 	f.Func("side", "a further Gregor, as `'NAME [BINARY] [PROPERTY=VALUE...]'`; may be repeated", func(words string) error {
 		further = append(further, words)
 		return nil
@@ -117,6 +117,7 @@ func parseSide(text, binary string) (side, error) {
 		return side{}, fmt.Errorf("-side %q must begin with a name of small letters, digits and hyphens", text)
 	}
 	s := side{name: words[0], cluster: words[0], system: gregor, binary: binary}
+	s.allButOne = strings.HasSuffix(s.name, "-all-but-one")
 	s.journalVolume = strings.HasSuffix(s.name, "-two-volumes")
 	for i, word := range words[1:] {
 		switch {

@@ -25,6 +25,7 @@ type side struct {
 	binary        string
 	properties    []string
 	flush         bool     // Its topics have flush.messages=1.
+	allButOne     bool     // Its topics have gregor.flush.replicas=all-but-one.
 	journalVolume bool     // Each node has a second volume of the same kind for its journal.
 	withoutTLS    bool     // It has no listener for TLS, which would lengthen its start.
 	disks         []string // Each node has a log directory on each of these. Empty means all disks of the session.
@@ -33,8 +34,11 @@ type side struct {
 
 // topicConfigs returns the settings of the topics that the side is measured on.
 func (s side) topicConfigs() map[string]string {
-	if s.flush {
+	switch {
+	case s.flush:
 		return map[string]string{"flush.messages": "1"}
+	case s.allButOne:
+		return map[string]string{"gregor.flush.replicas": "all-but-one"}
 	}
 	return nil
 }
@@ -44,6 +48,7 @@ func knownSides(binary, floorBinary string) []side {
 	const flushInterval = "flushInterval=1000"
 	return []side{
 		{name: "gregor", cluster: "gregor", system: gregor, binary: binary},
+		{name: "gregor-all-but-one", cluster: "gregor-all-but-one", system: gregor, binary: binary, allButOne: true},
 		{name: "gregor-unsynced", cluster: "gregor-unsynced", system: gregor, binary: binary, properties: []string{"gregor.durable=false"}},
 		{name: "gregor-two-volumes", cluster: "gregor-two-volumes", system: gregor, binary: binary, journalVolume: true},
 		{name: "kafka", cluster: "kafka", system: kafka},
@@ -87,6 +92,8 @@ func sidesOf(r row, nodes int, chosen []side) []side {
 
 func takesPart(s side, r row, nodes int) bool {
 	switch {
+	case s.allButOne && nodes < 3:
+		return false
 	case s.journalVolume:
 		return r.disk != localDisk
 	case s.system == gregor:

@@ -46,6 +46,22 @@ func TestOnlyVolumesHaveASideWithASecondVolume(t *testing.T) {
 	}
 }
 
+func TestOnlyThreeNodesHaveASideThatLeavesADiskOut(t *testing.T) {
+	o, err := parse("-sides", "gregor,gregor-all-but-one", "-side", "old-all-but-one ./old")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for nodes, want := range map[int][]string{1: {""}, 3: {"", "all-but-one", "all-but-one"}} {
+		var got []string
+		for _, s := range sidesOf(rowNamed("defaults"), nodes, o.sides) {
+			got = append(got, s.topicConfigs()["gregor.flush.replicas"])
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("gregor.flush.replicas of the sides on %d nodes = %q, want %q", nodes, got, want)
+		}
+	}
+}
+
 func TestTurnsAlternate(t *testing.T) {
 	for round, want := range [][]int{{0, 1, 2}, {2, 1, 0}, {0, 1, 2}} {
 		if got := turns(3, round); !slices.Equal(got, want) {
