@@ -40,8 +40,9 @@ type catchUp struct {
 	since atomic.Int64
 
 	// committer.committing guards the other fields, which describe the running commit.
-	// left is how many more bytes the commit may take.
-	left int64
+	// left is how many more bytes the commit may take. Logs without the setting first use
+	// leftForOthers, so that small commits, such as those of offsets, never wait for a later step.
+	left, leftForOthers int64
 	// hasPostponed is set if a log did not fit.
 	hasPostponed bool
 	// piece is the part of such a log that is written to the disk after the commit. Its segment is acquired, or nil.
@@ -82,18 +83,24 @@ func (c *catchUp) isUnderWay() bool { return c.since.Load() != 0 }
 
 // beginStep is called before the jobs of a commit are made.
 func (c *catchUp) beginStep(limit int64) {
-	c.left = limit
+	c.left, c.leftForOthers = limit, limit
 	c.hasPostponed = false
 }
 
 // postponesLocked reports whether a log with work has to wait for a later step. The first such log gets the rest of this step.
 func (c *catchUp) postponesLocked(l *Log) bool {
 	// The journal's part of a commit is bounded already, and the seal of a rolled segment writes that segment.
-	if !c.isUnderWay() || !l.cfg.Load().AllButOne || !l.commits.uncovered {
+	cfg := l.cfg.Load()
+	if !c.isUnderWay() || cfg.Reserve || !l.commits.uncovered {
 		return false
 	}
 	size, _ := l.active.End()
 	unwritten := min(l.commits.bytes, size)
+	// A log without the setting can be large too, because a fetcher uses the room for all of its partitions.
+	if !cfg.AllButOne && unwritten <= c.leftForOthers {
+		c.leftForOthers -= unwritten
+		return false
+	}
 	if unwritten <= c.left {
 		c.left -= unwritten
 		return false

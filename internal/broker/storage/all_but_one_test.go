@@ -92,9 +92,21 @@ func TestAllButOneIsFlushedByACleanStop(t *testing.T) {
 
 func TestAllButOneHasRoomDuringAStallAndCatchesUpInSteps(t *testing.T) {
 	t.Parallel()
+	catchUpInSteps(t, true)
+}
+
+// A fetcher uses the room for all of its partitions, if one of them has the setting.
+func TestAnotherLogThatHasUsedTheRoomCatchesUpInSteps(t *testing.T) {
+	t.Parallel()
+	catchUpInSteps(t, false)
+}
+
+func catchUpInSteps(t *testing.T, allButOne bool) {
 	synctest.Test(t, func(t *testing.T) {
 		d := openStallingDir(t, vfs.NewMem())
 		defer d.Abandon()
+		d.log.Configure(LogConfig{Durable: true, AllButOne: allButOne}.WithDefaults())
+		offsets := assert.Must(d.Open(Name{"o", 0}, [16]byte{8}, LogConfig{Create: true, Durable: true}.WithDefaults()))
 		d.memory.budget = memory.NewWithUsage(256<<20, func() int64 { return 0 })
 		metadata := assert.Must(d.Open(Name{"m", 0}, [16]byte{9}, LogConfig{Create: true, Durable: true, Reserve: true}.WithDefaults()))
 		end := d.stall(t)
@@ -119,9 +131,11 @@ func TestAllButOneHasRoomDuringAStallAndCatchesUpInSteps(t *testing.T) {
 		end()
 		for began := time.Now(); d.log.Flushed() < d.log.End(); began = time.Now() {
 			assert.Must(metadata.Append(testBatch(1, 1, 100), Append{}))
+			assert.Must(offsets.Append(testBatch(1, 1, 100), Append{}))
 			assert.NoError(t, metadata.Flush())
+			assert.NoError(t, offsets.Flush())
 			if took := time.Since(began); took > time.Second {
-				t.Fatalf("a commit of the metadata log takes %v after the stall, want at most two steps of 400ms", took)
+				t.Fatalf("a commit of small logs takes %v after the stall, want at most two steps of 400ms", took)
 			}
 		}
 
