@@ -35,7 +35,10 @@ import (
 func stallConfig(seed uint64) Config {
 	return Config{
 		Seed: seed, Nodes: 3, SeparateControllers: true, Plain: 3, Replicas: 3, AllButOne: true, BootIDs: true,
-		Overrides: []string{"gregor.balance.enable=false", "leader.imbalance.check.interval.seconds=5"},
+		Overrides: []string{
+			"gregor.balance.enable=false", "leader.imbalance.check.interval.seconds=5",
+			"min.insync.replicas=2", // Otherwise the destroyed disk can be the only one that has the groups' offsets.
+		},
 	}
 }
 
