@@ -26,7 +26,7 @@ func (sink) Open(ctx context.Context, c connect.Config, _ connect.Task) (connect
 		if err := a.access.CheckInherited("standard output"); err != nil {
 			return nil, err
 		}
-		a.file = os.Stdout
+		a.file, a.out = os.Stdout, vfs.NewPacedWriter(os.Stdout, 0)
 	} else if err := a.open(); err != nil {
 		return nil, err
 	}
@@ -39,7 +39,8 @@ type appender struct {
 	json     bool
 	access   connect.Access
 	file     *os.File
-	regular  os.FileInfo // nil for a device or a pipe
+	out      *vfs.PacedWriter // It writes and syncs file.
+	regular  os.FileInfo      // nil for a device or a pipe
 	unsynced bool
 	buffer   []byte
 }
@@ -52,7 +53,7 @@ func (a *appender) open() error {
 	if err != nil {
 		return err
 	}
-	a.file, a.regular = f, nil
+	a.file, a.out, a.regular = f, vfs.NewPacedWriter(f, 0), nil
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
 		a.regular = info
 		if err := errors.Join(a.endTornLine(), vfs.OS().SyncDir(filepath.Dir(a.path))); err != nil {
@@ -84,7 +85,7 @@ func (a *appender) reopenIfRotated() error {
 	if info, err := os.Stat(a.path); err == nil && os.SameFile(info, a.regular) {
 		return nil
 	}
-	if err := errors.Join(a.file.Sync(), a.file.Close()); err != nil {
+	if err := errors.Join(a.out.Sync(), a.file.Close()); err != nil {
 		return err
 	}
 	return a.open()
@@ -96,7 +97,7 @@ func (a *appender) Write(_ context.Context, records []connect.Record) error {
 	}
 	badRecord := a.encode(records)
 	a.unsynced = true
-	if _, err := a.file.Write(a.buffer); err != nil {
+	if _, err := a.out.Write(a.buffer); err != nil {
 		return err
 	}
 	return badRecord
@@ -125,7 +126,7 @@ func (a *appender) Flush(context.Context, bool) (map[connect.TopicPartition]int6
 	if a.regular == nil || !a.unsynced {
 		return nil, nil
 	}
-	err := a.file.Sync()
+	err := a.out.Sync()
 	a.unsynced = err != nil
 	return nil, err
 }

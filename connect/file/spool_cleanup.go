@@ -19,6 +19,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"gregor/connect"
+	"gregor/internal/base/vfs"
 )
 
 // fileEnd is a file that has been read, or has failed.
@@ -189,10 +190,11 @@ func copyFile(ctx context.Context, from, to string, info os.FileInfo) error {
 }
 
 func copyDurably(target, source *os.File) error {
-	if _, err := io.Copy(target, source); err != nil {
+	out := vfs.NewPacedWriter(target, 0)
+	if _, err := io.Copy(out, source); err != nil {
 		return err
 	}
-	return target.Sync()
+	return out.Sync()
 }
 
 // syncDirectory ignores errors, because Windows and some network file systems cannot sync a directory.

@@ -6,6 +6,8 @@ import (
 	"bufio"
 	"io"
 	"os"
+
+	"gregor/internal/base/vfs"
 )
 
 const spoolBufferBytes = 32 << 10
@@ -22,7 +24,7 @@ func newSpool(dir string) (*spool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &spool{file: f, buffer: bufio.NewWriterSize(f, spoolBufferBytes)}, nil
+	return &spool{file: f, buffer: bufio.NewWriterSize(vfs.NewPacedWriter(f, vfs.TemporaryGrace), spoolBufferBytes)}, nil
 }
 
 func (s *spool) Write(b []byte) (int, error) {

@@ -36,6 +36,8 @@ func writeBack(uintptr) {}
 
 func writeRange(uintptr, int64, int64) error { return nil }
 
+func isOnLocalDisk(*os.File) bool { return false }
+
 func absentOf(uintptr, int64, int64) int64 { return 0 }
 
 func load(uintptr, int64, int64) {}

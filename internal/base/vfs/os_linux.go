@@ -76,6 +76,14 @@ func writeRange(fd uintptr, off, n int64) error {
 	}
 }
 
+// isOnLocalDisk knows the file systems that brokers usually run on.
+func isOnLocalDisk(f *os.File) bool {
+	var st unix.Statfs_t
+	err := retry(func() error { return unix.Fstatfs(int(f.Fd()), &st) })
+	kind := uint32(st.Type)
+	return err == nil && (kind == unix.EXT4_SUPER_MAGIC || kind == unix.XFS_SUPER_MAGIC || kind == unix.BTRFS_SUPER_MAGIC)
+}
+
 func isInMemory(st *unix.Statfs_t) bool {
 	kind := uint32(st.Type) // The field is signed on some architectures.
 	return kind == unix.TMPFS_MAGIC || kind == unix.RAMFS_MAGIC

@@ -117,6 +117,17 @@ func (s *pieceSeries) write(file rangeWriter, from, upTo int64) (written int64, 
 	return from, nil
 }
 
+// WriteBetweenCommits has the disk write a file that nobody syncs, and that the system would otherwise write
+// at any time. The file must be on this directory's disk. An error does not take the directory offline.
+func (d *Dir) WriteBetweenCommits(file vfs.File, size int64) error {
+	pieces := pieceSeries{disk: &d.background}
+	written, err := pieces.write(file, 0, size)
+	if err != nil || written == size || d.isQuitting() {
+		return err
+	}
+	return pieces.writeOne(file, written, size-written)
+}
+
 // writeSegment writes the whole pieces of a segment of a log. from is ignored unless it lies in that segment.
 func (l *Log) writeSegment(s *segment.Segment, from logEnd) (written logEnd, _ error) {
 	if !s.Acquire() {

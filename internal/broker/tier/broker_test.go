@@ -35,6 +35,7 @@ type testBroker struct {
 	t         *testing.T
 	memory    *objstore.Memory
 	disk      *vfs.Mem
+	cacheDisk *vfs.Faulty // It is disk, as the cache uses it.
 	table     *replica.Table
 	partition *replica.Partition
 
@@ -72,11 +73,12 @@ func testSettings(overrides ...string) *config.Settings {
 
 func startTestBroker(t *testing.T, settings *config.Settings) *testBroker {
 	b := &testBroker{t: t, memory: objstore.NewMemory(), disk: vfs.NewMem(), committing: make(chan struct{}, 1)}
+	b.cacheDisk = vfs.NewFaulty(b.disk)
 	b.image.Store(meta.Empty())
 	b.cleaned.Store(-1)
 	b.Service = New(Config{
 		Store: b.memory, Settings: settings.Broker, Image: b.image.Load, Table: func() *replica.Table { return b.table },
-		Controller: b, FS: b.disk, Now: time.Now, Log: slog.New(slog.NewTextHandler(b, nil)),
+		Controller: b, FS: b.cacheDisk, Now: time.Now, Log: slog.New(slog.NewTextHandler(b, nil)),
 		RetentionLog: slog.New(slog.NewTextHandler(b, nil)),
 		Cleaned:      func(*storage.Log) int64 { return b.cleaned.Load() },
 		PauseCleaner: func(*storage.Log) func() {

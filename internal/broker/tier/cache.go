@@ -46,8 +46,9 @@ type chunkKey struct {
 // cache keeps downloaded chunks as files, from which they are sent. A file is never changed, and is evicted by unlinking,
 // because a socket may still refer to its pages. While the disk is nearly full or stalled the chunks are in memory.
 type cache struct {
-	s      *Service
-	chunks lru[chunkKey, *chunk]
+	s         *Service
+	chunks    lru[chunkKey, *chunk]
+	unwritten unwrittenChunks
 
 	dir       atomic.Pointer[string] // nil: there is no usable disk
 	disk      watchedDisk
@@ -123,6 +124,9 @@ func (c *cache) checkDisk() {
 // tidy is called every second.
 func (c *cache) tidy() {
 	c.disk.runPostponed()
+	if c.unwritten.begin() {
+		c.s.spawn(c.writeBack)
+	}
 	if c.chunks.size() == 0 {
 		return
 	}

@@ -42,6 +42,28 @@ func (c *lru[K, V]) get(key K) (value V, ok bool) {
 	return item.value, true
 }
 
+// peek is get without counting as a use.
+func (c *lru[K, V]) peek(key K) (value V, lastUse time.Time, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e, ok := c.items[key]
+	if !ok {
+		return value, lastUse, false
+	}
+	item := e.Value.(*lruItem[K, V])
+	return item.value, item.used, true
+}
+
+func (c *lru[K, V]) remove(key K) {
+	var gone []V
+	c.mu.Lock()
+	if e, ok := c.items[key]; ok {
+		gone = append(gone, c.removeLocked(e))
+	}
+	c.mu.Unlock()
+	c.drop(gone)
+}
+
 // put keeps at least the new value, whatever its weight.
 func (c *lru[K, V]) put(key K, value V) {
 	limit, most := c.limit(), math.MaxInt

@@ -148,7 +148,7 @@ func (l lookup) loadChunk(e plan.Entry, index, depth int, reserved int64) (x *ch
 	}
 	x.depth = depth
 	x.reserved.Store(reserved)
-	l.cache.chunks.put(key, x)
+	l.cache.put(key, x)
 	return x, nil
 }
 

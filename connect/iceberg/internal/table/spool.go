@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"gregor/connect/iceberg/internal/manifest"
+	"gregor/internal/base/vfs"
 )
 
 // spool holds the rows of a batch until its commit, or a new file until it is uploaded.
@@ -30,7 +31,7 @@ func newSpool(dir string) (*spool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &spool{file: f, buffer: bufio.NewWriterSize(f, 64<<10)}, nil
+	return &spool{file: f, buffer: bufio.NewWriterSize(vfs.NewPacedWriter(f, vfs.TemporaryGrace), 64<<10)}, nil
 }
 
 func (s *spool) Write(b []byte) (int, error) {

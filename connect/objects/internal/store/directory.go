@@ -119,8 +119,9 @@ func (localFiles) create(_ context.Context, name string, content *io.SectionRead
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, content)
-	return errors.Join(err, f.Sync(), f.Close())
+	out := vfs.NewPacedWriter(f, 0)
+	_, err = io.Copy(out, content)
+	return errors.Join(err, out.Sync(), f.Close())
 }
 
 func (localFiles) rename(_ context.Context, from, to string) error {
