@@ -79,7 +79,7 @@ func (t *balanceTask) warnOfTarget(ctx context.Context, adm *kadm.Client, v *clu
 	topic, factor := t.target.Topic, t.target.Replicas
 	shrinks := slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
 	if shrinks {
-		t.say("warning: %s", fewerReplicasWarning(topic, factor, minInSync(ctx, adm, map[string]bool{topic: true})[topic]))
+		t.say("warning: %s", fewerReplicasWarning(topic, factor, readTopicSettings(ctx, adm, topic)[topic].minInSync()))
 		if warning := usage.AllButOneWarning(ctx, adm, topic, factor, ""); warning != "" {
 			t.say("warning: %s", warning)
 		}

@@ -48,10 +48,32 @@ func unhealthyCluster() *clusterView {
 	return v
 }
 
+// A broker that is down may have crashed, and only some topics promise that its disk then has every record.
+func TestOnlyAFlushedReplicaIsSaidToHaveEveryRecord(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		settings topicSettings
+		want     string
+	}{
+		{topicSettings{"gregor.durable": "true"}, "broker 3, which has every record, must come back"},
+		{topicSettings{"gregor.durable": "false"}, "broker 3, which was in sync, must come back"},
+		{nil, "broker 3, which was in sync, must come back"},
+		{
+			topicSettings{"gregor.durable": "true", "gregor.flush.replicas": "all-but-one"},
+			"broker 3, which was in sync, must come back (with gregor.flush.replicas=all-but-one, a replica that has crashed does not lead alone)",
+		},
+	} {
+		p := partitionView{Leader: -1, Replicas: []int32{1, 2, 3}, Eligible: []int32{3}}
+		if got := new(clusterView).noLeaderReason(p, c.settings); got != c.want {
+			t.Errorf("with the settings %v: %q, want %q", c.settings, got, c.want)
+		}
+	}
+}
+
 func TestClusterReport(t *testing.T) {
 	t.Parallel()
 	v := unhealthyCluster()
-	r := v.report(map[string]int{"down": 2})
+	r := v.report(map[string]topicSettings{"down": {"min.insync.replicas": "2"}, "lost": {}, "elr": {}})
 	want := map[string]string{
 		"lags": "under-replicated: broker 2 is catching up, 17 records behind",
 		"down": "below min.insync.replicas: broker 3 is down",

@@ -21,7 +21,7 @@ func TestNoElectionIsSuggestedWhileADiskIsAwaited(t *testing.T) {
 		v := &clusterView{snapshot: &observe.Snapshot{}}
 		v.snapshot.Facts.Brokers = []diagnose.Broker{broker}
 
-		reason := v.noLeaderReason(partitionView{Leader: -1, Replicas: []int32{1, 2}})
+		reason := v.noLeaderReason(partitionView{Leader: -1, Replicas: []int32{1, 2}}, nil)
 		assert.Equal(t, reason, strings.Contains(reason, want), true)
 	}
 }

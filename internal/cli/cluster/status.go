@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/observe"
+	"gregor/internal/config"
 	"gregor/internal/diagnose"
 )
 
@@ -176,21 +177,21 @@ func (v *clusterView) completeStatus(ctx context.Context, cl *kgo.Client, adm *k
 	v.fetchFeatures(ctx, cl)
 	v.fetchThrottles(ctx, adm)
 	v.findStalledReplicas(ctx, cl)
-	topics := map[string]bool{}
+	var topics []string
 	for _, p := range v.Partitions {
-		if len(p.ISR) < len(p.Replicas) {
-			topics[p.Topic] = true
+		if p.Leader < 0 || len(p.ISR) < len(p.Replicas) {
+			topics = append(topics, p.Topic)
 		}
 	}
 
-	r := v.report(minInSync(ctx, adm, topics))
+	r := v.report(readTopicSettings(ctx, adm, slices.Compact(topics)...))
 	r.Problems = append(r.Problems, v.brokerProblems(ctx, cl)...)
 	r.Problems = append(r.Problems, coordinatorMessages(v.snapshot.Inspections)...)
 	r.setVerdict(v.snapshot.Verdict())
 	return r
 }
 
-func (v *clusterView) report(minimum map[string]int) StatusReport {
+func (v *clusterView) report(settings map[string]topicSettings) StatusReport {
 	r := StatusReport{
 		Cluster: v.ID, Controller: v.Controller, Voters: v.Voters,
 		LateVoters: append([]int32{}, v.LateVoters...), Brokers: []brokerStatus{},
@@ -246,7 +247,7 @@ func (v *clusterView) report(minimum map[string]int) StatusReport {
 		if p.Leader >= 0 && len(p.Replicas) > 0 && p.Leader != p.Replicas[0] {
 			r.Partitions.NotLedByPreferred++
 		}
-		if u, bad := v.checkPartition(p, minimum); bad {
+		if u, bad := v.checkPartition(p, settings[p.Topic]); bad {
 			switch u.State {
 			case noLeader:
 				r.Partitions.Leaderless++
@@ -278,11 +279,11 @@ const (
 
 // checkPartition returns the state of a partition, and false if it is healthy. Replicas that are being
 // added by a reassignment need not be in sync.
-func (v *clusterView) checkPartition(p partitionView, minimum map[string]int) (unhealthyPartition, bool) {
+func (v *clusterView) checkPartition(p partitionView, settings topicSettings) (unhealthyPartition, bool) {
 	u := unhealthyPartition{
 		Topic: p.Topic, Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Reasons: []string{},
 	}
-	least := min(minimum[p.Topic], v.factor(p)) // as Kafka counts it
+	least := min(settings.minInSync(), v.factor(p)) // as Kafka counts it
 	switch {
 	case p.Leader < 0:
 		u.State = noLeader
@@ -297,29 +298,39 @@ func (v *clusterView) checkPartition(p partitionView, minimum map[string]int) (u
 		u.Reasons = append(u.Reasons, v.outOfSyncReason(p, r))
 	}
 	if p.Leader < 0 {
-		u.Reasons = append(u.Reasons, v.noLeaderReason(p))
+		u.Reasons = append(u.Reasons, v.noLeaderReason(p, settings))
 	}
 	return u, true
 }
 
 // noLeaderReason returns which broker must return so that the partition gets a leader.
-func (v *clusterView) noLeaderReason(p partitionView) string {
+func (v *clusterView) noLeaderReason(p partitionView, settings topicSettings) string {
 	list := p.ISR
 	if len(list) == 0 {
 		list = p.Eligible
 	}
-	switch len(list) {
-	case 0:
+	if len(list) == 0 {
 		if i := slices.IndexFunc(p.Replicas, v.awaitsDirectory); i >= 0 { // An election would give up the records on that disk.
 			return fmt.Sprintf("no replica is known to have every record, and broker %d waits for a log directory: "+
 				"first mount its disk, or accept its loss", p.Replicas[i])
 		}
 		return "no replica is known to have every record: see kafka-leader-election --election-type unclean" +
 			" (start all replicas first: it elects the best one that runs, and the others then drop what that one lacks)"
-	case 1:
-		return fmt.Sprintf("broker %d, which has every record, must come back", list[0])
 	}
-	return fmt.Sprintf("one of brokers %s, which have every record, must come back", command.JoinIDs(list))
+
+	// A broker that is down may have crashed. Its disk then has every record only if each acknowledgement has waited for that disk.
+	one, several, note := "has every record", "have every record", ""
+	isAllButOne := config.IsAllButOne(settings[config.TopicFlushReplicas])
+	if settings == nil || isAllButOne || config.IsFalse(settings["gregor.durable"]) {
+		one, several = "was in sync", "were in sync"
+	}
+	if isAllButOne {
+		note = " (with gregor.flush.replicas=all-but-one, a replica that has crashed does not lead alone)"
+	}
+	if len(list) == 1 {
+		return fmt.Sprintf("broker %d, which %s, must come back%s", list[0], one, note)
+	}
+	return fmt.Sprintf("one of brokers %s, which %s, must come back%s", command.JoinIDs(list), several, note)
 }
 
 // noMajority returns that cause, or nil.

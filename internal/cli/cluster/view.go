@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -395,25 +394,26 @@ func outOfSync(p partitionView) (out []int32) {
 	return out
 }
 
-// minInSync returns min.insync.replicas by topic.
-func minInSync(ctx context.Context, adm *kadm.Client, topics map[string]bool) map[string]int {
-	out := map[string]int{}
-	if len(topics) == 0 {
-		return out
-	}
-	confs, err := adm.DescribeTopicConfigs(ctx, slices.Sorted(maps.Keys(topics))...)
-	if err != nil && len(confs) == 0 {
-		return out
-	}
-	for _, c := range confs {
-		for _, s := range c.Configs {
-			if s.Key == "min.insync.replicas" && s.Value != nil {
-				var n int
-				if _, err := fmt.Sscan(*s.Value, &n); err == nil {
-					out[c.Name] = n
-				}
-			}
+// topicSettings are the settings of one topic by name. They are nil if they could not be read.
+type topicSettings map[string]string
+
+func readTopicSettings(ctx context.Context, adm *kadm.Client, topics ...string) map[string]topicSettings {
+	all := map[string]topicSettings{}
+	described, _ := adm.DescribeTopicConfigs(ctx, topics...)
+	for _, t := range described {
+		if t.Err != nil {
+			continue
+		}
+		all[t.Name] = topicSettings{}
+		for _, s := range t.Configs {
+			all[t.Name][s.Key] = s.MaybeValue()
 		}
 	}
-	return out
+	return all
+}
+
+// minInSync returns min.insync.replicas, or 0 if it is unknown.
+func (s topicSettings) minInSync() int {
+	n, _ := config.Integer(s["min.insync.replicas"])
+	return int(n)
 }
