@@ -15,7 +15,7 @@ func (r *Reporter) Causes() []diagnose.Cause {
 	self.SchemaRefusals = r.cfg.SchemaRefusals(nil)
 	self.Tier = r.describeStore(nil)
 	self.StuckMoves = r.stuckMoves(nil)
-	self.Elections = waitingElections(img, func(string) bool { return true })
+	self.Elections = r.waitingElections(img, func(string) bool { return true })
 	self.Setup = r.describeSetup(nil)
 	r.describeKeys(&self.Node, nil)
 	f := &diagnose.Facts{}

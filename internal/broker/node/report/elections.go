@@ -11,15 +11,34 @@ import (
 	"gregor/internal/diagnose/activity"
 )
 
-// waitingElections returns the partitions that wait for a second candidate, in the topics that are visible.
-func waitingElections(img *meta.Image, isVisible func(topic string) bool) (all []activity.Election) {
+// electionSample has the waiting elections of all topics at one version of the metadata.
+type electionSample struct {
+	version int64
+	all     []activity.Election
+}
+
+// waitingElections returns the partitions that wait for a second candidate, in the topics that are visible. A broker's image has no
+// index of such partitions, so the topics are visited once for each version of the metadata, and not for each report.
+func (r *Reporter) waitingElections(img *meta.Image, isVisible func(topic string) bool) []activity.Election {
+	sample := r.elections.Load()
+	if sample == nil || sample.version != img.Version() {
+		sample = sampleElections(img)
+		r.elections.Store(sample)
+	}
+
+	visible := slices.DeleteFunc(slices.Clone(sample.all), func(e activity.Election) bool { return !isVisible(e.Topic) })
+	return visible[:min(len(visible), maxReported)]
+}
+
+func sampleElections(img *meta.Image) *electionSample {
+	sample := &electionSample{version: img.Version()}
 	for name, settings := range img.ConfigsOf(meta.TopicResource) {
 		value, _ := settings.Get(config.TopicFlushReplicas)
-		if t := img.Topic(name); t != nil && config.IsAllButOne(value) && isVisible(name) {
-			all = append(all, electionsOf(img, t)...)
+		if t := img.Topic(name); t != nil && config.IsAllButOne(value) {
+			sample.all = append(sample.all, electionsOf(img, t)...)
 		}
 	}
-	return all[:min(len(all), maxReported)]
+	return sample
 }
 
 func electionsOf(img *meta.Image, t *meta.Topic) (all []activity.Election) {

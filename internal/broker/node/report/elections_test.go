@@ -34,8 +34,19 @@ func TestWaitingElections(t *testing.T) {
 	img, _, err := meta.Empty().With(records)
 	assert.NoError(t, err)
 
-	assert.Equal(t, "elections", waitingElections(img, func(string) bool { return true }), []activity.Election{
+	var r Reporter
+	isVisible := func(string) bool { return true }
+	assert.Equal(t, "elections of a hidden topic", len(r.waitingElections(img, func(string) bool { return false })), 0)
+	assert.Equal(t, "elections", r.waitingElections(img, isVisible), []activity.Election{
 		{Topic: "t", Partitions: 2, First: 1, Candidate: 1, Awaited: []int32{3, 4}}, {Topic: "t", Partitions: 1, First: 3, Candidate: 2},
 	})
-	assert.Equal(t, "elections of a hidden topic", len(waitingElections(img, func(string) bool { return false })), 0)
+
+	// Two images of one version exist only in this test. The second shows that the topics are not visited again.
+	sameVersion, _, err := meta.Empty().With(records[:1])
+	assert.NoError(t, err)
+	assert.Equal(t, "elections while the version stays", len(r.waitingElections(sameVersion, isVisible)), 2)
+
+	next, _, err := sameVersion.With(records[1:2])
+	assert.NoError(t, err)
+	assert.Equal(t, "elections at the next version", len(r.waitingElections(next, isVisible)), 0)
 }

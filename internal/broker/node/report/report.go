@@ -112,6 +112,8 @@ type Reporter struct {
 	stuck atomic.Pointer[[]activity.StuckMove]
 	// setup has the last sample of WatchSetup. It is nil while the node starts.
 	setup atomic.Pointer[activity.Setup]
+	// elections has the last result of sampleElections. It is nil until the first report.
+	elections atomic.Pointer[electionSample]
 
 	displacedGroups, displacedTxns, displacedShares displacedCount
 }
@@ -142,7 +144,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
 	self.StuckMoves = r.stuckMoves(rights)
-	self.Elections = waitingElections(r.cfg.Image(), func(topic string) bool { return rights.May(acl.Topic, acl.Describe, topic) })
+	self.Elections = r.waitingElections(r.cfg.Image(), func(topic string) bool { return rights.May(acl.Topic, acl.Describe, topic) })
 	self.Setup = r.describeSetup(rights)
 	r.describeKeys(&self, rights)
 	r.nameWaitingReplicas(self.MissingDirs, rights)
