@@ -3,6 +3,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -35,12 +36,13 @@ func (f *Facts) electionCauses() (causes []Cause) {
 		alike[subject] = append(alike[subject], e)
 	}
 	for _, subject := range subjects {
-		causes = append(causes, electionCause(subject, alike[subject]))
+		causes = append(causes, electionCause(subject, alike[subject], best.Address))
 	}
 	return causes
 }
 
-func electionCause(subject string, elections []activity.Election) Cause {
+// electionCause names the broker at address in its command. The address is empty in the causes that a node finds by itself.
+func electionCause(subject string, elections []activity.Election, address string) Cause {
 	first, partitions := elections[0], 0
 	var topics, awaited []string
 	for _, e := range elections {
@@ -57,16 +59,22 @@ func electionCause(subject string, elections []activity.Election) Cause {
 			"its replicas may lack acknowledged records, so they do not lead alone.",
 			Name(List(topics)), Count(partitions, "partition"), Name(fmt.Sprintf("%s-%d", first.Topic, first.First)), first.Candidate),
 	}
-	const unclean = "start every broker that still has a replica, and then run gregor kafka-leader-election --election-type unclean. " +
-		"That loses the acknowledged records that no running replica has."
+
+	// The command names one partition, because --all-topic-partitions would also give up records of topics that wait for other brokers.
+	command := Command("kafka-leader-election --bootstrap-server {} --election-type unclean --topic {} --partition {}",
+		cmp.Or(address, "HOST:PORT"), first.Topic, first.First)
+	unclean := Say("start every broker that still has a replica, and then request an unclean election for each of these partitions. "+
+		"That loses the acknowledged records that no running replica has. For example, run {} (with --command-config on a secured cluster).",
+		cmp.Or(command, "gregor kafka-leader-election")).String()
 	switch len(awaited) {
 	case 0:
 		c.Title = "Partitions wait for an unclean election"
-		return c.withRemedy("No other replica is known to have those records. To elect a leader, " + unclean)
+		return c.withRemedy("No other replica is known to have those records. To elect a leader, {}", unclean)
 	case 1:
 		c.Title = "Partitions wait for broker " + awaited[0]
-		return c.withRemedy("Bring broker {} back with its log directory, which loses nothing. If it is lost, "+unclean, awaited[0])
+		return c.withRemedy("Bring broker {} back with its log directory, which loses nothing. If it is lost, {}", awaited[0], unclean)
 	}
 	c.Title = "Partitions wait for one of the brokers " + List(awaited)
-	return c.withRemedy("Bring one of the brokers {} back with its log directory, which loses nothing. If all are lost, "+unclean, List(awaited))
+	return c.withRemedy("Bring one of the brokers {} back with its log directory, which loses nothing. If all are lost, {}",
+		List(awaited), unclean)
 }
