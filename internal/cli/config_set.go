@@ -175,13 +175,24 @@ func (s *configChange) warnOfDeadLetterTopic(ctx context.Context, cl *kgo.Client
 	}
 }
 
-// warnOfMinISR runs after the change too, so that it finds the value that a topic inherits once its own is removed.
+// warnOfMinISR runs after the change too. It says what the new minimum means for topics with gregor.flush.replicas=all-but-one.
 func (s *configChange) warnOfMinISR(ctx context.Context, cl *kgo.Client) {
-	for _, c := range s.changes {
-		if s.target.kind != topicSettings || c.Name != "min.insync.replicas" {
-			continue
-		}
-		if warning := usage.AllButOneWarning(ctx, kadm.NewClient(cl), s.target.name, 0, command.Deref(c.Value)); warning != "" {
+	i := slices.IndexFunc(s.changes, func(c kadm.AlterConfig) bool { return c.Name == "min.insync.replicas" })
+	if i < 0 {
+		return
+	}
+
+	var warnings []string
+	switch adm, value := kadm.NewClient(cl), s.changes[i].Value; {
+	case s.target.kind == topicSettings && value == nil:
+		warnings = append(warnings, usage.InheritedMinISRWarning(ctx, adm, s.target.name))
+	case s.target.kind == topicSettings:
+		warnings = append(warnings, usage.AllButOneWarning(ctx, adm, s.target.name, 0, *value))
+	case s.target.kind == brokerSettings && value != nil: // The controller accepts a value only as the default of all brokers.
+		warnings = usage.DefaultMinISRWarnings(ctx, adm, *value)
+	}
+	for _, warning := range warnings {
+		if warning != "" {
 			warn(s.Connection, warning)
 		}
 	}

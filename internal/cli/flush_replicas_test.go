@@ -5,6 +5,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"gregor/internal/testing/await"
 )
 
 func TestCommandsKnowAllButOne(t *testing.T) {
@@ -31,4 +33,14 @@ func TestCommandsKnowAllButOne(t *testing.T) {
 
 	expect("", "cluster balance --topic orders --replicas 2", 0, "refuses to reduce it to fewer than 3 replicas")
 	expect("", "config set orders min.insync.replicas=1", 0, "until you request an unclean election")
+
+	// The topic orders has its own minimum now, and inherits the brokers' one again once that is removed.
+	expect("", "topic create inherits -r 3 -c gregor.flush.replicas=all-but-one", 0, "")
+	expect("", "config set brokers min.insync.replicas=1 --dry-run", 0, "Topic inherits has gregor.flush.replicas=all-but-one, but")
+	expect("", "config set brokers min.insync.replicas=3", 0, "with 3 replicas and min.insync.replicas=3")
+	await.Until(t, "the removal warns of the new default", func() (bool, string) {
+		out, errs, _ := typed(t.Context(), strings.NewReader(""), "config set orders --unset min.insync.replicas --dry-run -b "+addr)
+		return strings.Contains(errs, "with 3 replicas and min.insync.replicas=3"), out + errs
+	})
+	expect(file, "apply -f -", 0, "with 3 replicas and min.insync.replicas=3")
 }

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/retention"
+	"gregor/internal/client/usage"
 	"gregor/internal/config"
 )
 
@@ -137,6 +138,8 @@ func (c *cluster) readSettings(ctx context.Context, names []string, topics map[s
 				t.Inherited[s.Key] = s.MaybeValue()
 			}
 		}
+		t.InheritedMinISR = usage.InheritedMinISR(r.Configs)
+		topics[r.Name] = t
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (p *planner) checkFlushReplicas(want manifest.Topic, have Topic, after map[
 
 	const key = "min.insync.replicas"
 	if config.IsAllButOne(after[config.TopicFlushReplicas]) && after[key] != have.Own[key] {
-		minISR, _ := config.Integer(after[key])
+		minISR, _ := config.Integer(cmp.Or(after[key], have.InheritedMinISR))
 		if warning := config.AllButOneWarning(want.Name, have.Replicas, int(minISR)); warning != "" {
 			p.Warnings.Addf(want.Line, "%s", warning)
 		}

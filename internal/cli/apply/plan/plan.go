@@ -45,6 +45,8 @@ type Topic struct {
 	Own        map[string]string // the settings that are set on it
 	Inherited  map[string]string // those of retention.Keys that are not
 	Link       string            // the link that copies it, as long as it is a mirror
+	// InheritedMinISR is the min.insync.replicas that it has without a value of its own, or "" if that is unknown.
+	InheritedMinISR string
 }
 
 // Logins tells by mechanism whether the declared password was accepted. A mechanism that could not be tried is missing.
