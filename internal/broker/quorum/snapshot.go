@@ -276,6 +276,10 @@ func writeSnapshot(fsys vfs.FS, dir string, m snapshotMeta, img *meta.Image) (si
 	}
 	err = encodeSnapshot(m, img, func(b []byte) error {
 		_, err := f.WriteAt(b, size)
+		if err == nil && len(b) >= snapshotBatchBytes {
+			// The logs usually share this disk. Their commits then wait for one batch, and not for the sync of the whole file.
+			err = f.WriteRange(size, int64(len(b)))
+		}
 		size += int64(len(b))
 		return err
 	})
