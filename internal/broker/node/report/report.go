@@ -105,6 +105,7 @@ type Config struct {
 // Reporter describes a running node. It is safe for concurrent use.
 type Reporter struct {
 	cfg       Config
+	started   time.Time
 	inventory atomic.Pointer[inventory] // nil unless a console is open
 	store     storeProbe
 	overtaken overtakenProbe
@@ -118,7 +119,7 @@ type Reporter struct {
 
 // New returns a Reporter.
 func New(cfg Config) *Reporter {
-	return &Reporter{cfg: cfg, store: storeProbe{check: cfg.CheckStore, background: cfg.Background}}
+	return &Reporter{cfg: cfg, started: time.Now(), store: storeProbe{check: cfg.CheckStore, background: cfg.Background}}
 }
 
 // maxReported bounds each list in activity.Node.

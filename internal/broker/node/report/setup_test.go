@@ -34,17 +34,30 @@ func TestWhichAbsentTopicsAreReported(t *testing.T) {
 	var b config.Broker
 	b.Offsets.TopicReplication, b.Txn.TopicReplication = 2, 3
 	b.ShareState.TopicReplication = 4
-	factors := func(voters []int32, failed string) map[string]int {
+	const offsets, txns, shares = internaltopic.Offsets, internaltopic.Transactions, internaltopic.ShareState
+
+	// Node 1 is a controller and a broker, node 2 is only a controller, and node 3 has never started.
+	img := imageWith(t, []meta.Record{
+		meta.ControllerRecord{Controller: meta.Controller{ID: 1}}, meta.ControllerRecord{Controller: meta.Controller{ID: 2}},
+	})
+	for name, c := range map[string]struct {
+		voters []int32
+		uptime time.Duration
+		needed string
+		want   map[string]int
+	}{
+		"all voters are brokers":               {[]int32{1}, 0, "", map[string]int{offsets: 2, txns: 3}},
+		"a share group has waited":             {[]int32{1}, 0, shares, map[string]int{offsets: 2, txns: 3, shares: 4}},
+		"a voter has yet to start":             {[]int32{1, 3}, 0, offsets, map[string]int{}},
+		"a voter never starts":                 {[]int32{1, 3}, gatheringTime, "", map[string]int{offsets: 2, txns: 3}},
+		"more brokers may come":                {[]int32{2}, 0, "", map[string]int{}},
+		"more brokers may come, a group waits": {[]int32{2}, 0, offsets, map[string]int{offsets: 2}},
+		"no more brokers have come":            {[]int32{2}, gatheringTime, "", map[string]int{offsets: 2, txns: 3}},
+	} {
 		got := map[string]int{}
-		for _, absent := range absentTopics(new(meta.Image), &b, voters, func(topic string) bool { return topic == failed }) {
+		for _, absent := range absentTopics(img, &b, c.voters, c.uptime, func(topic string) bool { return topic == c.needed }) {
 			got[absent.Topic] = absent.Factor
 		}
-		return got
+		assert.Equal(t, name, got, c.want)
 	}
-
-	want := map[string]int{internaltopic.Offsets: 2, internaltopic.Transactions: 3}
-	assert.Equal(t, "without share groups", factors(nil, ""), want)
-	want[internaltopic.ShareState] = 4
-	assert.Equal(t, "after a share group has waited", factors(nil, internaltopic.ShareState), want)
-	assert.Equal(t, "while a voter has yet to start", factors([]int32{3}, internaltopic.ShareState), map[string]int{})
 }
