@@ -82,7 +82,7 @@ const (
 	LinkBehind        Kind = "link_behind"
 )
 
-// Kinds has all kinds that Causes returns, the most urgent first.
+// Kinds has all kinds, the most urgent first.
 var Kinds = []Kind{
 	FoundingWaits, FoundingDiffers, NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff, BrokerNameStale,
 	DirectoryMissing, DiskFailed, DiskFull, LogUnopened,
@@ -90,21 +90,15 @@ var Kinds = []Kind{
 	ElectionWaits, NoLeader, InternalTopicBlocked, ServiceFailed, SharePartitionsFull, JournalDiskUnsuitable, DirectoryEmptied,
 	MemoryFull, MemoryWait, CPUStarved, DiskSlow, DiskSaturated, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupTooLarge, GroupStuck,
-	SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
+	SchemaRefused, ConnectUnavailable, JavaWorkerFailed, ConnectorNameShared, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	CoordinatorTopicGrown, KeyIndexIncomplete, KeyHistoryLost, ConditionsUnsafe, CompactionFailed, RetentionHeld, LogsKept,
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow,
 	CertificateEnds, BackupDamaged, BackupOld, BackupUnpruned, FileLimit, ClocksDiffer, ExpiryWaits,
 	GroupOvertaken, RetentionWaits, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
+	DeadLettersBlocked, KeyOrderWaits, ServiceTopicUnsuitable, JavaPluginsDiffer, RecordsRepaired,
 	TableGivenUp, TableGap, TableOverflow, SessionTimeoutsDiffer, TakeoverUnfinished, FilesExposed,
-	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
-}
-
-// CheckKinds are the kinds whose facts only a check of gregor doctor gathers, because that takes many requests or reads topics.
-// The check passes the facts to the function of the kind, and Causes does not return them.
-var CheckKinds = []Kind{
-	RecordsRepaired, DeadLettersBlocked, KeyOrderWaits, ServiceTopicUnsuitable, ServiceExposed,
-	JavaWorkerFailed, JavaPluginsDiffer, ConnectorNameShared,
+	LoginsRefused, ClientsThrottled, ListenerOpen, ServiceExposed, DiskCordoned,
 }
 
 // Severity says how urgent a cause is.

@@ -25,7 +25,7 @@ func TestEachFaultHasOneCause(t *testing.T) {
 	seen, nothing := map[diagnose.Kind]bool{}, func(string) bool { return false }
 	for _, e := range diagnosetest.Examples {
 		f := e.Facts()
-		visible := diagnose.Visible{Cluster: true, Topic: nothing, Group: nothing, Transaction: nothing}
+		visible := diagnose.Visible{Cluster: true, Settings: true, Topic: nothing, Group: nothing, Transaction: nothing}
 		hidden := fmt.Sprint(diagnose.Causes(f.Restricted(visible), now))
 		if regexp.MustCompile("orders|clicks|billing").MatchString(hidden) {
 			t.Errorf("names are not hidden: %s", hidden)
@@ -43,7 +43,7 @@ func TestEachFaultHasOneCause(t *testing.T) {
 		}
 		seen[c.Kind] = true
 	}
-	for _, kind := range slices.Concat(diagnose.Kinds, diagnose.CheckKinds) {
+	for _, kind := range diagnose.Kinds {
 		if !seen[kind] || !bytes.Contains(guide, []byte("| `"+kind+"` |")) {
 			t.Errorf("%s lacks an example or a row in the reference", kind)
 		}
@@ -55,7 +55,7 @@ func TestCausesHaveCommands(t *testing.T) {
 	withoutCommand := []diagnose.Kind{
 		diagnose.NoMajority, diagnose.CertificateEnds, diagnose.FileLimit, diagnose.ClocksDiffer, diagnose.CompactionFailed,
 		diagnose.ExpiryWaits, diagnose.InternalTopicBlocked, diagnose.SessionTimeoutsDiffer, diagnose.JournalDiskUnsuitable,
-		diagnose.DirectoryEmptied, diagnose.ServiceFailed,
+		diagnose.DirectoryEmptied, diagnose.ServiceFailed, diagnose.ServiceExposed, diagnose.DeadLettersBlocked,
 	}
 	for _, e := range diagnosetest.Examples {
 		f := e.Facts()
@@ -67,12 +67,26 @@ func TestCausesHaveCommands(t *testing.T) {
 
 // A warning raises no critical alert and changes no exit status. The faults that only doctor knew in 0.8 did neither.
 func TestTheSetupOfNodesIsNeverUnhealthy(t *testing.T) {
+	others := []diagnose.Kind{
+		diagnose.ServiceFailed, diagnose.SharePartitionsFull, diagnose.RecordsRepaired, diagnose.ServiceExposed,
+		diagnose.ServiceTopicUnsuitable, diagnose.DeadLettersBlocked,
+	}
 	for _, e := range diagnosetest.Examples {
 		c := diagnose.Causes(e.Facts(), now)[0]
-		isOfNodes := slices.Contains(diagnose.SetupKinds, c.Kind) ||
-			c.Kind == diagnose.ServiceFailed || c.Kind == diagnose.SharePartitionsFull
+		isOfNodes := slices.Contains(diagnose.SetupKinds, c.Kind) || slices.Contains(others, c.Kind)
 		if isOfNodes && (c.Severity != diagnose.Warning || c.IsUnhealthy()) {
 			t.Errorf("%s is a %s, and unhealthy is %v; want a warning that lets updates pass", c.Kind, c.Severity, c.IsUnhealthy())
+		}
+	}
+}
+
+func TestWeakSettingsAreHiddenFromAUserWhoMayNotDescribeSettings(t *testing.T) {
+	ofSettings := []diagnose.Kind{diagnose.FilesExposed, diagnose.ServiceExposed, diagnose.ServiceTopicUnsuitable, diagnose.DeadLettersBlocked}
+	all := func(string) bool { return true }
+	for _, e := range diagnosetest.Examples {
+		causes := diagnose.Causes(e.Facts().Restricted(diagnose.Visible{Cluster: true, Topic: all, Group: all, Transaction: all}), now)
+		if slices.Contains(ofSettings, e.Kind) && len(causes) > 0 {
+			t.Errorf("%s: got %v, want no cause", e.Kind, causes)
 		}
 	}
 }

@@ -213,7 +213,8 @@ type ApplicationTask struct {
 
 // Visible says what somebody may describe.
 type Visible struct {
-	Cluster                   bool
+	// Cluster is Describe on the cluster, and Settings is DescribeConfigs on it.
+	Cluster, Settings         bool
 	Topic, Group, Transaction func(name string) bool
 }
 
@@ -252,7 +253,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		b.LostKeys = keep(b.LostKeys, v.Topic)
 		b.UnsafeConditional = keep(b.UnsafeConditional, v.Topic)
 		b.SchemaRefusals = keep(b.SchemaRefusals, func(r activity.Refusal) bool { return v.Topic(r.Name) })
-		b.FailedServices = restrictedServices(b.FailedServices, v)
+		b.Setup = RestrictedSetup(b.Setup, v)
 		b.Tier = restrictedTier(b.Tier, v)
 		b.Links = restrictedLinks(b.Links, v.Topic)
 		b.Disks = slices.Clone(b.Disks)

@@ -3,8 +3,11 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -31,37 +34,36 @@ func ServiceCauses(broker int32, services []activity.Service) (causes []Cause) {
 	return causes
 }
 
-func restrictedServices(services []activity.Service, v Visible) []activity.Service {
-	services = slices.Clone(services)
-	for i, s := range services {
-		if len(keep(s.Topics, v.Topic)) < len(s.Topics) {
-			services[i] = activity.Service{Name: s.Name, Problem: activity.HiddenProblem}
+// ServiceTopicOf also goes by the usual names, because a service that cannot start shows no other trace. It leaves
+// Service empty for a topic of neither a registry nor Connect's workers.
+func ServiceTopicOf(name string, exists func(topic string) bool, services []activity.Service) activity.ServiceTopic {
+	for _, s := range services {
+		if s.Group != "" && serviceTitles[s.Name] != "" && slices.Contains(s.Topics, name) {
+			return activity.ServiceTopic{Service: s.Name, Topic: name, NeedsOnePartition: name == s.OrderedTopic}
 		}
 	}
-	return services
-}
 
-// ServiceTopic is a topic in which a registry or Connect's workers keep their state.
-type ServiceTopic struct {
-	Service, Topic    string
-	NeedsOnePartition bool
-	Partitions        int
-	// Policy is cleanup.policy, or "" if that is not known.
-	Policy string
-}
-
-// Causes returns what keeps the service from starting with the topic.
-func (t ServiceTopic) Causes() (causes []Cause) {
-	c := Cause{
-		Kind: ServiceTopicUnsuitable, Severity: Warning, Subject: t.Topic,
-		Title: serviceTitles[t.Service] + " cannot start with the topic " + t.Topic,
+	switch (servicetopic.List{}).Kind(name, exists) {
+	case servicetopic.Schemas:
+		return activity.ServiceTopic{Service: activity.RegistryService, Topic: name, NeedsOnePartition: true}
+	case servicetopic.Workers:
+		isConfigs := strings.HasSuffix(name, "configs") || strings.HasSuffix(name, "config")
+		return activity.ServiceTopic{Service: activity.ConnectService, Topic: name, NeedsOnePartition: isConfigs}
+	default:
+		return activity.ServiceTopic{}
 	}
+}
+
+// ServiceTopicCauses returns what keeps a service from starting with a topic.
+func ServiceTopicCauses(t activity.ServiceTopic) (causes []Cause) {
+	c := Cause{Kind: ServiceTopicUnsuitable, Severity: Warning, Title: serviceTitles[t.Service] + " cannot start with the topic " + t.Topic}
 	if t.NeedsOnePartition && t.Partitions > 1 {
-		c.Detail = Say("It has {} partitions instead of 1.", t.Partitions)
+		c.Subject, c.Detail = t.Topic+":partitions", Say("It has {} partitions instead of 1.", t.Partitions)
 		causes = append(causes,
 			c.withRemedy("Stop the service, copy the records to a compacted topic with 1 partition, and start the service with that topic."))
 	}
 	if t.Policy != "" && t.Policy != "compact" {
+		c.Subject = t.Topic + ":cleanup.policy"
 		c.Detail = Say("It refuses the topic after its next start, because cleanup.policy={} can delete its state.", t.Policy)
 		c.Command = Command("config set {} cleanup.policy=compact", t.Topic)
 		causes = append(causes, c)
@@ -69,46 +71,48 @@ func (t ServiceTopic) Causes() (causes []Cause) {
 	return causes
 }
 
-// ExposedServiceCause takes the labels of the metric gregor_http_listener_exposed.
-func ExposedServiceCause(service, listener, lacks string) Cause {
+// ExposedServiceCause has the service and the listener as its subject, with a space between them.
+func ExposedServiceCause(l activity.ExposedListener) Cause {
 	c := Cause{
-		Kind: ServiceExposed, Severity: Warning, Subject: service, Title: "A listener of " + service + " is not protected",
-		Detail: Say("Everybody who reaches {} may use it, without authentication.", Name(listener)),
+		Kind: ServiceExposed, Severity: Warning, Subject: l.Service + " " + l.URL, Title: "A listener of " + l.Service + " is not protected",
+		Detail: Say("Everybody who reaches {} may use it, without authentication.", Name(l.URL)),
 	}
 	remedy := "Set its listeners to 127.0.0.1, or turn on authentication (docs/guide/services.md)."
-	if lacks == "tls" {
-		c.Detail = Say("Passwords and tokens reach {} unencrypted.", Name(listener))
+	if l.Lacks == "tls" {
+		c.Detail = Say("Passwords and tokens reach {} unencrypted.", Name(l.URL))
 		remedy = "Use https in its listeners (docs/guide/services.md)."
-	} else if service == activity.ConnectService {
+	} else if l.Service == activity.ConnectService {
 		c.Detail = c.Detail.and("They can read and write files as its process.")
 	}
-	if service == "metrics" {
+	if l.Service == "metrics" {
 		remedy = "Set gregor.http.password, and use https in gregor.http.listener (docs/guide/security.md)."
 	}
 	return c.withRemedy(remedy)
 }
 
-// JavaWorker is the fault that a worker has reported about its Java process. At most one field after ID is set.
-type JavaWorker struct {
-	ID string
-	// Failure is why Java connectors do not work, Absence why Java is not installed, and PastCrash why Java was restarted.
-	Failure, Absence, PastCrash string
+// FailedJavaCause is a problem, because Java connectors do not work on a node that is meant to run them.
+func FailedJavaCause(worker, reason string) Cause {
+	return Cause{
+		Kind: JavaWorkerFailed, Severity: Problem, Subject: worker, Title: "The Java worker of " + worker + " has failed",
+		Detail: Say("The reason: {}", reason),
+	}
 }
 
-// Cause is a problem only while Java connectors do not work on a node that is meant to run them.
-func (w JavaWorker) Cause() Cause {
-	c := Cause{Kind: JavaWorkerFailed, Severity: Warning, Subject: w.ID}
-	switch {
-	case w.Absence != "":
-		c.Title, c.Detail = "The Java worker is not installed", Say("The reason: {}", w.Absence)
-		return c.withRemedy("Run {} on this node too.", Name("gregor connect install"))
-	case w.PastCrash != "":
-		c.Title, c.Detail = "The Java worker runs again", Say("A short time ago {}", w.PastCrash)
-	default:
-		c.Severity = Problem
-		c.Title, c.Detail = "The Java worker has failed", Say("The reason: {}", w.Failure)
+// RestartedJavaCause takes the reason why the previous Java process has ended.
+func RestartedJavaCause(worker, crash string) Cause {
+	return Cause{
+		Kind: JavaWorkerFailed, Severity: Warning, Subject: worker, Title: "The Java worker of " + worker + " runs again",
+		Detail: Say("A short time ago {}", crash),
 	}
-	return c
+}
+
+// AbsentJavaCause is for a worker without Java plug-ins, in a group that uses them.
+func AbsentJavaCause(worker, reason string) Cause {
+	c := Cause{
+		Kind: JavaWorkerFailed, Severity: Warning, Subject: worker, Title: "The Java worker of " + worker + " is not installed",
+		Detail: Say("The reason: {}.", strings.TrimSuffix(cmp.Or(reason, "the worker has found no plug-in"), ".")),
+	}
+	return c.withRemedy("Run {} on that node too.", Name("gregor connect install"))
 }
 
 // DifferingPluginCause takes two workers whose files of a plug-in differ.

@@ -16,7 +16,7 @@ func TestAServicesProblemIsHiddenWithOneOfItsTopics(t *testing.T) {
 	}
 	visible := Visible{Topic: func(name string) bool { return name != "secret" }}
 
-	causes := ServiceCauses(1, restrictedServices(services, visible))
+	causes := ServiceCauses(1, RestrictedSetup(activity.Setup{FailedServices: services}, visible).FailedServices)
 	if len(causes) != 2 {
 		t.Fatalf("got %d causes, want one for each service", len(causes))
 	}
@@ -33,16 +33,16 @@ func TestAServicesProblemIsHiddenWithOneOfItsTopics(t *testing.T) {
 
 func TestCausesOfAServiceTopic(t *testing.T) {
 	for name, c := range map[string]struct {
-		topic ServiceTopic
+		topic activity.ServiceTopic
 		want  int
 	}{
-		"suitable":                {ServiceTopic{NeedsOnePartition: true, Partitions: 1, Policy: "compact"}, 0},
-		"partitions are allowed":  {ServiceTopic{Partitions: 25, Policy: "compact"}, 0},
-		"the policy is not known": {ServiceTopic{Partitions: 1}, 0},
-		"the policy also deletes": {ServiceTopic{Partitions: 1, Policy: "compact,delete"}, 1},
-		"both faults":             {ServiceTopic{NeedsOnePartition: true, Partitions: 2, Policy: "delete"}, 2},
+		"suitable":                {activity.ServiceTopic{NeedsOnePartition: true, Partitions: 1, Policy: "compact"}, 0},
+		"partitions are allowed":  {activity.ServiceTopic{Partitions: 25, Policy: "compact"}, 0},
+		"the policy is not known": {activity.ServiceTopic{Partitions: 1}, 0},
+		"the policy also deletes": {activity.ServiceTopic{Partitions: 1, Policy: "compact,delete"}, 1},
+		"both faults":             {activity.ServiceTopic{NeedsOnePartition: true, Partitions: 2, Policy: "delete"}, 2},
 	} {
-		if got := c.topic.Causes(); len(got) != c.want {
+		if got := ServiceTopicCauses(c.topic); len(got) != c.want {
 			t.Errorf("%s: got %d causes, want %d", name, len(got), c.want)
 		}
 	}
@@ -54,7 +54,7 @@ func TestAdviceSeparatesTheRemedy(t *testing.T) {
 		t.Errorf("with a remedy in words: got %q and %q", found, do)
 	}
 
-	_, do = ServiceTopic{Topic: "_schemas", Policy: "delete"}.Causes()[0].Advice()
+	_, do = ServiceTopicCauses(activity.ServiceTopic{Topic: "_schemas", Policy: "delete"})[0].Advice()
 	if want := "gregor config set _schemas cleanup.policy=compact"; do != want {
 		t.Errorf("with only a command: got %q, want %q", do, want)
 	}

@@ -197,6 +197,16 @@ var neighbours = []struct {
 	{FilesExposed, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.ExposedFiles = true, 1 }},
 	{SharePartitionsFull, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.FullSharePartitions = true, 1 }},
 	{ServiceFailed, "", "the service works again", func(_ *Facts, b *Broker) { b.FailedServices = []activity.Service{{Name: activity.ConnectService}} }},
+	{RecordsRepaired, RecordsDamaged, "the repair waits", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "t", Damaged: 1}} }},
+	{ServiceTopicUnsuitable, "", "the topic is compacted", func(_ *Facts, b *Broker) {
+		b.ServiceTopics = []activity.ServiceTopic{{Topic: "connect-offsets", Partitions: 25, Policy: "compact"}}
+	}},
+	{ServiceExposed, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) {
+		b.Fenced, b.ExposedListeners = true, []activity.ExposedListener{{}}
+	}},
+	{DeadLettersBlocked, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) {
+		b.Fenced, b.BlockedDeadLetters = true, []activity.DeadLetters{{}}
+	}},
 	{TableGivenUp, TableGap, "the sink sees the gap", func(f *Facts, _ *Broker) { f.Tables = []Tables{{Gap: "a table was given up"}} }},
 	{TableGap, "", "the tables are complete", func(f *Facts, _ *Broker) { f.Tables = []Tables{{Connector: "c"}} }},
 	{TableOverflow, "", "the last value is a day old", func(f *Facts, _ *Broker) { f.Tables = []Tables{{Overflow: "1", OverflowAt: now.Add(-day)}} }},
@@ -206,7 +216,8 @@ var neighbours = []struct {
 }
 
 func TestNeighboursOfEachCause(t *testing.T) {
-	seen := map[Kind]bool{}
+	// Causes does not return these kinds.
+	seen := map[Kind]bool{KeyOrderWaits: true, JavaWorkerFailed: true, JavaPluginsDiffer: true, ConnectorNameShared: true}
 	for _, n := range neighbours {
 		seen[n.not] = true
 		f := healthy()

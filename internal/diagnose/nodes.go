@@ -43,9 +43,8 @@ func (f *Facts) nodeCauses(now time.Time) (causes []Cause) {
 		causes = append(causes, journalCauses(b.ID, b.JournalDisks)...)
 		causes = append(causes, compactionCauses(b.ID, b.Uncleanable)...)
 		causes = append(causes, expiryCauses(b.ID, b.ExpiryAwaits)...)
-		causes = append(causes, ServiceCauses(b.ID, b.FailedServices)...)
 	}
-	causes = slices.Concat(causes, f.setupCauses(reporting), shareCauses(reporting))
+	causes = append(causes, f.setupCauses(reporting)...)
 	return slices.Concat(causes, clockCauses(reporting), clientCauses(reporting), backupCauses(reporting), schemaCauses(reporting, now),
 		linkCauses(reporting), metadataLossCauses(reporting), keyCauses(reporting), grownTopicCauses(reporting),
 		unfinishedCauses(reporting, now))

@@ -19,16 +19,16 @@ const (
 	TransactionUndecided Kind = "transaction_undecided"
 )
 
-// RecordsRepaired is the kind of a partition whose damage was repaired since a broker's start.
+// RecordsRepaired is the kind of a broker that has repaired damage since its start.
 const RecordsRepaired Kind = "records_repaired"
 
-// RepairedCause takes a description of the repairs. The records are whole again, but their disk deserves a look.
-func RepairedCause(partition, repairs string) Cause {
+// RepairedCause takes the name of a partition, or a number of them. The records are whole again, but their disk deserves a look.
+func RepairedCause(partitions string) Cause {
 	c := Cause{
-		Kind: RecordsRepaired, Severity: Warning, Subject: partition, Title: "Stored records of " + partition + " had changed",
-		Detail: Say("{}", repairs),
+		Kind: RecordsRepaired, Severity: Warning, Title: "Damaged records were repaired", Command: Command("cluster status"),
+		Detail: Say("Stored records of {} had changed, and were replaced from another copy.", partitions),
 	}
-	return c.withRemedy("Check the disks of these brokers.")
+	return c.withRemedy("Check the broker's disk. This warning ends with the broker's next start.")
 }
 
 // RepairSpaceRemedy is what to do about RepairLacksSpace.

@@ -31,39 +31,85 @@ var SetupKinds = []Kind{
 
 // setupCauses takes the brokers that report.
 func (f *Facts) setupCauses(brokers []Broker) (causes []Cause) {
-	var ofCluster []Cause
-	for _, b := range brokers {
-		for _, t := range b.AbsentTopics {
-			// Fenced brokers get replicas too, so an outage is no reason to lower a replication factor.
-			ofCluster = append(ofCluster, BlockedTopicCauses(t, len(f.Brokers))...)
-		}
-		ofCluster = append(ofCluster, SessionCauses(b.Sessions)...)
-
-		for _, path := range b.EmptiedDirs {
-			// While replicas still miss the directory, DirectoryMissing says more.
-			if !slices.ContainsFunc(b.MissingDirs, func(d activity.MissingDir) bool { return d.Path == path }) {
-				causes = append(causes, EmptiedDirCause(b.ID, path))
-			}
-		}
-		for _, path := range b.TakenOver {
-			// The cause of a disk that lacks space already recommends the end of the takeover.
-			if !slices.ContainsFunc(b.Disks, func(d Disk) bool { return d.Path == path && d.lacksSpace() }) {
-				causes = append(causes, TakeoverCause(b.ID, activity.KafkaFiles{Dir: path, Bytes: activity.Unknown}))
-			}
-		}
-		if b.ExposedFiles > 0 {
-			c := ExposedFilesCause(fmt.Sprint("broker ", b.ID), Count(b.ExposedFiles, "path")+" that gregor doctor names")
-			causes = append(causes, c.atBroker(b.ID))
-		}
+	type identity struct {
+		kind    Kind
+		subject string
 	}
+	seen := map[identity]bool{}
+	for _, b := range brokers {
+		causes = append(causes, b.ownSetupCauses()...)
 
-	// Every broker reports the same faults of the whole cluster.
-	for _, c := range ofCluster {
-		if !slices.ContainsFunc(causes, func(other Cause) bool { return other.Kind == c.Kind && other.Subject == c.Subject }) {
-			causes = append(causes, c)
+		// Fenced brokers get replicas too, so an outage is no reason to lower a replication factor.
+		for _, c := range sharedSetupCauses(b.Setup, len(f.Brokers)) {
+			if id := (identity{c.Kind, c.Subject}); !seen[id] {
+				seen[id] = true
+				causes = append(causes, c)
+			}
 		}
 	}
 	return causes
+}
+
+// sharedSetupCauses returns the faults that several brokers report alike.
+func sharedSetupCauses(s activity.Setup, brokers int) []Cause {
+	causes := SessionCauses(s.Sessions)
+	for _, t := range s.AbsentTopics {
+		causes = append(causes, BlockedTopicCauses(t, brokers)...)
+	}
+	for _, t := range s.ServiceTopics {
+		causes = append(causes, ServiceTopicCauses(t)...)
+	}
+	for _, d := range s.BlockedDeadLetters {
+		causes = append(causes, DeadLettersCause(d))
+	}
+	for _, l := range s.ExposedListeners {
+		causes = append(causes, ExposedServiceCause(l))
+	}
+	return causes
+}
+
+func (b Broker) ownSetupCauses() []Cause {
+	causes, name := ServiceCauses(b.ID, b.FailedServices), fmt.Sprint("broker ", b.ID)
+	for _, path := range b.EmptiedDirs {
+		// While replicas still miss the directory, DirectoryMissing says more.
+		if !slices.ContainsFunc(b.MissingDirs, func(d activity.MissingDir) bool { return d.Path == path }) {
+			causes = append(causes, EmptiedDirCause(b.ID, path))
+		}
+	}
+	for _, path := range b.TakenOver {
+		// The cause of a disk that lacks space already recommends the end of the takeover.
+		if !slices.ContainsFunc(b.Disks, func(d Disk) bool { return d.Path == path && d.lacksSpace() }) {
+			causes = append(causes, TakeoverCause(b.ID, activity.KafkaFiles{Dir: path, Bytes: activity.Unknown}))
+		}
+	}
+	if b.ExposedFiles > 0 {
+		causes = append(causes, ExposedFilesCause(name, Count(b.ExposedFiles, "path")+" that gregor doctor names").atBroker(b.ID))
+	}
+	if b.FullSharePartitions > 0 {
+		causes = append(causes, FullSharesCause(name, b.FullSharePartitions).atBroker(b.ID))
+	}
+	if b.RepairedLogs > 0 {
+		causes = append(causes, RepairedCause(Count(b.RepairedLogs, "partition")+" on "+name).atBroker(b.ID))
+	}
+	return causes
+}
+
+// RestrictedSetup returns a copy without what is not visible. Brokers apply it to their reports, and the console to its facts.
+func RestrictedSetup(s activity.Setup, v Visible) activity.Setup {
+	if !v.Settings { // These tell how a node is configured, and where it is unprotected.
+		s.ExposedFiles, s.ExposedListeners = 0, nil
+		s.ServiceTopics, s.BlockedDeadLetters = nil, nil
+	}
+	s.ServiceTopics = keep(s.ServiceTopics, func(t activity.ServiceTopic) bool { return v.Topic(t.Topic) })
+	s.BlockedDeadLetters = keep(s.BlockedDeadLetters, func(d activity.DeadLetters) bool { return v.Group(d.Group) && v.Topic(d.Topic) })
+
+	s.FailedServices = slices.Clone(s.FailedServices)
+	for i, service := range s.FailedServices {
+		if len(keep(service.Topics, v.Topic)) < len(service.Topics) {
+			s.FailedServices[i] = activity.Service{Name: service.Name, Problem: activity.HiddenProblem}
+		}
+	}
+	return s
 }
 
 // BlockedTopicCauses returns a cause if a topic needs more replicas than there are registered brokers.

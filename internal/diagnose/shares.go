@@ -2,7 +2,10 @@
 
 package diagnose
 
-import "fmt"
+import (
+	"gregor/internal/config/dlq"
+	"gregor/internal/diagnose/activity"
+)
 
 // The kinds of share groups.
 const (
@@ -10,13 +13,6 @@ const (
 	DeadLettersBlocked  Kind = "dead_letters_blocked"
 	KeyOrderWaits       Kind = "key_order_waits"
 )
-
-func shareCauses(brokers []Broker) (causes []Cause) {
-	for _, b := range keep(brokers, func(b Broker) bool { return b.FullSharePartitions > 0 }) {
-		causes = append(causes, FullSharesCause(fmt.Sprint("broker ", b.ID), b.FullSharePartitions).atBroker(b.ID))
-	}
-	return causes
-}
 
 // FullSharesCause takes the name of a node, and the number of its share partitions that begin no further records.
 func FullSharesCause(node string, full int) Cause {
@@ -29,13 +25,13 @@ func FullSharesCause(node string, full int) Cause {
 		Name("gregor_share_partition_records"))
 }
 
-// DeadLettersCause takes the group's setting that names the topic, and what keeps the topic from taking dead letters.
-func DeadLettersCause(group, setting, topic, obstacle string) Cause {
+// DeadLettersCause warns before the first record fails, because the brokers accept any name as the group's setting.
+func DeadLettersCause(d activity.DeadLetters) Cause {
 	c := Cause{
-		Kind: DeadLettersBlocked, Severity: Warning, Subject: group, Title: "Topic " + topic + " cannot take the dead letters of group " + group,
-		Detail: Say("The reason: {}.", obstacle),
+		Kind: DeadLettersBlocked, Severity: Warning, Subject: d.Group,
+		Title: "Topic " + d.Topic + " cannot take the dead letters of group " + d.Group, Detail: Say("The reason: {}.", d.Obstacle),
 	}
-	return c.withRemedy("Correct that, or name another topic with gregor config set group:GROUP {}=TOPIC.", setting)
+	return c.withRemedy("Correct that, or name another topic with gregor config set group:GROUP {}=TOPIC.", dlq.GroupTopic)
 }
 
 // KeyOrderCause takes a note on the record that holds back the most records of an ordered group.

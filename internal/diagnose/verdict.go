@@ -56,7 +56,7 @@ var applicationKinds = []Kind{
 	RetentionWaits, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled, ConnectorBehind,
 	TableGivenUp, TableGap, TableOverflow, ServiceFailed, SharePartitionsFull, DeadLettersBlocked, KeyOrderWaits,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
-	LoginsRefused, ClientsThrottled, ListenerOpen,
+	LoginsRefused, ClientsThrottled, ListenerOpen, ServiceExposed, ServiceTopicUnsuitable,
 }
 
 // redundancyKinds mean, even as warnings, that the cluster survives one failure less than it should.

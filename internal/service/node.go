@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 )
 
@@ -55,6 +56,9 @@ type Node interface {
 	// Advertised returns what the other brokers were given by Advertise.
 	Advertise(service, url string)
 	Advertised(ctx context.Context, service string) []string
+
+	// NoteExposed lets the node report an unprotected listener as a cause.
+	NoteExposed(l activity.ExposedListener)
 
 	// Mount serves a path at HTTPAddr, which is "" if the node has no HTTP listener.
 	Mount(path string, h http.Handler)

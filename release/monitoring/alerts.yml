@@ -251,6 +251,13 @@ groups:
         annotations:
           summary: "A table of the connector {{ $labels.connector }} has the fault {{ $labels.kind }}."
           description: "The console and gregor doctor explain it."
+      - alert: GregorJavaWorkerFault
+        expr: max by (job, kind) (gregor_connect_worker_cause_active) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Java workers of Connect have the fault {{ $labels.kind }}."
+          description: "The console and gregor doctor explain it."
       - alert: GregorMirrorMakerStopped
         expr: increase(gregor_connect_task_events_total{event="failed_partition_checks"}[5m]) > 0
         labels: {severity: warning}

@@ -237,6 +237,20 @@ tests:
               summary: A table of the connector lake has the fault table_gap.
               description: The console and gregor doctor explain it.
 
+  - name: a lasting fault of the Java workers raises a warning
+    interval: 5m
+    input_series:
+      - {series: 'gregor_connect_worker_cause_active{job="gregor", kind="java_plugins_differ"}', values: 1 stale}
+      - {series: 'gregor_connect_worker_cause_active{job="gregor", kind="java_worker_failed"}', values: 1x3}
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: GregorJavaWorkerFault
+        exp_alerts:
+          - exp_labels: {job: gregor, kind: java_worker_failed, severity: warning}
+            exp_annotations:
+              summary: The Java workers of Connect have the fault java_worker_failed.
+              description: The console and gregor doctor explain it.
+
   - name: a controller that waits for an operator raises an alert until it continues
     interval: 1m
     input_series:

@@ -45,7 +45,7 @@ func (n *Node) startAdmin(context.Context) (err error) {
 	if s.Moved() {
 		n.log.Info("the port of metrics is taken; a free one is used", "wanted", h.Addr, "addr", s.Addr())
 	}
-	admin.ReportExposure(n.live.Broker(), s.Addr(), n.registry, n.log)
+	admin.ReportExposure(n.live.Broker(), s.Addr(), n.registry, n.log, n.services.Services.NoteExposed)
 	return nil
 }
 

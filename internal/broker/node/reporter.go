@@ -37,7 +37,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Sessions: func() map[int32]time.Duration {
 			return controllerapi.RegisteredSessions(n.Image(), n.quorum.voterIDs())
 		},
-		Voters: n.quorum.voterIDs, CreationFailed: n.coordination.topics.HasFailed,
+		Voters: n.quorum.voterIDs, CreationFailed: n.coordination.topics.HasFailed, ExposedListeners: n.services.ExposedListeners,
 		Foundings: &n.self.entry.Founding, KafkaFiles: n.kafkaFiles, Services: n.services.DescribeServices,
 		KeepsKafkasFiles: n.replicas.takeover.KeepsKafkasFiles,
 		Conditions:       n.Conditions, Permissions: n.health.permissions, Peers: peers, Background: background,

@@ -45,11 +45,13 @@ func TestDamageIsReportedUntilARemovedReplicaReturns(t *testing.T) {
 		table := c.start(1, disk).table
 		time.Sleep(time.Minute)
 		assert.Equal(t, "reported after a restart, without a reader", table.Damaged(), want)
+		assert.Equal(t, "was repaired before the return", table.Named("t", 0).WasRepaired(), false)
 
 		c.start(2, undamaged)
 		time.Sleep(time.Minute)
 		damage := table.Named("t", 0).Damage()
 		assert.Equal(t, "reported after its return", table.Damaged(), nil)
+		assert.Equal(t, "was repaired", table.Named("t", 0).WasRepaired(), true)
 		assert.Equal(t, "repaired and lost ranges", [2]int{damage.Repaired, len(damage.Lost)}, [2]int{1, 0})
 		assert.Equal(t, "damage is still noted", table.Named("t", 0).Log().RecallDamage(), false)
 	})

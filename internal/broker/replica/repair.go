@@ -121,6 +121,12 @@ type Damage struct {
 	suppliers []int32
 }
 
+// WasRepaired tells whether Damage counts a repair. Unlike Damage, it never reads a file.
+func (p *Partition) WasRepaired() bool {
+	d := p.repair.Load()
+	return d != nil && d.Repaired > 0
+}
+
 // Damage returns the state of the damage in the log.
 func (p *Partition) Damage() Damage {
 	log := p.log.Load()

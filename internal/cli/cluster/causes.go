@@ -57,7 +57,7 @@ func mayBeOutdated(brokers []diagnose.Broker) bool {
 var shownByStatus = []diagnose.Kind{
 	diagnose.NoMajority, diagnose.VoteLost, diagnose.BrokerDown, diagnose.BrokerUnreachable, diagnose.NoLeader, diagnose.ReplicaBehind,
 	diagnose.DiskFailed, diagnose.DiskFull, diagnose.DiskNearlyFull, diagnose.DiskCordoned, diagnose.CoordinatorFailed,
-	diagnose.RecordsDamaged, diagnose.RecordsTruncated, diagnose.RecordsLost, diagnose.RecordsMissing,
+	diagnose.RecordsDamaged, diagnose.RecordsTruncated, diagnose.RecordsLost, diagnose.RecordsMissing, diagnose.RecordsRepaired,
 }
 
 // setVerdict adds the verdict, and a line for each of its parts that the status would not show otherwise.
@@ -87,7 +87,8 @@ func explainTimeout(err error, v diagnose.Verdict) error {
 
 	errs := []error{err}
 	for _, c := range v.Causes {
-		if c.Kind.OfCluster() {
+		explainsNothing := slices.Contains(diagnose.SetupKinds, c.Kind) || c.Kind == diagnose.RecordsRepaired
+		if c.Kind.OfCluster() && !explainsNothing {
 			errs = append(errs, errors.New(causeText(c)))
 		}
 	}

@@ -69,3 +69,11 @@ func TestATimeoutNamesItsCauses(t *testing.T) {
 		}
 	}
 }
+
+func TestATimeoutIsNotBlamedOnTheSetup(t *testing.T) {
+	t.Parallel()
+	verdict := diagnose.Verdict{Causes: []diagnose.Cause{diagnose.ExposedFilesCause("broker 1", "/data"), diagnose.RepairedCause("t-0")}}
+	if got := explainTimeout(context.DeadlineExceeded, verdict); got.Error() != context.DeadlineExceeded.Error() {
+		t.Errorf("got %q, want only the timeout", got)
+	}
+}

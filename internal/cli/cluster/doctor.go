@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -109,7 +110,11 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 		list = append(list, more...)
 		seen = found
 	}
-	list = append(list, checkServer(ctx, metrics, seen)...)
+	// A broker reports its unprotected listeners, and has them in its metrics too.
+	ofServer := slices.DeleteFunc(checkServer(ctx, metrics, seen), func(f Finding) bool {
+		return f.Kind == diagnose.ServiceExposed && f.isAmong(list)
+	})
+	list = append(list, ofServer...)
 	list = append(list, checkContainer()...)
 	for _, d := range dirs {
 		d = takeover.Home(vfs.OS(), d)

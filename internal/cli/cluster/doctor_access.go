@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
 )
 
 // checkAccess finds a cluster that other machines reach, and that clients without a login may change. It tries that from
@@ -44,8 +45,8 @@ func serviceAccess(page string) []Finding {
 func exposedServices(metricsPage string) (list []Finding) {
 	series := regexp.MustCompile(`gregor_http_listener_exposed\{lacks="(\w+)",listener="([^"]*)",service="(\w+)"`)
 	for _, labels := range series.FindAllStringSubmatch(metricsPage, -1) {
-		lacks, listener, service := labels[1], labels[2], labels[3]
-		list = append(list, named(service, diagnose.ExposedServiceCause(service, listener, lacks))...)
+		exposed := activity.ExposedListener{Lacks: labels[1], URL: labels[2], Service: labels[3]}
+		list = append(list, named(exposed.Service, diagnose.ExposedServiceCause(exposed))...)
 	}
 	return list
 }

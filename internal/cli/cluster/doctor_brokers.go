@@ -42,7 +42,7 @@ type clusterSeen struct {
 // so the verdict could still name a fault that the user has just corrected.
 var freshlyChecked = []diagnose.Kind{
 	diagnose.SessionTimeoutsDiffer, diagnose.JournalDiskUnsuitable, diagnose.DirectoryEmptied, diagnose.TakeoverUnfinished,
-	diagnose.FilesExposed, diagnose.ServiceFailed,
+	diagnose.FilesExposed, diagnose.ServiceFailed, diagnose.ServiceTopicUnsuitable, diagnose.DeadLettersBlocked, diagnose.RecordsRepaired,
 }
 
 // diagnoseCluster prints the verdict of the judge, after the checks of what no broker can know, such as whether its

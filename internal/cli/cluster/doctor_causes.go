@@ -44,6 +44,7 @@ var sections = []section{
 	{kinds: []diagnose.Kind{diagnose.MemoryFull}, findings: memoryFindings},
 	{kinds: []diagnose.Kind{diagnose.FileLimit}, findings: fileFindings, aspect: diagnose.OfFiles},
 	{kinds: []diagnose.Kind{diagnose.ListenerOpen}, findings: allNamed(accessCheck)},
+	{kinds: []diagnose.Kind{diagnose.ServiceExposed}, findings: exposedServiceFindings},
 	{kinds: []diagnose.Kind{diagnose.InternalTopicBlocked}, findings: blockedTopicFindings},
 	{kinds: []diagnose.Kind{diagnose.SharePartitionsFull}, findings: allNamed(sharesCheck)},
 	{kinds: []diagnose.Kind{diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind}, findings: connectorFindings},
@@ -67,10 +68,7 @@ func verdictFindings(s *observe.Snapshot, own []Finding, omitted ...diagnose.Kin
 
 	unknown := slices.Concat(own, list)
 	rest := slices.DeleteFunc(v.Causes, func(c diagnose.Cause) bool {
-		isSame := func(f Finding) bool {
-			return f.Kind == c.Kind && slices.Equal(f.Nodes, c.Nodes) && (f.subject == "" || f.subject == c.Subject)
-		}
-		return slices.Contains(omitted, c.Kind) || slices.ContainsFunc(own, isSame)
+		return slices.Contains(omitted, c.Kind) || findingOf(c).isAmong(own)
 	})
 	for _, section := range sections {
 		isOwn := func(c diagnose.Cause) bool { return slices.Contains(section.kinds, c.Kind) }
@@ -89,6 +87,13 @@ func verdictFindings(s *observe.Snapshot, own []Finding, omitted ...diagnose.Kin
 		others = append(others, findingOf(c))
 	}
 	return append(list, limited(others)...)
+}
+
+// isAmong tells whether one of the findings is about the same cause. One without a subject covers all of its kind and nodes.
+func (f Finding) isAmong(list []Finding) bool {
+	return f.Kind != "" && slices.ContainsFunc(list, func(other Finding) bool {
+		return other.Kind == f.Kind && slices.Equal(other.Nodes, f.Nodes) && (other.subject == "" || other.subject == f.subject)
+	})
 }
 
 // findingOf has the state problem only for a problem of the cluster, because scripts take doctor's exit status for the
@@ -207,6 +212,14 @@ func allNamed(check string) func(*observe.Snapshot, []diagnose.Cause) []Finding 
 func blockedTopicFindings(_ *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
 	for _, c := range causes {
 		list = append(list, named("internal topic "+c.Subject, c)...)
+	}
+	return list
+}
+
+func exposedServiceFindings(_ *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
+	for _, c := range causes {
+		service, _, _ := strings.Cut(c.Subject, " ")
+		list = append(list, named(service, c)...)
 	}
 	return list
 }

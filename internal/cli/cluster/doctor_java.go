@@ -3,11 +3,9 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -66,64 +64,31 @@ func checkJavaGroup(ctx context.Context, cl *kgo.Client, all kadm.TopicDetails, 
 }
 
 func javaFindings(s store.Snapshot, members []string) (list []Finding) {
-	hasJava := func(id string) bool {
-		return !slices.Contains([]store.JavaState{"", store.JavaAbsent}, s.Java.Reports[id].State)
-	}
-	if !slices.ContainsFunc(members, hasJava) && len(s.Java.Claims) == 0 {
+	if !s.Java.IsUsedBy(members) {
 		return nil
 	}
 
+	causes := s.JavaCauses(members)
 	for _, id := range members {
-		list = append(list, javaWorkerFinding(id, s.Java.Reports[id]))
-	}
-	for _, name := range s.Names() {
-		if _, claimed := s.Java.Claims[name]; claimed {
-			list = append(list, named("connector "+name, diagnose.SharedNameCause(name))...)
+		check, r := "Java worker of "+command.EscapeControls(id), s.Java.Reports[id]
+		i := slices.IndexFunc(causes, func(c diagnose.Cause) bool { return c.Kind == diagnose.JavaWorkerFailed && c.Subject == id })
+		switch {
+		case i >= 0:
+			list = append(list, named(check, causes[i])...)
+		case r.State == "":
+			list = append(list, unknownFinding(check, "it has reported nothing, which workers before Gregor 0.4 never do"))
+		case r.State != store.JavaReady:
+			list = append(list, unknownFinding(check, command.EscapeControls(r.Problem)))
+		default:
+			found := "runs on Java " + command.EscapeControls(r.Java) + " and has joined its group; its files match their sums"
+			list = append(list, Finding{Check: check, State: stateOK, Found: found})
 		}
 	}
-	return append(list, differingPlugins(s.Java.Reports, members)...)
-}
-
-func javaWorkerFinding(id string, r store.JavaReport) Finding {
-	check, w := "Java worker of "+command.EscapeControls(id), diagnose.JavaWorker{ID: id}
-	switch {
-	case r.State == "":
-		return unknownFinding(check, "it has reported nothing, which workers before Gregor 0.4 never do")
-	case r.State == store.JavaFailed:
-		w.Failure = r.Problem
-	case r.State == store.JavaAbsent:
-		w.Absence = cmp.Or(r.Problem, "the worker has found none")
-	case r.State != store.JavaReady && r.Crash != "":
-		w.Failure = r.Crash
-	case r.State != store.JavaReady:
-		return unknownFinding(check, command.EscapeControls(r.Problem))
-	case r.Warning != "":
-		w.Failure = r.Warning
-	case r.Crash != "":
-		w.PastCrash = r.Crash
-	default:
-		found := "runs on Java " + command.EscapeControls(r.Java) + " and has joined its group; its files match their sums"
-		return Finding{Check: check, State: stateOK, Found: found}
-	}
-	return named(check, w.Cause())[0]
-}
-
-// differingPlugins compares the workers that have any.
-func differingPlugins(reports map[string]store.JavaReport, members []string) (list []Finding) {
-	members = slices.DeleteFunc(slices.Clone(members), func(id string) bool { return len(reports[id].Plugins) == 0 })
-	sums := map[string]map[string]string{} // by plug-in and worker
-	for _, id := range members {
-		for _, p := range reports[id].Plugins {
-			if sums[p.Name] == nil {
-				sums[p.Name] = map[string]string{}
-			}
-			sums[p.Name][id] = p.Sum
-		}
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(sums)) {
-		if i := slices.IndexFunc(members, func(id string) bool { return sums[name][id] != sums[name][members[0]] }); i >= 0 {
-			list = append(list, named("Java plug-in "+name, diagnose.DifferingPluginCause(name, members[0], members[i]))...)
+	for _, c := range causes {
+		if c.Kind == diagnose.ConnectorNameShared {
+			list = append(list, named("connector "+c.Subject, c)...)
+		} else if c.Kind == diagnose.JavaPluginsDiffer {
+			list = append(list, named("Java plug-in "+c.Subject, c)...)
 		}
 	}
 	return list

@@ -46,10 +46,12 @@ func recordFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Findin
 		}
 	}
 
-	// Only records that were repaired have details and no cause in the verdict.
+	// The other details are those of records that were repaired.
 	for _, d := range details {
 		if !listed[d.name()] {
-			records = append(records, named("records of "+d.name(), diagnose.RepairedCause(d.name(), texts[d.name()]))...)
+			f := named("records of "+d.name(), diagnose.RepairedCause(d.name()))[0]
+			f.Found = texts[d.name()]
+			records = append(records, f)
 		}
 	}
 	if len(records) == 0 {

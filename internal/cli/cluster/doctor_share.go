@@ -12,7 +12,6 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/deadletters"
-	"gregor/internal/config/dlq"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/diagnosis"
@@ -38,7 +37,7 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 			unknown = append(unknown, unknownFinding(check, "the settings for group "+group+" cannot be read: "+client.ErrorText(err)))
 		}
 		if obstacle != "" {
-			list = append(list, named(check, diagnose.DeadLettersCause(group, dlq.GroupTopic, topic, obstacle))...)
+			list = append(list, named(check, diagnose.DeadLettersCause(activity.DeadLetters{Group: group, Topic: topic, Obstacle: obstacle}))...)
 		}
 	}
 	return append(list, unknown...)

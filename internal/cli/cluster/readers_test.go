@@ -32,6 +32,7 @@ var releasedChecks = map[diagnose.Kind][]string{
 	diagnose.ConnectorFailed: {"connector copy"}, diagnose.ConnectorStalled: {"connector copy"},
 	diagnose.ConnectorBehind:      {"connector copy"},
 	diagnose.InternalTopicBlocked: {"internal topic __consumer_offsets"}, diagnose.SharePartitionsFull: {"share groups"},
+	diagnose.ServiceExposed: {"connect"},
 }
 
 // repairedByUpdates fail doctor, and must pass the check before an update.
@@ -75,7 +76,7 @@ func TestEveryKindReachesEveryReader(t *testing.T) {
 		}
 
 		// The console adds the causes of services in each caller's name.
-		visible := s.Facts.Restricted(diagnose.Visible{Cluster: true, Topic: all, Group: all, Transaction: all})
+		visible := s.Facts.Restricted(diagnose.Visible{Cluster: true, Settings: true, Topic: all, Group: all, Transaction: all})
 		visible.ConnectError, visible.ConnectorJobs = s.Facts.ConnectError, s.Facts.ConnectorJobs
 		visible.Applications, visible.Tables = s.Facts.Applications, s.Facts.Tables
 		shown := s.Causes(visible)

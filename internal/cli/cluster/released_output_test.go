@@ -125,7 +125,7 @@ func findingsOfChecks(ctx context.Context) map[string][]Finding {
 	now := time.Now().UnixMilli()
 	factor := diagnose.BlockedTopicCauses(activity.AbsentTopic{Topic: "__consumer_offsets", Factor: 3}, 1)
 	open := map[int32]activity.Permissions{2: {Secured: true, Open: []string{"/a", "/b"}}}
-	schemas := diagnose.ServiceTopic{Service: activity.RegistryService, NeedsOnePartition: true, Partitions: 2, Policy: "delete"}
+	schemas := activity.ServiceTopic{Service: activity.RegistryService, NeedsOnePartition: true, Partitions: 2, Policy: "delete"}
 	repaired := observe.Inspection{Damage: map[client.TopicPartition]extension.LogDamage{{Topic: "t"}: {Repaired: 1}}}
 	return map[string][]Finding{
 		"replication factor":       blockedTopicFindings(nil, factor),
@@ -145,7 +145,7 @@ func findingsOfChecks(ctx context.Context) map[string][]Finding {
 		"server with full shares":  server("gregor_share_partitions_full 2"),
 		"server with a low limit":  files("process_max_fds 1024\n"),
 		"server at its limit":      files("process_max_fds 100000\nprocess_open_fds 99000\n"),
-		"topic of a service":       named(serviceStateCheck, schemas.Causes()...),
+		"topic of a service":       named(serviceStateCheck, diagnose.ServiceTopicCauses(schemas)...),
 		"repaired records":         recordFindings(&observe.Snapshot{Inspections: map[int32]observe.Inspection{2: repaired}}, nil),
 		"Java has failed":          java(store.JavaReport{State: store.JavaFailed, Problem: "why"}),
 		"Java is absent":           java(store.JavaReport{State: store.JavaAbsent, Problem: "why"}),

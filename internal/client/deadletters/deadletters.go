@@ -85,7 +85,7 @@ func Obstacle(ctx context.Context, cl *kgo.Client, broker int32, group, topic st
 		return "", err
 	}
 
-	if obstacle := judge(topic, ofBroker, ofTopic); obstacle != nil {
+	if obstacle := dlq.Check(topic, ofBroker[dlq.BrokerPrefix], config.IsTrue(ofBroker[dlq.BrokerAutoCreate]), ofTopic); obstacle != nil {
 		return obstacle.Error(), nil //nolint:nilerr // The obstacle is the result.
 	}
 	return checkSubscriptions(ctx, cl, group, topic)
@@ -134,30 +134,7 @@ func bringsDeadLetters(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
 	return f.Name == "share.version" && f.MaxVersionLevel >= 2
 }
 
-// judge gets nil as the settings of a topic that does not exist.
-func judge(topic string, ofBroker, ofTopic settings) error {
-	if err := dlq.CheckName(topic, ofBroker[dlq.BrokerPrefix]); err != nil {
-		return err
-	}
-	switch {
-	case ofTopic == nil && config.IsTrue(ofBroker[dlq.BrokerAutoCreate]):
-		return nil
-	case ofTopic == nil:
-		return dlq.ErrMissing
-	case config.IsTrue(ofTopic[config.TopicReadOnly]):
-		return fmt.Errorf("it has %s=true", config.TopicReadOnly)
-	case slices.Contains(config.SplitList(ofTopic["cleanup.policy"]), "compact"):
-		return errors.New("it is compacted, so it refuses those without a key, and keeps only one for each key; set cleanup.policy=delete")
-	}
-	return dlq.CheckSettings(ofTopic.get)
-}
-
 type settings map[string]string
-
-func (s settings) get(name string) (string, bool) {
-	value, found := s[name]
-	return value, found
-}
 
 // describe returns all settings if no keys are given.
 func describe(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string, keys ...string) (settings, error) {

@@ -25,7 +25,7 @@ func TestJudge(t *testing.T) {
 		{"dead.jobs", "false", settings{dlq.TopicEnable: "true", "gregor.read.only": "true"}, "read.only"},
 		{"dead.jobs", "false", settings{dlq.TopicEnable: "true", "cleanup.policy": "delete, compact"}, "compacted"},
 	} {
-		got := fmt.Sprint(judge(c.topic, settings{dlq.BrokerPrefix: "dead.", dlq.BrokerAutoCreate: c.autoCreate}, c.ofTopic))
+		got := fmt.Sprint(dlq.Check(c.topic, "dead.", c.autoCreate == "true", c.ofTopic))
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s with %v: got %q, want %q", c.topic, c.ofTopic, got, c.want)
 		}

@@ -5,7 +5,9 @@
 package dlq
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/config"
@@ -42,4 +44,26 @@ func CheckSettings(get func(name string) (string, bool)) error {
 		return fmt.Errorf("it has %s=conditional, but dead letters are not partitioned by key", config.TopicKeys)
 	}
 	return nil
+}
+
+// Check returns what will keep a topic from taking dead letters. It takes the values of BrokerPrefix and BrokerAutoCreate,
+// and the topic's settings with their defaults, which are nil if the topic does not exist.
+func Check(topic, prefix string, autoCreate bool, settings map[string]string) error {
+	if err := CheckName(topic, prefix); err != nil {
+		return err
+	}
+	switch {
+	case settings == nil && autoCreate:
+		return nil
+	case settings == nil:
+		return ErrMissing
+	case config.IsTrue(settings[config.TopicReadOnly]):
+		return fmt.Errorf("it has %s=true", config.TopicReadOnly)
+	case slices.Contains(config.SplitList(settings["cleanup.policy"]), "compact"):
+		return errors.New("it is compacted, so it refuses those without a key, and keeps only one for each key; set cleanup.policy=delete")
+	}
+	return CheckSettings(func(name string) (string, bool) {
+		value, found := settings[name]
+		return value, found
+	})
 }

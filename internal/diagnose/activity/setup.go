@@ -11,12 +11,44 @@ type Setup struct {
 	AbsentTopics []AbsentTopic `json:"absent_topics,omitempty"`
 	// Sessions is as in Details.
 	Sessions map[int32]time.Duration `json:"sessions_ns,omitempty"`
-	// ExposedFiles counts Permissions.Open. The paths are settings, which a reader of the report may not be allowed to see.
+	// ExposedFiles counts Permissions.Open.
 	ExposedFiles int `json:"exposed_files,omitempty"`
 	// FailedServices are the services of the broker's process that have a Problem.
 	FailedServices []Service `json:"failed_services,omitempty"`
 	// FullSharePartitions counts the share partitions that begin no further records.
 	FullSharePartitions int `json:"full_share_partitions,omitempty"`
+	// RepairedLogs counts the replicas whose damaged records were replaced since the broker's start.
+	RepairedLogs int `json:"repaired_logs,omitempty"`
+	// ExposedListeners are those of the broker's process.
+	ExposedListeners []ExposedListener `json:"exposed_listeners,omitempty"`
+	// ServiceTopics are the existing topics of the services that the broker runs, or that its settings name.
+	ServiceTopics []ServiceTopic `json:"service_topics,omitempty"`
+	// BlockedDeadLetters has the first share groups whose dead-letter topics cannot work.
+	BlockedDeadLetters []DeadLetters `json:"blocked_dead_letters,omitempty"`
+}
+
+// ExposedListener is an HTTP listener that other machines reach. Lacks is "login" or "tls".
+type ExposedListener struct {
+	Service string `json:"service"`
+	URL     string `json:"url"`
+	Lacks   string `json:"lacks"`
+}
+
+// ServiceTopic is a topic in which a registry or Connect's workers keep their state.
+type ServiceTopic struct {
+	Service           string `json:"service"`
+	Topic             string `json:"topic"`
+	NeedsOnePartition bool   `json:"needs_one_partition,omitempty"`
+	Partitions        int    `json:"partitions"`
+	// Policy is cleanup.policy, or "" if that is not known.
+	Policy string `json:"policy,omitempty"`
+}
+
+// DeadLetters says what keeps a topic from taking the dead letters of a group.
+type DeadLetters struct {
+	Group    string `json:"group"`
+	Topic    string `json:"topic"`
+	Obstacle string `json:"obstacle"`
 }
 
 // AbsentTopic is an internal topic, with the replication factor that Setting asks for.

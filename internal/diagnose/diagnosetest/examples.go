@@ -18,7 +18,7 @@ type (
 	broker = diagnose.Broker
 )
 
-// Examples have every kind of cause.
+// Examples have every kind of cause that diagnose.Causes returns.
 var Examples = []Example{
 	{diagnose.NoMajority, diagnose.Problem, "No controller", func(f *facts, _ *broker) { f.Quorum.Leaderless = true }},
 	{diagnose.BrokerDown, diagnose.Warning, "Broker 2 is stopped", func(f *facts, b *broker) {
@@ -283,6 +283,19 @@ var Examples = []Example{
 	{diagnose.ServiceFailed, diagnose.Warning, "Connect cannot work: orders was deleted", func(_ *facts, b *broker) {
 		b.FailedServices = []activity.Service{{Name: activity.ConnectService, Topics: []string{"orders"}, Problem: "orders was deleted"}}
 	}},
+	{diagnose.RecordsRepaired, diagnose.Warning, "2 partitions on broker 2", func(_ *facts, b *broker) { b.RepairedLogs = 2 }},
+	{diagnose.ServiceExposed, diagnose.Warning, "reaches http://0.0.0.0:8083 may use it", func(f *facts, b *broker) {
+		b.ExposedListeners = []activity.ExposedListener{{Service: "connect", URL: "http://0.0.0.0:8083", Lacks: "login"}}
+		f.Brokers[0].ExposedListeners = b.ExposedListeners
+	}},
+	{diagnose.ServiceTopicUnsuitable, diagnose.Warning, "config set orders cleanup.policy=compact", func(f *facts, b *broker) {
+		b.ServiceTopics = []activity.ServiceTopic{{Service: activity.RegistryService, Topic: "orders", Policy: "delete"}}
+		f.Brokers[0].ServiceTopics = b.ServiceTopics
+	}},
+	{diagnose.DeadLettersBlocked, diagnose.Warning, "dead letters of group billing", func(f *facts, b *broker) {
+		b.BlockedDeadLetters = []activity.DeadLetters{{Group: "billing", Topic: "dlq.orders", Obstacle: "it does not exist"}}
+		f.Brokers[0].BlockedDeadLetters = b.BlockedDeadLetters
+	}},
 	{diagnose.TableGivenUp, diagnose.Warning, "it has no key. add one", func(f *facts, _ *broker) {
 		f.Tables = []diagnose.Tables{{Connector: "copy", GivenUp: []diagnose.GivenUpTable{{Reason: "it has no key", Remedy: "add one"}}}}
 	}},
@@ -297,14 +310,10 @@ var Examples = []Example{
 	{diagnose.ListenerOpen, diagnose.Warning, "PLAINTEXT", func(_ *facts, b *broker) { b.OpenListeners = []string{"PLAINTEXT"} }},
 }
 
-// OfChecks has a cause of each kind in diagnose.CheckKinds.
+// OfChecks has a cause of each other kind. Their facts come from a check of doctor, or from a Connect worker.
 var OfChecks = []diagnose.Cause{
-	diagnose.RepairedCause("orders-0", "broker 2 has repaired 1 range"),
-	diagnose.DeadLettersCause("billing", "errors.deadletterqueue.topic.name", "dlq.orders", "it does not exist"),
 	diagnose.KeyOrderCause("billing", "offset 7 holds back 3 records"),
-	diagnose.ServiceTopic{Service: activity.RegistryService, Topic: "_schemas", Policy: "delete"}.Causes()[0],
-	diagnose.ExposedServiceCause("connect", "http://0.0.0.0:8083", "login"),
-	diagnose.JavaWorker{ID: "a:8083", Absence: "no Java was found"}.Cause(),
+	diagnose.AbsentJavaCause("a:8083", "no Java was found"),
 	diagnose.DifferingPluginCause("jdbc", "a:8083", "b:8083"),
 	diagnose.SharedNameCause("copy"),
 }

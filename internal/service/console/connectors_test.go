@@ -14,6 +14,7 @@ import (
 
 	"gregor/connect/file"
 	"gregor/internal/service"
+	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/server"
 )
 
@@ -60,6 +61,22 @@ func TestConnectorIsRepaired(t *testing.T) {
 	v.call("connector/offsets", input, "9007199254740993")
 	v.call("connector/seek?apply="+url.QueryEscape(name), input)
 	v.call("connector/offsets", input, "[]")
+}
+
+func TestAFailedJavaWorkerIsACause(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t)
+	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == rest.CausesPath {
+			fmt.Fprint(w, `[{"kind":"java_worker_failed","severity":"problem","title":"It has failed","detail":"The reason: no heap"}]`)
+		} else {
+			fmt.Fprint(w, "[]")
+		}
+	}))
+	defer worker.Close()
+
+	v := f.visitStandalone(f.client, map[string]string{settingPrefix + "connect.url": worker.URL})
+	v.call("overview", `{}`, `"problems":1`, "java_worker_failed", "no heap")
 }
 
 func TestUnavailableConnectIsACause(t *testing.T) {

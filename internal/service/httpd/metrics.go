@@ -14,9 +14,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"gregor/internal/diagnose/activity"
 )
 
-// reportExposure tells the log and, through a metric, gregor doctor of an unprotected listener that other machines reach.
+// reportExposure tells the log, the node and a metric of an unprotected listener that other machines reach.
 func (s *Server) reportExposure(listener url.URL, bound net.IP) {
 	lacks, warning := "login", "other machines reach a listener that needs no authentication"
 	switch {
@@ -26,6 +28,9 @@ func (s *Server) reportExposure(listener url.URL, bound net.IP) {
 		lacks, warning = "tls", "passwords and tokens reach a listener unencrypted; use https"
 	}
 	s.env.Log.Warn(warning, "listener", listener.String())
+	if s.env.Node != nil {
+		s.env.Node.NoteExposed(activity.ExposedListener{Service: s.env.Name, URL: listener.String(), Lacks: lacks})
+	}
 	// Registering fails only if the gauge is there already.
 	_ = s.env.Metrics.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "gregor_http_listener_exposed", Help: "1 for a listener that other machines reach, and that lacks authentication or TLS.",

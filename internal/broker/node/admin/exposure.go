@@ -9,11 +9,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
 )
 
-// ReportExposure tells the log and, through a metric, gregor doctor if other machines reach the metrics at addr more
+// ReportExposure tells the log, a metric and note if other machines reach the metrics at addr more
 // easily than the cluster. Metrics name all topics, groups and users with quotas.
-func ReportExposure(b *config.Broker, addr string, metrics prometheus.Registerer, log *slog.Logger) {
+func ReportExposure(b *config.Broker, addr string, metrics prometheus.Registerer, log *slog.Logger, note func(activity.ExposedListener)) {
 	bound, err := netip.ParseAddrPort(addr)
 	if err != nil || bound.Addr().IsLoopback() {
 		return
@@ -30,6 +31,7 @@ func ReportExposure(b *config.Broker, addr string, metrics prometheus.Registerer
 	default:
 		return
 	}
+	note(activity.ExposedListener{Service: "metrics", URL: listener, Lacks: lacks})
 	// The services register the same metric for their listeners. Registering fails only if the gauge is there already.
 	_ = metrics.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "gregor_http_listener_exposed", Help: "1 for a listener that other machines reach, and that lacks authentication or TLS.",

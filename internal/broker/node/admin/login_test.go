@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/certs"
 	"gregor/internal/security/certs/certstest"
 )
@@ -64,11 +65,12 @@ func TestOpenMetricsAreReported(t *testing.T) {
 	} {
 		var log strings.Builder
 		metrics, lacks := prometheus.NewRegistry(), ""
-		ReportExposure(&c.broker, c.addr, metrics, slog.New(slog.NewTextHandler(&log, nil)))
+		var noted activity.ExposedListener
+		ReportExposure(&c.broker, c.addr, metrics, slog.New(slog.NewTextHandler(&log, nil)), func(l activity.ExposedListener) { noted = l })
 		if families, _ := metrics.Gather(); len(families) > 0 {
 			lacks = families[0].Metric[0].Label[0].GetValue()
 		}
-		if lacks != c.lacks || (log.Len() > 0) != (c.lacks != "") {
+		if lacks != c.lacks || noted.Lacks != c.lacks || (log.Len() > 0) != (c.lacks != "") {
 			t.Errorf("%s with %+v lacks %q and logs %q, want it to lack %q", c.addr, c.broker.HTTP, lacks, log.String(), c.lacks)
 		}
 	}

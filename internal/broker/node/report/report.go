@@ -73,6 +73,8 @@ type Config struct {
 	SchemaRefusals func(rights *acl.Rights) []activity.Refusal
 	// Services returns the services that keep their state in topics.
 	Services func(rights *acl.Rights) []activity.Service
+	// ExposedListeners returns the unprotected HTTP listeners of the process.
+	ExposedListeners func() []activity.ExposedListener
 	// Tier describes the store, without the topics that rights may not describe; nil: there is none.
 	Tier func(rights *acl.Rights) *activity.Tier
 	// Foundings is what the node knows about foundings of its cluster.

@@ -5,11 +5,14 @@ package report
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
+	"gregor/internal/config/dlq"
+	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/security/acl"
@@ -37,31 +40,89 @@ func sampleAfterStart(ctx context.Context, sample func()) {
 
 // SampleSetup takes one sample, which the next reports contain.
 func (r *Reporter) SampleSetup() {
+	img, settings := r.cfg.Image(), r.cfg.Live.Settings()
+	services := r.cfg.Services(nil)
 	s := activity.Setup{
-		AbsentTopics: absentTopics(r.cfg.Image(), r.cfg.Live.Broker(), r.cfg.Voters(), time.Since(r.started), r.cfg.CreationFailed),
-		Sessions:     r.cfg.Sessions(), ExposedFiles: len(r.cfg.Permissions().Open), FailedServices: r.failedServices(nil),
+		AbsentTopics: absentTopics(img, settings.Broker(), r.cfg.Voters(), time.Since(r.started), r.cfg.CreationFailed),
+		Sessions:     r.cfg.Sessions(), ExposedFiles: len(r.cfg.Permissions().Open), ExposedListeners: r.cfg.ExposedListeners(),
+		ServiceTopics: serviceTopics(img, settings, services), BlockedDeadLetters: blockedDeadLetters(img, settings),
 	}
+	s.FailedServices = slices.DeleteFunc(services, func(s activity.Service) bool { return s.Problem == "" })
 	for _, p := range r.cfg.Delivery.Stats().Partitions {
 		if p.Full {
 			s.FullSharePartitions++
+		}
+	}
+	for _, p := range r.cfg.Table.All() {
+		if p.WasRepaired() {
+			s.RepairedLogs++
 		}
 	}
 	r.setup.Store(&s)
 }
 
 // describeSetup returns the last sample, without what rights may not describe.
-func (r *Reporter) describeSetup(rights *acl.Rights) (s activity.Setup) {
-	if last := r.setup.Load(); last != nil {
-		s = *last
+func (r *Reporter) describeSetup(rights *acl.Rights) activity.Setup {
+	last := r.setup.Load()
+	if last == nil {
+		return activity.Setup{}
 	}
-	if len(s.FailedServices) > 0 {
-		s.FailedServices = r.failedServices(rights)
-	}
-	return s
+
+	rights = rights.Quiet() // The client has asked for none of these, so a refusal is nothing for the audit log.
+	return diagnose.RestrictedSetup(*last, diagnose.Visible{
+		Settings: rights.May(acl.Cluster, acl.DescribeConfigs, acl.ClusterName),
+		Topic:    func(name string) bool { return rights.May(acl.Topic, acl.Describe, name) },
+		Group:    func(name string) bool { return rights.May(acl.Group, acl.Describe, name) },
+	})
 }
 
-func (r *Reporter) failedServices(rights *acl.Rights) []activity.Service {
-	return slices.DeleteFunc(r.cfg.Services(rights.Quiet()), func(s activity.Service) bool { return s.Problem == "" })
+// topicSettings returns a topic's settings with their defaults, or nil if the topic does not exist.
+func topicSettings(img *meta.Image, settings *config.Settings, topic string) map[string]string {
+	if img.Topic(topic) == nil {
+		return nil
+	}
+	values := map[string]string{}
+	for _, d := range settings.DescribeTopic(img.Settings(meta.TopicResource, topic).Map()) {
+		values[d.Name] = d.Value
+	}
+	return values
+}
+
+func serviceTopics(img *meta.Image, settings *config.Settings, services []activity.Service) (all []activity.ServiceTopic) {
+	var names []string
+	for _, s := range services {
+		names = append(names, s.Topics...)
+	}
+	slices.Sort(names)
+
+	exists := func(topic string) bool { return img.Topic(topic) != nil }
+	for _, name := range slices.Compact(names) {
+		if t := diagnose.ServiceTopicOf(name, exists, services); t.Service != "" && exists(name) && len(all) < maxReported {
+			t.Partitions, t.Policy = img.Topic(name).Len(), topicSettings(img, settings, name)["cleanup.policy"]
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+func blockedDeadLetters(img *meta.Image, settings *config.Settings) (all []activity.DeadLetters) {
+	delivery := settings.Broker().Delivery
+	obstacles := map[string]error{} // Many groups may share a topic.
+	for group, ofGroup := range img.ConfigsOf(meta.GroupResource) {
+		topic, _ := ofGroup.Get(dlq.GroupTopic)
+		if topic = strings.TrimSpace(topic); topic == "" {
+			continue
+		}
+		obstacle, known := obstacles[topic]
+		if !known {
+			obstacle = dlq.Check(topic, delivery.DeadLetterPrefix, delivery.CreateDeadLetterTopics, topicSettings(img, settings, topic))
+			obstacles[topic] = obstacle
+		}
+		if obstacle != nil && len(all) < maxReported {
+			all = append(all, activity.DeadLetters{Group: group, Topic: topic, Obstacle: obstacle.Error()})
+		}
+	}
+	return all
 }
 
 // absentTopics leaves out the topics for which a cluster that is still starting may yet get enough brokers.

@@ -4,6 +4,7 @@ package report
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,7 +12,10 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
+	"gregor/internal/config/dlq"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/protocol/internaltopic"
+	"gregor/internal/security/acl"
 	"gregor/internal/testing/assert"
 )
 
@@ -60,4 +64,44 @@ func TestWhichAbsentTopicsAreReported(t *testing.T) {
 		}
 		assert.Equal(t, name, got, c.want)
 	}
+}
+
+func TestTheTopicsOfServicesAreSampledWithTheirDefaults(t *testing.T) {
+	settings := assert.Must(config.Load(config.Options{Overrides: []string{"log.cleanup.policy=compact,delete"}}))
+	services := []activity.Service{
+		{Name: activity.RegistryService, Group: "registry", Topics: []string{"t", "absent"}, OrderedTopic: "t"},
+		{Name: activity.AuditService, Topics: []string{"t"}},
+	}
+	want := []activity.ServiceTopic{{Service: activity.RegistryService, Topic: "t", NeedsOnePartition: true, Policy: "compact,delete"}}
+	assert.Equal(t, "topics", serviceTopics(imageWith(t, nil), settings, services), want)
+	assert.Equal(t, "topics of the audit log", len(serviceTopics(imageWith(t, nil), settings, services[1:])), 0)
+}
+
+func TestWhichDeadLetterTopicsAreBlocked(t *testing.T) {
+	set := func(kind meta.ResourceType, name, key, value string) meta.Record {
+		return meta.ConfigRecord{Resource: meta.Resource{Type: kind, Name: name}, Key: key, Value: &value}
+	}
+	img := imageWith(t, []meta.Record{
+		set(meta.TopicResource, "t", dlq.TopicEnable, "true"),
+		set(meta.GroupResource, "works", dlq.GroupTopic, "t"), set(meta.GroupResource, "blocked", dlq.GroupTopic, "t2"),
+		set(meta.GroupResource, "has none", "share.auto.offset.reset", "earliest"),
+	})
+	settings := assert.Must(config.Load(config.Options{Overrides: []string{dlq.BrokerPrefix + "=t"}}))
+	want := []activity.DeadLetters{{Group: "blocked", Topic: "t2", Obstacle: dlq.ErrMissing.Error()}}
+	assert.Equal(t, "groups", blockedDeadLetters(img, settings), want)
+}
+
+func TestOpenFilesAreReportedOnlyWithTheRightToTheSettings(t *testing.T) {
+	allow := func(user string, op acl.Operation) acl.Entry {
+		return acl.Entry{
+			Principal: user, Host: "*", Permission: acl.Allow, Operation: op, Resource: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName,
+		}
+	}
+	rules := acl.NewRules(slices.Values([]acl.Entry{allow("User:ann", acl.Describe), allow("User:bob", acl.DescribeConfigs)}), acl.Options{})
+	var r Reporter
+	r.setup.Store(&activity.Setup{ExposedFiles: 2})
+
+	assert.Equal(t, "with Describe", r.describeSetup(rules.Of("User:ann", "127.0.0.1")).ExposedFiles, 0)
+	assert.Equal(t, "with DescribeConfigs", r.describeSetup(rules.Of("User:bob", "127.0.0.1")).ExposedFiles, 2)
+	assert.Equal(t, "in the metrics", r.describeSetup(nil).ExposedFiles, 2)
 }

@@ -10,10 +10,27 @@ import (
 	"gregor/internal/security/acl"
 )
 
-// descriptions has a function for each service of the process that keeps its state in topics.
+// descriptions has a function for each service of the process that keeps its state in topics, and the
+// unprotected listeners of the process.
 type descriptions struct {
-	mu        sync.Mutex // guards describes
+	mu        sync.Mutex // guards the following
 	describes []func() activity.Service
+	exposed   []activity.ExposedListener
+}
+
+// NoteExposed lets the node report an unprotected listener as a cause.
+func (d *descriptions) NoteExposed(l activity.ExposedListener) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.exposed = append(d.exposed, l)
+}
+
+// ExposedListeners returns those of NoteExposed.
+func (h *Host) ExposedListeners() []activity.ExposedListener {
+	d := &h.Services.descriptions
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.exposed)
 }
 
 // AddDescription lets the node report a service to tools. The function must not block.

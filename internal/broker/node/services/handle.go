@@ -33,6 +33,7 @@ type methods interface {
 	SetLinkSources(open link.Opener)
 
 	AddDescription(describe func() activity.Service)
+	NoteExposed(l activity.ExposedListener)
 	SetSchemaChecker(c SchemaChecker)
 
 	SetRelease(version string)

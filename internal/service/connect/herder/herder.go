@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/diagnose"
 	"gregor/internal/service/connect/loglevel"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
@@ -65,6 +66,7 @@ type Herder struct {
 	membership store.Watched[membership]                // stored by the group's goroutine
 	running    store.Watched[map[plan.Job]*instance]    // stored by runJobs
 	javaJobs   store.Watched[map[plan.Job]store.Status] // stored by SetJavaJobs
+	javaCauses store.Watched[[]diagnose.Cause]          // stored by SetJavaCauses
 
 	activate      chan struct{} // ends the wait of a lazy worker
 	writing       chan struct{} // held by the leader from a check of the configuration to its change

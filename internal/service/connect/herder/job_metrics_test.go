@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/diagnose"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/connect/tablesink"
@@ -23,6 +24,7 @@ func TestJavaJobsAreInTheMetrics(t *testing.T) {
 		{Connector: "c", Task: 1}: {State: store.Paused},
 		{Connector: "c", Task: 2}: {State: store.Running, SourceReport: tablesink.NewSourceReport(nil, tablesink.Verdict{}).WithGivenUp(givenUp)},
 	})
+	h.SetJavaCauses([]diagnose.Cause{diagnose.FailedJavaCause("a:1", "no heap"), diagnose.FailedJavaCause("b:1", "no heap")})
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(h)
 
@@ -41,6 +43,7 @@ func TestJavaJobsAreInTheMetrics(t *testing.T) {
 
 	want := []string{
 		"gregor_connect_task_cause_active c connector_failed 0", "gregor_connect_task_cause_active c table_given_up 2",
+		"gregor_connect_worker_cause_active java_worker_failed",
 		"kafka_connect_connector_task_status c failed 0",
 		"kafka_connect_worker_connector_failed_task_count c",
 	}

@@ -52,6 +52,7 @@ func (h *Herder) Describe(chan<- *prometheus.Desc) {}
 // rules for the JMX exporter spell them.
 func (h *Herder) Collect(out chan<- prometheus.Metric) {
 	h.collectJobs(out)
+	h.collectJavaCauses(out)
 	for kind, s := range map[string]*startups{"connector": &h.counters.connectors, "task": &h.counters.tasks} {
 		emit(out, "worker_"+kind+"_startup_attempts_total", "Starts that were attempted.", s.attempts.Load(), nil)
 		emit(out, "worker_"+kind+"_startup_success_total", "Starts that succeeded.", s.successes.Load(), nil)
@@ -79,6 +80,23 @@ func emitNamed(out chan<- prometheus.Metric, name, help string, value int64, lab
 
 // SetJavaJobs gives the metrics the jobs of Java connectors for which this worker answers. The map must not change afterwards.
 func (h *Herder) SetJavaJobs(jobs map[plan.Job]store.Status) { h.javaJobs.Store(jobs) }
+
+// SetJavaCauses publishes the faults of the group's Java workers. The slice must not change afterwards.
+func (h *Herder) SetJavaCauses(causes []diagnose.Cause) { h.javaCauses.Store(causes) }
+
+// JavaCauses returns what SetJavaCauses has published.
+func (h *Herder) JavaCauses() []diagnose.Cause { return h.javaCauses.Load() }
+
+func (h *Herder) collectJavaCauses(out chan<- prometheus.Metric) {
+	counts := map[diagnose.Kind]int64{}
+	for _, c := range h.JavaCauses() {
+		counts[c.Kind]++
+	}
+	for kind, count := range counts {
+		labels := prometheus.Labels{"kind": string(kind)}
+		emitNamed(out, "gregor_connect_worker_cause_active", "Faults of this kind among the Java workers of the group.", count, labels)
+	}
+}
 
 func (h *Herder) collectJobs(out chan<- prometheus.Metric) {
 	jobs := map[plan.Job]store.Status{}

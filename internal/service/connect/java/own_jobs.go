@@ -34,7 +34,8 @@ func (r *Runtime) ownJobs() map[plan.Job]Status {
 	return own
 }
 
-// countJobs gives the metrics this worker's jobs. One whose Java worker has failed counts as failed, as in the console.
+// countJobs gives the metrics this worker's jobs, and the faults of the Java workers. A job whose Java worker has failed
+// counts as failed, as in the console.
 func (r *Runtime) countJobs(context.Context) error {
 	jobs := map[plan.Job]store.Status{}
 	for j, s := range r.ownJobs() {
@@ -44,6 +45,7 @@ func (r *Runtime) countJobs(context.Context) error {
 		jobs[j] = s.Status
 	}
 	r.herder.SetJavaJobs(jobs)
+	r.herder.SetJavaCauses(r.herder.Snapshot().JavaCauses(r.members.Load().ids))
 	return nil
 }
 

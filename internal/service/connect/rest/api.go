@@ -107,6 +107,7 @@ func (a *API) routes() map[string]methods {
 		"/admin/loggers/{logger}": {"GET": a.logger, "PUT": a.setLogLevel},
 
 		ProgressPath: {"GET": a.progress},
+		CausesPath:   {"GET": a.causes},
 		warningsPath: {"GET": a.show(a.builtInWarnings)},
 	}
 }

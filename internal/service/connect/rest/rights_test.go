@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/diagnose"
 	"gregor/internal/testing/assert"
 )
 
@@ -53,6 +54,13 @@ func TestRightsToSingleConnectors(t *testing.T) {
 	} {
 		wantMatch(t, c.request+" by "+c.user, newAPI(t).call(c.user, c.request), c.want)
 	}
+}
+
+func TestOnlyARightOnTheClusterShowsTheCausesOfWorkers(t *testing.T) {
+	a := newAPI(t)
+	a.Herder.SetJavaCauses([]diagnose.Cause{diagnose.SharedNameCause("theirs")})
+	wantMatch(t, "a right on the cluster", a.call("viewer", "GET "+CausesPath), `200 \[{"kind":"connector_name_shared"`)
+	wantMatch(t, "a right on one connector", a.call("team", "GET "+CausesPath), `200 \[\]$`)
 }
 
 func TestRightsThatCannotBeChecked(t *testing.T) {

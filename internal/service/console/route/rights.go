@@ -30,6 +30,7 @@ func (c *Call) Visible() diagnose.Visible {
 	}
 	return diagnose.Visible{
 		Cluster:     rights.May(acl.Cluster, acl.Describe, acl.ClusterName),
+		Settings:    rights.Quiet().May(acl.Cluster, acl.DescribeConfigs, acl.ClusterName),
 		Topic:       describes(acl.Topic),
 		Group:       describes(acl.Group),
 		Transaction: describes(acl.TransactionalID),

@@ -283,7 +283,11 @@ func connectError(c *route.Call, err error) string {
 
 func (w worker) connectorCauses(c *route.Call) []diagnose.Cause {
 	rows, err := w.listConnectors(c, route.None{})
-	return causesOf(rows, connectError(c, err))
+	var ofWorkers []diagnose.Cause
+	if err == nil {
+		_ = w.ask(c, http.MethodGet, rest.CausesPath, nil, &ofWorkers) // Kafka's workers and releases before 0.9 lack the route.
+	}
+	return append(causesOf(rows, connectError(c, err)), ofWorkers...)
 }
 
 func causesOf(rows []connectorRow, connectError string) []diagnose.Cause {
