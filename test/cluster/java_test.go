@@ -202,7 +202,7 @@ func (c *javaCluster) awaitChildren() {
 	await.Until(c.t, "the doctor sees three Java workers", func() (bool, string) {
 		time.Sleep(time.Second) // The doctor takes time from the nodes.
 		out, _ := c.command("doctor --metrics " + c.lab.addr(1) + ":" + metricsPort).CombinedOutput()
-		return len(regexp.MustCompile(`Java worker of \S+ +(The Java worker )?runs `).FindAll(out, -1)) == len(c.nodes), string(out)
+		return len(regexp.MustCompile(`Java worker of \S+ +runs `).FindAll(out, -1)) == len(c.nodes), string(out)
 	})
 }
 

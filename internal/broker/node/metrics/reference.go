@@ -55,6 +55,7 @@ These exist while a [service](../guide/services.md) runs. Connect also has metri
 | gregor_http_request_duration_seconds | histogram | service, code | Time to answer a request. |
 | gregor_http_listener_exposed | gauge | service, listener, lacks | 1 for a listener that other machines reach, and that lacks authentication or TLS. |
 | gregor_path_exposed | gauge | path | 1 for a store or key file of a secured node that every user of its machine can read. It needs no service. |
+| gregor_connect_worker_cause_active | gauge | kind | Number of [faults of this kind among the Java workers](causes.md#java-workers) of a Connect group; absent when there are none. |
 | gregor_events_records_total | counter | topic | Records that the collector has written. |
 | gregor_registry_writer | gauge |  | 1 if this schema registry is the elected writer. |
 `

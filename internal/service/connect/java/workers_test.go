@@ -56,6 +56,17 @@ func TestOnlyReportsOfLivingWorkersCount(t *testing.T) {
 	assert.Equal(t, "the ready workers while the group is unknown", readyIDs(), nil)
 }
 
+func TestOnlyFaultsOfLivingWorkersAreCauses(t *testing.T) {
+	failed := store.JavaReport{State: store.JavaFailed, Problem: "no Java"}
+	r := newLeader(t, failed.Record("alive"), failed.Record("dead"))
+	r.members.Store(members{ids: []string{"alive"}, at: time.Now()})
+	assert.NoError(t, r.countJobs(t.Context()))
+
+	if got := r.herder.JavaCauses(); len(got) != 1 || got[0].Subject != "alive" {
+		t.Errorf("got %v, want one cause for the living worker", got)
+	}
+}
+
 func TestStatusExplainsItself(t *testing.T) {
 	j := plan.Job{Connector: "c"}
 	for _, c := range []struct {
