@@ -81,7 +81,9 @@ func TestTheSetupOfNodesIsNeverUnhealthy(t *testing.T) {
 }
 
 func TestWeakSettingsAreHiddenFromAUserWhoMayNotDescribeSettings(t *testing.T) {
-	ofSettings := []diagnose.Kind{diagnose.FilesExposed, diagnose.ServiceExposed, diagnose.ServiceTopicUnsuitable, diagnose.DeadLettersBlocked}
+	ofSettings := []diagnose.Kind{
+		diagnose.FilesExposed, diagnose.ServiceExposed, diagnose.ServiceTopicUnsuitable, diagnose.DeadLettersBlocked,
+	}
 	all := func(string) bool { return true }
 	for _, e := range diagnosetest.Examples {
 		causes := diagnose.Causes(e.Facts().Restricted(diagnose.Visible{Cluster: true, Topic: all, Group: all, Transaction: all}), now)

@@ -74,7 +74,8 @@ func ServiceTopicCauses(t activity.ServiceTopic) (causes []Cause) {
 // ExposedServiceCause has the service and the listener as its subject, with a space between them.
 func ExposedServiceCause(l activity.ExposedListener) Cause {
 	c := Cause{
-		Kind: ServiceExposed, Severity: Warning, Subject: l.Service + " " + l.URL, Title: "A listener of " + l.Service + " is not protected",
+		Kind: ServiceExposed, Severity: Warning, Subject: l.Service + " " + l.URL,
+		Title:  "A listener of " + l.Service + " is not protected",
 		Detail: Say("Everybody who reaches {} may use it, without authentication.", Name(l.URL)),
 	}
 	remedy := "Set its listeners to 127.0.0.1, or turn on authentication (docs/guide/services.md)."

@@ -31,7 +31,7 @@ func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, add
 	if err != nil || resp.ErrorCode != 0 || !mayAlter(resp.ClusterAuthorizedOperations) {
 		return nil
 	}
-	return named(accessCheck, diagnose.OpenListenerCause("the brokers"))
+	return findingsOf(diagnose.OpenListenerCause("the brokers"))
 }
 
 // serviceAccess finds the unprotected listeners of services in a page of metrics.
@@ -46,7 +46,7 @@ func exposedServices(metricsPage string) (list []Finding) {
 	series := regexp.MustCompile(`gregor_http_listener_exposed\{lacks="(\w+)",listener="([^"]*)",service="(\w+)"`)
 	for _, labels := range series.FindAllStringSubmatch(metricsPage, -1) {
 		exposed := activity.ExposedListener{Lacks: labels[1], URL: labels[2], Service: labels[3]}
-		list = append(list, named(exposed.Service, diagnose.ExposedServiceCause(exposed))...)
+		list = append(list, findingOf(diagnose.ExposedServiceCause(exposed)))
 	}
 	return list
 }

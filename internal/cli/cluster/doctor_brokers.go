@@ -316,7 +316,7 @@ func checkInternalTopics(ctx context.Context, a *kadm.Client, ask int32, topics 
 		factor, err := strconv.Atoi(c.MaybeValue())
 		if topic := topicOf[c.Key]; topic != "" && !topics.Has(topic) && err == nil {
 			absent := activity.AbsentTopic{Topic: topic, Setting: c.Key, Factor: factor}
-			list = append(list, blockedTopicFindings(nil, diagnose.BlockedTopicCauses(absent, brokers))...)
+			list = append(list, findingsOf(diagnose.BlockedTopicCauses(absent, brokers)...)...)
 		}
 	}
 	return list

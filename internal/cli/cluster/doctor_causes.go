@@ -18,9 +18,30 @@ const (
 	partitionsCheck = "partitions"
 	recordsCheck    = "damaged records"
 	filesCheck      = "file limit"
-	accessCheck     = "access"
-	sharesCheck     = "share groups"
 )
+
+// checkOf returns the name of the check that prints a cause, unless the check gives one to named.
+func checkOf(c diagnose.Cause) string {
+	switch c.Kind {
+	case diagnose.DiskFailed, diagnose.DiskFull, diagnose.DiskNearlyFull:
+		return "disk of broker " + strings.Replace(c.Subject, ":", ", ", 1)
+	case diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind, diagnose.ConnectorNameShared:
+		return "connector " + c.Subject
+	case diagnose.JavaPluginsDiffer:
+		return "Java plug-in " + c.Subject
+	case diagnose.InternalTopicBlocked:
+		return "internal topic " + c.Subject
+	case diagnose.ServiceExposed:
+		service, _, _ := strings.Cut(c.Subject, " ")
+		return service
+	case diagnose.ListenerOpen:
+		return "access"
+	case diagnose.SharePartitionsFull:
+		return "share groups"
+	default:
+		return string(c.Kind)
+	}
+}
 
 // section prints some kinds of causes under the released names of their checks, and a line for what is in order. It
 // decides only on words: each of its causes becomes a finding, with the state that the judge has given it.
@@ -43,10 +64,12 @@ var sections = []section{
 	{kinds: []diagnose.Kind{diagnose.NoLeader, diagnose.ReplicaBehind}, findings: partitionFindings, aspect: diagnose.OfPartitions},
 	{kinds: []diagnose.Kind{diagnose.MemoryFull}, findings: memoryFindings},
 	{kinds: []diagnose.Kind{diagnose.FileLimit}, findings: fileFindings, aspect: diagnose.OfFiles},
-	{kinds: []diagnose.Kind{diagnose.ListenerOpen}, findings: allNamed(accessCheck)},
-	{kinds: []diagnose.Kind{diagnose.ServiceExposed}, findings: exposedServiceFindings},
-	{kinds: []diagnose.Kind{diagnose.InternalTopicBlocked}, findings: blockedTopicFindings},
-	{kinds: []diagnose.Kind{diagnose.SharePartitionsFull}, findings: allNamed(sharesCheck)},
+	{
+		kinds: []diagnose.Kind{
+			diagnose.ListenerOpen, diagnose.ServiceExposed, diagnose.InternalTopicBlocked, diagnose.SharePartitionsFull,
+		},
+		findings: func(_ *observe.Snapshot, causes []diagnose.Cause) []Finding { return findingsOf(causes...) },
+	},
 	{kinds: []diagnose.Kind{diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind}, findings: connectorFindings},
 }
 
@@ -81,12 +104,7 @@ func verdictFindings(s *observe.Snapshot, own []Finding, omitted ...diagnose.Kin
 		}
 		list = append(list, found...)
 	}
-
-	var others []Finding
-	for _, c := range rest {
-		others = append(others, findingOf(c))
-	}
-	return append(list, limited(others)...)
+	return append(list, limited(findingsOf(rest...))...)
 }
 
 // isAmong tells whether one of the findings is about the same cause. One without a subject covers all of its kind and nodes.
@@ -101,8 +119,8 @@ func (f Finding) isAmong(list []Finding) bool {
 func findingOf(c diagnose.Cause) Finding {
 	found, do := c.Advice()
 	f := Finding{
-		Check: string(c.Kind), State: stateWarning, Found: command.EscapeControls(c.Title + ". " + found), Do: command.EscapeControls(do),
-		Kind: c.Kind, Nodes: c.Nodes, subject: c.Subject,
+		Check: command.EscapeControls(checkOf(c)), State: stateWarning, Kind: c.Kind, Nodes: c.Nodes, subject: c.Subject,
+		Found: command.EscapeControls(c.Title + ". " + found), Do: command.EscapeControls(do),
 	}
 	if c.IsClusterProblem() {
 		f.State = stateProblem
@@ -132,6 +150,13 @@ func limited(list []Finding) []Finding {
 	return append(list[:maxListed], more)
 }
 
+func findingsOf(causes ...diagnose.Cause) (list []Finding) {
+	for _, c := range causes {
+		list = append(list, findingOf(c))
+	}
+	return list
+}
+
 // named returns the findings of causes under one name.
 func named(check string, causes ...diagnose.Cause) (list []Finding) {
 	for _, c := range causes {
@@ -144,11 +169,7 @@ func named(check string, causes ...diagnose.Cause) (list []Finding) {
 
 // diskFindings has no line that says ok for a disk that hangs or is slow, however much of it is free.
 func diskFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
-	for _, c := range causes {
-		id, path, _ := strings.Cut(c.Subject, ":")
-		list = append(list, named("disk of broker "+id+", "+path, c)...)
-	}
-
+	list = findingsOf(causes...)
 	for _, b := range s.Facts.Brokers {
 		for _, d := range b.Disks {
 			check := command.EscapeControls(fmt.Sprintf("disk of broker %d, %s", b.ID, d.Path))
@@ -205,29 +226,10 @@ func fileFindings(s *observe.Snapshot, causes []diagnose.Cause) []Finding {
 	return []Finding{{Check: filesCheck, State: stateOK, Found: found}}
 }
 
-func allNamed(check string) func(*observe.Snapshot, []diagnose.Cause) []Finding {
-	return func(_ *observe.Snapshot, causes []diagnose.Cause) []Finding { return named(check, causes...) }
-}
-
-func blockedTopicFindings(_ *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
-	for _, c := range causes {
-		list = append(list, named("internal topic "+c.Subject, c)...)
-	}
-	return list
-}
-
-func exposedServiceFindings(_ *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
-	for _, c := range causes {
-		service, _, _ := strings.Cut(c.Subject, " ")
-		list = append(list, named(service, c)...)
-	}
-	return list
-}
-
 // connectorFindings leaves out the titles, which would repeat the names of the checks.
 func connectorFindings(_ *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
 	for _, c := range causes {
-		f := named("connector "+c.Subject, c)[0]
+		f := findingOf(c)
 		f.Found = command.EscapeControls(c.Detail.String())
 		list = append(list, f)
 	}

@@ -84,12 +84,6 @@ func javaFindings(s store.Snapshot, members []string) (list []Finding) {
 			list = append(list, Finding{Check: check, State: stateOK, Found: found})
 		}
 	}
-	for _, c := range causes {
-		if c.Kind == diagnose.ConnectorNameShared {
-			list = append(list, named("connector "+c.Subject, c)...)
-		} else if c.Kind == diagnose.JavaPluginsDiffer {
-			list = append(list, named("Java plug-in "+c.Subject, c)...)
-		}
-	}
-	return list
+	ofGroup := slices.DeleteFunc(causes, func(c diagnose.Cause) bool { return c.Kind == diagnose.JavaWorkerFailed })
+	return append(list, findingsOf(ofGroup...)...)
 }

@@ -46,7 +46,7 @@ func serverFindings(page, addr string, isDefault bool, cluster clusterSeen) (lis
 	}
 	// Releases before 0.9 have full share partitions only in their metrics.
 	if full, _ := metricValue(page, "gregor_share_partitions_full"); full > 0 && (!cluster.reportsFullShares || !isBroker) {
-		list = append(list, named(sharesCheck, diagnose.FullSharesCause("the server at "+addr, int(full)))...)
+		list = append(list, findingOf(diagnose.FullSharesCause("the server at "+addr, int(full))))
 	}
 	return append(list, serviceAccess(page)...)
 }

@@ -37,7 +37,8 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 			unknown = append(unknown, unknownFinding(check, "the settings for group "+group+" cannot be read: "+client.ErrorText(err)))
 		}
 		if obstacle != "" {
-			list = append(list, named(check, diagnose.DeadLettersCause(activity.DeadLetters{Group: group, Topic: topic, Obstacle: obstacle}))...)
+			blocked := activity.DeadLetters{Group: group, Topic: topic, Obstacle: obstacle}
+			list = append(list, named(check, diagnose.DeadLettersCause(blocked))...)
 		}
 	}
 	return append(list, unknown...)

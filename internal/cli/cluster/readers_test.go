@@ -150,7 +150,7 @@ func TestDoctorReportsAFaultOnceIfACheckFindsItToo(t *testing.T) {
 	s.Facts.Brokers[0].Setup = activity.Setup{AbsentTopics: []activity.AbsentTopic{offsets, shares}, ExposedFiles: 1}
 
 	// The check of permissions has found nothing, because the user has just closed the file.
-	own := blockedTopicFindings(nil, diagnose.BlockedTopicCauses(offsets, 3))
+	own := findingsOf(diagnose.BlockedTopicCauses(offsets, 3)...)
 	var got []string
 	for _, f := range verdictFindings(s, own, freshlyChecked...) {
 		if f.State != stateOK {

@@ -128,7 +128,7 @@ func findingsOfChecks(ctx context.Context) map[string][]Finding {
 	schemas := activity.ServiceTopic{Service: activity.RegistryService, NeedsOnePartition: true, Partitions: 2, Policy: "delete"}
 	repaired := observe.Inspection{Damage: map[client.TopicPartition]extension.LogDamage{{Topic: "t"}: {Repaired: 1}}}
 	return map[string][]Finding{
-		"replication factor":       blockedTopicFindings(nil, factor),
+		"replication factor":       findingsOf(factor...),
 		"sessions":                 checkSessions(ctx, []kmsg.Requestor{knownSessions{1: time.Second, 2: time.Minute}}),
 		"journal":                  journal(activity.JournalDisk{Total: 9, Free: 9}),
 		"journal in memory":        journal(activity.JournalDisk{InMemory: true}),

@@ -110,7 +110,8 @@ func blockedDeadLetters(img *meta.Image, settings *config.Settings) (all []activ
 	obstacles := map[string]error{} // Many groups may share a topic.
 	for group, ofGroup := range img.ConfigsOf(meta.GroupResource) {
 		topic, _ := ofGroup.Get(dlq.GroupTopic)
-		if topic = strings.TrimSpace(topic); topic == "" {
+		topic = strings.TrimSpace(topic)
+		if topic == "" {
 			continue
 		}
 		obstacle, known := obstacles[topic]
@@ -127,7 +128,9 @@ func blockedDeadLetters(img *meta.Image, settings *config.Settings) (all []activ
 
 // absentTopics leaves out the topics for which a cluster that is still starting may yet get enough brokers.
 // isNeeded tells whether a client has waited for a topic.
-func absentTopics(img *meta.Image, b *config.Broker, voters []int32, uptime time.Duration, isNeeded func(string) bool) []activity.AbsentTopic {
+func absentTopics(
+	img *meta.Image, b *config.Broker, voters []int32, uptime time.Duration, isNeeded func(string) bool,
+) []activity.AbsentTopic {
 	// Only voters that are brokers too tell how many brokers a cluster is meant to have.
 	mayGrow := uptime < gatheringTime && slices.ContainsFunc(voters, func(id int32) bool { return img.Broker(id) == nil })
 	if mayGrow && slices.ContainsFunc(voters, func(id int32) bool { return img.Controller(id) == nil }) {

@@ -94,10 +94,12 @@ func TestWhichDeadLetterTopicsAreBlocked(t *testing.T) {
 func TestOpenFilesAreReportedOnlyWithTheRightToTheSettings(t *testing.T) {
 	allow := func(user string, op acl.Operation) acl.Entry {
 		return acl.Entry{
-			Principal: user, Host: "*", Permission: acl.Allow, Operation: op, Resource: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName,
+			Principal: user, Host: "*", Permission: acl.Allow, Operation: op,
+			Resource: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName,
 		}
 	}
-	rules := acl.NewRules(slices.Values([]acl.Entry{allow("User:ann", acl.Describe), allow("User:bob", acl.DescribeConfigs)}), acl.Options{})
+	entries := []acl.Entry{allow("User:ann", acl.Describe), allow("User:bob", acl.DescribeConfigs)}
+	rules := acl.NewRules(slices.Values(entries), acl.Options{})
 	var r Reporter
 	r.setup.Store(&activity.Setup{ExposedFiles: 2})
 
