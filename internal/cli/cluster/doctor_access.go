@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
 )
 
 // checkAccess finds a cluster that other machines reach, and that clients without a login may change. It tries that from
@@ -30,7 +31,7 @@ func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, add
 	if err != nil || resp.ErrorCode != 0 || !mayAlter(resp.ClusterAuthorizedOperations) {
 		return nil
 	}
-	return named(accessCheck, diagnose.OpenListenerCause("the brokers"))
+	return findingsOf(diagnose.OpenListenerCause("the brokers"))
 }
 
 // serviceAccess finds the unprotected listeners of services in a page of metrics.
@@ -44,8 +45,8 @@ func serviceAccess(page string) []Finding {
 func exposedServices(metricsPage string) (list []Finding) {
 	series := regexp.MustCompile(`gregor_http_listener_exposed\{lacks="(\w+)",listener="([^"]*)",service="(\w+)"`)
 	for _, labels := range series.FindAllStringSubmatch(metricsPage, -1) {
-		lacks, listener, service := labels[1], labels[2], labels[3]
-		list = append(list, named(service, diagnose.ExposedServiceCause(service, listener, lacks))...)
+		exposed := activity.ExposedListener{Lacks: labels[1], URL: labels[2], Service: labels[3]}
+		list = append(list, findingOf(diagnose.ExposedServiceCause(exposed)))
 	}
 	return list
 }

@@ -42,7 +42,7 @@ type clusterSeen struct {
 // so the verdict could still name a fault that the user has just corrected.
 var freshlyChecked = []diagnose.Kind{
 	diagnose.SessionTimeoutsDiffer, diagnose.JournalDiskUnsuitable, diagnose.DirectoryEmptied, diagnose.TakeoverUnfinished,
-	diagnose.FilesExposed, diagnose.ServiceFailed,
+	diagnose.FilesExposed, diagnose.ServiceFailed, diagnose.ServiceTopicUnsuitable, diagnose.DeadLettersBlocked, diagnose.RecordsRepaired,
 }
 
 // diagnoseCluster prints the verdict of the judge, after the checks of what no broker can know, such as whether its
@@ -316,7 +316,7 @@ func checkInternalTopics(ctx context.Context, a *kadm.Client, ask int32, topics 
 		factor, err := strconv.Atoi(c.MaybeValue())
 		if topic := topicOf[c.Key]; topic != "" && !topics.Has(topic) && err == nil {
 			absent := activity.AbsentTopic{Topic: topic, Setting: c.Key, Factor: factor}
-			list = append(list, blockedTopicFindings(nil, diagnose.BlockedTopicCauses(absent, brokers))...)
+			list = append(list, findingsOf(diagnose.BlockedTopicCauses(absent, brokers)...)...)
 		}
 	}
 	return list

@@ -73,6 +73,8 @@ type Config struct {
 	SchemaRefusals func(rights *acl.Rights) []activity.Refusal
 	// Services returns the services that keep their state in topics.
 	Services func(rights *acl.Rights) []activity.Service
+	// ExposedListeners returns the unprotected HTTP listeners of the process.
+	ExposedListeners func() []activity.ExposedListener
 	// Tier describes the store, without the topics that rights may not describe; nil: there is none.
 	Tier func(rights *acl.Rights) *activity.Tier
 	// Foundings is what the node knows about foundings of its cluster.
@@ -105,6 +107,7 @@ type Config struct {
 // Reporter describes a running node. It is safe for concurrent use.
 type Reporter struct {
 	cfg       Config
+	started   time.Time
 	inventory atomic.Pointer[inventory] // nil unless a console is open
 	store     storeProbe
 	overtaken overtakenProbe
@@ -120,7 +123,7 @@ type Reporter struct {
 
 // New returns a Reporter.
 func New(cfg Config) *Reporter {
-	return &Reporter{cfg: cfg, store: storeProbe{check: cfg.CheckStore, background: cfg.Background}}
+	return &Reporter{cfg: cfg, started: time.Now(), store: storeProbe{check: cfg.CheckStore, background: cfg.Background}}
 }
 
 // maxReported bounds each list in activity.Node.
