@@ -324,7 +324,8 @@ func (c *Cluster) setMinimum(minimum int) error {
 // changeAssignment moves every partition to other brokers, and may cancel that a moment later.
 func (r *stallRound) changeAssignment() {
 	replicas := min([]int{1, 2, 3, 3, 3, 4}[r.random.IntN(6)], len(r.brokers()))
-	r.hasChanges = true // The controller refuses fewer than three replicas.
+	r.hasChanges = true
+	r.isEmergency = r.isEmergency || (replicas < 3 && !r.cfg.AllButOne) // With the setting, the controller refuses that.
 	err := r.assign(func(*meta.Partition) []int32 { return r.someIDs(replicas) })
 	r.Note("reassignment to %d replicas (%v)", replicas, err)
 	if r.oneIn(4) {
