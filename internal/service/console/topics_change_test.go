@@ -34,6 +34,18 @@ func TestLossIsUnknownWithoutTheBroker(t *testing.T) {
 	}
 }
 
+func TestPlansWarnOfAnotherMinimumWithAllButOne(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3, brokertest.Override("min.insync.replicas=1"))
+	c.Topic("t", 1, "min.insync.replicas=2", "gregor.flush.replicas=all-but-one")
+	v := consoleBeside(t, c.Broker(1)).visit().withChanges()
+
+	const change = `{"kind":"topic","name":"t","setting":"min.insync.replicas",`
+	v.await("configs/set", change+`"value":"1"}`, "unclean election")
+	v.call("configs/set", change+`"unset":true}`, "unclean election")
+	v.call("configs/set", change+`"value":"2"}`, `"warning":""`)
+}
+
 func TestPlansOfTopicsPromiseOnlyWhatWorks(t *testing.T) {
 	t.Parallel()
 	f := startFixture(t)
