@@ -189,7 +189,8 @@ func (d *day) cleanUp(ctx context.Context) error {
 
 // restoreLeaders returns when all replicas of all topics are in sync, and each partition's first replica leads it.
 func (d *day) restoreLeaders(ctx context.Context) error {
-	return d.cluster.until(ctx, dayPoll, func() error {
+	const limit = 6 * time.Minute // After repeated stalls, Gregor keeps a disk's replicas out of sync for up to 320 s.
+	return d.cluster.untilWithin(ctx, limit, dayPoll, func() error {
 		topics, err := d.admin.ListTopicsWithInternal(ctx)
 		if err != nil {
 			return err
