@@ -53,7 +53,8 @@ func (a *appender) open() error {
 	if err != nil {
 		return err
 	}
-	a.file, a.out, a.regular = f, vfs.NewPacedWriter(f, 0), nil
+	a.file, a.out = f, vfs.NewPacedWriter(f, 0)
+	a.regular = nil
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
 		a.regular = info
 		if err := errors.Join(a.endTornLine(), vfs.OS().SyncDir(filepath.Dir(a.path))); err != nil {

@@ -16,7 +16,8 @@ func TestTheSyncOfALargeSnapshotFindsLessThanABatch(t *testing.T) {
 	t.Parallel()
 	load, value := meta.NewLoader(1), strings.Repeat("x", 10_000)
 	for i := range 350 {
-		assert.NoError(t, load.Add(meta.ConfigRecord{Resource: meta.Resource{Type: meta.BrokerResource}, Key: fmt.Sprint(i), Value: &value}))
+		setting := meta.ConfigRecord{Resource: meta.Resource{Type: meta.BrokerResource}, Key: fmt.Sprint(i), Value: &value}
+		assert.NoError(t, load.Add(setting))
 	}
 	disk := vfs.NewFaulty(vfs.NewMem())
 	assert.NoError(t, disk.MkdirAll(simDir))

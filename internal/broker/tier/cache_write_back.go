@@ -49,7 +49,8 @@ func (q *unwrittenChunks) begin() bool {
 func (q *unwrittenChunks) next() (key chunkKey, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.isWriting = len(q.keys) > 0; q.isWriting {
+	q.isWriting = len(q.keys) > 0
+	if q.isWriting {
 		key, q.keys = q.keys[0], q.keys[1:]
 	}
 	return key, q.isWriting
