@@ -18,7 +18,7 @@ import (
 const (
 	// evictUnwrittenAfter is the age of a chunk from which the writing counts as behind.
 	evictUnwrittenAfter = 5 * time.Second
-	// finishedAfter is how long a chunk that was read must have been unused, so that it counts as finished.
+	// finishedAfter is how long a chunk that was read to its end must have been unused, so that it counts as finished.
 	finishedAfter = 2 * time.Second
 )
 
@@ -69,7 +69,7 @@ func (c *cache) writeBack() {
 		x, lastUse, isCached := c.chunks.peek(key)
 		switch {
 		case !isCached || x.path == "":
-		case time.Since(x.loaded) > evictUnwrittenAfter && x.used.Load() && time.Since(lastUse) > finishedAfter:
+		case time.Since(x.loaded) > evictUnwrittenAfter && x.readToEnd.Load() && time.Since(lastUse) > finishedAfter:
 			c.chunks.remove(key)
 		default:
 			// A stall moves the cache to memory by itself, and a file is gone if its chunk was evicted meanwhile.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/replica"
 	"gregor/internal/testing/assert"
 )
 
@@ -46,6 +47,21 @@ func TestASlowDiskDoesNotGetFinishedChunks(t *testing.T) {
 		assert.Equal(t, "written chunks", writes.Load(), 2)
 		assert.Equal(t, "files of the cache", b.cachedFiles(), 2)
 		assert.NoError(t, b.consume(0))
+	})
+}
+
+// A consumer of many partitions, or one that processes slowly, returns to a chunk only after seconds.
+func TestASlowDiskKeepsAChunkThatAReaderIsInTheMiddleOf(t *testing.T) {
+	withBroker(t, func(t *testing.T, b *testBroker) {
+		b.replayOnto(evictUnwrittenAfter + time.Second)
+		res := assert.Must(b.partition.ReadWaiting(t.Context(), replica.ReadRequest{
+			From: 20, MaxBytes: 1, MinOne: true, CurrentLeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch,
+		}))
+		res.Slice.Release()
+		assert.Equal(t, "the reader's position", res.Slice.Next, 21)
+
+		time.Sleep(4 * evictUnwrittenAfter)
+		assert.Equal(t, "files of the cache", b.cachedFiles(), 2) // Only the second chunk was evicted.
 	})
 }
 

@@ -28,6 +28,8 @@ type chunk struct {
 	depth    int          // of the read-ahead that has loaded it; 0: a reader has asked for it
 	reserved atomic.Int64 // its part of cache.ahead
 	used     atomic.Bool
+	// readToEnd is set if the last read has reached the chunk's end, so that this reader will not return to it.
+	readToEnd atomic.Bool
 }
 
 // mark is where a batch begins.

@@ -273,6 +273,7 @@ func (l lookup) read(r replica.ReadRequest, upTo, localStart int64) (res replica
 		whole.Release()
 		return res, err
 	}
+	at.readToEnd.Store(slice.Next == at.Next)
 	res.Slice = slice
 	if r.Isolation == replica.ReadCommitted {
 		res.Aborted = plan.AbortedIn(at.aborted, r.From, slice.Next)
