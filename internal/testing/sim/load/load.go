@@ -66,6 +66,8 @@ type Load struct {
 	producing, reading context.CancelFunc
 	waiting            context.Context // its end stops waiting for responses
 	stopWaiting        context.CancelFunc
+	// dropMembers ends the members without leaving their group. Leaving would wait for ever if the group has no coordinator.
+	dropMembers        context.CancelFunc
 	producers, readers sync.WaitGroup
 	sent, acked        atomic.Int64
 
@@ -84,14 +86,15 @@ func Start(c Config) (*Load, error) {
 		w.admin.Close()
 		return nil, fmt.Errorf("create the topic: %w", err)
 	}
-	var producing, reading context.Context
+	var producing, reading, members context.Context
+	members, w.dropMembers = context.WithCancel(context.Background())
 	producing, w.producing = context.WithCancel(context.Background())
 	reading, w.reading = context.WithCancel(context.Background())
 	for i := range c.Producers {
 		w.producers.Go(func() { w.produce(producing, i) })
 	}
 	for i := range c.Members {
-		w.readers.Go(func() { w.consume(reading, 100+i) })
+		w.readers.Go(func() { w.consume(reading, members, 100+i) })
 	}
 	w.readers.Go(func() { w.watch(reading) })
 	return w, nil
@@ -155,9 +158,9 @@ func (w *Load) produce(ctx context.Context, id int) {
 }
 
 // consume runs a member of the group, which commits the offsets of what it has read.
-func (w *Load) consume(ctx context.Context, id int) {
+func (w *Load) consume(ctx, members context.Context, id int) {
 	client := w.c.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(w.c.Topic), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500*time.Millisecond), kgo.WithContext(members),
 		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second), kgo.RebalanceTimeout(10*time.Second),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, got map[string][]int32) {
 			for topic, ps := range got {
@@ -266,6 +269,7 @@ func (w *Load) Abandon() {
 	w.stopWaiting()
 	w.producing()
 	w.reading()
+	w.dropMembers()
 	w.producers.Wait()
 	w.readers.Wait()
 	w.admin.Close()
