@@ -5,7 +5,6 @@ package report
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/base/wait"
@@ -109,8 +108,7 @@ func blockedDeadLetters(img *meta.Image, settings *config.Settings) (all []activ
 	delivery := settings.Broker().Delivery
 	obstacles := map[string]error{} // Many groups may share a topic.
 	for group, ofGroup := range img.ConfigsOf(meta.GroupResource) {
-		topic, _ := ofGroup.Get(dlq.GroupTopic)
-		topic = strings.TrimSpace(topic)
+		topic := delivery.Of(ofGroup.Get).DeadLetterTopic
 		if topic == "" {
 			continue
 		}
