@@ -19,6 +19,14 @@ func TestCommandsKnowAllButOne(t *testing.T) {
 			t.Fatalf("%s: status %d, want %d and %q in:\n%s%s", line, status, wantStatus, want, out, errs)
 		}
 	}
+	// A broker learns of a change a moment after the controller has answered.
+	awaitWarning := func(line, want string) {
+		t.Helper()
+		await.Until(t, line+" warns", func() (bool, string) {
+			out, errs, _ := typed(t.Context(), strings.NewReader(""), line+" --dry-run -b "+addr)
+			return strings.Contains(errs, want), out + errs
+		})
+	}
 	const file = "topics: [{name: orders, config: {gregor.flush.replicas: all-but-one}}]"
 
 	expect("", "topic create small -r 2 -c gregor.flush.replicas=all-but-one", 1, "at least 3 replicas")
@@ -36,11 +44,8 @@ func TestCommandsKnowAllButOne(t *testing.T) {
 
 	// The topic orders has its own minimum now, and inherits the brokers' one again once that is removed.
 	expect("", "topic create inherits -r 3 -c gregor.flush.replicas=all-but-one", 0, "")
-	expect("", "config set brokers min.insync.replicas=1 --dry-run", 0, "Topic inherits has gregor.flush.replicas=all-but-one, but")
+	awaitWarning("config set brokers min.insync.replicas=1", "Topic inherits has gregor.flush.replicas=all-but-one, but")
 	expect("", "config set brokers min.insync.replicas=3", 0, "with 3 replicas and min.insync.replicas=3")
-	await.Until(t, "the removal warns of the new default", func() (bool, string) {
-		out, errs, _ := typed(t.Context(), strings.NewReader(""), "config set orders --unset min.insync.replicas --dry-run -b "+addr)
-		return strings.Contains(errs, "with 3 replicas and min.insync.replicas=3"), out + errs
-	})
+	awaitWarning("config set orders --unset min.insync.replicas", "with 3 replicas and min.insync.replicas=3")
 	expect(file, "apply -f -", 0, "with 3 replicas and min.insync.replicas=3")
 }
