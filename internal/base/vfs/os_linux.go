@@ -76,7 +76,7 @@ func writeRange(fd uintptr, off, n int64) error {
 	}
 }
 
-// isOnLocalDisk knows the file systems that brokers usually run on.
+// isOnLocalDisk reports whether the file is on one of the local file systems that brokers usually run on.
 func isOnLocalDisk(f *os.File) bool {
 	var st unix.Statfs_t
 	err := retry(func() error { return unix.Fstatfs(int(f.Fd()), &st) })

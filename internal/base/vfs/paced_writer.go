@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// pacedPieceBytes takes 8 ms on a volume of 125 MB/s. Smaller pieces would slow down the writer on faster disks.
+	// pacedPieceBytes bounds what a commit waits for. A piece takes 8 ms on a volume of 125 MB/s.
 	pacedPieceBytes = 1 << 20
 
-	// TemporaryGrace is the grace of a temporary file. If the file is removed earlier, its bytes never reach the disk. Linux
-	// would write them after 30 s, all at once.
+	// TemporaryGrace is how long a temporary file stays in the page cache before its pieces are written, so that a short-lived
+	// file never reaches the disk. It is below the 30 s after which Linux, by default, writes all of the file at once.
 	TemporaryGrace = 10 * time.Second
 )
 
@@ -22,7 +22,7 @@ const (
 // wait behind all of them: a second for 125 MB on a cloud volume. One goroutine uses a PacedWriter.
 type PacedWriter struct {
 	file pacedFile
-	// begins is when the grace ends. It is zero if the writer writes no pieces.
+	// begins is the time from which pieces are written. It is zero if the writer writes no pieces.
 	begins time.Time
 	// unwritten counts the bytes before the file's position that no piece or sync has written.
 	unwritten int64
@@ -36,8 +36,8 @@ type pacedFile interface {
 	WriteRange(off, n int64) error
 }
 
-// NewPacedWriter writes no piece during the grace. It never writes one to a pipe, a device or a network file system, where
-// no commit waits behind the file.
+// NewPacedWriter returns a writer that begins to write pieces when the time grace has passed. Pieces are only for regular files
+// on ext4, XFS and Btrfs. Other files, such as pipes or those on a network file system, are written as usual.
 func NewPacedWriter(f *os.File, grace time.Duration) *PacedWriter {
 	w := &PacedWriter{file: retriedFile{f}}
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && isOnLocalDisk(f) {

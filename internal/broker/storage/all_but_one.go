@@ -41,7 +41,7 @@ type catchUp struct {
 
 	// committer.committing guards the other fields, which describe the running commit.
 	// left is how many more bytes the commit may take. Logs without the setting first use
-	// leftForOthers, so that small commits, such as those of offsets, never wait for a later step.
+	// leftForOthers, so that small commits, such as offset commits, do not wait behind the large logs.
 	left, leftForOthers int64
 	// hasPostponed is set if a log did not fit.
 	hasPostponed bool

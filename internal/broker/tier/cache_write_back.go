@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// Nobody syncs the files of the cache. Left to itself, Linux would write all chunks of a replay at once after 30 s, and the
-// commits of that disk would wait for seconds. So one goroutine writes the chunks between commits, from the oldest on.
+// Nobody syncs the files of the cache. Linux would later write all chunks of a replay at once, and the commits of
+// that disk would wait for them. So one goroutine writes the chunks between commits, from the oldest on.
 //
-// No download waits for it, so a replay can be faster than the disk. The goroutine then falls behind, and evicts the chunks
+// No download waits for that goroutine, so a replay can be faster than the disk. The goroutine then falls behind, and evicts the chunks
 // that their readers have finished instead of writing them. A file that is removed in time never reaches the disk.
 
 const (
