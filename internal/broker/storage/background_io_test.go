@@ -54,6 +54,8 @@ func inBackgroundRig(t *testing.T, test func(r *backgroundRig)) {
 		assert.NoError(t, r.l.Roll())
 		assert.NoError(t, r.l.Flush())
 		r.l.SetHighWatermark(r.l.End())
+		// Sealing holds the segment's mutex while it syncs. A test that waited for that mutex would stop the simulated clock.
+		r.d.sealAll()
 
 		r.disk.Add(vfs.Rule{Ops: vfs.OpWrite | vfs.OpSync, Path: "*.log.cleaned", Before: r.noteCall})
 		test(r)
