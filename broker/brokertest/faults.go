@@ -92,41 +92,105 @@ func (f *faulty) Serve(ctx context.Context, r *wire.Request) (wire.Reply, wire.P
 	return wire.Reply{Body: resp.AppendTo(nil), Flexible: resp.IsFlexible() && r.Key != int16(kmsg.ApiVersions)}, nil
 }
 
-// refusal is the answer to req with code in every place that has one. Lists of
-// the answer repeat those of the request that have the same name, with the
-// fields that are in both.
+// refusal is the response to req with code in every place that has one. Its lists have an element for
+// each element of the request's lists, with the fields that are in both.
 func refusal(req kmsg.Request, code int16) kmsg.Response {
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
-	refuse(reflect.ValueOf(req).Elem(), reflect.ValueOf(resp).Elem(), code)
+	refuse(shapedLikeResponse(req), reflect.ValueOf(resp).Elem(), code)
 	return resp
 }
 
+// shapedLikeResponse joins the lists of the two requests whose responses have one list for several.
+func shapedLikeResponse(req kmsg.Request) reflect.Value {
+	switch req := req.(type) {
+	case *kmsg.AlterReplicaLogDirsRequest:
+		var all kmsg.AlterReplicaLogDirsRequestDir
+		for _, dir := range req.Dirs {
+			all.Topics = append(all.Topics, dir.Topics...)
+		}
+		return reflect.ValueOf(all)
+	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		var all struct{ Users []string }
+		for _, deletion := range req.Deletions {
+			all.Users = append(all.Users, deletion.Name)
+		}
+		for _, upsertion := range req.Upsertions {
+			all.Users = append(all.Users, upsertion.Name)
+		}
+		return reflect.ValueOf(all)
+	}
+	return reflect.ValueOf(req).Elem()
+}
+
 func refuse(from, to reflect.Value, code int16) {
+	if from.Kind() != reflect.Struct {
+		from = asFieldOf(to.Type(), from)
+	}
+
 	for i := range to.NumField() {
 		name, field := to.Type().Field(i).Name, to.Field(i)
-		if name == "ErrorCode" {
-			field.SetInt(int64(code))
-			continue
-		}
 		same := from.FieldByName(name)
-		if !same.IsValid() || name == "Version" {
-			continue
+		if !same.IsValid() && isListOfResults(field.Type()) {
+			same = onlyList(from) // For example, the Results of CreateACLs belong to its Creations.
 		}
+
 		switch {
+		case name == "ErrorCode":
+			field.SetInt(int64(code))
+		case !same.IsValid() || name == "Version":
 		case same.Type() == field.Type():
 			field.Set(same)
-		case field.Kind() == reflect.Slice && same.Kind() == reflect.Slice &&
-			field.Type().Elem().Kind() == reflect.Struct && same.Type().Elem().Kind() == reflect.Struct:
-			list := reflect.MakeSlice(field.Type(), same.Len(), same.Len())
+		case isListOfStructs(field.Type()) && same.Kind() == reflect.Slice:
+			field.Set(reflect.MakeSlice(field.Type(), same.Len(), same.Len()))
 			for k := range same.Len() {
-				element := list.Index(k)
-				if d, ok := element.Addr().Interface().(interface{ Default() }); ok {
-					d.Default()
-				}
-				refuse(same.Index(k), element, code)
+				refuse(same.Index(k), withDefaults(field.Index(k)), code)
 			}
-			field.Set(list)
 		}
 	}
+}
+
+// asFieldOf returns a struct that has id, such as a group's name or a partition's number, in its first field of that type.
+func asFieldOf(result reflect.Type, id reflect.Value) reflect.Value {
+	element := withDefaults(reflect.New(result).Elem())
+	for _, field := range element.Fields() {
+		if field.Type() == id.Type() {
+			field.Set(id)
+			break
+		}
+	}
+	return element
+}
+
+func withDefaults(element reflect.Value) reflect.Value {
+	if d, ok := element.Addr().Interface().(interface{ Default() }); ok {
+		d.Default()
+	}
+	return element
+}
+
+func isListOfStructs(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct
+}
+
+func isListOfResults(t reflect.Type) bool {
+	if !isListOfStructs(t) {
+		return false
+	}
+	_, hasCode := t.Elem().FieldByName("ErrorCode")
+	return hasCode
+}
+
+// onlyList returns the list of a struct that has exactly one, and otherwise an invalid value.
+func onlyList(of reflect.Value) (list reflect.Value) {
+	for _, field := range of.Fields() {
+		if field.Kind() != reflect.Slice || field.Type().Elem().Kind() == reflect.Uint8 {
+			continue
+		}
+		if list.IsValid() {
+			return reflect.Value{}
+		}
+		list = field
+	}
+	return list
 }
