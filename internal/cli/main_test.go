@@ -6,6 +6,8 @@ import (
 	"os"
 	"runtime/debug"
 	"testing"
+
+	"gregor/internal/testing/await"
 )
 
 // TestMain gives the garbage collector more memory. These tests run servers inside the test process, and each
@@ -18,5 +20,6 @@ func TestMain(m *testing.M) {
 	if os.Getenv("GOMEMLIMIT") == "" && os.Setenv("GOMEMLIMIT", "2GiB") == nil {
 		debug.SetMemoryLimit(2 << 30)
 	}
+	await.RaiseParallel()
 	os.Exit(m.Run())
 }

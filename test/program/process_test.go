@@ -25,6 +25,7 @@ import (
 
 	"gregor/connect/file"
 	"gregor/internal/cli"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
 
@@ -36,6 +37,7 @@ const notPermitted = 77
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asGregor) == "" {
+		await.RaiseParallel()
 		os.Exit(m.Run())
 	}
 	if err := prepareProcess(); err != nil {
