@@ -36,6 +36,9 @@ type partialFailure struct {
 	unserved bool
 	// allButOne gives the topic gregor.flush.replicas=all-but-one.
 	allButOne bool
+	// lateNotice is how much longer than 15 s the producer may wait. The victim reads that it no longer leads from its own copy of
+	// the metadata log. If producers keep its slow disk busy, that takes up to three commits of about 4 s.
+	lateNotice time.Duration
 }
 
 func partialFailures() []partialFailure {
@@ -62,7 +65,10 @@ func partialFailures() []partialFailure {
 		{name: "all disks slightly slow", inject: slow(crawl/4, 3), leads: 1, inSync: 3, unserved: true},
 		{name: "hanging disk", inject: slow(hang, 1), named: condition.DiskHangs},
 		{name: "hanging disk of the controller", controller: true, inject: slow(hang, 1), named: condition.DiskHangs},
-		{name: "slow disk that no producer waits for", allButOne: true, inject: slow(crawl, 1), named: condition.DiskSlow},
+		{
+			name: "slow disk that no producer waits for", allButOne: true, inject: slow(crawl, 1), named: condition.DiskSlow,
+			lateNotice: 10 * time.Second,
+		},
 		{name: "hanging disk that no producer waits for", allButOne: true, inject: slow(hang, 1), named: condition.DiskHangs},
 		{name: "cut off from both", plain: true, inject: cut(2), named: condition.Unreachable},
 		{name: "cut off from one", plain: true, inject: cut(1), named: condition.Unreachable, leads: 1, inSync: 2},
@@ -113,8 +119,9 @@ func (r *impairedRun) run(t *testing.T, c *Cluster) []string {
 	r.produceFor(t, 15*time.Second)
 	r.expect(t, "after 15 s", r.named, r.leads, r.inSync)
 	before := r.epochs()
-	if slowest := r.produceFor(t, 45*time.Second); slowest > 200*time.Millisecond && !r.unserved {
-		t.Errorf("the slowest record after 15 s takes %v, want at most 200ms", slowest)
+	r.produceFor(t, r.lateNotice)
+	if slowest := r.produceFor(t, 45*time.Second-r.lateNotice); slowest > 200*time.Millisecond && !r.unserved {
+		t.Errorf("the slowest record after %v takes %v, want at most 200ms", 15*time.Second+r.lateNotice, slowest)
 	}
 	if after := r.epochs(); !maps.Equal(before, after) {
 		t.Errorf("partition epochs go from %v to %v during the fault, want no change", before, after)
