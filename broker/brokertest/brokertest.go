@@ -315,6 +315,9 @@ func (b *Broker) Delay(key kmsg.Key, d time.Duration) { b.faults.delay(int16(key
 // serving them. Every error code in the response is set. The argument times is the number of
 // affected requests. A negative number affects all requests, and 0 ends the fault. Each call
 // replaces any earlier Fail or Drop for the API key.
+//
+// Some responses have error codes only for the items that the request names. If such a request
+// names none, such as Metadata for all topics before version 13, the response has no error code.
 func (b *Broker) Fail(key kmsg.Key, err *kerr.Error, times int) {
 	b.faults.fail(int16(key), err, times)
 }

@@ -101,7 +101,7 @@ func refusal(req kmsg.Request, code int16) kmsg.Response {
 	return resp
 }
 
-// shapedLikeResponse joins the lists of the two requests whose responses have one list for several.
+// shapedLikeResponse returns the request, or a substitute if the request's lists do not match those of its response.
 func shapedLikeResponse(req kmsg.Request) reflect.Value {
 	switch req := req.(type) {
 	case *kmsg.AlterReplicaLogDirsRequest:
@@ -119,6 +119,26 @@ func shapedLikeResponse(req kmsg.Request) reflect.Value {
 			all.Users = append(all.Users, upsertion.Name)
 		}
 		return reflect.ValueOf(all)
+	case *kmsg.DescribeUserSCRAMCredentialsRequest:
+		var all struct{ Users []string }
+		for _, user := range req.Users {
+			all.Users = append(all.Users, user.Name)
+		}
+		return reflect.ValueOf(all)
+	case *kmsg.DeleteTopicsRequest:
+		all := *req
+		for _, name := range req.TopicNames { // Versions before 6 have this list instead of Topics.
+			all.Topics = append(all.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+		}
+		return reflect.ValueOf(all)
+	case *kmsg.DescribeLogDirsRequest:
+		var all struct{ Dirs []string }
+		if req.Version < 3 { // Only a directory has an error code in these versions.
+			all.Dirs = []string{""}
+		}
+		return reflect.ValueOf(all)
+	case *kmsg.StopReplicaRequest: // The response's own error code stands for all partitions.
+		return reflect.ValueOf(struct{}{})
 	}
 	return reflect.ValueOf(req).Elem()
 }
@@ -141,7 +161,7 @@ func refuse(from, to reflect.Value, code int16) {
 		case !same.IsValid() || name == "Version":
 		case same.Type() == field.Type():
 			field.Set(same)
-		case isListOfStructs(field.Type()) && same.Kind() == reflect.Slice:
+		case isListOfStructs(field.Type()) && isListOfStructs(same.Type()), isListOfResults(field.Type()) && same.Kind() == reflect.Slice:
 			field.Set(reflect.MakeSlice(field.Type(), same.Len(), same.Len()))
 			for k := range same.Len() {
 				refuse(same.Index(k), withDefaults(field.Index(k)), code)
