@@ -84,7 +84,7 @@ func TestConsoleCluster(t *testing.T) {
 	fillShop(p, c.Seeds())
 	keepClicking(t, c.Seeds())
 	for _, screen := range [][3]string{
-		{"topics", "topics", "KB/s"}, {"topic-partitions", "topics/orders/partitions", "Open transaction at 1,417"},
+		{"topics", "topics", "KiB/s"}, {"topic-partitions", "topics/orders/partitions", "Open transaction at 1,417"},
 		{"topic-producers", "topics/orders/producers", "127.0.0.1 invoice-7 (open)"}, {"transactions", "transactions", "invoice-7 Blocks readers"},
 		{"group", "groups/fraud-score", "fraud-score-1 112 612 500"}, {"group-members", "groups/billing/members", "billing-1 127.0.0.1"},
 		{"group-rebalances", "groups/billing/rebalances", "Why"}, {"brokers", "brokers", c.Nodes[2].Addr}, {"broker", "brokers/2", "Largest topics"},
