@@ -191,6 +191,11 @@ func (f filter) misleads(reader string, c column) bool {
 	return isBeforeEpoch && (reader == clickHouse || reader == duckDB)
 }
 
+// canFilter is false for PyIceberg and a name with a double quote, which its language for filters cannot express.
+func canFilter(reader string, c column) bool {
+	return canRead(reader, c) && (reader != pyIceberg || !strings.Contains(c.Name, `"`))
+}
+
 // in writes the filter in the language of a reader.
 func (f filter) in(reader string, c column) string {
 	name := "`" + c.Name + "`"
@@ -241,7 +246,7 @@ func (d database) wantEqual(tb table, random *rand.Rand, filters int) {
 		f := c.randomFilter(random, position)
 		want := d.matching(c, f)
 		for _, reader := range allReaders {
-			if canRead(reader, c.columns[position]) && !f.misleads(reader, c.columns[position]) {
+			if canFilter(reader, c.columns[position]) && !f.misleads(reader, c.columns[position]) {
 				tb.wantRows(d.t, reader, c.columns[:1], f.in(reader, c.columns[position]), want)
 			}
 		}

@@ -57,6 +57,9 @@ func newRandomCopy(d database, seed int) *randomCopy {
 	c := &randomCopy{database: d, key: randomtable.Keys[seed%len(randomtable.Keys)]}
 	c.key.Columns = strings.Replace(c.key.Columns, "'infinity'", "'2024-02-29'", 1)
 	c.statements = randomtable.New(uint64(seed), c.key)
+	if strings.HasSuffix(c.key.Refusal, "is missing or null") { // Only sql-sink refuses a key with NULL, so this copy must be equal.
+		c.key.Refusal = ""
+	}
 	for i, line := range c.statements.Values {
 		parts := strings.Split(line, "|")
 		beyond := beyondIceberg[parts[0]]
