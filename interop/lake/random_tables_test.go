@@ -57,9 +57,6 @@ func newRandomCopy(d database, seed int) *randomCopy {
 	c := &randomCopy{database: d, key: randomtable.Keys[seed%len(randomtable.Keys)]}
 	c.key.Columns = strings.Replace(c.key.Columns, "'infinity'", "'2024-02-29'", 1)
 	c.statements = randomtable.New(uint64(seed), c.key)
-	if strings.HasSuffix(c.key.Refusal, "is missing or null") { // Only sql-sink refuses a key with NULL, so this copy must be equal.
-		c.key.Refusal = ""
-	}
 	for i, line := range c.statements.Values {
 		parts := strings.Split(line, "|")
 		beyond := beyondIceberg[parts[0]]
@@ -119,7 +116,8 @@ func copyRandomTable(d database, broker *fixture.Server, w *worker, p place, see
 	source, sink, lake := d.name, d.name+"-table", p.table(d.tableName(""))
 	rc.startSource(w)
 	w.apply(t, sink, d.sink(p, ""))
-	if rc.key.Refusal != "" {
+	hasNullKey := strings.HasSuffix(rc.key.Refusal, "is missing or null") // Only sql-sink refuses such a key.
+	if rc.key.Refusal != "" && !hasNullKey {
 		w.wantFailure(t, rc.key.Refusal, sink, source)
 		return
 	}
@@ -139,6 +137,16 @@ func copyRandomTable(d database, broker *fixture.Server, w *worker, p place, see
 		catchUp()
 	}
 	d.wantEqual(lake, statements.Rand, 2)
+
+	// A renamed column has the table read again, which needs a key without NULL.
+	if hasNullKey {
+		run("ALTER TABLE customers RENAME price TO cost")
+		await.Until(t, "a status that names the key", func() (bool, string) {
+			_, status := w.call(http.MethodGet, "/gregor/status", nil)
+			return strings.Contains(string(status), "whose columns are NOT NULL"), string(status)
+		})
+		return
+	}
 
 	for range 2 {
 		isStopped := statements.IntN(2) == 0
