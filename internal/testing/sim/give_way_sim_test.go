@@ -37,7 +37,7 @@ type partialFailure struct {
 	// allButOne gives the topic gregor.flush.replicas=all-but-one.
 	allButOne bool
 	// lateNotice is how much longer than 15 s the producer may wait. The victim reads that it no longer leads from its own copy of
-	// the metadata log. If producers keep its slow disk busy, that takes up to three commits of about 4 s.
+	// the metadata log. If producers keep its slow disk busy, a write of that log takes about 4 s.
 	lateNotice time.Duration
 }
 
