@@ -91,7 +91,7 @@ func (c *catchUp) beginStep(limit int64) {
 func (c *catchUp) postponesLocked(l *Log) bool {
 	// The journal's part of a commit is bounded already, and the seal of a rolled segment writes that segment.
 	cfg := l.cfg.Load()
-	if !c.isUnderWay() || cfg.Reserve || !l.commits.uncovered {
+	if !c.isUnderWay() || !l.commits.uncovered {
 		return false
 	}
 	size, _ := l.active.End()

@@ -24,12 +24,12 @@ import (
 //	      segment.Pool.mu      take space in the log's tail, and copy the bytes there ───────┐
 //	    dirJournal.mu          copy the bytes to the entries of the next commit              │
 //	  Log.mu (still)           raise End                                                     │
-//	  committer.mu             queue the log                                                 ▼
+//	  logQueue.mu              queue the log                                                 ▼
 //	          │                                        THE TAIL WRITER (tail_writer.go)
 //	          ▼                                          Tail.writing   write whole pieces to the
 //	THE COMMITTER (commit.go)                                           segment, without a sync
 //	  committer.committing     held during all of these steps                                │
-//	    committer.mu           take the queue                                                │
+//	    logQueue.mu            take the queue                                                │
 //	    Log.mu                 note the log's end as a job                                   │
 //	      dirJournal.mu        add the log's durable point to the entries                    │
 //	    dirJournal.mu          take the entries of all logs                                  │
@@ -91,10 +91,10 @@ func (l *Log) AppendAll(vs []batch.View, a Append) (Appended, error) {
 		_ = l.repairs.lost.truncate(l.End()) // The caller gets the error of the append.
 	}
 	switch {
-	case mark && a.CallerCommits:
-		l.dir.committer.enqueue(l)
+	case mark && a.CallerCommits && !l.cfg.Load().Reserve: // Dir.Commit does not commit the metadata log.
+		l.queue().add(l)
 	case mark:
-		l.dir.committer.markDirty(l)
+		l.markDirty()
 	}
 	return r, err
 }
@@ -186,7 +186,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	}
 
 	l.size.Add(total)
-	l.dir.backlog.appended(total, cfg.Durable)
+	l.dir.backlog.appended(total, cfg.Durable && !cfg.Reserve) // No writer waits for the commits of the metadata log.
 	l.expiry.inheritLocked(min(a.History.ExpiredBelow, r.Last+1))
 	if u != nil {
 		l.producers.Apply(u, func(c producer.Completed, stable int64) {

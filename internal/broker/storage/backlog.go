@@ -127,6 +127,13 @@ func (b *backlog) commitEnded(start commitStart, jobs []commitJob) {
 	b.admitLocked()
 }
 
+// metadataCommitted counts a commit of the metadata log, whose bytes were never queued.
+func (b *backlog) metadataCommitted(bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.committed += bytes
+}
+
 func (b *backlog) durableBytes() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()

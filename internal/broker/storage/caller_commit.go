@@ -18,7 +18,7 @@ func (d *Dir) CallersCommit() bool { return d.cfg.CallersCommit }
 // it. So the caller must hold no lock that Events.Flushed takes.
 func (d *Dir) Commit() {
 	c := &d.committer
-	if !c.hasQueue() {
+	if !c.hasLogs() {
 		return
 	}
 	if !d.cfg.CallersCommit || c.quickCommits.Load() < quickCommitsInARow || !c.committing.tryLock() {
@@ -28,22 +28,14 @@ func (d *Dir) Commit() {
 
 	c.commitQueue()
 	c.committing.unlock()
-	if !c.pointsSyncPlanned.Load() {
-		c.wakeUp()
-	}
+	c.planPointsSync()
 }
 
 // RequestCommit is like Commit, but never runs the commit on its caller's goroutine.
 func (d *Dir) RequestCommit() {
-	if d.committer.hasQueue() {
+	if d.committer.hasLogs() {
 		d.committer.wakeUp()
 	}
-}
-
-func (c *committer) hasQueue() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.queue) > 0
 }
 
 func (c *committer) noteSpeed(quick bool) {

@@ -336,6 +336,7 @@ func (d *Dir) stop() []*Log {
 	}
 	d.running.Wait()
 	d.committer.stop()
+	d.metadataCommitter.stop()
 	d.committer.coldReads.stop()
 	return logs
 }

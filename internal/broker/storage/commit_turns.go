@@ -2,8 +2,6 @@
 
 package storage
 
-import "slices"
-
 // A log with new names or a new epoch checkpoint needs about three syncs of its own. The first
 // records of a topic with 1,000 partitions therefore take most of a second on a volume with 3,000
 // operations a second, and so do 1,000 partitions that roll together. In one commit, those syncs
@@ -60,25 +58,7 @@ func (c *committer) makeJobs(logs []*Log) (postponedBytes int64) {
 	return postponedBytes
 }
 
-// takesTurnsLocked reports whether the log's next commit may be postponed. The metadata log never
-// waits for a turn, because elections and heartbeats depend on its commits.
+// takesTurnsLocked reports whether the log's next commit may be postponed.
 func (l *Log) takesTurnsLocked() bool {
-	hasNewFiles := l.commits.newNames || l.epochsDueLocked(l.end.Load())
-	return hasNewFiles && !l.cfg.Load().Reserve
-}
-
-// requeueFirst puts logs at the front of the queue, also those that an append has queued again since
-// the commit began. A busy log would otherwise lose its place at every commit.
-func (c *committer) requeueFirst(logs []*Log) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, l := range logs {
-		l.queued = false
-	}
-	others := slices.DeleteFunc(c.queue, func(l *Log) bool { return !l.queued })
-
-	for _, l := range logs {
-		l.queued = true
-	}
-	c.queue = slices.Concat(logs, others)
+	return l.commits.newNames || l.epochsDueLocked(l.end.Load())
 }

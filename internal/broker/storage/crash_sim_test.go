@@ -190,7 +190,7 @@ func (s *crashSim) step() {
 		// A power cut may undo a truncation that was not synced. The model does not cover that, so
 		// the truncation is synced here.
 		done := s.d.committer.commitDone()
-		s.d.committer.markDirty(l)
+		l.markDirty()
 		<-done
 		s.forget(m, at)
 		s.note("truncate %s to %d", m.name, at)

@@ -81,18 +81,19 @@ type Dir struct {
 	meta metaProperties
 	lock io.Closer
 
-	files         *segment.Files
-	durablePoints *points.File
-	journal       dirJournal
-	journalDisk   *JournalDisk // nil: the journal is inside the directory
-	committer     committer
-	backlog       backlog
-	background    backgroundIO
-	checkpoints   offsetCheckpoints
-	space         diskSpace
-	tails         tailWriter
-	boot          bootNote
-	unreported    unreportedLosses
+	files             *segment.Files
+	durablePoints     *points.File
+	journal           dirJournal
+	journalDisk       *JournalDisk // nil: the journal is inside the directory
+	committer         committer
+	metadataCommitter metadataCommitter
+	backlog           backlog
+	background        backgroundIO
+	checkpoints       offsetCheckpoints
+	space             diskSpace
+	tails             tailWriter
+	boot              bootNote
+	unreported        unreportedLosses
 
 	// writingMeta guards meta.properties and journalMarked.
 	writingMeta   ioLock
@@ -100,8 +101,8 @@ type Dir struct {
 	// syncingWhole guards syncfs and wholeSyncErr: only one of two concurrent calls would get an error.
 	syncingWhole ioLock
 	wholeSyncErr error
-	// One goroutine at a time writes epoch checkpoints, or seals segments.
-	writingEpochs, sealing ioLock
+	// One goroutine at a time seals segments.
+	sealing ioLock
 	// names is found at the start. Where case is ignored, one goroutine at a time holds naming to make a log's directory.
 	names  vfs.NameRules
 	naming ioLock
@@ -143,12 +144,13 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	cfg = cfg.withDefaults()
 	d := &Dir{cfg: cfg, opened: time.Now(), path: cfg.Path,
 		logs: map[Name]*Log{}, onDisk: map[Name]*cataloguedLog{}, futures: map[Name]*future{}, previousEpoch: -1,
-		writingMeta: newIOLock(), syncingWhole: newIOLock(), writingEpochs: newIOLock(), sealing: newIOLock(),
+		writingMeta: newIOLock(), syncingWhole: newIOLock(), sealing: newIOLock(),
 		naming: newIOLock(), quit: make(chan struct{}), offline: make(chan struct{}),
 		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
 	d.watchdog.wake = make(chan struct{}, 1)
 	d.journal.init()
 	d.committer.init(d)
+	d.metadataCommitter.init(d)
 	d.background.init(d)
 	d.backlog.init()
 	d.checkpoints = offsetCheckpoints{dir: d, writing: newIOLock()}
@@ -188,6 +190,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	go d.maintain()
 	go d.watch()
 	go d.prober()
+	d.running.Go(d.metadataCommitter.run)
 	d.running.Go(d.keepRecoveryCheckpoints)
 	if d.journalDisk != nil {
 		d.running.Go(d.journalDisk.prober)

@@ -38,9 +38,10 @@
 //   - The first failed write or sync takes the whole directory offline. A full disk does not:
 //     writes are refused until space is free. A lack of file descriptors or memory is waited out.
 //
-// A Dir has one committer goroutine, which makes logs durable and calls Events. Other goroutines
-// do the background work. Log.mu guards appends and changes of the list of segments. Readers use an
-// atomically published copy of that list. docs/architecture/locks.md has the other locks.
+// A Dir has one committer goroutine, which makes logs durable and calls Events, and a second one
+// for the metadata log alone. Other goroutines do the background work. Log.mu guards appends and
+// changes of the list of segments. Readers use an atomically published copy of that list.
+// docs/architecture/locks.md has the other locks.
 //
 // # Files
 //
@@ -49,7 +50,7 @@
 //     memory.go, producer_copies.go, meta_properties.go, generation.go, log_names.go, rename_log.go.
 //   - Appending: log.go, append.go, roll.go, seal.go, segments.go, small_writes.go, tail*.go.
 //     Backpressure on writers is in backlog.go.
-//   - Commits: commit.go, commit_state.go, commit_turns.go, caller_commit.go, journal_*.go,
+//   - Commits: commit*.go, caller_commit.go, metadata_commit.go, journal_*.go,
 //     sync_segments.go. all_but_one.go has what differs for logs that need not wait for this disk.
 //     disk_speed.go applies the choice between the journal and a direct commit.
 //     A journal on another disk is in journal_binding.go, journal_disk.go and journal_lead.go.

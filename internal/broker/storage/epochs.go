@@ -483,13 +483,9 @@ func (l *Log) checkEpochs(entries []epoch.Entry) (bad, err error) {
 
 // writeEpochs writes the leader epoch checkpoint if it has changed and, if sync is true, syncs it.
 func (l *Log) writeEpochs(sync bool) error {
-	l.dir.writingEpochs.lock()
-	defer l.dir.writingEpochs.unlock()
-	return l.writeEpochsExclusively(sync)
-}
+	l.writingEpochs.lock()
+	defer l.writingEpochs.unlock()
 
-// writeEpochsExclusively is writeEpochs for a caller that holds Dir.writingEpochs.
-func (l *Log) writeEpochsExclusively(sync bool) error {
 	l.mu.Lock()
 	dirty, loose := l.epochsFile.stale, l.epochsFile.unsynced
 	entries := l.epochs.Entries()

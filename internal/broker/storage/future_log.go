@@ -270,8 +270,8 @@ func (l *Log) renameToFinal() error {
 	}
 	d.sealing.lock() // nothing else may write into the directory
 	defer d.sealing.unlock()
-	d.writingEpochs.lock()
-	defer d.writingEpochs.unlock()
+	l.writingEpochs.lock()
+	defer l.writingEpochs.unlock()
 	d.mu.Lock()
 	_, asleep := d.onDisk[l.name]
 	taken := asleep || d.logs[l.name] != nil || d.futures[l.name] == nil

@@ -180,7 +180,7 @@ func (d *Dir) syncInSteps(files *journal.Journal, handles []*segment.Handle, unw
 	return nil
 }
 
-// syncStep syncs files in the same order as committer.syncSingly, and for the same reason.
+// syncStep syncs files in the same order as Dir.syncSingly, and for the same reason.
 func syncStep(handles []*segment.Handle) error {
 	for _, h := range handles {
 		h.WriteBack()

@@ -214,7 +214,7 @@ func (s *journalSim) openLog(i int) error {
 		return err
 	}
 	s.logs[i] = l
-	s.d.committer.markDirty(l)
+	l.markDirty()
 	synctest.Wait()
 	return s.d.Err()
 }

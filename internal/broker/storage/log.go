@@ -68,6 +68,8 @@ type Log struct {
 	// changingSegments is a lock for removing or replacing
 	// segments. It is taken before mu, and held during syncs.
 	changingSegments ioLock
+	// writingEpochs is held while the leader epoch checkpoint is written.
+	writingEpochs ioLock
 
 	mu             sync.Mutex
 	path           string
@@ -92,12 +94,12 @@ type Log struct {
 	watchedEnd int64
 	// copied is used while the log is a future log.
 	copied copyProgress
-	// queued is set while the log is in the committer's queue. The committer's mu guards it.
+	// queued is set while the log is in its committer's queue. The queue's mu guards it.
 	queued bool
 }
 
 func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
-	l := &Log{dir: d, name: n, id: id, slot: -1, opening: newIOLock(), changingSegments: newIOLock(),
+	l := &Log{dir: d, name: n, id: id, slot: -1, opening: newIOLock(), changingSegments: newIOLock(), writingEpochs: newIOLock(),
 		path: filepath.Join(d.path, n.String()), epochs: &epoch.Cache{}, producers: producer.NewTable()}
 	l.dirName = n.String()
 	l.unstable.Store(-1)
@@ -345,7 +347,7 @@ func (l *Log) StartFlush() error {
 		return err
 	}
 	if l.filesOpen.Load() && l.flushed.Load() < l.end.Load() {
-		l.dir.committer.markDirty(l)
+		l.markDirty()
 	}
 	return nil
 }
@@ -359,8 +361,8 @@ func (l *Log) Flush() error {
 		return nil
 	}
 	for target := l.end.Load(); l.flushed.Load() < min(target, l.end.Load()); {
-		done := l.dir.committer.commitDone()
-		l.dir.committer.markDirty(l)
+		done := l.queue().commitDone()
+		l.markDirty()
 		<-done
 		if err := l.usable(); err != nil {
 			return err

@@ -218,7 +218,7 @@ func (l *Log) replaceFileBy(name string, sync bool, write func(io.WriterAt) erro
 func (d *Dir) closeIdle(now time.Time) {
 	for _, l := range d.busy.all() {
 		if l.closeIfIdle(now) {
-			d.committer.markDirty(l)
+			l.markDirty()
 		}
 	}
 	d.files.CloseIdle(now.Add(-d.cfg.IdleClose))

@@ -165,25 +165,14 @@ func TestALogWaitsForOneTurnOfNewLogsAtMost(t *testing.T) {
 func TestAPostponedLogKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	a, b, later := &Log{}, &Log{}, &Log{}
-	var c committer
-	c.enqueue(later)
-	c.enqueue(b)
-	c.requeueFirst([]*Log{a, b})
-	c.enqueue(a)
-	if len(c.queue) != 3 || c.queue[0] != a || c.queue[1] != b || c.queue[2] != later {
-		t.Fatalf("the queue has %d logs, want the two postponed ones and then the later one", len(c.queue))
+	var q logQueue
+	q.add(later)
+	q.add(b)
+	q.requeueFirst([]*Log{a, b})
+	q.add(a)
+	if !slices.Equal(q.logs, []*Log{a, b, later}) {
+		t.Fatalf("the queue has %d logs, want the two postponed ones and then the later one", len(q.logs))
 	}
-}
-
-func TestTheMetadataLogTakesNoTurn(t *testing.T) {
-	inManyLogs(t, 3*logsPerTurn, func(t *testing.T, m *manyLogs, disk *vfs.Faulty) {
-		cfg := LogConfig{Create: true, Durable: true, Reserve: true}.WithDefaults()
-		metadata := assert.Must(m.d.Open(Name{"metadata", 0}, [16]byte{1}, cfg))
-		disk.Add(vfs.Rule{Ops: vfs.OpSyncDir, Path: "/data", Before: func(vfs.Call) { time.Sleep(time.Second) }})
-		m.appendTo(append(m.logs, metadata))
-		time.Sleep(3 * time.Second / 2)
-		assert.Equal(t, "the flushed end after the first commit", metadata.Flushed(), 1)
-	})
 }
 
 func TestOnlyManyBusyLogsMakeAWideJournal(t *testing.T) {

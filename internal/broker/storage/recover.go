@@ -150,7 +150,7 @@ func (l *Log) noteRecovery(r Recovery) {
 	l.recovery = r
 	l.mu.Unlock()
 	l.dir.cfg.Events.recovered(l, r)
-	l.dir.committer.markDirty(l)
+	l.markDirty()
 }
 
 // logRecovery is the recovery of one log.

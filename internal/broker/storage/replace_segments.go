@@ -255,7 +255,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) (rewr
 		with.done = true
 		with.h.Release()
 	}
-	l.dir.committer.markDirty(l)
+	l.markDirty()
 	return nil
 }
 
@@ -365,7 +365,7 @@ func (l *Log) undoSwap(gone []*segment.Segment, with *Cleaned) {
 	l.mu.Lock()
 	l.commits.namesChanged()
 	l.mu.Unlock()
-	d.committer.markDirty(l)
+	l.markDirty()
 }
 
 // takeBackSwap makes the steps of swap backwards, so that a crash leaves only what a crash in swap could.

@@ -69,7 +69,7 @@ func (c *filledCopy) replaceByParts() error {
 	l.commits.namesChanged()
 	l.mu.Unlock()
 	l.removeSegments([]*segment.Segment{old})
-	l.dir.committer.markDirty(l)
+	l.markDirty()
 	return nil
 }
 

@@ -58,8 +58,8 @@ type LogConfig struct {
 	AllButOne bool
 
 	ProducerExpiry time.Duration // producer.id.expiration.ms, 1 day
-	// Reserve lets this log use the directory's reserved space when the disk is full (the
-	// metadata log).
+	// Reserve marks the metadata log. It may use the directory's reserved space when the disk is
+	// full, and has a committer of its own. The value must not change while the log is open.
 	Reserve bool
 
 	// These are read by compaction only.

@@ -38,7 +38,7 @@ func TestWriteBacksStartInParallelWithABound(t *testing.T) {
 				jobs[i] = commitJob{log: j.l, segs: *j.l.segs.Load()}
 			}
 
-			go func() { assert.Equal(t, "the error", j.d.committer.syncSingly(jobs), nil) }()
+			go func() { assert.Equal(t, "the error", j.d.syncSingly(jobs), nil) }()
 			synctest.Wait()
 			assert.Equal(t, "write-backs at once", held.calls.Load(), int64(want))
 			close(held.release)

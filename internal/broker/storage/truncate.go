@@ -100,7 +100,7 @@ func (l *Log) truncationEnded(err error) {
 	l.mu.Lock()
 	l.commits.truncationEnded(err)
 	l.mu.Unlock()
-	l.dir.committer.markDirty(l)
+	l.markDirty()
 }
 
 // truncationOffset returns the end of the log after a truncation at off: the base offset of the

@@ -36,9 +36,9 @@ type partialFailure struct {
 	unserved bool
 	// allButOne gives the topic gregor.flush.replicas=all-but-one.
 	allButOne bool
-	// lateNotice is how much longer than 15 s the producer may wait. The victim reads that it no longer leads from its own copy of
-	// the metadata log. If producers keep its slow disk busy, a write of that log takes about 4 s.
-	lateNotice time.Duration
+	// election is the time for a change of the controller on slow disks. The first slow sync of the metadata log causes
+	// that change, because the controller's disk was quick until then (quorum/slow_disks.go).
+	election time.Duration
 }
 
 func partialFailures() []partialFailure {
@@ -62,13 +62,14 @@ func partialFailures() []partialFailure {
 		{name: "slow disk of the controller", controller: true, inject: slow(crawl, 1), named: condition.DiskSlow},
 		{name: "slightly slow disk of the controller", controller: true, inject: slow(crawl/4, 1), named: condition.DiskSlow},
 		{name: "all disks slow", plain: true, inject: slow(crawl, 3), named: condition.DiskSlow, leads: 1, inSync: 3, unserved: true},
+		{
+			name: "all disks slow, also those of controllers", inject: slow(crawl, 3), named: condition.DiskSlow,
+			leads: 1, inSync: 3, unserved: true, election: 15 * time.Second,
+		},
 		{name: "all disks slightly slow", inject: slow(crawl/4, 3), leads: 1, inSync: 3, unserved: true},
 		{name: "hanging disk", inject: slow(hang, 1), named: condition.DiskHangs},
 		{name: "hanging disk of the controller", controller: true, inject: slow(hang, 1), named: condition.DiskHangs},
-		{
-			name: "slow disk that no producer waits for", allButOne: true, inject: slow(crawl, 1), named: condition.DiskSlow,
-			lateNotice: 10 * time.Second,
-		},
+		{name: "slow disk that no producer waits for", allButOne: true, inject: slow(crawl, 1), named: condition.DiskSlow},
 		{name: "hanging disk that no producer waits for", allButOne: true, inject: slow(hang, 1), named: condition.DiskHangs},
 		{name: "cut off from both", plain: true, inject: cut(2), named: condition.Unreachable},
 		{name: "cut off from one", plain: true, inject: cut(1), named: condition.Unreachable, leads: 1, inSync: 2},
@@ -116,12 +117,12 @@ func (r *impairedRun) run(t *testing.T, c *Cluster) []string {
 	r.produceFor(t, 8*time.Second+time.Duration(c.random.IntN(3000))*time.Millisecond)
 
 	undo := r.inject(r)
+	r.produceFor(t, r.election)
 	r.produceFor(t, 15*time.Second)
 	r.expect(t, "after 15 s", r.named, r.leads, r.inSync)
 	before := r.epochs()
-	r.produceFor(t, r.lateNotice)
-	if slowest := r.produceFor(t, 45*time.Second-r.lateNotice); slowest > 200*time.Millisecond && !r.unserved {
-		t.Errorf("the slowest record after %v takes %v, want at most 200ms", 15*time.Second+r.lateNotice, slowest)
+	if slowest := r.produceFor(t, 45*time.Second); slowest > 200*time.Millisecond && !r.unserved {
+		t.Errorf("the slowest record after 15 s takes %v, want at most 200ms", slowest)
 	}
 	if after := r.epochs(); !maps.Equal(before, after) {
 		t.Errorf("partition epochs go from %v to %v during the fault, want no change", before, after)
