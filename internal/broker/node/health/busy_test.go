@@ -158,16 +158,20 @@ func (r *busyRig) until(kind condition.Kind) (passed time.Duration) {
 	return passed
 }
 
-// untilHangIsNamed returns the time from the end of the last commit to the condition, or a minute. A commit whose
-// syncs have begun before the hang still ends.
+// untilHangIsNamed returns the time from the volume's last progress to the condition, or a minute. A commit whose
+// syncs have begun before the hang still ends, and the device still writes what it was given before.
 func (r *busyRig) untilHangIsNamed() (passed time.Duration) {
 	hangs := func(c condition.Condition) bool { return c.Kind == condition.DiskHangs }
-	committed := r.data.Workload().Committed
+	progress := func() int64 {
+		device, _ := r.volume.Counters()
+		return device.Written + r.data.Workload().Committed
+	}
+	last := progress()
 	for passed < time.Minute && !slices.ContainsFunc(r.State().Own, hangs) {
 		r.after(tick)
 		passed += tick
-		if now := r.data.Workload().Committed; now != committed {
-			committed, passed = now, 0
+		if now := progress(); now != last {
+			last, passed = now, 0
 		}
 	}
 	return passed
