@@ -278,9 +278,9 @@ type Workload struct {
 	Written, Committed int64
 	// Journalled are the additional bytes that commits have written to a journal on the same disk.
 	Journalled int64
-	// Backlog are the bytes of durable logs that wait for the disk now.
+	// Backlog are the bytes of durable logs that wait for the disk now, without those of the metadata log.
 	Backlog int64
-	// Lag is how long the oldest of those bytes have waited at least.
+	// Lag is how long the oldest of those bytes, or of the metadata log's, have waited at least.
 	Lag time.Duration
 	// Held is the time in which writers have waited for admission.
 	Held time.Duration
@@ -298,7 +298,8 @@ func (d *Dir) Workload() Workload {
 	b.countHeldLocked()
 	w := Workload{
 		Written: b.written.Load(), Committed: b.committed, Journalled: b.journalled.Load(),
-		Backlog: b.bytes(), Lag: d.flushLag(), Held: b.held, Latency: b.limit.Latency,
+		Backlog: b.bytes(), Held: b.held, Latency: b.limit.Latency,
+		Lag: max(d.flushLag(), d.metadataCommitter.pending(time.Now())),
 	}
 	if d.journalDisk != nil {
 		w.Journalled = 0

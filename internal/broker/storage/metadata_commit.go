@@ -39,10 +39,19 @@ func (c *metadataCommitter) run() {
 		for _, l := range logs {
 			if err := c.commit(l); err != nil {
 				c.dir.fail(err)
+				c.dir.boot.noteFailure() // The other committer would do that too, but it may hang on the same disk.
 			}
 		}
 		close(done)
 	}
+}
+
+// pending returns how long the running commit has taken so far, or 0 if there is none.
+func (c *metadataCommitter) pending(now time.Time) time.Duration {
+	if began := c.began.Load(); began != 0 {
+		return now.Sub(c.dir.opened) - time.Duration(began)
+	}
+	return 0
 }
 
 // commit is a direct commit of one log, because the metadata log never uses the journal.

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"errors"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -66,12 +67,14 @@ func TestOtherLogsDoNotWaitForTheMetadataLog(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		assert.Equal(t, "the time of another log's flush", m.timeFlush(m.logs[0]), 0)
 		assert.Equal(t, "the delay that the watchdog sees", m.d.Delays(time.Now()).Pending.Round(time.Second), 2*time.Second)
+		assert.Equal(t, "the lag that the metrics show", m.d.Workload().Lag.Round(time.Second), 2*time.Second)
 
 		assert.NoError(t, metadata.Flush())
 		synctest.Wait()
 		w := m.d.Workload()
 		assert.Equal(t, "the delay afterwards", m.d.Delays(time.Now()).Pending, 0)
 		assert.Equal(t, "the backlog afterwards", w.Backlog, 0)
+		assert.Equal(t, "the lag afterwards", w.Lag, 0)
 		assert.Equal(t, "the committed bytes", w.Committed, w.Written)
 	})
 }
@@ -95,5 +98,21 @@ func TestAFailedSyncOfTheMetadataLogTakesTheDirectoryOffline(t *testing.T) {
 		m.appendTo([]*Log{metadata})
 		assert.Equal(t, "the flush reports the failed directory", errors.Is(metadata.Flush(), ErrDirFailed), true)
 		assert.Equal(t, "the flushed end", metadata.Flushed(), 1)
+	})
+}
+
+// A node whose other commit hangs cannot close the directory, so it ends without noting the failure again.
+func TestAFailedSyncOfTheMetadataLogIsNotedWhileAnotherCommitHangs(t *testing.T) {
+	inManyLogs(t, 1, func(t *testing.T, m *manyLogs, disk *vfs.Faulty) {
+		metadata := m.openMetadata()
+		delaySyncsOf(disk, "/data/t-0/*.log", time.Minute)
+		m.appendTo(m.logs)
+		synctest.Wait()
+		disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "/data/metadata-0/*.log", Err: syscall.EIO})
+
+		m.appendTo([]*Log{metadata})
+		synctest.Wait()
+		assert.Equal(t, "the directory has failed", errors.Is(m.d.Err(), ErrDirFailed), true)
+		assert.Equal(t, "the next start distrusts the page cache", strings.HasPrefix(m.d.boot.read(), failedMark), true)
 	})
 }

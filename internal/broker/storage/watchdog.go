@@ -64,11 +64,9 @@ func (d *Dir) Delays(now time.Time) Delays {
 	if d.journalDisk != nil {
 		commit = d.journalDisk.dataDiskSince(commit)
 	}
-	delays.Pending = max(delays.Append, age(commit))
-	for _, began := range [...]int64{d.watchdog.began.Load(), d.metadataCommitter.began.Load()} {
-		if began != 0 {
-			delays.Pending = max(delays.Pending, now.Sub(d.opened)-time.Duration(began))
-		}
+	delays.Pending = max(delays.Append, age(commit), d.metadataCommitter.pending(now))
+	if began := d.watchdog.began.Load(); began != 0 {
+		delays.Pending = max(delays.Pending, now.Sub(d.opened)-time.Duration(began))
 	}
 	if read := d.watchdog.reads.Pending(now); read >= overdueRead {
 		delays.Pending = max(delays.Pending, read)
