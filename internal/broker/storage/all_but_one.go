@@ -20,7 +20,7 @@ import (
 //   - Acknowledgements go on only while this node takes appends. So during a stall the backlog has
 //     more room for these logs. Their bytes wait in the page cache, because the journal's entries and
 //     the tails keep their own limits.
-//   - One commit of that whole backlog would hold up the metadata log and all other topics. So the
+//   - One commit of that whole backlog would hold up all other topics. So the
 //     committer catches up in steps of the backlog's usual limit. It postpones the logs that do not
 //     fit into a step, and writes a large log to the disk piece by piece before it syncs that log.
 //

@@ -165,7 +165,7 @@ type TimestampOffset struct {
 type Events struct {
 	// Flushed: everything below end is durable. Called only when end rose.
 	Flushed func(l *Log, end int64)
-	// Committed: a group commit has succeeded.
+	// Committed: a group commit, or a commit of the metadata log, has succeeded. The two may overlap.
 	Committed func(took time.Duration)
 	// StartMoved: retention raised the log start offset.
 	StartMoved func(l *Log, start int64)

@@ -36,6 +36,8 @@ type partialFailure struct {
 	unserved bool
 	// allButOne gives the topic gregor.flush.replicas=all-but-one.
 	allButOne bool
+	// journalDisk puts the journals on disks of their own.
+	journalDisk bool
 	// election is the time for a change of the controller on slow disks. The first slow sync of the metadata log causes
 	// that change, because the controller's disk was quick until then (quorum/slow_disks.go).
 	election time.Duration
@@ -44,6 +46,9 @@ type partialFailure struct {
 func partialFailures() []partialFailure {
 	slow := func(d time.Duration, brokers int) func(*impairedRun) func() {
 		return func(r *impairedRun) func() { return delaySyncs(d, r.brokers[:brokers]) }
+	}
+	slowJournal := func(d time.Duration) func(*impairedRun) func() {
+		return func(r *impairedRun) func() { return delaySyncsOf(d, r.brokers[:1], "/journal/*/*", "/journal/*/*/*") }
 	}
 	cut := func(others int) func(*impairedRun) func() {
 		return func(r *impairedRun) func() {
@@ -71,6 +76,9 @@ func partialFailures() []partialFailure {
 		{name: "hanging disk of the controller", controller: true, inject: slow(hang, 1), named: condition.DiskHangs},
 		{name: "slow disk that no producer waits for", allButOne: true, inject: slow(crawl, 1), named: condition.DiskSlow},
 		{name: "hanging disk that no producer waits for", allButOne: true, inject: slow(hang, 1), named: condition.DiskHangs},
+		{name: "slow journal of the controller", controller: true, journalDisk: true, inject: slowJournal(crawl), named: condition.DiskSlow},
+		{name: "hanging journal", journalDisk: true, inject: slowJournal(hang), named: condition.DiskHangs},
+		{name: "hanging journal of the controller", controller: true, journalDisk: true, inject: slowJournal(hang), named: condition.DiskHangs},
 		{name: "cut off from both", plain: true, inject: cut(2), named: condition.Unreachable},
 		{name: "cut off from one", plain: true, inject: cut(1), named: condition.Unreachable, leads: 1, inSync: 2},
 		{name: "cut off one way", inject: refuse, named: condition.Unreachable, inSync: 3},
@@ -90,6 +98,9 @@ func TestSimGiveWay(t *testing.T) {
 				}}
 				if f.plain {
 					cfg.Plain = 3
+				}
+				if f.journalDisk {
+					cfg.Overrides = append(cfg.Overrides, "gregor.journal.dir=/journal")
 				}
 				synctest.Test(t, func(t *testing.T) { one(t, cfg, r.run) })
 			}
@@ -243,14 +254,22 @@ func (h fetchRefuser) Serve(ctx context.Context, r *wire.Request) (wire.Reply, w
 }
 
 func delaySyncs(d time.Duration, machines []*machine) (undo func()) {
+	return delaySyncsOf(d, machines, "")
+}
+
+// delaySyncsOf takes patterns of vfs.Rule.Path.
+func delaySyncsOf(d time.Duration, machines []*machine, paths ...string) (undo func()) {
 	ended := make(chan struct{})
+	delay := func(vfs.Call) {
+		select {
+		case <-time.After(d):
+		case <-ended:
+		}
+	}
 	for _, m := range machines {
-		m.disk.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Before: func(vfs.Call) {
-			select {
-			case <-time.After(d):
-			case <-ended:
-			}
-		}})
+		for _, path := range paths {
+			m.disk.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Path: path, Before: delay})
+		}
 	}
 	return func() { close(ended) }
 }

@@ -308,7 +308,7 @@ func (m *Monitor) checkDisks(shared sample) *State {
 	return s
 }
 
-// checkDir adds a directory's disks to the state. Each has its own condition, but all commits of the directory wait for both.
+// checkDir adds a directory's disks to the state. Each has its own condition, but the commits of its topics wait for both.
 func (m *Monitor) checkDir(s *State, dir Dir, places []*watched, shared sample) (hangs bool) {
 	stalled, givesWay := false, false
 	for _, w := range places {
