@@ -20,9 +20,9 @@ import (
 //   - Acknowledgements go on only while this node takes appends. So during a stall the backlog has
 //     more room for these logs. Their bytes wait in the page cache, because the journal's entries and
 //     the tails keep their own limits.
-//   - One commit of that whole backlog would hold up all other topics. So the
-//     committer catches up in steps of the backlog's usual limit. It postpones the logs that do not
-//     fit into a step, and writes a large log to the disk piece by piece before it syncs that log.
+//   - One commit of that whole backlog would hold up all other topics. So the committer catches up
+//     in steps of the backlog's usual limit. It postpones the logs that do not fit into a step, and
+//     writes a large log to the disk piece by piece before it syncs that log.
 //
 // For example, a disk with a limit of 8 MiB stalls for 3 s while a log gets 10 MiB a second. After
 // the stall, three commits each write 8 MiB of that log, and the fourth syncs it.

@@ -143,7 +143,7 @@ func catchUpInSteps(t *testing.T, allButOne bool) {
 		w := d.Workload()
 		assert.Equal(t, "the backlog afterwards", w.Backlog, 0)
 		assert.Equal(t, "the lag afterwards", w.Lag, 0)
-		assert.Equal(t, "the committed bytes", w.Committed, w.Written)
+		assert.Equal(t, "the committed bytes", w.Committed, w.Written-metadata.Size())
 		assert.Equal(t, "whether the limit follows the disk's rate", d.backlog.most.Load() < 2*pace.LeastBacklog, true)
 
 		again := openStallingDir(t, d.mem.CrashClone(func(int64) int64 { return 0 }))

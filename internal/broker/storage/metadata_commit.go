@@ -73,7 +73,6 @@ func (c *metadataCommitter) commit(l *Log) error {
 		return err
 	}
 	d.publish(jobs, publishing{writePoints: true, fewDirect: true})
-	d.backlog.metadataCommitted(jobs[0].bytes)
 	d.committer.noteCommitted(jobs)
 	d.committer.planPointsSync()
 	d.cfg.Events.committed(began)

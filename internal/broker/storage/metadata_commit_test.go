@@ -75,7 +75,7 @@ func TestOtherLogsDoNotWaitForTheMetadataLog(t *testing.T) {
 		assert.Equal(t, "the delay afterwards", m.d.Delays(time.Now()).Pending, 0)
 		assert.Equal(t, "the backlog afterwards", w.Backlog, 0)
 		assert.Equal(t, "the lag afterwards", w.Lag, 0)
-		assert.Equal(t, "the committed bytes", w.Committed, w.Written)
+		assert.Equal(t, "the committed bytes are those of the other log", w.Committed, m.logs[0].Size())
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 var volumeRows = []row{
-	{"gregor_storage_backlog_bytes", gauge, []string{"dir"}, "Appended bytes of durable logs that wait for the disk.", ""},
+	{"gregor_storage_backlog_bytes", gauge, []string{"dir"}, "Appended bytes of durable topics that wait for the disk.", ""},
 	{"gregor_storage_flush_lag_seconds", gauge, []string{"dir"}, "How long the oldest appended bytes of durable logs have waited for the disk, at least. It also shows a stall that clients do not notice.", ""},
 	{"gregor_storage_writers_held_seconds_total", counter, []string{"dir"}, "Time in which producers or followers have waited for the backlog to shrink.", ""},
 	{"gregor_storage_saturated_bytes_per_second", gauge, []string{"dir"}, "What the volume reads and writes while it is saturated, and otherwise 0.", ""},
