@@ -287,11 +287,12 @@ func (u *upgrade) addRemote(s upgradeServers) {
 		return
 	}
 
-	u.cases["search"] = upgradeCase{
+	index := u.name + "_search" // The releases share the server, and a document's id is made of its topic and offset.
+	u.cases[index] = upgradeCase{
 		settings: "elasticsearch-sink topics=$N key.ignore=true connection.url=" + s.search + upgradeEnvelope,
-		feed:     u.produce("search", upgradeRow),
+		feed:     u.produce(index, upgradeRow),
 		output: func() []string {
-			return strings.Split(u.request("GET", s.search+"/search*/_search?filter_path=hits.hits._source", ""), `{"_source":`)[1:]
+			return strings.Split(u.request("GET", s.search+"/"+index+"*/_search?filter_path=hits.hits._source", ""), `{"_source":`)[1:]
 		},
 		varies: `[\]},]+$`,
 	}

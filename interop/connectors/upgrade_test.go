@@ -31,12 +31,6 @@ import (
 // TestStoredConnectorsAcrossAnUpgrade gives each connector the same input under a release and under this version, and
 // compares what it writes. The short form has only the newest release, and no server but PostgreSQL.
 func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
-	programs, err := localpostgres.Programs()
-	fixture.Check(t, err)
-	postgres, err := localpostgres.Start(programs, "wal_level=logical")
-	fixture.Check(t, err)
-	t.Cleanup(func() { postgres.Stop() })
-
 	var servers upgradeServers
 	if !testing.Short() {
 		servers = startUpgradeServers(t)
@@ -47,7 +41,7 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 	}
 	for _, release := range fixture.Cases([][2]string{{"0.8", "f104bde4"}}, earlier...) {
 		t.Run(release[0], func(t *testing.T) {
-			u := newUpgrade(t, release[0], release[1], postgres)
+			u := newUpgrade(t, release[0], release[1])
 			u.addLocalSources()
 			u.addLocalSinks()
 			u.addSQL()
@@ -88,7 +82,14 @@ type upgrade struct {
 	round             int
 }
 
-func newUpgrade(t *testing.T, release, commit string, postgres *localpostgres.Server) *upgrade {
+func newUpgrade(t *testing.T, release, commit string) *upgrade {
+	// Each release has its own database server, because the cases use the same names for a table, its publication and its slot.
+	programs, err := localpostgres.Programs()
+	fixture.Check(t, err)
+	postgres, err := localpostgres.Start(programs, "wal_level=logical")
+	fixture.Check(t, err)
+	t.Cleanup(func() { postgres.Stop() })
+
 	u := &upgrade{
 		bridge: bridge{T: t, name: "r" + commit}, release: release, folder: fixture.NewFolder(t), node: fixture.NewServer(t),
 		connect: "http://" + fixture.FreeAddr(t), registry: "http://" + fixture.FreeAddr(t),
