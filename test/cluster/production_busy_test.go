@@ -50,6 +50,9 @@ func saturate(node int) func(*production) func() {
 	}
 }
 
+// allowForBackpressure lets a record wait for three commits of about 0.4 s: one before its admission, the running one, and its own.
+func allowForBackpressure(p *production) { p.produceLimit = 2 * time.Second }
+
 func (p *production) checkOnlySaturated(node int, since time.Time) {
 	isSaturation := func(c cause) bool { return c.Kind == "disk_saturated" && slices.Equal(c.Nodes, []int{node}) }
 	for _, w := range p.witnesses {

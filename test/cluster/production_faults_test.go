@@ -50,7 +50,7 @@ var faults = []fault{
 	{name: "OnlyDiskCrawls", begin: onDisk(2, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{2}},
 	{name: "OneOfTwoDisksFreezes", setUp: []func(*production){addSecondDisk}, begin: freezeOneOfTwo, kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true, mustName: true},
 	{name: "AllDisksCrawl", setUp: []func(*production){shareDiskWithMetadata, watchSyncs}, begin: crawlEverywhere, kinds: []string{"disk_slow"}, nodes: allNodes, mustName: true},
-	{name: "DiskIsSaturated", begin: saturate(2), kinds: []string{"disk_saturated"}, nodes: []int{2}, mustServe: true, verdict: passesBoth},
+	{name: "DiskIsSaturated", setUp: []func(*production){allowForBackpressure}, begin: saturate(2), kinds: []string{"disk_saturated"}, nodes: []int{2}, mustServe: true, verdict: passesBoth},
 	{name: "DiskFills", begin: onDisk(2, (*disk).fill), kinds: []string{"disk_full"}, nodes: []int{2}, mustServe: true, mustName: true, short: true},
 	{name: "InodesRunOut", begin: onDisk(2, (*disk).useUpInodes), kinds: []string{"disk_full"}, nodes: []int{2}},
 

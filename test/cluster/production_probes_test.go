@@ -62,7 +62,7 @@ func startProbes(p *production) *probes {
 	order := func(ctx context.Context) error { return s.produce(ctx, producer, ordersTopic) }
 	const pause = 2 * time.Second
 	s.clients = []*probe{
-		s.start("a running producer", time.Second, 200*time.Millisecond, order),
+		s.start("a running producer", p.produceLimit, 200*time.Millisecond, order),
 		s.start("a running group", slowProbeLimit, 500*time.Millisecond, s.groupMember()),
 		s.start("a new producer with a transaction", slowProbeLimit, pause, s.transact),
 		s.start("a new group", slowProbeLimit, pause, s.joinAndRead),

@@ -58,11 +58,13 @@ type production struct {
 	store     *objectStore
 	probes    *probes
 	witnesses []*witness
+	// produceLimit is the longest time in which the running producer counts as served.
+	produceLimit time.Duration
 }
 
 // startProduction returns a cluster that is healthy. changes are made before its nodes start.
 func startProduction(t *testing.T, changes ...func(*production)) *production {
-	p := &production{cluster: newCluster(t, 3), dir: t.TempDir(), authority: certstest.New(t, "authority")}
+	p := &production{cluster: newCluster(t, 3), dir: t.TempDir(), authority: certstest.New(t, "authority"), produceLimit: time.Second}
 	p.store = startObjectStore(t, p.lab.testAddr())
 	p.prepareClients()
 	p.settings = p.sharedSettings()
