@@ -152,6 +152,8 @@ var differences = [...]Entry{
 		Reason: "A negative leader epoch has no end offset. Kafka takes those below -1 for epochs before the first."},
 	{API: kmsg.Fetch, Path: "Topics*", Element: `#\d+\]`, Kafka: absent,
 		Reason: "A partition that a request names twice is read twice; no client sends such requests."},
+	{API: kmsg.Fetch, Path: "Topics.Partitions.CurrentLeader.LeaderEpoch", Element: `id of lonely`, Gregor: "^-1$",
+		Reason: "A response names no current leader for a partition that has none. Kafka names the leader -1, which can make librdkafka stop reading another partition."},
 	{API: kmsg.DeleteRecords, Path: "Topics.Partitions.ErrorCode", Kafka: "^1$", Gregor: "^7$", Request: `Topic:"everywhere" Partitions:\[\{Offset:12\}`,
 		Reason: "For an offset between the high watermark and the log end, the request waits for the high watermark up to its timeout. Kafka refuses it at once."},
 	{API: kmsg.ListGroups, Path: "Groups", Element: `\["joined-`, Gregor: absent,
