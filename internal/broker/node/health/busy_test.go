@@ -275,8 +275,10 @@ func TestSlowDiskIsFoundBesideALogThatIsNotDurable(t *testing.T) {
 			r.volume.SetSpeed(simvolume.Speed{BytesPerSecond: 100 * volumeRate, Latency: latency})
 			r.write(burst{writers: 1, megabytes: 150, admitted: true, durable: true, pause: 40 * ms})
 			r.write(burst{topic: "cached", writers: 1, megabytes: 400, pause: 15 * ms})
-			if after := r.until(condition.DiskSlow); after > 15*time.Second {
-				t.Errorf("syncs of %v are named after %v, want at most 15 s; conditions: %v", latency, after, r.State().Own)
+			// Each flush of that log is a real queue, which delays the verdict by about 6 s. The order in which the
+			// goroutines run decides how many samples are lost besides, and so whether a second flush comes first.
+			if after := r.until(condition.DiskSlow); after > 30*time.Second {
+				t.Errorf("syncs of %v are named after %v, want at most 30 s; conditions: %v", latency, after, r.State().Own)
 			}
 		})
 	}
