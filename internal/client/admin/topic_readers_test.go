@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package admin
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/client"
+	"gregor/internal/testing/assert"
+)
+
+func TestReadersByTopic(t *testing.T) {
+	f := start(t, brokertest.Override("group.initial.rebalance.delay.ms=0"))
+	f.Topic("refunds", 1)
+	f.join("new", kgo.ConsumerGroup("new"))
+	f.join("share", kgo.ShareGroup("share"))
+	f.check(SetOffsets(f.ctx, f.cl, "moved", false, map[client.TopicPartition]int64{{Topic: "refunds"}: 0}))
+	f.join("moved", kgo.ConsumerGroup("moved"))
+
+	readers, complete := ReadersByTopic(f.ctx, f.cl)
+	assert.Equal(t, "the result is complete", complete, true)
+	assert.Equal(t, "readers", readers, map[string][]Reader{
+		"orders": {
+			{Group: "moved", Type: "classic", Members: 1},
+			{Group: "new", Type: "classic", Members: 1, LacksOffsets: true},
+			{Group: "share", Type: ShareGroup, Members: 1},
+		},
+		"refunds": {{Group: "moved", Type: "classic"}},
+	})
+
+	f.Fail(kmsg.ListGroups, kerr.UnknownServerError, 1)
+	_, complete = ReadersByTopic(f.ctx, f.cl)
+	assert.Equal(t, "the result is complete although a broker fails", complete, false)
+}
