@@ -269,16 +269,16 @@ func TestSlowDiskGivesWayUnderLoad(t *testing.T) {
 // The records of that log stay in the page cache, so they are in no queue.
 func TestSlowDiskIsFoundBesideALogThatIsNotDurable(t *testing.T) {
 	t.Parallel()
-	for _, latency := range []time.Duration{300 * ms, 1200 * ms} {
+	// The monitor does not count a sync as slow while the disk writes a flush of the log that is not durable. Syncs of 300 ms
+	// are therefore reported after 11.5 to 16.5 s, depending on the order in which the goroutines run.
+	for _, c := range []struct{ latency, limit time.Duration }{{300 * ms, 30 * time.Second}, {1200 * ms, 15 * time.Second}} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBusyRig(t, true)
-			r.volume.SetSpeed(simvolume.Speed{BytesPerSecond: 100 * volumeRate, Latency: latency})
+			r.volume.SetSpeed(simvolume.Speed{BytesPerSecond: 100 * volumeRate, Latency: c.latency})
 			r.write(burst{writers: 1, megabytes: 150, admitted: true, durable: true, pause: 40 * ms})
 			r.write(burst{topic: "cached", writers: 1, megabytes: 400, pause: 15 * ms})
-			// Each flush of that log is a real queue, which delays the verdict by about 6 s. The order in which the
-			// goroutines run decides how many samples are lost besides, and so whether a second flush comes first.
-			if after := r.until(condition.DiskSlow); after > 30*time.Second {
-				t.Errorf("syncs of %v are named after %v, want at most 30 s; conditions: %v", latency, after, r.State().Own)
+			if after := r.until(condition.DiskSlow); after > c.limit {
+				t.Errorf("syncs of %v are named after %v, want at most %v; conditions: %v", c.latency, after, c.limit, r.State().Own)
 			}
 		})
 	}

@@ -42,7 +42,7 @@ func TestASnapshotKeepsUsersAndSettings(t *testing.T) {
 	_, got, _ := strings.Cut(describe(again.Image), "; ")
 	_, want, _ := strings.Cut(describe(original.Image), "; ")
 	assert.Equal(t, "the records", got, want)
-	assert.Equal(t, "their number", strings.Count(got, ";")+1, 5)
+	assert.Equal(t, "number of records", strings.Count(got, ";")+1, 5)
 }
 
 func TestASnapshotKeepsAPartitionAndRegistersNoBroker(t *testing.T) {
