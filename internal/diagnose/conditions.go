@@ -102,7 +102,8 @@ func stalledDisk(d condition.Condition) Cause {
 	case d.Recovering:
 		c.Detail = Say("Syncs in {} were slow until recently. This warning ends if they stay quick.", Name(d.Dir))
 	case d.GivesWay:
-		c.Detail = c.Detail.and("Its replicas leave the in-sync sets where min.insync.replicas allows it. Check the device and its other load.")
+		c.Detail = c.Detail.and("Any replicas on that disk leave the in-sync sets where min.insync.replicas allows it. " +
+			"Check the device and its other load.")
 	default:
 		c.Detail = c.Detail.and("Writes with acks=all wait for it. Check the device and its other load.")
 	}

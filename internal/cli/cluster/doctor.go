@@ -148,7 +148,8 @@ func dialCheck(ctx context.Context, what, addr string) Finding {
 		return Finding{Check: what, State: stateProblem, Found: err.Error()}
 	}
 	conn.Close()
-	return Finding{Check: what, State: stateOK, Found: fmt.Sprintf("answers in %s", time.Since(began).Round(100*time.Microsecond))}
+	took := time.Since(began).Round(100 * time.Microsecond)
+	return Finding{Check: what, State: stateOK, Found: fmt.Sprintf("accepts a connection in %s", took)}
 }
 
 func diskSpace(dir string) Finding {
