@@ -46,7 +46,7 @@ const (
 
 // onlyIn02 returns settings that 0.3 refuses.
 func (u *upgrade) onlyIn02(settings string) string {
-	if u.release != "0.2" {
+	if u.minor != 2 {
 		return ""
 	}
 	return " " + settings
@@ -283,7 +283,7 @@ func startUpgradeServers(t *testing.T) upgradeServers {
 func (u *upgrade) addRemote(s upgradeServers) {
 	u.addQueues(s)
 	u.addStores(s)
-	if u.release == "0.2" {
+	if u.minor == 2 {
 		return
 	}
 

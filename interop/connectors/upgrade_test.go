@@ -36,19 +36,23 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 		servers = startUpgradeServers(t)
 	}
 
-	earlier := [][2]string{
-		{"0.7", "e0357f85"}, {"0.6", "b51a1ae4"}, {"0.5", "226cf1b4"}, {"0.4", "4022eab5"}, {"0.3", "6f48fae2"}, {"0.2", "4b3a7a47"},
+	type release struct {
+		minor  int // the N of 0.N; as text, 0.10 would sort before 0.9
+		commit string
 	}
-	for _, release := range fixture.Cases([][2]string{{"0.8", "f104bde4"}}, earlier...) {
-		t.Run(release[0], func(t *testing.T) {
-			u := newUpgrade(t, release[0], release[1])
+	earlier := []release{
+		{8, "f104bde4"}, {7, "e0357f85"}, {6, "b51a1ae4"}, {5, "226cf1b4"}, {4, "4022eab5"}, {3, "6f48fae2"}, {2, "4b3a7a47"},
+	}
+	for _, r := range fixture.Cases([]release{{9, "2fc8e161"}}, earlier...) {
+		t.Run(fmt.Sprint("0.", r.minor), func(t *testing.T) {
+			u := newUpgrade(t, r.minor, r.commit)
 			u.addLocalSources()
 			u.addLocalSinks()
 			u.addSQL()
-			if u.release != "0.2" {
+			if u.minor != 2 {
 				u.addSourcesOf03()
 			}
-			if u.release >= "0.5" {
+			if u.minor >= 5 {
 				u.addTable()
 			}
 			if !testing.Short() {
@@ -71,7 +75,7 @@ type upgradeCase struct {
 
 type upgrade struct {
 	bridge
-	release           string
+	minor             int // of the release from which the upgrade begins
 	node              *fixture.Server
 	client            *kgo.Client
 	connect, registry string
@@ -82,7 +86,7 @@ type upgrade struct {
 	round             int
 }
 
-func newUpgrade(t *testing.T, release, commit string) *upgrade {
+func newUpgrade(t *testing.T, minor int, commit string) *upgrade {
 	// Each release has its own database server, because the cases use the same names for a table, its publication and its slot.
 	programs, err := localpostgres.Programs()
 	fixture.Check(t, err)
@@ -91,7 +95,7 @@ func newUpgrade(t *testing.T, release, commit string) *upgrade {
 	t.Cleanup(func() { postgres.Stop() })
 
 	u := &upgrade{
-		bridge: bridge{T: t, name: "r" + commit}, release: release, folder: fixture.NewFolder(t), node: fixture.NewServer(t),
+		bridge: bridge{T: t, name: "r" + commit}, minor: minor, folder: fixture.NewFolder(t), node: fixture.NewServer(t),
 		connect: "http://" + fixture.FreeAddr(t), registry: "http://" + fixture.FreeAddr(t),
 		postgres: postgres, cases: map[string]upgradeCase{},
 	}
@@ -148,7 +152,7 @@ func (u *upgrade) compare() {
 	}
 
 	u.want([]string{u.request("GET", u.connect+"/connectors?expand=info", "")}, stored)
-	behaviour := min(u.release, "0.4") // No later release has changed a default.
+	behaviour := fmt.Sprint("0.", min(u.minor, 4)) // No later release has changed a default.
 	if status := u.request("GET", u.connect+"/gregor/status", ""); strings.Count(status, `"behaviour":"`+behaviour) != len(names) {
 		u.Errorf("not every connector has the behaviour of %s: %s", behaviour, status)
 	}
@@ -189,12 +193,12 @@ func (u *upgrade) wantDoctorToName(names []string) {
 	report := fixture.Tool(u.T, "", fixture.Cache("gregor"), "doctor", "-b", u.node.Addr, "--metrics", u.registry[len("http://"):]).Out
 	for _, name := range names {
 		// Since 0.4 a connector records its version of behaviour, so doctor has nothing to say of it.
-		if u.release < "0.4" && !strings.Contains(report, "upgrade of connector "+name+" ") {
+		if u.minor < 4 && !strings.Contains(report, "upgrade of connector "+name+" ") {
 			u.Errorf("doctor says nothing of %s", name)
 		}
 	}
-	if strings.Contains(report, "a broker runs 0.2") != (u.release == "0.2") {
-		u.Errorf("doctor mistakes release %s:\n%s", u.release, report)
+	if strings.Contains(report, "a broker runs 0.2") != (u.minor == 2) {
+		u.Errorf("doctor mistakes release 0.%d:\n%s", u.minor, report)
 	}
 }
 
@@ -209,7 +213,7 @@ func (u *upgrade) wantEveryClass() {
 	}
 	for _, c := range classes {
 		name := catalog.Select(plugins, c.Class).Name
-		isLater := name == "iceberg-sink" && u.release < "0.5"
+		isLater := name == "iceberg-sink" && u.minor < 5
 		if !covered[name] && !isLater {
 			u.Errorf("no case has the class %s", c.Class)
 		}
