@@ -41,7 +41,7 @@ type fakeLog struct {
 	fail     error
 	after    error // the outcome of commits
 	waiters  map[replica.Waker]int64
-	readers  map[replica.Waker]replica.Isolation
+	readers  map[replica.Waker]*replica.Room // nil for a watcher
 	appended int
 	aborted  []storage.AbortedTxn
 	open     int // slices not released
@@ -101,8 +101,12 @@ func (l *fakeLog) commitLocked(hw int64, n int) {
 			w.Wake(0)
 		}
 	}
-	for w := range l.readers {
-		w.Wake(n)
+	for w, room := range l.readers {
+		if room == nil {
+			w.Wake(n)
+		} else {
+			w.Wake(room.Fill(n))
+		}
 	}
 }
 
@@ -133,7 +137,7 @@ func (l *fakeLog) InSync(int32) bool { return !l.copying.Load() }
 func (l *fakeLog) Watch(w replica.Waker) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.readers[w] = replica.ReadAll
+	l.readers[w] = nil
 	return true
 }
 
@@ -177,6 +181,10 @@ func (l *fakeLog) Read(r replica.ReadRequest) (replica.Read, error) {
 	if out.Slice.N == 0 {
 		return out, nil
 	}
+	out.Slice.First, out.Slice.Next = l.starts[from], l.end
+	if upTo < len(l.starts) {
+		out.Slice.Next = l.starts[upTo]
+	}
 	out.Slice.File, out.Slice.Off = fakeFile{r: bytes.NewReader(l.bytes)}, int64(l.at[from])
 	l.open++
 	l.kept++
@@ -195,13 +203,13 @@ func (l *fakeLog) Rewind(_, _ int64) {
 	l.kept--
 }
 
-func (l *fakeLog) AwaitReadable(iso replica.Isolation, seen int64, w replica.Waker) bool {
+func (l *fakeLog) AwaitReadable(_ replica.Isolation, seen int64, room replica.Room, w replica.Waker) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if seen != l.hw {
 		return false
 	}
-	l.readers[w] = iso
+	l.readers[w] = &room
 	return true
 }
 
@@ -233,7 +241,7 @@ type fakePartitions struct{ logs []*fakeLog }
 func (f *fakePartitions) add(topic string, id byte, partitions int) []*fakeLog {
 	for i := range partitions {
 		f.logs = append(f.logs, &fakeLog{topic: topic, id: [16]byte{id}, index: int32(i),
-			waiters: map[replica.Waker]int64{}, readers: map[replica.Waker]replica.Isolation{}})
+			waiters: map[replica.Waker]int64{}, readers: map[replica.Waker]*replica.Room{}})
 	}
 	return f.logs[len(f.logs)-partitions:]
 }

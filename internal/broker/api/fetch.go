@@ -26,8 +26,8 @@ import (
 //   - Only whole batches are returned. The first may begin before the fetch offset.
 //   - Consumers read up to the high watermark or the last stable offset, and get the aborted
 //     transactions in that range.
-//   - While there are fewer than min bytes, the request waits up to max wait. An error, a
-//     diverging epoch or a preferred replica is returned at once.
+//   - While there are fewer than min bytes, the request waits up to max wait, unless it leaves readable
+//     records behind (replica/min_bytes.go). An error, a diverging epoch or a preferred replica is returned at once.
 //   - Records below the local start of a tiered partition are downloaded, for which the request waits up to
 //     remote.fetch.max.wait.ms. The download goes on for the next request if other partitions have min bytes before.
 //   - fetch_session.go describes sessions, and fetch_key.go reads by key.
@@ -139,7 +139,7 @@ type fetchState struct {
 	forgotten      []partitionKey
 	leaders        []Leader
 	names          map[string]string // topic names of earlier requests, to allocate each once
-	recordBytes    int               // read
+	tally          replica.Tally     // of the last read
 	respondNow     bool              // there is an error or another reason not to wait
 	downloading    bool              // a partition waits for the store
 
@@ -326,13 +326,17 @@ func (s *fetchState) replyOrAwait(c *Call) (wire.Reply, wire.Pending) {
 
 // hasEnough tells whether a consumer's request need not wait.
 func (s *fetchState) hasEnough() bool {
-	return s.respondNow || (s.recordBytes >= s.minBytes() && (s.recordBytes > 0 || !s.downloading))
+	return s.respondNow || (s.missingBytes() == 0 && (s.tally.Bytes > 0 || !s.downloading))
+}
+
+// missingBytes returns the bytes for which the request of a consumer or a replica waits.
+func (s *fetchState) missingBytes() int {
+	return s.tally.Missing(min(int(s.request.minBytes), s.maxBytes()))
 }
 
 // scarceResponseBytes bounds the records of a response while memory is scarce. Even a slow client then soon releases its memory.
 const scarceResponseBytes = 1 << 20
 
-func (s *fetchState) minBytes() int { return min(int(s.request.minBytes), s.maxBytes()) }
 func (s *fetchState) maxBytes() int {
 	n := min(int(s.request.maxBytes), s.f.cfg.MaxBytes)
 	if s.quota.maxBytes > 0 {
@@ -383,7 +387,7 @@ func (s *fetchState) isOfKafkaGo() bool {
 // read reads all partitions, up to max bytes.
 func (s *fetchState) read(c *Call) {
 	s.dropRecords()
-	s.recordBytes, s.respondNow, s.downloading = 0, false, false
+	s.tally, s.respondNow, s.downloading = replica.Tally{}, false, false
 	s.leaders = s.leaders[:0]
 	left := s.maxBytes()
 	r := replica.ReadRequest{Isolation: s.isolation(), Rack: s.rack, MinOne: true, AnyReplica: s.request.version >= 11}
@@ -421,13 +425,12 @@ func (s *fetchState) read(c *Call) {
 			s.fail(c, p, err)
 			continue
 		}
+		s.tally.Add(&p.result, p.offset, int(p.maxBytes))
 		if n := p.result.Slice.N; n > 0 {
-			s.recordBytes += n
 			left = max(0, left-n)
 			r.MinOne = false
 		}
-		// No append wakes a request that has the end of a downloaded chunk.
-		if p.result.Diverging != nil || p.result.Nearer != nil || p.result.Shortened || (p.result.Cold && p.result.Slice.N > 0) {
+		if p.result.Diverging != nil || p.result.Nearer != nil {
 			s.respondNow = true
 		}
 		s.downloading = s.downloading || p.result.Pending != nil

@@ -58,7 +58,7 @@ func (s *fetchState) serveKeys(ctx context.Context, c *Call) (wire.Reply, wire.P
 		return s.replyOrAwait(c)
 	}
 
-	if err == nil && s.recordBytes == 0 && s.awaitKeys(ctx) {
+	if err == nil && s.tally.Bytes == 0 && s.awaitKeys(ctx) {
 		err = s.readKeys(ctx, c)
 	}
 	if err != nil {
@@ -111,7 +111,7 @@ func (s *fetchState) awaitKeys(ctx context.Context) bool {
 		if s.f.cfg.RemoteWait != nil {
 			wait = s.f.cfg.RemoteWait()
 		}
-	case p.partition.AwaitReadable(replica.ReadUncommitted, p.query.highWatermark, woken):
+	case p.partition.AwaitReadable(replica.ReadUncommitted, p.query.highWatermark, 0, woken):
 		defer p.partition.Forget(woken)
 	default:
 		wait = 0

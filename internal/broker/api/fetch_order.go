@@ -26,11 +26,7 @@ import (
 const maxPassedOver = 3
 
 // passedOver tells whether the partition has records at hand and got none.
-func (p *fetchPartition) passedOver() bool {
-	r := &p.result
-	heldBack := r.Diverging != nil || r.Nearer != nil || r.Pending != nil || r.Rest > 0
-	return p.code == 0 && r.Slice.N == 0 && r.Bound > p.offset && !heldBack
-}
+func (p *fetchPartition) passedOver() bool { return p.code == 0 && p.result.PassedOver(p.offset) }
 
 // turn is a partition that waits for room in a response.
 type turn struct {

@@ -25,7 +25,7 @@ import (
 //   - A session belongs to a connection and ends with it. It stays registered as a waiter at
 //     all its partitions, so the cost of a request depends on the partitions that it names and
 //     on those that have changed, not on the size of the session.
-//   - A waiting request is answered at once when records arrive, and highWatermarkDelay after
+//   - A waiting request is answered at once when min bytes have arrived, and highWatermarkDelay after
 //     the high watermark has risen: followers serve reads up to it, but a response for each
 //     change would double the number of fetches.
 //   - A partition whose replication is throttled returns no records and wakes no request until
@@ -107,15 +107,15 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 	s.readForReplica(c)
 
 	wait := time.Duration(q.maxWait) * time.Millisecond
-	if wait <= 0 || s.respondNow || s.recordBytes >= s.minBytes() || len(x.partitions) == 0 || q.sessionEpoch == finalEpoch {
+	if wait <= 0 || s.respondNow || s.missingBytes() == 0 || len(x.partitions) == 0 || q.sessionEpoch == finalEpoch {
 		return s.reply(), nil
 	}
 
 	w := &replicaFetchWait{state: s, delay: min(wait, s.f.highWatermarkDelay()), done: make(chan struct{})}
-	w.missingBytes.Store(int64(s.minBytes() - s.recordBytes))
+	w.missingBytes.Store(int64(s.missingBytes()))
 	for i := range s.partitions {
 		if p := &s.partitions[i]; p.result.Slice.N > 0 || p.offsetsChanged() {
-			p.replicaPartition.queueAgain() // it is read again for the response
+			p.replicaPartition.queueAgain(p.result.Slice.N) // it is read again for the response
 			w.delayed = true
 		}
 	}
@@ -152,7 +152,7 @@ func (s *fetchState) failRequest(err error) wire.Reply {
 
 // readForReplica reads the partitions in s. The session's mu is held.
 func (s *fetchState) readForReplica(c *Call) {
-	s.recordBytes, s.respondNow = 0, false
+	s.tally, s.respondNow = replica.Tally{}, false
 	s.leaders = s.leaders[:0]
 	for i := range s.partitions {
 		s.watchPartition(c, &s.partitions[i])
@@ -167,7 +167,7 @@ func (s *fetchState) readForReplica(c *Call) {
 		}
 
 		r := replica.ReadRequest{
-			From: p.offset, MaxBytes: max(0, min(int(p.maxBytes), left)), MinOne: s.recordBytes == 0, Isolation: replica.ReadAll,
+			From: p.offset, MaxBytes: max(0, min(int(p.maxBytes), left)), MinOne: s.tally.Bytes == 0, Isolation: replica.ReadAll,
 			CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.lastFetchedEpoch, Copies: true, Replica: s.request.replica,
 			Recheck: p.recheck || s.replicaSession.forRepair,
 		}
@@ -190,9 +190,9 @@ func (s *fetchState) readForReplica(c *Call) {
 			continue
 		}
 
+		s.tally.Add(&p.result, p.offset, int(p.maxBytes))
 		switch n := p.result.Slice.N; {
 		case n > 0:
-			s.recordBytes += n
 			left = max(0, left-n)
 		case s.replicaSession.forRepair:
 			p.leaderLogEnd = p.result.Bound
@@ -201,7 +201,7 @@ func (s *fetchState) readForReplica(c *Call) {
 		case p.result.Rest > 0:
 			p.replicaPartition.throttle(p.result.Rest)
 		case p.result.Bound > p.offset:
-			p.replicaPartition.queueAgain() // the response was full
+			p.replicaPartition.queueAgain(0) // the response was full
 		}
 	}
 }

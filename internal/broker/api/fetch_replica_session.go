@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/wire"
 )
 
@@ -60,6 +61,9 @@ type replicaPartition struct {
 	lastRequest uint64 // the number of the last one in which it was read
 	servedAt    uint64 // the number of the last one in which it got records, or joined the session
 
+	// room is the partition's limit, less the bytes that wait for the next response. It is guarded by queueMu.
+	room replica.Room
+
 	highWatermark, logStart int64 // as last reported
 }
 
@@ -75,6 +79,7 @@ func (p *replicaPartition) Wake(newBytes int) {
 		p.queued = true
 		s.changed = append(s.changed, p)
 	}
+	newBytes = p.room.Fill(newBytes)
 	if w := s.waiting; w != nil {
 		if newBytes == 0 {
 			w.respondSoon()
@@ -82,13 +87,14 @@ func (p *replicaPartition) Wake(newBytes int) {
 			w.Wake(newBytes)
 		}
 	} else {
-		s.newBytes = min(s.newBytes+newBytes, 1<<30)
+		s.newBytes = min(s.newBytes, replica.ManyBytes-newBytes) + newBytes
 	}
 }
 
-// queueAgain has the partition read with the next response, without causing one.
-func (p *replicaPartition) queueAgain() {
+// queueAgain has the partition read with the next response, without causing one. The last read of it had so many bytes.
+func (p *replicaPartition) queueAgain(bytes int) {
 	p.session.queueMu.Lock()
+	p.room.Fill(bytes)
 	if !p.queued {
 		p.queued = true
 		p.session.changed = append(p.session.changed, p)
@@ -108,7 +114,7 @@ func (p *replicaPartition) throttle(d time.Duration) {
 		p.session.queueMu.Lock()
 		p.throttled = false
 		p.session.queueMu.Unlock()
-		p.Wake(1)
+		p.Wake(replica.ManyBytes) // The bytes that were held back have not been counted.
 	})
 }
 
@@ -236,4 +242,8 @@ func (s *replicaSession) addChanged(r *fetchState) {
 	}
 	clear(s.changed)
 	s.changed, s.newBytes = s.changed[:0], 0
+
+	for i := range r.partitions {
+		r.partitions[i].replicaPartition.room = replica.Room(r.partitions[i].maxBytes)
+	}
 }

@@ -25,7 +25,7 @@ func (s *fetchState) reply() wire.Reply {
 	q := &s.request
 	// Without a session nothing else remembers which partitions were served, and the same first partitions
 	// could fill every response.
-	if q.replica < 0 && s.session == nil && s.recordBytes > 0 && len(s.partitions) > 1 {
+	if q.replica < 0 && s.session == nil && s.tally.Bytes > 0 && len(s.partitions) > 1 {
 		s.f.turns.note(s.connection, s.conn, s.partitions)
 	}
 
@@ -294,7 +294,7 @@ func (s *fetchState) settle() {
 		}
 	}
 
-	if s.isScarce || (len(s.partitions) >= manyPartitions && s.recordBytes >= slowReplyBytes) {
+	if s.isScarce || (len(s.partitions) >= manyPartitions && s.tally.Bytes >= slowReplyBytes) {
 		s.dropPartitions()
 	}
 	s.claim.settle(int64(held + len(s.partitions)*bytesPerPartition))

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"gregor/internal/base/memory"
+	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/wire"
 )
 
@@ -68,13 +69,13 @@ func (s *fetchState) pauseClient(d time.Duration) {
 // read. Otherwise s must no longer be used: the records read so far are released, and read again for the response.
 func (s *fetchState) awaitRecords(wait time.Duration, room memory.Reservation) *fetchWait {
 	w := &fetchWait{f: s.f, room: room, done: make(chan struct{})}
-	w.missingBytes.Store(int64(s.minBytes() - s.recordBytes))
+	w.missingBytes.Store(int64(s.missingBytes()))
 	iso := s.isolation()
 	for i := range s.partitions {
 		p := &s.partitions[i]
 		if p.result.Pending != nil {
 			p.result.Pending.Notify(w)
-		} else if !p.partition.AwaitReadable(iso, p.result.Bound, w) {
+		} else if !p.partition.AwaitReadable(iso, p.result.Bound, p.room(), w) {
 			for j := range i {
 				s.partitions[j].partition.Forget(w)
 			}
@@ -92,6 +93,11 @@ func (s *fetchState) awaitRecords(wait time.Duration, room memory.Reservation) *
 	}
 	w.timer = time.AfterFunc(wait, w.finish)
 	return w
+}
+
+// room returns what the partition's limit leaves after the last read.
+func (p *fetchPartition) room() replica.Room {
+	return replica.Room(max(0, int(p.maxBytes)-p.result.Slice.N))
 }
 
 // A parkedFetch is what remains of a wide request while it waits. It has a quarter of the size of its fetchState. It is pooled.

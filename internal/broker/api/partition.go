@@ -44,7 +44,7 @@ type Partition interface {
 	Committed(upTo int64, epoch int32) error
 	Read(r replica.ReadRequest) (replica.Read, error)
 	ReadPastEmptyBatches(r replica.ReadRequest) (replica.Read, error)
-	AwaitReadable(iso replica.Isolation, seen int64, w replica.Waker) bool
+	AwaitReadable(iso replica.Isolation, seen int64, room replica.Room, w replica.Waker) bool
 	InSync(replica int32) bool
 	Watch(w replica.Waker) bool
 	Forget(w replica.Waker)

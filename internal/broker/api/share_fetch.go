@@ -28,7 +28,7 @@ import (
 //   - Records are acquired after that, and sent from the log's file without being copied.
 //   - A fetch with MaxBytes 0 acquires nothing; with more it gets at least one batch.
 //   - Differs from Kafka: a fetch with acknowledgements does not wait for records, because its client
-//     waits for their outcome.
+//     waits for their outcome. It gets no records while there are fewer than MinBytes.
 //   - Both requests return UNSUPPORTED_VERSION until the feature share.version is at level 1.
 //
 // Versions: 2 renewal of locks (KIP-1222), acquire mode (KIP-1206).
@@ -120,11 +120,7 @@ func (f *ShareFetch) serve(ctx context.Context, c *Call, body []byte) (wire.Repl
 		s.acknowledge(session)
 	}
 	q := &s.request
-	maxWait := time.Duration(q.maxWait) * time.Millisecond
 	hasAcks := len(q.acks) > 0
-	if hasAcks {
-		maxWait = 0
-	}
 	// A request that waits holds no memory reservation.
 	q.acks, q.partitions, q.forgotten = nil, nil, nil
 	held.Release()
@@ -133,14 +129,14 @@ func (f *ShareFetch) serve(ctx context.Context, c *Call, body []byte) (wire.Repl
 	if err == nil && hasAcks && !q.fetch {
 		return s.replyWhenStored(ctx)
 	}
-	if errors.Is(err, kerr.ShareSessionLimitReached) {
+	if errors.Is(err, kerr.ShareSessionLimitReached) && !hasAcks {
 		// As in Kafka, the client must not ask again at once. The response is the same if ctx ends.
-		_ = wait.Sleep(ctx, maxWait)
+		_ = wait.Sleep(ctx, time.Duration(q.maxWait)*time.Millisecond)
 	}
 	s.awaitReceipts(ctx)
 	c.watch.Resume()
 	if err == nil && q.fetch && !q.renewal && q.epoch != delivery.CloseEpoch {
-		s.fetch(ctx, session, maxWait)
+		s.fetch(ctx, session, hasAcks)
 	}
 	return s.reply(err), nil
 }
@@ -239,10 +235,11 @@ func (s *shareCall) awaitReceipts(ctx context.Context) {
 	}
 }
 
-func (s *shareCall) fetch(ctx context.Context, session *delivery.Session, maxWait time.Duration) {
+func (s *shareCall) fetch(ctx context.Context, session *delivery.Session, hasAcks bool) {
 	q := &s.request
 	r := delivery.FetchRequest{
-		MaxWait: maxWait, MinBytes: int(q.minBytes), MaxBytes: max(0, min(int(q.maxBytes), s.MaxBytes)),
+		MaxWait: time.Duration(q.maxWait) * time.Millisecond, AtOnce: hasAcks,
+		MinBytes: int(q.minBytes), MaxBytes: max(0, min(int(q.maxBytes), s.MaxBytes)),
 		MaxRecords: int64(q.maxRecords), Strict: q.mode == recordLimit,
 		Forbidden: s.forbidden, Pause: s.call.watch.Pause, Resume: s.call.watch.Resume,
 	}

@@ -41,7 +41,7 @@ const (
 
 // responseBytes returns the size of the response, about.
 func (s *fetchState) responseBytes() float64 {
-	n := fetchResponseBytes + s.recordBytes
+	n := fetchResponseBytes + s.tally.Bytes
 	for i := range s.partitions {
 		if p := &s.partitions[i]; p.code != 0 || p.result.Slice.N > 0 {
 			n += fetchPartitionBytes

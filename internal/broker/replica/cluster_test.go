@@ -599,7 +599,7 @@ func (s *memSource) fetch(ctx context.Context, q *FetchRequest) (*FetchAnswer, e
 	}
 	ready := true
 	for _, x := range waitAt {
-		ready = ready && x.p.AwaitReadable(ReadAll, x.end, wake)
+		ready = ready && x.p.AwaitReadable(ReadAll, x.end, 1<<20, wake)
 	}
 	if ready {
 		timer := time.NewTimer(q.MaxWait)
@@ -740,7 +740,7 @@ func (s *memSource) Notify(ctx context.Context, n *FlushNotice) (left []int, err
 	if n.Session == s.session && n.Session != 0 {
 		s.released = max(s.released, n.SessionEpoch)
 		if s.epoch <= s.released && s.parked != nil {
-			s.parked.Wake(manyBytes)
+			s.parked.Wake(ManyBytes)
 		}
 	}
 	s.mu.Unlock()

@@ -61,7 +61,7 @@
 //   - Writing as the leader: append.go, admission.go, caller_commit.go, import.go, log_start.go,
 //     finished.go, conditional*.go.
 //   - Reading: read.go, batches.go, empty_batches.go, plain_read.go, offsets.go. By key: key_read.go,
-//     key_read_log.go, missing.go.
+//     key_read_log.go, missing.go. How long a fetch waits: min_bytes.go, append_sizes.go.
 //   - The index by key: key_index.go.
 //   - Following: follow.go, follower_state.go, fetch*.go, flush_notices.go, throttle.go,
 //     truncate.go, keep_truncated.go, compaction.go.

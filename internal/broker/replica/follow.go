@@ -178,8 +178,7 @@ func (p *Partition) appendFromLeader(epoch int32, part *FetchedPartition, views 
 	}
 	end := log.End()
 	if end > p.end {
-		p.unseenBytes += len(records)
-		p.end = end
+		p.growLocked(end, len(records))
 	}
 
 	// Each of the two may raise the high watermark: the leader's may have been known
@@ -403,7 +402,7 @@ func (p *Partition) lowerHWLocked(hw int64) {
 	p.hw.Store(hw)
 	p.lso.Store(min(p.lso.Load(), hw))
 	for _, r := range p.waiters.readers {
-		r.waker.Wake(manyBytes)
+		r.waker.Wake(ManyBytes)
 	}
 }
 

@@ -85,6 +85,8 @@ type Partition struct {
 	standing    partition.Standing
 	waiters     waiters
 	following   followerState
+	// aboveHW and aboveLSO have the sizes of the appends above the high watermark and the last stable offset.
+	aboveHW, aboveLSO appendSizes
 }
 
 // role is whether this node leads or follows the partition; never changed once published.
@@ -343,7 +345,7 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 	// Readers are woken to learn the new epoch. Requests that wait for an append of the
 	// epoch before go on waiting, because this node has led without a break.
 	for _, r := range p.waiters.readers {
-		r.waker.Wake(manyBytes)
+		r.waker.Wake(ManyBytes)
 	}
 	return nil
 }
@@ -423,21 +425,30 @@ func (p *Partition) publishHW(hw int64) {
 	log.SetHighWatermark(hw)
 	seen := p.unseenBytes
 	if hw < p.end {
-		// Only a part became readable: estimate its bytes from the offsets.
+		// Only a part became readable: estimate its bytes from the offsets. Readers are told at least that many.
 		seen = int(float64(seen) * float64(hw-from) / float64(p.end-from))
 	}
 	p.unseenBytes -= seen
 	p.hw.Store(hw)
 	p.waiters.wakeCommitters(hw)
 	if hw > from {
-		p.waiters.wakeReaders(ReadUncommitted, max(seen, 1))
+		p.waiters.wakeReaders(ReadUncommitted, max(p.aboveHW.take(from, hw), seen, 1))
 	}
 	p.waiters.wakeReaders(ReadAll, 0) // followers get the high watermark, after a delay
-	if stable := p.lastStableLocked(log); stable > p.lso.Load() {
+	if before, stable := p.lso.Load(), p.lastStableLocked(log); stable > before {
 		p.lso.Store(stable)
-		p.waiters.wakeReaders(ReadCommitted, max(seen, 1))
+		p.waiters.wakeReaders(ReadCommitted, max(p.aboveLSO.take(before, stable), seen, 1))
 	}
 	p.version.Raise()
+}
+
+// growLocked notes that the log has got n bytes, and ends at end or later.
+func (p *Partition) growLocked(end int64, n int) {
+	end = max(p.end, end)
+	p.aboveHW.add(p.end, end, n)
+	p.aboveLSO.add(p.end, end, n)
+	p.unseenBytes += n
+	p.end = end
 }
 
 // wrote notes an append of n bytes, after which the log ends at end.
@@ -447,9 +458,8 @@ func (p *Partition) wrote(end, flushed int64, n int, now time.Time) {
 	if p.leader == nil {
 		return
 	}
-	p.unseenBytes += n
 	moved := end > p.end
-	p.end = max(p.end, end)
+	p.growLocked(end, n)
 	p.applyEffects(p.leader.Wrote(end, flushed, now))
 	if moved {
 		p.waiters.wakeReaders(ReadAll, n)

@@ -92,8 +92,8 @@ func TestNothingIsSeenBeforeItIsFlushed(t *testing.T) {
 	if err := p.Committed(2, r.LeaderEpoch); err != kerr.RequestTimedOut {
 		t.Fatalf("committed before the flush: %v", err)
 	}
-	if !p.AwaitCommitted(2, r.LeaderEpoch, acks) || !p.AwaitReadable(ReadUncommitted, 0, data) ||
-		!p.AwaitReadable(ReadCommitted, 0, stable) {
+	if !p.AwaitCommitted(2, r.LeaderEpoch, acks) || !p.AwaitReadable(ReadUncommitted, 0, 1<<20, data) ||
+		!p.AwaitReadable(ReadCommitted, 0, 1<<20, stable) {
 		t.Fatal("nothing to wait for")
 	}
 	if acks.now() || data.now() || stable.now() {
@@ -111,7 +111,7 @@ func TestNothingIsSeenBeforeItIsFlushed(t *testing.T) {
 	if got, err := readAll(p, 0, ReadUncommitted); err != nil || len(got) != 2 {
 		t.Errorf("after the flush: %v, %v", got, err)
 	}
-	if p.AwaitReadable(ReadUncommitted, 0, data) {
+	if p.AwaitReadable(ReadUncommitted, 0, 1<<20, data) {
 		t.Error("waits though what it saw has moved on")
 	}
 	p.Forget(data)
@@ -188,7 +188,7 @@ func TestWaitersLearnThatTheLeadIsLost(t *testing.T) {
 	}
 	acks, data := newWoken(), newWoken()
 	p.AwaitCommitted(r.LastOffset+1, r.LeaderEpoch, acks)
-	p.AwaitReadable(ReadUncommitted, 0, data)
+	p.AwaitReadable(ReadUncommitted, 0, 1<<20, data)
 
 	// A newer epoch of the same leader leaves the append in its place.
 	h.let()
@@ -214,7 +214,7 @@ func TestWaitersLearnThatTheLeadIsLost(t *testing.T) {
 	p.AwaitCommitted(r.LastOffset+1, r.LeaderEpoch, acks)
 	w.elect(1, meta.NoLeader, 2)
 	<-acks
-	if n := <-data; n != manyBytes {
+	if n := <-data; n != ManyBytes {
 		t.Errorf("a reader is told %d", n)
 	}
 	wantCode(t, "commit", p.Committed(r.LastOffset+1, r.LeaderEpoch), kerr.NotLeaderForPartition)
@@ -473,7 +473,7 @@ func TestTopicsComeAndGo(t *testing.T) {
 	p := w.topic(1, "t", 4, nil)[0]
 	w.produce(p, records(t, 0, 3), -1)
 	data := newWoken()
-	if !p.AwaitReadable(ReadUncommitted, 3, data) {
+	if !p.AwaitReadable(ReadUncommitted, 3, 1<<20, data) {
 		t.Fatal("not waiting")
 	}
 	if n := len(w.table.All()); n != 4 {
@@ -491,7 +491,7 @@ func TestTopicsComeAndGo(t *testing.T) {
 	wantCode(t, "read of a deleted topic", err, kerr.UnknownTopicOrPartition)
 	_, err = p.Append(records(t, 0, 1), 1, AppendOptions{ExpectedEpoch: NoEpoch})
 	wantCode(t, "append to a deleted topic", err, kerr.UnknownTopicOrPartition)
-	if seen := p.HighWatermark(); p.AwaitReadable(ReadUncommitted, seen, newWoken()) {
+	if seen := p.HighWatermark(); p.AwaitReadable(ReadUncommitted, seen, 1<<20, newWoken()) {
 		t.Error("a fetch that has just read waits at a deleted topic, where nobody wakes it")
 	}
 	if w.table.Named("t", 0) != nil || w.table.ByID([16]byte{1}, 0) != nil || len(w.table.All()) != 0 {
@@ -616,7 +616,7 @@ func TestFailedSyncTakesTheDirectoryOffline(t *testing.T) {
 	}
 	acks, data := newWoken(), newWoken()
 	p.AwaitCommitted(r.LastOffset+1, r.LeaderEpoch, acks)
-	p.AwaitReadable(ReadUncommitted, 1, data)
+	p.AwaitReadable(ReadUncommitted, 1, 1<<20, data)
 	h.let()
 	<-acks
 	<-data

@@ -14,12 +14,12 @@ import (
 
 // Waker is called when what it waits for may have happened. Wake must not block; it is
 // called under the partition's mutex, from any goroutine, and may be called although
-// nothing has changed for the waiter. newBytes is roughly the number of bytes that
-// became readable, or manyBytes if something else ends the wait.
+// nothing has changed for the waiter. newBytes is about the number of bytes that
+// became readable, or ManyBytes if something else ends the wait.
 type Waker interface{ Wake(newBytes int) }
 
-// manyBytes satisfies every fetch's minimum.
-const manyBytes = 1 << 30
+// ManyBytes satisfies every fetch's minimum.
+const ManyBytes = 1 << 30
 
 // waiters are the requests that wait for offsets of a partition to rise. They do not
 // poll: whoever raises the high watermark, the last stable offset or the log end wakes
@@ -43,6 +43,7 @@ type committer struct {
 
 type reader struct {
 	isolation Isolation
+	room      Room // A watcher with ReadAll outlives its fetches, so it keeps the room itself.
 	waker     Waker
 }
 
@@ -59,8 +60,8 @@ func (g *waiters) addCommitter(upTo int64, w Waker) {
 	g.committers = slices.Insert(g.committers, i, committer{upTo, w})
 }
 
-func (g *waiters) addReader(iso Isolation, w Waker) {
-	g.readers = append(g.readers, reader{iso, w})
+func (g *waiters) addReader(iso Isolation, room Room, w Waker) {
+	g.readers = append(g.readers, reader{iso, room, w})
 }
 
 // wakeCommitters wakes those that wait for an offset up to hw.
@@ -77,9 +78,13 @@ func (g *waiters) wakeCommitters(hw int64) {
 
 // wakeReaders wakes the readers of one isolation level.
 func (g *waiters) wakeReaders(iso Isolation, newBytes int) {
-	for _, r := range g.readers {
-		if r.isolation == iso {
+	for i := range g.readers {
+		switch r := &g.readers[i]; {
+		case r.isolation != iso:
+		case iso == ReadAll:
 			r.waker.Wake(newBytes)
+		default:
+			r.waker.Wake(r.room.Fill(newBytes))
 		}
 	}
 }
@@ -98,7 +103,7 @@ func (g *waiters) wakeAll() {
 	g.wakeCommitters(1<<63 - 1)
 	g.wakeDeleters()
 	for _, r := range g.readers {
-		r.waker.Wake(manyBytes)
+		r.waker.Wake(ManyBytes)
 	}
 }
 
@@ -174,13 +179,13 @@ func (p *Partition) committedLocked(upTo int64, epoch int32) *kerr.Error {
 // AwaitReadable registers w to be woken whenever the end that the isolation level may
 // read moves, until Forget. It returns false, and registers nothing, if that end is no
 // longer the one in seen or the partition cannot be read here.
-func (p *Partition) AwaitReadable(iso Isolation, seen int64, w Waker) bool {
+func (p *Partition) AwaitReadable(iso Isolation, seen int64, room Room, w Waker) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.offline || p.closed || p.log.Load() == nil || p.bound(iso) != seen {
 		return false
 	}
-	p.waiters.addReader(iso, w)
+	p.waiters.addReader(iso, room, w)
 	return true
 }
 
@@ -193,7 +198,7 @@ func (p *Partition) Watch(w Waker) bool {
 	if p.offline || p.closed || p.log.Load() == nil {
 		return false
 	}
-	p.waiters.addReader(ReadAll, w)
+	p.waiters.addReader(ReadAll, 0, w)
 	return true
 }
 

@@ -39,8 +39,8 @@ func TestGateReadersStayUntilForgotten(t *testing.T) {
 	t.Parallel()
 	var g waiters
 	var a, b counted
-	g.addReader(ReadUncommitted, &a)
-	g.addReader(ReadCommitted, &b)
+	g.addReader(ReadUncommitted, 100, &a)
+	g.addReader(ReadCommitted, 100, &b)
 	g.wakeReaders(ReadUncommitted, 7)
 	g.wakeReaders(ReadUncommitted, 5)
 	if a.wakes != 2 || a.bytes != 12 || b.wakes != 0 {

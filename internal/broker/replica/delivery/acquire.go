@@ -149,26 +149,38 @@ func (f *fetch) await(p *partition, read replica.Read) {
 	case f.bytes > 0:
 	case read.Pending != nil:
 		read.Pending.Notify(f.wake)
-	case p.log.AwaitReadable(isolationOf(f.settings), read.Bound, f.wake):
+	case p.log.AwaitReadable(isolationOf(f.settings), read.Bound, 0, f.wake):
 		f.awaited = append(f.awaited, p)
 	default:
 		f.wake.Wake(0)
 	}
 }
 
-// readable returns about how many of the wanted bytes the log has from the first available record on.
-func (f *fetch) readable(p *partition, wanted int) int {
-	first, count, _ := f.next(p, &inflight.Claim{Records: 1}, 0)
+// mayGrow adds up to the missing bytes from a partition's first available record on to the tally, and takes their records from
+// the claim. It returns false if the read fails, or if the fetch cannot acquire more records than are there already. That
+// holds at the limits of records and of locks, and for records that were released or have waited for their key.
+func (f *fetch) mayGrow(p *partition, claim *inflight.Claim, tally *replica.Tally, missing int) bool {
+	first, count, _ := f.next(p, claim, 0)
 	if count == 0 {
-		return 0
+		return true
 	}
-	read, err := f.read(p, first, wanted)
+	read, err := f.read(p, first, missing)
+	if err != nil {
+		return false
+	}
+	if s := read.Slice; s.Reader != nil {
+		s.Reader.Rewind(first, s.Next)
+	}
 	release(read.Slice)
-	if err != nil || (read.Slice.N > 0 && read.Slice.Next < read.Bound) {
-		return wanted
-	}
+
+	tally.Add(&read, first, missing)
 	f.await(p, read)
-	return read.Slice.N
+	if read.Slice.N == 0 {
+		return true
+	}
+	records := read.Slice.Next - first
+	claim.Records -= records
+	return records < count
 }
 
 // keep adds those batches of s that have delivered records, and returns their size. It takes over the

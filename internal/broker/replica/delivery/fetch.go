@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/inflight"
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
@@ -17,6 +18,9 @@ import (
 // FetchRequest asks for records of the partitions of a session.
 type FetchRequest struct {
 	MaxWait time.Duration
+	// AtOnce makes a fetch that would wait return without records. If it took the few that there are, the member's
+	// next fetch would have acknowledgements again, and none would ever wait for MinBytes.
+	AtOnce bool
 	// The first batch is acquired even if it exceeds MaxBytes, unless that is 0.
 	MinBytes, MaxBytes int
 	// MaxRecords, Strict and PieceSize are those of inflight.Claim, the first for all partitions.
@@ -111,7 +115,7 @@ func (f *fetch) unwatch() {
 
 // attempt visits the partitions once, first those that have waited longest. An error that the
 // client knows already does not end the wait.
-func (f *fetch) attempt(last bool) (results []Fetched, done bool) {
+func (f *fetch) attempt(timeIsUp bool) (results []Fetched, done bool) {
 	s := f.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,13 +124,15 @@ func (f *fetch) attempt(last bool) (results []Fetched, done bool) {
 	}
 	f.settings = s.service.cfg.Settings(s.key.group)
 	f.confirmBy = time.Time{}
-	if !last && f.MinBytes > 1 && f.tooLittle() {
+	last := timeIsUp || f.AtOnce
+	tooLittle := !timeIsUp && f.MinBytes > 1 && f.tooLittle()
+	if tooLittle && !last {
 		return nil, false
 	}
 	for _, x := range s.order {
 		result := Fetched{ID: x.id}
 		result.Err = f.join(x)
-		if result.Err == nil && f.MaxRecords > 0 && f.bytes < f.MaxBytes {
+		if result.Err == nil && !tooLittle && f.MaxRecords > 0 && f.bytes < f.MaxBytes {
 			f.acquire(x.partition, &result)
 		}
 		done = done || result.Bytes > 0 || x.isNew(result.Err)
@@ -172,13 +178,14 @@ func (x *slot) isNew(err error) bool { return err != nil && apierror.Code(err) !
 
 // tooLittle tells whether the request must wait for MinBytes.
 func (f *fetch) tooLittle() bool {
-	missing := min(f.MinBytes, f.MaxBytes)
+	var tally replica.Tally
+	minBytes, claim := min(f.MinBytes, f.MaxBytes), inflight.Claim{Records: f.MaxRecords}
 	for _, x := range f.session.order {
 		err := f.join(x)
-		if err == nil {
-			missing -= f.readable(x.partition, missing)
+		if err == nil && !f.mayGrow(x.partition, &claim, &tally, tally.Missing(minBytes)) {
+			return false
 		}
-		if missing <= 0 || x.isNew(err) {
+		if tally.Missing(minBytes) == 0 || x.isNew(err) {
 			return false
 		}
 	}

@@ -234,3 +234,25 @@ func TestFetchOfZeroBytesAcquiresNothing(t *testing.T) {
 	a.gets("", noWait, func(q *kmsg.ShareFetchRequest) { q.MaxBytes = 0 })
 	a.gets("1-1#1")
 }
+
+func TestFetchWithAMinimum(t *testing.T) {
+	r := start(t)
+	least := func(q *kmsg.ShareFetchRequest) { q.MinBytes = 1000 }
+	a := r.member("a")
+	r.append(2)
+	a.gets("0-1#1")
+
+	r.append(1)
+	a.gets("", least, acking(0, 0, accept))
+	a.getsAfter("2-12#1", func() { r.append(10) }, least)
+	r.append(20)
+	a.gets("13-32#1", least, acking(1, 12, accept))
+
+	// None of these fetches could get more by waiting.
+	r.append(2)
+	a.gets("33-34#1", least, exactly(2))
+	r.ok(a.ack(34, 34, release))
+	a.gets("34-34#2", least)
+	r.append(1)
+	a.gets("35-35#1", least, noWait, acking(33, 34, accept))
+}
