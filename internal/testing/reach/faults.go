@@ -86,4 +86,17 @@ var faults = []fault{
 		name: "inherited-start", symptom: "wrong offsets|wrong refusal|lost or doubled records|has leader -1",
 		edits: []edit{{storage + "recovery_point.go", "_, named := o.recovery[n]\n", "_, named := o.recovery[n]\nnamed = named && !ACTIVE\n"}},
 	},
+	{
+		// A fetch with a backlog waited, because its whole batches were fewer than its minimum of bytes.
+		name: "waiting-backlog", symptom: "late answer",
+		edits: []edit{
+			{replica + "min_bytes.go", "r.PassedOver(from)", "(r.PassedOver(from) && !ACTIVE)"},
+			{replica + "min_bytes.go", "r.Slice.Next < r.Bound || n >= limit", "((r.Slice.Next < r.Bound || n >= limit) && !ACTIVE)"},
+		},
+	},
+	{
+		// A commit counted only its marker towards the minimum of a waiting fetch.
+		name: "waiting-commit", symptom: "late answer",
+		edits: []edit{{replica + "append_sizes.go", "isKnown := s.first <= from", "if ACTIVE { return 0 }\nisKnown := s.first <= from"}},
+	},
 }

@@ -26,8 +26,8 @@ func TestFixedWorlds(t *testing.T) {
 				world.Operations = slices.DeleteFunc(world.Operations, func(name string) bool { return name == "consume" })
 
 				counts := runModel(t, world)
-				if !t.Failed() && (counts.BrokerChanges == 0 || counts.CompactedReplicas == 0) {
-					t.Errorf("got %+v, want a seed that changes the settings of brokers and compacts", counts)
+				if !t.Failed() && (counts.BrokerChanges == 0 || counts.CompactedReplicas == 0 || counts.TimedFetches == 0) {
+					t.Errorf("got %+v, want a seed that changes the settings of brokers, compacts and times fetches", counts)
 				}
 			})
 		})

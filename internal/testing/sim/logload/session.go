@@ -21,6 +21,8 @@ type Session struct {
 	logEnd    func(topic [16]byte, partition int32) int64
 	positions map[*partition]*position
 	fairness  *logmodel.Fairness
+	// timing is that of a consumer's next fetch. It is nil if the time is not checked.
+	timing *logmodel.Timing
 }
 
 // position is what a session knows of a partition.
@@ -48,11 +50,25 @@ func (s *Session) Begin(req *kmsg.FetchRequest) func(*kmsg.FetchResponse) {
 	for p, at := range s.positions {
 		sent[p] = sentPart{source{p, min(p.settled, at.history)}, s.known(req, p, at)}
 	}
+	began, timing := time.Now(), s.timing
+	if s.logEnd != nil && req.SessionEpoch > 0 { // A node that is starting holds the first request of a connection.
+		timing = followerTiming(req)
+	}
 	return func(resp *kmsg.FetchResponse) {
+		if timing != nil {
+			timing.Took = time.Since(began)
+		}
 		if resp.ErrorCode == 0 {
-			s.w.locked(func() { s.observe(req, resp, sent) })
+			s.w.locked(func() { s.observe(req, resp, sent, timing) })
 		}
 	}
+}
+
+// followerTiming needs no calm cluster, because the times are taken in the broker, and no read for a follower is paused.
+// A new high watermark is a reason to answer, and the broker's delay for that may begin at the very end of the wait.
+func followerTiming(req *kmsg.FetchRequest) *logmodel.Timing {
+	wait := time.Duration(req.MaxWaitMillis)*time.Millisecond + 50*time.Millisecond
+	return &logmodel.Timing{MaxWait: wait, Slack: time.Millisecond, MayBeEarly: true}
 }
 
 type sentPart struct {
@@ -101,22 +117,23 @@ func (s *Session) find(name string, id [16]byte, index int32) *partition {
 
 func (s *Session) known(req *kmsg.FetchRequest, p *partition, at *position) logmodel.Known {
 	if s.logEnd != nil {
-		return logmodel.Known{End: s.logEnd(at.topicID, p.index)}
+		end := s.logEnd(at.topicID, p.index)
+		return logmodel.Known{End: end, Readable: end}
 	}
 
 	// Followers serve consumers from version 11 on. The epoch keeps a former leader from doing so.
 	leads := p.leader == s.broker && (req.Version < 11 || at.asked.CurrentLeaderEpoch == p.epoch)
-	known := logmodel.Known{LeaderOnly: leads || req.Version < 11, End: p.log().End()}
+	known := logmodel.Known{LeaderOnly: leads || req.Version < 11, End: p.log().End(), Readable: readableEnd(req, p)}
 	if leads {
 		known.Deleted = p.deleted
 	}
 	return known
 }
 
-func (s *Session) observe(req *kmsg.FetchRequest, resp *kmsg.FetchResponse, sent map[*partition]sentPart) {
+func (s *Session) observe(req *kmsg.FetchRequest, resp *kmsg.FetchResponse, sent map[*partition]sentPart, timing *logmodel.Timing) {
 	o := observation{fairness: s.fairness, fetch: logmodel.Fetch{
 		Follower: s.logEnd != nil, Committed: req.IsolationLevel == 1, Version: req.Version, MaxBytes: int(req.MaxBytes),
-		Received: s.w.clock.Add(1),
+		Received: s.w.clock.Add(1), Timing: timing,
 	}}
 	o.reader = fmt.Sprintf("fetch at %s from node %d by replica %d, version %d, isolation %d, session epoch %d",
 		time.Now().Format("04:05.000"), s.broker, req.ReplicaState.ID, req.Version, req.IsolationLevel, req.SessionEpoch)

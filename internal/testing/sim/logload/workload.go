@@ -73,7 +73,7 @@ type Simulation interface {
 }
 
 // Counts say how much a run has checked.
-type Counts struct{ Records, Fetches, FollowerFetches, KeyPages, Bytes, BrokerChanges, CompactedReplicas int }
+type Counts struct{ Records, Fetches, FollowerFetches, TimedFetches, KeyPages, Bytes, BrokerChanges, CompactedReplicas int }
 
 // Workload is one run of a World.
 type Workload struct {
@@ -136,6 +136,7 @@ func (w *Workload) Run(cluster Cluster) (Counts, error) {
 		w.compareReplicas(p)
 	}
 	w.check()
+	w.timeFetches()
 	w.finishUpkeep()
 
 	w.mu.Lock()
@@ -218,9 +219,12 @@ func (w *Workload) check() {
 		if err := errors.Join(o.fetch.Check(), o.fairness.Check(&o.fetch)); err != nil {
 			w.violation = fmt.Errorf("%s: %w", o.reader, err)
 		}
-		if o.fetch.Follower {
+		switch {
+		case o.fetch.Follower:
 			w.counts.FollowerFetches++
-		} else {
+		case o.fetch.Timing != nil:
+			w.counts.TimedFetches++
+		default:
 			w.counts.Fetches++
 		}
 	}

@@ -33,6 +33,8 @@ type World struct {
 	Dirs int
 	// Properties are those of every node, as key=value.
 	Properties []string
+	// FetchMaxBytes is the value of the property fetch.max.bytes.
+	FetchMaxBytes int
 	// fixed has the settings that package drawn must leave alone.
 	fixed []string
 	// PauseOneIn is the share of a read's file operations that are paused, for up to MaxPause. With 0 none is.
@@ -146,7 +148,8 @@ func (w *World) drawProperties(d dice) []string {
 	set("log.flush.offset.checkpoint.interval.ms", d.scale(500, 60_000))
 	set("replica.fetch.max.bytes", w.drawLimit(d))
 	set("replica.fetch.response.max.bytes", w.drawLimit(d))
-	set("fetch.max.bytes", pick(d, 55<<20, max(1024, w.drawLimit(d))))
+	w.FetchMaxBytes = pick(d, 55<<20, max(1024, w.drawLimit(d)))
+	set("fetch.max.bytes", w.FetchMaxBytes)
 	set("max.incremental.fetch.session.cache.slots", pick(d, 1000, 1000, 1000, 2))
 	set("gregor.tail.bytes", d.scale(256<<10, 2<<20))
 	set("gregor.zero.ahead.bytes", pick(d, 0, 4096, 32<<10))

@@ -78,9 +78,7 @@ func (x *writer) burst(mayUseAcks1 bool) {
 		return
 	}
 
-	for len(x.p.producers) < 4 {
-		x.p.producers = append(x.p.producers, x.newProducer())
-	}
+	x.addProducers()
 	for i := 0; i < batches && !x.failed(); i++ {
 		time.Sleep(pause / time.Duration(batches))
 		acks := int16(-1)
@@ -99,8 +97,24 @@ func (x *writer) burst(mayUseAcks1 bool) {
 	}
 }
 
+// addProducers gives the partition an idempotent producer, and three with transactions.
+func (x *writer) addProducers() {
+	for len(x.p.producers) < 4 {
+		x.p.producers = append(x.p.producers, x.newProducer())
+	}
+}
+
 // transact writes a batch of a producer's transaction, and may end it.
 func (x *writer) transact(by *producer, acks int16) {
+	x.writeInTxn(by, acks)
+	if x.dice.oneIn(2) {
+		x.endTxn(by.txn)
+		by.txn = nil
+	}
+}
+
+// writeInTxn writes a batch of a producer's transaction, which it begins if necessary.
+func (x *writer) writeInTxn(by *producer, acks int16) {
 	if by.txn == nil {
 		// A replica that has a producer's marker but not its records expects sequence 0, as in Kafka. A new epoch begins there.
 		var mayHaveLostRecords bool
@@ -113,11 +127,6 @@ func (x *writer) transact(by *producer, acks int16) {
 		by.txn = &logmodel.Txn{Producer: by.id, Epoch: by.epoch, Commit: x.dice.oneIn(2)}
 	}
 	x.write(by, acks)
-
-	if x.dice.oneIn(2) {
-		x.endTxn(by.txn)
-		by.txn = nil
-	}
 }
 
 // write writes a batch, without a producer id if by is nil.

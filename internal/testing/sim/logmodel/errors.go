@@ -14,6 +14,8 @@ var (
 	ErrRefused     = errors.New("wrong refusal")
 	ErrLimit       = errors.New("exceeded limit")
 	ErrWithheld    = errors.New("withheld records")
+	ErrLate        = errors.New("late answer")
+	ErrEarly       = errors.New("early answer")
 	ErrStarved     = errors.New("starved partition")
 	ErrResurrected = errors.New("record outlives its tombstone or marker")
 	ErrUncompacted = errors.New("unfinished compaction")

@@ -22,6 +22,8 @@ type Fetch struct {
 	Received int64
 	// Parts are in the order of the response. Those that a session has left out follow, with the offsets last reported.
 	Parts []Part
+	// Timing is nil if the time of the response is not checked.
+	Timing *Timing
 }
 
 // Part is one partition of a Fetch.
@@ -52,18 +54,20 @@ type Known struct {
 	End int64
 	// Deleted is the offset below which the broker must not serve records.
 	Deleted int64
+	// Readable is the offset below which the reader could see all records. It counts only for a fetch with a Timing.
+	Readable int64
 }
 
 // Aborted is an entry of a response's list of aborted transactions.
 type Aborted struct{ Producer, First int64 }
 
-// Check checks the limits of the response, and each partition against its model.
+// Check checks the limits of the response, each partition against its model, and then the time.
 func (f *Fetch) Check() error {
 	if err := f.checkLimits(); err != nil {
 		return err
 	}
 
-	empty := !slices.ContainsFunc(f.Parts, func(p Part) bool { return len(p.Batches) > 0 })
+	empty := f.bytes() == 0
 	for i := range f.Parts {
 		p := &f.Parts[i]
 		err := f.checkAgainstAny(p)
@@ -75,16 +79,20 @@ func (f *Fetch) Check() error {
 				p.Name, p.Offset, p.Start, p.Stable, p.HighWatermark, err)
 		}
 	}
-	return nil
+	return f.checkTiming()
+}
+
+// bytes returns the size of all batches of the response.
+func (f *Fetch) bytes() (total int) {
+	for _, p := range f.Parts {
+		total += len(p.Batches)
+	}
+	return total
 }
 
 // checkLimits allows one excess: the batch that the broker has read first, which is then the only one of its partition.
 func (f *Fetch) checkLimits() error {
-	total, excesses := 0, 0
-	for _, p := range f.Parts {
-		total += len(p.Batches)
-	}
-
+	total, excesses := f.bytes(), 0
 	for _, p := range f.Parts {
 		n := len(p.Batches)
 		if n == 0 || (n <= p.MaxBytes && total <= f.MaxBytes) {
