@@ -50,6 +50,8 @@ type fakeLog struct {
 	begin func() uint64 // gives guards; nil: every transaction is open
 	guard uint64        // of the last append
 
+	throttledUntil time.Time // followers get no records before
+
 	copying atomic.Bool // followers are not in sync
 }
 
@@ -164,6 +166,10 @@ func (l *fakeLog) Read(r replica.ReadRequest) (replica.Read, error) {
 		from++
 	}
 	if from == len(l.starts) || r.From >= end {
+		return out, nil
+	}
+	if rest := time.Until(l.throttledUntil); r.Copies && rest > 0 {
+		out.Rest = rest
 		return out, nil
 	}
 	upTo := from

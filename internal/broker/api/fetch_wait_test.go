@@ -83,3 +83,20 @@ func TestRecordsThatWereThereCountTowardsTheLimitOfAWaitingFetch(t *testing.T) {
 		assert.Equal(t, "time", time.Since(began), 0)
 	})
 }
+
+func TestAThrottledFollowerWaitsUntilTheThrottleEnds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSmallNode(t, emptyProcess(), 1, Config{})
+		n.fill(5000)
+		n.logs[0].throttledUntil = time.Now().Add(time.Second)
+		c, req := n.dial(), n.fetchAll(0)
+		req.ReplicaState.ID, req.SessionEpoch = 2, initialEpoch
+		req.SessionID = c.ask(req).(*kmsg.FetchResponse).SessionID
+
+		req.SessionEpoch, req.MinBytes, req.MaxWaitMillis = 1, 1000, 10_000
+		began := time.Now()
+		assert.Equal(t, "bytes", recordBytes(c.ask(req)), len(n.logs[0].bytes))
+		assert.Equal(t, "time", time.Since(began), time.Second)
+	})
+}
