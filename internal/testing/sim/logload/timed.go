@@ -58,6 +58,7 @@ func (w *Workload) timeFetches() {
 
 	c := newClient(w.cluster)
 	defer c.close()
+	time.Sleep(timedSlack)
 	w.refresh(c)
 	for fetches := 0; fetches < timedFetches && !w.failed(); fetches++ {
 		r := run.drawReader(c)
@@ -141,7 +142,7 @@ func (t *timedRun) measure(broker int32, like kmsg.FetchRequest, positions []cur
 		r := &reader{Workload: t.Workload, client: t.admin, template: kmsg.NewFetchRequest()}
 		r.session = Session{w: t.Workload, broker: broker}
 		r.template.Version, r.template.IsolationLevel = like.Version, like.IsolationLevel
-		at.asked.PartitionMaxBytes = 1 << 20
+		at.asked.PartitionMaxBytes, at.asked.LastFetchedEpoch = 1<<20, -1
 		r.cursors = []*cursor{&at}
 		for range 10 {
 			n, _ := r.fetch(nil)
