@@ -507,7 +507,7 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, turn *Turn, now tim
 		start := p.LogStart()
 		err = f.appendFetched(x, part)
 		admission.End()
-		if err == nil && p.LogStart() != start {
+		if (err == nil || errors.Is(err, storage.ErrNoSpace)) && p.LogStart() != start {
 			f.addToRequest(x) // DeleteRecords waits at the leader for the new start.
 			f.newStarts = append(f.newStarts, x)
 		}

@@ -152,7 +152,8 @@ func (p *Partition) lastStableLocked(log *storage.Log) int64 {
 
 // appendFromLeader appends the batches that the leader of epoch sent, unchanged, after
 // checking each. It may be called without records, to apply the leader's high watermark
-// and log start offset. The caller starts the commit, by storage.Dir.Commit.
+// and log start offset. It also applies those if the disk is too full for the records, because a trim
+// waits for this replica. The caller starts the commit, by storage.Dir.Commit.
 func (p *Partition) appendFromLeader(epoch int32, part *FetchedPartition, views *[]batch.View) error {
 	records, leaderStart := part.Records, part.Start
 	p.roleMu.RLock()
@@ -164,10 +165,12 @@ func (p *Partition) appendFromLeader(epoch int32, part *FetchedPartition, views 
 		return errNotFollowing
 	}
 
+	var refused error
 	if len(records) > 0 {
-		if err := p.appendFetched(log, epoch, part, views); err != nil {
-			return err
-		}
+		refused = p.appendFetched(log, epoch, part, views)
+	}
+	if refused != nil && !errors.Is(refused, storage.ErrNoSpace) {
+		return refused
 	}
 
 	p.mu.Lock()
@@ -198,14 +201,14 @@ func (p *Partition) appendFromLeader(epoch int32, part *FetchedPartition, views 
 	switch {
 	case starts:
 		err = log.IncrementStart(leaderStart)
-	case len(records) == 0 && heard.Wake:
+	case (len(records) == 0 || refused != nil) && heard.Wake:
 		err = log.NoteHighWatermark() // No commit follows that would write it.
 	}
 	if err != nil {
 		p.failed(err)
 		return translate(err)
 	}
-	return nil
+	return refused
 }
 
 // appendFetched writes the batches of records that the log does not have yet.
@@ -464,6 +467,10 @@ func (p *Partition) followerFetched(f FollowerPosition, at int64, epoch int32) e
 		return &Error{kerr.NotLeaderForPartition, fmt.Errorf("a fetch of broker %d that another has overtaken", f.Replica)}
 	}
 	p.applyEffects(e)
+	if p.leader.Inherited() != p.role.Load().inherited {
+		p.publishRole()
+		p.version.Raise()
+	}
 	return nil
 }
 

@@ -127,7 +127,7 @@ func (p *Partition) keyReadBounds(log *storage.Log, role *role, r ReadRequest) (
 	}
 
 	switch {
-	case hw < role.epochFrom: // The former leader may have acknowledged records above this high watermark.
+	case hw < role.inherited: // The former leader may have acknowledged records above this high watermark.
 		return res, errNewLeader
 	case r.From > res.LogEnd && p.mayBeReplaced():
 		return res, kerr.NotLeaderForPartition

@@ -75,12 +75,11 @@ func (p *Partition) offsetAt(ctx context.Context, timestamp int64, iso Isolation
 		return nothingFound, err
 	}
 
-	// Until the high watermark has passed the start of its epoch a new leader
-	// may know an older one than its predecessor told clients.
+	// A new leader may know an older high watermark than its predecessor told clients (partition/inherited.go).
 	var late error
 	hw, bound := p.publishedEnds(iso)
-	if iso != ReadAll && role.epochFrom > hw {
-		late = &Error{kerr.OffsetNotAvailable, fmt.Errorf("high watermark %d is below the start %d of leader epoch %d", hw, role.epochFrom, role.epoch)}
+	if iso != ReadAll && role.inherited > hw {
+		late = &Error{kerr.OffsetNotAvailable, fmt.Errorf("high watermark %d is below %d, which an earlier leader may have committed", hw, role.inherited)}
 	}
 
 	var at storage.TimestampOffset

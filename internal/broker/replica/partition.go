@@ -95,7 +95,7 @@ type role struct {
 	epoch     int32
 	underMin  bool // fewer in-sync replicas than the minimum
 	hasPeers  bool
-	epochFrom int64 // log end when the epoch began
+	inherited int64 // no earlier leader had a high watermark above it; see partition/inherited.go
 	refusal   *kerr.Error
 }
 
@@ -162,6 +162,13 @@ type Status struct {
 	Follows         bool
 	Lag             int64 // of a follower, in records behind the leader's high watermark
 	FetchFails      bool  // of a follower: it cannot be fetched at the moment
+}
+
+// EndUnknown tells whether this node leads, cannot tell clients where the partition ends, and will not learn that before
+// another replica is in sync. It takes no lock.
+func (p *Partition) EndUnknown() bool {
+	r := p.role.Load()
+	return r.leads && r.underMin && p.hw.Load() < r.inherited
 }
 
 // Status returns what metrics and tools show of the partition.
@@ -243,7 +250,7 @@ func (p *Partition) keepRole(m *meta.Partition, self int32, now time.Time) bool 
 func stateOf(m *meta.Partition) partition.State {
 	return partition.State{
 		Leader: partition.Replica(m.Leader), LeaderEpoch: m.LeaderEpoch, PartitionEpoch: m.PartitionEpoch,
-		Replicas: replicas(m.Replicas), ISR: replicas(m.ISR), Adding: replicas(m.Adding),
+		Replicas: replicas(m.Replicas), ISR: replicas(m.ISR), Adding: replicas(m.Adding), Marked: replicas(m.Marked),
 	}
 }
 
@@ -359,7 +366,7 @@ func (p *Partition) publishRole() {
 	s := p.leader.State()
 	r := &role{
 		leads: true, leader: int32(s.Leader), epoch: s.LeaderEpoch, underMin: p.leader.UnderMin(),
-		hasPeers: len(s.Replicas) > 1, epochFrom: p.leader.EpochStart(),
+		hasPeers: len(s.Replicas) > 1, inherited: p.leader.Inherited(),
 	}
 	if old := p.role.Load(); old == nil || *old != *r {
 		p.role.Store(r)

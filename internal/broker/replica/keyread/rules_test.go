@@ -37,7 +37,7 @@ var rules = []struct{ name, file, old, new, test string }{
 	{"a gap in the store is a loss", "missing.go", "return missing.Classify(facts)", "if !KEPT { facts.CompactedBelow++ }\nOLD", "replica TestReadByKeyNoticesAGapInTheStore"},
 	{"a noted loss counts in a compacted log", "missing.go", "!r.Overlaps(searched)", "OLD || !KEPT", "replica TestReadByKeyKnowsOfALossAfterAMove"},
 	{"recent bytes are checked too", "key_read_log.go", "from >= k.log.Start()", "OLD && KEPT", "replica TestReadByKeySurvivesDamageAtEachByte"},
-	{"a new leader waits", "key_read.go", "hw < role.epochFrom", "OLD && KEPT", newLeader},
+	{"a new leader waits", "key_read.go", "hw < role.inherited", "OLD && KEPT", newLeader},
 	{"only the leader answers", "key_read.go", "r.CurrentLeaderEpoch, true", "OLD && KEPT", newLeader},
 	{"uploaded records count", "key_read.go", "source.scansForward =", "if !KEPT { q.From = max(q.From, log.Start()) }\nOLD", tiered},
 	{"an election overtakes", "key_read.go", "p.role.Load().epoch != role.epoch", "OLD && KEPT", overtaken},

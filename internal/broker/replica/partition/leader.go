@@ -28,6 +28,7 @@ type State struct {
 	Replicas       []Replica // the assignment, preferred leader first
 	ISR            []Replica // the committed in-sync set
 	Adding         []Replica // the replicas that a reassignment adds
+	Marked         []Replica // the members of ISR that may have lost their unflushed end
 }
 
 // Config is the part of the topic's and the broker's configuration that decides
@@ -92,6 +93,7 @@ type Leader struct {
 	state      State
 	proposed   *ISRChange
 	epochStart int64
+	inherited  int64 // see Inherited
 	start      int64 // see RequireStart
 	end        int64
 	flushed    int64
@@ -133,6 +135,9 @@ type peer struct {
 	// impaired: its disk is slow or hangs. Unless it is a member, the high watermark does not
 	// wait for it, and it is proposed only while the in-sync set is below the minimum.
 	impaired bool
+	// mayHaveShrunk: it was marked, has restarted or has truncated its log in this leader epoch, so its end does not
+	// show what was committed (inherited.go).
+	mayHaveShrunk bool
 }
 
 // eligible tells whether the peer may join the in-sync set: it fetches under the
@@ -143,7 +148,7 @@ func (p *peer) eligible() bool { return p.broker != NoBroker && p.broker == p.in
 // and is durable up to flushed; hw is the high watermark that this replica knew,
 // which can only be too low. The effects hold the present high watermark.
 func Lead(c Config, self Replica, s State, end, flushed, hw int64, now time.Time) (*Leader, Effects) {
-	l := &Leader{self: self, config: c, epochStart: end, end: end, flushed: flushed, hw: min(hw, end)}
+	l := &Leader{self: self, config: c, epochStart: end, inherited: end, end: end, flushed: flushed, hw: min(hw, end)}
 	l.setState(s, now)
 	return l, l.advance(now)
 }
@@ -238,6 +243,7 @@ func (l *Leader) Fetched(r Replica, at Position, now time.Time) (Effects, bool) 
 	if p == nil || at.Incarnation.before(p.incarnation) {
 		return Effects{HW: l.hw}, false
 	}
+	l.lowerInherited(p, at)
 	if at.Incarnation != p.incarnation {
 		p.incarnation, p.end, p.flushed = at.Incarnation, Unknown, Unknown
 	}
@@ -311,6 +317,7 @@ func (l *Leader) Started(r Replica, start int64) {
 func (l *Leader) SetBrokerEpoch(r Replica, epoch int64, now time.Time) Effects {
 	if p := l.peer(r); p != nil {
 		p.heardSince = p.heardSince || epoch != p.broker // it is back, or a new process
+		p.mayHaveShrunk = p.mayHaveShrunk || (p.broker != NoBroker && epoch != p.broker)
 		p.broker = epoch
 	}
 	return l.proposeJoin(l.advance(now))
@@ -353,9 +360,6 @@ func (l *Leader) HW() int64 { return l.hw }
 
 // State is the committed state.
 func (l *Leader) State() State { return l.state }
-
-// EpochStart is where the log ended when this node began to lead.
-func (l *Leader) EpochStart() int64 { return l.epochStart }
 
 // Proposed tells whether a change was sent to the controller and is not answered yet.
 func (l *Leader) Proposed() bool { return l.proposed != nil }
@@ -445,6 +449,11 @@ func (l *Leader) setState(s State, now time.Time) {
 		peers = append(peers, p)
 	}
 	l.state, l.peers = s, peers
+	for _, r := range s.Marked {
+		if p := l.peer(r); p != nil {
+			p.mayHaveShrunk = true
+		}
+	}
 }
 
 func (l *Leader) propose(isr []Replica) *ISRChange {
