@@ -13,11 +13,15 @@ import (
 
 // symptoms counts the unhealthy partitions that have one cause.
 type symptoms struct {
-	all, leaderless, unreachable, belowMin int
-	topics                                 map[string]bool
+	all, leaderless, unreachable, belowMin, fullLeader int
+	endUnknown                                         int // These are among belowMin.
+	topics                                             map[string]bool
 }
 
-func (s symptoms) with(p Partition, silent map[int32]bool) symptoms {
+// leaderFaults has the brokers that do not respond, and those with a full disk.
+type leaderFaults struct{ silent, full map[int32]bool }
+
+func (s symptoms) with(p Partition, leaders leaderFaults) symptoms {
 	s.all++
 	if s.topics == nil {
 		s.topics = map[string]bool{}
@@ -26,10 +30,15 @@ func (s symptoms) with(p Partition, silent map[int32]bool) symptoms {
 	switch {
 	case p.Leader < 0:
 		s.leaderless++
-	case silent[p.Leader]:
+	case leaders.silent[p.Leader]:
 		s.unreachable++
 	case p.BelowMinISR:
 		s.belowMin++
+		if p.EndUnknown {
+			s.endUnknown++
+		}
+	case leaders.full[p.Leader]:
+		s.fullLeader++
 	}
 	return s
 }
@@ -47,7 +56,13 @@ func (s symptoms) addTo(c *Cause, q *Quorum) {
 		c.Severity = Problem
 		c.Detail = c.Detail.and("Writes with acks=all are refused in {} below min.insync.replicas.", Count(s.belowMin, "partition"))
 	}
-	if rest := s.all - s.leaderless - s.unreachable - s.belowMin; rest > 0 && q.Leaderless {
+	if s.endUnknown > 0 {
+		c.Detail = c.Detail.and("Consumers and trims that ask for the end of {} wait until another replica is in sync.", Count(s.endUnknown, "partition"))
+	}
+	if s.fullLeader > 0 {
+		c.Detail = c.Detail.and("{} can be read, but may refuse writes, because the leader has a full disk.", Count(s.fullLeader, "partition"))
+	}
+	if rest := s.all - s.leaderless - s.unreachable - s.belowMin - s.fullLeader; rest > 0 && q.Leaderless {
 		c.Detail = c.Detail.and("Without a controller it is unknown whether {} can still be written.", Count(rest, "partition"))
 	} else if rest > 0 {
 		c.Detail = c.Detail.and("{} can still be used, with fewer replicas.", Count(rest, "partition"))
@@ -64,9 +79,9 @@ func (s symptoms) addTo(c *Cause, q *Quorum) {
 
 // attribute assigns each unhealthy partition to the brokers that it misses. failing has all registered brokers.
 func (f *Facts) attribute(failing map[int32]bool, partial map[int32][]Cause) (missed map[int32]symptoms, unexplained symptoms) {
-	silent := map[int32]bool{}
+	leaders := leaderFaults{silent: map[int32]bool{}, full: map[int32]bool{}}
 	for _, b := range f.Brokers {
-		silent[b.ID] = b.Silent
+		leaders.silent[b.ID], leaders.full[b.ID] = b.Silent, slices.ContainsFunc(b.Disks, Disk.isFull)
 	}
 	isAtFault := func(id int32) bool {
 		fails, registered := failing[id]
@@ -79,7 +94,7 @@ func (f *Facts) attribute(failing map[int32]bool, partial map[int32][]Cause) (mi
 		blamed := keep(p.OutOfSync, isAtFault)
 		switch {
 		case p.Leader < 0 && len(blamed) == 0:
-			unexplained = unexplained.with(p, silent)
+			unexplained = unexplained.with(p, leaders)
 		case p.Leader < 0:
 		case len(blamed) < len(p.OutOfSync) && hasKind(partial[p.Leader], BrokerCutOff, BrokerNameStale, DiskHangs, CPUStarved):
 			blamed = append(blamed, p.Leader)
@@ -87,7 +102,7 @@ func (f *Facts) attribute(failing map[int32]bool, partial map[int32][]Cause) (mi
 			blamed = p.OutOfSync
 		}
 		for _, id := range blamed {
-			missed[id] = missed[id].with(p, silent)
+			missed[id] = missed[id].with(p, leaders)
 		}
 	}
 	return missed, unexplained

@@ -24,7 +24,8 @@ func healthy() *Facts {
 }
 
 func (f *Facts) miss(leader int32, belowMin bool, brokers ...int32) {
-	f.Partitions = append(f.Partitions, slices.Repeat([]Partition{{"orders", leader, brokers, belowMin}}, 10)...)
+	p := Partition{Topic: "orders", Leader: leader, OutOfSync: brokers, BelowMinISR: belowMin}
+	f.Partitions = append(f.Partitions, slices.Repeat([]Partition{p}, 10)...)
 }
 
 func withTierProblem(kind activity.TierProblemKind, message string) func(*Facts, *Broker) {

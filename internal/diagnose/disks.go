@@ -38,6 +38,11 @@ func (d Disk) unusable() bool {
 	return kind == DiskFailed || kind == DiskFull
 }
 
+func (d Disk) isFull() bool {
+	kind, _ := d.State()
+	return kind == DiskFull
+}
+
 func (d Disk) lacksSpace() bool {
 	kind, _ := d.State()
 	return kind == DiskFull || kind == DiskNearlyFull
@@ -67,7 +72,7 @@ func (b *Broker) diskCauses(roomElsewhere bool) (causes []Cause) {
 			c = brokerCause(kind, b.ID, "A disk of broker %d has failed", Say("{} is offline. The broker's log has the first error; repair or replace the disk and restart the broker.", Name(d.Path)))
 			c.Command = Command("cluster status")
 		case DiskFull:
-			c = brokerCause(kind, b.ID, "The disk of broker %d is full", Say("{} has 0 of {} left. Its partitions refuse writes and still serve reads.", Name(d.Path), bytesize.Text(d.Total)))
+			c = brokerCause(kind, b.ID, "The disk of broker %d is full", Say("{} has 0 of {} left. Partitions with their leader on it refuse writes.", Name(d.Path), bytesize.Text(d.Total)))
 			b.recommendSpace(&c, d, roomElsewhere)
 		case DiskNearlyFull:
 			c = brokerCause(kind, b.ID, "The disk of broker %d is nearly full",

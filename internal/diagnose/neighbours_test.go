@@ -249,3 +249,30 @@ func TestPartitionsOfSilentLeaderAreNotCalledUsable(t *testing.T) {
 		t.Errorf("got %s, want %q", got, want)
 	}
 }
+
+func TestFullDisksSayWhichPartitionsCanBeUsed(t *testing.T) {
+	const usable, readable, waits = "can still be used", "can be read", "ask for the end of 10 partitions wait"
+	for _, c := range []struct {
+		name      string
+		full      []int32
+		partition Partition
+		want      string
+	}{
+		{"one full disk", []int32{2}, Partition{OutOfSync: []int32{2}}, usable},
+		{"the leader's disk is full too", []int32{0, 1, 2}, Partition{OutOfSync: []int32{2}}, readable},
+		{"the leader does not know the end", []int32{0, 1, 2}, Partition{OutOfSync: []int32{1, 2}, BelowMinISR: true, EndUnknown: true}, waits},
+		{"the leader may be of an earlier release", []int32{0, 1, 2}, Partition{OutOfSync: []int32{1, 2}, BelowMinISR: true}, ""},
+	} {
+		f := healthy()
+		for _, id := range c.full {
+			f.Brokers[id].Disks[0].Free = 0
+		}
+		f.Partitions = slices.Repeat([]Partition{c.partition}, 10)
+		got := fmt.Sprint(Causes(f, now))
+		for _, claim := range []string{usable, readable, waits} {
+			if strings.Contains(got, claim) != (claim == c.want) {
+				t.Errorf("%s: got %s, want only the claim %q", c.name, got, c.want)
+			}
+		}
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 )
 
 // unhealthyCluster returns a cluster of three brokers of which 3 is down, with one partition for each
@@ -66,6 +67,21 @@ func TestOnlyAFlushedReplicaIsSaidToHaveEveryRecord(t *testing.T) {
 		p := partitionView{Leader: -1, Replicas: []int32{1, 2, 3}, Eligible: []int32{3}}
 		if got := new(clusterView).noLeaderReason(p, c.settings); got != c.want {
 			t.Errorf("with the settings %v: %q, want %q", c.settings, got, c.want)
+		}
+	}
+}
+
+func TestTheStatusNamesAPartitionWhoseEndIsUnknown(t *testing.T) {
+	t.Parallel()
+	for _, isUnknown := range []bool{false, true} {
+		v := unhealthyCluster()
+		v.snapshot = &observe.Snapshot{Topics: []*observe.Topic{{Name: "down", Partitions: []observe.Partition{{EndUnknown: isUnknown}}}}}
+		for _, p := range v.Partitions {
+			u, _ := v.checkPartition(p, topicSettings{"min.insync.replicas": "2"})
+			want := isUnknown && p.Topic == "down"
+			if strings.Contains(strings.Join(u.Reasons, "; "), "ask for its end wait") != want {
+				t.Errorf("%s has the reasons %q, want one about its end: %v", p.Topic, u.Reasons, want)
+			}
 		}
 	}
 }

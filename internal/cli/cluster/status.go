@@ -300,7 +300,19 @@ func (v *clusterView) checkPartition(p partitionView, settings topicSettings) (u
 	if p.Leader < 0 {
 		u.Reasons = append(u.Reasons, v.noLeaderReason(p, settings))
 	}
+	if v.endUnknown(p) {
+		u.Reasons = append(u.Reasons, "consumers and trims that ask for its end wait until another replica is in sync")
+	}
 	return u, true
+}
+
+// endUnknown tells whether the leader has reported that it refuses to tell where the partition ends.
+func (v *clusterView) endUnknown(p partitionView) bool {
+	if v.snapshot == nil {
+		return false
+	}
+	t := v.snapshot.Topic(p.Topic)
+	return t != nil && int(p.Partition) < len(t.Partitions) && t.Partitions[p.Partition].EndUnknown
 }
 
 // noLeaderReason returns which broker must return so that the partition gets a leader.

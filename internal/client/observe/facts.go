@@ -55,7 +55,7 @@ func notePartitions(s *Snapshot) {
 			f.NoteMove(t.Name, int32(i), p.Adding, p.ISR)
 			if len(p.OutOfSync) > 0 {
 				f.Partitions = append(f.Partitions, diagnose.Partition{
-					Topic: t.Name, Leader: p.Leader, OutOfSync: p.OutOfSync, BelowMinISR: p.BelowMinISR,
+					Topic: t.Name, Leader: p.Leader, OutOfSync: p.OutOfSync, BelowMinISR: p.BelowMinISR, EndUnknown: p.EndUnknown,
 				})
 			}
 		}

@@ -96,6 +96,7 @@ type Partition struct {
 	Start, Stable, End, Size int64
 	Written, Appended        float32
 	BelowMinISR              bool
+	EndUnknown               bool // as in diagnose.Partition
 	current                  bool // the figures are of this snapshot
 }
 

@@ -146,7 +146,7 @@ func buildPartition(a *Assignment, r *activity.Replica, old *Partition, elapsed 
 	}
 	p := Partition{
 		Assignment: a, Start: r.Start, Stable: r.Stable, End: r.End, Size: r.Size, Written: Unknown, Appended: Unknown,
-		BelowMinISR: r.BelowMinISR && len(a.OutOfSync) > 0, current: true,
+		BelowMinISR: r.BelowMinISR && len(a.OutOfSync) > 0, EndUnknown: r.EndUnknown, current: true,
 	}
 	if old == nil || !old.current {
 		return p

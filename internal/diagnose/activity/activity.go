@@ -49,11 +49,18 @@ const (
 	Compacted = -3
 )
 
+// The flags of a Replica in a report. A reader ignores those that it does not know.
+const (
+	flagBelowMinISR = 1 << iota
+	flagEndUnknown
+)
+
 // Replica is one replica of a partition. Only leaders have Start and Stable.
 type Replica struct {
 	Partition          int32
 	Dir                int16 // index among the broker's directories, or Unknown
 	BelowMinISR        bool
+	EndUnknown         bool  // as in diagnose.Partition
 	Start, Stable, End int64 // End is the high watermark of a leader, the log end of a follower
 	Size               int64
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func sampleTopic(i int, end int64) *Topic {
-	replicas := []Replica{{3, 1, true, 1, 2, end, math.MaxInt64}}
+	replicas := []Replica{{3, 1, i%2 == 0, i%3 == 0, 1, 2, end, math.MaxInt64}}
 	return &Topic{Name: fmt.Sprintf("%0200d", i), BytesRead: Unknown, Retention: Compacted, Replicas: replicas}
 }
 

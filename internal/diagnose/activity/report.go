@@ -46,7 +46,10 @@ func (b *Bucket) AddTopic(t *Topic) {
 	for _, p := range t.Replicas {
 		var flags int64
 		if p.BelowMinISR {
-			flags = 1
+			flags |= flagBelowMinISR
+		}
+		if p.EndUnknown {
+			flags |= flagEndUnknown
 		}
 		e = appendNumbers(e, int64(p.Partition), int64(p.Dir), flags, p.Start, p.Stable, p.End, p.Size)
 	}

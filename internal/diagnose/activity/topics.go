@@ -60,8 +60,10 @@ func readTopic(r *fields.Reader, t *Topic) {
 	count := r.Elements(r.Uvarint(), 7)
 	t.Replicas = slices.Grow(t.Replicas[:0], count)[:count]
 	for i := range t.Replicas {
+		partition, dir := int32(r.Varint()), int16(r.Varint())
+		flags := r.Varint()
 		t.Replicas[i] = Replica{
-			Partition: int32(r.Varint()), Dir: int16(r.Varint()), BelowMinISR: r.Varint()&1 != 0,
+			Partition: partition, Dir: dir, BelowMinISR: flags&flagBelowMinISR != 0, EndUnknown: flags&flagEndUnknown != 0,
 			Start: r.Varint(), Stable: r.Varint(), End: r.Varint(), Size: r.Varint(),
 		}
 	}

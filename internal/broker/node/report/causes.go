@@ -34,6 +34,7 @@ func (r *Reporter) Causes() []diagnose.Cause {
 			}
 			if here := r.cfg.Table.Named(t.Name, i); here != nil {
 				p.BelowMinISR, self.Damage = belowMinISR(here, state), appendDamage(self.Damage, here)
+				p.EndUnknown = here.EndUnknown()
 			}
 			if p.Leader < 0 {
 				p.OutOfSync = state.Replicas

@@ -136,6 +136,7 @@ func (r inventoryReplica) reported(f *replicaFigures, dirs []*storage.Dir) activ
 		x.Stable = min(r.LastStable(), f.highWatermark)
 		x.End = f.highWatermark
 		x.BelowMinISR = r.underReplicated && r.Status().UnderMin
+		x.EndUnknown = r.EndUnknown()
 	}
 	return x
 }
