@@ -57,6 +57,12 @@ func FuzzMessages(f *testing.F) {
 				t.Errorf("%+v became %+v: %v", raise, raise2, err)
 			}
 		}
+		var leave, leave2 LeaveISRRequest
+		if leave.ReadFrom(b) == nil {
+			if err := leave2.ReadFrom(leave.AppendTo(nil)); err != nil || !reflect.DeepEqual(leave.replicas(), leave2.replicas()) {
+				t.Errorf("%+v became %+v: %v", leave, leave2, err)
+			}
+		}
 		if losses, err := decodeLosses(b); err == nil {
 			again, err := decodeLosses(appendLosses(nil, losses))
 			if err != nil || !reflect.DeepEqual(losses, again) {

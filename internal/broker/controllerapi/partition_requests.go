@@ -5,6 +5,7 @@ package controllerapi
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,10 +15,14 @@ import (
 )
 
 // RaiseEpochsRequest asks for new leader epochs for partitions that lost the end of their log, and LeaveISRRequest for
-// removal from in-sync sets. They have the same body. The answers are empty: the result is in the metadata.
+// removal from in-sync sets. The answers are empty: the result is in the metadata.
 type (
 	RaiseEpochsRequest struct{ partitionList }
-	LeaveISRRequest    struct{ partitionList }
+	LeaveISRRequest    struct {
+		partitionList
+		// Reasons follow the list, with one byte for each partition. They are left out below meta.LeaveReasonLevel.
+		Reasons []plan.LeaveReason
+	}
 
 	RaiseEpochsResponse struct{ emptyResponse }
 	LeaveISRResponse    struct{ emptyResponse }
@@ -66,11 +71,40 @@ func (l *partitionList) AppendTo(b []byte) []byte {
 
 func (l *partitionList) ReadFrom(b []byte) error {
 	r := fields.Reader{B: b}
+	l.read(&r)
+	if !r.Whole() {
+		return errMessage
+	}
+	return nil
+}
+
+func (l *partitionList) read(r *fields.Reader) {
 	l.Broker, l.BrokerEpoch = int32(r.Varint()), r.Varint()
 	n := r.Elements(r.Uvarint(), 18)
 	l.Asked = make([]plan.PartitionAtEpoch, 0, n)
 	for range n {
-		l.Asked = append(l.Asked, readPartitionAtEpoch(&r))
+		l.Asked = append(l.Asked, readPartitionAtEpoch(r))
+	}
+}
+
+// AppendTo implements kmsg.Request.
+func (q *LeaveISRRequest) AppendTo(b []byte) []byte {
+	b = q.partitionList.AppendTo(b)
+	for _, reason := range q.Reasons {
+		b = append(b, byte(reason))
+	}
+	return b
+}
+
+// ReadFrom implements kmsg.Request.
+func (q *LeaveISRRequest) ReadFrom(b []byte) error {
+	r := fields.Reader{B: b}
+	q.read(&r)
+	q.Reasons = nil
+	if !r.Whole() {
+		for range q.Asked {
+			q.Reasons = append(q.Reasons, plan.LeaveReason(r.Byte()))
+		}
 	}
 	if !r.Whole() {
 		return errMessage
@@ -78,10 +112,33 @@ func (l *partitionList) ReadFrom(b []byte) error {
 	return nil
 }
 
-// LeaveISR removes replicas of this broker from the ISR: a log is damaged, or a disk is
-// full or does not respond. The controller may leave some as they are; the metadata
+// setReplicas leaves out the reasons if no replica has one, so that a controller of any release can read the request.
+func (q *LeaveISRRequest) setReplicas(replicas []plan.LeavingReplica) {
+	hasReasons := slices.ContainsFunc(replicas, func(r plan.LeavingReplica) bool { return r.Reason != plan.LeaveUnexplained })
+	for _, r := range replicas {
+		q.Asked = append(q.Asked, r.PartitionAtEpoch)
+		if hasReasons {
+			q.Reasons = append(q.Reasons, r.Reason)
+		}
+	}
+}
+
+func (q *LeaveISRRequest) replicas() []plan.LeavingReplica {
+	replicas := make([]plan.LeavingReplica, len(q.Asked))
+	for i, at := range q.Asked {
+		replicas[i].PartitionAtEpoch = at
+	}
+	for i, reason := range q.Reasons {
+		replicas[i].Reason = reason
+	}
+	return replicas
+}
+
+// LeaveISR removes replicas of this broker from the ISR. The controller may leave some as they are; the metadata
 // shows which.
-func (u *Client) LeaveISR(ctx context.Context, asked []plan.PartitionAtEpoch) error {
-	_, err := u.call(ctx, u.isr, &LeaveISRRequest{partitionList: u.partitionList(asked)})
+func (u *Client) LeaveISR(ctx context.Context, asked []plan.LeavingReplica) error {
+	req := &LeaveISRRequest{partitionList: u.partitionList(nil)}
+	req.setReplicas(asked)
+	_, err := u.call(ctx, u.isr, req)
 	return err
 }

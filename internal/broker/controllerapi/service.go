@@ -284,7 +284,7 @@ func (d *Service) decide(img *meta.Image, req kmsg.Request, from Caller, env pla
 		rs, results, err := plan.CommitTier(img, &req.TierCommit, d.Now().UnixMilli())
 		return rs, &CommitTierResponse{Results: results}, err
 	case *LeaveISRRequest:
-		rs, err := plan.LeaveISR(img, req.Broker, req.BrokerEpoch, req.Asked, d.env)
+		rs, err := plan.LeaveISR(img, req.Broker, req.BrokerEpoch, req.replicas(), d.env)
 		return rs, &LeaveISRResponse{}, err
 	}
 	return nil, nil, fmt.Errorf("%w: the controller does not serve api key %d", kerr.UnsupportedVersion, req.Key())

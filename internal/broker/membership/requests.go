@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/wait"
+	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica/partition"
 )
@@ -24,14 +25,16 @@ import (
 type PartitionController interface {
 	RaiseLeaderEpochs(ctx context.Context, asked []plan.PartitionAtEpoch) error
 	AlterPartition(ctx context.Context, asked []plan.ISRProposal) ([]plan.ISRResult, error)
-	LeaveISR(ctx context.Context, asked []plan.PartitionAtEpoch) error
+	LeaveISR(ctx context.Context, asked []plan.LeavingReplica) error
 }
 
 // RequestsConfig is what Requests needs of its node.
 type RequestsConfig struct {
 	// ReplicasToRemove lists replicas here that are to leave the ISR because their disk is
 	// full or offline. again says to call it again after DiskCheckInterval.
-	ReplicasToRemove func() (replicas []plan.PartitionAtEpoch, again bool)
+	ReplicasToRemove func() (replicas []plan.LeavingReplica, again bool)
+	// Level returns the level of gregor.version in force.
+	Level func() int16
 	// Refused tells a partition that its proposal is not pending any more. It has no effect
 	// if the partition has already applied the change.
 	Refused func(topic [16]byte, partition int32, c *partition.ISRChange)
@@ -66,7 +69,7 @@ type Requests struct {
 
 	wakeEpochs, wakeISR chan struct{} // capacity 1
 
-	removed []plan.PartitionAtEpoch // by the last LeaveISR, to log them once; owned by changeISRs
+	removed []plan.LeavingReplica // by the last LeaveISR, to log them once; owned by changeISRs
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -101,8 +104,8 @@ func (q *Requests) RaiseEpoch(topic [16]byte, index, epoch int32) {
 	wait.Wake(q.wakeEpochs)
 }
 
-// LeaveISR implements replica.Controller. The request is sent once: the partition table
-// repeats it as long as it is needed.
+// LeaveISR implements replica.Controller, which calls it for a log that is damaged or missing. The request is sent once: the
+// partition table repeats it as long as it is needed.
 func (q *Requests) LeaveISR(topic [16]byte, index, epoch int32) {
 	q.mu.Lock()
 	q.leaving[plan.PartitionAtEpoch{Topic: topic, Partition: index, Epoch: epoch}] = true
@@ -191,16 +194,7 @@ func (q *Requests) changeISRs(c PartitionController) {
 // leaveISRs has replicas removed from in-sync sets. It returns true if it is to be
 // called again after DiskCheckInterval.
 func (q *Requests) leaveISRs(c PartitionController) (again bool) {
-	q.mu.Lock()
-	replicas := slices.Collect(maps.Keys(q.leaving))
-	clear(q.leaving)
-	q.mu.Unlock()
-	more, again := q.cfg.ReplicasToRemove()
-	replicas = append(replicas, more...)
-	slices.SortFunc(replicas, func(a, b plan.PartitionAtEpoch) int {
-		return cmp.Or(slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Epoch, b.Epoch))
-	})
-	replicas = slices.Compact(replicas)
+	replicas, again := q.takeLeaving()
 	if len(replicas) > 0 {
 		if !slices.Equal(replicas, q.removed) {
 			q.cfg.Logger.Warn("replicas leave in-sync sets: their logs are damaged, or their disk is full or offline", "partitions", len(replicas))
@@ -211,6 +205,29 @@ func (q *Requests) leaveISRs(c PartitionController) (again bool) {
 	}
 	q.removed = replicas
 	return again
+}
+
+// takeLeaving returns each replica that is to leave once, with its highest reason if the controller can read reasons.
+func (q *Requests) takeLeaving() (replicas []plan.LeavingReplica, again bool) {
+	replicas, again = q.cfg.ReplicasToRemove()
+	q.mu.Lock()
+	for at := range q.leaving {
+		replicas = append(replicas, plan.LeavingReplica{PartitionAtEpoch: at, Reason: plan.LeaveLogDamaged})
+	}
+	clear(q.leaving)
+	q.mu.Unlock()
+
+	slices.SortFunc(replicas, func(a, b plan.LeavingReplica) int {
+		return cmp.Or(slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Epoch, b.Epoch),
+			cmp.Compare(b.Reason, a.Reason))
+	})
+	replicas = slices.CompactFunc(replicas, func(a, b plan.LeavingReplica) bool { return a.PartitionAtEpoch == b.PartitionAtEpoch })
+	if q.cfg.Level() < meta.LeaveReasonLevel {
+		for i := range replicas {
+			replicas[i].Reason = plan.LeaveUnexplained
+		}
+	}
+	return replicas, again
 }
 
 // proposeISRs sends all collected proposals; false if some have to be sent again.

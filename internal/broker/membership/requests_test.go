@@ -6,14 +6,17 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/partition"
@@ -40,11 +43,11 @@ func (d *decider) RaiseLeaderEpochs(_ context.Context, asked []plan.PartitionAtE
 	return nil
 }
 
-func (d *decider) LeaveISR(_ context.Context, asked []plan.PartitionAtEpoch) error {
+func (d *decider) LeaveISR(_ context.Context, asked []plan.LeavingReplica) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, a := range asked {
-		d.note("leave %d", a.Partition)
+		d.note("leave %d for %d", a.Partition, a.Reason)
 	}
 	return nil
 }
@@ -76,21 +79,27 @@ func TestRequestsAreCarried(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &decider{answer: map[int32]*kerr.Error{1: kerr.NotController, 2: kerr.InvalidUpdateVersion}, err: kerr.RequestTimedOut}
-		var full []plan.PartitionAtEpoch
+		var full []plan.LeavingReplica
+		var level atomic.Int32
+		level.Store(meta.LeaveReasonLevel)
 		ended := map[int32]int{}
 		q := NewRequests(RequestsConfig{
-			ReplicasToRemove: func() ([]plan.PartitionAtEpoch, bool) {
+			ReplicasToRemove: func() ([]plan.LeavingReplica, bool) {
 				d.mu.Lock()
 				defer d.mu.Unlock()
-				return full, len(full) > 0
+				return slices.Clone(full), len(full) > 0
 			},
+			Level:     func() int16 { return int16(level.Load()) },
 			Refused:   func(_ [16]byte, p int32, _ *partition.ISRChange) { ended[p]++ },
 			TopicName: func([16]byte) string { return "t" }, Metrics: d, Logger: slog.New(slog.DiscardHandler),
 		})
-		fill := func(replicas ...plan.PartitionAtEpoch) {
+		fill := func(partitions ...int32) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			full = replicas
+			full = nil
+			for _, p := range partitions {
+				full = append(full, plan.LeavingReplica{PartitionAtEpoch: plan.PartitionAtEpoch{Partition: p}, Reason: plan.LeaveDiskFull})
+			}
 		}
 		expect := func(what, want string) {
 			t.Helper()
@@ -124,13 +133,18 @@ func TestRequestsAreCarried(t *testing.T) {
 		}
 
 		q.LeaveISR([16]byte{1}, 6, 1)
-		expect("damaged", "leave 6")
-		fill(plan.PartitionAtEpoch{Partition: 8})
+		expect("damaged", "leave 6 for 3")
+		fill(8)
 		q.DiskChanged()
-		expect("a full disk", "leave 8")
-		fill(plan.PartitionAtEpoch{Partition: 8}, plan.PartitionAtEpoch{Partition: 9})
+		expect("a full disk", "leave 8 for 1")
+		fill(8, 9)
 		time.Sleep(DiskCheckInterval)
-		expect("still full", "leave 8, leave 9")
+		expect("still full", "leave 8 for 1, leave 9 for 1")
+		q.LeaveISR([16]byte{}, 9, 0)
+		expect("damaged on a full disk", "leave 8 for 1, leave 9 for 3")
+		level.Store(meta.LeaveReasonLevel - 1)
+		q.LeaveISR([16]byte{}, 7, 0)
+		expect("below the level", "leave 7 for 0, leave 8 for 0, leave 9 for 0")
 		fill()
 		time.Sleep(10 * DiskCheckInterval)
 		expect("room again", "")

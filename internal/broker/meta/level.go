@@ -57,6 +57,10 @@ const FinishedLevel = 11
 // Partition.Candidates. A controller of an earlier release would elect a replica that has lost its unflushed end.
 const AllButOneLevel = 12
 
+// LeaveReasonLevel is the lowest level of GregorVersion at which a broker says why a replica asks to leave the ISR. A controller of
+// an earlier release would reject the whole request.
+const LeaveReasonLevel = 13
+
 // ErrBelowAllButOneLevel is a reason for which the copy of a topic does not get gregor.flush.replicas=all-but-one.
 var ErrBelowAllButOneLevel = fmt.Errorf("gregor.flush.replicas=all-but-one needs %s=%d", GregorVersion, AllButOneLevel)
 

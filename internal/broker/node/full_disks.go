@@ -23,7 +23,7 @@ import (
 // replicasToRemove lists the replicas that are to leave the in-sync set. again says to call it
 // again after a while, because more replicas may join the in-sync sets while a directory is
 // full or offline.
-func (h *replicaHost) replicasToRemove() (replicas []plan.PartitionAtEpoch, again bool) {
+func (h *replicaHost) replicasToRemove() (replicas []plan.LeavingReplica, again bool) {
 	for _, d := range h.table.Dirs() {
 		again = again || d.Full() || d.Err() != nil
 	}
@@ -40,16 +40,31 @@ func (h *replicaHost) replicasToRemove() (replicas []plan.PartitionAtEpoch, agai
 		if topic != p.Topic() {
 			topic, minISR = p.Topic(), h.topicConfig(img, p.Topic()).MinISR
 		}
-		if mayLeaveISR(at, self, minISR, log.Dir().Err() != nil) {
-			replicas = append(replicas, plan.PartitionAtEpoch{Topic: p.ID(), Partition: p.Index(), Epoch: at.LeaderEpoch})
+		offline := log.Dir().Err() != nil
+		if mayLeaveISR(at, self, minISR, offline) {
+			replicas = append(replicas, plan.LeavingReplica{
+				PartitionAtEpoch: plan.PartitionAtEpoch{Topic: p.ID(), Partition: p.Index(), Epoch: at.LeaderEpoch},
+				Reason:           leaveReason(p.MayLackRecords(), offline),
+			})
 		}
 	}
 	return replicas, again
 }
 
-// mayLeaveISR tells whether self leaves the in-sync set of p. On a full disk it does so only if
+// leaveReason returns the reason of a replica whose directory is full or offline.
+func leaveReason(damaged, offline bool) plan.LeaveReason {
+	switch {
+	case damaged:
+		return plan.LeaveLogDamaged
+	case offline:
+		return plan.LeaveDiskFailed
+	}
+	return plan.LeaveDiskFull
+}
+
+// mayLeaveISR tells whether self asks to leave the in-sync set of p. On a full disk it does so only if
 // the others are enough to commit without it. Otherwise it stays, as a replica with all records
-// that may lead.
+// that may lead. The others may be asking at the same moment, so the controller counts again (plan.LeaveISR).
 func mayLeaveISR(p *meta.Partition, self int32, minISR int, offline bool) bool {
 	least := max(1, min(minISR, len(p.Replicas)))
 	if offline {
@@ -77,8 +92,8 @@ func (h *replicaHost) pauseWhileFull(t replica.Throttle) replica.Throttle {
 
 // pausesOnFullDisk tells whether self fetches no records of p while its disk is full.
 //
-// Disks with the same replicas become full at the same moment. Each broker then finds that the others are enough, and together they
-// leave too few in-sync replicas. Groups could no longer commit, and so could not drain the topics whose retention waits for them.
+// Too few in-sync replicas remain if another one fails, or if several leave at once below meta.LeaveReasonLevel. Groups could then no
+// longer commit, and so could not drain the topics whose retention waits for them.
 // The logs of coordinators can grow into the reserve, so their replicas join again while they are needed.
 func pausesOnFullDisk(topic string, p *meta.Partition, self int32, minISR int) bool {
 	isNeeded := config.IsInternal(topic) && len(p.ISR) < min(minISR, len(p.Replicas))

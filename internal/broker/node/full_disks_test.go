@@ -18,6 +18,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
@@ -48,6 +49,14 @@ func TestMayLeaveISR(t *testing.T) {
 			t.Errorf("in-sync set %v, at least %d, offline %v: %v", c.isr, c.minISR, c.offline, got)
 		}
 	}
+}
+
+func TestDamageOutranksTheStateOfTheDisk(t *testing.T) {
+	t.Parallel()
+	assert.Equal(t, "a full disk", leaveReason(false, false), plan.LeaveDiskFull)
+	assert.Equal(t, "a failed disk", leaveReason(false, true), plan.LeaveDiskFailed)
+	assert.Equal(t, "damage on a full disk", leaveReason(true, false), plan.LeaveLogDamaged)
+	assert.Equal(t, "damage on a failed disk", leaveReason(true, true), plan.LeaveLogDamaged)
 }
 
 func TestOnlyNeededReplicasOfCoordinatorsFetchToAFullDisk(t *testing.T) {
@@ -189,6 +198,38 @@ func TestATrimReachesAFollowerOnAFullDisk(t *testing.T) {
 	}
 	v.await("broker 1 in sync", inSync)
 	assert.Equal(t, "end on broker 1", log().End(), 8)
+}
+
+// A follower that must stay in sync cannot append the leader's last records. A trim waits for that follower, and reaches it.
+func TestATrimReachesAnInSyncFollowerOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 3)
+	v.more = []string{"min.insync.replicas=3", "replica.lag.time.max.ms=3600000", "replica.fetch.backoff.ms=20"}
+	defer v.close()
+	var disks []*vfs.Faulty
+	for i := range v.disks {
+		disks = append(disks, vfs.NewFaulty(v.disks[i]))
+		v.disks[i] = disks[i]
+	}
+	v.startAllWhole()
+	v.await("three brokers", func(n *Node) bool { return inService(n) == 3 })
+	v.create(v.nodes[0], "t", 1, 3)
+	v.await("the topic", func(n *Node) bool { return n.Image().Topic("t") != nil })
+	writeNumbers(t, v.nodes[0], "t", 0, 0, 4)
+
+	leaderID := v.nodes[0].Image().Partition("t", 0).Leader
+	leader, follower := v.nodes[leaderID-1].replicas.table.Named("t", 0), v.nodes[leaderID%3].replicas.table.Named("t", 0)
+	disks[leaderID%3].Add(vfs.Rule{Ops: vfs.OpWrite, Path: "/data/t-0/*.log", Err: syscall.ENOSPC})
+	disks[leaderID%3].Add(vfs.Rule{Ops: vfs.OpCreate, Path: "gregor-room", Err: syscall.ENOSPC})
+	b := batch.NewBuilder(batch.None)
+	b.Append(time.Now().UnixMilli(), nil, []byte("x"))
+	assert.Must(leader.Append(assert.Must(b.Bytes()), 1, replica.AppendOptions{ExpectedEpoch: replica.NoEpoch}))
+	await.True(t, "a full disk", follower.Log().Dir().Full)
+
+	var before kadm.Offsets
+	before.AddOffset("t", 0, 4, -1)
+	assert.NoError(t, assert.Must(kadm.NewClient(client(t, v.nodes[0])).DeleteRecords(t.Context(), before)).Error())
+	assert.Equal(t, "the follower's start and end", []int64{follower.LogStart(), follower.LogEnd()}, []int64{4, 4})
 }
 
 // New replicas go where there is room.

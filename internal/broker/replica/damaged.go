@@ -56,6 +56,15 @@ func (s *damagedSet) all() []*Partition {
 	return slices.Collect(maps.Keys(s.partitions))
 }
 
+func (s *damagedSet) has(p *Partition) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.partitions[p]
+}
+
+// MayLackRecords tells whether the log was lost, or has damage that is not repaired yet. It never waits for a disk.
+func (p *Partition) MayLackRecords() bool { return p.emptyLog.Load() || p.table.repairs.damaged.has(p) }
+
 // Damaged returns the replicas with damage that is not repaired yet. It never waits for a disk.
 func (t *Table) Damaged() (all []Damaged) {
 	for _, p := range t.repairs.damaged.all() {

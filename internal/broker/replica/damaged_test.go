@@ -77,10 +77,12 @@ func TestAFullDiskDoesNotPassForDamageOnEveryReplica(t *testing.T) {
 		c.start(2, undamaged)
 		time.Sleep(time.Minute)
 		assert.Equal(t, "reported while the disk is full", table.Damaged(), []Damaged{{Place: Place{meta.UUID{1}, 0}}})
+		assert.Equal(t, "the log may lack records", table.Named("t", 0).MayLackRecords(), true)
 
 		free()
 		time.Sleep(5 * time.Minute)
 		assert.Equal(t, "reported with space again", table.Damaged(), nil)
+		assert.Equal(t, "the repaired log may lack records", table.Named("t", 0).MayLackRecords(), false)
 	})
 }
 

@@ -24,7 +24,7 @@ const unknownRelease = 0
 
 // releaseOfLevel identifies a release by the highest gregor.version that it supports. It serves for the releases before 0.5, which
 // report no version, and for a user who may not read the reports.
-var releaseOfLevel = map[int16]int{1: 1, 2: 2, 4: 3, 5: 4, 6: 5, 8: 6, 9: 7, 10: 8}
+var releaseOfLevel = map[int16]int{1: 1, 2: 2, 4: 3, 5: 4, 6: 5, 8: 6, 9: 7, 10: 8, 12: 9}
 
 // askReleases takes the highest gregor.version of each broker, which is 0 for a broker that has not responded.
 func askReleases(ctx context.Context, cl *kgo.Client, levels map[int32]int16) brokerReleases {

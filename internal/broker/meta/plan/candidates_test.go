@@ -82,7 +82,7 @@ func TestAFailedDirectoryMakesACandidate(t *testing.T) {
 	assert.Equal(t, "after the failure", unflushedMembers(img), "leader 2 isr [2] marked [] elr [] candidates [1]")
 
 	at := PartitionAtEpoch{Topic: img.Topic("trio").ID, Epoch: 6}
-	img = with(t, img, assert.Must(LeaveISR(img, 1, 10, []PartitionAtEpoch{at}, env()))...)
+	img = with(t, img, assert.Must(LeaveISR(img, 1, 10, []LeavingReplica{{PartitionAtEpoch: at}}, env()))...)
 	assert.Equal(t, "after the candidate has asked to leave", unflushedMembers(img), "leader 2 isr [2] marked [] elr [] candidates []")
 }
 
