@@ -79,7 +79,12 @@ func TestAuditLog(t *testing.T) {
 	if err := consumer.PollFetches(ctx).Err(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		t.Fatal(err)
 	}
-	if err := client(t, b, b.security.options("ann", "wrong")...).Ping(ctx); err == nil {
+	wrong, err := b.core.User(ctx, "admin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wrong.User, wrong.Password = "ann", "wrong"
+	if err := client(t, b, wrong.Options()...).Ping(ctx); err == nil {
 		t.Fatal("a wrong password is accepted")
 	}
 	entry = kadm.NewACLs().Allow("User:bob").AllowHosts("*").Groups("g").

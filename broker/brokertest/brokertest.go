@@ -21,14 +21,9 @@ package brokertest
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
-	"path/filepath"
-	"slices"
-	"sync/atomic"
-	"syscall"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,205 +32,108 @@ import (
 
 	"gregor/broker"
 	"gregor/internal/base/vfs"
-	"gregor/internal/broker/node"
-	"gregor/internal/broker/node/attached"
-	"gregor/internal/testing/freeport"
+	"gregor/internal/testbroker"
 )
 
 // Option changes how [Start] or [StartCluster] starts brokers.
 type Option func(*options)
 
 type options struct {
-	disk      string
-	overrides []string
-	seed      uint64
-	log       io.Writer
-	secure    bool
-	rules     broker.Rules
-	services  broker.Services
+	testbroker.Config
+	log             io.Writer
+	reportOnFailure bool
 }
 
 // Rules gives custom rules, such as an authorizer, to the broker or to every broker of a cluster.
-func Rules(r broker.Rules) Option { return func(o *options) { o.rules = r } }
+func Rules(r broker.Rules) Option { return func(o *options) { o.Rules = r } }
 
 // OnDisk makes a broker keep its data in a temporary directory of the test, instead of in memory.
 // [Broker.CutPower] does not work with this option.
-func OnDisk(t testing.TB) Option { return func(o *options) { o.disk = t.TempDir() } }
+func OnDisk(t testing.TB) Option { return func(o *options) { o.Dir = t.TempDir() } }
 
 // Override sets one broker property, given as key=value. Repeat the option to set several
 // properties.
-func Override(kv string) Option { return func(o *options) { o.overrides = append(o.overrides, kv) } }
+func Override(kv string) Option { return func(o *options) { o.Overrides = append(o.Overrides, kv) } }
 
 // Seed sets the seed that decides which unsynced writes survive [Broker.CutPower]. By default, the
 // seed is random. The test's log shows the seed in use.
-func Seed(seed uint64) Option { return func(o *options) { o.seed = seed } }
+func Seed(seed uint64) Option { return func(o *options) { o.Seed = seed } }
 
 // Log writes the broker's log messages to w instead of the test's output.
 func Log(w io.Writer) Option { return func(o *options) { o.log = w } }
 
+// Port sets the clients' port on 127.0.0.1, instead of a free one. The other brokers of a cluster take the following ports.
+func Port(port int) Option { return func(o *options) { o.Port = port } }
+
+// DiskSize limits each broker's disk in memory to so many bytes. By default, the disk has no limit.
+func DiskSize(bytes int64) Option { return func(o *options) { o.DiskBytes = bytes } }
+
+// FastDefaults gives brokers the defaults of `gregor test-broker`: groups, transactions and share groups work at the first
+// request, internal topics have one partition, and the broker's own waits are short. A cluster also starts faster.
+func FastDefaults() Option { return func(o *options) { o.Fast = true } }
+
+// ApplicationOnly makes the faults of requests hit only your own clients. By default, they also hit the requests of other
+// brokers, of services, and of this package's methods.
+func ApplicationOnly() Option { return func(o *options) { o.ApplicationOnly = true } }
+
+// ReportOnFailure logs [Broker.Report] at the end of a test that has failed.
+func ReportOnFailure() Option { return func(o *options) { o.reportOnFailure = true } }
+
 // Broker is a broker that runs inside a test, alone or in a [Cluster]. [Start] creates a single
-// broker.
+// broker. In a cluster, the methods for records and groups, and those for all faults, apply to the whole cluster.
 type Broker struct {
-	t      testing.TB
-	o      options
-	id     int32
-	member []string // the properties of a cluster's member
-	gate   *gate    // nil outside of clusters
-	addr   string
-	mem    *vfs.Mem // nil on disk
-	disk   *vfs.Faulty
-	node   runner // nil while it is down
-	faults *faults
-	random *rand.Rand
-
-	liftFullDiskRule atomic.Pointer[func()] // It is nil unless FillDisk is in effect.
-
-	services     attached.Set      // of the latest start
-	serviceAddrs map[string]string // by name; a service keeps its address across restarts
-
-	security *security // nil without the option Secure
-	founded  bool      // the first user was written
-}
-
-// runner is a *node.Node. The interface keeps importers from compiling the node's generic types again.
-type runner interface {
-	Close(context.Context) error
-	Kill()
-	Failed() <-chan struct{}
-	Err() error
-	Services() *node.Services
+	fixture
+	node *testbroker.Node
 }
 
 // Start starts a single broker, and returns once clients can connect to [Broker.Addr]. The broker
 // stops when the test ends.
 func Start(t testing.TB, opts ...Option) *Broker {
 	t.Helper()
-	o := options{seed: rand.Uint64(), log: t.Output()}
+	f := start(t, 0, opts)
+	return &Broker{f, f.core.Nodes()[0]}
+}
+
+// start starts the members of a cluster, or with 0 a single broker.
+func start(t testing.TB, members int, opts []Option) fixture {
+	t.Helper()
+	o := options{Config: testbroker.Config{Members: members, Seed: rand.Uint64()}, log: t.Output()}
 	for _, f := range opts {
 		f(&o)
 	}
-	b := newBroker(t, o, 1)
-	if o.secure {
-		b.security = newSecurity(t, b.addr)
+	o.Log = func(_ int32, line []byte) { _, _ = o.log.Write(line) } // A log has nowhere to report an error.
+	core, err := testbroker.New(o.Config)
+	if err != nil {
+		t.Fatalf("brokertest: %v", err)
 	}
-	t.Logf("brokertest: seed %d", o.seed)
-	b.start()
+	t.Logf("brokertest: seed %d", o.Seed)
+
+	f := fixture{t, core}
 	t.Cleanup(func() {
-		if b.node != nil {
-			b.Stop()
+		if o.reportOnFailure && t.Failed() {
+			t.Log(f.Report())
 		}
+		if members == 0 {
+			(&Broker{f, core.Nodes()[0]}).Stop()
+		}
+		core.Close()
 	})
-	return b
-}
-
-func newBroker(t testing.TB, o options, id int32) *Broker {
-	b := &Broker{t: t, o: o, id: id, faults: newFaults(), random: rand.New(rand.NewPCG(o.seed, uint64(id-1))), addr: freeAddr(t)}
-	b.serviceAddrs = map[string]string{}
-	if o.disk == "" {
-		b.mem = vfs.NewMem()
-	}
-	t.Cleanup(b.releaseDisk)
-	return b
-}
-
-// releaseDisk frees the files in memory, which take megabytes. Package testing keeps the cleanup functions of a parallel
-// test, and with them the broker, until the parent test has ended.
-func (b *Broker) releaseDisk() {
-	b.mem, b.disk = nil, nil
-	b.services = nil
-}
-
-// freeAddr finds a port that the broker keeps across restarts.
-func freeAddr(t testing.TB) string {
-	addr, err := freeport.Addr()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return addr
-}
-
-func (b *Broker) start() {
-	b.t.Helper()
-	if err := b.boot(); err != nil {
-		b.t.Fatalf("start broker %d: %v", b.id, err)
-	}
-}
-
-// startWithin bounds a start that waits for others who do not come.
-const startWithin = 30 * time.Second
-
-func (b *Broker) boot() error {
-	below := vfs.OS()
-	dir := filepath.Join(b.o.disk, "data")
-	if b.member != nil {
-		dir = filepath.Join(b.o.disk, fmt.Sprintf("data-%d", b.id))
-	}
-	if b.mem != nil {
-		below, dir = b.mem, "/data"
-	}
-	b.disk = vfs.NewFaulty(below)
-	overrides := append([]string{"listeners=PLAINTEXT://" + b.addr, "log.dirs=" + dir, "gregor.http.listener=none"}, b.member...)
-	if b.security != nil {
-		overrides = append(overrides, b.security.overrides...)
-		if !b.founded {
-			if err := b.found(dir); err != nil {
-				return err
-			}
-			b.founded = true
-		}
-	}
-	linked := attached.OrNone(b.o.services)
-	s, err := b.loadSettings(linked, slices.Concat(overrides, linked.Overrides(), b.o.overrides, node.RuleOverrides(b.o.rules)))
-	if err != nil {
-		return err
-	}
-	c := node.Config{
-		Settings: s,
-		Rules:    b.o.rules,
-		FS:       b.disk,
-		Log:      slog.NewTextHandler(b.o.log, &slog.HandlerOptions{Level: slog.LevelDebug}),
-		Around:   b.faults.around,
-	}
-	if b.gate != nil {
-		c.Listen, c.Dial = b.gate.listen, b.gate.dial
-	}
-	n := node.New(c)
-	b.services = linked.Attach(n.Services())
-	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
-	defer cancel()
-	if err := n.Start(ctx); err != nil {
-		b.abortServices()
-		return err
-	}
-	if err := attached.Start(ctx, linked, b.services, n.Services()); err != nil {
-		n.Kill()
-		b.abortServices()
-		return err
-	}
-	b.node = n
-	return nil
+	f.must(core.Start)
+	return f
 }
 
 // ID returns the broker's node.id.
-func (b *Broker) ID() int32 { return b.id }
+func (b *Broker) ID() int32 { return b.node.ID() }
 
 // Addr returns the address to which clients connect, as host:port. The address stays the same
 // across restarts.
-func (b *Broker) Addr() string { return b.addr }
+func (b *Broker) Addr() string { return b.node.Addr() }
 
 // Stop shuts the running broker down cleanly. [Broker.Restart] starts the broker again.
 func (b *Broker) Stop() {
 	b.t.Helper()
-	if err := b.services.Stop(context.Background()); err != nil {
-		b.t.Errorf("stop the services: %v", err)
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	n := b.node
-	b.node = nil
-	if err := n.Close(ctx); err != nil {
-		b.t.Errorf("stop the broker: %v", err)
+	if err := b.node.Stop(); err != nil {
+		b.t.Errorf("brokertest: %v", err)
 	}
 }
 
@@ -243,95 +141,96 @@ func (b *Broker) Stop() {
 // first stopped cleanly.
 func (b *Broker) Restart() {
 	b.t.Helper()
-	if b.node != nil {
-		b.Stop()
-	}
-	b.start()
+	b.Stop()
+	b.must(b.node.Start)
 }
 
 // Kill ends the running broker as kill -9 would. All written data survives, even if the data was
 // not synced.
-func (b *Broker) Kill() {
-	n := b.node
-	b.node = nil
-	if b.mem != nil {
-		b.mem.Kill()
-	}
-	n.Kill()
-	b.abortServices()
-}
+func (b *Broker) Kill() { b.node.Kill() }
 
 // CutPower ends the running broker as a power cut would: a random part of the unsynced writes is
 // lost or torn. CutPower fails the test if the broker has the option [OnDisk].
 func (b *Broker) CutPower() {
 	b.t.Helper()
-	if b.mem == nil {
-		b.t.Fatal("brokertest: power can be cut in memory only")
-	}
-	b.Kill() // first: a running node could reopen a file and acknowledge what is not in the clone
-	b.mem = b.mem.CrashClone(b.random.Int64N)
+	b.check(b.node.CutPower())
 }
 
 // FillDisk simulates a full disk, until [Broker.FreeDisk] is called or the broker restarts.
-func (b *Broker) FillDisk() {
-	// The journal grows in the background. A file of it that cannot be completed is truncated, which would make room.
-	lift := b.disk.Add(vfs.Rule{Ops: vfs.OpTruncate, Path: journalFiles, Err: syscall.ENOSPC})
-	b.replaceFullDiskRule(&lift)
-	b.disk.Limit(0)
-}
-
-const journalFiles = "commits.*"
-
-func (b *Broker) replaceFullDiskRule(lift *func()) {
-	previous := b.liftFullDiskRule.Swap(lift)
-	if previous != nil {
-		(*previous)()
-	}
-}
+func (b *Broker) FillDisk() { b.node.FillDisk() }
 
 // FreeDisk makes disk space available again after [Broker.FillDisk].
-func (b *Broker) FreeDisk() {
-	b.disk.Limit(-1)
-	b.replaceFullDiskRule(nil)
-}
+func (b *Broker) FreeDisk() { b.node.FreeDisk() }
 
 // Disk returns the running broker's file system, to which a test can add faults such as failed or
 // slow calls. Each restart creates a new value without these faults.
-func (b *Broker) Disk() *vfs.Faulty { return b.disk }
+func (b *Broker) Disk() *vfs.Faulty { return b.node.Disk() }
 
 // Failed returns a channel that is closed when the running broker cannot continue. Read the reason
 // from [Broker.Err], and then call [Broker.Kill].
-func (b *Broker) Failed() <-chan struct{} { return b.node.Failed() }
+func (b *Broker) Failed() <-chan struct{} { return b.node.Runner().Failed() }
 
 // Err returns the reason why the running broker cannot continue, or nil if the broker has not
 // failed.
-func (b *Broker) Err() error { return b.node.Err() }
+func (b *Broker) Err() error { return b.node.Runner().Err() }
 
 // Delay makes the broker wait for d before serving each request with the given API key. A duration
 // of 0 removes the delay.
-func (b *Broker) Delay(key kmsg.Key, d time.Duration) { b.faults.delay(int16(key), d) }
+func (b *Broker) Delay(key kmsg.Key, d time.Duration) {
+	fault := testbroker.Fault{Effect: testbroker.Delay, Request: key, Delay: d}
+	if d > 0 {
+		fault.Times = testbroker.Always
+	}
+	b.inject(fault)
+}
 
 // Fail makes the broker answer the next requests with the given API key with err, instead of
 // serving them. Every error code in the response is set. The argument times is the number of
 // affected requests. A negative number affects all requests, and 0 ends the fault. Each call
-// replaces any earlier Fail or Drop for the API key.
+// replaces any earlier Fail, Drop or LoseResponse for the API key.
 //
 // Some responses have error codes only for the items that the request names. If such a request
 // names none, such as Metadata for all topics before version 13, the response has no error code.
+// A Produce request with acks=0 has no response, so its connection is closed.
 func (b *Broker) Fail(key kmsg.Key, err *kerr.Error, times int) {
-	b.faults.fail(int16(key), err, times)
+	if err == nil {
+		b.Drop(key, times)
+		return
+	}
+	b.inject(testbroker.Fault{Effect: testbroker.Fail, Request: key, Err: err, Times: times})
 }
 
 // Drop makes the broker close the connection instead of serving the next requests with the given
-// API key. The argument times is the number of affected requests. A negative number affects all
-// requests, and 0 ends the fault. Each call replaces any earlier Fail or Drop for the API key.
-func (b *Broker) Drop(key kmsg.Key, times int) { b.faults.fail(int16(key), nil, times) }
+// API key. The argument times and the effect on earlier faults are those of [Broker.Fail].
+func (b *Broker) Drop(key kmsg.Key, times int) {
+	b.inject(testbroker.Fault{Effect: testbroker.LoseRequest, Request: key, Times: times})
+}
+
+// LoseResponse makes the broker serve the next requests with the given API key, and then close the
+// connection instead of responding. This is what causes duplicates. The argument times and the
+// effect on earlier faults are those of [Broker.Fail].
+func (b *Broker) LoseResponse(key kmsg.Key, times int) {
+	b.inject(testbroker.Fault{Effect: testbroker.LoseResponse, Request: key, Times: times})
+}
+
+func (b *Broker) inject(fault testbroker.Fault) {
+	fault.Node = b.ID()
+	b.core.Faults().Replace(fault)
+}
 
 // Topic creates a topic with one replica of each partition. configs are topic settings, given as
 // key=value.
 func (b *Broker) Topic(name string, partitions int32, configs ...string) {
 	b.t.Helper()
-	if err := createTopic([]string{b.addr}, b.security.adminOptions(), name, partitions, 1, configs); err != nil {
-		b.t.Fatalf("create topic %s: %v", name, err)
+	topic := testbroker.Topic{Name: name, Partitions: partitions, Replicas: 1, Settings: settingsOf(configs)}
+	b.must(func(ctx context.Context) error { return b.core.CreateTopic(ctx, topic) })
+}
+
+func settingsOf(configs []string) map[string]string {
+	settings := map[string]string{}
+	for _, kv := range configs {
+		name, value, _ := strings.Cut(kv, "=")
+		settings[name] = value
 	}
+	return settings
 }

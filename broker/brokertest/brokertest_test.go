@@ -164,10 +164,10 @@ func TestFullDisk(t *testing.T) {
 func TestEndedTestFreesItsDisk(t *testing.T) {
 	t.Parallel()
 	var b *Broker
-	var disk weak.Pointer[vfs.Mem]
+	var disk weak.Pointer[vfs.Faulty]
 	t.Run("ended", func(t *testing.T) {
 		b = Start(t)
-		disk = weak.Make(b.mem)
+		disk = weak.Make(b.Disk())
 	})
 	await.Until(t, "the disk is freed", func() (bool, string) {
 		runtime.GC()

@@ -82,6 +82,32 @@ func TestRulesRefuseForbiddenImports(t *testing.T) {
 	}
 }
 
+// Package testing would add to the program's size and flags. Packages for tests lie in many folders, so no rule of arrows.txt can say this.
+func TestTheProgramDoesNotLinkPackageTesting(t *testing.T) {
+	module := modfile.ModulePath(readFile(t, "go.mod"))
+	filesOf := map[string][]string{}
+	for _, file := range productFiles(t) {
+		filesOf[path.Dir(file)] = append(filesOf[path.Dir(file)], file)
+	}
+
+	linked := []string{"cmd/gregor"}
+	for i := 0; i < len(linked); i++ {
+		for _, file := range filesOf[linked[i]] {
+			for _, imported := range imports(t, file, readFile(t, file)) {
+				if within(imported, "testing") {
+					t.Errorf("%s is a part of the program, and imports %s", file, imported)
+				}
+				if own, isOwn := strings.CutPrefix(imported, module+"/"); isOwn && !slices.Contains(linked, own) {
+					linked = append(linked, own)
+				}
+			}
+		}
+	}
+	if !slices.Contains(linked, "internal/testbroker") {
+		t.Error("the search has not reached the test broker")
+	}
+}
+
 // A rule for a folder that was renamed would guard nothing.
 func TestRulesNameExistingFolders(t *testing.T) {
 	r := readRules(t)

@@ -17,7 +17,7 @@ var plainClients = []string{
 	"internal/client/observe", "internal/client/options.go", "internal/client/sender.go",
 	"internal/service/connect/herder", "internal/service/connect/server",
 	"internal/service/gateway/producer", "internal/service/linksource", "internal/service/registry/store", "internal/service/standalone.go",
-	"streams/internal/kafka",
+	"internal/testbroker", "streams/internal/kafka",
 }
 
 // promptPollers are the files and folders of the services that may poll a client directly, because they wait for no peer between two

@@ -166,7 +166,7 @@ func commandGroups(e *Env) []commandGroup {
 	return []commandGroup{
 		{"run", "Run servers", []*cobra.Command{
 			server.Node(e), server.Registry(e), server.Gateway(e), server.Console(e), server.Container(e), server.Takeover(e),
-			server.Handover(e),
+			server.Handover(e), server.TestBroker(e),
 		}},
 		{"records", "Send and read records", []*cobra.Command{newTopic(e), records.Produce(e), records.Consume(e), schemas.Command(e)}},
 		{"applications", "Look after applications", []*cobra.Command{group.Command(e), group.Streams(e), txn.Command(e), worker}},

@@ -70,6 +70,8 @@ type Config struct {
 	// Published is called with each image after it was applied, in order, and must not block.
 	// It is for tests and may be nil.
 	Published func(*meta.Image)
+	// CampaignAtOnce shortens the first election of a new cluster; see quorum.Config. It is for tests.
+	CampaignAtOnce bool
 	// KeyIndex is zero except in simulations.
 	KeyIndex keyindex.Tuning
 	// RecoveryCheckpoints is zero except in simulations.
@@ -256,6 +258,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 	})
 	n.self = &identity{live: n.live, listeners: n.server.listeners, entry: entry, features: n.cfg.Features}
 	n.quorum = &quorumMember{env: shared, fs: files, dirs: n.dirs, entry: entry, self: n.self, connector: n.connector, access: n.access}
+	n.quorum.campaignAtOnce = n.cfg.CampaignAtOnce
 	n.quorum.stopping = shutdown.New(shutdown.Config{
 		NodeID: n.live.Broker().NodeID, Voters: n.quorum.voters, Address: n.quorum.voterAddr, Probe: n.connector.ProbePort, Image: n.Image,
 	})

@@ -39,6 +39,8 @@ type quorumMember struct {
 	connector *peers.Connector
 	access    *authz.Authorization
 	stopping  *shutdown.Quorum
+	// campaignAtOnce is Config.CampaignAtOnce.
+	campaignAtOnce bool
 
 	raft     *quorum.Node
 	sender   *transport.Sender
@@ -122,7 +124,7 @@ func (qm *quorumMember) openLog(c *controller.Controller, publish func(*meta.Ima
 		Dir: qm.entry.MetadataPath(), Log: log,
 		Publish: publish, Controller: c, Events: qm.events(),
 		SnapshotBytes: q.SnapshotBytes, SnapshotAge: q.SnapshotInterval,
-		Tick: join.ElectionTick(q), ElectionTicks: join.ElectionTicks, HeartbeatTicks: 2,
+		Tick: join.ElectionTick(q), ElectionTicks: join.ElectionTicks, HeartbeatTicks: 2, CampaignAtOnce: qm.campaignAtOnce,
 	})
 	return err
 }

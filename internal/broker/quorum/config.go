@@ -38,6 +38,9 @@ type Config struct {
 	Tick           time.Duration // 50 ms
 	ElectionTicks  int           // 10: an election after 0.5 to 1 s of silence
 	HeartbeatTicks int           // 2
+	// CampaignAtOnce makes this voter campaign from its start until it knows a leader, without waiting for the election timeout.
+	// Later elections keep their timeouts. Set it for one voter of a new cluster, because two would split the votes.
+	CampaignAtOnce bool
 	// A snapshot is written after SnapshotBytes of new entries
 	// (metadata.log.max.record.bytes.between.snapshots, 20 MiB), or if there are any after
 	// SnapshotAge (metadata.log.max.snapshot.interval.ms, 1 h).

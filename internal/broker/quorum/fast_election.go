@@ -4,6 +4,7 @@ package quorum
 
 import (
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3"
 )
@@ -68,6 +69,22 @@ func (c *core) tick() {
 	if c.fastElection.tick(st.GetTerm(), st.Lead) && st.RaftState != raft.StateCandidate {
 		_ = c.rn.Campaign() // an error means that this node must not campaign
 	}
+}
+
+// campaignPause is the time between two campaigns of Config.CampaignAtOnce. The first ones find the other voters still starting.
+const campaignPause = 2 * time.Millisecond
+
+// campaignUntilLed campaigns unless a leader is known, and returns when to call it again. Only the pre-vote is repeated, which
+// raises no term, so a slow machine cannot keep the election from ending.
+func (c *core) campaignUntilLed() <-chan time.Time {
+	st := c.rn.BasicStatus()
+	if st.Lead != raft.None {
+		return nil
+	}
+	if st.RaftState != raft.StateCandidate {
+		_ = c.rn.Campaign() // an error means that this node must not campaign
+	}
+	return time.After(campaignPause)
 }
 
 // processExited starts a fast election if the voter whose process has ended is the leader.

@@ -17,6 +17,10 @@ func (n *Node) loop() {
 	defer close(n.done)
 	tick := time.NewTicker(n.cfg.Tick)
 	defer tick.Stop()
+	var campaign <-chan time.Time // It is nil unless this voter hurries the first election.
+	if n.cfg.CampaignAtOnce {
+		campaign = time.After(0)
+	}
 	err := recoverPanic(n.start)
 	for err == nil {
 		idle := time.Now()
@@ -28,6 +32,8 @@ func (n *Node) loop() {
 			n.metrics.add(&n.metrics.idle, time.Since(idle).Seconds())
 			n.keepAlive.ticked()
 			err = n.run(n.tick)
+		case <-campaign:
+			err = n.run(func() { campaign = n.core.campaignUntilLed() })
 		case f := <-n.calls:
 			n.metrics.add(&n.metrics.idle, time.Since(idle).Seconds())
 			if err = n.run(f); err == nil {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package admin
+package admin_test
 
 import (
 	"errors"
@@ -16,6 +16,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
+	. "gregor/internal/client/admin"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/diagnose/rebalance"
 	"gregor/internal/testing/assert"
@@ -40,8 +41,7 @@ func (f *fixture) observeMember(offsets map[client.TopicPartition]int64) *Observ
 	o.Activity.Rebalances = []rebalance.Report{{Ended: o.Activity.Now.Add(-time.Hour)}}
 	topics, err := f.adm.ListTopics(f.ctx, "orders")
 	f.check(err)
-	o.readUncommitted(f.ctx, f.cl, topics)
-	o.readFinished(f.ctx, f.cl, topics)
+	o.ReadAges(f.ctx, f.cl, topics)
 	o.Update(func(p PartitionLag, facts diagnosis.Facts) diagnosis.Facts {
 		facts.Assigned, facts.Settled = true, time.Hour
 		if p.Partition == 0 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package admin
+package admin_test
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	. "gregor/internal/client/admin"
 	"gregor/internal/diagnose/linkstatus"
 )
 
@@ -25,7 +26,7 @@ func TestAskLinks(t *testing.T) {
 			t.Errorf("%s at an embedded broker: %v, want %v", action, err, want)
 		}
 	}
-	if _, err := linkResponse(&kmsg.DescribeLogDirsResponse{}); !errors.Is(err, ErrNoLinks) {
+	if _, err := LinkResponse(&kmsg.DescribeLogDirsResponse{}); !errors.Is(err, ErrNoLinks) {
 		t.Errorf("Kafka's response: %v, want %v", err, ErrNoLinks)
 	}
 }

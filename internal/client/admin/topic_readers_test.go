@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package admin
+package admin_test
 
 import (
 	"testing"
@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
+	. "gregor/internal/client/admin"
 	"gregor/internal/testing/assert"
 )
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package admin
+package admin_test
 
 import (
 	"fmt"
@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/broker/brokertest"
+	. "gregor/internal/client/admin"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
 )
@@ -71,7 +72,7 @@ func TestBlockingTxns(t *testing.T) {
 	f.check(hanging.AbortHanging(f.ctx, f.adm))
 	assert.Equal(t, "blocking transactions after the abort", blocking(), want[1:])
 
-	left, err := withoutEnded(f.ctx, f.adm, []BlockingTxn{hanging})
+	left, err := WithoutEnded(f.ctx, f.adm, []BlockingTxn{hanging})
 	f.check(err)
 	assert.Equal(t, "transactions left of one that has ended meanwhile", len(left), 0)
 }

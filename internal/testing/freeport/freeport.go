@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 )
@@ -80,6 +81,9 @@ func canListen(addr string) bool {
 // acceptsConnections detects a socket that outlives canListen. A child process that another
 // goroutine starts at that moment has a copy of the descriptor until it executes its program.
 func acceptsConnections(addr string) bool {
+	if runtime.GOOS == "windows" {
+		return false // Windows does not fork, and takes seconds to refuse a connection.
+	}
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
 		return false

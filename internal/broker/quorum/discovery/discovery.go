@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
 )
@@ -73,8 +74,10 @@ type Discovery struct {
 }
 
 const (
-	roundInterval = 100 * time.Millisecond
-	askTimeout    = time.Second
+	// The first rounds follow each other quickly, because nodes that start together are ready within milliseconds.
+	firstRoundInterval = 2 * time.Millisecond
+	roundInterval      = 100 * time.Millisecond
+	askTimeout         = time.Second
 	// reportEvery is the number of rounds between two calls of Config.Waiting.
 	reportEvery = 50
 )
@@ -148,9 +151,9 @@ func (m *Discovery) noteEmpty(g Handshake) {
 
 // Run sends handshakes until the cluster is found or created.
 func (m *Discovery) Run(ctx context.Context) (Outcome, error) {
-	tick := time.NewTicker(roundInterval)
-	defer tick.Stop()
+	pauses := wait.Backoff{First: firstRoundInterval, Longest: roundInterval}
 	for round := 0; ; round++ {
+		next := time.After(pauses.Delay(round + 1))
 		heard, missing := m.round(ctx)
 		o, err := m.decide(heard)
 		if err != nil {
@@ -166,7 +169,7 @@ func (m *Discovery) Run(ctx context.Context) (Outcome, error) {
 		select {
 		case <-ctx.Done():
 			return o, fmt.Errorf("%w while waiting for the cluster: %s", ctx.Err(), strings.Join(m.waitingFor(heard, missing), "; "))
-		case <-tick.C:
+		case <-next:
 		}
 	}
 }

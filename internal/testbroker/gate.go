@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package brokertest
+package testbroker
 
 import (
-	"context"
 	"net"
 	"sync"
 )
@@ -11,11 +10,12 @@ import (
 // gate stands between a broker and its network. While it is closed nothing
 // passes, and nothing ends.
 type gate struct {
-	mu   sync.Mutex    // guards shut; a leaf
+	mu   sync.Mutex    // guards the rest; a leaf
 	shut chan struct{} // nil: open; else closed when the gate opens
+	cut  chan struct{} // closed while a paused node is killed
 }
 
-func newGate() *gate { return &gate{} }
+func newGate() *gate { return &gate{cut: make(chan struct{})} }
 
 func (g *gate) close() {
 	g.mu.Lock()
@@ -34,42 +34,42 @@ func (g *gate) open() {
 	}
 }
 
-func (g *gate) closed() bool { return g.waiting() != nil }
+func (g *gate) closed() bool {
+	shut, _ := g.channels()
+	return shut != nil
+}
 
-func (g *gate) waiting() chan struct{} {
+func (g *gate) channels() (shut, cut chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.shut
+	return g.shut, g.cut
 }
 
-// pass waits until the gate is open or done is closed.
-func (g *gate) pass(done <-chan struct{}) {
-	for w := g.waiting(); w != nil; w = g.waiting() {
+// failHeld makes everything fail that the gate holds back, until restore is called. A node cannot end while its goroutines
+// wait here, and opening the gate would let its last bytes out.
+func (g *gate) failHeld() (restore func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	close(g.cut)
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.cut = make(chan struct{})
+	}
+}
+
+// pass waits until the gate is open. It fails if done is closed before, or the node is killed.
+func (g *gate) pass(done <-chan struct{}) error {
+	for shut, cut := g.channels(); shut != nil; shut, cut = g.channels() {
 		select {
-		case <-w:
+		case <-shut:
+		case <-cut:
+			return net.ErrClosed
 		case <-done:
-			return
+			return net.ErrClosed
 		}
 	}
-}
-
-func (g *gate) listen(ctx context.Context, addr string) (net.Listener, error) {
-	var lc net.ListenConfig
-	l, err := lc.Listen(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	return gatedListener{l, g}, nil
-}
-
-func (g *gate) dial(ctx context.Context, addr string) (net.Conn, error) {
-	g.pass(ctx.Done())
-	var d net.Dialer
-	c, err := d.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	return g.wrap(c), nil
+	return nil
 }
 
 func (g *gate) wrap(c net.Conn) net.Conn { return &gatedConn{Conn: c, g: g, gone: make(chan struct{})} }
@@ -98,12 +98,16 @@ type gatedConn struct {
 
 func (c *gatedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	c.g.pass(c.gone)
+	if held := c.g.pass(c.gone); held != nil {
+		return 0, held
+	}
 	return n, err
 }
 
 func (c *gatedConn) Write(b []byte) (int, error) {
-	c.g.pass(c.gone)
+	if err := c.g.pass(c.gone); err != nil {
+		return 0, err
+	}
 	return c.Conn.Write(b)
 }
 

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package control
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/typo"
+	"gregor/internal/testbroker"
+)
+
+type fail struct {
+	Request string `json:"request" required:""`
+	Error   string `json:"error" required:""`
+	Times   *int   `json:"times"`
+	Node    *int32 `json:"node"`
+}
+
+func (a *fail) run(_ context.Context, c call) (result, error) {
+	code, err := errorNamed(a.Error)
+	if err != nil {
+		return nil, err
+	}
+	return c.inject(testbroker.Fault{Effect: testbroker.Fail, Err: code, Times: 1}, requests{a.Request, a.Times, a.Node})
+}
+
+// requests are the fields that say which requests a fault hits.
+type requests struct {
+	Request string `json:"request" required:""`
+	Times   *int   `json:"times"`
+	Node    *int32 `json:"node"`
+}
+
+type loseRequest requests
+
+func (a *loseRequest) run(_ context.Context, c call) (result, error) {
+	return c.inject(testbroker.Fault{Effect: testbroker.LoseRequest, Times: 1}, requests(*a))
+}
+
+type loseResponse requests
+
+func (a *loseResponse) run(_ context.Context, c call) (result, error) {
+	return c.inject(testbroker.Fault{Effect: testbroker.LoseResponse, Times: 1}, requests(*a))
+}
+
+type delay struct {
+	Request string `json:"request" required:""`
+	DelayMs millis `json:"delay_ms" required:""`
+	Times   *int   `json:"times"`
+	Node    *int32 `json:"node"`
+}
+
+func (a *delay) run(_ context.Context, c call) (result, error) {
+	fault := testbroker.Fault{Effect: testbroker.Delay, Delay: a.DelayMs.or(0), Times: testbroker.Always}
+	return c.inject(fault, requests{a.Request, a.Times, a.Node})
+}
+
+// inject adds a fault for some requests. The fault's Times is the default.
+func (c call) inject(fault testbroker.Fault, hit requests) (_ result, err error) {
+	if fault.Request, err = requestNamed(hit.Request); err != nil {
+		return nil, err
+	}
+	if fault.Times, err = within("times", hit.Times, fault.Times, testbroker.Always, math.MaxInt); err != nil || fault.Times == 0 {
+		return nil, testbroker.Invalidf("the field times must be at least 1, or -1 for all requests; clear_faults ends a fault")
+	}
+	if hit.Node != nil {
+		if _, err := c.Node(*hit.Node); err != nil {
+			return nil, err
+		}
+		fault.Node = *hit.Node
+	}
+
+	c.Faults().Add(fault)
+	return none{}, nil
+}
+
+type waitForFaults struct{}
+
+func (*waitForFaults) run(ctx context.Context, c call) (result, error) {
+	return none{}, c.WaitForFaults(ctx)
+}
+
+type clearFaults struct{}
+
+func (*clearFaults) run(_ context.Context, c call) (result, error) {
+	c.Faults().Clear()
+	return none{}, nil
+}
+
+// indexOfName ignores case and separators, in which the spellings of Kafka and franz-go differ: InitProducerId is InitProducerID.
+func indexOfName(names []string, name string) int {
+	return slices.IndexFunc(names, func(known string) bool { return typo.Fold(known) == typo.Fold(name) })
+}
+
+func requestNamed(name string) (kmsg.Key, error) {
+	var keys []kmsg.Key
+	var names []string
+	for key := range kmsg.Key(kmsg.MaxKey + 1) {
+		if key.Request() != nil {
+			keys, names = append(keys, key), append(names, key.Name())
+		}
+	}
+	keys, names = append(keys, kmsg.AlterPartitionAssignments), append(names, "AlterPartitionReassignments") // It is Kafka's name.
+
+	if i := indexOfName(names, name); i >= 0 {
+		return keys[i], nil
+	}
+	return 0, unknownName("request type", name, names)
+}
+
+// highestErrorCode is beyond all of Kafka's codes.
+const highestErrorCode = 255
+
+func errorNamed(name string) (*kerr.Error, error) {
+	// Kafka has renamed this error, and franz-go has not.
+	codes := []*kerr.Error{{Message: "NOT_LEADER_OR_FOLLOWER", Code: kerr.NotLeaderForPartition.Code}, kerr.UnknownServerError}
+	for code := range int16(highestErrorCode + 1) {
+		if known := kerr.TypedErrorForCode(code); known != nil && known.Code == code {
+			codes = append(codes, known)
+		}
+	}
+	var names []string
+	for _, code := range codes {
+		names = append(names, code.Message)
+	}
+
+	if i := indexOfName(names, name); i >= 0 {
+		return codes[i], nil
+	}
+	return nil, unknownName("error", name, names)
+}

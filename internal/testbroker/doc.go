@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package testbroker runs brokers in memory for tests, injects faults into them, and looks at their topics and groups. It has two users:
+// package broker/brokertest for Go, and package control for `gregor test-broker`. It returns errors, because the program must not
+// import package testing.
+//
+// The files by subject:
+//
+//   - Brokers: cluster.go, node.go, disk.go, defaults.go, secure.go.
+//   - Faults: faults.go and refusal.go for requests, network.go and gate.go for connections.
+//   - Helpers, which are ordinary clients: clients.go, topics.go, records.go, groups.go, leaders.go.
+//   - A failed test: history.go, report.go.
+//
+// A helper that waits does so until its context ends, and then returns a [TimeoutError] with what it saw last.
+package testbroker

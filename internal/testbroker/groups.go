@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package testbroker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client/admin"
+	"gregor/internal/client/topics"
+)
+
+// describeGroup returns a group with its offsets. The group's type is empty, and the error an observation, if it does not exist.
+func (cl *helperClient) describeGroup(ctx context.Context, id string) (*admin.Group, error) {
+	g, err := admin.GroupWithLag(ctx, cl.Client, id)
+	if err != nil || g.Type != "" {
+		return g, err
+	}
+	ids, err := cl.groupIDs(ctx)
+	if err != nil {
+		return g, err
+	}
+	return g, saw("there is no group %q; %s", id, listed("groups", ids))
+}
+
+func (cl *helperClient) groupIDs(ctx context.Context) (ids []string, _ error) {
+	groups, err := admin.ListGroups(ctx, cl.Client, nil, nil)
+	for _, g := range groups {
+		ids = append(ids, g.Group)
+	}
+	return admin.SortedSet(ids), err
+}
+
+func describeState(g *admin.Group) string {
+	return fmt.Sprintf("the group is %s with %s", g.State, counted(len(g.Members), "member"))
+}
+
+// WaitForGroup waits until a group is stable with at least the given number of members, and they have their partitions.
+func (c *Cluster) WaitForGroup(ctx context.Context, id string, members int) error {
+	awaited := fmt.Sprintf("group %s to have %s with partitions", id, counted(members, "member"))
+	return c.until(ctx, awaited, func(ctx context.Context, cl *helperClient) error {
+		g, err := cl.describeGroup(ctx, id)
+		if err != nil {
+			return err
+		}
+		return checkAssigned(g, members)
+	})
+}
+
+func checkAssigned(g *admin.Group, members int) error {
+	if g.State != "Stable" || len(g.Members) < members {
+		return saw("%s", describeState(g))
+	}
+
+	hasPartition := false
+	for _, p := range g.Partitions {
+		hasPartition = hasPartition || len(p.Owners) > 0
+		// A share group begins at the end that it finds at its first fetch, and would miss a record that is written before.
+		if g.Type == admin.ShareGroup && len(p.Owners) > 0 && p.Committed < 0 {
+			return saw("%s, and has not fetched from %s-%d yet", describeState(g), p.Topic, p.Partition)
+		}
+	}
+	if !hasPartition {
+		return saw("%s, but has no partition; its topics may not exist", describeState(g))
+	}
+	return nil
+}
+
+// WaitUntilConsumed waits until a group has committed an offset for a topic, and no record lies at or after its offsets. It reads
+// the log there instead of comparing offsets, because markers and aborted records can leave a finished group below the end.
+func (c *Cluster) WaitUntilConsumed(ctx context.Context, id, topic string) error {
+	return c.until(ctx, fmt.Sprintf("group %s to consume topic %s", id, topic), func(ctx context.Context, cl *helperClient) error {
+		if _, err := cl.describeTopic(ctx, topic); err != nil {
+			return err
+		}
+		g, err := cl.describeGroup(ctx, id)
+		if err != nil {
+			return err
+		}
+		unread, err := cl.unread(ctx, g, topic)
+		if err != nil || len(unread) == 0 {
+			return err
+		}
+		return saw("%s; %s", describeState(g), strings.Join(unread, "; "))
+	})
+}
+
+var errHasRecord = errors.New("the partition has a record")
+
+// unread says what a group has yet to consume of a topic.
+func (cl *helperClient) unread(ctx context.Context, g *admin.Group, topic string) ([]string, error) {
+	partitions := slices.DeleteFunc(slices.Clone(g.Partitions), func(p admin.PartitionLag) bool { return p.Topic != topic })
+	next := map[int32]int64{}
+	for _, p := range partitions {
+		if p.End < 0 {
+			return []string{fmt.Sprintf("the leader of partition %d does not respond", p.Partition)}, nil
+		}
+		if p.Committed >= 0 {
+			next[p.Partition] = p.Committed
+		}
+	}
+	if len(next) == 0 {
+		return []string{"it has committed no offset for the topic"}, nil
+	}
+
+	// An open transaction can still commit, and can hide committed records behind it.
+	held, err := cl.openTransactions(ctx, topic)
+	if err != nil || len(held) > 0 {
+		return held, err
+	}
+	for _, p := range partitions {
+		next[p.Partition] = min(next[p.Partition], p.End)
+	}
+	var first *kgo.Record
+	err = topics.ScanStable(ctx, cl.Client, topic, next, func(records []*kgo.Record) error {
+		first = records[0]
+		return errHasRecord
+	})
+	if !errors.Is(err, errHasRecord) {
+		return nil, err
+	}
+	return []string{
+		fmt.Sprintf("its lag is %d, and the first record that it has not committed is at offset %d of partition %d",
+			(&admin.Group{Partitions: partitions}).Lag(), first.Offset, first.Partition),
+	}, nil
+}
+
+// Expel removes all members from a group, as if their sessions had expired, and returns their number.
+func (c *Cluster) Expel(ctx context.Context, id string) (int, error) {
+	var g *admin.Group // A later attempt must not find the members that have joined again.
+	err := c.until(ctx, "the removal of the members of group "+id, func(ctx context.Context, cl *helperClient) error {
+		if g == nil {
+			found, err := cl.describeGroup(ctx, id)
+			if _, isMissing := errors.AsType[*observation](err); isMissing {
+				return finalError{err}
+			}
+			if err != nil {
+				return err
+			}
+			g = found
+		}
+
+		for _, m := range g.Members {
+			if err := admin.RemoveMember(ctx, cl.Client, g, m); err != nil {
+				return finalUnlessRetriable(refused("remove member "+m.ID, err))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	c.history.note(fmt.Sprintf("group %s: expelled %s", id, counted(len(g.Members), "member")))
+	return len(g.Members), nil
+}
