@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
@@ -94,3 +95,34 @@ var _ = func(b *brokertest.Broker) {
 		SyncFS(string) error
 	} = b.Disk()
 }
+
+// Release 0.10.
+type helpers interface {
+	Send(string, ...*kgo.Record)
+	SendTo(string, int32, ...*kgo.Record)
+	Records(string) []*kgo.Record
+	WaitForRecords(string, int) []*kgo.Record
+	WaitForGroup(string, int)
+	WaitUntilConsumed(group, topic string)
+	Expel(string) int
+	WaitForFaults()
+	ClearFaults()
+	Report() string
+}
+
+var (
+	_ = []func() brokertest.Option{brokertest.FastDefaults, brokertest.ApplicationOnly, brokertest.ReportOnFailure}
+
+	_ func(int) brokertest.Option   = brokertest.Port
+	_ func(int64) brokertest.Option = brokertest.DiskSize
+
+	_ interface {
+		helpers
+		LoseResponse(kmsg.Key, int)
+	} = (*brokertest.Broker)(nil)
+
+	_ interface {
+		helpers
+		MoveLeader(string, int32, *brokertest.Broker) *brokertest.Broker
+	} = (*brokertest.Cluster)(nil)
+)

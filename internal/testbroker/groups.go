@@ -124,10 +124,17 @@ func (cl *helperClient) unread(ctx context.Context, g *admin.Group, topic string
 	if !errors.Is(err, errHasRecord) {
 		return nil, err
 	}
-	return []string{
-		fmt.Sprintf("its lag is %d, and the first record that it has not committed is at offset %d of partition %d",
-			(&admin.Group{Partitions: partitions}).Lag(), first.Offset, first.Partition),
-	}, nil
+	const text = "its lag is %s, and the first record that it has not committed is at offset %d of partition %d"
+	return []string{fmt.Sprintf(text, totalLag(partitions), first.Offset, first.Partition)}, nil
+}
+
+// totalLag says whether the sum lacks a partition, such as one without a committed offset.
+func totalLag(partitions []admin.PartitionLag) string {
+	sum := (&admin.Group{Partitions: partitions}).Lag()
+	if slices.ContainsFunc(partitions, func(p admin.PartitionLag) bool { return p.Lag < 0 }) {
+		return fmt.Sprintf("at least %d", sum)
+	}
+	return fmt.Sprint(sum)
 }
 
 // Expel removes all members from a group, as if their sessions had expired, and returns their number.

@@ -141,11 +141,8 @@ func reportGroups(ctx context.Context, cl *helperClient) (lines []string, _ erro
 }
 
 func describeObservation(o *admin.Observation) []string {
-	lag := fmt.Sprint(o.Lag())
-	if o.LagIncomplete() {
-		lag = "at least " + lag
-	}
-	lines := []string{fmt.Sprintf("%s: %s group, %s, %s, lag %s", o.ID, o.Type, o.State, counted(len(o.Members), "member"), lag)}
+	members := counted(len(o.Members), "member")
+	lines := []string{fmt.Sprintf("%s: %s group, %s, %s, lag %s", o.ID, o.Type, o.State, members, totalLag(o.Partitions))}
 
 	for _, m := range o.Members {
 		var assigned []string

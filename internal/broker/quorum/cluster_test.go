@@ -70,7 +70,7 @@ type trio struct {
 	members []*member
 }
 
-func newTrio(t *testing.T) *trio {
+func newTrio(t *testing.T, changes ...func(*Config)) *trio {
 	tr := &trio{t: t, net: &wires{nodes: map[uint64]*Node{}, cut: map[uint64]bool{}}}
 	var ids []Voter
 	for i := range int32(3) {
@@ -80,6 +80,9 @@ func newTrio(t *testing.T) *trio {
 		m := &member{rig: rig{fs: vfs.NewMem(), log: &fakeLog{}}, free: make(chan struct{})}
 		_ = m.fs.MkdirAll(simDir)
 		m.cfg = Config{NodeID: i, Directory: meta.UUID{1: byte(i)}, Voters: ids, Dir: simDir, Transport: tr.net}
+		for _, change := range changes {
+			change(&m.cfg)
+		}
 		m.log.fail = func(op string) error {
 			if op == "flush" && m.hang.Load() {
 				<-m.free

@@ -125,3 +125,25 @@ func TestSimGone(t *testing.T) {
 		})
 	}
 }
+
+func TestCampaignAtOnceHurriesOnlyTheFirstElection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tr := newTrio(t, func(c *Config) { c.CampaignAtOnce = c.NodeID == 0 })
+		defer tr.close()
+		const tick = 50 * time.Millisecond
+		first, took := tr.leader()
+		if first != tr.members[0] || took >= tick {
+			t.Fatalf("node %d leads after %v, want node 0 within a tick", first.cfg.NodeID, took)
+		}
+
+		term := first.node.Status().Term
+		tr.cut(first, true)
+		time.Sleep(6 * tick)
+		tr.cut(first, false)
+		time.Sleep(time.Minute)
+		if now := first.node.Status(); !now.Leading || now.Term != term {
+			t.Errorf("after a silence below the election timeout the status is %+v, want the leader of term %d", now, term)
+		}
+	})
+}

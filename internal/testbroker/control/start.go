@@ -19,7 +19,7 @@ import (
 
 const (
 	maxNodes         = 9
-	defaultDiskBytes = 512 << 20
+	defaultDiskBytes = 256 << 20
 	// minDiskBytes leaves room for records beside a node's reserves.
 	minDiskBytes = 32 << 20
 	// maxDefaultSeed keeps a seed exact in JavaScript.
