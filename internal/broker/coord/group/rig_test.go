@@ -33,6 +33,7 @@ type rig struct {
 	failed    int   // appends that failed
 	waits     []rigWait
 	answers   map[coord.Ticket]any
+	notes     []coord.Note
 	ticket    coord.Ticket
 	ids       int
 }
@@ -65,6 +66,7 @@ func newRig(t *testing.T) *rig {
 }
 
 func (r *rig) carry(t coord.Ticket, res coord.Result) {
+	r.notes = append(r.notes, res.Notes...)
 	if res.Err != nil {
 		r.answers[t] = res.Err
 		return
@@ -244,6 +246,11 @@ func instance(id string) joinOpt { return func(r *kmsg.JoinGroupRequest) { r.Ins
 func version(v int16) joinOpt    { return func(r *kmsg.JoinGroupRequest) { r.Version = v } }
 func offers(names ...string) joinOpt {
 	return func(r *kmsg.JoinGroupRequest) { r.Protocols = offer(names...) }
+}
+func sends(protocol string, metadata []byte) joinOpt {
+	return func(r *kmsg.JoinGroupRequest) {
+		r.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: protocol, Metadata: metadata}}
+	}
 }
 func ofType(t string) joinOpt { return func(r *kmsg.JoinGroupRequest) { r.ProtocolType = t } }
 func timeouts(session, rebalance int32) joinOpt {

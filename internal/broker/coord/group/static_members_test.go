@@ -3,12 +3,16 @@
 package group
 
 import (
+	"bytes"
 	"errors"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/coord"
+	"gregor/internal/testing/assert"
 )
 
 // --- Static members (KIP-345)
@@ -75,6 +79,64 @@ func TestStaticReturnWithOtherProtocol(t *testing.T) {
 	a := r.joined(r.join("g", "", instance("one"), offers("sticky", "range")))
 	if a.Generation != 2 || *a.Protocol != "sticky" {
 		t.Errorf("answer is %+v", a)
+	}
+}
+
+func TestStaticReturnRebalancesOnlyForOtherTopics(t *testing.T) {
+	t.Parallel()
+	ofStreams := kmsg.ConsumerMemberMetadata{
+		Version: 3, Topics: []string{"orders", "refunds"}, UserData: []byte("another process"), Generation: 7, Rack: new("b"),
+		OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "orders", Partitions: []int32{1}}},
+	}
+	for name, c := range map[string]struct {
+		protocolType string
+		metadata     []byte
+		want         string
+	}{
+		"an added topic":                   {"consumer", subscribe("orders", "refunds", "returns"), "PreparingRebalance"},
+		"a topic that only another had":    {"consumer", subscribe("orders", "refunds", "audit"), "PreparingRebalance"},
+		"a removed topic":                  {"consumer", subscribe("orders"), "PreparingRebalance"},
+		"a replaced topic":                 {"consumer", subscribe("orders", "returns"), "PreparingRebalance"},
+		"another order, and a topic twice": {"consumer", subscribe("refunds", "orders", "orders"), "Stable"},
+		"everything else differs":          {"consumer", ofStreams.AppendTo(nil), "Stable"},
+		"metadata that cannot be read":     {"consumer", []byte{0, 0, 0}, "Stable"},
+		"a group that is not of consumers": {"connect", subscribe("returns"), "Stable"},
+	} {
+		r := newRig(t)
+		join := func(name string, metadata []byte) coord.Ticket {
+			return r.join("g", "", instance(name), ofType(c.protocolType), sends("range", metadata))
+		}
+		leader := join("one", subscribe("orders", "audit"))
+		join("two", subscribe("orders", "refunds"))
+		r.pass(7 * time.Second)
+		r.sync("g", r.joined(leader).MemberID, 1, nil)
+
+		join("two", c.metadata)
+		assert.Equal(t, name, r.state("g"), c.want)
+	}
+}
+
+// A static member may return with the other protocol too, which makes the group change its type.
+func TestStaticReturnWithAnAddedTopicInEachProtocol(t *testing.T) {
+	t.Parallel()
+	for _, withOther := range []bool{false, true} {
+		r := newRig(t)
+		r.setTopics("orders 2", "refunds 1", "audit 1")
+		old := r.beater("g", "old", "orders")
+		old.instance = new("one")
+		r.settle(old)
+		if withOther {
+			r.settle(old, r.beater("g", "other", "audit"))
+		}
+		old.beat(func(req *kmsg.ConsumerGroupHeartbeatRequest) { req.MemberEpoch = -2 })
+		r.pass(2 * time.Second)
+
+		a := r.joined(r.join("g", "", instance("one"), sends("range", subscribe("orders", "refunds"))))
+		if !withOther {
+			assert.Equal(t, "the state of the classic group", r.state("g"), "PreparingRebalance")
+		} else if got := r.synced(r.sync("g", a.MemberID, a.Generation, nil)); !bytes.Contains(got.MemberAssignment, []byte("refunds")) {
+			t.Errorf("the member of a consumer group gets %q, want the added topic too", got.MemberAssignment)
+		}
 	}
 }
 

@@ -4,7 +4,7 @@
 // JoinGroup, SyncGroup, Heartbeat and LeaveGroup, for consumers, Connect
 // workers, schema registries and any other protocol type. Subscriptions and assignments
 // are opaque bytes; only a consumer's list of topics is decoded, because the offsets of
-// these must not expire.
+// these must not expire, and a static member that returns with others needs a rebalance.
 //
 //	         first member joins         all (re)joined or time is up
 //	Empty ----------------------> PreparingRebalance ----------------+

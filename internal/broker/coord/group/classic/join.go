@@ -4,6 +4,7 @@ package classic
 
 import (
 	"bytes"
+	"maps"
 	"math"
 	"strings"
 	"time"
@@ -152,7 +153,7 @@ func (g *Group) admit(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.
 }
 
 // replace gives a static member that has restarted a new member id (KIP-345). In a stable group
-// it keeps its assignment, without a rebalance, unless the protocol would change.
+// it keeps its assignment, without a rebalance, unless the protocol would change or it subscribes to other topics.
 func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, oldID, id string) {
 	leader := g.leader
 	m := g.replaceStatic(r, *req.InstanceID, oldID, id)
@@ -164,6 +165,13 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 	case Stable:
 		if g.protocol == nil || g.electProtocol() != *g.protocol {
 			g.rebalanceOrComplete(r, now, id, reason("a static member's return changes the protocol", req.Reason))
+			return
+		}
+		// Differs from Kafka, where the member keeps its assignment, and so never reads a topic that it has added.
+		if g.ProtocolType() == consumerType && topicsDiffer(before.metadata(*g.protocol), m.metadata(*g.protocol)) {
+			why := reason("a static member returns with other topics", req.Reason)
+			g.because(now, rebalance.Subscription, id, why)
+			g.rebalance(r, now, id, why)
 			return
 		}
 	case CompletingRebalance:
@@ -214,6 +222,13 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 		g.answerJoin(&r, m, reply)
 		return r
 	}
+}
+
+// topicsDiffer tells whether two subscriptions of a consumer are known to have different sets of topics. The rest of the
+// metadata does not count, because it changes with every restart: it has the owned partitions, and the state of Kafka Streams.
+func topicsDiffer(before, after []byte) bool {
+	old, current := map[string]struct{}{}, map[string]struct{}{}
+	return subscription(before, old) && subscription(after, current) && !maps.Equal(old, current)
 }
 
 // joinReply is the response with the current generation.
