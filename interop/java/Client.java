@@ -258,6 +258,21 @@ public class Client {
         out("{\"done\":true}");
     }
 
+    static void lock(Collection<TopicPartition> partitions) {
+        if (!a.containsKey("locks")) return;
+        for (TopicPartition x : partitions) {
+            if (!new java.io.File(arg("locks", ""), "" + x.partition()).mkdir()) throw new IllegalStateException(x + " has another owner");
+        }
+    }
+
+    static void unlock(Collection<TopicPartition> partitions) {
+        if (!a.containsKey("locks")) return;
+        for (TopicPartition x : partitions) {
+            java.util.concurrent.locks.LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
+            new java.io.File(arg("locks", ""), "" + x.partition()).delete();
+        }
+    }
+
     static void group() throws Exception {
         Map<String, Object> p = base();
         p.put("group.id", arg("group", ""));
@@ -281,14 +296,14 @@ public class Client {
                     Collections.sort(ps);
                     out("{\"assigned\":" + ps + "}");
                 }
-                public void onPartitionsRevoked(Collection<TopicPartition> x) { }
-                public void onPartitionsAssigned(Collection<TopicPartition> x) { say(); }
+                public void onPartitionsRevoked(Collection<TopicPartition> x) { unlock(x); }
+                public void onPartitionsAssigned(Collection<TopicPartition> x) { lock(x); say(); }
             };
             if (a.containsKey("pattern")) c.subscribe(new SubscriptionPattern(arg("pattern", "")), l);
             else c.subscribe(List.of(arg("topic", "")), l);
             Set<TopicPartition> last = Set.of();
             while (stop.getCount() > 0) {
-                if (!c.assignment().equals(last)) { last = Set.copyOf(c.assignment()); l.onPartitionsAssigned(last); }
+                if (!c.assignment().equals(last)) { last = Set.copyOf(c.assignment()); l.onPartitionsAssigned(Set.of()); }
                 boolean some = false;
                 for (ConsumerRecord<byte[], byte[]> r : c.poll(Duration.ofMillis(200))) { print(r); some = true; }
                 if (some) try { c.commitSync(); } catch (CommitFailedException | org.apache.kafka.common.errors.RebalanceInProgressException e) { }

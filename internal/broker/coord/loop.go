@@ -231,17 +231,14 @@ func (l *loop[S]) servePosts() {
 // execute executes the shard's decision for the call t (0: none).
 func (l *loop[S]) execute(t Ticket, res Result, now time.Time) {
 	if res.Err != nil {
+		l.note(res.Notes)
 		l.answer(t, nil, res.Err)
 		l.release(res.Answers)
 		return
 	}
 	end, err := l.write(res, now)
 	l.release(res.Answers)
-	if f := l.cfg.Events.Note; f != nil {
-		for _, n := range res.Notes {
-			f(l.partition, n)
-		}
-	}
+	l.note(res.Notes)
 	if err != nil {
 		if f := l.cfg.Events.WriteError; f != nil {
 			f(l.partition, err)
@@ -265,6 +262,14 @@ func (l *loop[S]) execute(t Ticket, res Result, now time.Time) {
 	})
 	if end <= l.committed || l.log.Committed() >= end {
 		l.advanceCommitted()
+	}
+}
+
+func (l *loop[S]) note(notes []Note) {
+	if f := l.cfg.Events.Note; f != nil {
+		for _, n := range notes {
+			f(l.partition, n)
+		}
 	}
 }
 

@@ -138,6 +138,11 @@ func group(a Args) {
 	say := func(ps []int32, has bool) {
 		mu.Lock()
 		defer mu.Unlock()
+		if has {
+			a.Lock(ps)
+		} else {
+			a.Unlock(ps)
+		}
 		for _, p := range ps {
 			if has {
 				own[p] = true

@@ -97,16 +97,19 @@ func (s *Shard) ConsumerHeartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbea
 	case from.CheckDelete() == nil: // it is empty
 		before, from = from.Tombstones(), nil
 	default:
-		var err error
-		var records []coord.Record
-		if g, records, err = consumer.Upgrade(&s.cfg.Consumer, s.cluster, id, from, now); err != nil {
-			return coord.Result{Err: err}
+		var upgrade coord.Result
+		g, upgrade = consumer.Upgrade(&s.cfg.Consumer, s.cluster, id, from, now)
+		if upgrade.Err != nil {
+			return upgrade
 		}
-		before = append(from.Tombstones(), records...)
+		before = append(from.Tombstones(), upgrade.Records...)
 	}
 
 	r := g.Heartbeat(now, req, who)
 	if r.Err != nil {
+		if from != nil {
+			r.Notes = consumer.UpgradeRefusal(id, from, r.Err.Error())
+		}
 		return r
 	}
 

@@ -5,6 +5,7 @@ package group
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand"
 	"slices"
 	"strings"
@@ -28,7 +29,8 @@ import (
 //     after compaction
 //   - once nothing happens any more, every partition has one owner, and all groups are stable
 //
-// Method: clients that behave as those of Java do, with random steps from a seed.
+// Method: clients that behave as those of Java do, with random steps from a seed. The seed also decides whether there are
+// classic clients, and whether they rebalance eagerly or cooperatively.
 
 // simMember is a client of either protocol.
 type simMember struct {
@@ -39,7 +41,8 @@ type simMember struct {
 	call       coord.Ticket
 	joining    bool // classic: call is a JoinGroup; else a SyncGroup
 	asleep     bool
-	full       bool // repeat everything, because an answer was lost
+	revoking   []string // cooperative: what it owns until its next step, although it is no longer assigned
+	full       bool     // repeat everything, because an answer was lost
 }
 
 type consumerSim struct {
@@ -47,12 +50,15 @@ type consumerSim struct {
 	rng     *rand.Rand
 	members []*simMember
 	made    int
+	// cooperative is set if the classic clients keep their partitions while they join again.
+	cooperative bool
 }
 
 func TestSimConsumerGroups(t *testing.T) {
 	t.Parallel()
-	if !seeds.One() { // the group became a classic one and a consumer group again before a client had read its assignment
-		runConsumerSim(t, 2288)
+	if !seeds.One() {
+		runConsumerSim(t, 2288) // The group became a classic one and a consumer group again before a client had read its assignment.
+		runConsumerSim(t, 410)  // The group became a consumer group during a cooperative rebalance.
 	}
 	for n := range seeds.All(t, 40, 8) {
 		seed := int64(n)
@@ -69,11 +75,11 @@ func TestSimConsumerGroups(t *testing.T) {
 }
 
 func runConsumerSim(t *testing.T, seed int64) string {
-	s := &consumerSim{rig: newRig(t), rng: rand.New(rand.NewSource(seed))}
+	s := &consumerSim{rig: newRig(t), rng: rand.New(rand.NewSource(seed)), cooperative: seed%4 == 2}
 	s.setTopics("a 3", "b 2")
 	withClassic := seed%2 == 0
 	for i := range 6 {
-		s.members = append(s.members, s.newMember(fmt.Sprint("g", i%2), withClassic && s.rng.Intn(2) == 0))
+		s.members = append(s.members, s.newMember(fmt.Sprint("g", i%2), s.cooperative || (withClassic && s.rng.Intn(2) == 0)))
 	}
 	for step := range 300 {
 		s.step()
@@ -158,6 +164,22 @@ func (s *consumerSim) step() {
 		s.moveCoordinator()
 	case n == 38:
 		s.pass(time.Duration(s.rng.Intn(60)) * time.Second)
+	case s.cooperative:
+		s.switchProtocol(m.group)
+	}
+}
+
+// switchProtocol makes the members of the consumer protocol restart as classic ones. If there is none, it adds one.
+func (s *consumerSim) switchProtocol(group string) {
+	isClassic := true
+	for i, m := range s.members {
+		if m.group == group && !m.classic {
+			s.leaveGroup(m)
+			s.members[i], isClassic = s.newMember(group, true), false
+		}
+	}
+	if isClassic && len(s.members) < 10 {
+		s.members = append(s.members, s.newMember(group, false))
 	}
 }
 
@@ -283,15 +305,33 @@ func (m *simMember) learn(answer any) {
 	}
 }
 
-// classicStep is one step of a client of the classic protocol, with eager rebalances.
+// joinOf returns what a classic client sends when it joins.
+func (s *consumerSim) joinOf(m *simMember) joinOpt {
+	if !s.cooperative {
+		return sends("range", subscribe(m.topics...))
+	}
+	sub := kmsg.ConsumerMemberMetadata{Version: 1, Topics: m.topics}
+	for _, t := range m.report() {
+		name := s.s.Metadata().TopicByID(t.TopicID).Name
+		sub.OwnedPartitions = append(sub.OwnedPartitions, kmsg.ConsumerMemberMetadataOwnedPartition{Topic: name, Partitions: t.Partitions})
+	}
+	return sends("cooperative-sticky", sub.AppendTo(nil))
+}
+
+// classicStep is one step of a client of the classic protocol.
 func (s *consumerSim) classicStep(m *simMember) {
 	rejoin := func(forget bool) {
-		clear(m.owned)
+		if forget || !s.cooperative {
+			clear(m.owned)
+		}
+		for _, p := range m.revoking {
+			delete(m.owned, p)
+		}
 		if forget {
 			m.member = ""
 		}
-		m.generation = -1
-		m.call = s.join(m.group, m.member, func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Metadata = subscribe(m.topics...) })
+		m.generation, m.revoking = -1, nil
+		m.call = s.join(m.group, m.member, s.joinOf(m))
 		m.joining = true
 	}
 	var answer any
@@ -302,7 +342,7 @@ func (s *consumerSim) classicStep(m *simMember) {
 	case nil:
 		switch {
 		case m.call != 0: // it waits
-		case m.generation < 0:
+		case m.generation < 0, len(m.revoking) > 0:
 			rejoin(false)
 		default:
 			if err := s.heartbeat(m.group, m.member, m.generation); err != nil && !errors.Is(err, kerr.KafkaStorageError) {
@@ -311,7 +351,6 @@ func (s *consumerSim) classicStep(m *simMember) {
 		}
 	case error:
 		m.call, m.generation = 0, -1
-		clear(m.owned)
 		if errors.Is(a, kerr.UnknownMemberID) {
 			m.member = ""
 		}
@@ -340,35 +379,53 @@ func (s *consumerSim) classicStep(m *simMember) {
 			return
 		}
 		x := kmsg.NewConsumerMemberAssignment()
-		if len(a.MemberAssignment) == 0 {
-			return
-		}
-		if err := x.ReadFrom(a.MemberAssignment); err != nil {
+		if err := x.ReadFrom(a.MemberAssignment); err != nil && len(a.MemberAssignment) > 0 {
 			s.t.Errorf("assignment %x: %v", a.MemberAssignment, err)
 		}
+		assigned := map[string]bool{}
 		for _, t := range x.Topics {
 			for _, p := range t.Partitions {
-				m.owned[fmt.Sprintf("%s-%d", t.Topic, p)] = true
+				assigned[fmt.Sprintf("%s-%d", t.Topic, p)] = true
 			}
 		}
+		m.revoking = slices.DeleteFunc(sortedKeys(m.owned), func(p string) bool { return assigned[p] })
+		maps.Copy(m.owned, assigned)
 	}
 }
 
-// distribute is what the leader of a classic group does: all to one.
+// distribute is what the leader of a classic group does: all to one. A cooperative leader chooses the newest member, so that
+// partitions move, and leaves out those that another member still owns.
 func (s *consumerSim) distribute(members []kmsg.JoinGroupResponseMember) map[string]string {
-	x := kmsg.NewConsumerMemberAssignment()
+	if len(members) == 0 {
+		return nil
+	}
+	x, chosen := kmsg.NewConsumerMemberAssignment(), members[0].MemberID
+	if s.cooperative {
+		x.UserData, chosen = []byte("as librdkafka sends it"), members[len(members)-1].MemberID
+	}
+	withheld := map[string][]int32{}
+	for _, m := range members {
+		sub := kmsg.NewConsumerMemberMetadata()
+		if err := sub.ReadFrom(m.ProtocolMetadata); err != nil {
+			s.t.Errorf("subscription %x: %v", m.ProtocolMetadata, err)
+		}
+		for _, t := range sub.OwnedPartitions {
+			if m.MemberID != chosen {
+				withheld[t.Topic] = append(withheld[t.Topic], t.Partitions...)
+			}
+		}
+	}
+
 	for t := range s.s.Metadata().Topics() {
 		at := kmsg.ConsumerMemberAssignmentTopic{Topic: t.Name}
 		for i := range t.Partitions() {
-			at.Partitions = append(at.Partitions, i)
+			if !slices.Contains(withheld[t.Name], i) {
+				at.Partitions = append(at.Partitions, i)
+			}
 		}
 		x.Topics = append(x.Topics, at)
 	}
-	all := map[string]string{}
-	if len(members) > 0 {
-		all[members[0].MemberID] = string(x.AppendTo(nil))
-	}
-	return all
+	return map[string]string{chosen: string(x.AppendTo(nil))}
 }
 
 func (s *consumerSim) leaveGroup(m *simMember) {
@@ -400,8 +457,8 @@ func (s *consumerSim) isMember(m *simMember) bool {
 			return d.MemberID == id
 		})
 	case *classic.Group:
-		return g.State() == classic.Stable && g.Generation() == m.generation &&
-			slices.ContainsFunc(g.Members(), func(c classic.Member) bool { return c.ID == id })
+		current := g.State() == classic.Stable && g.Generation() == m.generation
+		return (current || s.cooperative) && slices.ContainsFunc(g.Members(), func(c classic.Member) bool { return c.ID == id })
 	}
 	return false
 }
@@ -410,7 +467,13 @@ func (s *consumerSim) checkOwners(where string) {
 	s.t.Helper()
 	owner := map[string]*simMember{}
 	for _, m := range s.members {
-		if len(m.owned) == 0 || !s.isMember(m) {
+		if len(m.owned) == 0 {
+			continue
+		}
+		if !s.isMember(m) {
+			if s.cooperative && m.classic {
+				clear(m.owned) // No coordinator can protect the partitions of a client whose session has expired.
+			}
 			continue
 		}
 		for p := range m.owned {

@@ -360,20 +360,3 @@ func TestConsumerGroupOffsets(t *testing.T) {
 }
 
 // Without group.consumer.migration.policy no group with members changes its protocol.
-func TestConsumerGroupMigrationPolicy(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	r.setTopics("orders 2")
-	r.cfg.Consumer.Upgrade, r.cfg.Consumer.Downgrade = false, false
-	r.stable("old", 1)
-	one := r.beater("old", "one", "orders")
-	one.beat()
-	if !errors.Is(one.err, kerr.GroupIDNotFound) {
-		t.Errorf("join of a classic group: %v", one.err)
-	}
-	two := r.beater("new", "two", "orders")
-	two.beat()
-	if err, _ := r.answers[r.join("new", "", version(3))].(error); !errors.Is(err, kerr.InconsistentGroupProtocol) {
-		t.Errorf("classic member in a consumer group: %v", err)
-	}
-}

@@ -27,6 +27,9 @@ type Member struct {
 	Assignment   []byte // nil: none
 }
 
+// Assignor returns the name of the protocol that the members have chosen, or "".
+func (g *Group) Assignor() string { return deref(g.protocol) }
+
 // Members returns the members in the order in which they joined.
 func (g *Group) Members() []Member {
 	all := make([]Member, 0, len(g.members))

@@ -23,10 +23,15 @@ import (
 // Join handles the JoinGroup of a member of the classic protocol, and answers with a
 // *kmsg.JoinGroupResponse.
 func (g *Group) Join(now time.Time, req *kmsg.JoinGroupRequest, who Caller) coord.Result {
-	refuse := func(err error) coord.Result { return coord.Result{Err: err} }
 	id, isNew := req.MemberID, req.MemberID == ""
 	if isNew {
 		id = who.NewID
+	}
+	// A JoinGroup response has no message, so only the log can tell the reason.
+	refuse := func(err error) coord.Result {
+		return coord.Result{Err: err, Notes: []coord.Note{{
+			Text: "member of the classic protocol cannot join the group", Subject: g.id, Member: id, Generation: g.epoch, Reason: err.Error(),
+		}}}
 	}
 	switch {
 	case !g.cfg.Upgrade && !g.cfg.Downgrade:
@@ -71,7 +76,7 @@ func (g *Group) Join(now time.Time, req *kmsg.JoinGroupRequest, who Caller) coor
 	}
 	// The group becomes a classic one with the last member of the consumer protocol.
 	replaced := g.staticMember(req.InstanceID)
-	downgrade := replaced != nil && replaced.Classic == nil && g.mayDowngrade(map[string]bool{replaced.ID: true}, 1)
+	downgrade := replaced != nil && replaced.Classic == nil && s.mayDowngrade(map[string]bool{replaced.ID: true}, 1)
 	if !downgrade {
 		s.assign()
 	}

@@ -58,7 +58,7 @@ func (g *Group) remove(now time.Time, gone []Removal) coord.Result {
 		s.because(r.Kind, g.members[r.Member], r.Why)
 		s.note("member left the group", r.Member, r.Why)
 	}
-	if g.mayDowngrade(s.gone, 0) {
+	if s.mayDowngrade(s.gone, 0) {
 		r := g.downgrade(now, s.gone, nil, true)
 		r.Notes = append(s.r.Notes, r.Notes...)
 		return r
