@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
@@ -167,4 +168,28 @@ func TestGroupActivityNeedsPermissions(t *testing.T) {
 	}
 	r.expect("acl add alice read --group payroll", "0:")
 	r.await("group show payroll", "1: .*Group authorization failed")
+}
+
+func TestOffsetBeyondTheEndIsNamedWithoutFailing(t *testing.T) {
+	t.Parallel()
+	r := newGroupRig(t, "offsets.topic.num.partitions=1")
+	r.Topic("orders", 1)
+	r.Topic("billing-sums-changelog", 1)
+	cl := r.client()
+	r.produce(cl, "orders", "a", "b")
+	r.expect("group seek billing --to end -t orders --execute", "0:")
+	r.expect("group show billing --json", `0: .*"verdict": "ok"`)
+	healthy, _, _ := strings.Cut(r.run("doctor"), ":")
+
+	assert.NoError(t, admin.SetOffsets(r.ctx, cl, "billing", false, map[client.TopicPartition]int64{{Topic: "orders"}: 900}))
+	r.expect("group show billing", "0: .* orders 0 900 2 0 .* beyond_end: orders-0: .* 900 is beyond the end of the log at 2")
+	for _, command := range []string{"group show billing", "group list", "streams list", "streams describe billing"} {
+		r.expect(command, "0: .* 1 partition whose committed offset is beyond the end")
+		r.expect(command+" --json", `0: .*"lag": 0,.*"beyond_end_partitions": 1`)
+	}
+
+	const remedy = "group seek billing --topic orders --partition 0 --to start"
+	r.await("doctor", healthy+": .*group_beyond_end.*gregor "+remedy)
+	r.expect(remedy+" --execute", "0:")
+	r.expect("group show billing --tolerance 3h --json", `0: .*"lag": 2, .*"verdict": "ok"`)
 }

@@ -62,6 +62,7 @@ const (
 	ClocksDiffer         Kind = "clocks_differ"
 	ExpiryWaits          Kind = "expiry_waits"
 	GroupOvertaken       Kind = "group_overtaken"
+	GroupBeyondEnd       Kind = "group_beyond_end"
 	GroupSlow            Kind = "group_slow"
 	GroupRebalancing     Kind = "group_rebalancing"
 	GroupAbandoned       Kind = "group_without_members"
@@ -95,7 +96,7 @@ var Kinds = []Kind{
 	CoordinatorTopicGrown, KeyIndexIncomplete, KeyHistoryLost, ConditionsUnsafe, CompactionFailed, RetentionHeld, LogsKept,
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow,
 	CertificateEnds, BackupDamaged, BackupOld, BackupUnpruned, FileLimit, ClocksDiffer, ExpiryWaits,
-	GroupOvertaken, RetentionWaits, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
+	GroupBeyondEnd, GroupOvertaken, RetentionWaits, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
 	DeadLettersBlocked, KeyOrderWaits, ServiceTopicUnsuitable, JavaPluginsDiffer, RecordsRepaired,
 	TableGivenUp, TableGap, TableOverflow, SessionTimeoutsDiffer, TakeoverUnfinished, FilesExposed,
 	LoginsRefused, ClientsThrottled, ListenerOpen, ServiceExposed, DiskCordoned,

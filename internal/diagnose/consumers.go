@@ -82,6 +82,8 @@ func (g *Group) State() (Kind, Severity) {
 		return GroupTooLarge, Problem
 	case g.Verdict == diagnosis.Stuck:
 		return GroupStuck, Problem
+	case g.Verdict == diagnosis.BeyondEnd:
+		return GroupBeyondEnd, Warning
 	case g.Rebalances > maxRebalances && g.Members > 0:
 		return GroupRebalancing, Warning
 	case g.Verdict == diagnosis.Slow && g.Consumed < g.Produced:
@@ -115,6 +117,11 @@ func (f *Facts) groupCauses() (causes []Cause) {
 			c.Command = Command("config set __consumer_offsets max.message.bytes={}", mebibytes<<20)
 		case GroupStuck:
 			g.describeStuck(&c)
+		case GroupBeyondEnd:
+			c.Title = "Group " + g.ID + " has an offset beyond the end of the log"
+			c.Detail = Say("It has committed offset {} in {} partition {}, which the log has not reached, so it may skip records. "+
+				"Stop its consumers, and choose where it continues.", Number(g.Offset), Name(g.Topic), g.Partition)
+			c.Command = Command("group seek {} --topic {} --partition {} --to start", g.ID, g.Topic, g.Partition)
 		case GroupRebalancing:
 			c.Title = "Group " + g.ID + " rebalances often"
 			c.Affects[0].Path = []string{"groups", g.ID, "rebalances"}

@@ -53,7 +53,7 @@ func (v Verdict) Healthy() bool {
 // an update of the brokers. A kind that is not listed is one of the cluster, so that a new one cannot pass as healthy.
 var applicationKinds = []Kind{
 	TransactionOpen, GroupTooLarge, GroupStuck, GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
-	RetentionWaits, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled, ConnectorBehind,
+	GroupBeyondEnd, RetentionWaits, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled, ConnectorBehind,
 	TableGivenUp, TableGap, TableOverflow, ServiceFailed, SharePartitionsFull, DeadLettersBlocked, KeyOrderWaits,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	LoginsRefused, ClientsThrottled, ListenerOpen, ServiceExposed, ServiceTopicUnsuitable,

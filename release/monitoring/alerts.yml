@@ -175,13 +175,19 @@ groups:
         annotations:
           summary: "The group {{ $labels.consumergroup }} has members, and does not advance in {{ $value }} partitions of {{ $labels.topic }}."
           description: "gregor group show names the record or the transaction that it waits at."
-      # The series ends with the group's next commit, so the alert is kept for an hour.
+      # The next two series end with the group's next commit, so their alerts are kept for an hour.
       - alert: GregorUnreadRecordsDeleted
         expr: max by (job, consumergroup, topic) (max_over_time(gregor_group_deleted_unread_records[1h])) > 0
         labels: {severity: warning}
         annotations:
           summary: "At least {{ $value }} records of {{ $labels.topic }} were deleted before the group {{ $labels.consumergroup }} read them."
           description: "Lengthen the retention, speed up the consumers, or delete the group if it is no longer needed."
+      - alert: GregorOffsetBeyondEnd
+        expr: max by (job, consumergroup, topic) (max_over_time(gregor_group_beyond_end_partitions[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The group {{ $labels.consumergroup }} has had offsets beyond the end of {{ $labels.topic }}, and may skip records."
+          description: "Stop its consumers, and choose where it continues with gregor group seek."
       - alert: GregorMetricsIncomplete
         expr: |
           count by (job, instance) (

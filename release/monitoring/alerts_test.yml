@@ -135,6 +135,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'gregor_group_deleted_unread_records{job="gregor", consumergroup="g", topic="t"}', values: 890 stale}
+      - {series: 'gregor_group_beyond_end_partitions{job="gregor", consumergroup="g", topic="t"}', values: 2 stale}
       - {series: 'gregor_metrics_groups_incomplete{job="gregor", instance="a"}', values: 1x10}
       - {series: 'gregor_metrics_causes_incomplete{job="gregor", instance="a"}', values: 1x10}
       - {series: 'gregor_metrics_causes_incomplete{job="gregor", instance="b"}', values: 0x10}
@@ -146,6 +147,13 @@ tests:
             exp_annotations:
               summary: At least 890 records of t were deleted before the group g read them.
               description: Lengthen the retention, speed up the consumers, or delete the group if it is no longer needed.
+      - eval_time: 30m
+        alertname: GregorOffsetBeyondEnd
+        exp_alerts:
+          - exp_labels: {job: gregor, consumergroup: g, topic: t, severity: warning}
+            exp_annotations:
+              summary: The group g has had offsets beyond the end of t, and may skip records.
+              description: Stop its consumers, and choose where it continues with gregor group seek.
       - eval_time: 6m
         alertname: GregorMetricsIncomplete
         exp_alerts:

@@ -14,12 +14,15 @@ import (
 type lagNotes struct {
 	Incomplete bool     `json:"lag_incomplete,omitempty"`
 	Deleted    int64    `json:"deleted_unread,omitempty"`
+	BeyondEnd  int      `json:"beyond_end_partitions,omitempty"`
 	Left       []string `json:"unsubscribed_topics,omitempty"`
 	LeftLag    int64    `json:"unsubscribed_lag,omitempty"`
 }
 
 func notesOf(g *admin.Group) lagNotes {
-	return lagNotes{Incomplete: g.LagIncomplete(), Deleted: g.Deleted(), Left: g.Left, LeftLag: g.LagOfLeftTopics()}
+	return lagNotes{
+		Incomplete: g.LagIncomplete(), Deleted: g.Deleted(), BeyondEnd: g.BeyondEnd(), Left: g.Left, LeftLag: g.LagOfLeftTopics(),
+	}
 }
 
 func (n lagNotes) sentences() (all []string) {
@@ -30,9 +33,17 @@ func (n lagNotes) sentences() (all []string) {
 		all = append(all, fmt.Sprintf("the lag includes %s that retention or an operator deleted before the group had read them",
 			command.Counted(n.Deleted, "record", "records")))
 	}
+	if n.BeyondEnd > 0 {
+		all = append(all, beyondEndNote(n.BeyondEnd))
+	}
 	if n.LeftLag > 0 {
 		all = append(all, fmt.Sprintf("the lag includes %s of %s, to which no member subscribes any more",
 			command.Counted(n.LeftLag, "record", "records"), strings.Join(n.Left, ", ")))
 	}
 	return all
+}
+
+func beyondEndNote(partitions int) string {
+	return fmt.Sprintf("the lag leaves out %s whose committed offset is beyond the end of the log (see gregor group seek)",
+		command.Counted(partitions, "partition", "partitions"))
 }

@@ -29,7 +29,8 @@ func groupShow(c *command.Connection) *cobra.Command {
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Show the lag of a group in records and in time, and a verdict for each partition: ok, slow, stuck,\n" +
 			"rebalancing, transaction (an open one holds the group), unassigned, uncommitted (the group has no offset\nthere), " +
-			"overtaken (unread records were deleted), unsubscribed (the members have left the topic),\nunknown, or behind (slow or stuck: --watch tells which).",
+			"overtaken (unread records were deleted), beyond_end (the log has not reached the committed offset),\n" +
+			"unsubscribed (the members have left the topic), unknown, or behind (slow or stuck: --watch tells which).",
 		Example: "  gregor group show billing\n  gregor group show workers --watch 30s",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if tolerance <= 0 || watch < 0 {

@@ -46,6 +46,7 @@ func streamsList(c *command.Connection) *cobra.Command {
 					if a.Err != nil {
 						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", command.EscapeControls(a.ID), client.ErrorText(a.Err))
 					}
+					a.warnOfOffsets(c)
 					rows = append(rows, []any{
 						command.EscapeControls(a.ID), a.Type, a.State, len(a.Members), a.Lag, knownSize(a.StateBytes),
 					})
@@ -82,12 +83,19 @@ func streamsDescribe(c *command.Connection) *cobra.Command {
 	}
 }
 
+func (a *application) warnOfOffsets(c *command.Connection) {
+	if a.BeyondEnd > 0 {
+		fmt.Fprintf(c.Env.Err, "%s: %s\n", command.EscapeControls(a.ID), beyondEndNote(a.BeyondEnd))
+	}
+}
+
 func printApplication(c *command.Connection, a *application) error {
 	err := c.PrintResult(a, "%s: %s, %s, lag %d, changelogs %s\n",
 		command.EscapeControls(a.ID), a.State, command.Counted(len(a.Members), "member", "members"), a.Lag, knownSize(a.StateBytes))
 	if err != nil || c.JSON {
 		return err
 	}
+	a.warnOfOffsets(c)
 	if a.Inferred {
 		fmt.Fprintln(c.Env.Err, inferredNote)
 	}

@@ -34,6 +34,7 @@ type application struct {
 	Type       string              `json:"type"`
 	State      string              `json:"state"`
 	Lag        int64               `json:"lag"`
+	BeyondEnd  int                 `json:"beyond_end_partitions,omitempty"`
 	StateBytes int64               `json:"changelog_bytes"`
 	Inferred   bool                `json:"inferred"` // see inferredNote
 	Topics     []applicationTopic  `json:"topics"`
@@ -138,6 +139,7 @@ func (c *streamsCluster) namedAfter(id string) (topics []string) {
 func (c *streamsCluster) describe(ctx context.Context, cl *kgo.Client, g *admin.Group) *application {
 	a := &application{
 		ID: g.ID, Type: g.Type, State: g.State, Lag: g.Lag(), Topics: []applicationTopic{}, Members: []applicationMember{}, Group: g,
+		BeyondEnd: g.BeyondEnd(),
 	}
 	if g.Type == admin.StreamsGroup {
 		d, err := streamsapp.Describe(ctx, cl, g.ID, false)

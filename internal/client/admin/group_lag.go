@@ -22,6 +22,7 @@ type PartitionLag struct {
 	Committed  int64 // the start offset, for a share group
 	Start, End int64
 	Lag        int64
+	Excess     int64    // diagnosis.Excess if Committed is above End, and otherwise 0
 	Owners     []Member // several in a share group
 }
 
@@ -33,9 +34,20 @@ func (g *Group) Lag() (sum int64) {
 	return sum
 }
 
-// LagIncomplete tells whether Lag may be too small, because the coordinator or a leader has not answered.
+// LagIncomplete tells whether Lag may be too small, because the coordinator or a leader has not answered, or an end may be outdated.
 func (g *Group) LagIncomplete() bool {
-	return g.Err != nil || slices.ContainsFunc(g.Partitions, func(p PartitionLag) bool { return p.End < 0 })
+	lacksEnd := func(p PartitionLag) bool { return p.End < 0 || p.Excess == diagnosis.Unknown }
+	return g.Err != nil || slices.ContainsFunc(g.Partitions, lacksEnd)
+}
+
+// BeyondEnd counts the partitions whose committed offset is beyond the end of the log, without the topics that the group has left.
+func (g *Group) BeyondEnd() (n int) {
+	for _, p := range g.Partitions {
+		if p.Excess > 0 && !slices.Contains(g.Left, p.Topic) {
+			n++
+		}
+	}
+	return n
 }
 
 // LagOfLeftTopics is the part of Lag that no member is going to read.
@@ -129,6 +141,7 @@ func addLagOfAll(ctx context.Context, cl *kgo.Client, groups []*Group) error {
 	for _, g := range groups {
 		g.addLags(positions[g.ID], starts, ends)
 	}
+	addExcesses(ctx, cl, groups)
 	return nil
 }
 

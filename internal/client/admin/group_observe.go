@@ -58,7 +58,7 @@ func ObserveGroup(ctx context.Context, cl *kgo.Client, id string) (*Observation,
 			Lag: p.Lag, Position: max(p.Committed, p.Start), Stable: listedOffset(stable, p.TopicPartition), End: p.End,
 			Next: diagnosis.Unknown, Age: diagnosis.Unknown, Idle: diagnosis.Unknown,
 			Assigned: len(p.Owners) > 0, Rebalancing: Rebalancing(g.State), Settled: o.Activity.Settled(),
-			Left: slices.Contains(g.Left, p.Topic), Missed: diagnosis.Missed(p.Committed, p.Start),
+			Left: slices.Contains(g.Left, p.Topic), Missed: diagnosis.Missed(p.Committed, p.Start), Excess: p.Excess,
 		}
 		if g.Type != ShareGroup { // A share group commits no offsets.
 			f.Idle = o.Activity.Idle(p.Topic, p.Partition)

@@ -74,7 +74,7 @@ func (g *Group) hidesLag() bool {
 
 // keepsUp tells whether the figures of a group prove that no record has waited for too long.
 func (e *examiner) keepsUp(g *Group, now time.Time) bool {
-	if g.hidesLag() || g.uncommitted > 0 {
+	if g.hidesLag() || g.uncommitted > 0 || g.mayBeBeyond {
 		return false
 	}
 	smallLag := g.idle < e.tolerance && float64(g.Lag) <= g.Produced*e.tolerance.Seconds()
@@ -92,7 +92,7 @@ func (e *examiner) judge(groups []*Group, now time.Time) {
 			// A group without lag may be shared with the last snapshot, and so must not be written.
 			continue
 		}
-		if g.Members == 0 && g.idle >= e.tolerance {
+		if g.Members == 0 && g.idle >= e.tolerance && !g.mayBeBeyond {
 			g.Verdict = diagnosis.Unassigned
 			empty = append(empty, g)
 		} else {
@@ -120,7 +120,8 @@ func (e *examiner) due(g *Group, now time.Time) bool {
 	}
 	harmless := x.verdict != "" && !x.verdict.WorseThan(diagnosis.Uncommitted)
 	unchanged := x.of.Lag == g.Lag && x.of.uncommitted == g.uncommitted
-	abandoned := x.verdict == diagnosis.Unassigned || (x.verdict == diagnosis.Overtaken && g.Members == 0)
+	outsideLog := x.verdict == diagnosis.Overtaken || x.verdict == diagnosis.BeyondEnd
+	abandoned := x.verdict == diagnosis.Unassigned || (outsideLog && g.Members == 0)
 	resting := abandoned || (harmless && x.waiting.IsZero() && unchanged)
 	if resting && !g.hidesLag() {
 		return now.Sub(x.at) >= restingValidity
@@ -132,7 +133,9 @@ func (e *examiner) due(g *Group, now time.Time) bool {
 func (x examination) holdsFor(g *Group) bool {
 	moved := g.commit(x.topic, x.partition) != x.of.commit(x.topic, x.partition)
 	alike := g.Members == x.of.Members && g.commitsMayFail == x.of.commitsMayFail && slices.Equal(g.reported.Left, x.of.reported.Left)
-	return alike && (!moved || x.verdict == diagnosis.Slow || x.verdict == diagnosis.OK)
+	stillBeyond := x.verdict == diagnosis.BeyondEnd && g.commit(x.topic, x.partition).Offset >= x.offset
+	mayMove := x.verdict == diagnosis.Slow || x.verdict == diagnosis.OK || stillBeyond
+	return alike && g.mayBeBeyond == x.of.mayBeBeyond && (!moved || mayMove)
 }
 
 func (x examination) applyTo(g *Group) {

@@ -33,8 +33,12 @@ type Group struct {
 	uncommitted    int64
 	commitsMayFail bool
 	outdated       bool // Its coordinator does not respond, so its offsets are the last known ones.
-	sums           mark
-	marks          [2]mark // rates are measured from the first, which the second replaces
+	// aboveEnd is set if a committed offset is above the high watermark. The brokers are asked at the same time, so that is
+	// normal for a group that keeps up. mayBeBeyond is set if no earlier snapshot explains it.
+	aboveEnd, mayBeBeyond bool
+
+	sums  mark
+	marks [2]mark // rates are measured from the first, which the second replaces
 }
 
 // TopicLag is the lag of a group in one topic.
@@ -164,7 +168,7 @@ func (c *collector) deletedJobs() map[string]map[string]int64 {
 // unchanged tells whether a group of the last snapshot, which has the same layout, is also that of the next one: it
 // has no lag, and neither it nor its topics have changed. g may be nil.
 func (g *Group) unchanged(reported *activity.Group, next, last *Snapshot) bool {
-	if g == nil || g.reported != reported || g.Lag > 0 || g.uncommitted > 0 || g.hidesLag() || g.Consumed+g.Produced > 0 {
+	if g == nil || g.reported != reported || g.Lag > 0 || g.uncommitted > 0 || g.aboveEnd || g.hidesLag() || g.Consumed+g.Produced > 0 {
 		return false
 	}
 	changed := func(t TopicLag) bool { return next.Topics[t.index] != last.Topics[t.index] }
@@ -216,6 +220,11 @@ func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, ma
 		}
 		if p.End < 0 || t.left {
 			continue
+		}
+
+		if commit.Offset > p.End && !t.unavailable {
+			g.aboveEnd = true
+			g.mayBeBeyond = g.mayBeBeyond || old == nil || old.Committed(commit.Topic, commit.Partition) > p.End
 		}
 
 		g.committed++

@@ -67,3 +67,24 @@ func TestCommitsMayFail(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnOffsetThatStaysAboveTheEndIsExamined(t *testing.T) {
+	c := newCollector(nil, DefaultTolerance)
+	for second, step := range []struct {
+		name           string
+		committed, end int64
+		suspects       int
+	}{
+		{"the first snapshot has nothing to compare with", 12, 10, 1},
+		{"the offset was read after the end", 22, 20, 0},
+		{"and again", 32, 30, 0},
+		{"the offset jumps", 900, 32, 0},
+		{"it stays beyond the end", 900, 32, 1},
+		{"it is corrected", 32, 32, 0},
+	} {
+		watch(c, int64(second), committedAt(step.committed), step.end)
+		if got := len(c.examiner.suspects); got != step.suspects {
+			t.Errorf("%s: %d suspects, want %d", step.name, got, step.suspects)
+		}
+	}
+}

@@ -41,7 +41,7 @@ func TestRecordsOfTopic(t *testing.T) {
 	}
 }
 
-// Only the group that falls behind is examined, although both commit in steps.
+// The group that keeps up is not examined, although it commits in steps like those that fall behind or pass the end.
 func TestGroupRates(t *testing.T) {
 	c := newCollector(nil, DefaultTolerance)
 	m := activity.NewMirror()
@@ -58,7 +58,7 @@ func TestGroupRates(t *testing.T) {
 	}
 	ahead, fast, slow := c.last.Group("ahead"), c.last.Group("fast"), c.last.Group("slow")
 	if ahead.Lag != 0 || fast.Lag != 500 || fast.Verdict != diagnosis.OK ||
-		slow.Consumed != 50 || slow.Produced != 100 || !slices.Equal(c.examiner.suspects, []*Group{slow}) {
+		slow.Consumed != 50 || slow.Produced != 100 || !slices.Equal(c.examiner.suspects, []*Group{slow, ahead}) {
 		t.Errorf("%+v\n%+v\n%+v\n%d suspects", ahead, fast, slow, len(c.examiner.suspects))
 	}
 }

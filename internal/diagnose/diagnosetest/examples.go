@@ -41,6 +41,9 @@ var Examples = []Example{
 	}},
 	{diagnose.BrokerNameStale, diagnose.Problem, "cannot resolve its name", func(f *facts, _ *broker) { relay(f, stale(0, "")) }},
 	{diagnose.StoreSlow, diagnose.Warning, "slow for broker 2", func(_ *facts, b *broker) { b.Tier = &activity.Tier{Delay: 3 * time.Second} }},
+	{diagnose.GroupBeyondEnd, diagnose.Warning, "offset 890 in orders partition 2", func(f *facts, _ *broker) {
+		f.Groups = []diagnose.Group{{ID: "billing", Verdict: diagnosis.BeyondEnd, Topic: "orders", Partition: 2, Offset: 890}}
+	}},
 	{diagnose.GroupOvertaken, diagnose.Warning, "890 records of orders", func(f *facts, _ *broker) {
 		f.Unread = []diagnose.Unread{{Group: "billing", Topic: "orders", Records: 890}}
 	}},

@@ -13,7 +13,7 @@ func Lag(committed, start, end int64) int64 {
 	case end < 0:
 		return Unknown
 	case committed >= 0:
-		// The difference is negative if the committed offset was read later than the end.
+		// The difference is negative if the committed offset was read later than the end, or has an Excess.
 		return max(end-committed, 0)
 	case start == end:
 		return 0
@@ -36,4 +36,27 @@ func Missed(committed, start int64) int64 {
 		return deleted
 	}
 	return 0
+}
+
+// Excess returns by how many offsets a committed offset is beyond the end of the log. It is for an offset that is above the high
+// watermark, which alone proves nothing: a leader that has just been replaced still reports its old one. logEnds has the log end of
+// each replica that has answered, by broker, and must have been read after the offset.
+//
+// The replica from which a consumer has read has the offset, and every new leader was in sync. So the result is Unknown if a replica
+// has the offset, or if one that is in sync has not answered.
+func Excess(committed int64, logEnds map[int32]int64, inSync []int32) int64 {
+	longest := int64(Unknown)
+	for _, end := range logEnds {
+		longest = max(longest, end)
+	}
+	for _, id := range inSync {
+		if end, answered := logEnds[id]; !answered || end < 0 {
+			return Unknown
+		}
+	}
+
+	if len(inSync) == 0 || committed <= longest {
+		return Unknown
+	}
+	return committed - longest
 }

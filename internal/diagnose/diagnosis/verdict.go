@@ -25,11 +25,14 @@ const (
 	Overtaken    Verdict = "overtaken"    // records were deleted before the group had read them
 	Slow         Verdict = "slow"         // the group advances, and records wait too long
 	Rebalancing  Verdict = "rebalancing"  // a rebalance has interrupted the work
+	BeyondEnd    Verdict = "beyond_end"   // the committed offset is beyond the end of the log
 	Transaction  Verdict = "transaction"  // an open transaction holds the group
 	Stuck        Verdict = "stuck"        // a member has the partition, and does not advance
 )
 
-var bySeverity = []Verdict{OK, Unsubscribed, Uncommitted, Unavailable, Behind, Unassigned, Overtaken, Slow, Rebalancing, Transaction, Stuck}
+var bySeverity = []Verdict{
+	OK, Unsubscribed, Uncommitted, Unavailable, Behind, Unassigned, Overtaken, Slow, Rebalancing, BeyondEnd, Transaction, Stuck,
+}
 
 // WorseThan tells whether v, rather than w, is the verdict of a group that has both.
 func (v Verdict) WorseThan(w Verdict) bool {
@@ -61,6 +64,8 @@ type Facts struct {
 	Left bool
 	// Missed is the result of the function of that name.
 	Missed int64
+	// Excess is the result of the function of that name if Position is above End, and otherwise 0.
+	Excess int64
 	// CommitsMayFail is set while the cluster may be unable to store offsets.
 	CommitsMayFail bool
 	// Owner has the progress in all partitions of the member that has this one.
@@ -102,7 +107,7 @@ func (p Progress) mayBeWorking(tolerance time.Duration) bool {
 func Judge(f Facts, tolerance time.Duration) (Verdict, string) {
 	// A member may commit offsets of a topic that it reads with another consumer.
 	advances := f.Idle != Unknown && f.Idle < tolerance && f.Idle < f.Settled && !f.Uncommitted
-	if f.Left && f.Lag != 0 && !advances {
+	if f.Left && (f.Lag != 0 || f.Excess != 0) && !advances {
 		return Unsubscribed, "no member subscribes to this topic any more; its offsets remain until they expire or are deleted"
 	}
 
@@ -120,6 +125,11 @@ func judgeProgress(f Facts, tolerance time.Duration) (Verdict, string) {
 		return judgeUncommitted(f, tolerance)
 	case f.Lag == Unknown:
 		return Unavailable, "the offsets are not available"
+	case f.Excess == Unknown:
+		return Unavailable, "the committed offset is above the high watermark, which may be outdated"
+	case f.Excess > 0:
+		return BeyondEnd, fmt.Sprintf("the committed offset %d is beyond the end of the log at %d, so the group may skip records; "+
+			"stop its consumers and set the offset with gregor group seek", f.Position, f.End)
 	case f.Lag == 0, f.Next >= f.End:
 		return OK, ""
 	case f.Rebalancing && !f.Assigned:

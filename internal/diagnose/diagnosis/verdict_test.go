@@ -128,3 +128,27 @@ func TestDeletedRecordsAndLeftTopics(t *testing.T) {
 		}
 	}
 }
+
+func TestOffsetAboveTheHighWatermark(t *testing.T) {
+	const committed = 100
+	for name, c := range map[string]struct {
+		logEnds map[int32]int64
+		inSync  []int32
+		left    bool
+		want    Verdict
+	}{
+		"no replica has it":                   {map[int32]int64{1: 99, 2: 90}, []int32{1, 2}, false, BeyondEnd},
+		"a replica out of sync is down":       {map[int32]int64{1: 90}, []int32{1}, false, BeyondEnd},
+		"the leader was replaced":             {map[int32]int64{1: 90, 2: 100}, []int32{1, 2}, false, Unavailable},
+		"so was the list of in-sync replicas": {map[int32]int64{1: 90, 2: 120}, []int32{1}, false, Unavailable},
+		"the new leader does not answer":      {map[int32]int64{1: 90}, []int32{1, 2}, false, Unavailable},
+		"the new leader's disk has failed":    {map[int32]int64{1: 90, 2: Unknown}, []int32{1, 2}, false, Unavailable},
+		"the replicas are not known":          {nil, nil, false, Unavailable},
+		"the group has left the topic":        {map[int32]int64{1: 90}, []int32{1}, true, Unsubscribed},
+	} {
+		f := Facts{Position: committed, Next: 90, End: 90, Idle: Unknown, Left: c.left, Excess: Excess(committed, c.logEnds, c.inSync)}
+		if got, _ := Judge(f, time.Minute); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}

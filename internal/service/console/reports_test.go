@@ -57,6 +57,8 @@ func TestReportsOfThreeNodesAndOfTheLastOne(t *testing.T) {
 		"kafka_consumergroup_lag": 5 - 1, "kafka_consumergroup_lag_sum": 5, "kafka_topic_partitions": 6,
 		"kafka_topic_partition_replicas": 18, "kafka_topic_partition_current_offset": 6, "kafka_brokers": 3, "kafka_broker_info": 3,
 	}, c.Brokers()...)
+	f.commit("ahead", "t", 9)
+	awaitSums(t, map[string]float64{"gregor_group_beyond_end_partitions": 1}, c.Brokers()...)
 
 	c.Broker(3).Kill()
 	c.Broker(2).Kill()
@@ -93,6 +95,21 @@ func TestDeletedRecordsAndLeftTopicAreNamed(t *testing.T) {
 			f.wantLagParts(t.Context(), 0, 4)
 		})
 	}
+}
+
+func TestOffsetBeyondTheEndIsNamed(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t, brokertest.Override("gregor.console.tolerance.ms=100"))
+	f.broker.Topic("t", 1)
+	f.produce("t", "a", "b")
+	f.commit("g", "t", 900)
+	v := f.visit()
+	v.await("overview", `{}`, "group_beyond_end", "group seek g --topic t --partition 0")
+	v.await("groups", `{}`, "Offset beyond the end")
+	v.await("group/partitions", `{"group":"g"}`, "Offset beyond the end", "gregor group seek")
+
+	f.commit("g", "t", 2)
+	v.await("groups", `{}`, "No members")
 }
 
 func TestDeletedJobsOfAShareGroupAreNamed(t *testing.T) {

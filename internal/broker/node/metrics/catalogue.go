@@ -177,6 +177,7 @@ const (
 	groupsIncomplete  = "gregor_metrics_groups_incomplete"
 	groupLagUnknown   = "gregor_group_lag_unknown_partitions"
 	groupUnsubscribed = "gregor_group_topic_unsubscribed"
+	groupBeyondEnd    = "gregor_group_beyond_end_partitions"
 	groupMissed       = "gregor_group_deleted_unread_records"
 )
 
@@ -349,5 +350,6 @@ var brokerRows = []row{
 	{groupsIncomplete, gauge, nil, "1 if groups may be missing, because a coordinator is loading or has not answered.", ""},
 	{groupLagUnknown, gauge, []string{"consumergroup", "topic"}, "Partitions that the lag lacks, because no leader has answered; absent when there are none.", ""},
 	{groupUnsubscribed, gauge, []string{"consumergroup", "topic"}, "1 for a topic in which a group has offsets, and to which none of its members subscribes.", ""},
+	{groupBeyondEnd, gauge, []string{"consumergroup", "topic"}, "Partitions in which a group's committed offset is beyond the end of the log; absent when there are none.", ""},
 	{groupMissed, gauge, []string{"consumergroup", "topic"}, "Records that were deleted before a group had committed or finished them; absent when there are none. For a share group, add up the brokers.", ""},
 }

@@ -22,6 +22,9 @@ type Groups struct {
 	Incomplete bool
 	// Ranges returns the offsets of those partitions whose leaders answer. It may be nil if there are no groups.
 	Ranges func([]Partition) map[Partition]Range
+	// LogEnds returns the log ends of those replicas that answer, by broker. It is called only for partitions with a committed
+	// offset above the high watermark.
+	LogEnds func([]Partition) map[Partition]map[int32]int64
 	// DeletedJobs is activity.Node.DeletedJobs.
 	DeletedJobs []activity.DeletedJobs
 }
@@ -72,6 +75,43 @@ func (c *collection) groups() {
 	for _, p := range positions {
 		c.position(p, ranges)
 	}
+	c.beyondEnd(positions, ranges, groups, img)
+}
+
+// beyondEnd counts the partitions whose offset is beyond the end of the log, for which the lag is 0.
+func (c *collection) beyondEnd(positions []position, ranges map[Partition]Range, groups Groups, img *meta.Image) {
+	var suspects []Partition
+	for _, p := range positions {
+		suspects = append(suspects, p.aboveEnd(ranges)...)
+	}
+	if len(suspects) == 0 {
+		return
+	}
+
+	slices.SortFunc(suspects, func(a, b Partition) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Index, b.Index)) })
+	ends := groups.LogEnds(slices.Compact(suspects))
+	for _, p := range positions {
+		count := 0
+		for _, suspect := range p.aboveEnd(ranges) {
+			if diagnosis.Excess(p.offsets[suspect.Index], ends[suspect], img.Partition(p.topic, suspect.Index).ISR) > 0 {
+				count++
+			}
+		}
+		if count > 0 {
+			c.send(groupBeyondEnd, float64(count), "consumergroup", p.group, "topic", p.topic)
+		}
+	}
+}
+
+// aboveEnd returns the partitions whose offset is above the high watermark, unless the group has left the topic.
+func (p position) aboveEnd(ranges map[Partition]Range) (all []Partition) {
+	for i, offset := range p.offsets {
+		partition := Partition{p.topic, int32(i)}
+		if r, known := ranges[partition]; known && offset > r.End && !p.left {
+			all = append(all, partition)
+		}
+	}
+	return all
 }
 
 // deletedJobs sends the losses of share groups under the name that those of other groups have.

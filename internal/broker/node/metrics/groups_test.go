@@ -34,3 +34,27 @@ func TestAbandonedGroupsLeaveRoomForLiveOnes(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnOffsetThatNoReplicaHasIsBeyondTheEnd(t *testing.T) {
+	m, reg := busy(t)
+	s := *m.sources.Load()
+	s.Groups = func() Groups {
+		at := func(offset int64) []activity.Commit { return []activity.Commit{{Topic: "t", Offset: offset}} }
+		return Groups{
+			All: []activity.Group{
+				{ID: "beyond", Commits: at(11)}, {ID: "healthy", Commits: at(10)}, {ID: "left", Commits: at(11), Left: []string{"t"}},
+			},
+			Ranges: func([]Partition) map[Partition]Range { return map[Partition]Range{{"t", 0}: {End: 8}} },
+			LogEnds: func([]Partition) map[Partition]map[int32]int64 {
+				return map[Partition]map[int32]int64{{"t", 0}: {1: 8, 2: 10, 3: 8}}
+			},
+		}
+	}
+	m.Observe(s)
+
+	page := text(t, reg)
+	const want = `gregor_group_beyond_end_partitions{consumergroup="beyond",topic="t"} 1`
+	if !strings.Contains(page, want) || strings.Count(page, "gregor_group_beyond_end_partitions{") != 1 {
+		t.Errorf("want %s as the only series of its name in\n%s", want, page)
+	}
+}

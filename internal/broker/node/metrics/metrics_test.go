@@ -84,6 +84,10 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 				All: []activity.Group{
 					{ID: "g", State: "Stable", Members: 2, Commits: []activity.Commit{{Topic: "t", Offset: 100}, {Topic: "t", Partition: 1, Offset: 7}}},
 					{ID: "h", Type: "consumer", Commits: []activity.Commit{{Topic: "t"}}, Left: []string{"t"}},
+					{ID: "i", Type: "streams", Commits: []activity.Commit{{Topic: "t", Offset: 900}}},
+				},
+				LogEnds: func([]Partition) map[Partition]map[int32]int64 {
+					return map[Partition]map[int32]int64{{"t", 0}: {1: 110, 2: 110, 3: 110}}
 				},
 				Ranges: func([]Partition) map[Partition]Range { return map[Partition]Range{{"t", 0}: {105, 110}} },
 			}
@@ -201,7 +205,7 @@ func TestNamesAndValues(t *testing.T) {
 		`kafka_server_group_coordinator_metrics_group_count{protocol="classic"} 1`,
 		`kafka_server_group_coordinator_metrics_classic_group_count{state="Stable"} 1`,
 		`kafka_server_group_coordinator_metrics_classic_group_count{state="Empty"} 0`,
-		"kafka_server_group_coordinator_metrics_offset_count 3",
+		"kafka_server_group_coordinator_metrics_offset_count 4",
 		`kafka_cluster_partition_atminisr{partition="0",topic="t"} 1`,
 		`kafka_server_raftmetrics_current_state{current_state="leader"} 1`,
 		"kafka_server_raftmetrics_current_epoch 4",
@@ -215,7 +219,7 @@ func TestNamesAndValues(t *testing.T) {
 		"kafka_server_raftchannelmetrics_response_total 3",
 		"kafka_server_kafkaserver_linux_disk_read_bytes 5000",
 		"kafka_server_kafkaserver_linux_disk_write_bytes 6000",
-		"kafka_coordinator_group_groupmetadatamanager_numgroups 2",
+		"kafka_coordinator_group_groupmetadatamanager_numgroups 3",
 		"kafka_coordinator_group_groupmetadatamanager_numgroupsstable 1",
 		"kafka_brokers 1",
 		`kafka_broker_info{address="box:9092",id="1"} 1`,

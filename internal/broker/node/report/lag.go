@@ -20,10 +20,16 @@ import (
 // leaderTimeout is how long a scrape waits for the offsets of other brokers.
 const leaderTimeout = time.Second
 
+// ListOffsets gives a consumer the leader's high watermark, and the debugging replica the log end of any replica.
+const (
+	asConsumer         = -1
+	asDebuggingReplica = -2
+)
+
 // GroupMetrics implements metrics.Sources.Groups.
 func (r *Reporter) GroupMetrics() metrics.Groups {
 	groups, complete := r.readGroups(context.Background(), &Pacer{})
-	return metrics.Groups{All: groups, Incomplete: !complete, Ranges: r.ranges, DeletedJobs: r.deletedJobs(nil)}
+	return metrics.Groups{All: groups, Incomplete: !complete, Ranges: r.ranges, LogEnds: r.logEnds, DeletedJobs: r.deletedJobs(nil)}
 }
 
 // ranges asks the leaders of partitions, and leaves out those that do not answer.
@@ -59,10 +65,48 @@ func (r *Reporter) ranges(partitions []metrics.Partition) map[metrics.Partition]
 	return all
 }
 
+// logEnds asks all replicas of partitions, and leaves out those that do not answer.
+func (r *Reporter) logEnds(partitions []metrics.Partition) map[metrics.Partition]map[int32]int64 {
+	img, self := r.cfg.Image(), r.cfg.Live.Broker().NodeID
+	all := map[metrics.Partition]map[int32]int64{}
+	byBroker := map[int32][]metrics.Partition{}
+	for _, p := range partitions {
+		all[p] = map[int32]int64{}
+		if here := r.cfg.Table.Named(p.Topic, p.Index); here != nil {
+			all[p][self] = here.LogEnd()
+		}
+		if state := img.Partition(p.Topic, p.Index); state != nil {
+			for _, id := range state.Replicas {
+				byBroker[id] = append(byBroker[id], p)
+			}
+		}
+	}
+	delete(byBroker, self)
+
+	ctx, cancel := context.WithTimeout(context.Background(), leaderTimeout)
+	defer cancel()
+	var mu sync.Mutex // guards the maps in all
+	var asking sync.WaitGroup
+	for id, held := range byBroker {
+		asking.Go(func() {
+			found := listOffsets(ctx, r.cfg.Peers.To(id), asDebuggingReplica, held, replica.Latest)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, p := range held {
+				if end, answered := found[p]; answered {
+					all[p][id] = end
+				}
+			}
+		})
+	}
+	asking.Wait()
+	return all
+}
+
 // askRanges uses ListOffsets, which brokers of all releases serve.
 func askRanges(ctx context.Context, leader *peer.Peer, partitions []metrics.Partition) map[metrics.Partition]metrics.Range {
-	ends := listOffsets(ctx, leader, partitions, replica.Latest)
-	starts := listOffsets(ctx, leader, partitions, replica.Earliest)
+	ends := listOffsets(ctx, leader, asConsumer, partitions, replica.Latest)
+	starts := listOffsets(ctx, leader, asConsumer, partitions, replica.Earliest)
 
 	ranges := make(map[metrics.Partition]metrics.Range, len(ends))
 	for p, end := range ends {
@@ -75,10 +119,12 @@ func askRanges(ctx context.Context, leader *peer.Peer, partitions []metrics.Part
 	return ranges
 }
 
-// listOffsets returns the offsets that the leader has given.
-func listOffsets(ctx context.Context, leader *peer.Peer, partitions []metrics.Partition, timestamp int64) map[metrics.Partition]int64 {
+// listOffsets returns the offsets that the broker has given.
+func listOffsets(
+	ctx context.Context, broker *peer.Peer, replicaID int32, partitions []metrics.Partition, timestamp int64,
+) map[metrics.Partition]int64 {
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.Version = 7
+	req.Version, req.ReplicaID = 7, replicaID
 	for i, p := range partitions {
 		if i == 0 || p.Topic != partitions[i-1].Topic {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
@@ -89,7 +135,7 @@ func listOffsets(ctx context.Context, leader *peer.Peer, partitions []metrics.Pa
 		})
 	}
 
-	resp, err := peer.Ask[*kmsg.ListOffsetsResponse](ctx, leader, req)
+	resp, err := peer.Ask[*kmsg.ListOffsetsResponse](ctx, broker, req)
 	if err != nil {
 		return nil
 	}

@@ -75,6 +75,8 @@ func verdictHealth(v diagnosis.Verdict) view.Health {
 		return view.HealthOf(view.Idle, "Lag in a topic that it has left")
 	case diagnosis.Overtaken:
 		return view.HealthOf(diagnose.Warning, "Unread records were deleted")
+	case diagnosis.BeyondEnd:
+		return view.HealthOf(diagnose.Warning, "Offset beyond the end")
 	case diagnosis.Uncommitted:
 		return view.HealthOf(view.Idle, "No committed offset")
 	case diagnosis.Unavailable:
@@ -94,7 +96,8 @@ func RowOf(g *observe.Group, now time.Time, counted func(topic string) bool) Gro
 	verdict, waiting := g.VerdictIn(counted)
 	// A member may neglect a partition in which the group has no offset, and so no lag.
 	neglects := g.Uncommitted && counted(g.Topic) && (verdict == diagnosis.Stuck || verdict == diagnosis.Slow)
-	if row.Lag == 0 && g.Lag > 0 && !neglects && verdict != diagnosis.Unavailable && verdict != diagnosis.Uncommitted {
+	needsNoLag := verdict == diagnosis.Unavailable || verdict == diagnosis.Uncommitted || verdict == diagnosis.BeyondEnd
+	if row.Lag == 0 && g.Lag > 0 && !neglects && !needsNoLag {
 		// All of the group's lag is in other topics.
 		verdict = diagnosis.OK
 	}
@@ -116,6 +119,8 @@ func groupHealth(g *observe.Group, verdict diagnosis.Verdict, behind bool, count
 	switch kind, severity := facts.State(); {
 	case kind == diagnose.GroupTooLarge:
 		return view.HealthOf(severity, "Too large")
+	case kind == diagnose.GroupBeyondEnd:
+		return verdictHealth(verdict)
 	case kind == diagnose.GroupRebalancing:
 		return view.HealthOf(severity, "Rebalances often")
 	case overtaken && diagnosis.Overtaken.WorseThan(verdict):
