@@ -42,7 +42,7 @@ func runDumpLog(_ context.Context, e *Env, args []string) error {
 	case offsets.Given:
 		what.Decode = dump.DecodeOffsets
 	case metadata.Given:
-		what.Decode = dump.DecodeMetadata
+		what.IsMetadata = true
 	case txns.Given:
 		what.Decode = dump.DecodeTransactions
 	case share.Given:

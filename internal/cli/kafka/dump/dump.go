@@ -20,6 +20,7 @@ import (
 type Options struct {
 	Records         bool    // Print the records of each batch.
 	Decode          Decoder // Print the records with their keys and values; nil for neither.
+	IsMetadata      bool    // Print the records as those of the metadata log, whatever Decode is.
 	SkipMetadata    bool    // Print records without offsets, times and sizes.
 	VerifyIndexOnly bool    // Print only what is wrong with an index.
 	SanityCheck     bool    // Check an index as a broker does when it starts.

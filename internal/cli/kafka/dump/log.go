@@ -99,7 +99,7 @@ func (d *dumper) log(path string) error {
 	var gaps []string
 	valid, size, err := batches(path, 0, d.MaxBytes, func(v batch.View, at int64) bool {
 		d.batch(v, at)
-		if d.Records || d.Decode != nil {
+		if d.Records || d.IsMetadata || d.Decode != nil {
 			inner = d.records(v, &last, &gaps)
 		}
 		return inner == nil
@@ -137,6 +137,11 @@ func (d *dumper) records(v batch.View, last *int64, gaps *[]string) error {
 	body, err := v.Body(nil, maxInflated)
 	if err != nil {
 		return fmt.Errorf("batch at offset %d: %w", v.BaseOffset(), err)
+	}
+
+	decode := d.Decode
+	if d.IsMetadata {
+		decode = metadataDecoder(v)
 	}
 
 	control := v.Attributes()&attrControl != 0
@@ -177,8 +182,8 @@ func (d *dumper) records(v batch.View, last *int64, gaps *[]string) error {
 			}
 		}
 
-		if d.Decode != nil && !control {
-			key, value, hasKey, hasValue := d.Decode(rec, offset)
+		if decode != nil && !control {
+			key, value, hasKey, hasValue := decode(rec, offset)
 			if hasKey {
 				fmt.Fprintf(d.out, "%skey: %s", prefix, key)
 			}

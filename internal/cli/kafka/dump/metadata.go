@@ -7,19 +7,54 @@ import (
 	"strings"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/quorum"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
 )
 
-// DecodeMetadata shows a value of the metadata log. The log's records are
-// gregor's own; see docs/formats/metadata.md.
-func DecodeMetadata(r batch.Record, offset int64) (key, value string, hasKey, hasValue bool) {
-	text, err := metadataText(r.Value)
-	if err != nil {
-		text = fmt.Sprintf("Error at %d, skipping. %s", offset, err)
+// metadataDecoder returns the Decoder for a batch of the metadata log. Such a batch is a Raft entry, whose first
+// records describe the entry; see docs/formats/metadata.md. In a damaged batch, those records are shown as errors.
+func metadataDecoder(v batch.View) Decoder {
+	heads, headErr := entryHeads(v)
+	return func(r batch.Record, offset int64) (key, value string, hasKey, hasValue bool) {
+		var text string
+		var err error
+		switch i := int(r.OffsetDelta); {
+		case i == 0 && headErr != nil:
+			err = headErr
+		case 0 <= i && i < len(heads):
+			text, err = typedJSON(heads[i].Name, heads[i].Value)
+		default:
+			text, err = metadataText(r.Value)
+		}
+		if err != nil {
+			text = fmt.Sprintf("Error at %d, skipping. %s", offset, err)
+		}
+		return "", text, false, true
 	}
-	return "", text, false, true
+}
+
+// entryHeads returns the type and the data of each record that precedes the frames of an entry.
+func entryHeads(v batch.View) ([]java.Member, error) {
+	e, err := quorum.DecodeEntry(v)
+	if e.Kind == "" { // Otherwise an error is that of a frame, and is shown with that frame.
+		return nil, err
+	}
+
+	heads := []java.Member{{"RaftEntry", java.Object{{"kind", e.Kind}, {"index", e.Index}, {"term", e.Term}}}}
+	switch e.Kind {
+	case "change":
+		heads = append(heads, java.Member{"Change", java.Object{{"baseVersion", e.Base}, {"timestamp", e.Time}}})
+	case "voters":
+		heads = append(heads, java.Member{"VoterChange", java.Object{}})
+	}
+	return heads, nil
+}
+
+func typedJSON(kind string, data any) (string, error) {
+	line, err := java.JSON(java.Object{{"type", kind}, {"data", data}})
+	return string(line), err
 }
 
 // isSecret tells whether a setting is a password, or one of a broker that is not declared, such as a plugin's.
@@ -48,11 +83,11 @@ func metadataText(b []byte) (string, error) {
 			c.Value = new("[hidden]") // credentials hide their keys themselves
 			r = c
 		}
-		line, err := java.JSON(java.Object{{"type", kind}, {"data", r}})
+		line, err := typedJSON(kind, r)
 		if err != nil {
 			return "", err
 		}
-		out = append(out, string(line))
+		out = append(out, line)
 		b = rest
 	}
 	return strings.Join(out, " "), nil
