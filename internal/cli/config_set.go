@@ -229,6 +229,12 @@ func (s *configChange) printWarnings() {
 	if s.plan.ignoresLimit {
 		warn(s.Connection, retention.NoEffect)
 	}
+	endsDurability := func(c kadm.AlterConfig) bool {
+		return c.Name == "gregor.durable" && config.IsFalse(command.Deref(c.Value))
+	}
+	if s.target.kind == topicSettings && config.IsInternal(s.target.name) && slices.ContainsFunc(s.changes, endsDurability) {
+		warn(s.Connection, "gregor.durable=false has no effect on "+s.target.name+", because internal topics are always durable.")
+	}
 	for _, unknown := range s.target.unknownNameWarnings(s.changes) {
 		warn(s.Connection, unknown)
 	}

@@ -39,6 +39,21 @@ func TestUnsetOfANameThatIsNotSet(t *testing.T) {
 	}
 }
 
+func TestDurabilityOfAnInternalTopicCannotEnd(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	b.Topic("a", 1)
+	b.Topic("__consumer_offsets", 1)
+
+	const change = "config set __consumer_offsets gregor.durable=false"
+	terminal{t, []string{"-b", b.Addr()}}.expect("", change, 0, "gregor.durable=false has no effect on __consumer_offsets")
+	for _, effective := range []string{"a gregor.durable=false", "__consumer_offsets --unset gregor.durable"} {
+		if errs := errorsOf(t, b, "", "config set "+effective); errs != "" {
+			t.Errorf("config set %s warns: %s", effective, errs)
+		}
+	}
+}
+
 func TestLogLevelOfARunningBroker(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, brokertest.Override("gregor.log.level=warn"))
