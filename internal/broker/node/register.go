@@ -87,11 +87,11 @@ func (n *Node) registerBroker(ctx context.Context) error {
 func (n *Node) awaitMetadata(ctx context.Context) error {
 	timeout := n.registrationTimeout()
 	timeout.position = func() int64 { return n.Image().Version() + n.quorum.snapshotBytes() }
-	return timeout.run(ctx, n.control.client.CatchUp)
+	return timeout.run(ctx, patientController{n.control.client}.CatchUp)
 }
 
 func (n *Node) raiseEpochs(ctx context.Context) error {
-	return n.replicas.requests.RaiseEpochs(ctx, n.control.client)
+	return n.replicas.requests.RaiseEpochs(ctx, patientController{n.control.client})
 }
 
 // unfence has this broker unfenced, now that requests are served.
