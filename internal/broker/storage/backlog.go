@@ -127,6 +127,13 @@ func (b *backlog) commitEnded(start commitStart, jobs []commitJob) {
 	b.admitLocked()
 }
 
+// addCommitted counts bytes that were never part of the backlog.
+func (b *backlog) addCommitted(bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.committed += bytes
+}
+
 func (b *backlog) durableBytes() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -267,8 +274,8 @@ func (d *Dir) EndAdmission(bytes int) {
 // Workload is what a directory has asked of its disk since it was opened.
 type Workload struct {
 	// Written are the bytes that were given to the file system for logs, and Committed are the
-	// bytes that commits have made durable. Committed leaves out the metadata log: its commits can
-	// pass a long commit of other logs, which the health monitor would then take for a hang.
+	// bytes that commits have made durable. Committed leaves out the commits of the metadata log that
+	// pass a commit of other logs, because the health monitor would take that commit for a hang.
 	Written, Committed int64
 	// Journalled are the additional bytes that commits have written to a journal on the same disk.
 	Journalled int64

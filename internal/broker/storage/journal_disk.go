@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/base/blockdev"
 	"gregor/internal/base/vfs"
-	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/journal"
 )
 
@@ -220,13 +219,10 @@ func (j *JournalDisk) Workload() Workload {
 }
 
 // Probe has a small write synced in the background.
-func (j *JournalDisk) Probe() { wait.Wake(j.probes.wake) }
+func (j *JournalDisk) Probe() { j.probes.ask() }
 
 // ProbeLatency probes while writers are held back.
-func (j *JournalDisk) ProbeLatency() {
-	j.probes.latencyDue.Store(true)
-	j.Probe()
-}
+func (j *JournalDisk) ProbeLatency() { j.probes.askForLatency() }
 
 // ProbesLatency tells whether the result of ProbeLatency is still to come.
 func (j *JournalDisk) ProbesLatency() bool { return j.probes.latencyDue.Load() }

@@ -72,6 +72,9 @@ func (c *metadataCommitter) commit(l *Log) error {
 	if err := d.syncJobs(jobs); err != nil {
 		return err
 	}
+	if d.committer.flushing.Load() == 0 {
+		d.backlog.addCommitted(jobs[0].bytes)
+	}
 	d.publish(jobs, publishing{writePoints: true, fewDirect: true})
 	d.committer.noteCommitted(jobs)
 	d.committer.planPointsSync()

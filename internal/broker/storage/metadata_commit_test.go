@@ -75,7 +75,20 @@ func TestOtherLogsDoNotWaitForTheMetadataLog(t *testing.T) {
 		assert.Equal(t, "the delay afterwards", m.d.Delays(time.Now()).Pending, 0)
 		assert.Equal(t, "the backlog afterwards", w.Backlog, 0)
 		assert.Equal(t, "the lag afterwards", w.Lag, 0)
-		assert.Equal(t, "the committed bytes are those of the other log", w.Committed, m.logs[0].Size())
+		assert.Equal(t, "the committed bytes", w.Committed, m.logs[0].Size()+metadata.Size())
+	})
+}
+
+func TestTheMetadataLogIsNoProgressOfACommitThatItPasses(t *testing.T) {
+	inManyLogs(t, 1, func(t *testing.T, m *manyLogs, disk *vfs.Faulty) {
+		metadata := m.openMetadata()
+		delaySyncsOf(disk, "/data/t-0/*.log", time.Minute)
+		m.appendTo(m.logs)
+		synctest.Wait()
+
+		before := m.d.Workload().Committed
+		m.timeFlush(metadata)
+		assert.Equal(t, "the committed bytes", m.d.Workload().Committed, before)
 	})
 }
 

@@ -41,6 +41,19 @@ type probeState struct {
 	latencyDue atomic.Bool
 }
 
+// ask requests a probe, unless one is under way. A request that waited for that probe would meet a disk that stalls again and again
+// just after a stall, and its quick result would replace the slow one before anybody has seen it.
+func (p *probeState) ask() {
+	if p.began.Load() == 0 {
+		wait.Wake(p.wake)
+	}
+}
+
+func (p *probeState) askForLatency() {
+	p.latencyDue.Store(true)
+	wait.Wake(p.wake)
+}
+
 // Delays are the response times of a disk at one moment.
 type Delays struct {
 	// Probe is the duration of the last probe that has ended.
@@ -75,16 +88,11 @@ func (d *Dir) Delays(now time.Time) Delays {
 }
 
 // Probe has a small write synced in the background, so that Delays also knows an idle disk.
-func (d *Dir) Probe() {
-	wait.Wake(d.watchdog.wake)
-}
+func (d *Dir) Probe() { d.watchdog.ask() }
 
 // ProbeLatency has the background hold writers back until the backlog is written, and probe then. Only that tells a disk
 // that is slow from one that has much to do. The result is Workload.Latency.
-func (d *Dir) ProbeLatency() {
-	d.watchdog.latencyDue.Store(true)
-	d.Probe()
-}
+func (d *Dir) ProbeLatency() { d.watchdog.askForLatency() }
 
 // ProbesLatency tells whether the result of ProbeLatency is still to come.
 func (d *Dir) ProbesLatency() bool { return d.watchdog.latencyDue.Load() }

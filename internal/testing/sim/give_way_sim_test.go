@@ -8,6 +8,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -38,6 +39,8 @@ type partialFailure struct {
 	allButOne bool
 	// journalDisk puts the journals on disks of their own.
 	journalDisk bool
+	// metadataDisk puts the metadata logs on disks of their own.
+	metadataDisk bool
 	// election is the time for a change of the controller on slow disks. The first slow sync of the metadata log causes
 	// that change, because the controller's disk was quick until then (quorum/slow_disks.go).
 	election time.Duration
@@ -79,6 +82,7 @@ func partialFailures() []partialFailure {
 		{name: "slow journal of the controller", controller: true, journalDisk: true, inject: slowJournal(crawl), named: condition.DiskSlow},
 		{name: "hanging journal", journalDisk: true, inject: slowJournal(hang), named: condition.DiskHangs},
 		{name: "hanging journal of the controller", controller: true, journalDisk: true, inject: slowJournal(hang), named: condition.DiskHangs},
+		{name: "metadata disk that stalls again and again", metadataDisk: true, inject: stallMetadata, named: condition.DiskSlow, leads: 1, inSync: 3},
 		{name: "cut off from both", plain: true, inject: cut(2), named: condition.Unreachable},
 		{name: "cut off from one", plain: true, inject: cut(1), named: condition.Unreachable, leads: 1, inSync: 2},
 		{name: "cut off one way", inject: refuse, named: condition.Unreachable, inSync: 3},
@@ -101,6 +105,9 @@ func TestSimGiveWay(t *testing.T) {
 				}
 				if f.journalDisk {
 					cfg.Overrides = append(cfg.Overrides, "gregor.journal.dir=/journal")
+				}
+				if f.metadataDisk {
+					cfg.Overrides = append(cfg.Overrides, "metadata.log.dir=/metadata")
 				}
 				synctest.Test(t, func(t *testing.T) { one(t, cfg, r.run) })
 			}
@@ -272,4 +279,15 @@ func delaySyncsOf(d time.Duration, machines []*machine, paths ...string) (undo f
 		}
 	}
 	return func() { close(ended) }
+}
+
+// stallMetadata makes the victim's metadata disk stand still for 2 s of every 2.2 s.
+func stallMetadata(r *impairedRun) (undo func()) {
+	const stands, period = 2 * time.Second, 2200 * time.Millisecond
+	began := time.Now()
+	return r.brokers[0].disk.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncDir, Before: func(c vfs.Call) {
+		if strings.HasPrefix(c.Path, "/metadata") {
+			time.Sleep(stands - time.Since(began)%period)
+		}
+	}})
 }

@@ -325,3 +325,27 @@ func TestSaturatedVolumeThatHangsIsFoundInTime(t *testing.T) {
 		})
 	}
 }
+
+func TestStuckProbeBesideTheMetadataLogIsAHangOnABusyVolume(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newBusyRig(t, true)
+		r.write(burst{writers: 1, megabytes: 150, admitted: true, durable: true})
+		config := storage.LogConfig{Create: true, Durable: true, Reserve: true}.WithDefaults()
+		log := assert.Must(r.dirs[1].Open(storage.Name{Topic: "metadata"}, [16]byte{2}, config))
+		r.writers.Go(func() {
+			builder := batch.NewBuilder(batch.None)
+			builder.Append(time.Now().UnixMilli(), nil, nil)
+			for v := assert.Must(builder.Bytes()); wait.Sleep(r.ctx, 100*ms) == nil; {
+				r.append(log, v, false)
+			}
+		})
+		r.after(3 * time.Second)
+
+		resumed := make(chan struct{})
+		defer close(resumed)
+		r.volume.Add(vfs.Rule{Ops: vfs.OpSync, Path: "/metadata/gregor-disk-probe", Before: func(vfs.Call) { <-resumed }})
+		// A commit of the metadata log takes up to a second on this volume, and the time after that second is discounted.
+		assert.Equal(t, "the disk hangs", r.after(2*limits.Hang).MetadataHangs, true)
+	})
+}

@@ -25,7 +25,8 @@ import (
 
 const (
 	tick = 500 * time.Millisecond
-	// A disk is probed at each tick while it has a delay of suspectDelay, and otherwise every idleProbeInterval.
+	// A disk is probed at each tick while it has a delay of suspectDelay or was slow within peakWindow, and otherwise
+	// every idleProbeInterval.
 	suspectDelay      = 100 * time.Millisecond
 	idleProbeInterval = 3 * time.Second
 	// firstProbes is the number of ticks at the start that probe any disk. They tell a directory its latency before a load does.
@@ -347,7 +348,9 @@ func (m *Monitor) measure(dir place, d *disk, mount *mount, s sample) {
 	seemsSlow := limits.Slow > 0 && delay >= limits.Slow
 	mount.probeLatencyIfDue(seemsSlow || delay >= queuedDelay)
 
-	suspect := delay >= suspectDelay || seemsSlow || m.behind > tick
+	// One quick probe between two stalls does not clear an idle disk, or it would count as quick until the next probe is due.
+	wasSlow := limits.Slow > 0 && d.peak() >= limits.Slow
+	suspect := delay >= suspectDelay || wasSlow || m.behind > tick
 	// The only broker has nobody to give way to, so its idle disk may sleep.
 	due := d.samples%int(idleProbeInterval/tick) == 0 && m.cfg.Image().BrokerCount() > 1
 	if suspect || due || d.samples <= firstProbes {

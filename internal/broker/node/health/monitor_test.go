@@ -4,6 +4,7 @@ package health
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"testing"
@@ -20,6 +21,8 @@ import (
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
 	"gregor/internal/diagnose/condition"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
 )
 
 // rig is the monitor of broker 1 with two idle directories, of which the first has the metadata log.
@@ -152,6 +155,38 @@ func TestHangOfAnIdleDiskFencesOnlyIfItBlocksTheNode(t *testing.T) {
 			if s := r.after(12 * time.Second); len(s.Own) > 0 {
 				t.Errorf("%s: conditions after the probation %v, want none", c.name, s.Own)
 			}
+		})
+	}
+}
+
+// stall makes a disk stand still at the beginning of each period, from now on.
+func stall(disk *vfs.Faulty, stands, period time.Duration) {
+	began := time.Now()
+	disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(stands - time.Since(began)%period) }})
+}
+
+// Only probes meet such a disk, as they do one that has nothing but the metadata log.
+func TestIdleDiskThatStallsAgainAndAgainGivesWay(t *testing.T) {
+	t.Parallel()
+	random := seeds.Random(t)
+	for _, c := range []struct {
+		stands, period time.Duration
+		isSlow         bool
+	}{
+		{1500 * ms, 1700 * ms, true}, {2000 * ms, 2200 * ms, true}, {2000 * ms, 2900 * ms, true}, {4000 * ms, 4300 * ms, true},
+		{300 * ms, 1100 * ms, false}, {2000 * ms, 7100 * ms, false}, {5000 * ms, time.Hour, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.after(5 * time.Second)
+			time.Sleep(time.Duration(random.Int64N(int64(idleProbeInterval))))
+			stall(r.disks[0], c.stands, c.period)
+
+			givesWay := false
+			for passed := tick; passed <= 45*time.Second && !givesWay; passed += tick {
+				givesWay = r.after(tick).MetadataGivesWay
+			}
+			assert.Equal(t, fmt.Sprintf("a disk that stalls for %v of every %v gives way", c.stands, c.period), givesWay, c.isSlow)
 		})
 	}
 }
