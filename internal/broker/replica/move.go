@@ -323,6 +323,9 @@ func (m *movers) trySwap(v *move, buf *[]byte) (more bool, err error) {
 	if v.isIndexing() {
 		return true, wait.Sleep(v.ctx, moveIndexDelay)
 	}
+	if err := v.future.CopyTruncatedFrom(v.from); err != nil {
+		return m.retryIfTransient(v, err)
+	}
 	return m.retryIfTransient(v, m.swap(v, buf))
 }
 

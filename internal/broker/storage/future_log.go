@@ -219,13 +219,9 @@ func (l *Log) copyStateFrom(old *Log) error {
 	if err := l.IncrementStart(old.Start()); err != nil {
 		return err
 	}
-	if err := l.NoteCompacted(old.CompactedBelow()); err != nil {
+	if err := l.copySideFilesFrom(old); err != nil {
 		return err
 	}
-	if err := l.repairs.lost.copyFrom(old); err != nil {
-		return err
-	}
-	l.expiry.copyTimelineFrom(old)
 
 	// No other code holds the locks of two logs.
 	old.mu.Lock()
@@ -260,6 +256,20 @@ func (l *Log) copyStateFrom(old *Log) error {
 	pt := l.durablePointLocked(l.flushed.Load())
 	l.mu.Unlock()
 	return l.dir.durablePoints.Set(l.key(), pt, true)
+}
+
+// copySideFilesFrom copies the small files that the copy of the batches has not made. side_files_test.go has a row for each file.
+func (l *Log) copySideFilesFrom(old *Log) error {
+	l.expiry.copyTimelineFrom(old)
+	return errors.Join(
+		l.NoteCompacted(old.CompactedBelow()),
+		l.repairs.lost.copyFrom(old),
+		cover(l.repairs.recompact, old.repairs.recompact.get()),
+		cover(l.repairs.unreplayed, old.repairs.unreplayed.get()),
+		cover(newPersistedRange(l, takenOverName), newPersistedRange(old, takenOverName).get()),
+		NewGapRepair(l).Inherit(NewGapRepair(old)),
+		l.CopyTruncatedFrom(old),
+	)
 }
 
 // renameToFinal renames a future log to the log, durably.

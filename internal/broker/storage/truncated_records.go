@@ -43,17 +43,50 @@ func (l *Log) KeepCommitted(first, next int64) (TruncatedRecords, error) {
 	parent := filepath.Join(l.dirPath(), truncatedName)
 	name := fmt.Sprintf(committedPattern, first, next-1, l.LatestEpoch())
 	kept := TruncatedRecords{First: first, Next: next, Path: filepath.Join(parent, name)}
-	if _, err := l.dir.fs.Stat(kept.Path); err != nil {
-		if err := l.copyTail(first, kept.Path); err != nil {
-			return kept, err
+	return kept, l.keepDurably(kept.Path, first, func(f vfs.File) error { return l.writeTail(first, f) })
+}
+
+// CopyTruncatedFrom gives a future log the committed records that the log which it replaces has kept. Promote calls it too, but an
+// earlier call keeps producers from waiting for a large copy.
+func (l *Log) CopyTruncatedFrom(old *Log) error {
+	kept, err := old.Truncated()
+	if err != nil {
+		return err
+	}
+
+	for _, r := range kept {
+		from := filepath.Join(r.Path, segment.FileName(r.First, segment.LogSuffix))
+		err := readInPieces(old.dir.fs, from, func(file io.ReaderAt, size int64) error {
+			return l.keepDurably(filepath.Join(l.dirPath(), truncatedName, filepath.Base(r.Path)), r.First, func(f vfs.File) error {
+				if _, err := io.Copy(io.NewOffsetWriter(f, 0), io.NewSectionReader(file, 0, size)); err != nil {
+					return err
+				}
+				return f.Sync()
+			})
+		})
+		if vfs.IsNoSpace(err) { // Any other error may be that of the old disk, and must not take this one offline.
+			return l.ioError(err)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // The operator may remove a copy at any time.
+			return err
 		}
 	}
-	for _, dir := range []string{kept.Path, parent, l.dirPath()} {
+	return nil
+}
+
+// keepDurably is createCopy for committed records. It writes nothing if the directory path exists.
+func (l *Log) keepDurably(path string, first int64, write func(vfs.File) error) error {
+	if _, err := l.dir.fs.Stat(path); err != nil {
+		if err := l.createCopy(path, first, write); err != nil {
+			return err
+		}
+	}
+	for _, dir := range []string{path, filepath.Dir(path), l.dirPath()} {
 		if err := l.dir.fs.SyncDir(dir); err != nil {
-			return kept, err
+			return err
 		}
 	}
-	return kept, nil
+	return nil
 }
 
 // KeepUnconfirmed copies the batches from offset first to the log's end, which are about to be
@@ -63,12 +96,12 @@ func (l *Log) KeepUnconfirmed(first int64) error {
 	if err := l.dir.fs.RemoveAll(path); err != nil {
 		return err
 	}
-	return l.copyTail(first, path)
+	return l.createCopy(path, first, func(f vfs.File) error { return l.writeTail(first, f) })
 }
 
-// copyTail creates the directory path with a copy of the batches from offset first on. The
-// directory gets its name only when the copy is complete.
-func (l *Log) copyTail(first int64, path string) error {
+// createCopy creates the directory path with a segment file, which write fills with the batches from
+// offset first on and syncs. The directory gets its name only when the copy is complete.
+func (l *Log) createCopy(path string, first int64, write func(vfs.File) error) error {
 	fsys := l.dir.fs
 	incomplete := filepath.Join(filepath.Dir(path), incompleteName)
 	if err := fsys.RemoveAll(incomplete); err != nil {
@@ -81,7 +114,7 @@ func (l *Log) copyTail(first int64, path string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(l.writeTail(first, f), f.Close()); err != nil {
+	if err := errors.Join(write(f), f.Close()); err != nil {
 		return errors.Join(err, fsys.RemoveAll(incomplete))
 	}
 	return fsys.Rename(incomplete, path)
