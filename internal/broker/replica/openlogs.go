@@ -171,6 +171,12 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 	if o.created {
 		o.announceNewLog()
 	}
+	if o.created && o.hasLostOnlyCopy() {
+		if err := o.dir.RecreateFolder(o.name, o.place.topic); err != nil {
+			return nil, err
+		}
+	}
+
 	log, err := o.dir.Open(o.name, o.place.topic, c)
 	if taken, ok := errors.AsType[*storage.NameError](err); ok && o.isLeftover(taken.Other) {
 		if err := o.table.deleteLeftover(o.dir, taken.Other); err != nil {
@@ -178,7 +184,7 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 		}
 		return o.dir.Open(o.name, o.place.topic, c)
 	}
-	isOlder := err == nil && log.End() > log.Start() && predates(log.LatestEpoch(), o.meta)
+	isOlder := err == nil && !o.hasLostOnlyCopy() && log.End() > log.Start() && predates(log.LatestEpoch(), o.meta)
 	if !isOlder && !errors.Is(err, storage.ErrWrongTopicID) {
 		return log, err
 	}
@@ -189,6 +195,14 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 	o.created = true
 	o.announceNewLog()
 	return o.dir.Open(o.name, o.place.topic, c)
+}
+
+// hasLostOnlyCopy tells whether the folder of the partition's only replica has disappeared with records. A replica that has others
+// begins empty instead, and copies their records. The loss of a whole directory has its own rules (missing_dirs.go).
+//
+// Differs from Kafka, which starts such a partition again at offset 0.
+func (o *opening) hasLostOnlyCopy() bool {
+	return o.absence.HadDurablePoint && len(o.meta.Replicas) == 1 && o.missingDir == meta.UUID{}
 }
 
 func (o *opening) announceNewLog() {

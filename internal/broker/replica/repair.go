@@ -245,8 +245,18 @@ func (r *repairs) start() {
 		if !f.closed {
 			f.wg.Go(func() { r.run(f.ctx) })
 			f.wg.Go(func() { r.gaps.run(f.ctx) })
+			f.wg.Go(func() { r.compareLogs(f.ctx) })
 		}
 	})
+}
+
+// compareLogs finds the logs whose files were removed or put back since a clean stop, even if nobody reads them.
+func (r *repairs) compareLogs(ctx context.Context) {
+	for _, p := range r.t.All() {
+		if log := p.log.Load(); log != nil && !log.Dir().Stalled() && ctx.Err() == nil {
+			_ = log.CompareWithFiles() // The log reports damage and failures of its disk by itself.
+		}
+	}
 }
 
 func (r *repairs) run(ctx context.Context) {

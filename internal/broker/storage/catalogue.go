@@ -308,8 +308,7 @@ func (l *Log) restoreFromCatalogue(k *cataloguedLog) {
 	l.epochs = epoch.New(k.epochs)
 }
 
-// openCatalogued opens the segments that the catalogue lists; ok is false if the active segment's
-// file differs from it.
+// openCatalogued opens the segments that the catalogue lists; ok is false if the files differ from it.
 func (l *Log) openCatalogued(entries []fs.DirEntry) (ok bool, err error) {
 	k := l.catalogueEntry
 	loaded := producer.BytesOfFull(new(slices.Clone(k.producers))) - k.producers.size() // The pieces are counted already.
@@ -321,18 +320,10 @@ func (l *Log) openCatalogued(entries []fs.DirEntry) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	active := segs[len(segs)-1]
-	fi, err := l.dir.fs.Stat(active.Path(segment.LogSuffix))
-	if err == nil && len(segs) > 1 { // People who free space by hand remove the oldest files.
-		_, err = l.dir.fs.Stat(segs[0].Path(segment.LogSuffix))
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if ok, err := l.matchesCatalogue(k, entries); !ok {
 		return false, err
 	}
-	if err != nil || fi.Size() != k.segs[len(k.segs)-1].Size {
-		return false, nil
-	}
-	if err := l.activate(active, segs); err != nil {
+	if err := l.activate(segs[len(segs)-1], segs); err != nil {
 		return false, err
 	}
 	l.mu.Lock()

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"path/filepath"
 	"time"
+
+	"gregor/internal/broker/storage/points"
 )
 
 // Delete deletes a log: its directory is renamed at once, and removed after file.delete.delay.ms.
@@ -15,6 +17,8 @@ func (d *Dir) Delete(n Name) error {
 	if err := d.Err(); err != nil {
 		return err
 	}
+	id, _ := d.TopicID(n) // A log whose id cannot be read must be deleted all the same.
+
 	d.mu.Lock()
 	if d.closing {
 		d.mu.Unlock()
@@ -36,6 +40,8 @@ func (d *Dir) Delete(n Name) error {
 		delay = l.cfg.Load().FileDeleteDelay
 	case !exists:
 		return fmt.Errorf("delete %s: %w", n, ErrNotFound)
+	default:
+		d.durablePoints.Drop(points.Key{ID: id, Partition: n.Partition}) // A point without a folder is the proof of a loss.
 	}
 	if err := d.renameLog(l, from, to); errors.Is(err, fs.ErrNotExist) {
 		return nil // it was removed by another process

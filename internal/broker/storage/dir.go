@@ -118,6 +118,7 @@ type Dir struct {
 	offline       chan struct{} // closed when failed is set
 	opened        time.Time     // other times are stored relative to it, because the wall clock may be set
 	appends       appendTracker
+	compared      atomic.Int64 // counts the logs without records that Open has found in the catalogue
 
 	mu      sync.Mutex
 	logs    map[Name]*Log

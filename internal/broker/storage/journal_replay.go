@@ -338,18 +338,19 @@ func (r *journalReplay) closeSegments() {
 	r.d.files.CloseUnused()
 }
 
-// raisePoints raises the durable points of the logs that exist. A lower start offset would undo DeleteRecords.
+// raisePoints raises the durable points of the logs that were not deleted. A log that has a point and no folder has lost
+// the folder. A lower start offset would undo DeleteRecords.
 func (r *journalReplay) raisePoints() error {
 	for _, name := range slices.Sorted(maps.Keys(r.points)) {
+		pt := r.points[name]
+		stored, known := r.d.durablePoints.Lookup(pt.key)
 		_, err := r.d.fs.Stat(filepath.Join(r.d.path, name))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		pt := r.points[name]
-		stored, _ := r.d.durablePoints.Lookup(pt.key)
+		if err != nil && !known {
+			continue
+		}
 		if pt.Durable <= stored.Durable {
 			pt.Point = stored // It is written again too, because its write-back may have failed.
 		}

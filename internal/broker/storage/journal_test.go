@@ -145,6 +145,20 @@ func TestALogGetsNoEntriesBeforeItsNamesAreDurable(t *testing.T) {
 	})
 }
 
+func TestReplayRaisesThePointOfALostFolder(t *testing.T) {
+	inJournalled(t, func(t *testing.T, j *journalled) {
+		j.commit(1)
+		name, end := j.l.name, j.l.End()
+		j.d.Abandon()
+		assert.NoError(t, j.disk.RemoveAll(j.l.path))
+
+		d := assert.Must(OpenDir(j.d.cfg))
+		defer d.Abandon()
+		assert.NoError(t, d.RecreateFolder(name, testID))
+		assert.Equal(t, "the end", assert.Must(d.Open(name, testID, j.l.Config())).End(), end)
+	})
+}
+
 func TestReplayDoesNotUndoDeleteRecords(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		_, err := j.l.Append(testBatch(1, 1, 100), Append{})

@@ -54,10 +54,7 @@ func (l *Log) loadSegments(entries []fs.DirEntry) error {
 		if ok || err != nil {
 			return err
 		}
-		// The files differ from the catalogue: the files count.
-		l.catalogueEntry = nil
-		l.dir.cfg.Events.rebuilt(filepath.Join(l.dir.path, catalogueName), "log "+l.name.String()+" differs from it")
-		return l.recover()
+		return l.recoverChanged()
 	}
 	if l.dir.clean {
 		return l.loadClean()

@@ -24,6 +24,7 @@ func (l *Log) NoteHoles(holes []Hole) error {
 	noted := l.repairs.noted
 	if len(holes) == 0 {
 		noted.forget(noted.get())
+		l.UnknownEpochFrom() // It removes its file, which would block a handover, once its hole is gone.
 		return nil
 	}
 	return noted.update(func(missing.Range) missing.Range { return missing.Between(holes[0].First, holes[len(holes)-1].Next) })

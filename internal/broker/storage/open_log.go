@@ -57,8 +57,8 @@ func (d *Dir) readTopicIDIn(logDir string) (id [16]byte, found bool, err error) 
 }
 
 // Open opens a log, or creates it if c.Create is true. After a clean stop it opens no file: the
-// first append or read does. After an unclean stop it recovers the log. If the log is open
-// already, it is returned.
+// first append or read does (but see replaced_folder.go). After an unclean stop it recovers the log.
+// If the log is open already, it is returned.
 func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 	if err := d.Err(); err != nil {
 		return nil, err
@@ -95,6 +95,8 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		// A transaction may have ended above the high watermark. Only the producers' state lets the last stable offset pass it.
 		if k.unstable >= 0 && k.hw < k.end {
 			err = l.ensureOpen()
+		} else if k.withRecords().IsEmpty() && d.compared.Add(1) <= comparedAtOpen {
+			err = l.CompareWithFiles()
 		}
 	case exists:
 		if err = d.checkTopicID(l); err == nil {

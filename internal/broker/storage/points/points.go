@@ -303,7 +303,7 @@ func (p *File) Drop(key Key) {
 	s := p.img[i*SlotSize : (i+1)*SlotSize]
 	clear(s)
 	p.free = append(p.free, i)
-	_, _ = p.f.WriteAt(s, int64(i*SlotSize)) // A stale slot of a log that does not exist is harmless.
+	_, _ = p.f.WriteAt(s, int64(i*SlotSize)) // A stale slot matters only if the same replica returns.
 	p.dirty = true
 	p.drops++
 }
