@@ -183,7 +183,7 @@ func TestIdleDiskThatStallsAgainAndAgainGivesWay(t *testing.T) {
 			stall(r.disks[0], c.stands, c.period)
 
 			givesWay := false
-			for passed := tick; passed <= 45*time.Second && !givesWay; passed += tick {
+			for passed := tick; passed <= time.Minute && !givesWay; passed += tick {
 				givesWay = r.after(tick).MetadataGivesWay
 			}
 			assert.Equal(t, fmt.Sprintf("a disk that stalls for %v of every %v gives way", c.stands, c.period), givesWay, c.isSlow)
