@@ -18,7 +18,7 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-// refusingController answers with an error until a time.
+// refusingController answers with an error until a time, and then with errAnswered.
 type refusingController struct {
 	err   error
 	until time.Time
@@ -28,10 +28,10 @@ func (c refusingController) Submit(context.Context, string, controller.Decision)
 	if time.Now().Before(c.until) {
 		return 0, c.err
 	}
-	return 0, nil
+	return 0, errAnswered
 }
 
-func (refusingController) Await(context.Context, int64) error { return nil }
+var errAnswered = errors.New("the answer after the stall")
 
 func TestTheRequestsOfAStartOutlastAStallOfTheController(t *testing.T) {
 	t.Parallel()
@@ -44,14 +44,14 @@ func TestTheRequestsOfAStartOutlastAStallOfTheController(t *testing.T) {
 			refusal, want error
 			lasts         time.Duration
 		}{
-			{kerr.RequestTimedOut, nil, 50 * time.Second},
+			{kerr.RequestTimedOut, errAnswered, 50 * time.Second},
 			{kerr.RequestTimedOut, errNoProgress, 70 * time.Second},
 			{kerr.ClusterAuthorizationFailed, kerr.ClusterAuthorizationFailed, time.Second},
 		} {
 			synctest.Test(t, func(t *testing.T) {
 				refusing := refusingController{c.refusal, time.Now().Add(c.lasts)}
 				service := controllerapi.NewService(refusing, nil, plan.Env{})
-				client := controllerapi.New(controllerapi.Config{Local: service, Follower: refusing})
+				client := controllerapi.New(controllerapi.Config{Local: service})
 				defer client.Close()
 
 				timeout := idleTimeout{timeout: time.Minute, busy: func() bool { return false }}
