@@ -4,12 +4,14 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -80,10 +82,10 @@ type jvm struct {
 
 func (j *jvm) start() error {
 	// The heap has room for the buffers of 50 producers. The locale decides how the tools print numbers.
-	args := append([]string{"-Xms1g", "-Xmx3g", "-XX:+UseSerialGC", "-Duser.language=en", "-Duser.country=US"}, j.flags...)
+	args := []string{"-Xms1g", "-Xmx3g", "-XX:+UseSerialGC", "-Duser.language=en", "-Duser.country=US"}
 	// The compilers go on for minutes on a slow processor. They get only the time that the load leaves.
 	args = append(args, "-XX:ThreadPriorityPolicy=1", "-XX:CompilerThreadPriority=19", "-XX:-PrintWarnings")
-	cmd := command("java", append(args, "Host")...)
+	cmd := command("java", slices.Concat(args, j.flags, []string{"Host"})...)
 	output, write, err := os.Pipe()
 	if err != nil {
 		return err
@@ -109,42 +111,47 @@ func (j *jvm) stop() {
 
 // run calls the main methods of several programs at once, and returns their output. Each is a class followed by arguments.
 func (j *jvm) run(ctx context.Context, programs ...[]string) (string, error) {
+	var output strings.Builder
+	if err := j.stream(ctx, func(line string) { output.WriteString(line) }, programs...); err != nil {
+		return "", fmt.Errorf("%s: %w\n%.4000s", programs[0][0], err, &output)
+	}
+	return output.String(), nil
+}
+
+// stream is like run, but passes on each line of the output when it is printed.
+func (j *jvm) stream(ctx context.Context, printed func(line string), programs ...[]string) error {
 	if j.process == nil {
 		if err := j.start(); err != nil {
-			return "", err
+			return err
 		}
 	}
 	defer context.AfterFunc(ctx, j.process.Kill)()
-	output, err := j.exchange(programs)
-	if err != nil {
+	if err := j.exchange(programs, printed); err != nil {
 		j.stop()
-		if ctx.Err() != nil {
-			err = ctx.Err()
-		}
-		return "", fmt.Errorf("%s: %w\n%s", programs[0][0], err, output[:min(len(output), 4000)])
+		return cmp.Or(ctx.Err(), err)
 	}
-	return output, nil
+	return nil
 }
 
-func (j *jvm) exchange(programs [][]string) (string, error) {
-	var request, output strings.Builder
+func (j *jvm) exchange(programs [][]string, printed func(line string)) error {
+	var request strings.Builder
 	for _, words := range programs {
 		request.WriteString(strings.Join(words, "\t") + "\n")
 	}
 	if _, err := io.WriteString(j.input, request.String()+"\n"); err != nil {
-		return "", err
+		return err
 	}
 	for {
 		line, err := j.lines.ReadString('\n')
 		switch {
 		case err != nil:
-			return output.String(), fmt.Errorf("the client's JVM has ended: %w", err)
+			return fmt.Errorf("the client's JVM has ended: %w", err)
 		case line == "=ok\n":
-			return output.String(), nil
+			return nil
 		case line == "=failed\n":
-			return output.String(), errToolFailed
+			return errToolFailed
 		}
-		output.WriteString(line)
+		printed(line)
 	}
 }
 

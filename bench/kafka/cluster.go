@@ -178,9 +178,13 @@ func (c *cluster) properties(index int, of side, pprof bool) []string {
 		"log.segment.delete.delay.ms=100",
 	}
 	if of.system == kafka {
-		return append(properties, "log.initial.task.delay.ms=100") // Kafka otherwise deletes no files in its first 30 seconds.
+		properties = append(properties, "log.initial.task.delay.ms=100") // Kafka otherwise deletes no files in its first 30 seconds.
+	} else {
+		properties = append(properties, "gregor.http.listener="+n.http, "gregor.http.pprof.enable="+strconv.FormatBool(pprof))
 	}
-	properties = append(properties, "gregor.http.listener="+n.http, "gregor.http.pprof.enable="+strconv.FormatBool(pprof))
+	if len(of.ofNodes) > 0 {
+		properties = append(properties, of.ofNodes[index]...)
+	}
 	if n.journal != "" {
 		properties = append(properties, "gregor.journal.dir="+n.journal)
 	}

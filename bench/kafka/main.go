@@ -47,6 +47,11 @@ func main() {
 
 func run(o options) error {
 	switch {
+	case o.list && len(o.tuned) > 0:
+		for _, c := range o.tuned {
+			fmt.Println(strings.TrimSpace(fmt.Sprintf("%-80s %s", c.fullName(), c.settings)))
+		}
+		return nil
 	case o.list:
 		for _, r := range rows {
 			fmt.Printf("%-16s %s\n", r.name, r.description)
@@ -87,6 +92,10 @@ func measure(ctx context.Context, o options) error {
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
 	}
+	if len(o.tuned) > 0 {
+		return measureTuned(ctx, o, dir, results)
+	}
+
 	failures := 0
 	record := func(row report.Row) error {
 		fmt.Printf("\n%s@%s\n\n%s\n", row.Name, row.Setup().Suffix(), report.Table(row))

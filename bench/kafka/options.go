@@ -22,13 +22,16 @@ type options struct {
 	pprof, perf    bool
 	list           bool
 	render         string
+	tuned          []tunedCase // If it is not empty, these cases run instead of rows.
 	java           javaPaths
+	interop        interopPaths
 	args           []string
 }
 
 func parseOptions(args []string, getenv func(string) string, usage io.Writer) (options, error) {
 	o := options{args: args}
 	o.java = javaPaths{kafka: getenv("KAFKA_LIBS"), bookKeeper: getenv("BOOKKEEPER_LIBS"), classes: getenv("BENCH_CLASSES")}
+	o.interop = interopPaths{sources: getenv("INTEROP"), cache: getenv("INTEROP_CACHE"), goClients: getenv("GO_CLIENTS")}
 	var further []string
 	f := flag.NewFlagSet("bench/kafka/run", flag.ContinueOnError)
 	f.SetOutput(usage)
@@ -42,6 +45,10 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 		further = append(further, words)
 		return nil
 	})
+	f.Func("tuned", "instead of rows, run the tuned clients whose names match this regular `expression`, or all", func(s string) (err error) {
+		o.tuned, err = chooseTunedCases(s)
+		return err
+	})
 	f.IntVar(&o.rounds, "rounds", 5, "rounds of each side in each row")
 	f.DurationVar(&o.duration, "duration", 3*time.Second, "length of a round")
 	f.DurationVar(&o.warm, "warm", 150*time.Second, "load on a new Kafka before its first row; twice as long on three nodes")
@@ -49,7 +56,7 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	f.StringVar(&o.out, "out", "dist/bench-kafka", "`folder` for results, plots and profiles")
 	f.BoolVar(&o.pprof, "pprof", false, "save Go's CPU profile of each Gregor node, from a further round of each row")
 	f.BoolVar(&o.perf, "perf", false, "run perf record on each Gregor, in a further round of each row")
-	f.BoolVar(&o.list, "list", false, "list the rows and the events")
+	f.BoolVar(&o.list, "list", false, "list the rows and the events, or the cases of -tuned")
 	f.StringVar(&o.render, "render", "", "measure nothing, and render these results.json `files`, separated by commas")
 	if err := f.Parse(args); err != nil {
 		return o, err
@@ -66,6 +73,11 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	case getenv("GREGOR") == "" || o.java.kafka == "":
 		return o, errors.New("start this program with bench/kafka/run, which installs Kafka and builds Gregor")
 	}
+	if len(o.tuned) > 0 {
+		o.sides, _ = chooseSides("gregor,kafka", nil, getenv("GREGOR"), "") // Both names are known.
+		return o, refuseFlagsOfRows(f)
+	}
+
 	chosenEvents, err := chooseEvents(*eventNames)
 	if err != nil {
 		return o, err
@@ -76,6 +88,16 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	}
 	o.sides, err = chooseSides(*sideNames, further, getenv("GREGOR"), getenv("FLOOR"))
 	return o, err
+}
+
+// refuseFlagsOfRows returns an error if a flag is set that would have no effect on tuned clients.
+func refuseFlagsOfRows(f *flag.FlagSet) (err error) {
+	f.Visit(func(set *flag.Flag) {
+		if !slices.Contains([]string{"tuned", "dir", "out"}, set.Name) {
+			err = fmt.Errorf("-%s has no effect with -tuned", set.Name)
+		}
+	})
+	return err
 }
 
 var sideName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,30}$`)

@@ -24,12 +24,13 @@ type side struct {
 	system        system
 	binary        string
 	properties    []string
-	flush         bool     // Its topics have flush.messages=1.
-	allButOne     bool     // Its topics have gregor.flush.replicas=all-but-one.
-	journalVolume bool     // Each node has a second volume of the same kind for its journal.
-	withoutTLS    bool     // It has no listener for TLS, which would lengthen its start.
-	disks         []string // Each node has a log directory on each of these. Empty means all disks of the session.
-	plain         string   // For a side on overlayfs, this names the same side without it.
+	ofNodes       [][]string // If it is not empty, it has further properties for each node.
+	flush         bool       // Its topics have flush.messages=1.
+	allButOne     bool       // Its topics have gregor.flush.replicas=all-but-one.
+	journalVolume bool       // Each node has a second volume of the same kind for its journal.
+	withoutTLS    bool       // It has no listener for TLS, which would lengthen its start.
+	disks         []string   // Each node has a log directory on each of these. Empty means all disks of the session.
+	plain         string     // For a side on overlayfs, this names the same side without it.
 }
 
 // topicConfigs returns the settings of the topics that the side is measured on.

@@ -17,6 +17,7 @@ import (
 )
 
 func (c *cluster) keyStore() string     { return filepath.Join(c.dir, "node.pem") }
+func (c *cluster) trustStore() string   { return filepath.Join(c.dir, "trust.pem") }
 func (c *cluster) clientConfig() string { return filepath.Join(c.dir, "client.properties") }
 
 // connectionFlags are those of Kafka's tools.
@@ -49,11 +50,10 @@ func (c *cluster) writeTLSFiles() error {
 
 	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
 	certificatePEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificateDER})
-	trustStore := filepath.Join(c.dir, "trust.pem")
-	client := "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=" + trustStore + "\n"
+	client := "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=" + c.trustStore() + "\n"
 	return errors.Join(
 		os.WriteFile(c.keyStore(), append(keyPEM, certificatePEM...), 0o600),
-		os.WriteFile(trustStore, certificatePEM, 0o600),
+		os.WriteFile(c.trustStore(), certificatePEM, 0o600),
 		os.WriteFile(c.clientConfig(), []byte(client), 0o600),
 	)
 }

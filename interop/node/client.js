@@ -145,7 +145,10 @@ async function consume () {
   const at = await asked(offsets)
   const groupId = `reader-${process.pid}-${Date.now()}`
   await ad.disconnect()
-  const c = kafka.consumer({ groupId, sessionTimeout: 6000, rebalanceTimeout: 6000, maxWaitTimeInMs: num('wait', 5000) })
+  const c = kafka.consumer({
+    groupId, sessionTimeout: 6000, rebalanceTimeout: 6000, maxWaitTimeInMs: num('fetch.max.wait.ms', num('wait', 5000)),
+    minBytes: num('fetch.min.bytes', 1), maxBytesPerPartition: num('max.partition.fetch.bytes', 1 << 20), rackId: a['client.rack']
+  })
   const had = new Set() // a group that rebalances reads again what it had not committed
   let finish
   const done = new Promise(r => { finish = r })

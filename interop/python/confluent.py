@@ -16,6 +16,7 @@ for name, setting in {"protocol": "security.protocol", "ca": "ssl.ca.location", 
                       "user": "sasl.username", "password": "sasl.password"}.items():
     if name in A:
         BASE[setting] = A[name]
+BASE.update({name.removeprefix("rdkafka."): value for name, value in A.items() if name.startswith("rdkafka.")})
 if "cert" in A:
     BASE.update({"ssl.certificate.location": A["cert"], "ssl.key.location": A["cert"]})
 if "endpoint" in A:
@@ -27,7 +28,7 @@ if "endpoint" in A:
 def produce():
     failed = []
     p = Producer({**BASE, "acks": A.get("acks", "all"), "compression.type": A.get("codec", "none"),
-                  "enable.idempotence": yes("idempotent"), "message.max.bytes": 2 << 20, "linger.ms": 5})
+                  "enable.idempotence": yes("idempotent"), "message.max.bytes": 2 << 20, "linger.ms": num("rdkafka.linger.ms", 5)})
     start, n, size = num("start", 0), num("n", 1), num("size", 100)
     for i in range(start, start + n):
         def cb(err, m, i=i):

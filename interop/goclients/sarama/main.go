@@ -30,7 +30,20 @@ func config(a Args) *sarama.Config {
 	c.Consumer.Group.Session.Timeout = 6 * time.Second
 	c.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond
 	login(a, c)
+	tune(a, c)
 	return c
+}
+
+// tune takes the settings under the names that Java's client has for them.
+func tune(a Args, c *sarama.Config) {
+	c.Consumer.Fetch.Min = int32(a.Num("fetch.min.bytes", int(c.Consumer.Fetch.Min)))
+	c.Consumer.Fetch.Default = int32(a.Num("max.partition.fetch.bytes", int(c.Consumer.Fetch.Default)))
+	c.Consumer.MaxWaitTime = a.Millis("fetch.max.wait.ms", c.Consumer.MaxWaitTime)
+	if a["isolation"] == "read_committed" {
+		c.Consumer.IsolationLevel = sarama.ReadCommitted
+	}
+	c.RackID = a["client.rack"]
+	c.Producer.Flush.Frequency = a.Millis("linger.ms", c.Producer.Flush.Frequency)
 }
 
 var codecs = map[string]sarama.CompressionCodec{"none": sarama.CompressionNone, "gzip": sarama.CompressionGZIP,

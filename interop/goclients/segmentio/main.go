@@ -55,7 +55,7 @@ func produce(a Args) {
 		acks = kafka.RequireOne
 	}
 	w := &kafka.Writer{Addr: kafka.TCP(a.Seeds()...), Topic: a["topic"], RequiredAcks: acks, Compression: codec,
-		Balancer: &kafka.Hash{}, BatchTimeout: 5 * time.Millisecond, BatchBytes: 2 << 20}
+		Balancer: &kafka.Hash{}, BatchTimeout: a.Millis("linger.ms", 5*time.Millisecond), BatchBytes: 2 << 20}
 	var ms []kafka.Message
 	for i := a.Num("start", 0); i < a.Num("start", 0)+a.Num("n", 1); i++ {
 		m := kafka.Message{Key: Key(a, i), Value: Payload(i, a.Num("size", 100))}
@@ -109,7 +109,8 @@ func consume(a Args) {
 	msgs := make(chan kafka.Message)
 	for _, p := range partitions(a) {
 		r := kafka.NewReader(kafka.ReaderConfig{
-			Brokers: a.Seeds(), Topic: p.Topic, Partition: p.ID, MaxBytes: 10 << 20, MaxWait: 500 * time.Millisecond,
+			Brokers: a.Seeds(), Topic: p.Topic, Partition: p.ID, MinBytes: a.Num("fetch.min.bytes", 1),
+			MaxBytes: a.Num("max.partition.fetch.bytes", 10<<20), MaxWait: a.Millis("fetch.max.wait.ms", 500*time.Millisecond),
 		})
 		switch from {
 		case "start":

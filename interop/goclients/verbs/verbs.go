@@ -33,6 +33,11 @@ func (a Args) Num(k string, d int) int {
 	return n
 }
 
+// Millis reads a number of milliseconds.
+func (a Args) Millis(k string, d time.Duration) time.Duration {
+	return time.Duration(a.Num(k, int(d.Milliseconds()))) * time.Millisecond
+}
+
 // Seeds are the brokers to ask first.
 func (a Args) Seeds() []string { return strings.Split(a["bootstrap"], ",") }
 
