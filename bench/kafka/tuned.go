@@ -73,8 +73,8 @@ func (kind *tunedCluster) cases(rows []tunedRow) []tunedCase {
 // measureTuned saves the table after each case, so that an interrupted run keeps what it has measured.
 func measureTuned(ctx context.Context, o options, dir string, run report.Results) error {
 	// A client that waits for its optimizing compiler would blur short figures.
-	flags := []string{"-XX:TieredStopAtLevel=1", "-XX:ThreadPriorityPolicy=0", "-cp", o.java.kafkaClassPath() + ":" + o.interop.javaClasses()}
-	tools := &jvm{flags: flags}
+	classPath := o.java.kafkaClassPath() + ":" + o.interop.javaClasses()
+	tools := &jvm{flags: []string{"-XX:TieredStopAtLevel=1", "-XX:ThreadPriorityPolicy=0", "-cp", classPath}}
 	defer tools.stop()
 
 	var results []report.TunedCase

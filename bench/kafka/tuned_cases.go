@@ -248,7 +248,8 @@ var quotaRows = []tunedRow{
 }
 
 var adminRows = []tunedRow{
-	{name: "admin, a topic and a group", load: administration{}, libraries: allLibraries},
+	// The other two libraries spend seconds on timers of their own, and that of kafka-go is random.
+	{name: "admin, a topic and a group", load: administration{}, libraries: []library{javaClient, librdkafka, sarama}},
 	{name: "admin, groups one by one", load: reading{verb: "admin-groups", n: 50}, awaitsFlushes: true},
 	{name: "admin, topics one by one", load: reading{verb: "admin-topics", n: 10}, awaitsFlushes: true},
 }
