@@ -2,7 +2,7 @@
 
 // Tuned clients find needless waits, which neither a comparison of answers nor a benchmark with default settings shows.
 // A case is a load, a client library and its settings. It runs on Gregor and on Kafka in turns, and report.Runs judges the figures.
-// tuned_cases.go has the table, tuned_loads.go the loads, tuned_clients.go the libraries, and tuned_records.go the records.
+// tuned_cases.go has the table of cases, tuned_loads.go what they do, and tuned_clients.go the libraries.
 
 package main
 

@@ -66,7 +66,8 @@ const patientFollower, narrowFollower, eagerFollower = 1, 2, 3
 // tunedProperties shorten the waits of both systems that are not the subject, such as those for heartbeats and for the cleaner.
 func tunedProperties(nodes int) []string {
 	return []string{
-		"auto.create.topics.enable=true", "default.replication.factor=" + strconv.Itoa(nodes), "log.cleaner.backoff.ms=300",
+		"auto.create.topics.enable=true", "default.replication.factor=" + strconv.Itoa(nodes),
+		"log.cleaner.backoff.ms=300", "quota.window.num=3",
 		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "share.coordinator.state.topic.num.partitions=3",
 		"share.coordinator.state.topic.replication.factor=" + strconv.Itoa(nodes),
 		"share.coordinator.state.topic.min.isr=" + strconv.Itoa(min(nodes, 2)),
@@ -154,6 +155,8 @@ var deliveryRows = []tunedRow{
 	{name: "delivery, min 10 KB, too few bytes", load: delivery{}, settings: "fetch.min.bytes=10000 fetch.max.wait.ms=200"},
 	{name: "delivery, min 10 KB, a burst", load: burst, settings: minimum(10_000), libraries: allLibraries},
 	{name: "delivery, min 10 KB, a burst with acks 1", load: delivery{size: 50_000, acks: "1"}, settings: minimum(10_000) + committed},
+	{name: "delivery, min 15 KB, 8 partitions reach it together", load: delivery{records: 8, size: 2000, partitions: 8}, settings: minimum(15_000)},
+	{name: "delivery, min 100 KB, a burst fills the partition's limit", load: delivery{size: 150_000}, settings: minimum(100_000) + partitionLimit(100_000)},
 	{name: "delivery, a transaction", load: oneCommit, settings: committed},
 	{name: "delivery, min 10 KB, a transaction", load: oneCommit, settings: minimum(10_000) + committed, libraries: withTransactions},
 }
@@ -180,11 +183,14 @@ var positionRows = []tunedRow{
 var shareRows = []tunedRow{
 	{name: "share, backlog", load: backlog{}, libraries: onlyShare},
 	{name: "share, backlog, min 1 MiB", load: backlog{}, settings: minimum(mib), libraries: onlyShare},
+	{name: "share, backlog, min 1 MiB, small records", load: backlog{records: 8000, size: 600}, settings: minimum(mib), libraries: onlyShare},
+	{name: "share, backlog, min 100 KB, compacted", load: backlog{compacted: true}, settings: minimum(100_000), libraries: onlyShare},
 	{name: "share, backlog, min 100 KB, commits", load: backlog{}, settings: minimum(100_000) + "commits=1", libraries: onlyShare},
 	{name: "share, backlog, min 100 KB, small segments", load: backlog{smallSegments: true}, settings: minimum(100_000), libraries: onlyShare},
 	{name: "share, backlog, one record at a time", load: backlog{records: 100}, settings: "max.poll.records=1 share.acquire.mode=record_limit", libraries: onlyShare, awaitsFlushes: true},
 	{name: "share, delivery", load: delivery{}, libraries: onlyShare},
 	{name: "share, delivery, min 10 KB, a burst", load: burst, settings: minimum(10_000), libraries: onlyShare},
+	{name: "share, delivery, min 15 KB, 8 partitions reach it together", load: delivery{records: 8, size: 2000, partitions: 8}, settings: minimum(15_000), libraries: onlyShare},
 	{name: "share, a busy consumer, min 100 KB", load: trickle{verb: "polls", records: 1000}, settings: minimum(100_000) + "work=10", libraries: onlyShare, unit: report.Polls},
 	{name: "share, redelivery", load: reading{verb: "release", n: 3, content: oneRecord}, settings: "share.acknowledgement.mode=explicit", libraries: onlyShare},
 }
@@ -240,11 +246,11 @@ var tlsRows = []tunedRow{
 }
 
 var quotaRows = []tunedRow{
-	{name: "quota, produce above it", load: withQuota{"producer_byte_rate", 300_000, writing{n: 820, size: 4000}}},
+	{name: "quota, produce above it", load: withQuota{"producer_byte_rate", 1_000_000, writing{n: 800, size: 4000}}},
 	{name: "quota, produce within it", load: withQuota{"producer_byte_rate", 5_000_000, writing{}}},
-	{name: "quota, fetch above it", load: withQuota{"consumer_byte_rate", 550_000, backlog{}}},
-	{name: "quota, fetch within it, min 1 MiB", load: withQuota{"consumer_byte_rate", 5_000_000, backlog{}}, settings: minimum(mib)},
-	{name: "quota, a tenth of a thread", load: withQuota{"request_percentage", 10, eachRecord}, awaitsFlushes: true},
+	{name: "quota, fetch above it", load: withQuota{"consumer_byte_rate", 2_500_000, backlog{}}},
+	{name: "quota, fetch within it, min 1 MiB", load: withQuota{"consumer_byte_rate", 10_000_000, backlog{}}, settings: minimum(mib)},
+	{name: "quota, a hundredth of a thread", load: withQuota{"request_percentage", 1, eachRecord}, awaitsFlushes: true},
 }
 
 var adminRows = []tunedRow{
@@ -265,6 +271,7 @@ var tieredRows = []tunedRow{
 	{name: "backlog, min 100 KB, half aborted", load: backlog{tiered: true, halfAborted: true}, settings: minimum(100_000) + committed, libraries: twoLibraries},
 	{name: "position, seeks", load: reading{verb: "seek", n: 30, content: content{tiered: true}}, settings: partitionLimit(16 * kib)},
 	{name: "position, times", load: reading{verb: "times", n: 30, content: content{tiered: true}}},
+	{name: "share, backlog, min 1 MiB", load: backlog{tiered: true}, settings: minimum(mib), libraries: onlyShare},
 	{name: "delivery, min 10 KB, a burst", load: delivery{size: 50_000, configs: "remote.storage.enable=true"}, settings: minimum(10_000)},
 }
 
@@ -281,7 +288,7 @@ var replicatedRows = []tunedRow{
 	{name: "group, join", load: reading{verb: "join", content: oneRecord}},
 	{name: "group, a second member, new protocol", load: secondMember, settings: "strategy=consumer", libraries: onlyLibrdkafka},
 	{name: "admin, topics one by one", load: reading{verb: "admin-topics", n: 5}, awaitsFlushes: true},
-	{name: "new replica", load: newReplica{leader: 1, follower: 2}},
+	{name: "new replica, until it is in sync", load: newReplica{leader: 1, follower: 2, untilInSync: true}},
 }
 
 var rackRows = []tunedRow{
@@ -295,6 +302,7 @@ var rackRows = []tunedRow{
 var followerRows = []tunedRow{
 	{name: "min 1 MiB, new replica", load: newReplica{leader: 3, follower: patientFollower}},
 	{name: "min 1 MiB, new replica, small segments", load: newReplica{leader: 3, follower: patientFollower, configs: "segment.bytes=1048576"}},
+	{name: "min 1 MiB, new replica, until it is in sync", load: newReplica{leader: 3, follower: patientFollower, untilInSync: true}},
 	{name: "min 1 MiB, one record", load: delivery{replicas: []int32{3, patientFollower}}},
 	{name: "min 1 MiB, a burst of 5 MB", load: delivery{records: 500, size: 10_000, acks: "1", replicas: []int32{3, patientFollower}}},
 	{name: "small limits, new replica of 8 partitions", load: newReplica{leader: 3, follower: narrowFollower, partitions: 8}},

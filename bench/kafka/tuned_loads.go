@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +52,7 @@ func (b backlog) measure(ctx context.Context, r *tunedRun) (float64, error) {
 // The figure is the median of three sends, which follow one that is not measured.
 type delivery struct {
 	records, size int
-	partitions    int // Only the first partition gets records.
+	partitions    int // The records go to the first partitions, one to each in turn.
 	replicas      []int32
 	configs       string
 	acks          string // It is 0, 1, or empty for all.
@@ -72,7 +70,7 @@ func (d delivery) measure(ctx context.Context, r *tunedRun) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	w.busy = 1
+	w.busy = min(w.busy, d.records)
 
 	consumer, err := r.start(ctx, "consume", t.name, "n=%d", sends*d.records)
 	if err != nil {
@@ -328,66 +326,4 @@ func (q withQuota) measure(ctx context.Context, r *tunedRun) (float64, error) {
 	time.Sleep(300 * time.Millisecond) // A broker applies the quota after the controller has answered.
 	r.settings += " client.id=" + r.group
 	return q.load.measure(ctx, r)
-}
-
-// newReplica measures how long a follower takes to copy 40 MB and to join the in-sync replicas.
-// Then the follower becomes the only replica, so that its own records are checked.
-type newReplica struct {
-	leader, follower int32
-	partitions       int
-	configs          string
-}
-
-func (l newReplica) measure(ctx context.Context, r *tunedRun) (float64, error) {
-	const records, size = 4000, 10_000
-	t, err := r.newTopic(ctx, l.partitions, []int32{l.leader}, append(strings.Fields(l.configs), "min.insync.replicas=1")...)
-	if err != nil {
-		return 0, err
-	}
-	if err := r.fill(ctx, t, content{records: records, size: size, batchBytes: 100_000}); err != nil {
-		return 0, err
-	}
-	client, err := r.connect()
-	if err != nil {
-		return 0, err
-	}
-
-	began := time.Now()
-	if err := t.reassign(ctx, kadm.NewClient(client), l.leader, l.follower); err != nil {
-		return 0, err
-	}
-	copied := time.Since(began)
-
-	if err := t.reassign(ctx, kadm.NewClient(client), l.follower); err != nil {
-		return 0, err
-	}
-	stored, err := r.readAll(ctx, t.topic, records)
-	if err != nil {
-		return 0, err
-	}
-	return inMilliseconds(copied), checkProduced(stored, records, size)
-}
-
-// reassign returns when exactly these replicas are in sync in all partitions.
-func (t *tunedTopic) reassign(ctx context.Context, admin *kadm.Client, replicas ...int32) error {
-	var request kadm.AlterPartitionAssignmentsReq
-	for p := range int32(t.partitions) {
-		request.Assign(t.name, p, replicas)
-	}
-	response, err := admin.AlterPartitionAssignments(ctx, request)
-	if err != nil {
-		return err
-	}
-	if err := response.Error(); err != nil {
-		return err
-	}
-
-	t.replicas = slices.Clone(replicas)
-	return t.cluster.until(ctx, 20*time.Millisecond, func() error {
-		leaders, err := t.leaders(ctx)
-		if err == nil && len(leaders[t.cluster.nodes[replicas[0]-1].addr]) != t.partitions {
-			return fmt.Errorf("node %d does not lead all partitions", replicas[0])
-		}
-		return err
-	})
 }
