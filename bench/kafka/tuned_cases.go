@@ -110,8 +110,8 @@ var (
 	twoLibraries     = allLibraries[:2]
 	onlyLibrdkafka   = []library{librdkafka}
 	onlyShare        = []library{javaShare}
-	withTransactions = []library{javaClient, librdkafka, sarama, kafkaJS} // kafka-go does not leave out aborted records.
-	withRacks        = withTransactions                                   // Nor does it fetch from followers.
+	withTransactions = []library{javaClient, librdkafka, sarama, kafkaJS} // The program for kafka-go has no isolation level.
+	withRacks        = withTransactions                                   // Nor does it have a rack.
 
 	oneRecord  = content{records: 1}
 	burst      = delivery{size: 50_000}
@@ -174,6 +174,8 @@ var positionRows = []tunedRow{
 	{name: "position, a pause after each poll", load: reading{verb: "pause", n: 50}, settings: "max.poll.records=20"},
 	{name: "position, ends of 100 partitions", load: reading{verb: "ends", n: 20, content: content{partitions: 100, idle: 99}}, settings: "fetch.max.wait.ms=10"},
 	{name: "position, ends behind a long poll", load: reading{verb: "ends", n: 3, content: oneRecord}},
+	{name: "position, ends one by one, while they are written", load: trickle{verb: "ends-one-by-one", records: 2000, partitions: 20}, settings: "fetch.max.wait.ms=1"},
+	{name: "position, the last records", load: lastRecords{}, libraries: []library{kcat}},
 	{name: "position, times of 8 partitions", load: reading{verb: "times", n: 50, content: content{partitions: 8}}},
 	{name: "position, a commit for each record", load: reading{verb: "commit", n: 100}, settings: "max.poll.records=1", awaitsFlushes: true},
 	{name: "position, commits during a long poll", load: reading{verb: "commit", n: 10, content: oneRecord}, settings: "fetch.max.wait.ms=2000"},
@@ -204,7 +206,8 @@ var producerRows = []tunedRow{
 	{name: "produce, no batches", load: writing{n: 500}, settings: "batch.size=1 linger.ms=0", libraries: twoLibraries, awaitsFlushes: true},
 	{name: "produce, batches of 1 MB, zstd", load: writing{size: 4000}, settings: "batch.size=1000000 linger.ms=100 codec=zstd"},
 	{name: "produce, 50 partitions", load: writing{partitions: 50}, settings: "keyed=1"},
-	{name: "produce, small socket buffer", load: writing{size: 4000}, settings: "send.buffer.bytes=8192 batch.size=500000"},
+	// A smaller buffer would not hold two packets of loopback, so TCP's delayed acknowledgements would stall the producer on both systems.
+	{name: "produce, small socket buffer", load: writing{size: 4000}, settings: "send.buffer.bytes=65536 batch.size=500000"},
 	{name: "produce, small segments", load: writing{size: 4000, configs: "segment.bytes=1048576"}, settings: "batch.size=100000"},
 	{name: "produce, the broker compresses", load: writing{configs: "compression.type=gzip"}},
 	{name: "produce, the broker decompresses", load: writing{configs: "compression.type=uncompressed"}, settings: "codec=snappy"},
@@ -228,6 +231,7 @@ var transactionRows = []tunedRow{
 var groupRows = []tunedRow{
 	{name: "group, join", load: reading{verb: "join", content: oneRecord}},
 	{name: "group, join, new protocol", load: reading{verb: "join", content: oneRecord}, settings: "group.protocol=consumer"},
+	{name: "group, join by a pattern", load: reading{verb: "join-pattern", content: oneRecord}, settings: "group.protocol=consumer"},
 	{name: "group, a second member", load: secondMember, settings: "strategy=eager", libraries: []library{librdkafka, sarama, kafkaGo}},
 	{name: "group, a second member, cooperative", load: secondMember, settings: "strategy=cooperative", libraries: onlyLibrdkafka},
 	{name: "group, a second member, new protocol", load: secondMember, settings: "strategy=consumer", libraries: onlyLibrdkafka},
@@ -258,6 +262,7 @@ var adminRows = []tunedRow{
 	{name: "admin, a topic and a group", load: administration{}, libraries: []library{javaClient, librdkafka, sarama}},
 	{name: "admin, groups one by one", load: reading{verb: "admin-groups", n: 50}, awaitsFlushes: true},
 	{name: "admin, topics one by one", load: reading{verb: "admin-topics", n: 10}, awaitsFlushes: true},
+	{name: "admin, 100 topics at once", load: reading{verb: "admin-topics"}, settings: "together=100"},
 }
 
 var tieredRows = []tunedRow{

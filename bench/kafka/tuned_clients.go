@@ -27,6 +27,7 @@ const (
 	sarama     library = "sarama"
 	kafkaGo    library = "kafka-go"
 	kafkaJS    library = "kafkajs"
+	kcat       library = "kcat" // It has no such program, and only the load lastRecords.
 )
 
 // interopPaths has the folders of the client programs.
@@ -196,11 +197,11 @@ func (c *runningClient) awaitAssignment(partitions int) error {
 	return err
 }
 
-// awaitFigure returns the figure that a verb of Tuned.java prints, or else the seconds for which the program has run.
+// awaitFigure returns the figure that a verb of Tuned.java prints, or else the milliseconds for which the program has run.
 func (c *runningClient) awaitFigure() (float64, error) {
 	last, err := c.await(func(line clientLine) bool { return line.Done || line.Figure != nil })
 	if last.Figure != nil {
 		return *last.Figure, nil
 	}
-	return last.at.Sub(c.began).Seconds(), err
+	return inMilliseconds(last.at.Sub(c.began)), err
 }

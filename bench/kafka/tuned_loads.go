@@ -6,6 +6,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,6 +49,37 @@ func (b backlog) measure(ctx context.Context, r *tunedRun) (float64, error) {
 		return 0, err
 	}
 	return inMilliseconds(last.Sub(first)), t.readable.checkConsumed(consumer.seen)
+}
+
+// lastRecords measures a kcat that prints the last five records of each of 20 partitions, and ends at their ends.
+type lastRecords struct{}
+
+func (lastRecords) measure(ctx context.Context, r *tunedRun) (float64, error) {
+	t, err := r.filledTopic(ctx, content{partitions: 20, size: 100})
+	if err != nil {
+		return 0, err
+	}
+	var want []string
+	for _, records := range t.readable {
+		for _, record := range records[len(records)-5:] {
+			want = append(want, string(numberedValue(record.Number, record.Length)))
+		}
+	}
+
+	began := time.Now()
+	output, err := exec.CommandContext(ctx, "kcat", "-C", "-b", r.on.bootstrap(), "-t", t.name, "-o", "-5", "-e", "-q").Output()
+	took := time.Since(began)
+	if err != nil {
+		return 0, fmt.Errorf("kcat: %w", err)
+	}
+
+	got := strings.Fields(string(output))
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		return 0, fmt.Errorf("kcat has printed %d records that are not the last %d", len(got), len(want))
+	}
+	return inMilliseconds(took), nil
 }
 
 // delivery measures from the start of a send, or of a transaction's commit, until a waiting consumer has the records.
@@ -123,8 +157,8 @@ func (d delivery) send(ctx context.Context, w *topicWriter) (time.Time, error) {
 	return began, w.send(ctx, d.records, d.size)
 }
 
-// trickle counts the fetches or polls of a verb of Tuned.java while records of 200 bytes arrive for a second.
-// A high count means that the client spins, or gets smaller batches than it has asked for.
+// trickle runs a verb of Tuned.java while records of 200 bytes arrive for a second.
+// A high count of fetches or polls means that the client spins, or gets smaller batches than it has asked for.
 type trickle struct {
 	verb              string
 	records           int
@@ -199,11 +233,11 @@ func (l reading) measure(ctx context.Context, r *tunedRun) (float64, error) {
 		return 0, err
 	}
 
-	seconds, err := client.awaitFigure()
+	figure, err := client.awaitFigure()
 	if err != nil {
 		return 0, err
 	}
-	return seconds * 1000, t.readable.checkConsumed(client.seen)
+	return figure, t.readable.checkConsumed(client.seen)
 }
 
 // writing is a verb that sends n records to a new topic. The verb produce, which is the default, is measured with its program's start.
@@ -230,7 +264,7 @@ func (l writing) measure(ctx context.Context, r *tunedRun) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	seconds, err := producer.awaitFigure()
+	figure, err := producer.awaitFigure()
 	if err != nil {
 		return 0, err
 	}
@@ -239,7 +273,7 @@ func (l writing) measure(ctx context.Context, r *tunedRun) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return seconds * 1000, checkProduced(stored, l.n, l.size)
+	return figure, checkProduced(stored, l.n, l.size)
 }
 
 // administration measures the verb admin, which checks the effect of each of its steps.
@@ -250,8 +284,7 @@ func (administration) measure(ctx context.Context, r *tunedRun) (float64, error)
 	if err != nil {
 		return 0, err
 	}
-	seconds, err := client.awaitFigure()
-	return seconds * 1000, err
+	return client.awaitFigure()
 }
 
 // membership measures a change of a group whose first member has read a topic of six partitions.

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.*;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
@@ -12,7 +13,7 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.*;
 
 // Tuned has further verbs for interop/java/Client.java, with the same arguments and lines. Each verb ends with a line
-// {"figure":X}, which has the seconds of its measured part, or a count. A verb that writes sends the records 0 to n-1.
+// {"figure":X}, which has the milliseconds of its measured part, or a count. A verb that writes sends the records 0 to n-1.
 public final class Tuned {
     static final Duration POLL = Duration.ofMillis(100);
 
@@ -39,7 +40,7 @@ public final class Tuned {
     static double timed(int times, Step step) throws Exception {
         long began = System.nanoTime();
         for (int i = 0; i < times; i++) step.run(i);
-        return (System.nanoTime() - began) / 1e9;
+        return (System.nanoTime() - began) / 1e6;
     }
 
     static void expect(Object got, Object want) {
@@ -67,6 +68,7 @@ public final class Tuned {
         try {
             Supplier<ConsumerRecords<byte[], byte[]>> poll = () -> consumer.poll(POLL);
             if (verb.equals("join")) return timed(1, i -> { consumer.subscribe(List.of(topic)); take(poll, n); });
+            if (verb.equals("join-pattern")) return timed(1, i -> { consumer.subscribe(new SubscriptionPattern(topic)); take(poll, n); });
 
             var all = consumer.partitionsFor(topic).stream().map(p -> new TopicPartition(topic, p.partition())).toList();
             consumer.assign(all);
@@ -89,12 +91,16 @@ public final class Tuned {
                     return timed(n, i -> { consumer.pause(all); show(consumer.poll(Duration.ZERO)); consumer.resume(all); take(poll, 1); });
                 case "commit":
                     consumer.commitSync();
-                    double seconds = timed(n, i -> { show(consumer.poll(Duration.ofMillis(1))); consumer.commitSync(); });
+                    double millis = timed(n, i -> { show(consumer.poll(Duration.ofMillis(1))); consumer.commitSync(); });
                     expect(consumer.committed(Set.of(first)).get(first).offset(), (long) received);
-                    return seconds;
+                    return millis;
                 case "ends":
                     long total = Client.num("total", 0);
                     return timed(n, i -> expect(consumer.endOffsets(all).values().stream().mapToLong(end -> end).sum(), total));
+                case "ends-one-by-one":
+                    double asking = timed(100, i -> consumer.endOffsets(List.of(all.get(i % all.size()))));
+                    take(poll, n - received);
+                    return asking;
                 case "times":
                     var times = all.stream().collect(Collectors.toMap(p -> p, p -> 1L));
                     return timed(n, i -> consumer.offsetsForTimes(times).values().forEach(found -> expect(found.offset(), 0L)));
@@ -240,8 +246,10 @@ public final class Tuned {
                 String name = group + "-" + i;
                 switch (verb) {
                     case "admin-topics" -> {
-                        expect(admin.createTopics(List.of(new NewTopic(name, Optional.of(2), Optional.empty()))).numPartitions(name).get(), 2);
-                        admin.deleteTopics(List.of(name)).all().get();
+                        var names = IntStream.range(0, Client.num("together", 1)).mapToObj(k -> name + "-" + k).toList();
+                        var created = admin.createTopics(names.stream().map(t -> new NewTopic(t, Optional.of(2), Optional.empty())).toList());
+                        for (String t : names) expect(created.numPartitions(t).get(), 2);
+                        admin.deleteTopics(names).all().get();
                     }
                     case "admin-groups" -> {
                         admin.alterConsumerGroupOffsets(name, Map.of(first, new OffsetAndMetadata(i))).all().get();
