@@ -109,7 +109,7 @@ func consume(a Args) {
 	msgs := make(chan kafka.Message)
 	for _, p := range partitions(a) {
 		r := kafka.NewReader(kafka.ReaderConfig{
-			Brokers: a.Seeds(), Topic: p.Topic, Partition: p.ID, MinBytes: a.Num("fetch.min.bytes", 1),
+			Brokers: a.Seeds(), Topic: p.Topic, Partition: p.ID, MinBytes: a.Num("fetch.min.bytes", 0),
 			MaxBytes: a.Num("max.partition.fetch.bytes", 10<<20), MaxWait: a.Millis("fetch.max.wait.ms", 500*time.Millisecond),
 		})
 		switch from {
