@@ -53,6 +53,10 @@ arrows: ## check the imports against docs/architecture/arrows.txt
 release: ## dist/: archives for six systems, Debian packages, checksums; tries them (root, Debian)
 	./release/build && ./release/check
 
+.PHONY: packages
+packages: ## dist/packages: the packages for tests in Python, Node and Java; needs those languages' tools
+	./release/packages
+
 .PHONY: images
 images: ## dist/: container images for `docker load`, without a container engine; checks their files (root, Debian)
 	./release/images && ./release/check-images

@@ -123,6 +123,7 @@ jobs:
           - model
           - capped
           - nexmark
+          - packages
           - plugins
           - race
           - raw

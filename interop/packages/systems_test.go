@@ -1,0 +1,65 @@
+//go:build interop
+
+// SPDX-License-Identifier: Apache-2.0
+
+package packages
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"gregor/internal/base/release"
+	"gregor/interop/fixture"
+)
+
+// Compiling for another system takes minutes, and the suite release does that. Here release/packages runs in a copy of its inputs, in
+// which the program of each system is a script that prints the system's name. Each language's own tools must choose the right one.
+func TestEverySystemGetsItsProgram(t *testing.T) {
+	t.Parallel()
+	p := newProject(t, "")
+	fixture.Check(t, os.Mkdir(p.path("gregor"), 0o755))
+	p.add(t, "CHANGELOG.md LICENSE packages release", "gregor")
+	for script, text := range map[string]string{
+		"compile": `printf '#!/bin/sh\necho program for %s/%s' "$1" "$2" >"$3"; chmod 755 "$3"`,
+		"notices": `echo notices`,
+	} {
+		fixture.Check(t, os.WriteFile(p.path("gregor/release", script), []byte("#!/bin/sh\n"+text), 0o755))
+	}
+
+	build := "TARGETS= " + p.path("gregor/release/packages")
+	asDeveloper(t, fmt.Sprintf("%s; %[1]s '%s'; diff -r '%[2]s' '%s'", build, p.path("again"), p.packages()))
+	p.add(t, fixture.Cache("packages/python/lib")+"/python3*/site-packages", "libraries")
+	p.add(t, "interop/packages/java/Start.java", "shop")
+	p = p.with("PYTHONPATH="+p.path("libraries"), "npm_config_offline=true")
+
+	jars := p.packages() + "/maven/gregor/gregor-kafka/" + release.Version + "/*"
+	p.passes(t, "javac -cp '"+jars+"' Start.java")
+	for _, system := range []struct{ target, pip, npm, java string }{
+		{"linux/amd64", "manylinux2014_x86_64", "linux x64", "Linux:amd64"},
+		{"linux/arm64", "musllinux_1_1_aarch64", "linux arm64", "Linux:aarch64"},
+		{"darwin/amd64", "macosx_14_0_x86_64", "darwin x64", "Mac OS X:x86_64"},
+		{"darwin/arm64", "macosx_14_0_arm64", "darwin arm64", "Mac OS X:aarch64"},
+		{"windows/amd64", "win_amd64", "win32 x64", "Windows 11:amd64"},
+		{"windows/arm64", "win_arm64", "win32 arm64", "Windows 11:aarch64"},
+	} {
+		t.Run(system.target, func(t *testing.T) {
+			want := "program for " + system.target
+			p.passes(t, fmt.Sprintf(`rm -rf site; python3 -m pip install --no-index --find-links %s/python --platform %s \
+				--only-binary :all: --target site gregor-kafka; site/gregor_kafka/bin/gregor*`, p.packages(), system.pip), want)
+
+			// The reference tells a team with several systems to make all their packages optional.
+			npmOS, npmCPU, _ := strings.Cut(system.npm, " ")
+			p.passes(t, fmt.Sprintf(`rm -rf node_modules package-lock.json; echo {} >package.json
+				npm install --save-optional --os %s --cpu %s %s/node/*.tgz
+				node --import 'data:text/javascript,Object.defineProperties(process, {platform: {value: "%[1]s"}, arch: {value: "%[2]s"}})' \
+					node_modules/.bin/gregor
+				echo $(ls node_modules | wc -l) packages`, npmOS, npmCPU, p.packages()), want, "(?m)^2 packages")
+
+			name, arch, _ := strings.Cut(system.java, ":")
+			p.fails(t, fmt.Sprintf("java -Djdk.lang.Process.launchMechanism=FORK -Duser.home=$HOME '-Dos.name=%s' -Dos.arch=%s -cp '.:%s' Start",
+				name, arch, jars), want)
+		})
+	}
+}

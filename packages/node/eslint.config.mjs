@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+import tseslint from "typescript-eslint";
+
+export default tseslint.config(tseslint.configs.strictTypeChecked, tseslint.configs.stylisticTypeChecked, {
+  languageOptions: { parserOptions: { projectService: true } },
+  rules: {
+    "max-len": ["error", 140],
+    "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
+  },
+});

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import type { Socket } from "node:net";
+import { createInterface } from "node:readline";
+import timers from "node:timers";
+
+import { type ErrorKind, GregorError } from "./error.js";
+import { installedProgram } from "./program.js";
+
+// A test's fake timers replace these functions later, and must not decide that the program hangs.
+const { setTimeout, clearTimeout } = timers;
+
+// The program ends each command at its timeout. It counts as hung only this much later.
+const graceMs = 60_000;
+const longestTimerMs = 2 ** 31 - 1;
+const logLength = 16_384;
+
+interface Response {
+  result?: object;
+  error?: { kind: ErrorKind; message: string };
+}
+
+/**
+ * Runs `gregor test-broker`, and exchanges lines of JSON with it. Neither the process nor its pipes keep Node alive: only the timer of
+ * a command does, until the response arrives. Once the program has ended, every call fails.
+ */
+export class Process {
+  readonly pid: number;
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #defaultTimeoutMs: number;
+  readonly #waiting = new Map<number, (response: Response) => void>();
+  readonly #closed: Promise<void>;
+  #nextId = 1;
+  #log = "";
+  /** Why the program does not respond any more, or undefined while it does. */
+  #end: Response["error"];
+  #stopping = false;
+
+  constructor(defaultTimeoutMs: number) {
+    const named = process.env.GREGOR ?? "";
+    const program = named === "" ? installedProgram() : named;
+    const child = spawn(program, ["test-broker"], { windowsHide: true });
+    this.pid = child.pid ?? 0;
+    this.#child = child;
+    this.#defaultTimeoutMs = defaultTimeoutMs;
+
+    child.on("error", (error) => {
+      this.#ended("failed", `cannot run ${program}: ${error.message}; the variable GREGOR names the program, if it is set`);
+    });
+    this.#closed = new Promise((resolve) => {
+      child.on("close", (status, signal) => {
+        this.#crashed(`has ended with ${signal ?? `status ${String(status)}`}`);
+        resolve();
+      });
+    });
+    child.stdin.on("error", () => undefined); // The event close reports why the write has failed.
+    child.stderr.setEncoding("utf8").on("data", (text: string) => (this.#log = (this.#log + text).slice(-logLength)));
+    createInterface(child.stdout).on("line", this.#receive.bind(this));
+
+    child.unref();
+    for (const pipe of [child.stdin, child.stdout, child.stderr]) (pipe as Socket).unref();
+  }
+
+  /** Returns the result of a command. The names of both are in camel case here, and the program refuses unknown fields. */
+  async call<Result>(command: string, fields: object): Promise<Result> {
+    const { result = {}, error } = await this.#exchange(command, fields);
+    if (error && this.#stopping) throw new GregorError("invalid", `${command}: the broker has been closed`);
+    if (error) throw new GregorError(error.kind, error.message);
+    return renamed(result, /_[a-z]/g, (part) => part.slice(1).toUpperCase()) as Result;
+  }
+
+  /** Ends the program. The first call fails if the program had crashed. */
+  async stop(): Promise<void> {
+    const first = !this.#stopping;
+    this.#stopping = true;
+    const { error } = await this.#exchange("stop", {});
+    await this.kill();
+    if (error && first) throw new GregorError(error.kind, error.message);
+  }
+
+  /** The program has no files, so nothing is gained by waiting for its own exit. */
+  async kill(): Promise<void> {
+    const keepAlive = setTimeout(() => undefined, graceMs);
+    this.#child.kill("SIGKILL");
+    await this.#closed;
+    clearTimeout(keepAlive);
+  }
+
+  #exchange(command: string, fields: { timeoutMs?: number }): Promise<Response> {
+    if (this.#end) return Promise.resolve({ error: this.#end });
+    const id = this.#nextId++;
+    const line = JSON.stringify({ ...renamed(fields, /[A-Z]/g, (capital) => `_${capital.toLowerCase()}`), id, command });
+    const limitMs = Math.min(Math.max(fields.timeoutMs ?? 0, this.#defaultTimeoutMs) + graceMs, longestTimerMs);
+
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => {
+        this.#crashed(`did not respond to ${command}, and was killed`);
+      }, limitMs);
+      this.#waiting.set(id, (response) => {
+        clearTimeout(timer);
+        this.#waiting.delete(id);
+        resolve(response);
+      });
+      this.#child.stdin.write(line + "\n");
+    });
+  }
+
+  #receive(line: string): void {
+    try {
+      const response = JSON.parse(line) as Response & { id: number };
+      const deliver = this.#waiting.get(response.id);
+      if (!deliver) throw new Error("no command has this id");
+      deliver(response);
+    } catch {
+      this.#crashed(`was killed after unexpected output: ${line.slice(0, 1000)}`);
+    }
+  }
+
+  #crashed(what: string): void {
+    this.#child.kill("SIGKILL");
+    this.#ended("crashed", `gregor test-broker ${what}. The end of its log:\n${this.#log}`);
+  }
+
+  #ended(kind: ErrorKind, message: string): void {
+    this.#end ??= { kind, message };
+    for (const deliver of this.#waiting.values()) deliver({ error: this.#end });
+  }
+}
+
+/** Renames the fields of an object, but not those of the objects in it, which can be settings. */
+function renamed(fields: object, part: RegExp, replacement: (part: string) => string): object {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name.replace(part, replacement), value]));
+}
