@@ -49,7 +49,8 @@ func TestNode(t *testing.T) {
 			file := runner.name + "-guide.test.js"
 			source := replaced(t, example, "node:test", runner.module)
 			if runner.name != "node" { // The report must also appear for the errors of the runner's own assertions.
-				source = replaced(t, source, "{ test }", "{ test, expect }", "assert.deepEqual(", "expect(", `, ["order-7"]`, `).toEqual(["order-7"]`)
+				source = replaced(t, source, "{ test }", "{ test, expect }",
+					"assert.deepEqual(", "expect(", `, ["order-7"]`, `).toEqual(["order-7"]`)
 			}
 			p.write(t, file, source)
 			p.passes(t, runner.command+" "+file, runner.passed)
