@@ -40,7 +40,7 @@ func TestJava(t *testing.T) {
 
 	installed := p.path("home/.m2/repository/gregor/gregor-kafka", release.Version)
 	jars := installed + "/*"
-	p.passes(t, fmt.Sprintf("javac -proc:none -d classes -cp '../junit5/*:../libs/*:%s' *.java", jars))
+	p.passes(t, fmt.Sprintf("javac -proc:none -sourcepath . -d classes -cp '../junit5/*:../libs/*:%s' *.java", jars))
 	start := fmt.Sprintf("java -cp 'classes:%s' Start", jars)
 	junit := func(folders string) string {
 		return fmt.Sprintf("java -cp 'classes:%s:%s' org.junit.platform.console.ConsoleLauncher execute --details summary ", folders, jars)

@@ -35,7 +35,7 @@ func TestEverySystemGetsItsProgram(t *testing.T) {
 	p = p.with("PYTHONPATH="+p.path("libraries"), "npm_config_offline=true")
 
 	jars := p.packages() + "/maven/gregor/gregor-kafka/" + release.Version + "/*"
-	p.passes(t, "javac -cp '"+jars+"' Start.java")
+	p.passes(t, "javac -sourcepath . -cp '"+jars+"' Start.java")
 	for _, system := range []struct{ target, pip, npm, java string }{
 		{"linux/amd64", "manylinux2014_x86_64", "linux x64", "Linux:amd64"},
 		{"linux/arm64", "musllinux_1_1_aarch64", "linux arm64", "Linux:aarch64"},
