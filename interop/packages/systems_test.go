@@ -14,8 +14,9 @@ import (
 	"gregor/interop/fixture"
 )
 
-// Compiling for another system takes minutes, and the suite release does that. Here release/packages runs in a copy of its inputs, in
-// which the program of each system is a script that prints the system's name. Each language's own tools must choose the right one.
+// Compiling for another system takes minutes, and the long form of the suite release does that.
+// Here release/packages runs in a copy of its inputs, in which each system's program is a script that prints the system's name.
+// Each language's own tools must choose the right one, and a second build must give the same bytes.
 func TestEverySystemGetsItsProgram(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, "")
@@ -57,9 +58,10 @@ func TestEverySystemGetsItsProgram(t *testing.T) {
 					node_modules/.bin/gregor
 				echo $(ls node_modules | wc -l) packages`, npmOS, npmCPU, p.packages()), want, "(?m)^2 packages")
 
+			// The start fails, but only after the JVM has unpacked the program.
 			name, arch, _ := strings.Cut(system.java, ":")
-			p.fails(t, fmt.Sprintf("java -Djdk.lang.Process.launchMechanism=FORK -Duser.home=$HOME '-Dos.name=%s' -Dos.arch=%s -cp '.:%s' Start",
-				name, arch, jars), want)
+			p.passes(t, fmt.Sprintf(`java -Djdk.lang.Process.launchMechanism=FORK -Duser.home=$HOME '-Dos.name=%s' -Dos.arch=%s \
+				-cp '.:%s' Start 2>/dev/null || ~/.cache/gregor-kafka/gregor-*`, name, arch, jars), want)
 		})
 	}
 }
