@@ -29,7 +29,7 @@ func TestEverySystemGetsItsProgram(t *testing.T) {
 		fixture.Check(t, os.WriteFile(p.path("gregor/release", script), []byte("#!/bin/sh\n"+text), 0o755))
 	}
 
-	build := "TARGETS= " + p.path("gregor/release/packages")
+	build := "GREGOR= LANGUAGES= TARGETS= " + p.path("gregor/release/packages")
 	asDeveloper(t, fmt.Sprintf("%s; %[1]s '%s'; diff -r '%[2]s' '%s'", build, p.path("again"), p.packages()))
 	p.add(t, fixture.Cache("packages/python/lib")+"/python3*/site-packages", "libraries")
 	p.add(t, "interop/packages/java/Start.java", "shop")
