@@ -40,6 +40,8 @@ def bill_with_kafka_python(servers, stopped):
         contextlib.closing(KafkaProducer(bootstrap_servers=servers, enable_idempotence=not FAULTY, retries=10)) as producer,
         contextlib.closing(KafkaConsumer("orders", bootstrap_servers=servers, **settings)) as consumer,
     ):
+        # Otherwise the client joins before it knows the topic, and can miss its second assignment if a short poll ends meanwhile.
+        consumer.partitions_for_topic("orders")
         while not stopped.is_set():
             for (order,) in consumer.poll(50, max_records=1).values():
                 if FAULTY:
