@@ -96,6 +96,7 @@ var neighbours = []struct {
 	{TransactionOpen, "", "a young transaction with a reader", func(f *Facts, _ *Broker) {
 		f.Transactions = []Transaction{{ID: "a", Since: now.Add(-59 * time.Second), Waiting: []string{"g"}}}
 	}},
+	{GroupBeyondEnd, "", "the end may be outdated", withGroup(Group{Members: 1, Verdict: diagnosis.Unavailable})},
 	{GroupStuck, "", "a new consumer waits at the end", withGroup(Group{Members: 1, Verdict: diagnosis.Uncommitted})},
 	{GroupStuck, "", "too little is known", withGroup(Group{Members: 1, Lag: 9, Verdict: diagnosis.Behind})},
 	{GroupStuck, "", "the group rebalances once", withGroup(Group{Members: 1, Lag: 9, Verdict: diagnosis.Rebalancing})},

@@ -13,6 +13,7 @@ import (
 // The tests that need a broker are in package admin_test, because package brokertest imports this one. They use these names.
 
 var (
+	AddExcesses  = addExcesses
 	LinkResponse = linkResponse
 	WithoutEnded = withoutEnded
 )

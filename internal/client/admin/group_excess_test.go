@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package admin
+package admin_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
+	. "gregor/internal/client/admin"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
@@ -33,7 +34,7 @@ func TestExcessIsProvedByAllReplicas(t *testing.T) {
 		{TopicPartition: client.TopicPartition{Topic: "deleted"}, Committed: 7, End: 5},
 	}}
 	await.Until(t, "only the first offset is beyond the end", func() (bool, string) {
-		addExcesses(t.Context(), cl, []*Group{g})
+		AddExcesses(t.Context(), cl, []*Group{g})
 		var got [4]int64
 		for i, p := range g.Partitions {
 			got[i] = p.Excess
