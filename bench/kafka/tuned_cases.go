@@ -50,8 +50,11 @@ var tunedClusters = []*tunedCluster{
 		name: "followers", rows: followerRows,
 		warmUp: []tunedRow{{name: "new replica", load: newReplica{leader: 1, follower: eagerFollower}}},
 		ofNodes: [][]string{
-			patientFollower - 1: {"replica.fetch.min.bytes=1048576"},
-			narrowFollower - 1:  {"replica.fetch.min.bytes=10000", "replica.fetch.max.bytes=65536", "replica.fetch.response.max.bytes=262144"},
+			// With its default buffer, Kafka copies so slowly that it would hide a wait in each of Gregor's fetches.
+			patientFollower - 1: {
+				"replica.fetch.min.bytes=1048576", "replica.fetch.wait.max.ms=1000", "replica.socket.receive.buffer.bytes=1048576",
+			},
+			narrowFollower - 1: {"replica.fetch.min.bytes=10000", "replica.fetch.max.bytes=65536", "replica.fetch.response.max.bytes=262144"},
 			eagerFollower - 1: {
 				"num.replica.fetchers=4", "replica.fetch.wait.max.ms=2000", "replica.fetch.backoff.ms=100",
 				"replica.fetch.max.bytes=10485760", "replica.socket.receive.buffer.bytes=1048576",

@@ -23,20 +23,27 @@ const (
 type Pair struct{ Gregor, Kafka float64 }
 
 // BreaksRule reports whether Gregor's figure is both three times Kafka's, and higher by 200 ms or by a count of 20.
-func (p Pair) BreaksRule(unit Unit) bool {
+func (p Pair) BreaksRule(unit Unit) bool { return p.exceeds(3, unit) }
+
+func (p Pair) exceeds(factor float64, unit Unit) bool {
 	margin := 20.0
 	if unit == Milliseconds {
 		margin = 200
 	}
-	return p.Gregor >= 3*p.Kafka && p.Gregor-p.Kafka >= margin
+	return p.Gregor >= factor*p.Kafka && p.Gregor-p.Kafka >= margin
 }
 
 // Runs are the runs of a case, in their order.
 type Runs []Pair
 
-// Judge says whether the runs break the rule, and whether that is settled. A first run that keeps the rule settles it.
-// Otherwise three runs must agree, because other work on the machine can delay any single run.
+// Judge says whether the runs break the rule, and whether that is settled. Other work on the machine can delay
+// either system in any run. So a first run settles it only if it stays below twice Kafka's figure or the margin, and otherwise
+// three runs must agree.
 func (runs Runs) Judge(unit Unit) (broken, settled bool) {
+	if len(runs) == 1 && !runs[0].exceeds(2, unit) {
+		return false, true
+	}
+
 	const agreeing = 3
 	breaking := 0
 	for _, p := range runs {
@@ -44,8 +51,7 @@ func (runs Runs) Judge(unit Unit) (broken, settled bool) {
 			breaking++
 		}
 	}
-	keeping := len(runs) - breaking
-	return breaking >= agreeing, breaking >= agreeing || keeping >= agreeing || (keeping > 0 && breaking == 0)
+	return breaking >= agreeing, breaking >= agreeing || len(runs)-breaking >= agreeing
 }
 
 // Medians returns the median of each system.

@@ -36,6 +36,7 @@ func TestMarkedCaseIsRepeatedUntilThreeRunsAgree(t *testing.T) {
 		{Runs{}, false, false},
 		{Runs{quickRun}, false, true},
 		{Runs{slowRun}, false, false},
+		{Runs{{Gregor: 2500, Kafka: 1100}}, false, false},
 		{Runs{slowRun, slowRun, slowRun}, true, true},
 		{Runs{slowRun, quickRun, quickRun, slowRun}, false, false},
 		{Runs{slowRun, quickRun, quickRun, slowRun, slowRun}, true, true},
