@@ -133,9 +133,12 @@ func (e *examiner) due(g *Group, now time.Time) bool {
 func (x examination) holdsFor(g *Group) bool {
 	moved := g.commit(x.topic, x.partition) != x.of.commit(x.topic, x.partition)
 	alike := g.Members == x.of.Members && g.commitsMayFail == x.of.commitsMayFail && slices.Equal(g.reported.Left, x.of.reported.Left)
-	stillBeyond := x.verdict == diagnosis.BeyondEnd && g.commit(x.topic, x.partition).Offset >= x.offset
+	wasBeyond := x.verdict == diagnosis.BeyondEnd
+	stillBeyond := wasBeyond && g.commit(x.topic, x.partition).Offset >= x.offset
 	mayMove := x.verdict == diagnosis.Slow || x.verdict == diagnosis.OK || stillBeyond
-	return alike && g.mayBeBeyond == x.of.mayBeBeyond && (!moved || mayMove)
+	// A first snapshot suspects any busy group. The end of that suspicion says nothing against another verdict.
+	endsAgree := g.mayBeBeyond == x.of.mayBeBeyond || g.mayBeBeyond == wasBeyond
+	return alike && endsAgree && (!moved || mayMove)
 }
 
 func (x examination) applyTo(g *Group) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/protocol/internaltopic"
 )
 
@@ -85,6 +86,31 @@ func TestOnlyAnOffsetThatStaysAboveTheEndIsExamined(t *testing.T) {
 		watch(c, int64(second), committedAt(step.committed), step.end)
 		if got := len(c.examiner.suspects); got != step.suspects {
 			t.Errorf("%s: %d suspects, want %d", step.name, got, step.suspects)
+		}
+	}
+}
+
+// A command takes a snapshot, examines the suspects, and shows the results with a second snapshot.
+func TestResultOfAnExaminationIsKeptUnlessTheEndContradictsIt(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		first, next [2]int64 // the committed offset and the end of partition 1
+		found, want diagnosis.Verdict
+	}{
+		{"a busy partition's offset was read after its end", [2]int64{12, 10}, [2]int64{20, 20}, diagnosis.Stuck, diagnosis.Stuck},
+		{"the offset stays beyond the end", [2]int64{900, 10}, [2]int64{900, 20}, diagnosis.BeyondEnd, diagnosis.BeyondEnd},
+		{"the log has passed the offset", [2]int64{12, 10}, [2]int64{12, 20}, diagnosis.BeyondEnd, ""},
+	} {
+		collector := newCollector(nil, DefaultTolerance)
+		snapshot := func(second int64, offsets [2]int64) *Group {
+			g := committedAt(5)
+			g.Commits = append(g.Commits, activity.Commit{Topic: "t", Partition: 1, Offset: offsets[0]})
+			return watch(collector, second, g, 100, offsets[1])
+		}
+		g := snapshot(1000, c.first)
+		collector.examiner.results[g.ID] = examination{finding: finding{verdict: c.found, topic: "t", offset: 5}, of: g}
+		if got := snapshot(1001, c.next).Verdict; got != c.want {
+			t.Errorf("%s: the verdict is %q, want %q", c.name, got, c.want)
 		}
 	}
 }
