@@ -74,7 +74,7 @@ func (g *Group) hidesLag() bool {
 
 // keepsUp tells whether the figures of a group prove that no record has waited for too long.
 func (e *examiner) keepsUp(g *Group, now time.Time) bool {
-	if g.hidesLag() || g.uncommitted > 0 || g.mayBeBeyond {
+	if g.hidesLag() || g.uncommitted > 0 {
 		return false
 	}
 	smallLag := g.idle < e.tolerance && float64(g.Lag) <= g.Produced*e.tolerance.Seconds()
@@ -85,29 +85,36 @@ func (e *examiner) keepsUp(g *Group, now time.Time) bool {
 func (e *examiner) judge(groups []*Group, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	var active, empty []*Group
+	var active, beyond, empty []*Group // in the order of their importance
 	results := map[string]examination{}
 	for _, g := range groups {
-		if g.outdated || e.keepsUp(g, now) {
+		keepsUp := e.keepsUp(g, now)
+		if g.outdated || (keepsUp && !g.mayBeBeyond) {
 			// A group without lag may be shared with the last snapshot, and so must not be written.
 			continue
 		}
-		if g.Members == 0 && g.idle >= e.tolerance && !g.mayBeBeyond {
+		isAbandoned := g.Members == 0 && g.idle >= e.tolerance
+		g.Verdict = ""
+		if isAbandoned {
 			g.Verdict = diagnosis.Unassigned
-			empty = append(empty, g)
-		} else {
-			g.Verdict = ""
+		}
+		switch {
+		case !keepsUp && !isAbandoned:
 			active = append(active, g)
+		case g.mayBeBeyond:
+			beyond = append(beyond, g)
+		default:
+			empty = append(empty, g)
 		}
 		if x, ok := e.results[g.ID]; ok && x.holdsFor(g) {
 			results[g.ID] = x
 			x.applyTo(g)
 		}
 	}
-	for _, list := range [][]*Group{active, empty} {
+	for _, list := range [][]*Group{active, beyond, empty} {
 		slices.SortStableFunc(list, func(a, b *Group) int { return cmp.Compare(b.Lag, a.Lag) })
 	}
-	active = append(active, empty[:min(len(empty), maxExaminedEmpty)]...)
+	active = slices.Concat(active, beyond, empty[:min(len(empty), maxExaminedEmpty)])
 	e.results = results
 	e.suspects = slices.DeleteFunc(active, func(g *Group) bool { return !e.due(g, now) })
 	slices.SortStableFunc(e.suspects, func(a, b *Group) int { return results[a.ID].at.Compare(results[b.ID].at) })

@@ -3,9 +3,11 @@
 package observe
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/protocol/internaltopic"
@@ -112,5 +114,26 @@ func TestResultOfAnExaminationIsKeptUnlessTheEndContradictsIt(t *testing.T) {
 		if got := snapshot(1001, c.next).Verdict; got != c.want {
 			t.Errorf("%s: the verdict is %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+// A command examines only the first suspects.
+func TestGroupsThatMayBeStuckAreExaminedBeforeThoseThatMayBeBeyondTheEnd(t *testing.T) {
+	group := func(id string, members int, lag int64) *Group {
+		g := &Group{reported: &activity.Group{Commits: committedAt(0).Commits}, idle: time.Hour, mayBeBeyond: true}
+		g.ID, g.Members, g.Lag = id, members, lag
+		return g
+	}
+	busy, abandoned, lagging, jobs := group("busy", 1, 0), group("abandoned", 0, 900), group("lagging", 1, 5), group("jobs", 1, 0)
+	jobs.Type, jobs.mayBeBeyond = admin.ShareGroup, false
+
+	e := newExaminer(nil, DefaultTolerance)
+	e.judge([]*Group{abandoned, busy, jobs, lagging}, time.Unix(1000, 0))
+	var order []string
+	for _, g := range e.suspects {
+		order = append(order, g.ID)
+	}
+	if want := []string{"lagging", "jobs", "abandoned", "busy"}; !slices.Equal(order, want) {
+		t.Errorf("got the order %v, want %v", order, want)
 	}
 }
