@@ -3,10 +3,13 @@
 package observe
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/protocol/internaltopic"
 )
 
@@ -86,5 +89,51 @@ func TestOnlyAnOffsetThatStaysAboveTheEndIsExamined(t *testing.T) {
 		if got := len(c.examiner.suspects); got != step.suspects {
 			t.Errorf("%s: %d suspects, want %d", step.name, got, step.suspects)
 		}
+	}
+}
+
+// A command takes a snapshot, examines the suspects, and shows the results with a second snapshot.
+func TestResultOfAnExaminationIsKeptUnlessTheEndContradictsIt(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		first, next [2]int64 // the committed offset and the end of partition 1
+		found, want diagnosis.Verdict
+	}{
+		{"a busy partition's offset was read after its end", [2]int64{12, 10}, [2]int64{20, 20}, diagnosis.Stuck, diagnosis.Stuck},
+		{"the offset stays beyond the end", [2]int64{900, 10}, [2]int64{900, 20}, diagnosis.BeyondEnd, diagnosis.BeyondEnd},
+		{"the log has passed the offset", [2]int64{12, 10}, [2]int64{12, 20}, diagnosis.BeyondEnd, ""},
+	} {
+		collector := newCollector(nil, DefaultTolerance)
+		snapshot := func(second int64, offsets [2]int64) *Group {
+			g := committedAt(5)
+			g.Commits = append(g.Commits, activity.Commit{Topic: "t", Partition: 1, Offset: offsets[0]})
+			return watch(collector, second, g, 100, offsets[1])
+		}
+		g := snapshot(1000, c.first)
+		collector.examiner.results[g.ID] = examination{finding: finding{verdict: c.found, topic: "t", offset: 5}, of: g}
+		if got := snapshot(1001, c.next).Verdict; got != c.want {
+			t.Errorf("%s: the verdict is %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// A command examines only the first suspects.
+func TestGroupsThatMayBeStuckAreExaminedBeforeThoseThatMayBeBeyondTheEnd(t *testing.T) {
+	group := func(id string, members int, lag int64) *Group {
+		g := &Group{reported: &activity.Group{Commits: committedAt(0).Commits}, idle: time.Hour, mayBeBeyond: true}
+		g.ID, g.Members, g.Lag = id, members, lag
+		return g
+	}
+	busy, abandoned, lagging, jobs := group("busy", 1, 0), group("abandoned", 0, 900), group("lagging", 1, 5), group("jobs", 1, 0)
+	jobs.Type, jobs.mayBeBeyond = admin.ShareGroup, false
+
+	e := newExaminer(nil, DefaultTolerance)
+	e.judge([]*Group{abandoned, busy, jobs, lagging}, time.Unix(1000, 0))
+	var order []string
+	for _, g := range e.suspects {
+		order = append(order, g.ID)
+	}
+	if want := []string{"lagging", "jobs", "abandoned", "busy"}; !slices.Equal(order, want) {
+		t.Errorf("got the order %v, want %v", order, want)
 	}
 }
