@@ -86,7 +86,7 @@ func (p *prefilter) someGuessMatches(open []guessedField, r *expr.Record, needsO
 	}
 	f := &open[0]
 	for _, text := range f.found {
-		f.parent[f.name] = parseValid(text)
+		f.parent[f.name] = expr.ParseJSON(text)
 		if p.someGuessMatches(open[1:], r, false) {
 			return true
 		}

@@ -3,11 +3,10 @@
 package recordtext
 
 import (
-	"bytes"
-	"encoding/json"
 	"unicode/utf8"
 
 	"gregor/internal/base/jsontext"
+	"gregor/internal/service/connect/expr"
 )
 
 // selection names the parts of a JSON value that a condition needs. Building only those is several times
@@ -80,7 +79,7 @@ func (s *selection) parse(in *scanner) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return parseValid(text), nil
+		return expr.ParseJSON(text), nil
 	}
 	object := s.emptyObject()
 	return object, in.Object(func(name []byte) (err error) {
@@ -91,22 +90,4 @@ func (s *selection) parse(in *scanner) (any, error) {
 		object[f.name], err = f.parse(in)
 		return err
 	})
-}
-
-func parseValid(text []byte) any {
-	switch text[0] {
-	case '"':
-		return string(jsontext.Unquote(text))
-	case 't', 'f':
-		return text[0] == 't'
-	case 'n':
-		return nil
-	case '{', '[':
-		var v any
-		d := json.NewDecoder(bytes.NewReader(text))
-		d.UseNumber()
-		_ = d.Decode(&v)
-		return v
-	}
-	return json.Number(text)
 }

@@ -35,6 +35,9 @@ type Record struct {
 	Headers    map[string]any
 	// The schemas may be nil. They tell the units of times.
 	KeySchema, ValueSchema *connect.Schema
+	// KeyJSON and ValueJSON are nil, or what JSONIn has found in Key and Value. A path into the key or
+	// the value then reads the JSON, while the variable alone remains the text.
+	KeyJSON, ValueJSON []byte
 }
 
 // Expr is a compiled expression. It may be used by several goroutines.
@@ -69,7 +72,13 @@ func Compile(text string) (*Expr, error) {
 }
 
 // Eval returns the expression's value. A computed number is an int64 or a float64.
-func (e *Expr) Eval(r *Record) (any, error) { return e.eval(r) }
+func (e *Expr) Eval(r *Record) (any, error) {
+	v, err := e.eval(r)
+	if r.KeyJSON != nil || r.ValueJSON != nil {
+		v = withoutJSONNumbers(v)
+	}
+	return v, err
+}
 
 // Test evaluates a condition, which holds unless its value is false or null.
 func (e *Expr) Test(r *Record) (bool, error) {
@@ -95,4 +104,9 @@ func (e *Expr) Uses(variable string) bool {
 		return slices.Contains(variables[:3], variable)
 	}
 	return slices.ContainsFunc(e.paths, func(p Path) bool { return p.Variable == variable })
+}
+
+// LooksInto reports whether the expression reads a field or an element of a variable.
+func (e *Expr) LooksInto(variable string) bool {
+	return slices.ContainsFunc(e.paths, func(p Path) bool { return p.Variable == variable && len(p.Steps) > 0 })
 }

@@ -35,8 +35,16 @@ func (p Path) String() string {
 
 // Get returns the value at the path, or nil if there is none.
 func (p Path) Get(r *Record) any {
-	v := r.variable(p.Variable)
-	for _, step := range p.Steps {
+	v, steps := r.variable(p.Variable), p.Steps
+	switch {
+	case len(steps) == 0:
+	case r.KeyJSON != nil && p.Variable == "key":
+		v, steps = descend(r.KeyJSON, steps)
+	case r.ValueJSON != nil && p.Variable == "value":
+		v, steps = descend(r.ValueJSON, steps)
+	}
+
+	for _, step := range steps {
 		v, _ = member(v, step)
 	}
 	return v

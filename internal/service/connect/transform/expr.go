@@ -25,8 +25,10 @@ type exprTransform struct {
 	keep        *expr.Expr
 	assignments []assignment
 	usesHeaders bool
-	input       expr.Record
-	layouts     cache.Map[[2]*connect.Schema, *layout] // by the schemas of key and value
+	// Text is checked for JSON only if an expression has a path into it.
+	looksIntoKey, looksIntoValue bool
+	input                        expr.Record
+	layouts                      cache.Map[[2]*connect.Schema, *layout] // by the schemas of key and value
 }
 
 type assignment struct {
@@ -41,9 +43,11 @@ func newExpr(c connect.Config) (connect.Transform, error) {
 		e, err := expr.Compile(c.String(setting))
 		if err != nil {
 			errs = append(errs, connect.InvalidSetting(setting, "%v", err))
-		} else if e.Uses("headers") {
-			t.usesHeaders = true
+			return nil
 		}
+		t.usesHeaders = t.usesHeaders || e.Uses("headers")
+		t.looksIntoKey = t.looksIntoKey || e.LooksInto("key")
+		t.looksIntoValue = t.looksIntoValue || e.LooksInto("value")
 		return e
 	}
 	for _, field := range values.SortedKeys(nil, c.Prefixed("set.")) {
@@ -78,6 +82,12 @@ func (t *exprTransform) Apply(r *connect.Record) (bool, error) {
 func (t *exprTransform) read(r *connect.Record) {
 	t.input = expr.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Time: r.Time, Key: r.Key.Value, Value: r.Value.Value}
 	t.input.KeySchema, t.input.ValueSchema = r.Key.Schema, r.Value.Schema
+	if t.looksIntoKey {
+		t.input.KeyJSON = expr.JSONIn(r.Key.Value)
+	}
+	if t.looksIntoValue {
+		t.input.ValueJSON = expr.JSONIn(r.Value.Value)
+	}
 	if t.usesHeaders {
 		t.input.Headers = make(map[string]any, len(r.Headers))
 		for _, h := range r.Headers {
