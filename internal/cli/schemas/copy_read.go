@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 
 	"gregor/internal/cli/schemas/copyplan"
@@ -99,7 +100,7 @@ func readRegistry(ctx context.Context, from readOnly, more []subjects.Name, p *p
 		}
 	}
 
-	if err := r.readLevelsOfContexts(ctx, exists); err != nil {
+	if err := r.readInheritedConfigs(ctx, exists); err != nil {
 		return nil, err
 	}
 	r.read.MaxIDs, err = readMaxIDs(ctx, from, r.read)
@@ -108,10 +109,16 @@ func readRegistry(ctx context.Context, from readOnly, more []subjects.Name, p *p
 
 // readPages asks for pages until one has nothing new. That also ends for a registry that ignores the offset, or lowers the limit.
 func readPages[T any, K comparable](ctx context.Context, from readOnly, path string, keyOf func(T) K) (map[K]T, error) {
+	separator := "?"
+	if strings.Contains(path, "?") {
+		separator = "&"
+	}
+
 	all := map[K]T{}
 	for offset := 0; ; {
 		var page []T
-		if err := from.get(ctx, fmt.Sprintf("%s&offset=%d&limit=%d", path, offset, pageSize), &page); err != nil {
+		err := from.get(ctx, fmt.Sprintf("%s%soffset=%d&limit=%d", path, separator, offset, pageSize), &page)
+		if isPastTheEnd := offset > 0 && isMissing(err); err != nil && !isPastTheEnd {
 			return nil, err
 		}
 
@@ -126,6 +133,12 @@ func readPages[T any, K comparable](ctx context.Context, from readOnly, path str
 	}
 }
 
+// readList returns all pages of a list of names or numbers, in ascending order.
+func readList[T cmp.Ordered](ctx context.Context, from readOnly, path string) ([]T, error) {
+	all, err := readPages(ctx, from, path, func(item T) T { return item })
+	return slices.Sorted(maps.Keys(all)), err
+}
+
 // listNames returns the subjects, the contexts and the name of the registry itself.
 func (r *registryReader) listNames(ctx context.Context) (map[subjects.Name]bool, error) {
 	found, err := readPages(ctx, r, "/subjects?deleted=true", func(text string) subjects.Name { return subjects.ParseName(text, "") })
@@ -136,8 +149,8 @@ func (r *registryReader) listNames(ctx context.Context) (map[subjects.Name]bool,
 	if err != nil && !isMissing(err) {
 		return nil, err
 	}
-	var contexts []string
-	if err := r.get(ctx, "/contexts", &contexts); err != nil && !isMissing(err) {
+	contexts, err := readList[string](ctx, r, "/contexts")
+	if err != nil && !isMissing(err) {
 		return nil, err
 	}
 	r.read.HasContexts = len(contexts) > 0
@@ -178,20 +191,25 @@ func (r *registryReader) readConfig(ctx context.Context, name subjects.Name) (su
 	return subjects.Object(config), nil
 }
 
-// readLevelsOfContexts does not assume that a context inherits the registry's level. A level that differs counts as the context's own.
-func (r *registryReader) readLevelsOfContexts(ctx context.Context, names map[subjects.Name]bool) error {
+// readInheritedConfigs asks for the settings in effect in the registry and in each context. They can come from Confluent's
+// global context, which no list contains, and a context need not inherit those of the registry. A setting that differs from
+// what has been read so far counts as the context's own.
+func (r *registryReader) readInheritedConfigs(ctx context.Context, names map[subjects.Name]bool) error {
+	var contexts []string
 	for name := range names {
-		if name.Subject != "" || r.read.Configs[name] != nil {
-			continue
+		if name.Subject == "" {
+			contexts = append(contexts, name.Context)
 		}
+	}
+	slices.Sort(contexts) // The registry comes first, because the others are compared with it.
 
-		var inEffect subjects.Object
+	for _, context := range contexts {
+		name := subjects.Name{Context: context}
+		var inEffect exactObject
 		if err := r.get(ctx, settingPath("/config", name)+"?defaultToGlobal=true", &inEffect); err != nil && !isMissing(err) {
 			return err
 		}
-		if level := inEffect.Text(copyplan.LevelField); level != "" && level != r.read.Configs[subjects.Name{}].Text(copyplan.LevelField) {
-			r.read.Configs[name] = subjects.Object{copyplan.LevelField: level}
-		}
+		r.read.AddConfigInEffect(name, subjects.Object(inEffect))
 	}
 	return nil
 }
@@ -205,13 +223,31 @@ func (r *registryReader) readVersions(ctx context.Context, name subjects.Name, i
 	}
 
 	// All numbers are read first. A version that is registered between the two requests would otherwise seem to be deleted.
-	var all, live []int
 	path := registryclient.SubjectPath(name.String()) + "/versions"
-	if err := r.get(ctx, path+"?deleted=true", &all); err != nil && (!isMissing(err) || r.listed[name] != nil) {
+	all, err := readList[int](ctx, r, path+"?deleted=true")
+	if err != nil && (!isMissing(err) || r.listed[name] != nil) {
 		return err
 	}
-	if err := r.get(ctx, path, &live); err != nil && !isMissing(err) {
+	live, err := readList[int](ctx, r, path)
+	if err != nil && !isMissing(err) {
 		return err
+	}
+
+	// A version that only /schemas has listed is either permanently deleted by now, or was cut off the subject's list.
+	for number := range r.listed[name] {
+		if slices.Contains(all, number) {
+			continue
+		}
+		exists, isLive, err := r.findVersion(ctx, name, number)
+		if err != nil {
+			return err
+		}
+		if exists {
+			all = append(all, number)
+		}
+		if isLive {
+			live = append(live, number)
+		}
 	}
 
 	for _, number := range all {
@@ -228,6 +264,19 @@ func (r *registryReader) readVersions(ctx context.Context, name subjects.Name, i
 		r.add(v)
 	}
 	return nil
+}
+
+func (r *registryReader) findVersion(ctx context.Context, name subjects.Name, number int) (exists, isLive bool, _ error) {
+	path := registryclient.VersionPath(name.String(), number)
+	err := r.get(ctx, path, nil)
+	isLive = err == nil
+	if isMissing(err) {
+		err = r.get(ctx, path+"?deleted=true", nil)
+	}
+	if isMissing(err) {
+		return false, false, nil
+	}
+	return err == nil, isLive, err
 }
 
 func (r *registryReader) add(v reportedVersion) {

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -246,6 +247,64 @@ func TestCopyFromOtherKindsOfRegistries(t *testing.T) {
 		wantCopy(t, source, target, "<nil>$")
 		assert.Equal(t, "the copy of a registry "+name, target.content(), source.content())
 	}
+}
+
+func TestCopyReadsVersionsPastTheFirstPage(t *testing.T) {
+	t.Parallel()
+	largestPage := 1 + seeds.Random(t).IntN(3)
+	for _, c := range []struct{ hasSchemasRoute, obeysOffset bool }{{true, true}, {false, true}, {true, false}} {
+		source, target := newSource(t), newTestRegistry(t)
+		for _, kind := range []string{"long", "float", "double"} {
+			source.register("orders", "Order", kind, "")
+		}
+		source.ask("DELETE /subjects/orders/versions/5", "")
+		source.setFilter(func(w http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Path == "/schemas" && !c.hasSchemasRoute {
+				w.WriteHeader(http.StatusNotFound)
+				return true
+			}
+			if r.URL.Path != "/subjects/orders/versions" {
+				return false
+			}
+
+			var numbers []int
+			_ = json.Unmarshal([]byte(source.ask("GET "+r.URL.Path+"?deleted="+r.FormValue("deleted"), "")), &numbers)
+			if c.obeysOffset {
+				offset, _ := strconv.Atoi(r.FormValue("offset"))
+				numbers = numbers[offset:]
+			}
+			_ = json.NewEncoder(w).Encode(numbers[:min(len(numbers), largestPage)])
+			return true
+		})
+		wantCopy(t, source, target, "<nil>$")
+		assert.Equal(t, fmt.Sprintf("the copy of a registry with %+v", c), target.content(), source.content())
+	}
+}
+
+func TestCopyKeepsTheSettingsOfTheGlobalContext(t *testing.T) {
+	t.Parallel()
+	source, target := newTestRegistry(t), newTestRegistry(t)
+	for _, subject := range []string{"orders", ":.eu:orders", ":.us:orders"} {
+		source.register(subject, "Order", "int", "")
+	}
+	source.ask("PUT /config/:.__GLOBAL:", `{"compatibility":"FULL_TRANSITIVE","normalize":true}`)
+	source.ask("PUT /config/:.us:", `{"compatibility":"BACKWARD"}`)
+	source.setFilter(func(w http.ResponseWriter, r *http.Request) bool {
+		answer := map[string]string{"/config": `{"compatibilityLevel":"BACKWARD"}`, "/contexts": `[".",".eu",".us"]`}[r.URL.Path]
+		if answer == "" || r.FormValue("defaultToGlobal") == "true" {
+			return false
+		}
+		_, _ = io.WriteString(w, answer)
+		return true
+	})
+
+	wantCopy(t, source, target, "<nil>$")
+	levels := map[string]string{"orders": "FULL_TRANSITIVE", ":.eu:orders": "FULL_TRANSITIVE", ":.us:orders": "BACKWARD"}
+	for subject, level := range levels {
+		wantMatch(t, target.ask("GET /config/"+subject+"?defaultToGlobal=true", ""), `"compatibilityLevel":"`+level+`".*"normalize":true`)
+	}
+	target.setFilter(nil)
+	wantCopy(t, source, target, " 0 configurations .*<nil>$")
 }
 
 func TestRequestsWaitAsLongAsTheRegistrySays(t *testing.T) {

@@ -42,6 +42,19 @@ func (r *Registry) inEffect(name subjects.Name, field string) any {
 	return nil
 }
 
+// AddConfigInEffect gives a context those fields as its own that it would otherwise not have in effect.
+func (r *Registry) AddConfigInEffect(name subjects.Name, config subjects.Object) {
+	for field, value := range config {
+		if value == nil || sameValue(field, value, r.inEffect(name, field)) {
+			continue
+		}
+		if r.Configs[name] == nil {
+			r.Configs[name] = subjects.Object{}
+		}
+		r.Configs[name][field] = value
+	}
+}
+
 func (p *planner) planConfigs() {
 	losesConfig := map[subjects.Name]bool{} // because its last version is deleted
 	for _, v := range p.Deletes {
