@@ -220,7 +220,7 @@ func (p *consolePage) allowChanges() {
 // audit checks what is shown with axe-core (WCAG 2.2 AA and best practice), at 1280 pixels, at the 640 by 400
 // that a zoom of 200 % leaves of them, and at 320. All rules run once, and those that depend on the layout or
 // the colours again. If CONSOLE_SHOTS names a directory, all rules run in all combinations, and it gets
-// pictures in light, dark and at 390 pixels.
+// pictures in light, dark and at 390 pixels. No number may be cut off at any of these widths.
 func (p *consolePage) audit(name string) {
 	p.t.Helper()
 	if p.eval("typeof axe") == "undefined" {
@@ -259,7 +259,7 @@ func (p *consolePage) audit(name string) {
 // violations returns only those that last, since live data may change the page during a check.
 func (p *consolePage) violations(rules []string) (found string) {
 	for try := 0; try < 3 && rules != nil; try++ {
-		found = p.eval("tester.overflow() || tester.violations(%s)", rules)
+		found = p.eval("tester.overflow() || tester.cutOffNumbers() || tester.violations(%s)", rules)
 		if found == "" {
 			break
 		}

@@ -94,6 +94,7 @@ func (p *consolePage) tryParts() {
 	p.see("Text typed Choice two")
 	p.press(kb.Escape)
 	p.until(`!document.querySelector("dialog") && document.activeElement.textContent == "Open"`)
+	p.until(`document.querySelector(".spark .scale").innerText.split("\n").join() == "100 MiB/s,0"`)
 	p.until(`(document.querySelector("button.spark").click(), true)`)
 	p.until(`document.querySelector("dialog canvas") != null`)
 	p.screenshot(os.Getenv("CONSOLE_SHOTS"), "chart")

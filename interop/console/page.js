@@ -36,6 +36,36 @@ window.tester ??= {
 
   overflow: () => [document.documentElement, ...document.querySelectorAll("dialog")].filter((e) => e.scrollWidth > e.clientWidth).map((e) => `${e.tagName} scrolls sideways`).join(),
 
+  /** Names the numbers that an element around them cuts off. A name or a record's data may end in an ellipsis. */
+  cutOffNumbers() {
+    const found = [], text = document.createRange();
+    for (const e of this.scope().querySelectorAll("td, dd, .figure p, .scale span, .times span, .count")) {
+      const isNumber = (e.matches(".numeric") || !e.querySelector("a, bdi")) && /^(≤ )?\d[\d.,:]*( ?[\w/%]+){0,2}$/.test(e.textContent.trim());
+      if (!isNumber || !e.checkVisibility()) continue;
+
+      // Only the text is measured, because the padding of a link may reach into that of its cell.
+      const pieces = [], walker = document.createTreeWalker(e, NodeFilter.SHOW_TEXT);
+      while (walker.nextNode()) pieces.push(...(text.selectNodeContents(walker.currentNode), text.getClientRects()));
+      const left = Math.min(...pieces.map((r) => r.left)), right = Math.max(...pieces.map((r) => r.right));
+      for (let box = e; box; box = box.parentElement) {
+        const style = getComputedStyle(box), room = box.getBoundingClientRect();
+        const padding = style.textOverflow == "ellipsis" ? parseFloat(style.paddingRight) : 0;
+        if (["hidden", "clip"].includes(style.overflowX) && (right > room.right - padding + 0.001 || left < room.left)) found.push(e.textContent);
+      }
+    }
+    return found.length ? `these numbers are cut off: ${found.join("; ")}` : "";
+  },
+
+  /** Gives the first row of each table the figures of a large cluster. */
+  enlargeNumbers() {
+    const larger = [[/^[\d.,]+ \w*B(\/s)?$/, "1,023.9 MiB$1"], [/^(≤ )?\d[\d,]*$/, "$1888,888,888"]];
+    for (const cell of document.querySelectorAll("tr[aria-rowindex='2'] td.numeric")) {
+      const node = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT).nextNode();
+      if (node) node.data = larger.reduce((data, [pattern, figure]) => data.replace(pattern, figure), node.data);
+    }
+    return this.settled();
+  },
+
   async violations(runOnly) {
     // Rows of a table are alike, and checking all takes seconds.
     const { violations } = await axe.run({ exclude: ["tbody tr:nth-child(n+9)"] }, { runOnly, resultTypes: ["violations"], preload: false });

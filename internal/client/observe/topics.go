@@ -177,3 +177,14 @@ func readRate(now, before Hosted, elapsed time.Duration) float64 {
 	}
 	return rate
 }
+
+// TopicsThatWaitForGroups returns the topics whose leaders report groups of gregor.retention.groups.
+func (s *Snapshot) TopicsThatWaitForGroups() map[string]bool {
+	waiting := map[string]bool{}
+	for _, b := range s.Facts.Brokers {
+		for _, u := range b.Unfinished {
+			waiting[u.Topic] = true
+		}
+	}
+	return waiting
+}

@@ -151,6 +151,7 @@ func TestAGroupThatHoldsRecordsIsNamed(t *testing.T) {
 	v.await("configs/set", change, "There is no group wrokers")
 	v.call("configs/set?apply", change)
 
+	v.await("topics", `{}`, `"waitsForGroups":true`)
 	v.await("topic/unfinished", `{"topic":"jobs"}`, "group wrokers held 3 records")
 	v.await("overview", `{}`, "retention_waits", "gregor group seek wrokers --to start --topic jobs")
 	v.await("topic/truncate", `{"topic":"jobs"}`, "wrokers loses up to 3 unfinished records")

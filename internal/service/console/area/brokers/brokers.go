@@ -56,7 +56,7 @@ func brokerRowOf(b *observe.Broker) BrokerRow {
 		ID: b.ID, Address: b.Address, Rack: b.Rack, Release: b.Release, Leaders: b.Leaders, Replicas: b.Replicas,
 		Size: observe.Unknown, Fullest: observe.Unknown, Draining: b.Draining, Health: view.HealthOf("", "In service"),
 	}
-	for _, d := range diskRows(b, noTopics) {
+	for _, d := range diskRows(b, noTopics, nil) {
 		row.Size = b.Size
 		row.Fullest = max(row.Fullest, d.Used)
 		if d.Urgency > row.Urgency {
@@ -110,7 +110,7 @@ func (m *mover) readBrokers(c *route.Call, _ route.None) (brokersPage, error) {
 	}
 	page := brokersPage{Brokers: Rows(s), Moving: s.Moving, Balance: m.progress()}
 	for i := range s.Brokers {
-		page.Disks = append(page.Disks, diskRows(&s.Brokers[i], noTopics)...)
+		page.Disks = append(page.Disks, diskRows(&s.Brokers[i], noTopics, nil)...)
 	}
 	return page, nil
 }
@@ -136,7 +136,7 @@ func readBroker(c *route.Call, in struct{ Broker int32 }) (brokerPage, error) {
 	v := c.Visible()
 	page := brokerPage{
 		BrokerRow: brokerRowOf(b), Reports: b.Reports, Clients: b.Clients, Requests: b.Requests,
-		Disks:  diskRows(b, v.Topic),
+		Disks:  diskRows(b, v.Topic, s.TopicsThatWaitForGroups()),
 		Causes: route.CausesAffecting(route.Causes(c, s), "brokers", fmt.Sprint(b.ID)),
 		Damage: slices.DeleteFunc(slices.Clone(b.Damage), func(d activity.Damage) bool { return !v.Topic(d.Topic) }),
 	}

@@ -29,8 +29,13 @@ type diskRow struct {
 	FullIn      time.Duration // Unknown: not within a year
 	Replicas    int
 	Cordoned    bool
-	Largest     []diagnose.TopicSize
+	Largest     []largeTopic
 	view.Health
+}
+
+type largeTopic struct {
+	diagnose.TopicSize
+	WaitsForGroups bool
 }
 
 var diskStates = map[diagnose.Kind]string{
@@ -47,15 +52,19 @@ var diskStates = map[diagnose.Kind]string{
 // noTopics is for rows that are shown without their largest topics.
 func noTopics(string) bool { return false }
 
-func diskRows(b *observe.Broker, visible func(topic string) bool) (rows []diskRow) {
+func diskRows(b *observe.Broker, visible func(topic string) bool, waitsForGroups map[string]bool) (rows []diskRow) {
 	const year = 365 * 24 * time.Hour
 	for i, d := range b.Disks {
 		kind, severity := b.DiskState(d)
 		row := diskRow{
 			Broker: b.ID, Path: d.Path, Total: d.Total, Free: d.Free, Replicas: d.Replicas, Cordoned: d.Cordoned,
 			Used: observe.Unknown, Growth: int64(b.Growth[i]), FullIn: observe.Unknown,
-			Largest: slices.DeleteFunc(slices.Clone(d.Largest), func(t diagnose.TopicSize) bool { return !visible(t.Topic) }),
-			Health:  view.HealthOf(severity, diskStates[kind]),
+			Health: view.HealthOf(severity, diskStates[kind]),
+		}
+		for _, t := range d.Largest {
+			if visible(t.Topic) {
+				row.Largest = append(row.Largest, largeTopic{t, waitsForGroups[t.Topic]})
+			}
 		}
 		if kind == "" && (b.Silent || (b.Fenced && !b.Responds)) {
 			row.Health = view.HealthOf(view.Idle, "Unknown")

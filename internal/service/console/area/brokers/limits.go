@@ -24,7 +24,7 @@ func NextLimits(s *observe.Snapshot) []NextLimit {
 func nextDisk(s *observe.Snapshot) (limit NextLimit) {
 	first := diskRow{FullIn: observe.Unknown}
 	for _, b := range s.Brokers {
-		for _, d := range diskRows(&b, noTopics) {
+		for _, d := range diskRows(&b, noTopics, nil) {
 			if fillsBefore(d, first) {
 				first, limit = d, diskLimit(d)
 			}

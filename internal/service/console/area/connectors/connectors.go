@@ -112,6 +112,9 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 	}
 	if p := s.Progress; p != nil && s.State == "RUNNING" {
 		j.tables = tablesFact(p)
+		if len(p.GivenUp) > 0 && j.Severity == "" {
+			j.Health = view.HealthOf(diagnose.Warning, "Table not copied")
+		}
 	}
 	if p := s.Progress; p != nil {
 		j.Waiting = p.Waiting
@@ -175,6 +178,8 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		Health: own.Health, jobs: []connectorJob{own},
 	}
 	var failed, stalled, behind int
+	running := jobHealth("RUNNING")
+	ofTables := running // the most urgent state that a running task has instead of that one
 	for i, task := range s.Tasks {
 		j := connectorJobOf(fmt.Sprint("Task ", *cmp.Or(task.ID, &i)), task)
 		j.tables.Connector, j.tables.Task = s.Name, *cmp.Or(task.ID, &i)
@@ -193,6 +198,9 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		switch {
 		case task.State == "RUNNING":
 			row.Running++
+			if ofTables == running || j.Urgency > ofTables.Urgency {
+				ofTables = j.Health
+			}
 		case task.HasFailed():
 			failed++
 		}
@@ -203,6 +211,8 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		row.Health = view.HealthOf(diagnose.Problem, diagnose.Count(stalled, "task")+" stalled")
 	} else if behind > 0 && !own.fact.Failed {
 		row.Health = view.HealthOf(diagnose.Warning, diagnose.Count(behind, "task")+" behind")
+	} else if own.Health == running {
+		row.Health = ofTables
 	}
 	return row
 }

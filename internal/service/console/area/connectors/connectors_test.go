@@ -3,6 +3,7 @@
 package connectors
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -22,6 +23,7 @@ func TestTheLabelOfATaskWithTables(t *testing.T) {
 		"Completeness unknown": {"RUNNING", rest.Progress{TableNames: unknown}},
 		"Skipped records":      {"RUNNING", rest.Progress{HasSkipped: true}},
 		"Table has a gap":      {"RUNNING", rest.Progress{TableNames: unknown, HasGap: true}},
+		"Table not copied":     {"RUNNING", rest.Progress{GivenUp: []tablesink.GivenUpTable{{Table: "t"}}}},
 		"Behind":               {"RUNNING", rest.Progress{TableNames: unknown, Behind: true, PendingAgeMs: new(int64(1))}},
 		"Failed":               {"FAILED", rest.Progress{TableNames: unknown}},
 	} {
@@ -29,6 +31,11 @@ func TestTheLabelOfATaskWithTables(t *testing.T) {
 		var s rest.JobStatus
 		s.State, s.Progress = c.state, &c.progress
 		assert.Equal(t, "label", connectorJobOf("task 0", s).State, label)
+
+		running := rest.JobStatus{State: "RUNNING"}
+		row := connectorRowOf(rest.ConnectorStatus{Connector: running, Tasks: []rest.JobStatus{running, s, running}})
+		counted := map[string]string{"Behind": "1 task behind", "Failed": "1 task failed"}
+		assert.Equal(t, "label of the connector", row.State, cmp.Or(counted[label], label))
 	}
 }
 

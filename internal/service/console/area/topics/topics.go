@@ -52,6 +52,7 @@ type topicRow struct {
 	Records              view.Int64
 	Appended             float64 // records a second
 	Size, Retention      int64
+	WaitsForGroups       bool // Retention is then not the time after which records are deleted.
 	Groups               int
 	view.Health
 }
@@ -117,6 +118,7 @@ func topicRows(c *route.Call, s *observe.Snapshot, among []*observe.Topic, wante
 	rights := c.Rights()
 	blocked := blockedPartitions(s)
 	readers := countReaders(s, rights)
+	waiting := s.TopicsThatWaitForGroups()
 	anyFull := slices.ContainsFunc(s.Brokers, hasFullDisk)
 	rows := make([]*topicRow, 0, len(among))
 	for _, t := range among {
@@ -131,10 +133,10 @@ func topicRows(c *route.Call, s *observe.Snapshot, among []*observe.Topic, wante
 		row := topicRow{
 			Name: t.Name, Partitions: len(t.Partitions), Replicas: int(t.Replicas), Written: int64(t.Written), Read: int64(t.Read),
 			Records: view.Int64(t.Records), Appended: t.Appended,
-			Size: t.Size, Retention: t.Retention, Groups: readers[t.Name], Health: h,
+			Size: t.Size, Retention: t.Retention, WaitsForGroups: waiting[t.Name], Groups: readers[t.Name], Health: h,
 		}
 		if !rights.May(acl.Topic, acl.DescribeConfigs, t.Name) {
-			row.Retention = observe.Unknown
+			row.Retention, row.WaitsForGroups = observe.Unknown, false
 		}
 		rows = append(rows, sharedRow(t, row))
 	}

@@ -67,3 +67,15 @@ export function visible(text: string) {
   return text.replace(/[\0-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g, (c) =>
     marks[c] ?? `‹U+${c.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}›`);
 }
+
+/**
+ * Replaces JSON's escapes such as \u00eb by their characters. The result is the same JSON. Quotes, backslashes, spaces, and
+ * characters that cannot be seen keep their escapes.
+ */
+export function unescaped(json: string) {
+  return json.replace(/\\u(d[89ab][\da-f]{2})\\u(d[c-f][\da-f]{2})|\\u([\da-f]{4})|\\./gi, (escape, high, low, single) => {
+    if (!high && !single) return escape;
+    const character = String.fromCharCode(...(high ? [high, low] : [single]).map((digits) => parseInt(digits, 16)));
+    return /["\\\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/u.test(character) ? escape : character;
+  });
+}

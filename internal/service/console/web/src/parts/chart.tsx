@@ -15,6 +15,7 @@ interface ChartProps {
   end: number;
   step: number;
   text: (value: number) => string;
+  isBytes?: boolean;
   /** A time to point out. */
   mark?: number;
 }
@@ -22,11 +23,15 @@ interface ChartProps {
 const timesOf = ({ values, end, step }: ChartProps) => values.map((_, i) => end - (values.length - 1 - i) * step);
 const summaryOf = ({ title, values, text }: ChartProps) => `${title}: between ${text(Math.min(...values.filter((v) => v >= 0), Math.max(...values)))} and ${text(Math.max(...values))}`;
 
-/** The round figure at which a scale ends. */
-function scaleTop(most: number) {
-  if (most <= 0) return 1;
-  const unit = 10 ** Math.floor(Math.log10(most));
-  return unit * ([1, 2, 3, 4, 5, 6, 8].find((n) => n * unit >= most) ?? 10);
+/** The round values of a scale, from 0 to its end. Those of bytes are round in the binary unit in which they are shown. */
+function scaleOf({ values, isBytes }: ChartProps) {
+  const most = Math.max(0, ...values) || 1;
+  let unit = !isBytes && most < 1 ? 0.1 : 1;
+  while (isBytes && most > 1000 * unit) unit *= 1024;
+  for (; ; unit *= 10) {
+    const step = [unit, 2 * unit, 5 * unit].find((size) => most <= 5 * size);
+    if (step) return Array.from({ length: Math.ceil(most / step) + 1 }, (_, i) => i * step);
+  }
 }
 
 /** The runs of known values, as points of a small chart. A single value gets a width, so that it can be seen. */
@@ -51,12 +56,13 @@ export function Chart(props: ChartProps) {
   useLayoutEffect(() => {
     const parent = element.current!, style = getComputedStyle(parent); // a canvas cannot use CSS variables
     const axis = { stroke: style.color, font: "12px Inter", grid: { stroke: style.borderColor, width: 1 }, ticks: { show: false } };
+    const scale = scaleOf(props), axisWidth = 16 + 7 * Math.max(...scale.map((v) => props.text(v).length));
     // Its code would delay the first page.
     const plot = import("uplot").then(({ default: uPlot }) => new uPlot({
       width: parent.clientWidth || Math.min(innerWidth - 66, 718), height: 260, ms: 1,
       hooks: { draw: [(u) => props.mark && drawMark(u, props.mark, style.textDecorationColor)] },
-      scales: { y: { range: (_, __, most) => [0, scaleTop(most ?? 0)] } },
-      axes: [{ ...axis, space: 90, values: (_, at) => at.map((t) => format.time(t)) }, { ...axis, size: 84, values: (_, v) => v.map(props.text) }],
+      scales: { y: { range: () => [0, scale.at(-1)!] } },
+      axes: [{ ...axis, space: 90, values: (_, at) => at.map((t) => format.time(t)) }, { ...axis, size: axisWidth, splits: () => scale, values: (_, v) => v.map(props.text) }],
       series: [{ value: (_, t) => format.time(t ?? 0) }, { label: props.title, stroke: style.caretColor, width: 1.5, value: (_, v) => props.text(v ?? -1) }],
     }, [timesOf(props), props.values.map((v) => (v < 0 ? null : v))], parent));
     return () => void plot.then((p) => p.destroy());
@@ -82,7 +88,7 @@ export const Stat = ({ title, value, detail }: { title: string; value: string; d
 /** A current value with a small chart that opens a large one. Its place is a "card strip". */
 export function Figure(props: ChartProps & { now: number; severity?: string }) {
   const { title, values, end, step, text, mark = 0 } = props, [amount, ...unit] = text(props.now).split(" ");
-  const last = values.length - 1, start = end - last * step, top = scaleTop(Math.max(...values)), precision = end - start < 3e5 ? "second" : "minute";
+  const last = values.length - 1, start = end - last * step, top = scaleOf(props).at(-1)!, precision = end - start < 3e5 ? "second" : "minute";
   const scaleText = (value: number) => text(value).replace(/ (a second|records?)$/, "");
   return (
     <div class={`figure ${props.severity ?? ""}`}>

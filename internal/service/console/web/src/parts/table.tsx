@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import type { ComponentChildren } from "preact";
-import { useMemo, useRef } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { Store } from "../lib/store";
 import { Icon } from "./text";
 
@@ -9,7 +9,7 @@ export interface Column<T> {
   /** "" for a column of buttons. */
   title: string;
   cell: (row: T) => ComponentChildren;
-  /** In pixels; less on phones. Columns without a width share the rest. */
+  /** In pixels; less on phones, and more if a number needs it. Columns without a width share the rest. */
   width?: number;
   /** Has sentences, and gets a larger share of the rest. */
   long?: boolean;
@@ -64,15 +64,56 @@ function useFirstKey(from: number, count: number) {
   return last.key;
 }
 
+/** A column grows no further than this, because names can also consist of digits. */
+const widestNumber = 240;
+
+/** Widens each column in which a number is cut off. No column shrinks again, so that live figures do not move the table. */
+function fitNumbers(table: HTMLTableElement) {
+  const text = document.createRange(), rows = [...table.tBodies[0].rows].filter((row) => !row.ariaHidden);
+  const widths = [...table.rows[0].cells].map((heading, i) => {
+    const isNumeric = heading.classList.contains("numeric") && !heading.querySelector(".unseen"), isFixed = heading.style.width.endsWith("px");
+    const cells = rows.map((row) => row.cells[i]).filter((cell) => isNumeric || (isFixed && /^[\d, ]+$/.test(cell.textContent!)));
+    if (!cells.length) return 0;
+
+    const { paddingLeft, paddingRight } = getComputedStyle(cells[0]), now = heading.getBoundingClientRect().width;
+    const longest = Math.max(...cells.map((cell) => (text.selectNodeContents(cell), text.getBoundingClientRect().width)));
+    const needed = Math.min(Math.ceil(longest + parseFloat(paddingLeft) + parseFloat(paddingRight)), widestNumber);
+    return now > 0 && needed > now ? needed : 0;
+  });
+  // All columns are measured first, because a change makes the next measurement lay out the page again.
+  widths.forEach((width, i) => width && (table.rows[0].cells[i].style.width = `${width}px`));
+}
+
+/** Watches the document instead of the rows, because a cell can also change by itself, as a time does. */
+function useFittedNumbers(isShown: boolean) {
+  const element = useRef<HTMLTableElement>(null);
+  useLayoutEffect(() => {
+    const table = element.current;
+    if (!table) return;
+
+    let frame = 0;
+    const fit = () => {
+      cancelAnimationFrame(frame);
+      frame = requestAnimationFrame(() => fitNumbers(table));
+    };
+    const changes = new MutationObserver(fit), sizes = new ResizeObserver(fit);
+    changes.observe(table, { subtree: true, childList: true, characterData: true });
+    sizes.observe(table);
+    document.fonts.ready.then(fit);
+    return () => [changes, sizes].forEach((observer) => observer.disconnect());
+  }, [isShown]);
+  return element;
+}
+
 export function Table<T>({ label, columns, rows, empty, sort, part }: TableProps<T>) {
   const width = windowWidth.use(), from = part?.from ?? 0, total = part?.total ?? rows.length;
   const shown = useMemo(() => columns.filter((c) => c !== false).filter((c) => !c.optional || width > (c.optional == "widest" ? 1360 : c.optional == "wide" ? 1180 : 760)), [columns, width]);
-  const firstKey = useFirstKey(from, rows.length);
+  const firstKey = useFirstKey(from, rows.length), element = useFittedNumbers(total > 0 || !empty);
   const gap = (count: number) => count > 0 && <tr aria-hidden="true" class="gap"><td colSpan={shown.length} style={{ height: `calc(var(--row) * ${count})` }} /></tr>;
   if (!total && empty) return <div class="card">{empty}</div>;
   return (
     <div class="card">
-      <table aria-label={label} aria-rowcount={total + 1}>
+      <table ref={element} aria-label={label} aria-rowcount={total + 1}>
         <thead><tr aria-rowindex={1}>{shown.map((c) => <Heading key={c.title} column={c} sort={sort} />)}</tr></thead>
         <tbody>
           {gap(from)}

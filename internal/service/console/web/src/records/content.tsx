@@ -46,7 +46,7 @@ function* hexPieces(digits: string): Generator<Piece> {
 }
 
 function firstPieces(part: RecordPart, marked: string[], count: number) {
-  const all: Iterable<Piece> = part.structured ? jsonPieces(part.text, marked) : part.format == "hex" ? hexPieces(part.text) : [[part.text]];
+  const all: Iterable<Piece> = part.structured ? jsonPieces(format.unescaped(part.text), marked) : part.format == "hex" ? hexPieces(part.text) : [[part.text]];
   const first: Piece[] = [];
   for (const [text, kind] of all) {
     for (const [slice] of text.matchAll(/.{1,40}/gsu)) {
@@ -68,9 +68,9 @@ export function Content({ part, marked }: { part: RecordPart; marked: string[] }
   return <><pre dir="ltr">{pieces}</pre>{pieces.length == count && <div ref={end} class="dim">…</div>}</>;
 }
 
-/** Data in one line. */
-export function Inline({ data, absent = "null" }: { data: Excerpt; absent?: string }) {
+/** Data in one line. A key keeps its escapes, because a search for a key compares the text. */
+export function Inline({ data, absent = "null", isKey }: { data: Excerpt; absent?: string; isKey?: boolean }) {
   if (!data.text) return <i class="record-mark">{data.format == "null" ? absent : "empty"}</i>;
-  const text = data.format == "json" ? data.text.replace(/\s*\n\s*/g, " ") : data.text;
+  const text = data.format == "json" ? (isKey ? data.text : format.unescaped(data.text)).replace(/\s*\n\s*/g, " ") : data.text;
   return <>{data.format == "hex" && <><i class="record-mark">hex</i> </>}<bdi dir="ltr">{format.visible(text)}{data.truncated && "…"}</bdi></>;
 }

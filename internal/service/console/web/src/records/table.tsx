@@ -13,7 +13,7 @@ function Row({ row, selected, classes }: { row: Preview; selected: boolean; clas
       <td><button type="button" aria-expanded={selected}><Time at={row.time} precision="ms" /></button></td>
       <td class="numeric place">{row.partition}</td>
       <td class="numeric place">{format.number(row.offset)}</td>
-      <td class="key"><Inline data={row.key} absent="none" /></td>
+      <td class="key"><Inline data={row.key} absent="none" isKey /></td>
       {row.cells.map((cell, i) => <td class={classes[i]}><Name text={cell} /></td>)}
       <td class="dim"><Inline data={row.value} absent="tombstone" /></td>
     </tr>

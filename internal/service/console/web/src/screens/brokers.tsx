@@ -84,7 +84,7 @@ function Disk({ of: d, alone }: { of: DiskRow; alone: boolean }) {
         </div>
         <Table label="Largest topics" rows={d.largest} empty={<Empty title="No records yet" />} columns={[
           { title: "Largest topics", cell: (t) => <Link to={["topics", t.topic]} /> },
-          { title: "Retention", numeric: true, width: 112, cell: (t) => <Link to={["topics", t.topic, "settings"]} params={{ find: "retention" }}>{retention(t.retention)}</Link> },
+          { title: "Retention", numeric: true, width: 112, cell: (t) => <Link to={["topics", t.topic, "settings"]} params={{ find: "retention" }}>{retention(t)}</Link> },
           { title: "Size", numeric: true, width: 96, cell: (t) => format.bytes(t.bytes) },
         ]} />
       </div>

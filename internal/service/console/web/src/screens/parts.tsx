@@ -22,7 +22,7 @@ function Parts() {
         <Checkbox label="Checked" value={checked} onChange={setChecked} />
         <Button kind="primary">Primary</Button><Button kind="danger">Danger</Button><Button disabled>Disabled</Button>
       </Toolbar>
-      <div class="card strip">{["", "problem"].map((severity) => <Figure title="Written" {...{ values, end, severity }} now={values[89]} step={4e4} mark={end - 136e4} text={format.byteRate} />)}</div>
+      <div class="card strip">{["", "problem"].map((severity) => <Figure title="Written" {...{ values, end, severity }} now={values[89]} step={4e4} mark={end - 136e4} text={format.byteRate} isBytes />)}</div>
       <Table label="Severities" rows={["", "idle", "warning", "problem"]} columns={[
         { title: "State", cell: (s) => <State severity={s}>{s || "good"}</State> },
         { title: "Tag", cell: (s) => <Tag severity={s}>{s || "plain"}</Tag> },

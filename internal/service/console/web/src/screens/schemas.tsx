@@ -10,6 +10,9 @@ import type { SubjectDetail } from "../types/schemas";
 
 const formats: Record<string, string> = { AVRO: "Avro", PROTOBUF: "Protobuf", JSON: "JSON Schema" };
 
+/** Avro and JSON Schema are JSON, while a Protobuf schema begins with a word or a comment. */
+const readable = (schema: string) => (/^\s*[{["]/.test(schema) ? format.unescaped(schema) : schema);
+
 function Register({ from = {} }: { from?: Partial<SubjectDetail> }) {
   const [name, setName] = useState(from.subject ?? ""), [schemaType, setType] = useState(from.schemaType ?? "AVRO"), [schema, setSchema] = useState(from.schema ?? "");
   const subject = name.trim(), input = subject && schema ? { subject, schemaType, schema, references: from.references } : null;
@@ -79,7 +82,7 @@ function Subject({ subject }: { subject: string }) {
               {s.references.map((r) => <Link to={["schemas", r.subject]} params={{ version: r.version }}>Imports <Name text={r.name} /></Link>)}
             </Toolbar>
             {compare && other.error && <Failed error={other.error} />}
-            <Listing text={s.schema} before={compare && other.data?.schema} />
+            <Listing text={readable(s.schema)} before={compare && other.data && readable(other.data.schema)} />
           </div>
         )}
       </Loaded>
@@ -93,7 +96,7 @@ function TopicSchemas({ name }: { name: string }) {
     <Section title={title} note={result.data && summary(result.data)} actions={result.data && <Link to={["schemas", subject]}>All versions</Link>}>
       {result.error?.status == 404
         ? <div class="card"><Empty title={`There is no subject ${subject}`}><Button onClick={() => openDialog(<Register from={{ subject }} />)}>Register a schema…</Button></Empty></div>
-        : <Loaded result={result}>{(s) => <Listing text={s.schema} />}</Loaded>}
+        : <Loaded result={result}>{(s) => <Listing text={readable(s.schema)} />}</Loaded>}
     </Section>
   );
   return value.error?.status == 501 ? <Failed error={value.error} /> : <>{section("Value", `${name}-value`, value)}{section("Key", `${name}-key`, key)}</>;

@@ -30,8 +30,8 @@ function Topics() {
           { title: "Records/s", sort: "appended", numeric: true, width: 92, optional: true, cell: (t) => <span class={t.appended > 0 ? "" : "dim"}>{format.decimal(t.appended)}</span> },
           { title: "Written", sort: "written", numeric: true, width: 92, optional: "wide", cell: (t) => <Rate bytes={t.written} /> },
           { title: "Read", sort: "read", numeric: true, width: 88, optional: "widest", cell: (t) => <Rate bytes={t.read} /> },
-          { title: "Size", sort: "size", numeric: true, width: 80, cell: (t) => format.bytes(t.size) },
-          { title: "Retention", sort: "retention", numeric: true, width: 96, optional: "wide", cell: (t) => retention(t.retention) },
+          { title: "Size", sort: "size", numeric: true, width: 96, cell: (t) => format.bytes(t.size) },
+          { title: "Retention", sort: "retention", numeric: true, width: 96, optional: "wide", cell: retention },
           { title: "Groups", sort: "groups", numeric: true, width: 68, optional: "widest", cell: (t) => format.number(t.groups) },
           { ...stateColumn, width: 180 },
         ]} />

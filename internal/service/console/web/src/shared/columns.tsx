@@ -25,7 +25,11 @@ export const brokerColumns = {
   disk: { title: "Fullest disk", numeric: true, width: 136, cell: (b) => <Meter share={b.fullest} severity={b.diskSeverity} /> },
 } satisfies Record<string, Column<BrokerRow>>;
 
-export const retention = (ms: number) => (ms == -2 ? "forever" : ms == -3 ? "compacted" : format.duration(ms));
+/** Where retention waits for groups, they can delay the deletion of records, or bring it forward. */
+export function retention({ retention: ms, waitsForGroups }: { retention: number; waitsForGroups: boolean }) {
+  if (waitsForGroups) return <span title="Retention waits for the groups in gregor.retention.groups.">by groups{ms >= 0 && ` (${format.duration(ms)})`}</span>;
+  return ms == -2 ? "forever" : ms == -3 ? "compacted" : format.duration(ms);
+}
 
 /** A rate that steps back while it is zero. */
 export const Rate = ({ bytes }: { bytes: number }) => <span class={bytes > 0 ? "" : "dim"}>{format.byteRate(bytes)}</span>;

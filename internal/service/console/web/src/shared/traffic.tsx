@@ -17,7 +17,7 @@ export function TrafficStrip({ traffic, mark, only = Object.keys(series) as Seri
     <div class="card strip">
       {only.map((name) => {
         const [title, text] = series[name], values = traffic[name], now = values.at(-1) ?? -1;
-        return <Figure {...{ title, text, values, now, mark }} end={traffic.end} step={traffic.step} severity={name == "refused" && now >= 1 ? "problem" : ""} />;
+        return <Figure {...{ title, text, values, now, mark }} isBytes={text == format.byteRate} end={traffic.end} step={traffic.step} severity={name == "refused" && now >= 1 ? "problem" : ""} />;
       })}
     </div>
   );
