@@ -96,6 +96,7 @@ var neighbours = []struct {
 	{TransactionOpen, "", "a young transaction with a reader", func(f *Facts, _ *Broker) {
 		f.Transactions = []Transaction{{ID: "a", Since: now.Add(-59 * time.Second), Waiting: []string{"g"}}}
 	}},
+	{GroupBeyondEnd, "", "the end may be outdated", withGroup(Group{Members: 1, Verdict: diagnosis.Unavailable})},
 	{GroupStuck, "", "a new consumer waits at the end", withGroup(Group{Members: 1, Verdict: diagnosis.Uncommitted})},
 	{GroupStuck, "", "too little is known", withGroup(Group{Members: 1, Lag: 9, Verdict: diagnosis.Behind})},
 	{GroupStuck, "", "the group rebalances once", withGroup(Group{Members: 1, Lag: 9, Verdict: diagnosis.Rebalancing})},
@@ -247,5 +248,32 @@ func TestPartitionsOfSilentLeaderAreNotCalledUsable(t *testing.T) {
 	const want = "The leader of 10 partitions does not respond"
 	if got := fmt.Sprint(Causes(f, now)); !strings.Contains(got, want) || strings.Contains(got, "can still be used") {
 		t.Errorf("got %s, want %q", got, want)
+	}
+}
+
+func TestFullDisksSayWhichPartitionsCanBeUsed(t *testing.T) {
+	const usable, readable, waits = "can still be used", "can be read", "ask for the end of 10 partitions wait"
+	for _, c := range []struct {
+		name      string
+		full      []int32
+		partition Partition
+		want      string
+	}{
+		{"one full disk", []int32{2}, Partition{OutOfSync: []int32{2}}, usable},
+		{"the leader's disk is full too", []int32{0, 1, 2}, Partition{OutOfSync: []int32{2}}, readable},
+		{"the leader does not know the end", []int32{0, 1, 2}, Partition{OutOfSync: []int32{1, 2}, BelowMinISR: true, EndUnknown: true}, waits},
+		{"the leader may be of an earlier release", []int32{0, 1, 2}, Partition{OutOfSync: []int32{1, 2}, BelowMinISR: true}, ""},
+	} {
+		f := healthy()
+		for _, id := range c.full {
+			f.Brokers[id].Disks[0].Free = 0
+		}
+		f.Partitions = slices.Repeat([]Partition{c.partition}, 10)
+		got := fmt.Sprint(Causes(f, now))
+		for _, claim := range []string{usable, readable, waits} {
+			if strings.Contains(got, claim) != (claim == c.want) {
+				t.Errorf("%s: got %s, want only the claim %q", c.name, got, c.want)
+			}
+		}
 	}
 }

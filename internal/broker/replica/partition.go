@@ -85,6 +85,8 @@ type Partition struct {
 	standing    partition.Standing
 	waiters     waiters
 	following   followerState
+	// aboveHW and aboveLSO have the sizes of the appends above the high watermark and the last stable offset.
+	aboveHW, aboveLSO appendSizes
 }
 
 // role is whether this node leads or follows the partition; never changed once published.
@@ -95,7 +97,7 @@ type role struct {
 	epoch     int32
 	underMin  bool // fewer in-sync replicas than the minimum
 	hasPeers  bool
-	epochFrom int64 // log end when the epoch began
+	inherited int64 // no earlier leader had a high watermark above it; see partition/inherited.go
 	refusal   *kerr.Error
 }
 
@@ -162,6 +164,13 @@ type Status struct {
 	Follows         bool
 	Lag             int64 // of a follower, in records behind the leader's high watermark
 	FetchFails      bool  // of a follower: it cannot be fetched at the moment
+}
+
+// EndUnknown tells whether this node leads, cannot tell clients where the partition ends, and will not learn that before
+// another replica is in sync. It takes no lock.
+func (p *Partition) EndUnknown() bool {
+	r := p.role.Load()
+	return r.leads && r.underMin && p.hw.Load() < r.inherited
 }
 
 // Status returns what metrics and tools show of the partition.
@@ -243,7 +252,7 @@ func (p *Partition) keepRole(m *meta.Partition, self int32, now time.Time) bool 
 func stateOf(m *meta.Partition) partition.State {
 	return partition.State{
 		Leader: partition.Replica(m.Leader), LeaderEpoch: m.LeaderEpoch, PartitionEpoch: m.PartitionEpoch,
-		Replicas: replicas(m.Replicas), ISR: replicas(m.ISR), Adding: replicas(m.Adding),
+		Replicas: replicas(m.Replicas), ISR: replicas(m.ISR), Adding: replicas(m.Adding), Marked: replicas(m.Marked),
 	}
 }
 
@@ -343,7 +352,7 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 	// Readers are woken to learn the new epoch. Requests that wait for an append of the
 	// epoch before go on waiting, because this node has led without a break.
 	for _, r := range p.waiters.readers {
-		r.waker.Wake(manyBytes)
+		r.waker.Wake(ManyBytes)
 	}
 	return nil
 }
@@ -359,7 +368,7 @@ func (p *Partition) publishRole() {
 	s := p.leader.State()
 	r := &role{
 		leads: true, leader: int32(s.Leader), epoch: s.LeaderEpoch, underMin: p.leader.UnderMin(),
-		hasPeers: len(s.Replicas) > 1, epochFrom: p.leader.EpochStart(),
+		hasPeers: len(s.Replicas) > 1, inherited: p.leader.Inherited(),
 	}
 	if old := p.role.Load(); old == nil || *old != *r {
 		p.role.Store(r)
@@ -423,21 +432,30 @@ func (p *Partition) publishHW(hw int64) {
 	log.SetHighWatermark(hw)
 	seen := p.unseenBytes
 	if hw < p.end {
-		// Only a part became readable: estimate its bytes from the offsets.
+		// Only a part became readable: estimate its bytes from the offsets. Readers are told at least that many.
 		seen = int(float64(seen) * float64(hw-from) / float64(p.end-from))
 	}
 	p.unseenBytes -= seen
 	p.hw.Store(hw)
 	p.waiters.wakeCommitters(hw)
 	if hw > from {
-		p.waiters.wakeReaders(ReadUncommitted, max(seen, 1))
+		p.waiters.wakeReaders(ReadUncommitted, max(p.aboveHW.take(from, hw), seen, 1))
 	}
 	p.waiters.wakeReaders(ReadAll, 0) // followers get the high watermark, after a delay
-	if stable := p.lastStableLocked(log); stable > p.lso.Load() {
+	if before, stable := p.lso.Load(), p.lastStableLocked(log); stable > before {
 		p.lso.Store(stable)
-		p.waiters.wakeReaders(ReadCommitted, max(seen, 1))
+		p.waiters.wakeReaders(ReadCommitted, max(p.aboveLSO.take(before, stable), seen, 1))
 	}
 	p.version.Raise()
+}
+
+// growLocked notes that the log has got n bytes, and ends at end or later.
+func (p *Partition) growLocked(end int64, n int) {
+	end = max(p.end, end)
+	p.aboveHW.add(p.end, end, n)
+	p.aboveLSO.add(p.end, end, n)
+	p.unseenBytes += n
+	p.end = end
 }
 
 // wrote notes an append of n bytes, after which the log ends at end.
@@ -447,9 +465,8 @@ func (p *Partition) wrote(end, flushed int64, n int, now time.Time) {
 	if p.leader == nil {
 		return
 	}
-	p.unseenBytes += n
 	moved := end > p.end
-	p.end = max(p.end, end)
+	p.growLocked(end, n)
 	p.applyEffects(p.leader.Wrote(end, flushed, now))
 	if moved {
 		p.waiters.wakeReaders(ReadAll, n)
