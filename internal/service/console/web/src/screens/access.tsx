@@ -64,8 +64,8 @@ function Quotas() {
       {throttled.length > 0 && <Notice severity="warning"><span>Throttled now: {names(throttled)}</span></Notice>}
       <List route="quotas" label="Quotas" sort="key" empty={<Empty title="No quotas yet">A quota keeps one client from slowing down the others.</Empty>} columns={[
         { title: "For", sort: "key", cell: (q) => <Name text={q.who} /> },
-        { title: "Quota", sort: "quota", width: 188, cell: (q) => <Name text={q.quota} /> },
-        { title: "Limit", sort: "value", numeric: true, cell: (q) => (q.quota.endsWith("byte_rate") ? format.byteRate(q.value) : `${q.value} ${quotaUnits[q.quota]}`) },
+        { title: "Quota", sort: "quota", cell: (q) => <Name text={q.quota} /> },
+        { title: "Limit", sort: "value", numeric: true, width: 120, cell: (q) => (q.quota.endsWith("byte_rate") ? format.byteRate(q.value) : `${q.value} ${quotaUnits[q.quota]}`) },
         { title: "", width: 56, cell: (q) => <Menu dots title={menuTitle(q.key)} items={[
           ["Edit…", opens(<SetQuota of={q} />)],
           ["Remove…", opens(<ChangeDialog route="quota/set" input={{ entity: q.entity, quota: q.quota }} title="Remove the quota" verb="Remove" danger />)],
