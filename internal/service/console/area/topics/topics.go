@@ -52,9 +52,9 @@ type topicRow struct {
 	Records              view.Int64
 	Appended             float64 // records a second
 	Size, Retention      int64
-	WaitsForGroups       bool // Retention is then not the time after which records are deleted.
 	Groups               int
 	view.Health
+	WaitsForGroups bool // Retention is then not the time after which records are deleted.
 }
 
 // blockedPartitions returns, by topic, those that a transaction has blocked for too long.
