@@ -54,6 +54,7 @@ type topicRow struct {
 	Size, Retention      int64
 	Groups               int
 	view.Health
+	WaitsForGroups bool // Retention is then not the time after which records are deleted.
 }
 
 // blockedPartitions returns, by topic, those that a transaction has blocked for too long.
@@ -117,6 +118,7 @@ func topicRows(c *route.Call, s *observe.Snapshot, among []*observe.Topic, wante
 	rights := c.Rights()
 	blocked := blockedPartitions(s)
 	readers := countReaders(s, rights)
+	waiting := s.TopicsThatWaitForGroups()
 	anyFull := slices.ContainsFunc(s.Brokers, hasFullDisk)
 	rows := make([]*topicRow, 0, len(among))
 	for _, t := range among {
@@ -131,10 +133,10 @@ func topicRows(c *route.Call, s *observe.Snapshot, among []*observe.Topic, wante
 		row := topicRow{
 			Name: t.Name, Partitions: len(t.Partitions), Replicas: int(t.Replicas), Written: int64(t.Written), Read: int64(t.Read),
 			Records: view.Int64(t.Records), Appended: t.Appended,
-			Size: t.Size, Retention: t.Retention, Groups: readers[t.Name], Health: h,
+			Size: t.Size, Retention: t.Retention, WaitsForGroups: waiting[t.Name], Groups: readers[t.Name], Health: h,
 		}
 		if !rights.May(acl.Topic, acl.DescribeConfigs, t.Name) {
-			row.Retention = observe.Unknown
+			row.Retention, row.WaitsForGroups = observe.Unknown, false
 		}
 		rows = append(rows, sharedRow(t, row))
 	}
