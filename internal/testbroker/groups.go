@@ -100,6 +100,9 @@ func (cl *helperClient) unread(ctx context.Context, g *admin.Group, topic string
 		if p.End < 0 {
 			return []string{fmt.Sprintf("the leader of partition %d does not respond", p.Partition)}, nil
 		}
+		if p.Committed > p.End { // The group would skip the records up to its offset, also those that are written later.
+			return []string{fmt.Sprintf("its offset %d of partition %d is beyond the end of the log at %d", p.Committed, p.Partition, p.End)}, nil
+		}
 		if p.Committed >= 0 {
 			next[p.Partition] = p.Committed
 		}
@@ -112,9 +115,6 @@ func (cl *helperClient) unread(ctx context.Context, g *admin.Group, topic string
 	held, err := cl.openTransactions(ctx, topic)
 	if err != nil || len(held) > 0 {
 		return held, err
-	}
-	for _, p := range partitions {
-		next[p.Partition] = min(next[p.Partition], p.End)
 	}
 	var first *kgo.Record
 	err = topics.ScanStable(ctx, cl.Client, topic, next, func(records []*kgo.Record) error {

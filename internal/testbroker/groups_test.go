@@ -144,3 +144,14 @@ func TestTheReportNamesWhatAFailedTestNeeds(t *testing.T) {
 		`billing: classic group, Stable, 1 member, lag 2\n.*\(client evil\x{fffd}\[2J\) has orders \[0\]\n.*committed 1, .* lag 2, verdict \w+.*`+
 		`lose the response to EndTxn: hit 0 of 2 requests\n.*node 1: level=WARN msg=odd\n`, r.cfg.Seed))
 }
+
+func TestAGroupBeyondTheEndHasNotConsumed(t *testing.T) {
+	r := start(t, Config{})
+	r.commit(0, 100)
+	r.send("a")
+	r.timesOut("its offset 100 of partition 0 is beyond the end of the log at 1", r.consumed)
+	await.Match(t, func() string { return r.Report(r.ctx) }, "verdict beyond_end")
+
+	r.commit(0, 1)
+	r.ok(r.consumed(r.ctx))
+}
