@@ -143,6 +143,17 @@ func (fs *Faults) take(node int32, request kmsg.Key) (delay, other *injected) {
 	return delay, other
 }
 
+// giveBack undoes take, so that the faults hit a later request.
+func (fs *Faults) giveBack(taken ...*injected) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	for _, f := range taken {
+		if f != nil {
+			f.taken--
+		}
+	}
+}
+
 // outstanding describes the faults that have yet to hit.
 func (fs *Faults) outstanding() (faults []string) {
 	fs.mu.Lock()
@@ -180,6 +191,10 @@ func (h *faultyHandler) Serve(ctx context.Context, r *wire.Request) (wire.Reply,
 	}
 
 	delay, fault := c.faults.take(h.node.id, kmsg.Key(r.Key))
+	if fault != nil && h.failsPartitions(fault.Fault) && continuesSession(r) {
+		c.faults.giveBack(delay, fault)
+		return h.refuse(ctx, r, Fault{Err: kerr.FetchSessionIDNotFound}) // The client repeats the request with all its partitions.
+	}
 	if fault != nil {
 		defer fault.hits.Add(1)
 	}
@@ -191,7 +206,7 @@ func (h *faultyHandler) Serve(ctx context.Context, r *wire.Request) (wire.Reply,
 	case fault == nil || fault.isCleared():
 		return h.broker.Serve(ctx, r)
 	case fault.Effect == Fail:
-		return h.refuse(ctx, r, fault.Err)
+		return h.refuse(ctx, r, fault.Fault)
 	case fault.Effect == LoseResponse:
 		h.serveUnanswered(ctx, r)
 	}
@@ -223,7 +238,22 @@ func hold(ctx context.Context, r *wire.Request, delay *injected) bool {
 	return true
 }
 
-func (h *faultyHandler) refuse(ctx context.Context, r *wire.Request, err *kerr.Error) (wire.Reply, wire.Pending) {
+// failsPartitions tells whether a fault's error belongs only in the partitions of a Fetch response. Clients take an error of the
+// whole response for one of their fetch session, and hide it from the application.
+func (h *faultyHandler) failsPartitions(f Fault) bool {
+	if f.Effect != Fail || f.Request != kmsg.Fetch || !h.node.cluster.cfg.ApplicationOnly {
+		return false
+	}
+	return f.Err != kerr.FetchSessionIDNotFound && f.Err != kerr.InvalidFetchSessionEpoch && f.Err != kerr.FetchSessionTopicIDError
+}
+
+// continuesSession tells whether a Fetch request leaves out the partitions that its session already has.
+func continuesSession(r *wire.Request) bool {
+	req := kmsg.FetchRequest{Version: r.Version}
+	return req.ReadFrom(slices.Clone(r.Body)) == nil && req.SessionEpoch > 0
+}
+
+func (h *faultyHandler) refuse(ctx context.Context, r *wire.Request, f Fault) (wire.Reply, wire.Pending) {
 	req := kmsg.RequestForKey(r.Key)
 	req.SetVersion(r.Version)
 	if req.ReadFrom(slices.Clone(r.Body)) != nil {
@@ -233,7 +263,10 @@ func (h *faultyHandler) refuse(ctx context.Context, r *wire.Request, err *kerr.E
 		return hangUp, nil // The client expects no response, so Kafka reports an error in this way too.
 	}
 
-	resp := refusal(req, err.Code)
+	resp := refusal(req, f.Err.Code)
+	if fetch, ok := resp.(*kmsg.FetchResponse); ok && h.failsPartitions(f) {
+		fetch.ErrorCode, fetch.SessionID = 0, 0
+	}
 	return wire.Reply{Body: resp.AppendTo(nil), Flexible: resp.IsFlexible() && r.Key != int16(kmsg.ApiVersions)}, nil
 }
 

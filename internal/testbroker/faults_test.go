@@ -95,9 +95,41 @@ func TestClearReleasesADelayedRequestUnharmed(t *testing.T) {
 	assert.Equal(t, "the records", r.values(), "a b")
 }
 
+func TestAFailedFetchReachesAConsumerWithASession(t *testing.T) {
+	r := start(t, Config{})
+	r.send("a")
+	consumer := r.application(kgo.ConsumeTopics("orders"))
+	r.ok(consumer.PollFetches(r.ctx).Err())
+	r.Faults().Add(Fault{Effect: Delay, Request: kmsg.Fetch, Delay: time.Millisecond, Times: 2})
+	r.ok(r.WaitForFaults(r.ctx)) // The requests of the session now name no partition.
+
+	r.Faults().Add(Fault{Effect: Fail, Request: kmsg.Fetch, Err: kerr.TopicAuthorizationFailed, Times: 1})
+	r.ok(r.WaitForFaults(r.ctx))
+	r.send("b")
+	if err := consumer.PollFetches(r.ctx).Err(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.Fatalf("the poll has the error %v, want the injected one", err)
+	}
+	r.ok(consumer.PollFetches(r.ctx).Err())
+}
+
+// Java's client takes every error of the whole response for one of its session, and only logs it.
+func TestAFailedFetchHasItsErrorWhereClientsLook(t *testing.T) {
+	r := start(t, Config{})
+	broker := r.application().SeedBrokers()[0]
+	ofSession := kerr.InvalidFetchSessionEpoch
+	for err, wholly := range map[*kerr.Error]int16{kerr.OffsetOutOfRange: 0, ofSession: ofSession.Code} {
+		r.Faults().Add(Fault{Effect: Fail, Request: kmsg.Fetch, Err: err, Times: 1})
+		req := kmsg.NewPtrFetchRequest()
+		req.SessionID, req.Topics = 7, []kmsg.FetchRequestTopic{{Partitions: []kmsg.FetchRequestTopicPartition{{}}}}
+		resp := assert.Must(req.RequestWith(r.ctx, broker))
+		assert.Equal(t, "the error of the response", resp.ErrorCode, wholly)
+		assert.Equal(t, "the error of the partition", resp.Topics[0].Partitions[0].ErrorCode, err.Code)
+	}
+}
+
 func TestAFailedProduceWithoutAcksGetsNoResponse(t *testing.T) {
 	h := &faultyHandler{}
 	body := (&kmsg.ProduceRequest{Version: 9, Acks: 0}).AppendTo(nil)
-	reply, _ := h.refuse(t.Context(), &wire.Request{Key: int16(kmsg.Produce), Version: 9, Body: body}, kerr.InvalidRecord)
+	reply, _ := h.refuse(t.Context(), &wire.Request{Key: int16(kmsg.Produce), Version: 9, Body: body}, Fault{Err: kerr.InvalidRecord})
 	assert.Equal(t, "the reply", reply, hangUp)
 }
