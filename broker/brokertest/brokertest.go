@@ -156,7 +156,8 @@ func (b *Broker) CutPower() {
 	b.check(b.node.CutPower())
 }
 
-// FillDisk simulates a full disk, until [Broker.FreeDisk] is called or the broker restarts.
+// FillDisk simulates a full disk, until [Broker.FreeDisk] is called or the broker restarts. The broker can use the space
+// that it frees, which it may do by itself after some seconds. With [FastDefaults], the disk stays full.
 func (b *Broker) FillDisk() { b.node.FillDisk() }
 
 // FreeDisk makes disk space available again after [Broker.FillDisk].
@@ -191,6 +192,7 @@ func (b *Broker) Delay(key kmsg.Key, d time.Duration) {
 //
 // Some responses have error codes only for the items that the request names. If such a request
 // names none, such as Metadata for all topics before version 13, the response has no error code.
+// With [ApplicationOnly], a Fetch response has the error only in its partitions, where consumers look for it.
 // A Produce request with acks=0 has no response, so its connection is closed.
 func (b *Broker) Fail(key kmsg.Key, err *kerr.Error, times int) {
 	if err == nil {

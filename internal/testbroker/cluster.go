@@ -33,6 +33,7 @@ type Config struct {
 	Rules     custom.Rules
 	Services  attached.Services
 	// Fast shortens the brokers' own waits and a cluster's first election, and has the coordinators ready when Start returns.
+	// It also keeps a filled disk full.
 	Fast bool
 	// ApplicationOnly keeps the faults of requests away from the nodes, their services and the helpers.
 	ApplicationOnly bool

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/config"
 )
 
 // disk holds the data of one node. It is safe for concurrent use.
@@ -21,7 +22,7 @@ type disk struct {
 	random *rand.Rand
 	mem    *vfs.Mem    // It is nil on a real disk, and after release.
 	files  *vfs.Faulty // Each start gets a new one.
-	unfill func()      // It is nil unless FillDisk is in effect.
+	unfill []func()    // They lift the rules of FillDisk. It is nil unless that is in effect.
 }
 
 func newDisk(cfg Config, node int32) *disk {
@@ -127,9 +128,14 @@ func (n *Node) Disk() *vfs.Faulty {
 	return n.disk.files
 }
 
-const journalFiles = "commits.*"
+// The patterns of files of package storage.
+const (
+	journalFiles   = "commits.*"
+	segmentFiles   = "*.log"
+	spaceProbeFile = "gregor-room"
+)
 
-// FillDisk simulates a full disk, until FreeDisk or the next start.
+// FillDisk simulates a full disk, until FreeDisk or the next start. Without Config.Fast, the broker can use the space that it frees.
 func (n *Node) FillDisk() {
 	n.note("disk filled")
 	d := n.disk
@@ -141,9 +147,26 @@ func (n *Node) FillDisk() {
 
 	if d.unfill == nil {
 		// The journal grows in the background. A file of it that cannot be completed is truncated, which would make room.
-		d.unfill = d.files.Add(vfs.Rule{Ops: vfs.OpTruncate, Path: journalFiles, Err: syscall.ENOSPC})
+		d.refuseLocked(vfs.OpTruncate, journalFiles)
+		if n.cluster.cfg.Fast {
+			d.keepFullLocked()
+		}
 	}
 	d.files.Limit(0)
+}
+
+// keepFullLocked makes a broker refuse records even after it has freed space, as it does by itself within seconds when a log is idle.
+func (d *disk) keepFullLocked() {
+	d.refuseLocked(vfs.OpPreallocate, spaceProbeFile)
+	// The metadata log has a reserve, and must go on. Each pattern matches the names that first differ from its name at one letter.
+	for i, letter := range config.MetadataTopic {
+		folder := fmt.Sprintf("%s[^%c]*", config.MetadataTopic[:i], letter)
+		d.refuseLocked(vfs.OpWrite, filepath.Join(d.dir, folder, segmentFiles))
+	}
+}
+
+func (d *disk) refuseLocked(op vfs.Op, pattern string) {
+	d.unfill = append(d.unfill, d.files.Add(vfs.Rule{Ops: op, Path: pattern, Err: syscall.ENOSPC}))
 }
 
 // FreeDisk ends FillDisk.
@@ -157,8 +180,8 @@ func (n *Node) FreeDisk() {
 	}
 
 	d.files.Limit(d.roomLocked())
-	if d.unfill != nil {
-		d.unfill()
-		d.unfill = nil
+	for _, lift := range d.unfill {
+		lift()
 	}
+	d.unfill = nil
 }

@@ -5,6 +5,7 @@ package testbroker
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,6 +64,29 @@ func TestADiskTakesRecordsUpToItsSize(t *testing.T) {
 	r.timesOut("refuses records once it is full", func(ctx context.Context) error {
 		return r.Produce(ctx, "orders", []*kgo.Record{{Value: make([]byte, recordBytes)}})
 	})
+}
+
+func TestAFilledDiskStaysFullWhenTheBrokerFreesSpace(t *testing.T) {
+	r := start(t, Config{DiskBytes: 256 << 20})
+	r.send("a")
+	n := r.nodes[0]
+	cl := r.application(kgo.DisableIdempotentWrite(), kgo.RecordRetries(1))
+	for _, topic := range []string{"first", "second"} {
+		n.FillDisk()
+		for range 2 {
+			n.Disk().Limit(8 << 20) // A log that has been idle for some seconds gives back the space that it has allocated ahead.
+			if err := r.write(cl, "refused"); !errors.Is(err, kerr.KafkaStorageError) {
+				t.Fatalf("a write to the filled disk gave %v, want KAFKA_STORAGE_ERROR", err)
+			}
+		}
+		r.ok(r.CreateTopic(r.ctx, r.ReplicatedTopic(topic, 1, nil))) // The metadata log goes on.
+		if log := r.history.logTail(); strings.Count(log, "disk has room again") >= strings.Count(log, "disk is full") {
+			t.Fatalf("the broker takes its filled disk for one with room:\n%s", log)
+		}
+		n.FreeDisk()
+		r.send("b")
+	}
+	assert.Equal(t, "the records", r.values(), "a b b")
 }
 
 func TestKeysGoToThePartitionsOfJavasClient(t *testing.T) {
