@@ -13,12 +13,12 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.context.annotation.Import;
 import org.springframework.test.annotation.DirtiesContext;
+import org.springframework.test.context.ContextConfiguration;
 
 // The three classes run in the order of their names.
 @SpringBootTest(properties = "shop.brokers=${spring.embedded.kafka.brokers}")
-@Import(GregorKafka.class)
+@ContextConfiguration(initializers = GregorKafka.class)
 abstract class ShopTest {
     static Gregor first;
 
