@@ -40,7 +40,7 @@ func (n *Node) openTier(context.Context) error {
 	n.tier.service = tier.New(tier.Config{
 		Store: store, Settings: n.live.Broker, Image: n.Image, Table: func() *replica.Table { return n.replicas.table },
 		Controller: tierController{n.control}, FS: n.cfg.FS, Now: n.cfg.Now, Clock: n.clock, Log: n.logs.Logger(logStorage),
-		RetentionLog: n.logs.Limited(logStorage), Cleaned: n.replicas.cleaner.Cleaned,
+		RetentionLog: n.logs.Limited(logStorage), Cleaned: n.replicas.cleaner.Cleaned, Returned: (*storage.Log).RecordsReturned,
 		PauseCleaner: func(l *storage.Log) func() {
 			n.replicas.cleaner.BeginMove(l)
 			return func() { n.replicas.cleaner.EndMove(l, nil) }

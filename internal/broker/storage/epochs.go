@@ -440,10 +440,11 @@ func (l *Log) nameOutvoted(votes *epochVotes) error {
 	return nil
 }
 
-// checkEpochs compares each entry with the first batch at or above its start; bad is the first
-// difference.
+// checkEpochs compares each entry with the first batch at or above its start, and with the first batch of its last segment. The
+// latter finds an older checkpoint that was put back beside newer segments. bad is the first difference.
 func (l *Log) checkEpochs(entries []epoch.Entry) (bad, err error) {
 	start, end := l.start.Load(), l.end.Load()
+	segs := *l.segs.Load()
 	for i, e := range entries {
 		if e.Start >= end {
 			continue
@@ -456,14 +457,17 @@ func (l *Log) checkEpochs(entries []epoch.Entry) (bad, err error) {
 		if from >= upTo {
 			continue
 		}
-		err := l.visit(from, upTo, func(v batch.View) error {
-			if v.LeaderEpoch() != e.Epoch && v.BaseOffset() < upTo {
-				bad = fmt.Errorf("epoch %d begins at %d, but offset %d has epoch %d", e.Epoch, e.Start, v.BaseOffset(), v.LeaderEpoch())
+		lastBase := segs[segmentFor(segs, upTo-1)].Base()
+		for _, at := range slices.Compact([]int64{from, max(from, lastBase)}) {
+			err := l.visit(at, upTo, func(v batch.View) error {
+				if v.LeaderEpoch() != e.Epoch && v.BaseOffset() < upTo {
+					bad = fmt.Errorf("epoch %d begins at %d, but offset %d has epoch %d", e.Epoch, e.Start, v.BaseOffset(), v.LeaderEpoch())
+				}
+				return segment.ErrStop
+			})
+			if err != nil || bad != nil {
+				return bad, err
 			}
-			return segment.ErrStop
-		})
-		if err != nil || bad != nil {
-			return bad, err
 		}
 	}
 	if n := len(entries); n == 0 || entries[0].Start > start {

@@ -44,6 +44,8 @@ type repairs struct {
 	recompact *persistedRange
 	// lost lists the offsets whose records are lost.
 	lost *lostList
+	// returned is Log.RecordsReturned.
+	returned atomic.Bool
 	// noted, unscanned and unreplayed are described in noted_damage.go.
 	noted, unreplayed *persistedRange
 	unscanned         atomic.Pointer[missing.Range]

@@ -128,13 +128,17 @@ func (l *Log) recoverChanged() error {
 	if err := l.forgetReturnedLosses(); err != nil {
 		return err
 	}
-	return l.noteReplacedRecords(k)
+	return errors.Join(l.noteReplacedRecords(k), l.noteOverwrittenSegments(k))
 }
 
-// forgetReturnedLosses shortens each listed loss by the records that the log has at its beginning.
+// RecordsReturned tells whether this start has found records at offsets that were lost. A copy of the log may lack them.
+func (l *Log) RecordsReturned() bool { return l.repairs.returned.Load() }
+
+// forgetReturnedLosses shortens each listed loss by the records that the log has at its beginning. A tiered log keeps its losses,
+// because the store may have their markers, and serves those after the local retention.
 func (l *Log) forgetReturnedLosses() error {
 	lost, err := l.LostFrom(0)
-	if err != nil {
+	if err != nil || l.cfg.Load().Tiered {
 		return err
 	}
 
@@ -146,6 +150,7 @@ func (l *Log) forgetReturnedLosses() error {
 				return segment.ErrStop
 			}
 			lost[i].First = v.NextOffset()
+			l.repairs.returned.Store(true)
 			return nil
 		})
 		if err != nil {
@@ -185,4 +190,30 @@ func (l *Log) noteReplacedRecords(k *cataloguedLog) error {
 		}
 	}
 	return l.repairs.lost.add(replaced)
+}
+
+// noteOverwrittenSegments lists the offsets as lost for which a file that was put back has no batch of their leader epoch. Compaction
+// merges new records into the segment of a loss marker, and the gap that the old file leaves there would pass for its work.
+func (l *Log) noteOverwrittenSegments(k *cataloguedLog) error {
+	if !l.RecordsReturned() {
+		return nil
+	}
+
+	var overwritten []missing.Range
+	before := epoch.New(k.epochs)
+	for i, s := range k.segs[:len(k.segs)-1] {
+		if size, err := l.sizeOfSegment(s.Base); err != nil || size == s.Size || s.MaxTimestamp < 0 {
+			continue
+		}
+
+		offsets := missing.Between(max(s.Base, l.Start()), k.segs[i+1].Base)
+		for _, e := range k.epochs {
+			_, next := before.End(e.Epoch, k.end)
+			run := missing.Between(e.Start, next).Within(offsets)
+			if !run.IsEmpty() && l.hasNoBatchIn(run) {
+				overwritten = append(overwritten, run)
+			}
+		}
+	}
+	return l.repairs.lost.add(overwritten)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/missing"
 	"gregor/internal/broker/storage/points"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
@@ -225,14 +226,14 @@ func (l *Log) withEarlierLosses(r Recovery) Recovery {
 	r.DamagedEnd = r.DamagedEnd || has(damagedEnd)
 
 	// The replica empties a log that has lost everything, and an operator may have put the files back meanwhile.
-	r.LostAll = r.LostAll || (has(lostAll) && l.hasNoBatch())
+	r.LostAll = r.LostAll || (has(lostAll) && l.hasNoBatchIn(missing.Between(l.Start(), l.End())))
 	return r
 }
 
-func (l *Log) hasNoBatch() bool {
+func (l *Log) hasNoBatchIn(r missing.Range) bool {
 	hasBatch := false
-	err := l.visit(l.Start(), l.End(), func(batch.View) error {
-		hasBatch = true
+	err := l.visit(r.First, r.Next, func(v batch.View) error {
+		hasBatch = v.BaseOffset() < r.Next
 		return segment.ErrStop
 	})
 	return err == nil && !hasBatch

@@ -43,6 +43,7 @@ type testBroker struct {
 	image      atomic.Pointer[meta.Image]
 	pauses     atomic.Int64 // of the cleaner
 	cleaned    atomic.Int64 // is its checkpoint
+	returned   atomic.Bool  // tells that lost records are back in the log
 
 	logMu  sync.Mutex
 	logged strings.Builder
@@ -81,6 +82,7 @@ func startTestBroker(t *testing.T, settings *config.Settings) *testBroker {
 		Controller: b, FS: b.cacheDisk, Now: time.Now, Log: slog.New(slog.NewTextHandler(b, nil)),
 		RetentionLog: slog.New(slog.NewTextHandler(b, nil)),
 		Cleaned:      func(*storage.Log) int64 { return b.cleaned.Load() },
+		Returned:     func(*storage.Log) bool { return b.returned.Load() },
 		PauseCleaner: func(*storage.Log) func() {
 			b.pauses.Add(1)
 			return func() {}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/tier/plan"
 	"gregor/internal/protocol/batch"
@@ -131,5 +132,29 @@ func TestACopyThatCompactionHasPassedIsReplacedAfterItHasEnded(t *testing.T) {
 		assert.Equal(t, "the copy's offsets", [2]int64{pointer.Start, pointer.End}, [2]int64{0, 20})
 		assert.Equal(t, "objects of the first copy", len(first), 1)
 		assert.Equal(t, "whole copies", b.pauses.Load(), 1)
+	})
+}
+
+func TestACopyIsReplacedOnceAfterLostRecordsHaveReturned(t *testing.T) {
+	t.Parallel()
+	settings := testSettings("gregor.backup.enable=true")
+	synctest.Test(t, func(t *testing.T) {
+		b := startTestBroker(t, settings)
+		b.apply(topicSetting("remote.storage.enable", "false"), topicSetting("local.retention.bytes", "-2"))
+		b.addSegment(10, 10)
+		b.settle()
+		pointer := func() meta.Pointer {
+			p, _ := b.image.Load().Pointer(testTopicID, 0)
+			return p
+		}
+		first := pointer()
+
+		b.returned.Store(true)
+		b.settle()
+		second := pointer()
+		assert.Equal(t, "the copy is a new one", second.Manifest != first.Manifest, true)
+		assert.Equal(t, "the copy's offsets", [2]int64{second.Start, second.End}, [2]int64{0, 10})
+		b.settle()
+		assert.Equal(t, "the copy afterwards", pointer(), second)
 	})
 }

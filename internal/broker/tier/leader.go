@@ -34,6 +34,8 @@ type ledPartition struct {
 
 	// permitted is the highest offset up to which stalled uploads have let the log be compacted in this epoch.
 	permitted atomic.Int64
+	// incomplete is the sequence of the pointer whose copy lacks records that have returned to the log, or 0.
+	incomplete atomic.Int64
 
 	// turn is a lock, as a channel of capacity 1, for the fields below it and for writing manifests.
 	turn     chan struct{}
@@ -218,6 +220,10 @@ func (s *Service) view(l *ledPartition) (*view, error) {
 		local.CleanedBeyondCopy = s.cfg.Cleaned(log) > max(v.pointer.End, p.UploadedEnd())
 		// The topic may no longer be compacted. Its copy must still begin whole, because a shorter one would be dropped again.
 		v.policy.Compacted = v.policy.Compacted || (local.CleanedBeyondCopy && !v.policy.Tiered)
+		if s.cfg.Returned(log) {
+			l.incomplete.CompareAndSwap(0, v.pointer.Sequence)
+			local.MissingInCopy = l.incomplete.Load() == v.pointer.Sequence
+		}
 	}
 	if m := l.manifest.Load(); m != nil && m.Name == v.pointer.Manifest {
 		v.manifest = m

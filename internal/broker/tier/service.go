@@ -34,6 +34,8 @@ type Config struct {
 	FS vfs.FS
 	// Cleaned returns the offset up to which a log was compacted, or -1.
 	Cleaned func(*storage.Log) int64
+	// Returned is storage.Log.RecordsReturned, except in tests.
+	Returned func(*storage.Log) bool
 	// PauseCleaner keeps a log from being compacted until resume is called.
 	PauseCleaner func(*storage.Log) (resume func())
 	Now          func() time.Time

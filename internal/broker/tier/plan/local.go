@@ -35,6 +35,8 @@ type Local struct {
 	// CleanedBeyondCopy: the log was compacted above the uploaded end, while backups were off on this broker or uploads had
 	// stalled. Tombstones for keys in the copy may be gone.
 	CleanedBeyondCopy bool
+	// MissingInCopy: the log has records again for which the copy may have a loss marker.
+	MissingInCopy bool
 	// CopiedAt is when the first object of the log's copy was uploaded, in ms since 1970. It is 0 if that time is not known.
 	CopiedAt int64
 }

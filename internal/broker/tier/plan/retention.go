@@ -15,8 +15,9 @@ func Follow(policy Policy, p meta.Pointer, local *Local) meta.Pointer {
 		return p
 	}
 	next := p
+	isOutdated := local.CleanedBeyondCopy || local.MissingInCopy
 	switch {
-	case p.Sequence == 0, p.Differs(local.Start, local.End, local.EpochAt), local.CleanedBeyondCopy && p.Start < p.End:
+	case p.Sequence == 0, p.Differs(local.Start, local.End, local.EpochAt), isOutdated && p.Start < p.End:
 		next = Emptied(p, local.Start)
 	case policy.Uploads():
 		next = RaiseStart(p, local.Start, nil, local)
