@@ -13,6 +13,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/missing"
+	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
 )
 
@@ -116,6 +117,53 @@ func TestTheLostFolderOfALongLogIsReported(t *testing.T) {
 	})
 }
 
+func TestATieredPartitionLosesOnlyWhatIsNotUploadedWithItsFolder(t *testing.T) {
+	t.Parallel()
+	for uploaded, want := range map[int64][]missing.Range{6: {missing.Between(6, 9)}, 9: nil} {
+		withOnlyReplica(t, func(w *world, _ *Partition) {
+			w.mustApply(meta.PointerRecord{Topic: meta.UUID{1}, Pointer: meta.Pointer{Sequence: 1, Mode: meta.ModeTiered, End: uploaded}})
+			w.stop()
+			assert.NoError(t, w.fs.RemoveAll(folderOfT))
+
+			for i := range int64(2) {
+				what := fmt.Sprintf("start %d with %d uploaded records", i, uploaded)
+				p := w.startAndRegister()
+				assert.Equal(t, what+": the lost offsets", p.Damage().Lost, want)
+				assert.Equal(t, what+": the copies of truncated records", len(assert.Must(p.Log().Truncated())), 0)
+				assert.Equal(t, what+": the local start", p.Log().Start(), uploaded)
+				assert.Equal(t, what+": the repaired ranges", p.Damage().Repaired, 0)
+				assert.Equal(t, what+": the lost offsets have no epoch, unlike in the store", p.Log().EpochAt(uploaded) < 0, false)
+				assert.Equal(t, what+": the next offset", w.produce(p, records(t, 9, 1), -1).LastOffset, 9+i)
+				w.stop()
+			}
+		})
+	}
+}
+
+// A link and a restore continue at the end of the log, so they would skip records that their source still has.
+func TestAnImportCopiesItsLostFolderAgain(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		meta.Import
+		end int64
+	}{
+		"a mirror":         {meta.Import{Phase: meta.ImportCopying, Link: "old"}, 0},
+		"a restore":        {meta.Import{Phase: meta.ImportCopying, Hidden: true}, 0},
+		"a stopped mirror": {meta.Import{Phase: meta.ImportCopying, Link: "old", Stopped: "The source was truncated."}, 9},
+		"a promoted topic": {meta.Import{Phase: meta.ImportEnded, Link: "old"}, 9},
+	} {
+		withOnlyReplica(t, func(w *world, _ *Partition) {
+			w.setImport(&c.Import)
+			w.stop()
+			assert.NoError(t, w.fs.RemoveAll(folderOfT))
+
+			p := w.startAndRegister()
+			assert.Equal(t, name+": the end", p.LogEnd(), c.end)
+			assert.Equal(t, name+": a loss is reported", len(p.Damage().Lost) > 0, c.end > 0)
+		})
+	}
+}
+
 func TestAFolderThatIsRightlyAbsentIsNoLoss(t *testing.T) {
 	t.Parallel()
 	assign := func(w *world, node, epoch int32) {
@@ -197,6 +245,72 @@ func TestAFolderThatIsPutBackIsServed(t *testing.T) {
 			}
 		}
 	}
+}
+
+// afterLostFolder saves the folder of t-0, runs the node without it, copies the saved files back, and returns t-0.
+func afterLostFolder(t *testing.T, w *world, meanwhile func(p *Partition)) *Partition {
+	w.stop()
+	assert.NoError(t, w.fs.Rename(folderOfT, savedFolder))
+	w.startAndRegister()
+	w.elect(1, 1, 5)
+	meanwhile(w.table.Named("t", 0))
+	w.stop()
+	waysToPutBack["copied"](t, w.fs)
+	return w.startAndRegister()
+}
+
+// The old checkpoint of leader epochs lacks those of the new segments, which a recovery does not read once they are sealed.
+func TestFilesThatArePutBackLeaveNewSegmentsIntact(t *testing.T) {
+	t.Parallel()
+	withOnlyReplica(t, func(w *world, _ *Partition) {
+		p := afterLostFolder(t, w, func(p *Partition) {
+			for i := 9; i < 20; i++ {
+				w.produce(p, records(t, i, 1), -1)
+			}
+		})
+		assert.Equal(t, "the damage", p.Damage(), Damage{})
+		assert.Equal(t, "the records", offsetsAndValues(p), valuesBetween(0, 20))
+		assert.Equal(t, "records have returned", p.Log().RecordsReturned(), true)
+	})
+}
+
+// The gap that such a file leaves looks like the work of compaction.
+func TestAFileThatIsPutBackOverACompactedSegmentIsALoss(t *testing.T) {
+	t.Parallel()
+	for _, n := range []int{1, 15} { // The old file is larger, and then smaller, than the one that it replaces.
+		withOnlyReplica(t, func(w *world, _ *Partition) {
+			compacted := *w.configs["t"]
+			compacted.Log.Compact, compacted.Log.Delete = true, false
+			w.configs["t"] = &compacted
+			p := afterLostFolder(t, w, func(p *Partition) {
+				record := batch.View(records(t, 9, n))
+				w.produce(p, record, -1)
+				record.SetBaseOffset(9)
+				record.SetLeaderEpoch(5)
+				assert.NoError(t, p.Log().Roll())
+				w.produce(p, records(t, 9+n, 1), -1)
+
+				merged := assert.Must(p.Log().NewCleaned(0))
+				assert.NoError(t, merged.Append(missing.NewMarker(missing.Between(0, 9), p.Log().EpochAt(0))))
+				assert.NoError(t, merged.Append(record))
+				assert.NoError(t, p.Log().Replace([]int64{0, 9}, merged))
+				assert.NoError(t, p.Log().NoteCompacted(int64(9+n)))
+			})
+			assert.Equal(t, "the lost offsets", missing.NewSet(p.Damage().Lost), []missing.Range{missing.Between(9, int64(9+n))})
+		})
+	}
+}
+
+// The store may have the loss marker by now, and serves it once the local retention has passed.
+func TestATieredPartitionKeepsItsLossAfterFilesArePutBack(t *testing.T) {
+	t.Parallel()
+	withOnlyReplica(t, func(w *world, _ *Partition) {
+		tiered := *w.configs["t"]
+		tiered.Log.Tiered = true
+		w.configs["t"] = &tiered
+		p := afterLostFolder(t, w, func(*Partition) {})
+		assert.Equal(t, "the lost offsets", missing.NewSet(p.Damage().Lost), []missing.Range{missing.Between(0, 9)})
+	})
 }
 
 // A log begins at 0 again if its durable point is lost too, if it has other replicas, and in releases before 0.10.

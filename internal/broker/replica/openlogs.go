@@ -5,6 +5,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"runtime"
 	"sync/atomic"
 
@@ -172,7 +173,7 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 		o.announceNewLog()
 	}
 	if o.created && o.hasLostOnlyCopy() {
-		if err := o.dir.RecreateFolder(o.name, o.place.topic); err != nil {
+		if err := o.replaceLostFolder(); err != nil {
 			return nil, err
 		}
 	}
@@ -203,6 +204,19 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 // Differs from Kafka, which starts such a partition again at offset 0.
 func (o *opening) hasLostOnlyCopy() bool {
 	return o.absence.HadDurablePoint && len(o.meta.Replicas) == 1 && o.missingDir == meta.UUID{}
+}
+
+// replaceLostFolder makes the log keep its offsets and report its records as lost. An import begins empty instead, because it
+// continues at the end of the log, and would skip the records that its source still has.
+func (o *opening) replaceLostFolder() error {
+	if x := o.config.Import; !x.Copies() || x.Stopped != "" {
+		return o.dir.RecreateFolder(o.name, o.place.topic)
+	}
+
+	if rebuilt := o.table.config.Events.Rebuilt; rebuilt != nil {
+		rebuilt(filepath.Join(o.dir.Path(), o.name.String()), "the folder is missing, so its records must be copied again from the link's source or the backup")
+	}
+	return nil
 }
 
 func (o *opening) announceNewLog() {

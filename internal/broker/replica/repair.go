@@ -360,7 +360,7 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 			m.failed = true
 		}
 		// If only the replay after the repair has failed, filled still has the repaired holes.
-		repaired += r.report(p, filled, m.lost)
+		repaired += r.report(p, log, filled, m.lost)
 	}
 	if repaired > 0 {
 		p.emptyLog.Store(false) // The log has records again, which fetching everything anew would discard.
@@ -417,9 +417,9 @@ func (r *repairs) reportFailure(p *Partition, try *repairTry, err error) {
 }
 
 // report calls the events for repaired and lost ranges, and returns the number of repaired ranges.
-func (r *repairs) report(p *Partition, filled []storage.Hole, lost []missing.Range) (repaired int) {
+func (r *repairs) report(p *Partition, log *storage.Log, filled []storage.Hole, lost []missing.Range) (repaired int) {
 	for _, h := range filled {
-		h.First = max(h.First, p.LogStart())
+		h.First = max(h.First, p.LogStart(), log.Start())
 		if h.First >= h.Next || slices.ContainsFunc(lost, func(l missing.Range) bool { return l.First <= h.First && h.Next <= l.Next }) {
 			continue
 		}

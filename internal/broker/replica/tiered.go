@@ -198,13 +198,25 @@ func (p *Partition) continueAtUploadedEnd(m *meta.Partition, log *storage.Log) {
 	p.mu.Unlock()
 	p.postponeRole(m, p.table.config.NodeID)
 	pointer := p.Tiered()
-	p.table.inBackground(func() {
-		err := p.keepOverruled(log, pointer)
-		if err == nil {
-			err = log.RestartAt(pointer.End, nil)
+	p.table.inBackground(func() { p.endRestart(log, p.yieldToStore(m, log, pointer)) })
+}
+
+// yieldToStore lets an overruled log begin at the uploaded end.
+//
+// An only replica that has lost its folder has no other history: it only lacks the leader epochs of its hole. It keeps the part of
+// the hole that is not uploaded, so that those records are reported as lost, and their offsets are not assigned again.
+func (p *Partition) yieldToStore(m *meta.Partition, log *storage.Log, pointer *meta.Pointer) error {
+	if len(m.Replicas) == 1 && log.End() >= pointer.End && pointer.LastEpoch >= 0 {
+		if isOneHole, _ := damagedFrom(log, log.Start()); isOneHole { // A log that cannot be read fails below.
+			// The store gives that epoch to the loss marker, so a marker without one would be overruled after its upload.
+			return errors.Join(log.AssignEpoch(pointer.LastEpoch, log.Start()), log.IncrementStart(pointer.End), log.Flush())
 		}
-		p.endRestart(log, err)
-	})
+	}
+
+	if err := p.keepOverruled(log, pointer); err != nil {
+		return err
+	}
+	return log.RestartAt(pointer.End, nil)
 }
 
 // keepOverruled copies the committed records of a log that has another history than the store.
