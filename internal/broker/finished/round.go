@@ -33,6 +33,8 @@ type holder struct {
 	position position
 	// foreign is the group's position for as long as it is one that was found beyond the log, and zero otherwise.
 	foreign position
+	// zeroEpoch says whether the leader epoch 0 in the group's commits means anything.
+	zeroEpoch zeroEpoch
 	// waitingSince is since when records have waited for an unknown position, or zero.
 	waitingSince time.Time
 }
@@ -117,7 +119,7 @@ func (l *ledPartition) name(groups []string) {
 func (s *Service) examine(l *ledPartition, log *storage.Log, figures *figures) (deletion, error) {
 	now, finished := time.Now(), l.stable
 	for _, h := range l.holders {
-		h.checkAgainst(l.Partition, log)
+		h.checkAgainst(l, log)
 		if h.position.why != "" {
 			finished = 0
 			continue
@@ -153,15 +155,12 @@ func (s *Service) examine(l *ledPartition, log *storage.Log, figures *figures) (
 //
 // After an unclean election, a failover or a restore, a group may have an offset for records that the log lacks. New records then
 // take those offsets, and would look finished. So such an offset stays unknown until the group commits another one.
-func (h *holder) checkAgainst(p *replica.Partition, log *storage.Log) {
+func (h *holder) checkAgainst(l *ledPartition, log *storage.Log) {
 	at := h.position
 	if at.why != "" {
 		return
 	}
-	end := log.End()
-	if at.epoch >= 0 {
-		_, end = log.EpochEnd(at.epoch) // It is -1 for an epoch that the log has not reached.
-	}
+	end := h.endOfEpoch(l, log)
 	isForeign := at.offset > log.Start() && (at.offset > end || at == h.foreign)
 	h.foreign = position{}
 	if isForeign {
@@ -169,9 +168,29 @@ func (h *holder) checkAgainst(p *replica.Partition, log *storage.Log) {
 	}
 
 	// The high watermark of a new leader can be below a right position for a moment.
-	if isForeign || at.offset > p.HighWatermark() {
+	if isForeign || at.offset > l.HighWatermark() {
 		h.position = position{why: activity.PositionBeyondLog}
 	}
+}
+
+// endOfEpoch returns the highest offset that the group's position can have in this log, or -1 for an epoch that the log has not reached.
+func (h *holder) endOfEpoch(l *ledPartition, log *storage.Log) int64 {
+	at, logEnd := h.position, log.End()
+	if at.epoch < 0 {
+		return logEnd
+	}
+
+	_, end := log.EpochEnd(at.epoch)
+	switch {
+	case at.epoch > 0 || at.offset > logEnd:
+		h.zeroEpoch = zeroEpoch{}
+	case at.offset > end && at != h.foreign:
+		h.zeroEpoch.note(at.offset, l.SkipMarkers(at.offset, l.stable), l.stable)
+	}
+	if h.zeroEpoch.isPlaceholder() {
+		return logEnd
+	}
+	return end
 }
 
 // carryOut raises the starts.
