@@ -35,6 +35,8 @@ type partition struct {
 	// Of the stored state. run owns them.
 	stateEpoch  int32
 	storedStart int64
+	// awaitsMarkers is set while the log wakes run at the end of a transaction. run owns it.
+	awaitsMarkers bool
 
 	// acquiring is held from choosing offsets until they are acquired, so that no two requests read
 	// the same batches.

@@ -23,12 +23,17 @@ const idleCheck = time.Minute
 func (p *partition) run() {
 	timer := time.NewTimer(idleCheck)
 	defer timer.Stop()
+	defer p.stopAwaitingMarkers()
 	for failures := 0; p.ended() == nil; {
 		err := p.synchronize()
+		isAtRest := false
+		if err == nil {
+			isAtRest, err = p.passMarkers()
+		}
 		if final := finalError(err); final != nil {
 			p.end(final)
 		}
-		sleep := p.plan(err != nil)
+		sleep := p.plan(err != nil, isAtRest)
 		if err != nil {
 			failures++
 			if failures == 1 && p.ended() == nil {
@@ -71,8 +76,9 @@ func finalError(err error) error {
 	return nil
 }
 
-// plan starts what is due after a round of run, and returns how long that may sleep.
-func (p *partition) plan(failing bool) time.Duration {
+// plan starts what is due after a round of run, and returns how long that may sleep. isAtRest is the
+// result of passMarkers.
+func (p *partition) plan(failing, isAtRest bool) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.failing && !failing {
@@ -81,7 +87,7 @@ func (p *partition) plan(failing bool) time.Duration {
 	p.failing = failing
 	w := p.window
 	// A window with records is kept without sessions too, for its delays and dead letters.
-	if p.sessions == 0 && (w == nil || (w.Stats().Runs == 0 && !w.Dirty())) {
+	if p.sessions == 0 && (w == nil || (isEmpty(w) && (isAtRest || failing))) {
 		p.end(errReload)
 	}
 	if w == nil {

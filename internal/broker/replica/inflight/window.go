@@ -134,6 +134,9 @@ func (w *Window) Stats() Stats {
 	}
 }
 
+// End returns the first offset that has not entered the window.
+func (w *Window) End() int64 { return w.end }
+
 // TakeEvents returns the events since the last call.
 func (w *Window) TakeEvents() Events {
 	e := w.events
