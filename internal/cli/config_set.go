@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
@@ -107,6 +108,7 @@ func (s *configChange) run(ctx context.Context, cl *kgo.Client) error {
 	}
 	s.printWarnings()
 	s.warnOfDeadLetterTopic(ctx, cl)
+	warnOfMissingCopies(ctx, s.Connection, cl, s.target.resourceType(), s.target.name, changeOf(stored))
 	s.warnOfNamedGroups(ctx, cl)
 	s.warnOfMinISR(ctx, cl)
 	if err := setLogLevels(ctx, cl, levels, s.dryRun); err != nil {
@@ -121,11 +123,16 @@ func (s *configChange) run(ctx context.Context, cl *kgo.Client) error {
 	return s.printResult()
 }
 
-func (s *configChange) makePlan(ctx context.Context, cl *kgo.Client, changes []kadm.AlterConfig) *configPlan {
+func changeOf(changes []kadm.AlterConfig) retention.Change {
 	change := retention.Change{}
 	for _, c := range changes {
 		change[c.Name] = c.Value
 	}
+	return change
+}
+
+func (s *configChange) makePlan(ctx context.Context, cl *kgo.Client, changes []kadm.AlterConfig) *configPlan {
+	change := changeOf(changes)
 	p := &configPlan{loss: s.target.retentionWarning(ctx, cl, change)}
 
 	ctx, cancel := context.WithTimeout(ctx, planTime(ctx))
@@ -172,6 +179,14 @@ func (s *configChange) warnOfDeadLetterTopic(ctx context.Context, cl *kgo.Client
 		if warning := deadletters.Warning(ctx, cl, s.target.name, command.Deref(c.Value)); warning != "" {
 			warn(s.Connection, warning)
 		}
+	}
+}
+
+func warnOfMissingCopies(
+	ctx context.Context, c *command.Connection, cl *kgo.Client, kind kmsg.ConfigResourceType, name string, change retention.Change,
+) {
+	for _, warning := range deadletters.CopyWarnings(ctx, cl, deadletters.ChangeOf(kind, name, change)) {
+		warn(c, warning)
 	}
 }
 

@@ -67,6 +67,14 @@ func (t configTarget) table() *config.Table {
 	return tables[t.kind]
 }
 
+func (t configTarget) resourceType() kmsg.ConfigResourceType {
+	types := [...]kmsg.ConfigResourceType{
+		topicSettings: kmsg.ConfigResourceTypeTopic, groupSettings: kmsg.ConfigResourceTypeGroupConfig,
+		brokerSettings: kmsg.ConfigResourceTypeBroker,
+	}
+	return types[t.kind]
+}
+
 // checkNames notices a group that was named like a topic. The brokers check everything else.
 func (t configTarget) checkNames(changes []kadm.AlterConfig) error {
 	for _, change := range changes {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client/retention"
@@ -81,23 +82,44 @@ func (s topicShape) fitFlushReplicas(model retention.Topic, names []string) (not
 	return notes
 }
 
+func createdResult(r kadm.CreateTopicResponse) map[string]any {
+	return map[string]any{"topic": r.Topic, "id": r.ID.String(), "partitions": r.NumPartitions, "replicas": r.ReplicationFactor}
+}
+
+func printExisting(c *command.Connection, topic string) error {
+	return c.PrintResult(map[string]any{"topic": topic, "existed": true}, "%s exists already, and is left as it is", topic)
+}
+
 func topicCreate(c *command.Connection) *cobra.Command {
 	var shape topicShape
-	var like string
+	var like, queueGroup string
 	var configs []string
 	var ifNotExists bool
 	cmd := &cobra.Command{
 		Use: "create TOPIC...", Short: "create topics", Args: cobra.MinimumNArgs(1),
+		Long: "Create topics. With --queue, the topic keeps each job until the share group has finished it, and for a\n" +
+			"day longer. The group starts with the oldest job, retries after a delay, and copies failed jobs to a\n" +
+			"dead-letter topic. The command prints these settings, and you can repeat it after an interruption.",
 		Example: "  gregor topic create orders -p 12\n  gregor topic create users -p 3 -c cleanup.policy=compact\n" +
 			"  gregor topic create clicks --if-not-exists -c retention.ms=7d -c retention.bytes=10GiB\n" +
-			"  gregor topic create orders-copy --like orders",
+			"  gregor topic create orders-copy --like orders\n  gregor topic create jobs --queue workers",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := command.CheckNotEmpty(cmd, "like"); err != nil {
+			if err := command.CheckNotEmpty(cmd, "like", "queue"); err != nil {
+				return err
+			}
+			if err := command.CheckExclusions(cmd, [][]string{{"queue", "like"}}); err != nil {
 				return err
 			}
 			shape.settings, err = command.ParseSettings(config.Topics, configs)
 			if err != nil {
 				return err
+			}
+			if queueGroup != "" && len(args) > 1 {
+				return command.Usagef("--queue creates one topic at a time")
+			}
+			if queueGroup != "" {
+				q := &queueCreation{Connection: c, topic: args[0], group: queueGroup, shape: shape, ifNotExists: ifNotExists}
+				return q.run(cmd.Context())
 			}
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) (err error) {
 				if like != "" {
@@ -114,22 +136,19 @@ func topicCreate(c *command.Connection) *cobra.Command {
 				var failed []error
 				for _, r := range resps.Sorted() {
 					if ifNotExists && errors.Is(r.Err, kerr.TopicAlreadyExists) {
-						result := map[string]any{"topic": r.Topic, "existed": true}
-						failed = append(failed, c.PrintResult(result, "%s exists already, and is left as it is", r.Topic))
+						failed = append(failed, printExisting(c, r.Topic))
 						continue
 					}
 					if r.Err != nil {
 						failed = append(failed, command.TopicError(r.Topic, r.Err, r.ErrMessage))
 						continue
 					}
-					result := map[string]any{
-						"topic": r.Topic, "id": r.ID.String(), "partitions": r.NumPartitions, "replicas": r.ReplicationFactor,
-					}
 					partitions := command.Counted(r.NumPartitions, "partition", "partitions")
-					if err := c.PrintResult(result, "created %s with %s", r.Topic, partitions); err != nil {
+					if err := c.PrintResult(createdResult(r), "created %s with %s", r.Topic, partitions); err != nil {
 						return err
 					}
 					warnOfNamedGroups(ctx, c, cl, r.Topic, int(r.NumPartitions), shape.settings[config.TopicRetentionGroups])
+					warnOfMissingCopies(ctx, c, cl, kmsg.ConfigResourceTypeTopic, r.Topic, shape.settings)
 				}
 				return errors.Join(failed...)
 			})
@@ -141,6 +160,8 @@ func topicCreate(c *command.Connection) *cobra.Command {
 	cmd.Flags().StringArrayVarP(&configs, "config", "c", nil, "name=value of the topic; may be repeated")
 	cmd.Flags().StringVar(&like, "like", "", "topic whose partitions, replicas and settings are taken, unless -p, -r or -c gives others")
 	_ = cmd.RegisterFlagCompletionFunc("like", c.CompleteTopics)
+	cmd.Flags().StringVar(&queueGroup, "queue", "", "share group for which the topic becomes a work queue that loses no job")
+	_ = cmd.RegisterFlagCompletionFunc("queue", c.CompleteGroups)
 	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if a topic exists, whatever its partitions and settings are")
 	_ = cmd.RegisterFlagCompletionFunc("config", command.CompleteAssignments(config.Topics))
 	return cmd

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,11 +16,13 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/client/retention"
 	"gregor/internal/client/topicowner"
 	"gregor/internal/client/topics"
 	"gregor/internal/client/usage"
 	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
 )
 
 // shownTopic is what gregor topic show has found.
@@ -33,7 +36,8 @@ type shownTopic struct {
 	producers        []usage.Producer
 	producersMissing string
 	named            []usage.NamedGroup
-	counts           map[int32]int64 // by partition; nil without --scan
+	checked          map[string]activity.Unfinished // by named group
+	counts           map[int32]int64                // by partition; nil without --scan
 }
 
 type partitionRow struct {
@@ -112,7 +116,35 @@ func (s *shownTopic) read(ctx context.Context, cl *kgo.Client, name string) erro
 		settings, _ := retention.ReadTopic(ctx, cl.Request, name) // A user who may not read the settings sees no such groups.
 		s.named = usage.ReadNamedGroups(ctx, cl, name, settings.Groups())
 	}
+	if len(s.named) > 0 {
+		s.readRetentionChecks(ctx, cl)
+	}
 	return nil
+}
+
+// readRetentionChecks asks the leaders what they keep for the named groups.
+func (s *shownTopic) readRetentionChecks(ctx context.Context, cl *kgo.Client) {
+	ctx, cancel := context.WithTimeout(ctx, planTime(ctx))
+	defer cancel()
+
+	var leaders []diagnose.Broker
+	for _, p := range s.topic.Partitions {
+		if p.Leader >= 0 && !slices.ContainsFunc(leaders, func(b diagnose.Broker) bool { return b.ID == p.Leader }) {
+			leaders = append(leaders, diagnose.Broker{ID: p.Leader})
+		}
+	}
+	var asking sync.WaitGroup
+	for i, b := range leaders {
+		asking.Go(func() { leaders[i] = observe.AskBroker(ctx, cl, b) })
+	}
+	asking.Wait()
+
+	s.checked = map[string]activity.Unfinished{}
+	for _, u := range diagnose.SumUnfinished(leaders) {
+		if u.Topic == s.topic.Name {
+			s.checked[u.Group] = u
+		}
+	}
 }
 
 // count stops at the end offsets that are shown, so that the numbers of a row agree while producers write.
@@ -197,7 +229,7 @@ func (s *shownTopic) printSummary() {
 	fmt.Fprintln(s.Env.Err, "groups:", cmp.Or(namesText(groups, s.groupsMissing()), "none"))
 	fmt.Fprintln(s.Env.Err, "producers:", cmp.Or(namesText(slices.Compact(producers), s.producersMissing), "none is connected"))
 	for _, g := range s.named {
-		fmt.Fprintln(s.Env.Err, "retention waits for:", command.EscapeControls(g.Describe(s.topic.Extents())))
+		fmt.Fprintln(s.Env.Err, "retention waits for:", command.EscapeControls(g.Describe(s.topic.Extents(), s.checked[g.ID])))
 	}
 }
 

@@ -196,8 +196,8 @@ func (f *Facts) unreadCauses() (causes []Cause) {
 		}
 		if u.Share {
 			c.Title = "Records were deleted before group " + u.Group + " finished them"
-			c.Detail = Say("Retention or an operator has deleted {} of {} that the group had not finished. Its consumers continue with "+
-				"the oldest record that is left.", Count(u.Records, "record"), Name(u.Topic))
+			c.Detail = Say("Retention or an operator has deleted up to {} of {} that the group had not finished. That number includes "+
+				"any transaction markers. Its consumers continue with the oldest record that is left.", Count(u.Records, "record"), Name(u.Topic))
 		}
 		c.Detail = c.Detail.and("With the topic's setting gregor.retention.groups, retention waits for the group.")
 		causes = append(causes, c)

@@ -20,6 +20,11 @@ const unknownPositionPatience = time.Hour
 // MayStartAtEnd is the risk of a named group without an offset.
 const MayStartAtEnd = "A consumer group with auto.offset.reset=latest starts at the end, and all waiting records then count as finished."
 
+// BeforeFirstStart is the advice for a named group of unknown type. It has no command to paste, because that would create a consumer group.
+const BeforeFirstStart = "A share group starts with the oldest record, unless it has its own share.auto.offset.reset, so just start its " +
+	"workers. " + MayStartAtEnd + " Only for a consumer group, commit the start offsets first: share consumers cannot join a group " +
+	"that has committed offsets."
+
 // SumUnfinished adds up the reports of the brokers. It returns one entry for each topic and group, sorted by both.
 func SumUnfinished(brokers []Broker) (sums []activity.Unfinished) {
 	var all []activity.Unfinished
@@ -66,7 +71,8 @@ func DescribeUnfinished(u activity.Unfinished) Text {
 	case activity.PositionDenied:
 		return text.and("The brokers lack Describe on the group or the topic, so it holds all records of {}.", partitions)
 	case activity.PositionBeyondLog:
-		return text.and("Its offset does not belong to the log in {}, where it holds all records until it commits again.", partitions)
+		return text.and("Its offset, or the leader epoch that it has committed, does not fit the log in {}, where it holds all records "+
+			"until further commits follow the log.", partitions)
 	default:
 		return text.and("Its coordinator has not answered for {}, where it holds all records: {}", partitions, Name(u.Problem))
 	}
@@ -98,10 +104,7 @@ func unfinishedCauses(reporting []Broker, now time.Time) (causes []Cause) {
 		}
 		c.Detail = c.Detail.and("Let the group catch up. If its name is misspelt or no longer used, correct gregor.retention.groups.")
 		if isMissing {
-			c.Detail = c.Detail.and("A share group needs no preparation. " + MayStartAtEnd + " Give such a group its offsets before it starts.")
-		}
-		if isMissing && u.UnknownIn == u.Led { // Otherwise the command would also move the offsets that the group has.
-			c.Command = Command("group seek {} --to start --topic {}", u.Group, u.Topic)
+			c.Detail = c.Detail.and(BeforeFirstStart)
 		}
 		causes = append(causes, c)
 	}

@@ -103,6 +103,7 @@ func (a *applier) run(ctx context.Context) error {
 	a.warnOfOwners(ctx, p)
 	a.warnOfSkips(ctx, p)
 	a.warnOfNamedGroups(ctx, p)
+	a.warnOfMissingCopies(ctx, p)
 
 	if irreversible := p.Irreversible(); a.reversibleOnly && len(irreversible) > 0 {
 		return fmt.Errorf("nothing was changed, because of --reversible-only:\n%s", a.explain(irreversible))

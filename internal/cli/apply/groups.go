@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -15,6 +16,7 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/config"
+	"gregor/internal/diagnose"
 )
 
 func everyGroup(string) bool { return true }
@@ -47,18 +49,30 @@ func (c *cluster) groupReader(s scope) func(context.Context, *plan.State) error 
 // addGroupsIfOrdered adds the groups to an export if one of them is ordered, because its workers would
 // silently lose the order in a cluster that is made from the file. It adds all groups, because --prune
 // would remove the settings of those that the section lacks. A failure is only noted, because scripts
-// for release 0.7 export and apply without any rights on groups.
+// for release 0.7 export and apply without any rights on groups. Otherwise it names the groups that it leaves out.
 func (c *cluster) addGroupsIfOrdered(ctx context.Context, state *plan.State) {
 	read := c.groupReader(scope{otherGroups: everyGroup})
 	err := c.call(ctx, "read the settings of groups", func(ctx context.Context) error { return read(ctx, state) })
 	if err != nil && c.isGregor {
-		fmt.Fprintf(c.Env.Err, "note: groups with %s may be missing: %s\n", config.ShareOrder, command.EscapeControls(err.Error()))
+		fmt.Fprintf(c.Env.Err, "note: groups with %s may be missing, and so may other settings of groups: %s\n",
+			config.ShareOrder, command.EscapeControls(err.Error()))
 	}
 
 	for _, own := range state.Groups {
 		if config.OrdersByKey(own[config.ShareOrder]) {
 			return
 		}
+	}
+
+	var omitted []string
+	for name, own := range state.Groups {
+		if len(own) > 0 {
+			omitted = append(omitted, name)
+		}
+	}
+	if len(omitted) > 0 {
+		fmt.Fprintf(c.Env.Err, "note: the settings of these groups are left out, and --only %s includes them: %s\n",
+			strings.Join(manifest.Sections, ","), command.EscapeControls(diagnose.List(admin.SortedSet(omitted))))
 	}
 	state.Groups = nil
 }

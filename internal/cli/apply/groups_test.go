@@ -45,6 +45,9 @@ func TestGroupSettings(t *testing.T) {
 		"~ gregor.share.order: key -> none - gregor.share.retry.delay.ms: 2000 Applied")
 	assert.Equal(t, "groups are exported although none is ordered", strings.Contains(root.expect("", "export", true, ""), "groups:"), false)
 	root.expect("", "export --only groups", true, "groups: - name: other")
+	const all = "--only topics,users,roles,quotas,groups"
+	root.expect("", "export", true, "note: the settings of these groups are left out, and "+all+" includes them: other")
+	root.expect("", "export "+all, true, "groups: - name: other")
 
 	const prune = "apply -f - --prune --prefix s. --yes"
 	root.expect("quotas: []", prune, true, "Nothing to change")

@@ -9,6 +9,8 @@ import (
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/cli/apply/plan"
 	"gregor/internal/cli/command"
+	"gregor/internal/client/deadletters"
+	"gregor/internal/client/retention"
 	"gregor/internal/client/usage"
 	"gregor/internal/config"
 )
@@ -32,4 +34,29 @@ func (a *applier) warnOfNamedGroups(ctx context.Context, p plan.Plan) {
 	for _, step := range p.Configure {
 		warn(step.Topic, step.Set)
 	}
+}
+
+// warnOfMissingCopies names the groups whose failed jobs cannot be sent back after the plan.
+func (a *applier) warnOfMissingCopies(ctx context.Context, p plan.Plan) {
+	changes := deadletters.Changes{Topics: map[string]retention.Change{}, Groups: map[string]retention.Change{}}
+	for _, t := range p.Create {
+		changes.Topics[t.Name] = changeOf(t.Config, nil)
+	}
+	for _, step := range p.Configure {
+		changes.Topics[step.Topic.Name] = changeOf(step.Set, step.Remove)
+	}
+	for _, step := range p.Groups {
+		changes.Groups[step.Group.Name] = changeOf(step.Set, step.Remove)
+	}
+	for _, warning := range deadletters.CopyWarnings(ctx, a.client, changes) {
+		fmt.Fprintln(a.Env.Err, "warning:", command.EscapeControls(warning))
+	}
+}
+
+func changeOf(set []manifest.Setting, remove []string) retention.Change {
+	change := retention.Change{}
+	for _, c := range settingChanges(set, remove) {
+		change[c.Name] = c.Value
+	}
+	return change
 }

@@ -23,3 +23,11 @@ func TestANamedGroupThatDoesNotExistGetsAWarning(t *testing.T) {
 	again := root.expect(file("wrokers,audit"), "apply -f -", true, "Nothing to change.")
 	assert.Equal(t, "warnings without a change", strings.Count(again, "warning:"), 0)
 }
+
+func TestAQueueWithoutCopiesGetsAWarning(t *testing.T) {
+	t.Parallel()
+	root := terminal{T: t, flags: "-b " + brokertest.Start(t).Addr()}
+	const file = `{topics: [{name: jobs, config: {gregor.retention.groups: w, gregor.retention.finished.ms: 1h}}],
+		groups: [{name: w, config: {errors.deadletterqueue.topic.name: dlq.jobs}}]}`
+	root.expect(file, "apply -f - --dry-run", true, "warning: The dead letters of group w have no copies")
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/deadletters"
@@ -17,7 +18,7 @@ import (
 	"gregor/internal/diagnose/diagnosis"
 )
 
-// checkDeadLetterTopics asks a broker for the groups whose dead-letter topics cannot work.
+// checkDeadLetterTopics asks a broker for the groups whose dead-letter topics cannot work, or do not keep failed jobs.
 func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (list []Finding) {
 	const check = "dead letters"
 	to := cl.Broker(int(broker))
@@ -40,6 +41,16 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 			blocked := activity.DeadLetters{Group: group, Topic: topic, Obstacle: obstacle}
 			list = append(list, named(check, diagnose.DeadLettersCause(blocked))...)
 		}
+	}
+
+	uncopied, err := deadletters.FindUncopied(ctx, cl, groups, deadletters.Changes{})
+	for _, u := range uncopied {
+		list = append(list, Finding{
+			Check: check, State: stateWarning, Found: command.EscapeControls(u.Risk()), Do: command.EscapeControls(u.Remedy()),
+		})
+	}
+	if err != nil && unknown == nil {
+		unknown = append(unknown, unknownFinding(check, "the retention of failed jobs cannot be read: "+client.ErrorText(err)))
 	}
 	return append(list, unknown...)
 }

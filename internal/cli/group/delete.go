@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/usage"
 )
 
 func groupDelete(c *command.Connection) *cobra.Command {
@@ -36,6 +37,11 @@ func groupDelete(c *command.Connection) *cobra.Command {
 					}
 				}
 				results, err := kadm.NewClient(cl).DeleteGroups(ctx, args...)
+				deleted := slices.DeleteFunc(admin.SortedSet(args), func(id string) bool {
+					r, isAnswered := results[id]
+					return !isAnswered || r.Err != nil
+				})
+				warnOfWaitingTopics(ctx, c, cl, deleted)
 				return reportDeletions(c, results, err, force)
 			})
 		},
@@ -52,7 +58,7 @@ func listDeletions(ctx context.Context, c *command.Connection, cl *kgo.Client, i
 		return err
 	}
 
-	var failures []string
+	var failures, deletable []string
 	for _, id := range ids {
 		switch i := slices.IndexFunc(groups, func(g *admin.Group) bool { return g.ID == id }); {
 		case i < 0:
@@ -62,6 +68,7 @@ func listDeletions(ctx context.Context, c *command.Connection, cl *kgo.Client, i
 		case len(groups[i].Members) > 0 && !force:
 			failures = append(failures, id+" has members. Stop its consumers, or add --force to remove stuck members.")
 		default:
+			deletable = append(deletable, id)
 			for _, m := range groups[i].Members {
 				fmt.Fprintln(c.Env.Err, "would remove the member", memberText(m))
 			}
@@ -70,10 +77,17 @@ func listDeletions(ctx context.Context, c *command.Connection, cl *kgo.Client, i
 			}
 		}
 	}
+	warnOfWaitingTopics(ctx, c, cl, deletable)
 	if len(failures) > 0 {
 		return errors.New(strings.Join(failures, "\n"))
 	}
 	return nil
+}
+
+func warnOfWaitingTopics(ctx context.Context, c *command.Connection, cl *kgo.Client, groups []string) {
+	for _, warning := range usage.HarmOfDeletingGroups(ctx, cl.Request, groups...) {
+		fmt.Fprintln(c.Env.Err, "warning:", command.EscapeControls(warning))
+	}
 }
 
 func emptyGroups(ctx context.Context, c *command.Connection, cl *kgo.Client, ids []string) error {

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/usage"
 )
 
 func groupDeleteOffsets(c *command.Connection) *cobra.Command {
@@ -33,6 +34,10 @@ func groupDeleteOffsets(c *command.Connection) *cobra.Command {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				if err := deleteOffsets(ctx, cl, args[0], topics, dryRun); err != nil {
 					return err
+				}
+
+				for _, warning := range usage.HarmOfDeletingOffsets(ctx, cl.Request, args[0], topics) {
+					fmt.Fprintln(c.Env.Err, "warning:", command.EscapeControls(warning))
 				}
 
 				result := map[string]any{"group": args[0], "topics": topics, "deleted": !dryRun}

@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/deadletters"
 	"gregor/internal/client/retention"
 )
 
@@ -80,6 +81,11 @@ func (t *configsTool) alterResource(ctx context.Context, x entity, add map[strin
 	}
 	if warning != "" {
 		t.env.warnf("WARNING: %s %s", warning, retention.HowToKeep) // Differs from Kafka, whose tool does not warn.
+	}
+	if t.direct == nil { // The check needs the brokers.
+		for _, warning := range deadletters.CopyWarnings(ctx, t.cl, deadletters.ChangeOf(rr.ResourceType, rr.ResourceName, change)) {
+			t.env.warnf("WARNING: %s", warning)
+		}
 	}
 	return nil
 }

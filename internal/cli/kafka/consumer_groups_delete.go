@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/usage"
 )
 
 func (t *groupsTool) doDelete(ctx context.Context) error {
@@ -26,7 +27,7 @@ func (t *groupsTool) doDelete(ctx context.Context) error {
 
 // deleteGroups deletes the groups for which failed has no reason yet, and prints the results.
 func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[string]string) {
-	var ok []string
+	var ok, deleted []string
 	capacity := 16
 	if len(failed) > 0 {
 		capacity = len(failed) // Java copies the map into one that just fits
@@ -44,8 +45,10 @@ func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[
 			failed[id] = java.ExceptionText(client.RequestError(err, "deleteConsumerGroups"))
 		} else {
 			ok = append(ok, "'"+id+"'")
+			deleted = append(deleted, id)
 		}
 	}
+	t.warn(usage.HarmOfDeletingGroups(ctx, t.cl.Request, deleted...))
 	if len(failed) == 0 {
 		t.env.println("Deletion of requested " + t.noun + " groups (" + strings.Join(ok, ", ") + ") was successful.")
 		return
@@ -57,6 +60,13 @@ func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[
 	}
 	if len(ok) > 0 {
 		t.env.println("\nThese " + t.noun + " groups were deleted successfully: " + strings.Join(ok, ", "))
+	}
+}
+
+// Differs from Kafka, whose retention waits for no group, and whose tools therefore do not warn.
+func (t *groupsTool) warn(warnings []string) {
+	for _, warning := range warnings {
+		t.env.warnf("WARNING: %s", warning)
 	}
 }
 
@@ -116,6 +126,7 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 		t.problem("Encountered some partition-level error, see the follow-up details.")
 	default:
 		t.env.println("Request succeeded for deleting offsets from group " + group + ".")
+		t.warn(usage.HarmOfDeletingOffsets(ctx, t.cl.Request, group, client.TopicsOf(list)))
 	}
 
 	width := 15

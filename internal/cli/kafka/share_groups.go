@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/usage"
 )
 
 // shareGroupsTool is kafka-share-groups (ShareGroupCommand.java). Its options are a part of those of
@@ -183,6 +184,10 @@ func (t shareGroupsTool) doDeleteOffsets(ctx context.Context) error {
 		t.problem(err.Error())
 	default:
 		t.problem("Encounter some unknown error: " + java.ExceptionText(err))
+	}
+	if whole == nil {
+		deleted := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return failed[topic] != nil })
+		t.warn(usage.HarmOfDeletingOffsets(ctx, t.cl.Request, req.GroupID, deleted))
 	}
 	var rows [][]any
 	for _, topic := range topics {

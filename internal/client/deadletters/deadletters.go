@@ -60,20 +60,11 @@ func TopicOf(ctx context.Context, to kmsg.Requestor, group string) (string, erro
 // Obstacle asks one broker what keeps a topic from taking the dead letters of a group, and returns "" if nothing does.
 func Obstacle(ctx context.Context, cl *kgo.Client, broker int32, group, topic string) (string, error) {
 	to := cl.Broker(int(broker))
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", "1"
-	versions, err := req.RequestWith(ctx, to)
-	if err == nil {
-		err = kerr.ErrorForCode(versions.ErrorCode)
-	}
-	if err != nil {
-		return "", err
-	}
-	if !slices.ContainsFunc(versions.FinalizedFeatures, bringsDeadLetters) {
-		return "the feature share.version is below 2; raise it with gregor kafka-features", nil
+	if obstacle, err := FeatureObstacle(ctx, to); obstacle != "" || err != nil {
+		return obstacle, err
 	}
 
-	ofBroker, err := describe(ctx, to, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), dlq.BrokerPrefix, dlq.BrokerAutoCreate)
+	ofBroker, err := BrokerSettings(ctx, cl, broker)
 	if err != nil {
 		return "", err
 	}
@@ -89,6 +80,26 @@ func Obstacle(ctx context.Context, cl *kgo.Client, broker int32, group, topic st
 		return obstacle.Error(), nil //nolint:nilerr // The obstacle is the result.
 	}
 	return checkSubscriptions(ctx, cl, group, topic)
+}
+
+// FeatureObstacle returns why the cluster writes no dead letters at all, or "".
+func FeatureObstacle(ctx context.Context, to kmsg.Requestor) (string, error) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", "1"
+	versions, err := req.RequestWith(ctx, to)
+	if err == nil {
+		err = kerr.ErrorForCode(versions.ErrorCode)
+	}
+	if err != nil || slices.ContainsFunc(versions.FinalizedFeatures, bringsDeadLetters) {
+		return "", err
+	}
+	return "the feature share.version is below 2; raise it with gregor kafka-features", nil
+}
+
+// BrokerSettings returns the values of dlq.BrokerPrefix and dlq.BrokerAutoCreate.
+func BrokerSettings(ctx context.Context, cl *kgo.Client, broker int32) (map[string]string, error) {
+	name := strconv.Itoa(int(broker))
+	return describe(ctx, cl.Broker(int(broker)), kmsg.ConfigResourceTypeBroker, name, dlq.BrokerPrefix, dlq.BrokerAutoCreate)
 }
 
 // checkSubscriptions returns an obstacle if a member of the group reads the topic. It lists the groups first, because the search for

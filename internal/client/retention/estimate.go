@@ -35,7 +35,7 @@ func IgnoresLimit(ctx context.Context, cl *kgo.Client, topic string, change Chan
 		return false
 	}
 	t, err := ReadTopic(ctx, cl.Request, topic)
-	return err == nil && !effective(t.ownAfter(change), t.defaults(nil)).mayHave("delete")
+	return err == nil && !effective(change.ApplyTo(t.Own), t.defaults(nil)).mayHave("delete")
 }
 
 // Estimate returns sentences about what the limits of a topic delete at once after a change, and what that frees. It returns "" if
@@ -45,7 +45,7 @@ func Estimate(ctx context.Context, cl *kgo.Client, topic string, partitions []Ex
 	if err != nil {
 		return ""
 	}
-	l, known := t.stricterLimits(t.ownAfter(change), readDefaults(ctx, cl.Request))
+	l, known := t.stricterLimits(change.ApplyTo(t.Own), readDefaults(ctx, cl.Request))
 	if !known {
 		return ""
 	}

@@ -23,8 +23,22 @@ import (
 // Change has the new values of some settings. nil removes a setting.
 type Change map[string]*string
 
-func (c Change) touches(keys ...string) bool {
+// Touches tells whether the change sets or removes one of the settings.
+func (c Change) Touches(keys ...string) bool {
 	return slices.ContainsFunc(keys, func(key string) bool { _, changes := c[key]; return changes })
+}
+
+// ApplyTo returns a copy of the settings with the change made.
+func (c Change) ApplyTo(own map[string]string) map[string]string {
+	after := map[string]string{}
+	maps.Copy(after, own)
+	for key, value := range c {
+		delete(after, key)
+		if value != nil {
+			after[key] = *value
+		}
+	}
+	return after
 }
 
 // HowToKeep follows a Warning that is shown after the change.
@@ -50,10 +64,10 @@ func Format(key, value string) string {
 // none. It must be called before the change. What cannot be read counts as a possible loss. An empty name means all brokers.
 func Warning(ctx context.Context, send client.Send, kind kmsg.ConfigResourceType, name string, change Change) string {
 	switch {
-	case kind == kmsg.ConfigResourceTypeTopic && (change.touches(Keys...) || change.touches(config.TopicProtected) ||
-		change.touches(config.TopicRetentionGroups, config.TopicRetentionFinishedMs)):
+	case kind == kmsg.ConfigResourceTypeTopic && (change.Touches(Keys...) || change.Touches(config.TopicProtected) ||
+		change.Touches(GroupKeys...)):
 		return topicWarning(ctx, send, name, change)
-	case kind == kmsg.ConfigResourceTypeBroker && change.touches(brokerKeys()...):
+	case kind == kmsg.ConfigResourceTypeBroker && change.Touches(brokerKeys()...):
 		return brokerWarning(readBrokers(ctx, send, name), name == "", change)
 	}
 	return ""
@@ -65,7 +79,7 @@ func topicWarning(ctx context.Context, send client.Send, name string, change Cha
 		return fmt.Sprintf("This change may delete records of topic %s, whose settings cannot be read: %s.",
 			name, strings.TrimSuffix(client.ErrorText(err), "."))
 	}
-	losses := t.Losses(t.ownAfter(change), readDefaults(ctx, send))
+	losses := t.Losses(change.ApplyTo(t.Own), readDefaults(ctx, send))
 	return strings.TrimSpace(lossText("topic "+name, losses) + " " + t.HarmOf(losses))
 }
 
@@ -89,18 +103,6 @@ func (t Topic) Value(key string) string {
 		return value
 	}
 	return t.Inherited[key]
-}
-
-// ownAfter returns the topic's own settings after a change.
-func (t Topic) ownAfter(change Change) map[string]string {
-	after := maps.Clone(t.Own)
-	for key, value := range change {
-		delete(after, key)
-		if value != nil {
-			after[key] = *value
-		}
-	}
-	return after
 }
 
 // readDefaults returns the Defaults of each broker that answers.
@@ -180,7 +182,7 @@ func (b brokerSettings) values(layer kmsg.ConfigSource, change Change) map[strin
 	values := map[string]string{}
 	for _, s := range b {
 		value := s.Value
-		if change.touches(s.Name) {
+		if change.Touches(s.Name) {
 			value = valueAfter(s, layer, change[s.Name])
 		}
 		if value != nil {

@@ -14,7 +14,9 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/retention"
+	"gregor/internal/config"
 	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
 )
 
 // NamedGroup is a group of a topic's gregor.retention.groups, with its present positions in that topic.
@@ -67,13 +69,21 @@ func (g NamedGroup) Unfinished(partitions []retention.Extent) (d retention.Delet
 	return d
 }
 
-// Describe says how much of the partitions the group holds.
-func (g NamedGroup) Describe(partitions []retention.Extent) string {
+// Describe says how much of the partitions the group holds. checked is what the leaders have reported of the group, and may be empty.
+// Only they know whether they accept its offsets.
+func (g NamedGroup) Describe(partitions []retention.Extent, checked activity.Unfinished) string {
+	isRefused := !checked.UnknownSince.IsZero() && checked.Why != activity.PositionMissing
+	isConfirmed := checked.Led >= len(partitions) && checked.UnknownIn <= len(partitions)-len(g.positions)
 	switch {
 	case g.Err != nil:
 		return fmt.Sprintf("%s, whose position is unknown: %s", g.ID, strings.TrimSuffix(client.ErrorText(g.Err), "."))
 	case g.Type == "":
 		return fmt.Sprintf("%s, which does not exist, and so holds %s", g.ID, g.Unfinished(partitions))
+	case isRefused:
+		return fmt.Sprintf("%s, whose position the brokers cannot use. %s", g.ID, diagnose.DescribeUnfinished(checked))
+	case !isConfirmed:
+		return fmt.Sprintf("%s, which holds %s if the brokers accept its offsets; no report of theirs confirms that",
+			g.ID, g.Unfinished(partitions))
 	}
 	return fmt.Sprintf("%s, which holds %s", g.ID, g.Unfinished(partitions))
 }
@@ -100,8 +110,8 @@ func (g NamedGroup) Warning(partitions int) string {
 	case g.Err != nil:
 		return fmt.Sprintf("It is unknown whether group %s exists: %s.", g.ID, strings.TrimSuffix(client.ErrorText(g.Err), "."))
 	case g.Type == "":
-		return fmt.Sprintf("There is no group %s. Check the name, because %s keeps all its records until such a group has finished them. "+
-			"A share group needs no preparation. %s", g.ID, g.Topic, risk)
+		return fmt.Sprintf("There is no group %s. Check the name, because %s keeps all its records until such a group has finished them. %s",
+			g.ID, g.Topic, diagnose.BeforeFirstStart)
 	case g.Type == admin.ShareGroup || len(missing) == 0:
 		return ""
 	}
@@ -113,6 +123,36 @@ func NamedGroupWarnings(ctx context.Context, cl *kgo.Client, topic string, parti
 	for _, g := range ReadNamedGroups(ctx, cl, topic, ids) {
 		if warning := g.Warning(partitions); warning != "" {
 			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
+}
+
+// HarmOfDeletingGroups returns a warning for each of the groups that the retention of a topic waits for. It leaves out the topics whose
+// settings cannot be read, because deleting a group needs no rights on topics.
+func HarmOfDeletingGroups(ctx context.Context, send client.Send, groups ...string) []string {
+	if len(groups) == 0 {
+		return nil
+	}
+	all, _ := retention.ReadGroupSettings(ctx, send)
+	return waitingWarnings(all, groups...)
+}
+
+// HarmOfDeletingOffsets is HarmOfDeletingGroups for the offsets of one group in some topics.
+func HarmOfDeletingOffsets(ctx context.Context, send client.Send, group string, topics []string) []string {
+	if len(topics) == 0 {
+		return nil
+	}
+	chosen, _ := retention.ReadGroupSettings(ctx, send, topics...)
+	return waitingWarnings(chosen, group)
+}
+
+func waitingWarnings(all retention.GroupSettings, groups ...string) (warnings []string) {
+	for _, group := range groups {
+		if topics := all.Naming(group); len(topics) > 0 {
+			warnings = append(warnings, fmt.Sprintf("The retention of %s waits for group %s. Without its offsets, all records are kept, "+
+				"which can fill the disk, and its next consumers may repeat finished ones or skip others. "+
+				"If the group is no longer needed, remove it from %s.", diagnose.List(topics), group, config.TopicRetentionGroups))
 		}
 	}
 	return warnings

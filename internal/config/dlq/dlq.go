@@ -16,6 +16,7 @@ import (
 // The settings of a group, of a topic, and of the brokers.
 const (
 	GroupTopic       = "errors.deadletterqueue.topic.name"
+	GroupCopies      = "errors.deadletterqueue.copy.record.enable"
 	TopicEnable      = "errors.deadletterqueue.group.enable"
 	BrokerPrefix     = "errors.deadletterqueue.topic.name.prefix"
 	BrokerAutoCreate = "errors.deadletterqueue.auto.create.topics.enable"

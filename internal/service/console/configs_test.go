@@ -40,3 +40,13 @@ func TestRetentionPlanEstimatesTheLoss(t *testing.T) {
 	v.call("configs/set", `{"kind":"topic","name":"ledger","setting":"gregor.protected","value":"false"}`, "from -1 to 7d")
 	v.call("configs/set", `{"kind":"broker","name":"1","setting":"log.retention.ms","value":"1"}`, "does not keep are deleted")
 }
+
+func TestPlansWarnOfQueuesThatLoseOrKeepJobs(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t)
+	f.broker.Topic("t", 1, "gregor.retention.groups=g", "gregor.retention.finished.ms=1000")
+	f.commit("g", "t", 0)
+	v := f.visit()
+	v.await("group/delete", `{"group":"g"}`, "The retention of t waits for group g")
+	v.await("configs/set", `{"kind":"group","name":"g","setting":"errors.deadletterqueue.topic.name","value":"dlq.t"}`, "have no copies")
+}

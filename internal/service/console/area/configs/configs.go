@@ -188,6 +188,7 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 	if in.Setting == dlq.GroupTopic && !in.Unset {
 		p.Warning = deadletters.Warning(c.Ctx, c.Client(), in.Name, in.Value)
 	}
+	warnOfMissingCopies(c, p, in)
 	return p, nil
 }
 

@@ -5,6 +5,7 @@ package configs
 import (
 	"strings"
 
+	"gregor/internal/client/deadletters"
 	"gregor/internal/client/retention"
 	"gregor/internal/client/usage"
 	"gregor/internal/config"
@@ -25,13 +26,23 @@ func warnOfNamedGroups(c *route.Call, p *route.Plan, in ConfigChange) {
 	p.Warning = strings.TrimSpace(p.Warning + " " + strings.Join(warnings, " "))
 }
 
+func (in ConfigChange) change() retention.Change {
+	if in.Unset {
+		return retention.Change{in.Setting: nil}
+	}
+	return retention.Change{in.Setting: &in.Value}
+}
+
+// warnOfMissingCopies adds the groups whose failed jobs cannot be sent back after the change.
+func warnOfMissingCopies(c *route.Call, p *route.Plan, in ConfigChange) {
+	warnings := deadletters.CopyWarnings(c.Ctx, c.Client(), deadletters.ChangeOf(in.resourceType(), in.Name, in.change()))
+	p.Warning = strings.TrimSpace(p.Warning + " " + strings.Join(warnings, " "))
+}
+
 // describeRetention completes the plan for a change by which records are deleted sooner. Where the loss cannot be estimated, the
 // warning alone stays.
 func describeRetention(c *route.Call, p *route.Plan, in ConfigChange) {
-	change := retention.Change{in.Setting: &in.Value}
-	if in.Unset {
-		change[in.Setting] = nil
-	}
+	change := in.change()
 	warning := retention.Warning(c.Ctx, c.Client().Request, in.resourceType(), in.Name, change)
 	if warning == "" {
 		if in.Kind == "topic" && retention.IgnoresLimit(c.Ctx, c.Client(), in.Name, change) {

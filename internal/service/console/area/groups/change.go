@@ -13,6 +13,7 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/position"
+	"gregor/internal/client/usage"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
@@ -143,9 +144,11 @@ func deleteGroup(c *route.Call, in GroupName) (*route.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	warnings := []string{"Consumers that join it later begin where their auto.offset.reset says."}
+	warnings = append(warnings, usage.HarmOfDeletingGroups(c.Ctx, c.Client().Request, g.ID)...)
 	return &route.Plan{
 		Summary: fmt.Sprintf("Deletes %s with its offsets in %s.", g.ID, diagnose.Count(len(g.Committed()), "partition")),
-		Warning: "Consumers that join it later begin where their auto.offset.reset says.",
+		Warning: strings.Join(warnings, " "),
 		Command: diagnose.Command("group delete", g.ID),
 		Done:    "Deleted " + g.ID + ".",
 		Apply: func() error {
