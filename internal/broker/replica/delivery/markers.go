@@ -32,7 +32,7 @@ func (p *partition) passMarkers() (isAtRest bool, _ error) {
 		return true, nil
 	}
 
-	p.awaitsMarkers = p.log.AwaitReadable(replica.ReadCommitted, stable, p.work)
+	p.awaitsMarkers = p.log.AwaitReadable(replica.ReadCommitted, stable, 0, p.work)
 	if p.log.LastStable() != stable {
 		p.work.Wake(0)
 		return false, nil
