@@ -72,7 +72,7 @@ func TestDeadLettersWithoutCopiesGetAWarning(t *testing.T) {
 	t.Parallel()
 	r := newShareRig(t)
 	r.Topic("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")
-	const warning = ".* The dead letters of group workers have no copies, so a failed job of jobs is deleted"
+	const warning = ".* The dead letters of group workers have no copies. A failed job of jobs is deleted.* config set group:workers"
 	const copies = "errors.deadletterqueue.copy.record.enable"
 	r.expect("config set jobs gregor.retention.groups=workers", "0: ")
 	r.expect("config set group:workers errors.deadletterqueue.topic.name=dlq.jobs", "0: changed group:workers$")

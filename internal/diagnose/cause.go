@@ -97,7 +97,7 @@ var Kinds = []Kind{
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, JournalSpaceLow,
 	CertificateEnds, BackupDamaged, BackupOld, BackupUnpruned, FileLimit, ClocksDiffer, ExpiryWaits,
 	GroupBeyondEnd, GroupOvertaken, RetentionWaits, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
-	DeadLettersBlocked, KeyOrderWaits, ServiceTopicUnsuitable, JavaPluginsDiffer, RecordsRepaired,
+	DeadLettersBlocked, DeadLettersUncopied, KeyOrderWaits, ServiceTopicUnsuitable, JavaPluginsDiffer, RecordsRepaired,
 	TableGivenUp, TableGap, TableOverflow, SessionTimeoutsDiffer, TakeoverUnfinished, FilesExposed,
 	LoginsRefused, ClientsThrottled, ListenerOpen, ServiceExposed, DiskCordoned,
 }

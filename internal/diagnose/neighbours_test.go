@@ -218,7 +218,9 @@ var neighbours = []struct {
 
 func TestNeighboursOfEachCause(t *testing.T) {
 	// Causes does not return these kinds.
-	seen := map[Kind]bool{KeyOrderWaits: true, JavaWorkerFailed: true, JavaPluginsDiffer: true, ConnectorNameShared: true}
+	seen := map[Kind]bool{
+		DeadLettersUncopied: true, KeyOrderWaits: true, JavaWorkerFailed: true, JavaPluginsDiffer: true, ConnectorNameShared: true,
+	}
 	for _, n := range neighbours {
 		seen[n.not] = true
 		f := healthy()

@@ -3,6 +3,7 @@
 package diagnose
 
 import (
+	"gregor/internal/config"
 	"gregor/internal/config/dlq"
 	"gregor/internal/diagnose/activity"
 )
@@ -11,6 +12,7 @@ import (
 const (
 	SharePartitionsFull Kind = "share_partitions_full"
 	DeadLettersBlocked  Kind = "dead_letters_blocked"
+	DeadLettersUncopied Kind = "dead_letters_uncopied"
 	KeyOrderWaits       Kind = "key_order_waits"
 )
 
@@ -32,6 +34,19 @@ func DeadLettersCause(d activity.DeadLetters) Cause {
 		Title: "Topic " + d.Topic + " cannot take the dead letters of group " + d.Group, Detail: Say("The reason: {}.", d.Obstacle),
 	}
 	return c.withRemedy("Correct that, or name another topic with gregor config set group:GROUP {}=TOPIC.", dlq.GroupTopic)
+}
+
+// UncopiedCause is about a group whose dead letters only point to records that the topics delete once they are finished.
+func UncopiedCause(group string, topics []string) Cause {
+	c := Cause{
+		Kind: DeadLettersUncopied, Severity: Warning, Subject: group, Title: "The dead letters of group " + group + " have no copies",
+		Detail:  Say("A failed job of {} is deleted after {}, and cannot be sent back.", Name(List(topics)), config.TopicRetentionFinishedMs),
+		Command: Command("config set", "group:"+group, dlq.GroupCopies+"=true"),
+	}
+	if c.Command == "" { // The group's name cannot be written in a command.
+		return c.withRemedy("Turn on the group's {}.", dlq.GroupCopies)
+	}
+	return c
 }
 
 // KeyOrderCause takes a note on the record that holds back the most records of an ordered group.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/deadletters"
@@ -44,11 +43,7 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 	}
 
 	uncopied, err := deadletters.FindUncopied(ctx, cl, groups, deadletters.Changes{})
-	for _, u := range uncopied {
-		list = append(list, Finding{
-			Check: check, State: stateWarning, Found: command.EscapeControls(u.Risk()), Do: command.EscapeControls(u.Remedy()),
-		})
-	}
+	list = append(list, named(check, uncopied...)...)
 	if err != nil && unknown == nil {
 		unknown = append(unknown, unknownFinding(check, "the retention of failed jobs cannot be read: "+client.ErrorText(err)))
 	}

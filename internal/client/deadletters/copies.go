@@ -3,7 +3,6 @@
 package deadletters
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -21,24 +20,6 @@ import (
 	"gregor/internal/diagnose"
 )
 
-// Uncopied is a group whose dead letters only point to records that gregor.retention.finished.ms deletes.
-type Uncopied struct {
-	Group  string
-	Topics []string
-}
-
-// Risk is a sentence.
-func (u Uncopied) Risk() string {
-	return fmt.Sprintf("The dead letters of group %s have no copies, so a failed job of %s is deleted after %s and cannot be sent back.",
-		u.Group, diagnose.List(u.Topics), config.TopicRetentionFinishedMs)
-}
-
-// Remedy is a sentence without a full stop, because it may end with a command.
-func (u Uncopied) Remedy() string {
-	const copies = dlq.GroupCopies + "=true"
-	return "Turn the copies on: " + cmp.Or(diagnose.Command("config set", "group:"+u.Group, copies), copies)
-}
-
 // Changes has changes of settings by name. They need not be made yet.
 type Changes struct{ Topics, Groups map[string]retention.Change }
 
@@ -53,18 +34,19 @@ func ChangeOf(kind kmsg.ConfigResourceType, name string, change retention.Change
 	return c
 }
 
-// CopyWarnings names the groups that are Uncopied after the changes, if the changes concern that.
+// CopyWarnings names the groups whose failed jobs cannot be sent back after the changes, if the changes concern that.
 func CopyWarnings(ctx context.Context, cl *kgo.Client, c Changes) (warnings []string) {
 	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 
 	groups, err := c.concernedGroups(ctx, cl)
-	var found []Uncopied
+	var found []diagnose.Cause
 	if err == nil {
 		found, err = FindUncopied(ctx, cl, groups, c)
 	}
-	for _, u := range found {
-		warnings = append(warnings, u.Risk()+" "+u.Remedy())
+	for _, cause := range found {
+		risk, remedy := cause.Advice()
+		warnings = append(warnings, cause.Title+". "+risk+" Remedy: "+remedy)
 	}
 	if err != nil {
 		warnings = append(warnings, fmt.Sprintf("It is unknown whether %s deletes failed jobs whose dead letters have no copies: %s",
@@ -92,7 +74,7 @@ func touching(changes map[string]retention.Change, keys ...string) []string {
 }
 
 // FindUncopied examines the groups as they are after the changes. After an error, it also returns what it could find.
-func FindUncopied(ctx context.Context, cl *kgo.Client, groups []string, c Changes) (found []Uncopied, _ error) {
+func FindUncopied(ctx context.Context, cl *kgo.Client, groups []string, c Changes) (found []diagnose.Cause, _ error) {
 	before, refusal := admin.GroupSettings(ctx, cl, groups...)
 	groups = slices.DeleteFunc(admin.SortedSet(groups), func(group string) bool {
 		own := c.Groups[group].ApplyTo(before[group])
@@ -109,7 +91,7 @@ func FindUncopied(ctx context.Context, cl *kgo.Client, groups []string, c Change
 	maps.DeleteFunc(topics, func(_ string, own map[string]string) bool { return !config.GroupRetentionOf(own).DeletesFinished() })
 	for _, group := range groups {
 		if naming := topics.Naming(group); len(naming) > 0 {
-			found = append(found, Uncopied{group, naming})
+			found = append(found, diagnose.UncopiedCause(group, naming))
 		}
 	}
 	if refusal != nil {
