@@ -17,7 +17,7 @@ import (
 	"gregor/internal/diagnose/diagnosis"
 )
 
-// checkDeadLetterTopics asks a broker for the groups whose dead-letter topics cannot work.
+// checkDeadLetterTopics asks a broker for the groups whose dead-letter topics cannot work, or do not keep failed jobs.
 func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (list []Finding) {
 	const check = "dead letters"
 	to := cl.Broker(int(broker))
@@ -40,6 +40,12 @@ func checkDeadLetterTopics(ctx context.Context, cl *kgo.Client, broker int32) (l
 			blocked := activity.DeadLetters{Group: group, Topic: topic, Obstacle: obstacle}
 			list = append(list, named(check, diagnose.DeadLettersCause(blocked))...)
 		}
+	}
+
+	uncopied, err := deadletters.FindUncopied(ctx, cl, groups, deadletters.Changes{})
+	list = append(list, named(check, uncopied...)...)
+	if err != nil && unknown == nil {
+		unknown = append(unknown, unknownFinding(check, "the retention of failed jobs cannot be read: "+client.ErrorText(err)))
 	}
 	return append(list, unknown...)
 }
