@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"gregor/interop/randomtable"
 )
@@ -92,7 +93,7 @@ func (c *databaseCopy) allowDoubt() {
 func (c *databaseCopy) neighbour(tb *sourceTable) *sourceTable {
 	others := tb.copy.sources
 	if len(others) == 1 {
-		others = c.tables
+		others = c.firstTables
 	}
 	for i, other := range others {
 		if other == tb {
@@ -167,6 +168,57 @@ var ordinaryEvents = []databaseEvent{
 	}},
 }
 
+// creating returns an event that creates a table. In its transactions, # stands for a working name that the source's lists match.
+func creating(name string, key tableKey, transactions func(c *databaseCopy, tb *sourceTable) []string) databaseEvent {
+	return databaseEvent{name, func(c *databaseCopy, _ *sourceTable) {
+		tb := c.addTable(key)
+		tb.copy.allowRead()
+		tb.copy.mayBeReported = tb.copy.mayBeReported || c.rights == fewRights
+		for _, statements := range transactions(c, tb) {
+			c.run(tb, strings.ReplaceAll(statements, "#", "work"+tb.name[1:]))
+			time.Sleep(randomtable.Pick(c.random, []time.Duration{0, 400}) * time.Millisecond)
+		}
+	}}
+}
+
+func underWorkingName(statements string) string { return strings.ReplaceAll(statements, "@", "#") }
+
+// newTableEvents leave the table that they get alone.
+var newTableEvents = []databaseEvent{
+	creating("fill and rename", primaryKey, func(c *databaseCopy, tb *sourceTable) []string {
+		return []string{underWorkingName(tb.key.create+"; "+c.insert(tb)) + "; ALTER TABLE # RENAME TO @; " + c.change(tb)}
+	}),
+	creating("fill and attach", keyWith("PRIMARY KEY (k1)", "PARTITION BY RANGE (k1)"), func(c *databaseCopy, tb *sourceTable) []string {
+		return []string{
+			tb.key.create + "; CREATE TABLE @_rest PARTITION OF @ DEFAULT; ALTER TABLE @_rest REPLICA IDENTITY FULL; " + c.insert(tb),
+			`CREATE TABLE # (LIKE @ INCLUDING ALL); ALTER TABLE # REPLICA IDENTITY FULL;
+				WITH moved AS (DELETE FROM @_rest RETURNING *) INSERT INTO # TABLE moved;
+				ALTER TABLE @ ATTACH PARTITION # FOR VALUES FROM (0) TO (MAXVALUE)`,
+			c.change(tb),
+		}
+	}),
+	creating("add the key last", primaryKey, func(c *databaseCopy, tb *sourceTable) []string {
+		return []string{
+			"CREATE TABLE @ (k1 int NOT NULL, k2 int, n int, body json); " + c.insert(tb),
+			"ALTER TABLE @ ADD PRIMARY KEY (k1), REPLICA IDENTITY FULL", c.change(tb),
+		}
+	}),
+	creating("create an unlogged table", primaryKey, func(c *databaseCopy, tb *sourceTable) []string {
+		tb.copy.mayBeReported = true
+		return []string{strings.Replace(tb.key.create, "TABLE", "UNLOGGED TABLE", 1) + "; " + c.insert(tb)}
+	}),
+	creating("NOT NULL that is not valid", nullableKey, func(c *databaseCopy, tb *sourceTable) []string {
+		const constrain = `DO $$BEGIN IF current_setting('server_version_num')::int >= 180000 THEN
+			EXECUTE 'ALTER TABLE @ ADD NOT NULL k2 NOT VALID'; END IF; END$$`
+		return []string{tb.key.create + "; " + c.insert(tb) + "; INSERT INTO @ (k1, n) SELECT k1, 1 FROM @; " + constrain}
+	}),
+	{"stage rows", func(c *databaseCopy, tb *sourceTable) {
+		c.run(tb, "CREATE TABLE work0 AS TABLE @")
+		time.Sleep(randomtable.Pick(c.random, []time.Duration{0, 400}) * time.Millisecond)
+		c.run(tb, "INSERT INTO work0 TABLE @; DROP TABLE work0")
+	}},
+}
+
 var harmfulEvents = []databaseEvent{
 	{"kill the worker", func(c *databaseCopy, _ *sourceTable) {
 		c.allowDoubt()
@@ -187,6 +239,11 @@ var harmfulEvents = []databaseEvent{
 	{"rewrite the values", func(c *databaseCopy, tb *sourceTable) {
 		tb.copy.allowRead()
 		c.run(tb, "ALTER TABLE @ ALTER n TYPE int USING n + 100")
+	}},
+	{"row-level security", func(c *databaseCopy, tb *sourceTable) {
+		tb.copy.allowRead()
+		tb.copy.mayBeReported = tb.copy.mayBeReported || c.rights == fewRights
+		c.run(tb, "ALTER TABLE @ ENABLE ROW LEVEL SECURITY, ALTER n TYPE int USING n + 100")
 	}},
 	{"truncate a partition or two tables", func(c *databaseCopy, tb *sourceTable) {
 		other := c.neighbour(tb)
@@ -256,8 +313,9 @@ var harmfulEvents = []databaseEvent{
 		}
 	}),
 	harmful("leave the publication", func(c *databaseCopy, tb *sourceTable) []string {
-		// The source adds the table again.
-		const drop = "DO $$BEGIN ALTER PUBLICATION dbz_publication DROP TABLE @; EXCEPTION WHEN undefined_object THEN END$$"
+		// The source adds the table again if it may. No table can leave a publication for all tables.
+		const drop = `DO $$BEGIN ALTER PUBLICATION dbz_publication DROP TABLE @;
+			EXCEPTION WHEN undefined_object OR object_not_in_prerequisite_state THEN END$$`
 		return []string{drop, c.change(tb)}
 	}),
 	{"publish only inserts for a while", func(c *databaseCopy, tb *sourceTable) {

@@ -24,6 +24,10 @@ import (
 func startPostgres(t *testing.T) *localpostgres.Server {
 	programs, err := localpostgres.Programs()
 	fixture.Check(t, err)
+	return startPostgresOf(t, programs)
+}
+
+func startPostgresOf(t *testing.T, programs string) *localpostgres.Server {
 	server, err := localpostgres.Start(programs, "max_replication_slots=100", "max_wal_senders=40", "timezone='Asia/Kolkata'")
 	fixture.Check(t, err)
 	t.Cleanup(func() { fixture.Check(t, server.Stop()) })

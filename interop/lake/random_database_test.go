@@ -36,7 +36,11 @@ import (
 // TestRandomDatabases takes more seeds from SEEDS and SEED_BLOCK, or a single one from SEED.
 func TestRandomDatabases(t *testing.T) {
 	t.Parallel()
-	server, broker := startPostgres(t), startBroker(t)
+	servers, broker := []*localpostgres.Server{startPostgres(t)}, startBroker(t)
+	newest := fixture.Cache("postgres-18", "bin") // The long form of the suite connectors installs it.
+	if _, err := os.Stat(newest); err == nil {
+		servers = append(servers, startPostgresOf(t, newest))
+	}
 	for seed := range seeds.All(t, 10, 1) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
@@ -45,15 +49,19 @@ func TestRandomDatabases(t *testing.T) {
 			for i := range keys {
 				keys[i] = randomtable.Pick(random, tableKeys)
 			}
-			c := startDatabaseCopy(t, server, broker, fmt.Sprint("db", seed), random, randomtable.Pick(random, routeKinds), keys)
+			setup := copySetup{route: randomtable.Pick(random, routeKinds), rights: randomtable.Pick(random, rightsKinds), keys: keys}
+			c := startDatabaseCopy(t, servers[seed%uint64(len(servers))], broker, fmt.Sprint("db", seed), random, setup)
 
 			// A few kinds of harm leave tables for rule 2, and keep one report from hiding all other faults.
 			events := slices.Clone(ordinaryEvents)
+			for range 2 {
+				events = append(events, randomtable.Pick(random, newTableEvents))
+			}
 			for range 1 + random.IntN(4) {
 				events = append(events, randomtable.Pick(random, harmfulEvents))
 			}
 			for range 10 + random.IntN(25) {
-				c.happen(randomtable.Pick(random, events), randomtable.Pick(random, c.tables))
+				c.happen(randomtable.Pick(random, events), randomtable.Pick(random, c.firstTables))
 				time.Sleep(randomtable.Pick(random, []time.Duration{0, 0, 0, 30, 400}) * time.Millisecond)
 			}
 			c.judge()
@@ -66,25 +74,34 @@ func TestLossesOfACopyAreRepairedOrReported(t *testing.T) {
 	t.Parallel()
 	server, broker := startPostgres(t), startBroker(t)
 	for name, s := range map[string]struct {
-		route string
-		keys  []tableKey
+		copySetup
 		// events has the event of each table.
 		events []string
 	}{
 		"unrouted": {
-			noRoute, []tableKey{nullableKey, nullableKey, nullableKey, nullsNotDistinctKey, primaryKey, primaryKey},
+			copySetup{noRoute, ownPublication, []tableKey{
+				nullableKey, nullableKey, nullableKey, nullsNotDistinctKey, primaryKey, primaryKey,
+			}},
 			[]string{"share a key", "share a key briefly", "delete and insert", "delete and insert", "rename and back", "lose the topic"},
 		},
 		"merged": {
-			mergingRoute, []tableKey{primaryKey, primaryKey, primaryKey, primaryKey, primaryKey},
+			copySetup{mergingRoute, ownPublication, slices.Repeat([]tableKey{primaryKey}, 5)},
 			[]string{"truncate", "insert", "delete and insert", "truncate", "lose the topic"},
+		},
+		"migrated": {
+			copySetup{noRoute, allTables, slices.Repeat([]tableKey{primaryKey}, 4)},
+			[]string{"fill and rename", "fill and attach", "stage rows", "add the key last"},
+		},
+		"restricted": {
+			copySetup{noRoute, fewRights, slices.Repeat([]tableKey{primaryKey}, 4)},
+			[]string{"row-level security", "rewrite the values", "fill and rename", "create an unlogged table"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startDatabaseCopy(t, server, broker, name, rand.New(rand.NewPCG(1, 2)), s.route, s.keys)
+			c := startDatabaseCopy(t, server, broker, name, rand.New(rand.NewPCG(1, 2)), s.copySetup)
 			c.awaitComplete()
-			all := slices.Concat(ordinaryEvents, harmfulEvents)
+			all := slices.Concat(ordinaryEvents, newTableEvents, harmfulEvents)
 			for i, eventName := range s.events {
 				c.happen(all[slices.IndexFunc(all, func(e databaseEvent) bool { return e.name == eventName })], c.tables[i])
 			}
@@ -99,6 +116,18 @@ const noRoute, renamingRoute, mergingRoute, logicalRoute = "none", "rename", "me
 const mergedTables = 3
 
 var routeKinds = []string{noRoute, noRoute, renamingRoute, mergingRoute, mergingRoute, logicalRoute}
+
+// The kinds of rights. A superuser fills a filtered publication or has one for all tables. The guide's user owns
+// nothing, so an administrator creates its publication.
+const ownPublication, allTables, fewRights = "own publication", "all tables", "few rights"
+
+var rightsKinds = []string{ownPublication, allTables, fewRights}
+
+// copySetup has a key for each table that exists from the start.
+type copySetup struct {
+	route, rights string
+	keys          []tableKey
+}
 
 // sourceTable has the columns k1, k2 and n, and others that are not compared.
 type sourceTable struct {
@@ -120,19 +149,20 @@ type tableCopy struct {
 // databaseCopy has a worker of its own, so that it can kill the worker.
 type databaseCopy struct {
 	recipeCopy
-	random  *rand.Rand
-	route   string
-	tables  []*sourceTable
-	copies  []*tableCopy
-	history []string
+	copySetup
+	random *rand.Rand
+	// Events pick from firstTables. tables also has those that events have created.
+	tables, firstTables []*sourceTable
+	copies              []*tableCopy
+	history             []string
 	// ran has the advised commands that have been run.
 	ran map[string]bool
 }
 
 func startDatabaseCopy(
-	t *testing.T, server *localpostgres.Server, broker *fixture.Server, name string, random *rand.Rand, route string, keys []tableKey,
+	t *testing.T, server *localpostgres.Server, broker *fixture.Server, name string, random *rand.Rand, setup copySetup,
 ) *databaseCopy {
-	c := &databaseCopy{random: random, route: route, ran: map[string]bool{}}
+	c := &databaseCopy{random: random, copySetup: setup, ran: map[string]bool{}}
 	c.place, c.database = inDirectory(t), newDatabase(t, server, name)
 	t.Cleanup(func() { // The server has a limited number of slots.
 		c.sql("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '" + name + "' AND NOT active")
@@ -144,15 +174,20 @@ func startDatabaseCopy(
 	c.worker, c.admin = startWorker(t, broker, name, more...), kadm.NewClient(fixture.Connect(t, broker.Addr))
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("the route %s, the worker's settings %v, and the events:\n%s", route, more, strings.Join(c.history, "\n"))
+			t.Logf("the route %s, %s, the worker's settings %v, and the events:\n%s", c.route, c.rights, more, strings.Join(c.history, "\n"))
 		}
 	})
 
-	for i, key := range keys {
-		c.addTable(i, key)
+	for _, key := range c.keys {
+		tb := c.addTable(key)
+		c.run(tb, tb.key.create+"; "+c.insert(tb))
 	}
-	c.setSource(c.routeSettings().with(settings{
-		"table.include.list": `public.t\d`, "publish.via.partition.root": "true",
+	c.firstTables = slices.Clone(c.tables)
+	if random.IntN(2) == 0 { // A server in FIPS mode refuses the function.
+		c.sql("ALTER FUNCTION md5(text) RENAME TO refused_md5")
+	}
+	c.setSource(c.routeSettings().with(c.grantRights(), settings{
+		"table.include.list": `public.t\d+,public.work\d+`, "publish.via.partition.root": "true",
 		"incremental.snapshot.chunk.size": fmt.Sprint(16 + random.IntN(60)),
 		"status.update.interval.ms":       randomtable.Pick(random, []string{"200", "200", "3000"}),
 		"gregor.restart.backoff.ms":       "100", "gregor.restart.backoff.max.ms": "1000",
@@ -161,14 +196,33 @@ func startDatabaseCopy(
 		topics := assert.Must(c.admin.ListTopics(t.Context()))
 		return !slices.ContainsFunc(c.copies, func(tc *tableCopy) bool { return !topics.Has(tc.topic) })
 	})
-	c.setSink(nil)
-	if route != noRoute {
+	c.setSink(settings{"topics.regex": name + `[.]public[.](t\d+|new_t\d+|merged)`}) // The topics of working names are no copies.
+	if c.route != noRoute {
 		await.True(t, "the command that confirms the topics", func() bool { return c.runCommands("confirm") > 0 })
 	}
 	return c
 }
 
-func (c *databaseCopy) addTable(number int, key tableKey) {
+// grantRights returns the source's settings for its kind of rights.
+func (c *databaseCopy) grantRights() settings {
+	switch c.rights {
+	case allTables:
+		return settings{"publication.autocreate.mode": "all_tables"}
+	case fewRights:
+		var names []string
+		for _, tb := range c.tables {
+			names = append(names, tb.name)
+		}
+		c.sql(fmt.Sprintf(`CREATE ROLE %[1]s LOGIN REPLICATION; GRANT SELECT ON %[2]s TO %[1]s;
+			CREATE PUBLICATION dbz_publication FOR TABLE %[2]s WITH (publish_via_partition_root)`, c.name, strings.Join(names, ", ")))
+		return settings{"database.user": c.name}
+	}
+	return settings{}
+}
+
+// addTable leaves it to the caller to create the table.
+func (c *databaseCopy) addTable(key tableKey) *sourceTable {
+	number := len(c.tables)
 	tb := &sourceTable{name: fmt.Sprint("t", number), key: key, lastKey: number * 1_000_000}
 	isMerged := (c.route == mergingRoute || c.route == logicalRoute) && number < mergedTables
 	switch {
@@ -186,7 +240,7 @@ func (c *databaseCopy) addTable(number int, key tableKey) {
 		c.copies = append(c.copies, tb.copy)
 	}
 	tb.copy.sources, c.tables = append(tb.copy.sources, tb), append(c.tables, tb)
-	c.run(tb, tb.key.create+"; "+c.insert(tb))
+	return tb
 }
 
 func (c *databaseCopy) routeSettings() settings {
@@ -195,7 +249,7 @@ func (c *databaseCopy) routeSettings() settings {
 	}
 	s := settings{
 		"transforms": "rename", "transforms.rename.type": "RegexRouter",
-		"transforms.rename.regex": `(.*)\.(t\d)`, "transforms.rename.replacement": "$1.new_$2",
+		"transforms.rename.regex": `(.*)\.(t\d+)`, "transforms.rename.replacement": "$1.new_$2",
 	}
 	if c.route == renamingRoute {
 		return s
@@ -259,6 +313,18 @@ func (c *databaseCopy) runCommands(kind string) (count int) {
 	return count
 }
 
+// runStatements pastes the SQL that the source's status shows. The status may be outdated, so errors are only noted.
+func (c *databaseCopy) runStatements() {
+	pattern := regexp.MustCompile(`run this in the database: ((?:[A-Z][^;]*; ?)+)`)
+	for _, match := range pattern.FindAllStringSubmatch(c.status(c.name), -1) {
+		statements := strings.ReplaceAll(match[1], `\"`, `"`)
+		_, err := c.conn.Exec(c.t.Context(), statements).ReadAll()
+		if !c.ran[statements] {
+			c.ran[statements], c.history = true, append(c.history, fmt.Sprint(time.Now().Format("15:04:05.000 "), statements, " ", err))
+		}
+	}
+}
+
 func (c *databaseCopy) icebergTable(tc *tableCopy) table {
 	return c.place.table(strings.ReplaceAll(tc.topic, ".", "_"))
 }
@@ -286,7 +352,7 @@ func (c *databaseCopy) difference(tc *tableCopy) string {
 func (tc *tableCopy) isNamed(sourceStatus string) bool {
 	_, doubts, _ := strings.Cut(sourceStatus, "an administrator")
 	return strings.Contains(doubts, "ALTER PUBLICATION may have") || slices.ContainsFunc(tc.sources, func(tb *sourceTable) bool {
-		return regexp.MustCompile(`(given up|of) public\.` + tb.name + `\b`).MatchString(doubts)
+		return regexp.MustCompile(`(given up|does not copy|of) public\.` + tb.name + `\b`).MatchString(doubts)
 	})
 }
 
@@ -323,6 +389,7 @@ func (c *databaseCopy) judge() {
 		})
 	}
 	c.wantHarmlessCopiesUntouched()
+	c.wantMetricsOfUncopiedTables()
 	c.t.Logf("%d of %d copies differ and are reported", reported, len(c.copies))
 
 	for _, tc := range c.copies {
@@ -336,6 +403,20 @@ func (c *databaseCopy) judge() {
 		c.run(tb, c.insert(tb))
 	}
 	c.awaitComplete()
+}
+
+// wantMetricsOfUncopiedTables also wants no word about a working name, because no table has one any more.
+func (c *databaseCopy) wantMetricsOfUncopiedTables() {
+	pattern := regexp.MustCompile(`(?:given up|does not copy) (public\.\w+)`)
+	await.Until(c.t, "the metrics of the named tables", func() (bool, string) {
+		status := c.status(c.name)
+		_, metrics := c.worker.call(http.MethodGet, "/metrics", nil)
+		lacksMetric := func(match []string) bool {
+			return !strings.Contains(string(metrics), `table_given_up{connector="`+c.name+`",table="`+match[1]+`"`)
+		}
+		named := pattern.FindAllStringSubmatch(status, -1)
+		return !strings.Contains(status, "public.work") && !slices.ContainsFunc(named, lacksMetric), status
+	})
 }
 
 func (c *databaseCopy) wantHarmlessCopiesUntouched() {
@@ -358,6 +439,7 @@ func (c *databaseCopy) wantHarmlessCopiesUntouched() {
 func (c *databaseCopy) awaitComplete() {
 	await.Until(c.t, "complete copies", func() (bool, string) {
 		time.Sleep(readPause)
+		c.runStatements()
 		c.runCommands("again")
 		if stopped := slices.DeleteFunc(slices.Clone(c.copies), func(tc *tableCopy) bool { return !c.hasStopped(tc) }); len(stopped) > 0 {
 			for _, tc := range stopped {

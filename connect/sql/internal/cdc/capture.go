@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -45,6 +46,10 @@ type capture struct {
 
 	skipped *skippedTopics
 	givenUp givenUpTables
+	// blocked has the tables that wait for a change in the database, by SCHEMA.TABLE.
+	blocked map[string]blockedTable
+	// unpublishable has the OIDs of the tables that the last attempt could not add to the publication. The monitor replaces the map.
+	unpublishable atomic.Pointer[map[uint32]bool]
 	// hasNewMarks is set while a mark in givenUp may not be durable.
 	hasNewMarks bool
 	// isRestart is set if the connector has an offset. A first start refuses a table that a later one gives up.

@@ -3,6 +3,7 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ const tablesQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, rel
 					AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)))
 				AND NOT coalesce(to_jsonb(t) -> 'attnames' ? attname::text, false)) END AS generated,
 		has_schema_privilege(n.oid, 'USAGE') AS reachable, has_any_column_privilege(c.oid, 'SELECT') AS readable,
-		has_table_privilege(c.oid, 'SELECT') AS lockable, t.pubname IS NOT NULL AS streamed,
+		has_table_privilege(c.oid, 'SELECT') AS lockable, row_security_active(c.oid) AS rowsecurity, t.pubname IS NOT NULL AS streamed,
 		c.oid IN (SELECT prrelid FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE p.pubname = $1) AS listed,
 		ARRAY (SELECT (SELECT nspname FROM pg_namespace WHERE oid = child.relnamespace) || '.' || child.relname
 			FROM pg_inherits JOIN pg_class child ON child.oid = inhrelid
@@ -49,6 +50,7 @@ type table struct {
 	// Generated has s or v for each stored or virtual column of the replica identity that is not published, from version 18 on.
 	Generated                     string
 	Reachable, Readable, Lockable bool
+	RowSecurity                   bool // It is set if policies may hide rows from the user, so that a snapshot fails.
 	Streamed                      bool // It is set if the server sends changes under this table's name.
 	Listed                        bool // It is set if the publication names the table.
 	Columns                       []string
@@ -70,6 +72,9 @@ func isSent(t table) bool { return t.captured && t.Streamed }
 
 func (t table) id() string     { return t.Schema + "." + t.Name }
 func (t table) quoted() string { return event.Quote(t.Schema, t.Name) }
+
+// family returns the OID of the table's root, or its own if it is no partition.
+func (t table) family() uint32 { return cmp.Or(t.Root, t.OID) }
 
 // only returns the table without those that inherit from it, which are tables of their own to a publication.
 func (t table) only() string {
@@ -118,7 +123,12 @@ func keep(tables []table, wanted func(table) bool) []table {
 	return slices.DeleteFunc(slices.Clone(tables), func(t table) bool { return !wanted(t) })
 }
 
+// notValidated is a condition on a row of pg_attribute. From version 18 on, NOT NULL can be added as NOT VALID.
+// That sets attnotnull, although older rows may have NULL.
+const notValidated = `EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'n' AND attnum = ANY (conkey) AND NOT convalidated)`
+
 const attributesQuery = `SELECT attname AS name, attnum AS number, atttypid::int8 AS type, atttypmod AS modifier, attnotnull AS notnull,
+		` + notValidated + ` AS notvalidated,
 		attgenerated <> '' AS generated, CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS default
 	FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 	WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
@@ -130,6 +140,13 @@ type attribute struct {
 	Modifier           int32
 	Number             int // It counts from 1, and dropped columns keep theirs.
 	NotNull, Generated bool
+	NotValidated       bool // It is set if NotNull does not hold for older rows.
+}
+
+// mayHaveNull reports whether a row may have NULL in one of the named columns. A comparison of keys would leave out that row.
+func mayHaveNull(attributes []attribute, names []string) bool {
+	allowsNull := func(a attribute) bool { return (!a.NotNull || a.NotValidated) && slices.Contains(names, a.Name) }
+	return slices.ContainsFunc(attributes, allowsNull)
 }
 
 // keyQuery finds the primary key, or else the replica identity, or else the first unique index.

@@ -89,8 +89,8 @@ func (c *capture) readChunk(r *reading, job offset.Job) (*chunk, error) {
 }
 
 func (c *capture) queryChunk(r *reading, job offset.Job) (*chunk, error) {
-	locker := snapshot{capture: c, session: c.session, tables: []table{r.table}}
-	if err := locker.lock(); stateOf(err) == stateNoTable {
+	locker := snapshot{capture: c, session: c.session}
+	if err := locker.lock([]table{r.table}); stateOf(err) == stateNoTable {
 		return nil, errRewritten
 	} else if err != nil {
 		return nil, err
@@ -171,8 +171,7 @@ func (c *capture) planChunk(r *reading, job offset.Job) (scan, error) {
 
 	var types []uint32
 	for _, names := range [][]string{k.Columns, {job.Surrogate}} {
-		allowsNull := slices.ContainsFunc(attributes, func(a attribute) bool { return !a.NotNull && slices.Contains(names, a.Name) })
-		if s.order == nil && !allowsNull {
+		if s.order == nil && !mayHaveNull(attributes, names) {
 			s.order, types = usedColumns(s.records, attributes, names)
 		}
 	}

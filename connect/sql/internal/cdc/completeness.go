@@ -25,7 +25,7 @@ type copyFacts struct {
 	definition
 	// id has the form SCHEMA.TABLE.
 	id string
-	// givenUpReason is set if the task does not send the table. givenUpRemedy is set too if a person must act.
+	// givenUpReason is set if the task has given up the table, or if the table is blocked. givenUpRemedy is set too if a person must act.
 	givenUpReason, givenUpRemedy string
 	// destination is the topic that gets the records. isMerged is set if the keys of other tables can
 	// meet this table's there, and awaitsSharer while one of the destination's tables is being read again.
@@ -67,7 +67,7 @@ type judgement struct {
 // completeness judges a copy. The first matching row decides:
 //
 //	facts                                                result      needs a person
-//	the table was given up                               incomplete  yes
+//	the table was given up, or is blocked                incomplete  yes
 //	the topic is missing                                 incomplete  yes
 //	two rows have had the same key                       incomplete  yes
 //	a record was skipped                                 incomplete  yes
@@ -75,7 +75,7 @@ type judgement struct {
 //	a partition is unlogged                              unknown     yes
 //	the topic has records from before an interruption    unknown     yes
 //	the topic that a transform chooses may have them     unknown     yes
-//	a new partition may have lost rows unseen            unknown     yes
+//	a new table or partition may have lost rows unseen   unknown     yes
 //	an attached partition may have been detached unseen  unknown     yes
 //	records may have been skipped without a mark         unknown     yes
 //	no unique index covers message.key.columns           unknown     yes
@@ -123,7 +123,7 @@ func (f copyFacts) completeness() judgement {
 		return judge(unknown, "the topics that the source's transforms choose may have records of an earlier copy, and may lack deletes",
 			"if those topics were new or the copies equal their tables, run: "+tokenCommand(f.connector, confirmProperty, f.routingToken))
 	case f.MayHaveSurplus:
-		return judge(unknown, surplusReason(f.id, "a new partition may have been truncated or removed"),
+		return judge(unknown, surplusReason(f.id, "the new table or a new partition may have been replaced, truncated or removed"),
 			"if "+surplusRemedy+". If the copy is written by iceberg-sink from a topic with one partition, set "+
 				event.TruncateProperty+"=follow instead")
 	case f.hasPassingDoubt:

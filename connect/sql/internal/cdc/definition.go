@@ -5,6 +5,8 @@ package cdc
 import (
 	"cmp"
 	"context"
+	"crypto/md5"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -44,12 +46,12 @@ const definitionsQuery = `SELECT c.oid::int8,
 			ORDER BY indisprimary DESC, indisreplident DESC, i.relname LIMIT 1) AS key,
 		(SELECT jsonb_agg(jsonb_build_object('columns', names, 'proof', CASE WHEN (to_jsonb(x) -> 'indnullsnotdistinct') = 'true'
 				THEN 'nulls_not_distinct' WHEN required THEN '' ELSE 'nullable' END, 'root', pg_partition_root(indexrelid)::oid::int8))
-			FROM pg_index x, LATERAL (SELECT array_agg(attname) AS names, bool_and(attnotnull) AS required FROM pg_attribute
-				WHERE attrelid = c.oid AND attnum = ANY (indkey[:indnkeyatts - 1])) indexed
+			FROM pg_index x, LATERAL (SELECT array_agg(attname) AS names, bool_and(attnotnull AND NOT ` + notValidated + `) AS required
+				FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey[:indnkeyatts - 1])) indexed
 			WHERE indrelid = c.oid AND indisunique AND indisvalid AND indexprs IS NULL AND indpred IS NULL) AS indexes,
 		(SELECT NOT (pubinsert AND pubupdate AND pubdelete AND pubtruncate) FROM pg_publication WHERE pubname = $2) AS lacks_operations,
 		(SELECT p.xmin::text::int8 FROM pg_publication p WHERE pubname = $2) AS publication_version,
-		(SELECT left(md5(p::text), 8) FROM pg_publication p WHERE pubname = $2) AS publication_settings
+		(SELECT p::text FROM pg_publication p WHERE pubname = $2) AS publication_settings
 	FROM pg_class c, LATERAL (WITH RECURSIVE tree (oid) AS (SELECT c.oid
 				UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = oid AND c.relkind = 'p')
 			SELECT jsonb_object_agg(oid, concat_ws('.', relfilenode, i.xmin)) AS files,
@@ -77,13 +79,12 @@ type definition struct {
 	KeyProof  keyProof `json:"key_proof,omitempty"`
 	// KeyRoot is the partitioned index that covers the key, or 0. The partitions of one such index never have the same key.
 	KeyRoot uint32 `json:"key_root,omitempty"`
-	keyFindings
+
+	doubts
 
 	// PublicationVersion changes with each ALTER PUBLICATION other than one of its tables, and PublicationSettings with its effect.
 	PublicationVersion  uint32 `json:"publication_version,omitempty"`
 	PublicationSettings string `json:"publication_settings,omitempty"`
-	// PublicationDoubt is the token of the doubt that such a change, which was undone before a review, has left out changes.
-	PublicationDoubt string `json:"publication_doubt,omitempty"`
 
 	// ColumnCount is the highest number that a column has had, including dropped columns.
 	ColumnCount int `json:"column_count,omitempty"`
@@ -91,19 +92,12 @@ type definition struct {
 	ColumnNames []string `json:"column_names,omitempty"`
 	// Child is SCHEMA.TABLE of one table that inherits from this table, or is empty.
 	Child string `json:"child,omitempty"`
-	// MayHaveSkipped is set if an earlier release, which left no marks, was allowed to skip records, or
-	// if somebody else has moved the slot or the stored position in the log.
-	MayHaveSkipped bool `json:"skipped_unknown,omitempty"`
 
 	// Revision counts the changes that have needed an incremental snapshot, and Unread is set until the last of those is complete.
 	Revision int  `json:"revision,omitempty"`
 	Unread   bool `json:"unread,omitempty"`
 	// HasLostRows is set with Unread if rows may have gone without an event, so that the snapshot must begin with a TRUNCATE.
 	HasLostRows bool `json:"lost_rows,omitempty"`
-	// MayHaveSurplus is set if it is unknown whether rows have gone without an event, and the task may not send such a TRUNCATE.
-	MayHaveSurplus bool `json:"surplus_unknown,omitempty"`
-	// MayBeEmptied is set if another table has had a TRUNCATE event, and it is unknown whether the two share a topic.
-	MayBeEmptied bool `json:"emptied_unknown,omitempty"`
 	// NewPartitions has each partition from its first row or its first review, until a review has judged what preceded that review.
 	NewPartitions map[uint32]newPartition `json:"new_partitions,omitempty"`
 
@@ -114,6 +108,32 @@ type definition struct {
 	IsWhole  bool `json:"whole,omitempty"`
 	IsUnsent bool `json:"unsent,omitempty"`
 }
+
+// doubts has all that speaks against a table's copy and that the catalog does not show. Each new definition
+// takes them over as a whole, and a refill that a user has asked for ends them all.
+type doubts struct {
+	keyFindings
+	// PublicationDoubt is a token, and is set if an ALTER PUBLICATION that was undone before a review may have left out changes.
+	PublicationDoubt string `json:"publication_doubt,omitempty"`
+	// MayHaveSkipped is set if an earlier release, which left no marks, was allowed to skip records, or
+	// if somebody else has moved the slot or the stored position in the log.
+	MayHaveSkipped bool `json:"skipped_unknown,omitempty"`
+	// MayHaveSurplus is set if it is unknown whether rows have gone without an event. If the task may send
+	// a TRUNCATE, the next review sets HasLostRows instead.
+	MayHaveSurplus bool `json:"surplus_unknown,omitempty"`
+	// MayBeEmptied is set if another table has had a TRUNCATE event, and it is unknown whether the two share a topic.
+	MayBeEmptied bool `json:"emptied_unknown,omitempty"`
+}
+
+// settingsDigest shortens the text of a publication's row to the form that definitions store. The server
+// cannot do that, because it refuses md5() in FIPS mode.
+func settingsDigest(row string) string {
+	sum := md5.Sum([]byte(row))
+	return hex.EncodeToString(sum[:4])
+}
+
+// isReviewed is false for an exact copy's table that has no definition, or that only the stream has seen.
+func (d definition) isReviewed() bool { return d.Files != nil }
 
 // outdated returns the definition with which the table is read again.
 func (d definition) outdated() definition {
@@ -143,7 +163,7 @@ func (d definition) withoutConfirmed(tokens []string) definition {
 func (d definition) cause() string { return fmt.Sprintf("%d.%d", d.OID, d.Revision) }
 
 // follow returns the definition to store in the place of d, which is zero for a new table.
-// In now, Unread and HasLostRows say what the new partitions need.
+// In now, Unread, HasLostRows and MayHaveSurplus say what the new partitions need.
 func (d definition) follow(now definition) definition {
 	hasLostRows := now.HasLostRows || d.hasRewrittenPartition(now) || d.rewrittenKeyColumn(now) != ""
 	isOtherTable := d.OID != now.OID || d.Membership != now.Membership
@@ -158,9 +178,9 @@ func (d definition) follow(now definition) definition {
 	now.Revision, now.Unread = d.Revision, d.Unread
 	if now.Columns != nil { // Only an exact copy has columns.
 		now.TopicID = cmp.Or(now.TopicID, d.TopicID)
-		now.MayHaveSkipped, now.keyFindings = d.MayHaveSkipped, d.keyFindings
 		now.IsUnsent = d.IsUnsent || d.OID == 0
-		now.PublicationDoubt, now.MayBeEmptied = d.PublicationDoubt, d.MayBeEmptied
+		d.MayHaveSurplus = (d.MayHaveSurplus || now.MayHaveSurplus) && !now.HasLostRows
+		now.doubts = d.doubts
 		if d.PublicationVersion != now.PublicationVersion && d.PublicationSettings == now.PublicationSettings {
 			now.PublicationDoubt = fmt.Sprintf("%08x", now.PublicationVersion) // All tables get the same token.
 		}

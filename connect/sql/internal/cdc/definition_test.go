@@ -48,3 +48,25 @@ func TestWhatFollowsFromAChangedDefinition(t *testing.T) {
 		}
 	}
 }
+
+// The value is that of left(md5('abc'), 8) in PostgreSQL. Another digest would make a stored definition look like a changed publication.
+func TestTheDigestOfAPublicationIsTheStoredOne(t *testing.T) {
+	if got := settingsDigest("abc"); got != "90015098" {
+		t.Errorf("got %s, want 90015098", got)
+	}
+}
+
+func TestADefinitionPassesOnAllItsDoubts(t *testing.T) {
+	d := itemsDefinition()
+	d.doubts = doubts{keyFindings{1, "a", "b", "c"}, "d", true, true, true}
+	if got := d.follow(itemsDefinition()).doubts; got != d.doubts {
+		t.Errorf("got %+v, want %+v", got, d.doubts)
+	}
+}
+
+func TestANotNullThatIsNotValidOrdersNoRows(t *testing.T) {
+	attributes := []attribute{{Name: "shop", NotNull: true}, {Name: "code", NotNull: true, NotValidated: true}}
+	if mayHaveNull(attributes, []string{"shop"}) || !mayHaveNull(attributes, []string{"shop", "code"}) {
+		t.Error("want NULL to be possible only in code")
+	}
+}

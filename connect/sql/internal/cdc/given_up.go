@@ -101,13 +101,16 @@ func (c *capture) GiveUp(id, topic string, failure error) error {
 	if c.givenUp[id].token != "" {
 		return nil
 	}
-
-	cause := failure.Error()
-	if obstacle, ok := errors.AsType[*event.ObstacleError](failure); ok {
-		cause = obstacle.Cause
-	}
-	c.markGivenUp(id, givenUpTable{topic: topic, cause: cause, token: newToken()})
+	c.markGivenUp(id, givenUpTable{topic: topic, cause: causeOf(failure), token: newToken()})
 	return nil
+}
+
+// causeOf leaves out the advice for a task that has failed.
+func causeOf(failure error) string {
+	if obstacle, ok := errors.AsType[*event.ObstacleError](failure); ok {
+		return obstacle.Cause
+	}
+	return failure.Error()
 }
 
 func newToken() string { return uuid.NewString()[:8] }
@@ -183,8 +186,7 @@ func (i *incremental) resumeIfDue(id string, now definition) error {
 	// The refill's TRUNCATE also ends all doubts about the topic's earlier records.
 	now.HasLostRows = true
 	d := i.known[id].follow(now)
-	d.TopicID, d.MayHaveSkipped = now.TopicID, false
-	d.keyFindings, d.PublicationDoubt = keyFindings{KeyRevision: d.KeyRevision}, ""
+	d.TopicID, d.doubts = now.TopicID, doubts{keyFindings: keyFindings{KeyRevision: d.KeyRevision}}
 	records := []connect.Record{i.remember(id, d), i.unmarkGivenUp(id), i.unmark(mark.topic)}
 	if destination := i.routes.destination(mark.topic); i.interrupted[destination].topicID != "" {
 		records = append(records, i.unmark(destination))

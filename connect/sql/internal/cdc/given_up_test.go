@@ -58,7 +58,11 @@ func (c *tableCopy) runUntil(what string, isDone func() bool) {
 		}
 		for _, r := range records {
 			if envelope, ok := r.Value.Value.(connect.Struct); ok {
-				c.events = append(c.events, fmt.Sprint(envelope.Get("op"), " ", r.Headers[len(r.Headers)-1].Data.Value))
+				mark := "unmarked"
+				if len(r.Headers) > 0 {
+					mark = fmt.Sprint(r.Headers[len(r.Headers)-1].Data.Value)
+				}
+				c.events = append(c.events, fmt.Sprint(envelope.Get("op"), " ", mark))
 			}
 		}
 
@@ -97,10 +101,7 @@ func (c *tableCopy) advisedSetting() (setting string) {
 func (c *tableCopy) wantPassedOver() {
 	c.t.Helper()
 	c.commit(7, itemsOID, "items", "7")
-	c.runUntil("the end of the log", func() (isThere bool) {
-		c.change(func() { isThere = c.slot.Confirmed == c.facts.LogEnd })
-		return isThere
-	})
+	c.awaitEndOfLog()
 	c.wantEvents()
 	c.awaitVerdict(tablesink.CopyIncomplete)
 }

@@ -20,6 +20,7 @@ import (
 const (
 	incrementalPoll = 20 * time.Millisecond
 	maxRetryDelay   = time.Second
+	maxPatience     = 10 * time.Minute
 
 	// causeKeyConflict is the cause of a job that restores rows with a deferrable key.
 	causeKeyConflict = "key"
@@ -51,6 +52,10 @@ type incremental struct {
 	unseen  []uint32 // These transactions were sent during the reading, and queries may not see them yet.
 	txID    uint32   // It is the last transaction that has begun.
 
+	// heldSince is when the first job began to wait, or zero. Other tables go first once it has waited for the time patience.
+	heldSince time.Time
+	patience  time.Duration
+
 	retryAt, reviewAt time.Time
 	refills           map[string]refill        // The keys are SCHEMA.TABLE.
 	pasts             map[uint32]partitionPast // These are of the new partitions that wait for the stream.
@@ -58,7 +63,7 @@ type incremental struct {
 
 func (c *capture) newIncremental() *incremental {
 	return &incremental{
-		capture: c, refills: map[string]refill{}, pasts: map[uint32]partitionPast{},
+		capture: c, refills: map[string]refill{}, pasts: map[uint32]partitionPast{}, patience: c.statusInterval,
 		alarm: time.AfterFunc(incrementalPoll, func() { c.feedback.send(true) }),
 	}
 }
@@ -179,7 +184,10 @@ func (i *incremental) read(job offset.Job) (err error) {
 			return err
 		}
 	}
-	i.chunk = found
+	i.chunk, i.heldSince, i.patience = found, time.Time{}, i.statusInterval
+	if i.blocked[job.Table].isUnreadable {
+		delete(i.blocked, job.Table)
+	}
 	i.status.set(statusIncremental, fmt.Sprintf("the incremental snapshot of %s (tables left: %d)", job.Table, len(i.backlog.Jobs)))
 	i.feedback.send(true)
 	return nil
@@ -214,7 +222,9 @@ func (i *incremental) open(job offset.Job) error {
 		i.reading.limit = 1
 		return nil
 	}
-	i.task.Log().Info("an incremental snapshot reads a table", "table", job.Table, "continues", job.Key != nil)
+	if !i.blocked[job.Table].isUnreadable { // Each review repeats the attempt.
+		i.task.Log().Info("an incremental snapshot reads a table", "table", job.Table, "continues", job.Key != nil)
+	}
 	return nil
 }
 
@@ -246,6 +256,31 @@ func (c *capture) awaitVisible(txIDs []uint32) ([]uint32, error) {
 func (i *incremental) retryLater(reason string) {
 	i.retryAt = time.Now().Add(min(maxRetryDelay, i.statusInterval))
 	i.status.set(statusIncremental, "the incremental snapshot of "+i.backlog.Jobs[0].Table+", which is held up by "+reason)
+
+	if i.heldSince.IsZero() {
+		i.heldSince = time.Now()
+	}
+	if i.ExactCopy && time.Since(i.heldSince) > i.patience {
+		i.letOthersPass()
+	}
+}
+
+// letOthersPass moves the jobs of the first table to the end. A job that begins again must wait for the writers of
+// that moment, so the patience grows until one job has made progress.
+func (i *incremental) letOthersPass() {
+	var own, others []offset.Job
+	for _, job := range i.backlog.Jobs {
+		if job.Table == i.backlog.Jobs[0].Table {
+			own = append(own, job)
+		} else {
+			others = append(others, job)
+		}
+	}
+	if others != nil {
+		i.setJobs(append(others, own...))
+		i.restart()
+		i.heldSince, i.patience = time.Time{}, min(2*i.patience, maxPatience)
+	}
 }
 
 // settle decides what follows from an error of the first job. A wrong signal must not stop the stream, since it cannot be taken back.
@@ -259,6 +294,10 @@ func (i *incremental) settle(err error) error {
 		i.restart()
 		i.retryLater("a change of the table")
 		return nil
+	case state == stateNoPrivilege && i.ExactCopy && job.Cause == causeNewColumn:
+		return i.store(i.finish(), 0)
+	case state == stateNoPrivilege && i.ExactCopy && job.Cause != "" && i.reading != nil && i.known[job.Table].OID != 0:
+		return i.blockUnreadable(i.reading.table, err)
 	case isTemporary(state):
 		i.warn("an incremental snapshot waits: "+err.Error(), job.Table)
 		i.retryLater(err.Error())

@@ -253,13 +253,11 @@ func (i *incremental) reviewPartitions(id string, old, now definition) (definiti
 	switch v := i.judge(id, now); {
 	case v == lossProven || (i.FollowsTruncate && (v != noLoss || old.MayHaveSurplus)):
 		now.HasLostRows = true
-		return now, nil
 	case v == lossUnknown:
 		now.MayHaveSurplus, now.Unread = true, true
 	case v == lossIfDetached:
 		i.doubtedUntil[id] = time.Now().Add(passingDoubt)
 	}
-	now.MayHaveSurplus = now.MayHaveSurplus || old.MayHaveSurplus
 	return now, nil
 }
 

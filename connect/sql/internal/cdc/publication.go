@@ -45,7 +45,7 @@ func (c *capture) checkTables(tables []table, isRead func(table) bool) (statemen
 		c.warn("the lists include no table of the database; their expressions must match the whole of SCHEMA.TABLE", c.Database)
 	}
 	read, err := c.tablesToRead(tables, isRead)
-	return c.facts.missingForReading(read), err
+	return c.facts.missingForReading(slices.DeleteFunc(read, c.isPostponed)), err
 }
 
 // administer runs a statement that the user may lack the privileges for.
@@ -174,14 +174,20 @@ func (c *capture) updatePublication(ctx context.Context, s *session, tables []ta
 // addTables makes a filtered publication name the captured tables. It changes only what differs, which keeps row filters and
 // column lists. One table that cannot be added does not keep the others out.
 func (c *capture) addTables(ctx context.Context, s *session, state publicationState, tables []table) (refusal error) {
-	for _, t := range keep(tables, func(t table) bool { return isWanted(t) && !t.Listed && !t.Streamed }) {
-		if err := c.checkUpdatable(state, []table{t}, tables); err != nil {
-			refusal = err
-			continue
-		}
+	refused := map[uint32]bool{}
+	defer c.unpublishable.Store(&refused)
 
-		err := administer(ctx, s, "ALTER PUBLICATION "+event.Quote(c.publication)+" ADD TABLE "+t.only()+";")
-		if err != nil && stateOf(err) != stateDuplicate {
+	for _, t := range keep(tables, func(t table) bool { return isWanted(t) && !t.Listed && !t.Streamed }) {
+		err := c.checkUpdatable(state, []table{t}, tables)
+		if err == nil {
+			err = administer(ctx, s, c.addition(t))
+		}
+		switch {
+		case err == nil, stateOf(err) == stateDuplicate:
+		case isPermanent(err), stateOf(err) != "":
+			refused[t.OID], refusal = true, cmp.Or(refusal, err)
+			continue
+		default:
 			return err
 		}
 		if t.captured && !c.readsNewTables && (t.Root == 0 || !state.ViaRoot) {
@@ -189,6 +195,10 @@ func (c *capture) addTables(ctx context.Context, s *session, state publicationSt
 		}
 	}
 	return refusal
+}
+
+func (o *options) addition(t table) string {
+	return "ALTER PUBLICATION " + event.Quote(o.publication) + " ADD TABLE " + t.only() + ";"
 }
 
 // preparePublication also reports the statements that are missing for other reasons, so that the user gets them all at once.
@@ -226,12 +236,16 @@ func (c *capture) preparePublication(s start, missing []string) error {
 	if state.Everything {
 		return connect.InvalidSetting("publication.autocreate.mode", "the publication %s is for all tables; set all_tables", c.publication)
 	}
-	if err := c.dropTables(tables); err != nil {
+	if err := c.tolerateRefusal(c.dropTables(tables)); err != nil {
 		return err
 	}
+	return c.tolerateRefusal(c.addTables(c.ctx, c.session, *state, tables))
+}
 
-	err = c.addTables(c.ctx, c.session, *state, tables)
-	if c.GivesUpTables && c.isRestart && isPermanent(err) { // The table that is left out must not stop the others.
+// tolerateRefusal keeps an exact copy that has begun running if its publication cannot be changed. A surplus
+// table does no harm, and a review names a missing table.
+func (c *capture) tolerateRefusal(err error) error {
+	if c.ExactCopy && c.isRestart && isPermanent(err) {
 		c.warn("checking the publication has failed: "+err.Error(), c.Database)
 		return nil
 	}
@@ -296,10 +310,11 @@ func (c *capture) checkUnsent(tables []table) error {
 	const remedy = "add it, or for a partitioned table include its partitions or set publish.via.partition.root"
 	sent := keep(tables, isSent)
 	for _, t := range keep(tables, func(t table) bool { return t.captured && !t.Streamed }) {
-		family := cmp.Or(t.Root, t.OID)
+		family := t.family()
 		hasNoRows := t.Partitioned && !slices.ContainsFunc(tables, func(p table) bool { return p.Root == family })
 		switch {
 		case slices.ContainsFunc(sent, func(s table) bool { return s.OID == family || s.Root == family }):
+		case c.isRestart && c.isNew(t.id()): // A review names the table.
 		case c.needsAllChanges && c.Tables.IsInclusive && c.publish != publishNothing && !hasNoRows:
 			err := connect.InvalidSetting("table.include.list", "the publication %s sends no changes under the name %s; %s. "+
 				"If it is another connector's, choose another publication.name", c.publication, t.id(), remedy)

@@ -3,6 +3,7 @@
 package cdc
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -23,11 +24,17 @@ import (
 // passingDoubt is how long the task reports a doubt that an ordinary ATTACH can have caused.
 const passingDoubt = time.Hour
 
+// maxShownDoubts keeps the status below the size limit of a record, even if a publication lacks thousands of tables.
+const maxShownDoubts = 1000
+
 // copyFacts returns the facts that last longer than a review or a snapshot.
 func (c *capture) copyFacts(id, topic string) copyFacts {
 	f := copyFacts{definition: c.known[id], id: id, hasSkipped: c.skipped.has(topic), omitsReplicated: c.origin == "none"}
 	if mark, isMarked := c.givenUp[id]; isMarked {
 		f.givenUpReason, f.givenUpRemedy = mark.reason(id), c.givenUpRemedy(mark)
+	}
+	if b, isBlocked := c.blocked[id]; isBlocked && f.givenUpRemedy == "" {
+		f.givenUpReason, f.givenUpRemedy = b.reason, b.remedy
 	}
 	markedID := c.interrupted[topic].topicID
 	g := c.groupOf(topic)
@@ -57,11 +64,15 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 	for id, mark := range c.givenUp {
 		topics[id] = mark.topic
 	}
+	for id, b := range c.blocked {
+		topics[id] = b.topic
+	}
 	for id, d := range c.known {
 		topics[id] = c.topicOf(id, d)
 	}
 
 	var doubts []string
+	var uncopied []tablesink.GivenUpTable
 	verdicts := map[string]tablesink.Verdict{}
 	for _, id := range slices.Sorted(maps.Keys(topics)) {
 		topic := topics[id]
@@ -70,6 +81,9 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		search := c.searchDigest(id)
 		f.awaitsReview = c.reviewed == nil || len(f.NewPartitions) > 0 || (search != "" && search != f.SearchedKeys)
 
+		if f.givenUpRemedy != "" {
+			uncopied = append(uncopied, tablesink.GivenUpTable{Table: id, Reason: f.givenUpReason, Remedy: f.givenUpRemedy})
+		}
 		j := f.completeness()
 		if j.remedy != "" {
 			doubt := j.Reason + "; " + j.remedy
@@ -100,8 +114,11 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 			verdicts[c.routes.destination(topic)] = tablesink.Verdict{}
 		}
 	}
+	if more := len(doubts) - maxShownDoubts; more > 0 {
+		doubts = append(doubts[:maxShownDoubts], fmt.Sprintf("%d more, which the log names", more))
+	}
 	c.status.set(statusDoubts, strings.Join(doubts, ", and for "))
-	report := tablesink.NewSourceReport(verdicts, others).WithGivenUp(c.listGivenUp(c.givenUp))
+	report := tablesink.NewSourceReport(verdicts, others).WithGivenUp(uncopied)
 	if c.watch != nil {
 		report = report.WithMissing(slices.Sorted(maps.Keys(c.watch.missing)))
 	}

@@ -74,7 +74,7 @@ func (c *capture) firstDefinitions(isFirstStart bool) ([]connect.Record, error) 
 		d.IsUnsent = d.IsWhole
 		records = append(records, c.remember(id, d))
 	}
-	return records, c.checkFullIdentity(tables)
+	return records, c.checkFullIdentity(keep(tables, hasDefinition), tables)
 }
 
 // checkChildren refuses a new exact copy if no topic would get the rows of a child table. A copy that
@@ -129,7 +129,7 @@ func (c *capture) readDefinitions(all []table, refuse func(table, error) error) 
 		if c.ExactCopy {
 			d.ColumnNames = d.namesByNumber()
 			d.Topic = c.knownDestination(t.id(), d)
-			d.LacksOperations = false
+			d.LacksOperations, d.PublicationSettings = false, settingsDigest(d.PublicationSettings)
 			if d, err = c.withKeyProof(t.id(), d); err != nil {
 				return nil, err
 			}
@@ -173,9 +173,9 @@ func (c *capture) checkCopyable(t table, d definition) error {
 }
 
 // checkFullIdentity refuses early what would otherwise fail at the first update of a row with a large value, when it is too late.
-func (c *capture) checkFullIdentity(all []table) error {
+func (c *capture) checkFullIdentity(members, all []table) error {
 	var statements []string
-	for _, t := range withPartitions(keep(all, hasDefinition), all) {
+	for _, t := range withPartitions(members, all) {
 		if c.ExactCopy && t.Identity != "f" {
 			statements = append(statements, "ALTER TABLE "+t.quoted()+" REPLICA IDENTITY FULL; -- for "+event.ExactCopyProperty)
 		}
@@ -185,12 +185,13 @@ func (c *capture) checkFullIdentity(all []table) error {
 
 // reviewIdentities is checkFullIdentity for a copy that has begun.
 func (c *capture) reviewIdentities(all []table) error {
+	members := keep(all, func(t table) bool { return hasDefinition(t) && !c.isNew(t.id()) })
 	if !c.GivesUpTables {
-		return c.checkFullIdentity(all)
+		return c.checkFullIdentity(members, all)
 	}
 
-	lacking := keep(withPartitions(keep(all, hasDefinition), all), func(t table) bool { return t.Identity != "f" })
-	for _, t := range keep(all, hasDefinition) {
+	lacking := keep(withPartitions(members, all), func(t table) bool { return t.Identity != "f" })
+	for _, t := range members {
 		for _, part := range withPartitions([]table{t}, lacking) {
 			refusal := event.CannotFollow(t.id(), "it needs ALTER TABLE "+part.quoted()+" REPLICA IDENTITY FULL")
 			if err := c.giveUpTable(t, refusal); err != nil {
@@ -223,7 +224,7 @@ func (i *incremental) reviewIfDue() error {
 	if err != nil {
 		return err
 	}
-	current, err := i.readDefinitions(tables, i.giveUpTable)
+	current, err := i.readUnblocked(tables)
 	if err != nil {
 		return err
 	}
@@ -272,6 +273,9 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 	}
 
 	old := i.known[id]
+	if i.isNew(id) && old.OID != 0 && old.OID != current.OID {
+		old = old.replacedBy(current.OID)
+	}
 	if cause := old.obstacle(current, i.FollowsTruncate); cause != "" && i.ExactCopy {
 		return nil, event.CannotFollow(id, cause)
 	}
@@ -337,10 +341,10 @@ func (c *capture) noteSentColumns(r event.Relation) {
 // forgetTables returns the positions that remove the tables which are no longer sent.
 func (i *incremental) forgetTables(current map[string]definition) (records []connect.Record, _ error) {
 	for id, d := range i.known {
-		if _, exists := current[id]; exists {
+		if _, exists := current[id]; exists || (i.isNew(id) && i.blocked[id].isSent) {
 			continue
 		}
-		if i.ExactCopy && d.Files != nil && !i.HasGivenUp(id) { // Without files, only the stream has seen the table.
+		if d.isReviewed() && i.ExactCopy && !i.HasGivenUp(id) {
 			if err := i.GiveUp(id, i.topicOf(id, d), event.CannotFollow(id, causeGone)); err != nil {
 				return nil, err
 			}
@@ -395,6 +399,8 @@ func (i *incremental) schedule(id string, d definition) (definition, error) {
 
 // dropJobs removes those that the task has queued for a table.
 func (i *incremental) dropJobs(id string) {
+	if len(i.backlog.Jobs) > 0 && i.backlog.Jobs[0].Table == id {
+		i.restart()
+	}
 	i.setJobs(slices.DeleteFunc(slices.Clone(i.backlog.Jobs), func(job offset.Job) bool { return job.Table == id && job.Cause != "" }))
-	i.restart()
 }

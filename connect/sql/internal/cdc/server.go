@@ -86,6 +86,16 @@ func (f facts) missingForReading(tables []table) (statements []string) {
 	return statements
 }
 
+// missingAfterRefusal returns the statements that allow the user to read a table whose query has lacked a privilege.
+func (f facts) missingAfterRefusal(t table) []string {
+	t.Readable = t.Lockable // A privilege for only some columns may be the cause.
+	statements := f.missingForReading([]table{t})
+	if t.RowSecurity || statements == nil {
+		statements = append(statements, "ALTER ROLE "+event.Quote(f.User)+" BYPASSRLS;")
+	}
+	return statements
+}
+
 // unprepared returns nil if there are no statements.
 func unprepared(statements []string) error {
 	if len(statements) == 0 {

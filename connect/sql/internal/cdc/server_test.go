@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,6 +34,7 @@ type server struct {
 	slot        *slotState
 	publication *publicationState
 	tables      []table
+	unlogged    []table
 	ids         []int                     // These are the rows of items.
 	log         []pgproto3.BackendMessage // A stream sends this, and then keepalives on request.
 	failures    map[string]string         // It has an SQLSTATE for the beginnings of statements.
@@ -184,7 +186,7 @@ func (s *server) execute(b *pgproto3.Backend, sql string, args [][]byte) (stream
 	case strings.HasPrefix(sql, "SELECT name"):
 		sendRows(b, []string{"name"}, []string{"a"})
 	case strings.HasPrefix(sql, "SELECT to_jsonb"):
-		s.sendCatalog(b, sql)
+		s.sendCatalog(b, sql, args)
 	}
 	b.Send(&pgproto3.CommandComplete{CommandTag: []byte("OK")})
 	return false
@@ -204,7 +206,10 @@ func (s *server) sendItems(b *pgproto3.Backend, args [][]byte) {
 	sendRows(b, []string{"id"}, rows...)
 }
 
-func (s *server) sendCatalog(b *pgproto3.Backend, sql string) {
+func (s *server) sendCatalog(b *pgproto3.Backend, sql string, args [][]byte) {
+	definitions := slices.DeleteFunc(slices.Clone(s.definitions), func(d definition) bool {
+		return len(args) == 0 || !strings.Contains(string(args[0]), oidText(d.OID))
+	})
 	var rewritten []map[string]string
 	if s.rewritten {
 		rewritten = append(rewritten, map[string]string{"name": "items"})
@@ -224,8 +229,8 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string) {
 	}
 	for query, answer := range map[string]any{
 		factsQuery: []facts{s.facts}, slotQuery: []*slotState{s.slot}, publicationQuery: []*publicationState{s.publication},
-		tablesQuery: s.tables, rewrittenQuery: rewritten, keyQuery: keys,
-		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: s.definitions,
+		tablesQuery: s.tables, unloggedQuery: s.unlogged, rewrittenQuery: rewritten, keyQuery: keys,
+		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: definitions,
 		partitionsQuery: s.pasts, leavesQuery: s.leaves, insertEndQuery: []view{s.view},
 		(&sentKeys{columns: []string{"id"}}).missingKeysQuery(`"public"."items"`, 1): s.missing,
 		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true}},

@@ -89,20 +89,29 @@ func (s *snapshot) begin(name string, isRead func(table) bool) error {
 	if s.tables, err = s.tablesToRead(all, isRead); err != nil {
 		return err
 	}
-	if err := unprepared(s.facts.missingForReading(s.tables)); err != nil {
+	readable := slices.DeleteFunc(slices.Clone(s.tables), s.isPostponed)
+	if err := unprepared(s.facts.missingForReading(readable)); err != nil {
 		return err
 	}
 
 	s.status.set(statusStart, "the locks of the tables of the snapshot")
 	defer s.status.set(statusStart, "")
-	return s.lock()
+	return s.lock(readable)
+}
+
+// isPostponed reports whether the snapshot leaves a table to an incremental snapshot, which can wait for a
+// permission without holding up other tables. A first start refuses a missing GRANT before it creates anything.
+func (c *capture) isPostponed(t table) bool {
+	lacksGrant := !t.Reachable || !t.Readable
+	hasIncremental := c.snapshot != snapshotOnly && !c.dryRun
+	return c.GivesUpTables && hasIncremental && !t.hasSignals && (t.RowSecurity || (lacksGrant && c.isRestart))
 }
 
 var errRewritten = errors.New("was rewritten or renamed before the snapshot could lock it, so the task needs another snapshot")
 
-func (s *snapshot) lock() error {
+func (s *snapshot) lock(tables []table) error {
 	var oids []string
-	for _, t := range s.tables {
+	for _, t := range tables {
 		statement := "LOCK TABLE " + t.only() + " IN ACCESS SHARE MODE"
 		if !t.Lockable { // A user who may read only some columns gets the same lock from a query.
 			statement = "SELECT FROM " + t.only() + " LIMIT 0"
@@ -152,6 +161,13 @@ func (s *snapshot) read(at offset.Offset) error {
 		if s.HasGivenUp(scans[i].id()) {
 			continue
 		}
+		if s.isPostponed(scans[i].table) {
+			id := scans[i].id()
+			if d := s.known[id]; d.OID != 0 {
+				s.unstored = append(s.unstored, s.remember(id, d.outdated()))
+			}
+			continue
+		}
 
 		if i == resumed.Table && len(resumed.Key) == len(scans[i].order) {
 			scans[i].start.Key = resumed.Key
@@ -167,10 +183,7 @@ func (s *snapshot) read(at offset.Offset) error {
 
 func (s *snapshot) explain(t table, err error) error {
 	if stateOf(err) == stateNoPrivilege {
-		user := event.Quote(s.facts.User)
-		return errors.Join(connect.Permanent(fmt.Errorf("reading %s: %w", t.id(), err)), unprepared([]string{
-			"GRANT SELECT ON " + t.quoted() + " TO " + user + ";", "ALTER ROLE " + user + " BYPASSRLS; -- if the table has row-level security",
-		}))
+		return errors.Join(connect.Permanent(fmt.Errorf("reading %s: %w", t.id(), err)), unprepared(s.facts.missingAfterRefusal(t)))
 	}
 	if stateOf(err) != "" {
 		return fmt.Errorf("reading %s: %w", t.id(), err)
@@ -206,7 +219,7 @@ func (s *snapshot) plan() (scans []scan, _ error) {
 			return nil, err
 		}
 		var types []uint32
-		if k.Total && next.query == "" {
+		if k.Total && next.query == "" && !mayHaveNull(attributes, k.Columns) {
 			next.order, types = usedColumns(next.records, attributes, k.Columns)
 		}
 		fmt.Fprint(before, t.OID, next.order, types)

@@ -4,6 +4,8 @@ package cdc
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -11,6 +13,7 @@ import (
 	"gregor/connect/sql/internal/cdc/event"
 	"gregor/connect/sql/internal/cdc/offset"
 	"gregor/connect/sql/internal/cdc/signals"
+	"gregor/internal/service/connect/kafkaclient"
 )
 
 // This file relates the tables of an exact copy to the log and to each other. Definitions and topics
@@ -22,8 +25,8 @@ import (
 
 // tableIndex is derived from the definitions and the marks, and is dropped when either changes.
 type tableIndex struct {
-	// names has SCHEMA.TABLE by OID, for the tables that are being copied.
-	names map[uint32]string
+	// names has SCHEMA.TABLE by OID, for the tables that are being copied. Until its first review, a table can have several.
+	names map[uint32][]string
 	// These have each group under its destination, and under the own topics of its tables.
 	byDestination, byOwnTopic map[string]*tableGroup
 }
@@ -57,7 +60,7 @@ func (c *capture) tableIndex() *tableIndex {
 		return c.index
 	}
 
-	x := &tableIndex{names: map[uint32]string{}, byDestination: map[string]*tableGroup{}, byOwnTopic: map[string]*tableGroup{}}
+	x := &tableIndex{names: map[uint32][]string{}, byDestination: map[string]*tableGroup{}, byOwnTopic: map[string]*tableGroup{}}
 	for _, id := range slices.Sorted(maps.Keys(c.known)) {
 		d := c.known[id]
 		topic := c.topicOf(id, d)
@@ -72,7 +75,7 @@ func (c *capture) tableIndex() *tableIndex {
 		g.tags[id], g.byTag[tag] = tag, append(g.byTag[tag], id)
 		g.isOneIndex = g.isOneIndex && d.KeyRoot != 0 && d.KeyRoot == c.known[g.tables[0]].KeyRoot
 		if !c.HasGivenUp(id) {
-			x.names[d.OID] = id
+			x.names[d.OID] = append(x.names[d.OID], id)
 			g.hasUnread = g.hasUnread || d.Unread
 		}
 	}
@@ -99,12 +102,33 @@ func (i *incremental) Identify(oid uint32, name string) error {
 		return nil
 	}
 
-	owner := i.tableIndex().names[oid]
-	if owner == "" || owner == name || i.awaitsFirstRead(owner) {
-		return nil
+	for _, owner := range i.tableIndex().names[oid] {
+		switch d := i.known[owner]; {
+		case owner == name || i.awaitsFirstRead(owner):
+		case !d.isReviewed(): // A review forgets such a working name, unless the table has got it back.
+			i.doubtSurplus(owner)
+		default:
+			refusal := event.CannotFollow(owner, "it has been renamed or attached to another table, and the log has a change of it under the name "+name)
+			if err := i.GiveUp(owner, i.topicOf(owner, d), refusal); err != nil {
+				return err
+			}
+		}
 	}
-	refusal := event.CannotFollow(owner, "it has been renamed or attached to another table, and the log has a change of it under the name "+name)
-	return i.GiveUp(owner, i.topicOf(owner, i.known[owner]), refusal)
+	return nil
+}
+
+// doubtSurplus notes that a change of a new table does not reach its topic. The table's first snapshot makes up for all but a delete.
+func (c *capture) doubtSurplus(id string) {
+	if d := c.known[id]; !d.IsUnsent && !d.MayHaveSurplus {
+		d.MayHaveSurplus = true
+		c.unstored = append(c.unstored, c.remember(id, d))
+	}
+}
+
+// replacedBy takes the definition of a table that only the stream has seen, and whose name another table has taken.
+func (d definition) replacedBy(oid uint32) definition {
+	d.OID, d.MayHaveSurplus = oid, d.MayHaveSurplus || !d.IsUnsent
+	return d
 }
 
 // awaitsFirstRead reports whether a snapshot will cover all earlier changes of a table, whose topic has
@@ -117,15 +141,61 @@ func (i *incremental) awaitsFirstRead(id string) bool {
 
 // Admit implements event.Observer. A topic must have the events of only one table, even if tables
 // replace each other before a review has seen them.
-func (i *incremental) Admit(oid uint32, t *event.Table) error {
+//
+// A change that cannot become a record is passed over if the table's first snapshot is still to come.
+// So a new table may get its key after its rows, or be dropped without ever having one.
+func (i *incremental) Admit(oid uint32, t *event.Table, failure error) (bool, error) {
 	id := t.ID()
-	switch d := i.known[id]; {
-	case !i.ExactCopy || id == i.SignalTable:
+	if !i.ExactCopy || id == i.SignalTable {
+		return failure == nil, failure
+	}
+
+	d := i.known[id]
+	if d.isReviewed() {
+		if failure == nil && d.OID != oid {
+			failure = event.CannotFollow(id, causeReplaced)
+		}
+		if failure != nil && d.IsUnsent && d.Unread {
+			return false, nil
+		}
+		return failure == nil, failure
+	}
+
+	switch {
+	case d.OID == 0 && failure != nil:
+		return false, i.beginWithoutRecord(id, definition{OID: oid, Schema: t.Schema, Unread: true})
 	case d.OID == 0:
 		i.unstored = append(i.unstored, i.remember(id, definition{OID: oid, Schema: t.Schema, Unread: true}))
 	case d.OID != oid:
-		return event.CannotFollow(id, causeReplaced)
+		i.unstored = append(i.unstored, i.remember(id, d.replacedBy(oid)))
 	}
+	if failure != nil {
+		i.doubtSurplus(id)
+	}
+	return failure == nil, nil
+}
+
+// beginWithoutRecord stores the definition of a table whose first change is passed over. Its topic can have
+// records nevertheless, as after a crash or after the removal of the table's offset.
+func (c *capture) beginWithoutRecord(id string, d definition) error {
+	own := c.topicOf(id, d)
+	topic := c.routes.destination(own)
+	var used map[string]string
+	if c.watch != nil {
+		ctx, cancel := context.WithTimeout(c.ctx, topicLookupTimeout)
+		defer cancel()
+		var err error
+		if used, err = c.watch.UsedDestinationIDs(ctx, []string{topic}); err != nil {
+			return fmt.Errorf("find out whether the topic %s has earlier records: %w", topic, err)
+		}
+	}
+
+	d.IsUnsent = used[topic] == "" && !c.routes.isUnknown
+	d.MayHaveSurplus = !d.IsUnsent
+	if topic == own && used[topic] != kafkaclient.HiddenTopicID {
+		d.TopicID = used[topic] // With the id, the topic gets a mark when the table goes.
+	}
+	c.unstored = append(c.unstored, c.remember(id, d))
 	return nil
 }
 

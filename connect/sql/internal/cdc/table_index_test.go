@@ -18,10 +18,21 @@ const secondOID = itemsOID + 100
 
 // commitMessages adds a transaction in which the log calls the table with an OID by a name.
 func (r *running) commitMessages(oid uint32, name string, changes ...[]byte) {
+	r.commitAll(slices.Concat([][]byte{relationOf(oid, name)}, changes)...)
+}
+
+func relationOf(oid uint32, name string) []byte {
+	return logtest.Relation(oid, name, logtest.Column{Name: "id", Type: int4OID, IsIdentity: true})
+}
+
+func (r *running) commitKeyless(oid uint32, name string) {
+	r.commitAll(logtest.Relation(oid, name, logtest.Column{Name: "id", Type: int4OID}), insertOf(oid, "7"))
+}
+
+func (r *running) commitAll(messages ...[]byte) {
 	r.change(func() {
 		lsn := uint64(r.facts.LogEnd)
-		begin := [][]byte{logtest.Begin(7, lsn+9), logtest.Relation(oid, name, logtest.Column{Name: "id", Type: int4OID, IsIdentity: true})}
-		for _, message := range slices.Concat(begin, changes, [][]byte{logtest.Commit(lsn + 10)}) {
+		for _, message := range slices.Concat([][]byte{logtest.Begin(7, lsn+9)}, messages, [][]byte{logtest.Commit(lsn + 10)}) {
 			r.live = append(r.live, &pgproto3.CopyData{Data: logtest.Data(lsn, message)})
 		}
 		r.facts.LogEnd += 10
@@ -61,23 +72,44 @@ func TestAChangeUnderAnotherNameOrOIDGivesUpItsTable(t *testing.T) {
 
 func TestANewTableMayHaveBeenFilledUnderAnotherName(t *testing.T) {
 	t.Parallel()
-	c := &tableCopy{running: newExactCopy(t, 1)}
-	c.definitions, c.writers = nil, []map[string]string{{"id": "1"}}
-	c.startWith(stopTable, "table.include.list=public.none")
-	c.runUntil("an offset", func() bool { return len(assert.Must(c.task.Offsets(t.Context()))) > 1 })
-
-	c.task.Stop()
-	c.change(func() { c.definitions = []definition{itemsDefinition()} })
+	c := newCopyWithoutTables(t)
+	c.change(func() { c.writers = []map[string]string{{"id": "1"}} })
 	c.startWith(stopTable, "table.include.list=public.items")
 	c.awaitVerdict(tablesink.CopyFilling)
 	c.commitMessages(itemsOID, "staging", insertOf(itemsOID, "1"))
-	c.runUntil("the end of the log", func() (isThere bool) {
-		c.change(func() { isThere = c.slot.Confirmed == c.facts.LogEnd })
-		return isThere
-	})
+	c.awaitEndOfLog()
 
 	c.change(func() { c.writers = nil })
 	c.wantEvents("r complete:1")
+}
+
+func TestATableThatNoReviewHasSeenMayChangeItsName(t *testing.T) {
+	as := func(oid uint32, name string) [][]byte { return [][]byte{relationOf(oid, name), insertOf(oid, "7")} }
+	for name, c := range map[string]struct {
+		log  [][]byte
+		want string
+	}{
+		"renamed":          {slices.Concat(as(itemsOID, "work"), as(itemsOID, "items")), "ccr"},
+		"renamed and back": {slices.Concat(as(itemsOID, "items"), as(itemsOID, "work"), as(itemsOID, "items")), "ccctr"},
+		"replaced":         {slices.Concat(as(secondOID, "items"), as(itemsOID, "items")), "cctr"},
+		"replaced unseen":  {as(secondOID, "items"), "ctr"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			copied := newCopyWithoutTables(t)
+			copied.commitAll(c.log...)
+			copied.change(func() { copied.log, copied.live = copied.live, nil }) // The transaction precedes the first review.
+			copied.startWith(stopTask)
+			copied.awaitVerdict(tablesink.CopyComplete)
+			copied.runUntil("the events", func() bool { return len(copied.events) >= len(c.want) })
+
+			operations := ""
+			for _, event := range copied.events {
+				operations += event[:1]
+			}
+			assert.Equal(t, "the operations", operations, c.want)
+		})
+	}
 }
 
 // newRoutedCopy has the tables items and items2, with one row each. The stand-in server can read only items again.

@@ -82,6 +82,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known, watch: o.newTopicWatch(t),
 			sent: map[string]*sentKeys{}, skipped: opened.skipped, doubtedUntil: map[string]time.Time{}, givenUp: givenUp,
 			interrupted: interruptedTopics(o.Prefix, positions), wasExact: exact != nil, token: newToken(),
+			blocked: map[string]blockedTable{},
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil

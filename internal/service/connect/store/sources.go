@@ -18,8 +18,7 @@ func (s StatusSnapshot) SourceVerdict(topic string, isSource func(connector stri
 			continue
 		}
 		if problem := status.problem(); problem != "" {
-			reason := "the source connector " + job.Connector + " " + problem
-			verdicts = append(verdicts, tablesink.Verdict{State: tablesink.CopyUnknown, Reason: reason})
+			verdicts = append(verdicts, tablesink.InactiveSource(job.Connector, problem))
 		} else if job.IsTask() {
 			verdicts = append(verdicts, status.SourceReport.About(topic))
 		}

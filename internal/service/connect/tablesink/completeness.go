@@ -47,6 +47,18 @@ type Verdict struct {
 	Reason string       `json:"reason,omitempty"`
 }
 
+const inactiveSource = "the source connector "
+
+// InactiveSource is the verdict about a topic whose source, which may be of any class, does not follow its input.
+func InactiveSource(connector, problem string) Verdict {
+	return Verdict{State: CopyUnknown, Reason: inactiveSource + connector + " " + problem}
+}
+
+// IsOfCopy reports whether the verdict comes from a SourceReport, so that its topic is an exact copy.
+func (v Verdict) IsOfCopy() bool {
+	return v.State != "" && !strings.HasPrefix(v.Reason, inactiveSource)
+}
+
 // Worse returns the verdict that promises less, or v if both promise the same.
 func (v Verdict) Worse(other Verdict) Verdict {
 	if other.State.severity() > v.State.severity() {

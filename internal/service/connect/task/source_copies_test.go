@@ -10,9 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/connect"
 	"gregor/internal/service/connect/kafkaclient"
 	"gregor/internal/service/connect/tablesink"
+	"gregor/internal/service/connect/task"
 )
 
 // copySource sends each of its values in one Read, and then ends. A value "keyless" has no key.
@@ -130,4 +133,32 @@ func TestASourceNotesThatItsOffsetsWereAltered(t *testing.T) {
 		{Partition: map[string]any{"p": "mark"}, Offset: map[string]any{"altered": "no"}},
 	}))
 	f.equal(f.offsets(settings), "[map[next:7] map[altered:1]]")
+}
+
+func TestASinkOfAnExactCopyDoesNotAdviseSkipping(t *testing.T) {
+	for name, c := range map[string]struct {
+		header   string
+		verdict  tablesink.Verdict
+		isOfCopy bool
+	}{
+		"the header":       {header: tablesink.WholeTableHeader, isOfCopy: true},
+		"a verdict":        {header: "other", verdict: tablesink.Verdict{State: tablesink.CopyUnknown, Reason: "a doubt"}, isOfCopy: true},
+		"a paused source":  {header: "other", verdict: tablesink.InactiveSource("files", "is paused")},
+		"any other record": {header: "other"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.broker.Topic("t", 1)
+			producer, err := kgo.NewClient(kgo.SeedBrokers(f.broker.Addr()))
+			f.check(err)
+			defer producer.Close()
+			bad := &kgo.Record{Topic: "t", Value: []byte("no number"), Headers: []kgo.RecordHeader{{Key: c.header}}}
+			f.check(producer.ProduceSync(t.Context(), bad).FirstErr())
+
+			ask := func(context.Context, string) (tablesink.Verdict, error) { return c.verdict, nil }
+			h := f.startSpec(task.Spec{AskSources: ask}, sink, numeric)
+			f.awaitText(&f.traces, halted)
+			f.equal(strings.Contains(h.Status().Trace, "errors.tolerance=all"), fmt.Sprint(!c.isOfCopy))
+		})
+	}
 }

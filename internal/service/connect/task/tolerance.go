@@ -6,12 +6,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
 	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/connect/tablesink"
 )
 
 func (c *configured) tolerant() bool { return c.config.String("errors.tolerance") == "all" }
@@ -33,6 +35,8 @@ func (a *attempt) Reject(r connect.Record, cause error) error {
 type badRecordError struct {
 	where string
 	*stageError
+	// isOfCopy is set if a sink has the record from an exact copy of a table.
+	isOfCopy bool
 }
 
 func (e *badRecordError) Error() string {
@@ -40,7 +44,22 @@ func (e *badRecordError) Error() string {
 	if setting := map[string]string{stageKey: "key.converter", stageValue: "value.converter"}[e.stage]; setting != "" {
 		advice = "If the topic has another format, change " + setting + "; plain text needs StringConverter. "
 	}
-	return fmt.Sprintf("%s failed at %v\n%sTo skip such records, set errors.tolerance=all and %s.", e.where, e.stageError, advice, deadLetterTopic)
+	if e.isOfCopy {
+		advice += "The topic is an exact copy of a table, so do not skip the record. Remove the cause and restart the task, " +
+			"or correct the row in its database and rebuild the copy."
+	} else {
+		advice += "To skip such records, set errors.tolerance=all and " + deadLetterTopic + "."
+	}
+	return fmt.Sprintf("%s failed at %v\n%s", e.where, e.stageError, advice)
+}
+
+// isOfCopy takes a record of a sink. Only some exact copies have the header, and only a running source in this cluster has a verdict.
+func (a *attempt) isOfCopy(r *kgo.Record) bool {
+	if slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == tablesink.WholeTableHeader }) {
+		return true
+	}
+	verdict, err := a.handle.spec.askSources(a.ctx, r.Topic)
+	return err == nil && verdict.IsOfCopy()
 }
 
 // Unwrap hides the cause, so that a retriable one does not repeat the call that rejected the record.
@@ -62,7 +81,7 @@ func (a *attempt) tolerate(l letter, err error) error {
 	a.stats.set(lastErrorMillis, time.Now().UnixMilli())
 	a.logBadRecord(l, failure)
 	if !a.tolerant() {
-		return &badRecordError{l.where(), failure}
+		return &badRecordError{l.where(), failure, a.isSink() && a.isOfCopy(l.record)}
 	}
 	a.stats.add(recordsSkipped, 1)
 	if a.deadLetters == nil {

@@ -69,8 +69,10 @@ func (r *recorder) Changed(Change) error { return nil }
 func (r *recorder) KeyConflict(string)   { r.conflicts++ }
 
 func (r *recorder) Identify(uint32, string) error { return nil }
-func (r *recorder) Admit(uint32, *Table) error    { return nil }
-func (r *recorder) Truncated([]string)            {}
+func (r *recorder) Admit(_ uint32, _ *Table, failure error) (bool, error) {
+	return failure == nil, failure
+}
+func (r *recorder) Truncated([]string) {}
 
 func (r *recorder) GiveUp(_, _ string, failure error) error { return failure }
 func (r *recorder) HasGivenUp(string) bool                  { return false }

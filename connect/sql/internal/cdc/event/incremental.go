@@ -18,8 +18,9 @@ type Observer interface {
 	// Identify takes the OID of each table or partition that a change concerns, with the SCHEMA.TABLE
 	// under which the log has the change. The lists need not include that name.
 	Identify(oid uint32, name string) error
-	// Admit returns the reason, if there is one, why the changes of a captured table must not go to its topic.
-	Admit(oid uint32, t *Table) error
+	// Admit reports whether a change of a captured table goes to its topic. failure says why the change cannot become a
+	// record, or is nil. The error is nil if the change may be passed over.
+	Admit(oid uint32, t *Table, failure error) (bool, error)
 	// Truncated takes the tables for which one statement sends a TRUNCATE that a copy follows.
 	Truncated(tables []string)
 	// Changed takes each insert, update and delete of an exact copy. It must not keep the rows.

@@ -201,7 +201,7 @@ func (s *Stream) describe(m *pglogrepl.RelationMessage) error {
 		described.identity = append(described.identity, c.Flags&1 != 0)
 	}
 	described.Table, err = s.options.NewTable(relation, s.warn)
-	if !s.options.GivesUpTables || described.hasSignals {
+	if !s.options.ExactCopy || described.hasSignals {
 		return err
 	}
 
@@ -214,16 +214,14 @@ func (s *Stream) describe(m *pglogrepl.RelationMessage) error {
 
 // admit reports whether a change of a captured table is to be sent.
 func (s *Stream) admit(t *streamedTable) (bool, error) {
-	switch {
-	case s.observer.HasGivenUp(t.id):
+	if s.observer.HasGivenUp(t.id) {
 		return false, nil
-	case t.failure != nil:
-		return false, s.observer.GiveUp(t.id, t.topic, t.failure)
 	}
-	if err := s.observer.Admit(t.oid, t.Table); err != nil {
+	isAdmitted, err := s.observer.Admit(t.oid, t.Table, t.failure)
+	if err != nil {
 		return false, s.observer.GiveUp(t.id, t.topic, err)
 	}
-	return true, nil
+	return isAdmitted, nil
 }
 
 // isNew counts a change, and reports whether no earlier run has handled it.

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cdc
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"gregor/internal/service/connect/tablesink"
+	"gregor/internal/testing/assert"
+)
+
+const stopTask = "gregor.exact.copy.on.failure=stop_task"
+
+// newCopyWithoutTables has begun and is stopped. The table items is new to it.
+func newCopyWithoutTables(t *testing.T) *tableCopy {
+	c := &tableCopy{running: newExactCopy(t, 1)}
+	c.definitions = nil
+	c.startWith("table.include.list=public.none", "publication.autocreate.mode=filtered")
+	c.runUntil("an offset", func() bool { return len(assert.Must(c.task.Offsets(t.Context()))) > 1 })
+	c.task.Stop()
+	c.change(func() { c.definitions = []definition{itemsDefinition()} })
+	return c
+}
+
+func (c *tableCopy) awaitUncopied(texts ...string) {
+	c.t.Helper()
+	c.runUntil(fmt.Sprint("a report with ", texts), func() bool {
+		tables, count := c.report().GivenUp()
+		return count == len(texts) && (count == 0 || strings.Contains(fmt.Sprint(tables), texts[0]))
+	})
+}
+
+func (c *tableCopy) awaitEndOfLog() {
+	c.t.Helper()
+	c.runUntil("the end of the log", func() (isThere bool) {
+		c.change(func() { isThere = c.slot.Confirmed == c.facts.LogEnd })
+		return isThere
+	})
+}
+
+func TestANewTableIsNamedUntilItCanBeCopied(t *testing.T) {
+	refuse := func(prefix string) map[string]string { return map[string]string{prefix: stateNoPrivilege} }
+	for advice, migrate := range map[string]func(*server){
+		"needs a primary key":   func(s *server) { s.definitions[0].Key = nil },
+		"generated column":      func(s *server) { s.definitions[0].Columns["twice"] = columnDefinition{Generated: "s"} },
+		"REPLICA IDENTITY FULL": func(s *server) { s.tables[0].Identity = "d" },
+		"GRANT SELECT":          func(s *server) { s.failures = refuse("SELECT FROM") },
+		"BYPASSRLS":             func(s *server) { s.failures, s.tables[0].RowSecurity = refuse(`SELECT "id"`), true },
+		"SET LOGGED": func(s *server) {
+			s.tables, s.unlogged, s.definitions = nil, []table{{OID: 1, Schema: "public", Name: "items"}}, nil
+		},
+		`FULL; ALTER PUBLICATION "dbz_publication" ADD TABLE ONLY "public"."items";`: func(s *server) {
+			s.failures, s.definitions = refuse("ALTER PUBLICATION"), nil
+			s.tables[0].Streamed, s.tables[0].Listed, s.tables[0].Identity = false, false, "d"
+		},
+	} {
+		for _, onFailure := range []string{stopTable, stopTask} {
+			t.Run(advice, func(t *testing.T) {
+				t.Parallel()
+				c := newCopyWithoutTables(t)
+				var items table
+				c.change(func() {
+					items = c.tables[0]
+					migrate(c.server)
+				})
+				c.startWith(onFailure, "table.include.list=public.items", "publication.autocreate.mode=filtered")
+				c.awaitUncopied(advice)
+				c.wantStatus(advice)
+
+				c.change(func() {
+					c.tables, c.definitions, c.unlogged, c.failures = []table{items}, []definition{itemsDefinition()}, nil, nil
+				})
+				c.wantEvents("r complete:1")
+				c.awaitUncopied()
+			})
+		}
+	}
+}
+
+func TestChangesWithoutAKeyWaitForTheFirstSnapshot(t *testing.T) {
+	for hasRecords, want := range map[bool][]string{false: {"r complete:1"}, true: {"t filling", "r complete:1"}} {
+		t.Run(fmt.Sprint("the topic has records: ", hasRecords), func(t *testing.T) {
+			t.Parallel()
+			c := newCopyWithoutTables(t)
+			c.mode.topic.id.Store(1)
+			c.mode.topic.isUsed.Store(hasRecords)
+			c.change(func() { c.keyless, c.definitions[0].Key = true, nil })
+			c.startWith(stopTask)
+			c.commitKeyless(itemsOID, "items")
+			c.commitKeyless(secondOID, "staging")
+			c.awaitEndOfLog()
+			c.awaitUncopied("public.items")
+			c.wantEvents()
+
+			c.change(func() { c.keyless, c.definitions = false, []definition{itemsDefinition()} })
+			c.wantEvents(want...)
+			c.awaitUncopied()
+		})
+	}
+}
+
+func TestATableThatCannotBeReadHoldsUpNoOther(t *testing.T) {
+	t.Parallel()
+	c, settings := newRoutedCopy(t, routeTo("new.$0")...)
+	c.task.Stop()
+	c.mode.topic.id.Store(2)
+	c.change(func() { c.view.Table = secondOID }) // The job of items, which comes first, begins again and again.
+	c.startWith(settings...)
+	c.wantEvents("r complete:2")
+	assert.Equal(t, "the verdict", c.report().About("new."+itemsTopic).State, tablesink.CopyFilling)
+}
+
+func TestTheFirstSnapshotLeavesATableWithRowSecurityForLater(t *testing.T) {
+	t.Parallel()
+	c := &tableCopy{running: newExactCopy(t, 1)}
+	c.tables[0].RowSecurity, c.failures = true, map[string]string{`SELECT "id"`: stateNoPrivilege}
+	c.startWith(stopTable)
+	c.awaitUncopied("BYPASSRLS")
+	c.change(func() { c.failures = nil })
+	c.wantEvents("r complete:1")
+}
+
+func TestALaterSnapshotLeavesATableWithoutAGrantForLater(t *testing.T) {
+	t.Parallel()
+	c := newTableCopy(t)
+	c.task.Stop()
+	c.change(func() { c.tables[0].Readable, c.failures = false, map[string]string{"SELECT FROM": stateNoPrivilege} })
+	c.startWith(stopTable, "snapshot.mode=always")
+	c.awaitUncopied("GRANT SELECT")
+	c.change(func() { c.failures = nil })
+	c.wantEvents("r complete:1")
+}
+
+func TestWhichTablesReachNoTopic(t *testing.T) {
+	family := []table{{OID: 1, Name: "root", Partitioned: true}, {OID: 2, Root: 1, Name: "a"}, {OID: 3, Root: 1, Name: "b"}}
+	// Each table has c if the lists match it, and s if the server sends its changes.
+	for states, want := range map[string]string{
+		"cs c c": "", "cs - -": "", "c cs cs": "", "c": "", "c cs c": "b", "- cs c": "b", "c c c": "root", "c s s": "root", "s c c": "ab",
+	} {
+		var all []table
+		for i, state := range strings.Fields(states) {
+			all = append(all, family[i])
+			all[i].captured, all[i].Streamed = strings.Contains(state, "c"), strings.Contains(state, "s")
+		}
+		got := ""
+		for _, unsent := range unsentTables(all, all) {
+			got += unsent.Name
+		}
+		assert.Equal(t, states, got, want)
+	}
+}
