@@ -79,6 +79,16 @@ func TestANewTableIsNamedUntilItCanBeCopied(t *testing.T) {
 	}
 }
 
+func TestATableThatHasLeftThePublicationIsNamedAfterItsToken(t *testing.T) {
+	t.Parallel()
+	c := newTableCopy(t)
+	c.change(func() { c.tables[0].Streamed = false })
+	c.startWith(stopTable, "table.include.list=public.items", c.advisedSetting())
+	c.awaitUncopied("ADD TABLE")
+	c.change(func() { c.tables[0].Streamed = true })
+	c.wantRefill()
+}
+
 func TestChangesWithoutAKeyWaitForTheFirstSnapshot(t *testing.T) {
 	for hasRecords, want := range map[bool][]string{false: {"r complete:1"}, true: {"t filling", "r complete:1"}} {
 		t.Run(fmt.Sprint("the topic has records: ", hasRecords), func(t *testing.T) {
