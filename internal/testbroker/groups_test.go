@@ -108,7 +108,7 @@ func TestExpelledMembersLoseTheirPartitions(t *testing.T) {
 	for name, opts := range map[string][]kgo.Opt{
 		"classic":  nil,
 		"static":   {kgo.InstanceID("one")},
-		"consumer": {kgo.WithContext(context.WithValue(context.Background(), "opt_in_kafka_next_gen_balancer_beta", true))},
+		"consumer": {kgo.ServerSideBalancer()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := start(t, Config{})

@@ -37,7 +37,8 @@ func TestNode(t *testing.T) {
 
 	// The second test is the guide's, with the fault of its second test in Python.
 	example := guideBlocks(t, "Node.js", "js")[0]
-	example += replaced(t, example[strings.Index(example, "\ntest("):], "a lost response bills once", "a failed invoice is tried again",
+	_, firstTest, _ := strings.Cut(example, "\ntest(")
+	example += replaced(t, "\ntest("+firstTest, "a lost response bills once", "a failed invoice is tried again",
 		`loseResponse("Produce")`, `fail("Produce", "TOPIC_AUTHORIZATION_FAILED")`)
 	for _, runner := range []struct{ name, module, command, passed, failed string }{
 		{"node", "node:test", "node", " pass 2", " fail 2"},

@@ -318,7 +318,7 @@ func TestAFolderThatIsPutBackOverALogThatBeganAgain(t *testing.T) {
 	t.Parallel()
 	for way, putBack := range waysToPutBack {
 		for _, written := range []int{0, 2} {
-			withOnlyReplica(t, func(w *world, p *Partition) {
+			withOnlyReplica(t, func(w *world, _ *Partition) {
 				w.stop()
 				assert.NoError(t, w.fs.Rename(folderOfT, savedFolder))
 				assert.NoError(t, w.fs.Remove("/data/d0/gregor-durable-points"))
@@ -339,7 +339,7 @@ func TestAFolderThatIsPutBackOverALogThatBeganAgain(t *testing.T) {
 					w.stop()
 				}
 				for range 2 {
-					p = w.startAndRegister()
+					p := w.startAndRegister()
 					assert.Equal(t, what+": the lost offsets before any read", p.Damage().Lost, lost)
 					assert.Equal(t, what+": the records", offsetsAndValues(p), valuesBetween(0, 9))
 					w.stop()

@@ -93,7 +93,7 @@ func TestMistakesGetAClearMessage(t *testing.T) {
 	p := launch(t)
 	p.refuses([][2]string{
 		{`"report"`, `the command start must come first`},
-		{`"strat"`, `unknown command "strat"; did you mean "start"?`},
+		{`"starts"`, `unknown command "starts"; did you mean "start"?`},
 		{`"start","nodes":0`, `the field nodes must be at least 1`},
 		{`"start","nodes":"3"`, `start: the field nodes has a JSON string where it needs an integer`},
 		{`"start","nodes":3,"port":65534`, `the field port must be at most 65533`},
