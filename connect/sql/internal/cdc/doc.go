@@ -24,7 +24,7 @@
 //   - The start of a task: capture.go, start.go, slot.go, publication.go, identity.go.
 //   - The initial snapshot and the stream: snapshot.go, repeats.go, stream.go, topics.go.
 //   - Incremental snapshots: incremental.go, chunk.go, channels.go.
-//   - Migrations: definition.go, columns.go, review.go, refill.go, given_up.go.
+//   - Migrations: definition.go, columns.go, review.go, refill.go, given_up.go, blocked.go.
 //   - Partitions before their first review: new_partitions.go, sent_keys.go.
 //   - Renamed tables and shared topics: routes.go, table_index.go.
 //   - Rows that have the same key: unique_keys.go, key_proof.go, noted_keys.go, key_queries.go.
