@@ -22,10 +22,13 @@ type blockedTable struct {
 	topic, reason, remedy string
 	// isSent is set if the server sends the table's changes. isUnreadable is set if a snapshot has lacked a privilege.
 	isSent, isUnreadable bool
+	// lacksTopic is set if the topic is another table's, whose copy stays complete.
+	lacksTopic bool
 }
 
 // unloggedQuery lists the tables that tablesQuery leaves out because no publication can have them.
-const unloggedQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, NULLIF(pg_partition_root(c.oid)::oid, c.oid)::int8 AS root
+const unloggedQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, NULLIF(pg_partition_root(c.oid)::oid, c.oid)::int8 AS root,
+		` + ancestorsColumn + `
 	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND relpersistence = 'u'`
 
 // isNew reports whether a table of an exact copy has yet to pass its first review.
@@ -66,6 +69,12 @@ func (c *capture) readUnblocked(all []table) (map[string]definition, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, t := range keep(all, func(t table) bool { return hasDefinition(t) && c.lacksTopic(t) }) {
+		c.block(t, c.claimTopic(t).Error(), "the copy also begins once you rename the table")
+		b := c.blocked[t.id()]
+		b.lacksTopic = true
+		c.blocked[t.id()] = b
+	}
 	maps.DeleteFunc(current, func(id string, _ definition) bool { return c.isNew(id) && c.blocked[id].isSent })
 
 	unlogged, err := c.markTables(query[table](c.ctx, c.session, unloggedQuery))
@@ -98,19 +107,19 @@ func missingIdentities(t table, all []table) (statements []string) {
 // unsentTables returns those of some tables that the lists match, and whose rows reach no topic. It leaves out
 // the partitions of a table that it returns.
 func unsentTables(some, all []table) []table {
-	// These are sets of roots, which have a partition, a member that is sent, and a partitioned member that is sent.
-	hasPartition, hasSent, hasSentAncestor := map[uint32]bool{}, map[uint32]bool{}, map[uint32]bool{}
+	// The first two are sets of roots, which have a partition, and a member that is sent.
+	hasPartition, hasSent, sent := map[uint32]bool{}, map[uint32]bool{}, map[uint32]bool{}
 	for _, t := range all {
 		hasPartition[t.Root] = true
 		if isSent(t) {
-			hasSent[t.family()] = true
-			hasSentAncestor[t.family()] = hasSentAncestor[t.family()] || t.Partitioned
+			hasSent[t.family()], sent[t.OID] = true, true
 		}
 	}
 
 	isUnsent := map[uint32]bool{}
 	for _, t := range some {
-		isCovered := hasSentAncestor[t.family()] || (t.Partitioned && (hasSent[t.family()] || !hasPartition[t.family()]))
+		hasSentAncestor := slices.ContainsFunc(t.Ancestors, func(oid uint32) bool { return sent[oid] })
+		isCovered := hasSentAncestor || (t.Partitioned && (hasSent[t.family()] || !hasPartition[t.family()]))
 		isUnsent[t.OID] = t.captured && !t.Streamed && !t.hasSignals && !isCovered
 	}
 	return keep(some, func(t table) bool { return isUnsent[t.OID] && !isUnsent[t.Root] })

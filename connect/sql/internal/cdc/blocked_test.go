@@ -143,6 +143,86 @@ func TestALaterSnapshotLeavesATableWithoutAGrantForLater(t *testing.T) {
 	c.wantEvents("r complete:1")
 }
 
+func TestANewTableWithTheTopicOfAnotherHoldsUpNoOther(t *testing.T) {
+	for _, mode := range []string{"snapshot.mode=initial", "snapshot.mode=always"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			c := &tableCopy{running: newExactCopy(t, 1)}
+			c.tables[0].Name = "a_u0020b"
+			c.startWith(stopTable, "gregor.topic.escape=true")
+			c.runUntil("the snapshot", func() bool { return len(c.events) == 1 })
+			c.change(func() {
+				rival, d := c.tables[0], itemsDefinition()
+				rival.OID, rival.Name = secondOID, "a b"
+				d.OID, d.Files = secondOID, map[uint32]string{secondOID: "1"}
+				c.tables, c.definitions = []table{rival, c.tables[0]}, append(c.definitions, d)
+			})
+			c.commitMessages(secondOID, "a b", insertOf(secondOID, "7"))
+			c.awaitEndOfLog()
+			c.awaitUncopied("does not copy public.a b")
+			assert.Equal(t, "the number of events", len(c.events), 1)
+
+			c.events = nil
+			c.startWith(stopTable, "gregor.topic.escape=true", mode)
+			if mode == "snapshot.mode=always" {
+				c.runUntil("the snapshot", func() bool { return len(c.events) > 0 })
+			}
+			c.commitMessages(itemsOID, "a_u0020b", insertOf(itemsOID, "8"))
+			c.runUntil("the insert", func() bool { return len(c.events) > 0 && c.events[len(c.events)-1][0] == 'c' })
+			c.awaitUncopied("share the topic")
+			c.runUntil("a complete copy", func() bool { return c.report().About("shop.public.a_u0020b").State == tablesink.CopyComplete })
+			assert.Equal(t, "the query of the new table", c.ran(`"id" FROM ONLY "public"."a b"`), -1)
+		})
+	}
+}
+
+func TestAKeyThatIsNotValidIsRefusedOnlyIfARowHasNull(t *testing.T) {
+	for _, hasNull := range []bool{false, true} {
+		t.Run(fmt.Sprint("a row has NULL: ", hasNull), func(t *testing.T) {
+			t.Parallel()
+			c := newCopyWithoutTables(t)
+			c.change(func() { c.isNotValid, c.hasNull = true, hasNull })
+			c.startWith(stopTable)
+			if hasNull {
+				c.awaitUncopied("NOT NULL")
+			} else {
+				c.wantEvents("r complete:1")
+			}
+		})
+	}
+}
+
+func TestRowsThatAnEarlierSnapshotMayHaveLeftOutAreADoubt(t *testing.T) {
+	for _, test := range []struct {
+		isNotValid, hasNull bool
+		want                tablesink.Completeness
+	}{{true, true, tablesink.CopyUnknown}, {true, false, tablesink.CopyComplete}, {false, true, tablesink.CopyComplete}} {
+		t.Run(fmt.Sprint(test), func(t *testing.T) {
+			t.Parallel()
+			c := newCopyWithoutTables(t)
+			c.startWith(stopTable)
+			c.wantEvents("r complete:1")
+			c.change(func() {
+				c.isNotValid, c.hasNull = test.isNotValid, test.hasNull
+				c.definitions[0].Indexes = []uniqueIndex{{Columns: []string{"id"}, Proof: provedUnlessNull}}
+			})
+			c.runUntil("the search for equal keys", func() bool { return c.stored("public.items").SearchedKeys != "" })
+			assert.Equal(t, "the doubt", c.stored("public.items").MayHaveSkipped, test.want == tablesink.CopyUnknown)
+			c.awaitVerdict(test.want)
+		})
+	}
+}
+
+func TestAPartitionBesideOneThatIsSentAsAWholeReachesNoTopic(t *testing.T) {
+	all := []table{
+		{OID: 1, Partitioned: true, captured: true},
+		{OID: 2, Root: 1, Ancestors: []uint32{2, 1}, Partitioned: true, captured: true, Streamed: true},
+		{OID: 3, Root: 1, Ancestors: []uint32{3, 2, 1}, captured: true},
+		{OID: 4, Root: 1, Ancestors: []uint32{4, 1}, captured: true},
+	}
+	assert.Equal(t, "the tables", unsentTables(all, all), all[3:])
+}
+
 func TestWhichTablesReachNoTopic(t *testing.T) {
 	family := []table{{OID: 1, Name: "root", Partitioned: true}, {OID: 2, Root: 1, Name: "a"}, {OID: 3, Root: 1, Name: "b"}}
 	// Each table has c if the lists match it, and s if the server sends its changes.
@@ -152,6 +232,7 @@ func TestWhichTablesReachNoTopic(t *testing.T) {
 		var all []table
 		for i, state := range strings.Fields(states) {
 			all = append(all, family[i])
+			all[i].Ancestors = []uint32{all[i].OID, 1}
 			all[i].captured, all[i].Streamed = strings.Contains(state, "c"), strings.Contains(state, "s")
 		}
 		got := ""

@@ -20,7 +20,7 @@ import (
 // tablesQuery lists the tables that a publication can have, and what the one named $1 has of them.
 // Only the versions with column lists and row filters have the last two columns.
 const tablesQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, relkind = 'p' AS partitioned,
-		NULLIF(pg_partition_root(c.oid)::oid, c.oid)::int8 AS root, relreplident AS identity,
+		NULLIF(pg_partition_root(c.oid)::oid, c.oid)::int8 AS root, ` + ancestorsColumn + `, relreplident AS identity,
 		(SELECT indexrelid::regclass::text FROM pg_index WHERE indrelid = c.oid AND indisreplident) AS identityindex,
 		relreplident = 'f' OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate
 			AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)) AS identified,
@@ -40,9 +40,12 @@ const tablesQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, rel
 		LEFT JOIN (SELECT * FROM pg_publication_tables WHERE pubname = $1) t ON schemaname = nspname AND tablename = relname
 	WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND c.oid >= 16384 ORDER BY nspname, relname`
 
+const ancestorsColumn = `ARRAY (SELECT relid::oid::int8 FROM pg_partition_ancestors(c.oid)) AS ancestors`
+
 // table is a row of tablesQuery.
 type table struct {
-	OID, Root               uint32 // Root is 0 unless the table is a partition.
+	OID, Root               uint32   // Root is 0 unless the table is a partition.
+	Ancestors               []uint32 // A partition has its own OID here, and those of all tables above it.
 	Schema, Name            string
 	Partitioned             bool
 	Identity, IdentityIndex string
@@ -147,6 +150,16 @@ type attribute struct {
 func mayHaveNull(attributes []attribute, names []string) bool {
 	allowsNull := func(a attribute) bool { return (!a.NotNull || a.NotValidated) && slices.Contains(names, a.Name) }
 	return slices.ContainsFunc(attributes, allowsNull)
+}
+
+// notValidatedOf returns those of the named columns that are NOT NULL only for newer rows.
+func notValidatedOf(attributes []attribute, names []string) (found []string) {
+	for _, a := range attributes {
+		if a.NotValidated && slices.Contains(names, a.Name) {
+			found = append(found, a.Name)
+		}
+	}
+	return found
 }
 
 // keyQuery finds the primary key, or else the replica identity, or else the first unique index.

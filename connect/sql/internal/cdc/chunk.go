@@ -71,6 +71,9 @@ type reading struct {
 	// end is the highest key when the reading began. Later rows come through the log, so inserts cannot prolong the job.
 	end      []string
 	endCheck string
+
+	// withoutNull has the columns with a NOT VALID constraint in which a query has found no NULL.
+	withoutNull []string
 }
 
 // unreadableError says why a job cannot succeed.
@@ -171,7 +174,12 @@ func (c *capture) planChunk(r *reading, job offset.Job) (scan, error) {
 
 	var types []uint32
 	for _, names := range [][]string{k.Columns, {job.Surrogate}} {
-		if s.order == nil && !mayHaveNull(attributes, names) {
+		if s.order != nil {
+			break
+		}
+		if hasNull, err := c.hasNull(r, attributes, names); err != nil {
+			return s, err
+		} else if !hasNull {
 			s.order, types = usedColumns(s.records, attributes, names)
 		}
 	}
@@ -188,6 +196,24 @@ func (c *capture) planChunk(r *reading, job offset.Job) (scan, error) {
 		s.Filter = "(" + job.Filter + "\n) AND (" + cmp.Or(s.Filter, "true") + ")" // The line break ends a comment.
 	}
 	return s, nil
+}
+
+// hasNull reports whether a row may have NULL in one of the named columns. A constraint that is NOT VALID holds
+// for all newer rows, so one look at the table serves the whole reading.
+func (c *capture) hasNull(r *reading, attributes []attribute, names []string) (bool, error) {
+	if slices.ContainsFunc(attributes, func(a attribute) bool { return !a.NotNull && slices.Contains(names, a.Name) }) {
+		return true, nil
+	}
+	doubtful := notValidatedOf(attributes, names)
+	if doubtful == nil || slices.Equal(doubtful, r.withoutNull) {
+		return false, nil
+	}
+
+	found, err := query[struct{}](c.ctx, c.session, nullQuery(r.table, doubtful))
+	if err == nil && len(found) == 0 {
+		r.withoutNull = doubtful
+	}
+	return len(found) > 0, err
 }
 
 // highestKey returns nil for an empty table.

@@ -115,8 +115,8 @@ type doubts struct {
 	keyFindings
 	// PublicationDoubt is a token, and is set if an ALTER PUBLICATION that was undone before a review may have left out changes.
 	PublicationDoubt string `json:"publication_doubt,omitempty"`
-	// MayHaveSkipped is set if an earlier release, which left no marks, was allowed to skip records, or
-	// if somebody else has moved the slot or the stored position in the log.
+	// MayHaveSkipped is set if an earlier release, which left no marks, was allowed to skip records or may have left
+	// out keys with NULL, or if somebody else has moved the slot or the stored position in the log.
 	MayHaveSkipped bool `json:"skipped_unknown,omitempty"`
 	// MayHaveSurplus is set if it is unknown whether rows have gone without an event. If the task may send
 	// a TRUNCATE, the next review sets HasLostRows instead.
@@ -163,7 +163,7 @@ func (d definition) withoutConfirmed(tokens []string) definition {
 func (d definition) cause() string { return fmt.Sprintf("%d.%d", d.OID, d.Revision) }
 
 // follow returns the definition to store in the place of d, which is zero for a new table.
-// In now, Unread, HasLostRows and MayHaveSurplus say what the new partitions need.
+// In now, Unread, HasLostRows and MayHaveSurplus say what the new partitions need, and MayHaveSkipped is a new doubt.
 func (d definition) follow(now definition) definition {
 	hasLostRows := now.HasLostRows || d.hasRewrittenPartition(now) || d.rewrittenKeyColumn(now) != ""
 	isOtherTable := d.OID != now.OID || d.Membership != now.Membership
@@ -180,6 +180,7 @@ func (d definition) follow(now definition) definition {
 		now.TopicID = cmp.Or(now.TopicID, d.TopicID)
 		now.IsUnsent = d.IsUnsent || d.OID == 0
 		d.MayHaveSurplus = (d.MayHaveSurplus || now.MayHaveSurplus) && !now.HasLostRows
+		d.MayHaveSkipped = d.MayHaveSkipped || now.MayHaveSkipped
 		now.doubts = d.doubts
 		if d.PublicationVersion != now.PublicationVersion && d.PublicationSettings == now.PublicationSettings {
 			now.PublicationDoubt = fmt.Sprintf("%08x", now.PublicationVersion) // All tables get the same token.

@@ -17,6 +17,15 @@ func (t table) published() string {
 	return " FROM " + t.only() + " WHERE (" + cmp.Or(t.Filter, "true") + ") AND "
 }
 
+// nullQuery returns a row if the table has NULL in one of the columns.
+func nullQuery(t table, columns []string) string {
+	var nulls []string
+	for _, name := range columns {
+		nulls = append(nulls, event.Quote(name)+" IS NULL")
+	}
+	return "SELECT true AS found" + t.published() + "(" + strings.Join(nulls, " OR ") + ") LIMIT 1"
+}
+
 // equalKeysQuery returns a row if several rows have one key. It compares texts, as a copy does. Within one
 // table, only the keys with NULL can be equal.
 func equalKeysQuery(tables []table, columns []string) string {

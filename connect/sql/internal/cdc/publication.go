@@ -26,10 +26,11 @@ const oldRowsMissing = "a table has been added to the publication, and its topic
 // checkTables returns the statements that a snapshot of the captured tables needs, and applies the limit on their number.
 func (c *capture) checkTables(tables []table, isRead func(table) bool) (statements []string, _ error) {
 	captured := keep(tables, isCaptured)
-	for _, t := range keep(captured, func(t table) bool { return t.Streamed || isRead(t) }) {
-		if err := c.claimTopic(t); err != nil {
-			return nil, err
-		}
+	withRecords := keep(captured, func(t table) bool { return t.Streamed || isRead(t) })
+	if err := c.claimTopics(withRecords); err != nil {
+		return nil, err
+	}
+	for _, t := range withRecords {
 		if len(t.Children) > 0 && !c.ExactCopy {
 			c.warn(lacksChildRows(t.id(), t.Children[0]), t.id())
 		}

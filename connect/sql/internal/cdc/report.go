@@ -92,6 +92,9 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 				doubts = append(doubts, shown)
 			}
 		}
+		if c.blocked[id].lacksTopic {
+			continue
+		}
 		if j.Reason == notWholeReason { // A sink may have seen a snapshot that an earlier release has sent.
 			j.Verdict = tablesink.Verdict{}
 		}

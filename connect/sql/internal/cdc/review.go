@@ -281,6 +281,9 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 	}
 
 	now, err := i.reviewPartitions(id, old, current)
+	if err == nil && !old.MayHaveSkipped {
+		now.MayHaveSkipped, err = i.mayLackNullKeys(id, old, current)
+	}
 	if stateOf(err) == stateLocked {
 		return nil, nil
 	}
@@ -307,6 +310,28 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 		return nil, nil
 	}
 	return []connect.Record{i.remember(id, d)}, nil
+}
+
+// mayLackNullKeys reports whether an incremental snapshot of release 0.9 may have left out rows. That release
+// took a NOT NULL that is NOT VALID for a proof, and its comparisons of keys did not match NULL.
+func (i *incremental) mayLackNullKeys(id string, old, now definition) (bool, error) {
+	hasLostProof := old.KeyProof == provedNotNull && now.KeyProof == provedUnlessNull
+	isProofUnchecked := now.KeyProof == provedWithNull && i.reviewed == nil // Such a proof says nothing about NOT NULL.
+	if !old.isReviewed() || old.Revision == 0 || (!hasLostProof && !isProofUnchecked) {
+		return false, nil
+	}
+
+	attributes, err := poll[attribute](i.ctx, i.session, attributesQuery, oidText(now.OID))
+	doubtful := notValidatedOf(attributes, now.Key)
+	if doubtful == nil {
+		return false, err
+	}
+	t := table{Schema: now.Schema, Name: strings.TrimPrefix(id, now.Schema+"."), Partitioned: len(now.Files) > 1}
+	found, err := pollWith[struct{}](i.ctx, i.session, searchLimit, nullQuery(t, doubtful))
+	if state := stateOf(err); state != "" && state != stateLocked && !i.session.IsClosed() {
+		return true, nil
+	}
+	return len(found) > 0, err
 }
 
 // announceColumn queues the job that gives a copy a new column without reading the table again.

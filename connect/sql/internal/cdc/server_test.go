@@ -41,6 +41,8 @@ type server struct {
 	statements  []string
 	rewritten   bool
 	keyless     bool
+	// isNotValid makes the NOT NULL of id NOT VALID, and hasNull gives items a row that breaks it.
+	isNotValid, hasNull bool
 
 	live                []pgproto3.BackendMessage // A running stream sends this before its next keepalive.
 	view                view
@@ -227,13 +229,16 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string, args [][]byte) {
 	if s.hasEqualKeys && strings.Contains(sql, "HAVING count(*) > 1") {
 		rows = append(rows, []string{`{"found": true}`})
 	}
+	if s.hasNull && strings.Contains(sql, `"id" IS NULL) LIMIT 1`) {
+		rows = append(rows, []string{`{}`})
+	}
 	for query, answer := range map[string]any{
 		factsQuery: []facts{s.facts}, slotQuery: []*slotState{s.slot}, publicationQuery: []*publicationState{s.publication},
 		tablesQuery: s.tables, unloggedQuery: s.unlogged, rewrittenQuery: rewritten, keyQuery: keys,
 		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: definitions,
 		partitionsQuery: s.pasts, leavesQuery: s.leaves, insertEndQuery: []view{s.view},
 		(&sentKeys{columns: []string{"id"}}).missingKeysQuery(`"public"."items"`, 1): s.missing,
-		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true}},
+		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true, NotValidated: s.isNotValid}},
 		typeQuery:       []typeRow{{Name: "int4", Kind: "b"}},
 	} {
 		var documents []json.RawMessage

@@ -102,6 +102,9 @@ func (s *snapshot) begin(name string, isRead func(table) bool) error {
 // isPostponed reports whether the snapshot leaves a table to an incremental snapshot, which can wait for a
 // permission without holding up other tables. A first start refuses a missing GRANT before it creates anything.
 func (c *capture) isPostponed(t table) bool {
+	if c.lacksTopic(t) {
+		return true
+	}
 	lacksGrant := !t.Reachable || !t.Readable
 	hasIncremental := c.snapshot != snapshotOnly && !c.dryRun
 	return c.GivesUpTables && hasIncremental && !t.hasSignals && (t.RowSecurity || (lacksGrant && c.isRestart))

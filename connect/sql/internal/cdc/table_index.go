@@ -162,6 +162,8 @@ func (i *incremental) Admit(oid uint32, t *event.Table, failure error) (bool, er
 	}
 
 	switch {
+	case i.lacksTopic(table{OID: oid, Schema: t.Schema, Name: t.Name}):
+		return false, nil
 	case d.OID == 0 && failure != nil:
 		return false, i.beginWithoutRecord(id, definition{OID: oid, Schema: t.Schema, Unread: true})
 	case d.OID == 0:

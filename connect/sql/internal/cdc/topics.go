@@ -4,6 +4,7 @@ package cdc
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pglogrepl"
@@ -35,6 +36,27 @@ func (c *capture) claimTopic(t table) error {
 	return nil
 }
 
+// yieldsTopic reports whether a table that claimTopic refuses is only blocked. It has no definition, so none of its rows was sent.
+func (c *capture) yieldsTopic(t table) bool {
+	hasReviews := c.ExactCopy && c.snapshot != snapshotOnly && !c.dryRun
+	return hasReviews && !t.hasSignals && c.known[t.id()].OID == 0 && !c.HasGivenUp(t.id())
+}
+
+// lacksTopic reports whether a table has yielded its topic to another table.
+func (c *capture) lacksTopic(t table) bool { return c.yieldsTopic(t) && c.claimTopic(t) != nil }
+
+// claimTopics is for the start, where the tables with a definition go first. If neither of two tables has one,
+// a crash may have hidden which of them has records in the topic.
+func (c *capture) claimTopics(tables []table) error {
+	for _, t := range slices.Concat(slices.DeleteFunc(slices.Clone(tables), c.yieldsTopic), keep(tables, c.yieldsTopic)) {
+		err := c.claimTopic(t)
+		if err != nil && (!c.yieldsTopic(t) || c.yieldsTopic(c.topics[c.Topic(t.Schema, t.Name)])) {
+			return err
+		}
+	}
+	return nil
+}
+
 // topicOf takes SCHEMA.TABLE with its definition, because the name of a schema may contain a dot.
 func (o *options) topicOf(id string, d definition) string {
 	return o.Topic(d.Schema, strings.TrimPrefix(id, d.Schema+"."))
@@ -44,7 +66,9 @@ func (o *options) topicOf(id string, d definition) string {
 func (c *capture) logCatalog() event.Catalog {
 	definitions := c.newCatalog(c.session)
 	return func(m *pglogrepl.RelationMessage) (event.Relation, error) {
-		if err := c.claimTopic(table{OID: m.RelationID, Schema: m.Namespace, Name: m.RelationName}); err != nil {
+		t := table{OID: m.RelationID, Schema: m.Namespace, Name: m.RelationName}
+		t.hasSignals = t.id() == c.SignalTable
+		if err := c.claimTopic(t); err != nil && !c.yieldsTopic(t) {
 			return event.Relation{}, err
 		}
 		relation, err := definitions.complete(m)
