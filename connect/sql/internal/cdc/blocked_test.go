@@ -176,6 +176,16 @@ func TestANewTableWithTheTopicOfAnotherHoldsUpNoOther(t *testing.T) {
 	}
 }
 
+func TestACopyIsNotCompleteWhileALockPreventsReviews(t *testing.T) {
+	t.Parallel()
+	c := newTableCopy(t)
+	c.change(func() { c.failures = map[string]string{"SELECT to_jsonb(r) FROM (" + tablesQuery: stateLocked} })
+	c.awaitVerdict(tablesink.CopyUnknown)
+	c.wantStatus("a lock")
+	c.change(func() { c.failures = nil })
+	c.awaitVerdict(tablesink.CopyComplete)
+}
+
 func TestAKeyThatIsNotValidIsRefusedOnlyIfARowHasNull(t *testing.T) {
 	for _, hasNull := range []bool{false, true} {
 		t.Run(fmt.Sprint("a row has NULL: ", hasNull), func(t *testing.T) {

@@ -62,6 +62,9 @@ type capture struct {
 	wasExact bool
 	// reviewed has the tables that the last review has compared, by SCHEMA.TABLE. It is nil before the first review of this run.
 	reviewed map[string]table
+	// lockedSince is when a lock began to prevent reviews, or zero. isReviewOverdue is set once that has lasted for two intervals.
+	lockedSince     time.Time
+	isReviewOverdue bool
 	// index is nil until tableIndex builds it again.
 	index *tableIndex
 	keys  keyCheck

@@ -79,7 +79,7 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		f := c.copyFacts(id, topic)
 		f.isInSnapshot, f.keyFailure = isInSnapshot, c.keys.failures[id]
 		search := c.searchDigest(id)
-		f.awaitsReview = c.reviewed == nil || len(f.NewPartitions) > 0 || (search != "" && search != f.SearchedKeys)
+		f.awaitsReview = c.reviewed == nil || c.isReviewOverdue || len(f.NewPartitions) > 0 || (search != "" && search != f.SearchedKeys)
 
 		if f.givenUpRemedy != "" {
 			uncopied = append(uncopied, tablesink.GivenUpTable{Table: id, Reason: f.givenUpReason, Remedy: f.givenUpRemedy})

@@ -218,6 +218,7 @@ func (i *incremental) reviewIfDue() error {
 		return err
 	}
 	tables, err := i.pollTables(i.ctx, i.session)
+	i.noteLock(stateOf(err) == stateLocked)
 	if stateOf(err) == stateLocked {
 		return nil
 	}
@@ -241,6 +242,22 @@ func (i *incremental) reviewIfDue() error {
 		i.reviewed[t.id()] = t
 	}
 	return i.checkKeys()
+}
+
+// noteLock takes whether a lock on one table has kept the server from listing the publication. A migration of
+// any other table then goes unseen, so no copy may stay complete. The short locks of ordinary migrations do not count.
+func (c *capture) noteLock(isLocked bool) {
+	if !isLocked {
+		c.lockedSince = time.Time{}
+	} else if c.lockedSince.IsZero() {
+		c.lockedSince = time.Now()
+	}
+
+	reason := ""
+	if c.isReviewOverdue = c.ExactCopy && isLocked && time.Since(c.lockedSince) > 2*c.statusInterval; c.isReviewOverdue {
+		reason = "the end of a lock on a published table, which keeps the source from checking all tables for migrations"
+	}
+	c.status.set(statusReview, reason)
 }
 
 // review compares the tables with their stored definitions, and queues the jobs that make up for the differences.

@@ -15,6 +15,7 @@ const (
 	statusHarm = iota
 	statusStart
 	statusIncremental
+	statusReview
 	statusSlot
 	statusDoubts
 	statusParts
