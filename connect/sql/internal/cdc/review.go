@@ -218,6 +218,7 @@ func (i *incremental) reviewIfDue() error {
 		return err
 	}
 	tables, err := i.pollTables(i.ctx, i.session)
+	i.noteLock(stateOf(err) == stateLocked)
 	if stateOf(err) == stateLocked {
 		return nil
 	}
@@ -241,6 +242,22 @@ func (i *incremental) reviewIfDue() error {
 		i.reviewed[t.id()] = t
 	}
 	return i.checkKeys()
+}
+
+// noteLock takes whether a lock on one table has kept the server from listing the publication. A migration of
+// any other table then goes unseen, so no copy may stay complete. The short locks of ordinary migrations do not count.
+func (c *capture) noteLock(isLocked bool) {
+	if !isLocked {
+		c.lockedSince = time.Time{}
+	} else if c.lockedSince.IsZero() {
+		c.lockedSince = time.Now()
+	}
+
+	reason := ""
+	if c.isReviewOverdue = c.ExactCopy && isLocked && time.Since(c.lockedSince) > 2*c.statusInterval; c.isReviewOverdue {
+		reason = "the end of a lock on a published table, which keeps the source from checking all tables for migrations"
+	}
+	c.status.set(statusReview, reason)
 }
 
 // review compares the tables with their stored definitions, and queues the jobs that make up for the differences.
@@ -281,6 +298,9 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 	}
 
 	now, err := i.reviewPartitions(id, old, current)
+	if err == nil && !old.MayHaveSkipped {
+		now.MayHaveSkipped, err = i.mayLackNullKeys(id, old, current)
+	}
 	if stateOf(err) == stateLocked {
 		return nil, nil
 	}
@@ -307,6 +327,28 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 		return nil, nil
 	}
 	return []connect.Record{i.remember(id, d)}, nil
+}
+
+// mayLackNullKeys reports whether an incremental snapshot of release 0.9 may have left out rows. That release
+// took a NOT NULL that is NOT VALID for a proof, and its comparisons of keys did not match NULL.
+func (i *incremental) mayLackNullKeys(id string, old, now definition) (bool, error) {
+	hasLostProof := old.KeyProof == provedNotNull && now.KeyProof == provedUnlessNull
+	isProofUnchecked := now.KeyProof == provedWithNull && i.reviewed == nil // Such a proof says nothing about NOT NULL.
+	if !old.isReviewed() || old.Revision == 0 || (!hasLostProof && !isProofUnchecked) {
+		return false, nil
+	}
+
+	attributes, err := poll[attribute](i.ctx, i.session, attributesQuery, oidText(now.OID))
+	doubtful := notValidatedOf(attributes, now.Key)
+	if doubtful == nil {
+		return false, err
+	}
+	t := table{Schema: now.Schema, Name: strings.TrimPrefix(id, now.Schema+"."), Partitioned: len(now.Files) > 1}
+	found, err := pollWith[struct{}](i.ctx, i.session, searchLimit, nullQuery(t, doubtful))
+	if state := stateOf(err); state != "" && state != stateLocked && !i.session.IsClosed() {
+		return true, nil
+	}
+	return len(found) > 0, err
 }
 
 // announceColumn queues the job that gives a copy a new column without reading the table again.
