@@ -184,8 +184,11 @@ func (h *holder) endOfEpoch(l *ledPartition, log *storage.Log) int64 {
 	switch {
 	case at.epoch > 0 || at.offset > logEnd:
 		h.zeroEpoch = zeroEpoch{}
-	case at.offset > end && at != h.foreign:
-		h.zeroEpoch.note(at.offset, l.SkipMarkers(at.offset, l.stable), l.stable)
+	case at.offset <= end:
+	case at != h.foreign:
+		h.zeroEpoch.noteMove(at.offset, l.SkipMarkers(at.offset, l.stable), logEnd)
+	case h.zeroEpoch.noteStay(logEnd):
+		h.foreign = position{}
 	}
 	if h.zeroEpoch.isPlaceholder() {
 		return logEnd

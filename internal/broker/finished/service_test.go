@@ -304,9 +304,9 @@ func TestAGroupThatAlwaysCommitsEpochZeroIsFollowed(t *testing.T) {
 		lag, written int64
 		starts       []int64
 	}{
-		"without lag":    {0, 10, []int64{0, 30, 40, 50}},
-		"with lag":       {5, 10, []int64{0, 0, 35, 45}},
-		"on a full disk": {0, 0, []int64{0, 0, 0, 50}},
+		"without lag":    {0, 10, []int64{0, 0, 40, 50, 50}},
+		"with lag":       {5, 10, []int64{0, 0, 35, 45, 45}},
+		"on a full disk": {0, 0, []int64{0, 0, 0, 0, 50}},
 	} {
 		withRig(t, "groups=audit finished.ms=0", func(t *testing.T, r *rig) {
 			r.produce(10)
@@ -322,12 +322,12 @@ func TestAGroupThatAlwaysCommitsEpochZeroIsFollowed(t *testing.T) {
 				r.commitInEpoch("audit", end-c.lag, 0)
 				starts = append(starts, r.round(0))
 			}
-			assert.Equal(t, "the starts "+name, starts, c.starts)
+			assert.Equal(t, "the starts "+name, append(starts, r.round(0)), c.starts)
 
 			r.elect()
 			r.produce(10)
 			r.commitInEpoch("audit", 55, 0)
-			assert.Equal(t, "the start after another election "+name, r.round(0), c.starts[3])
+			assert.Equal(t, "the start after another election "+name, r.round(0), c.starts[4])
 		})
 	}
 }
@@ -348,6 +348,7 @@ func TestPositionsOfAnotherHistoryKeepRecords(t *testing.T) {
 		"several within the log":          {0, []step{{20, 12}, {5, 14}, {5, 16}, {5, 18}}},
 		"one that passes a former end":    {0, []step{{5, 12}, {20, 18}, {5, 19}}},
 		"several ahead of the log":        {0, []step{{2, 14}, {4, 18}, {4, 22}, {9, 24}}},
+		"several across an idle end":      {0, []step{{4, 12}, {0, 14}, {0, 16}, {9, 16}}},
 		"several with a real later epoch": {1, []step{{10, 20}, {10, 30}, {10, 40}}},
 	} {
 		withRig(t, "groups=audit finished.ms=0", func(t *testing.T, r *rig) {
@@ -366,4 +367,20 @@ func TestPositionsOfAnotherHistoryKeepRecords(t *testing.T) {
 			}
 		})
 	}
+}
+
+// An open transaction keeps the last stable offset low, so that late commits of another history pass it without following the log.
+func TestAnOpenTransactionIsNoEndOfTheLog(t *testing.T) {
+	t.Parallel()
+	withRig(t, "groups=audit finished.ms=0", func(t *testing.T, r *rig) {
+		r.produce(10)
+		r.elect()
+		producer := r.begin(30)
+		for _, offset := range []int64{12, 14, 16} {
+			r.commitInEpoch("audit", offset, 0)
+			r.round(0)
+		}
+		r.end(producer)
+		assert.Equal(t, "the start", r.round(0), 0)
+	})
 }

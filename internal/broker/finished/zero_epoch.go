@@ -11,7 +11,7 @@ package finished
 // counts as no epoch once the group has
 //
 //   - twice moved to where the log ended when it was last measured, or further, or
-//   - moved to exactly the present end, which also frees a full disk on which the log cannot grow.
+//   - moved to exactly the present end and stayed there for a round, which frees a full disk on which the log cannot grow.
 //
 // For example, epoch 0 ends at offset 10. Rounds find the group at 15 of 20, at 25 of 30, and at 35 of 40, and the third believes it.
 // A group that they find at 12, 14 and 16 keeps all records.
@@ -25,23 +25,33 @@ type zeroEpoch struct {
 	// last is the latest position, or 0 before the first. goal is the end of the log that the group must reach next.
 	last, goal int64
 	reached    int
+	// exactEnd is the end of the log if the latest move has led exactly there, and 0 otherwise.
+	exactEnd int64
 }
 
 func (z *zeroEpoch) isPlaceholder() bool { return z.reached >= endsToReach }
 
-// note takes a position that lies within the log and beyond the end of epoch 0, the offset after any markers at that position, and the
-// last stable offset.
-func (z *zeroEpoch) note(offset, afterMarkers, end int64) {
+// noteMove takes a new position that lies within the log and beyond the end of epoch 0, the offset after any markers at that position,
+// and the end of the log. The last stable offset would not do as that end, because an open transaction keeps it below late commits.
+func (z *zeroEpoch) noteMove(offset, afterMarkers, end int64) {
+	z.exactEnd = 0
 	switch {
-	case z.isPlaceholder():
 	case z.last == 0:
 		z.goal = end
-	case offset <= z.last:
-	case afterMarkers == end:
-		z.reached = endsToReach
-	case afterMarkers >= z.goal:
+	case offset > z.last && afterMarkers >= z.goal:
 		z.reached++
 		z.goal = end
+		if afterMarkers == end {
+			z.exactEnd = end
+		}
 	}
 	z.last = offset
+}
+
+// noteStay takes the end of the log in a round that finds the position unchanged, and reports whether that completes the evidence.
+func (z *zeroEpoch) noteStay(end int64) bool {
+	if end == z.exactEnd {
+		z.reached = endsToReach
+	}
+	return z.isPlaceholder()
 }
