@@ -121,3 +121,13 @@ func TestTopicShowTellsOfAnOffsetThatRetentionCannotUse(t *testing.T) {
 	r.await("doctor", ".* waits for group workers.* just start its workers")
 	assert.Equal(t, "doctor advises a seek", strings.Contains(r.run("doctor"), "group seek"), false)
 }
+
+// Only a run that finds the dead-letter topic reads its replicas, so the first run must ask for the same rights.
+func TestAQueueIsNotBegunWithoutTheRightsToCompleteIt(t *testing.T) {
+	t.Parallel()
+	r := newGroupRig(t, append([]string{"offsets.topic.num.partitions=1"}, openACLs...)...)
+	r.expect("acl add ANONYMOUS create describe-configs --topic dlq.mails", "0: ")
+	r.expect("topic create mails --queue mailers", "1: .*dlq.mails.* needs Describe")
+	r.expect("acl add ANONYMOUS describe --topic dlq.mails", "0: ")
+	r.expect("topic create mails --queue mailers", "0: created the dead-letter topic")
+}

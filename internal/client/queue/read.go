@@ -76,17 +76,19 @@ func (f *Facts) readPrefix(ctx context.Context, cl *kgo.Client) error {
 	return err
 }
 
-// readTopic returns nil for a topic that does not exist.
+// readTopic returns nil for a topic that does not exist. It needs the same rights then, so that whoever can begin a queue can complete it.
 func readTopic(ctx context.Context, cl *kgo.Client, name string) (*Topic, error) {
+	adm := kadm.NewClient(cl)
+	described, err := adm.ListTopics(ctx, name)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return nil, errors.New("the command needs Describe on it")
+	} else if err != nil {
+		return nil, err
+	}
 	settings, err := retention.ReadTopic(ctx, cl.Request, name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, nil
 	} else if err != nil {
-		return nil, err
-	}
-	adm := kadm.NewClient(cl)
-	described, err := adm.ListTopics(ctx, name)
-	if err != nil {
 		return nil, err
 	}
 	usage.DropAddedReplicas(ctx, adm, described)

@@ -153,7 +153,7 @@ func TestAGroupThatHoldsRecordsIsNamed(t *testing.T) {
 
 	v.await("topics", `{}`, `"waitsForGroups":true`)
 	v.await("topic/unfinished", `{"topic":"jobs"}`, "group wrokers held 3 records")
-	v.await("overview", `{}`, "retention_waits", "gregor group seek wrokers --to start --topic jobs")
+	v.await("overview", `{}`, "retention_waits", "gregor topic show jobs")
 	v.await("topic/truncate", `{"topic":"jobs"}`, "wrokers loses up to 3 unfinished records")
 	families, err := f.broker.Services().Metrics().(prometheus.Gatherer).Gather()
 	f.check(err)
