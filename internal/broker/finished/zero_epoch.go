@@ -50,7 +50,7 @@ func (z *zeroEpoch) noteMove(offset, afterMarkers, end int64) {
 
 // noteStay takes the end of the log in a round that finds the position unchanged, and reports whether that completes the evidence.
 func (z *zeroEpoch) noteStay(end int64) bool {
-	if end == z.exactEnd {
+	if z.exactEnd > 0 && end == z.exactEnd {
 		z.reached = endsToReach
 	}
 	return z.isPlaceholder()
