@@ -6,6 +6,8 @@ package console
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -58,4 +60,17 @@ func TestConsoleShowsEscapedCharacters(t *testing.T) {
 	p.visit("topics/people/records", `{"näme":"Zoë 😀",`)
 	p.visit("topics/people/records?partition=0&offset=0", `"näme": "Zoë 😀",`, `"kept": `+kept)
 	p.screenshot(os.Getenv("CONSOLE_SHOTS"), "record-escapes")
+}
+
+func TestConsoleShowsTheWholeStateOfAConnector(t *testing.T) {
+	t.Parallel()
+	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `[{"name":"lake","type":"sink","connector":{"state":"RUNNING"},
+			"tasks":[{"state":"RUNNING","progress":{"has_tables":true,"no_snapshot_tables":"orders"}}]}]`)
+	}))
+	t.Cleanup(worker.Close)
+	p := openConsole(t, startConsoleServer(t, "gregor.console.connect.url="+worker.URL).url)
+	p.visit("connectors", "Completeness unknown")
+	const cutOff = `[...document.querySelectorAll("td, td *")].filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.textContent).join()`
+	p.until(cutOff)
 }

@@ -30,7 +30,7 @@ function Connectors() {
         { title: "Records", sort: "records", numeric: true, width: 120, optional: "wide", cell: (c) => format.number(c.records) },
         { title: "Last commit", sort: "positionAge", numeric: true, width: 120, optional: true, cell: (c) => ago(c.positionAge) },
         { title: "Restarts", sort: "restarts", numeric: true, width: 96, optional: "wide", cell: (c) => format.number(c.restarts) },
-        { ...stateColumn, width: 168 },
+        { ...stateColumn, width: 196 },
       ]} />
     </Page>
   );
