@@ -253,8 +253,9 @@ func (c *capture) noteLock(isLocked bool) {
 		c.lockedSince = time.Now()
 	}
 
+	c.isReviewOverdue = c.ExactCopy && isLocked && time.Since(c.lockedSince) > 2*c.statusInterval
 	reason := ""
-	if c.isReviewOverdue = c.ExactCopy && isLocked && time.Since(c.lockedSince) > 2*c.statusInterval; c.isReviewOverdue {
+	if c.isReviewOverdue {
 		reason = "the end of a lock on a published table, which keeps the source from checking all tables for migrations"
 	}
 	c.status.set(statusReview, reason)
