@@ -62,7 +62,7 @@ func (s *Service) survey(ctx context.Context) (deletions []deletion) {
 	figures := newFigures()
 	for _, l := range all {
 		log := l.Log()
-		if log == nil || log.Dir().Stalled() || ctx.Err() != nil {
+		if log == nil || log.Dir().Unresponsive() || ctx.Err() != nil {
 			l.history = nil
 			continue
 		}

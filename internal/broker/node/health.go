@@ -147,12 +147,12 @@ func (h *healthHost) behind() bool {
 }
 
 func (h *healthHost) gatherer() prometheus.Gatherer {
-	return &health.Gatherer{All: h.registry, Essential: h.essential, Stalled: func() bool { return h.monitor.State().Stalled }}
+	return &health.Gatherer{All: h.registry, Essential: h.essential, Unresponsive: func() bool { return h.monitor.State().Unresponsive }}
 }
 
 // act implements health.Config.Act.
 func (h *healthHost) act(s *health.State) {
-	if s.Stalled || h.served.diverges.Load() {
+	if s.Unresponsive || h.served.diverges.Load() {
 		h.served.runAhead(h.quorum.raft.Committed())
 	}
 

@@ -200,7 +200,7 @@ func (h *replicaHost) replicasOutOfSync() (byLeader map[int32][]storage.Name, si
 // dirsForCopies returns the directories that take new replicas, and the usage of each one.
 func (h *replicaHost) dirsForCopies() (dirs []*storage.Dir, disks []vfs.Usage) {
 	for _, d := range h.table.Dirs() {
-		if usage, err := d.Usage(); err == nil && d.Err() == nil && !d.Stalled() && !h.dirs.IsCordoned(d) {
+		if usage, err := d.Usage(); err == nil && d.Err() == nil && !d.Unresponsive() && !h.dirs.IsCordoned(d) {
 			dirs, disks = append(dirs, d), append(disks, usage)
 		}
 	}

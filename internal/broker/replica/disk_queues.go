@@ -17,9 +17,9 @@ import (
 
 // A write that hangs holds the locks of its log and its partition. So whoever goes through all partitions, such as Apply
 // and Tick, leaves the steps that take those locks to one goroutine for each directory. It waits for them, unless a disk
-// is stalled. The steps of a partition run one at a time and in their order, however late.
+// is unresponsive. The steps of a partition run one at a time and in their order, however late.
 
-// stuckAfter is how long one step may take while a disk is stalled, before nobody waits for its queue any more.
+// stuckAfter is how long one step may take while a disk is unresponsive, before nobody waits for its queue any more.
 const stuckAfter = 250 * time.Millisecond
 
 // diskQueues has the steps that have not ended.
@@ -125,15 +125,15 @@ func (r *round) pending() bool {
 }
 
 // markStuck gives up the queues that have ended no step since the last call. That of a healthy directory can wait for
-// a stalled one too, at the end of a move for example. A broker that starts waits for all, to know its Losses.
+// an unresponsive one too, at the end of a move for example. A broker that starts waits for all, to know its Losses.
 func (r *round) markStuck(progress map[*diskQueue]int) {
 	t := r.table
-	stalled := t.caughtUp.Load() && slices.ContainsFunc(t.Dirs(), (*storage.Dir).Stalled)
+	unresponsive := t.caughtUp.Load() && slices.ContainsFunc(t.Dirs(), (*storage.Dir).Unresponsive)
 
 	t.queues.mu.Lock()
 	defer t.queues.mu.Unlock()
 	for q := range r.open {
-		if before, seen := progress[q]; stalled && seen && before == q.ended && !q.stuck {
+		if before, seen := progress[q]; unresponsive && seen && before == q.ended && !q.stuck {
 			q.stuck = true
 			t.queues.stuck.Add(1)
 		}
@@ -251,7 +251,7 @@ func (t *Table) HeldUp() bool {
 	t.queues.mu.Lock()
 	defer t.queues.mu.Unlock()
 	for dir, q := range t.queues.byDir {
-		if q.stuck && dir != nil && !dir.Stalled() {
+		if q.stuck && dir != nil && !dir.Unresponsive() {
 			return true
 		}
 	}
@@ -285,7 +285,7 @@ func (p *Partition) dir() *storage.Dir {
 	return p.firstDir
 }
 
-// Unopened yields the partitions that have no log because their directory is stalled, offline or
+// Unopened yields the partitions that have no log because their directory is unresponsive, offline or
 // missing, with the id of that directory. The controller must know it to move their leadership.
 func (t *Table) Unopened(yield func(Place, meta.UUID) bool) {
 	if t.queues.stuck.Load() == 0 && !t.opensFailed.Load() && !t.dirsMissing.Load() {

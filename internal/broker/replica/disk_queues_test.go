@@ -27,10 +27,10 @@ func hangInAppend(t *testing.T, disk *vfs.Faulty, p *Partition) (resume func()) 
 	var appending sync.WaitGroup
 	appending.Go(func() { p.Append(records(t, 0, 1), 1, AppendOptions{ExpectedEpoch: NoEpoch}) })
 	<-writing
-	dir.SetStalled(true)
+	dir.SetUnresponsive(true)
 
 	return func() {
-		dir.SetStalled(false)
+		dir.SetUnresponsive(false)
 		close(resumed)
 		appending.Wait()
 		p.table.queues.awaitEmpty()

@@ -104,7 +104,7 @@ func (g *gapRepairs) watch(ctx context.Context) {
 
 	for _, p := range t.All() {
 		log := p.log.Load()
-		if log == nil || log.Start() == log.End() || log.Dir().Stalled() || ctx.Err() != nil {
+		if log == nil || log.Start() == log.End() || log.Dir().Unresponsive() || ctx.Err() != nil {
 			continue
 		}
 		if log.RecallDamage() {
@@ -184,7 +184,7 @@ func (g *gapRepairs) step(ctx context.Context, p *Partition, repair *storage.Gap
 		return nil
 	}
 	search := newGapSearch(&attempt{p: p, log: log, connections: g.connections, unhelpful: try.unhelpful})
-	if log.Dir().Stalled() || search == nil || !p.gaps.rewriting.CompareAndSwap(false, true) {
+	if log.Dir().Unresponsive() || search == nil || !p.gaps.rewriting.CompareAndSwap(false, true) {
 		return errGapWaits
 	}
 	defer p.gaps.rewriting.Store(false)

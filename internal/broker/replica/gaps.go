@@ -217,7 +217,7 @@ func (p *Partition) checkGapsSettled(log *storage.Log) error {
 // describeGaps adds the gaps of the log to d.
 func (p *Partition) describeGaps(log *storage.Log, d *Damage) {
 	d.Gaps = log.Gaps()
-	if p.gaps.repair.Load() == nil && log.Dir().Stalled() {
+	if p.gaps.repair.Load() == nil && log.Dir().Unresponsive() {
 		d.GapsOpen = len(d.Gaps) > 0
 		return
 	}

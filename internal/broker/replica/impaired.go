@@ -38,8 +38,8 @@ func (p *Partition) markImpaired(conditions []condition.Condition, now time.Time
 	}
 }
 
-// stalledStatus is Status without the partition's mutex, whose holder may wait for the lock of a log that hangs in a write.
-func (p *Partition) stalledStatus(r *role) Status {
+// unresponsiveStatus is Status without the partition's mutex, whose holder may wait for the lock of a log that hangs in a write.
+func (p *Partition) unresponsiveStatus(r *role) Status {
 	s := Status{Leads: r.leads, LeaderEpoch: r.epoch, Follows: r.follows, Lag: p.lag.Load(), FetchFails: p.fetchFails.Load()}
 	if members := p.membership.Load(); r.leads && members != nil {
 		s.UnderMin = r.underMin
@@ -49,15 +49,15 @@ func (p *Partition) stalledStatus(r *role) Status {
 	return s
 }
 
-var errStalled = errors.New("replica: the disk does not answer")
+var errUnresponsive = errors.New("replica: the disk does not answer")
 
-// listTruncated lists the copies of truncated records. While the disk is stalled it returns the last list, with an error.
+// listTruncated lists the copies of truncated records. While the disk is unresponsive it returns the last list, with an error.
 func (p *Partition) listTruncated(log *storage.Log) ([]storage.TruncatedRecords, error) {
-	if log.Dir().Stalled() {
+	if log.Dir().Unresponsive() {
 		if last := p.kept.listed.Load(); last != nil {
-			return *last, errStalled
+			return *last, errUnresponsive
 		}
-		return nil, errStalled
+		return nil, errUnresponsive
 	}
 
 	kept, err := log.Truncated()

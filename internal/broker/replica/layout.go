@@ -94,8 +94,8 @@ func (l *layout) choose(n storage.Name, id meta.UUID, m *meta.Partition) *storag
 // better tells whether a is preferable to b for a new log. isNewReplica is false if the log replaces
 // one in a missing directory.
 func (l *layout) better(a, b *storage.Dir, isNewReplica bool) bool {
-	if a.Stalled() != b.Stalled() {
-		return b.Stalled()
+	if a.Unresponsive() != b.Unresponsive() {
+		return b.Unresponsive()
 	}
 	if l.isCordoned(a) != l.isCordoned(b) {
 		return l.isCordoned(b)

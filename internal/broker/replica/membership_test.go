@@ -191,14 +191,14 @@ func TestDiskThatHangsInAWriteResigns(t *testing.T) {
 	}()
 	<-held
 	// Reports return although the log's lock is held, and the partition's may be.
-	lead.dir.SetStalled(true)
+	lead.dir.SetUnresponsive(true)
 	p.mu.Lock()
 	status := p.Status()
 	p.mu.Unlock()
 	if !status.Leads || status.UnderReplicated || len(p.Damage().Lost)+len(p.Truncated()) > 0 {
 		t.Errorf("status during the hang = %+v, want a leader with all replicas and no loss", status)
 	}
-	lead.dir.SetStalled(false)
+	lead.dir.SetUnresponsive(false)
 	p.leaveISR()
 	// Here one node after the other is told, and the first cannot follow while
 	// its log is held, so what has been decided is all there is to see.

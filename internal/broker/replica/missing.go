@@ -88,7 +88,7 @@ func (p *Partition) HasUnknownKeys() bool {
 	if log == nil || index == nil || !index.Status().HasUnknown {
 		return false
 	}
-	if log.Dir().Stalled() {
+	if log.Dir().Unresponsive() {
 		return true
 	}
 

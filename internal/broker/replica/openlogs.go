@@ -234,7 +234,7 @@ func (o *opening) isLeftover(n storage.Name) bool {
 	return err == nil && o.img.WasDeleted(topic)
 }
 
-// pendingOpen is a partition whose log could not be made or opened, because the disk was full or stalled, or memory was short.
+// pendingOpen is a partition whose log could not be made or opened, because the disk was full or unresponsive, or memory was short.
 type pendingOpen struct {
 	opening *opening
 	meta    *meta.Partition // as it is now

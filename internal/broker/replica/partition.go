@@ -176,8 +176,8 @@ func (p *Partition) EndUnknown() bool {
 // Status returns what metrics and tools show of the partition.
 func (p *Partition) Status() Status {
 	r := p.role.Load()
-	if log := p.log.Load(); log != nil && log.Dir().Stalled() {
-		return p.stalledStatus(r)
+	if log := p.log.Load(); log != nil && log.Dir().Unresponsive() {
+		return p.unresponsiveStatus(r)
 	}
 
 	p.mu.Lock()

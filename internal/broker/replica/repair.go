@@ -131,7 +131,7 @@ func (p *Partition) WasRepaired() bool {
 func (p *Partition) Damage() Damage {
 	log := p.log.Load()
 	// The first call reads the log's files. An empty partition has lost none of its offsets.
-	if p.repair.Load() == nil && log != nil && p.startOf(log) < log.End() && !log.Dir().Stalled() {
+	if p.repair.Load() == nil && log != nil && p.startOf(log) < log.End() && !log.Dir().Unresponsive() {
 		_, _ = log.Lost() // The result is only informative, so an error is ignored.
 		p.repair.CompareAndSwap(nil, &Damage{})
 	}
@@ -140,7 +140,7 @@ func (p *Partition) Damage() Damage {
 		return Damage{}
 	}
 	now := *d
-	if len(now.Open) == 0 && !log.Dir().Stalled() && log.AwaitsReplay() {
+	if len(now.Open) == 0 && !log.Dir().Unresponsive() && log.AwaitsReplay() {
 		now.Open = []missing.Range{log.Unreplayed()}
 	}
 	p.describeGaps(log, &now)
@@ -253,7 +253,7 @@ func (r *repairs) start() {
 // compareLogs finds the logs whose files were removed or put back since a clean stop, even if nobody reads them.
 func (r *repairs) compareLogs(ctx context.Context) {
 	for _, p := range r.t.All() {
-		if log := p.log.Load(); log != nil && !log.Dir().Stalled() && ctx.Err() == nil {
+		if log := p.log.Load(); log != nil && !log.Dir().Unresponsive() && ctx.Err() == nil {
 			_ = log.CompareWithFiles() // The log reports damage and failures of its disk by itself.
 		}
 	}

@@ -318,7 +318,7 @@ func (t *Table) ofLog(l *storage.Log) *Partition {
 // opened is hosted offline; if only disk space was missing, Tick tries again. The error
 // joins everything that failed; the rest of the change was carried out.
 //
-// It does not wait for a stalled disk, whose partitions follow when that answers; see diskQueues.
+// It does not wait for an unresponsive disk, whose partitions follow when that answers; see diskQueues.
 func (t *Table) Apply(d *meta.Delta) error {
 	t.applying.Lock()
 	defer t.applying.Unlock()

@@ -104,7 +104,7 @@ func (p *Partition) DecidedBelow() int64 {
 	if log == nil || log.Start() == log.End() {
 		return math.MaxInt64
 	}
-	if log.Dir().Stalled() { // The caller also serves other disks.
+	if log.Dir().Unresponsive() { // The caller also serves other disks.
 		return 0
 	}
 	first, err := p.heldFrom(log, log.Start())
@@ -146,7 +146,7 @@ func (p *Partition) readCommitted(r ReadRequest) (Read, error) {
 
 // describeUndecided adds the undecided transactions to d.
 func (p *Partition) describeUndecided(log *storage.Log, d *Damage) {
-	if len(d.Lost)+len(d.Gaps) == 0 || log.Dir().Stalled() {
+	if len(d.Lost)+len(d.Gaps) == 0 || log.Dir().Unresponsive() {
 		return
 	}
 

@@ -53,7 +53,7 @@ func (p *Partition) whyNoLog() logless {
 	return logless{}
 }
 
-// changeLogless publishes a changed copy of the state. Apply does not wait for the steps of a stalled disk, so both may call
+// changeLogless publishes a changed copy of the state. Apply does not wait for the steps of an unresponsive disk, so both may call
 // it at once, and change may then be called again.
 func (p *Partition) changeLogless(change func(*logless)) {
 	for {

@@ -27,9 +27,9 @@ const quickProbe = 50 * time.Millisecond
 // watchdog times a directory's disk. Its users take no lock, because whoever holds one may be waiting for that disk.
 type watchdog struct {
 	probeState
-	stalled atomic.Bool
-	reads   vfs.ReadTimer
-	usage   atomic.Pointer[vfs.Usage] // the last that was read
+	unresponsive atomic.Bool
+	reads        vfs.ReadTimer
+	usage        atomic.Pointer[vfs.Usage] // the last that was read
 }
 
 // probeState is the state of the probes of one disk.
@@ -117,11 +117,11 @@ func (d *Dir) deviceOf(path string) blockdev.Device {
 	return blockdev.Of(info)
 }
 
-// SetStalled sets the result of Stalled.
-func (d *Dir) SetStalled(stalled bool) { d.watchdog.stalled.Store(stalled) }
+// SetUnresponsive sets the result of Unresponsive.
+func (d *Dir) SetUnresponsive(unresponsive bool) { d.watchdog.unresponsive.Store(unresponsive) }
 
-// Stalled tells whether the disk does not answer. Reports then use what they last read, and take no lock of a log.
-func (d *Dir) Stalled() bool { return d.watchdog.stalled.Load() }
+// Unresponsive tells whether the disk does not answer. Reports then use what they last read, and take no lock of a log.
+func (d *Dir) Unresponsive() bool { return d.watchdog.unresponsive.Load() }
 
 // prober is the goroutine that runs probes; quit ends it.
 func (d *Dir) prober() {
@@ -212,9 +212,9 @@ func (d *Dir) writeProbe(dir string, now time.Time) (took time.Duration, isOneWr
 	return time.Since(began), err == nil && !isNew
 }
 
-// readUsage asks the file system, unless the disk is stalled and has answered that before.
+// readUsage asks the file system, unless the disk is unresponsive and has answered that before.
 func (d *Dir) readUsage() (vfs.Usage, error) {
-	if last := d.watchdog.usage.Load(); last != nil && d.Stalled() {
+	if last := d.watchdog.usage.Load(); last != nil && d.Unresponsive() {
 		return *last, nil
 	}
 

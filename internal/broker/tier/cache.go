@@ -44,7 +44,7 @@ type chunkKey struct {
 }
 
 // cache keeps downloaded chunks as files, from which they are sent. A file is never changed, and is evicted by unlinking,
-// because a socket may still refer to its pages. While the disk is nearly full or stalled the chunks are in memory.
+// because a socket may still refer to its pages. While the disk is nearly full or unresponsive the chunks are in memory.
 type cache struct {
 	s         *Service
 	chunks    lru[chunkKey, *chunk]
@@ -84,7 +84,7 @@ func (c *cache) open() {
 
 func (c *cache) onDisk() bool {
 	failed := c.failedAt.Load()
-	return c.dir.Load() != nil && !c.diskFull.Load() && !c.disk.stalled() && (failed == nil || time.Since(*failed) > diskRetry)
+	return c.dir.Load() != nil && !c.diskFull.Load() && !c.disk.unresponsive() && (failed == nil || time.Since(*failed) > diskRetry)
 }
 
 func (c *cache) capacity() int64 {
@@ -108,7 +108,7 @@ func (c *cache) checkDisk() {
 		usage, err = c.s.cfg.FS.Usage(filepath.Dir(*dir))
 		return err
 	}, nil)
-	if errors.Is(err, errDiskStalled) {
+	if errors.Is(err, errDiskUnresponsive) {
 		return
 	}
 
@@ -264,7 +264,7 @@ func (c *cache) whole(x *chunk, recheck bool) (storage.Slice, error) {
 	if x.path == "" {
 		return slice, nil
 	}
-	if c.disk.stalled() {
+	if c.disk.unresponsive() {
 		c.chunks.removeIf(func(other *chunk) bool { return other.path != "" })
 		return storage.Slice{}, errEvicted
 	}

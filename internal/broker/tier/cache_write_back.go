@@ -74,7 +74,7 @@ func (c *cache) writeBack() {
 		default:
 			// A stall moves the cache to memory by itself, and a file is gone if its chunk was evicted meanwhile.
 			err := c.disk.call(func() error { return c.writeFile(x) }, nil)
-			if !errors.Is(err, errDiskStalled) && !errors.Is(err, fs.ErrNotExist) {
+			if !errors.Is(err, errDiskUnresponsive) && !errors.Is(err, fs.ErrNotExist) {
 				_ = c.failed(err)
 			}
 		}

@@ -68,7 +68,7 @@ func (s *Service) round() {
 		}
 		v, err := s.viewForRound(l)
 		if err != nil {
-			continue // It is led elsewhere now, or its disk is stalled or has reported its failure.
+			continue // It is led elsewhere now, or its disk is unresponsive or has reported its failure.
 		}
 		change, differs := l.nextPointer(v, now)
 		if differs {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// stalledAfter is when reports and clients' metadata stop waiting for a disk.
-	stalledAfter = 2 * time.Second
+	// unresponsiveAfter is when reports and clients' metadata stop waiting for a disk.
+	unresponsiveAfter = 2 * time.Second
 	// slowAfter is by how much a disk's slow time must exceed its quick time.
 	slowAfter = 6 * time.Second
 	// hangsAloneAfter is for how long another broker must have done better than a disk that hangs. Disks that hang
@@ -186,7 +186,7 @@ func score(old time.Duration, bad bool) time.Duration {
 
 func (d *disk) peak() time.Duration { return slices.Max(d.recent[:]) }
 
-func (d *disk) stalled() bool { return d.pending >= stalledAfter }
+func (d *disk) unresponsive() bool { return d.pending >= unresponsiveAfter }
 
 // condition returns that of the disk without its names, and false if it has none.
 func (d *disk) condition() (condition.Condition, bool) {

@@ -10,13 +10,13 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// gatherPatience is how long a scrape waits for all metrics while a disk is stalled.
+// gatherPatience is how long a scrape waits for all metrics while a disk is unresponsive.
 const gatherPatience = 2 * time.Second
 
 // Gatherer answers scrapes even if a collector waits for a disk: it then returns the essential metrics alone.
 type Gatherer struct {
 	All, Essential prometheus.Gatherer
-	Stalled        func() bool
+	Unresponsive   func() bool
 
 	// abandoned counts the calls of All that were given up and have not returned. No more begin during that stall.
 	abandoned atomic.Int32
@@ -29,7 +29,7 @@ type gathered struct {
 
 // Gather implements prometheus.Gatherer.
 func (g *Gatherer) Gather() ([]*dto.MetricFamily, error) {
-	if g.abandoned.Load() > 0 && g.Stalled() {
+	if g.abandoned.Load() > 0 && g.Unresponsive() {
 		return g.Essential.Gather()
 	}
 
@@ -49,7 +49,7 @@ func (g *Gatherer) Gather() ([]*dto.MetricFamily, error) {
 			return r.families, r.err
 		case <-time.After(patience):
 		}
-		if g.Stalled() {
+		if g.Unresponsive() {
 			g.abandoned.Add(1)
 			close(givenUp)
 			return g.Essential.Gather()

@@ -67,8 +67,8 @@ func TestWritersAreSlowedToTheSlowerOfTwoDisks(t *testing.T) {
 			if checkpoints == postponedCheckpoints && (rate < min(journalRate, volumeRate)*3/4 || rate > volumeRate*5/4) {
 				t.Errorf("journal with %d B/s: writers got %d B/s with the conditions %v", journalRate, rate, r.State().Own)
 			}
-			if longest > stalledAfter {
-				t.Errorf("journal with %d B/s: a commit took %v, want at most %v", journalRate, longest, stalledAfter)
+			if longest > unresponsiveAfter {
+				t.Errorf("journal with %d B/s: a commit took %v, want at most %v", journalRate, longest, unresponsiveAfter)
 			}
 		})
 	}

@@ -78,8 +78,8 @@ type State struct {
 	Own, All []condition.Condition
 	// Vitals are for the next heartbeat.
 	Vitals plan.Vitals
-	// Stalled reports that a disk has not answered for a short while.
-	Stalled bool
+	// Unresponsive reports that a disk has not answered for a short while.
+	Unresponsive bool
 	// Hanging are the data directories that hang while another directory or another broker can serve clients.
 	Hanging []*storage.Dir
 	// Blocked is the condition of a disk whose hang stops the whole node, or nil.
@@ -282,7 +282,7 @@ func (m *Monitor) checkDisks(shared sample) *State {
 	dataDiskAnswers := false
 	for i, dir := range m.dirs {
 		if dir.Err() != nil { // It is reported as offline.
-			dir.SetStalled(false)
+			dir.SetUnresponsive(false)
 			continue
 		}
 
@@ -295,7 +295,7 @@ func (m *Monitor) checkDisks(shared sample) *State {
 
 	// The other disks are of no use once their fetchers or their metadata wait for the one that hangs. Without vitals the
 	// controller cannot move the replicas of a single disk.
-	wholeNode := !dataDiskAnswers || s.MetadataHangs || m.behind >= stalledAfter || shared.noVitals
+	wholeNode := !dataDiskAnswers || s.MetadataHangs || m.behind >= unresponsiveAfter || shared.noVitals
 	for i, c := range s.Own {
 		if c.Kind == condition.DiskHangs && (wholeNode || m.State().Blocked != nil) {
 			s.Blocked = &s.Own[i]
@@ -311,12 +311,12 @@ func (m *Monitor) checkDisks(shared sample) *State {
 
 // checkDir adds a directory's disks to the state. Each has its own condition, but the commits of its topics wait for both.
 func (m *Monitor) checkDir(s *State, dir Dir, places []*watched, shared sample) (hangs bool) {
-	stalled, givesWay := false, false
+	unresponsive, givesWay := false, false
 	for _, w := range places {
 		d := &w.disk
 		m.measure(w.place, d, w.mount, shared)
 		hangs = hangs || d.hangs
-		stalled = stalled || d.stalled()
+		unresponsive = unresponsive || d.unresponsive()
 		givesWay = givesWay || d.givesWay
 
 		s.Vitals.StayFenced = s.Vitals.StayFenced || (d.uncompared && !shared.noVitals)
@@ -328,8 +328,8 @@ func (m *Monitor) checkDir(s *State, dir Dir, places []*watched, shared sample) 
 		}
 	}
 
-	dir.SetStalled(stalled)
-	s.Stalled = s.Stalled || stalled
+	dir.SetUnresponsive(unresponsive)
+	s.Unresponsive = s.Unresponsive || unresponsive
 	if dir.Metadata {
 		s.MetadataHangs, s.MetadataGivesWay = hangs, givesWay
 	}

@@ -149,7 +149,7 @@ func TestHangOfAnIdleDiskFencesOnlyIfItBlocksTheNode(t *testing.T) {
 			}
 
 			close(resumed)
-			if s := r.after(time.Second); s.Fence || s.Stalled || len(s.Own) != 1 {
+			if s := r.after(time.Second); s.Fence || s.Unresponsive || len(s.Own) != 1 {
 				t.Errorf("%s: state just after the hang %+v, want only a probation", c.name, s)
 			}
 			if s := r.after(12 * time.Second); len(s.Own) > 0 {
@@ -227,18 +227,18 @@ func TestLeaderIsUnreachableUntilAProbeIsAnswered(t *testing.T) {
 	})
 }
 
-func TestScrapeDoesNotWaitForAStalledDisk(t *testing.T) {
+func TestScrapeDoesNotWaitForAnUnresponsiveDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int32
-		stalled := true
+		unresponsive := true
 		g := &Gatherer{
 			All: prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 				calls.Add(1)
 				time.Sleep(time.Minute)
 				return make([]*dto.MetricFamily, 1), nil
 			}),
-			Essential: prometheus.NewRegistry(), Stalled: func() bool { return stalled },
+			Essential: prometheus.NewRegistry(), Unresponsive: func() bool { return unresponsive },
 		}
 		for range 10 {
 			if got, _ := g.Gather(); len(got) != 0 || calls.Load() != 1 {
@@ -246,7 +246,7 @@ func TestScrapeDoesNotWaitForAStalledDisk(t *testing.T) {
 			}
 		}
 
-		stalled = false
+		unresponsive = false
 		if got, _ := g.Gather(); len(got) != 1 {
 			t.Errorf("a slow scrape without a stall has %d metrics, want 1", len(got))
 		}

@@ -201,7 +201,7 @@ func (s *Set) OpenNewDisk(path string, self *meta.Broker, events storage.Events)
 func (s *Set) CheckAbsent(logs []storage.Name, homeName string) error {
 	for _, path := range s.Paths() {
 		d := s.dirAt(path)
-		if d != nil && (d.Err() != nil || d.Stalled()) {
+		if d != nil && (d.Err() != nil || d.Unresponsive()) {
 			continue
 		}
 		places := []string{path}

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-func TestCacheGivesUpAStalledDiskAndCleansUpLater(t *testing.T) {
+func TestCacheGivesUpAnUnresponsiveDiskAndCleansUpLater(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var disk watchedDisk
@@ -18,7 +18,7 @@ func TestCacheGivesUpAStalledDiskAndCleansUpLater(t *testing.T) {
 		disk.dir.Store(dir)
 		resumed, removals := make(chan struct{}), 0
 		hang := func() error {
-			dir.SetStalled(true)
+			dir.SetUnresponsive(true)
 			<-resumed
 			return nil
 		}
@@ -27,12 +27,12 @@ func TestCacheGivesUpAStalledDiskAndCleansUpLater(t *testing.T) {
 			return nil
 		}
 
-		assert.Equal(t, "the call that hangs", disk.call(hang, remove), errDiskStalled)
-		assert.Equal(t, "the next call", disk.call(hang, remove), errDiskStalled)
+		assert.Equal(t, "the call that hangs", disk.call(hang, remove), errDiskUnresponsive)
+		assert.Equal(t, "the next call", disk.call(hang, remove), errDiskUnresponsive)
 		disk.runPostponed()
 		assert.Equal(t, "removals during the stall", removals, 0)
 
-		dir.SetStalled(false)
+		dir.SetUnresponsive(false)
 		close(resumed)
 		synctest.Wait()
 		disk.runPostponed()

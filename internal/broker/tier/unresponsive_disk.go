@@ -11,12 +11,13 @@ import (
 	"gregor/internal/broker/storage"
 )
 
-// stallCheckInterval is how often a call that waits for a disk checks whether that is stalled.
-const stallCheckInterval = 250 * time.Millisecond
+// diskCheckInterval is how often a call that waits for a disk checks whether that is unresponsive.
+const diskCheckInterval = 250 * time.Millisecond
 
-var errDiskStalled = errors.New("its disk does not answer")
+var errDiskUnresponsive = errors.New("its disk does not answer")
 
-// watchedDisk keeps the cache and the rounds from waiting for a stalled disk, because they also serve the partitions of all others.
+// watchedDisk keeps the cache and the rounds from waiting for an unresponsive disk, because they also serve the
+// partitions of all others.
 type watchedDisk struct {
 	dir atomic.Pointer[storage.Dir] // nil: there is none
 
@@ -24,17 +25,17 @@ type watchedDisk struct {
 	postponed []func() error
 }
 
-func (d *watchedDisk) stalled() bool {
+func (d *watchedDisk) unresponsive() bool {
 	dir := d.dir.Load()
-	return dir != nil && dir.Stalled()
+	return dir != nil && dir.Unresponsive()
 }
 
-// call runs use, or returns errDiskStalled while that may still be running. If call fails, undo runs when use has
+// call runs use, or returns errDiskUnresponsive while that may still be running. If call fails, undo runs when use has
 // ended and the disk answers. undo may be nil.
 func (d *watchedDisk) call(use, undo func() error) error {
-	if d.stalled() {
+	if d.unresponsive() {
 		d.cleanUp(undo)
-		return errDiskStalled
+		return errDiskUnresponsive
 	}
 	return d.await(use, undo)
 }
@@ -50,9 +51,9 @@ func (d *watchedDisk) await(use, undo func() error) error {
 		}
 	}()
 
-	ticker := time.NewTicker(stallCheckInterval)
+	ticker := time.NewTicker(diskCheckInterval)
 	defer ticker.Stop()
-	for !d.stalled() {
+	for !d.unresponsive() {
 		select {
 		case err := <-ended:
 			if err != nil {
@@ -63,7 +64,7 @@ func (d *watchedDisk) await(use, undo func() error) error {
 		}
 	}
 	close(abandoned)
-	return errDiskStalled
+	return errDiskUnresponsive
 }
 
 // cleanUp runs remove, which may be nil, now or after the stall.
@@ -71,7 +72,7 @@ func (d *watchedDisk) cleanUp(remove func() error) {
 	if remove == nil {
 		return
 	}
-	if !d.stalled() {
+	if !d.unresponsive() {
 		_ = d.await(remove, nil) // The next start removes what is left.
 		return
 	}
