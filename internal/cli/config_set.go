@@ -45,7 +45,9 @@ type configPlan struct {
 	// affected says how many records of a topic that deletes, and who reads them.
 	affected     string
 	ignoresLimit bool
-	notSet       []missingSetting
+	// lasting says what stays of gregor.flush.replicas=all-but-one, if the topic gets it for the first time.
+	lasting string
+	notSet  []missingSetting
 }
 
 func configSet(c *command.Connection) *cobra.Command {
@@ -142,6 +144,7 @@ func (s *configChange) makePlan(ctx context.Context, cl *kgo.Client, changes []k
 		return p
 	}
 	name := s.target.name
+	p.lasting = usage.TurningOnWarning(ctx, kadm.NewClient(cl), name, command.Deref(change[config.TopicFlushReplicas]))
 	p.ignoresLimit = retention.IgnoresLimit(ctx, cl, name, change)
 	if p.loss == "" {
 		return p
@@ -243,6 +246,9 @@ func (s *configChange) printWarnings() {
 	}
 	if s.plan.ignoresLimit {
 		warn(s.Connection, retention.NoEffect)
+	}
+	if s.plan.lasting != "" {
+		warn(s.Connection, s.plan.lasting)
 	}
 	endsDurability := func(c kadm.AlterConfig) bool {
 		return c.Name == "gregor.durable" && config.IsFalse(command.Deref(c.Value))

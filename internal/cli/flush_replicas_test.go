@@ -33,7 +33,6 @@ func TestCommandsKnowAllButOne(t *testing.T) {
 	expect(file, "apply -f -", 0, "gregor.flush.replicas: all-but-one")
 	expect(file, "apply -f - --check", 0, "")
 	expect("", "export", 0, "gregor.flush.replicas: all-but-one")
-	expect("", "config set orders --unset gregor.flush.replicas", 1, "cannot be changed or removed")
 
 	expect("", "topic copy orders same", 0, "")
 	expect("", "config set same gregor.durable=false", 1, "cannot have gregor.durable=false")
@@ -48,4 +47,32 @@ func TestCommandsKnowAllButOne(t *testing.T) {
 	expect("", "config set brokers min.insync.replicas=3", 0, "with 3 replicas and min.insync.replicas=3")
 	awaitWarning("config set orders --unset min.insync.replicas", "with 3 replicas and min.insync.replicas=3")
 	expect(file, "apply -f -", 0, "with 3 replicas and min.insync.replicas=3")
+
+	// An existing topic gets the setting and loses it again.
+	awaitShown := func(want string) {
+		t.Helper()
+		for range 3 { // The commands that follow may ask another broker.
+			await.Until(t, "topic show says "+want, func() (bool, string) {
+				_, errs, _ := typed(t.Context(), strings.NewReader(""), "topic show old -b "+addr)
+				return strings.Contains(errs, want), errs
+			})
+		}
+	}
+	const plain = "topics: [{name: old, config: {min.insync.replicas: 2}}]"
+	turnedOn := strings.Replace(plain, "2}", "2, gregor.flush.replicas: all-but-one}", 1)
+	expect(plain, "apply -f -", 0, "")
+	awaitShown("groups:")
+	expect(turnedOn, "apply -f - --reversible-only", 1, "cannot be undone: the rules for elections stay")
+	expect("", "config set old gregor.flush.replicas=all-but-one", 0, "stay for its life, even if you remove the setting")
+	awaitShown("elections: the topic has gregor.flush.replicas=all-but-one")
+	expect("", "config set old --unset gregor.flush.replicas", 0, "changed old")
+	awaitShown("elections: the topic has had gregor.flush.replicas=all-but-one")
+
+	expect(plain, "apply -f - --check", 0, "")
+	expect("", "config set old gregor.durable=false", 1, "has had gregor.flush.replicas=all-but-one cannot have gregor.durable=false")
+	expect("", "cluster balance --topic old --replicas 2", 0, "has had gregor.flush.replicas=all-but-one, so the controller refuses")
+	awaitWarning("config set old min.insync.replicas=1", "until you request an unclean election")
+	expect("", "topic create fresh --like old", 0, "")
+	expect("", "config set fresh gregor.durable=false", 0, "")
+	expect(turnedOn, "apply -f - --reversible-only", 0, "+ gregor.flush.replicas: all-but-one")
 }

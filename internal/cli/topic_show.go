@@ -35,6 +35,7 @@ type shownTopic struct {
 	// producersMissing says which producers may be missing, and is empty if none is.
 	producers        []usage.Producer
 	producersMissing string
+	elections        string // It is empty unless the topic has rules for elections of its own.
 	named            []usage.NamedGroup
 	checked          map[string]activity.Unfinished // by named group
 	counts           map[int32]int64                // by partition; nil without --scan
@@ -115,6 +116,7 @@ func (s *shownTopic) read(ctx context.Context, cl *kgo.Client, name string) erro
 	if !s.clients && !s.JSON {
 		settings, _ := retention.ReadTopic(ctx, cl.Request, name) // A user who may not read the settings sees no such groups.
 		s.named = usage.ReadNamedGroups(ctx, cl, name, settings.Groups())
+		s.elections = usage.DescribeElections(ctx, a, name)
 	}
 	if len(s.named) > 0 {
 		s.readRetentionChecks(ctx, cl)
@@ -228,6 +230,9 @@ func (s *shownTopic) printSummary() {
 	s.printOwner()
 	fmt.Fprintln(s.Env.Err, "groups:", cmp.Or(namesText(groups, s.groupsMissing()), "none"))
 	fmt.Fprintln(s.Env.Err, "producers:", cmp.Or(namesText(slices.Compact(producers), s.producersMissing), "none is connected"))
+	if s.elections != "" {
+		fmt.Fprintln(s.Env.Err, "elections:", s.elections)
+	}
 	for _, g := range s.named {
 		fmt.Fprintln(s.Env.Err, "retention waits for:", command.EscapeControls(g.Describe(s.topic.Extents(), s.checked[g.ID])))
 	}

@@ -30,3 +30,29 @@ func TestAnAllButOneTopicInheritsNoUnsafeDefault(t *testing.T) {
 	err := s.Broker().ValidateTopic(map[string]string{TopicFlushReplicas: "majority"})
 	assert.Result(t, "an unknown value", "", err, "error: all, all-but-one")
 }
+
+// A tool may write everything that it has read back, or into a new topic.
+func TestAFormerAllButOneTopicIsDescribedByValidSettings(t *testing.T) {
+	t.Parallel()
+	s := mustLoad(t, "gregor.durable=false\nunclean.leader.election.enable=true\n", Options{})
+	for source, own := range map[int8]map[string]string{SourceDefault: nil, SourceTopic: {TopicFlushReplicas: FlushAll}} {
+		read := map[string]string{}
+		for _, d := range s.DescribeEverAllButOne(own) {
+			if !d.Null {
+				read[d.Name] = d.Value
+			}
+			if d.Name == TopicFlushReplicas {
+				assert.Equal(t, "the source", d.Source, source)
+				assert.Equal(t, "the last synonym", d.Synonyms[len(d.Synonyms)-1].Name, FormerFlushReplicas)
+			}
+		}
+
+		got := []string{read[TopicFlushReplicas], read["gregor.durable"], read["unclean.leader.election.enable"]}
+		assert.Equal(t, "the values", got, []string{FlushAll, "true", "false"})
+		assert.NoError(t, s.Broker().ValidateTopic(read))
+		assert.NoError(t, ValidateEverAllButOne("t", read))
+	}
+
+	on := map[string]string{TopicFlushReplicas: FlushAllButOne}
+	assert.Equal(t, "a topic that still has the setting", s.DescribeEverAllButOne(on), s.DescribeTopic(on))
+}

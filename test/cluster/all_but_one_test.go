@@ -13,8 +13,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/config"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/seeds"
@@ -24,6 +27,11 @@ import (
 // TestAllButOne stalls the disk of one of three brokers under load, cuts the power of all three, and starts that one first.
 // It lacks acknowledged records, so it must not lead alone. With a second broker it must be served again, and nothing may be missing.
 func TestAllButOne(t *testing.T) {
+	t.Run("created with the setting", func(t *testing.T) { cutPowerDuringAStall(t, false) })
+	t.Run("turned on under load and off during the stall", func(t *testing.T) { cutPowerDuringAStall(t, true) })
+}
+
+func cutPowerDuringAStall(t *testing.T, switches bool) {
 	c := newCluster(t, 6)
 	c.startSeparateControllers(3)
 	var disks []*disk
@@ -33,16 +41,23 @@ func TestAllButOne(t *testing.T) {
 	c.start()
 
 	l := assert.Must(load.Start(load.Config{
-		Client: c.client, Seed: seeds.Fresh(t), Topic: topic, Partitions: partitions, Replicas: 3, MinISR: 2, AllButOne: true,
+		Client: c.client, Seed: seeds.Fresh(t), Topic: topic, Partitions: partitions, Replicas: 3, MinISR: 2, AllButOne: !switches,
 		Producers: 3, Members: 2, Pause: 2 * time.Millisecond,
 	}))
 	defer l.Abandon()
 	awaitMore(t, 2000, time.Minute, l.Acknowledged)
 	c.awaitBrokers(3)
+	if switches {
+		c.setFlushReplicas(t, config.FlushAllButOne)
+		awaitMore(t, 2000, time.Minute, l.Acknowledged)
+	}
 
 	// After six seconds the broker would give way, and the test would show nothing.
 	thaws := []func(){disks[0].Hang()}
 	awaitMore(t, 1000, 5*time.Second, l.Acknowledged)
+	if switches {
+		c.setFlushReplicas(t, config.FlushAll)
+	}
 	for _, n := range c.nodes {
 		n.signal(syscall.SIGKILL)
 	}
@@ -72,6 +87,29 @@ func TestAllButOne(t *testing.T) {
 	}
 	c.compareReplicas(t, topic, partitions)
 	t.Logf("%d records acknowledged", l.Acknowledged())
+}
+
+// setFlushReplicas changes the setting through the last broker, whose disk does not stall, and waits until that broker knows of it.
+func (c *cluster) setFlushReplicas(t *testing.T, value string) {
+	client := c.client()
+	defer client.Close()
+	broker := client.Broker(c.nodes[2].id)
+
+	change := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	change.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: config.TopicFlushReplicas, Value: &value}},
+	}}
+	assert.NoError(t, kerr.ErrorForCode(assert.Must(change.RequestWith(t.Context(), broker)).Resources[0].ErrorCode))
+
+	describe := kmsg.NewPtrDescribeConfigsRequest()
+	describe.Resources = []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{config.TopicFlushReplicas}},
+	}
+	await.Until(t, "the topic has gregor.flush.replicas="+value, func() (bool, string) {
+		settings := assert.Must(describe.RequestWith(t.Context(), broker)).Resources[0].Configs
+		return len(settings) == 1 && *settings[0].Value == value, fmt.Sprint(settings)
+	})
 }
 
 // expectNoLeaders waits until a broker is the only one in service, and checks that no partition gets a leader afterwards.

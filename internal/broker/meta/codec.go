@@ -111,6 +111,8 @@ func (r *reader) body(k kind) Record {
 		return RemoveTopicRecord{r.UUID()}
 	case kindTombstone:
 		return TombstoneRecord{r.UUID()}
+	case kindWasAllButOne:
+		return WasAllButOneRecord{r.UUID()}
 	case kindAdoption:
 		return AdoptionRecord{PartitionID{r.UUID(), r.int32()}, r.uuids()}
 	case kindPartition:

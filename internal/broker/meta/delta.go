@@ -123,14 +123,14 @@ func Diff(old, after *Image) *Delta {
 		Tokens:      len(tree.Diff(old.tokens, after.tokens, (*Token).equal)) > 0,
 		Quotas:      len(tree.Diff(old.quotas, after.quotas, maps.Equal[map[string]float64])) > 0,
 	}
-	return d.diffImports().withEndedRestores()
+	return d.diffImports().withEndedRestores().diffWasAllButOne()
 }
 
 func (t *Topic) equal(u *Topic) bool {
 	if t == u {
 		return true
 	}
-	if t.ID != u.ID || t.n != u.n {
+	if t.ID != u.ID || t.n != u.n || t.wasAllButOne != u.wasAllButOne {
 		return false
 	}
 	for i, p := range t.Partitions() {

@@ -302,12 +302,15 @@ func (e *edit) apply(r Record) error {
 		return e.removeTopic(r)
 	case TombstoneRecord:
 		e.addTombstone(tombstone{id: r.ID, stored: true})
+	case WasAllButOneRecord:
+		return e.applyWasAllButOne(r)
 	case AdoptionRecord:
 		return e.setAdoption(r)
 	case PartitionRecord:
 		return e.setPartition(r)
 	case ConfigRecord:
 		s := i.Settings(r.Type, r.Name).with(r.Key, r.Value)
+		e.noteEndOfAllButOne(r.Resource, s)
 		e.delta.config(r.Resource)
 		if len(s) == 0 {
 			i.configs = tree.Delete(i.configs, e.owner, r.Resource)

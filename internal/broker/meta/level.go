@@ -61,6 +61,10 @@ const AllButOneLevel = 12
 // an earlier release would reject the whole request.
 const LeaveReasonLevel = 13
 
+// FlushChangeLevel is the lowest level of GregorVersion at which gregor.flush.replicas=all-but-one can be turned on or off in an
+// existing topic. A controller of an earlier release would end the rules for elections together with the setting.
+const FlushChangeLevel = 13
+
 // ErrBelowAllButOneLevel is a reason for which the copy of a topic does not get gregor.flush.replicas=all-but-one.
 var ErrBelowAllButOneLevel = fmt.Errorf("gregor.flush.replicas=all-but-one needs %s=%d", GregorVersion, AllButOneLevel)
 
@@ -105,6 +109,8 @@ var requiredLevels = [...]int16{
 
 	kindTombstone: SafeguardLevel,
 	kindAdoption:  SafeguardLevel,
+
+	kindWasAllButOne: FlushChangeLevel,
 
 	kindLink:              RemoteLevel,
 	kindRemoveLink:        RemoteLevel,

@@ -52,6 +52,9 @@ func (i *Image) eachTopicRecord(yield func(Record) bool) bool {
 		if !yield(TopicRecord{t.Name, t.ID}) {
 			return false
 		}
+		if t.wasAllButOne && !yield(WasAllButOneRecord{t.ID}) {
+			return false
+		}
 		for n, p := range t.Partitions() {
 			if !yield(PartitionRecord{t.ID, n, *p}) {
 				return false

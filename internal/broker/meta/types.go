@@ -63,7 +63,7 @@ type Partition struct {
 	Adding   []int32 // replicas that a reassignment adds
 	Removing []int32 // replicas that a reassignment takes away
 
-	// Marked and Candidates may lack their unflushed end, and exist only with gregor.flush.replicas=all-but-one.
+	// Marked and Candidates may lack their unflushed end, and exist only in topics that are Image.EverAllButOne.
 	Marked     []int32 // members of the ISR that must not be elected
 	Candidates []int32 // outside the ISR and the ELR; of any two, one has every committed record
 
@@ -107,6 +107,9 @@ type Topic struct {
 	Name string
 	ID   UUID
 
+	// wasAllButOne is set for good when gregor.flush.replicas=all-but-one is turned off; see Image.EverAllButOne.
+	wasAllButOne bool
+
 	chunks [][]*Partition // each of chunkSize but the last
 	n      int
 	owner  *tree.Owner   // of the Topic and its list of chunks
@@ -142,7 +145,10 @@ func (t *Topic) own(o *tree.Owner) *Topic {
 	if t.owner == o {
 		return t
 	}
-	return &Topic{Name: t.Name, ID: t.ID, chunks: slices.Clone(t.chunks), n: t.n, owner: o, owners: slices.Clone(t.owners)}
+	own := *t
+	own.chunks, own.owners = slices.Clone(t.chunks), slices.Clone(t.owners)
+	own.owner = o
+	return &own
 }
 
 // set binds partition i, which must exist or be the next; t is owned by o.

@@ -5,17 +5,22 @@ package replica
 import (
 	"context"
 	"fmt"
+	"maps"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/pace"
 	"gregor/internal/testing/assert"
 )
 
+func turnOnAllButOne(x *TopicConfig) { x.Log.AllButOne, x.Log.EverAllButOne = true, true }
+
 // Node 1 leads, and node 2 is the follower whose fetcher would run its own commits. The topic "all" shares that fetcher.
+// The topic "t" gets the setting while it is being fetched.
 func TestAllButOneCommitsBesideAStalledDiskWithAFullBacklog(t *testing.T) {
 	t.Parallel()
 	for _, stalled := range []int32{1, 2} {
@@ -28,16 +33,19 @@ func TestAllButOneCommitsBesideAStalledDiskWithAFullBacklog(t *testing.T) {
 				disks[id] = newHeldSyncs()
 				c.start(id, disks[id])
 			}
-			c.topic(1, "spare", 1, func(x *TopicConfig) { x.MinISR, x.Log.AllButOne = 2, true })
+			c.topic(1, "t", 1, func(x *TopicConfig) { x.MinISR = 2 })
 			c.topic(2, "all", 1, func(x *TopicConfig) { x.MinISR = 2 })
 			leader := c.member(1)
 			for range 20 { // The journal is made, and its commits are quick.
 				assert.Must(c.produce(leader, "all", records(t, 0, 1)))
-				assert.Must(c.produce(leader, "spare", records(t, 0, 1)))
+				assert.Must(c.produce(leader, "t", records(t, 0, 1)))
 				time.Sleep(time.Millisecond)
 			}
 
-			spare, all := leader.table.Named("spare", 0), leader.table.Named("all", 0)
+			c.reconfigure(turnOnAllButOne)
+			time.Sleep(time.Millisecond)
+
+			spare, all := leader.table.Named("t", 0), leader.table.Named("all", 0)
 			expectCommit := func(when string, within time.Duration) {
 				began := time.Now()
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -60,4 +68,53 @@ func TestAllButOneCommitsBesideAStalledDiskWithAFullBacklog(t *testing.T) {
 			wantCode(t, "the record of the other topic", all.Committed(other.LastOffset+1, other.LeaderEpoch), kerr.RequestTimedOut)
 		})
 	}
+}
+
+// While the steps of a partition wait for an unresponsive disk, the table publishes later configurations and brokers. This test
+// publishes them in the same way, and then runs an earlier step.
+func TestAllButOneThatArrivesAheadOfItsStep(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 0)
+		defer c.close()
+		disk := newHeldSyncs()
+		c.start(1, vfs.NewMem())
+		c.start(2, vfs.NewMem())
+		c.start(3, disk)
+		c.topic(1, "t", 1, func(x *TopicConfig) { x.MinISR = 2 })
+		table := c.member(1).table
+		assert.Must(c.produce(c.member(1), "t", records(t, 0, 1)))
+
+		// Node 3 reports a record as written, and does not flush it.
+		disk.hold()
+		defer disk.let()
+		p, follower := table.Named("t", 0), c.member(3).table.Named("t", 0)
+		c.reconfigureOnly(follower, turnOnAllButOne)
+		assert.Must(p.Append(records(t, 0, 1), -1, AppendOptions{ExpectedEpoch: NoEpoch}))
+		time.Sleep(time.Second)
+
+		on := *p.Config()
+		turnOnAllButOne(&on)
+		assert.Equal(t, "whether a new leader leaves out a disk before its log knows", p.leaderConfig(&on, p.Log()).AllButOne, false)
+
+		before := *table.brokers.Load()
+		restarted := maps.Clone(before)
+		restarted[3] = knownBroker{epoch: before[3].epoch + 1, registered: true}
+		table.brokers.Store(&restarted)
+		c.reconfigureOnly(p, turnOnAllButOne)
+		assert.Equal(t, "the high watermark after a restart of node 3", p.HighWatermark(), 1)
+
+		table.brokers.Store(&before)
+		c.reconfigureOnly(p, turnOnAllButOne)
+		assert.Equal(t, "the high watermark without that restart", p.HighWatermark(), 2)
+	})
+}
+
+// reconfigureOnly changes the settings of one replica, without any other step of a change of the metadata.
+func (c *cluster) reconfigureOnly(p *Partition, change func(*TopicConfig)) {
+	changed := *p.Config()
+	change(&changed)
+	p.config.Store(&changed)
+	p.configure(time.Now())
+	time.Sleep(time.Millisecond)
 }

@@ -80,7 +80,7 @@ type followed struct {
 	until     time.Time // in delayed until then; zero: it is not
 	failures  int
 	gone      bool
-	allButOne bool // its topic has gregor.flush.replicas=all-but-one, which never changes
+	allButOne bool // its topic has gregor.flush.replicas=all-but-one, as of the last command
 	compared  bool // the leader found no divergence of the logs
 	diverges  bool // or it did not compare them, in the last answer
 	recheck   bool // the leader is asked to check all that it sends; see fetched_batches.go
@@ -180,22 +180,32 @@ func (f *fetcher) runCommands() {
 		case c.add:
 			if x == nil || x.p != c.p {
 				f.drop(x)
-				x = &followed{p: c.p, id: id, allButOne: c.p.config.Load().Log.AllButOne}
+				x = &followed{p: c.p, id: id}
 				f.parts[id] = x
-				if x.allButOne {
-					f.allButOne++
-				}
 			}
+			f.setAllButOne(x, c.p.config.Load().Log.AllButOne)
 			x.epoch, x.failures, x.compared = c.epoch, 0, false
 			x.recheck = true // a new leader epoch begins
 			x.gap, x.probe = gapCheck{}, startProbe{}
 			f.addToRequest(x)
 		case x == nil || x.p != c.p:
 		case c.refetch:
+			f.setAllButOne(x, c.p.config.Load().Log.AllButOne)
 			f.addToRequest(x)
 		default:
 			f.drop(x)
 		}
+	}
+}
+
+// setAllButOne keeps f.allButOne equal to the number of parts with that flag.
+func (f *fetcher) setAllButOne(x *followed, isOn bool) {
+	if x.allButOne {
+		f.allButOne--
+	}
+	x.allButOne = isOn
+	if x.allButOne {
+		f.allButOne++
 	}
 }
 
@@ -249,9 +259,7 @@ func (f *fetcher) drop(x *followed) {
 		return
 	}
 	x.gone = true
-	if x.allButOne {
-		f.allButOne--
-	}
+	f.setAllButOne(x, false)
 	if f.parts[x.id] == x {
 		delete(f.parts, x.id)
 	}

@@ -342,7 +342,8 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 	var e partition.Effects
 	p.end = log.End()
 	hw := max(p.hw.Load(), log.HighWatermark())
-	p.leader, e = partition.Lead(p.leaderConfig(), partition.Replica(self), stateOf(m), p.end, log.Flushed(), hw, now)
+	config := p.leaderConfig(p.config.Load(), log)
+	p.leader, e = partition.Lead(config, partition.Replica(self), stateOf(m), p.end, log.Flushed(), hw, now)
 	p.unseenBytes = 0
 	e.Wake = true // also if the high watermark is the same: it may not be published yet
 	p.applyEffects(e)
@@ -358,9 +359,11 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 }
 
 // leaderConfig is the configuration of partition.Leader.
-func (p *Partition) leaderConfig() partition.Config {
-	c := p.config.Load()
-	return partition.Config{MinISR: max(c.MinISR, 1), Durable: c.Log.Durable, AllButOne: c.Log.AllButOne, MaxLag: p.table.config.MaxLag}
+func (p *Partition) leaderConfig(c *TopicConfig, log *storage.Log) partition.Config {
+	// The log gets a new configuration later than p.config, by as long as its disk is unresponsive. Until then it would act on
+	// committed records that it has not flushed.
+	allButOne := c.Log.AllButOne && log != nil && log.Config().EverAllButOne
+	return partition.Config{MinISR: max(c.MinISR, 1), Durable: c.Log.Durable, AllButOne: allButOne, MaxLag: p.table.config.MaxLag}
 }
 
 // publishRole publishes the role that follows from the leader's state.
@@ -378,8 +381,8 @@ func (p *Partition) publishRole() {
 // configure passes the topic's configuration on to the log and the role.
 func (p *Partition) configure(now time.Time) {
 	defer p.version.Raise() // the minimum of in-sync replicas may change
-	c := p.config.Load()
-	if log := p.log.Load(); log != nil {
+	c, log := p.config.Load(), p.log.Load()
+	if log != nil {
 		log.Configure(c.Log)
 	}
 	p.applyKeySetting()
@@ -387,10 +390,18 @@ func (p *Partition) configure(now time.Time) {
 	defer p.mu.Unlock()
 	switch {
 	case p.leader != nil:
-		p.applyEffects(p.leader.Configure(p.leaderConfig(), now))
+		if c.Log.AllButOne {
+			// A step that has waited for the disk reads the newest configuration. The leader must first know of every broker that
+			// has restarted before the topic got the setting (step 3 in partition/all_but_one.go).
+			p.updateBrokerEpochs(now)
+		}
+		p.applyEffects(p.leader.Configure(p.leaderConfig(c, log), now))
 		p.publishRole()
 	case p.follower != nil:
 		p.applyFollowerEffects(p.follower.Configure(c.Log.Durable))
+		if c.Log.EverAllButOne && p.following.fetcher != nil {
+			p.following.fetcher.refetch(p) // The fetcher counts its partitions with the setting, which may have changed.
+		}
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 //   - A committed record may be missing from this disk. So Log.HighWatermark stays at or below the
 //     flushed end, and nothing is deleted, compacted or stored because of a record that a power cut
 //     can still remove. The controller counts every stop without the clean marker as a loss.
+//     Only this point outlasts the setting (LogConfig.EverAllButOne).
 //   - Acknowledgements go on only while this node takes appends. So during a stall the backlog has
 //     more room for these logs. Their bytes wait in the page cache, because the journal's entries and
 //     the tails keep their own limits.

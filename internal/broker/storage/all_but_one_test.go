@@ -26,7 +26,7 @@ type stallingDir struct {
 func openStallingDir(t *testing.T, mem *vfs.Mem) stallingDir {
 	d := stallingDir{mem: mem, disk: vfs.NewFaulty(mem)}
 	d.Dir = openTestDir(t, d.disk, "/d", Events{})
-	d.log = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, AllButOne: true}.WithDefaults()))
+	d.log = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, AllButOne: true, EverAllButOne: true}.WithDefaults()))
 	return d
 }
 
@@ -62,6 +62,8 @@ func TestAllButOneKeepsTheLogsHighWatermarkOnTheDisk(t *testing.T) {
 
 		d.log.SetHighWatermark(2)
 		assert.Equal(t, "the high watermark during the stall", d.log.HighWatermark(), 1)
+		d.log.Configure(LogConfig{Durable: true, EverAllButOne: true}.WithDefaults())
+		assert.Equal(t, "the high watermark after the end of the setting", d.log.HighWatermark(), 1)
 		assert.Equal(t, "the end of what retention may delete", d.log.retention.deletableEnd(false), 1)
 		assert.NoError(t, d.log.IncrementStart(1))
 		point, _ := d.durablePoints.Lookup(d.log.key())

@@ -97,7 +97,7 @@ func (l *Log) key() points.Key { return points.Key{ID: l.id, Partition: l.name.P
 // epochs are read under the same lock, so that the point belongs to the same state of the list.
 func (l *Log) durablePointLocked(durable int64) points.Point {
 	pt := points.Point{Durable: durable, Start: l.start.Load(), HighWatermark: l.hw.Load(), Epochs: l.epochsFile.content.sum}
-	if l.cfg.Load().AllButOne {
+	if l.cfg.Load().EverAllButOne {
 		pt.HighWatermark = min(pt.HighWatermark, durable)
 	}
 	if !l.epochsFile.stale {

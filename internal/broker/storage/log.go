@@ -158,12 +158,13 @@ func (l *Log) Size() int64 { return l.size.Load() }
 func (l *Log) SegmentCount() int { return len(*l.segs.Load()) }
 
 // HighWatermark is the last value of SetHighWatermark, at first that of the checkpoint. With
-// LogConfig.AllButOne it leaves out the records that this log has not flushed (all_but_one.go).
+// LogConfig.EverAllButOne it leaves out the records that this log has not flushed (all_but_one.go).
 func (l *Log) HighWatermark() int64 {
-	if l.cfg.Load().AllButOne {
-		return min(l.hw.Load(), max(l.flushed.Load(), l.start.Load()))
+	hw := l.hw.Load() // It is read first, because the log gets that flag before it gets a high watermark above its flushed end.
+	if l.cfg.Load().EverAllButOne {
+		return min(hw, max(l.flushed.Load(), l.start.Load()))
 	}
-	return l.hw.Load()
+	return hw
 }
 
 // SetHighWatermark sets the log's high watermark, at most to the log end. Retention,

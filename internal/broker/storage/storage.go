@@ -56,6 +56,9 @@ type LogConfig struct {
 	FlushEvery    time.Duration // flush.ms; negative: never
 	// AllButOne is gregor.flush.replicas=all-but-one: records may be committed before this log has flushed them (all_but_one.go).
 	AllButOne bool
+	// EverAllButOne is set with AllButOne, and stays set for the life of the topic. After the end of AllButOne, committed records may
+	// still be unflushed, and a leader with old metadata may commit more.
+	EverAllButOne bool
 
 	ProducerExpiry time.Duration // producer.id.expiration.ms, 1 day
 	// Reserve marks the metadata log. It may use the directory's reserved space when the disk is

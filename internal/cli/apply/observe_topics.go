@@ -139,6 +139,7 @@ func (c *cluster) readSettings(ctx context.Context, names []string, topics map[s
 			}
 		}
 		t.InheritedMinISR = usage.InheritedMinISR(r.Configs)
+		t.EverAllButOne = usage.IsEverAllButOne(r.Configs)
 		topics[r.Name] = t
 	}
 	return nil

@@ -15,12 +15,12 @@ import (
 
 const minISRSetting = "min.insync.replicas"
 
-// AllButOneWarning says what other numbers of replicas or another min.insync.replicas mean for a topic with
+// AllButOneWarning says what other numbers of replicas or another min.insync.replicas mean for a topic that has or has had
 // gregor.flush.replicas=all-but-one. Zero replicas and an empty minISR stand for the present values. It returns "" for any other
 // topic, and if the settings cannot be read.
 func AllButOneWarning(ctx context.Context, adm *kadm.Client, topic string, replicas int, minISR string) string {
 	settings := describeSettings(ctx, adm, topic)
-	if !isAllButOne(settings) {
+	if !IsEverAllButOne(settings) {
 		return ""
 	}
 
@@ -30,7 +30,7 @@ func AllButOneWarning(ctx context.Context, adm *kadm.Client, topic string, repli
 		replicas = Replicas(topics[topic])
 	}
 	least, _ := config.Integer(cmp.Or(minISR, findSetting(settings, minISRSetting).MaybeValue()))
-	return config.AllButOneWarning(topic, replicas, int(least))
+	return config.AllButOneWarning(topic, isAllButOne(settings), replicas, int(least))
 }
 
 // InheritedMinISRWarning is AllButOneWarning for the removal of a topic's own min.insync.replicas.
@@ -51,13 +51,16 @@ func DefaultMinISRWarnings(ctx context.Context, adm *kadm.Client, minISR string)
 	least, _ := config.Integer(minISR)
 
 	// A topic's settings are read only if it would get a warning, so the usual minimum of 2 costs no further request.
-	warningOf := func(topic string) string { return config.AllButOneWarning(topic, Replicas(topics[topic]), int(least)) }
-	names := slices.DeleteFunc(topics.Names(), func(topic string) bool { return Replicas(topics[topic]) < 3 || warningOf(topic) == "" })
+	warningOf := func(topic string, isOn bool) string {
+		return config.AllButOneWarning(topic, isOn, Replicas(topics[topic]), int(least))
+	}
+	names := slices.DeleteFunc(topics.Names(), func(name string) bool { return Replicas(topics[name]) < 3 || warningOf(name, true) == "" })
 	for chunk := range slices.Chunk(names, topicsPerDescribe) {
 		described, _ := adm.DescribeTopicConfigs(ctx, chunk...)
 		for _, t := range described {
-			if isAllButOne(t.Configs) && findSetting(t.Configs, minISRSetting).Source != kmsg.ConfigSourceDynamicTopicConfig {
-				warnings = append(warnings, warningOf(t.Name))
+			inherits := findSetting(t.Configs, minISRSetting).Source != kmsg.ConfigSourceDynamicTopicConfig
+			if warning := warningOf(t.Name, isAllButOne(t.Configs)); warning != "" && inherits && IsEverAllButOne(t.Configs) {
+				warnings = append(warnings, warning)
 			}
 		}
 	}
@@ -84,6 +87,31 @@ func describeSettings(ctx context.Context, adm *kadm.Client, topic string) []kad
 
 func isAllButOne(settings []kadm.Config) bool {
 	return config.IsAllButOne(findSetting(settings, config.TopicFlushReplicas).MaybeValue())
+}
+
+// IsEverAllButOne tells by a topic's described settings whether it has or has had gregor.flush.replicas=all-but-one.
+func IsEverAllButOne(settings []kadm.Config) bool {
+	isFormer := func(s kadm.ConfigSynonym) bool { return s.Key == config.FormerFlushReplicas }
+	return isAllButOne(settings) || slices.ContainsFunc(findSetting(settings, config.TopicFlushReplicas).Synonyms, isFormer)
+}
+
+// TurningOnWarning says what stays if a topic gets this value of gregor.flush.replicas. It returns "" for any other value than
+// all-but-one, and for a topic that is known to have those rules already. Call it before the change.
+func TurningOnWarning(ctx context.Context, adm *kadm.Client, topic, value string) string {
+	if !config.IsAllButOne(value) || IsEverAllButOne(describeSettings(ctx, adm, topic)) {
+		return ""
+	}
+	return config.TurningOnWarning(topic)
+}
+
+// DescribeElections says which rules a topic has because it has or has had gregor.flush.replicas=all-but-one. It returns "" for any
+// other topic, and if the settings cannot be read.
+func DescribeElections(ctx context.Context, adm *kadm.Client, topic string) string {
+	settings := describeSettings(ctx, adm, topic)
+	if !IsEverAllButOne(settings) {
+		return ""
+	}
+	return "the topic " + config.HasOrHadAllButOne(isAllButOne(settings)) + ", so these rules stay for its life: " + config.AllButOneRules
 }
 
 // findSetting returns an empty setting if there is none of that name.

@@ -44,6 +44,9 @@ func TestPlansWarnOfAnotherMinimumWithAllButOne(t *testing.T) {
 	v.await("configs/set", change+`"value":"1"}`, "unclean election")
 	v.call("configs/set", change+`"unset":true}`, "unclean election")
 	v.call("configs/set", change+`"value":"2"}`, `"warning":""`)
+
+	c.Topic("plain", 1, "min.insync.replicas=2")
+	v.await("configs/set", `{"kind":"topic","name":"plain","setting":"gregor.flush.replicas","value":"all-but-one"}`, "stay for its life")
 }
 
 func TestPlansOfTopicsPromiseOnlyWhatWorks(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config"
 	"gregor/internal/testing/seeds"
 	"gregor/internal/testing/sim/load"
 )
@@ -53,6 +54,22 @@ var stallCases = []struct {
 		}
 		return s.expectLeaders(false, s.stalled)
 	}},
+	{"it is turned off during the stall", func(s stallCase) error {
+		if err := errors.Join(s.setFlush(s.a, ""), s.expectCommits(false, s.a)); err != nil {
+			return err
+		}
+		s.losePower(s.stalled, s.a, s.b)
+		return errors.Join(s.expectLeaders(false, s.stalled), s.expectLeaders(true, s.b))
+	}},
+	{"a leader does not learn that it is turned off", func(s stallCase) error {
+		s.keepMetadataFrom(s.a)
+		if err := errors.Join(s.setFlush(s.b, config.FlushAll), s.expectCommits(true, s.a)); err != nil {
+			return err
+		}
+		s.losePower(s.stalled, s.a, s.b)
+		s.net.HealAll()
+		return errors.Join(s.expectLeaders(false, s.stalled), s.expectLeaders(true, s.b))
+	}},
 }
 
 func (s stallCase) losePower(victims ...*machine) {
@@ -79,7 +96,11 @@ func (s stallCase) expectLeaders(want bool, starting ...*machine) error {
 }
 
 func (s stallCase) begin() error {
-	time.Sleep(2 * time.Second)
+	time.Sleep(time.Second)
+	if err := s.setFlush(s.a, config.FlushAllButOne); err != nil { // This changes nothing if the topic was created with it.
+		return err
+	}
+	time.Sleep(time.Second)
 	s.endStall = s.stalled.stall()
 	before := s.load.Acknowledged()
 	time.Sleep(2 * time.Second)
@@ -98,7 +119,9 @@ func TestSimAllButOneCases(t *testing.T) {
 		history := stallCases[seed%uint64(len(stallCases))]
 		t.Run(history.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				one(t, stallConfig(seed), func(_ *testing.T, c *Cluster) []string { return runStallCase(c, history.run) })
+				cfg := stallConfig(seed)
+				cfg.AllButOne = seed/uint64(len(stallCases))%2 == 1 // Otherwise the topic gets the setting under load.
+				one(t, cfg, func(_ *testing.T, c *Cluster) []string { return runStallCase(c, history.run) })
 			})
 		})
 	}
@@ -115,7 +138,9 @@ func runStallCase(c *Cluster, history func(stallCase) error) []string {
 
 	return underLoad(c, w, func() error {
 		err := s.begin()
-		defer s.endStall()
+		if s.endStall != nil {
+			defer s.endStall()
+		}
 		if err != nil {
 			return err
 		}

@@ -9,7 +9,8 @@
 // Method: three or four brokers with separate controllers run rounds under load. In each round one
 // disk stalls, the operator may change min.insync.replicas and the assignment, brokers are killed,
 // stopped or lose power, and one disk may be destroyed. The brokers return one by one, some after a
-// failed start. The next round begins when the cluster is whole.
+// failed start. The next round begins when the cluster is whole. With most seeds, the
+// setting is also turned on and off all the time, and some brokers get no metadata for a while.
 package sim
 
 import (
@@ -49,6 +50,9 @@ func TestSimAllButOneRounds(t *testing.T) {
 			cfg := stallConfig(seed)
 			cfg.Plain += int(seed / 2 % 2)
 			cfg.AllButOne = seed%10 != 9 // The same rounds must do no harm to other topics.
+			if seed%3 != 0 && cfg.AllButOne {
+				cfg.SwitchesFlush, cfg.AllButOne = true, seed%3 == 2
+			}
 			synctest.Test(t, func(t *testing.T) { one(t, cfg, runRounds) })
 		})
 	}
@@ -58,6 +62,17 @@ func TestSimAllButOneRounds(t *testing.T) {
 func TestSimAllButOneWithAllFaults(t *testing.T) {
 	t.Parallel()
 	run(t, Config{Nodes: 3, Replicas: 3, AllButOne: true, BootIDs: true}, 0)
+}
+
+// The same faults, while topics that were created without the setting get it and lose it again.
+func TestSimAllButOneSwitchedWithAllFaults(t *testing.T) {
+	t.Parallel()
+	cfg := Config{Nodes: 3, Replicas: 3, SwitchesFlush: true, BootIDs: true, DrawsSettings: true}
+	eachSeed(t, cfg, 0, cost, func(_ *testing.T, c *Cluster) []string {
+		defer c.keepSwitchingFlush()()
+		_, wrong := c.runWithFaults(30 * time.Second)
+		return wrong
+	})
 }
 
 // workload is a load.Load or a load.Txns.
@@ -93,6 +108,9 @@ func runRounds(_ *testing.T, c *Cluster) []string {
 	}
 
 	return underLoad(c, w, func() error {
+		if c.cfg.SwitchesFlush {
+			defer c.keepSwitchingFlush()()
+		}
 		for i := 0; i < 4 && len(c.checks.violations()) == 0; i++ {
 			if err := (&stallRound{Cluster: c}).run(); err != nil {
 				return err
@@ -163,6 +181,9 @@ func (r *stallRound) run() error {
 
 func (r *stallRound) changeAndStrike() {
 	for range 1 + r.random.IntN(3) {
+		if r.cfg.SwitchesFlush && r.oneIn(2) {
+			r.keepMetadataFrom(r.someBrokers(1)[0])
+		}
 		if r.oneIn(3) {
 			r.changeMinimum()
 		}
@@ -171,6 +192,7 @@ func (r *stallRound) changeAndStrike() {
 		}
 		r.pause([]time.Duration{100 * time.Millisecond, time.Second, 3 * time.Second, 12 * time.Second}[r.random.IntN(4)])
 		r.strike()
+		r.net.HealAll()
 		if r.oneIn(3) {
 			r.start(r.someBrokers(1)[0])
 		}

@@ -2,8 +2,8 @@
 
 // Invariant: within a leader epoch the high watermark never decreases, and it is never
 // above the log end of a running in-sync replica; for durable topics, never above what that
-// replica has flushed. With gregor.flush.replicas=all-but-one, one replica may have flushed
-// less, and a marked one may have lost what it had not flushed.
+// replica has flushed. In a topic that has or has had gregor.flush.replicas=all-but-one, one replica
+// may have flushed less, and a marked one may have lost what it had not flushed.
 
 package sim
 

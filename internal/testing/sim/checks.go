@@ -136,10 +136,10 @@ func (c *checks) sample(machines []*machine) {
 				continue
 			}
 			held := log.Flushed()
-			switch cfg := log.Config(); {
-			case !cfg.Durable:
+			switch {
+			case !log.Config().Durable:
 				held = log.End()
-			case cfg.AllButOne && held < l.hw && !hasSpared:
+			case c.newest.EverAllButOne(l.key.name) && held < l.hw && !hasSpared:
 				hasSpared = true
 				held = log.End()
 				if slices.Contains(p.Marked, member) {

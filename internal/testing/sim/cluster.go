@@ -38,6 +38,8 @@ type Config struct {
 	Replicas int
 	// AllButOne gives the topics of the load gregor.flush.replicas=all-but-one.
 	AllButOne bool
+	// SwitchesFlush says that the test turns that setting on and off.
+	SwitchesFlush bool
 	// Overrides are properties of every node, as key=value.
 	Overrides []string
 	// DrawsSettings lets the seed draw the other properties, and change settings while faults are injected.

@@ -300,7 +300,7 @@ func lostDisk(c *Cluster) (string, func()) {
 // flippedBits restarts some nodes, or all, with damaged records. Each damaged record is
 // valid on another replica, so no disk may be lost in the same run.
 func flippedBits(c *Cluster) (string, func()) {
-	if c.diskLost || c.cfg.AllButOne { // Damage at the ends of two logs leaves such a topic to the operator.
+	if c.diskLost || c.cfg.AllButOne || c.cfg.SwitchesFlush { // Damage at the ends of two logs leaves such a topic to the operator.
 		return "", nil
 	}
 	some := c.some(1 + c.random.IntN(len(c.machines)))

@@ -179,7 +179,11 @@ func (f *Configs) described(kind int8, name string) ([]config.Described, error) 
 		if img.Topic(name) == nil {
 			return nil, kerr.UnknownTopicOrPartition
 		}
-		return now.DescribeTopic(img.Settings(meta.TopicResource, name).Map()), nil
+		own := img.Settings(meta.TopicResource, name).Map()
+		if img.EverAllButOne(name) {
+			return now.DescribeEverAllButOne(own), nil
+		}
+		return now.DescribeTopic(own), nil
 	case brokerResource:
 		if name == "" {
 			return now.DescribeClusterDefault(), nil

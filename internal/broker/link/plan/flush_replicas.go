@@ -7,8 +7,9 @@ import (
 	"gregor/internal/config"
 )
 
-// A link leaves most settings about storage to the mirror's cluster. gregor.flush.replicas is the exception, because it cannot be
-// chosen after the promotion. So a mirror gets it when it is created, with the min.insync.replicas that it needs.
+// A link leaves most settings about storage to the mirror's cluster. gregor.flush.replicas is the exception, so that a promoted
+// mirror passes a stall as its source did. A mirror gets it only when it is created, with the min.insync.replicas that it needs.
+// The link never turns it on later, because that cannot be undone, and never turns it off.
 
 const minISR = "min.insync.replicas"
 

@@ -39,4 +39,6 @@ func TestAMirrorGetsAllButOneWhereItCan(t *testing.T) {
 	assert.Equal(t, "a mirror without the setting has lost it", source.HasLostAllButOne(nil), true)
 	changes, _ := CopySettings(config.Topics, SourceSettings{}, own)
 	assert.Equal(t, "later changes of the setting", len(changes), 0)
+	changes, _ = CopySettings(config.Topics, source, nil)
+	assert.Equal(t, "changes of an existing mirror whose source gets the setting", len(changes), 0)
 }

@@ -116,7 +116,7 @@ func (a *adoption) ensureTopic() error {
 	if err := a.checkKeyMode(settings); err != nil {
 		return err
 	}
-	if err := checkFlushReplicas(a.img, meta.Resource{Type: meta.TopicResource, Name: a.req.Name}, settings); err != nil {
+	if err := checkFlushReplicas(a.img, meta.Resource{Type: meta.TopicResource, Name: a.req.Name}, settings, a.env.Schema); err != nil {
 		return err
 	}
 	a.add(meta.TopicRecord{Name: a.req.Name, ID: a.topic})

@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"fmt"
 	"maps"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,29 +12,67 @@ import (
 	"gregor/internal/config"
 )
 
-// A replica with a stalled disk cannot record that a commit has left it out. So the rules of candidates.go must apply for the whole
-// life of a topic with gregor.flush.replicas=all-but-one, and the setting is fixed when the topic is created.
+// gregor.flush.replicas=all-but-one can be turned on and off in an existing topic. Only the commits follow the setting. The rules
+// of candidates.go begin with it, and stay for the life of the topic (meta.Image.EverAllButOne).
+//
+// Turning it on is safe, because every member of the ISR has flushed all that is committed so far, and the controller applies the
+// rules before any leader learns of the setting. Turning it off changes nothing for the controller.
 //
 // Differs from Kafka, which has no such setting.
 
-// IsAllButOne tells whether a topic has gregor.flush.replicas=all-but-one.
-func IsAllButOne(img *meta.Image, topic string) bool {
-	value, _ := img.Settings(meta.TopicResource, topic).Get(config.TopicFlushReplicas)
-	return config.IsAllButOne(value)
-}
+// IsAllButOne tells whether the rules of candidates.go apply to a topic, because it has or has had gregor.flush.replicas=all-but-one.
+func IsAllButOne(img *meta.Image, topic string) bool { return img.EverAllButOne(topic) }
 
 // checkFlushReplicas checks gregor.flush.replicas among all settings that a new or existing resource would have.
-func checkFlushReplicas(img *meta.Image, r meta.Resource, all map[string]string) error {
+func checkFlushReplicas(img *meta.Image, r meta.Resource, all map[string]string, schema Schema) error {
 	if r.Type != meta.TopicResource {
 		return nil
 	}
-	if img.Topic(r.Name) != nil {
-		old, _ := img.Settings(r.Type, r.Name).Get(config.TopicFlushReplicas)
-		if err := config.ValidateFlushChange(old, all[config.TopicFlushReplicas]); err != nil {
+
+	was, will := img.Settings(r.Type, r.Name).IsAllButOne(), config.IsAllButOne(all[config.TopicFlushReplicas])
+	if will || IsAllButOne(img, r.Name) {
+		if err := config.ValidateEverAllButOne(r.Name, all); err != nil {
 			return settingsError(err)
 		}
 	}
-	return settingsError(config.ValidateAllButOne(r.Name, all))
+	t := img.Topic(r.Name)
+	if t == nil || was == will {
+		return nil
+	}
+	if err := CheckLevel(img, meta.FlushChangeLevel); err != nil || was {
+		return err
+	}
+	return checkTurningOn(&partitionChange{img: img, env: &Env{Schema: schema}}, t, all)
+}
+
+// checkTurningOn refuses gregor.flush.replicas=all-but-one for an existing topic that does not meet the conditions of a new one, or
+// whose state the rules of candidates.go cannot start from.
+func checkTurningOn(s *partitionChange, t *meta.Topic, all map[string]string) error {
+	refuse := func(reason string, args ...any) error {
+		return fail(kerr.InvalidConfig, "Topic %s cannot get gregor.flush.replicas=all-but-one %s.", t.Name, fmt.Sprintf(reason, args...))
+	}
+	if s.img.Importing(t.Name) {
+		return refuse("while it is a mirror or is being restored")
+	}
+	if config.IsFalse(s.setting(t, "gregor.durable")) {
+		return refuse("while it is not durable, because its replicas may not have flushed the acknowledged records. " +
+			"First set gregor.durable=true in a change of its own")
+	}
+
+	for index, p := range t.Partitions() {
+		switch {
+		case isReassigning(p): // The target was not checked, and may have fewer than three replicas.
+			return refuse("while partition %d is being reassigned", index)
+		case p.Leader == meta.NoLeader: // The election that it waits for may follow other rules, such as R6 or R8.
+			return refuse("while partition %d has no leader", index)
+		case len(p.ELR)+len(p.Candidates) > 0: // Such a replica may have crashed while the topic was not durable.
+			return refuse("while partition %d has too few in-sync replicas", index)
+		}
+		if err := config.ValidateNewAllButOne(t.Name, all, len(p.Replicas), s.defaultSetting(setMinISR)); err != nil {
+			return settingsError(err)
+		}
+	}
+	return nil
 }
 
 // checkNewAllButOne refuses a new topic whose commits could never leave out a replica.
@@ -60,6 +99,7 @@ func checkAllButOneTarget(img *meta.Image, t *meta.Topic, p *meta.Partition, tar
 	if len(target) >= min(3, len(p.Replicas)) || !IsAllButOne(img, t.Name) {
 		return nil
 	}
-	return fail(kerr.InvalidReplicationFactor, "Topic %s has gregor.flush.replicas=all-but-one, so it needs at least 3 replicas: one of "+
-		"them may not have flushed every acknowledged record. To write while only one replica runs, set min.insync.replicas=1.", t.Name)
+	return fail(kerr.InvalidReplicationFactor, "Topic %s %s, so it needs at least 3 replicas: one of them may not have flushed every "+
+		"acknowledged record. To write while only one replica runs, set min.insync.replicas=1.",
+		t.Name, config.HasOrHadAllButOne(img.Settings(meta.TopicResource, t.Name).IsAllButOne()))
 }

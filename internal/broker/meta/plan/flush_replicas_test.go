@@ -10,7 +10,6 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
-	"gregor/internal/protocol/apierror"
 	"gregor/internal/testing/assert"
 )
 
@@ -44,41 +43,99 @@ func TestCreatingAnAllButOneTopic(t *testing.T) {
 	}
 }
 
-func TestAllButOneIsFixed(t *testing.T) {
-	t.Parallel()
-	const allButOne = "gregor.flush.replicas=all-but-one"
-	for _, c := range []struct {
-		had, changes string
-		want         *kerr.Error
-	}{
-		{"", "gregor.flush.replicas=all", nil},
-		{"gregor.flush.replicas=all", "gregor.flush.replicas gregor.durable=false", nil},
-		{allButOne, allButOne + " min.insync.replicas=1 gregor.durable=true unclean.leader.election.enable=false", nil},
-		{"", allButOne, kerr.InvalidConfig},
-		{"gregor.flush.replicas=all", allButOne, kerr.InvalidConfig},
-		{allButOne, "gregor.flush.replicas=all", kerr.InvalidConfig},
-		{allButOne, "gregor.flush.replicas", kerr.InvalidConfig},
-		{allButOne, "gregor.durable=false", kerr.InvalidConfig},
-		{allButOne, "unclean.leader.election.enable=true", kerr.InvalidConfig},
-	} {
-		img := withChanges(t, with(t, trio(t), allButOneLevel), trioTopic, c.had)
-		_, err := alter(img, trioTopic, img.Settings(trioTopic.Type, trioTopic.Name), changesOf(c.changes), defaultsSchema{})
-		check(t, c.had+" to "+c.changes, apierror.Code(err), c.want)
-	}
+const turnOn = "gregor.flush.replicas=all-but-one"
 
-	withoutIt := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "trio"}
-	_, err := alterAll(allButOneTrio(t), &withoutIt, defaultsSchema{})
-	assert.Result(t, "AlterConfigs without the setting", "", err, "error: cannot be changed or removed")
+var flushChangeLevel = meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.FlushChangeLevel}
+
+func TestChangingAllButOne(t *testing.T) {
+	t.Parallel()
+	plain := withChanges(t, with(t, trio(t), flushChangeLevel), trioTopic, "min.insync.replicas=2")
+	changed := func(change func(*meta.Partition)) *meta.Image {
+		second := *plain.Partition("trio", 0)
+		change(&second)
+		return with(t, plain, meta.PartitionRecord{Topic: plain.Topic("trio").ID, Index: 1, Partition: second})
+	}
+	on := withChanges(t, plain, trioTopic, turnOn)
+	off := withChanges(t, on, trioTopic, "gregor.flush.replicas")
+	notDurable := withChanges(t, plain, trioTopic, "gregor.durable=false")
+	mirror := with(t, plain, meta.ImportRecord{Import: meta.Import{Topic: plain.Topic("trio").ID, Phase: meta.ImportCopying, Link: "l"}})
+
+	for _, c := range []struct {
+		name          string
+		img           *meta.Image
+		changes, want string
+	}{
+		{"a plain topic", plain, turnOn, ""},
+		{"a plain topic", plain, "gregor.flush.replicas=all gregor.durable=false", ""},
+		{"a plain topic", plain, turnOn + " min.insync.replicas", "error: would have 1"},
+		{"a plain topic", plain, turnOn + " min.insync.replicas=3", "error: would have 3"},
+		{"a plain topic", plain, turnOn + " gregor.durable=false", "error: gregor.durable=false"},
+		{"a plain topic", plain, turnOn + " unclean.leader.election.enable=true", "error: unclean"},
+		{"the brokers' minimum", withChanges(t, plain, allBrokers, "min.insync.replicas=2"), turnOn + " min.insync.replicas", ""},
+		{"a topic that is not durable", notDurable, turnOn + " gregor.durable=true", "error: First set gregor.durable=true"},
+		{"brokers that are not durable", withChanges(t, plain, allBrokers, "gregor.durable=false"), turnOn, "error: not durable"},
+		{"a mirror", mirror, turnOn, "error: while it is a mirror"},
+		{"one replica out of sync", changed(func(p *meta.Partition) { p.ISR = []int32{1, 2} }), turnOn, ""},
+		{"a partition with an ELR", changed(func(p *meta.Partition) { p.ISR, p.ELR = []int32{1}, []int32{2} }), turnOn, "error: too few"},
+		{"a partition without a leader", changed(loseLeader), turnOn, "error: partition 1 has no leader"},
+		{"a reassignment", changed(func(p *meta.Partition) { p.Removing = []int32{3} }), turnOn, "error: partition 1 is being reassigned"},
+		{"a small partition", changed(func(p *meta.Partition) { p.Replicas, p.Dirs, p.ISR = p.Replicas[:2], p.Dirs[:2], p.ISR[:2] }), turnOn, "error: at least 3 replicas"},
+		{"a low level", with(t, plain, allButOneLevel), turnOn, "error: gregor.version=13"},
+
+		{"the setting at a low level", allButOneTrio(t), "gregor.flush.replicas", "error: gregor.version=13"},
+		{"the setting at a low level", allButOneTrio(t), turnOn + " min.insync.replicas=1", ""},
+		{"the setting", on, turnOn + " min.insync.replicas=1 gregor.durable=true unclean.leader.election.enable=false", ""},
+		{"the setting without a leader", with(t, allButOneTrio(t, loseLeader), flushChangeLevel), "gregor.flush.replicas=all", ""},
+		{"the setting in a mirror", withChanges(t, mirror, trioTopic, turnOn), "gregor.flush.replicas", ""},
+		{"the setting", on, "gregor.durable=false", "error: gregor.durable=false"},
+		{"the setting", on, "gregor.flush.replicas gregor.durable=false", "error: has had"},
+
+		{"a former setting", off, "gregor.flush.replicas=all gregor.durable=true unclean.leader.election.enable=false", ""},
+		{"a former setting", off, "gregor.durable=false", "error: has had"},
+		{"a former setting", off, "unclean.leader.election.enable=true", "error: has had"},
+		{"a former setting", withChanges(t, off, allBrokers, "gregor.durable=false"), turnOn, ""},
+	} {
+		_, err := alter(c.img, trioTopic, c.img.Settings(trioTopic.Type, trioTopic.Name), changesOf(c.changes), defaultsSchema{})
+		assert.Result(t, c.changes+" for "+c.name, "", err, c.want)
+	}
+}
+
+func TestAnInternalTopicDoesNotGetAllButOne(t *testing.T) {
+	t.Parallel()
+	img := with(t, trio(t), flushChangeLevel, meta.TopicRecord{Name: config.OffsetsTopic, ID: meta.UUID{9}})
+	_, err := alter(img, meta.Resource{Type: meta.TopicResource, Name: config.OffsetsTopic}, nil, changesOf(turnOn), defaultsSchema{})
+	assert.Result(t, "the change", "", err, "error: is internal")
+}
+
+// formerAllButOneTrio has lost the setting by the older request, which removes what it does not name.
+func formerAllButOneTrio(t *testing.T, changes ...func(*meta.Partition)) *meta.Image {
+	img := with(t, allButOneTrio(t, changes...), flushChangeLevel)
+	withoutIt := kmsg.AlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "trio",
+		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: setMinISR, Value: new("2")}},
+	}
+	img = with(t, img, assert.Must(alterAll(img, &withoutIt, defaultsSchema{}))...)
+	assert.Equal(t, "the settings", img.Settings(meta.TopicResource, "trio").Map(), map[string]string{setMinISR: "2"})
+	return img
+}
+
+func TestAFormerAllButOneTopicElectsNoLoneCandidate(t *testing.T) {
+	t.Parallel()
+	img := withChanges(t, formerAllButOneTrio(t, withCandidates(1)), allBrokers, "unclean.leader.election.enable=true")
+	records, _ := ElectPostponed(img, 1, env())
+	assert.Equal(t, "the leader", with(t, img, records...).Partition("trio", 0).Leader, meta.NoLeader)
 }
 
 func TestAnAllButOneTopicKeepsThreeReplicas(t *testing.T) {
 	t.Parallel()
-	img, code := reassign(t, allButOneTrio(t), "trio", 0, []int32{3, 2, 1})
-	check(t, "three replicas", code, nil)
-	_, code = reassign(t, img, "trio", 0, []int32{1, 2})
-	check(t, "two replicas", code, kerr.InvalidReplicationFactor)
-	_, code = reassign(t, img, "trio", 0, []int32{1})
-	check(t, "one replica", code, kerr.InvalidReplicationFactor)
+	for name, img := range map[string]*meta.Image{"with the setting": allButOneTrio(t), "after it": formerAllButOneTrio(t)} {
+		img, code := reassign(t, img, "trio", 0, []int32{3, 2, 1})
+		check(t, "three replicas "+name, code, nil)
+		_, code = reassign(t, img, "trio", 0, []int32{1, 2})
+		check(t, "two replicas "+name, code, kerr.InvalidReplicationFactor)
+		_, code = reassign(t, img, "trio", 0, []int32{1})
+		check(t, "one replica "+name, code, kerr.InvalidReplicationFactor)
+	}
 }
 
 func TestAMirrorWithTooFewReplicasWaitsForAllDisks(t *testing.T) {

@@ -232,7 +232,7 @@ func alter(img *meta.Image, r meta.Resource, old meta.Settings, changes map[stri
 	if err := checkKeyMode(img, r, all); err != nil {
 		return nil, err
 	}
-	if err := checkFlushReplicas(img, r, all); err != nil {
+	if err := checkFlushReplicas(img, r, all, schema); err != nil {
 		return nil, err
 	}
 	if err := checkProtection(img, r, all, schema); err != nil {

@@ -23,7 +23,7 @@ func (r *Reporter) describeKeys(self *activity.Node, rights *acl.Rights) {
 		if !mode.Indexed() || !rights.May(acl.Topic, acl.Describe, p.Topic()) {
 			continue
 		}
-		if mode.Conditional() && mayLoseAcknowledged(img.Settings(meta.TopicResource, p.Topic()), b) {
+		if mode.Conditional() && mayLoseAcknowledged(img, p.Topic(), b) {
 			unsafe = append(unsafe, p.Topic())
 		}
 
@@ -62,12 +62,12 @@ func hasLostKeys(p *replica.Partition) bool {
 }
 
 // mayLoseAcknowledged tells whether a topic's settings allow a power cut or an election to undo an append.
-func mayLoseAcknowledged(own meta.Settings, b *config.Broker) bool {
-	if value, _ := own.Get(config.TopicFlushReplicas); config.IsAllButOne(value) {
+func mayLoseAcknowledged(img *meta.Image, topic string, b *config.Broker) bool {
+	if img.EverAllButOne(topic) {
 		return false // The brokers' defaults do not apply.
 	}
 	effective := func(key string) string {
-		value, isOwn := own.Get(key)
+		value, isOwn := img.Settings(meta.TopicResource, topic).Get(key)
 		if !isOwn {
 			value, _ = b.TopicDefault(key)
 		}

@@ -75,6 +75,9 @@ func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck S
 			MaxRecord: t.MaxDecompressedBytes,
 		},
 	}
+	if img.EverAllButOne(name) {
+		c.Log.EverAllButOne, c.Log.Durable = true, true // The brokers' default does not apply, also after the end of the setting.
+	}
 	c.ReadOnly, c.Import = t.ReadOnly, img.ImportOf(name)
 	if c.Import.Active() {
 		c.Log.Retention, c.Log.RetentionBytes = -1, -1 // The log start follows that of the source.

@@ -13,10 +13,12 @@ import (
 	"gregor/internal/base/span"
 	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/clean"
 	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 func logConfigOf(t *testing.T, overrides map[string]string) storage.LogConfig {
@@ -148,5 +150,31 @@ func TestTheCompactionLagBoundsTheAgeOfASegment(t *testing.T) {
 		if age != c.want || got.SegmentJitter != c.want {
 			t.Errorf("%+v: the age is %v, and the jitter %v", c, age, got.SegmentJitter)
 		}
+	}
+}
+
+func TestALogStaysDurableAfterAllButOne(t *testing.T) {
+	t.Parallel()
+	b := assert.Must(config.Load(config.Options{Hostname: "box", Overrides: []string{"gregor.durable=false"}})).Broker()
+	noCheck := func(string, config.SchemaChecks) func(batch.View) error { return nil }
+	setting := func(value *string) meta.Record {
+		return meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "t"}, Key: config.TopicFlushReplicas, Value: value}
+	}
+
+	img := meta.Empty()
+	for _, step := range []struct {
+		name   string
+		record meta.Record
+		want   [3]bool
+	}{
+		{"a new topic", meta.TopicRecord{Name: "t", ID: meta.UUID{1}}, [3]bool{}},
+		{"the setting", setting(new(config.FlushAllButOne)), [3]bool{true, true, true}},
+		{"its removal", setting(nil), [3]bool{false, true, true}},
+	} {
+		next, _, err := img.With([]meta.Record{step.record})
+		assert.NoError(t, err)
+		img = next
+		log := ReplicaConfig(b, img, "t", noCheck).Log
+		assert.Equal(t, "AllButOne, EverAllButOne and Durable after "+step.name, [3]bool{log.AllButOne, log.EverAllButOne, log.Durable}, step.want)
 	}
 }

@@ -23,6 +23,9 @@ import (
 //     never reach the high watermark under load.
 //  2. The committed ISR must be larger than a minimum of at least two. The record is then on that many
 //     disks. Replicas that a reassignment adds do not count, because a cancellation removes them at once.
+//  3. What a member has only written counts only while its broker has the registration under which it
+//     has reported that. A broker that has restarted since may have lost it. If that was before the topic
+//     got the setting, the controller has not marked the member, and could elect it.
 //
 // Invariant: among the members of the ISR at the last commit, at most one lacks a committed record on
 // its disk. The controller relies on that after a power cut, when it elects the better of two logs.
@@ -45,6 +48,14 @@ func (l *Leader) mayLeaveOneOut() bool {
 	return l.minISR() >= 2 && settled > l.minISR()
 }
 
+// written applies step 3 to a member's end.
+func (p *peer) written() int64 {
+	if !p.eligible() {
+		return p.flushed
+	}
+	return p.end
+}
+
 // flushedByAllButOne returns the offset below which the records are committed by the rule of this file.
 func (l *Leader) flushedByAllButOne(now time.Time) int64 {
 	// lowest is the flushed end of the member that is left out. Every other position bounds the result.
@@ -53,7 +64,7 @@ func (l *Leader) flushedByAllButOne(now time.Time) int64 {
 		p := &l.peers[i]
 		switch {
 		case slices.Contains(l.state.ISR, p.id):
-			to = min(to, p.end, max(lowest, p.flushed))
+			to = min(to, p.written(), max(lowest, p.flushed))
 			lowest = min(lowest, p.flushed)
 		case l.awaits(p, now):
 			to = min(to, p.flushed)

@@ -105,7 +105,9 @@ func TestAllButOneLetsASlowerReplicaJoinUnderLoad(t *testing.T) {
 	t.Parallel()
 	s := State{Leader: 1, Replicas: []Replica{1, 2, 3, 4}, ISR: []Replica{1, 2, 3}, Adding: []Replica{4}}
 	l, _ := Lead(Config{MinISR: 2, Durable: true, AllButOne: true, MaxLag: time.Minute}, 1, s, 100, 100, 100, t0)
-	l.SetBrokerEpoch(4, 1, t0)
+	for r := Replica(2); r <= 4; r++ {
+		l.SetBrokerEpoch(r, 1, t0)
+	}
 	for round := 1; round < 10; round++ {
 		end := int64(100 + 10*round)
 		l.Wrote(end, end, at(round))
@@ -116,4 +118,22 @@ func TestAllButOneLetsASlowerReplicaJoinUnderLoad(t *testing.T) {
 		}
 	}
 	t.Error("replica 4 is not proposed after nine rounds")
+}
+
+// The follower has lost its power before the topic got the setting, so the controller has not marked it.
+func TestAllButOneIgnoresWhatAnEarlierProcessHasOnlyWritten(t *testing.T) {
+	t.Parallel()
+	for brokerEpoch, want := range map[int64]int64{1: 300, 2: 200, NoBroker: 200} {
+		c := Config{MinISR: 2, Durable: true, MaxLag: time.Minute}
+		l, _ := Lead(c, 1, State{Leader: 1, Replicas: []Replica{1, 2, 3}, ISR: []Replica{1, 2, 3}}, 300, 300, 0, t0)
+		l.SetBrokerEpoch(3, 1, t0)
+		fetched(l, 2, 300, 200, t0)
+		fetched(l, 3, 300, 300, t0)
+
+		l.SetBrokerEpoch(2, brokerEpoch, t0)
+		c.AllButOne = true
+		if got := l.Configure(c, t0).HW; got != want {
+			t.Errorf("the high watermark is %d while the follower's broker has the epoch %d, want %d", got, brokerEpoch, want)
+		}
+	}
 }

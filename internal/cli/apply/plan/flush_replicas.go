@@ -47,19 +47,24 @@ func (p *planner) withFittingFlush(want manifest.Topic, have Topic) manifest.Top
 	return want
 }
 
-// checkFlushReplicas returns the reason for which the brokers would refuse a topic's new settings, and warns of a
-// min.insync.replicas with which the topic waits for all disks.
+// checkFlushReplicas returns a reason for which the brokers would refuse a topic's new settings, and warns of a
+// min.insync.replicas that matters to its commits or elections. The brokers check the topic's state when it gets the setting.
 func (p *planner) checkFlushReplicas(want manifest.Topic, have Topic, after map[string]string) error {
-	if err := config.ValidateFlushChange(have.Own[config.TopicFlushReplicas], after[config.TopicFlushReplicas]); err != nil {
-		return err
+	isOn := config.IsAllButOne(after[config.TopicFlushReplicas])
+	if !isOn && !have.EverAllButOne {
+		return nil
 	}
 
 	const key = "min.insync.replicas"
-	if config.IsAllButOne(after[config.TopicFlushReplicas]) && after[key] != have.Own[key] {
+	isKnown := have.Replicas > 0 && cmp.Or(after[key], have.InheritedMinISR) != ""
+	if isOn && isKnown && !config.IsAllButOne(have.Own[config.TopicFlushReplicas]) {
+		return config.ValidateNewAllButOne(want.Name, after, have.Replicas, have.InheritedMinISR)
+	}
+	if after[key] != have.Own[key] {
 		minISR, _ := config.Integer(cmp.Or(after[key], have.InheritedMinISR))
-		if warning := config.AllButOneWarning(want.Name, have.Replicas, int(minISR)); warning != "" {
+		if warning := config.AllButOneWarning(want.Name, isOn, have.Replicas, int(minISR)); warning != "" {
 			p.Warnings.Addf(want.Line, "%s", warning)
 		}
 	}
-	return config.ValidateAllButOne(want.Name, after)
+	return config.ValidateEverAllButOne(want.Name, after)
 }

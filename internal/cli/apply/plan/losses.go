@@ -47,6 +47,8 @@ func lastingEffect(s manifest.Setting, have Topic) string {
 		return "tiering can end only with the deletion of the uploaded records"
 	case s.Name == config.TopicReadOnly && s.Value != "true" && have.isOn(config.TopicReadOnly):
 		return "the topic takes records again, which a cluster that it has moved to does not get"
+	case isAllButOne(s) && !have.EverAllButOne:
+		return "the rules for elections stay for the life of the topic: " + config.AllButOneRules
 	}
 	return ""
 }

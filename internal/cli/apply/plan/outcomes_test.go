@@ -147,14 +147,15 @@ func TestAConditionalTopicKeepsItsModeAndPartitions(t *testing.T) {
 	}
 }
 
-func TestAllButOneIsFixedAndNeedsThreeReplicas(t *testing.T) {
+func TestAllButOneNeedsThreeReplicas(t *testing.T) {
 	const allButOne = "gregor.flush.replicas: all-but-one"
 	const staysDurable = "change + gregor.durable: true, + unclean.leader.election.enable: false"
 	topic := func(setting string) string { return "topics: [{name: t, config: {" + setting + "}}]" }
 	for _, c := range []outcomeCase{
 		{cluster: topic(allButOne), file: topic(allButOne)},
-		{cluster: topic(allButOne), file: topic(""), refusal: "cannot be changed or removed"},
-		{cluster: topic(""), file: topic(allButOne), refusal: "only when a topic is created"},
+		{cluster: topic(allButOne), file: topic(""), changes: "change - " + allButOne},
+		{cluster: topic(allButOne), file: topic("gregor.durable: false"), refusal: "has had"},
+		{cluster: topic(""), file: topic(allButOne + ", min.insync.replicas: 1"), refusal: "of at least 2"},
 		{cluster: topic(allButOne), file: topic(allButOne + ", gregor.durable: false"), refusal: "cannot have gregor.durable=false"},
 		{cluster: topic(allButOne), file: topic(allButOne + ", min.insync.replicas: 1"), changes: "change + min.insync.replicas: 1", warning: "every disk"},
 		{
@@ -164,10 +165,17 @@ func TestAllButOneIsFixedAndNeedsThreeReplicas(t *testing.T) {
 	} {
 		state := stateOf(c.cluster)
 		for name, have := range state.Topics {
-			have.Replicas = 3
+			have.Replicas, have.EverAllButOne = 3, strings.Contains(c.cluster, allButOne)
 			state.Topics[name] = have
 		}
 		c.check(t, state)
+	}
+
+	for _, hasHadIt := range []bool{false, true} {
+		state := State{Topics: map[string]Topic{"t": {Partitions: 1, Replicas: 3, InheritedMinISR: "2", EverAllButOne: hasHadIt}}}
+		p := assert.Must(New(read(topic(allButOne)), state))
+		assert.Equal(t, "the steps that turn it on", len(p.Configure), 1)
+		assert.Equal(t, "whether that cannot be undone", len(p.Irreversible()) > 0, !hasHadIt)
 	}
 
 	onOneNode := outcomeCase{cluster: topic(""), file: topic(allButOne), unmet: "needs at least 3 replicas", changes: staysDurable}

@@ -47,6 +47,8 @@ type Topic struct {
 	Link       string            // the link that copies it, as long as it is a mirror
 	// InheritedMinISR is the min.insync.replicas that it has without a value of its own, or "" if that is unknown.
 	InheritedMinISR string
+	// EverAllButOne is set if it has or has had gregor.flush.replicas=all-but-one.
+	EverAllButOne bool
 }
 
 // Logins tells by mechanism whether the declared password was accepted. A mechanism that could not be tried is missing.

@@ -185,6 +185,9 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 	if in.Kind == "topic" && in.Setting == "min.insync.replicas" && in.Unset {
 		p.Warning = usage.InheritedMinISRWarning(c.Ctx, kadm.NewClient(c.Client()), in.Name)
 	}
+	if in.Kind == "topic" && in.Setting == config.TopicFlushReplicas && !in.Unset {
+		p.Warning = usage.TurningOnWarning(c.Ctx, kadm.NewClient(c.Client()), in.Name, in.Value)
+	}
 	if in.Setting == dlq.GroupTopic && !in.Unset {
 		p.Warning = deadletters.Warning(c.Ctx, c.Client(), in.Name, in.Value)
 	}
