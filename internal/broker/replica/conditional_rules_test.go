@@ -3,32 +3,22 @@
 package replica
 
 import (
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 
-	"gregor/internal/testing/assert"
 	"gregor/internal/testing/overlay"
-	"gregor/internal/testing/seeds"
 )
-
-// appendRule is a safety rule of docs/architecture/keys-append.md, the edit that leaves it out, and the test that must then fail.
-// In the new text, OMITTED is true while the rule is left out, and OLD stands for the old text.
-type appendRule struct{ name, file, old, new, test string }
 
 const misuseTest = "TestConditionalMisuseIsRefusedWithItsReason"
 
-var appendRules = []appendRule{
+// appendRules has an edit that leaves out each safety rule of docs/architecture/keys-append.md, and the test that must then fail.
+var appendRules = []overlay.Rule{
 	{"duplicates come first", "append.go", "n := len(v)", "if OMITTED && a.Refusal != nil { return Result{}, a.Refusal }\nOLD",
 		"TestConditionsComeAfterDuplicatesAndSequences"},
 	{"a retry is compared", "append.go", "if res.Duplicate", "OLD && !OMITTED", "TestARetryIsComparedAlsoAfterAFailover"},
 	{"uncommitted records count", "conditional.go", "from = max(from, p.LogStart())", "OLD\nif OMITTED { upTo = min(upTo, p.hw.Load()) }",
 		"TestConditionsSeeUncommittedRecords"},
 	{"earlier records of the batch count", "verdict/judge.go", "case c.overtaken", "OLD && !OMITTED",
-		"TestConditionsSeeEarlierRecordsOfTheBatch"},
+		"verdict TestConditionsSeeEarlierRecordsOfTheBatch"},
 	{"the newest records are searched under the lock", "conditional.go", "b.search.err\n\tif err == nil", "OLD && !OMITTED",
 		"TestConditionsSeeAnAppendThatIsUnderWay"},
 	{"every append takes the lock", "append.go", "if p.config.Load().Keys.Conditional()", "OLD && (!OMITTED || len(b.conditions) > 0)",
@@ -40,9 +30,9 @@ var appendRules = []appendRule{
 	{"a conflict names the log end", "conditional.go", "seen := Result{", "if OMITTED { end = p.hw.Load() }\nOLD",
 		"TestConditionsSeeUncommittedRecords"},
 	{"a conflict waits for the commit", "../api/produce.go", "errors.AsType[*replica.Conflict](err); ok", "OLD && !OMITTED",
-		"TestAConflictIsAnsweredOnceTheWinnerIsCommitted"},
+		"../api TestAConflictIsAnsweredOnceTheWinnerIsCommitted"},
 	{"an offset beyond the end is misuse", "verdict/judge.go", "c.Expected >= end", "OLD && !OMITTED",
-		"TestAConditionNamesTheLastRetainedRecord"},
+		"verdict TestAConditionNamesTheLastRetainedRecord"},
 	{"a deposed leader says so", "conditional.go", "if p.mayBeReplaced()", "OLD && !OMITTED", "TestConditionsBeyondTheEndOfADeposedLeader"},
 	{"an unindexed range is undecided", "conditional.go", "!gap.IsEmpty() {", "OLD\nif OMITTED { return nil }",
 		"TestConditionsWaitForAMissingRun"},
@@ -53,7 +43,7 @@ var appendRules = []appendRule{
 		"TestConditionsAfterCompactionAndRetention"},
 	{"tiered records count", "conditional.go", "if from >= upTo {", "if OMITTED { from = max(from, p.Log().Start()) }\nOLD",
 		"TestConditionsOnTieredKeysHoldUpNobody"},
-	{"groups are whole", "verdict/batch.go", "g.found != g.count", "OLD && !OMITTED", "TestGroupsAreWhole"},
+	{"groups are whole", "verdict/batch.go", "g.found != g.count", "OLD && !OMITTED", "verdict TestGroupsAreWhole"},
 	{"the headers are removed", "conditional_check.go", "b.view, err =", "if OMITTED { return nil }\nOLD",
 		"TestConditionsAreCheckedAndRemovedInEveryCodec"},
 	{"compressed batches are opened", "append.go", "rules.InflateAll || isConditional", "OLD && !OMITTED",
@@ -67,45 +57,6 @@ var appendRules = []appendRule{
 		"TestConditionsNeedTheRightToRead"},
 }
 
-// Every run checks that the edits match the source. Compiling three packages again takes a while, so only
-// make sim and the first block of a soak do that. One build has a switch for each rule.
 func TestSimEachAppendRuleIsNeeded(t *testing.T) {
-	files := overlay.Files{}
-	for _, r := range appendRules {
-		file := filepath.ToSlash(filepath.Join("replica", r.file))
-		words := strings.NewReplacer("OLD", r.old, "OMITTED", fmt.Sprintf("(omittedAppendRule == %q)", r.name))
-		assert.NoError(t, files.Apply(os.DirFS(".."), file, r.old, words.Replace(r.new)))
-	}
-	for _, dir := range []string{"replica", "replica/verdict", "api"} {
-		files[dir+"/omitted.go"] = "package " + filepath.Base(dir) + `; import "os"; var omittedAppendRule = os.Getenv("OMITTED_RULE")`
-	}
-
-	for seed := range seeds.All(t, 0, 2000) {
-		if seed == 0 && !testing.Short() {
-			omitEachAppendRule(t, files)
-		}
-	}
-}
-
-func omitEachAppendRule(t *testing.T, files overlay.Files) {
-	dir := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", assert.Must(files.Write(dir)), "-o", dir,
-		"./replica", "./replica/verdict", "./api")
-	build.Dir = ".."
-	if output, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build with the overlay: %v\n%s", err, output)
-	}
-
-	for _, r := range appendRules {
-		t.Run(r.name, func(t *testing.T) {
-			program := filepath.Join(dir, filepath.Base(filepath.Join("replica", filepath.Dir(r.file)))+".test")
-			for omitted, want := range map[string]string{"": "--- PASS: ", r.name: "--- FAIL: "} {
-				run := exec.CommandContext(t.Context(), program, "-test.v", "-test.timeout=5m", "-test.run=^"+r.test+"$")
-				run.Env = append(os.Environ(), "OMITTED_RULE="+omitted)
-				if output, _ := run.CombinedOutput(); !strings.Contains(string(output), want+r.test+" ") {
-					t.Errorf("without the rule %q, want %q in the output %q", omitted, want+r.test, output)
-				}
-			}
-		})
-	}
+	overlay.Rules{List: appendRules}.Prove(t)
 }

@@ -3,21 +3,13 @@
 package storage
 
 import (
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 
-	"gregor/internal/testing/assert"
 	"gregor/internal/testing/overlay"
-	"gregor/internal/testing/seeds"
 )
 
 // checkpointRules has an edit that leaves out each rule of docs/architecture/recovery-checkpoints.md, and the test that must then fail.
-// In the new text, OLD stands for the old text, and OMITTED is true while the rule is left out.
-var checkpointRules = []struct{ name, file, old, new, test string }{
+var checkpointRules = []overlay.Rule{
 	{"the segment is synced", "segment/prefix.go", "return s.Sync() //", "if OMITTED { return nil }\nOLD", "TestACheckpointMakesItsBytesAndEpochsDurable"},
 	{"the indexes are synced", "segment/prefix.go", "return errors.Join(f.Datasync()", "if OMITTED { return f.Close() }\nOLD", "TestACheckpointMakesItsBytesAndEpochsDurable"},
 	{"the files are compared", "segment/prefix.go", "sum != p.sums[i]", "OLD && !OMITTED", "TestRecoveryReadsEverythingWithoutAUsableCheckpoint"},
@@ -42,40 +34,6 @@ var checkpointRules = []struct{ name, file, old, new, test string }{
 	{"it has the ended transactions", "producer/frozen.go", "for id, p := range t.entries.byID", "if OMITTED { f.ended = nil }\nOLD", "TestSimRecoveryCheckpoints"},
 }
 
-// The edits are always checked against the source. Only make sim and the first block of a soak take the time to compile them.
 func TestSimEachCheckpointRuleIsNeeded(t *testing.T) {
-	files := overlay.Files{}
-	for folder, name := range map[string]string{".": "storage", "segment": "segment", "producer": "producer"} {
-		files[filepath.Join(folder, "omitted.go")] = "package " + name + `; import "os"; var omittedRule = os.Getenv("OMITTED_RULE")`
-	}
-	for _, r := range checkpointRules {
-		edited := strings.NewReplacer("OLD", r.old, "OMITTED", fmt.Sprintf("(omittedRule == %q)", r.name)).Replace(r.new)
-		assert.NoError(t, files.Apply(os.DirFS("."), r.file, r.old, edited))
-	}
-
-	for seed := range seeds.All(t, 0, 2000) {
-		if seed == 0 && !testing.Short() {
-			omitEachCheckpointRule(t, assert.Must(files.Write(t.TempDir())))
-		}
-	}
-}
-
-func omitEachCheckpointRule(t *testing.T, overlayFile string) {
-	program := filepath.Join(t.TempDir(), "storage.test")
-	output, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", overlayFile, "-o", program).CombinedOutput()
-	if err != nil {
-		t.Fatalf("build with the overlay: %v\n%s", err, output)
-	}
-
-	passes := func(tests, omitted string) bool {
-		run := exec.CommandContext(t.Context(), program, "-test.timeout=2m", "-test.run="+tests)
-		run.Env = append(os.Environ(), "OMITTED_RULE="+omitted, "SEED=", "SEEDS=")
-		output, err := run.CombinedOutput()
-		t.Logf("without %q: %.200q", omitted, output)
-		return err == nil
-	}
-	assert.Equal(t, "the tests pass with all rules", passes("Checkpoint", ""), true)
-	for _, r := range checkpointRules {
-		assert.Equal(t, r.test+" passes without the rule that "+r.name, passes("^"+r.test+"$", r.name), false)
-	}
+	overlay.Rules{List: checkpointRules}.Prove(t)
 }

@@ -4,7 +4,8 @@
 // -overlay. A test can so show that it finds a fault, and the product needs no switch for it.
 //
 // An edit names its place by the source text. Apply fails when that text has changed, so every
-// table of edits should have a quick test that only applies them.
+// table of edits should have a quick test that only applies them. Rules does that and the rest for
+// a table of safety rules.
 package overlay
 
 import (

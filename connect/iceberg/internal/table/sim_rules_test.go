@@ -4,15 +4,11 @@ package table
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"gregor/internal/testing/assert"
 	"gregor/internal/testing/overlay"
-	"gregor/internal/testing/seeds"
 )
 
 // This file shows that the simulation would notice if the Writer lost one of the safety rules of
@@ -130,79 +126,46 @@ func (w *Writer) omits(r rule) bool {
 }
 `
 
-// inOverlayVariable is set in the environment of the build with the overlay.
-const inOverlayVariable = "ICEBERG_IN_OVERLAY"
-
-func filesWithOmissions(t *testing.T) overlay.Files {
-	files := overlay.Files{"omits_test.go": omitsFile}
-	for _, o := range omissions {
-		for _, e := range o.edits {
-			words := strings.NewReplacer("OLD", e.old, "OMITTED", fmt.Sprintf("w.omits(%q)", o.rule))
-			if err := files.Apply(os.DirFS("."), e.file, e.old, words.Replace(e.new)); err != nil {
-				t.Fatalf("rule %q: %v", o.rule, err)
-			}
-		}
-	}
-	return files
-}
-
-func TestTheOmissionsMatchTheSource(t *testing.T) {
-	files := filesWithOmissions(t)
-	for _, o := range omissions {
-		for _, e := range o.edits[:min(len(o.edits), 1)] {
-			if !strings.Contains(files[e.file], fmt.Sprintf("w.omits(%q)", o.rule)) {
-				t.Errorf("the overlay has no switch for the rule %q in %s", o.rule, e.file)
-			}
-		}
-	}
-}
-
 func TestSimulationFindsEachRuleThatIsLeftOut(t *testing.T) {
-	if os.Getenv(inOverlayVariable) != "" {
-		findEachOmission(t)
-		return
+	const test = "TestRunsThatNeedARule"
+	rules := overlay.Rules{Added: overlay.Files{"omits_test.go": omitsFile}, Timeout: 20 * time.Minute}
+	for _, o := range omissions {
+		rules.List = append(rules.List, overlay.Rule{Name: string(o.rule), Test: test})
+		for _, e := range o.edits {
+			// The switch belongs to one simulation, so that one process can compare runs with and without a rule.
+			edited := strings.ReplaceAll(e.new, "OMITTED", fmt.Sprintf("w.omits(%q)", o.rule))
+			rules.List = append(rules.List, overlay.Rule{Name: string(o.rule), File: e.file, Old: e.old, New: edited, Test: test})
+		}
 	}
-	if !slices.Contains(slices.Collect(seeds.All(t, 0, 2000)), 0) {
-		t.Skip("this compiles the package again and has its own seeds, so only make sim and the first block of a soak run it")
-	}
-
-	path := assert.Must(filesWithOmissions(t).Write(t.TempDir()))
-	args := []string{"test", "-overlay", path, "-vet=off", "-count=1", "-timeout=0", "-v", "-run", "^" + t.Name() + "$", "."}
-	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Env = append(os.Environ(), inOverlayVariable+"=1")
-	output, err := cmd.CombinedOutput()
-
-	// The prefix keeps go test from taking these lines for its own.
-	t.Logf("with the overlay:\n| %s", strings.ReplaceAll(string(output), "\n", "\n| "))
-	assert.NoError(t, err)
-	assert.Equal(t, "rules that were found to be needed", strings.Count(string(output), "--- PASS: "+t.Name()+"/"), len(omissions))
+	rules.Prove(t)
 }
 
-func findEachOmission(t *testing.T) {
-	isClean := map[[2]uint64]bool{}
-	for _, o := range omissions {
-		t.Run(string(o.rule), func(t *testing.T) {
-			seed := findViolation(t, o)
+// For each rule, this test searches for a run that has a violation without the rule. It repeats that run with the rules
+// that the process has, so it passes with all rules, and fails if one is left out.
+func TestRunsThatNeedARule(t *testing.T) {
+	name, isInOverlay := overlay.OmittedRule()
+	if !isInOverlay {
+		t.Skip("only the build with the overlay can leave out a rule")
+	}
 
-			run := [2]uint64{seed, uint64(o.hazard)}
-			if isClean[run] {
-				return
-			}
-			if whole := simulate(t, seed, o.hazard, noRule); whole.violation != nil {
-				t.Fatalf("seed %d fails with all rules too: %s", seed, whole.report())
-			}
-			isClean[run] = true
-		})
+	omitted := rule(name)
+	for _, o := range omissions {
+		if omitted != noRule && omitted != o.rule {
+			continue
+		}
+		seed := findViolation(t, o)
+		if s := simulate(t, seed, o.hazard, omitted); s.violation != nil {
+			t.Fatalf("seed %d: %s", seed, s.report())
+		}
 	}
 }
 
 func findViolation(t *testing.T, o omission) (seed uint64) {
 	for seed = o.firstSeed; seed < o.firstSeed+400; seed++ {
 		if s := simulate(t, seed, o.hazard, o.rule); s.violation != nil {
-			t.Logf("seed %d: %.200v", seed, s.violation)
 			return seed
 		}
 	}
-	t.Fatal("400 runs without the rule have found no violation")
+	t.Fatalf("400 runs without the rule %q have found no violation", o.rule)
 	return 0
 }
