@@ -56,7 +56,7 @@ func (l *Log) settleDamagedEpochs(files *epochVotes) error {
 			case entries == nil && atEnd:
 				tail = from
 				// A full disk must not keep the log closed. It also keeps the list of epochs from being stored as proven.
-				_ = l.unknownEpoch.extend(missing.Between(from, l.end.Load()))
+				_ = l.repairs.unknownEpoch.extend(missing.Between(from, l.end.Load()))
 			case entries == nil:
 				_, begins := l.EpochEnd(before - 1)
 				entries = []epoch.Entry{{Epoch: after, Start: max(from, begins)}}
@@ -110,7 +110,7 @@ func epochsInHole(s *segment.Segment, hole *segment.Damage, lowest, highest int3
 // was opened, and whose leader epoch is unknown. That epoch may be later than EpochAt says. found
 // is false if the log has no such hole any more.
 func (l *Log) UnknownEpochFrom() (offset int64, found bool) {
-	r := l.unknownEpoch.get()
+	r := l.repairs.unknownEpoch.get()
 	if r.IsEmpty() || l.ensureOpen() != nil {
 		return 0, false
 	}
@@ -131,6 +131,6 @@ func (l *Log) UnknownEpochFrom() (offset int64, found bool) {
 		}
 	}
 
-	l.unknownEpoch.forget(r)
+	l.repairs.unknownEpoch.forget(r)
 	return 0, false
 }

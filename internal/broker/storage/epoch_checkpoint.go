@@ -9,8 +9,10 @@ import (
 	"gregor/internal/broker/storage/epoch"
 )
 
-// epochCheckpoint is the state of a log's leader epoch checkpoint. Log.mu guards it.
+// epochCheckpoint is the state of a log's leader epoch checkpoint.
 type epochCheckpoint struct {
+	// writing is held while the file is written. It is taken before Log.mu, which guards the other fields.
+	writing ioLock
 	// content is what the file has.
 	content epochsInFile
 	// stale is set if the log's list of epochs has changed, so that the file is to be written.
@@ -29,5 +31,7 @@ func (c *epochCheckpoint) wrote(entries, list []epoch.Entry) {
 
 // writeFailed notes that the content of the file is unknown.
 func (c *epochCheckpoint) writeFailed() {
-	*c = epochCheckpoint{stale: true, unsynced: true}
+	c.content = epochsInFile{}
+	c.stale = true
+	c.unsynced = true
 }

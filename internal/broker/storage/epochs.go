@@ -487,8 +487,8 @@ func (l *Log) checkEpochs(entries []epoch.Entry) (bad, err error) {
 
 // writeEpochs writes the leader epoch checkpoint if it has changed and, if sync is true, syncs it.
 func (l *Log) writeEpochs(sync bool) error {
-	l.writingEpochs.lock()
-	defer l.writingEpochs.unlock()
+	l.epochsFile.writing.lock()
+	defer l.epochsFile.writing.unlock()
 
 	l.mu.Lock()
 	dirty, loose := l.epochsFile.stale, l.epochsFile.unsynced

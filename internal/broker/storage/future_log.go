@@ -99,7 +99,7 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		return f.log, nil
 	}
 	l := d.newLog(n, id, c)
-	l.future = true
+	l.move.isFuture = true
 	var err error
 	if f != nil {
 		l.path = f.path
@@ -125,7 +125,15 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 // bound what is unwritten where pieces have no effect: in small segments, and on some systems.
 const copyFlushBytes = 4 << 20
 
-// copyProgress is how much of a future log the disk has got. Only the move's goroutine uses it.
+// moveState is a log's part in a move between directories.
+type moveState struct {
+	// isFuture is set while the log is the copy that the move makes. Log.mu guards it.
+	isFuture bool
+	// copied is used only by the move's goroutine.
+	copied copyProgress
+}
+
+// copyProgress is how much of a future log the disk has got.
 type copyProgress struct {
 	written   logEnd
 	unflushed int
@@ -135,16 +143,16 @@ type copyProgress struct {
 // of its disk. One flush of a whole segment would hold up the directory for seconds.
 func (l *Log) WriteCopied(bytes int) error {
 	segs := *l.segs.Load()
-	active, before := segs[len(segs)-1], l.copied.written
+	active, before := segs[len(segs)-1], l.move.copied.written
 	written, err := l.writeSegment(active, before)
-	l.copied = copyProgress{written: written, unflushed: l.copied.unflushed + bytes}
+	l.move.copied = copyProgress{written: written, unflushed: l.move.copied.unflushed + bytes}
 
 	// The other logs wait for a flush, so it comes right after a piece or a roll, when little is unwritten.
-	if err != nil || written == before || l.copied.unflushed < copyFlushBytes {
+	if err != nil || written == before || l.move.copied.unflushed < copyFlushBytes {
 		return err
 	}
 	written.size, _ = active.End()
-	l.copied = copyProgress{written: written}
+	l.move.copied = copyProgress{written: written}
 	return l.Flush()
 }
 
@@ -280,8 +288,8 @@ func (l *Log) renameToFinal() error {
 	}
 	d.sealing.lock() // nothing else may write into the directory
 	defer d.sealing.unlock()
-	l.writingEpochs.lock()
-	defer l.writingEpochs.unlock()
+	l.epochsFile.writing.lock()
+	defer l.epochsFile.writing.unlock()
 	d.mu.Lock()
 	_, asleep := d.onDisk[l.name]
 	taken := asleep || d.logs[l.name] != nil || d.futures[l.name] == nil
@@ -304,7 +312,7 @@ func (l *Log) renameToFinal() error {
 		return d.Err()
 	}
 	l.mu.Lock()
-	l.future = false
+	l.move.isFuture = false
 	l.mu.Unlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()

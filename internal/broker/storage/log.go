@@ -48,8 +48,6 @@ type Log struct {
 	// isNew is set while the log's directory may not be durable yet.
 	isNew  atomic.Bool
 	epochs *epoch.Cache
-	// unknownEpoch is the range of UnknownEpochFrom.
-	unknownEpoch *persistedRange
 	// compacted begins at 0 and ends at CompactedBelow. It is read before the segments, so that no
 	// use of an open log waits for its file.
 	compacted *persistedRange
@@ -63,13 +61,13 @@ type Log struct {
 	expiry     producerExpiry
 	keys       logKeys
 	checkpoint recoveryCheckpoint
+	epochsFile epochCheckpoint
+	move       moveState
 
 	opening ioLock // a lock for opening the files
 	// changingSegments is a lock for removing or replacing
 	// segments. It is taken before mu, and held during syncs.
 	changingSegments ioLock
-	// writingEpochs is held while the leader epoch checkpoint is written.
-	writingEpochs ioLock
 
 	mu             sync.Mutex
 	path           string
@@ -83,33 +81,27 @@ type Log struct {
 	jitter         time.Duration
 	commits        commitState
 	small          smallWrites
-	epochsFile     epochCheckpoint
 	recovery       Recovery
-	// future is set while the log is the copy that a move between directories makes.
-	future bool
 	// sealedUpTo is the offset below which indexes and snapshots are on disk, so that the recovery point may go there.
 	sealedUpTo int64
 
 	// watchedEnd is the log end at the watcher's last check. Only the watcher uses it.
 	watchedEnd int64
-	// copied is used while the log is a future log.
-	copied copyProgress
 	// queued is set while the log is in its committer's queue. The queue's mu guards it.
 	queued bool
 }
 
 func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
-	l := &Log{dir: d, name: n, id: id, slot: -1, opening: newIOLock(), changingSegments: newIOLock(), writingEpochs: newIOLock(),
+	l := &Log{dir: d, name: n, id: id, slot: -1, opening: newIOLock(), changingSegments: newIOLock(),
 		path: filepath.Join(d.path, n.String()), epochs: &epoch.Cache{}, producers: producer.NewTable()}
 	l.dirName = n.String()
 	l.unstable.Store(-1)
-	l.unknownEpoch = newPersistedRange(l, unknownEpochName)
 	l.compacted = newPersistedRange(l, compactedName)
 
 	l.repairs = repairs{
 		log: l, recompact: newPersistedRange(l, recompactName), lost: &lostList{log: l, changing: newIOLock()}, maxBytes: math.MaxInt32,
 		noted: newPersistedRange(l, damagedName), unreplayed: newPersistedRange(l, filledHolesName),
-		changingGaps: newIOLock(), markers: lostMarkers{searching: newIOLock()},
+		unknownEpoch: newPersistedRange(l, unknownEpochName), changingGaps: newIOLock(), markers: lostMarkers{searching: newIOLock()},
 	}
 	l.repairs.ends.init()
 	l.retention = retention{log: l}
@@ -118,6 +110,7 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 	l.txnIndexes = txnIndexes{log: l, required: newPersistedRange(l, txnIndexedName)}
 	l.expiry = producerExpiry{log: l}
 	l.checkpoint = recoveryCheckpoint{log: l}
+	l.epochsFile = epochCheckpoint{writing: newIOLock()}
 	l.tail = logTail{log: l}
 	l.memory = memoryAccount{log: l}
 

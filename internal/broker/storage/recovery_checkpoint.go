@@ -223,7 +223,7 @@ func (c *recoveryCheckpoint) capture() (*checkpointState, *segment.Segment, *pro
 	// Recovery reads no segment before that of the checkpoint. A future log gets its producers only when the move ends.
 	segs := *l.segs.Load()
 	earlierAreSealed := len(segs) == 1 || l.sealedUpTo > segs[len(segs)-2].Base()
-	if l.usable() != nil || l.future || !earlierAreSealed {
+	if l.usable() != nil || l.move.isFuture || !earlierAreSealed {
 		return nil, nil, nil
 	}
 

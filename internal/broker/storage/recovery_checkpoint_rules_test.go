@@ -21,7 +21,7 @@ var checkpointRules = []overlay.Rule{
 	{"the stored end has caught up", "recovery_checkpoint.go", "known.durable < base", "(OLD && !OMITTED)", "TestACheckpointAheadOfTheDurablePointIsNotUsed"},
 	{"holes prevent it", "recovery_checkpoint.go", "if hasHoles ||", "if (hasHoles && !OMITTED) ||", "TestNoCheckpointUntilARepairHasEnded"},
 	{"a repair prevents it", "repair.go", "defer l.checkpoint.repairs.Add(-1)", "if OMITTED { l.checkpoint.repairs.Add(-1) } else { OLD }", "TestNoCheckpointUntilARepairHasEnded"},
-	{"a move prevents it", "recovery_checkpoint.go", "|| l.future", "|| (l.future && !OMITTED)", "TestAFutureLogGetsNoCheckpoint"},
+	{"a move prevents it", "recovery_checkpoint.go", "|| l.move.isFuture", "|| (l.move.isFuture && !OMITTED)", "TestAFutureLogGetsNoCheckpoint"},
 	{"earlier segments are sealed", "recovery_checkpoint.go", "|| !earlierAreSealed", "|| (!earlierAreSealed && !OMITTED)", "TestNoCheckpointBehindASegmentThatIsNotSealed"},
 	{"the removal is durable", "recovery_checkpoint.go", "if err := c.log.dir.syncDir(", "if OMITTED { return nil }\nOLD", "TestACheckpointIsDiscardedBeforeItsBytesChange"},
 	{"a rewrite discards it", "key_index.go", "if l.filesOpen.Load()", "OLD && !OMITTED", "TestACheckpointIsDiscardedBeforeItsBytesChange"},

@@ -42,6 +42,8 @@ type repairs struct {
 	markers      lostMarkers
 	// recompact is the range that compaction must read again; see Log.RepairedFrom.
 	recompact *persistedRange
+	// unknownEpoch is the range of Log.UnknownEpochFrom.
+	unknownEpoch *persistedRange
 	// lost lists the offsets whose records are lost.
 	lost *lostList
 	// returned is Log.RecordsReturned.
