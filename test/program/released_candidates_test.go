@@ -15,11 +15,14 @@ import (
 )
 
 // TestReleasedCandidates opens three nodes with what format version 16 has added: a topic with gregor.flush.replicas=all-but-one, whose
-// partition has one candidate after a crash of all nodes. RELEASED and PROGRAM make them, as for TestReleasedData.
+// partition has one candidate after a crash of all nodes. In the archives named former, the topic has lost the setting before the
+// crash, and only a snapshot of format version 17 says that it has had it. RELEASED and PROGRAM make them, as for TestReleasedData.
 func TestReleasedCandidates(t *testing.T) {
 	t.Parallel()
 	if program := os.Getenv("PROGRAM"); program != "" {
-		makeReleasedCandidates(t, program, filepath.Join(releasedData, "candidates", os.Getenv("RELEASED")+"-killed.tar.gz"))
+		name := filepath.Join(releasedData, "candidates", os.Getenv("RELEASED"))
+		makeReleasedCandidates(t, program, name+"-killed.tar.gz", false)
+		makeReleasedCandidates(t, program, name+"-former-killed.tar.gz", true)
 	}
 	archives, err := filepath.Glob(filepath.Join(releasedData, "candidates", "*.tar.gz"))
 	if err != nil || len(archives) == 0 {
@@ -66,14 +69,20 @@ func awaitSecondCandidate(t *testing.T, p *process) {
 	})
 }
 
-func makeReleasedCandidates(t *testing.T, program, archive string) {
+func makeReleasedCandidates(t *testing.T, program, archive string, turnsOff bool) {
 	nodes, root := newCandidateNodes(t, program)
 	for _, p := range nodes {
+		if turnsOff {
+			p.overrides = append(p.overrides, "metadata.log.max.record.bytes.between.snapshots=1")
+		}
 		p.start()
 	}
 	first := nodes[0]
 	first.wantStatus(0, "", "topic create payments -p 1 --replicas 3 -c retention.ms=-1 -c min.insync.replicas=2 -c gregor.flush.replicas=all-but-one")
 	first.wantStatus(0, "1\n2\n3\n", "produce payments")
+	if turnsOff {
+		first.wantStatus(0, "", "config set payments --unset gregor.flush.replicas")
+	}
 	for _, p := range nodes {
 		p.kill()
 	}

@@ -63,6 +63,10 @@ func TestOnlyAFlushedReplicaIsSaidToHaveEveryRecord(t *testing.T) {
 			topicSettings{"gregor.durable": "true", "gregor.flush.replicas": "all-but-one"},
 			"broker 3, which was in sync, must come back (with gregor.flush.replicas=all-but-one, a replica that has crashed does not lead alone)",
 		},
+		{
+			topicSettings{"gregor.durable": "true", "gregor.flush.replicas": "all", "gregor.flush.replicas.former": "all-but-one"},
+			"broker 3, which was in sync, must come back (with gregor.flush.replicas=all-but-one, a replica that has crashed does not lead alone)",
+		},
 	} {
 		p := partitionView{Leader: -1, Replicas: []int32{1, 2, 3}, Eligible: []int32{3}}
 		if got := new(clusterView).noLeaderReason(p, c.settings); got != c.want {

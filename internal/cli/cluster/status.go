@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -332,7 +333,7 @@ func (v *clusterView) noLeaderReason(p partitionView, settings topicSettings) st
 
 	// A broker that is down may have crashed. Its disk then has every record only if each acknowledgement has waited for that disk.
 	one, several, note := "has every record", "have every record", ""
-	isAllButOne := config.IsAllButOne(settings[config.TopicFlushReplicas])
+	isAllButOne := config.IsAllButOne(cmp.Or(settings[config.FormerFlushReplicas], settings[config.TopicFlushReplicas]))
 	if settings == nil || isAllButOne || config.IsFalse(settings["gregor.durable"]) {
 		one, several = "was in sync", "were in sync"
 	}

@@ -23,6 +23,7 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
+	"gregor/internal/client/usage"
 	"gregor/internal/config"
 	"gregor/internal/diagnose"
 	"gregor/internal/protocol/extension"
@@ -407,6 +408,9 @@ func readTopicSettings(ctx context.Context, adm *kadm.Client, topics ...string) 
 		all[t.Name] = topicSettings{}
 		for _, s := range t.Configs {
 			all[t.Name][s.Key] = s.MaybeValue()
+		}
+		if usage.IsEverAllButOne(t.Configs) {
+			all[t.Name][config.FormerFlushReplicas] = config.FlushAllButOne
 		}
 	}
 	return all
