@@ -72,7 +72,7 @@ func DescribeUnfinished(u activity.Unfinished) Text {
 		return text.and("The brokers lack Describe on the group or the topic, so it holds all records of {}.", partitions)
 	case activity.PositionBeyondLog:
 		return text.and("Its offset, or the leader epoch that it has committed, does not fit the log in {}, where it holds all records "+
-			"until further commits follow the log.", partitions)
+			"until it commits one that fits. If its client always commits the leader epoch 0, make the client commit -1 instead.", partitions)
 	default:
 		return text.and("Its coordinator has not answered for {}, where it holds all records: {}", partitions, Name(u.Problem))
 	}

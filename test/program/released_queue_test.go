@@ -8,12 +8,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/testing/assert"
 )
 
 // TestReleasedQueue opens a killed node with what format version 15 has added: a topic whose retention waits for a group, and a backup
-// point of it. RELEASED and PROGRAM make one, as for TestReleasedData.
+// point of it. Version 17 has added the proof that its partition has lost nothing.
+// RELEASED and PROGRAM make one, as for TestReleasedData.
 func TestReleasedQueue(t *testing.T) {
 	t.Parallel()
 	if program := os.Getenv("PROGRAM"); program != "" {
@@ -35,8 +39,26 @@ func TestReleasedQueue(t *testing.T) {
 		isDeleted := func() bool { return !strings.Contains(p.wantStatus(0, "", "consume jobs"), "3") }
 		awaitReleased(t, "the finished jobs were deleted", isDeleted)
 		assert.Equal(t, archive+": the unfinished jobs", p.wantStatus(0, "", "consume jobs"), "4\n5\n")
+
+		checkEpochZero(t, p, !slices.Contains([]string{"84f2be6c", "2fc8e161"}, filepath.Base(archive)[:8]))
 		p.stop()
 	}
+}
+
+// checkEpochZero commits the leader epoch 0 for a record of a later epoch, as Sarama's transactions do.
+func checkEpochZero(t *testing.T, p *process, isLossless bool) {
+	p.wantStatus(0, "6\n7\n", "produce jobs")
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: "jobs", At: 6, LeaderEpoch: 0})
+	assert.NoError(t, kadm.NewClient(client(t, p.addr)).CommitAllOffsets(within(t, time.Minute), "workers", offsets))
+
+	if isLossless {
+		awaitReleased(t, "the jobs before the position were deleted", func() bool { return p.wantStatus(0, "", "consume jobs") == "7\n" })
+		return
+	}
+	isRefused := func() bool { return strings.Contains(p.wantStatus(0, "", "topic show jobs"), "does not fit the log") }
+	awaitReleased(t, "the position was reported", isRefused)
+	assert.Equal(t, "the jobs beside an unknown position", p.wantStatus(0, "", "consume jobs"), "4\n5\n6\n7\n")
 }
 
 // newQueueProcess returns a node whose data and store are below root.

@@ -10,7 +10,7 @@
 //
 //  1. notes the leader epoch, the settings and the last stable offset of each led partition,
 //  2. asks the coordinators for the position of each named group (positions.go),
-//  3. checks each position against the log, and finds the new start (round.go, zero_epoch.go, history.go),
+//  3. checks each position against the log, and finds the new start (round.go, history.go),
 //  4. waits until this broker has the current metadata, and
 //  5. raises each start whose leader epoch and settings are still those of step 1.
 //

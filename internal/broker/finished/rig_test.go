@@ -105,7 +105,7 @@ func startRig(t *testing.T) *rig {
 		Clock: steady.New(time.Now(), 0), Log: slog.New(slog.DiscardHandler),
 	})
 	r.setClock(0)
-	r.apply(meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.FinishedLevel}, meta.BrokerRecord{Broker: meta.Broker{ID: 1}})
+	r.apply(meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.LosslessLevel}, meta.BrokerRecord{Broker: meta.Broker{ID: 1}})
 	for i, name := range []string{internaltopic.Offsets, internaltopic.ShareState} {
 		id := meta.UUID{0, byte(i + 1)}
 		r.apply(meta.TopicRecord{Name: name, ID: id}, ledBy(id, 0, 2, 0), ledBy(id, 1, 3, 0))
@@ -117,10 +117,10 @@ func (r *rig) RaiseEpoch([16]byte, int32, int32)               {}
 func (r *rig) ChangeISR([16]byte, int32, *partition.ISRChange) {}
 func (r *rig) LeaveISR([16]byte, int32, int32)                 {}
 
-func ledBy(topic meta.UUID, index, broker, epoch int32) meta.Record {
+func ledBy(topic meta.UUID, index, broker, epoch int32) meta.PartitionRecord {
 	return meta.PartitionRecord{Topic: topic, Index: index, Partition: meta.Partition{
 		Replicas: []int32{broker}, Dirs: make([]meta.UUID, 1), ISR: []int32{broker}, Leader: broker,
-		LeaderEpoch: epoch, PartitionEpoch: epoch,
+		LeaderEpoch: epoch, PartitionEpoch: epoch, Lossless: true,
 	}}
 }
 
@@ -160,7 +160,16 @@ func (r *rig) apply(records ...meta.Record) {
 
 func (r *rig) elect() {
 	r.epoch++
-	r.apply(ledBy(r.topic, 0, 1, r.epoch))
+	next := ledBy(r.topic, 0, 1, r.epoch)
+	next.Lossless = r.image.TopicByID(r.topic).Partition(0).Lossless
+	r.apply(next)
+}
+
+func (r *rig) electUncleanly() {
+	r.epoch++
+	next := ledBy(r.topic, 0, 1, r.epoch)
+	next.Lossless = false
+	r.apply(next)
 }
 
 // setClock sets this broker's clock. The controllers have the right time.

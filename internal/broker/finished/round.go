@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/span"
 	"gregor/internal/broker/coord/share"
+	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
@@ -21,6 +22,8 @@ type ledPartition struct {
 	epoch   int32
 	holders []*holder // one for each named group
 	history history
+	// keptAllCommitted is what the metadata of this leader epoch say. It is false until the node's image has that epoch.
+	keptAllCommitted bool
 
 	// settings and stable were read before the present round asked the groups.
 	settings *replica.TopicConfig
@@ -33,8 +36,6 @@ type holder struct {
 	position position
 	// foreign is the group's position for as long as it is one that was found beyond the log, and zero otherwise.
 	foreign position
-	// zeroEpoch says whether the leader epoch 0 in the group's commits means anything.
-	zeroEpoch zeroEpoch
 	// waitingSince is since when records have waited for an unknown position, or zero.
 	waitingSince time.Time
 }
@@ -79,7 +80,7 @@ func (s *Service) survey(ctx context.Context) (deletions []deletion) {
 
 // findLed returns the led partitions with named groups in the order of the table, and forgets all others.
 func (s *Service) findLed() (all []*ledPartition) {
-	former := s.led
+	former, img := s.led, s.cfg.Image()
 	s.led = map[*replica.Partition]*ledPartition{}
 	for _, p := range s.cfg.Table.All() {
 		settings := p.Config()
@@ -97,10 +98,20 @@ func (s *Service) findLed() (all []*ledPartition) {
 			l.name(settings.GroupRetention.Groups)
 		}
 		l.settings, l.stable = settings, p.LastStable()
+		l.keptAllCommitted = keptAllCommitted(img.TopicByID(p.ID()), p.Index(), epoch)
 		s.led[p] = l
 		all = append(all, l)
 	}
 	return all
+}
+
+// keptAllCommitted ignores an image of another leader epoch, which may lack an unclean election that the replica knows of.
+func keptAllCommitted(t *meta.Topic, index, epoch int32) bool {
+	if t == nil {
+		return false
+	}
+	p := t.Partition(index)
+	return p != nil && p.LeaderEpoch == epoch && p.KeptAllCommitted()
 }
 
 // name replaces the groups. The history begins again, because it says nothing about a new group.
@@ -160,7 +171,7 @@ func (h *holder) checkAgainst(l *ledPartition, log *storage.Log) {
 	if at.why != "" {
 		return
 	}
-	end := h.endOfEpoch(l, log)
+	end := l.endOfEpoch(at, log)
 	isForeign := at.offset > log.Start() && (at.offset > end || at == h.foreign)
 	h.foreign = position{}
 	if isForeign {
@@ -173,26 +184,16 @@ func (h *holder) checkAgainst(l *ledPartition, log *storage.Log) {
 	}
 }
 
-// endOfEpoch returns the highest offset that the group's position can have in this log, or -1 for an epoch that the log has not reached.
-func (h *holder) endOfEpoch(l *ledPartition, log *storage.Log) int64 {
-	at, logEnd := h.position, log.End()
-	if at.epoch < 0 {
-		return logEnd
+// endOfEpoch returns the highest offset that a position can have in this log, or -1 for an epoch that the log has not reached.
+//
+// Some clients, such as Sarama's transactions, commit the epoch 0 with every offset. After the first election, their positions look
+// like those of a consumer that has read records of epoch 0 which an unclean election has removed. No series of commits tells the
+// two apart, because such a consumer still commits what it had fetched. So the epoch 0 is ignored only if nothing was ever removed.
+func (l *ledPartition) endOfEpoch(at position, log *storage.Log) int64 {
+	if at.epoch < 0 || (at.epoch == 0 && l.keptAllCommitted) {
+		return log.End()
 	}
-
 	_, end := log.EpochEnd(at.epoch)
-	switch {
-	case at.epoch > 0 || at.offset > logEnd:
-		h.zeroEpoch = zeroEpoch{}
-	case at.offset <= end:
-	case at != h.foreign:
-		h.zeroEpoch.noteMove(at.offset, l.SkipMarkers(at.offset, l.stable), logEnd)
-	case h.zeroEpoch.noteStay(logEnd):
-		h.foreign = position{}
-	}
-	if h.zeroEpoch.isPlaceholder() {
-		return logEnd
-	}
 	return end
 }
 

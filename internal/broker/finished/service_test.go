@@ -297,90 +297,36 @@ func TestTheHistoryIsBoundedAndLittleLate(t *testing.T) {
 	}
 }
 
-// Sarama's transactions commit the leader epoch 0 with every offset.
-func TestAGroupThatAlwaysCommitsEpochZeroIsFollowed(t *testing.T) {
+// Sarama's transactions commit the leader epoch 0 with every offset. A consumer of records that an unclean election has removed can
+// commit the same positions, even if they follow the end of the new log exactly.
+func TestEpochZeroIsIgnoredOnlyIfNoRecordWasLost(t *testing.T) {
 	t.Parallel()
+	kept, followed := []int64{0, 0, 0, 0}, []int64{20, 30, 40, 40}
 	for name, c := range map[string]struct {
-		lag, written int64
-		starts       []int64
+		elect  func(*rig)
+		epoch  int32
+		starts []int64
 	}{
-		"without lag":    {0, 10, []int64{0, 0, 40, 50, 50}},
-		"with lag":       {5, 10, []int64{0, 0, 35, 45, 45}},
-		"on a full disk": {0, 0, []int64{0, 0, 0, 0, 50}},
+		"a clean election":                   {(*rig).elect, 0, followed},
+		"an unclean election":                {(*rig).electUncleanly, 0, kept},
+		"an unclean and then a clean one":    {func(r *rig) { r.electUncleanly(); r.elect() }, 0, kept},
+		"a repair of the metadata":           {func(r *rig) { r.epoch = meta.NextEra(r.epoch); r.elect() }, 0, kept},
+		"clean elections and a later epoch":  {func(r *rig) { r.elect(); r.elect() }, 1, kept},
+		"an unclean election, unknown image": {func(r *rig) { old := r.image; r.electUncleanly(); r.image = old }, 0, kept},
 	} {
 		withRig(t, "groups=audit finished.ms=0", func(t *testing.T, r *rig) {
 			r.produce(10)
-			r.elect()
-			if c.written == 0 {
-				r.produce(40)
-			}
+			c.elect(r)
 			var starts []int64
-			for end := int64(20); end <= 50; end += 10 {
-				if c.written > 0 {
-					r.produce(int(c.written))
-				}
-				r.commitInEpoch("audit", end-c.lag, 0)
+			for end := int64(20); end <= 40; end += 10 {
+				r.produce(10)
+				r.commitInEpoch("audit", end, c.epoch)
 				starts = append(starts, r.round(0))
 			}
-			assert.Equal(t, "the starts "+name, append(starts, r.round(0)), c.starts)
-
-			r.elect()
-			r.produce(10)
-			r.commitInEpoch("audit", 55, 0)
-			assert.Equal(t, "the start after another election "+name, r.round(0), c.starts[4])
-		})
-	}
-}
-
-// An unclean election has cut the log at offset 10. The consumer still commits the records that it had fetched before.
-func TestPositionsOfAnotherHistoryKeepRecords(t *testing.T) {
-	t.Parallel()
-	type step struct {
-		written int
-		offset  int64
-	}
-	for name, c := range map[string]struct {
-		epoch int32
-		steps []step
-	}{
-		"one that stands":                 {0, []step{{2, 12}, {5, 12}, {5, 12}}},
-		"one that the log reaches":        {0, []step{{2, 11}, {0, 14}, {2, 14}, {5, 14}}},
-		"several within the log":          {0, []step{{20, 12}, {5, 14}, {5, 16}, {5, 18}}},
-		"one that passes a former end":    {0, []step{{5, 12}, {20, 18}, {5, 19}}},
-		"several ahead of the log":        {0, []step{{2, 14}, {4, 18}, {4, 22}, {9, 24}}},
-		"several across an idle end":      {0, []step{{4, 12}, {0, 14}, {0, 16}, {9, 16}}},
-		"several with a real later epoch": {1, []step{{10, 20}, {10, 30}, {10, 40}}},
-	} {
-		withRig(t, "groups=audit finished.ms=0", func(t *testing.T, r *rig) {
-			if c.epoch > 0 {
-				r.elect()
-			}
-			r.produce(10)
-			r.elect()
-			for _, s := range c.steps {
-				if s.written > 0 {
-					r.produce(s.written)
-				}
-				r.commitInEpoch("audit", s.offset, c.epoch)
-				assert.Equal(t, fmt.Sprintf("%s: the start at offset %d", name, s.offset), r.round(0), 0)
-				assert.Equal(t, name+": the reason", r.Unfinished()[0].Why, activity.PositionBeyondLog)
+			assert.Equal(t, "the starts after "+name, append(starts, r.round(0)), c.starts)
+			if c.starts[0] == 0 {
+				assert.Equal(t, "the reason after "+name, r.Unfinished()[0].Why, activity.PositionBeyondLog)
 			}
 		})
 	}
-}
-
-// An open transaction keeps the last stable offset low, so that late commits of another history pass it without following the log.
-func TestAnOpenTransactionIsNoEndOfTheLog(t *testing.T) {
-	t.Parallel()
-	withRig(t, "groups=audit finished.ms=0", func(t *testing.T, r *rig) {
-		r.produce(10)
-		r.elect()
-		producer := r.begin(30)
-		for _, offset := range []int64{12, 14, 16} {
-			r.commitInEpoch("audit", offset, 0)
-			r.round(0)
-		}
-		r.end(producer)
-		assert.Equal(t, "the start", r.round(0), 0)
-	})
 }

@@ -95,10 +95,14 @@ func (s *simulation) wrote(n int) {
 
 func (s *simulation) logEnd() int64 { return int64(len(s.records)) }
 
+func (s *simulation) isLossless() bool { return s.image.TopicByID(s.topic).Partition(0).Lossless }
+
 func (s *simulation) finish(group string, offset int64) {
 	epoch := int32(-1)
 	if offset > 0 && s.random.IntN(2) == 0 {
 		epoch = s.records[offset-1].epoch
+	} else if s.isLossless() && s.random.IntN(2) == 0 {
+		epoch = 0 // Some clients commit that with every offset.
 	}
 	s.commitInEpoch(group, offset, epoch)
 	s.finished[group] = offset
@@ -139,7 +143,11 @@ func (s *simulation) changeSettings() {
 
 func (s *simulation) newEpoch() {
 	s.removeForeignOffsets()
-	s.elect()
+	if s.random.IntN(3) == 0 {
+		s.electUncleanly()
+	} else {
+		s.elect()
+	}
 	s.surveys = nil
 }
 
@@ -186,7 +194,7 @@ func (s *simulation) event(group string, n int) {
 
 // commitForTruncatedRecords gives a group the offset that it has after an unclean election: it lies beyond the end of its epoch.
 func (s *simulation) commitForTruncatedRecords(group string) {
-	if s.epoch == 0 || s.group(group).isShare {
+	if s.isLossless() || s.group(group).isShare {
 		return
 	}
 	end := slices.IndexFunc(s.records, func(r simulatedRecord) bool { return r.epoch == s.epoch })

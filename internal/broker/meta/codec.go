@@ -166,6 +166,7 @@ const (
 	partitionISRIsAll   = 4  // ISR = Replicas, in that order: not written
 	partitionExtra      = 8  // ELR, LastELR, Adding, Removing follow
 	partitionUnflushed  = 16 // Marked and Candidates follow
+	partitionLossless   = 32
 )
 
 func (r ClusterRecord) appendBody(b []byte) []byte {
@@ -232,7 +233,7 @@ func (r PartitionRecord) appendBody(b []byte) []byte {
 	}
 	allInSync := equalInts(r.Replicas, r.ISR)
 	rare := len(r.ELR)+len(r.LastELR)+len(r.Adding)+len(r.Removing) > 0
-	b = append(b, flag(r.Recovering, partitionRecovering)|flag(hasDirs, partitionDirs)|
+	b = append(b, flag(r.Recovering, partitionRecovering)|flag(r.Lossless, partitionLossless)|flag(hasDirs, partitionDirs)|
 		flag(allInSync, partitionISRIsAll)|flag(rare, partitionExtra)|flag(r.HasUnflushedLoss(), partitionUnflushed))
 	b = appendInts(b, r.Replicas)
 	if hasDirs {
@@ -261,8 +262,9 @@ func (r PartitionRecord) appendBody(b []byte) []byte {
 
 func (r *reader) partition() PartitionRecord {
 	p := PartitionRecord{Topic: r.UUID(), Index: r.int32()}
-	flags := r.flags(partitionRecovering | partitionDirs | partitionISRIsAll | partitionExtra | partitionUnflushed)
+	flags := r.flags(partitionRecovering | partitionDirs | partitionISRIsAll | partitionExtra | partitionUnflushed | partitionLossless)
 	p.Recovering = flags&partitionRecovering != 0
+	p.Lossless = flags&partitionLossless != 0
 	p.Replicas = r.ints()
 	p.Dirs = make([]UUID, len(p.Replicas))
 	if flags&partitionDirs != 0 {

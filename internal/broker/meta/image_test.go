@@ -229,6 +229,7 @@ func randomRecords(rng *rand.Rand, img *Image) []Record {
 			if t.Len() > 0 && rng.IntN(2) == 0 {
 				p := part(t.ID, rng.Int32N(int32(t.Len())), NoLeader, 4, 5, 6)
 				p.ISR, p.ELR, p.Recovering, p.Dirs = nil, []int32{4}, true, []UUID{id(1), id(2), {}}
+				p.Lossless = rng.IntN(2) == 0
 				switch rng.IntN(3) {
 				case 0:
 					p.Candidates = []int32{5, 6}

@@ -61,6 +61,9 @@ const AllButOneLevel = 12
 // an earlier release would reject the whole request.
 const LeaveReasonLevel = 13
 
+// LosslessLevel is the lowest level of GregorVersion with Partition.Lossless.
+const LosslessLevel = 13
+
 // ErrBelowAllButOneLevel is a reason for which the copy of a topic does not get gregor.flush.replicas=all-but-one.
 var ErrBelowAllButOneLevel = fmt.Errorf("gregor.flush.replicas=all-but-one needs %s=%d", GregorVersion, AllButOneLevel)
 
@@ -121,6 +124,9 @@ func RequiredLevel(r Record) int16 {
 	}
 	if restore, ok := r.(RestoreRecord); ok && restore.Salvages() {
 		return RecoveryLevel
+	}
+	if p, ok := r.(PartitionRecord); ok && p.Lossless {
+		return LosslessLevel
 	}
 	if p, ok := r.(PartitionRecord); ok && p.HasUnflushedLoss() {
 		return AllButOneLevel

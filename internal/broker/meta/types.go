@@ -71,6 +71,7 @@ type Partition struct {
 	LeaderEpoch    int32 // grows with each new leader
 	PartitionEpoch int32 // grows with each change
 	Recovering     bool  // the leader was elected uncleanly and has not recovered yet
+	Lossless       bool  // see KeptAllCommitted
 }
 
 // HasReplica tells whether broker hosts the partition.
@@ -94,7 +95,7 @@ func (p *Partition) Dir(broker int32) UUID {
 // Equal compares two states of a partition.
 func (p *Partition) Equal(q *Partition) bool {
 	return p == q || (p.Leader == q.Leader && p.LeaderEpoch == q.LeaderEpoch && p.PartitionEpoch == q.PartitionEpoch &&
-		p.Recovering == q.Recovering && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.Dirs, q.Dirs) &&
+		p.Recovering == q.Recovering && p.Lossless == q.Lossless && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.Dirs, q.Dirs) &&
 		slices.Equal(p.ISR, q.ISR) && slices.Equal(p.ELR, q.ELR) && slices.Equal(p.LastELR, q.LastELR) &&
 		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing) &&
 		slices.Equal(p.Marked, q.Marked) && slices.Equal(p.Candidates, q.Candidates))

@@ -40,9 +40,9 @@ func TestANamedGroupHoldsNothingOnlyIfTheBrokersAgree(t *testing.T) {
 	g := NamedGroup{ID: "audit", Type: "classic", positions: map[int32]int64{0: 40}}
 	refused := activity.Unfinished{Led: 1, Records: 30, UnknownIn: 1, UnknownSince: time.Now(), Why: activity.PositionBeyondLog}
 	for want, checked := range map[string]activity.Unfinished{
-		"audit, which holds no records":         {Led: 1},
-		"no report of theirs confirms that":     {},
-		"until further commits follow the log.": refused,
+		"audit, which holds no records":      {Led: 1},
+		"no report of theirs confirms that":  {},
+		"make the client commit -1 instead.": refused,
 	} {
 		if got := g.Describe([]retention.Extent{{Start: 10, End: 40}}, checked); !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want it to end with %q", got, want)

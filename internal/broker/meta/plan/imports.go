@@ -46,9 +46,11 @@ func EndImport(img *meta.Image, topic meta.UUID, exact bool, now int64) ([]meta.
 	return records, nil
 }
 
+// raiseAllEpochs separates a topic's own records from imported ones. Its groups may have offsets of the other history from then on.
 func raiseAllEpochs(t *meta.Topic) (records []meta.Record) {
 	for index, p := range t.Partitions() {
 		next := *p
+		next.Lossless = false
 		next.LeaderEpoch++
 		next.PartitionEpoch++
 		records = append(records, meta.PartitionRecord{Topic: t.ID, Index: index, Partition: next})

@@ -374,7 +374,7 @@ func (s *partitionChange) electOutside(t *meta.Topic, index int32, next, old *me
 	if dirty := s.choice.leader; dirty != meta.NoLeader {
 		// The leader's log now defines the partition, so no other replica is known to have all of it.
 		next.Leader, next.ISR, next.ELR, next.Recovering = dirty, []int32{dirty}, nil, true
-		next.Candidates = nil
+		next.Candidates, next.Lossless = nil, false
 	}
 }
 

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/testing/assert"
+)
+
+var losslessLevel = meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.LosslessLevel}
+
+func TestOnlyNewPartitionsAreKnownToBeLossless(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[int16]bool{meta.LosslessLevel - 1: false, meta.LosslessLevel: true} {
+		img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: level})
+		created, _ := CreateTopics(img, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic("new", 1, 1)}}, env())
+		added, _ := CreatePartitions(img, &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "old", Count: 3}}}, env())
+		img = with(t, with(t, img, created...), added...)
+
+		assert.NoError(t, img.CheckLevel(created, meta.RequiredLevel))
+		assert.Equal(t, fmt.Sprint("a new topic at level ", level), img.Partition("new", 0).KeptAllCommitted(), want)
+		assert.Equal(t, fmt.Sprint("an added partition at level ", level), img.Partition("old", 2).KeptAllCommitted(), want)
+		assert.Equal(t, fmt.Sprint("an earlier partition at level ", level), img.Partition("old", 1).KeptAllCommitted(), false)
+	}
+}
+
+func TestOnlyCleanElectionsKeepAPartitionLossless(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, unclean string
+		elr, lastELR  []int32
+		want          bool
+	}{
+		{"a member of the ELR", "true", []int32{2}, nil, true},
+		{"the last known leader", "false", nil, []int32{2}, false},
+		{"any replica", "true", nil, nil, false},
+	} {
+		img := changedTrio(t, func(p *meta.Partition) {
+			loseLeader(p)
+			p.ELR, p.LastELR, p.Lossless = c.elr, c.lastELR, true
+		})
+		logs := &reportedLogs{ends: map[int32]*LogEnd{1: shortLog, 2: longLog, 3: shortLog}}
+		p := afterPostponed(t, img, logs.env(c.unclean)).Partition("trio", 0)
+		assert.Equal(t, "the leader after the election of "+c.name, p.Leader, 2)
+		assert.Equal(t, "lossless after the election of "+c.name, p.KeptAllCommitted(), c.want)
+	}
+}
+
+func TestAnImportedPartitionIsNotKnownToBeLossless(t *testing.T) {
+	t.Parallel()
+	img := with(t, cluster(t, 1), losslessLevel)
+	records, id, err := BeginImport(img, new(topic("copy", 1, 1)), meta.Import{Hidden: true}, env())
+	assert.NoError(t, err)
+	img = with(t, img, records...)
+	img = with(t, img, assert.Must(EndImport(img, id, true, 0))...)
+	assert.Equal(t, "lossless", img.TopicByID(id).Partition(0).KeptAllCommitted(), false)
+}
