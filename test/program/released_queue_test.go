@@ -3,6 +3,7 @@
 package program_test
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/cli"
 	"gregor/internal/testing/assert"
 )
 
@@ -56,8 +58,11 @@ func checkEpochZero(t *testing.T, p *process, isLossless bool) {
 		awaitReleased(t, "the jobs before the position were deleted", func() bool { return p.wantStatus(0, "", "consume jobs") == "7\n" })
 		return
 	}
-	isRefused := func() bool { return strings.Contains(p.wantStatus(0, "", "topic show jobs"), "does not fit the log") }
-	awaitReleased(t, "the position was reported", isRefused)
+	awaitReleased(t, "the position was reported", func() bool {
+		var notes strings.Builder
+		cli.Main(t.Context(), []string{"gregor", "topic", "show", "jobs", "-b", p.addr}, &cli.Env{Out: io.Discard, Err: &notes})
+		return strings.Contains(notes.String(), "does not fit the log")
+	})
 	assert.Equal(t, "the jobs beside an unknown position", p.wantStatus(0, "", "consume jobs"), "4\n5\n6\n7\n")
 }
 
