@@ -61,6 +61,9 @@ const AllButOneLevel = 12
 // an earlier release would reject the whole request.
 const LeaveReasonLevel = 13
 
+// LosslessLevel is the lowest level of GregorVersion with Partition.Lossless.
+const LosslessLevel = 13
+
 // FlushChangeLevel is the lowest level of GregorVersion at which gregor.flush.replicas=all-but-one can be turned on or off in an
 // existing topic. A controller of an earlier release would end the rules for elections together with the setting.
 const FlushChangeLevel = 13
@@ -127,6 +130,9 @@ func RequiredLevel(r Record) int16 {
 	}
 	if restore, ok := r.(RestoreRecord); ok && restore.Salvages() {
 		return RecoveryLevel
+	}
+	if p, ok := r.(PartitionRecord); ok && p.Lossless {
+		return LosslessLevel
 	}
 	if p, ok := r.(PartitionRecord); ok && p.HasUnflushedLoss() {
 		return AllButOneLevel
