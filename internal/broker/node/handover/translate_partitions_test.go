@@ -5,6 +5,7 @@ package handover
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,24 @@ func TestKafkasFirstElection(t *testing.T) {
 			assert.Equal(t, c.what+" has a note with "+note, strings.Contains(f.notes(nil), note), note == c.note)
 		}
 	}
+}
+
+func TestAMarkedMemberDoesNotLeadAfterTheEndOfAllButOne(t *testing.T) {
+	t.Parallel()
+	s := onThree("2", meta.Partition{Leader: 2, ISR: []int32{1, 2, 3}, Marked: []int32{1}})
+	s.records = append(s.records, ofOrders("gregor.flush.replicas", "all-but-one"), ofOrders("gregor.flush.replicas", "all"))
+	f := s.stopped(t)
+	assert.Equal(t, "a note", strings.Contains(f.notes(nil), "gregor.flush.replicas is dropped"), true)
+
+	e := &examination{Node: f.Node}
+	assert.NoError(t, e.run())
+	var elected []int32
+	for _, record := range e.translate() {
+		if r, isPartition := record.(meta.PartitionRecord); isPartition {
+			elected = slices.Concat(r.ELR, r.LastELR)
+		}
+	}
+	assert.Equal(t, "the replicas that Kafka may elect", elected, []int32{2, 3})
 }
 
 func TestAMinimumOfOneIsNotedWhileGregorRuns(t *testing.T) {
