@@ -5,6 +5,7 @@ package config
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -21,8 +22,12 @@ func Pages() []Page {
 	return []Page{
 		{"broker-configs.md", "Broker and controller configs", `Set in server.properties, by the environment (` + "`GREGOR_LOG_DIRS`" + ` is log.dirs: ` + "`_`" + ` stands for a dot, ` + "`__`" + ` for an underscore, ` + "`___`" + ` for a dash)
 or by ` + "`--override key=value`" + `; each wins over the one before. *Dynamic* ones can be changed while the broker runs, for one broker (per-broker) or for
-all (cluster-wide). Where several names give one value, the finer unit wins: log.retention.ms before log.retention.minutes before log.retention.hours.
-` + "`gregor config explain`" + ` shows the values in force and where each came from.`, Brokers},
+all (cluster-wide). An entry says so only if its setting is dynamic.
+Where several names give one value, the finer unit wins: log.retention.ms before log.retention.minutes before log.retention.hours.
+` + "`gregor config explain`" + ` shows the values in force and where each came from.
+
+The stores of ` + "`gregor.backup.url` and `gregor.restore.url`" + ` have the same settings as that of ` + "`gregor.tier.url`" + `, under their own prefixes.
+The entries of ` + "`gregor.tier.*`" + ` list those names.`, Brokers},
 		{"topic-configs.md", "Topic configs", `Set when a topic is created or altered later; changes take effect at once. A topic without a value of its own has the broker's, from the first of the
 named broker configs that is set.`, Topics},
 		{"group-configs.md", "Group configs", `Set on a group by its id, whether or not the group exists already. A group without a value of its own has the broker's.`, Groups},
@@ -38,7 +43,7 @@ func (p Page) Print(w io.Writer) error {
 		"*Not built*: any value but the default is refused.\n\n")
 	for i := range p.table.rows {
 		r := &p.table.rows[i]
-		if r.Listing == Undocumented {
+		if r.Listing == Undocumented || isOfOtherStore(r.Name) {
 			continue
 		}
 		fmt.Fprintf(&b, "### %s\n\n%s\n\n- %s", r.Name, r.Doc, r.Type)
@@ -54,8 +59,8 @@ func (p Page) Print(w io.Writer) error {
 			fmt.Fprintf(&b, ", valid: `%s`", r.Valid.Text)
 		}
 		fmt.Fprintf(&b, ", importance: %s", r.Importance)
-		if p.table == Brokers {
-			fmt.Fprintf(&b, ", dynamic: %s", map[Mode]string{ReadOnly: "no", PerBroker: "per-broker", ClusterWide: "cluster-wide"}[r.Mode])
+		if p.table == Brokers && r.Mode != ReadOnly {
+			fmt.Fprintf(&b, ", dynamic: %s", map[Mode]string{PerBroker: "per-broker", ClusterWide: "cluster-wide"}[r.Mode])
 		}
 		b.WriteByte('\n')
 		if len(r.From) > 0 {
@@ -64,6 +69,9 @@ func (p Page) Print(w io.Writer) error {
 				names[i] = s.Name
 			}
 			fmt.Fprintf(&b, "- from the broker's: %s\n", strings.Join(names, ", "))
+		}
+		if names := namesInOtherStores(r.Name); names != nil {
+			fmt.Fprintf(&b, "- for the other stores: `%s`\n", strings.Join(names, "`, `"))
 		}
 		if r.Listing == OnlyWhenSet {
 			b.WriteString("- listed by DescribeConfigs only when it is set\n")
@@ -78,6 +86,22 @@ func (p Page) Print(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// namesInOtherStores returns the names that a setting of the tier's store has for the backup store
+// and the restore store. Their URLs have descriptions of their own, and so are left out.
+func namesInOtherStores(name string) []string {
+	short, ofTier := strings.CutPrefix(name, TierStorePrefix)
+	if !ofTier || short == "url" || Brokers.Lookup(restoreStorePrefix+short) == nil {
+		return nil
+	}
+	return []string{backupStorePrefix + short, restoreStorePrefix + short}
+}
+
+// isOfOtherStore reports whether the entry of a setting of the tier's store lists this name.
+func isOfOtherStore(name string) bool {
+	short := strings.TrimPrefix(strings.TrimPrefix(name, backupStorePrefix), restoreStorePrefix)
+	return slices.Contains(namesInOtherStores(TierStorePrefix+short), name)
 }
 
 // inWords returns a large default as a time or a size with a unit.

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -50,10 +51,11 @@ func TestTheReferenceListsEverySettingOfGregor(t *testing.T) {
 		if err := page.Print(&b); err != nil {
 			t.Fatal(err)
 		}
+		ofOtherStores := strings.Join(regexp.MustCompile(`(?m)^- for the other stores: .*`).FindAllString(b.String(), -1), "")
 		for _, name := range page.table.Names() {
 			vendor, _, _ := strings.Cut(name, ".")
 			isOurs := vendor == "gregor" || vendor == "confluent" || vendor == "redpanda"
-			if isOurs && !strings.Contains(b.String(), "### "+name+"\n") {
+			if isOurs && !strings.Contains(b.String(), "### "+name+"\n") && !strings.Contains(ofOtherStores, "`"+name+"`") {
 				t.Errorf("%s lacks %s", page.File, name)
 			}
 		}

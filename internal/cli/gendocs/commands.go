@@ -84,7 +84,9 @@ func commandReference(root *cobra.Command) string {
 	var page strings.Builder
 	page.WriteString("# The gregor commands\n\n" +
 		"<!-- Printed from the commands in internal/cli by `go generate ./internal/cli`. Do not edit. -->\n\n" +
-		"`gregor COMMAND --help` prints the same. [Kafka's own tools](tools.md) have a page of their own.\n")
+		"`gregor COMMAND --help` prints the same. [Kafka's own tools](tools.md) have a page of their own.\n\n" +
+		"**A subcommand also takes the flags of the commands above it**, if their sections say so. For example, `--brokers` of\n" +
+		"`gregor topic create` is listed under [`gregor topic`](#gregor-topic).\n")
 	for _, group := range root.Groups() {
 		if group.ID == cli.ToolsGroup {
 			continue
@@ -101,21 +103,29 @@ func commandReference(root *cobra.Command) string {
 	for _, table := range shared {
 		page.WriteString(table.section())
 	}
+	tables := flagTables{shared: shared}
 	for _, c := range withDescendants(root)[1:] {
-		writeSection(&page, c, shared)
+		writeSection(&page, c, &tables)
 	}
 	return page.String()
 }
 
-func writeSection(page *strings.Builder, c *cobra.Command, shared []sharedFlags) {
+const inheritedFlagsNote = "All its subcommands take these flags too."
+
+func writeSection(page *strings.Builder, c *cobra.Command, tables *flagTables) {
 	level := strings.Repeat("#", strings.Count(c.CommandPath(), " ")+1)
-	fmt.Fprintf(page, "\n%s %s\n\n```\n%s\n```\n\n%s\n", level, c.CommandPath(), c.UseLine(), markdownText(description(c)))
+	fmt.Fprintf(page, "\n%s %s\n", level, c.CommandPath())
+	// Without arguments, the usage would only repeat the heading.
+	if strings.TrimSuffix(c.UseLine(), " [flags]") != c.CommandPath() {
+		fmt.Fprintf(page, "\n```\n%s\n```\n", c.UseLine())
+	}
+	fmt.Fprintf(page, "\n%s\n", markdownText(description(c)))
 	if len(c.Aliases) > 0 {
 		fmt.Fprintf(page, "\nOther names: `%s`.\n", strings.Join(c.Aliases, "`, `"))
 	}
-	page.WriteString(flagsText(options(c, c.LocalFlags()), shared))
-	if parent := c.Parent(); parent.HasPersistentFlags() {
-		fmt.Fprintf(page, "\nThe flags of [`%s`](#%s) apply too.\n", parent.CommandPath(), pageName(parent))
+	page.WriteString(tables.flagsText(c))
+	if c.HasPersistentFlags() && len(subcommands(c)) > 0 {
+		fmt.Fprintf(page, "\n%s\n", inheritedFlagsNote)
 	}
 	if c.Example != "" {
 		fmt.Fprintf(page, "\n```sh\n%s\n```\n", unindent(c.Example))

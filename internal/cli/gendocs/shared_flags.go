@@ -77,32 +77,62 @@ func (s sharedFlags) section() string {
 	return "\n## " + s.title() + "\n\nEach command names those that it takes.\n" + flagTableHeader + strings.Join(s.rows, "")
 }
 
-// flagsText has a table of a command's own flags, and the names of the shared ones.
-func flagsText(flags []option, shared []sharedFlags) string {
-	var links strings.Builder
-	for _, table := range shared {
-		var names []string
-		var others []option
-		for _, o := range flags {
-			if slices.Contains(table.rows, o.row()) {
-				names = append(names, o.longName())
-			} else {
-				others = append(others, o)
-			}
-		}
+// minRepeatedRows is how many rows of an earlier command's table a command must repeat before it links to that table instead.
+const minRepeatedRows = 3
+
+// flagTables are the tables that the page has so far.
+type flagTables struct {
+	shared     []sharedFlags
+	ofCommands []commandFlags
+}
+
+// commandFlags is the table in the section of one command.
+type commandFlags struct {
+	command *cobra.Command
+	rows    []string
+}
+
+// flagsText has a table of a command's own flags, and the names of those that an earlier table describes.
+func (t *flagTables) flagsText(c *cobra.Command) string {
+	flags := options(c, c.LocalFlags())
+	var links string
+	for _, table := range t.shared {
+		names, others := splitByRows(flags, table.rows)
 		if len(names) > 0 {
 			anchor := strings.ReplaceAll(strings.ToLower(table.title()), " ", "-")
-			fmt.Fprintf(&links, "\n[%s](#%s): `%s`.\n", table.title(), anchor, strings.Join(names, "`, `"))
+			links += fmt.Sprintf("\n[%s](#%s): `%s`.\n", table.title(), anchor, strings.Join(names, "`, `"))
 		}
 		flags = others
 	}
 
-	var own strings.Builder
-	if len(flags) > 0 {
-		own.WriteString(flagTableHeader)
+	for _, table := range t.ofCommands {
+		names, others := splitByRows(flags, table.rows)
+		if len(names) >= minRepeatedRows {
+			link := fmt.Sprintf("[%s](#%s)", table.command.CommandPath(), pageName(table.command))
+			links = fmt.Sprintf("\nFlags as in %s: `%s`.\n", link, strings.Join(names, "`, `")) + links
+			flags = others
+		}
 	}
+	if len(flags) == 0 {
+		return links
+	}
+
+	own := commandFlags{command: c}
 	for _, o := range flags {
-		own.WriteString(o.row())
+		own.rows = append(own.rows, o.row())
 	}
-	return own.String() + links.String()
+	t.ofCommands = append(t.ofCommands, own)
+	return flagTableHeader + strings.Join(own.rows, "") + links
+}
+
+// splitByRows returns the names of the flags that have one of the rows, and the other flags.
+func splitByRows(flags []option, rows []string) (names []string, others []option) {
+	for _, o := range flags {
+		if slices.Contains(rows, o.row()) {
+			names = append(names, o.longName())
+		} else {
+			others = append(others, o)
+		}
+	}
+	return names, others
 }

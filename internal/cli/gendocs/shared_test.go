@@ -7,25 +7,31 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
+
 	"gregor/connect/builtin"
 	"gregor/internal/service/connect/server"
 )
 
 var (
 	headingLine = regexp.MustCompile(`(?m)^#+ `)
-	localLink   = regexp.MustCompile(`\[([^]]+)\]\(#`)
+	localLink   = regexp.MustCompile(`\]\(#([^)]+)\)`)
 )
 
-// sectionWithLinked returns the section under a heading, and those of the same page whose titles it links to.
+func anchorOf(title string) string {
+	return strings.NewReplacer(",", "", " ", "-").Replace(strings.ToLower(title))
+}
+
+// sectionWithLinked returns the section under a heading, and those of the same page that it links to.
 func sectionWithLinked(page, title string) string {
 	sections := map[string]string{}
 	for _, section := range headingLine.Split(page, -1) {
 		heading, _, _ := strings.Cut(section, "\n")
-		sections[heading] += section
+		sections[anchorOf(heading)] += section
 	}
 
-	parts := []string{sections[title]}
-	for _, link := range localLink.FindAllStringSubmatch(sections[title], -1) {
+	parts := []string{sections[anchorOf(title)]}
+	for _, link := range localLink.FindAllStringSubmatch(parts[0], -1) {
 		parts = append(parts, sections[link[1]])
 	}
 	return strings.Join(parts, "")
@@ -58,12 +64,32 @@ func TestEveryFlagIsFoundFromItsCommand(t *testing.T) {
 	}
 }
 
+// The page lists an inherited flag only at the command that declares it, so the note there must be true for each listed flag.
+func TestInheritedFlagsAreAnnounced(t *testing.T) {
+	root := rootCommand()
+	page := commandReference(root)
+	for _, c := range withDescendants(root)[1:] {
+		_, section, _ := strings.Cut(page, "# "+c.CommandPath()+"\n")
+		announced := strings.Contains(headingLine.Split(section, 2)[0], inheritedFlagsNote)
+		for _, sub := range withDescendants(c)[1:] {
+			c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+				inherited := c.PersistentFlags().Lookup(f.Name) != nil
+				if inherited != announced && !f.Hidden {
+					t.Errorf("%s inherits --%s from %s: %t, but the page says %t", sub.CommandPath(), f.Name, c.CommandPath(), inherited, announced)
+				}
+			})
+		}
+	}
+}
+
 func TestEverySettingIsFoundFromItsConnector(t *testing.T) {
 	page := server.ReferencePages(builtin.Plugins())["connector-configs.md"]
 	for _, plugin := range builtin.Plugins() {
 		text := sectionWithLinked(page, plugin.Name)
 		for _, s := range plugin.Settings {
-			if n := strings.Count(text, "\n| `"+s.Name+"` |"); n == 0 && !s.Ignored {
+			hasRow := strings.Contains(text, "\n| `"+s.Name+"` |")
+			isListedAsIgnored := s.Ignored && strings.Contains(text, "`"+s.Name+"`")
+			if !hasRow && !isListedAsIgnored {
 				t.Errorf("%s: neither its section nor a linked one has %s", plugin.Name, s.Name)
 			}
 		}

@@ -30,9 +30,6 @@ func findSharedSettings(sections []pageSection) (sets []sharedSettings) {
 	owners := map[string][]string{}
 	for _, section := range sections {
 		for _, s := range section.settings {
-			if s.Ignored {
-				continue
-			}
 			row := settingRow(s)
 			if owners[row] == nil {
 				distinct = append(distinct, s)
@@ -61,12 +58,16 @@ func (s sharedSettings) title() string { return "Settings of " + strings.Join(s.
 func (p *page) sectionsWithShared(sections []pageSection) {
 	sets := findSharedSettings(sections)
 	for _, section := range sections {
+		var links []string
 		for _, set := range sets {
 			if slices.Contains(set.owners, section.title) {
 				anchor := strings.NewReplacer(",", "", " ", "-").Replace(strings.ToLower(set.title()))
-				section.text += fmt.Sprintf("\n\n%d of its settings are under [%s](#%s).", len(set.settings), set.title(), anchor)
+				links = append(links, fmt.Sprintf("[%d shared settings](#%s)", len(set.settings), anchor))
 				section.settings = without(section.settings, set.settings)
 			}
+		}
+		if links != nil {
+			section.text += "\n\nIt also has " + strings.Join(links, " and ") + "."
 		}
 		p.section(section.level+" "+section.title, section.text, section.settings)
 	}
