@@ -26,7 +26,8 @@ type stallingDir struct {
 func openStallingDir(t *testing.T, mem *vfs.Mem) stallingDir {
 	d := stallingDir{mem: mem, disk: vfs.NewFaulty(mem)}
 	d.Dir = openTestDir(t, d.disk, "/d", Events{})
-	d.log = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, AllButOne: true, EverAllButOne: true}.WithDefaults()))
+	config := LogConfig{Create: true, Durable: true, AllButOne: true, EverAllButOne: true}
+	d.log = assert.Must(d.Open(Name{"t", 0}, testID, config.WithDefaults()))
 	return d
 }
 

@@ -45,7 +45,7 @@ func TestPlansWarnOfAnotherMinimumWithAllButOne(t *testing.T) {
 	v.call("configs/set", change+`"unset":true}`, "unclean election")
 	v.call("configs/set", change+`"value":"2"}`, `"warning":""`)
 
-	c.Topic("plain", 1, "min.insync.replicas=2")
+	c.Topic("plain", 1, "min.insync.replicas=2", "gregor.flush.replicas=all")
 	v.await("configs/set", `{"kind":"topic","name":"plain","setting":"gregor.flush.replicas","value":"all-but-one"}`, "stay for its life")
 }
 
