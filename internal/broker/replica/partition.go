@@ -362,7 +362,7 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 func (p *Partition) leaderConfig(c *TopicConfig, log *storage.Log) partition.Config {
 	// The log gets a new configuration later than p.config, by as long as its disk is unresponsive. Until then it would act on
 	// committed records that it has not flushed.
-	allButOne := c.Log.AllButOne && log != nil && log.Config().EverAllButOne
+	allButOne := c.Log.AllButOne && log != nil && log.Config().AllButOne
 	return partition.Config{MinISR: max(c.MinISR, 1), Durable: c.Log.Durable, AllButOne: allButOne, MaxLag: p.table.config.MaxLag}
 }
 

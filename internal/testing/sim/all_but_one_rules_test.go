@@ -78,7 +78,7 @@ var allButOneRules = []overlay.Rule{
 	{"every partition is large enough", changeRules, "s.defaultSetting(setMinISR)); err != nil", "OLD && !OMITTED", planTest},
 	{"an earlier process counts by its flushed end", commitRule, "if !p.eligible()", "OLD && !OMITTED", "replica/partition TestAllButOneIgnores"},
 	{"the leader knows the brokers before the setting", "replica/partition.go", "if c.Log.AllButOne {", "if c.Log.AllButOne && !OMITTED {", followerTest},
-	{"the log knows the mark before its leader", "replica/partition.go", "log.Config().EverAllButOne", "(OLD || OMITTED)", followerTest},
+	{"the log knows the setting before its leader", "replica/partition.go", "log.Config().AllButOne", "(OLD || OMITTED)", followerTest},
 	{"a fetcher learns of the setting", "replica/partition.go", "if c.Log.EverAllButOne &&", "OLD !OMITTED &&", followerTest},
 }
 
