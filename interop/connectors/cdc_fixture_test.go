@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -19,6 +20,7 @@ import (
 	"gregor/connect/sql"
 	"gregor/connect/tasktest"
 	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/tablesink"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/localpostgres"
 	"gregor/internal/testing/process"
@@ -138,15 +140,19 @@ type cdcTask struct {
 	source  connect.SourceTask
 	log     process.Output
 	pending []connect.Record
+	report  atomic.Value // It has the last tablesink.SourceReport.
 }
 
 // cdcLogged is the connect.Task of a cdcTask.
 type cdcLogged struct {
 	*tasktest.Task
-	log *slog.Logger
+	log    *slog.Logger
+	report *atomic.Value
 }
 
 func (l cdcLogged) Log() *slog.Logger { return l.log }
+
+func (l cdcLogged) SetSourceReport(report tablesink.SourceReport) { l.report.Store(report) }
 
 func (s cdcServer) newTask() *cdcTask {
 	c := &cdcTask{Task: tasktest.New(s.T), cdcServer: s}
@@ -163,7 +169,7 @@ func (c *cdcTask) start(settings ...string) *cdcTask {
 	config, err := cdcPlugin().Configure(c.config(settings...))
 	fixture.Check(c.T, err)
 	ctx := connect.WithAccess(c.Context(), c.Access)
-	c.source, err = cdcPlugin().Source().Open(ctx, config, cdcLogged{c.Task, slog.New(slog.NewTextHandler(&c.log, nil))})
+	c.source, err = cdcPlugin().Source().Open(ctx, config, cdcLogged{c.Task, slog.New(slog.NewTextHandler(&c.log, nil)), &c.report})
 	fixture.Check(c.T, err)
 	return c
 }

@@ -37,6 +37,14 @@ func (c *recipeCopy) setSink(s settings) {
 	c.worker.apply(c.t, c.sinkName(), c.sink(c.place, c.suffix).with(s))
 }
 
+// restartSource returns when no task has the earlier settings.
+func (c *recipeCopy) restartSource(s settings) {
+	c.control(http.MethodPut, "stop")
+	await.True(c.t, "the source to stop", func() bool { return len(c.worker.tasks(c.name)) == 0 })
+	c.setSource(s)
+	c.control(http.MethodPut, "resume")
+}
+
 // wantRows compares the copy with a query. It does not mind a failure, which a remedy may not have ended yet.
 func (c *recipeCopy) wantRows(query string, columns ...column) {
 	c.t.Helper()
@@ -187,7 +195,7 @@ var recipeCases = map[string]func(*recipeCopy){
 		c.wantComplete()
 	},
 	"kept": func(c *recipeCopy) {
-		c.setSource(settings{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "skipped"})
+		c.restartSource(settings{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "skipped"})
 		c.sql("UPDATE customers SET price = 'NaN' WHERE id = 1; DELETE FROM customers WHERE id = 1")
 		c.wantStatus("the source has skipped a row or a change of public.customers")
 
@@ -250,16 +258,19 @@ var recipeCases = map[string]func(*recipeCopy){
 	},
 	"exclude": func(c *recipeCopy) {
 		c.sql("UPDATE customers SET n = 10, price = 'NaN'")
-		c.worker.wantFailure(c.t, "name it in column.exclude.list", c.name)
-		c.wantStatus("the source connector " + c.name + " has failed")
+		c.wantStatus("name it in column.exclude.list")
 
 		c.setSource(settings{"column.exclude.list": "public.customers.price"})
+		c.runAdvice()
 		c.wantRows("SELECT id, n FROM customers", idAndN...)
 	},
 	"skip": func(c *recipeCopy) {
+		c.restartSource(settings{"gregor.exact.copy.on.failure": "stop_task"})
 		c.sql("UPDATE customers SET n = 10, price = 'NaN' WHERE id = 1")
 		c.worker.wantFailure(c.t, "errors.tolerance=all", c.name)
+		c.wantStatus("the source connector " + c.name + " has failed")
 
+		// A task that gives up tables must skip the row all the same.
 		c.setSource(settings{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "skipped"})
 		c.wantStatus(`"gap_reason":"the source has skipped a row or a change of public.customers"`)
 

@@ -20,7 +20,7 @@ import (
 // blockedTable says why a table is not copied.
 type blockedTable struct {
 	topic, reason, remedy string
-	// isSent is set if the server sends the table's changes. isUnreadable is set if a snapshot has lacked a privilege.
+	// isSent is set if the server sends the table's changes. isUnreadable is set if its snapshot cannot go on.
 	isSent, isUnreadable bool
 	// lacksTopic is set if the topic is another table's, whose copy stays complete.
 	lacksTopic bool
@@ -39,6 +39,14 @@ func (c *capture) isNew(id string) bool {
 func (c *capture) block(t table, cause, remedy string) {
 	reason := "the source does not copy " + t.id() + " (" + cause + ")"
 	c.blocked[t.id()] = blockedTable{topic: c.Topic(t.Schema, t.Name), reason: reason, remedy: remedy, isSent: isSent(t)}
+}
+
+// blockUntilRead is for a cause that no review finds. The next chunk of the table ends it.
+func (c *capture) blockUntilRead(t table, cause, remedy string) {
+	c.block(t, cause, remedy)
+	b := c.blocked[t.id()]
+	b.isUnreadable = true
+	c.blocked[t.id()] = b
 }
 
 func runToCopy(statements []string) string {
@@ -69,7 +77,13 @@ func (c *capture) readUnblocked(all []table) (map[string]definition, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range keep(all, func(t table) bool { return hasDefinition(t) && c.lacksTopic(t) }) {
+	for _, t := range keep(all, hasDefinition) {
+		if err := c.settleTopic(t); err != nil {
+			return nil, err
+		}
+		if !c.lacksTopic(t) {
+			continue
+		}
 		c.block(t, c.claimTopic(t).Error(), "the copy also begins once you rename the table")
 		b := c.blocked[t.id()]
 		b.lacksTopic = true
@@ -148,10 +162,7 @@ func (c *capture) blockUnpublished(t table, all []table) {
 // blockUnreadable ends the jobs of a table that the user may not read. The table stays unread, so each review queues it again.
 func (i *incremental) blockUnreadable(t table, refusal error) error {
 	id := t.id()
-	i.block(t, "it may not read the table: "+refusal.Error(), runToCopy(i.facts.missingAfterRefusal(t)))
-	b := i.blocked[id]
-	b.isUnreadable = true
-	i.blocked[id] = b
+	i.blockUntilRead(t, "it may not read the table: "+refusal.Error(), runToCopy(i.facts.missingAfterRefusal(t)))
 
 	i.dropJobs(id)
 	if d := i.known[id]; !d.Unread {

@@ -176,14 +176,78 @@ func TestANewTableWithTheTopicOfAnotherHoldsUpNoOther(t *testing.T) {
 	}
 }
 
-func TestACopyIsNotCompleteWhileALockPreventsReviews(t *testing.T) {
+func TestTheOlderOfTwoNewTablesGetsTheirTopic(t *testing.T) {
+	for name, test := range map[string]struct {
+		isFirstStart, hasRecords bool
+		want                     []string
+	}{
+		"a first start":            {isFirstStart: true, want: []string{"r complete:1"}},
+		"a restart":                {want: []string{"r complete:1"}},
+		"a restart after a record": {hasRecords: true, want: []string{"t filling", "r complete:1"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := &tableCopy{running: newExactCopy(t, 1)}
+			if !test.isFirstStart {
+				c = newCopyWithoutTables(t)
+			}
+			c.mode.topic.id.Store(1)
+			c.mode.topic.isUsed.Store(test.hasRecords)
+			c.change(func() {
+				c.publication = &publicationState{C: true, U: true, D: true, T: true}
+				c.tables[0].Name, c.tables[0].Streamed = "a_u0020b", true
+				rival, d := c.tables[0], itemsDefinition()
+				rival.OID, rival.Name = secondOID, "a b"
+				d.OID, d.Files = secondOID, map[uint32]string{secondOID: "1"}
+				c.tables, c.definitions = []table{rival, c.tables[0]}, append(c.definitions, d)
+			})
+
+			c.startWith(stopTable, "gregor.topic.escape=true")
+			c.wantEvents(test.want...)
+			c.awaitUncopied("does not copy public.a b")
+			c.runUntil("a complete copy", func() bool { return c.report().About("shop.public.a_u0020b").State == tablesink.CopyComplete })
+			assert.Equal(t, "the query of the younger table", c.ran(`"id" FROM ONLY "public"."a b"`), -1)
+		})
+	}
+}
+
+func TestALockMakesOnlyTheCopyOfItsTableUnknown(t *testing.T) {
 	t.Parallel()
-	c := newTableCopy(t)
-	c.change(func() { c.failures = map[string]string{"SELECT to_jsonb(r) FROM (" + tablesQuery: stateLocked} })
-	c.awaitVerdict(tablesink.CopyUnknown)
-	c.wantStatus("a lock")
+	c, _ := newRoutedCopy(t, routeTo("new.$0")...)
+	state := func(topic string) tablesink.Completeness { return c.report().About("new." + topic).State }
+	c.change(func() {
+		c.failures = map[string]string{"SELECT to_jsonb(r) FROM (" + partitionsQuery: stateLocked}
+		c.definitions[0].Files[77] = "77.1"
+	})
+	c.runUntil("a doubt", func() bool { return state(itemsTopic) == tablesink.CopyUnknown })
+	c.wantStatus("a lock, which keeps the source from checking public.items")
+	c.runUntil("the other copy", func() bool { return state(itemsTopic+"2") == tablesink.CopyComplete })
+
 	c.change(func() { c.failures = nil })
-	c.awaitVerdict(tablesink.CopyComplete)
+	c.runUntil("the end of the doubt", func() bool { return state(itemsTopic) == tablesink.CopyComplete })
+}
+
+func TestTheFirstSnapshotLeavesATableForLaterAfterAnError(t *testing.T) {
+	for _, test := range []struct{ statement, state, status string }{
+		{"SELECT FROM", stateLocked, "held up"}, {`SELECT "id"`, stateNoPrivilege, "GRANT SELECT"},
+	} {
+		t.Run(test.status, func(t *testing.T) {
+			t.Parallel()
+			c := &tableCopy{running: newExactCopy(t, 1)}
+			c.failures = map[string]string{test.statement: test.state}
+			c.startWith(stopTable)
+			c.runUntil("the status", func() bool { return strings.Contains(c.task.WaitingFor(), test.status) })
+			assert.Equal(t, "the copy is complete", c.report().About(itemsTopic).State == tablesink.CopyComplete, false)
+			c.change(func() { c.failures = nil })
+			c.wantEvents("r complete:1")
+		})
+	}
+}
+
+func TestASnapshotWithoutReviewsGivesUpNoTable(t *testing.T) {
+	r := newExactCopy(t, 1)
+	r.failures = map[string]string{`SELECT "id"`: stateNoPrivilege}
+	r.start(append(recipe, stopTable, "snapshot.mode=initial_only")...).wantFailure("GRANT SELECT")
 }
 
 func TestAKeyThatIsNotValidIsRefusedOnlyIfARowHasNull(t *testing.T) {

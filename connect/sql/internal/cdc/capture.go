@@ -36,8 +36,9 @@ type capture struct {
 	envelopes *event.Envelopes
 	waited    bool // It is set if another reader had the slot.
 	warned    sync.Map
-	topics    map[string]table
 	watch     *topicWatch // It may be nil.
+	// topics has the table that has claimed each topic. similarTopics has the same tables, with _ for each dot in the topic.
+	topics, similarTopics map[string]table
 
 	backlog *offset.Incremental   // It goes into every offset, and is never nil.
 	known   map[string]definition // These are the stored definitions, by SCHEMA.TABLE.
@@ -62,9 +63,8 @@ type capture struct {
 	wasExact bool
 	// reviewed has the tables that the last review has compared, by SCHEMA.TABLE. It is nil before the first review of this run.
 	reviewed map[string]table
-	// lockedSince is when a lock began to prevent reviews, or zero. isReviewOverdue is set once that has lasted for two intervals.
-	lockedSince     time.Time
-	isReviewOverdue bool
+	// locked has the topics of the tables that a lock has kept the last review from checking, by SCHEMA.TABLE.
+	locked map[string]string
 	// index is nil until tableIndex builds it again.
 	index *tableIndex
 	keys  keyCheck
@@ -193,6 +193,9 @@ func (c *capture) prepare(stored *offset.Offset) (start, error) {
 	}
 	c.isRestart = stored != nil
 	c.acceptTokens()
+	if err := c.releaseGivenUp(); err != nil {
+		return s, err
+	}
 	if err := c.preparePublication(s, c.facts.missingForStreaming()); err != nil {
 		return s, err
 	}
@@ -306,7 +309,7 @@ func (c *capture) sendSnapshot(s start, exported export) (offset.Offset, error) 
 	}
 	at.Snapshot = nil
 
-	for _, t := range rows.tables {
+	for _, t := range rows.lockedTables {
 		positions, err := c.noteReadPartitions(rows.session, t)
 		if err == nil && positions != nil {
 			err = c.Put(positions, &at, 0)

@@ -5,7 +5,6 @@ package cdc
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,8 +17,9 @@ import (
 )
 
 // tablesQuery lists the tables that a publication can have, and what the one named $1 has of them.
-// Only the versions with column lists and row filters have the last two columns.
-const tablesQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, relkind = 'p' AS partitioned,
+// Like the other queries that a review or the stream waits for, it must lock no table.
+const tablesQuery = publishedTables + `
+	SELECT c.oid::int8, nspname AS schema, relname AS name, relkind = 'p' AS partitioned,
 		NULLIF(pg_partition_root(c.oid)::oid, c.oid)::int8 AS root, ` + ancestorsColumn + `, relreplident AS identity,
 		(SELECT indexrelid::regclass::text FROM pg_index WHERE indrelid = c.oid AND indisreplident) AS identityindex,
 		relreplident = 'f' OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate
@@ -28,16 +28,15 @@ const tablesQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, rel
 			WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND (relreplident = 'f' OR EXISTS (SELECT FROM pg_index
 				WHERE indrelid = c.oid AND attnum = ANY (indkey[:indnkeyatts - 1])
 					AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)))
-				AND NOT coalesce(to_jsonb(t) -> 'attnames' ? attname::text, false)) END AS generated,
+				AND NOT coalesce(attname = ANY (t.columns), false)) END AS generated,
 		has_schema_privilege(n.oid, 'USAGE') AS reachable, has_any_column_privilege(c.oid, 'SELECT') AS readable,
-		has_table_privilege(c.oid, 'SELECT') AS lockable, row_security_active(c.oid) AS rowsecurity, t.pubname IS NOT NULL AS streamed,
-		c.oid IN (SELECT prrelid FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE p.pubname = $1) AS listed,
+		has_table_privilege(c.oid, 'SELECT') AS lockable, row_security_active(c.oid) AS rowsecurity, t.oid IS NOT NULL AS streamed,
+		c.oid IN (SELECT prrelid FROM entries WHERE NOT excepted) AS listed,
 		ARRAY (SELECT (SELECT nspname FROM pg_namespace WHERE oid = child.relnamespace) || '.' || child.relname
 			FROM pg_inherits JOIN pg_class child ON child.oid = inhrelid
 			WHERE inhparent = c.oid AND c.relkind = 'r' AND child.relpersistence <> 't' ORDER BY child.oid) AS children,
-		to_jsonb(t) -> 'attnames' AS columns, to_jsonb(t) ->> 'rowfilter' AS filter
-	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-		LEFT JOIN (SELECT * FROM pg_publication_tables WHERE pubname = $1) t ON schemaname = nspname AND tablename = relname
+		t.columns, t.filterid
+	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN published t ON t.oid = c.oid
 	WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND c.oid >= 16384 ORDER BY nspname, relname`
 
 const ancestorsColumn = `ARRAY (SELECT relid::oid::int8 FROM pg_partition_ancestors(c.oid)) AS ancestors`
@@ -57,12 +56,13 @@ type table struct {
 	Streamed                      bool // It is set if the server sends changes under this table's name.
 	Listed                        bool // It is set if the publication names the table.
 	Columns                       []string
-	Filter                        string
+	FilterID                      uint32 // It identifies the table's row filter, and is 0 without one.
 	// Children has SCHEMA.TABLE for each table that inherits from this one and is not a partition.
 	// SELECT shows their rows, but the log has their changes only under their own names.
 	Children []string
 
 	captured, hasSignals bool
+	filter               string // It is empty until withFilter has read it.
 }
 
 func isCaptured(t table) bool { return t.captured }
@@ -100,28 +100,6 @@ func (o *options) markTables(tables []table, err error) ([]table, error) {
 	return tables, err
 }
 
-// pollTables fails with stateLocked where listTables would wait: newer servers open each table of a publication to list it.
-func (o *options) pollTables(ctx context.Context, s *session) ([]table, error) {
-	return o.markTables(poll[table](ctx, s, tablesQuery, o.publication))
-}
-
-// poll is a query that fails with stateLocked instead of waiting.
-func poll[T any](ctx context.Context, s *session, sql string, args ...string) ([]T, error) {
-	return pollWith[T](ctx, s, "", sql, args...)
-}
-
-// pollWith is poll after a further SET LOCAL.
-func pollWith[T any](ctx context.Context, s *session, setting, sql string, args ...string) ([]T, error) {
-	if err := s.exec(ctx, strings.TrimSuffix("BEGIN; "+shortLockWait+"; "+setting, "; ")); err != nil {
-		return nil, err
-	}
-	rows, err := query[T](ctx, s, sql, args...)
-	return rows, errors.Join(err, s.exec(ctx, "ROLLBACK"))
-}
-
-// shortLockWait is for the statements that run between the transactions of the stream, which they must not hold up.
-const shortLockWait = "SET LOCAL lock_timeout = '100ms'"
-
 func keep(tables []table, wanted func(table) bool) []table {
 	return slices.DeleteFunc(slices.Clone(tables), func(t table) bool { return !wanted(t) })
 }
@@ -130,9 +108,10 @@ func keep(tables []table, wanted func(table) bool) []table {
 // That sets attnotnull, although older rows may have NULL.
 const notValidated = `EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'n' AND attnum = ANY (conkey) AND NOT convalidated)`
 
+// attributesQuery prints a default without its table, which the server would lock. Only a generated column refers to other columns.
 const attributesQuery = `SELECT attname AS name, attnum AS number, atttypid::int8 AS type, atttypmod AS modifier, attnotnull AS notnull,
 		` + notValidated + ` AS notvalidated,
-		attgenerated <> '' AS generated, CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS default
+		attgenerated <> '' AS generated, CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, 0) END AS default
 	FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 	WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
 

@@ -67,6 +67,8 @@ type reading struct {
 	catalog *catalog
 	writers []string // These transactions wrote to the table when the reading began, and are still open.
 	limit   int      // It is the number of rows to ask for.
+	// hasChunk is set once a chunk has been read.
+	hasChunk bool
 
 	// end is the highest key when the reading began. Later rows come through the log, so inserts cannot prolong the job.
 	end      []string
@@ -93,11 +95,17 @@ func (c *capture) readChunk(r *reading, job offset.Job) (*chunk, error) {
 
 func (c *capture) queryChunk(r *reading, job offset.Job) (*chunk, error) {
 	locker := snapshot{capture: c, session: c.session}
-	if err := locker.lock([]table{r.table}); stateOf(err) == stateNoTable {
+	err := locker.lock(&r.table)
+	if err == nil {
+		err = locker.checkRewritten([]table{r.table})
+	}
+	if stateOf(err) == stateNoTable {
 		return nil, errRewritten
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
+
 	v, err := c.readView(r.table.quoted())
 	if err != nil {
 		return nil, err
@@ -193,7 +201,7 @@ func (c *capture) planChunk(r *reading, job offset.Job) (scan, error) {
 	}
 
 	if job.Filter != "" {
-		s.Filter = "(" + job.Filter + "\n) AND (" + cmp.Or(s.Filter, "true") + ")" // The line break ends a comment.
+		s.filter = "(" + job.Filter + "\n) AND (" + cmp.Or(s.filter, "true") + ")" // The line break ends a comment.
 	}
 	return s, nil
 }

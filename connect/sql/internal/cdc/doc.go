@@ -20,10 +20,10 @@
 //
 //   - The connector and its settings: plugin.go, settings.go, options.go.
 //   - The way of records to the runtime: task.go, queue.go, feedback.go, status.go.
-//   - Sessions and the catalog: session.go, server.go, catalog.go, key.go, monitor.go.
+//   - Sessions and the catalog: session.go, server.go, catalog.go, published.go, key.go, monitor.go.
 //   - The start of a task: capture.go, start.go, slot.go, publication.go, identity.go.
 //   - The initial snapshot and the stream: snapshot.go, repeats.go, stream.go, topics.go.
-//   - Incremental snapshots: incremental.go, chunk.go, channels.go.
+//   - Incremental snapshots: incremental.go, chunk.go, held_jobs.go, channels.go.
 //   - Migrations: definition.go, columns.go, review.go, refill.go, given_up.go, blocked.go.
 //   - Partitions before their first review: new_partitions.go, sent_keys.go.
 //   - Renamed tables and shared topics: routes.go, table_index.go.

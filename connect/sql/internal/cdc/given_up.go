@@ -146,23 +146,23 @@ func (c *capture) requestRefill(id string) {
 	c.markGivenUp(id, mark)
 }
 
-// releaseGivenUp returns the positions to store at the start. A table that is off the lists needs no
-// token when it returns. Where no refill can follow, interrupted.go takes over the doubt.
-func (c *capture) releaseGivenUp(isFirstStart bool) (records []connect.Record, _ error) {
+// releaseGivenUp is for the start. A table that is off the lists needs no token when it returns.
+// Where no refill can follow, interrupted.go takes over the doubt.
+func (c *capture) releaseGivenUp() error {
 	for id, mark := range c.givenUp {
 		schema, _, _ := strings.Cut(id, ".")
 		schema = cmp.Or(c.known[id].Schema, schema)
 		captured, err := c.Captures(schema, strings.TrimPrefix(id, schema+"."))
 		switch {
 		case err != nil:
-			return nil, err
-		case isFirstStart, !captured && !c.FollowsTruncate:
-			records = append(records, c.unmarkGivenUp(id))
+			return err
+		case !c.isRestart, !captured && !c.FollowsTruncate:
+			c.unstored = append(c.unstored, c.unmarkGivenUp(id))
 		case !captured && mark.token != "":
 			c.requestRefill(id)
 		}
 	}
-	return records, nil
+	return nil
 }
 
 // resumeIfDue has steps 3 and 4, for a table that exists and can be copied.

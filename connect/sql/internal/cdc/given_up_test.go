@@ -127,7 +127,7 @@ func TestATableStaysGivenUpUntilItIsCopiedAgain(t *testing.T) {
 		"generated column":            func(s *server) { s.definitions[0].Columns["twice"] = columnDefinition{Generated: "s"} },
 		"lacks some operations":       func(s *server) { s.definitions[0].LacksOperations = true },
 		"REPLICA IDENTITY FULL":       func(s *server) { s.tables[0].Identity = "d" },
-		"has no primary key":          func(s *server) { s.keyless = true },
+		"columns are NOT NULL":        func(s *server) { s.keyless = true },
 	} {
 		t.Run(cause, func(t *testing.T) {
 			t.Parallel()

@@ -32,7 +32,10 @@ func (c *capture) setIdentities(tables []table) error {
 		if isSet {
 			continue
 		}
-		if err := c.alterIdentity(t, identity); err != nil {
+		err = c.session.transaction(c.ctx, longLockWait, func() error { return c.alterIdentity(t, identity) })
+		if c.isRestart && c.isOfOneTable(err) { // A review names the table.
+			c.warn(err.Error(), t.id())
+		} else if err != nil {
 			return err
 		}
 	}
@@ -48,23 +51,20 @@ func (c *capture) identityFor(t table) (*identityRule, error) {
 	return nil, nil
 }
 
-// alterIdentity undoes its statement if a publication, which may be somebody else's, would then break the application.
-// It does not wait long for its lock, because all other statements on the table queue behind it.
+// alterIdentity fails after its statement if a publication, which may be somebody else's, would then break the application.
+// Its transaction must not wait long for the lock, because all other statements on the table queue behind it.
 func (c *capture) alterIdentity(t table, identity string) error {
-	if err := c.session.exec(c.ctx, "BEGIN", "SET LOCAL lock_timeout = '2s'"); err != nil {
-		return err
-	}
 	if err := administer(c.ctx, c.session, "ALTER TABLE "+t.quoted()+" REPLICA IDENTITY "+identity+";"); err != nil {
 		return fmt.Errorf("setting the replica identity of %s: %w", t.id(), err)
 	}
 
-	// The server checks the identity when it prepares to run a statement. After an error the end of the session rolls back.
+	// The server checks the identity when it prepares to run a statement.
 	err := c.session.exec(c.ctx, "SAVEPOINT altered", "EXPLAIN DELETE FROM ONLY "+t.quoted())
 	if state := stateOf(err); state == stateWrongState || state == stateBadReference {
 		return connect.InvalidSetting("replica.identity.autoset.values", "REPLICA IDENTITY %s would make UPDATE and DELETE fail on %s, "+
 			"because a published table needs an identity whose columns are all published, also the generated ones", identity, t.id())
 	}
-	return c.session.exec(c.ctx, "ROLLBACK TO altered", "COMMIT")
+	return c.session.exec(c.ctx, "ROLLBACK TO altered")
 }
 
 // checkUpdatable refuses to publish tables whose updates and deletes the server would then refuse.

@@ -19,8 +19,6 @@ import (
 
 const (
 	incrementalPoll = 20 * time.Millisecond
-	maxRetryDelay   = time.Second
-	maxPatience     = 10 * time.Minute
 
 	// causeKeyConflict is the cause of a job that restores rows with a deferrable key.
 	causeKeyConflict = "key"
@@ -52,9 +50,10 @@ type incremental struct {
 	unseen  []uint32 // These transactions were sent during the reading, and queries may not see them yet.
 	txID    uint32   // It is the last transaction that has begun.
 
-	// heldSince is when the first job began to wait, or zero. Other tables go first once it has waited for the time patience.
+	// heldSince is when the first job began to wait for transactions, or zero. Other tables go first after the time patience.
 	heldSince time.Time
 	patience  time.Duration
+	held      map[string]*heldJob // The keys are SCHEMA.TABLE.
 
 	retryAt, reviewAt time.Time
 	refills           map[string]refill        // The keys are SCHEMA.TABLE.
@@ -64,6 +63,7 @@ type incremental struct {
 func (c *capture) newIncremental() *incremental {
 	return &incremental{
 		capture: c, refills: map[string]refill{}, pasts: map[uint32]partitionPast{}, patience: c.statusInterval,
+		held:  map[string]*heldJob{},
 		alarm: time.AfterFunc(incrementalPoll, func() { c.feedback.send(true) }),
 	}
 }
@@ -171,7 +171,7 @@ func (i *incremental) read(job offset.Job) (err error) {
 		return err
 	}
 	if len(i.reading.writers) > 0 || len(i.unseen) > 0 {
-		i.retryLater("transactions that are still open")
+		i.awaitWriters(job.Table)
 		return nil
 	}
 
@@ -184,7 +184,12 @@ func (i *incremental) read(job offset.Job) (err error) {
 			return err
 		}
 	}
+	if !i.reading.hasChunk && job.Cause != causeNewColumn {
+		i.task.Log().Info("an incremental snapshot reads a table", "table", job.Table, "continues", job.Key != nil)
+	}
+	i.reading.hasChunk = true
 	i.chunk, i.heldSince, i.patience = found, time.Time{}, i.statusInterval
+	delete(i.held, job.Table)
 	if i.blocked[job.Table].isUnreadable {
 		delete(i.blocked, job.Table)
 	}
@@ -201,7 +206,7 @@ func (i *incremental) open(job offset.Job) error {
 		return unreadableError("the server is a standby, which does not show what a query sees of the log; " +
 			"create a connector for the primary server")
 	}
-	tables, err := i.pollTables(i.ctx, i.session)
+	tables, err := i.listTables(i.ctx, i.session)
 	if err != nil {
 		return err
 	}
@@ -220,10 +225,6 @@ func (i *incremental) open(job offset.Job) error {
 	i.reading = &reading{table: tables[0], catalog: i.newCatalog(i.session), writers: writers, limit: i.chunkRows}
 	if job.Cause == causeNewColumn {
 		i.reading.limit = 1
-		return nil
-	}
-	if !i.blocked[job.Table].isUnreadable { // Each review repeats the attempt.
-		i.task.Log().Info("an incremental snapshot reads a table", "table", job.Table, "continues", job.Key != nil)
 	}
 	return nil
 }
@@ -253,36 +254,6 @@ func (c *capture) awaitVisible(txIDs []uint32) ([]uint32, error) {
 	return txIDs, nil
 }
 
-func (i *incremental) retryLater(reason string) {
-	i.retryAt = time.Now().Add(min(maxRetryDelay, i.statusInterval))
-	i.status.set(statusIncremental, "the incremental snapshot of "+i.backlog.Jobs[0].Table+", which is held up by "+reason)
-
-	if i.heldSince.IsZero() {
-		i.heldSince = time.Now()
-	}
-	if i.ExactCopy && time.Since(i.heldSince) > i.patience {
-		i.letOthersPass()
-	}
-}
-
-// letOthersPass moves the jobs of the first table to the end. A job that begins again must wait for the writers of
-// that moment, so the patience grows until one job has made progress.
-func (i *incremental) letOthersPass() {
-	var own, others []offset.Job
-	for _, job := range i.backlog.Jobs {
-		if job.Table == i.backlog.Jobs[0].Table {
-			own = append(own, job)
-		} else {
-			others = append(others, job)
-		}
-	}
-	if others != nil {
-		i.setJobs(append(others, own...))
-		i.restart()
-		i.heldSince, i.patience = time.Time{}, min(2*i.patience, maxPatience)
-	}
-}
-
 // settle decides what follows from an error of the first job. A wrong signal must not stop the stream, since it cannot be taken back.
 func (i *incremental) settle(err error) error {
 	job, state := i.backlog.Jobs[0], stateOf(err)
@@ -291,8 +262,9 @@ func (i *incremental) settle(err error) error {
 	case err == nil, i.session.IsClosed():
 		return err
 	case errors.Is(err, errRewritten):
-		i.restart()
 		i.retryLater("a change of the table")
+		i.restart()
+		i.letOthersPass()
 		return nil
 	case state == stateNoPrivilege && i.ExactCopy && job.Cause == causeNewColumn:
 		return i.store(i.finish(), 0)
@@ -301,7 +273,9 @@ func (i *incremental) settle(err error) error {
 	case isTemporary(state):
 		i.warn("an incremental snapshot waits: "+err.Error(), job.Table)
 		i.retryLater(err.Error())
+		i.letOthersPass()
 		return nil
+	case isPermanent(err) && i.GivesUpTables && i.known[job.Table].OID == 0: // A signal has named a blocked table.
 	case state == "" && !isUnreadable:
 		return err
 	case job.Cause == causeNewColumn: // The copy gets the column with the next change.

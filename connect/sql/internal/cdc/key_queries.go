@@ -14,7 +14,7 @@ import (
 
 // published returns the clause FROM with the start of WHERE, for the rows that the log has.
 func (t table) published() string {
-	return " FROM " + t.only() + " WHERE (" + cmp.Or(t.Filter, "true") + ") AND "
+	return " FROM " + t.only() + " WHERE (" + cmp.Or(t.filter, "true") + ") AND "
 }
 
 // nullQuery returns a row if the table has NULL in one of the columns.

@@ -104,10 +104,7 @@ func (m *monitor) reportSlot(ctx context.Context) error {
 }
 
 func (m *monitor) followTables(ctx context.Context) error {
-	tables, err := m.pollTables(ctx, m.session)
-	if stateOf(err) == stateLocked {
-		return nil
-	}
+	tables, err := m.listTables(ctx, m.session)
 	if err != nil {
 		return err
 	}

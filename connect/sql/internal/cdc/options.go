@@ -116,6 +116,9 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 	return o, errors.Join(errs...)
 }
 
+// hasReviews reports whether the task makes an exact copy that goes on after its initial snapshot.
+func (o *options) hasReviews() bool { return o.ExactCopy && o.snapshot != snapshotOnly && !o.dryRun }
+
 // checkExactCopy refuses the properties with which a copy would differ from its table in a way that nobody has asked for.
 func checkExactCopy(c connect.Config) error {
 	if !c.Bool(event.ExactCopyProperty) {

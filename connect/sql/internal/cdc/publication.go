@@ -58,6 +58,14 @@ func administer(ctx context.Context, s *session, statement string) error {
 	return err
 }
 
+// alterPublication gives up at a lock on one table, if that table must not hold up the others.
+func (o *options) alterPublication(ctx context.Context, s *session, statement string) error {
+	if !o.GivesUpTables {
+		return administer(ctx, s, statement)
+	}
+	return s.transaction(ctx, longLockWait, func() error { return administer(ctx, s, statement) })
+}
+
 // creation returns the statement that creates the publication.
 func (o *options) creation(tables []table, version int) (string, error) {
 	members := tables
@@ -151,11 +159,11 @@ func (c *capture) dropTables(tables []table) error {
 	// A partition that is sent only through its parent must be named first, or its changes would be lost meanwhile.
 	implied := keep(tables, func(t table) bool { return isSent(t) && !t.Listed && t.Root != 0 })
 	if len(implied) > 0 && slices.ContainsFunc(extra, func(t table) bool { return t.Partitioned }) {
-		if err := administer(c.ctx, c.session, alter+" ADD TABLE "+listOf(implied)+";"); err != nil {
+		if err := c.alterPublication(c.ctx, c.session, alter+" ADD TABLE "+listOf(implied)+";"); err != nil {
 			return err
 		}
 	}
-	return administer(c.ctx, c.session, drop)
+	return c.alterPublication(c.ctx, c.session, drop)
 }
 
 // updatePublication is for a running task. It is safe for concurrent use.
@@ -181,7 +189,7 @@ func (c *capture) addTables(ctx context.Context, s *session, state publicationSt
 	for _, t := range keep(tables, func(t table) bool { return isWanted(t) && !t.Listed && !t.Streamed }) {
 		err := c.checkUpdatable(state, []table{t}, tables)
 		if err == nil {
-			err = administer(ctx, s, c.addition(t))
+			err = c.alterPublication(ctx, s, c.addition(t))
 		}
 		switch {
 		case err == nil, stateOf(err) == stateDuplicate:
@@ -246,11 +254,16 @@ func (c *capture) preparePublication(s start, missing []string) error {
 // tolerateRefusal keeps an exact copy that has begun running if its publication cannot be changed. A surplus
 // table does no harm, and a review names a missing table.
 func (c *capture) tolerateRefusal(err error) error {
-	if c.ExactCopy && c.isRestart && isPermanent(err) {
+	if c.ExactCopy && c.isRestart && (isPermanent(err) || c.isOfOneTable(err)) {
 		c.warn("checking the publication has failed: "+err.Error(), c.Database)
 		return nil
 	}
 	return err
+}
+
+// isOfOneTable takes the error of a statement that names a table, and reports whether the task can go on without that table.
+func (c *capture) isOfOneTable(err error) bool {
+	return c.GivesUpTables && (isPermanent(err) || stateOf(err) != "") && !c.session.IsClosed()
 }
 
 func (c *capture) createPublication(s start, tables []table, missing []string) error {

@@ -28,7 +28,7 @@ func (c *capture) allowRepeats(cause string) error {
 func (s *snapshot) watchKeyless(definitions event.Catalog) event.Catalog {
 	unread := map[uint32]string{}
 	for _, next := range s.scans[s.from.Table:] {
-		if len(next.records.KeyIndexes()) == 0 {
+		if len(next.records.KeyIndexes()) == 0 && !s.postponed[next.OID] {
 			unread[next.OID] = next.id()
 		}
 	}

@@ -60,7 +60,7 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		return
 	}
 
-	topics := map[string]string{}
+	topics := maps.Clone(c.locked)
 	for id, mark := range c.givenUp {
 		topics[id] = mark.topic
 	}
@@ -79,7 +79,9 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		f := c.copyFacts(id, topic)
 		f.isInSnapshot, f.keyFailure = isInSnapshot, c.keys.failures[id]
 		search := c.searchDigest(id)
-		f.awaitsReview = c.reviewed == nil || c.isReviewOverdue || len(f.NewPartitions) > 0 || (search != "" && search != f.SearchedKeys)
+		isLocked := c.locked[id] != ""
+		f.Unread = f.Unread || (isLocked && f.OID == 0)
+		f.awaitsReview = c.reviewed == nil || isLocked || len(f.NewPartitions) > 0 || (search != "" && search != f.SearchedKeys)
 
 		if f.givenUpRemedy != "" {
 			uncopied = append(uncopied, tablesink.GivenUpTable{Table: id, Reason: f.givenUpReason, Remedy: f.givenUpRemedy})
@@ -120,12 +122,20 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 	if more := len(doubts) - maxShownDoubts; more > 0 {
 		doubts = append(doubts[:maxShownDoubts], fmt.Sprintf("%d more, which the log names", more))
 	}
+	c.status.set(statusReview, lockReason(slices.Sorted(maps.Keys(c.locked))))
 	c.status.set(statusDoubts, strings.Join(doubts, ", and for "))
 	report := tablesink.NewSourceReport(verdicts, others).WithGivenUp(uncopied)
 	if c.watch != nil {
 		report = report.WithMissing(slices.Sorted(maps.Keys(c.watch.missing)))
 	}
 	setSourceReport(c.task, report)
+}
+
+func lockReason(tables []string) string {
+	if len(tables) == 0 {
+		return ""
+	}
+	return "the end of a lock, which keeps the source from checking " + strings.Join(tables[:min(len(tables), maxShownDoubts)], ", ")
 }
 
 func setSourceReport(t connect.Task, report tablesink.SourceReport) {

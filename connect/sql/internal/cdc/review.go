@@ -25,10 +25,7 @@ const (
 // firstDefinitions returns the positions to store at the start. A connector without an offset takes its tables as they are.
 // It does so before the snapshot, so that a change in between is noticed.
 func (c *capture) firstDefinitions(isFirstStart bool) ([]connect.Record, error) {
-	records, err := c.releaseGivenUp(isFirstStart)
-	if err != nil {
-		return nil, err
-	}
+	var records []connect.Record
 	for id, d := range c.known {
 		captured, err := c.Captures(d.Schema, strings.TrimPrefix(id, d.Schema+"."))
 		if err != nil {
@@ -58,6 +55,7 @@ func (c *capture) firstDefinitions(isFirstStart bool) ([]connect.Record, error) 
 	if err != nil {
 		return nil, err
 	}
+	tables = slices.DeleteFunc(tables, func(t table) bool { return isSent(t) && (c.HasGivenUp(t.id()) || c.lacksTopic(t)) })
 	if err := c.checkChildren(tables); err != nil {
 		return nil, err
 	}
@@ -217,11 +215,8 @@ func (i *incremental) reviewIfDue() error {
 	if isVisible, err := i.seesFirstRows(); !isVisible || err != nil {
 		return err
 	}
-	tables, err := i.pollTables(i.ctx, i.session)
-	i.noteLock(stateOf(err) == stateLocked)
-	if stateOf(err) == stateLocked {
-		return nil
-	}
+	clear(i.locked)
+	tables, err := i.listTables(i.ctx, i.session)
 	if err != nil {
 		return err
 	}
@@ -242,23 +237,6 @@ func (i *incremental) reviewIfDue() error {
 		i.reviewed[t.id()] = t
 	}
 	return i.checkKeys()
-}
-
-// noteLock takes whether a lock on one table has kept the server from listing the publication. A migration of
-// any other table then goes unseen, so no copy may stay complete. The short locks of ordinary migrations do not count.
-func (c *capture) noteLock(isLocked bool) {
-	if !isLocked {
-		c.lockedSince = time.Time{}
-	} else if c.lockedSince.IsZero() {
-		c.lockedSince = time.Now()
-	}
-
-	c.isReviewOverdue = c.ExactCopy && isLocked && time.Since(c.lockedSince) > 2*c.statusInterval
-	reason := ""
-	if c.isReviewOverdue {
-		reason = "the end of a lock on a published table, which keeps the source from checking all tables for migrations"
-	}
-	c.status.set(statusReview, reason)
 }
 
 // review compares the tables with their stored definitions, and queues the jobs that make up for the differences.
@@ -303,6 +281,7 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 		now.MayHaveSkipped, err = i.mayLackNullKeys(id, old, current)
 	}
 	if stateOf(err) == stateLocked {
+		i.locked[id] = i.topicOf(id, current)
 		return nil, nil
 	}
 	if err != nil {
@@ -339,17 +318,17 @@ func (i *incremental) mayLackNullKeys(id string, old, now definition) (bool, err
 		return false, nil
 	}
 
-	attributes, err := poll[attribute](i.ctx, i.session, attributesQuery, oidText(now.OID))
+	attributes, err := query[attribute](i.ctx, i.session, attributesQuery, oidText(now.OID))
 	doubtful := notValidatedOf(attributes, now.Key)
 	if doubtful == nil {
 		return false, err
 	}
 	t := table{Schema: now.Schema, Name: strings.TrimPrefix(id, now.Schema+"."), Partitioned: len(now.Files) > 1}
-	found, err := pollWith[struct{}](i.ctx, i.session, searchLimit, nullQuery(t, doubtful))
+	isFound, err := i.search([]table{t}, func(tables []table) string { return nullQuery(tables[0], doubtful) })
 	if state := stateOf(err); state != "" && state != stateLocked && !i.session.IsClosed() {
 		return true, nil
 	}
-	return len(found) > 0, err
+	return isFound, err
 }
 
 // announceColumn queues the job that gives a copy a new column without reading the table again.

@@ -135,6 +135,34 @@ func queryOne[T any](ctx context.Context, s *session, sql string, args ...string
 	return &rows[0], nil
 }
 
+// These limit the wait for a lock. The short wait is for the statements that run between the transactions of the
+// stream, which they must not hold up. The long wait outlasts deadlock_timeout, after which autovacuum gives way.
+const (
+	shortLockWait = "SET LOCAL lock_timeout = '100ms'"
+	longLockWait  = "SET LOCAL lock_timeout = '2s'"
+)
+
+// transaction runs some statements and then an action, and commits only if all have succeeded.
+func (s *session) transaction(ctx context.Context, statements string, action func() error) error {
+	err := s.exec(ctx, "BEGIN; "+statements)
+	if err == nil {
+		err = action()
+	}
+	if err != nil {
+		return errors.Join(err, s.exec(ctx, "ROLLBACK"))
+	}
+	return s.exec(ctx, "COMMIT")
+}
+
+// poll is a query that fails with stateLocked instead of waiting.
+func poll[T any](ctx context.Context, s *session, sql string, args ...string) (rows []T, _ error) {
+	err := s.transaction(ctx, shortLockWait, func() (err error) {
+		rows, err = query[T](ctx, s, sql, args...)
+		return err
+	})
+	return rows, err
+}
+
 func asBytes(texts []string) [][]byte {
 	values := make([][]byte, len(texts))
 	for i, text := range texts {

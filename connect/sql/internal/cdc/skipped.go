@@ -3,7 +3,6 @@
 package cdc
 
 import (
-	"errors"
 	"reflect"
 	"slices"
 	"sync"
@@ -107,8 +106,8 @@ func (t *task) Shrink(r connect.Record) (connect.Record, bool) {
 
 // Reject implements event.Output.
 func (c *capture) Reject(r connect.Record, cause error) error {
-	if errors.Is(cause, event.ErrNullKey) && c.GivesUpTables && !c.maySkip {
-		return c.giveUpTable(c.topics[r.Topic], connect.Permanent(cause))
+	if t := c.topics[r.Topic]; c.GivesUpTables && !c.maySkip && !t.hasSignals {
+		return c.giveUpTable(t, connect.Permanent(cause))
 	}
 
 	if c.skipBadRows {

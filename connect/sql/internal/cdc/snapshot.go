@@ -34,6 +34,9 @@ type snapshot struct {
 	tables  []table
 	scans   []scan
 	from    offset.Progress // It is where the reading begins.
+	// postponed has the OIDs of the tables that are left to the reviews.
+	postponed    map[uint32]bool
+	lockedTables []table
 }
 
 // tablesToRead returns those of the captured tables that a snapshot reads, in the order of table.include.list.
@@ -62,7 +65,7 @@ func (c *capture) openSnapshot(name string, isRead func(table) bool, progress of
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshot{capture: c, session: session, catalog: c.newCatalog(session)}
+	s := &snapshot{capture: c, session: session, catalog: c.newCatalog(session), postponed: map[uint32]bool{}}
 	err = s.begin(name, isRead)
 	if err == nil {
 		err = s.resume(progress)
@@ -78,6 +81,9 @@ func (s *snapshot) begin(name string, isRead func(table) bool) error {
 	statements := []string{"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"}
 	if name != "" {
 		statements = append(statements, "SET TRANSACTION SNAPSHOT "+quoteText(name))
+	}
+	if s.mayPostpone() {
+		statements = append(statements, longLockWait)
 	}
 	if err := s.session.exec(s.ctx, statements...); err != nil {
 		return err
@@ -96,7 +102,40 @@ func (s *snapshot) begin(name string, isRead func(table) bool) error {
 
 	s.status.set(statusStart, "the locks of the tables of the snapshot")
 	defer s.status.set(statusStart, "")
-	return s.lock(readable)
+	for i, t := range s.tables {
+		if s.isPostponed(t) || s.HasGivenUp(t.id()) {
+			s.postponed[t.OID] = true
+		} else if err := s.attempt(t, func() error { return s.lock(&s.tables[i]) }); err != nil {
+			return err
+		}
+	}
+	s.lockedTables = keep(s.tables, func(t table) bool { return !s.postponed[t.OID] })
+	return s.checkRewritten(s.lockedTables)
+}
+
+// mayPostpone is false on a standby, where no incremental snapshot could follow.
+func (s *snapshot) mayPostpone() bool { return s.GivesUpTables && !s.facts.Standby }
+
+// attempt runs a step for one table. Whatever error the server has for that step, such as a lock or a missing
+// privilege for a column, it may postpone the table. An incremental snapshot then succeeds, waits, or names the cause.
+func (s *snapshot) attempt(t table, step func() error) error {
+	if !s.mayPostpone() || t.hasSignals {
+		return step()
+	}
+	if err := s.session.exec(s.ctx, "SAVEPOINT attempt"); err != nil {
+		return err
+	}
+
+	err := step()
+	switch {
+	case err == nil:
+		return s.session.exec(s.ctx, "RELEASE attempt")
+	case stateOf(err) == "" || s.session.IsClosed():
+		return err
+	}
+	s.warn("the snapshot leaves a table to an incremental snapshot: "+err.Error(), t.id())
+	s.postponed[t.OID] = true
+	return s.session.exec(s.ctx, "ROLLBACK TO attempt; RELEASE attempt")
 }
 
 // isPostponed reports whether the snapshot leaves a table to an incremental snapshot, which can wait for a
@@ -106,22 +145,28 @@ func (c *capture) isPostponed(t table) bool {
 		return true
 	}
 	lacksGrant := !t.Reachable || !t.Readable
-	hasIncremental := c.snapshot != snapshotOnly && !c.dryRun
-	return c.GivesUpTables && hasIncremental && !t.hasSignals && (t.RowSecurity || (lacksGrant && c.isRestart))
+	return c.GivesUpTables && !t.hasSignals && (t.RowSecurity || (lacksGrant && c.isRestart))
 }
 
 var errRewritten = errors.New("was rewritten or renamed before the snapshot could lock it, so the task needs another snapshot")
 
-func (s *snapshot) lock(tables []table) error {
+// lock also reads the table's row filter, which needs the same lock.
+func (s *snapshot) lock(t *table) (err error) {
+	statement := "LOCK TABLE " + t.only() + " IN ACCESS SHARE MODE"
+	if !t.Lockable { // A user who may read only some columns gets the same lock from a query.
+		statement = "SELECT FROM " + t.only() + " LIMIT 0"
+	}
+	if err := s.session.exec(s.ctx, statement); err != nil {
+		return fmt.Errorf("locking %s for the snapshot: %w", t.id(), err)
+	}
+	*t, err = t.withFilter(s.ctx, s.session)
+	return err
+}
+
+// checkRewritten takes tables that are locked.
+func (s *snapshot) checkRewritten(tables []table) error {
 	var oids []string
 	for _, t := range tables {
-		statement := "LOCK TABLE " + t.only() + " IN ACCESS SHARE MODE"
-		if !t.Lockable { // A user who may read only some columns gets the same lock from a query.
-			statement = "SELECT FROM " + t.only() + " LIMIT 0"
-		}
-		if err := s.session.exec(s.ctx, statement); err != nil {
-			return fmt.Errorf("locking %s for the snapshot: %w", t.id(), err)
-		}
 		oids = append(oids, oidText(t.OID))
 	}
 	rewritten, err := queryOne[struct{ Name string }](s.ctx, s.session, rewrittenQuery, "{"+strings.Join(oids, ",")+"}")
@@ -156,29 +201,20 @@ func (s *snapshot) read(at offset.Offset) error {
 	at.Snapshot = &resumed
 	rows := s.envelopes.NewSnapshot(at, s.facts.NextTransaction, s.capture)
 	for i := resumed.Table; i < len(scans); i++ {
-		if s.GivesUpTables && s.isRestart && !scans[i].hasSignals {
-			if err := s.giveUpTable(scans[i].table, scans[i].records.CheckKey()); err != nil {
-				return err
-			}
-		}
-		if s.HasGivenUp(scans[i].id()) {
-			continue
-		}
-		if s.isPostponed(scans[i].table) {
-			id := scans[i].id()
-			if d := s.known[id]; d.OID != 0 {
-				s.unstored = append(s.unstored, s.remember(id, d.outdated()))
-			}
-			continue
-		}
-
 		if i == resumed.Table && len(resumed.Key) == len(scans[i].order) {
 			scans[i].start.Key = resumed.Key
 		}
-		s.task.Log().Info("the snapshot reads a table", "table", scans[i].id(), "number", i+1, "of", len(scans))
-		add := func(row event.Row, key []string) error { return rows.Add(scans[i].records, row, scans[i].start, key) }
-		if err := scans[i].run(s.ctx, s.session, "", add); err != nil {
-			return s.explain(scans[i].table, err)
+
+		t := scans[i].table
+		if !s.postponed[t.OID] {
+			s.task.Log().Info("the snapshot reads a table", "table", t.id(), "number", i+1, "of", len(scans))
+			add := func(row event.Row, key []string) error { return rows.Add(scans[i].records, row, scans[i].start, key) }
+			if err := s.attempt(t, func() error { return scans[i].run(s.ctx, s.session, "", add) }); err != nil {
+				return s.explain(t, err)
+			}
+		}
+		if d := s.known[t.id()]; s.postponed[t.OID] && d.OID != 0 && !s.HasGivenUp(t.id()) {
+			s.unstored = append(s.unstored, s.remember(t.id(), d.outdated()))
 		}
 	}
 	return rows.End()
@@ -218,7 +254,10 @@ func (s *snapshot) plan() (scans []scan, _ error) {
 		}
 		s.noteSentColumns(relation)
 		next := scan{table: t, query: s.snapshotQueries[t.id()]}
-		if next.records, err = s.NewTable(relation, s.warn); err != nil {
+		next.records, err = s.NewTable(relation, s.warn)
+		if s.GivesUpTables && !t.hasSignals && (err != nil || next.records.CheckKey() != nil) {
+			s.postponed[t.OID] = true
+		} else if err != nil {
 			return nil, err
 		}
 		var types []uint32
@@ -268,8 +307,8 @@ func (s scan) statement() string {
 	for _, name := range s.order {
 		order = append(order, event.Quote(name))
 	}
-	if s.Filter != "" {
-		conditions = append(conditions, "("+s.Filter+")")
+	if s.filter != "" {
+		conditions = append(conditions, "("+s.filter+")")
 	}
 	if s.start.Key != nil {
 		conditions = append(conditions, "("+strings.Join(order, ", ")+") > "+parameters(0, len(order)))

@@ -43,6 +43,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 		o.dryRun = runtime.IsDryRun()
 		o.exactlyOnce = runtime.IsExactlyOnce()
 	}
+	o.GivesUpTables = o.GivesUpTables && o.hasReviews() // Otherwise nothing would name the table.
 	stored, err := storedOffset(ctx, t, o.Prefix)
 	if err != nil {
 		return nil, err
@@ -82,7 +83,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known, watch: o.newTopicWatch(t),
 			sent: map[string]*sentKeys{}, skipped: opened.skipped, doubtedUntil: map[string]time.Time{}, givenUp: givenUp,
 			interrupted: interruptedTopics(o.Prefix, positions), wasExact: exact != nil, token: newToken(),
-			blocked: map[string]blockedTable{},
+			blocked: map[string]blockedTable{}, locked: map[string]string{}, similarTopics: map[string]table{},
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil

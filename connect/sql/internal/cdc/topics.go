@@ -3,6 +3,7 @@
 package cdc
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,14 +20,22 @@ import (
 func (c *capture) claimTopic(t table) error {
 	topic := c.Topic(t.Schema, t.Name)
 	owner, isTaken := c.topics[topic]
-	if !isTaken || owner.OID == t.OID || owner.quoted() == t.quoted() {
-		c.topics[topic] = t
+	similar := strings.ReplaceAll(topic, ".", "_")
+	if !isTaken && c.GivesUpTables && !c.mayRoute && c.yieldsTopic(t) {
+		owner = c.similarTopics[similar]
+	}
+	if owner.OID == 0 || owner.OID == t.OID || owner.quoted() == t.quoted() {
+		c.topics[topic], c.similarTopics[similar] = t, t
 		return nil
+	}
+	if !isTaken {
+		return connect.Permanent(fmt.Errorf("the topic %s cannot exist beside that of %s, because their names differ only in . and _",
+			topic, owner.quoted()))
 	}
 
 	remedy := "set " + event.EscapeTopicsProperty + "=true, which renames the topics of all tables with such names"
 	if c.EscapeTopics || owner.id() == t.id() {
-		remedy = "capture one of them with another connector and another topic.prefix, or choose another topic.delimiter"
+		remedy = "rename one of them, capture one with another connector and another topic.prefix, or choose another topic.delimiter"
 	}
 	err := fmt.Errorf("the tables %s and %s share the topic %s; %s", owner.quoted(), t.quoted(), topic, remedy)
 	if c.Strict {
@@ -38,19 +47,49 @@ func (c *capture) claimTopic(t table) error {
 
 // yieldsTopic reports whether a table that claimTopic refuses is only blocked. It has no definition, so none of its rows was sent.
 func (c *capture) yieldsTopic(t table) bool {
-	hasReviews := c.ExactCopy && c.snapshot != snapshotOnly && !c.dryRun
-	return hasReviews && !t.hasSignals && c.known[t.id()].OID == 0 && !c.HasGivenUp(t.id())
+	return c.hasReviews() && !t.hasSignals && c.known[t.id()].OID == 0 && !c.HasGivenUp(t.id())
 }
 
 // lacksTopic reports whether a table has yielded its topic to another table.
 func (c *capture) lacksTopic(t table) bool { return c.yieldsTopic(t) && c.claimTopic(t) != nil }
 
-// claimTopics is for the start, where the tables with a definition go first. If neither of two tables has one,
-// a crash may have hidden which of them has records in the topic.
+// settleTopic is claimTopic for a task that may go on without the table. Two tables with the same SCHEMA.TABLE,
+// which a dot in a name allows, would also share one definition, so both are given up.
+func (c *capture) settleTopic(t table) error {
+	err := c.claimTopic(t)
+	switch {
+	case err == nil:
+		return nil
+	case c.topics[c.Topic(t.Schema, t.Name)].id() == t.id() || c.HasGivenUp(t.id()):
+		return c.giveUpTable(t, err)
+	case c.yieldsTopic(t):
+		return nil
+	}
+	return err
+}
+
+// claimTopics is for the start. The tables that are being copied go first, then those that were given up, and then the
+// new ones by age. If two new tables have one topic, a crash may have hidden that the topic has records of the loser.
 func (c *capture) claimTopics(tables []table) error {
-	for _, t := range slices.Concat(slices.DeleteFunc(slices.Clone(tables), c.yieldsTopic), keep(tables, c.yieldsTopic)) {
-		err := c.claimTopic(t)
-		if err != nil && (!c.yieldsTopic(t) || c.yieldsTopic(c.topics[c.Topic(t.Schema, t.Name)])) {
+	isGivenUp := func(t table) bool { return c.HasGivenUp(t.id()) }
+	copied := keep(tables, func(t table) bool { return !c.yieldsTopic(t) && !isGivenUp(t) })
+	young := slices.SortedFunc(slices.Values(keep(tables, c.yieldsTopic)), func(a, b table) int { return cmp.Compare(a.OID, b.OID) })
+
+	for _, t := range slices.Concat(copied, keep(tables, isGivenUp), young) {
+		if err := c.settleTopic(t); err != nil {
+			return err
+		}
+
+		owner := c.topics[c.Topic(t.Schema, t.Name)]
+		var err error
+		switch {
+		case owner.OID == t.OID || owner.OID == 0 || !c.yieldsTopic(owner):
+		case c.isRestart:
+			err = c.beginWithoutRecord(owner.id(), definition{OID: owner.OID, Schema: owner.Schema, Unread: true})
+		case !c.GivesUpTables: // A first start looks for earlier records in all topics.
+			err = c.claimTopic(t)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -68,7 +107,7 @@ func (c *capture) logCatalog() event.Catalog {
 	return func(m *pglogrepl.RelationMessage) (event.Relation, error) {
 		t := table{OID: m.RelationID, Schema: m.Namespace, Name: m.RelationName}
 		t.hasSignals = t.id() == c.SignalTable
-		if err := c.claimTopic(t); err != nil && !c.yieldsTopic(t) {
+		if err := c.settleTopic(t); err != nil {
 			return event.Relation{}, err
 		}
 		relation, err := definitions.complete(m)

@@ -130,11 +130,11 @@ func (i *incremental) searchKeys(id, digest string) error {
 	if len(tables) == 0 {
 		return nil
 	}
-	found, err := pollWith[struct{}](i.ctx, i.session, searchLimit, equalKeysQuery(tables, columns))
+	isFound, err := i.search(tables, func(tables []table) string { return equalKeysQuery(tables, columns) })
 	state := stateOf(err)
 	if isSettled, err := i.settleKeyQuery(tables, err); !isSettled {
 		// Any other failure, such as a full disk, may follow a long scan, which each review must not repeat.
-		i.keys.failedSearches[digest] = state != stateLocked && !strings.HasPrefix(state, classOfRefusals)
+		i.keys.failedSearches[digest] = state != "" && state != stateLocked && !strings.HasPrefix(state, classOfRefusals)
 		return err
 	}
 
@@ -143,10 +143,25 @@ func (i *incremental) searchKeys(id, digest string) error {
 		d.SearchedKeys = digest
 		i.unstored = append(i.unstored, i.remember(t.id(), d))
 	}
-	if len(found) > 0 {
+	if isFound {
 		i.noteSharedKey(id, columns)
 	}
 	return nil
+}
+
+// search reports whether a query of some tables has a row. It fails with stateLocked instead of waiting.
+func (c *capture) search(tables []table, queryOf func([]table) string) (isFound bool, _ error) {
+	err := c.session.transaction(c.ctx, shortLockWait+"; "+searchLimit, func() (err error) {
+		for n := range tables {
+			if tables[n], err = tables[n].withFilter(c.ctx, c.session); err != nil {
+				return err
+			}
+		}
+		rows, err := query[struct{}](c.ctx, c.session, queryOf(tables))
+		isFound = len(rows) > 0
+		return err
+	})
+	return isFound, err
 }
 
 const searchTooSlow = "the query has taken more than a minute"
@@ -160,6 +175,9 @@ const (
 // settleKeyQuery reports whether a query has succeeded. An error of the server leaves the copy running, and unchecked.
 func (c *capture) settleKeyQuery(tables []table, err error) (isSettled bool, _ error) {
 	state := stateOf(err)
+	if errors.Is(err, errRewritten) { // The next review lists the tables again, as after a lock.
+		state = stateLocked
+	}
 	if err != nil && (state == "" || c.session.IsClosed()) {
 		return false, err
 	}
@@ -174,7 +192,9 @@ func (c *capture) settleKeyQuery(tables []table, err error) (isSettled bool, _ e
 			c.keys.failures[t.id()] = searchTooSlow
 		case strings.HasPrefix(state, classOfBadData): // The server's message quotes the value.
 			c.keys.failures[t.id()] = "a key does not fit the type of a column, SQLSTATE " + state
-		case state != stateLocked:
+		case state == stateLocked:
+			c.locked[t.id()] = c.Topic(t.Schema, t.Name)
+		default:
 			c.keys.failures[t.id()] = err.Error()
 		}
 	}
@@ -279,17 +299,23 @@ func (i *incremental) count(tables []table, batch countBatch, ids []keyID) (err 
 	// Each table has a query of its own, because the types of their columns may differ. A row that
 	// moves between two queries must not count twice, so all queries use one snapshot.
 	rows := make([]int, len(ids))
-	if err := i.session.exec(i.ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; "+shortLockWait); err != nil {
-		return err
-	}
-	for n := 0; n < len(tables) && err == nil; n++ {
-		var counted []countedKey
-		counted, err = query[countedKey](i.ctx, i.session, countsQuery(tables[n], batch, len(ids)), values...)
-		for _, k := range counted {
-			rows[k.Place] += k.Rows
+	err = i.session.transaction(i.ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY; "+shortLockWait, func() error {
+		for _, t := range tables {
+			t, err := t.withFilter(i.ctx, i.session)
+			if err != nil {
+				return err
+			}
+			counted, err := query[countedKey](i.ctx, i.session, countsQuery(t, batch, len(ids)), values...)
+			if err != nil {
+				return err
+			}
+			for _, k := range counted {
+				rows[k.Place] += k.Rows
+			}
 		}
-	}
-	if isSettled, err := i.settleKeyQuery(tables, errors.Join(err, i.session.exec(i.ctx, "ROLLBACK"))); !isSettled {
+		return nil
+	})
+	if isSettled, err := i.settleKeyQuery(tables, err); !isSettled {
 		return err
 	}
 

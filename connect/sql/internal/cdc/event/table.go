@@ -337,8 +337,12 @@ func (t *Table) widen(c *column.Column, cause error) error {
 	case isLabel:
 		c.Type.Labels = append(slices.Clip(c.Type.Labels), label.Label)
 	case t.options.ExactCopy && errors.Is(cause, column.ErrUnrepresentable):
-		return fmt.Errorf("column %s.%s: %w. To go on without the column, name it in column.exclude.list. To keep the column, "+
-			"replace the value in the table, %s", t.id, c.Name, cause, CopyAnew)
+		remedy := "replace the value in the table"
+		if !t.options.GivesUpTables { // Otherwise the status has the next step.
+			remedy += ", " + CopyAnew
+		}
+		return fmt.Errorf("column %s.%s: %w. To go on without the column, name it in column.exclude.list. To keep the column, %s",
+			t.id, c.Name, cause, remedy)
 	default:
 		return fmt.Errorf("column %s.%s: %w", t.id, c.Name, cause)
 	}

@@ -3,7 +3,6 @@
 package event
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -56,8 +55,5 @@ func (t *Table) checkRowKey(values []any) error {
 	if !t.options.FollowsTruncate || slices.ContainsFunc(values, func(v any) bool { return v != nil }) {
 		return nil
 	}
-	return fmt.Errorf("a row of %s %w", t.id, ErrNullKey)
+	return fmt.Errorf("a row of %s has NULL in all columns of its key, so it cannot be told from other rows; give the table a primary key", t.id)
 }
-
-// ErrNullKey is the error of checkRowKey.
-var ErrNullKey = errors.New("has NULL in all columns of its key, so it cannot be told from other rows; give the table a primary key")

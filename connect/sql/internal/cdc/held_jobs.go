@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cdc
+
+import (
+	"slices"
+	"time"
+
+	"gregor/connect/sql/internal/cdc/offset"
+)
+
+// This file handles a job that cannot read its next chunk yet. An exact copy reads other tables
+// meanwhile, and names the table as blocked if the wait lasts longer than most migrations.
+
+const (
+	maxRetryDelay = time.Second
+	maxPatience   = 10 * time.Minute
+	// blockedAfter is how long a job may wait before its table is named.
+	blockedAfter = 10 * time.Minute
+)
+
+// heldJob is what the task remembers of a job from its first wait to its next chunk.
+type heldJob struct {
+	cause string
+	since time.Time
+	// slowWriters has the transactions that were open when the job last lost its turn.
+	slowWriters []string
+}
+
+func (i *incremental) retryLater(reason string) {
+	i.retryAt = time.Now().Add(min(maxRetryDelay, i.statusInterval))
+	job := i.backlog.Jobs[0]
+	i.status.set(statusIncremental, "the incremental snapshot of "+job.Table+", which is held up by "+reason)
+
+	if held := i.held[job.Table]; held == nil || held.cause != job.Cause {
+		i.held[job.Table] = &heldJob{cause: job.Cause, since: time.Now()}
+	}
+	isOverdue := time.Since(i.held[job.Table].since) > blockedAfter
+	if isOverdue && i.ExactCopy && i.known[job.Table].Unread && i.reading != nil {
+		i.blockUntilRead(i.reading.table, "its snapshot is held up by "+reason,
+			"the copy continues once that has ended; the view pg_locks shows the sessions that use the table")
+	}
+}
+
+// awaitWriters is for a job that waits for transactions. A job that begins again must wait for the writers of that
+// moment, so the patience grows until one job has made progress. No job waits twice for the same transaction.
+func (i *incremental) awaitWriters(id string) {
+	i.retryLater("transactions that are still open")
+	if i.heldSince.IsZero() {
+		i.heldSince = time.Now()
+	}
+
+	writers, held := i.reading.writers, i.held[id]
+	if slices.ContainsFunc(writers, func(writer string) bool { return slices.Contains(held.slowWriters, writer) }) {
+		i.letOthersPass()
+	} else if time.Since(i.heldSince) > i.patience && i.letOthersPass() {
+		held.slowWriters, i.patience = writers, min(2*i.patience, maxPatience)
+	}
+}
+
+// letOthersPass moves the jobs of the first table to the end, and reports whether another table now comes first.
+func (i *incremental) letOthersPass() bool {
+	var own, others []offset.Job
+	for _, job := range i.backlog.Jobs {
+		if job.Table == i.backlog.Jobs[0].Table {
+			own = append(own, job)
+		} else {
+			others = append(others, job)
+		}
+	}
+	if others == nil || !i.ExactCopy {
+		return false
+	}
+
+	i.setJobs(append(others, own...))
+	i.restart()
+	i.heldSince = time.Time{}
+	return true
+}
