@@ -112,7 +112,7 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 	}
 	if p := s.Progress; p != nil && s.State == "RUNNING" {
 		j.tables = tablesFact(p)
-		if len(p.GivenUp) > 0 && j.Severity == "" {
+		if len(p.GivenUp) > 0 && (j.Severity == "" || j.Severity == view.Idle) {
 			j.Health = view.HealthOf(diagnose.Warning, "Table not copied")
 		}
 	}
@@ -144,10 +144,10 @@ func (j *connectorJob) setBacklog(p *rest.Progress) {
 		j.Health = view.HealthOf(diagnose.Warning, "Table has a gap")
 	}
 	if p.WithoutSnapshot != "" && j.Health == jobHealth("RUNNING") {
-		j.Health = view.HealthOf("", "Completeness unknown")
+		j.Health = view.HealthOf(view.Idle, "Completeness unknown")
 	}
 	if p.HasSkipped && j.Health == jobHealth("RUNNING") {
-		j.Health = view.HealthOf("", "Skipped records")
+		j.Health = view.HealthOf(view.Idle, "Skipped records")
 	}
 	if p.PendingAgeMs == nil {
 		return
@@ -198,7 +198,7 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		switch {
 		case task.State == "RUNNING":
 			row.Running++
-			if ofTables == running || j.Urgency > ofTables.Urgency {
+			if j.Health != running && (ofTables == running || j.Urgency > ofTables.Urgency) {
 				ofTables = j.Health
 			}
 		case task.HasFailed():

@@ -23,7 +23,7 @@ func TestTheLabelOfATaskWithTables(t *testing.T) {
 		"Completeness unknown": {"RUNNING", rest.Progress{TableNames: unknown}},
 		"Skipped records":      {"RUNNING", rest.Progress{HasSkipped: true}},
 		"Table has a gap":      {"RUNNING", rest.Progress{TableNames: unknown, HasGap: true}},
-		"Table not copied":     {"RUNNING", rest.Progress{GivenUp: []tablesink.GivenUpTable{{Table: "t"}}}},
+		"Table not copied":     {"RUNNING", rest.Progress{GivenUp: []tablesink.GivenUpTable{{Table: "t"}}, HasSkipped: true}},
 		"Behind":               {"RUNNING", rest.Progress{TableNames: unknown, Behind: true, PendingAgeMs: new(int64(1))}},
 		"Failed":               {"FAILED", rest.Progress{TableNames: unknown}},
 	} {
@@ -36,6 +36,7 @@ func TestTheLabelOfATaskWithTables(t *testing.T) {
 		row := connectorRowOf(rest.ConnectorStatus{Connector: running, Tasks: []rest.JobStatus{running, s, running}})
 		counted := map[string]string{"Behind": "1 task behind", "Failed": "1 task failed"}
 		assert.Equal(t, "label of the connector", row.State, cmp.Or(counted[label], label))
+		assert.Equal(t, "the green dot beside "+label, row.Severity == "", label == "Running")
 	}
 }
 
