@@ -19,7 +19,8 @@ func TestOnlyNewPartitionsAreKnownToBeLossless(t *testing.T) {
 	for level, want := range map[int16]bool{meta.LosslessLevel - 1: false, meta.LosslessLevel: true} {
 		img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: level})
 		created, _ := CreateTopics(img, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic("new", 1, 1)}}, env())
-		added, _ := CreatePartitions(img, &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "old", Count: 3}}}, env())
+		grow := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "old", Count: 3}}}
+		added, _ := CreatePartitions(img, grow, env())
 		img = with(t, with(t, img, created...), added...)
 
 		assert.NoError(t, img.CheckLevel(created, meta.RequiredLevel))
