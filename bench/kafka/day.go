@@ -43,6 +43,7 @@ type day struct {
 	*trial
 	probe *probe.Probe
 	admin *kadm.Client
+	began time.Time
 
 	// other is the topic that the present event works on, if there is one.
 	other topic
@@ -65,8 +66,7 @@ func (w workingDay) run(ctx context.Context, t *trial, length time.Duration) (ou
 	}
 	defer client.Close()
 
-	d := &day{trial: t, admin: kadm.NewClient(client), history: newHistory(t.length)}
-	start := time.Now()
+	d := &day{trial: t, admin: kadm.NewClient(client), history: newHistory(t.length), began: time.Now()}
 	target := probe.Target{Brokers: brokers, Topic: t.topic.name, Partitions: t.topic.partitions, RecordsPerSecond: w.recordsPerSecond}
 	d.probe, err = probe.Start(ctx, target)
 	if err != nil {
@@ -92,7 +92,7 @@ func (w workingDay) run(ctx context.Context, t *trial, length time.Duration) (ou
 		return outcome{}, err
 	}
 	out.appended, err = d.probe.Finish(ctx)
-	out.Load = report.Load{Records: out.appended, RecordSize: probe.RecordSize, Seconds: time.Since(start).Seconds()}
+	out.Load = report.Load{Records: out.appended, RecordSize: probe.RecordSize, Seconds: time.Since(d.began).Seconds()}
 	out.timesAPart = true
 	return out, err
 }

@@ -59,15 +59,26 @@ var events = []event{
 		description: "A replica of 600 MB is reassigned from the second node to the third, without a throttle.",
 	},
 	{
-		name: "stall-300ms", title: "a volume stalls five times for 300 ms", needsVolume: true, happen: stalls(5, 300*time.Millisecond),
+		name: "stall-300ms", title: "a volume stalls five times for 300 ms", needsVolume: true,
+		happen:      stalls(5, 300*time.Millisecond, time.Second),
 		description: "The first node's volume answers nothing for 300 ms, five times, with pauses of 1 s.",
 	},
 	{
-		name: "stall-3s", title: "a volume stalls for 3 s", needsVolume: true, happen: stalls(1, 3*time.Second),
+		name: "stall-3s", title: "a volume stalls for 3 s", needsVolume: true, happen: stalls(1, 3*time.Second, 0),
 		description: "The first node's volume answers nothing for 3 s.",
 	},
 	{
-		name: "stall-25s", title: "a volume stalls for 25 s", optional: true, needsVolume: true, happen: stalls(1, 25*time.Second),
+		name: "stall-late", title: "a volume stalls for 3 s, 25 s after the start", optional: true, needsVolume: true,
+		prepare: (*day).awaitLateStall, happen: stalls(1, 3*time.Second, 0),
+		description: "The first node's volume answers nothing for 3 s, when the producer has run for at least 25 s.",
+	},
+	{
+		name: "stall-series", title: "a volume stalls four times for 3 s", optional: true, needsVolume: true,
+		happen:      stalls(4, 3*time.Second, 3500*time.Millisecond),
+		description: "The first node's volume answers nothing for 3 s, four times, with pauses of 3.5 s. Unlike a single stall, some of these meet a commit of the file system's own journal.",
+	},
+	{
+		name: "stall-25s", title: "a volume stalls for 25 s", optional: true, needsVolume: true, happen: stalls(1, 25*time.Second, 0),
 		description: "The first node's volume answers nothing for 25 s.",
 	},
 	{
@@ -140,11 +151,16 @@ func (d *day) createWideTopic(ctx context.Context) error {
 	return outcome{appended: d.other.partitions}.agreesWith(size)
 }
 
-func stalls(count int, each time.Duration) func(*day, context.Context) error {
+// awaitLateStall lets the logs use up what they have reserved at their start.
+func (d *day) awaitLateStall(ctx context.Context) error {
+	return wait.Sleep(ctx, d.shortened(25*time.Second)-aftermath-time.Since(d.began))
+}
+
+func stalls(count int, each, pause time.Duration) func(*day, context.Context) error {
 	return func(d *day, ctx context.Context) error {
 		for i := range count {
 			if i > 0 {
-				time.Sleep(d.shortened(time.Second))
+				time.Sleep(d.shortened(pause))
 			}
 			if err := d.session.volumes[d.row.disk][0].Stall(ctx, d.shortened(each)); err != nil {
 				return err

@@ -146,7 +146,7 @@ func (r row) obstacle(l layout) string {
 		return "can only run on one node with a volume"
 	case r.kind == report.Day && len(r.events) == 0:
 		return "needs three nodes or a volume for these events"
-	case l.nodes == 1 && r.stopsFollower:
+	case l.nodes == 1 && (r.stopsFollower || len(r.replicas) > 0):
 		return "can only run on three nodes"
 	case l.zones && r.setting == besideBookKeeper:
 		return "cannot run in zones"

@@ -21,6 +21,7 @@ type row struct {
 	ownLength                bool    // A round takes as long as it needs, on a new topic. There is no warm-up, and a third of the rounds.
 	farClient                bool    // Its client needs the listener that is 40 ms away.
 	stopsFollower            bool    // The last node leads no partition of its topic.
+	replicas                 []int32 // Unless it is empty, these nodes have each partition of its topic, and the first leads.
 	keepsTopic               bool    // Its topic is not replaced or dropped from the page cache, because later rounds read it.
 	hasFloor                 bool    // It needs only the requests that the floor serves.
 	sustained                bool    // Each round follows an unmeasured one at once, so the server has adapted to the load.
@@ -299,5 +300,27 @@ var rows = []row{
 		name: "day-10k", title: "working day at 10,000 records/s", kind: report.Day, partitions: 12, withoutFlush: true, ownLength: true,
 		description: "Like *working day*, but the producer sends 10,000 records a second.",
 		load:        workingDay{recordsPerSecond: 10_000}.run,
+	},
+	{
+		name: "day-follower", title: "working day of a follower", kind: report.Day, partitions: 12, withoutFlush: true, ownLength: true,
+		description: "Like *working day*, but the second node leads all partitions, so a stall meets a follower.",
+		replicas:    []int32{2, 3, 1}, load: workingDay{recordsPerSecond: 1000}.run,
+	},
+	{
+		name: "day-leader", title: "working day of a leader", kind: report.Day, partitions: 12, withoutFlush: true, ownLength: true,
+		description: "Like *working day*, but the first node leads all partitions, so a stall meets their leader.",
+		replicas:    []int32{1, 2, 3}, load: workingDay{recordsPerSecond: 1000}.run,
+	},
+	{
+		name: "day-one-follower", title: "working day of a follower with one partition at 10 MB/s", kind: report.Day,
+		partitions: 1, withoutFlush: true, ownLength: true,
+		description: "Like *working day of a follower*, but the producer sends 10,000 records a second to one partition.",
+		replicas:    []int32{2, 3, 1}, load: workingDay{recordsPerSecond: 10_000}.run,
+	},
+	{
+		name: "day-one-leader", title: "working day of a leader with one partition at 10 MB/s", kind: report.Day,
+		partitions: 1, withoutFlush: true, ownLength: true,
+		description: "Like *working day of a leader*, but the producer sends 10,000 records a second to one partition.",
+		replicas:    []int32{1, 2, 3}, load: workingDay{recordsPerSecond: 10_000}.run,
 	},
 }

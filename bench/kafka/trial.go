@@ -207,7 +207,7 @@ func (t *trial) ensureTopic(ctx context.Context) error {
 	}
 	created := topic{
 		cluster: t.cluster, disk: t.row.disk, name: t.session.newTopicName(), partitions: t.row.partitions,
-		configs: t.side.topicConfigs(), lastFollows: t.row.stopsFollower,
+		configs: t.side.topicConfigs(), lastFollows: t.row.stopsFollower, replicas: t.row.replicas,
 	}
 	if err := created.create(ctx); err != nil {
 		return err
