@@ -104,6 +104,9 @@ func stalledDisk(d condition.Condition) Cause {
 	case d.GivesWay:
 		c.Detail = c.Detail.and("Any replicas on that disk leave the in-sync sets where min.insync.replicas allows it. " +
 			"Check the device and its other load.")
+	case d.GivesWayEarly:
+		c.Detail = c.Detail.and("The replicas of topics with gregor.flush.replicas=all-but-one on that disk leave the in-sync sets " +
+			"where min.insync.replicas allows it. Other writes with acks=all wait for the disk. Check the device and its other load.")
 	default:
 		c.Detail = c.Detail.and("Writes with acks=all wait for it. Check the device and its other load.")
 	}

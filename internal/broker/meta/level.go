@@ -61,6 +61,10 @@ const AllButOneLevel = 12
 // an earlier release would reject the whole request.
 const LeaveReasonLevel = 13
 
+// GiveWayEarlyLevel is the lowest level of GregorVersion at which a disk gives way as soon as it blocks the appends of topics with
+// gregor.flush.replicas=all-but-one. A leader of an earlier release would wait for such a replica, and propose it again and again.
+const GiveWayEarlyLevel = 13
+
 // LosslessLevel is the lowest level of GregorVersion with Partition.Lossless.
 const LosslessLevel = 13
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/node/admin"
 	"gregor/internal/broker/node/health"
@@ -63,6 +64,8 @@ func (n *Node) makeMonitor() {
 		KeyIndexComplete: h.keyIndexComplete,
 		Names:            n.connector,
 		Resign:           func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
+		HeartbeatNow:     func() { n.replicas.heartbeatNow() },
+		Succeeded:        h.succeeded,
 	})
 }
 
@@ -171,6 +174,35 @@ func (h *healthHost) act(s *health.State) {
 	case h.disconnectedAt.IsZero(), s.MetadataHangs && time.Since(h.disconnectedAt) >= disconnectInterval:
 		h.disconnectedAt = time.Now()
 		h.disconnectClients()
+	}
+}
+
+// succeeded implements health.Config.Succeeded. The producers of a partition that has another leader now may wait for an append
+// that the kernel has blocked, so only the end of their connections can tell them.
+func (h *healthHost) succeeded(successors []meta.Leadership) {
+	var topics []string
+	for _, s := range h.served.setSuccessors(successors) {
+		p := h.table().ByID(s.Topic, s.Partition)
+		if p == nil {
+			continue
+		}
+		if epoch, leads := p.LeaderEpoch(); leads && epoch < s.LeaderEpoch {
+			topics = append(topics, p.Topic())
+		}
+	}
+	topics = slices.Compact(topics)
+	if len(topics) == 0 {
+		return
+	}
+
+	for _, c := range h.server.wire.OpenConns() {
+		wrote := func(topic string) bool {
+			_, found := c.LastWrite(topic)
+			return found
+		}
+		if slices.ContainsFunc(topics, wrote) {
+			c.Disconnect()
+		}
 	}
 }
 

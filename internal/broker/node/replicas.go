@@ -141,6 +141,9 @@ func (h *replicaHost) startMaintenance() {
 			h.table.MarkImpaired(conditions, now)
 			marked = len(conditions) > 0
 		}
+		if len(h.health.State().Own) == 0 { // The controller would keep an impaired broker out.
+			h.table.RemindLeaders()
+		}
 		h.metrics.Sample(now)
 	})
 	h.cleaner.Start(h.table)
@@ -160,6 +163,12 @@ func (h *replicaHost) stopMaintenance() {
 func (h *replicaHost) handOver(ctx context.Context) {
 	if h.membership != nil {
 		h.membership.ControlledShutdown(ctx)
+	}
+}
+
+func (h *replicaHost) heartbeatNow() {
+	if h.membership != nil {
+		h.membership.HeartbeatNow()
 	}
 }
 

@@ -3,10 +3,12 @@
 package node
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/node/authz"
 	"gregor/internal/broker/replica"
 	"gregor/internal/config"
@@ -26,6 +28,7 @@ type servedImage struct {
 	mu              sync.Mutex // guards the rest, and changes of access; no disk is used beneath it
 	applied, newest *meta.Image
 	withdrawn       bool
+	successors      []meta.Leadership // those of the last reply to a heartbeat
 }
 
 func newServedImage(live *config.Live, access *authz.Authorization) *servedImage {
@@ -74,6 +77,27 @@ func (s *servedImage) setWithdrawn(withdrawn bool) {
 	}
 }
 
+// setSuccessors shows the leaders that have replaced this broker, until its own metadata has them. It returns those
+// that the previous call did not have.
+func (s *servedImage) setSuccessors(successors []meta.Leadership) (added []meta.Leadership) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(successors)+len(s.successors) == 0 {
+		return nil
+	}
+
+	key := func(l meta.Leadership) plan.PartitionAtEpoch {
+		return plan.PartitionAtEpoch{Topic: l.Topic, Partition: l.Partition, Epoch: l.LeaderEpoch}
+	}
+	known := map[plan.PartitionAtEpoch]bool{}
+	for _, l := range s.successors {
+		known[key(l)] = true
+	}
+	s.successors = successors
+	s.publish()
+	return slices.DeleteFunc(slices.Clone(successors), func(l meta.Leadership) bool { return known[key(l)] })
+}
+
 func (s *servedImage) advance(img *meta.Image) {
 	if img.Version() < s.newest.Version() {
 		return
@@ -85,7 +109,7 @@ func (s *servedImage) advance(img *meta.Image) {
 }
 
 func (s *servedImage) publish() {
-	img := s.newest
+	img := s.newest.WithSuccessors(s.live.Broker().NodeID, s.successors)
 	if s.withdrawn {
 		img = img.AsFenced(s.live.Broker().NodeID)
 	}

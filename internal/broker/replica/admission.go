@@ -111,3 +111,13 @@ func (t *Turn) End() {
 	t.admission.End()
 	t.admission = Admission{}
 }
+
+// watchAppend lets the node notice if an append blocks that acknowledgements of gregor.flush.replicas=all-but-one wait for.
+// passesStalls is that of a Turn.
+func (p *Partition) watchAppend(passesStalls bool) storage.AppendWatch {
+	log := p.log.Load()
+	if log == nil || (!passesStalls && !p.config.Load().Log.AllButOne) {
+		return storage.AppendWatch{}
+	}
+	return log.Dir().WatchAppend()
+}

@@ -51,6 +51,7 @@ type checkedBatch struct {
 
 // admitAndAppend waits while the disk is behind, and then appends.
 func (p *Partition) admitAndAppend(b *checkedBatch, acks int16, o AppendOptions) (Result, error) {
+	defer p.watchAppend(false).End()
 	if o.Pacer == nil || !p.role.Load().leads {
 		return p.append(b, acks, o)
 	}

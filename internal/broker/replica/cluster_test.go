@@ -34,6 +34,10 @@ type cluster struct {
 	journalBytes int64
 	// tails is shared by all members whose disks have a cache id.
 	tails *storage.TailPool
+	// lanes is num.replica.fetchers, unless it is 0.
+	lanes int
+	// reportsOnlyNamed makes a leader see only the positions that a fetch names, as on the wire.
+	reportsOnlyNamed bool
 
 	mu      sync.Mutex
 	members map[int32]*member
@@ -140,6 +144,7 @@ type member struct {
 	old      atomic.Bool // of a version that repairs nothing
 	skips    atomic.Bool // it leaves out the first of several batches, as release 0.3 could
 	paused   atomic.Bool // it fetches for repairs only
+	refused  atomic.Bool // the controller refuses its next proposal
 	// publishing is held while the table takes metadata.
 	publishing sync.Mutex
 }
@@ -177,6 +182,7 @@ func (c *cluster) startMember(id int32, fs vfs.FS, paused bool) *member {
 		Topic: func(_ *meta.Image, name string) *TopicConfig { return c.configs[name] },
 		Fetch: FetchConfig{
 			Source:  func(leader int32, _ int) Source { return &memSource{c: c, me: id, leader: leader} },
+			Lanes:   func() int { return max(c.lanes, 1) },
 			BackOff: 20 * time.Millisecond,
 			Events: FetchEvents{BadBatch: func(string, int32, int32, error) {
 				c.mu.Lock()
@@ -349,7 +355,7 @@ func (m *member) LeaveISR(topic [16]byte, index, epoch int32) {
 func (m *member) ChangeISR(topic [16]byte, index int32, ch *partition.ISRChange) {
 	m.c.asked <- func() {
 		p := m.c.img.TopicByID(topic).Partition(index)
-		ok := p.LeaderEpoch == ch.LeaderEpoch && p.PartitionEpoch == ch.PartitionEpoch
+		ok := !m.refused.Swap(false) && p.LeaderEpoch == ch.LeaderEpoch && p.PartitionEpoch == ch.PartitionEpoch
 		var isr []int32
 		for i, r := range ch.ISR {
 			isr = append(isr, int32(r))
@@ -683,7 +689,7 @@ func (s *memSource) read(a *FetchAnswer, m *member, q *FetchRequest, parts []Fet
 				LastFetchedEpoch:   x.LastEpoch,
 			}
 			rq.Recheck, rq.Copies, rq.Replica = x.Recheck, true, s.me
-			if first {
+			if first && (!s.c.reportsOnlyNamed || slices.Contains(q.Partitions, x)) {
 				rq.Follower = &FollowerPosition{Replica: s.me, BrokerEpoch: q.BrokerEpoch, Cut: x.Cut, Flushed: x.Flushed, Start: x.Start}
 				rq.Follower.Cleaned = x.Cleaned
 			}

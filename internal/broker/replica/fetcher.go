@@ -461,7 +461,9 @@ func (f *fetcher) applyAll(a *FetchAnswer, bytes int, now time.Time) {
 	for i := range a.Partitions {
 		part := &a.Partitions[i]
 		if x := f.parts[part.PartitionID]; x != nil && x.until.IsZero() {
+			watch := x.p.watchAppend(turn.passesStalls)
 			f.apply(x, part, &turn, now)
+			watch.End()
 		}
 	}
 }

@@ -176,12 +176,17 @@ func newFetchers(c FetchConfig) *fetchers {
 	return s
 }
 
-// maxDirsWithOwnLanes keeps the fetchers within the number of sessions that a leader allows one replica.
-const maxDirsWithOwnLanes = 24
+// These limits keep the fetchers within the number of sessions that a leader allows one replica.
+const (
+	maxDirsWithOwnLanes = 24
+	maxDoubledLanes     = 14
+)
 
 // laneOf gives neighbouring partitions of a topic different lanes.
 //
-// Differs from Kafka: each directory has its own lanes, and at least one, so that a disk that hangs stops no other.
+// Differs from Kafka: each directory has its own lanes, and at least one, so that a disk that hangs stops no other. Topics
+// with gregor.flush.replicas=all-but-one have a second set of lanes, because an append of another topic may wait for its
+// tail or for the backlog while the disk stalls.
 func laneOf(p *Partition, lanes int) int {
 	h := uint32(p.index)
 	for _, b := range p.id {
@@ -190,7 +195,11 @@ func laneOf(p *Partition, lanes int) int {
 
 	dirs := min(len(p.table.Dirs()), maxDirsWithOwnLanes)
 	perDir := max(1, lanes/dirs)
-	return slices.Index(p.table.Dirs(), p.dir())%dirs*perDir + int(h%uint32(perDir))
+	lane := slices.Index(p.table.Dirs(), p.dir())%dirs*perDir + int(h%uint32(perDir))
+	if all := dirs * perDir; p.config.Load().Log.AllButOne && all <= maxDoubledLanes {
+		return all + lane
+	}
+	return lane
 }
 
 // forPartition returns the fetcher for a partition; nil if this node never follows.
@@ -214,16 +223,20 @@ func (s *fetchers) forPartition(leader int32, p *Partition) *fetcher {
 	return f
 }
 
-// SpreadFetchers moves each partition that follows to the fetcher that it would get now. Its present fetcher hands it over
-// between two fetches.
+// SpreadFetchers moves each partition that follows to the fetcher that it would get now.
 func (t *Table) SpreadFetchers() {
 	for _, p := range t.All() {
 		p.mu.Lock()
-		if p.following.fetcher != nil {
-			p.changedLane.Store(true)
-			p.following.fetcher.refetch(p)
-		}
+		p.reviewLane()
 		p.mu.Unlock()
+	}
+}
+
+// reviewLane has the partition's fetcher hand it over between two fetches, if it belongs to another lane now. mu is held.
+func (p *Partition) reviewLane() {
+	if f := p.following.fetcher; f != nil && f != f.set.forPartition(f.leader, p) {
+		p.changedLane.Store(true)
+		f.refetch(p)
 	}
 }
 

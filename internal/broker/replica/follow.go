@@ -132,6 +132,32 @@ func (p *Partition) reportAgain() {
 	}
 }
 
+// RemindLeaders lets the followers that have caught up, and are not in sync, report their positions again. A leader repeats a
+// proposal that the controller has refused only after such a report, and an idle partition sends none by itself.
+// Call it about once a second.
+func (t *Table) RemindLeaders() {
+	if !t.outOfSync.Swap(false) {
+		return
+	}
+
+	r := t.newRound()
+	for _, p := range t.All() {
+		if s := p.membership.Load(); s == nil || s.inSync {
+			continue
+		}
+		t.outOfSync.Store(true)
+		if p.lag.Load() > 0 || p.fetchFails.Load() {
+			continue
+		}
+		r.addPeriodic(p, func() {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.reportAgain()
+		})
+	}
+	r.wait()
+}
+
 // stopFollowing removes the partition from its fetcher; mu is held.
 func (p *Partition) stopFollowing() {
 	if p.following.fetcher != nil {

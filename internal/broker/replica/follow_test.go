@@ -7,12 +7,14 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // A leader that was isolated has written records that no other replica has. When it comes
@@ -311,4 +313,22 @@ func TestFollowersDiskFails(t *testing.T) {
 	c.mu.Unlock()
 	m.table.Close()
 	m.dir.Abandon()
+}
+
+func TestAnIdleFollowerJoinsAfterARefusal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		defer c.close()
+		c.reportsOnlyNamed = true
+		c.topic(1, "t", 1, nil)
+		c.member(1).refused.Store(true)
+		c.elect(1, 1, 1)
+		time.Sleep(time.Minute)
+		assert.Equal(t, "the size of the ISR after the refusal", len(c.isr(1)), 1)
+
+		c.member(2).table.RemindLeaders()
+		time.Sleep(time.Second)
+		assert.Equal(t, "the size of the ISR after the reminder", len(c.isr(1)), 2)
+	})
 }

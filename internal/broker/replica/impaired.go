@@ -31,9 +31,10 @@ func (p *Partition) markImpaired(conditions []condition.Condition, now time.Time
 		return
 	}
 
-	members, durable := p.membership.Load(), p.config.Load().Log.Durable
+	members, config := p.membership.Load(), p.config.Load().Log
+	topic := condition.Topic{Durable: config.Durable, AllButOne: config.AllButOne}
 	for i, dir := range members.dirs {
-		impaired := slices.ContainsFunc(conditions, func(c condition.Condition) bool { return c.DirID == dir && c.HoldsUp(durable) })
+		impaired := slices.ContainsFunc(conditions, func(c condition.Condition) bool { return c.DirID == dir && c.HoldsUp(topic) })
 		p.applyEffects(p.leader.SetImpaired(partition.Replica(members.replicas[i]), impaired, now))
 	}
 }

@@ -99,7 +99,11 @@ func (f *fetcher) flushStarts(now time.Time) {
 		if log == nil || !x.p.config.Load().Log.Durable {
 			continue
 		}
-		if err := log.SyncLogStart(); err != nil {
+
+		watch := x.p.watchAppend(false)
+		err := log.SyncLogStart()
+		watch.End()
+		if err != nil {
 			x.p.failed(err)
 			f.retryLater(x, now)
 		}

@@ -98,6 +98,9 @@ func (p *Partition) leaveISR() {
 // and is no longer a member of the ISR or the ELR is fetched again.
 func (p *Partition) setMembership(s *membership) {
 	p.membership.Store(s)
+	if !s.inSync {
+		p.table.outOfSync.Store(true)
+	}
 	if p.damaged.Load() {
 		wait.Wake(p.table.repairs.wake) // there may be another replica to ask
 	}

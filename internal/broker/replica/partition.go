@@ -66,7 +66,7 @@ type Partition struct {
 
 	// firstDir was chosen for the log when the partition came here. It may be nil, and never changes.
 	firstDir *storage.Dir
-	// changedLane is set from the end of a follower's move, or a change of num.replica.fetchers, until its fetcher has seen that.
+	// changedLane is set from the end of a follower's move, or a change of its lane's settings, until its fetcher has seen that.
 	changedLane atomic.Bool
 	// committedEpoch is the newest leader epoch that Apply has seen.
 	committedEpoch atomic.Int32
@@ -391,6 +391,7 @@ func (p *Partition) configure(now time.Time) {
 		p.publishRole()
 	case p.follower != nil:
 		p.applyFollowerEffects(p.follower.Configure(c.Log.Durable))
+		p.reviewLane()
 	}
 }
 

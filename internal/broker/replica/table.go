@@ -111,6 +111,7 @@ type Table struct {
 	found       map[storage.Name]bool
 	fetchers    *fetchers
 	repairs     *repairs
+	outOfSync   atomic.Bool  // a partition may be outside its ISR
 	logsLost    atomic.Bool  // a partition may have lost its log
 	opensFailed atomic.Bool  // a log could not be opened since the start
 	dirsMissing atomic.Bool  // a replica has been in a missing directory since the start

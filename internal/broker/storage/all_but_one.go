@@ -18,14 +18,15 @@ import (
 //     flushed end, and nothing is deleted, compacted or stored because of a record that a power cut
 //     can still remove. The controller counts every stop without the clean marker as a loss.
 //   - Acknowledgements go on only while this node takes appends. So during a stall the backlog has
-//     more room for these logs. Their bytes wait in the page cache, because the journal's entries and
-//     the tails keep their own limits.
+//     more room for these logs. Their bytes wait in the page cache, because the journal's entries keep
+//     their own limit, and these logs have no tails.
 //   - One commit of that whole backlog would hold up all other topics. So the committer catches up
 //     in steps of the backlog's usual limit. It postpones the logs that do not fit into a step, and
-//     writes a large log to the disk piece by piece before it syncs that log.
+//     writes a large log to the disk piece by piece before it syncs that log. Each step
+//     makes room for half as many new bytes, so appends go on, and the backlog still shrinks.
 //
 // For example, a disk with a limit of 8 MiB stalls for 3 s while a log gets 10 MiB a second. After
-// the stall, three commits each write 8 MiB of that log, and the fourth syncs it.
+// the stall, three commits each write 8 MiB of that log, and the fourth syncs the rest, including what has come meanwhile.
 
 // stallRoomShare is the part of the memory limit that the backlog may take during a stall. The collector
 // leaves an eighth of the limit to the kernel, which counts the unwritten pages of a container.
@@ -38,6 +39,8 @@ const (
 type catchUp struct {
 	// since is when that stall began, as a duration since Dir.opened. It is 0 if there is no such backlog.
 	since atomic.Int64
+	// room is the size that the backlog may have while since is set. A stall sets it, and each commit lowers it.
+	room atomic.Int64
 
 	// committer.committing guards the other fields, which describe the running commit.
 	// left is how many more bytes the commit may take. Logs without the setting first use
@@ -54,20 +57,22 @@ type segmentRange struct {
 	position, bytes int64
 }
 
-// HasStallRoom reports whether the disk stalls, and the backlog can take further appends that need not wait for this disk.
+// HasStallRoom reports whether the disk stalls or catches up, and the backlog can take further appends that need not wait for this disk.
 func (d *Dir) HasStallRoom() bool {
 	b, since := &d.backlog, d.CommitSince()
-	if since.IsZero() || b.bytes()+b.admitted.Load() >= min(d.memory.budget.Limit()/stallRoomShare, mostStallRoom) {
+	catchUp, taken := &d.committer.catchUp, b.bytes()+b.admitted.Load()
+	if taken >= min(d.memory.budget.Limit()/stallRoomShare, mostStallRoom) {
 		return false
 	}
 
 	b.mu.Lock()
-	stalls := b.limit.IsStall(b.committing.Load(), time.Since(since))
+	stalls := !since.IsZero() && b.limit.IsStall(b.committing.Load(), time.Since(since))
 	b.mu.Unlock()
 	if stalls {
-		d.committer.catchUp.since.CompareAndSwap(0, int64(since.Sub(d.opened)))
+		catchUp.room.Store(taken + b.most.Load())
+		catchUp.since.CompareAndSwap(0, int64(since.Sub(d.opened)))
 	}
-	return stalls
+	return stalls || (catchUp.isUnderWay() && taken < catchUp.room.Load())
 }
 
 // TryAdmitInStall is TryAdmit for the room of HasStallRoom. The append passes the writers that wait.
@@ -119,6 +124,13 @@ func (c *catchUp) postponesLocked(l *Log) bool {
 func (c *catchUp) jobsMade() {
 	if !c.hasPostponed {
 		c.since.Store(0)
+	}
+}
+
+// stepEnded follows a commit that has taken so many bytes from the backlog.
+func (c *catchUp) stepEnded(bytes int64) {
+	if c.isUnderWay() {
+		c.room.Add(-bytes / 2)
 	}
 }
 

@@ -52,6 +52,18 @@ func (d stallingDir) fill() (mib int64) {
 	return mib
 }
 
+// writeAt limits the disk's rate for the log. A sync of the log writes what no earlier call has written.
+func (d stallingDir) writeAt(bytesPerSecond time.Duration) {
+	var written atomic.Int64
+	d.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "/d/t-0/*.log", Before: func(c vfs.Call) {
+		upTo := c.Off + c.N
+		if c.N == 0 {
+			upTo = d.log.Size()
+		}
+		time.Sleep(time.Duration(upTo-written.Swap(upTo)) * time.Second / bytesPerSecond)
+	}})
+}
+
 func TestAllButOneKeepsTheLogsHighWatermarkOnTheDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -119,15 +131,7 @@ func catchUpInSteps(t *testing.T, allButOne bool) {
 		assert.Equal(t, "whether other logs are admitted", d.TryAdmit(1), false)
 		assert.Equal(t, "the lag", d.Workload().Lag.Round(time.Second), 3*time.Second)
 
-		// The disk now writes 10 MiB a second. A sync of the log writes what no earlier call has written.
-		var written atomic.Int64
-		d.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "/d/t-0/*.log", Before: func(c vfs.Call) {
-			upTo := c.Off + c.N
-			if c.N == 0 {
-				upTo = d.log.Size()
-			}
-			time.Sleep(time.Duration(upTo-written.Swap(upTo)) * time.Second / (10 << 20))
-		}})
+		d.writeAt(10 << 20)
 		end()
 		for began := time.Now(); d.log.Flushed() < d.log.End(); began = time.Now() {
 			assert.Must(metadata.Append(testBatch(1, 1, 100), Append{}))
@@ -150,4 +154,86 @@ func catchUpInSteps(t *testing.T, allButOne bool) {
 		defer again.Abandon()
 		assert.Equal(t, "the end after a power cut", again.log.End(), d.log.End())
 	})
+}
+
+// The other log shows that the same appends do get a tail.
+func TestAllButOneAppendsWaitForNoTail(t *testing.T) {
+	inTailed(t, func(t *testing.T, j *tailed) {
+		config := LogConfig{Create: true, Durable: true, AllButOne: true}.WithDefaults()
+		spare := assert.Must(j.d.Open(Name{"t", 1}, testID, config))
+		j.produce(spare, 12)
+		j.wantTails(1)
+
+		j.l.Configure(config)
+		j.produceLong(j.l)
+		j.wantTails(0)
+		assert.Equal(t, "the size of the file that had a tail", int64(len(j.read(firstSegment))), j.l.Size())
+	})
+}
+
+func TestAllButOneNoticesOneAppendThatBlocksAmongOthers(t *testing.T) {
+	t.Parallel()
+	var d Dir
+	for _, checksBefore := range []int{0, 1} {
+		for range checksBefore {
+			d.AppendBlocks()
+		}
+		blocked := d.WatchAppend()
+		assert.Equal(t, "whether an append blocks that has just begun", d.AppendBlocks(), false)
+		for range 3 {
+			d.WatchAppend().End()
+			assert.Equal(t, "whether it blocks at a later check", d.AppendBlocks(), true)
+		}
+		blocked.End()
+
+		for range 3 {
+			quick := d.WatchAppend()
+			assert.Equal(t, "whether appends block of which each check meets another", d.AppendBlocks(), false)
+			quick.End()
+		}
+	}
+}
+
+// The disk writes 20 MiB a second after a stall that has left 32 MiB.
+func TestAllButOneIsAdmittedWhileTheDiskCatchesUp(t *testing.T) {
+	t.Parallel()
+	const batchBytes, pause = 256 << 10, 50 * time.Millisecond
+	for _, batches := range []int{1, 8} { // These are a quarter of the disk's rate, and twice that rate.
+		synctest.Test(t, func(t *testing.T) {
+			d := openStallingDir(t, vfs.NewMem())
+			defer d.Abandon()
+			d.memory.budget = memory.NewWithUsage(512<<20, func() int64 { return 0 })
+			end := d.stall(t)
+			defer end()
+			offer := func() (isAdmitted bool) {
+				if !d.TryAdmit(batchBytes) && !d.TryAdmitInStall(batchBytes) {
+					return false
+				}
+				assert.Must(d.log.Append(testBatch(1, 1, batchBytes), Append{}))
+				d.EndAdmission(batchBytes)
+				return true
+			}
+			time.Sleep(3 * time.Second)
+			for range (32 << 20) / batchBytes {
+				offer()
+			}
+
+			d.writeAt(20 << 20)
+			end()
+			synctest.Wait()
+			refused := 0
+			for began := time.Now(); d.committer.catchUp.isUnderWay(); time.Sleep(pause) {
+				for range batches {
+					if !offer() {
+						refused++
+					}
+				}
+				if time.Since(began) > 5*time.Second {
+					t.Errorf("the disk is behind by %d bytes after 5 s, want it to have caught up", d.Workload().Backlog)
+					return
+				}
+			}
+			assert.Equal(t, "whether appends had to wait", refused > 0, batches > 1)
+		})
+	}
 }

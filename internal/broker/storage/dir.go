@@ -110,15 +110,16 @@ type Dir struct {
 	// stoppedByKafka is set at the first start after the takeover of a directory that was closed cleanly.
 	stoppedByKafka bool
 
-	clean         bool
-	sameBoot      bool // the system was not restarted since the last start
-	previousEpoch int64
-	brokerEpoch   atomic.Int64
-	failed        atomic.Pointer[error]
-	offline       chan struct{} // closed when failed is set
-	opened        time.Time     // other times are stored relative to it, because the wall clock may be set
-	appends       appendTracker
-	compared      atomic.Int64 // counts the logs without records that Open has found in the catalogue
+	clean          bool
+	sameBoot       bool // the system was not restarted since the last start
+	previousEpoch  int64
+	brokerEpoch    atomic.Int64
+	failed         atomic.Pointer[error]
+	offline        chan struct{} // closed when failed is set
+	opened         time.Time     // other times are stored relative to it, because the wall clock may be set
+	appends        appendTracker
+	watchedAppends watchedAppends
+	compared       atomic.Int64 // counts the logs without records that Open has found in the catalogue
 
 	mu      sync.Mutex
 	logs    map[Name]*Log

@@ -52,3 +52,42 @@ func (d *Dir) AppendSince(now time.Time) time.Time {
 	}
 	return oldest
 }
+
+// watchedAppends detects that one append does not return, even while others do. It counts only the appends that
+// topics with LogConfig.AllButOne wait for.
+//
+// An append counts in the generation in which it began. Each check begins a new generation, unless the one before
+// still has appends. Those have then been under way since before the previous check.
+type watchedAppends struct {
+	generation atomic.Uint32 // 0 or 1
+	underWay   [2]atomic.Int64
+}
+
+// AppendWatch is an append that AppendBlocks knows of. The zero value is an append that is not watched.
+type AppendWatch struct{ underWay *atomic.Int64 }
+
+// WatchAppend is called before anything of an append that may wait for the disk, including its admission.
+func (d *Dir) WatchAppend() AppendWatch {
+	underWay := &d.watchedAppends.underWay[d.watchedAppends.generation.Load()]
+	underWay.Add(1)
+	return AppendWatch{underWay}
+}
+
+// End follows the append.
+func (w AppendWatch) End() {
+	if w.underWay != nil {
+		w.underWay.Add(-1)
+	}
+}
+
+// AppendBlocks reports whether a watched append has been under way since before the previous call. It never waits.
+// Only one goroutine may call it.
+func (d *Dir) AppendBlocks() bool {
+	w := &d.watchedAppends
+	earlier := 1 - w.generation.Load()
+	if w.underWay[earlier].Load() > 0 {
+		return true
+	}
+	w.generation.Store(earlier)
+	return false
+}

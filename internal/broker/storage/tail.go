@@ -14,7 +14,8 @@ import (
 
 // A busy log keeps the end of its active segment in memory (segment.Tail), which a kill loses. Invariants:
 //   - Only appends that are not acknowledged before their commit go to a tail. Any other ends it first.
-//     With LogConfig.AllButOne the commit may be that of the other replicas, and a kill counts as a loss.
+//   - No append of a log with LogConfig.AllButOne goes to a tail, because a tail takes only a few MiB while the
+//     disk stalls. If the log has a tail when it gets that setting, its next append ends the tail.
 //   - Whatever takes the active segment out of use, or its name away, ends the tail first.
 //   - A byte without an entry in the journal is in the file before a later entry of its log is written.
 //   - The log is named in gregor-boot before its first tail (boot_id.go).
@@ -72,7 +73,7 @@ func (t *logTail) hasReaderBefore(place pace.Place, slackBytes int64) bool {
 func (t *logTail) chooseLocked(cfg *LogConfig, h *segment.Handle, n int64, awaitsCommit bool) error {
 	l := t.log
 	pool := l.dir.cfg.Tails
-	allowed := awaitsCommit && l.dir.tails.enabled.Load() && l.mayJournalLocked(cfg) && !l.commits.truncating
+	allowed := awaitsCommit && !cfg.AllButOne && l.dir.tails.enabled.Load() && l.mayJournalLocked(cfg) && !l.commits.truncating
 	if !allowed || l.dir.committer.speed.isLargePart(n) || l.dir.Full() || !h.MayIdle() {
 		t.choice.Interrupted = true
 		return t.endLocked()

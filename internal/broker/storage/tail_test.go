@@ -168,7 +168,11 @@ func TestWhatEndsATail(t *testing.T) {
 		"deletion":        func(j *tailed) error { return j.d.Delete(j.l.Name()) },
 		"clean stop":      func(j *tailed) error { return j.d.Close() },
 		"not durable":     func(j *tailed) error { j.l.Configure(LogConfig{}.WithDefaults()); return nil },
-		"idleness":        func(*tailed) error { time.Sleep(3 * pace.TailPeriod); return nil },
+		"an append with all-but-one": func(j *tailed) error {
+			j.l.Configure(LogConfig{Durable: true, AllButOne: true}.WithDefaults())
+			return j.add(j.l)
+		},
+		"idleness": func(*tailed) error { time.Sleep(3 * pace.TailPeriod); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inTailed(t, func(t *testing.T, j *tailed) {

@@ -43,6 +43,9 @@ type Condition struct {
 	Rate int64 `json:"bytes_per_second,omitempty"`
 	// GivesWay reports that the disks of other brokers do better, so that the replicas in Dir leave the in-sync sets where they can.
 	GivesWay bool `json:"gives_way,omitempty"`
+	// GivesWayEarly is GivesWay for the topics with gregor.flush.replicas=all-but-one alone, whose appends a stall has blocked.
+	// It is set for DiskSlow only.
+	GivesWayEarly bool `json:"gives_way_early,omitempty"`
 	// Recovering reports that a slow disk is quick again, but not yet for long enough.
 	Recovering bool `json:"recovering,omitempty"`
 	// StaleName is set for Unreachable if Peer has just started, and its host name does not lead Node to it.
@@ -86,7 +89,20 @@ func (c Condition) String() string {
 	return fmt.Sprintf("node %d reports %s", c.Node, c.Kind)
 }
 
+// Topic has the settings by which a disk's condition holds up a topic.
+type Topic struct {
+	// Durable is gregor.durable, and AllButOne is set while the topic has gregor.flush.replicas=all-but-one.
+	Durable, AllButOne bool
+}
+
 // HoldsUp tells whether a replica in Dir is to stay out of the in-sync set. Only durable topics wait for slow syncs.
-func (c Condition) HoldsUp(durable bool) bool {
-	return c.GivesWay && (c.Kind == DiskHangs || (c.Kind == DiskSlow && durable))
+func (c Condition) HoldsUp(t Topic) bool {
+	switch c.Kind {
+	case DiskHangs:
+		return c.GivesWay
+	case DiskSlow:
+		return (c.GivesWay && t.Durable) || (c.GivesWayEarly && t.AllButOne)
+	default:
+		return false
+	}
 }

@@ -287,6 +287,9 @@ func (m *Members) Heartbeat(img *meta.Image, b plan.HeartbeatRequest) ([]meta.Re
 
 	m.noteVitals(b, now)
 	reply.Peers = m.cfg.Env.Vitals.PeersOf(img, b.Broker)
+	if reply.Peers != nil {
+		reply.Peers.Successors = plan.Successors(img, b)
+	}
 	reply.AskedLogEnds = m.logs.reply(sender, reply.Fenced && !b.ShutDown)
 	return records, reply, nil
 }

@@ -23,6 +23,9 @@ func (m *Members) noteVitals(b plan.HeartbeatRequest, now time.Time) {
 		return
 	}
 	m.cfg.Env.Vitals[b.Broker] = b.Vitals
+	if b.Vitals.GivesWayEarly() {
+		m.vitalsCheckedAt = time.Time{} // The next tick checks them.
+	}
 }
 
 // checkVitals forgets the vitals and reports of logs that are too old, and acts on the others.

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/diagnose/condition"
 	"gregor/internal/testing/assert"
 )
 
@@ -49,4 +50,20 @@ func TestANewControllerEndsAReassignmentOnceNoGapsAreReported(t *testing.T) {
 		assert.Equal(t, "with gaps", replicasAfter(&plan.Vitals{Incomplete: []plan.IncompleteReplica{{Topic: topic}}}), both)
 		assert.Equal(t, "after the repair", replicasAfter(&plan.Vitals{}), []int32{1})
 	})
+}
+
+func TestVitalsAreCheckedAtTheNextTickIfABrokerGivesWayEarly(t *testing.T) {
+	t.Parallel()
+	for _, isEarly := range []bool{true, false} {
+		m := NewMembers(&Controller{}, MembersConfig{Session: time.Second})
+		m.givingWay = true // No decision is queued.
+		began := time.Now()
+		m.checkVitals(began)
+
+		slow := condition.Condition{Kind: condition.DiskSlow, GivesWay: !isEarly, GivesWayEarly: isEarly}
+		m.noteVitals(plan.HeartbeatRequest{Broker: 1, Vitals: &plan.Vitals{Conditions: []condition.Condition{slow}}}, began)
+		m.checkVitals(began.Add(tickInterval))
+		assert.Equal(t, "whether the vitals were checked again", m.vitalsCheckedAt.After(began), isEarly)
+		m.stop()
+	}
 }

@@ -26,7 +26,7 @@
 //   - Elections on request and of preferred leaders: elect_leaders.go, preferred_leaders.go.
 //   - Elections among replicas that may lack records: unclean_election.go, longest_log.go, candidates.go,
 //     log_ends.go.
-//   - Leaders that give way although they are alive: give_way.go, vitals.go, key_indexes.go.
+//   - Leaders that give way although they are alive: give_way.go, successors.go, vitals.go, key_indexes.go.
 //   - Placing and moving replicas: placement.go, reassign*.go, auto_balance.go, throttle_expiry.go.
 //   - Security and quotas: acls.go, scram.go, tokens.go, quotas.go.
 //   - Tiered storage, backups and restores: tier.go, backup*.go, restore_gaps.go.

@@ -16,6 +16,7 @@ import (
 //
 //	G1  A replica on a disk that hangs leaves the ISR if a member with a better disk stays.
 //	G2  A replica of a durable topic on a slow disk leaves if min.insync.replicas members with better disks stay.
+//	    With gregor.flush.replicas=all-but-one, a disk counts as slow as soon as a stall blocks the appends.
 //	G3  A leader that most replicas cannot reach, or too few for a commit, hands over to a member that more of them
 //	    reach, if those are enough for a commit. It leaves the ISR if min.insync.replicas members stay. A member that
 //	    lacks CPU time does not take over, because that may be why it has missed the leader's answers.
@@ -169,11 +170,21 @@ func (s *partitionChange) fitToLead(t *meta.Topic, index int32, p *meta.Partitio
 func (s *partitionChange) diskCondition(t *meta.Topic, p *meta.Partition, r int32) *condition.Condition {
 	conditions := s.vitals().conditionsOf(r)
 	for i := range conditions {
-		if c := &conditions[i]; c.DirID == p.Dir(r) && c.HoldsUp(s.durable(t)) {
+		if c := &conditions[i]; c.DirID == p.Dir(r) && c.HoldsUp(s.diskSettings(t)) {
 			return c
 		}
 	}
 	return nil
+}
+
+func (s *partitionChange) diskSettings(t *meta.Topic) condition.Topic {
+	return condition.Topic{Durable: s.durable(t), AllButOne: commitsByAllButOne(s.img, t)}
+}
+
+// commitsByAllButOne tells whether a topic has gregor.flush.replicas=all-but-one at present.
+func commitsByAllButOne(img *meta.Image, t *meta.Topic) bool {
+	value, _ := img.Settings(meta.TopicResource, t.Name).Get(config.TopicFlushReplicas)
+	return config.IsAllButOne(value)
 }
 
 func (s *partitionChange) durable(t *meta.Topic) bool {

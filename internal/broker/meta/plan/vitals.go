@@ -36,6 +36,11 @@ type Vitals struct {
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 }
 
+// GivesWayEarly tells whether acknowledgements may be waiting for the controller to act on these vitals.
+func (v *Vitals) GivesWayEarly() bool {
+	return slices.ContainsFunc(v.Conditions, func(c condition.Condition) bool { return c.GivesWayEarly })
+}
+
 // Headroom is the memory that a broker has left for new partitions.
 type Headroom struct {
 	Broker int32 `json:"broker"`
@@ -78,6 +83,8 @@ type PeerVitals struct {
 	Headrooms []Headroom `json:"rooms,omitempty"`
 	// Addresses has Vitals.Addresses by broker.
 	Addresses map[int32][]netip.Addr `json:"addresses,omitempty"`
+	// Successors is the result of the function Successors.
+	Successors []meta.Leadership `json:"successors,omitempty"`
 }
 
 // ClusterVitals are the current vitals by broker.

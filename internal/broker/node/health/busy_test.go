@@ -68,6 +68,7 @@ func newBusyRigWith(t *testing.T, counted bool, journal *simvolume.Volume, check
 	r := &busyRig{t: t, volume: simvolume.New(vfs.NewMem(), simvolume.Speed{BytesPerSecond: volumeRate, Latency: ms})}
 	r.peers = &plan.PeerVitals{InService: 1, QuickestDelay: ms, MedianDelay: ms}
 	r.Monitor = New(Config{
+		HeartbeatNow: func() {}, Succeeded: func([]meta.Leadership) {},
 		Node: 1, Limits: func() Limits { return limits }, Session: 2 * time.Second, Image: func() *meta.Image { return img },
 		Behind: r.behind.Load, Act: func(*State) {}, Resign: func(context.Context) {}, Log: slog.New(slog.DiscardHandler),
 	})

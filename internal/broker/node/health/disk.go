@@ -16,6 +16,9 @@ const (
 	unresponsiveAfter = 2 * time.Second
 	// slowAfter is by how much a disk's slow time must exceed its quick time.
 	slowAfter = 6 * time.Second
+	// stallsAloneAfter is for how long a disk must have stalled before it gives way early. What the controller knows of the other
+	// disks is up to a tick and a heartbeat's interval old. If they have stalled at the same instant, it knows that by then.
+	stallsAloneAfter = 1250 * time.Millisecond
 	// hangsAloneAfter is for how long another broker must have done better than a disk that hangs. Disks that hang
 	// together do not resume at the same instant.
 	hangsAloneAfter = 3 * time.Second
@@ -45,6 +48,8 @@ type sample struct {
 	progress progress
 	// committed is Workload.Committed of the directory.
 	committed int64
+	// appendBlocks reports that an append of a topic with gregor.flush.replicas=all-but-one has waited since before the last tick.
+	appendBlocks bool
 	// late is how long the tick itself waited for a processor.
 	late time.Duration
 	// starved reports that the node has lacked CPU time for a while.
@@ -72,8 +77,7 @@ type disk struct {
 
 	hangs, hangsAlone bool
 	// slow names a disk whatever the others do.
-	slow     bool
-	givesWay bool
+	slow bool
 	// uncompared reports that the disk has been slow for a while, without news of the other brokers.
 	uncompared bool
 	// delay is the peak at the last slow sample.
@@ -81,9 +85,8 @@ type disk struct {
 
 	saturation saturation
 
-	probation time.Duration
-	// quick is the part of the probation that has passed, and healthy the time since its end.
-	quick, healthy time.Duration
+	// givesWay is for all topics, and givesWayEarly for those with gregor.flush.replicas=all-but-one.
+	givesWay, givesWayEarly probation
 }
 
 func (d *disk) observe(s sample, limits Limits) {
@@ -112,7 +115,20 @@ func (d *disk) observe(s sample, limits Limits) {
 	if d.uncompared {
 		d.slowerThanPeers = min(d.slowerThanPeers, slowAfter-tick)
 	}
-	d.updateProbation(worse || d.hangs)
+	d.givesWay.observe(d.hangsAlone || d.slowerThanPeers == slowAfter, worse || d.hangs)
+	d.observeBlockedAppends(s, worse)
+}
+
+// observeBlockedAppends does not wait for slowAfter. While appends return, the other disks commit the records, and giving
+// way would only cost a replica. Once an append blocks, all acknowledgements wait.
+func (d *disk) observeBlockedAppends(s sample, worse bool) {
+	stallsAlone := worse && s.peers != nil && d.pending >= stallsAloneAfter
+	d.givesWayEarly.observe(s.appendBlocks && stallsAlone, worse || d.hangs)
+
+	// The news of a common stall may come late. The replicas must not leave afterwards, when the others' delays are forgotten.
+	if s.peers != nil && s.peers.MedianDelay > d.delay/plan.SlowFactor {
+		d.givesWayEarly.holds = false
+	}
 }
 
 func (d *disk) observePending(s sample, limits Limits) {
@@ -141,23 +157,32 @@ func (d *disk) observePending(s sample, limits Limits) {
 	d.hangsAlone = d.hangs && (d.hangsAlone || d.unansweredAlone >= hangsAloneAfter)
 }
 
-func (d *disk) updateProbation(bad bool) {
+// probation holds from when a disk gives way until it has been quick for long enough.
+type probation struct {
+	holds  bool
+	length time.Duration
+	// quick is the part of the length that has passed, and healthy the time since its end.
+	quick, healthy time.Duration
+}
+
+// observe takes whether the disk is to give way now, and whether its sample is bad.
+func (p *probation) observe(begins, bad bool) {
 	switch {
-	case d.givesWay && bad:
+	case p.holds && bad:
 		// A single slow sync must not restart a long probation, but a disk that is slow a fifth of the time never ends it.
-		d.quick = max(0, d.quick-plan.SlowFactor*tick)
-	case d.givesWay:
-		d.quick += tick
-		d.givesWay = d.quick < d.probation
-	case d.hangsAlone || d.slowerThanPeers == slowAfter:
-		if d.healthy >= forgiveAfter {
-			d.probation = 0
+		p.quick = max(0, p.quick-plan.SlowFactor*tick)
+	case p.holds:
+		p.quick += tick
+		p.holds = p.quick < p.length
+	case begins:
+		if p.healthy >= forgiveAfter {
+			p.length = 0
 		}
-		d.givesWay = true
-		d.probation = min(max(2*d.probation, firstProbation), longestProbation)
-		d.quick, d.healthy = 0, 0
+		p.holds = true
+		p.length = min(max(2*p.length, firstProbation), longestProbation)
+		p.quick, p.healthy = 0, 0
 	default:
-		d.healthy += tick
+		p.healthy += tick
 	}
 }
 
@@ -193,10 +218,13 @@ func (d *disk) condition() (condition.Condition, bool) {
 	if d.hangs {
 		return condition.Condition{Kind: condition.DiskHangs, Delay: d.pending, GivesWay: d.hangsAlone}, true
 	}
-	if d.saturation.holds && !d.slow && !d.givesWay {
+	named := d.slow || d.givesWay.holds || d.givesWayEarly.holds
+	if d.saturation.holds && !named {
 		return condition.Condition{Kind: condition.DiskSaturated, Delay: d.peak(), Rate: d.saturation.rate}, true
 	}
 
-	recovering := d.peak() < d.delay/plan.SlowFactor
-	return condition.Condition{Kind: condition.DiskSlow, Delay: d.delay, GivesWay: d.givesWay, Recovering: recovering}, d.slow || d.givesWay
+	return condition.Condition{
+		Kind: condition.DiskSlow, Delay: d.delay, GivesWay: d.givesWay.holds, GivesWayEarly: d.givesWayEarly.holds,
+		Recovering: d.peak() < d.delay/plan.SlowFactor,
+	}, named
 }

@@ -80,7 +80,7 @@ func TestProbationDoublesWithEachRelapse(t *testing.T) {
 	var d disk
 	relapse := func() (out time.Duration) {
 		d.observeFor(slowAfter, beside(time.Second, ms))
-		for ; d.givesWay; out += tick {
+		for ; d.givesWay.holds; out += tick {
 			d.observe(beside(ms, ms), limits)
 		}
 		return out
@@ -111,7 +111,7 @@ func TestOverloadedMachineMakesNobodyGiveWay(t *testing.T) {
 		for i := range disks {
 			own := time.Duration(random.ExpFloat64() * float64(load))
 			disks[i].observe(beside(own, max(reported[(i+1)%3], reported[(i+2)%3])), limits)
-			if disks[i].givesWay {
+			if disks[i].givesWay.holds {
 				t.Fatalf("disk %d gives way after %v, want none to", i, step*tick)
 			}
 		}

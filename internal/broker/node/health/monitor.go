@@ -63,7 +63,11 @@ type Config struct {
 	Act func(*State)
 	// Resign has another controller take over if this one is active. It alone may wait.
 	Resign func(context.Context)
-	Log    *slog.Logger
+	// HeartbeatNow has the broker send its next heartbeat at once.
+	HeartbeatNow func()
+	// Succeeded gets PeerVitals.Successors of each reply that has vitals.
+	Succeeded func([]meta.Leadership)
+	Log       *slog.Logger
 }
 
 // Dir is a log directory with its uses.
@@ -86,18 +90,21 @@ type State struct {
 	Blocked *condition.Condition
 	// Fence reports that the broker is blocked, and that others can do its work.
 	Fence bool
-	// MetadataHangs and MetadataGivesWay are about the disk of the metadata log.
-	MetadataHangs, MetadataGivesWay bool
+	// MetadataHangs, MetadataGivesWay and MetadataGivesWayEarly are about the disk of the metadata log.
+	MetadataHangs, MetadataGivesWay, MetadataGivesWayEarly bool
 }
 
 // Monitor watches a node between Start and Close. Its other methods may be called at any time, and never wait.
 //
-// Concurrency: one goroutine ticks, one resigns, and one for each silent broker probes. They take no lock of a log or a partition.
+// Concurrency: one goroutine ticks, one resigns, one hurries, and one for each silent broker probes. They take no lock of a
+// log or a partition.
 type Monitor struct {
 	cfg     Config
 	state   atomic.Pointer[State]
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	// gaveWayEarly has the capacity 1, and gets a value when the node begins to give way early.
+	gaveWayEarly chan struct{}
 
 	// Start sets these: its time, and the addresses of this machine.
 	startedAt time.Time
@@ -121,7 +128,7 @@ type Monitor struct {
 
 // New makes a Monitor that knows no condition.
 func New(cfg Config) *Monitor {
-	m := &Monitor{cfg: cfg, links: map[int32]*link{}, cancel: func() {}}
+	m := &Monitor{cfg: cfg, links: map[int32]*link{}, cancel: func() {}, gaveWayEarly: make(chan struct{}, 1)}
 	m.state.Store(&State{})
 	return m
 }
@@ -139,6 +146,7 @@ func (m *Monitor) Start(dirs []Dir) {
 	m.watchAdded()
 	m.running.Go(func() { m.run(ctx) })
 	m.running.Go(func() { m.resignWhileSlow(ctx) })
+	m.running.Go(func() { m.hurry(ctx) })
 }
 
 // Add has further directories watched. Unlike the other methods, it waits for their disks.
@@ -184,6 +192,10 @@ func (m *Monitor) Vitals() (vitals *plan.Vitals, fence bool) {
 
 // Replied implements membership.Health.
 func (m *Monitor) Replied(peers *plan.PeerVitals) {
+	if peers != nil {
+		m.cfg.Succeeded(peers.Successors)
+	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.repliedAt = time.Now()
@@ -203,6 +215,9 @@ func (m *Monitor) run(ctx context.Context) {
 			runtime.Gosched() // A timer's goroutine runs before those that wait, so it would not notice their queue.
 			next := m.check(ctx, time.Since(due))
 			previous := m.state.Swap(next)
+			if next.Vitals.GivesWayEarly() && !previous.Vitals.GivesWayEarly() {
+				wait.Wake(m.gaveWayEarly)
+			}
 			m.cfg.Act(next)
 			m.logChanges(previous, next)
 		}
@@ -311,13 +326,15 @@ func (m *Monitor) checkDisks(shared sample) *State {
 
 // checkDir adds a directory's disks to the state. Each has its own condition, but the commits of its topics wait for both.
 func (m *Monitor) checkDir(s *State, dir Dir, places []*watched, shared sample) (hangs bool) {
-	unresponsive, givesWay := false, false
+	shared.appendBlocks = dir.AppendBlocks() && m.cfg.Image().Level() >= meta.GiveWayEarlyLevel
+	var unresponsive, givesWay, givesWayEarly bool
 	for _, w := range places {
 		d := &w.disk
 		m.measure(w.place, d, w.mount, shared)
 		hangs = hangs || d.hangs
 		unresponsive = unresponsive || d.unresponsive()
-		givesWay = givesWay || d.givesWay
+		givesWay = givesWay || d.givesWay.holds
+		givesWayEarly = givesWayEarly || d.givesWayEarly.holds
 
 		s.Vitals.StayFenced = s.Vitals.StayFenced || (d.uncompared && !shared.noVitals)
 		s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
@@ -331,7 +348,7 @@ func (m *Monitor) checkDir(s *State, dir Dir, places []*watched, shared sample) 
 	dir.SetUnresponsive(unresponsive)
 	s.Unresponsive = s.Unresponsive || unresponsive
 	if dir.Metadata {
-		s.MetadataHangs, s.MetadataGivesWay = hangs, givesWay
+		s.MetadataHangs, s.MetadataGivesWay, s.MetadataGivesWayEarly = hangs, givesWay, givesWayEarly
 	}
 	return hangs
 }
@@ -376,7 +393,7 @@ func (m *Monitor) logChanges(previous, next *State) {
 		case c.Kind == condition.DiskSaturated:
 			m.cfg.Log.Warn("a disk is saturated, and writers wait for it", "dir", c.Dir, "bytes_per_second", c.Rate)
 		default:
-			m.cfg.Log.Warn("this node is impaired", "cause", c.String(), "gives_way", c.GivesWay)
+			m.cfg.Log.Warn("this node is impaired", "cause", c.String(), "gives_way", c.GivesWay || c.GivesWayEarly)
 		}
 	}
 	for _, c := range previous.Own {

@@ -42,18 +42,23 @@ func newRig(t *testing.T) *rig {
 	})
 }
 
-func newRigIn(t *testing.T, cluster []meta.Record) *rig {
+func newRigIn(t *testing.T, cluster []meta.Record, changes ...func(*Config)) *rig {
 	img, _, err := meta.Empty().With(cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := &rig{peers: &plan.PeerVitals{InService: 1}}
-	r.Monitor = New(Config{
+	cfg := Config{
+		HeartbeatNow: func() {}, Succeeded: func([]meta.Leadership) {},
 		Node: 1, Limits: func() Limits { return limits }, Session: 2 * time.Second, Image: func() *meta.Image { return img },
 		Behind: r.behind.Load, Source: func(int32, int) replica.Source { return idleLeader{cut: &r.cut} },
 		Act: func(*State) {}, Resign: func(context.Context) { r.resigned.Store(true) }, Log: slog.New(slog.DiscardHandler),
 		Names: &r.names,
-	})
+	}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	r.Monitor = New(cfg)
 
 	var dirs []Dir
 	for i, path := range []string{"/a", "/b"} {
