@@ -19,7 +19,7 @@ import (
 
 func turnOnAllButOne(x *TopicConfig) { x.Log.AllButOne, x.Log.EverAllButOne = true, true }
 
-// Node 1 leads, and node 2 is the follower whose fetcher would run its own commits. The topic "all" shares that fetcher.
+// Node 1 leads, and node 2 is the follower whose fetcher would run its own commits.
 // The topic "t" gets the setting while it is being fetched.
 func TestAllButOneCommitsBesideAStalledDiskWithAFullBacklog(t *testing.T) {
 	t.Parallel()
