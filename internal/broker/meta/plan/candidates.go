@@ -17,8 +17,8 @@ import (
 //
 // Of any two members of the ISR at the last commit, at least one has every committed record on its disk. The rules use that:
 //
-//	F1  A replica may lack its unflushed end (LostUnflushed) after any unclean stop of its broker, and once its log
-//	    directory is offline. Any other loss is treated by R5.
+//	F1  A replica may lack its unflushed end (LostUnflushed) after any unclean stop of its broker, once its log
+//	    directory is offline, and when it asks to leave for a full or failed disk. Any other loss is treated by R5.
 //	F2  Such a member stays in the ISR, marked, and is not elected. It leaves when the ISR empties, or when a leader goes on
 //	    that has sent a heartbeat since the member's return. A leader with an older heartbeat may have lost its power too.
 //	F3  A marked member becomes a candidate where it would otherwise enter the ELR, and so does a member of the ELR with this

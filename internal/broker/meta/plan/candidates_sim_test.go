@@ -17,7 +17,8 @@ import (
 )
 
 // TestAllButOneHistories runs the controller's decisions against replicas that flush late, crash and lose their disks. No leader
-// may lack an acknowledged record, and after a power cut of all nodes any two members of the ISR must elect one.
+// may lack an acknowledged record, and after a power cut of all nodes any two members of the ISR must elect one. After
+// all disks were full or had failed, the replicas must elect one too.
 func TestAllButOneHistories(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 400, 1) {
@@ -35,9 +36,9 @@ type flushNode struct {
 	// told is the log as the leader last heard of it. A crash does not take the report back.
 	told []int32
 
-	runs, stalls, dirFailed bool
-	dir                     meta.UUID
-	cleanEpoch              int64
+	runs, stalls, isFull, dirFailed bool
+	dir                             meta.UUID
+	cleanEpoch                      int64
 	// heard and awaited are the controller's view of its heartbeats.
 	heard, awaited bool
 }
@@ -100,7 +101,7 @@ func (*flushWorld) JustReturned(*meta.Broker) bool               { return false 
 
 func (w *flushWorld) step() {
 	n := w.nodes[w.rng.IntN(len(w.nodes))]
-	switch k := w.rng.IntN(100); {
+	switch k := w.rng.IntN(112); {
 	case k < 25:
 		w.replicate()
 	case k < 55:
@@ -131,8 +132,16 @@ func (w *flushWorld) step() {
 		w.crash(n)
 		n.memory, n.disk = nil, nil
 		n.dir = w.newID()
-	default:
+	case k < 100:
 		w.cutAllPower()
+	case k < 102:
+		n.isFull = w.rng.IntN(2) == 0
+	case k < 108:
+		w.leaveForDisk(n)
+	case k < 110:
+		w.damage(n)
+	default:
+		w.spoilAllDisks()
 	}
 }
 
@@ -191,14 +200,14 @@ func (w *flushWorld) replicate() {
 	if leader == nil {
 		return
 	}
-	if w.rng.IntN(4) > 0 {
+	if w.rng.IntN(4) > 0 && !leader.isFull {
 		leader.memory = append(slices.Clip(leader.memory), w.partition().LeaderEpoch)
 	}
 
 	for _, id := range w.partition().Replicas {
 		n := w.node(id)
 		same := sharedRecords(n.disk, leader.memory)
-		if !n.serves() || w.rng.IntN(8) == 0 || (n.stalls && same < len(n.disk)) {
+		if !n.serves() || n.isFull || w.rng.IntN(8) == 0 || (n.stalls && same < len(n.disk)) {
 			continue // A stalled disk cannot make a truncation durable.
 		}
 		n.memory, n.told = leader.memory, leader.memory
@@ -263,7 +272,76 @@ func (w *flushWorld) crash(n *flushNode) {
 func (w *flushWorld) stopCleanly(n *flushNode) {
 	if n.serves() {
 		n.runs, n.disk = false, n.memory
-		n.cleanEpoch = w.img.Broker(n.id).Epoch
+		if !n.isFull { // The marker needs space.
+			n.cleanEpoch = w.img.Broker(n.id).Epoch
+		}
+	}
+}
+
+// leave sends a request whether or not the replica is a member, because a broker may have old metadata.
+func (w *flushWorld) leave(n *flushNode, reason LeaveReason) (isGranted bool) {
+	at := PartitionAtEpoch{Topic: w.img.Topic("trio").ID, Epoch: w.partition().LeaderEpoch}
+	records, err := LeaveISR(w.img, n.id, w.img.Broker(n.id).Epoch, []LeavingReplica{{at, reason}}, w.env)
+	assert.NoError(w.t, err)
+	w.apply(fmt.Sprint(n.id, " leaves with reason ", reason), records)
+	return len(records) > 0
+}
+
+func (w *flushWorld) leaveForDisk(n *flushNode) {
+	switch {
+	case !n.runs:
+	case n.dirFailed:
+		w.leave(n, LeaveDiskFailed)
+	case n.isFull:
+		w.leave(n, LeaveDiskFull)
+	}
+}
+
+// damage empties a log that may leave. One that must stay is repaired in place, which this world does not have.
+func (w *flushWorld) damage(n *flushNode) {
+	if n.runs && w.leave(n, []LeaveReason{LeaveLogDamaged, LeaveUnexplained}[w.rng.IntN(2)]) {
+		n.memory, n.disk, n.told = nil, nil, nil
+	}
+}
+
+// spoilAllDisks fills or fails every disk at once, and starts all brokers again. Requests to leave race with the heartbeats.
+func (w *flushWorld) spoilAllDisks() {
+	p := w.partition()
+	minimum := EffectiveMinISR(w.img, w.img.Topic("trio"), p)
+	if !w.isSettled() || minimum < 2 || len(p.ISR) < 2 || isReassigning(p) {
+		return
+	}
+	w.history = append(w.history, "all disks are full or fail")
+	for _, n := range w.nodes {
+		if w.rng.IntN(3) == 0 {
+			n.isFull = true
+		} else {
+			n.dirFailed, n.memory = true, n.disk
+		}
+	}
+
+	for range w.rng.IntN(12) {
+		if n := w.nodes[w.rng.IntN(len(w.nodes))]; w.rng.IntN(3) == 0 {
+			w.heartbeat(n)
+		} else {
+			w.leaveForDisk(n)
+		}
+	}
+
+	for _, n := range w.nodes {
+		w.crash(n)
+		n.isFull = false
+	}
+	for _, i := range w.rng.Perm(len(w.nodes)) {
+		w.start(w.nodes[i])
+	}
+	for range 3 {
+		for _, n := range w.nodes {
+			w.heartbeat(n)
+		}
+	}
+	if w.leader() == nil {
+		w.fail("every disk is back, and nobody leads")
 	}
 }
 

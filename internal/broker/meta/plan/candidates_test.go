@@ -82,8 +82,62 @@ func TestAFailedDirectoryMakesACandidate(t *testing.T) {
 	assert.Equal(t, "after the failure", unflushedMembers(img), "leader 2 isr [2] marked [] elr [] candidates [1]")
 
 	at := PartitionAtEpoch{Topic: img.Topic("trio").ID, Epoch: 6}
-	img = with(t, img, assert.Must(LeaveISR(img, 1, 10, []LeavingReplica{{PartitionAtEpoch: at}}, env()))...)
-	assert.Equal(t, "after the candidate has asked to leave", unflushedMembers(img), "leader 2 isr [2] marked [] elr [] candidates []")
+	for reason, want := range map[LeaveReason]string{LeaveDiskFailed: "[1]", LeaveLogDamaged: "[]", LeaveUnexplained: "[]"} {
+		after := with(t, img, assert.Must(LeaveISR(img, 1, 10, []LeavingReplica{{at, reason}}, env()))...)
+		assert.Equal(t, fmt.Sprint("after its request to leave with reason ", reason), unflushedMembers(after),
+			"leader 2 isr [2] marked [] elr [] candidates "+want)
+	}
+}
+
+// afterLeaving returns the image after a request of a broker to leave the ISR of trio.
+func afterLeaving(t *testing.T, img *meta.Image, broker int32, reason LeaveReason, e Env) *meta.Image {
+	at := PartitionAtEpoch{Topic: img.Topic("trio").ID, Epoch: img.Partition("trio", 0).LeaderEpoch}
+	return with(t, img, assert.Must(LeaveISR(img, broker, img.Broker(broker).Epoch, []LeavingReplica{{at, reason}}, e))...)
+}
+
+func TestWhichRequestsToLeaveMakeACandidate(t *testing.T) {
+	t.Parallel()
+	const alone = "leader 1 isr [1] marked [] elr [] candidates "
+	for _, c := range []struct {
+		name     string
+		isr, elr []int32
+		reason   LeaveReason
+		want     string
+	}{
+		{"a failed disk", []int32{1, 2}, nil, LeaveDiskFailed, alone + "[2]"},
+		{"a failed disk in the ELR", []int32{1}, []int32{2}, LeaveDiskFailed, alone + "[2]"},
+		{"a damaged log", []int32{1, 2}, nil, LeaveLogDamaged, alone + "[]"},
+		{"no reason", []int32{1, 2}, nil, LeaveUnexplained, alone + "[]"},
+		{"an unknown reason", []int32{1, 2}, nil, 200, alone + "[]"},
+		{"a replica that had left before", []int32{1}, nil, LeaveDiskFailed, alone + "[]"},
+		{"a failed disk while commits go on", []int32{1, 2, 3}, nil, LeaveDiskFailed, "leader 1 isr [1 3] marked [] elr [] candidates []"},
+		{"a full disk while commits go on", []int32{1, 2, 3}, nil, LeaveDiskFull, "leader 1 isr [1 3] marked [] elr [] candidates []"},
+		{"a full disk at the minimum", []int32{1, 2}, nil, LeaveDiskFull, "leader 1 isr [1 2] marked [] elr [] candidates []"},
+	} {
+		img := allButOneTrio(t, func(p *meta.Partition) { p.ISR, p.ELR = c.isr, c.elr })
+		assert.Equal(t, "after "+c.name, unflushedMembers(afterLeaving(t, img, 2, c.reason, env())), c.want)
+	}
+}
+
+func TestOtherTopicsHaveNoCandidateAfterAFailedDisk(t *testing.T) {
+	t.Parallel()
+	img := withChanges(t, trio(t), trioTopic, "min.insync.replicas=3")
+	after := afterLeaving(t, img, 2, LeaveDiskFailed, env())
+	assert.Equal(t, "after the request", unflushedMembers(after), "leader 1 isr [1 3] marked [] elr [] candidates []")
+}
+
+// The leader has sent no heartbeat since another broker failed, so the others may be gone too (F2).
+func TestAFullDiskMakesACandidateIfTheOthersHaveFailed(t *testing.T) {
+	t.Parallel()
+	e := env()
+	e.AwaitHeartbeat, e.AwaitingHeartbeat = func(int32) {}, func(id int32) bool { return id == 1 }
+	img := afterLeaving(t, allButOneTrio(t), 2, LeaveDiskFull, e)
+	assert.Equal(t, "after the request", unflushedMembers(img), "leader 1 isr [1 2 3] marked [2] elr [] candidates []")
+
+	assert.Equal(t, "after the leader's heartbeat", unflushedMembers(afterPostponed(t, img, env())),
+		"leader 1 isr [1 3] marked [] elr [] candidates []")
+	assert.Equal(t, "after the others' sessions", unflushedMembers(with(t, img, FenceBrokers(img, []int32{1, 3}, e)...)),
+		"leader -1 isr [] marked [] elr [1 3] candidates [2]")
 }
 
 func TestTheBetterOfTwoCandidatesLeads(t *testing.T) {

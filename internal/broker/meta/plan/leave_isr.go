@@ -23,6 +23,16 @@ const (
 	LeaveLogDamaged LeaveReason = 3
 )
 
+// loss returns what a replica that leaves for this reason counts as having lost. Only a topic with candidates can use a log that
+// has everything that it has flushed, and may lack the rest (F1).
+func (r LeaveReason) loss(hasCandidates bool) Loss {
+	isIntact := r == LeaveDiskFull || r == LeaveDiskFailed
+	if isIntact && hasCandidates {
+		return LostUnflushed
+	}
+	return LostEnd
+}
+
 // LeavingReplica is a replica that asks to leave the ISR.
 type LeavingReplica struct {
 	PartitionAtEpoch
@@ -36,13 +46,17 @@ type LeavingReplica struct {
 // A replica on a full disk leaves only if min.insync.replicas members stay. Equal disks become full at the same moment, and each of
 // their brokers then finds that the others are enough. Below the minimum the high watermark stands still, so a new leader could not
 // tell consumers and trims where its partition ends.
+//
+// With gregor.flush.replicas=all-but-one, a replica on a full or failed disk leaves as a marked member does (F2 and F3). Shared
+// storage fails for all replicas at once, and the last member could not lead alone after its restart.
 func LeaveISR(img *meta.Image, broker int32, epoch int64, asked []LeavingReplica, env Env) ([]meta.Record, error) {
 	if err := checkBrokerEpoch(img, broker, epoch); err != nil {
 		return nil, err
 	}
+	var loss Loss // It is that of the replica that is being decided.
 	s := &partitionChange{img: img, env: &env, in: img.Broker(broker), lost: func(_ meta.UUID, _, id int32) Loss {
 		if id == broker {
-			return LostEnd
+			return loss
 		}
 		return LostNothing
 	}}
@@ -67,6 +81,8 @@ func LeaveISR(img *meta.Image, broker int32, epoch int64, asked []LeavingReplica
 		if countIf(p.ISR, mayTakeOver) < mustStay {
 			continue
 		}
+
+		loss = a.Reason.loss(IsAllButOne(img, t.Name))
 		if next, changed := s.decide(t, a.Partition, p, *p, online); changed {
 			records = append(records, meta.PartitionRecord{Topic: t.ID, Index: a.Partition, Partition: next})
 		}
