@@ -55,8 +55,8 @@ func electionCause(subject string, elections []activity.Election, address string
 
 	c := Cause{
 		Kind: ElectionWaits, Severity: Problem, Subject: subject, Nodes: slices.Clone(first.Awaited), Command: Command("cluster status"),
-		Detail: Say("In {}, {} cannot be read or written, such as {}. Broker {} has crashed, and with gregor.flush.replicas=all-but-one "+
-			"its replicas may lack acknowledged records, so they do not lead alone.",
+		Detail: Say("In {}, {} cannot be read or written, such as {}. Broker {} has had a crash, or a full or failed disk. "+
+			"With gregor.flush.replicas=all-but-one its replicas may then lack acknowledged records, so they do not lead alone.",
 			Name(List(topics)), Count(partitions, "partition"), Name(fmt.Sprintf("%s-%d", first.Topic, first.First)), first.Candidate),
 	}
 

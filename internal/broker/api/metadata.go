@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/security/acl"
 )
@@ -518,10 +519,14 @@ func (v *metadataView) describeTopic(t *meta.Topic, first int32, limit int) (kms
 		}
 		p := t.Partition(i)
 		_, leader := v.leader(p) // As in Kafka, a partition without a leader has no error here.
-		r.Partitions = append(r.Partitions, kmsg.DescribeTopicPartitionsResponseTopicPartition{
+		described := kmsg.DescribeTopicPartitionsResponseTopicPartition{
 			Partition: i, LeaderID: leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
 			EligibleLeaderReplicas: emptyIfNil(p.ELR), LastKnownELR: emptyIfNil(p.LastELR), OfflineReplicas: v.offline(p),
-		})
+		}
+		if p.HasUnflushedLoss() {
+			extension.SetCandidates(&described, slices.Concat(p.Marked, p.Candidates))
+		}
+		r.Partitions = append(r.Partitions, described)
 	}
 	return r, -1
 }

@@ -13,6 +13,8 @@ import (
 
 	"gregor/internal/broker/api/apitest"
 	"gregor/internal/broker/meta"
+	"gregor/internal/protocol/extension"
+	"gregor/internal/testing/assert"
 )
 
 // creatorFunc makes topics by a function.
@@ -330,4 +332,17 @@ func TestMetadataTellsATopicOnce(t *testing.T) {
 	if got := resp.(*kmsg.MetadataResponse).Topics; len(got) != 1 || *got[0].Topic != "c" {
 		t.Errorf("by id: %d topics", len(got))
 	}
+}
+
+func TestDescribeTopicPartitionsNamesTheCandidates(t *testing.T) {
+	t.Parallel()
+	img := apitest.MetadataImage(t)
+	p := *img.Partition("a", 1)
+	p.Marked, p.Candidates = []int32{2}, []int32{3}
+	img, _, err := img.With([]meta.Record{meta.PartitionRecord{Topic: img.Topic("a").ID, Index: 1, Partition: p}})
+	assert.NoError(t, err)
+
+	described, _ := (&metadataView{img: img, call: &Call{}}).describeTopic(img.Topic("a"), 0, 2)
+	assert.Equal(t, "the tags of a partition without candidates", described.Partitions[0].UnknownTags.Len(), 0)
+	assert.Equal(t, "the candidates", extension.Candidates(&described.Partitions[1]), []int32{2, 3})
 }

@@ -196,12 +196,10 @@ const (
 // awaitsElection tells whether a partition has no leader, but a replica in service that the controller may elect. Just after a
 // failure the controller first waits for that replica's next heartbeat.
 func (v *clusterView) awaitsElection(p partitionView) bool {
-	mayLead := func(id int32) bool {
-		b, registered := v.broker(id)
-		return registered && !b.Fenced && !slices.Contains(p.Offline, id)
+	if p.Leader >= 0 && !v.isUnregistered(p.Leader) {
+		return false
 	}
-	hasLeader := p.Leader >= 0 && !v.isUnregistered(p.Leader)
-	return !hasLeader && slices.ContainsFunc(slices.Concat(p.ISR, p.Eligible), mayLead)
+	return len(v.inService(p, slices.Concat(p.ISR, p.Eligible))) > 0 || len(v.inService(p, p.Candidates)) > 1
 }
 
 // waitsForElections tells whether to view the cluster again before planning, because a partition without a leader is not moved.

@@ -317,17 +317,17 @@ func (v *clusterView) endUnknown(p partitionView) bool {
 
 // noLeaderReason returns which broker must return so that the partition gets a leader.
 func (v *clusterView) noLeaderReason(p partitionView, settings topicSettings) string {
-	list := p.ISR
-	if len(list) == 0 {
-		list = p.Eligible
-	}
-	if len(list) == 0 {
+	list := p.leadAlone()
+	if len(list) == 0 && len(p.Candidates) < 2 {
 		if i := slices.IndexFunc(p.Replicas, v.awaitsDirectory); i >= 0 { // An election would give up the records on that disk.
 			return fmt.Sprintf("no replica is known to have every record, and broker %d waits for a log directory: "+
 				"first mount its disk, or accept its loss", p.Replicas[i])
 		}
 		return "no replica is known to have every record: see kafka-leader-election --election-type unclean" +
 			" (start all replicas first: it elects the best one that runs, and the others then drop what that one lacks)"
+	}
+	if len(p.Candidates) > 0 {
+		return v.candidatesReason(p)
 	}
 
 	// A broker that is down may have crashed. Its disk then has every record only if each acknowledgement has waited for that disk.

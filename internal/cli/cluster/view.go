@@ -76,6 +76,7 @@ type partitionView struct {
 	Replicas, ISR []int32
 	Offline       []int32 // whose log directory or broker is offline
 	Eligible      []int32 // eligible leader replicas; set if there is no leader
+	Candidates    []int32 // replicas of which it takes two to elect a leader; set if there is no leader
 	Bytes         int64   // of the largest replica
 }
 
@@ -145,9 +146,9 @@ func (v *clusterView) countHidden(ctx context.Context, cl *kgo.Client, listed ka
 	return command.CountHiddenTopics(ctx, cl.Broker(int(v.responding()[0])), unlisted) // A broker that has told of logs responds.
 }
 
-// fetchEligibleLeaders finds the eligible leader replicas (KIP-966) of partitions without a leader. A
+// fetchEligibleLeaders finds the eligible leader replicas (KIP-966) and the candidates of partitions without a leader. A
 // cluster that does not support the request has none.
-func (v *clusterView) fetchEligibleLeaders(ctx context.Context, cl *kgo.Client) {
+func (v *clusterView) fetchEligibleLeaders(ctx context.Context, cl kmsg.Requestor) {
 	led := func(p partitionView) bool { return p.Leader >= 0 }
 	var topics []string
 	for _, p := range v.Partitions {
@@ -155,27 +156,44 @@ func (v *clusterView) fetchEligibleLeaders(ctx context.Context, cl *kgo.Client) 
 			topics = append(topics, p.Topic)
 		}
 	}
-	eligible := map[client.TopicPartition][]int32{}
+	described := map[client.TopicPartition]*kmsg.DescribeTopicPartitionsResponseTopicPartition{}
 	for names := range slices.Chunk(topics, 100) {
-		req := kmsg.NewPtrDescribeTopicPartitionsRequest()
-		req.ResponsePartitionLimit = 2000
-		for _, n := range names {
-			t := kmsg.NewDescribeTopicPartitionsRequestTopic()
-			t.Topic = n
-			req.Topics = append(req.Topics, t)
-		}
-		resp, err := req.RequestWith(ctx, cl)
-		if err != nil {
+		if describePartitions(ctx, cl, names, described) != nil {
 			return
-		}
-		for _, t := range resp.Topics {
-			for _, p := range t.Partitions {
-				eligible[client.TopicPartition{Topic: command.Deref(t.Topic), Partition: p.Partition}] = p.EligibleLeaderReplicas
-			}
 		}
 	}
 	for i := range v.Partitions {
-		v.Partitions[i].Eligible = eligible[v.Partitions[i].TopicPartition]
+		if p := described[v.Partitions[i].TopicPartition]; p != nil {
+			v.Partitions[i].Eligible, v.Partitions[i].Candidates = p.EligibleLeaderReplicas, extension.Candidates(p)
+		}
+	}
+}
+
+// describePartitions adds all partitions of some topics to described. A broker returns them in pages.
+func describePartitions(
+	ctx context.Context, cl kmsg.Requestor, topics []string,
+	described map[client.TopicPartition]*kmsg.DescribeTopicPartitionsResponseTopicPartition,
+) error {
+	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	req.ResponsePartitionLimit = 2000
+	for _, name := range topics {
+		req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
+	}
+
+	for {
+		resp, err := req.RequestWith(ctx, cl)
+		if err != nil {
+			return err
+		}
+		for _, t := range resp.Topics {
+			for i, p := range t.Partitions {
+				described[client.TopicPartition{Topic: command.Deref(t.Topic), Partition: p.Partition}] = &t.Partitions[i]
+			}
+		}
+		if resp.NextCursor == nil {
+			return nil
+		}
+		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: resp.NextCursor.Topic, Partition: resp.NextCursor.Partition}
 	}
 }
 

@@ -3,7 +3,7 @@
 package activity
 
 // Election has the partitions of a topic with gregor.flush.replicas=all-but-one that have no leader for the same reason: the only
-// running replica that can be elected may have lost its unflushed end in a crash.
+// running replica that can be elected may have lost its unflushed end.
 type Election struct {
 	Topic string `json:"topic"`
 	// Partitions counts them, and First is the lowest.

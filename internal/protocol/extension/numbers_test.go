@@ -63,6 +63,7 @@ var released = map[string]int{
 	"TagKeyQuery":            10030,
 	"TagKeyPage":             10030,
 	"TagKeyIndex":            10001,
+	"TagCandidates":          10000,
 
 	"KeyRaftStep":      32000,
 	"KeyQuorumFetch":   32001,

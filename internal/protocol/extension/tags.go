@@ -71,6 +71,10 @@ const TagDamage = 10000
 // TagKeyIndex, in a partition of a DescribeLogDirs response, has a KeyIndex. A partition without a key index has no tag.
 const TagKeyIndex = 10001
 
+// TagCandidates, in a partition of a DescribeTopicPartitions response, has a JSON array of the replicas that may lack their unflushed
+// end, so that it takes two of them to elect a leader. Some may still be in the ISR. A partition without any has no tag.
+const TagCandidates = 10000
+
 // The tags of BrokerRegistration.
 const (
 	// TagLosses has the replicas that lost records in an unclean stop. Its presence means that all logs were checked.

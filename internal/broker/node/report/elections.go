@@ -7,7 +7,6 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
-	"gregor/internal/config"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -32,9 +31,8 @@ func (r *Reporter) waitingElections(img *meta.Image, isVisible func(topic string
 
 func sampleElections(img *meta.Image) *electionSample {
 	sample := &electionSample{version: img.Version()}
-	for name, settings := range img.ConfigsOf(meta.TopicResource) {
-		value, _ := settings.Get(config.TopicFlushReplicas)
-		if t := img.Topic(name); t != nil && config.IsAllButOne(value) {
+	for t := range img.Topics() {
+		if plan.IsAllButOne(img, t.Name) {
 			sample.all = append(sample.all, electionsOf(img, t)...)
 		}
 	}
