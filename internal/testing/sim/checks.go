@@ -37,6 +37,9 @@ type checks struct {
 	newest     *meta.Image
 	moves      moves
 	found      []string
+
+	// dirsMayFail is set before the checks begin, by a test that takes log directories offline.
+	dirsMayFail bool
 }
 
 // maxFound is how many violations are kept: the first ones matter.
@@ -206,7 +209,9 @@ func (c *checks) compareNode(id int32, n *node.Node) error {
 			continue
 		}
 		key := partitionKey{p.ID(), p.Index(), p.Topic()}
-		if err := c.logs.read(key, reader{id, n}, l, p.HighWatermark()); err != nil {
+		err := c.logs.read(key, reader{id, n}, l, p.HighWatermark())
+		isExpected := c.dirsMayFail && errors.Is(err, storage.ErrDirFailed)
+		if err != nil && !isExpected {
 			wrong = append(wrong, err)
 		}
 	}
