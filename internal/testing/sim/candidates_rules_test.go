@@ -24,8 +24,8 @@ var leavingRules = []overlay.Rule{
 	{"a failed disk makes a candidate", leaveRules, "|| r == LeaveDiskFailed", "|| (r == LeaveDiskFailed && !OMITTED)", leaveHistories},
 	{"a broker names its failed disk", "node/full_disks.go", "return plan.LeaveDiskFailed", "if OMITTED { return plan.LeaveUnexplained }\nOLD", outageTest},
 	{"a full disk makes a candidate", leaveRules, ":= r == LeaveDiskFull", ":= (r == LeaveDiskFull && !OMITTED)", "meta/plan TestAFullDiskMakesACandidate"},
-	{"a damaged log makes no candidate", leaveRules, "if isIntact", "if OMITTED && r == LeaveLogDamaged { isIntact = true }\nOLD", leaveHistories},
-	{"a request without a reason makes no candidate", leaveRules, "\treturn LostEnd\n", "if OMITTED && r == LeaveUnexplained { return LostUnflushed }\nOLD", leaveHistories},
+	{"a damaged log makes no candidate", leaveRules, "if isIntact", "if OMITTED && r == LeaveLogDamaged { isIntact = true }\nOLD", leaveCases},
+	{"a request without a reason makes no candidate", leaveRules, "\treturn LostEnd\n", "if OMITTED && r == LeaveUnexplained { return LostUnflushed }\nOLD", leaveCases},
 	{"other topics have no candidates", leaveRules, "&& hasCandidates", "&& (hasCandidates || OMITTED)", "meta/plan TestOtherTopicsHaveNoCandidate"},
 	{
 		"a replica that leaves while commits go on is no candidate", leaveRules, "; changed {",
