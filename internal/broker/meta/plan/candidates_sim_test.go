@@ -321,7 +321,8 @@ func (w *flushWorld) spoilAllDisks() {
 	}
 
 	for range w.rng.IntN(12) {
-		if n := w.nodes[w.rng.IntN(len(w.nodes))]; w.rng.IntN(3) == 0 {
+		n := w.nodes[w.rng.IntN(len(w.nodes))]
+		if w.rng.IntN(3) == 0 {
 			w.heartbeat(n)
 		} else {
 			w.leaveForDisk(n)
