@@ -12,11 +12,12 @@ import (
 
 	"gregor/connect/builtin"
 	"gregor/internal/cli"
+	"gregor/internal/cli/startup"
 )
 
 func main() {
-	hideSecretArguments()
-	useWritableDirs()
+	startup.HideSecretArguments()
+	startup.UseWritableDirs()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends what does not end by the first
 	env := cli.OSEnv()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package main
+package startup
 
 import (
 	"fmt"
@@ -16,7 +16,7 @@ func TestSecretArgumentsAreNotListed(t *testing.T) {
 		listed = "-o node.id=1 --override=ssl.key.password=*** --hmac *** --hmac=*** SCRAM-SHA-512=[name=x,password=**** --topic secrets"
 	)
 	if os.Getenv("LIST_ARGUMENTS") != "" {
-		hideSecretArguments()
+		HideSecretArguments()
 		line, err := os.ReadFile("/proc/self/cmdline")
 		fmt.Println("listed:", strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")[3:], "kept:", os.Args[3:], err)
 		return

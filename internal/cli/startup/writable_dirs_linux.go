@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package main
+package startup
 
 import (
 	"errors"
@@ -15,9 +15,9 @@ import (
 	"gregor/internal/security/userfiles"
 )
 
-// useWritableDirs gives temporary files and profiles a place in a container that is read-only, or whose user has no home.
+// UseWritableDirs gives temporary files and profiles a place in a container that is read-only, or whose user has no home.
 // The start script cannot do that, because it does not run for docker exec.
-func useWritableDirs() {
+func UseWritableDirs() {
 	if _, err := os.Stat(container.StartScript); err != nil {
 		return
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package main
+package startup
 
 import (
 	"os"
@@ -11,9 +11,9 @@ import (
 	"gregor/internal/config"
 )
 
-// hideSecretArguments overwrites secrets in the command line that other users of a Linux machine
+// HideSecretArguments overwrites secrets in the command line that other users of a Linux machine
 // can list. os.Args keeps copies. Until it has run, the secrets are visible.
-func hideSecretArguments() {
+func HideSecretArguments() {
 	if runtime.GOOS != "linux" {
 		return
 	}

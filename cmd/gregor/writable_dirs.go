@@ -1,8 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-//go:build !linux
-
-package main
-
-// useWritableDirs has nothing to do, because the container image exists only for Linux.
-func useWritableDirs() {}
