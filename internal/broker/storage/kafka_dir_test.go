@@ -58,9 +58,14 @@ func linkKafkaDir(t testing.TB, fsys vfs.FS) error {
 }
 
 func openLinked(t *testing.T, fsys vfs.FS) (*Dir, *Log) {
-	d := assert.Must(OpenDir(DirConfig{FS: vfs.CopyOnWrite(fsys), Path: kafkasHome, NodeID: 1}))
+	t.Helper()
+	d, err := OpenDir(DirConfig{FS: vfs.CopyOnWrite(fsys), Path: kafkasHome, NodeID: 1})
+	assert.NoError(t, err)
 	t.Cleanup(d.Abandon)
-	return d, assert.Must(d.Open(kafkasLog, testID, LogConfig{Durable: true}.WithDefaults()))
+
+	l, err := d.Open(kafkasLog, testID, LogConfig{Durable: true}.WithDefaults())
+	assert.NoError(t, err)
+	return d, l
 }
 
 func linkedSegments(fsys vfs.FS) (n int) {
