@@ -23,11 +23,12 @@ console: ## internal/service/console/web/dist, the console's page; needs no Node
 	$(go) run -C internal/service/console/web/build .
 
 .PHONY: test
+# The timeout is for each package. On a slow laptop the largest ones need more than Go's ten minutes.
 # Only the command line sets these two, so that a variable in the environment cannot leave out tests.
 test: PKG = ./...
 test: RUN =
 test: ## all tests; PKG=./internal/broker/storage for one package, RUN=Name for some of its tests
-	$(go) test $(if $(value RUN),-run '$(value RUN)') $(PKG)
+	$(go) test -timeout 60m $(if $(value RUN),-run '$(value RUN)') $(PKG)
 
 .PHONY: check
 check: ## the suites that this branch's changes can affect, and its tests 20 times; BASE=commit for the changes since another one
