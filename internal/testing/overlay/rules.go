@@ -90,7 +90,7 @@ func (rs Rules) Prove(t *testing.T) {
 		t.Run(r.Name, func(t *testing.T) {
 			failure, err := p.prove(t.Context(), r)
 			assert.NoError(t, err)
-			t.Logf("without the rule: %.400q", failure)
+			t.Logf("without the rule, the report ends with %q", failure[max(len(failure)-400, 0):])
 		})
 	}
 }
