@@ -155,7 +155,8 @@ func TestRunsThatNeedARule(t *testing.T) {
 		}
 		seed := findViolation(t, o)
 		if s := simulate(t, seed, o.hazard, omitted); s.violation != nil {
-			t.Fatalf("seed %d: %s", seed, s.report())
+			t.Log(s.report())
+			t.Fatalf("seed %d: %.300v", seed, s.violation)
 		}
 	}
 }
