@@ -39,7 +39,8 @@ const (
 type catchUp struct {
 	// since is when that stall began, as a duration since Dir.opened. It is 0 if there is no such backlog.
 	since atomic.Int64
-	// room is the size that the backlog may have while since is set. A stall sets it, and each commit lowers it.
+	// room is the size that the backlog may have after a stall. A stall sets it, and each commit lowers it. A rest outlasts
+	// the catching up, because the last step and the probe of the disk's latency would otherwise hold the appends back.
 	room atomic.Int64
 
 	// committer.committing guards the other fields, which describe the running commit.
@@ -72,7 +73,7 @@ func (d *Dir) HasStallRoom() bool {
 		catchUp.room.Store(taken + b.most.Load())
 		catchUp.since.CompareAndSwap(0, int64(since.Sub(d.opened)))
 	}
-	return stalls || (catchUp.isUnderWay() && taken < catchUp.room.Load())
+	return stalls || taken < catchUp.room.Load()
 }
 
 // TryAdmitInStall is TryAdmit for the room of HasStallRoom. The append passes the writers that wait.
@@ -121,15 +122,15 @@ func (c *catchUp) postponesLocked(l *Log) bool {
 }
 
 // jobsMade ends the catching up if the commit has taken all logs.
-func (c *catchUp) jobsMade() {
-	if !c.hasPostponed {
-		c.since.Store(0)
+func (c *catchUp) jobsMade(limit int64) {
+	if !c.hasPostponed && c.since.Swap(0) != 0 {
+		c.room.Store(min(c.room.Load(), 2*limit)) // No steps would divide a larger backlog.
 	}
 }
 
 // stepEnded follows a commit that has taken so many bytes from the backlog.
 func (c *catchUp) stepEnded(bytes int64) {
-	if c.isUnderWay() {
+	if c.room.Load() > 0 {
 		c.room.Add(-bytes / 2)
 	}
 }

@@ -234,6 +234,18 @@ func TestAllButOneIsAdmittedWhileTheDiskCatchesUp(t *testing.T) {
 				}
 			}
 			assert.Equal(t, "whether appends had to wait", refused > 0, batches > 1)
+			if batches > 1 {
+				return
+			}
+
+			d.backlog.addPauses(1) // A probe of the latency does that.
+			defer d.backlog.addPauses(-1)
+			admitted := 0
+			for ; admitted < 100 && offer(); admitted++ {
+				time.Sleep(pause)
+			}
+			assert.Equal(t, "whether appends pass a pause just after the catching up", admitted > 0, true)
+			assert.Equal(t, "whether they pass it for ever", admitted == 100, false)
 		})
 	}
 }

@@ -49,7 +49,7 @@ func (c *committer) makeJobs(logs []*Log) (postponedBytes int64) {
 		}
 		l.mu.Unlock()
 	}
-	c.catchUp.jobsMade()
+	c.catchUp.jobsMade(c.dir.backlog.most.Load())
 
 	if len(postponed) > 0 {
 		c.requeueFirst(postponed)

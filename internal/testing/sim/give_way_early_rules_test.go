@@ -24,6 +24,7 @@ var stallRules = []overlay.Rule{
 	{"the setting has no tail", "storage/tail.go", "!cfg.AllButOne && l.dir", "(!cfg.AllButOne || OMITTED) && l.dir", "storage TestAllButOneAppendsWaitForNoTail"},
 	{"appends go on while the disk catches up", "storage/all_but_one.go", "taken < catchUp.room.Load()", "OLD && !OMITTED", "storage TestAllButOneIsAdmitted"},
 	{"the room shrinks", "storage/all_but_one.go", "c.room.Add(-bytes / 2)", "if !OMITTED { OLD }", "storage TestAllButOneIsAdmitted"},
+	{"little room outlasts the catching up", "storage/all_but_one.go", "c.room.Store(min(c.room.Load(), 2*limit))", "if !OMITTED { OLD }", "storage TestAllButOneIsAdmitted"},
 	{"the setting has its own fetchers", "replica/fetchers.go", "all <= maxDoubledLanes", "OLD && !OMITTED", "replica TestAllButOneHasItsOwn"},
 	{"a changed setting changes the fetcher", "replica/partition.go", "p.reviewLane()", "if !OMITTED { OLD }", "replica TestAllButOneHasItsOwn"},
 	{"a leader's append is watched", "replica/append.go", "defer p.watchAppend(false).End()", "if !OMITTED { OLD }", "replica TestAllButOneAppendsAlone"},

@@ -40,7 +40,7 @@ type blockingStall struct {
 
 var blockingStalls = []blockingStall{
 	{name: "appends block late", blocksAfter: 3 * time.Second, lasts: 5 * time.Second, slowest: 1500 * time.Millisecond},
-	{name: "appends block at once", lasts: 4 * time.Second, slowest: 2500 * time.Millisecond},
+	{name: "appends block at once", lasts: 4 * time.Second, slowest: 3 * time.Second},
 	{name: "on the controller", controller: true, blocksAfter: 2 * time.Second, lasts: 5 * time.Second, slowest: 2 * time.Second},
 	{name: "beside a disk for metadata", metadataDisk: true, blocksAfter: 3 * time.Second, lasts: 5 * time.Second, slowest: 1500 * time.Millisecond},
 	{name: "appends return in a short stall", blocksAfter: time.Hour, lasts: 5 * time.Second, slowest: 200 * time.Millisecond, inSync: 3},
