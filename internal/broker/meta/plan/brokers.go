@@ -90,6 +90,9 @@ func RegisterBroker(img *meta.Image, r Registration, env Env) ([]meta.Record, in
 	// lost its tail asks for a new leader epoch (RaiseLeaderEpochs). Where there
 	// are other replicas they may come back, with more than it has.
 	records = append(records, s.decideAll([]int32{r.ID}, func(p *meta.Partition) bool { return !alone || len(p.Replicas) > 1 })...)
+	if alone {
+		records = append(records, s.noteLossesWithoutElection(r.ID)...)
+	}
 	return append(records, meta.BrokerRecord{Broker: b}), b.Epoch, nil
 }
 

@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -60,4 +61,46 @@ func TestAnImportedPartitionIsNotKnownToBeLossless(t *testing.T) {
 	img = with(t, img, records...)
 	img = with(t, img, assert.Must(EndImport(img, id, true, 0))...)
 	assert.Equal(t, "lossless", img.TopicByID(id).Partition(0).KeptAllCommitted(), false)
+}
+
+// The only broker of a cluster goes on leading after a loss, so no election clears the flag.
+func TestALossOfTheOnlyBrokerEndsALosslessHistory(t *testing.T) {
+	t.Parallel()
+	for loss, want := range map[Loss]bool{LostNothing: true, LostEnd: false, LostAll: false} {
+		img := cluster(t, 1)
+		old := img.Topic("old")
+		for index, p := range old.Partitions() {
+			lossless := *p
+			lossless.Lossless = true
+			img = with(t, img, meta.PartitionRecord{Topic: old.ID, Index: index, Partition: lossless})
+		}
+
+		afterCrash := restart(img, 1, -1)
+		afterCrash.Losses = []ReplicaLoss{{Topic: old.ID, Loss: loss}}
+		records, _, err := RegisterBroker(img, afterCrash, envMin(1))
+		assert.NoError(t, err)
+		img = with(t, img, records...)
+		assert.Equal(t, fmt.Sprint("the leader after the loss ", loss), img.Partition("old", 0).Leader, 1)
+		assert.Equal(t, fmt.Sprint("lossless after the loss ", loss), img.Partition("old", 0).KeptAllCommitted(), want)
+		assert.Equal(t, "the other partition is lossless", img.Partition("old", 1).KeptAllCommitted(), true)
+	}
+}
+
+// The adopted records may replace those of the log, and the metadata may be an older copy that no repair has marked.
+func TestAnAdoptedManifestEndsALosslessHistory(t *testing.T) {
+	t.Parallel()
+	for _, adopts := range []bool{false, true} {
+		img := with(t, cluster(t, 1), losslessLevel, meta.StoreRecord{ID: dir(50)})
+		old := img.Topic("old")
+		lossless := *old.Partition(0)
+		lossless.Lossless = true
+		img = with(t, img, meta.PartitionRecord{Topic: old.ID, Partition: lossless})
+
+		pointer := meta.Pointer{Sequence: 1, End: 10, Manifest: meta.ObjectName{Number: 1}}
+		commit := TierCommit{Broker: 1, BrokerEpoch: img.Broker(1).Epoch, Store: dir(50)}
+		commit.Pointers = []PointerChange{{PartitionID: meta.PartitionID{Topic: old.ID}, Pointer: pointer, Adopt: adopts}}
+		records, results, err := CommitTier(img, &commit, 0)
+		assert.NoError(t, errors.Join(err, results[0]))
+		assert.Equal(t, fmt.Sprint("lossless if adopted is ", adopts), with(t, img, records...).Partition("old", 0).KeptAllCommitted(), !adopts)
+	}
 }

@@ -119,6 +119,7 @@ func changePointer(img *meta.Image, c *TierCommit, change *PointerChange, now in
 	records := []meta.Record{meta.PointerRecord{Topic: change.Topic, Index: change.Index, Pointer: next}}
 	if change.Adopt {
 		raised := *partition
+		raised.Lossless = false // The adopted records may replace those of the log.
 		raised.LeaderEpoch = max(raised.LeaderEpoch, next.Manifest.Epoch) + 1
 		raised.PartitionEpoch++
 		records = append(records, meta.PartitionRecord{Topic: change.Topic, Index: change.Index, Partition: raised})
