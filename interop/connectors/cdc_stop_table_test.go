@@ -81,6 +81,9 @@ var cdcObstacles = map[string]cdcObstacle{
 		commit: `CREATE TABLE high #; ALTER TABLE high REPLICA IDENTITY FULL; INSERT INTO high VALUES (100);
 			ALTER TABLE bad ATTACH PARTITION high DEFAULT`,
 	},
+	"a lock on a partition": {
+		before: cdcRoot, commit: "UPDATE bad SET n = 7", hold: "LOCK TABLE low", mustBeStopped: true, setting: "publish.via.partition.root=true",
+	},
 	"a lock before a count of keys": {
 		before: "CREATE TABLE bad (id int, n int DEFAULT 0, k int, UNIQUE (id, k)); @",
 		commit: "INSERT INTO bad VALUES (9)", hold: cdcLockBad, mustBeStopped: true, named: "checking public.bad",
@@ -274,6 +277,10 @@ func TestNoTableHoldsUpAnother(t *testing.T) {
 				}
 			}
 			t.Run("a lock after the export", func(t *testing.T) { cdcLockAfterExport(server.emptied(t)) })
+			t.Run("a lock before the first start", func(t *testing.T) { cdcLockBeforeFirstStart(server.emptied(t), "") })
+			t.Run("a lock before the publication exists", func(t *testing.T) {
+				cdcLockBeforeFirstStart(server.emptied(t), "DROP PUBLICATION dbz_publication")
+			})
 		})
 	}
 }
@@ -353,5 +360,19 @@ func cdcLockAfterExport(s cdcServer) {
 	mu.Lock()
 	holder.sql("COMMIT")
 	mu.Unlock()
+	c.wantComplete("public.bad")
+}
+
+// cdcLockBeforeFirstStart holds the lock of CREATE INDEX CONCURRENTLY, which keeps a table from being published.
+func cdcLockBeforeFirstStart(s cdcServer, preparation string) {
+	c, holder := s.newTables(), s.another()
+	c.run(cdcCreateBad)
+	c.run(preparation)
+	holder.sql("BEGIN", cdcLockBad+" IN SHARE UPDATE EXCLUSIVE MODE")
+
+	c.start(c.settings...)
+	c.wantNamed("publishing public.bad;")
+	holder.sql("COMMIT")
+	c.wantComplete("public.good")
 	c.wantComplete("public.bad")
 }

@@ -66,6 +66,36 @@ func (o *options) alterPublication(ctx context.Context, s *session, statement st
 	return s.transaction(ctx, longLockWait, func() error { return administer(ctx, s, statement) })
 }
 
+// unalterableQuery finds the tables with a lock that keeps other sessions from changing their publications.
+const unalterableQuery = `SELECT DISTINCT relation::int8 AS oid FROM pg_locks
+	WHERE relation IS NOT NULL AND granted AND mode NOT IN ('AccessShareLock', 'RowShareLock', 'RowExclusiveLock', 'SIReadLock')
+		AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
+
+// awaitLocks repeats a change of the publication for as long as alterPublication gives up, and names the locked tables
+// in the status. It is for a start that cannot go on without the change.
+func (c *capture) awaitLocks(tables []table, change func() error) error {
+	defer c.status.set(statusReview, "")
+	for {
+		if err := change(); stateOf(err) != stateLocked || !c.GivesUpTables {
+			return err
+		}
+		locked, err := query[table](c.ctx, c.session, unalterableQuery)
+		if err != nil {
+			return err
+		}
+
+		var ids []string
+		for _, t := range keep(tables, func(t table) bool { return isWanted(t) != t.Listed }) {
+			if slices.ContainsFunc(locked, func(l table) bool { return l.OID == t.OID }) {
+				ids = append(ids, t.id())
+			}
+		}
+		c.status.set(statusReview, "the end of a lock, which keeps the source from publishing "+
+			cmp.Or(strings.Join(ids[:min(len(ids), maxShownDoubts)], ", "), "its tables")+
+			"; end the session that the view pg_locks shows, or leave the table out with the connector's lists")
+	}
+}
+
 // creation returns the statement that creates the publication.
 func (o *options) creation(tables []table, version int) (string, error) {
 	members := tables
@@ -245,10 +275,10 @@ func (c *capture) preparePublication(s start, missing []string) error {
 	if state.Everything {
 		return connect.InvalidSetting("publication.autocreate.mode", "the publication %s is for all tables; set all_tables", c.publication)
 	}
-	if err := c.tolerateRefusal(c.dropTables(tables)); err != nil {
+	if err := c.awaitLocks(tables, func() error { return c.tolerateRefusal(c.dropTables(tables)) }); err != nil {
 		return err
 	}
-	return c.tolerateRefusal(c.addTables(c.ctx, c.session, *state, tables))
+	return c.awaitLocks(tables, func() error { return c.tolerateRefusal(c.addTables(c.ctx, c.session, *state, tables)) })
 }
 
 // tolerateRefusal keeps an exact copy that has begun running if its publication cannot be changed. A surplus
@@ -280,7 +310,7 @@ func (c *capture) createPublication(s start, tables []table, missing []string) e
 	if err := unprepared(missing); err != nil {
 		return err
 	}
-	return administer(c.ctx, c.session, statement)
+	return c.awaitLocks(tables, func() error { return c.alterPublication(c.ctx, c.session, statement) })
 }
 
 // errPublicationTooYoung is for a slot with changes from a time without the publication. The server cannot send those.
