@@ -82,7 +82,8 @@ var cdcObstacles = map[string]cdcObstacle{
 			ALTER TABLE bad ATTACH PARTITION high DEFAULT`,
 	},
 	"a lock on a partition": {
-		before: cdcRoot, commit: "UPDATE bad SET n = 7", hold: "LOCK TABLE low", mustBeStopped: true, setting: "publish.via.partition.root=true",
+		before: cdcRoot, commit: "UPDATE bad SET n = 7", hold: "LOCK TABLE low", mustBeStopped: true,
+		setting: "publish.via.partition.root=true",
 	},
 	"a lock before a count of keys": {
 		before: "CREATE TABLE bad (id int, n int DEFAULT 0, k int, UNIQUE (id, k)); @",

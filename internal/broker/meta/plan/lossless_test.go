@@ -101,6 +101,7 @@ func TestAnAdoptedManifestEndsALosslessHistory(t *testing.T) {
 		commit.Pointers = []PointerChange{{PartitionID: meta.PartitionID{Topic: old.ID}, Pointer: pointer, Adopt: adopts}}
 		records, results, err := CommitTier(img, &commit, 0)
 		assert.NoError(t, errors.Join(err, results[0]))
-		assert.Equal(t, fmt.Sprint("lossless if adopted is ", adopts), with(t, img, records...).Partition("old", 0).KeptAllCommitted(), !adopts)
+		img = with(t, img, records...)
+		assert.Equal(t, fmt.Sprint("lossless if adopted is ", adopts), img.Partition("old", 0).KeptAllCommitted(), !adopts)
 	}
 }
