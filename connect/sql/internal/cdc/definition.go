@@ -116,7 +116,8 @@ type doubts struct {
 	// PublicationDoubt is a token, and is set if an ALTER PUBLICATION that was undone before a review may have left out changes.
 	PublicationDoubt string `json:"publication_doubt,omitempty"`
 	// MayHaveSkipped is set if an earlier release, which left no marks, was allowed to skip records or may have left
-	// out keys with NULL, or if somebody else has moved the slot or the stored position in the log.
+	// out keys with NULL, if somebody else has moved the slot or the stored position in the log, or if the server
+	// may not send the changes of an attached partition.
 	MayHaveSkipped bool `json:"skipped_unknown,omitempty"`
 	// MayHaveSurplus is set if it is unknown whether rows have gone without an event. If the task may send
 	// a TRUNCATE, the next review sets HasLostRows instead.

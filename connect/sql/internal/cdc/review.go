@@ -277,7 +277,7 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 	}
 
 	now, err := i.reviewPartitions(id, old, current)
-	if err == nil && !old.MayHaveSkipped {
+	if err == nil && !old.MayHaveSkipped && !now.MayHaveSkipped {
 		now.MayHaveSkipped, err = i.mayLackNullKeys(id, old, current)
 	}
 	if stateOf(err) == stateLocked {
