@@ -25,7 +25,7 @@
 //   - The initial snapshot and the stream: snapshot.go, repeats.go, stream.go, topics.go.
 //   - Incremental snapshots: incremental.go, chunk.go, held_jobs.go, channels.go.
 //   - Migrations: definition.go, columns.go, review.go, refill.go, given_up.go, blocked.go.
-//   - Partitions before their first review: new_partitions.go, sent_keys.go.
+//   - Partitions before their first review: new_partitions.go, ignored_partitions.go, sent_keys.go.
 //   - Renamed tables and shared topics: routes.go, table_index.go.
 //   - Rows that have the same key: unique_keys.go, key_proof.go, noted_keys.go, key_queries.go.
 //   - Whether a copy is complete: completeness.go decides, from the definitions, from the skipped

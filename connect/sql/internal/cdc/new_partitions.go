@@ -245,13 +245,6 @@ func (i *incremental) reviewPartitions(id string, old, now definition) (definiti
 	for _, oid := range added {
 		past := i.pasts[oid]
 		now.Unread = now.Unread || (!past.IsEmpty && slices.ContainsFunc(past.Lineage, bringsRows))
-
-		// Once an older server has decoded a change of an unpublished table, it ignores the table for the rest of the connection.
-		wasAttached := func(oid uint32) bool { return bringsRows(oid) && !i.pasts[oid].BeganAsPartition }
-		wasWritten := !past.IsEmpty || past.HasNewFile
-		if i.facts.Version < attachVersion && old.isReviewed() && wasWritten && slices.ContainsFunc(past.Lineage, wasAttached) {
-			now.MayHaveSkipped = true
-		}
 	}
 
 	if err := i.lookUpIfDue(id, now); err != nil {

@@ -277,6 +277,9 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 	}
 
 	now, err := i.reviewPartitions(id, old, current)
+	if err == nil && !old.MayHaveSkipped {
+		now.MayHaveSkipped, err = i.mayBeIgnored(id, old, current)
+	}
 	if err == nil && !old.MayHaveSkipped && !now.MayHaveSkipped {
 		now.MayHaveSkipped, err = i.mayLackNullKeys(id, old, current)
 	}

@@ -15,7 +15,6 @@ import (
 const (
 	oldestVersion   = 130000
 	messagesVersion = 140000
-	attachVersion   = 150000 // From this version on, a running stream notices that ATTACH PARTITION has published a table.
 	thenRestart     = " -- and restart the server"
 )
 
