@@ -83,20 +83,21 @@ func TestAllButOnePassesAStallInASharedFetcher(t *testing.T) {
 		c.start(1, vfs.NewMem())
 		follower := c.start(2, disk)
 		c.start(3, vfs.NewMem())
-		c.topic(1, "spare", 1, func(x *TopicConfig) { x.MinISR, x.Log.AllButOne = 2, true })
+		c.topic(1, "t", 1, func(x *TopicConfig) { x.MinISR = 2 })
 		c.topic(2, "all", 4*maxDoubledLanes, nil)
-		lane := laneOf(follower.table.Named("spare", 0), c.lanes)
+		lane := laneOf(follower.table.Named("t", 0), c.lanes)
 		index := int32(0)
 		for index < 4*maxDoubledLanes-1 && laneOf(follower.table.Named("all", index), c.lanes) != lane {
 			index++
 		}
 		assert.Equal(t, "the lane of the other topic", laneOf(follower.table.Named("all", index), c.lanes), lane)
-		assert.Must(c.produce(c.member(1), "spare", records(t, 0, 1)))
+		assert.Must(c.produce(c.member(1), "t", records(t, 0, 1)))
+		c.reconfigure(turnOnAllButOne) // The partition stays with its fetcher, which must learn of the setting.
 		time.Sleep(time.Second)
 
 		disk.hold()
 		defer disk.let()
-		spare, all := c.member(1).table.Named("spare", 0), c.member(1).table.Named("all", index)
+		spare, all := c.member(1).table.Named("t", 0), c.member(1).table.Named("all", index)
 		write := func(p *Partition) Result {
 			defer time.Sleep(time.Second)
 			return assert.Must(p.Append(records(t, 0, 1), -1, AppendOptions{ExpectedEpoch: NoEpoch}))
