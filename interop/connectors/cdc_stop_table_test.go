@@ -77,7 +77,7 @@ var cdcObstacles = map[string]cdcObstacle{
 	},
 	"a lock on an attached partition": {
 		before: cdcRoot, hold: "LOCK TABLE high", mustBeStopped: true, named: "checking public.bad",
-		setting: "publish.via.partition.root=true",
+		setting: "publish.via.partition.root=true", leastVersion: 15,
 		commit: `CREATE TABLE high #; ALTER TABLE high REPLICA IDENTITY FULL; INSERT INTO high VALUES (100);
 			ALTER TABLE bad ATTACH PARTITION high DEFAULT`,
 	},
@@ -321,8 +321,10 @@ func cdcMeetObstacle(s cdcServer, o cdcObstacle, random *rand.Rand) {
 
 	c.wantOthersToGoOn()
 	c.wantNamed(o.named)
-	if o.named != "" && c.isComplete("shop.public.bad") {
-		s.Errorf("the copy of bad is called complete, with the status: %s", c.WaitingFor())
+	if o.named != "" { // The task replaces its report just after its status.
+		await.Until(s.T, "a copy of bad that is not called complete", func() (bool, string) {
+			return !c.isComplete("shop.public.bad"), c.WaitingFor()
+		})
 	}
 	if o.named == "" {
 		c.runUntil("the committed rows", func() string { return c.difference("shop.public.bad", committed) })
