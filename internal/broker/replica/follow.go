@@ -132,6 +132,9 @@ func (p *Partition) reportAgain() {
 	}
 }
 
+// maxReminders bounds the work of one call of RemindLeaders, here and at the leaders. Further partitions wait for Tick.
+const maxReminders = 1000
+
 // RemindLeaders lets the followers that have caught up, and are not in sync, report their positions again. A leader repeats a
 // proposal that the controller has refused only after such a report, and an idle partition sends none by itself.
 // Call it about once a second.
@@ -140,20 +143,25 @@ func (t *Table) RemindLeaders() {
 		return
 	}
 
-	r := t.newRound()
+	r, reminders := t.newRound(), 0
 	for _, p := range t.All() {
 		if s := p.membership.Load(); s == nil || s.inSync {
 			continue
 		}
 		t.outOfSync.Store(true)
-		if p.lag.Load() > 0 || p.fetchFails.Load() {
+		if p.lag.Load() > 0 || p.fetchFails.Load() || p.onFullDisk() {
 			continue
 		}
+
 		r.addPeriodic(p, func() {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			p.reportAgain()
 		})
+		reminders++
+		if reminders == maxReminders {
+			break
+		}
 	}
 	r.wait()
 }

@@ -332,3 +332,26 @@ func TestAnIdleFollowerJoinsAfterARefusal(t *testing.T) {
 		assert.Equal(t, "the size of the ISR after the reminder", len(c.isr(1)), 2)
 	})
 }
+
+// The partitions get a fetcher that does not run, so it keeps their commands.
+func TestRemindersOfLeadersAreBounded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		defer c.close()
+		c.topic(1, "t", maxReminders+1, nil)
+		time.Sleep(time.Second)
+
+		idle, table := newFetcher(nil, 1, nil), c.member(2).table
+		for _, p := range table.All() {
+			p.mu.Lock()
+			outside := *p.membership.Load()
+			outside.inSync = false
+			p.setMembership(&outside)
+			p.following.fetcher = idle
+			p.mu.Unlock()
+		}
+		table.RemindLeaders()
+		assert.Equal(t, "the number of reminders", len(idle.commands), maxReminders)
+	})
+}

@@ -208,8 +208,8 @@ func (l *Log) Configure(c LogConfig) {
 	if c.Durable && !old.Durable {
 		_ = l.StartFlush()
 	}
-	if old.Durable && !c.Durable {
-		_ = l.tail.end() // Its records are about to be acknowledged without a commit. A failure takes the directory offline.
+	if (old.Durable && !c.Durable) || (c.AllButOne && !old.AllButOne) {
+		_ = l.tail.end() // Its records are about to be acknowledged without its commit. A failure takes the directory offline.
 	}
 	if c.SegmentJitter != old.SegmentJitter {
 		l.mu.Lock()

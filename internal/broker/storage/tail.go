@@ -15,7 +15,7 @@ import (
 // A busy log keeps the end of its active segment in memory (segment.Tail), which a kill loses. Invariants:
 //   - Only appends that are not acknowledged before their commit go to a tail. Any other ends it first.
 //   - No append of a log with LogConfig.AllButOne goes to a tail, because a tail takes only a few MiB while the
-//     disk stalls. If the log has a tail when it gets that setting, its next append ends the tail.
+//     disk stalls. Log.Configure ends the tail of a log that gets that setting.
 //   - Whatever takes the active segment out of use, or its name away, ends the tail first.
 //   - A byte without an entry in the journal is in the file before a later entry of its log is written.
 //   - The log is named in gregor-boot before its first tail (boot_id.go).

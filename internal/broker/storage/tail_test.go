@@ -159,6 +159,7 @@ func TestABurstAfterAnIdleTimeGetsATailAtOnce(t *testing.T) {
 // Each event waits for a late piece, and leaves neither memory nor reserved space.
 func TestWhatEndsATail(t *testing.T) {
 	t.Parallel()
+	allButOne := LogConfig{Durable: true, AllButOne: true}.WithDefaults()
 	for name, event := range map[string]func(*tailed) error{
 		"roll":            func(j *tailed) error { return j.l.Roll() },
 		"truncation":      func(j *tailed) error { return j.l.TruncateTo(10) },
@@ -168,11 +169,8 @@ func TestWhatEndsATail(t *testing.T) {
 		"deletion":        func(j *tailed) error { return j.d.Delete(j.l.Name()) },
 		"clean stop":      func(j *tailed) error { return j.d.Close() },
 		"not durable":     func(j *tailed) error { j.l.Configure(LogConfig{}.WithDefaults()); return nil },
-		"an append with all-but-one": func(j *tailed) error {
-			j.l.Configure(LogConfig{Durable: true, AllButOne: true}.WithDefaults())
-			return j.add(j.l)
-		},
-		"idleness": func(*tailed) error { time.Sleep(3 * pace.TailPeriod); return nil },
+		"all-but-one":     func(j *tailed) error { j.l.Configure(allButOne); return nil },
+		"idleness":        func(*tailed) error { time.Sleep(3 * pace.TailPeriod); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inTailed(t, func(t *testing.T, j *tailed) {

@@ -22,6 +22,7 @@ const (
 // stallRules has an edit that leaves out each rule by which producers get past a stall. The paths begin in internal/broker.
 var stallRules = []overlay.Rule{
 	{"the setting has no tail", "storage/tail.go", "!cfg.AllButOne && l.dir", "(!cfg.AllButOne || OMITTED) && l.dir", "storage TestAllButOneAppendsWaitForNoTail"},
+	{"the setting ends a tail", "storage/log.go", "c.AllButOne && !old.AllButOne", "OLD && !OMITTED", "storage TestWhatEndsATail"},
 	{"appends go on while the disk catches up", "storage/all_but_one.go", "taken < catchUp.room.Load()", "OLD && !OMITTED", "storage TestAllButOneIsAdmitted"},
 	{"the room shrinks", "storage/all_but_one.go", "c.room.Add(-bytes / 2)", "if !OMITTED { OLD }", "storage TestAllButOneIsAdmitted"},
 	{"little room outlasts the catching up", "storage/all_but_one.go", "c.room.Store(min(c.room.Load(), 2*limit))", "if !OMITTED { OLD }", "storage TestAllButOneIsAdmitted"},
