@@ -78,6 +78,7 @@ type Partition struct {
 	leader      *partition.Leader   // nil: not the leader
 	follower    *partition.Follower // nil: not a follower
 	ledSince    int32               // the leader epoch since which this node has led without a break
+	minISR      int                 // as of the last step, while config may be older or newer; see min_isr.go
 	offline     bool
 	closed      bool // deleted, moved away, or the table is closed
 	end         int64
@@ -358,12 +359,12 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 	return nil
 }
 
-// leaderConfig is the configuration of partition.Leader.
+// leaderConfig is the configuration of partition.Leader; mu is held.
 func (p *Partition) leaderConfig(c *TopicConfig, log *storage.Log) partition.Config {
 	// The log gets a new configuration later than p.config, by as long as its disk is unresponsive. Until then it would act on
 	// committed records that it has not flushed.
 	allButOne := c.Log.AllButOne && log != nil && log.Config().AllButOne
-	return partition.Config{MinISR: max(c.MinISR, 1), Durable: c.Log.Durable, AllButOne: allButOne, MaxLag: p.table.config.MaxLag}
+	return partition.Config{MinISR: max(c.MinISR, p.minISR, 1), Durable: c.Log.Durable, AllButOne: allButOne, MaxLag: p.table.config.MaxLag}
 }
 
 // publishRole publishes the role that follows from the leader's state.

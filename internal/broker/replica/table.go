@@ -359,6 +359,7 @@ func (t *Table) dropRemoved(r *round, d *meta.Delta) {
 // applyStates hosts the new partitions of d, and gives all their states. It returns the errors of opened.
 func (t *Table) applyStates(r *round, d *meta.Delta, opened map[place]*opening) error {
 	var errs []error
+	minimums := map[string]int{}
 	for c := range d.TopicChanges() {
 		if c.New == nil {
 			continue
@@ -375,7 +376,11 @@ func (t *Table) applyStates(r *round, d *meta.Delta, opened map[place]*opening) 
 			}
 			p.committedEpoch.Store(pc.New.LeaderEpoch)
 			t.reviewMissingDir(r, p, pc.New)
-			r.add(p, func() error { return t.applyState(p, pc.New) })
+			minISR := t.minISRAfter(d, p, minimums)
+			r.add(p, func() error {
+				p.raiseMinISR(minISR)
+				return t.applyState(p, pc.New)
+			})
 		}
 	}
 	return joinOpenErrors(errs)
@@ -434,6 +439,7 @@ func (t *Table) configure(steps *round, d *meta.Delta) {
 				t.reviewMissingDir(steps, p, partitionByID(d.New, p.id, p.index))
 			}
 			steps.add(p, func() error {
+				p.setMinISR(config.MinISR)
 				p.configure(time.Now())
 				return nil
 			})

@@ -159,6 +159,9 @@ func (l *Leader) Configure(c Config, now time.Time) Effects {
 	return l.advance(now)
 }
 
+// RaiseMinISR applies a higher minimum ahead of the rest of a configuration. That commits nothing.
+func (l *Leader) RaiseMinISR(n int) { l.config.MinISR = max(l.config.MinISR, n) }
+
 // Changed applies a newer committed state of the same leader epoch. An older or
 // equal partition epoch is ignored.
 func (l *Leader) Changed(s State, now time.Time) Effects {
