@@ -110,6 +110,35 @@ func TestAllButOneThatArrivesAheadOfItsStep(t *testing.T) {
 	})
 }
 
+// The controller cannot see whether the logs of a topic that has just become durable are flushed. The leader can, also if the
+// followers do not know of the change yet.
+func TestAllButOneAwaitsTheFlushOfRecordsThatWereNotDurable(t *testing.T) {
+	withCluster(t, 0, func(t *testing.T, c *cluster) {
+		second, third := newHeldSyncs(), newHeldSyncs()
+		c.start(1, vfs.NewMem())
+		c.start(2, second)
+		c.start(3, third)
+		c.topic(1, "t", 1, func(x *TopicConfig) { x.MinISR, x.Log.Durable = 2, false })
+		assert.Must(c.produce(c.member(1), "t", records(t, 0, 1)))
+		second.hold()
+		third.hold()
+		defer third.let()
+
+		p := c.member(1).table.Named("t", 0)
+		turnOn := func(x *TopicConfig) { x.Log.Durable = true; turnOnAllButOne(x) }
+		c.reconfigureOnly(p, turnOn)
+		assert.Must(p.Append(records(t, 0, 1), -1, AppendOptions{ExpectedEpoch: NoEpoch}))
+		time.Sleep(time.Second)
+		assert.Equal(t, "the high watermark with one disk", p.HighWatermark(), 1)
+
+		second.let()
+		follower := c.member(2).table.Named("t", 0)
+		c.reconfigureOnly(follower, turnOn)
+		time.Sleep(time.Second)
+		assert.Equal(t, "the high watermark and a follower's flushed end", []int64{p.HighWatermark(), follower.Log().Flushed()}, []int64{2, 2})
+	})
+}
+
 // reconfigureOnly changes the settings of one replica, without any other step of a change of the metadata.
 func (c *cluster) reconfigureOnly(p *Partition, change func(*TopicConfig)) {
 	changed := *p.Config()

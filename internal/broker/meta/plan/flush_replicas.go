@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 
@@ -59,7 +60,11 @@ func checkTurningOn(s *partitionChange, t *meta.Topic, all map[string]string) er
 			"First set gregor.durable=true in a change of its own")
 	}
 
+	minISR, _ := config.Integer(cmp.Or(all[setMinISR], s.defaultSetting(setMinISR)))
 	for index, p := range t.Partitions() {
+		if err := config.ValidateNewAllButOne(t.Name, all, len(p.Replicas), s.defaultSetting(setMinISR)); err != nil {
+			return settingsError(err)
+		}
 		switch {
 		case isReassigning(p): // The target was not checked, and may have fewer than three replicas.
 			return refuse("while partition %d is being reassigned", index)
@@ -67,9 +72,8 @@ func checkTurningOn(s *partitionChange, t *meta.Topic, all map[string]string) er
 			return refuse("while partition %d has no leader", index)
 		case len(p.ELR)+len(p.Candidates) > 0: // Such a replica may have crashed while the topic was not durable.
 			return refuse("while partition %d has too few in-sync replicas", index)
-		}
-		if err := config.ValidateNewAllButOne(t.Name, all, len(p.Replicas), s.defaultSetting(setMinISR)); err != nil {
-			return settingsError(err)
+		case len(p.ISR) < int(minISR): // After a crash, a lone member would need an unclean election.
+			return refuse("while partition %d has too few in-sync replicas", index)
 		}
 	}
 	return nil
