@@ -139,6 +139,24 @@ func TestAllButOneAwaitsTheFlushOfRecordsThatWereNotDurable(t *testing.T) {
 	})
 }
 
+// Retention, compaction and the stored high watermark all go by the log's high watermark.
+func TestAllButOneLeavesOutAFollowerWithOldMetadata(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *cluster) {
+		disk := newHeldSyncs()
+		c.start(3, disk)
+		c.topic(1, "t", 1, func(x *TopicConfig) { x.MinISR = 2 })
+		assert.Must(c.produce(c.member(1), "t", records(t, 0, 1)))
+		disk.hold()
+		defer disk.let()
+
+		c.reconfigureOnly(c.member(1).table.Named("t", 0), turnOnAllButOne)
+		assert.Must(c.produce(c.member(1), "t", records(t, 0, 1)))
+		time.Sleep(time.Second)
+		log := c.member(3).table.Named("t", 0).Log()
+		assert.Equal(t, "the follower's end and high watermark", []int64{log.End(), log.HighWatermark()}, []int64{2, 1})
+	})
+}
+
 // reconfigureOnly changes the settings of one replica, without any other step of a change of the metadata.
 func (c *cluster) reconfigureOnly(p *Partition, change func(*TopicConfig)) {
 	changed := *p.Config()

@@ -75,6 +75,7 @@ var allButOneRules = []overlay.Rule{
 	{"no reassignment is under way", changeRules, "case isReassigning(p)", "OLD && !OMITTED", planTest},
 	{"every partition has a leader", changeRules, "case p.Leader == meta.NoLeader", "OLD && !OMITTED", planTest},
 	{"no partition has an ELR", changeRules, "case len(p.ELR)+len(p.Candidates) > 0", "OLD && !OMITTED", planTest},
+	{"every partition has its new minimum", changeRules, "case len(p.ISR) < int(minISR)", "OLD && !OMITTED", planTest},
 	{"every partition is large enough", changeRules, "s.defaultSetting(setMinISR)); err != nil", "OLD && !OMITTED", planTest},
 	{"an earlier process counts by its flushed end", commitRule, "if !p.eligible()", "OLD && !OMITTED", "replica/partition TestAllButOneIgnores"},
 	{"the leader knows the brokers before the setting", "replica/partition.go", "if c.Log.AllButOne {", "if c.Log.AllButOne && !OMITTED {", followerTest},

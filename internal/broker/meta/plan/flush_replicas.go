@@ -19,6 +19,9 @@ import (
 // Turning it on is safe, because every member of the ISR has flushed all that is committed so far, and the controller applies the
 // rules before any leader learns of the setting. Turning it off changes nothing for the controller.
 //
+// The exception is what was committed while the topic was not durable. A flush covers a whole log, so the first durable commit
+// restores the invariant for those records too. Until then a crash can lose them, as it can without the setting.
+//
 // Differs from Kafka, which has no such setting.
 
 // IsAllButOne tells whether the rules of candidates.go apply to a topic, because it has or has had gregor.flush.replicas=all-but-one.
