@@ -77,9 +77,13 @@ var cdcObstacles = map[string]cdcObstacle{
 	},
 	"a lock on an attached partition": {
 		before: cdcRoot, hold: "LOCK TABLE high", mustBeStopped: true, named: "checking public.bad",
-		setting: "publish.via.partition.root=true",
+		setting: "publish.via.partition.root=true", leastVersion: 15,
 		commit: `CREATE TABLE high #; ALTER TABLE high REPLICA IDENTITY FULL; INSERT INTO high VALUES (100);
 			ALTER TABLE bad ATTACH PARTITION high DEFAULT`,
+	},
+	"a lock on a partition": {
+		before: cdcRoot, commit: "UPDATE bad SET n = 7", hold: "LOCK TABLE low", mustBeStopped: true,
+		setting: "publish.via.partition.root=true",
 	},
 	"a lock before a count of keys": {
 		before: "CREATE TABLE bad (id int, n int DEFAULT 0, k int, UNIQUE (id, k)); @",
@@ -274,6 +278,10 @@ func TestNoTableHoldsUpAnother(t *testing.T) {
 				}
 			}
 			t.Run("a lock after the export", func(t *testing.T) { cdcLockAfterExport(server.emptied(t)) })
+			t.Run("a lock before the first start", func(t *testing.T) { cdcLockBeforeFirstStart(server.emptied(t), "") })
+			t.Run("a lock before the publication exists", func(t *testing.T) {
+				cdcLockBeforeFirstStart(server.emptied(t), "DROP PUBLICATION dbz_publication")
+			})
 		})
 	}
 }
@@ -313,8 +321,10 @@ func cdcMeetObstacle(s cdcServer, o cdcObstacle, random *rand.Rand) {
 
 	c.wantOthersToGoOn()
 	c.wantNamed(o.named)
-	if o.named != "" && c.isComplete("shop.public.bad") {
-		s.Errorf("the copy of bad is called complete, with the status: %s", c.WaitingFor())
+	if o.named != "" { // The task replaces its report just after its status.
+		await.Until(s.T, "a copy of bad that is not called complete", func() (bool, string) {
+			return !c.isComplete("shop.public.bad"), c.WaitingFor()
+		})
 	}
 	if o.named == "" {
 		c.runUntil("the committed rows", func() string { return c.difference("shop.public.bad", committed) })
@@ -353,5 +363,19 @@ func cdcLockAfterExport(s cdcServer) {
 	mu.Lock()
 	holder.sql("COMMIT")
 	mu.Unlock()
+	c.wantComplete("public.bad")
+}
+
+// cdcLockBeforeFirstStart holds the lock of CREATE INDEX CONCURRENTLY, which keeps a table from being published.
+func cdcLockBeforeFirstStart(s cdcServer, preparation string) {
+	c, holder := s.newTables(), s.another()
+	c.run(cdcCreateBad)
+	c.run(preparation)
+	holder.sql("BEGIN", cdcLockBad+" IN SHARE UPDATE EXCLUSIVE MODE")
+
+	c.start(c.settings...)
+	c.wantNamed("publishing public.bad;")
+	holder.sql("COMMIT")
+	c.wantComplete("public.good")
 	c.wantComplete("public.bad")
 }
