@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 
@@ -17,6 +18,9 @@ import (
 //
 // Turning it on is safe, because every member of the ISR has flushed all that is committed so far, and the controller applies the
 // rules before any leader learns of the setting. Turning it off changes nothing for the controller.
+//
+// The exception is what was committed while the topic was not durable. A flush covers a whole log, so the first durable commit
+// restores the invariant for those records too. Until then a crash can lose them, as it can without the setting.
 //
 // Differs from Kafka, which has no such setting.
 
@@ -59,7 +63,11 @@ func checkTurningOn(s *partitionChange, t *meta.Topic, all map[string]string) er
 			"First set gregor.durable=true in a change of its own")
 	}
 
+	minISR, _ := config.Integer(cmp.Or(all[setMinISR], s.defaultSetting(setMinISR)))
 	for index, p := range t.Partitions() {
+		if err := config.ValidateNewAllButOne(t.Name, all, len(p.Replicas), s.defaultSetting(setMinISR)); err != nil {
+			return settingsError(err)
+		}
 		switch {
 		case isReassigning(p): // The target was not checked, and may have fewer than three replicas.
 			return refuse("while partition %d is being reassigned", index)
@@ -67,9 +75,8 @@ func checkTurningOn(s *partitionChange, t *meta.Topic, all map[string]string) er
 			return refuse("while partition %d has no leader", index)
 		case len(p.ELR)+len(p.Candidates) > 0: // Such a replica may have crashed while the topic was not durable.
 			return refuse("while partition %d has too few in-sync replicas", index)
-		}
-		if err := config.ValidateNewAllButOne(t.Name, all, len(p.Replicas), s.defaultSetting(setMinISR)); err != nil {
-			return settingsError(err)
+		case len(p.ISR) < int(minISR): // After a crash, a lone member would need an unclean election.
+			return refuse("while partition %d has too few in-sync replicas", index)
 		}
 	}
 	return nil
