@@ -56,7 +56,7 @@
 // # Files
 //
 //   - Applying metadata: table.go, openlogs.go, layout.go, disk_queues.go, brokers.go,
-//     left_closed.go.
+//     left_closed.go, min_isr.go.
 //   - One partition: partition.go, types.go, waiters.go, errors.go.
 //   - Writing as the leader: append.go, admission.go, caller_commit.go, import.go, log_start.go,
 //     finished.go, conditional*.go.

@@ -8,7 +8,7 @@
 //
 //   - The command and its view of a cluster: cluster.go, view.go, show.go.
 //   - `cluster status`: status.go prints it. Its parts are in causes.go, problems.go, stalled.go,
-//     damage.go, coordinator_problems.go, moves.go and features.go.
+//     status_candidates.go, damage.go, coordinator_problems.go, moves.go and features.go.
 //   - Moving replicas: balance*.go.
 //   - The steps around the update of a StatefulSet: update*.go.
 //   - Recovery from lost disks and controllers: directory_loss.go, kept*.go, repair_metadata.go,

@@ -25,7 +25,7 @@
 //     requests of leaders and followers.
 //   - Elections on request and of preferred leaders: elect_leaders.go, preferred_leaders.go.
 //   - Elections among replicas that may lack records: unclean_election.go, longest_log.go, candidates.go,
-//     log_ends.go.
+//     log_ends.go. lossless.go notes the losses that cause no election.
 //   - Leaders that give way although they are alive: give_way.go, successors.go, vitals.go, key_indexes.go.
 //   - Placing and moving replicas: placement.go, reassign*.go, auto_balance.go, throttle_expiry.go.
 //   - Security and quotas: acls.go, scram.go, tokens.go, quotas.go.
