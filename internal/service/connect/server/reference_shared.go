@@ -62,7 +62,7 @@ func (p *page) sectionsWithShared(sections []pageSection) {
 		for _, set := range sets {
 			if slices.Contains(set.owners, section.title) {
 				anchor := strings.NewReplacer(",", "", " ", "-").Replace(strings.ToLower(set.title()))
-				links = append(links, fmt.Sprintf("[%d shared settings](#%s)", len(set.settings), anchor))
+				links = append(links, fmt.Sprintf("[%d shared settings such as `%s`](#%s)", len(set.settings), set.settings[0].Name, anchor))
 				section.settings = without(section.settings, set.settings)
 			}
 		}
