@@ -15,15 +15,28 @@ import (
 // network knows which connections come from the nodes themselves. It is safe for concurrent use.
 type network struct {
 	mu sync.Mutex // a leaf that guards the rest
-	// ownPorts are the local ports of all connections that the nodes have made. A port stays after its connection has ended,
-	// because a last request can still be on its way.
-	ownPorts map[int]bool
+	// own has all connections that the nodes have made. A connection stays after it has ended, because a last request can
+	// still be on its way.
+	own map[portPair]bool
 	// unbound has a channel for each expected address, which is closed and removed when a node first listens there.
 	unbound map[string]chan struct{}
 }
 
+// portPair identifies a connection. The client's port alone does not, because connections to different servers can share it.
+type portPair struct{ client, server int }
+
+// portsOf returns false for a connection that is not one of TCP.
+func portsOf(client, server net.Addr) (portPair, bool) {
+	from, fromTCP := client.(*net.TCPAddr)
+	to, toTCP := server.(*net.TCPAddr)
+	if !fromTCP || !toTCP {
+		return portPair{}, false
+	}
+	return portPair{from.Port, to.Port}, true
+}
+
 func newNetwork() *network {
-	return &network{ownPorts: map[int]bool{}, unbound: map[string]chan struct{}{}}
+	return &network{own: map[portPair]bool{}, unbound: map[string]chan struct{}{}}
 }
 
 // expect makes nodes wait until another listens at addr. A refused connection would cost them a pause.
@@ -59,15 +72,15 @@ func (w *network) awaitListener(ctx context.Context, addr string) {
 func (w *network) noteConnection(conn net.Conn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if local, ok := conn.LocalAddr().(*net.TCPAddr); ok {
-		w.ownPorts[local.Port] = true
+	if ports, isTCP := portsOf(conn.LocalAddr(), conn.RemoteAddr()); isTCP {
+		w.own[ports] = true
 	}
 }
 
 // isFromApplication tells whether a request comes from neither a helper, a node nor a service. The client id alone cannot tell,
-// because an application may call itself "node-1". The port alone cannot either, because the system uses ports again.
+// because an application may call itself "node-1". The ports alone cannot either, because the system uses them again.
 func (w *network) isFromApplication(r *wire.Request) bool {
-	remote, isTCP := r.Conn.Remote().(*net.TCPAddr)
+	ports, isTCP := portsOf(r.Conn.Remote(), r.Conn.Local())
 	if !isTCP || r.ClientID == helperID { // A service reaches its own node without the network.
 		return false
 	}
@@ -75,7 +88,7 @@ func (w *network) isFromApplication(r *wire.Request) bool {
 	case "node", "broker", "gregor", "":
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return !w.ownPorts[remote.Port]
+		return !w.own[ports]
 	}
 	return true
 }
