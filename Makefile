@@ -24,8 +24,9 @@ console: ## internal/service/console/web/dist, the console's page; needs no Node
 
 .PHONY: test
 # The timeout is for each package. On a slow laptop the largest ones need more than Go's ten minutes.
-# Only the command line sets these two, so that a variable in the environment cannot leave out tests.
-test: PKG = ./...
+# The slowest package begins first, because it would otherwise run alone at the end.
+# Only the command line sets PKG and RUN, so that a variable in the environment cannot leave out tests.
+test: PKG = ./test/program ./...
 test: RUN =
 test: ## all tests; PKG=./internal/broker/storage for one package, RUN=Name for some of its tests
 	$(go) test -timeout 60m $(if $(value RUN),-run '$(value RUN)') $(PKG)
