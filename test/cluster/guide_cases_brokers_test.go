@@ -144,7 +144,8 @@ func brokerProcedures() []procedure {
 			name: "ChangeDurability", sections: []string{"operating.md#Choose which disks a topic waits for"},
 			steps: []step{
 				acted(func(r *rehearsal) { r.createTopic("clicks", "1:2:3") }),
-				typed("topic create payments"), typed("gregor.durable=false"), crashOf(1),
+				typed("topic create payments"), typed("config set orders"), typed("gregor.durable=false"), crashOf(1),
+				checked("gregor config show orders | grep gregor.flush.replicas", "all-but-one"),
 				checked("gregor config show payments | grep gregor.flush.replicas", "all-but-one"),
 				checked("gregor config show clicks | grep gregor.durable", "false"),
 			},
