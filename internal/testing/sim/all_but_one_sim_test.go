@@ -252,6 +252,7 @@ func (r *stallRound) cutPower(victims []*machine) {
 func (r *stallRound) cutAllAndElectByTwo() error {
 	two := r.someBrokers(2)
 	shared := r.partitionsWhere(func(p *meta.Partition) bool { return p.InSync(two[0].id) && p.InSync(two[1].id) })
+	hadRules := r.checks.hasAllButOneRules()
 	if r.oneIn(2) {
 		r.cutPower(r.machines)
 	} else {
@@ -265,7 +266,11 @@ func (r *stallRound) cutAllAndElectByTwo() error {
 	for limit := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
 		led := r.partitionsWhere(func(p *meta.Partition) bool { return p.Leader == two[0].id || p.Leader == two[1].id })
 		maps.DeleteFunc(shared, func(k partitionKey, _ *meta.Partition) bool { return led[k] != nil })
-		if len(shared) == 0 {
+
+		// A broker that has returned before the topic got the setting may have left the ISR without a mark. The partition
+		// then waits for the third broker, as it does whenever only two were in sync.
+		rulesBeganAfterCut := !hadRules && r.checks.hasAllButOneRules()
+		if len(shared) == 0 || rulesBeganAfterCut {
 			r.pause(3 * time.Second)
 			return nil
 		}
@@ -273,6 +278,14 @@ func (r *stallRound) cutAllAndElectByTwo() error {
 			return fmt.Errorf("%s were in sync and run, but do not lead %v", names(two), slices.Collect(maps.Keys(shared)))
 		}
 	}
+}
+
+// hasAllButOneRules tells whether a topic of the load has or has had the setting, by the newest metadata.
+func (c *checks) hasAllButOneRules() bool {
+	topics := c.userTopics()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(topics, c.newest.EverAllButOne)
 }
 
 // partitionsWhere selects among the partitions of the load, by the newest metadata.
