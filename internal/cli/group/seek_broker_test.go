@@ -157,7 +157,9 @@ func (u user) joinAndHang(kind string) {
 		req = &kmsg.ShareGroupHeartbeatRequest{GroupID: kind, MemberID: member, SubscribedTopicNames: []string{"orders"}}
 	}
 	assert.Must(u.cl.Request(u.Context(), req))
-	assert.Equal(u.T, "the members of "+kind, len(u.group(kind).Members), 1)
+
+	// As in Kafka, a new classic group can answer a join before its record is committed, and only then is it described.
+	await.True(u.T, kind+" has one member", func() bool { return len(u.group(kind).Members) == 1 })
 }
 
 func TestStuckMembersAreRemoved(t *testing.T) {
