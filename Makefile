@@ -25,11 +25,13 @@ console: ## internal/service/console/web/dist, the console's page; needs no Node
 .PHONY: test
 # The timeout is for each package. On a slow laptop the largest ones need more than Go's ten minutes.
 # The slowest package begins first, because it would otherwise run alone at the end.
+# Tests often wait, so a small machine runs one package more than it has processors. A -p in GOFLAGS comes later and wins.
 # Only the command line sets PKG and RUN, so that a variable in the environment cannot leave out tests.
 test: PKG = ./test/program ./...
 test: RUN =
+test: at_once = $(shell n=$$(getconf _NPROCESSORS_ONLN) && [ $$n -le 4 ] && echo -p=$$((n + 1)))
 test: ## all tests; PKG=./internal/broker/storage for one package, RUN=Name for some of its tests
-	$(go) test -timeout 60m $(if $(value RUN),-run '$(value RUN)') $(PKG)
+	. .ci/go-flags.sh && GOFLAGS="$(at_once) $$GOFLAGS" $(GO) test -timeout 60m $(if $(value RUN),-run '$(value RUN)') $(PKG)
 
 .PHONY: check
 check: ## the suites that this branch's changes can affect, and its tests 20 times; BASE=commit for the changes since another one
