@@ -29,7 +29,9 @@ func unhealthyCluster() *clusterView {
 		Brokers: []brokerView{{1, "h:1", "a", false}, {2, "h:2", "b", false}, {3, "h:3", "c", true}},
 		Moving:  map[client.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{at("grows"): {AddingReplicas: []int32{2}}},
 		logs: map[client.TopicPartition]map[int32]logView{
-			at("well"): {1: {100, 0}, 2: {100, 0}}, at("lags"): {1: {5000, 0}, 2: {4000, 17}}, at("grows"): {1: {3 << 20, 0}, 2: {1 << 20, 0}},
+			at("well"):  {1: {bytes: 100}, 2: {bytes: 100}},
+			at("lags"):  {1: {bytes: 5000}, 2: {bytes: 4000, lag: 17}},
+			at("grows"): {1: {bytes: 3 << 20}, 2: {bytes: 1 << 20}},
 		},
 	}
 	p := func(topic string, leader int32, replicas, isr []int32) {

@@ -6,7 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/internal/client"
+	"gregor/internal/testing/assert"
 )
 
 // A follower that lags and gets no records is reported with its leader, unless another of its replicas
@@ -18,8 +21,9 @@ func TestStalledReplicas(t *testing.T) {
 		Brokers: []brokerView{{1, "h:1", "", false}, {2, "h:2", "", false}, {3, "h:3", "", false}},
 		dirs:    map[int32][]dirView{},
 		logs: map[client.TopicPartition]map[int32]logView{
-			at(0): {1: {5000, 0}, 2: {4000, 0}, 3: {4000, 0}}, at(1): {1: {5000, 0}, 3: {5000, 0}, 2: {10, 0}},
-			at(2): {3: {5000, 0}, 2: {4000, 0}},
+			at(0): {1: {bytes: 5000}, 2: {bytes: 4000}, 3: {bytes: 4000}},
+			at(1): {1: {bytes: 5000}, 3: {bytes: 5000}, 2: {bytes: 10}},
+			at(2): {3: {bytes: 5000}, 2: {bytes: 4000}},
 		},
 		Partitions: []partitionView{
 			{TopicPartition: at(0), Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1}},
@@ -28,8 +32,9 @@ func TestStalledReplicas(t *testing.T) {
 		},
 	}
 	later := map[client.TopicPartition]map[int32]logView{
-		at(0): {1: {6000, 0}, 2: {4000, 0}, 3: {4000, 0}}, at(1): {1: {5000, 0}, 2: {10, 0}, 3: {5000, 0}},
-		at(2): {3: {5000, 0}, 2: {4500, 0}},
+		at(0): {1: {bytes: 6000}, 2: {bytes: 4000}, 3: {bytes: 4000}},
+		at(1): {1: {bytes: 5000}, 2: {bytes: 10}, 3: {bytes: 5000}},
+		at(2): {3: {bytes: 5000}, 2: {bytes: 4500}},
 	}
 	v.markStalled(later)
 	want := []string{
@@ -57,5 +62,33 @@ func TestStalledReplicas(t *testing.T) {
 	v.markStalled(later)
 	if got := v.stalledMessages(); len(got) != 0 {
 		t.Errorf("%q", got)
+	}
+}
+
+// Only the replicas in the full directory of a broker cannot catch up.
+func TestAReplicaOnAFullDiskIsNotSaidToCatchUp(t *testing.T) {
+	t.Parallel()
+	v := &clusterView{
+		Brokers: []brokerView{{ID: 1}, {ID: 2}},
+		dirs:    map[int32][]dirView{},
+		logs:    map[client.TopicPartition]map[int32]logView{},
+	}
+	cases := []struct {
+		topic string
+		free  int64
+		want  string
+	}{
+		{"full", 0, "broker 2 waits for space on its full disk, 7 records behind"},
+		{"roomy", 50 << 30, "broker 2 is catching up, 7 records behind"},
+	}
+	for _, c := range cases {
+		logs := []kmsg.DescribeLogDirsResponseDirTopicPartition{{OffsetLag: 7}}
+		topics := []kmsg.DescribeLogDirsResponseDirTopic{{Topic: c.topic, Partitions: logs}}
+		v.addLogDir(2, kmsg.DescribeLogDirsResponseDir{TotalBytes: 100 << 30, UsableBytes: c.free, Topics: topics})
+	}
+
+	for _, c := range cases {
+		p := partitionView{TopicPartition: client.TopicPartition{Topic: c.topic}, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1}}
+		assert.Equal(t, "the reason for "+c.topic, v.outOfSyncReason(p, 2), c.want)
 	}
 }

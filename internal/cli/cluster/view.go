@@ -82,7 +82,10 @@ type partitionView struct {
 }
 
 // logView is one replica's log.
-type logView struct{ bytes, lag int64 }
+type logView struct {
+	bytes, lag   int64
+	isOnFullDisk bool
+}
 
 // brokerTimeout is how long one broker may take to respond.
 const brokerTimeout = 3 * time.Second
@@ -275,26 +278,30 @@ func (v *clusterView) fetchLogDirs(ctx context.Context, cl *kgo.Client) {
 				return
 			}
 			for _, d := range raw.(*kmsg.DescribeLogDirsResponse).Dirs {
-				v.dirs[b.ID] = append(v.dirs[b.ID], dirView{
-					path: d.Dir, failed: d.ErrorCode != 0, cordoned: d.IsCordoned, total: d.TotalBytes, avail: d.UsableBytes,
-				})
-				for _, t := range d.Topics {
-					for _, p := range t.Partitions {
-						if p.IsFuture {
-							continue
-						}
-						at := client.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-						if v.logs[at] == nil {
-							v.logs[at] = map[int32]logView{}
-						}
-						v.logs[at][b.ID] = logView{p.Size, p.OffsetLag}
-						v.addDamage(at, b.ID, &p)
-					}
-				}
+				v.addLogDir(b.ID, d)
 			}
 		})
 	}
 	wg.Wait()
+}
+
+// addLogDir notes one directory of a broker, and the logs in it.
+func (v *clusterView) addLogDir(broker int32, d kmsg.DescribeLogDirsResponseDir) {
+	dir := dirView{path: d.Dir, failed: d.ErrorCode != 0, cordoned: d.IsCordoned, total: d.TotalBytes, avail: d.UsableBytes}
+	v.dirs[broker] = append(v.dirs[broker], dir)
+	for _, t := range d.Topics {
+		for _, p := range t.Partitions {
+			if p.IsFuture {
+				continue
+			}
+			at := client.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			if v.logs[at] == nil {
+				v.logs[at] = map[int32]logView{}
+			}
+			v.logs[at][broker] = logView{bytes: p.Size, lag: p.OffsetLag, isOnFullDisk: dir.full()}
+			v.addDamage(at, broker, &p)
+		}
+	}
 }
 
 // responding returns the unfenced brokers that have described their logs.
@@ -384,6 +391,8 @@ func (v *clusterView) outOfSyncReason(p partitionView, r int32) string {
 		doing = "is copying the partition"
 	}
 	switch rate := v.throttleOf(p, r); {
+	case l.isOnFullDisk:
+		doing = "waits for space on its full disk"
 	case rate > 0:
 		doing += ", throttled to " + throttleText(rate)
 	case rate == noThrottle && v.stalled[replicaLink{p.Leader, r}]:
