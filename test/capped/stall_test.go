@@ -58,7 +58,9 @@ func TestStalledDisk(t *testing.T) {
 		before := bulkBytes.Load()
 		time.Sleep(time.Second)
 		perSecond = append(perSecond, (bulkBytes.Load()-before)/mib)
-		metrics, _ := call(ctx, http.MethodGet, stalled.admin+"/metrics", "") // Other scrapes make up for one that fails.
+		scrape, cancel := context.WithTimeout(ctx, 2*time.Second)                // A node that has run out of memory waits for its disk.
+		metrics, _ := call(scrape, http.MethodGet, stalled.admin+"/metrics", "") // Other scrapes make up for one that fails.
+		cancel()
 		label := fmt.Sprintf("{dir=%q} ", disk.Path+"/data")
 		lag = max(lag, numberAfter(metrics, "gregor_storage_flush_lag_seconds"+label))
 		backlog = max(backlog, numberAfter(metrics, "gregor_storage_backlog_bytes"+label))

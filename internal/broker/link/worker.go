@@ -310,7 +310,10 @@ func (w *worker) append(ctx context.Context, d decided) (results []replica.Resul
 	for _, v := range d.Batches {
 		bytes += len(v)
 	}
-	admission := d.partition.Admit(replica.Within{Context: ctx}, bytes)
+	admission, err := d.partition.Admit(replica.Within{Context: ctx}, bytes)
+	if err != nil {
+		return results, err
+	}
 	defer admission.End()
 
 	r, err := d.partition.Import(d.epoch, d.Batches)

@@ -5,6 +5,8 @@ package replica
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/internal/broker/storage"
 )
 
@@ -38,9 +40,20 @@ func (a Admission) End() {
 	}
 }
 
-// Admit waits until the disk can take so many bytes, the partition gets another role, or its disk hangs. The caller holds no lock.
-func (p *Partition) Admit(pacer Pacer, bytes int) Admission {
-	return p.admit(pacer, bytes, bytes, false)
+// Admit waits until the disk can take so many bytes, or the partition gets another role. If the disk hangs meanwhile, Admit
+// fails, and the caller must not append. The caller holds no lock.
+func (p *Partition) Admit(pacer Pacer, bytes int) (Admission, error) {
+	return p.refuseIfHanging(p.admit(pacer, bytes, bytes, false))
+}
+
+// refuseIfHanging ends the admission of an append that has waited for a disk that hangs. The page cache could still take the
+// append, so nothing else would keep the backlog from filling the memory.
+func (p *Partition) refuseIfHanging(a Admission) (Admission, error) {
+	if a.held && p.Unavailable() {
+		a.End()
+		return Admission{}, kerr.NotLeaderForPartition
+	}
+	return a, nil
 }
 
 // admit waits for the bytes of a whole turn if those of the append are not admitted at once. passesStalls is that of a Turn.
@@ -86,7 +99,7 @@ type Turn struct {
 }
 
 // admit is Partition.Admit for the next append.
-func (t *Turn) admit(p *Partition, pacer Pacer, bytes int) Admission {
+func (t *Turn) admit(p *Partition, pacer Pacer, bytes int) (Admission, error) {
 	if t == nil {
 		return p.Admit(pacer, bytes)
 	}
@@ -94,16 +107,16 @@ func (t *Turn) admit(p *Partition, pacer Pacer, bytes int) Admission {
 	t.Left -= bytes
 	if t.admission.held && t.admission.dir == p.dir() && bytes <= t.unused {
 		t.unused -= bytes
-		return Admission{held: true}
+		return p.refuseIfHanging(Admission{held: true})
 	}
 
 	t.End() // Nobody keeps the room of one disk while waiting for it again, or for another.
 	a := p.admit(pacer, bytes, max(bytes, min(bytes+t.Left, turnBytes)), t.passesStalls)
 	if !a.held {
-		return a
+		return a, nil
 	}
 	t.admission, t.unused = a, a.bytes-bytes
-	return Admission{held: true}
+	return p.refuseIfHanging(Admission{held: true})
 }
 
 // End gives back what was admitted.

@@ -132,3 +132,34 @@ func TestAFollowerOfManyPartitionsKeepsUpBesideLargeWriters(t *testing.T) {
 		assert.Equal(t, "partitions that are copied after five turns", copied, partitions)
 	})
 }
+
+// The page cache can take appends while its disk hangs, so they would fill the memory of a container.
+func TestAFollowerDoesNotExceedTheBacklogOfADiskThatHangs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const backlog = 1 << 30
+		c := newCluster(t, 2)
+		defer c.close()
+		c.topic(1, "t", 3, nil)
+		leader, follower := c.member(1), c.member(2)
+		copied := func() (sum int64) {
+			time.Sleep(20 * time.Second)
+			for _, p := range follower.table.All() {
+				sum += p.LogEnd()
+			}
+			return sum
+		}
+		assert.Equal(t, "records at the start", copied(), 0)
+
+		follower.dir.TryAdmit(backlog)
+		follower.table.SetHanging([]*storage.Dir{follower.dir})
+		for _, p := range leader.table.All() {
+			assert.Must(p.Append(records(t, 0, 1), 1, AppendOptions{ExpectedEpoch: NoEpoch}))
+		}
+		assert.Equal(t, "records that are copied while the disk hangs", copied(), 0)
+
+		follower.table.SetHanging(nil)
+		follower.dir.EndAdmission(backlog)
+		assert.Equal(t, "records that are copied afterwards", copied(), 3)
+	})
+}

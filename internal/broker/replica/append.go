@@ -56,11 +56,11 @@ func (p *Partition) admitAndAppend(b *checkedBatch, acks int16, o AppendOptions)
 		return p.append(b, acks, o)
 	}
 
-	admission := o.Turn.admit(p, o.Pacer, len(b.view))
-	defer admission.End()
-	if admission.held && p.Unavailable() {
-		return Result{}, kerr.NotLeaderForPartition
+	admission, err := o.Turn.admit(p, o.Pacer, len(b.view))
+	if err != nil {
+		return Result{}, err
 	}
+	defer admission.End()
 	return p.append(b, acks, o)
 }
 

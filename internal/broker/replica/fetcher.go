@@ -513,7 +513,11 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, turn *Turn, now tim
 	case x.probe.pause > 0:
 		err = f.applyStartOnly(x, part, now)
 	default:
-		admission := turn.admit(p, Within{f.set.ctx}, len(part.Records))
+		var admission Admission
+		if admission, err = turn.admit(p, Within{f.set.ctx}, len(part.Records)); err != nil {
+			break
+		}
+
 		start := p.LogStart()
 		err = f.appendFetched(x, part)
 		admission.End()
@@ -546,7 +550,7 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, turn *Turn, now tim
 			ev.BadBatch(p.topic, p.index, f.leader, err)
 		}
 		f.retryLater(x, now)
-	default: // the disk is full or has failed, or the metadata is behind
+	default: // the disk is full, hangs or has failed, or the metadata is behind
 		f.retryLater(x, now)
 	}
 }
