@@ -9,6 +9,7 @@ import (
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
+	"gregor/internal/testing/assert"
 )
 
 // wantedSession remembers whether its one partition is fetched.
@@ -41,5 +42,28 @@ func TestOfflineLogIsAnError(t *testing.T) {
 	}
 	if _, err := endedState(c.partition, meta.ImportedPartition{}); !errors.Is(err, errOffline) {
 		t.Errorf("the end of the import: %v, want %v", err, errOffline)
+	}
+}
+
+// The page cache can take appends while its disk hangs, so they would fill the memory of a container.
+func TestAMirrorDoesNotExceedTheBacklogOfADiskThatHangs(t *testing.T) {
+	t.Parallel()
+	for _, start := range []int64{0, 5} { // With 5, the source has deleted records that were not copied.
+		simulate(t, func(s *testSite) {
+			const backlog = 1 << 30
+			s.createLink()
+			p, dirs := s.table.Named("t", 0), s.table.Dirs()
+
+			dirs[0].TryAdmit(backlog)
+			s.table.SetHanging(dirs)
+			s.change(func(now *scene) { now.start, now.end = start, 8 })
+			settle()
+			assert.Equal(s.t, "the end while the disk hangs", p.LogEnd(), max(start, 3))
+
+			s.table.SetHanging(nil)
+			dirs[0].EndAdmission(backlog)
+			settle()
+			assert.Equal(s.t, "the end afterwards", p.HighWatermark(), 8)
+		})
 	}
 }
