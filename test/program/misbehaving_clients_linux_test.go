@@ -31,9 +31,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The race detector needs up to ten bytes for each byte of the program's memory, so the limit is
-// higher under it.
-const rssMax = raceMemoryFactor * 200 << 20
+// The race detector needs up to ten bytes for each byte of the program's memory, so both figures are
+// higher under it. The node counts the detector's memory against its limit, and would otherwise
+// refuse new producers and topics.
+const (
+	nodeMemory = raceMemoryFactor * 256 << 20
+	rssMax     = raceMemoryFactor * 200 << 20
+)
 
 // peak returns the largest resident memory that the process has had.
 func (p *process) peak() int64 {
@@ -223,7 +227,7 @@ func startNormalClient(t *testing.T, addr string) *normalClient {
 func TestMisbehavingClients(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 4*time.Minute)
-	p := newProcess(t, "gregor.memory.bytes=268435456") // Otherwise its buffers would follow the machine.
+	p := newProcess(t, fmt.Sprint("gregor.memory.bytes=", int64(nodeMemory))) // Otherwise its buffers would follow the machine.
 	p.start()
 	admin := kadm.NewClient(client(t, p.addr))
 	compact := "compact"
