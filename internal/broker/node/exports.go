@@ -67,8 +67,8 @@ func (n *Node) Addr(listener string) string { return n.server.listeners.Addr(lis
 // called.
 func (n *Node) Failed() <-chan struct{} { return n.state.failed }
 
-// Err is the reason why Failed was closed.
-func (n *Node) Err() error { return n.state.failure }
+// Err is the reason why Failed was closed, or nil while Failed is open.
+func (n *Node) Err() error { return n.state.err() }
 
 // Partitions returns the replicas of this node, nil before Start has opened them. It is for
 // tests.

@@ -3,6 +3,8 @@
 package node
 
 import (
+	"errors"
+	"runtime"
 	"testing"
 	"testing/synctest"
 
@@ -39,6 +41,9 @@ func TestCloseAfterEachPhaseReleasesEverything(t *testing.T) {
 				if err := first.Close(cancelled()); err != nil {
 					t.Fatalf("close the starting node: %v", err)
 				}
+				if err := first.Err(); err != nil {
+					t.Errorf("closing the node counted as a failure: %v", err)
+				}
 				second := New(cfg)
 				if err := second.Start(t.Context()); err != nil {
 					t.Fatalf("start again: %v", err)
@@ -46,5 +51,25 @@ func TestCloseAfterEachPhaseReleasesEverything(t *testing.T) {
 				second.Kill()
 			})
 		})
+	}
+}
+
+// Programs may call Err at any time, without waiting for Failed. The race detector checks that this is safe.
+func TestErrMayBeCalledWhileTheNodeFails(t *testing.T) {
+	t.Parallel()
+	n := &Node{state: newLifecycle()}
+	reason := errors.New("the disk is gone")
+	go n.state.fail(reason)
+	for n.Err() == nil {
+		runtime.Gosched()
+	}
+
+	select {
+	case <-n.Failed():
+	default:
+		t.Error("Err has a reason, but Failed is still open")
+	}
+	if !errors.Is(n.Err(), reason) {
+		t.Errorf("Err is %v, want %v", n.Err(), reason)
 	}
 }

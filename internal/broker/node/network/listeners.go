@@ -139,8 +139,13 @@ func (s *Listeners) Serve(server *wire.Server) {
 
 func (s *Listeners) serveOn(l listener) {
 	s.serving.Go(func() {
-		if err := s.server.Serve(l, l.name); err != nil {
-			s.fail(fmt.Errorf("listener %s: %w", l.name, err))
+		err := s.server.Serve(l, l.name)
+		select {
+		case <-s.closing: // Close has closed the listener, which the server may report as an error.
+		default:
+			if err != nil {
+				s.fail(err) // The error names the listener.
+			}
 		}
 	})
 }
