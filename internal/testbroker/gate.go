@@ -12,7 +12,7 @@ import (
 type gate struct {
 	mu   sync.Mutex    // guards the rest; a leaf
 	shut chan struct{} // nil: open; else closed when the gate opens
-	cut  chan struct{} // closed while a paused node is killed
+	cut  chan struct{} // closed while a node is stopped or killed
 }
 
 func newGate() *gate { return &gate{cut: make(chan struct{})} }
@@ -58,7 +58,7 @@ func (g *gate) failHeld() (restore func()) {
 	}
 }
 
-// pass waits until the gate is open. It fails if done is closed before, or the node is killed.
+// pass waits until the gate is open. It fails if done is closed before, or the node is stopped or killed.
 func (g *gate) pass(done <-chan struct{}) error {
 	for shut, cut := g.channels(); shut != nil; shut, cut = g.channels() {
 		select {

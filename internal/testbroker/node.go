@@ -215,7 +215,7 @@ func (n *Node) takeProcessLocked() *process {
 // stopTimeout limits how long a clean stop waits for requests in progress.
 const stopTimeout = 10 * time.Second
 
-// Stop shuts the node down cleanly, unless it is down.
+// Stop shuts the node down cleanly, unless it is down. A paused node stops without reaching the others.
 func (n *Node) Stop() error {
 	n.life.Lock()
 	defer n.life.Unlock()
@@ -224,6 +224,9 @@ func (n *Node) Stop() error {
 		return nil
 	}
 	n.note("stopped cleanly")
+	if n.gate != nil {
+		defer n.gate.failHeld()()
+	}
 
 	servicesErr := p.services.Stop(context.Background())
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)

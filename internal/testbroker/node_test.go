@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +32,24 @@ func TestAPausedLeaderIsReplacedAndCanBeKilled(t *testing.T) {
 	r.ok(errors.Join(paused.Start(r.ctx), r.AwaitReachable(r.ctx)))
 	assert.Equal(t, "the leader", assert.Must(r.MoveLeader(r.ctx, "orders", 0, paused.id)).id, paused.id)
 	assert.Equal(t, "the records", r.values(), "a b")
+}
+
+// The gate ignores deadlines, so a node's stop would wait for a write that the gate holds.
+func TestAPausedNodeCanBeStopped(t *testing.T) {
+	r := start(t, Config{Members: 3, Overrides: []string{"controlled.shutdown.enable=false"}})
+	r.send("a")
+	paused := assert.Must(r.Leader(r.ctx, "orders", 0, (*Node).Reachable))
+	r.ok(paused.Pause())
+	assert.Must(r.Leader(r.ctx, "orders", 0, (*Node).Reachable)) // By now, the node has tried to write.
+
+	rescue := time.AfterFunc(2*stopTimeout, paused.Resume)
+	r.ok(paused.Stop())
+	if !rescue.Stop() {
+		t.Fatal("the stop waited for Resume")
+	}
+	paused.Resume()
+	r.ok(errors.Join(paused.Start(r.ctx), r.AwaitReachable(r.ctx)))
+	assert.Equal(t, "the records", r.values(), "a")
 }
 
 func TestALeaderMovesOnlyToANodeThatResponds(t *testing.T) {
