@@ -236,3 +236,18 @@ func TestRefusedNodeSaysWhy(t *testing.T) {
 		t.Errorf("%d brokers are left", got)
 	}
 }
+
+// A node still connects to the others while it stops, and they may have a new password for it by then.
+func TestRefusalDuringTheStopIsNoFailure(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 1)
+	defer v.close()
+	v.startLogins("SASL_PLAINTEXT")
+	n := v.nodes[0]
+
+	n.closeAdmin(t.Context()) // The stop begins with this.
+	n.loginRefused(&authn.LoginError{Why: errors.New("wrong password")})
+	if err := n.Err(); err != nil {
+		t.Errorf("the refusal counted as a failure: %v", err)
+	}
+}

@@ -293,12 +293,13 @@ func level(name string) slog.Level {
 	return l
 }
 
-// loginRefused stops a node that starts: it would wait for the others in vain. One that runs goes on,
+// loginRefused stops a node that starts: it would wait for the others in vain. One that runs or stops goes on,
 // because the others may be about to get its new password.
 func (n *Node) loginRefused(err *authn.LoginError) {
-	if n.state.up.Load() {
+	select {
+	case <-n.state.started:
 		n.log.Error("this node is refused by another", "error", err)
-		return
+	default:
+		n.state.fail(err)
 	}
-	n.state.fail(err)
 }
