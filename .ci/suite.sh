@@ -13,7 +13,10 @@ set -euo pipefail
 suite=$(basename "$0")
 cd "$(dirname "$0")/../.."
 results=$PWD/.ci/results
-mkdir -p "$results"
+mkdir -p "$results" .ci/failures
+# The output of a suite's tests stays in this file if the suite fails. Unlike the results, no later run removes it.
+export failure_log
+failure_log=$PWD/.ci/failures/$suite-$(date +%Y%m%d-%H%M%S)-$$.log
 
 source .ci/go-flags.sh
 PATH=$(go env GOPATH)/bin:$PATH:/usr/sbin
@@ -26,11 +29,11 @@ build() { :; }
 parts() { echo all; }
 
 # report turns the output of go test -json into that of go test, and records the times of tests and packages.
-report() { go run ./internal/testing/report tests "$suite" "$results/times.tsv"; }
+report() { go run ./internal/testing/report tests "$suite" "$results/times.tsv" | tee -a "$failure_log"; }
 
 # run_tests reports on a command that takes the flags of go test and has -json. If all its failures are in the set-up
 # of tests with real processes (process.SetUp), each of these tests runs once more, alone.
-run_tests() { go run ./internal/testing/report run "$suite" "$results/times.tsv" "$results/repeated.tsv" "$@"; }
+run_tests() { go run ./internal/testing/report run "$suite" "$results/times.tsv" "$results/repeated.tsv" "$@" | tee -a "$failure_log"; }
 
 # go_test is go test with both.
 go_test() { run_tests go test -json "$@"; }
@@ -83,13 +86,24 @@ interop_suite() { # how many tests run at a time, paths beside those of the suit
   }
 }
 
+# end_suite prints the last lines of a suite. After a failure they name the failed tests, because a long log may get lost.
+end_suite() { # status
+  echo "suite $suite ($form) ended with status $1 after $((SECONDS / 60)) min $((SECONDS % 60)) s"
+  if [[ $1 == 0 || ! -s $failure_log ]]; then
+    rm -f "$failure_log"
+    return
+  fi
+  echo "Its log is ${failure_log#"$PWD/"}. A seed is the number after SEED=, or the number that ends the name of a test."
+  grep -aE '^ *--- FAIL: |: SEED=[0-9]+$|^FAIL[[:space:]]+[a-z]|^panic: ' "$failure_log" | sed -n 1,40p | cut -c1-200 || true
+}
+
 main() {
   form=${1:-short}
   case $form in
   fetch | build | parts) "$form" ;;
   affected) grep -qE "^(go\.(mod|sum)$|\.ci/(suite|go-flags)\.sh$|\.ci/suites/$suite$|$paths)" ;; # by the files on standard input
   short | long)
-    trap 'echo "suite $suite ($form) ended with status $? after $((SECONDS / 60)) min $((SECONDS % 60)) s"' EXIT
+    trap 'end_suite $?' EXIT
     trap 'exit 130' INT TERM
     fetch
     build
