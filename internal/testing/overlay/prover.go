@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ var (
 	errBuild       = errors.New("the build with the overlay failed")
 	errNoTest      = errors.New("no test ran to its end")
 	errAlwaysFails = errors.New("the tests do not pass with all rules")
+	errFlaky       = errors.New("the test that fails without the rule also fails with all rules")
 	errPasses      = errors.New("the tests pass without the rule")
 	errAborted     = errors.New("without the rule the run crashed or timed out, instead of reporting a failed test")
 )
@@ -43,7 +45,7 @@ func newProver(rules Rules, files Files, scratch string) (*prover, error) {
 // prove returns the report of the test that fails without the rule.
 func (p *prover) prove(ctx context.Context, r Rule) (failure string, _ error) {
 	if !p.passed[r.Test] {
-		whole, err := p.run(ctx, r.Test, "")
+		whole, err := p.run(ctx, r.Test, trial{})
 		switch {
 		case err != nil:
 			return "", err
@@ -55,11 +57,55 @@ func (p *prover) prove(ctx context.Context, r Rule) (failure string, _ error) {
 		p.passed[r.Test] = true
 	}
 
-	without, err := p.run(ctx, r.Test, r.Name)
+	without, err := p.run(ctx, r.Test, trial{omitted: r.Name})
 	if err != nil {
 		return "", err
 	}
-	return without.failure()
+	failure, err = without.failure()
+	if err != nil {
+		return "", err
+	}
+
+	again, err := p.run(ctx, r.Test, repetitionOf(failure))
+	switch {
+	case err != nil:
+		return "", err
+	case again.exitCode != 0:
+		return "", again.explain(errFlaky)
+	}
+	return failure, nil
+}
+
+// A trial says how a run differs from one run of all tests of a rule with all rules.
+type trial struct {
+	omitted string
+	flags   []string
+	seed    string
+}
+
+// repetitions is how often the test that has failed without a rule must then pass with all rules.
+const repetitions = 5
+
+var (
+	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
+	loggedSeed = regexp.MustCompile(`: SEED=(\d+)\n`)
+)
+
+// repetitionOf returns the trial that repeats the first failed subtest of a report, with its seed.
+func repetitionOf(report string) (again trial) {
+	name := ""
+	for _, m := range failedTest.FindAllStringSubmatch("--- FAIL: "+report, -1) {
+		if name == "" || strings.HasPrefix(m[1], name+"/") {
+			name = m[1]
+		}
+	}
+	if m := loggedSeed.FindStringSubmatch(report); m != nil {
+		again.seed = m[1]
+	}
+
+	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^") + "$"
+	again.flags = []string{"-test.run=" + pattern, "-test.count=" + strconv.Itoa(repetitions)}
+	return again
 }
 
 // program returns the binary that has a Rule.Test, and builds it at the first call.
@@ -81,7 +127,7 @@ func (p *prover) program(ctx context.Context, test string) (string, error) {
 }
 
 // run runs a Rule.Test with its own seeds, whatever seeds the caller was given.
-func (p *prover) run(ctx context.Context, test, omitted string) (outcome, error) {
+func (p *prover) run(ctx context.Context, test string, how trial) (outcome, error) {
 	program, err := p.program(ctx, test)
 	if err != nil {
 		return outcome{}, err
@@ -90,11 +136,12 @@ func (p *prover) run(ctx context.Context, test, omitted string) (outcome, error)
 	folder, pattern := p.rules.splitTest(test)
 	timeout := cmp.Or(p.rules.Timeout, 5*time.Minute)
 	cmd := exec.CommandContext(ctx, program, "-test.run="+pattern, "-test.failfast", "-test.timeout="+timeout.String())
-	if omitted == "" {
+	cmd.Args = append(cmd.Args, how.flags...)
+	if how.omitted == "" {
 		cmd.Args = append(cmd.Args, "-test.v") // Only this flag tells a passed test from a skipped one.
 	}
 	cmd.Dir = folder
-	cmd.Env = append(os.Environ(), omittedVariable+"="+omitted, "SEED=", "SEED_BLOCK=", "SEEDS=")
+	cmd.Env = append(os.Environ(), omittedVariable+"="+how.omitted, "SEED="+how.seed, "SEED_BLOCK=", "SEEDS=")
 	if count, isSet := p.rules.Seeds[test]; isSet {
 		cmd.Env = append(cmd.Env, "SEEDS="+strconv.Itoa(count))
 	}

@@ -36,6 +36,7 @@ func TestOnlyAFailedTestProvesARule(t *testing.T) {
 		{doorRule("panic", "panic(1)", "TestLocked"), errAborted},
 		{doorRule("exit", "return true", "TestFailsAndExits"), errAborted},
 		{doorRule("broken test", "return true", "TestBroken"), errAlwaysFails},
+		{doorRule("flaky test", "return true", "TestFlaky"), errFlaky},
 		{doorRule("skipped test", "return true", "TestSkipped"), errNoTest},
 		{doorRule("missing test", "return true", "TestMissing"), errNoTest},
 	}

@@ -29,4 +29,16 @@ func TestSeeds(t *testing.T) {
 
 func TestBroken(t *testing.T) { t.Error("this test always fails") }
 
+var flakyRuns int
+
+// TestFlaky passes only in its first run with all rules.
+func TestFlaky(t *testing.T) {
+	flakyRuns++
+	t.Run("part", func(t *testing.T) {
+		if flakyRuns > 1 || opens(false) {
+			t.Error("this test fails now and then")
+		}
+	})
+}
+
 func TestSkipped(t *testing.T) { t.Skip() }
