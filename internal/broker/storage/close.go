@@ -22,7 +22,8 @@ import (
 )
 
 // Close stops cleanly: it flushes all logs and writes snapshots, indexes, checkpoints and the
-// catalogue.
+// catalogue. If the disk has no room for those files, Close succeeds once all records are synced,
+// and the next start rebuilds the files as after a kill.
 func (d *Dir) Close() error {
 	logs := d.stop()
 	if logs == nil && d.stopped.Load() {
@@ -33,7 +34,7 @@ func (d *Dir) Close() error {
 	if err == nil {
 		err = d.closeClean(logs)
 	}
-	if err != nil && !vfs.IsNoSpace(err) && !errors.Is(err, ErrNoSpace) {
+	if err != nil && !lacksSpace(err) {
 		d.boot.noteFailure() // a sync may have failed
 	}
 	d.releaseAll(logs)
@@ -53,21 +54,33 @@ func (d *Dir) closeClean(logs []*Log) error {
 	if err := d.Err(); err != nil {
 		return err
 	}
+
+	w := &cleanStopFiles{d: d, catalogue: map[Name]*cataloguedLog{}}
 	if d.unsealed() {
 		// A missing transaction index could mean that no transaction was aborted. So the stop
 		// must not count as clean: the next start then rebuilds the index from the batches.
-		return fmt.Errorf("%s: %w: indexes of rolled segments could not be written", d.path, ErrNoSpace)
+		return w.syncRecords(logs)
 	}
-
-	w := &cleanStopFiles{d: d, catalogue: map[Name]*cataloguedLog{}}
-	if err := w.writeAll(logs); err != nil {
+	switch err := w.writeAll(logs); {
+	case lacksSpace(err):
+		return w.syncRecords(logs)
+	case err != nil:
 		return err
 	}
 	if err := w.sync(); err != nil {
 		return err
 	}
 
-	all := w.catalogue
+	if err := d.markClean(logs, w.catalogue); !lacksSpace(err) {
+		return err
+	}
+	return nil
+}
+
+func lacksSpace(err error) bool { return vfs.IsNoSpace(err) || errors.Is(err, ErrNoSpace) }
+
+// markClean ends a stop whose logs are synced. all has their entries of the catalogue.
+func (d *Dir) markClean(logs []*Log, all map[Name]*cataloguedLog) error {
 	for _, l := range logs {
 		if !l.filesOpen.Load() {
 			continue
@@ -255,6 +268,16 @@ func (l *Log) removeLeftovers(end int64) error {
 		}
 	}
 	return nil
+}
+
+// syncRecords syncs the files that the logs already have.
+func (w *cleanStopFiles) syncRecords(logs []*Log) error {
+	for _, l := range logs {
+		if l.filesOpen.Load() {
+			w.syncLater(l, l.end.Load())
+		}
+	}
+	return w.sync()
 }
 
 func (w *cleanStopFiles) sync() error {

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // abortOne appends a transaction of one record and aborts it.
@@ -57,11 +59,39 @@ func TestAbortedTxnsSurviveFullDisk(t *testing.T) {
 	if err := l.Roll(); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.Close(); err == nil {
-		t.Error("the stop counts as clean")
-	}
-	_, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
+	assert.NoError(t, d.Close())
+	d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
+	assert.Equal(t, "the stop counts as clean", d.clean, false)
 	wantAborted(t, l)
+}
+
+// TestAStopOnAFullDiskSyncsTheRecordsAndSucceeds lets each file of a clean stop be the one that does not fit.
+func TestAStopOnAFullDiskSyncsTheRecordsAndSucceeds(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{"*.timeindex", "*.snapshot*", epochCheckpointName + "*", catalogueName + "*", cleanShutdownName + "*"} {
+		mem := vfs.NewMem()
+		full := vfs.NewFaulty(mem)
+		d, l := openOne(t, full, LogConfig{}.WithDefaults())
+		abortOne(t, l)
+		end := l.End()
+		full.Add(vfs.Rule{Ops: vfs.OpCreate | vfs.OpWrite, Path: file, Err: syscall.ENOSPC})
+		assert.NoError(t, d.Close())
+
+		d, l = openOne(t, mem.CrashClone(func(int64) int64 { return 0 }), LogConfig{}.WithDefaults())
+		assert.Equal(t, file+": the stop counts as clean", d.clean, false)
+		assert.Equal(t, file+": the end after a power cut", l.End(), end)
+	}
+}
+
+func TestAStopFailsIfAFullDiskDoesNotSyncTheRecords(t *testing.T) {
+	t.Parallel()
+	full := vfs.NewFaulty(vfs.NewMem())
+	d, l := openOne(t, full, LogConfig{}.WithDefaults())
+	abortOne(t, l)
+	full.Add(vfs.Rule{Ops: vfs.OpCreate | vfs.OpSync | vfs.OpSyncFS, Err: syscall.ENOSPC})
+	if err := d.Close(); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("the stop ends with the error %v, want a lack of space", err)
+	}
 }
 
 // TestDamagedTransactionIndex: the index is also rebuilt for the active segment after a clean stop,
