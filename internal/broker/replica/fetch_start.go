@@ -7,16 +7,19 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/replica/partition"
 )
 
 // A follower on a full disk that is not in sync does not fetch, because it would join the in-sync set and leave it again with the
 // next record. But a trim reaches followers only with their fetches, and a trim is how an operator frees a full disk.
 //
-//  1. Whenever its pause ends, the follower fetches from an offset that no log has. The leader refuses that, without noting a
-//     position, and names its log start offset.
+//  1. Whenever its pause ends, the follower fetches from an offset that no log has. The leader refuses that, and names its
+//     log start offset. It notes the follower's start, for which DeleteRecords waits, but no position.
 //  2. If that start is above the follower's, the follower makes ordinary fetches and drops their records. These fetches compare
 //     the logs and raise the start, so that retention deletes the segments.
-//  3. The follower pauses again once a fetch has reported the new start, for which DeleteRecords waits.
+//  3. Once the follower has that start, it returns to step 1. Every probe repeats the start, so a report that is lost, or that a
+//     new leader has not seen, delays the trim by one pause at most.
 
 // beyondEveryLog is the fetch offset of a probe.
 const beyondEveryLog = 1 << 62
@@ -27,7 +30,7 @@ type startProbe struct {
 	pause time.Duration
 	// asked tells that this fetch was a probe.
 	asked bool
-	// wanted is the leader's start while the follower has not reported it yet, and zero otherwise.
+	// wanted is the leader's start while the follower's own start is lower, and zero otherwise.
 	wanted int64
 }
 
@@ -39,12 +42,22 @@ func (p *Partition) onFullDisk() bool {
 
 // adjust turns the request of a partition into a probe if one is due. pause is zero unless a full disk keeps it from fetching.
 func (s *startProbe) adjust(q *FetchPartition, pause time.Duration) {
-	s.pause, s.asked = pause, pause > 0 && s.wanted == 0
-	switch {
-	case s.asked:
-		q.From, q.LastEpoch = beyondEveryLog, NoEpoch
-	case pause == 0 || q.Start >= s.wanted:
+	if pause == 0 || q.Start >= s.wanted {
 		s.wanted = 0
+	}
+	s.pause, s.asked = pause, pause > 0 && s.wanted == 0
+	if s.asked {
+		q.From, q.LastEpoch = beyondEveryLog, NoEpoch
+	}
+}
+
+// followerProbed notes the log start offset in a follower's probe.
+func (p *Partition) followerProbed(f FollowerPosition) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.leader != nil && f.Start >= 0 {
+		p.leader.StartedIn(partition.Replica(f.Replica), partition.Incarnation{BrokerEpoch: f.BrokerEpoch, Truncation: f.Cut}, f.Start)
+		p.waiters.wakeDeleters()
 	}
 }
 
@@ -68,7 +81,6 @@ func (f *fetcher) applyStartOnly(x *followed, part *FetchedPartition, now time.T
 	}
 
 	if x.p.LogStart() != start {
-		x.probe.wanted = x.p.LogStart()
 		f.newStarts = append(f.newStarts, x)
 	}
 	f.pauseUntil(x, now.Add(x.probe.pause))

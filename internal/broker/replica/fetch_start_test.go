@@ -9,7 +9,7 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-func TestAFollowerOnAFullDiskFetchesOnlyUntilItHasReportedTheStart(t *testing.T) {
+func TestAFollowerOnAFullDiskFetchesOnlyUntilItHasTheStart(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		pause              time.Duration
@@ -19,7 +19,7 @@ func TestAFollowerOnAFullDiskFetchesOnlyUntilItHasReportedTheStart(t *testing.T)
 		"room on the disk":            {wanted: 5, wantFrom: 9},
 		"no trim is known":            {pause: time.Second, wantFrom: beyondEveryLog},
 		"the start is to be raised":   {pause: time.Second, wanted: 5, start: 2, wantFrom: 9, wantNext: 5},
-		"the start is to be reported": {pause: time.Second, wanted: 5, start: 5, wantFrom: 9},
+		"the start is to be reported": {pause: time.Second, wanted: 5, start: 5, wantFrom: beyondEveryLog},
 	} {
 		probe, q := startProbe{wanted: c.wanted}, FetchPartition{From: 9, Start: c.start}
 		probe.adjust(&q, c.pause)

@@ -117,6 +117,9 @@ func (p *Partition) read(r ReadRequest, limit int64) (Read, error) {
 		}
 	}
 
+	if r.From == beyondEveryLog && r.Follower != nil {
+		p.followerProbed(*r.Follower)
+	}
 	if r.From < res.LogStart || r.From > res.LogEnd {
 		return res, &Error{kerr.OffsetOutOfRange, storage.ErrOffsetOutOfRange{Offset: r.From, Start: res.LogStart, End: res.LogEnd}}
 	}

@@ -30,9 +30,7 @@ func TestSimAllDisksFill(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for seed := range seeds.All(t, 2, cost/5) {
 				t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-					cfg := Config{Seed: seed, Nodes: 3, Replicas: 3, Overrides: []string{
-						"log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=0",
-					}}
+					cfg := Config{Seed: seed, Nodes: 3, Replicas: 3, Overrides: freesAtOnce}
 					r := &fullDisksRun{free: free}
 					synctest.Test(t, func(t *testing.T) { one(t, cfg, r.run) })
 				})
@@ -41,8 +39,28 @@ func TestSimAllDisksFill(t *testing.T) {
 	}
 }
 
+// TestSimPartialTrimOnFullDisks: a trim that frees too little to end the state is answered too, with and without a restart.
+func TestSimPartialTrimOnFullDisks(t *testing.T) {
+	t.Parallel()
+	for name, restarts := range map[string]bool{"running": false, "restarted": true} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range seeds.All(t, 2, cost/5) {
+				t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+					cfg := Config{Seed: seed, Nodes: 3, Replicas: 3, Overrides: freesAtOnce}
+					r := &fullDisksRun{free: (*fullDisksRun).trimInSteps, restarts: restarts}
+					synctest.Test(t, func(t *testing.T) { one(t, cfg, r.run) })
+				})
+			}
+		})
+	}
+}
+
+var freesAtOnce = []string{"log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=0"}
+
 type fullDisksRun struct {
 	free func(*fullDisksRun, context.Context) error
+	// restarts makes all nodes stop and start again before the space is freed.
+	restarts bool
 
 	c          *Cluster
 	admin      *kadm.Client
@@ -69,6 +87,7 @@ func (r *fullDisksRun) run(t *testing.T, c *Cluster) []string {
 		{"fill the disks", 3 * time.Minute, r.fill},
 		{"list the ends", 10 * time.Second, r.listEnds},
 		{"read", 10 * time.Second, r.read},
+		{"restart", time.Minute, r.restart},
 		{"free the space", 10 * time.Second, func(ctx context.Context) error { return r.free(r, ctx) }},
 		{"write again", 2 * time.Minute, r.writeAgain},
 	} {
@@ -209,6 +228,41 @@ func (r *fullDisksRun) trim(ctx context.Context) error {
 		return err
 	}
 	return deleted.Error()
+}
+
+func (r *fullDisksRun) restart(context.Context) error {
+	if !r.restarts {
+		return nil
+	}
+
+	for _, m := range r.c.some(3) {
+		m.stop()
+		if m.stopError != nil {
+			return fmt.Errorf("node %d: %w", m.id, m.stopError)
+		}
+	}
+	for _, m := range r.c.some(3) {
+		m.restartOnSameDisk()
+	}
+	err := r.c.AwaitUp(time.Minute)
+	time.Sleep(15 * time.Second)
+	return err
+}
+
+// trimInSteps begins with single records, which frees no segment.
+func (r *fullDisksRun) trimInSteps(ctx context.Context) error {
+	for before := range int64(2) {
+		offsets := kadm.Offsets{}
+		r.ends.Each(func(end kadm.ListedOffset) { offsets.AddOffset("t", end.Partition, min(before+1, end.Offset), -1) })
+		deleted, err := r.admin.DeleteRecords(ctx, offsets)
+		if err == nil {
+			err = deleted.Error()
+		}
+		if err != nil {
+			return fmt.Errorf("trim before %d: %w", before+1, err)
+		}
+	}
+	return r.trim(ctx)
 }
 
 func (r *fullDisksRun) shortenRetention(ctx context.Context) error {

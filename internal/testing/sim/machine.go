@@ -48,6 +48,8 @@ type machine struct {
 	killed  atomic.Bool // from just before a kill or a power cut until the next start
 	// failure is set when the node ends with an error although it was not killed.
 	failure atomic.Pointer[error]
+	// stopError is the result of the last clean stop. It may be read when stop has returned.
+	stopError error
 
 	mu  sync.Mutex // guards what follows; a leaf
 	up  *node.Node // not nil while it serves requests
@@ -76,15 +78,20 @@ func (m *machine) addr() string { return m.host.IP() + ":9092" }
 
 // boot starts the node, and restarts it whenever it fails.
 func (m *machine) boot() {
-	ctx, cancel := context.WithCancel(context.Background())
-	l := &process{cancel: cancel, kill: make(chan struct{}), done: make(chan struct{})}
-	m.process = l
-	m.killed.Store(false)
 	if m.c.cfg.BootIDs && m.mem.CacheID("") == "" { // A power cut leaves a disk without one.
 		m.mem.SetCacheID(fmt.Sprint(m.c.random.Uint64()))
 	}
 	m.disk = vfs.NewFaulty(m.mem)
 	m.allocations = trackAllocations(m.disk)
+	m.restartOnSameDisk()
+}
+
+// restartOnSameDisk starts a node that has stopped cleanly. Unlike restart, it keeps the faults and the limit of the disk.
+func (m *machine) restartOnSameDisk() {
+	ctx, cancel := context.WithCancel(context.Background())
+	l := &process{cancel: cancel, kill: make(chan struct{}), done: make(chan struct{})}
+	m.process = l
+	m.killed.Store(false)
 	var disk vfs.FS = m.disk
 	if m.c.cfg.WrapDisk != nil {
 		disk = m.c.cfg.WrapDisk(disk)
@@ -174,8 +181,9 @@ func (m *machine) run(ctx context.Context, l *process, disk vfs.FS) error {
 	default:
 		closing, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		if err := n.Close(closing); err != nil {
-			m.c.Note("node %d: stop: %v", m.id, err)
+		m.stopError = n.Close(closing)
+		if m.stopError != nil {
+			m.c.Note("node %d: stop: %v", m.id, m.stopError)
 		}
 	}
 	return nil

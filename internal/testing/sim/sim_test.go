@@ -71,11 +71,15 @@ func one(t *testing.T, cfg Config, run func(*testing.T, *Cluster) []string) {
 	c, err := Start(cfg)
 	t.Logf("properties: %v", c.cfg.Overrides) // A broker's panic would prevent a later report.
 	var wrong []string
+	defer func() { closeAndReport(t, c, wrong) }() // run may end the test by t.Fatal.
 	if err != nil {
 		wrong = append(c.checks.violations(), err.Error())
 	} else {
 		wrong = run(t, c)
 	}
+}
+
+func closeAndReport(t *testing.T, c *Cluster, wrong []string) {
 	c.Close()
 	if len(wrong) == 0 && !t.Failed() {
 		if seeds.One() {
