@@ -187,16 +187,29 @@ func (r Response) End() int64 {
 	return r.HighWatermark
 }
 
-// InexactBarriers returns the offsets below next at which a copy of the log has ended that may lack records: after a
-// failover or a restore.
-func (r Response) InexactBarriers(next int64) (offsets []int64) {
+// An Omission is a place at which a log may lack records.
+type Omission struct {
+	Offset int64
+	// Lost is the number of offsets from Offset on whose records are lost. It is 0 for an inexact barrier, before which
+	// a copy of a log may lack any number of records.
+	Lost int64
+}
+
+// Omissions returns the inexact barriers and the lost offsets from the requested offset up to next.
+func (r Response) Omissions(next int64) (all []Omission) {
 	for rest := r.RecordBatches; ; {
 		v, after, err := batch.Next(rest)
 		if err != nil || v.BaseOffset() >= next {
-			return offsets
+			return all
 		}
-		if v.IsInexactBarrier() && v.BaseOffset() >= r.request.Offset {
-			offsets = append(offsets, v.BaseOffset())
+
+		first := max(v.BaseOffset(), r.request.Offset)
+		switch {
+		case v.NextOffset() <= first:
+		case v.IsInexactBarrier():
+			all = append(all, Omission{Offset: first})
+		case v.IsLossMarker():
+			all = append(all, Omission{Offset: first, Lost: v.NextOffset() - first})
 		}
 		rest = after
 	}

@@ -2,7 +2,10 @@
 
 package batch
 
-import "math"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // BarrierProducer is the producer id of a barrier. It is never allocated.
 const BarrierProducer = math.MaxInt64
@@ -45,4 +48,32 @@ func Filler(base int64, n int32) View {
 // timestamp. It reads only the header.
 func (v View) IsFiller() bool {
 	return v.Count() == 0 && !v.HasProducerID() && v.MaxTimestamp() == NoTimestamp
+}
+
+// A FillerMark says what a filler stands for. It takes the place of the base timestamp, which has no other meaning
+// in a batch without records. The mark is part of the batch, and therefore reaches every copy of the log.
+type FillerMark uint64
+
+// The marks. Any other value says nothing.
+const (
+	NothingLost FillerMark = 0
+	RecordsLost FillerMark = 1
+)
+
+const fillerMarkAt = 27
+
+// MarkedFiller is Filler with a mark.
+func MarkedFiller(base int64, n int32, mark FillerMark) View {
+	v := Filler(base, n)
+	binary.BigEndian.PutUint64(v[fillerMarkAt:], uint64(mark))
+	v.UpdateCRC()
+	return v
+}
+
+// FillerMark returns the mark of a filler.
+func (v View) FillerMark() FillerMark { return FillerMark(binary.BigEndian.Uint64(v[fillerMarkAt:])) }
+
+// IsLossMarker tells whether v takes up offsets whose records are lost.
+func (v View) IsLossMarker() bool {
+	return v.IsFiller() && !v.Attributes().Control() && v.FillerMark() == RecordsLost
 }

@@ -25,16 +25,10 @@ const (
 	Listed
 )
 
-// The base timestamp of a batch without records has no other meaning, so it says what the batch
-// stands for. The mark is part of the batch, and therefore reaches every copy of the log.
-const (
-	baseTimestampAt = 27
-	losslessMark    = 0
-	lossMark        = 1
-)
-
 // NewLosslessFiller returns a batch without records for n offsets at which nothing was lost.
-func NewLosslessFiller(base int64, n int32) batch.View { return markedFiller(base, n, losslessMark) }
+func NewLosslessFiller(base int64, n int32) batch.View {
+	return batch.MarkedFiller(base, n, batch.NothingLost)
+}
 
 // MaxMarked is the largest number of offsets that one loss marker can take up.
 const MaxMarked = math.MaxInt32
@@ -42,7 +36,7 @@ const MaxMarked = math.MaxInt32
 // NewMarker returns the loss marker for a range of at most MaxMarked offsets, which all belong to one
 // leader epoch. Consumers skip a marker, and releases before 0.7 take it for a Placeholder.
 func NewMarker(lost Range, leaderEpoch int32) batch.View {
-	v := markedFiller(lost.First, int32(lost.Next-lost.First), lossMark)
+	v := batch.MarkedFiller(lost.First, int32(lost.Next-lost.First), batch.RecordsLost)
 	v.SetLeaderEpoch(leaderEpoch)
 	return v
 }
@@ -66,10 +60,7 @@ func NewDecidedMarker(lost Range, leaderEpoch int32) batch.View {
 func IsDecidedMarker(v batch.View) bool { return IsMarker(v) && v.ProducerEpoch() == decidedEpoch }
 
 // IsMarker reports whether a batch is a loss marker.
-func IsMarker(v batch.View) bool {
-	trace, _ := TraceOf(v)
-	return trace == Marker
-}
+func IsMarker(v batch.View) bool { return v.IsLossMarker() }
 
 // TrimMarker returns the part of a loss marker from an offset on, and any other batch unchanged. A copy of a log
 // that ends at this offset may have records which the log has lost since, and it keeps those records.
@@ -90,23 +81,16 @@ func MayStandForLoss(v batch.View) bool {
 	return trace == Marker || trace == Placeholder
 }
 
-func markedFiller(base int64, n int32, mark uint64) batch.View {
-	v := batch.Filler(base, n)
-	binary.BigEndian.PutUint64(v[baseTimestampAt:], mark)
-	v.UpdateCRC()
-	return v
-}
-
 // TraceOf returns the trace of a batch that only takes up offsets. isFiller is false for every other
 // batch, including a batch that compaction has emptied. TraceOf reads only the header.
 func TraceOf(v batch.View) (_ Trace, isFiller bool) {
 	if !v.IsFiller() || v.Attributes().Control() {
 		return Gap, false
 	}
-	switch binary.BigEndian.Uint64(v[baseTimestampAt:]) {
-	case losslessMark:
+	switch v.FillerMark() {
+	case batch.NothingLost:
 		return LosslessFiller, true
-	case lossMark:
+	case batch.RecordsLost:
 		return Marker, true
 	}
 	return Placeholder, true

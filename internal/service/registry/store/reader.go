@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -63,6 +64,7 @@ type Reader struct {
 
 	state   *subjects.State
 	next    int64
+	lost    []fetch.Omission // These are the lost offsets below next.
 	topicID kadm.TopicID
 	leader  *fetch.Leader // It is nil before the first fetch and after a failure.
 }
@@ -71,6 +73,7 @@ type snapshot struct {
 	state   *subjects.State
 	topicID kadm.TopicID
 	next    int64
+	lost    []fetch.Omission
 }
 
 // NewReader starts to read the topic, which need not exist.
@@ -202,14 +205,15 @@ func (r *Reader) awaitsTopic() bool {
 }
 
 func (r *Reader) catchUp(ctx context.Context) (err error) {
+	r.rereadIfRepaired(ctx)
 	for atEnd := false; !atEnd; {
 		if atEnd, err = r.readMore(ctx); err != nil {
 			r.leader = nil
 			return err
 		}
 	}
-	if old := r.snapshot.Load(); old.next != r.next || old.topicID != r.topicID {
-		r.snapshot.Store(&snapshot{r.state.Snapshot(), r.topicID, r.next})
+	if old := r.snapshot.Load(); old.next != r.next || old.topicID != r.topicID || !slices.Equal(old.lost, r.lost) {
+		r.snapshot.Store(&snapshot{state: r.state.Snapshot(), topicID: r.topicID, next: r.next, lost: slices.Clone(r.lost)})
 	}
 	return nil
 }
@@ -243,18 +247,18 @@ func (r *Reader) readMore(ctx context.Context) (atEnd bool, err error) {
 	if next <= r.next && next < response.End() {
 		return false, fmt.Errorf("the broker returns no records at offset %d", r.next)
 	}
-	barriers := response.InexactBarriers(next)
+	omissions := response.Omissions(next)
 	for _, record := range records {
-		for ; len(barriers) > 0 && barriers[0] < record.Offset; barriers = barriers[1:] {
-			r.state.SkipIDs()
+		for ; len(omissions) > 0 && omissions[0].Offset < record.Offset; omissions = omissions[1:] {
+			r.skipIDs(omissions[0])
 		}
 		// The state keeps the value, which must not keep the whole response in memory.
 		if err := r.state.Apply(subjects.Record{Key: record.Key, Value: bytes.Clone(record.Value)}); err != nil {
 			r.config.Log.Warn("skipping an invalid record", "topic", r.config.Topic, "offset", record.Offset, "error", err)
 		}
 	}
-	for range barriers {
-		r.state.SkipIDs()
+	for _, o := range omissions {
+		r.skipIDs(o)
 	}
 	r.next = next
 	return next >= response.End(), nil
@@ -308,6 +312,10 @@ func (r *Reader) reset(offset int64) {
 	if r.next > 0 {
 		r.config.Log.Error("the schemas topic was truncated or deleted; reading it again", "topic", r.config.Topic)
 	}
+	r.beginAt(offset)
+}
+
+func (r *Reader) beginAt(offset int64) {
 	r.state = subjects.NewState(r.config.DefaultLevel)
-	r.next = offset
+	r.next, r.lost = offset, nil
 }

@@ -147,7 +147,11 @@ func (s *Store) write(ctx context.Context, decide Decide) error {
 		s.closeProducer()
 		return err
 	}
-	records, err := decide(s.State())
+	state, err := s.stateForChanges(ctx)
+	if err != nil {
+		return err
+	}
+	records, err := decide(state)
 	if err != nil || len(records) == 0 {
 		return err
 	}

@@ -32,19 +32,28 @@ func ensureTopic(ctx context.Context, admin *kadm.Client, c Config) error {
 }
 
 func checkTopic(ctx context.Context, admin *kadm.Client, topic string) error {
+	policy, err := readSetting(ctx, admin, topic, "cleanup.policy")
+	if err == nil && policy != "compact" {
+		return fmt.Errorf("cleanup.policy is %q; it must be compact, so that schemas never expire", policy)
+	}
+	return err
+}
+
+// readSetting returns "" for a setting that the broker does not list.
+func readSetting(ctx context.Context, admin *kadm.Client, topic, name string) (string, error) {
 	described, err := admin.DescribeTopicConfigs(ctx, topic)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if len(described) != 1 {
-		return fetch.ErrIncomplete
+		return "", fetch.ErrIncomplete
 	}
 	for _, setting := range described[0].Configs {
-		if setting.Key == "cleanup.policy" && setting.MaybeValue() != "compact" {
-			return fmt.Errorf("cleanup.policy is %q; it must be compact, so that schemas never expire", setting.MaybeValue())
+		if setting.Key == name {
+			return setting.MaybeValue(), nil
 		}
 	}
-	return described[0].Err
+	return "", described[0].Err
 }
 
 func createTopic(ctx context.Context, admin *kadm.Client, c Config) error {

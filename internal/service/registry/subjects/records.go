@@ -154,16 +154,20 @@ func (s *State) applySchema(name Name, number int, r Record) error {
 
 func (s *State) reserveID(context string, id int) { s.maxID[context] = max(s.maxID[context], id) }
 
-// skippedIDs is the number of ids that SkipIDs leaves out.
-const skippedIDs = 10_000
-
-// SkipIDs leaves out the next ids of every context. It is for the end of a copy of the topic that may lack the last
-// schemas, whose ids can still be in records.
-func (s *State) SkipIDs() {
-	s.skipped += skippedIDs
+// SkipIDs leaves out the next n ids of every context. It is for a place at which the topic may lack schemas, whose
+// ids can still be in records.
+func (s *State) SkipIDs(n int) {
+	s.skipped += n
 	for context := range s.maxID {
-		s.maxID[context] += skippedIDs
+		s.maxID[context] += n
 	}
+}
+
+// WithoutNewIDs returns a view of a snapshot in which a registration that needs a new id fails with the refusal.
+func (s *State) WithoutNewIDs(refusal error) *State {
+	c := *s
+	c.noNewIDs = refusal
+	return &c
 }
 
 // replace takes nil for either version.

@@ -231,10 +231,10 @@ func (s *State) placeNew(c *candidate, r Request, live []*Version) error {
 	for _, same := range s.byDigest.matching(&Version{digest: c.digest}) {
 		if same.Name.Context == c.Name.Context {
 			c.ID, c.GUID, c.Content = same.ID, same.GUID, same.Content
-			break
+			return nil
 		}
 	}
-	return nil
+	return s.noNewIDs
 }
 
 // checkDefects refuses an Avro schema with an invalid name or default, unless the configuration admits it. Java's

@@ -113,6 +113,7 @@ type State struct {
 	settings                map[settingKey]setting
 	maxID                   map[string]int // by context, including deleted schemas
 	skipped                 int            // no context gives out an id up to this one
+	noNewIDs                error          // see WithoutNewIDs
 	defaultLevel            string
 }
 
