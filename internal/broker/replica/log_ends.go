@@ -20,7 +20,7 @@ func (p *Partition) ExtentWithoutLeader(epoch int32) (Extent, bool) {
 		return Extent{}, false
 	}
 
-	e := Extent{LastEpoch: -1, Start: log.Start(), End: log.End()}
+	e := Extent{LastEpoch: -1, Start: log.Start(), End: log.ProvenEnd()}
 	switch {
 	case e.End == 0, p.emptyLog.Load():
 	case e.Start < e.End:

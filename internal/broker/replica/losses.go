@@ -36,6 +36,13 @@ func (t *Table) Losses() []Loss {
 	return out
 }
 
+// LostItsFolder tells whether this start has not found the folder of the log, although the log had records.
+func (p *Partition) LostItsFolder() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.standing.LostItsFolder()
+}
+
 func (p *Partition) isGone() bool {
 	s := p.membership.Load()
 	p.mu.Lock()

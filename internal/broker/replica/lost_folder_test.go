@@ -348,3 +348,21 @@ func TestAFolderThatIsPutBackOverALogThatBeganAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFolderOfAnotherTopicIsKeptAndNotServed(t *testing.T) {
+	t.Parallel()
+	const metadata = "version: 0\ntopic_id: q6R7cXnJTyKkP0sV2mZb1A"
+	for name, end := range map[string]func(*world){"a stop": (*world).stop, "a kill": (*world).kill} {
+		withOnlyReplica(t, func(w *world, _ *Partition) {
+			end(w)
+			assert.NoError(t, vfs.WriteFileAtomic(w.fs, folderOfT+"/partition.metadata", []byte(metadata)))
+			const segment = "/00000000000000000000.log"
+			records := assert.Must(vfs.ReadFile(w.fs, folderOfT+segment))
+
+			p := w.startAndRegister()
+			assert.Equal(t, name+": the lost offsets before any read", missing.NewSet(p.Damage().Lost), []missing.Range{missing.Between(0, 9)})
+			assert.Equal(t, name+": the records", offsetsAndValues(p), nil)
+			assert.Equal(t, name+": the kept segment", assert.Must(vfs.ReadFile(w.fs, folderOfT+".outdated.1"+segment)), records)
+		})
+	}
+}

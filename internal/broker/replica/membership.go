@@ -98,6 +98,7 @@ func (p *Partition) leaveISR() {
 // and is no longer a member of the ISR or the ELR is fetched again.
 func (p *Partition) setMembership(s *membership) {
 	p.membership.Store(s)
+	p.replicated.Store(len(s.replicas) > 1)
 	if !s.inSync {
 		p.table.outOfSync.Store(true)
 	}

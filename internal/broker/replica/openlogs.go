@@ -280,6 +280,7 @@ func (t *Table) openLate(p *Partition) error {
 
 // attach gives the partition its log, before the partition can be found by others.
 func (p *Partition) attach(log *storage.Log, m *meta.Partition, absence storage.Absence) {
+	p.replicated.Store(len(m.Replicas) > 1)
 	p.log.Store(log)
 	p.startKeyIndex(log)
 	if len(log.Recovery().Damage) > 0 {
@@ -289,9 +290,15 @@ func (p *Partition) attach(log *storage.Log, m *meta.Partition, absence storage.
 		p.noteLogLost()
 	}
 
+	// A leader with this log would tell the other replicas to truncate the records that it lacks, because it does not know their epoch.
+	isOlderCopy := false
+	if log.Recovery().DamagedEnd {
+		_, isOlderCopy = log.UnknownEpochFrom()
+	}
+
 	p.standing.Opened(partition.Found{
 		Missing: absence.Missing, HadDurablePoint: absence.HadDurablePoint, LostEnd: log.Recovery().LostEnd,
-		Outdated: !p.table.caughtUp.Load() && p.table.isOutdated(log, m), Epoch: max(log.LatestEpoch(), m.LeaderEpoch),
-		Repaired: wasRepaired(m),
+		Outdated: isOlderCopy || (!p.table.caughtUp.Load() && p.table.isOutdated(log, m)),
+		Epoch:    max(log.LatestEpoch(), m.LeaderEpoch), Repaired: wasRepaired(m),
 	})
 }

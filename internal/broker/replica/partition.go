@@ -47,6 +47,7 @@ type Partition struct {
 	lag        atomic.Int64 // of a follower behind its leader's high watermark
 	fetchFails atomic.Bool  // of a follower: its fetches fail
 	membership atomic.Pointer[membership]
+	replicated atomic.Bool // there are other replicas; unlike membership, it is set before the log is first used
 	damaged    atomic.Bool // the log has damage to be repaired
 	emptyLog   atomic.Bool // the log has lost everything, and other replicas may not
 	repair     atomic.Pointer[Damage]

@@ -203,6 +203,10 @@ func (t *Table) Events() storage.Events {
 		}
 	}
 	e.Follows, e.Uploaded = t.follows, t.uploadedEnd
+	e.HasCopies = func(l *storage.Log) bool {
+		p := t.ofLog(l)
+		return p != nil && p.replicated.Load()
+	}
 	e.StartMoved = func(l *storage.Log, start int64) {
 		t.inBackground(func() {
 			if p := t.ofLog(l); p != nil {

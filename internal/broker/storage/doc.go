@@ -58,7 +58,7 @@
 //     transactions are in aborted.go and abort_free_run.go.
 //   - Background work reads and writes between commits: background_io.go.
 //   - Opening and recovery: load.go, recover.go, catalogue.go, recovery_point.go, checkpoint.go,
-//     recovery_checkpoint*.go, boot_id.go, unreported_losses.go, replaced_folder.go.
+//     recovery_checkpoint*.go, boot_id.go, unreported_losses.go, replaced_folder.go, foreign_folder.go.
 //   - Handing a directory over to Kafka: stored_dir.go and stored_times.go read it, and
 //     stored_export.go writes Kafka's.
 //   - Taking over a directory of Kafka: kafka_dir.go reads it, kafka_epochs.go orders its leader

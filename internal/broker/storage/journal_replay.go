@@ -240,9 +240,13 @@ func (d *Dir) freeSpaceForReplay() {
 // replayEntries writes and syncs the records of all live entries, and then raises the durable points.
 func (d *Dir) replayEntries(path string, first uint64) (journal.Replayed, error) {
 	r := &journalReplay{d: d, open: map[replayedSegment]*segment.Handle{}, points: map[string]replayedPoint{}}
+	gate := newReplayGate(d, r.apply)
 	defer r.closeSegments()
-	found, err := journal.ReplayFrom(d.fs, path, d.ID(), first, r.apply)
+	found, err := journal.ReplayFrom(d.fs, path, d.ID(), first, gate.pass)
 	if err != nil {
+		return found, err
+	}
+	if err := gate.finish(); err != nil {
 		return found, err
 	}
 	if err := r.syncSegments(); err != nil {
@@ -269,9 +273,6 @@ type replayedPoint struct {
 }
 
 func (r *journalReplay) apply(e journal.Entry) error {
-	if _, ok := parseLogDir(e.Log); !ok || filepath.Base(e.Log) != e.Log {
-		return fmt.Errorf("an entry names %q, which is no log", e.Log)
-	}
 	if e.Segment == pointSegment {
 		return r.notePoint(e)
 	}

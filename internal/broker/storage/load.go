@@ -29,6 +29,9 @@ import (
 
 // load brings an existing log into memory; the caller holds opening.
 func (l *Log) load() error {
+	if err := l.setForeignFolderAside(); err != nil {
+		return err
+	}
 	entries, err := l.dir.fs.List(l.path)
 	if err != nil {
 		return err

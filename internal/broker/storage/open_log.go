@@ -149,8 +149,11 @@ func (d *Dir) checkTopicID(l *Log) error {
 	if _, known := d.durablePoints.Lookup(l.key()); !known {
 		return ErrWrongTopicID
 	}
-	// There is a durable point, which has a checksum, for this log with the requested id: so the
-	// file with the id is damaged.
+	// There is a durable point, which has a checksum, for this log with the requested id. So either
+	// the folder was replaced, which loading the log handles, or the file with the id is damaged.
+	if isAnotherTopic(id, l.id) {
+		return nil
+	}
 	d.cfg.Events.rebuilt(filepath.Join(l.path, partitionMetaName), "its topic id is not the log's")
 	return l.writePartitionMeta()
 }

@@ -5,10 +5,12 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/epoch"
 	"gregor/internal/broker/storage/missing"
 	"gregor/internal/broker/storage/segment"
@@ -31,7 +33,10 @@ import (
 //     that stand in for a lost folder. All other logs are compared after the start (CompareWithFiles).
 //  3. A log whose files differ is recovered. Offsets that have records again are no longer lost.
 //  4. Records that the catalogue knew are lost if the files lack them, which is a hole as usual, or if
-//     the files have other records at their offsets, which the leader epochs show.
+//     the files have other records at their offsets, which the leader epochs show. In a log with other
+//     replicas, such records become a hole too, and the replicas fill both kinds of holes (restoreEpochs).
+//
+// The folder of another topic is set aside first, and then counts as lost (foreign_folder.go).
 //
 // For example, orders-0 loses its folder with the offsets 0 to 999, reports them as lost, and gets
 // the offsets 1000 to 1009. If the old folder then replaces the new one, the log serves 0 to 999,
@@ -63,6 +68,9 @@ func (l *Log) CompareWithFiles() error {
 		return nil
 	}
 
+	if isForeign, _ := l.dir.isForeignFolder(l.dirPath(), l.id); isForeign {
+		return l.ensureOpen()
+	}
 	if entries, err := l.dir.fs.List(l.dirPath()); err == nil {
 		if isSame, err := l.matchesCatalogue(k, entries); err == nil && !isSame {
 			return l.ensureOpen()
@@ -122,6 +130,9 @@ func (l *Log) recoverChanged() error {
 	l.mu.Unlock()
 	l.dir.cfg.Events.rebuilt(filepath.Join(l.dir.path, catalogueName), "log "+l.name.String()+" differs from it")
 
+	if err := l.restoreEpochs(k); err != nil {
+		return err
+	}
 	if err := l.recover(); err != nil {
 		return err
 	}
@@ -129,6 +140,42 @@ func (l *Log) recoverChanged() error {
 		return err
 	}
 	return errors.Join(l.noteReplacedRecords(k), l.noteOverwrittenSegments(k))
+}
+
+// restoreEpochs writes the catalogue's leader epochs over those of an older folder, if other replicas can repair the log.
+// The durable point proves that list, so the recovery knows the epochs of the missing records, and takes batches of other
+// epochs for damage. With the folder's own list, this log as the leader would tell the others to truncate the missing records.
+func (l *Log) restoreEpochs(k *cataloguedLog) error {
+	if hasCopies := l.dir.cfg.Events.HasCopies; hasCopies == nil || !hasCopies(l) {
+		return nil
+	}
+
+	// Files that reach further are no older copy of this log. The log has begun again since they were saved.
+	end, err := l.endOfFiles()
+	if err != nil || end > k.end {
+		return err
+	}
+	return l.withReserve(true, func() error {
+		return vfs.WriteFileAtomic(l.dir.fs, filepath.Join(l.path, epochCheckpointName), epoch.Encode(k.epochs))
+	})
+}
+
+// endOfFiles returns the offset after the last batch in the folder, by the headers of the last segment.
+func (l *Log) endOfFiles() (end int64, _ error) {
+	files, err := l.list()
+	if err != nil || len(files.bases) == 0 {
+		return 0, err
+	}
+
+	end = files.bases[len(files.bases)-1]
+	err = readInPieces(l.dir.fs, filepath.Join(l.path, segment.FileName(end, segment.LogSuffix)), func(f io.ReaderAt, size int64) error {
+		_, _, err := segment.Walk(f, 0, size, end, false, func(_ int64, v batch.View) error {
+			end = v.NextOffset()
+			return nil
+		})
+		return err
+	})
+	return end, err
 }
 
 // RecordsReturned tells whether this start has found records at offsets that were lost. A copy of the log may lack them.

@@ -158,7 +158,7 @@ func TestManyUnopenedLogs(t *testing.T) {
 		}
 		readAll(t, logs[5], 0, logs[5].End())
 		appendAt(t, logs[6], simNow, 1)
-		if n := touched.Load(); n > 30 {
+		if n := touched.Load(); n > 38 {
 			t.Fatalf("%d file calls to read one log and write another", n)
 		}
 		if d.OpenFiles() == 0 {

@@ -177,6 +177,8 @@ type Events struct {
 	// Follows tells whether another replica decides where the log starts; see Log.Retain. It is
 	// called without a lock.
 	Follows func(l *Log) bool
+	// HasCopies tells whether other replicas can repair the log. It is called while the log is being opened.
+	HasCopies func(l *Log) bool
 	// Uploaded returns the offset up to which a tiered log may delete segments. It is called without a lock.
 	Uploaded func(l *Log) int64
 	// Truncated: the log now ends at end, lower than before. It is called on the goroutine

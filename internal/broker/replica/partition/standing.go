@@ -9,7 +9,8 @@ type Standing struct {
 	suspect bool
 	// suspectEpoch is the newest leader epoch of such a log. The replica leads again only in a newer one.
 	suspectEpoch int32
-	// outdated is set if the log was found in a directory that is older than what its broker had confirmed.
+	// outdated is set if the log was found in a directory that is older than what its broker had confirmed,
+	// or if it lacks its last records and does not know their leader epochs.
 	outdated bool
 	// missing is set if the log must have existed, and was not found.
 	missing bool
@@ -79,6 +80,9 @@ func (s *Standing) AwaitsEpoch() bool { return s.awaitsEpoch }
 
 // IsGone tells whether the log lacks all of its acknowledged records, or is an older copy.
 func (s *Standing) IsGone() bool { return s.outdated || s.hadDurablePoint }
+
+// LostItsFolder tells whether this start has not found a log that had durable records.
+func (s *Standing) LostItsFolder() bool { return s.hadDurablePoint }
 
 // OpenLog is what MayLack needs to know of the log.
 type OpenLog struct {

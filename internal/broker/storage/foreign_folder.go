@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/journal"
+	"gregor/internal/broker/storage/points"
+)
+
+// This file handles a folder of another topic that was put in the place of a log's own.
+//
+// An operator who has deleted orders by mistake may create the topic again, and copy a saved orders-0 over the new folder.
+// The new topic has other offsets and leader epochs, so its log must not serve those files. They may be the only copy of
+// their records, so nothing may change them either. The folder is therefore renamed to orders-0.outdated.1. The log then
+// has no segments, and opens like any other whose files are gone: its offsets are a hole (lost_start.go).
+
+// isAnotherTopic tells the id of another topic from a log's own id that is damaged, for partition.metadata has no checksum.
+// Damage that leaves the file readable changes few bytes, while two random ids hardly ever agree in half of theirs.
+func isAnotherTopic(found, own [16]byte) bool {
+	differing := 0
+	for i := range own {
+		if found[i] != own[i] {
+			differing++
+		}
+	}
+	return differing > len(own)/2
+}
+
+func (d *Dir) isForeignFolder(path string, own [16]byte) (bool, error) {
+	content, err := vfs.ReadFile(d.fs, filepath.Join(path, partitionMetaName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	id, unreadable := parsePartitionMeta(content)
+	return unreadable == nil && isAnotherTopic(id, own), nil
+}
+
+// setForeignFolderAside is the first step of loading a log. A crash after the rename leaves a lost folder (replaced_folder.go).
+func (l *Log) setForeignFolderAside() error {
+	d := l.dir
+	isForeign, err := d.isForeignFolder(l.path, l.id)
+	if err != nil || !isForeign {
+		return err
+	}
+
+	aside, err := d.unusedName(l.path + ".outdated")
+	if err != nil {
+		return err
+	}
+	if err := d.renameWithRetries(nil, l.path, aside); err != nil {
+		return err
+	}
+	l.repairs.lost.ranges.Store(nil) // A report may have read the other topic's list already.
+	d.cfg.Events.rebuilt(l.path, "the folder belongs to another topic, and is now "+aside)
+
+	return l.withReserve(true, func() error {
+		if err := d.fs.MkdirAll(l.path); err != nil {
+			return err
+		}
+		if err := l.writePartitionMeta(); err != nil {
+			return err
+		}
+		return d.fs.SyncDir(d.path)
+	})
+}
+
+// A replayGate keeps the replay of the journal from writing records into a foreign folder. Only the entry with a log's durable
+// point has the topic id, and it follows the records of its commit. So the gate holds back a log's first records until then.
+type replayGate struct {
+	dir   *Dir
+	apply func(journal.Entry) error
+	held  map[string][]journal.Entry
+	// isForeign has the logs whose topic id is known.
+	isForeign map[string]bool
+}
+
+func newReplayGate(d *Dir, apply func(journal.Entry) error) *replayGate {
+	return &replayGate{dir: d, apply: apply, held: map[string][]journal.Entry{}, isForeign: map[string]bool{}}
+}
+
+func (g *replayGate) pass(e journal.Entry) error {
+	if _, ok := parseLogDir(e.Log); !ok || filepath.Base(e.Log) != e.Log {
+		return fmt.Errorf("an entry names %q, which is no log", e.Log)
+	}
+
+	isForeign, isKnown := g.isForeign[e.Log]
+	switch {
+	case e.Segment == pointSegment && !isKnown:
+		if err := g.identify(e); err != nil {
+			return err
+		}
+	case e.Segment == pointSegment:
+	case isForeign:
+		return nil
+	case !isKnown:
+		e.Bytes = bytes.Clone(e.Bytes)
+		g.held[e.Log] = append(g.held[e.Log], e)
+		return nil
+	}
+	return g.apply(e)
+}
+
+// identify compares the topic id in the entry of a durable point with that of the folder.
+func (g *replayGate) identify(point journal.Entry) error {
+	if len(point.Bytes) != points.SlotSize {
+		return nil // apply refuses the entry.
+	}
+	key, _, ok := points.ParseSlot(point.Bytes)
+	if !ok {
+		return nil
+	}
+
+	isForeign, err := g.dir.isForeignFolder(filepath.Join(g.dir.path, point.Log), key.ID)
+	if err != nil {
+		return err
+	}
+	g.isForeign[point.Log] = isForeign
+	return g.release(point.Log)
+}
+
+// finish applies the records of the logs that have no durable point in the journal.
+func (g *replayGate) finish() error {
+	for _, log := range slices.Sorted(maps.Keys(g.held)) {
+		if err := g.release(log); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g *replayGate) release(log string) error {
+	held := g.held[log]
+	delete(g.held, log)
+	if g.isForeign[log] {
+		return nil
+	}
+
+	for _, e := range held {
+		if err := g.apply(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
