@@ -27,7 +27,7 @@ import (
 
 // newTarget returns a rig for a node that can reach this one by the links "old" and "other", and a function that restarts it.
 // The nodes of brokertest have no client for sources.
-func (r *groupRig) newTarget(settings ...string) (target *groupRig, restart func()) {
+func (r *groupRig) newTarget(settings ...string) (target *groupRig, restart func(whileStopped ...func())) {
 	r.t.Helper()
 	sources := r.t.TempDir()
 	for _, file := range []string{"old.properties", "other.properties"} {
@@ -47,8 +47,11 @@ func (r *groupRig) newTarget(settings ...string) (target *groupRig, restart func
 	}
 	start()
 	r.t.Cleanup(func() { assert.NoError(r.t, b.Stop()) })
-	return &groupRig{addr: addr, t: r.t, ctx: r.ctx}, func() {
+	return &groupRig{addr: addr, t: r.t, ctx: r.ctx}, func(whileStopped ...func()) {
 		assert.NoError(r.t, b.Stop())
+		for _, do := range whileStopped {
+			do()
+		}
 		start()
 	}
 }

@@ -17,12 +17,8 @@ import (
 // loseRecord damages the only copy of the record with a value, and restarts the broker.
 func (r *groupRig) loseRecord(topic, value string) {
 	r.t.Helper()
-	var dir string
-	for _, logs := range assert.Must(kadm.NewClient(r.client()).DescribeAllLogDirs(r.ctx, nil)) {
-		dir = logs.Sorted()[0].Dir
-	}
+	segment := filepath.Join(r.folderOf(topic), "00000000000000000000.log")
 	r.Stop()
-	segment := filepath.Join(dir, topic+"-0", "00000000000000000000.log")
 	content := assert.Must(os.ReadFile(segment))
 	content[bytes.Index(content, []byte(value))] ^= 1
 	assert.NoError(r.t, os.WriteFile(segment, content, 0o600))
@@ -57,7 +53,7 @@ func TestALossStaysWithEveryCopyUntilItIsAccepted(t *testing.T) {
 			{line: "consume " + topic + " -k bob --last 1", out: "new\n"},
 			{line: "consume " + topic + " -k bob --last 2", status: 1, says: "lost"},
 		})
-		rig.await("doctor", "0: .*"+topic+"-0 has lost records for good.* offsets 1 .*gregor topic accept-loss")
+		rig.await("doctor", "0: .*"+topic+"-0 has lost records.* offsets 1 .*gregor topic accept-loss")
 		rig.expect("topic accept-loss "+topic, "0: PARTITION FIRST OFFSET LAST OFFSET 0 1 1 nothing is changed")
 		rig.expect("topic accept-loss "+topic+" --execute --json", `0: .*"executed": true.*"first": 1, "last": 1`)
 		rig.await("consume "+topic+" -k bob", "0: old new$")

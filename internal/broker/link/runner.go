@@ -122,7 +122,9 @@ func (r *runner) round(ctx context.Context) time.Duration {
 	if link == nil {
 		return untilWoken
 	}
-	status := plan.Status(img, link, &r.found, r.s.mirrorProgress(ctx, img, r.name), r.s.now())
+	progress := r.s.mirrorProgress(ctx, img, r.name)
+	r.restartFirstCopies(ctx, img, link, progress)
+	status := plan.Status(img, link, &r.found, progress, r.s.now())
 	r.summary.Store(&status)
 	promoting := slices.ContainsFunc(status.Mirrors, func(m linkstatus.Mirror) bool { return m.State == linkstatus.Promoting })
 	switch {
@@ -211,7 +213,7 @@ func (r *runner) describe(ctx context.Context, img *meta.Image, link *meta.Link)
 
 func (r *runner) change(ctx context.Context, link *meta.Link, round metaplan.LinkRound) (map[string]string, error) {
 	parts := len(round.New) + len(round.InPlace) + len(round.Grow) + len(round.Settings) + len(round.Stops) +
-		len(round.Copied) + len(round.Promote) + len(round.Expire)
+		len(round.Copied) + len(round.Emptied) + len(round.Promote) + len(round.Expire)
 	if parts == 0 && round.Synced <= link.SyncsDone {
 		return nil, nil
 	}
@@ -221,6 +223,17 @@ func (r *runner) change(ctx context.Context, link *meta.Link, round metaplan.Lin
 		r.s.cfg.Log.Warn("the controller has not recorded a round of a link; the next one tries again", "link", r.name, "error", err)
 	}
 	return refused, err
+}
+
+// restartFirstCopies records which mirrors were emptied, because a later leader would take a partial copy for a complete one.
+func (r *runner) restartFirstCopies(ctx context.Context, img *meta.Image, link *meta.Link, progress plan.Progresses) {
+	var round metaplan.LinkRound
+	for _, x := range img.Mirrors(r.name) {
+		if x.Copies() && x.Copied && plan.WasEmptied(progress[x.Topic]) {
+			round.Emptied = append(round.Emptied, x.Topic)
+		}
+	}
+	_, _ = r.change(ctx, link, round) // It has logged the error.
 }
 
 func (r *runner) expirePromotions(ctx context.Context, img *meta.Image, link *meta.Link) {

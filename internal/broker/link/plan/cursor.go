@@ -19,6 +19,7 @@ type Own struct {
 	LeaderEpoch           int32
 	Stored                meta.ImportedPartition
 	Copied                bool // the mirror's first copy is complete
+	Emptied               bool // the log begins at 0 again, although records were copied to it
 	Compacted             bool
 	DeleteRetention       int64
 	ByName                bool // the source's topic has no id; see NameID
@@ -49,6 +50,7 @@ type Cursor struct {
 	start       int64          // of the source's log, as last seen
 	audited     int64          // the records below it have passed the audit
 	search      *witnessSearch // nil unless the last batch could not be compared
+	emptied     bool           // Own.Emptied was set when the copying began
 	clock       lagClock
 }
 
@@ -119,7 +121,7 @@ func required(own *Own, last batch.View) (epoch int32, end int64) {
 // Begin compares the log with that of a leader of the source, which starts at start, and has answered for EpochToCheck.
 func (c *Cursor) Begin(own *Own, last batch.View, leader Leader, start int64, epochEnd Offset) Step {
 	refused := c.outOfRange
-	*c = Cursor{leaderEpoch: leader.Epoch, start: start, audited: c.audited, clock: c.clock}
+	*c = Cursor{leaderEpoch: leader.Epoch, start: start, audited: c.audited, emptied: c.emptied || own.Emptied, clock: c.clock}
 	c.clock.interrupt()
 	if start > own.End {
 		c.skipTo = start
@@ -346,4 +348,5 @@ func (c *Cursor) Report(own *Own, p *Progress) {
 		p.SourceEpoch = c.leaderEpoch
 	}
 	p.CaughtUp, p.Reached = c.CaughtUp(own), c.clock.reached
+	p.Emptied = (c.emptied || own.Emptied) && !p.Reached
 }

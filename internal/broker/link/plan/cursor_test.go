@@ -192,3 +192,24 @@ func TestMirrorStopsIfTheSourceMayHaveLostTheEndOfAnOpenTransaction(t *testing.T
 		}
 	}
 }
+
+func TestAnEmptiedMirrorSaysSoUntilItHasReachedItsSource(t *testing.T) {
+	t.Parallel()
+	var c Cursor
+	expect := func(when string, own *Own, want bool) {
+		var p Progress
+		c.Report(own, &p)
+		if p.Emptied != want {
+			t.Errorf("%s: emptied is %t, want %t", when, p.Emptied, want)
+		}
+	}
+
+	own := &Own{Emptied: true}
+	expect("without a source", own, true)
+	c.Begin(own, nil, Leader{}, 0, Offset{})
+	c.Take(own, &Fetched{HighWatermark: 10}, 1000, 1000)
+	c.Settle(5, 1000)
+	expect("after half of the records", &Own{End: 5}, true)
+	c.Settle(10, 2000)
+	expect("after all records", &Own{End: 10}, false)
+}

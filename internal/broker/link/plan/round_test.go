@@ -246,6 +246,7 @@ func TestStatusSaysWhetherProducersCanMove(t *testing.T) {
 		"copying -1 -1 false Partition 0 has no":      func(s *site, _ *Findings) { s.progress[in] = nil },
 		"copying 0 0 false The source cannot":         func(_ *site, f *Findings) { f.Unreachable = "why" },
 		"first_copy 0 -1 false Its first copy":        func(s *site, _ *Findings) { s.imports[in].Copied = false },
+		"first_copy 0 -1 false Its first copy is":     func(s *site, _ *Findings) { s.progress[in][0].Emptied = true },
 		"stopped -1 0 false why":                      func(s *site, _ *Findings) { s.imports[in].Stopped = "why" },
 		"paused 0 0 false It is paused":               func(s *site, _ *Findings) { s.link.Paused = true },
 		"promoting 0 0 false Its promotion waits":     func(s *site, _ *Findings) { s.imports[in].Phase = meta.ImportDraining },

@@ -21,6 +21,7 @@ type Progress struct {
 	SourceEpoch int32  `json:",omitempty"` // of the source's leader whose log contains this one; -1: none is being copied
 	CaughtUp    int64  `json:",omitempty"`
 	Reached     bool   `json:",omitempty"` // this leader has reached an end of the source
+	Emptied     bool   `json:",omitempty"` // the log has lost all that was copied, and has not reached an end of the source since
 	Problem     string `json:",omitempty"`
 
 	// Open has the first offsets of the open transactions, by producer id.
@@ -52,6 +53,11 @@ func at(progress []Progress, i int) Progress {
 // FirstCopyComplete tells whether every partition of a topic has reached an end of its source.
 func FirstCopyComplete(t *meta.Topic, progress []Progress) bool {
 	return len(progress) >= t.Len() && !slices.ContainsFunc(progress, func(p Progress) bool { return !p.Reached })
+}
+
+// WasEmptied tells whether a partition of a mirror has to be copied again, so that the mirror is in its first copy.
+func WasEmptied(progress []Progress) bool {
+	return slices.ContainsFunc(progress, func(p Progress) bool { return p.Emptied })
 }
 
 // Snapshot is the offsets of the source's groups, and the high watermarks that the source had afterwards. The offsets are

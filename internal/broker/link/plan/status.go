@@ -178,6 +178,11 @@ func Status(img *meta.Image, link *meta.Link, f *Findings, progress Progresses, 
 		m := &l.Mirrors[i]
 		m.Written, m.UnknownSettings = f.Written[m.Topic], f.Unknown[m.Topic]
 		if t := img.Topic(m.Topic); img.Import(t.ID).Copies() {
+			if WasEmptied(progress[t.ID]) { // The metadata say so only after the link's next round.
+				again := *img.Import(t.ID)
+				again.Copied = false
+				m.State, m.InFirstCopy = stateOf(link, &again), true
+			}
 			problem := addLag(m, progress[t.ID], now)
 			if m.State != linkstatus.Paused {
 				m.Problem = cmp.Or(m.Problem, f.Problems[m.Topic], problem)

@@ -24,6 +24,7 @@ type LinkRound struct {
 	Settings []LinkSettings
 	Stops    []MirrorStop
 	Copied   []meta.UUID // mirrors whose first copy is complete
+	Emptied  []meta.UUID // mirrors that have lost the log of a partition, and whose first copy begins again
 	Promote  []Promotion
 	Expire   []meta.UUID // mirrors whose promotion may have timed out
 	Synced   int64       // Link.SyncsAsked when a round began that is complete; 0: none
@@ -191,6 +192,11 @@ func (d *roundDraft) advance(r *LinkRound) {
 	for _, topic := range r.Copied {
 		if old := d.mirror(topic); old != nil {
 			d.change(old, func(x *meta.Import) { x.Copied = true })
+		}
+	}
+	for _, topic := range r.Emptied {
+		if old := d.mirror(topic); old != nil {
+			d.change(old, func(x *meta.Import) { x.Copied = false })
 		}
 	}
 	for _, p := range r.Promote {
