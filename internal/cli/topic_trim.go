@@ -32,14 +32,19 @@ type trim struct {
 	execute       bool
 	// cuts are found once, so that a repeated attempt does not delete what was written since the first.
 	cuts []cut
+	// waiting are the chosen partitions whose leaders do not know their end. Only a trim of all records cuts them.
+	waiting []int32
 }
 
 // cut moves the start of a partition.
 type cut struct {
 	Partition int32 `json:"partition"`
 	Old       int64 `json:"old_start"`
-	New       int64 `json:"new_start"`
+	New       int64 `json:"new_start"` // It is atUnknownEnd until the leader has chosen it.
 }
+
+// atUnknownEnd is the offset of DeleteRecords that stands for the leader's high watermark.
+const atUnknownEnd = -1
 
 func topicTrim(c *command.Connection) *cobra.Command {
 	t := &trim{Connection: c}
@@ -88,13 +93,17 @@ func (t *trim) run(ctx context.Context, cl *kgo.Client) (err error) {
 		return err
 	}
 
-	deletes := slices.ContainsFunc(t.cuts, func(c cut) bool { return c.New > c.Old })
+	deletes := slices.ContainsFunc(t.cuts, func(c cut) bool { return c.New > c.Old || c.New == atUnknownEnd })
 	if harm := settings.HarmOfTrimming(); harm != "" && deletes {
 		warn(t.Connection, harm)
 	}
 	deleted := map[int32]retention.Extent{}
 	for _, c := range t.cuts {
-		deleted[c.Partition] = retention.Extent{Start: c.Old, End: c.New}
+		deleted[c.Partition] = retention.Extent{Start: c.Old, End: max(c.New, c.Old)}
+		if c.New == atUnknownEnd {
+			warn(t.Connection, fmt.Sprintf("the end of partition %d is not known, so the trim deletes all that its leader has committed "+
+				"at that moment, including records that groups have not finished", c.Partition))
+		}
 	}
 	if harm := usage.HarmOfTrimming(usage.ReadNamedGroups(ctx, cl, t.topic, settings.Groups()), deleted); harm != "" {
 		warn(t.Connection, command.EscapeControls(harm))
@@ -107,10 +116,18 @@ func (t *trim) run(ctx context.Context, cl *kgo.Client) (err error) {
 
 	var rows [][]any
 	for _, c := range t.cuts {
+		if c.New == atUnknownEnd {
+			rows = append(rows, []any{c.Partition, c.Old, "its end", "all"})
+			continue
+		}
 		rows = append(rows, []any{c.Partition, c.Old, c.New, c.New - c.Old})
 	}
 	result := map[string]any{"topic": t.topic, "executed": t.execute, "partitions": t.cuts}
-	return t.PrintTable(result, []string{"partition", "old start", "new start", "offsets"}, rows)
+	if err := t.PrintTable(result, []string{"partition", "old start", "new start", "offsets"}, rows); err != nil || t.waiting == nil {
+		return err
+	}
+	return fmt.Errorf("partition %s is left out, because its leader does not know its end yet (see gregor cluster status). "+
+		"Only --before end can trim it now", command.JoinIDs(t.waiting))
 }
 
 // stepsForCompacted returns an error with the commands that trim a compacted topic. A topic of the
@@ -142,15 +159,26 @@ func (t *trim) findCuts(ctx context.Context, a *kadm.Client) (cuts []cut, _ erro
 		}
 	}
 
-	targets, err := admin.FindOffsets(ctx, a, t.position, []string{t.topic})
+	chosen := slices.DeleteFunc(client.SortedPartitions(starts), func(tp client.TopicPartition) bool {
+		return t.partitions != nil && !slices.Contains(t.partitions, tp.Partition)
+	})
+	targets, err := t.position.ListChosen(ctx, a, chosen)
 	if err != nil {
 		return nil, err
 	}
 
-	for _, tp := range client.SortedPartitions(starts) {
-		if t.partitions != nil && !slices.Contains(t.partitions, tp.Partition) {
+	cuts, t.waiting = []cut{}, nil
+	for _, tp := range chosen {
+		_, isKnown := targets[tp]
+		if !isKnown && t.position.Offset == client.AtEnd(false).Offset {
+			cuts = append(cuts, cut{tp.Partition, starts[tp], atUnknownEnd})
 			continue
 		}
+		if !isKnown {
+			t.waiting = append(t.waiting, tp.Partition)
+			continue
+		}
+
 		// A mistyped offset, or a time in milliseconds, must not empty the partition.
 		if offset, err := strconv.ParseInt(t.before, 10, 64); err == nil && offset > targets[tp] {
 			return nil, fmt.Errorf("partition %d ends at offset %d; choose partitions with --partition, or all records with --before end",
@@ -162,11 +190,32 @@ func (t *trim) findCuts(ctx context.Context, a *kadm.Client) (cuts []cut, _ erro
 }
 
 func (t *trim) deleteRecords(ctx context.Context, a *kadm.Client) error {
-	offsets := kadm.Offsets{}
+	known, unknown := kadm.Offsets{}, kadm.Offsets{}
 	for _, c := range t.cuts {
-		offsets.AddOffset(t.topic, c.Partition, c.New, -1)
+		if c.New == atUnknownEnd {
+			unknown.AddOffset(t.topic, c.Partition, c.New, -1)
+		} else {
+			known.AddOffset(t.topic, c.Partition, c.New, -1)
+		}
+	}
+	if err := t.send(ctx, a, known); err != nil || len(unknown) == 0 {
+		return err
 	}
 
+	// A repeated request would also delete what was written since the first, so neither the client nor the command repeats it.
+	once, err := t.NewClient(kgo.RequestRetries(0))
+	if err != nil {
+		return err
+	}
+	defer once.Close()
+	if err := t.send(ctx, kadm.NewClient(once), unknown); err != nil {
+		return errors.New(err.Error() + ". The partitions with an unknown end may have been trimmed; check them with gregor topic show")
+	}
+	return nil
+}
+
+// send deletes the records before the offsets, and notes the starts that the leaders have chosen.
+func (t *trim) send(ctx context.Context, a *kadm.Client, offsets kadm.Offsets) error {
 	results, err := a.DeleteRecords(ctx, offsets)
 	if err != nil {
 		return err
@@ -178,6 +227,11 @@ func (t *trim) deleteRecords(ctx context.Context, a *kadm.Client) error {
 		}
 		if r.Err != nil {
 			return fmt.Errorf("partition %d: %w Other partitions may have been trimmed", r.Partition, client.WithMessage(r.Err, nil))
+		}
+	}
+	for i, c := range t.cuts {
+		if r, isAnswered := results.Lookup(t.topic, c.Partition); isAnswered && c.New == atUnknownEnd {
+			t.cuts[i].New = r.LowWatermark
 		}
 	}
 	return nil

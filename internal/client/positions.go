@@ -3,7 +3,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -13,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/wait"
 )
 
 // Start is where a consumer begins in a partition without a committed offset.
@@ -60,13 +64,47 @@ func AtOffset(n int64) Start {
 			return nil, err
 		}
 		starts.Each(func(s kadm.ListedOffset) {
-			if e, ok := ends.Lookup(s.Topic, s.Partition); ok && s.Err == nil && e.Err == nil {
-				s.Offset = min(max(n, s.Offset), e.Offset)
-				starts[s.Topic][s.Partition] = s
+			end, found := ends.Lookup(s.Topic, s.Partition)
+			if !found {
+				end.Err = kerr.LeaderNotAvailable
 			}
+			s.Offset, s.Err = min(max(n, s.Offset), end.Offset), cmp.Or(s.Err, end.Err)
+			starts[s.Topic][s.Partition] = s
 		})
 		return starts, nil
 	}}
+}
+
+// unknownEndWait is how long ListChosen waits for the end of a partition. After an ordinary election, that takes a few fetches.
+const unknownEndWait = 5 * time.Second
+
+// ListChosen returns the offset of the position in each chosen partition. Other partitions may be unavailable. A chosen partition
+// whose leader does not know its end is left out after a short wait, because on full disks that can last until the topic is trimmed.
+func (s Start) ListChosen(ctx context.Context, a *kadm.Client, chosen []TopicPartition) (map[TopicPartition]int64, error) {
+	for deadline := time.Now().Add(unknownEndWait); ; {
+		listed, failed := s.List(ctx, a, TopicsOf(chosen)...)
+		offsets := map[TopicPartition]int64{}
+		for _, tp := range chosen {
+			o, found := listed.Lookup(tp.Topic, tp.Partition)
+			switch {
+			case !found && failed != nil:
+				return nil, failed
+			case !found:
+				return nil, kerr.LeaderNotAvailable
+			case o.Err == nil:
+				offsets[tp] = o.Offset
+			case !errors.Is(o.Err, kerr.OffsetNotAvailable):
+				return nil, o.Err
+			}
+		}
+
+		if len(offsets) == len(chosen) || time.Now().After(deadline) {
+			return offsets, nil
+		}
+		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // Positions are the offsets that a group's member has read up to, and commits,
