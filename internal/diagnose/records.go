@@ -37,7 +37,7 @@ const RepairSpaceRemedy = "Free that much disk space, shorten the retention, or 
 // AcceptingUndecided says what the acceptance of a loss means for the records of a transaction whose marker may be lost.
 const AcceptingUndecided = "Once the loss is accepted, consumers can get aborted records of that transaction, or miss committed ones."
 
-// LostRecords returns the number of records that were damaged on every replica, and their partitions.
+// LostRecords returns the number of records that no replica has, and their partitions.
 func (f *Facts) LostRecords() (records int64, partitions []string) {
 	lost := map[string]int64{} // each replica reports the same records
 	for _, b := range f.Brokers {
@@ -112,10 +112,11 @@ func (f *Facts) damageCauses() (causes []Cause) {
 	if records, partitions := f.LostRecords(); records > 0 {
 		c := Cause{
 			Kind: RecordsLost, Severity: Warning, Title: "Records are lost", Command: Command("cluster status"), partitions: partitions,
-			Detail: Say("Damage to every copy has destroyed {} of {}.", Count(records, "record"), Name(List(partitions))),
+			Detail: Say("No replica has {} of {}, because files are missing or corrupt.", Count(records, "record"), Name(List(partitions))),
 		}
-		causes = append(causes, c.withRemedy("Write the records again if their source still has them, and then end this warning with "+
-			"gregor topic accept-loss TOPIC. The damaged bytes are kept beside the partition's segments, in files that end in .cut."))
+		causes = append(causes, c.withRemedy("If the partition's folder or its files were moved, stop the broker cleanly, copy the old files "+
+			"that are not empty into the new folder, and start the broker. Do that before you write to a compacted topic. Otherwise write "+
+			"the records again if their source still has them, and end this warning with gregor topic accept-loss TOPIC."))
 	}
 	return causes
 }

@@ -47,7 +47,7 @@ groups:
         expr: gregor_storage_lost_records > 0 or gregor_coordinator_lost_records > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.topic }}-{{ $labels.partition }} has records that are damaged on every replica."
+          summary: "{{ $labels.topic }}-{{ $labels.partition }} has records that are missing or corrupt on every replica."
           description: "gregor cluster status names the offsets. Check the disks."
       - alert: GregorRecordsTruncated
         expr: gregor_storage_truncated_records > 0

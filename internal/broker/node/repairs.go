@@ -16,7 +16,7 @@ func (h *replicaHost) beginRepairs() {
 			log.Info("damaged records were replaced with those of another replica", "topic", topic, "partition", partition, "first_offset", first, "last_offset", next-1)
 		},
 		Lost: func(topic string, partition int32, first, next int64) {
-			log.Error("records are lost for good: they are damaged on every replica, and readers step over them", "topic", topic, "partition", partition, "first_offset", first, "last_offset", next-1)
+			log.Error("records are lost: their files are missing or corrupt on every replica, and readers skip them", "topic", topic, "partition", partition, "first_offset", first, "last_offset", next-1)
 		},
 		Waits: func(topic string, partition int32, first, next int64, brokers []int32) {
 			if len(brokers) == 0 {

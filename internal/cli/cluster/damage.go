@@ -37,7 +37,7 @@ func (v *clusterView) addDamage(at client.TopicPartition, broker int32, p *kmsg.
 type damageStatus struct {
 	Topic     string          `json:"topic"`
 	Partition int32           `json:"partition"`
-	Lost      []offsetRange   `json:"lost"` // for good: damaged on every replica
+	Lost      []offsetRange   `json:"lost"` // No replica has these records.
 	Replicas  []replicaDamage `json:"replicas"`
 	// Undecided are offsets with records whose transaction's marker may be lost.
 	Undecided []offsetRange `json:"undecided,omitempty"`
@@ -135,7 +135,8 @@ func (s *damageStatus) needsRepair() bool {
 func (s *damageStatus) messages() (messages []string) {
 	name := s.name()
 	if len(s.Lost) > 0 {
-		messages = append(messages, fmt.Sprintf("%s has lost records for good: they were damaged on every replica; offsets %s", name, offsetsText(s.Lost)))
+		messages = append(messages, fmt.Sprintf("%s has lost records: their files are missing or corrupt on every replica; offsets %s",
+			name, offsetsText(s.Lost)))
 	}
 	if len(s.Undecided) > 0 {
 		messages = append(messages, fmt.Sprintf("%s has records of a transaction whose marker may be lost; offsets %s", name, offsetsText(s.Undecided)))

@@ -95,7 +95,7 @@ func TestDamageReport(t *testing.T) {
 		got = append(got, s.messages()...)
 	}
 	want := []string{
-		"lost-0 has lost records for good: they were damaged on every replica; offsets 5-7, 9",
+		"lost-0 has lost records: their files are missing or corrupt on every replica; offsets 5-7, 9",
 		"lost-0 had damaged records on broker 2, which were replaced; check its disk",
 		"mended-0 had damaged records on broker 1, which were replaced; check its disk",
 		"none-0 has damaged records on broker 2, which has not repaired them yet (see its log); offsets 3",

@@ -23,7 +23,7 @@ type Damage struct {
 var damageRows = []row{
 	{"gregor_storage_damaged_ranges", gauge, []string{"topic", "partition"}, "Ranges of offsets whose records are damaged here and wait for a repair.", ""},
 	{"gregor_storage_repaired_ranges_total", counter, []string{"topic", "partition"}, "Ranges of offsets whose damaged records were replaced since the start.", ""},
-	{"gregor_storage_lost_records", gauge, []string{"topic", "partition"}, "Offsets whose records were damaged on every replica and are lost for good.", ""},
+	{"gregor_storage_lost_records", gauge, []string{"topic", "partition"}, "Offsets whose records are missing or corrupt on every replica.", ""},
 	{"gregor_storage_truncated_records", gauge, []string{"topic", "partition"}, "Offsets of acknowledged records that the leader lacked; this replica keeps them in gregor-truncated until they are removed.", ""},
 }
 
