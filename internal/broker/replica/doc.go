@@ -65,7 +65,7 @@
 //   - The index by key: key_index.go.
 //   - Following: follow.go, follower_state.go, fetch*.go, flush_notices.go, throttle.go,
 //     truncate.go, keep_truncated.go, compaction.go.
-//   - Replicas that must not lead: membership.go, losses.go, outdated.go, impaired.go, damaged.go.
+//   - Replicas that must not lead: membership.go, losses.go, outdated.go, older_copy.go, impaired.go, damaged.go.
 //     log_ends.go tells the controller how much a log has, for an unclean election.
 //   - Replicas without a log: without_log.go, missing_dirs.go.
 //   - Repair from other replicas: repair.go and attempt.go for holes, gap*.go for gaps.

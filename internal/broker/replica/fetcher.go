@@ -350,7 +350,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		if x.p.changedLane.Swap(false) && f.handOver(x) {
 			continue
 		}
-		if err := x.p.restartIfLost(x.epoch); err != nil && !errors.Is(err, errNotFollowing) {
+		if err := x.p.prepareLog(x.epoch); err != nil && !errors.Is(err, errNotFollowing) {
 			f.retryLater(x, time.Now())
 			continue
 		}

@@ -320,13 +320,18 @@ func (p *Partition) diverged(epoch int32, leader EpochEnd) error {
 	return p.truncate(epoch, func(f *partition.Follower, log *storage.Log) (func() error, error) {
 		ownEpoch, ownEnd := log.EpochEnd(leader.Epoch)
 		cut, _ := f.Diverged(leader.Epoch, leader.End, ownEpoch, ownEnd)
-		if cut <= log.Start() {
-			f.Restarted(cut)
-			return func() error { return log.TruncateFully(cut) }, nil
-		}
-		f.Truncated(cut)
-		return func() error { return log.TruncateTo(cut) }, nil
+		return cutAt(f, log, cut), nil
 	})
+}
+
+// cutAt changes the follower's state for a truncation at an offset, and returns the truncation.
+func cutAt(f *partition.Follower, log *storage.Log, cut int64) func() error {
+	if cut <= log.Start() {
+		f.Restarted(cut)
+		return func() error { return log.TruncateFully(cut) }
+	}
+	f.Truncated(cut)
+	return func() error { return log.TruncateTo(cut) }
 }
 
 // outOfRange truncates or restarts the log after the leader answered that it does not

@@ -20,7 +20,10 @@ func (p *Partition) ExtentWithoutLeader(epoch int32) (Extent, bool) {
 		return Extent{}, false
 	}
 
-	e := Extent{LastEpoch: -1, Start: log.Start(), End: log.ProvenEnd()}
+	e := Extent{LastEpoch: -1, Start: log.Start(), End: log.End()}
+	if end := p.olderCopyEnd.Load(); end != nil {
+		e.End = min(e.End, *end)
+	}
 	switch {
 	case e.End == 0, p.emptyLog.Load():
 	case e.Start < e.End:

@@ -360,7 +360,7 @@ func TestTheFolderOfAnotherTopicIsKeptAndNotServed(t *testing.T) {
 			records := assert.Must(vfs.ReadFile(w.fs, folderOfT+segment))
 
 			p := w.startAndRegister()
-			assert.Equal(t, name+": the lost offsets before any read", missing.NewSet(p.Damage().Lost), []missing.Range{missing.Between(0, 9)})
+			assert.Equal(t, name+": the lost offsets", missing.NewSet(p.Damage().Lost), []missing.Range{missing.Between(0, 9)})
 			assert.Equal(t, name+": the records", offsetsAndValues(p), nil)
 			assert.Equal(t, name+": the kept segment", assert.Must(vfs.ReadFile(w.fs, folderOfT+".outdated.1"+segment)), records)
 		})

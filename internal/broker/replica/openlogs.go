@@ -290,12 +290,7 @@ func (p *Partition) attach(log *storage.Log, m *meta.Partition, absence storage.
 		p.noteLogLost()
 	}
 
-	// A leader with this log would tell the other replicas to truncate the records that it lacks, because it does not know their epoch.
-	isOlderCopy := false
-	if log.Recovery().DamagedEnd {
-		_, isOlderCopy = log.UnknownEpochFrom()
-	}
-
+	isOlderCopy := p.noteOlderCopy(log)
 	p.standing.Opened(partition.Found{
 		Missing: absence.Missing, HadDurablePoint: absence.HadDurablePoint, LostEnd: log.Recovery().LostEnd,
 		Outdated: isOlderCopy || (!p.table.caughtUp.Load() && p.table.isOutdated(log, m)),

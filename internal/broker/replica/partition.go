@@ -51,6 +51,8 @@ type Partition struct {
 	damaged    atomic.Bool // the log has damage to be repaired
 	emptyLog   atomic.Bool // the log has lost everything, and other replicas may not
 	repair     atomic.Pointer[Damage]
+	// olderCopyEnd is nil unless the log's folder is an older copy; see older_copy.go.
+	olderCopyEnd atomic.Pointer[int64]
 	// logless is nil for a replica that has its log, and was in no missing directory; see without_log.go.
 	logless atomic.Pointer[logless]
 	// pointer is nil while nothing is uploaded; see tiered.go.
@@ -338,6 +340,7 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 		return nil
 	}
 
+	p.olderCopyEnd.Store(nil) // The controller has chosen this log.
 	if p.leader == nil {
 		p.ledSince = m.LeaderEpoch
 	}

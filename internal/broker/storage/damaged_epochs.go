@@ -106,16 +106,6 @@ func epochsInHole(s *segment.Segment, hole *segment.Damage, lowest, highest int3
 	return nil, nil
 }
 
-// ProvenEnd returns End, or the first offset of a hole at the end whose leader epoch is unknown. It reads no file, so it knows of
-// that hole only after the recovery that has found it, or after UnknownEpochFrom.
-func (l *Log) ProvenEnd() int64 {
-	end := l.End()
-	if r := l.repairs.unknownEpoch.value.Load(); r != nil && !r.IsEmpty() && r.Next >= end {
-		return min(max(r.First, l.Start()), end)
-	}
-	return end
-}
-
 // UnknownEpochFrom returns the first offset of a hole that was at the end of the log when the log
 // was opened, and whose leader epoch is unknown. That epoch may be later than EpochAt says. found
 // is false if the log has no such hole any more.

@@ -178,8 +178,10 @@ func provenEpochs(pt points.Point, f epochsInFile) (list []epoch.Entry, ok bool)
 type epochVotes struct {
 	listed []epoch.Entry // nil: there is none
 	proven bool          // its checksum is right
-	runs   []epochRun
-	passed int // how many of listed begin below what was collected
+	// refuted is set if the checkpoint is well-formed or missing, and the durable point has the checksum of another one.
+	refuted bool
+	runs    []epochRun
+	passed  int // how many of listed begin below what was collected
 }
 
 // epochRun is a run of consecutive batches of one epoch. A run also ends where an epoch begins
@@ -324,7 +326,7 @@ func (l *Log) readEpochs() (votes *epochVotes, bad, err error) {
 	if pt, ok := l.dir.durablePoints.Lookup(l.key()); ok {
 		votes.listed, votes.proven = provenEpochs(pt, file)
 		if !votes.proven {
-			votes.listed = withNewestEpoch(pt, file.entries)
+			votes.listed, votes.refuted = withNewestEpoch(pt, file.entries), pt.Epochs != 0
 		}
 	}
 	return votes, nil, nil

@@ -135,6 +135,9 @@ func (l *Log) recover() error {
 		return err
 	}
 	l.removeStraySnapshots(f, f.bases[first])
+	if rec.r.OlderCopy {
+		hw = start // The stored value is that of other records.
+	}
 	l.setHWAtOpen(hw)
 	rec.r.LostAll = rec.r.LostAll || hasLostAll
 	l.noteRecovery(rec.r)
@@ -557,5 +560,6 @@ func (r *logRecovery) conclude(start int64) error {
 	result.LostEnd = !r.l.dir.sameBoot || result.CutBytes > 0 || hasDamage
 	result.DamagedEnd = slices.ContainsFunc(result.Damage, func(c *CorruptError) bool { return c.Next < 0 || c.Next >= result.End })
 	result.LostAll = hasDamage && start >= result.End
+	result.OlderCopy = hasDamage && r.epochs.refuted
 	return r.l.noteLosses(*result)
 }

@@ -233,6 +233,9 @@ type Recovery struct {
 	DamagedEnd bool
 	// LostAll: the log had durable records, and none of them is left.
 	LostAll bool
+	// OlderCopy: records are missing, and the leader epochs are not those that the durable point knows. The files are from an
+	// earlier time, so the records before the first Damage may include some that were never committed.
+	OlderCopy bool
 	// LostCommits: the journal was damaged while it may have had the only copy of flushed records and of their durable point.
 	LostCommits bool
 	// Damage is the damage below the durable point.

@@ -99,7 +99,7 @@ func (r *folderRound) run(startOrder []int) {
 	}
 	r.write()
 
-	r.stopOne(r.victim)
+	r.stopVictim()
 	for _, f := range r.topics {
 		r.copyFolder(f.folder(), f.saved())
 	}
@@ -176,6 +176,29 @@ func (r *folderRound) write() {
 	}
 }
 
+// stopVictim sometimes leaves records in the victim's logs that are never committed, and whose offsets other records get.
+func (r *folderRound) stopVictim() {
+	if r.c.random.IntN(2) == 0 {
+		r.stopOne(r.victim)
+		return
+	}
+
+	r.c.Note("node %d is cut off, takes records, and is killed", r.victim.id)
+	lone := r.c.Client(kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()), kgo.ProducerLinger(0))
+	defer lone.Close()
+	r.c.net.Part(ips([]*machine{r.victim}), ips(r.c.others([]*machine{r.victim})))
+	defer r.c.net.HealAll()
+	for _, f := range r.topics {
+		if r.victim.running().Image().Partition(f.name, 0).Leader == r.victim.id {
+			lone.Produce(r.Context(), &kgo.Record{Topic: f.name, Key: []byte("uncommitted")}, nil)
+		}
+	}
+	time.Sleep(500 * time.Millisecond)
+	r.victim.kill()
+	lone.Close()
+	time.Sleep(15 * time.Second) // Other brokers become the leaders.
+}
+
 func (r *folderRound) stopOne(m *machine) {
 	way := r.c.random.IntN(4)
 	r.c.Note("node %d %s", m.id, []string{"is killed", "loses power", "stops", "stops"}[way])
@@ -220,8 +243,10 @@ func (r *folderRound) check() {
 			r.Errorf("a consumer of %s gets\n%v, want\n%v", f.name, got, f.acknowledged)
 		}
 		for _, m := range r.c.brokers() {
-			if d := m.running().Partitions().Named(f.name, 0).Damage(); len(d.Lost)+len(d.Gaps) > 0 {
-				r.Errorf("node %d reports the losses %v and the gaps %v in %s, want none", m.id, d.Lost, d.Gaps, f.name)
+			p := m.running().Partitions().Named(f.name, 0)
+			d, truncated := p.Damage(), assert.Must(p.Log().Truncated())
+			if len(d.Lost)+len(d.Gaps)+len(truncated) > 0 {
+				r.Errorf("node %d reports the losses %v, the gaps %v and the truncations %v in %s", m.id, d.Lost, d.Gaps, truncated, f.name)
 			}
 		}
 		if f.by == byDeletedTopic {

@@ -10,7 +10,7 @@ type Standing struct {
 	// suspectEpoch is the newest leader epoch of such a log. The replica leads again only in a newer one.
 	suspectEpoch int32
 	// outdated is set if the log was found in a directory that is older than what its broker had confirmed,
-	// or if it lacks its last records and does not know their leader epochs.
+	// or if its folder is an older copy.
 	outdated bool
 	// missing is set if the log must have existed, and was not found.
 	missing bool
