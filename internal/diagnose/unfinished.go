@@ -17,13 +17,11 @@ const RetentionWaits Kind = "retention_waits"
 // unknownPositionPatience is how long a coordinator's failure may keep records before that is a cause. The failure has its own.
 const unknownPositionPatience = time.Hour
 
-// MayStartAtEnd is the risk of a named group without an offset.
+// MayStartAtEnd is the risk of a named group that exists, and has no offset.
 const MayStartAtEnd = "A consumer group with auto.offset.reset=latest starts at the end, and all waiting records then count as finished."
 
-// BeforeFirstStart is the advice for a named group of unknown type. It has no command to paste, because that would create a consumer group.
-const BeforeFirstStart = "A share group starts with the oldest record, unless it has its own share.auto.offset.reset, so just start its " +
-	"workers. " + MayStartAtEnd + " Only for a consumer group, commit the start offsets first: share consumers cannot join a group " +
-	"that has committed offsets."
+// BeforeFirstStart is the advice for a named group that may not exist yet.
+const BeforeFirstStart = "A new group starts with the oldest record, so just start its workers."
 
 // SumUnfinished adds up the reports of the brokers. It returns one entry for each topic and group, sorted by both.
 func SumUnfinished(brokers []Broker) (sums []activity.Unfinished) {
@@ -104,7 +102,8 @@ func unfinishedCauses(reporting []Broker, now time.Time) (causes []Cause) {
 		}
 		c.Detail = c.Detail.and("Let the group catch up. If its name is misspelt or no longer used, correct gregor.retention.groups.")
 		if isMissing {
-			c.Detail = c.Detail.and(BeforeFirstStart)
+			c.Detail = c.Detail.and(BeforeFirstStart + " An existing consumer group without an offset follows auto.offset.reset, " +
+				"and so may skip the waiting records.")
 		}
 		causes = append(causes, c)
 	}

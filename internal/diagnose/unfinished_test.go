@@ -29,7 +29,7 @@ func TestUnfinishedCauses(t *testing.T) {
 		"denied for an hour":       {report{}, unknown(activity.PositionDenied, time.Hour), []string{"lack Describe"}},
 		"a new group": {
 			unknown(activity.PositionMissing, 0), unknown(activity.PositionMissing, 0),
-			[]string{"no offset in 2 partitions", "starts at the end", "just start its workers", "gregor topic show jobs"},
+			[]string{"no offset in 2 partitions", "may skip the waiting records", "just start its workers", "gregor topic show jobs"},
 		},
 		"offsets in one partition": {report{}, unknown(activity.PositionMissing, 0), []string{"no offset in 1 partition", "gregor topic show jobs"}},
 	} {

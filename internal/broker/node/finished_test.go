@@ -3,8 +3,10 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,6 +14,41 @@ import (
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
+
+// Each broker leads one partition, and the logs do not start at 0, where a consumer would be reset to the end.
+func TestANewGroupReadsWhatRetentionHasKeptForIt(t *testing.T) {
+	t.Parallel()
+	const partitions, records, trimmed = 3, 10, 4
+	v := newVoters(t, 3)
+	v.more = []string{"offsets.topic.num.partitions=2", "group.initial.rebalance.delay.ms=0"}
+	defer v.close()
+	v.startAllWhole()
+	ctx, admin := t.Context(), kadm.NewClient(client(t, v.nodes[0]))
+	assert.Must(admin.CreateTopic(ctx, partitions, 3, map[string]*string{"gregor.retention.groups": new("classic,consumer")}, "jobs"))
+	var starts kadm.Offsets
+	for p := range int32(partitions) {
+		writeNumbers(t, v.nodes[0], "jobs", p, 0, records)
+		starts.AddOffset("jobs", p, trimmed, -1)
+	}
+	assert.NoError(t, assert.Must(admin.DeleteRecords(ctx, starts)).Error())
+
+	for group, protocol := range map[string]kgo.Opt{"classic": kgo.Balancers(kgo.RangeBalancer()), "consumer": kgo.ServerSideBalancer()} {
+		reader := client(t, v.nodes[0], protocol, kgo.ConsumerGroup(group), kgo.ConsumeTopics("jobs"),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.DisableAutoCommit())
+		waiting, cancel := context.WithTimeout(ctx, time.Minute)
+		read := 0
+		for read < partitions*(records-trimmed) && waiting.Err() == nil {
+			read += reader.PollFetches(waiting).NumRecords()
+		}
+		cancel()
+		assert.Equal(t, "records of the group "+group, read, partitions*(records-trimmed))
+		assert.Equal(t, "groups of the type "+group, assert.Must(admin.ListGroupsByType(ctx, []string{group})).Groups(), []string{group})
+
+		reader.Close()
+		offsets := func() string { return fmt.Sprint(len(assert.Must(admin.FetchOffsets(ctx, group))), " topics") }
+		await.Match(t, offsets, "^0 topics")
+	}
+}
 
 // Each broker leads one partition, so the coordinators are asked both within a node and over the network.
 func TestRetentionWaitsForAConsumerGroupAndAShareGroup(t *testing.T) {

@@ -50,6 +50,7 @@ func (n *Node) buildAPI() error {
 	admission, txnRows := n.coordination.txnFamilies(n.control.ids, account.admit)
 	groupAPI := n.coordination.makeGroupAPI(admission)
 	groupAPI.Admit, groupAPI.CatchUp = account.admit, n.control.client.CatchUp
+	groupAPI.Leaders = n.coordination.leaderOffsets()
 	account.count(memory.Groups, shardBytes(n.coordination.groups))
 	account.count(memory.Producers, shardBytes(n.coordination.txns))
 

@@ -88,8 +88,8 @@ func (g NamedGroup) Describe(partitions []retention.Extent, checked activity.Unf
 	return fmt.Sprintf("%s, which holds %s", g.ID, g.Unfinished(partitions))
 }
 
-// Warning returns the risks of naming the group in a topic with that many partitions, or "". The group may be misspelt, and it may
-// skip the records that wait for it. A named share group starts at the beginning by itself.
+// Warning returns the risks of naming the group in a topic with that many partitions, or "". The group may be misspelt, and an
+// existing consumer group may skip the records that wait for it. Other groups start at the beginning by themselves.
 func (g NamedGroup) Warning(partitions int) string {
 	var missing []string
 	for i := range partitions {
@@ -103,7 +103,7 @@ func (g NamedGroup) Warning(partitions int) string {
 	}
 	risk := diagnose.MayStartAtEnd
 	if seek != "" {
-		risk += " To prevent that, run this before its first start: " + seek
+		risk += " To prevent that, run this before its consumers read the topic: " + seek
 	}
 
 	switch {

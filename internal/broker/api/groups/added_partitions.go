@@ -40,21 +40,21 @@ func (g *Groups) catchUp(ctx context.Context) bool {
 func (g *Groups) fetchGroup(
 	ctx context.Context, c *api.Call, req *kmsg.OffsetFetchRequestGroup, stable bool,
 ) (kmsg.OffsetFetchResponseGroup, error) {
-	rg, unknown, err := g.readOffsets(ctx, c, req, stable)
-	if err != nil || len(unknown) == 0 {
-		return rg, err
+	stored, err := g.readOffsets(ctx, c, req, stable)
+	if err != nil || len(stored.unknown) == 0 {
+		return stored.response, err
 	}
 	if !g.catchUp(ctx) {
 		return kmsg.OffsetFetchResponseGroup{}, kerr.CoordinatorLoadInProgress
 	}
 
-	rg, unknown, err = g.readOffsets(ctx, c, req, stable)
-	for topic, partition := range unknown {
+	stored, err = g.readOffsets(ctx, c, req, stable)
+	for topic, partition := range stored.unknown {
 		if g.Topics.HasPartition(topic, partition) { // The broker knows the partition, and has not told the coordinator yet.
 			return kmsg.OffsetFetchResponseGroup{}, kerr.CoordinatorLoadInProgress
 		}
 	}
-	return rg, err
+	return stored.response, err
 }
 
 // awaitAssignedPartitions is called before a classic group's assignment is stored. If the assignment

@@ -82,6 +82,9 @@ type Groups struct {
 	// called. It may be nil.
 	CatchUp func(context.Context) error
 
+	// Leaders tells where the logs start for a new group that retention waits for.
+	Leaders *LeaderOffsets
+
 	linger linger
 }
 

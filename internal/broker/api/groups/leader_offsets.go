@@ -3,6 +3,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -39,32 +40,59 @@ func (l *LeaderOffsets) Sizes(ctx context.Context, partitions map[string]int32) 
 	ctx, cancel := context.WithTimeout(ctx, leaderOffsetsTimeout)
 	defer cancel()
 
-	sizes, byLeader := map[string][]int64{}, map[int32][]topicPartition{}
+	var all []topicPartition
 	for topic, n := range partitions {
 		for partition := range n {
-			sizes[topic] = append(sizes[topic], -1)
-			if leader, ok := l.Cluster.Leads(topic, partition); ok {
-				byLeader[leader] = append(byLeader[leader], topicPartition{topic, partition})
-			}
+			all = append(all, topicPartition{topic, partition})
 		}
 	}
 
+	sizes, extents := map[string][]int64{}, l.extents(ctx, all)
+	for _, p := range all {
+		size := int64(-1)
+		if e, isAnswered := extents[p]; isAnswered && e.errorCode == 0 {
+			size = max(e.end-e.start, 0)
+		}
+		sizes[p.topic] = append(sizes[p.topic], size)
+	}
+	return sizes
+}
+
+// extent is the log start and the high watermark of a partition, unless errorCode is set.
+type extent struct {
+	start, end int64
+	errorCode  int16
+}
+
+// extents asks the leaders in parallel, and leaves out the partitions for which it gets no answer.
+func (l *LeaderOffsets) extents(ctx context.Context, partitions []topicPartition) map[topicPartition]extent {
+	byLeader := map[int32][]topicPartition{}
+	for _, p := range partitions {
+		if leader, ok := l.Cluster.Leads(p.topic, p.partition); ok {
+			byLeader[leader] = append(byLeader[leader], p)
+		}
+	}
+
+	var mu sync.Mutex
 	var wg sync.WaitGroup
+	extents := map[topicPartition]extent{}
 	for leader, led := range byLeader {
 		wg.Go(func() {
 			starts := l.list(ctx, leader, replica.Earliest, led)
 			ends := l.list(ctx, leader, replica.Latest, led)
+			mu.Lock()
+			defer mu.Unlock()
 			for _, p := range led {
 				start, hasStart := starts[p]
 				end, hasEnd := ends[p]
-				if hasStart && hasEnd && start.ErrorCode == 0 && end.ErrorCode == 0 {
-					sizes[p.topic][p.partition] = max(end.Offset-start.Offset, 0)
+				if hasStart && hasEnd {
+					extents[p] = extent{start: start.Offset, end: end.Offset, errorCode: cmp.Or(start.ErrorCode, end.ErrorCode)}
 				}
 			}
 		})
 	}
 	wg.Wait()
-	return sizes
+	return extents
 }
 
 // list sends one ListOffsets request with the given timestamp to a leader, for the partitions in

@@ -216,24 +216,29 @@ func dropRepeated(seen api.SeenSet[offsetKey], q *kmsg.OffsetFetchRequestGroup) 
 	}
 }
 
-// readOffsets returns the offsets of one group as its coordinator knows them now. It also returns,
-// for each topic, the first requested partition that the coordinator does not know yet, and in
-// which the group would get an offset.
-func (g *Groups) readOffsets(
+// storedOffsets are the offsets of one group as its coordinator knows them now.
+type storedOffsets struct {
+	response kmsg.OffsetFetchResponseGroup
+	// unknown has, for each topic, the first requested partition that the coordinator does not know
+	// yet, and in which the group would get an offset.
+	unknown    map[string]int32
+	openStarts []group.LogStart
+}
+
+func (g *Groups) readStoredOffsets(
 	ctx context.Context, c *api.Call, req *kmsg.OffsetFetchRequestGroup, stable bool,
-) (kmsg.OffsetFetchResponseGroup, map[string]int32, error) {
+) (storedOffsets, error) {
 	byID := c.Version >= 10
-	var rg kmsg.OffsetFetchResponseGroup
-	var unknown map[string]int32
+	var stored storedOffsets
 	answer := func(s *group.Shard, v group.View) {
-		unknown = s.UnknownPartitions(req)
+		stored.unknown, stored.openStarts = s.UnknownPartitions(req), s.OpenStarts(v, req)
 		if req.Topics == nil {
-			rg = g.allOffsets(s, v, req.Group, byID)
+			stored.response = g.allOffsets(s, v, req.Group, byID)
 		} else {
-			rg = g.someOffsets(s, v, req, byID)
+			stored.response = g.someOffsets(s, v, req, byID)
 		}
 		if stable {
-			refuseUnstable(s, &rg)
+			refuseUnstable(s, &stored.response)
 		}
 	}
 
@@ -265,9 +270,9 @@ func (g *Groups) readOffsets(
 	}
 
 	if err != nil {
-		return kmsg.OffsetFetchResponseGroup{}, nil, err
+		return storedOffsets{}, err
 	}
-	return rg, unknown, nil
+	return stored, nil
 }
 
 func (g *Groups) someOffsets(s *group.Shard, v group.View, req *kmsg.OffsetFetchRequestGroup, byID bool) kmsg.OffsetFetchResponseGroup {

@@ -77,6 +77,14 @@ func (s *Shard) showWritten(e *entry, g *classic.Group, r coord.Result) coord.Re
 	return e.watchSize(r)
 }
 
+// partitionsOf implements classic.Partitions.
+func (s *Shard) partitionsOf(topic string) int32 {
+	if t := s.image.Topic(topic); t != nil {
+		return int32(t.Len())
+	}
+	return 0
+}
+
 func joinAnswer(t coord.Ticket, member string, err error) coord.Result {
 	reply := kmsg.NewPtrJoinGroupResponse()
 	reply.Generation = -1
@@ -94,7 +102,7 @@ func (s *Shard) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 	}
 	switch {
 	case g != nil:
-		return s.showWritten(e, g, g.Join(now, t, req, who))
+		return s.showWritten(e, g, g.Join(now, t, req, who, s.partitionsOf))
 	case e != nil && e.group != nil && !convertible(e.group):
 		return joinAnswer(t, "", kerr.InconsistentGroupProtocol)
 	case req.MemberID != "":
@@ -110,7 +118,7 @@ func (s *Shard) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 func (s *Shard) joinNewGroup(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, who classic.Caller) coord.Result {
 	g := classic.New(&s.cfg.Classic, req.Group, now)
 	fresh := g.FirstRecord()
-	r := g.Join(now, t, req, who)
+	r := g.Join(now, t, req, who, s.partitionsOf)
 	if !g.HasMembers() {
 		return r
 	}
@@ -122,6 +130,12 @@ func (s *Shard) joinNewGroup(now time.Time, t coord.Ticket, req *kmsg.JoinGroupR
 	}
 	r.Records = append(r.Records, fresh)
 	r.Applied = true
+	if before == nil && req.ProtocolType == "consumer" {
+		if offsets := s.firstOffsets(now, req.Group); len(offsets) > 0 {
+			// These must be replayed, which would let the group's own record replace g. Offsets imply such an empty group.
+			r.Records, r.Applied, r.Divisible = offsets, false, true
+		}
+	}
 	r.OnCommitted = func(now time.Time, written bool, err error) coord.Result {
 		if written || e.group != Group(g) {
 			return coord.Result{}
@@ -154,7 +168,7 @@ func (s *Shard) Sync(now time.Time, t coord.Ticket, req *kmsg.SyncGroupRequest) 
 		reply.ErrorCode = kerr.UnknownMemberID.Code
 		return coord.Result{Answers: []coord.Answer{{To: t, Reply: reply}}}
 	}
-	return s.showWritten(e, g, g.Sync(now, t, req))
+	return s.showWritten(e, g, g.Sync(now, t, req, s.partitionsOf))
 }
 
 // Heartbeat answers with a *kmsg.HeartbeatResponse.
@@ -178,6 +192,10 @@ func (s *Shard) Heartbeat(now time.Time, req *kmsg.HeartbeatRequest) coord.Resul
 // Leave answers with a *kmsg.LeaveGroupResponse that has an error for each
 // member, whatever the request's version.
 func (s *Shard) Leave(now time.Time, req *kmsg.LeaveGroupRequest) coord.Result {
+	return s.leaving(req.Group, func() coord.Result { return s.leave(now, req) })
+}
+
+func (s *Shard) leave(now time.Time, req *kmsg.LeaveGroupRequest) coord.Result {
 	e, g := s.classic(req.Group)
 	if c := s.consumer(req.Group); c != nil {
 		return s.consumerResult(e, c, c.Leave(now, req))

@@ -77,7 +77,11 @@ func (s *Shard) ConsumerHeartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbea
 	id, joining := req.Group, req.MemberEpoch == 0
 	old := s.group(id)
 	if g, ok := old.(*consumer.Group); ok {
-		return s.consumerResult(s.groups[id], g, g.Heartbeat(now, req, who))
+		beat := func() coord.Result { return s.consumerResult(s.groups[id], g, g.Heartbeat(now, req, who)) }
+		if req.MemberEpoch < 0 {
+			return s.leaving(id, beat)
+		}
+		return beat()
 	}
 
 	if !joining {
@@ -120,6 +124,9 @@ func (s *Shard) ConsumerHeartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbea
 		})
 	}
 	r.Records = append(before, r.Records...)
+	if old == nil {
+		r = s.withFirstOffsets(now, id, r)
+	}
 	s.stats.Rebalances += g.Rebalances()
 	return s.creates(id, g.Unwritten(), r)
 }

@@ -145,7 +145,11 @@ func (e *entry) stored(v View, topic string, id [16]byte, partition int32) *Offs
 // FetchAll calls fn for all offsets of a group, by topic and partition. They include those of missing topics; see BelongsTo.
 func (s *Shard) FetchAll(v View, group string, fn func(topic string, partition int32, o *Offset)) {
 	if e := s.groups[group]; e != nil {
-		e.each(v, fn)
+		e.each(v, func(topic string, partition int32, o *Offset) {
+			if !o.lacksStart() {
+				fn(topic, partition, o)
+			}
+		})
 	}
 }
 
@@ -248,7 +252,8 @@ func (s *Shard) expireOffsets(now time.Time) coord.Result {
 			}
 			left = true
 		})
-		if !left && convertible(g) {
+		// A group that retention waits for would otherwise be new again, and read all records again (first_start.go).
+		if !left && convertible(g) && (g.Generation() == 0 || len(s.topicsWaitingFor(id)) == 0) {
 			r.Records = append(r.Records, g.Tombstones()...)
 			r.Notes = append(r.Notes, coord.Note{
 				Text: "group deleted", Subject: id, Generation: g.Generation(), Reason: "it is empty and its offsets have expired",

@@ -28,7 +28,7 @@ func (s *Shard) Report(now time.Time) []activity.Group {
 			topicID, before := idOf(s.image, topic), len(g.Commits)
 			g.Commits = slices.Grow(g.Commits, len(slots))
 			for partition, sl := range slots {
-				if sl.committed != nil && sl.committed.BelongsTo(topic, topicID) {
+				if sl.committed != nil && !sl.committed.lacksStart() && sl.committed.BelongsTo(topic, topicID) {
 					g.Commits = append(g.Commits, activity.Commit{
 						Topic: topic, Partition: partition, Offset: sl.committed.Offset, Advanced: sl.advancedAt,
 					})

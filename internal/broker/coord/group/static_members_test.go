@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/coord"
+	"gregor/internal/broker/meta"
 	"gregor/internal/testing/assert"
 )
 
@@ -113,6 +114,101 @@ func TestStaticReturnRebalancesOnlyForOtherTopics(t *testing.T) {
 
 		join("two", c.metadata)
 		assert.Equal(t, name, r.state("g"), c.want)
+	}
+}
+
+// staticReaders is a classic group "app" of the static members "leader" and "follower", which subscribe to "in" and "later".
+type staticReaders struct {
+	*rig
+	ids map[string]string // by instance
+}
+
+func newStaticReaders(t *testing.T, assigned ...int32) staticReaders {
+	r := staticReaders{rigWithTopic(t, 2), map[string]string{}}
+	r.finishRebalance(map[string]coord.Ticket{"leader": r.joinAs("leader", ""), "follower": r.joinAs("follower", "")}, assigned)
+	return r
+}
+
+func (r staticReaders) joinAs(name, id string) coord.Ticket {
+	return r.join("app", id, instance(name), sends("range", subscribe("in", "later")))
+}
+
+func (r staticReaders) finishRebalance(joins map[string]coord.Ticket, assigned []int32) {
+	r.pass(7 * time.Second)
+	for name, join := range joins {
+		r.ids[name] = r.joined(join).MemberID
+	}
+	a := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "in", Partitions: assigned}}}
+	generation := r.classic("app").Generation()
+	r.sync("app", r.ids["leader"], generation, map[string]string{r.ids["leader"]: string(a.AppendTo(nil))})
+	r.sync("app", r.ids["follower"], generation, nil)
+	assert.Equal(r.t, "the state after the assignment", r.state("app"), "Stable")
+}
+
+// restart tells whether the member's return causes a rebalance, in which the leader then assigns these partitions of "in".
+func (r staticReaders) restart(name string, assigned ...int32) (rebalances bool) {
+	join := r.joinAs(name, "")
+	if r.state("app") == "Stable" {
+		r.ids[name] = r.joined(join).MemberID
+		return false
+	}
+	other := map[string]string{"leader": "follower", "follower": "leader"}[name]
+	r.finishRebalance(map[string]coord.Ticket{name: join, other: r.joinAs(other, r.ids[other])}, assigned)
+	return true
+}
+
+func TestStaticReturnRebalancesOnceForNewPartitions(t *testing.T) {
+	t.Parallel()
+	created := func(name string) []meta.Record {
+		p := meta.Partition{Replicas: []int32{1}, Dirs: make([]meta.UUID, 1), ISR: []int32{1}, Leader: 1}
+		return []meta.Record{meta.TopicRecord{Name: name, ID: topicID(name)}, meta.PartitionRecord{Topic: topicID(name), Partition: p}}
+	}
+	for way, see := range waysToSeeAChange {
+		r := newStaticReaders(t, 0) // Partition 1 is never assigned.
+		want := func(what, member string, rebalances bool) {
+			assert.Equal(t, way+": a rebalance for the "+member+" after "+what, r.restart(member, 0), rebalances)
+		}
+
+		see(r.rig, created("unrelated")...)
+		want("the creation of another topic", "leader", false)
+		want("the creation of another topic", "follower", false)
+
+		see(r.rig, r.growth(3)...)
+		want("a growth", "leader", true)
+		see(r.rig, created("unrelated2")...)
+		want("the rebalance for a growth", "leader", false)
+
+		see(r.rig, created("later")...)
+		want("the creation of a subscribed topic", "leader", true)
+		want("the rebalance for a creation", "follower", false)
+	}
+}
+
+func TestStaticLeaderRebalancesIfItHadNotSeenTheNewPartitions(t *testing.T) {
+	t.Parallel()
+	for _, assigned := range [][]int32{{0, 1}, {0, 1, 2}} {
+		r := newStaticReaders(t, 0, 1)
+		r.applyMetadata(r.growth(3)...)
+		assert.Equal(t, "a rebalance for the follower", r.restart("follower", assigned...), true)
+		r.failOver()
+		assert.Equal(t, "a second rebalance for the follower", r.restart("follower"), false)
+		assert.Equal(t, "a rebalance for the leader", r.restart("leader", 0, 1, 2), len(assigned) < 3)
+		assert.Equal(t, "a second rebalance for the leader", r.restart("leader"), false)
+	}
+}
+
+// Kafka and earlier releases store no sizes of topics.
+func TestStaticReturnComparesTheAssignmentIfTheRecordHasNoSizes(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int32{2, 3} {
+		r := newStaticReaders(t, 0, 1)
+		last, v := &r.log[len(r.log)-1], kmsg.NewGroupMetadataValue()
+		assert.NoError(t, v.ReadFrom(last.Value))
+		v.Version = 3
+		last.Value = v.AppendTo(nil)
+
+		r.failOver(r.growth(size)...)
+		assert.Equal(t, "a rebalance", r.restart("leader", 0, 1, 2), size > 2)
 	}
 }
 

@@ -46,6 +46,8 @@ func (s *Shard) StreamsHeartbeat(now time.Time, req *kmsg.StreamsGroupHeartbeatR
 	g, err := asStreams(id, old)
 	_, isClassic := old.(*classic.Group)
 	switch {
+	case err == nil && req.MemberEpoch < 0:
+		return s.leaving(id, func() coord.Result { return s.decided(s.groups[id], g, g.Heartbeat(now, req, who)) })
 	case err == nil:
 		return s.decided(s.groups[id], g, g.Heartbeat(now, req, who))
 	case old == nil && req.MemberEpoch > 0:
@@ -60,6 +62,8 @@ func (s *Shard) StreamsHeartbeat(now time.Time, req *kmsg.StreamsGroupHeartbeatR
 	}
 	if old != nil {
 		r.Records = append(old.Tombstones(), r.Records...)
+	} else {
+		r = s.withFirstOffsets(now, id, r)
 	}
 	s.stats.Rebalances += g.Rebalances()
 	return s.creates(id, g, r)

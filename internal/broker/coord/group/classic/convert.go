@@ -59,7 +59,7 @@ func ConvertedRecord(id string, generation int32, members []Member, now time.Tim
 	}
 	protocol := g.electProtocol()
 	g.protocol = &protocol
-	return g.record(func(m *member) []byte { return m.assignment })
+	return g.record(func(m *member) []byte { return m.assignment }, nil)
 }
 
 // Rebalance starts the rebalance of a group that was converted, unless there is one already.

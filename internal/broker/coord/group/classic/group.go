@@ -94,6 +94,8 @@ type member struct {
 	join, sync coord.Ticket // parked calls
 	deadline   time.Time    // of its session; zero while none runs
 	fresh      bool         // not part of any generation yet
+	// hasJustStarted is set from the first join of a client until its assignment, while its metadata can be taken as current.
+	hasJustStarted bool
 }
 
 func (m *member) offers(protocol string) bool {
@@ -139,6 +141,7 @@ type Group struct {
 	pendingSync map[string]struct{}  // joined, and not yet synced
 	topics      map[string]struct{}  // what consumers subscribe to
 	topicsKnown bool                 // topics can be trusted
+	sizes       map[string]topicSize // of topics at the last assignment; nil without static members
 	joinAt      time.Time            // end of the join phase; zero: none runs
 	initial     bool                 // joinAt is that of an initial rebalance
 	delay, left time.Duration        // of an initial rebalance: this round's, and what may follow

@@ -24,7 +24,7 @@ type Caller struct {
 }
 
 // Join handles the JoinGroup of the call t. The response is in this or a later result.
-func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, who Caller) coord.Result {
+func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, who Caller, current Partitions) coord.Result {
 	var r coord.Result
 	refuse := func(id string, err error) coord.Result {
 		r.Answers = append(r.Answers, coord.Answer{To: t, Reply: joinError(id, err)})
@@ -40,7 +40,7 @@ func (g *Group) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 	}
 
 	if req.MemberID == "" {
-		g.joinNew(&r, now, t, req, who)
+		g.joinNew(&r, now, t, req, who, current)
 		return r
 	}
 	if _, ok := g.pending[req.MemberID]; ok {
@@ -109,11 +109,11 @@ func newMemberID(name, uuid string) string {
 }
 
 // joinNew handles a join without a member id.
-func (g *Group) joinNew(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, who Caller) {
+func (g *Group) joinNew(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, who Caller, current Partitions) {
 	if req.InstanceID != nil {
 		id := newMemberID(*req.InstanceID, who.NewID)
 		if old, ok := g.static[*req.InstanceID]; ok {
-			g.replace(r, now, t, req, old, id)
+			g.replace(r, now, t, req, old, id, current)
 		} else {
 			g.admit(r, now, t, req, who, id)
 		}
@@ -138,7 +138,7 @@ func (g *Group) admit(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.
 	m := &member{
 		id: id, instance: req.InstanceID, clientID: who.ClientID, clientHost: who.Host,
 		rebalance: millis(req.RebalanceTimeoutMillis), session: millis(req.SessionTimeoutMillis),
-		protocols: protocols(req), join: t, fresh: true,
+		protocols: protocols(req), join: t, fresh: true, hasJustStarted: true,
 	}
 	if g.state == PreparingRebalance && g.previous == Empty {
 		g.newMember = true
@@ -153,11 +153,13 @@ func (g *Group) admit(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.
 }
 
 // replace gives a static member that has restarted a new member id (KIP-345). In a stable group
-// it keeps its assignment, without a rebalance, unless the protocol would change or it subscribes to other topics.
-func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, oldID, id string) {
+// it keeps its assignment, without a rebalance, unless the protocol would change, it subscribes to other topics, or the
+// group's topics have gained partitions.
+func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, oldID, id string, current Partitions) {
 	leader := g.leader
 	m := g.replaceStatic(r, *req.InstanceID, oldID, id)
 	m.deadline = g.schedule(now, m.session)
+	m.hasJustStarted = true
 	before := *m
 	g.update(r, m, protocols(req), millis(req.RebalanceTimeoutMillis), millis(req.SessionTimeoutMillis), t)
 
@@ -174,6 +176,13 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 			g.rebalance(r, now, id, why)
 			return
 		}
+		if g.lacksPartitions(m, current) {
+			why := reason("a static member returns after subscribed topics have gained partitions", req.Reason)
+			g.because(now, rebalance.Topics, id, why)
+			g.rebalance(r, now, id, why)
+			return
+		}
+		m.hasJustStarted = false
 	case CompletingRebalance:
 		// The leader's assignment may contain the old id.
 		g.rebalance(r, now, id, reason("a static member returns during a rebalance", req.Reason))
@@ -183,7 +192,7 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 		return
 	}
 
-	r.Records = append(r.Records, g.record(func(m *member) []byte { return m.assignment }))
+	r.Records = append(r.Records, g.record(func(m *member) []byte { return m.assignment }, g.sizes))
 	r.Applied = true
 
 	r.OnCommitted = func(now time.Time, written bool, err error) coord.Result {
@@ -347,10 +356,10 @@ func (g *Group) completeJoin(r *coord.Result, now time.Time) {
 	g.generation++
 	g.pendingSync = nil
 	if len(g.members) == 0 {
-		g.protocol = nil
+		g.protocol, g.sizes = nil, nil
 		g.computeTopics()
 		g.become(Empty, now)
-		r.Records = append(r.Records, g.record(nil))
+		r.Records = append(r.Records, g.record(nil, nil))
 		r.Applied = true
 		r.Notes = append(r.Notes, coord.Note{Text: "group is empty", Subject: g.id, Generation: g.generation})
 		g.endReport(r, now)

@@ -27,12 +27,15 @@ import (
 //	       | rebalance timeout i32 | session timeout i32
 //	       | subscription bytes | assignment bytes |
 //
-// Values of versions 0 to 4 are read; 4 has compact lengths and tags.
+// Values of versions 0 to 4 are read; 4 has compact lengths and tags. It is written only for a group that needs tagTopicSizes.
 const (
 	keyVersion   = 2
 	valueVersion = 3
 	newestValue  = 4
 )
+
+// tagTopicSizes is Gregor's tagged field with the sizes of the group's topics; see topic_sizes.go.
+const tagTopicSizes = 10000
 
 // Key returns the key of the group's record; with a nil value it deletes it.
 func Key(group string) []byte {
@@ -40,14 +43,18 @@ func Key(group string) []byte {
 	return k.AppendTo(nil)
 }
 
-// Record is the record of the group. assignment returns the members' assignments.
-func (g *Group) record(assignment func(*member) []byte) coord.Record {
+// Record is the record of the group. assignment returns the members' assignments, and sizes belong to these.
+func (g *Group) record(assignment func(*member) []byte, sizes map[string]topicSize) coord.Record {
 	v := kmsg.GroupMetadataValue{
 		Version: valueVersion, ProtocolType: deref(g.protocolType), Generation: g.generation,
 		Protocol: g.protocol, CurrentStateTimestamp: g.since,
 	}
 	if g.leader != "" {
 		v.Leader = &g.leader
+	}
+	if sizes != nil {
+		v.Version = newestValue
+		v.UnknownTags.Set(tagTopicSizes, encodeSizes(sizes))
 	}
 	for _, m := range g.members {
 		v.Members = append(v.Members, kmsg.GroupMetadataValueMember{
@@ -129,6 +136,14 @@ func Restore(cfg *Config, id string, value []byte) (*Group, error) {
 		g.state = Stable
 	}
 	g.computeTopics()
+	v.UnknownTags.Each(func(tag uint32, content []byte) {
+		if tag == tagTopicSizes {
+			g.sizes = decodeSizes(content)
+		}
+	})
+	if g.sizes == nil {
+		g.sizes = g.sizesOfAssignment()
+	}
 	return g, nil
 }
 

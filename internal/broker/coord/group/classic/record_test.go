@@ -39,7 +39,7 @@ func TestRecordBytes(t *testing.T) {
 		"empty": {empty, "00030008636f6e73756d657200000002ffffffff0000018bcfe5835800000000"},
 		"full":  {full, "00030008636f6e73756d657200000001000572616e676500056f6e652d310000018bcfe57f700000000200056f6e652d3100036f6e65000163000a2f3132372e302e302e3100007530000027100000000301020300000001410003632d32ffff000163000a2f3132372e302e302e3100007530000027100000000000000000"},
 	} {
-		r := c.g.record(func(m *member) []byte { return m.assignment })
+		r := c.g.record(func(m *member) []byte { return m.assignment }, nil)
 		if name == "fresh" {
 			if f := c.g.FirstRecord(); string(f.Value) != string(r.Value) {
 				t.Errorf("Fresh differs from the record of a fresh group")
@@ -130,7 +130,7 @@ func FuzzRestore(f *testing.F) {
 		if err != nil {
 			return
 		}
-		r := g.record(func(m *member) []byte { return m.assignment })
+		r := g.record(func(m *member) []byte { return m.assignment }, nil)
 		again, err := Restore(cfg, "g", r.Value)
 		if err != nil {
 			t.Fatalf("cannot be read again: %v", err)

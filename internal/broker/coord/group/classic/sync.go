@@ -15,7 +15,7 @@ import (
 
 // Sync handles the SyncGroup of the call t. Followers wait for that of the leader, which waits
 // until the assignment is committed.
-func (g *Group) Sync(now time.Time, t coord.Ticket, req *kmsg.SyncGroupRequest) coord.Result {
+func (g *Group) Sync(now time.Time, t coord.Ticket, req *kmsg.SyncGroupRequest, current Partitions) coord.Result {
 	var r coord.Result
 	refuse := func(err error) coord.Result {
 		r.Answers = append(r.Answers, coord.Answer{To: t, Reply: syncError(err)})
@@ -57,7 +57,8 @@ func (g *Group) Sync(now time.Time, t coord.Ticket, req *kmsg.SyncGroupRequest) 
 	for _, a := range req.GroupAssignment {
 		assignment[a.MemberID] = bytes.Clone(a.MemberAssignment)
 	}
-	r.Records = append(r.Records, g.record(func(m *member) []byte { return assignment[m.id] }))
+	sizes := g.sizesFor(assignment, current)
+	r.Records = append(r.Records, g.record(func(m *member) []byte { return assignment[m.id] }, sizes))
 	r.Applied = true
 	// Differs from Kafka: of two assignments for one generation (the leader sent
 	// its sync again) the last one counts, as it does for who replays the log.
@@ -77,8 +78,9 @@ func (g *Group) Sync(now time.Time, t coord.Ticket, req *kmsg.SyncGroupRequest) 
 			return r
 		}
 		for _, m := range g.members {
-			m.assignment = assignment[m.id]
+			m.assignment, m.hasJustStarted = assignment[m.id], false
 		}
+		g.sizes = sizes
 		g.propagate(&r, now, nil)
 		g.become(Stable, now)
 		r.Notes = append(r.Notes, coord.Note{Text: "group is stable", Subject: g.id, Generation: g.generation})
