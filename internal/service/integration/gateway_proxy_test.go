@@ -355,6 +355,38 @@ func TestIdleConsumerIsClosed(t *testing.T) {
 	c.await("GET "+instance, "", "40403")
 }
 
+// The client takes a record and is never heard of again. Its group has no offset, and starts at the end.
+func TestTheLastResponseOfACrashedClientIsDeliveredAgain(t *testing.T) {
+	t.Parallel()
+	for name, settings := range map[string][]string{"timeout": {"gateway.consumer.instance.timeout.ms=2000"}, "rebalance": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := brokertest.Start(t, options(settings...)...)
+			b.Topic("t", 1)
+			c := startProxy(t, b).with(jsonV2)
+			join := func(name string) string {
+				c.want("POST /consumers/g", `{"format":"json","heartbeat.interval.ms":50,"name":"`+name+`"}`, 200)
+				c.want("POST /consumers/g/instances/"+name+"/subscription", `{"topics":["t"]}`, 204)
+				return "/consumers/g/instances/" + name
+			}
+
+			crashing := join("z")
+			c.await("GET "+crashing+"/assignments", "", t0)
+			c.want("POST /topics/t", `{"records":[{"value":10}]}`, 200)
+			c.await("GET "+crashing+"/records", "", `"value":10`)
+			if settings != nil {
+				c.await("GET "+crashing, "", "40403")
+			}
+
+			successor := join("a") // The range assignor gives the partition to the first name.
+			c.await("GET "+successor+"/records?timeout=200", "", `"value":10`)
+			c.want("GET "+successor+"/offsets", t0, 200, `"offset":0`)
+			c.want("GET "+successor+"/records?timeout=0", "", 200, "[]")
+			c.want("GET "+successor+"/offsets", t0, 200, `"offset":1`)
+		})
+	}
+}
+
 func TestSchemas(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, options("gateway.schema.registry.url="+registrytest.Start(t))...)

@@ -69,6 +69,9 @@ func newConsumerConfig(v service.Values) consumerConfig {
 // consumer reads by subscription or by assignment. Its positions count the records that were put in a
 // response, not those that were fetched, so a commit never skips one.
 //
+// Only a further request shows that the client has survived the last response. So nothing is committed at a rebalance, at the
+// timeout of an instance or at the gateway's stop, and the next owner of a partition gets that response's records again.
+//
 // Concurrency: one caller at a time. mu guards what the callbacks of a rebalance use.
 type consumer struct {
 	consumerConfig
@@ -103,15 +106,17 @@ func (c *consumer) connect(more ...kgo.Opt) error {
 	return nil
 }
 
-// reset ends the subscription or assignment.
+// reset ends the subscription or assignment at the client's request.
 func (c *consumer) reset() {
-	if c.client != nil {
-		c.commitAutomatically(c.client)
-		c.disconnect()
-	}
+	c.commitAutomatically()
+	c.disconnect()
 }
 
+// disconnect ends the subscription or assignment without a commit.
 func (c *consumer) disconnect() {
+	if c.client == nil {
+		return
+	}
 	c.mu.Lock()
 	c.positions, c.fetched = offsets{}, nil
 	c.mu.Unlock()
@@ -129,10 +134,7 @@ func (c *consumer) subscribe(topics []string, pattern string) error {
 		kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(topics...), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		// These are the assignors of Java's consumer, so that both can share a group.
 		kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()),
-		kgo.OnPartitionsLost(c.lose), kgo.OnPartitionsRevoked(func(ctx context.Context, cl *kgo.Client, revoked map[string][]int32) {
-			c.commitAutomatically(cl)
-			c.lose(ctx, cl, revoked)
-		}),
+		kgo.OnPartitionsLost(c.lose), kgo.OnPartitionsRevoked(c.lose),
 		kgo.AdjustFetchOffsetsFn(func(ctx context.Context, assigned fetchOffsets) (fetchOffsets, error) {
 			<-connected
 			return c.gain(ctx, assigned)
@@ -297,15 +299,16 @@ func (c *consumer) advance(records []*kgo.Record) {
 	}
 }
 
-// commitAutomatically ignores errors: the next call tries again, and at worst records are delivered twice.
-func (c *consumer) commitAutomatically(cl *kgo.Client) {
+// commitAutomatically may be called only during a request of the client. It ignores errors: the next call tries again, and at worst
+// records are delivered twice.
+func (c *consumer) commitAutomatically() {
 	c.mu.Lock()
 	positions, changed := maps.Clone(c.positions), !maps.Equal(c.positions, c.committed)
 	c.mu.Unlock()
-	if !c.autoCommit || !changed {
+	if !c.autoCommit || !changed || c.client == nil {
 		return
 	}
-	if err := c.commit(cl, positions, nil); err != nil {
+	if err := c.commit(c.client, positions, nil); err != nil {
 		return
 	}
 	c.mu.Lock()

@@ -206,13 +206,15 @@ func readRecords(c *call, i *instance) (any, error) {
 	if err := i.checkPoll(c.r); err != nil {
 		return nil, err
 	}
-	i.commitAutomatically(i.client)
+	i.commitAutomatically()
 	lasting, done := c.lasting()
 	defer done()
 	i.keepOffsets(lasting)
 	waiting, cancel := context.WithTimeout(lasting, time.Duration(min(max(millis, minPollMillis), maxPollMillis))*time.Millisecond)
 	defer cancel()
 	records, err := i.peek(waiting, min(maxBytes, c.pollBytes))
+	// Partitions may have been assigned meanwhile. Without their first positions, a successor could start behind this response.
+	i.commitAutomatically()
 	if refusal := c.checkReadable(records); refusal != nil {
 		return nil, refusal
 	}

@@ -79,13 +79,13 @@ func (s *instances) get(key instanceKey) *instance {
 	return s.all[key]
 }
 
-// close needs the turn of i.
+// close needs the turn of i. It commits nothing.
 func (s *instances) close(key instanceKey, i *instance) {
 	s.mu.Lock()
 	delete(s.all, key)
 	s.mu.Unlock()
 	i.closed = true
-	i.identity.Close(i.reset)
+	i.identity.Close(i.disconnect)
 }
 
 func (s *instances) closeIdle(idle time.Duration) {
@@ -144,7 +144,7 @@ func createInstance(c *call) (any, error) {
 		return nil, errorf(codeConsumerConfig, "Invalid consumer configuration: %v", err)
 	}
 	if err := c.instances.add(key, i); err != nil {
-		i.identity.Close(i.reset)
+		i.identity.Close(i.disconnect)
 		return nil, err
 	}
 	return object{"instance_id": key.name, "base_uri": c.baseURL() + key.path()}, nil
@@ -205,6 +205,7 @@ func onInstance(serve func(*call, *instance) (any, error)) route {
 }
 
 func deleteInstance(c *call, i *instance) (any, error) {
+	i.commitAutomatically()
 	c.instances.close(c.instanceKey(), i)
 	return nil, nil
 }
