@@ -50,6 +50,12 @@ func TestCopyOfATopicKeepsItsRecords(t *testing.T) {
 	user.expect("", "config set customers gregor.read.only=true leader.replication.throttled.replicas=*", 0, "changed")
 
 	exported := user.expect("", "consume customers --committed --jsonl", 0, "")
+	user.expect(agedLines(3, 0)+month, "produce made --jsonl", 0, "set retention.ms=-1 on made, so that it keeps the old records")
+	user.expect("", "config show made", 0, "retention.ms -1 dynamic topic config")
+	user.expect("", "topic show made --scan", 0, "made has 33 records")
+	user.expect(exported, "produce grown --jsonl", 0, "set retention.ms=-1 on grown")
+
+	b.Topic("careless", 3)
 	user.expect(exported, "produce careless --jsonl", 0, "a record is 30 days old, and careless has retention.ms=7d")
 	user.expect(exported, "produce careless --jsonl", 0, "30 records were older than the retention")
 	user.expect(agedLines(1, 0), "produce fresh --jsonl", 0, "fresh has the brokers' default settings, with retention.ms=7d")
@@ -243,6 +249,7 @@ func TestTopicsForAUserWithFewRights(t *testing.T) {
 	ann.expect("", "topic show orders", 0, "groups: unknown, because")
 	ann.expect("", "topic show orders", 0, "producers: unknown, because this user lacks Read")
 	ann.expect("", "topic create copy --like orders", 1, "needs DescribeConfigs")
+	ann.expect(agedLines(1, 30*24*time.Hour), "produce saved --jsonl", 1, "lacks the permission AlterConfigs on topic saved")
 	ann.expect("", "topic delete orders", 0, "1 record (size unknown). It is unknown which groups read the topic.")
 }
 

@@ -46,7 +46,7 @@ func Produce(e *command.Env) *cobra.Command {
 	cmd := p.AddFlags(&cobra.Command{
 		Use: "produce TOPIC", Short: "send lines, files or JSON Lines as records", Args: cobra.ExactArgs(1), ValidArgsFunction: p.CompleteTopics,
 		Long: "Send each line of standard input or of --file as a record. A topic that does not exist is\n" +
-			"created, if the brokers allow it.\n\n" +
+			"created, if the brokers allow it, and gets retention.ms=-1 if it would soon delete old records.\n\n" +
 			"With --jsonl each line is a whole record, as gregor consume --jsonl and the console print it:\n" +
 			`{"key":"a","value":"b","partition":0,"headers":[{"key":"h","value":"1"}]}` + "\n" +
 			"Only the value is required, and null is a tombstone.\n\n" +

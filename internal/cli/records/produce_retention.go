@@ -41,6 +41,19 @@ func (r topicRetention) timeText() string {
 	return retention.Format("retention.ms", strconv.FormatInt(r.millis, 10))
 }
 
+// usualRetention is Kafka's default, which is assumed of a new topic whose settings cannot be read.
+const usualRetention = 7 * 24 * time.Hour
+
+// deletesSoon tells whether a record arrives with less than a tenth of its retention left.
+func (r topicRetention) deletesSoon(record *kgo.Record, now time.Time) bool {
+	limit := usualRetention.Milliseconds()
+	if r.known {
+		limit = r.millis
+	}
+	keepsTimestamp := !record.Timestamp.IsZero() && record.Timestamp.UnixMilli() >= 0 && !r.stampsRecords
+	return keepsTimestamp && limit >= 0 && now.Sub(record.Timestamp).Milliseconds() > limit-limit/10
+}
+
 // suspectAge is the age of a record from which a producer warns if it cannot read the topic's retention.
 const suspectAge = 24 * time.Hour
 

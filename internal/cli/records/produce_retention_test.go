@@ -52,6 +52,30 @@ func TestWhichRecordsRetentionDeletes(t *testing.T) {
 	}
 }
 
+func TestWhenANewTopicMustKeepItsRecords(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	week := topicRetention{known: true, millis: (7 * day).Milliseconds()}
+	now := time.Now()
+	for name, c := range map[string]struct {
+		limits topicRetention
+		at     time.Time
+		want   bool
+	}{
+		"an expired record":          {week, now.Add(-8 * day), true},
+		"a record with an hour left": {week, now.Add(time.Hour - 7*day), true},
+		"a record with a day left":   {week, now.Add(-6 * day), false},
+		"no timestamp":               {week, time.Time{}, false},
+		"the timestamp -1":           {week, time.UnixMilli(-1), false},
+		"no limit":                   {topicRetention{known: true, millis: -1}, now.Add(-8 * day), false},
+		"the brokers' timestamps":    {topicRetention{known: true, stampsRecords: true}, now.Add(-8 * day), false},
+		"unknown settings, old":      {retentionOf(nil), now.Add(-8 * day), true},
+		"unknown settings, recent":   {retentionOf(nil), now.Add(-2 * day), false},
+	} {
+		assert.Equal(t, name, c.limits.deletesSoon(&kgo.Record{Timestamp: c.at}, now), c.want)
+	}
+}
+
 func TestPartitionerThatCannotBeTold(t *testing.T) {
 	t.Parallel()
 	var input partitioner.Detector

@@ -157,6 +157,26 @@ func growTarget(ctx context.Context, c *command.Connection, topic string, partit
 	})
 }
 
+func removeAgeLimit(ctx context.Context, c *command.Connection, topic string) error {
+	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
+		unlimited := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: new("-1")}}
+		resps, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, unlimited, topic)
+		if err != nil {
+			return err
+		}
+		resp, err := resps.On(topic, nil)
+		switch {
+		case err != nil:
+			return err
+		case errors.Is(resp.Err, kerr.TopicAuthorizationFailed):
+			return missingPermission("AlterConfigs", topic)
+		case resp.Err != nil:
+			return command.TopicError(topic, resp.Err, resp.ErrMessage)
+		}
+		return nil
+	})
+}
+
 // awaitPartitions returns when every broker that responds knows the partitions, because a producer may ask any of them.
 func awaitPartitions(ctx context.Context, cl *kgo.Client, topic string, wanted int) error {
 	_, brokers, err := countPartitions(ctx, cl, topic, false)

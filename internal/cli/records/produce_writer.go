@@ -86,6 +86,11 @@ func (w *topicWriter) send(r *kgo.Record) error {
 	if w.limit > 0 && len(r.Key)+len(r.Value) > w.limit && w.codec == kgo.NoCompression() && w.compressor == nil {
 		return w.TooLarge(r)
 	}
+	if w.created && w.retention.deletesSoon(r, time.Now()) {
+		if err := w.keepOldRecords(); err != nil {
+			return err
+		}
+	}
 	if w.sender == nil {
 		if err := w.connect(); err != nil {
 			return err
@@ -115,6 +120,12 @@ func (w *topicWriter) onResult(r *kgo.Record, err error) {
 
 // prepareTopic makes sure that the topic exists, and has the partition.
 func (w *topicWriter) prepareTopic(partition int32) (err error) {
+	// The first record may come long after the start. A topic that somebody has created meanwhile must not be changed.
+	if !w.exists() {
+		if w.TopicFacts, err = DescribeTarget(w.ctx, w.Connection, w.name); err != nil {
+			return err
+		}
+	}
 	if !w.exists() {
 		if w.TopicFacts, err = createTarget(w.ctx, w.Connection, w.name); err != nil {
 			return err
@@ -136,6 +147,21 @@ func (w *topicWriter) prepareTopic(partition int32) (err error) {
 		return fmt.Errorf("%w. Add partitions with gregor topic grow, or let the keys decide with --repartition", missing)
 	}
 	return missing
+}
+
+// keepOldRecords turns off the retention by age of a topic that this writer has created, and for which nobody has chosen one.
+func (w *topicWriter) keepOldRecords() error {
+	if w.flush() != nil {
+		return errDeliveryFailed
+	}
+	if err := removeAgeLimit(w.ctx, w.Connection, w.name); err != nil {
+		return fmt.Errorf("retention may soon delete the old records of the input, and retention.ms of %s cannot be changed: %w. "+
+			"Use a topic that was created with gregor topic create -c retention.ms=-1, or add --new-timestamps", w.name, err)
+	}
+	w.retention.millis = -1
+	fmt.Fprintf(w.Env.Err, "set retention.ms=-1 on %s, so that it keeps the old records of the input; "+
+		"to limit its size later, use gregor config set\n", w.name)
+	return nil
 }
 
 // grow replaces the sender, whose clients would learn of the new partitions only later.
