@@ -47,8 +47,8 @@ type Config struct {
 	// otherwise [Fail].
 	OnError func(Failure) Verdict
 	// Listen is the host:port at which the instance serves [App.Handler] and the queries of other
-	// instances. Anyone who can connect to this address can read all state, so restrict access, for
-	// example with client certificates in [Config.TLS].
+	// instances. If the instance logs in to its brokers, by SASL or with a certificate, a query from
+	// another machine needs a client certificate that [Config.TLS] verifies, or [Config.OpenQueries].
 	Listen string
 	// Advertise is the host:port at which other instances reach this instance, if that address
 	// differs from [Config.Listen].
@@ -107,6 +107,10 @@ type Config struct {
 	// CloseIdleAfter plus the grace period. The clock closes no window that a backlog of the task,
 	// or of an upstream task, may still change.
 	CloseIdleAfter time.Duration
+
+	// OpenQueries lets anyone who can connect to [Config.Listen] read all state, even though the
+	// instance logs in to its brokers. Set it only if the network restricts access.
+	OpenQueries bool
 }
 
 const maxWorkers = 1024

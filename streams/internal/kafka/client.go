@@ -39,6 +39,7 @@ type Cluster struct {
 	StreamsGroups  bool
 	TaskOffsets    bool // heartbeats may contain them
 	TransactionsV2 bool // KIP-890
+	LogsIn         bool // by SASL or with a client certificate
 }
 
 // Client is a set of connections. It is safe for concurrent use.
@@ -82,7 +83,8 @@ func (c *Client) Close() { c.kgo.Close() }
 
 // Probe finds out what the brokers support.
 func (c *Cluster) Probe(ctx context.Context) error {
-	cl, err := c.Client()
+	var watch tlsWatch
+	cl, err := c.client(nil, []kgo.Opt{kgo.WithHooks(&watch)})
 	if err != nil {
 		return err
 	}
@@ -103,6 +105,7 @@ func (c *Cluster) Probe(ctx context.Context) error {
 		c.StreamsGroups = ok && levels["streams.version"] >= 1
 		c.TaskOffsets = version >= 1
 		c.TransactionsV2 = produce.SupportsTransactionsV2(resp)
+		c.LogsIn = logsIn(cl.kgo, watch.isUsed.Load())
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 }

@@ -102,7 +102,11 @@ func (r *Remote) Close() { r.transport.CloseIdleConnections() }
 
 // Read is Local.Read at an endpoint.
 func (r *Remote) Read(ctx context.Context, endpoint string, q Request, yield func(store.Entry) bool) error {
-	if err := r.read(ctx, endpoint, q, yield); err != nil {
+	err := r.read(ctx, endpoint, q, yield)
+	if errors.Is(err, ErrRefused) {
+		return fmt.Errorf("the instance at %s refuses the query: %w", endpoint, err)
+	}
+	if err != nil {
 		return fmt.Errorf("%w at %s: %w", ErrUnavailable, endpoint, err)
 	}
 	return nil
@@ -122,6 +126,9 @@ func (r *Remote) read(ctx context.Context, endpoint string, q Request, yield fun
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode == http.StatusForbidden {
+		return ErrRefused
+	}
 	if resp.StatusCode != http.StatusOK {
 		return errors.New(resp.Status)
 	}

@@ -119,3 +119,15 @@ func TestLookups(t *testing.T) {
 		}
 	}
 }
+
+// A view repeats a query for as long as the error is ErrUnavailable.
+func TestARefusalIsFinal(t *testing.T) {
+	t.Parallel()
+	fromElsewhere := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.RemoteAddr = "192.0.2.2:4000"
+		Restrict(&Local{}, &tls.Config{}).ServeHTTP(w, r)
+	})
+	if _, err := ask(t, fromElsewhere, Request{Store: "counts"}, 9); !errors.Is(err, ErrRefused) || errors.Is(err, ErrUnavailable) {
+		t.Errorf("got %v, want only ErrRefused", err)
+	}
+}

@@ -55,7 +55,24 @@ func (in *Instance) serveState(w http.ResponseWriter, _ *http.Request) {
 	}{in.Status(), in.local.Lookups()})
 }
 
-// listen serves Handler, and the queries of other instances and of the console.
+// restrictsQueries keeps the listener from giving away, as state, the records that the brokers protect.
+func (in *Instance) restrictsQueries() bool { return in.cluster.LogsIn && !in.config.OpenQueries }
+
+// routes adds the queries of other instances and of the console to Handler.
+func (in *Instance) routes() http.Handler {
+	mux, path := in.Handler(), query.Path(in.program.App)
+	mux.HandleFunc("GET "+path, in.serveState)
+	queries := map[string]http.HandlerFunc{"POST " + path: in.local.ServeHTTP, "GET " + path + "/{store}": in.local.ServeLookup}
+	for pattern, h := range queries {
+		if in.restrictsQueries() {
+			h = query.Restrict(h, in.config.TLS).ServeHTTP
+		}
+		mux.Handle(pattern, h)
+	}
+	return mux
+}
+
+// listen serves the routes at Config.Listen.
 func (in *Instance) listen(ctx context.Context) error {
 	c := &in.config
 	if c.Listen == "" {
@@ -73,12 +90,12 @@ func (in *Instance) listen(ctx context.Context) error {
 	if c.TLS != nil {
 		l = tls.NewListener(l, c.TLS)
 	}
-	mux := in.Handler()
-	mux.Handle("POST "+query.Path(in.program.App), &in.local)
-	mux.HandleFunc("GET "+query.Path(in.program.App), in.serveState)
-	mux.HandleFunc("GET "+query.Path(in.program.App)+"/{store}", in.local.ServeLookup)
+	asksForCertificates := c.TLS != nil && (c.TLS.ClientAuth != tls.NoClientCert || c.TLS.GetConfigForClient != nil)
+	if in.restrictsQueries() && !asksForCertificates && !l.Addr().(*net.TCPAddr).IP.IsLoopback() {
+		c.Log.Warn("queries from other machines are refused", "reason", query.ErrRefused)
+	}
 	server := &http.Server{
-		Handler: mux, ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
+		Handler: in.routes(), ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 		ErrorLog: slog.NewLogLogger(c.Log.Handler(), slog.LevelWarn),
 	}
 	done := make(chan struct{})

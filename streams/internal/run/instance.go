@@ -67,6 +67,8 @@ type Config struct {
 
 	LateTopic      string
 	CloseIdleAfter time.Duration
+
+	OpenQueries bool
 }
 
 // Instance is safe for concurrent use. Its goroutine runs one session at a time, and begins the next

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -22,6 +23,7 @@ import (
 
 	"gregor/internal/testing/await"
 	"gregor/streams"
+	"gregor/streams/internal/kafka"
 )
 
 func loopbackTLS() *tls.Config {
@@ -49,6 +51,20 @@ func TestAnyInstanceAnswers(t *testing.T) {
 		_, _, err := a.counts.Get(f.Context(), "w0")
 		f.expectError(err, "has stopped")
 	})
+}
+
+// The listener restricts queries by this finding.
+func TestALoginToTheBrokersIsNoticed(t *testing.T) {
+	for _, secure := range []bool{false, true} {
+		t.Run(fmt.Sprint(secure), func(t *testing.T) {
+			f := startFixture(t, secure, nil)
+			c := kafka.Cluster{Brokers: []string{f.broker.Addr()}, Options: f.login, Timeout: patience, Log: slog.New(slog.DiscardHandler)}
+			f.check(c.Probe(f.Context()))
+			if c.LogsIn != secure {
+				t.Errorf("LogsIn is %v, want %v", c.LogsIn, secure)
+			}
+		})
+	}
 }
 
 func TestQueryWithoutListenSaysSo(t *testing.T) {
