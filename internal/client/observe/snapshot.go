@@ -82,6 +82,9 @@ type Topic struct {
 	layout *topicLayout
 }
 
+// ID tells a topic from an earlier one of the same name. It is zero for brokers before Kafka 2.8.
+func (t *Topic) ID() [16]byte { return t.layout.id }
+
 // Hosted is a topic as each broker has reported it.
 type Hosted []hostedTopic
 

@@ -4,6 +4,7 @@ package console
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -224,8 +225,17 @@ func (v *visitor) with(header, value string) *visitor {
 }
 
 // open returns the status and the body, which is closed when the test ends.
+// Like the page, it requests the plan before a click, unless the input has a ticket.
 func (v *visitor) open(route, input string) (int, io.ReadCloser) {
 	v.t.Helper()
+	if name, _, isClick := strings.Cut(route, "?apply"); isClick && v.isChange(name) && !strings.Contains(input, `"ticket":`) {
+		v.refresh()
+		var p struct{ Ticket string }
+		_, body := v.post(name, input)
+		_ = json.Unmarshal([]byte(body), &p) // The click gets the same failure.
+		input = withTicket(input, p.Ticket)
+	}
+
 	req, err := http.NewRequestWithContext(v.t.Context(), http.MethodPost, v.url+"/api/"+route, strings.NewReader(input))
 	v.check(err)
 	req.Header.Set("Content-Type", "application/json")
@@ -237,6 +247,18 @@ func (v *visitor) open(route, input string) (int, io.ReadCloser) {
 	v.check(err)
 	v.t.Cleanup(func() { _ = resp.Body.Close() })
 	return resp.StatusCode, resp.Body
+}
+
+func (f *fixture) isChange(name string) bool {
+	isIt := func(r route.Route) bool { return r.Name == name && r.Kind == route.KindChange }
+	return slices.ContainsFunc(f.console.areas, func(a route.Area) bool { return slices.ContainsFunc(a.Routes, isIt) })
+}
+
+func withTicket(input, ticket string) string {
+	if input == "{}" {
+		return fmt.Sprintf(`{"ticket":%q}`, ticket)
+	}
+	return fmt.Sprintf(`{"ticket":%q,%s`, ticket, strings.TrimPrefix(input, "{"))
 }
 
 func (v *visitor) post(route, input string) (status int, body string) {

@@ -25,6 +25,7 @@ type Call struct {
 	session session
 	// applying is set only while a plan is carried out. Until then clients can only read.
 	applying bool
+	planning *planning // nil unless the route is a change
 
 	snapshot *observe.Snapshot // nil until it is first used
 	needed   []right           // see Need
@@ -57,7 +58,12 @@ func (c *Call) Life() context.Context { return c.server.life }
 
 // Snapshot returns the whole cluster, the same during a call. What the caller gets of it must pass Visible or Require.
 func (c *Call) Snapshot() (s *observe.Snapshot, err error) {
-	if c.snapshot == nil {
+	switch {
+	case c.snapshot != nil:
+	case c.planning != nil && c.planning.isClick:
+		// The last snapshot may lack what has happened in the seconds before the click.
+		c.snapshot, err = c.server.source.Refresh(c.Ctx)
+	default:
 		c.snapshot, err = c.server.source.Snapshot(c.Ctx)
 	}
 	return c.snapshot, err
@@ -86,6 +92,7 @@ func (c *Call) Topic(name string) (*observe.Snapshot, *observe.Topic, error) {
 	if t == nil {
 		return nil, nil, NotFound("There is no topic %.300s.", name)
 	}
+	c.dependOnTopic(t)
 	return s, t, nil
 }
 

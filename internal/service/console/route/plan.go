@@ -4,16 +4,18 @@ package route
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"time"
 
 	"gregor/internal/base/wait"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 )
 
-// Plan says what a change will do.
+// Plan says what a change will do. ticket.go explains how a click is tied to it.
 type Plan struct {
 	Summary string
 	Columns []string // of Rows, which have details such as old and new values
@@ -22,8 +24,11 @@ type Plan struct {
 	Command string // that does the same; see diagnose.Command
 	Confirm string // must be typed, unless it is empty
 	Done    string // shown afterwards; Apply may set it
+	// Ticket is set by Change, and is sent back with the click. It is empty if there is nothing to apply.
+	Ticket string
 
-	// Apply must get its clients from the call anew, because those that made the plan can only read.
+	// Apply must get its clients from the call again, because those that made the plan can only read. It is nil if the change
+	// would have no effect, which Summary then says.
 	Apply func() error `view:"-"`
 }
 
@@ -51,38 +56,65 @@ func (p *Plan) limitRows() {
 	}
 }
 
-func planAndApply(c *Call, makePlan func() (*Plan, error)) (Plan, error) {
-	query := c.r.URL.Query()
-	wantsApply := query.Has("apply")
-	if wantsApply && changesFor(c) == 0 {
-		return Plan{}, ErrViewOnly
+// planOrApply takes the input without the ticket, in a form that is the same for the plan and the click.
+func planOrApply(c *Call, input string, t ticket, makePlan func() (*Plan, error)) (Plan, error) {
+	if c.r.URL.Query().Has("apply") {
+		return applyAsShown(c, input, t, makePlan)
 	}
-	p, err := planWithRetries(c, makePlan)
-	// Only an attempt to apply is audited, because the page requests a new plan whenever the form changes.
-	if m, missing := errors.AsType[missingRight](err); missing && wantsApply {
-		c.Env.Node.AuditDenial(c.Identity.Client(), "console", c.route.Name, m.on, m.op, m.name)
-	}
+
+	p, err := planWithRetries(c, planning{}, makePlan)
 	if err != nil {
 		return Plan{}, err
 	}
-	p.limitRows()
-	if !wantsApply {
-		return *p, nil
+	if p.Apply != nil {
+		p.Ticket, err = issueTicket(c, input, p)
 	}
-	if p.Confirm != "" && query.Get("apply") != p.Confirm {
+	p.limitRows()
+	return *p, err
+}
+
+func applyAsShown(c *Call, input string, t ticket, makePlan func() (*Plan, error)) (Plan, error) {
+	if changesFor(c) == 0 {
+		return Plan{}, ErrViewOnly
+	}
+
+	// A click without a valid ticket is planned too, so that a missing right is named and audited.
+	shown, isValid := t.shownFigures(c, input)
+	p, err := planWithRetries(c, planning{isClick: true, shown: shown}, makePlan)
+	// Only an attempt to apply is audited, because the page requests a new plan whenever the form changes.
+	if m, missing := errors.AsType[missingRight](err); missing {
+		c.Env.Node.AuditDenial(c.Identity.Client(), "console", c.route.Name, m.on, m.op, m.name)
+	}
+	switch {
+	case err != nil:
+		return Plan{}, err
+	case p.Apply == nil:
+		return Plan{}, Fail(http.StatusConflict, "Nothing was changed. %s", p.Summary)
+	case !isValid || !t.isFor(c, p):
+		return Plan{}, ErrPlanChanged
+	case p.Confirm != "" && c.r.URL.Query().Get("apply") != p.Confirm:
 		return Plan{}, Fail(http.StatusConflict, "This change must be confirmed by typing %s.", p.Confirm)
 	}
+
 	if err := apply(c, p); err != nil {
 		return Plan{}, err
 	}
+	p.limitRows()
 	return *p, nil
 }
 
+func (c *Call) dependOnTopic(t *observe.Topic) { c.DependOn("topic %s has the id %x", t.Name, t.ID()) }
+
 // planWithRetries exists because a shared client learns that a broker has gone only from a request that fails.
 // Planning only reads, so it can be repeated.
-func planWithRetries(c *Call, makePlan func() (*Plan, error)) (*Plan, error) {
+func planWithRetries(c *Call, state planning, makePlan func() (*Plan, error)) (*Plan, error) {
+	c.planning = &state
 	for retries := 0; ; retries++ {
+		state.used, state.facts, state.err = map[string]json.RawMessage{}, map[string]bool{}, nil
 		p, err := makePlan()
+		if err == nil {
+			err = state.err
+		}
 		if err == nil || retries == planRetries || c.Explain(err).Status != http.StatusBadGateway {
 			return p, err
 		}

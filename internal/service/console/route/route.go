@@ -3,6 +3,7 @@
 package route
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"reflect"
@@ -44,6 +45,8 @@ type Route struct {
 
 const (
 	defaultMaxBody = 1 << 20
+	// maxChangeBody leaves room for a ticket with a figure for each partition of a large cluster.
+	maxChangeBody = 8 << 20
 	// CallTimeout limits every route except events and downloads.
 	CallTimeout = 30 * time.Second
 )
@@ -78,12 +81,28 @@ func List[In, Row any](name, rights string, handle func(*Call, In) ([]Row, error
 	return r
 }
 
-// Change makes a route for a ChangeDialog. The handler can only read, and returns a plan. With ?apply the plan is
-// carried out, if the session allows changes.
+// Change makes a route for a ChangeDialog. The handler can only read, and returns a plan. With ?apply and the plan's ticket in
+// the field "ticket" of the input, the plan is carried out, if the session allows changes and the plan is still the same.
 func Change[In any](name, rights string, makePlan func(*Call, In) (*Plan, error)) Route {
-	return newRoute(KindChange, name, rights, func(c *Call, in In) (Plan, error) {
-		return planAndApply(c, func() (*Plan, error) { return makePlan(c, in) })
-	})
+	r := newRoute(KindChange, name, rights, makePlan)
+	r.Out, r.maxBody = reflect.TypeFor[Plan](), maxChangeBody
+	r.load = func(c *Call, body []byte) (any, error) {
+		var in In
+		var click struct{ Ticket string }
+		if err := httpd.DecodeJSON(body, &in); err != nil {
+			return nil, err
+		}
+		if err := httpd.DecodeJSON(body, &click); err != nil {
+			return nil, err
+		}
+
+		input, err := json.Marshal(in)
+		if err != nil {
+			return nil, err
+		}
+		return planOrApply(c, string(input), parseTicket(click.Ticket), func() (*Plan, error) { return makePlan(c, in) })
+	}
+	return r
 }
 
 // Events makes a route that sends server-sent events without a time limit. Several goroutines may call send,
@@ -142,7 +161,7 @@ func (r Route) OfSnapshot() Route {
 	return r
 }
 
-// WithMaxBody replaces the limit of 1 MiB on the request.
+// WithMaxBody replaces the limit on the request.
 func (r Route) WithMaxBody(bytes int64) Route {
 	r.maxBody = bytes
 	return r

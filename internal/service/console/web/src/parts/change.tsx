@@ -47,12 +47,26 @@ interface ChangeProps<R extends Route> extends Children {
   verb: string;
   danger?: boolean;
   wide?: boolean;
+  /** What to say if the response to the click is lost. */
+  unanswered?: string;
   onDone?: (plan: Plan) => void;
 }
 
-/** A form, the server's plan for its current values, and the button that carries the plan out. */
-export function ChangeDialog<R extends Route>({ route, input, title, verb, danger, wide, onDone, children }: ChangeProps<R>) {
+/** Enter in a field would apply a plan that nobody has asked for yet. Only the confirmation takes it for a click. */
+function keepEnterInField(e: KeyboardEvent) {
+  if (e.key == "Enter" && (e.target as HTMLElement).matches("input, select")) e.preventDefault();
+}
+
+/** A failure without a message of the server: the request may have arrived all the same. */
+const isLost = (failure: Failure) => !failure.status || (failure.status >= 500 && failure.command === undefined);
+
+/**
+ * A form, the server's plan for its current values, and the button that carries the plan out. The click sends the plan's ticket, with
+ * which the server applies that plan or nothing. After a failed click the dialog shows a new plan.
+ */
+export function ChangeDialog<R extends Route>({ route, input, title, verb, danger, wide, unanswered, onDone, children }: ChangeProps<R>) {
   const [planned, setPlanned] = useState<{ of?: string; plan?: Plan; error?: Failure }>({});
+  const [failed, setFailed] = useState<{ of: string; error: Failure }>();
   const [typed, setTyped] = useState(""), [busy, setBusy] = useState(false), [attempt, setAttempt] = useState(0);
   const of = JSON.stringify(input), { plan, error } = planned;
   useEffect(() => {
@@ -63,18 +77,23 @@ export function ChangeDialog<R extends Route>({ route, input, title, verb, dange
     return () => { clearTimeout(timer); abort.abort(); };
   }, [of, attempt]);
 
-  const ready = session.use().changesFor > 0 && plan && planned.of == of && (!plan.confirm || typed == plan.confirm) && !busy;
+  const ready = session.use().changesFor > 0 && plan?.ticket && planned.of == of && (!plan.confirm || typed == plan.confirm) && !busy;
   async function apply() {
     if (!ready) return;
     setBusy(true);
+    setFailed(undefined);
     try {
-      const done: Plan = await (await request(`${route}?${new URLSearchParams({ apply: typed })}`, input)).json();
+      const done: Plan = await (await request(`${route}?${new URLSearchParams({ apply: typed })}`, { ...input, ticket: plan.ticket })).json();
       closeDialog();
       toast(visible(done.done));
       changeCount.set(changeCount.value + 1);
       onDone?.(done);
-    } catch (failure) {
-      setPlanned({ ...planned, error: failure as Failure });
+    } catch (thrown) {
+      const failure = thrown as Failure, message = unanswered ?? "No response arrived, so the change may have been made. Check that before you repeat it.";
+      setFailed({ of, error: isLost(failure) ? { status: 0, message } : failure });
+      setPlanned({ of });
+      setTyped("");
+      setAttempt(attempt + 1);
       setBusy(false);
     }
   }
@@ -82,11 +101,14 @@ export function ChangeDialog<R extends Route>({ route, input, title, verb, dange
   const buttons = <><Button onClick={closeDialog}>Cancel</Button><Button submit kind={danger ? "danger" : "primary"} disabled={!ready}>{busy ? "Working…" : verb}</Button></>;
   return (
     <Dialog title={title} kind={wide ? "wide" : undefined} onSubmit={apply} buttons={buttons}>
-      {children}
-      {plan ? <PlanDetails plan={plan} /> : input && !error && <Loading />}
-      {plan?.confirm && <Field label={`Type ${visible(plan.confirm)} to confirm`} value={typed} onChange={setTyped} />}
-      {error && <Failed error={error} retry={plan || error.status == 400 ? undefined : () => setAttempt(attempt + 1)} />}
-      <ViewOnlyNotice />
+      <div style={{ display: "contents" }} onKeyDown={keepEnterInField}>
+        {children}
+        {failed?.of == of && failed.error.message != error?.message && <Failed error={failed.error} />}
+        {plan ? <PlanDetails plan={plan} /> : input && !error && <Loading />}
+        {plan?.confirm && <Field label={`Type ${visible(plan.confirm)} to confirm`} value={typed} onChange={setTyped} onEnter={apply} />}
+        {error && <Failed error={error} retry={error.status == 400 ? undefined : () => setAttempt(attempt + 1)} />}
+        <ViewOnlyNotice />
+      </div>
     </Dialog>
   );
 }

@@ -45,6 +45,7 @@ interface FieldProps extends Control<string> {
   rows?: number;
   /** Makes it a combobox. */
   suggestions?: string[];
+  onEnter?: () => void;
 }
 
 export function Field(props: FieldProps) {
@@ -52,6 +53,7 @@ export function Field(props: FieldProps) {
   const shared = {
     id, value, placeholder, autocomplete, spellcheck: false, class: props.mono ? "mono" : "", "aria-describedby": props.hint ? `${id}-hint` : undefined,
     onInput: (e: Event) => props.onChange((e.target as HTMLInputElement).value),
+    onKeyDown: (e: KeyboardEvent) => e.key == "Enter" && !e.repeat && !e.isComposing && props.onEnter?.(),
   };
   return (
     <Labelled id={id} {...props}>
