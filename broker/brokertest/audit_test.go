@@ -94,7 +94,7 @@ func TestAuditLog(t *testing.T) {
 	consumer.Close()
 	want := []string{
 		"1 Login SCRAM-SHA-512 denied",
-		"1 User:admin AlterUserSCRAMCredentials Alter user ann set SCRAM-SHA-512 succeeded",
+		"1 User:admin AlterUserSCRAMCredentials Alter user ann add SCRAM-SHA-512 succeeded",
 		"1 User:admin CreateACLs Alter group g allow User:bob from * to read (prefixed) succeeded",
 		"1 User:admin CreateACLs Alter topic orders allow User:ann from * to write (literal) succeeded",
 		"1 User:admin CreateTopics Create topic hidden succeeded",

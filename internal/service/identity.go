@@ -87,6 +87,19 @@ func WithIdentity(ctx context.Context, p Identity) context.Context {
 	return context.WithValue(ctx, identityKey{}, p)
 }
 
+type unauditedKey struct{}
+
+// WithUnauditedReads returns a context under which a Sibling does not audit the GET requests that it refuses. It is for reads that a
+// service repeats by itself.
+func WithUnauditedReads(ctx context.Context) context.Context {
+	return context.WithValue(ctx, unauditedKey{}, true)
+}
+
+// IsUnauditedRead tells whether a request is such a read.
+func IsUnauditedRead(r *http.Request) bool {
+	return r.Method == http.MethodGet && r.Context().Value(unauditedKey{}) != nil
+}
+
 // IdentityOf returns who has sent a request. If that is not known, the Principal is "",
 // which has no rights.
 func IdentityOf(ctx context.Context) Identity {

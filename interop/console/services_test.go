@@ -205,7 +205,7 @@ func (p *consolePage) tryAccess() {
 	p.audit("topic-access")
 	p.visit("access/acls", "User:billing write topic orders")
 	p.audit("acls")
-	p.visit("audit", "AlterClientQuotas")
+	p.visit("audit", "AlterClientQuotas", "add SCRAM-SHA-512")
 	p.click("AlterClientQuotas")
 	p.see("Outcome succeeded")
 	p.click("Close")

@@ -5,6 +5,7 @@ package api
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,6 +32,18 @@ func (c *Call) auditDenials(log *audit.Log) {
 		if !allowed {
 			log.Record(who, audit.Denial(request, t, op, name))
 		}
+	})
+}
+
+// isReadOfConsole tells whether the console of a node reads for a user. An open page does that every few seconds, and for parts that
+// the user has not asked for, so a denial says nothing about the user. A client cannot pose as the console.
+func (c *Call) isReadOfConsole() bool {
+	if c.ClientID != "gregor-console" || !c.Identity().ByService {
+		return false
+	}
+	name := kmsg.NameForKey(c.Key)
+	return slices.ContainsFunc([]string{"Describe", "List", "Fetch", "Metadata", "FindCoordinator"}, func(word string) bool {
+		return strings.Contains(name, word)
 	})
 }
 

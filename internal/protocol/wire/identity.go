@@ -14,6 +14,8 @@ type Identity struct {
 	TokenAuthenticated bool
 	// Groups are those of the client's OAuth token, sorted and without duplicates.
 	Groups []string
+	// ByService is set if a service of a node has opened the connection in the name of the principal.
+	ByService bool
 }
 
 // Anonymous is the principal of a connection without authentication.

@@ -14,6 +14,7 @@ import (
 func (s *Server) Audit(r *http.Request, a acl.Attempt, status int) {
 	p := service.IdentityOf(r.Context())
 	switch {
+	case service.IsUnauditedRead(r):
 	case s.env.Node == nil:
 		s.env.Log.Info("a change was requested, or a request refused",
 			"principal", p.Principal, "host", p.Host, "request", a.Request, "resource", a.Resource, "status", status)

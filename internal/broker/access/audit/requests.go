@@ -52,7 +52,7 @@ func Describe(req kmsg.Request, img *meta.Image) *Attempt {
 	a.replicas(req)
 	a.configs(req)
 	a.groups(req)
-	a.security(req)
+	a.security(req, img)
 	a.cluster(req)
 	if len(a.actions) == 0 {
 		return nil
@@ -203,7 +203,7 @@ func (a *Attempt) groups(req kmsg.Request) {
 	}
 }
 
-func (a *Attempt) security(req kmsg.Request) {
+func (a *Attempt) security(req kmsg.Request, img *meta.Image) {
 	switch q := req.(type) {
 	case *kmsg.CreateACLsRequest:
 		for i, e := range q.Creations {
@@ -220,7 +220,11 @@ func (a *Attempt) security(req kmsg.Request) {
 			a.add(acl.Alter, user, d.Name, "delete "+scramNames[d.Mechanism])
 		}
 		for _, u := range q.Upsertions {
-			a.add(acl.Alter, user, u.Name, "set "+scramNames[u.Mechanism])
+			verb := "add "
+			if img.Scram(u.Name, u.Mechanism) != nil {
+				verb = "replace "
+			}
+			a.add(acl.Alter, user, u.Name, verb+scramNames[u.Mechanism])
 		}
 	case *kmsg.CreateDelegationTokenRequest:
 		owner := ""

@@ -107,7 +107,7 @@ func serveActAs(_ context.Context, c *api.Call, body []byte) (wire.Reply, wire.P
 }
 
 func identityOf(who acl.Client, listener string) wire.Identity {
-	return wire.Identity{Principal: who.Principal, Host: "/" + who.Host, Groups: who.Groups, Listener: listener}
+	return wire.Identity{Principal: who.Principal, Host: "/" + who.Host, Groups: who.Groups, Listener: listener, ByService: true}
 }
 
 // exchange sends one request and reads its response. A peer.Peer cannot, because it keeps reading a

@@ -32,6 +32,7 @@ function Audit() {
             { title: "Principal", sort: "principal", cell: (e) => <Name text={e.principal.replace(/^User:/, "") || format.unknown} /> },
             { title: "Request", sort: "request", cell: (e) => <button type="button" class="link request" onClick={() => openDialog(<Details {...e} />)}><Name text={e.request || "Details"} /></button> },
             { title: "Resource", sort: "resource", optional: true, cell: (e) => <Name text={e.resource} /> },
+            { title: "Detail", sort: "detail", optional: true, cell: (e) => <Name text={e.detail} /> },
             { title: "Host", sort: "host", width: 128, optional: "wide", cell: (e) => <Name text={e.host} /> },
             { ...stateColumn, title: "Outcome", width: 144, cell: (e) => <>{stateColumn.cell(e)}{e.count > 1 && <span class="dim"> × {format.number(e.count)}</span>}</> },
           ]} />

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package console
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/security/acl"
+	"gregor/internal/service/console/route"
+)
+
+// An open page repeats its reads, so a read that the cluster refuses would fill the audit log with denials that no user has caused.
+func TestReadingWritesNoDenials(t *testing.T) {
+	t.Parallel()
+	f := startSecured(t, brokertest.Override("gregor.audit.topic=trail"))
+	examples := f.prepareExamples()
+	poser, err := kgo.NewClient(append(f.broker.User("poser").Opts(), kgo.ClientID("gregor-console"))...)
+	f.check(err)
+	defer poser.Close()
+	for _, user := range []string{"viewer", "reader", "operator"} {
+		f.grant(user, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "billing")
+	}
+	f.grant("viewer", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "orders")
+	f.grant("reader", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders")
+	f.grant("operator", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster, acl.ClusterName)
+	for _, user := range []string{"stranger", "viewer", "reader", "operator"} {
+		v := f.logIn(user)
+		f.refresh()
+		for _, a := range f.console.areas {
+			isRead := map[string]bool{}
+			for _, r := range a.Routes {
+				isRead[r.Name] = r.Kind == route.KindRead || r.Kind == route.KindList
+			}
+			for _, e := range examples[a.Name] {
+				// Validating a connector's settings needs the right to create one, and no page does it by itself.
+				if isRead[e.route] && e.route != "connector/validate" {
+					v.post(e.route, e.input)
+				}
+			}
+		}
+	}
+
+	// A client that only takes the console's name is audited.
+	_, err = kadm.NewClient(poser).DescribeClientQuotas(t.Context(), false, nil)
+	if err == nil {
+		t.Error("a user without rights may describe the quotas")
+	}
+
+	// The log keeps its order, so all earlier denials are there once this one is.
+	f.logIn("last").withChanges().expect(http.StatusForbidden, "topic/create?apply", `{"topic":"marker"}`)
+	if rows := f.logIn("admin").await("audit", `{"outcome":"denied"}`, "marker", "User:poser"); !strings.Contains(rows, `"total":2}`) {
+		t.Errorf("want only the denials of the marker and of the poser, got\n%s", strings.ReplaceAll(rows, "},{", "\n"))
+	}
+}
+
+func TestAuditTellsChangesOfAUserApart(t *testing.T) {
+	t.Parallel()
+	v := startSecured(t, brokertest.Override("gregor.audit.topic=audit")).logIn("admin").withChanges()
+	v.call("user/save?apply", `{"name":"carol","password":"first"}`)
+	v.call("user/save?apply", `{"name":"carol","password":"second","exists":true}`)
+	v.call("user/delete?apply=carol", `{"name":"carol"}`)
+	v.await("audit", `{}`, "add SCRAM-SHA-256", "replace SCRAM-SHA-256", "delete SCRAM-SHA-256")
+}
