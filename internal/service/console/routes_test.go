@@ -49,14 +49,14 @@ func TestRoutes(t *testing.T) {
 			r := untried[e.route]
 			delete(untried, e.route)
 			// Each example gets browsers of its own, because some end their session.
-			changer, viewer := allowed.withChanges(), allowed.withChanges()
+			changer, viewer := allowed.anew().withChanges(), allowed.anew().withChanges()
 			viewer.call("session/changes", `{"allow":false}`)
 			table += fmt.Sprintf(line, r.Name, r.Kind,
 				e.try(changer.with("Host", "other.example")),
 				e.try(changer.with("Origin", "https://other.example")),
 				e.try(f.visit(), "orders", "billing"),
 				e.try(viewer),
-				e.try(stranger.withChanges(), "orders", "billing"),
+				e.try(stranger.anew().withChanges(), "orders", "billing"),
 				e.try(changer),
 				r.Rights)
 		}

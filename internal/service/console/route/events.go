@@ -24,9 +24,18 @@ type eventWriter struct {
 	mu    sync.Mutex // guards the response
 	w     http.ResponseWriter
 	begun bool
+	call  *Call
 }
 
+// send refuses each event after a logout, without waiting for the call to notice it.
 func (e *eventWriter) send(header string, event any) error {
+	if e.call.server.sessions.isLoggedOut(e.call.session) {
+		return errNoSession
+	}
+	return e.write(header, event)
+}
+
+func (e *eventWriter) write(header string, event any) error {
 	data, err := json.Marshal(view.Tree(event))
 	if err != nil {
 		return err
@@ -54,11 +63,11 @@ func serveEvents(c *Call, handle func(*eventWriter) error) error {
 	if open > maxStreams {
 		return Fail(http.StatusServiceUnavailable, "This server has %d open pages already.", maxStreams)
 	}
-	w := &eventWriter{w: c.w}
+	w := &eventWriter{w: c.w, call: c}
 	err := c.whileLoggedIn(func() error { return handle(w) })
 	if err == nil || !w.begun {
 		return err
 	}
-	_ = w.send("event: failure\n", c.Explain(err)) // It fails only if the page has gone.
+	_ = w.write("event: failure\n", c.Explain(err)) // It fails only if the page has gone.
 	return nil
 }

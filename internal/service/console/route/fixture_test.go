@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -64,6 +65,24 @@ func (n *fakeNode) AuditDenial(who acl.Client, _, request string, _ acl.Resource
 	n.denials = append(n.denials, who.Principal+" "+request+" "+name)
 }
 
+// fakeLogouts cannot add one while err is set.
+type fakeLogouts struct {
+	names sync.Map
+	err   error
+}
+
+func (l *fakeLogouts) has(s session) bool {
+	_, found := l.names.Load(logoutName(s))
+	return found
+}
+
+func (l *fakeLogouts) add(_ context.Context, s session) error {
+	if l.err == nil {
+		l.names.Store(logoutName(s), true)
+	}
+	return l.err
+}
+
 // browser sends requests to a server and keeps its cookies.
 type browser struct {
 	t       *testing.T
@@ -84,6 +103,7 @@ func open(t *testing.T, node service.Node, a Area) *browser {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Close)
+	s.sessions.logouts = &fakeLogouts{}
 	return &browser{t: t, server: s, cookies: map[string]string{}}
 }
 

@@ -3,6 +3,7 @@
 package route
 
 import (
+	"crypto/rand"
 	"errors"
 	"net/http"
 	"slices"
@@ -66,7 +67,32 @@ func switchChanges(c *Call, in struct{ Allow bool }) (None, error) {
 	return None{}, c.server.sessions.write(c, s)
 }
 
-func logOut(c *Call, _ None) (None, error) { return None{}, c.server.sessions.write(c, session{}) }
+// logOut removes the cookie even if it cannot end the session, so that nobody has to leave a browser logged in during an outage.
+func logOut(c *Call, _ None) (None, error) {
+	all, s := c.server.sessions, c.session
+	if s.Principal != "" && !c.isOfShownUser() {
+		return None{}, errNoSession
+	}
+	if err := all.write(c, session{}); err != nil {
+		return None{}, err
+	}
+
+	const failed = "This browser is logged out, but the session could not be ended on the server. " +
+		"A copy of its cookie may work for up to %s, unless the user's password is changed. The reason: %s"
+	if s.Principal == "" {
+		if LoginRequired(c.Env) && joinCookies(c.r, all.cookie) != "" && !all.readCookie(c, all.cookie, &s) {
+			const reason = "The node that began the session has not confirmed it."
+			return None{}, Fail(http.StatusServiceUnavailable, failed, diagnose.Duration(sessionTime), reason)
+		}
+		return None{}, nil
+	}
+	// The logout goes on if the user closes the window.
+	if err := all.logouts.add(c.Life(), s); err != nil {
+		c.Env.Log.Warn("a session could not be ended", "principal", s.Principal, "error", err)
+		return None{}, Fail(http.StatusServiceUnavailable, failed, diagnose.Duration(time.Until(s.Until)), c.Explain(err).Message)
+	}
+	return None{}, nil
+}
 
 func clientCertificate(c *Call) (service.Credentials, bool) {
 	if c.server.Certificate == nil {
@@ -127,7 +153,7 @@ func logIn(c *Call, in struct{ User, Password, Token string }) (None, error) {
 
 // beginSession checks credentials, and keeps none of them.
 func beginSession(c *Call, with service.Credentials) error {
-	s := session{Until: time.Now().Add(sessionTime)}
+	s := session{ID: rand.Text(), Until: time.Now().Add(sessionTime)}
 	if with.TLS == nil && with.Token == "" {
 		// The stamp is read first, so that a password that changes during the login ends the session.
 		s.User, s.Stamp = with.User, c.Env.Node.CredentialStamp(with.User)

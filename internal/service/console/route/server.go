@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -80,7 +81,7 @@ func NewServer(env *service.Env, config Config, areas []Area) (*Server, error) {
 	s := &Server{
 		env: env, config: config, areas: areas, routes: routes,
 		source:   observe.New(own, localMetadata(env), config.Tolerance),
-		sessions: sessions{env: env, cookie: config.Cookie, key: config.Key},
+		sessions: sessions{env: env, cookie: config.Cookie, key: config.Key, logouts: metadataLogouts{env}},
 	}
 	s.life, s.end = context.WithCancel(context.Background())
 	return s, nil
@@ -121,7 +122,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	w, r, release := httpd.Metered(w, r)
 	defer release()
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := context.WithCancel(service.WithUnauditedReads(r.Context()))
 	defer cancel()
 	stop := context.AfterFunc(s.life, cancel)
 	defer stop()
@@ -181,9 +182,10 @@ func (s *Server) serveRoute(c *Call, name string) error {
 	}
 	c.route = r
 	identified := s.sessions.identify(c)
-	if !identified && !r.public {
+	if !r.public && (!identified || !c.isOfShownUser()) {
 		return errNoSession
 	}
+	c.w.Header().Set(changesHeader, strconv.FormatBool(changesFor(c) > 0))
 	input, err := io.ReadAll(http.MaxBytesReader(c.w, c.r.Body, r.maxBody))
 	if err != nil {
 		return httpd.BodyError(err)

@@ -10,9 +10,11 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/service"
 )
 
@@ -20,10 +22,13 @@ const (
 	sessionTime   = 8 * time.Hour
 	changesTime   = 30 * time.Minute
 	verifyTimeout = 3 * time.Second
+	// logoutCheckInterval is how long a call without a time limit may outlast a logout.
+	logoutCheckInterval = time.Second
 )
 
 // session is the content of the signed cookie. Without logins it has only the times.
 type session struct {
+	ID           string   `json:",omitempty"` // random; it tells two logins with the same token apart
 	Principal    string   `json:",omitempty"`
 	Groups       []string `json:",omitempty"`
 	User, Stamp  string   `json:",omitempty"` // of a login by password; see service.Node.CredentialStamp
@@ -31,22 +36,39 @@ type session struct {
 	ChangesUntil time.Time `json:",omitzero"`
 }
 
-// sessions keeps each session in a signed cookie and nothing on the server, so that any node can serve any request.
+// sessions keeps each session in a signed cookie and each logout in the metadata, so that any node can serve any request.
 // The name of a cookie is signed with it, so one kind of cookie cannot be used as another.
 type sessions struct {
-	env    *service.Env
-	cookie string
-	key    []byte // nil: the node signs
+	env     *service.Env
+	cookie  string
+	key     []byte // nil: the node signs
+	logouts logouts
 }
 
 func (s session) identity(host string) service.Identity {
 	return service.Identity{Principal: s.Principal, Groups: s.Groups, Host: host, Expires: s.Until, User: s.User, Stamp: s.Stamp}
 }
 
-// isValid is false for a session from before logins were switched on or off, or before its password was changed.
+// isValid is false after a logout, and for a session from before logins were switched on or off, or before its password was changed.
 func (all sessions) isValid(ctx context.Context, s session) bool {
 	hasLogin := s.Principal != ""
-	return hasLogin == LoginRequired(all.env) && !s.Until.IsZero() && !all.env.LoginEnded(ctx, s.identity(""))
+	return hasLogin == LoginRequired(all.env) && !s.Until.IsZero() && !all.env.LoginEnded(ctx, s.identity("")) && !all.isLoggedOut(s)
+}
+
+func (all sessions) isLoggedOut(s session) bool { return s.Principal != "" && all.logouts.has(s) }
+
+// A page names the user that it shows in each request, and learns from each response whether changes are allowed. All windows of a
+// browser share the cookie, so what a page has learned earlier may be outdated.
+const (
+	userHeader    = "Gregor-User" // escaped as a part of a URL
+	changesHeader = "Gregor-Changes"
+)
+
+// isOfShownUser is false if the page shows another user than the session has.
+func (c *Call) isOfShownUser() bool {
+	shown := c.r.Header.Get(userHeader)
+	user, err := url.PathUnescape(shown)
+	return shown == "" || (err == nil && user == c.session.Principal)
 }
 
 // identify sets the session and the identity of a call. It returns false if a login is needed.
@@ -67,9 +89,19 @@ func (all sessions) identify(c *Call) bool {
 func (c *Call) whileLoggedIn(run func() error) error {
 	ctx, stop := c.Env.WhileLoggedIn(c.Ctx, c.Identity)
 	defer stop()
+	if s := c.session; s.Principal != "" {
+		go func() {
+			for wait.Sleep(ctx, logoutCheckInterval) == nil {
+				if c.server.sessions.isLoggedOut(s) {
+					stop()
+				}
+			}
+		}()
+	}
+
 	c.Ctx = ctx
 	err := run()
-	if errors.Is(context.Cause(ctx), service.ErrLoginEnded) {
+	if errors.Is(context.Cause(ctx), service.ErrLoginEnded) || c.server.sessions.isLoggedOut(c.session) {
 		return errNoSession
 	}
 	return err

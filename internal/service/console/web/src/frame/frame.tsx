@@ -3,7 +3,7 @@
 import { render } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect } from "preact/hooks";
 import {
-  address, allowChanges, Button, call, connection, Dialog, Failed, format, href, Icon, Link, loadSession, Menu, Name, Notice,
+  address, allowChanges, Button, connection, Dialog, Failed, format, href, Icon, Link, loadSession, logOut, logoutFailure, Menu, Name, Notice,
   openDialog, Overlays, Page, preferences, screens, Select, session, State, Time, useView, type Failure,
 } from "../parts";
 import { Counts } from "../shared/counts";
@@ -70,7 +70,7 @@ function Header({ status, stale }: { status?: Status; stale: boolean }) {
         ["Keyboard shortcuts", () => openDialog(<KeysDialog />)],
         !!metricsURL && ["Dashboards", () => open(dashboardURL(), "_blank", "noopener")],
         ["Licences", () => open("licenses.txt")],
-        login.length > 0 && ["Log out", () => call("logout", {}).then(loadSession)],
+        login.length > 0 && ["Log out", logOut],
       ]} />
     </header>
   );
@@ -83,7 +83,7 @@ function Content() {
 }
 
 function Frame() {
-  const { path } = address.use(), { lost, at, reason } = connection.use(), status = useView("status", {}).data;
+  const { path } = address.use(), { lost, at, reason } = connection.use(), status = useView("status", {}).data, failedLogout = logoutFailure.use();
   const problems = status?.counts[""], stale = lost || !!status?.staleSince, place = href(path.slice(0, 2));
   document.title = [problems && format.counted(problems, "problem"), format.visible(path[1] ?? "") || currentScreen()?.title, session.value.cluster].filter(Boolean).join(" · ");
   useLayoutEffect(() => () => { scrollTo(0, 0); focusContent(); }, [place]);
@@ -98,6 +98,7 @@ function Frame() {
       <div>
         <Header status={status} stale={stale} />
         <main tabIndex={-1} class={stale ? "stale" : ""}>
+          {failedLogout && <Failed error={failedLogout} />}
           {stale && <Notice severity="warning"><span>Last data <Time at={lost ? at : status!.staleSince} />. {reason || `The ${lost ? "console's server" : "cluster"} does not respond.`} Trying again.</span></Notice>}
           {!stale && status?.notice && <Notice>{status.notice}</Notice>}
           <Counts.Provider value={status?.counts}>
@@ -113,7 +114,7 @@ function Frame() {
 function App() {
   const { user, login } = session.use();
   document.documentElement.style.colorScheme = preferences.use().scheme;
-  return login.length && !user ? <Login /> : <Frame />;
+  return login.length && !user ? <Login /> : <Frame key={user} />;
 }
 
 export function start() {

@@ -21,12 +21,32 @@ export async function loadSession() {
   session.set(await call("session", {}));
 }
 
+// All windows of a browser share one session, so each tells the others when it has changed that session.
+const windows = new BroadcastChannel("gregor.session");
+const reloadSession = () => loadSession().catch(() => {}); // The next response tells again that the session is outdated.
+windows.onmessage = reloadSession;
+
+/** Why the last logout has failed. It is shown until the next login or logout. */
+export const logoutFailure = new Store<Failure | undefined>(undefined);
+
+export async function logOut() {
+  logoutFailure.set(undefined);
+  await call("logout", {}).catch((failure: Failure) => {
+    const unanswered = { status: 0, message: "The logout got no response from the console's server, so the session may still be valid. Log out again." };
+    logoutFailure.set(failure.command === undefined ? unanswered : failure.status == 401 ? undefined : failure);
+  });
+  await reloadSession();
+}
+
 /** Sends a request and returns its successful response, or throws a Failure. */
 export async function request(path: string, input: unknown, signal?: AbortSignal): Promise<Response> {
-  const headers = { "Content-Type": "application/json", "Gregor-Build": document.documentElement.dataset.build! };
+  const headers = { "Content-Type": "application/json", "Gregor-Build": document.documentElement.dataset.build!, "Gregor-User": encodeURIComponent(session.value?.user ?? "") };
   const response = await fetch(`api/${path}`, { method: "POST", headers, body: JSON.stringify(input), signal }).catch(() => {
     throw { status: 0, message: "The console's server does not respond." };
   });
+  const changes = response.headers.get("Gregor-Changes");
+  if (["login", "logout", "session/changes"].includes(path)) windows.postMessage(null);
+  else if (path != "session" && changes && changes != String(session.value.changesFor > 0)) reloadSession();
   if (response.ok) return response;
   if (response.status == 412) reloadForBuild();
   if (response.status == 401 && session.value?.user) await loadSession();
@@ -54,8 +74,12 @@ export async function* events<R extends Route>(route: R, input: Input<R>, signal
     rest = complete.pop()!;
     for (const event of complete) {
       const data = JSON.parse(event.slice(event.indexOf("data: ") + 6));
-      if (event.startsWith("event: failure")) throw data;
-      yield data;
+      if (!event.startsWith("event: failure")) {
+        yield data;
+        continue;
+      }
+      if (data.status == 401) await reloadSession();
+      throw data;
     }
   }
 }

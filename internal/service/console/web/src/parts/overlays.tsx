@@ -2,9 +2,10 @@
 
 import { Fragment, type ComponentChildren, type VNode } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { session } from "../lib/api";
 import { Store } from "../lib/store";
 import { Icon, type Children } from "./text";
-import { Toast } from "./toast";
+import { toast, Toast } from "./toast";
 
 const shownDialog = new Store<VNode | null>(null);
 let dialogCount = 0;
@@ -13,6 +14,16 @@ let dialogCount = 0;
 export const openDialog = (dialog: VNode) => shownDialog.set(<Fragment key={++dialogCount}>{dialog}</Fragment>);
 export const closeDialog = () => shownDialog.set(null);
 addEventListener("hashchange", closeDialog);
+
+// What one user has opened must not be shown to the next.
+let user: string | undefined;
+session.listen(() => {
+  if (user != session.value.user) {
+    closeDialog();
+    toast("");
+  }
+  user = session.value.user;
+});
 
 export function Overlays() {
   return <>{shownDialog.use()}<Toast /></>;
