@@ -46,6 +46,10 @@ type consumer struct {
 	startMayBeTime bool
 	// missing is nil unless the consumer begins at an offset, without a group.
 	missing *missingOffset
+	// fromEnd is set if start is the end of each partition, or some offsets before it.
+	fromEnd bool
+	// added is nil unless the consumer follows a list of all partitions.
+	added *addedPartitions
 
 	cl     *kgo.Client
 	at     *client.Positions
@@ -137,8 +141,9 @@ func (c *consumer) runPartitions(ctx context.Context, topics kadm.TopicDetails) 
 		return c.consume(ctx, append(opts, kgo.ConsumeTopics(c.names...), kgo.ConsumerGroup(c.group),
 			kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))...)
 	}
-	// After a look-up, --follow reads a fixed list of partitions, which stays complete only for conditional topics.
-	if !c.needsRanges() && !allConditional {
+	// A client that follows whole topics would begin an added partition at its end too.
+	skipsAdded := c.fromEnd && allHaveLeaders(topics)
+	if !c.needsRanges() && !allConditional && !skipsAdded {
 		return c.consume(ctx, kgo.ConsumeTopics(c.names...), kgo.ConsumeResetOffset(c.start.Offset))
 	}
 	ranges, err := c.findRanges(ctx, topics)
@@ -150,6 +155,9 @@ func (c *consumer) runPartitions(ctx context.Context, topics kadm.TopicDetails) 
 		if err := c.printSearched(ctx, ranges); err != nil {
 			return unlessInterrupted(ctx, err)
 		}
+	}
+	if c.follow && c.partitions == nil {
+		c.added = newAddedPartitions(topics)
 	}
 	from := c.holdRanges(ranges)
 	if len(from) == 0 {
@@ -230,6 +238,7 @@ func (c *consumer) read(ctx context.Context) error {
 		}
 		c.explainWait(ctx, time.Since(last))
 		if c.follow {
+			c.added.follow(ctx, c.cl, c.names)
 			continue
 		}
 		done, err := c.finished(ctx, time.Since(last))

@@ -147,7 +147,10 @@ func (c *consumer) parseRange(flags consumeFlags, now time.Time) error {
 	c.uncommittedEnd = uncommitted.Start
 	c.start, c.end = from.Start, until.Start
 	c.startMayBeTime = from.MayBeTime
-	if offset, isOffset := from.AsOffset(); isOffset && c.group == "" {
+	offset, isOffset := from.AsOffset()
+	_, isTime := from.AsTime()
+	c.fromEnd = !isOffset && !isTime && from.Offset != client.AtStart().Offset
+	if isOffset && c.group == "" {
 		c.missing = &missingOffset{offset: offset, out: c.Env.Err, settled: map[client.TopicPartition]bool{}}
 	}
 	return nil

@@ -64,11 +64,11 @@ type printer struct {
 	registry    *registryclient.Client // nil without --decode
 	text        []byte                 // reused
 
-	suggestDecode bool  // at the first record that seems to have a schema
-	undecoded     bool  // a key or value was not in the expected format
-	incomplete    bool  // a key or value was printed without some of its fields
-	sawHeaderPair bool  // a record was left out although it has a word of the filter as a header
-	registryErr   error // why the registry could not be asked
+	suggestDecode bool // at the first record that seems to have a schema
+	undecoded     bool // a key or value was not in the expected format
+	incomplete    bool // a key or value was printed without some of its fields
+	sawHeaderPair bool // a record was left out although it has a word of the filter as a header
+	unreadable    int  // records that the filter could not read
 }
 
 func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
@@ -101,18 +101,19 @@ func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 
 func (p *printer) useRegistry(ctx context.Context, registry *registryclient.Client) {
 	p.registry = registry
-	p.decoder.Split = func(subject string, data, header []byte) (registryclient.Value, error) {
-		v, err := registry.SplitIn(ctx, subject, data, header)
-		_, refused := errors.AsType[*registryclient.Error](err)
-		if (refused && !registryclient.IsNotFound(err)) || errors.Is(err, registryclient.ErrUnreachable) {
-			p.registryErr = schemas.ExplainRegistryError(err)
-		}
-		return v, err
+	p.decoder.UseRegistry(ctx, registry)
+}
+
+// registryErr returns why the registry could not be asked.
+func (p *printer) registryErr() error {
+	if p.decoder.RegistryErr == nil {
+		return nil
 	}
+	return schemas.ExplainRegistryError(p.decoder.RegistryErr)
 }
 
 func (p *printer) reportProblem(r *kgo.Record, isKey bool, problem error) {
-	if p.undecoded || p.registryErr != nil {
+	if p.undecoded || p.decoder.RegistryErr != nil {
 		return
 	}
 	p.undecoded = true
@@ -157,10 +158,26 @@ func (p *printer) matches(r *kgo.Record) bool {
 	return p.filter == nil || p.filter.Match(r)
 }
 
+// wasUnreadable tells whether the filter could not read the record of the last call of matches.
+func (p *printer) wasUnreadable() bool { return p.filter != nil && p.filter.Unreadable() }
+
+// countUnreadable names the first such record at once, because a command that follows a topic may never end.
+func (p *printer) countUnreadable(r *kgo.Record) {
+	p.unreadable++
+	if p.unreadable == 1 && !p.undecoded && p.decoder.RegistryErr == nil {
+		fmt.Fprintf(p.warnings, "warning: --filter names fields, and the record at offset %d of %s-%d is not JSON\n",
+			r.Offset, r.Topic, r.Partition)
+	}
+}
+
 // print writes a record to the buffer if it matches. After an error the record counts as not read.
 func (p *printer) print(r *kgo.Record) (printed bool, err error) {
-	if !p.matches(r) {
-		return false, p.registryErr
+	matches := p.matches(r)
+	if p.wasUnreadable() {
+		p.countUnreadable(r)
+	}
+	if !matches {
+		return false, p.registryErr()
 	}
 	switch {
 	case p.lines:
@@ -170,8 +187,8 @@ func (p *printer) print(r *kgo.Record) (printed bool, err error) {
 	default:
 		p.text = p.format.appendRecord(p.text[:0], r, &p.decoder)
 	}
-	if p.registryErr != nil {
-		return false, p.registryErr
+	if err := p.registryErr(); err != nil {
+		return false, err
 	}
 	_, err = p.out.Write(p.text)
 	return err == nil, err
@@ -179,6 +196,10 @@ func (p *printer) print(r *kgo.Record) (printed bool, err error) {
 
 // result is the error with which a command ends that has printed all records.
 func (p *printer) result() error {
+	if p.unreadable > 0 {
+		fmt.Fprintf(p.warnings, "warning: the filter could not read %s, so matches may be missing\n",
+			command.Counted(p.unreadable, "record", "records"))
+	}
 	if p.undecoded {
 		return errors.New("some keys or values could not be decoded, and were filtered and printed as their bytes")
 	}

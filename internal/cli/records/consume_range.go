@@ -176,11 +176,15 @@ func (c *consumer) printSearched(ctx context.Context, ranges topicRanges) error 
 				continue
 			}
 
-			wanted, err := c.findLast(ctx, source, ranges[topic])
+			wanted, unread, err := c.findLast(ctx, source, ranges[topic])
 			if err != nil {
 				return err
 			}
+			counted := c.printer.unreadable
 			err = c.printByTime(ctx, source, wanted)
+			if c.last > 0 {
+				c.printer.unreadable = counted + unread // Printing has seen only some of these records again.
+			}
 			if err := errors.Join(err, c.printer.out.Flush()); err != nil {
 				return err
 			}
@@ -192,35 +196,22 @@ func (c *consumer) printSearched(ctx context.Context, ranges topicRanges) error 
 	})
 }
 
-// findLast narrows the ranges to those that contain the newest matches.
-func (c *consumer) findLast(ctx context.Context, search record.Search, ranges []record.Range) ([]record.Range, error) {
+// findLast narrows the ranges to those that contain the newest matches. It also returns how many records the filter could not read
+// on the way.
+func (c *consumer) findLast(ctx context.Context, search record.Search, ranges []record.Range) (_ []record.Range, unread int, _ error) {
 	if c.last == 0 {
-		return ranges, nil
+		return ranges, 0, nil
 	}
 
-	search.Match = c.printer.matches
+	search.Match, search.Unreadable = c.printer.matches, c.printer.wasUnreadable
+	search.Check = c.printer.registryErr
 	search.Start(ranges, nil)
-	oldest := map[int32]int64{}
-	for found := 0; found < c.last && !search.Done(); {
-		r, err := search.Step(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if c.printer.registryErr != nil {
-			return nil, c.printer.registryErr
-		}
-		if r != nil {
-			oldest[r.Partition] = r.Offset
-			found++
-		}
-	}
-	var narrowed []record.Range
-	for _, r := range ranges {
-		if offset, ok := oldest[r.Partition]; ok {
-			narrowed = append(narrowed, record.Range{Partition: r.Partition, From: view.Int64(offset), To: r.To})
-		}
-	}
-	return narrowed, nil
+	found := 0
+	narrowed, err := search.Narrow(ctx, func(*kgo.Record) bool {
+		found++
+		return found < c.last
+	})
+	return narrowed, search.Unread, err
 }
 
 func (c *consumer) printByTime(ctx context.Context, search record.Search, ranges []record.Range) error {

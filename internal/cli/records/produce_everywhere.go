@@ -68,7 +68,7 @@ func (d *deletion) run(ctx context.Context) error {
 	for p := range int32(d.to.partitions) {
 		partitions = append(partitions, p)
 	}
-	ranges, unavailable, err := d.log.Ranges(ctx, partitions, 0, 0)
+	ranges, unavailable, err := d.log.Ranges(ctx, partitions, 0)
 	if err != nil {
 		return err
 	}

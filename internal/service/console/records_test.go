@@ -82,7 +82,7 @@ func TestRecordSchemas(t *testing.T) {
 		v.expect(http.StatusBadRequest, "records/send", in+`"value":{"text":"{\"total\":true}"}}`, "does not match schema")
 		v.call("records/send?apply", in+`"value":{"text":"{\"total\":9007199254740993}"}}`, "-value v1", "offset 0")
 		f.produce(topic, "\x00\x00\x00\x01\x00unknown")
-		v.call("records/search", in+`"filter":"value.total > 100"}`, `"cells":["9007199254740993"]`, `"undecoded":1`)
+		v.call("records/search", in+`"filter":"value.total > 100"}`, `"cells":["9007199254740993"]`, `"unread":1`)
 		v.call("record", in+`"offset":"0"}`, topic+"-value v1")
 		v.call("record", in+`"offset":"1"}`, "schema 256 is not available")
 		v.call("records/export", in+`"format":"jsonl"}`, `"valueBase64"`, `"valueDecoded":{"total"`)

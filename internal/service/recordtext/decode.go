@@ -117,6 +117,9 @@ type Decoder struct {
 	// OnUnknownFields, if set, hears of the Protobuf fields that Convert leaves out because their schema lacks them.
 	OnUnknownFields func(r *kgo.Record, isKey bool, fields []string)
 
+	// RegistryErr is set once the registry of UseRegistry has not responded, or has refused a request.
+	RegistryErr error
+
 	keySchemas, valueSchemas schemaLookups
 }
 
@@ -134,7 +137,12 @@ type schemaLookups struct {
 // UseRegistry decodes with the schemas of a registry until ctx ends.
 func (d *Decoder) UseRegistry(ctx context.Context, c *registryclient.Client) {
 	d.Split = func(subject string, data, header []byte) (registryclient.Value, error) {
-		return c.SplitIn(ctx, subject, data, header)
+		v, err := c.SplitIn(ctx, subject, data, header)
+		_, refused := errors.AsType[*registryclient.Error](err)
+		if (refused && !registryclient.IsNotFound(err)) || errors.Is(err, registryclient.ErrUnreachable) {
+			d.RegistryErr = err
+		}
+		return v, err
 	}
 }
 
@@ -148,6 +156,8 @@ const (
 	inPlace
 	// withHints tells it in Data.Hints.
 	withHints
+	// forFields is bare, and ignores the formats Text and Hex, which only say how data is shown and would leave it without fields.
+	forFields
 )
 
 // Key decodes the key for display.
@@ -202,6 +212,10 @@ func (d *Decoder) convert(r *kgo.Record, isKey bool, as rendering) Data {
 	if isKey {
 		raw, format, message = r.Key, d.KeyFormat, &d.KeyMessage
 	}
+	if as == forFields && (format == Text || format == Hex) {
+		format = Auto
+	}
+
 	switch {
 	case raw == nil:
 		return Data{Format: Null}

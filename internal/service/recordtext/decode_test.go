@@ -142,8 +142,9 @@ func compareWithLibrary(t *testing.T, b []byte) {
 	var some selection
 	some.add([]any{"Z"})
 	path, all := expr.Path{Variable: "value", Steps: []any{"Z"}}, selection{whole: true}
-	got := path.Get(&expr.Record{Value: some.of(Data{Bytes: bytes.TrimLeft(b, " ")})})
-	want := path.Get(&expr.Record{Value: all.of(Data{Bytes: bytes.TrimLeft(b, " ")}.detect())})
+	selected, _ := some.of(Data{Bytes: bytes.TrimLeft(b, " ")})
+	whole, _ := all.of(Data{Bytes: bytes.TrimLeft(b, " ")}.detect())
+	got, want := path.Get(&expr.Record{Value: selected}), path.Get(&expr.Record{Value: whole})
 	if !reflect.DeepEqual(got, want) {
 		t.Fatalf("%.200q: selected %v, want %v", b, got, want)
 	}

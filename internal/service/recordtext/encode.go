@@ -76,9 +76,14 @@ func (e *Encoder) Compose(d Draft) (r *kgo.Record, err error) {
 	return r, nil
 }
 
-// CutHeader reads a header that is written as name=value, or as rpk's name:value.
+// CutHeader reads a header that is written as name=value, or as rpk's name:value. A name may contain a colon, as in app:region=eu. But
+// if a space, a URL or JSON follows the colon, the colon ends the name, as in callback: https://shop.example/?a=b.
 func CutHeader(text string) (name, value string, ok bool) {
-	if name, value, ok = strings.Cut(text, "="); ok {
+	name, value, ok = strings.Cut(text, "=")
+	_, afterColon, _ := strings.Cut(strings.TrimSpace(name), ":")
+	nameIsURL := strings.HasPrefix(afterColon, "//")
+	endsAtColon := strings.ContainsAny(afterColon, " \t?;\"{") || strings.Contains(afterColon, "://")
+	if ok && (nameIsURL || !endsAtColon) {
 		return name, value, true
 	}
 	return strings.Cut(text, ":")

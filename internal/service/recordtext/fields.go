@@ -22,7 +22,7 @@ type Fields map[string]bool
 
 // Add adds the paths of a record.
 func (f Fields) Add(d *Decoder, r *kgo.Record) {
-	for variable, data := range map[string]Data{"key": d.masked(r, true, bare), "value": d.masked(r, false, bare)} {
+	for variable, data := range map[string]Data{"key": d.masked(r, true, forFields), "value": d.masked(r, false, forFields)} {
 		if data.IsJSON {
 			f.walk(variable, nil, data.Bytes)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/jsontext"
+	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/connect/expr"
 )
 
@@ -19,8 +20,6 @@ const maxColumns = 4
 // Filter decides which records match. It decodes only what the condition needs.
 type Filter struct {
 	*Decoder
-	// Undecoded counts the keys and values that the condition needed and that were not in the expected format.
-	Undecoded int
 	// OnHeaderPair, if it is set, gets the records that have the words only if a header is read as name=value.
 	// Those records then do not match.
 	OnHeaderPair func(*kgo.Record)
@@ -36,6 +35,7 @@ type Filter struct {
 	pairWord       bool        // one of the words could be a header as name=value
 	text           []byte      // reused
 	current        expr.Record // reused
+	unreadable     bool        // see Unreadable
 }
 
 // NewFilter takes a whole key as it is displayed, and an expression or words. Either may be empty.
@@ -70,6 +70,7 @@ func NewFilter(d *Decoder, key, text string) (*Filter, error) {
 
 // Match tells whether a record, after masking, has the key and meets the condition.
 func (f *Filter) Match(r *kgo.Record) bool {
+	f.unreadable = false
 	if len(f.key) > 0 && !f.hasKey(r) {
 		return false
 	}
@@ -77,19 +78,36 @@ func (f *Filter) Match(r *kgo.Record) bool {
 		return len(f.words) == 0 || f.hasWords(r)
 	}
 	value := f.readAllButValue(r)
-	return !f.prefilter.rulesOut(value.Bytes, &f.current) && f.condition.Match(f.withValue(value))
+	isRuledOut := looksLikeObject(value.Bytes) && f.prefilter.rulesOut(value.Bytes, &f.current)
+	return !isRuledOut && f.condition.Match(f.withValue(value))
 }
+
+// Unreadable tells whether the last Match could not read a part of the record that it needed, so that its result may be wrong: the
+// part is not in the expected format, or the condition names fields and the part has none. It must be called right after Match.
+func (f *Filter) Unreadable() bool { return f.unreadable }
 
 // part is Key or Value without the cost of detect, where that is possible.
 func (f *Filter) part(r *kgo.Record, isKey bool, as rendering) Data {
 	if f.Mask != nil {
-		return f.masked(r, isKey, as)
+		d := f.masked(r, isKey, as)
+		f.unreadable = f.unreadable || (d.Format == Masked && f.RegistryErr != nil)
+		return d
 	}
 	d := f.render(r, isKey, as)
-	if d.Problem != nil {
-		f.Undecoded++
+	// Keys that are large integers begin like the id of a schema.
+	if d.Problem != nil && (!isKey || !registryclient.IsNotFound(d.Problem)) {
+		f.unreadable = true
 	}
 	return d
+}
+
+// variable returns the value of a key or a value for the condition.
+func (f *Filter) variable(needed *selection, d Data) any {
+	v, isJSON := needed.of(d)
+	if !isJSON && len(needed.fields) > 0 && len(d.Bytes) > 0 {
+		f.unreadable = true
+	}
+	return v
 }
 
 // hasKey accepts the key as its bytes are, as it is shown, as hex digits, and as the content of a JSON string.
@@ -173,16 +191,16 @@ func (f *Filter) readAllButValue(r *kgo.Record) (value Data) {
 	v := &f.current
 	v.Topic, v.Partition, v.Offset, v.Time = r.Topic, r.Partition, r.Offset, r.Timestamp
 	if f.needed.key != nil {
-		v.Key = f.needed.key.of(f.part(r, true, bare))
+		v.Key = f.variable(f.needed.key, f.part(r, true, f.needed.key.rendering()))
 	}
 	if f.needed.value != nil {
-		value = f.part(r, false, bare)
+		value = f.part(r, false, f.needed.value.rendering())
 	}
 	if headers := f.needed.headers; headers != nil {
 		v.Headers = headers.emptyObject()
 		for _, h := range r.Headers {
 			if headers.whole || headers.field([]byte(h.Key)) != nil {
-				v.Headers[h.Key] = (&selection{whole: true}).of(f.Header(h))
+				v.Headers[h.Key], _ = (&selection{whole: true}).of(f.Header(h))
 			}
 		}
 	}
@@ -192,7 +210,7 @@ func (f *Filter) readAllButValue(r *kgo.Record) (value Data) {
 // withValue completes the current variables.
 func (f *Filter) withValue(value Data) *expr.Record {
 	if f.needed.value != nil {
-		f.current.Value = f.needed.value.of(value)
+		f.current.Value = f.variable(f.needed.value, value)
 	}
 	return &f.current
 }

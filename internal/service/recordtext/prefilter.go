@@ -58,6 +58,16 @@ func (p *prefilter) addFields(s *selection) map[string]any {
 	return object
 }
 
+// looksLikeObject is false for the usual kinds of data that are no JSON object: other text, bytes, an object that is cut off or has
+// single quotes, and Python's words for numbers that JSON lacks. Such data is parsed, so that it can be counted as unreadable.
+func looksLikeObject(text []byte) bool {
+	text = bytes.TrimSpace(text)
+	if len(text) < 2 || text[0] != '{' || text[len(text)-1] != '}' {
+		return false
+	}
+	return bytes.TrimSpace(text[1:])[0] == '"' && !bytes.Contains(text, []byte("NaN")) && !bytes.Contains(text, []byte("Infinity"))
+}
+
 // rulesOut takes the decoded value, and the other variables in r. It overwrites r.Value.
 func (p *prefilter) rulesOut(text []byte, r *expr.Record) bool {
 	// An escape with \u could spell a name.
@@ -111,9 +121,11 @@ func (f *guessedField) find(text []byte) bool {
 			if c := in.Peek(); c == '{' || c == '[' {
 				return false
 			}
-			if value, err := in.Raw(); err == nil {
-				f.found = append(f.found, value)
+			value, err := in.Raw()
+			if err != nil {
+				return false
 			}
+			f.found = append(f.found, value)
 		}
 		text = text[i+1:]
 	}

@@ -50,24 +50,31 @@ func (s *selection) emptyObject() map[string]any {
 	return s.object
 }
 
+func (s *selection) rendering() rendering {
+	if len(s.fields) > 0 {
+		return forFields
+	}
+	return bare
+}
+
 // of returns the value of data for an expression. It is valid until the next call.
-func (s *selection) of(d Data) any {
+func (s *selection) of(d Data) (_ any, isJSON bool) {
 	// An object is the usual case, and is checked and read in one pass.
 	if d.Format == Auto && len(d.Bytes) > 0 && d.Bytes[0] == '{' {
 		in := scanner{Text: d.Bytes}
 		if v, err := s.parse(&in); err == nil && in.AtEnd() && utf8.Valid(d.Bytes) {
-			return v
+			return v, true
 		}
 	}
 	d = d.detect()
 	switch {
 	case d.Format == Null:
-		return nil
+		return nil, false
 	case d.IsJSON:
 		v, _ := s.parse(&scanner{Text: d.Bytes}) // The text is known to be valid.
-		return v
+		return v, true
 	}
-	return d.String()
+	return d.String(), false
 }
 
 type scanner = jsontext.Scanner[[]byte]

@@ -63,12 +63,17 @@ func TestFilter(t *testing.T) {
 		"129.90": true,
 		"12345":  false, "eu": true, "offset": false, "it's": false, "YQ==": false,
 		"value.to": true, "value.from": false, "key * 2": false,
+		`"total>499.9"`: false, "<total>499.9": false, "total>499.9</total>": false, "a->1": false, "region=eu": false, "YQ== 5": false,
+		"value.total>129": true, "value.total>130": false,
 	} {
 		if e, err := CompileFilter(text); err != nil || e.Match(record) != want {
 			t.Errorf("%q: want %t; error %v", text, want, err)
 		}
 	}
-	for _, text := range []string{"value.total >", "total > 100", "key = 1"} {
+	for _, text := range []string{
+		"value.total >", "total > 100", "key = 1",
+		"total>499.9", "total<=-1", "total> 5", `state=="paid"`, "state!=paid", "(order.total==5)", `"a b" größe>5&&x`,
+	} {
 		if _, err := CompileFilter(text); err == nil {
 			t.Errorf("%q was taken for words", text)
 		}

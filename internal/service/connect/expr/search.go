@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/lazyregexp"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -26,7 +27,14 @@ func CompileFilter(text string) (*Expr, error) {
 	}}}, nil
 }
 
+// unspacedComparison finds total>499.9 and state=="paid" outside of quotes. It leaves out XML, arrows and the padding of base64.
+var unspacedComparison = lazyregexp.New(`^(?:[^"]*"[^"]*")*?(?:[^"]*[\s(&|!])?[\pL_][\pL\w.]*` +
+	`(?:(?:[<>]=?\s*|[=!]=)-?\d[\d.]*(?:$|[\s)&|])|(?:[=!]=|[<>]=)[\pL"'])`)
+
 func meantAsExpression(text string) bool {
+	if len(text) > maxLength || unspacedComparison().MatchString(text) {
+		return true
+	}
 	l := lexer{text: text}
 	for l.advance(); l.token != ""; {
 		spaced := l.start > 0 && text[l.start-1] == ' '
@@ -39,7 +47,7 @@ func meantAsExpression(text string) bool {
 			return true
 		}
 	}
-	return len(text) > maxLength
+	return false
 }
 
 // splitWords takes what stands in double quotes as one word.

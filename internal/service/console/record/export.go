@@ -5,6 +5,7 @@ package record
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/diagnose"
 	"gregor/internal/service/console/sheet"
 	"gregor/internal/service/recordtext"
 )
@@ -28,7 +30,8 @@ type Exporter struct {
 	filter *recordtext.Filter
 	lines  *bufio.Writer // or
 	table  sheet.Writer
-	bytes  int
+	// count and bytes are what has been written.
+	count, bytes int
 }
 
 // NewExporter knows the formats jsonl, csv, csv-exact and xlsx.
@@ -48,12 +51,29 @@ func NewExporter(w io.Writer, format string, f *recordtext.Filter) (*Exporter, e
 	return e, e.table.Write(slices.Concat([]string{"time", "partition", "offset", "key"}, f.Columns(), []string{"value", "headers"}))
 }
 
-// Export writes up to limit matches and completes the file. If one of the export's own limits ends it
-// early, its last line says so.
+// ErrRegistry ends an export whose filter needs a schema that the registry has not given.
+var ErrRegistry = errors.New("the schema registry has failed")
+
+// Export writes up to limit matches and completes the file. If one of the export's own limits ends it early, or the filter
+// could not read some records, its last line says so.
 func (e *Exporter) Export(ctx context.Context, s *Search, limit int) error {
-	count := 0
-	for count < limit && e.bytes < maxExportBytes && !s.Done() {
-		r, err := s.Step(ctx)
+	s.Check = func() error {
+		if s.Unread > 0 && e.filter.RegistryErr != nil {
+			return ErrRegistry
+		}
+		return nil
+	}
+	source, hasRoom := s, func() bool { return e.count < limit && e.bytes < maxExportBytes }
+	if e.lines != nil && !s.Oldest {
+		var err error
+		if source, err = e.reverse(ctx, s, limit); err != nil {
+			return err
+		}
+		hasRoom = func() bool { return true } // The limits have been applied, and could now only cut off the newest records.
+	}
+
+	for hasRoom() && !source.Done() {
+		r, err := source.Step(ctx)
 		if err != nil {
 			return err
 		}
@@ -63,13 +83,39 @@ func (e *Exporter) Export(ctx context.Context, s *Search, limit int) error {
 		if err := e.write(r); err != nil {
 			return err
 		}
-		count++
+		e.count++
 	}
-	if incomplete := !s.Done() && (count < limit || count == MaxExportRecords); incomplete {
-		if err := e.writeNote(fmt.Sprintf("The export stopped at its limit after %d records.", count)); err != nil {
+	return e.finish(s, limit)
+}
+
+// reverse runs a search for the newest first up to the limits, and returns one that finds the same matches with the oldest first.
+// JSON Lines need that order, because the file can be sent again, and the last record of a key then decides its value.
+func (e *Exporter) reverse(ctx context.Context, s *Search, limit int) (*Search, error) {
+	count, size := 0, e.bytes
+	chosen, err := s.Narrow(ctx, func(r *kgo.Record) bool {
+		count++
+		size += len(e.filter.Line(r))
+		return count < limit && size < maxExportBytes
+	})
+	forward := &Search{Log: s.Log, Match: s.Match, Lookup: s.Lookup, Oldest: true}
+	forward.Start(chosen, nil)
+	return forward, err
+}
+
+func (e *Exporter) finish(s *Search, limit int) error {
+	var notes []string
+	if !s.Done() && (e.count < limit || e.count == MaxExportRecords) {
+		notes = append(notes, fmt.Sprintf("The export stopped at its limit after %d records.", e.count))
+	}
+	if s.Unread > 0 {
+		notes = append(notes, fmt.Sprintf("The filter could not read %s, so matches may be missing.", diagnose.Count(s.Unread, "record")))
+	}
+	if notes != nil {
+		if err := e.writeNote(strings.Join(notes, " ")); err != nil {
 			return err
 		}
 	}
+
 	if e.lines != nil {
 		return e.lines.Flush()
 	}

@@ -23,7 +23,7 @@ func TestExportSaysThatItIsIncomplete(t *testing.T) {
 		var file strings.Builder
 		f := matchAll(t)
 		s := Search{Log: memoryLog{{{}, {Offset: 1}}}, Match: f.Match}
-		s.Start([]Range{{0, 0, 2}}, nil)
+		s.Start([]Range{{To: 2}}, nil)
 		e, _ := NewExporter(&file, format, f)
 		e.bytes = maxExportBytes - 1
 		if err := e.Export(t.Context(), &s, 10); err != nil || !strings.Contains(file.String(), "limit after 1 ") {

@@ -28,6 +28,7 @@ const (
 type Update struct {
 	Rows    []Preview // the newest first
 	Skipped int       // matches beyond the rate, in total
+	Unread  int       // records that the filter could not read, in total
 	Behind  int64     // offsets not read yet
 	Read    []Range   // To is the next offset of each partition that has advanced
 }
@@ -50,7 +51,7 @@ func Resume(ranges, read []Range) (resumed []Range, leftOut int64) {
 		delete(stopped, r.Partition)
 	}
 	for partition, at := range stopped {
-		resumed = append(resumed, Range{partition, at, at})
+		resumed = append(resumed, Range{Partition: partition, From: at, To: at})
 	}
 	return resumed, leftOut
 }
@@ -101,11 +102,11 @@ func Follow(
 
 // tail keeps the newest matches that the rate allows.
 type tail struct {
-	filter             *recordtext.Filter
-	rows               []Preview
-	allowance, skipped int
-	behind             map[int32]int64
-	read               map[int32]int64 // the next offsets of the partitions that were read since the last update
+	filter                     *recordtext.Filter
+	rows                       []Preview
+	allowance, skipped, unread int
+	behind                     map[int32]int64
+	read                       map[int32]int64 // the next offsets of the partitions that were read since the last update
 }
 
 func newTail(f *recordtext.Filter) *tail {
@@ -117,8 +118,14 @@ func (t *tail) add(fetches kgo.Fetches) (bytes int) {
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		for _, r := range p.Records {
 			bytes += client.BatchSize(r)
-			if !r.Attrs.IsControl() && t.filter.Match(r) {
+			if r.Attrs.IsControl() {
+				continue
+			}
+			if t.filter.Match(r) {
 				matches = append(matches, r)
+			}
+			if t.filter.Unreadable() {
+				t.unread++
 			}
 		}
 		if n := len(p.Records); n > 0 {
@@ -137,7 +144,7 @@ func (t *tail) add(fetches kgo.Fetches) (bytes int) {
 }
 
 func (t *tail) flush() Update {
-	u := Update{Rows: t.rows, Skipped: t.skipped}
+	u := Update{Rows: t.rows, Skipped: t.skipped, Unread: t.unread}
 	slices.Reverse(u.Rows)
 	for _, n := range t.behind {
 		u.Behind += n

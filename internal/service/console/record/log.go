@@ -28,6 +28,8 @@ const (
 	// besideBrokerBytes are searched in about a millisecond, for which a request to the broker may have to wait.
 	besideBrokerBytes = 256 << 10
 	fetchTimeout      = 15 * time.Second
+	// offsetsAfterPeriod, of all partitions together, are not deferred, so that records that were a little late keep their place.
+	offsetsAfterPeriod = 20_000
 )
 
 var fetchBackoff = wait.Backoff{First: 100 * time.Millisecond, Longest: 100 * time.Millisecond}
@@ -36,6 +38,8 @@ var fetchBackoff = wait.Backoff{First: 100 * time.Millisecond, Longest: 100 * ti
 type Range struct {
 	Partition int32
 	From, To  view.Int64
+	// Deferred ranges are searched after all others.
+	Deferred bool
 }
 
 // Chunk is the result of a fetch. Its records are valid until the next fetch.
@@ -63,9 +67,9 @@ type Log struct {
 	memory fetchMemory
 }
 
-// Ranges returns the offsets between two times in milliseconds, of which 0 is no bound, and the partitions
+// Ranges returns the offsets from a time in milliseconds on, of which 0 is no bound, and the partitions
 // that do not respond. It fails only if none does.
-func (l *Log) Ranges(ctx context.Context, partitions []int32, since, until int64) (ranges []Range, unavailable []int32, err error) {
+func (l *Log) Ranges(ctx context.Context, partitions []int32, since int64) (ranges []Range, unavailable []int32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	starts, err := l.offsets(ctx, partitions, cmp.Or(since, earliest))
@@ -77,20 +81,42 @@ func (l *Log) Ranges(ctx context.Context, partitions []int32, since, until int64
 	if err != nil {
 		return nil, nil, err
 	}
-	limits := ends
-	if until > 0 {
-		if limits, err = l.offsets(ctx, slices.Collect(maps.Keys(ends)), until); err != nil {
-			return nil, nil, err
-		}
-	}
 	for _, p := range partitions {
-		if to, ok := limits[p]; ok {
-			ranges = append(ranges, Range{p, orEnd(starts[p], ends[p]), orEnd(to, ends[p])})
+		if end, ok := ends[p]; ok {
+			ranges = append(ranges, Range{Partition: p, From: orEnd(starts[p], end), To: view.Int64(end)})
 		} else {
 			unavailable = append(unavailable, p)
 		}
 	}
 	return ranges, unavailable, nil
+}
+
+// DeferAfter splits the ranges shortly after the first record of a time, and defers the rest.
+//
+// The end of a period cannot shorten a search, because producers choose the timestamps: any later offset may have an earlier time.
+// But few do, so a search for the newest first would read all later records before it finds its first match.
+func (l *Log) DeferAfter(ctx context.Context, ranges []Range, until int64) (split []Range, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	var partitions []int32
+	for _, r := range ranges {
+		partitions = append(partitions, r.Partition)
+	}
+	firstLate, err := l.offsets(ctx, partitions, until)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, r := range ranges {
+		offset, known := firstLate[r.Partition]
+		at := max(r.From, view.Int64(offset)) + view.Int64(max(offsetsAfterPeriod/len(ranges), 1))
+		if known && offset >= 0 && at < r.To {
+			split = append(split, Range{Partition: r.Partition, From: at, To: r.To, Deferred: true})
+			r.To = at
+		}
+		split = append(split, r)
+	}
+	return split, nil
 }
 
 // orEnd replaces the offset that says that no record is as late as a time.

@@ -153,8 +153,8 @@ func (s *Search) lookUp(ctx context.Context, c *cursor) error {
 
 		s.Bytes += int64(chunk.Bytes)
 		for _, r := range chunk.Records {
-			if s.Match(r) {
-				hits = append(hits, s.hold(r))
+			if h, isHit := s.examine(r); isHit {
+				hits = append(hits, h)
 			}
 		}
 	}

@@ -56,7 +56,7 @@ func TestLookupOfSeveralKeysEqualsAScan(t *testing.T) {
 		for at := range random.Int64N(500) {
 			p := random.Int32N(int32(len(log)))
 			r := &kgo.Record{Key: []byte{byte(random.IntN(9))}, Partition: p, Offset: int64(len(log[p])), Timestamp: time.UnixMilli(at)}
-			log[p], ranges[p] = append(log[p], r), Range{p, 0, ranges[p].To + 1}
+			log[p], ranges[p] = append(log[p], r), Range{Partition: p, To: ranges[p].To + 1}
 			if match(r) {
 				want = append(want, at)
 			}
@@ -107,7 +107,7 @@ func TestLookupDeliversTheRecordsOnThisSideOfALoss(t *testing.T) {
 	for _, keys := range []string{"k", "k x", "x k y"} {
 		lookup := &Lookup{Index: indexWithLoss{records, 1}, Keys: bytes.Fields([]byte(keys))}
 		s := Search{Lookup: lookup, Match: func(*kgo.Record) bool { return true }}
-		s.Start([]Range{{0, 0, 8}}, nil)
+		s.Start([]Range{{To: 8}}, nil)
 
 		var got []int64
 		var err error

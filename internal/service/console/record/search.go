@@ -5,6 +5,7 @@ package record
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
 
@@ -26,8 +27,12 @@ const (
 // Search merges the matches of several partitions by time. Within a partition the order is that of the
 // offsets. For the newest first it reads windows from the end backwards, and each window forwards.
 type Search struct {
-	Log    Fetcher
-	Match  func(*kgo.Record) bool
+	Log   Fetcher
+	Match func(*kgo.Record) bool
+	// Unreadable is called after Match, and tells whether Match could not read the record. It may be nil.
+	Unreadable func() bool
+	// Check can end the search with an error after each step. It may be nil.
+	Check  func() error
 	Oldest bool // first
 	// Lookup is nil for a scan. Match applies to the records of a look-up too.
 	Lookup *Lookup
@@ -36,12 +41,15 @@ type Search struct {
 
 	Bytes   int64 // read so far
 	Reached int64 // the timestamp that it has come to
+	// Unread counts the unreadable records that the search has passed. Searches that continue each other count each record once.
+	Unread int
 
 	cursors []*cursor // the next one first
 }
 
 type cursor struct {
 	partition int32
+	deferred  bool
 	rank      int   // lower ranks are searched to their end first
 	from, to  int64 // not read yet
 	pending   []hit // in the order of delivery
@@ -50,10 +58,12 @@ type cursor struct {
 	density   int64 // bytes per offset
 }
 
+// A hit is a record that matches or is unreadable. Both wait for their turn, because a window may be read several times.
 type hit struct {
-	offset, time int64
-	size         int
-	record       *kgo.Record // nil if it is too large to wait in memory
+	matches, unreadable bool
+	offset, time        int64
+	size                int
+	record              *kgo.Record // nil if it is too large to wait in memory
 }
 
 // KeyPartitions returns where the default partitioners of Java and of librdkafka put a key.
@@ -70,6 +80,9 @@ func (s *Search) Start(ranges []Range, preferred []int32) {
 		}
 		if !slices.Contains(preferred, r.Partition) {
 			c.rank = 1
+		}
+		if r.Deferred {
+			c.deferred, c.rank = true, 2
 		}
 		if c.from < c.to {
 			s.cursors = append(s.cursors, c)
@@ -105,13 +118,13 @@ func (s *Search) Rest() (rest []Range, offsets int64) {
 		} else if len(c.pending) > 0 {
 			to = c.pending[0].offset + 1
 		}
-		rest = append(rest, Range{c.partition, view.Int64(from), view.Int64(to)})
+		rest = append(rest, Range{Partition: c.partition, From: view.Int64(from), To: view.Int64(to), Deferred: c.deferred})
 		offsets += to - from
 	}
 	return rest, offsets
 }
 
-// Step returns the next match, or reads one window and returns nil. The search must not be done. The match is
+// Step returns the next match, or makes other progress and returns nil. The search must not be done. The match is
 // valid until the next step.
 func (s *Search) Step(ctx context.Context) (r *kgo.Record, err error) {
 	c := s.cursors[0]
@@ -133,19 +146,51 @@ func (s *Search) Step(ctx context.Context) (r *kgo.Record, err error) {
 		i, _ := slices.BinarySearchFunc(s.cursors, c, s.compare)
 		s.cursors = slices.Insert(s.cursors, i, c)
 	}
+	if err == nil && s.Check != nil {
+		err = s.Check()
+	}
 	return r, err
 }
 
 func (s *Search) deliver(ctx context.Context, c *cursor) (r *kgo.Record, err error) {
-	r = c.pending[0].record
-	if r == nil {
-		r, err = Get(ctx, s.Log, c.partition, c.pending[0].offset)
+	h := c.pending[0]
+	r = h.record
+	if r == nil && h.matches {
+		if r, err = Get(ctx, s.Log, c.partition, h.offset); err != nil {
+			return nil, err
+		}
 	}
-	if err == nil {
-		c.pending[0] = hit{} // The slice's memory would keep the record alive.
-		c.pending = c.pending[1:]
+
+	if h.unreadable {
+		s.Unread++
 	}
-	return r, err
+	c.pending[0] = hit{} // The slice's memory would keep the record alive.
+	c.pending = c.pending[1:]
+	return r, nil
+}
+
+// Narrow delivers matches to take until it returns false. The ranges that it returns have those matches and no others, so that another
+// search can read them in the opposite order. The search must have no deferred ranges.
+func (s *Search) Narrow(ctx context.Context, take func(*kgo.Record) (more bool)) ([]Range, error) {
+	found := map[int32]Range{}
+	for more := true; more && !s.Done(); {
+		r, err := s.Step(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if r == nil {
+			continue
+		}
+
+		offset := view.Int64(r.Offset)
+		span, known := found[r.Partition]
+		if !known {
+			span.From = offset
+		}
+		found[r.Partition] = Range{Partition: r.Partition, From: min(span.From, offset), To: max(span.To, offset+1)}
+		more = take(r)
+	}
+	return slices.Collect(maps.Values(found)), nil
 }
 
 // fetch reads about so many offsets, and none beyond the cursor's range.
@@ -180,8 +225,7 @@ func (s *Search) readForward(ctx context.Context, c *cursor) error {
 			break
 		}
 		c.frontier = r.Timestamp.UnixMilli()
-		if s.Match(r) {
-			h := s.hold(r)
+		if h, isHit := s.examine(r); isHit {
 			c.pending = append(c.pending, h)
 			held += h.size
 		}
@@ -236,10 +280,10 @@ func (w *backwardWindow) add(s *Search, chunk Chunk) {
 	w.read += chunk.Bytes
 	w.frontier = min(w.frontier, chunk.Records[0].Timestamp.UnixMilli())
 	for _, r := range chunk.Records {
-		if !s.Match(r) {
+		h, isHit := s.examine(r)
+		if !isHit {
 			continue
 		}
-		h := s.hold(r)
 		w.hits = append(w.hits, h)
 		w.held += h.size
 		for w.held > s.share() && len(w.hits) > 1 {
@@ -256,12 +300,22 @@ func (w *backwardWindow) dropOldest() {
 	w.hits = w.hits[1:]
 }
 
-// hold copies a record, because the next fetch reuses its memory.
-func (s *Search) hold(r *kgo.Record) hit {
-	const recordOverhead, headerOverhead = 250, 40
-	h := hit{offset: r.Offset, time: r.Timestamp.UnixMilli(), size: recordOverhead + client.BatchSize(r) + headerOverhead*len(r.Headers)}
-	if h.size <= s.share() {
-		h.record = bykey.Clone(r)
+// examine copies a match, because the next fetch reuses its memory.
+func (s *Search) examine(r *kgo.Record) (h hit, isHit bool) {
+	const hitBytes, recordOverhead, headerOverhead = 40, 250, 40
+	h.matches = s.Match(r)
+	h.unreadable = s.Unreadable != nil && s.Unreadable()
+	if !h.matches && !h.unreadable {
+		return h, false
 	}
-	return h
+
+	h.offset, h.time = r.Offset, r.Timestamp.UnixMilli()
+	h.size = hitBytes
+	if h.matches {
+		h.size = recordOverhead + client.BatchSize(r) + headerOverhead*len(r.Headers)
+		if h.size <= s.share() {
+			h.record = bykey.Clone(r)
+		}
+	}
+	return h, true
 }

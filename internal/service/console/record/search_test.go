@@ -34,22 +34,32 @@ func TestSearchFindsEverythingInOrder(t *testing.T) {
 		random, partitions, oldest := rand.New(rand.NewPCG(seed, 0)), 1+int(seed%3)*2, seed%2 == 0
 		log, ranges, rarity := make(memoryLog, partitions), make([]Range, partitions), 1+random.IntN(5)
 		var want, got []int64
+		var wantUnread, unread int
 		for at := range int64(1500) {
 			p := random.IntN(partitions)
 			r := &kgo.Record{Partition: int32(p), Offset: int64(ranges[p].To), Timestamp: time.UnixMilli(at)}
 			if random.IntN(rarity) == 0 {
 				r.Key, want = []byte{}, append(want, at)
 			}
+			if random.IntN(rarity) == 0 {
+				r.Topic = "unreadable"
+				wantUnread++
+			}
 			if seed < 6 && at/8 == 100 {
 				r.Value = large[:random.IntN(len(large))]
 			}
-			log[p], ranges[p] = append(log[p], r), Range{r.Partition, 0, ranges[p].To + 1}
+			log[p], ranges[p] = append(log[p], r), Range{Partition: r.Partition, To: ranges[p].To + 1}
 			if random.IntN(500) == 0 {
 				ranges[p].To += 1 << 40
 			}
 		}
 		for len(ranges) > 0 {
-			s := Search{Log: log, Oldest: oldest, Match: func(r *kgo.Record) bool { return r.Key != nil }}
+			var last *kgo.Record
+			s := Search{Log: log, Oldest: oldest, Unreadable: func() bool { return last.Topic == "unreadable" }}
+			s.Match = func(r *kgo.Record) bool {
+				last = r
+				return r.Key != nil
+			}
 			s.Start(ranges, nil)
 			for steps := random.IntN(900); steps > 0 && !s.Done(); steps-- {
 				if r, _ := s.Step(t.Context()); r != nil {
@@ -57,6 +67,10 @@ func TestSearchFindsEverythingInOrder(t *testing.T) {
 				}
 			}
 			ranges, _ = s.Rest()
+			unread += s.Unread
+		}
+		if unread != wantUnread {
+			t.Errorf("seed %d: %d records were counted as unreadable, want %d", seed, unread, wantUnread)
 		}
 		if !oldest {
 			slices.Reverse(want)
@@ -73,7 +87,7 @@ func TestKeyPartitionsComeFirst(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 	s := Search{Log: memoryLog{{{Timestamp: time.Now()}}, {{Partition: 1}}}, Match: func(*kgo.Record) bool { return true }}
-	s.Start([]Range{{0, 0, 1}, {1, 0, 1}}, []int32{1})
+	s.Start([]Range{{To: 1}, {Partition: 1, To: 1}}, []int32{1})
 	_, _ = s.Step(t.Context())
 	if r, _ := s.Step(t.Context()); r == nil || r.Partition != 1 {
 		t.Errorf("the first match is %v", r)
@@ -112,9 +126,15 @@ func TestFollowCountsWhatItSkips(t *testing.T) {
 
 func TestResume(t *testing.T) {
 	const limit = resumeOffsets / 5
-	ranges := []Range{{0, 0, 10}, {1, 0, limit + 10}, {2, 8, 10}, {3, 0, 10}, {4, 0, 10}}
-	read := []Range{{0, 0, 4}, {1, 0, 3}, {2, 0, 6}, {3, 0, 99}, {5, 0, 7}}
-	want := []Range{{0, 0, 4}, {1, 0, 10}, {2, 8, 8}, {3, 0, 10}, {4, 0, 10}, {5, 7, 7}}
+	ranges := []Range{
+		{To: 10}, {Partition: 1, To: limit + 10}, {Partition: 2, From: 8, To: 10}, {Partition: 3, To: 10}, {Partition: 4, To: 10},
+	}
+	read := []Range{
+		{To: 4}, {Partition: 1, To: 3}, {Partition: 2, To: 6}, {Partition: 3, To: 99}, {Partition: 5, To: 7},
+	}
+	want := []Range{
+		{To: 4}, {Partition: 1, To: 10}, {Partition: 2, From: 8, To: 8}, {Partition: 3, To: 10}, {Partition: 4, To: 10}, {Partition: 5, From: 7, To: 7},
+	}
 	if got, leftOut := Resume(ranges, read); !slices.Equal(got, want) || leftOut != 7+2 {
 		t.Errorf("got %v with %d left out, want %v with 9", got, leftOut, want)
 	}

@@ -21,7 +21,7 @@ import (
 // Area returns the route of the list.
 func Area() route.Area {
 	return route.Area{Name: "backups", Routes: []route.Route{
-		route.Read("backups", "Describe on the cluster", readBackups).Every(5 * time.Second),
+		route.Read("backups", "Describe on the cluster", readBackups).Every(route.ServicePeriod),
 	}}
 }
 
@@ -35,7 +35,7 @@ type backupsPage struct {
 	Kept                int
 	Newest              time.Time // of the complete points
 	Failure             string
-	Restore             string // a sentence about the running one
+	Taking, Restore     string // sentences about the point and the restore in progress
 	Points              []pointRow
 }
 
@@ -83,6 +83,15 @@ func pageOf(s *backupapi.Status) backupsPage {
 				Problem: p.Problem, Health: health,
 			})
 		}
+	}
+	switch p := s.Taking; {
+	case p != nil && p.Partitions > 0:
+		page.Taking = diagnose.Say("A point is being taken: {} of {} are complete.",
+			diagnose.Number(p.Done), diagnose.Count(p.Partitions, "partition")).String()
+	case p != nil:
+		page.Taking = "A point is being taken."
+	case s.Requested:
+		page.Taking = "A point has been requested, and has not begun yet."
 	}
 	if r := s.Restore; r != nil && r.State == backupapi.Running {
 		page.Restore = diagnose.Say("Point {} of cluster {} is being restored: {} of {} are complete. {}",

@@ -5,6 +5,8 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -39,21 +41,24 @@ type recordQuery struct {
 	Limit        int         // of matches
 	// Rest continues an earlier search. For following, it has what was read.
 	Rest []record.Range
+	// Partitions is the number that the topic had when the following began that is continued. 0: it is a new one.
+	Partitions int
 }
 
 type recordProgress struct {
 	record.Update
-	Columns      []string
-	Unavailable  []int32 // partitions
-	Undecoded    int
-	Spellings    string // see record.Lookup
-	MayLackStart bool   // see record.Lookup
-	Bytes        int64
-	Reached      int64
-	Total, Left  int64 // offsets at the start, and now
-	LeftOut      int64 // offsets that a resumed following does not read
-	Rest         []record.Range
-	Ended        bool // tells the last event from a lost connection
+	Columns         []string
+	Unavailable     []int32 // partitions
+	Partitions      int     // of the topic
+	RegistryFailure string  // why the registry has not given a schema
+	Spellings       string  // see record.Lookup
+	MayLackStart    bool    // see record.Lookup
+	Bytes           int64
+	Reached         int64
+	Total, Left     int64 // offsets at the start, and now
+	LeftOut         int64 // offsets that a resumed following does not read
+	Rest            []record.Range
+	Ended           bool // tells the last event from a lost connection
 }
 
 // recordSearch is a search that has a place in the budget until its call ends.
@@ -67,7 +72,17 @@ type recordSearch struct {
 	mayLackStart bool
 }
 
-func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err error) {
+// An order is how a search takes its ranges.
+type order int
+
+const (
+	// byTime merges all partitions by time.
+	byTime order = iota
+	// likelyFirst begins where matches are likely, so that a page shows them early.
+	likelyFirst
+)
+
+func (o Options) startSearch(c *route.Call, q recordQuery, in order) (s *recordSearch, err error) {
 	s = &recordSearch{}
 	if s.topicReader, err = o.open(c, q.recordSource); err != nil {
 		return nil, err
@@ -92,12 +107,22 @@ func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err
 	lookup := s.log.PlanLookup(c.Ctx, s.filter, s.registry, s.ranges)
 	if lookup != nil {
 		s.spellings, s.mayLackStart = lookup.Spellings, lookup.MayLackStart
-	} else if q.Key != "" {
+	} else if q.Key != "" && in == likelyFirst {
 		preferred = record.KeyPartitions([]byte(q.Key), len(s.topic.Partitions))
 	}
-	s.Search = record.Search{Log: s.log, Lookup: lookup, Oldest: q.Oldest, Match: func(r *kgo.Record) bool {
-		return c.Ctx.Err() == nil && (q.Since == 0 || r.Timestamp.UnixMilli() >= q.Since) && s.filter.Match(r)
-	}}
+	if in == likelyFirst && q.Until > 0 && !q.Oldest && len(q.Rest) == 0 {
+		if s.ranges, err = s.log.DeferAfter(c.Ctx, s.ranges, q.Until); err != nil {
+			return nil, err
+		}
+	}
+
+	filtered := false // whether the filter has seen the last record
+	s.Search = record.Search{Log: s.log, Lookup: lookup, Oldest: q.Oldest}
+	s.Match = func(r *kgo.Record) bool {
+		filtered = c.Ctx.Err() == nil && q.covers(r.Timestamp.UnixMilli())
+		return filtered && s.filter.Match(r)
+	}
+	s.Unreadable = func() bool { return filtered && s.filter.Unreadable() }
 	s.Start(s.ranges, preferred)
 	return s, nil
 }
@@ -116,6 +141,11 @@ func (o Options) admit(c *route.Call) error {
 	return nil
 }
 
+// covers tells whether a timestamp is in the period.
+func (q recordQuery) covers(timestamp int64) bool {
+	return (q.Since == 0 || timestamp >= q.Since) && (q.Until == 0 || timestamp < q.Until)
+}
+
 func (q recordQuery) check(t *observe.Topic) error {
 	isOutside := func(r record.Range) bool { return r.From < 0 || t.Partition(r.Partition) == nil }
 	switch {
@@ -125,7 +155,7 @@ func (q recordQuery) check(t *observe.Topic) error {
 		return route.Invalid("The offset must not be negative.")
 	case q.Partition != nil && t.Partition(*q.Partition) == nil:
 		return route.NotFound("The topic has no partition %d.", *q.Partition)
-	case len(q.Rest) > len(t.Partitions), slices.ContainsFunc(q.Rest, isOutside):
+	case len(q.Rest) > 2*len(t.Partitions), slices.ContainsFunc(q.Rest, isOutside): // A partition may also have a deferred range.
 		return route.Invalid("The topic has changed. Search again.")
 	}
 	return nil
@@ -149,7 +179,7 @@ func (s *recordSearch) findRanges(ctx context.Context, q recordQuery) (err error
 	if len(led) == 0 {
 		return kerr.LeaderNotAvailable
 	}
-	if s.ranges, s.unavailable, err = s.log.Ranges(ctx, led, q.Since, q.Until); err != nil {
+	if s.ranges, s.unavailable, err = s.log.Ranges(ctx, led, q.Since); err != nil {
 		return err
 	}
 	s.unavailable = append(s.unavailable, leaderless...)
@@ -164,14 +194,18 @@ func (s *recordSearch) findRanges(ctx context.Context, q recordQuery) (err error
 }
 
 func (s *recordSearch) progress(u record.Update) recordProgress {
-	return recordProgress{
-		Update: u, Columns: s.filter.Columns(), Undecoded: s.filter.Undecoded,
+	p := recordProgress{
+		Update: u, Columns: s.filter.Columns(), Partitions: len(s.topic.Partitions),
 		Unavailable: s.unavailable, Bytes: s.Bytes, Reached: s.Reached,
 	}
+	if s.decoder.RegistryErr != nil {
+		p.RegistryFailure = fmt.Sprintf("%.300v", s.decoder.RegistryErr)
+	}
+	return p
 }
 
 func (o Options) search(c *route.Call, q recordQuery, send func(recordProgress) error) error {
-	s, err := o.startSearch(c, q)
+	s, err := o.startSearch(c, q, likelyFirst)
 	if err != nil {
 		return err
 	}
@@ -184,7 +218,7 @@ func (o Options) search(c *route.Call, q recordQuery, send func(recordProgress) 
 			return err
 		}
 		wanted -= len(rows)
-		p := s.progress(record.Update{Rows: rows})
+		p := s.progress(record.Update{Rows: rows, Unread: s.Unread})
 		p.Rest, p.Left = s.Rest()
 		p.Total, p.Spellings, p.MayLackStart = total, s.spellings, s.mayLackStart
 		p.Ended = wanted <= 0 || s.Done()
@@ -221,11 +255,17 @@ func (s *recordSearch) nextRows(ctx context.Context, wanted int) (rows []record.
 }
 
 func (o Options) follow(c *route.Call, q recordQuery, send func(recordProgress) error) error {
-	s, err := o.startSearch(c, recordQuery{recordSource: q.recordSource, Key: q.Key, Filter: q.Filter, Partition: q.Partition})
+	s, err := o.startSearch(c, recordQuery{recordSource: q.recordSource, Key: q.Key, Filter: q.Filter, Partition: q.Partition}, byTime)
 	if err != nil {
 		return err
 	}
 	read := slices.DeleteFunc(q.Rest, func(r record.Range) bool { return s.topic.Partition(r.Partition) == nil })
+	if q.Partitions > 0 && q.Partition == nil {
+		// All records of a partition that was added meanwhile are new.
+		for p := q.Partitions; p < len(s.topic.Partitions); p++ {
+			read = slices.Insert(read, 0, record.Range{Partition: int32(p)})
+		}
+	}
 	ranges, leftOut := record.Resume(s.ranges, read)
 	consumer, err := c.NewClient(s.actor, s.log.FollowOptions(ranges)...)
 	if err != nil {
@@ -238,12 +278,29 @@ func (o Options) follow(c *route.Call, q recordQuery, send func(recordProgress) 
 		}
 		p := s.progress(u)
 		p.LeftOut = leftOut
-		return send(p)
+		if err := send(p); err != nil {
+			return err
+		}
+		if q.Partition == nil && hasGrown(c, s.topic) {
+			return errPartitionsAdded
+		}
+		return nil
 	})
 }
 
+// errPartitionsAdded makes the page continue its following with a new request, as it does after any interruption.
+var errPartitionsAdded = route.Fail(http.StatusServiceUnavailable, "Partitions were added to the topic.")
+
+// hasGrown is false while the number of partitions is unknown.
+func hasGrown(c *route.Call, t *observe.Topic) bool {
+	inner, release := c.Within(record.UpdatePeriod)
+	defer release()
+	_, now, err := inner.Topic(t.Name)
+	return err == nil && len(now.Partitions) > len(t.Partitions)
+}
+
 func (o Options) listFields(c *route.Call, in recordSource) ([]string, error) {
-	s, err := o.startSearch(c, recordQuery{recordSource: in})
+	s, err := o.startSearch(c, recordQuery{recordSource: in}, byTime)
 	if err != nil {
 		return nil, err
 	}
@@ -270,7 +327,7 @@ func (o Options) export(c *route.Call, in recordExport, w io.Writer) error {
 	if in.Limit < 0 || in.Limit > record.MaxExportRecords {
 		return route.Invalid("An export has at most %s.", diagnose.Count(record.MaxExportRecords, "record"))
 	}
-	s, err := o.startSearch(c, in.recordQuery)
+	s, err := o.startSearch(c, in.recordQuery, byTime)
 	if err != nil {
 		return err
 	}
@@ -281,7 +338,12 @@ func (o Options) export(c *route.Call, in recordExport, w io.Writer) error {
 	if err != nil {
 		return route.Invalid("The export cannot start: %v.", err)
 	}
-	if err := e.Export(c.Ctx, &s.Search, cmp.Or(in.Limit, record.MaxExportRecords)); err != nil {
+	err = e.Export(c.Ctx, &s.Search, cmp.Or(in.Limit, record.MaxExportRecords))
+	if errors.Is(err, record.ErrRegistry) {
+		return route.Fail(http.StatusServiceUnavailable,
+			"The filter needs a schema that the registry has not given, so the export would be incomplete: %.300v", s.decoder.RegistryErr)
+	}
+	if err != nil {
 		return err
 	}
 	return o.checkResult(c, s)

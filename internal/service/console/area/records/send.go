@@ -5,12 +5,14 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/bytesize"
@@ -67,6 +69,9 @@ func (o Options) send(c *route.Call, in recordsToSend) (*route.Plan, error) {
 	if slices.ContainsFunc(records, bykey.HasCondition) {
 		return nil, route.Invalid("The console does not send the headers of conditions. Use gregor produce --expect.")
 	}
+	if err := checkKeys(c, t.Name, records); err != nil {
+		return nil, err
+	}
 	p := sendPlan(records)
 	p.Summary += finder.describe(true, "Keys") + finder.describe(false, "Values")
 	if encoder.DroppedConditions > 0 {
@@ -82,6 +87,22 @@ func (o Options) send(c *route.Call, in recordsToSend) (*route.Plan, error) {
 		return nil
 	}
 	return p, nil
+}
+
+// checkKeys refuses what the brokers would refuse with a generic error, and only after the records before it.
+func checkKeys(c *route.Call, topic string, records []*kgo.Record) error {
+	keyless := slices.IndexFunc(records, func(r *kgo.Record) bool { return r.Key == nil })
+	if keyless < 0 {
+		return nil
+	}
+	settings, _ := topicSettings(c, topic) // The user of a standalone console may lack the right. The brokers then decide.
+	switch {
+	case !strings.Contains(settings["cleanup.policy"], "compact"):
+		return nil
+	case len(records) == 1:
+		return route.Invalid("The record needs a key, because the topic %s is compacted.", topic)
+	}
+	return route.Invalid("Record %d has no key. Each record needs one, because the topic %s is compacted.", keyless+1, topic)
 }
 
 // invalidRecords makes a sentence of an error.
@@ -110,6 +131,13 @@ func sendPlan(records []*kgo.Record) *route.Plan {
 	p := &route.Plan{
 		Summary: fmt.Sprintf("%s (%s) will be appended to %s.", count, bytesize.Text(int64(size)), records[0].Topic),
 		Done:    "Sent " + count + ".",
+	}
+	if len(records) == 1 && len(records[0].Headers) > 0 {
+		var names []string
+		for _, h := range records[0].Headers {
+			names = append(names, fmt.Sprintf("%.100q", h.Key))
+		}
+		p.Summary += " The names of its headers are " + diagnose.List(names) + "."
 	}
 	if tombstones > 0 {
 		p.Warning = "This sends " + diagnose.Count(tombstones, "tombstone") + ". In a compacted topic a tombstone deletes its key. " +
@@ -184,11 +212,45 @@ func produceRecords(c *route.Call, records []*kgo.Record) error {
 		return err
 	}
 	acknowledged, err := sendAndClose(c.Ctx, sender, records)
-	if err != nil && acknowledged > 0 {
-		return route.Fail(http.StatusBadGateway, "Only %d of %d records were acknowledged, and sending again repeats them. %s",
-			acknowledged, len(records), c.Explain(err).Message)
+	if err != nil {
+		return sendFailure(c.Explain(err), err, acknowledged, records)
 	}
-	return err
+	return nil
+}
+
+// refusals replace the protocol's general texts.
+var refusals = map[*kerr.Error]string{
+	kerr.UnknownTopicOrPartition: "The topic %s or its partition no longer exists.",
+	kerr.UnknownTopicID:          "The topic %s no longer exists.",
+	kerr.MessageTooLarge:         "A record is larger than max.message.bytes of the topic %s.",
+	kerr.InvalidTimestamp:        "A timestamp is outside of message.timestamp.before.max.ms or message.timestamp.after.max.ms of the topic %s.",
+}
+
+// sendFailure says what is known of the records. Unless a broker has refused them, those without an acknowledgement may be in the log.
+func sendFailure(explained *route.Failure, err error, acknowledged int, records []*kgo.Record) *route.Failure {
+	f := *explained
+	code, isKafka := errors.AsType[*kerr.Error](err)
+	isRefusal := isKafka && !code.Retriable
+	if text, known := refusals[code]; known {
+		f.Message, isRefusal = fmt.Sprintf(text, records[0].Topic), true
+	}
+
+	switch {
+	case acknowledged > 0:
+		others := " Others may have been sent too."
+		if isRefusal {
+			others = ""
+		}
+		f.Status = http.StatusBadGateway
+		f.Message = fmt.Sprintf("Only %d of %d records were acknowledged, and sending again repeats them.%s %s",
+			acknowledged, len(records), others, f.Message)
+	case isRefusal:
+	case len(records) == 1:
+		f.Message = "The record may have been sent, but it was not acknowledged. Search for it before you send it again. " + f.Message
+	default:
+		f.Message = "The records may have been sent, but none was acknowledged. Search for them before you send them again. " + f.Message
+	}
+	return &f
 }
 
 // sendAndClose returns the first error of a record, unless the time ran out, which then is the cause.

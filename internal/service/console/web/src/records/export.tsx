@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useEffect, useState } from "preact/hooks";
-import { Button, Checkbox, closeDialog, Dialog, download, Failed, Field, Select, type Failure } from "../parts";
+import { Button, Checkbox, closeDialog, Dialog, download, Facts, Failed, Field, Name, Select, type Failure } from "../parts";
 import type { Query } from "./query";
 
 const hints: Record<string, string> = {
-  jsonl: "The exact bytes. The console can send this file again.",
+  jsonl: "The exact bytes, with the oldest record first. The console can send this file again.",
   xlsx: "Every cell is text, of at most 32,767 characters.",
   csv: "An apostrophe precedes each cell that a spreadsheet would run or convert.",
 };
@@ -17,11 +17,12 @@ export function ExportDialog({ query }: { query: Query }) {
   function save() {
     setState({ busy: true });
     download("records/export", { ...query, limit: Number(limit), format: format == "csv" && exact ? "csv-exact" : format }, `records.${format}`, abort.signal)
-      .then(closeDialog, (error) => setState({ error: error instanceof Error ? { status: 0, message: "The export was interrupted, and nothing was saved." } : error }));
+      .then(closeDialog, (error) => setState({ error: error instanceof Error ? { status: 0, message: "The export was interrupted, and nothing was saved. The connection, a partition or the schema registry may have failed." } : error }));
   }
   const buttons = <><Button onClick={closeDialog}>Cancel</Button><Button submit kind="primary" disabled={state.busy}>{state.busy ? "Exporting…" : "Export"}</Button></>;
   return (
     <Dialog title="Export the matching records" onSubmit={save} buttons={buttons}>
+      {(query.key || query.filter) && <Facts items={[!!query.key && ["Key", <Name text={query.key} />], !!query.filter && ["Filter", <Name text={query.filter} />]]} />}
       <Select label="Format" value={format} onChange={setFormat} hint={hints[format]} options={[["jsonl", "JSON Lines"], ["xlsx", "Spreadsheet (XLSX)"], ["csv", "CSV"]]} />
       {format == "csv" && <Checkbox label="Exact, without apostrophes: only for programs" value={exact} onChange={setExact} />}
       <Field label="Number of records" type="number" placeholder="All" value={limit} onChange={setLimit} hint="An export stops at 100,000 records or 100 MB, and then says so in its last line." />

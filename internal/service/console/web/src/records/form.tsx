@@ -7,8 +7,16 @@ import { orderOf, parseTime, periods, rangeOf, timeText, type Params, type Sourc
 
 const textsOf = ({ key = "", filter = "", offset = "", since, until }: Params) => ({ key, filter, offset, since: timeText(Number(since)), until: timeText(Number(until)) });
 
+interface FormProps {
+  source: Source;
+  partitions: number;
+  onSearch: () => void;
+  /** Gets a function that searches for what is typed, and returns false if that has been searched already. */
+  searchTyped: { current?: () => boolean };
+}
+
 /** Choices apply at once, and what is typed with Enter or the next choice. */
-export function SearchForm({ source, partitions, onSearch }: { source: Source; partitions: number; onSearch: () => void }) {
+export function SearchForm({ source, partitions, onSearch, searchTyped }: FormProps) {
   const { params } = address.use(), applied = textsOf(params), [texts, setTexts] = useState(applied);
   useLayoutEffect(() => setTexts(applied), [JSON.stringify(applied)]);
   const bind = (name: keyof typeof texts) => ({ value: texts[name], onChange: (text: string) => setTexts({ ...texts, [name]: text }) });
@@ -18,6 +26,11 @@ export function SearchForm({ source, partitions, onSearch }: { source: Source; p
     setParams({ ...texts, ...times, order: texts.offset ? order : params.order, record: texts.offset && "none", follow: "", ...change });
     onSearch();
   }
+  searchTyped.current = () => {
+    const differs = JSON.stringify(texts) != JSON.stringify(applied);
+    if (differs) apply({});
+    return differs;
+  };
   const numbers = Array.from({ length: partitions }, (_, i): [string, string] => [String(i), `Partition ${i}`]);
   return (
     <form class="toolbar record-form" role="search" aria-label="Records" onSubmit={(e) => { e.preventDefault(); apply({}); }}>

@@ -84,7 +84,7 @@ function Actions({ at, record, masked }: Shown & { masked: boolean }) {
   return (
     <Menu title="This record" items={[
       !masked && ["Send again…", () => openDialog(<SendDialog topic={at.topic} partition={at.partition} original={{ at, record }} />)],
-      searchable && ["Same key in this topic", () => go(["topics", at.topic, "records"], { key })],
+      searchable && ["Same key in this topic", () => go(["topics", at.topic, "records"], { key, keyFormat: at.keyFormat, valueFormat: at.valueFormat })],
       searchable && ["Same key in other topics", () => go(["records"], { key, topics: at.topic })],
       !masked && ["Move a group here…", () => openDialog(<MoveGroup at={at} record={record} />)],
       ["Copy link", () => copy(location.href)],

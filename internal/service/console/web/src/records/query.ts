@@ -18,7 +18,8 @@ export const formatChoices = Object.entries(formatTitles).slice(0, 6);
 const formats = persistent<Record<string, Source>>("formats", {});
 const nameOf = (topic: string) => `${session.value.cluster}/${topic}`;
 
-export const sourceOf = (topic: string) => formats.value[nameOf(topic)] ?? { topic, keyFormat: "", valueFormat: "" };
+const automatic = (topic: string): Source => ({ topic, keyFormat: "", valueFormat: "" });
+export const sourceOf = (topic: string) => formats.value[nameOf(topic)] ?? automatic(topic);
 
 export function chooseFormat(topic: string, part: "key" | "value", choice: string) {
   const chosen = { [`${part}Format`]: choice };
@@ -26,10 +27,13 @@ export function chooseFormat(topic: string, part: "key" | "value", choice: strin
   setParams(chosen);
 }
 
-/** The formats of a link come before those of the browser, which are added to the URL. */
+/**
+ * The formats of a link come before those of the browser, which are added to the URL. A link with a key or a filter has only its own,
+ * so that it finds the same records for everybody.
+ */
 export function useSource(topic: string, linked: Params): Source {
   formats.use();
-  const kept = sourceOf(topic), { keyFormat = kept.keyFormat, valueFormat = kept.valueFormat } = linked;
+  const kept = linked.key || linked.filter ? automatic(topic) : sourceOf(topic), { keyFormat = kept.keyFormat, valueFormat = kept.valueFormat } = linked;
   useLayoutEffect(() => {
     if (keyFormat != (linked.keyFormat ?? "") || valueFormat != (linked.valueFormat ?? "")) setParams({ keyFormat, valueFormat });
   });

@@ -16,7 +16,8 @@ interface State {
   running: boolean;
   found: number;
   bytes: number;
-  undecoded: number;
+  /** Records that the filter could not read. */
+  unread: number;
   /** Matches that following has not shown, and offsets that it has not read. */
   skipped: number;
   leftOut: number;
@@ -39,7 +40,7 @@ export class Search extends Store<State> {
   paused = () => false;
 
   constructor(readonly query: Query, readonly follows: boolean) {
-    super({ rows: [], held: [], running: true, found: 0, bytes: 0, undecoded: 0, skipped: 0, leftOut: 0, dropped: 0, total: 0 });
+    super({ rows: [], held: [], running: true, found: 0, bytes: 0, unread: 0, skipped: 0, leftOut: 0, dropped: 0, total: 0 });
   }
 
   private update(change: Partial<State>) {
@@ -55,13 +56,13 @@ export class Search extends Store<State> {
   run = async () => {
     this.stop();
     const { signal } = (this.abort = new AbortController()), before = this.value;
-    const rest = this.follows ? Array.from(this.next, ([partition, to]) => ({ partition, from: to, to })) : before.progress?.rest;
+    const rest = this.follows ? Array.from(this.next, ([partition, to]) => ({ partition, from: to, to, deferred: false })) : before.progress?.rest;
     this.update({ running: true, error: undefined });
     try {
-      for await (const p of events(this.follows ? "records/follow" : "records/search", { ...this.query, rest }, signal)) {
+      for await (const p of events(this.follows ? "records/follow" : "records/search", { ...this.query, rest, partitions: before.progress?.partitions }, signal)) {
         for (const { partition, to } of p.read) this.next.set(partition, to);
         this.update({
-          ...this.withRows(p.rows), found: this.value.found + p.rows.length, bytes: before.bytes + p.bytes, undecoded: before.undecoded + p.undecoded,
+          ...this.withRows(p.rows), found: this.value.found + p.rows.length, bytes: before.bytes + p.bytes, unread: before.unread + p.unread,
           skipped: before.skipped + p.skipped, leftOut: before.leftOut + p.leftOut, total: before.total || p.total, running: !p.ended,
           progress: { ...p, unavailable: (!this.follows && before.progress?.unavailable) || p.unavailable }, interrupted: false,
         });

@@ -35,7 +35,8 @@ export function SendDialog(props: { topic: string; partition?: number; original?
   const input = { topic: topic.trim(), key, value, headers, dropHeaders, original: props.original?.at, partition: partition ? Number(partition) : null, timestamp: parseTime(time) };
   const keep = (i: number, on: boolean) => setDropped(on ? dropHeaders.filter((other) => other != i) : [...dropHeaders, i]);
   return (
-    <ChangeDialog wide route="records/send" input={input.topic && (value.text || value.format) ? input : null} title={record ? "Send a record again" : "Send a record"} verb="Send">
+    <ChangeDialog wide route="records/send" input={input.topic && (value.text || value.format) ? input : null} title={record ? "Send a record again" : "Send a record"} verb="Send"
+      unanswered="No response arrived, so the record may have been sent. Search for it before you send it again.">
       <ContentField label="Key" value={key} onChange={setKey} original={record?.key} />
       <ContentField label="Value" value={value} onChange={setValue} original={record?.value} rows={5} />
       {kept.length > 0 && (
@@ -65,7 +66,8 @@ export function SendFileDialog({ topic }: { topic: string }) {
     reader.readAsDataURL(chosen);
   }
   return (
-    <ChangeDialog route="records/send" input={file.base64 ? { topic, file: file.base64, valuesOnly: lines == "values", keep } : null} title="Send a file" verb="Send">
+    <ChangeDialog route="records/send" input={file.base64 ? { topic, file: file.base64, valuesOnly: lines == "values", keep } : null} title="Send a file" verb="Send"
+      unanswered="No response arrived, so the records may have been sent. Search for them before you send them again.">
       <div class="field">
         <label for={id}>File of JSON Lines</label>
         <input id={id} type="file" onChange={(e) => read(e.currentTarget.files?.[0])} />

@@ -15,13 +15,14 @@ const columns: Column<PointRow>[] = [
 ];
 
 function Points(b: BackupsPage) {
-  if (!b.enabled && !b.kept && !b.restore) {
+  if (!b.enabled && !b.kept && !b.restore && !b.taking) {
     return <Empty title="Backups are off">They need gregor.tier.url and gregor.backup.enable=true on all brokers.</Empty>;
   }
   const schedule = !b.enabled ? "Off" : b.interval ? `Every ${format.duration(b.interval)}` : "On request";
   return (
     <>
       {b.restore && <Notice>{format.visible(b.restore)}</Notice>}
+      {b.taking && <Notice>{b.taking}</Notice>}
       {b.failure && <Notice severity="warning">The last point has failed: {format.visible(b.failure)}</Notice>}
       <div class="card strip">
         <Stat title="Newest complete point" value={b.newest > 0 ? format.time(b.newest) : "None"} detail="a restore loses what came later" />

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import {
   address, addTab, Button, changeCount, Checkbox, Empty, Failed, format, Link, Loaded, Loading, Menu, Notice, openDialog, session, setParams, State, Time, useCall,
 } from "../parts";
 import { ExportDialog } from "../records/export";
 import { SearchForm } from "../records/form";
 import { closeRecord, RecordPanel } from "../records/panel";
-import { queryOf, useSource } from "../records/query";
+import { chooseFormat, formatTitles, queryOf, useSource, type Source } from "../records/query";
 import { maxRows, useSearch, type Search } from "../records/search";
 import { SendDialog, SendFileDialog } from "../records/send";
 import { RecordTable } from "../records/table";
@@ -15,14 +15,14 @@ import type { RecordTopic } from "../types/records";
 import "./records.css";
 
 function SearchStatus({ search }: { search: Search }) {
-  const { running, found, bytes, total, progress } = search.value, left = progress?.left ?? total, complete = progress && !left;
+  const { running, found, bytes, total, progress, unread } = search.value, left = progress?.left ?? total, complete = progress && !left;
   const reached = progress && progress.reached > 0 && !search.query.key && <>, {search.query.oldest ? "up" : "back"} to <Time at={progress.reached} /></>;
   return (
     <>
       {!complete && <span class="bar optional"><i style={{ width: `${total && 100 - (100 * left) / total}%` }} /></span>}
       <span class="dim" role="status" aria-busy={running}>
         <b>{format.number(found)} found</b>
-        {complete ? ", search complete" : progress && <> in {format.number(total - left)} of {format.number(total)} offsets{reached}</>}
+        {complete ? (unread || progress.unavailable.length ? ", search ended with gaps" : ", search complete") : progress && <> in {format.number(total - left)} of {format.number(total)} offsets{reached}</>}
         {bytes > 1e7 && `, ${format.bytes(bytes)} read`}{found > maxRows && `; the last ${format.number(maxRows)} are listed`}
       </span>
       {!complete && <Button onClick={running ? search.stop : search.run}>{running ? "Stop" : "Continue"}</Button>}
@@ -55,7 +55,7 @@ function Nothing({ search: { query, follows, value } }: { search: Search }) {
   return <Empty title="No records yet" command={`echo hello | gregor produce ${query.topic}`}><Button onClick={() => openDialog(<SendDialog topic={query.topic!} />)}>Send a record…</Button></Empty>;
 }
 
-function Gaps({ search: { value: { progress, undecoded, leftOut } } }: { search: Search }) {
+function Gaps({ search: { value: { progress, unread, leftOut } } }: { search: Search }) {
   const missing = progress?.unavailable ?? [];
   return (
     <>
@@ -63,8 +63,25 @@ function Gaps({ search: { value: { progress, undecoded, leftOut } } }: { search:
       {leftOut > 0 && <Notice>Following was interrupted, and has left out {format.counted(leftOut, "offset")}. A search finds their records.</Notice>}
       {progress?.spellings && <Notice>The index was searched for keys stored as {progress.spellings}. To find other spellings, type the key into Filter instead.</Notice>}
       {progress?.mayLackStart && <Notice severity="warning">The history of this key may lack its start, because old records of its partition have been deleted.</Notice>}
-      {undecoded > 0 && <Notice>Some records could not be decoded, so their fields were not searched. Such a record gives the reason when it is opened.</Notice>}
+      {unread > 0 && (
+        <Notice severity="warning">
+          The filter could not read {format.counted(unread, "record")}, so matches may be missing.{" "}
+          {progress?.registryFailure ? `The schema registry has failed: ${format.visible(progress.registryFailure)}` : "It can read the fields of JSON, of a registered schema and of a chosen format."}
+        </Notice>
+      )}
     </>
+  );
+}
+
+/** A chosen format decides what a key or a filter finds, so it is shown even if no record is. */
+function ChosenFormats({ source }: { source: Source }) {
+  const chosen = (["key", "value"] as const).filter((part) => source[`${part}Format`]);
+  if (!chosen.length) return null;
+  return (
+    <Notice>
+      <span class="grow">{chosen.map((part) => `${part == "key" ? "Keys" : "Values"} are read as ${formatTitles[source[`${part}Format`]] ?? "an unknown format"}.`).join(" ")}</span>
+      <Button onClick={() => chosen.forEach((part) => chooseFormat(source.topic, part, ""))}>Detect the format</Button>
+    </Notice>
   );
 }
 
@@ -74,26 +91,29 @@ function Description({ text }: { text: string }) {
 }
 
 function Records({ name, topic }: { name: string; topic: RecordTopic }) {
-  const { record, keyFormat, valueFormat, ...params } = address.use().params, source = useSource(name, { keyFormat, valueFormat }), [attempt, setAttempt] = useState(0);
+  const { record, keyFormat, valueFormat, ...params } = address.use().params, source = useSource(name, address.value.params), [attempt, setAttempt] = useState(0);
   const follows = !!params.follow, changes = changeCount.use();
   const search = useSearch(queryOf(source, params), follows, [source, params, attempt, follows || changes]);
   const { rows, progress, error, running } = search.value, columns = progress?.columns ?? [];
   const open = /^(\d{1,9})-(\d+)$/.exec(record ?? `${params.partition}-${params.offset}`);
   search.paused = () => !!open || (scrollY > 40 && rows.length > 0);
+  const searchTyped = useRef<() => boolean>();
+  const openExport = () => openDialog(<ExportDialog query={searchTyped.current!() ? queryOf(source, address.value.params) : search.query} />);
   return (
     <div class={`stack records ${open ? "open" : ""}`}>
       {topic.doc && <Description text={topic.doc} />}
       {topic.masked && <Notice>This is a masked preview. The permission Read on the topic shows all fields.</Notice>}
-      <SearchForm source={source} partitions={topic.partitions} onSearch={() => setAttempt(attempt + 1)} />
+      <SearchForm source={source} partitions={progress?.partitions ?? topic.partitions} onSearch={() => setAttempt(attempt + 1)} searchTyped={searchTyped} />
       <div class="row record-status">
         <div class="row">{!error && (follows ? <FollowStatus search={search} /> : <SearchStatus search={search} />)}</div>
         <div class="row">
           <Checkbox label="Committed only" value={!!params.committed} onChange={(on) => setParams({ committed: on ? 1 : "" })} />
-          {session.value.export && <Button onClick={() => openDialog(<ExportDialog query={search.query} />)}>Export…</Button>}
+          {session.value.export && <Button onClick={openExport}>Export…</Button>}
           <Menu title="Send" items={[["A record…", () => openDialog(<SendDialog topic={name} />)], ["A file…", () => openDialog(<SendFileDialog topic={name} />)]]} />
         </div>
       </div>
       {error && <Failed error={error} retry={error.status == 400 ? undefined : search.run} />}
+      <ChosenFormats source={source} />
       <Gaps search={search} />
       {(!error || rows.length > 0 || open) && (
         <div class="card record-split" onKeyDown={(e) => e.key == "Escape" && open && !document.querySelector(":popover-open") && closeRecord()}>

@@ -5,7 +5,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { address, addScreen, Button, Empty, events, Field, format, Icon, Link, Name, Notice, Page, Select, setParams, Table, Time, useCall, type Failure } from "../parts";
 import { Inline } from "../records/content";
-import { periods, sourceOf, startOf, type Query } from "../records/query";
+import { formatTitles, periods, sourceOf, startOf, type Query } from "../records/query";
 import { connectionLost } from "../records/search";
 import type { Preview } from "../types/records";
 
@@ -13,11 +13,16 @@ const perTopic = 50, maxTopics = 20;
 
 interface Found { rows: (Preview & { topic: string })[]; notes: [string, string][]; searching?: string }
 
-/** Returns why the result is incomplete, or "". */
+/** Returns why the result may be incomplete, or "". */
 async function searchTopic(query: Query, signal: AbortSignal, add: (rows: Preview[]) => void) {
   for await (const p of events("records/search", { ...query, limit: perTopic }, signal)) {
     add(p.rows);
-    if (p.ended) return p.unavailable.length ? "Some partitions are not available." : p.left ? `Only ${perTopic} records are listed.` : "";
+    if (!p.ended) continue;
+    return [
+      p.unavailable.length && "Some partitions are not available.", p.left && `Only ${perTopic} records are listed.`,
+      p.unread && `The keys of ${format.counted(p.unread, "record")} could not be read.`,
+      query.keyFormat && `Keys are read as ${formatTitles[query.keyFormat]}, as you have chosen for this topic.`,
+    ].filter(Boolean).join(" ");
   }
   throw connectionLost;
 }
@@ -73,7 +78,7 @@ function KeyScreen() {
         </div>
       )}
       {topics.length > maxTopics && <Notice severity="warning">Only the first {maxTopics} topics are searched.</Notice>}
-      {notes.map(([topic, note]) => <Notice><span><Link to={["topics", topic, "records"]} params={{ key, range }} />: {note}</span></Notice>)}
+      {notes.map(([topic, note]) => <Notice><span><Link to={["topics", topic, "records"]} params={{ key, range, keyFormat: sourceOf(topic).keyFormat }} />: {note}</span></Notice>)}
       <Table label="Records" rows={rows} empty={<Empty title={!ready ? "Enter a key and add the topics to search" : searching ? "Searching…" : "No record has this key"} />} columns={[
         { title: "Time", width: 200, optional: true, cell: (r) => <Time at={r.time} precision="ms" /> },
         { title: "Topic", width: 170, cell: (r) => <Link to={["topics", r.topic, "records"]} params={{ partition: r.partition, offset: r.offset }} /> },
