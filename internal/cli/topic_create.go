@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -58,8 +59,20 @@ func (s topicShape) like(ctx context.Context, c *command.Connection, cl *kgo.Cli
 		}
 	}
 	maps.Copy(copied, s.settings)
+	_, hasChosenGroups := s.settings[config.TopicRetentionGroups]
+	if groups := config.GroupRetentionOf(settings.Own).Groups; len(groups) > 0 && !hasChosenGroups {
+		warn(c, inheritedGroupsWarning(model, names, groups))
+	}
 	s.settings = copied
 	return s, nil
+}
+
+// inheritedGroupsWarning is for new topics that take gregor.retention.groups from their model. Leaving the setting out instead would
+// let retention.ms delete the copies of the old records that the model has kept for these groups.
+func inheritedGroupsWarning(model string, names, groups []string) string {
+	return fmt.Sprintf("%s has %s=%s, so retention also waits for these groups in %s, and deletes no record there that they have not "+
+		"finished. For plain retention, add -c %[2]s= -c %[5]s=-1",
+		model, config.TopicRetentionGroups, strings.Join(groups, ","), strings.Join(names, ", "), config.TopicRetentionFinishedMs)
 }
 
 // fitFlushReplicas removes gregor.flush.replicas=all-but-one from the model's settings, if the new topics cannot have it. A value
@@ -98,8 +111,9 @@ func topicCreate(c *command.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create TOPIC...", Short: "create topics", Args: cobra.MinimumNArgs(1),
 		Long: "Create topics. With --queue, the topic keeps each job until the share group has finished it, and for a\n" +
-			"day longer. The group starts with the oldest job, retries after a delay, and copies failed jobs to a\n" +
-			"dead-letter topic. The command prints these settings, and you can repeat it after an interruption.",
+			"day longer. The group is created with the topic. It starts with the oldest job, retries after a delay, and\n" +
+			"copies failed jobs to a dead-letter topic. The command prints these settings, and you can repeat it after\n" +
+			"an interruption.",
 		Example: "  gregor topic create orders -p 12\n  gregor topic create users -p 3 -c cleanup.policy=compact\n" +
 			"  gregor topic create clicks --if-not-exists -c retention.ms=7d -c retention.bytes=10GiB\n" +
 			"  gregor topic create orders-copy --like orders\n  gregor topic create jobs --queue workers",
@@ -156,7 +170,7 @@ func topicCreate(c *command.Connection) *cobra.Command {
 	}
 
 	cmd.Flags().Int32VarP(&shape.partitions, "partitions", "p", -1, "partitions of each; -1 for the broker's num.partitions")
-	cmd.Flags().Int16VarP(&shape.replicas, "replicas", "r", -1, "replicas of each partition; -1 for the broker's default")
+	cmd.Flags().Int16VarP(&shape.replicas, "replicas", "r", -1, "replicas of each partition; -1 for the broker's default, which --queue raises to 3 if it can")
 	cmd.Flags().StringArrayVarP(&configs, "config", "c", nil, "name=value of the topic; may be repeated")
 	cmd.Flags().StringVar(&like, "like", "", "topic whose partitions, replicas and settings are taken, unless -p, -r or -c gives others")
 	_ = cmd.RegisterFlagCompletionFunc("like", c.CompleteTopics)

@@ -23,6 +23,7 @@ import (
 
 // queueCreation is one run of gregor topic create --queue. It lets the brokers check every step before it takes the first. It creates
 // the queue's topic last, so that no job arrives before the rest is ready, and so that another run completes an interrupted one.
+// The brokers create the share group when they see that topic, so no step is left that an interruption could leave out.
 type queueCreation struct {
 	*command.Connection
 	topic, group string
@@ -30,6 +31,8 @@ type queueCreation struct {
 	ifNotExists  bool
 
 	settings queue.Settings // of the queue's topic
+	// created is set when the queue's topic has been created.
+	created kadm.CreateTopicResponse
 }
 
 func (q *queueCreation) run(ctx context.Context) (err error) {
@@ -41,7 +44,32 @@ func (q *queueCreation) run(ctx context.Context) (err error) {
 	if err != nil {
 		return command.Usage(err)
 	}
-	return q.WithRequests(ctx, q.create)
+	if err := q.WithRequests(ctx, q.create); err != nil || q.created.Topic == "" {
+		return err
+	}
+
+	err = q.Quiet().WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
+		return queue.AwaitStart(ctx, cl, q.topic, q.created.NumPartitions, q.group)
+	})
+	if err != nil {
+		warn(q.Connection, fmt.Sprintf("The group %s has no start offsets in %s yet: %s. An older broker leaves them to the first worker, "+
+			"so start a worker before you send jobs.", q.group, q.topic, strings.TrimSuffix(client.ErrorText(err), ".")))
+	}
+	return nil
+}
+
+// chooseReplicas raises the brokers' default to queue.SafeReplicas if they accept that. They also count brokers that are down.
+func (q *queueCreation) chooseReplicas(ctx context.Context, adm *kadm.Client, byDefault queue.Topic) (int16, error) {
+	if q.shape.replicas != -1 || byDefault.Replicas >= queue.SafeReplicas {
+		return byDefault.Replicas, nil
+	}
+	raised := byDefault
+	raised.Replicas = queue.SafeReplicas
+	checked, err := createOne(ctx, adm.ValidateCreateTopics, raised, q.shape.partitions)
+	if errors.Is(checked.Err, kerr.InvalidReplicationFactor) || errors.Is(checked.Err, kerr.PolicyViolation) {
+		return byDefault.Replicas, nil
+	}
+	return raised.Replicas, err
 }
 
 func (q *queueCreation) create(ctx context.Context, cl *kgo.Client) error {
@@ -58,6 +86,9 @@ func (q *queueCreation) create(ctx context.Context, cl *kgo.Client) error {
 		return fmt.Errorf("the replicas and the settings that %s would get cannot be read, which needs DescribeConfigs on it", q.topic)
 	}
 	topic.Replicas = checked.ReplicationFactor
+	if topic.Replicas, err = q.chooseReplicas(ctx, adm, topic); err != nil {
+		return err
+	}
 
 	limited := topic
 	limited.Settings = retention.Change{"max.message.bytes": limit}.ApplyTo(q.settings)
@@ -65,6 +96,7 @@ func (q *queueCreation) create(ctx context.Context, cl *kgo.Client) error {
 	if err != nil {
 		return err
 	}
+	facts.HasDefaultReplicas = q.shape.replicas == -1
 	plan := facts.Plan()
 	if len(plan.Conflicts) > 0 {
 		return errors.New("nothing was changed, because the queue could lose jobs:\n" + escapedLines(plan.Conflicts))
@@ -81,7 +113,8 @@ func (q *queueCreation) create(ctx context.Context, cl *kgo.Client) error {
 	if err != nil {
 		return fmt.Errorf("the queue may be incomplete, and another run completes it: %w", err)
 	}
-	return q.print(created, facts, plan)
+	q.created = created
+	return q.print(facts, plan)
 }
 
 type preparation bool
@@ -151,7 +184,10 @@ func escapedLines(lines []string) string {
 	return strings.Join(indented, "\n")
 }
 
-func (q *queueCreation) print(created kadm.CreateTopicResponse, facts queue.Facts, plan queue.Plan) error {
+func (q *queueCreation) print(facts queue.Facts, plan queue.Plan) error {
+	for _, warning := range plan.Warnings {
+		warn(q.Connection, warning)
+	}
 	if facts.IsPrefixHidden {
 		warn(q.Connection, fmt.Sprintf("You may not read the brokers' %s. Unless %s begins with it, failed jobs wait in the queue.",
 			dlq.BrokerPrefix, plan.DeadLetters.Name))
@@ -164,12 +200,16 @@ func (q *queueCreation) print(created kadm.CreateTopicResponse, facts queue.Fact
 			dead.Settings[name] = facts.DeadLetters.Settings[name]
 		}
 	}
-	result := createdResult(created)
+	shape := command.Counted(q.created.NumPartitions, "partition", "partitions")
+	if q.created.ReplicationFactor > 1 {
+		shape += fmt.Sprintf(" and %d replicas", q.created.ReplicationFactor)
+	}
+	result := createdResult(q.created)
 	result["config"], result["group"], result["group_config"] = q.settings, q.group, plan.OfGroup
 	result["dead_letter_topic"], result["dead_letter_config"] = dead.Name, dead.Settings
 	return q.PrintResult(result, "%s the dead-letter topic %s\n%s\nconfigured the share group %s\n%s\ncreated %s with %s\n%s",
 		verb, dead.Name, settingLines(dead.Settings), command.EscapeControls(q.group), settingLines(plan.OfGroup),
-		q.topic, command.Counted(created.NumPartitions, "partition", "partitions"), settingLines(q.settings))
+		q.topic, shape, settingLines(q.settings))
 }
 
 func settingLines(settings queue.Settings) string {

@@ -37,7 +37,7 @@ func (co *coordination) startGroups() {
 		OffsetRetention: b.Offsets.Retention, RetentionCheck: b.Offsets.RetentionCheck, MaxMetadata: b.Offsets.MetadataMaxBytes,
 	}
 	co.groups = coord.New(coord.Config[*group.Shard]{
-		New:          func(int32) *group.Shard { return group.New(shard) },
+		New:          func(partition int32) *group.Shard { return group.NewOfPartition(shard, partition) },
 		WriteTimeout: b.Offsets.CommitTimeout, LoadBytes: b.Offsets.LoadBufferBytes, Codec: batch.Codec(b.Offsets.Codec),
 		Events: co.groupEvents(), Now: co.now, Effect: co.groupEffect,
 	})

@@ -97,7 +97,7 @@ func (co *coordination) prunedShareState(yield func(int32, int64) bool) {
 	}
 }
 
-// changeShareState runs a change that a heartbeat has begun. After an error a later one begins it again.
+// changeShareState runs a change that a group has begun by itself. After an error the group begins it again.
 func (co *coordination) changeShareState(c *sharegroup.StateChange) {
 	co.topics.Background(func(ctx context.Context) {
 		if _, err := co.shareGroupAPI.ChangeState(ctx, c); err != nil {

@@ -27,7 +27,12 @@ const (
 	retryDelay  = "gregor.share.retry.delay.ms"
 	maxBytes    = "max.message.bytes"
 	minISR      = "min.insync.replicas"
+	isolation   = "share.isolation.level"
+	schedule    = "gregor.share.schedule.enable"
 )
+
+// SafeReplicas is the least number of replicas of a queue, unless the user chooses a number or the cluster cannot have that many.
+const SafeReplicas = 3
 
 // Settings are values by name.
 type Settings = map[string]string
@@ -72,7 +77,11 @@ func isLimit(value string) bool {
 type Facts struct {
 	// Queue has the replicas, the own settings and the max.message.bytes of its topic.
 	Queue Topic
-	Group string
+	// HasDefaultReplicas says that the user has not chosen the queue's replicas.
+	HasDefaultReplicas bool
+
+	Group       string
+	GroupExists bool
 	// OfGroup has the group's own settings.
 	OfGroup Settings
 	// Prefix is the value of dlq.BrokerPrefix. It is empty if IsPrefixHidden, which says that the user may not read it.
@@ -101,18 +110,37 @@ type Plan struct {
 	OfGroup, GroupChanges Settings
 	// Conflicts has a line for each existing setting that would lose jobs. The plan is void unless it is empty.
 	Conflicts []string
+	// Warnings has a sentence for each weakness that the plan leaves as it is.
+	Warnings []string
 }
 
 // Plan adds to the group's own settings, and replaces none. It needs no share.auto.offset.reset, which would also apply to the group's
-// other topics: a group that a topic names starts with the oldest record.
+// other topics: a group that a topic names starts with the oldest record. Only a new group gets the settings that change which records are
+// delivered, because the workers of an existing one may rely on getting all.
 func (f Facts) Plan() Plan {
 	p := Plan{DeadLetters: f.plannedDeadLetters(), OfGroup: Settings{}}
 	p.GroupChanges = Settings{dlq.GroupTopic: p.DeadLetters.Name, dlq.GroupCopies: "true", retryDelay: retryDelayMs}
+	if !f.GroupExists {
+		p.GroupChanges[isolation], p.GroupChanges[schedule] = "read_committed", "true"
+	}
 	maps.Copy(p.OfGroup, p.GroupChanges)
 	maps.Copy(p.OfGroup, f.OfGroup)
 	maps.DeleteFunc(p.GroupChanges, func(name, _ string) bool { _, isOwn := f.OfGroup[name]; return isOwn })
 
 	p.Conflicts = append(f.groupConflicts(), f.deadLetterConflicts(p.DeadLetters)...)
+	if _, isSet := p.OfGroup[isolation]; !isSet {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The group %s exists already, and also runs the jobs of aborted transactions. "+
+			"To prevent that, set its %s=read_committed.", f.Group, isolation))
+	}
+	if f.DeadLetters != nil && f.DeadLetters.Replicas < f.Queue.Replicas {
+		fewer := fmt.Sprintf("dead-letter topic %s has fewer replicas than the queue, %d instead of %d",
+			p.DeadLetters.Name, f.DeadLetters.Replicas, f.Queue.Replicas)
+		if f.HasDefaultReplicas {
+			p.Warnings = append(p.Warnings, "The "+fewer+".")
+		} else {
+			p.Conflicts = append(p.Conflicts, "the "+fewer)
+		}
+	}
 	return p
 }
 
@@ -169,9 +197,6 @@ func (f Facts) deadLetterConflicts(want Topic) (conflicts []string) {
 	room, _ := config.Integer(have.Settings[maxBytes])
 	if needed, _ := config.Integer(want.Settings[maxBytes]); room < needed {
 		add("has %s=%d, so it gets no copy of a large job; set %d", maxBytes, room, needed)
-	}
-	if have.Replicas < want.Replicas {
-		add("has fewer replicas than the queue, %d instead of %d", have.Replicas, want.Replicas)
 	}
 	return conflicts
 }

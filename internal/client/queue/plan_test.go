@@ -92,3 +92,25 @@ func TestTopicSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANewGroupGetsSettingsThatChangeWhatIsDelivered(t *testing.T) {
+	f := newFacts()
+	p := f.Plan()
+	assert.Equal(t, "a new group", []string{p.GroupChanges[isolation], p.GroupChanges[schedule]}, []string{"read_committed", "true"})
+	assert.Equal(t, "its warnings", len(p.Warnings), 0)
+
+	f.GroupExists = true
+	p = f.Plan()
+	assert.Equal(t, "an existing group", p.GroupChanges[isolation]+p.GroupChanges[schedule], "")
+	assert.Equal(t, "its warnings", len(p.Warnings), 1)
+}
+
+func TestFewerReplicasOfDeadLettersAreAWarningUnlessTheUserHasChosenMore(t *testing.T) {
+	f := newFacts()
+	existing := f.Plan().DeadLetters
+	existing.Replicas = 1
+	f.DeadLetters, f.HasDefaultReplicas = &existing, true
+	p := f.Plan()
+	assert.Equal(t, "conflicts", len(p.Conflicts), 0)
+	assert.Equal(t, "warnings", p.Warnings, []string{"The dead-letter topic dead.jobs has fewer replicas than the queue, 1 instead of 3."})
+}

@@ -7,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/wait"
+	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/deadletters"
 	"gregor/internal/client/retention"
@@ -55,6 +58,7 @@ func (f *Facts) readGroup(ctx context.Context, cl *kgo.Client) error {
 		if err := g.CheckShare(); err != nil {
 			return err
 		}
+		f.GroupExists = true
 	}
 
 	settings, err := admin.GroupSettings(ctx, cl, f.Group)
@@ -96,6 +100,27 @@ func readTopic(ctx context.Context, cl *kgo.Client, name string) (*Topic, error)
 	maps.Copy(settings.Inherited, settings.Own)
 	return &Topic{Name: name, Replicas: int16(usage.Replicas(described[name])), Settings: settings.Inherited}, described[name].Err
 }
+
+// AwaitStart returns when the group has a start offset in each of the partitions of a new queue. The group's coordinator creates the group
+// and these offsets by itself, as soon as it learns of the topic.
+func AwaitStart(ctx context.Context, cl *kgo.Client, topic string, partitions int32, group string) error {
+	isPending := func(err error) bool { return errors.Is(err, errNotStarted) || client.IsRetriable(err) }
+	return wait.Retry(ctx, wait.Backoff{First: 10 * time.Millisecond, Longest: 200 * time.Millisecond}, isPending, func() error {
+		described, err := kadm.NewClient(cl).DescribeShareGroupOffsets(ctx, group)
+		if err != nil {
+			return err
+		}
+		if err := described[group].Err; err != nil {
+			return err
+		}
+		if len(described[group].Offsets[topic]) < int(partitions) {
+			return errNotStarted
+		}
+		return nil
+	})
+}
+
+var errNotStarted = errors.New("its coordinator has not stored them")
 
 // Risks returns a line for each reason why an existing topic and a group can lose jobs.
 func Risks(ctx context.Context, cl *kgo.Client, topic, group string) ([]string, error) {

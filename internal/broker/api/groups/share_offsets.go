@@ -33,7 +33,11 @@ func (g *ShareGroups) ChangeState(ctx context.Context, change *sharegroup.StateC
 	}
 	w := api.StopwatchOf(ctx)
 	w.Pause()
-	outcomes := g.State(ctx, change.Ops)
+	ops := change.Ops
+	if !change.IsReset() {
+		ops = g.withLogStarts(ctx, ops)
+	}
+	outcomes := g.State(ctx, ops)
 	w.Resume()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), outcomeTimeout)
 	defer cancel()

@@ -28,6 +28,8 @@ func (s *Shard) MetadataChanged(now time.Time, c coord.MetadataChange) coord.Res
 		s.planRewrites(now)
 	}
 
+	s.noteQueues(c)
+
 	r := s.followTopics(c)
 	if s.noteAddedPartitions(c) {
 		// These offsets precede the new assignments in the log, which would hide the growth from a later coordinator.

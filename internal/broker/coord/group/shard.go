@@ -90,6 +90,7 @@ type Shard struct {
 	// incomplete: records were lost.
 	incomplete bool
 	added      addedPartitions
+	queues     queues
 	stats      Stats
 }
 
@@ -229,6 +230,7 @@ func (s *Shard) NoOp() coord.Record { return offsetTombstone("", "", -1) }
 // changeGroup applies the change in the record at offset at to a group.
 func (s *Shard) changeGroup(at int64, e *entry, change groupChange) {
 	s.setGroup(e, change(e.group, Written))
+	s.queues.groupChanged(e.id)
 	if e.conversion != nil {
 		e.begin()
 		s.setTimer(e)
@@ -342,7 +344,7 @@ func (s *Shard) setTimer(e *entry) {
 // Next is when Tick is to be called.
 func (s *Shard) Next() time.Time {
 	next := s.expire
-	for _, at := range [...]time.Time{s.timers.Next(), s.added.retryAt} {
+	for _, at := range [...]time.Time{s.timers.Next(), s.added.retryAt, s.queues.checkAt} {
 		if !at.IsZero() && (next.IsZero() || at.Before(next)) {
 			next = at
 		}
@@ -350,10 +352,13 @@ func (s *Shard) Next() time.Time {
 	return next
 }
 
-// Tick writes the offsets of added partitions, fires the timers of groups, or deletes expired offsets.
+// Tick writes the offsets of added partitions or of queues, fires the timers of groups, or deletes expired offsets.
 func (s *Shard) Tick(now time.Time) coord.Result {
 	if at := s.added.retryAt; !at.IsZero() && !at.After(now) {
 		return s.startAddedPartitions(now)
+	}
+	if at := s.queues.checkAt; !at.IsZero() && !at.After(now) {
+		return s.startQueues(now)
 	}
 
 	var r coord.Result

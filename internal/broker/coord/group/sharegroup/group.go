@@ -76,6 +76,10 @@ type live struct {
 	failed     bool                 // the last change
 	history    rebalance.History
 	rebalances int64 // that ended
+
+	// pause is how long StartQueues waits after the last change, and pausedUntil is when that ends.
+	pause       time.Duration
+	pausedUntil time.Time
 }
 
 // New makes an empty group. image returns the metadata in force.

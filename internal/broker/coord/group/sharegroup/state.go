@@ -5,6 +5,7 @@ package sharegroup
 import (
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,6 +30,9 @@ type StateChange struct {
 	deadline time.Time
 	reset    bool // an administrator has chosen the start offsets
 }
+
+// IsReset tells whether an administrator has chosen the start offsets. Only other changes have LogStart.
+func (c *StateChange) IsReset() bool { return c.reset }
 
 func (g *Group) changing(now time.Time) bool {
 	return g.live.change != nil && now.Before(g.live.change.deadline)
@@ -72,7 +76,7 @@ func (g *Group) initializeOp(topic meta.UUID, index int32, start int64) share.Op
 	return share.Op{Kind: share.Initialize, Key: key, State: share.State{StateEpoch: g.epoch, Start: start}}
 }
 
-// initialize has the state of subscribed partitions created, and tells whether all have one already.
+// initialize has the state of the partitions created, and tells whether all have one already.
 func (s *step) initialize(view assign.TopicView) bool {
 	if s.changing(s.now) {
 		return false
@@ -81,7 +85,9 @@ func (s *step) initialize(view assign.TopicView) bool {
 	var ops []share.Op
 	for _, t := range view {
 		start := int64(-1) // the partition's leader applies share.auto.offset.reset
-		if len(s.topics.initialized[t.ID]) > 0 {
+		if s.isQueue(s.image().TopicByID(t.ID)) {
+			start = LogStart
+		} else if len(s.topics.initialized[t.ID]) > 0 {
 			start = 0 // the partition was added, and may have records already (KAFKA-20742)
 		}
 		for index := range t.Partitions {
@@ -160,6 +166,7 @@ func (g *Group) StateChanged(now time.Time, c *StateChange, outcomes []share.Out
 	}
 	done, err := c.completed(outcomes)
 	g.live.change, g.live.failed = nil, err != nil
+	g.pauseQueues(now, c.Ops[0].Kind == share.Delete)
 	s := g.begin(now)
 	s.result.Reply = true
 	if err != nil {
@@ -176,7 +183,7 @@ func (g *Group) StateChanged(now time.Time, c *StateChange, outcomes []share.Out
 			t.initialized.add(done)
 			t.initializing.subtract(t.initialized)
 		})
-		if s.HasMembers() {
+		if slices.ContainsFunc(s.subscribed(), func(t assign.Topic) bool { return done[t.ID] != nil }) {
 			s.because(rebalance.Topics, "", "partitions were initialized")
 			if s.epoch <= s.target.Epoch { // An epoch that still waits for its target serves as well.
 				s.raiseEpoch()
