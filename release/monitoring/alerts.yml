@@ -211,6 +211,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write dead-letter records."
           description: "The broker's log has the reason."
+      - alert: GregorDeadLettersWait
+        expr: max by (job, consumergroup, topic) (gregor_group_dead_letter_records) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} failed jobs of the group {{ $labels.consumergroup }} wait in {{ $labels.topic }}."
+          description: "Send them back with gregor group redrive, or delete them with gregor topic trim."
       - alert: GregorJobsDiscarded
         expr: increase(gregor_share_discarded_records_total[10m]) > 0
         labels: {severity: warning}

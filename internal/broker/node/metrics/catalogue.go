@@ -179,6 +179,7 @@ const (
 	groupUnsubscribed = "gregor_group_topic_unsubscribed"
 	groupBeyondEnd    = "gregor_group_beyond_end_partitions"
 	groupMissed       = "gregor_group_deleted_unread_records"
+	groupDeadLetters  = "gregor_group_dead_letter_records"
 )
 
 var (
@@ -340,9 +341,9 @@ var brokerRows = []row{
 	{topicReplicas, gauge, byPartition, "Replicas of a partition.", kafkaExporter},
 	{topicISR, gauge, byPartition, "In-sync replicas of a partition.", kafkaExporter},
 	{topicUnderRepl, gauge, byPartition, "1 when a partition has fewer in-sync replicas than replicas.", kafkaExporter},
-	{groupOffset, gauge, byGroup, "Offset that a group committed; -1 if it has offsets only in other partitions of the topic.", kafkaExporter},
+	{groupOffset, gauge, byGroup, "Offset that a group committed; -1 if it has offsets only in other partitions of the topic. For a share group, its start offset plus the later records that it has finished.", kafkaExporter},
 	{groupOffsetSum, gauge, []string{"consumergroup", "topic"}, "The same, summed over the topic.", kafkaExporter},
-	{groupLag, gauge, byGroup, "Records between a group's committed offset and the high watermark; -1 without a committed offset.", kafkaExporter},
+	{groupLag, gauge, byGroup, "Records between a group's committed offset and the high watermark; -1 without a committed offset. For a share group, its unfinished records.", kafkaExporter},
 	{groupLagSum, gauge, []string{"consumergroup", "topic"}, "The same, summed over the topic.", kafkaExporter},
 	{groupMembers, gauge, []string{"consumergroup"}, "Members of a group.", kafkaExporter},
 	{partitionsLeft, gauge, nil, "Partitions without series of their own, for gregor.metrics.partition.limit.", ""},
@@ -351,5 +352,6 @@ var brokerRows = []row{
 	{groupLagUnknown, gauge, []string{"consumergroup", "topic"}, "Partitions that the lag lacks, because no leader has answered; absent when there are none.", ""},
 	{groupUnsubscribed, gauge, []string{"consumergroup", "topic"}, "1 for a topic in which a group has offsets, and to which none of its members subscribes.", ""},
 	{groupBeyondEnd, gauge, []string{"consumergroup", "topic"}, "Partitions in which a group's committed offset is beyond the end of the log; absent when there are none.", ""},
+	{groupDeadLetters, gauge, []string{"consumergroup", "topic"}, "Records in a share group's dead-letter topic that no redrive of the group has handled.", ""},
 	{groupMissed, gauge, []string{"consumergroup", "topic"}, "Records that were deleted before a group had committed or finished them; absent when there are none. For a share group, add up the brokers.", ""},
 }

@@ -17,6 +17,7 @@ import (
 
 // Groups are those that this node coordinates.
 type Groups struct {
+	// All has commits for share groups too: their start offsets plus the later records that are finished.
 	All []activity.Group
 	// Incomplete reports that a coordinator is loading or has not answered.
 	Incomplete bool
@@ -27,7 +28,11 @@ type Groups struct {
 	LogEnds func([]Partition) map[Partition]map[int32]int64
 	// DeletedJobs is activity.Node.DeletedJobs.
 	DeletedJobs []activity.DeletedJobs
+	// DeadLetters has the share groups whose redrives keep their progress on this node.
+	DeadLetters []DeadLetters
 }
+
+const shareType = "share"
 
 // Partition names a partition.
 type Partition struct {
@@ -42,7 +47,7 @@ type Range struct{ Start, End int64 }
 type position struct {
 	group, topic string
 	offsets      []int64
-	left         bool
+	left, share  bool
 }
 
 func (c *collection) groups() {
@@ -67,11 +72,12 @@ func (c *collection) groups() {
 		}
 	}
 	c.send(groupsLeftOut, float64(len(rest)))
-	if len(positions) == 0 {
+	if len(positions)+len(groups.DeadLetters) == 0 {
 		return
 	}
 
-	ranges := groups.Ranges(partitionsOf(positions))
+	ranges := groups.Ranges(partitionsOf(positions, groups.DeadLetters))
+	c.deadLetters(groups.DeadLetters, ranges)
 	for _, p := range positions {
 		c.position(p, ranges)
 	}
@@ -118,7 +124,8 @@ func (p position) aboveEnd(ranges map[Partition]Range) (all []Partition) {
 func (c *collection) deletedJobs(groups Groups) {
 	for _, d := range groups.DeletedJobs {
 		// A consumer group may have taken the name of a deleted share group, and a series must not be sent twice.
-		if !slices.ContainsFunc(groups.All, func(g activity.Group) bool { return g.ID == d.Group && len(g.Commits) > 0 }) {
+		hasTaken := func(g activity.Group) bool { return g.ID == d.Group && g.Type != shareType && len(g.Commits) > 0 }
+		if !slices.ContainsFunc(groups.All, hasTaken) {
 			c.send(groupMissed, float64(d.Records), "consumergroup", d.Group, "topic", d.Topic)
 		}
 	}
@@ -154,7 +161,7 @@ func positionsOf(g activity.Group, img *meta.Image) map[string]position {
 		}
 		if _, known := byTopic[commit.Topic]; !known {
 			byTopic[commit.Topic] = position{
-				group: g.ID, topic: commit.Topic, left: slices.Contains(g.Left, commit.Topic),
+				group: g.ID, topic: commit.Topic, left: slices.Contains(g.Left, commit.Topic), share: g.Type == shareType,
 				offsets: slices.Repeat([]int64{diagnosis.Unknown}, img.Topic(commit.Topic).Len()),
 			}
 		}
@@ -163,9 +170,12 @@ func positionsOf(g activity.Group, img *meta.Image) map[string]position {
 	return byTopic
 }
 
-// partitionsOf returns each partition of the positions once, in order.
-func partitionsOf(positions []position) (all []Partition) {
+// partitionsOf returns each partition of the positions and of the dead-letter topics once, in order.
+func partitionsOf(positions []position, deadLetters []DeadLetters) (all []Partition) {
 	counts := map[string]int{}
+	for _, d := range deadLetters {
+		counts[d.Topic] = len(d.Redriven)
+	}
 	for _, p := range positions {
 		counts[p.topic] = len(p.offsets)
 	}
@@ -207,7 +217,7 @@ func (c *collection) position(p position, ranges map[Partition]Range) {
 	}
 	if p.left {
 		c.send(groupUnsubscribed, 1, labels...)
-	} else if missed > 0 {
+	} else if missed > 0 && !p.share { // deletedJobs has the losses of share groups.
 		c.send(groupMissed, float64(missed), labels...)
 	}
 }
@@ -224,7 +234,9 @@ func (c *collection) groupCounts(all []activity.Group) {
 		}
 		byType[kind][g.State]++
 		totals[kind]++
-		offsets += len(g.Commits)
+		if kind != shareType {
+			offsets += len(g.Commits)
+		}
 	}
 
 	c.send(groupCount, float64(len(all)))

@@ -26,16 +26,21 @@ const (
 
 // readGroups returns the groups of the coordinators on this node that answer in time, and whether all did.
 func (r *Reporter) readGroups(ctx context.Context, pace *Pacer) (groups []activity.Group, complete bool) {
+	return readGroupShards(ctx, r, pace, func(s *group.Shard) []activity.Group { return s.Report(time.Now()) })
+}
+
+// readGroupShards joins what read returns for the coordinators on this node that answer in time, and tells whether all did.
+func readGroupShards[T any](ctx context.Context, r *Reporter, pace *Pacer, read func(*group.Shard) []T) (all []T, complete bool) {
 	timeout := shardTimeout
 	if r.diskHangs() {
 		timeout = hungShardTimeout
 	}
-	return readShards(r.cfg.Groups.Owned(), pace, func(partition int32) ([]activity.Group, error) {
+	return readShards(r.cfg.Groups.Owned(), pace, func(partition int32) ([]T, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 
-		var found []activity.Group
-		if err := r.cfg.Groups.Read(ctx, partition, func(s *group.Shard) { found = s.Report(time.Now()) }); err != nil {
+		var found []T
+		if err := r.cfg.Groups.Read(ctx, partition, func(s *group.Shard) { found = read(s) }); err != nil {
 			return nil, err // The read may still run, so found must not be used.
 		}
 		return found, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/coord/group"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/broker/replica"
@@ -28,8 +29,32 @@ const (
 
 // GroupMetrics implements metrics.Sources.Groups.
 func (r *Reporter) GroupMetrics() metrics.Groups {
-	groups, complete := r.readGroups(context.Background(), &Pacer{})
-	return metrics.Groups{All: groups, Incomplete: !complete, Ranges: r.ranges, LogEnds: r.logEnds, DeletedJobs: r.deletedJobs(nil)}
+	type ofShard struct {
+		groups      []activity.Group
+		shared      []group.SharedTopic
+		deadLetters []metrics.DeadLetters
+	}
+	deadLetterTopics := group.DeadLetterTopics(r.cfg.Image())
+	shards, complete := readGroupShards(context.Background(), r, &Pacer{}, func(s *group.Shard) []ofShard {
+		found := ofShard{groups: s.Report(time.Now()), shared: s.SharedTopics()}
+		for id, t := range deadLetterTopics {
+			if progress := s.Redriven(id, t); progress != nil {
+				found.deadLetters = append(found.deadLetters, metrics.DeadLetters{Group: id, Topic: t.Name, Redriven: progress})
+			}
+		}
+		return []ofShard{found}
+	})
+
+	all := metrics.Groups{Ranges: r.ranges, LogEnds: r.logEnds, DeletedJobs: r.deletedJobs(nil)}
+	var shared []group.SharedTopic
+	for _, s := range shards {
+		all.All = append(all.All, s.groups...)
+		all.DeadLetters = append(all.DeadLetters, s.deadLetters...)
+		shared = append(shared, s.shared...)
+	}
+	hasAllShares := addSharePositions(time.Now(), all.All, shared, r.cfg.AskShareState)
+	all.Incomplete = !complete || !hasAllShares
+	return all
 }
 
 // ranges asks the leaders of partitions, and leaves out those that do not answer.

@@ -59,6 +59,8 @@ type Config struct {
 	ShareState       *coord.Runtime[*share.Shard]
 	Delivery         *delivery.Service
 	Finished         *finished.Service
+	// AskShareState runs operations on the share coordinators of the cluster.
+	AskShareState func(context.Context, []share.Op) []share.Outcome
 	// Uncleanable counts the logs whose compaction has failed.
 	Uncleanable func() int
 	// Backup returns nil if the broker expects no backup points.

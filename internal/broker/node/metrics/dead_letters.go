@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package metrics
+
+import "gregor/internal/config/dlq"
+
+// DeadLetters is the dead-letter topic of a share group, with the progress of the group's redrives in each partition.
+type DeadLetters struct {
+	Group, Topic string
+	Redriven     []dlq.Progress
+}
+
+// deadLetters leaves out the series of a topic of which a leader has not answered.
+func (c *collection) deadLetters(all []DeadLetters, ranges map[Partition]Range) {
+	for _, d := range all {
+		waiting, isKnown := int64(0), true
+		for i, progress := range d.Redriven {
+			r, hasAnswered := ranges[Partition{d.Topic, int32(i)}]
+			isKnown = isKnown && hasAnswered && r.Start >= 0
+			waiting += progress.Waiting(r.Start, r.End)
+		}
+		if isKnown {
+			c.send(groupDeadLetters, float64(waiting), "consumergroup", d.Group, "topic", d.Topic)
+		}
+	}
+}
