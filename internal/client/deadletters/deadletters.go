@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package deadletters finds out whether the dead-letter topic of a share group can work. The brokers
-// accept any name as the setting, and notice an obstacle only when the first record fails.
+// Package deadletters sends the dead letters of a share group back (redrive.go), and finds out whether its dead-letter topic can work.
+// The brokers accept any name as the setting, and notice an obstacle only when the first record fails.
 package deadletters
 
 import (

@@ -57,6 +57,7 @@ func New(env *service.Env, options Options) (*Console, error) {
 	if env.Node != nil {
 		budget.Pressure = record.CPUPressure
 	}
+	reading := records.Options{Registry: registry, Internal: options.InternalRecordJSON, Preview: s.preview, Budget: budget}
 	areas := []route.Area{
 		access.Area(),
 		applications.Area(s.dialing),
@@ -70,7 +71,8 @@ func New(env *service.Env, options Options) (*Console, error) {
 		links.Area(),
 		overview.Area(),
 		quorum.Area(),
-		records.Area(records.Options{Registry: registry, Internal: options.InternalRecordJSON, Preview: s.preview, Budget: budget}),
+		records.Area(reading),
+		records.DeadLetterArea(reading),
 		schemas.Area(registry),
 		topics.Area(),
 		transactions.Area(),

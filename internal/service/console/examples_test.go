@@ -24,6 +24,7 @@ func (f *fixture) prepareExamples() map[string][]routeExample {
 	f.produce("orders", "a", "b", "c")
 	f.commit("billing", "orders", 1)
 	f.commit("old", "orders", 1)
+	f.failJobs("a")
 	f.beginTransaction("billing-7", "invoices")
 	f.startService("connect", server.Options{Plugins: file.Plugins()}.Start)
 	f.startService("registry", registry.Start)
@@ -68,6 +69,7 @@ func (f *fixture) prepareExamples() map[string][]routeExample {
 			{"connectors", `{}`, ""}, {"connector", connector, ""}, {"connector/config", connector, ""}, {"connector/offsets", connector, ""},
 			{"connector/seek", connector, "copy"}, {"connector/control", `{"name":"copy","action":"delete"}`, "copy"},
 		},
+		"deadletters": {{"dead-letters", `{"group":"workers"}`, ""}, {"dead-letter/send", letterAt(0, false), ""}},
 		"frame": {
 			{"session", `{}`, ""}, {"login", `{"user":"stranger","password":"secret-stranger"}`, ""}, {"logout", `{}`, ""},
 			{"session/changes", `{"allow":true}`, ""}, {"status", `{}`, ""}, {"find", `{"text":""}`, ""},

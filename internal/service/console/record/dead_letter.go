@@ -29,6 +29,7 @@ type DeadLetter struct {
 	Partition int32      // -1: unknown
 	Offset    view.Int64 // -1: unknown
 	Reason    string
+	Group     string // the share group; empty for Connect and Streams
 	IsCopy    bool   // it has the bytes of the failed record
 	Command   string // sends all dead letters back; may be empty
 }
@@ -53,6 +54,7 @@ func DeadLetterOf(r *kgo.Record) *DeadLetter {
 			IsCopy:    (r.Key != nil || r.Value != nil) && header(gregorPrefix+"format") != "json",
 		}
 		if group := header(prefix + "group"); group != "" {
+			l.Group = group
 			l.Command = diagnose.Command("group redrive {}", group)
 		} else if connector := header(prefix + "connector.name"); connector != "" {
 			l.Command = diagnose.Command("connect replay {}", connector)

@@ -20,7 +20,7 @@ export interface MemoryUse { name: string; held: number; share: number; waiting:
 export interface MemoryWait { use: string; jobs: number; lasted: number; }
 export interface Memory { limit: number; source: string; inUse: number; threshold: number; uses: MemoryUse[]; closedLogs: number; longestWait: (MemoryWait | null); }
 export interface MemoryPage { memory: (Memory | null); severity: string; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 export interface BalanceRequest { mode: string; broker: number; }
 
 declare global {

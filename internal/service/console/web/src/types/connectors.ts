@@ -11,7 +11,7 @@ export interface ConnectorOffset { partition: string; offset: string; }
 export interface ConnectorPlugin { class: string; type: string; }
 export interface ConnectorField { name: string; doc: string; default: string; required: boolean; important: boolean; password: boolean; choices: string[]; errors: string[]; }
 export interface ConnectorForm { name: string; exists: boolean; config: { [key: string]: string }; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 
 declare global {
   interface Routes {

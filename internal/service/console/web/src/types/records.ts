@@ -12,11 +12,11 @@ export interface None { }
 export interface RecordExport { topic: string; keyFormat: string; valueFormat: string; committed: boolean; key: string; filter: string; oldest: boolean; since: number; until: number; partition: (number | null); offset: (string | null); limit: number; rest: Range[]; format: string; }
 export interface RecordPart { format: string; text: string; truncated: boolean; size: number; structured: boolean; schema: string; problem: string; }
 export interface RecordHeader { format: string; text: string; truncated: boolean; name: string; transient: boolean; }
-export interface DeadLetter { topic: string; partition: number; offset: string; reason: string; isCopy: boolean; command: string; }
+export interface DeadLetter { topic: string; partition: number; offset: string; reason: string; group: string; isCopy: boolean; command: string; }
 export interface RecordDetail { time: number; appendTime: boolean; transactional: boolean; producer: string; client: string; key: RecordPart; value: RecordPart; headers: RecordHeader[]; headerCount: number; groups: number; waiting: string[]; deadLetter: (DeadLetter | null); }
 export interface RecordAddress { topic: string; keyFormat: string; valueFormat: string; committed: boolean; partition: number; offset: string; }
 export interface RecordDownload { topic: string; keyFormat: string; valueFormat: string; committed: boolean; partition: number; offset: string; key: boolean; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 export interface Content { format: string; text: string; }
 export interface RecordsToSend { topic: string; key: Content; value: Content; headers: string; dropHeaders: number[]; partition: (number | null); timestamp: number; original: (RecordAddress | null); file: string; valuesOnly: boolean; keep: boolean; }
 

@@ -9,7 +9,7 @@ export interface GroupRow { id: string; type: string; members: number; lag: stri
 export interface Traffic { end: number; step: number; written: number[]; read: number[]; refused: number[]; latency: number[]; }
 export interface RemoteSizes { bytes: number; partitions: number[]; }
 export interface ProducerRow { key: string; producer: string; transactionalID: string; client: string; software: string; user: string; host: string; partitions: number; lastRecord: number; inTransaction: boolean; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 
 declare global {
   interface Routes {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package group
+package deadletters
 
 import (
 	"errors"
@@ -16,6 +16,9 @@ import (
 
 // deadLetter is a record of a dead-letter topic (KIP-1191).
 type deadLetter struct{ *kgo.Record }
+
+// GroupOf returns the share group whose dead letter a record is, or "" for any other record.
+func GroupOf(r *kgo.Record) string { return deadLetter{r}.header(shareheader.Group) }
 
 // header returns the last header of that name.
 func (l deadLetter) header(name string) (value string) {

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package deadletters
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/client/bounded"
+	"gregor/internal/config/dlq"
+)
+
+const (
+	// positionRetention is how long the position is kept. It must outlast the dead letters, or a later run would send them again.
+	// Only Kafka and older releases need it, because Gregor's coordinator knows the group by its name.
+	positionRetention = 100 * 365 * 24 * time.Hour
+	// lastVersionWithRetention is the last version of OffsetCommit in which a client can choose the retention.
+	lastVersionWithRetention = 4
+)
+
+// Position is what the redrives of a group have handled in a dead-letter topic. It is kept in the offsets of a group of its own.
+type Position struct{ Group, Topic string }
+
+// NewClient returns a client with which Position.Advance may be called.
+func NewClient(opts []kgo.Opt) (*kgo.Client, error) {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), lastVersionWithRetention)
+	return bounded.NewClient(append(slices.Clip(opts), kgo.MaxVersions(versions))...)
+}
+
+// Keeper is the group that has the offsets.
+func (p Position) Keeper() string { return p.Group + dlq.RedriveSuffix }
+
+// Read returns the progress in each partition that has one.
+func (p Position) Read(ctx context.Context, cl *kgo.Client) (map[int32]dlq.Progress, error) {
+	fetched, err := kadm.NewClient(cl).FetchOffsets(ctx, p.Keeper())
+	if err != nil {
+		return nil, fmt.Errorf("group %s: %w", p.Keeper(), err)
+	}
+	all := map[int32]dlq.Progress{}
+	for partition, o := range fetched[p.Topic] {
+		if o.Err != nil {
+			return nil, fmt.Errorf("group %s: %w", p.Keeper(), o.Err)
+		}
+		all[partition] = dlq.ParseProgress(o.At, o.Metadata)
+	}
+	return all, nil
+}
+
+// Advance adds to the stored progress. It reads that first, so that it keeps what others have added since this redrive began.
+func (p Position) Advance(ctx context.Context, cl *kgo.Client, more map[int32]dlq.Progress) error {
+	return client.Retry(ctx, func() error {
+		stored, err := p.Read(ctx, cl)
+		if err != nil {
+			return err
+		}
+		topic := kmsg.OffsetCommitRequestTopic{Topic: p.Topic}
+		for partition, progress := range more {
+			joined := stored[partition].Join(progress)
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetCommitRequestTopicPartition{
+				Partition: partition, Offset: joined.Next, Metadata: kmsg.StringPtr(joined.Metadata()),
+			})
+		}
+		return p.commit(ctx, cl, topic)
+	})
+}
+
+func (p Position) commit(ctx context.Context, cl *kgo.Client, topic kmsg.OffsetCommitRequestTopic) error {
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group, req.RetentionTimeMillis = p.Keeper(), positionRetention.Milliseconds()
+	req.Topics = append(req.Topics, topic)
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return err
+	}
+
+	for _, t := range resp.Topics {
+		for _, partition := range t.Partitions {
+			if err := kerr.ErrorForCode(partition.ErrorCode); err != nil {
+				return fmt.Errorf("group %s: %w", p.Keeper(), err)
+			}
+		}
+	}
+	return nil
+}
+
+// Backlog is one partition of a dead-letter topic.
+type Backlog struct {
+	Partition int32
+	// Progress also covers the records that are deleted.
+	dlq.Progress
+	Start, End int64
+}
+
+// Count is the number of records that no redrive has handled. Those of other groups count too, if they share the topic.
+func (b Backlog) Count() int64 { return b.Waiting(b.Start, b.End) }
+
+// Backlogs returns all partitions of the topic, in order.
+func (p Position) Backlogs(ctx context.Context, cl *kgo.Client) (all []Backlog, _ error) {
+	a := kadm.NewClient(cl)
+	starts, err := admin.FindOffsets(ctx, a, client.AtStart(), []string{p.Topic})
+	if err != nil {
+		return nil, err
+	}
+	ends, err := admin.FindOffsets(ctx, a, client.AtEnd(false), []string{p.Topic})
+	if err != nil {
+		return nil, err
+	}
+	stored, err := p.Read(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, tp := range client.SortedPartitions(starts) {
+		progress := stored[tp.Partition].Join(dlq.Progress{Next: starts[tp]})
+		all = append(all, Backlog{Partition: tp.Partition, Progress: progress, Start: starts[tp], End: ends[tp]})
+	}
+	return all, nil
+}
