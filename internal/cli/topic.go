@@ -50,9 +50,11 @@ func surveyTopics(ctx context.Context, cl *kgo.Client, names ...string) map[stri
 	described, _ := a.ListTopicsWithInternal(ctx, names...)
 	topics, _ := usage.Read(ctx, a, described)
 	usage.AddDetails(ctx, cl, topics)
+	deadLetters := usage.ReadDeadLetterUse(ctx, cl, described.Names()...)
 
 	byName := map[string]*usage.Topic{}
 	for _, t := range topics {
+		t.DeadLetters = deadLetters[t.Name]
 		byName[t.Name] = t
 	}
 	return byName

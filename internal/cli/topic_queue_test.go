@@ -131,3 +131,91 @@ func TestAQueueIsNotBegunWithoutTheRightsToCompleteIt(t *testing.T) {
 	r.expect("acl add ANONYMOUS describe --topic dlq.mails", "0: ")
 	r.expect("topic create mails --queue mailers", "0: created the dead-letter topic")
 }
+
+func TestOnlyWorkersFinishTheJobsOfANewQueue(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.expect("topic create mails --queue mailers", "0: .*gregor.share.schedule.enable=true share.isolation.level=read_committed")
+	r.produce(r.client(), "mails", "a", "b", "c")
+	r.expect("group list", "0: .* mailers Empty share 0 3 share$")
+
+	const peek = "gregor consume mails --from group:mailers$"
+	r.expect("consume mails -g mailers", "1: gregor: mailers is a share group.* add --share.*"+peek)
+	r.expect("consume mails -g mailers --share -X enable.auto.commit=false", "2: .*"+peek)
+	r.expect("consume mails -g mailers --share -n 1", "0: a$")
+	r.expect("consume mails --from group:mailers", "0: b c$")
+	r.expect("consume mails --from group:nobody", "1: .* no group nobody")
+	r.expect("consume mails --from group:mailers -g other", "2: .* cannot be used with --group")
+
+	r.await("group seek mailers --to end --execute", "0: .* mails 0 1 3 skips 2$")
+	r.produce(r.client(), "mails", "d")
+	r.expect("consume mails -g mailers --share", "0: d$")
+}
+
+func TestASecondQueueAndAddedPartitionsGetStartOffsetsWhileWorkersRun(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.expect("topic create mails --queue mailers", "0: ")
+	r.produce(r.client(), "mails", "a")
+	worker := r.client(kgo.ShareGroup("mailers"), kgo.ConsumeTopics("mails"))
+	worker.PollFetches(r.ctx).Records()[0].Ack(kgo.AckAccept)
+	assert.NoError(t, worker.FlushAcks(r.ctx))
+
+	r.expect("topic create letters --queue mailers", "0: .*gregor.retention.groups=mailers$")
+	r.produce(r.client(), "letters", "b", "c")
+	r.expect("topic grow letters -p 2", "0: ")
+	r.await("group show mailers", "0: .* letters 0 0 2 2 .* letters 1 0 0 0 .* mails 0 1 1 0 ")
+}
+
+func TestAnExistingTopicBecomesAQueueAtTheStartOfItsLog(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.produce(r.client(), "jobs", "a", "b", "c")
+	r.expect("topic trim jobs --before 2 --execute", "0: ")
+	r.expect("config set group:workers errors.deadletterqueue.topic.name=dlq.jobs", "0: ")
+	r.expect("config set jobs gregor.retention.groups=workers", "0: ")
+	r.await("group show workers", "0: .* jobs 0 2 3 1 ")
+}
+
+func TestDeletingAndCopyingSayWhatBelongsToAQueue(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.expect("topic create mails --queue mailers", "0: ")
+	r.expect("topic delete dlq.mails --dry-run", "0: would delete dlq.mails with no records. The topic is in use as the dead-letter topic of mailers")
+	r.expect("topic delete mails --dry-run", "0: .* have offsets in the topic.*: mailers")
+	r.expect("topic delete jobs --dry-run", "0: .* No group reads the topic")
+
+	const plain = "-c gregor.retention.groups= -c gregor.retention.finished.ms=-1"
+	r.expect("topic copy mails archive", "0: .*warning: mails has gregor.retention.groups=mailers, .* in archive, .*"+plain)
+	out := r.run("topic copy mails plain " + plain)
+	assert.Equal(t, "success without a warning: "+out, strings.HasPrefix(out, "0:") && !strings.Contains(out, "warning"), true)
+}
+
+func TestRedriveOfSingleJobs(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.expect("topic create mails --queue mailers", "0: ")
+	r.produce(r.client(), "mails", "a", "b", "c", "d")
+	r.expect("kafka-console-share-consumer --topic mails --group mailers --reject --max-messages 4", "0: a b c d Processed")
+	r.await("group redrive mailers", "0: .* dlq.mails mails 0 4 ")
+	r.produce(r.client(), "dlq.mails", "no dead letter")
+
+	for _, step := range []struct{ flags, want string }{
+		{"--offset x", "2: .* neither an offset"},
+		{"--offset=", "2: .* is empty"},
+		{"--offset 1 -n 1", "2: .* cannot be used together"},
+		{"--again", "2: .* needs --offset"},
+		{"--offset 2,5", "1: .* no record at offset 5"},
+		{"--offset 1:0", "1: .* partition 1 of dlq.mails has no record"},
+		{"--offset 4", "1: .* no dead-letter record of group mailers"},
+		{"--offset 2,0:2", "0: .* dlq.mails mails 0 1$"},
+		{"--offset 2", "0: .* an earlier redrive has handled offset 2"},
+		{"--offset 2 --again", "0: .* dlq.mails mails 0 1$"},
+		{"-n 1", "0: .* dlq.mails mails 0 1$"},
+		{"", "0: .* dlq.mails mails 0 2$"},
+		{"--json", `0: .*"records": 0`},
+	} {
+		r.expect("group redrive mailers --execute "+step.flags, step.want)
+	}
+	r.expect("consume mails --from 4", "0: c c a b d$")
+}

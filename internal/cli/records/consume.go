@@ -30,6 +30,7 @@ type consumer struct {
 	partitions    []int32 // nil: all
 	start, end    client.Start
 	group         string
+	fromGroup     string // whose offsets --from names
 	limit, last   int
 	follow, share bool
 	committed     bool
@@ -89,7 +90,7 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 	if c.share {
 		err = c.runShared(ctx)
 	} else {
-		err = c.runPartitions(ctx, topics)
+		err = c.explainForgottenShare(ctx, c.runPartitions(ctx, topics))
 	}
 	if c.group != "" && errors.Is(err, syscall.EPIPE) {
 		return command.ExitStatus(128 + int(syscall.SIGPIPE)) // A consumer without a group ends by that signal.
@@ -122,7 +123,7 @@ func (c *consumer) checkStart(ctx context.Context) error {
 
 // needsRanges tells whether the offsets of each partition must be known before reading begins.
 func (c *consumer) needsRanges() bool {
-	return c.group == "" && (!c.follow || c.partitions != nil || c.last > 0)
+	return c.group == "" && (!c.follow || c.partitions != nil || c.last > 0 || c.fromGroup != "")
 }
 
 // runPartitions reads as a member of a consumer group, or without a group.

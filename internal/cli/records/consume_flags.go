@@ -34,7 +34,8 @@ func Consume(e *command.Env) *cobra.Command {
 			"--from and --until take start (or earliest), end (or latest), an offset, a time ago (10m, 1d),\n" +
 			"today, yesterday, a date (2026-12-26) or a time (2026-12-26T15:04:05Z, or @MILLISECONDS). Without\n" +
 			"a zone, a time is local. --from -N is N offsets before the end of each partition. A group that\n" +
-			"has committed offsets begins there.\n\n" +
+			"has committed offsets begins there. --from group:NAME begins at the offsets of that group without\n" +
+			"joining it, which for a share group is its oldest unfinished record.\n\n" +
 			"--format knows\n" + formatFields + ".",
 		Example: "  gregor consume orders\n" +
 			"  gregor consume orders --last 10 --follow --format '%T %k %v\\n'\n" +
@@ -56,7 +57,9 @@ func Consume(e *command.Env) *cobra.Command {
 			if err := flags.proto.load(&c.RegistryConnection, c.printer); err != nil {
 				return err
 			}
-			c.takeAutoCommit()
+			if err := c.takeAutoCommit(); err != nil {
+				return err
+			}
 			c.isolationGiven = cmd.Flags().Changed("committed")
 			return c.run(cmd.Context(), flags.decode)
 		},
@@ -154,6 +157,12 @@ func (c *consumer) parseRange(flags consumeFlags, now time.Time) error {
 }
 
 func (c *consumer) parseFrom(text string, now time.Time) (position.Position, error) {
+	if group, isGroup := strings.CutPrefix(text, groupPosition); isGroup && group != "" {
+		if c.group != "" {
+			return position.Position{}, errors.New("--from group:NAME cannot be used with --group; gregor group seek copies offsets")
+		}
+		c.fromGroup, text = group, "start" // That applies to the partitions in which the group has no offset.
+	}
 	if n, err := strconv.ParseInt(text, 10, 63); err == nil && n < 0 {
 		return position.BeforeEnd(-n, c.committed), nil
 	}

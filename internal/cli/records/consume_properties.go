@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"gregor/internal/cli/command"
 )
 
 const autoCommit = "enable.auto.commit"
@@ -18,11 +20,11 @@ func isOff(value string) bool {
 
 // takeAutoCommit obeys the property only from -X. A file or a profile is often that of an application
 // which commits by itself, and scripts that read with such a file rely on the commits.
-func (c *consumer) takeAutoCommit() {
+func (c *consumer) takeAutoCommit() error {
 	c.commits = c.group != ""
 	value, given := c.Overrides[autoCommit]
 	if !given || c.group == "" {
-		return
+		return nil
 	}
 	delete(c.Overrides, autoCommit)
 	c.autoCommitGiven = true
@@ -30,12 +32,13 @@ func (c *consumer) takeAutoCommit() {
 	switch {
 	case !isOff(value):
 	case c.share:
-		fmt.Fprintf(c.Env.Err, "warning: %s does not apply to a share group, so the printed records are taken from the queue. "+
-			"To only look at records, leave out --share and --group\n", autoCommit)
+		return command.Usagef("%s=%s does not apply to a share group, which takes the records that it prints. "+
+			"To see the waiting records without taking them: %s", autoCommit, command.EscapeControls(value), c.peekCommand())
 	default:
 		c.commits = false
 		fmt.Fprintf(c.Env.Err, "note: with %s=%s, the offsets of group %s stay as they are\n", autoCommit, value, c.group)
 	}
+	return nil
 }
 
 // reportIgnoredProperties names the properties of the file or the profile that promise more caution than the command has.

@@ -60,7 +60,11 @@ func (c *consumer) chosenPartitions(topics kadm.TopicDetails) (chosen []client.T
 
 func (c *consumer) findRanges(ctx context.Context, topics kadm.TopicDetails) (ranges topicRanges, _ error) {
 	chosen := c.chosenPartitions(topics)
-	err := c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+	ofGroup, err := c.readGroupStarts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	err = c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		starts, err := listChosen(ctx, a, c.start, chosen)
 		if err != nil {
 			return err
@@ -77,6 +81,7 @@ func (c *consumer) findRanges(ctx context.Context, topics kadm.TopicDetails) (ra
 		ranges = topicRanges{}
 		for i, tp := range chosen {
 			c.missing.listed(tp, starts[i])
+			starts[i] = max(starts[i], min(ofGroup[tp], ends[i]))
 			r := record.Range{Partition: tp.Partition, From: view.Int64(starts[i]), To: view.Int64(min(limits[i], ends[i]))}
 			ranges[tp.Topic] = append(ranges[tp.Topic], r)
 		}

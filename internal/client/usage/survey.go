@@ -38,6 +38,8 @@ type Topic struct {
 	// Readers is set by AddDetails. Unless ReadersComplete is set, further groups may read the topic.
 	Readers         []admin.Reader
 	ReadersComplete bool
+	// DeadLetters is left to the caller; see ReadDeadLetterUse.
+	DeadLetters DeadLetterUse
 }
 
 // Partition has the figures of its leader.

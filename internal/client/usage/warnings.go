@@ -21,6 +21,7 @@ type Users struct {
 	Reading, Idle []string
 	// Incomplete reports that a search for further groups has failed, and Complete that it has found none.
 	Incomplete, Complete bool
+	DeadLetters          DeadLetterUse
 	// Written reports that records are arriving. LastWrite is the newest timestamp, and is zero if that is not known.
 	Written   bool
 	LastWrite time.Time
@@ -28,7 +29,7 @@ type Users struct {
 
 // Users needs the figures of AddDetails.
 func (t *Topic) Users() Users {
-	u := Users{Incomplete: !t.ReadersComplete, Complete: t.ReadersComplete}
+	u := Users{Incomplete: !t.ReadersComplete, Complete: t.ReadersComplete, DeadLetters: t.DeadLetters}
 	for _, r := range t.Readers {
 		if r.Members > 0 {
 			u.Reading = append(u.Reading, r.Group)
@@ -51,15 +52,19 @@ func (u Users) Describe(now time.Time) string {
 	if len(u.Idle) > 0 {
 		sentences = append(sentences, "Groups that have offsets in the topic, but do not read it now: "+diagnose.List(u.Idle)+".")
 	}
+	ofDeadLetters := u.DeadLetters.describe()
 	switch hasGroups := len(sentences) > 0; {
 	case u.Incomplete && hasGroups:
 		sentences = append(sentences, "It is unknown whether other groups read the topic.")
 	case u.Incomplete:
 		sentences = append(sentences, "It is unknown which groups read the topic.")
-	case u.Complete && !hasGroups:
+	case u.Complete && !hasGroups && ofDeadLetters == "":
 		sentences = append(sentences, "No group reads the topic.")
 	}
 
+	if ofDeadLetters != "" {
+		sentences = append(sentences, ofDeadLetters)
+	}
 	if u.Written {
 		sentences = append(sentences, "Producers are writing to it.")
 	} else if !u.LastWrite.IsZero() {
