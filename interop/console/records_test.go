@@ -117,7 +117,7 @@ func (p recordsTab) sendAndFollow() {
 	}})
 	p.see("1 new", "second try")
 	p.press("j" + kb.Enter)
-	p.see("Paused", "gregor group redrive workers")
+	p.see("Paused", "gregor group redrive workers", "Send back…")
 	p.click("Send back…")
 	p.see("will be appended to orders")
 	p.click("Send")

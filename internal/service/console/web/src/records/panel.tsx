@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Button, ChangeDialog, Command, copy, download, Facts, Field, format, go, Icon, Link, Loaded, Menu, Name, Notice, openDialog, Select, session, setParams, Time, toast, useCall } from "../parts";
+import { Button, ChangeDialog, copy, download, Facts, Field, format, go, Icon, Link, Loaded, Menu, Name, Notice, openDialog, Select, session, setParams, Time, toast, useCall } from "../parts";
 import type { RecordAddress, RecordDetail } from "../types/records";
 import { Content, Inline } from "./content";
+import { DeadLetter } from "./dead_letters";
 import { chooseFormat, formatChoices, formatTitles } from "./query";
 import { SendDialog } from "./send";
 
@@ -36,21 +37,6 @@ function Headers({ record: { headers, headerCount } }: { record: RecordDetail })
     <div class="record-part">
       <h3>Headers</h3>
       <div>{lines.slice(0, 6)}{lines.length > 6 && <details><summary>{format.number(headerCount - 6)} more</summary>{lines.slice(6)}</details>}</div>
-    </div>
-  );
-}
-
-function DeadLetter({ at, record }: Shown) {
-  const { topic, partition, offset, reason, isCopy, command } = record.deadLetter!;
-  return (
-    <div class="record-part">
-      <div class="record-part-head">
-        <h3 class="grow">Dead-letter record</h3>
-        {offset != "-1" && <Button onClick={() => go(["topics", topic, "records"], { partition, offset })}>Show original</Button>}
-        {isCopy && <Button onClick={() => openDialog(<SendDialog topic={topic} partition={partition} original={{ at, record }} />)}>Send back…</Button>}
-      </div>
-      <p>From <b><Name text={topic} /></b>{reason && <>: <Name text={reason} /></>}</p>
-      {command && <><small>To send all of them back:</small><Command text={command} /></>}
     </div>
   );
 }
