@@ -12,7 +12,7 @@ interface FormProps {
   partitions: number;
   onSearch: () => void;
   /** Gets a function that searches for what is typed, and returns false if that has been searched already. */
-  searchTyped: { current?: () => boolean };
+  searchTyped: { current: () => boolean };
 }
 
 /** Choices apply at once, and what is typed with Enter or the next choice. */

@@ -97,8 +97,8 @@ function Records({ name, topic }: { name: string; topic: RecordTopic }) {
   const { rows, progress, error, running } = search.value, columns = progress?.columns ?? [];
   const open = /^(\d{1,9})-(\d+)$/.exec(record ?? `${params.partition}-${params.offset}`);
   search.paused = () => !!open || (scrollY > 40 && rows.length > 0);
-  const searchTyped = useRef<() => boolean>();
-  const openExport = () => openDialog(<ExportDialog query={searchTyped.current!() ? queryOf(source, address.value.params) : search.query} />);
+  const searchTyped = useRef(() => false);
+  const openExport = () => openDialog(<ExportDialog query={searchTyped.current() ? queryOf(source, address.value.params) : search.query} />);
   return (
     <div class={`stack records ${open ? "open" : ""}`}>
       {topic.doc && <Description text={topic.doc} />}
