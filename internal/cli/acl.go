@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 )
 
 func newACL(e *Env) *cobra.Command {
@@ -188,6 +188,9 @@ func aclAdd(c *command.Connection) *cobra.Command {
 			warnOfMistake(c, aclname.CheckPrincipal(aclname.Principal(args[0])))
 			for _, r := range resources.list() {
 				warnOfMistake(c, aclname.CheckResource(r))
+			}
+			for _, host := range hosts {
+				warnOfMistake(c, aclname.CheckHost(host))
 			}
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				if err := client.CreateACLs(ctx, cl, acls); err != nil {

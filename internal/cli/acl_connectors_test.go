@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/cli/aclname"
+	"gregor/internal/client/aclname"
 )
 
 func TestConnectorsAsResources(t *testing.T) {

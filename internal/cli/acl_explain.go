@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/lazyregexp"
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 )

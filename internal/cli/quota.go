@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
+	"gregor/internal/client/aclname"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/units"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/security/acl"
 )
 

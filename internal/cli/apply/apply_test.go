@@ -16,10 +16,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/brokertest"
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/link"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/linksource"
 	"gregor/internal/testing/assert"
@@ -173,6 +173,11 @@ func TestPrune(t *testing.T) {
 	slow.beforeInput = func() { setReadOnly("true") }
 	slow.expect("y\n", prune, false, "has changed since the question")
 	setReadOnly("false")
+	slow.beforeInput = func() {
+		root.expect("topics: [{name: s.old, absent: true}]", "apply -f -", true, "Applied")
+		setReadOnly("false")
+	}
+	slow.expect("y\n", prune, false, "has changed since the question")
 
 	me.expect("y\n", prune, true, "Applied 3 changes")
 	me.expect("", prune+" --check", true, "Nothing to change.")

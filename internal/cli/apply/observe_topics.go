@@ -75,7 +75,7 @@ func (c *cluster) listTopics(ctx context.Context, declared []manifest.Topic) (ma
 		results.add(name, t.ErrorCode, nil)
 		if t.ErrorCode == 0 && !t.IsInternal && !config.IsInternal(name) {
 			topics[name] = plan.Topic{
-				Partitions: len(t.Partitions), Replicas: replicationFactor(t, targets),
+				ID: t.TopicID, Partitions: len(t.Partitions), Replicas: replicationFactor(t, targets),
 				Own: map[string]string{}, Inherited: map[string]string{},
 			}
 		}

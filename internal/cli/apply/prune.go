@@ -152,13 +152,19 @@ func (a *applier) confirmPruning(ctx context.Context, p plan.Plan) error {
 		return errors.New("the deletions were not confirmed")
 	}
 
-	// The answer may have taken hours, in which a topic may have become a mirror or the source of a move.
+	// The answer may have taken hours, in which a topic may have been created again, or have become a mirror.
 	fresh, err := a.makePlan(ctx)
 	if err != nil {
 		return err
 	}
-	if !slices.Equal(prunedNames(fresh), names) {
+	if !slices.Equal(prunedNames(fresh), names) || !slices.Equal(fresh.DeletedIDs, p.DeletedIDs) {
 		return errors.New("what --prune would delete has changed since the question; run the command again")
+	}
+	isSame := func(a, b plan.Change) bool {
+		return a.Kind == b.Kind && a.Name == b.Name && slices.Equal(a.Details, b.Details)
+	}
+	if !slices.EqualFunc(fresh.Changes, p.Changes, isSame) {
+		return errors.New("the plan has changed since the question; run the command again")
 	}
 	return nil
 }

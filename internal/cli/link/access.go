@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/linkstatus"
 )

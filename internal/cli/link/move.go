@@ -304,7 +304,7 @@ func (l *linkClient) failover(ctx context.Context, names []string, confirmed boo
 			strings.Join(names, ", "))
 	}
 	if !confirmed {
-		if err := l.confirmFailover(); err != nil {
+		if err := l.confirmFailover(ctx, before, mirrors); err != nil {
 			return err
 		}
 	}
@@ -382,7 +382,7 @@ func possibleLoss(m *linkstatus.Mirror) string {
 	return text
 }
 
-func (l *linkClient) confirmFailover() error {
+func (l *linkClient) confirmFailover(ctx context.Context, shown *linkstatus.Link, mirrors []linkstatus.Mirror) error {
 	if !l.Env.Prompt {
 		return errors.New("a failover may lose records and cannot be undone; add --yes to go on")
 	}
@@ -392,5 +392,28 @@ func (l *linkClient) confirmFailover() error {
 	if answer != "y" && answer != "yes" {
 		return errors.New("nothing was changed")
 	}
+
+	now, err := l.status(ctx)
+	if err != nil {
+		return err
+	}
+	if name := changedMirror(shown, now, mirrors); name != "" {
+		return fmt.Errorf("nothing was changed, because the state of %s or of its source has changed since the question; run the command again", name)
+	}
 	return nil
+}
+
+// changedMirror returns a mirror for which the shown loss no longer holds, or "". Lags are not compared, because they change all the
+// time while the source takes records.
+func changedMirror(shown, now *linkstatus.Link, mirrors []linkstatus.Mirror) string {
+	for _, old := range mirrors {
+		m := now.Mirror(old.Topic)
+		if m == nil || m.State != old.State {
+			return old.Topic
+		}
+		if !slices.Equal(promotable(shown, []linkstatus.Mirror{old}), promotable(now, []linkstatus.Mirror{*m})) {
+			return old.Topic
+		}
+	}
+	return ""
 }

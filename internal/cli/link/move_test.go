@@ -28,6 +28,26 @@ func TestFailoverAdvisesOnlyAPromotionThatCanSucceed(t *testing.T) {
 	assert.Equal(t, "before the first round", len(promotable(&linkstatus.Link{}, mirrors)), 0)
 }
 
+func TestAFailoverIsAskedAgainIfItsLossHasChanged(t *testing.T) {
+	t.Parallel()
+	link := func(unreachable string, state linkstatus.State, lag int64) *linkstatus.Link {
+		mirrors := []linkstatus.Mirror{{Topic: "orders", State: state, Lag: lag}}
+		return &linkstatus.Link{LastContact: time.Unix(1, 0), Unreachable: unreachable, Mirrors: mirrors}
+	}
+	shown := link("refused", linkstatus.Copying, 3)
+	for name, c := range map[string]struct {
+		now  *linkstatus.Link
+		want string
+	}{
+		"another error and lag": {link("timeout", linkstatus.Copying, 2), ""},
+		"the source is back":    {link("", linkstatus.Copying, 3), "orders"},
+		"the copy began again":  {link("refused", linkstatus.FirstCopy, 3), "orders"},
+		"the mirror is gone":    {&linkstatus.Link{}, "orders"},
+	} {
+		assert.Equal(t, name, changedMirror(shown, c.now, shown.Mirrors), c.want)
+	}
+}
+
 func TestPossibleLoss(t *testing.T) {
 	t.Parallel()
 	for want, m := range map[string]linkstatus.Mirror{

@@ -13,8 +13,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/client/units"
 	"gregor/internal/config"
 	"gregor/internal/security/acl"

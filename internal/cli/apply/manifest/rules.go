@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/security/acl"
 )
 

@@ -5,13 +5,12 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 )
 
 // This file finds the rules that brokers would store, and that would bind nobody.
@@ -61,10 +60,8 @@ func formMistake(a client.ACL) aclname.Mistake {
 		return aclname.Mistake{Text: fmt.Sprintf("%s: %v", manifest.Describe(a), err), Certain: true}
 	}
 
-	_, notAddress := netip.ParseAddr(a.Host)
-	_, notRange := netip.ParsePrefix(a.Host)
-	if a.Host != "*" && notAddress != nil && notRange != nil {
-		return aclname.Mistake{Text: fmt.Sprintf("hosts: %q is not an IP address or a range such as 10.0.0.0/8", a.Host), Certain: true}
+	if mistake := aclname.CheckHost(a.Host); mistake.Certain {
+		return aclname.Mistake{Text: "hosts: " + mistake.Text, Certain: true}
 	}
 	return aclname.Mistake{}
 }

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/client/admin"
 	"gregor/internal/security/acl"
 )
@@ -40,6 +40,7 @@ type State struct {
 
 // Topic is a topic that exists.
 type Topic struct {
+	ID         [16]byte
 	Partitions int
 	Replicas   int               // 0 if its partitions differ
 	Own        map[string]string // the settings that are set on it
@@ -61,6 +62,9 @@ type Plan struct {
 	Warnings manifest.Problems
 	// Unmet is what the file asks for, and what is not in effect even after the plan.
 	Unmet manifest.Problems
+
+	// DeletedIDs has the id of each topic in Delete.
+	DeletedIDs [][16]byte
 
 	Create, Grow, Delete []manifest.Topic
 	Configure            []Settings

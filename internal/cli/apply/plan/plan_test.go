@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/client/admin"
 	"gregor/internal/testing/assert"
 )

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 )
 
 func isBinding(a client.ACL) bool { return aclname.Entry(a).IsBinding() }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/apply/manifest"
+	"gregor/internal/client/aclname"
 	"gregor/internal/client/admin"
 )
 

@@ -57,6 +57,7 @@ func (p *planner) delete(want manifest.Topic, have Topic, change *Change) {
 	}
 
 	p.Delete = append(p.Delete, want)
+	p.DeletedIDs = append(p.DeletedIDs, have.ID)
 	change.Details = []string{"- all its records"}
 	change.LosesData = true
 	change.cannotBeUndone(recordsAreDeleted)

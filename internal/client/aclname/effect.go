@@ -4,6 +4,7 @@ package aclname
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -77,6 +78,16 @@ func CheckResource(r client.ACLResource) Mistake {
 		return Mistake{Text: text, Certain: true}
 	case r.Type == kmsg.ACLResourceTypeUser && isLiteral && !strings.Contains(r.Name, ":"):
 		return Mistake{Text: fmt.Sprintf("the resource of a user has its type; write %s", userPrefix+r.Name)}
+	}
+	return Mistake{}
+}
+
+// CheckHost checks the host of an entry. Brokers compare it with the client's address, and resolve no names.
+func CheckHost(host string) Mistake {
+	_, notAddress := netip.ParseAddr(host)
+	_, notRange := netip.ParsePrefix(host)
+	if host != "*" && notAddress != nil && notRange != nil {
+		return Mistake{Text: fmt.Sprintf("%q is not an IP address or a range such as 10.0.0.0/8", host), Certain: true}
 	}
 	return Mistake{}
 }
