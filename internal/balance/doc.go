@@ -101,6 +101,7 @@ type Share struct {
 	Broker   int32
 	Replicas int
 	Leaders  int // as first replica
+	Leading  int // as the leader in office; see Plan.AddElections
 	Bytes    int64
 }
 
@@ -115,7 +116,8 @@ type Problem struct {
 
 // Plan is the outcome.
 type Plan struct {
-	Moves         []Move // by topic and index
+	Moves         []Move     // by topic and index
+	Elections     []Election // see AddElections
 	Before, After []Share
 	Problems      []Problem
 	// Warnings name what a plan does on request, although it makes a partition less safe.

@@ -91,7 +91,7 @@ func TestMaintenanceMovesOnlyLeaders(t *testing.T) {
 	c := even3(3, 42, 1)
 	c.Brokers[2].Maintenance = true
 	plan := Compute(c, Options{LeadersOnly: true, RepairOnly: true})
-	assert.Equal(t, "the shares", plan.After, []Share{{1, 42, 21, 4200}, {2, 42, 21, 4200}, {3, 42, 0, 4200}})
+	assert.Equal(t, "the shares", plan.After, []Share{{1, 42, 21, 0, 4200}, {2, 42, 21, 0, 4200}, {3, 42, 0, 0, 4200}})
 	assert.Equal(t, "the number of moves", len(plan.Moves), 14)
 
 	c = after(t, c, plan)

@@ -265,6 +265,7 @@ func (t *balanceTask) planAndExecute(ctx context.Context, cl *kgo.Client, adm *k
 	}
 
 	plan := t.plan(v)
+	t.addElections(v, &plan)
 	if err := t.print(v, &plan); err != nil {
 		return err
 	}
@@ -436,10 +437,13 @@ func (t *balanceTask) move(ctx context.Context, v *clusterView, runner *reassign
 		return err
 	}
 
-	// An interrupted run has not elected its leaders. A broker may have a reason not to lead, so a refusal is no error.
-	unelected := slices.DeleteFunc(v.notLedByFirstReplica(), func(p client.TopicPartition) bool { return !t.concerns(p) })
-	if _, err := runner.ElectPreferred(ctx, unelected); err != nil {
+	// A broker may have a reason not to lead, so a refusal is no error.
+	elected, err := runner.Elect(ctx, plan.Elections)
+	if err != nil {
 		return err
+	}
+	if len(plan.Elections) > 0 {
+		t.say("%d of %d partitions got their first replica as leader", elected, len(plan.Elections))
 	}
 
 	freed := slices.DeleteFunc(slices.Clone(t.drain), func(id int32) bool { return slices.Contains(stuck, id) })
@@ -455,11 +459,16 @@ func (t *balanceTask) move(ctx context.Context, v *clusterView, runner *reassign
 	return nil
 }
 
-func (v *clusterView) notLedByFirstReplica() (partitions []client.TopicPartition) {
+// addElections completes a plan with the partitions that a restart or an interrupted run has left with another leader.
+func (t *balanceTask) addElections(v *clusterView, plan *balance.Plan) {
+	refused := t.target.Topic != "" && len(plan.Problems) > 0
+	futile := len(t.undrainable(plan)) > 0 && len(plan.Moves) == 0
+	var all []balance.Leadership
 	for _, p := range v.Partitions {
-		if len(p.Replicas) > 0 && p.Leader != p.Replicas[0] && slices.Contains(p.ISR, p.Replicas[0]) {
-			partitions = append(partitions, p.TopicPartition)
-		}
+		all = append(all, balance.Leadership{
+			Partition: balance.Partition{Topic: p.Topic, Index: p.Partition, Replicas: p.Replicas, OutOfSync: outOfSync(p)},
+			Leader:    p.Leader, Keep: refused || futile || !t.concerns(p.TopicPartition),
+		})
 	}
-	return partitions
+	plan.AddElections(all)
 }

@@ -174,3 +174,17 @@ func fillTopic(o operator, topic string) {
 		assert.NoError(o.T, cl.ProduceSync(o.Context(), &kgo.Record{Topic: topic, Value: make([]byte, 512<<10)}).FirstErr())
 	}
 }
+
+func TestThePlanCountsTheRealLeaders(t *testing.T) {
+	t.Parallel()
+	o := operator{t, brokertest.StartCluster(t, 3, brokertest.Override("auto.leader.rebalance.enable=false"))}
+	o.Topic("orders", 6)
+	o.Broker(3).Stop()
+	o.Broker(3).Restart()
+	plan := regexp.MustCompile(` 3 6 0 -> 2 .* the leader again in 2 partitions this is a plan`)
+	await.Until(t, "the plan gives broker 3 its leaders back", func() (bool, string) {
+		out := o.output(t.Context(), "balance --leaders")
+		return plan.MatchString(out), out
+	})
+	o.run("balance --leaders --execute", "2 of 2 partitions got their first replica as leader OK")
+}

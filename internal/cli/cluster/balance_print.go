@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"fmt"
+	"io"
 
 	"gregor/internal/balance"
 	"gregor/internal/base/bytesize"
@@ -50,10 +51,10 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		}
 		rows = append(rows, []any{
 			b.Broker, rack, beforeAfterText(b.Replicas, a.Replicas),
-			beforeAfterText(b.Leaders, a.Leaders), beforeAfterText(bytesize.Text(b.Bytes), bytesize.Text(a.Bytes)),
+			beforeAfterText(b.Leading, a.Leading), beforeAfterText(bytesize.Text(b.Bytes), bytesize.Text(a.Bytes)),
 		})
 	}
-	if err := t.c.PrintTable(nil, []string{"broker", "rack", "replicas", "first", "on disk"}, rows); err != nil {
+	if err := t.c.PrintTable(nil, []string{"broker", "rack", "replicas", "leaders", "on disk"}, rows); err != nil {
 		return err
 	}
 
@@ -70,15 +71,29 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 	if underWay > 0 {
 		fmt.Fprintf(out, "%d partitions are being moved already; --execute waits for them, and then plans again\n", underWay)
 	}
-	if len(plan.Moves) == 0 && (len(plan.Problems) > 0 || underWay > 0) {
+	isEmpty := len(plan.Moves)+len(plan.Elections) == 0
+	if isEmpty && (len(plan.Problems) > 0 || underWay > 0) {
 		fmt.Fprintln(out, "\nnothing can be moved now")
 		return nil
 	}
-	if len(plan.Moves) == 0 {
+	if isEmpty {
 		fmt.Fprintln(out, "\nnothing to do")
 		return nil
 	}
 
+	if len(plan.Moves) > 0 {
+		printPlannedMoves(out, plan)
+	}
+	if len(plan.Elections) > 0 {
+		fmt.Fprintf(out, "\nthe first replica becomes the leader again in %s\n", command.Counted(len(plan.Elections), "partition", "partitions"))
+	}
+	if !t.execute {
+		fmt.Fprintln(out, "\nthis is a plan; --execute carries it out")
+	}
+	return nil
+}
+
+func printPlannedMoves(out io.Writer, plan *balance.Plan) {
 	copies, bytes := plan.Copies()
 	fmt.Fprintf(out, "\n%d partitions change, %d replicas are copied (%s)\n", len(plan.Moves), copies, bytesize.Text(bytes))
 	for i, m := range plan.Moves {
@@ -88,16 +103,13 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		}
 		fmt.Fprintf(out, "  %s-%d: %s -> %s\n", m.Topic, m.Index, command.JoinIDs(m.From), command.JoinIDs(m.To))
 	}
-	if !t.execute {
-		fmt.Fprintln(out, "\nthis is a plan; --execute carries it out")
-	}
-	return nil
 }
 
 type brokerLoad struct {
 	Broker   int32 `json:"broker"`
 	Replicas int   `json:"replicas"`
-	Leaders  int   `json:"leaders"`
+	Leaders  int   `json:"leaders"` // as first replica
+	Leading  int   `json:"leading"`
 	Bytes    int64 `json:"bytes"`
 }
 

@@ -230,6 +230,16 @@ func (r *Runner) await(ctx context.Context, targets map[client.TopicPartition][]
 	return nil
 }
 
+// Elect holds the elections of a plan, and counts the partitions that have their first replica as leader afterwards.
+func (r *Runner) Elect(ctx context.Context, elections []balance.Election) (elected int, err error) {
+	var partitions []client.TopicPartition
+	for _, e := range elections {
+		partitions = append(partitions, client.TopicPartition{Topic: e.Topic, Partition: e.Index})
+	}
+	failed, err := r.ElectPreferred(ctx, partitions)
+	return len(partitions) - failed, err
+}
+
 // ElectPreferred makes the first replica of each partition its leader, and counts those for which that is not possible.
 func (r *Runner) ElectPreferred(ctx context.Context, partitions []client.TopicPartition) (failed int, err error) {
 	if len(partitions) == 0 {
