@@ -139,7 +139,7 @@ func TestDeleteAndGrowSayWhatTheyDo(t *testing.T) {
 		{"topic delete orders --dry-run", 0, users},
 		{"topic delete ledger --dry-run", 1, "is protected"},
 		{"topic delete missing --dry-run", 1, "there is no topic missing"},
-		{"config set orders retention.ms=6m --dry-run", 0, "keeps records for about 6 minutes. That deletes up to about 3 records"},
+		{"config set orders retention.ms=6m --dry-run", 0, "keeps records for about 6 minutes. That expires up to about 3 records"},
 		{"config set orders retention.ms=4h --dry-run", 0, "That deletes no records now. " + users},
 		{"config set orders retention.bytes=10 --dry-run", 0, "(segment.bytes is 1GiB), so the size limit may free nothing"},
 		{"config set orders retention.ms=-7 --dry-run", 1, "retention.ms"},

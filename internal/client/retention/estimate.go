@@ -22,11 +22,15 @@ const (
 	byTime       = "retention.ms"
 	bySize       = "retention.bytes"
 	segmentBytes = "segment.bytes"
+	segmentTime  = "segment.ms"
 	noLimit      = -1
 )
 
 // NoEffect is the warning for a limit on a topic that IgnoresLimit.
 const NoEffect = "This has no effect while cleanup.policy does not contain delete."
+
+// NothingNow is part of an Estimate by which the change deletes no records that exist now.
+const NothingNow = "That deletes no records now."
 
 // IgnoresLimit tells whether a change sets a limit of time or size on a topic that is only compacted afterwards.
 func IgnoresLimit(ctx context.Context, cl *kgo.Client, topic string, change Change) bool {
@@ -38,7 +42,7 @@ func IgnoresLimit(ctx context.Context, cl *kgo.Client, topic string, change Chan
 	return err == nil && !effective(change.ApplyTo(t.Own), t.defaults(nil)).mayHave("delete")
 }
 
-// Estimate returns sentences about what the limits of a topic delete at once after a change, and what that frees. It returns "" if
+// Estimate returns sentences about what the limits of a topic delete after a change, and when. It returns "" if
 // no limit becomes stricter, or if the new limits are not known. It must be called before the change.
 func Estimate(ctx context.Context, cl *kgo.Client, topic string, partitions []Extent, change Change) string {
 	t, err := ReadTopic(ctx, cl.Request, topic)
@@ -76,6 +80,7 @@ func offsetsAfter(ctx context.Context, cl *kgo.Client, topic string, partitions 
 type limits struct {
 	millis, bytes int64
 	segment       int64 // segment.bytes, the larger of the old and the new value
+	segmentMillis int64 // segment.ms, likewise
 	tiered        bool  // The brokers report only the local part of a partition's size.
 	// deletesMore reports that the change also deletes in a way that cannot be estimated, such as by compaction.
 	deletesMore bool
@@ -95,6 +100,7 @@ func (t Topic) stricterLimits(after map[string]string, brokers []Values) (_ limi
 		brokers = []Values{nil}
 	}
 	l := limits{millis: noLimit, bytes: noLimit, segment: max(parseLimit(t.Value(segmentBytes)), parseLimit(after[segmentBytes]))}
+	l.segmentMillis = max(parseLimit(t.Value(segmentTime)), parseLimit(after[segmentTime]))
 	waits := config.GroupRetentionOf(after).Waits()
 	for _, ofBroker := range brokers {
 		defaults := t.defaults(ofBroker)
@@ -133,6 +139,7 @@ func (t Topic) stricterLimits(after map[string]string, brokers []Values) (_ limi
 // describe takes the offset of the first record within the time limit in each partition, or nil if there is no such limit.
 func (l limits) describe(partitions []Extent, firstKept []int64) string {
 	var deleted, expired Deletion // The time limit alone deletes the expired records.
+	var soon Deletion             // These expired records cannot share a segment with newer ones.
 	var beyondLimit, certain int64
 	for i, p := range partitions {
 		if l.tiered {
@@ -142,6 +149,7 @@ func (l limits) describe(partitions []Extent, firstKept []int64) string {
 		if firstKept != nil {
 			cuts = append(cuts, firstKept[i])
 			expired.Add(p, firstKept[i])
+			soon.Add(p, l.wholeSegmentsBefore(p, firstKept[i]))
 		}
 		if l.bytes != noLimit {
 			cuts = append(cuts, cutBySize(p, l.bytes))
@@ -163,18 +171,51 @@ func (l limits) describe(partitions []Extent, firstKept []int64) string {
 	switch {
 	case deleted != expired && l.bytes > 0 && l.segment != noLimit && beyondLimit > 0:
 		if expired != (Deletion{}) {
-			sentences = append(sentences, "The time limit alone deletes "+expired.String()+".")
+			sentences = append(sentences, "The time limit alone expires "+expired.String()+".", l.timeRule(expired, soon))
 		}
 		sentences = append(sentences, "The change lets the brokers delete "+deleted.String()+".", l.segmentRule(beyondLimit, certain))
-	case deleted != Deletion{}:
+	case deleted != expired:
 		sentences = append(sentences, "That deletes "+deleted.String()+".", "Only whole segments are deleted.")
+	case deleted != Deletion{}:
+		sentences = append(sentences, "That expires "+expired.String()+".", l.timeRule(expired, soon))
 	case !l.deletesMore:
-		sentences = append(sentences, "That deletes no records now.")
+		sentences = append(sentences, NothingNow)
 	}
 	if l.deletesMore {
 		sentences = append(sentences, "What the other changes delete cannot be estimated.")
 	}
 	return strings.Join(sentences, " ")
+}
+
+// wholeSegmentsBefore estimates the offset up to which the brokers can delete, if the records before firstKept have expired. Clients
+// cannot see where segments begin, so it assumes that the segment of firstKept is full of expired records.
+func (l limits) wholeSegmentsBefore(p Extent, firstKept int64) int64 {
+	if firstKept >= p.End {
+		return firstKept
+	}
+	if p.Size <= 0 || l.segment == noLimit || l.segment >= p.Size {
+		return p.Start
+	}
+	return max(firstKept-(p.End-cutBySize(p, l.segment)), p.Start)
+}
+
+// timeRule says when the expired records are deleted. soon are those that need not wait for newer records.
+func (l limits) timeRule(expired, soon Deletion) string {
+	if expired.unknown == 0 && soon.records == expired.records {
+		return "The brokers delete them at their next check, unless new records are appended to their segments before it."
+	}
+
+	text := "The brokers' next check may delete none of them"
+	if soon.records > 0 {
+		text = "The brokers' next check deletes about " + diagnose.Number(soon.records) + " of them, and may keep the rest"
+	}
+	text += ", because a segment is deleted only when its newest record has expired too."
+	if l.segment != noLimit && l.segmentMillis != noLimit {
+		text += fmt.Sprintf(" A segment takes new records for up to %s (%s) or %s (%s).",
+			Format(segmentTime, strconv.FormatInt(l.segmentMillis, 10)), segmentTime,
+			Format(segmentBytes, strconv.FormatInt(l.segment, 10)), segmentBytes)
+	}
+	return text + " To delete records at once, trim the topic (gregor topic trim)."
 }
 
 // cutBySize estimates the first offset within a size, as if all records had the same size.

@@ -14,15 +14,17 @@ func TestEstimates(t *testing.T) {
 	// The first partition has 1,000 records of 10 KB, and 400 of them are older than any time limit.
 	partitions, firstKept := []Extent{{100, 1100, 10_000_000}, {0, 0, 0}}, []int64{500, 0}
 	for _, c := range []struct{ own, after, want string }{
-		{"", "retention.ms=7", "for 7 milliseconds. That deletes up to about 400 records (3.8 MiB). Only whole segments are deleted."},
+		{"", "retention.ms=7", "for 7 milliseconds. That expires up to about 400 records (3.8 MiB). The brokers' next check may delete none"},
+		{"", "retention.ms=7", "for up to 7d (segment.ms) or 1GiB (segment.bytes)"},
+		{"segment.bytes=1000000", "segment.bytes=1000000 retention.ms=7", "next check deletes about 300 of them, and may keep the rest"},
 		{"", "retention.bytes=3000000", "The change lets the brokers delete up to about 700 records (6.7 MiB). Only whole segments"},
 		{"", "retention.bytes=3000000", "(segment.bytes is 1GiB), so the size limit may free nothing"},
 		{"segment.bytes=2000000", "segment.bytes=1 retention.bytes=3000000", "frees between 4.8 MiB and 6.7 MiB of each copy"},
-		{"", "retention.bytes=9000000 retention.ms=5000", "That deletes up to about 400 records"},
-		{"", "retention.bytes=3000000 retention.ms=5000", "The time limit alone deletes up to about 400 records"},
+		{"", "retention.bytes=9000000 retention.ms=5000", "That expires up to about 400 records"},
+		{"", "retention.bytes=3000000 retention.ms=5000", "The time limit alone expires up to about 400 records"},
 		{"", "retention.bytes=20000000", "That deletes no records now."},
-		{"retention.ms=-1", "", "keeps records for about 7 days. That deletes up to about 400 records"},
-		{"cleanup.policy=compact", "cleanup.policy=compact,delete", "400 records (3.8 MiB). Only whole segments are deleted."},
+		{"retention.ms=-1", "", "keeps records for about 7 days. That expires up to about 400 records"},
+		{"cleanup.policy=compact", "cleanup.policy=compact,delete", "That expires up to about 400 records"},
 		{"", "cleanup.policy=compact,delete retention.bytes=20000000", "What the other changes delete cannot be estimated."},
 		{"remote.storage.enable=true", "remote.storage.enable=true retention.bytes=20000000", "an unknown number of records"},
 
@@ -30,7 +32,7 @@ func TestEstimates(t *testing.T) {
 		{"", "retention.ms=-1", ""},
 		{"retention.ms=5", "retention.ms=6", ""},
 	} {
-		topic := Topic{Own: settingsOf(c.own), Inherited: settingsOf("segment.bytes=1073741824")}
+		topic := Topic{Own: settingsOf(c.own), Inherited: settingsOf("segment.bytes=1073741824 segment.ms=604800000")}
 		got := ""
 		l, known := topic.stricterLimits(settingsOf(c.after), []Values{Defaults(settingsOf(kafkaDefaults))})
 		if known && l.millis == noLimit {
@@ -44,6 +46,13 @@ func TestEstimates(t *testing.T) {
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) || deniesLoss || contradicts {
 			t.Errorf("%q to %q: got %q, want %q", c.own, c.after, got, c.want)
 		}
+	}
+}
+
+func TestAPartitionWithoutNewerRecordsIsDeletedAtTheNextCheck(t *testing.T) {
+	l := limits{millis: 1000, bytes: noLimit, segment: 1 << 30}
+	if got := l.describe([]Extent{{0, 10, 100}}, []int64{10}); !strings.Contains(got, "The brokers delete them at their next check") {
+		t.Errorf("got %q, want a deletion at the next check", got)
 	}
 }
 
