@@ -114,6 +114,7 @@ func TestConsoleCluster(t *testing.T) {
 	p.allowChanges()
 	p.visit("groups/billing")
 	p.click("Actions", "Move offsets…")
+	p.choose("Move to", "The start")
 	p.see("The group has 1 member: billing-1")
 	p.visit("groups/mail-digest")
 	p.click("Actions", "Move offsets…")

@@ -50,8 +50,8 @@ func TestTopicAndGroupChanges(t *testing.T) {
 		{"topic/create", `{"topic":"x","partitions":"1e3"}`, "whole number"}, {"topic/create", `{"topic":"x","settings":"a"}`, "name=value"},
 		{"topic/grow", `{"topic":"t","partitions":"2"}`, "larger"}, {"topic/truncate", `{"topic":"t","partition":"2"}`, "from 0 to 1"},
 		{"topic/truncate", `{"topic":"t","partition":"0","before":"4"}`, "ends at offset 3"}, {"topic/move", `{"topic":"t","replicas":"9"}`, "brokers"},
-		{"group/seek", `{"group":"g","to":"-1"}`, "neither"}, {"group/seek", `{"group":"g","to":"end","partitions":"7"}`, "no such partitions"},
-		{"group/seek", `{"group":"g","to":"+1"}`, "--by"}, {"group/seek", `{"group":"g","to":"end","partitions":"7"}`, "no such partitions"},
+		{"group/seek", `{"group":"g","to":"-1"}`, "neither"}, {"group/seek", `{"group":"g","to":"end","partitions":"7"}`, "no partition 7"},
+		{"group/seek", `{"group":"g","to":"+1"}`, "--by"},
 		{"configs/set", `{"kind":"topic","name":"t","setting":"retention.ms","value":"long"}`, "retention.ms"}, {"configs", `{}`, "Name a topic"},
 		{"topic", `{"topic":1}`, "Unexpected JSON"}, {"topic", strings.Repeat("[", 50_000), "not valid JSON"},
 	} {
@@ -71,7 +71,7 @@ func TestTopicAndGroupChanges(t *testing.T) {
 
 	disk := fmt.Sprintf(`{"broker":1,"topic":"t","cordon":true,"path":%q}`, f.diskPath(1))
 	v.call("disk/move?apply", disk, "Moves 1 replica")
-	v.await("disk/move", disk, "Moves 0 replicas")
+	v.await("disk/move", disk, "no replica of t on another disk")
 	v.call("disk/cordon?apply", disk)
 	v.await("overview", `{}`, "disk_cordoned")
 	v.call("group/delete?apply", `{"group":"g"}`)
@@ -170,13 +170,16 @@ func TestCluster(t *testing.T) {
 		return regexp.MustCompile(`^"[1-9]`).MatchString(end), end
 	})
 	v.await("quorum", `{}`, `"tolerates":1`)
-	v.await("quorum/remove?apply=3", `{"node":3}`, "2 voters and survive 0 failures")
+	v.await("quorum/remove?apply=3", `{"node":3}`, "the quorum has 2 voters")
 	v.await("quorum/promote?apply", `{"node":3}`, "Node 3 is a voter")
 	v.await("quorum", `{}`, `"tolerates":1`)
 
 	other := consoleBeside(t, c.Broker(2)).visit()
 	other.http = v.http
-	other.call("topic/elect?apply", `{"topic":"t"}`) // with the session of the first node
+	const grow = `{"topic":"t","partitions":"4"}`
+	var shown struct{ Ticket string }
+	v.check(json.Unmarshal([]byte(v.call("topic/grow", grow)), &shown))
+	other.call("topic/grow?apply", withTicket(grow, shown.Ticket)) // with the session and the plan of the first node
 
 	c.Broker(3).Kill()
 	v.await("overview", `{}`, "broker_down", "below min.insync.replicas", `"problems":1`)

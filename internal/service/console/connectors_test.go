@@ -57,7 +57,7 @@ func TestConnectorIsRepaired(t *testing.T) {
 	}
 	v.await("connector/offsets", input, `kafka_offset\":1`)
 	v.call("connector/control?apply", `{"name":"a/b?c","action":"stop"}`)
-	v.await("connector/seek?apply", `{"name":"a/b?c","partition":"{\"kafka_topic\":\"orders\",\"kafka_partition\":0}","offset":"{\"kafka_offset\":9007199254740993}"}`, "Set the offset.")
+	v.await("connector/seek?apply", `{"name":"a/b?c","partition":"{\"kafka_topic\":\"orders\",\"kafka_partition\":0}","offset":"{\"kafka_offset\":9007199254740993}"}`, "Set the offset to")
 	v.call("connector/offsets", input, "9007199254740993")
 	v.call("connector/seek?apply="+url.QueryEscape(name), input)
 	v.call("connector/offsets", input, "[]")

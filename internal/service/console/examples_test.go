@@ -18,10 +18,11 @@ import (
 // records and the group "billing" must remain, because several areas use them.
 func (f *fixture) prepareExamples() map[string][]routeExample {
 	f.broker.Topic("orders", 2)
-	for _, topic := range []string{"audit", "invoices", "typed"} {
+	for _, topic := range []string{"audit", "invoices", "stale", "typed"} {
 		f.broker.Topic(topic, 1)
 	}
 	f.produce("orders", "a", "b", "c")
+	f.produce("stale", "a")
 	f.commit("billing", "orders", 1)
 	f.commit("old", "orders", 1)
 	f.beginTransaction("billing-7", "invoices")
@@ -99,7 +100,7 @@ func (f *fixture) prepareExamples() map[string][]routeExample {
 			{"topics", `{}`, ""}, {"topic", orders, ""}, {"topic/partitions", orders, ""}, {"topic/groups", orders, ""},
 			{"topic/traffic", orders, ""}, {"topic/latest", orders, ""}, {"topic/producers", orders, ""}, {"topic/remote", orders, ""},
 			{"topic/create", `{"topic":"new"}`, ""}, {"topic/grow", `{"topic":"new","partitions":"3"}`, ""},
-			{"topic/truncate", `{"topic":"new"}`, "new"}, {"topic/move", `{"topic":"new","replicas":"1"}`, ""},
+			{"topic/truncate", `{"topic":"stale"}`, "stale"}, {"topic/move", `{"topic":"new","replicas":"1"}`, ""},
 			{"topic/owner", orders, ""}, {"topic/unfinished", orders, ""},
 			{"topic/elect", orders, ""}, {"topic/delete", `{"topic":"new"}`, "new"},
 		},

@@ -37,7 +37,7 @@ func TestPlansNameTheMissingRight(t *testing.T) {
 		{"configs/set", setting, "ALTER_CONFIGS on topic t", "alter-configs --topic t", kmsg.ACLOperationAlterConfigs, topic, "t", true},
 		{"configs", `{"kind":"broker","name":"1"}`, "DESCRIBE_CONFIGS on the cluster", "describe-configs --cluster", kmsg.ACLOperationDescribeConfigs, cluster, acl.ClusterName, true},
 		{"configs", `{"kind":"group","name":"g"}`, "DESCRIBE_CONFIGS on group g", "describe-configs --group g", kmsg.ACLOperationDescribeConfigs, group, "g", true},
-		{"topic/elect", `{"topic":"t"}`, "ALTER on the cluster", "alter --cluster", kmsg.ACLOperationAlter, cluster, acl.ClusterName, true},
+		{"topic/elect", `{"topic":"t"}`, "ALTER on the cluster", "alter --cluster", kmsg.ACLOperationAlter, cluster, acl.ClusterName, false},
 		{"group/seek", seek, "READ on group g", "read --group g", kmsg.ACLOperationRead, group, "g", false},
 		{"group/seek", seek, "READ on topic t", "read --topic t", kmsg.ACLOperationRead, topic, "t", true},
 		{"group/delete", `{"group":"g"}`, "DELETE on group g", "delete --group g", kmsg.ACLOperationDelete, group, "g", true},
@@ -55,7 +55,7 @@ func TestPlansNameTheMissingRight(t *testing.T) {
 func TestRefusalOfTheBrokerNamesTheRight(t *testing.T) {
 	t.Parallel()
 	f := startFixture(t)
-	f.broker.Fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, 1)
+	f.broker.Fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, 1000)
 	v := f.visit().withChanges()
 	v.expect(http.StatusForbidden, "topic/create?apply", `{"topic":"t"}`, "needs the permission CREATE on topic t", "create --topic t")
 }

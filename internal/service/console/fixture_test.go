@@ -249,9 +249,10 @@ func (v *visitor) open(route, input string) (int, io.ReadCloser) {
 	return resp.StatusCode, resp.Body
 }
 
+// isChange is also true for a route that a test has added.
 func (f *fixture) isChange(name string) bool {
-	isIt := func(r route.Route) bool { return r.Name == name && r.Kind == route.KindChange }
-	return slices.ContainsFunc(f.console.areas, func(a route.Area) bool { return slices.ContainsFunc(a.Routes, isIt) })
+	isOther := func(r route.Route) bool { return r.Name == name && r.Kind != route.KindChange }
+	return !slices.ContainsFunc(f.console.areas, func(a route.Area) bool { return slices.ContainsFunc(a.Routes, isOther) })
 }
 
 func withTicket(input, ticket string) string {

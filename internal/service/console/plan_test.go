@@ -18,7 +18,7 @@ func TestPlansHaveCommands(t *testing.T) {
 	f := startSecured(t, brokertest.Override("gregor.console.registry.url="+registrytest.Start(t)))
 	v := f.logIn("admin").withChanges()
 	for _, entry := range []string{
-		`"resource":"topic","name":"pay *","host":"10.0.0.1","operations":["describe-configs"]`, `"resource":"cluster","operations":["alter"]`,
+		`"resource":"group","name":"pay *","host":"10.0.0.1","operations":["describe-configs"]`, `"resource":"cluster","operations":["alter"]`,
 		`"resource":"group","name":"g","operations":["read"]`, `"resource":"group","name":"g","operations":["read"],"deny":true`,
 		`"resource":"user","name":"Role:payer","operations":["all"]`, `"resource":"delegation-token","name":"d","operations":["describe"]`,
 	} {
@@ -31,7 +31,7 @@ func TestPlansHaveCommands(t *testing.T) {
 		return fmt.Sprintf(`{"key":%q}`, fmt.Sprintf(`"User:ann" %q %q %s`, name, host, numbers))
 	}
 	for _, c := range [][3]string{
-		{"acl/remove", entry("pay ", "10.0.0.1", "2 4 10 3"), "gregor acl remove User:ann describe-configs --topic 'pay *'"},
+		{"acl/remove", entry("pay ", "10.0.0.1", "3 4 10 3"), "gregor acl remove User:ann describe-configs --group 'pay *'"},
 		{"acl/remove", entry("kafka-cluster", "*", "4 3 7 3"), "gregor acl remove User:ann alter --cluster"},
 		{"acl/remove", entry("Role:payer", "*", "7 3 2 3"), "gregor role unassign payer User:ann"},
 		{"acl/remove", entry("g", "*", "3 3 3 3"), ""}, // it would also remove the entry that denies

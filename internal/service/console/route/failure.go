@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,6 +18,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
+	"gregor/internal/security/acl"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/httpd"
 )
@@ -68,12 +70,23 @@ func (c *Call) Explain(err error) *Failure {
 	case !isKafka:
 	case strings.HasSuffix(code.Message, "_AUTHORIZATION_FAILED"):
 		return refusalOfBroker(c, code)
-	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.TransactionalIDNotFound):
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return unknownTopic(c)
+	case errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.TransactionalIDNotFound):
 		status = http.StatusNotFound
 	case !code.Retriable:
 		status = http.StatusBadRequest
 	}
 	return &Failure{Status: status, Message: client.ErrorText(err)}
+}
+
+// unknownTopic replaces the protocol's text, which speaks of what "this server" hosts.
+func unknownTopic(c *Call) *Failure {
+	message := "The topic or the partition does not exist."
+	if i := slices.IndexFunc(c.needed, func(r right) bool { return r.on == acl.Topic }); i >= 0 {
+		message = fmt.Sprintf("There is no topic %.300s.", c.needed[i].name)
+	}
+	return &Failure{Status: http.StatusNotFound, Message: message}
 }
 
 // connectionFailure returns nil if the other side has responded.

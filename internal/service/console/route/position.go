@@ -18,18 +18,29 @@ type Position struct {
 	position.Position
 	// Text names the same place in a command, at any time and in any zone.
 	Text string
+	// Time repeats a time as it was understood. It is empty for other positions.
+	Time string
 }
 
-// ParsePosition reads what the commands take for a position. A time without a zone is in UTC, because the zone of the
-// server need not be that of the browser.
-func ParsePosition(text string) (Position, error) {
+// ParsePosition reads what the commands take for a position, in a change. A time without a zone is in the page's zone, such as
+// Europe/Berlin, or in UTC if that is empty. At the click, a time ago is the same time as in the plan.
+func ParsePosition(c *Call, text, zone string) (Position, error) {
+	// UTC serves for a zone that this program does not know. The plan repeats the time with its zone.
+	location, err := time.LoadLocation(zone)
+	if err != nil || location == time.Local {
+		location = time.UTC
+	}
+	now := time.UnixMilli(AsShown(c, "now", time.Now().UnixMilli()))
+
 	text = strings.TrimSpace(text)
-	p, ok := position.Parse(text, time.Now().UTC(), false)
+	p, ok := position.Parse(text, now.In(location), false)
 	if !ok {
 		return Position{}, Invalid("%.50q is neither an offset nor a time. Expected %s.", text, position.Forms)
 	}
+	understood := ""
 	if at, isTime := p.AsTime(); isTime {
-		text = at.Truncate(time.Millisecond).Format(time.RFC3339Nano)
+		text = at.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
+		understood = position.TimeText(at.In(location))
 	}
 
 	list := p.List
@@ -40,5 +51,5 @@ func ParsePosition(text string) (Position, error) {
 		}
 		return listed, err
 	}
-	return Position{p, text}, nil
+	return Position{p, text, understood}, nil
 }

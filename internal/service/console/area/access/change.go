@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/client/aclname"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
@@ -33,7 +34,7 @@ func (in aclForm) entries() (all []client.ACL, err error) {
 		if a.Operation, err = client.ParseACLOperation(strings.ReplaceAll(word, "-", "")); err != nil {
 			return nil, route.Invalid("%.300v.", err)
 		}
-		if err := client.CheckACLOperation(a.Type, a.Operation); err != nil {
+		if err := aclname.CheckOperation(a.ACLResource, a.Operation); err != nil {
 			return nil, route.Invalid("%.300v.", err)
 		}
 		all = append(all, a)
@@ -72,15 +73,32 @@ func (in aclForm) withoutOperation() (a client.ACL, ok bool) {
 }
 
 func addACLs(c *route.Call, in aclForm) (*route.Plan, error) {
-	added, err := in.entries()
+	wanted, err := in.entries()
 	if err != nil {
 		return nil, err
 	}
-	a, count := added[0], diagnose.Count(len(added), "ACL")
+	existing, policy, err := accessPolicy(c)
+	if err != nil {
+		return nil, err
+	}
+	a := wanted[0]
+	if mistake := aclname.CheckHost(a.Host); mistake.Certain {
+		return nil, route.Invalid("This would have no effect: the host %.500s.", mistake.Text)
+	}
+	doubt, err := judge(policy, aclname.CheckPrincipal(a.Principal), aclname.CheckResource(a.ACLResource))
+	if err != nil {
+		return nil, err
+	}
+	added := slices.DeleteFunc(wanted, func(a client.ACL) bool { return slices.Contains(existing, aclname.Entry(a)) })
+	if len(added) == 0 {
+		return &route.Plan{Summary: a.Principal + " has this already."}, nil
+	}
+
+	what := diagnose.Count(len(added), "ACL") + " for " + a.Principal + "."
 	p := &route.Plan{
-		Summary: "Adds " + count + " for " + a.Principal + ".",
+		Summary: "Adds " + what,
 		Command: aclCommand("add", added),
-		Done:    "Added " + count + ".",
+		Done:    "Added " + what,
 		Apply:   func() error { return client.CreateACLs(c.Ctx, c.Client(), added) },
 	}
 	if role, ok := strings.CutPrefix(a.Name, acl.RolePrefix); ok && a.Type == kmsg.ACLResourceTypeUser && !in.Deny {
@@ -89,18 +107,30 @@ func addACLs(c *route.Call, in aclForm) (*route.Plan, error) {
 		}
 		p.Summary = "Gives " + a.Principal + " the role " + role + "."
 		p.Command = diagnose.Command("role assign", role, a.Principal)
-		p.Done = "Assigned the role."
-	}
-	_, policy, err := accessPolicy(c)
-	if err != nil {
-		return nil, err
+		p.Done = "Assigned the role " + role + " to " + a.Principal + "."
 	}
 	if in.Deny {
 		p.Warning = "An entry that denies overrules all that allow."
 	} else if policy != nil && policy.AllowIfNoACL {
 		p.Warning = "A resource that has an ACL is no longer open to everyone."
 	}
+	p.Warning = strings.TrimSpace(doubt + p.Warning)
 	return p, nil
+}
+
+// judge refuses a rule that certainly binds nobody, and returns a warning for one that may. It decides as gregor apply does: a custom
+// principal builder or authorizer can give a meaning to any name. The policy is nil if the brokers do not tell it.
+func judge(policy *acl.Policy, mistakes ...aclname.Mistake) (warning string, _ error) {
+	hasBuiltinRules := policy != nil && policy.BuiltinPrincipals && !policy.Custom
+	for _, m := range mistakes {
+		if m.Certain && hasBuiltinRules {
+			return "", route.Invalid("This would have no effect: %.1000s.", m.Text)
+		}
+		if m.Text != "" {
+			warning += fmt.Sprintf("This may have no effect: %.1000s. ", m.Text)
+		}
+	}
+	return warning, nil
 }
 
 // aclCommand returns that for entries which differ only in their operations, or "" if no flag names their resource.
@@ -161,7 +191,11 @@ func removeACL(c *route.Call, in struct{ Key string }) (*route.Plan, error) {
 		return nil, route.NotFound("This ACL no longer exists.")
 	}
 	e := entries[i]
-	p := &route.Plan{Summary: fmt.Sprintf("Removes the entry: %s.", e), Command: removeACLCommand(e, entries), Done: "Removed the ACL."}
+	p := &route.Plan{
+		Summary: fmt.Sprintf("Removes the entry: %s.", e),
+		Command: removeACLCommand(e, entries),
+		Done:    fmt.Sprintf("Removed the entry: %s.", e),
+	}
 	if e.Principal == c.Identity.Principal {
 		p.Warning = "This changes your own permissions."
 	}

@@ -3,14 +3,18 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
+	"gregor/internal/client/aclname"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/units"
 	"gregor/internal/diagnose"
+	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
 )
 
@@ -94,24 +98,71 @@ func setQuota(c *route.Call, in struct {
 	Entity       quotaEntity
 	Quota, Value string
 }) (*route.Plan, error) {
-	if in.Value == "" {
-		return &route.Plan{
-			Summary: fmt.Sprintf("Removes %s for %s.", in.Quota, in.Entity),
-			Command: in.Entity.command("remove", in.Quota),
-			Done:    "Removed the quota.",
-			Apply:   func() error { return admin.AlterQuotas(c.Ctx, c.Client(), in.Entity.parts(), nil, []string{in.Quota}) },
-		}, nil
+	if err := c.Need(acl.Cluster, acl.AlterConfigs, acl.ClusterName); err != nil {
+		return nil, err
 	}
+	rows, err := listQuotas(c, route.None{})
+	if err != nil {
+		return nil, err
+	}
+	old := ""
+	if i := slices.IndexFunc(rows, func(r quotaRow) bool { return r.Quota == in.Quota && r.Entity.equal(in.Entity) }); i >= 0 {
+		old = strconv.FormatFloat(rows[i].Value, 'f', -1, 64)
+	}
+	if in.Value == "" {
+		return removeQuota(c, in.Entity, in.Quota, old), nil
+	}
+
 	text := strings.TrimSpace(in.Value)
 	value, err := units.Quota(in.Quota, text)
 	if err != nil || value <= 0 {
 		return nil, route.Invalid("The limit must be a number above 0. A rate of bytes may have a unit, such as 10MiB.")
 	}
+	warning, err := in.Entity.check(c)
+	if err != nil {
+		return nil, err
+	}
 	set := []admin.QuotaValue{{Key: in.Quota, Value: value}}
-	return &route.Plan{
-		Summary: fmt.Sprintf("Sets %s to %s for %s, on each broker.", in.Quota, in.Value, in.Entity),
+	if err := admin.AlterQuotas(c.Ctx, c.Validator(), in.Entity.parts(), set, nil); err != nil {
+		return nil, err
+	}
+
+	what := fmt.Sprintf("%s to %s for %s, on each broker.", in.Quota, text, in.Entity)
+	p := &route.Plan{
+		Summary: "Sets " + what,
+		Warning: strings.TrimSpace(warning),
 		Command: in.Entity.command("set", in.Quota+"="+text),
-		Done:    "Set the quota.",
+		Done:    "Set " + what,
 		Apply:   func() error { return admin.AlterQuotas(c.Ctx, c.Client(), in.Entity.parts(), set, nil) },
-	}, nil
+	}
+	if old != "" {
+		p.Summary += " The limit is now " + old + "."
+	}
+	return p, nil
+}
+
+// removeQuota takes the present limit, which is empty if there is none.
+func removeQuota(c *route.Call, of quotaEntity, quota, limit string) *route.Plan {
+	p := &route.Plan{Summary: fmt.Sprintf("There is no %s for %s.", quota, of), Command: of.command("remove", quota)}
+	if limit != "" {
+		what := fmt.Sprintf("the %s of %s for %s.", quota, limit, of)
+		p.Summary, p.Done = "Removes "+what, "Removed "+what
+		p.Apply = func() error { return admin.AlterQuotas(c.Ctx, c.Client(), of.parts(), nil, []string{quota}) }
+	}
+	return p
+}
+
+func (e quotaEntity) equal(other quotaEntity) bool {
+	return maps.EqualFunc(e, other, func(a, b *string) bool { return a == b || (a != nil && b != nil && *a == *b) })
+}
+
+// check applies judge to the names of the entity.
+func (e quotaEntity) check(c *route.Call) (warning string, _ error) {
+	name := func(kind string) string { return *cmp.Or(e[kind], new("")) }
+	mistake := aclname.CheckQuota(name(admin.QuotaUser), name(admin.QuotaClient), "*")
+	var policy *acl.Policy
+	if mistake.Certain && c.Visible().Cluster {
+		_, policy, _ = accessPolicy(c) // Without the policy, the mistake is a warning.
+	}
+	return judge(policy, mistake)
 }

@@ -55,6 +55,11 @@ func existingUser(c *route.Call, name string) (admin.User, error) {
 	if !found {
 		return user, route.NotFound("There is no user %.300s.", name)
 	}
+
+	// A user who was deleted and added again, or has got another password, is not the one of the plan. Only a node can tell that.
+	if c.Env.Node != nil {
+		c.DependOn("the credentials have the stamp %s", c.Env.Node.CredentialStamp(name))
+	}
 	return user, nil
 }
 
@@ -98,7 +103,7 @@ func replacePassword(c *route.Call, name, password string) (*route.Plan, error) 
 		Summary: "Replaces the password of " + name + ".",
 		Warning: "Clients with the old password cannot connect again.",
 		Command: diagnose.Command("user password", name),
-		Done:    "Changed the password.",
+		Done:    "Changed the password of " + name + ".",
 		Apply:   func() error { return user.SetPassword(c.Ctx, c.Client(), password) },
 	}, nil
 }

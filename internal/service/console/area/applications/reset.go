@@ -3,8 +3,10 @@
 package applications
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"gregor/internal/client/admin"
 	"gregor/internal/client/streamsapp"
@@ -31,7 +33,7 @@ func (d applicationDetail) resetTopics() (input, internal []string) {
 }
 
 func resetApplication(c *route.Call, in struct{ Group, To string }) (*route.Plan, error) {
-	position, err := route.ParsePosition(in.To)
+	position, err := route.ParsePosition(c, in.To, "")
 	if err != nil {
 		return nil, err
 	}
@@ -55,17 +57,25 @@ func resetApplication(c *route.Call, in struct{ Group, To string }) (*route.Plan
 			Command: command,
 		}
 	}
-	target, err := admin.FindOffsets(c.Ctx, c.Admin(), position.Start, input)
+	found, err := admin.FindOffsets(c.Ctx, c.Admin(), position.Start, input)
 	if err != nil {
 		return nil, err
 	}
+	seek, target, err := groups.SeekPlan(c, g, position, found)
+	if err != nil {
+		return nil, err
+	}
+	c.DependOn("the offsets are %v", g.Committed())
+	c.DependOnTopics(internal...)
+
 	p := &route.Plan{
-		Summary: groups.SeekPlan(g.Committed(), target).Summary,
+		Summary: seek.Summary,
 		Columns: []string{"Topic", "Change"},
-		Warning: "All state is lost; output topics keep their records. For a Java application, also delete the state directory of each instance.",
+		Warning: strings.TrimSpace("All state is lost; output topics keep their records. " +
+			"For a Java application, also delete the state directory of each instance. " + seek.Warning),
 		Command: command + " --execute",
 		Confirm: g.ID,
-		Done:    "Reset " + g.ID + ".",
+		Done:    fmt.Sprintf("Reset %s, and deleted %s. %s", g.ID, diagnose.Count(len(internal), "topic"), seek.Summary),
 		Apply: func() error {
 			if err := streamsapp.Reset(c.Ctx, c.Client(), g.ID, true, target, internal); err != nil {
 				// Explain alone may drop the text that says how far the reset got.

@@ -19,6 +19,7 @@ import (
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/area/configs"
+	"gregor/internal/service/console/area/topics"
 	"gregor/internal/service/console/route"
 )
 
@@ -110,9 +111,27 @@ func (r balanceRequest) flags() (flags string, ok bool) {
 	return "", r.Mode == "replicas"
 }
 
-// compute moves only the partitions that are visible, and counts the others: for draining, those on the broker.
-func (r balanceRequest) compute(s *observe.Snapshot, visible func(topic string) bool) (computed balance.Plan, hidden int) {
+// visibleSizes returns the sizes of the partitions of each topic that the caller may describe. At the click they are those of the
+// shown plan, so that records which have arrived since do not change the moves.
+func visibleSizes(c *route.Call, s *observe.Snapshot) map[string][]int64 {
+	sizes, visible := map[string][]int64{}, c.Visible().Topic
+	for _, t := range s.Topics {
+		if visible(t.Name) {
+			for _, p := range t.Partitions {
+				sizes[t.Name] = append(sizes[t.Name], max(p.Size, 0))
+			}
+		}
+	}
+	for name, shown := range route.AsShown(c, "sizes", sizes) {
+		copy(sizes[name], shown)
+	}
+	return sizes
+}
+
+// compute moves only the topics that have sizes, and counts the other partitions: for draining, those on the broker.
+func (r balanceRequest) compute(s *observe.Snapshot, sizes map[string][]int64) (computed balance.Plan, hidden int) {
 	var cluster balance.Cluster
+	var leaders []balance.Leadership
 	for _, b := range s.Brokers {
 		if r.concerns(&b) {
 			b.Draining = r.Mode == "drain"
@@ -123,19 +142,23 @@ func (r balanceRequest) compute(s *observe.Snapshot, visible func(topic string) 
 		})
 	}
 	for _, t := range s.Topics {
-		shown := visible(t.Name)
+		ofTopic, shown := sizes[t.Name]
 		for i, p := range t.Partitions {
 			if shown {
-				cluster.Partitions = append(cluster.Partitions, balance.Partition{
-					Topic: t.Name, Index: int32(i), Replicas: p.Replicas, Bytes: max(p.Size, 0), Busy: p.Leader < 0 || len(p.Adding) > 0,
+				partition := balance.Partition{
+					Topic: t.Name, Index: int32(i), Replicas: p.Replicas, Bytes: ofTopic[i], Busy: p.Leader < 0 || len(p.Adding) > 0,
 					OutOfSync: p.OutOfSync,
-				})
+				}
+				cluster.Partitions = append(cluster.Partitions, partition)
+				leaders = append(leaders, balance.Leadership{Partition: partition, Leader: p.Leader, Keep: partition.Busy})
 			} else if r.Mode != "drain" || slices.Contains(p.Replicas, r.Broker) {
 				hidden++
 			}
 		}
 	}
-	return balance.Compute(cluster, balance.Options{RepairOnly: r.Mode == "drain", LeadersOnly: r.Mode == "leaders"}), hidden
+	computed = balance.Compute(cluster, balance.Options{RepairOnly: r.Mode == "drain", LeadersOnly: r.Mode == "leaders"})
+	computed.AddElections(leaders)
+	return computed, hidden
 }
 
 func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
@@ -150,7 +173,15 @@ func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
 	if m.progress().Running {
 		return nil, errMoving
 	}
-	computed, hidden := in.compute(s, c.Visible().Topic)
+	if in.Mode == "undrain" && !isRunning(s.Broker(in.Broker)) {
+		return nil, route.Fail(http.StatusConflict, "Broker %d is not running, so its mark cannot be removed. Start it first.", in.Broker)
+	}
+
+	computed, hidden := in.compute(s, visibleSizes(c, s))
+	c.DependOn("the moves are %v, and the elections %v", computed.Moves, computed.Elections)
+	for _, move := range computed.Moves {
+		c.DependOnTopics(move.Topic)
+	}
 	p := describeBalance(&computed)
 	if hidden > 0 {
 		warning := "The plan, with its table, leaves out " + diagnose.Count(hidden, "partition") + " of topics that you may not describe. "
@@ -159,22 +190,51 @@ func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
 		}
 		p.Warning = strings.TrimSpace(warning + p.Warning)
 	}
-	staysOccupied := in.Mode == "drain" && computed.ShareAfter(in.Broker).Replicas > 0
-	if staysOccupied {
-		p.Warning = strings.TrimSpace(p.Warning + " The broker cannot be emptied, so it is not marked as drained.")
-	}
+	marks, obstacle := in.markChange(s, &computed)
+	p.Warning = strings.TrimSpace(p.Warning + " " + obstacle)
 	p.Warning = strings.TrimSpace(p.Warning + " " + strings.Join(in.sideEffects(s, &computed), " "))
 	p.Command = diagnose.Command("cluster balance" + flags + " --execute")
-	p.Apply = func() error {
-		if staysOccupied {
-			return m.startAsCaller(c, computed.Moves, "")
-		}
-		if err := in.markBroker(c, s); err != nil {
+	if marks && in.Mode == "drain" {
+		p.Summary += fmt.Sprintf(" Broker %d is marked, so that it gets no new replicas.", in.Broker)
+	} else if marks {
+		p.Summary += fmt.Sprintf(" The mark of broker %d is removed, so that it gets new replicas again.", in.Broker)
+	}
+	if marks || len(computed.Moves)+len(computed.Elections) > 0 {
+		p.Apply = func() error {
+			done, err := m.carryOut(c, in, s, &computed, marks)
+			p.Done = strings.TrimSpace(strings.Join(done, " ") + " " + obstacle)
 			return err
 		}
-		return m.startAsCaller(c, computed.Moves, in.markNote(s))
 	}
 	return p, nil
+}
+
+// carryOut returns a sentence for each step.
+func (m *mover) carryOut(c *route.Call, in balanceRequest, s *observe.Snapshot, plan *balance.Plan, marks bool) (done []string, _ error) {
+	if marks {
+		if err := in.markBroker(c, s); err != nil {
+			return nil, err
+		}
+		done = append(done, fmt.Sprintf("Changed the mark of broker %d.", in.Broker))
+	}
+	if len(plan.Elections) > 0 {
+		result, err := topics.Elect(c, plan.Elections)
+		if err != nil {
+			return nil, err
+		}
+		done = append(done, result)
+	}
+	if len(plan.Moves) == 0 {
+		return done, nil
+	}
+
+	// A drain that fails must not leave its mark unnoticed.
+	failureNote := ""
+	if in.Mode == "drain" && (marks || s.Broker(in.Broker).Draining) {
+		failureNote = fmt.Sprintf(". Broker %d stays marked as drained: drain it again, or undrain it", in.Broker)
+	}
+	done = append(done, "The move of "+diagnose.Count(len(plan.Moves), "partition")+" has begun.")
+	return done, m.startAsCaller(c, plan.Moves, failureNote)
 }
 
 // sideEffects returns a warning for each way in which a plan interferes with the work of another operator.
@@ -192,26 +252,29 @@ func (r balanceRequest) sideEffects(s *observe.Snapshot, computed *balance.Plan)
 	return warnings
 }
 
-// changesMark is true only for a running broker of Gregor, because no other takes the setting.
-func (r balanceRequest) changesMark(s *observe.Snapshot) bool {
-	b := s.Broker(r.Broker)
-	return r.namesBroker() && b.Reports && !b.Fenced
-}
+func isRunning(b *observe.Broker) bool { return !b.Fenced && !b.Silent }
 
-// markNote is what to add to the error of the moves, so that a failed drain does not leave a mark unnoticed.
-func (r balanceRequest) markNote(s *observe.Snapshot) string {
-	if r.Mode != "drain" || !r.changesMark(s) {
-		return ""
+// markChange tells whether the plan sets or removes the broker's mark, and otherwise why a drained broker gets none.
+func (r balanceRequest) markChange(s *observe.Snapshot, computed *balance.Plan) (changes bool, obstacle string) {
+	switch b := s.Broker(r.Broker); {
+	case !r.namesBroker():
+		return false, ""
+	case r.Mode == "undrain":
+		return b.Draining || b.Maintenance, ""
+	case b.Draining:
+		return false, ""
+	case computed.ShareAfter(b.ID).Replicas > 0:
+		return false, "The broker cannot be emptied, so it is not marked as drained."
+	case !isRunning(b):
+		return false, "The broker is not running, so it is not marked as drained. It can get new replicas when it returns."
+	case !b.Reports:
+		return false, "Only Gregor's brokers can be marked as drained, so this one can get new replicas."
 	}
-	return fmt.Sprintf(". Broker %d stays marked as drained: drain it again, or undrain it", r.Broker)
+	return true, ""
 }
 
 // markBroker sets or removes the mark that keeps new replicas off a broker.
 func (r balanceRequest) markBroker(c *route.Call, s *observe.Snapshot) error {
-	if !r.changesMark(s) {
-		return nil
-	}
-
 	b := s.Broker(r.Broker)
 	if r.Mode == "undrain" && b.Maintenance {
 		end := brokerSetting(b, maintenanceSetting, "true")
@@ -227,9 +290,6 @@ func (r balanceRequest) markBroker(c *route.Call, s *observe.Snapshot) error {
 }
 
 func (m *mover) startAsCaller(c *route.Call, moves []balance.Move, failureNote string) error {
-	if len(moves) == 0 {
-		return nil
-	}
 	cl, err := c.NewClient(c.Identity)
 	if err != nil {
 		return err
@@ -245,20 +305,25 @@ func describeBalance(computed *balance.Plan) *route.Plan {
 	p := &route.Plan{
 		Summary: "No partition will move.",
 		Columns: []string{"Broker", "Replicas", "Leaders", "On disk"},
-		Done:    "No partition was moved.",
 	}
 	if len(computed.Moves) > 0 {
 		copies, size := computed.Copies()
 		p.Summary = fmt.Sprintf("Changes %s, %d at a time, and copies %s (%s) at up to %s/s.",
 			diagnose.Count(len(computed.Moves), "partition"), moveBatch,
 			diagnose.Count(copies, "replica"), bytesize.Text(size), bytesize.Text(moveThrottle))
-		p.Done = "The moves have begun."
+	}
+	if n := len(computed.Elections); n > 0 {
+		elections := "Makes the first replica the leader of " + diagnose.Count(n, "partition") + " again, which copies nothing."
+		if len(computed.Moves) > 0 {
+			elections = p.Summary + " " + elections
+		}
+		p.Summary = elections
 	}
 	for i, before := range computed.Before {
 		after := computed.After[i]
 		p.AddRow(before.Broker,
 			transition(diagnose.Number(before.Replicas), diagnose.Number(after.Replicas)),
-			transition(diagnose.Number(before.Leaders), diagnose.Number(after.Leaders)),
+			transition(diagnose.Number(before.Leading), diagnose.Number(after.Leading)),
 			transition(bytesize.Text(before.Bytes), bytesize.Text(after.Bytes)))
 	}
 	if n := len(computed.Problems); n > 0 {

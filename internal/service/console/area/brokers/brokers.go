@@ -10,6 +10,7 @@ import (
 	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/service/console/area/quorum"
 	"gregor/internal/service/console/route"
 	"gregor/internal/service/console/view"
 )
@@ -19,7 +20,7 @@ func Area() route.Area {
 	m := &mover{}
 	return route.Area{Name: "brokers", Wait: m.wait, Routes: []route.Route{
 		route.Read("brokers", "Describe on the cluster", m.readBrokers),
-		route.Read("broker", "Describe on the cluster", readBroker),
+		route.Read("broker", "Describe on the cluster", m.readBroker),
 		route.Read("broker/memory", "Describe on the cluster", readMemory),
 		route.Change("brokers/balance", "Alter and AlterConfigs on the cluster, AlterConfigs on the topics", m.balance),
 		route.Change("disk/cordon", "AlterConfigs on the cluster", cordonDisk),
@@ -47,11 +48,19 @@ type BrokerRow struct {
 	Size                   int64
 	Fullest                float64 // the share of a disk that is used
 	DiskSeverity           diagnose.Severity
-	Draining               bool
+	Draining               bool // it has the mark
+	DrainIncomplete        bool // it has the mark and replicas, and none of them is being moved
 	view.Health
 }
 
-func brokerRowOf(b *observe.Broker) BrokerRow {
+// isEmptying tells whether a partition that has a replica on a broker is being moved.
+func isEmptying(s *observe.Snapshot, id int32) bool {
+	leaves := func(p observe.Partition) bool { return len(p.Adding) > 0 && slices.Contains(p.Replicas, id) }
+	return s.Moving > 0 && slices.ContainsFunc(s.Topics, func(t *observe.Topic) bool { return slices.ContainsFunc(t.Partitions, leaves) })
+}
+
+// brokerRowOf takes the progress of this console's moves, which a snapshot misses between two batches.
+func brokerRowOf(s *observe.Snapshot, b *observe.Broker, own moveProgress) BrokerRow {
 	row := BrokerRow{
 		ID: b.ID, Address: b.Address, Rack: b.Rack, Release: b.Release, Leaders: b.Leaders, Replicas: b.Replicas,
 		Size: observe.Unknown, Fullest: observe.Unknown, Draining: b.Draining, Health: view.HealthOf("", "In service"),
@@ -80,8 +89,10 @@ func brokerRowOf(b *observe.Broker) BrokerRow {
 		row.Health = view.HealthOf(diagnose.Problem, "No response")
 	case b.Draining && b.Replicas == 0:
 		row.Health = view.HealthOf(view.Idle, "Drained")
-	case b.Draining:
+	case b.Draining && (own.Running || isEmptying(s, b.ID)):
 		row.Health = view.HealthOf(view.Idle, "Draining")
+	case b.Draining:
+		row.Health, row.DrainIncomplete = view.HealthOf(diagnose.Warning, "Drain incomplete"), true
 	case b.Maintenance:
 		row.Health = view.HealthOf(view.Idle, "In maintenance")
 	}
@@ -89,9 +100,11 @@ func brokerRowOf(b *observe.Broker) BrokerRow {
 }
 
 // Rows returns all brokers. Showing them needs Describe on the cluster.
-func Rows(s *observe.Snapshot) (rows []BrokerRow) {
+func Rows(s *observe.Snapshot) []BrokerRow { return rowsOf(s, moveProgress{}) }
+
+func rowsOf(s *observe.Snapshot, own moveProgress) (rows []BrokerRow) {
 	for i := range s.Brokers {
-		rows = append(rows, brokerRowOf(&s.Brokers[i]))
+		rows = append(rows, brokerRowOf(s, &s.Brokers[i], own))
 	}
 	return rows
 }
@@ -108,7 +121,8 @@ func (m *mover) readBrokers(c *route.Call, _ route.None) (brokersPage, error) {
 	if err != nil {
 		return brokersPage{}, err
 	}
-	page := brokersPage{Brokers: Rows(s), Moving: s.Moving, Balance: m.progress()}
+	own := m.progress()
+	page := brokersPage{Brokers: rowsOf(s, own), Moving: s.Moving, Balance: own}
 	for i := range s.Brokers {
 		page.Disks = append(page.Disks, diskRows(&s.Brokers[i], noTopics, nil)...)
 	}
@@ -119,26 +133,29 @@ type brokerPage struct {
 	BrokerRow
 	Reports bool
 	// Needed counts the partitions that have their only in-sync replica here.
-	Needed   int
-	Causes   []diagnose.Cause
-	Traffic  observe.Traffic
-	Disks    []diskRow
-	Damage   []activity.Damage
-	Clients  []activity.Clients
-	Requests []activity.RequestTimes
+	Needed int
+	// QuorumHarm is set if no controller would be active without the broker.
+	QuorumHarm string
+	Causes     []diagnose.Cause
+	Traffic    observe.Traffic
+	Disks      []diskRow
+	Damage     []activity.Damage
+	Clients    []activity.Clients
+	Requests   []activity.RequestTimes
 }
 
-func readBroker(c *route.Call, in struct{ Broker int32 }) (brokerPage, error) {
+func (m *mover) readBroker(c *route.Call, in struct{ Broker int32 }) (brokerPage, error) {
 	s, b, err := findBroker(c, in.Broker)
 	if err != nil {
 		return brokerPage{}, err
 	}
 	v := c.Visible()
 	page := brokerPage{
-		BrokerRow: brokerRowOf(b), Reports: b.Reports, Clients: b.Clients, Requests: b.Requests,
-		Disks:  diskRows(b, v.Topic, s.TopicsThatWaitForGroups()),
-		Causes: route.CausesAffecting(route.Causes(c, s), "brokers", fmt.Sprint(b.ID)),
-		Damage: slices.DeleteFunc(slices.Clone(b.Damage), func(d activity.Damage) bool { return !v.Topic(d.Topic) }),
+		BrokerRow: brokerRowOf(s, b, m.progress()), Reports: b.Reports, Clients: b.Clients, Requests: b.Requests,
+		QuorumHarm: quorum.HarmOfStopping(s, b.ID),
+		Disks:      diskRows(b, v.Topic, s.TopicsThatWaitForGroups()),
+		Causes:     route.CausesAffecting(route.Causes(c, s), "brokers", fmt.Sprint(b.ID)),
+		Damage:     slices.DeleteFunc(slices.Clone(b.Damage), func(d activity.Damage) bool { return !v.Topic(d.Topic) }),
 	}
 	if len(b.History) > 0 {
 		page.Traffic = observe.TrafficOf(activity.Sum(b.History[0].Slot, b.History.Last(), b.History))

@@ -113,6 +113,16 @@ func cordonDisk(c *route.Call, in struct {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.Need(acl.Cluster, acl.AlterConfigs, acl.ClusterName); err != nil {
+		return nil, err
+	}
+	if in.Cordon && b.Disks[index].Cordoned {
+		return &route.Plan{Summary: in.Path + " is cordoned already."}, nil
+	}
+	if !in.Cordon && !b.Disks[index].Cordoned {
+		return &route.Plan{Summary: in.Path + " is not cordoned."}, nil
+	}
+
 	var paths []string
 	for i, d := range b.Disks {
 		if (i == index && in.Cordon) || (i != index && d.Cordoned) {
@@ -132,6 +142,7 @@ func cordonDisk(c *route.Call, in struct {
 	if in.Cordon {
 		p.Summary = in.Path + " keeps its replicas and gets no new ones."
 	}
+	p.Done = p.Summary
 	if everything {
 		p.Warning = "The broker has no other directory for new replicas."
 	}
@@ -166,9 +177,15 @@ func moveToDisk(c *route.Call, in struct {
 	if free := b.Disks[index].Free; free >= 0 && size > free {
 		return nil, route.Invalid("The replicas take %s, and the disk has %s left.", bytesize.Text(size), bytesize.Text(free))
 	}
+	if len(moves) == 0 {
+		return &route.Plan{Summary: fmt.Sprintf("Broker %d has no replica of %s on another disk.", b.ID, t.Name)}, nil
+	}
+
+	c.DependOn("the replicas are %#v", moves)
+	what := diagnose.Count(len(moves), "replica") + " of " + t.Name
 	return &route.Plan{
-		Summary: fmt.Sprintf("Moves %s of %s (%s) to %s.", diagnose.Count(len(moves), "replica"), t.Name, bytesize.Text(size), in.Path),
-		Done:    "The move has begun.",
+		Summary: fmt.Sprintf("Moves %s (%s) to %s.", what, bytesize.Text(route.AsShown(c, "size", size)), in.Path),
+		Done:    "The move of " + what + " has begun.",
 		Apply: func() error {
 			_, refused, err := reassign.AlterDirs(c.Ctx, c.Client(), moves)
 			if err != nil {

@@ -5,6 +5,7 @@ package configs
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -162,11 +163,24 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 			return nil, err
 		}
 	}
+	switch {
+	case in.Unset && !old.Own:
+		return &route.Plan{Summary: fmt.Sprintf("The %s has no value of its own for %s.", in.Kind, in.Setting)}, nil
+	case !in.Unset && old.Own && !old.Secret && old.Value == in.Value:
+		return &route.Plan{Summary: in.Setting + " has this value already."}, nil
+	}
+	if err := in.send(c.Ctx, c.Validator()); err != nil {
+		return nil, err
+	}
+	if in.Kind == "topic" {
+		c.DependOnTopics(in.Name)
+	}
+
 	p := &route.Plan{
 		Summary: fmt.Sprintf("Changes %s of %s %s.", in.Setting, in.Kind, in.Name),
 		Columns: []string{"Old value", "New value"},
 		Command: in.command(old.Secret),
-		Done:    "Changed " + in.Setting + ".",
+		Done:    fmt.Sprintf("Changed %s of %s %s.", in.Setting, in.Kind, in.Name),
 		Apply:   func() error { return Alter(c, in) },
 	}
 	switch {
@@ -213,7 +227,9 @@ func (in ConfigChange) command(secret bool) string {
 }
 
 // Alter makes a change. It works only while a plan is applied.
-func Alter(c *route.Call, in ConfigChange) error {
+func Alter(c *route.Call, in ConfigChange) error { return in.send(c.Ctx, c.Client()) }
+
+func (in ConfigChange) send(ctx context.Context, to kmsg.Requestor) error {
 	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: in.Setting, Value: &in.Value}
 	if in.Unset {
 		change.Op, change.Value = kmsg.IncrementalAlterConfigOpDelete, nil
@@ -221,7 +237,7 @@ func Alter(c *route.Call, in ConfigChange) error {
 	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
 		{ResourceType: in.resourceType(), ResourceName: in.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}},
 	}}
-	resp, err := req.RequestWith(c.Ctx, c.Client())
+	resp, err := req.RequestWith(ctx, to)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@
 package connectors
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -10,8 +11,11 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/client/admin"
+	"gregor/internal/diagnose"
+	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/secret"
+	"gregor/internal/service/connect/store"
 	"gregor/internal/service/connect/task"
 	"gregor/internal/service/connect/transform"
 	"gregor/internal/service/console/route"
@@ -82,6 +86,27 @@ type connectorForm struct {
 	Name   string
 	Exists bool
 	Config map[string]string
+	// Opened has the settings that the form began with. Those that the user has not edited keep the values that they have now.
+	Opened map[string]string
+}
+
+// edited returns the settings of the form, with the changes that others have made since it was opened.
+func (in connectorForm) edited(now map[string]string) map[string]string {
+	if in.Opened == nil || now == nil {
+		return maps.Clone(in.Config)
+	}
+	settings := maps.Clone(now)
+	for name := range in.Opened {
+		if _, kept := in.Config[name]; !kept {
+			delete(settings, name)
+		}
+	}
+	for name, value := range in.Config {
+		if opened, had := in.Opened[name]; !had || opened != value {
+			settings[name] = value
+		}
+	}
+	return settings
 }
 
 // connectorDraft is a validated form whose hidden values are restored.
@@ -105,8 +130,8 @@ func (w worker) draftConnector(c *route.Call, in connectorForm) (d connectorDraf
 			return d, err
 		}
 	}
-	d.settings = maps.Clone(in.Config)
-	for name, value := range in.Config {
+	d.settings = in.edited(d.shown)
+	for name, value := range d.settings {
 		if value == d.shown[name] {
 			d.settings[name] = d.stored[name]
 		} else if strings.Contains(value, "[hidden]") {
@@ -163,15 +188,46 @@ func (w worker) saveConnector(c *route.Call, in connectorForm) (*route.Plan, err
 			return nil, route.Invalid("%s: %s", f.Name, f.Errors[0])
 		}
 	}
+	if in.Exists && in.Opened != nil && in.Opened["connector.class"] != d.shown["connector.class"] {
+		return nil, route.Fail(http.StatusConflict, "%s has become another kind of connector. Open its settings again.", in.Name)
+	}
 	if in.Exists {
 		return w.updateConnector(c, connectorName{in.Name}, d)
 	}
-	body := map[string]any{"name": in.Name, "config": d.settings}
-	return &route.Plan{
-		Summary: "Creates " + in.Name + " and starts it.",
-		Done:    "Created " + in.Name + ".",
+	return w.createConnector(c, in.Name, d.settings)
+}
+
+func (w worker) createConnector(c *route.Call, name string, settings map[string]string) (*route.Plan, error) {
+	// A worker's validation leaves out the limits that apply to all connectors.
+	if err := herder.CheckStorable(name, settings, store.ConnectorRecord(name, settings, "")); err != nil {
+		return nil, route.Invalid("%v.", err)
+	}
+	rows, err := w.listConnectors(c, route.None{})
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(rows, func(r connectorRow) bool { return r.Name == name }) {
+		return nil, route.Invalid("The connector %s exists already.", name)
+	}
+
+	body := map[string]any{"name": name, "config": settings}
+	p := &route.Plan{
+		// Connect has no request for the offsets of a connector that does not exist.
+		Summary: "Creates " + name + " and starts it. If a deleted connector had this name, the new one continues at its offsets.",
+		Done:    "Created " + name + ".",
 		Apply:   func() error { return w.ask(c, http.MethodPost, "/connectors", body, nil) },
-	}, nil
+	}
+	s, err := c.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	group := cmp.Or(settings["consumer.override.group.id"], "connect-"+name)
+	isSink := settings["topics"] != "" || settings["topics.regex"] != ""
+	if g := s.Group(group); isSink && g != nil && len(g.Topics) > 0 && c.Visible().Group(group) {
+		p.Warning = "The group " + group + " has offsets already, and the connector skips the records before them. " +
+			"To read all records, choose another name or delete the group first."
+	}
+	return p, nil
 }
 
 func (w worker) updateConnector(c *route.Call, n connectorName, d connectorDraft) (*route.Plan, error) {
@@ -180,16 +236,18 @@ func (w worker) updateConnector(c *route.Call, n connectorName, d connectorDraft
 		return nil, err
 	}
 	p := &route.Plan{
-		Summary: "Saves the settings and restarts the tasks.",
 		Columns: []string{"Setting", "Old value", "New value"},
-		Done:    "Saved " + n.Name + ".",
 		Apply:   func() error { return w.ask(c, http.MethodPut, n.path()+"/config", d.settings, nil) },
 	}
 	names := slices.AppendSeq(slices.Collect(maps.Keys(d.stored)), maps.Keys(d.settings))
 	for _, name := range admin.SortedSet(names) {
 		if d.stored[name] != d.settings[name] {
 			p.AddRow(name, d.shown[name], shown[name])
+			c.DependOn("%s is %q", name, d.stored[name]) // The row hides a password.
 		}
 	}
+
+	what := n.Name + " with " + diagnose.Count(len(p.Rows), "changed setting")
+	p.Summary, p.Done = "Saves "+what+". A change restarts the tasks.", "Saved "+what+"."
 	return p, nil
 }

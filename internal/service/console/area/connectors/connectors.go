@@ -65,6 +65,7 @@ type connectorRow struct {
 type connectorJob struct {
 	Name, Worker, Trace, Waiting string
 	Records                      view.Int64
+	Notes                        []string // about tables that are or may be incomplete
 	Restarts                     int
 	PositionAge                  time.Duration
 	Record                       *diagnose.Link // that the trace blames
@@ -117,7 +118,7 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 		}
 	}
 	if p := s.Progress; p != nil {
-		j.Waiting = p.Waiting
+		j.Waiting, j.Notes = p.Waiting, tableNotes(p)
 		j.Records = view.Int64(p.Records)
 		j.Restarts = p.Restarts
 		if p.PositionAgeMs != nil {
@@ -125,6 +126,19 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 		}
 	}
 	return j
+}
+
+func tableNotes(p *rest.Progress) (notes []string) {
+	if p.HasGap {
+		notes = append(notes, p.GapNote())
+	}
+	if p.WithoutSnapshot != "" {
+		notes = append(notes, p.SnapshotNote())
+	}
+	for _, t := range p.GivenUp {
+		notes = append(notes, fmt.Sprintf("table %s is not copied: %s", t.Table, t.Reason))
+	}
+	return notes
 }
 
 func tablesFact(p *rest.Progress) diagnose.Tables {

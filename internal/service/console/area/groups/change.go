@@ -14,6 +14,7 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/client/position"
 	"gregor/internal/client/usage"
+	"gregor/internal/config/dlq"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
@@ -43,11 +44,11 @@ func Empty(c *route.Call, id string, op acl.Operation) (*admin.Group, error) {
 }
 
 // seekGroup sets the offsets in all topics and partitions of a group, unless some are named.
-func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To string }) (*route.Plan, error) {
+func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To, Zone string }) (*route.Plan, error) {
 	if position.LooksRelative(in.To) {
 		return nil, route.Invalid("%.50q is neither an offset nor a time, because of its sign. For a relative move, use gregor group seek --by.", in.To)
 	}
-	to, err := route.ParsePosition(in.To)
+	to, err := route.ParsePosition(c, in.To, in.Zone)
 	if err != nil {
 		return nil, err
 	}
@@ -63,11 +64,14 @@ func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To string }) 
 	if in.Topic != "" {
 		names = []string{in.Topic}
 	}
-	target, err := findTarget(c, to.Start, names, only)
+	found, err := findTarget(c, to.Start, names, only)
 	if err != nil {
 		return nil, err
 	}
-	p := SeekPlan(g.Committed(), target)
+	p, target, err := SeekPlan(c, g, to, found)
+	if err != nil {
+		return nil, err
+	}
 	switch {
 	case len(only) > 0 && len(names) > 1: // The command selects partitions only in topics that it names.
 	case len(only) > 0:
@@ -80,7 +84,10 @@ func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To string }) 
 	}
 	isShare := g.Type == admin.ShareGroup
 	if isShare {
-		p.Warning = "The group forgets which records after the new offsets it has acknowledged."
+		p.Warning = strings.TrimSpace("The group forgets which records after the new offsets it has acknowledged. " + p.Warning)
+	}
+	if queue, isRedrive := strings.CutSuffix(g.ID, dlq.RedriveSuffix); isRedrive {
+		p.Warning = strings.TrimSpace(p.Warning + " " + redriveRole(queue) + " Those after the new offsets are sent back by the next redrive.")
 	}
 	p.Apply = func() error { return admin.SetOffsets(c.Ctx, c.Client(), g.ID, isShare, target) }
 	return p, nil
@@ -104,8 +111,12 @@ func findTarget(c *route.Call, to client.Start, topics []string, only []int32) (
 	if len(only) > 0 {
 		maps.DeleteFunc(target, func(p client.TopicPartition, _ int64) bool { return !slices.Contains(only, p.Partition) })
 	}
-	if len(target) == 0 {
-		return nil, route.Invalid("There are no such partitions.")
+	existing := map[int32]bool{}
+	for at := range target {
+		existing[at.Partition] = true
+	}
+	if i := slices.IndexFunc(only, func(p int32) bool { return !existing[p] }); i >= 0 {
+		return nil, route.Invalid("There is no partition %d in %s.", only[i], diagnose.List(topics))
 	}
 	// Only now is it known which of several topics have one of the partitions.
 	for _, at := range client.SortedPartitions(target) {
@@ -116,27 +127,8 @@ func findTarget(c *route.Call, to client.Start, topics []string, only []int32) (
 	return target, nil
 }
 
-// SeekPlan describes how offsets change.
-func SeekPlan(committed, target map[client.TopicPartition]int64) *route.Plan {
-	p := &route.Plan{Columns: []string{"Partition", "Old offset", "New offset", "Effect"}, Done: "Moved the offsets."}
-	var repeated, skipped int64
-	for _, at := range client.SortedPartitions(target) {
-		old, has := committed[at]
-		was, effect := diagnose.Number(old), ""
-		switch step := target[at] - old; {
-		case !has:
-			was = "none"
-		case step < 0:
-			repeated -= step
-			effect = "repeats " + diagnose.Number(-step)
-		case step > 0:
-			skipped += step
-			effect = "skips " + diagnose.Number(step)
-		}
-		p.AddRow(at, was, diagnose.Number(target[at]), effect)
-	}
-	p.Summary = fmt.Sprintf("The group will read %s again and skip %s.", diagnose.Count(repeated, "record"), diagnose.Number(skipped))
-	return p
+func redriveRole(queue string) string {
+	return "The offsets of this group say which dead letters of " + queue + " were sent back."
 }
 
 func deleteGroup(c *route.Call, in GroupName) (*route.Plan, error) {
@@ -145,12 +137,17 @@ func deleteGroup(c *route.Call, in GroupName) (*route.Plan, error) {
 		return nil, err
 	}
 	warnings := []string{"Consumers that join it later begin where their auto.offset.reset says."}
+	if queue, isRedrive := strings.CutSuffix(g.ID, dlq.RedriveSuffix); isRedrive {
+		warnings = []string{redriveRole(queue), "Without them, the next redrive sends all dead letters back again."}
+	}
 	warnings = append(warnings, usage.HarmOfDeletingGroups(c.Ctx, c.Client().Request, g.ID)...)
+	c.DependOn("the %s group has the offsets %v", g.Type, g.Committed())
+	what := fmt.Sprintf("%s with its offsets in %s.", g.ID, diagnose.Count(len(g.Committed()), "partition"))
 	return &route.Plan{
-		Summary: fmt.Sprintf("Deletes %s with its offsets in %s.", g.ID, diagnose.Count(len(g.Committed()), "partition")),
+		Summary: "Deletes " + what,
 		Warning: strings.Join(warnings, " "),
 		Command: diagnose.Command("group delete", g.ID),
-		Done:    "Deleted " + g.ID + ".",
+		Done:    "Deleted " + what,
 		Apply: func() error {
 			deleted, err := c.Admin().DeleteGroup(c.Ctx, g.ID)
 			if err != nil {

@@ -93,6 +93,20 @@ func toleratedFailures(rows []quorumRow) int {
 	return view.CountOf(rows, func(r quorumRow) bool { return r.Severity == "" }) - len(rows)/2 - 1
 }
 
+// HarmOfStopping returns a sentence if no controller would be active without a node, and otherwise "".
+func HarmOfStopping(s *observe.Snapshot, node int32) string {
+	q := s.Facts.Quorum
+	if q.Leaderless {
+		return "No controller is active, so no other replica can take over if it stops."
+	}
+	others := view.CountOf(q.Voters, func(r diagnose.Replica) bool { return r.ID != node && replicaHealth(s, r).Severity == "" })
+	isVoter := slices.ContainsFunc(q.Voters, func(r diagnose.Replica) bool { return r.ID == node })
+	if isVoter && others <= len(q.Voters)/2 {
+		return "If it stops, the controllers lose their majority, and no partition can get a new leader."
+	}
+	return ""
+}
+
 func readSnapshotEnd(c *route.Call, _ route.None) (view.Int64, error) {
 	if err := c.Require(acl.Cluster, acl.Describe, acl.ClusterName); err != nil {
 		return 0, err
@@ -115,6 +129,7 @@ func changeLeader(c *route.Call, in struct{ Node int32 }) (*route.Plan, error) {
 	if !slices.ContainsFunc(page.Voters, func(r quorumRow) bool { return r.Node != in.Node && r.Severity == "" }) {
 		return nil, route.Fail(http.StatusConflict, "No other voter is in sync.")
 	}
+	c.DependOn("the epoch is %d", page.Epoch)
 	return &route.Plan{
 		Summary: fmt.Sprintf("Node %d hands over to the most up-to-date other voter. Changes of metadata pause for a moment; producers and consumers go on.", in.Node),
 		Done:    fmt.Sprintf("Node %d has handed over.", in.Node),
@@ -131,8 +146,14 @@ func promoteObserver(c *route.Call, in struct{ Node int32 }) (*route.Plan, error
 	if !slices.ContainsFunc(s.Facts.Quorum.Observers, isNode) {
 		return nil, route.Fail(http.StatusConflict, "Node %d is not an observer.", in.Node)
 	}
+	if q := s.Facts.Quorum; len(q.Controllers) > 0 && !slices.Contains(q.Controllers, in.Node) {
+		return nil, route.Fail(http.StatusConflict, "Node %d is not known as a controller, and a broker cannot vote. "+
+			"Add controller to its process.roles, and restart it.", in.Node)
+	}
+
+	dependOnDirectories(c, s, in.Node)
 	p := &route.Plan{
-		Summary: fmt.Sprintf("Adds node %d to the voters. It must have controller in process.roles.", in.Node),
+		Summary: fmt.Sprintf("Adds node %d to the voters.", in.Node),
 		Command: diagnose.Command("cluster replace-controller", in.Node),
 		Done:    fmt.Sprintf("Node %d is a voter.", in.Node),
 		Apply: func() error {
@@ -144,6 +165,18 @@ func promoteObserver(c *route.Call, in struct{ Node int32 }) (*route.Plan, error
 		p.Summary = fmt.Sprintf("Removes the old metadata directory of node %d from the voters, and adds its new one.", in.Node)
 	}
 	return p, nil
+}
+
+// dependOnDirectories ties a plan to the voters, and to the metadata directories of a node, which a new disk replaces.
+func dependOnDirectories(c *route.Call, s *observe.Snapshot, node int32) {
+	for _, r := range s.Facts.Quorum.Voters {
+		c.DependOn("voter %d has the directory %x", r.ID, r.Directory)
+	}
+	for _, r := range s.Facts.Quorum.Observers {
+		if r.ID == node {
+			c.DependOn("the observer has the directory %x", r.Directory)
+		}
+	}
 }
 
 func removeVoter(c *route.Call, in struct{ Node int32 }) (*route.Plan, error) {
@@ -164,11 +197,12 @@ func removeVoter(c *route.Call, in struct{ Node int32 }) (*route.Plan, error) {
 	if tolerated < 0 {
 		return nil, route.Fail(http.StatusConflict, "Without node %d the quorum would have no majority.", in.Node)
 	}
+	dependOnDirectories(c, s, in.Node)
 	return &route.Plan{
 		Summary: fmt.Sprintf("Node %d becomes an observer.", in.Node),
 		Warning: fmt.Sprintf("The quorum will have %s and survive %s.", diagnose.Count(len(rest), "voter"), diagnose.Count(tolerated, "failure")),
 		Confirm: fmt.Sprint(in.Node),
-		Done:    "Removed the voter.",
+		Done:    fmt.Sprintf("Node %d is an observer, and the quorum has %s.", in.Node, diagnose.Count(len(rest), "voter")),
 		Apply:   func() error { return voters.Remove(c.Ctx, c.Client(), in.Node, s.Facts.Quorum.Voters[i].Directory) },
 	}, nil
 }

@@ -29,10 +29,11 @@ func (r Registry) Client(env *service.Env, who service.Identity) (*registryclien
 	return nil, nil
 }
 
-// ask sends a request. Outside of a plan's Apply it can only read and test compatibility.
+// ask sends a request. Outside of a plan's Apply it can only read, look up a schema, and test compatibility.
 func (r Registry) ask(c *route.Call, method, path string, in, out any) error {
 	needed := acl.Describe
-	if method != http.MethodGet && !strings.HasPrefix(path, "/compatibility/") {
+	looksUp := method == http.MethodPost && strings.HasPrefix(path, "/subjects/") && strings.Count(path, "/") == 2
+	if method != http.MethodGet && !looksUp && !strings.HasPrefix(path, "/compatibility/") {
 		needed = acl.Alter
 		if !c.Applying() {
 			return route.ErrViewOnly

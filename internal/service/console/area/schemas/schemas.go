@@ -154,15 +154,40 @@ func (r Registry) register(c *route.Call, in schemaForm) (*route.Plan, error) {
 		return nil, route.Invalid("%v", err)
 	case err != nil:
 		return nil, err
+	}
+
+	version, err := r.versionOf(c, in.Subject, body)
+	switch {
+	case err != nil:
+		return nil, err
+	case version > 0:
+		return &route.Plan{Summary: fmt.Sprintf("This schema is version %d of %s already.", version, in.Subject)}, nil
 	case !test.Compatible:
 		return nil, route.Invalid("The registry would refuse this schema: %.1000s.", strings.Join(test.Messages, "; "))
 	}
-	return &route.Plan{
-		Summary: "The schema is compatible. It becomes the next version of " + in.Subject + ", unless it is registered already.",
-		Command: in.command(),
-		Done:    "Registered the schema.",
-		Apply:   func() error { return r.ask(c, http.MethodPost, path, body, nil) },
-	}, nil
+
+	p := &route.Plan{Summary: "The schema is compatible. It becomes the next version of " + in.Subject + ".", Command: in.command()}
+	p.Apply = func() error {
+		if err := r.ask(c, http.MethodPost, path, body, nil); err != nil {
+			return err
+		}
+		p.Done = "Registered the schema under " + in.Subject + "."
+		if version, _ := r.versionOf(c, in.Subject, body); version > 0 { // The change has succeeded in either case.
+			p.Done = fmt.Sprintf("Registered version %d of %s.", version, in.Subject)
+		}
+		return nil
+	}
+	return p, nil
+}
+
+// versionOf returns 0 if the subject does not have the schema.
+func (r Registry) versionOf(c *route.Call, subject string, source schema.Source) (int, error) {
+	var found struct{ Version int }
+	err := r.ask(c, http.MethodPost, "/subjects/"+route.PathSegment(subject), source, &found)
+	if err != nil && c.Explain(err).Status == http.StatusNotFound {
+		return 0, nil
+	}
+	return found.Version, err
 }
 
 func (r Registry) setCompatibility(c *route.Call, in struct{ Subject, Level string }) (*route.Plan, error) {
@@ -173,7 +198,7 @@ func (r Registry) setCompatibility(c *route.Call, in struct{ Subject, Level stri
 	p := &route.Plan{
 		Summary: fmt.Sprintf("Changes the level for new versions from %s to %s.", d.CompatibilityLevel, in.Level),
 		Command: diagnose.Command("schema compatibility {} --set {}", in.Subject, in.Level),
-		Done:    "Set the compatibility level.",
+		Done:    fmt.Sprintf("Set the compatibility level of %s to %s.", in.Subject, in.Level),
 		Apply: func() error {
 			return r.ask(c, http.MethodPut, "/config/"+route.PathSegment(in.Subject), map[string]string{"compatibility": in.Level}, nil)
 		},
@@ -189,6 +214,7 @@ func (r Registry) deleteSubject(c *route.Call, in subjectVersion) (*route.Plan, 
 	if err != nil {
 		return nil, err
 	}
+	c.DependOn("the schema has the id %d, among the versions %v", d.ID, d.Versions)
 	p := &route.Plan{}
 	path := "/subjects/" + route.PathSegment(in.Subject)
 	var what string

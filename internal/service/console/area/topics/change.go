@@ -3,18 +3,19 @@
 package topics
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
-	"net/http"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/client/observe"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/retention"
 	"gregor/internal/client/usage"
 	"gregor/internal/config"
@@ -42,7 +43,13 @@ type newTopic struct {
 
 type setting struct{ name, value string }
 
-func createTopic(c *route.Call, in struct{ Topic, Partitions, Replicas, Settings string }) (_ *route.Plan, err error) {
+type topicForm struct {
+	Topic, Partitions, Replicas string
+	Settings                    string            // a name=value on each line
+	Texts                       map[string]string // further settings, whose values may have several lines
+}
+
+func createTopic(c *route.Call, in topicForm) (_ *route.Plan, err error) {
 	t := newTopic{name: strings.TrimSpace(in.Topic)}
 	if err := client.CheckTopicName(t.name); err != nil {
 		return nil, route.Invalid("%v.", err)
@@ -59,11 +66,26 @@ func createTopic(c *route.Call, in struct{ Topic, Partitions, Replicas, Settings
 	if t.settings, err = parseSettings(in.Settings); err != nil {
 		return nil, err
 	}
+	for _, name := range slices.Sorted(maps.Keys(in.Texts)) {
+		t.settings = append(t.settings, setting{name, in.Texts[name]})
+	}
+
+	// The brokers tell their defaults only to a user who may describe the topic's settings.
+	checked, err := t.create(c.Ctx, c.Validator())
+	if err != nil {
+		return nil, err
+	}
+	resolved := t
+	resolved.partitions = max(t.partitions, int64(checked.NumPartitions))
+	resolved.replicas = max(t.replicas, int64(checked.ReplicationFactor))
 	return &route.Plan{
-		Summary: t.summary(),
+		Summary: "Creates " + resolved.describe(),
 		Command: t.command(),
-		Done:    "Created " + t.name + ".",
-		Apply:   func() error { return t.create(c) },
+		Done:    "Created " + resolved.describe(),
+		Apply: func() error {
+			_, err := resolved.create(c.Ctx, c.Client())
+			return err
+		},
 	}, nil
 }
 
@@ -87,7 +109,7 @@ func parseSettings(text string) (settings []setting, err error) {
 	return settings, nil
 }
 
-func (t newTopic) summary() string {
+func (t newTopic) describe() string {
 	partitions := "the default number of partitions"
 	if t.partitions > 0 {
 		partitions = diagnose.Count(t.partitions, "partition")
@@ -96,7 +118,7 @@ func (t newTopic) summary() string {
 	if t.replicas > 0 {
 		replicas = diagnose.Count(t.replicas, "replica") + " of each"
 	}
-	return fmt.Sprintf("Creates %.300s with %s and %s.", t.name, partitions, replicas)
+	return fmt.Sprintf("%.300s with %s and %s.", t.name, partitions, replicas)
 }
 
 func (t newTopic) command() string {
@@ -116,13 +138,43 @@ func (t newTopic) command() string {
 	return diagnose.Command(pattern, args...)
 }
 
-func (t newTopic) create(c *route.Call) error {
-	settings := map[string]*string{}
+func (t newTopic) create(ctx context.Context, to kmsg.Requestor) (created kmsg.CreateTopicsResponseTopic, _ error) {
+	topic := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: int32(t.partitions), ReplicationFactor: int16(t.replicas)}
+	settings := map[string]*string{} // The last of several values counts.
 	for _, s := range t.settings {
 		settings[s.name] = &s.value
 	}
-	created, err := c.Admin().CreateTopic(c.Ctx, int32(t.partitions), int16(t.replicas), settings, t.name)
-	return route.WithMessage(err, created.ErrMessage)
+	for name, value := range settings {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: value})
+	}
+
+	req := &kmsg.CreateTopicsRequest{TimeoutMillis: controllerTimeoutMillis, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return created, err
+	}
+	if len(resp.Topics) != 1 {
+		return created, errNoResult
+	}
+	return resp.Topics[0], client.CodeError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
+
+const controllerTimeoutMillis = 15_000
+
+var errNoResult = errors.New("the broker's response lacks the topic")
+
+func addPartitions(ctx context.Context, to kmsg.Requestor, topic string, count int64) error {
+	req := &kmsg.CreatePartitionsRequest{
+		TimeoutMillis: controllerTimeoutMillis, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: int32(count)}},
+	}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return err
+	}
+	if len(resp.Topics) != 1 {
+		return errNoResult
+	}
+	return client.CodeError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 }
 
 func growTopic(c *route.Call, in struct{ Topic, Partitions string }) (*route.Plan, error) {
@@ -140,6 +192,10 @@ func growTopic(c *route.Call, in struct{ Topic, Partitions string }) (*route.Pla
 	if count <= int64(len(t.Partitions)) {
 		return nil, route.Invalid("%s has %s. Enter a larger number.", t.Name, diagnose.Count(len(t.Partitions), "partition"))
 	}
+	if err := addPartitions(c.Ctx, c.Validator(), t.Name, count); err != nil {
+		return nil, err
+	}
+
 	harm, confirm := usage.HarmOfGrowing(t.Name), ""
 	owner := ownerOf(c, s, t)
 	if harm != "" || owner.Runs() {
@@ -151,139 +207,9 @@ func growTopic(c *route.Call, in struct{ Topic, Partitions string }) (*route.Pla
 		Warning: sentences(harm, owner.HarmOfGrowing(t.Name), usage.KeysMove, skip),
 		Command: commandFor(diagnose.Command("topic grow {} -p {}", t.Name, count), harm, owner),
 		Confirm: confirm,
-		Done:    "Added the partitions.",
-		Apply: func() error {
-			results, err := c.Admin().UpdatePartitions(c.Ctx, int(count), t.Name)
-			if err != nil {
-				return err
-			}
-			return route.WithMessage(results[t.Name].Err, results[t.Name].ErrMessage)
-		},
+		Done:    fmt.Sprintf("Added %s to %s.", diagnose.Count(count-int64(len(t.Partitions)), "partition"), t.Name),
+		Apply:   func() error { return addPartitions(c.Ctx, c.Client(), t.Name, count) },
 	}, nil
-}
-
-// truncateTopic deletes the records before a position of one partition. Without a position it deletes all, and
-// without a partition those of the whole topic.
-func truncateTopic(c *route.Call, in struct{ Topic, Partition, Before string }) (*route.Plan, error) {
-	s, t, err := c.Topic(in.Topic)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.Need(acl.Topic, acl.Delete, t.Name); err != nil {
-		return nil, err
-	}
-	only, err := route.ParseNumber("The partition", in.Partition, 0, int64(len(t.Partitions)-1))
-	if err != nil {
-		return nil, err
-	}
-	settings, unreadable := retention.ReadTopic(c.Ctx, c.Client().Request, t.Name)
-	if unreadable == nil && settings.RefusesTrim() {
-		if harm := usage.HarmOfLosingRecords(t.Name); harm != "" {
-			return nil, route.Invalid("The records of this topic cannot be deleted. %s", harm)
-		}
-		allow, _ := settings.TrimSteps()
-		return nil, route.Invalid("%s", sentences(ownerOf(c, s, t).HarmOfLoss(t.Name),
-			"Records can be deleted only if cleanup.policy contains delete.",
-			fmt.Sprintf("Set %s, delete the records, and then restore these settings.", allow)))
-	}
-	before, err := findCuts(c, t, only, in.Before)
-	if err != nil {
-		return nil, err
-	}
-	p, offsets, err := truncation(t, only, before)
-	if err != nil {
-		return nil, err
-	}
-	deleted := map[int32]retention.Extent{}
-	for partition, o := range offsets[t.Name] {
-		cut := retention.Extent{Start: t.Partitions[partition].Start, End: o.At}
-		if cut.End < 0 {
-			cut.End = t.Partitions[partition].End
-		}
-		deleted[partition] = cut
-	}
-	named := usage.ReadNamedGroups(c.Ctx, c.Client(), t.Name, settings.Groups())
-	p.Warning = sentences(LossWarning(c, s, t), settings.HarmOfTrimming(), usage.HarmOfTrimming(named, deleted))
-	p.Apply = func() error { return deleteRecords(c, offsets) }
-	return p, nil
-}
-
-// findCuts returns the offset of a position in each partition, or in the only one. It is -1 for all records.
-func findCuts(c *route.Call, t *observe.Topic, only int64, text string) ([]int64, error) {
-	if strings.TrimSpace(text) == "" {
-		return slices.Repeat([]int64{-1}, len(t.Partitions)), nil
-	}
-	at, err := route.ParsePosition(text)
-	if err != nil {
-		return nil, err
-	}
-	if offset, isOffset := at.AsOffset(); isOffset && !at.MayBeTime {
-		return slices.Repeat([]int64{offset}, len(t.Partitions)), nil
-	}
-
-	listed, err := at.List(c.Ctx, c.Admin(), t.Name)
-	if err != nil {
-		return nil, err
-	}
-	cuts := make([]int64, len(t.Partitions))
-	for i := range cuts {
-		o, found := listed.Lookup(t.Name, int32(i))
-		isChosen := only < 0 || only == int64(i)
-		if isChosen && (!found || o.Err != nil || o.Offset < 0) {
-			return nil, route.Fail(http.StatusBadGateway, "The offset of %s in partition %d is unknown.", at.Text, i)
-		}
-		cuts[i] = o.Offset
-
-		// The plan counts by the snapshot, and must not delete newer records than it shows.
-		if p := t.Partitions[i]; p.Current() {
-			cuts[i] = min(o.Offset, p.End)
-		}
-	}
-	return cuts, nil
-}
-
-// truncation takes -1 for all partitions and for all records. As an offset, the brokers read it as the high watermark.
-func truncation(t *observe.Topic, only int64, cuts []int64) (*route.Plan, kadm.Offsets, error) {
-	p := &route.Plan{Columns: []string{"Partition", "First offset", "New first offset"}, Confirm: t.Name, Done: "Deleted the records."}
-	offsets := kadm.Offsets{}
-	var lost retention.Deletion
-	extents := Extents(t)
-	for i, partition := range t.Partitions {
-		if only >= 0 && only != int64(i) {
-			continue
-		}
-		first, before := partition.End, cuts[i]
-		if before >= 0 {
-			first = max(before, partition.Start)
-		}
-		switch {
-		case !partition.Current() && before < 0:
-			p.AddRow(i, "unknown", "the end")
-		case !partition.Current():
-			p.AddRow(i, "unknown", diagnose.Number(first))
-		case first > partition.End:
-			return nil, nil, route.Invalid("Partition %d ends at offset %s.", i, diagnose.Number(partition.End))
-		default:
-			p.AddRow(i, diagnose.Number(partition.Start), diagnose.Number(first))
-		}
-		const noEpoch = -1
-		offsets.AddOffset(t.Name, int32(i), before, noEpoch)
-		lost.Add(extents[i], first)
-	}
-	p.Summary = fmt.Sprintf("Deletes %s of %s.", lost, t.Name)
-	return p, offsets, nil
-}
-
-func deleteRecords(c *route.Call, before kadm.Offsets) error {
-	results, err := c.Admin().DeleteRecords(c.Ctx, before)
-	if err != nil {
-		return err
-	}
-	err = results.Error()
-	if errors.Is(err, kerr.PolicyViolation) {
-		return route.Invalid("Records can be deleted only if cleanup.policy contains delete, and gregor.protected is not set.")
-	}
-	return err
 }
 
 func deleteTopic(c *route.Call, in topicName) (*route.Plan, error) {
@@ -294,16 +220,37 @@ func deleteTopic(c *route.Call, in topicName) (*route.Plan, error) {
 	if err := needOnTopicOrCluster(c, acl.Delete, t.Name); err != nil {
 		return nil, err
 	}
+	if c.Rights().Quiet().May(acl.Topic, acl.DescribeConfigs, t.Name) {
+		if err := admin.CheckUnprotected(c.Ctx, c.Admin(), t.Name); err != nil {
+			return nil, route.Invalid("The %v", err)
+		}
+	}
+
+	// A topic is deleted as a whole. So either the plan says that records are arriving, or new records make it invalid.
+	extents, arriving := route.AsShown(c, "extents", Extents(t)), ""
+	if route.AsShown(c, "busy", isWritten(c, t) || hasRecentRecord(c, in)) {
+		arriving = ", and with all that arrive until then"
+	} else {
+		for i, e := range Extents(t) {
+			c.DependOn("partition %d ends at %d", i, e.End)
+		}
+	}
 	owner := ownerOf(c, s, t)
 	return &route.Plan{
-		Summary: fmt.Sprintf("Deletes %s with %s.", t.Name, retention.DeletionOfAll(Extents(t))),
+		Summary: fmt.Sprintf("Deletes %s with %s%s.", t.Name, retention.DeletionOfAll(extents), arriving),
 		Warning: lossWarning(c, s, t, owner),
 		Command: commandFor(diagnose.Command("topic delete", t.Name), usage.HarmOfDeleting(t.Name), owner),
 		Confirm: t.Name,
-		Done:    "Deleted " + t.Name + ".",
+		Done:    fmt.Sprintf("Deleted %s with %s.", t.Name, retention.DeletionOfAll(Extents(t))),
 		Apply: func() error {
 			deleted, err := c.Admin().DeleteTopic(c.Ctx, t.Name)
 			return route.WithMessage(err, deleted.ErrMessage)
 		},
 	}, nil
+}
+
+// hasRecentRecord finds the producers that a rate misses, because they send in bursts.
+func hasRecentRecord(c *route.Call, in topicName) bool {
+	times, _ := readLastRecords(c, in) // Without them, the topic counts as idle, which is the stricter case.
+	return slices.ContainsFunc(times, func(millis int64) bool { return time.Since(time.UnixMilli(millis)) < time.Minute })
 }

@@ -31,7 +31,7 @@ func LossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic) string {
 }
 
 func lossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic, owner *topicowner.Owner) string {
-	users := usage.Users{Written: t.Written > 0}
+	users := usage.Users{Written: isWritten(c, t)}
 	for _, g := range groups.ReadersOf(s, c.Visible(), t.Name) {
 		if g.Members > 0 {
 			users.Reading = append(users.Reading, g.ID)
@@ -46,6 +46,11 @@ func lossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic, owner *to
 	}
 	// A snapshot lacks hidden groups and those without a commit, so the console never says that no group reads a topic.
 	return sentences("This cannot be undone.", owner.HarmOfLoss(t.Name), users.Describe(s.At), harm)
+}
+
+// isWritten is as the plan has shown it, because the rate of a slow producer comes and goes.
+func isWritten(c *route.Call, t *observe.Topic) bool {
+	return route.AsShown(c, "written", t.Written > 0 || t.Appended > 0)
 }
 
 // commandFor adds --force to the command of a plan if that is about a topic of the coordinators or of a running service.

@@ -3,17 +3,12 @@
 package topics
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/balance"
 	"gregor/internal/base/bytesize"
 	"gregor/internal/client"
-	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
@@ -44,11 +39,15 @@ func moveReplicas(c *route.Call, in struct {
 	if len(to) == 0 || len(to) > len(s.Brokers) || len(reassign.Duplicates(to)) > 0 || slices.ContainsFunc(to, isUnknown) {
 		return nil, route.Invalid("Name at least one of the cluster's brokers, and each only once.")
 	}
-	copied := int64(balance.Move{From: partition.Replicas, To: to}.Copies()) * max(partition.Size, 0)
+	if slices.Equal(to, partition.Replicas) && len(partition.Adding) == 0 {
+		return &route.Plan{Summary: fmt.Sprintf("%s is on these brokers already.", at)}, nil
+	}
+
+	copied := int64(balance.Move{From: partition.Replicas, To: to}.Copies()) * route.AsShown(c, "size", max(partition.Size, 0))
 	p := &route.Plan{
 		Summary: fmt.Sprintf("Moves %s from brokers %s to %s. That copies %s, without a throttle.",
 			at, joinIDs(partition.Replicas), joinIDs(to), bytesize.Text(copied)),
-		Done: "The move has begun.",
+		Done: fmt.Sprintf("The move of %s to brokers %s has begun.", at, joinIDs(to)),
 		Apply: func() error {
 			refused, err := reassign.Alter(c.Ctx, c.Client().Request, map[client.TopicPartition][]int32{at: to}, false)
 			if err != nil {
@@ -71,30 +70,40 @@ func electLeaders(c *route.Call, in topicName) (*route.Plan, error) {
 	if err := c.Need(acl.Cluster, acl.Alter, acl.ClusterName); err != nil {
 		return nil, err
 	}
-	p := &route.Plan{Columns: []string{"Partition", "Leader", "New leader"}, Done: "Elected the preferred leaders."}
-	for i, partition := range t.Partitions {
-		if len(partition.Replicas) == 0 {
-			continue
-		}
-		if preferred := partition.Replicas[0]; partition.Leader != preferred && slices.Contains(partition.ISR, preferred) {
-			p.AddRow(i, partition.Leader, preferred)
-		}
+
+	var leaders []balance.Leadership
+	for i, p := range t.Partitions {
+		partition := balance.Partition{Topic: t.Name, Index: int32(i), Replicas: p.Replicas, OutOfSync: p.OutOfSync}
+		leaders = append(leaders, balance.Leadership{Partition: partition, Leader: p.Leader})
 	}
-	p.Summary = fmt.Sprintf("Makes the first replica the leader wherever it is in sync. That changes %s.", diagnose.Count(len(p.Rows), "partition"))
-	p.Apply = func() error { return electPreferred(c, t) }
+	var computed balance.Plan
+	computed.AddElections(leaders)
+	if len(computed.Elections) == 0 {
+		return &route.Plan{Summary: "The first replica already leads every partition in which it is in sync."}, nil
+	}
+
+	p := &route.Plan{
+		Summary: fmt.Sprintf("Makes the first replica the leader of %s.", diagnose.Count(len(computed.Elections), "partition")),
+		Columns: []string{"Partition", "Leader", "New leader"},
+	}
+	for _, e := range computed.Elections {
+		p.AddRow(e.Index, e.From, e.To)
+	}
+	p.Apply = func() (err error) {
+		p.Done, err = Elect(c, computed.Elections)
+		return err
+	}
 	return p, nil
 }
 
-// electPreferred accepts partitions that keep their leader, because the plan has not promised to change them.
-func electPreferred(c *route.Call, t *observe.Topic) error {
-	results, err := c.Admin().ElectLeaders(c.Ctx, kadm.ElectPreferredReplica, partitionsOf(t))
+// Elect holds elections while a plan is applied, and returns a sentence about their result.
+func Elect(c *route.Call, elections []balance.Election) (string, error) {
+	elected, err := (&reassign.Runner{Client: c.Client()}).Elect(c.Ctx, elections)
 	if err != nil {
-		return err
+		return "", err
 	}
-	for _, r := range results[t.Name] {
-		if r.Err != nil && !errors.Is(r.Err, kerr.ElectionNotNeeded) && !errors.Is(r.Err, kerr.PreferredLeaderNotAvailable) {
-			return route.WithMessage(r.Err, r.ErrMessage)
-		}
+	if elected < len(elections) {
+		return fmt.Sprintf("Only %d of %s got a new leader.", elected, diagnose.Count(len(elections), "partition")), nil
 	}
-	return nil
+	return "Changed the leader of " + diagnose.Count(elected, "partition") + ".", nil
 }

@@ -134,6 +134,9 @@ func abortTransaction(c *route.Call, in transactionName) (*route.Plan, error) {
 	if in.ID == "" {
 		return abortHanging(c, in)
 	}
+	if err := c.Need(acl.TransactionalID, acl.Write, in.ID); err != nil {
+		return nil, err
+	}
 	var t kadm.DescribedTransaction
 	err := admin.AwaitCoordinator(c.Ctx, func() (err error) {
 		t, err = admin.DescribeTransaction(c.Ctx, c.Admin(), in.ID)
@@ -145,11 +148,14 @@ func abortTransaction(c *route.Call, in transactionName) (*route.Plan, error) {
 	if t.State != "Ongoing" {
 		return nil, route.Fail(http.StatusConflict, "%s has no open transaction any more.", in.ID)
 	}
+
+	c.DependOn("producer %d began it in epoch %d at %d", t.ProducerID, t.ProducerEpoch, t.StartTimestamp)
+	open := time.Since(time.UnixMilli(t.StartTimestamp))
 	return &route.Plan{
-		Summary: fmt.Sprintf("Aborts the transaction that %s began %s ago.", in.ID, diagnose.Duration(time.Since(time.UnixMilli(t.StartTimestamp)))),
+		Summary: fmt.Sprintf("Aborts the transaction that %s began %s ago.", in.ID, diagnose.Duration(route.AsShown(c, "age", open))),
 		Warning: "Its records are discarded. The producer is fenced and must be restarted.",
 		Command: diagnose.Command("txn end", in.ID),
-		Done:    "Aborted the transaction.",
+		Done:    fmt.Sprintf("Aborted the transaction that %s began %s ago.", in.ID, diagnose.Duration(open)),
 		Apply: func() error {
 			return admin.AwaitCoordinator(c.Ctx, func() error { return client.FenceProducer(c.Ctx, c.Client(), in.ID) })
 		},
@@ -174,11 +180,14 @@ func abortHanging(c *route.Call, in transactionName) (*route.Plan, error) {
 	if len(found) == 0 || found[0].ID != "" {
 		return nil, route.Fail(http.StatusConflict, "No transaction hangs in this partition.")
 	}
+
+	c.DependOn("it began in epoch %d at offset %d", found[0].Epoch, found[0].StableOffset)
+	c.DependOnTopics(in.Topic)
 	p := &route.Plan{
 		Summary: fmt.Sprintf("Aborts the transaction of producer %d in %s-%d, which no coordinator knows.", found[0].Producer, in.Topic, in.Partition),
 		Warning: "Its records in this partition are discarded.",
 		Command: diagnose.Command("txn end --at {}/{}", in.Topic, in.Partition),
-		Done:    "Aborted the transaction.",
+		Done:    fmt.Sprintf("Aborted the transaction of producer %d in %s-%d.", found[0].Producer, in.Topic, in.Partition),
 		Apply:   func() error { return found[0].AbortHanging(c.Ctx, c.Admin()) },
 	}
 	if c.Env.Node == nil {

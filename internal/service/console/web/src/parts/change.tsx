@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { call, changeCount, loadSession, request, session, type Failure, type Input, type Route } from "../lib/api";
 import { visible } from "../lib/format";
+import { preferences } from "../lib/store";
 import type { Plan } from "../types/frame";
 import { Button, Field } from "./controls";
 import { closeDialog, Dialog } from "./overlays";
@@ -15,6 +16,9 @@ import { Command, Name, type Children } from "./text";
 export async function allowChanges(allow: boolean) {
   await call("session/changes", { allow }).then(loadSession).catch((failure) => toast(failure.message));
 }
+
+/** The zone in which the page shows times. A typed time is in the same. */
+export const shownZone = () => (preferences.value.utc ? "UTC" : Intl.DateTimeFormat().resolvedOptions().timeZone);
 
 /** Offers the switch for changes while the session is view only. */
 export function ViewOnlyNotice() {

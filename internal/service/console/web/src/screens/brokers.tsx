@@ -21,7 +21,7 @@ function BrokerTables(page: BrokersPage) {
     <>
       <Moves {...page} />
       <Table label="Brokers" rows={page.brokers} columns={[
-        id, { ...state, width: 152 },
+        id, { ...state, width: 160 },
         { title: "Address", optional: true, cell: (b) => <Name text={b.address} /> },
         page.brokers.some((b) => b.rack) && { title: "Rack", width: 112, optional: "wide", cell: (b) => <Name text={b.rack} /> },
         page.brokers.some((b) => b.release) && { title: "Version", width: 96, optional: "wide", cell: (b) => b.release },
@@ -107,8 +107,15 @@ function Status() {
     <>
       <p class="dim">
         It leads {format.number(b.leaders)} of its {format.counted(b.replicas, "partition")}.{" "}
-        {b.needed ? <b>If it stops, {format.counted(b.needed, "partition has", "partitions have")} no leader.</b> : b.leaders > 0 && "If it stops, another replica can lead each of them."}
+        {b.needed > 0 && <b>If it stops, {format.counted(b.needed, "partition has", "partitions have")} no leader. </b>}
+        {b.quorumHarm ? <b>{b.quorumHarm}</b> : !b.needed && b.leaders > 0 && "If it stops, another replica can lead each of them."}
       </p>
+      {b.drainIncomplete && (
+        <Notice severity="warning">
+          <span class="grow">The broker is marked as drained, but still has {format.counted(b.replicas, "replica")}, and none is being moved.</span>
+          <Button onClick={() => openDialog(<Drain of={b} resume />)}>Continue draining…</Button>
+        </Notice>
+      )}
       {b.causes.length > 0 && <Section title="Causes"><Causes causes={b.causes} /></Section>}
       {b.damage.length > 0 && <Section title="Damaged logs"><Damage {...b} /></Section>}
       {b.reports && <Section title="Traffic" note="last hour"><TrafficStrip traffic={b.traffic} /></Section>}

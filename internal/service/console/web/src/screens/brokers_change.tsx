@@ -13,7 +13,9 @@ export function Balance() {
   );
 }
 
-export function Drain({ of: { id, draining } }: { of: BrokerRow }) {
+/** With resume, it drains a broker that has the mark already. */
+export function Drain({ of: { id, draining: marked }, resume }: { of: BrokerRow; resume?: boolean }) {
+  const draining = marked && !resume;
   return (
     <ChangeDialog route="brokers/balance" input={{ mode: draining ? "undrain" : "drain", broker: id }} title={`${draining ? "Stop draining" : "Drain"} broker ${id}`} verb="Start" wide onDone={() => go(["brokers"])}>
       <p class="dim">{draining ? "The broker gets its share of the replicas again." : "All replicas move to other brokers, so that this one can be removed. A restart needs no draining."}</p>

@@ -4,13 +4,16 @@ import { useState } from "preact/hooks";
 import { addForm, addTab, Button, ChangeDialog, Checkbox, Empty, Field, format, Loaded, Name, openDialog, Section, Table, Toolbar, useParam, useView, type Column } from "../parts";
 import type { ConfigOwner, ConfigRow } from "../types/configs";
 
+/** Tells whether a value needs a field of several lines. A field of one line would drop its line breaks. */
+export const isText = (setting: string, value: string) => setting == "gregor.doc" || /[\r\n]/.test(value);
+
 function SetConfig({ kind, name, setting, row, ...initial }: ConfigOwner & { setting: string; value: string; row?: ConfigRow }) {
   const [value, setValue] = useState(initial.value), [unset, setUnset] = useState(false);
   const untouched = row && !unset && value == initial.value;
   return (
     <ChangeDialog route="configs/set" input={untouched ? null : { kind, name, setting, value, unset }} title={setting} verb="Save">
       {row?.documentation && <p class="dim">{documentation(row)}</p>}
-      {!unset && <Field label="Value" mono type={row?.secret ? "password" : "text"} hint={inWords(setting, value)} value={value} onChange={setValue} />}
+      {!unset && <Field label="Value" mono type={row?.secret ? "password" : "text"} rows={isText(setting, initial.value) ? 6 : undefined} hint={inWords(setting, value)} value={value} onChange={setValue} />}
       {row?.own && <Checkbox label="Use the default again" value={unset} onChange={setUnset} />}
     </ChangeDialog>
   );

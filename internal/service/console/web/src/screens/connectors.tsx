@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import {
-  addForm, addScreen, Button, ChangeDialog, Empty, Field, format, go, Link, List, Loaded, Menu, Name, openDialog, Page, Section, Table,
+  addForm, addScreen, Button, ChangeDialog, Empty, Field, format, go, Link, List, Loaded, Menu, Name, Notice, openDialog, Page, Section, Table,
   Tabs, Toolbar, useView,
 } from "../parts";
 import { stateColumn } from "../shared/columns";
@@ -57,6 +57,7 @@ function Tasks({ jobs, topics }: ConnectorDetail) {
         ...ofTables,
         { title: "Restarts", numeric: true, width: 96, optional: true, cell: (j) => format.number(j.restarts) },
       ]} />
+      {jobs.flatMap((j) => j.notes.map((note) => <Notice severity="warning">{j.name}: {format.visible(note)}.</Notice>))}
       {jobs.map((j) => j.trace && <Section title={`${j.name}: last error`} actions={recordLink(j)}><Listing text={j.trace} /></Section>)}
       {topics.length > 0 && <Section title="Topics in use"><div class="card padded row">{topics.map((t) => <Link to={["topics", t]} />)}</div></Section>}
     </>

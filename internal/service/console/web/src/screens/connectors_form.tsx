@@ -27,9 +27,13 @@ export function ConnectorForm({ stored }: { stored?: Config }) {
   const set = (key: string) => (value: string) => setValues((old) => ({ ...old, [key]: value }));
   const { name = "", "connector.class": plugin = "" } = values;
   const config = Object.fromEntries(Object.entries(values).filter(([key, value]) => value || stored?.[key] === ""));
-  const input = { name: name.trim(), exists: !!stored, config }, fields = useFields(input);
+  const input = { name: name.trim(), exists: !!stored, config, opened: stored }, fields = useFields(input);
   const shown = new Set([...Object.keys(stored ?? {}), ...fields.filter((f) => f.required || f.important || f.errors.length || f.name in values).map((f) => f.name), ...Object.keys(values)]);
   const options = (plugins.data ?? []).map((p): [string, string] => [p.class, `${p.class.split(".").pop()} (${p.type})`]).sort((a, b) => a[1].localeCompare(b[1]));
+  function addOther() {
+    if (other.trim()) setValues({ [other.trim()]: "", ...values });
+    setOther("");
+  }
   function setting(key: string) {
     const f = fields.find((f) => f.name == key), value = values[key] ?? "";
     return (
@@ -48,8 +52,8 @@ export function ConnectorForm({ stored }: { stored?: Config }) {
       </div>
       {plugin && (
         <div class="row">
-          <Field bare label="Another setting" placeholder="Another setting" suggestions={fields.map((f) => f.name).filter((key) => !shown.has(key))} value={other} onChange={setOther} />
-          <Button disabled={!other.trim()} onClick={() => { setValues({ [other.trim()]: "", ...values }); setOther(""); }}>Add</Button>
+          <Field bare label="Another setting" placeholder="Another setting" suggestions={fields.map((f) => f.name).filter((key) => !shown.has(key))} value={other} onChange={setOther} onEnter={addOther} />
+          <Button disabled={!other.trim()} onClick={addOther}>Add</Button>
         </div>
       )}
     </ChangeDialog>

@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import {
   addScreen, addTab, ChangeDialog, Dialog, Empty, Failed, Field, Figure, format, go, Link, List, Loaded, Menu, Name, Notice, openDialog, Page, preferences,
-  RegisteredTabs, Section, Select, State, Table, Time, Toggles, useCall, useParam, useView,
+  RegisteredTabs, Section, Select, shownZone, State, Table, Time, Toggles, useCall, useParam, useView,
 } from "../parts";
 import { Causes } from "../shared/causes";
 import { groupColumns, stateColumn } from "../shared/columns";
@@ -28,15 +28,15 @@ function Groups() {
 }
 
 function Seek({ of }: { of: GroupSummary }) {
-  const [where, setWhere] = useState("start"), [value, setValue] = useState(""), [topic, setTopic] = useState(""), [partitions, setPartitions] = useState("");
+  const [where, setWhere] = useState(""), [value, setValue] = useState(""), [topic, setTopic] = useState(""), [partitions, setPartitions] = useState("");
   const { utc } = preferences.value;
   const to = where == "offset" ? value.trim() : where == "time" ? new Date(value + (utc ? "Z" : "")).toJSON() : where;
   return (
-    <ChangeDialog route="group/seek" input={to ? { group: of.id, topic, partitions, to } : null} title="Move offsets" verb="Move" wide>
+    <ChangeDialog route="group/seek" input={to ? { group: of.id, topic, partitions, to, zone: shownZone() } : null} title="Move offsets" verb="Move" wide>
       <div class="pair">
         <Field label="Topic" placeholder="All of the group" suggestions={of.topics} value={topic} onChange={setTopic} />
         <Field label="Partitions" placeholder="All, or such as 0, 3" value={partitions} onChange={setPartitions} />
-        <Select label="Move to" value={where} onChange={(w) => { setWhere(w); setValue(""); }} options={[["start", "The start"], ["end", "The end"], ["time", "A time"], ["offset", "An offset"]]} />
+        <Select label="Move to" value={where} onChange={(w) => { setWhere(w); setValue(""); }} options={[["", "Choose…"], ["start", "The start"], ["end", "The end"], ["time", "A time"], ["offset", "An offset"]]} />
         {where == "offset" && <Field label="Offset" value={value} onChange={setValue} />}
         {where == "time" && <Field label={utc ? "Time (UTC)" : "Local time"} type="datetime-local" value={value} onChange={setValue} />}
       </div>

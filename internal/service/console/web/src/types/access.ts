@@ -8,7 +8,7 @@ export interface RoleRow { name: string; grants: number; holders: string[]; }
 export interface QuotaRow { key: string; who: string; quota: string; value: number; entity: { [key: string]: (string | null) }; }
 export interface AccessDecision { allowed: boolean; grantable: boolean; reason: string; note: string; }
 export interface HolderRow { key: string; principal: string; host: string; operations: string[]; through: string[]; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 export interface AclForm { principal: string; resource: string; name: string; host: string; operations: string[]; deny: boolean; }
 
 declare global {

@@ -15,7 +15,7 @@ export interface GroupName { group: string; }
 export interface ApplicationFigures { rates: { [key: string]: number }; storeBytes: { [key: string]: number }; stores: string[]; partial: boolean; }
 export interface StoreValue { found: boolean; json: string; }
 export interface StoreQuery { group: string; store: string; key: string; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 
 declare global {
   interface Routes {

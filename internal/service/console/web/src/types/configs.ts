@@ -3,7 +3,7 @@
 
 export interface ConfigRow { name: string; value: string; source: string; documentation: string; own: boolean; readOnly: boolean; secret: boolean; }
 export interface ConfigOwner { kind: string; name: string; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 export interface ConfigChange { kind: string; name: string; setting: string; value: string; unset: boolean; }
 
 declare global {

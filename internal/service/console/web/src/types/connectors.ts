@@ -4,14 +4,14 @@
 export interface ConnectorRow { name: string; type: string; tasks: number; running: number; restarts: number; records: string; positionAge: number; state: string; severity: string; urgency: number; }
 export interface None { }
 export interface Link { title: string; path: string[]; params: { [key: string]: string }; }
-export interface ConnectorJob { name: string; worker: string; trace: string; waiting: string; records: string; restarts: number; positionAge: number; record: (Link | null); hasTables: boolean; pendingAge: number; state: string; severity: string; urgency: number; }
+export interface ConnectorJob { name: string; worker: string; trace: string; waiting: string; records: string; notes: string[]; restarts: number; positionAge: number; record: (Link | null); hasTables: boolean; pendingAge: number; state: string; severity: string; urgency: number; }
 export interface ConnectorDetail { summary: ConnectorRow; jobs: ConnectorJob[]; topics: string[]; }
 export interface ConnectorName { name: string; }
 export interface ConnectorOffset { partition: string; offset: string; }
 export interface ConnectorPlugin { class: string; type: string; }
 export interface ConnectorField { name: string; doc: string; default: string; required: boolean; important: boolean; password: boolean; choices: string[]; errors: string[]; }
-export interface ConnectorForm { name: string; exists: boolean; config: { [key: string]: string }; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface ConnectorForm { name: string; exists: boolean; config: { [key: string]: string }; opened: { [key: string]: string }; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 
 declare global {
   interface Routes {

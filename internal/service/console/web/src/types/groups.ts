@@ -14,7 +14,7 @@ export interface GroupPartitionRow { key: string; topic: string; partition: numb
 export interface MemberRow { id: string; client: string; host: string; partitions: number; lag: string; idle: boolean; }
 export interface DeliveryRow { key: string; topic: string; partition: number; held: number; released: number; redelivered: number; archiving: number; mostDeliveries: number; mostDelivered: string; blocked: number; blocker: string; }
 export interface RebalanceRow { began: number; took: number; why: string; moved: number; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 
 declare global {
   interface Routes {
@@ -25,7 +25,7 @@ declare global {
     "group/members": { in: GroupName; out: ListWindow<MemberRow> };
     "group/deliveries": { in: GroupName; out: ListWindow<DeliveryRow> };
     "group/rebalances": { in: GroupName; out: RebalanceRow[] };
-    "group/seek": { in: { group: string; topic: string; partitions: string; to: string; }; out: Plan };
+    "group/seek": { in: { group: string; topic: string; partitions: string; to: string; zone: string; }; out: Plan };
     "group/delete": { in: GroupName; out: Plan };
   }
 }

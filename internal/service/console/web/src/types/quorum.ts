@@ -4,7 +4,7 @@
 export interface QuorumRow { node: number; directory: string; end: string; lag: string; lastContact: number; state: string; severity: string; urgency: number; }
 export interface QuorumPage { leaderless: boolean; leader: number; epoch: number; highWatermark: string; tolerates: number; voters: QuorumRow[]; observers: QuorumRow[]; }
 export interface None { }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 
 declare global {
   interface Routes {

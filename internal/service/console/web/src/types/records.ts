@@ -16,7 +16,7 @@ export interface DeadLetter { topic: string; partition: number; offset: string; 
 export interface RecordDetail { time: number; appendTime: boolean; transactional: boolean; producer: string; client: string; key: RecordPart; value: RecordPart; headers: RecordHeader[]; headerCount: number; groups: number; waiting: string[]; deadLetter: (DeadLetter | null); }
 export interface RecordAddress { topic: string; keyFormat: string; valueFormat: string; committed: boolean; partition: number; offset: string; }
 export interface RecordDownload { topic: string; keyFormat: string; valueFormat: string; committed: boolean; partition: number; offset: string; key: boolean; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 export interface Content { format: string; text: string; }
 export interface RecordsToSend { topic: string; key: Content; value: Content; headers: string; dropHeaders: number[]; partition: (number | null); timestamp: number; original: (RecordAddress | null); file: string; valuesOnly: boolean; keep: boolean; }
 

@@ -6,7 +6,7 @@ export interface None { }
 export interface Reference { name: string; subject: string; version: number; }
 export interface SubjectDetail { subject: string; schemaType: string; version: number; id: number; topic: string; schema: string; compatibilityLevel: string; references: Reference[]; versions: number[]; }
 export interface SubjectVersion { subject: string; version: number; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 export interface SchemaForm { subject: string; schemaType: string; schema: string; references: Reference[]; }
 
 declare global {

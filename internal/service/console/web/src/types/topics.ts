@@ -9,7 +9,8 @@ export interface GroupRow { id: string; type: string; members: number; lag: stri
 export interface Traffic { end: number; step: number; written: number[]; read: number[]; refused: number[]; latency: number[]; }
 export interface RemoteSizes { bytes: number; partitions: number[]; }
 export interface ProducerRow { key: string; producer: string; transactionalID: string; client: string; software: string; user: string; host: string; partitions: number; lastRecord: number; inTransaction: boolean; }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
+export interface TopicForm { topic: string; partitions: string; replicas: string; settings: string; texts: { [key: string]: string }; }
 
 declare global {
   interface Routes {
@@ -23,9 +24,9 @@ declare global {
     "topic/owner": { in: TopicName; out: string };
     "topic/unfinished": { in: TopicName; out: string[] };
     "topic/producers": { in: TopicName; out: ListWindow<ProducerRow> };
-    "topic/create": { in: { topic: string; partitions: string; replicas: string; settings: string; }; out: Plan };
+    "topic/create": { in: TopicForm; out: Plan };
     "topic/grow": { in: { topic: string; partitions: string; }; out: Plan };
-    "topic/truncate": { in: { topic: string; partition: string; before: string; }; out: Plan };
+    "topic/truncate": { in: { topic: string; partition: string; before: string; zone: string; }; out: Plan };
     "topic/delete": { in: TopicName; out: Plan };
     "topic/move": { in: { topic: string; replicas: string; partition: number; }; out: Plan };
     "topic/elect": { in: TopicName; out: Plan };

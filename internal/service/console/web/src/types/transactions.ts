@@ -4,7 +4,7 @@
 export interface TransactionName { id: string; topic: string; partition: number; }
 export interface TransactionRow { name: string; target: TransactionName; producer: string; client: string; open: number; timeout: number; topics: string[]; partitions: number; waiting: string[]; state: string; severity: string; urgency: number; }
 export interface None { }
-export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; }
+export interface Plan { summary: string; columns: string[]; rows: string[][]; warning: string; command: string; confirm: string; done: string; ticket: string; }
 
 declare global {
   interface Routes {
