@@ -65,3 +65,12 @@ func Blocked(t Task, cause error) {
 		runtime.Blocked(cause)
 	}
 }
+
+// NeedsAdministrator tells the worker about a fault that lasts until a person acts, although the task
+// keeps running. The console, gregor doctor and the metrics report the problem, whose text should say
+// what to do. An empty problem means that the fault is gone.
+func NeedsAdministrator(t Task, problem string) {
+	if runtime, ok := t.(interface{ NeedsAdministrator(string) }); ok {
+		runtime.NeedsAdministrator(problem)
+	}
+}

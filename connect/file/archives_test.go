@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -132,6 +133,9 @@ func TestUnreadArchivesAreReported(t *testing.T) {
 		f.archive(fmt.Sprintf(naming, 2), "c\n")
 		f.expect("c")
 		f.expectWaiting(want)
+		if got := f.task.Need(); !strings.Contains(got, want) {
+			t.Errorf("the task needs an administrator because of %q, want %q", got, want)
+		}
 
 		f.stop()
 		f.config["rotated.files"] = "saved*"

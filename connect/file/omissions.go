@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"syscall"
@@ -79,4 +80,12 @@ func (t *tailer) reportOmissions(dirs *directories, now time.Time) string {
 	default:
 		return fmt.Sprintf("%s (the log has %d more)", all[0], len(all)-1)
 	}
+}
+
+// firstOmission returns the same one of the reported omissions for as long as they last, or "" if there is none.
+func (t *tailer) firstOmission() string {
+	if len(t.reported) == 0 {
+		return ""
+	}
+	return "a file or directory is skipped: " + slices.Min(slices.Collect(maps.Keys(t.reported)))
 }

@@ -45,8 +45,10 @@ func (t *tailer) scan(now time.Time) {
 	omissions, obstacle := t.reportOmissions(dirs, now), t.obstacle(dirs)
 	connect.Blocked(t.task, obstacle)
 	if obstacle != nil {
+		connect.NeedsAdministrator(t.task, "") // The stall reports the task.
 		t.task.Waiting(obstacle.Error())
 	} else {
+		connect.NeedsAdministrator(t.task, t.firstOmission())
 		t.task.Waiting(strings.Trim(t.waitingFor()+"; "+omissions, "; "))
 	}
 }

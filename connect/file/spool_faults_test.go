@@ -173,6 +173,9 @@ func TestSpoolRefusesANameThatItsOffsetCannotHold(t *testing.T) {
 	}
 	s.expect()
 	s.expectWaiting("name is not UTF-8")
+	if got := s.rt.Need(); !strings.Contains(got, "name is not UTF-8") {
+		t.Errorf("the task needs an administrator because of %q, want the name", got)
+	}
 }
 
 func TestSpoolCopyOverwritesNoFileThatHasAppeared(t *testing.T) {

@@ -42,7 +42,8 @@ type inbox struct {
 	order            func(a, b arrival) int
 
 	seen    map[string]arrival // at the last listing
-	problem error              // why that listing has left something out
+	problem error              // why that listing has left something out until a person acts
+	flagged error              // names a file that it has left out because of a flag
 }
 
 func newInbox(disk *watchdog, c connect.Config, dir string, excluded []string) (*inbox, error) {
@@ -96,7 +97,7 @@ func isUnchanged(before, now os.FileInfo) bool {
 // ready lists the directory, and returns in order the files that are as they were at an earlier listing, and old enough.
 func (b *inbox) ready(now time.Time) (ready []arrival, _ error) {
 	listed := map[string]arrival{}
-	b.problem = nil
+	b.problem, b.flagged = nil, nil
 	if err := b.list(".", listed); err != nil {
 		return nil, err
 	}
@@ -167,7 +168,7 @@ func (b *inbox) add(name string, siblings []os.DirEntry, listed map[string]arriv
 	}
 	byName := func(e os.DirEntry, name string) int { return strings.Compare(e.Name(), name) }
 	if _, flagged := slices.BinarySearchFunc(siblings, base+b.flagExtension, byName); flagged && hasFlags {
-		b.problem = fmt.Errorf("%s is not read while %s exists; remove that if no program is working on the file", name, name+b.flagExtension)
+		b.flagged = fmt.Errorf("%s is not read while %s exists; remove that if no program is working on the file", name, name+b.flagExtension)
 		return
 	}
 	info, err := b.disk.stat(b.pathOf(name))

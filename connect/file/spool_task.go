@@ -254,8 +254,14 @@ func (t *spoolTask) reportProblem() {
 	}
 	connect.Blocked(t.task, obstacle)
 
+	need := ""
 	if t.inbox.problem != nil {
-		t.problem = t.inbox.problem.Error()
+		need = t.inbox.problem.Error()
+	}
+	connect.NeedsAdministrator(t.task, need)
+
+	if omission := cmp.Or(t.inbox.problem, t.inbox.flagged); omission != nil {
+		t.problem = omission.Error()
 	}
 	if t.problem != "" && t.problem != t.warned {
 		t.task.Count("read_errors", 1)

@@ -468,6 +468,7 @@ func TestSpoolOrderAndFlags(t *testing.T) {
 	if got := s.rt.WaitingFor(); !strings.Contains(got, "d.PROCESSING") {
 		t.Errorf("the task waits for %q, want the flag", got)
 	}
+	assert.Equal(t, "the need for an administrator", s.rt.Need(), "")
 	assert.NoError(s.t, os.Remove(s.path("in/d.PROCESSING")))
 	s.expect("4")
 }

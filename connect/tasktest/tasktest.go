@@ -45,6 +45,7 @@ type Task struct {
 	rejected  []Rejection
 	reserved  int
 	waiting   string
+	need      string
 	err       error
 }
 
@@ -195,6 +196,12 @@ func (t *Task) Release(n int) { defer t.lock()(); t.reserved -= n }
 
 // Count adds n to the named metric, which a test reads with [Task.Counter].
 func (t *Task) Count(metric string, n int64) { defer t.lock()(); t.counters[metric] += n }
+
+// NeedsAdministrator records the problem that the connector passes to [connect.NeedsAdministrator].
+func (t *Task) NeedsAdministrator(problem string) { defer t.lock()(); t.need = problem }
+
+// Need returns the last problem that the connector has passed to [connect.NeedsAdministrator].
+func (t *Task) Need() string { defer t.lock()(); return t.need }
 
 // Waiting records what the connector is waiting for, which a test reads with [Task.WaitingFor].
 func (t *Task) Waiting(reason string) { defer t.lock()(); t.waiting = reason }

@@ -98,7 +98,7 @@ var Kinds = []Kind{
 	CertificateEnds, BackupDamaged, BackupOld, BackupUnpruned, FileLimit, ClocksDiffer, ExpiryWaits,
 	GroupBeyondEnd, GroupOvertaken, RetentionWaits, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, ConnectorBehind,
 	DeadLettersBlocked, DeadLettersUncopied, KeyOrderWaits, ServiceTopicUnsuitable, JavaPluginsDiffer, RecordsRepaired,
-	TableGivenUp, TableGap, TableOverflow, SessionTimeoutsDiffer, TakeoverUnfinished, FilesExposed,
+	ConnectorNeedsAdministrator, TableGivenUp, TableGap, TableOverflow, SessionTimeoutsDiffer, TakeoverUnfinished, FilesExposed,
 	LoginsRefused, ClientsThrottled, ListenerOpen, ServiceExposed, DiskCordoned,
 }
 

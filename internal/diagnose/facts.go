@@ -196,6 +196,8 @@ type ConnectorJob struct {
 	// the task advances, is idle or is paused.
 	StalledSince time.Time
 	Obstacle     string
+	// Need says why a running or paused task needs an administrator. It is empty if the task does not.
+	Need string
 	// Overdue is the age of the oldest record that a running task's tables lack. It is zero unless that record is late.
 	Overdue time.Duration
 	// Expiring is set if retention will soon delete a late record.

@@ -80,6 +80,9 @@ var neighbours = []struct {
 	{ConnectorStalled, ConnectorFailed, "another task has failed", func(f *Facts, _ *Broker) {
 		f.ConnectorJobs = []ConnectorJob{{Connector: "c", StalledSince: now}, {Connector: "c", Failed: true}}
 	}},
+	{ConnectorNeedsAdministrator, ConnectorStalled, "the task waits for its target", func(f *Facts, _ *Broker) {
+		f.ConnectorJobs = []ConnectorJob{{Connector: "c", StalledSince: now, Obstacle: "refused"}}
+	}},
 	{ConnectorBehind, ConnectorStalled, "the task fails at its work", func(f *Facts, _ *Broker) {
 		f.ConnectorJobs = []ConnectorJob{{Connector: "c", StalledSince: now, Overdue: time.Hour}}
 	}},

@@ -13,8 +13,11 @@ import (
 // ConnectorBehind is the kind of a connector whose tables lack records that are overdue.
 const ConnectorBehind Kind = "connector_behind"
 
+// ConnectorNeedsAdministrator is the kind of a connector that keeps running with a fault which only a person can remove.
+const ConnectorNeedsAdministrator Kind = "connector_needs_administrator"
+
 // connectCauses has one cause for a connector, however many of its jobs have failed, are stalled or are behind.
-// The faults of its tables come on top, because they outlast a restart.
+// The faults of its tables and its need for an administrator come on top, because they outlast a restart.
 func (f *Facts) connectCauses(now time.Time) (causes []Cause) {
 	for _, t := range f.Tables {
 		causes = append(causes, t.Causes(now)...)
@@ -26,6 +29,13 @@ func (f *Facts) connectCauses(now time.Time) (causes []Cause) {
 			Affects: []Link{{Title: "Connectors", Path: []string{"connectors"}}},
 		})
 	}
+	isInNeed := map[string]bool{}
+	for _, j := range f.ConnectorJobs {
+		if j.Need != "" && !isInNeed[j.Connector] {
+			isInNeed[j.Connector], causes = true, append(causes, j.need())
+		}
+	}
+
 	reported := map[string]bool{}
 	for _, j := range f.ConnectorJobs {
 		if j.Failed && !reported[j.Connector] {
@@ -65,6 +75,25 @@ func (j ConnectorJob) backlog() Cause {
 		Command: Command("connect status", j.Connector),
 		Affects: []Link{{Title: "Connector " + j.Connector, Path: []string{"connectors", j.Connector}}},
 	}
+}
+
+func (j ConnectorJob) need() Cause {
+	return Cause{
+		Kind: ConnectorNeedsAdministrator, Severity: Warning, Subject: j.Connector,
+		Title:   "Connector " + j.Connector + " needs an administrator",
+		Detail:  Say("In {}, {}", strings.ToLower(j.Name), shortNeed(j.Need)),
+		Command: Command("connect status", j.Connector),
+		Affects: []Link{{Title: "Connector " + j.Connector, Path: []string{"connectors", j.Connector}}},
+	}
+}
+
+// shortNeed shows where it has cut the text, because a part of a statement must not pass for the whole.
+func shortNeed(need string) string {
+	need = strings.Join(strings.Fields(need), " ")
+	if short := fmt.Sprintf("%.600s", need); short != need {
+		return short + "… (the status has the rest)"
+	}
+	return need
 }
 
 func (j ConnectorJob) stall() Cause {

@@ -40,11 +40,14 @@ func cdcDebian(t *testing.T) string {
 	return programs
 }
 
-// cdcVersions returns the folders of the servers' programs.
+// cdcVersions returns the folders of the servers' programs. INTEROP_POSTGRES names a further one, such as that of version 14.
 func cdcVersions(t *testing.T) map[string]string {
 	versions := map[string]string{"debian": cdcDebian(t)}
 	if os.Getenv("INTEROP_DEBEZIUM") != "" {
 		versions["newest"] = fixture.Cache("postgres-18", "bin")
+	}
+	if programs := os.Getenv("INTEROP_POSTGRES"); programs != "" {
+		versions["given"] = programs
 	}
 	return versions
 }
@@ -179,6 +182,7 @@ func (c *cdcTask) stop() {
 		c.Stop()
 		c.source.Close()
 		c.Waiting("")
+		c.NeedsAdministrator("")
 		c.source, c.pending = nil, nil
 	}
 }
@@ -264,6 +268,15 @@ func (c *cdcTask) wantFailure(texts ...string) {
 func (c *cdcTask) wantStatus(text string) {
 	c.Helper()
 	await.Until(c.T, "a status with "+text, func() (bool, string) { return strings.Contains(c.WaitingFor(), text), c.WaitingFor() })
+}
+
+// wantNeed waits until the task needs an administrator because of text, or needs none if text is empty.
+func (c *cdcTask) wantNeed(text string) {
+	c.Helper()
+	await.Until(c.T, "a cause with "+text, func() (bool, string) {
+		need := c.Need()
+		return strings.Contains(need, text) && (need == "") == (text == ""), need
+	})
 }
 
 func (c *cdcTask) wantWarning(text, subject string) {

@@ -83,6 +83,9 @@ func cdcUpdatesStayPossible(s cdcServer) {
 	c := s.newTask().start().ready()
 	s.sql("CREATE TABLE loose (id int)")
 	c.wantStatus(`ALTER TABLE "public"."loose" REPLICA IDENTITY FULL;`)
+	c.wantNeed("makes UPDATE and DELETE fail")
+	s.sql("ALTER TABLE loose REPLICA IDENTITY FULL")
+	c.wantNeed("")
 	c.start("replica.identity.autoset.values=public.items:NOTHING").wantFailure("would make UPDATE and DELETE fail")
 	s.sql("UPDATE items SET n = 1", "DROP TABLE loose")
 	if !s.isVersion(18) {

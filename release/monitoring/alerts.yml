@@ -244,6 +244,14 @@ groups:
         annotations:
           summary: "The tables of the connector {{ $labels.connector }} are behind their topics."
           description: "gregor connect status has the age of the oldest missing record."
+      # A migration may create a table in one step, and give it its key in the next.
+      - alert: GregorConnectorNeedsAdministrator
+        expr: max by (job, connector, kind) (gregor_connect_task_cause_active{kind="connector_needs_administrator"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The connector {{ $labels.connector }} needs an administrator."
+          description: "gregor connect status says what to do."
       - alert: GregorTableGivenUp
         expr: max by (job, connector, table) (gregor_connect_task_table_given_up) > 0
         labels: {severity: warning}

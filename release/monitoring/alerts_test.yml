@@ -212,7 +212,13 @@ tests:
       - {series: 'gregor_connect_task_cause_active{job="gregor", connector="java", task="0", kind="connector_failed"}', values: 1x3}
       - {series: 'gregor_connect_task_cause_active{job="gregor", connector="web", task="0", kind="connector_stalled"}', values: 1x3}
       - {series: 'gregor_connect_task_cause_active{job="gregor", connector="lake", task="0", kind="connector_behind"}', values: 1x3}
+      - {series: 'gregor_connect_task_cause_active{job="gregor", connector="shop", task="0", kind="connector_needs_administrator"}', values: 1x3}
     alert_rule_test:
+      - eval_time: 2m
+        alertname: GregorConnectorNeedsAdministrator
+        exp_alerts:
+          - exp_labels: {job: gregor, connector: shop, kind: connector_needs_administrator, severity: warning}
+            exp_annotations: {summary: The connector shop needs an administrator., description: gregor connect status says what to do.}
       - eval_time: 2m
         alertname: GregorConnectorFailed
         exp_alerts:

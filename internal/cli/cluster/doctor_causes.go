@@ -25,7 +25,8 @@ func checkOf(c diagnose.Cause) string {
 	switch c.Kind {
 	case diagnose.DiskFailed, diagnose.DiskFull, diagnose.DiskNearlyFull:
 		return "disk of broker " + strings.Replace(c.Subject, ":", ", ", 1)
-	case diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind, diagnose.ConnectorNameShared:
+	case diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind, diagnose.ConnectorNameShared,
+		diagnose.ConnectorNeedsAdministrator:
 		return "connector " + c.Subject
 	case diagnose.JavaPluginsDiffer:
 		return "Java plug-in " + c.Subject
@@ -70,7 +71,12 @@ var sections = []section{
 		},
 		findings: func(_ *observe.Snapshot, causes []diagnose.Cause) []Finding { return findingsOf(causes...) },
 	},
-	{kinds: []diagnose.Kind{diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind}, findings: connectorFindings},
+	{
+		kinds: []diagnose.Kind{
+			diagnose.ConnectorFailed, diagnose.ConnectorStalled, diagnose.ConnectorBehind, diagnose.ConnectorNeedsAdministrator,
+		},
+		findings: connectorFindings,
+	},
 }
 
 // unknownChecks names the check of each aspect.

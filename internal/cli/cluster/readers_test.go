@@ -30,7 +30,7 @@ var releasedChecks = map[diagnose.Kind][]string{
 	diagnose.MemoryFull: {"memory of broker 2"},
 	diagnose.FileLimit:  {"file limit"}, diagnose.ListenerOpen: {"access"},
 	diagnose.ConnectorFailed: {"connector copy"}, diagnose.ConnectorStalled: {"connector copy"},
-	diagnose.ConnectorBehind:      {"connector copy"},
+	diagnose.ConnectorBehind: {"connector copy"}, diagnose.ConnectorNeedsAdministrator: {"connector copy"},
 	diagnose.InternalTopicBlocked: {"internal topic __consumer_offsets"}, diagnose.SharePartitionsFull: {"share groups"},
 	diagnose.ServiceExposed: {"connect"},
 }

@@ -149,10 +149,15 @@ func jobDetail(j rest.JobStatus) string {
 	if len(p.Overflow) > 0 {
 		notes = append(notes, "values in _kafka_overflow: "+p.Overflow.Summary())
 	}
+	if note := p.PlainTextNote(); note != "" {
+		notes = append(notes, note)
+	}
 	if p.Done {
 		notes = append(notes, "finished")
 	} else if p.Waiting != "" {
 		notes = append(notes, "waiting: "+strings.TrimPrefix(strings.Join(strings.Fields(p.Waiting), " "), "waiting "))
+	} else if p.Need != "" { // A paused task has no other reason to wait.
+		notes = append(notes, "waiting: an administrator, because "+strings.Join(strings.Fields(p.Need), " "))
 	}
 	if p.Restarts > 0 {
 		notes = append(notes, command.Counted(p.Restarts, "restart", "restarts"))

@@ -299,6 +299,9 @@ var Examples = []Example{
 		b.BlockedDeadLetters = []activity.DeadLetters{{Group: "billing", Topic: "dlq.orders", Obstacle: "it does not exist"}}
 		f.Brokers[0].BlockedDeadLetters = b.BlockedDeadLetters
 	}},
+	{diagnose.ConnectorNeedsAdministrator, diagnose.Warning, "In task 0, UPDATE fails; run: ALTER", func(f *facts, _ *broker) {
+		f.ConnectorJobs = []diagnose.ConnectorJob{{Connector: "copy", Name: "Task 0", Need: "UPDATE fails; run:\nALTER TABLE"}}
+	}},
 	{diagnose.TableGivenUp, diagnose.Warning, "it has no key. add one", func(f *facts, _ *broker) {
 		f.Tables = []diagnose.Tables{{Connector: "copy", GivenUp: []diagnose.GivenUpTable{{Reason: "it has no key", Remedy: "add one"}}}}
 	}},

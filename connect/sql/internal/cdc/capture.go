@@ -272,8 +272,12 @@ func (c *capture) begin(s start) (offset.Offset, error) {
 	if !s.from.IsInside() && s.from.LSN != s.from.Commit {
 		s.from = offset.Between(s.from.Commit, time.Now().UnixMicro(), s.from.Snapshot)
 	}
+	attached, err := c.earlierAttachments()
+	if err != nil {
+		return s.from, err
+	}
 	c.feedback.confirm(s.from.Commit) // It is the position of the slot or of the stored offset.
-	c.task.Go("monitor", c.monitor)
+	c.task.Go("monitor", func(ctx context.Context) error { return c.monitor(ctx, attached) })
 	if err := c.Put(s.definitions, &s.from, 0); err != nil { // With an offset, a later start notices a lost slot.
 		return s.from, err
 	}

@@ -15,7 +15,7 @@ import (
 const (
 	maxRetryDelay = time.Second
 	maxPatience   = 10 * time.Minute
-	// blockedAfter is how long a job may wait before its table is named.
+	// blockedAfter is how long the task may wait for an obstacle before it raises a cause.
 	blockedAfter = 10 * time.Minute
 )
 
@@ -30,13 +30,19 @@ type heldJob struct {
 func (i *incremental) retryLater(reason string) {
 	i.retryAt = time.Now().Add(min(maxRetryDelay, i.statusInterval))
 	job := i.backlog.Jobs[0]
-	i.status.set(statusIncremental, "the incremental snapshot of "+job.Table+", which is held up by "+reason)
+	canBlock := i.ExactCopy && i.known[job.Table].Unread && i.reading != nil
+	shown := "the incremental snapshot of " + job.Table + ", which is held up by " + reason
+	if canBlock {
+		i.status.set(statusIncremental, shown)
+	} else {
+		i.status.await(statusIncremental, shown)
+	}
 
 	if held := i.held[job.Table]; held == nil || held.cause != job.Cause {
 		i.held[job.Table] = &heldJob{cause: job.Cause, since: time.Now()}
 	}
 	isOverdue := time.Since(i.held[job.Table].since) > blockedAfter
-	if isOverdue && i.ExactCopy && i.known[job.Table].Unread && i.reading != nil {
+	if isOverdue && canBlock {
 		i.blockUntilRead(i.reading.table, "its snapshot is held up by "+reason,
 			"the copy continues once that has ended; the view pg_locks shows the sessions that use the table")
 	}

@@ -119,11 +119,10 @@ func withPartitions(members, all []table) []table {
 
 // reportHarm is for tables that were created or altered under the publication. Stopping the task would not help them.
 func (c *capture) reportHarm(state publicationState, tables []table) {
-	reason := ""
+	problem := ""
 	if statements := c.missingForUpdates(state, keep(tables, isStreamed), tables); statements != nil {
-		problem := "the publication makes UPDATE and DELETE fail on some tables; run: " + strings.Join(statements, "\n")
+		problem = "the publication makes UPDATE and DELETE fail on some tables; run: " + strings.Join(statements, "\n")
 		c.warn(problem, c.publication)
-		reason = "an administrator, because " + problem
 	}
-	c.status.set(statusHarm, reason)
+	c.status.need(statusHarm, problem)
 }

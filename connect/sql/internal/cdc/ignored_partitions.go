@@ -3,6 +3,7 @@
 package cdc
 
 import (
+	"context"
 	"slices"
 	"strings"
 )
@@ -40,4 +41,121 @@ func (i *incremental) mayBeIgnored(id string, old, now definition) (bool, error)
 	wasAttached := slices.ContainsFunc(pasts, func(p partitionPast) bool { return !p.BeganAsPartition })
 	wasWritten := slices.ContainsFunc(pasts, func(p partitionPast) bool { return !p.IsEmpty || p.HasNewFile })
 	return wasAttached && wasWritten, err
+}
+
+// attachmentsQuery lists the partitions with the transactions that have attached or created them.
+const attachmentsQuery = `SELECT inhrelid::int8 AS oid, i.xmin::text::int8 AS attachedby
+	FROM pg_inherits i JOIN pg_class c ON c.oid = inhrelid WHERE relispartition AND relkind IN ('r', 'p')`
+
+// earlierAttachmentsQuery leaves out the attachments that the stream of the slot $1 may have yet to decode.
+const earlierAttachmentsQuery = attachmentsQuery + ` AND NOT EXISTS (SELECT FROM pg_replication_slots
+	WHERE slot_name = $1 AND age(i.xmin) BETWEEN 0 AND age(catalog_xmin))`
+
+// partitionLink is a row of attachmentsQuery.
+type partitionLink struct{ OID, AttachedBy uint32 }
+
+// attachments is what the monitor of an ordinary connector knows of partitions. Nothing of it is stored,
+// because only a new stream ends the fault, and so the restart that the status asks for ends the report.
+type attachments struct {
+	judged map[partitionLink]bool
+	// ignored has SCHEMA.TABLE for each table whose topic may lack changes.
+	ignored []string
+}
+
+// earlierAttachments must be called before the slot advances. It returns nil if the monitor has nothing to look for.
+func (c *capture) earlierAttachments() (*attachments, error) {
+	if c.ExactCopy || c.facts.Version >= attachVersion {
+		return nil, nil
+	}
+	earlier, err := query[partitionLink](c.ctx, c.session, earlierAttachmentsQuery, c.slot)
+	return &attachments{judged: linkSet(earlier)}, err
+}
+
+func linkSet(list []partitionLink) map[partitionLink]bool {
+	set := make(map[partitionLink]bool, len(list))
+	for _, a := range list {
+		set[a] = true
+	}
+	return set
+}
+
+// reportIgnored judges each attachment once, so that a table which was attached empty can be filled later.
+func (m *monitor) reportIgnored(ctx context.Context) error {
+	if m.attached == nil {
+		return nil
+	}
+	current, err := query[partitionLink](ctx, m.session, attachmentsQuery)
+	if err != nil {
+		return err
+	}
+
+	var added []uint32
+	for _, a := range current {
+		if !m.attached.judged[a] {
+			added = append(added, a.OID)
+		}
+	}
+	ids, err := m.findIgnored(ctx, added)
+	if err != nil {
+		return err
+	}
+
+	m.attached.judged = linkSet(current)
+	if ids == nil {
+		return nil
+	}
+	m.attached.ignored = slices.Compact(slices.Sorted(slices.Values(append(m.attached.ignored, ids...))))
+	problem := "PostgreSQL 13 and 14 may leave out the changes of a table that was written and then attached as a partition, " +
+		"so the topics of " + strings.Join(m.attached.ignored, ", ") + " may lack changes; restart the task, and then read " +
+		"these tables again with the signal execute-snapshot, which does not make up for deletes"
+	m.warn(problem, m.Database)
+	m.status.need(statusIgnored, problem)
+	return nil
+}
+
+// findIgnored takes the OIDs of new partitions, and returns the tables under whose names the server may not send their changes.
+func (m *monitor) findIgnored(ctx context.Context, added []uint32) ([]string, error) {
+	if added == nil {
+		return nil, nil
+	}
+	state, err := queryOne[publicationState](ctx, m.session, publicationQuery, m.publication)
+	if state == nil || (state.Everything && !state.ViaRoot) { // The table keeps its name, and was published before.
+		return nil, err
+	}
+	tables, err := m.listTables(ctx, m.session)
+	if err != nil {
+		return nil, err
+	}
+
+	var oids []string
+	for _, t := range tables {
+		if slices.ContainsFunc(t.Ancestors, func(oid uint32) bool { return slices.Contains(added, oid) }) {
+			oids = append(oids, oidText(t.OID))
+		}
+	}
+	pasts, err := poll[partitionPast](ctx, m.session, partitionsQuery, "{"+strings.Join(oids, ",")+"}")
+	return ignoredTables(tables, pasts, added), err
+}
+
+// ignoredTables takes the pasts of the added partitions, and of all partitions below them.
+func ignoredTables(tables []table, pasts []partitionPast, added []uint32) (ids []string) {
+	isAttached := map[uint32]bool{}
+	for _, p := range pasts {
+		isAttached[p.OID] = !p.BeganAsPartition && slices.Contains(added, p.OID)
+	}
+
+	sent := keep(tables, isSent)
+	for _, p := range pasts {
+		wasWritten := !p.IsEmpty || p.HasNewFile
+		if !wasWritten || !slices.ContainsFunc(p.Lineage, func(oid uint32) bool { return isAttached[oid] }) {
+			continue
+		}
+		for _, t := range sent {
+			wasPublished := t.OID == p.OID && t.Listed
+			if slices.Contains(p.Lineage, t.OID) && !wasPublished {
+				ids = append(ids, t.id())
+			}
+		}
+	}
+	return ids
 }

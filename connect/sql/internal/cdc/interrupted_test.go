@@ -5,6 +5,7 @@ package cdc
 import (
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"gregor/connect"
@@ -216,6 +217,9 @@ func (r *running) advisedSetting() (setting string) {
 		}
 		return match != nil, r.task.WaitingFor()
 	})
+	if !strings.Contains(r.task.WaitingFor(), "has given up") { // A table that was given up has a cause of its own.
+		assert.Equal(r.t, "the cause names the command", command.MatchString(r.task.Need()), true)
+	}
 	return setting
 }
 

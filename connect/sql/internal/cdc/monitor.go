@@ -24,10 +24,12 @@ type monitor struct {
 	*capture
 	session *session // It is nil until it is needed, and after an error.
 	alarm   int64
+	// attached is nil unless the server may ignore attached tables, and no review looks for them.
+	attached *attachments
 }
 
-func (c *capture) monitor(ctx context.Context) error {
-	m := &monitor{capture: c, alarm: alarmingSlot}
+func (c *capture) monitor(ctx context.Context, attached *attachments) error {
+	m := &monitor{capture: c, alarm: alarmingSlot, attached: attached}
 	defer m.disconnect()
 	var heartbeats <-chan time.Time
 	if c.heartbeatQuery != "" {
@@ -40,6 +42,7 @@ func (c *capture) monitor(ctx context.Context) error {
 		case <-checks:
 			m.try(ctx, "checking the slot", m.reportSlot)
 			m.try(ctx, "checking the publication", m.followTables)
+			m.try(ctx, "checking attached partitions", m.reportIgnored)
 		case <-probes:
 			m.probe(ctx)
 		case <-heartbeats:

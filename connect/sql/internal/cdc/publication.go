@@ -90,7 +90,7 @@ func (c *capture) awaitLocks(tables []table, change func() error) error {
 				ids = append(ids, t.id())
 			}
 		}
-		c.status.set(statusReview, "the end of a lock, which keeps the source from publishing "+
+		c.status.await(statusReview, "the end of a lock, which keeps the source from publishing "+
 			cmp.Or(strings.Join(ids[:min(len(ids), maxShownDoubts)], ", "), "its tables")+
 			"; end the session that the view pg_locks shows, or leave the table out with the connector's lists")
 	}
@@ -153,7 +153,7 @@ const otherSlotQuery = `SELECT slot_name AS name FROM pg_replication_slots
 
 // lockPublication keeps one connector from removing tables while another has added its own, but has no slot yet.
 func (c *capture) lockPublication() error {
-	c.status.set(statusStart, "another connector that prepares the publication "+c.publication)
+	c.status.await(statusStart, "another connector that prepares the publication "+c.publication)
 	defer c.status.set(statusStart, "")
 	return c.session.exec(c.ctx, "SELECT pg_advisory_lock(hashtext('gregor.publication'), hashtext("+quoteText(c.publication)+"))")
 }
@@ -216,6 +216,7 @@ func (c *capture) addTables(ctx context.Context, s *session, state publicationSt
 	refused := map[uint32]bool{}
 	defer c.unpublishable.Store(&refused)
 
+	problem := ""
 	for _, t := range keep(tables, func(t table) bool { return isWanted(t) && !t.Listed && !t.Streamed }) {
 		err := c.checkUpdatable(state, []table{t}, tables)
 		if err == nil {
@@ -225,6 +226,9 @@ func (c *capture) addTables(ctx context.Context, s *session, state publicationSt
 		case err == nil, stateOf(err) == stateDuplicate:
 		case isPermanent(err), stateOf(err) != "":
 			refused[t.OID], refusal = true, cmp.Or(refusal, err)
+			if problem == "" && !c.ExactCopy { // An exact copy names the table as blocked.
+				problem = "the source cannot publish " + t.id() + ", and misses its changes: " + err.Error()
+			}
 			continue
 		default:
 			return err
@@ -233,6 +237,7 @@ func (c *capture) addTables(ctx context.Context, s *session, state publicationSt
 			c.warn(oldRowsMissing, t.id())
 		}
 	}
+	c.status.need(statusUnpublished, problem)
 	return refusal
 }
 

@@ -72,6 +72,7 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 	}
 
 	var doubts []string
+	var need string // A table that was given up has a cause of its own.
 	var uncopied []tablesink.GivenUpTable
 	verdicts := map[string]tablesink.Verdict{}
 	for _, id := range slices.Sorted(maps.Keys(topics)) {
@@ -90,7 +91,10 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		if j.remedy != "" {
 			doubt := j.Reason + "; " + j.remedy
 			c.warn(doubt, id)
-			if shown := "an administrator, because " + doubt; !slices.Contains(doubts, shown) {
+			if need == "" && f.givenUpRemedy == "" {
+				need = doubt
+			}
+			if shown := forAdministrator(doubt); !slices.Contains(doubts, shown) {
 				doubts = append(doubts, shown)
 			}
 		}
@@ -122,8 +126,8 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 	if more := len(doubts) - maxShownDoubts; more > 0 {
 		doubts = append(doubts[:maxShownDoubts], fmt.Sprintf("%d more, which the log names", more))
 	}
-	c.status.set(statusReview, lockReason(slices.Sorted(maps.Keys(c.locked))))
-	c.status.set(statusDoubts, strings.Join(doubts, ", and for "))
+	c.status.await(statusReview, lockReason(slices.Sorted(maps.Keys(c.locked))))
+	c.status.store(statusDoubts, strings.Join(doubts, ", and for "), need)
 	report := tablesink.NewSourceReport(verdicts, others).WithGivenUp(uncopied)
 	if c.watch != nil {
 		report = report.WithMissing(slices.Sorted(maps.Keys(c.watch.missing)))

@@ -107,7 +107,7 @@ func (c *capture) createSlot(temporary bool) (export, error) {
 	} else if c.wantsFailover() {
 		how.SnapshotAction = "(SNAPSHOT 'export', FAILOVER)"
 	}
-	c.status.set(statusStart, "the transactions that were open when the task began to create a slot")
+	c.status.await(statusStart, "the transactions that were open when the task began to create a slot")
 	defer c.status.set(statusStart, "")
 	created, err := pglogrepl.CreateReplicationSlot(c.ctx, s.PgConn, `"`+name+`"`, "pgoutput", how)
 	if err != nil {

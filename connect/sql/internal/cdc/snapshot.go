@@ -100,7 +100,7 @@ func (s *snapshot) begin(name string, isRead func(table) bool) error {
 		return err
 	}
 
-	s.status.set(statusStart, "the locks of the tables of the snapshot")
+	s.status.await(statusStart, "the locks of the tables of the snapshot")
 	defer s.status.set(statusStart, "")
 	for i, t := range s.tables {
 		if s.isPostponed(t) || s.HasGivenUp(t.id()) {

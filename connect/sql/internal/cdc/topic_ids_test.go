@@ -66,6 +66,10 @@ type taskWithTopic struct {
 
 func (t taskWithTopic) Log() *slog.Logger { return slog.New(slog.NewTextHandler(&t.log, nil)) }
 
+func (t taskWithTopic) NeedsAdministrator(problem string) {
+	connect.NeedsAdministrator(t.Task, problem)
+}
+
 func (f *fakeTopic) SetSourceReport(r tablesink.SourceReport) { f.report.Store(r) }
 
 var recipe = []string{"gregor.exact.copy=true", "gregor.exact.copy.truncate=follow", "incremental.snapshot.chunk.size=2"}

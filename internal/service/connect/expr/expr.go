@@ -38,6 +38,9 @@ type Record struct {
 	// KeyJSON and ValueJSON are nil, or what JSONIn has found in Key and Value. A path into the key or
 	// the value then reads the JSON, while the variable alone remains the text.
 	KeyJSON, ValueJSON []byte
+	// OnText, if set, is called when an expression follows a path into a key or a value that is a string or bytes,
+	// and that has no such JSON. An error ends the evaluation, and otherwise the path gives null.
+	OnText func(variable string, text []byte) error
 }
 
 // Expr is a compiled expression. It may be used by several goroutines.

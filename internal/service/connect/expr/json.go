@@ -13,16 +13,29 @@ import (
 // JSONIn returns the JSON object or array that a string or bytes contain, for Record.KeyJSON and
 // Record.ValueJSON. It returns nil for any other value.
 func JSONIn(v any) []byte {
-	text, _ := v.([]byte)
-	if s, ok := v.(string); ok {
-		text = []byte(s)
-	}
-	text = bytes.TrimLeft(bytes.TrimPrefix(text, []byte("\ufeff")), " \t\r\n")
+	text := withoutLead(textOf(v))
 	if len(text) == 0 || (text[0] != '{' && text[0] != '[') || !jsontext.Valid(text) || !utf8.Valid(text) {
 		return nil
 	}
 	return text
 }
+
+// textOf returns nil unless v is a string or bytes.
+func textOf(v any) []byte {
+	if s, ok := v.(string); ok {
+		return []byte(s)
+	}
+	text, _ := v.([]byte)
+	return text
+}
+
+// withoutLead removes what may precede JSON.
+func withoutLead(text []byte) []byte {
+	return bytes.TrimLeft(bytes.TrimPrefix(text, []byte("\ufeff")), " \t\r\n")
+}
+
+// BeginsAsObject reports whether text begins as a JSON object does.
+func BeginsAsObject(text []byte) bool { return bytes.HasPrefix(withoutLead(text), []byte("{")) }
 
 // ParseJSON returns valid JSON, which begins at the first byte, as a value for a Record.
 func ParseJSON(text []byte) any {

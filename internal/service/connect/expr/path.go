@@ -50,6 +50,16 @@ func (p Path) Get(r *Record) any {
 	return v
 }
 
+func (p Path) eval(r *Record) (any, error) {
+	lacksJSON := (p.Variable == "key" && r.KeyJSON == nil) || (p.Variable == "value" && r.ValueJSON == nil)
+	if r.OnText != nil && lacksJSON && len(p.Steps) > 0 {
+		if text := textOf(r.variable(p.Variable)); text != nil {
+			return nil, r.OnText(p.Variable, text)
+		}
+	}
+	return p.Get(r), nil
+}
+
 func (r *Record) variable(name string) any {
 	switch name {
 	case "key":
@@ -79,7 +89,11 @@ func member(v, step any) (_ any, found bool) {
 			return e, true
 		}
 	case connect.Struct:
-		return v.Get(name), v.Schema.Index(name) >= 0
+		i := v.Schema.Index(name)
+		if i >= 0 && v.Schema.Fields[i].Schema.Optional { // Null is a value of its own, which no default replaces.
+			return v.Values[i], true
+		}
+		return v.Get(name), i >= 0
 	case connect.Map:
 		for _, e := range v {
 			if equal(e.Key, step) {

@@ -21,7 +21,7 @@ func TestJavaJobsAreInTheMetrics(t *testing.T) {
 	h.SetJavaJobs(map[plan.Job]store.Status{
 		plan.ConnectorJob("c"):    {State: store.Running},
 		{Connector: "c", Task: 0}: {State: store.Failed},
-		{Connector: "c", Task: 1}: {State: store.Paused},
+		{Connector: "c", Task: 1}: {State: store.Paused, Need: "UPDATE fails"},
 		{Connector: "c", Task: 2}: {State: store.Running, SourceReport: tablesink.NewSourceReport(nil, tablesink.Verdict{}).WithGivenUp(givenUp)},
 	})
 	h.SetJavaCauses([]diagnose.Cause{diagnose.FailedJavaCause("a:1", "no heap"), diagnose.FailedJavaCause("b:1", "no heap")})
@@ -42,7 +42,8 @@ func TestJavaJobsAreInTheMetrics(t *testing.T) {
 	}
 
 	want := []string{
-		"gregor_connect_task_cause_active c connector_failed 0", "gregor_connect_task_cause_active c table_given_up 2",
+		"gregor_connect_task_cause_active c connector_failed 0", "gregor_connect_task_cause_active c connector_needs_administrator 1",
+		"gregor_connect_task_cause_active c table_given_up 2",
 		"gregor_connect_worker_cause_active java_worker_failed",
 		"kafka_connect_connector_task_status c failed 0",
 		"kafka_connect_worker_connector_failed_task_count c",

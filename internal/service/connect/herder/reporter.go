@@ -69,6 +69,7 @@ func (h *Herder) localStatus(in *instance) store.Status {
 	s := in.status()
 	trace := strings.ToValidUTF8(s.Trace[:min(len(s.Trace), maxTrace)], "?") // It must read back equal.
 	status := store.Status{State: s.State, Trace: trace, WorkerID: h.WorkerID, Version: in.version, Behaviour: in.behaviour}
+	status.Need = strings.ToValidUTF8(s.Need[:min(len(s.Need), maxObstacle)], "?")
 	if s.State == store.Running && !s.Stall.Since.IsZero() {
 		status.StalledSince = s.Stall.Since.UnixMilli()
 		status.Obstacle = strings.ToValidUTF8(s.Stall.Obstacle[:min(len(s.Stall.Obstacle), maxObstacle)], "?")
@@ -113,6 +114,7 @@ func unassigned(s store.Status, generation int32) store.Status {
 	s.State = store.Unassigned
 	s.Trace = ""
 	s.StalledSince, s.Obstacle = 0, ""
+	s.Need = ""
 	s.OldestPending, s.Expiring = 0, false
 	s.Backlog = store.BacklogSample{}
 	s.SourceReport = ""

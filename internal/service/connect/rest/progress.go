@@ -5,6 +5,7 @@ package rest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -34,6 +35,12 @@ type Progress struct {
 	// StalledSince and Obstacle are set while the task runs and fails at its work.
 	StalledSince time.Time `json:"stalled_since,omitzero"`
 	Obstacle     string    `json:"obstacle,omitempty"`
+	// Need says why a running or paused task needs an administrator.
+	Need string `json:"needs_administrator,omitempty"`
+	// PlainText counts the records in which the transform Expr has looked for fields, and has found plain text.
+	PlainText int64 `json:"plain_text_records,omitempty"`
+	// Skipped counts the bad records that errors.tolerance has skipped.
+	Skipped int64 `json:"skipped,omitempty"`
 	// GivenUp has the first tables without which a source keeps running.
 	GivenUp []tablesink.GivenUpTable `json:"given_up,omitempty"`
 
@@ -51,6 +58,14 @@ type Progress struct {
 	// Behind is set if that record is late, and Expiring if retention will also delete it soon.
 	Behind   bool `json:"behind,omitempty"`
 	Expiring bool `json:"expiring,omitempty"`
+}
+
+// PlainTextNote describes PlainText. It is empty if there is no such record.
+func (p *Progress) PlainTextNote() string {
+	if p.PlainText == 0 {
+		return ""
+	}
+	return fmt.Sprint("records of plain text, in which Expr has found no fields: ", p.PlainText)
 }
 
 func (a *API) progress(ctx context.Context, r request) (response, error) {
@@ -119,6 +134,8 @@ func (a *API) localProgress(j plan.Job, state string) *Progress {
 	}
 	p := &Progress{Waiting: s.Waiting, Records: s.Records, Restarts: s.Restarts, MemoryBytes: s.MemoryUsed, Done: s.Done}
 	p.StalledSince, p.Obstacle = s.Stall.Since, s.Stall.Obstacle
+	p.Need, p.PlainText = s.Need, s.PlainText
+	p.Skipped = s.Skipped
 	if !s.PositionTime.IsZero() {
 		p.PositionAgeMs = new(time.Since(s.PositionTime).Milliseconds())
 	}

@@ -48,6 +48,8 @@ type Status struct {
 	// StalledSince, in milliseconds, and Obstacle are those of task.Stall. Kafka's workers and earlier releases ignore them.
 	StalledSince int64  `json:"stalled_since,omitempty"`
 	Obstacle     string `json:"obstacle,omitempty"`
+	// Need says why a running or paused task needs an administrator. Kafka's workers and earlier releases ignore it.
+	Need string `json:"needs_administrator,omitempty"`
 
 	// OldestPending, in milliseconds, is the time of the oldest record that a task's tables lack. It is set only while that record
 	// is late, and Expiring only if retention will soon delete it. Kafka's workers and earlier releases ignore both.
@@ -70,6 +72,9 @@ func (s Status) Fact(j plan.Job) diagnose.ConnectorJob {
 	}
 	if s.State == Running && s.StalledSince != 0 {
 		fact.StalledSince, fact.Obstacle = time.UnixMilli(s.StalledSince), s.Obstacle
+	}
+	if s.State == Running || s.State == Paused {
+		fact.Need = s.Need
 	}
 	if s.State == Running && s.OldestPending != 0 {
 		fact.Overdue = max(time.Since(time.UnixMilli(s.OldestPending)), time.Minute) // The reader's clock may be behind.

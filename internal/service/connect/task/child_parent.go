@@ -102,6 +102,7 @@ func (a *attempt) listenToChild(child *pipe, out io.Reader) *childExit {
 			a.stats.restore(*m.Stats)
 			a.memory.reserved.Store(m.Status.MemoryUsed)
 			a.Waiting(m.Status.Waiting)
+			a.NeedsAdministrator(m.Status.Need)
 			a.waits.change(func(all *failureStreaks) { all.ofChild = m.Status.Stall })
 			if m.Status.State == Failed { // Some of its tables have stopped.
 				a.handle.report(a.ctx, Status{State: Failed, Trace: m.Status.Trace, Final: m.Status.Final})

@@ -39,6 +39,18 @@ func TestChildUsesTheWorkersConnectionsAndOffsets(t *testing.T) {
 	f.equal(f.offsets(source), "[map[next:3]]")
 }
 
+func TestTheStatusHasTheNeedAndCountsPlainText(t *testing.T) {
+	f := newFixture(t)
+	for _, isolation := range []string{"none", "process"} {
+		h := f.start(source, "words=a,b need=repair transforms=e transforms.e.type=gregor.transforms.Expr transforms.e.keep=value.a==null",
+			"name="+isolation, "gregor.isolation="+isolation)
+		f.Await("two records of plain text", func() bool { return h.Status().PlainText == 2 })
+		h.SetPaused(true)
+		f.awaitState(h, task.Paused)
+		f.Await("the need of the paused task", func() bool { return h.Status().Need == "repair" })
+	}
+}
+
 func TestFailuresAreContained(t *testing.T) {
 	f := newFixture(t)
 	f.start(source, "gregor.restart=never name=a words=panic")

@@ -45,6 +45,7 @@ func (s wordsSource) Open(ctx context.Context, c connect.Config, t connect.Task)
 		t.Log().Info("logging in with "+c["token"], "config", c)
 		return nil, connect.Permanent(errors.New("refused " + c["token"]))
 	}
+	connect.NeedsAdministrator(t, c["need"])
 	stored, err := t.Offset(ctx, map[string]any{"list": "words"})
 	next, _ := stored["next"].(int64)
 	w := &words{topic: c["topic"], all: c.List("words"), next: int(next), finite: c.Bool("finite"), keyless: c.Bool("keyless")}

@@ -29,9 +29,12 @@ type Status struct {
 	State, Trace string
 	Waiting      string    // why it makes no progress, if known
 	Stall        Stall     // It is zero unless the task runs.
+	Need         string    // why it needs an administrator, if it does
 	PositionTime time.Time // when it last committed progress
 	Restarts     int
 	Records      int64 // written, to Kafka or to the sink
+	PlainText    int64 // records in which an expression has looked for fields, and has found plain text
+	Skipped      int64 // bad records that errors.tolerance has skipped
 	MemoryUsed   int64
 	Final        bool // it has failed, and gregor.restart=never forbids a restart
 	Done         bool // a source has nothing more to read
@@ -130,6 +133,8 @@ func (h *Handle) Status() Status {
 	s := h.status
 	h.mu.Unlock()
 	s.Records = h.stats.get(recordsWritten)
+	s.PlainText = h.stats.get(plainTextRecords)
+	s.Skipped = h.stats.get(recordsSkipped)
 	s.Backlog = h.stats.backlog()
 	s.Overflow = h.stats.overflow.Load()
 	if report := h.stats.sourceReport.Load(); report != nil {
@@ -141,6 +146,7 @@ func (h *Handle) Status() Status {
 	}
 	if a := h.current.Load(); a != nil && a.ctx.Err() == nil {
 		s.MemoryUsed = a.memory.used()
+		s.Need = a.secrets.Hide(a.waits.currentNeed())
 		if s.State != Paused {
 			s.Waiting = a.secrets.Hide(a.waits.reason(time.Now()))
 		}

@@ -153,6 +153,9 @@ func runTask(a *attempt) (err error) {
 	if a.chain, err = a.rt.newChain(a.ctx, a.config, a.isSink()); err != nil {
 		return err
 	}
+	for _, step := range a.chain.steps {
+		step.OnPlainText(func() { a.stats.add(plainTextRecords, 1) })
+	}
 	defer a.removeSpool()
 	a.Go("probation", a.endProbationWhenIdle)
 	if a.rt.options.Preview != nil {

@@ -39,6 +39,7 @@ const (
 	tableSkipped    // 1 if a table lacks skipped records
 	backlogState
 	oldestPendingMillis
+	plainTextRecords
 	statCount
 )
 

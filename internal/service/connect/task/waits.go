@@ -32,6 +32,8 @@ type waits struct {
 	since [waitKinds]time.Time // zero: report at once
 
 	streaks failureStreaks
+	// need is the last argument of connect.NeedsAdministrator.
+	need string
 }
 
 // set gives a reason that is reported at once. An empty one clears it.
@@ -70,4 +72,17 @@ func (w *waits) reason(now time.Time) string {
 		}
 	}
 	return ""
+}
+
+// NeedsAdministrator is called by connect.NeedsAdministrator.
+func (a *attempt) NeedsAdministrator(problem string) {
+	a.waits.mu.Lock()
+	defer a.waits.mu.Unlock()
+	a.waits.need = problem
+}
+
+func (w *waits) currentNeed() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.need
 }

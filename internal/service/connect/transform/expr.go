@@ -29,6 +29,10 @@ type exprTransform struct {
 	looksIntoKey, looksIntoValue bool
 	input                        expr.Record
 	layouts                      cache.Map[[2]*connect.Schema, *layout] // by the schemas of key and value
+
+	// hasPlainText is set once an expression has looked for a field in plain text of the current record.
+	hasPlainText bool
+	onPlainText  func()
 }
 
 type assignment struct {
@@ -37,7 +41,8 @@ type assignment struct {
 }
 
 func newExpr(c connect.Config) (connect.Transform, error) {
-	t := &exprTransform{}
+	t := &exprTransform{onPlainText: func() {}}
+	t.input.OnText = t.checkText
 	var errs []error
 	compile := func(setting string) *expr.Expr {
 		e, err := expr.Compile(c.String(setting))
@@ -80,8 +85,11 @@ func (t *exprTransform) Apply(r *connect.Record) (bool, error) {
 }
 
 func (t *exprTransform) read(r *connect.Record) {
-	t.input = expr.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Time: r.Time, Key: r.Key.Value, Value: r.Value.Value}
-	t.input.KeySchema, t.input.ValueSchema = r.Key.Schema, r.Value.Schema
+	t.hasPlainText = false
+	t.input = expr.Record{
+		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Time: r.Time, Key: r.Key.Value, Value: r.Value.Value,
+		KeySchema: r.Key.Schema, ValueSchema: r.Value.Schema, OnText: t.input.OnText,
+	}
 	if t.looksIntoKey {
 		t.input.KeyJSON = expr.JSONIn(r.Key.Value)
 	}
@@ -93,6 +101,35 @@ func (t *exprTransform) read(r *connect.Record) {
 		for _, h := range r.Headers {
 			t.input.Headers[h.Key] = h.Data.Value
 		}
+	}
+}
+
+// checkText refuses text that has fields which cannot be read. A filter would take each of them for null, and
+// so drop or keep the record whatever it contains. Plain text has no fields, and is only counted.
+func (t *exprTransform) checkText(variable string, text []byte) error {
+	switch {
+	case len(text) > 0 && text[0] == 0:
+		return fmt.Errorf("the fields of the %[1]s cannot be read, because it begins with a zero byte, as the formats of a schema registry do; "+
+			"in a sink, set %[1]s.converter to AvroConverter, ProtobufConverter or JsonSchemaConverter. "+
+			"mirror-source decodes nothing, so let its expression use the headers or the topic instead", variable)
+	case expr.BeginsAsObject(text):
+		return fmt.Errorf("the fields of the %s cannot be read, because it begins with { and is not valid JSON in UTF-8, as with NaN; "+
+			"correct its producer, or skip such records with errors.tolerance=all", variable)
+	case !t.hasPlainText:
+		t.hasPlainText = true
+		t.onPlainText()
+	}
+	return nil
+}
+
+// OnPlainText makes a step that is an Expr call f for each record in which it looks for a field, and finds plain text.
+func (s Step) OnPlainText(f func()) {
+	inner := s.Transform
+	if c, ok := inner.(conditional); ok {
+		inner = c.transform
+	}
+	if t, ok := inner.(*exprTransform); ok {
+		t.onPlainText = f
 	}
 }
 

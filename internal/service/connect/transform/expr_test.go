@@ -40,9 +40,7 @@ func TestExprReadsTextAsJSON(t *testing.T) {
 		{orderJSON, `value.note.a == null && value.note startsWith "{"`, true},
 		{`{"a": 12}`, `value.a == 12 && value contains ": 1" && len(value) == 9 && value == '{"a": 12}'`, true},
 		// Text that is not JSON has no fields.
-		{`{"a":1`, `value.a == null`, true},
-		{`{"a":1} {"a":1}`, `value.a == null`, true},
-		{"{\"a\":\"\xff\"}", `value.a == null`, true},
+		{`[INFO] a`, `value.a == null`, true},
 		{`"{\"a\":1}"`, `value.a == null`, true},
 		{``, `value.a == null && value != null`, true},
 		{strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000), `value[0] == null`, true},
@@ -58,6 +56,40 @@ func TestExprReadsTextAsJSON(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestExprRefusesFieldsThatItCannotRead(t *testing.T) {
+	for text, remedy := range map[string]string{
+		"\x00\x00\x00\x00\x01\x08paid": "AvroConverter", "\x00\x00\x00\x00\x01" + orderJSON: "JsonSchemaConverter",
+		`{"a":NaN}`: "correct its producer", "\ufeff {\"a\":1": "correct its producer", `{"a":1} {"a":1}`: "correct its producer",
+		"{\"a\":\"\xff\"}": "correct its producer", "{\x00}\x00": "correct its producer",
+	} {
+		for _, d := range asText(text) {
+			for settings, isBad := range map[string]bool{
+				".keep=value.a == 1": true, ".keep=key.a != 1": true, ".set.b=key[0]": true,
+				".keep=len(value) > 0": false, `.keep=topic == "" || value.a == 1`: false,
+			} {
+				r := connect.Record{Key: d, Value: d}
+				if strings.HasPrefix(settings, ".set") {
+					r.Value = order(t, false).Value
+				}
+				kept, err := assert.Must(NewChain(config("Expr;"+settings), true))[0].Apply(&r)
+				if kept == isBad || (isBad && (err == nil || !strings.Contains(err.Error(), remedy))) {
+					t.Errorf("%s of the %T %q: got %t, %v; want an error with %q: %t", settings, d.Value, text, kept, err, remedy, isBad)
+				}
+			}
+		}
+	}
+}
+
+func TestExprCountsRecordsOfPlainText(t *testing.T) {
+	const settings = "Expr;.keep=value.a == 1 || value.b == 1;.predicate=p;.negate=true;predicates=p;predicates.p.type=HasHeaderKey;predicates.p.name=h"
+	step, count := assert.Must(NewChain(config(settings), true))[0], 0
+	step.OnPlainText(func() { count++ })
+	for _, value := range []any{"a line", nil, []byte("[INFO] a line"), `{"a":2}`, map[string]any{"a": "text"}} {
+		assert.Equal(t, "the record is kept", assert.Must(step.Apply(&connect.Record{Value: connect.Data{Value: value}})), false)
+	}
+	assert.Equal(t, "records of plain text", count, 2)
 }
 
 func TestExprSetsFieldsFromAKeyThatIsJSON(t *testing.T) {
