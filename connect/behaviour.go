@@ -74,7 +74,8 @@ func (c Config) WithBehaviour(b Behaviour) Config {
 	return changed
 }
 
-// KeepNull returns the [Plugin.ChainDefaults] with which no built-in converter or transform replaces null with a field's default.
+// KeepNull returns the [Plugin.ChainDefaults] with which the built-in converters and transforms keep null in keys, as they do
+// in values. Otherwise a null in a key becomes the field's default.
 func KeepNull() Config {
 	return Config{"replace.null.with.default": "false", "ignore.default.for.nullables": "true"}
 }

@@ -123,6 +123,26 @@ func TestDirectoriesOfANullThatIsKept(t *testing.T) {
 	}
 }
 
+// unaskedNulls is a worker whose converter keeps null without a property.
+type unaskedNulls struct{ *tasktest.Task }
+
+func (unaskedNulls) KeepsNullUnasked() bool { return true }
+
+func TestANullThatIsKeptUnaskedHasTheDirectoryOfItsDefault(t *testing.T) {
+	tier := &connect.Schema{Kind: connect.KindString, Optional: true, Default: "basic", KeepsNull: true}
+	row := connect.NewStruct(&connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "tier", Schema: tier}}})
+	dir, list, task := t.TempDir(), records(t, "0"), tasktest.New(t)
+	list[0].Value = connect.Data{Schema: row.Schema, Value: row}
+
+	c := assert.Must(Directory().Configure(config(dir, "partitioner.class=Field partition.field.name=tier")))
+	w := assert.Must(Directory().Sink().Open(connect.WithAccess(t.Context(), task.Access), c, unaskedNulls{task})).(*writer)
+	defer w.Close()
+	assert.Must(w.Assigned(t.Context(), map[connect.TopicPartition]int64{origin: -1}))
+	assert.NoError(t, writeAll(w, list))
+	assert.Equal(t, "the files", strings.Join(filesIn(dir), " "), "t/tier=basic/t+3+0+0.json")
+	assert.Equal(t, "the file", string(firstFile(t, dir)), `{"tier":null}`+"\n")
+}
+
 func TestDirectoriesThatSparkReads(t *testing.T) {
 	const byCity = "partitioner.class=Field partition.field.name=c"
 	list := records(t, `{"c":"L’Aquila"}`, `{"c":"दिल्ली"}`, `{"c":""}`, `{}`)

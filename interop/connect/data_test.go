@@ -48,9 +48,12 @@ var dataSettings = map[string][]string{
 	"HasHeaderKey":       {"name=h"},
 	"RecordIsTombstone":  {""},
 	"TopicNameMatches":   {`pattern=db\..*+`, "pattern=order"},
-	"JsonConverter":      {"", "schemas.enable=false", "decimal.format=numeric", "replace.null.with.default=false"},
+	"JsonConverter":      {dataDefaults, "schemas.enable=false" + dataDefaults, "decimal.format=numeric" + dataDefaults, "replace.null.with.default=false"},
 	"StringConverter":    {"", "converter.encoding=UTF-16", "converter.encoding=windows-1252"},
 }
+
+// dataDefaults selects what Kafka does with null by default.
+const dataDefaults = ";replace.null.with.default=true"
 
 var dataDatePatterns = []string{
 	"yyyy-MM-dd'T'HH:mm:ss.SSSXXX", "yyyyMMddHHmmssSSS", "dd/MMM/yyyy:HH:mm:ss Z", "EEE, d MMM yy h:mm a z", "EEEE MMMM d y G 'at' k 'o''clock' zzzz",
@@ -176,7 +179,11 @@ func (d *dataCases) addPlugin(p connect.Plugin) {
 			continue
 		}
 		for range 100 * fixture.Rounds(d.t) {
-			d.addRecord(p, text+datatest.Pick(d.g, "", ";replace.null.with.default=false"), d.g.Data())
+			nulls := datatest.Pick(d.g, dataDefaults, ";replace.null.with.default=false")
+			if name == "Flatten" { // Kafka's class lacks the setting.
+				nulls = dataDefaults
+			}
+			d.addRecord(p, text+nulls, d.g.Data())
 		}
 	}
 	if name == "TimestampConverter" {

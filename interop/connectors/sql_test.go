@@ -18,6 +18,7 @@ func (d bridgeDatabase) test(b bridge) {
 		"source_once":   func(b bridge) { d.sourceKilled(b, true, "exactly.once.support=required") },
 		"sink_killed":   d.sinkKilled, "bad_records": d.badRecords, "modes": d.modes, "types": d.types, "failures": d.failures,
 		"columns": d.columnTypes, "logical": d.logicalTypes, "keys": d.exactKeys, "outages": d.outages, "nullability": d.queryNullability,
+		"generated": d.generatedColumns,
 	})
 	if !d.postgres {
 		b.together(bridgeTests{
@@ -143,6 +144,34 @@ func (d bridgeDatabase) modes(b bridge) {
 		write("insert.mode=upsert pk.mode=kafka pk.fields= table.name.format=${topic}_log", "--", one, one)
 	}
 	b.want(d.rows(b.name+"_log", "__connect_offset, n"), "0|1", "1|1")
+}
+
+// generatedColumns writes rows as a source reads them from a table of the same definition.
+func (d bridgeDatabase) generatedColumns(b bridge) {
+	identity, number := "AUTO_INCREMENT", ""
+	if d.postgres {
+		identity, number = "GENERATED ALWAYS AS IDENTITY", "GENERATED ALWAYS AS IDENTITY"
+	}
+	d.exec(b, "CREATE TABLE $T (id BIGINT "+identity+" PRIMARY KEY, number INT "+number+", n INT, "+
+		"twice INT GENERATED ALWAYS AS (2 * n) STORED, at TIMESTAMP NULL DEFAULT CURRENT_TIMESTAMP)",
+		"CREATE TABLE $T_key (n INT, v INT, twice INT GENERATED ALWAYS AS (2 * n) STORED, UNIQUE (twice))")
+	write := func(settings string, values ...any) {
+		sink, task := b.openSink(d.sink(b.name, strings.Fields("pk.mode=record_value pk.fields=id "+settings)...))
+		b.check(sink.Write(b.Context(), b.records(values...)))
+		b.want(bridgeRejected(task))
+	}
+	row := func(id, n int64) bridgeRow {
+		return bridgeRow{"id": id, "number": id + 10, "n": n, "twice": 2 * n, "at": nil}
+	}
+
+	write("insert.mode=insert", row(5, 1), row(6, 1))
+	write("insert.mode=upsert", row(6, 2), row(7, 2))
+	write("insert.mode=update", row(7, 3))
+	b.want(d.rows(b.name, "id, number, n, twice, at"), "5|15|1|2", "6|16|2|4", "7|17|3|6")
+
+	keyed := func(n, v int64) bridgeRow { return bridgeRow{"n": n, "v": v, "twice": 2 * n} }
+	write("insert.mode=upsert pk.fields=twice table.name.format=${topic}_key", keyed(1, 1), keyed(2, 1), keyed(1, 9))
+	b.want(d.rows(b.name+"_key", "twice, v"), "2|9", "4|1")
 }
 
 // types copies a table through a topic. One row has a time that Connect cannot represent.

@@ -32,6 +32,8 @@ import (
 const (
 	upgradeAvro     = " value.converter=AvroConverter "
 	upgradeEnvelope = " value.converter=JsonConverter "
+	// upgradeDefaults has the property with which a converter writes a default for null, as earlier releases did without it.
+	upgradeDefaults = upgradeEnvelope + "value.converter.replace.null.with.default=true "
 	upgradeClock    = `\b\d{13,19}\b|\d{4}-\d\d-\d\dT[\d:.]+Z`
 
 	// upgradeRow has the types and names that the releases write differently.
@@ -131,9 +133,10 @@ func (u *upgrade) addLocalSinks() {
 	micros := u.framed("micros", "AVRO", `{"type":"record","name":"R","fields":[
 		{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}}]}`, "\x02")
 	for name, c := range map[string][2]string{
-		"parquet": {"parquet" + upgradeEnvelope, upgradeRow}, "avro": {"avro" + upgradeEnvelope, upgradeRow},
-		"json":     {"json json.decimal.format=BASE64" + upgradeEnvelope, upgradeRow},
-		"inferred": {"avro", `{"city":"","id":1,"ID":2}`}, "micros": {"avro" + upgradeAvro, micros},
+		"parquet": {"parquet" + upgradeDefaults, upgradeRow}, "avro": {"avro" + upgradeDefaults, upgradeRow},
+		"json":        {"json json.decimal.format=BASE64" + upgradeEnvelope, upgradeRow},
+		"directories": {"json partition.field.name=city,state" + upgradeEnvelope, upgradeRow},
+		"inferred":    {"avro", `{"city":"","id":1,"ID":2}`}, "micros": {"avro" + upgradeAvro, micros},
 	} {
 		u.cases[name] = upgradeCase{
 			settings: "directory-sink topics=$N flush.size=1 partitioner.class=Field partition.field.name=city,none topics.dir=" +
@@ -327,7 +330,7 @@ func (u *upgrade) addQueues(s upgradeServers) {
 }
 
 func (u *upgrade) addStores(s upgradeServers) {
-	const common = " topics=$N topics.dir=$T flush.size=1" + upgradeEnvelope
+	const common = " topics=$N topics.dir=$T flush.size=1" + upgradeDefaults
 	s3 := s.minio.Client()
 	u.cases["s3"] = upgradeCase{
 		settings: fmt.Sprintf("s3-sink format.class=parquet store.url=http://%s s3.bucket.name=%s aws.access.key.id=%s aws.secret.access.key=%s",

@@ -147,7 +147,8 @@ func (u *upgrade) compare() {
 	u.node.Start("connect.enable=true")
 	u.runRound(before)
 	for _, name := range names {
-		if got, want := bridgeDistinct(upgradeAdded(u.output(name), before[name])), bridgeDistinct(before[name]); !slices.Equal(got, want) {
+		want := bridgeDistinct(upgradeWithNulls(before[name]))
+		if got := bridgeDistinct(upgradeAdded(u.output(name), before[name])); !slices.Equal(got, want) {
 			u.Errorf("%s writes\n%.1500q\nbut the release wrote\n%.1500q", name, got, want)
 		}
 	}
@@ -287,4 +288,14 @@ func (u *upgrade) request(method, url, body string) string {
 		return err == nil && resp.StatusCode/100 == 2, string(answer)
 	})
 	return string(answer)
+}
+
+// upgradeWithNulls returns the output of a release with null for the default of the field state, in JSON, in quoted JSON
+// and in a row of PostgreSQL. That is the only intended difference, and the names of directories do not have it.
+func upgradeWithNulls(items []string) (corrected []string) {
+	nulls := strings.NewReplacer(`"state":"new"`, `"state":null`, `\"state\":\"new\"`, `\"state\":null`, ",new,", ",,")
+	for _, item := range items {
+		corrected = append(corrected, nulls.Replace(item))
+	}
+	return corrected
 }

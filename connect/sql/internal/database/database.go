@@ -101,6 +101,9 @@ type Column struct {
 	AutoIncrement, Primary bool
 	IsArray                bool
 	Element                Type
+	// Computed is set for a generated column, which takes no value. AlwaysIdentity is set for PostgreSQL's
+	// GENERATED ALWAYS AS IDENTITY, which takes one only in an insert.
+	Computed, AlwaysIdentity bool
 	// TypeName is PostgreSQL's name for the type, or for that of the elements. In a column to create it is SQL that
 	// overrides Type there, so it must never be text from a record.
 	TypeName string
@@ -202,7 +205,9 @@ func Describe(ctx context.Context, c Conn, t Table) ([]Column, error) {
 			columns[i].NotNull = row[1] == "1"
 			columns[i].AutoIncrement = row[2] == "1"
 			columns[i].Primary = row[3] == "1"
-			c.Dialect().refine(&columns[i], row[4:])
+			columns[i].Computed = row[4] == "1"
+			columns[i].AlwaysIdentity = row[5] == "1"
+			c.Dialect().refine(&columns[i], row[6:])
 		}
 	}
 	return columns, err

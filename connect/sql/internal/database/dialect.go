@@ -25,7 +25,7 @@ type Dialect struct {
 	types                     [JSON + 1]string
 	keyText                   string // It is the type of a key that is text, if that differs.
 	tablesQuery, columnsQuery string
-	// refine takes what columnsQuery returns after the name, NotNull, AutoIncrement and Primary.
+	// refine takes what columnsQuery returns after the name, NotNull, AutoIncrement, Primary, Computed and AlwaysIdentity.
 	refine func(c *Column, details []string)
 }
 
@@ -90,12 +90,25 @@ func (d *Dialect) equalities(names []string, firstArg int, separator string) str
 type Shape struct {
 	Table        Table
 	Values, Keys []string
+	// Computed has the Keys whose columns are [Column.Computed]. An insert takes no arguments for them.
+	Computed []string
+	// Identities has the Values and Keys whose columns are [Column.AlwaysIdentity]. An insert overrides their
+	// sequences, and leaves them as they are in an existing row.
+	Identities []string
+}
+
+func without(names, unwanted []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(unwanted, name) })
 }
 
 // Insert returns the statement that inserts a number of rows.
 func (d *Dialect) Insert(s Shape, rows int) string {
-	columns := slices.Concat(s.Values, s.Keys)
-	b := fmt.Appendf(nil, "INSERT INTO %s (%s) VALUES ", d.Table(s.Table), d.list("%s", columns))
+	columns := slices.Concat(s.Values, without(s.Keys, s.Computed))
+	b := fmt.Appendf(nil, "INSERT INTO %s (%s) ", d.Table(s.Table), d.list("%s", columns))
+	if len(s.Identities) > 0 {
+		b = append(b, "OVERRIDING SYSTEM VALUE "...)
+	}
+	b = append(b, "VALUES "...)
 	for row := range rows {
 		b = append(b, '(')
 		for i := range columns {
@@ -108,13 +121,14 @@ func (d *Dialect) Insert(s Shape, rows int) string {
 
 // OnConflict returns the clause that makes an insert update the Values of existing rows.
 func (d *Dialect) OnConflict(s Shape) string {
+	s.Values = without(s.Values, s.Identities)
 	switch {
 	case d.isPostgres && len(s.Values) == 0:
 		return " ON CONFLICT (" + d.list("%s", s.Keys) + ") DO NOTHING"
 	case d.isPostgres:
 		return " ON CONFLICT (" + d.list("%s", s.Keys) + ") DO UPDATE SET " + d.list("%s = EXCLUDED.%[1]s", s.Values)
 	case len(s.Values) == 0:
-		return " ON DUPLICATE KEY UPDATE " + d.list("%s = %[1]s", s.Keys[:1])
+		return " ON DUPLICATE KEY UPDATE " + d.list("%s = %[1]s", without(s.Keys, s.Computed)[:1])
 	}
 	return " ON DUPLICATE KEY UPDATE " + d.list("%s = VALUES(%[1]s)", s.Values)
 }

@@ -31,6 +31,7 @@ var MySQL = Dialect{
 	tablesQuery: `SELECT table_schema, table_name, IF(table_type IN ('BASE TABLE', 'SYSTEM VERSIONED'), 'TABLE', table_type) FROM information_schema.tables
 		WHERE IF(? = '', table_schema = DATABASE(), table_schema LIKE ?) ORDER BY 1, 2`,
 	columnsQuery: `SELECT column_name, is_nullable = 'NO', extra LIKE '%auto_increment%', column_key = 'PRI',
+			extra LIKE '%STORED GENERATED%' OR extra LIKE '%VIRTUAL GENERATED%', 0,
 			data_type, numeric_precision, collation_name
 		FROM information_schema.columns WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ?`,
 	refine: refineMySQLColumn,

@@ -34,6 +34,7 @@ var Postgres = Dialect{
 		WHERE nspname !~ '^(pg_|information_schema$)' AND ($1::text = '' OR nspname LIKE $2) AND has_table_privilege(c.oid, 'SELECT') ORDER BY 1, 2`,
 	columnsQuery: `SELECT attname, attnotnull::int, (pg_get_serial_sequence(attrelid::regclass::text, attname) IS NOT NULL)::int,
 			EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY (indkey))::int,
+			(attgenerated <> '')::int, (attidentity = 'a')::int,
 			CASE WHEN t.typcategory = 'A' THEN COALESCE(NULLIF(e.typbasetype, 0), e.oid) END,
 			CASE WHEN t.typcategory = 'A' THEN e.typname ELSE t.typname END
 		FROM pg_attribute JOIN pg_type declared ON declared.oid = atttypid

@@ -74,7 +74,7 @@ func TestPostgresTables(t *testing.T) {
 		case sql == Postgres.tablesQuery:
 			return fake.Rows([]string{"shop", "orders", "TABLE"}, []string{"shop", "totals", "VIEW"})
 		case sql == Postgres.columnsQuery && args[1] == "orders":
-			return fake.Rows([]string{"id", "1", "1", "1", fake.Null}, []string{"own type", "0", "0", "0", "1184"})
+			return fake.Rows([]string{"id", "1", "1", "1", "0", "0", fake.Null}, []string{"own type", "0", "0", "0", "0", "0", "1184"})
 		case strings.HasSuffix(sql, "LIMIT 0"):
 			return fake.Result{Columns: []fake.Column{
 				{Name: "id", OID: fake.Bigint}, {Name: "price", OID: fake.Numeric, Modifier: numeric10scale2},

@@ -36,7 +36,8 @@ type field struct {
 type mapping struct {
 	op, keyMode          string
 	keyFields, whitelist []string
-	deletes, defaults    bool
+	deletes              bool
+	nulls                nullRule
 	timestampFields      []string
 	timestampName        string // It is the logical type of timestampFields.
 	stringColumn         string
@@ -48,7 +49,7 @@ func newMapping(c connect.Config, d *database.Dialect) *mapping {
 	m := &mapping{
 		op: c.String("insert.mode"), keyMode: c.String("pk.mode"), keyFields: c.List("pk.fields"), whitelist: c.List("fields.whitelist"),
 		deletes: c.Bool("delete.enabled"), table: database.ParseTables(c.String("table.name.format"))[0],
-		defaults: c.Bool("replace.null.with.default"), timestampFields: c.List("timestamp.fields.list"),
+		nulls: newNullRule(c), timestampFields: c.List("timestamp.fields.list"),
 		timestampName: logical.MicroTimestampName,
 		stringColumn:  c.String(stringColumnSetting), fold: func(name string) string { return name },
 	}
@@ -89,8 +90,11 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 	if c.keys, err = m.primaryKey(r, values); err != nil {
 		return c, err
 	}
-	for _, f := range c.keys {
-		if f.Value == nil {
+	for i, f := range c.keys {
+		if m.nulls.inKeys {
+			c.keys[i].Data = orDefault(f.Data)
+		}
+		if c.keys[i].Value == nil {
 			return c, fmt.Errorf("the primary key field %q is missing or null (pk.mode=%s)", f.name, m.keyMode)
 		}
 	}
@@ -163,8 +167,8 @@ func (m *mapping) fieldsOf(d connect.Data) (fields []field, structured bool) {
 		fields = make([]field, len(v.Values))
 		for i, f := range v.Schema.Fields {
 			fields[i] = field{f.Name, connect.Data{Schema: f.Schema, Value: v.Values[i]}}
-			if m.defaults && v.Values[i] == nil { // This sink has a setting of its own, which outranks the converter's.
-				fields[i].Value = f.Schema.Default
+			if v.Values[i] == nil {
+				fields[i].Value = m.nulls.forNull(f.Schema)
 			}
 		}
 		if isRecursive(d) {

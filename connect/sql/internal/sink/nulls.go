@@ -6,7 +6,7 @@ import "gregor/connect"
 
 const replaceNull = "replace.null.with.default"
 
-// nullDefaults makes a new connector keep NULL, unless it has the name of the Java class, which does not.
+// nullDefaults makes a new connector keep null in keys too, unless it has the name of the Java class, which does not.
 func nullDefaults(c connect.Config) connect.Config {
 	if c.Behaviour() >= connect.Behaviour04 && c.String("connector.class") == pluginName {
 		return connect.KeepNull()
@@ -14,25 +14,37 @@ func nullDefaults(c connect.Config) connect.Config {
 	return nil
 }
 
-// keepsNull reports whether the connector's own properties show that neither it nor its converter replaces null.
-func keepsNull(c connect.Config) bool {
-	converter := c.Prefixed("value.converter.")
-	converterKeeps := (converter.Has(replaceNull) && !converter.Bool(replaceNull)) || converter.Bool("ignore.default.for.nullables")
-	return converterKeeps && !c.Bool(replaceNull)
+// nullRule says where a field's default takes the place of null.
+//
+// Differs from Confluent's sink, which writes the default to every column unless the property forbids it.
+type nullRule struct {
+	// isSet says that the sink's own property decides, which outranks the converter's.
+	isSet, always bool
+	inKeys        bool
 }
 
-// warnOfDefaults reports, once, a field whose null would be written as its default. The converter may have replaced it already.
-func (t *task) warnOfDefaults(c *change) {
-	if !t.watchesDefaults {
-		return
+func newNullRule(c connect.Config) nullRule {
+	if c.Has(replaceNull) {
+		return nullRule{isSet: true, always: c.Bool(replaceNull), inKeys: c.Bool(replaceNull)}
 	}
+	return nullRule{inKeys: nullDefaults(c) == nil}
+}
 
-	for _, f := range c.values {
-		if f.Schema != nil && f.Schema.Optional && f.Schema.Default != nil {
-			t.watchesDefaults = false
-			t.Task.Log().Warn("null is written as the field's default, unless "+replaceNull+" and value.converter."+replaceNull+
-				" are false (with a schema registry: value.converter.ignore.default.for.nullables=true)", "table", c.table, "field", f.name)
-			return
-		}
+// forNull returns what stands for null in a field, before its column is known.
+func (r nullRule) forNull(s *connect.Schema) any {
+	switch {
+	case !r.isSet:
+		return s.OrDefault(nil)
+	case r.always:
+		return s.Default
 	}
+	return nil
+}
+
+// orDefault is for a place that cannot hold null.
+func orDefault(d connect.Data) connect.Data {
+	if d.Value == nil && d.Schema != nil {
+		d.Value = d.Schema.Default
+	}
+	return d
 }

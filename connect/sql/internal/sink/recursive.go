@@ -29,7 +29,7 @@ func (t *task) excuseNulls(c *change) {
 		return
 	}
 	for i, f := range c.values {
-		if f.Value == nil {
+		if f.Value == nil && database.Find(t.columns[c.table], f.name) < 0 {
 			c.values[i].Schema = nil
 		}
 	}

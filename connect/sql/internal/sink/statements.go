@@ -13,7 +13,9 @@ import (
 // statementBuilder keeps the order of changes, and joins neighbouring inserts and upserts into one statement.
 type statementBuilder struct {
 	encoder
-	statements []database.Statement
+	// fillsNotNull gives a NOT NULL column the default of a field that is null.
+	fillsNotNull bool
+	statements   []database.Statement
 
 	// The statement under construction.
 	op       string
@@ -28,23 +30,20 @@ func (b *statementBuilder) add(c *change, columns []database.Column) error {
 	if c.op == opDelete && columns == nil { // The table is yet to be created.
 		return nil
 	}
-	names, args, err := b.bind(slices.Concat(c.values, c.keys), columns)
+	shape, args, key, err := b.bind(c, columns)
 	if err != nil {
 		return fmt.Errorf("table %s: %w", c.table, err)
 	}
-	values := len(names) - len(c.keys)
-	if c.op == opUpdate && values == 0 {
+	if c.op == opUpdate && len(shape.Values) == 0 {
 		return nil
-	}
-	shape, key := database.Shape{Table: c.table, Values: names[:values], Keys: names[values:]}, ""
-	if c.op == opUpsert {
-		key = fmt.Sprint(args[values:])
 	}
 	if !b.canJoin(c.op, shape, key) || len(b.args)+len(args) > database.MaxArgs {
 		b.finish()
 		b.op = c.op
 		b.shape = shape
-		b.instants = slices.ContainsFunc(columns, func(c database.Column) bool { return c.IsInstant() && slices.Contains(names, c.Name) })
+		b.instants = slices.ContainsFunc(columns, func(c database.Column) bool {
+			return c.IsInstant() && (slices.Contains(shape.Values, c.Name) || slices.Contains(shape.Keys, c.Name))
+		})
 		b.keys = map[string]bool{}
 	}
 	b.args = append(b.args, args...)
@@ -58,31 +57,61 @@ func (b *statementBuilder) canJoin(op string, s database.Shape, key string) bool
 		s.Table == b.shape.Table && slices.Equal(s.Values, b.shape.Values) && slices.Equal(s.Keys, b.shape.Keys)
 }
 
-// bind returns the column and the argument of each field.
-func (b *statementBuilder) bind(fields []field, columns []database.Column) ([]string, []any, error) {
-	names := make([]string, 0, len(fields))
-	args := make([]any, 0, len(fields))
+// bind returns the columns and the arguments of a change, and for an upsert the text of its key.
+func (b *statementBuilder) bind(c *change, columns []database.Column) (shape database.Shape, args []any, key string, _ error) {
+	shape = database.Shape{Table: c.table, Values: make([]string, 0, len(c.values))}
+	args = make([]any, 0, len(c.values)+len(c.keys))
+	var keyArgs []any
 	used := make([]bool, len(columns))
-	for _, f := range fields {
+	for n, f := range slices.Concat(c.values, c.keys) {
 		i := database.Find(columns, f.name)
 		if i < 0 && f.isUntyped() {
 			continue
 		}
 		if i < 0 || used[i] {
-			return nil, nil, fmt.Errorf("field %.80q has no column of its own", f.name)
+			return shape, nil, "", fmt.Errorf("field %.80q has no column of its own", f.name)
 		}
-		arg, err := b.argument(f.Data, columns[i])
-		if err != nil {
-			return nil, nil, fmt.Errorf("field %q: %w", f.name, err)
-		}
-		names = append(names, columns[i].Name)
-		args = append(args, arg)
 		used[i] = true
+
+		column, isKey := columns[i], n >= len(c.values)
+		if !isKey && isLeftToDatabase(c.op, f, column) {
+			continue
+		}
+		if column.NotNull && b.fillsNotNull {
+			f.Data = orDefault(f.Data)
+		}
+		arg, err := b.argument(f.Data, column)
+		if err != nil {
+			return shape, nil, "", fmt.Errorf("field %q: %w", f.name, err)
+		}
+
+		if isKey {
+			shape.Keys, keyArgs = append(shape.Keys, column.Name), append(keyArgs, arg)
+		} else {
+			shape.Values = append(shape.Values, column.Name)
+		}
+		switch isInserted := c.op == opInsert || c.op == opUpsert; {
+		case isInserted && column.Computed:
+			shape.Computed = append(shape.Computed, column.Name)
+			continue
+		case isInserted && column.AlwaysIdentity:
+			shape.Identities = append(shape.Identities, column.Name)
+		}
+		args = append(args, arg)
 	}
-	if len(names) == 0 {
-		return nil, nil, errors.New("the record has only null fields, and none has a column")
+
+	if len(args) == 0 {
+		return shape, nil, "", errors.New("the record has only null fields without a column, and fields whose columns the database generates")
 	}
-	return names, args, nil
+	if c.op == opUpsert {
+		key = fmt.Sprint(keyArgs)
+	}
+	return shape, args, key, nil
+}
+
+// isLeftToDatabase reports whether the database would refuse a field outside the key, because it generates the column.
+func isLeftToDatabase(op string, f field, column database.Column) bool {
+	return column.Computed || (column.AlwaysIdentity && (op == opUpdate || f.Value == nil))
 }
 
 func (b *statementBuilder) finish() {

@@ -26,7 +26,6 @@ func (t *task) prepareTables(ctx context.Context, changes []change) error {
 		}
 		t.warnOfPaddedKeys(&changes[i])
 		t.warnOfSignedColumns(&changes[i])
-		t.warnOfDefaults(&changes[i])
 	}
 	return nil
 }

@@ -29,7 +29,6 @@ type task struct {
 	canRollBack     map[database.Table]bool
 	warnedOfPadding bool
 	warnedOfSign    bool
-	watchesDefaults bool // It is set if null may be replaced, until the task has warned of that.
 	hasCommitted    bool // It is set if the last COMMIT succeeded.
 }
 
@@ -40,7 +39,7 @@ func (connector) Open(ctx context.Context, c connect.Config, runtime connect.Tas
 	}
 	t := &task{
 		Sink: remote.Sink{Task: runtime}, encoder: encoder{conn.Dialect(), server.Zone, server.Calendar},
-		config: c, mapping: newMapping(c, conn.Dialect()), watchesDefaults: !keepsNull(c),
+		config: c, mapping: newMapping(c, conn.Dialect()),
 		server: server, conn: conn, columns: map[database.Table][]database.Column{}, canRollBack: map[database.Table]bool{},
 	}
 	if names := database.ParseTables(c.String("gregor.offsets.table")); len(names) > 0 {
@@ -161,7 +160,7 @@ func (t *task) transact(ctx context.Context, changes []change) error {
 			return database.NotBadData(err)
 		}
 	}
-	b := statementBuilder{encoder: t.encoder}
+	b := statementBuilder{encoder: t.encoder, fillsNotNull: !t.mapping.nulls.isSet}
 	for i := range changes {
 		if err := b.add(&changes[i], t.columns[changes[i].table]); err != nil {
 			return remote.BadData(err)

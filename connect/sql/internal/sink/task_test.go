@@ -67,7 +67,8 @@ func (f *fixture) answer(sql string, args []string) (result fake.Result) {
 	case strings.Contains(sql, "pg_attribute"):
 		result = fake.Rows()
 		if len(f.tables[args[1]]) > 0 {
-			result = fake.Rows([]string{"serial", "1", "1", "1", ""})
+			result = fake.Rows([]string{"serial", "1", "1", "1", "0", "0", ""}, []string{"required", "1", "0", "0", "0", "0", ""},
+				[]string{"computed", "0", "0", "0", "1", "0", ""}, []string{"identity", "1", "1", "0", "0", "1", ""})
 		}
 		return result
 	case strings.HasSuffix(sql, "LIMIT 0"):
@@ -147,6 +148,7 @@ func TestStatementsOfEachMode(t *testing.T) {
 		Kind:   connect.KindStruct,
 		Fields: []connect.Field{{Name: "a", Schema: nullable}},
 	})
+	required := connect.NewStruct(&connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "required", Schema: nullable}}})
 	for name, c := range map[string]struct {
 		settings string
 		records  []connect.Record
@@ -162,9 +164,19 @@ func TestStatementsOfEachMode(t *testing.T) {
 			[]string{"INSERT INTO t (a, id) VALUES ($1,$2) [x 1]"}},
 		"a whitelist spares the key": {"pk.mode=record_value pk.fields=id fields.whitelist=b", records(nil, object{"id": "1", "a": "x", "b": "y"}),
 			[]string{"INSERT INTO t (b, id) VALUES ($1,$2) [y 1]"}},
-		"a null is not replaced":                      {"replace.null.with.default=false", records(nil, withDefault), []string{"INSERT INTO t (a) VALUES ($1) [NULL]"}},
-		"a null is replaced":                          {"", records(nil, withDefault), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
-		"the sink's setting outranks the converter's": {"", records(nil, keptByConverter), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
+		"a null is not replaced":                {"replace.null.with.default=false", records(nil, withDefault), []string{"INSERT INTO t (a) VALUES ($1) [NULL]"}},
+		"a null is replaced":                    {"", records(nil, withDefault), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
+		"a null that the converter keeps stays": {"", records(nil, keptByConverter), []string{"INSERT INTO t (a) VALUES ($1) [NULL]"}},
+		"a NOT NULL column gets the default":    {"", records(nil, required), []string{"INSERT INTO t (required) VALUES ($1) [default]"}},
+		"a NOT NULL column obeys the setting":   {"replace.null.with.default=false", records(nil, required), []string{"INSERT INTO t (required) VALUES ($1) [NULL]"}},
+		"a key gets the default":                {"pk.mode=record_value", records(nil, keptByConverter), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
+		"an identity is overridden, and never updated": {"insert.mode=upsert" + byKey, records("1", object{"a": "x", "identity": "7", "computed": "c"}),
+			[]string{"INSERT INTO t (a, identity, id) OVERRIDING SYSTEM VALUE VALUES ($1,$2,$3)" + onConflict + " [x 7 1]"}},
+		"a null identity is generated": {"", records(nil, object{"a": "x", "identity": nil}), []string{"INSERT INTO t (a) VALUES ($1) [x]"}},
+		"a computed key only finds the row": {"insert.mode=update delete.enabled=true pk.mode=record_key pk.fields=computed",
+			records("1", object{"a": "x", "identity": "7"}, "1", nil),
+			[]string{"UPDATE t SET a = $1 WHERE computed = $2 [x 1]", "DELETE FROM t WHERE computed = $1 [1]"}},
+		"the sink's setting outranks the converter's": {"replace.null.with.default=true", records(nil, keptByConverter), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
 		"listed fields are timestamps": {"timestamp.fields.list=at timestamp.precision.mode=nanoseconds db.timezone=+05:30", records(nil, object{"at": "1000"}),
 			[]string{"INSERT INTO t (at) VALUES ($1) [1970-01-01 05:30:00.000001+05:30:00]"}},
 		"an update without values is nothing": {"insert.mode=update" + byKey, records("1", object{}), nil},
@@ -172,7 +184,7 @@ func TestStatementsOfEachMode(t *testing.T) {
 			[]string{"INSERT INTO t (a, id, b, c) VALUES ($1,$2,$3,$4) [x t 2 0]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := open(t, c.settings, "id", "a", "b", "c", "at")
+			f := open(t, c.settings, "id", "a", "b", "c", "at", "required", "computed", "identity")
 			f.write(c.records)
 			f.expect(slices.Concat([]string{begin}, c.want, []string{commit})...)
 		})

@@ -47,9 +47,9 @@ func (f *fixture) answer(sql string, _ []string) fake.Result {
 	case strings.Contains(sql, "typnotnull"):
 		return fake.Rows([]string{"7.1"})
 	case strings.Contains(sql, "pg_attribute") && f.nullable:
-		return fake.Rows([]string{"id", "0", "1", "1", ""})
+		return fake.Rows([]string{"id", "0", "1", "1", "0", "0", ""})
 	case strings.Contains(sql, "pg_attribute"):
-		return fake.Rows([]string{"id", "1", "1", "1", ""}, []string{"at", "1", "0", "0", ""})
+		return fake.Rows([]string{"id", "1", "1", "1", "0", "0", ""}, []string{"at", "1", "0", "0", "0", "0", ""})
 	case strings.Contains(sql, "pg_locks"):
 		return fake.Rows(f.writers...)
 	case strings.Contains(sql, "pg_namespace"):

@@ -40,7 +40,7 @@ func Plugins(o Options) []connect.Plugin {
 	simple := local(SimpleHeaderClass, "Writes headers as text, and infers their types when it reads them.", stateless(simpleHeader{}))
 	simple.Converter = nil
 	return []connect.Plugin{
-		jsonPlugin(), stringPlugin(), simple,
+		o.jsonPlugin(), stringPlugin(), simple,
 		local(ByteArrayClass, "Passes bytes on unchanged.", stateless(byteArray{})),
 		fixedSizePlugin[bool]("Boolean"), fixedSizePlugin[int16]("Short"), fixedSizePlugin[int32]("Integer"),
 		fixedSizePlugin[int64]("Long"), fixedSizePlugin[float32]("Float"), fixedSizePlugin[float64]("Double"),

@@ -16,13 +16,13 @@ func decimalFormatSetting() connect.Setting {
 // KeepHugeNumbers is the setting of JsonConverter for a sink that can store a json.Number.
 const KeepHugeNumbers = "gregor.keep.huge.numbers"
 
-func jsonPlugin() connect.Plugin {
+func (o Options) jsonPlugin() connect.Plugin {
 	p := local(JSONClass, "Reads and writes JSON, plain or with its schema in every record.", newJSON,
 		flag("schemas.enable", true, `Whether records have the form {"schema":…,"payload":…}.`),
 		connect.Setting{Name: "schema.content", Doc: "With schemas.enable, the schema of all records that are read, which are then plain JSON."},
 		decimalFormatSetting(),
 		flag(KeepHugeNumbers, false, "Whether a number such as 1e999999 is passed on as written, instead of making a bad record. iceberg-sink sets it."),
-		flag("replace.null.with.default", true, "Whether null becomes the default of its schema."),
+		flag("replace.null.with.default", o.IsKey, "Whether null becomes the default of its schema. For keys, the default is true."),
 	)
 	p.Settings = append(p.Settings, ignored("schemas.cache.size")...)
 	p.Validate = checkDecimalFormat

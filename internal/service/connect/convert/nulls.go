@@ -2,7 +2,11 @@
 
 package convert
 
-// A converter that is set to keep null hands on nil in an optional field. That is not enough, because
+// Differs from Kafka: null stays null in values and headers, unless a property asks for the field's default.
+// Kafka's converters turn the NULL of a column such as "consent DEFAULT true" into true. Keys do get the
+// default, because their bytes choose the partition, and identify a record for compaction and for sinks.
+//
+// A converter that keeps null hands on nil in an optional field. That is not enough, because
 // whatever writes the record would take the nil for the field's default again. So the decision
 // travels with the data: a sink gets schemas with KeepsNull, which Struct.At and the formats obey.
 // The defaults stay in the schemas, since files such as Avro's declare them.
@@ -16,18 +20,35 @@ import (
 
 // NullKeeper sets [connect.Schema.KeepsNull] in the data for a sink. It is for one goroutine.
 type NullKeeper struct {
-	marked cache.Map[*connect.Schema, *connect.Schema]
+	isAsked bool // It is set if a property says that null is to be kept.
+	marked  cache.Map[*connect.Schema, *connect.Schema]
 }
 
-// NewNullKeeper returns nil unless a converter has a setting that keeps null, and its configuration uses it.
-func NewNullKeeper(converter connect.Plugin, c connect.Config) *NullKeeper {
+// NewNullKeeper takes a converter's properties without their defaults. It returns nil if null is to be replaced.
+func NewNullKeeper(converter connect.Plugin, given connect.Config, isKey bool) *NullKeeper {
 	keeping := connect.KeepNull()
 	for _, s := range converter.Settings {
-		if keeping.Has(s.Name) && c.Has(s.Name) && c.Bool(s.Name) == keeping.Bool(s.Name) {
-			return &NullKeeper{}
+		if !keeping.Has(s.Name) || !given.Has(s.Name) {
+			continue
 		}
+		if given.Bool(s.Name) != keeping.Bool(s.Name) {
+			return nil
+		}
+		return &NullKeeper{isAsked: true}
 	}
-	return nil
+	if isKey {
+		return nil
+	}
+	return &NullKeeper{}
+}
+
+// IsUnasked reports whether null is kept although no property asks for that.
+func (k *NullKeeper) IsUnasked() bool { return k != nil && !k.isAsked }
+
+// NullRuntime is the connect.Task that a worker gives to a sink.
+type NullRuntime interface {
+	// KeepsNullUnasked is [NullKeeper.IsUnasked] for the values.
+	KeepsNullUnasked() bool
 }
 
 // Keep returns data in which no default stands in for the nil of an optional schema. A nil NullKeeper changes nothing.

@@ -54,7 +54,7 @@ type mapping struct {
 }
 
 func (o Options) registryPlugin(class, doc string, create func(connect.Config) mapping, settings []connect.Setting) connect.Plugin {
-	p := catalog.Plugin(class, doc, slices.Concat(registrySettings(), settings, []connect.Setting{recursiveSetting()})...)
+	p := catalog.Plugin(class, doc, slices.Concat(o.registrySettings(), settings, []connect.Setting{recursiveSetting()})...)
 	p.Validate = checkOtherSpellings
 	p.Converter = func(c connect.Config, isKey bool) (_ connect.Converter, err error) {
 		r := &registryConverter{mapping: create(c), ctx: cmp.Or(o.Context, context.Background()), config: c, isKey: isKey}

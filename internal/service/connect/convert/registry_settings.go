@@ -16,7 +16,7 @@ import (
 const keepNullSetting = "ignore.default.for.nullables"
 
 // registrySettings are those of all converters that use a registry.
-func registrySettings() []connect.Setting {
+func (o Options) registrySettings() []connect.Setting {
 	implemented := []connect.Setting{
 		{Name: "schema.registry.url", Type: connect.SettingList, Importance: "HIGH", Doc: "The URLs of the registry. In a server that runs a registry, that one by default."},
 		{Name: "basic.auth.user.info", Type: connect.SettingPassword, Doc: "USER:PASSWORD for the registry."},
@@ -32,7 +32,7 @@ func registrySettings() []connect.Setting {
 		{Name: "use.schema.id", Type: connect.SettingInt, Default: "-1", Doc: "Without auto.register.schemas: the id of the schema to write with."},
 		strategySetting("key"), strategySetting("value"),
 		flag(sumTypesSetting, false, "Not implemented: with true, a schema that has a union or an enum fails the task."),
-		flag(keepNullSetting, false, "Whether null stays null in an optional field that has a default."),
+		flag(keepNullSetting, !o.IsKey, "Whether null stays null in an optional field that has a default. For keys, the default is false."),
 	}
 	return slices.Concat(implemented, restrictedRegistrySettings(), ignored(
 		// Each record is checked against the schema that it is written with.

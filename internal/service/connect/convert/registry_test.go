@@ -79,6 +79,22 @@ func decodeDamaged(t *testing.T, g datatest.Generator, c connect.Converter, topi
 	}
 }
 
+func TestNullStaysInAValueAndNotInAKey(t *testing.T) {
+	url, _ := startRegistry(t)
+	consent := &connect.Schema{Kind: connect.KindBool, Optional: true, Default: true}
+	fields := []connect.Field{{Name: "consent", Schema: consent}}
+	row := connect.NewStruct(&connect.Schema{Kind: connect.KindStruct, Name: "R", Fields: fields})
+	for format, class := range registryClasses {
+		for isKey, want := range map[bool]any{false: nil, true: true} {
+			c := assert.Must(New(class, connect.Config{"optional.for.nullables": "true"}, Options{IsKey: isKey, RegistryURL: url}))
+			topic := fmt.Sprint(format)
+			encoded := assert.Must(c.Encode(topic, new([]connect.Header), connect.Data{Schema: row.Schema, Value: row}))
+			decoded := assert.Must(c.Decode(topic, nil, encoded)).Value.(connect.Struct)
+			assert.Equal(t, fmt.Sprint(class, " with isKey=", isKey), decoded.Values[0], want)
+		}
+	}
+}
+
 // Schemas as people write them are read, written back with the same schema, and written with a derived one.
 func TestForeignSchemas(t *testing.T) {
 	url, registry := startRegistry(t)
@@ -118,7 +134,8 @@ func TestForeignSchemas(t *testing.T) {
 			if c.schemaless && c.format == schema.Protobuf {
 				want = "error: use.latest.version"
 			}
-			expect(t, "derived schema", roundTrip(converter(class, url, "enhanced.avro.schema.support=true"), topic+"-copy", d), want)
+			derived := converter(class, url, "enhanced.avro.schema.support=true", keepNullSetting+"=false")
+			expect(t, "derived schema", roundTrip(derived, topic+"-copy", d), want)
 		})
 	}
 }

@@ -44,7 +44,7 @@ func TestConvertersGetJavaClasses(t *testing.T) {
 		want             string
 	}{
 		{"none", connect.Config{}, nil, "map[]"},
-		{"a short name", connect.Config{"value.converter": "JsonConverter"}, nil, "map[value.converter:" + jsonConverter + "]"},
+		{"a short name", connect.Config{"value.converter": "JsonConverter"}, nil, "map[value.converter:" + jsonConverter + " value.converter.replace.null.with.default:false]"},
 		{"a reference", connect.Config{"value.converter": "${env:C}"}, nil, "map[value.converter:${env:C}]"},
 		{"an installed class", connect.Config{"key.converter": "acme.Converter"}, nil, "map[key.converter:acme.Converter]"},
 		{"a missing class", connect.Config{"key.converter": "acme.Other"}, nil, "error: acme.Other is not installed"},

@@ -88,7 +88,7 @@ func installCommand(class string) string {
 	return "gregor connect install with the plug-in's archive or Maven coordinates"
 }
 
-// translateConverters replaces the names of built-in converters by Java classes that write the same format.
+// translateConverters replaces the names of built-in converters by Java classes that write the same records.
 func (r *Runtime) translateConverters(c connect.Config, installed classes) error {
 	for _, name := range converters {
 		class := c.String(name)
@@ -106,6 +106,11 @@ func (r *Runtime) translateConverters(c connect.Config, installed classes) error
 			return fmt.Errorf("%s: a Java connector needs a Java converter, and %s is not installed. Run %s", name, class, installCommand(class))
 		}
 		c[name] = class
+	}
+
+	// Differs from Kafka, whose converter writes the default of a column in place of its NULL.
+	if c.String("value.converter") == jsonConverter {
+		defaults{config: c}.add("value.converter.replace.null.with.default", "false")
 	}
 	return nil
 }

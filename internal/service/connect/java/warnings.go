@@ -35,7 +35,7 @@ func (r *Runtime) Warnings(ctx context.Context, c Connector) ([]string, error) {
 	}
 	conversion := task.Conversion{
 		Class: withConverter.String("value.converter"), Settings: withConverter.Prefixed("value.converter."),
-		IsSink: c.Type == "sink", Defaults: true, Decimals: task.KeepsDecimals(complete),
+		IsSink: c.Type == "sink", IsJava: true, Decimals: task.KeepsDecimals(complete),
 	}
 
 	warnings := conversion.Warnings()

@@ -86,13 +86,15 @@ func catalogSections(title, introduction string, entries []catalog.Entry) []page
 		return name
 	}
 	classes := map[string][]string{}
+	settings := map[string][]connect.Setting{} // Those of $Value come last, and say how $Key differs.
 	for _, e := range entries {
 		classes[shortName(e)] = slices.Compact(append(classes[shortName(e)], e.Class))
+		settings[shortName(e)] = e.Settings
 	}
 	for _, e := range entries {
 		if name := shortName(e); classes[name] != nil {
 			text := escapeMarkdown(e.Doc) + "\n\nClass: " + codeList(classes[name]) + "."
-			sections = append(sections, pageSection{level: "###", title: name, text: text, settings: e.Settings})
+			sections = append(sections, pageSection{level: "###", title: name, text: text, settings: settings[name]})
 			delete(classes, name)
 		}
 	}

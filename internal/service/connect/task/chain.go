@@ -40,7 +40,7 @@ func (e *stageError) Error() string {
 type converter struct {
 	connect.Converter
 	class string
-	nulls *convert.NullKeeper // It is nil unless the converter is set to keep null.
+	nulls *convert.NullKeeper // It is nil if the converter replaces null.
 }
 
 // chain is a task's converters and transforms. One goroutine owns it.

@@ -3,33 +3,44 @@
 package task
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
 	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/convert/jsondata"
 	"gregor/internal/testing/assert"
 )
 
-func TestSinksGetNullIfTheConverterKeepsIt(t *testing.T) {
-	const keep, null, filled = "replace.null.with.default", `{"tier":null}`, `{"tier":"basic"}`
-	data := []byte(`{"schema":{"type":"struct","fields":[{"field":"tier","type":"string","optional":true,"default":"basic"}]},
-		"payload":{"tier":null}}`)
-	cast := connect.Config{
-		"value.converter." + keep: "false", "transforms": "c", "transforms.c.type": "Cast$Value", "transforms.c.spec": "tier:string",
+func TestNullStaysInValuesAndKeysGetTheDefault(t *testing.T) {
+	const replace, null, filled = "replace.null.with.default", `{"tier":null}`, `{"tier":"basic"}`
+	const schema = `{"schema":{"type":"struct","fields":[{"field":"tier","type":"string","optional":true,"default":"basic"}]},`
+	data := []byte(schema + `"payload":{"tier":null}}`)
+	through := func(class, name, value string) connect.Config {
+		return connect.Config{"transforms": "t", "transforms.t.type": class, "transforms.t." + name: value}
 	}
+	cast, keyKeeps := through("Cast$Value", "spec", "tier:string"), connect.Config{"key.converter." + replace: "false"}
 
 	for name, c := range map[string]struct {
 		worker, connector connect.Config
 		key, value        string
 	}{
-		"no setting":                     {nil, nil, filled, filled},
-		"the value converter":            {nil, connect.Config{"value.converter." + keep: "false"}, filled, null},
-		"the worker's key converter":     {connect.Config{"key.converter." + keep: "false"}, nil, null, filled},
-		"another converter's setting":    {nil, connect.Config{"value.converter.ignore.default.for.nullables": "true"}, filled, filled},
-		"a transform that keeps null":    {nil, cast.With("transforms.c."+keep, "false"), filled, null},
-		"a transform that replaces null": {nil, cast, filled, filled},
+		"no setting":                     {nil, nil, filled, null},
+		"the oldest behaviour":           {nil, connect.Config{}.WithBehaviour(connect.Behaviour02), filled, null},
+		"the value converter":            {nil, connect.Config{"value.converter." + replace: "true"}, filled, filled},
+		"the worker's value converter":   {connect.Config{"value.converter." + replace: "true"}, nil, filled, filled},
+		"the worker's key converter":     {keyKeeps, nil, null, null},
+		"another converter's setting":    {nil, connect.Config{"value.converter.ignore.default.for.nullables": "false"}, filled, null},
+		"a transform":                    {nil, cast, filled, null},
+		"a transform that replaces null": {nil, cast.With("transforms.t."+replace, "true"), filled, filled},
+		"a transform of the key":         {keyKeeps, through("Cast$Key", "spec", "tier:string"), filled, null},
+		"a key from the value":           {keyKeeps, through("ValueToKey", "fields", "tier"), filled, null},
+		"a flattened value":              {nil, through("Flatten$Value", "delimiter", "_"), filled, null},
+		"a flattened value with default": {nil, through("Flatten$Value", replace, "true"), filled, filled},
+		"a flattened key":                {keyKeeps, through("Flatten$Key", "delimiter", "_"), filled, null},
+		"an expression":                  {nil, through("gregor.transforms.Expr", "set.tier", "value.tier"), filled, null},
 	} {
 		worker := c.worker.With("key.converter", "JsonConverter").With("value.converter", "JsonConverter")
 		rt := assert.Must(NewRuntime(Options{Worker: worker}))
@@ -37,7 +48,23 @@ func TestSinksGetNullIfTheConverterKeepsIt(t *testing.T) {
 
 		var r connect.Record
 		assert.Must(ch.decode(&kgo.Record{Key: data, Value: data}, &r))
-		assert.Equal(t, name+": the key", string(assert.Must(convert.AppendJSON(nil, r.Key))), c.key)
-		assert.Equal(t, name+": the value", string(assert.Must(convert.AppendJSON(nil, r.Value))), c.value)
+		assert.Equal(t, name+": a sink's key", string(assert.Must(convert.AppendJSON(nil, r.Key))), c.key)
+		assert.Equal(t, name+": a sink's value", string(assert.Must(convert.AppendJSON(nil, r.Value))), c.value)
+
+		row := assert.Must((&jsondata.Envelope{Format: jsondata.Format{KeepNull: true}}).Decode(string(data)))
+		var sent kgo.Record
+		assert.Must(ch.encode(&connect.Record{Key: row, Value: row}, &sent))
+		_, key, _ := strings.Cut(string(sent.Key), `"payload":`)
+		_, value, _ := strings.Cut(string(sent.Value), `"payload":`)
+		assert.Equal(t, name+": a source's key and value", key+value, c.key+"}"+c.value+"}")
+	}
+}
+
+func TestSinksLearnWhetherAPropertyKeepsNull(t *testing.T) {
+	rt := assert.Must(NewRuntime(Options{}))
+	for value, want := range map[string]bool{"": true, "true": false, "false": false} {
+		c := connect.Config{"value.converter.replace.null.with.default": value}
+		a := &attempt{chain: assert.Must(rt.newChain(t.Context(), c, true))}
+		assert.Equal(t, "null is kept unasked with the value "+value, a.KeepsNullUnasked(), want)
 	}
 }

@@ -57,9 +57,10 @@ func (rt *Runtime) converterConfig(c connect.Config, name string) (class string,
 
 func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name string, negative *string) (made converter, err error) {
 	class, settings := rt.converterConfig(c, name)
+	isKey := name == "key.converter"
 	builtIn := convert.Plugins(convert.Options{
 		RegistryURL: rt.options.RegistryURL, HTTP: rt.options.RegistryHTTP, Context: connect.WithAccess(ctx, rt.access),
-		ReadsInside: rt.readsInside(c, name), OnNegativeUnsigned: func(field string) { *negative = field },
+		IsKey: isKey, ReadsInside: rt.readsInside(c, name), OnNegativeUnsigned: func(field string) { *negative = field },
 	})
 	p, known, _ := findPlugin(slices.Concat(rt.options.Plugins, builtIn), class)
 	if p.Converter == nil {
@@ -67,12 +68,15 @@ func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name stri
 	}
 	made.class = known.Connector
 	settings, _ = behaviour.Adapt(p, settings)
+	made.nulls = convert.NewNullKeeper(p, settings, isKey)
 	if settings, err = p.Configure(settings); err == nil {
-		made.Converter, err = p.Converter(settings, name == "key.converter")
-		made.nulls = convert.NewNullKeeper(p, settings)
+		made.Converter, err = p.Converter(settings, isKey)
 	}
 	return made, err
 }
+
+// KeepsNullUnasked implements convert.NullRuntime.
+func (a *attempt) KeepsNullUnasked() bool { return a.chain.value.nulls.IsUnasked() }
 
 func (rt *Runtime) newHeaderConverter(class string, settings connect.Config) (connect.HeaderConverter, error) {
 	p, _, _ := rt.plugin(class)

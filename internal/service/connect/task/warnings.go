@@ -41,7 +41,7 @@ func (rt *Runtime) Warnings(properties map[string]string) (warnings []string) {
 	has := func(name string) bool {
 		return slices.ContainsFunc(c.plugin.Settings, func(s connect.Setting) bool { return s.Name == name })
 	}
-	conversion := Conversion{IsSink: c.isSink(), Defaults: c.isSink() || has(decimalMode)}
+	conversion := Conversion{IsSink: c.isSink()}
 	conversion.Decimals = KeepsDecimals(c.config) && (has(decimalMode) || has("numeric.mapping"))
 	conversion.Class, conversion.Settings = c.rt.converterConfig(c.config, "value.converter")
 	if converter, found := rt.Find(conversion.Class); found {
@@ -60,8 +60,8 @@ type Conversion struct {
 	Class    string
 	Settings connect.Config // without the prefix
 	IsSink   bool
-	Defaults bool // The connector's records may have optional fields with defaults.
-	Decimals bool // They may have decimals.
+	IsJava   bool // The converter is a Java class, and so has its author's defaults.
+	Decimals bool // The connector's records may have decimals.
 }
 
 // Warnings returns how the converter changes values without an error.
@@ -75,7 +75,7 @@ func (c Conversion) Warnings() (warnings []string) {
 		strings.HasPrefix(c.Class, "io.confluent.")
 
 	switch readsNoSchemas := c.IsSink && is("schemas.enable", "false"); {
-	case !c.Defaults:
+	case !c.IsJava:
 	case isJSON && !readsNoSchemas && !is("replace.null.with.default", "false"):
 		warnings = append(warnings, replacesNull+"replace.null.with.default=false")
 	case hasRegistry && !is(keepNullSetting, "true"), simple == "AvroConverter" && is(keepNullSetting, "false"):

@@ -36,7 +36,7 @@ func TestWarningsAboutConverters(t *testing.T) {
 		name, value, _ := strings.Cut(c.setting, "=")
 		typed := c.kind != "source of text"
 		conversion := Conversion{
-			Class: c.class, Settings: connect.Config{name: value}, IsSink: c.kind == "sink", Defaults: typed, Decimals: typed,
+			Class: c.class, Settings: connect.Config{name: value}, IsSink: c.kind == "sink", IsJava: typed, Decimals: typed,
 		}
 
 		var advised []string
@@ -51,9 +51,7 @@ func TestWarningsAboutABuiltInConnector(t *testing.T) {
 	source := func() connect.Source { return nil }
 	rt := assert.Must(NewRuntime(Options{Plugins: []connect.Plugin{
 		{Name: "text", Source: source},
-		{Name: "changes", Source: source, Settings: []connect.Setting{{Name: decimalMode}}, ChainDefaults: func(connect.Config) connect.Config {
-			return connect.KeepNull()
-		}},
+		{Name: "changes", Source: source, Settings: []connect.Setting{{Name: decimalMode}}},
 	}}))
 	defer rt.Close()
 
@@ -65,7 +63,7 @@ func TestWarningsAboutABuiltInConnector(t *testing.T) {
 		{"changes", "tasks.max", "1", `^value.converter writes decimals[^\n]*$`},
 		{"changes", "value.converter", "AvroConverter", `^$`},
 		{"changes", decimalMode, "string", `^$`},
-		{"changes", "value.converter.replace.null.with.default", "true", `^value.converter turns NULL`},
+		{"changes", "value.converter.replace.null.with.default", "true", `^value.converter writes decimals[^\n]*$`},
 		{"none", "tasks.max", "1", `^$`},
 	} {
 		got := strings.Join(rt.Warnings(connect.Config{"name": "c", "connector.class": c.class, c.name: c.value}), "\n")

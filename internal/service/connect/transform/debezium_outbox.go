@@ -119,15 +119,30 @@ func columnOf(row connect.Struct, name string) (connect.Data, error) {
 	return d, nil
 }
 
+// contentOf is columnOf for a column that decides neither the key nor the destination.
+//
+// Differs from Debezium, which sends the default of a column in place of its NULL.
+func contentOf(row connect.Struct, name string) (connect.Data, error) {
+	d, err := columnOf(row, name)
+	if err == nil && d.Schema.Optional {
+		d.Value = row.Values[row.Schema.Index(name)]
+	}
+	return d, err
+}
+
 func (o *outbox) message(r *connect.Record, row connect.Struct) (out connect.Record, _ error) {
-	var columns [4]connect.Data
-	for i, name := range []string{o.id, o.key, o.payload, o.routeBy} {
+	var columns [3]connect.Data
+	for i, name := range []string{o.id, o.key, o.routeBy} {
 		var err error
 		if columns[i], err = columnOf(row, name); err != nil {
 			return out, err
 		}
 	}
-	route, _ := columns[3].Value.(string)
+	payload, err := contentOf(row, o.payload)
+	if err != nil {
+		return out, err
+	}
+	route, _ := columns[2].Value.(string)
 	if route == "" {
 		return out, fmt.Errorf("the column %q, which decides the topic, has no text", o.routeBy)
 	}
@@ -137,7 +152,7 @@ func (o *outbox) message(r *connect.Record, row connect.Struct) (out connect.Rec
 	}
 	out = *r
 	out.Topic, out.Partition = topic.name, connect.AnyPartition
-	out.Key, out.Value = columns[1], columns[2]
+	out.Key, out.Value = columns[1], payload
 	out.Headers = append(slices.Clip(r.Headers), connect.Header{Key: "id", Data: columns[0]})
 	text, isText := out.Value.Value.(string)
 	isEmpty := out.Value.Value == nil || (isText && strings.TrimSpace(text) == "")
@@ -155,7 +170,11 @@ func (o *outbox) message(r *connect.Record, row connect.Struct) (out connect.Rec
 func (o *outbox) place(out *connect.Record, row connect.Struct, route string) error {
 	fields, values := []connect.Field{{Name: "payload", Schema: out.Value.Schema}}, []any{out.Value.Value}
 	for _, p := range o.placements {
-		d, err := columnOf(row, p.column)
+		read := columnOf
+		if p.place == "header" || p.place == "envelope" {
+			read = contentOf
+		}
+		d, err := read(row, p.column)
 		switch partition, isInteger := d.Value.(int32); {
 		case err != nil && o.ignoreMissing:
 		case err != nil:

@@ -31,7 +31,7 @@ func newRecordStatePlugin() connect.Plugin {
 		connect.Setting{Name: "drop.fields.header.name", Doc: "A header with a list of fields to remove."},
 		booleanSetting("drop.fields.from.key", "false", "Remove them from the key too."),
 		booleanSetting("drop.fields.keep.schema.compatible", "true", "Remove only optional fields."),
-		booleanSetting(useDefaults.Name, "true", "Whether the modes that rewrite replace null by a field's default."))
+		booleanSetting(useDefaults.Name, useDefaults.Default, "Whether the modes that rewrite replace null by a field's default."))
 	p.Classes = append(p.Classes, connect.Class{Connector: debeziumPackage + "UnwrapFromEnvelope"})
 	return p
 }

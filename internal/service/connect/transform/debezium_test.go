@@ -138,3 +138,13 @@ func TestDebeziumTransformsHaveAllProperties(t *testing.T) {
 		}
 	}
 }
+
+func TestOutboxKeepsANullPayload(t *testing.T) {
+	r := changeEvent(t, "c", "")
+	row := r.Value.Value.(connect.Struct).Get("after").(connect.Struct)
+	i := row.Schema.Index("payload")
+	row.Values[i], row.Schema.Fields[i].Schema = nil, &connect.Schema{Kind: connect.KindString, Optional: true, Default: "{}"}
+	if got := run(t, "EventRouter", &r); r.Value.Value != nil || !strings.Contains(got, " k null ") {
+		t.Errorf("got %s, want the key k with a null value", got)
+	}
+}

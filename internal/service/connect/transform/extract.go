@@ -53,7 +53,8 @@ func structFrom(origin *connect.Schema, fields ...connect.Field) *connect.Schema
 
 func valueToKey() []connect.Plugin {
 	return onRecord("ValueToKey", "Replaces the key by a struct or a map of fields of the value.", newValueToKey,
-		requiredList("fields", "The fields that make the key."), fieldSyntax, useDefaults)
+		requiredList("fields", "The fields that make the key."), fieldSyntax,
+		booleanSetting(useDefaults.Name, "true", "Whether a field that is null counts as its default."))
 }
 
 type keyMaker struct {

@@ -4,6 +4,7 @@ package transform
 
 import (
 	"fmt"
+	"slices"
 
 	"gregor/connect"
 	"gregor/internal/base/bytesize"
@@ -11,9 +12,15 @@ import (
 	"gregor/internal/service/connect/convert/values"
 )
 
+// Differs from Kafka, whose Flatten has no setting for null, and always takes the default.
 func flatten() []connect.Plugin {
-	return onKeyOrValue("Flatten", "Moves the fields of nested structs or maps to the top level.", newFlatten,
-		connect.Setting{Name: "delimiter", Default: ".", Doc: "What joins the names of the levels."})
+	const doc = "Moves the fields of nested structs or maps to the top level."
+	delimiter := connect.Setting{Name: "delimiter", Default: ".", Doc: "What joins the names of the levels."}
+	forKey := func(c connect.Config) (edit, error) { return newFlatten(c.With(useDefaults.Name, "true")) }
+	return slices.Concat(
+		onPart("Flatten$Key", doc, keyOf, forKey, delimiter),
+		onPart("Flatten$Value", doc, valueOf, newFlatten, delimiter,
+			booleanSetting(useDefaults.Name, useDefaults.Default, "Whether a field that is null counts as its default. In a key it always does.")))
 }
 
 // maxNameBytes bounds the names of one record, since a long name is repeated for every field below it.
@@ -24,11 +31,12 @@ var errLongNames = fmt.Errorf("the flattened names would take more than %s", byt
 type flattener struct {
 	nameBytes int // made for this record
 	delimiter string
+	defaults  bool
 	schemas   cache.Map[*connect.Schema, *connect.Schema]
 }
 
 func newFlatten(c connect.Config) (edit, error) {
-	f := &flattener{delimiter: c.String("delimiter")}
+	f := &flattener{delimiter: c.String("delimiter"), defaults: c.Bool(useDefaults.Name)}
 	return edit(f.edit).skipNull, nil
 }
 
@@ -51,7 +59,7 @@ func (f *flattener) edit(_ *connect.Record, d connect.Data) (connect.Data, error
 	if err != nil {
 		return d, err
 	}
-	return structData(connect.Struct{Schema: s, Values: appendLeaves(make([]any, 0, len(s.Fields)), v.Schema, d.Value)}, nil)
+	return structData(connect.Struct{Schema: s, Values: f.appendLeaves(make([]any, 0, len(s.Fields)), v.Schema, d.Value)}, nil)
 }
 
 func (f *flattener) join(prefix, name string) string {
@@ -106,7 +114,7 @@ func (f *flattener) addFields(flat *connect.Schema, prefix string, parent *conne
 	return nil
 }
 
-func appendLeaves(leaves []any, s *connect.Schema, value any) []any {
+func (f *flattener) appendLeaves(leaves []any, s *connect.Schema, value any) []any {
 	if s.Kind != connect.KindStruct {
 		return append(leaves, value)
 	}
@@ -114,9 +122,9 @@ func appendLeaves(leaves []any, s *connect.Schema, value any) []any {
 	for i, field := range s.Fields {
 		value = nil
 		if present {
-			value = fieldValue(v, i, field.Schema.Kind != connect.KindStruct)
+			value = fieldValue(v, i, f.defaults && field.Schema.Kind != connect.KindStruct)
 		}
-		leaves = appendLeaves(leaves, field.Schema, value)
+		leaves = f.appendLeaves(leaves, field.Schema, value)
 	}
 	return leaves
 }

@@ -46,21 +46,29 @@ func onRecord[T connect.Transform](name, doc string, create func(connect.Config)
 
 // onKeyOrValue returns the two classes name$Key and name$Value.
 func onKeyOrValue(name, doc string, create func(connect.Config) (edit, error), settings ...connect.Setting) []connect.Plugin {
-	on := func(suffix string, part func(*connect.Record) *connect.Data) []connect.Plugin {
-		return onRecord(name+suffix, doc, func(c connect.Config) (change, error) {
-			edit, err := create(c)
-			return func(r *connect.Record) error {
-				d, err := edit(r, *part(r))
-				if err == nil {
-					*part(r) = d
-				}
-				return err
-			}, err
-		}, settings...)
+	ofKey := slices.Clone(settings)
+	if i := slices.IndexFunc(ofKey, func(s connect.Setting) bool { return s.Name == useDefaults.Name }); i >= 0 {
+		ofKey[i].Default = "true"
 	}
-	return slices.Concat(
-		on("$Key", func(r *connect.Record) *connect.Data { return &r.Key }),
-		on("$Value", func(r *connect.Record) *connect.Data { return &r.Value }))
+	return slices.Concat(onPart(name+"$Key", doc, keyOf, create, ofKey...), onPart(name+"$Value", doc, valueOf, create, settings...))
+}
+
+func keyOf(r *connect.Record) *connect.Data   { return &r.Key }
+func valueOf(r *connect.Record) *connect.Data { return &r.Value }
+
+func onPart(
+	name, doc string, part func(*connect.Record) *connect.Data, create func(connect.Config) (edit, error), settings ...connect.Setting,
+) []connect.Plugin {
+	return onRecord(name, doc, func(c connect.Config) (change, error) {
+		edit, err := create(c)
+		return func(r *connect.Record) error {
+			d, err := edit(r, *part(r))
+			if err == nil {
+				*part(r) = d
+			}
+			return err
+		}, err
+	}, settings...)
 }
 
 // skipNull passes null on unchanged.
@@ -79,7 +87,8 @@ func requiredList(name, doc string) connect.Setting {
 	return connect.Setting{Name: name, Doc: doc, Required: true, Type: connect.SettingList}
 }
 
+// Differs from Kafka: a transform keeps null in a value, as the converters do, and for the same reason.
 var useDefaults = connect.Setting{
-	Name: "replace.null.with.default", Type: connect.SettingBoolean, Default: "true",
-	Doc: "Whether a field that is null counts as its default.",
+	Name: "replace.null.with.default", Type: connect.SettingBoolean, Default: "false",
+	Doc: "Whether a field that is null counts as its default. For keys, the default is true.",
 }

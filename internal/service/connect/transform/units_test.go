@@ -75,6 +75,9 @@ func TestEveryPropertyOfTheJavaClassesIsImplemented(t *testing.T) {
 		}
 		slices.Sort(got)
 		want, listed := java[class]
+		if strings.HasSuffix(p.Name, "Flatten$Value") { // Kafka's class cannot keep null.
+			want += defaults
+		}
 		if ofKafka && (!listed || !slices.Equal(got, slices.Sorted(strings.FieldsSeq(want)))) {
 			t.Errorf("%s implements %v, want %s", class, got, want)
 		}

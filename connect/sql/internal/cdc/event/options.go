@@ -40,8 +40,6 @@ type Options struct {
 	GivesUpTables bool
 	// Strict refuses or repairs what gives a topic wrong keys or another table's rows. Earlier connectors only warn of that.
 	Strict bool
-	// KeepsNull is set if the connector's properties show that its converter does not replace null with a default.
-	KeepsNull bool
 }
 
 // The properties that Debezium lacks.
@@ -68,8 +66,6 @@ func ReadOptions(c connect.Config) (Options, error) {
 		FollowsTruncate: c.String(TruncateProperty) == "follow",
 		GivesUpTables:   c.String(OnFailureProperty) == "stop_table",
 		Strict:          c.Bool(ExactCopyProperty) || c.Behaviour() >= connect.Behaviour04,
-		KeepsNull: strings.EqualFold(c.String("value.converter.replace.null.with.default"), "false") ||
-			c.Bool("value.converter.ignore.default.for.nullables"),
 	}
 	errs := make([]error, 7)
 	o.Schemas, errs[0] = readFilter(c, "schema")

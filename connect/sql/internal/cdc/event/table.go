@@ -52,7 +52,6 @@ type Table struct {
 type field struct {
 	index int
 	column.Codec
-	warnsOfNull bool // It is set if the converter may replace null, until there has been a warning.
 }
 
 // NewTable takes over the relation's columns.
@@ -170,7 +169,7 @@ func (t *Table) valueFields() (fields []field, _ error) {
 		if codec, err = t.options.edited(t.id, c, codec); err != nil {
 			return nil, err
 		}
-		fields = append(fields, field{index: i, Codec: codec, warnsOfNull: codec.Schema.Default != nil && !t.options.KeepsNull})
+		fields = append(fields, field{index: i, Codec: codec})
 	}
 	return fields, nil
 }
@@ -268,7 +267,6 @@ func (t *Table) decode(fields []field, row Row, strict bool) (_ []any, err error
 			values[i], err = f.Decode(cell.Text)
 		case Null:
 			values[i] = f.Null
-			t.warnOfNull(f)
 		case Absent:
 			values[i] = f.Absent
 		case Unchanged:
@@ -288,14 +286,6 @@ func (t *Table) decode(fields []field, row Row, strict bool) (_ []any, err error
 		}
 	}
 	return values, nil
-}
-
-func (t *Table) warnOfNull(f *field) {
-	if f.warnsOfNull {
-		f.warnsOfNull = false
-		t.warn("NULL is sent as the column's default, unless value.converter.replace.null.with.default is false "+
-			"(with a schema registry: value.converter.ignore.default.for.nullables=true)", t.id+"."+t.Columns[f.index].Name)
-	}
 }
 
 // CopyAnew is the remedy for a copy that differs from its table.
