@@ -25,7 +25,7 @@ declare global {
     "group/members": { in: GroupName; out: ListWindow<MemberRow> };
     "group/deliveries": { in: GroupName; out: ListWindow<DeliveryRow> };
     "group/rebalances": { in: GroupName; out: RebalanceRow[] };
-    "group/seek": { in: { group: string; topic: string; partitions: string; to: string; }; out: Plan };
+    "group/seek": { in: { group: string; topic: string; partitions: string; to: string; zone: string; }; out: Plan };
     "group/delete": { in: GroupName; out: Plan };
   }
 }
