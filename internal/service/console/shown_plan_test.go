@@ -30,7 +30,7 @@ import (
 // TestAClickAppliesTheShownPlanOrNothing moves the cluster between the plan and the click of every change.
 func TestAClickAppliesTheShownPlanOrNothing(t *testing.T) {
 	t.Parallel()
-	f := startSecured(t, brokertest.Override("log.dirs=/a,/b"))
+	f := startSecured(t, brokertest.Override("log.dirs=/a,/b"), smallShareState)
 	f.startService("connect", server.Options{Plugins: file.Plugins()}.Start)
 	f.startService("registry", registry.Start)
 	var tried []string
@@ -209,6 +209,13 @@ var topicRaces = []race{
 		p = r.show(p.input)
 		r.fill("sent", 2)
 		p.applies("Sent to partition 0 of sent, offset 2")
+	}},
+	{"dead-letter/send", func(r *racer) {
+		r.failJobs("a")
+		p := r.show(letterAt(0, false))
+		r.call("dead-letter/send?apply", p.input)
+		p.isOutdated()
+		r.await("topic/partitions", `{"topic":"jobs"}`, `"end":"1"`)
 	}},
 	{"disk/move", func(r *racer) {
 		r.create("heavy", 20)
@@ -425,7 +432,7 @@ func (r *racer) quorumLeader() (q struct{ Leader, Epoch int32 }) {
 var clusterRaces = []race{
 	{"topic/move", func(r *racer) {
 		r.create("wandering", 1)
-		r.await("topic/move?apply", `{"topic":"wandering","replicas":"2,1"}`, "has begun")
+		r.await("topic/move?apply", `{"topic":"wandering","replicas":"2,1"}`, "already")
 		p := r.show(`{"topic":"wandering","replicas":"3"}`, "from brokers 2, 1 to 3")
 		r.call("topic/move?apply", `{"topic":"wandering","replicas":"1,2"}`)
 		p.isOutdated()
@@ -436,7 +443,7 @@ var clusterRaces = []race{
 	}},
 	{"topic/elect", func(r *racer) {
 		reorder := func(partition int, replicas string) {
-			r.await("topic/move?apply", fmt.Sprintf(`{"topic":"led","partition":%d,"replicas":%q}`, partition, replicas), `othing was changed`)
+			r.await("topic/move?apply", fmt.Sprintf(`{"topic":"led","partition":%d,"replicas":%q}`, partition, replicas), "already")
 		}
 		r.cluster.Topic("led", 2)
 		reorder(0, "1,2,3")

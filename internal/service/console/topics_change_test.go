@@ -18,7 +18,7 @@ func TestLossIsUnknownWithoutTheBroker(t *testing.T) {
 	v := consoleBeside(t, c.Broker(1)).visit().withChanges()
 	const topic, partition = `{"topic":"t"}`, `{"topic":"t","partition":"0","before":"1"}`
 	v.call("topic/create?apply", `{"topic":"t","partitions":"1","replicas":"1"}`)
-	v.await("topic/move?apply", `{"topic":"t","replicas":"3"}`, "has begun")
+	v.await("topic/move?apply", `{"topic":"t","replicas":"3"}`, "on these brokers already")
 	v.await("topic/partitions", topic, `"replicas":[3]`, `"leader":3`)
 	v.produce("t", "a", "b")
 	v.await("topic/delete", topic, "about 2 records")

@@ -41,7 +41,7 @@ func (w worker) controlConnector(c *route.Call, in struct{ Name, Action string }
 	if err != nil {
 		return nil, err
 	}
-	state := d.Jobs[0].State
+	state := d.Jobs[0].State // The first job is the connector itself.
 	if state == a.futileIn {
 		return &route.Plan{Summary: fmt.Sprintf("%s is %s, so this has no effect.", in.Name, strings.ToLower(state))}, nil
 	}

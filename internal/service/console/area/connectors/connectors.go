@@ -64,8 +64,8 @@ type connectorRow struct {
 // connectorJob is a task, or the connector itself.
 type connectorJob struct {
 	Name, Worker, Trace, Waiting string
-	Records                      view.Int64
-	Notes                        []string // about tables that are or may be incomplete
+	Records, Skipped             view.Int64
+	Notes                        []string // about data that is or may be incomplete
 	Restarts                     int
 	PositionAge                  time.Duration
 	Record                       *diagnose.Link // that the trace blames
@@ -97,7 +97,8 @@ func recordOfTrace(trace string) *diagnose.Link {
 func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 	j := connectorJob{
 		Name: name, Worker: s.WorkerID, Trace: s.Trace, Record: recordOfTrace(s.Trace), Waiting: s.Warning,
-		Records: observe.Unknown, Restarts: observe.Unknown, PositionAge: observe.Unknown, PendingAge: observe.Unknown,
+		Records: observe.Unknown, Skipped: observe.Unknown, Restarts: observe.Unknown,
+		PositionAge: observe.Unknown, PendingAge: observe.Unknown,
 		Health: jobHealth(cmp.Or(s.State, "UNASSIGNED")),
 	}
 	if s.WorkerFailed {
@@ -118,8 +119,11 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 		}
 	}
 	if p := s.Progress; p != nil {
-		j.Waiting, j.Notes = p.Waiting, tableNotes(p)
-		j.Records = view.Int64(p.Records)
+		j.Waiting, j.Notes, j.fact.Need = p.Waiting, notesOf(p), p.Need
+		if p.Need != "" && (j.Severity == "" || j.Severity == view.Idle) {
+			j.Health = view.HealthOf(diagnose.Warning, "Needs an administrator")
+		}
+		j.Records, j.Skipped = view.Int64(p.Records), view.Int64(p.Skipped)
 		j.Restarts = p.Restarts
 		if p.PositionAgeMs != nil {
 			j.PositionAge = time.Duration(*p.PositionAgeMs) * time.Millisecond
@@ -128,7 +132,7 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 	return j
 }
 
-func tableNotes(p *rest.Progress) (notes []string) {
+func notesOf(p *rest.Progress) (notes []string) {
 	if p.HasGap {
 		notes = append(notes, p.GapNote())
 	}
@@ -138,7 +142,7 @@ func tableNotes(p *rest.Progress) (notes []string) {
 	for _, t := range p.GivenUp {
 		notes = append(notes, fmt.Sprintf("table %s is not copied: %s", t.Table, t.Reason))
 	}
-	return notes
+	return slices.DeleteFunc(append(notes, p.Need, p.PlainTextNote()), func(note string) bool { return note == "" })
 }
 
 func tablesFact(p *rest.Progress) diagnose.Tables {

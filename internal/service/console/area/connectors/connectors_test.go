@@ -4,6 +4,7 @@ package connectors
 
 import (
 	"cmp"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,5 +61,17 @@ func TestTheFaultsOfTablesAreCauses(t *testing.T) {
 			assert.Equal(t, "page of "+string(c.Kind), c.Affects[0].Path, []string{"connectors", "lake"})
 		}
 		assert.Equal(t, "causes of a task that is "+state, got, want)
+	}
+}
+
+func TestATaskNamesItsGapAndCountsSkippedRecords(t *testing.T) {
+	progress := &rest.Progress{HasTables: true, HasGap: true, Skipped: 7, Need: "grant ALTER on orders"}
+	progress.WithGap = "shop.orders"
+	j := connectorJobOf("Task 0", rest.JobStatus{State: "RUNNING", Progress: progress})
+	if len(j.Notes) != 2 || !strings.Contains(j.Notes[0], "shop.orders") || j.Notes[1] != progress.Need || j.Skipped != 7 {
+		t.Errorf("got the notes %q and %d skipped records, want the table, the need and 7", j.Notes, j.Skipped)
+	}
+	if j.fact.Need != progress.Need {
+		t.Errorf("the fact has the need %q, want %q", j.fact.Need, progress.Need)
 	}
 }

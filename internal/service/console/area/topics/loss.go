@@ -31,7 +31,7 @@ func LossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic) string {
 }
 
 func lossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic, owner *topicowner.Owner) string {
-	users := usage.Users{Written: isWritten(c, t)}
+	users := usage.Users{Written: isWritten(c, t), DeadLetters: usage.ReadDeadLetterUse(c.Ctx, c.Client(), t.Name)[t.Name]}
 	for _, g := range groups.ReadersOf(s, c.Visible(), t.Name) {
 		if g.Members > 0 {
 			users.Reading = append(users.Reading, g.ID)

@@ -53,11 +53,12 @@ function Tasks({ jobs, topics }: ConnectorDetail) {
         { title: "State", wrap: true, cell: (j) => <>{stateColumn.cell(j)} {j.waiting && <span class="dim">({format.visible(j.waiting)})</span>}</> },
         { title: "Worker", width: 180, optional: "wide", cell: (j) => <Name text={j.worker} /> },
         { title: "Records", numeric: true, width: 120, cell: (j) => format.number(j.records) },
+        jobs.some((j) => Number(j.skipped) > 0) && { title: "Skipped", numeric: true, width: 96, cell: (j) => format.number(j.skipped) },
         { title: "Last commit", numeric: true, width: 120, optional: true, cell: (j) => ago(j.positionAge) },
         ...ofTables,
         { title: "Restarts", numeric: true, width: 96, optional: true, cell: (j) => format.number(j.restarts) },
       ]} />
-      {jobs.flatMap((j) => j.notes.map((note) => <Notice severity="warning">{j.name}: {format.visible(note)}.</Notice>))}
+      {jobs.flatMap((j) => j.notes.map((note) => <Notice severity="warning">{j.name}: {format.visible(note)}</Notice>))}
       {jobs.map((j) => j.trace && <Section title={`${j.name}: last error`} actions={recordLink(j)}><Listing text={j.trace} /></Section>)}
       {topics.length > 0 && <Section title="Topics in use"><div class="card padded row">{topics.map((t) => <Link to={["topics", t]} />)}</div></Section>}
     </>

@@ -4,8 +4,9 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import {
   addScreen, addTab, ChangeDialog, Dialog, Empty, Failed, Field, Figure, format, go, Link, List, Loaded, Menu, Name, Notice, openDialog, Page, preferences,
-  RegisteredTabs, Section, Select, shownZone, State, Table, Time, Toggles, useCall, useParam, useView,
+  RegisteredTabs, Section, Select, shownZone, State, Table, Time, Toggles, useParam, useView,
 } from "../parts";
+import { DeadLetters } from "../records/dead_letters";
 import { Causes } from "../shared/causes";
 import { groupColumns, stateColumn } from "../shared/columns";
 import { IfComplete } from "../shared/incomplete";
@@ -42,11 +43,6 @@ function Seek({ of }: { of: GroupSummary }) {
       </div>
     </ChangeDialog>
   );
-}
-
-function DeadLetters({ name }: { name: string }) {
-  const topic = useCall("configs", { kind: "group", name }).data?.find((s) => s.name == "errors.deadletterqueue.topic.name")?.value;
-  return topic ? <p class="dim">Records that the group gives up go to <Link to={["topics", topic]} />.</p> : null;
 }
 
 const records = (n: number) => (n < 0 ? format.unknown : format.counted(Math.round(n), "record"));

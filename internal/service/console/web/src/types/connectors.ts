@@ -4,7 +4,7 @@
 export interface ConnectorRow { name: string; type: string; tasks: number; running: number; restarts: number; records: string; positionAge: number; state: string; severity: string; urgency: number; }
 export interface None { }
 export interface Link { title: string; path: string[]; params: { [key: string]: string }; }
-export interface ConnectorJob { name: string; worker: string; trace: string; waiting: string; records: string; notes: string[]; restarts: number; positionAge: number; record: (Link | null); hasTables: boolean; pendingAge: number; state: string; severity: string; urgency: number; }
+export interface ConnectorJob { name: string; worker: string; trace: string; waiting: string; records: string; skipped: string; notes: string[]; restarts: number; positionAge: number; record: (Link | null); hasTables: boolean; pendingAge: number; state: string; severity: string; urgency: number; }
 export interface ConnectorDetail { summary: ConnectorRow; jobs: ConnectorJob[]; topics: string[]; }
 export interface ConnectorName { name: string; }
 export interface ConnectorOffset { partition: string; offset: string; }
