@@ -100,8 +100,7 @@ func HarmOfStopping(s *observe.Snapshot, node int32) string {
 		return "No controller is active, so no other replica can take over if it stops."
 	}
 	others := view.CountOf(q.Voters, func(r diagnose.Replica) bool { return r.ID != node && replicaHealth(s, r).Severity == "" })
-	isVoter := slices.ContainsFunc(q.Voters, func(r diagnose.Replica) bool { return r.ID == node })
-	if isVoter && others <= len(q.Voters)/2 {
+	if hasNode(q.Voters, node) && others <= len(q.Voters)/2 {
 		return "If it stops, the controllers lose their majority, and no partition can get a new leader."
 	}
 	return ""
@@ -137,18 +136,29 @@ func changeLeader(c *route.Call, in struct{ Node int32 }) (*route.Plan, error) {
 	}, nil
 }
 
+func hasNode(replicas []diagnose.Replica, node int32) bool {
+	return slices.ContainsFunc(replicas, func(r diagnose.Replica) bool { return r.ID == node })
+}
+
+func checkPromotable(s *observe.Snapshot, node int32) error {
+	if !hasNode(s.Facts.Quorum.Observers, node) {
+		return route.Fail(http.StatusConflict, "Node %d is not an observer.", node)
+	}
+	// Only Gregor lists the observers that are controllers.
+	if s.HasReports() && !slices.Contains(s.Facts.Quorum.Controllers, node) {
+		return route.Fail(http.StatusConflict, "Node %d is not known as a controller, and a broker cannot vote. "+
+			"It needs controller in its process.roles.", node)
+	}
+	return nil
+}
+
 func promoteObserver(c *route.Call, in struct{ Node int32 }) (*route.Plan, error) {
 	s, err := c.SnapshotWith(acl.Cluster, acl.Alter, acl.ClusterName)
 	if err != nil {
 		return nil, err
 	}
-	isNode := func(r diagnose.Replica) bool { return r.ID == in.Node }
-	if !slices.ContainsFunc(s.Facts.Quorum.Observers, isNode) {
-		return nil, route.Fail(http.StatusConflict, "Node %d is not an observer.", in.Node)
-	}
-	if q := s.Facts.Quorum; len(q.Controllers) > 0 && !slices.Contains(q.Controllers, in.Node) {
-		return nil, route.Fail(http.StatusConflict, "Node %d is not known as a controller, and a broker cannot vote. "+
-			"Add controller to its process.roles, and restart it.", in.Node)
+	if err := checkPromotable(s, in.Node); err != nil {
+		return nil, err
 	}
 
 	dependOnDirectories(c, s, in.Node)
@@ -161,7 +171,7 @@ func promoteObserver(c *route.Call, in struct{ Node int32 }) (*route.Plan, error
 			return err
 		},
 	}
-	if slices.ContainsFunc(s.Facts.Quorum.Voters, isNode) {
+	if hasNode(s.Facts.Quorum.Voters, in.Node) {
 		p.Summary = fmt.Sprintf("Removes the old metadata directory of node %d from the voters, and adds its new one.", in.Node)
 	}
 	return p, nil

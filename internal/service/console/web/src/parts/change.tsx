@@ -105,7 +105,7 @@ export function ChangeDialog<R extends Route>({ route, input, title, verb, dange
   const buttons = <><Button onClick={closeDialog}>Cancel</Button><Button submit kind={danger ? "danger" : "primary"} disabled={!ready}>{busy ? "Working…" : verb}</Button></>;
   return (
     <Dialog title={title} kind={wide ? "wide" : undefined} onSubmit={apply} buttons={buttons}>
-      <div style={{ display: "contents" }} onKeyDown={keepEnterInField}>
+      <div style={{ display: "contents" }} onKeyDown={keepEnterInField} onKeyPress={keepEnterInField}>
         {children}
         {failed?.of == of && failed.error.message != error?.message && <Failed error={failed.error} />}
         {plan ? <PlanDetails plan={plan} /> : input && !error && <Loading />}
