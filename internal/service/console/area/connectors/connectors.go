@@ -119,7 +119,9 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 		}
 	}
 	if p := s.Progress; p != nil {
-		j.Waiting, j.Notes, j.fact.Need = p.Waiting, notesOf(p), p.Need
+		j.Waiting = p.Waiting
+		j.Notes = notesOf(p)
+		j.fact.Need = p.Need
 		if p.Need != "" && (j.Severity == "" || j.Severity == view.Idle) {
 			j.Health = view.HealthOf(diagnose.Warning, "Needs an administrator")
 		}
