@@ -150,6 +150,9 @@ func TestOnlyWorkersFinishTheJobsOfANewQueue(t *testing.T) {
 	r.await("group seek mailers --to end --execute", "0: .* mails 0 1 3 skips 2$")
 	r.produce(r.client(), "mails", "d")
 	r.expect("consume mails -g mailers --share", "0: d$")
+
+	r.await("group delete mailers", "0: .* start the share group of a queue again")
+	r.await("group list", "0: .* mailers Empty share 0 4 share$")
 }
 
 func TestASecondQueueAndAddedPartitionsGetStartOffsetsWhileWorkersRun(t *testing.T) {
@@ -218,4 +221,5 @@ func TestRedriveOfSingleJobs(t *testing.T) {
 		r.expect("group redrive mailers --execute "+step.flags, step.want)
 	}
 	r.expect("consume mails --from 4", "0: c c a b d$")
+	r.expect("group delete mailers.redrive --dry-run", "0: .* sends all dead letters of mailers back again")
 }

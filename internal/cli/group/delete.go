@@ -18,6 +18,7 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/usage"
+	"gregor/internal/config/dlq"
 )
 
 func groupDelete(c *command.Connection) *cobra.Command {
@@ -41,7 +42,7 @@ func groupDelete(c *command.Connection) *cobra.Command {
 					r, isAnswered := results[id]
 					return !isAnswered || r.Err != nil
 				})
-				warnOfWaitingTopics(ctx, c, cl, deleted)
+				warnOfDeletion(ctx, c, cl, deleted)
 				return reportDeletions(c, results, err, force)
 			})
 		},
@@ -77,15 +78,21 @@ func listDeletions(ctx context.Context, c *command.Connection, cl *kgo.Client, i
 			}
 		}
 	}
-	warnOfWaitingTopics(ctx, c, cl, deletable)
+	warnOfDeletion(ctx, c, cl, deletable)
 	if len(failures) > 0 {
 		return errors.New(strings.Join(failures, "\n"))
 	}
 	return nil
 }
 
-func warnOfWaitingTopics(ctx context.Context, c *command.Connection, cl *kgo.Client, groups []string) {
-	for _, warning := range usage.HarmOfDeletingGroups(ctx, cl.Request, groups...) {
+func warnOfDeletion(ctx context.Context, c *command.Connection, cl *kgo.Client, groups []string) {
+	warnings := usage.HarmOfDeletingGroups(ctx, cl.Request, groups...)
+	for _, group := range groups {
+		if workers, isRedrive := strings.CutSuffix(group, dlq.RedriveSuffix); isRedrive {
+			warnings = append(warnings, "Without the offsets of "+group+", the next redrive sends all dead letters of "+workers+" back again.")
+		}
+	}
+	for _, warning := range warnings {
 		fmt.Fprintln(c.Env.Err, "warning:", command.EscapeControls(warning))
 	}
 }

@@ -152,6 +152,7 @@ func waitingWarnings(all retention.GroupSettings, groups ...string) (warnings []
 		if topics := all.Naming(group); len(topics) > 0 {
 			warnings = append(warnings, fmt.Sprintf("The retention of %s waits for group %s. Without its offsets, all records are kept, "+
 				"which can fill the disk, and its next consumers may repeat finished ones or skip others. "+
+				"The brokers start the share group of a queue again, at the oldest record. "+
 				"If the group is no longer needed, remove it from %s.", diagnose.List(topics), group, config.TopicRetentionGroups))
 		}
 	}
