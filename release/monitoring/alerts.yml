@@ -161,13 +161,17 @@ groups:
           summary: "The group {{ $labels.consumergroup }} is {{ $value }} records behind."
           description: "gregor group show explains the lag of each partition."
       # A lag of 1 is left out, because it may be a transaction marker. A member may take five minutes between two polls.
+      # A partition of a share group is left out if all its unfinished records wait, as scheduled jobs do.
       - alert: GregorGroupStuck
         expr: |
           count by (job, consumergroup, topic) (
             max by (job, consumergroup, topic, partition) (kafka_consumergroup_lag) > 1
             and max by (job, consumergroup, topic, partition) (kafka_consumergroup_lag offset 5m) > 1
             and max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset)
-              == max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset offset 5m))
+              == max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset offset 5m)
+            unless max by (job, consumergroup, topic, partition) (kafka_consumergroup_lag)
+              <= max by (job, consumergroup, topic, partition) (
+                label_replace(gregor_share_partition_records{state="waiting"}, "consumergroup", "$1", "group", "(.*)")))
           and on (job, consumergroup) kafka_consumergroup_members > 0
           unless on (job, consumergroup, topic) gregor_group_topic_unsubscribed
         for: 2m

@@ -121,6 +121,11 @@ tests:
       - {series: 'kafka_consumergroup_current_offset{job="gregor", consumergroup="left", topic="t", partition="0"}', values: 7x10}
       - {series: 'kafka_consumergroup_members{job="gregor", consumergroup="left"}', values: 1x10}
       - {series: 'gregor_group_topic_unsubscribed{job="gregor", consumergroup="left", topic="t"}', values: 1x10}
+      - {series: 'gregor_share_partition_records{job="gregor", group="stuck", topic="t", partition="0", state="waiting"}', values: 2x10}
+      - {series: 'kafka_consumergroup_lag{job="gregor", consumergroup="scheduled", topic="t", partition="0"}', values: 5x10}
+      - {series: 'kafka_consumergroup_current_offset{job="gregor", consumergroup="scheduled", topic="t", partition="0"}', values: 7x10}
+      - {series: 'kafka_consumergroup_members{job="gregor", consumergroup="scheduled"}', values: 1x10}
+      - {series: 'gregor_share_partition_records{job="gregor", group="scheduled", topic="t", partition="0", state="waiting"}', values: 5x10}
     alert_rule_test:
       - {eval_time: 6m, alertname: GregorGroupStuck}
       - eval_time: 9m
@@ -130,6 +135,20 @@ tests:
             exp_annotations:
               summary: The group stuck has members, and does not advance in 1 partitions of t.
               description: gregor group show names the record or the transaction that it waits at.
+
+  - name: dead letters are an alert until they are sent back
+    interval: 1m
+    input_series:
+      - {series: 'gregor_group_dead_letter_records{job="gregor", consumergroup="workers", topic="dlq.jobs"}', values: 3x20 0x5}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: GregorDeadLettersWait
+        exp_alerts:
+          - exp_labels: {job: gregor, consumergroup: workers, topic: dlq.jobs, severity: warning}
+            exp_annotations:
+              summary: 3 failed jobs of the group workers wait in dlq.jobs.
+              description: Send them back with gregor group redrive, or delete them with gregor topic trim.
+      - {eval_time: 22m, alertname: GregorDeadLettersWait}
 
   - name: deleted records are remembered after the next commit, and missing figures are an alert
     interval: 1m
