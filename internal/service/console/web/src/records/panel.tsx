@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Button, ChangeDialog, Command, copy, download, Facts, Field, format, go, Icon, Link, Loaded, Menu, Name, Notice, openDialog, Select, session, setParams, Time, toast, useCall } from "../parts";
+import { Button, ChangeDialog, copy, download, Facts, Field, format, go, Icon, Link, Loaded, Menu, Name, Notice, openDialog, Select, session, setParams, Time, toast, useCall } from "../parts";
 import type { RecordAddress, RecordDetail } from "../types/records";
 import { Content, Inline } from "./content";
+import { DeadLetter } from "./dead_letters";
 import { chooseFormat, formatChoices, formatTitles } from "./query";
 import { SendDialog } from "./send";
 
@@ -40,21 +41,6 @@ function Headers({ record: { headers, headerCount } }: { record: RecordDetail })
   );
 }
 
-function DeadLetter({ at, record }: Shown) {
-  const { topic, partition, offset, reason, isCopy, command } = record.deadLetter!;
-  return (
-    <div class="record-part">
-      <div class="record-part-head">
-        <h3 class="grow">Dead-letter record</h3>
-        {offset != "-1" && <Button onClick={() => go(["topics", topic, "records"], { partition, offset })}>Show original</Button>}
-        {isCopy && <Button onClick={() => openDialog(<SendDialog topic={topic} partition={partition} original={{ at, record }} />)}>Send back…</Button>}
-      </div>
-      <p>From <b><Name text={topic} /></b>{reason && <>: <Name text={reason} /></>}</p>
-      {command && <><small>To send all of them back:</small><Command text={command} /></>}
-    </div>
-  );
-}
-
 function Summary({ record: { time, appendTime, producer, client, transactional, groups, waiting } }: { record: RecordDetail }) {
   const notYet = waiting.slice(0, 3).map((group, i) => <>{i ? ", " : "; not yet by "}<Link to={["groups", group]} /></>);
   return (
@@ -84,7 +70,7 @@ function Actions({ at, record, masked }: Shown & { masked: boolean }) {
   return (
     <Menu title="This record" items={[
       !masked && ["Send again…", () => openDialog(<SendDialog topic={at.topic} partition={at.partition} original={{ at, record }} />)],
-      searchable && ["Same key in this topic", () => go(["topics", at.topic, "records"], { key })],
+      searchable && ["Same key in this topic", () => go(["topics", at.topic, "records"], { key, keyFormat: at.keyFormat, valueFormat: at.valueFormat })],
       searchable && ["Same key in other topics", () => go(["records"], { key, topics: at.topic })],
       !masked && ["Move a group here…", () => openDialog(<MoveGroup at={at} record={record} />)],
       ["Copy link", () => copy(location.href)],
