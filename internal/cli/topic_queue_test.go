@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/broker/brokertest"
 	"gregor/internal/testing/assert"
 )
 
@@ -222,4 +223,24 @@ func TestRedriveOfSingleJobs(t *testing.T) {
 	}
 	r.expect("consume mails --from 4", "0: c c a b d$")
 	r.expect("group delete mailers.redrive --dry-run", "0: .* sends all dead letters of mailers back again")
+}
+
+func TestAQueueGetsThreeReplicasOnThreeBrokers(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3, brokertest.Override("default.replication.factor=1"),
+		brokertest.Override("offsets.topic.num.partitions=1"), brokertest.Override("share.coordinator.state.topic.num.partitions=1"))
+	for _, step := range []struct {
+		line, want string
+		status     int
+	}{
+		{"a --queue w", "created a with 1 partition and 3 replicas", 0},
+		{"b --queue small -r 1", "created b with 1 partition\n", 0},
+		{"c --queue small -r 3", "dlq.b has fewer replicas", 1},
+		{"c --queue small", "warning: The dead-letter topic dlq.b has fewer replicas than the queue, 1 instead of 3", 0},
+	} {
+		out, errs, status := typed(t.Context(), nil, "topic create "+step.line+" -b "+c.Broker(1).Addr())
+		if status != step.status || !strings.Contains(out+errs, step.want) {
+			t.Errorf("%s: got status %d and %q, want %d and %q in it", step.line, status, out+errs, step.status, step.want)
+		}
+	}
 }
