@@ -244,3 +244,11 @@ func TestAQueueGetsThreeReplicasOnThreeBrokers(t *testing.T) {
 		}
 	}
 }
+
+func TestARedriveNamesTheGroupOnWhichItLacksRights(t *testing.T) {
+	t.Parallel()
+	r := newGroupRig(t, append([]string{"offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"}, openACLs...)...)
+	r.expect("topic create mails --queue mailers", "0: ")
+	r.expect("acl add ANONYMOUS describe --group mailers.redrive", "0: ")
+	r.await("group redrive mailers --execute", "1: gregor: group mailers.redrive: ")
+}

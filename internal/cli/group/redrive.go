@@ -112,8 +112,11 @@ func (r *redrive) run(ctx context.Context) error {
 		outcome, err = r.job.Count(ctx, cl)
 	}
 	r.printNotes(outcome)
-	if err != nil {
-		return errors.New(client.ErrorText(err))
+	if at := outcome.StoppedAt; at != nil {
+		return fmt.Errorf("stopped at offset %d of %s-%d after %s: %w",
+			at.Offset, r.job.From, at.Partition, command.Counted(outcome.Total, "record", "records"), r.ExplainError(err))
+	} else if err != nil {
+		return r.ExplainError(err)
 	}
 	return r.print(outcome)
 }
@@ -154,11 +157,11 @@ func (r *redrive) produce(ctx context.Context, batch []*kgo.Record) error {
 		})
 	}
 	if err := r.sender.Flush(ctx); err != nil {
-		return r.ExplainError(err)
+		return err
 	}
 	for range batch {
 		if err := <-results; err != nil {
-			return r.ExplainError(err)
+			return err
 		}
 	}
 	return nil

@@ -41,16 +41,21 @@ func NewClient(opts []kgo.Opt) (*kgo.Client, error) {
 // Keeper is the group that has the offsets.
 func (p Position) Keeper() string { return p.Group + dlq.RedriveSuffix }
 
+// failure names the group, because users do not expect to need rights on it.
+func (p Position) failure(err error) error {
+	return client.WithMessage(err, new(fmt.Sprintf("group %s: %s", p.Keeper(), client.ErrorText(err))))
+}
+
 // Read returns the progress in each partition that has one.
 func (p Position) Read(ctx context.Context, cl *kgo.Client) (map[int32]dlq.Progress, error) {
 	fetched, err := kadm.NewClient(cl).FetchOffsets(ctx, p.Keeper())
 	if err != nil {
-		return nil, fmt.Errorf("group %s: %w", p.Keeper(), err)
+		return nil, p.failure(err)
 	}
 	all := map[int32]dlq.Progress{}
 	for partition, o := range fetched[p.Topic] {
 		if o.Err != nil {
-			return nil, fmt.Errorf("group %s: %w", p.Keeper(), o.Err)
+			return nil, p.failure(o.Err)
 		}
 		all[partition] = dlq.ParseProgress(o.At, o.Metadata)
 	}
@@ -87,7 +92,7 @@ func (p Position) commit(ctx context.Context, cl *kgo.Client, topic kmsg.OffsetC
 	for _, t := range resp.Topics {
 		for _, partition := range t.Partitions {
 			if err := kerr.ErrorForCode(partition.ErrorCode); err != nil {
-				return fmt.Errorf("group %s: %w", p.Keeper(), err)
+				return p.failure(err)
 			}
 		}
 	}

@@ -17,7 +17,6 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/config/dlq"
-	"gregor/internal/diagnose"
 	"gregor/internal/protocol/shareheader"
 )
 
@@ -66,6 +65,8 @@ type Outcome struct {
 	Skipped []Skip
 	// Handled has the chosen dead letters that an earlier redrive has sent or skipped.
 	Handled []Place
+	// StoppedAt is where an error has ended the redrive. It is nil without an error, and if the redrive had not begun.
+	StoppedAt *Place
 }
 
 // Skip is a dead letter with the reason why it cannot be sent back.
@@ -195,7 +196,8 @@ func (p *pass) run(ctx context.Context) (Outcome, error) {
 			handle = p.handleChosen
 		}
 		if at, err := handle(ctx, b); err != nil {
-			return p.Outcome, fmt.Errorf("stopped at offset %d of %s-%d after %s: %w", at, p.From, b.Partition, diagnose.Count(p.Total, "record"), err)
+			p.StoppedAt = &Place{b.Partition, at}
+			return p.Outcome, err
 		}
 	}
 	return p.Outcome, nil

@@ -120,7 +120,7 @@ func AwaitStart(ctx context.Context, cl *kgo.Client, topic string, partitions in
 	})
 }
 
-var errNotStarted = errors.New("its coordinator has not stored them")
+var errNotStarted = errors.New("the coordinator does not list them")
 
 // Risks returns a line for each reason why an existing topic and a group can lose jobs.
 func Risks(ctx context.Context, cl *kgo.Client, topic, group string) ([]string, error) {

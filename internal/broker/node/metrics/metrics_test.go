@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config/dlq"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/protocol/wire"
 )
@@ -90,6 +91,8 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 					return map[Partition]map[int32]int64{{"t", 0}: {1: 110, 2: 110, 3: 110}}
 				},
 				Ranges: func([]Partition) map[Partition]Range { return map[Partition]Range{{"t", 0}: {105, 110}} },
+
+				DeadLetters: []DeadLetters{{Group: "workers", Topic: "t", Redriven: make([]dlq.Progress, 1)}},
 			}
 		},
 		Quotas: func() Quotas {
