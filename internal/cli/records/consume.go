@@ -51,6 +51,8 @@ type consumer struct {
 	fromEnd bool
 	// added is nil unless the consumer follows a list of all partitions.
 	added *addedPartitions
+	// unknownEnds are the partitions that are left out, because their leaders do not know where they end.
+	unknownEnds []client.TopicPartition
 
 	cl     *kgo.Client
 	at     *client.Positions
@@ -90,6 +92,9 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 		c.printer.useRegistry(ctx, registry)
 	}
 	c.reportIgnoredProperties()
+	if err := c.leaveOutUnknownEnds(ctx, topics); err != nil {
+		return err
+	}
 	heldBack := c.openTransactionWarning(ctx, topics)
 	if c.share {
 		err = c.runShared(ctx)
@@ -108,7 +113,7 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 	if heldBack != "" && !c.reachedLimit() {
 		fmt.Fprintln(c.Env.Err, "warning:", heldBack)
 	}
-	return c.printer.result()
+	return errors.Join(c.printer.result(), c.unknownEndsError())
 }
 
 // checkStart refuses a time that was given as an offset. A consumer without ranges would never list that offset.

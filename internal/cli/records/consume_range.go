@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/fetch"
+	"gregor/internal/diagnose"
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/view"
 )
@@ -51,11 +52,46 @@ func missingPartition(topic string, partition int32, count int) error {
 
 func (c *consumer) chosenPartitions(topics kadm.TopicDetails) (chosen []client.TopicPartition) {
 	topics.EachPartition(func(p kadm.PartitionDetail) {
-		if c.partitions == nil || slices.Contains(c.partitions, p.Partition) {
-			chosen = append(chosen, client.TopicPartition{Topic: p.Topic, Partition: p.Partition})
+		tp := client.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+		if (c.partitions == nil || slices.Contains(c.partitions, p.Partition)) && !slices.Contains(c.unknownEnds, tp) {
+			chosen = append(chosen, tp)
 		}
 	})
 	return chosen
+}
+
+// leaveOutUnknownEnds lets a consumer that stops at the end read the other partitions. On full disks, an end can stay unknown for long.
+func (c *consumer) leaveOutUnknownEnds(ctx context.Context, topics kadm.TopicDetails) error {
+	if c.follow || c.group != "" {
+		return nil
+	}
+
+	chosen := c.chosenPartitions(topics)
+	return c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+		ends, err := client.AtEnd(false).ListChosen(ctx, a, chosen)
+		if err != nil {
+			return err
+		}
+		for _, tp := range chosen {
+			if _, isKnown := ends[tp]; !isKnown {
+				c.unknownEnds = append(c.unknownEnds, tp)
+			}
+		}
+		return nil
+	})
+}
+
+func (c *consumer) unknownEndsError() error {
+	if len(c.unknownEnds) == 0 || c.reachedLimit() {
+		return nil
+	}
+
+	names := make([]string, len(c.unknownEnds))
+	for i, tp := range c.unknownEnds {
+		names[i] = tp.String()
+	}
+	slices.Sort(names)
+	return fmt.Errorf("the output lacks %s, whose leader does not know its end yet (see gregor cluster status)", diagnose.List(names))
 }
 
 func (c *consumer) findRanges(ctx context.Context, topics kadm.TopicDetails) (ranges topicRanges, _ error) {
