@@ -31,7 +31,7 @@ type fixture struct {
 	records []connect.Record
 }
 
-type quietTask struct{ connect.Task }
+type quietTask struct{ *tasktest.Task }
 
 func (quietTask) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
 

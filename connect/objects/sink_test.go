@@ -127,6 +127,7 @@ func TestDirectoriesOfANullThatIsKept(t *testing.T) {
 type unaskedNulls struct{ *tasktest.Task }
 
 func (unaskedNulls) KeepsNullUnasked() bool { return true }
+func (unaskedNulls) ReplacesNull() bool     { return false }
 
 func TestANullThatIsKeptUnaskedHasTheDirectoryOfItsDefault(t *testing.T) {
 	tier := &connect.Schema{Kind: connect.KindString, Optional: true, Default: "basic", KeepsNull: true}

@@ -45,11 +45,11 @@ type mapping struct {
 	fold                 func(name string) string
 }
 
-func newMapping(c connect.Config, d *database.Dialect) *mapping {
+func newMapping(c connect.Config, d *database.Dialect, nulls nullRule) *mapping {
 	m := &mapping{
 		op: c.String("insert.mode"), keyMode: c.String("pk.mode"), keyFields: c.List("pk.fields"), whitelist: c.List("fields.whitelist"),
 		deletes: c.Bool("delete.enabled"), table: database.ParseTables(c.String("table.name.format"))[0],
-		nulls: newNullRule(c), timestampFields: c.List("timestamp.fields.list"),
+		nulls: nulls, timestampFields: c.List("timestamp.fields.list"),
 		timestampName: logical.MicroTimestampName,
 		stringColumn:  c.String(stringColumnSetting), fold: func(name string) string { return name },
 	}
@@ -167,8 +167,8 @@ func (m *mapping) fieldsOf(d connect.Data) (fields []field, structured bool) {
 		fields = make([]field, len(v.Values))
 		for i, f := range v.Schema.Fields {
 			fields[i] = field{f.Name, connect.Data{Schema: f.Schema, Value: v.Values[i]}}
-			if v.Values[i] == nil {
-				fields[i].Value = m.nulls.forNull(f.Schema)
+			if m.nulls.inAllFields {
+				fields[i].Data = orDefault(fields[i].Data)
 			}
 		}
 		if isRecursive(d) {

@@ -2,7 +2,10 @@
 
 package sink
 
-import "gregor/connect"
+import (
+	"gregor/connect"
+	"gregor/internal/service/connect/convert"
+)
 
 const replaceNull = "replace.null.with.default"
 
@@ -17,31 +20,19 @@ func nullDefaults(c connect.Config) connect.Config {
 // nullRule says where a field's default takes the place of null.
 //
 // Differs from Confluent's sink, which writes the default to every column unless the property forbids it.
-type nullRule struct {
-	// isSet says that the sink's own property decides, which outranks the converter's.
-	isSet, always bool
-	inKeys        bool
-}
+type nullRule struct{ inAllFields, inKeys, inNotNull bool }
 
-func newNullRule(c connect.Config) nullRule {
+// newNullRule lets the sink's own property outrank the converter's.
+func newNullRule(c connect.Config, t connect.Task) nullRule {
 	if c.Has(replaceNull) {
-		return nullRule{isSet: true, always: c.Bool(replaceNull), inKeys: c.Bool(replaceNull)}
+		replaces := c.Bool(replaceNull)
+		return nullRule{inAllFields: replaces, inKeys: replaces, inNotNull: replaces}
 	}
-	return nullRule{inKeys: nullDefaults(c) == nil}
+	runtime, ok := t.(convert.NullRuntime)
+	return nullRule{inAllFields: ok && runtime.ReplacesNull(), inKeys: nullDefaults(c) == nil, inNotNull: true}
 }
 
-// forNull returns what stands for null in a field, before its column is known.
-func (r nullRule) forNull(s *connect.Schema) any {
-	switch {
-	case !r.isSet:
-		return s.OrDefault(nil)
-	case r.always:
-		return s.Default
-	}
-	return nil
-}
-
-// orDefault is for a place that cannot hold null.
+// orDefault returns the default of the schema in place of null.
 func orDefault(d connect.Data) connect.Data {
 	if d.Value == nil && d.Schema != nil {
 		d.Value = d.Schema.Default

@@ -68,7 +68,7 @@ func TestASchemaNamesOnlyBuiltInTypes(t *testing.T) {
 }
 
 func TestBehaviourDecidesOnColumnsAndNotOnNull(t *testing.T) {
-	days := &connect.Schema{Kind: connect.KindInt32, Name: "io.debezium.time.Date", Optional: true, Default: int32(5), KeepsNull: true}
+	days := &connect.Schema{Kind: connect.KindInt32, Name: "io.debezium.time.Date", Optional: true, Default: int32(5)}
 	schema := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "d", Schema: days}}}
 	for settings, want := range map[string]string{
 		"connector.class=sql-sink gregor.behaviour=0.2":          "INT",

@@ -39,7 +39,7 @@ func (connector) Open(ctx context.Context, c connect.Config, runtime connect.Tas
 	}
 	t := &task{
 		Sink: remote.Sink{Task: runtime}, encoder: encoder{conn.Dialect(), server.Zone, server.Calendar},
-		config: c, mapping: newMapping(c, conn.Dialect()),
+		config: c, mapping: newMapping(c, conn.Dialect(), newNullRule(c, runtime)),
 		server: server, conn: conn, columns: map[database.Table][]database.Column{}, canRollBack: map[database.Table]bool{},
 	}
 	if names := database.ParseTables(c.String("gregor.offsets.table")); len(names) > 0 {
@@ -160,7 +160,7 @@ func (t *task) transact(ctx context.Context, changes []change) error {
 			return database.NotBadData(err)
 		}
 	}
-	b := statementBuilder{encoder: t.encoder, fillsNotNull: !t.mapping.nulls.isSet}
+	b := statementBuilder{encoder: t.encoder, fillsNotNull: t.mapping.nulls.inNotNull}
 	for i := range changes {
 		if err := b.add(&changes[i], t.columns[changes[i].table]); err != nil {
 			return remote.BadData(err)

@@ -165,7 +165,7 @@ func TestStatementsOfEachMode(t *testing.T) {
 		"a whitelist spares the key": {"pk.mode=record_value pk.fields=id fields.whitelist=b", records(nil, object{"id": "1", "a": "x", "b": "y"}),
 			[]string{"INSERT INTO t (b, id) VALUES ($1,$2) [y 1]"}},
 		"a null is not replaced":                {"replace.null.with.default=false", records(nil, withDefault), []string{"INSERT INTO t (a) VALUES ($1) [NULL]"}},
-		"a null is replaced":                    {"", records(nil, withDefault), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
+		"a null is replaced":                    {"replace.null.with.default=true", records(nil, withDefault), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
 		"a null that the converter keeps stays": {"", records(nil, keptByConverter), []string{"INSERT INTO t (a) VALUES ($1) [NULL]"}},
 		"a NOT NULL column gets the default":    {"", records(nil, required), []string{"INSERT INTO t (required) VALUES ($1) [default]"}},
 		"a NOT NULL column obeys the setting":   {"replace.null.with.default=false", records(nil, required), []string{"INSERT INTO t (required) VALUES ($1) [NULL]"}},
@@ -372,5 +372,19 @@ func TestStringGoesToItsColumn(t *testing.T) {
 	f.write(records(nil, "text"))
 	if got := strings.Join(f.log, "; "); !strings.Contains(got, "(a)") || !strings.Contains(got, "[text]") {
 		t.Errorf("statements %q, want one that writes the text to the column a", got)
+	}
+}
+
+// replacingConverter is a worker whose value converter is set to replace null.
+type replacingConverter struct{ connect.Task }
+
+func (replacingConverter) KeepsNullUnasked() bool { return false }
+func (replacingConverter) ReplacesNull() bool     { return true }
+
+func TestTheConvertersPropertyAppliesUnlessTheSinkHasOne(t *testing.T) {
+	for value, want := range map[string]bool{"": true, "false": false} {
+		if got := newNullRule(connect.Config{replaceNull: value}, replacingConverter{}).inAllFields; got != want {
+			t.Errorf("with the sink's value %q, null is replaced: %t, want %t", value, got, want)
+		}
 	}
 }

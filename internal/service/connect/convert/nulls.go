@@ -49,6 +49,8 @@ func (k *NullKeeper) IsUnasked() bool { return k != nil && !k.isAsked }
 type NullRuntime interface {
 	// KeepsNullUnasked is [NullKeeper.IsUnasked] for the values.
 	KeepsNullUnasked() bool
+	// ReplacesNull reports whether a property asks the value converter for a field's default in place of null.
+	ReplacesNull() bool
 }
 
 // Keep returns data in which no default stands in for the nil of an optional schema. A nil NullKeeper changes nothing.

@@ -23,6 +23,8 @@ func TestJavaAndBuiltInConnectorsHaveWarnings(t *testing.T) {
 		{`PATCH /connectors/j/config {"pim":null,"value.converter.decimal.format":"NUMERIC"}`, `^200`},
 		{"GET /gregor/connectors/j/warnings", `^200 \{"warnings":\[\]\}$`},
 		{`PATCH /connectors/j/config {"value.converter":"JsonConverter"}`, `^200`},
+		{"GET /gregor/connectors/j/warnings", `^200 \{"warnings":\[\]\}$`},
+		{`PATCH /connectors/j/config {"value.converter.replace.null.with.default":"true"}`, `^200`},
 		{"GET /gregor/connectors/j/warnings", `^200 \{"warnings":\["value.converter turns NULL[^"]*"\]\}$`},
 		{"PUT /connectors/n/config " + shadowed, `^201`},
 		{"GET /gregor/connectors/n/warnings", `did you mean errors.tolerance\?",".*example.NumbersConnector.*gregor.runtime=java"\]`},

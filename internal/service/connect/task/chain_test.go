@@ -66,5 +66,6 @@ func TestSinksLearnWhetherAPropertyKeepsNull(t *testing.T) {
 		c := connect.Config{"value.converter.replace.null.with.default": value}
 		a := &attempt{chain: assert.Must(rt.newChain(t.Context(), c, true))}
 		assert.Equal(t, "null is kept unasked with the value "+value, a.KeepsNullUnasked(), want)
+		assert.Equal(t, "null is replaced with the value "+value, a.ReplacesNull(), value == "true")
 	}
 }

@@ -78,6 +78,9 @@ func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name stri
 // KeepsNullUnasked implements convert.NullRuntime.
 func (a *attempt) KeepsNullUnasked() bool { return a.chain.value.nulls.IsUnasked() }
 
+// ReplacesNull implements convert.NullRuntime.
+func (a *attempt) ReplacesNull() bool { return a.chain.value.nulls == nil }
+
 func (rt *Runtime) newHeaderConverter(class string, settings connect.Config) (connect.HeaderConverter, error) {
 	p, _, _ := rt.plugin(class)
 	if p.HeaderConverter == nil {
