@@ -25,10 +25,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
 	"gregor/internal/base/vfs"
@@ -110,6 +106,7 @@ func start(t testing.TB, members int, opts []Option) fixture {
 
 	f := fixture{t, core}
 	t.Cleanup(func() {
+		f.checkFaults()
 		if o.reportOnFailure && t.Failed() {
 			t.Log(f.Report())
 		}
@@ -174,51 +171,6 @@ func (b *Broker) Failed() <-chan struct{} { return b.node.Runner().Failed() }
 // Err returns the reason why the running broker cannot continue, or nil if the broker has not
 // failed.
 func (b *Broker) Err() error { return b.node.Runner().Err() }
-
-// Delay makes the broker wait for d before serving each request with the given API key. A duration
-// of 0 removes the delay.
-func (b *Broker) Delay(key kmsg.Key, d time.Duration) {
-	fault := testbroker.Fault{Effect: testbroker.Delay, Request: key, Delay: d}
-	if d > 0 {
-		fault.Times = testbroker.Always
-	}
-	b.inject(fault)
-}
-
-// Fail makes the broker answer the next requests with the given API key with err, instead of
-// serving them. Every error code in the response is set. The argument times is the number of
-// affected requests. A negative number affects all requests, and 0 ends the fault. Each call
-// replaces any earlier Fail, Drop or LoseResponse for the API key.
-//
-// Some responses have error codes only for the items that the request names. If such a request
-// names none, such as Metadata for all topics before version 13, the response has no error code.
-// With [ApplicationOnly], a Fetch response has the error only in its partitions, where consumers look for it.
-// A Produce request with acks=0 has no response, so its connection is closed.
-func (b *Broker) Fail(key kmsg.Key, err *kerr.Error, times int) {
-	if err == nil {
-		b.Drop(key, times)
-		return
-	}
-	b.inject(testbroker.Fault{Effect: testbroker.Fail, Request: key, Err: err, Times: times})
-}
-
-// Drop makes the broker close the connection instead of serving the next requests with the given
-// API key. The argument times and the effect on earlier faults are those of [Broker.Fail].
-func (b *Broker) Drop(key kmsg.Key, times int) {
-	b.inject(testbroker.Fault{Effect: testbroker.LoseRequest, Request: key, Times: times})
-}
-
-// LoseResponse makes the broker serve the next requests with the given API key, and then close the
-// connection instead of responding. This is what causes duplicates. The argument times and the
-// effect on earlier faults are those of [Broker.Fail].
-func (b *Broker) LoseResponse(key kmsg.Key, times int) {
-	b.inject(testbroker.Fault{Effect: testbroker.LoseResponse, Request: key, Times: times})
-}
-
-func (b *Broker) inject(fault testbroker.Fault) {
-	fault.Node = b.ID()
-	b.core.Faults().Replace(fault)
-}
 
 // Topic creates a topic with one replica of each partition. configs are topic settings, given as
 // key=value.

@@ -7,7 +7,8 @@
 // The files by subject:
 //
 //   - Brokers: cluster.go, node.go, disk.go, defaults.go, secure.go.
-//   - Faults: faults.go and refusal.go for requests, network.go and gate.go for connections.
+//   - Faults of requests: faults.go, fault_*.go and refusal.go. fault_handler.go explains them.
+//   - Faults of connections: network.go and gate.go.
 //   - Helpers, which are ordinary clients: clients.go, topics.go, records.go, groups.go, leaders.go.
 //   - A failed test: history.go, report.go.
 //

@@ -8,20 +8,17 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/protocol/wire"
 )
 
 // Effect is what a fault does to a request.
 type Effect int
 
 const (
-	// Fail responds with Fault.Err instead of serving the request.
+	// Fail responds with Fault.Err, and has the effects that this error has on Kafka.
 	Fail Effect = iota
 	// LoseRequest closes the connection instead of serving the request.
 	LoseRequest
@@ -34,18 +31,44 @@ const (
 // Always is the value of Fault.Times that hits all requests.
 const Always = -1
 
+// Target limits a fault to the requests that fit all fields that are set.
+type Target struct {
+	Topic     string
+	Partition *int32
+	Group     string
+	ClientID  string
+}
+
+// describe returns words such as ` for topic "orders"`, and nothing for the zero value.
+func (t Target) describe() (text string) {
+	switch {
+	case t.Partition != nil:
+		text = fmt.Sprintf(" for partition %d of topic %q", *t.Partition, t.Topic)
+	case t.Topic != "":
+		text = fmt.Sprintf(" for topic %q", t.Topic)
+	}
+	if t.Group != "" {
+		text += fmt.Sprintf(" of group %q", t.Group)
+	}
+	if t.ClientID != "" {
+		text += fmt.Sprintf(" of client %q", t.ClientID)
+	}
+	return text
+}
+
 // Fault describes what happens to the next requests of one type.
 type Fault struct {
 	Effect  Effect
 	Request kmsg.Key
 	Node    int32 // 0 stands for all nodes.
-	Times   int   // A negative number hits all requests.
-	Err     *kerr.Error
-	Delay   time.Duration
+	Target
+	Times int // A negative number hits all requests.
+	Err   *kerr.Error
+	Delay time.Duration
 }
 
 func (f Fault) String() string {
-	requests := f.Request.Name()
+	requests := f.Request.Name() + f.describe()
 	if f.Node != 0 {
 		requests += fmt.Sprintf(" at node %d", f.Node)
 	}
@@ -61,53 +84,96 @@ func (f Fault) String() string {
 	return fmt.Sprintf("delay %s by %s", requests, f.Delay)
 }
 
-// injected is a fault that was added.
-type injected struct {
+// Injected is a fault that was added. It is safe for concurrent use.
+type Injected struct {
 	Fault
-	taken int // the requests that it has chosen; guarded by Faults.mu
-	// hits counts the same requests, but a lost response only once its request has been served.
-	hits    atomic.Int64
+	taken   int           // the requests that it has chosen; guarded by Faults.mu
 	cleared chan struct{} // Clear closes it.
+	// isUsed is set once the fault has chosen a request, and is guarded by Faults.mu. The faults that Replace has added for
+	// different nodes share it if they are otherwise equal.
+	isUsed *bool
+
+	mu   sync.Mutex // a leaf that guards hits
+	hits Requests
 }
 
-func (f *injected) String() string {
+// Hits returns the requests that the fault has hit. Except for a delay, a request counts when it has had all of its effect.
+func (f *Injected) Hits() Requests {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.hits
+}
+
+func (f *Injected) noteHit(clientID string, parts []Part) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.hits.Count++
+	f.hits.include(clientID, parts)
+}
+
+func (f *Injected) String() string {
+	hits := f.Hits()
 	if f.Times < 0 {
-		return fmt.Sprintf("%s: hit %s", f.Fault, counted(int(f.hits.Load()), "request"))
+		return fmt.Sprintf("%s: hit %s%s", f.Fault, counted(hits.Count, "request"), hits.details())
 	}
-	return fmt.Sprintf("%s: hit %d of %s", f.Fault, f.hits.Load(), counted(f.Times, "request"))
+	return fmt.Sprintf("%s: hit %d of %s%s", f.Fault, hits.Count, counted(f.Times, "request"), hits.details())
 }
 
 // Faults stand between the network and the brokers. They are safe for concurrent use.
 type Faults struct {
 	history *history
 
-	mu     sync.Mutex  // guards active; history.mu is locked after it
-	active []*injected // in the order of their turns
+	mu       sync.Mutex  // guards the rest; history.mu is locked after it
+	active   []*Injected // in the order of their turns
+	replaced []*Injected // the faults that another has replaced before they had chosen a request
+	sent     map[kmsg.Key]*Requests
 }
 
-// Add adds a fault, which takes its turn after those that the request type has.
-func (fs *Faults) Add(f Fault) {
+// Add adds a fault that has passed [Fault.Check]. It takes its turn after those that the request type has.
+func (fs *Faults) Add(f Fault) *Injected {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	fs.addLocked(f)
+	return fs.addLocked(f)
 }
 
-func (fs *Faults) addLocked(f Fault) {
-	added := &injected{Fault: f, cleared: make(chan struct{})}
+func (fs *Faults) addLocked(f Fault) *Injected {
+	if f.Partition != nil {
+		f.Partition = new(*f.Partition) // The caller may change its variable.
+	}
+	added := &Injected{Fault: f, cleared: make(chan struct{}), isUsed: new(bool)}
 	fs.active = append(fs.active, added)
 	fs.history.add(added.String)
+	return added
 }
 
-// Replace adds a fault in place of those with the same request type and node. Delays replace only delays, and the other effects
-// replace each other. A fault for 0 requests only removes.
+// Replace adds a fault in place of those with the same request type, node and target. Delays replace only delays, and the other
+// effects replace each other. A fault for 0 requests only removes.
+//
+// A test that does not know which node will get a request adds the same fault to each. For EndUnused, one of those must hit.
 func (fs *Faults) Replace(f Fault) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	fs.active = slices.DeleteFunc(fs.active, func(old *injected) bool {
-		return old.Request == f.Request && old.Node == f.Node && (old.Effect == Delay) == (f.Effect == Delay)
-	})
-	if f.Times != 0 {
-		fs.addLocked(f)
+	isReplaced := func(old *Injected) bool {
+		isAimedAlike := old.Request == f.Request && old.Node == f.Node && old.describe() == f.describe()
+		return isAimedAlike && (old.Effect == Delay) == (f.Effect == Delay)
+	}
+	for _, old := range fs.active {
+		if f.Times != 0 && isReplaced(old) && !*old.isUsed && old.Fault.String() != f.String() {
+			fs.replaced = append(fs.replaced, old)
+		}
+	}
+	fs.active = slices.DeleteFunc(fs.active, isReplaced)
+	if f.Times == 0 {
+		return
+	}
+
+	added := fs.addLocked(f)
+	for _, other := range fs.active {
+		f.Node = other.Node
+		if other.Fault.String() == f.String() && !*other.isUsed {
+			added.isUsed = other.isUsed
+			return
+		}
 	}
 }
 
@@ -121,37 +187,34 @@ func (fs *Faults) Clear() {
 	for _, f := range fs.active {
 		close(f.cleared)
 	}
-	fs.active = nil
+	fs.active, fs.replaced = nil, nil
 }
 
-// take chooses the delay and the other fault that hit a request. Either can be nil.
-func (fs *Faults) take(node int32, request kmsg.Key) (delay, other *injected) {
+// EndUnused ends the faults that have hit no request, and returns an [UnusedFaultError] if there are any. It also forgets the
+// requests so far, so that the error of the next test lists only that test's requests.
+func (fs *Faults) EndUnused() error {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	for _, f := range fs.active {
-		if f.Request != request || (f.Node != 0 && f.Node != node) || f.taken == f.Times {
-			continue
-		}
-		if f.Effect == Delay && delay == nil {
-			delay = f
-			f.taken++
-		} else if f.Effect != Delay && other == nil {
-			other = f
-			f.taken++
+	isUnused := func(f *Injected) bool { return !*f.isUsed }
+	err := &UnusedFaultError{sent: fs.sent}
+	for _, f := range slices.Concat(fs.replaced, fs.active) {
+		if isUnused(f) {
+			err.faults = append(err.faults, f.Fault)
 		}
 	}
-	return delay, other
+	fs.active = slices.DeleteFunc(fs.active, isUnused)
+	fs.replaced, fs.sent = nil, nil
+
+	if len(err.faults) == 0 {
+		return nil
+	}
+	return err
 }
 
-// giveBack undoes take, so that the faults hit a later request.
-func (fs *Faults) giveBack(taken ...*injected) {
-	fs.mu.Lock()
-	defer fs.mu.Unlock()
-	for _, f := range taken {
-		if f != nil {
-			f.taken--
-		}
-	}
+// Finish is EndUnused and Clear, for the end of a test.
+func (fs *Faults) Finish() error {
+	defer fs.Clear()
+	return fs.EndUnused()
 }
 
 // outstanding describes the faults that have yet to hit.
@@ -159,7 +222,7 @@ func (fs *Faults) outstanding() (faults []string) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	for _, f := range fs.active {
-		if f.hits.Load() < int64(max(f.Times, 1)) {
+		if f.Hits().Count < max(f.Times, 1) {
 			faults = append(faults, f.String())
 		}
 	}
@@ -174,120 +237,4 @@ func (c *Cluster) WaitForFaults(ctx context.Context) error {
 		}
 		return nil
 	})
-}
-
-// faultyHandler applies the faults to the requests of one node.
-type faultyHandler struct {
-	node   *Node
-	broker wire.Handler
-}
-
-var hangUp = wire.Reply{None: true, Close: true}
-
-func (h *faultyHandler) Serve(ctx context.Context, r *wire.Request) (wire.Reply, wire.Pending) {
-	c := h.node.cluster
-	if c.cfg.ApplicationOnly && !c.network.isFromApplication(r) {
-		return h.broker.Serve(ctx, r)
-	}
-
-	delay, fault := c.faults.take(h.node.id, kmsg.Key(r.Key))
-	if fault != nil && h.failsPartitions(fault.Fault) && continuesSession(r) {
-		c.faults.giveBack(delay, fault)
-		return h.refuse(ctx, r, Fault{Err: kerr.FetchSessionIDNotFound}) // The client repeats the request with all its partitions.
-	}
-	if fault != nil {
-		defer fault.hits.Add(1)
-	}
-	if delay != nil && !hold(ctx, r, delay) {
-		return hangUp, nil
-	}
-
-	switch {
-	case fault == nil || fault.isCleared():
-		return h.broker.Serve(ctx, r)
-	case fault.Effect == Fail:
-		return h.refuse(ctx, r, fault.Fault)
-	case fault.Effect == LoseResponse:
-		h.serveUnanswered(ctx, r)
-	}
-	return hangUp, nil
-}
-
-func (f *injected) isCleared() bool {
-	select {
-	case <-f.cleared:
-		return true
-	default:
-		return false
-	}
-}
-
-// hold delays a request, and returns false if its connection ends meanwhile.
-func hold(ctx context.Context, r *wire.Request, delay *injected) bool {
-	delay.hits.Add(1)
-	r.Conn.StartDeferred() // Earlier requests must not wait for this one.
-
-	timer := time.NewTimer(delay.Delay)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-delay.cleared:
-	case <-ctx.Done():
-		return false
-	}
-	return true
-}
-
-// failsPartitions tells whether a fault's error belongs only in the partitions of a Fetch response. Clients take an error of the
-// whole response for one of their fetch session, and hide it from the application.
-func (h *faultyHandler) failsPartitions(f Fault) bool {
-	if f.Effect != Fail || f.Request != kmsg.Fetch || !h.node.cluster.cfg.ApplicationOnly {
-		return false
-	}
-	return f.Err != kerr.FetchSessionIDNotFound && f.Err != kerr.InvalidFetchSessionEpoch && f.Err != kerr.FetchSessionTopicIDError
-}
-
-// continuesSession tells whether a Fetch request leaves out the partitions that its session already has.
-func continuesSession(r *wire.Request) bool {
-	req := kmsg.FetchRequest{Version: r.Version}
-	return req.ReadFrom(slices.Clone(r.Body)) == nil && req.SessionEpoch > 0
-}
-
-func (h *faultyHandler) refuse(ctx context.Context, r *wire.Request, f Fault) (wire.Reply, wire.Pending) {
-	req := kmsg.RequestForKey(r.Key)
-	req.SetVersion(r.Version)
-	if req.ReadFrom(slices.Clone(r.Body)) != nil {
-		return h.broker.Serve(ctx, r) // The broker refuses it in its own way.
-	}
-	if produce, ok := req.(*kmsg.ProduceRequest); ok && produce.Acks == 0 {
-		return hangUp, nil // The client expects no response, so Kafka reports an error in this way too.
-	}
-
-	resp := refusal(req, f.Err.Code)
-	if fetch, ok := resp.(*kmsg.FetchResponse); ok && h.failsPartitions(f) {
-		fetch.ErrorCode, fetch.SessionID = 0, 0
-	}
-	return wire.Reply{Body: resp.AppendTo(nil), Flexible: resp.IsFlexible() && r.Key != int16(kmsg.ApiVersions)}, nil
-}
-
-// serveUnanswered returns when the response is ready, so that the request has had all of its effect before the connection closes.
-func (h *faultyHandler) serveUnanswered(ctx context.Context, r *wire.Request) {
-	reply, pending := h.broker.Serve(ctx, r)
-	if pending != nil {
-		r.Conn.StartDeferred()
-		if work, ok := pending.(wire.Deferred); ok {
-			work.Start()
-		}
-
-		select {
-		case <-pending.Done():
-			reply = pending.Reply()
-		case <-ctx.Done():
-			pending.Cancel()
-			return
-		}
-	}
-	if reply.Owner != nil {
-		reply.Owner.Release()
-	}
 }

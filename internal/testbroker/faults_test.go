@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/assert"
 )
 
@@ -70,7 +69,7 @@ func TestFaultsHitOnlyTheApplication(t *testing.T) {
 	r.send("b")
 	assert.Equal(t, "the records", r.values(), "a b")
 	for _, f := range r.faults.active {
-		assert.Equal(t, "the hits of "+f.Fault.String(), f.hits.Load(), 0)
+		assert.Equal(t, "the hits of "+f.Fault.String(), f.Hits().Count, 0)
 	}
 
 	for _, id := range []string{"billing", "node-1", "broker-2-fetcher-0", "gregor-registry", ""} {
@@ -110,26 +109,4 @@ func TestAFailedFetchReachesAConsumerWithASession(t *testing.T) {
 		t.Fatalf("the poll has the error %v, want the injected one", err)
 	}
 	r.ok(consumer.PollFetches(r.ctx).Err())
-}
-
-// Java's client takes every error of the whole response for one of its session, and only logs it.
-func TestAFailedFetchHasItsErrorWhereClientsLook(t *testing.T) {
-	r := start(t, Config{})
-	broker := r.application().SeedBrokers()[0]
-	ofSession := kerr.InvalidFetchSessionEpoch
-	for err, wholly := range map[*kerr.Error]int16{kerr.OffsetOutOfRange: 0, ofSession: ofSession.Code} {
-		r.Faults().Add(Fault{Effect: Fail, Request: kmsg.Fetch, Err: err, Times: 1})
-		req := kmsg.NewPtrFetchRequest()
-		req.SessionID, req.Topics = 7, []kmsg.FetchRequestTopic{{Partitions: []kmsg.FetchRequestTopicPartition{{}}}}
-		resp := assert.Must(req.RequestWith(r.ctx, broker))
-		assert.Equal(t, "the error of the response", resp.ErrorCode, wholly)
-		assert.Equal(t, "the error of the partition", resp.Topics[0].Partitions[0].ErrorCode, err.Code)
-	}
-}
-
-func TestAFailedProduceWithoutAcksGetsNoResponse(t *testing.T) {
-	h := &faultyHandler{}
-	body := (&kmsg.ProduceRequest{Version: 9, Acks: 0}).AppendTo(nil)
-	reply, _ := h.refuse(t.Context(), &wire.Request{Key: int16(kmsg.Produce), Version: 9, Body: body}, Fault{Err: kerr.InvalidRecord})
-	assert.Equal(t, "the reply", reply, hangUp)
 }

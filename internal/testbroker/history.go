@@ -87,6 +87,14 @@ func (h *history) forgetWarningsOfStart() {
 	h.warnings.entries = slices.DeleteFunc(h.warnings.entries, isOfStart)
 }
 
+// ForgetHistory removes the faults and the warnings so far from the report.
+func (c *Cluster) ForgetHistory() {
+	h := c.history
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.events, h.warnings = latest{limit: keptEvents}, latest{limit: keptWarnings}
+}
+
 func (h *history) logTail() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

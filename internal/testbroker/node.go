@@ -17,7 +17,6 @@ import (
 	"gregor/internal/broker/node"
 	"gregor/internal/broker/node/attached"
 	"gregor/internal/config"
-	"gregor/internal/protocol/wire"
 )
 
 // Node is one broker and controller. It keeps its addresses and its data across restarts, and is safe for concurrent use.
@@ -126,16 +125,18 @@ func (n *Node) boot(ctx context.Context) (*process, error) {
 		}
 	}
 
+	faulty := &faultyHandler{node: n}
 	cfg := node.Config{
 		Settings: settings, Rules: c.cfg.Rules, FS: files,
 		Log:            slog.NewTextHandler(logWriter{n}, &slog.HandlerOptions{Level: slog.LevelDebug}),
-		Around:         func(h wire.Handler) wire.Handler { return &faultyHandler{node: n, broker: h} },
+		Around:         faulty.around,
 		CampaignAtOnce: c.cfg.Fast && n.id == 1 && !n.hasStarted,
 	}
 	if n.gate != nil || c.cfg.ApplicationOnly {
 		cfg.Listen, cfg.Dial = n.listen, n.dial
 	}
 	broker := node.New(cfg)
+	faulty.image = broker.Image
 	p := &process{Runner: broker, services: linked.Attach(broker.Services()), ending: make(chan struct{}), watched: make(chan struct{})}
 	if err := broker.Start(ctx); err != nil {
 		p.abortServices()

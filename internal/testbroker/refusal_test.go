@@ -3,108 +3,132 @@
 package testbroker
 
 import (
-	"bytes"
+	"fmt"
+	"iter"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/meta"
 	"gregor/internal/testing/assert"
 )
 
-// A client takes a response without any error code for a success.
-func TestEveryRefusalCarriesItsError(t *testing.T) {
-	t.Parallel()
-	code := kerr.PolicyViolation.Code
-	for key := range int16(kmsg.MaxKey + 1) {
-		req := kmsg.RequestForKey(key)
-		if req == nil {
+// forEachRequest calls do with each version of each request that clients can send, as a broker receives it. Its lists have one element,
+// and all names are "x".
+func forEachRequest(t *testing.T, do func(name string, received func() kmsg.Request)) {
+	for key := range kmsg.Key(kmsg.MaxKey + 1) {
+		isRemoved := key >= kmsg.LeaderAndISR && key <= kmsg.ControlledShutdown
+		if key.Request() == nil || isRemoved {
 			continue
 		}
-		fillLists(reflect.ValueOf(req).Elem())
-		for version := range req.MaxVersion() + 1 {
-			req.SetVersion(version)
-			if !hasCode(reflect.ValueOf(receivedRefusal(t, req, code)).Elem(), code) {
-				t.Errorf("the refusal of %s in version %d has no error code", kmsg.NameForKey(key), version)
+		sent := key.Request()
+		fill(reflect.ValueOf(sent).Elem())
+		for version := range sent.MaxVersion() + 1 {
+			sent.SetVersion(version)
+			do(fmt.Sprintf("%s %d", key.Name(), version), func() kmsg.Request {
+				req := key.Request()
+				req.SetVersion(version)
+				assert.NoError(t, req.ReadFrom(sent.AppendTo(nil)))
+				return req
+			})
+		}
+	}
+}
+
+// oneTopic gives every id the name "x".
+type oneTopic struct{}
+
+func (oneTopic) Topic(string) *meta.Topic        { return nil }
+func (oneTopic) TopicByID(meta.UUID) *meta.Topic { return &meta.Topic{Name: "x"} }
+func (oneTopic) Topics() iter.Seq[*meta.Topic]   { return slices.Values([]*meta.Topic{}) }
+
+func partsOf(req kmsg.Request) (parts []Part) {
+	s := selection{topics: oneTopic{}, codeOf: func(p Part) int16 {
+		parts = append(parts, p)
+		return 0
+	}}
+	s.remove(req)
+	return parts
+}
+
+// A client takes a response without any error code for a success.
+func TestEveryErrorIsInTheResponse(t *testing.T) {
+	t.Parallel()
+	for _, err := range []*kerr.Error{kerr.PolicyViolation, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed} {
+		forEachRequest(t, func(name string, received func() kmsg.Request) {
+			req := received()
+			f := &Injected{Fault: Fault{Effect: Fail, Request: kmsg.Key(req.Key()), Err: err, Times: 1}, isUsed: new(bool)}
+			isOfBrokers := f.Request == kmsg.AddPartitionsToTxn && req.GetVersion() >= 4
+			if f.Check() != nil || f.scope() == ofRead || isOfBrokers {
+				return
 			}
-		}
+
+			resp := refusal(req, err)
+			if f.scope() != ofRequest {
+				c := choice{req: req}
+				c.failLocked(f, partsOf(received()))
+				s := selection{topics: oneTopic{}, codeOf: c.codeOf}
+				s.remove(req)
+				resp = req.ResponseKind()
+				s.addErrors(resp)
+			}
+			decoded := req.ResponseKind()
+			assert.NoError(t, decoded.ReadFrom(resp.AppendTo(nil)))
+			if !hasCode(reflect.ValueOf(decoded).Elem(), err.Code) {
+				t.Errorf("the response to %s lacks the error %s", name, err.Message)
+			}
+		})
 	}
 }
 
-func TestARefusalNamesTheGroupsOfItsRequest(t *testing.T) {
+func TestARequestHasThePartsAtWhichFaultsCanBeAimed(t *testing.T) {
 	t.Parallel()
-	resp := refusal(&kmsg.DeleteGroupsRequest{Groups: []string{"a", "b"}}, 7).(*kmsg.DeleteGroupsResponse)
-	want := []kmsg.DeleteGroupsResponseGroup{{Group: "a", ErrorCode: 7}, {Group: "b", ErrorCode: 7}}
-	if !reflect.DeepEqual(resp.Groups, want) {
-		t.Errorf("the groups are %+v, want %+v", resp.Groups, want)
-	}
-}
+	found := map[kmsg.Key]aims{}
+	forEachRequest(t, func(_ string, received func() kmsg.Request) {
+		req := received()
+		key := kmsg.Key(req.Key())
+		has, parts := found[key], partsOf(req)
+		has.group = has.group || slices.ContainsFunc(parts, func(p Part) bool { return p.Group == "x" })
+		has.topic = has.topic || slices.ContainsFunc(parts, func(p Part) bool { return p.Topic == "x" })
+		has.partition = has.partition || slices.ContainsFunc(parts, func(p Part) bool { return p.Partition >= 0 })
+		found[key] = has
+	})
 
-func TestARefusalHasOnlyTheResultsThatItsRequestAsksFor(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		req  kmsg.Request
-		want kmsg.Response
-	}{
-		"topics to delete, in a version with a list of names": {
-			&kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"a"}},
-			&kmsg.DeleteTopicsResponse{Version: 5, Topics: []kmsg.DeleteTopicsResponseTopic{{Topic: new("a"), ErrorCode: 7}}},
-		},
-		"all log directories, in a version without a code of its own": {
-			&kmsg.DescribeLogDirsRequest{Version: 2},
-			&kmsg.DescribeLogDirsResponse{Version: 2, Dirs: []kmsg.DescribeLogDirsResponseDir{{ErrorCode: 7}}},
-		},
-		"log directories of two topics": {
-			&kmsg.DescribeLogDirsRequest{Version: 3, Topics: []kmsg.DescribeLogDirsRequestTopic{{Topic: "a"}, {Topic: "b"}}},
-			&kmsg.DescribeLogDirsResponse{Version: 3, ErrorCode: 7},
-		},
-		"users": {
-			&kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "a"}}},
-			&kmsg.DescribeUserSCRAMCredentialsResponse{
-				ErrorCode: 7, Results: []kmsg.DescribeUserSCRAMCredentialsResponseResult{{User: "a", ErrorCode: 7}},
-			},
-		},
-		"reassignments": {
-			&kmsg.ListPartitionReassignmentsRequest{
-				Topics: []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: "a", Partitions: []int32{1}}},
-			},
-			&kmsg.ListPartitionReassignmentsResponse{ErrorCode: 7, Topics: []kmsg.ListPartitionReassignmentsResponseTopic{{Topic: "a"}}},
-		},
-		"replicas to stop": {
-			&kmsg.StopReplicaRequest{Version: 1, Topics: []kmsg.StopReplicaRequestTopic{{Topic: "a", Partitions: []int32{1}}}},
-			&kmsg.StopReplicaResponse{Version: 1, ErrorCode: 7},
-		},
-	} {
-		if got := receivedRefusal(t, c.req, 7); !bytes.Equal(got.AppendTo(nil), c.want.AppendTo(nil)) {
-			t.Errorf("%s: the refusal is %+v, want %+v", name, got, c.want)
+	for key, has := range found {
+		switch key {
+		case kmsg.Metadata: // Its partitions come from the broker.
+			has.partition = true
+		case kmsg.DescribeConfigs, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs: // The sample's resource is a topic.
+			has.group = true
 		}
+		assert.Equal(t, "the aims of "+key.Name(), aimsOf(key), has)
 	}
 }
 
-// receivedRefusal encodes and decodes both the request and its refusal, which drops the fields of other versions.
-func receivedRefusal(t *testing.T, sent kmsg.Request, code int16) kmsg.Response {
-	t.Helper()
-	req := kmsg.RequestForKey(sent.Key())
-	req.SetVersion(sent.GetVersion())
-	assert.NoError(t, req.ReadFrom(sent.AppendTo(nil)))
-
-	resp := req.ResponseKind()
-	resp.SetVersion(req.GetVersion())
-	assert.NoError(t, resp.ReadFrom(refusal(req, code).AppendTo(nil)))
-	return resp
-}
-
-// fillLists gives every list in v one element.
-func fillLists(v reflect.Value) {
+func fill(v reflect.Value) {
 	switch v.Kind() {
+	case reflect.String:
+		v.SetString("x")
+	case reflect.Pointer:
+		if v.Type().Elem().Kind() == reflect.String {
+			v.Set(reflect.ValueOf(new("x")))
+		}
+	case reflect.Int8:
+		if v.Type() == reflect.TypeFor[kmsg.ConfigResourceType]() {
+			v.SetInt(int64(kmsg.ConfigResourceTypeTopic))
+		}
+	case reflect.Array:
+		v.Index(0).SetUint(1)
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		fillLists(v.Index(0))
+		fill(v.Index(0))
 	case reflect.Struct:
 		for field, value := range v.Fields() {
 			if field.IsExported() {
-				fillLists(value)
+				fill(value)
 			}
 		}
 	}

@@ -34,7 +34,7 @@
 //   - Quotas: throttle*.go.
 //   - Producing: produce*.go, producers.go.
 //   - Fetching, by consumers, share consumers and followers: fetch*.go, share_fetch*.go,
-//     flush_notice.go.
+//     flush_notice.go, read_check.go.
 //   - Offsets of logs: offsets.go, records.go.
 //   - The cluster: metadata.go, and brokers.go for the requests of brokers to the controller.
 //   - Backups: backup.go.

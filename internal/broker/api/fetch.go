@@ -120,6 +120,7 @@ type fetchCall struct {
 	pace       wire.Pace
 	listener   string
 	rights     *acl.Rights // when the request came
+	check      ReadCheck   // may be nil
 	rack       string
 	session    *fetchSession
 	quota      fetchQuota
@@ -278,7 +279,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	s.request = q
 	s.conn, s.connection = c.Conn, ctx
 	s.listener = c.Listener()
-	s.rights = c.rights
+	s.rights, s.check = c.rights, readCheckOf(ctx)
 	if len(q.rack) > 0 {
 		s.rack = string(q.rack)
 	} else {
@@ -415,6 +416,9 @@ func (s *fetchState) read(c *Call) {
 			p.partition, err = s.f.cfg.Partitions.GetByID(p.key.id, p.key.index)
 		} else {
 			p.partition, err = s.f.cfg.Partitions.GetName(p.key.topic, p.key.index)
+		}
+		if err == nil && s.check != nil {
+			err = s.check(p.partition.Topic(), p.key.index)
 		}
 		if err == nil {
 			r.From, r.CurrentLeaderEpoch, r.LastFetchedEpoch = p.offset, p.leaderEpoch, p.lastFetchedEpoch

@@ -67,6 +67,7 @@ const (
 type shareCall struct {
 	*ShareFetch
 	call    *Call
+	check   ReadCheck // may be nil
 	request shareRequest
 	lock    time.Duration
 	results shareResults
@@ -110,7 +111,7 @@ func (f *ShareFetch) serve(ctx context.Context, c *Call, body []byte) (wire.Repl
 	if err != nil {
 		return wire.Reply{None: true, Close: true}, nil
 	}
-	s := shareCall{ShareFetch: f, call: c, results: shareResults{}}
+	s := shareCall{ShareFetch: f, call: c, check: readCheckOf(ctx), results: shareResults{}}
 	if s.request, err = parseShareRequest(c.Key == int16(kmsg.ShareFetch), c.Version, body); err != nil {
 		held.Release()
 		return wire.Reply{None: true, Close: true, Why: kmsg.NameForKey(c.Key) + ": " + err.Error()}, nil
@@ -180,6 +181,14 @@ func (s *shareCall) forbidden(topic [16]byte) error {
 	return err
 }
 
+// unreadable returns an error if the request may not read a partition.
+func (s *shareCall) unreadable(id delivery.PartitionID) error {
+	if err := s.forbidden(id.Topic); err != nil || s.check == nil {
+		return err
+	}
+	return s.check(s.Partitions.TopicName(id.Topic), id.Index)
+}
+
 // acknowledge applies the acknowledgements, and then closes the session if the request is its last.
 func (s *shareCall) acknowledge(session *delivery.Session) {
 	q := &s.request
@@ -241,7 +250,7 @@ func (s *shareCall) fetch(ctx context.Context, session *delivery.Session, hasAck
 		MaxWait: time.Duration(q.maxWait) * time.Millisecond, AtOnce: hasAcks,
 		MinBytes: int(q.minBytes), MaxBytes: max(0, min(int(q.maxBytes), s.MaxBytes)),
 		MaxRecords: int64(q.maxRecords), Strict: q.mode == recordLimit,
-		Forbidden: s.forbidden, Pause: s.call.watch.Pause, Resume: s.call.watch.Resume,
+		Forbidden: s.unreadable, Pause: s.call.watch.Pause, Resume: s.call.watch.Resume,
 	}
 	if !r.Strict {
 		r.PieceSize = int64(q.batchSize)

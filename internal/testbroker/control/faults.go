@@ -15,10 +15,14 @@ import (
 )
 
 type fail struct {
-	Request string `json:"request" required:""`
-	Error   string `json:"error" required:""`
-	Times   *int   `json:"times"`
-	Node    *int32 `json:"node"`
+	Request   string  `json:"request" required:""`
+	Error     string  `json:"error" required:""`
+	Times     *int    `json:"times"`
+	Node      *int32  `json:"node"`
+	Topic     *string `json:"topic"`
+	Partition *int32  `json:"partition"`
+	Group     *string `json:"group"`
+	ClientID  *string `json:"client_id"`
 }
 
 func (a *fail) run(_ context.Context, c call) (result, error) {
@@ -26,14 +30,21 @@ func (a *fail) run(_ context.Context, c call) (result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.inject(testbroker.Fault{Effect: testbroker.Fail, Err: code, Times: 1}, requests{a.Request, a.Times, a.Node})
+	hit := requests{
+		Request: a.Request, Times: a.Times, Node: a.Node, Topic: a.Topic, Partition: a.Partition, Group: a.Group, ClientID: a.ClientID,
+	}
+	return c.inject(testbroker.Fault{Effect: testbroker.Fail, Err: code, Times: 1}, hit)
 }
 
 // requests are the fields that say which requests a fault hits.
 type requests struct {
-	Request string `json:"request" required:""`
-	Times   *int   `json:"times"`
-	Node    *int32 `json:"node"`
+	Request   string  `json:"request" required:""`
+	Times     *int    `json:"times"`
+	Node      *int32  `json:"node"`
+	Topic     *string `json:"topic"`
+	Partition *int32  `json:"partition"`
+	Group     *string `json:"group"`
+	ClientID  *string `json:"client_id"`
 }
 
 type loseRequest requests
@@ -49,15 +60,22 @@ func (a *loseResponse) run(_ context.Context, c call) (result, error) {
 }
 
 type delay struct {
-	Request string `json:"request" required:""`
-	DelayMs millis `json:"delay_ms" required:""`
-	Times   *int   `json:"times"`
-	Node    *int32 `json:"node"`
+	Request   string  `json:"request" required:""`
+	DelayMs   millis  `json:"delay_ms" required:""`
+	Times     *int    `json:"times"`
+	Node      *int32  `json:"node"`
+	Topic     *string `json:"topic"`
+	Partition *int32  `json:"partition"`
+	Group     *string `json:"group"`
+	ClientID  *string `json:"client_id"`
 }
 
 func (a *delay) run(_ context.Context, c call) (result, error) {
 	fault := testbroker.Fault{Effect: testbroker.Delay, Delay: a.DelayMs.or(0), Times: testbroker.Always}
-	return c.inject(fault, requests{a.Request, a.Times, a.Node})
+	hit := requests{
+		Request: a.Request, Times: a.Times, Node: a.Node, Topic: a.Topic, Partition: a.Partition, Group: a.Group, ClientID: a.ClientID,
+	}
+	return c.inject(fault, hit)
 }
 
 // inject adds a fault for some requests. The fault's Times is the default.
@@ -74,9 +92,33 @@ func (c call) inject(fault testbroker.Fault, hit requests) (_ result, err error)
 		}
 		fault.Node = *hit.Node
 	}
+	if fault.Target, err = hit.target(); err != nil {
+		return nil, err
+	}
+	if err := fault.Check(); err != nil {
+		return nil, err
+	}
 
 	c.Faults().Add(fault)
 	return none{}, nil
+}
+
+// target refuses an empty name, which would aim the fault at everything.
+func (r requests) target() (testbroker.Target, error) {
+	target := testbroker.Target{Partition: r.Partition}
+	for _, field := range []struct {
+		name     string
+		from, to *string
+	}{{"topic", r.Topic, &target.Topic}, {"group", r.Group, &target.Group}, {"client_id", r.ClientID, &target.ClientID}} {
+		if field.from == nil {
+			continue
+		}
+		if *field.from == "" {
+			return target, testbroker.Invalidf("the field %s must not be empty", field.name)
+		}
+		*field.to = *field.from
+	}
+	return target, nil
 }
 
 type waitForFaults struct{}

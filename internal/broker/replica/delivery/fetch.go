@@ -26,8 +26,8 @@ type FetchRequest struct {
 	// MaxRecords, Strict and PieceSize are those of inflight.Claim, the first for all partitions.
 	MaxRecords, PieceSize int64
 	Strict                bool
-	// Forbidden returns an error if the client may not read a topic.
-	Forbidden func(topic [16]byte) error
+	// Forbidden returns an error if the client may not read a partition.
+	Forbidden func(PartitionID) error
 	// Pause and Resume are called before and after each wait.
 	Pause, Resume func()
 }
@@ -194,7 +194,7 @@ func (f *fetch) tooLittle() bool {
 
 // join gives a slot its share partition, and has that wake the request.
 func (f *fetch) join(x *slot) error {
-	err := f.Forbidden(x.id.Topic)
+	err := f.Forbidden(x.id)
 	if err == nil && (x.partition == nil || errors.Is(x.partition.ended(), errReload)) {
 		x.partition, err = f.session.service.join(f.session.key.group, x.id)
 	}
