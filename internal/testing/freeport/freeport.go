@@ -61,7 +61,7 @@ func (r *reservations) reserve(port int64) bool {
 // in this or another running process returns.
 func Addr() (string, error) {
 	for range number {
-		port := lowest + (int64(os.Getpid())*each+given.Add(1))%number
+		port := nthPort(os.Getpid(), given.Add(1))
 		addr := fmt.Sprintf("127.0.0.1:%d", port)
 		if port%each != 0 && blocks.reserve(port) && canListen(addr) && !acceptsConnections(addr) {
 			return addr, nil
@@ -69,6 +69,10 @@ func Addr() (string, error) {
 	}
 	return "", errors.New("freeport: every port is in use")
 }
+
+// nthPort returns a port for a process to try. Processes with consecutive ids begin in different blocks, and no two of 20,000 such
+// processes begin at the same port. So a client that is left over from one test does not reach the broker of a later one.
+func nthPort(pid int, n int64) int64 { return lowest + (int64(pid)*(each+1)+n)%number }
 
 func canListen(addr string) bool {
 	listener, err := net.Listen("tcp", addr)

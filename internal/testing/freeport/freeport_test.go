@@ -54,3 +54,14 @@ func TestAnotherProcessCannotTakeAGivenPort(t *testing.T) {
 		t.Errorf("the block of %s is reserved twice", addr)
 	}
 }
+
+func TestALaterProcessBeginsAtAnotherPort(t *testing.T) {
+	first := map[int64]int{}
+	for pid := os.Getpid(); pid < os.Getpid()+number; pid++ {
+		port := nthPort(pid, 1)
+		if earlier, isTaken := first[port]; isTaken {
+			t.Fatalf("the processes %d and %d both begin at port %d", earlier, pid, port)
+		}
+		first[port] = pid
+	}
+}
