@@ -2,7 +2,7 @@
 
 //go:build unix && !linux
 
-package child
+package procgroup
 
 import "syscall"
 

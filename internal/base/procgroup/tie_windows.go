@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package child
+package procgroup
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
 	"syscall"
 	"unsafe"
@@ -20,13 +19,13 @@ func attributes() *syscall.SysProcAttr {
 func tie(p *os.Process) (release func(), _ error) {
 	job, err := windows.CreateJobObject(nil, nil)
 	if err != nil {
-		return nil, fmt.Errorf("creating a job for Java: %w", err)
+		return nil, fmt.Errorf("creating a job for the program: %w", err)
 	}
 	release = func() { _ = windows.CloseHandle(job) }
 
 	if err := assign(job, p); err != nil {
 		release()
-		return nil, fmt.Errorf("putting Java into a job: %w", err)
+		return nil, fmt.Errorf("putting the program into a job: %w", err)
 	}
 	return release, nil
 }
@@ -48,8 +47,19 @@ func assign(job windows.Handle, p *os.Process) error {
 	return windows.AssignProcessToJobObject(job, process)
 }
 
-// terminate kills, because Java takes the only signal that can be sent to it alone as a request for a thread dump.
+// terminate kills, because Java takes the only signal that can be sent to a process alone as a request for a thread dump.
 func terminate(p *os.Process) error { return p.Kill() }
 
-// isPrivate relies on the access list of the user's temporary directory.
-func isPrivate(fs.FileInfo) bool { return true }
+// signalGroup leaves Ctrl-C to the console, which sends it to a command in the foreground. Windows has no other signals.
+func signalGroup(p *os.Process, sig os.Signal) error {
+	if sig == os.Interrupt {
+		return nil
+	}
+	return p.Kill()
+}
+
+// lendTerminal keeps the command in this process's group, because a new group ignores Ctrl-C.
+func lendTerminal(attributes *syscall.SysProcAttr) (takeBack func()) {
+	attributes.CreationFlags &^= windows.CREATE_NEW_PROCESS_GROUP
+	return func() {}
+}
