@@ -4,7 +4,7 @@
 // its data in memory by default, and can simulate faults.
 //
 //	func TestOrders(t *testing.T) {
-//		b := brokertest.Start(t)
+//		b := brokertest.Start(t, brokertest.ForApplication())
 //		client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
 //		...
 //		b.Fail(kmsg.Produce, kerr.NotEnoughReplicas, 2) // the next two
@@ -61,11 +61,21 @@ func Log(w io.Writer) Option { return func(o *options) { o.log = w } }
 // Port sets the clients' port on 127.0.0.1, instead of a free one. The other brokers of a cluster take the following ports.
 func Port(port int) Option { return func(o *options) { o.Port = port } }
 
+// RegistryPort sets the port of the first broker's schema registry on 127.0.0.1, instead of a free one. [With] runs the registry.
+func RegistryPort(port int) Option { return func(o *options) { o.RegistryPort = port } }
+
 // DiskSize limits each broker's disk in memory to so many bytes. By default, the disk has no limit.
 func DiskSize(bytes int64) Option { return func(o *options) { o.DiskBytes = bytes } }
 
+// ForApplication makes brokers behave as they do in the packages for other languages. It is the option for testing an application,
+// and stands for [FastDefaults], [ApplicationOnly] and [ReportOnFailure].
+func ForApplication() Option {
+	return func(o *options) { o.Fast, o.ApplicationOnly, o.reportOnFailure = true, true, true }
+}
+
 // FastDefaults gives brokers the defaults of `gregor test-broker`: groups, transactions and share groups work at the first
-// request, internal topics have one partition, and the broker's own waits are short. A cluster also starts faster.
+// request, internal topics have one partition, and the broker's own waits are short. A cluster also starts faster, and
+// replicates the topics that it creates automatically.
 func FastDefaults() Option { return func(o *options) { o.Fast = true } }
 
 // ApplicationOnly makes the faults of requests hit only your own clients. By default, they also hit the requests of other

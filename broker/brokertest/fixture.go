@@ -84,6 +84,39 @@ func (f fixture) WaitUntilConsumed(group, topic string) {
 	f.must(func(ctx context.Context) error { return f.core.WaitUntilConsumed(ctx, group, topic) })
 }
 
+// Offset is the position of a group in a partition. Committed and Lag are -1 if the group has committed nothing for the partition.
+type Offset struct {
+	Topic               string
+	Partition           int32
+	Committed, End, Lag int64
+}
+
+// Offsets returns the group's positions in the topics that it subscribes to or has offsets of, ordered by topic and partition.
+func (f fixture) Offsets(group string) (offsets []Offset) {
+	f.t.Helper()
+	f.must(func(ctx context.Context) error {
+		found, err := f.core.Offsets(ctx, group)
+		for _, o := range found {
+			offsets = append(offsets, Offset(o))
+		}
+		return err
+	})
+	return offsets
+}
+
+// DeleteTopic deletes a topic, and waits until no running broker knows the topic.
+func (f fixture) DeleteTopic(topic string) {
+	f.t.Helper()
+	f.must(func(ctx context.Context) error { return f.core.DeleteTopic(ctx, topic) })
+}
+
+// Reset prepares shared brokers for the next test. It ends all faults, empties the topics and moves the groups to their ends.
+// It keeps the topics, and the records of services such as the registry. It fails the test if a fault has hit no request.
+func (f fixture) Reset() {
+	f.t.Helper()
+	f.must(f.core.Reset)
+}
+
 // Expel removes all members from the group, and returns their number. They lose their partitions, and must join again.
 func (f fixture) Expel(group string) (members int) {
 	f.t.Helper()

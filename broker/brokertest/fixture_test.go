@@ -50,3 +50,20 @@ func TestFaultsHitHelpersWithoutTheOption(t *testing.T) {
 	b.Send("orders", kgo.StringRecord("a"))
 	b.WaitForFaults()
 }
+
+func TestASharedBrokerForAnApplication(t *testing.T) {
+	t.Parallel()
+	b := Start(t, ForApplication())
+	b.Drop(kmsg.Produce, -1) // It spares Send.
+	b.Send("orders", kgo.StringRecord("a"))
+	b.ClearFaults()
+	app := assert.Must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
+		kgo.DisableAutoCommit()))
+	defer app.Close()
+	b.WaitForGroup("billing", 1)
+
+	b.Reset()
+	assert.Equal(t, "the offsets", b.Offsets("billing"), []Offset{{Topic: "orders", Committed: 1, End: 1}})
+	b.DeleteTopic("orders")
+	b.Topic("orders", 1)
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/wait"
+	"gregor/internal/broker/node"
 )
 
 // helperID is the client id of the helpers.
@@ -38,11 +39,26 @@ var (
 type helperClient struct {
 	*kgo.Client
 	admin *kadm.Client
-	seeds []*Node
+	seeds []seed
+}
+
+// seed is a reachable node from one start to the next end.
+type seed struct {
+	*Node
+	services *node.Services
+}
+
+func (c *Cluster) seeds() (seeds []seed) {
+	for _, n := range c.nodes {
+		if p := n.running.Load(); p != nil && !n.paused() {
+			seeds = append(seeds, seed{n, p.handle})
+		}
+	}
+	return seeds
 }
 
 func (c *Cluster) newClient(more ...kgo.Opt) (*helperClient, error) {
-	seeds := c.reachable()
+	seeds := c.seeds()
 	if len(seeds) == 0 {
 		return nil, saw("no node responds")
 	}
@@ -179,7 +195,7 @@ func (c *Cluster) until(ctx context.Context, awaited string, attempt func(contex
 	defer discard()
 
 	return c.poll(ctx, awaited, func(ctx context.Context) (err error) {
-		if cl == nil || !slices.Equal(cl.seeds, c.reachable()) {
+		if cl == nil || !slices.Equal(cl.seeds, c.seeds()) {
 			discard()
 			if cl, err = c.newClient(); err != nil {
 				return err

@@ -22,6 +22,8 @@ type Config struct {
 	Members int
 	// Port is the clients' port at node 1, and further nodes take the following ports. With 0, each node gets a free port.
 	Port int
+	// RegistryPort is the port of the schema registry at node 1. With 0, it gets a free port, as it does at the other nodes.
+	RegistryPort int
 	// Dir holds the data on a real disk. If it is empty, the data is in memory.
 	Dir string
 	// DiskBytes is the size of each node's disk in memory. 0 is no limit.
@@ -33,7 +35,7 @@ type Config struct {
 	Rules     custom.Rules
 	Services  attached.Services
 	// Fast shortens the brokers' own waits and a cluster's first election, and has the coordinators ready when Start returns.
-	// It also keeps a filled disk full.
+	// It also keeps a filled disk full, and replicates the topics that a cluster creates automatically.
 	Fast bool
 	// ApplicationOnly keeps the faults of requests away from the nodes, their services and the helpers.
 	ApplicationOnly bool
@@ -51,6 +53,7 @@ type Cluster struct {
 	security *security // It is nil unless Config.Secure is set.
 	faults   *Faults
 	history  *history
+	idle     idleProducer
 }
 
 // InvalidError is the error of a call that cannot succeed, whatever the brokers do.
@@ -73,11 +76,19 @@ func New(cfg Config) (*Cluster, error) {
 	c := &Cluster{cfg: cfg, network: newNetwork(), history: newHistory()}
 	c.faults = &Faults{history: c.history}
 	for i := range max(cfg.Members, 1) {
-		addr, err := cfg.clientAddr(i)
+		addr, err := c.clientAddr(i)
 		if err != nil {
 			return nil, err
 		}
 		c.nodes = append(c.nodes, newNode(c, int32(i+1), addr))
+	}
+
+	if cfg.RegistryPort != 0 {
+		addr := loopback(cfg.RegistryPort)
+		if slices.Contains(c.Addrs(), addr) {
+			return nil, Invalidf("the registry and a broker cannot both have the port %d", cfg.RegistryPort)
+		}
+		c.nodes[0].serviceAddrs["registry"] = addr
 	}
 
 	var err error
@@ -90,18 +101,21 @@ func New(cfg Config) (*Cluster, error) {
 	return c, err
 }
 
-func (cfg Config) clientAddr(index int) (string, error) {
-	if cfg.Port == 0 {
-		return freeport.Addr()
+func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
+
+func (c *Cluster) clientAddr(index int) (string, error) {
+	if c.cfg.Port == 0 {
+		return c.freeAddr()
 	}
-	return fmt.Sprintf("127.0.0.1:%d", cfg.Port+index), nil
+	return loopback(c.cfg.Port + index), nil
 }
 
-// freeAddr returns a free address that is none of the clients' addresses, which may be fixed and not yet in use.
+// freeAddr returns a free address that is none of the fixed ones, which may not yet be in use.
 func (c *Cluster) freeAddr() (string, error) {
 	for {
 		addr, err := freeport.Addr()
-		if err != nil || !slices.Contains(c.Addrs(), addr) {
+		isFixed := slices.Contains(c.Addrs(), addr) || addr == loopback(c.cfg.RegistryPort)
+		if err != nil || !isFixed {
 			return addr, err
 		}
 	}
@@ -126,6 +140,9 @@ func (c *Cluster) configureMembers() error {
 		n.member = append(n.member, "controller.listener.names=CONTROLLER", "controller.quorum.voters="+strings.Join(voters, ","))
 		for _, topic := range internalTopicPrefixes {
 			n.member = append(n.member, fmt.Sprintf("%s.replication.factor=%d", topic, c.replicas()), topic+".num.partitions=3")
+		}
+		if c.cfg.Fast {
+			n.member = append(n.member, fmt.Sprintf("default.replication.factor=%d", c.replicas()))
 		}
 	}
 	return nil
@@ -174,6 +191,26 @@ func (c *Cluster) StartNodes(ctx context.Context, nodes []*Node) error {
 	return first
 }
 
+// Restart starts those of the nodes that are down, or stops and starts all of them if none is down. It returns when their replicas
+// are in sync.
+func (c *Cluster) Restart(ctx context.Context, nodes []*Node) error {
+	if down := slices.DeleteFunc(slices.Clone(nodes), (*Node).Running); len(down) > 0 {
+		nodes = down
+	}
+
+	err := Each(nodes, func(n *Node) error {
+		n.Resume()
+		return n.Stop()
+	})
+	if err != nil {
+		return err
+	}
+	if err := c.StartNodes(ctx, nodes); err != nil {
+		return err
+	}
+	return c.AwaitReachable(ctx)
+}
+
 // Each calls do for all nodes at the same time.
 func Each(nodes []*Node, do func(*Node) error) error {
 	errs := make([]error, len(nodes))
@@ -187,6 +224,7 @@ func Each(nodes []*Node, do func(*Node) error) error {
 
 // Close kills all nodes, because a cluster without a majority cannot stop in order, and frees their disks.
 func (c *Cluster) Close() {
+	c.idle.close()
 	for _, n := range c.nodes {
 		n.Resume()
 	}
@@ -211,6 +249,15 @@ func (c *Cluster) Node(id int32) (*Node, error) {
 	return c.nodes[id-1], nil
 }
 
+// NodeOrAll returns the node with the given id, or all nodes for nil.
+func (c *Cluster) NodeOrAll(id *int32) ([]*Node, error) {
+	if id == nil {
+		return c.nodes, nil
+	}
+	n, err := c.Node(*id)
+	return []*Node{n}, err
+}
+
 // Addrs returns the clients' addresses at all nodes, also at those that are down.
 func (c *Cluster) Addrs() (addrs []string) {
 	for _, n := range c.nodes {
@@ -218,6 +265,9 @@ func (c *Cluster) Addrs() (addrs []string) {
 	}
 	return addrs
 }
+
+// Seed returns the seed of power cuts.
+func (c *Cluster) Seed() uint64 { return c.cfg.Seed }
 
 // Faults returns the faults of requests.
 func (c *Cluster) Faults() *Faults { return c.faults }

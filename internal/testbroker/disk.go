@@ -171,7 +171,6 @@ func (d *disk) refuseLocked(op vfs.Op, pattern string) {
 
 // FreeDisk ends FillDisk.
 func (n *Node) FreeDisk() {
-	n.note("disk freed")
 	d := n.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -179,6 +178,9 @@ func (n *Node) FreeDisk() {
 		return
 	}
 
+	if d.unfill != nil {
+		n.note("disk freed")
+	}
 	d.files.Limit(d.roomLocked())
 	for _, lift := range d.unfill {
 		lift()

@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client/admin"
 	"gregor/internal/client/topics"
@@ -26,6 +28,15 @@ func (cl *helperClient) describeGroup(ctx context.Context, id string) (*admin.Gr
 		return g, err
 	}
 	return g, saw("there is no group %q; %s", id, listed("groups", ids))
+}
+
+// requireGroup is describeGroup for a helper that does not wait for the group.
+func (cl *helperClient) requireGroup(ctx context.Context, id string) (*admin.Group, error) {
+	g, err := cl.describeGroup(ctx, id)
+	if _, isMissing := errors.AsType[*observation](err); isMissing {
+		return nil, finalError{err}
+	}
+	return g, err
 }
 
 func (cl *helperClient) groupIDs(ctx context.Context) (ids []string, _ error) {
@@ -48,8 +59,46 @@ func (c *Cluster) WaitForGroup(ctx context.Context, id string, members int) erro
 		if err != nil {
 			return err
 		}
-		return checkAssigned(g, members)
+		if err := checkAssigned(g, members); err != nil || g.Type != admin.ClassicGroup || g.Protocol != "consumer" {
+			return err
+		}
+
+		described, err := (&kmsg.DescribeGroupsRequest{Groups: []string{id}}).RequestWith(ctx, cl)
+		if err != nil {
+			return err
+		}
+		if len(described.Groups) != 1 || described.Groups[0].State != "Stable" {
+			return saw("the group has begun to rebalance")
+		}
+		return checkHandedOver(g, described.Groups[0].Members)
 	})
+}
+
+// checkHandedOver notices the pause between the two rounds of a cooperative rebalance, in which a classic group is stable. The first
+// round has then taken partitions from members that joined with them, and has given these to nobody. It would be wrong to ask for an
+// owner of every partition, because an assignor may leave some out, and a member may learn of a new topic only minutes later.
+func checkHandedOver(g *admin.Group, members []kmsg.DescribeGroupsResponseGroupMember) error {
+	var owned, assigned kadm.TopicsSet
+	for _, m := range members {
+		var subscription kmsg.ConsumerMemberMetadata
+		var assignment kmsg.ConsumerMemberAssignment
+		// A member whose data cannot be read does not cooperate.
+		_, _ = subscription.ReadFrom(m.ProtocolMetadata), assignment.ReadFrom(m.MemberAssignment)
+		for _, t := range subscription.OwnedPartitions {
+			owned.Add(t.Topic, t.Partitions...)
+		}
+		for _, t := range assignment.Topics {
+			assigned.Add(t.Topic, t.Partitions...)
+		}
+	}
+
+	for _, p := range g.Partitions {
+		isRevoked := owned.Lookup(p.Topic, p.Partition) && !assigned.Lookup(p.Topic, p.Partition)
+		if isRevoked && !slices.Contains(g.Left, p.Topic) {
+			return saw("%s, but a cooperative rebalance has yet to give %s-%d its new owner", describeState(g), p.Topic, p.Partition)
+		}
+	}
+	return nil
 }
 
 func checkAssigned(g *admin.Group, members int) error {
@@ -137,15 +186,48 @@ func totalLag(partitions []admin.PartitionLag) string {
 	return fmt.Sprint(sum)
 }
 
+// Offset is the position of a group in a partition.
+type Offset struct {
+	Topic     string
+	Partition int32
+	// Committed is the offset of the group's next record, and End that of the log's next record. Committed and Lag are -1 if the
+	// group has committed nothing for the partition.
+	Committed, End, Lag int64
+}
+
+// Offsets returns a group's positions in the topics that it subscribes to or has offsets of, ordered by topic and partition.
+func (c *Cluster) Offsets(ctx context.Context, id string) (offsets []Offset, _ error) {
+	err := c.until(ctx, "the offsets of group "+id, func(ctx context.Context, cl *helperClient) error {
+		// A commit is acknowledged before its markers are written, and a test that has just committed must see its offsets.
+		if err := cl.checkNoTransactionEnds(ctx); err != nil {
+			return err
+		}
+		g, err := cl.requireGroup(ctx, id)
+		if err != nil {
+			return err
+		}
+
+		offsets = nil
+		for _, p := range g.Partitions {
+			if p.End < 0 {
+				return saw("the leader of %s-%d does not respond", p.Topic, p.Partition)
+			}
+			if p.Committed < 0 {
+				p.Lag = -1
+			}
+			offsets = append(offsets, Offset{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, End: p.End, Lag: p.Lag})
+		}
+		return nil
+	})
+	return offsets, err
+}
+
 // Expel removes all members from a group, as if their sessions had expired, and returns their number.
 func (c *Cluster) Expel(ctx context.Context, id string) (int, error) {
 	var g *admin.Group // A later attempt must not find the members that have joined again.
 	err := c.until(ctx, "the removal of the members of group "+id, func(ctx context.Context, cl *helperClient) error {
 		if g == nil {
-			found, err := cl.describeGroup(ctx, id)
-			if _, isMissing := errors.AsType[*observation](err); isMissing {
-				return finalError{err}
-			}
+			found, err := cl.requireGroup(ctx, id)
 			if err != nil {
 				return err
 			}

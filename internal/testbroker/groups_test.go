@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -154,4 +155,32 @@ func TestAGroupBeyondTheEndHasNotConsumed(t *testing.T) {
 
 	r.commit(0, 1)
 	r.ok(r.consumed(r.ctx))
+}
+
+func TestTheWaitForAGroupOutlastsACooperativeRebalance(t *testing.T) {
+	r := start(t, Config{})
+	r.ok(r.CreateTopic(r.ctx, r.ReplicatedTopic("invoices", 4, nil)))
+	revoking, goOn := make(chan struct{}), make(chan struct{})
+	release := sync.OnceFunc(func() { close(goOn) })
+	defer release()
+	hold := sync.OnceFunc(func() {
+		close(revoking)
+		<-goOn
+	})
+	opts := []kgo.Opt{
+		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("invoices"), kgo.Balancers(kgo.CooperativeStickyBalancer()),
+		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, revoked map[string][]int32) {
+			if len(revoked) > 0 {
+				hold()
+			}
+		}),
+	}
+	r.application(opts...)
+	r.ok(r.WaitForGroup(r.ctx, "billing", 1))
+	r.application(opts...)
+
+	<-revoking
+	r.timesOut("a cooperative rebalance has yet to give", func(ctx context.Context) error { return r.WaitForGroup(ctx, "billing", 2) })
+	release()
+	r.ok(r.WaitForGroup(r.ctx, "billing", 2))
 }

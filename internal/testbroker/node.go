@@ -40,6 +40,7 @@ type Node struct {
 // process is a node from one start to the next end.
 type process struct {
 	Runner
+	handle   *node.Services
 	services attached.Set
 	aborted  sync.Once
 	// The end closes ending, and begins when watch has closed watched. So it is not taken for a crash, and hides none.
@@ -137,12 +138,13 @@ func (n *Node) boot(ctx context.Context) (*process, error) {
 	}
 	broker := node.New(cfg)
 	faulty.image = broker.Image
-	p := &process{Runner: broker, services: linked.Attach(broker.Services()), ending: make(chan struct{}), watched: make(chan struct{})}
+	p := &process{Runner: broker, handle: broker.Services(), ending: make(chan struct{}), watched: make(chan struct{})}
+	p.services = linked.Attach(p.handle)
 	if err := broker.Start(ctx); err != nil {
 		p.abortServices()
 		return nil, err
 	}
-	if err := attached.Start(ctx, linked, p.services, broker.Services()); err != nil {
+	if err := attached.Start(ctx, linked, p.services, p.handle); err != nil {
 		broker.Kill()
 		p.abortServices()
 		return nil, err
@@ -238,12 +240,13 @@ func (n *Node) Stop() error {
 	return nil
 }
 
-// Kill ends the node as kill -9 would, unless it is down. All written data survives.
+// Kill ends the node as kill -9 would, unless it is down. All written data survives, and a pause ends.
 func (n *Node) Kill() {
 	n.life.Lock()
 	defer n.life.Unlock()
 	n.note("killed")
 	n.killLocked()
+	n.Resume() // The next process is not the one that was paused.
 }
 
 func (n *Node) killLocked() {
@@ -270,6 +273,7 @@ func (n *Node) CutPower() error {
 
 	n.killLocked() // A running node could reopen a file, and acknowledge what is not in the clone of its disk.
 	n.disk.cutPower()
+	n.Resume()
 	return nil
 }
 

@@ -8,9 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,69 +16,6 @@ import (
 
 	"gregor/internal/client/topics"
 )
-
-// ByKey is the partition of a record that goes to the hash of its key, as with Java's client, or to partition 0 without a key.
-const ByKey = -1
-
-// Bounds of franz-go for the size of a batch.
-const (
-	minBatchBytes = 512
-	maxBatchBytes = 96 << 20
-)
-
-// Produce writes records to a topic in their order, and sets their partitions and offsets. The broker creates a missing topic.
-func (c *Cluster) Produce(ctx context.Context, topic string, records []*kgo.Record) error {
-	began := time.Now()
-	var partitions, batchBytes int
-	err := c.until(ctx, "topic "+topic, func(ctx context.Context, cl *helperClient) error {
-		t, err := c.ensureTopic(ctx, cl, topic)
-		if err != nil {
-			return err
-		}
-		partitions = len(t.Partitions)
-		if batchBytes, err = strconv.Atoi(topics.Setting(ctx, cl.Client, topic, "max.message.bytes")); err != nil {
-			return saw("its settings are not known yet")
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	if err := address(records, topic, partitions); err != nil {
-		return err
-	}
-
-	producer, err := c.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(len(records)+1),
-		kgo.ProducerBatchMaxBytes(int32(min(max(batchBytes, minBatchBytes), maxBatchBytes))))
-	if err != nil {
-		return err
-	}
-	defer producer.Close()
-
-	err = topics.Produce(ctx, producer.Client, records)
-	if err != nil && ctx.Err() != nil {
-		return c.timeout("the acknowledgement of records for "+topic, began, errors.New("they may or may not have been written"))
-	}
-	return refused("write to topic "+topic, err)
-}
-
-// address sets the topic and the partition of each record.
-func address(records []*kgo.Record, topic string, partitions int) error {
-	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
-	for _, r := range records {
-		r.Topic = topic
-		switch {
-		case r.Partition == ByKey && r.Key == nil:
-			r.Partition = 0
-		case r.Partition == ByKey:
-			r.Partition = int32(byKey.Partition(r, partitions))
-		case r.Partition < 0 || int(r.Partition) >= partitions:
-			return noSuchPartition(topic, r.Partition, partitions)
-		}
-	}
-	return nil
-}
 
 // reading collects the committed records of a topic over several attempts.
 type reading struct {
@@ -122,14 +57,18 @@ func (cl *helperClient) openTransactions(ctx context.Context, topic string) ([]s
 	if err != nil || len(held) == 0 {
 		return nil, err
 	}
-	ending, err := cl.admin.ListTransactions(ctx, nil, []string{"PrepareCommit", "PrepareAbort"})
-	if err != nil {
+	if err := cl.checkNoTransactionEnds(ctx); err != nil {
 		return nil, err
 	}
-	if len(ending) > 0 {
-		return nil, saw("the transactions %q are ending", ending.TransactionalIDs())
-	}
 	return cl.heldPartitions(ctx, topic) // A transaction may have ended since the first look.
+}
+
+func (cl *helperClient) checkNoTransactionEnds(ctx context.Context) error {
+	ending, err := cl.admin.ListTransactions(ctx, nil, []string{"PrepareCommit", "PrepareAbort"})
+	if err != nil || len(ending) == 0 {
+		return err
+	}
+	return saw("the transactions %q are ending", ending.TransactionalIDs())
 }
 
 func (cl *helperClient) heldPartitions(ctx context.Context, topic string) (held []string, _ error) {

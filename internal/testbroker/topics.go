@@ -9,11 +9,15 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node"
 	"gregor/internal/client"
 	"gregor/internal/client/topics"
+	"gregor/internal/protocol/internaltopic"
 )
 
 // Topic describes a topic to create.
@@ -172,17 +176,107 @@ func (cl *helperClient) requireTopic(ctx context.Context, topic string) (*kmsg.M
 }
 
 // ensureTopic is describeTopic that has the broker create a missing topic, as a producer would.
-func (c *Cluster) ensureTopic(ctx context.Context, cl *helperClient, topic string) (*kmsg.MetadataResponseTopic, error) {
-	t, missing := cl.describeTopic(ctx, topic)
+func (cl *helperClient) ensureTopic(ctx context.Context, topic string) error {
+	_, missing := cl.describeTopic(ctx, topic)
 	if _, isMissing := errors.AsType[missingTopic](missing); !isMissing {
-		return t, missing
+		return missing
 	}
-	if runner := cl.seeds[0].Runner(); runner != nil && !runner.Services().Settings().Broker().Creation.Auto {
-		return nil, finalError{fmt.Errorf("%w, and auto.create.topics.enable is false", missing)}
+	if !cl.seeds[0].services.Settings().Broker().Creation.Auto {
+		return finalError{fmt.Errorf("%w, and auto.create.topics.enable is false", missing)}
 	}
 
 	if _, err := topics.Describe(ctx, cl.Client, topic, true); err != nil && !kerr.IsRetriable(err) {
-		return nil, finalUnlessRetriable(err)
+		return finalUnlessRetriable(err)
 	}
-	return nil, missing
+	return missing
+}
+
+// topicView is what a node knows of a topic.
+type topicView struct {
+	id              [16]byte
+	partitions      int
+	batchBytes      int32
+	ownPolicy       string // It is "" if the topic has the broker's cleanup.policy.
+	isOnlyCompacted bool
+}
+
+// viewOf reads a node's memory, which costs far less than a request. It returns false if the node knows no such topic.
+func viewOf(n *node.Services, topic string) (topicView, bool) {
+	image := n.Image()
+	t := image.Topic(topic)
+	if t == nil {
+		return topicView{}, false
+	}
+	own := image.Settings(meta.TopicResource, topic).Map()
+	settings := n.Settings().Broker().Topic(topic, own)
+	return topicView{
+		id: t.ID, partitions: t.Len(), batchBytes: settings.MaxMessageBytes,
+		ownPolicy: own[cleanupPolicy], isOnlyCompacted: settings.Compact && !settings.Delete,
+	}, true
+}
+
+// viewTopic returns an observation unless all reachable nodes know the topic alike.
+func (c *Cluster) viewTopic(topic string) (first topicView, _ error) {
+	seeds := c.seeds()
+	if len(seeds) == 0 {
+		return first, saw("no node responds")
+	}
+	for i, s := range seeds {
+		view, isKnown := viewOf(s.services, topic)
+		if i == 0 {
+			first = view
+		}
+		if !isKnown || view.id != first.id || view.partitions != first.partitions || view.ownPolicy != first.ownPolicy {
+			return first, saw("node %d does not know its latest state", s.id)
+		}
+	}
+	return first, nil
+}
+
+// DeleteTopic returns when no reachable node knows the topic. A running client may have the broker create another of that name.
+func (c *Cluster) DeleteTopic(ctx context.Context, topic string) error {
+	if internaltopic.Is(topic) {
+		return Invalidf("the brokers need the internal topic %s", topic)
+	}
+
+	var id *kadm.TopicID
+	isDeleted := false
+	return c.until(ctx, "the deletion of topic "+topic, func(ctx context.Context, cl *helperClient) error {
+		if id == nil {
+			t, err := cl.requireTopic(ctx, topic)
+			if err != nil {
+				return err
+			}
+			id = (*kadm.TopicID)(&t.TopicID)
+		}
+		if !isDeleted {
+			if err := cl.deleteTopic(ctx, *id); err != nil {
+				return finalUnlessRetriable(refused("delete topic "+topic, err))
+			}
+			isDeleted = true
+		}
+
+		for _, s := range cl.seeds {
+			if view, _ := viewOf(s.services, topic); view.id == *id {
+				return saw("node %d still knows it", s.id)
+			}
+		}
+		return nil
+	})
+}
+
+// deleteTopic names the topic by its id, so that a repeated request cannot delete a new topic.
+func (cl *helperClient) deleteTopic(ctx context.Context, id kadm.TopicID) error {
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		if t.ErrorCode != 0 && t.ErrorCode != kerr.UnknownTopicID.Code {
+			return client.CodeError(t.ErrorCode, t.ErrorMessage)
+		}
+	}
+	return nil
 }

@@ -5,7 +5,6 @@ package control
 import (
 	"context"
 	"math"
-	"slices"
 
 	"gregor/internal/testbroker"
 )
@@ -15,82 +14,55 @@ type someNodes struct {
 	Node *int32 `json:"node"`
 }
 
-func (c call) nodes(id *int32) ([]*testbroker.Node, error) {
-	if id == nil {
-		return c.Nodes(), nil
-	}
-	n, err := c.Node(*id)
-	return []*testbroker.Node{n}, err
-}
-
 // onNodes calls do for one node or for all, at the same time.
 func (c call) onNodes(id *int32, do func(*testbroker.Node) error) (result, error) {
-	nodes, err := c.nodes(id)
+	nodes, err := c.NodeOrAll(id)
 	if err != nil {
 		return nil, err
 	}
 	return none{}, testbroker.Each(nodes, do)
 }
 
+// infallible adapts a method of a node to onNodes.
+func infallible(do func(*testbroker.Node)) func(*testbroker.Node) error {
+	return func(n *testbroker.Node) error {
+		do(n)
+		return nil
+	}
+}
+
 type kill someNodes
 
 func (a *kill) run(_ context.Context, c call) (result, error) {
-	return c.onNodes(a.Node, func(n *testbroker.Node) error {
-		n.Kill()
-		n.Resume() // The next process is not the one that was paused.
-		return nil
-	})
+	return c.onNodes(a.Node, infallible((*testbroker.Node).Kill))
 }
 
 type cutPower someNodes
 
 func (a *cutPower) run(_ context.Context, c call) (result, error) {
-	return c.onNodes(a.Node, func(n *testbroker.Node) error {
-		defer n.Resume()
-		return n.CutPower()
-	})
+	return c.onNodes(a.Node, (*testbroker.Node).CutPower)
 }
 
 type restart someNodes
 
 func (a *restart) run(ctx context.Context, c call) (result, error) {
-	nodes, err := c.nodes(a.Node)
+	nodes, err := c.NodeOrAll(a.Node)
 	if err != nil {
 		return nil, err
 	}
-	if down := slices.DeleteFunc(slices.Clone(nodes), (*testbroker.Node).Running); len(down) > 0 {
-		nodes = down
-	}
-
-	err = testbroker.Each(nodes, func(n *testbroker.Node) error {
-		n.Resume()
-		return n.Stop()
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := c.StartNodes(ctx, nodes); err != nil {
-		return nil, err
-	}
-	return none{}, c.AwaitReachable(ctx)
+	return none{}, c.Restart(ctx, nodes)
 }
 
 type fillDisk someNodes
 
 func (a *fillDisk) run(_ context.Context, c call) (result, error) {
-	return c.onNodes(a.Node, func(n *testbroker.Node) error {
-		n.FillDisk()
-		return nil
-	})
+	return c.onNodes(a.Node, infallible((*testbroker.Node).FillDisk))
 }
 
 type freeDisk someNodes
 
 func (a *freeDisk) run(_ context.Context, c call) (result, error) {
-	return c.onNodes(a.Node, func(n *testbroker.Node) error {
-		n.FreeDisk()
-		return nil
-	})
+	return c.onNodes(a.Node, infallible((*testbroker.Node).FreeDisk))
 }
 
 type pause struct {
@@ -104,10 +76,7 @@ func (a *pause) run(_ context.Context, c call) (result, error) {
 type resume someNodes
 
 func (a *resume) run(_ context.Context, c call) (result, error) {
-	return c.onNodes(a.Node, func(n *testbroker.Node) error {
-		n.Resume()
-		return nil
-	})
+	return c.onNodes(a.Node, infallible((*testbroker.Node).Resume))
 }
 
 type leaderResult struct {

@@ -29,6 +29,14 @@ func (a *createTopic) run(ctx context.Context, c call) (result, error) {
 	return none{}, c.AwaitTopic(ctx, a.Topic)
 }
 
+type deleteTopic struct {
+	Topic string `json:"topic" required:""`
+}
+
+func (a *deleteTopic) run(ctx context.Context, c call) (result, error) {
+	return none{}, c.DeleteTopic(ctx, a.Topic)
+}
+
 type produce struct {
 	Topic   string      `json:"topic" required:""`
 	Records []newRecord `json:"records" required:""`
@@ -88,8 +96,12 @@ func (a *produce) run(ctx context.Context, c call) (_ result, err error) {
 			return nil, err
 		}
 	}
+	records = append(records, c.request.packed...)
 	if err := c.Produce(ctx, a.Topic, records); err != nil {
 		return nil, err
+	}
+	if c.request.packedBytes != nil {
+		return packPositions(records), nil
 	}
 
 	positions := make([]position, len(records))
@@ -112,7 +124,10 @@ type storedRecord struct {
 	Headers     []recordHeader `json:"headers"`
 }
 
-func resultOfRecords(records []*kgo.Record, err error) (result, error) {
+func (c call) resultOfRecords(records []*kgo.Record, err error) (result, error) {
+	if c.request.packedBytes != nil {
+		return packRecords(records), err
+	}
 	stored := make([]storedRecord, len(records))
 	for i, r := range records {
 		headers := make([]recordHeader, len(r.Headers))
@@ -131,7 +146,7 @@ type readRecords struct {
 }
 
 func (a *readRecords) run(ctx context.Context, c call) (result, error) {
-	return resultOfRecords(c.Records(ctx, a.Topic))
+	return c.resultOfRecords(c.Records(ctx, a.Topic))
 }
 
 type waitForRecords struct {
@@ -144,5 +159,5 @@ func (a *waitForRecords) run(ctx context.Context, c call) (result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return resultOfRecords(c.WaitForRecords(ctx, a.Topic, count))
+	return c.resultOfRecords(c.WaitForRecords(ctx, a.Topic, count))
 }

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/internal/base/typo"
 	"gregor/internal/config"
 	"gregor/internal/testbroker"
@@ -26,6 +28,9 @@ type request struct {
 	command string
 	timeout time.Duration // 0 stands for the session's default.
 	action  action
+	// packedBytes is the size of the packed records after the line. It is nil if the command uses JSON for its records.
+	packedBytes *int64
+	packed      []*kgo.Record
 }
 
 // action is a struct with the fields of one command. A field with the tag `required:""` must not be absent or empty.
@@ -36,6 +41,7 @@ type action interface {
 // call is what a command works with.
 type call struct {
 	session *session
+	request request
 	*testbroker.Cluster
 }
 
@@ -49,12 +55,13 @@ func (none) isResult() {}
 
 // header has the fields of all commands.
 type header struct {
-	ID        *int64  `json:"id" required:""`
-	Command   string  `json:"command" required:""`
-	TimeoutMs *millis `json:"timeout_ms"`
+	ID          *int64  `json:"id" required:""`
+	PackedBytes *int64  `json:"packed_bytes"`
+	Command     string  `json:"command" required:""`
+	TimeoutMs   *millis `json:"timeout_ms"`
 }
 
-// parseRequest sets the request's id, if there is one, even when it returns an error.
+// parseRequest sets the request's id and packedBytes, if it has them, even when it returns an error.
 func parseRequest(line []byte) (request, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(line, &fields); err != nil || fields == nil {
@@ -62,7 +69,7 @@ func parseRequest(line []byte) (request, error) {
 	}
 	var h header
 	err := takeFields(fields, &h)
-	req := request{id: h.ID, command: h.Command, timeout: h.TimeoutMs.or(0)}
+	req := request{id: h.ID, command: h.Command, timeout: h.TimeoutMs.or(0), packedBytes: h.PackedBytes}
 	if err != nil {
 		return req, testbroker.Invalidf("%v", err)
 	}

@@ -7,6 +7,7 @@ package control
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -47,7 +48,8 @@ type session struct {
 	endCommands context.CancelCauseFunc
 	end         context.CancelFunc
 
-	writing sync.Mutex // It is held while a response is written.
+	writing sync.Mutex // It guards out, and is held while a response is written.
+	out     *bufio.Writer
 
 	// starting is held by start, so that two of them take turns and the end of the session finds the brokers.
 	starting sync.Mutex
@@ -65,6 +67,7 @@ func Serve(ctx context.Context, cfg Config) error {
 func (s *session) run(ctx context.Context) error {
 	ctx, s.end = context.WithCancel(ctx)
 	defer s.end()
+	s.out = bufio.NewWriter(s.cfg.Out)
 	s.alive, s.endCommands = context.WithCancelCause(ctx)
 	defer s.closeBrokers()
 
@@ -124,7 +127,7 @@ func (s *session) read(ctx context.Context) error {
 			continue
 		}
 
-		req, err := parseRequest(line)
+		req, err := readRequest(line, in)
 		if err != nil {
 			go s.respond(req.id, nil, err)
 			continue
@@ -165,8 +168,12 @@ func readLine(in *bufio.Reader) (line []byte, _ error) {
 // serve runs one command once after is closed, and responds.
 func (s *session) serve(ctx context.Context, req request, after <-chan struct{}) {
 	if req.command == "stop" {
+		var unused error
+		if c, _ := s.state(); c != nil {
+			unused = c.Faults().Finish()
+		}
 		s.closeBrokers() // The ports are free when the response arrives.
-		s.respond(req.id, none{}, s.crashed())
+		s.respond(req.id, none{}, cmp.Or(s.crashed(), unused))
 		s.end()
 		return
 	}
@@ -203,7 +210,7 @@ func (s *session) runInTime(ctx context.Context, req request) (result, error) {
 	}
 	done := make(chan outcome, 1)
 	go func() {
-		result, err := req.action.run(limited, call{s, cluster})
+		result, err := req.action.run(limited, call{s, req, cluster})
 		done <- outcome{result, err}
 	}()
 	select {
@@ -237,9 +244,10 @@ func (s *session) crashed() error {
 }
 
 type response struct {
-	ID     *int64   `json:"id"`
-	Result result   `json:"result,omitempty"`
-	Error  *failure `json:"error,omitempty"`
+	ID          *int64   `json:"id"`
+	Result      result   `json:"result,omitempty"`
+	Error       *failure `json:"error,omitempty"`
+	PackedBytes *int     `json:"packed_bytes,omitempty"`
 }
 
 type failure struct {
@@ -249,15 +257,21 @@ type failure struct {
 
 func (s *session) respond(id *int64, result result, err error) {
 	resp := response{ID: id, Result: result}
+	var packed []byte
 	if err != nil {
 		resp = response{ID: id, Error: &failure{kindOf(err), err.Error()}}
+	} else if r, ok := result.(packedResult); ok {
+		packed = r.packed
+		resp.PackedBytes = new(len(packed))
 	}
 
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	out := json.NewEncoder(s.cfg.Out)
+	out := json.NewEncoder(s.out)
 	out.SetEscapeHTML(false)
-	if err := out.Encode(resp); err != nil {
+	_ = out.Encode(resp) // Flush repeats the error of a write.
+	_, _ = s.out.Write(packed)
+	if err := s.out.Flush(); err != nil {
 		s.end() // Nobody is left to use the brokers.
 	}
 }
@@ -266,9 +280,12 @@ func kindOf(err error) string {
 	_, isCrash := errors.AsType[crashError](err)
 	_, isInvalid := errors.AsType[*testbroker.InvalidError](err)
 	_, isTimeout := errors.AsType[*testbroker.TimeoutError](err)
+	_, isUnused := errors.AsType[*testbroker.UnusedFaultError](err)
 	switch {
 	case isCrash:
 		return "crashed"
+	case isUnused:
+		return "unused_fault"
 	case isInvalid:
 		return "invalid"
 	case isTimeout || errors.Is(err, context.DeadlineExceeded):

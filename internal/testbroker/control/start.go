@@ -18,19 +18,22 @@ import (
 )
 
 const (
-	maxNodes         = 9
-	defaultDiskBytes = 256 << 20
+	maxNodes = 9
+	// DefaultDiskBytes is the size of a node's disk unless the options give another.
+	DefaultDiskBytes = 256 << 20
 	// minDiskBytes leaves room for records beside a node's reserves.
 	minDiskBytes = 32 << 20
 	// maxDefaultSeed keeps a seed exact in JavaScript.
 	maxDefaultSeed = 1 << 53
 )
 
-type start struct {
+// Options are the fields of the command start. The flags of `gregor test-broker -- COMMAND` have the same meaning and limits.
+type Options struct {
 	Nodes            *int     `json:"nodes"`
 	Settings         settings `json:"settings"`
 	Port             *int     `json:"port"`
 	Registry         bool     `json:"registry"`
+	RegistryPort     *int     `json:"registry_port"`
 	Secure           bool     `json:"secure"`
 	Seed             *uint64  `json:"seed"`
 	DiskBytes        *int64   `json:"disk_bytes"`
@@ -51,7 +54,7 @@ type nodeAddress struct {
 	Address string `json:"address"`
 }
 
-func (a *start) run(ctx context.Context, c call) (result, error) {
+func (a *Options) run(ctx context.Context, c call) (result, error) {
 	s := c.session
 	s.starting.Lock()
 	defer s.starting.Unlock()
@@ -59,23 +62,15 @@ func (a *start) run(ctx context.Context, c call) (result, error) {
 		return nil, testbroker.Invalidf("the brokers have already started; start another process for other brokers")
 	}
 
-	cfg, err := a.config(s)
+	cluster, err := a.Start(ctx, s.cfg, s.noteCrash)
 	if err != nil {
-		return nil, err
-	}
-	cluster, err := testbroker.New(cfg)
-	if err != nil {
-		return nil, err
-	}
-	if err := cluster.Start(ctx); err != nil {
-		cluster.Close()
 		return nil, err
 	}
 	s.mu.Lock()
 	s.cluster, s.timeout = cluster, a.DefaultTimeoutMs.or(defaultTimeout)
 	s.mu.Unlock()
 
-	r := startResult{BootstrapServers: strings.Join(cluster.Addrs(), ","), Seed: cfg.Seed, Version: s.cfg.Version}
+	r := startResult{BootstrapServers: strings.Join(cluster.Addrs(), ","), Seed: cluster.Seed(), Version: s.cfg.Version}
 	for _, n := range cluster.Nodes() {
 		r.Nodes = append(r.Nodes, nodeAddress{n.ID(), n.Addr()})
 	}
@@ -85,17 +80,37 @@ func (a *start) run(ctx context.Context, c call) (result, error) {
 	return r, nil
 }
 
-func (a *start) config(s *session) (cfg testbroker.Config, err error) {
+// Start returns running brokers, which the caller must close. crashed is called if one of them fails by itself.
+func (a *Options) Start(ctx context.Context, program Config, crashed func(error)) (*testbroker.Cluster, error) {
+	cfg, err := a.config(program)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Crashed = crashed
+	cluster, err := testbroker.New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := cluster.Start(ctx); err != nil {
+		cluster.Close()
+		return nil, err
+	}
+	return cluster, nil
+}
+
+func (a *Options) config(program Config) (cfg testbroker.Config, err error) {
 	cfg = testbroker.Config{
 		Secure: a.Secure, Seed: rand.Uint64N(maxDefaultSeed), Fast: true, ApplicationOnly: true,
-		Log:     func(node int32, line []byte) { fmt.Fprintf(s.cfg.Log, "node=%d %s", node, line) },
-		Crashed: s.noteCrash,
+		Log: func(node int32, line []byte) { fmt.Fprintf(program.Log, "node=%d %s", node, line) },
 	}
 	if a.Seed != nil {
 		cfg.Seed = *a.Seed
 	}
-	if a.Registry {
-		cfg.Services = s.cfg.Registry
+	if cfg.RegistryPort, err = within("registry_port", a.RegistryPort, 0, 0, math.MaxUint16); err != nil {
+		return cfg, err
+	}
+	if a.hasRegistry() {
+		cfg.Services = program.Registry
 	}
 
 	nodes, err := within("nodes", a.Nodes, 1, 1, maxNodes)
@@ -108,7 +123,7 @@ func (a *start) config(s *session) (cfg testbroker.Config, err error) {
 	if cfg.Port, err = within("port", a.Port, 0, 0, math.MaxUint16-(nodes-1)); err != nil {
 		return cfg, err
 	}
-	if cfg.DiskBytes, err = within("disk_bytes", a.DiskBytes, defaultDiskBytes, minDiskBytes, math.MaxInt64); err != nil {
+	if cfg.DiskBytes, err = within("disk_bytes", a.DiskBytes, DefaultDiskBytes, minDiskBytes, math.MaxInt64); err != nil {
 		return cfg, err
 	}
 
@@ -121,6 +136,8 @@ func (a *start) config(s *session) (cfg testbroker.Config, err error) {
 	return cfg, nil
 }
 
+func (a *Options) hasRegistry() bool { return a.Registry || a.RegistryPort != nil }
+
 // ownSettings decide where the nodes listen and who they are. The test broker needs its own values of them.
 var ownSettings = []string{
 	"listeners", "advertised.listeners", "controller.listener.names", "inter.broker.listener.name", "listener.security.protocol.map",
@@ -129,12 +146,12 @@ var ownSettings = []string{
 }
 
 // checkSetting refuses an unknown name, of which a server only warns: nobody reads the log of a test that passes.
-func (a *start) checkSetting(name string) error {
+func (a *Options) checkSetting(name string) error {
 	isOfRegistry := strings.HasPrefix(name, "registry.") || strings.HasPrefix(name, "gregor.registry.")
 	switch {
 	case slices.Contains(ownSettings, name):
 		return testbroker.Invalidf("the test broker sets %s itself; choose a port, nodes, security or a registry with the options of start", name)
-	case isOfRegistry && !a.Registry:
+	case isOfRegistry && !a.hasRegistry():
 		return testbroker.Invalidf("the setting %s needs the option registry", name)
 	case isOfRegistry, strings.HasPrefix(name, "config.providers."), config.Brokers.Lookup(config.WithoutListener(name)) != nil:
 		return nil
