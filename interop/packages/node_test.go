@@ -39,7 +39,7 @@ func TestNode(t *testing.T) {
 	example := guideBlocks(t, "Node.js", "js")[0]
 	_, firstTest, _ := strings.Cut(example, "\ntest(")
 	example += replaced(t, "\ntest("+firstTest, "a lost response bills once", "a failed invoice is tried again",
-		`loseResponse("Produce")`, `fail("Produce", "TOPIC_AUTHORIZATION_FAILED")`)
+		`loseResponse("Produce"`, `fail("Produce", "TOPIC_AUTHORIZATION_FAILED"`)
 	for _, runner := range []struct{ name, module, command, passed, failed string }{
 		{"node", "node:test", "node", " pass 2", " fail 2"},
 		{"vitest", "vitest", "../node_modules/.bin/vitest run --no-cache --testTimeout 120000", "Tests +2 passed", "Tests +2 failed"},
@@ -57,6 +57,9 @@ func TestNode(t *testing.T) {
 			p.passes(t, runner.command+" "+file, runner.passed)
 			p.with("FAULTY=1").fails(t, runner.command+" "+file, runner.failed, reports,
 				`(?s)bills once.*\+ +['"]order-7['"],.*tried again.*\+ \[\]`)
+
+			p.write(t, file, replaced(t, source, `loseResponse("Produce"`, `loseResponse("DeleteRecords"`))
+			p.fails(t, runner.command+" "+file, "hit no request.*DeleteRecords")
 		})
 	}
 

@@ -21,7 +21,7 @@ func TestEverySystemGetsItsProgram(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, "")
 	fixture.Check(t, os.Mkdir(p.path("gregor"), 0o755))
-	p.add(t, "CHANGELOG.md LICENSE packages release", "gregor")
+	p.add(t, ".ci CHANGELOG.md LICENSE packages release", "gregor")
 	for script, text := range map[string]string{
 		"compile": `printf '#!/bin/sh\necho program for %s/%s' "$1" "$2" >"$3"; chmod 755 "$3"`,
 		"notices": `echo notices`,
@@ -37,6 +37,7 @@ func TestEverySystemGetsItsProgram(t *testing.T) {
 
 	jars := p.packages() + "/maven/gregor/gregor-kafka/" + release.Version + "/*"
 	p.passes(t, "javac -sourcepath . -cp '"+jars+"' Start.java")
+	p.passes(t, "echo {} >package.json; npm install --save-dev ../gregor/dist/packages/node/gregor-kafka-{,platforms-}"+release.Version+".tgz")
 	for _, system := range []struct{ target, pip, npm, java string }{
 		{"linux/amd64", "manylinux2014_x86_64", "linux x64", "Linux:amd64"},
 		{"linux/arm64", "musllinux_1_1_aarch64", "linux arm64", "Linux:aarch64"},
@@ -50,13 +51,14 @@ func TestEverySystemGetsItsProgram(t *testing.T) {
 			p.passes(t, fmt.Sprintf(`rm -rf site; python3 -m pip install --no-index --find-links %s/python --platform %s \
 				--only-binary :all: --target site gregor-kafka; site/gregor_kafka/bin/gregor*`, p.packages(), system.pip), want)
 
-			// The reference tells a team with several systems to make all their packages optional.
+			// The reference tells a team with several systems to take the package of all platforms. One lock file must serve them all.
 			npmOS, npmCPU, _ := strings.Cut(system.npm, " ")
-			p.passes(t, fmt.Sprintf(`rm -rf node_modules package-lock.json; echo {} >package.json
-				npm install --save-optional --os %s --cpu %s %s/node/*.tgz
+			p.passes(t, fmt.Sprintf(`npm ci --os %s --cpu %s
 				node --import 'data:text/javascript,Object.defineProperties(process, {platform: {value: "%[1]s"}, arch: {value: "%[2]s"}})' \
 					node_modules/.bin/gregor
-				echo $(ls node_modules | wc -l) packages`, npmOS, npmCPU, p.packages()), want, "(?m)^2 packages")
+				echo $(ls node_modules | wc -l) packages
+				npm ci --omit=dev --os %[1]s --cpu %[2]s; echo $(ls node_modules | wc -l) in production`, npmOS, npmCPU),
+				want, "(?m)^3 packages", "(?m)^0 in production")
 
 			// The start fails, but only after the JVM has unpacked the program.
 			name, arch, _ := strings.Cut(system.java, ":")

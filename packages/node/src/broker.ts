@@ -11,6 +11,7 @@ export interface Options {
   settings?: Settings;
   port?: number;
   registry?: boolean;
+  registryPort?: number;
   secure?: boolean;
   seed?: number;
   diskBytes?: number;
@@ -22,10 +23,24 @@ export interface WaitOptions {
   timeoutMs?: number;
 }
 
-/** A fault hits `times` requests, or all with -1. `node` limits it to one node. */
+/** A fault hits `times` requests, or all with -1. The other options aim it, and a request must fit all of them. */
 export interface FaultOptions {
   times?: number;
   node?: number;
+  topic?: string;
+  /** A partition of `topic`. */
+  partition?: number;
+  group?: string;
+  clientId?: string;
+}
+
+/** A group's position in a partition. `committed` and `lag` are null if the group has committed nothing there. */
+export interface GroupOffset {
+  topic: string;
+  partition: number;
+  committed: number | null;
+  end: number;
+  lag: number | null;
 }
 
 /** The login of a user of a secured broker. Both sets of properties include the broker's address. */
@@ -77,7 +92,7 @@ export class Gregor {
     }
   }
 
-  /** Ends the broker, and fails if it had crashed. */
+  /** Ends the broker, and fails if it had crashed or a fault has hit no request. */
   async close(): Promise<void> {
     await this.#process.stop();
   }
@@ -95,6 +110,11 @@ export class Gregor {
     }
   }
 
+  /** Ends all faults, empties the topics and moves the groups to their ends. It then fails if a fault had hit no request. */
+  async reset(): Promise<void> {
+    await this.#call("reset", {});
+  }
+
   /** Returns a login for a secured broker. `admin` may do everything, and other users need ACLs. */
   async user(name = "admin"): Promise<User> {
     return this.#call<User>("user", { name });
@@ -103,6 +123,11 @@ export class Gregor {
   /** Creates a topic, by default with one partition. */
   async createTopic(topic: string, options?: { partitions?: number; settings?: Settings }): Promise<void> {
     await this.#call("create_topic", { topic }, options);
+  }
+
+  /** Deletes a topic. */
+  async deleteTopic(topic: string): Promise<void> {
+    await this.#call("delete_topic", { topic });
   }
 
   /** Writes records, or plain values, in their order. It creates the topic if it is missing. */
@@ -130,6 +155,11 @@ export class Gregor {
     await this.#call("wait_until_consumed", { group, topic }, options);
   }
 
+  /** Returns the group's positions, ordered by topic and partition. */
+  async offsets(group: string): Promise<GroupOffset[]> {
+    return (await this.#call<{ offsets: GroupOffset[] }>("offsets", { group })).offsets;
+  }
+
   /** Responds to the application's next request of a type, such as `Produce`, with an error. */
   async fail(request: string, error: string, options?: FaultOptions): Promise<void> {
     await this.#call("fail", { request, error }, options);
@@ -155,7 +185,12 @@ export class Gregor {
     await this.#call("wait_for_faults", {}, options);
   }
 
-  /** Ends all faults of requests. */
+  /** Ends the faults that have hit no request, and fails if there was one. Call it after each test that shares a broker. */
+  async checkFaults(): Promise<void> {
+    await this.#call("check_faults", {});
+  }
+
+  /** Ends all faults of requests, which then need not have hit. */
   async clearFaults(): Promise<void> {
     await this.#call("clear_faults", {});
   }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/** A command was wrong (`invalid`), ran out of time (`timeout`), was refused (`failed`), or the broker has `crashed`. */
-export type ErrorKind = "invalid" | "timeout" | "failed" | "crashed";
+/**
+ * A command was wrong (`invalid`), ran out of time (`timeout`) or was refused (`failed`), the broker has `crashed`,
+ * or a fault has hit no request (`unused_fault`).
+ */
+export type ErrorKind = "invalid" | "timeout" | "failed" | "crashed" | "unused_fault";
 
 export class GregorError extends Error {
   override readonly name = "GregorError";

@@ -3,11 +3,14 @@ import { types } from "node:util";
 
 import { Gregor, type Options } from "./broker.js";
 
-export { type FaultOptions, Gregor, type Options, type Settings, type User, type WaitOptions } from "./broker.js";
+export { type FaultOptions, Gregor, type GroupOffset, type Options, type Settings, type User, type WaitOptions } from "./broker.js";
 export { type ErrorKind, GregorError } from "./error.js";
 export type { Data, NewRecord, Position, StoredRecord } from "./records.js";
 
-/** Runs a test with a broker of its own. If the test fails, its error also contains the broker's report. */
+/**
+ * Runs a test with a broker of its own. If the test fails, its error also contains the broker's report.
+ * The test also fails if one of its faults has hit no request.
+ */
 export async function withGregor(test: (gregor: Gregor) => unknown, options?: Options): Promise<void> {
   const gregor = await Gregor.start(options);
   try {

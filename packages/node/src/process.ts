@@ -8,11 +8,11 @@ import { type ErrorKind, GregorError } from "./error.js";
 import { installedProgram } from "./program.js";
 
 // A test's fake timers replace these functions later, and must not decide that the program hangs.
-const { setTimeout, clearTimeout } = timers;
+const { setInterval, clearInterval } = timers;
 
 // The program ends each command at its timeout. It counts as hung only this much later.
 const graceMs = 60_000;
-const longestTimerMs = 2 ** 31 - 1;
+const tickMs = 1000;
 const logLength = 16_384;
 
 interface Response {
@@ -69,7 +69,7 @@ export class Process {
     return renamed(result, /_[a-z]/g, (part) => part.slice(1).toUpperCase()) as Result;
   }
 
-  /** Ends the program. The first call fails if the program had crashed. */
+  /** Ends the program. The first call fails if the command stop does. */
   async stop(): Promise<void> {
     const first = !this.#stopping;
     this.#stopping = true;
@@ -80,24 +80,26 @@ export class Process {
 
   /** The program has no files, so nothing is gained by waiting for its own exit. */
   async kill(): Promise<void> {
-    const keepAlive = setTimeout(() => undefined, graceMs);
+    const keepAlive = setInterval(() => undefined, tickMs);
     this.#child.kill("SIGKILL");
     await this.#closed;
-    clearTimeout(keepAlive);
+    clearInterval(keepAlive);
   }
 
   #exchange(command: string, fields: { timeoutMs?: number }): Promise<Response> {
     if (this.#end) return Promise.resolve({ error: this.#end });
     const id = this.#nextId++;
     const line = JSON.stringify({ ...renamed(fields, /[A-Z]/g, (capital) => `_${capital.toLowerCase()}`), id, command });
-    const limitMs = Math.min(Math.max(fields.timeoutMs ?? 0, this.#defaultTimeoutMs) + graceMs, longestTimerMs);
+    let remainingMs = Math.max(fields.timeoutMs ?? 0, this.#defaultTimeoutMs) + graceMs;
 
     return new Promise((resolve) => {
-      const timer = setTimeout(() => {
-        this.#crashed(`did not respond to ${command}, and was killed`);
-      }, limitMs);
+      // A stop at a breakpoint counts as one tick. A single timer would expire, and run before Node reads the waiting response.
+      const timer = setInterval(() => {
+        remainingMs -= tickMs;
+        if (remainingMs < 0) this.#crashed(`did not respond to ${command}, and was killed`);
+      }, tickMs);
       this.#waiting.set(id, (response) => {
-        clearTimeout(timer);
+        clearInterval(timer);
         this.#waiting.delete(id);
         resolve(response);
       });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The suite packages runs these tests against the installed package.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -10,11 +11,16 @@ import { test } from "node:test";
 import { Gregor, GregorError, withGregor } from "gregor-kafka";
 
 /** Returns the error code of an ApiVersions request, or null if the broker closes the connection. */
-async function askVersions(address) {
+function askVersions(address) {
+  return exchange(address, "0000000a 0012 0000 00000001 0000");
+}
+
+/** Sends a request, and returns the first two bytes after the response's header. */
+async function exchange(address, hex) {
   const [host, port] = address.split(":");
   const socket = connect(Number(port), host);
   await once(socket, "connect");
-  socket.write(Buffer.from("0000000a00120000000000010000", "hex"));
+  socket.write(Buffer.from(hex.replaceAll(" ", ""), "hex"));
   let response = Buffer.alloc(0);
   for await (const chunk of socket) {
     response = Buffer.concat([response, chunk]);
@@ -51,6 +57,7 @@ test("mistakes are named", () =>
     await assert.rejects(gregor.createTopic("orders", 3), /must be an object/);
     await assert.rejects(gregor.waitForGroup("billing", 1, { timeoutMs: 50 }), { kind: "timeout" });
     await assert.rejects(gregor.expel("billing"), /billing/);
+    await assert.rejects(Gregor.start({ port: 19092, registryPort: 19092 }), /both have the port/);
     await assert.rejects(Gregor.start({ ndoes: 3 }), /ndoes/);
   }));
 
@@ -67,6 +74,54 @@ test("faults of requests", () =>
     await gregor.clearFaults();
     assert.equal(await delayed, 0);
   }));
+
+test("a fault can be aimed", () =>
+  withGregor(async (gregor) => {
+    await gregor.loseRequest("ApiVersions", { clientId: "another" });
+    await gregor.fail("Produce", "NOT_ENOUGH_REPLICAS", { topic: "invoices", partition: 3 });
+    await gregor.loseResponse("OffsetCommit", { group: "billing" });
+    assert.equal(await askVersions(gregor.bootstrapServers), 0);
+    await assert.rejects(gregor.checkFaults(), { kind: "unused_fault", message: /another.*invoices.3.*billing/s });
+  }));
+
+test("an unused fault fails a test that has not failed", async () => {
+  await assert.rejects(withGregor((gregor) => gregor.loseRequest("EndTxn")), { kind: "unused_fault", message: /EndTxn/ });
+  await assert.rejects(withGregor((gregor) => gregor.loseRequest("EndTxn").then(() => Promise.reject(new RangeError()))), RangeError);
+});
+
+test("offsets, reset and deleteTopic", () =>
+  withGregor(async (gregor) => {
+    await gregor.produce("orders", "7", "8");
+    // This is OffsetCommit version 2, with the offset 1 of orders-0 in the group g.
+    const commit = "00000039 0008 0002 00000001 0000 000167 ffffffff 0000 ffffffffffffffff 00000001 00066f7264657273 00000001 00000000";
+    await exchange(gregor.bootstrapServers, `${commit} 0000000000000001 0000`);
+    assert.deepEqual(await gregor.offsets("g"), [{ topic: "orders", partition: 0, committed: 1, end: 2, lag: 1 }]);
+    await gregor.reset();
+    assert.deepEqual([await gregor.records("orders"), (await gregor.offsets("g"))[0].committed], [[], 2]);
+    await gregor.deleteTopic("orders");
+    await assert.rejects(gregor.records("orders"), /no topic/);
+  }));
+
+test("a stop at a breakpoint does not kill the broker, but a broker that hangs is killed", () => {
+  const script = `
+    const timers = require("node:timers");
+    let speed = 1;
+    for (const name of ["setTimeout", "setInterval"]) {
+      const real = timers[name];
+      timers[name] = (callback, ms) => real(callback, ms / speed);
+    }
+    require("gregor-kafka").Gregor.start().then(async (gregor) => {
+      speed = 50;
+      const report = gregor.report();
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000);
+      console.log(await report);
+      speed = 1000;
+      process.kill(gregor.pid, "SIGSTOP");
+      console.log(await gregor.report());
+    });`;
+  const output = execFileSync(process.execPath, ["--input-type=commonjs", "-e", script], { encoding: "utf8" });
+  assert.match(output, /^Gregor test broker at .*did not respond to report/s);
+});
 
 test("faults of a cluster", () =>
   withGregor(

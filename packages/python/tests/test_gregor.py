@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from gregor_kafka import AsyncGregor, Gregor, GregorError, NewRecord, Position, Record, _process
+from gregor_kafka import AsyncGregor, Gregor, GregorError, GroupOffset, NewRecord, Position, Record, UnusedFaultError, _process
 
 
 def ask_versions(address: str) -> int | None:
@@ -24,6 +24,15 @@ def ask_versions(address: str) -> int | None:
         connection.sendall(struct.pack(">ihhih", 10, 18, 0, 1, 0))
         response = stream.read(10)
     return int.from_bytes(response[8:], "big") if response else None
+
+
+def commit_offset_1(address: str) -> None:
+    """Commits the offset 1 of orders-0 in the group g, with OffsetCommit version 2."""
+    host, port = address.split(":")
+    request = struct.pack(">hhih h1sihq ih6s iiqh", 8, 2, 1, 0, 1, b"g", -1, 0, -1, 1, 6, b"orders", 1, 0, 1, 0)
+    with socket.create_connection((host, int(port))) as connection:
+        connection.sendall(struct.pack(">i", len(request)) + request)
+        connection.recv(1)
 
 
 def test_records_keep_their_fields(gregor: Gregor) -> None:
@@ -45,6 +54,8 @@ def test_mistakes_are_named(gregor: Gregor) -> None:
     assert raised.value.kind == "invalid"
     with pytest.raises(TypeError, match="not dict"):
         gregor.produce("orders", {"id": 7})
+    with pytest.raises(GregorError, match="partition must be an integer from 0"):
+        gregor.produce("orders", "7", partition=-1)
     with pytest.raises(TypeError, match="use produce"):
         gregor.produce_all("orders", "abc")
     with pytest.raises(GregorError, match=r"num\.partitoins"):
@@ -66,6 +77,39 @@ def test_faults_of_requests(gregor: Gregor) -> None:
         assert not delayed.done()
         gregor.clear_faults()
         assert delayed.result() == 0
+
+
+def test_a_fault_can_be_aimed(gregor: Gregor) -> None:
+    gregor.lose_request("ApiVersions", client_id="another")
+    gregor.fail("Produce", "NOT_ENOUGH_REPLICAS", topic="invoices", partition=3)
+    gregor.lose_response("OffsetCommit", group="billing")
+    gregor.delay("Fetch", 1, topic="orders")
+    assert ask_versions(gregor.bootstrap_servers) == 0
+    with pytest.raises(UnusedFaultError, match=r"(?s)another.*invoices.3.*billing.*orders"):
+        gregor.check_faults()
+
+
+def test_an_unused_fault_fails_a_block_that_has_not_failed() -> None:
+    with pytest.raises(AssertionError, match="EndTxn") as raised, Gregor() as gregor:
+        gregor.lose_request("EndTxn")
+    assert raised.value.kind == "unused_fault"
+
+    gregor = Gregor()
+    gregor.lose_request("EndTxn")
+    with pytest.raises(KeyError), gregor:
+        raise KeyError
+
+
+def test_offsets_reset_and_delete_topic(gregor: Gregor) -> None:
+    gregor.create_topic("orders", 2)
+    gregor.produce_all("orders", ["7", "8"])
+    commit_offset_1(gregor.bootstrap_servers)
+    assert gregor.offsets("g") == [GroupOffset("orders", 0, 1, 2, 1), GroupOffset("orders", 1, None, 0, None)]
+    gregor.reset()
+    assert (gregor.records("orders"), gregor.offsets("g")[0].committed) == ([], 2)
+    gregor.delete_topic("orders")
+    with pytest.raises(GregorError, match="no topic"):
+        gregor.records("orders")
 
 
 @pytest.mark.gregor(nodes=3, seed=7)
@@ -90,6 +134,8 @@ def test_faults_of_a_cluster(gregor: Gregor) -> None:
 def test_registry_and_users() -> None:
     with Gregor(registry=True) as gregor, urllib.request.urlopen(f"{gregor.registry_url}/subjects") as subjects:
         assert subjects.read().strip() == b"[]"
+    with pytest.raises(GregorError, match="both have the port 19092"):
+        Gregor(port=19092, registry_port=19092)
     with Gregor(secure=True) as gregor:
         user = gregor.user("billing")
         assert (user.name, user.librdkafka_properties["sasl.password"]) == ("billing", user.password)
@@ -105,6 +151,13 @@ def test_a_wait_lets_the_event_loop_run(gregor: Gregor) -> None:
 
     asyncio.run(wait_and_produce())
     assert {name for name in vars(Gregor) if name[0] != "_"} - set(vars(AsyncGregor)) == {"aio", "close"}
+
+
+@pytest.mark.gregor(timeout=3600)
+def test_a_cancelled_wait_does_not_hold_the_event_loop(gregor: Gregor) -> None:
+    with pytest.raises(asyncio.TimeoutError):
+        asyncio.run(asyncio.wait_for(gregor.aio.wait_for_records("orders"), 0.05))
+    gregor.produce("orders", "7")  # The cancelled wait now ends, and must not disturb anything.
 
 
 def test_a_crash_fails_waits_calls_and_close() -> None:

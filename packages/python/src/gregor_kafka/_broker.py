@@ -2,13 +2,16 @@
 """The commands of the test broker, as methods."""
 
 import asyncio
+import contextlib
 import dataclasses
+import threading
 from collections.abc import Callable, Coroutine, Iterable, Mapping
+from concurrent.futures import Future
 from types import TracebackType
 from typing import Concatenate, ParamSpec, TypeVar
 
-from ._process import Fields, GregorError, Process, milliseconds
-from ._values import Data, Headers, NewRecord, Position, Record, User, decode_records, encode_record
+from ._process import Fields, GregorError, Process, UnusedFaultError, milliseconds
+from ._values import Data, GroupOffset, Headers, NewRecord, Position, Record, User, pack_records, unpack_positions, unpack_records
 
 Settings = Mapping[str, str | int | float | bool]
 
@@ -26,15 +29,26 @@ class Gregor:
         settings: Settings | None = None,
         port: int | None = None,
         registry: bool = False,
+        registry_port: int | None = None,
         secure: bool = False,
         seed: int | None = None,
         disk_bytes: int | None = None,
         timeout: float = 30,
     ) -> None:
         self._process = Process(timeout)
-        options = {"nodes": nodes, "settings": dict(settings or {}), "port": port, "registry": registry, "secure": secure, "seed": seed}
         try:
-            started = self._process.call("start", None, **options, disk_bytes=disk_bytes, default_timeout_ms=milliseconds(timeout))
+            started = self._process.call(
+                "start",
+                nodes=nodes,
+                settings=dict(settings or {}),
+                port=port,
+                registry=registry,
+                registry_port=registry_port,
+                secure=secure,
+                seed=seed,
+                disk_bytes=disk_bytes,
+                default_timeout_ms=milliseconds(timeout),
+            )
         except BaseException:
             self._process.kill()
             raise
@@ -52,12 +66,18 @@ class Gregor:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        __tracebackhide__ = True
+        if error is None:
+            self.close()
+            return
         if isinstance(error, Exception):
             getattr(error, "add_note", print)(self.report())  # Python 3.10 has no notes.
-        self.close()
+        with contextlib.suppress(UnusedFaultError):  # The test has not got as far as its fault.
+            self.close()
 
     def close(self) -> None:
-        """Ends the broker, and raises an error if it had crashed."""
+        """Ends the broker, and raises an error if it had crashed or a fault has hit no request."""
+        __tracebackhide__ = True
         self._process.stop()
 
     @property
@@ -72,6 +92,10 @@ class Gregor:
         except GregorError as error:
             return f"There is no report: {error}"
 
+    def reset(self) -> None:
+        """Ends all faults, empties the topics and moves the groups to their ends. It then raises an error if a fault had hit nothing."""
+        self._process.call("reset")
+
     def user(self, name: str = "admin") -> User:
         """Returns a login for a secured broker. ``admin`` may do everything, and other users need ACLs."""
         login = self._process.call("user", name=name)
@@ -80,6 +104,10 @@ class Gregor:
     def create_topic(self, topic: str, partitions: int = 1, settings: Settings | None = None) -> None:
         """Creates a topic."""
         self._process.call("create_topic", topic=topic, partitions=partitions, settings=dict(settings or {}))
+
+    def delete_topic(self, topic: str) -> None:
+        """Deletes a topic."""
+        self._process.call("delete_topic", topic=topic)
 
     def produce(
         self,
@@ -98,17 +126,15 @@ class Gregor:
         """Writes records, or plain values, in their order."""
         if isinstance(records, str | bytes):
             raise TypeError("produce_all takes several records: use produce for one value")
-        encoded = [encode_record(record if isinstance(record, NewRecord) else NewRecord(record)) for record in records]
-        written = self._process.call("produce", topic=topic, records=encoded)["records"]
-        return [Position(record["partition"], record["offset"]) for record in written]
+        return unpack_positions(self._process.call("produce", topic=topic, records=[], packed=pack_records(records))["packed"])
 
     def records(self, topic: str) -> list[Record]:
         """Returns the committed records, ordered by partition and offset."""
-        return decode_records(self._process.call("records", topic=topic))
+        return unpack_records(self._process.call("records", topic=topic, packed=b"")["packed"])
 
     def wait_for_records(self, topic: str, count: int = 1, *, timeout: float | None = None) -> list[Record]:
         """Waits until the topic has at least ``count`` committed records, and returns all of them."""
-        return decode_records(self._wait("wait_for_records", timeout, topic=topic, count=count))
+        return unpack_records(self._wait("wait_for_records", timeout, topic=topic, count=count, packed=b"")["packed"])
 
     def wait_for_group(self, group: str, members: int = 1, *, timeout: float | None = None) -> None:
         """Waits until the group has at least this many members, and they have their partitions."""
@@ -118,28 +144,87 @@ class Gregor:
         """Waits until the group has committed its offsets past all records of the topic."""
         self._wait("wait_until_consumed", timeout, group=group, topic=topic)
 
-    def fail(self, request: str, error: str, *, times: int = 1, node: int | None = None) -> None:
-        """Responds to the application's next requests of a type, such as ``Produce``, with an error. ``times=-1`` hits all."""
-        self._process.call("fail", request=request, error=error, times=times, node=node)
+    def offsets(self, group: str) -> list[GroupOffset]:
+        """Returns the group's positions, ordered by topic and partition."""
+        offsets = self._process.call("offsets", group=group)["offsets"]
+        return [GroupOffset(o["topic"], o["partition"], o["committed"], o["end"], o["lag"]) for o in offsets]
 
-    def lose_request(self, request: str, *, times: int = 1, node: int | None = None) -> None:
+    def fail(
+        self,
+        request: str,
+        error: str,
+        *,
+        times: int = 1,
+        node: int | None = None,
+        topic: str | None = None,
+        partition: int | None = None,
+        group: str | None = None,
+        client_id: str | None = None,
+    ) -> None:
+        """Responds to the application's next requests of a type, such as ``Produce``, with an error. ``times=-1`` hits all.
+
+        The other keywords aim the fault: it then hits only requests at that node, for that topic, partition or group, or of that client.
+        """
+        target = {"node": node, "topic": topic, "partition": partition, "group": group, "client_id": client_id}
+        self._process.call("fail", None, request=request, error=error, times=times, **target)
+
+    def lose_request(
+        self,
+        request: str,
+        *,
+        times: int = 1,
+        node: int | None = None,
+        topic: str | None = None,
+        partition: int | None = None,
+        group: str | None = None,
+        client_id: str | None = None,
+    ) -> None:
         """Closes the connection instead of serving the request."""
-        self._process.call("lose_request", request=request, times=times, node=node)
+        target = {"node": node, "topic": topic, "partition": partition, "group": group, "client_id": client_id}
+        self._process.call("lose_request", None, request=request, times=times, **target)
 
-    def lose_response(self, request: str, *, times: int = 1, node: int | None = None) -> None:
+    def lose_response(
+        self,
+        request: str,
+        *,
+        times: int = 1,
+        node: int | None = None,
+        topic: str | None = None,
+        partition: int | None = None,
+        group: str | None = None,
+        client_id: str | None = None,
+    ) -> None:
         """Serves the request, and closes the connection instead of responding."""
-        self._process.call("lose_response", request=request, times=times, node=node)
+        target = {"node": node, "topic": topic, "partition": partition, "group": group, "client_id": client_id}
+        self._process.call("lose_response", None, request=request, times=times, **target)
 
-    def delay(self, request: str, seconds: float, *, times: int = -1, node: int | None = None) -> None:
+    def delay(
+        self,
+        request: str,
+        seconds: float,
+        *,
+        times: int = -1,
+        node: int | None = None,
+        topic: str | None = None,
+        partition: int | None = None,
+        group: str | None = None,
+        client_id: str | None = None,
+    ) -> None:
         """Waits before serving the request, by default every time."""
-        self._process.call("delay", request=request, delay_ms=milliseconds(seconds), times=times, node=node)
+        target = {"node": node, "topic": topic, "partition": partition, "group": group, "client_id": client_id}
+        self._process.call("delay", None, request=request, delay_ms=milliseconds(seconds), times=times, **target)
 
     def wait_for_faults(self, *, timeout: float | None = None) -> None:
         """Waits until every fault of requests has hit, which proves that the application has met it."""
         self._wait("wait_for_faults", timeout)
 
+    def check_faults(self) -> None:
+        """Ends the faults that have hit no request, and raises an error if there was one. pytest calls it after each test."""
+        __tracebackhide__ = True
+        self._process.call("check_faults")
+
     def clear_faults(self) -> None:
-        """Ends all faults of requests."""
+        """Ends all faults of requests, which then need not have hit."""
         self._process.call("clear_faults")
 
     def kill(self, node: int | None = None) -> None:
@@ -199,7 +284,18 @@ R = TypeVar("R")
 
 def _in_thread(method: Callable[Concatenate[Gregor, P], R]) -> Callable[Concatenate["AsyncGregor", P], Coroutine[None, None, R]]:
     async def call(self: "AsyncGregor", /, *args: P.args, **kwargs: P.kwargs) -> R:
-        return await asyncio.to_thread(method, self._broker, *args, **kwargs)
+        outcome: Future[R] = Future()
+        outcome.set_running_or_notify_cancel()
+
+        def run() -> None:
+            try:
+                outcome.set_result(method(self._broker, *args, **kwargs))
+            except BaseException as error:
+                outcome.set_exception(error)
+
+        # The end of asyncio.run waits for the threads of asyncio.to_thread, also for that of a cancelled wait.
+        threading.Thread(target=run, name="gregor-aio", daemon=True).start()
+        return await asyncio.wrap_future(outcome)
 
     call.__doc__ = method.__doc__
     return call
@@ -212,19 +308,23 @@ class AsyncGregor:
         self._broker = broker
 
     report = _in_thread(Gregor.report)
+    reset = _in_thread(Gregor.reset)
     user = _in_thread(Gregor.user)
     create_topic = _in_thread(Gregor.create_topic)
+    delete_topic = _in_thread(Gregor.delete_topic)
     produce = _in_thread(Gregor.produce)
     produce_all = _in_thread(Gregor.produce_all)
     records = _in_thread(Gregor.records)
     wait_for_records = _in_thread(Gregor.wait_for_records)
     wait_for_group = _in_thread(Gregor.wait_for_group)
     wait_until_consumed = _in_thread(Gregor.wait_until_consumed)
+    offsets = _in_thread(Gregor.offsets)
     fail = _in_thread(Gregor.fail)
     lose_request = _in_thread(Gregor.lose_request)
     lose_response = _in_thread(Gregor.lose_response)
     delay = _in_thread(Gregor.delay)
     wait_for_faults = _in_thread(Gregor.wait_for_faults)
+    check_faults = _in_thread(Gregor.check_faults)
     clear_faults = _in_thread(Gregor.clear_faults)
     kill = _in_thread(Gregor.kill)
     cut_power = _in_thread(Gregor.cut_power)

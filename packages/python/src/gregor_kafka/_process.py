@@ -12,7 +12,7 @@ import weakref
 from collections import deque
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import Any, Literal
+from typing import IO, Any, Literal
 
 BUNDLED_PROGRAM = Path(__file__).with_name("bin") / ("gregor.exe" if os.name == "nt" else "gregor")
 
@@ -22,14 +22,19 @@ LOG_LINES = 100
 
 # The values have the types that the protocol gives to each field.
 Fields = Mapping[str, Any]
+Kind = Literal["invalid", "timeout", "failed", "crashed", "unused_fault"]
 
 
 class GregorError(Exception):
     """A command was wrong (``invalid``), ran out of time (``timeout``), was refused (``failed``), or the broker has ``crashed``."""
 
-    def __init__(self, message: str, kind: Literal["invalid", "timeout", "failed", "crashed"] = "failed") -> None:
+    def __init__(self, message: str, kind: Kind = "failed") -> None:
         super().__init__(message)
         self.kind = kind
+
+
+class UnusedFaultError(GregorError, AssertionError):
+    """A fault has hit no request, so the test has not tested it. The kind is ``unused_fault``."""
 
 
 class Process:
@@ -50,7 +55,7 @@ class Process:
         self._ids = itertools.count(1)
         self._log: deque[bytes] = deque(maxlen=LOG_LINES)
         self._writing = threading.Lock()
-        self._stopping = False
+        self.closed = False
         # When the program ends, _ended is set first, and then each waiting call gets None. So a call is among those, or sees _ended.
         self._waiting: dict[int, queue.SimpleQueue[Fields | None]] = {}
         self._ended = False
@@ -61,21 +66,22 @@ class Process:
         self._reader.start()
 
     def call(self, command: str, timeout: float | None = None, **fields: object) -> Fields:
-        """Returns the result of a command."""
+        """Returns the result of a command. The field ``packed`` of either has the bytes that follow its line."""
         __tracebackhide__ = True
         if os.getpid() != self._owner:
             raise GregorError("only the process that has started a broker can send it commands, and this is a fork of it", "invalid")
         try:
             return self._exchange(command, timeout, fields)
         except GregorError as error:
-            if self._stopping:
+            if self.closed:
                 raise GregorError(f"{command}: the broker has been closed", "invalid") from None
             raise error.with_traceback(None) from None
 
     def stop(self) -> None:
-        """Ends the program, and raises an error if it had crashed. Further calls, and those of a fork, do nothing."""
-        if os.getpid() == self._owner and not self._stopping:
-            self._stopping = True
+        """Ends the program, and raises an error if the command stop does. Further calls, and those of a fork, do nothing."""
+        __tracebackhide__ = True
+        if os.getpid() == self._owner and not self.closed:
+            self.closed = True
             try:
                 self._exchange("stop", None, {})
             finally:
@@ -89,8 +95,13 @@ class Process:
         self._reader.join(GRACE)
 
     def _exchange(self, command: str, timeout: float | None, fields: Fields) -> Fields:
+        __tracebackhide__ = True
         number = next(self._ids)
-        line = json.dumps({"id": number, "command": command, "timeout_ms": milliseconds(timeout), **fields}) + "\n"
+        request: dict[str, Any] = {"id": number, "command": command, "timeout_ms": milliseconds(timeout), **fields}
+        packed = request.pop("packed", b"")
+        if "packed" in fields:
+            request["packed_bytes"] = len(packed)
+        line = json.dumps(request) + "\n"
         mailbox: queue.SimpleQueue[Fields | None] = queue.SimpleQueue()
         self._waiting[number] = mailbox
         if self._ended:
@@ -99,6 +110,7 @@ class Process:
         # If the write fails, the program has ended, and the reader says so through the mailbox.
         with self._writing, contextlib.suppress(OSError, ValueError):
             self._input.write(line.encode())
+            self._input.write(packed)
             self._input.flush()
 
         try:
@@ -111,17 +123,22 @@ class Process:
             log = b"".join(self._log.copy()).decode(errors="replace")
             raise GregorError(f"gregor test-broker has ended with status {self._child.returncode}. The end of its log:\n{log}", "crashed")
         if response.get("error"):
-            raise GregorError(response["error"]["message"], response["error"]["kind"])
+            kind = response["error"]["kind"]
+            raise (UnusedFaultError if kind == "unused_fault" else GregorError)(response["error"]["message"], kind)
         result: Fields = response["result"]
         return result
 
-    def _read(self, responses: Iterable[bytes], log: Iterable[bytes]) -> None:
+    def _read(self, responses: IO[bytes], log: Iterable[bytes]) -> None:
         log_reader = threading.Thread(target=self._log.extend, args=[log], name="gregor-log", daemon=True)
         log_reader.start()
         with contextlib.suppress(OSError), self._child:  # At the end of the block, the pipes are closed and the process is reaped.
             for line in responses:
                 try:
                     response = json.loads(line)
+                    if "packed_bytes" in response:
+                        response["result"]["packed"] = responses.read(response["packed_bytes"])
+                        if len(response["result"]["packed"]) < response["packed_bytes"]:
+                            break  # The program has ended.
                     self._waiting.pop(response["id"]).put(response)
                 except (ValueError, KeyError, TypeError):
                     self._log.append(b"The program is killed after unexpected output: " + line[:1000])

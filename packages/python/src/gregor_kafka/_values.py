@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Records and users, and their form in the protocol."""
 
-from base64 import b64decode, b64encode
-from collections.abc import Mapping, Sequence
+import io
+import itertools
+import struct
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 
-from ._process import Fields
+from ._process import GregorError
 
 Data = bytes | str | None
 Headers = Mapping[str, Data] | Sequence[tuple[str, Data]]
@@ -54,6 +56,17 @@ class Record:
 
 
 @dataclass(frozen=True)
+class GroupOffset:
+    """A group's position in a partition. ``committed`` and ``lag`` are None if the group has committed nothing there."""
+
+    topic: str
+    partition: int
+    committed: int | None
+    end: int
+    lag: int | None
+
+
+@dataclass(frozen=True)
 class User:
     """The login of a user of a secured broker. Both sets of properties include the broker's address."""
 
@@ -66,33 +79,74 @@ class User:
     librdkafka_properties: dict[str, str]
 
 
-def encode_record(record: NewRecord) -> Fields:
-    headers = record.headers.items() if isinstance(record.headers, Mapping) else record.headers
-    return {
-        "key": _encode(record.key),
-        "value": _encode(record.value),
-        "headers": [{"key": key, "value": _encode(value)} for key, value in headers],
-        "timestamp_ms": record.timestamp_ms,
-        "partition": record.partition,
-    }
+# The integers of packed records. docs/reference/test-broker.md describes the layout.
+_RECORD = struct.Struct("<iqqiii")
+_HEADER = struct.Struct("<ii")
+_POSITION = struct.Struct("<iq")
+_ABSENT = -1
 
 
-def decode_records(result: Fields) -> list[Record]:
-    return [_decode_record(record) for record in result["records"]]
+def pack_records(records: Iterable[NewRecord | Data]) -> bytes:
+    parts: list[bytes] = []
+    for record in records:
+        if isinstance(record, NewRecord):
+            parts += _pack_record(record)
+        else:
+            length, value = _measure(record)
+            parts += _RECORD.pack(_ABSENT, _ABSENT, _ABSENT, 0, _ABSENT, length), value
+    return b"".join(parts)
 
 
-def _decode_record(record: Fields) -> Record:
-    headers = [(header["key"], _decode(header["value"])) for header in record["headers"]]
-    return Record(_decode(record["value"]), _decode(record["key"]), headers, record["timestamp_ms"], record["partition"], record["offset"])
+def _pack_record(record: NewRecord) -> list[bytes]:
+    partition, timestamp_ms = _number("partition", record.partition, 31), _number("timestamp_ms", record.timestamp_ms, 63)
+    key_length, key = _measure(record.key)
+    value_length, value = _measure(record.value)
+    parts = [_RECORD.pack(partition, _ABSENT, timestamp_ms, len(record.headers), key_length, value_length), key, value]
+    if record.headers:
+        for name, data in record.headers.items() if isinstance(record.headers, Mapping) else record.headers:
+            (key_length, key), (value_length, value) = _measure(name), _measure(data)
+            parts += _HEADER.pack(key_length, value_length), key, value
+    return parts
 
 
-def _encode(data: Data) -> str | None:
+def _number(name: str, number: int | None, bits: int) -> int:
+    if number is None:
+        return _ABSENT
+    if not isinstance(number, int) or not 0 <= number < 1 << bits:
+        raise GregorError(f"the field {name} must be an integer from 0 to {(1 << bits) - 1}, not {number!r}", "invalid")
+    return number
+
+
+def _measure(data: Data) -> tuple[int, bytes]:
     if data is None:
-        return None
-    if not isinstance(data, str | bytes | bytearray | memoryview):
-        raise TypeError(f"a key, value or header must be bytes, str or None, not {type(data).__name__}: serialize it first")
-    return b64encode(data.encode() if isinstance(data, str) else data).decode()
+        return _ABSENT, b""
+    if isinstance(data, str):
+        data = data.encode()
+    elif not isinstance(data, bytes):
+        if not isinstance(data, bytearray | memoryview):
+            raise TypeError(f"a key, value or header must be bytes, str or None, not {type(data).__name__}: serialize it first")
+        data = bytes(data)
+    return len(data), data
 
 
-def _decode(text: str | None) -> bytes | None:
-    return None if text is None else b64decode(text)
+def unpack_positions(packed: bytes) -> list[Position]:
+    return list(itertools.starmap(Position, _POSITION.iter_unpack(packed)))
+
+
+def unpack_records(packed: bytes) -> list[Record]:
+    read, records = io.BytesIO(packed).read, []
+    while prefix := read(_RECORD.size):
+        partition, offset, timestamp_ms, header_count, key_length, value_length = _RECORD.unpack(prefix)
+        key = None if key_length == _ABSENT else read(key_length)
+        value = None if value_length == _ABSENT else read(value_length)
+        headers: list[tuple[str, bytes | None]] = []
+        while len(headers) < header_count:
+            key_length, value_length = _HEADER.unpack(read(_HEADER.size))
+            headers.append((read(key_length).decode(errors="replace"), None if value_length == _ABSENT else read(value_length)))
+
+        # The constructor of a frozen dataclass would take longer than all the rest.
+        record = object.__new__(Record)
+        fields = {"value": value, "key": key, "headers": headers, "timestamp_ms": timestamp_ms, "partition": partition, "offset": offset}
+        object.__setattr__(record, "__dict__", fields)
+        records.append(record)
+    return records
