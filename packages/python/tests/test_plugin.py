@@ -53,7 +53,9 @@ def test_fixtures_markers_and_reports(pytester: pytest.Pytester) -> None:
     """)
     result = pytester.runpytest_subprocess(*ONLY_OUR_PLUGIN)
     result.assert_outcomes(passed=4, errors=3)
-    result.stdout.fnmatch_lines(["*cannot set the options of gregor_session*", "*Gregor at 127.0.0.1*", "*of-the-session*", "*has ended with status -9*"])
+    result.stdout.fnmatch_lines(
+        ["*cannot set the options of gregor_session*", "*Gregor at 127.0.0.1*", "*of-the-session*", "*has ended with status -9*"]
+    )
 
 
 @pytest.mark.parametrize("fixture", ["gregor", "gregor_session"])
