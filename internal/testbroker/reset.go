@@ -156,8 +156,13 @@ func (c *Cluster) emptyTopic(ctx context.Context, topic string, ends kadm.Offset
 		if err != nil {
 			return err
 		}
-		if view.isOnlyCompacted && errors.Is(resp.Error(), kerr.PolicyViolation) {
-			return saw("a partition does not have the new %s yet", cleanupPolicy)
+		if errors.Is(resp.Error(), kerr.PolicyViolation) {
+			if err := admin.CheckUnprotected(ctx, cl.admin, topic); err != nil {
+				return finalError{refused("empty the topics", err)}
+			}
+			if view.isOnlyCompacted {
+				return saw("a partition does not have the new %s yet", cleanupPolicy)
+			}
 		}
 		return finalUnlessRetriable(refused("empty topic "+topic, resp.Error()))
 	})

@@ -10,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/admin"
 	"gregor/internal/client/topics"
+	"gregor/internal/config"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
@@ -107,6 +109,15 @@ func TestResetKeepsTheDefaultPolicyADefault(t *testing.T) {
 	assert.Equal(t, "the topic's own policy", assert.Must(r.viewTopic("orders")).ownPolicy, "")
 }
 
+func TestResetNamesAProtectedTopic(t *testing.T) {
+	r := start(t, Config{})
+	r.ok(r.CreateTopic(r.ctx, r.ReplicatedTopic("ledger", 1, map[string]string{config.TopicProtected: "true"})))
+	r.ok(r.Produce(r.ctx, "ledger", []*kgo.Record{{}}))
+	if err := r.Reset(r.ctx); !errors.Is(err, admin.ErrProtected) {
+		t.Errorf("the reset gives %v, want an error about the protection", err)
+	}
+}
+
 func TestProduceFollowsTheChangesOfATopic(t *testing.T) {
 	r := start(t, Config{Members: 3})
 	r.send("a")
@@ -121,10 +132,10 @@ func TestProduceFollowsTheChangesOfATopic(t *testing.T) {
 	})
 	r.send("c")
 	assert.Equal(t, "the records of the new topic", r.values(), "c")
-	admin := kadm.NewClient(r.application())
-	created := assert.Must(admin.ListTopics(r.ctx, "orders"))["orders"]
+	adm := kadm.NewClient(r.application())
+	created := assert.Must(adm.ListTopics(r.ctx, "orders"))["orders"]
 	assert.Equal(t, "the replicas of an automatic topic", created.Partitions.NumReplicas(), 3)
 
-	r.ok(assert.Must(admin.UpdatePartitions(r.ctx, 2, "orders")).Error())
+	r.ok(assert.Must(adm.UpdatePartitions(r.ctx, 2, "orders")).Error())
 	await.True(t, "the new partition", func() bool { return r.Produce(r.ctx, "orders", []*kgo.Record{{Partition: 1}}) == nil })
 }

@@ -76,6 +76,14 @@ func TestNode(t *testing.T) {
 	})
 	t.Run("killed", func(t *testing.T) { p.leavesNothing(t, func() { p.killWhenReady(t, "node start.mjs wait") }) })
 
+	t.Run("a workspace of Yarn", func(t *testing.T) {
+		yarn := p.with("YARN_ENABLE_TELEMETRY=0", "YARN_ENABLE_NETWORK=0", "YARN_COMPRESSION_LEVEL=0")
+		yarn.passes(t, `PATH=$PATH:$PWD/../node_modules/.bin; files=$(echo "$PWD"/../gregor/dist/packages/node/*.tgz)
+			mkdir -p ~/many/app; cd ~/many; touch yarn.lock
+			echo '{"private": true, "workspaces": ["app"]}' >package.json; cd app; echo '{"name": "app"}' >package.json
+			yarn add --dev $(for file in $files; do name=${file##*/}; echo "${name%-*}@file:$file"; done)
+			yarn node -e 'require("gregor-kafka").withGregor((gregor) => console.log("ready at", gregor.brokers))'`, "ready at")
+	})
 	t.Run("no program", func(t *testing.T) {
 		p.fails(t, `sed -i 's/"version": "/&1/' node_modules/gregor-kafka-*/package.json; node start.mjs`, "has version .* install the file")
 		p.fails(t, "mv node_modules/gregor-kafka-* program; node start.mjs", "no program for this system: install the file gregor-kafka-linux")

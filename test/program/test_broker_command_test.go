@@ -20,8 +20,10 @@ import (
 // withTestBroker prepares `gregor test-broker`. A script of the shell finds gregor in $SELF.
 func withTestBroker(t *testing.T, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(within(t, await.Limit), os.Args[0], append([]string{"test-broker"}, args...)...)
-	cmd.Env = append(os.Environ(), asGregor+"=1", "SELF="+os.Args[0], "HOME="+t.TempDir(), "KAFKA_BROKERS=wrong", "KAFKA_PROFILE=wrong")
+	cmd.Env = append(os.Environ(), asGregor+"=1", "SELF="+os.Args[0], "HOME="+t.TempDir())
+	cmd.Env = append(cmd.Env, "KAFKA_PROFILE=missing", "KAFKA_BOOTSTRAP_SERVERS=old")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // It must not take the terminal of the developer.
+	assert.Must(cmd.StdinPipe())                         // $SELF ends with its input.
 	return cmd
 }
 
