@@ -54,7 +54,11 @@ def one_round(gregor: Gregor) -> dict[str, tuple[float, float]]:
         assert len([record.value for record in gregor.records("ours")]) == RECORDS
 
     pairs = {
-        "produce": (CALLS, lambda: [gregor.produce("single", VALUE) for _ in range(CALLS)], lambda: [send("single", 1) for _ in range(CALLS)]),
+        "produce": (
+            CALLS,
+            lambda: [gregor.produce("single", VALUE) for _ in range(CALLS)],
+            lambda: [send("single", 1) for _ in range(CALLS)],
+        ),
         "produce_all": (RECORDS, lambda: gregor.produce_all("ours", [VALUE] * RECORDS), lambda: send("theirs", RECORDS)),
         "records": (RECORDS, read, consume),
     }

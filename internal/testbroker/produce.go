@@ -63,7 +63,7 @@ func (c *Cluster) Produce(ctx context.Context, topic string, records []*kgo.Reco
 // producer is the client of one call of Produce at a time. Making a client costs many times as much as writing a record.
 type producer struct {
 	*helperClient
-	batchBytes int32
+	batchBytes int
 	topics     map[string]topicView // as they were when it wrote to them
 }
 
@@ -81,7 +81,7 @@ func (c *Cluster) takeProducer(topic string, view topicView) (*producer, error) 
 
 	cl, err := c.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(math.MaxInt32),
-		kgo.ProducerBatchMaxBytes(min(max(view.batchBytes, minBatchBytes), maxBatchBytes)))
+		kgo.ProducerBatchMaxBytes(int32(min(max(view.batchBytes, minBatchBytes), maxBatchBytes))))
 	return &producer{cl, view.batchBytes, map[string]topicView{topic: view}}, err
 }
 
@@ -122,16 +122,18 @@ func (i *idleProducer) close() {
 	}
 }
 
+// byKey is shared, because it takes long to make, and keeps no state for records with keys.
+var byKey = sync.OnceValue(func() kgo.TopicPartitioner { return kgo.StickyKeyPartitioner(nil).ForTopic("") })
+
 // address sets the topic and the partition of each record.
 func address(records []*kgo.Record, topic string, partitions int) error {
-	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
 	for _, r := range records {
 		r.Topic = topic
 		switch {
 		case r.Partition == ByKey && r.Key == nil:
 			r.Partition = 0
 		case r.Partition == ByKey:
-			r.Partition = int32(byKey.Partition(r, partitions))
+			r.Partition = int32(byKey().Partition(r, partitions))
 		case r.Partition < 0 || int(r.Partition) >= partitions:
 			return noSuchPartition(topic, r.Partition, partitions)
 		}

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -195,7 +197,7 @@ func (cl *helperClient) ensureTopic(ctx context.Context, topic string) error {
 type topicView struct {
 	id              [16]byte
 	partitions      int
-	batchBytes      int32
+	batchBytes      int
 	ownPolicy       string // It is "" if the topic has the broker's cleanup.policy.
 	isOnlyCompacted bool
 }
@@ -207,12 +209,21 @@ func viewOf(n *node.Services, topic string) (topicView, bool) {
 	if t == nil {
 		return topicView{}, false
 	}
-	own := image.Settings(meta.TopicResource, topic).Map()
-	settings := n.Settings().Broker().Topic(topic, own)
-	return topicView{
-		id: t.ID, partitions: t.Len(), batchBytes: settings.MaxMessageBytes,
-		ownPolicy: own[cleanupPolicy], isOnlyCompacted: settings.Compact && !settings.Delete,
-	}, true
+	own := image.Settings(meta.TopicResource, topic)
+	setting := func(name string) string {
+		value, isOwn := own.Get(name)
+		if !isOwn {
+			value, _ = n.Settings().Broker().TopicDefault(name)
+		}
+		return strings.TrimSpace(value)
+	}
+
+	view := topicView{id: t.ID, partitions: t.Len()}
+	view.batchBytes, _ = strconv.Atoi(setting("max.message.bytes")) // It was checked when it was set.
+	view.ownPolicy, _ = own.Get(cleanupPolicy)
+	policy := setting(cleanupPolicy)
+	view.isOnlyCompacted = strings.Contains(policy, "compact") && !strings.Contains(policy, "delete")
+	return view, true
 }
 
 // viewTopic returns an observation unless all reachable nodes know the topic alike.

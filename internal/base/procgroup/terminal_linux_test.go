@@ -52,7 +52,8 @@ func TestACommandInTheForegroundBorrowsTheTerminal(t *testing.T) {
 
 	const ctrlC, ctrlZ = "\x03", "\x1a"
 	screen := bufio.NewScanner(keyboard)
-	for _, step := range [][2]string{{"", "started"}, {ctrlZ + "a\n", "command has a"}, {ctrlC, "signal: interrupt"}, {"b\n", "parent has b"}} {
+	steps := [][2]string{{"", "started"}, {ctrlZ + "a\n", "command has a"}, {ctrlC, "signal: interrupt"}, {"b\n", "parent has b"}}
+	for _, step := range steps {
 		assert.Must(keyboard.WriteString(step[0]))
 		for !strings.Contains(screen.Text(), step[1]) {
 			if !screen.Scan() {

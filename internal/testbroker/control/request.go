@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -61,6 +62,9 @@ type header struct {
 	TimeoutMs   *millis `json:"timeout_ms"`
 }
 
+// prototypes are never changed.
+var prototypes = sync.OnceValue(commands)
+
 // parseRequest sets the request's id and packedBytes, if it has them, even when it returns an error.
 func parseRequest(line []byte) (request, error) {
 	var fields map[string]json.RawMessage
@@ -74,11 +78,11 @@ func parseRequest(line []byte) (request, error) {
 		return req, testbroker.Invalidf("%v", err)
 	}
 
-	all := commands()
-	req.action = all[h.Command]
-	if req.action == nil {
+	all := prototypes()
+	if all[h.Command] == nil {
 		return req, unknownName("command", h.Command, slices.Sorted(maps.Keys(all)))
 	}
+	req.action = reflect.New(reflect.TypeOf(all[h.Command]).Elem()).Interface().(action)
 	if err := decodeFields(fields, req.action, "timeout_ms"); err != nil {
 		return req, testbroker.Invalidf("%s: %v", h.Command, err)
 	}

@@ -81,7 +81,7 @@ test("a fault can be aimed", () =>
     await gregor.fail("Produce", "NOT_ENOUGH_REPLICAS", { topic: "invoices", partition: 3 });
     await gregor.loseResponse("OffsetCommit", { group: "billing" });
     assert.equal(await askVersions(gregor.bootstrapServers), 0);
-    await assert.rejects(gregor.checkFaults(), { kind: "unused_fault", message: /another.*invoices.3.*billing/s });
+    await assert.rejects(gregor.checkFaults(), { kind: "unused_fault", message: /another.*partition 3.*invoices.*billing/s });
   }));
 
 test("an unused fault fails a test that has not failed", async () => {

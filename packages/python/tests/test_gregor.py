@@ -85,7 +85,7 @@ def test_a_fault_can_be_aimed(gregor: Gregor) -> None:
     gregor.lose_response("OffsetCommit", group="billing")
     gregor.delay("Fetch", 1, topic="orders")
     assert ask_versions(gregor.bootstrap_servers) == 0
-    with pytest.raises(UnusedFaultError, match=r"(?s)another.*invoices.3.*billing.*orders"):
+    with pytest.raises(UnusedFaultError, match=r"(?s)another.*partition 3.*invoices.*billing.*orders"):
         gregor.check_faults()
 
 

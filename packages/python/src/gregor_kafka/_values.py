@@ -5,7 +5,7 @@ import io
 import itertools
 import struct
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, fields, make_dataclass
 
 from ._process import GregorError
 
@@ -33,7 +33,7 @@ class Position:
     offset: int
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, slots=True)
 class Record:
     """A committed record of a topic."""
 
@@ -133,6 +133,10 @@ def unpack_positions(packed: bytes) -> list[Position]:
     return list(itertools.starmap(Position, _POSITION.iter_unpack(packed)))
 
 
+# The constructor of a frozen class takes twice as long as all the rest of unpack_records. A record begins as this twin instead.
+_Draft = make_dataclass("_Draft", [field.name for field in fields(Record)], slots=True)
+
+
 def unpack_records(packed: bytes) -> list[Record]:
     read, records = io.BytesIO(packed).read, []
     while prefix := read(_RECORD.size):
@@ -143,10 +147,7 @@ def unpack_records(packed: bytes) -> list[Record]:
         while len(headers) < header_count:
             key_length, value_length = _HEADER.unpack(read(_HEADER.size))
             headers.append((read(key_length).decode(errors="replace"), None if value_length == _ABSENT else read(value_length)))
-
-        # The constructor of a frozen dataclass would take longer than all the rest.
-        record = object.__new__(Record)
-        fields = {"value": value, "key": key, "headers": headers, "timestamp_ms": timestamp_ms, "partition": partition, "offset": offset}
-        object.__setattr__(record, "__dict__", fields)
+        record = _Draft(value, key, headers, timestamp_ms, partition, offset)
+        record.__class__ = Record
         records.append(record)
     return records
