@@ -22,6 +22,10 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 		}
 	case *kmsg.InitProducerIDResponse:
 		r.ProducerEpoch = -1
+	case *kmsg.DescribeUserSCRAMCredentialsResponse:
+		for _, user := range req.(*kmsg.DescribeUserSCRAMCredentialsRequest).Users {
+			r.Results = append(r.Results, kmsg.DescribeUserSCRAMCredentialsResponseResult{User: user.Name, ErrorCode: err.Code})
+		}
 	case *kmsg.DescribeLogDirsResponse:
 		if r.Version < 3 { // Only a directory has an error code in these versions.
 			r.Dirs = []kmsg.DescribeLogDirsResponseDir{{ErrorCode: err.Code}}

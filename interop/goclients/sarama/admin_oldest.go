@@ -11,3 +11,5 @@ import (
 )
 
 func admin(Args) { Must(errors.New("the verb admin needs the current version of sarama")) }
+
+func faults(Args) { Must(errors.New("the verb faults needs the current version of sarama")) }

@@ -17,7 +17,7 @@ import (
 )
 
 func main() {
-	Run(map[string]func(Args){"produce": produce, "batches": batches, "consume": consume, "group": group, "admin": admin})
+	Run(map[string]func(Args){"produce": produce, "batches": batches, "consume": consume, "group": group, "admin": admin, "faults": faults})
 }
 
 func config(a Args) *sarama.Config {
