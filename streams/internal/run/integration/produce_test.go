@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/brokertest"
 	"gregor/internal/testing/await"
 	"gregor/streams"
 )
@@ -23,7 +24,7 @@ func TestRepeatedBatchesArriveOnceAndInOrder(t *testing.T) {
 	}
 	f.send("in", "k="+strings.Join(want, " "))
 	f.broker.Drop(kmsg.Produce, 4)
-	f.broker.Fail(kmsg.Produce, kerr.NotLeaderForPartition, 2)
+	f.broker.Aim(brokertest.Target{Topic: "out"}).Fail(kmsg.Produce, kerr.NotLeaderForPartition, 2)
 	topology := streams.New("app")
 	streams.FlatMapValues(streams.From[string, string](topology, "in"), strings.Fields).To("out")
 	f.start(topology, streams.Config{
