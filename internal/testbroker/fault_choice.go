@@ -23,6 +23,8 @@ type choice struct {
 
 	delay, whole *Injected
 	failed       map[Part]*Injected
+	// hasWaited is set once the request has had its delay.
+	hasWaited bool
 	// hit has the parts that each chosen fault has hit.
 	hit map[*Injected][]Part
 }
@@ -45,9 +47,21 @@ func (c *choice) takeLocked(f *Injected, parts ...Part) {
 	}
 	if _, again := c.hit[f]; !again {
 		f.taken++
-		*f.isUsed = true
+		f.uses.requests++
 	}
 	c.hit[f] = append(c.hit[f], parts...)
+}
+
+// giveBack undoes the choice of the faults that have had no effect yet.
+func (c *choice) giveBack() {
+	c.faults.mu.Lock()
+	defer c.faults.mu.Unlock()
+	for f := range c.hit {
+		if f != c.delay || !c.hasWaited {
+			f.taken--
+			f.uses.requests--
+		}
+	}
 }
 
 // fits tells whether a fault of whole requests is aimed at one with these parts.

@@ -46,8 +46,6 @@ type exchange struct {
 	ctx context.Context
 	// header is the request without its body, which is only borrowed.
 	header wire.Request
-	// hasWaited is set once the request has had its delay.
-	hasWaited bool
 }
 
 var hangUp = wire.Reply{None: true, Close: true}
@@ -148,6 +146,12 @@ type waitingFetch struct {
 }
 
 func (w waitingFetch) Reply() wire.Reply { return w.x.finish(w.Pending.Reply()) }
+
+// Cancel leaves the faults to later requests, because this one has lost its connection before they had an effect.
+func (w waitingFetch) Cancel() {
+	w.Pending.Cancel()
+	w.x.giveBack()
+}
 
 // finish applies what is left of the faults to the broker's reply.
 func (x *exchange) finish(reply wire.Reply) wire.Reply {

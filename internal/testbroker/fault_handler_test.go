@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
@@ -178,6 +179,24 @@ func TestAFaultHitsTheFetchThatIsWaiting(t *testing.T) {
 			}
 		})
 	}
+}
+
+// cancelledFetch is a fetch whose connection ends while it waits.
+type cancelledFetch struct{ wire.Pending }
+
+func (cancelledFetch) Cancel() {}
+
+func TestAFetchThatEndsWhileItWaitsUsesUpNoFault(t *testing.T) {
+	t.Parallel()
+	fs := &Faults{history: newHistory()}
+	fs.Add(Fault{Effect: LoseResponse, Request: kmsg.Fetch, Times: 1, Target: Target{Topic: "orders"}})
+	for range 2 {
+		x := &exchange{choice: choice{faults: fs, key: kmsg.Fetch}}
+		assert.NoError(t, x.checkRead("orders", 0))
+		assert.Equal(t, "the fetch has met the fault", x.whole != nil, true)
+		waitingFetch{cancelledFetch{}, x}.Cancel()
+	}
+	assert.Equal(t, "the fault is unused", fs.Finish() != nil, true)
 }
 
 func TestAFailedPartitionOfAFetchLeavesTheOther(t *testing.T) {

@@ -89,13 +89,17 @@ type Injected struct {
 	Fault
 	taken   int           // the requests that it has chosen; guarded by Faults.mu
 	cleared chan struct{} // Clear closes it.
-	// isUsed is set once the fault has chosen a request, and is guarded by Faults.mu. The faults that Replace has added for
-	// different nodes share it if they are otherwise equal.
-	isUsed *bool
+	uses    *uses
 
 	mu   sync.Mutex // a leaf that guards hits
 	hits Requests
 }
+
+// uses counts the requests that a fault has chosen, together with those of the equal faults that Replace has added for other
+// nodes. Faults.mu guards it.
+type uses struct{ requests int }
+
+func (f *Injected) isUnused() bool { return f.uses.requests == 0 }
 
 // Hits returns the requests that the fault has hit. Except for a delay, a request counts when it has had all of its effect.
 func (f *Injected) Hits() Requests {
@@ -140,7 +144,7 @@ func (fs *Faults) addLocked(f Fault) *Injected {
 	if f.Partition != nil {
 		f.Partition = new(*f.Partition) // The caller may change its variable.
 	}
-	added := &Injected{Fault: f, cleared: make(chan struct{}), isUsed: new(bool)}
+	added := &Injected{Fault: f, cleared: make(chan struct{}), uses: new(uses)}
 	fs.active = append(fs.active, added)
 	fs.history.add(added.String)
 	return added
@@ -158,7 +162,7 @@ func (fs *Faults) Replace(f Fault) {
 		return isAimedAlike && (old.Effect == Delay) == (f.Effect == Delay)
 	}
 	for _, old := range fs.active {
-		if f.Times != 0 && isReplaced(old) && !*old.isUsed && old.Fault.String() != f.String() {
+		if f.Times != 0 && isReplaced(old) && old.isUnused() && old.Fault.String() != f.String() {
 			fs.replaced = append(fs.replaced, old)
 		}
 	}
@@ -170,8 +174,8 @@ func (fs *Faults) Replace(f Fault) {
 	added := fs.addLocked(f)
 	for _, other := range fs.active {
 		f.Node = other.Node
-		if other.Fault.String() == f.String() && !*other.isUsed {
-			added.isUsed = other.isUsed
+		if other.Fault.String() == f.String() && other.isUnused() {
+			added.uses = other.uses
 			return
 		}
 	}
@@ -195,14 +199,13 @@ func (fs *Faults) Clear() {
 func (fs *Faults) EndUnused() error {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	isUnused := func(f *Injected) bool { return !*f.isUsed }
 	err := &UnusedFaultError{sent: fs.sent}
 	for _, f := range slices.Concat(fs.replaced, fs.active) {
-		if isUnused(f) {
+		if f.isUnused() {
 			err.faults = append(err.faults, f.Fault)
 		}
 	}
-	fs.active = slices.DeleteFunc(fs.active, isUnused)
+	fs.active = slices.DeleteFunc(fs.active, (*Injected).isUnused)
 	fs.replaced, fs.sent = nil, nil
 
 	if len(err.faults) == 0 {
