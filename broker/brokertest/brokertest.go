@@ -4,7 +4,7 @@
 // its data in memory by default, and can simulate faults.
 //
 //	func TestOrders(t *testing.T) {
-//		b := brokertest.Start(t)
+//		b := brokertest.Start(t, brokertest.ForApplication())
 //		client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
 //		...
 //		b.Fail(kmsg.Produce, kerr.NotEnoughReplicas, 2) // the next two
@@ -25,10 +25,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
 	"gregor/internal/base/vfs"
@@ -65,11 +61,21 @@ func Log(w io.Writer) Option { return func(o *options) { o.log = w } }
 // Port sets the clients' port on 127.0.0.1, instead of a free one. The other brokers of a cluster take the following ports.
 func Port(port int) Option { return func(o *options) { o.Port = port } }
 
+// RegistryPort sets the port of the first broker's schema registry on 127.0.0.1, instead of a free one. [With] runs the registry.
+func RegistryPort(port int) Option { return func(o *options) { o.RegistryPort = port } }
+
 // DiskSize limits each broker's disk in memory to so many bytes. By default, the disk has no limit.
 func DiskSize(bytes int64) Option { return func(o *options) { o.DiskBytes = bytes } }
 
+// ForApplication makes brokers behave as they do in the packages for other languages. It is the option for testing an application,
+// and stands for [FastDefaults], [ApplicationOnly] and [ReportOnFailure].
+func ForApplication() Option {
+	return func(o *options) { o.Fast, o.ApplicationOnly, o.reportOnFailure = true, true, true }
+}
+
 // FastDefaults gives brokers the defaults of `gregor test-broker`: groups, transactions and share groups work at the first
-// request, internal topics have one partition, and the broker's own waits are short. A cluster also starts faster.
+// request, internal topics have one partition, and the broker's own waits are short. A cluster also starts faster, and
+// replicates the topics that it creates automatically.
 func FastDefaults() Option { return func(o *options) { o.Fast = true } }
 
 // ApplicationOnly makes the faults of requests hit only your own clients. By default, they also hit the requests of other
@@ -110,6 +116,7 @@ func start(t testing.TB, members int, opts []Option) fixture {
 
 	f := fixture{t, core}
 	t.Cleanup(func() {
+		f.checkFaults()
 		if o.reportOnFailure && t.Failed() {
 			t.Log(f.Report())
 		}
@@ -174,51 +181,6 @@ func (b *Broker) Failed() <-chan struct{} { return b.node.Runner().Failed() }
 // Err returns the reason why the running broker cannot continue, or nil if the broker has not
 // failed.
 func (b *Broker) Err() error { return b.node.Runner().Err() }
-
-// Delay makes the broker wait for d before serving each request with the given API key. A duration
-// of 0 removes the delay.
-func (b *Broker) Delay(key kmsg.Key, d time.Duration) {
-	fault := testbroker.Fault{Effect: testbroker.Delay, Request: key, Delay: d}
-	if d > 0 {
-		fault.Times = testbroker.Always
-	}
-	b.inject(fault)
-}
-
-// Fail makes the broker answer the next requests with the given API key with err, instead of
-// serving them. Every error code in the response is set. The argument times is the number of
-// affected requests. A negative number affects all requests, and 0 ends the fault. Each call
-// replaces any earlier Fail, Drop or LoseResponse for the API key.
-//
-// Some responses have error codes only for the items that the request names. If such a request
-// names none, such as Metadata for all topics before version 13, the response has no error code.
-// With [ApplicationOnly], a Fetch response has the error only in its partitions, where consumers look for it.
-// A Produce request with acks=0 has no response, so its connection is closed.
-func (b *Broker) Fail(key kmsg.Key, err *kerr.Error, times int) {
-	if err == nil {
-		b.Drop(key, times)
-		return
-	}
-	b.inject(testbroker.Fault{Effect: testbroker.Fail, Request: key, Err: err, Times: times})
-}
-
-// Drop makes the broker close the connection instead of serving the next requests with the given
-// API key. The argument times and the effect on earlier faults are those of [Broker.Fail].
-func (b *Broker) Drop(key kmsg.Key, times int) {
-	b.inject(testbroker.Fault{Effect: testbroker.LoseRequest, Request: key, Times: times})
-}
-
-// LoseResponse makes the broker serve the next requests with the given API key, and then close the
-// connection instead of responding. This is what causes duplicates. The argument times and the
-// effect on earlier faults are those of [Broker.Fail].
-func (b *Broker) LoseResponse(key kmsg.Key, times int) {
-	b.inject(testbroker.Fault{Effect: testbroker.LoseResponse, Request: key, Times: times})
-}
-
-func (b *Broker) inject(fault testbroker.Fault) {
-	fault.Node = b.ID()
-	b.core.Faults().Replace(fault)
-}
 
 // Topic creates a topic with one replica of each partition. configs are topic settings, given as
 // key=value.

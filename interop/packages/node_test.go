@@ -39,7 +39,7 @@ func TestNode(t *testing.T) {
 	example := guideBlocks(t, "Node.js", "js")[0]
 	_, firstTest, _ := strings.Cut(example, "\ntest(")
 	example += replaced(t, "\ntest("+firstTest, "a lost response bills once", "a failed invoice is tried again",
-		`loseResponse("Produce")`, `fail("Produce", "TOPIC_AUTHORIZATION_FAILED")`)
+		`loseResponse("Produce"`, `fail("Produce", "TOPIC_AUTHORIZATION_FAILED"`)
 	for _, runner := range []struct{ name, module, command, passed, failed string }{
 		{"node", "node:test", "node", " pass 2", " fail 2"},
 		{"vitest", "vitest", "../node_modules/.bin/vitest run --no-cache --testTimeout 120000", "Tests +2 passed", "Tests +2 failed"},
@@ -57,6 +57,9 @@ func TestNode(t *testing.T) {
 			p.passes(t, runner.command+" "+file, runner.passed)
 			p.with("FAULTY=1").fails(t, runner.command+" "+file, runner.failed, reports,
 				`(?s)bills once.*\+ +['"]order-7['"],.*tried again.*\+ \[\]`)
+
+			p.write(t, file, replaced(t, source, `loseResponse("Produce"`, `loseResponse("DeleteRecords"`))
+			p.fails(t, runner.command+" "+file, "hit no request.*DeleteRecords")
 		})
 	}
 
@@ -73,6 +76,14 @@ func TestNode(t *testing.T) {
 	})
 	t.Run("killed", func(t *testing.T) { p.leavesNothing(t, func() { p.killWhenReady(t, "node start.mjs wait") }) })
 
+	t.Run("a workspace of Yarn", func(t *testing.T) {
+		yarn := p.with("YARN_ENABLE_TELEMETRY=0", "YARN_ENABLE_NETWORK=0", "YARN_COMPRESSION_LEVEL=0")
+		yarn.passes(t, `PATH=$PATH:$PWD/../node_modules/.bin; files=$(echo "$PWD"/../gregor/dist/packages/node/*.tgz)
+			mkdir -p ~/many/app; cd ~/many; touch yarn.lock
+			echo '{"private": true, "workspaces": ["app"]}' >package.json; cd app; echo '{"name": "app"}' >package.json
+			yarn add --dev $(for file in $files; do name=${file##*/}; echo "${name%-*}@file:$file"; done)
+			yarn node -e 'require("gregor-kafka").withGregor((gregor) => console.log("ready at", gregor.brokers))'`, "ready at")
+	})
 	t.Run("no program", func(t *testing.T) {
 		p.fails(t, `sed -i 's/"version": "/&1/' node_modules/gregor-kafka-*/package.json; node start.mjs`, "has version .* install the file")
 		p.fails(t, "mv node_modules/gregor-kafka-* program; node start.mjs", "no program for this system: install the file gregor-kafka-linux")

@@ -13,7 +13,10 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/typo"
 	"gregor/internal/config"
@@ -26,6 +29,9 @@ type request struct {
 	command string
 	timeout time.Duration // 0 stands for the session's default.
 	action  action
+	// packedBytes is the size of the packed records after the line. It is nil if the command uses JSON for its records.
+	packedBytes *int64
+	packed      []*kgo.Record
 }
 
 // action is a struct with the fields of one command. A field with the tag `required:""` must not be absent or empty.
@@ -36,6 +42,7 @@ type action interface {
 // call is what a command works with.
 type call struct {
 	session *session
+	request request
 	*testbroker.Cluster
 }
 
@@ -49,12 +56,16 @@ func (none) isResult() {}
 
 // header has the fields of all commands.
 type header struct {
-	ID        *int64  `json:"id" required:""`
-	Command   string  `json:"command" required:""`
-	TimeoutMs *millis `json:"timeout_ms"`
+	ID          *int64  `json:"id" required:""`
+	PackedBytes *int64  `json:"packed_bytes"`
+	Command     string  `json:"command" required:""`
+	TimeoutMs   *millis `json:"timeout_ms"`
 }
 
-// parseRequest sets the request's id, if there is one, even when it returns an error.
+// prototypes are never changed.
+var prototypes = sync.OnceValue(commands)
+
+// parseRequest sets the request's id and packedBytes, if it has them, even when it returns an error.
 func parseRequest(line []byte) (request, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(line, &fields); err != nil || fields == nil {
@@ -62,16 +73,16 @@ func parseRequest(line []byte) (request, error) {
 	}
 	var h header
 	err := takeFields(fields, &h)
-	req := request{id: h.ID, command: h.Command, timeout: h.TimeoutMs.or(0)}
+	req := request{id: h.ID, command: h.Command, timeout: h.TimeoutMs.or(0), packedBytes: h.PackedBytes}
 	if err != nil {
 		return req, testbroker.Invalidf("%v", err)
 	}
 
-	all := commands()
-	req.action = all[h.Command]
-	if req.action == nil {
+	all := prototypes()
+	if all[h.Command] == nil {
 		return req, unknownName("command", h.Command, slices.Sorted(maps.Keys(all)))
 	}
+	req.action = reflect.New(reflect.TypeOf(all[h.Command]).Elem()).Interface().(action)
 	if err := decodeFields(fields, req.action, "timeout_ms"); err != nil {
 		return req, testbroker.Invalidf("%s: %v", h.Command, err)
 	}
