@@ -30,7 +30,7 @@ func TestJava(t *testing.T) {
 	p := newJavaProject(t)
 	p.add(t, fixture.Cache("packages/java/libs"), "libs")
 	p.add(t, fixture.Cache("packages/junit5/libs"), "junit5")
-	p.add(t, "interop/packages/java/*.java packages/java/src/test/java/*.java", "shop")
+	p.add(t, "interop/packages/java/{*.java,module} packages/java/src/test/java/{*.java,gregor/kafka/*.java}", "shop")
 
 	// The second class is the guide's, with the fault of its second test in Python.
 	example := guideBlocks(t, "Java", "java")[0]
@@ -49,8 +49,21 @@ func TestJava(t *testing.T) {
 
 	t.Run("unpacking", func(t *testing.T) { testUnpacking(t, p, start) })
 	t.Run("own tests", func(t *testing.T) {
-		p.passes(t, junit5+"-c GregorTest -c ExtensionTest", `[1-9]\d* tests successful`)
+		p.passes(t, junit5+"-c GregorTest -c ExtensionTest -c gregor.kafka.ConnectionTest", `[1-9]\d* tests successful`)
 		p.passes(t, junit6+"-c ExtensionTest", `[1-9]\d* tests successful`)
+	})
+	t.Run("unused faults", func(t *testing.T) {
+		p.fails(t, junit6+"-c FaultsTest", " 4 tests successful", " 3 tests failed", " 1 tests aborted", " 0 containers failed",
+			`anUnusedFaultMustFail.*\n.*\n.*UnusedFaultError: .*Produce`,
+			`aSharedBrokersUnusedFaultMustFail.*\n.*\n.*UnusedFaultError: .*ApiVersions`,
+			`(?s)the first failure.*the broker's report.*Fetch: hit 0`)
+	})
+	t.Run("module path", func(t *testing.T) {
+		library := fmt.Sprintf("%s/gregor-kafka-%s", installed, release.Version)
+		p.passes(t, fmt.Sprintf(`javac -p %s.jar -d modular module/*.java module/shop/*.java; program=$(echo %[1]s-linux-*.jar)
+			java -p modular:%[1]s.jar -cp $program -m shop/shop.Main
+			java -p modular:%[1]s.jar:$program -m shop/shop.Main
+			java -p modular:%s -m shop/shop.Main`, library, installed))
 	})
 	t.Run("guide", func(t *testing.T) {
 		p.passes(t, junit6+"-c BillingTest -c RetryTest", " 2 tests successful")
@@ -111,18 +124,4 @@ func testUnpacking(t *testing.T, p project, start string) {
 		export XDG_CACHE_HOME=$PWD/shared JAVA_TOOL_OPTIONS="-Duser.home=$PWD/../root/home -Djava.io.tmpdir=$PWD/../root/tmp"
 		unshare --mount bash -ec "mount -t tmpfs -o noexec none ../root/home; %s; ! ls ../root/home/.cache/*/gregor-*"`, p.path("shop"), start))
 	wantOneProgram(p.path("root/tmp/gregor-kafka-root"))
-}
-
-func TestSpring(t *testing.T) {
-	t.Parallel()
-	p := newJavaProject(t)
-	p.add(t, fixture.Cache("packages/spring/repository"), "repository")
-	p.add(t, "interop/packages/spring/src", "shop")
-	p.passes(t, "cp -Rs $PWD/../repository/. ~/.m2/repository")
-
-	pom := string(assert.Must(os.ReadFile("spring/pom.xml")))
-	p.write(t, "pom.xml", replaced(t, pom, "<!-- The dependencies of the guide go here. -->", guideBlocks(t, "Java", "xml")[0]))
-	p.write(t, "src/test/java/shop/GregorKafka.java", "package shop;\n"+guideBlocks(t, "Spring Boot", "java")[0])
-	p.passes(t, "mvn -B --offline test -Dsurefire.runOrder=alphabetical", "Tests run: 3, Failures: 0, Errors: 0")
-	assert.Equal(t, "the brokers after the tests", p.brokers(), 0)
 }

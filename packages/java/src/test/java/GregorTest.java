@@ -11,8 +11,10 @@ import gregor.kafka.Gregor;
 import gregor.kafka.GregorException;
 import gregor.kafka.NewRecord;
 import gregor.kafka.StoredRecord;
+import gregor.kafka.UnusedFaultError;
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
@@ -30,7 +32,7 @@ class GregorTest {
     private static final int CLOSED = -1;
 
     /** Returns the error code of an ApiVersions request, or CLOSED. */
-    private static int askVersions(String address) throws IOException {
+    static int askVersions(String address) throws IOException {
         try (Socket socket = new Socket(address.split(":")[0], Integer.parseInt(address.split(":")[1]))) {
             socket.getOutputStream().write(HexFormat.of().parseHex("0000000a00120000000000010000"));
             byte[] response = socket.getInputStream().readNBytes(10);
@@ -103,6 +105,46 @@ class GregorTest {
     }
 
     @Test
+    void aFaultCanBeAimed() throws IOException {
+        try (Gregor gregor = Gregor.start()) {
+            gregor.onClient("billing").loseRequest("ApiVersions");
+            gregor.onPartition("invoices", 7).fail("Produce", "NOT_ENOUGH_REPLICAS");
+            gregor.onTopic("orders").loseResponse("Fetch");
+            gregor.onGroup("audit").delay("Heartbeat", Duration.ofSeconds(1));
+            assertEquals(0, askVersions(gregor.bootstrapServers()));
+
+            String message = assertThrows(UnusedFaultError.class, gregor::checkFaults).getMessage();
+            for (String target : List.of("billing", "invoices-7", "orders", "audit")) {
+                assertTrue(message.contains(target), message);
+            }
+            assertFails("invalid", "group", () -> gregor.onGroup("audit").loseRequest("Fetch"));
+        }
+    }
+
+    @Test
+    void closeFailsIfAFaultHasHitNoRequest() {
+        Gregor gregor = Gregor.start();
+        gregor.loseRequest("Produce");
+        Thread.currentThread().interrupt();
+        assertThrows(UnusedFaultError.class, gregor::close);
+        assertTrue(Thread.interrupted());
+        assertFalse(ProcessHandle.of(gregor.pid()).isPresent());
+    }
+
+    @Test
+    void resetAndDeleteTopic() {
+        try (Gregor gregor = Gregor.start()) {
+            gregor.produce("orders", "7");
+            gregor.loseRequest("Produce");
+            assertThrows(UnusedFaultError.class, gregor::reset);
+            assertEquals(List.of(), gregor.records("orders"));
+            gregor.deleteTopic("orders");
+            assertFails("failed", "orders", () -> gregor.deleteTopic("orders"));
+            assertFails("failed", "billing", () -> gregor.offsets("billing"));
+        }
+    }
+
+    @Test
     void faultsOfACluster() throws IOException {
         try (Gregor gregor = Gregor.options().nodes(3).seed(7).start()) {
             assertEquals("7 " + gregor.bootstrapServers(), gregor.seed() + " " + String.join(",", gregor.brokers()));
@@ -130,6 +172,13 @@ class GregorTest {
                 var subjects = URI.create(gregor.registryUrl() + "/subjects").toURL().openStream()) {
             assertEquals("[]", new String(subjects.readAllBytes()).strip());
         }
+        int port;
+        try (ServerSocket free = new ServerSocket(0)) {
+            port = free.getLocalPort();
+        }
+        try (Gregor gregor = Gregor.options().registryPort(port).start()) {
+            assertEquals(port, URI.create(gregor.registryUrl()).getPort());
+        }
         try (Gregor gregor = Gregor.options().secure().diskBytes(1L << 32).start()) {
             Gregor.User user = gregor.user("billing");
             assertTrue(user.properties().get("sasl.jaas.config").contains(user.password()));
@@ -153,6 +202,8 @@ class GregorTest {
         Gregor gregor = Gregor.options().timeout(Duration.ofHours(1)).start();
         Thread.currentThread().interrupt();
         assertFails("failed", "interrupted", () -> gregor.waitUntilConsumed("billing", "orders"));
+        assertFalse(gregor.report().contains("interrupted"));
+        assertFails("failed", "interrupted", Gregor::start);
         gregor.close();
         assertTrue(Thread.interrupted());
         assertFalse(ProcessHandle.of(gregor.pid()).isPresent());

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -15,14 +16,16 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** Exchanges lines of JSON with {@code gregor test-broker}. Any thread may call it. Once the program has ended, every call fails. */
 final class Connection {
-    /** The program ends each command at its timeout. It counts as hung only this long after the longest timeout that it was given. */
-    private static final long GRACE_MS = 90_000;
+    private static final long STEP_MS = 500;
     private static final int LOG_LENGTH = 16_384;
 
     private final Process process;
+    /** The program ends each command at its timeout. It counts as hung only this long after the longest timeout that it was given. */
+    private final Duration grace;
     private final AtomicLong ids = new AtomicLong();
     private final AtomicLong longestTimeoutMs = new AtomicLong();
     private final Map<Long, CompletableFuture<Json>> waiting = new ConcurrentHashMap<>();
@@ -31,8 +34,9 @@ final class Connection {
     /** Completes with null when the program has ended, and all its output is read. */
     private final CompletableFuture<Json> end;
 
-    Connection(Process process) {
+    Connection(Process process, Duration grace) {
         this.process = process;
+        this.grace = grace;
         end = read(process.inputReader(UTF_8), this::receive).thenCombine(read(process.errorReader(UTF_8), this::log), (a, b) -> null);
     }
 
@@ -49,15 +53,30 @@ final class Connection {
         }
     }
 
-    /** Ends the program. The first call throws an exception if the program had crashed. */
+    boolean isStopped() {
+        return stopping.get();
+    }
+
+    /** Ends the program. The first call throws an exception if the program had crashed, or if a fault has hit no request. */
     void stop() {
         try {
-            // A test that has run out of time is interrupted, and cannot wait for a response.
-            if (!stopping.getAndSet(true) && !Thread.currentThread().isInterrupted()) {
-                exchange("stop", Fields.NONE);
+            if (!stopping.getAndSet(true)) {
+                despiteInterrupt(() -> exchange("stop", Fields.NONE));
             }
         } finally {
             kill();
+        }
+    }
+
+    /** A test that has run out of time ends with its thread interrupted, but still needs its report and the check of its faults. */
+    static Json despiteInterrupt(Supplier<Json> command) {
+        boolean interrupted = Thread.interrupted();
+        try {
+            return command.get();
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 
@@ -78,7 +97,7 @@ final class Connection {
         Json response = null;
         try {
             send(fields.with("id", id).with("command", command));
-            response = pending.applyToEither(end, json -> json).get(longestTimeoutMs.get() + GRACE_MS, TimeUnit.MILLISECONDS);
+            response = await(pending.applyToEither(end, json -> json));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new GregorException("failed", command + " was interrupted");
@@ -88,10 +107,30 @@ final class Connection {
         if (response == null) {
             throw new GregorException("crashed", "gregor test-broker has ended with status " + kill() + ". The end of its log:\n" + log);
         }
-        if (response.get("error").get("kind").text() != null) {
-            throw new GregorException(response.get("error").get("kind").text(), response.get("error").get("message").text());
+        Json error = response.get("error");
+        if (error.get("kind").text() == null) {
+            return response.get("result");
         }
-        return response.get("result");
+        if (error.get("kind").text().equals("unused_fault")) {
+            throw new UnusedFaultError(error.get("message").text());
+        }
+        throw new GregorException(error.get("kind").text(), error.get("message").text());
+    }
+
+    /**
+     * Counts short waits instead of reading the clock. A breakpoint also stops the thread that reads the response, so the time at a
+     * breakpoint says nothing about the program, and must count as one step at most.
+     */
+    private Json await(CompletableFuture<Json> response) throws InterruptedException, ExecutionException, TimeoutException {
+        for (long steps = longestTimeoutMs.get() / STEP_MS + grace.toMillis() / STEP_MS; ; steps--) {
+            try {
+                return response.get(STEP_MS, TimeUnit.MILLISECONDS);
+            } catch (TimeoutException e) {
+                if (steps <= 0) {
+                    throw e;
+                }
+            }
+        }
     }
 
     private synchronized void send(Fields command) {

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /**
  * A Kafka broker or a cluster in memory. It runs until {@link #close}, or until the JVM ends. Any thread may call the methods, which
@@ -18,9 +19,17 @@ public final class Gregor implements AutoCloseable {
     /** The login of a user of a secured broker. The properties are those of Java's client, and include the broker's address. */
     public record User(String name, String password, String caPem, Map<String, String> properties) { }
 
+    /** A group's progress in a partition. {@code committed} and {@code lag} are null if the group has committed nothing there. */
+    public record GroupOffset(String topic, int partition, Long committed, long end, Long lag) {
+        static GroupOffset from(Json json) {
+            return new GroupOffset(json.get("topic").text(), (int) json.number("partition"), json.numberOrNull("committed"),
+                    json.number("end"), json.numberOrNull("lag"));
+        }
+    }
+
     private final Connection connection;
     private final Json started;
-    /** What {@link #withTimeout}, {@link #onNode} and {@link #times} add to each command. */
+    /** What a view, such as {@link #withTimeout} or {@link #onNode}, adds to each command. */
     private final Fields fields;
 
     Gregor(Connection connection, Json started, Fields fields) {
@@ -39,7 +48,7 @@ public final class Gregor implements AutoCloseable {
         return new Options(Fields.NONE);
     }
 
-    /** Ends the broker, and throws an exception if it had crashed. */
+    /** Ends the broker. It throws an exception if the broker had crashed, and {@link UnusedFaultError} if a fault has hit no request. */
     @Override
     public void close() {
         connection.stop();
@@ -47,17 +56,37 @@ public final class Gregor implements AutoCloseable {
 
     /** Returns the same broker, with another limit for how long a command may take. */
     public Gregor withTimeout(Duration limit) {
-        return new Gregor(connection, started, fields.with("timeout_ms", limit.toMillis()));
+        return view(fields.with("timeout_ms", limit.toMillis()));
     }
 
     /** Returns the same broker, for a fault of one node, as in {@code gregor.onNode(2).kill()}. */
     public Gregor onNode(int node) {
-        return new Gregor(connection, started, fields.with("node", node));
+        return view(fields.with("node", node));
     }
 
     /** Returns the same broker, for a fault that hits this many requests, or all with -1. */
     public Gregor times(int requests) {
-        return new Gregor(connection, started, fields.with("times", requests));
+        return view(fields.with("times", requests));
+    }
+
+    /** Returns the same broker, for a fault that hits only requests for this topic. */
+    public Gregor onTopic(String topic) {
+        return view(fields.with("topic", Objects.requireNonNull(topic)));
+    }
+
+    /** Returns the same broker, for a fault that hits only requests for this partition. */
+    public Gregor onPartition(String topic, int partition) {
+        return view(onTopic(topic).fields.with("partition", partition));
+    }
+
+    /** Returns the same broker, for a fault that hits only requests for this group. */
+    public Gregor onGroup(String group) {
+        return view(fields.with("group", Objects.requireNonNull(group)));
+    }
+
+    /** Returns the same broker, for a fault that hits only requests of the client with this {@code client.id}. */
+    public Gregor onClient(String clientId) {
+        return view(fields.with("client_id", Objects.requireNonNull(clientId)));
     }
 
     /** Returns the addresses of all nodes, with commas between them. */
@@ -88,7 +117,7 @@ public final class Gregor implements AutoCloseable {
     /** Describes the topics, groups, faults and warnings. If the broker cannot do that, it returns the reason. */
     public String report() {
         try {
-            return connection.call("report", Fields.NONE.with("timeout_ms", 10_000)).get("text").text();
+            return Connection.despiteInterrupt(() -> connection.call("report", Fields.NONE.with("timeout_ms", 10_000))).get("text").text();
         } catch (GregorException e) {
             return "There is no report: " + e.getMessage();
         }
@@ -110,6 +139,19 @@ public final class Gregor implements AutoCloseable {
     /** Creates a topic with settings, under Kafka's names. */
     public void createTopic(String topic, int partitions, Map<String, String> settings) {
         connection.call("create_topic", fields.with("topic", topic).with("partitions", partitions).with("settings", settings));
+    }
+
+    /** Deletes a topic. */
+    public void deleteTopic(String topic) {
+        connection.call("delete_topic", fields.with("topic", topic));
+    }
+
+    /**
+     * Prepares a shared broker for the next test: it ends all faults, empties the topics, and moves the groups to their ends. Afterwards,
+     * it throws {@link UnusedFaultError} if a fault has hit no request.
+     */
+    public void reset() {
+        connection.call("reset", fields);
     }
 
     /** Writes a record without a key, and creates the topic if it is missing. */
@@ -144,6 +186,11 @@ public final class Gregor implements AutoCloseable {
         connection.call("wait_until_consumed", fields.with("group", group).with("topic", topic));
     }
 
+    /** Returns the group's offsets, ordered by topic and partition. */
+    public List<GroupOffset> offsets(String group) {
+        return connection.call("offsets", fields.with("group", group)).get("offsets").elements().stream().map(GroupOffset::from).toList();
+    }
+
     /** Responds to the application's next request of a type, such as {@code Produce}, with an error. */
     public void fail(String request, String error) {
         connection.call("fail", fields.with("request", request).with("error", error));
@@ -169,9 +216,14 @@ public final class Gregor implements AutoCloseable {
         connection.call("wait_for_faults", fields);
     }
 
-    /** Ends all faults of requests. */
+    /** Ends all faults of requests, which then need not have hit. */
     public void clearFaults() {
         connection.call("clear_faults", fields);
+    }
+
+    /** Throws {@link UnusedFaultError} if a fault has hit no request, and ends that fault. The extensions call this after each test. */
+    public void checkFaults() {
+        Connection.despiteInterrupt(() -> connection.call("check_faults", fields));
     }
 
     /** Ends all nodes, or that of {@link #onNode}, like {@code kill -9}. */
@@ -222,6 +274,14 @@ public final class Gregor implements AutoCloseable {
     /** Removes all members from the group, so that they lose their partitions, and returns their number. */
     public int expel(String group) {
         return (int) connection.call("expel", fields.with("group", group)).number("members");
+    }
+
+    boolean isClosed() {
+        return connection.isStopped();
+    }
+
+    private Gregor view(Fields more) {
+        return new Gregor(connection, started, more);
     }
 
     private static List<StoredRecord> recordsOf(Json result) {

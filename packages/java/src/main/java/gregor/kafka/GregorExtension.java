@@ -11,7 +11,8 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.opentest4j.TestAbortedException;
 
 /**
- * Passes a {@link Gregor} to the methods of a test in JUnit 5 or 6, and adds its report to a failure.
+ * Passes a {@link Gregor} to the methods of a test in JUnit 5 or 6. It adds the broker's report to a failure, and fails a
+ * test whose fault has hit no request.
  *
  * <p>Each test that has such a parameter gets a new broker, which it shares with its {@code @BeforeEach} and {@code @AfterEach}
  * methods. If a {@code @BeforeAll} method has the parameter, all tests of the class share that broker instead.
@@ -59,16 +60,35 @@ public final class GregorExtension implements ParameterResolver, AfterEachCallba
     public void afterAll(ExtensionContext context) {
         ExtensionContext.Store store = context.getStore(NAMESPACE);
         Gregor used = store.get(Gregor.class, Gregor.class);
-        Throwable failure = context.getExecutionException().orElse(null);
-        if (used != null && failure != null && !(failure instanceof TestAbortedException)) {
-            Throwable report = new Throwable("the broker's report\n" + used.report());
+        Gregor own = store.remove(Gregor.class, Gregor.class);
+        try (own) {
+            if (used != null) {
+                endTest(used, context.getExecutionException().orElse(null));
+            }
+        }
+    }
+
+    /**
+     * Does what every extension must do after a test: it adds the report to the test's failure, and checks the faults. It leaves the
+     * broker running. The failure is null if the test has passed so far.
+     */
+    public static void endTest(Gregor gregor, Throwable failure) {
+        if (failure != null && !(failure instanceof TestAbortedException)) {
+            Throwable report = new Throwable("the broker's report\n" + gregor.report());
             report.setStackTrace(new StackTraceElement[0]);
             failure.addSuppressed(report); // Build tools and IDEs print it with the stack trace.
         }
+        if (gregor.isClosed()) {
+            return;
+        }
 
-        Gregor own = store.remove(Gregor.class, Gregor.class);
-        if (own != null) {
-            own.close();
+        try {
+            gregor.checkFaults();
+        } catch (UnusedFaultError e) {
+            // A test that has failed or was skipped may have ended before its fault could hit.
+            if (failure == null) {
+                throw e;
+            }
         }
     }
 }

@@ -35,6 +35,10 @@ record Json(String text, List<Json> elements, Map<String, Json> fields) {
         return Long.parseLong(get(name).text);
     }
 
+    Long numberOrNull(String name) {
+        return get(name).text == null ? null : Long.valueOf(get(name).text);
+    }
+
     byte[] bytes(String name) {
         return get(name).text == null ? null : Base64.getDecoder().decode(get(name).text);
     }

@@ -6,6 +6,8 @@ import java.util.Map;
 
 /** How to start a broker. Each method returns a changed copy, so options can be shared. {@link Gregor#options} has the defaults. */
 public final class Options {
+    private static final Duration GRACE = Duration.ofSeconds(90);
+
     private final Fields fields;
 
     Options(Fields fields) {
@@ -32,6 +34,11 @@ public final class Options {
         return new Options(fields.withJson("registry", "true"));
     }
 
+    /** Runs a schema registry, and sets its port on node 1, which is a free one by default. */
+    public Options registryPort(int port) {
+        return new Options(fields.with("registry_port", port));
+    }
+
     /** Requires TLS, a password and ACLs. */
     public Options secure() {
         return new Options(fields.withJson("secure", "true"));
@@ -54,7 +61,7 @@ public final class Options {
 
     /** Starts the brokers, and returns when they are ready. */
     public Gregor start() {
-        Connection connection = new Connection(Program.start());
+        Connection connection = new Connection(Program.start(), GRACE);
         try {
             return new Gregor(connection, connection.call("start", fields), Fields.NONE);
         } catch (RuntimeException e) {

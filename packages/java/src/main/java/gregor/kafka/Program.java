@@ -6,7 +6,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;
+import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.FileChannel;
+import java.nio.channels.FileLockInterruptionException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -49,8 +51,8 @@ final class Program {
     }
 
     private static Process startBundled() throws IOException {
-        String version = text("/gregor/kafka/version", "the jar of gregor-kafka was not built by release/packages");
-        String resources = "/META-INF/gregor/" + version + "/" + classifier() + "/";
+        String version = text("META-INF/gregor/version", "the jar of gregor-kafka was not built by release/packages");
+        String resources = "META-INF/gregor/" + version + "/" + classifier() + "/";
         String id = text(resources + "id", "the class path has no program for this system: add the dependency gregor:gregor-kafka:"
                 + version + " with the classifier " + classifier());
 
@@ -60,6 +62,8 @@ final class Program {
                 Process process = startIn(folder, "gregor-" + version + "-" + id + (WINDOWS ? ".exe" : ""), resources + "gregor");
                 working = folder;
                 return process;
+            } catch (ClosedByInterruptException | FileLockInterruptionException e) {
+                throw new GregorException("failed", "start was interrupted");
             } catch (IOException e) {
                 failures.append("\n").append(folder).append(": ").append(e);
             }
@@ -125,7 +129,7 @@ final class Program {
             others.forEach(other -> other.toFile().delete()); // Windows keeps a program that is running.
         }
         Path partial = program.resolveSibling("gregor-partial");
-        try (InputStream in = Program.class.getResourceAsStream(resource);
+        try (InputStream in = open(resource);
                 FileChannel out = FileChannel.open(partial, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             in.transferTo(Channels.newOutputStream(out));
             out.force(true);
@@ -135,11 +139,16 @@ final class Program {
     }
 
     private static String text(String resource, String ifMissing) throws IOException {
-        try (InputStream in = Program.class.getResourceAsStream(resource)) {
+        try (InputStream in = open(resource)) {
             if (in == null) {
                 throw new IOException(ifMissing);
             }
             return new String(in.readAllBytes(), UTF_8).strip();
         }
+    }
+
+    /** The class loader searches all jars. On the module path, the class itself would search only its own module. */
+    private static InputStream open(String resource) {
+        return Program.class.getClassLoader().getResourceAsStream(resource);
     }
 }

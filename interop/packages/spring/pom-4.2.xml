@@ -6,6 +6,6 @@
   <dependencies>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-kafka</artifactId></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-test</artifactId><scope>test</scope></dependency>
-    <!-- The dependencies of the guide go here. -->
+    <!-- The dependency of the guide goes here. -->
   </dependencies>
 </project>

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+package gregor.kafka;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.io.IOException;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+/** Scripts take the place of the program here. */
+class ConnectionTest {
+    private static Connection connect(String script, Duration grace) throws IOException {
+        return new Connection(new ProcessBuilder("bash", "-c", script).start(), grace);
+    }
+
+    @Test
+    void aLongStopAtABreakpointDoesNotKillTheProgram() throws IOException {
+        // The signal stops all threads of this JVM, as a debugger does.
+        Connection connection = connect("""
+                read; sleep 0.1; kill -STOP $PPID; sleep 4; kill -CONT $PPID; sleep 0.1
+                echo '{"id":1,"result":{"node":7}}'; read""", Duration.ofSeconds(4));
+        assertEquals(7, connection.call("leader", Fields.NONE).number("node"));
+        connection.kill();
+    }
+
+    @Test
+    void aHungProgramIsKilled() throws IOException {
+        Connection connection = connect("read; read", Duration.ZERO);
+        assertEquals("crashed", assertThrows(GregorException.class, () -> connection.call("leader", Fields.NONE)).kind());
+        assertFalse(ProcessHandle.of(connection.pid()).isPresent());
+    }
+}
