@@ -7,8 +7,9 @@
 // The files by subject:
 //
 //   - Brokers: cluster.go, node.go, disk.go, defaults.go, secure.go.
-//   - Faults: faults.go and refusal.go for requests, network.go and gate.go for connections.
-//   - Helpers, which are ordinary clients: clients.go, topics.go, records.go, groups.go, leaders.go.
+//   - Faults of requests: faults.go, fault_*.go and refusal.go. fault_handler.go explains them.
+//   - Faults of connections: network.go and gate.go.
+//   - Helpers, which are ordinary clients: clients.go, topics.go, produce.go, records.go, groups.go, leaders.go, reset.go.
 //   - A failed test: history.go, report.go.
 //
 // A helper that waits does so until its context ends, and then returns a [TimeoutError] with what it saw last.
