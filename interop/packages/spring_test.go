@@ -27,13 +27,13 @@ func TestSpring(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			pom := string(assert.Must(os.ReadFile("spring/pom-" + version + ".xml")))
 			p.write(t, "pom.xml", replaced(t, pom, "<!-- The dependency of the guide goes here. -->", springGuideBlock("xml")))
-			p.fails(t, "rm -rf target; mvn -B --offline test -Dsurefire.runOrder=alphabetical",
+			p.fails(t, "rm -rf target; mvn -B --offline test -Dsurefire.runOrder=alphabetical -Dlogging.level.root=warn",
 				`Tests run: 21, Failures: 4, Errors: 0, Skipped: 1\n`,
 				`anUnusedFaultMustFail\b.*hit no request.*TOPIC_AUTHORIZATION_FAILED`,
 				`assertionMustFail\b.*the first failure`,
 				`(?s)the first failure.*the broker's report.*billing: .*INVALID_RECORD`,
-				`anUnusedFaultInADirtyContextMustFail\b.*hit no request.*CreateAcls`,
-				`anUnusedFaultWithoutAContextMustFail\b.*hit no request.*DescribeAcls`)
+				`anUnusedFaultInADirtyContextMustFail\b.*hit no request.*CreateACLs`,
+				`anUnusedFaultWithoutAContextMustFail\b.*hit no request.*DescribeACLs`)
 			assert.Equal(t, "the brokers after the tests", p.brokers(), 0)
 		})
 	}

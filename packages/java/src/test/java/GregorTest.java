@@ -114,7 +114,7 @@ class GregorTest {
             assertEquals(0, askVersions(gregor.bootstrapServers()));
 
             String message = assertThrows(UnusedFaultError.class, gregor::checkFaults).getMessage();
-            for (String target : List.of("billing", "invoices-7", "orders", "audit")) {
+            for (String target : List.of("billing", "invoices", "partition 7", "orders", "audit")) {
                 assertTrue(message.contains(target), message);
             }
             assertFails("invalid", "group", () -> gregor.onGroup("audit").loseRequest("Fetch"));
