@@ -33,7 +33,7 @@ const (
 	nobody     = 65534
 
 	// reports matches the broker's reports in the output of the two examples, which differ in their faults.
-	reports = `(?s)billing: .*lose the response to Produce: hit 1 .*billing: .*TOPIC_AUTHORIZATION_FAILED: hit 1 `
+	reports = `(?s)billing: .*lose the response to Produce[^:]*: hit 1 .*billing: .*TOPIC_AUTHORIZATION_FAILED: hit 1 `
 )
 
 // project is a user's project outside the checkout. Its commands run without root and without Go.
