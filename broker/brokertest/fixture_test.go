@@ -67,3 +67,14 @@ func TestASharedBrokerForAnApplication(t *testing.T) {
 	b.DeleteTopic("orders")
 	b.Topic("orders", 1)
 }
+
+func TestSendWritesOnceDespiteFaults(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	b.Fail(kmsg.InitProducerID, kerr.CoordinatorLoadInProgress, 1)
+	b.LoseResponse(kmsg.Produce, 2)
+	records := []*kgo.Record{kgo.StringRecord("a"), kgo.StringRecord("b")}
+	b.Send("orders", records...)
+	assert.Equal(t, "the second offset", records[1].Offset, 1)
+	assert.Equal(t, "the records", len(b.Records("orders")), 2)
+}
