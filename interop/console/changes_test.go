@@ -38,9 +38,10 @@ type busyShop struct {
 // TestConsoleChangesOnABusyCluster checks that each click does what its dialog showed.
 func TestConsoleChangesOnABusyCluster(t *testing.T) {
 	t.Parallel()
-	dir, connect := t.TempDir(), "http://"+fixture.FreeAddr(t)
+	dir, sources := t.TempDir(), t.TempDir()
+	connect := "http://" + fixture.FreeAddr(t)
 	s := startConsoleServer(t, "connect.enable=true", "connect.listeners="+connect, "gregor.connect.paths="+dir,
-		"connect.offset.storage.partitions=1", "connect.status.storage.partitions=1", "gregor.link.sources.dir="+dir)
+		"connect.offset.storage.partitions=1", "connect.status.storage.partitions=1", "gregor.link.sources.dir="+sources)
 	cl := fixture.Connect(t, s.Addr)
 	b := busyShop{openConsole(t, s.url), s, kadm.NewClient(cl), connect}
 	_, err := b.colleague.CreateTopics(t.Context(), 1, 1, nil, "orders", "drafts")
@@ -60,7 +61,7 @@ func TestConsoleChangesOnABusyCluster(t *testing.T) {
 	b.abortTransaction()
 	b.editConnector(dir)
 	b.editDescription()
-	b.moveCopiedGroup(dir)
+	b.moveCopiedGroup(sources)
 }
 
 func (b busyShop) offset(list kadm.ListedOffsets, err error) int64 {
