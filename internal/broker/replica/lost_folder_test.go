@@ -366,3 +366,42 @@ func TestTheFolderOfAnotherTopicIsKeptAndNotServed(t *testing.T) {
 		})
 	}
 }
+
+func TestTheFolderOfADeletedTopicIsKeptOnlyIfItWasPutBack(t *testing.T) {
+	t.Parallel()
+	const segment, aside = "/00000000000000000000.log", folderOfT + ".outdated.1"
+	again := []meta.Record{
+		meta.RemoveTopicRecord{ID: meta.UUID{1}},
+		meta.TopicRecord{Name: "t", ID: meta.UUID{2}},
+		meta.PartitionRecord{Topic: meta.UUID{2}, Partition: ledBy(1, 0)},
+	}
+
+	withOnlyReplica(t, func(w *world, _ *Partition) {
+		assert.NoError(t, w.fs.MkdirAll(savedFolder))
+		for _, e := range assert.Must(w.fs.List(folderOfT)) {
+			content := assert.Must(vfs.ReadFile(w.fs, folderOfT+"/"+e.Name()))
+			assert.NoError(t, vfs.WriteFileAtomic(w.fs, savedFolder+"/"+e.Name(), content))
+		}
+		records := assert.Must(vfs.ReadFile(w.fs, savedFolder+segment))
+		w.mustApply(again[0])
+		w.mustApply(again[1:]...)
+		time.Sleep(time.Minute)
+		w.kill()
+		waysToPutBack["replaced"](t, w.fs)
+
+		assert.Equal(t, "the records of the new topic", offsetsAndValues(w.startAndRegister()), nil)
+		kept, _ := vfs.ReadFile(w.fs, aside+segment)
+		assert.Equal(t, "the kept segment", kept, records)
+	})
+
+	withOnlyReplica(t, func(w *world, _ *Partition) {
+		w.kill()
+		img, _, err := w.img.With(again)
+		assert.NoError(t, err)
+		w.img = img
+		w.start(1)
+		if _, err := w.fs.Stat(aside); err == nil {
+			t.Error("the log of a topic that was deleted while the broker was down is kept")
+		}
+	})
+}

@@ -23,6 +23,8 @@ import (
 // their records, so nothing may change them either. The folder is therefore renamed to orders-0.outdated.1. The log then
 // has no segments, and opens like any other whose files are gone: its offsets are a hole (lost_start.go).
 
+const movedAside = "the folder belongs to another topic, and is now "
+
 // isAnotherTopic tells the id of another topic from a log's own id that is damaged, for partition.metadata has no checksum.
 // Damage that leaves the file readable changes few bytes, while two random ids hardly ever agree in half of theirs.
 func isAnotherTopic(found, own [16]byte) bool {
@@ -63,7 +65,7 @@ func (l *Log) setForeignFolderAside() error {
 		return err
 	}
 	l.repairs.lost.ranges.Store(nil) // A report may have read the other topic's list already.
-	d.cfg.Events.rebuilt(l.path, "the folder belongs to another topic, and is now "+aside)
+	d.cfg.Events.rebuilt(l.path, movedAside+aside)
 
 	return l.withReserve(true, func() error {
 		if err := d.fs.MkdirAll(l.path); err != nil {
@@ -74,6 +76,37 @@ func (l *Log) setForeignFolderAside() error {
 		}
 		return d.fs.SyncDir(d.path)
 	})
+}
+
+// SetAsideIfPutBack renames the folder of a deleted topic if it has records of which the directory knows nothing, and tells
+// whether it has. A log that was left behind by the deletion has a durable point, and a folder that was put back has none.
+// This covers a new topic without durable records, whose own log leaves no trace that setForeignFolderAside could use.
+func (d *Dir) SetAsideIfPutBack(n Name, id [16]byte) (bool, error) {
+	d.mu.Lock()
+	isKnown := d.logs[n] != nil || d.onDisk[n] != nil
+	d.mu.Unlock()
+	if isKnown || d.HasDurablePoint(n, id) {
+		return false, nil
+	}
+
+	l := d.newLog(n, id, LogConfig{})
+	entries, err := d.fs.List(l.path)
+	if err != nil {
+		return false, err
+	}
+	hasRecords := slices.ContainsFunc(slices.Sorted(maps.Keys(segmentFiles(entries))), func(base int64) bool {
+		size, err := l.sizeOfSegment(base)
+		return size > 0 || err != nil
+	})
+	if !hasRecords {
+		return false, nil
+	}
+
+	aside, err := d.SetAsideOutdated(n, id)
+	if err == nil {
+		d.cfg.Events.rebuilt(l.path, movedAside+aside)
+	}
+	return true, err
 }
 
 // A replayGate keeps the replay of the journal from writing records into a foreign folder. Only the entry with a log's durable
