@@ -4,11 +4,14 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/client"
 	"gregor/internal/client/fetch"
 	"gregor/internal/config"
 	"gregor/internal/service/registry/subjects"
@@ -48,10 +51,43 @@ func (r *Reader) rereadIfRepaired(ctx context.Context) {
 	}
 }
 
+// lostBeginning returns the loss with which the topic begins, if there is one. A reader that outlives the loss of the
+// topic's folder is already past those offsets, and would not notice it.
+func (r *Reader) lostBeginning(ctx context.Context) ([]fetch.Omission, error) {
+	metadata, err := fetch.Describe(ctx, r.client, r.config.Topic)
+	if err != nil {
+		return nil, err
+	}
+	leader, err := fetch.LeaderOf(metadata, 0)
+	if err != nil {
+		return nil, err
+	}
+
+	response, err := fetch.Request{MaxBytes: 1}.Send(ctx, leader, r.client.Broker(int(leader.ID)))
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return nil, nil // The topic was trimmed.
+	}
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(response.Omissions(1), func(o fetch.Omission) bool { return o.Lost == 0 }), nil
+}
+
 // stateForChanges returns the latest state. It assigns no id while the topic has a loss that is not accepted.
 func (r *Reader) stateForChanges(ctx context.Context) (*subjects.State, error) {
 	s := r.snapshot.Load()
-	if len(s.lost) == 0 {
+	attempts, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	var beginning []fetch.Omission
+	err := client.Retry(attempts, func() (err error) {
+		beginning, err = r.lostBeginning(attempts)
+		return err
+	})
+	if err != nil {
+		return s.state.WithoutNewIDs(fmt.Errorf("cannot read topic %s: %w", r.config.Topic, err)), nil
+	}
+	lost := slices.Concat(s.lost, beginning)
+	if len(lost) == 0 {
 		return s.state, nil
 	}
 
@@ -61,7 +97,7 @@ func (r *Reader) stateForChanges(ctx context.Context) (*subjects.State, error) {
 	}
 	accepted, _ := config.ParseAcceptedLosses(setting)
 	accepted = config.MergeAcceptedLosses(accepted)
-	for _, o := range s.lost {
+	for _, o := range lost {
 		first, last := o.Offset, o.Offset+o.Lost-1
 		covers := func(a config.AcceptedLoss) bool { return a.Partition == 0 && a.First <= first && last <= a.Last }
 		if !slices.ContainsFunc(accepted, covers) {

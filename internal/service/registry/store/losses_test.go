@@ -3,7 +3,6 @@
 package store
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,34 +32,71 @@ func idOf(t *testing.T, s *Store, primitive string) (id int, _ error) {
 	return id, err
 }
 
-// afterLostFolder registers two schemas, moves the folder of the topic away, and returns a new store that refuses a third schema.
-func afterLostFolder(t *testing.T) (b *brokertest.Broker, s *Store, folder, moved string) {
+// withTwoSchemas also returns the folder of the topic.
+func withTwoSchemas(t *testing.T) (b *brokertest.Broker, s *Store, folder string) {
 	b = brokertest.Start(t, brokertest.OnDisk(t))
-	first := open(t, b, "http://a.invalid:1", true)
-	assert.Must(idOf(t, first, "int"))
-	assert.Must(idOf(t, first, "long"))
-	for _, logs := range assert.Must(kadm.NewClient(first.client).DescribeAllLogDirs(t.Context(), nil)) {
-		folder, moved = filepath.Join(logs.Sorted()[0].Dir, DefaultTopic+"-0"), filepath.Join(t.TempDir(), "moved")
+	s = open(t, b, "http://a.invalid:1", true)
+	assert.Must(idOf(t, s, "int"))
+	assert.Must(idOf(t, s, "long"))
+	for _, logs := range assert.Must(kadm.NewClient(s.client).DescribeAllLogDirs(t.Context(), nil)) {
+		folder = filepath.Join(logs.Sorted()[0].Dir, DefaultTopic+"-0")
 	}
-	first.Close()
+	return b, s, folder
+}
 
+func moveAway(t *testing.T, b *brokertest.Broker, folder string) (moved string) {
+	moved = filepath.Join(t.TempDir(), "moved")
 	b.Stop()
 	assert.NoError(t, os.Rename(folder, moved))
 	b.Restart()
+	return moved
+}
+
+// expectRefusal tolerates the errors of a broker that has just started, but no id.
+func expectRefusal(t *testing.T, s *Store) {
+	t.Helper()
+	assert.NoError(t, await.Success(time.Minute, func() error {
+		id, err := idOf(t, s, "string")
+		if err == nil {
+			t.Fatalf("a new schema gets the id %d after the loss, want a refusal", id)
+		}
+		if !strings.Contains(err.Error(), "_schemas has lost the offsets 0 to 5") {
+			return err
+		}
+		return nil
+	}))
+}
+
+func acceptLoss(t *testing.T, s *Store) {
+	accept := []kadm.AlterConfig{{Name: config.TopicAcceptedLosses, Value: new("0:0-5")}}
+	assert.NoError(t, assert.Must(kadm.NewClient(s.client).AlterTopicConfigs(t.Context(), accept, DefaultTopic))[0].Err)
+}
+
+// afterLostFolder registers two schemas, moves the folder of the topic away, and returns a new store that refuses a third schema.
+func afterLostFolder(t *testing.T) (b *brokertest.Broker, s *Store, folder, moved string) {
+	b, first, folder := withTwoSchemas(t)
+	first.Close()
+	moved = moveAway(t, b, folder)
 	s = open(t, b, "http://a.invalid:1", true)
-	_, err := idOf(t, s, "string")
-	if !strings.Contains(fmt.Sprint(err), "_schemas has lost the offsets 0 to 5") {
-		t.Fatalf("a new schema after the loss: error %v, want a refusal that names the lost offsets", err)
-	}
+	expectRefusal(t, s)
 	return b, s, folder, moved
+}
+
+func TestARegistryThatOutlivesTheLossKeepsItsSchemasAndAssignsNoID(t *testing.T) {
+	t.Parallel()
+	b, s, folder := withTwoSchemas(t)
+	moveAway(t, b, folder)
+	expectRefusal(t, s)
+	assert.Equal(t, "the id of a known schema", awaitID(t, s, "long"), 2)
+
+	acceptLoss(t, s)
+	assert.Equal(t, "the id after those that the registry knows", awaitID(t, s, "string"), 3)
 }
 
 func TestIDsContinueAboveTheLostOffsetsOnceTheLossIsAccepted(t *testing.T) {
 	t.Parallel()
 	_, s, _, _ := afterLostFolder(t)
-	accept := []kadm.AlterConfig{{Name: config.TopicAcceptedLosses, Value: new("0:0-5")}}
-	assert.NoError(t, assert.Must(kadm.NewClient(s.client).AlterTopicConfigs(t.Context(), accept, DefaultTopic))[0].Err)
-
+	acceptLoss(t, s)
 	assert.Equal(t, "the next id", awaitID(t, s, "string"), 7)
 }
 
