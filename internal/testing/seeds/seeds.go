@@ -39,11 +39,24 @@ func All(t testing.TB, few, cost int) iter.Seq[uint64] {
 
 	return func(yield func(uint64) bool) {
 		for seed := from; seed < upTo; seed++ {
-			if t.Failed() || !yield(seed) {
+			if t.Failed() || !try(t, seed, yield) {
 				return
 			}
 		}
 	}
+}
+
+// try runs the body of the loop, and logs the seed if the body fails or panics.
+func try(t testing.TB, seed uint64, body func(uint64) bool) (goesOn bool) {
+	hasReturned := false
+	defer func() {
+		if !hasReturned || t.Failed() {
+			t.Logf("SEED=%d", seed)
+		}
+	}()
+	goesOn = body(seed)
+	hasReturned = true
+	return goesOn
 }
 
 // Fresh returns a new seed for a test in real time, and logs how to get it again: SEED chooses it.

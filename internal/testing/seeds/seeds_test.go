@@ -3,6 +3,7 @@
 package seeds
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -46,6 +47,32 @@ func TestBlocksFollowEachOther(t *testing.T) {
 		if got := slices.Collect(All(t, 1, 10)); !slices.Equal(got, want) {
 			t.Errorf("seeds of block %q = %v, want %v", block, got, want)
 		}
+	}
+}
+
+// failable is a test whose failure and log do not reach the real test.
+type failable struct {
+	testing.TB
+	hasFailed bool
+	log       []string
+}
+
+func (f *failable) Failed() bool { return f.hasFailed }
+
+func (f *failable) Logf(format string, args ...any) {
+	f.log = append(f.log, fmt.Sprintf(format, args...))
+}
+
+func TestOnlyTheSeedThatFailsIsLogged(t *testing.T) {
+	for _, name := range []string{"SEED", "SEEDS", "SEED_BLOCK"} {
+		t.Setenv(name, "")
+	}
+	test := &failable{TB: t}
+	for seed := range All(test, 50, 1) {
+		test.hasFailed = seed == 3
+	}
+	if want := []string{"SEED=3"}; !slices.Equal(test.log, want) {
+		t.Errorf("the log is %q, want %q", test.log, want)
 	}
 }
 
