@@ -105,6 +105,27 @@ func TestStartOffsets(t *testing.T) {
 	}
 }
 
+// afterListing is a hook that runs after each response to ListOffsets.
+type afterListing func()
+
+func (do afterListing) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) == kmsg.ListOffsets {
+		do()
+	}
+}
+
+func TestAnOffsetHasNoPositionIfOnlyTheStartCanBeListed(t *testing.T) {
+	t.Parallel()
+	b, _ := ordersTopic(t)
+	refuseEnds := afterListing(func() { b.Fail(kmsg.ListOffsets, kerr.OffsetNotAvailable, -1) })
+	cl := newClient(t, kgo.SeedBrokers(b.Addr()), kgo.WithHooks(refuseEnds), kgo.RequestRetries(0))
+	listed, err := client.AtOffset(2).List(t.Context(), kadm.NewClient(cl), "orders")
+	assert.NoError(t, err)
+	if got := listed["orders"][0]; !errors.Is(got.Err, kerr.OffsetNotAvailable) {
+		t.Errorf("the position is offset %d with the error %v, want the error of the end", got.Offset, got.Err)
+	}
+}
+
 func TestSenderKeepsLargeRecordsInOrder(t *testing.T) {
 	t.Parallel()
 	ctx, b := t.Context(), brokertest.Start(t)
