@@ -387,6 +387,38 @@ func TestTheLastResponseOfACrashedClientIsDeliveredAgain(t *testing.T) {
 	}
 }
 
+// Neighbours that come and go must not keep a client from ever committing, nor undo its seeks.
+func TestAnInstanceKeepsItsPositionsThroughRebalances(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options("gateway.consumer.auto.offset.reset=earliest", "gateway.consumer.heartbeat.interval.ms=50")...)
+	b.Topic("t", 1)
+	b.Topic("u", 1)
+	c := startProxy(t, b).with(jsonV2)
+	join := func(name, topics string) string {
+		c.want("POST /consumers/g", `{"format":"json","name":"`+name+`"}`, 200)
+		c.want("POST /consumers/g/instances/"+name+"/subscription", `{"topics":`+topics+`}`, 204)
+		return "/consumers/g/instances/" + name
+	}
+	steady := join("z", `["t","u"]`)
+	rebalance := func() {
+		neighbour := join("a", `["u"]`) // The range assignor gives the partition to the first name.
+		c.await("GET "+neighbour+"/assignments", "", `"topic":"u"`)
+		c.want("DELETE "+neighbour, "", 204)
+		c.await("GET "+steady+"/assignments", "", `"topic":"u"`)
+	}
+
+	c.want("POST /topics/t", `{"records":[{"value":10}]}`, 200)
+	c.await("GET "+steady+"/records", "", `"value":10`)
+	rebalance()
+	c.want("GET "+steady+"/offsets", t0, 200, `"offset":0`)
+	c.want("GET "+steady+"/records?timeout=0", "", 200, "[]")
+	c.want("GET "+steady+"/offsets", t0, 200, `"offset":1`)
+
+	c.want("POST "+steady+"/positions/beginning", t0, 204)
+	rebalance()
+	c.await("GET "+steady+"/records?timeout=200", "", `"value":10`)
+}
+
 func TestSchemas(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, options("gateway.schema.registry.url="+registrytest.Start(t))...)

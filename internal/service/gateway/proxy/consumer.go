@@ -71,6 +71,7 @@ func newConsumerConfig(v service.Values) consumerConfig {
 //
 // Only a further request shows that the client has survived the last response. So nothing is committed at a rebalance, at the
 // timeout of an instance or at the gateway's stop, and the next owner of a partition gets that response's records again.
+// If that owner is this consumer, it resumes instead, because frequent rebalances would otherwise keep it from ever committing.
 //
 // Concurrency: one caller at a time. mu guards what the callbacks of a rebalance use.
 type consumer struct {
@@ -87,6 +88,8 @@ type consumer struct {
 	mu        sync.Mutex
 	positions offsets // of the assigned partitions
 	committed offsets // the positions at the last automatic commit
+	revoked   offsets // the positions of the partitions that rebalances have taken
+	stored    offsets // the group's offsets, as this consumer has last fetched or committed them
 	fetched   []*kgo.Record
 	topicIDs  map[string][16]byte // of the topics that the positions are in
 }
@@ -123,7 +126,7 @@ func (c *consumer) disconnect() {
 	c.client.CloseAllowingRebalance()
 	c.client = nil
 	c.topics, c.pattern = nil, ""
-	c.positions = offsets{}
+	c.positions, c.revoked = offsets{}, offsets{}
 }
 
 func (c *consumer) subscribe(topics []string, pattern string) error {
@@ -160,15 +163,28 @@ func (c *consumer) gain(ctx context.Context, assigned fetchOffsets) (fetchOffset
 			starts[partition{topic, index}] = offset.EpochOffset().Offset
 		}
 	}
+	stored := maps.Clone(starts)
 	if err := c.resolve(ctx, c.client, starts); err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ctx.Err() == nil {
+		c.resume(starts, stored)
 		maps.Copy(c.positions, starts)
 	}
 	return byTopic(starts, kgo.NewOffset().At), ctx.Err()
+}
+
+// resume changes the start of each partition that has come back, unless somebody else has committed an offset for it. It needs mu.
+func (c *consumer) resume(starts, stored offsets) {
+	for p, offset := range stored {
+		if position, isBack := c.revoked[p]; isBack && c.autoCommit && position >= 0 && c.stored[p] == offset {
+			starts[p] = position
+		}
+		delete(c.revoked, p)
+		c.stored[p] = offset
+	}
 }
 
 // resolve applies auto.offset.reset to the negative offsets.
@@ -185,7 +201,12 @@ func (c *consumer) resolve(ctx context.Context, cl *kgo.Client, starts offsets) 
 func (c *consumer) lose(_ context.Context, _ *kgo.Client, lost map[string][]int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.positions, func(p partition, _ int64) bool { return slices.Contains(lost[p.Topic], p.Partition) })
+	for p, position := range c.positions {
+		if slices.Contains(lost[p.Topic], p.Partition) {
+			c.revoked[p] = position
+			delete(c.positions, p)
+		}
+	}
 	c.fetched = slices.DeleteFunc(c.fetched, func(r *kgo.Record) bool { return slices.Contains(lost[r.Topic], r.Partition) })
 }
 
@@ -356,6 +377,14 @@ func (c *consumer) commit(cl *kgo.Client, next offsets, metadata map[partition]*
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 				return err
 			}
+		}
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for p, offset := range next {
+		if _, isKnown := c.stored[p]; isKnown { // A request can name any number of other partitions.
+			c.stored[p] = offset
 		}
 	}
 	return nil

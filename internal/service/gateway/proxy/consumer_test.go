@@ -27,7 +27,7 @@ func TestPositionsPassOnlyDeliveredRecords(t *testing.T) {
 		{"a refused seek", 0, func(c *consumer) { _ = c.seek(offsets{second: 1, {"u", 0}: 1}) }, offsets{first: 5, second: 20}},
 	} {
 		value := make([]byte, 10)
-		reader := &consumer{positions: offsets{first: 4, second: 20}, fetched: []*kgo.Record{
+		reader := &consumer{positions: offsets{first: 4, second: 20}, revoked: offsets{}, fetched: []*kgo.Record{
 			{Topic: "t", Offset: 4, Value: value}, {Topic: "t", Offset: 5, Value: value}, {Topic: "t", Partition: 1, Offset: 20, Value: value},
 		}}
 
@@ -35,5 +35,28 @@ func TestPositionsPassOnlyDeliveredRecords(t *testing.T) {
 		c.meanwhile(reader)
 		reader.advance(records)
 		assert.Equal(t, "the positions with "+c.what, reader.currentPositions(), c.want)
+	}
+}
+
+func TestAPartitionThatComesBackIsResumed(t *testing.T) {
+	p := partition{"t", 0}
+	for _, c := range []struct {
+		what         string
+		meanwhile    func(*consumer)
+		stored, want int64
+	}{
+		{"nothing", func(*consumer) {}, 4, 9},
+		{"the commit of another member", func(*consumer) {}, 6, 6},
+		{"a new topic of the same name", func(c *consumer) { c.dropPositions("t", nil) }, 4, 4},
+		{"no automatic commits", func(c *consumer) { c.autoCommit = false }, 4, 4},
+	} {
+		reader := &consumer{positions: offsets{p: 9}, revoked: offsets{}, stored: offsets{p: 4}}
+		reader.autoCommit = true
+		reader.lose(t.Context(), nil, map[string][]int32{"t": {0}})
+		c.meanwhile(reader)
+
+		starts := offsets{p: c.stored}
+		reader.resume(starts, offsets{p: c.stored})
+		assert.Equal(t, "the start after "+c.what, starts[p], c.want)
 	}
 }

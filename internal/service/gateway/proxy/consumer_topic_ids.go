@@ -5,6 +5,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"maps"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -42,6 +43,7 @@ func (c *consumer) noteTopicIDs(ctx context.Context, cl *kgo.Client, starts offs
 }
 
 func (c *consumer) dropPositions(topic string, starts offsets) {
+	maps.DeleteFunc(c.revoked, func(p partition, _ int64) bool { return p.Topic == topic })
 	for p := range c.positions {
 		if p.Topic != topic {
 			continue

@@ -168,7 +168,7 @@ func (c *call) newInstance(key instanceKey, settings service.Settings) (*instanc
 	i := &instance{
 		consumer: consumer{
 			consumerConfig: newConsumerConfig(v), group: key.group, name: key.name, identity: c.env.NewRenewable(c.identity),
-			positions: offsets{}, topicIDs: map[string][16]byte{},
+			positions: offsets{}, revoked: offsets{}, stored: offsets{}, topicIDs: map[string][16]byte{},
 		},
 		format: f, pollMillis: c.pollMillis, lastUsed: time.Now(),
 	}
