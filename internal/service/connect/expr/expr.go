@@ -41,6 +41,8 @@ type Record struct {
 	// OnText, if set, is called when an expression follows a path into a key or a value that is a string or bytes,
 	// and that has no such JSON. An error ends the evaluation, and otherwise the path gives null.
 	OnText func(variable string, text []byte) error
+	// UsesDefaults makes a path give a field's default in place of null.
+	UsesDefaults bool
 }
 
 // Expr is a compiled expression. It may be used by several goroutines.

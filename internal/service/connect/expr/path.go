@@ -45,6 +45,11 @@ func (p Path) Get(r *Record) any {
 	}
 
 	for _, step := range steps {
+		if s, isStruct := v.(connect.Struct); isStruct && r.UsesDefaults {
+			name, _ := step.(string)
+			v = s.Get(name)
+			continue
+		}
 		v, _ = member(v, step)
 	}
 	return v

@@ -19,6 +19,14 @@ type Step struct {
 	connect.Transform
 }
 
+// unconditional returns the step's transform without its predicate.
+func (s Step) unconditional() connect.Transform {
+	if c, ok := s.Transform.(conditional); ok {
+		return c.transform
+	}
+	return s.Transform
+}
+
 // NewChain returns the transforms that a connector's configuration lists, for one
 // goroutine. They are chosen from own and from the built-in ones.
 func NewChain(config map[string]string, sink bool, own ...connect.Plugin) ([]Step, error) {
@@ -36,6 +44,12 @@ func NewChain(config map[string]string, sink bool, own ...connect.Plugin) ([]Ste
 	if len(errs) > 0 {
 		return nil, errors.Join(errs...)
 	}
+
+	var naming []string
+	if sink {
+		naming = namingOfSink(b.config)
+	}
+	b.defaultNamingFields(naming)
 	return b.steps, nil
 }
 

@@ -38,6 +38,7 @@ type exprTransform struct {
 type assignment struct {
 	field string
 	*expr.Expr
+	usesDefaults bool // It is set if the field makes a key or a directory.
 }
 
 func newExpr(c connect.Config) (connect.Transform, error) {
@@ -56,7 +57,7 @@ func newExpr(c connect.Config) (connect.Transform, error) {
 		return e
 	}
 	for _, field := range values.SortedKeys(nil, c.Prefixed("set.")) {
-		t.assignments = append(t.assignments, assignment{field, compile("set." + field)})
+		t.assignments = append(t.assignments, assignment{field: field, Expr: compile("set." + field)})
 	}
 	if c.Has("keep") {
 		t.keep = compile("keep")
@@ -124,11 +125,7 @@ func (t *exprTransform) checkText(variable string, text []byte) error {
 
 // OnPlainText makes a step that is an Expr call f for each record in which it looks for a field, and finds plain text.
 func (s Step) OnPlainText(f func()) {
-	inner := s.Transform
-	if c, ok := inner.(conditional); ok {
-		inner = c.transform
-	}
-	if t, ok := inner.(*exprTransform); ok {
+	if t, ok := s.unconditional().(*exprTransform); ok {
 		t.onPlainText = f
 	}
 }
@@ -155,6 +152,7 @@ func (t *exprTransform) assign(r *connect.Record) (connect.Data, error) {
 
 func (t *exprTransform) evaluate(set func(field string, v any) error) error {
 	for _, a := range t.assignments {
+		t.input.UsesDefaults = a.usesDefaults
 		v, err := a.Eval(&t.input)
 		if err == nil {
 			err = set(a.field, v)
