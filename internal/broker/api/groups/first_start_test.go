@@ -10,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica"
 	"gregor/internal/config"
+	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/testing/assert"
 )
 
@@ -19,18 +21,28 @@ func TestAConsumerWaitsUntilTheLeaderTellsItsFirstOffset(t *testing.T) {
 	for name, c := range map[string]struct {
 		lastAnswer int16
 		want       int64
-	}{"the leader answers": {0, 40}, "the brokers may not ask": {kerr.TopicAuthorizationFailed.Code, 0}} {
+	}{
+		"the leader answers":         {0, 40},
+		"the brokers may not ask":    {kerr.TopicAuthorizationFailed.Code, 0},
+		"the leader knows of no end": {kerr.OffsetNotAvailable.Code, 40},
+	} {
 		for _, stable := range []bool{false, true} {
 			inGroups(t, func(t *testing.T, f *groupFixture) {
 				answer := kerr.NotLeaderForPartition.Code
-				ask := func(context.Context, int32, *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
+				ask := func(_ context.Context, _ int32, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
 					partitions := []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: answer, Offset: 40}}
+					if answer == kerr.OffsetNotAvailable.Code && req.Topics[0].Partitions[0].Timestamp == replica.Earliest {
+						partitions[0].ErrorCode = 0
+					}
 					topics := []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: partitions}}
 					return &kmsg.ListOffsetsResponse{Topics: topics}, nil
 				}
 				f.groups.Leaders = &LeaderOffsets{Cluster: f.world, NodeID: 9, Ask: ask}
 				orders := meta.Resource{Type: meta.TopicResource, Name: "orders"}
-				withGroupOfOrders(f, nil).apply(meta.ConfigRecord{Resource: orders, Key: config.TopicRetentionGroups, Value: new("new")})
+				offsetsID, state := meta.UUID{0xff}, meta.Partition{Replicas: []int32{1}, Dirs: make([]meta.UUID, 1)}
+				withGroupOfOrders(f, nil).apply(
+					meta.TopicRecord{Name: internaltopic.Offsets, ID: offsetsID}, meta.PartitionRecord{Topic: offsetsID, Partition: state},
+					meta.ConfigRecord{Resource: orders, Key: config.TopicRetentionGroups, Value: new("new")})
 				f.member(3, "new")
 				fetch := func(topics ...kmsg.OffsetFetchRequestTopic) *kmsg.OffsetFetchResponse {
 					req := &kmsg.OffsetFetchRequest{Group: "new", RequireStable: stable, Topics: topics}

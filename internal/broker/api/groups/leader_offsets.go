@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/api"
@@ -50,7 +51,7 @@ func (l *LeaderOffsets) Sizes(ctx context.Context, partitions map[string]int32) 
 	sizes, extents := map[string][]int64{}, l.extents(ctx, all)
 	for _, p := range all {
 		size := int64(-1)
-		if e, isAnswered := extents[p]; isAnswered && e.errorCode == 0 {
+		if e, isAnswered := extents[p]; isAnswered && e.errorCode == 0 && e.end >= 0 {
 			size = max(e.end-e.start, 0)
 		}
 		sizes[p.topic] = append(sizes[p.topic], size)
@@ -58,7 +59,7 @@ func (l *LeaderOffsets) Sizes(ctx context.Context, partitions map[string]int32) 
 	return sizes
 }
 
-// extent is the log start and the high watermark of a partition, unless errorCode is set.
+// extent is the log start and the high watermark of a partition, unless errorCode is set. end is -1 while the leader does not know it.
 type extent struct {
 	start, end int64
 	errorCode  int16
@@ -85,6 +86,9 @@ func (l *LeaderOffsets) extents(ctx context.Context, partitions []topicPartition
 			for _, p := range led {
 				start, hasStart := starts[p]
 				end, hasEnd := ends[p]
+				if end.ErrorCode == kerr.OffsetNotAvailable.Code { // On full disks, that lasts until groups have drained the topic.
+					end.ErrorCode, end.Offset = 0, -1
+				}
 				if hasStart && hasEnd {
 					extents[p] = extent{start: start.Offset, end: end.Offset, errorCode: cmp.Or(start.ErrorCode, end.ErrorCode)}
 				}

@@ -103,7 +103,7 @@ func (s *Shard) Join(now time.Time, t coord.Ticket, req *kmsg.JoinGroupRequest, 
 	switch {
 	case g != nil:
 		return s.showWritten(e, g, g.Join(now, t, req, who, s.partitionsOf))
-	case e != nil && e.group != nil && !convertible(e.group):
+	case e != nil && e.group != nil && !convertible(e.group), s.group(req.Group) == nil && s.isForQueue(req.Group):
 		return joinAnswer(t, "", kerr.InconsistentGroupProtocol)
 	case req.MemberID != "":
 		return joinAnswer(t, req.MemberID, kerr.UnknownMemberID)

@@ -95,6 +95,8 @@ func (s *Shard) ConsumerHeartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbea
 	var before []coord.Record
 	from, _ := old.(*classic.Group)
 	switch {
+	case old == nil && s.isForQueue(id):
+		return coord.Result{Err: errForQueue(id)}
 	case old == nil:
 	case from == nil:
 		return coord.Result{Err: apierror.New(kerr.GroupIDNotFound, "Group %s is not a consumer group.", id)}

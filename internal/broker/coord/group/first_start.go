@@ -10,7 +10,6 @@ import (
 
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/meta"
-	"gregor/internal/config"
 )
 
 // A new group starts at the log start in each topic whose retention waits for that group.
@@ -49,11 +48,7 @@ func (o *Offset) lacksStart() bool { return o.provisional != notProvisional && o
 
 // topicsWaitingFor returns the topics whose retention waits for a group. Mirrors and restores bring their own offsets.
 func (s *Shard) topicsWaitingFor(group string) (topics []*meta.Topic) {
-	for name, settings := range s.image.ConfigsOf(meta.TopicResource) {
-		value, isSet := settings.Get(config.TopicRetentionGroups)
-		if !isSet || !slices.Contains(config.RetentionGroups(value), group) {
-			continue
-		}
+	for _, name := range s.queues.byGroup[group] {
 		if t := s.image.Topic(name); t != nil && !s.image.Importing(name) {
 			topics = append(topics, t)
 		}

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
+	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/testing/assert"
 )
 
@@ -50,7 +51,19 @@ var kindsOfMembers = map[string]func(*testing.T) (*rig, func() firstMember){
 
 func leavesForGood(req *kmsg.ConsumerGroupHeartbeatRequest) { req.MemberEpoch = -1 }
 
+// addOffsetsTopic makes the shard the coordinator of all groups.
+func (r *rig) addOffsetsTopic() {
+	if r.s.image.Topic(internaltopic.Offsets) != nil {
+		return
+	}
+	id := topicID(internaltopic.Offsets)
+	r.applyMetadata(meta.TopicRecord{Name: internaltopic.Offsets, ID: id}, meta.PartitionRecord{
+		Topic: id, Partition: meta.Partition{Replicas: []int32{1}, Dirs: make([]meta.UUID, 1), ISR: []int32{1}, Leader: 1},
+	})
+}
+
 func (r *rig) waitFor(groups string) {
+	r.addOffsetsTopic()
 	topic := meta.Resource{Type: meta.TopicResource, Name: "in"}
 	r.applyMetadata(meta.ConfigRecord{Resource: topic, Key: config.TopicRetentionGroups, Value: &groups})
 }

@@ -32,6 +32,8 @@ func (s *Shard) Commit(now time.Time, req *kmsg.OffsetCommitRequest) coord.Resul
 		if err != nil {
 			return coord.Result{Err: err}
 		}
+	} else if s.isForQueue(req.Group) {
+		return coord.Result{Err: errForQueue(req.Group)}
 	} else if req.Generation >= 0 {
 		if req.Version >= 9 {
 			return coord.Result{Err: kerr.GroupIDNotFound}

@@ -8,11 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group/sharegroup"
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
 	"gregor/internal/config/dlq"
+	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/internaltopic"
 )
 
@@ -25,7 +28,7 @@ import (
 // be interrupted. So the coordinator derives the group from the metadata:
 //
 //  1. A group that a topic names, that does not exist, and whose settings name a dead-letter topic, is created as a share group. Only
-//     share groups have that setting.
+//     share groups have that setting, and no group of another type is created with that name.
 //  2. A share group gets the start of the log as its start offset in each partition of a naming topic in which it has none.
 //
 // Both are checked when the shard is loaded, when the metadata changes, and when a named group changes. So a deleted group comes back
@@ -37,7 +40,7 @@ import (
 type queues struct {
 	// partition is the shard's partition of __consumer_offsets.
 	partition int32
-	// byGroup has the naming topics of each group, as of the shard's metadata.
+	// byGroup has the naming topics of each group in order, as of the shard's metadata.
 	byGroup map[string][]string
 	// checkAt is when Tick calls startQueues. It is zero while nothing is known to be missing.
 	checkAt time.Time
@@ -66,22 +69,49 @@ func namedGroups(settings meta.Settings) []string {
 
 // noteQueues follows a change of the metadata.
 func (s *Shard) noteQueues(c coord.MetadataChange) {
-	names := func(r meta.Resource) bool {
-		return len(namedGroups(c.Old.Settings(r.Type, r.Name)))+len(namedGroups(c.New.Settings(r.Type, r.Name))) > 0
-	}
-	if c.IsFirst() || slices.ContainsFunc(c.Configs, names) {
+	if c.IsFirst() {
 		s.queues.byGroup = map[string][]string{}
-		for r, settings := range s.image.Configs() {
-			for _, id := range namedGroups(settings) {
-				if r.Type == meta.TopicResource && s.coordinates(id) {
-					s.queues.byGroup[id] = append(s.queues.byGroup[id], r.Name)
-				}
-			}
+		for topic, settings := range s.image.ConfigsOf(meta.TopicResource) {
+			s.noteNames(topic, nil, settings)
+		}
+	}
+	for _, r := range c.Configs {
+		if r.Type == meta.TopicResource {
+			s.noteNames(r.Name, c.Old.Settings(r.Type, r.Name), c.New.Settings(r.Type, r.Name))
 		}
 	}
 	if len(s.queues.byGroup) > 0 {
 		s.queues.checkAt = atOnce
 	}
+}
+
+// noteNames updates queues.byGroup after a change of a topic's settings.
+func (s *Shard) noteNames(topic string, before, after meta.Settings) {
+	byGroup := s.queues.byGroup
+	for _, id := range namedGroups(before) {
+		byGroup[id] = slices.DeleteFunc(byGroup[id], func(name string) bool { return name == topic })
+		if len(byGroup[id]) == 0 {
+			delete(byGroup, id)
+		}
+	}
+	for _, id := range namedGroups(after) {
+		if s.coordinates(id) {
+			at, _ := slices.BinarySearch(byGroup[id], topic)
+			byGroup[id] = slices.Insert(byGroup[id], at, topic)
+		}
+	}
+}
+
+// isForQueue tells whether only a share group may be created with the id. Requests are served before timers, so a consumer could
+// otherwise take the name before startQueues does. The name is also kept while the queue is a mirror or is being restored.
+func (s *Shard) isForQueue(id string) bool {
+	return s.queues.byGroup[id] != nil && s.image.Feature("share.version") > 0 &&
+		deadLetterTopic(s.image.Settings(meta.GroupResource, id)) != ""
+}
+
+// errForQueue is the refusal of a request that would create a group of another type with such an id.
+func errForQueue(id string) error {
+	return apierror.New(kerr.GroupIDNotFound, "Group %s is the share group of a queue.", id)
 }
 
 func (q *queues) groupChanged(id string) {
@@ -100,7 +130,7 @@ func (s *Shard) startQueues(now time.Time) coord.Result {
 
 	for _, id := range slices.Sorted(maps.Keys(q.byGroup)) {
 		var retryAt time.Time
-		r := s.DecideShare(id, deadLetterTopic(s.image.Settings(meta.GroupResource, id)) != "", func(g *sharegroup.Group) (r coord.Result) {
+		r := s.DecideShare(id, s.isForQueue(id), func(g *sharegroup.Group) (r coord.Result) {
 			r, retryAt = g.StartQueues(now, q.byGroup[id])
 			return r
 		})

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/coord/group/sharegroup"
+	"gregor/internal/broker/coord/group/streams"
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
 	"gregor/internal/config/dlq"
@@ -88,6 +90,40 @@ func TestAQueueGetsItsGroupAndOnlyMissingStartOffsets(t *testing.T) {
 			r.reload(len(r.log))
 		})
 	}
+}
+
+func TestNoConsumerTakesTheNameOfAQueueBeforeItsGroupIsCreated(t *testing.T) {
+	t.Parallel()
+	for name, see := range waysToSeeAChange {
+		t.Run(name, func(t *testing.T) {
+			r := newQueueRig(t)
+			see(r.rig, namingQ("in"), ofGroupQ(dlq.GroupTopic, "dlq.in"))
+			r.is(r.commitOffset("q", "", -1, "in", 0, 1), kerr.GroupIDNotFound)
+			r.is(r.txnCommit("q", "", -1, 1, "in", 0, 1), kerr.GroupIDNotFound)
+			r.wantCode(r.joined(r.join("q", "")).ErrorCode, kerr.InconsistentGroupProtocol)
+			b := r.beater("q", "m", "in")
+			b.beat()
+			r.is(b.err, kerr.GroupIDNotFound)
+			r.is(r.s.StreamsHeartbeat(r.now, &kmsg.StreamsGroupHeartbeatRequest{Group: "q"}, streams.Caller{}).Err, kerr.GroupIDNotFound)
+			r.begins(time.Second, "[i-0 i-1]")
+		})
+	}
+}
+
+func TestTheNamingTopicsFollowEachChange(t *testing.T) {
+	t.Parallel()
+	r := newQueueRig(t)
+	naming := func() string { return fmt.Sprint(r.s.queues.byGroup) }
+	r.applyMetadata(namingQ("in"))
+	r.applyMetadata(namingQ("b"))
+	in := meta.Resource{Type: meta.TopicResource, Name: "in"}
+	r.applyMetadata(meta.ConfigRecord{Resource: in, Key: "retention.ms", Value: new("1")})
+	assert.Equal(t, "the topics after two have named the group", naming(), "map[q:[b in]]")
+
+	r.applyMetadata(meta.ConfigRecord{Resource: in, Key: config.TopicRetentionGroups, Value: new("other")})
+	assert.Equal(t, "the topics after one has changed its group", naming(), "map[other:[in] q:[b]]")
+	r.applyMetadata(meta.RemoveTopicRecord{ID: topicID("b")})
+	assert.Equal(t, "the topics after a deletion", naming(), "map[other:[in]]")
 }
 
 func TestTheStartOfAQueueIsRepeatedAfterEachFailure(t *testing.T) {

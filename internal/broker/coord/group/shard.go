@@ -143,7 +143,7 @@ func New(cfg *Config) *Shard {
 		cfg: cfg, image: meta.Empty(),
 		cluster: &consumer.Cluster{Image: meta.Empty()},
 		groups:  map[string]*entry{}, open: map[int64][]place{}, epochs: map[int64]int16{}, inDoubt: map[int64]bool{},
-		added: addedPartitions{first: map[groupTopic]int32{}},
+		added: addedPartitions{first: map[groupTopic]int32{}}, queues: queues{byGroup: map[string][]string{}},
 	}
 	s.kinds = map[int16]readGroup{keyGroup: s.readClassic}
 	for t := record.TypeShareMember; t <= record.TypeShareTopics; t++ {

@@ -52,6 +52,8 @@ func (s *Shard) StreamsHeartbeat(now time.Time, req *kmsg.StreamsGroupHeartbeatR
 		return s.decided(s.groups[id], g, g.Heartbeat(now, req, who))
 	case old == nil && req.MemberEpoch > 0:
 		return coord.Result{Err: apierror.New(kerr.GroupIDNotFound, "Streams group %s not found.", id)}
+	case old == nil && s.isForQueue(id):
+		return coord.Result{Err: errForQueue(id)}
 	case req.MemberEpoch != 0, old != nil && (!isClassic || old.CheckDelete() != nil):
 		return coord.Result{Err: err}
 	}

@@ -45,6 +45,8 @@ func (s *Shard) TxnCommit(now time.Time, req *kmsg.TxnOffsetCommitRequest, guard
 		if err := g.CheckTxnCommit(req); err != nil {
 			return coord.Result{Err: err}
 		}
+	} else if s.isForQueue(req.Group) {
+		return coord.Result{Err: errForQueue(req.Group)}
 	} else if req.Generation >= 0 && req.Version >= 6 {
 		return coord.Result{Err: kerr.GroupIDNotFound}
 	} else if req.Generation >= 0 {
