@@ -252,3 +252,15 @@ func TestARedriveNamesTheGroupOnWhichItLacksRights(t *testing.T) {
 	r.expect("acl add ANONYMOUS describe --group mailers.redrive", "0: ")
 	r.await("group redrive mailers --execute", "1: gregor: group mailers.redrive: ")
 }
+
+func TestALookAtTheBacklogOfANewGroupDoesNotSkipIt(t *testing.T) {
+	t.Parallel()
+	shell := terminal{t, []string{"-b", brokertest.Start(t).Addr()}}
+	shell.expect("", "topic create orders -p 1 -c gregor.retention.groups=billing", 0, "")
+	shell.expect("a\nb\n", "produce orders", 0, "")
+
+	const look = "consume orders --group billing -X enable.auto.commit=false"
+	assert.Equal(t, "the backlog", shell.expect("", look, 0, ""), "a\nb\n")
+	assert.Equal(t, "the first member's record", shell.expect("", "consume orders --group billing --from end -n 1", 0, ""), "a\n")
+	assert.Equal(t, "the rest of the backlog", shell.expect("", look, 0, ""), "b\n")
+}
