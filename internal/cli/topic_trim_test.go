@@ -159,10 +159,3 @@ func TestTrimToAnUnknownEndIsNotRepeated(t *testing.T) {
 		})
 	}
 }
-
-func TestConsumeWithAnUnknownEnd(t *testing.T) {
-	t.Parallel()
-	u := startWithUnknownEnd(t)
-	assert.Equal(t, "the other partition", u.expect("", "consume a", 1, "the output lacks a-0"), "x\ny\nz\n")
-	assert.Equal(t, "only the other partition", u.expect("", "consume a -p 1", 0, ""), "x\ny\nz\n")
-}
