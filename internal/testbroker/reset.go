@@ -26,7 +26,8 @@ import (
 // Deleting the topics and groups would be simpler, but a running consumer needs seconds to notice that.
 func (c *Cluster) Reset(ctx context.Context) error {
 	unused := c.faults.Finish()
-	for _, step := range []func(context.Context) error{c.heal, c.endTransactions, c.emptyTopics, c.moveGroups} {
+	endTransactions := func(ctx context.Context) error { return c.endTransactions(ctx, time.Now()) }
+	for _, step := range []func(context.Context) error{c.heal, endTransactions, c.emptyTopics, c.moveGroups} {
 		if err := step(ctx); err != nil {
 			return errors.Join(err, unused)
 		}
@@ -53,20 +54,40 @@ func (c *Cluster) heal(ctx context.Context) error {
 const transactionGrace = time.Second
 
 // endTransactions aborts the transactions that stay open, because they would hide the next test's records from read_committed.
-func (c *Cluster) endTransactions(ctx context.Context) error {
-	began := time.Now()
+// It spares those that are newer than began: a busy application can always have one open, and would not survive being fenced.
+func (c *Cluster) endTransactions(ctx context.Context, began time.Time) error {
+	openStates := []string{"Ongoing", "PrepareCommit", "PrepareAbort"}
 	return c.until(ctx, "the open transactions to end", func(ctx context.Context, cl *helperClient) error {
-		open, err := cl.admin.ListTransactions(ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
+		open, err := cl.admin.ListTransactions(ctx, nil, openStates)
 		if err != nil || len(open) == 0 {
 			return err
 		}
-		for id, txn := range open {
-			if txn.State == "Ongoing" && time.Since(began) > transactionGrace {
+		if time.Since(began) <= transactionGrace {
+			return saw("the transactions %q are open", open.TransactionalIDs())
+		}
+
+		described, err := cl.admin.DescribeTransactions(ctx, open.TransactionalIDs()...)
+		if err != nil {
+			return err
+		}
+		var abandoned []string
+		for _, txn := range described.Sorted() {
+			if txn.Err != nil {
+				return txn.Err
+			}
+			if txn.StartTimestamp > began.UnixMilli() || !slices.Contains(openStates, txn.State) {
+				continue
+			}
+			abandoned = append(abandoned, txn.TxnID)
+			if txn.State == "Ongoing" {
 				// A new producer aborts the transaction of the old one, and gets CONCURRENT_TRANSACTIONS meanwhile.
-				_, _ = cl.initProducer(ctx, id)
+				_, _ = cl.initProducer(ctx, txn.TxnID)
 			}
 		}
-		return saw("the transactions %q are open", open.TransactionalIDs())
+		if len(abandoned) > 0 {
+			return saw("the transactions %q are open", abandoned)
+		}
+		return nil
 	})
 }
 

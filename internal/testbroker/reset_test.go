@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -99,6 +100,20 @@ func TestResetEndsWhatATestHasLeft(t *testing.T) {
 			assert.Equal(t, "the obstacles", r.obstacles(), nil)
 		})
 	}
+}
+
+func TestResetSparesATransactionThatBeginsMeanwhile(t *testing.T) {
+	r := start(t, Config{})
+	abandoned, running := r.application(kgo.TransactionalID("abandoned")), r.application(kgo.TransactionalID("running"))
+	r.ok(errors.Join(abandoned.BeginTransaction(), r.write(abandoned, "open")))
+	r.ok(running.BeginTransaction())
+	began := time.Now()
+	await.True(t, "the next millisecond", func() bool { return time.Now().UnixMilli() > began.UnixMilli() })
+	r.ok(r.write(running, "later"))
+
+	r.ok(r.endTransactions(r.ctx, began))
+	r.ok(running.EndTransaction(r.ctx, kgo.TryCommit))
+	assert.Equal(t, "the records", r.values(), "later")
 }
 
 func TestResetKeepsTheDefaultPolicyADefault(t *testing.T) {
