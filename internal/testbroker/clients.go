@@ -20,7 +20,7 @@ import (
 	"gregor/internal/broker/node"
 )
 
-// helperID is the client id of the helpers.
+// helperID is the client id of the helpers, also of those in the package for Spring.
 const helperID = "gregor-test-broker"
 
 const (

@@ -50,7 +50,9 @@ class WithoutContextTest {
 
     @Test
     void topicsCanBeAdded(Gregor gregor) {
+        gregor.fail("CreateTopics", "POLICY_VIOLATION"); // It must wait for the application.
         broker.addTopics(new NewTopic("placed", Map.of(0, List.of(3))));
+        gregor.clearFaults();
         assertEquals(3, gregor.leader("placed", 0));
         Map<String, Exception> results = broker.addTopicsWithResults("placed", "other");
         assertInstanceOf(TopicExistsException.class, results.get("placed").getCause());

@@ -28,6 +28,8 @@ import org.springframework.kafka.test.EmbeddedKafkaBroker;
 final class GregorKafkaBroker implements EmbeddedKafkaBroker {
     private static final Duration POLL_TIMEOUT = Duration.ofMillis(100);
     private static final int MAX_POLLS = 600;
+    /** No fault hits a client with this id, so the faults are left to the application. */
+    private static final String CLIENT_ID = "gregor-test-broker";
 
     private final EmbeddedGregor annotation;
     private final Gregor gregor;
@@ -128,7 +130,7 @@ final class GregorKafkaBroker implements EmbeddedKafkaBroker {
             return results;
         }
         CreateTopicsOptions options = new CreateTopicsOptions().timeoutMs(Math.multiplyExact(adminTimeoutSeconds, 1000));
-        try (Admin admin = Admin.create(Map.of("bootstrap.servers", getBrokersAsString(), "client.id", "EmbeddedKafkaBroker"))) {
+        try (Admin admin = Admin.create(Map.of("bootstrap.servers", getBrokersAsString(), "client.id", CLIENT_ID))) {
             admin.createTopics(List.of(newTopics), options).values().forEach((name, created) -> results.put(name, failureOf(created)));
         }
         // As in Spring, a topic that the application has created first can be consumed after this call too.
