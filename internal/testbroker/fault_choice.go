@@ -47,19 +47,23 @@ func (c *choice) takeLocked(f *Injected, parts ...Part) {
 	}
 	if _, again := c.hit[f]; !again {
 		f.taken++
-		f.uses.requests++
+	}
+	// A test can see the effect of a request, and end, before the hit is noted. But a fetch can wait for long, and end in nothing.
+	if !isFetch(c.key) {
+		f.isUsed.Store(true)
 	}
 	c.hit[f] = append(c.hit[f], parts...)
 }
 
-// giveBack undoes the choice of the faults that have had no effect yet.
+func isFetch(key kmsg.Key) bool { return key == kmsg.Fetch || key == kmsg.ShareFetch }
+
+// giveBack undoes a fetch's choice of the faults that have had no effect yet.
 func (c *choice) giveBack() {
 	c.faults.mu.Lock()
 	defer c.faults.mu.Unlock()
 	for f := range c.hit {
 		if f != c.delay || !c.hasWaited {
 			f.taken--
-			f.uses.requests--
 		}
 	}
 }
@@ -73,10 +77,6 @@ func (f Fault) fits(parts []Part) bool {
 func (c *choice) chooseDelay(parts []Part) {
 	c.faults.mu.Lock()
 	defer c.faults.mu.Unlock()
-	if !c.faults.hasLocked(c.key) {
-		return
-	}
-
 	c.faults.sentLocked(c.key).include(c.clientID, parts)
 	for _, f := range c.candidatesLocked() {
 		if f.Effect == Delay && c.delay == nil && f.fits(parts) {

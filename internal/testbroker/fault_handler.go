@@ -55,8 +55,8 @@ func (h *faultyHandler) Serve(ctx context.Context, r *wire.Request) (wire.Reply,
 	if r.ClientID == effectsID || (c.cfg.ApplicationOnly && !c.network.isFromApplication(r)) {
 		return h.broker.Serve(ctx, r)
 	}
-	hasFault, isFetch := c.faults.noteRequest(key, r.ClientID), key == kmsg.Fetch || key == kmsg.ShareFetch
-	if !hasFault && !isFetch {
+	hasFault := c.faults.noteRequest(key, r.ClientID)
+	if !hasFault && !isFetch(key) {
 		return h.broker.Serve(ctx, r)
 	}
 
@@ -66,7 +66,7 @@ func (h *faultyHandler) Serve(ctx context.Context, r *wire.Request) (wire.Reply,
 	if hasFault || key == kmsg.ShareFetch { // A later fault of ShareFetch needs the group.
 		x.describe(r)
 	}
-	if isFetch {
+	if isFetch(key) {
 		x.ctx = api.WithReadCheck(ctx, x.checkRead)
 	}
 	return x.serve(r)
@@ -96,18 +96,22 @@ func (x *exchange) describe(r *wire.Request) {
 }
 
 func (x *exchange) serve(r *wire.Request) (wire.Reply, wire.Pending) {
-	x.chooseDelay(x.named)
+	if x.faults.has(x.key) {
+		x.chooseDelay(x.named)
+	}
 	if !x.awaitDelay() {
 		return hangUp, nil
 	}
 
-	x.chooseOnArrival()
+	if !x.hasWaited || !x.header.Conn.HasClientLeft() { // A client that has given up would not learn of another fault.
+		x.chooseOnArrival()
+	}
 	switch {
 	case len(x.failed) > 0:
 		return x.finish(x.failParts(r)), nil
-	case x.whole != nil && x.whole.Effect == LoseResponse:
+	case x.whole != nil && x.whole.Effect == LoseResponse && x.key != kmsg.Fetch:
 		return x.finish(x.await(x.broker.Serve(x.ctx, r))), nil
-	case x.whole != nil:
+	case x.whole != nil && x.whole.Effect != LoseResponse:
 		return x.finish(wire.Reply{}), nil
 	}
 
@@ -121,8 +125,13 @@ func (x *exchange) serve(r *wire.Request) (wire.Reply, wire.Pending) {
 	return reply, pending
 }
 
-// checkRead is the api.ReadCheck of a fetch.
+// checkRead is the api.ReadCheck of a fetch. The last fetch of a consumer goes on waiting after the consumer has closed, and must
+// leave the faults to the next consumer.
 func (x *exchange) checkRead(topic string, partition int32) error {
+	if !x.faults.has(x.key) || x.header.Conn.HasClientLeft() {
+		return nil
+	}
+
 	p := Part{Topic: topic, Partition: partition}
 	if fetch, ok := x.req.(*kmsg.ShareFetchRequest); ok {
 		p.Group = textOf(fetch.GroupID)
@@ -155,14 +164,18 @@ func (w waitingFetch) Cancel() {
 
 // finish applies what is left of the faults to the broker's reply.
 func (x *exchange) finish(reply wire.Reply) wire.Reply {
+	if isFetch(x.key) && len(x.hit) > 0 && !x.awaitConsumer() {
+		release(reply)
+		x.giveBack()
+		return hangUp
+	}
 	defer x.noteHits()
-	isConnected := x.awaitDelay()
-	if isConnected && x.whole == nil {
+	if x.whole == nil {
 		return reply
 	}
 
 	release(reply)
-	if !isConnected || x.whole.Effect != Fail {
+	if x.whole.Effect != Fail {
 		return hangUp
 	}
 	x.cause(x.whole)
@@ -170,6 +183,12 @@ func (x *exchange) finish(reply wire.Reply) wire.Reply {
 	reply = encode(resp)
 	reply.Close = x.key == kmsg.SASLHandshake || x.key == kmsg.SASLAuthenticate // A failed login ends its connection.
 	return reply
+}
+
+// awaitConsumer waits for the delay that a fetch has met in its reads, and tells whether its consumer is still there.
+func (x *exchange) awaitConsumer() bool {
+	conn := x.header.Conn
+	return !conn.HasClientLeft() && x.awaitDelay() && !conn.HasClientLeft()
 }
 
 // awaitDelay returns false if the connection ends meanwhile.

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
@@ -135,11 +136,7 @@ func TestAFailedProduceWithoutAcksClosesItsConnection(t *testing.T) {
 	r.fail(kmsg.Produce, kerr.InvalidRecord, Target{})
 	partitions := []kmsg.ProduceRequestTopicPartition{{Records: oneRecord()}}
 	req := &kmsg.ProduceRequest{Version: 9, Topics: []kmsg.ProduceRequestTopic{{Topic: "orders", Partitions: partitions}}}
-	conn := assert.Must(net.Dial("tcp", r.Addrs()[0]))
-	defer conn.Close()
-	r.ok(conn.SetDeadline(time.Now().Add(await.Limit)))
-	assert.Must(conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)))
-	assert.Equal(t, "the response", len(assert.Must(io.ReadAll(conn))), 0)
+	assert.Equal(t, "the response", len(assert.Must(io.ReadAll(r.sendRaw(r.nodes[0], req)))), 0)
 	assert.Equal(t, "the records", r.values(), "")
 }
 
@@ -181,22 +178,83 @@ func TestAFaultHitsTheFetchThatIsWaiting(t *testing.T) {
 	}
 }
 
-// cancelledFetch is a fetch whose connection ends while it waits.
-type cancelledFetch struct{ wire.Pending }
+// sendRaw sends a request on a connection of its own, and does not wait for the response.
+func (r *rig) sendRaw(node *Node, req kmsg.Request) net.Conn {
+	conn := assert.Must(net.Dial("tcp", node.Addr()))
+	r.t.Cleanup(func() { conn.Close() })
+	r.ok(conn.SetDeadline(time.Now().Add(await.Limit)))
+	assert.Must(conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)))
+	return conn
+}
 
-func (cancelledFetch) Cancel() {}
+// leave ends a connection as a client does that closes, and returns when the broker has ended the request.
+func (r *rig) leave(conn net.Conn, endRequest func()) {
+	r.ok(conn.(*net.TCPConn).CloseWrite())
+	endRequest()
+	assert.Must(io.ReadAll(conn))
+}
 
-func TestAFetchThatEndsWhileItWaitsUsesUpNoFault(t *testing.T) {
-	t.Parallel()
-	fs := &Faults{history: newHistory()}
-	fs.Add(Fault{Effect: LoseResponse, Request: kmsg.Fetch, Times: 1, Target: Target{Topic: "orders"}})
-	for range 2 {
-		x := &exchange{choice: choice{faults: fs, key: kmsg.Fetch}}
-		assert.NoError(t, x.checkRead("orders", 0))
-		assert.Equal(t, "the fetch has met the fault", x.whole != nil, true)
-		waitingFetch{cancelledFetch{}, x}.Cancel()
+// startEndlessFetch returns the connection of a fetch that waits for the first record of "orders".
+func (r *rig) startEndlessFetch() net.Conn {
+	req := kmsg.NewPtrFetchRequest()
+	req.Version, req.MaxWaitMillis, req.MinBytes = 12, math.MaxInt32, 1
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.PartitionMaxBytes = 1000
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	conn := r.sendRaw(assert.Must(r.Leader(r.ctx, "orders", 0, (*Node).Running)), req)
+	r.awaitRequests(kmsg.Fetch, 1)
+	return conn
+}
+
+func TestTheFetchOfAClosedConsumerUsesUpNoFault(t *testing.T) {
+	for name, c := range map[string]struct {
+		effect  Effect
+		members int
+	}{
+		"an error": {Fail, 0}, "a lost request": {LoseRequest, 0}, "a lost response": {LoseResponse, 0}, "a delay": {Delay, 0},
+		"an error in a cluster": {Fail, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := start(t, Config{Members: c.members})
+			var f *Injected
+			r.leave(r.startEndlessFetch(), func() {
+				f = r.Faults().Add(Fault{Effect: c.effect, Request: kmsg.Fetch, Times: 1, Err: kerr.TopicAuthorizationFailed})
+				r.send("a")
+			})
+
+			r.application(kgo.ClientID("billing"), kgo.ConsumeTopics("orders"))
+			r.ok(r.WaitForFaults(r.ctx))
+			assert.Equal(t, "the clients that the fault has hit", f.Hits().Clients, []string{"billing"})
+		})
 	}
-	assert.Equal(t, "the fault is unused", fs.Finish() != nil, true)
+}
+
+func TestAResponseThatIsNotReadyIsNotLostYet(t *testing.T) {
+	r := start(t, Config{})
+	f := r.Faults().Add(Fault{Effect: LoseResponse, Request: kmsg.Fetch, Times: 1})
+	conn := r.startEndlessFetch()
+	await.True(t, "the fetch to meet the fault", func() bool {
+		r.faults.mu.Lock()
+		defer r.faults.mu.Unlock()
+		return f.taken == 1
+	})
+	assert.Equal(t, "the fault is unused while the fetch waits", r.Faults().EndUnused() != nil, true)
+	r.leave(conn, func() { r.send("a") })
+	assert.Equal(t, "the hits after the consumer has closed", f.Hits().Count, 0)
+}
+
+func TestARequestThatItsClientHasGivenUpUsesUpNoError(t *testing.T) {
+	r := start(t, Config{})
+	delay := r.Faults().Add(Fault{Effect: Delay, Request: kmsg.Produce, Times: 1, Delay: time.Hour})
+	r.fail(kmsg.Produce, kerr.InvalidRecord, Target{})
+	topic := kmsg.ProduceRequestTopic{Topic: "orders", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: oneRecord()}}}
+	conn := r.sendRaw(r.nodes[0], &kmsg.ProduceRequest{Version: 9, Acks: 1, Topics: []kmsg.ProduceRequestTopic{topic}})
+	await.True(t, "the delay", func() bool { return delay.Hits().Count == 1 })
+	r.leave(conn, func() { delay.cleared <- struct{}{} })
+
+	if err := r.write(r.application(), "again"); !errors.Is(err, kerr.InvalidRecord) {
+		t.Errorf("the second attempt has ended with %v, want the injected error", err)
+	}
 }
 
 func TestAFailedPartitionOfAFetchLeavesTheOther(t *testing.T) {
@@ -297,8 +355,22 @@ type shareMember struct {
 	epoch  int32
 }
 
-// fetch acknowledges the first record if acknowledgement is not 0.
-func (m *shareMember) fetch(acknowledgement int8) kmsg.ShareFetchResponseTopicPartition {
+// joinShareGroup returns when the group has its start offset.
+func (r *rig) joinShareGroup() *shareMember {
+	m := &shareMember{rig: r, broker: r.application().SeedBrokers()[0]}
+	join := &kmsg.ShareGroupHeartbeatRequest{GroupID: "workers", MemberID: "m", SubscribedTopicNames: []string{"orders"}}
+	await.True(r.t, "the group's start offset", func() bool {
+		join.MemberEpoch = assert.Must(join.RequestWith(r.ctx, m.broker)).MemberEpoch
+		m.fetch(0)
+		ctx, cancel := context.WithTimeout(r.ctx, 50*time.Millisecond)
+		defer cancel()
+		return r.WaitForGroup(ctx, "workers", 1) == nil
+	})
+	return m
+}
+
+// request acknowledges the first record if acknowledgement is not 0.
+func (m *shareMember) request(acknowledgement int8) *kmsg.ShareFetchRequest {
 	p := kmsg.ShareFetchRequestTopicPartition{}
 	if acknowledgement != 0 {
 		p.AcknowledgementBatches = []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{AcknowledgeTypes: []int8{acknowledgement}}}
@@ -309,7 +381,11 @@ func (m *shareMember) fetch(acknowledgement int8) kmsg.ShareFetchResponseTopicPa
 		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: m.topicID("orders"), Partitions: []kmsg.ShareFetchRequestTopicPartition{p}}},
 	}
 	m.epoch++
-	resp := assert.Must(req.RequestWith(m.ctx, m.broker))
+	return req
+}
+
+func (m *shareMember) fetch(acknowledgement int8) kmsg.ShareFetchResponseTopicPartition {
+	resp := assert.Must(m.request(acknowledgement).RequestWith(m.ctx, m.broker))
 	assert.Equal(m.t, "the error of the response", resp.ErrorCode, 0)
 	if len(resp.Topics) == 0 {
 		return kmsg.ShareFetchResponseTopicPartition{}
@@ -328,15 +404,7 @@ func (m *shareMember) deliveryCount(p kmsg.ShareFetchResponseTopicPartition) int
 func TestAFailedShareFetchKeepsNoRecordLocked(t *testing.T) {
 	longLocks := []string{"group.share.record.lock.duration.ms=3600000", "group.share.max.record.lock.duration.ms=3600000"}
 	r := start(t, Config{Overrides: longLocks})
-	m := &shareMember{rig: r, broker: r.application().SeedBrokers()[0]}
-	join := &kmsg.ShareGroupHeartbeatRequest{GroupID: "workers", MemberID: "m", SubscribedTopicNames: []string{"orders"}}
-	await.True(t, "the group's start offset", func() bool {
-		join.MemberEpoch = assert.Must(join.RequestWith(r.ctx, m.broker)).MemberEpoch
-		m.fetch(0)
-		ctx, cancel := context.WithTimeout(r.ctx, 50*time.Millisecond)
-		defer cancel()
-		return r.WaitForGroup(ctx, "workers", 1) == nil
-	})
+	m := r.joinShareGroup()
 	r.send("a")
 
 	r.fail(kmsg.ShareFetch, kerr.TopicAuthorizationFailed, Target{Group: "workers", Topic: "orders"})
@@ -348,6 +416,64 @@ func TestAFailedShareFetchKeepsNoRecordLocked(t *testing.T) {
 	p := m.fetch(accept)
 	assert.Equal(t, "the errors", []int16{p.ErrorCode, p.AcknowledgeErrorCode}, []int16{0, kerr.InvalidRecordState.Code})
 	assert.Equal(t, "the deliveries after a late acknowledgement", m.deliveryCount(p), 2)
+}
+
+func TestAFaultHitsTheShareFetchThatIsWaiting(t *testing.T) {
+	for name, fault := range map[string]Fault{
+		"an error of a partition": {Effect: Fail, Err: kerr.TopicAuthorizationFailed},
+		"an error of the request": {Effect: Fail, Err: kerr.GroupAuthorizationFailed},
+		"a lost request":          {Effect: LoseRequest},
+		"a lost response":         {Effect: LoseResponse},
+		"a delay":                 {Effect: Delay, Delay: time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := start(t, Config{})
+			m := r.joinShareGroup()
+			type outcome struct {
+				resp *kmsg.ShareFetchResponse
+				err  error
+			}
+			ended, req := make(chan outcome, 1), m.request(0)
+			req.MaxWaitMillis = math.MaxInt32
+			r.fail(kmsg.ShareFetch, kerr.TopicAuthorizationFailed, Target{Topic: "another"})
+			go func() {
+				resp, err := req.RequestWith(r.ctx, m.broker)
+				ended <- outcome{resp, err}
+			}()
+			r.awaitRead(Part{"workers", "orders", 0})
+			r.Faults().Clear()
+
+			fault.Request, fault.Times, fault.Group = kmsg.ShareFetch, 1, "workers"
+			r.Faults().Add(fault)
+			r.send("a")
+			r.ok(r.WaitForFaults(r.ctx))
+			if fault.Effect == Delay {
+				assert.Equal(t, "the responses during the delay", len(ended), 0)
+				r.Faults().Clear()
+			}
+
+			switch o := <-ended; {
+			case fault.Effect == LoseRequest || fault.Effect == LoseResponse:
+				assert.Equal(t, "the connection has ended", o.err != nil, true)
+			case fault.Effect == Delay:
+				assert.Equal(t, "the records", len(assert.Must(o.resp, o.err).Topics[0].Partitions[0].AcquiredRecords), 1)
+			case fault.scope() == ofRequest:
+				assert.Equal(t, "the error", assert.Must(o.resp, o.err).ErrorCode, fault.Err.Code)
+			default:
+				assert.Equal(t, "the error", assert.Must(o.resp, o.err).Topics[0].Partitions[0].ErrorCode, fault.Err.Code)
+				assert.Equal(t, "the deliveries", m.deliveryCount(m.fetch(0)), 1)
+			}
+		})
+	}
+}
+
+// awaitRead waits until a ShareFetch has read a partition. Reads are noted only while the request type has a fault.
+func (r *rig) awaitRead(p Part) {
+	await.True(r.t, "a read of "+p.String(), func() bool {
+		r.faults.mu.Lock()
+		defer r.faults.mu.Unlock()
+		return slices.Contains(r.faults.sentLocked(kmsg.ShareFetch).Parts, p)
+	})
 }
 
 func TestAFaultThatHasHitNothingIsAnError(t *testing.T) {

@@ -77,6 +77,12 @@ func (fs *Faults) noteRequest(key kmsg.Key, clientID string) bool {
 	return fs.hasLocked(key)
 }
 
+func (fs *Faults) has(key kmsg.Key) bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	return fs.hasLocked(key)
+}
+
 func (fs *Faults) hasLocked(key kmsg.Key) bool {
 	return slices.ContainsFunc(fs.active, func(f *Injected) bool { return f.Request == key })
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -89,17 +90,14 @@ type Injected struct {
 	Fault
 	taken   int           // the requests that it has chosen; guarded by Faults.mu
 	cleared chan struct{} // Clear closes it.
-	uses    *uses
+	// isUsed is shared with the equal faults that Replace has added for other nodes.
+	isUsed *atomic.Bool
 
 	mu   sync.Mutex // a leaf that guards hits
 	hits Requests
 }
 
-// uses counts the requests that a fault has chosen, together with those of the equal faults that Replace has added for other
-// nodes. Faults.mu guards it.
-type uses struct{ requests int }
-
-func (f *Injected) isUnused() bool { return f.uses.requests == 0 }
+func (f *Injected) isUnused() bool { return !f.isUsed.Load() }
 
 // Hits returns the requests that the fault has hit. Except for a delay, a request counts when it has had all of its effect.
 func (f *Injected) Hits() Requests {
@@ -111,6 +109,7 @@ func (f *Injected) Hits() Requests {
 func (f *Injected) noteHit(clientID string, parts []Part) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.isUsed.Store(true)
 	f.hits.Count++
 	f.hits.include(clientID, parts)
 }
@@ -144,7 +143,7 @@ func (fs *Faults) addLocked(f Fault) *Injected {
 	if f.Partition != nil {
 		f.Partition = new(*f.Partition) // The caller may change its variable.
 	}
-	added := &Injected{Fault: f, cleared: make(chan struct{}), uses: new(uses)}
+	added := &Injected{Fault: f, cleared: make(chan struct{}), isUsed: new(atomic.Bool)}
 	fs.active = append(fs.active, added)
 	fs.history.add(added.String)
 	return added
@@ -175,7 +174,7 @@ func (fs *Faults) Replace(f Fault) {
 	for _, other := range fs.active {
 		f.Node = other.Node
 		if other.Fault.String() == f.String() && other.isUnused() {
-			added.uses = other.uses
+			added.isUsed = other.isUsed
 			return
 		}
 	}

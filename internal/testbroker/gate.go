@@ -96,6 +96,9 @@ type gatedConn struct {
 	gone chan struct{} // closed by Close
 }
 
+// NetConn lets the broker see whether the client has left.
+func (c *gatedConn) NetConn() net.Conn { return c.Conn }
+
 func (c *gatedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if held := c.g.pass(c.gone); held != nil {

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -60,7 +61,7 @@ func TestEveryErrorIsInTheResponse(t *testing.T) {
 	for _, err := range []*kerr.Error{kerr.PolicyViolation, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed} {
 		forEachRequest(t, func(name string, received func() kmsg.Request) {
 			req := received()
-			f := &Injected{Fault: Fault{Effect: Fail, Request: kmsg.Key(req.Key()), Err: err, Times: 1}, uses: new(uses)}
+			f := &Injected{Fault: Fault{Effect: Fail, Request: kmsg.Key(req.Key()), Err: err, Times: 1}, isUsed: new(atomic.Bool)}
 			isOfBrokers := f.Request == kmsg.AddPartitionsToTxn && req.GetVersion() >= 4
 			if f.Check() != nil || f.scope() == ofRead || isOfBrokers {
 				return
