@@ -36,9 +36,12 @@ func (c *Call) auditDenials(log *audit.Log) {
 }
 
 // isReadOfConsole tells whether the console of a node reads for a user. An open page does that every few seconds, and for parts that
-// the user has not asked for, so a denial says nothing about the user. A client cannot pose as the console.
+// the user has not asked for, so a denial says nothing about the user.
+//
+// The client id proves nothing, because users choose those of the gateway's consumers and of connectors. No service lets them choose
+// the name of the software.
 func (c *Call) isReadOfConsole() bool {
-	if c.ClientID != "gregor-console" || !c.Identity().ByService {
+	if !c.Identity().ByService || c.Software().Name != "gregor-console" {
 		return false
 	}
 	name := kmsg.NameForKey(c.Key)

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/security/acl"
+	"gregor/internal/service"
 	"gregor/internal/service/console/route"
 )
 
@@ -21,9 +22,6 @@ func TestReadingWritesNoDenials(t *testing.T) {
 	t.Parallel()
 	f := startSecured(t, brokertest.Override("gregor.audit.topic=trail"))
 	examples := f.prepareExamples()
-	poser, err := kgo.NewClient(append(f.broker.User("poser").Opts(), kgo.ClientID("gregor-console"))...)
-	f.check(err)
-	defer poser.Close()
 	for _, user := range []string{"viewer", "reader", "operator"} {
 		f.grant(user, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "billing")
 	}
@@ -47,16 +45,24 @@ func TestReadingWritesNoDenials(t *testing.T) {
 		}
 	}
 
-	// A client that only takes the console's name is audited.
-	_, err = kadm.NewClient(poser).DescribeClientQuotas(t.Context(), false, nil)
-	if err == nil {
-		t.Error("a user without rights may describe the quotas")
+	// A client that only takes the console's names is audited. So is a service's client whose id a user has chosen, as that of
+	// a consumer of the gateway.
+	ofGateway, err := f.services.Env("gateway").ClientOptions(service.Identity{Principal: "User:guest", Host: "127.0.0.1"})
+	f.check(err)
+	for _, options := range [][]kgo.Opt{append(f.broker.User("poser").Opts(), kgo.SoftwareNameAndVersion("gregor-console", "1")), ofGateway} {
+		poser, err := kgo.NewClient(append(options, kgo.ClientID("gregor-console"))...)
+		f.check(err)
+		t.Cleanup(poser.Close)
+		if _, err := kadm.NewClient(poser).DescribeClientQuotas(t.Context(), false, nil); err == nil {
+			t.Error("a user without rights may describe the quotas")
+		}
 	}
 
 	// The log keeps its order, so all earlier denials are there once this one is.
 	f.logIn("last").withChanges().expect(http.StatusForbidden, "topic/create?apply", `{"topic":"marker"}`)
-	if rows := f.logIn("admin").await("audit", `{"outcome":"denied"}`, "marker", "User:poser"); !strings.Contains(rows, `"total":2}`) {
-		t.Errorf("want only the denials of the marker and of the poser, got\n%s", strings.ReplaceAll(rows, "},{", "\n"))
+	rows := f.logIn("admin").await("audit", `{"outcome":"denied"}`, "marker", "User:poser", "User:guest")
+	if !strings.Contains(rows, `"total":3}`) {
+		t.Errorf("want only the denials of the marker and of the two posers, got\n%s", strings.ReplaceAll(rows, "},{", "\n"))
 	}
 }
 

@@ -47,7 +47,10 @@ func (c *Call) NewClient(who service.Identity, more ...kgo.Opt) (*kgo.Client, er
 	if err != nil {
 		return nil, err
 	}
-	own := []kgo.Opt{kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100 * time.Millisecond)}
+	own := []kgo.Opt{
+		kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100 * time.Millisecond),
+		kgo.SoftwareNameAndVersion("gregor-console", "1"), // By this name the brokers know whose refused reads they do not audit.
+	}
 	options = slices.Concat(options, own, more)
 	if !c.applying {
 		options = append(options, kgo.MaxVersions(readingVersions()))
