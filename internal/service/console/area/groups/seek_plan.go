@@ -68,7 +68,7 @@ func SeekPlan(c *route.Call, g *admin.Group, to route.Position, found Offsets) (
 func describeSeeks(group string, committed Offsets, seeks []seek) *route.Plan {
 	p := &route.Plan{Columns: []string{"Partition", "Old offset", "New offset", "Effect"}}
 	var repeated, skipped int64
-	var withoutOffset struct{ partitions, read, skipped int64 }
+	var withoutOffset struct{ partitions, read int64 }
 	for _, s := range seeks {
 		old, has := committed[s.at()]
 		was, effect := diagnose.Number(old), ""
@@ -77,7 +77,7 @@ func describeSeeks(group string, committed Offsets, seeks []seek) *route.Plan {
 			was, effect = "none", fmt.Sprintf("reads %s, skips %s", diagnose.Number(s.End-s.To), diagnose.Number(s.To-s.Start))
 			withoutOffset.partitions++
 			withoutOffset.read += s.End - s.To
-			withoutOffset.skipped += s.To - s.Start
+			skipped += s.To - s.Start
 		case step < 0:
 			repeated -= step
 			effect = "repeats " + diagnose.Number(-step)
@@ -92,9 +92,8 @@ func describeSeeks(group string, committed Offsets, seeks []seek) *route.Plan {
 	}
 
 	p.Summary = fmt.Sprintf("The group will read %s again and skip %s.", diagnose.Count(repeated, "record"), diagnose.Number(skipped))
-	if n := withoutOffset; n.partitions > 0 {
-		p.Summary = fmt.Sprintf("The group will read %s again and skip %s. It will also read %s in %s without an offset.",
-			diagnose.Count(repeated, "record"), diagnose.Number(skipped+n.skipped),
+	if n := withoutOffset; n.read > 0 {
+		p.Summary += fmt.Sprintf(" It will also read %s in %s without an offset.",
 			diagnose.Count(n.read, "record"), diagnose.Count(n.partitions, "partition"))
 	}
 	p.Done = fmt.Sprintf("Moved %s in %s. %s", group, diagnose.Count(len(seeks), "partition"), p.Summary)

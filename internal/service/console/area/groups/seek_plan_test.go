@@ -16,6 +16,7 @@ func TestTotalsOfASeekCountRecordsThatExist(t *testing.T) {
 		{9000, 100, "0 records again and skip 0."},
 		{5, 100, "0 records again and skip 80."},
 		{none, 20, "0 records again and skip 0. It will also read 80 records in 1 partition without an offset."},
+		{none, 100, "0 records again and skip 80."},
 		{none, 90, "0 records again and skip 70. It will also read 10 records in 1 partition without an offset."},
 	} {
 		s, committed := seek{Topic: "t", Start: 20, To: c.to, End: 100}, Offsets{}
