@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"gregor/internal/base/tree"
 )
@@ -250,6 +251,15 @@ const (
 type Resource struct {
 	Type ResourceType
 	Name string
+}
+
+// LogoutPrefix begins the keys under which the console stores ended sessions, among the settings of all brokers.
+const LogoutPrefix = "gregor.console.logout."
+
+// IsLogout tells whether a key of a resource is an ended session. Removing it would make the session valid again, so what manages
+// settings does not see it: it is not described, not removed for being left out of a request, and not passed to a policy.
+func (r Resource) IsLogout(key string) bool {
+	return r == Resource{Type: BrokerResource} && strings.HasPrefix(key, LogoutPrefix)
 }
 
 // Setting is one key that was set on a resource.

@@ -12,6 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/broker"
 	"gregor/broker/brokertest"
 	"gregor/internal/service"
 	"gregor/internal/testing/await"
@@ -85,6 +88,55 @@ func TestLogoutHoldsOnEveryNode(t *testing.T) {
 				ann.at(restarted).expect(http.StatusUnauthorized, "status", `{}`)
 			}
 		})
+	}
+}
+
+// allowList is a policy that knows all the settings that it allows.
+type allowList struct{}
+
+func (allowList) ValidateConfigs(c broker.ConfigChange) error {
+	for name := range c.Set {
+		if name != "log.retention.ms" && name != "min.insync.replicas" {
+			return fmt.Errorf("%s is not allowed", name)
+		}
+	}
+	return nil
+}
+
+func TestLogoutIsApartFromTheManagementOfSettings(t *testing.T) {
+	t.Parallel()
+	f := consoleWithLogins(t, brokertest.Start(t, brokertest.Rules(broker.Rules{AlterConfigPolicy: allowList{}})))
+	ann := f.logIn("ann")
+	copied := ann.at(f)
+	ann.call("logout", `{}`)
+
+	// The older request replaces all settings.
+	const retention = "86400000"
+	altered, err := f.admin.AlterBrokerConfigsState(t.Context(), []kadm.AlterConfig{
+		{Name: "log.retention.ms", Value: new(retention)}, {Name: "min.insync.replicas", Value: new("1")},
+	})
+	f.check(err)
+	f.check(altered[0].Err)
+	describe := func(brokers ...int32) map[string]string {
+		described, err := f.admin.DescribeBrokerConfigs(t.Context(), brokers...)
+		f.check(err)
+		values := map[string]string{}
+		for _, c := range described[0].Configs {
+			values[c.Key] = c.MaybeValue()
+		}
+		return values
+	}
+	await.True(t, "the broker has the setting", func() bool { return describe()["log.retention.ms"] == retention })
+	copied.expect(http.StatusUnauthorized, "status", `{}`)
+
+	brokers, err := f.admin.ListBrokers(t.Context())
+	f.check(err)
+	for _, values := range []map[string]string{describe(), describe(brokers[0].NodeID)} {
+		for name := range values {
+			if strings.Contains(name, "logout") {
+				t.Errorf("the settings of the brokers include %s", name)
+			}
+		}
 	}
 }
 

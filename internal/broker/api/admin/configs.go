@@ -186,12 +186,12 @@ func (f *Configs) described(kind int8, name string) ([]config.Described, error) 
 		return now.DescribeTopic(own), nil
 	case brokerResource:
 		if name == "" {
-			return now.DescribeClusterDefault(), nil
+			return withoutLogouts(now.DescribeClusterDefault()), nil
 		}
 		if err := f.thisNode(name, "broker id, expected"); err != nil {
 			return nil, err
 		}
-		return now.DescribeBroker(), nil
+		return withoutLogouts(now.DescribeBroker()), nil
 	case loggerResource:
 		if name == "" {
 			return nil, apierror.New(kerr.InvalidRequest, "Broker id must not be empty")
@@ -218,6 +218,12 @@ func (f *Configs) described(kind int8, name string) ([]config.Described, error) 
 	}
 
 	return nil, apierror.New(kerr.InvalidRequest, "Unsupported resource type: %d", kind)
+}
+
+func withoutLogouts(all []config.Described) []config.Described {
+	return slices.DeleteFunc(all, func(d config.Described) bool {
+		return meta.Resource{Type: meta.BrokerResource}.IsLogout(d.Name)
+	})
 }
 
 // thisNode returns an error unless the name of a resource is this node's id. Kafka words that error

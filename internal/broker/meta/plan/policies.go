@@ -30,11 +30,16 @@ func (p Policies) checkConfigs(records []meta.Record, err error) ([]meta.Record,
 	set := map[string]string{}
 	var deleted []string
 	for _, r := range records {
-		if c := r.(meta.ConfigRecord); c.Value == nil {
+		switch c := r.(meta.ConfigRecord); {
+		case c.IsLogout(c.Key):
+		case c.Value == nil:
 			deleted = append(deleted, c.Key)
-		} else {
+		default:
 			set[c.Key] = *c.Value
 		}
+	}
+	if len(set)+len(deleted) == 0 {
+		return records, nil
 	}
 	if err := p.Configs(records[0].(meta.ConfigRecord).Resource, set, deleted); err != nil {
 		return nil, err

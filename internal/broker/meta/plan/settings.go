@@ -179,7 +179,7 @@ func alterAll(img *meta.Image, r *kmsg.AlterConfigsRequestResource, schema Schem
 	}
 	old := img.Settings(resource.Type, resource.Name)
 	for _, s := range old {
-		if _, ok := next[s.Key]; !ok {
+		if _, ok := next[s.Key]; !ok && !resource.IsLogout(s.Key) {
 			next[s.Key] = nil
 		}
 	}

@@ -29,7 +29,7 @@ import (
 // For example, gregor.console.logout.6b1f09c2a47e.03d9a1f4c2b87e6a5d10=1797617051 ends one session of one user. The value is the second
 // at which the session expires. Each logout removes the settings that are no longer needed.
 const (
-	logoutPrefix = "gregor.console.logout."
+	logoutPrefix = meta.LogoutPrefix
 	// maxLogouts of one user bound what a script can add to the metadata.
 	maxLogouts = 200
 	// logoutMargin is how long a logout is kept after its session has expired, for nodes whose clock is behind.
