@@ -49,7 +49,8 @@ func TestReadingWritesNoDenials(t *testing.T) {
 	// a consumer of the gateway.
 	ofGateway, err := f.services.Env("gateway").ClientOptions(service.Identity{Principal: "User:guest", Host: "127.0.0.1"})
 	f.check(err)
-	for _, options := range [][]kgo.Opt{append(f.broker.User("poser").Opts(), kgo.SoftwareNameAndVersion("gregor-console", "1")), ofGateway} {
+	direct := append(f.broker.User("poser").Opts(), kgo.SoftwareNameAndVersion("gregor-console", "1"))
+	for _, options := range [][]kgo.Opt{direct, ofGateway} {
 		poser, err := kgo.NewClient(append(options, kgo.ClientID("gregor-console"))...)
 		f.check(err)
 		t.Cleanup(poser.Close)

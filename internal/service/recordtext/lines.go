@@ -286,7 +286,7 @@ func (l *line) set(name string, value []byte) (err error) {
 			return errors.New("the record is masked")
 		}
 	case "incomplete":
-		return errors.New("it says that the export is incomplete; remove the line to send the records before it")
+		return errors.New("it says that the export is incomplete; a file without this line is accepted")
 	default:
 		return l.setPart(name, value)
 	}
