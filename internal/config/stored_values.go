@@ -16,6 +16,9 @@ func IsTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(valu
 // IsFalse tells whether the value of a boolean property is false. A missing value is neither true nor false.
 func IsFalse(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "false") }
 
+// Text returns the value of a property of the type string.
+func Text(value string) string { return strings.TrimSpace(value) }
+
 // Integer returns the value of a property of the type short, int or long.
 func Integer(value string) (n int64, ok bool) {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)

@@ -406,7 +406,7 @@ func (t *balanceTask) carryOut(ctx context.Context, v *clusterView, runner *reas
 	emptied := false
 	marked, err := t.setMarks(ctx, adm, v, plan)
 	if err == nil {
-		err = t.move(ctx, v, runner, plan, func(done int) {
+		err = t.move(ctx, runner, plan, func(done int) {
 			emptied = done == len(plan.Moves) && !t.leadersOnly
 			t.say("%d of %d partitions moved", done, len(plan.Moves))
 		})
@@ -428,7 +428,7 @@ func (t *balanceTask) carryOut(ctx context.Context, v *clusterView, runner *reas
 	return nil
 }
 
-func (t *balanceTask) move(ctx context.Context, v *clusterView, runner *reassign.Runner, plan *balance.Plan, progress func(int)) error {
+func (t *balanceTask) move(ctx context.Context, runner *reassign.Runner, plan *balance.Plan, progress func(int)) error {
 	stuck := t.undrainable(plan)
 	if len(stuck) > 0 && len(plan.Moves) == 0 {
 		return nil

@@ -48,6 +48,7 @@ func TestNoTopicOfAServiceIsForgotten(t *testing.T) {
 		"connect/offsets/topic.go":          "connect-offsets connect-replay-offsets mm2-offsets.a.internal",
 		"connect/task/producer.go":          usersData,
 		"console/area/topics/change.go":     usersData,
+		"console/route/validate.go":         usersData,
 		"gateway/proxy/v3_topics.go":        usersData,
 		"registry/store/topic.go":           "_schemas",
 		"audit.topic":                       "audit",

@@ -5,7 +5,6 @@ package group
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -147,5 +146,5 @@ func (s *Shard) startQueues(now time.Time) coord.Result {
 
 func deadLetterTopic(ofGroup meta.Settings) string {
 	value, _ := ofGroup.Get(dlq.GroupTopic)
-	return strings.TrimSpace(value)
+	return config.Text(value)
 }

@@ -4,7 +4,6 @@ package sharegroup
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/broker/coord"
@@ -33,7 +32,7 @@ func (g *Group) isQueue(t *meta.Topic) bool {
 		return false
 	}
 	reset, hasOwn := img.Settings(meta.GroupResource, g.id).Get("share.auto.offset.reset")
-	return !hasOwn || strings.TrimSpace(reset) == "earliest"
+	return !hasOwn || config.Text(reset) == "earliest"
 }
 
 // StartQueues gives the group the start offsets that it lacks in those of the topics that are its queues. It replaces none, so the group
