@@ -28,12 +28,14 @@ fetch() { :; }
 build() { :; }
 parts() { echo all; }
 
+keep_log() { tee -a "$failure_log"; }
+
 # report turns the output of go test -json into that of go test, and records the times of tests and packages.
-report() { go run ./internal/testing/report tests "$suite" "$results/times.tsv" | tee -a "$failure_log"; }
+report() { go run ./internal/testing/report tests "$suite" "$results/times.tsv" | keep_log; }
 
 # run_tests reports on a command that takes the flags of go test and has -json. If all its failures are in the set-up
 # of tests with real processes (process.SetUp), each of these tests runs once more, alone.
-run_tests() { go run ./internal/testing/report run "$suite" "$results/times.tsv" "$results/repeated.tsv" "$@" | tee -a "$failure_log"; }
+run_tests() { go run ./internal/testing/report run "$suite" "$results/times.tsv" "$results/repeated.tsv" "$@" | keep_log; }
 
 # go_test is go test with both.
 go_test() { run_tests go test -json "$@"; }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -117,7 +118,7 @@ func (do afterListing) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _
 func TestAnOffsetHasNoPositionIfOnlyTheStartCanBeListed(t *testing.T) {
 	t.Parallel()
 	b, _ := ordersTopic(t)
-	refuseEnds := afterListing(func() { b.Fail(kmsg.ListOffsets, kerr.OffsetNotAvailable, -1) })
+	refuseEnds := afterListing(sync.OnceFunc(func() { b.Fail(kmsg.ListOffsets, kerr.OffsetNotAvailable, -1) }))
 	cl := newClient(t, kgo.SeedBrokers(b.Addr()), kgo.WithHooks(refuseEnds), kgo.RequestRetries(0))
 	listed, err := client.AtOffset(2).List(t.Context(), kadm.NewClient(cl), "orders")
 	assert.NoError(t, err)
