@@ -218,7 +218,7 @@ func changeRetention(o *operator) {
 	o.produce(orders, recent)
 	o.commit(billing, orders, 3)
 
-	o.watch("--dry-run", "from 30d to 3d", "deletes .*20 records", billing)
+	o.watch("--dry-run", "from 30d to 3d", "expires .*20 records", billing)
 	o.wantSettings(orders, settings{"retention.ms": "2592000000", "segment.ms": "3600000"})
 	o.wantRecords(orders, slices.Concat(old, recent))
 
