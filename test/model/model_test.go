@@ -54,12 +54,10 @@ func TestRealProcesses(t *testing.T) {
 			for i := range int32(world.Brokers) {
 				c.checkProcess(i + 1)
 			}
-			if err != nil {
-				t.Error(err)
-			}
-			if t.Failed() {
+			if err != nil || t.Failed() {
+				// The cause comes last, because a report of CI may show only the end of the output.
 				c.showLogs()
-				t.Fatalf("SEED=%d has failed", seed)
+				t.Fatalf("SEED=%d has failed: %v", seed, err)
 			}
 			if counts.Records == 0 || counts.Bytes == 0 {
 				t.Error("nothing was written and read")
