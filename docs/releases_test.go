@@ -16,8 +16,7 @@ import (
 var (
 	behaviourSetting = regexp.MustCompile(`gregor\.behaviour"?[=:] ?"?([\d.]*\d)`)
 
-	linkToUpgradePage = regexp.MustCompile(`\[0\.\d+\]\([./]*(?:reference/)?upgrade-from-[^)]*\)`)
-	smallNumber       = regexp.MustCompile(`^\W*0\.([1-9]\d?)(?:\.0)?(?:'s)?[^\w%]*$`)
+	smallNumber = regexp.MustCompile(`^\W*0\.([1-9]\d?)(?:\.0)?(?:'s)?[^\w%]*$`)
 
 	// A unit after a number, or the border of a cell or Kafka's name before it, shows that the number
 	// is no release of Gregor. So does the wording of a ratio, unless the word before it says otherwise.
@@ -37,7 +36,7 @@ func pagesOfToday(t *testing.T) []string {
 
 // earlierReleasesIn returns the places where a text without code names a release before 0.running.
 func earlierReleasesIn(text string, running int) (places []string) {
-	text = linkTargetEnd.ReplaceAllString(linkToUpgradePage.ReplaceAllString(text, "LINK"), "]")
+	text = linkTargetEnd.ReplaceAllString(text, "]")
 	words := strings.Fields("START " + text + " END")
 	for i, word := range words {
 		number := smallNumber.FindStringSubmatch(word)
@@ -65,7 +64,7 @@ func earlierReleasesIn(text string, running int) (places []string) {
 func TestOnlyUpgradePagesNameEarlierReleases(t *testing.T) {
 	for _, page := range pagesOfToday(t) {
 		for _, place := range earlierReleasesIn(prose(t, page), release.Minor()) {
-			t.Errorf("%s names an earlier release in %q: move the statement to the upgrade page of that release, "+
+			t.Errorf("%s names an earlier release in %q: move the statement to the upgrade page, "+
 				"or give the figure a unit", page, place)
 		}
 	}
@@ -82,13 +81,12 @@ func TestEarlierReleasesAreToldFromFigures(t *testing.T) {
 		"You upgrade from 0.5 to 0.7.":                     1,
 		"Earlier releases and older versions of Gregor do": 2,
 
-		"Release 0.7 has it, and Kafka 0.11 does not.":          0,
-		"A write takes 0.3 ms, or from 0.5 s on.":               0,
-		"It has 0.45 to 0.9 of Kafka's throughput.":             0,
-		"| 1 KB | 0.5 | 0.3–0.4 | 0.6 / 0.2 |":                  0,
-		"Older releases of Kafka lack ids.":                     0,
-		"See [0.5](upgrade-from-0.5.md).":                       0,
-		"[Upgrade them first](../upgrade-from-0.4.md#brokers).": 0,
+		"Release 0.7 has it, and Kafka 0.11 does not.": 0,
+		"A write takes 0.3 ms, or from 0.5 s on.":      0,
+		"It has 0.45 to 0.9 of Kafka's throughput.":    0,
+		"| 1 KB | 0.5 | 0.3–0.4 | 0.6 / 0.2 |":         0,
+		"Older releases of Kafka lack ids.":            0,
+		"[Repair them first](../upgrade.md#from-04).":  0,
 	} {
 		if got := earlierReleasesIn(text, 7); len(got) != want {
 			t.Errorf("%q names the earlier releases %q, want %d", text, got, want)

@@ -110,7 +110,7 @@ func brokerProcedures() []procedure {
 		{
 			name: "Upgrade",
 			sections: []string{
-				"../reference/upgrade-from-0.4.md#Prevent data loss from a retention of zero", "../reference/upgrade-from-0.4.md#Skipped records",
+				"../reference/upgrade.md#Prevent data loss from a retention of zero", "../reference/upgrade.md#Skipped records",
 				"upgrading.md#Procedure", "rolling-restart.md#Rolling restart",
 			},
 			// Without the program of an earlier release, the nodes begin with this one and a lower feature version.

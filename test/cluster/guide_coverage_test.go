@@ -22,30 +22,27 @@ const (
 
 // notRun has the reason for each procedure that is neither among the procedures nor among the trials.
 var notRun = map[string]string{
-	"access-control.md#Rules":                                    notSteps,
-	"configuration.md#Configuration":                             notSteps,
-	"planning.md#When a volume is too slow":                      notSteps,
-	"quotas.md#Which quota applies":                              notSteps,
-	"container.md#Build and load the image":                      needsDocker,
-	"container.md#Volumes and users":                             needsDocker,
-	"container.md#Other users and read-only containers":          needsDocker,
-	"container.md#Compose":                                       needsDocker,
-	"container.md#Health, metrics and the console":               needsDocker,
-	"kubernetes.md#Install":                                      needsKubernetes,
-	"kubernetes-operations.md#Renew certificates":                needsKubernetes,
-	"kubernetes-operations.md#Volumes":                           needsKubernetes,
-	"kubernetes.md#Kubernetes without Helm":                      needsKubernetes,
-	"../reference/upgrade-from-0.4.md#Files of the object sinks": "the suite of the connectors runs its script",
-	"scaling.md#Balance only the leaders":                        isEverydayJob,
-	"watching-topics.md#See whether compaction runs":             isEverydayJob,
-	"kerberos.md#Broker":                                         "its commands are those of a Kerberos server",
+	"access-control.md#Rules":                           notSteps,
+	"configuration.md#Configuration":                    notSteps,
+	"planning.md#When a volume is too slow":             notSteps,
+	"quotas.md#Which quota applies":                     notSteps,
+	"container.md#Build and load the image":             needsDocker,
+	"container.md#Volumes and users":                    needsDocker,
+	"container.md#Other users and read-only containers": needsDocker,
+	"container.md#Compose":                              needsDocker,
+	"container.md#Health, metrics and the console":      needsDocker,
+	"kubernetes.md#Install":                             needsKubernetes,
+	"kubernetes-operations.md#Renew certificates":       needsKubernetes,
+	"kubernetes-operations.md#Volumes":                  needsKubernetes,
+	"kubernetes.md#Kubernetes without Helm":             needsKubernetes,
+	"../reference/upgrade.md#Files of the object sinks": "the suite of the connectors runs its script",
+	"scaling.md#Balance only the leaders":               isEverydayJob,
+	"watching-topics.md#See whether compaction runs":    isEverydayJob,
+	"kerberos.md#Broker":                                "its commands are those of a Kerberos server",
 
 	"migrating.md#Copy the schemas of a hosted registry": "it needs a hosted registry; the tests of internal/cli/schemas run its command",
 
-	"../reference/upgrade-from-0.5.md#Records that are not on your volume": "it needs the image of 0.5",
-	"../reference/upgrade-from-0.7.md#Groups that never commit":            "it needs the offsets that 0.7 gave to such a group",
-
-	"../reference/upgrade-from-0.8.md#Lost records in topics with transactions": "it needs a loss that 0.8 has reported",
+	"../reference/upgrade.md#Records that are not on your volume": "it needs the image of 0.5",
 }
 
 // TestProceduresAreCovered fails for a procedure, or a command in one, that nothing runs. It needs no cluster.

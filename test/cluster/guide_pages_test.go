@@ -125,10 +125,7 @@ func operatingPages(t *testing.T) []string {
 			pages = append(pages, page)
 		}
 	}
-	for _, path := range assert.Must(filepath.Glob(filepath.Join(guideDir, "../reference/upgrade-from-*.md"))) {
-		pages = append(pages, "../reference/"+filepath.Base(path))
-	}
-	return pages
+	return append(pages, "../reference/upgrade.md")
 }
 
 func readPage(t *testing.T, page string) string {

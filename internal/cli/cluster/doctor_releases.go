@@ -65,8 +65,7 @@ func (r brokerReleases) running(matches func(minor int) bool) []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(id int32) bool { return !matches(r[id]) })
 }
 
-// upgradePageFindings has a line for each earlier release that a broker runs. The page's name follows from the release's number, so
-// a new release needs no change here.
+// upgradePageFindings has a line for each earlier release that a broker runs.
 func upgradePageFindings(releases brokerReleases) (list []Finding) {
 	for minor := 1; minor < release.Minor(); minor++ {
 		var brokers []string
@@ -77,13 +76,10 @@ func upgradePageFindings(releases brokerReleases) (list []Finding) {
 			continue
 		}
 
-		const firstPage = 4 // The page for 0.4 also covers the releases before it.
-		page := max(minor, firstPage)
 		list = append(list, Finding{
 			Check: "upgrade", State: stateWarning,
 			Found: fmt.Sprintf("release 0.%d runs on broker %s, and this program is 0.%d", minor, firstNames(brokers), release.Minor()),
-			Do: fmt.Sprintf("before you upgrade, read the page Upgrade from 0.%d (docs/reference/upgrade-from-0.%[1]d.md) and the pages that follow it",
-				page),
+			Do:    fmt.Sprintf(`before you upgrade, read docs/reference/upgrade.md from the section "From 0.%d" to its end`, minor),
 		})
 	}
 	return list

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,10 +17,8 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-func TestDoctorNamesTheUpgradePageOfEachRelease(t *testing.T) {
+func TestDoctorNamesTheUpgradeStepsOfEachRelease(t *testing.T) {
 	t.Parallel()
-	const root = "../../.."
-	unnamed := assert.Must(filepath.Glob(root + "/docs/*/upgrade-from-*.md"))
 	for minor := 1; minor < release.Minor(); minor++ {
 		got := upgradePageFindings(brokerReleases{1: release.Minor(), 2: minor, 3: minor, 4: unknownRelease})
 		want := fmt.Sprintf("release 0.%d runs on broker 2, 3,", minor)
@@ -29,13 +26,12 @@ func TestDoctorNamesTheUpgradePageOfEachRelease(t *testing.T) {
 			t.Fatalf("got %v, want one warning that begins with %q", got, want)
 		}
 
-		page := filepath.Join(root, regexp.MustCompile(`docs/\S+\.md`).FindString(got[0].Do))
-		if _, err := os.ReadFile(page); err != nil {
-			t.Errorf("the page of release 0.%d: %v", minor, err)
+		named := regexp.MustCompile(`(docs/\S+\.md).*"(.*)"`).FindStringSubmatch(got[0].Do)
+		page := assert.Must(os.ReadFile(filepath.Join("../../..", named[1])))
+		if !strings.Contains(string(page), "\n## "+named[2]+"\n") {
+			t.Errorf("%s has no section %q", named[1], named[2])
 		}
-		unnamed = slices.DeleteFunc(unnamed, func(name string) bool { return name == page })
 	}
-	assert.Equal(t, "the pages that doctor never names", strings.Join(unnamed, " "), "")
 }
 
 func TestReleaseOfABroker(t *testing.T) {
