@@ -149,12 +149,6 @@ func (t *Table) clearName(img *meta.Image, d *storage.Dir, n storage.Name) error
 	if err != nil {
 		return err
 	}
-	if img.WasDeleted(topic) && img.Topic(n.Topic) != nil {
-		// An operator may have created the topic again in order to put this folder back.
-		if isPutBack, err := d.SetAsideIfPutBack(n, topic); isPutBack || err != nil {
-			return err
-		}
-	}
 	if img.WasDeleted(topic) {
 		return t.deleteLeftover(d, n)
 	}
