@@ -14,7 +14,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
@@ -384,6 +386,32 @@ func TestTheLastResponseOfACrashedClientIsDeliveredAgain(t *testing.T) {
 			c.want("GET "+successor+"/records?timeout=0", "", 200, "[]")
 			c.want("GET "+successor+"/offsets", t0, 200, `"offset":1`)
 		})
+	}
+}
+
+// If its only member left before any commit, a new group would no longer start with the records that retention has kept for it.
+func TestAnInstanceThatEndsBeforeItsFirstCommitDoesNotLeave(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options()...)
+	b.Topic("t", 1, "gregor.retention.groups=waits,commits,deletes")
+	b.Send("t", kgo.StringRecord("10"))
+	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(b.Addr())))
+	defer cl.Close()
+
+	for group, want := range map[string]int{"waits": 1, "commits": 0, "deletes": 0} {
+		t.Run(group, func(t *testing.T) { // The gateway stops at the end of this function.
+			c, instance := startProxy(t, b).with(jsonV2), "/consumers/"+group+"/instances/one"
+			c.want("POST /consumers/"+group, `{"format":"json","auto.commit.enable":false,"name":"one"}`, 200)
+			c.want("POST "+instance+"/subscription", `{"topics":["t"]}`, 204)
+			c.await("GET "+instance+"/records?timeout=200", "", `"value":10`)
+			if group == "commits" {
+				c.want("POST "+instance+"/offsets", "", 200)
+			} else if group == "deletes" {
+				c.want("DELETE "+instance, "", 204)
+			}
+		})
+		described := assert.Must(kadm.NewClient(cl).DescribeGroups(t.Context(), group))
+		assert.Equal(t, "the members of the group that "+group, len(described[group].Members), want)
 	}
 }
 
