@@ -249,7 +249,9 @@ func TestTopicsForAUserWithFewRights(t *testing.T) {
 	ann.expect("", "topic show orders", 0, "groups: unknown, because")
 	ann.expect("", "topic show orders", 0, "producers: unknown, because this user lacks Read")
 	ann.expect("", "topic create copy --like orders", 1, "needs DescribeConfigs")
-	ann.expect(agedLines(1, 30*24*time.Hour), "produce saved --jsonl", 1, "lacks the permission AlterConfigs on topic saved")
+	for range 2 { // The first refusal must leave no topic that the second run would fill.
+		ann.expect(agedLines(1, 30*24*time.Hour), "produce saved --jsonl", 1, "lacks the permission AlterConfigs on topic saved")
+	}
 	ann.expect("", "topic delete orders", 0, "1 record (size unknown). It is unknown which groups read the topic.")
 }
 

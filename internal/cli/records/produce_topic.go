@@ -157,10 +157,24 @@ func growTarget(ctx context.Context, c *command.Connection, topic string, partit
 	})
 }
 
+// checkMayRemoveAgeLimit needs no topic, because brokers check the permission first. It leaves all other errors to removeAgeLimit.
+func checkMayRemoveAgeLimit(ctx context.Context, c *command.Connection, topic string) error {
+	return c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+		resps, _ := a.ValidateAlterTopicConfigs(ctx, noAgeLimit(), topic)
+		if resp, _ := resps.On(topic, nil); errors.Is(resp.Err, kerr.TopicAuthorizationFailed) {
+			return missingPermission("AlterConfigs", topic)
+		}
+		return nil
+	})
+}
+
+func noAgeLimit() []kadm.AlterConfig {
+	return []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: new("-1")}}
+}
+
 func removeAgeLimit(ctx context.Context, c *command.Connection, topic string) error {
 	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
-		unlimited := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: new("-1")}}
-		resps, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, unlimited, topic)
+		resps, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, noAgeLimit(), topic)
 		if err != nil {
 			return err
 		}

@@ -79,7 +79,7 @@ func (w *topicWriter) send(r *kgo.Record) error {
 	if bykey.HasCondition(r) {
 		return errConditionHeader
 	}
-	if err := w.prepareTopic(r.Partition); err != nil {
+	if err := w.prepareTopic(r); err != nil {
 		return err
 	}
 	// Only the broker knows whether a compressed record fits, or one within a few bytes of the limit.
@@ -118,12 +118,18 @@ func (w *topicWriter) onResult(r *kgo.Record, err error) {
 	}
 }
 
-// prepareTopic makes sure that the topic exists, and has the partition.
-func (w *topicWriter) prepareTopic(partition int32) (err error) {
+// prepareTopic makes sure that the topic exists, and has the record's partition.
+func (w *topicWriter) prepareTopic(r *kgo.Record) (err error) {
 	// The first record may come long after the start. A topic that somebody has created meanwhile must not be changed.
 	if !w.exists() {
 		if w.TopicFacts, err = DescribeTarget(w.ctx, w.Connection, w.name); err != nil {
 			return err
+		}
+	}
+	// A refusal must leave no topic behind, because the next run would take it for one whose retention somebody has chosen.
+	if !w.exists() && w.retention.deletesSoon(r, time.Now()) {
+		if err := checkMayRemoveAgeLimit(w.ctx, w.Connection, w.name); err != nil {
+			return w.cannotKeepOldRecords(err)
 		}
 	}
 	if !w.exists() {
@@ -133,6 +139,8 @@ func (w *topicWriter) prepareTopic(partition int32) (err error) {
 		w.created = true
 		fmt.Fprintf(w.Env.Err, "created topic %s with %s\n", w.name, command.Counted(w.partitions, "partition", "partitions"))
 	}
+
+	partition := r.Partition
 	switch {
 	case partition == recordtext.AnyPartition:
 		w.mayGrow = false
@@ -155,13 +163,17 @@ func (w *topicWriter) keepOldRecords() error {
 		return errDeliveryFailed
 	}
 	if err := removeAgeLimit(w.ctx, w.Connection, w.name); err != nil {
-		return fmt.Errorf("retention may soon delete the old records of the input, and retention.ms of %s cannot be changed: %w. "+
-			"Use a topic that was created with gregor topic create -c retention.ms=-1, or add --new-timestamps", w.name, err)
+		return w.cannotKeepOldRecords(err)
 	}
 	w.retention.millis = -1
 	fmt.Fprintf(w.Env.Err, "set retention.ms=-1 on %s, so that it keeps the old records of the input; "+
 		"to limit its size later, use gregor config set\n", w.name)
 	return nil
+}
+
+func (w *topicWriter) cannotKeepOldRecords(cause error) error {
+	return fmt.Errorf("retention may soon delete the old records of the input, and retention.ms of %s cannot be changed: %w. "+
+		"Use a topic that was created with gregor topic create -c retention.ms=-1, or add --new-timestamps", w.name, cause)
 }
 
 // grow replaces the sender, whose clients would learn of the new partitions only later.
