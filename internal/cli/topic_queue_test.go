@@ -251,6 +251,8 @@ func TestARedriveNamesTheGroupOnWhichItLacksRights(t *testing.T) {
 	r.expect("topic create mails --queue mailers", "0: ")
 	r.expect("acl add ANONYMOUS describe --group mailers.redrive", "0: ")
 	r.await("group redrive mailers --execute", "1: gregor: group mailers.redrive: ")
+	r.expect("acl add ANONYMOUS describe --group mailers", "0: ")
+	r.await("group redrive mailers", "1: .* lack DescribeConfigs on group mailers")
 }
 
 func TestALookAtTheBacklogOfANewGroupDoesNotSkipIt(t *testing.T) {

@@ -3,6 +3,7 @@
 package node
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -46,4 +47,41 @@ func TestMetricsCountTheJobsAndTheDeadLettersOfAQueue(t *testing.T) {
 	assert.NoError(t, worker.FlushAcks(ctx))
 	await.Match(t, page, lag+`2\n`)
 	await.Match(t, page, `\ngregor_group_dead_letter_records\{consumergroup="workers",topic="dlq.jobs"\} 1\n`)
+}
+
+// A restore and a failover leave a marker, as a transaction does. Each broker leads one partition, so both ways to a leader are used.
+func TestAMarkerIsNoDeadLetter(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 3)
+	v.more = []string{"gregor.http.listener=127.0.0.1:0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
+	defer v.close()
+	v.startAllWhole()
+	ctx, cl := t.Context(), client(t, v.nodes[0], kgo.TransactionalID("marks"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	admin := kadm.NewClient(client(t, v.nodes[0]))
+	assert.Must(admin.CreateTopic(ctx, 3, 3, map[string]*string{dlq.TopicEnable: new("true")}, "dlq.jobs"))
+	ofGroup := kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: dlq.GroupTopic, Value: new("dlq.jobs")}},
+	}
+	assert.Must(cl.Request(ctx, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{ofGroup}}))
+
+	var redriven kadm.Offsets
+	assert.NoError(t, cl.BeginTransaction())
+	for p := range int32(3) {
+		assert.NoError(t, cl.ProduceSync(ctx, &kgo.Record{Topic: "dlq.jobs", Partition: p}).FirstErr())
+		redriven.AddOffset("dlq.jobs", p, 1, -1)
+	}
+	assert.NoError(t, cl.EndTransaction(ctx, kgo.TryCommit))
+
+	pages := func() (all string) {
+		for _, n := range v.nodes {
+			all += get(t, n, "/metrics")
+		}
+		return all
+	}
+	const series = `\ngregor_group_dead_letter_records\{consumergroup="workers",topic="dlq.jobs"\} %d\n`
+	admin.FindGroupCoordinators(ctx, "workers") // This creates the offsets topic.
+	await.Match(t, pages, fmt.Sprintf(series, 6))
+	assert.NoError(t, admin.CommitAllOffsets(ctx, "workers"+dlq.RedriveSuffix, redriven))
+	await.Match(t, pages, fmt.Sprintf(series, 0))
 }

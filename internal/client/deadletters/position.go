@@ -17,7 +17,9 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/bounded"
+	"gregor/internal/client/fetch"
 	"gregor/internal/config/dlq"
+	"gregor/internal/protocol/batch"
 )
 
 const (
@@ -30,6 +32,11 @@ const (
 
 // Position is what the redrives of a group have handled in a dead-letter topic. It is kept in the offsets of a group of its own.
 type Position struct{ Group, Topic string }
+
+// OfConnector returns where the console notes the dead letters of a connector that it has sent back, so that a replay leaves them out.
+func OfConnector(name, topic string) Position {
+	return Position{Group: "connect-" + name, Topic: topic}
+}
 
 // NewClient returns a client with which Position.Advance may be called.
 func NewClient(opts []kgo.Opt) (*kgo.Client, error) {
@@ -110,8 +117,24 @@ type Backlog struct {
 // Count is the number of records that no redrive has handled. Those of other groups count too, if they share the topic.
 func (b Backlog) Count() int64 { return b.Waiting(b.Start, b.End) }
 
-// Backlogs returns all partitions of the topic, in order.
-func (p Position) Backlogs(ctx context.Context, cl *kgo.Client) (all []Backlog, _ error) {
+// Backlogs returns all partitions of the topic, in order. A marker counts as waiting only after a record that waits, or if the user
+// cannot read it.
+func (p Position) Backlogs(ctx context.Context, cl *kgo.Client) ([]Backlog, error) {
+	all, err := p.storedBacklogs(ctx, cl)
+	reader := fetch.Reader{Client: cl, Topic: p.Topic}
+	for i, b := range all {
+		all[i].Progress = b.PastMarkers(b.Start, b.End, func(from int64) int64 {
+			resp, err := reader.Fetch(ctx, fetch.Request{Partition: b.Partition, Offset: from, MaxBytes: 1})
+			if err != nil {
+				return from
+			}
+			return batch.SkipMarker(resp.RecordBatches, from)
+		})
+	}
+	return all, err
+}
+
+func (p Position) storedBacklogs(ctx context.Context, cl *kgo.Client) (all []Backlog, _ error) {
 	a := kadm.NewClient(cl)
 	starts, err := admin.FindOffsets(ctx, a, client.AtStart(), []string{p.Topic})
 	if err != nil {

@@ -103,9 +103,12 @@ func (r *Redrive) Prepare(ctx context.Context, cl *kgo.Client) error {
 
 	r.consumed = g.Subscribed
 	if r.From == "" {
-		if r.From, err = TopicOf(ctx, cl, r.Group); err != nil {
-			return err
-		}
+		r.From, err = TopicOf(ctx, cl, r.Group)
+	}
+	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return refuse("you lack DescribeConfigs on group %s, so specify its dead-letter topic with --from", r.Group)
+	} else if err != nil {
+		return err
 	}
 	if r.From == "" {
 		return refuse("%s has no dead-letter topic (%s): specify one with --from", r.Group, dlq.GroupTopic)
@@ -121,7 +124,7 @@ func (r *Redrive) Prepare(ctx context.Context, cl *kgo.Client) error {
 		}
 	}
 
-	if r.backlogs, err = r.Position().Backlogs(ctx, cl); err != nil {
+	if r.backlogs, err = r.Position().storedBacklogs(ctx, cl); err != nil {
 		return err
 	}
 	return r.checkChoice()

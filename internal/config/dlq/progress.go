@@ -14,6 +14,9 @@ const sentPrefix = "sent="
 // MaxMetadata is the default of offset.metadata.max.bytes, and so the room for Progress.Metadata.
 const MaxMetadata = 4096
 
+// maxMarkers spares the readers of a count a fetch while so many offsets wait that some of them must be dead letters.
+const maxMarkers = 100
+
 // Progress says which records of one partition of a dead-letter topic a group's redrives have handled. It is stored as an offset of the
 // group with RedriveSuffix. The zero value has handled none.
 type Progress struct {
@@ -71,6 +74,21 @@ func (p Progress) Join(other Progress) Progress {
 func (p Progress) Has(offset int64) bool {
 	_, isSent := slices.BinarySearch(p.Sent, offset)
 	return offset < p.Next || isSent
+}
+
+// PastMarkers also counts the markers as handled that come before the first waiting record of a log from start to end. A restore and a
+// failover each leave a marker, which no redrive would have to pass otherwise. skip returns the offset after the markers that begin at
+// an offset, or that offset if there is none.
+func (p Progress) PastMarkers(start, end int64, skip func(from int64) int64) Progress {
+	p = p.Join(Progress{Next: start})
+	for p.Next < end && p.Waiting(start, end) <= maxMarkers {
+		next := skip(p.Next)
+		if next <= p.Next {
+			break
+		}
+		p = p.Join(Progress{Next: next})
+	}
+	return p
 }
 
 // Waiting counts the offsets of a log from start to end that are not handled.

@@ -66,6 +66,14 @@ func (v View) LastSequence() int32 {
 }
 
 // SetBaseOffset and SetLeaderEpoch set fields that the CRC does not cover.
+// SkipMarker returns the offset after the first of some fetched batches, if that is a marker at the offset from. Otherwise it returns from.
+func SkipMarker(fetched []byte, from int64) int64 {
+	if v := View(fetched); len(v) >= HeaderSize && v.Attributes().Control() && v.BaseOffset() == from {
+		return v.NextOffset()
+	}
+	return from
+}
+
 func (v View) SetBaseOffset(o int64)  { binary.BigEndian.PutUint64(v[0:], uint64(o)) }
 func (v View) SetLeaderEpoch(e int32) { binary.BigEndian.PutUint32(v[12:], uint32(e)) }
 

@@ -11,12 +11,14 @@ type DeadLetters struct {
 }
 
 // deadLetters leaves out the series of a topic of which a leader has not answered.
-func (c *collection) deadLetters(all []DeadLetters, ranges map[Partition]Range) {
-	for _, d := range all {
+func (c *collection) deadLetters(groups Groups, ranges map[Partition]Range) {
+	for _, d := range groups.DeadLetters {
 		waiting, isKnown := int64(0), true
 		for i, progress := range d.Redriven {
-			r, hasAnswered := ranges[Partition{d.Topic, int32(i)}]
+			p := Partition{d.Topic, int32(i)}
+			r, hasAnswered := ranges[p]
 			isKnown = isKnown && hasAnswered && r.Start >= 0
+			progress = progress.PastMarkers(r.Start, r.End, func(from int64) int64 { return groups.SkipMarkers(p, from) })
 			waiting += progress.Waiting(r.Start, r.End)
 		}
 		if isKnown {

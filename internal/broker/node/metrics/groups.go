@@ -26,6 +26,8 @@ type Groups struct {
 	// LogEnds returns the log ends of those replicas that answer, by broker. It is called only for partitions with a committed
 	// offset above the high watermark.
 	LogEnds func([]Partition) map[Partition]map[int32]int64
+	// SkipMarkers returns the offset after markers that begin at from. If there is none, or the leader does not answer, it returns from.
+	SkipMarkers func(p Partition, from int64) int64
 	// DeletedJobs is activity.Node.DeletedJobs.
 	DeletedJobs []activity.DeletedJobs
 	// DeadLetters has the share groups whose redrives keep their progress on this node.
@@ -77,7 +79,7 @@ func (c *collection) groups() {
 	}
 
 	ranges := groups.Ranges(partitionsOf(positions, groups.DeadLetters))
-	c.deadLetters(groups.DeadLetters, ranges)
+	c.deadLetters(groups, ranges)
 	for _, p := range positions {
 		c.position(p, ranges)
 	}

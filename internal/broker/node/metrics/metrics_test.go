@@ -93,6 +93,7 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 				Ranges: func([]Partition) map[Partition]Range { return map[Partition]Range{{"t", 0}: {105, 110}} },
 
 				DeadLetters: []DeadLetters{{Group: "workers", Topic: "t", Redriven: make([]dlq.Progress, 1)}},
+				SkipMarkers: func(_ Partition, from int64) int64 { return from },
 			}
 		},
 		Quotas: func() Quotas {

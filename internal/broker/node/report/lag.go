@@ -15,6 +15,7 @@ import (
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/broker/replica"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -45,7 +46,7 @@ func (r *Reporter) GroupMetrics() metrics.Groups {
 		return []ofShard{found}
 	})
 
-	all := metrics.Groups{Ranges: r.ranges, LogEnds: r.logEnds, DeletedJobs: r.deletedJobs(nil)}
+	all := metrics.Groups{Ranges: r.ranges, LogEnds: r.logEnds, SkipMarkers: r.skipMarkers, DeletedJobs: r.deletedJobs(nil)}
 	var shared []group.SharedTopic
 	for _, s := range shards {
 		all.All = append(all.All, s.groups...)
@@ -88,6 +89,31 @@ func (r *Reporter) ranges(partitions []metrics.Partition) map[metrics.Partition]
 	}
 	asking.Wait()
 	return all
+}
+
+// skipMarkers implements metrics.Groups.SkipMarkers.
+func (r *Reporter) skipMarkers(p metrics.Partition, from int64) int64 {
+	state := r.cfg.Image().Partition(p.Topic, p.Index)
+	if state == nil || state.Leader == meta.NoLeader {
+		return from
+	}
+	if here := r.cfg.Table.Named(p.Topic, p.Index); here != nil && state.Leader == r.cfg.Live.Broker().NodeID {
+		return here.SkipMarkers(from, here.HighWatermark())
+	}
+
+	asked := kmsg.NewFetchRequestTopicPartition()
+	asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.Index, from, 1
+	req := kmsg.NewPtrFetchRequest()
+	req.Version, req.ReplicaID = 12, asConsumer
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
+
+	ctx, cancel := context.WithTimeout(context.Background(), leaderTimeout)
+	defer cancel()
+	resp, err := peer.Ask[*kmsg.FetchResponse](ctx, r.cfg.Peers.To(state.Leader), req)
+	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return from
+	}
+	return batch.SkipMarker(resp.Topics[0].Partitions[0].RecordBatches, from)
 }
 
 // logEnds asks all replicas of partitions, and leaves out those that do not answer.

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package deadletters_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/client/deadletters"
+	"gregor/internal/client/queue"
+	"gregor/internal/config/dlq"
+	"gregor/internal/protocol/shareheader"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/seeds"
+)
+
+// rig has the queue "jobs" of the group "workers". The value of each dead letter is its offset.
+type rig struct {
+	*testing.T
+	broker *brokertest.Broker
+	cl     *kgo.Client
+	sent   []string
+}
+
+var position = deadletters.Position{Group: "workers", Topic: "dlq.jobs"}
+
+func newRig(t *testing.T) *rig {
+	t.Parallel()
+	b := brokertest.Start(t)
+	cl := assert.Must(deadletters.NewClient([]kgo.Opt{kgo.SeedBrokers(b.Addr())}))
+	t.Cleanup(cl.Close)
+
+	b.Topic("dlq.jobs", 1, dlq.TopicEnable+"=true")
+	b.Topic("jobs", 1, "gregor.retention.groups=workers")
+	ofGroup := kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: dlq.GroupTopic, Value: new("dlq.jobs")}},
+	}
+	assert.Must(cl.Request(t.Context(), &kmsg.IncrementalAlterConfigsRequest{
+		Resources: []kmsg.IncrementalAlterConfigsRequestResource{ofGroup},
+	}))
+	assert.NoError(t, queue.AwaitStart(t.Context(), cl, "jobs", 1, "workers"))
+	return &rig{T: t, broker: b, cl: cl}
+}
+
+func letter(offset int, group, topic string) *kgo.Record {
+	r := &kgo.Record{Topic: "dlq.jobs", Value: []byte(strconv.Itoa(offset))}
+	for name, value := range map[string]string{
+		shareheader.Group: group, shareheader.Topic: topic, shareheader.Partition: "0", shareheader.Offset: "0", shareheader.Copied: "true",
+	} {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	return r
+}
+
+// addLetters returns their values.
+func (r *rig) addLetters(from, to int) (values []string) {
+	var letters []*kgo.Record
+	for offset := from; offset < to; offset++ {
+		letters, values = append(letters, letter(offset, "workers", "jobs")), append(values, strconv.Itoa(offset))
+	}
+	r.broker.Send("dlq.jobs", letters...)
+	return values
+}
+
+func (r *rig) produce(_ context.Context, records []*kgo.Record) error {
+	for _, record := range records {
+		r.sent = append(r.sent, string(record.Value))
+	}
+	return nil
+}
+
+func (r *rig) prepared(job deadletters.Redrive) *deadletters.Redrive {
+	job.Group = "workers"
+	assert.NoError(r.T, job.Prepare(r.Context(), r.cl))
+	return &job
+}
+
+func (r *rig) send(job deadletters.Redrive) deadletters.Outcome {
+	return assert.Must(r.prepared(job).Send(r.Context(), r.cl, r.produce))
+}
+
+func (r *rig) waiting() int64 { return assert.Must(position.Backlogs(r.Context(), r.cl))[0].Count() }
+
+func TestRedrivesOfAnyKindSendEachDeadLetterOnce(t *testing.T) {
+	r, random := newRig(t), seeds.Random(t)
+	size := 1 + random.IntN(500)
+	all := r.addLetters(0, size)
+	for range 6 {
+		job := deadletters.Redrive{Limit: 1 + random.IntN(size/4+1)}
+		if random.IntN(2) == 0 {
+			job = deadletters.Redrive{Only: []deadletters.Place{{Offset: random.Int64N(int64(size))}, {Offset: random.Int64N(int64(size))}}}
+		}
+		planned := assert.Must(r.prepared(job).Count(t.Context(), r.cl))
+		assert.Equal(t, "the outcome beside the plan", r.send(job), planned)
+		assert.Equal(t, "the records that wait", r.waiting(), int64(size-len(r.sent)))
+	}
+
+	r.send(deadletters.Redrive{})
+	slices.Sort(r.sent)
+	slices.Sort(all)
+	assert.Equal(t, "the records that were sent", r.sent, all)
+}
+
+func TestARedriveContinuesAtTheRecordsThatWereNotAcknowledged(t *testing.T) {
+	r := newRig(t)
+	all, refusal := r.addLetters(0, 300), errors.New("no leader")
+	outcome, err := r.prepared(deadletters.Redrive{}).Send(t.Context(), r.cl, func(ctx context.Context, records []*kgo.Record) error {
+		if len(r.sent) > 0 {
+			return refusal
+		}
+		return r.produce(ctx, records)
+	})
+	assert.Equal(t, "the error", err, refusal)
+	assert.Equal(t, "where it has stopped", *outcome.StoppedAt, deadletters.Place{Offset: int64(len(r.sent))})
+
+	r.send(deadletters.Redrive{})
+	assert.Equal(t, "the records that were sent", r.sent, all)
+}
+
+func TestARedriveSendsOnlyToTheTopicsOfItsGroup(t *testing.T) {
+	r := newRig(t)
+	r.broker.Topic("payments", 1)
+	r.broker.Send("dlq.jobs", letter(0, "others", "jobs"), letter(1, "workers", "payments"), letter(2, "workers", "jobs"))
+	outcome := r.send(deadletters.Redrive{})
+	assert.Equal(t, "the records that were sent", r.sent, []string{"2"})
+	assert.Equal(t, "the skipped records", fmt.Sprint(outcome.Skipped), `[{{0 1} the group does not consume "payments-0"}]`)
+}
+
+func TestAChoiceThatCannotBeRememberedIsRefused(t *testing.T) {
+	r := newRig(t)
+	r.addLetters(0, 1200)
+	job := deadletters.Redrive{Group: "workers"}
+	for offset := range int64(1199) {
+		job.Only = append(job.Only, deadletters.Place{Offset: offset + 1})
+	}
+	_, isRefused := errors.AsType[deadletters.Refusal](job.Prepare(t.Context(), r.cl))
+	assert.Equal(t, "the choice is refused", isRefused, true)
+}
+
+// A restore and a failover leave a marker, as a transaction does.
+func TestAMarkerDoesNotWait(t *testing.T) {
+	r := newRig(t)
+	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(r.broker.Addr()), kgo.TransactionalID("marks")))
+	defer cl.Close()
+	assert.NoError(t, cl.BeginTransaction())
+	assert.NoError(t, cl.ProduceSync(t.Context(), letter(0, "workers", "jobs")).FirstErr())
+	assert.NoError(t, cl.EndTransaction(t.Context(), kgo.TryCommit))
+	r.broker.WaitForRecords("dlq.jobs", 1)
+	r.addLetters(2, 3)
+
+	for _, offset := range []int64{0, 2} {
+		r.send(deadletters.Redrive{Only: []deadletters.Place{{Offset: offset}}})
+		assert.Equal(t, fmt.Sprint("the records that wait after offset ", offset), r.waiting(), 1-offset/2)
+	}
+}
