@@ -9,11 +9,14 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
 	"gregor/internal/client"
+	"gregor/internal/client/deadletters"
 	"gregor/internal/client/topics"
+	"gregor/internal/config/dlq"
 	"gregor/internal/service/connect/convert"
 )
 
@@ -68,6 +71,7 @@ type replay struct {
 	limits     map[string]int // max.message.bytes by topic
 	batches    chan []connect.Record
 	result     ReplayResult
+	sentBack   map[int32]dlq.Progress // by the console
 }
 
 func (r *replay) run(ctx context.Context) error {
@@ -105,6 +109,13 @@ func (r *replay) Open(ctx context.Context, _ connect.Config, t connect.Task) (_ 
 	if err != nil {
 		return nil, err
 	}
+	r.sentBack, err = deadletters.OfConnector(r.name(), r.queue).Read(ctx, r.client)
+	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+		t.Log().Warn("records that the console has sent back are sent again, unless you get Describe on this group", "error", err)
+	} else if err != nil {
+		return nil, err
+	}
+
 	partition := func(p int32) map[string]any { // It has the topic's id, so that a recreated queue starts over.
 		return map[string]any{"topic_id": hex.EncodeToString(described.TopicID[:]), "partition": p}
 	}

@@ -23,6 +23,9 @@ func (r *replay) route(ctx context.Context, l *kgo.Record) (*kgo.Record, error) 
 	if owner := lastHeader(l, contextPrefix+"connector.name"); (owner != "" && owner != r.name()) || l.Offset < r.From {
 		return nil, nil
 	}
+	if r.sentBack[l.Partition].Has(l.Offset) {
+		return nil, nil
+	}
 	log := r.secrets.Logger(r.rt.options.Log).With("partition", l.Partition, "offset", l.Offset)
 	if reason := r.obstacle(ctx, l); reason != "" {
 		log.Warn("skipping a dead-letter record", "reason", reason)

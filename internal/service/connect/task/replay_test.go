@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/deadletters"
+	"gregor/internal/config/dlq"
 	"gregor/internal/service/connect/task"
 )
 
@@ -45,4 +47,20 @@ func TestOldRecordBecomesADeadLetterAndIsReplayed(t *testing.T) {
 	if got := f.Records("t")[1].Timestamp; !got.Equal(old) {
 		t.Errorf("the replayed record has the time %v, want %v", got, old)
 	}
+}
+
+func TestReplayLeavesOutWhatTheConsoleHasSentBack(t *testing.T) {
+	f := newFixture(t)
+	f.broker.Topic("t", 1)
+	f.broker.Send("t", kgo.StringRecord("x"), kgo.StringRecord("y"))
+	h := f.start(sink, numeric, tolerant)
+	f.Await("the dead-letter records", func() bool { return len(f.Records("dead")) == 2 })
+	h.Stop()
+
+	cl, err := deadletters.NewClient([]kgo.Opt{kgo.SeedBrokers(f.broker.Addr())})
+	f.check(err)
+	defer cl.Close()
+	f.check(deadletters.OfConnector("c", "dead").Advance(t.Context(), cl, map[int32]dlq.Progress{0: {Sent: []int64{1}}}))
+	f.equal(f.replay(task.ReplayOptions{Execute: true}, sink, tolerant), "{map[t:1] 0 0}")
+	f.equal(string(f.broker.WaitForRecords("t", 3)[2].Value), "x")
 }

@@ -66,6 +66,11 @@ func DeadLetterOf(r *kgo.Record) *DeadLetter {
 	return nil
 }
 
+// ConnectorOf returns the connector whose dead letter a record is, or "" for any other record.
+func ConnectorOf(r *kgo.Record) string {
+	return string(recordtext.LastHeader(r, connectPrefix+"connector.name"))
+}
+
 var transientPrefixes = []string{
 	shareheader.KafkaPrefix, shareheader.GregorPrefix, shareheader.ExpiresAt, connectPrefix, streamsPrefix, gregorPrefix, "kafka_dlt-",
 	"traceparent", "tracestate", "x-b3-", "uber-trace-id", "x-datadog-", "x-amzn-trace-id", "__replicator_id",

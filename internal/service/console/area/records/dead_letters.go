@@ -22,7 +22,10 @@ import (
 	"gregor/internal/service/console/view"
 )
 
-const notRecorded = "That could not be recorded, so gregor group redrive may send the dead-letter record again."
+// notRecorded takes the command that sends all dead letters back.
+func notRecorded(command string) string {
+	return "That could not be recorded, so gregor " + command + " may send the dead-letter record again."
+}
 
 // DeadLetterArea returns the routes that count the dead letters of a share group, and that send one back as gregor group redrive does.
 func DeadLetterArea(o Options) route.Area {
@@ -104,7 +107,8 @@ func (o Options) sendBack(c *route.Call, in deadLetterToSend) (*route.Plan, erro
 		return withRedriveClient(c, func(cl *kgo.Client) error {
 			sent, err := job.Send(c.Ctx, cl, func(_ context.Context, records []*kgo.Record) error { return produceRecords(c, records) })
 			if err != nil && sent.Total > 0 {
-				return route.Fail(http.StatusBadGateway, "The record was sent back. %s %s", notRecorded, c.Explain(err).Message)
+				return route.Fail(http.StatusBadGateway, "The record was sent back. %s %s",
+					notRecorded("group redrive"), c.Explain(err).Message)
 			}
 			return err
 		})
@@ -145,19 +149,22 @@ func withRedriveClient(c *route.Call, do func(*kgo.Client) error) error {
 	return do(cl)
 }
 
-// noteSentBack tells the redrives of a share group that a record, which may have been edited, was sent in the place of one of its dead
-// letters. It does nothing for any other original, or for another topic than the letter's own. After a failure it returns a sentence.
+// noteSentBack tells the redrives of a share group, or the replays of a connector, that a record was sent in the place of a dead letter.
+// It does nothing for any other original, or for another topic than the letter's own. After a failure it returns a sentence.
 func noteSentBack(c *route.Call, original *kgo.Record, from, to string) string {
-	group := deadletters.GroupOf(original)
-	if l := record.DeadLetterOf(original); group == "" || l == nil || l.Topic != to {
+	position, command := deadletters.Position{Group: deadletters.GroupOf(original), Topic: from}, "group redrive"
+	if connector := record.ConnectorOf(original); position.Group == "" && connector != "" {
+		position, command = deadletters.OfConnector(connector, from), "connect replay"
+	}
+	if l := record.DeadLetterOf(original); position.Group == "" || l == nil || l.Topic != to {
 		return ""
 	}
 	err := withRedriveClient(c, func(cl *kgo.Client) error {
 		sent := map[int32]dlq.Progress{original.Partition: {Sent: []int64{original.Offset}}}
-		return deadletters.Position{Group: group, Topic: from}.Advance(c.Ctx, cl, sent)
+		return position.Advance(c.Ctx, cl, sent)
 	})
 	if err != nil {
-		return " " + notRecorded + " " + c.Explain(err).Message
+		return " " + notRecorded(command) + " " + c.Explain(err).Message
 	}
 	return ""
 }
