@@ -36,6 +36,18 @@ type Record struct {
 	Receipt any
 	// Origin is the partition a sink record was read from. Transforms may change Topic, so track offsets by Origin.
 	Origin TopicPartition
+	// DefaultedValue is, in a sink record, the value that the converter and the transforms give if a
+	// null counts as its field's default. It is zero if the record has no such null.
+	DefaultedValue Data
+}
+
+// ValueForNames returns the value from which a sink makes the name of a directory, or a primary key.
+// That is DefaultedValue if the record has one, and otherwise Value.
+func (r *Record) ValueForNames() Data {
+	if r.DefaultedValue.Value != nil {
+		return r.DefaultedValue
+	}
+	return r.Value
 }
 
 // Header is a header of a [Record]. Several headers of a record may have the same key.

@@ -36,10 +36,7 @@ type layout struct {
 	zone      *time.Location
 	extractor string // empty if nothing depends on a record's time
 	timeField string
-	// namesDefaults gives a null field the directory of its default, although the file keeps the null. A record must
-	// get the directory in which the connector has stored its like, unless the user asks for another.
-	namesDefaults bool
-	former        bool // name directories as release 0.2 did
+	former    bool // name directories as release 0.2 did
 }
 
 func newLayout(c connect.Config) (l layout, err error) {
@@ -100,7 +97,7 @@ func (l layout) timeOf(r *connect.Record, now time.Time) (time.Time, error) {
 		return r.Time, nil
 	case "RecordField":
 		// No directory stands for a missing time, so the default applies even to a null that the file keeps.
-		v := fieldOf(r.Value.Value, l.timeField, valueOrDefault)
+		v := fieldOf(r.ValueForNames().Value, l.timeField, valueOrDefault)
 		if t, ok := l.parseTime(v); ok && t.Year() >= 0 && t.Year() <= 9999 {
 			return t, nil
 		}
@@ -164,14 +161,10 @@ func (l layout) appendDir(dst []byte, r *connect.Record, t time.Time) ([]byte, e
 	if kind := connect.KindOf(r.Value.Value); kind != connect.KindStruct && kind != connect.KindMap {
 		return nil, fmt.Errorf("FieldPartitioner needs a struct or a JSON object, not %s; check value.converter", connect.TypeName(r.Value.Value))
 	}
-	get := connect.Struct.Get
-	if l.namesDefaults {
-		get = valueOrDefault
-	}
 	for _, name := range l.fields {
 		start := len(dst) + 1
 		dst = append(l.appendEscaped(append(dst, '/'), name), '=')
-		switch v := fieldOf(r.Value.Value, name, get).(type) {
+		switch v := fieldOf(r.ValueForNames().Value, name, connect.Struct.Get).(type) {
 		case nil, string, bool, int8, int16, int32, int64:
 			if (v == nil || v == "") && !l.former {
 				v = noValue

@@ -37,9 +37,6 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	if w.layout, err = newLayout(c); err != nil {
 		return nil, err
 	}
-	if runtime, ok := task.(convert.NullRuntime); ok {
-		w.layout.namesDefaults = runtime.KeepsNullUnasked()
-	}
 	w.precedent = newPrecedent(c, task.Budget()/4)
 	w.rotation = newRotation(c, w.layout)
 	if !w.layout.repeatable() {

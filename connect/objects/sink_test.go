@@ -123,20 +123,15 @@ func TestDirectoriesOfANullThatIsKept(t *testing.T) {
 	}
 }
 
-// unaskedNulls is a worker whose converter keeps null without a property.
-type unaskedNulls struct{ *tasktest.Task }
-
-func (unaskedNulls) KeepsNullUnasked() bool { return true }
-func (unaskedNulls) ReplacesNull() bool     { return false }
-
-func TestANullThatIsKeptUnaskedHasTheDirectoryOfItsDefault(t *testing.T) {
-	tier := &connect.Schema{Kind: connect.KindString, Optional: true, Default: "basic", KeepsNull: true}
-	row := connect.NewStruct(&connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "tier", Schema: tier}}})
+func TestTheDirectoryComesFromTheDefaultedValue(t *testing.T) {
+	tier := &connect.Schema{Kind: connect.KindString, Optional: true}
+	schema := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "tier", Schema: tier}}}
 	dir, list, task := t.TempDir(), records(t, "0"), tasktest.New(t)
-	list[0].Value = connect.Data{Schema: row.Schema, Value: row}
+	list[0].Value = connect.Data{Schema: schema, Value: connect.NewStruct(schema)}
+	list[0].DefaultedValue = connect.Data{Schema: schema, Value: connect.Struct{Schema: schema, Values: []any{"basic"}}}
 
 	c := assert.Must(Directory().Configure(config(dir, "partitioner.class=Field partition.field.name=tier")))
-	w := assert.Must(Directory().Sink().Open(connect.WithAccess(t.Context(), task.Access), c, unaskedNulls{task})).(*writer)
+	w := assert.Must(Directory().Sink().Open(connect.WithAccess(t.Context(), task.Access), c, task)).(*writer)
 	defer w.Close()
 	assert.Must(w.Assigned(t.Context(), map[connect.TopicPartition]int64{origin: -1}))
 	assert.NoError(t, writeAll(w, list))

@@ -30,6 +30,8 @@ type change struct {
 type field struct {
 	name string
 	connect.Data
+	// defaulted is, for a null, what the field is in the record's DefaultedValue. A computed field has its default only there.
+	defaulted connect.Data
 }
 
 // mapping turns records into changes.
@@ -74,9 +76,15 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 	values, structured := m.fieldsOf(r.Value)
 	_, isString := r.Value.Value.(string)
 	if isString && m.stringColumn != "" {
-		values, structured = []field{{m.stringColumn, r.Value}}, true
+		values, structured = []field{{name: m.stringColumn, Data: r.Value}}, true
 	}
 	m.markTimestamps(values)
+	naming := values
+	if r.DefaultedValue.Value != nil {
+		naming, _ = m.fieldsOf(r.DefaultedValue)
+		m.markTimestamps(naming)
+		m.noteDefaults(values, naming)
+	}
 	switch {
 	case r.Value.Value == nil && m.deletes:
 		c.op = opDelete
@@ -87,12 +95,12 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 	case !structured:
 		return c, fmt.Errorf("the value must be a struct or a JSON object, not %T; check value.converter", r.Value.Value)
 	}
-	if c.keys, err = m.primaryKey(r, values); err != nil {
+	if c.keys, err = m.primaryKey(r, naming); err != nil {
 		return c, err
 	}
 	for i, f := range c.keys {
 		if m.nulls.inKeys {
-			c.keys[i].Data = orDefault(f.Data)
+			c.keys[i].Data = f.orDefault()
 		}
 		if c.keys[i].Value == nil {
 			return c, fmt.Errorf("the primary key field %q is missing or null (pk.mode=%s)", f.name, m.keyMode)
@@ -107,22 +115,37 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 	return c, nil
 }
 
+// noteDefaults tells each field that is null its counterpart in the record's DefaultedValue.
+func (m *mapping) noteDefaults(fields, defaulted []field) {
+	for i, f := range fields {
+		if f.Value != nil {
+			continue
+		}
+		if j := indexOf(defaulted, f.name); j >= 0 {
+			fields[i].defaulted = defaulted[j].Data
+		}
+		if m.nulls.inAllFields {
+			fields[i].Data = fields[i].orDefault()
+		}
+	}
+}
+
 func (m *mapping) primaryKey(r *connect.Record, available []field) ([]field, error) {
 	switch m.keyMode {
 	case keyNone:
 		return nil, nil
 	case keyKafka:
 		return []field{
-			{m.keyFields[0], connect.Data{Value: r.Origin.Topic}},
-			{m.keyFields[1], connect.Data{Value: r.Origin.Partition}},
-			{m.keyFields[2], connect.Data{Value: r.Offset}},
+			{name: m.keyFields[0], Data: connect.Data{Value: r.Origin.Topic}},
+			{name: m.keyFields[1], Data: connect.Data{Value: r.Origin.Partition}},
+			{name: m.keyFields[2], Data: connect.Data{Value: r.Offset}},
 		}, nil
 	case keyRecord:
 		var structured bool
 		available, structured = m.fieldsOf(r.Key)
 		m.markTimestamps(available)
 		if !structured && len(m.keyFields) == 1 {
-			return []field{{m.keyFields[0], r.Key}}, nil
+			return []field{{name: m.keyFields[0], Data: r.Key}}, nil
 		}
 	}
 	if len(available) == 0 || (len(available) > maxFields && len(m.keyFields) == 0) {
@@ -166,9 +189,9 @@ func (m *mapping) fieldsOf(d connect.Data) (fields []field, structured bool) {
 	case connect.Struct:
 		fields = make([]field, len(v.Values))
 		for i, f := range v.Schema.Fields {
-			fields[i] = field{f.Name, connect.Data{Schema: f.Schema, Value: v.Values[i]}}
+			fields[i] = field{name: f.Name, Data: connect.Data{Schema: f.Schema, Value: v.Values[i]}}
 			if m.nulls.inAllFields {
-				fields[i].Data = orDefault(fields[i].Data)
+				fields[i].Data = fields[i].orDefault()
 			}
 		}
 		if isRecursive(d) {
@@ -177,7 +200,7 @@ func (m *mapping) fieldsOf(d connect.Data) (fields []field, structured bool) {
 	case map[string]any:
 		fields = make([]field, len(v))
 		for i, name := range slices.Sorted(maps.Keys(v)) {
-			fields[i] = field{name, connect.Data{Value: v[name]}}
+			fields[i] = field{name: name, Data: connect.Data{Value: v[name]}}
 		}
 	}
 	return fields, fields != nil

@@ -32,10 +32,14 @@ func newNullRule(c connect.Config, t connect.Task) nullRule {
 	return nullRule{inAllFields: ok && runtime.ReplacesNull(), inKeys: nullDefaults(c) == nil, inNotNull: true}
 }
 
-// orDefault returns the default of the schema in place of null.
-func orDefault(d connect.Data) connect.Data {
-	if d.Value == nil && d.Schema != nil {
-		d.Value = d.Schema.Default
+// orDefault returns the field's data, with its default in place of null.
+func (f field) orDefault() connect.Data {
+	switch {
+	case f.Value != nil:
+	case f.defaulted.Value != nil:
+		return f.defaulted
+	case f.Schema != nil:
+		f.Value = f.Schema.Default
 	}
-	return d
+	return f.Data
 }

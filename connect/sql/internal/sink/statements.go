@@ -78,7 +78,7 @@ func (b *statementBuilder) bind(c *change, columns []database.Column) (shape dat
 			continue
 		}
 		if column.NotNull && b.fillsNotNull {
-			f.Data = orDefault(f.Data)
+			f.Data = f.orDefault()
 		}
 		arg, err := b.argument(f.Data, column)
 		if err != nil {

@@ -149,6 +149,8 @@ func TestStatementsOfEachMode(t *testing.T) {
 		Fields: []connect.Field{{Name: "a", Schema: nullable}},
 	})
 	required := connect.NewStruct(&connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "required", Schema: nullable}}})
+	computed := records(nil, object{"a": nil, "id": nil, "required": nil})
+	computed[0].DefaultedValue.Value = object{"a": "x", "id": "1", "required": "y"}
 	for name, c := range map[string]struct {
 		settings string
 		records  []connect.Record
@@ -170,6 +172,10 @@ func TestStatementsOfEachMode(t *testing.T) {
 		"a NOT NULL column gets the default":    {"", records(nil, required), []string{"INSERT INTO t (required) VALUES ($1) [default]"}},
 		"a NOT NULL column obeys the setting":   {"replace.null.with.default=false", records(nil, required), []string{"INSERT INTO t (required) VALUES ($1) [NULL]"}},
 		"a key gets the default":                {"pk.mode=record_value", records(nil, keptByConverter), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
+		"computed fields get the default in the key and in a NOT NULL column": {"pk.mode=record_value pk.fields=id", computed,
+			[]string{"INSERT INTO t (a, required, id) VALUES ($1,$2,$3) [NULL y 1]"}},
+		"computed fields get the default on request": {"replace.null.with.default=true", computed,
+			[]string{"INSERT INTO t (a, id, required) VALUES ($1,$2,$3) [x 1 y]"}},
 		"an identity is overridden, and never updated": {"insert.mode=upsert" + byKey, records("1", object{"a": "x", "identity": "7", "computed": "c"}),
 			[]string{"INSERT INTO t (a, identity, id) OVERRIDING SYSTEM VALUE VALUES ($1,$2,$3)" + onConflict + " [x 7 1]"}},
 		"a null identity is generated": {"", records(nil, object{"a": "x", "identity": nil}), []string{"INSERT INTO t (a) VALUES ($1) [x]"}},
@@ -378,8 +384,7 @@ func TestStringGoesToItsColumn(t *testing.T) {
 // replacingConverter is a worker whose value converter is set to replace null.
 type replacingConverter struct{ connect.Task }
 
-func (replacingConverter) KeepsNullUnasked() bool { return false }
-func (replacingConverter) ReplacesNull() bool     { return true }
+func (replacingConverter) ReplacesNull() bool { return true }
 
 func TestTheConvertersPropertyAppliesUnlessTheSinkHasOne(t *testing.T) {
 	for value, want := range map[string]bool{"": true, "false": false} {

@@ -47,8 +47,6 @@ func (k *NullKeeper) IsUnasked() bool { return k != nil && !k.isAsked }
 
 // NullRuntime is the connect.Task that a worker gives to a sink.
 type NullRuntime interface {
-	// KeepsNullUnasked is [NullKeeper.IsUnasked] for the values.
-	KeepsNullUnasked() bool
 	// ReplacesNull reports whether a property asks the value converter for a field's default in place of null.
 	ReplacesNull() bool
 }

@@ -48,7 +48,7 @@ type chain struct {
 	key, value  converter
 	header      connect.HeaderConverter
 	headerClass string
-	steps       []transform.Step
+	transforms  transform.Chain
 
 	// The converters set these to a field of the last decoded record whose uint64 is negative.
 	negativeKey, negativeValue string
@@ -61,25 +61,23 @@ type chain struct {
 func (rt *Runtime) newChain(ctx context.Context, c connect.Config, sink bool) (*chain, error) {
 	ch, err := rt.newConverters(ctx, c)
 	if err == nil {
-		ch.steps, err = transform.NewChain(c, sink, rt.options.Plugins...)
+		ch.transforms.FillsValue = sink && ch.value.nulls.IsUnasked()
+		ch.transforms.Steps, err = transform.NewChain(c, sink, rt.options.Plugins...)
 	}
 	return ch, connect.Permanent(err)
 }
 
 func (ch *chain) applyTransforms(r *connect.Record) (keep bool, err error) {
-	for i := range ch.steps {
-		if keep, err := ch.steps[i].Apply(r); err != nil {
-			return false, &stageError{stageTransform, ch.steps[i].Class, err}
-		} else if !keep {
-			return false, nil
-		}
+	keep, class, err := ch.transforms.Apply(r)
+	if err != nil {
+		return false, &stageError{stageTransform, class, err}
 	}
-	return true, nil
+	return keep, nil
 }
 
 // encode turns a source's record, which it leaves unchanged, into Kafka's.
 func (ch *chain) encode(r *connect.Record, out *kgo.Record) (keep bool, err error) {
-	if len(ch.steps) > 0 {
+	if len(ch.transforms.Steps) > 0 {
 		ch.record, r = *r, &ch.record
 		if keep, err := ch.applyTransforms(r); !keep {
 			return false, err
@@ -139,6 +137,9 @@ func (ch *chain) decode(in *kgo.Record, r *connect.Record) (keep bool, err error
 	if keep {
 		// This comes after the transforms, which build new schemas and have a setting of their own.
 		r.Key, r.Value = ch.key.nulls.Keep(r.Key), ch.value.nulls.Keep(r.Value)
+		if !ch.value.nulls.IsUnasked() {
+			r.DefaultedValue = ch.value.nulls.Keep(r.DefaultedValue)
+		}
 	}
 	return keep, err
 }

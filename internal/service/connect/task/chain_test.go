@@ -61,11 +61,14 @@ func TestNullStaysInValuesAndKeysGetTheDefault(t *testing.T) {
 }
 
 func TestSinksLearnWhetherAPropertyKeepsNull(t *testing.T) {
+	const row = `{"payload":{"n":null},"schema":{"type":"struct","fields":[{"field":"n","type":"int32","optional":true,"default":5}]}}`
 	rt := assert.Must(NewRuntime(Options{}))
-	for value, want := range map[string]bool{"": true, "true": false, "false": false} {
-		c := connect.Config{"value.converter.replace.null.with.default": value}
+	for value, want := range map[string]any{"": int32(5), "true": int32(5), "false": nil} {
+		c := connect.Config{"value.converter": "JsonConverter", "value.converter.replace.null.with.default": value}
 		a := &attempt{chain: assert.Must(rt.newChain(t.Context(), c, true))}
-		assert.Equal(t, "null is kept unasked with the value "+value, a.KeepsNullUnasked(), want)
+		var r connect.Record
+		assert.Must(a.chain.decode(&kgo.Record{Value: []byte(row)}, &r))
+		assert.Equal(t, "the field for a name with the value "+value, r.ValueForNames().Value.(connect.Struct).Get("n"), want)
 		assert.Equal(t, "null is replaced with the value "+value, a.ReplacesNull(), value == "true")
 	}
 }

@@ -75,9 +75,6 @@ func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name stri
 	return made, err
 }
 
-// KeepsNullUnasked implements convert.NullRuntime.
-func (a *attempt) KeepsNullUnasked() bool { return a.chain.value.nulls.IsUnasked() }
-
 // ReplacesNull implements convert.NullRuntime.
 func (a *attempt) ReplacesNull() bool { return a.chain.value.nulls == nil }
 

@@ -43,7 +43,7 @@ func (a *attempt) LastSchemas(ctx context.Context, topic string) (key, value *co
 
 // route returns the topic to which the transforms send a record, as far as that does not depend on its data.
 func (ch *chain) route(topic string) string {
-	for _, step := range ch.steps {
+	for _, step := range ch.transforms.Steps {
 		probe := connect.Record{Topic: topic}
 		_ = recovered(func() error { // A transform that needs data fails, and leaves the topic as it is.
 			_, err := step.Apply(&probe)

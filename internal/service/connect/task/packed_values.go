@@ -15,7 +15,7 @@ import (
 // allowPacking tells a source that can pack values whether they reach Kafka unchanged.
 func (r *reader) allowPacking() {
 	kind, verbatim := convert.Verbatim(r.chain.key.Converter, r.chain.value.Converter)
-	if source, ok := r.source.(packed.Source); ok && verbatim && len(r.chain.steps) == 0 && r.sender.acknowledger == nil {
+	if source, ok := r.source.(packed.Source); ok && verbatim && len(r.chain.transforms.Steps) == 0 && r.sender.acknowledger == nil {
 		source.Pack(kind)
 	}
 }

@@ -153,7 +153,7 @@ func runTask(a *attempt) (err error) {
 	if a.chain, err = a.rt.newChain(a.ctx, a.config, a.isSink()); err != nil {
 		return err
 	}
-	for _, step := range a.chain.steps {
+	for _, step := range a.chain.transforms.Steps {
 		step.OnPlainText(func() { a.stats.add(plainTextRecords, 1) })
 	}
 	defer a.removeSpool()

@@ -23,7 +23,7 @@ func (w *writer) checkUnsigned(r *connect.Record, isKept bool) {
 		case isKept && !isHandled:
 			w.Count("negative_uint64", 1)
 			w.warnOfSign(r, "this sink gets", converter, field)
-		case len(w.chain.steps) > 0:
+		case len(w.chain.transforms.Steps) > 0:
 			w.warnOfSign(r, "transforms and predicates get", converter, field)
 		}
 	}

@@ -17,6 +17,8 @@ import (
 type Step struct {
 	Alias, Class string
 	connect.Transform
+	// forTwins is the step for the twins of records (naming.go). It is nil for a user's own transform.
+	forTwins connect.Transform
 }
 
 // unconditional returns the step's transform without its predicate.
@@ -44,12 +46,6 @@ func NewChain(config map[string]string, sink bool, own ...connect.Plugin) ([]Ste
 	if len(errs) > 0 {
 		return nil, errors.Join(errs...)
 	}
-
-	var naming []string
-	if sink {
-		naming = namingOfSink(b.config)
-	}
-	b.defaultNamingFields(naming)
 	return b.steps, nil
 }
 
@@ -83,7 +79,7 @@ func build(config connect.Config, own []connect.Plugin) *builder {
 		b.addPredicate(alias, predicates)
 	}
 	for _, alias := range b.aliases("transforms") {
-		b.addTransform(alias, transforms)
+		b.addTransform(alias, transforms, own)
 	}
 	return b
 }
@@ -115,7 +111,7 @@ func (b *builder) addPredicate(alias string, plugins []connect.Plugin) {
 	b.report(prefix, err)
 }
 
-func (b *builder) addTransform(alias string, plugins []connect.Plugin) {
+func (b *builder) addTransform(alias string, plugins, own []connect.Plugin) {
 	prefix := "transforms." + alias + "."
 	p, c, err := b.configure(prefix, "Transforms: "+alias, plugins,
 		connect.Setting{Name: "predicate", Doc: "The alias of the predicate that selects the records to transform."},
@@ -124,10 +120,17 @@ func (b *builder) addTransform(alias string, plugins []connect.Plugin) {
 	if err == nil {
 		step.Transform, err = p.Transform(c)
 	}
+	isOwn := slices.ContainsFunc(own, func(o connect.Plugin) bool { return o.Transform != nil && catalog.Class(o) == step.Class })
+	if err == nil && !isOwn {
+		step.forTwins, err = newTwin(p, b.config.Prefixed(prefix), c)
+	}
 	b.report(prefix, err)
 	switch predicate, listed := b.predicates[c.String("predicate")]; {
 	case listed:
 		step.Transform = conditional{step.Transform, predicate, c.Bool("negate")}
+		if !isOwn {
+			step.forTwins = conditional{step.forTwins, predicate, c.Bool("negate")}
+		}
 	case c.Has("predicate"):
 		b.invalid(prefix+"predicate", "%s is not listed in predicates", c.String("predicate"))
 	case c.Bool("negate"):

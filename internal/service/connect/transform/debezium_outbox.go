@@ -46,6 +46,7 @@ type outbox struct {
 
 	placements                                    []placement
 	ignoreMissing, failOnUpdate, emptyIsTombstone bool
+	readsDefaults                                 bool
 	expander                                      *jsonExpander // It is nil if payloads stay text.
 	topics                                        *renamer
 	envelopes                                     cache.Map[outboxSchema, *connect.Schema]
@@ -88,6 +89,9 @@ func newOutbox(c connect.Config) (o *outbox, err error) {
 	return o, err
 }
 
+// readDefaults implements defaultsReader.
+func (o *outbox) readDefaults() { o.readsDefaults = true }
+
 func (o *outbox) Apply(r *connect.Record) (bool, error) {
 	envelope, ok := asEnvelope(r.Value)
 	if !ok {
@@ -122,9 +126,9 @@ func columnOf(row connect.Struct, name string) (connect.Data, error) {
 // contentOf is columnOf for a column that decides neither the key nor the destination.
 //
 // Differs from Debezium, which sends the default of a column in place of its NULL.
-func contentOf(row connect.Struct, name string) (connect.Data, error) {
+func (o *outbox) contentOf(row connect.Struct, name string) (connect.Data, error) {
 	d, err := columnOf(row, name)
-	if err == nil && d.Schema.Optional {
+	if err == nil && d.Schema.Optional && !o.readsDefaults {
 		d.Value = row.Values[row.Schema.Index(name)]
 	}
 	return d, err
@@ -138,7 +142,7 @@ func (o *outbox) message(r *connect.Record, row connect.Struct) (out connect.Rec
 			return out, err
 		}
 	}
-	payload, err := contentOf(row, o.payload)
+	payload, err := o.contentOf(row, o.payload)
 	if err != nil {
 		return out, err
 	}
@@ -172,7 +176,7 @@ func (o *outbox) place(out *connect.Record, row connect.Struct, route string) er
 	for _, p := range o.placements {
 		read := columnOf
 		if p.place == "header" || p.place == "envelope" {
-			read = contentOf
+			read = o.contentOf
 		}
 		d, err := read(row, p.column)
 		switch partition, isInteger := d.Value.(int32); {

@@ -38,7 +38,6 @@ type exprTransform struct {
 type assignment struct {
 	field string
 	*expr.Expr
-	usesDefaults bool // It is set if the field makes a key or a directory.
 }
 
 func newExpr(c connect.Config) (connect.Transform, error) {
@@ -57,7 +56,7 @@ func newExpr(c connect.Config) (connect.Transform, error) {
 		return e
 	}
 	for _, field := range values.SortedKeys(nil, c.Prefixed("set.")) {
-		t.assignments = append(t.assignments, assignment{field: field, Expr: compile("set." + field)})
+		t.assignments = append(t.assignments, assignment{field, compile("set." + field)})
 	}
 	if c.Has("keep") {
 		t.keep = compile("keep")
@@ -66,6 +65,9 @@ func newExpr(c connect.Config) (connect.Transform, error) {
 	}
 	return t, errors.Join(errs...)
 }
+
+// readDefaults implements defaultsReader. Only the record itself decides whether it is kept, and not its twin.
+func (t *exprTransform) readDefaults() { t.input.UsesDefaults, t.keep = true, nil }
 
 func (t *exprTransform) Apply(r *connect.Record) (bool, error) {
 	t.read(r)
@@ -89,7 +91,7 @@ func (t *exprTransform) read(r *connect.Record) {
 	t.hasPlainText = false
 	t.input = expr.Record{
 		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Time: r.Time, Key: r.Key.Value, Value: r.Value.Value,
-		KeySchema: r.Key.Schema, ValueSchema: r.Value.Schema, OnText: t.input.OnText,
+		KeySchema: r.Key.Schema, ValueSchema: r.Value.Schema, OnText: t.input.OnText, UsesDefaults: t.input.UsesDefaults,
 	}
 	if t.looksIntoKey {
 		t.input.KeyJSON = expr.JSONIn(r.Key.Value)
@@ -152,7 +154,6 @@ func (t *exprTransform) assign(r *connect.Record) (connect.Data, error) {
 
 func (t *exprTransform) evaluate(set func(field string, v any) error) error {
 	for _, a := range t.assignments {
-		t.input.UsesDefaults = a.usesDefaults
 		v, err := a.Eval(&t.input)
 		if err == nil {
 			err = set(a.field, v)
