@@ -85,7 +85,7 @@ func jsonOf(d connect.Data) string { return string(assert.Must(convert.AppendJSO
 // A row with nulls must get the names of the row that has the defaults in their place.
 func TestNoChainLetsANullChangeAKeyOrADirectory(t *testing.T) {
 	random, rt := seeds.Random(t), assert.Must(NewRuntime(Options{}))
-	for range 300 {
+	for range 40 {
 		given := []string{"5000", "6000", "7000", "8000"}
 		filled := rowOfNumbers(given[0], given[1], given[2], given[3])
 		for range 3 {

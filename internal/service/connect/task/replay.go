@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,6 +23,8 @@ import (
 
 // replayTopic records how far each connector's dead letters were replayed. A group's offsets would expire.
 const replayTopic = "connect-replay-offsets"
+
+const sentBackTimeout = time.Minute
 
 // ReplayOptions says how to replay dead letters.
 type ReplayOptions struct {
@@ -109,10 +112,7 @@ func (r *replay) Open(ctx context.Context, _ connect.Config, t connect.Task) (_ 
 	if err != nil {
 		return nil, err
 	}
-	r.sentBack, err = deadletters.OfConnector(r.name(), r.queue).Read(ctx, r.client)
-	if errors.Is(err, kerr.GroupAuthorizationFailed) {
-		t.Log().Warn("records that the console has sent back are sent again, unless you get Describe on this group", "error", err)
-	} else if err != nil {
+	if err := r.readSentBack(ctx, t); err != nil {
 		return nil, err
 	}
 
@@ -137,6 +137,21 @@ func (r *replay) Open(ctx context.Context, _ connect.Config, t connect.Task) (_ 
 		return err
 	})
 	return r, nil
+}
+
+// readSentBack repeats its request, because that may be the first one of the cluster for a group's coordinator.
+func (r *replay) readSentBack(ctx context.Context, t connect.Task) error {
+	ctx, cancel := context.WithTimeout(ctx, sentBackTimeout)
+	defer cancel()
+	err := client.Retry(ctx, func() (err error) {
+		r.sentBack, err = deadletters.OfConnector(r.name(), r.queue).Read(ctx, r.client)
+		return err
+	})
+	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+		t.Log().Warn("records that the console has sent back are sent again, unless you get Describe on this group", "error", err)
+		return nil
+	}
+	return err
 }
 
 func (r *replay) forward(ctx context.Context, letters []*kgo.Record, partition map[string]any) error {
