@@ -8,17 +8,23 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
 	"gregor/internal/client"
+	"gregor/internal/client/deadletters"
 	"gregor/internal/client/topics"
+	"gregor/internal/config/dlq"
 	"gregor/internal/service/connect/convert"
 )
 
 // replayTopic records how far each connector's dead letters were replayed. A group's offsets would expire.
 const replayTopic = "connect-replay-offsets"
+
+const sentBackTimeout = time.Minute
 
 // ReplayOptions says how to replay dead letters.
 type ReplayOptions struct {
@@ -68,6 +74,7 @@ type replay struct {
 	limits     map[string]int // max.message.bytes by topic
 	batches    chan []connect.Record
 	result     ReplayResult
+	sentBack   map[int32]dlq.Progress // by the console
 }
 
 func (r *replay) run(ctx context.Context) error {
@@ -105,6 +112,10 @@ func (r *replay) Open(ctx context.Context, _ connect.Config, t connect.Task) (_ 
 	if err != nil {
 		return nil, err
 	}
+	if err := r.readSentBack(ctx, t); err != nil {
+		return nil, err
+	}
+
 	partition := func(p int32) map[string]any { // It has the topic's id, so that a recreated queue starts over.
 		return map[string]any{"topic_id": hex.EncodeToString(described.TopicID[:]), "partition": p}
 	}
@@ -126,6 +137,21 @@ func (r *replay) Open(ctx context.Context, _ connect.Config, t connect.Task) (_ 
 		return err
 	})
 	return r, nil
+}
+
+// readSentBack repeats its request, because that may be the first one of the cluster for a group's coordinator.
+func (r *replay) readSentBack(ctx context.Context, t connect.Task) error {
+	ctx, cancel := context.WithTimeout(ctx, sentBackTimeout)
+	defer cancel()
+	err := client.Retry(ctx, func() (err error) {
+		r.sentBack, err = deadletters.OfConnector(r.name(), r.queue).Read(ctx, r.client)
+		return err
+	})
+	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+		t.Log().Warn("records that the console has sent back are sent again, unless you get Describe on this group", "error", err)
+		return nil
+	}
+	return err
 }
 
 func (r *replay) forward(ctx context.Context, letters []*kgo.Record, partition map[string]any) error {
