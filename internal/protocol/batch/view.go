@@ -65,7 +65,6 @@ func (v View) LastSequence() int32 {
 	return AddSequence(v.BaseSequence(), v.LastOffsetDelta())
 }
 
-// SetBaseOffset and SetLeaderEpoch set fields that the CRC does not cover.
 // SkipMarker returns the offset after the first of some fetched batches, if that is a marker at the offset from. Otherwise it returns from.
 func SkipMarker(fetched []byte, from int64) int64 {
 	if v := View(fetched); len(v) >= HeaderSize && v.Attributes().Control() && v.BaseOffset() == from {
@@ -74,6 +73,7 @@ func SkipMarker(fetched []byte, from int64) int64 {
 	return from
 }
 
+// SetBaseOffset and SetLeaderEpoch set fields that the CRC does not cover.
 func (v View) SetBaseOffset(o int64)  { binary.BigEndian.PutUint64(v[0:], uint64(o)) }
 func (v View) SetLeaderEpoch(e int32) { binary.BigEndian.PutUint32(v[12:], uint32(e)) }
 
