@@ -18,7 +18,6 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/usage"
-	"gregor/internal/config/dlq"
 )
 
 func groupDelete(c *command.Connection) *cobra.Command {
@@ -86,13 +85,7 @@ func listDeletions(ctx context.Context, c *command.Connection, cl *kgo.Client, i
 }
 
 func warnOfDeletion(ctx context.Context, c *command.Connection, cl *kgo.Client, groups []string) {
-	warnings := usage.HarmOfDeletingGroups(ctx, cl.Request, groups...)
-	for _, group := range groups {
-		if workers, isRedrive := strings.CutSuffix(group, dlq.RedriveSuffix); isRedrive {
-			warnings = append(warnings, "Without the offsets of "+group+", the next redrive sends all dead letters of "+workers+" back again.")
-		}
-	}
-	for _, warning := range warnings {
+	for _, warning := range usage.HarmOfDeletingGroups(ctx, cl.Request, groups...) {
 		fmt.Fprintln(c.Env.Err, "warning:", command.EscapeControls(warning))
 	}
 }

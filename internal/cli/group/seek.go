@@ -18,6 +18,7 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/position"
+	"gregor/internal/client/usage"
 )
 
 // seek sets the offsets of a group.
@@ -174,7 +175,7 @@ func (s *seek) run(ctx context.Context) error {
 	} else if err := s.commit(ctx, g.Committed(), p); err != nil {
 		return err
 	}
-	return s.print(g.Committed(), p.target, map[string]any{"group": s.group})
+	return s.print(g, p.target, map[string]any{"group": s.group})
 }
 
 func (s *seek) notePlanOnly(g *admin.Group) {
@@ -234,24 +235,29 @@ func changedOffsetsText(before, after, target offsets) string {
 }
 
 // print shows the changes of offsets. With --json it adds them to result.
-func (s *seek) print(have, target offsets, result map[string]any) error {
+func (s *seek) print(g *admin.Group, target offsets, result map[string]any) error {
 	type row struct {
 		Topic     string `json:"topic"`
 		Partition int32  `json:"partition"`
 		Old       int64  `json:"old"`
 		New       int64  `json:"new"`
 	}
+	have := map[client.TopicPartition]admin.PartitionLag{}
+	for _, p := range g.Partitions {
+		have[p.TopicPartition] = p
+	}
+
 	list := []row{}
 	rows := [][]any{}
 	for _, tp := range client.SortedPartitions(target) {
 		r := row{Topic: tp.Topic, Partition: tp.Partition, Old: -1, New: target[tp]}
 		effect := ""
-		if old, ok := have[tp]; ok {
-			r.Old = old
-			if r.New < old {
-				effect = fmt.Sprintf("repeats %d", old-r.New)
-			} else if r.New > old {
-				effect = fmt.Sprintf("skips %d", r.New-old)
+		if old, ok := have[tp]; ok && old.Committed >= 0 {
+			r.Old = old.Committed
+			if step := usage.SeekStep(r.Old, r.New, old.Start, old.End); step < 0 {
+				effect = fmt.Sprintf("repeats %d", -step)
+			} else if step > 0 {
+				effect = fmt.Sprintf("skips %d", step)
 			}
 		}
 		list = append(list, r)

@@ -187,3 +187,22 @@ func TestStuckMembersAreRemoved(t *testing.T) {
 		u.run("", "delete "+kind+" --force", "deleted "+kind+" OK")
 	}
 }
+
+func TestTheEffectOfASeekCountsRecordsThatExist(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.run("", "seek billing -t orders --to start --execute", "OK") // This waits for the coordinator.
+	assert.NoError(t, admin.SetOffsets(t.Context(), u.cl, "billing", false, ofOrders(9000, 1, 5)))
+	trim := kadm.OffsetsList{{Topic: "orders", Partition: 1, At: 3}}.Offsets()
+	assert.Must(kadm.NewClient(u.cl).DeleteRecords(t.Context(), trim))
+	u.run("", "seek billing --to 4", "orders 0 9000 4 repeats 6 orders 1 1 4 skips 1 orders 2 5 4 repeats 1 OK")
+}
+
+func TestRemovingTheOffsetsOfARedriveWarns(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.run("", "seek workers.redrive -t orders --to end --execute", "OK")
+	for _, line := range []string{"delete workers.redrive --dry-run", "delete-offsets workers.redrive -t orders --dry-run"} {
+		u.run("", line, "warning: .*dead letters of workers back again")
+	}
+}

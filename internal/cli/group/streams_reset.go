@@ -75,7 +75,7 @@ func (r *applicationReset) run(ctx context.Context, cl *kgo.Client) error {
 		verb = "deleted"
 		note = "if the application is in Java, delete the state directory of each instance before it starts"
 	}
-	if err := r.print(a.Committed(), offsets, map[string]any{"application": a.ID, "deleted_topics": internal}); err != nil {
+	if err := r.print(a.Group, offsets, map[string]any{"application": a.ID, "deleted_topics": internal}); err != nil {
 		return err
 	}
 	if !r.JSON {

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/client/retention"
 	"gregor/internal/config"
+	"gregor/internal/config/dlq"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 )
@@ -128,14 +129,14 @@ func NamedGroupWarnings(ctx context.Context, cl *kgo.Client, topic string, parti
 	return warnings
 }
 
-// HarmOfDeletingGroups returns a warning for each of the groups that the retention of a topic waits for. It leaves out the topics whose
-// settings cannot be read, because deleting a group needs no rights on topics.
+// HarmOfDeletingGroups returns a warning for each of the groups that keeps the position of a redrive, or that the retention of a topic
+// waits for. It leaves out the topics whose settings cannot be read, because deleting a group needs no rights on topics.
 func HarmOfDeletingGroups(ctx context.Context, send client.Send, groups ...string) []string {
 	if len(groups) == 0 {
 		return nil
 	}
 	all, _ := retention.ReadGroupSettings(ctx, send)
-	return waitingWarnings(all, groups...)
+	return deletionWarnings(all, groups...)
 }
 
 // HarmOfDeletingOffsets is HarmOfDeletingGroups for the offsets of one group in some topics.
@@ -144,11 +145,14 @@ func HarmOfDeletingOffsets(ctx context.Context, send client.Send, group string, 
 		return nil
 	}
 	chosen, _ := retention.ReadGroupSettings(ctx, send, topics...)
-	return waitingWarnings(chosen, group)
+	return deletionWarnings(chosen, group)
 }
 
-func waitingWarnings(all retention.GroupSettings, groups ...string) (warnings []string) {
+func deletionWarnings(all retention.GroupSettings, groups ...string) (warnings []string) {
 	for _, group := range groups {
+		if workers, isRedrive := strings.CutSuffix(group, dlq.RedriveSuffix); isRedrive {
+			warnings = append(warnings, "Without the offsets of "+group+", the next redrive sends all dead letters of "+workers+" back again.")
+		}
 		if topics := all.Naming(group); len(topics) > 0 {
 			warnings = append(warnings, fmt.Sprintf("The retention of %s waits for group %s. Without its offsets, all records are kept, "+
 				"which can fill the disk, and its next consumers may repeat finished ones or skip others. "+

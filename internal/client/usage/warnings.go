@@ -183,3 +183,13 @@ func (t *Topic) skipWarning(starts bool, err error) string {
 	}
 	return ""
 }
+
+// SeekStep returns how many records a group skips by a move of its offset, or the negative number of those that it repeats. It counts
+// only offsets that the log has, because the old one may be beyond the end or among deleted records. An unknown start or end is negative.
+func SeekStep(old, target, start, end int64) int64 {
+	// The log may have moved between finding the target and finding its start and end.
+	if end >= 0 {
+		old = min(old, max(end, target))
+	}
+	return target - max(old, min(start, target))
+}

@@ -87,7 +87,8 @@ func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To, Zone stri
 		p.Warning = strings.TrimSpace("The group forgets which records after the new offsets it has acknowledged. " + p.Warning)
 	}
 	if queue, isRedrive := strings.CutSuffix(g.ID, dlq.RedriveSuffix); isRedrive {
-		p.Warning = strings.TrimSpace(p.Warning + " " + redriveRole(queue) + " Those after the new offsets are sent back by the next redrive.")
+		p.Warning = strings.TrimSpace(p.Warning + " The offsets of this group say which dead letters of " + queue + " were sent back. " +
+			"Those after the new offsets are sent back by the next redrive.")
 	}
 	p.Apply = func() error { return admin.SetOffsets(c.Ctx, c.Client(), g.ID, isShare, target) }
 	return p, nil
@@ -127,18 +128,14 @@ func findTarget(c *route.Call, to client.Start, topics []string, only []int32) (
 	return target, nil
 }
 
-func redriveRole(queue string) string {
-	return "The offsets of this group say which dead letters of " + queue + " were sent back."
-}
-
 func deleteGroup(c *route.Call, in GroupName) (*route.Plan, error) {
 	g, err := Empty(c, in.Group, acl.Delete)
 	if err != nil {
 		return nil, err
 	}
-	warnings := []string{"Consumers that join it later begin where their auto.offset.reset says."}
-	if queue, isRedrive := strings.CutSuffix(g.ID, dlq.RedriveSuffix); isRedrive {
-		warnings = []string{redriveRole(queue), "Without them, the next redrive sends all dead letters back again."}
+	var warnings []string
+	if !strings.HasSuffix(g.ID, dlq.RedriveSuffix) {
+		warnings = []string{"Consumers that join it later begin where their auto.offset.reset says."}
 	}
 	warnings = append(warnings, usage.HarmOfDeletingGroups(c.Ctx, c.Client().Request, g.ID)...)
 	c.DependOn("the %s group has the offsets %v", g.Type, g.Committed())

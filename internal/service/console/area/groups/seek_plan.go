@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/usage"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/service/console/route"
@@ -72,7 +73,7 @@ func describeSeeks(group string, committed Offsets, seeks []seek) *route.Plan {
 	for _, s := range seeks {
 		old, has := committed[s.at()]
 		was, effect := diagnose.Number(old), ""
-		switch step := s.To - min(max(old, s.Start), s.End); {
+		switch step := usage.SeekStep(old, s.To, s.Start, s.End); {
 		case !has:
 			was, effect = "none", fmt.Sprintf("reads %s, skips %s", diagnose.Number(s.End-s.To), diagnose.Number(s.To-s.Start))
 			withoutOffset.partitions++
