@@ -145,3 +145,21 @@ func TestConsumeSaysWhyItWaits(t *testing.T) {
 		}
 	}
 }
+
+// Producers choose the timestamps, so the records of a period can be anywhere in the log.
+func TestConsumeFindsAPeriodAmongUnorderedTimestamps(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	b.Topic("t", 1, "retention.ms=-1")
+	var in strings.Builder
+	for i, second := range []int{9, 2, 5, 0, 4, 9} {
+		fmt.Fprintf(&in, `{"key":"k%d","value":{"n":%[1]d},"timestamp":%d}`+"\n", i, 1700000000000+1000*second)
+	}
+	runSteps(t, "-b "+b.Addr(), []step{{line: "produce t --jsonl", in: in.String(), says: "6 records sent"}})
+	runSteps(t, "-F %k, -b "+b.Addr(), []step{
+		{line: "consume t --from @1700000002 --until @1700000005", out: "k1,k4,"},
+		{line: "consume t --until @1700000005", out: "k1,k3,k4,"},
+		{line: "consume t --until @1700000005 --last 2", out: "k3,k4,"},
+		{line: "consume t --until @1700000005 --filter value.n>1", out: "k3,k4,"},
+	})
+}

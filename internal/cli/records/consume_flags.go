@@ -5,6 +5,7 @@ package records
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/position"
+	"gregor/internal/service/recordtext"
 )
 
 // consumeFlags are those that must be parsed before a consumer can use them.
@@ -124,14 +126,15 @@ func (c *consumer) configure(cmd *cobra.Command, flags consumeFlags, now time.Ti
 	case slices.ContainsFunc(c.names, func(name string) bool { return strings.Contains(name, "%") }):
 		return errors.New("the name of a topic cannot contain %. The flag for a format is -F; -f is --follow")
 	}
-	if err := c.parseRange(flags, now); err != nil {
+	if err := c.parseRange(&flags, now); err != nil {
 		return err
 	}
 	c.printer, err = flags.newPrinter(&c.Connection)
 	return err
 }
 
-func (c *consumer) parseRange(flags consumeFlags, now time.Time) error {
+// parseRange also sets the period of the flags.
+func (c *consumer) parseRange(flags *consumeFlags, now time.Time) error {
 	from, err := c.parseFrom(flags.from, now)
 	if err != nil {
 		return err
@@ -151,7 +154,14 @@ func (c *consumer) parseRange(flags consumeFlags, now time.Time) error {
 	c.start, c.end = from.Start, until.Start
 	c.startMayBeTime = from.MayBeTime
 	offset, isOffset := from.AsOffset()
-	_, isTime := from.AsTime()
+	since, isTime := from.AsTime()
+	if before, endsAtTime := until.AsTime(); endsAtTime {
+		c.end, c.uncommittedEnd = client.AtEnd(c.committed), client.AtEnd(false)
+		flags.period = &recordtext.Period{Since: math.MinInt64, Until: before.UnixMilli()}
+		if isTime {
+			flags.period.Since = since.UnixMilli()
+		}
+	}
 	c.fromEnd = !isOffset && !isTime && from.Offset != client.AtStart().Offset
 	if isOffset && c.group == "" {
 		c.missing = &missingOffset{offset: offset, out: c.Env.Err, settled: map[client.TopicPartition]bool{}}

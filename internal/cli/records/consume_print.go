@@ -26,6 +26,7 @@ type printFlags struct {
 	format, key, filter    string
 	keyFormat, valueFormat string
 	lines, decode          bool
+	period                 *recordtext.Period // nil unless --until is a time
 }
 
 // dataFormats are the values of --key-format and --value-format.
@@ -89,13 +90,14 @@ func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 	pr.decoder.ValueFormat = readingFormat(p.valueFormat)
 	pr.decoder.OnProblem = pr.reportProblem
 	pr.decoder.OnUnknownFields = pr.reportUnknownFields
-	if p.key != "" || p.filter != "" {
+	isFiltered := p.key != "" || p.filter != ""
+	if isFiltered || p.period != nil {
 		if pr.filter, err = recordtext.NewFilter(&pr.decoder, p.key, p.filter); err != nil {
 			return nil, fmt.Errorf("--filter: %w", err)
 		}
-		pr.filter.OnHeaderPair = pr.reportHeaderPair
+		pr.filter.Period, pr.filter.OnHeaderPair = p.period, pr.reportHeaderPair
 	}
-	pr.suggestDecode = !p.decode && p.valueFormat == "" && (c.Env.Terminal || pr.filter != nil)
+	pr.suggestDecode = !p.decode && p.valueFormat == "" && (c.Env.Terminal || isFiltered)
 	return pr, nil
 }
 

@@ -17,9 +17,19 @@ import (
 
 const maxColumns = 4
 
+// Period has the timestamps from Since on and before Until, in milliseconds. Producers choose the timestamps, so a reader cannot stop
+// at the first record after a period: any later offset may have an earlier time.
+type Period struct{ Since, Until int64 }
+
+func (p *Period) covers(r *kgo.Record) bool {
+	return p == nil || (r.Timestamp.UnixMilli() >= p.Since && r.Timestamp.UnixMilli() < p.Until)
+}
+
 // Filter decides which records match. It decodes only what the condition needs.
 type Filter struct {
 	*Decoder
+	// Period is nil if records of any time can match.
+	Period *Period
 	// OnHeaderPair, if it is set, gets the records that have the words only if a header is read as name=value.
 	// Those records then do not match.
 	OnHeaderPair func(*kgo.Record)
@@ -68,10 +78,10 @@ func NewFilter(d *Decoder, key, text string) (*Filter, error) {
 	return f, nil
 }
 
-// Match tells whether a record, after masking, has the key and meets the condition.
+// Match tells whether a record, after masking, is in the period, has the key and meets the condition.
 func (f *Filter) Match(r *kgo.Record) bool {
 	f.unreadable = false
-	if len(f.key) > 0 && !f.hasKey(r) {
+	if !f.Period.covers(r) || (len(f.key) > 0 && !f.hasKey(r)) {
 		return false
 	}
 	if f.condition == nil {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -116,13 +117,11 @@ func (o Options) startSearch(c *route.Call, q recordQuery, in order) (s *recordS
 		}
 	}
 
-	filtered := false // whether the filter has seen the last record
-	s.Search = record.Search{Log: s.log, Lookup: lookup, Oldest: q.Oldest}
-	s.Match = func(r *kgo.Record) bool {
-		filtered = c.Ctx.Err() == nil && q.covers(r.Timestamp.UnixMilli())
-		return filtered && s.filter.Match(r)
+	if q.Since != 0 || q.Until != 0 {
+		s.filter.Period = &recordtext.Period{Since: cmp.Or(q.Since, math.MinInt64), Until: cmp.Or(q.Until, math.MaxInt64)}
 	}
-	s.Unreadable = func() bool { return filtered && s.filter.Unreadable() }
+	s.Search = record.Search{Log: s.log, Lookup: lookup, Oldest: q.Oldest, Unreadable: s.filter.Unreadable}
+	s.Match = func(r *kgo.Record) bool { return c.Ctx.Err() == nil && s.filter.Match(r) }
 	s.Start(s.ranges, preferred)
 	return s, nil
 }
@@ -139,11 +138,6 @@ func (o Options) admit(c *route.Call) error {
 	}
 	c.Defer(release)
 	return nil
-}
-
-// covers tells whether a timestamp is in the period.
-func (q recordQuery) covers(timestamp int64) bool {
-	return (q.Since == 0 || timestamp >= q.Since) && (q.Until == 0 || timestamp < q.Until)
 }
 
 func (q recordQuery) check(t *observe.Topic) error {
