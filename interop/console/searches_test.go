@@ -54,6 +54,7 @@ func TestConsoleSearchesOnABusyTopic(t *testing.T) {
 
 	p.findWhileTheListIsOutdated()
 	p.sendWithoutAResponse()
+	p.sendWhatTheBrokerRefuses(admin)
 	s.Stop()
 	s.Launch()
 	p.see("View only")
@@ -110,4 +111,18 @@ func (p recordsTab) sendWithoutAResponse() {
 	p.see("the record may have been sent")
 	p.click("Cancel")
 	p.visit("topics/copy/records?record=0-0", "1 found", "callback = https://shop.example/x?a=b")
+}
+
+// The response of a click has begun when the broker refuses, so the page must find the failure in its body.
+func (p recordsTab) sendWhatTheBrokerRefuses(admin *kadm.Client) {
+	p.intercept(`response`)
+	_, err := admin.CreateTopic(p.t.Context(), 1, 1, map[string]*string{"max.message.bytes": new("1")}, "tiny")
+	p.check(err)
+	p.visit("topics/tiny/records", "No records yet")
+	p.click("Send a record…")
+	p.fill("Value", "too large")
+	p.see("will be appended to tiny")
+	p.click("Send")
+	p.see("larger than max.message.bytes", "will be appended to tiny")
+	p.click("Cancel")
 }

@@ -3,6 +3,7 @@
 package console
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -228,7 +229,9 @@ func (v *visitor) with(header, value string) *visitor {
 // Like the page, it requests the plan before a click, unless the input has a ticket.
 func (v *visitor) open(route, input string) (int, io.ReadCloser) {
 	v.t.Helper()
-	if name, _, isClick := strings.Cut(route, "?apply"); isClick && v.isChange(name) && !strings.Contains(input, `"ticket":`) {
+	name, _, isClick := strings.Cut(route, "?apply")
+	isClick = isClick && v.isChange(name)
+	if isClick && !strings.Contains(input, `"ticket":`) {
 		v.refresh()
 		var p struct{ Ticket string }
 		_, body := v.post(name, input)
@@ -246,7 +249,16 @@ func (v *visitor) open(route, input string) (int, io.ReadCloser) {
 	resp, err := v.http.Do(req)
 	v.check(err)
 	v.t.Cleanup(func() { _ = resp.Body.Close() })
-	return resp.StatusCode, resp.Body
+	if !isClick {
+		return resp.StatusCode, resp.Body
+	}
+
+	// As on the page, a status in the body of a click counts.
+	body, err := io.ReadAll(resp.Body)
+	v.check(err)
+	result := struct{ Status int }{resp.StatusCode}
+	v.check(json.Unmarshal(body, &result))
+	return result.Status, io.NopCloser(bytes.NewReader(body))
 }
 
 // isChange is also true for a route that a test has added.

@@ -60,8 +60,8 @@ func (c *Call) Life() context.Context { return c.server.life }
 func (c *Call) Snapshot() (s *observe.Snapshot, err error) {
 	switch {
 	case c.snapshot != nil:
-	case c.planning != nil && c.planning.isClick:
-		// The last snapshot may lack what has happened in the seconds before the click.
+	case c.planning != nil:
+		// The last snapshot may lack what has happened in the seconds before the plan or the click.
 		c.snapshot, err = c.server.source.Refresh(c.Ctx)
 	default:
 		c.snapshot, err = c.server.source.Snapshot(c.Ctx)

@@ -89,7 +89,7 @@ func logOut(c *Call, _ None) (None, error) {
 	// The logout goes on if the user closes the window.
 	if err := all.logouts.add(c.Life(), s); err != nil {
 		c.Env.Log.Warn("a session could not be ended", "principal", s.Principal, "error", err)
-		return None{}, Fail(http.StatusServiceUnavailable, failed, diagnose.Duration(time.Until(s.Until)), c.Explain(err).Message)
+		return None{}, Fail(http.StatusServiceUnavailable, failed, diagnose.Duration(sessionTime), c.Explain(err).Message)
 	}
 	return None{}, nil
 }

@@ -80,14 +80,14 @@ func applyAsShown(c *Call, input string, t ticket, makePlan func() (*Plan, error
 
 	// A click without a valid ticket is planned too, so that a missing right is named and audited.
 	shown, isValid := t.shownFigures(c, input)
-	p, err := planWithRetries(c, planning{isClick: true, shown: shown}, makePlan)
+	p, err := planWithRetries(c, planning{shown: shown}, makePlan)
 	// Only an attempt to apply is audited, because the page requests a new plan whenever the form changes.
 	if m, missing := errors.AsType[missingRight](err); missing {
 		c.Env.Node.AuditDenial(c.Identity.Client(), "console", c.route.Name, m.on, m.op, m.name)
 	}
 	switch {
 	case err != nil:
-		return Plan{}, err
+		return Plan{}, withOutcome(c.Explain(err), "Nothing was changed.")
 	case p.Apply == nil:
 		return Plan{}, Fail(http.StatusConflict, "Nothing was changed. %s", p.Summary)
 	case !isValid || !t.isFor(c, p):
@@ -96,8 +96,11 @@ func applyAsShown(c *Call, input string, t ticket, makePlan func() (*Plan, error
 		return Plan{}, Fail(http.StatusConflict, "This change must be confirmed by typing %s.", p.Confirm)
 	}
 
-	if err := apply(c, p); err != nil {
+	if err := c.w.(*clickResponse).begin(); err != nil {
 		return Plan{}, err
+	}
+	if err := apply(c, p); err != nil {
+		return Plan{}, withOutcome(c.Explain(err), "The change may have been made, wholly or in part.")
 	}
 	p.limitRows()
 	return *p, nil

@@ -3,12 +3,14 @@
 package route
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -155,4 +157,36 @@ func TestAPlanWithoutEffectCannotBeApplied(t *testing.T) {
 	b.expect(200, "session/changes", `{"allow":true}`, "")
 	b.expect(200, "pause", `{}`, `"ticket":""`)
 	b.expect(409, "pause?apply", `{}`, "Nothing was changed. It is paused.")
+}
+
+func TestAFailedClickSaysWhetherSomethingMayHaveChanged(t *testing.T) {
+	var ofPlanning, ofApplying error
+	b := open(t, nil, areaOf(Change("trim", "nothing", func(*Call, None) (*Plan, error) {
+		return &Plan{Apply: func() error { return ofApplying }}, ofPlanning
+	})))
+	b.expect(200, "session/changes", `{"allow":true}`, "")
+	click := b.click("trim", `{}`)
+
+	ofApplying = io.EOF
+	b.expect(200, "trim?apply", click, `"The change may have been made, wholly or in part. The other side has closed the connection.","status":502`)
+	ofApplying = Invalid("Refused.")
+	b.expect(200, "trim?apply", click, `"Refused.","status":400`)
+	ofPlanning = context.DeadlineExceeded
+	b.expect(504, "trim?apply", click, "Nothing was changed. The cluster did not respond in time.")
+}
+
+func TestTheResponseBeginsBeforeTheChange(t *testing.T) {
+	w := httptest.NewRecorder()
+	hadBegun := false
+	b := open(t, nil, areaOf(Change("send", "nothing", func(*Call, None) (*Plan, error) {
+		return &Plan{Done: "Sent.", Apply: func() error {
+			hadBegun = w.Flushed
+			return nil
+		}}, nil
+	})))
+	b.expect(200, "session/changes", `{"allow":true}`, "")
+	b.server.ServeHTTP(w, b.request(http.MethodPost, "/api/send?apply", b.click("send", `{}`)))
+	if !hadBegun || !strings.Contains(w.Body.String(), "Sent.") {
+		t.Errorf("the response had begun: %t, and is %s; want it begun, with the result", hadBegun, w.Body)
+	}
 }

@@ -129,7 +129,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := &Call{Ctx: ctx, Env: s.env, server: s, w: w, r: r}
 	defer c.release()
 	if err := s.serve(c); err != nil {
-		c.Explain(err).Write(w)
+		c.Explain(err).Write(c.w)
 	}
 }
 
@@ -195,6 +195,9 @@ func (s *Server) serveRoute(c *Call, name string) error {
 	if r.Kind == KindEvents || r.Kind == KindDownload {
 		_, err = r.load(c, input)
 		return err
+	}
+	if r.Kind == KindChange {
+		c.w = &clickResponse{ResponseWriter: c.w}
 	}
 	data, _, err := r.evaluate(c, input)
 	if err != nil {

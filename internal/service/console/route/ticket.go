@@ -35,8 +35,6 @@ var ErrPlanChanged = &Failure{
 
 // planning is what a handler has declared about one plan.
 type planning struct {
-	// isClick is set if the plan is made in order to be applied.
-	isClick bool
 	// shown has the figures of the ticket, and used those that AsShown has returned. Both are by name.
 	shown, used map[string]json.RawMessage
 	facts       map[string]bool

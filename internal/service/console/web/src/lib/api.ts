@@ -42,8 +42,6 @@ export async function logOut() {
 export async function request(path: string, input: unknown, signal?: AbortSignal): Promise<Response> {
   const headers = { "Content-Type": "application/json", "Gregor-Build": document.documentElement.dataset.build!, "Gregor-User": encodeURIComponent(session.value?.user ?? "") };
   const response = await fetch(`api/${path}`, { method: "POST", headers, body: JSON.stringify(input), signal }).catch(() => undefined);
-  // A change that has failed in this way may have been made, wholly or in part.
-  if (path.includes("?apply") && (!response || response.status >= 500)) changeCount.set(changeCount.value + 1);
   if (!response) throw { status: 0, message: "The console's server does not respond." };
   const changes = response.headers.get("Gregor-Changes");
   if (["login", "logout", "session/changes"].includes(path)) windows.postMessage(null);

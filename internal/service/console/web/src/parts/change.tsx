@@ -87,10 +87,12 @@ export function ChangeDialog<R extends Route>({ route, input, title, verb, dange
     setBusy(true);
     setFailed(undefined);
     try {
-      const done: Plan = await (await request(`${route}?${new URLSearchParams({ apply: typed })}`, { ...input, ticket: plan.ticket })).json();
+      // The response begins before the change does (route/click.go), so its body may be a failure. Even that may have changed something.
+      const done: Plan | Failure = await request(`${route}?${new URLSearchParams({ apply: typed })}`, { ...input, ticket: plan.ticket })
+        .then((response) => response.json()).finally(() => changeCount.set(changeCount.value + 1));
+      if ("status" in done) throw done;
       closeDialog();
       toast(visible(done.done));
-      changeCount.set(changeCount.value + 1);
       onDone?.(done);
     } catch (thrown) {
       const failure = thrown as Failure, message = unanswered ?? "No response arrived, so the change may have been made. Check that before you repeat it.";
