@@ -218,9 +218,6 @@ func (b busyShop) editConnector(dir string) {
 
 func (b busyShop) editDescription() {
 	const text = "Orders of the shop.\n\nretention.ms=1 would be wrong.\nAsk Ann."
-	// The brokers list the setting only if it has a value.
-	_, err := b.colleague.AlterTopicConfigs(b.t.Context(), []kadm.AlterConfig{{Name: "gregor.doc", Value: new("One.\nTwo.")}}, "drafts")
-	b.check(err)
 	b.visit("topics/drafts/settings?find=gregor.doc", "gregor.doc")
 	b.click("Edit gregor.doc")
 	b.fill("Value", text)

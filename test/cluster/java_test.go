@@ -302,8 +302,7 @@ func (c *javaCluster) checkWitnesses() {
 		{"connector", `{"name":"shop"}`, `app.shop.items`},
 		{"connector/config", `{"name":"shop"}`, `database.hostname`},
 		{"connector/validate", `{"name":"new","config":{"connector.class":"MariaDb"}}`, `topic.prefix.*value is required`},
-		{"session/changes", `{"allow":true}`, `<nil>$`},
-		{"connector/control?apply", `{"name":"shop","action":"resume"}`, `Resumed`},
+		{"connector/control", `{"name":"shop","action":"restart"}`, `Restarts shop and its 1 task`},
 	} {
 		body, err := c.call(c.t.Context(), http.MethodPost, c.nodes[2].url(consolePort)+"/console/api/"+step[0], step[1])
 		c.wantMatch("console's "+step[0], fmt.Sprint(string(body), err), step[2])

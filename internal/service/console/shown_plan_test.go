@@ -465,7 +465,7 @@ var clusterRaces = []race{
 		p.isOutdated()
 		p = r.show(drain, "copies 2 replicas")
 		r.fill("wandering", 1000)
-		p.applies("Changed the mark of broker 3. The move of ")
+		p.applies("Marked broker 3 as drained. The move of ")
 		r.await("brokers", `{}`, "Drained", `"running":false`)
 	}},
 	{"quorum/resign", func(r *racer) {

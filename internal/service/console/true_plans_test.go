@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 	_ "time/tzdata" // The test must not depend on the machine's zones.
@@ -74,7 +76,7 @@ func TestPlansNameTheirConsequencesOrThatThereAreNone(t *testing.T) {
 	v := f.visit().withChanges()
 	path := filepath.Join(t.TempDir(), "out")
 	v.await("connector/save", sinkForm("old", path, "secret", false), "connect-old has offsets already")
-	v.call("group/delete", `{"group":"workers.redrive"}`, "sends all dead letters back again")
+	v.call("group/delete", `{"group":"workers.redrive"}`, "sends all dead letters of workers back again")
 
 	const subject = `{"subject":"s","schema":"\"int\""}`
 	v.call("schema/register?apply", subject, "Registered version 1 of s.")
@@ -127,7 +129,7 @@ func TestBrokerPlansAfterARestart(t *testing.T) {
 
 	c.Broker(3).Stop()
 	v.await("broker", `{"broker":2}`, "the controllers lose their majority")
-	v.await("brokers/balance", `{"mode":"drain","broker":3}`, "is not running, so it is not marked")
+	v.await("brokers/balance", `{"mode":"drain","broker":3}`, "Unless it has the mark already")
 	v.expect(http.StatusConflict, "brokers/balance", `{"mode":"undrain","broker":3}`, "Start it first")
 
 	c.Broker(3).Restart()
@@ -139,6 +141,37 @@ func TestBrokerPlansAfterARestart(t *testing.T) {
 	_, err := f.admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "gregor.broker.drain", Value: new("true")}}, 3)
 	f.check(err)
 	v.await("broker", `{"broker":3}`, "Drain incomplete", `"drainIncomplete":true`)
+	v.call("brokers/balance", `{"mode":"undrain","broker":3}`, "is still moving replicas off the broker, that goes on")
 	v.call("brokers/balance?apply", `{"mode":"drain","broker":3}`)
 	v.await("broker", `{"broker":3}`, `"state":"Drained"`)
+}
+
+// The console of a node that nobody has looked at has no rates, and any snapshot ages until the next one is due.
+func TestAPlanHasTheFiguresOfTheMoment(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t)
+	f.broker.Topic("t", 1)
+	f.write(f.client, &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-150 * time.Minute)})
+	const all = `{"topic":"t"}`
+	v := f.visit()
+	v.call("topic/truncate", all, "about 1 record", "Its newest record is 2 hours old")
+
+	f.produce("t", "b", "c")
+	plan := v.call("topic/truncate", all, "about 3 records")
+	if !regexp.MustCompile(`Producers are writing|newest record is \d+ seconds old`).MatchString(plan) {
+		t.Errorf("the plan does not mention the new records: %s", plan)
+	}
+}
+
+func TestADescriptionCanBeAdded(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t)
+	f.broker.Topic("t", 1)
+	v := f.visit().withChanges()
+	const topic = `{"kind":"topic","name":"t"}`
+	v.call("configs", topic, `"name":"gregor.doc","own":false`)
+	v.call("configs/set?apply", `{"kind":"topic","name":"t","setting":"gregor.doc","value":"One.\nTwo."}`)
+	if rows := v.await("configs", topic, `One.\nTwo.`); strings.Count(rows, `"name":"gregor.doc"`) != 1 {
+		t.Errorf("want one row for gregor.doc in %s", rows)
+	}
 }

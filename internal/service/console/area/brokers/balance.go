@@ -215,7 +215,11 @@ func (m *mover) carryOut(c *route.Call, in balanceRequest, s *observe.Snapshot, 
 		if err := in.markBroker(c, s); err != nil {
 			return nil, err
 		}
-		done = append(done, fmt.Sprintf("Changed the mark of broker %d.", in.Broker))
+		result := "Removed the mark of broker %d."
+		if in.Mode == "drain" {
+			result = "Marked broker %d as drained."
+		}
+		done = append(done, fmt.Sprintf(result, in.Broker))
 	}
 	if len(plan.Elections) > 0 {
 		result, err := topics.Elect(c, plan.Elections)
@@ -239,6 +243,9 @@ func (m *mover) carryOut(c *route.Call, in balanceRequest, s *observe.Snapshot, 
 
 // sideEffects returns a warning for each way in which a plan interferes with the work of another operator.
 func (r balanceRequest) sideEffects(s *observe.Snapshot, computed *balance.Plan) (warnings []string) {
+	if b := s.Broker(r.Broker); r.Mode == "undrain" && b.Draining && b.Replicas > 0 {
+		warnings = append(warnings, "If the console of another node or a command is still moving replicas off the broker, that goes on.")
+	}
 	if copies, _ := computed.Copies(); copies > 0 && s.Moving > 0 {
 		warnings = append(warnings, "Other partitions are being moved. A broker has one throttle for all its moves, so this plan can "+
 			"change their throttle to "+bytesize.Text(moveThrottle)+"/s. To avoid that, wait until those moves have ended.")
@@ -265,8 +272,9 @@ func (r balanceRequest) markChange(s *observe.Snapshot, computed *balance.Plan) 
 		return false, ""
 	case computed.ShareAfter(b.ID).Replicas > 0:
 		return false, "The broker cannot be emptied, so it is not marked as drained."
-	case !isRunning(b):
-		return false, "The broker is not running, so it is not marked as drained. It can get new replicas when it returns."
+	case !isRunning(b): // Only the broker itself reports its mark.
+		return false, "The broker is not running, so it cannot be marked as drained. " +
+			"Unless it has the mark already, it can get new replicas when it returns."
 	case !b.Reports:
 		return false, "Only Gregor's brokers can be marked as drained, so this one can get new replicas."
 	}

@@ -40,7 +40,10 @@ type configRow struct {
 	ReadOnly, Secret                   bool
 }
 
-const hiddenValue = "[hidden]"
+const (
+	hiddenValue   = "[hidden]"
+	defaultSource = "Default"
+)
 
 func (o ConfigOwner) resourceType() kmsg.ConfigResourceType {
 	switch o.Kind {
@@ -89,7 +92,7 @@ func configSource(s kmsg.ConfigSource) string {
 	case kmsg.ConfigSourceStaticBrokerConfig:
 		return "Broker's start"
 	}
-	return "Default"
+	return defaultSource
 }
 
 func readConfigs(c *route.Call, of ConfigOwner) (rows []configRow, err error) {
@@ -112,8 +115,25 @@ func readConfigs(c *route.Call, of ConfigOwner) (rows []configRow, err error) {
 			rows = append(rows, configRowOf(of, described))
 		}
 	}
+	if of.Kind == "topic" {
+		rows = append(rows, unsetConsoleRows(c, rows)...)
+	}
 	slices.SortFunc(rows, func(a, b configRow) int { return cmp.Compare(a.Name, b.Name) })
 	return rows, nil
+}
+
+// unsetConsoleRows returns the console's own topic settings, which the brokers list only once they are set. Apache Kafka has none.
+func unsetConsoleRows(c *route.Call, listed []configRow) (rows []configRow) {
+	if s, err := c.Snapshot(); err != nil || !s.HasReports() {
+		return nil
+	}
+	for _, name := range []string{config.TopicDoc, config.TopicMask, config.TopicMaskPreview} {
+		if !slices.ContainsFunc(listed, func(r configRow) bool { return r.Name == name }) {
+			p := config.Topics.Lookup(name)
+			rows = append(rows, configRow{Name: name, Value: p.Default, Source: defaultSource, Documentation: p.Doc})
+		}
+	}
+	return rows
 }
 
 func configRowOf(of ConfigOwner, d kmsg.DescribeConfigsResponseResourceConfig) configRow {

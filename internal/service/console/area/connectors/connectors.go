@@ -141,6 +141,9 @@ func notesOf(p *rest.Progress) (notes []string) {
 	if p.WithoutSnapshot != "" {
 		notes = append(notes, p.SnapshotNote())
 	}
+	if p.HasSkipped { // The counter of skipped records begins again at each restart.
+		notes = append(notes, "a table lacks bad records that were skipped")
+	}
 	for _, t := range p.GivenUp {
 		notes = append(notes, fmt.Sprintf("table %s is not copied: %s", t.Table, t.Reason))
 	}

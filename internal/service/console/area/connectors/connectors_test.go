@@ -75,3 +75,9 @@ func TestATaskNamesItsGapAndCountsSkippedRecords(t *testing.T) {
 		t.Errorf("the fact has the need %q, want %q", j.fact.Need, progress.Need)
 	}
 }
+
+func TestSkippedRecordsAreNamedBesideAGapAfterARestart(t *testing.T) {
+	progress := &rest.Progress{HasTables: true, HasGap: true, HasSkipped: true}
+	j := connectorJobOf("Task 0", rest.JobStatus{State: "RUNNING", Progress: progress})
+	assert.Equal(t, "the notes", j.Notes, []string{progress.GapNote(), "a table lacks bad records that were skipped"})
+}

@@ -228,7 +228,8 @@ func deleteTopic(c *route.Call, in topicName) (*route.Plan, error) {
 
 	// A topic is deleted as a whole. So either the plan says that records are arriving, or new records make it invalid.
 	extents, arriving := route.AsShown(c, "extents", Extents(t)), ""
-	if route.AsShown(c, "busy", isWritten(c, t) || hasRecentRecord(c, in)) {
+	written := readWrites(c, t)
+	if written.isWithin(time.Minute) {
 		arriving = ", and with all that arrive until then"
 	} else {
 		for i, e := range Extents(t) {
@@ -238,7 +239,7 @@ func deleteTopic(c *route.Call, in topicName) (*route.Plan, error) {
 	owner := ownerOf(c, s, t)
 	return &route.Plan{
 		Summary: fmt.Sprintf("Deletes %s with %s%s.", t.Name, retention.DeletionOfAll(extents), arriving),
-		Warning: lossWarning(c, s, t, owner),
+		Warning: lossWarning(c, s, t, owner, written),
 		Command: commandFor(diagnose.Command("topic delete", t.Name), usage.HarmOfDeleting(t.Name), owner),
 		Confirm: t.Name,
 		Done:    fmt.Sprintf("Deleted %s with %s.", t.Name, retention.DeletionOfAll(Extents(t))),
@@ -247,10 +248,4 @@ func deleteTopic(c *route.Call, in topicName) (*route.Plan, error) {
 			return route.WithMessage(err, deleted.ErrMessage)
 		},
 	}, nil
-}
-
-// hasRecentRecord finds the producers that a rate misses, because they send in bursts.
-func hasRecentRecord(c *route.Call, in topicName) bool {
-	times, _ := readLastRecords(c, in) // Without them, the topic counts as idle, which is the stricter case.
-	return slices.ContainsFunc(times, func(millis int64) bool { return time.Since(time.UnixMilli(millis)) < time.Minute })
 }
