@@ -94,6 +94,7 @@ func TestUnreadableRecordsAreReported(t *testing.T) {
 		v.expect(http.StatusServiceUnavailable, "records/export", query+`,"format":"`+format+`"}`, "would be incomplete")
 	}
 	v.call("records/export", `{"topic":"t","format":"jsonl"}`, `"valueBase64"`) // The exact bytes need no schema.
+	v.call("records/export", `{"topic":"t","format":"csv"}`, "The schema registry has failed")
 }
 
 // A period has the records with its timestamps, wherever they are in the log.

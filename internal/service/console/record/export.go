@@ -54,8 +54,8 @@ func NewExporter(w io.Writer, format string, f *recordtext.Filter) (*Exporter, e
 // ErrRegistry ends an export whose filter needs a schema that the registry has not given.
 var ErrRegistry = errors.New("the schema registry has failed")
 
-// Export writes up to limit matches and completes the file. If one of the export's own limits ends it early, or the filter
-// could not read some records, its last line says so.
+// Export writes up to limit matches and completes the file. If one of the export's own limits ends it early, or some
+// records could not be read, its last line says so.
 func (e *Exporter) Export(ctx context.Context, s *Search, limit int) error {
 	s.Check = func() error {
 		if s.Unread > 0 && e.filter.RegistryErr != nil {
@@ -109,6 +109,9 @@ func (e *Exporter) finish(s *Search, limit int) error {
 	}
 	if s.Unread > 0 {
 		notes = append(notes, fmt.Sprintf("The filter could not read %s, so matches may be missing.", diagnose.Count(s.Unread, "record")))
+	}
+	if e.table != nil && e.filter.RegistryErr != nil { // JSON Lines have the exact bytes in either case.
+		notes = append(notes, "The schema registry has failed, so keys and values that need a schema may not be decoded.")
 	}
 	if notes != nil {
 		if err := e.writeNote(strings.Join(notes, " ")); err != nil {
