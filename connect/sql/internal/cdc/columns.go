@@ -65,7 +65,7 @@ func (d definition) hasOutdatedValues(now definition) bool {
 		case old.printsDifferently(c):
 			return true
 		case isSameColumn && old.Version == c.Version:
-		case d.isOfEarlierRelease() || d.isRewritten(now):
+		case d.lacksColumnCount() || d.isRewritten(now):
 			return true
 		case isSameColumn:
 		case existed || c.Number <= d.ColumnCount || c.IsFilled:

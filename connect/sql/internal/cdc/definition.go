@@ -115,8 +115,8 @@ type doubts struct {
 	keyFindings
 	// PublicationDoubt is a token, and is set if an ALTER PUBLICATION that was undone before a review may have left out changes.
 	PublicationDoubt string `json:"publication_doubt,omitempty"`
-	// MayHaveSkipped is set if an earlier release, which left no marks, was allowed to skip records or may have left
-	// out keys with NULL, if somebody else has moved the slot or the stored position in the log, or if the server
+	// MayHaveSkipped is set if records may have been skipped without a mark, if a snapshot may have left out
+	// keys with NULL, if somebody else has moved the slot or the stored position in the log, or if the server
 	// may not send the changes of an attached partition.
 	MayHaveSkipped bool `json:"skipped_unknown,omitempty"`
 	// MayHaveSurplus is set if it is unknown whether rows have gone without an event. If the task may send
@@ -143,8 +143,9 @@ func (d definition) outdated() definition {
 	return d
 }
 
-// isOfEarlierRelease is true until the first review of a definition that release 0.6 has stored.
-func (d definition) isOfEarlierRelease() bool { return d.ColumnCount == 0 }
+// lacksColumnCount is true until the first review of a definition that was stored without ColumnCount.
+// The task that stored such a definition left no marks for skipped records.
+func (d definition) lacksColumnCount() bool { return d.ColumnCount == 0 }
 
 // doubtTokens returns the tokens with which a user can ask for a refill of a table that is being copied. Either may be empty.
 func (d definition) doubtTokens() []string { return []string{d.KeyDoubt, d.PublicationDoubt} }

@@ -28,8 +28,7 @@ import (
 //  3. The stream passes the end of the log, so that no change in the table's earlier form is left.
 //  4. The task stores a definition that demands a refill, and then removes the mark.
 //
-// The mark is that of a skipped record (skipped.go) with more members. Release 0.7 therefore calls the
-// table incomplete too, whereas it would drop a new member of the definition.
+// The mark is that of a skipped record (skipped.go) with more members.
 
 const againProperty = tablesink.AgainProperty
 

@@ -13,7 +13,6 @@ import (
 	"gregor/connect/sql/internal/cdc/event"
 	"gregor/connect/sql/internal/cdc/offset"
 	"gregor/connect/sql/internal/cdc/signals"
-	"gregor/internal/base/release"
 	"gregor/internal/base/wait"
 )
 
@@ -87,8 +86,7 @@ func (i *incremental) Begin(txID uint32) error {
 func (i *incremental) KeyConflict(table string) {
 	if !i.Strict {
 		i.warn("a transaction has moved rows through the same deferrable key, so a record may delete a row that exists; "+
-			"the signal execute-snapshot restores it, and gregor.behaviour="+connect.Behaviour(release.Minor()).String()+
-			" does so by itself", table)
+			"the signal execute-snapshot restores it, and "+event.StrictProperty+"=true does so by itself", table)
 		return
 	}
 

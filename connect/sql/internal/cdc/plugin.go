@@ -34,9 +34,9 @@ func Plugin() connect.Plugin {
 	}
 }
 
-// hasOwnDefaults reports whether a connector need not behave as Debezium or an earlier release does.
+// hasOwnDefaults reports whether a connector need not behave as Debezium does.
 func hasOwnDefaults(c connect.Config) bool {
-	return c.Behaviour() >= connect.Behaviour04 && c.String("connector.class") == pluginName
+	return c.String("connector.class") == pluginName
 }
 
 func defaults(c connect.Config) connect.Config {

@@ -101,7 +101,7 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		if c.blocked[id].lacksTopic {
 			continue
 		}
-		if j.Reason == notWholeReason { // A sink may have seen a snapshot that an earlier release has sent.
+		if j.Reason == notWholeReason { // A sink may have seen a snapshot of which the offsets have no record.
 			j.Verdict = tablesink.Verdict{}
 		}
 		if earlier, isShared := verdicts[f.destination]; isShared {

@@ -38,7 +38,7 @@ func (c *capture) firstDefinitions(isFirstStart bool) ([]connect.Record, error) 
 		if isFirstStart || !c.readsNewTables || !captured || id == c.SignalTable {
 			records = append(records, c.remember(id, definition{}))
 			records = append(records, c.skipped.remove(func(topic string) bool { return !captured && topic == c.topicOf(id, d) })...)
-		} else if c.maySkip && d.Columns != nil && d.isOfEarlierRelease() && !d.MayHaveSkipped {
+		} else if c.maySkip && d.Columns != nil && d.lacksColumnCount() && !d.MayHaveSkipped {
 			d.MayHaveSkipped = true
 			records = append(records, c.remember(id, d))
 		}
@@ -312,8 +312,8 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 	return []connect.Record{i.remember(id, d)}, nil
 }
 
-// mayLackNullKeys reports whether an incremental snapshot of release 0.9 may have left out rows. That release
-// took a NOT NULL that is NOT VALID for a proof, and its comparisons of keys did not match NULL.
+// mayLackNullKeys reports whether an incremental snapshot may have left out rows. A stored proof can rest on
+// a NOT NULL that is NOT VALID, and the snapshot's comparisons of keys have then not matched NULL.
 func (i *incremental) mayLackNullKeys(id string, old, now definition) (bool, error) {
 	hasLostProof := old.KeyProof == provedNotNull && now.KeyProof == provedUnlessNull
 	isProofUnchecked := now.KeyProof == provedWithNull && i.reviewed == nil // Such a proof says nothing about NOT NULL.

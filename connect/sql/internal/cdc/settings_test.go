@@ -122,12 +122,10 @@ func refusalOf(t *testing.T, setting string) string {
 	return refusal.Message
 }
 
-func TestOnlyNewConnectorsUnderOurNameHaveOurDefaults(t *testing.T) {
+func TestOnlyConnectorsUnderOurNameHaveOurDefaults(t *testing.T) {
 	for settings, want := range map[string]bool{
-		"connector.class=postgres-cdc":                           false,
-		"connector.class=postgres-cdc gregor.behaviour=0.3":      false,
-		"connector.class=PostgresConnector gregor.behaviour=0.4": false,
-		"connector.class=postgres-cdc gregor.behaviour=0.4":      true,
+		"connector.class=PostgresConnector": false,
+		"connector.class=postgres-cdc":      true,
 	} {
 		c, _ := Plugin().Configure(config(strings.Fields(settings + " publication.autocreate.mode=filtered")...))
 		got := []bool{c.Bool("gregor.topic.escape"), c.Bool(readNewTables), Plugin().ChainDefaults(c) != nil}

@@ -69,7 +69,7 @@ func (c *capture) watchTopics(records []connect.Record, initial *offset.Progress
 			positions = append(positions, c.beginTopic(r.Topic)...)
 		}
 
-		// Release 0.5 could not follow TRUNCATE, so the records of its connectors stay as they are.
+		// Only a connector that follows TRUNCATE marks its records.
 		if id := c.watch.tables[r.Topic]; c.FollowsTruncate && c.known[id].IsWhole {
 			mark := connect.Data{Schema: markSchema, Value: c.copyFacts(id, r.Topic).mark(records[i:], initial)}
 			r.Headers = append(slices.Clip(r.Headers), connect.Header{Key: tablesink.WholeTableHeader, Data: mark})
@@ -127,7 +127,7 @@ func (c *capture) followDestination(id string) (records []connect.Record) {
 		return nil
 	}
 
-	// Release 0.8 has not stored the destination, and has only looked at the table's own topic.
+	// A definition without a destination describes only the table's own topic.
 	if d.Topic != "" && now != "" {
 		if d.TopicID != "" { // The old topic will lack deletes, should the table return to it.
 			records = append(records, c.markInterrupted(d.Topic, d.TopicID))

@@ -38,7 +38,7 @@ type Options struct {
 	FollowsTruncate bool
 	// GivesUpTables makes an exact copy go on without a table that it cannot follow.
 	GivesUpTables bool
-	// Strict refuses or repairs what gives a topic wrong keys or another table's rows. Earlier connectors only warn of that.
+	// Strict refuses or repairs what gives a topic wrong keys or another table's rows. Without it the task only warns.
 	Strict bool
 }
 
@@ -48,6 +48,7 @@ const (
 	TruncateProperty     = "gregor.exact.copy.truncate"
 	OnFailureProperty    = "gregor.exact.copy.on.failure"
 	EscapeTopicsProperty = "gregor.topic.escape"
+	StrictProperty       = "gregor.strict.keys"
 )
 
 // ReadOptions reads a configuration whose settings are valid by themselves. Its errors name the properties at fault.
@@ -65,7 +66,7 @@ func ReadOptions(c connect.Config) (Options, error) {
 		EscapeTopics:        c.Bool(EscapeTopicsProperty), ExactCopy: c.Bool(ExactCopyProperty),
 		FollowsTruncate: c.String(TruncateProperty) == "follow",
 		GivesUpTables:   c.String(OnFailureProperty) == "stop_table",
-		Strict:          c.Bool(ExactCopyProperty) || c.Behaviour() >= connect.Behaviour04,
+		Strict:          c.Bool(ExactCopyProperty) || c.Bool(StrictProperty),
 	}
 	errs := make([]error, 7)
 	o.Schemas, errs[0] = readFilter(c, "schema")
