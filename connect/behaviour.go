@@ -10,9 +10,9 @@ import (
 	"gregor/internal/base/release"
 )
 
-// BehaviourProperty names the release whose defaults a connector has: any release from "0.2" up to
-// the running one. A worker records the version when it creates a connector, and passes the version
-// on to the connector's tasks, converters, transforms and predicates.
+// BehaviourProperty names the release whose defaults a connector has: any release from "0.3" up to
+// the running one. Users need not set it. A worker gives a new connector the newest version, records
+// it, and passes it on to the connector's tasks, converters, transforms and predicates.
 const BehaviourProperty = "gregor.behaviour"
 
 // Behaviour is a version of the connectors' defaults. The value N stands for the defaults that
@@ -22,14 +22,14 @@ type Behaviour int
 
 // The versions of behaviour.
 const (
-	// Unversioned is the [Behaviour] of a connector that was stored before release 0.4, or that
-	// comes from a file which names no version.
+	// Unversioned is the [Behaviour] of a connector that has offsets but no recorded version. The
+	// built-in plugins treat it as Behaviour03.
 	Unversioned Behaviour = 0
-	// Behaviour02 selects the defaults that release 0.2 introduced.
+	// Behaviour02 is not supported. A worker does not start a connector that has it.
 	Behaviour02 Behaviour = 2
-	// Behaviour03 selects the defaults that release 0.3 introduced.
+	// Behaviour03 is the version of a stored connector that has no other, as after a Java worker.
 	Behaviour03 Behaviour = 3
-	// Behaviour04 selects the defaults that release 0.4 introduced.
+	// Behaviour04 selects today's defaults.
 	Behaviour04 Behaviour = 4
 )
 

@@ -88,7 +88,8 @@ func (h *Harness) start(properties connect.Config, intercept func(string, bool) 
 	h.check(err)
 	const backoff = "gregor.restart.backoff.ms"
 	c := &Connector{runtime: rt}
-	c.local, err = rt.StartLocal(properties.With(backoff, cmp.Or(properties[backoff], "10")), func(id string, s task.Status) {
+	properties = properties.With(backoff, cmp.Or(properties[backoff], "10"))
+	c.local, err = rt.StartLocal(properties, connect.LatestBehaviour(), func(id string, s task.Status) {
 		if s.State == task.Failed {
 			err := fmt.Errorf("%s: %s", id, s.Trace)
 			c.failure.Store(&err)

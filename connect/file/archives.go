@@ -10,7 +10,7 @@ package file
 // under such a name. After an outage with eight rotations, the first archive has the content of the
 // stored offset, which proves the form *-#.log, and so the other seven are read too.
 //
-// Archives from before the first start, or from before the offset of a release that did not know their
+// Archives from before the first start, or from before an offset that does not list their
 // names, must not be read. archiveState.After tells them apart.
 
 import (
@@ -38,7 +38,7 @@ const (
 type archiveState struct {
 	After int64    `json:"after"`           // Unlisted archives modified up to this Unix nanosecond are not read.
 	Forms []string `json:"forms,omitempty"` // as formOf returns them, after those of their directories
-	// OrphansAfter is After for the files of no known log (orphans.go). It is 0 up to release 0.6.
+	// OrphansAfter is After for the files of no known log (orphans.go). A stored offset may lack it.
 	OrphansAfter int64 `json:"orphans,omitempty"`
 }
 

@@ -68,7 +68,7 @@ type logState struct {
 	Files []checkpoint `json:"files"`
 	Since int64        `json:"since,omitempty"` // unlisted files modified up to this Unix nanosecond are not read
 
-	Archives *archiveState `json:"archives,omitempty"` // nil up to release 0.5
+	Archives *archiveState `json:"archives,omitempty"` // a stored offset may lack it
 
 	Matched bool `json:"matched,omitempty"` // A line of the container has matched multiline.start.
 }

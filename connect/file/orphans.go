@@ -7,8 +7,8 @@ package file
 // never matches it, and no known log has it as a rotated file. Such a file is an orphan.
 //
 // The task follows the name that an orphan has had, and so reads it like any rotated file. Orphans
-// from before the first start are history. So are the orphans that exist at an upgrade from a release
-// without archiveState.OrphansAfter, because that release may have read them and deleted their offsets.
+// from before the first start are history. So are the orphans that exist when the stored offsets lack
+// archiveState.OrphansAfter, because they may have been read, and their offsets deleted.
 
 import (
 	"fmt"
@@ -58,7 +58,7 @@ func (t *tailer) endHistory(orphans []entry, now time.Time) {
 
 	if !t.firstRun && len(orphans) > 0 {
 		latest := slices.MaxFunc(orphans, func(a, b entry) int { return a.info.ModTime().Compare(b.info.ModTime()) })
-		t.doubtedOrphans = fmt.Sprintf("%s is not read: the offset of an earlier release does not tell whether it was read", latest.path)
+		t.doubtedOrphans = fmt.Sprintf("%s is not read: the stored offset does not tell whether it was read", latest.path)
 		if len(orphans) > 1 {
 			t.doubtedOrphans += fmt.Sprintf("; the same applies to %d older compressed or rotated files", len(orphans)-1)
 		}

@@ -74,7 +74,7 @@ func (m matching) whyUnread(e entry, foundCurrent bool) string {
 	case e.archive && hasUnknownCompression(e.path):
 		return "its compression is not supported; decompress it where it is"
 	case m.isHistory(e):
-		return "the offset of an earlier release does not tell whether it was read"
+		return "the stored offset does not tell whether it was read"
 	case !e.archive && !e.selected && (e.stray || !foundCurrent):
 		return "it may be unrelated to " + m.name + "; if it is a rotated file, set " + rotatedFilesSetting
 	}

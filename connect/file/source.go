@@ -153,7 +153,7 @@ func (t *tailer) restore(ctx context.Context) error {
 
 func (t *tailer) newLog(name string) *log {
 	l := &log{name: name, stale: true, fresh: t.firstRun, knowsArchives: !t.firstRun, archives: archiveState{After: t.historyEnd}}
-	// A new log has no archives from before the other logs were watched. Older ones may have been read by an earlier release.
+	// A new log has no archives from before the other logs were watched. Older ones may have been read already.
 	for _, other := range t.logs {
 		l.archives.After = max(l.archives.After, other.archives.After)
 		l.knowsArchives = l.knowsArchives && (other.knowsArchives || other.scanErr != nil)

@@ -67,7 +67,7 @@ func (t *tally) shortfall(c connect.Config, skipped int64) string {
 // keepsOnlyCopy reports whether a file with skipped rows is kept, because deleting it would leave no copy of them.
 func keepsOnlyCopy(c connect.Config) bool {
 	dropsRows := c.String("errors.tolerance") == "all" && !c.Has("errors.deadletterqueue.topic.name")
-	return dropsRows && c.String("cleanup.policy") == "DELETE" && c.Behaviour() >= connect.Behaviour04
+	return dropsRows && c.String("cleanup.policy") == "DELETE"
 }
 
 // skippedRecords returns how many bad records the runtime has skipped, if it counts them.

@@ -11,10 +11,7 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-const (
-	newConnector    = connect.BehaviourProperty + "=0.4"
-	withDeadLetters = "errors.deadletterqueue.topic.name=dead"
-)
+const withDeadLetters = "errors.deadletterqueue.topic.name=dead"
 
 func newTolerantSpool(t *testing.T, plugin string, settings ...string) *spool {
 	s := newSpool(t, plugin, append([]string{"errors.tolerance=all", "cleanup.policy=DELETE"}, settings...)...)
@@ -40,12 +37,11 @@ func TestSpoolFilesWithSkippedRows(t *testing.T) {
 		"no good row":                    {"", allBad, "failed/a"},
 		"no good row, moved":             {"cleanup.policy=MOVE " + withDeadLetters, allBad, "failed/a"},
 		"no good row, left":              {"cleanup.policy=NONE", allBad, "in/a"},
-		"no row":                         {newConnector, "[]", ""},
-		"no bad row":                     {newConnector, "{}", ""},
-		"the only copy of a row":         {newConnector, oneBad, "failed/a"},
-		"a row in the dead-letter topic": {newConnector + " " + withDeadLetters, oneBad, ""},
-		"a row in finished.path":         {newConnector + " cleanup.policy=MOVE", oneBad, "done/a"},
-		"a stored connector":             {"", oneBad, ""},
+		"no row":                         {"", "[]", ""},
+		"no bad row":                     {"", "{}", ""},
+		"the only copy of a row":         {"", oneBad, "failed/a"},
+		"a row in the dead-letter topic": {withDeadLetters, oneBad, ""},
+		"a row in finished.path":         {"cleanup.policy=MOVE", oneBad, "done/a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newTolerantSpool(t, "json-source", strings.Fields(c.settings)...)
@@ -66,9 +62,9 @@ func TestSpoolFilesWithSkippedRows(t *testing.T) {
 
 func TestSpoolSkippedRowsAcrossARestart(t *testing.T) {
 	// The second file has no bad row, but a transform may have failed on one before the restart.
-	for text, behaviour := range map[string]string{"1\n2\n": "0.3", "{}\n{}\n": "0.4"} {
+	for _, text := range []string{"1\n2\n", "{}\n{}\n"} {
 		for reads := 1; reads <= 3; reads++ {
-			s := newTolerantSpool(t, "json-source", "batch.size=1", connect.BehaviourProperty+"="+behaviour)
+			s := newTolerantSpool(t, "json-source", "batch.size=1")
 			s.append("in/a", text)
 			for range reads {
 				s.readAndCommit()
@@ -95,8 +91,8 @@ func TestSpoolRecordsThatTheRuntimeDrops(t *testing.T) {
 		settings, want   string
 	}{
 		"all are skipped":  {2, 2, "", "failed/a"},
-		"all are filtered": {2, 0, newConnector, ""},
-		"one is skipped":   {1, 1, newConnector, "failed/a"},
+		"all are filtered": {2, 0, "", ""},
+		"one is skipped":   {1, 1, "", "failed/a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newTolerantSpool(t, "line-delimited-source", strings.Fields(c.settings)...)

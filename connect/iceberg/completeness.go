@@ -37,7 +37,7 @@ type tableFacts struct {
 //	the table only appends, so it copies no source  complete
 //	the source says incomplete                      incomplete
 //	the source says unknown, or is not running      unknown
-//	release 0.5 may have left a gap unrecorded      unknown
+//	a table of layout 1 may hide a gap              unknown
 //	the source says filling                         filling
 //	the last record does not vouch for the topic    filling
 //	the topic shows no whole snapshot               unknown

@@ -75,7 +75,7 @@ func newReleasedLake(t *testing.T) *releasedLake {
 }
 
 func (l *releasedLake) config(mode string) connect.Config {
-	return configOf("connector.class=iceberg-sink commit.interval.ms=1 gregor.behaviour=0.4 warehouse=s3://lake s3.region=us-east-1" +
+	return configOf("connector.class=iceberg-sink commit.interval.ms=1 warehouse=s3://lake s3.region=us-east-1" +
 		" aws.access.key.id=id aws.secret.access.key=secret key.converter=StringConverter value.converter=JsonConverter" +
 		" value.converter.schemas.enable=false store.url=" + l.storeURL + " name=" + mode + " topics=" + mode + " mode=" + mode)
 }

@@ -52,7 +52,7 @@ func tableSettings() []connect.Setting {
 		{Name: modeSetting, Default: "append", OneOf: []string{"append", modeUpsert}, Importance: "HIGH", Doc: "append: a row for each record. upsert: a row for each key, which a tombstone or a change event deletes."},
 		{Name: namespaceSetting, Default: "default", Check: checkNamespace, Doc: "The namespace of the tables. With catalog.uri, dots separate its levels."},
 		{Name: nameSetting, Default: topicPlaceholder, Check: checkNameFormat, Doc: "The name of a topic's table. ${topic} stands for the topic, with underscores for its dots."},
-		{Name: layoutSetting, Type: connect.SettingInt, Default: "2", Check: connect.Between(1, table.LatestVersion), Importance: "LOW", Doc: "The layout of new tables. Choose 1 only if a worker of release 0.5 must be able to write them."},
+		{Name: layoutSetting, Type: connect.SettingInt, Default: "2", Check: connect.Between(1, table.LatestVersion), Importance: "LOW", Doc: "The layout of new tables. Choose 1 only if they must match existing tables of that layout."},
 		{Name: periodSetting, Default: "none", OneOf: []string{"none", "day", "hour"}, Doc: "How a new table is partitioned, in UTC."},
 		{Name: timeFieldSetting, Doc: "The field of dates or timestamps by which a new table is partitioned. The default is the record's timestamp."},
 		{Name: intervalSetting, Type: connect.SettingLong, Default: "60000", Check: connect.Between(1, 6*hour), Doc: "The time between the commits of a table."},

@@ -44,8 +44,8 @@ func (w *topicWriter) lookForSnapshot(r *connect.Record, change rows.Change) {
 	w.table.SetSourceSnapshot(evidenceOf(r, change).follow(state, w.completeMark))
 }
 
-// doubtUnrecordedGaps is for a table with upserts that release 0.5 may have written. That release did not store the gaps which it
-// accepted. It stored where the topic began, but only in a table that it created itself.
+// doubtUnrecordedGaps is for a table of layout 1 with upserts, which may lack a record of the gaps that were
+// accepted. It stores where the topic began, but only if the sink has created the table.
 func (w *topicWriter) doubtUnrecordedGaps() {
 	if !w.upserts || w.table.Version() > 1 || w.table.IsNew() || w.table.SourceSnapshot() != "" {
 		return

@@ -16,10 +16,9 @@ import (
 
 func TestBlacklists(t *testing.T) {
 	for config, want := range map[string]string{
-		"groups.blacklist=a":                     "a",
-		"groups.blacklist=a groups.exclude=b":    "b",
-		"groups.blacklist= gregor.behaviour=0.4": "",
-		"groups.blacklist= gregor.behaviour=0.3": "console-consumer-.*,connect-.*,__.*",
+		"groups.blacklist=a":                  "a",
+		"groups.blacklist=a groups.exclude=b": "b",
+		"groups.blacklist=":                   "",
 	} {
 		c, err := Plugins()[1].Configure(properties(validFlow, config))
 		if got := c.String("groups.exclude"); got != want || err != nil {

@@ -42,16 +42,15 @@ func TestSettingsOfOtherReleases(t *testing.T) {
 		config, want string
 	}{
 		"0.11":               {of011, "", maxAfter + "=" + unlimited + " segment.ms=5"},
-		"0.11, stored":       {of011, "gregor.behaviour=0.3", "retention.ms=-1 segment.ms=5"},
+		"0.11, its defaults": {of011, brokerDefaults + "=true", maxAfter + "=" + unlimited + " retention.ms=-1 segment.ms=5"},
 		"2.8 with a limit":   {byDefault(maxDifference, "7200000"), "", maxAfter + "=7200000"},
 		"3.8":                {byDefault(maxAfter, unlimited), "", maxAfter + "=" + unlimited},
 		"3.8, excluded":      {byDefault(maxAfter, unlimited), "config.properties.exclude=message.*", ""},
 		"3.8, blacklisted":   {byDefault(maxAfter, unlimited), "config.properties.blacklist=message.*", ""},
 		"4.0":                {byDefault(maxAfter, "3600000"), "", ""},
 		"own limits":         {ownLimits, "", maxAfter + "=6"},
-		"own limits, stored": {ownLimits, "gregor.behaviour=0.3", maxAfter + "=6 " + maxBefore + "=5"},
 	} {
-		config, _ := Plugins()[0].Configure(properties(validFlow, "gregor.behaviour=0.4", c.config))
+		config, _ := Plugins()[0].Configure(properties(validFlow, c.config))
 		wanted, err := wantedSettings(config, c.source)
 		var got []string
 		for setting, value := range wanted {

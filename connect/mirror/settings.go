@@ -17,10 +17,12 @@ import (
 )
 
 const (
-	sourceAlias   = "source.cluster.alias"
-	targetAlias   = "target.cluster.alias"
-	sourceBrokers = "source.cluster.bootstrap.servers"
-	changedTopics = "gregor.accept.changed.topics"
+	sourceAlias    = "source.cluster.alias"
+	targetAlias    = "target.cluster.alias"
+	sourceBrokers  = "source.cluster.bootstrap.servers"
+	changedTopics  = "gregor.accept.changed.topics"
+	stopPartitions = "gregor.stop.partitions"
+	brokerDefaults = "gregor.copy.broker.defaults"
 
 	byteArrayConverter = "org.apache.kafka.connect.converters.ByteArrayConverter"
 	identityPolicy     = "IdentityReplicationPolicy"
@@ -79,14 +81,13 @@ func blacklist(subject string) connect.Setting {
 	return connect.Setting{Name: subject + ".blacklist", Type: connect.SettingList, Importance: "LOW", Doc: doc}
 }
 
-// blacklistDefaults is connect.Plugin.Defaults. Earlier releases accepted only an empty list, and ignored it.
+// blacklistDefaults is connect.Plugin.Defaults.
 //
 // Differs from Kafka, which ignores these names since 4.0, and so copies what a file means to leave out.
 func blacklistDefaults(c connect.Config) connect.Config {
 	defaults := connect.Config{}
 	for _, subject := range []string{"topics", "groups", "config.properties"} {
-		list, isGiven := c[subject+".blacklist"]
-		if isGiven && (strings.TrimSpace(list) != "" || c.Behaviour() >= connect.Behaviour04) {
+		if list, isGiven := c[subject+".blacklist"]; isGiven {
 			defaults[subject+".exclude"] = list
 		}
 	}
@@ -133,6 +134,8 @@ func sourceSettings() []connect.Setting {
 			flag("heartbeats.replication.enabled", true, "Copy topics of heartbeats even if topics does not match them."),
 			{Name: "offset.lag.max", Type: connect.SettingLong, Default: "100", Check: connect.AtLeast(0), Doc: "The most records between two offset syncs."},
 			replicas("offset-syncs.topic.replication.factor", "3", "the topic of offset syncs"),
+			flag(stopPartitions, true, "Stop only the partition that cannot be copied, also if its last copied record cannot be verified. With false, the first case fails the task and the second gives a warning."),
+			flag(brokerDefaults, false, "From a source older than Kafka 1.1, also copy the settings that a topic has from its broker."),
 			patterns(changedTopics, "", "Regular expressions for topics that are copied on, instead of stopping, after the source has lost their records or created them again."),
 		},
 		remote.Ignored("sync.topic.acls.interval.seconds", "use.incremental.alter.configs", "add.source.alias.to.metrics"))

@@ -16,7 +16,6 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/mirror/internal/offsets"
-	"gregor/internal/base/release"
 	"gregor/internal/client"
 	"gregor/internal/client/bounded"
 	"gregor/internal/protocol/expect"
@@ -268,7 +267,7 @@ func (t *sourceTask) take(p kgo.FetchTopicPartition) {
 	if c.lacksRecord && !c.needsProof {
 		c.lacksRecord = false
 		t.task.Log().Warn("the source has compacted the last copied record, so it is unknown whether the topic was created again; "+
-			"gregor.behaviour="+connect.Behaviour(release.Minor()).String()+" stops such a partition", "partition", c.String())
+			stopPartitions+"=true stops such a partition", "partition", c.String())
 	}
 	if len(records) == 0 {
 		return

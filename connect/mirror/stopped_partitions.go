@@ -28,8 +28,8 @@ const (
 	reminderInterval = time.Minute
 )
 
-// isolatesPartitions is false for connectors of earlier releases, whose operators may watch only for a failed task.
-func isolatesPartitions(c connect.Config) bool { return c.Behaviour() >= connect.Behaviour04 }
+// isolatesPartitions is false if the operator wants a failed task instead.
+func isolatesPartitions(c connect.Config) bool { return c.Bool(stopPartitions) }
 
 // checksLimits is false if records may change on their way, or if the runtime is to skip the refused ones.
 func checksLimits(c connect.Config) bool {

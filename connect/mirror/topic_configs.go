@@ -67,9 +67,9 @@ func valueOf(settings []topicConfig, name string) string {
 }
 
 // isDefault also understands brokers before Kafka 1.1, which only say whether the topic itself has a setting.
-// Connectors of earlier releases have copied the defaults of those, and removing them could shorten a copy's retention.
+// If a copy has such a broker's defaults, removing them could shorten its retention, so a setting can keep them.
 func isDefault(c connect.Config, s topicConfig) bool {
-	return s.Source == kmsg.ConfigSourceDefaultConfig || (s.IsDefault && c.Behaviour() >= connect.Behaviour04)
+	return s.Source == kmsg.ConfigSourceDefaultConfig || (s.IsDefault && !c.Bool(brokerDefaults))
 }
 
 // wantedSettings returns what the copy of a topic should have, with nil for the target's default. Settings that it
@@ -95,9 +95,6 @@ func wantedSettings(c connect.Config, source []topicConfig) (map[string]*string,
 		default:
 			wanted[s.Name] = s.Value
 		}
-	}
-	if c.Behaviour() < connect.Behaviour04 {
-		return wanted, nil
 	}
 
 	// Differs from Kafka, where a copy refuses timestamps that its source took: records have aged when they are copied,

@@ -2,11 +2,11 @@
 
 package objects
 
-// Up to release 0.5, records of a recursive schema had no schema, and so their files have inferred
+// The existing files of a recursive schema may have been written without that schema, with inferred
 // columns. A query over a directory fails if its files disagree, so such a topic keeps these columns.
 //
 // A connector may lack the right to read its files. So a mark, which a listing shows, precedes the files with the schema's columns,
-// and unreadable files without that mark count as those of release 0.5.
+// and unreadable files without that mark count as files with inferred columns.
 
 import (
 	"context"
@@ -66,7 +66,7 @@ func (w *writer) assumeInferred(ctx context.Context, topic string, cause error) 
 		return false, nil
 	}
 
-	w.task.Log().Warn("cannot read the earlier files of a recursive schema, and assumes the columns of release 0.5; let the connector "+
+	w.task.Log().Warn("cannot read the earlier files of a recursive schema, and assumes inferred columns; let the connector "+
 		"read them, or set "+recursiveSetting, "topic", topic, "error", cause)
 	return true, nil
 }

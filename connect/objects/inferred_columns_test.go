@@ -37,7 +37,7 @@ func TestARecursiveSchemaKeepsTheColumnsOfItsLastFile(t *testing.T) {
 			dir := t.TempDir()
 			for i, value := range []connect.Data{first, typed} {
 				r := connect.Record{Topic: "t", Origin: origin, Offset: int64(i), Value: value}
-				assert.NoError(t, writeAll(openDirectory(t, dir, "gregor.behaviour=0.4 format.class="+class), []connect.Record{r}))
+				assert.NoError(t, writeAll(openDirectory(t, dir, "format.class="+class), []connect.Record{r}))
 				file := assert.Must(os.ReadFile(filepath.Join(dir, filesIn(dir)[i])))
 				columns = append(columns, assert.Must(format.Columns(sectionOf(file))))
 			}
@@ -56,7 +56,7 @@ type rereadingTask struct {
 func (r rereadingTask) ReadWithoutSchema(*connect.Record) (connect.Data, error) { return r.value, nil }
 
 func TestAPartitionWithoutFilesKeepsTheInferredTimesOfItsTopic(t *testing.T) {
-	const settings = "gregor.behaviour=0.4 format.class=parquet"
+	const settings = "format.class=parquet"
 	dir, other := t.TempDir(), connect.TopicPartition{Topic: origin.Topic, Partition: 7}
 	of05 := connect.Data{Value: map[string]any{"parent": map[string]any{"at": noon}}}
 	assert.NoError(t, writeAll(openDirectory(t, dir, settings), []connect.Record{{Topic: "t", Origin: origin, Value: of05}}))
@@ -77,7 +77,7 @@ func TestAPartitionWithoutFilesKeepsTheInferredTimesOfItsTopic(t *testing.T) {
 
 func TestATaskWithoutFilesFollowsThoseOfOtherTasks(t *testing.T) {
 	for _, partitioner := range []string{"default", "daily"} {
-		settings := "gregor.behaviour=0.4 format.class=parquet timezone=UTC partitioner.class=" + partitioner
+		settings := "format.class=parquet timezone=UTC partitioner.class=" + partitioner
 		dir, other := t.TempDir(), connect.TopicPartition{Topic: origin.Topic, Partition: 7}
 		assert.NoError(t, writeAll(openDirectory(t, dir, settings), records(t, `{"parent":{"n":1}}`)))
 
@@ -103,7 +103,7 @@ type writeOnlyStore struct {
 func (s writeOnlyStore) Get(context.Context, store.Object, io.Writer) error { return s.err }
 
 func writeWithoutReading(t *testing.T, dir, settings string, cause error, value connect.Data) error {
-	w := openDirectory(t, dir, "gregor.behaviour=0.4 format.class=parquet "+settings)
+	w := openDirectory(t, dir, "format.class=parquet "+settings)
 	w.target = writeOnlyStore{w.target, cause}
 	return writeAll(w, []connect.Record{{Topic: "t", Origin: origin, Offset: int64(len(filesIn(dir))), Value: value}})
 }
@@ -141,7 +141,7 @@ func TestATransientErrorChoosesNoColumns(t *testing.T) {
 
 func TestAnExpiredMarkOfColumnsIsRenewed(t *testing.T) {
 	dir := t.TempDir()
-	w := openDirectory(t, dir, "gregor.behaviour=0.4 format.class=parquet")
+	w := openDirectory(t, dir, "format.class=parquet")
 	for day := range 2 {
 		assert.NoError(t, os.RemoveAll(filepath.Join(dir, "_topic_ids", "t@columns")))
 		w.now = func() time.Time { return noon.AddDate(0, 0, day) }

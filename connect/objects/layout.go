@@ -39,11 +39,11 @@ type layout struct {
 	// namesDefaults gives a null field the directory of its default, although the file keeps the null. A record must
 	// get the directory in which the connector has stored its like, unless the user asks for another.
 	namesDefaults bool
-	former        bool // name directories as release 0.2 did
+	// hasOtherNames is set only in appendOtherDir.
+	hasOtherNames bool
 }
 
 func newLayout(c connect.Config) (l layout, err error) {
-	l.former = c.Behaviour() == connect.Behaviour02
 	if l.zone, err = remote.Zone(c.String("timezone")); err != nil {
 		return l, connect.InvalidSetting("timezone", "%v", err)
 	}
@@ -173,7 +173,7 @@ func (l layout) appendDir(dst []byte, r *connect.Record, t time.Time) ([]byte, e
 		dst = append(l.appendEscaped(append(dst, '/'), name), '=')
 		switch v := fieldOf(r.Value.Value, name, get).(type) {
 		case nil, string, bool, int8, int16, int32, int64:
-			if (v == nil || v == "") && !l.former {
+			if (v == nil || v == "") && !l.hasOtherNames {
 				v = noValue
 			}
 			dst = l.appendEscaped(dst, string(values.AppendText(nil, v)))
@@ -187,15 +187,15 @@ func (l layout) appendDir(dst []byte, r *connect.Record, t time.Time) ([]byte, e
 	return dst, nil
 }
 
-// appendOtherDir appends the directory that a record gets with another version of behaviour, if that is not dir.
-// A task must find there what was written before the version changed.
+// appendOtherDir appends the other directory in which a record may be stored already, if that is not dir.
+// Its name has no noValue, and percent-encodes all characters that are neither letters nor digits.
 func (l layout) appendOtherDir(dst, dir []byte, r *connect.Record, t time.Time) []byte {
 	isPlain := !bytes.Contains(dir, []byte(noValue)) && !bytes.ContainsFunc(dir, func(r rune) bool { return r >= utf8.RuneSelf })
-	if isPlain && (!l.former || len(l.fields) == 0) {
+	if isPlain {
 		return dst
 	}
 
-	l.former = !l.former
+	l.hasOtherNames = true
 	other, err := l.appendDir(dst, r, t)
 	if err != nil || bytes.Equal(other[len(dst):], dir) { // After an error the record was written nowhere.
 		return dst
@@ -222,7 +222,7 @@ func (l layout) roundDown(t time.Time) time.Time {
 func (l layout) appendEscaped(dst []byte, text string) []byte {
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
-		if r == '-' || r == '_' || r == '.' || unicode.IsLetter(r) || unicode.IsDigit(r) || (size > 1 && !l.former) {
+		if r == '-' || r == '_' || r == '.' || unicode.IsLetter(r) || unicode.IsDigit(r) || (size > 1 && !l.hasOtherNames) {
 			dst = append(dst, text[:size]...)
 		} else {
 			for i := range size {

@@ -133,9 +133,8 @@ func checkCredentialsProvider(c connect.Config) error {
 	return nil
 }
 
-// checkNoPlaceholder lets a connector of 0.2 keep its directory, which has the placeholder in its name.
 func checkNoPlaceholder(c connect.Config) error {
-	if strings.Contains(c["topics.dir"], "${") && c.Behaviour() != connect.Behaviour02 {
+	if strings.Contains(c["topics.dir"], "${") {
 		return connect.InvalidSetting("topics.dir", "placeholders such as ${topic} are not supported; each topic gets a subdirectory")
 	}
 	return nil
@@ -152,20 +151,12 @@ func newFormat(c connect.Config, rowGroupBytes int) format.Format {
 	if c.String("json.decimal.format") == "BASE64" {
 		lines.Append = remote.AppendBase64JSON
 	}
-	former := c.Behaviour() == connect.Behaviour02
 	switch shortClass(c.String("format.class")) {
 	case "avro":
-		o := format.AvroOptions{
-			Codec: c.String("avro.codec"), Precision: c.Int(format.PrecisionSetting), KeepCase: former, PlainLongs: former,
-		}
-		if former && o.Precision == 64 {
-			o.Precision = 0
-		}
-		return format.Avro(o)
+		return format.Avro(format.AvroOptions{Codec: c.String("avro.codec"), Precision: c.Int(format.PrecisionSetting)})
 	case "parquet":
 		return format.Parquet(format.ParquetOptions{
 			Codec: c.String("parquet.codec"), RowGroupBytes: rowGroupBytes, TimeType: c.String("gregor.parquet.time") == "time",
-			KeepCase: former,
 		})
 	case "string":
 		lines.Append, lines.Suffix = format.AppendText, ".txt"

@@ -40,7 +40,6 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	if runtime, ok := task.(convert.NullRuntime); ok {
 		w.layout.namesDefaults = runtime.KeepsNullUnasked()
 	}
-	w.precedent = newPrecedent(c, task.Budget()/4)
 	w.rotation = newRotation(c, w.layout)
 	if !w.layout.repeatable() {
 		w.filesPerPartition = 1 // Then a file has every record of its range.
@@ -68,7 +67,6 @@ type writer struct {
 	naming            store.Naming
 	format            format.Format
 	layout            layout
-	precedent         *precedent // nil if the version of behaviour is known
 	rotation          rotation
 	skipNull          bool
 	filesPerPartition int
@@ -92,7 +90,7 @@ type writer struct {
 type row struct {
 	time      time.Time
 	dir, data []byte
-	otherDir  []byte // empty unless it depends on the version of behaviour
+	otherDir  []byte // empty unless layout.appendOtherDir gives one
 	encoder   format.Encoder
 }
 
@@ -131,7 +129,7 @@ func (w *writer) Write(ctx context.Context, records []connect.Record) error {
 func (w *writer) write(ctx context.Context, index int, r *connect.Record, row *row, now time.Time) error {
 	row.encoder = nil
 	fault := w.prepare(row, r, now)
-	changed, err := w.followColumns(ctx, r, row)
+	changed, err := w.followInferred(ctx, r, row)
 	if err != nil {
 		return err
 	}
@@ -142,9 +140,6 @@ func (w *writer) write(ctx context.Context, index int, r *connect.Record, row *r
 		return &connect.RecordError{Index: index, Err: fault}
 	}
 
-	if err := w.followDirectory(ctx, row); err != nil {
-		return err
-	}
 	if err := w.followEarlierTypes(ctx, r, row); err != nil {
 		return err
 	}
@@ -166,7 +161,7 @@ func (w *writer) prepare(row *row, r *connect.Record, now time.Time) (err error)
 	if err != nil {
 		return err
 	}
-	row.data, row.encoder, err = w.formatOf(r.Topic).Spool(row.data[:0], r.Topic, value)
+	row.data, row.encoder, err = w.format.Spool(row.data[:0], r.Topic, value)
 	return err
 }
 

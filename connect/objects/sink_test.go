@@ -149,20 +149,20 @@ func TestDirectoriesThatSparkReads(t *testing.T) {
 	list := records(t, `{"c":"L’Aquila"}`, `{"c":"दिल्ली"}`, `{"c":""}`, `{}`)
 	dir := t.TempDir()
 	assert.NoError(t, writeAll(openDirectory(t, dir, byCity), list))
-	assert.NoError(t, writeAll(openDirectory(t, dir, byCity+" gregor.behaviour=0.2"), list)) // It finds them under their other names.
 	want := []string{"t/c=L’Aquila/t+3+0+0.json", "t/c=" + noValue + "/t+3+2+3.json", "t/c=दिल्ली/t+3+1+1.json"}
 	if got := filesIn(dir); !slices.Equal(got, want) {
 		t.Errorf("files %q, want %q", got, want)
 	}
 
-	// An earlier release wrote the records, and did not commit their offsets.
+	// The records are stored under the other names, and their offsets are not committed.
 	dir = t.TempDir()
-	earlier := openDirectory(t, dir, byCity+" gregor.behaviour=0.2")
+	earlier := openDirectory(t, dir, byCity)
+	earlier.layout.hasOtherNames = true
 	assert.NoError(t, writeAll(earlier, list))
 	assert.NoError(t, writeAll(openDirectory(t, dir, byCity), list))
 	want = []string{"t/c=/t+3+2+2.json", "t/c=L%E2%80%99Aquila/t+3+0+0.json", "t/c=null/t+3+3+3.json", "t/c=द%E0%A4%BFल%E0%A5%8Dल%E0%A5%80/t+3+1+1.json"}
 	if got := filesIn(dir); !slices.Equal(got, want) {
-		t.Errorf("files after an upgrade %q, want only the earlier %q", got, want)
+		t.Errorf("files %q, want only the earlier %q", got, want)
 	}
 }
 

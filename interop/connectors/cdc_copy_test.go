@@ -123,7 +123,7 @@ func cdcDebeziumForms(s cdcServer) {
 	s.sql(randomtable.Types, "CREATE TABLE customers ("+columns+")", "CREATE TABLE copy (LIKE customers INCLUDING INDEXES)", table.Insert())
 
 	for _, mode := range []string{"time.precision.mode=adaptive", "time.precision.mode=isostring", "hstore.handling.mode=map"} {
-		c := s.newCopy("gregor.exact.copy=false", "gregor.behaviour=0.4", mode)
+		c := s.newCopy("gregor.exact.copy=false", mode)
 		c.wantEqual()
 		c.stop()
 		s.dropSlots()
@@ -180,7 +180,7 @@ func (s cdcServer) newCopy(settings ...string) *cdcCopy {
 	s.sql("SET DateStyle = ISO") // The server cannot read all texts of its default style again.
 	source := s.config(c.settings...)
 	sink := s.config(append(cdcRecipe(s.T, "reports"), "table.name.format=copy", "connection.user="+localpostgres.User,
-		"connection.url=jdbc:postgresql://127.0.0.1:"+s.server.Port+"/postgres")...).WithBehaviour(source.Behaviour())
+		"connection.url=jdbc:postgresql://127.0.0.1:"+s.server.Port+"/postgres")...)
 
 	converter := source.Prefixed("value.converter.")
 	maps.Copy(converter, cdcPlugin().ChainDefaults(source))

@@ -86,10 +86,10 @@ func cdcCitextKey(s cdcServer) {
 
 // cdcEarlyWriter has a row that is written before its table is published, and committed afterwards.
 func cdcEarlyWriter(s cdcServer) {
-	c := s.newTask().start(cdcNew, cdcOwnName, cdcFiltered, "table.include.list=public.none").ready()
+	c := s.newTask().start(cdcOwnName, cdcFiltered, "table.include.list=public.none").ready()
 	writer := s.another()
 	writer.sql("BEGIN", "INSERT INTO items VALUES (1)")
-	c.start(cdcNew, cdcOwnName, cdcFiltered).wantStatus("transactions that are still open")
+	c.start(cdcOwnName, cdcFiltered).wantStatus("transactions that are still open")
 	writer.sql("COMMIT")
 	c.want("items r null {id:1,n:0}")
 }
@@ -188,7 +188,7 @@ func TestChangeCaptureSignalTopic(t *testing.T) {
 		fixture.Check(t, client.ProduceSync(t.Context(), kgo.KeyStringRecord(key, value)).FirstErr())
 	}
 
-	config := s.config("name=signalled", cdcNew, cdcOwnName, cdcFiltered, "signal.enabled.channels=kafka", "exactly.once.support=required",
+	config := s.config("name=signalled", cdcOwnName, cdcFiltered, "signal.enabled.channels=kafka", "exactly.once.support=required",
 		"topic.creation.default.partitions=1", "topic.creation.default.replication.factor=1",
 		"value.converter=JsonConverter", "value.converter.schemas.enable=false")
 	for id := 1; id <= 2; id++ {

@@ -17,7 +17,6 @@ import (
 
 const (
 	cdcFiltered = "publication.autocreate.mode=filtered"
-	cdcNew      = "gregor.behaviour=0.4"
 	cdcOwnName  = "connector.class=postgres-cdc"
 )
 
@@ -37,12 +36,12 @@ func cdcRenamedKey(s cdcServer) {
 
 func cdcSharedTopic(s cdcServer) {
 	s.sql("CREATE TABLE 注文 (id int PRIMARY KEY)", "INSERT INTO 注文 VALUES (1)")
-	c := s.newTask().start(cdcNew)
+	c := s.newTask().start()
 	c.want("__ r null {id:1}")
 	s.sql("CREATE TABLE 顧客 (id int PRIMARY KEY)", "INSERT INTO 顧客 VALUES (1)")
 	c.wantFailure("share the topic shop.public.__")
-	c.start(cdcNew, cdcOwnName).want("_u9867_u5ba2 c null {id:1}")
-	c.start().wantWarning("share the topic", "shop.public.__")
+	c.start(cdcOwnName).want("_u9867_u5ba2 c null {id:1}")
+	c.start("gregor.strict.keys=false").wantWarning("share the topic", "shop.public.__")
 }
 
 // cdcDottedNames follows both remedies for two tables whose names differ only in the place of a dot.
@@ -59,10 +58,10 @@ func cdcDottedNames(s cdcServer) {
 		c.stop()
 	}
 
-	s.newTask().start(cdcNew).wantFailure("another connector and another topic.prefix", "another topic.delimiter")
-	wantTopics(s.newTask().start(cdcNew, "slot.name=second", "topic.delimiter=-"), "shop-a-b.c", "shop-a.b-c")
-	wantTopics(s.newTask().start(cdcNew, "slot.name=third", "schema.include.list=a"), "shop.a.b.c")
-	wantTopics(s.newTask().start(cdcNew, "slot.name=fourth", "schema.exclude.list=a", "topic.prefix=other"), "other.a.b.c")
+	s.newTask().start().wantFailure("another connector and another topic.prefix", "another topic.delimiter")
+	wantTopics(s.newTask().start("slot.name=second", "topic.delimiter=-"), "shop-a-b.c", "shop-a.b-c")
+	wantTopics(s.newTask().start("slot.name=third", "schema.include.list=a"), "shop.a.b.c")
+	wantTopics(s.newTask().start("slot.name=fourth", "schema.exclude.list=a", "topic.prefix=other"), "other.a.b.c")
 }
 
 func cdcSharedPublication(s cdcServer) {
@@ -76,7 +75,7 @@ func cdcSharedPublication(s cdcServer) {
 		second.want(fmt.Sprintf("other c null {id:%d}", id))
 		first.start(cdcFiltered, "table.include.list=public.items")
 	}
-	s.newTask().start(cdcNew, cdcOwnName, "table.include.list=public.third", "slot.name=third").wantFailure("another publication.name")
+	s.newTask().start(cdcOwnName, "table.include.list=public.third", "slot.name=third").wantFailure("another publication.name")
 }
 
 func cdcUpdatesStayPossible(s cdcServer) {

@@ -46,14 +46,6 @@ const (
 		"payload":{"city":"L’Aquila","id":1,"ID":2,"none":null,"state":null,"clock":1000,"day":3,"price":"A+g="}}`
 )
 
-// onlyIn02 returns settings that 0.3 refuses.
-func (u *upgrade) onlyIn02(settings string) string {
-	if u.minor != 2 {
-		return ""
-	}
-	return " " + settings
-}
-
 func (u *upgrade) appendTo(name, text string) {
 	f, err := os.OpenFile(u.folder.File(name), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	u.check(err)
@@ -85,11 +77,10 @@ func (u *upgrade) listener(settings, network, message string) upgradeCase {
 
 func (u *upgrade) addLocalSources() {
 	u.cases["file-source"] = upgradeCase{
-		settings: "FileStreamSource topic=$N file=" + u.folder.File("in") + upgradeAvro +
-			u.onlyIn02("value.converter.generalized.sum.type.support=true value.converter.use.latest.with.metadata=a=b"),
-		feed: func() { u.appendTo("in", "größe\n") },
+		settings: "FileStreamSource topic=$N file=" + u.folder.File("in") + upgradeAvro,
+		feed:     func() { u.appendTo("in", "größe\n") },
 	}
-	u.cases["syslog"] = u.listener("syslog-source"+u.onlyIn02("topic.prefix=p")+" syslog.port", "tcp",
+	u.cases["syslog"] = u.listener("syslog-source syslog.port", "tcp",
 		"<34>1 2020-02-29T01:02:03Z host app 7 id - text\n")
 	u.cases["statsd"] = u.listener("statsd-source statsd.port", "udp", "hits:2|c|#a:b\n")
 
@@ -286,9 +277,6 @@ func startUpgradeServers(t *testing.T) upgradeServers {
 func (u *upgrade) addRemote(s upgradeServers) {
 	u.addQueues(s)
 	u.addStores(s)
-	if u.minor == 2 {
-		return
-	}
 
 	index := u.name + "_search" // The releases share the server, and a document's id is made of its topic and offset.
 	u.cases[index] = upgradeCase{
@@ -320,7 +308,7 @@ func (u *upgrade) addQueues(s upgradeServers) {
 	}
 
 	u.cases["activemq-source"] = upgradeCase{
-		settings: "activemq-source kafka.topic=$N " + strings.Join(s.jms.settings(in), " ") + u.onlyIn02("behavior.on.error=LOG"),
+		settings: "activemq-source kafka.topic=$N " + strings.Join(s.jms.settings(in), " "),
 		feed:     func() { s.jms.send(in, "é") }, varies: upgradeClock + `|ID:[\w:.-]+`,
 	}
 	u.cases["activemq-sink"] = upgradeCase{

@@ -42,7 +42,7 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 	}
 	earlier := []release{
 		{9, "2fc8e161"}, {8, "f104bde4"}, {7, "e0357f85"}, {6, "b51a1ae4"}, {5, "226cf1b4"},
-		{4, "4022eab5"}, {3, "6f48fae2"}, {2, "4b3a7a47"},
+		{4, "4022eab5"}, {3, "6f48fae2"},
 	}
 	for _, r := range fixture.Cases([]release{{10, "d128ffe3"}}, earlier...) {
 		t.Run(fmt.Sprint("0.", r.minor), func(t *testing.T) {
@@ -50,9 +50,7 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 			u.addLocalSources()
 			u.addLocalSinks()
 			u.addSQL()
-			if u.minor != 2 {
-				u.addSourcesOf03()
-			}
+			u.addSourcesOf03()
 			if u.minor >= 5 {
 				u.addTable()
 			}
@@ -129,7 +127,7 @@ func (u *upgrade) compare() {
 	}
 	u.runRound(nil)
 	stored := u.request("GET", u.connect+"/connectors?expand=info", "")
-	u.wantDoctorToName(names)
+	u.wantDoctorToAcceptAll()
 
 	// Without Connect the output stands still, so that all of the release's can be read.
 	u.node.Stop()
@@ -190,17 +188,11 @@ func (u *upgrade) runRound(before map[string][]string) {
 	}
 }
 
-func (u *upgrade) wantDoctorToName(names []string) {
+func (u *upgrade) wantDoctorToAcceptAll() {
 	// The address of the metrics is one of the test's own, since the default may be that of another server.
 	report := fixture.Tool(u.T, "", fixture.Cache("gregor"), "doctor", "-b", u.node.Addr, "--metrics", u.registry[len("http://"):]).Out
-	for _, name := range names {
-		// Since 0.4 a connector records its version of behaviour, so doctor has nothing to say of it.
-		if u.minor < 4 && !strings.Contains(report, "upgrade of connector "+name+" ") {
-			u.Errorf("doctor says nothing of %s", name)
-		}
-	}
-	if strings.Contains(report, "a broker runs 0.2") != (u.minor == 2) {
-		u.Errorf("doctor mistakes release 0.%d:\n%s", u.minor, report)
+	if strings.Contains(report, "upgrade of connector ") {
+		u.Errorf("doctor objects to a connector of release 0.%d:\n%s", u.minor, report)
 	}
 }
 

@@ -114,7 +114,7 @@ func (f *flow) run(c connect.Config) (stop func()) {
 
 func (f *flow) runOn(rt *task.Runtime, c connect.Config) (stop func()) {
 	f.t.Helper()
-	local, err := rt.StartLocal(c, func(string, task.Status) {})
+	local, err := rt.StartLocal(c, connect.LatestBehaviour(), func(string, task.Status) {})
 	assert.NoError(f.t, err)
 	f.t.Cleanup(local.Stop)
 	return local.Stop

@@ -18,10 +18,7 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-const (
-	newBehaviour = "gregor.behaviour=0.4"
-	anyFuture    = "message.timestamp.after.max.ms=9223372036854775807"
-)
+const anyFuture = "message.timestamp.after.max.ms=9223372036854775807"
 
 func (f *flow) awaitCount(topic string, want int) {
 	f.t.Helper()
@@ -64,7 +61,7 @@ func mirrorGoesOnBesideAChangedTopic(_ *testing.T, f *flow) {
 	f.source.Topic("u", 1)
 	f.source.write("u", "a")
 	f.source.write("t", "a b")
-	c := f.config("mirror-source", newBehaviour)
+	c := f.config("mirror-source")
 	f.setPosition(c, map[string]any{"offset": 0, "checksum": 7})
 
 	stop := f.run(c)
@@ -78,7 +75,7 @@ func mirrorGoesOnBesideAChangedTopic(_ *testing.T, f *flow) {
 	f.awaitLog("level=ERROR", "had other records there")
 	stop()
 
-	f.run(f.config("mirror-source", newBehaviour, acceptChange))
+	f.run(f.config("mirror-source", acceptChange))
 	f.awaitCopy("a b")
 }
 
@@ -102,7 +99,7 @@ func mirrorGoesOnBesideRefusedRecords(exactlyOnce string) func(*testing.T, *flow
 			assert.NoError(t, f.source.client.ProduceSync(t.Context(), first, c.record, last).FirstErr())
 		}
 
-		f.run(f.config("mirror-source", newBehaviour, "sync.topic.configs.enabled=false exactly.once.support="+exactlyOnce))
+		f.run(f.config("mirror-source", "sync.topic.configs.enabled=false exactly.once.support="+exactlyOnce))
 		for topic, c := range cases {
 			f.awaitLog("partition "+topic+"-0 waits at offset 1", c.setting)
 			f.awaitCount("A."+topic, 1)
@@ -137,7 +134,7 @@ func mirrorKeepsAnyTimestamp(t *testing.T, f *flow) {
 		return fmt.Sprint(err, " ", partition.Err())
 	})
 
-	f.run(f.config("mirror-source", newBehaviour))
+	f.run(f.config("mirror-source"))
 	f.awaitCount("A.u", len(want))
 
 	reader := fetch.Reader{Client: f.target.client, Topic: "A.u"}

@@ -28,7 +28,6 @@ func Worker(e *demo.Env, plugins []connect.Plugin, connectors ...connect.Config)
 			"offset.storage.file.filename": filepath.Join(e.Dir, "offsets"), "offset.flush.interval.ms": "500",
 		}}
 		for _, c := range connectors {
-			c["gregor.behaviour"] = "0.4" // A file does not tell which release it was written for.
 			file := filepath.Join(e.Dir, c["name"]+".json")
 			text, err := json.Marshal(c)
 			if err := errors.Join(err, os.MkdirAll(e.Dir, 0o700), os.WriteFile(file, text, 0o600)); err != nil {

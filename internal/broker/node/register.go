@@ -39,7 +39,6 @@ func (n *Node) registerBroker(ctx context.Context) error {
 		n.replicas.table.NoteFormer(abandoned)
 	}
 	n.publisher.catchUp()
-	n.services.NoteRegistrations(n.image.Load(), n.live.Broker().NodeID)
 	n.replicas.noteMissingDirs()
 	for _, d := range n.replicas.table.OutdatedDirs() {
 		n.log.Error("a log directory is an older copy of what this broker had: its replicas do not lead until they have caught up, "+

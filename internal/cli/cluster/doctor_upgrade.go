@@ -17,7 +17,6 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
-	"gregor/internal/service/connect/behaviour"
 )
 
 const readUpgradeGuide = "see the page Upgrading of the guide"
@@ -49,7 +48,7 @@ func checkUpgrade(parent context.Context, e *command.Env, cl *kgo.Client, all ka
 	if release.supported == 1 {
 		list = append(list, checkZeroRetention(ctx, cl, all)...)
 	}
-	if release.supported == behaviour.LevelOf02 {
+	if release.supported == 2 {
 		list = append(list, Finding{
 			Check: "upgrade", State: stateWarning, Do: readUpgradeGuide,
 			Found: "a broker runs 0.2. Afterwards only a whole log directory is a valid copy, --secure closes the data to other " +
@@ -58,7 +57,7 @@ func checkUpgrade(parent context.Context, e *command.Env, cl *kgo.Client, all ka
 	}
 	list = append(list, checkIgnoredSettings(ctx, cl, all, releases)...)
 	if e.Plugins != nil {
-		list = append(list, checkConnectUpgrade(ctx, e, cl, all, release)...)
+		list = append(list, checkConnectUpgrade(ctx, cl, all)...)
 	}
 	return list
 }

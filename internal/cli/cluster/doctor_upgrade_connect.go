@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,14 +16,12 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/behaviour"
-	"gregor/internal/service/connect/catalog"
 	"gregor/internal/service/connect/store"
-	"gregor/internal/service/connect/task"
 )
 
-// checkConnectUpgrade reads the workers' topics, since these need no second address and login, and have the same
-// evidence that a new worker will find.
-func checkConnectUpgrade(ctx context.Context, e *command.Env, cl *kgo.Client, all kadm.TopicDetails, release runningRelease) []Finding {
+// checkConnectUpgrade names the connectors that do not start because of their version of behaviour. It reads the
+// workers' topics, since these need no second address and login.
+func checkConnectUpgrade(ctx context.Context, cl *kgo.Client, all kadm.TopicDetails) []Finding {
 	clusters, err := countConnectGroups(ctx, cl)
 	if err != nil {
 		return []Finding{upgradeUnknown("the groups of Connect", err)}
@@ -31,13 +30,6 @@ func checkConnectUpgrade(ctx context.Context, e *command.Env, cl *kgo.Client, al
 		return nil
 	}
 
-	plugins := e.Plugins()
-	rt, err := task.NewRuntime(task.Options{Plugins: plugins})
-	if err != nil {
-		return []Finding{upgradeUnknown("the connectors", err)}
-	}
-	defer rt.Close()
-
 	var list []Finding
 	pairs := connectTopics(all)
 	for _, pair := range pairs {
@@ -45,16 +37,17 @@ func checkConnectUpgrade(ctx context.Context, e *command.Env, cl *kgo.Client, al
 			continue
 		}
 
-		evidence, err := readEvidence(ctx, cl, pair)
+		names, err := unsupportedConnectors(ctx, cl, pair)
 		if err != nil {
 			list = append(list, upgradeUnknown("topic "+pair.configs+" or "+pair.statuses, err))
 			continue
 		}
 
-		evidence.Level = release.finalized
-		evidence.Disregarded = rt.Disregarded
-		for _, name := range evidence.Configs.Names() {
-			list = append(list, connectorUpgrade(evidence, name, plugins, release)...)
+		for _, name := range names {
+			list = append(list, Finding{
+				Check: "upgrade of connector " + command.EscapeControls(name), State: stateProblem, Do: behaviour.UpgradeStep,
+				Found: "it has the behaviour 0.2, with which this release does not start it; its configuration and offsets stay",
+			})
 		}
 	}
 
@@ -98,7 +91,7 @@ func connectTopics(all kadm.TopicDetails) (pairs []workerTopics) {
 	return pairs
 }
 
-func readEvidence(ctx context.Context, cl *kgo.Client, names workerTopics) (behaviour.Evidence, error) {
+func unsupportedConnectors(ctx context.Context, cl *kgo.Client, names workerTopics) ([]string, error) {
 	read := func(topic string, apply func([]store.Record)) error {
 		return topics.ScanStable(ctx, cl, topic, map[int32]int64{}, func(fetched []*kgo.Record) error {
 			records := make([]store.Record, len(fetched))
@@ -113,51 +106,14 @@ func readEvidence(ctx context.Context, cl *kgo.Client, names workerTopics) (beha
 
 	configs := store.NewConfigs(quiet, func(store.Restart) {}, func(_, _ string) {})
 	if err := read(names.configs, configs.Apply); err != nil || len(configs.Load().Connectors) == 0 {
-		return behaviour.Evidence{Configs: configs.Load()}, err
+		return nil, err
 	}
-
 	statuses := store.NewStatuses(quiet)
-	err := read(names.statuses, statuses.Apply)
-	return behaviour.Evidence{Configs: configs.Load(), Statuses: statuses.Load()}, err
-}
-
-// connectorUpgrade says nothing of a connector that Java runs, or that this release runs with a known version of behaviour.
-func connectorUpgrade(e behaviour.Evidence, name string, plugins []connect.Plugin, release runningRelease) (list []Finding) {
-	b := e.Of(name)
-	stored := connect.Config(e.Configs.Connectors[name].Config)
-	config := stored.WithBehaviour(b)
-	plugin := catalog.Select(plugins, config["connector.class"])
-	if e.RunsInJava(name) {
-		return nil
+	if err := read(names.statuses, statuses.Apply); err != nil {
+		return nil, err
 	}
 
-	check := "upgrade of connector " + command.EscapeControls(name)
-	warn := func(found, do string) {
-		list = append(list, Finding{Check: check, State: stateWarning, Found: command.EscapeControls(found), Do: do})
-	}
-
-	_, isRecorded := e.Recorded(name)
-	contradicts := !isRecorded && b == connect.Behaviour02 && release.supported > behaviour.LevelOf02
-	subjects := append(behaviour.Ambiguities(plugin, config), e.Disregarded(stored.WithBehaviour(connect.Behaviour02)).Reshaping...)
-	if len(subjects) > 0 && (b == connect.Unversioned || contradicts) {
-		warn("it is unknown whether 0.2 or 0.3 has run it, which differ in "+strings.Join(subjects, "; "),
-			"a worker in the server goes by the brokers' release, if the connector has run; otherwise add "+connect.BehaviourProperty+
-				"=0.2 or 0.3 to the connector; both releases accept the property")
-	}
-	if e.IsUpgraded(name) {
-		return list
-	}
-
-	for _, change := range behaviour.Changes(plugin, config) {
-		warn(change, readUpgradeGuide)
-	}
-	if list != nil {
-		return list
-	}
-
-	found := "no change is known; version of behaviour: " + behaviour.Label(b)
-	if names := e.Disregarded(config).Names(); len(names) > 0 {
-		found += "; still without effect: " + strings.Join(names, ", ")
-	}
-	return []Finding{{Check: check, State: stateOK, Found: found}}
+	return slices.DeleteFunc(configs.Load().Names(), func(name string) bool {
+		return behaviour.Of(configs.Load(), statuses.Load(), name) != connect.Behaviour02
+	}), nil
 }

@@ -11,8 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
-	"gregor/connect"
-	"gregor/internal/cli/command"
 )
 
 func TestDoctorNamesWhatAnUpgradeChanges(t *testing.T) {
@@ -26,13 +24,13 @@ func TestDoctorNamesWhatAnUpgradeChanges(t *testing.T) {
 	}
 	defer cl.Close()
 
-	const mysql = `"sql-sink","connection.url":"jdbc:mysql://db/d?useSSL=true&password=canary"`
+	const sink = `"sql-sink","connection.password":"canary"`
 	for name, c := range map[string][2]string{
-		"old":      {`"s","value.converter":"AvroConverter","value.converter.proxy.host":"p"`, `"dev"`},
-		"tls":      {mysql, `"0.2.0"`},
-		"lost":     {mysql, `"0.4.0","behaviour":"unknown"`},
-		"upgraded": {mysql, `"0.4.0","behaviour":"0.3"`},
-		"java":     {mysql, `"10.8.0"`},
+		"named":    {sink + `,"gregor.behaviour":"0.2"`, `"0.10.0"`},
+		"recorded": {sink, `"0.10.0","behaviour":"0.2"`},
+		"lost":     {sink, `"0.10.0","behaviour":"unknown"`},
+		"upgraded": {sink + `,"gregor.behaviour":"0.3"`, `"0.10.0","behaviour":"0.2"`},
+		"java":     {sink, `"10.8.0"`},
 	} {
 		config := kgo.KeyStringRecord("connector-"+name, `{"properties":{"connector.class":`+c[0]+`}}`)
 		config.Topic = "connect-configs"
@@ -47,15 +45,12 @@ func TestDoctorNamesWhatAnUpgradeChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sink := func() connect.Sink { return nil }
-	plugins := []connect.Plugin{{Name: "s", Sink: sink}, {Name: "sql-sink", Sink: sink}}
-	got := fmt.Sprint(checkUpgrade(t.Context(), &command.Env{Plugins: func() []connect.Plugin { return plugins }}, cl, all))
+	got := fmt.Sprint(checkConnectUpgrade(t.Context(), cl, all))
 
 	for pattern, want := range map[string]bool{
-		`old ok [^}]*behaviour: 0.2; still without effect: value.converter.proxy.host`: true,
-		`tls warning useSSL=true no longer`:                                            true,
-		`lost warning it is unknown`:                                                   true,
-		`lost warning useSSL|upgraded|java|canary|a broker runs|runs on`:               false,
+		`named problem [^}]*upgrade.md`:    true,
+		`recorded problem [^}]*upgrade.md`: true,
+		`lost|upgraded|java|canary`:        false,
 	} {
 		if regexp.MustCompile(pattern).MatchString(got) != want {
 			t.Errorf("want a match of %s: %v, in %s", pattern, want, got)

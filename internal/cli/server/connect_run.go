@@ -173,7 +173,11 @@ func (r *connectorRun) run(ctx context.Context, path string) error {
 	defer rt.Close()
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
-	local, err := rt.StartLocal(properties, r.onStatus)
+	version, err := rt.BehaviourOfFile(ctx, properties)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	local, err := rt.StartLocal(properties, version, r.onStatus)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

@@ -30,6 +30,7 @@ func CSVSettings() []connect.Setting {
 		{Name: "csv.case.sensitive.field.names", Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "Whether a column must have the case of its field in value.schema."},
 		{Name: "csv.ignore.leading.whitespace", Group: group, Type: connect.SettingBoolean, Default: "true", Importance: "LOW", Doc: "Whether white space may precede an opening quote."},
 		{Name: "csv.keep.carriage.return", Group: group, Type: connect.SettingBoolean, Default: "false", Importance: "LOW", Doc: "Keep CR and CRLF inside quotes, instead of turning them into LF."},
+		{Name: "gregor.csv.strict.titles", Group: group, Type: connect.SettingBoolean, Default: "true", Importance: "LOW", Doc: "Refuse a file whose first line looks like a title, even if that line is as wide as the table."},
 		{Name: "gregor.csv.decimal.comma", Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "The floats and decimals of value.schema are written as 1,5. A point is then refused."},
 		remote.Refused("csv.strict.quotes", "it would drop all text outside quotes; leave it out, and such text is kept or reported", "false"),
 		remote.Refused("csv.ignore.quotations", "set csv.quote.char=0 to read quotes as text", "false"),
@@ -76,7 +77,7 @@ type csvOptions struct {
 	skipLines                   int
 	hasHeader, caseSensitive    bool
 	nullIfQuoted, nullIfNoQuote bool
-	refusesWideTitles           bool // An earlier release may be reading files that only seem to have one.
+	refusesWideTitles           bool
 }
 
 // CSV returns the format in which each row of a table is a struct.
@@ -94,7 +95,7 @@ func CSV(c connect.Config) (Format, error) {
 		schemas: s, skipLines: c.Int("csv.skip.lines"),
 		hasHeader: c.Bool("csv.first.row.as.header"), caseSensitive: c.Bool("csv.case.sensitive.field.names"),
 		nullIfQuoted: nulls == "BOTH" || nulls == "EMPTY_QUOTES", nullIfNoQuote: nulls == "BOTH" || nulls == "EMPTY_SEPARATORS",
-		refusesWideTitles: c.Behaviour() >= connect.Behaviour04,
+		refusesWideTitles: c.Bool("gregor.csv.strict.titles"),
 	}
 	l := newLimits(c, "csv.file.charset")
 	return func(text io.Reader) Reader {

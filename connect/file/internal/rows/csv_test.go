@@ -159,14 +159,13 @@ func TestTitlesFailAFileBeforeItsFirstRow(t *testing.T) {
 }
 
 func TestTitlesAsWideAsTheirTable(t *testing.T) {
-	const latest = "gregor.behaviour=0.4"
 	check(t, CSV, map[string]example{
-		"above a gap":   {latest, "Sales, March\n,\nid,name\n1,a\n", []string{"failed: …csv.skip.lines=2"}},
-		"labels":        {latest, "Account:,12\nOwner:,Ann\nid,name\n1,a\n", []string{"failed: …csv.skip.lines=2"}},
-		"above text":    {latest, "# Staff, North\n\nname,city\nAnn,Rome\n", []string{"failed: …csv.skip.lines=2"}},
-		"a short table": {latest, "Report\nMay\nNorth\nid,v\n1,a\n", []string{"failed: …csv.skip.lines=3"}},
-		"only one sign": {latest, "a,b\nx,y\nz,1\n", []string{`{"a":"x","b":"y"}`, `{"a":"z","b":"1"}`}},
-		"no number":     {latest, "a,b\n\nx,NA\nz,1\n", []string{`{"a":"x","b":"NA"}`, `{"a":"z","b":"1"}`}},
-		"under 0.3":     {"", "a,b\n\nx,y\nz,1\n", []string{`{"a":"x","b":"y"}`, `{"a":"z","b":"1"}`}},
+		"above a gap":   {"", "Sales, March\n,\nid,name\n1,a\n", []string{"failed: …csv.skip.lines=2"}},
+		"labels":        {"", "Account:,12\nOwner:,Ann\nid,name\n1,a\n", []string{"failed: …csv.skip.lines=2"}},
+		"above text":    {"", "# Staff, North\n\nname,city\nAnn,Rome\n", []string{"failed: …csv.skip.lines=2"}},
+		"a short table": {"", "Report\nMay\nNorth\nid,v\n1,a\n", []string{"failed: …csv.skip.lines=3"}},
+		"only one sign": {"", "a,b\nx,y\nz,1\n", []string{`{"a":"x","b":"y"}`, `{"a":"z","b":"1"}`}},
+		"no number":     {"", "a,b\n\nx,NA\nz,1\n", []string{`{"a":"x","b":"NA"}`, `{"a":"z","b":"1"}`}},
+		"not strict":    {"gregor.csv.strict.titles=false", "a,b\n\nx,y\nz,1\n", []string{`{"a":"x","b":"y"}`, `{"a":"z","b":"1"}`}},
 	})
 }

@@ -62,11 +62,11 @@ func TestTypesOfDebezium(t *testing.T) {
 	f.fails(f.records("k", structOf("n", variableScale(0).Schema, variableScale(math.MinInt32))), "digits")
 }
 
-func TestOnlyNewConnectorsConvertTypesOfDebezium(t *testing.T) {
+func TestOnlyOurNameConvertsTypesOfDebezium(t *testing.T) {
 	value := structOf("day", debeziumTime("Date", connect.KindInt32), int32(1))
-	f := newFixture(t, "connector.class="+pluginName, "errors.tolerance=all")
+	f := newFixture(t, "connector.class="+pluginName, "errors.tolerance=all", debeziumSetting+"=false")
 	f.write(f.records("stored", value))
-	f.restart("connector.class=ElasticsearchSinkConnector", connect.BehaviourProperty+"=0.4")
+	f.restart("connector.class=ElasticsearchSinkConnector", debeziumSetting+"=")
 	f.write(f.records("java", value))
 	f.expect(`stored={"day":1}`, `java={"day":1}`)
 

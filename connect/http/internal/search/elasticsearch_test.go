@@ -76,20 +76,20 @@ func TestATimestampOutsideATimeSeries(t *testing.T) {
 }
 
 func TestTheFailureStoreIsNoDelivery(t *testing.T) {
-	f := newFixture(t)
+	f := newFixture(t, failureStoreSetting+"=accept")
 	f.playStream(func() string { return "standard" }, func(query, _ string) string {
 		if !strings.Contains(query, "items.*.failure_store") {
 			return `{"status":201}`
 		}
 		return `{"status":201,"failure_store":"used"}`
 	})
-	f.write(f.records(nil, `{}`)) // A stored connector goes on.
+	f.write(f.records(nil, `{}`))
 
 	f.restart("errors.tolerance=all")
 	f.write(f.records(nil, `{}`))
 	f.expectRejected(1)
 
-	f.restart("errors.tolerance=none", connect.BehaviourProperty+"=0.4")
+	f.restart("errors.tolerance=none", failureStoreSetting+"=malformed")
 	f.fails(f.records(nil, `{}`), "s::failures")
 	f.expectCount("failure_store_documents", 3)
 }

@@ -21,11 +21,12 @@ const (
 	javaPackage = "io.confluent.connect.elasticsearch."
 	tlsPrefix   = "elastic.https."
 
-	apiKeySetting   = "gregor.api.key"
-	debeziumSetting = "gregor.debezium.types"
-	versionsSetting = "gregor.external.versions"
-	usageSetting    = "external.resource.usage"
-	resourceSetting = "topic.to.external.resource.mapping"
+	apiKeySetting       = "gregor.api.key"
+	debeziumSetting     = "gregor.debezium.types"
+	failureStoreSetting = "gregor.failure.store"
+	versionsSetting     = "gregor.external.versions"
+	usageSetting        = "external.resource.usage"
+	resourceSetting     = "topic.to.external.resource.mapping"
 )
 
 // Plugin returns the plugin elasticsearch-sink.
@@ -46,7 +47,7 @@ func Plugin() connect.Plugin {
 
 // hasOwnDefaults is false under Confluent's class, whose connector may have written to the same index before.
 func hasOwnDefaults(c connect.Config) bool {
-	return c.Behaviour() >= connect.Behaviour04 && c.String("connector.class") == pluginName
+	return c.String("connector.class") == pluginName
 }
 
 func defaults(c connect.Config) connect.Config {
@@ -98,7 +99,8 @@ func documentSettings() []connect.Setting {
 		{Name: "external.version.header", Group: group, Doc: "A header whose number is the version, instead of the offset."},
 		{Name: "schema.ignore", Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "Leave the mapping to the server, instead of deriving it from the records' schemas."},
 		{Name: "topic.schema.ignore", Group: group, Type: connect.SettingList, Doc: "Topics for which schema.ignore is true."},
-		{Name: debeziumSetting, Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "Write Debezium's dates and times as ISO 8601, and its decimals of variable scale as numbers. The default is true under the name elasticsearch-sink from gregor.behaviour=0.4 on."},
+		{Name: debeziumSetting, Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "Write Debezium's dates and times as ISO 8601, and its decimals of variable scale as numbers. The default is true under the name elasticsearch-sink."},
+		{Name: failureStoreSetting, Group: group, Default: "malformed", OneOf: []string{"malformed", "accept"}, Importance: "LOW", Doc: "What a document in a failure store counts as. With accept it never fails the task."},
 		{Name: "compact.map.entries", Group: group, Type: connect.SettingBoolean, Default: "true", Doc: "Write a schema's maps with string keys as objects, instead of as lists of key and value."},
 		{Name: "behavior.on.null.values", Group: group, Default: "FAIL", OneOf: []string{"IGNORE", "DELETE", "FAIL"}, Doc: "What a tombstone does: nothing, delete its document, or count as a bad record."},
 		{Name: "behavior.on.malformed.documents", Group: group, Default: "FAIL", OneOf: []string{"IGNORE", "WARN", "FAIL"}, Doc: "Whether a document that the server cannot index is skipped, skipped and logged, or a bad record."},

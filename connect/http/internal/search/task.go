@@ -257,11 +257,11 @@ func (s *sinkTask) finish(r *connect.Record) {
 	s.retries = 0
 }
 
-// noteDiverted deals with a document in the failure store. It does not fail a connector of an earlier behaviour, which went on.
+// noteDiverted deals with a document in the failure store.
 func (s *sinkTask) noteDiverted(a action) error {
 	s.Task.Count("failure_store_documents", 1)
 	cause := malformedError{fmt.Errorf("the document was not indexed, but put into the failure store; search %s::failures for the cause", a.index)}
-	if s.skips(cause) || s.config.Behaviour() >= connect.Behaviour04 {
+	if s.skips(cause) || s.config.String(failureStoreSetting) != "accept" {
 		return s.drop(a.record, cause)
 	}
 

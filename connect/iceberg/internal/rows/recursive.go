@@ -13,8 +13,8 @@ import (
 	"gregor/internal/service/connect/convert/values"
 )
 
-// Up to release 0.5, the converters dropped the whole schema of a record with a recursive field. The
-// tables of that time therefore have inferred columns, such as a double for a decimal. This file keeps
+// An existing table may have been created from records with a recursive field, without their schema.
+// Such a table has inferred columns, such as a double for a decimal. This file keeps
 // writing such records to those columns. A value that its column would change, such as the largest
 // uint64 in a long, goes to OverflowColumn.
 

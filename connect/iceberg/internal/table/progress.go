@@ -163,7 +163,7 @@ func (w *Writer) LogStart(partition int32) (_ int64, known bool) {
 // NoteGap says that the table may differ from its source permanently. The commit that moves the offsets past the gap stores that.
 func (w *Writer) NoteGap() { w.hasNewGap = true }
 
-// HasGap reports whether any Writer has noted a gap. Release 0.5 noted none, but its tables show if they began behind missing records.
+// HasGap reports whether any Writer has noted a gap. A keyed table that began behind missing records has one without a note.
 func (w *Writer) HasGap() bool {
 	return w.hasNewGap || w.progress.hasGap || (w.isKeyed() && len(w.progress.logStarts) > 0)
 }

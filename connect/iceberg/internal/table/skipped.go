@@ -14,7 +14,7 @@ func (w *Writer) NoteSkipped() {
 	}
 }
 
-// HasSkipped reports whether any Writer has left out a bad record. Release 0.5 did not note that.
+// HasSkipped reports whether any Writer has left out a bad record. A table of layout 1 may lack that note.
 func (w *Writer) HasSkipped() bool {
 	return w.hasNewSkip || (w.table != nil && w.table.Metadata.Properties[skippedProperty] == "true")
 }

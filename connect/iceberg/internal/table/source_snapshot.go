@@ -5,7 +5,7 @@ package table
 const sourceSnapshotProperty = "gregor.source-snapshot"
 
 // SourceSnapshot says whether a table of change events is known to have all rows of its source.
-// It is empty for tables of other records and for those of release 0.5, unless such a table may have a gap that it does not show.
+// It is empty for tables of other records, and can be for those of layout 1, unless such a table may have a gap that it does not show.
 type SourceSnapshot string
 
 // The topic shows no snapshot, the start of one that is under way, or a whole one.

@@ -12,8 +12,8 @@ import (
 
 // LatestVersion is the newest layout of a table's columns. See docs/formats/versions.md.
 //
-// From version 2 on, the number is a part of keyProperty. Release 0.5 ignores properties that it
-// does not know, but it stops at a table in which keyProperty differs from its own.
+// From version 2 on, the number is a part of keyProperty, because every writer stops at a table in
+// which that property differs from its own.
 const LatestVersion = 2
 
 func versionOf(m *metadata.Metadata) int {
@@ -31,7 +31,7 @@ func (w *Writer) keyText(version int) string {
 		return columns
 	}
 
-	// The note is for the message of release 0.5, which quotes the property.
+	// The note must stay as it is, because the whole text is compared with the stored property.
 	return fmt.Sprintf(`{"layout":%d,"columns":%s,"note":"needs a worker newer than 0.5"}`, version, columns)
 }
 

@@ -16,7 +16,6 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/service/connect/convert"
-	"gregor/internal/service/connect/convert/avrodata"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -24,10 +23,8 @@ const avroBlockBytes = 256 << 10
 
 // AvroOptions configures the Avro format.
 type AvroOptions struct {
-	Codec      string // null, deflate, snappy or zstandard
-	Precision  int    // of decimals that declare none; 0 leaves them to the converter, which says 64 and checks nothing
-	KeepCase   bool   // see ParquetOptions
-	PlainLongs bool   // times that Connect lacks, such as timestamp-micros, lose their logical type
+	Codec     string // null, deflate, snappy or zstandard
+	Precision int    // of decimals that declare none; 0 leaves them to the converter, which says 64 and checks nothing
 }
 
 // Avro returns the format of Avro's object container files.
@@ -35,7 +32,6 @@ func Avro(o AvroOptions) Format { return &tableFormat{container: avroFile{o}} }
 
 type avroFile struct{ AvroOptions }
 
-func (a avroFile) keepsCase() bool { return a.KeepCase }
 func (avroFile) Extension() string { return ".avro" }
 
 func (a avroFile) prepare(s *connect.Schema) (func(any) error, error) {
@@ -61,9 +57,6 @@ func (a avroFile) describe(s *connect.Schema) (string, error) {
 	declared, err := withPrecision(s, a.Precision)
 	if err != nil {
 		return "", err
-	}
-	if a.PlainLongs {
-		avrodata.RemoveTimeUnits(declared)
 	}
 	return convert.AvroSchema(declared)
 }

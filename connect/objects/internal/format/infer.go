@@ -257,9 +257,7 @@ func (s *shape) makeSchema(name string, file container) *connect.Schema {
 			})
 			s.leaves += s.fields[key].leaves
 		}
-		if !file.keepsCase() {
-			schema.Fields = distinctIgnoringCase(schema.Fields)
-		}
+		schema.Fields = distinctIgnoringCase(schema.Fields)
 	}
 	schema.Optional, s.schema = true, schema
 	return schema

@@ -20,7 +20,6 @@ type ParquetOptions struct {
 	Codec         string // none, snappy, gzip, brotli, lz4 or zstd
 	RowGroupBytes int
 	TimeType      bool // Connect's Time gets the type TIME, for which Spark refuses the whole file, and is not a plain integer
-	KeepCase      bool // names that differ only in case are not made distinct
 }
 
 // Parquet returns the Parquet format.
@@ -39,7 +38,6 @@ type parquetFile struct {
 }
 
 func (p parquetFile) Extension() string         { return p.infix + ".parquet" }
-func (p parquetFile) keepsCase() bool           { return p.KeepCase }
 func (parquetFile) fieldName(key string) string { return cmp.Or(key, "_") }
 
 func (p parquetFile) prepare(s *connect.Schema) (func(any) error, error) {

@@ -117,11 +117,7 @@ func (c *column) newNode(o ParquetOptions) (parquet.Node, error) {
 		return parquet.Map(c.children[0].node, c.children[1].node), nil
 	}
 	group := orderedGroup{Group: parquet.Group{}}
-	fields := c.schema.Fields
-	if !o.KeepCase {
-		fields = distinctIgnoringCase(fields)
-	}
-	for i, f := range fields {
+	for i, f := range distinctIgnoringCase(c.schema.Fields) {
 		group.Group[f.Name] = c.children[i].node
 		group.fields = append(group.fields, parquet.Group{f.Name: c.children[i].node}.Fields()...)
 	}

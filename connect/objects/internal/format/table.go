@@ -22,7 +22,6 @@ type container interface {
 	// prepare refuses a schema that the format cannot hold. check, if not nil, refuses values.
 	prepare(s *connect.Schema) (check func(any) error, _ error)
 	fieldName(key string) string
-	keepsCase() bool
 	write(w io.Writer, s *connect.Schema, hasNaN bool, rows rows) error
 }
 

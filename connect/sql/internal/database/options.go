@@ -11,22 +11,17 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"gregor/connect"
 )
 
 // readOptions checks the options that mean something here. Those that only tune a Java driver are passed over.
 func (s *Server) readOptions() error {
 	for _, name := range []string{"socketFactory", "authenticationPluginClassName", "credentialType", "localSocket"} {
-		if s.options[strings.ToLower(name)] != "" && s.behaviour != connect.Behaviour02 {
+		if s.options[strings.ToLower(name)] != "" {
 			return fmt.Errorf("has the option %s, which needs a Java driver; give a host and a password, or use a Java worker", name)
 		}
 	}
 	if _, err := s.tlsMode(); err != nil {
 		return err
-	}
-	if s.disablesRequestedTLS() && s.behaviour >= connect.Behaviour04 {
-		return errors.New("has useSSL=true and an option that disables TLS; remove one of them")
 	}
 	if _, err := s.zeroDates(); err != nil {
 		return err
@@ -137,7 +132,7 @@ func (s Server) legacyTLSMode() string {
 		return "require"
 	case s.isTrue("disablesslhostnameverification"):
 		return "verify-ca"
-	case !s.isMySQLDriver, bare, s.behaviour == connect.Behaviour02:
+	case !s.isMySQLDriver, bare:
 		return "verify-full"
 	case verifies, s.mysqlTrustStore() != "": // Connector/J would not use the trust store, but whoever names one expects it.
 		return "verify-ca"
@@ -151,7 +146,6 @@ func (s Server) disablesRequestedTLS() bool {
 }
 
 // hasWeakLegacyTLS reports whether the older options of Connector/J ask for TLS and get less than their names suggest.
-// Release 0.2 verified the server's identity for them.
 func (s Server) hasWeakLegacyTLS() bool {
 	asks := s.isTrue("usessl") || s.isTrue("requiressl") || s.isTrue("verifyservercertificate")
 	waives := s.isFalse("verifyservercertificate") || s.isTrue("trustservercertificate")

@@ -16,6 +16,8 @@ import (
 	"gregor/connect/internal/remote"
 )
 
+const strictSSL = "gregor.strict.ssl"
+
 // Settings defines the properties that the source and the sink share.
 func Settings() []connect.Setting {
 	const group = "Connection"
@@ -26,6 +28,7 @@ func Settings() []connect.Setting {
 		{Name: "db.timezone", Group: group, Default: "UTC", Check: checkZone, Doc: "Time zone of timestamps that have none: a name, or an offset such as +05:30."},
 		{Name: "date.calendar.system", Group: group, Default: "PROLEPTIC_GREGORIAN", OneOf: []string{"PROLEPTIC_GREGORIAN", "LEGACY"}, Doc: "With LEGACY, dates before 15 October 1582 are Julian."},
 		{Name: "gregor.query.timeout.ms", Group: group, Type: connect.SettingLong, Check: connect.AtLeast(1), Doc: "How long to wait for an answer or the next row. Default: the URL's socketTimeout, or 10 minutes in a source and half of gregor.task.timeout.ms in a sink."},
+		{Name: strictSSL, Group: group, Type: connect.SettingBoolean, Default: "true", Importance: "LOW", Doc: "Refuse a URL that has useSSL=true and also disables TLS. With false, the connector warns and uses no TLS."},
 		{Name: "jdbc.credentials.provider.class", Group: group, Importance: "LOW", Check: checkProvider, Doc: "Only the default provider is accepted."},
 	}, remote.Ignored("connection.attempts", "connection.backoff.ms", "dialect.name"), []connect.Setting{
 		{Name: "connection.*", Group: group, Importance: "LOW", Doc: "An option of the URL, such as connection.sslmode."},
@@ -50,9 +53,12 @@ func Configure(ctx context.Context, c connect.Config) (Server, error) {
 	for _, own := range []string{"url", "user", "password"} {
 		delete(options, own)
 	}
-	s, err := ParseURL(c.String("connection.url"), options.WithBehaviour(c.Behaviour()))
+	s, err := ParseURL(c.String("connection.url"), options)
 	if err != nil {
 		return s, connect.InvalidSetting("connection.url", "%v", err)
+	}
+	if s.disablesRequestedTLS() && c.Bool(strictSSL) {
+		return s, connect.InvalidSetting("connection.url", "has useSSL=true and an option that disables TLS; remove one of them")
 	}
 	s.User = cmp.Or(c.String("connection.user"), s.User)
 	s.Password = cmp.Or(c.String("connection.password"), s.Password)

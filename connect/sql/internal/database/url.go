@@ -23,7 +23,6 @@ type Server struct {
 	Access         connect.Access
 	Timeout        time.Duration // It limits the wait for an answer.
 
-	behaviour      connect.Behaviour
 	isPostgres     bool
 	isMySQLDriver  bool // It is set for jdbc:mysql, whose options differ from those of jdbc:mariadb.
 	hosts          []host
@@ -36,7 +35,7 @@ type Server struct {
 
 type host struct{ name, port string }
 
-// ParseURL reads a JDBC URL and further options for the driver, with the version of behaviour.
+// ParseURL reads a JDBC URL and further options for the driver.
 // Its errors do not repeat the URL, which may have a password.
 func ParseURL(text string, properties connect.Config) (s Server, err error) {
 	scheme, rest, _ := strings.Cut(strings.TrimPrefix(text, "jdbc:"), "://")
@@ -60,8 +59,7 @@ func ParseURL(text string, properties connect.Config) (s Server, err error) {
 	for name := range options {
 		s.options[strings.ToLower(name)] = options.Get(name)
 	}
-	s.behaviour = properties.Behaviour()
-	for name := range properties.WithBehaviour(connect.Unversioned) {
+	for name := range properties {
 		if _, inURL := s.options[strings.ToLower(name)]; !inURL {
 			s.options[strings.ToLower(name)] = properties.String(name)
 		}

@@ -9,9 +9,9 @@ import (
 
 const replaceNull = "replace.null.with.default"
 
-// nullDefaults makes a new connector keep null in keys too, unless it has the name of the Java class, which does not.
+// nullDefaults makes the connector keep null in keys too, unless it has the name of the Java class, which does not.
 func nullDefaults(c connect.Config) connect.Config {
-	if c.Behaviour() >= connect.Behaviour04 && c.String("connector.class") == pluginName {
+	if c.String("connector.class") == pluginName {
 		return connect.KeepNull()
 	}
 	return nil

@@ -67,18 +67,13 @@ func TestASchemaNamesOnlyBuiltInTypes(t *testing.T) {
 	}
 }
 
-func TestBehaviourDecidesOnColumnsAndNotOnNull(t *testing.T) {
+func TestADateOfDebeziumGetsItsColumnAndKeepsNull(t *testing.T) {
 	days := &connect.Schema{Kind: connect.KindInt32, Name: "io.debezium.time.Date", Optional: true, Default: int32(5)}
 	schema := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "d", Schema: days}}}
-	for settings, want := range map[string]string{
-		"connector.class=sql-sink gregor.behaviour=0.2":          "INT",
-		"connector.class=sql-sink":                               "DATE",
-		"connector.class=JdbcSinkConnector gregor.behaviour=0.4": "DATE",
-		"connector.class=sql-sink gregor.behaviour=0.4":          "DATE",
-	} {
+	for _, settings := range []string{"connector.class=sql-sink", "connector.class=JdbcSinkConnector"} {
 		f := open(t, settings+" auto.create=true")
 		err := f.task.Write(t.Context(), records(nil, connect.NewStruct(schema)))
-		log := fmt.Sprintf("[CREATE TABLE IF NOT EXISTS t (d %s) START TRANSACTION INSERT INTO t (d) VALUES ($1) [NULL] COMMIT]", want)
+		const log = "[CREATE TABLE IF NOT EXISTS t (d DATE) START TRANSACTION INSERT INTO t (d) VALUES ($1) [NULL] COMMIT]"
 		if got := fmt.Sprint(f.log); got != log {
 			t.Errorf("%s: %s (%v), want %s", settings, got, err, log)
 		}

@@ -2,8 +2,8 @@
 
 package sink
 
-// Up to release 0.5, records of recursive schemas had no schema, and a uint64 had a signed column.
-// This file keeps the tables that were created then working.
+// An existing table may have been created without the schema of a recursive record, or with a signed
+// column for a uint64. This file keeps such tables working.
 
 import (
 	"gregor/connect"

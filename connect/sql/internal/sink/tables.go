@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/connect"
 	"gregor/connect/internal/remote"
 	"gregor/connect/sql/internal/database"
 )
@@ -113,7 +112,7 @@ func (t *task) definitions(c *change, missing []field, later []change) (ddl []da
 	var columns []database.Column
 	var keys []string
 	for _, f := range missing {
-		column := columnFor(t.asKnown(f))
+		column := columnFor(f)
 		column.Name = t.mapping.fold(f.name)
 		if err := t.dialect.CheckName(column.Name); err != nil {
 			return nil, err
@@ -130,16 +129,6 @@ func (t *task) definitions(c *change, missing []field, later []change) (ddl []da
 		return []database.Statement{{SQL: t.dialect.CreateTable(c.table, columns, keys)}}, nil
 	}
 	return ddl, nil
-}
-
-// asKnown hides Debezium's logical types from a connector of 0.2, which goes on creating columns for their plain values.
-func (t *task) asKnown(f field) field {
-	isDebeziums := strings.HasPrefix(nameOf(f.Schema), "io.debezium.") && !slices.Contains(t.mapping.timestampFields, f.name)
-	if isDebeziums && t.config.Behaviour() == connect.Behaviour02 {
-		f.Schema = new(*f.Schema)
-		f.Schema.Name = ""
-	}
-	return f
 }
 
 // hasFloat looks ahead, since JSON writes the price 10.00 as 10.

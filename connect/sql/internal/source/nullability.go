@@ -23,8 +23,8 @@ type history interface {
 	LastSchemas(ctx context.Context, topic string) (key, value *connect.Schema, err error)
 }
 
-// resumeNullability keeps what the earlier records of a query have, because the schema is part of a key's bytes. Java's
-// connector and 0.3 have required fields. 0.2 had optional ones under both names, and did not record that.
+// resumeNullability keeps what the earlier records of a query have, because the schema is part of a key's bytes. An offset
+// need not say which form they have. Java's connector writes required fields.
 func (t *table) resumeNullability(ctx context.Context) (err error) {
 	t.nullability = settledNullability(t.task.config, t.offset)
 	if t.nullability != "" {
@@ -36,15 +36,10 @@ func (t *table) resumeNullability(ctx context.Context) (err error) {
 		return err
 	}
 
-	b := t.task.config.Behaviour()
-	isGuess := len(t.offset) > 0 && b != connect.Behaviour02
 	t.nullability = nullsDeclared
-	if b == connect.Behaviour02 || (isGuess && b == connect.Unversioned) {
-		t.nullability = nullsOptional
-	}
-	if isGuess {
-		t.task.warnOnce("the topic does not show whether NOT NULL columns were required fields; if its records have schemas, set "+
-			nullabilitySetting+" to optional after Gregor 0.2, or to declared after Java's connector", "chosen", t.nullability)
+	if len(t.offset) > 0 {
+		t.task.warnOnce("the topic does not show whether NOT NULL columns were required fields; if its records have optional ones, set "+
+			nullabilitySetting+"="+nullsOptional, "chosen", t.nullability)
 	}
 	return nil
 }
@@ -59,8 +54,6 @@ func settledNullability(c connect.Config, offset map[string]any) string {
 		return recorded
 	case c.String("connector.class") == pluginName, offset["gregor.highest"] != nil:
 		return nullsOptional
-	case c.Behaviour() >= connect.Behaviour04 && len(offset) == 0:
-		return nullsDeclared
 	}
 	return ""
 }

@@ -27,28 +27,24 @@ func TestQueryContinuesTheSchemaOfItsTopic(t *testing.T) {
 	unmarked := map[string]any{"incrementing": int64(0)}
 
 	for name, c := range map[string]struct {
-		behaviour    string
 		offset       map[string]any
 		key, value   *connect.Schema
 		wantOptional bool
 	}{
-		"optional value":       {value: row("id", optional), wantOptional: true},
-		"optional key":         {key: row("id", optional), wantOptional: true},
-		"extracted key":        {key: optional, wantOptional: true},
-		"Java's records":       {offset: unmarked, value: row("id", required)},
-		"unrelated field":      {value: row("other", optional)},
-		"no trace":             {},
-		"only an offset":       {offset: unmarked, wantOptional: true},
-		"0.2 without a trace":  {behaviour: "0.2", wantOptional: true},
-		"0.2, then run by 0.3": {behaviour: "0.2", value: row("id", required)},
-		"new":                  {behaviour: "0.4", value: row("id", optional)},
-		"created again":        {behaviour: "0.4", offset: unmarked, value: row("id", optional), wantOptional: true},
+		"optional value":  {value: row("id", optional), wantOptional: true},
+		"optional key":    {key: row("id", optional), wantOptional: true},
+		"extracted key":   {key: optional, wantOptional: true},
+		"Java's records":  {offset: unmarked, value: row("id", required)},
+		"unrelated field": {value: row("other", optional)},
+		"no trace":        {},
+		"only an offset":  {offset: unmarked},
+		"created again":   {offset: unmarked, value: row("id", optional), wantOptional: true},
 	} {
 		withDatabase(t, func(f *fixture) {
 			f.setRows(1)
 			f.runtime.Commit(connect.Record{Position: &connect.Position{Partition: map[string]any{"query": "query"}, Offset: c.offset}})
 			config, err := configure("connector.class=JdbcSourceConnector query=SELECT~1 topic.prefix=t mode=incrementing " +
-				"incrementing.column.name=id gregor.behaviour=" + c.behaviour)
+				"incrementing.column.name=id")
 			if err != nil {
 				f.Fatal(err)
 			}

@@ -378,7 +378,7 @@ func TestQueryKeepsTheNullabilityOfItsOffset(t *testing.T) {
 			for _, step := range []struct{ id, lateMillis int }{{4, 0}, {6, 1000}, {7, 0}} {
 				f.setRows(step.id)
 				f.start("connector.class=JdbcSourceConnector query=SELECT~1 topic.prefix=t mode=incrementing incrementing.column.name=id " +
-					fmt.Sprint("gregor.behaviour=0.3 gregor.late.commit.ms=", step.lateMillis))
+					fmt.Sprint("gregor.late.commit.ms=", step.lateMillis))
 				records, err := f.task.Read(f.T.Context())
 				if err != nil {
 					f.Fatal(err)

@@ -51,7 +51,6 @@ type methods interface {
 	Mount(path string, h http.Handler)
 	Image() *meta.Image
 	HasTopic(name string) bool
-	EarlierLevel() int16
 
 	Sign(purpose string, data []byte) string
 	Verify(ctx context.Context, purpose, token string) ([]byte, error)

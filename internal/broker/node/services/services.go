@@ -84,7 +84,6 @@ type Services struct {
 	schemaChecks
 	descriptions
 	linkSources
-	earlierRelease
 	release string // "": the broker is embedded in another program
 	openS3  OpenS3
 	urls    sync.Map // of the services, by name

@@ -4,7 +4,6 @@ package behaviour
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -29,14 +28,13 @@ func avroConverter() connect.Plugin {
 }
 
 func TestPropertiesThatEachVersionDisregards(t *testing.T) {
-	versions := []connect.Behaviour{connect.Behaviour02, connect.Unversioned, connect.Behaviour03, connect.Behaviour04}
+	versions := []connect.Behaviour{connect.Unversioned, connect.Behaviour03, connect.Behaviour04}
 	for settings, want := range map[string]string{
-		"proxy.host=p schema.registry.proxy.host=p": "dropped dropped refused refused",
-		"generalized.sum.type.support=true":         "dropped dropped kept kept",
-		"use.schema.guid=a":                         "dropped refused refused refused",
-		"allow.optional.map.keys=true":              "dropped kept kept kept",
-		"basic.auth.credentials.source=URL":         "kept kept kept kept",
-		"rule.executors=encrypt":                    "refused refused refused refused",
+		"proxy.host=p schema.registry.proxy.host=p": "dropped dropped refused",
+		"generalized.sum.type.support=true":         "dropped dropped kept",
+		"use.schema.guid=a":                         "refused refused refused",
+		"basic.auth.credentials.source=URL":         "kept kept kept",
+		"rule.executors=encrypt":                    "refused refused refused",
 	} {
 		var got []string
 		for _, b := range versions {
@@ -45,7 +43,7 @@ func TestPropertiesThatEachVersionDisregards(t *testing.T) {
 			switch {
 			case err != nil:
 				got = append(got, "refused")
-			case len(without.Names()) > 0:
+			case len(without) > 0:
 				got = append(got, "dropped")
 			default:
 				got = append(got, "kept")
@@ -57,77 +55,33 @@ func TestPropertiesThatEachVersionDisregards(t *testing.T) {
 	}
 }
 
-func TestDefaultsOf02(t *testing.T) {
-	for _, c := range [][4]string{
-		{"s3-sink", "gregor.behaviour=0.2", "gregor.parquet.time", "time"},
-		{"s3-sink", "gregor.behaviour=0.2 gregor.parquet.time=millis", "gregor.parquet.time", "millis"},
-		{"s3-sink", "", "gregor.parquet.time", ""},
-		{"rabbitmq-sink", "gregor.behaviour=0.2", "gregor.unroutable", "reject"},
-	} {
-		if got, _ := Adapt(connect.Plugin{Name: c[0]}, properties(c[1])); got[c[2]] != c[3] {
-			t.Errorf("%s with %q: %s=%s, want %q", c[0], c[1], c[2], got[c[2]], c[3])
-		}
-	}
-}
-
-func TestEvidenceDecides(t *testing.T) {
-	for name, c := range map[string]struct {
-		config, neighbour, stored, carried string
-		versions                           []string
-		level, supported                   int16
-		custom                             bool
-		want                               string
-	}{
-		"no status":          {level: 4, want: Unknown},
-		"0.2 from source":    {versions: []string{"dev"}, level: 4, want: "0.2"},
-		"archive of 0.2":     {versions: []string{"0.2.0"}, level: 2, want: "0.2"},
-		"0.3":                {versions: []string{"0.2.0"}, level: 4, want: "0.3"},
-		"0.3, not finalized": {versions: []string{"0.2.0"}, level: 2, supported: 4, want: "0.3"},
-		"0.4 has registered": {versions: []string{"0.2.0"}, level: 2, supported: 5, want: "0.2"},
-		"0.3 after 0.2":      {versions: []string{"dev", "0.2.0"}, level: 2, want: "0.3"},
-		"beside a new class": {versions: []string{"0.2.0"}, level: 2, neighbour: "connector.class=csv-source", want: "0.3"},
-		"brokers of Kafka":   {versions: []string{"0.2.0"}, want: Unknown},
-		"own program":        {versions: []string{"dev"}, custom: true, want: Unknown},
-		"an owner":           {config: "gregor.owner={}", want: "0.3"},
-		"Java":               {versions: []string{"10.8.0"}, config: "use.schema.guid=a", want: "0.3"},
-		"failed under 0.3":   {versions: []string{"0.2.0"}, level: 4, config: "use.schema.guid=a", want: "0.2"},
-		"second start":       {versions: []string{"0.4.0"}, level: 4, carried: "0.2", want: "0.2"},
-		"saved":              {versions: []string{"dev"}, stored: "0.4", want: "0.4"},
-		"the owner's choice": {config: "gregor.behaviour=0.3", stored: "0.2", want: "0.3"},
-	} {
-		statuses := store.NewStatuses(slog.New(slog.DiscardHandler))
-		for _, version := range c.versions {
-			s := store.Status{State: store.Running, Version: version, Behaviour: c.carried}
-			statuses.Apply([]store.Record{s.Record(plan.ConnectorJob("c"))})
-		}
-		e := Evidence{Statuses: statuses.Load(), Level: c.level, Supported: c.supported, CustomProgram: c.custom}
-		e.Configs.Connectors = map[string]store.Connector{
-			"c": {Config: properties(c.config), Behaviour: c.stored}, "d": {Config: properties(c.neighbour)},
-		}
-		e.Disregarded = func(c connect.Config) Disregarded {
-			_, without := Adapt(avroConverter(), c)
-			return without
-		}
-
-		if got := Label(e.Of("c")); got != c.want || (e.IsUpgraded("c") && c.carried+c.stored == "") {
-			t.Errorf("%s: %s, upgraded: %v; want %s", name, got, e.IsUpgraded("c"), c.want)
-		}
-	}
-}
-
-func TestChanges(t *testing.T) {
+func TestKeptSettingsAreOnlyDefaults(t *testing.T) {
 	for _, c := range [][3]string{
-		{"sql-source", "gregor.behaviour=0.3 connection.url=jdbc:mysql://a?useSSL=true", "without TLS] [the check of"},
-		{"sql-source", "gregor.behaviour=0.3 mode=timestamp", "[] []"},
-		{"sql-source", "gregor.behaviour=0.2 mode=timestamp", "late rows"},
-		{"rabbitmq-sink", "gregor.behaviour=0.2 rabbitmq.topic.queue.map={}", "takes effect] [messages"},
-		{"file-sink", "gregor.behaviour=0.2 value.converter.rule.executors=e", "not encrypted"},
-		{"file-sink", "gregor.behaviour=0.2 file=${file:a:b}", "the server itself"},
-		{"file-sink", "gregor.behaviour=0.2", "[] []"},
+		{"csv-source", "", "map[gregor.csv.strict.titles:false]"},
+		{"csv-source", "gregor.csv.strict.titles=true", "map[gregor.csv.strict.titles:true]"},
+		{"csv-source", "gregor.behaviour=0.4", "map[gregor.behaviour:0.4]"},
+		{"mirror-checkpoint", "groups.blacklist= topics.blacklist=a", "map[topics.blacklist:a]"},
 	} {
-		p := connect.Plugin{Name: c[0]}
-		if got := fmt.Sprint(Changes(p, properties(c[1])), Ambiguities(p, properties(c[1]))); !strings.Contains(got, c[2]) {
-			t.Errorf("%s with %s: %s, want %q", c[0], c[1], got, c[2])
+		if got, _ := Adapt(connect.Plugin{Name: c[0]}, properties(c[1])); fmt.Sprint(got) != c[2] {
+			t.Errorf("%s with %q: %v, want %s", c[0], c[1], got, c[2])
+		}
+	}
+}
+
+func TestTheFirstRecordedVersionCounts(t *testing.T) {
+	for name, c := range map[string]struct{ config, record, taskStatus, want string }{
+		"from Java":          {want: "0.3"},
+		"only in a status":   {taskStatus: "0.2", want: "0.2"},
+		"unknown":            {taskStatus: Unknown, want: Unknown},
+		"saved":              {record: "0.4", taskStatus: "0.2", want: "0.4"},
+		"the owner's choice": {config: "gregor.behaviour=0.3", record: "0.2", want: "0.3"},
+	} {
+		statuses := store.StatusSnapshot{Jobs: map[plan.Job]store.Status{{Connector: "c", Task: 0}: {Behaviour: c.taskStatus}}}
+		configs := store.Snapshot{Connectors: map[string]store.Connector{
+			"c": {Config: properties(c.config), Behaviour: c.record, Tasks: make([]map[string]string, 1)},
+		}}
+		if got := Label(Of(configs, statuses, "c")); got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}
 }

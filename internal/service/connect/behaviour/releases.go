@@ -7,8 +7,8 @@ import (
 	"gregor/internal/base/release"
 )
 
-// Releases returns the values that a user can give gregor.behaviour: each release from the first
-// one with connectors up to the running one.
+// Releases returns the values that gregor.behaviour can have, up to the running release. It includes
+// 0.2, so that only the message of Check refuses that version.
 func Releases() (names []string) {
 	for minor := connect.Behaviour02; int(minor) <= release.Minor(); minor++ {
 		names = append(names, minor.String())
@@ -17,8 +17,8 @@ func Releases() (names []string) {
 }
 
 // AsStored returns a configuration in which gregor.behaviour names the first release with the same
-// defaults. Workers of an earlier release refuse the names of later releases, and must still be able
-// to run the connector during a rolling upgrade. An invalid value stays, so that validation names it.
+// defaults. A worker refuses the name of a release above its own, and must still be able to run the
+// connector during a rolling upgrade. An invalid value stays, so that validation names it.
 func AsStored(c connect.Config) connect.Config {
 	if b := c.Behaviour(); b != connect.Unversioned && b.String() != c.String(connect.BehaviourProperty) {
 		return c.WithBehaviour(b)
@@ -28,7 +28,7 @@ func AsStored(c connect.Config) connect.Config {
 
 // RecordLabel returns the version to store beside a connector's properties. That is the release that
 // the user has written, or the version b if the configuration names no release. Every worker prefers
-// the property to this label, so a worker of an earlier release never sees a name that it refuses.
+// the property to this label, so no worker sees a name that it refuses.
 func RecordLabel(written connect.Config, b connect.Behaviour) string {
 	if written.Behaviour() != connect.Unversioned {
 		return written.String(connect.BehaviourProperty)
@@ -41,7 +41,7 @@ func RecordLabel(written connect.Config, b connect.Behaviour) string {
 // whenever the two differ.
 func AsWritten(stored connect.Config, label string) connect.Config {
 	b := stored.Behaviour()
-	hasSameDefaults := b != connect.Unversioned && connect.Config{connect.BehaviourProperty: label}.Behaviour() == b
+	hasSameDefaults := b != connect.Unversioned && OfLabel(label) == b
 	if hasSameDefaults && label != b.String() {
 		return stored.With(connect.BehaviourProperty, label)
 	}

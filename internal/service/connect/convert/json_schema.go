@@ -87,7 +87,6 @@ func (j jsonSchemaCodec) decode(payload []byte) (connect.Data, error) {
 }
 
 // decodeRecursive reads a record without the schema if the schema would drop a property or refuse a value.
-// Release 0.5 delivered such records of a recursive schema whole.
 func (j jsonSchemaCodec) decodeRecursive(text string) (connect.Data, error) {
 	if v, err := j.format.DecodeExact(text, j.schema); err == nil {
 		return connect.Data{Schema: j.schema, Value: v}, nil

@@ -38,16 +38,15 @@ func (o Options) protobufPlugin() connect.Plugin {
 
 func (o Options) protobufMapping(c connect.Config) mapping {
 	format := protodata.Options{
-		Enhanced:       c.Bool("enhanced.protobuf.schema.support"),
-		Scrub:          c.Bool("scrub.invalid.names"),
-		IntEnums:       c.Bool("int.for.enums"),
-		Optionals:      c.Bool("optional.for.nullables"),
-		Wrappers:       c.Bool("wrapper.for.nullables"),
-		RootWrapper:    c.Bool("wrapper.for.raw.primitives"),
-		IndexedOneof:   c.Bool("generate.index.for.unions"),
-		FlatOneof:      c.Bool("flatten.unions"),
-		WrapperStructs: c.Behaviour() == connect.Behaviour02,
-		KeepNull:       c.Bool(keepNullSetting),
+		Enhanced:     c.Bool("enhanced.protobuf.schema.support"),
+		Scrub:        c.Bool("scrub.invalid.names"),
+		IntEnums:     c.Bool("int.for.enums"),
+		Optionals:    c.Bool("optional.for.nullables"),
+		Wrappers:     c.Bool("wrapper.for.nullables"),
+		RootWrapper:  c.Bool("wrapper.for.raw.primitives"),
+		IndexedOneof: c.Bool("generate.index.for.unions"),
+		FlatOneof:    c.Bool("flatten.unions"),
+		KeepNull:     c.Bool(keepNullSetting),
 	}
 	return mapping{schema.Protobuf, format.Describe, func(r registryclient.Registered, indexes []int) (codec, error) {
 		descriptor, err := r.Message(indexes)

@@ -25,7 +25,7 @@ const (
 	RecursiveSchemaless = "schemaless"
 )
 
-// recursiveSetting has the default of release 0.5, because the sinks that users have written expect maps.
+// recursiveSetting gives data without a schema by default, because the sinks that users have written expect maps.
 // A sink with typed columns chooses RecursiveAuto in its ChainDefaults.
 func recursiveSetting() connect.Setting {
 	return connect.Setting{

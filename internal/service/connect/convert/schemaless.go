@@ -10,7 +10,7 @@ import (
 	"gregor/internal/service/connect/convert/values"
 )
 
-// WithoutSchema returns a value in the form that release 0.5 gave to the data of recursive schemas, for
+// WithoutSchema returns a value in the form that the data of recursive schemas has without a schema, for
 // the tables that were created from that form. Structs are maps, unions are their members, and JSON
 // fields are parsed. Within a JSON field, times remain milliseconds and bytes remain base64.
 func WithoutSchema(d connect.Data) any { return schemaless{signed: true}.value(d.Schema, d.Value) }

@@ -108,8 +108,7 @@ func TestSettingsThatShapeTheData(t *testing.T) {
 		{oneof, "flatten.unions=true", "\x10\x01\x18\x02", `{"n":0,"a":null,"b":2}`},
 		{oneof, "flatten.unions=false", "\x10\x01\x18\x02", `{"n":0,"o_0":{"a":null,"b":2}}`},
 		{protobufWith("google.protobuf.StringValue"), "wrapper.for.raw.primitives=false", "\x0a\x03\x0a\x01a", `{"f":{"value":"a"}}`},
-		{protobufWith("google.protobuf.StringValue"), "gregor.behaviour=0.2", "\x0a\x03\x0a\x01a", `{"f":{"value":"a"}}`},
-		{protobufWith("google.protobuf.StringValue"), "gregor.behaviour=0.3", "\x0a\x03\x0a\x01a", `{"f":"a"}`},
+		{protobufWith("google.protobuf.StringValue"), "", "\x0a\x03\x0a\x01a", `{"f":"a"}`},
 		{protobufWith("string"), "generalized.sum.type.support=true", "\x0a\x01a", `{"f":"a"}`},
 	} {
 		topic, r := table.register(schema.Protobuf, c[0])

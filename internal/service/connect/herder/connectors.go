@@ -33,8 +33,7 @@ func (h *Herder) Create(ctx context.Context, name string, config map[string]stri
 	return h.create(ctx, name, config, initialState, origin{by: by, behaviour: connect.LatestBehaviour()})
 }
 
-// CreateFromFile is Create for a file of a standalone worker. An earlier release may have run that file, so the
-// connector gets a version of behaviour only from evidence.
+// CreateFromFile is Create for a file of a standalone worker, whose connector need not be new.
 func (h *Herder) CreateFromFile(ctx context.Context, config connect.Config, initialState string) error {
 	b, err := h.Runtime.BehaviourOfFile(ctx, config)
 	if err != nil {

@@ -39,8 +39,6 @@ type Options struct {
 
 	// LacksTopic tells without a request that a topic does not exist; it may be nil.
 	LacksTopic func(name string) bool
-	// EarlierLevel returns behaviour.Evidence.Supported. It is nil outside the server.
-	EarlierLevel func() int16
 }
 
 // LeaderClient sends requests to the leader at a URL, signed unless the key is empty.
@@ -56,7 +54,6 @@ type Herder struct {
 
 	client    *kgo.Client
 	clusterID atomic.Pointer[string]
-	level     atomic.Int32 // behaviour.Evidence.Level
 	configs   *store.Configs
 	statuses  *store.Statuses
 

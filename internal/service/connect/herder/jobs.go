@@ -113,9 +113,6 @@ func revision(j plan.Job, c store.Connector) int64 {
 func (h *Herder) start(j plan.Job, c store.Connector, b connect.Behaviour) *instance {
 	in := &instance{revision: revision(j, c), paused: c.Target != store.TargetStarted, version: h.Plugin(c).Version}
 	in.behaviour = behaviour.Label(b)
-	if c.Behaviour == "" && !j.IsTask() {
-		h.Log.Info("the connector was stored without a version of behaviour", "connector", j.Connector, "taken_for", in.behaviour)
-	}
 
 	switch {
 	case j.IsTask():

@@ -97,9 +97,6 @@ func (h *Herder) load(ctx context.Context) error {
 	for ctx.Err() == nil {
 		err := within(ctx, requestTimeout, h.prepareTopics)
 		if err == nil {
-			err = within(ctx, requestTimeout, h.loadLevel)
-		}
-		if err == nil {
 			err = cmp.Or(h.statusLog.ReadToEnd(ctx), h.configLog.ReadToEnd(ctx))
 		}
 		last := h.startup.Load().err

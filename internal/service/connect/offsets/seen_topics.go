@@ -17,7 +17,7 @@ import (
 
 // SeenTopics is the file in which a standalone worker keeps the topics that its sinks have found. It has the format of a File.
 //
-// Workers without sources have always been able to share the name of their offsets file with another worker. So this is a second
+// Workers without sources can share the name of their offsets file with another worker. So this is a second
 // file, which is locked only during a change.
 type SeenTopics struct{ path string }
 
@@ -26,7 +26,7 @@ func SeenTopicsBeside(path string) SeenTopics { return SeenTopics{path + ".topic
 
 // Remember adds topics, and returns all that the connector has seen in the cluster.
 func (s SeenTopics) Remember(ctx context.Context, connector, cluster string, added []string) (seen []string, _ error) {
-	stored, err := s.read(ctx, connector)
+	stored, err := s.Read(ctx, connector)
 	if err != nil {
 		return nil, err
 	}
@@ -48,23 +48,23 @@ func (s SeenTopics) Remember(ctx context.Context, connector, cluster string, add
 			entries = append(entries, Entry{key, []byte("{}")})
 		}
 	}
-	return seen, s.write(ctx, entries)
+	return seen, s.Write(ctx, entries)
 }
 
 // Forget removes all topics of a connector.
 func (s SeenTopics) Forget(ctx context.Context, connector string) error {
-	entries, err := s.read(ctx, connector)
+	entries, err := s.Read(ctx, connector)
 	if err != nil {
 		return err
 	}
 	for i := range entries {
 		entries[i].Value = nil
 	}
-	return s.write(ctx, entries)
+	return s.Write(ctx, entries)
 }
 
-// read needs no lock, because the file is replaced as a whole.
-func (s SeenTopics) read(ctx context.Context, connector string) ([]Entry, error) {
+// Read implements Store. It needs no lock, because the file is replaced as a whole.
+func (s SeenTopics) Read(ctx context.Context, connector string) ([]Entry, error) {
 	entries, err := (&File{Path: s.path, ReadOnly: true}).Read(ctx, connector)
 	// With an unusable path, this worker has stored nothing.
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.EISDIR) {
@@ -73,7 +73,8 @@ func (s SeenTopics) read(ctx context.Context, connector string) ([]Entry, error)
 	return entries, err
 }
 
-func (s SeenTopics) write(ctx context.Context, entries []Entry) error {
+// Write implements Store.
+func (s SeenTopics) Write(ctx context.Context, entries []Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}

@@ -77,7 +77,7 @@ func with(config map[string]string, name, value string) map[string]string {
 	return changed
 }
 
-// sealPrefix makes a class unknown to the workers of earlier releases and to Java's. They know no owners, and would run
+// sealPrefix makes a class unknown to Java's workers. They know no owners, and would run
 // the connector with their own rights.
 const sealPrefix = "owned:"
 

@@ -115,7 +115,7 @@ func lookup(ref string, worker connect.Config, access connect.Access) (string, e
 	return properties["reference"], nil
 }
 
-// IsNamedPassword reports whether a property is a password by its name alone, whatever its type. Earlier releases hid these.
+// IsNamedPassword reports whether a property is a password by its name alone, whatever its type.
 func IsNamedPassword(name string) bool { return secretName().MatchString(name) }
 
 // certainMasks hide the passwords of a configuration, also those within other values.

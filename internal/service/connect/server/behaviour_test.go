@@ -15,47 +15,67 @@ import (
 	"gregor/internal/testing/await"
 )
 
-func TestConnectorKeepsItsVersionOfBehaviour(t *testing.T) {
-	const properties = `"connector.class":"numbers","name":"old","topic":"out"`
-	c := newCluster(t)
-	c.broker.Topic("connect-configs", 1, "cleanup.policy=compact")
-	c.broker.Topic("connect-status", 1, "cleanup.policy=compact")
+// storeConnector writes the records of a connector that another worker has run.
+func (c *cluster) storeConnector(t *testing.T, name, properties, status string) {
 	for _, r := range [][3]string{
-		{"connect-configs", "connector-old", `{"properties":{` + properties + `}}`},
-		{"connect-status", "status-connector-old", `{"state":"RUNNING","worker_id":"w","generation":0,"version":"dev"}`},
+		{"connect-configs", "connector-" + name, `{"properties":{` + properties + `}}`},
+		{"connect-status", "status-connector-" + name, `{"state":"RUNNING","worker_id":"w","generation":0,` + status + `}`},
 	} {
 		record := &kgo.Record{Topic: r[0], Key: []byte(r[1]), Value: []byte(r[2])}
 		if err := c.client.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	config := c.config()
-	config.Version = "0.4.0"
+}
 
-	// The first worker overwrites the evidence.
-	first := c.launch(config)
-	await.Match(t, func() string { return strings.Join(c.records("connect-status"), "\n") }, `status-connector-old .*"version":"0.4.0"`)
-	first.stop()
+func TestAConnectorOfJavaKeepsRunning(t *testing.T) {
+	const properties = `"connector.class":"numbers","name":"old","topic":"out"`
+	c := newCluster(t)
+	c.broker.Topic("connect-configs", 1, "cleanup.policy=compact")
+	c.broker.Topic("connect-status", 1, "cleanup.policy=compact")
+	c.storeConnector(t, "old", properties, `"version":"4.1.0"`)
 
-	a := c.launch(config)
-	a.await("/gregor/status", `(RUNNING.*){2}"behaviour":"0.2"`)
+	a := c.launch(c.config())
+	a.await("/gregor/status", `(RUNNING.*){2}"behaviour":"0.3"`)
 	a.want(`PUT /connectors/old/config {`+properties+`}`, `^200`)
 	a.want("GET /connectors/old/config", `^200 {`+properties+`}$`)
 	a.want("GET /connectors/old/tasks", `"connector.class":"numbers","name"`)
-	await.Match(t, func() string { return strings.Join(c.records("connect-configs"), "\n") }, `connector-old .*"behaviour":"0.2"`)
+	await.Match(t, func() string { return strings.Join(c.records("connect-configs"), "\n") }, `connector-old .*"behaviour":"0.3"`)
 
-	a.want(`PATCH /connectors/old/config {"value.converter.json.decimal.format":"NUMERIC"}`, `^400 .*no effect.*gregor.behaviour`)
+	a.want(`PATCH /connectors/old/config {"value.converter.json.decimal.format":"NUMERIC"}`, `^400 .*no effect`)
 	a.want(`PATCH /connectors/old/config {"gregor.behaviour":"9"}`, `^400 .*one of`)
-	a.want(`PATCH /connectors/old/config {"gregor.behaviour":"0.3"}`, `^200`)
-	a.want(`PATCH /connectors/old/config {"gregor.behaviour":null}`, `^200`)
-	a.want("GET /gregor/status", `"behaviour":"0.3"`)
 
 	a.want("DELETE /connectors/old", `^204`)
 	a.want(`PUT /connectors/old/config {`+properties+`}`, `^201`)
 	a.want("GET /gregor/status", `"behaviour":"0.4"`)
 }
 
-// Workers up to 0.6 refuse a stored connector whose gregor.behaviour is above 0.4. A tool that
+func TestAConnectorOf02WaitsForItsUpgradeStep(t *testing.T) {
+	const properties = `"connector.class":"numbers","name":"old","topic":"out"`
+	const refusal = `"state":"FAILED".*Connectors of behaviour 0.2.*upgrade.md`
+	c := newCluster(t)
+	c.broker.Topic("connect-configs", 1, "cleanup.policy=compact")
+	c.broker.Topic("connect-status", 1, "cleanup.policy=compact")
+	c.storeConnector(t, "old", properties, `"version":"0.10.0","behaviour":"0.2"`)
+
+	// The first worker replaces the only record of the version.
+	first := c.launch(c.config())
+	first.await("/connectors/old/status", refusal)
+	first.stop()
+
+	a := c.launch(c.config())
+	a.await("/connectors/old/status", refusal)
+	a.want("GET /connectors/old/config", `^200 {`+properties+`}$`)
+	a.want("GET /connectors/old/offsets", `^200`)
+	a.want(`PUT /connectors/old/config {`+properties+`}`, `^400 .*upgrade.md`)
+
+	a.want(`PATCH /connectors/old/config {"gregor.behaviour":"0.3"}`, `^200`)
+	a.await("/gregor/status", `(RUNNING.*){2}"behaviour":"0.3"`)
+	a.want(`PATCH /connectors/old/config {"gregor.behaviour":null}`, `^200`)
+	a.want("GET /gregor/status", `"behaviour":"0.3"`)
+}
+
+// A worker refuses a stored connector whose gregor.behaviour is above its release. A tool that
 // compares the configuration with the one that it has sent must still get its own value back.
 func TestTheRunningReleaseIsStoredAsItsVersionOfBehaviour(t *testing.T) {
 	const properties = `"connector.class":"numbers","name":"new","topic":"out"`

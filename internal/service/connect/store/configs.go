@@ -30,7 +30,7 @@ type Snapshot struct {
 // Connector is the stored state of one connector.
 type Connector struct {
 	Config    map[string]string
-	Behaviour string // empty if an earlier release or Java has stored Config
+	Behaviour string // empty if the record has no version, as from a Java worker
 	Target    Target
 	Revision  int64 // changes when the connector has to start anew
 

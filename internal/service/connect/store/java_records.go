@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Gregor's own keys in the config topic. They are written only once a worker has a Java plug-in. Earlier releases and
+// Gregor's own keys in the config topic. They are written only once a worker has a Java plug-in.
 // Kafka's workers log and skip them, so none may begin with a prefix of theirs.
 const (
 	javaPrefix       = "java-"
@@ -29,7 +29,7 @@ type JavaClaim struct {
 	Type      string   `json:"type"`
 	Needs     []string `json:"needs,omitempty"`     // classes of installed plug-ins
 	Passwords []string `json:"passwords,omitempty"` // properties of the type PASSWORD
-	// Declared has the properties that the plug-ins declare as no secrets. Only a claim of release 0.4 has none.
+	// Declared has the properties that the plug-ins declare as no secrets. A stored claim may lack the list.
 	Declared []string `json:"declared,omitempty"`
 }
 

@@ -33,7 +33,7 @@ const (
 	topicSeparator        = ":connector-"
 )
 
-// seenTopicPrefix is Gregor's own. Kafka's workers and release 0.5 skip such a record with a warning.
+// seenTopicPrefix is Gregor's own. Kafka's workers skip such a record with a warning.
 const seenTopicPrefix = "gregor-seen-topic-"
 
 // Status is what a worker reports about a job.
@@ -45,20 +45,19 @@ type Status struct {
 	Version    string `json:"version,omitempty"`
 	Behaviour  string `json:"behaviour,omitempty"` // the version of behaviour with which the job runs
 
-	// StalledSince, in milliseconds, and Obstacle are those of task.Stall. Kafka's workers and earlier releases ignore them.
+	// StalledSince, in milliseconds, and Obstacle are those of task.Stall. Kafka's workers ignore them.
 	StalledSince int64  `json:"stalled_since,omitempty"`
 	Obstacle     string `json:"obstacle,omitempty"`
-	// Need says why a running or paused task needs an administrator. Kafka's workers and earlier releases ignore it.
+	// Need says why a running or paused task needs an administrator. Kafka's workers ignore it.
 	Need string `json:"needs_administrator,omitempty"`
 
 	// OldestPending, in milliseconds, is the time of the oldest record that a task's tables lack. It is set only while that record
-	// is late, and Expiring only if retention will soon delete it. Kafka's workers and earlier releases ignore both.
+	// is late, and Expiring only if retention will soon delete it. Kafka's workers ignore both.
 	OldestPending int64 `json:"oldest_pending,omitempty"`
 	Expiring      bool  `json:"expiring,omitempty"`
-	// Backlog is zero unless a running task keeps tables. Kafka's workers and earlier releases ignore it.
+	// Backlog is zero unless a running task keeps tables. Kafka's workers ignore it.
 	Backlog BacklogSample `json:"backlog,omitzero"`
-	// SourceReport is empty unless a running task is a source of exact copies. Kafka's workers and
-	// earlier releases ignore it.
+	// SourceReport is empty unless a running task is a source of exact copies. Kafka's workers ignore it.
 	SourceReport tablesink.SourceReport `json:"copies,omitempty"`
 }
 
@@ -117,9 +116,6 @@ type StatusSnapshot struct {
 	Jobs   map[plan.Job]Status
 	Topics map[TopicUse]bool
 	Seen   map[SeenTopic]bool
-
-	// Versions has those of all statuses that were read, also of replaced ones.
-	Versions map[string]bool
 }
 
 // Record returns the record that reports the status for a job.
@@ -153,18 +149,14 @@ type Statuses struct {
 // NewStatuses returns the state of an empty topic.
 func NewStatuses(log *slog.Logger) *Statuses {
 	s := &Statuses{log: log}
-	s.Store(StatusSnapshot{
-		Jobs: map[plan.Job]Status{}, Topics: map[TopicUse]bool{}, Seen: map[SeenTopic]bool{}, Versions: map[string]bool{},
-	})
+	s.Store(StatusSnapshot{Jobs: map[plan.Job]Status{}, Topics: map[TopicUse]bool{}, Seen: map[SeenTopic]bool{}})
 	return s
 }
 
 // Apply publishes the snapshot that follows from records. Like Kafka, it skips malformed ones.
 func (s *Statuses) Apply(records []Record) {
 	old := s.Load()
-	next := StatusSnapshot{
-		Jobs: maps.Clone(old.Jobs), Topics: maps.Clone(old.Topics), Seen: maps.Clone(old.Seen), Versions: maps.Clone(old.Versions),
-	}
+	next := StatusSnapshot{Jobs: maps.Clone(old.Jobs), Topics: maps.Clone(old.Topics), Seen: maps.Clone(old.Seen)}
 	for _, r := range records {
 		if !next.apply(r) {
 			s.log.Warn("skipped a malformed record of the status topic", "key", r.Key, "offset", r.Offset)
@@ -210,6 +202,5 @@ func (s StatusSnapshot) setJob(j plan.Job, value []byte) bool {
 		return false
 	}
 	s.Jobs[j] = status
-	s.Versions[status.Version] = true
 	return true
 }

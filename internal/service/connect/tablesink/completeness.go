@@ -33,7 +33,7 @@ const (
 	CopyIncomplete Completeness = "incomplete"
 )
 
-// severity ranks a value of a later release like no statement.
+// severity ranks an unknown value like no statement.
 func (c Completeness) severity() int {
 	if c == CopyComplete {
 		return -1

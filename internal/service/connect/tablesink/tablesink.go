@@ -33,7 +33,7 @@ const WholeTableHeader = "__gregor.whole.table"
 // The values of WholeTableHeader describe the topic up to and including their record.
 const (
 	// TableFilling means that a snapshot has more rows to send, or that the source has another reason
-	// not to call the topic complete. Release 0.6 would ignore any new value.
+	// not to call the topic complete.
 	TableFilling = "filling"
 	// TableUnchanged means that the previous record's value still holds.
 	TableUnchanged = "unchanged"
@@ -173,7 +173,7 @@ func (n TableNames) GapNote() string {
 	return note + " (" + n.WithGap + ")"
 }
 
-// NoSnapshotReason is the only reason for a doubt that release 0.6 reports.
+// NoSnapshotReason is the mildest reason for a doubt, so any other reason takes its place.
 const NoSnapshotReason = "its topic shows no finished snapshot"
 
 // UnconfirmedNote follows the statement that tables have all records, if IsUnconfirmed is set.

@@ -4,64 +4,76 @@ package task
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"net"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/connect"
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/behaviour"
+	"gregor/internal/service/connect/offsets"
+	"gregor/internal/service/connect/position"
 )
 
-// commonDefaults is connect.Plugin.Defaults for the settings that every connector has.
-func commonDefaults(c connect.Config) connect.Config {
-	if c.Behaviour() == connect.Behaviour02 {
-		return connect.Config{restartAtBadRecord: "true"}
-	}
-	return nil
+// This file finds the version of behaviour of a connector whose file names none.
+//
+// A connector without offsets is new. But a new connector has offsets at its second start, like one
+// that ran without a version. So a standalone worker records the version before it plans any task.
+// A source's record is in the store of its positions. A sink's record is in the metadata of its
+// group's offsets, because the worker's files may vanish with their container. It is in the worker's
+// file too, because a tool that resets the offsets erases their metadata.
+
+// behaviourPrefix precedes the connector's name in the key of the record, and the version in a group's metadata.
+const behaviourPrefix = "gregor-behaviour:"
+
+// offsetsTimeout bounds one attempt to read a connector's offsets before its start.
+const offsetsTimeout = 30 * time.Second
+
+type behaviourRecord struct {
+	Behaviour string `json:"behaviour"`
 }
 
-// Disregarded returns the properties that a connector and its converters run without, because of its version of behaviour.
-func (rt *Runtime) Disregarded(properties connect.Config) behaviour.Disregarded {
-	c, _ := rt.configure(properties) // Other faults of the configuration do not change the answer.
-	return c.disregarded()
-}
-
-func (c *configured) disregarded() (all behaviour.Disregarded) {
-	all.Include("", c.without)
-	for _, name := range []string{"key.converter", "value.converter", "header.converter"} {
-		class, settings := c.rt.converterConfig(c.config, name)
-		p, _, _ := c.rt.plugin(class)
-		_, without := behaviour.Adapt(p, settings)
-		all.Include(name+".", without)
-	}
-	return all
-}
-
-// evidenceTimeout bounds the reading of a connector's offsets before its start.
-const evidenceTimeout = 30 * time.Second
-
-// BehaviourOfFile returns the version of behaviour of a connector that comes from a file. One that only 0.2 accepts, and that
-// has offsets, was run by 0.2. Offsets alone prove nothing, because both releases wrote them alike.
-func (rt *Runtime) BehaviourOfFile(ctx context.Context, properties connect.Config) (connect.Behaviour, error) {
-	former := properties.WithBehaviour(connect.Behaviour02)
-	if properties.Has(connect.BehaviourProperty) || rt.accepts(properties) || !rt.accepts(former) {
+// BehaviourOfFile returns the version of behaviour of a connector that comes from a file. It waits
+// for brokers that do not answer, as the connector's tasks would.
+func (rt *Runtime) BehaviourOfFile(ctx context.Context, properties connect.Config) (b connect.Behaviour, _ error) {
+	if properties.Has(connect.BehaviourProperty) || !rt.accepts(properties) { // The caller's validation names the faults.
 		return properties.Behaviour(), nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
-	defer cancel()
 	name := properties.String("name")
-	positions, err := rt.Offsets(ctx, name, former)
+	mayWait := func(err error) bool {
+		if !isTransient(err) || ctx.Err() != nil || properties.String("gregor.restart") == "never" {
+			return false
+		}
+		rt.options.Log.Warn("cannot read the connector's offsets yet; trying again", "connector", name, "error", err)
+		return true
+	}
+	err := wait.Retry(ctx, wait.Backoff{First: time.Second, Longest: offsetsTimeout}, mayWait, func() error {
+		limited, cancel := context.WithTimeout(ctx, offsetsTimeout)
+		defer cancel()
+		return rt.withConnector(limited, name, properties, func(ctx context.Context, c *configured) (err error) {
+			b, err = c.findBehaviour(ctx)
+			return err
+		})
+	})
 	if err != nil {
-		return connect.Unversioned, fmt.Errorf("only release 0.2 accepts this configuration, and whether it ran there is unknown: %w", err)
+		return b, fmt.Errorf("reading the connector's offsets, which show whether it is new: %w", err)
 	}
-	if len(positions) == 0 {
-		return connect.Unversioned, nil
-	}
+	return b, nil
+}
 
-	rt.options.Log.Warn("the connector runs as in release 0.2, because it has offsets and later releases refuse its configuration",
-		"connector", name)
-	return connect.Behaviour02, nil
+// isTransient is true for a broker that is unreachable or not ready, and for a file whose last worker is still stopping.
+func isTransient(err error) bool {
+	return kerr.IsRetriable(err) || errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF) ||
+		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, vfs.ErrLocked)
 }
 
 func (rt *Runtime) accepts(properties connect.Config) bool {
@@ -69,15 +81,124 @@ func (rt *Runtime) accepts(properties connect.Config) bool {
 	return err == nil && len(v.Errors()) == 0
 }
 
-// warnOfAmbiguity names what depends on a version of behaviour that is not known.
-func (a *attempt) warnOfAmbiguity() {
-	if a.config.Behaviour() != connect.Unversioned {
-		return
+func (c *configured) findBehaviour(ctx context.Context) (connect.Behaviour, error) {
+	store, err := c.behaviourStore(ctx)
+	if err != nil {
+		return connect.Unversioned, err
+	}
+	recorded, err := readBehaviour(ctx, store, c.name())
+	if err != nil || recorded == connect.LatestBehaviour() {
+		return recorded, err
 	}
 
-	reshaping := a.rt.Disregarded(a.raw.WithBehaviour(connect.Behaviour02)).Reshaping
-	if subjects := append(behaviour.Ambiguities(a.plugin, a.config), reshaping...); len(subjects) > 0 {
-		a.log.Warn("it is unknown which release the connector was made for; it follows its earlier files and tables, and otherwise 0.3, "+
-			"unless you set "+connect.BehaviourProperty, "releases_differ_in", strings.Join(subjects, "; "))
+	if c.isSink() {
+		return c.behaviourOfGroup(ctx, recorded)
 	}
+	positions, err := store.Read(ctx, c.name())
+	if len(positions) == 0 {
+		return connect.LatestBehaviour(), err
+	}
+	return recorded, err
+}
+
+// behaviourOfGroup logs in as the sink's consumer, which may read the group's offsets.
+func (c *configured) behaviourOfGroup(ctx context.Context, recorded connect.Behaviour) (connect.Behaviour, error) {
+	consumer := c.clientConfig(roleConsumer, "connector-offsets-"+c.name())
+	cl, err := consumer.withoutRole().open(ctx)
+	if err != nil {
+		return recorded, err
+	}
+	committed, err := fetchOffsets(ctx, cl, strings.TrimSpace(consumer.properties["group.id"]))
+	if len(committed.Sorted()) == 0 {
+		return connect.LatestBehaviour(), err
+	}
+
+	for _, offset := range committed.Sorted() {
+		if _, label, isNoted := strings.Cut(offset.Metadata, behaviourPrefix); isNoted && recorded == connect.Unversioned {
+			recorded = behaviour.OfLabel(label)
+		}
+	}
+	return recorded, err
+}
+
+func (c *configured) behaviourStore(ctx context.Context) (offsets.Store, error) {
+	if c.isSink() {
+		return c.rt.seenTopics(), nil
+	}
+	return c.offsetStore(ctx)
+}
+
+func readBehaviour(ctx context.Context, store offsets.Store, connector string) (connect.Behaviour, error) {
+	entries, err := store.Read(ctx, behaviourPrefix+connector)
+	if err != nil || len(entries) == 0 {
+		return connect.Unversioned, err
+	}
+
+	var r behaviourRecord
+	if err := json.Unmarshal(entries[len(entries)-1].Value, &r); err != nil {
+		return connect.Unversioned, fmt.Errorf("the stored entry of %s%s: %w", behaviourPrefix, connector, err)
+	}
+	return behaviour.OfLabel(r.Behaviour), nil
+}
+
+// recordBehaviour also records a version that the file names, so that the file can do without that line afterwards.
+func (a *attempt) recordBehaviour(ctx context.Context) error {
+	b := a.config.Behaviour()
+	if !a.rt.options.Standalone || a.rt.options.Preview != nil || b == connect.Unversioned {
+		return nil
+	}
+
+	err := a.writeBehaviour(ctx, b)
+	if err != nil && a.isSink() { // A sink runs with read-only files too, since its group has the version.
+		a.log.Debug("cannot record the version of behaviour in a file", "error", err)
+		return nil
+	}
+	return err
+}
+
+func (c *configured) writeBehaviour(ctx context.Context, b connect.Behaviour) error {
+	ctx, cancel := context.WithTimeout(ctx, offsetsTimeout)
+	defer cancel()
+	store, err := c.behaviourStore(ctx)
+	if err != nil {
+		return err
+	}
+	if recorded, err := readBehaviour(ctx, store, c.name()); err != nil || recorded == b {
+		return err
+	}
+
+	key, err := position.EncodeKey(behaviourPrefix+c.name(), map[string]any{})
+	if err != nil {
+		return err
+	}
+	value, _ := json.Marshal(behaviourRecord{b.String()}) // A string always has a JSON form.
+	return store.Write(ctx, []offsets.Entry{{Key: key, Value: value}})
+}
+
+// behaviourNote returns the version as a standalone sink's commits have it, or "".
+func (c *configured) behaviourNote() string {
+	if b := c.config.Behaviour(); c.rt.options.Standalone && b != connect.Unversioned {
+		return behaviourPrefix + b.String()
+	}
+	return ""
+}
+
+// Disregarded returns the properties that a connector and its converters run without, because of its version of behaviour.
+func (rt *Runtime) Disregarded(properties connect.Config) []string {
+	c, _ := rt.configure(properties) // Other faults of the configuration do not change the answer.
+	return c.disregarded()
+}
+
+func (c *configured) disregarded() []string {
+	all := slices.Clone(c.without)
+	for _, converter := range []string{"key.converter", "value.converter", "header.converter"} {
+		class, settings := c.rt.converterConfig(c.config, converter)
+		p, _, _ := c.rt.plugin(class)
+		_, without := behaviour.Adapt(p, settings)
+		for _, name := range without {
+			all = append(all, converter+"."+name)
+		}
+	}
+	slices.Sort(all)
+	return all
 }

@@ -3,7 +3,6 @@
 package task
 
 import (
-	"path/filepath"
 	"testing"
 
 	"gregor/connect"
@@ -26,7 +25,7 @@ func TestDefaultsOfConvertersAndTransforms(t *testing.T) {
 	}
 
 	c, err := rt.configure(connect.Config{
-		"name": "n", "connector.class": "s", "topics": "t", connect.BehaviourProperty: "0.2", "transforms": "a,b",
+		"name": "n", "connector.class": "s", "topics": "t", connect.BehaviourProperty: "0.3", "transforms": "a,b",
 		"transforms.a.type": "ReplaceField$Value", "transforms.b.type": "ReplaceField$Value", "transforms.b." + replace: "true",
 	})
 	if err != nil {
@@ -34,7 +33,7 @@ func TestDefaultsOfConvertersAndTransforms(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"value.converter." + replace: "false", "key.converter." + replace: "", "value.converter.ignore.default.for.nullables": "",
-		"transforms.a." + replace: "false", "transforms.b." + replace: "true", "own": "0.2", restartAtBadRecord: "true",
+		"transforms.a." + replace: "false", "transforms.b." + replace: "true", "own": "0.3",
 	} {
 		if got := c.config[name]; got != want {
 			t.Errorf("%s=%s, want %q", name, got, want)
@@ -42,33 +41,16 @@ func TestDefaultsOfConvertersAndTransforms(t *testing.T) {
 	}
 }
 
-func TestAFileThatOnly02AcceptsNeedsOffsets(t *testing.T) {
-	rt, err := NewRuntime(Options{
-		Standalone: true, Worker: connect.Config{"offset.storage.file.filename": filepath.Join(t.TempDir(), "offsets")},
-		Plugins: []connect.Plugin{{
-			Name: "syslog-source", Source: func() connect.Source { return nil },
-			Settings: []connect.Setting{{Name: "topic.prefix", OneOf: []string{"accepted"}}},
-		}},
-	})
-	assert.NoError(t, err)
-	defer rt.Close()
+func TestAStoredConnectorKeepsNullInValuesAndItsKeysAsTheyWere(t *testing.T) {
+	const replace = ".converter.replace.null.with.default"
+	rt := assert.Must(NewRuntime(Options{Plugins: []connect.Plugin{{
+		Name: "postgres-cdc", Source: func() connect.Source { return nil },
+		ChainDefaults: func(connect.Config) connect.Config { return connect.KeepNull() },
+	}}}))
 
-	plain := connect.Config{"name": "old", "connector.class": "syslog-source"}
-	position := connect.Position{Partition: map[string]any{"p": "a"}, Offset: map[string]any{"o": "b"}}
-	assert.NoError(t, rt.AlterOffsets(t.Context(), "old", plain, []connect.Position{position}))
-
-	refused := plain.With("topic.prefix", "refused")
-	for _, c := range []struct {
-		file connect.Config
-		want connect.Behaviour
-	}{
-		{plain, connect.Unversioned},
-		{refused, connect.Behaviour02},
-		{refused.With("name", "new"), connect.Unversioned},
-		{refused.WithBehaviour(connect.Behaviour04), connect.Behaviour04},
-	} {
-		if got, err := rt.BehaviourOfFile(t.Context(), c.file); got != c.want || err != nil {
-			t.Errorf("%v: %q (%v), want %q", c.file, got, err, c.want)
-		}
+	for b, wantForKeys := range map[connect.Behaviour]string{connect.Unversioned: "", connect.Behaviour03: "", connect.Behaviour04: "false"} {
+		c := assert.Must(rt.configure(connect.Config{"name": "n", "connector.class": "postgres-cdc"}.WithBehaviour(b)))
+		assert.Equal(t, "the setting for keys under "+b.String(), c.config["key"+replace], wantForKeys)
+		assert.Equal(t, "the setting for values under "+b.String(), c.config["value"+replace], "false")
 	}
 }

@@ -28,7 +28,7 @@ func TestNullStaysInValuesAndKeysGetTheDefault(t *testing.T) {
 		key, value        string
 	}{
 		"no setting":                     {nil, nil, filled, null},
-		"the oldest behaviour":           {nil, connect.Config{}.WithBehaviour(connect.Behaviour02), filled, null},
+		"the oldest behaviour":           {nil, connect.Config{}.WithBehaviour(connect.Behaviour03), filled, null},
 		"the value converter":            {nil, connect.Config{"value.converter." + replace: "true"}, filled, filled},
 		"the worker's value converter":   {connect.Config{"value.converter." + replace: "true"}, nil, filled, filled},
 		"the worker's key converter":     {keyKeeps, nil, null, null},

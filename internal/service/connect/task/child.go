@@ -137,10 +137,9 @@ func runLimited(a *attempt) error {
 	return runTask(a)
 }
 
-// obey calls frozen when the worker's heartbeats cease. A worker of an earlier release sends none, so the first one starts the watch.
+// obey calls frozen when the worker's heartbeats cease.
 func (c *child) obey(messages *json.Decoder, frozen func()) {
 	silence := time.AfterFunc(workerSilence, frozen)
-	silence.Stop()
 	defer silence.Stop()
 
 	for {

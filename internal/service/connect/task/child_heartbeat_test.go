@@ -25,7 +25,6 @@ func TestChildLeavesOnlyAFrozenWorker(t *testing.T) {
 				t.Errorf("the child has left %s: %v, want %v", worker, !want, want)
 			}
 		}
-		expect("a worker without heartbeats", false)
 
 		ctx, freeze := context.WithCancel(t.Context())
 		go sendHeartbeats(ctx, &pipe{out: out})

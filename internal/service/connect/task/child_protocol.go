@@ -27,7 +27,7 @@ type childStart struct {
 	Letters    []letterID
 	UsedTopics []string
 	Debug      bool
-	// MemoryLimit is that of the worker, from which the defaults follow. Workers before 0.5 send none.
+	// MemoryLimit is that of the worker, from which the defaults follow.
 	MemoryLimit int64 `json:",omitempty"`
 	// Unix sockets that lead to what the worker reaches in memory.
 	KafkaSocket, RegistrySocket string
@@ -55,8 +55,8 @@ const (
 	writeOffsets   = "write-offsets"
 	beforeProducer = "before-producer"
 	afterProducer  = "after-producer"
-	rememberTopics = "remember-topics" // A worker of release 0.5 replies without topics.
-	askSources     = "ask-sources"     // A worker of release 0.6 replies without a verdict.
+	rememberTopics = "remember-topics"
+	askSources     = "ask-sources"
 )
 
 type childRequest struct {

@@ -5,6 +5,7 @@ package task
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -31,6 +32,10 @@ func (rt *Runtime) StartConnector(spec ConnectorSpec) *Handle {
 	var warned sync.Once
 	go h.supervise(func(a *attempt) error {
 		warned.Do(a.warnAboutSettings)
+		if err := a.retry(a.stopping, -1, func() error { return a.recordBehaviour(a.stopping) }); err != nil {
+			return fmt.Errorf("recording the version of behaviour: %w", err)
+		}
+
 		connector := a.newConnector()
 		return a.whileRunning(func(running context.Context) error {
 			var err error

@@ -22,7 +22,7 @@
 //   - A task is on probation after a restart, until it has shown that it works again.
 //   - A child is a separate process that runs one attempt of an isolated task.
 //   - A scope is what one connector may use, such as files and logins.
-//   - A behaviour version selects the defaults of the release in which a connector was created.
+//   - A behaviour version selects the defaults with which a connector was created.
 //
 // # Files
 //

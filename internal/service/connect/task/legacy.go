@@ -12,7 +12,7 @@ import (
 	"gregor/internal/service/connect/owner"
 )
 
-// legacyConnectors lists stored connectors that may read the node's files, as all could in earlier releases. No
+// legacyConnectors lists stored connectors that may read the node's files. No
 // configuration is accepted under a listed name, so the exemption never passes to a new one.
 const legacyConnectors = "gregor.connect.legacy.connectors"
 
@@ -40,6 +40,6 @@ func (c *configured) adviseOnRefusal(err error) error {
 	if o := c.rt.options; !o.onNode || o.legacy || o.Confined || !errors.Is(err, connect.ErrNotAllowed) {
 		return err
 	}
-	return fmt.Errorf("%w. If an earlier release stored this connector and it must read a file of the server, set %s=%s",
+	return fmt.Errorf("%w. If this stored connector must read a file of the server, set %s=%s",
 		err, legacyConnectors, c.name())
 }

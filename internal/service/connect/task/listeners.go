@@ -38,8 +38,8 @@ func atListener(p client.Properties, listeners []Listener) error {
 	return nil
 }
 
-// chooseListener prefers the inter-broker listener if the client names its protocol, because stored connectors of
-// earlier releases use it.
+// chooseListener prefers the inter-broker listener if the client names its protocol, because stored connectors
+// may depend on it.
 func chooseListener(p client.Properties, listeners []Listener) (Listener, bool) {
 	settings := connect.Config(p)
 	protocol := strings.ToUpper(settings.String("security.protocol"))

@@ -24,13 +24,10 @@ type Local struct {
 	tasks     atomic.Pointer[[]*Handle]
 }
 
-// StartLocal validates a connector and starts it. onStatus is called concurrently for the connector and its tasks.
-func (rt *Runtime) StartLocal(properties map[string]string, onStatus func(id string, s Status)) (*Local, error) {
-	b, err := rt.BehaviourOfFile(context.Background(), properties)
-	if err != nil {
-		return nil, err
-	}
-	if b != connect.Unversioned {
+// StartLocal validates a connector and starts it, with the version b unless it names one.
+// onStatus is called concurrently for the connector and its tasks.
+func (rt *Runtime) StartLocal(properties map[string]string, b connect.Behaviour, onStatus func(id string, s Status)) (*Local, error) {
+	if !connect.Config(properties).Has(connect.BehaviourProperty) {
 		properties = connect.Config(properties).WithBehaviour(b)
 	}
 

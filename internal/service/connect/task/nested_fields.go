@@ -65,7 +65,7 @@ func propertyInside(c connect.Config, field string) string {
 	return ""
 }
 
-// ReadWithoutSchema converts and transforms a sink's record again, as release 0.5 did for a recursive schema.
+// ReadWithoutSchema converts and transforms a sink's record again, without its recursive schema.
 // The JSON text of a recursive field cannot give that value, since it does not tell a time from a number.
 // A sink may call this method only during Write.
 func (a *attempt) ReadWithoutSchema(r *connect.Record) (_ connect.Data, err error) {

@@ -21,7 +21,7 @@ import (
 // Differs from Kafka, where a failed task always waits for somebody to restart it.
 func (h *Handle) supervise(body func(*attempt) error) {
 	defer close(h.stopped)
-	settings, err := connect.Plugin{Settings: limitSettings(), Defaults: commonDefaults}.Configure(h.raw)
+	settings, err := connect.Plugin{Settings: limitSettings()}.Configure(h.raw)
 	if err != nil {
 		settings, _ = connect.Plugin{Settings: limitSettings()}.Configure(nil) // The attempt reports the error.
 	}

@@ -91,8 +91,7 @@ func NewRuntime(o Options) (*Runtime, error) {
 		}
 		rt.access.LinkLocal = append(rt.access.LinkLocal, prefix)
 	}
-	// A setting of the worker's converters that only 0.2 accepted must not keep the connectors of 0.2 from starting.
-	if _, err := rt.newChain(context.Background(), connect.Config{}.WithBehaviour(connect.Behaviour02), false); err != nil {
+	if _, err := rt.newChain(context.Background(), connect.Config{}, false); err != nil {
 		return nil, err
 	}
 	return rt, nil

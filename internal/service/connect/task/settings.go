@@ -120,7 +120,7 @@ func limitSettings() []connect.Setting {
 		{Name: taskMemory, Type: connect.SettingLong, Default: "67108864", Check: connect.Between(1<<10, 1<<40), Doc: "Bytes of records and buffers that a task may hold. " + sizing.Rule + " Tasks without this setting also share a tenth of that memory."},
 		{Name: taskTimeout, Type: connect.SettingLong, Default: "300000", Check: connect.AtLeast(1), Doc: "Time after which a call to the connector, other than a read, fails the task."},
 		{Name: owner.PasswordProperty, Type: connect.SettingPassword, Importance: "LOW", Doc: "The password of the user who saves the connector, if that is no administrator and the worker is standalone."},
-		{Name: connect.BehaviourProperty, OneOf: behaviour.Releases(), Importance: "LOW", Doc: "The release whose defaults apply. Default: the release that created the connector."},
+		{Name: connect.BehaviourProperty, OneOf: behaviour.Releases(), Importance: "LOW", Doc: "The release whose defaults apply. Default: those with which the connector was created. With 0.2 a connector does not start."},
 		{Name: "gregor.isolation", Default: "auto", OneOf: []string{"auto", "process", "none"}, Doc: "process: each task runs in a child process. auto: only those whose driver could crash the worker."},
 	})
 }

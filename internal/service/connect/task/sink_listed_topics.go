@@ -20,8 +20,8 @@ import (
 //
 // Differs from Kafka, whose sinks create a topic again as soon as it is deleted. That topic would have the broker's default settings,
 // and would stand in the way of a restore. So the worker stores each listed topic that a task has found, and a task creates only the
-// others. Release 0.5 stored only the topics that had records, and a standalone worker may lose its file, so the connector's used topics
-// and its group's offsets count too. A topic of which there is no evidence is created, as by release 0.5.
+// others. A stored connector may lack that list, and a standalone worker may lose its file, so the connector's used topics
+// and its group's offsets count too. A topic of which there is no evidence is created.
 
 const topicCreationTimeout = 10 * time.Second
 

@@ -33,10 +33,18 @@ type topicsNote struct {
 	isTooLarge bool
 }
 
-// noteText adds the assigned topics, which may be newer than the last check. A single topic gets no note, which would not outlast it.
+// noteText returns the topics, followed by the version of behaviour (behaviour.go).
 func (w *writer) noteText() string {
+	if w.note.isTooLarge {
+		return ""
+	}
+	return strings.Trim(w.topicsText()+","+w.behaviourNote(), ",")
+}
+
+// topicsText adds the assigned topics, which may be newer than the last check. A single topic gets no note, which would not outlast it.
+func (w *writer) topicsText() string {
 	found := w.note.found.Load()
-	if found == nil || w.note.isTooLarge {
+	if found == nil {
 		return ""
 	}
 
@@ -109,6 +117,7 @@ func topicsOfGroup(ctx context.Context, consumer *kgo.Client) (found []string, _
 	for _, offset := range committed.Sorted() {
 		found = append(found, offset.Topic)
 		if names, isNote := strings.CutPrefix(offset.Metadata, topicsNotePrefix); isNote {
+			names, _, _ = strings.Cut(names, ","+behaviourPrefix)
 			found = append(found, strings.Split(names, ",")...)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gregor/connect"
-	"gregor/internal/base/release"
 	"gregor/internal/client"
 	"gregor/internal/config"
 	"gregor/internal/service/connect/owner"
@@ -104,10 +103,8 @@ func (a *attempt) warnAboutSettings() {
 			a.log.Warn("property refers to a provider that the worker's config.providers does not list", "property", name)
 		}
 	}
-	a.warnOfAmbiguity()
-	for _, name := range a.disregarded().Names() {
-		a.log.Warn("property has no effect, as in release 0.2; with "+connect.BehaviourProperty+"="+
-			connect.Behaviour(release.Minor()).String()+" it is obeyed or refused", "property", name)
+	for _, name := range a.disregarded() {
+		a.log.Warn("property has no effect, and a new connector would be refused for it", "property", name)
 	}
 	for _, name := range a.rt.unknownInheritedProperties(a.config, settings) {
 		a.log.Warn("unknown property of the worker", "property", name)

@@ -25,8 +25,8 @@ type configured struct {
 	raw      connect.Config // as written
 	config   connect.Config // with secrets and defaults
 	secrets  secret.Set
-	without  behaviour.Disregarded // of the connector's own properties
-	ownSpool string                // how the name of SpoolDir begins; set at the start of an attempt
+	without  []string // the connector's own properties that it disregards
+	ownSpool string   // how the name of SpoolDir begins; set at the start of an attempt
 
 	// sizedMemory is set if gregor.task.memory is the default for this process.
 	sizedMemory bool
@@ -60,10 +60,10 @@ func (rt *Runtime) configure(raw connect.Config) (*configured, error) {
 		c.config, ownErr = c.plugin.Configure(c.config)
 		common := append(CommonSettings(c.isSink()), c.topicCreationSettings()...)
 		c.sizeMemory()
-		c.config, commonErr = connect.Plugin{Settings: common, Defaults: commonDefaults}.Configure(c.config)
+		c.config, commonErr = connect.Plugin{Settings: common}.Configure(c.config)
 		c.settings = slices.Concat(common, c.plugin.Settings)
 		c.applyChainDefaults()
-		err := errors.Join(secretErr, commonErr, ownErr, c.checkOverrides(), c.checkOwnerPassword())
+		err := errors.Join(behaviour.Check(c.config), secretErr, commonErr, ownErr, c.checkOverrides(), c.checkOwnerPassword())
 		if c.isSink() {
 			return errors.Join(err, c.checkTopics())
 		}

@@ -225,21 +225,6 @@ func withoutLogicalType(s *connect.Schema) (_ *connect.Schema, logical string) {
 	return &rest, logical
 }
 
-// RemoveTimeUnits changes a finite schema, so that the times that Connect lacks are written as plain longs.
-func RemoveTimeUnits(s *connect.Schema) {
-	if s == nil {
-		return
-	}
-
-	plain, _ := withoutLogicalType(s)
-	*s = *plain
-	RemoveTimeUnits(s.Key)
-	RemoveTimeUnits(s.Elem)
-	for _, f := range s.Fields {
-		RemoveTimeUnits(f.Schema)
-	}
-}
-
 func (w *describer) annotate(o *jsondata.Object, s *connect.Schema) {
 	s, logical := withoutLogicalType(s)
 	o.SetText("logicalType", logical)

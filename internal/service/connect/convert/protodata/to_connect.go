@@ -29,9 +29,6 @@ type Options struct {
 	IndexedOneof bool // generate.index.for.unions
 	FlatOneof    bool // flatten.unions
 	KeepNull     bool // ignore.default.for.nullables
-
-	// WrapperStructs keeps RootWrapper from applying to fields, as in release 0.2.
-	WrapperStructs bool
 }
 
 const (
@@ -207,8 +204,8 @@ func (m mapper) elementSchema(f *field) *connect.Schema {
 		return m.enumSchema(f.Enum())
 	case f.Message() != nil:
 		f.message = m.message(f.Message())
-		s := f.message.valueSchema(m.Wrappers || (m.RootWrapper && !m.WrapperStructs))
-		if s.Kind != connect.KindStruct && f.message.isWrapper() && !m.WrapperStructs {
+		s := f.message.valueSchema(m.Wrappers || m.RootWrapper)
+		if s.Kind != connect.KindStruct && f.message.isWrapper() {
 			// A field that is written back needs its wrapper, or null would become zero.
 			s.Params = map[string]string{typeParam: f.message.name}
 		}

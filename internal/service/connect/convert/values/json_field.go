@@ -32,7 +32,7 @@ func MarkJSONFields(s *connect.Schema) {
 }
 
 // HasJSONFields reports whether s, which may be nil, is the root or a struct of a schema whose recursive
-// fields were replaced. Up to release 0.5 such data had no schema, so existing tables have inferred columns.
+// fields were replaced. Existing tables may have inferred columns for such data.
 func HasJSONFields(s *connect.Schema) bool { return s != nil && s.Params[jsonFieldsParam] != "" }
 
 // IsUnsigned reports whether the int64 values of s, which may be nil, are the bits of a Protobuf uint64.

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package behaviour knows which version of behaviour a stored connector has, and which settings a
+// connector keeps if that version is 0.3 or unknown. The plugins themselves have only today's
+// defaults. The package does no I/O.
+package behaviour
+
+import (
+	"errors"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"gregor/connect"
+)
+
+// kept is how a plugin runs with the version 0.3, or without a version.
+type kept struct {
+	defaults connect.Config
+
+	// The records are right without these properties, so a value that the plugin refuses is ignored.
+	// A property that asks for protection, such as rule.executors, must not be listed.
+	harmless []string
+	// These properties are ignored if they are empty.
+	ignoredIfEmpty []string
+	// The key converter goes on replacing null, because a key's bytes identify a record or a row.
+	hasDefaultsInKeys bool
+}
+
+func keptBy(p connect.Plugin) kept {
+	const tlsEngine = "rabbitmq.https.ssl.engine.factory.class"
+
+	switch name := strings.TrimPrefix(path.Ext("."+p.Name), "."); name {
+	case "postgres-cdc":
+		return kept{hasDefaultsInKeys: true, defaults: connect.Config{
+			"gregor.topic.escape": "false", "gregor.snapshot.new.tables": "false", "gregor.strict.keys": "false",
+		}}
+	case "sql-source", "sql-sink":
+		return kept{
+			defaults: connect.Config{"gregor.strict.ssl": "false"}, harmless: []string{"jdbc.credentials.provider.class"},
+			hasDefaultsInKeys: name == "sql-sink",
+		}
+	case "elasticsearch-sink":
+		return kept{hasDefaultsInKeys: true, defaults: connect.Config{"gregor.debezium.types": "false", "gregor.failure.store": "accept"}}
+	case "csv-source":
+		return kept{defaults: connect.Config{"gregor.csv.strict.titles": "false"}}
+	case "mirror-source":
+		return kept{
+			defaults:       connect.Config{"gregor.stop.partitions": "false", "gregor.copy.broker.defaults": "true"},
+			ignoredIfEmpty: []string{"topics.blacklist", "config.properties.blacklist"},
+		}
+	case "mirror-checkpoint":
+		return kept{ignoredIfEmpty: []string{"topics.blacklist", "groups.blacklist"}}
+	case "rabbitmq-source":
+		return kept{harmless: []string{tlsEngine, "rabbitmq.queue.failure.tolerance"}}
+	case "rabbitmq-sink":
+		return kept{harmless: []string{tlsEngine}}
+	case "activemq-source", "activemq-sink":
+		return kept{harmless: []string{"behavior.on.error"}}
+	case "syslog-source":
+		return kept{harmless: []string{"syslog.tcp.max.frame.size"}}
+	case "JsonConverter":
+		return kept{harmless: []string{"json.decimal.format"}}
+	case "AvroConverter", "ProtobufConverter", "JsonSchemaConverter":
+		return kept{harmless: inBothSpellings(
+			sumTypes, "flatten.singleton.unions", "generate.struct.for.nulls", "optional.for.proto2",
+			"json.indent.output", "json.decimal.format", "key.schema.id.deserializer", "value.schema.id.deserializer",
+			"basic.auth.credentials.source", "bearer.auth.credentials.source", "proxy.host")}
+	}
+	return kept{}
+}
+
+// sumTypes passes validation, and is refused when a schema has a union or an enum.
+const sumTypes = "generalized.sum.type.support"
+
+func inBothSpellings(names ...string) (all []string) {
+	for _, name := range names {
+		all = append(all, name, "schema.registry."+name)
+	}
+	return all
+}
+
+// Adapt returns the properties with which a connector or converter runs in their version of behaviour.
+// It also returns the names of those that it has removed, and for which a new connector is refused.
+func Adapt(p connect.Plugin, given connect.Config) (c connect.Config, disregarded []string) {
+	if given.Behaviour() >= connect.Behaviour04 {
+		return given, nil
+	}
+
+	k := keptBy(p)
+	c = maps.Clone(given)
+	for name, value := range k.defaults {
+		if !c.Has(name) {
+			c = c.With(name, value)
+		}
+	}
+	maps.DeleteFunc(c, func(name, _ string) bool { return !c.Has(name) && slices.Contains(k.ignoredIfEmpty, name) })
+	return c, removeRefused(p, c, k.harmless)
+}
+
+// HasDefaultsInKeys reports whether a connector's key converter is exempt from [connect.KeepNull].
+func HasDefaultsInKeys(p connect.Plugin, c connect.Config) bool {
+	return c.Behaviour() < connect.Behaviour04 && keptBy(p).hasDefaultsInKeys
+}
+
+// removeRefused validates again after each removal, because a plugin need not report all its objections at once.
+func removeRefused(p connect.Plugin, c connect.Config, candidates []string) (removed []string) {
+	for slices.ContainsFunc(candidates, c.Has) {
+		_, err := p.Configure(c)
+		i := slices.IndexFunc(candidates, func(name string) bool {
+			return (c.Has(name) && blames(err, name)) || (name == sumTypes && c.Bool(name))
+		})
+		if i < 0 {
+			break
+		}
+
+		delete(c, candidates[i])
+		removed = append(removed, candidates[i])
+	}
+	return removed
+}
+
+func blames(err error, name string) bool {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return blames(err, name) })
+	}
+	wrong, ok := errors.AsType[*connect.SettingError](err)
+	return ok && wrong.Name == name
+}
