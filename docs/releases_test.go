@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	behaviourSetting = regexp.MustCompile(`gregor\.behaviour"?[=:] ?"?([\d.]*\d)`)
+	behaviourSetting = regexp.MustCompile(`(?m)^\s*gregor\.behaviour=.*|"gregor\.behaviour":`)
 
 	smallNumber = regexp.MustCompile(`^\W*0\.([1-9]\d?)(?:\.0)?(?:'s)?[^\w%]*$`)
 
@@ -94,13 +94,10 @@ func TestEarlierReleasesAreToldFromFigures(t *testing.T) {
 	}
 }
 
-func TestExamplesHaveTheBehaviourOfTheRunningRelease(t *testing.T) {
-	want := "0." + strconv.Itoa(release.Minor())
+func TestExamplesNameNoBehaviour(t *testing.T) {
 	for _, page := range pagesOfToday(t) {
-		for _, setting := range behaviourSetting.FindAllStringSubmatch(read(t, page), -1) {
-			if setting[1] != want {
-				t.Errorf("%s has %s, want the running release %s", page, setting[0], want)
-			}
+		if setting := behaviourSetting.FindString(read(t, page)); setting != "" {
+			t.Errorf("%s has %q, although a new connector gets today's defaults without it", page, setting)
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package objects
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -160,4 +161,8 @@ func TestFormatsThatHandleUnsignedNumbers(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", settings, got, want)
 		}
 	}
+}
+
+func sectionOf(b []byte) *io.SectionReader {
+	return io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))
 }

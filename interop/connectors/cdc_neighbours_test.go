@@ -41,7 +41,7 @@ func cdcSharedTopic(s cdcServer) {
 	s.sql("CREATE TABLE 顧客 (id int PRIMARY KEY)", "INSERT INTO 顧客 VALUES (1)")
 	c.wantFailure("share the topic shop.public.__")
 	c.start(cdcOwnName).want("_u9867_u5ba2 c null {id:1}")
-	c.start("gregor.strict.keys=false").wantWarning("share the topic", "shop.public.__")
+	c.start("gregor.strict.checks=false").wantWarning("share the topic", "shop.public.__")
 }
 
 // cdcDottedNames follows both remedies for two tables whose names differ only in the place of a dot.

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"gregor/connect"
 )
 
 // OpenSearch lacks the features in this file, so a proxy answers as Elasticsearch is documented and reported to.

@@ -80,7 +80,7 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 		acceptRepeats:     c.Bool(acceptRepeats),
 		readsNewTables:    c.Bool(readNewTables) || c.Bool(event.ExactCopyProperty),
 		chunkRows:         max(1, c.Int("incremental.snapshot.chunk.size")),
-		needsAllChanges:   hasOwnDefaults(c) || c.Bool(event.ExactCopyProperty),
+		needsAllChanges:   (hasOwnDefaults(c) && c.Bool(event.StrictProperty)) || c.Bool(event.ExactCopyProperty),
 		heartbeat:         c.Millis("heartbeat.interval.ms"),
 		heartbeatQuery:    c.String("heartbeat.action.query"),
 		hasTransforms:     c.Has("transforms"),

@@ -135,6 +135,15 @@ func TestOnlyConnectorsUnderOurNameHaveOurDefaults(t *testing.T) {
 	}
 }
 
+func TestAnIncompletePublicationIsRefusedOnlyWithStrictChecks(t *testing.T) {
+	for strict, want := range map[string]bool{"true": true, "false": false} {
+		c, _ := Plugin().Configure(config("connector.class=postgres-cdc", "gregor.strict.checks="+strict))
+		if o, err := readOptions(c, connect.Access{}); err != nil || o.needsAllChanges != want {
+			t.Errorf("gregor.strict.checks=%s needs all changes: %t (%v), want %t", strict, o.needsAllChanges, err, want)
+		}
+	}
+}
+
 func TestAnExactCopyRefusesLossyProperties(t *testing.T) {
 	for _, setting := range []string{"time.precision.mode=connect", "decimal.handling.mode=double", "skipped.operations=d"} {
 		if _, err := Plugin().Configure(config("gregor.exact.copy=true", setting)); err == nil {

@@ -384,7 +384,7 @@ func TestFailuresSayWhatToDo(t *testing.T) {
 		{func(s *server) { s.tables[0].Generated = "sv" }, "", "a virtual column cannot be published"},
 		{func(s *server) { s.tables[0].Generated, s.facts.Version = "s", 180000 }, "publication.autocreate.mode=disabled", "WITH (publish_generated_columns = stored);"},
 		{func(s *server) { s.tables[0].Generated, s.publication = "s", &publicationState{U: true} }, "publication.autocreate.mode=filtered", "SET (publish_generated_columns = stored);"},
-		{func(s *server) { s.tables = append(s.tables, table{OID: 1, Name: "注"}, table{OID: 2, Name: "顧"}) }, "gregor.strict.keys=true", "share the topic"},
+		{func(s *server) { s.tables = append(s.tables, table{OID: 1, Name: "注"}, table{OID: 2, Name: "顧"}) }, "gregor.strict.checks=true", "share the topic"},
 		{func(s *server) { s.publication = &publicationState{C: true} }, "gregor.exact.copy=true", "leaves out an operation"},
 		{func(*server) {}, "gregor.exact.copy=true", "REPLICA IDENTITY FULL;"},
 		{func(s *server) { s.definitions = []definition{{OID: itemsOID}} }, "gregor.exact.copy=true", "needs a primary key"},

@@ -34,7 +34,7 @@ func keptBy(p connect.Plugin) kept {
 	switch name := strings.TrimPrefix(path.Ext("."+p.Name), "."); name {
 	case "postgres-cdc":
 		return kept{hasDefaultsInKeys: true, defaults: connect.Config{
-			"gregor.topic.escape": "false", "gregor.snapshot.new.tables": "false", "gregor.strict.keys": "false",
+			"gregor.topic.escape": "false", "gregor.snapshot.new.tables": "false", "gregor.strict.checks": "false",
 		}}
 	case "sql-source", "sql-sink":
 		return kept{

@@ -108,7 +108,6 @@ status-topic-t:connector-x:connector-y {"topic":{}}`))
 		map[plan.Job]Status{{Connector: "a-1", Task: 2}: {State: Running, WorkerID: "h:1", Generation: 7}},
 		map[TopicUse]bool{{"x:connector-y", "t"}: true},
 		map[SeenTopic]bool{{"x", "u"}: true},
-		map[string]bool{"": true},
 	}
 	if got := s.Load(); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)

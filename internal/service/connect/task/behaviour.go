@@ -50,7 +50,7 @@ func (rt *Runtime) BehaviourOfFile(ctx context.Context, properties connect.Confi
 
 	name := properties.String("name")
 	mayWait := func(err error) bool {
-		if !isTransient(err) || ctx.Err() != nil || properties.String("gregor.restart") == "never" {
+		if !isWorthWaitingFor(err) || ctx.Err() != nil || properties.String("gregor.restart") == "never" {
 			return false
 		}
 		rt.options.Log.Warn("cannot read the connector's offsets yet; trying again", "connector", name, "error", err)
@@ -70,8 +70,8 @@ func (rt *Runtime) BehaviourOfFile(ctx context.Context, properties connect.Confi
 	return b, nil
 }
 
-// isTransient is true for a broker that is unreachable or not ready, and for a file whose last worker is still stopping.
-func isTransient(err error) bool {
+// isWorthWaitingFor is true for a broker that is unreachable or not ready, and for a file whose last worker is still stopping.
+func isWorthWaitingFor(err error) bool {
 	return kerr.IsRetriable(err) || errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF) ||
 		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, vfs.ErrLocked)
 }

@@ -48,7 +48,8 @@ func TestAStoredConnectorKeepsNullInValuesAndItsKeysAsTheyWere(t *testing.T) {
 		ChainDefaults: func(connect.Config) connect.Config { return connect.KeepNull() },
 	}}}))
 
-	for b, wantForKeys := range map[connect.Behaviour]string{connect.Unversioned: "", connect.Behaviour03: "", connect.Behaviour04: "false"} {
+	forKeys := map[connect.Behaviour]string{connect.Unversioned: "", connect.Behaviour03: "", connect.Behaviour04: "false"}
+	for b, wantForKeys := range forKeys {
 		c := assert.Must(rt.configure(connect.Config{"name": "n", "connector.class": "postgres-cdc"}.WithBehaviour(b)))
 		assert.Equal(t, "the setting for keys under "+b.String(), c.config["key"+replace], wantForKeys)
 		assert.Equal(t, "the setting for values under "+b.String(), c.config["value"+replace], "false")

@@ -54,7 +54,7 @@ func TestWhatWouldMakeACopyDifferIsReported(t *testing.T) {
 		{"", withDefault, update(logtest.Null), "warnings []"},
 		{exact, withDefault, update(logtest.Null), "note:null}], warnings []"},
 		{"", func(r *Relation) { r.KeyIsUnknown = true }, update("b"), "renamed or replaced"},
-		{"gregor.strict.keys=true", func(r *Relation) { r.Key = []string{"twice"} }, update("b"), "lacks the key column public.items.twice"},
+		{"gregor.strict.checks=true", func(r *Relation) { r.Key = []string{"twice"} }, update("b"), "lacks the key column public.items.twice"},
 	} {
 		r, relation := &recorder{t: t}, items()
 		if c.alter != nil {

@@ -48,7 +48,7 @@ const (
 	TruncateProperty     = "gregor.exact.copy.truncate"
 	OnFailureProperty    = "gregor.exact.copy.on.failure"
 	EscapeTopicsProperty = "gregor.topic.escape"
-	StrictProperty       = "gregor.strict.keys"
+	StrictProperty       = "gregor.strict.checks"
 )
 
 // ReadOptions reads a configuration whose settings are valid by themselves. Its errors name the properties at fault.
