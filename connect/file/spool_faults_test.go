@@ -157,7 +157,7 @@ func TestSpoolSendsNothingAfterAFailedRead(t *testing.T) {
 }
 
 func TestSpoolChangedSettingsLoseNoRow(t *testing.T) {
-	s := newSpool(t, "csv-source")
+	s := newSpool(t, "csv-source", "gregor.csv.strict.titles=false")
 	s.append("in/a", "Report\nMay\nNorth\nid,v\n1,a\n") // The table is too short to expose its titles.
 	s.expectError(s.drain(), "csv.skip.lines")
 	s.expectStored(`{"Report":"May"}`, `{"Report":"North"}`)

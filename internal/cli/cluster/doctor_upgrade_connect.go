@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -37,13 +36,16 @@ func checkConnectUpgrade(ctx context.Context, cl *kgo.Client, all kadm.TopicDeta
 			continue
 		}
 
-		names, err := unsupportedConnectors(ctx, cl, pair)
+		evidence, err := readEvidence(ctx, cl, pair)
 		if err != nil {
 			list = append(list, upgradeUnknown("topic "+pair.configs+" or "+pair.statuses, err))
 			continue
 		}
 
-		for _, name := range names {
+		for _, name := range evidence.Configs.Names() {
+			if behaviour.Of(evidence.Configs, evidence.Statuses, name) != connect.Behaviour02 {
+				continue
+			}
 			list = append(list, Finding{
 				Check: "upgrade of connector " + command.EscapeControls(name), State: stateProblem, Do: behaviour.UpgradeStep,
 				Found: "it has the behaviour 0.2, with which this release does not start it; its configuration and offsets stay",
@@ -91,7 +93,13 @@ func connectTopics(all kadm.TopicDetails) (pairs []workerTopics) {
 	return pairs
 }
 
-func unsupportedConnectors(ctx context.Context, cl *kgo.Client, names workerTopics) ([]string, error) {
+// connectEvidence is the content of the workers' topics.
+type connectEvidence struct {
+	Configs  store.Snapshot
+	Statuses store.StatusSnapshot
+}
+
+func readEvidence(ctx context.Context, cl *kgo.Client, names workerTopics) (connectEvidence, error) {
 	read := func(topic string, apply func([]store.Record)) error {
 		return topics.ScanStable(ctx, cl, topic, map[int32]int64{}, func(fetched []*kgo.Record) error {
 			records := make([]store.Record, len(fetched))
@@ -106,14 +114,10 @@ func unsupportedConnectors(ctx context.Context, cl *kgo.Client, names workerTopi
 
 	configs := store.NewConfigs(quiet, func(store.Restart) {}, func(_, _ string) {})
 	if err := read(names.configs, configs.Apply); err != nil || len(configs.Load().Connectors) == 0 {
-		return nil, err
-	}
-	statuses := store.NewStatuses(quiet)
-	if err := read(names.statuses, statuses.Apply); err != nil {
-		return nil, err
+		return connectEvidence{Configs: configs.Load()}, err
 	}
 
-	return slices.DeleteFunc(configs.Load().Names(), func(name string) bool {
-		return behaviour.Of(configs.Load(), statuses.Load(), name) != connect.Behaviour02
-	}), nil
+	statuses := store.NewStatuses(quiet)
+	err := read(names.statuses, statuses.Apply)
+	return connectEvidence{Configs: configs.Load(), Statuses: statuses.Load()}, err
 }
