@@ -174,6 +174,9 @@ func (r *connectorRun) run(ctx context.Context, path string) error {
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
 	version, err := rt.BehaviourOfFile(ctx, properties)
+	if ctx.Err() != nil { // The user has ended the wait for the brokers.
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

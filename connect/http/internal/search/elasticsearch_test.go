@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
 )
 
 // OpenSearch lacks the features in this file, so a proxy answers as Elasticsearch is documented and reported to.

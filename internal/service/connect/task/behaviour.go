@@ -50,7 +50,7 @@ func (rt *Runtime) BehaviourOfFile(ctx context.Context, properties connect.Confi
 
 	name := properties.String("name")
 	mayWait := func(err error) bool {
-		if !isWorthWaitingFor(err) || ctx.Err() != nil || properties.String("gregor.restart") == "never" {
+		if !isWorthWaitingFor(err) || ctx.Err() != nil {
 			return false
 		}
 		rt.options.Log.Warn("cannot read the connector's offsets yet; trying again", "connector", name, "error", err)

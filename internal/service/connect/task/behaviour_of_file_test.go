@@ -89,7 +89,7 @@ func TestASinkKeepsItsVersionWhenAToolSetsItsOffsets(t *testing.T) {
 
 func TestTheVersionOfAFileWaitsForTheBrokers(t *testing.T) {
 	f, _ := newFileFixture(t)
-	const unreachable = sink + " consumer.override.default.api.timeout.ms=100"
+	const unreachable = sink + " gregor.restart=never consumer.override.default.api.timeout.ms=100"
 	closing := assert.Must(net.Listen("tcp", "127.0.0.1:0"))
 	defer closing.Close()
 	go func() {
