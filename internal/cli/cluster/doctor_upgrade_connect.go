@@ -15,14 +15,12 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/behaviour"
-	"gregor/internal/service/connect/catalog"
 	"gregor/internal/service/connect/store"
-	"gregor/internal/service/connect/task"
 )
 
-// checkConnectUpgrade reads the workers' topics, since these need no second address and login, and have the same
-// evidence that a new worker will find.
-func checkConnectUpgrade(ctx context.Context, e *command.Env, cl *kgo.Client, all kadm.TopicDetails, release runningRelease) []Finding {
+// checkConnectUpgrade names the connectors that do not start because of their version of behaviour. It reads the
+// workers' topics, since these need no second address and login.
+func checkConnectUpgrade(ctx context.Context, cl *kgo.Client, all kadm.TopicDetails) []Finding {
 	clusters, err := countConnectGroups(ctx, cl)
 	if err != nil {
 		return []Finding{upgradeUnknown("the groups of Connect", err)}
@@ -30,13 +28,6 @@ func checkConnectUpgrade(ctx context.Context, e *command.Env, cl *kgo.Client, al
 	if clusters == 0 && !all.Has("connect-configs") {
 		return nil
 	}
-
-	plugins := e.Plugins()
-	rt, err := task.NewRuntime(task.Options{Plugins: plugins})
-	if err != nil {
-		return []Finding{upgradeUnknown("the connectors", err)}
-	}
-	defer rt.Close()
 
 	var list []Finding
 	pairs := connectTopics(all)
@@ -51,10 +42,14 @@ func checkConnectUpgrade(ctx context.Context, e *command.Env, cl *kgo.Client, al
 			continue
 		}
 
-		evidence.Level = release.finalized
-		evidence.Disregarded = rt.Disregarded
 		for _, name := range evidence.Configs.Names() {
-			list = append(list, connectorUpgrade(evidence, name, plugins, release)...)
+			if behaviour.Of(evidence.Configs, evidence.Statuses, name) != connect.Behaviour02 {
+				continue
+			}
+			list = append(list, Finding{
+				Check: "upgrade of connector " + command.EscapeControls(name), State: stateProblem, Do: behaviour.UpgradeStep,
+				Found: "it has the behaviour 0.2, with which this release does not start it; its configuration and offsets stay",
+			})
 		}
 	}
 
@@ -98,7 +93,13 @@ func connectTopics(all kadm.TopicDetails) (pairs []workerTopics) {
 	return pairs
 }
 
-func readEvidence(ctx context.Context, cl *kgo.Client, names workerTopics) (behaviour.Evidence, error) {
+// connectEvidence is the content of the workers' topics.
+type connectEvidence struct {
+	Configs  store.Snapshot
+	Statuses store.StatusSnapshot
+}
+
+func readEvidence(ctx context.Context, cl *kgo.Client, names workerTopics) (connectEvidence, error) {
 	read := func(topic string, apply func([]store.Record)) error {
 		return topics.ScanStable(ctx, cl, topic, map[int32]int64{}, func(fetched []*kgo.Record) error {
 			records := make([]store.Record, len(fetched))
@@ -113,51 +114,10 @@ func readEvidence(ctx context.Context, cl *kgo.Client, names workerTopics) (beha
 
 	configs := store.NewConfigs(quiet, func(store.Restart) {}, func(_, _ string) {})
 	if err := read(names.configs, configs.Apply); err != nil || len(configs.Load().Connectors) == 0 {
-		return behaviour.Evidence{Configs: configs.Load()}, err
+		return connectEvidence{Configs: configs.Load()}, err
 	}
 
 	statuses := store.NewStatuses(quiet)
 	err := read(names.statuses, statuses.Apply)
-	return behaviour.Evidence{Configs: configs.Load(), Statuses: statuses.Load()}, err
-}
-
-// connectorUpgrade says nothing of a connector that Java runs, or that this release runs with a known version of behaviour.
-func connectorUpgrade(e behaviour.Evidence, name string, plugins []connect.Plugin, release runningRelease) (list []Finding) {
-	b := e.Of(name)
-	stored := connect.Config(e.Configs.Connectors[name].Config)
-	config := stored.WithBehaviour(b)
-	plugin := catalog.Select(plugins, config["connector.class"])
-	if e.RunsInJava(name) {
-		return nil
-	}
-
-	check := "upgrade of connector " + command.EscapeControls(name)
-	warn := func(found, do string) {
-		list = append(list, Finding{Check: check, State: stateWarning, Found: command.EscapeControls(found), Do: do})
-	}
-
-	_, isRecorded := e.Recorded(name)
-	contradicts := !isRecorded && b == connect.Behaviour02 && release.supported > behaviour.LevelOf02
-	subjects := append(behaviour.Ambiguities(plugin, config), e.Disregarded(stored.WithBehaviour(connect.Behaviour02)).Reshaping...)
-	if len(subjects) > 0 && (b == connect.Unversioned || contradicts) {
-		warn("it is unknown whether 0.2 or 0.3 has run it, which differ in "+strings.Join(subjects, "; "),
-			"a worker in the server goes by the brokers' release, if the connector has run; otherwise add "+connect.BehaviourProperty+
-				"=0.2 or 0.3 to the connector; both releases accept the property")
-	}
-	if e.IsUpgraded(name) {
-		return list
-	}
-
-	for _, change := range behaviour.Changes(plugin, config) {
-		warn(change, readUpgradeGuide)
-	}
-	if list != nil {
-		return list
-	}
-
-	found := "no change is known; version of behaviour: " + behaviour.Label(b)
-	if names := e.Disregarded(config).Names(); len(names) > 0 {
-		found += "; still without effect: " + strings.Join(names, ", ")
-	}
-	return []Finding{{Check: check, State: stateOK, Found: found}}
+	return connectEvidence{Configs: configs.Load(), Statuses: statuses.Load()}, err
 }

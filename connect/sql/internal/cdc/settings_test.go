@@ -122,17 +122,24 @@ func refusalOf(t *testing.T, setting string) string {
 	return refusal.Message
 }
 
-func TestOnlyNewConnectorsUnderOurNameHaveOurDefaults(t *testing.T) {
+func TestOnlyConnectorsUnderOurNameHaveOurDefaults(t *testing.T) {
 	for settings, want := range map[string]bool{
-		"connector.class=postgres-cdc":                           false,
-		"connector.class=postgres-cdc gregor.behaviour=0.3":      false,
-		"connector.class=PostgresConnector gregor.behaviour=0.4": false,
-		"connector.class=postgres-cdc gregor.behaviour=0.4":      true,
+		"connector.class=PostgresConnector": false,
+		"connector.class=postgres-cdc":      true,
 	} {
 		c, _ := Plugin().Configure(config(strings.Fields(settings + " publication.autocreate.mode=filtered")...))
 		got := []bool{c.Bool("gregor.topic.escape"), c.Bool(readNewTables), Plugin().ChainDefaults(c) != nil}
 		if slices.Contains(got, !want) {
 			t.Errorf("%s: escaping, reading new tables and keeping NULL are %v, want all %t", settings, got, want)
+		}
+	}
+}
+
+func TestAnIncompletePublicationIsRefusedOnlyWithStrictChecks(t *testing.T) {
+	for strict, want := range map[string]bool{"true": true, "false": false} {
+		c, _ := Plugin().Configure(config("connector.class=postgres-cdc", "gregor.strict.checks="+strict))
+		if o, err := readOptions(c, connect.Access{}); err != nil || o.needsAllChanges != want {
+			t.Errorf("gregor.strict.checks=%s needs all changes: %t (%v), want %t", strict, o.needsAllChanges, err, want)
 		}
 	}
 }
