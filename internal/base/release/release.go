@@ -3,10 +3,7 @@
 // Package release knows which release of Gregor this source is.
 package release
 
-import (
-	"strconv"
-	"strings"
-)
+import "fmt"
 
 // Version is the first version in CHANGELOG.md, and differs from the version of every earlier
 // release; tests of internal/cli check both. It stands in the source so that every way of building
@@ -15,6 +12,22 @@ const Version = "0.11.0"
 
 // Minor returns the N of the version 0.N.x. Releases are counted by that number.
 func Minor() int {
-	n, _ := strconv.Atoi(strings.Split(Version, ".")[1]) // A test checks the form of Version.
+	n, _ := MinorOf(Version) // A test checks the form of Version.
 	return n
+}
+
+// MinorOf returns the N of a version 0.N.x, and false for any other text.
+func MinorOf(version string) (int, bool) {
+	var n int
+	_, err := fmt.Sscanf(version, "0.%d.", &n)
+	return n, err == nil
+}
+
+// OldestPeer is the N of the oldest release 0.N beside which this one runs, in a cluster or in a
+// group of Connect. meta.PeerLevel identifies the same release among nodes.
+const OldestPeer = 10
+
+// UpgradeWays names the two ways to leave a release before OldestPeer. members is "nodes" or "workers".
+func UpgradeWays(members string) string {
+	return fmt.Sprintf("either upgrade all %s to 0.%d first, or stop all %[1]s and then start them with 0.%[3]d", members, OldestPeer, Minor())
 }

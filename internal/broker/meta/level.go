@@ -72,6 +72,10 @@ const LosslessLevel = 13
 // existing topic. A controller of an earlier release would end the rules for elections together with the setting.
 const FlushChangeLevel = 13
 
+// PeerLevel is the highest level of GregorVersion that release.OldestPeer supports. A node that does not support it is too
+// old to run beside this one. The level in force may be lower, because the data of every release opens.
+const PeerLevel = 13
+
 // ErrBelowAllButOneLevel is a reason for which the copy of a topic does not get gregor.flush.replicas=all-but-one.
 var ErrBelowAllButOneLevel = fmt.Errorf("gregor.flush.replicas=all-but-one needs %s=%d", GregorVersion, AllButOneLevel)
 

@@ -54,6 +54,8 @@ type controlPlane struct {
 	// formerLeader is the last active controller other than this node, -1: unknown.
 	formerLeader      atomic.Int32
 	stopAwaitingRules func() // nil: awaitRules was not started
+	// passedReleaseCheck is set once this node has found no older node in the running cluster; see older_nodes.go.
+	passedReleaseCheck atomic.Bool
 }
 
 // diskNames returns the strictest rules of the node's open directories, because a log may be placed in any of them.
@@ -82,7 +84,7 @@ func (cp *controlPlane) prepare() {
 		Random: rand.NewPCG(rand.Uint64(), rand.Uint64()), Schema: schema.Schema{Live: cp.live},
 		Partitions: b.Creation.NumPartitions, Replication: b.Creation.ReplicationFactor,
 		Supported: cp.self.features, Voters: cp.quorum.voterIDs, Node: b.NodeID, Authorizer: b.Security.Authorizer,
-		Policies: cp.policies, Disks: cp.diskNames(),
+		Policies: cp.policies, Disks: cp.diskNames(), AdmissionLevel: cp.admissionLevel,
 	}
 	cp.members = cp.newMembers(env)
 	cp.service = controllerapi.NewService(cp.controller, cp.members, env)
@@ -197,6 +199,10 @@ func earlierLeaseTimes(q config.Quorum) controllerapi.LeaseTimes {
 // registerController registers this controller with the active one, if that does not know it
 // yet. The registration of a broker includes that of its controller, which can be removed since.
 func (cp *controlPlane) registerController(ctx context.Context) error {
+	if err := cp.refuseOlderBeforeVoting(ctx); err != nil {
+		return err
+	}
+
 	own, img := cp.self.asController(), cp.image.Load()
 	c := img.Controller(own.ID)
 	if cp.live.Broker().IsBroker && (c != nil || img.Broker(own.ID) == nil) {

@@ -169,6 +169,11 @@ func TestRollToTheNextVersion(t *testing.T) {
 	v.features = olderFeatures()
 	defer v.close()
 	v.startAllWhole()
+
+	// The cluster keeps its levels when all nodes are stopped and started with a program that the next one runs beside.
+	v.killAll()
+	v.features = withMaxLevel(olderFeatures(), meta.PeerLevel)
+	v.startAllWhole()
 	v.await("three brokers", func(n *Node) bool { return inService(n) == 3 })
 	v.create(v.nodes[0], "plain", 3, 3)
 	v.create(v.nodes[0], "txns", 3, 3)

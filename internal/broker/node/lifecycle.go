@@ -108,6 +108,7 @@ func (n *Node) phases() []phase {
 		{"open the audit log", n.audit.Start},
 		{"read certificates", n.authenticator.OpenCertificates},
 		{"read the keys for authentication", n.authenticator.OpenMechanisms},
+		{"check the releases of other nodes", n.control.refuseOlderBeforeWriting},
 		{"open the store", n.openTier},
 		{"listen", n.server.bind},
 		{"serve metrics", n.startAdmin},

@@ -223,6 +223,12 @@ func (v *voters) close() {
 	}
 }
 
+// killAll kills all nodes, which may then be started again.
+func (v *voters) killAll() {
+	v.close()
+	clear(v.nodes)
+}
+
 func TestStaticVoters(t *testing.T) {
 	t.Parallel()
 	v := newVoters(t, 3)

@@ -17,7 +17,11 @@ import (
 //
 // Differs from Kafka, whose workers always join and then fail the connectors that they cannot load.
 func (h *Herder) checkEligible(ctx context.Context, memberID string) error {
-	return h.harmTo(h.describeGroup(ctx), memberID)
+	g := h.describeGroup(ctx)
+	if err := h.harmTo(g, memberID); err != nil {
+		return err
+	}
+	return h.older.check(ctx, g, h.Leader.Release)
 }
 
 func (h *Herder) harmTo(g kmsg.DescribeGroupsResponseGroup, memberID string) error {

@@ -47,6 +47,8 @@ type Options struct {
 type LeaderClient interface {
 	PutTasks(ctx context.Context, url string, key store.SessionKey, connector string, tasks []map[string]string) error
 	Fence(ctx context.Context, url string, key store.SessionKey, connector string) error
+	// Release returns the version of Gregor that any worker runs, or "" if the worker does not tell.
+	Release(ctx context.Context, url string) string
 }
 
 // Herder is one worker. Its methods are safe for concurrent use.
@@ -59,6 +61,7 @@ type Herder struct {
 	level     atomic.Int32 // behaviour.Evidence.Level
 	configs   *store.Configs
 	statuses  *store.Statuses
+	older     olderWorkers
 
 	configLog, statusLog store.Log
 

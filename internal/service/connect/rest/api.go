@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/release"
 	"gregor/internal/base/textfile"
 	"gregor/internal/security/acl"
 	"gregor/internal/service"
@@ -118,7 +119,8 @@ func IsPublic(r *http.Request) bool {
 }
 
 func (a *API) serve(w http.ResponseWriter, r *http.Request, handlers methods) {
-	w.Header().Set("Server", "Gregor/"+a.Version)
+	w.Header().Set("Server", serverPrefix+a.Version)
+	w.Header().Set(releaseHeader, release.Version)
 	method, operation := r.Method, acl.Alter
 	if method == http.MethodGet || method == http.MethodHead {
 		method, operation = http.MethodGet, acl.Describe

@@ -88,6 +88,7 @@ func (a *API) fence(ctx context.Context, r request) (response, error) {
 type LeaderClient struct {
 	HTTP      *http.Client
 	Algorithm string // one of Algorithms
+	Version   string // as API.Version
 }
 
 // PutTasks asks the leader to store task configurations.

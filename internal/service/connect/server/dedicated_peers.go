@@ -105,8 +105,9 @@ type flowLeader struct {
 	path   string
 }
 
-func (p *peers) leaderClient(w *flowWorker) flowLeader {
-	l := flowLeader{client: rest.LeaderClient{Algorithm: w.settings.String("inter.worker.signature.algorithm")}, path: w.path()}
+func (p *peers) leaderClient(w *flowWorker, version string) flowLeader {
+	algorithm := w.settings.String("inter.worker.signature.algorithm")
+	l := flowLeader{client: rest.LeaderClient{Algorithm: algorithm, Version: version}, path: w.path()}
 	if p.server != nil {
 		l.client.HTTP = p.server.Client()
 	}
@@ -135,4 +136,12 @@ func (l flowLeader) Fence(ctx context.Context, leader string, key store.SessionK
 		return err
 	}
 	return l.client.Fence(ctx, address, key, connector)
+}
+
+func (l flowLeader) Release(ctx context.Context, worker string) string {
+	address, err := l.address(worker)
+	if err != nil {
+		return ""
+	}
+	return l.client.Release(ctx, address)
 }

@@ -166,7 +166,7 @@ func (w *worker) newHerder(o Options, env *service.Env, settings connect.Config,
 	return herder.New(herder.Options{
 		Settings: settings, Standalone: o.Standalone, Lazy: env.Node != nil, WorkerID: workerID, URL: w.api.Advertised() + "/",
 		ClientOptions: clientOptions, Runtime: w.runtime, Levels: levels, Log: env.Log, LacksTopic: env.LacksTopic, Version: o.Version,
-		Leader: rest.LeaderClient{HTTP: w.api.Client(), Algorithm: settings.String("inter.worker.signature.algorithm")},
+		Leader: rest.LeaderClient{HTTP: w.api.Client(), Algorithm: settings.String("inter.worker.signature.algorithm"), Version: o.Version},
 
 		EarlierLevel: earlierLevel(env.Node),
 	})
