@@ -138,7 +138,7 @@ type History struct {
 	Last int64
 	// MayBeIncomplete is set if the key may have had more records, so that a state computed from Records may be wrong. The
 	// causes are trimming, retention, compaction and an accepted loss in the key's partition. The field is always set for a
-	// topic without gregor.keys=conditional, and by brokers before Gregor 0.7.
+	// topic without gregor.keys=conditional.
 	MayBeIncomplete bool
 }
 

@@ -131,7 +131,7 @@ type Status = status.Instance
 //		Late           int64    // records that came after their windows had closed
 //		WaitsFor       []string // up to ten upstream tasks that have held the task up for 2 s or more
 //		WaitSeconds    float64  // how long the task has waited for them
-//		UnsafeToGoBack bool     // after the last commit, release 0.5 or Java would process records twice
+//		UnsafeToGoBack bool     // after the last commit, Java would process records twice
 //	}
 type TaskStatus = status.Task
 

@@ -18,7 +18,7 @@ const (
 
 // TemporaryMark is an entry of FollowerReplicas which says that the topic's throttle ends with its moves. Whoever finds it
 // afterwards may remove the throttle, so it does not depend on the process that has set it. The entry names a partition that
-// cannot exist, which Kafka and earlier releases accept and ignore.
+// cannot exist, which Kafka accepts and ignores.
 const TemporaryMark = "2147483647:2147483647"
 
 // IsTemporary tells whether a value of FollowerReplicas has the TemporaryMark.

@@ -13,8 +13,6 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/base/vfs"
-	"gregor/internal/diagnose/activity"
-	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
@@ -113,11 +111,6 @@ func TestMovedLogWinsAgainstAShorterReplica(t *testing.T) {
 	await.True(t, "broker 3 knows that broker 2 runs", func() bool {
 		return strings.Contains(user.expect("", adopt+" --dry-run", 0, "nothing was changed"), "the log that was found")
 	})
-	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(addr)))
-	defer cl.Close()
-	ofEarlierRelease := activity.DirectoryLossRequest{Directory: strings.Fields(adopt)[3]}
-	answer := assert.Must(brokercall.DirectoryLoss.Do(t.Context(), cl.Broker(3), ofEarlierRelease))
-	assert.Equal(t, "a command that would elect broker 2 is refused", strings.Contains(answer.Error, "a shorter log"), true)
 
 	user.expect("", adopt, 0, "the logs are adopted")
 	awaitHealthy(t, addr)

@@ -113,9 +113,6 @@ func (f *restoreFlags) run(ctx context.Context, s *backupSession, _ []string) er
 		return err
 	}
 	plan := resp.Plan
-	if plan.Store == "" && (req.Store != "" || req.Selection.SkipDamaged || req.Selection.WithoutPoint) {
-		return errors.New("the broker is of an earlier release, which lacks --store, --skip-damaged and --without-point")
-	}
 	if f.dryRun {
 		return printRestorePlan(s.Connection, plan)
 	}

@@ -93,7 +93,7 @@ func TestStreamsDescribeShowsLateRecordsAndWaits(t *testing.T) {
 	if err := kadm.NewClient(r.client()).CommitAllOffsets(t.Context(), "app", offsets); err != nil {
 		t.Fatal(err)
 	}
-	r.expect("streams describe app", `0: .*late records: 12 going back to release 0.5 or Java: safe .* 1_0 12 - -`)
+	r.expect("streams describe app", `0: .*late records: 12 going back to Java: safe .* 1_0 12 - -`)
 
 	r.joinStreams("app")
 	r.await("streams describe app", `0: .*Java: unknown until the group has no members .* 1_0 12 0_0 \d+h`)

@@ -52,8 +52,8 @@ func (q *queueCreation) run(ctx context.Context) (err error) {
 		return queue.AwaitStart(ctx, cl, q.topic, q.created.NumPartitions, q.group)
 	})
 	if err != nil {
-		warn(q.Connection, fmt.Sprintf("The start offsets of group %s in %s could not be confirmed: %s. An older broker leaves them to "+
-			"the first worker, so start a worker before you send jobs.", q.group, q.topic, strings.TrimSuffix(client.ErrorText(err), ".")))
+		warn(q.Connection, fmt.Sprintf("The start offsets of group %s in %s could not be confirmed: %s. "+
+			"Start a worker before you send jobs.", q.group, q.topic, strings.TrimSuffix(client.ErrorText(err), ".")))
 	}
 	return nil
 }

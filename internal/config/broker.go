@@ -214,8 +214,6 @@ type Quorum struct {
 	LeaderRebalance     bool
 	LeaderCheck         time.Duration
 	LeadershipDelay     time.Duration
-
-	underivedElection, underivedSession time.Duration // See Underived.
 }
 
 // RackAwareSelector is the name of Kafka's replica.selector.class that directs consumers to the
@@ -594,9 +592,6 @@ func (s *Settings) quorum(b *Broker) {
 		LeaderRebalance:     s.flag("auto.leader.rebalance.enable"),
 		LeaderCheck:         s.span("leader.imbalance.check.interval.seconds", time.Second),
 		LeadershipDelay:     s.ms("gregor.leadership.delay.ms"),
-
-		underivedElection: s.underivedMs(electionProperty),
-		underivedSession:  s.underivedMs(sessionProperty),
 	}
 }
 

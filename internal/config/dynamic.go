@@ -312,7 +312,7 @@ func (s *Settings) reconfigurable(next *Broker) error {
 			return fmt.Errorf("advertised listener %s must stay in listeners while the broker runs", e.Name)
 		}
 	}
-	// An earlier release may have stored such a lag, which stays in force.
+	// The metadata may already have such a lag, which stays in force.
 	if err := next.checkDefaultCopyLag(); err != nil && s.broker.checkDefaultCopyLag() == nil {
 		return err
 	}

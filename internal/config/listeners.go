@@ -100,7 +100,7 @@ func splitPairs(s string) []string { return SplitList(strings.TrimRight(s, ", \t
 // plaintextControllers warns about controller listeners that are in plaintext only because listener.security.protocol.map is not
 // set, although other listeners have TLS or SASL.
 //
-// Differs from Kafka, which does not start with such a file. Earlier releases did.
+// Differs from Kafka, which does not start with such a file. A node that runs with one must keep starting.
 func (s *Settings) plaintextControllers() (warnings []string) {
 	b := s.broker
 	names := slices.Clone(b.ControllerListenerNames)

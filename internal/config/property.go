@@ -107,7 +107,7 @@ type Property struct {
 	// Scope decides which copies of a topic take a topic property. Other properties have none.
 	Scope Scope
 	// Level is the lowest level of gregor.version at which a topic or group property may be set, because
-	// earlier releases would ignore the property. LevelOnlyIfTrue allows false at every level.
+	// every node must obey the property. LevelOnlyIfTrue allows false at every level.
 	Level           int16
 	LevelOnlyIfTrue bool
 	// From names, for topic and group properties, the broker properties that

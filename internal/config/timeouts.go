@@ -5,9 +5,6 @@ package config
 import (
 	"math"
 	"strconv"
-	"time"
-
-	"gregor/internal/base/span"
 )
 
 // Gregor's default session is much shorter than Kafka's. A file that was written for Kafka often raises only one timeout, and
@@ -40,19 +37,4 @@ func (s *Settings) derivedTimeout(p *Property) (value string, ok bool) {
 
 	usual, _ := Integer(p.Default)
 	return strconv.FormatInt(min(max(ms, usual), math.MaxInt32), 10), true
-}
-
-// underivedMs returns a timeout as releases before 0.6 read it from the same file.
-func (s *Settings) underivedMs(name string) time.Duration {
-	if s.set(name) {
-		return s.ms(name)
-	}
-	usual, _ := Integer(Brokers.Lookup(name).Default)
-	return span.Millis(usual)
-}
-
-// Underived returns the timeouts that a node of a release before 0.6 has with the same file.
-func (q Quorum) Underived() Quorum {
-	q.ElectionTimeout, q.BrokerSession = q.underivedElection, q.underivedSession
-	return q
 }

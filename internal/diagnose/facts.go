@@ -109,8 +109,8 @@ type Partition struct {
 	Leader      int32
 	OutOfSync   []int32 // without those that a reassignment adds; all replicas if there is no leader
 	BelowMinISR bool
-	// EndUnknown is set if the partition is below min.insync.replicas and its leader refuses to tell where it ends. Kafka and releases
-	// up to 0.9 do not report that, so false does not prove that the partition can be read.
+	// EndUnknown is set if the partition is below min.insync.replicas and its leader refuses to tell where it ends. Kafka does
+	// not report that, so false does not prove that the partition can be read.
 	EndUnknown bool
 }
 

@@ -267,7 +267,7 @@ func TestFullDisksSayWhichPartitionsCanBeUsed(t *testing.T) {
 		{"one full disk", []int32{2}, Partition{OutOfSync: []int32{2}}, usable},
 		{"the leader's disk is full too", []int32{0, 1, 2}, Partition{OutOfSync: []int32{2}}, readable},
 		{"the leader does not know the end", []int32{0, 1, 2}, Partition{OutOfSync: []int32{1, 2}, BelowMinISR: true, EndUnknown: true}, waits},
-		{"the leader may be of an earlier release", []int32{0, 1, 2}, Partition{OutOfSync: []int32{1, 2}, BelowMinISR: true}, ""},
+		{"the leader may be Kafka's", []int32{0, 1, 2}, Partition{OutOfSync: []int32{1, 2}, BelowMinISR: true}, ""},
 	} {
 		f := healthy()
 		for _, id := range c.full {

@@ -82,7 +82,7 @@ var replicaFaults = []struct {
 	{
 		RecordsMissing, Warning, func(d activity.Damage) bool { return d.Gaps > 0 && !d.GapsOpen }, "Replicas on broker %d lack offsets",
 		"Records of {} are missing there, unless the topic was compacted in the past.",
-		"Upgrade any brokers of release 0.4, which repair no gaps. If gaps remain, write the records again if their source still has them.",
+		"Write the records again if their source still has them.",
 		"doctor",
 	},
 }

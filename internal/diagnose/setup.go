@@ -14,7 +14,7 @@ import (
 )
 
 // These kinds lie in the settings of the nodes. They are always warnings, because a restart is as safe as ever and is often
-// the remedy. Brokers report their facts, and doctor also asks for them, which works with Kafka and earlier releases too.
+// the remedy. Brokers report their facts, and doctor also asks for them, which works with Kafka too.
 const (
 	InternalTopicBlocked  Kind = "internal_topic_blocked"
 	SessionTimeoutsDiffer Kind = "session_timeouts_differ"

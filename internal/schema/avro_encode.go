@@ -331,7 +331,7 @@ func (e *avroEncoder) fieldDefault(f *avro.Field) error {
 }
 
 // isNullFirst reports whether a type is a union that begins with null. Avro demands a valid default of each absent
-// field, but since the first release such a field is null without one. A frequent mistake is "null" in quotes.
+// field, but here such a field is null without one. A frequent mistake is "null" in quotes.
 func isNullFirst(t *avro.Type) bool { return t.Kind == avro.Union && t.NullBranch == 0 }
 
 func (e *avroEncoder) encodeDefault(f *avro.Field) ([]byte, error) {

@@ -20,7 +20,7 @@ func (s *Schema) Matcher(normalize bool) func(stored *Schema) bool {
 	return s.matcher(printForm{normalize: normalize})
 }
 
-// MatcherWithoutRules is Matcher for s without the rules in Confluent's Protobuf options. Release 0.8 dropped those from a descriptor.
+// MatcherWithoutRules is Matcher for s without the rules in Confluent's Protobuf options. A stored descriptor may lack those.
 func (s *Schema) MatcherWithoutRules(normalize bool) func(stored *Schema) bool {
 	return s.matcher(printForm{normalize: normalize, withoutRules: true})
 }

@@ -21,16 +21,29 @@ import (
 	"gregor/interop/fixture"
 )
 
-// TestUpgrade upgrades a cluster of each release node by node while a producer and a consumer work, and raises
-// its feature levels (docs/guide/cluster.md). Before that, the old program can be put back.
+// TestUpgrade upgrades a cluster of each release while a producer and a consumer work, and raises its feature
+// levels (docs/guide/upgrading.md). The last release is replaced node by node, and can be put back. Beside an
+// older one a node is refused, so all nodes are stopped.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	commits := releases(t)
 	for _, commit := range fixture.Cases(commits[:1:1], commits[1:]...) {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			upgrade(t, fixture.Cache("gregor-"+commit), commit == commits[len(commits)-1])
+			upgrade(t, commits, commit)
 		})
+	}
+}
+
+// wantRefusalBesideOlderNodes starts a program on the directories of a stopped node.
+func wantRefusalBesideOlderNodes(t *testing.T, s *fixture.Server, program string) {
+	t.Helper()
+	args := []string{"server"}
+	for _, setting := range s.Settings {
+		args = append(args, "--override", setting)
+	}
+	if got := fixture.Tool(t, "", program, args...); got.Status == 0 || !strings.Contains(got.Errs, "stop all nodes") {
+		t.Fatalf("status %d, want a refusal that names the ways to upgrade:\n%s", got.Status, got.Errs)
 	}
 }
 
@@ -42,9 +55,9 @@ func releases(t *testing.T) []string {
 	return strings.Fields(string(text))
 }
 
-func upgrade(t *testing.T, old string, isFirstRelease bool) {
+func upgrade(t *testing.T, commits []string, commit string) {
 	const nodes = 3
-	current := fixture.Cache("gregor")
+	old, current := fixture.Cache("gregor-"+commit), fixture.Cache("gregor")
 	c := fixture.StartClusterOf(t, old, nodes)
 	topic := fixture.Name(t, "")
 	admin := site{"gregor", c.Seeds()}.admin(t)
@@ -65,6 +78,22 @@ func upgrade(t *testing.T, old string, isFirstRelease bool) {
 			now := producer.sent.Load()
 			return now > sent+50, fmt.Sprintf("%d records, then %d", sent, now)
 		})
+	}
+	if commit != commits[0] {
+		c.Nodes[0].Stop()
+		wantRefusalBesideOlderNodes(t, c.Nodes[0], current)
+		c.Nodes[0].Start()
+		c.Await()
+
+		for _, s := range c.Nodes {
+			s.Stop()
+		}
+		for _, s := range c.Nodes {
+			s.Program = current
+			s.Launch()
+		}
+		c.Await()
+		old = fixture.Cache("gregor-" + commits[0]) // The last release still runs at the older levels.
 	}
 	withStore := tierSettings("gregor.tier.url=" + filepath.Join(c.Nodes[0].Dir, "store"))
 	for i, program := range []string{current, old, current} {
@@ -109,7 +138,7 @@ func upgrade(t *testing.T, old string, isFirstRelease bool) {
 			t.Errorf("a topic becomes protected at level %s", m[3])
 		}
 	}
-	if raised == 0 && isFirstRelease {
+	if raised == 0 && commit == commits[len(commits)-1] {
 		t.Error("no feature of the first release's cluster has a higher level now")
 	}
 	features("upgrade", "--release-version", "4.4")

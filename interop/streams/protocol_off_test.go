@@ -37,32 +37,16 @@ func (u *upgrade) countInGroup(want string, program []string, dir string) {
 	}
 }
 
-// Public guides prescribe this list of protocols. Brokers of release 0.5 ignored it.
+// Public guides prescribe this list of protocols.
 func TestStreamsProtocolIsTurnedOff(t *testing.T) {
 	t.Parallel()
 	fixture.OwnCluster(t, 1, append([]string{
 		"group.coordinator.rebalance.protocols=classic,consumer,share", "group.initial.rebalance.delay.ms=0",
 	}, quickStreamsGroups...)...)
 
-	t.Run("0.5-starts-a-streams-group", func(t *testing.T) {
+	t.Run("go-restarts-into-its-classic-group", func(t *testing.T) {
 		u, dir := newUpgrade(t, "streams"), t.TempDir()
-		program := []string{fixture.Cache("go", "streamsapp-0.5"), "Backlog"}
-		u.countInGroup("streams", program, dir)
-
-		fixture.Tool(t, "", fixture.Cache("gregor"), "streams", "reset", u.id, "--execute", "-b", fixture.Bootstrap(t)).Good(t)
-		if u.groupType() == "streams" {
-			t.Fatal("the reset has left a streams group, so the next start would prove nothing")
-		}
-		u.out = newReadyTopic(t, "out-after-reset")
-		u.countInGroup("streams", program, dir)
-		u.countInGroup("streams", u.current, dir)
-	})
-
-	t.Run("0.6-restarts-into-its-classic-group", func(t *testing.T) {
-		u, dir := newUpgrade(t, "streams"), t.TempDir()
-		program := []string{fixture.Cache("go", "streamsapp-0.6"), "Backlog"}
-		u.countInGroup("classic", program, dir)
-		u.countInGroup("classic", program, dir)
+		u.countInGroup("classic", u.released, dir)
 		u.countInGroup("classic", u.current, dir)
 	})
 

@@ -29,7 +29,7 @@ type upgrade struct {
 	next                  time.Time // of the next record
 	sent                  int
 
-	current, released []string // the Go programs; the release is 0.5 unless a test changes it
+	current, released []string // the Go program, built with this tree and with the last release
 	args              []string // for all of them
 }
 
@@ -39,12 +39,8 @@ func newUpgrade(t *testing.T, protocol string) *upgrade {
 		client:   fixture.Connect(t, fixture.Bootstrap(t), kgo.RecordPartitioner(kgo.ManualPartitioner())),
 		next:     time.Now().Add(-5 * time.Hour).Truncate(time.Minute),
 		current:  []string{fixture.Cache("go", "streamsapp"), "Backlog"},
-		released: builtWith("0.5"),
+		released: []string{fixture.Cache("go", "streamsapp-released"), "Backlog"},
 	}
-}
-
-func builtWith(release string) []string {
-	return []string{fixture.Cache("go", "streamsapp-"+release), "Backlog"}
 }
 
 func inBothGroups(t *testing.T, test func(*upgrade)) {
@@ -160,7 +156,7 @@ func (u *upgrade) awaitDescription(part string) {
 	})
 }
 
-const safeToGoBack, unsafeToGoBack = "0.5 or Java: safe", "0.5 or Java: not safe"
+const safeToGoBack, unsafeToGoBack = "to Java: safe", "to Java: not safe"
 
 // replace replaces two instances one after the other, each in the middle of a backlog, and lets the new ones finish.
 func (u *upgrade) replace(from, to []string) {
@@ -179,26 +175,21 @@ func (u *upgrade) replace(from, to []string) {
 }
 
 func TestStreamsRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	for release, args := range map[string][]string{"0.5": nil, "0.6": {"tables=true"}} {
-		t.Run(release, func(t *testing.T) {
-			inBothGroups(t, func(u *upgrade) {
-				u.args = args
-				u.replace(builtWith(release), u.current)
+	inBothGroups(t, func(u *upgrade) {
+		u.args = []string{"tables=true"}
+		u.replace(u.released, u.current)
 
-				from := u.load()
-				u.finish(u.start(u.current, u.TempDir(), fast), u.start(u.current, u.TempDir(), fast))
-				u.wantLiveResults(from)
-			})
-		})
-	}
+		from := u.load()
+		u.finish(u.start(u.current, u.TempDir(), fast), u.start(u.current, u.TempDir(), fast))
+		u.wantLiveResults(from)
+	})
 }
 
-// TestStreamsMergeBesideRelease06: each release reads the stamps and the progress of the other, and takes over its tasks in a backlog.
-func TestStreamsMergeBesideRelease06(t *testing.T) {
+// TestStreamsMergeBesideTheLastRelease: each release reads the stamps and the progress of the other, and takes over its tasks in a backlog.
+func TestStreamsMergeBesideTheLastRelease(t *testing.T) {
 	inBothGroups(t, func(u *upgrade) {
 		u.args = []string{fmt.Sprint("transactions=", u.protocol == "classic")} // Only tasks without them announce their progress.
-		from, old := u.load(), builtWith("0.6")
+		from, old := u.load(), u.released
 		first, second := u.start(old, u.TempDir(), "pause=20"), u.start(u.current, u.TempDir(), "pause=20")
 		u.awaitDescription("Stable, 2 members")
 		u.awaitMiddleOfBacklog()
@@ -208,34 +199,15 @@ func TestStreamsMergeBesideRelease06(t *testing.T) {
 	})
 }
 
-// TestStreamsRollingDowngradeToRelease06: that release continues exactly, even with topics that only the current one merges.
-func TestStreamsRollingDowngradeToRelease06(t *testing.T) {
-	fixture.LongFormOnly(t)
-	inBothGroups(t, func(u *upgrade) {
-		u.args = []string{"tables=true"}
-		u.replace(u.current, builtWith("0.6"))
-	})
-}
-
-// TestStreamsRollingDowngrade: a member of release 0.5 joins in the middle of a backlog, and gets no task that it would repeat.
 func TestStreamsRollingDowngrade(t *testing.T) {
 	fixture.LongFormOnly(t)
 	inBothGroups(t, func(u *upgrade) {
-		u.load()
-		current := u.start(u.current, u.TempDir(), slow)
-		u.awaitMiddleOfBacklog()
-		old := u.start(u.released, u.TempDir(), fast)
-		u.awaitDescription("Stable, 2 members")
-		u.awaitCounted(u.sent) // Until then, the tasks that have not moved may still have gaps.
-
-		u.load()
-		u.awaitMiddleOfBacklog()
-		stop(current)
-		u.finish(old)
+		u.args = []string{"tables=true"}
+		u.replace(u.current, u.released)
 	})
 }
 
-// TestStreamsGoingBack: release 0.5 refuses to continue in the middle of a backlog, and continues exactly at its end.
+// TestStreamsGoingBack: going back to Java is called unsafe in the middle of a backlog, and safe at its end.
 func TestStreamsGoingBack(t *testing.T) {
 	inBothGroups(t, func(u *upgrade) {
 		dir, from := u.TempDir(), u.load()
@@ -244,22 +216,9 @@ func TestStreamsGoingBack(t *testing.T) {
 		interrupted.Kill()
 		u.awaitDescription(unsafeToGoBack)
 
-		old := u.start(u.released, dir, fast)
-		await.Until(u.T, "the refusal", func() (bool, string) {
-			return strings.Contains(old.Stderr.String(), "of an unknown kind"), old.Stderr.String()
-		})
-		if old.Wait() == nil {
-			u.Fatal("release 0.5 has ended without an error")
-		}
-
 		u.finish(u.start(u.current, dir, fast))
 		u.wantLiveResults(from)
 		u.awaitDescription(safeToGoBack)
-
-		// An empty disk makes the release read the changelogs, and the records add to the last windows.
-		u.next = u.next.Add(-time.Minute)
-		u.load()
-		u.finish(u.start(u.released, u.TempDir(), fast))
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 	"gregor/streams"
 )
 
-// backlog is ../java/Backlog.java. It uses only the API of release 0.5, with which it is built too.
+// backlog is ../java/Backlog.java. It uses only the API of release 0.5, with which bench/streams builds it too.
 // The arguments transactions=false and tables=true exist only in Go.
 func backlog(p *program) {
 	p.config.ExactlyOnce = p.args["transactions"] != "false"

@@ -168,7 +168,7 @@ func config(s source) v1.Config {
 			"org.opencontainers.image.revision":    s.revision,
 			"org.opencontainers.image.licenses":    "Apache-2.0 AND GPL-2.0-only AND GPL-3.0-or-later AND LGPL-2.1-or-later AND MPL-2.0 AND BSD-3-Clause AND MIT",
 
-			// Programs may read this label of earlier releases, although BusyBox is no longer linked statically.
+			// Programs may read this label, although BusyBox is not linked statically.
 			"gregor.busybox-static": s.busyboxVersion,
 		},
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Linux has two kinds of file lock, which do not see each other. Java, and so Kafka, takes a record
-// lock with fcntl. Releases of Gregor before 0.7 take only the lock of flock. So a lock consists of both.
+// lock with fcntl. Other programs may take only the lock of flock. So a lock consists of both.
 //
 // The record lock belongs to the open file, not to the process. A lock of the process would end when
 // the process closes any other descriptor of the file.

@@ -379,7 +379,7 @@ func (s *fetchState) isolation() replica.Isolation {
 
 // isOfKafkaGo tells whether a consumer's request has the form in which segmentio/kafka-go reads: version 10, no session, one
 // partition, and the same limit for the partition and the response. That library does not send its name, and applications choose
-// the client id. Another client with this form still gets every record. Links and sinks of all releases use later versions.
+// the client id. Another client with this form still gets every record. Links and sinks use later versions.
 func (s *fetchState) isOfKafkaGo() bool {
 	q := &s.request
 	return q.version == 10 && q.sessionEpoch == finalEpoch && len(s.partitions) == 1 && s.partitions[0].maxBytes == q.maxBytes

@@ -102,7 +102,6 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 		p.request, p.lastRequest = *asked, x.requests
 	}
 
-	x.addToldStarts(s)
 	x.addChanged(s)
 	s.readForReplica(c)
 
@@ -279,9 +278,6 @@ func (s *fetchState) markReported() {
 			p.replicaPartition.highWatermark, p.replicaPartition.logStart = -1, -1
 		default:
 			p.replicaPartition.highWatermark, p.replicaPartition.logStart = p.result.HighWatermark, p.result.LogStart
-			if p.result.LogStart > p.logStart {
-				s.replicaSession.toldStarts = append(s.replicaSession.toldStarts, p.replicaPartition)
-			}
 		}
 	}
 }

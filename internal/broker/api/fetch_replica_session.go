@@ -39,7 +39,6 @@ type replicaSession struct {
 	partitions map[partitionKey]*replicaPartition
 	requests   uint64 // number of requests, so that a partition is read once in each
 	ended      bool
-	toldStarts []*replicaPartition // for which the last response had a higher log start offset
 	turns      replicaTurns
 
 	queueMu     sync.Mutex
@@ -208,22 +207,6 @@ func (f *Fetch) endSession(q *fetchRequest) {
 		old.stopWatching()
 		f.replicaSessions.close(old)
 	}
-}
-
-// addToldStarts adds the partitions for which the last response had a higher log start offset, as
-// if the request named them with that start. A follower that could not take it has removed the
-// partition from the session. Followers of earlier releases do not report a start on its own, and
-// DeleteRecords would wait for them in vain. mu is held.
-func (s *replicaSession) addToldStarts(r *fetchState) {
-	for _, p := range s.toldStarts {
-		if p.lastRequest == s.requests || s.partitions[p.key] != p {
-			continue
-		}
-		p.lastRequest = s.requests
-		p.request.logStart = p.logStart
-		r.partitions = append(r.partitions, p.request)
-	}
-	s.toldStarts = nil
 }
 
 // addChanged adds the partitions that have changed to those that the request names. mu is held.

@@ -65,8 +65,8 @@ func forbiddenByID(r *acl.Rights, op acl.Operation, name string) error {
 func (c *Call) address() string { return strings.TrimPrefix(c.Host(), "/") }
 
 // authorized calls the handler with the part of the request that the client is allowed to make. A
-// request that the broker only forwards is checked by the active controller instead, unless the
-// controller might run a release without access control.
+// request that the broker only forwards is checked by the active controller instead, from the
+// level on at which the cluster has access control.
 func (a *API) authorized(ctx context.Context, r *Route, c *Call, req kmsg.Request) (kmsg.Response, error) {
 	if c.rights == nil {
 		return r.typed(ctx, c, req)

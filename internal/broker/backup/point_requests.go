@@ -123,9 +123,6 @@ func (s *Service) replaceLostStore(ctx context.Context, dryRun bool) (*backupapi
 	if err := s.cfg.Change(ctx, metaplan.BackupChange{LostStore: lost}); err != nil {
 		return nil, err
 	}
-	if s.cfg.Image().StoreID() != lost.New {
-		return nil, errors.New("the active controller runs an earlier release, which cannot replace a lost store")
-	}
 	s.cfg.Log.Warn("a lost store is replaced", "store", result.Store, "lost_points", result.LostPoints)
 	return result, s.cfg.Tier.CheckStore(ctx)
 }

@@ -85,7 +85,7 @@ func (s *Service) verifyChosen(ctx context.Context, cluster string, req *backupa
 	return s.verify(ctx, from.Store, point, req)
 }
 
-// skipDamaged checks the level itself, because a controller of an earlier release would ignore the request.
+// skipDamaged needs the level at which the metadata can record the damage.
 func (s *Service) skipDamaged(ctx context.Context, id int64) error {
 	if err := metaplan.CheckLevel(s.cfg.Image(), meta.RecoveryLevel); err != nil {
 		return err

@@ -75,11 +75,8 @@ type Config struct {
 	// Timeout of calls that have no deadline of their own:
 	// controller.socket.timeout.ms in older Kafkas, request.timeout.ms here.
 	Timeout time.Duration
-	// Times are those of the controller in this process. AssumedTimes are taken for a controller that does not name its own,
-	// because its release is older than 0.6.
-	Times, AssumedTimes LeaseTimes
-	// HasEarlierVoter tells whether such a controller may succeed the active one; nil: none may.
-	HasEarlierVoter func() bool
+	// Times are those of the controller in this process.
+	Times LeaseTimes
 	// Caller tells on whose behalf ctx is; nil: the broker's own.
 	Caller func(ctx context.Context) (principal, host string)
 	// Groups returns the groups of the same client; nil: clients have none.
@@ -97,7 +94,6 @@ type Client struct {
 	others     *peer.Pool
 	epoch      atomic.Int64
 	session    atomic.Int64 // a time.Duration; see Session
-	mixed      atomic.Bool  // Config.HasEarlierVoter at the last heartbeat
 
 	lease lease
 	ctx   context.Context // ends with Close
@@ -342,12 +338,8 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 		return plan.HeartbeatReply{}, err
 	}
 	r := resp.(*kmsg.BrokerHeartbeatResponse)
-	times, named := leaseTimesOf(&r.UnknownTags)
-	if !named {
-		times = u.cfg.AssumedTimes
-	}
+	times, _ := leaseTimesOf(&r.UnknownTags) // Without them, the lease has no length.
 	u.session.Store(int64(times.Session))
-	length := u.leaseLength(times)
 
 	switch {
 	case r.IsFenced:
@@ -357,7 +349,7 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 			ctx, cancel := context.WithTimeout(u.ctx, leaseTimeout)
 			defer cancel()
 			if u.cfg.Follower.Await(ctx, version) == nil {
-				u.lease.renew(sent, length)
+				u.lease.renew(sent, times.length())
 			}
 		})
 	}

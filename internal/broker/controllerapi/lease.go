@@ -28,8 +28,7 @@ import (
 //	|<---------------- not fenced ----------------->
 //
 // The session and the election timeout are those of the controller, which names them in each answer. Where the
-// session is too short for that margin, a new controller adds a grace period to the first sessions. A controller of a
-// release before 0.6 adds none, and may read a shorter session from the same file. While one is a voter, its times count too.
+// session is too short for that margin, a new controller adds a grace period to the first sessions.
 //
 // An answer counts once this broker has applied the metadata that it was decided on: a
 // broker that was fenced is unfenced by its first heartbeat, and does not know yet
@@ -170,35 +169,16 @@ func (l *lease) run(ctx context.Context) {
 // leader can have been elected in its place without its knowledge. controls says that
 // the active controller is in this process. It sends no request.
 func (u *Client) InService(controls bool) bool {
-	now := time.Now()
-	return u.lease.holds(u.cfg.Times, controls, now) && (!u.mixed.Load() || u.lease.holds(u.cfg.AssumedTimes, controls, now))
+	return u.lease.holds(u.cfg.Times, controls, time.Now())
 }
 
-// leaseLength returns the length of the lease that a controller with these times grants, whichever voter succeeds that controller.
-func (u *Client) leaseLength(times LeaseTimes) time.Duration {
-	mixed := u.cfg.HasEarlierVoter != nil && u.cfg.HasEarlierVoter()
-	u.mixed.Store(mixed)
-	if mixed {
-		return min(times.length(), u.cfg.AssumedTimes.length())
-	}
-	return times.length()
-}
-
-// namesTimes is registered among the features of a controller that names its times. It is never finalized, and is not in ApiVersions.
+// namesTimes is registered among the features of a controller, because a broker of 0.10 shortens its lease beside a voter without
+// it. It is never finalized, and is not in ApiVersions.
 var namesTimes = meta.FeatureRange{Name: "gregor.lease.times"}
 
-// ControllerFeatures returns what a controller of this release registers, given the features that its node supports.
+// ControllerFeatures returns what a controller registers, given the features that its node supports.
 func ControllerFeatures(supported []meta.FeatureRange, session time.Duration) []meta.FeatureRange {
 	return append(slices.Clip(supported), namesTimes, sessionFeature(session))
-}
-
-// HasEarlierVoter tells whether one of the voters may run a release before 0.6. That includes a voter that has not registered,
-// and voters that this node does not know yet.
-func HasEarlierVoter(img *meta.Image, voters []int32) bool {
-	return len(voters) == 0 || slices.ContainsFunc(voters, func(id int32) bool {
-		c := img.Controller(id)
-		return c == nil || !slices.Contains(c.Features, namesTimes)
-	})
 }
 
 // Session returns broker.session.timeout.ms of the controller that has answered the last heartbeat, or 0 before the first answer.

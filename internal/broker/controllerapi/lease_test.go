@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/broker/meta"
 	"gregor/internal/protocol/extension"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
@@ -98,40 +97,4 @@ func TestMalformedLeaseTimesCountAsNone(t *testing.T) {
 			t.Errorf("%v is read as %+v", content, times)
 		}
 	}
-}
-
-// With broker.heartbeat.interval.ms=1000, this release has a session of 5 s, and 0.5 has one of 2 s.
-func TestALeaseEndsBeforeAVoterOfAnEarlierReleaseCanFence(t *testing.T) {
-	t.Parallel()
-	const election = 500 * time.Millisecond
-	current, earlier := NewLeaseTimes(5*time.Second, election), LeaseTimes{Session: 2 * time.Second, Election: election}
-	supported := []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.SafeguardLevel}}
-	img, _, err := meta.Empty().With([]meta.Record{
-		meta.ControllerRecord{Controller: meta.Controller{ID: 1, Features: ControllerFeatures(supported, time.Second)}},
-		meta.ControllerRecord{Controller: meta.Controller{ID: 2, Features: supported}},
-	})
-	assert.NoError(t, err)
-
-	var voters []int32
-	u := &Client{cfg: Config{Times: current, AssumedTimes: earlier, HasEarlierVoter: func() bool { return HasEarlierVoter(img, voters) }}}
-	voters = []int32{1, 2}
-	assert.Equal(t, "beside a voter of 0.5", u.leaseLength(current), earlier.Session-election)
-	voters = []int32{1, 3}
-	assert.Equal(t, "beside a voter that has not registered", u.leaseLength(current), earlier.Session-election)
-	voters = []int32{1}
-	assert.Equal(t, "without such voters", u.leaseLength(current), current.Session-election)
-}
-
-func TestTheControllersOwnBrokerReliesOnNoGraceOfAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		earlier := LeaseTimes{Session: 2 * time.Second, Election: 3 * time.Second}
-		current := NewLeaseTimes(earlier.Session, earlier.Election)
-		for _, mixed := range []bool{false, true} {
-			u := &Client{cfg: Config{Times: current, AssumedTimes: earlier, HasEarlierVoter: func() bool { return mixed }}}
-			u.lease.tick(time.Now())
-			u.leaseLength(current)
-			assert.Equal(t, "the lease holds", u.InService(true), !mixed)
-		}
-	})
 }

@@ -12,7 +12,7 @@ import (
 
 // sessionPrefix begins the name of a feature by which a controller registers its session timeout in
 // milliseconds. Tools often cannot reach a node that is only a controller, and a feature is the only
-// part of a registration that all releases store without knowing it. It is never finalized.
+// part of a registration that is stored whatever its name. It is never finalized.
 const sessionPrefix = "gregor.session.ms."
 
 func sessionFeature(session time.Duration) meta.FeatureRange {
@@ -20,7 +20,7 @@ func sessionFeature(session time.Duration) meta.FeatureRange {
 }
 
 // RegisteredSessions returns broker.session.timeout.ms by voter. It leaves out the voters that have
-// not registered, or that run a release before 0.7.
+// not registered one.
 func RegisteredSessions(img *meta.Image, voters []int32) map[int32]time.Duration {
 	sessions := map[int32]time.Duration{}
 	for _, id := range voters {

@@ -310,7 +310,7 @@ func (r *runner) checkRelease(ctx context.Context, img *meta.Image) {
 		r.oldRelease = errors.Is(err, ErrNoLinks)
 		r.versionUnknownReason = ""
 		if err != nil && !r.oldRelease {
-			r.versionUnknownReason = " (An earlier release needs no such setting, but the source does not tell whether it is one. " + err.Error() + ")"
+			r.versionUnknownReason = " (A source without links needs no such setting, but this one does not tell whether it has them. " + err.Error() + ")"
 		}
 	}
 	if r.oldRelease {

@@ -13,8 +13,8 @@ import (
 
 // The heartbeats report the cordoned directories, and the controller places new replicas by them.
 //
-// Differs from Kafka, where cordons need metadata.version 4.3. Here they work at every version, as they have since the first release,
-// whose clusters may still be at 4.2.
+// Differs from Kafka, where cordons need metadata.version 4.3. Here they work at every version, because a cluster that
+// has cordons may still be at 4.2.
 
 const (
 	// cordonTimeout bounds AwaitCordons. The setting is stored by then, and a later heartbeat reports it.

@@ -37,39 +37,38 @@ const SafeguardLevel = 6
 // JournalLevel is the lowest level of GregorVersion at which a node compresses the commits of its journals.
 const JournalLevel = 7
 
-// KeysLevel is the lowest level of GregorVersion with the topic setting gregor.keys. An earlier release would store conditions
-// unchecked, and would truncate a log without removing its key index.
+// KeysLevel is the lowest level of GregorVersion with the topic setting gregor.keys. Every node must check
+// conditions, and must remove a key index when it truncates the log.
 const KeysLevel = 8
 
 // LossLevel is the lowest level of GregorVersion at which the cluster keeps track of missing data:
 // directories that a node no longer finds, and records that a log has lost.
 const LossLevel = 9
 
-// OrderLevel is the lowest level of GregorVersion with the group setting gregor.share.order. A leader
-// of an earlier release would ignore the setting, and deliver the records of a key in any order.
+// OrderLevel is the lowest level of GregorVersion with the group setting gregor.share.order. Every leader
+// must deliver the records of a key in order.
 const OrderLevel = 10
 
 // FinishedLevel is the lowest level of GregorVersion with the topic settings gregor.retention.groups and
-// gregor.retention.finished.ms. A leader of an earlier release would ignore them, and delete unfinished records.
+// gregor.retention.finished.ms. Every leader must keep unfinished records.
 const FinishedLevel = 11
 
 // AllButOneLevel is the lowest level of GregorVersion with the topic setting gregor.flush.replicas, Partition.Marked and
-// Partition.Candidates. A controller of an earlier release would elect a replica that has lost its unflushed end.
+// Partition.Candidates. No controller may elect a replica that has lost its unflushed end.
 const AllButOneLevel = 12
 
-// LeaveReasonLevel is the lowest level of GregorVersion at which a broker says why a replica asks to leave the ISR. A controller of
-// an earlier release would reject the whole request.
+// LeaveReasonLevel is the lowest level of GregorVersion at which a broker says why a replica asks to leave the ISR.
 const LeaveReasonLevel = 13
 
 // GiveWayEarlyLevel is the lowest level of GregorVersion at which a disk gives way as soon as it blocks the appends of topics with
-// gregor.flush.replicas=all-but-one. A leader of an earlier release would wait for such a replica, and propose it again and again.
+// gregor.flush.replicas=all-but-one.
 const GiveWayEarlyLevel = 13
 
 // LosslessLevel is the lowest level of GregorVersion with Partition.Lossless.
 const LosslessLevel = 13
 
 // FlushChangeLevel is the lowest level of GregorVersion at which gregor.flush.replicas=all-but-one can be turned on or off in an
-// existing topic. A controller of an earlier release would end the rules for elections together with the setting.
+// existing topic. The rules for elections must outlast the setting.
 const FlushChangeLevel = 13
 
 // PeerLevel is the highest level of GregorVersion that release.OldestPeer supports. A node that does not support it is too

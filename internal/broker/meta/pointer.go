@@ -18,8 +18,8 @@ type ObjectName struct {
 // IsZero tells whether it names no object. Its Number may still say how many manifests there have been.
 func (n ObjectName) IsZero() bool { return n.Nonce == 0 }
 
-// timesCheckedMark is the upper half of the nonce of a manifest whose entries all have checked timestamps. Release 0.3 can read
-// such a name, and leaves the mark out of the manifests that it writes itself.
+// timesCheckedMark is the upper half of the nonce of a manifest whose entries all have checked timestamps. A manifest without
+// the mark may have unchecked ones.
 const timesCheckedMark = 0x74696d65
 
 // WithTimesChecked returns the name for a manifest whose entries all have checked timestamps.

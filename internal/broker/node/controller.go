@@ -111,8 +111,7 @@ func (cp *controlPlane) start() {
 			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.heardLeader, former: &cp.formerLeader,
 		},
 		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: cp.forwardedGroups,
-		ClientID: cp.quotas.ForwardedID, Times: leaseTimes(b.Quorum), AssumedTimes: earlierLeaseTimes(b.Quorum),
-		HasEarlierVoter: func() bool { return controllerapi.HasEarlierVoter(cp.image.Load(), cp.quorum.voterIDs()) },
+		ClientID: cp.quotas.ForwardedID, Times: leaseTimes(b.Quorum),
 	})
 	cp.ids = controllerapi.NewProducerIDs(cp.client)
 }
@@ -187,13 +186,6 @@ func (cp *controlPlane) inService() bool { return cp.client.InService(cp.control
 // leaseTimes returns the times of a controller with these settings.
 func leaseTimes(q config.Quorum) controllerapi.LeaseTimes {
 	return controllerapi.NewLeaseTimes(q.BrokerSession, join.ElectionTick(q)*join.ElectionTicks)
-}
-
-// earlierLeaseTimes returns the times of a controller of a release before 0.6 that has the same file as this node.
-func earlierLeaseTimes(q config.Quorum) controllerapi.LeaseTimes {
-	times := leaseTimes(q.Underived())
-	times.Grace = 0
-	return times
 }
 
 // registerController registers this controller with the active one, if that does not know it
@@ -315,7 +307,7 @@ func (s controllerService) Envelope(conn context.Context, _ *api.Call, req *kmsg
 }
 
 // forwardedGroups returns the groups of the client whose request goes to the controller. Below the
-// level with ACLs they mean nothing, and the controller may not know their format.
+// level with ACLs they mean nothing.
 func (cp *controlPlane) forwardedGroups(ctx context.Context) []string {
 	groups := api.GroupsOf(ctx)
 	if len(groups) == 0 || cp.image.Load().Level() < meta.SecurityLevel {

@@ -59,7 +59,7 @@ func (qm *quorumMember) foundingProblem(now time.Time) error {
 }
 
 // confirmFounding tells whether an image is of this node's founding, and stops the node if it is not. That is the last
-// defence, against a controller of a release that names no founding in its handshakes.
+// defence, after the handshakes.
 func (pub *publisher) confirmFounding(img *meta.Image, d *meta.Delta) bool {
 	entry := pub.self.entry
 	if err := entry.Founding.Confirm(img.Created()); err != nil {

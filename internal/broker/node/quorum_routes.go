@@ -90,5 +90,5 @@ func (qm *quorumMember) denyHandshake(c *api.Call, body []byte, logged *network.
 	if !voter && !qm.access.Loaded() {
 		return nil
 	}
-	return discovery.Handshake{Node: b.NodeID, Refusal: why}.Append(nil)
+	return discovery.Handshake{Node: b.NodeID, Refusal: why}.AppendAnswer(nil)
 }

@@ -28,12 +28,10 @@ type attempt struct {
 	// attempts.
 	unhelpful unhelpfulSince
 
-	leads          bool
-	compact        bool
-	epoch          int32   // epoch is the current leader epoch.
-	others         []int32 // others has the replicas to ask. The last one that had a batch comes first.
-	lastTruncation int64   // A follower sends these two, because older leaders take its fetch for a position.
-	flushed        int64
+	leads   bool
+	compact bool
+	epoch   int32   // epoch is the current leader epoch.
+	others  []int32 // others has the replicas to ask. The last one that had a batch comes first.
 
 	lost   []missing.Range
 	silent []int32 // silent has the replicas that were asked and did not answer.
@@ -65,7 +63,6 @@ func (m *attempt) findSources() bool {
 		}
 	case p.follower != nil && r.leader != meta.NoLeader && p.follower.Agrees():
 		m.others = []int32{r.leader}
-		m.lastTruncation, m.flushed = p.following.lastTruncation, p.follower.Flushed()
 	default:
 		return false
 	}
@@ -178,7 +175,7 @@ func (m *attempt) request(ctx context.Context, id int32, at int64) (_ *FetchedPa
 
 	cfg := &t.fetchers.cfg
 	part := FetchPartition{PartitionID: PartitionID{m.p.id, m.p.index}, LeaderEpoch: m.epoch, From: at, LastEpoch: NoEpoch,
-		Start: m.log.Start(), MaxBytes: int32(cfg.MaxBytes), Flushed: m.flushed, Cut: m.lastTruncation}
+		Start: m.log.Start(), MaxBytes: int32(cfg.MaxBytes)}
 	a, err := m.connections[id].Fetch(ctx, &FetchRequest{BrokerEpoch: t.fetchers.brokerEpoch(), SessionEpoch: NoSession,
 		MinBytes: 1, MaxBytes: cfg.MaxTotal, Partitions: []FetchPartition{part}})
 	if err != nil {

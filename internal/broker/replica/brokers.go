@@ -16,8 +16,6 @@ type knownBroker struct {
 	rack  string
 	// registered is also set for a broker that is out of service.
 	registered bool
-	// skipsBatches is set for releases up to 0.3; see gap_check.go.
-	skipsBatches bool
 }
 
 // learnBrokers notes which brokers are in service, and updates the partitions led here.
@@ -31,7 +29,6 @@ func (t *Table) learnBrokers(r *round, d *meta.Delta) {
 		now := knownBroker{epoch: partition.NoBroker}
 		if b := d.New.Broker(id); b != nil {
 			now.rack, now.registered = b.Rack, true
-			now.skipsBatches = skipsBatches(b)
 			if b.Active() {
 				now.epoch = b.Epoch
 			}

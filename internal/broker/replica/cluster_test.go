@@ -142,7 +142,6 @@ type member struct {
 
 	throttle atomic.Pointer[Throttle]
 	old      atomic.Bool // of a version that repairs nothing
-	skips    atomic.Bool // it leaves out the first of several batches, as release 0.3 could
 	paused   atomic.Bool // it fetches for repairs only
 	refused  atomic.Bool // the controller refuses its next proposal
 	// publishing is held while the table takes metadata.
@@ -233,8 +232,7 @@ func (c *cluster) startMember(id int32, fs vfs.FS, paused bool) *member {
 	m.publishing.Unlock()
 	m.epoch = img.Version() + 1000
 	c.commit(func(img *meta.Image) []meta.Record {
-		features := []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.RecoveryLevel}}
-		return []meta.Record{meta.BrokerRecord{Broker: meta.Broker{ID: id, Epoch: m.epoch, Features: features}}}
+		return []meta.Record{meta.BrokerRecord{Broker: meta.Broker{ID: id, Epoch: m.epoch}}}
 	})
 	d.NoteBoot()
 	m.table.Registered(m.epoch)
@@ -711,9 +709,6 @@ func (s *memSource) read(a *FetchAnswer, m *member, q *FetchRequest, parts []Fet
 			case err != nil:
 				s.c.t.Error(err)
 			default:
-				if _, rest, _ := batch.Next(b); m.skips.Load() && len(rest) > 0 {
-					b = rest
-				}
 				out.Records = b
 				bytes += len(b)
 			}

@@ -26,14 +26,14 @@ import (
 //  2. The leader knows the offset below which it may have removed tombstones (RemovedBelow). A
 //     follower whose log ends below that offset empties its log and copies it again. This covers
 //     the replicas that rule 1 cannot: a replica that was not assigned for a while, that runs on an
-//     older copy of its disk, or that has been away since an earlier release.
+//     older copy of its disk, or that was away before the leader kept tombstones for it.
 //
 // The steps. A follower's fetch reports how far the follower has compacted. The leader takes the
 // minimum over all replicas, and returns it as CleanedByAll, together with RemovedBelow for rule 2.
 // Each replica's cleaner asks TombstoneBound before it compacts. No extra fetch is sent for these
 // offsets: only the next compaction needs them, and a compaction follows appends, which cause
-// fetches anyway. The offsets are not stored. A replica that has not reported yet, or that runs a
-// release without these reports, counts as not compacted at all.
+// fetches anyway. The offsets are not stored. A replica that has not reported yet
+// counts as not compacted at all.
 //
 // For example, a key has a value at offset 10 and a tombstone at 500. Broker 3 stops with its log
 // ending at 400. Brokers 1 and 2 compact up to 900 and remove the value, but CleanedByAll stays at

@@ -80,11 +80,10 @@ type followed struct {
 	until     time.Time // in delayed until then; zero: it is not
 	failures  int
 	gone      bool
-	allButOne bool // its topic has gregor.flush.replicas=all-but-one, as of the last command
-	compared  bool // the leader found no divergence of the logs
-	diverges  bool // or it did not compare them, in the last answer
-	recheck   bool // the leader is asked to check all that it sends; see fetched_batches.go
-	gap       gapCheck
+	allButOne bool       // its topic has gregor.flush.replicas=all-but-one, as of the last command
+	compared  bool       // the leader found no divergence of the logs
+	diverges  bool       // or it did not compare them, in the last answer
+	recheck   bool       // the leader is asked to check all that it sends; see fetched_batches.go
 	probe     startProbe // see fetch_start.go
 }
 
@@ -186,7 +185,7 @@ func (f *fetcher) runCommands() {
 			f.setAllButOne(x, c.p.config.Load().Log.AllButOne)
 			x.epoch, x.failures, x.compared = c.epoch, 0, false
 			x.recheck = true // a new leader epoch begins
-			x.gap, x.probe = gapCheck{}, startProbe{}
+			x.probe = startProbe{}
 			f.addToRequest(x)
 		case x == nil || x.p != c.p:
 		case c.refetch:
@@ -371,7 +370,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		x.inSession = true
 		q.Partitions = append(q.Partitions, FetchPartition{
 			PartitionID: x.id, LeaderEpoch: x.epoch, From: at.end, LastEpoch: at.lastEpoch,
-			Start: at.start, MaxBytes: x.gap.fetchBytes(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation, Recheck: x.recheck,
+			Start: at.start, MaxBytes: int32(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation, Recheck: x.recheck,
 			Cleaned: min(x.p.compaction.ownCleaned(), at.hw),
 		})
 		x.probe.adjust(&q.Partitions[len(q.Partitions)-1], pause)
@@ -570,9 +569,6 @@ func (f *fetcher) appendFetched(x *followed, part *FetchedPartition) error {
 
 	trusted := *part
 	trusted.Records = x.trusted(part.Records)
-	if leader := (*x.p.table.brokers.Load())[f.leader]; !x.gap.admits(part.Records, end, leader.skipsBatches) {
-		trusted.Records = nil
-	}
 	if len(trusted.Records) > 0 {
 		// A move to another directory may end meanwhile.
 		f.noteAppended(x.p.log.Load())

@@ -15,8 +15,8 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// A gap is a range of offsets that a log lacks although compaction does not explain it. Releases up
-// to 0.3 could leave gaps (gap_check.go), and the scrubber finds them. A removed segment leaves a gap
+// A gap is a range of offsets that a log lacks although compaction does not explain it. A stored log
+// may lack batches within a segment, which the scrubber finds. A removed segment leaves a gap
 // too, which the first reader finds (findGaps). Once a gap is found, these rules apply, also across restarts:
 //
 //   - No reader passes over the gap. Consumers and followers are told to try again, and nothing is uploaded.
@@ -98,8 +98,8 @@ func (p *Partition) noteGap(log *storage.Log, gap missing.Range) {
 	}
 }
 
-// noteCopiedGaps is called after fetched batches were appended to a log that ended at end. A leader of
-// an earlier release passes over a removed segment. The follower cannot wait for the scrubber, because it
+// noteCopiedGaps is called after fetched batches were appended to a log that ended at end. The batches
+// may pass over a gap in the leader's log. The follower cannot wait for the scrubber, because it
 // may lead before then, and a reassignment may remove the replica that has the missing records.
 func (p *Partition) noteCopiedGaps(log *storage.Log, end int64, vs []batch.View) {
 	var gaps missing.Range // One range covers all, because each note writes a file.

@@ -51,7 +51,7 @@ func (p *Partition) findUndecided(log *storage.Log, from int64) (u undecidedTxns
 	if err != nil {
 		return u, err
 	}
-	// A restore leaves out the transactions whose outcome it cannot prove. The loss markers of releases before 0.9 do not say so.
+	// A restore leaves out the transactions whose outcome it cannot prove. Not all of its loss markers say so.
 	lost = slices.DeleteFunc(lost, p.config.Load().SkippedByRestore[p.index].Covers)
 	p.gapRepair(log).RecallShared()
 	for _, gap := range log.Gaps() {

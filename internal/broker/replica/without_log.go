@@ -15,8 +15,8 @@ import (
 //   - If the replica's directory has failed or is missing, the broker reports that directory
 //     (Unopened). The controller then treats the replica as offline.
 //   - After any other error, each heartbeat names the replica (FailedToOpen), which is then offline
-//     too. The replica also asks to leave the ISR, which is all that a controller before 0.7
-//     understands. That controller grants it only if another replica can lead.
+//     too. The replica also asks to leave the ISR, which the controller grants only
+//     if another replica can lead.
 
 // logless says why a replica has no log. It is never changed once published, so a reader sees fields that belong
 // together. The zero value is that of an ordinary replica.

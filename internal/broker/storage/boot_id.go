@@ -25,8 +25,7 @@ import (
 // next sync would succeed without writing it. So a directory that fails notes that in the file,
 // and the next start reads everything from the disk.
 //
-// A kill does lose the tails. So the id is followed by a line for each log that has had one since. Earlier releases
-// take the whole file for an id, and assume a power cut.
+// A kill does lose the tails. So the id is followed by a line for each log that has had one since.
 const (
 	bootName   = "gregor-boot"
 	failedMark = "failed "

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// Releases up to 0.3 stored compressed batches with whatever largest timestamp the client had put into the header, and
+// A log may have compressed batches with whatever largest timestamp the client has put into the header, and
 // replication, mirrors and restores copy such batches unchanged. The time index is made from the headers. So a log keeps
 // track of the offsets whose headers are known to be right, and reads the records of the others once: before a search or
 // retention relies on them, or when the scrubber passes.

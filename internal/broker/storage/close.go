@@ -244,7 +244,7 @@ func (w *cleanStopFiles) syncLater(l *Log, end int64) {
 
 // removeLeftovers removes files that a start from the catalogue would not find: segments that
 // wait for file.delete.delay.ms, and producer snapshots of earlier stops, which belong to no
-// segment. The recovery checkpoint must go too, because an earlier release would keep it after such a start.
+// segment. The recovery checkpoint must go too, because such a start does not look for it.
 func (l *Log) removeLeftovers(end int64) error {
 	entries, err := l.dir.fs.List(l.path)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// The files of a GapRepair. Earlier releases ignore them.
+// The files of a GapRepair.
 const (
 	openGapsName   = "gregor-gaps-open"
 	sharedGapsName = "gregor-gaps-shared"

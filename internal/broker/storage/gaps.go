@@ -8,7 +8,7 @@ import (
 	"gregor/internal/broker/storage/missing"
 )
 
-// Followers of releases up to 0.3 could miss batches while they caught up (replica/gap_check.go).
+// The stored log of a replica may lack batches that other replicas have.
 // The scrubber finds such gaps, and the first reader finds those of removed segments (lost_middle.go).
 // gap_repair.go fills them. A gap does not count as damage, because a gap that every replica has may
 // result from an earlier compaction.

@@ -15,8 +15,7 @@ import (
 // sharedGaps covers the gaps that no replica could fill, with one range for each segment that has such gaps. A single range
 // for the log would also cover a segment that is removed later, although other replicas have it.
 //
-// The file has the ranges one after the other. Releases before 0.9 take several ranges for a damaged file, and ask the other
-// replicas again.
+// The file has the ranges one after the other.
 type sharedGaps struct {
 	log *Log
 	// changing is held while the file is replaced. No other lock is taken while it is held.

@@ -148,7 +148,7 @@ func (l *Log) inheritCompaction(vs []batch.View, below int64) error {
 		below = 0
 	}
 	for _, v := range vs {
-		if v.BaseOffset() > next { // A leader of an earlier release does not send its history.
+		if v.BaseOffset() > next { // The batches may come without a history.
 			below = max(below, v.BaseOffset())
 		}
 		next = v.NextOffset()

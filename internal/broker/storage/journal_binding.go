@@ -24,7 +24,7 @@ import (
 // So the log directory stores a binding (journal.Binding), in these steps:
 //
 //  1. Before the first commit, the binding names the journal's path and salt, and meta.properties
-//     gets a mark that earlier releases refuse.
+//     gets a mark that a program without bindings refuses.
 //  2. After each commit, its number is synced to the data disk. Only then are its records
 //     acknowledged, so a journal that lacks an acknowledged record also lacks a stored number.
 //  3. Each checkpoint stores the number of the first commit that the segments may lack.

@@ -82,7 +82,7 @@ func (d *Dir) AllowJournalCompression() {
 	}
 }
 
-// markCompression makes earlier releases refuse the directory before the first commit is
+// markCompression makes a reader without compression refuse the directory before the first commit is
 // compressed. Only the checkpointer calls markCompression, after the journal has been created.
 func (d *Dir) markCompression() error {
 	k := &d.journal

@@ -21,8 +21,8 @@ import (
 // JournalName is the name of the journal's directory.
 //
 // A directory has a journal from some time after its start until its next clean stop. Meanwhile no program
-// that would ignore the journal may open it: Kafka refuses the journal's directory, and earlier releases
-// refuse the mark in meta.properties, which is durable before the first entry is written.
+// that would ignore the journal may open it: Kafka refuses the journal's directory, and a Gregor without
+// journals refuses the mark in meta.properties, which is durable before the first entry is written.
 const JournalName = "gregor-journal"
 
 func (d *Dir) journalPath() string { return filepath.Join(d.path, JournalName) }

@@ -22,7 +22,7 @@ import (
 // name them without reading the log. A range is listed before its marker enters the log, whether by
 // a repair or by an append of copied batches.
 //
-// Releases before 0.7 keep the same list, but their compaction removes the batch at the lost offsets.
+// A stored log may list a range at which it has no batch.
 // Compaction therefore writes a marker for every listed range that lacks one; see RecallLosses.
 
 const lostName = "gregor-lost-records"

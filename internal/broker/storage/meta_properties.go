@@ -36,7 +36,7 @@ type metaProperties struct {
 }
 
 // journalMark says that records may be in a journal only, and where that is. It is a version that precedes the usual
-// one. Earlier releases refuse every version that they do not know. Kafka's tools, which read the file of a running
+// one. Gregor refuses every version that it does not know. Kafka's tools, which read the file of a running
 // node, take the last one.
 type journalMark string
 

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/broker/storage/segment"
 )
 
-// Two persisted ranges let a repair of holes continue after a restart. Earlier releases ignore their files.
+// Two persisted ranges let a repair of holes continue after a restart.
 const (
 	// damagedName covers the holes under repair. Without the file, a restart would forget the damage until a reader or the
 	// scrubber finds it again.

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/broker/storage/missing"
 )
 
-// The files of a log's persisted ranges. Earlier releases ignore them.
+// The files of a log's persisted ranges.
 const (
 	unknownEpochName = "gregor-unknown-epoch"
 	recompactName    = "gregor-recompact"

@@ -16,7 +16,7 @@ import (
 // Differs from Kafka: the setting preallocate has no effect. Kafka only sets the length of a sparse
 // file, which takes no space.
 //
-// Releases before 0.8 did allocate segment.bytes at each roll, beyond the end of the file. Those
+// A stored segment may have up to segment.bytes allocated beyond the end of its file. Those
 // blocks stay allocated after a restart, and also after the setting is turned off. So the files
 // decide: each log is checked once in the background, and is opened only if it has such blocks.
 

@@ -18,8 +18,8 @@ import (
 
 // This file encodes a recovery checkpoint; docs/formats/recovery-checkpoint.md has the layout.
 const (
-	// recoveryCheckpointName looks like a file of a deleted segment on purpose. Earlier releases do not
-	// discard a checkpoint before they change a log, but every one of them removes such files when it
+	// recoveryCheckpointName looks like a file of a deleted segment on purpose. A program without checkpoints
+	// does not discard one before it changes a log, but it removes such files when it
 	// recovers the log. A start after a clean stop does not look for such files, so that stop removes them.
 	recoveryCheckpointName  = "00000000000000000000.recovery-checkpoint" + segment.DeletedSuffix
 	recoveryCheckpointMagic = "GREGORR1"

@@ -92,7 +92,7 @@ func (u *unreportedLosses) load() error {
 		var f finding
 		_, err := fmt.Sscan(line, &epoch, &f.log, &f.kind)
 
-		// An earlier release registers without removing the file.
+		// The file may have outlasted a registration, which then has another epoch.
 		if err == nil && (epoch == u.epoch || u.epoch == 0) {
 			u.found[f] = true
 		}

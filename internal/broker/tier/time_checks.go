@@ -12,7 +12,7 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// A leader reads each object once that release 0.3 has uploaded for a tiered partition, and commits the timestamp of its newest
+// A leader reads each object of a tiered partition once if its timestamps are unchecked, and commits the timestamp of its newest
 // record. Until then searches and retention go by plan.Entry.NewestPossible.
 
 const (

@@ -49,7 +49,7 @@ func (c *cluster) groupReader(s scope) func(context.Context, *plan.State) error 
 // addGroupsIfOrdered adds the groups to an export if one of them is ordered, because its workers would
 // silently lose the order in a cluster that is made from the file. It adds all groups, because --prune
 // would remove the settings of those that the section lacks. A failure is only noted, because scripts
-// for release 0.7 export and apply without any rights on groups. Otherwise it names the groups that it leaves out.
+// may export and apply without any rights on groups. Otherwise it names the groups that it leaves out.
 func (c *cluster) addGroupsIfOrdered(ctx context.Context, state *plan.State) {
 	read := c.groupReader(scope{otherGroups: everyGroup})
 	err := c.call(ctx, "read the settings of groups", func(ctx context.Context) error { return read(ctx, state) })

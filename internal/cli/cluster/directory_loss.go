@@ -147,7 +147,7 @@ func (l directoryLoss) ask(ctx context.Context, req activity.DirectoryLossReques
 	resp, err := brokercall.DirectoryLoss.Do(ctx, l.client.Broker(int(l.broker)), req)
 	switch {
 	case errors.Is(err, extension.ErrAbsent):
-		return nil, fmt.Errorf("broker %d is not Gregor 0.7 or later, and holds back no partitions", l.broker)
+		return nil, fmt.Errorf("broker %d is not Gregor, and holds back no partitions", l.broker)
 	case err != nil:
 		return nil, fmt.Errorf("broker %d: %w", l.broker, err)
 	case resp.Error != "":

@@ -12,7 +12,6 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-// A controller of a release before 0.7 removes a replica in a missing directory from the ELR.
 func TestNoElectionIsSuggestedWhileADiskIsAwaited(t *testing.T) {
 	t.Parallel()
 	for heldBack, want := range []string{"--election-type unclean", "broker 2 waits for a log directory"} {

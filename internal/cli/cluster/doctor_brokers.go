@@ -299,7 +299,7 @@ func unlistedTopicsFinding(err error) Finding {
 	return Finding{Check: partitionsCheck, State: stateProblem, Found: client.ErrorText(err), Unknown: true}
 }
 
-// checkInternalTopics reads the replication factors from the settings, because Kafka and releases before 0.9 do not report them.
+// checkInternalTopics reads the replication factors from the settings, because Kafka does not report them.
 func checkInternalTopics(ctx context.Context, a *kadm.Client, ask int32, topics kadm.TopicDetails, brokers int) (list []Finding) {
 	if topics.Has(internaltopic.Offsets) && topics.Has(internaltopic.Transactions) {
 		return nil

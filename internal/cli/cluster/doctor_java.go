@@ -76,7 +76,7 @@ func javaFindings(s store.Snapshot, members []string) (list []Finding) {
 		case i >= 0:
 			list = append(list, named(check, causes[i])...)
 		case r.State == "":
-			list = append(list, unknownFinding(check, "it has reported nothing, which workers before Gregor 0.4 never do"))
+			list = append(list, unknownFinding(check, "it has reported nothing"))
 		case r.State != store.JavaReady:
 			list = append(list, unknownFinding(check, command.EscapeControls(r.Problem)))
 		default:

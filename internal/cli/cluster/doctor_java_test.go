@@ -21,7 +21,7 @@ func TestJavaFindings(t *testing.T) {
 		`of b warning unknown: it is starting`:         {State: store.JavaStarting, Problem: "it is starting"},
 		`of b problem .*: no Java`:                     {State: store.JavaFailed, Problem: "no Java"},
 		`of b warning .*gregor connect install`:        {State: store.JavaAbsent},
-		`of b warning unknown: .*before Gregor 0.4`:    {},
+		`of b warning unknown: .*reported nothing`:     {},
 	} {
 		reports := map[string]store.JavaReport{"a": {State: store.JavaReady, Plugins: plugins}, "b": report, "gone": {}}
 		got := fmt.Sprint(javaFindings(store.Snapshot{Java: store.Java{Reports: reports}}, []string{"a", "b"}))

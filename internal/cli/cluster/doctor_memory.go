@@ -15,7 +15,7 @@ import (
 	"gregor/internal/diagnose/activity"
 )
 
-// memoryFindings has one line for each broker that reports its memory, which Kafka and earlier releases do not.
+// memoryFindings has one line for each broker that reports its memory, which Kafka does not.
 func memoryFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
 	for _, b := range s.Facts.Brokers {
 		m := b.Memory

@@ -44,7 +44,7 @@ func serverFindings(page, addr string, isDefault bool, cluster clusterSeen) (lis
 	if isForeign {
 		return list
 	}
-	// Releases before 0.9 have full share partitions only in their metrics.
+	// The metrics also have the full share partitions of a server whose report was not read.
 	if full, _ := metricValue(page, "gregor_share_partitions_full"); full > 0 && (!cluster.reportsFullShares || !isBroker) {
 		list = append(list, findingOf(diagnose.FullSharesCause("the server at "+addr, int(full))))
 	}

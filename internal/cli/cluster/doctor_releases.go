@@ -53,8 +53,8 @@ func releaseOf(level int16, report diagnose.Broker) int {
 		return releaseOfLevel[level]
 	}
 
-	var minor int
-	if _, err := fmt.Sscanf(report.Release, "0.%d.", &minor); err != nil {
+	minor, ok := release.MinorOf(report.Release)
+	if !ok {
 		return release.Minor() // A program that embeds a broker may report a version of its own.
 	}
 	return minor
@@ -76,10 +76,13 @@ func upgradePageFindings(releases brokerReleases) (list []Finding) {
 			continue
 		}
 
+		do := fmt.Sprintf(`before you upgrade, read docs/reference/upgrade.md from the section "From 0.%d" to its end`, minor)
+		if minor < release.OldestPeer {
+			do += "; then " + release.UpgradeWays("nodes")
+		}
 		list = append(list, Finding{
-			Check: "upgrade", State: stateWarning,
+			Check: "upgrade", State: stateWarning, Do: do,
 			Found: fmt.Sprintf("release 0.%d runs on broker %s, and this program is 0.%d", minor, firstNames(brokers), release.Minor()),
-			Do:    fmt.Sprintf(`before you upgrade, read docs/reference/upgrade.md from the section "From 0.%d" to its end`, minor),
 		})
 	}
 	return list

@@ -19,7 +19,7 @@ import (
 const sessionsCheck = "session timeouts"
 
 // checkSessions compares broker.session.timeout.ms of the controllers. It asks one broker after the
-// other, because a broker of a release before 0.7 names no timeouts.
+// other, until one names them.
 func checkSessions(ctx context.Context, brokers []kmsg.Requestor) (list []Finding) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

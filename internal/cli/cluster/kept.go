@@ -59,7 +59,7 @@ func readKept(ctx context.Context, cl *kgo.Client) (keptView, error) {
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
 			return view, err
 		case errors.Is(err, extension.ErrAbsent):
-			view.Unknown[b.NodeID] = "it is not Gregor 0.5 or later"
+			view.Unknown[b.NodeID] = "it is not Gregor"
 		case err != nil:
 			view.Unknown[b.NodeID] = err.Error()
 		}

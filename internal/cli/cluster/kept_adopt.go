@@ -180,7 +180,7 @@ func (a *keptAdopt) send(ctx context.Context, cl *kgo.Client) (adopted []int32, 
 	case resp.ErrorCode != 0:
 		return nil, kerr.ErrorForCode(resp.ErrorCode)
 	case errors.Is(err, extension.ErrAbsent):
-		return nil, errors.New("the active controller is of a release that cannot adopt logs")
+		return nil, errors.New("the active controller is not Gregor, and cannot adopt logs")
 	}
 	return result.Partitions, err
 }

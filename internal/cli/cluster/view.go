@@ -346,7 +346,7 @@ func (v *clusterView) isSet(broker int32, setting string) bool {
 	return config.IsTrue(command.Deref(v.settings[broker][setting]))
 }
 
-// lacksSetting tells whether a broker is known not to have a setting, because it is Apache Kafka or an earlier release.
+// lacksSetting tells whether a broker is known not to have a setting, because it is Apache Kafka.
 func (v *clusterView) lacksSetting(broker int32, setting string) bool {
 	settings, described := v.settings[broker]
 	return described && settings[setting] == nil

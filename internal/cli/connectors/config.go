@@ -196,7 +196,7 @@ func (c *workerConnection) printSaved(ctx context.Context, connector, change str
 	err := c.withWorker(func(address string, web *http.Client) error {
 		err := rest.Call{Method: http.MethodGet, URL: address + rest.WarningsPath(connector)}.Do(ctx, web, &response)
 		if refused, ok := errors.AsType[*httpd.Error](err); ok && refused.Status == http.StatusNotFound {
-			return nil // Kafka's workers and those of release 0.4 lack the route.
+			return nil // Kafka's workers lack the route.
 		}
 		return err
 	})

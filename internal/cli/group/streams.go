@@ -61,7 +61,7 @@ func streamsDescribe(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "describe APPLICATION", Aliases: []string{"show"}, Short: "show topology, state sizes, lag and tasks",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
-		Long:    "Show the topics of each subtopology with their lag and size, and the tasks of each member.\nThe size of a store is that of its changelog, for one replica.\nFor a Go application, also show late records, tasks that wait for an upstream task,\nand whether it is safe to go back to release 0.5 or to Java.",
+		Long:    "Show the topics of each subtopology with their lag and size, and the tasks of each member.\nThe size of a store is that of its changelog, for one replica.\nFor a Go application, also show late records, tasks that wait for an upstream task,\nand whether it is safe to go back to Java.",
 		Example: "  gregor streams describe word-count",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
@@ -128,13 +128,13 @@ func printApplication(c *command.Connection, a *application) error {
 func printProgress(c *command.Connection, a *application) error {
 	late := fmt.Sprint(a.LateRecords)
 	if a.LateRecords < 0 {
-		late = "unknown (only Go applications report them, after release 0.5)"
+		late = "unknown (only Go applications report them)"
 	} else if !a.Complete {
 		late = "at least " + late + " (not all tasks have reported)"
 	}
 	fmt.Fprintf(c.Env.Out, "\nlate records: %s\n", late)
 	if answer := a.ExplainGoingBack(len(a.Members)); answer != "" {
-		fmt.Fprintf(c.Env.Out, "going back to release 0.5 or Java: %s\n", answer)
+		fmt.Fprintf(c.Env.Out, "going back to Java: %s\n", answer)
 	}
 	if a.GoingBack == streamsapp.Safe && len(a.existing(changelogTopic)) > 0 {
 		fmt.Fprintln(c.Env.Out, "  afterwards, subtract 10^15 from any changelog's retention.ms that is above it, or expired windows are never deleted")

@@ -85,7 +85,7 @@ func runLeaderElection(ctx context.Context, e *Env, args []string) error {
 		return t.failed(err)
 	}
 	if t.replica.Given && len(resp.Topics) == 0 {
-		return java.Failf("No leader was elected: --replica needs an active controller that runs Gregor 0.7 or later")
+		return java.Failf("No leader was elected: --replica needs an active controller that runs Gregor")
 	}
 	return printElections(e, strings.ToUpper(t.kind.Value()), resp)
 }

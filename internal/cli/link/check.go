@@ -8,7 +8,6 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/bytesize"
 	"gregor/internal/cli/command"
@@ -35,11 +34,11 @@ func linkCheck(c *command.Connection) *cobra.Command {
 
 func (l *linkClient) check(ctx context.Context, r linkstatus.Request) error {
 	resp, err := l.ask(ctx, r)
-	if errors.Is(err, kerr.ResourceNotFound) || (err == nil && resp.Preview == nil) {
-		return errors.New("the broker runs an earlier release, which cannot check a link")
-	}
 	if err != nil {
 		return err
+	}
+	if resp.Preview == nil {
+		return errors.New("the broker has not checked the link")
 	}
 
 	if err := printPreview(l.Connection, resp.Preview); err != nil {

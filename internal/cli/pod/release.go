@@ -41,7 +41,7 @@ func Installed(dir string) (*Release, error) {
 	return &r, nil
 }
 
-// installedManifest recognises the manifest of the releases before 0.4.0.
+// installedManifest recognises an installed manifest whose ConfigMap has only server.properties.
 func installedManifest(dir string) (*Release, error) {
 	_, err := os.Stat(filepath.Join(dir, "server.properties"))
 	if errors.Is(err, fs.ErrNotExist) {

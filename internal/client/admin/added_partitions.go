@@ -13,7 +13,7 @@ import (
 )
 
 // StartsAddedPartitions tells whether the groups of a topic read the partitions that are added to it from their start. Any broker
-// can coordinate a group, so every running broker must confirm it. The brokers of Apache Kafka and of earlier releases do not.
+// can coordinate a group, so every running broker must confirm it. The brokers of Apache Kafka do not.
 func StartsAddedPartitions(ctx context.Context, cl *kgo.Client) (bool, error) {
 	req := kmsg.NewPtrListGroupsRequest()
 	req.StatesFilter = []string{"Dead"} // A broker that ignores the tag then lists no groups.

@@ -18,7 +18,7 @@ import (
 )
 
 // ErrNoLinks means that the cluster does not know requests about links.
-var ErrNoLinks = errors.New("this cluster has no links: it is Apache Kafka, or an earlier release of Gregor")
+var ErrNoLinks = errors.New("this cluster has no links: it may be Apache Kafka")
 
 // AskLinks sends a request about links to one broker. Only a request that changes nothing is sent to a second one
 // after it may have reached the first.

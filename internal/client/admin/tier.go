@@ -14,7 +14,7 @@ import (
 )
 
 // ErrNoTier is the error of a broker that does not know the requests of gregor tier.
-var ErrNoTier = errors.New("the broker does not answer requests of gregor tier: it is an earlier release, or Apache Kafka")
+var ErrNoTier = errors.New("the broker does not answer requests of gregor tier: it may be Apache Kafka")
 
 // TierRefusal is a broker's reason for not doing what a request of gregor tier asks for.
 type TierRefusal struct{ Reason string }

@@ -90,7 +90,7 @@ func NewUser(name string, mechanisms ...client.Mechanism) User {
 }
 
 // SetPassword sets the password for all of the user's mechanisms, and keeps their iterations. In Gregor that is one change.
-// Kafka and earlier releases take a request for each mechanism, in the order of the credentials.
+// Kafka takes a request for each mechanism, in the order of the credentials.
 func (u User) SetPassword(ctx context.Context, to kmsg.Requestor, password string) error {
 	ctx, cancel := client.Uninterrupted(ctx) // The former password would stay valid for the other mechanism.
 	defer cancel()

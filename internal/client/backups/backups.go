@@ -20,7 +20,7 @@ import (
 )
 
 // ErrUnsupported is the error for a broker that ignores the requests.
-var ErrUnsupported = errors.New("the broker has no backups: it is Apache Kafka, or an earlier version of Gregor")
+var ErrUnsupported = errors.New("the broker has no backups: it may be Apache Kafka")
 
 // Refusal is a broker's reason for not doing what was asked.
 type Refusal struct {

@@ -57,7 +57,7 @@ var refusals = []error{
 // sequenceRefusals are refusals after which a new producer id can succeed.
 var sequenceRefusals = []error{kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch}
 
-// IsCondition tells whether only Append may set a header. Kafka and older releases store such headers unchecked, so whatever copies
+// IsCondition tells whether only Append may set a header. A stored record may have such headers, so whatever copies
 // a stored record must leave them out, as a leader does. Otherwise the copy would be refused.
 func IsCondition(h kgo.RecordHeader) bool {
 	return h.Key == expect.Header || h.Key == expect.TogetherHeader

@@ -22,7 +22,7 @@ import (
 
 const (
 	// positionRetention is how long the position is kept. It must outlast the dead letters, or a later run would send them again.
-	// Only Kafka and older releases need it, because Gregor's coordinator knows the group by its name.
+	// Only Kafka needs it, because Gregor's coordinator knows the group by its name.
 	positionRetention = 100 * 365 * 24 * time.Hour
 	// lastVersionWithRetention is the last version of OffsetCommit in which a client can choose the retention.
 	lastVersionWithRetention = 4

@@ -27,7 +27,7 @@ const (
 )
 
 // ErrUnsupported means that the group's coordinator does not know the request.
-var ErrUnsupported = errors.New("the broker is Apache Kafka or an older Gregor, which cannot keep offsets for a group without members")
+var ErrUnsupported = errors.New("the broker cannot keep offsets for a group without members: it may be Apache Kafka")
 
 // Ask renews the retention of a group's offsets, and returns the time after which to ask again. It needs Read on the group.
 func Ask(ctx context.Context, cl kmsg.Requestor, group string) (time.Duration, error) {

@@ -19,7 +19,7 @@ import (
 )
 
 // Inspection is what a broker says of its damage when it is asked for all its logs and groups. That costs too much for
-// the console. It has the offsets, and also the faults that the activity reports of earlier releases leave out.
+// the console. Unlike an activity report, it has the offsets.
 type Inspection struct {
 	Damage       map[client.TopicPartition]extension.LogDamage
 	Coordinators []extension.CoordinatorProblem

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/protocol/streamsoffset"
 )
 
-// GoingBack says whether Java, or a release that does not merge by time, would continue without repeating records.
+// GoingBack says whether Java would continue without repeating records.
 type GoingBack string
 
 // The answers.
@@ -24,7 +24,7 @@ const (
 	Unknown GoingBack = "unknown"
 )
 
-// Progress is what the tasks of package streams have committed about themselves. Java and older releases commit none of it.
+// Progress is what the tasks of package streams have committed about themselves. Java commits none of it.
 type Progress struct {
 	LateRecords int64          `json:"late_records"` // -1 if no task reports
 	Complete    bool           `json:"all_tasks_report"`

@@ -121,7 +121,7 @@ type Node struct {
 
 	Directories
 	Setup
-	// Memory is nil in the reports of releases without a memory limit.
+	// Memory is nil if the broker has not reported it.
 	Memory *Memory `json:"memory,omitempty"`
 	// JournalDisks is empty unless the broker has gregor.journal.dir.
 	JournalDisks []JournalDisk `json:"journal_disks,omitempty"`

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/protocol/fields"
 )
 
 func sampleTopic(i int, end int64) *Topic {
@@ -112,10 +111,3 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-func TestGroupOfEarlierReleaseHasNoProtocol(t *testing.T) {
-	entry := []byte{1, 'g', 0, 0, 2, 0, 0}
-	r := &fields.Reader{B: entry}
-	if g := readGroup(r); !r.Whole() || g.ID != "g" || g.Members != 1 || g.Protocol != "" {
-		t.Errorf("got %+v, want the group g with one member and no protocol", g)
-	}
-}

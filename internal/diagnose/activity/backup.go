@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Unscheduled is an interval after which no point is ever late, also in the eyes of earlier releases.
+// Unscheduled is an interval after which no point is ever late.
 const Unscheduled time.Duration = math.MaxInt64
 
 // Backup is what a broker knows of the backup points.

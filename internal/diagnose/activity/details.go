@@ -35,10 +35,9 @@ type Details struct {
 	EmptiedDirs []string `json:"emptied_dirs,omitempty"`
 	// KafkaFiles is empty unless the broker has an unfinished takeover.
 	KafkaFiles []KafkaFiles `json:"kafka_files,omitempty"`
-	// Sessions has broker.session.timeout.ms by controller, without those of releases before 0.7.
+	// Sessions has broker.session.timeout.ms by controller.
 	Sessions map[int32]time.Duration `json:"sessions_ns,omitempty"`
-	// Services is empty in the answers of releases before 0.8.
-	Services []Service `json:"services,omitempty"`
+	Services []Service               `json:"services,omitempty"`
 }
 
 // These are the values of Service.Name.

@@ -10,7 +10,7 @@ type Directories struct {
 	WithoutInodes []string `json:"without_inodes,omitempty"`
 	// TakenOver has the absolute paths of the log directories that still have Kafka's files.
 	TakenOver []string `json:"taken_over,omitempty"`
-	// EmptiedDirs is as in Details. Releases before 0.9 leave it out.
+	// EmptiedDirs is as in Details.
 	EmptiedDirs []string `json:"emptied_dirs,omitempty"`
 	// WithoutLog counts the replicas whose logs could not be opened, although their directory is
 	// online and neither space nor memory is short.
@@ -41,10 +41,9 @@ type DirectoryLossRequest struct {
 	Directory string `json:"directory"`
 	// Accept gives up the records in the directory, so that the partitions get new logs.
 	Accept bool `json:"accept,omitempty"`
-	// OnlyFound limits the request to the partitions in DirectoryLoss.Found. A broker of release 0.7
-	// ignores the field, so a client sets it with Accept only after an answer that had such partitions.
+	// OnlyFound limits the request to the partitions in DirectoryLoss.Found.
 	OnlyFound bool `json:"only_found,omitempty"`
-	// KnowsFound is set by a client that reads DirectoryLoss.Found, which a client of release 0.7 does not.
+	// KnowsFound is always set, because a broker of 0.10 refuses a request about found logs without it.
 	KnowsFound bool `json:"knows_found,omitempty"`
 }
 

@@ -108,16 +108,10 @@ func readGroup(r *fields.Reader) *Group {
 		topic = cmp.Or(r.Text(), topic)
 		g.Commits[i] = Commit{Topic: topic, Partition: int32(r.Varint()), Offset: r.Varint(), Advanced: r.Varint()}
 	}
-	if len(r.B) > 0 { // Brokers of earlier releases end the entry here.
-		g.Protocol = r.Text()
+	g.Protocol = r.Text()
+	for range r.Elements(r.Uvarint(), 1) {
+		g.Left = append(g.Left, r.Text())
 	}
-	if len(r.B) > 0 { // Brokers of release 0.3 end it here.
-		for range r.Elements(r.Uvarint(), 1) {
-			g.Left = append(g.Left, r.Text())
-		}
-	}
-	if len(r.B) > 0 { // Brokers up to release 0.7 end it here.
-		g.RefusedBytes = r.Varint()
-	}
+	g.RefusedBytes = r.Varint()
 	return g
 }

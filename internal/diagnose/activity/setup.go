@@ -5,7 +5,7 @@ package activity
 import "time"
 
 // Setup is what a broker samples every few seconds, so that a report costs nothing more and waits for no disk.
-// It is empty while the broker starts, and in the reports of releases before 0.9.
+// It is empty while the broker starts.
 type Setup struct {
 	// AbsentTopics are the topics of coordinators that do not exist yet.
 	AbsentTopics []AbsentTopic `json:"absent_topics,omitempty"`

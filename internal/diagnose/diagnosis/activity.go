@@ -20,7 +20,7 @@ type Activity struct {
 	// Advanced is when the committed offset of each partition last changed (ms), by topic. It may be
 	// later than that for offsets that were loaded from a compacted log.
 	Advanced map[string]map[int32]int64 `json:"advanced"`
-	// Previous is when it changed before that, 0 if it has not. Brokers of earlier releases leave it out.
+	// Previous is when it changed before that, 0 if it has not.
 	Previous map[string]map[int32]int64 `json:"previous,omitempty"`
 }
 

@@ -39,7 +39,7 @@ type KeyPage struct {
 	// no right to describe the topic's settings.
 	Indexed, Conditional bool
 	// Whole tells that a conditional partition still has every record that it ever had: it begins at offset 0, is not
-	// compacted, and has no accepted loss. Brokers before 0.7 never set it.
+	// compacted, and has no accepted loss.
 	Whole bool
 }
 

@@ -3,7 +3,7 @@
 // Package extension owns what Gregor adds to Kafka's protocol: the numbers of its tagged fields and private requests,
 // the JSON that a broker and its tools share, and the calls that travel in a tagged field.
 //
-// A released number never changes, and is never used for something else. Brokers of Kafka and of earlier releases ignore
+// A released number never changes, and is never used for something else. Brokers of Kafka and of Gregor ignore
 // a tag that they do not know. docs/formats/extensions.md lists the numbers, and a test compares it with this package.
 package extension
 

@@ -17,7 +17,7 @@ const (
 	MergeStateBytes = 4 + 1 + 8 + 8 + 4 + 1
 )
 
-// MergeState follows the marks in offset metadata. Java and releases up to 0.5 neither read nor keep it.
+// MergeState follows the marks in offset metadata. Java neither reads nor keeps it.
 type MergeState struct {
 	Clock int64 // the merge time of the last record that the task has processed, or -1
 	Lanes Lanes

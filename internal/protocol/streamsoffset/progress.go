@@ -2,7 +2,7 @@
 
 package streamsoffset
 
-// The marks of a Progress. Release 0.6 neither reads nor keeps them.
+// The marks of a Progress.
 const (
 	heldMark      = "/h" // It is left out while no result is held.
 	announcedMark = "/p" // This and the next are left out unless the task is beyond its committed offset.

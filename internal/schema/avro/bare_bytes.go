@@ -4,8 +4,8 @@ package avro
 
 import "encoding/binary"
 
-// In the registry's wire format, a value whose whole schema is bytes has no length. Releases up to 0.4 wrote one, except
-// in Connect's converter. Nothing marks their records, so a payload that is exactly one value with its length counts as theirs.
+// In the registry's wire format, a value whose whole schema is bytes has no length. Stored records may have one
+// nevertheless. Nothing marks them, so a payload that is exactly one value with its length counts as such a record.
 
 // WithLength returns a payload of such a schema in Avro's binary encoding.
 func WithLength(payload []byte) []byte {

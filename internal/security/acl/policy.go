@@ -7,7 +7,7 @@ type Policy struct {
 	SuperUsers   []string `json:"super_users"`
 	AllowIfNoACL bool     `json:"allow_if_no_acl"`
 	Custom       bool     `json:"custom"` // a custom authorizer may overrule the entries
-	// BuiltinPrincipals is set if there is no custom principal builder. Brokers before 0.5.0 leave it out, so false proves nothing.
+	// BuiltinPrincipals is set if there is no custom principal builder.
 	BuiltinPrincipals bool `json:"builtin_principals"`
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // forwardedHeader has the identity for which another node sends a request, signed by that node for one
-// service, method and URI. Its name and the JSON of forwardedToken are shared with nodes of earlier releases.
+// service, method and URI. Its name and the JSON of forwardedToken must stay, for rolling upgrades.
 const forwardedHeader = "Gregor-Forwarded-Person"
 
 // forwardedValidity allows for clocks that differ.

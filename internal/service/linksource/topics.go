@@ -85,7 +85,7 @@ func (s *source) GroupSettings(ctx context.Context, groups []string) (map[string
 		return s.settings(ctx, kmsg.ConfigResourceTypeGroupConfig, groups)
 	}
 
-	// An earlier release would log an error for the request.
+	// An older Kafka would log an error for the request.
 	none := map[string]plan.SourceSettings{}
 	for _, id := range groups {
 		none[id] = plan.SourceSettings{}

@@ -21,11 +21,11 @@ const enteredBytes = 8
 type Stamp struct {
 	Writer int32 // the partition of the task that wrote the record
 	Delay  int64 // the record's merge time minus its timestamp
-	// Entered is when the record's cause entered the application, in Unix microseconds, or 0. Release 0.6 ignores it.
+	// Entered is when the record's cause entered the application, in Unix microseconds, or 0.
 	Entered int64
 }
 
-// TopicHash identifies the topic for which a stamp was made. Releases up to 0.5 copy the header to other topics.
+// TopicHash identifies the topic for which a stamp was made. A program may copy the header to other topics.
 func TopicHash(topic string) uint32 { return crc32.ChecksumIEEE([]byte(topic)) }
 
 // Append encodes the stamp for the topic with a hash.

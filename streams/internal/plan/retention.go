@@ -22,7 +22,7 @@ import (
 // The changelog of a versioned store loses its history to compaction in the same way. Only brokers can compact, so the
 // library lengthens min.compaction.lag.ms by as much as stream time is behind the clock.
 //
-// The topology that a streams group sees keeps Java's settings, because members of older releases compare it with theirs.
+// The topology that a streams group sees keeps Java's settings, because the other members compare it with theirs.
 //
 // Differs from Kafka, whose changelogs lose open windows and retained versions in these cases.
 

@@ -24,7 +24,7 @@ type Request struct {
 	Store     string
 	Partition int32
 	Key       []byte        // nil for several entries
-	Range     *store.Range  `json:",omitempty"` // nil for all; an instance of an earlier release ignores it
+	Range     *store.Range  `json:",omitempty"` // nil for all
 	Stale     time.Duration // how far a standby may be behind
 }
 

@@ -10,15 +10,15 @@ import (
 	"gregor/streams/internal/task"
 )
 
-// A task that merges has often processed records above its committed offset. Java and releases up to 0.5 would process
-// those again. This file closes such gaps before a task may pass to one of them, and reports the gaps that remain.
+// A task that merges has often processed records above its committed offset. Java would process
+// those again. This file closes such gaps before a task may pass to Java, and reports the gaps that remain.
 
 const (
 	handOverTime = member.RebalanceTimeout / 2
 	finishTime   = 2 * time.Second // It must stay well below the timeout of a transaction.
 )
 
-// mayReconcile delays the answer to an assignment while the group has an older member and a task has gaps.
+// mayReconcile delays the answer to an assignment while the group has a member that cannot merge and a task has gaps.
 // The tasks use offset order by then, which closes the gaps.
 func (w *worker) mayReconcile() bool {
 	gaps := false
@@ -81,7 +81,7 @@ func (w *worker) noteGaps() {
 
 // logGoingBack is called when the last session has ended. An instance can speak only for its own tasks.
 func (s *session) logGoingBack() {
-	const goingBack = "going back to release 0.5 or to Java"
+	const goingBack = "going back to Java"
 	var unsafe []member.Task
 	for _, id := range member.Sorted(s.gaps) {
 		if s.gaps[id] {

@@ -36,9 +36,6 @@ func (in *Instance) Read(ctx context.Context, spec *plan.Store, q query.Request,
 	q.Store = spec.Name
 	begun := false
 	visit := func(e store.Entry) bool {
-		if q.Range != nil && !spec.Layout.Contains(*q.Range, e.Key) {
-			return true // An instance of an earlier release sends all entries.
-		}
 		begun = true
 		return yield(e)
 	}

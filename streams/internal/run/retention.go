@@ -195,7 +195,7 @@ func (s *session) lastExpired(ctx context.Context, p kafka.Partition, at, retent
 }
 
 // findExpired looks for changelogs from which the brokers have deleted windows that a task still retains. That can happen
-// under an older release, without the permissions, or with a retention that the program has chosen.
+// in a changelog that no instance has adjusted, without the permissions, or with a retention that the program has chosen.
 func (w *worker) findExpired(ctx context.Context, r *replica) map[*plan.Store]bool {
 	emptied := map[*plan.Store]bool{}
 	for st, p := range r.parts {

@@ -7,7 +7,7 @@ import (
 )
 
 // The time index of a part lies beside its entries, whose format does not depend on it. A program
-// without a time to live, or an earlier release, saves the checkpoint without Indexed. So an index
+// without a time to live saves the checkpoint without Indexed. So an index
 // that has missed a write is never used, and is built again.
 
 // indexPrefix precedes the name of a part in the keys of its time index.

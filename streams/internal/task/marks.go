@@ -19,6 +19,7 @@ const (
 )
 
 // A form has the bit formLogged, the kind of the shape above it, the bit formGaps, and the size from formSizeShift on.
+// A committed form may have formGaps, which means nothing.
 const (
 	formLogged    = 1
 	formGaps      = 1 << 7

@@ -15,15 +15,13 @@ const spareMetadata = 128
 // if a format.MergeState does not fit at all. Lanes get only what the marks leave, so merging makes no program fail.
 func (t *Task) roomForLanes() int {
 	m := format.ParseOffsetMetadata(t.metadata(new(Input)))
-	t.markGaps(m.Marks)
 	return base64.StdEncoding.DecodedLen(maxMetadata-len(m.String())) - format.MergeStateBytes - spareMetadata
 }
 
 // metadataToCommit adds to the marks what the readers of the task's records and the task's next owner need for merging.
 func (t *Task) metadataToCommit(in *Input) string {
 	hasClock := t.HasReaders()
-	gaps := !t.SafeToGoBack()
-	if !hasClock && !gaps {
+	if !hasClock && t.SafeToGoBack() {
 		return t.metadata(in)
 	}
 
@@ -35,22 +33,7 @@ func (t *Task) metadataToCommit(in *Input) string {
 	if in.lanes != nil {
 		m.Merge.Lanes = in.lanes.Lanes()
 	}
-	if gaps {
-		t.markGaps(m.Marks)
-	}
 	return m.String()
-}
-
-// markGaps makes releases up to 0.5 refuse the task, which they would continue by processing records twice.
-// They take formGaps for a part of the kind of a store's shape, and CheckStore refuses a kind that has changed.
-// They check nothing else, so a task without a store cannot be protected.
-func (t *Task) markGaps(marks map[string]int64) {
-	for _, s := range t.states {
-		if s.form != nil {
-			marks[s.Spec.Name+formSuffix] = *s.form | formGaps
-			return
-		}
-	}
 }
 
 // HasGaps reports whether records above the offset of one of the positions are processed.

@@ -59,15 +59,13 @@ func (r *reader) process() string {
 	return strings.Join(r.got, " ")
 }
 
-func TestAWaitingTaskNamesItsWriterAndKeepsOlderReleasesOut(t *testing.T) {
+func TestAWaitingTaskNamesItsWriter(t *testing.T) {
 	r := openReader(t, 2, 1)
 	r.add("r", 0, 0, 30)
 	r.add("r", 1, 1, 20)
-	kindForOlderReleases := func() plan.ShapeKind { return plan.ShapeKind(committedForms(r.spec, r.Positions())[0]) >> 1 }
 	assert.Equal(t, "processed", r.process(), "20")
 	assert.Equal(t, "wait", fmt.Sprint(r.Waiting()), "{1000 [0_1]}")
 	assert.Equal(t, "gaps", HasGaps(r.Positions()), true)
-	assert.Equal(t, "shape", plan.Shape{Kind: kindForOlderReleases()}.String(), "entries of an unknown kind")
 	assert.NoError(t, CheckStore(r.spec, r.Positions(), 1))
 	assert.Equal(t, "gaps in a shorter topic", HasGaps(map[string]Position{"r": r.Positions()["r"].Within(1)}), false)
 
@@ -75,7 +73,6 @@ func TestAWaitingTaskNamesItsWriterAndKeepsOlderReleasesOut(t *testing.T) {
 	assert.Equal(t, "processed", r.process(), "20 30")
 	assert.Equal(t, "wait", fmt.Sprint(r.Waiting()), "{0 []}")
 	assert.Equal(t, "gaps", HasGaps(r.Positions()), false)
-	assert.Equal(t, "kind", kindForOlderReleases(), plan.Table)
 }
 
 func TestAStampThatWasCopiedFromAnotherTopicIsIgnored(t *testing.T) {

@@ -103,12 +103,6 @@ func (l *LogDirs) checkFound(req activity.DirectoryLossRequest, d replica.Missin
 		return errors.New("the former directory was not stopped cleanly, so its journal may have acknowledged records " +
 			"that the moved logs lack; gregor cluster status says how to keep them")
 	}
-	for _, name := range d.Found {
-		if p := l.Images.Image().Partition(name.Topic, name.Partition); !req.KnowsFound && p != nil && len(p.Replicas) > 1 {
-			return fmt.Errorf("the broker has found a log of %s, which this release of the command could replace by a shorter log; "+
-				"run gregor cluster status with the broker's release", name)
-		}
-	}
 	return nil
 }
 

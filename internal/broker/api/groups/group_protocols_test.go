@@ -68,23 +68,6 @@ func TestProtocolThatIsTurnedOffServesOnlyItsExistingGroups(t *testing.T) {
 	}
 }
 
-func TestTheLibraryOfRelease05StartsAGroupWhereStreamsGroupsAreTurnedOff(t *testing.T) {
-	t.Parallel()
-	inGroups(t, func(t *testing.T, f *groupFixture) {
-		const earlyMember, javaMember = "123e4567-e89b-42d3-a456-426614174000", "Ej5FZ-ibQtOkVkJmFBdAAA"
-		f.serveProtocols()
-		f.groups.TurnedOff = []string{"streams"}
-
-		joined, described := f.joinAs("streams", "app", javaMember)
-		f.code(joined, kerr.UnsupportedVersion)
-		f.code(described, kerr.UnsupportedVersion)
-
-		joined, described = f.joinAs("streams", "app", earlyMember)
-		f.code(joined, nil)
-		f.code(described, nil)
-	})
-}
-
 func TestOffsetFetchListsUnknownTopicIDsLast(t *testing.T) {
 	t.Parallel()
 	inGroups(t, func(t *testing.T, f *groupFixture) {

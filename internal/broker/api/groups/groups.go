@@ -205,8 +205,8 @@ func (g *Groups) read(ctx context.Context, id string, op func(s *group.Shard)) e
 // protocolRefusal returns UNSUPPORTED_VERSION if the protocol of a type of groups is turned off,
 // unless the group has that type.
 //
-// Differs from Kafka, which also refuses existing groups. Releases before 0.6 ignored the setting,
-// so such groups may be running.
+// Differs from Kafka, which also refuses existing groups. A stored group may be in use although the setting
+// leaves its type out.
 func (g *Groups) protocolRefusal(ctx context.Context, groupType, id string) error {
 	if !slices.Contains(g.TurnedOff, groupType) {
 		return nil

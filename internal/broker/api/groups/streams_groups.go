@@ -32,8 +32,7 @@ import (
 //     creation fails, the status in the response gives the reason.
 //   - All requests return UNSUPPORTED_VERSION until the feature streams.version is at level 1. If
 //     group.coordinator.rebalance.protocols leaves the protocol out, the requests return that error
-//     for every group that is not an existing streams group. The heartbeats of programs that were
-//     built with package streams of release 0.5 are exempt from that setting.
+//     for every group that is not an existing streams group.
 //
 // Versions: StreamsGroupHeartbeat v1 acceptable recovery lag, missing client tags, requests for the
 // topology description. StreamsGroupDescribe v1 topology description (KIP-1331), assignor (KIP-1357).
@@ -63,16 +62,9 @@ func (g *StreamsGroups) refusal(ctx context.Context, id string) error {
 
 // heartbeatRefusal returns an error if the protocol is off for a heartbeat, or if the heartbeat is
 // invalid.
-//
-// Differs from Kafka: package streams of release 0.5 may start a group although
-// group.coordinator.rebalance.protocols leaves the protocol out. Brokers of that release ignored
-// the setting, and the package does not fall back to a classic group. Later releases of the package
-// choose a classic group if StreamsGroupDescribe is refused, so that request has no such exemption.
 func (g *StreamsGroups) heartbeatRefusal(ctx context.Context, req *kmsg.StreamsGroupHeartbeatRequest) error {
-	if !g.Enabled() || !streams.IsFromEarlyLibrary(req) {
-		if err := g.refusal(ctx, req.Group); err != nil {
-			return err
-		}
+	if err := g.refusal(ctx, req.Group); err != nil {
+		return err
 	}
 	return streams.Validate(req, plan.CheckName)
 }

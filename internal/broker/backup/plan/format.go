@@ -20,11 +20,11 @@ import (
 const (
 	magic         = "GREGORB"
 	formatVersion = '1'
-	// orderedVersion has the same layout. It marks a point with an ordered group, because releases up
-	// to 0.7 would restore the group's setting and then ignore it.
+	// orderedVersion has the same layout. It marks a point with an ordered group, which only a program
+	// that keeps the order may restore.
 	orderedVersion = '2'
-	// namedGroupsVersion has the same layout too. It marks a point with a topic whose retention waits for groups, because
-	// releases up to 0.8 would restore the topic's setting and then delete its unfinished records.
+	// namedGroupsVersion has the same layout too. It marks a point with a topic whose retention waits for groups, which
+	// only a program that keeps the unfinished records may restore.
 	namedGroupsVersion = '3'
 	// HeaderSize is the size of the first part of a point's object, which a list reads alone.
 	HeaderSize   = 1024
@@ -62,7 +62,7 @@ func (p *Point) Encode() []byte {
 // excludingSetting leaves a topic out of backups.
 const excludingSetting = "gregor.backup"
 
-// topicRecords returns the defaults and the excluded topics as settings of topics, which release 0.3 skips.
+// topicRecords returns the defaults and the excluded topics as settings of topics.
 func (p *Point) topicRecords() (records []meta.Record) {
 	for _, s := range p.Defaults {
 		records = append(records, meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource}, Key: s.Key, Value: &s.Value})

@@ -27,7 +27,7 @@ type Point struct {
 	// Access has the records of ACLs, SCRAM credentials, quotas, and the settings of groups and client metrics.
 	Access []meta.Record
 	// Defaults are the driver's values for topics without settings of their own, and Excluded names the topics with
-	// gregor.backup=false. Points of release 0.3 have neither.
+	// gregor.backup=false. A point may lack both.
 	Defaults meta.Settings
 	Excluded []string
 }

@@ -191,7 +191,7 @@ func describeTopic(t *Topic, as metaplan.RestoredTopic, target Target, pointTime
 
 		oldest := p.Oldest
 		if oldest < 0 && p.Bytes > 0 {
-			oldest = pointTime // Release 0.3 noted no time if the batch headers had none, but retention goes by the records.
+			oldest = pointTime // A point may have no time where the batch headers have none, but retention goes by the records.
 		}
 		if retention >= 0 && oldest >= 0 && p.End > p.Start && target.Now.UnixMilli()-oldest > retention {
 			d.Expires = true

@@ -19,7 +19,7 @@ func RoleOf(topic string, img *meta.Image, services servicetopic.List) Role {
 }
 
 // connectorTopics returns a test for the topics of a point from which workers would start connectors. The stored role
-// is not enough, because release 0.4 stored the topics of Java workers as ordinary ones.
+// is not enough, because a point may have the topics of Java workers as ordinary ones.
 func connectorTopics(p *Point, services servicetopic.List) func(*Topic) bool {
 	names := map[string]bool{}
 	for _, t := range p.Topics {

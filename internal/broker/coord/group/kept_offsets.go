@@ -19,7 +19,7 @@ import (
 //	... and another topic has taken its name  the offset moves to keptName, where no commit overwrites it
 //	the topic is back, under any name         the offset moves to that name
 //
-// No request gets an offset for a topic with another id. A move is an ordinary commit and a tombstone, which every release reads.
+// No request gets an offset for a topic with another id. A move is an ordinary commit and a tombstone.
 //
 // Differs from Kafka, which deletes the offsets of every topic that leaves the metadata.
 

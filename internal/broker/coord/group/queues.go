@@ -31,7 +31,7 @@ import (
 //  2. A share group gets the start of the log as its start offset in each partition of a naming topic in which it has none.
 //
 // Both are checked when the shard is loaded, when the metadata changes, and when a named group changes. So a deleted group comes back
-// for as long as a topic names it. The records are those that a reset of the offsets writes, so every release reads them.
+// for as long as a topic names it. The records are those that a reset of the offsets writes.
 //
 // Differs from Kafka, whose retention waits for no group.
 

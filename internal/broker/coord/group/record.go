@@ -63,7 +63,7 @@ type Offset struct {
 	TopicID     [16]byte
 	Copied      bool // a link has written it, and may replace it
 	// TopicSize is the number of partitions of the topic that the group knew at the commit; see added_partitions.go. It is 0 in
-	// all but one offset of a topic in a commit, and in the records of earlier releases.
+	// all but one offset of a topic in a commit, and in records without the tag.
 	TopicSize int32
 	// EmptyEpoch is the result of emptyEpoch at the last renewal, and RenewedAt is the time of that renewal (ms); see retention.go.
 	// Both are 0 after a commit.

@@ -156,7 +156,7 @@ func (s *Shard) KeepOffsets(now time.Time, id string) coord.Result {
 		}
 	})
 
-	// Kafka and release 0.7 look only at the record of an empty classic group, and either may become its coordinator.
+	// Kafka looks only at the record of an empty classic group, and may become its coordinator after a handover.
 	if g, ok := e.group.(*classic.Group); ok && len(r.Records) > 0 {
 		if since, expires := g.Retention(); expires && since >= 0 && s.isRenewalDue(now, since) {
 			r.Records = append(r.Records, g.EmptySinceRecord(s.cfg.Clock.Stamp(now)))

@@ -4,10 +4,10 @@ package plan
 
 import "gregor/internal/protocol/batch"
 
-// Gregor 0.3 could not tell a link's topics without ids apart, and could append the records of one to the mirror of another.
+// A mirror of a topic without an id may contain the records of another such topic, if it has stored leader epochs of its source.
 // So such a mirror is compared with all that the source still has before it goes on.
 
-// needsAudit knows a partition of 0.3 by its stored leader epochs, which the first append after the audit removes.
+// needsAudit knows such a partition by those epochs, which the first append after the audit removes.
 func (c *Cursor) needsAudit(own *Own) bool {
 	return own.ByName && len(own.Stored.Epochs) > 0 && c.auditOffset(own) < own.End
 }
@@ -21,7 +21,7 @@ func (c *Cursor) audit(own *Own, batches []batch.View) Step {
 			return problem("The logs cannot be compared: %v", err)
 		}
 		if found == different {
-			return stop("The source has other records at offset %d. Gregor 0.3 may have copied those of another topic without an id there.",
+			return stop("The source has other records at offset %d. The mirror may have those of another topic without an id there.",
 				v.BaseOffset())
 		}
 

@@ -76,7 +76,7 @@ func TestMirrorOfRelease03IsComparedAsAWhole(t *testing.T) {
 			step = cursor.Take(own, source.fetch(cursor.Offset(own)), 2, 2)
 		}
 
-		assert.Equal(t, "a stop with "+middle, strings.Contains(step.Stop, "at offset 1. Gregor 0.3"), stops)
+		assert.Equal(t, "a stop with "+middle, strings.Contains(step.Stop, "at offset 1. The mirror may have"), stops)
 		assert.Equal(t, "the end of audits with "+middle, step.Note != nil && len(step.Note.Epochs) == 0, !stops)
 	}
 }

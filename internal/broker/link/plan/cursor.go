@@ -87,7 +87,7 @@ func (c *Cursor) Accepts(own *Own, leader Leader) string {
 	switch {
 	case leader.Broker < 0:
 		return "The source has no leader for it."
-	case leader.Epoch < own.Stored.SourceLeaderEpoch && !own.ByName: // Gregor 0.3 stored epochs for those too.
+	case leader.Epoch < own.Stored.SourceLeaderEpoch && !own.ByName: // See audit.go for the epochs of those.
 		return fmt.Sprintf("The source's leader has epoch %d, but records were copied from epoch %d. If the source was restored from an old copy, fail over to the mirror or delete it.",
 			leader.Epoch, own.Stored.SourceLeaderEpoch)
 	}

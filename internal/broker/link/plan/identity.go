@@ -25,7 +25,7 @@ func NameID(topic string) (id meta.UUID) {
 // IsNameID tells whether an id comes from NameID.
 func IsNameID(id meta.UUID) bool { return string(id[:len(nameIDPrefix)]) == nameIDPrefix }
 
-// SourceTopicID returns the id of a mirror's topic in its source. For a topic without one, Gregor 0.3 stored zeros.
+// SourceTopicID returns the id of a mirror's topic in its source. For a topic without one, the record may have zeros.
 func SourceTopicID(img *meta.Image, x *meta.Import) meta.UUID {
 	if x.Source == (meta.UUID{}) {
 		return NameID(img.TopicByID(x.Topic).Name)
@@ -54,8 +54,8 @@ func (c *Cluster) KeepNameIDs(img *meta.Image, link *meta.Link) {
 	}
 }
 
-// lacksIDsMark follows the cluster's id in the record of a link whose source has no topic ids. A broker of Gregor 0.3,
-// which would confuse the topics, takes the source for another cluster, and waits for its upgrade.
+// lacksIDsMark follows the cluster's id in the record of a link whose source has no topic ids. Its exact text is
+// stored, and so must not change.
 const lacksIDsMark = " (without topic ids, which needs Gregor 0.4)"
 
 // RecordedID returns what a new link records of its source.

@@ -106,7 +106,7 @@ func Probes(now int64) (times []int64) {
 // History is what the timestamps of a topic's records say of its producers.
 type History struct{ newest, longestPause int64 }
 
-// NewHistory combines the samples of a topic's partitions. A broker of an earlier release gives none.
+// NewHistory combines the samples of a topic's partitions. It skips those without samples.
 func NewHistory(probes []int64, partitions []Progress) *History {
 	h, next := &History{}, slices.Repeat([]int64{NoRecord}, len(probes))
 	for _, p := range partitions {

@@ -150,7 +150,7 @@ func SortTopics(img *meta.Image, s *Selector, source *Cluster) (t Topics) {
 
 const wasDeleted = "It was deleted here after its promotion or failover. Only a new link copies the source's again."
 
-const mayBeDeleted = "A topic that Gregor 0.3 had mirrored was deleted here after its promotion or failover. " +
+const mayBeDeleted = "A mirror was deleted here after its promotion or failover. " +
 	"It had no id, so it is unknown whether it was this one. A new link copies it."
 
 // NameExists is the reason for which a topic of Topics.Existing is skipped.

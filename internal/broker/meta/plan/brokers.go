@@ -161,7 +161,7 @@ func (r *Registration) lost(img *meta.Image, old *meta.Broker) func(meta.UUID, i
 	}
 	clean := old != nil && old.Epoch == r.Clean
 	// The broker has run again since the clean stop that its disk remembers, so the disk is an
-	// older copy. Brokers of earlier releases do not report that among their losses.
+	// older copy. The controller does not rely on the broker to report that among its losses.
 	outdated := old != nil && r.Clean > 0 && r.Clean < old.Epoch
 	return func(topic meta.UUID, index, broker int32) Loss {
 		if broker != r.ID {
@@ -242,7 +242,7 @@ type HeartbeatRequest struct {
 	Cordoned []meta.UUID
 	// Generation is a number that all directories but those in Offline have durably reached.
 	Generation int64
-	// Vitals is nil for a broker of a release without them.
+	// Vitals is nil if the heartbeat has none.
 	Vitals *Vitals
 	// LogEnds answers HeartbeatReply.AskedLogEnds, as far as the broker can.
 	LogEnds []LogEndReport

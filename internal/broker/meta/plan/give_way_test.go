@@ -68,9 +68,9 @@ func TestGiveWay(t *testing.T) {
 	const slow, hangs = condition.DiskSlow, condition.DiskHangs
 	otherDisk := diskOf(3, slow)
 	otherDisk.DirID = dir(99)
-	busy, oldRelease, unheard := reporting(diskOf(3, slow)), reporting(diskOf(3, slow)), reporting(diskOf(3, slow))
+	busy, unreported, unheard := reporting(diskOf(3, slow)), reporting(diskOf(3, slow)), reporting(diskOf(3, slow))
 	busy.Vitals[2].DiskDelay = time.Second / 2
-	delete(oldRelease.Vitals, 2)
+	delete(unreported.Vitals, 2)
 	unheard.RecentlyHeard = func(id int32) bool { return id != 2 }
 	for _, c := range []struct {
 		name   string
@@ -84,7 +84,7 @@ func TestGiveWay(t *testing.T) {
 		{"two slow", 2, reporting(diskOf(1, slow), diskOf(2, slow)), "1 leads [1 2 3]"},
 		{"another disk is slow", 2, reporting(otherDisk), "1 leads [1 2 3]"},
 		{"a member is hardly quicker", 2, busy, "1 leads [1 2 3]"},
-		{"a broker has no vitals", 2, oldRelease, "1 leads [1 2 3]"},
+		{"a broker has no vitals", 2, unreported, "1 leads [1 2 3]"},
 		{"a member may have failed", 2, unheard, "1 leads [1 2 3]"},
 		{"hangs although needed", 3, reporting(diskOf(1, hangs)), "2 leads [2 3]"},
 		{"all hang", 1, reporting(diskOf(1, hangs), diskOf(2, hangs), diskOf(3, hangs)), "1 leads [1 2 3]"},

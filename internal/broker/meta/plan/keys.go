@@ -66,7 +66,7 @@ func checkKeyMode(img *meta.Image, r meta.Resource, all map[string]string) error
 }
 
 // followKeyMode gives a mirror the value of its source, or removes the setting. A mirror has the records and partitions of its
-// source, so it may be conditional exactly if the source is. The two differ if a release without the setting has made the copy.
+// source, so it may be conditional exactly if the source is. The two differ if the copy was made below meta.KeysLevel.
 func (d *roundDraft) followKeyMode(t *meta.Topic, value *string) error {
 	if err := CheckLevel(d.img, meta.KeysLevel); err != nil {
 		return err

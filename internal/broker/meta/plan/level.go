@@ -22,8 +22,8 @@ func CheckLevel(img *meta.Image, level int16) error {
 		img.Level(), meta.GregorVersion, level, meta.GregorVersion, level)
 }
 
-// checkSettingsLevel refuses the settings of a topic or a group while a node of an earlier release may
-// still ignore one of them. The refusal names the highest level that is needed.
+// checkSettingsLevel refuses the settings of a topic or a group that need a higher level than the one
+// in force. The refusal names the highest level that is needed.
 func checkSettingsLevel(img *meta.Image, r meta.Resource, settings map[string]string) error {
 	var level int16
 	for name, value := range settings {

@@ -62,12 +62,6 @@ type Logs interface {
 	JustReturned(b *meta.Broker) bool
 }
 
-// reportsLogEnds tells whether the release of a broker answers the questions.
-func reportsLogEnds(b *meta.Broker) bool {
-	f, _ := findFeature(b.Features, meta.GregorVersion)
-	return f.Max >= meta.LossLevel
-}
-
 // withoutLog returns the replicas for which a broker has reported that it has no log.
 func (s *partitionChange) withoutLog(id int32) map[PartitionID]bool {
 	b := s.broker(id)

@@ -41,7 +41,7 @@ func TestAReassignmentRemovesNoReplicaWhileAnotherMayNeedItsRecords(t *testing.T
 		{"another partition has damage", damageIn(1, false, 1), false},
 		{"no replica has the damaged records", damageIn(0, true, 1, 2, 3), false},
 		{"a list is not whole", func(env *Env) { env.Vitals[2].MoreIncomplete = true }, true},
-		{"a release without vitals", func(env *Env) { delete(env.Vitals, 2) }, false},
+		{"a broker has not reported yet", func(env *Env) { delete(env.Vitals, 2) }, false},
 		{"a new controller", func(env *Env) { env.Vitals, env.Unreported = nil, func(int32) bool { return true } }, true},
 	} {
 		env, asked := reporting(), false

@@ -20,8 +20,7 @@ import (
 //	U2  The election waits until each running replica has answered, or its answer is overdue.
 //	U3  An empty log is not elected while a running replica has not answered.
 //	U4  A replica whose broker is down, or whose directory is offline or missing, is not awaited.
-//	U5  The only running replica is elected without a question. So is the first running replica
-//	    if one of the brokers runs a release that does not answer.
+//	U5  The only running replica is elected without a question.
 //	U6  An automatic election waits while every replica in service has only just returned, and the
 //	    broker of another replica is still fenced. After an outage of the network or of the power,
 //	    the brokers return almost together, and the first one would otherwise win by U5.
@@ -79,7 +78,7 @@ func (s *partitionChange) chooseUnclean(t *meta.Topic, index int32, next, old *m
 	}
 	running := without(order, func(r int32) bool { return !s.isRunning(next, r) })
 
-	if len(running) < 2 || !s.canAsk(running) {
+	if len(running) < 2 || s.env == nil || s.env.Logs == nil {
 		if i := slices.IndexFunc(running, may); i >= 0 {
 			return uncleanChoice{leader: running[i]}
 		}
@@ -125,10 +124,6 @@ func (s *partitionChange) expectsMoreReplicas(p *meta.Partition) bool {
 	isFenced := func(r int32) bool { return s.broker(r) != nil && s.broker(r).Fenced }
 	hasWaited := func(r int32) bool { return s.mayLead(p, r) && !s.env.Logs.JustReturned(s.broker(r)) }
 	return slices.ContainsFunc(p.Replicas, isFenced) && !slices.ContainsFunc(p.Replicas, hasWaited)
-}
-
-func (s *partitionChange) canAsk(brokers []int32) bool {
-	return s.env != nil && s.env.Logs != nil && !slices.ContainsFunc(brokers, func(r int32) bool { return !reportsLogEnds(s.broker(r)) })
 }
 
 // refusal explains a choice that has elected no replica because some have not answered.

@@ -83,14 +83,9 @@ func (l *reportedLogs) env(unclean string) Env {
 	return e
 }
 
-// changedTrio is trio with brokers that report log ends, after a change of its partition.
+// changedTrio is trio after a change of its partition.
 func changedTrio(t *testing.T, change func(*meta.Partition)) *meta.Image {
 	img := trio(t)
-	for b := range img.Brokers() {
-		next := *b
-		next.Features = []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.LossLevel}}
-		img = with(t, img, meta.BrokerRecord{Broker: next})
-	}
 	p := *img.Partition("trio", 0)
 	change(&p)
 	return with(t, img, meta.PartitionRecord{Topic: img.Topic("trio").ID, Partition: p})
@@ -113,8 +108,7 @@ func requestUnclean(t *testing.T, img *meta.Image, e Env) (*meta.Image, kmsg.Ele
 func TestUncleanElectionAsksTheRunningReplicas(t *testing.T) {
 	t.Parallel()
 	img := changedTrio(t, loseLeader)
-	earlier, heldBack := *img.Broker(3), *img.Broker(3)
-	earlier.Features = []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.LossLevel - 1}}
+	heldBack := *img.Broker(3)
 	heldBack.Dirs = []meta.UUID{dir(9)}
 	all := map[int32]*LogEnd{1: emptyLog, 2: shortLog, 3: longLog}
 	firstTwo := map[int32]*LogEnd{1: emptyLog, 2: shortLog}
@@ -134,7 +128,6 @@ func TestUncleanElectionAsksTheRunningReplicas(t *testing.T) {
 		{"a replica has no log", nil, reportedLogs{ends: firstTwo, unopened: []int32{3}}, 2},
 		{"only the empty log is open", nil, reportedLogs{ends: all, unopened: []int32{2, 3}}, meta.NoLeader},
 		{"one replica runs", []meta.Record{fence(img, 2), fence(img, 3)}, reportedLogs{}, 1},
-		{"a broker runs an earlier release", []meta.Record{meta.BrokerRecord{Broker: earlier}}, reportedLogs{ends: all}, 1},
 	} {
 		before := with(t, img, c.records...)
 		requested, _ := requestUnclean(t, before, c.logs.env("false"))

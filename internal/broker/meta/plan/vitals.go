@@ -24,13 +24,13 @@ type Vitals struct {
 	StayFenced bool `json:"stay_fenced,omitempty"`
 	// Incomplete has at most MaxIncomplete replicas.
 	Incomplete []IncompleteReplica `json:"incomplete,omitempty"`
-	// Damaged has at most MaxIncomplete replicas too. Releases before 0.6 neither report nor read it.
+	// Damaged has at most MaxIncomplete replicas too.
 	Damaged []DamagedReplica `json:"damaged,omitempty"`
 	// MoreIncomplete tells that the lists may lack replicas: one is full, or the broker has not looked at its logs since its start.
 	MoreIncomplete bool `json:"more_incomplete,omitempty"`
 	// KeyIndexes is empty unless the broker has topics with gregor.keys.
 	KeyIndexes KeyIndexes `json:"key_indexes,omitzero"`
-	// Headroom is nil if the broker's release does not report it.
+	// Headroom is nil if the broker has not reported it.
 	Headroom *Headroom `json:"room,omitempty"`
 	// Addresses are those of the broker's network interfaces. They are reported only in the first minutes after its start.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
@@ -90,8 +90,7 @@ type PeerVitals struct {
 // ClusterVitals are the current vitals by broker.
 type ClusterVitals map[int32]*Vitals
 
-// Complete tells whether every broker in service has reported. That is not so just after a change of the
-// controller, nor while a broker runs a release without vitals.
+// Complete tells whether every broker in service has reported. That is not so just after a change of the controller.
 func (v ClusterVitals) Complete(img *meta.Image) bool {
 	for b := range img.Brokers() {
 		if b.Active() && v[b.ID] == nil {

@@ -203,7 +203,7 @@ func (c *Cleaner) compactedPartitions(table *replica.Table) (compacted []*replic
 	return compacted
 }
 
-// noteEarlierCompaction tells a log what a release before 0.5 has cleaned of it, of which only the checkpoint knows.
+// noteEarlierCompaction tells a log how far it is compacted, where only the checkpoint has recorded that.
 func (c *Cleaner) noteEarlierCompaction(l *storage.Log) {
 	if cleaned := c.Cleaned(l); cleaned > l.Start() && l.Dir().Err() == nil {
 		_ = l.NoteCompacted(cleaned) // The directory reports its errors, and the next round tries again.

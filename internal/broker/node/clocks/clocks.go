@@ -3,7 +3,7 @@
 // Package clocks asks the controllers for their times, and gives the answers to the node's steady.Clock.
 //
 // Each node asks each voter itself, so the active controller's clock has no more weight than any other. The question is a tag
-// of ApiVersions, which all releases answer. A release that ignores the tag counts as agreeing with the node that asks.
+// of ApiVersions. A voter whose answer lacks the tag counts as agreeing with the node that asks.
 package clocks
 
 import (

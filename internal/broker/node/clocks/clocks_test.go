@@ -31,7 +31,7 @@ func malformed(_ context.Context, resp *kmsg.ApiVersionsResponse) error {
 	return nil
 }
 
-func older(context.Context, *kmsg.ApiVersionsResponse) error { return nil }
+func untagged(context.Context, *kmsg.ApiVersionsResponse) error { return nil }
 
 func silent(ctx context.Context, _ *kmsg.ApiVersionsResponse) error {
 	<-ctx.Done()
@@ -48,7 +48,7 @@ func TestTheAnswersDecideHowFarAheadAWrongNodeExpiresData(t *testing.T) {
 		{"two right voters", []voter{right, right}, "0s", "0s", "map[1:-3600 2:-3600]"},
 		{"a silent voter", []voter{silent, right}, "0s", "0s", "map[2:-3600]"},
 		{"no usable answer", []voter{silent, malformed}, "unknown", "unknown", "map[]"},
-		{"an older release", []voter{older, older}, "1h0m0s", "1h0m0s", "map[]"},
+		{"answers without the tag", []voter{untagged, untagged}, "1h0m0s", "1h0m0s", "map[]"},
 		{"two controllers", []voter{right}, "unknown", "1h0m0s", "map[1:-3600]"},
 		{"a single node", nil, "unknown", "1h0m0s", "map[]"},
 	} {

@@ -6,7 +6,7 @@
 //	node of the earlier founding    takes nothing from the new one, and waits for its own controllers
 //	controller of the new founding  waits for an operator, unless its cluster is in use; see State.Judge
 //
-// A founding is numbered by meta.Image.Created, which all releases have written.
+// A founding is numbered by meta.Image.Created, which the metadata of every cluster has.
 package founding
 
 import (

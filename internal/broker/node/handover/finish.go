@@ -68,7 +68,7 @@ func (n *Node) replacedFiles(d directory) ([]string, error) {
 		return nil, err
 	}
 	if !isFreed(n.FS, d.home) && stopOf(n.FS, d.home) != o.Stop {
-		return nil, fmt.Errorf("an earlier release of Gregor has run on %s since the handover, so it may have records that Kafka lacks: "+
+		return nil, fmt.Errorf("%s has been used by Gregor since the handover, so it may have records that Kafka lacks: "+
 			"keep both, and %s", d.home, mirrorMaker)
 	}
 	paths, err := storage.ReplacedByExport(n.FS, d.home, o.Logs)
@@ -107,8 +107,8 @@ func (n *Node) checkKafkaHasRun() error {
 	return nil
 }
 
-// isUnopened tells whether no registered broker has opened Kafka's folder in a directory. Release 0.8 has left the
-// marker of the export there.
+// isUnopened tells whether no registered broker has opened Kafka's folder in a directory. Such a folder
+// may still have the marker of the export.
 func (n *Node) isUnopened(dir string) bool {
 	folder := filepath.Join(dir, folderName)
 	return stopOf(n.FS, folder) == stoppedMarker() || storage.IsUnopenedExport(n.FS, folder)

@@ -35,7 +35,7 @@ type Plan struct {
 	lacksELR bool
 }
 
-// Release 0.8 must refuse the present version, because it does not write the markers that the snapshot relies on.
+// A plan of version 2 relies on markers in the exported directories, which one of version 1 does not.
 const (
 	planMagic       = "gregor-handover-plan "
 	planHeader      = planMagic + "2 "

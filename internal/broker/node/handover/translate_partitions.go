@@ -103,7 +103,7 @@ func (e *examination) noteElections() {
 		return
 	}
 	if e.plan.lacksELR {
-		e.notef("the plan is of release 0.8, with which one empty disk can erase all replicas of a partition: " +
+		e.notef("the plan has the format version 1, with which one empty disk can erase all replicas of a partition: " +
 			"make a new plan, and write it on every node")
 		return
 	}

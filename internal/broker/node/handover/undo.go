@@ -57,7 +57,7 @@ func (n *Node) checkUnchanged(origins map[directory]origin) error {
 	for d, o := range origins {
 		stop := stopOf(n.FS, d.home)
 		if stop != "" && stop != o.Stop && !n.wasStarted() {
-			continue // An earlier release has run here, and has the newer data.
+			continue // Gregor has run here since the handover, and has the newer data.
 		}
 		files, err := fingerprint(n.FS, d.home, o.Logs)
 		if err != nil {

@@ -56,8 +56,6 @@ type sample struct {
 	starved bool
 	// peers is nil if nothing current is known about the other brokers.
 	peers *plan.PeerVitals
-	// noVitals reports that the controller answers, but the cluster has a release without vitals.
-	noVitals bool
 }
 
 // disk judges one disk. It is pure, and its time is the number of samples, so a pause of the process does not count.
@@ -147,7 +145,7 @@ func (d *disk) observePending(s sample, limits Limits) {
 	d.unanswered = min(d.unanswered+step, s.Pending)
 
 	peerAnswers := s.peers != nil && s.peers.InService > 0 && s.peers.QuickestDelay <= d.unanswered/plan.SlowFactor
-	if peerAnswers || s.noVitals {
+	if peerAnswers {
 		d.unansweredAlone = min(d.unansweredAlone+step, d.unanswered)
 	} else {
 		d.unansweredAlone = 0

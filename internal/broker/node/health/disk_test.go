@@ -50,7 +50,6 @@ func TestDiskIsJudgedByItsPeers(t *testing.T) {
 		{"the process was suspended", sample{Delays: hanging, peers: quick}, tick, "", false},
 		{"hangs alone", sample{Delays: hanging, peers: quick}, 10 * time.Second, condition.DiskHangs, true},
 		{"all hang", sample{Delays: hanging, peers: beside(0, time.Minute).peers}, time.Hour, condition.DiskHangs, false},
-		{"hangs during an upgrade", sample{Delays: hanging, noVitals: true}, 10 * time.Second, condition.DiskHangs, true},
 	} {
 		var d disk
 		d.observeFor(c.lasts, c.sample)

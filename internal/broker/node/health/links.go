@@ -146,7 +146,7 @@ func (m *Monitor) checkLinks(ctx context.Context) (conditions []condition.Condit
 	return conditions
 }
 
-// probeLink asks for partitions that cannot exist. Brokers of all releases refuse each one at once, without their disks.
+// probeLink asks for partitions that cannot exist. A broker refuses each one at once, without its disks.
 func (m *Monitor) probeLink(ctx context.Context, peer int32, l *link) {
 	defer l.probing.Store(false)
 	// A name that has become right still explains the silence, until a probe has failed with that name.

@@ -278,9 +278,9 @@ func (m *Monitor) readReplies() (shared sample, ofPeers []condition.Condition) {
 	defer m.mu.Unlock()
 	m.connected = lasted(m.connected, time.Since(m.repliedAt) <= m.cfg.Session)
 
-	age, keep := time.Since(m.peersAt), m.cfg.Session+controllerChange
-	if age > keep {
-		return sample{noVitals: m.connected > keep && m.cfg.Image().BrokerCount() > 1}, nil
+	age := time.Since(m.peersAt)
+	if age > m.cfg.Session+controllerChange {
+		return sample{}, nil
 	}
 	if age <= m.cfg.Session {
 		shared.peers = m.peers
@@ -308,9 +308,8 @@ func (m *Monitor) checkDisks(shared sample) *State {
 		}
 	}
 
-	// The other disks are of no use once their fetchers or their metadata wait for the one that hangs. Without vitals the
-	// controller cannot move the replicas of a single disk.
-	wholeNode := !dataDiskAnswers || s.MetadataHangs || m.behind >= unresponsiveAfter || shared.noVitals
+	// The other disks are of no use once their fetchers or their metadata wait for the one that hangs.
+	wholeNode := !dataDiskAnswers || s.MetadataHangs || m.behind >= unresponsiveAfter
 	for i, c := range s.Own {
 		if c.Kind == condition.DiskHangs && (wholeNode || m.State().Blocked != nil) {
 			s.Blocked = &s.Own[i]
@@ -336,7 +335,7 @@ func (m *Monitor) checkDir(s *State, dir Dir, places []*watched, shared sample) 
 		givesWay = givesWay || d.givesWay.holds
 		givesWayEarly = givesWayEarly || d.givesWayEarly.holds
 
-		s.Vitals.StayFenced = s.Vitals.StayFenced || (d.uncompared && !shared.noVitals)
+		s.Vitals.StayFenced = s.Vitals.StayFenced || d.uncompared
 		s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
 		if c, found := d.condition(); found {
 			c.Node = m.cfg.Node

@@ -126,21 +126,17 @@ func TestTheOnlyBrokerProbesAnIdleDiskOnlyAtItsStart(t *testing.T) {
 func TestHangOfAnIdleDiskFencesOnlyIfItBlocksTheNode(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name                      string
-		disk                      int
-		behind, oldRelease, fence bool
+		name          string
+		disk          int
+		behind, fence bool
 	}{
 		{name: "one of two data disks", disk: 1},
 		{name: "metadata wait for it", disk: 1, behind: true, fence: true},
-		{name: "the controller knows no vitals", disk: 1, oldRelease: true, fence: true},
 		{name: "the metadata log's disk", fence: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t)
 			r.behind.Store(c.behind)
-			if c.oldRelease {
-				r.peers = nil
-			}
 			r.after(time.Minute)
 
 			resumed := make(chan struct{})

@@ -22,7 +22,7 @@ import (
 // Handshake is this node's handshake once it belongs to a cluster.
 func (e *Entry) Handshake() discovery.Handshake {
 	return discovery.Handshake{Node: e.cfg.Live.Broker().NodeID, Directory: e.Voter.ID, Incarnation: e.Incarnation,
-		Cluster: e.Cluster, Bootstrapped: true, KnowsFoundings: true, Founding: e.Founding.Own()}
+		Cluster: e.Cluster, Bootstrapped: true, Founding: e.Founding.Own()}
 }
 
 // FindCopy returns an error if another process answers at this voter's address.

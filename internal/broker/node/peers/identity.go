@@ -14,7 +14,7 @@ import (
 )
 
 // Each connection to a certain node begins with the handshake of package discovery, whose answer names the node, its
-// metadata directory and its cluster. All releases answer it on every listener for nodes, also while they start.
+// metadata directory and its cluster. A node answers it on every listener for nodes, also while it starts.
 //
 // Differs from Kafka, where only some requests of the quorum name their receiver.
 
@@ -79,7 +79,7 @@ func (c *Connector) check(w wanted) peer.Check {
 }
 
 func (w wanted) judge(reached, own discovery.Handshake) (proven bool, _ error) {
-	empty := reached.Cluster != "" && reached.KnowsFoundings && reached.Founding == 0 && own.Founding != 0
+	empty := reached.Cluster != "" && reached.Founding == 0 && own.Founding != 0
 	switch {
 	case reached.Cluster != "" && reached.Cluster != own.Cluster:
 		return false, fmt.Errorf("the address leads to node %d of another cluster, %.64q", reached.Node, reached.Cluster)

@@ -46,7 +46,7 @@ func TestConnectionsCheckWhomTheyReach(t *testing.T) {
 	} {
 		var got []string
 		for _, check := range checks {
-			got = append(got, outcome(check, x.reached.Append(nil)))
+			got = append(got, outcome(check, x.reached.AppendAnswer(nil)))
 		}
 		assert.Equal(t, x.name, got, []string{x.node, x.node, x.node, x.asVoter})
 	}

@@ -128,7 +128,6 @@ func (r *Reporter) logEnds(partitions []metrics.Partition) map[metrics.Partition
 	return all
 }
 
-// askRanges uses ListOffsets, which brokers of all releases serve.
 func askRanges(ctx context.Context, leader *peer.Peer, partitions []metrics.Partition) map[metrics.Partition]metrics.Range {
 	ends := listOffsets(ctx, leader, asConsumer, partitions, replica.Latest)
 	starts := listOffsets(ctx, leader, asConsumer, partitions, replica.Earliest)

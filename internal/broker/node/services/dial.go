@@ -82,7 +82,7 @@ func (s *Services) introduce(ctx context.Context, nc net.Conn, addr string, who 
 
 	unnamed := who.Principal == wire.Anonymous || strings.HasPrefix(who.Principal, acl.ServicePrefix)
 	if unnamed && !s.cfg.Live.Broker().Security.Authorizer {
-		return nil // brokers of earlier releases serve these too
+		return nil // Without access control, such a name decides nothing.
 	}
 	body := fields.AppendBytes(fields.AppendBytes(nil, who.Principal), who.Host)
 	body = binary.AppendUvarint(body, uint64(len(who.Groups)))

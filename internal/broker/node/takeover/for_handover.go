@@ -8,8 +8,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// GuardName is the name of an empty file in a directory that was handed over. Release 0.7 knows nothing of handovers, and
-// would acknowledge records that Kafka never gets. It refuses to start beside this name, before it changes any file.
+// GuardName is the name of an empty file in a directory that was handed over. No release starts beside this name, not even
+// one without handovers, which would acknowledge records that Kafka never gets.
 const GuardName = undoneName
 
 // HasGuard tells whether a directory has that file, as opposed to the folder of an interrupted Undo.

@@ -32,8 +32,8 @@ const (
 	lockName = ".lock"
 )
 
-// finishedVersion is in meta.properties once Kafka's files are given up. Kafka and earlier releases of
-// Gregor refuse that version, and would otherwise take the directory for an empty one.
+// finishedVersion is in meta.properties once Kafka's files are given up. Kafka and programs without
+// takeovers refuse that version, and would otherwise take the directory for an empty one.
 const finishedVersion = "version=5\n"
 
 // directory is what one path of a node holds.

@@ -110,7 +110,7 @@ func recognize(fsys vfs.FS, dir string) source {
 }
 
 // readProperties reads Kafka's meta.properties by Java's rules. A home's file has no escapes, and is never read this
-// way: release 0.7 has kept the backslashes of Kafka's file as a part of the cluster id.
+// way: the backslashes of Kafka's file may be a part of the cluster id there.
 func readProperties(fsys vfs.FS, dir string) (properties map[string]string, text []byte, err error) {
 	path := filepath.Join(dir, metaProperties)
 	if text, err = vfs.ReadFile(fsys, path); err != nil {
@@ -125,8 +125,8 @@ func readProperties(fsys vfs.FS, dir string) (properties map[string]string, text
 
 func isOfGregor(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "gregor-") && !isTopicLog(e) }
 
-// wasServed tells whether a broker of Gregor has registered with a directory. A refused start of an earlier release
-// leaves other files of Gregor behind.
+// wasServed tells whether a broker of Gregor has registered with a directory. A refused start
+// may leave other files of Gregor behind.
 func wasServed(fsys vfs.FS, dir string) bool {
 	return exists(fsys, dir, "gregor-boot") || exists(fsys, dir, "gregor-generation")
 }

@@ -106,7 +106,7 @@ func (m *Discovery) handshake() Handshake {
 	m.mu.Unlock()
 	g := Handshake{Node: m.cfg.Node, Directory: m.cfg.Directory, Incarnation: m.cfg.Incarnation, Cluster: m.cfg.Cluster}
 	if m.cfg.Founding != nil {
-		g.KnowsFoundings, g.Founding = true, m.cfg.Founding()
+		g.Founding = m.cfg.Founding()
 	}
 	if founded != nil {
 		g.Cluster, g.Bootstrapped, g.BootstrapVoters, g.CurrentVoters = founded.Cluster, true, founded.Voters, founded.Voters
@@ -123,9 +123,6 @@ func (m *Discovery) handshake() Handshake {
 // Answer returns the answer to another node's handshake.
 func (m *Discovery) Answer(g Handshake) Handshake {
 	a := m.handshake()
-	if !g.KnowsFoundings {
-		a.KnowsFoundings, a.Founding = false, 0
-	}
 	switch {
 	case g.Node == a.Node && g.Directory != a.Directory:
 		a.Refusal = fmt.Sprintf("another node has node.id %d already: its directory is %s, yours %s", g.Node, meta.FormatUUID(a.Directory), meta.FormatUUID(g.Directory))

@@ -211,13 +211,14 @@ func TestThreeMeet(t *testing.T) {
 
 func FuzzHandshake(f *testing.F) {
 	vs := []quorum.Voter{{ID: 1, Directory: meta.UUID{2}, Endpoints: []meta.Endpoint{{Listener: "C", Host: "h", Port: 9}}}}
-	f.Add(Handshake{Node: 1, Cluster: "c", Bootstrapped: true, BootstrapVoters: vs, CurrentVoters: vs, Refusal: "no"}.Append(nil))
+	f.Add(Handshake{Node: 1, Cluster: "c", Bootstrapped: true, BootstrapVoters: vs, CurrentVoters: vs, Refusal: "no"}.AppendAnswer(nil))
+	f.Add(Handshake{Node: 1, Cluster: "c", Founding: 7}.Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		g, err := Decode(b)
 		if err != nil {
 			return
 		}
-		if again, err := Decode(g.Append(nil)); err != nil || !reflect.DeepEqual(again, g) {
+		if again, err := Decode(g.AppendAnswer(nil)); err != nil || !reflect.DeepEqual(again, g) {
 			t.Fatalf("%+v became %+v: %v", g, again, err)
 		}
 	})

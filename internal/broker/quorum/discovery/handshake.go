@@ -26,8 +26,6 @@ type Handshake struct {
 	BootstrapVoters []quorum.Voter // the initial voters
 	CurrentVoters   []quorum.Voter // as far as the node knows
 	Refusal         string         // in an answer: why the two nodes cannot be in one cluster
-	// KnowsFoundings tells that both nodes of an exchange compare foundings, which releases before 0.5 do not.
-	KnowsFoundings bool
 	// Founding is meta.Image.Created of the node's metadata; 0: it has none yet.
 	Founding int64
 	// Kafka is set in the answers of a node that has Kafka's metadata, until the node belongs to a cluster.
@@ -39,26 +37,21 @@ func (g Handshake) IsOfAnotherFounding(own Handshake) bool {
 	return g.Cluster == own.Cluster && g.Founding != 0 && own.Founding != 0 && g.Founding != own.Founding
 }
 
-// foundingPrefix begins the text of a request that has a founding. Earlier releases refuse a further field, and ignore the text.
+// foundingPrefix begins the text of a request, which has the founding in the place of a refusal.
 const foundingPrefix = "founding="
 
 var errMalformedHandshake = errors.New("discovery: malformed handshake")
 
 const maxText = 1 << 10
 
-// Append encodes the handshake in the format that all releases read. It is for requests, and for answers to earlier releases.
+// Append encodes a request.
 func (g Handshake) Append(b []byte) []byte {
-	if g.KnowsFoundings {
-		g.Refusal = foundingPrefix + strconv.FormatInt(g.Founding, 10)
-	}
+	g.Refusal = foundingPrefix + strconv.FormatInt(g.Founding, 10)
 	return g.appendFields(append(b, 0))
 }
 
-// AppendAnswer encodes the result of Discovery.Answer.
+// AppendAnswer encodes an answer.
 func (g Handshake) AppendAnswer(b []byte) []byte {
-	if !g.KnowsFoundings {
-		return g.Append(b)
-	}
 	if g.Kafka == nil {
 		return binary.AppendVarint(g.appendFields(append(b, 1)), g.Founding)
 	}
@@ -91,7 +84,7 @@ func Decode(b []byte) (g Handshake, err error) {
 	g.BootstrapVoters, g.CurrentVoters = quorum.ReadVoters(&r), quorum.ReadVoters(&r)
 	g.Refusal = string(r.BytesUpTo(maxText))
 	if format >= 1 {
-		g.KnowsFoundings, g.Founding = true, r.Varint()
+		g.Founding = r.Varint()
 	}
 	if format == 2 {
 		g.Kafka = &KafkaLog{Epoch: r.Int32(), End: r.Int64()}
@@ -104,7 +97,7 @@ func Decode(b []byte) (g Handshake, err error) {
 		if g.Founding, err = strconv.ParseInt(number, 10, 64); err != nil {
 			return Handshake{}, errMalformedHandshake
 		}
-		g.KnowsFoundings, g.Refusal = true, ""
+		g.Refusal = ""
 	}
 	return g, nil
 }

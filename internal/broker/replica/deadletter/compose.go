@@ -91,7 +91,7 @@ func (c *composer) message(l inflight.Letter, offset int64) (message, error) {
 	}
 	m := message{c.current.Key, c.current.Value, append(plain.headers, batch.Header{Key: shareheader.Copied, Value: []byte("true")})}
 	for key, value := range c.current.Headers() {
-		if batch.IsConditionHeader(key) { // Kafka and older releases store these headers, and the topic would refuse them.
+		if batch.IsConditionHeader(key) { // A stored record may have these headers, and the topic would refuse them.
 			continue
 		}
 		// A producer must not be able to say where a letter is from.

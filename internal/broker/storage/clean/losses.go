@@ -8,7 +8,7 @@ import (
 )
 
 // markingOutput writes a loss marker for each lost range that the kept batches leave uncovered. Such
-// ranges exist where a release before 0.7 has repaired or compacted the log.
+// ranges exist where a log lists its losses, but has a gap or a placeholder at their offsets.
 type markingOutput struct {
 	Output
 	log Log

@@ -20,8 +20,8 @@ import (
 //
 // The commit's header and its checksum describe the stored bytes, so an incomplete write is
 // recognised before anything is decompressed. No entry begins with 0, because every log has a name.
-// A flag in the header would make earlier releases skip the commit as incomplete. This way, they
-// find a valid commit with an invalid entry, and stop.
+// A flag in the header would make a reader without compression skip the commit as incomplete. This way, it
+// finds a valid commit with an invalid entry, and stops.
 const (
 	compressedMark       = 0
 	compressedHeaderSize = 5

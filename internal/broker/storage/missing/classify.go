@@ -66,7 +66,7 @@ type Facts struct {
 //	                         was compacted at some time
 //	8  placeholder or gap    any                                           Unknown
 //
-// Row 5 is needed because releases before 0.5 did not record CompactedBelow. Row 7 is needed because
+// Row 5 is needed because a compacted log may lack CompactedBelow. Row 7 is needed because
 // the replica that uploaded a segment may have compacted further than the replica that reads it.
 func Classify(f Facts) Cause {
 	uploaderMayHaveCompacted := f.IsOnlyInStore && !f.IsShared && f.CompactedBelow > 0

@@ -34,7 +34,7 @@ func NewLosslessFiller(base int64, n int32) batch.View {
 const MaxMarked = math.MaxInt32
 
 // NewMarker returns the loss marker for a range of at most MaxMarked offsets, which all belong to one
-// leader epoch. Consumers skip a marker, and releases before 0.7 take it for a Placeholder.
+// leader epoch. Consumers skip a marker.
 func NewMarker(lost Range, leaderEpoch int32) batch.View {
 	v := batch.MarkedFiller(lost.First, int32(lost.Next-lost.First), batch.RecordsLost)
 	v.SetLeaderEpoch(leaderEpoch)
@@ -48,7 +48,7 @@ const (
 )
 
 // NewDecidedMarker is NewMarker for a loss that changes the outcome of no transaction. A restore knows that, because it leaves
-// out the transactions whose outcome it cannot prove. Releases before 0.9 take it for any other loss marker.
+// out the transactions whose outcome it cannot prove.
 func NewDecidedMarker(lost Range, leaderEpoch int32) batch.View {
 	v := NewMarker(lost, leaderEpoch)
 	binary.BigEndian.PutUint16(v[producerEpochAt:], decidedEpoch)
@@ -74,8 +74,7 @@ func TrimMarker(v batch.View, offset int64) batch.View {
 	return NewMarker(Between(offset, v.NextOffset()), v.LeaderEpoch())
 }
 
-// MayStandForLoss reports whether a batch is a loss marker, or a placeholder that an earlier release
-// may have written for lost records.
+// MayStandForLoss reports whether a batch is a loss marker, or a placeholder that may stand for lost records.
 func MayStandForLoss(v batch.View) bool {
 	trace, _ := TraceOf(v)
 	return trace == Marker || trace == Placeholder

@@ -347,7 +347,7 @@ func (s *Segment) OpenSealed(next int64) error {
 	if s.beginsWithoutTime() {
 		return nil
 	}
-	return s.Rebuild("the time index is empty") // Releases up to 0.4 left that behind after a rebuild and a power cut.
+	return s.Rebuild("the time index is empty") // A power cut after a rebuild can have left that behind.
 }
 
 // missing is written to the file where its end is missing. It is not a valid batch, so that later reads

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// Times says where the largest timestamp of an entry is from. Releases up to 0.3 took it from the headers of compressed batches,
+// Times says where the largest timestamp of an entry is from. It may be from the headers of compressed batches,
 // which clients may have left unset or wrong. A footer always goes by the headers, so that its bytes follow from the batches.
 type Times uint8
 
@@ -85,8 +85,8 @@ func withChecks(entries []Entry, checks map[meta.ObjectName]TimeCheck) []Entry {
 	return entries
 }
 
-// encodeUpload puts Times into the number that has the time of the upload, which release 0.3 carries over to its own manifests.
-// It uses that number only to expire an object without any timestamp, and keeps the object if it is negative.
+// encodeUpload puts Times into the number that has the time of the upload. The number is negative unless the entry
+// is unchecked.
 func encodeUpload(e Entry) int64 {
 	if e.Times == TimesUnchecked {
 		return e.Uploaded

@@ -195,7 +195,7 @@ func (r *Runtime) Delete(ctx context.Context, name string) error {
 	}
 	defer r.names.unlock(name)
 
-	if err := r.workers().checkReleases(); err != nil && !r.herder.Leads() {
+	if err := r.workers().checkAllReport(); err != nil && !r.herder.Leads() {
 		return err
 	}
 	if err := r.write(ctx); err != nil { // Only the leader goes on.

@@ -129,7 +129,7 @@ func newAuthority(s store.Snapshot) ([]store.Record, error) {
 	return []store.Record{store.JavaAuthority{Certificate: certificate, Key: key}.Record()}, err
 }
 
-// forgetDeparted removes reports that would count again if an earlier release came back under the same address.
+// forgetDeparted removes reports that would count again if a worker of Kafka came back under the same address.
 // A worker that is still alive publishes its report anew.
 func (r *Runtime) forgetDeparted(ctx context.Context) error {
 	reports, living := r.herder.Snapshot().Java.Reports, r.members.Load().ids
@@ -153,8 +153,8 @@ const (
 	nothing repair = iota
 	free           // it is claimed without a connector
 	adopt          // a child has stored a connector after its claim was given up
-	declare        // its claim is from release 0.4, which did not list the declared properties
-	halt           // both groups run it, as after a creation by a leader of an earlier release
+	declare        // its claim does not list the declared properties
+	halt           // both groups run it, as after a creation by a leader that is Kafka's worker
 )
 
 func repairOf(name string, own, children store.Snapshot) repair {

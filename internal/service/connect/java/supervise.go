@@ -115,7 +115,7 @@ func (s *supervisor) checkGroup(ctx context.Context, l launch) error {
 		return err
 	}
 	if l.authority.Key == nil {
-		return errors.New("the group's leader has not made the key for its port. All workers must have Gregor 0.4 or later")
+		return errors.New("the group's leader has not made the key for its port. All workers of the group must be Gregor's")
 	}
 	return nil
 }

@@ -113,12 +113,12 @@ const (
 // errStarting marks the obstacles that a child's start removes.
 var errStarting = errors.New("try again later")
 
-// checkReleases finds a worker that knows nothing of Java connectors. As the leader, it would deny that they exist.
-func (all workers) checkReleases() error {
+// checkAllReport finds a worker that knows nothing of Java connectors, such as Kafka's. As the leader, it would deny that they exist.
+func (all workers) checkAllReport() error {
 	for _, w := range all {
 		if w.State == "" {
 			return herder.Errorf(http.StatusConflict, "The worker %s does not tell which Java plug-ins it has. "+
-				"All workers of the group need Gregor 0.4 or later before a Java connector is saved or deleted", w.id)
+				"All workers of the group must be Gregor's before a Java connector is saved or deleted", w.id)
 		}
 	}
 	return nil
@@ -126,7 +126,7 @@ func (all workers) checkReleases() error {
 
 // checkCanRun returns why a connector with these classes cannot be saved now.
 func (all workers) checkCanRun(needs []string) error {
-	if err := all.checkReleases(); err != nil {
+	if err := all.checkAllReport(); err != nil {
 		return err
 	}
 	for _, w := range all {

@@ -95,7 +95,7 @@ type LeaderClient struct {
 func (l LeaderClient) PutTasks(ctx context.Context, url string, key store.SessionKey, connector string, tasks []map[string]string) error {
 	sealed := []map[string]string{}
 	for _, task := range tasks {
-		sealed = append(sealed, owner.Seal(task)) // The leader may be of an earlier release.
+		sealed = append(sealed, owner.Seal(task)) // The leader may be one of Java's workers.
 	}
 	body, err := json.Marshal(sealed)
 	if err != nil {

@@ -172,7 +172,7 @@ func (w *flowWorker) newHerder(p *peers) (err error) {
 		o.WorkerID = address + "/" + w.name()
 		o.URL = p.server.Advertised() + "/"
 	}
-	o.Leader = p.leaderClient(w, d.Version)
+	o.Leader = p.leaderClient(w)
 	if w.herder, err = herder.New(o); err != nil {
 		return err
 	}

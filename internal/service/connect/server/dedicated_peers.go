@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/store"
@@ -105,9 +106,9 @@ type flowLeader struct {
 	path   string
 }
 
-func (p *peers) leaderClient(w *flowWorker, version string) flowLeader {
+func (p *peers) leaderClient(w *flowWorker) flowLeader {
 	algorithm := w.settings.String("inter.worker.signature.algorithm")
-	l := flowLeader{client: rest.LeaderClient{Algorithm: algorithm, Version: version}, path: w.path()}
+	l := flowLeader{client: rest.LeaderClient{Algorithm: algorithm, Version: release.Version}, path: w.path()}
 	if p.server != nil {
 		l.client.HTTP = p.server.Client()
 	}

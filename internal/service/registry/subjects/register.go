@@ -120,7 +120,7 @@ func (s *State) Lookup(name Name, r Request, deleted bool) (*Version, error) {
 	}
 
 	v := s.find(c, versions)
-	// Release 0.8 stored a descriptor without its rules, and a producer that may not register must still find that version.
+	// A descriptor may be stored without its rules, and a producer that may not register must still find that version.
 	// A registration does not look for it, because it would then lose the rules.
 	if v == nil && c.schema.IsDescriptor() {
 		c.ignoresRules = true

@@ -216,7 +216,7 @@ func TestBrokersWithoutRoomForMergingStillRunTheProgram(t *testing.T) {
 	f.awaitLog("raise the brokers' offset.metadata.max.bytes")
 }
 
-// silentConn makes an instance look like one of release 0.5, by garbling its announcement that it can merge.
+// silentConn makes an instance look like one of Java, by garbling its announcement that it can merge.
 type silentConn struct{ net.Conn }
 
 func (c silentConn) Write(request []byte) (int, error) {

@@ -45,7 +45,7 @@ type Group struct {
 	Unknown      []Tag
 }
 
-// Topics is the metadata of the subscribed topics, which older releases stored instead of the hash.
+// Topics is the metadata of the subscribed topics, which a stored group may have instead of the hash.
 type Topics struct {
 	Topics  []TopicMetadata
 	Unknown []Tag
@@ -86,7 +86,6 @@ type Member struct {
 }
 
 // ProtocolLevel is the lowest level of gregor.version at which a Member has the null that Kafka needs.
-// Release 0.6, which cannot run at that level, takes such a record for an invalid one.
 const ProtocolLevel = 10
 
 // ClassicMember is what is stored of a member that uses the classic protocol.

@@ -315,7 +315,7 @@ func (w worker) connectorCauses(c *route.Call) []diagnose.Cause {
 	rows, err := w.listConnectors(c, route.None{})
 	var ofWorkers []diagnose.Cause
 	if err == nil {
-		_ = w.ask(c, http.MethodGet, rest.CausesPath, nil, &ofWorkers) // Kafka's workers and releases before 0.9 lack the route.
+		_ = w.ask(c, http.MethodGet, rest.CausesPath, nil, &ofWorkers) // Kafka's workers lack the route.
 	}
 	return append(causesOf(rows, connectError(c, err)), ofWorkers...)
 }

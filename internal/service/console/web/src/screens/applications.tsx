@@ -63,7 +63,7 @@ function Tasks({ inferred, tasks }: ApplicationDetail) {
 function Progress({ progress: { late, complete, goingBack, tasks } }: ApplicationDetail) {
   const none = complete
     ? <Empty title="No record was late, and no task waits" />
-    : <Empty title="Unknown">{Number(late) < 0 ? "Only Go applications report late records and waits, after release 0.5." : "Not all tasks have reported."}</Empty>;
+    : <Empty title="Unknown">{Number(late) < 0 ? "Only Go applications report late records and waits." : "Not all tasks have reported."}</Empty>;
   return (
     <>
       <Table label="Tasks with late records or waits" rows={tasks} empty={none} columns={[
@@ -72,7 +72,7 @@ function Progress({ progress: { late, complete, goingBack, tasks } }: Applicatio
         { title: "Waits for task", width: 120, cell: (t) => t.waitsFor },
         { title: "Waiting", numeric: true, width: 112, optional: true, cell: (t) => t.waitsFor && format.duration(t.waiting) },
       ]} />
-      {goingBack && <small>Going back to release 0.5 or Java: {goingBack}.</small>}
+      {goingBack && <small>Going back to Java: {goingBack}.</small>}
     </>
   );
 }

@@ -4,7 +4,7 @@ import { addTab, Empty, format, Loaded, Meter, Table, useView } from "../parts";
 import type { MemoryPage } from "../types/brokers";
 
 function MemoryUses({ memory: m, severity }: MemoryPage) {
-  if (!m) return <Empty title="This broker does not report it">Only a running broker of Gregor 0.5 or later does.</Empty>;
+  if (!m) return <Empty title="This broker does not report it">Only a running broker of Gregor does.</Empty>;
   return (
     <>
       <p class="dim">
