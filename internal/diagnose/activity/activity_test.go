@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-
 )
 
 func sampleTopic(i int, end int64) *Topic {
@@ -110,4 +109,3 @@ func TestHistory(t *testing.T) {
 		t.Errorf("%d samples after the clock was set back", len(h))
 	}
 }
-

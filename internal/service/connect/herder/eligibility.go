@@ -21,7 +21,7 @@ func (h *Herder) checkEligible(ctx context.Context, memberID string) error {
 	if err := h.harmTo(g, memberID); err != nil {
 		return err
 	}
-	return h.older.check(ctx, g, h.Leader.Release)
+	return h.older.check(ctx, g)
 }
 
 func (h *Herder) harmTo(g kmsg.DescribeGroupsResponseGroup, memberID string) error {

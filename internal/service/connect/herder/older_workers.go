@@ -22,23 +22,25 @@ const releaseTimeout = 2 * time.Second
 // answer counts, because a member that has crashed stays in the group until its session ends.
 // The group's goroutine owns it.
 type olderWorkers struct {
-	// passed has the ids of the members that were asked and are not known to be older. Each is asked only once, so that
+	// ownURL is that of this worker, and ask is LeaderClient.Release.
+	ownURL string
+	ask    func(ctx context.Context, url string) string
+	// passed has the ids of the members that are not older, or gave no answer at their own URL. They are not asked again, so that
 	// a member that cannot be reached does not delay every rebalance.
 	passed map[string]bool
 }
 
-// check returns an error if a member is older. ask is LeaderClient.Release.
-func (o *olderWorkers) check(ctx context.Context, g kmsg.DescribeGroupsResponseGroup, ask func(context.Context, string) string) error {
+// check returns an error if a member is older.
+func (o *olderWorkers) check(ctx context.Context, g kmsg.DescribeGroupsResponseGroup) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 
 	urls, versions := make([]string, len(g.Members)), make([]string, len(g.Members))
 	var asking sync.WaitGroup
 	for i, m := range g.Members {
-		metadata, err := plan.DecodeMetadata(m.ProtocolMetadata) // It is empty during a rebalance.
-		if err == nil && strings.HasPrefix(m.ClientID, clientIDPrefix) && !o.passed[m.MemberID] {
-			urls[i] = metadata.URL
-			asking.Go(func() { versions[i] = ask(ctx, urls[i]) })
+		urls[i] = o.urlOf(m)
+		if urls[i] != "" && !o.passed[m.MemberID] {
+			asking.Go(func() { versions[i] = o.ask(ctx, urls[i]) })
 		}
 	}
 	asking.Wait()
@@ -49,8 +51,27 @@ func (o *olderWorkers) check(ctx context.Context, g kmsg.DescribeGroupsResponseG
 			return fmt.Errorf("the worker at %s runs Gregor %s, and this worker cannot be in group %s beside it: %s",
 				urls[i], versions[i], g.Group, release.UpgradeWays("workers"))
 		}
-		passed[m.MemberID] = o.passed[m.MemberID] || urls[i] != ""
+		passed[m.MemberID] = o.passed[m.MemberID] || versions[i] != "" || len(m.ProtocolMetadata) > 0
 	}
 	o.passed = passed
 	return nil
+}
+
+// urlOf returns "" for Java's workers. During a rebalance, which the restart of this worker has usually just caused, a
+// member has no metadata. Its client id then has its address, and it is taken to use the same scheme as this worker.
+func (o *olderWorkers) urlOf(m kmsg.DescribeGroupsResponseGroupMember) string {
+	workerID, isGregor := strings.CutPrefix(m.ClientID, clientIDPrefix)
+	if !isGregor {
+		return ""
+	}
+	if metadata, err := plan.DecodeMetadata(m.ProtocolMetadata); err == nil && metadata.URL != "" {
+		return metadata.URL
+	}
+
+	scheme, _, _ := strings.Cut(o.ownURL, "://")
+	address, _, _ := strings.Cut(workerID, "/")
+	if !strings.Contains(address, ":") {
+		return "" // It is a MirrorMaker process without a listener.
+	}
+	return scheme + "://" + address + "/"
 }

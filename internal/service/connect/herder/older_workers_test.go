@@ -32,26 +32,29 @@ func TestAWorkerStaysOutOfAGroupWithAnOlderOne(t *testing.T) {
 		{"a worker that has crashed", own, "", false, 1},
 		{"a Java worker", "connect-1", "0.9.0", false, 0},
 	} {
-		var older olderWorkers
 		var questions atomic.Int32
+		older := olderWorkers{ask: func(context.Context, string) string {
+			questions.Add(1)
+			return c.version
+		}}
 		for range 2 {
-			err := older.check(t.Context(), groupWith(c.clientID), func(context.Context, string) string {
-				questions.Add(1)
-				return c.version
-			})
+			err := older.check(t.Context(), groupWith(c.clientID))
 			assert.Equal(t, c.name+" keeps this one out", err != nil, c.refused)
 		}
 		assert.Equal(t, "the questions to "+c.name, questions.Load(), c.questions)
 	}
 }
 
-func TestAMemberIsAskedOnceItsGroupIsStable(t *testing.T) {
-	var older olderWorkers
-	ask := func(context.Context, string) string { return "0.9.0" }
-	rebalancing := groupWith(clientIDPrefix)
+func TestAnOlderWorkerIsFoundDuringARebalance(t *testing.T) {
+	const refusal = "upgrade all workers to 0.10 first, or stop all workers"
+	ask := func(_ context.Context, url string) string { return map[string]string{"http://a:8083/": "0.9.0"}[url] }
+	stable, rebalancing := groupWith(clientIDPrefix+"a:8083/flow"), groupWith(clientIDPrefix+"a:8083/flow")
 	rebalancing.Members[0].ProtocolMetadata = nil
-	assert.NoError(t, older.check(t.Context(), rebalancing, ask))
 
-	err := older.check(t.Context(), groupWith(clientIDPrefix), ask)
-	assert.Result(t, "the refusal", "", err, "error: upgrade all workers to 0.10 first, or stop all workers")
+	older := olderWorkers{ownURL: "http://b:8083/", ask: ask}
+	assert.Result(t, "the check", "", older.check(t.Context(), rebalancing), "error: "+refusal)
+
+	older = olderWorkers{ownURL: "https://b:8083/", ask: ask}
+	assert.NoError(t, older.check(t.Context(), rebalancing))
+	assert.Result(t, "the next check with another scheme", "", older.check(t.Context(), stable), "error: "+refusal)
 }

@@ -60,6 +60,7 @@ func (h *Herder) runDistributed(ctx context.Context) error {
 	defer background(ctx, h.runJobs, h.reportStatuses, h.rotateKeys, h.keepOffsets,
 		func(ctx context.Context) { configs.Follow(ctx, h.Log) },
 		func(ctx context.Context) { statuses.Follow(ctx, h.Log) })()
+	h.older = olderWorkers{ownURL: h.URL, ask: h.Leader.Release}
 	h.runGroup(ctx, configs)
 	return nil
 }
