@@ -54,6 +54,8 @@ type controlPlane struct {
 	// formerLeader is the last active controller other than this node, -1: unknown.
 	formerLeader      atomic.Int32
 	stopAwaitingRules func() // nil: awaitRules was not started
+	// passedReleaseCheck is set once this node has found no older node in the running cluster; see older_nodes.go.
+	passedReleaseCheck atomic.Bool
 }
 
 // diskNames returns the strictest rules of the node's open directories, because a log may be placed in any of them.
@@ -82,7 +84,7 @@ func (cp *controlPlane) prepare() {
 		Random: rand.NewPCG(rand.Uint64(), rand.Uint64()), Schema: schema.Schema{Live: cp.live},
 		Partitions: b.Creation.NumPartitions, Replication: b.Creation.ReplicationFactor,
 		Supported: cp.self.features, Voters: cp.quorum.voterIDs, Node: b.NodeID, Authorizer: b.Security.Authorizer,
-		Policies: cp.policies, Disks: cp.diskNames(),
+		Policies: cp.policies, Disks: cp.diskNames(), AdmissionLevel: cp.admissionLevel,
 	}
 	cp.members = cp.newMembers(env)
 	cp.service = controllerapi.NewService(cp.controller, cp.members, env)
@@ -109,8 +111,7 @@ func (cp *controlPlane) start() {
 			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.heardLeader, former: &cp.formerLeader,
 		},
 		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: cp.forwardedGroups,
-		ClientID: cp.quotas.ForwardedID, Times: leaseTimes(b.Quorum), AssumedTimes: earlierLeaseTimes(b.Quorum),
-		HasEarlierVoter: func() bool { return controllerapi.HasEarlierVoter(cp.image.Load(), cp.quorum.voterIDs()) },
+		ClientID: cp.quotas.ForwardedID, Times: leaseTimes(b.Quorum),
 	})
 	cp.ids = controllerapi.NewProducerIDs(cp.client)
 }
@@ -187,16 +188,13 @@ func leaseTimes(q config.Quorum) controllerapi.LeaseTimes {
 	return controllerapi.NewLeaseTimes(q.BrokerSession, join.ElectionTick(q)*join.ElectionTicks)
 }
 
-// earlierLeaseTimes returns the times of a controller of a release before 0.6 that has the same file as this node.
-func earlierLeaseTimes(q config.Quorum) controllerapi.LeaseTimes {
-	times := leaseTimes(q.Underived())
-	times.Grace = 0
-	return times
-}
-
 // registerController registers this controller with the active one, if that does not know it
 // yet. The registration of a broker includes that of its controller, which can be removed since.
 func (cp *controlPlane) registerController(ctx context.Context) error {
+	if err := cp.refuseOlderBeforeVoting(ctx); err != nil {
+		return err
+	}
+
 	own, img := cp.self.asController(), cp.image.Load()
 	c := img.Controller(own.ID)
 	if cp.live.Broker().IsBroker && (c != nil || img.Broker(own.ID) == nil) {
@@ -309,7 +307,7 @@ func (s controllerService) Envelope(conn context.Context, _ *api.Call, req *kmsg
 }
 
 // forwardedGroups returns the groups of the client whose request goes to the controller. Below the
-// level with ACLs they mean nothing, and the controller may not know their format.
+// level with ACLs they mean nothing.
 func (cp *controlPlane) forwardedGroups(ctx context.Context) []string {
 	groups := api.GroupsOf(ctx)
 	if len(groups) == 0 || cp.image.Load().Level() < meta.SecurityLevel {

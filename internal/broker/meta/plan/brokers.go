@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/release"
 	"gregor/internal/broker/meta"
 )
 
@@ -128,7 +129,23 @@ func checkRegistration(img *meta.Image, r *Registration, env Env) error {
 			}
 		}
 	}
-	return checkLevels(img, r.Features, "broker")
+	if err := checkLevels(img, r.Features, "broker"); err != nil {
+		return err
+	}
+	if old != nil && old.Incarnation == r.Incarnation {
+		return nil // A broker that runs is never expelled for its release.
+	}
+	return checkRelease(r, env)
+}
+
+// checkRelease refuses a starting broker that is too old to run beside this controller.
+func checkRelease(r *Registration, env Env) error {
+	f, _ := findFeature(r.Features, meta.GregorVersion)
+	if env.AdmissionLevel == nil || f.Max >= env.AdmissionLevel() {
+		return nil
+	}
+	return fail(kerr.UnsupportedVersion, "Broker %d runs a release before 0.%d, and cannot run beside this controller: %s.",
+		r.ID, release.OldestPeer, release.UpgradeWays("nodes"))
 }
 
 // lost returns a function that tells what a replica of the registering broker has lost
@@ -144,7 +161,7 @@ func (r *Registration) lost(img *meta.Image, old *meta.Broker) func(meta.UUID, i
 	}
 	clean := old != nil && old.Epoch == r.Clean
 	// The broker has run again since the clean stop that its disk remembers, so the disk is an
-	// older copy. Brokers of earlier releases do not report that among their losses.
+	// older copy. The controller does not rely on the broker to report that among its losses.
 	outdated := old != nil && r.Clean > 0 && r.Clean < old.Epoch
 	return func(topic meta.UUID, index, broker int32) Loss {
 		if broker != r.ID {
@@ -225,7 +242,7 @@ type HeartbeatRequest struct {
 	Cordoned []meta.UUID
 	// Generation is a number that all directories but those in Offline have durably reached.
 	Generation int64
-	// Vitals is nil for a broker of a release without them.
+	// Vitals is nil if the heartbeat has none.
 	Vitals *Vitals
 	// LogEnds answers HeartbeatReply.AskedLogEnds, as far as the broker can.
 	LogEnds []LogEndReport

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/store"
@@ -106,7 +107,8 @@ type flowLeader struct {
 }
 
 func (p *peers) leaderClient(w *flowWorker) flowLeader {
-	l := flowLeader{client: rest.LeaderClient{Algorithm: w.settings.String("inter.worker.signature.algorithm")}, path: w.path()}
+	algorithm := w.settings.String("inter.worker.signature.algorithm")
+	l := flowLeader{client: rest.LeaderClient{Algorithm: algorithm, Version: release.Version}, path: w.path()}
 	if p.server != nil {
 		l.client.HTTP = p.server.Client()
 	}
@@ -135,4 +137,12 @@ func (l flowLeader) Fence(ctx context.Context, leader string, key store.SessionK
 		return err
 	}
 	return l.client.Fence(ctx, address, key, connector)
+}
+
+func (l flowLeader) Release(ctx context.Context, worker string) string {
+	address, err := l.address(worker)
+	if err != nil {
+		return ""
+	}
+	return l.client.Release(ctx, address)
 }
