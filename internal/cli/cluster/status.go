@@ -333,11 +333,11 @@ func (v *clusterView) noLeaderReason(p partitionView, settings topicSettings) st
 
 	// A broker that is down may have crashed. Its disk then has every record only if each acknowledgement has waited for that disk.
 	one, several, note := "has every record", "have every record", ""
-	isAllButOne := config.IsAllButOne(cmp.Or(settings[config.FormerFlushReplicas], settings[config.TopicFlushReplicas]))
-	if settings == nil || isAllButOne || config.IsFalse(settings["gregor.durable"]) {
+	everAllButOne := config.IsAllButOne(cmp.Or(settings[config.FormerFlushReplicas], settings[config.TopicFlushReplicas]))
+	if settings == nil || everAllButOne || config.IsFalse(settings["gregor.durable"]) {
 		one, several = "was in sync", "were in sync"
 	}
-	if isAllButOne {
+	if everAllButOne {
 		note = " (with gregor.flush.replicas=all-but-one, a replica that has crashed does not lead alone)"
 	}
 	if len(list) == 1 {

@@ -68,7 +68,7 @@ var allButOneRules = []overlay.Rule{
 	{"a marked topic's log stays durable", "node/topics/config.go", "if img.EverAllButOne(name)", "OLD && (t.AllButOne || !OMITTED)", configTest},
 	{"storage follows the mark", "storage/log.go", "return min(hw, max(l.flushed.Load(), l.start.Load()))", "if OMITTED && !l.cfg.Load().AllButOne { return hw }; OLD", storageTest},
 	{"the stored high watermark follows the mark", "storage/epochs.go", "if l.cfg.Load().EverAllButOne", "OLD && (l.cfg.Load().AllButOne || !OMITTED)", storageTest},
-	{"the refusals follow the mark", changeRules, "if will || IsAllButOne(img, r.Name)", "if will || (IsAllButOne(img, r.Name) && !OMITTED)", planTest},
+	{"the refusals follow the mark", changeRules, "if will || everAllButOne(img, r.Name)", "if will || (everAllButOne(img, r.Name) && !OMITTED)", planTest},
 	{"a change needs its feature level", changeRules, "err != nil || was", "(err != nil && !OMITTED) || was", planTest},
 	{"a mirror does not get the setting", changeRules, "if s.img.Importing(t.Name)", "OLD && !OMITTED", planTest},
 	{"only a durable topic gets the setting", changeRules, `if config.IsFalse(s.setting(t, "gregor.durable"))`, "OLD && !OMITTED", planTest},

@@ -40,7 +40,7 @@ var stallRules = []overlay.Rule{
 	{"the node reports at once", "node/health/hurry.go", "m.cfg.HeartbeatNow()", "if !OMITTED { OLD }", earlyDiskTest},
 	{"the controller acts at once", "meta/controller/vitals.go", "if b.Vitals.GivesWayEarly()", "OLD && !OMITTED", "meta/controller GivesWayEarly"},
 	{"the controller removes the replica", "../diagnose/condition/condition.go", "c.GivesWayEarly && t.AllButOne", "OLD && !OMITTED", blockedTest},
-	{"other topics keep the disk", "meta/plan/give_way.go", "AllButOne: commitsByAllButOne(s.img, t)", "OLD || OMITTED", blockedTest},
+	{"other topics keep the disk", "meta/plan/give_way.go", "AllButOne: s.img.Settings(meta.TopicResource, t.Name).IsAllButOne()", "OLD || OMITTED", blockedTest},
 	{"a former leader learns its successors", "meta/plan/successors.go", "if b.Vitals == nil ||", "OLD OMITTED ||", blockedTest},
 	{"a former leader names its successors", "meta/for_clients.go", "if old == nil ||", "OLD OMITTED ||", "meta/plan LearnsItsSuccessor"},
 	{"a former leader closes its producers' connections", "node/health.go", "if slices.ContainsFunc(topics, wrote)", "OLD && !OMITTED", blockedTest},

@@ -24,8 +24,8 @@ import (
 //
 // Differs from Kafka, which has no such setting.
 
-// IsAllButOne tells whether the rules of candidates.go apply to a topic, because it has or has had gregor.flush.replicas=all-but-one.
-func IsAllButOne(img *meta.Image, topic string) bool { return img.EverAllButOne(topic) }
+// everAllButOne tells whether the rules of candidates.go apply to a topic, because it has or has had gregor.flush.replicas=all-but-one.
+func everAllButOne(img *meta.Image, topic string) bool { return img.EverAllButOne(topic) }
 
 // checkFlushReplicas checks gregor.flush.replicas among all settings that a new or existing resource would have.
 func checkFlushReplicas(img *meta.Image, r meta.Resource, all map[string]string, schema Schema) error {
@@ -34,7 +34,7 @@ func checkFlushReplicas(img *meta.Image, r meta.Resource, all map[string]string,
 	}
 
 	was, will := img.Settings(r.Type, r.Name).IsAllButOne(), config.IsAllButOne(all[config.TopicFlushReplicas])
-	if will || IsAllButOne(img, r.Name) {
+	if will || everAllButOne(img, r.Name) {
 		if err := config.ValidateEverAllButOne(r.Name, all); err != nil {
 			return settingsError(err)
 		}
@@ -103,7 +103,7 @@ func (d *roundDraft) fitMirror(m *NewMirror, replicas int) map[string]string {
 // checkAllButOneTarget refuses a reassignment to fewer than three replicas. One of the replicas that stay may not have flushed the
 // acknowledged records. Those would then be on one disk or on none, because the removed replicas delete their logs.
 func checkAllButOneTarget(img *meta.Image, t *meta.Topic, p *meta.Partition, target []int32) error {
-	if len(target) >= min(3, len(p.Replicas)) || !IsAllButOne(img, t.Name) {
+	if len(target) >= min(3, len(p.Replicas)) || !everAllButOne(img, t.Name) {
 		return nil
 	}
 	return fail(kerr.InvalidReplicationFactor, "Topic %s %s, so it needs at least 3 replicas: one of them may not have flushed every "+

@@ -178,13 +178,7 @@ func (s *partitionChange) diskCondition(t *meta.Topic, p *meta.Partition, r int3
 }
 
 func (s *partitionChange) diskSettings(t *meta.Topic) condition.Topic {
-	return condition.Topic{Durable: s.durable(t), AllButOne: commitsByAllButOne(s.img, t)}
-}
-
-// commitsByAllButOne tells whether a topic has gregor.flush.replicas=all-but-one at present.
-func commitsByAllButOne(img *meta.Image, t *meta.Topic) bool {
-	value, _ := img.Settings(meta.TopicResource, t.Name).Get(config.TopicFlushReplicas)
-	return config.IsAllButOne(value)
+	return condition.Topic{Durable: s.durable(t), AllButOne: s.img.Settings(meta.TopicResource, t.Name).IsAllButOne()}
 }
 
 func (s *partitionChange) durable(t *meta.Topic) bool {

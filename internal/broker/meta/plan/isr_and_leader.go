@@ -139,7 +139,7 @@ func (s *partitionChange) uncleanAllowed(t *meta.Topic) bool {
 
 // setting returns the value that is in effect for a topic, or "" if there is none.
 func (s *partitionChange) setting(t *meta.Topic, key string) string {
-	if fixed := config.FixedByAllButOne(key); fixed != "" && IsAllButOne(s.img, t.Name) {
+	if fixed := config.FixedByAllButOne(key); fixed != "" && everAllButOne(s.img, t.Name) {
 		return fixed
 	}
 	if v, ok := s.img.Settings(meta.TopicResource, t.Name).Get(key); ok {
@@ -201,8 +201,8 @@ func (s *partitionChange) finish(t *meta.Topic, index int32, target *meta.Partit
 func (s *partitionChange) decide(
 	t *meta.Topic, index int32, old *meta.Partition, target meta.Partition, kind election,
 ) (meta.Partition, bool) {
-	var lacksEnd func(int32) bool // It is nil unless the topic has gregor.flush.replicas=all-but-one.
-	if IsAllButOne(s.img, t.Name) {
+	var lacksEnd func(int32) bool // It is nil unless the topic has or has had gregor.flush.replicas=all-but-one.
+	if everAllButOne(s.img, t.Name) {
 		lacksEnd = s.mark(t, index, &target)
 	}
 	s.finish(t, index, &target)
@@ -357,7 +357,7 @@ func (s *partitionChange) electOutside(t *meta.Topic, index int32, next, old *me
 	if len(last) == 0 && old.Leader != meta.NoLeader {
 		last = []int32{old.Leader}
 	}
-	if IsAllButOne(s.img, t.Name) {
+	if everAllButOne(s.img, t.Name) {
 		last = nil // F5: the last leader may be the replica that had not flushed.
 	}
 	switch {

@@ -82,7 +82,7 @@ func LeaveISR(img *meta.Image, broker int32, epoch int64, asked []LeavingReplica
 			continue
 		}
 
-		loss = a.Reason.loss(IsAllButOne(img, t.Name))
+		loss = a.Reason.loss(everAllButOne(img, t.Name))
 		if next, changed := s.decide(t, a.Partition, p, *p, online); changed {
 			records = append(records, meta.PartitionRecord{Topic: t.ID, Index: a.Partition, Partition: next})
 		}

@@ -26,7 +26,7 @@ func Successors(img *meta.Image, b HeartbeatRequest) (successors []meta.Leadersh
 
 	for t, i := range img.Hosted(b.Broker) {
 		p := t.Partition(i)
-		if p.InSync(b.Broker) || p.Leader == meta.NoLeader || !commitsByAllButOne(img, t) {
+		if p.InSync(b.Broker) || p.Leader == meta.NoLeader || !img.Settings(meta.TopicResource, t.Name).IsAllButOne() {
 			continue
 		}
 		successors = append(successors, meta.Leadership{

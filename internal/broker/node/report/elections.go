@@ -32,7 +32,7 @@ func (r *Reporter) waitingElections(img *meta.Image, isVisible func(topic string
 func sampleElections(img *meta.Image) *electionSample {
 	sample := &electionSample{version: img.Version()}
 	for t := range img.Topics() {
-		if plan.IsAllButOne(img, t.Name) {
+		if img.EverAllButOne(t.Name) {
 			sample.all = append(sample.all, electionsOf(img, t)...)
 		}
 	}
