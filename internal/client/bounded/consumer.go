@@ -71,9 +71,10 @@ const (
 
 // NewClient is kgo.NewClient for a client that may consume. The caller is done with the records of a poll when it polls again.
 // A caller that waits for a peer between two polls also needs a Reader.
-func NewClient(opts ...kgo.Opt) (*kgo.Client, error) { return newClient(memory.Process(), opts...) }
+func NewClient(opts ...kgo.Opt) (*kgo.Client, error) { return NewClientIn(memory.Process(), opts...) }
 
-func newClient(b *memory.Budget, opts ...kgo.Opt) (*kgo.Client, error) {
+// NewClientIn is NewClient with another budget than that of the process.
+func NewClientIn(b *memory.Budget, opts ...kgo.Opt) (*kgo.Client, error) {
 	c := &consumer{pool: poolOf(b), responses: map[int32]int64{}}
 	return kgo.NewClient(append(slices.Clip(opts), kgo.WithDecompressor(c), kgo.WithHooks(c))...)
 }
