@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"gregor/connect"
 )
 
 // This file finds the tables that an exact copy's lists match, and that the task cannot copy until
@@ -31,23 +29,24 @@ const unloggedQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, N
 		` + ancestorsColumn + `
 	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND relpersistence = 'u'`
 
-// isNew reports whether a table of an exact copy has yet to pass its first review.
-func (c *capture) isNew(id string) bool {
-	return c.ExactCopy && !c.known[id].isReviewed() && !c.HasGivenUp(id)
+func (o *options) newBlock(t table, cause, remedy string) blockedTable {
+	reason := "the source does not copy " + t.id() + " (" + cause + ")"
+	return blockedTable{topic: o.Topic(t.Schema, t.Name), reason: reason, remedy: remedy, isSent: isSent(t)}
 }
 
 func (c *capture) block(t table, cause, remedy string) {
-	reason := "the source does not copy " + t.id() + " (" + cause + ")"
-	c.blocked[t.id()] = blockedTable{topic: c.Topic(t.Schema, t.Name), reason: reason, remedy: remedy, isSent: isSent(t)}
+	c.change(t.id(), c.states.of(t.id()).withBlock(c.newBlock(t, cause, remedy)))
 }
 
 // blockUntilRead is for a cause that no review finds. The next chunk of the table ends it.
 func (c *capture) blockUntilRead(t table, cause, remedy string) {
-	c.block(t, cause, remedy)
-	b := c.blocked[t.id()]
+	b := c.newBlock(t, cause, remedy)
 	b.isUnreadable = true
-	c.blocked[t.id()] = b
+	c.change(t.id(), c.states.of(t.id()).withBlock(b))
 }
+
+// isWithheld reports whether the server sends a new table that is blocked.
+func (x *tableStates) isWithheld(id string) bool { return x.isNew(id) && x.of(id).blocked.isSent }
 
 func runToCopy(statements []string) string {
 	return "unless you leave the table out with the connector's lists, run this in the database: " + strings.Join(statements, " ")
@@ -59,16 +58,13 @@ func (c *capture) readUnblocked(all []table) (map[string]definition, error) {
 		return c.readDefinitions(all, c.giveUpTable)
 	}
 
-	maps.DeleteFunc(c.blocked, func(id string, b blockedTable) bool {
-		return !b.isUnreadable || !c.known[id].Unread || c.HasGivenUp(id)
-	})
-	for _, t := range keep(all, func(t table) bool { return hasDefinition(t) && c.isNew(t.id()) }) {
+	for _, t := range keep(all, func(t table) bool { return hasDefinition(t) && c.states.isNew(t.id()) }) {
 		if statements := missingIdentities(t, all); statements != nil {
 			c.block(t, "the log lacks its whole rows", runToCopy(statements))
 		}
 	}
 	current, err := c.readDefinitions(all, func(t table, refusal error) error {
-		if !c.isNew(t.id()) || !isPermanent(refusal) {
+		if !c.states.isNew(t.id()) || !isPermanent(refusal) {
 			return c.giveUpTable(t, refusal)
 		}
 		c.block(t, causeOf(refusal), "the copy begins once that cause is removed")
@@ -84,12 +80,11 @@ func (c *capture) readUnblocked(all []table) (map[string]definition, error) {
 		if !c.lacksTopic(t) {
 			continue
 		}
-		c.block(t, c.claimTopic(t).Error(), "the copy also begins once you rename the table")
-		b := c.blocked[t.id()]
+		b := c.newBlock(t, c.claimTopic(t).Error(), "the copy also begins once you rename the table")
 		b.lacksTopic = true
-		c.blocked[t.id()] = b
+		c.change(t.id(), c.states.of(t.id()).withBlock(b))
 	}
-	maps.DeleteFunc(current, func(id string, _ definition) bool { return c.isNew(id) && c.blocked[id].isSent })
+	maps.DeleteFunc(current, func(id string, _ definition) bool { return c.states.isWithheld(id) })
 
 	unlogged, err := c.markTables(query[table](c.ctx, c.session, unloggedQuery))
 	if err != nil {
@@ -165,8 +160,8 @@ func (i *incremental) blockUnreadable(t table, refusal error) error {
 	i.blockUntilRead(t, "it may not read the table: "+refusal.Error(), runToCopy(i.facts.missingAfterRefusal(t)))
 
 	i.dropJobs(id)
-	if d := i.known[id]; !d.Unread {
-		return i.store([]connect.Record{i.remember(id, d.outdated())}, 0)
+	if s := i.states.of(id); !s.definition().Unread {
+		return i.store(i.states.update(id, s.outdated()), 0)
 	}
 	return nil
 }

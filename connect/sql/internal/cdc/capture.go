@@ -40,39 +40,22 @@ type capture struct {
 	// topics has the table that has claimed each topic. similarTopics has the same tables, with _ for each dot in the topic.
 	topics, similarTopics map[string]table
 
-	backlog *offset.Incremental   // It goes into every offset, and is never nil.
-	known   map[string]definition // These are the stored definitions, by SCHEMA.TABLE.
+	backlog *offset.Incremental // It goes into every offset, and is never nil.
+	states  *tableStates
 	// unstored has positions that the next Put stores before its records.
 	unstored []connect.Record
 
 	skipped *skippedTopics
-	givenUp givenUpTables
-	// blocked has the tables that wait for a change in the database, by SCHEMA.TABLE.
-	blocked map[string]blockedTable
 	// unpublishable has the OIDs of the tables that the last attempt could not add to the publication. The monitor replaces the map.
 	unpublishable atomic.Pointer[map[uint32]bool]
-	// hasNewMarks is set while a mark in givenUp may not be durable.
-	hasNewMarks bool
 	// isRestart is set if the connector has an offset. A first start refuses a table that a later one gives up.
 	isRestart bool
-	// interrupted has the marks of the topics that may lack deletes, by their names.
-	interrupted map[string]interruption
-	// token is random, and goes into the marks that this run makes for routed topics.
-	token string
 	// wasExact is set if the stored offsets say that the last run has made an exact copy.
 	wasExact bool
-	// reviewed has the tables that the last review has compared, by SCHEMA.TABLE. It is nil before the first review of this run.
-	reviewed map[string]table
-	// locked has the topics of the tables that a lock has kept the last review from checking, by SCHEMA.TABLE.
-	locked map[string]string
-	// index is nil until tableIndex builds it again.
-	index *tableIndex
-	keys  keyCheck
-	// doubtedUntil says for how long the verdict lossIfDetached of a table is reported.
-	doubtedUntil map[string]time.Time
-
-	sent      map[string]*sentKeys // It has each table with a new partition that has got a change in this run.
-	sentBytes int                  // It is the memory of all sent keys.
+	// hasReviewed is set by the first review of this run.
+	hasReviewed bool
+	keys        keyCheck
+	sentBytes   int // It is the memory of the sent keys of all tables.
 }
 
 // run returns connect.ErrDone after a snapshot without a stream, and otherwise the cause of its failure.
@@ -217,7 +200,7 @@ func (c *capture) prepare(stored *offset.Offset) (start, error) {
 	s.definitions = append(s.definitions, c.removeConfirmedMarks()...)
 	s.definitions = append(s.definitions, c.settleEmptied()...)
 	if isSlotAhead {
-		s.definitions = append(s.definitions, c.doubtAllTables()...)
+		s.definitions = append(s.definitions, c.states.updateAll(tableState.withSkipDoubt)...)
 	}
 
 	if s.dropSlot {
@@ -336,6 +319,11 @@ func (c *capture) Put(records []connect.Record, at *offset.Offset, size int) err
 		records, c.unstored = append(c.unstored, records...), nil
 	}
 	return c.queue.put(c.ctx, c.watchTopics(records, at.Snapshot), at, size)
+}
+
+// change replaces the state of a table. The next Put stores the change, if it concerns the offsets.
+func (c *capture) change(id string, next tableState) {
+	c.unstored = append(c.unstored, c.states.update(id, next)...)
 }
 
 // warn implements event.Warn. It is safe for concurrent use.

@@ -131,16 +131,16 @@ func TestANullableColumnSendsOneRow(t *testing.T) {
 func TestAColumnThatWasSentUnderAnotherNameHasItsTableReadAgain(t *testing.T) {
 	d := pricesDefinition()
 	d.ColumnNames = d.namesByNumber()
-	c := &capture{options: &options{}, known: map[string]definition{"public.items": d}}
+	c := captureOf(&options{}, d)
 	sent := []column.Column{{Name: "id"}, {Name: "price"}, {Name: "draft"}}
 	c.noteSentColumns(event.Relation{Schema: "public", Name: "items", Columns: sent})
 	assert.Equal(t, "stored positions", len(c.unstored), 1)
-	assert.Equal(t, "unread after a new column", c.known["public.items"].Unread, false)
+	assert.Equal(t, "unread after a new column", c.states.definition("public.items").Unread, false)
 
 	now := pricesDefinition()
 	now.Columns["note"], now.ColumnCount = columnDefinition{Number: 3, Version: "2"}, 3
 	now.ColumnNames = now.namesByNumber()
-	assert.Equal(t, "unread after its renaming", c.known["public.items"].follow(now).Unread, true)
+	assert.Equal(t, "unread after its renaming", c.states.definition("public.items").follow(now).Unread, true)
 }
 
 func TestOnlyAnUpdateOfAnExactCopyLosesItsOldRow(t *testing.T) {

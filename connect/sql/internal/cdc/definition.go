@@ -4,7 +4,6 @@ package cdc
 
 import (
 	"cmp"
-	"context"
 	"crypto/md5"
 	"encoding/hex"
 	"encoding/json"
@@ -258,34 +257,10 @@ func parseDefinition(p connect.Position) (d definition, _ error) {
 	return d, nil
 }
 
-func storedDefinitions(ctx context.Context, t connect.Task, prefix string) (map[string]definition, error) {
-	positions, err := t.Offsets(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	known := map[string]definition{}
-	for _, p := range positions {
-		id, isTable := p.Partition[tableMember].(string)
-		if !isTable || p.Partition["server"] != prefix || p.Offset == nil {
-			continue
-		}
-		if known[id], err = parseDefinition(p); err != nil {
-			return nil, err
-		}
-	}
-	return known, nil
-}
-
-// remember returns the position that stores a definition, or that removes it if it is zero.
-func (c *capture) remember(id string, d definition) connect.Record {
-	p := &connect.Position{Partition: map[string]any{"server": c.Prefix, tableMember: id}}
-	if !c.known[id].isIndexedLike(d) {
-		c.index = nil
-	}
-	delete(c.known, id)
-	if d.OID != 0 {
-		c.known[id] = d
+// definitionPosition stores a definition, or removes it if it is nil.
+func (o *options) definitionPosition(id string, d *definition) connect.Record {
+	p := &connect.Position{Partition: map[string]any{"server": o.Prefix, tableMember: id}}
+	if d != nil {
 		p.Offset = map[string]any{definitionMember: d.encode()}
 	}
 	return connect.Record{Position: p}

@@ -3,7 +3,7 @@
 // Package cdc is the connector postgres-cdc, which reads PostgreSQL's write-ahead log as Debezium
 // does. docs/architecture/change-capture.md gives the reasons for its design.
 //
-// Read capture.go, definition.go and completeness.go first.
+// Read capture.go, table_state.go and completeness.go first.
 //
 // # Terms
 //
@@ -24,6 +24,7 @@
 //   - The start of a task: capture.go, start.go, slot.go, publication.go, identity.go.
 //   - The initial snapshot and the stream: snapshot.go, repeats.go, stream.go, topics.go.
 //   - Incremental snapshots: incremental.go, chunk.go, held_jobs.go, channels.go.
+//   - What the task knows about each table: table_state.go, tables.go.
 //   - Migrations: definition.go, columns.go, review.go, refill.go, given_up.go, blocked.go.
 //   - Partitions before their first review: new_partitions.go, ignored_partitions.go, sent_keys.go.
 //   - Renamed tables and shared topics: routes.go, table_index.go.

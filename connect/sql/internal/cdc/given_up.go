@@ -5,8 +5,6 @@ package cdc
 import (
 	"cmp"
 	"errors"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -37,12 +35,7 @@ type givenUpTable struct {
 	topic, cause string
 	// token is empty from step 2 on. A table that is gone stays in that state until it returns.
 	token string
-	// logEnd is the position for step 3, or 0 before that step. It is not stored.
-	logEnd offset.LSN
 }
-
-// givenUpTables has the marks by SCHEMA.TABLE.
-type givenUpTables map[string]givenUpTable
 
 // The members that the mark's offset has besides tokenMember and that of a skipped record.
 const (
@@ -56,51 +49,35 @@ func givenUpID(p connect.Position) string {
 	return id
 }
 
-// readGivenUp takes the stored positions of the connector.
-func (o *options) readGivenUp(positions []connect.Position) givenUpTables {
-	marks := givenUpTables{}
-	for _, p := range positions {
-		topic, isMark := p.Partition[skippedMember].(string)
-		if id := givenUpID(p); o.ExactCopy && isMark && id != "" && p.Partition["server"] == o.Prefix {
-			cause, _ := p.Offset[causeMember].(string)
-			token, _ := p.Offset[tokenMember].(string)
-			marks[id] = givenUpTable{topic: topic, cause: cause, token: token}
-		}
+// parseGivenUp returns no SCHEMA.TABLE unless the position is the mark of a table that was given up.
+func parseGivenUp(p connect.Position) (id string, mark givenUpTable) {
+	topic, isMark := p.Partition[skippedMember].(string)
+	if !isMark {
+		return "", mark
 	}
-	return marks
+	cause, _ := p.Offset[causeMember].(string)
+	token, _ := p.Offset[tokenMember].(string)
+	return givenUpID(p), givenUpTable{topic: topic, cause: cause, token: token}
 }
 
-// markGivenUp stores a mark with the next offset.
-func (c *capture) markGivenUp(id string, mark givenUpTable) {
-	c.givenUp[id], c.hasNewMarks, c.index = mark, true, nil
-	members := map[string]any{"skipped": true, givenUpMember: id, causeMember: mark.cause, tokenMember: mark.token}
-	position := &connect.Position{Partition: c.skipped.partition(mark.topic), Offset: members}
-	c.unstored = append(c.unstored, connect.Record{Position: position})
-}
-
-// unmarkGivenUp returns the position that removes a mark.
-func (c *capture) unmarkGivenUp(id string) connect.Record {
-	topic := c.givenUp[id].topic
-	delete(c.givenUp, id)
-	c.index = nil
-	return connect.Record{Position: &connect.Position{Partition: c.skipped.partition(topic)}}
+// givenUpPosition stores the next mark of a table, or removes the old one if the next is nil.
+func (o *options) givenUpPosition(id string, old, next *givenUpTable) connect.Record {
+	if next == nil {
+		return connect.Record{Position: &connect.Position{Partition: skippedPartition(o.Prefix, old.topic)}}
+	}
+	members := map[string]any{"skipped": true, givenUpMember: id, causeMember: next.cause, tokenMember: next.token}
+	return connect.Record{Position: &connect.Position{Partition: skippedPartition(o.Prefix, next.topic), Offset: members}}
 }
 
 // HasGivenUp implements event.Observer.
-func (c *capture) HasGivenUp(id string) bool {
-	_, isMarked := c.givenUp[id]
-	return isMarked
-}
+func (c *capture) HasGivenUp(id string) bool { return c.states.of(id).isGivenUp() }
 
 // GiveUp implements event.Observer, and is step 1.
 func (c *capture) GiveUp(id, topic string, failure error) error {
 	if !c.GivesUpTables || !isPermanent(failure) {
 		return failure
 	}
-	if c.givenUp[id].token != "" {
-		return nil
-	}
-	c.markGivenUp(id, givenUpTable{topic: topic, cause: causeOf(failure), token: newToken()})
+	c.change(id, c.states.of(id).afterFailure(givenUpTable{topic: topic, cause: causeOf(failure), token: newToken()}))
 	return nil
 }
 
@@ -124,41 +101,34 @@ func (c *capture) giveUpTable(t table, failure error) error {
 	return c.GiveUp(t.id(), c.Topic(t.Schema, t.Name), failure)
 }
 
-// acceptTokens is step 2. A table whose definition has a doubt is given up only now, for its refill.
+// acceptTokens is step 2.
 func (c *capture) acceptTokens() {
-	isAccepted := func(token string) bool { return c.FollowsTruncate && slices.Contains(c.againTokens, token) }
-	for id, d := range c.known {
-		if slices.ContainsFunc(d.doubtTokens(), isAccepted) && !c.HasGivenUp(id) {
-			c.markGivenUp(id, givenUpTable{topic: c.topicOf(id, d), cause: "a new copy was requested"})
-		}
+	if !c.FollowsTruncate {
+		return
 	}
-	for id, mark := range c.givenUp {
-		if isAccepted(mark.token) {
-			c.requestRefill(id)
-		}
+	for id, s := range c.states.all() {
+		c.change(id, s.afterTokens(c.againTokens, c.topicOf(id, s.definition())))
 	}
-}
-
-func (c *capture) requestRefill(id string) {
-	mark := c.givenUp[id]
-	mark.token = ""
-	c.markGivenUp(id, mark)
 }
 
 // releaseGivenUp is for the start. A table that is off the lists needs no token when it returns.
 // Where no refill can follow, interrupted.go takes over the doubt.
 func (c *capture) releaseGivenUp() error {
-	for id, mark := range c.givenUp {
+	for id, s := range c.states.all() {
+		if !s.isGivenUp() {
+			continue
+		}
+
 		schema, _, _ := strings.Cut(id, ".")
-		schema = cmp.Or(c.known[id].Schema, schema)
+		schema = cmp.Or(s.definition().Schema, schema)
 		captured, err := c.Captures(schema, strings.TrimPrefix(id, schema+"."))
 		switch {
 		case err != nil:
 			return err
 		case !c.isRestart, !captured && !c.FollowsTruncate:
-			c.unstored = append(c.unstored, c.unmarkGivenUp(id))
-		case !captured && mark.token != "":
-			c.requestRefill(id)
+			c.change(id, s.withoutMark())
+		case !captured:
+			c.change(id, s.withoutToken())
 		}
 	}
 	return nil
@@ -166,31 +136,28 @@ func (c *capture) releaseGivenUp() error {
 
 // resumeIfDue has steps 3 and 4, for a table that exists and can be copied.
 func (i *incremental) resumeIfDue(id string, now definition) error {
-	mark := i.givenUp[id]
-	if mark.token != "" || !i.FollowsTruncate {
+	s := i.states.of(id)
+	if s.awaitsToken() || !i.FollowsTruncate {
 		return nil
 	}
-	if mark.logEnd == 0 {
+	if s.resumeAt == 0 {
 		v, err := i.readView("")
 		if err != nil {
 			return err
 		}
-		mark.logEnd = v.LogEnd
-		i.givenUp[id] = mark
+		s = s.resumingAt(v.LogEnd)
+		i.change(id, s)
 	}
-	if at, _ := i.changes.Position(); at.Commit < mark.logEnd {
+	if at, _ := i.changes.Position(); at.Commit < s.resumeAt {
 		return nil
 	}
 
-	// The refill's TRUNCATE also ends all doubts about the topic's earlier records.
-	now.HasLostRows = true
-	d := i.known[id].follow(now)
-	d.TopicID, d.doubts = now.TopicID, doubts{keyFindings: keyFindings{KeyRevision: d.KeyRevision}}
-	records := []connect.Record{i.remember(id, d), i.unmarkGivenUp(id), i.unmark(mark.topic)}
-	if destination := i.routes.destination(mark.topic); i.interrupted[destination].topicID != "" {
-		records = append(records, i.unmark(destination))
+	own := s.givenUp.topic
+	records := append(i.states.update(id, s.resumed(now)), i.states.unmark(own))
+	if destination := i.routes.destination(own); i.states.interrupted[destination].topicID != "" {
+		records = append(records, i.states.unmark(destination))
 	}
-	records = append(records, i.skipped.remove(func(topic string) bool { return topic == mark.topic })...)
+	records = append(records, i.skipped.remove(func(topic string) bool { return topic == own })...)
 
 	// Without the wait, the removal could overwrite the mark of a row that the refill skips.
 	return i.storeDurably(records)
@@ -198,19 +165,11 @@ func (i *incremental) resumeIfDue(id string, now definition) error {
 
 // storeNewMarks precedes a report, so that no crash makes the task forget what it has reported.
 func (i *incremental) storeNewMarks() error {
-	if !i.hasNewMarks {
+	if !i.states.hasNewMarks {
 		return nil
 	}
-	i.hasNewMarks = false
-
-	var records []connect.Record
-	for id, d := range i.known {
-		if i.HasGivenUp(id) && d.NewPartitions != nil { // No review will judge these partitions.
-			d.NewPartitions, d.MayHaveSurplus = nil, true
-			records = append(records, i.remember(id, d))
-		}
-	}
-	return i.storeDurably(records)
+	i.states.hasNewMarks = false
+	return i.storeDurably(i.states.updateAll(tableState.withoutNewPartitions))
 }
 
 // durableReceipt is signalled once its record and all earlier positions are stored.
@@ -275,10 +234,13 @@ func (o *options) givenUpRemedy(mark givenUpTable) string {
 }
 
 // listGivenUp returns the tables that wait for a person.
-func (o *options) listGivenUp(marks givenUpTables) (list []tablesink.GivenUpTable) {
-	for _, id := range slices.Sorted(maps.Keys(marks)) {
-		if remedy := o.givenUpRemedy(marks[id]); remedy != "" {
-			list = append(list, tablesink.GivenUpTable{Table: id, Reason: marks[id].reason(id), Remedy: remedy})
+func (x *tableStates) listGivenUp() (list []tablesink.GivenUpTable) {
+	for id, s := range x.all() {
+		if !s.isGivenUp() {
+			continue
+		}
+		if remedy := x.givenUpRemedy(*s.givenUp); remedy != "" {
+			list = append(list, tablesink.GivenUpTable{Table: id, Reason: s.givenUp.reason(id), Remedy: remedy})
 		}
 	}
 	return list

@@ -30,7 +30,7 @@ type heldJob struct {
 func (i *incremental) retryLater(reason string) {
 	i.retryAt = time.Now().Add(min(maxRetryDelay, i.statusInterval))
 	job := i.backlog.Jobs[0]
-	canBlock := i.ExactCopy && i.known[job.Table].Unread && i.reading != nil
+	canBlock := i.ExactCopy && i.states.definition(job.Table).Unread && i.reading != nil
 	shown := "the incremental snapshot of " + job.Table + ", which is held up by " + reason
 	if canBlock {
 		i.status.set(statusIncremental, shown)
@@ -38,10 +38,9 @@ func (i *incremental) retryLater(reason string) {
 		i.status.await(statusIncremental, shown)
 	}
 
-	if held := i.held[job.Table]; held == nil || held.cause != job.Cause {
-		i.held[job.Table] = &heldJob{cause: job.Cause, since: time.Now()}
-	}
-	isOverdue := time.Since(i.held[job.Table].since) > blockedAfter
+	s := i.states.of(job.Table).afterWait(job.Cause, time.Now())
+	i.change(job.Table, s)
+	isOverdue := time.Since(s.held.since) > blockedAfter
 	if isOverdue && canBlock {
 		i.blockUntilRead(i.reading.table, "its snapshot is held up by "+reason,
 			"the copy continues once that has ended; the view pg_locks shows the sessions that use the table")
@@ -56,11 +55,12 @@ func (i *incremental) awaitWriters(id string) {
 		i.heldSince = time.Now()
 	}
 
-	writers, held := i.reading.writers, i.held[id]
+	writers, held := i.reading.writers, i.states.of(id).held
 	if slices.ContainsFunc(writers, func(writer string) bool { return slices.Contains(held.slowWriters, writer) }) {
 		i.letOthersPass()
 	} else if time.Since(i.heldSince) > i.patience && i.letOthersPass() {
-		held.slowWriters, i.patience = writers, min(2*i.patience, maxPatience)
+		i.change(id, i.states.of(id).afterLosingTurn(writers))
+		i.patience = min(2*i.patience, maxPatience)
 	}
 }
 

@@ -14,10 +14,9 @@ import (
 )
 
 func newJobs(t *testing.T, jobs ...offset.Job) *incremental {
-	c := &capture{
-		options: &options{statusInterval: time.Minute}, status: &status{task: tasktest.New(t)}, feedback: &feedback{},
-		backlog: &offset.Incremental{Jobs: jobs}, blocked: map[string]blockedTable{}, skipped: &skippedTopics{},
-	}
+	c := captureOf(&options{statusInterval: time.Minute}, definition{})
+	c.status, c.feedback = &status{task: tasktest.New(t)}, &feedback{}
+	c.backlog, c.skipped = &offset.Incremental{Jobs: jobs}, &skippedTopics{}
 	c.ExactCopy = true
 	i := c.newIncremental()
 	i.alarm.Stop()
@@ -51,7 +50,7 @@ func TestATableIsNamedIfItsSnapshotHasWaitedForLong(t *testing.T) {
 		"a copy that is whole":   {heldJob{cause: "1.1", since: time.Now().Add(-time.Hour)}, false, false},
 	} {
 		i := newJobs(t, offset.Job{Table: "public.a", Cause: "1.1"})
-		i.known, i.held["public.a"] = map[string]definition{"public.a": {Unread: test.isUnread}}, &test.held
+		i.change("public.a", tableState{stored: &definition{OID: 1, Unread: test.isUnread}, held: &test.held})
 		i.reading = &reading{table: table{Schema: "public", Name: "a"}}
 		i.retryLater("a lock")
 		assert.Equal(t, name, strings.Contains(i.copyFacts("public.a", "a").givenUpReason, "held up by a lock"), test.isNamed)

@@ -52,17 +52,14 @@ type incremental struct {
 	// heldSince is when the first job began to wait for transactions, or zero. Other tables go first after the time patience.
 	heldSince time.Time
 	patience  time.Duration
-	held      map[string]*heldJob // The keys are SCHEMA.TABLE.
 
 	retryAt, reviewAt time.Time
-	refills           map[string]refill        // The keys are SCHEMA.TABLE.
 	pasts             map[uint32]partitionPast // These are of the new partitions that wait for the stream.
 }
 
 func (c *capture) newIncremental() *incremental {
 	return &incremental{
-		capture: c, refills: map[string]refill{}, pasts: map[uint32]partitionPast{}, patience: c.statusInterval,
-		held:  map[string]*heldJob{},
+		capture: c, pasts: map[uint32]partitionPast{}, patience: c.statusInterval,
 		alarm: time.AfterFunc(incrementalPoll, func() { c.feedback.send(true) }),
 	}
 }
@@ -144,8 +141,8 @@ func (i *incremental) advance() error {
 
 	job := i.backlog.Jobs[0]
 	err := i.settle(i.read(job))
-	if d, isKnown := i.known[job.Table]; isKnown && err != nil {
-		return i.GiveUp(job.Table, i.topicOf(job.Table, d), err)
+	if d := i.states.of(job.Table).stored; d != nil && err != nil {
+		return i.GiveUp(job.Table, i.topicOf(job.Table, *d), err)
 	}
 	return err
 }
@@ -187,10 +184,7 @@ func (i *incremental) read(job offset.Job) (err error) {
 	}
 	i.reading.hasChunk = true
 	i.chunk, i.heldSince, i.patience = found, time.Time{}, i.statusInterval
-	delete(i.held, job.Table)
-	if i.blocked[job.Table].isUnreadable {
-		delete(i.blocked, job.Table)
-	}
+	i.change(job.Table, i.states.of(job.Table).afterChunk())
 	i.status.set(statusIncremental, fmt.Sprintf("the incremental snapshot of %s (tables left: %d)", job.Table, len(i.backlog.Jobs)))
 	i.feedback.send(true)
 	return nil
@@ -266,20 +260,20 @@ func (i *incremental) settle(err error) error {
 		return nil
 	case state == stateNoPrivilege && i.ExactCopy && job.Cause == causeNewColumn:
 		return i.store(i.finish(), 0)
-	case state == stateNoPrivilege && i.ExactCopy && job.Cause != "" && i.reading != nil && i.known[job.Table].OID != 0:
+	case state == stateNoPrivilege && i.ExactCopy && job.Cause != "" && i.reading != nil && i.states.definition(job.Table).OID != 0:
 		return i.blockUnreadable(i.reading.table, err)
 	case isTemporary(state):
 		i.warn("an incremental snapshot waits: "+err.Error(), job.Table)
 		i.retryLater(err.Error())
 		i.letOthersPass()
 		return nil
-	case isPermanent(err) && i.GivesUpTables && i.known[job.Table].OID == 0: // A signal has named a blocked table.
+	case isPermanent(err) && i.GivesUpTables && i.states.definition(job.Table).OID == 0: // A signal has named a blocked table.
 	case state == "" && !isUnreadable:
 		return err
 	case job.Cause == causeNewColumn: // The copy gets the column with the next change.
 		return i.store(i.finish(), 0)
-	case i.ExactCopy && i.known[job.Table].Unread && errors.Is(err, errNotSent): // Finishing the job would call the copy complete.
-		return event.CannotFollow(job.Table, causeGone)
+	case i.ExactCopy && i.states.definition(job.Table).Unread && errors.Is(err, errNotSent):
+		return event.CannotFollow(job.Table, causeGone) // Finishing the job would call the copy complete.
 	case job.Cause != "" && i.ExactCopy && !errors.Is(err, errNotSent):
 		return connect.Permanent(fmt.Errorf("an exact copy needs an incremental snapshot of %s: %w", job.Table, err))
 	}
@@ -335,13 +329,11 @@ func (i *incremental) finish() []connect.Record {
 	i.restart()
 	i.dropGivenUpJobs()
 
-	d := i.known[job.Table]
-	if !d.Unread || d.cause() != job.Cause {
-		return nil
+	positions := i.states.update(job.Table, i.states.of(job.Table).afterJob(job.Cause))
+	if positions != nil {
+		i.reportCopies(false)
 	}
-	d.Unread, d.HasLostRows = false, false
-	defer i.reportCopies(false)
-	return []connect.Record{i.remember(job.Table, d)}
+	return positions
 }
 
 func (c *capture) setJobs(jobs []offset.Job) {

@@ -124,8 +124,8 @@ func TestAnExactCopyFollowsChangesThatHappenWhileItIsStopped(t *testing.T) {
 	r.change(func() { r.definitions[0].Columns["more"] = columnDefinition{Version: "2"} })
 	r.task.Commit(r.start(exact).want("r1")...)
 	r.task.Commit(r.unread...)
-	if known, err := storedDefinitions(t.Context(), r.task, "shop"); known["public.items"].Revision != 1 || known["public.items"].Unread {
-		t.Errorf("the stored definitions are %+v (%v), want revision 1, read", known, err)
+	if d := r.stored("public.items"); d.Revision != 1 || d.Unread {
+		t.Errorf("the stored definition is %+v, want revision 1, read", d)
 	}
 
 	r.change(func() { r.definitions = nil })

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"gregor/connect"
@@ -55,8 +54,10 @@ func (o *options) exactPartition() map[string]any {
 
 // beginsCopy reports whether the stored offsets have no evidence of what an exact copy has sent.
 func (c *capture) beginsCopy(stored *offset.Offset) bool {
-	hasColumns := func(d definition) bool { return d.Columns != nil }
-	hasBegun := c.wasExact || slices.ContainsFunc(slices.Collect(maps.Values(c.known)), hasColumns)
+	hasBegun := c.wasExact
+	for _, d := range c.states.definitions() {
+		hasBegun = hasBegun || d.Columns != nil
+	}
 	return c.watch != nil && (stored == nil || !hasBegun)
 }
 
@@ -90,57 +91,56 @@ func (o *options) interruptedPartition(topic string) map[string]any {
 }
 
 // markInterrupted returns the position that stores the mark of a topic. Without an id, the mark gets this run's token.
-func (c *capture) markInterrupted(topic, topicID string) connect.Record {
+func (x *tableStates) markInterrupted(topic, topicID string) connect.Record {
 	mark, members := interruption{topicID: topicID}, map[string]any{topicIDMember: topicID}
 	if topicID == "" {
-		mark, members = interruption{token: c.token}, map[string]any{tokenMember: c.token}
+		mark, members = interruption{token: x.token}, map[string]any{tokenMember: x.token}
 	}
-	c.interrupted[topic], c.index = mark, nil
-	return connect.Record{Position: &connect.Position{Partition: c.interruptedPartition(topic), Offset: members}}
+	x.interrupted[topic], x.index = mark, nil
+	return connect.Record{Position: &connect.Position{Partition: x.interruptedPartition(topic), Offset: members}}
 }
 
 // markLeft returns the position that marks the topic of a table which is no longer copied. A routed
 // table gets a token, because the id of its destination may belong to other tables too.
-func (c *capture) markLeft(id string, d definition) connect.Record {
-	topic := c.topicOf(id, d)
-	if c.routes.destination(topic) != topic {
-		return c.markInterrupted(topic, "")
+func (x *tableStates) markLeft(id string, d definition) connect.Record {
+	topic := x.topicOf(id, d)
+	if x.routes.destination(topic) != topic {
+		return x.markInterrupted(topic, "")
 	}
-	return c.markInterrupted(topic, d.TopicID)
+	return x.markInterrupted(topic, d.TopicID)
 }
 
 // unmark returns the position that removes the mark of a topic.
-func (c *capture) unmark(topic string) connect.Record {
-	delete(c.interrupted, topic)
-	c.index = nil
-	return connect.Record{Position: &connect.Position{Partition: c.interruptedPartition(topic)}}
+func (x *tableStates) unmark(topic string) connect.Record {
+	delete(x.interrupted, topic)
+	x.index = nil
+	return connect.Record{Position: &connect.Position{Partition: x.interruptedPartition(topic)}}
 }
 
 // routingToken returns the token with which a user can confirm the routed records of a table, or "".
-func (c *capture) routingToken(topic string) string {
-	if !c.mayRoute {
+func (x *tableStates) routingToken(topic string) string {
+	if !x.mayRoute {
 		return ""
 	}
-	return cmp.Or(c.interrupted[routedTopics].token, c.interrupted[topic].token, c.groupOf(topic).token)
+	return cmp.Or(x.interrupted[routedTopics].token, x.interrupted[topic].token, x.groupOf(topic).token)
 }
 
 // removeConfirmedMarks returns the positions that remove the doubts with a confirmed token. Each of
 // their tables sends one row again, because the header of its last record still shows the doubt.
 func (c *capture) removeConfirmedMarks() (records []connect.Record) {
-	for _, id := range slices.Sorted(maps.Keys(c.known)) {
-		d := c.known[id]
+	for id, d := range c.states.definitions() {
 		confirmed := d.withoutConfirmed(c.confirmed)
 		endsOwnDoubt := !slices.Equal(d.doubtTokens(), confirmed.doubtTokens())
-		if c.FollowsTruncate && (endsOwnDoubt || slices.Contains(c.confirmed, c.routingToken(c.topicOf(id, d)))) {
+		if c.FollowsTruncate && (endsOwnDoubt || slices.Contains(c.confirmed, c.states.routingToken(c.topicOf(id, d)))) {
 			c.backlog = new(signals.Enqueue(*c.backlog, offset.Job{Table: id, Cause: causeNewColumn}))
 		}
 		if endsOwnDoubt {
-			records = append(records, c.remember(id, confirmed))
+			records = append(records, c.states.remember(id, confirmed)...)
 		}
 	}
-	for topic, mark := range c.interrupted {
+	for topic, mark := range c.states.interrupted {
 		if slices.Contains(c.confirmed, mark.token) {
-			records = append(records, c.unmark(topic))
+			records = append(records, c.states.unmark(topic))
 		}
 	}
 	return records
@@ -166,25 +166,25 @@ func (c *capture) markUsedTopics() (records []connect.Record, _ error) {
 	}
 
 	if c.mayRoute {
-		records = append(records, c.markInterrupted(routedTopics, ""))
+		records = append(records, c.states.markInterrupted(routedTopics, ""))
 	}
 	for i, t := range tables {
 		topicID := ids[topics[i]]
 		// A connector with few permissions gets no mark for each table that it has nothing to do with.
 		isForeign := topicID == kafkaclient.HiddenTopicID && (c.mayRoute || !isSent(t))
 		if topicID != "" && !isForeign {
-			records = append(records, c.markUsedTopic(t.id(), topics[i], topicID)...)
+			records = append(records, c.states.markUsedTopic(t.id(), topics[i], topicID)...)
 		}
 	}
 	return records, nil
 }
 
 // markUsedTopic also gives the table's definition the id, because the mark must apply before the first review.
-func (c *capture) markUsedTopic(id, topic, topicID string) []connect.Record {
-	records := []connect.Record{c.markInterrupted(topic, topicID)}
-	if d := c.known[id]; d.Columns != nil && topicID != kafkaclient.HiddenTopicID && c.routes.destination(topic) == topic {
+func (x *tableStates) markUsedTopic(id, topic, topicID string) []connect.Record {
+	records := []connect.Record{x.markInterrupted(topic, topicID)}
+	if d := x.definition(id); d.Columns != nil && topicID != kafkaclient.HiddenTopicID && x.routes.destination(topic) == topic {
 		d.TopicID = topicID
-		records = append(records, c.remember(id, d))
+		records = append(records, x.remember(id, d)...)
 	}
 	return records
 }
@@ -192,7 +192,7 @@ func (c *capture) markUsedTopic(id, topic, topicID string) []connect.Record {
 // checkHiddenTopic precedes the first record of a topic in each run. No earlier run of this copy can
 // have written to a topic while that topic was hidden.
 func (c *capture) checkHiddenTopic(id, topic string) []connect.Record {
-	if c.interrupted[topic].topicID != kafkaclient.HiddenTopicID {
+	if c.states.interrupted[topic].topicID != kafkaclient.HiddenTopicID {
 		return nil
 	}
 
@@ -203,7 +203,7 @@ func (c *capture) checkHiddenTopic(id, topic string) []connect.Record {
 	case err != nil:
 		return nil
 	case ids[topic] == "":
-		return []connect.Record{c.unmark(topic)}
+		return []connect.Record{c.states.unmark(topic)}
 	}
-	return c.markUsedTopic(id, topic, ids[topic])
+	return c.states.markUsedTopic(id, topic, ids[topic])
 }

@@ -46,33 +46,22 @@ func (i *incremental) Changed(c event.Change) error {
 
 	var firstOf uint32
 	if c.Partition != 0 {
-		d := i.known[c.TableID]
+		d := i.states.definition(c.TableID)
 		if p, isNew := d.NewPartitions[c.Partition]; p.TxID == 0 && (isNew || d.Files[c.Partition] == "") {
 			firstOf = c.Partition
-			if err := i.noteFirstChange(c); err != nil {
+			next := i.states.of(c.TableID).afterFirstChange(c.Partition, i.txID)
+			if err := i.store(i.states.update(c.TableID, next), 0); err != nil {
 				return err
 			}
 		}
 	}
 
-	if sent := i.sent[c.TableID]; sent != nil {
+	if sent := i.states.of(c.TableID).sent; sent != nil {
 		before := sent.bytes
 		sent.follow(c, i.txID, firstOf, i.sentBytes < i.task.Budget()/8)
 		i.sentBytes += sent.bytes - before
 	}
 	return nil
-}
-
-func (i *incremental) noteFirstChange(c event.Change) error {
-	d := i.known[c.TableID]
-	if i.sent[c.TableID] == nil {
-		i.sent[c.TableID] = &sentKeys{isPartial: d.firstChanges() != nil}
-	}
-
-	p := d.NewPartitions[c.Partition]
-	p.TxID = i.txID
-	d.setNewPartition(c.Partition, p)
-	return i.store([]connect.Record{i.remember(c.TableID, d)}, 0)
 }
 
 // firstChanges returns the transactions that have begun to fill the new partitions.
@@ -87,10 +76,10 @@ func (d definition) firstChanges() (txIDs []uint32) {
 
 // forgetSentKeys releases the keys of the tables that have nothing left to judge.
 func (c *capture) forgetSentKeys() {
-	for id, sent := range c.sent {
-		if c.known[id].firstChanges() == nil {
-			c.sentBytes -= sent.bytes
-			delete(c.sent, id)
+	for id, s := range c.states.all() {
+		if next := s.withoutSentKeys(); next.sent != s.sent {
+			c.sentBytes -= s.sent.bytes
+			c.change(id, next)
 		}
 	}
 }
@@ -112,27 +101,20 @@ type leaf struct {
 }
 
 // noteReadPartitions is step 1 for a snapshot that has read a table and still locks it. It returns the positions to store.
-func (c *capture) noteReadPartitions(s *session, t table) (records []connect.Record, _ error) {
-	d := c.known[t.id()]
-	if !t.Partitioned || d.Files == nil {
+func (c *capture) noteReadPartitions(s *session, t table) ([]connect.Record, error) {
+	state := c.states.of(t.id())
+	if !t.Partitioned || !state.definition().isReviewed() {
 		return nil, nil
 	}
 
 	leaves, err := query[leaf](c.ctx, s, leavesQuery, oidText(t.OID))
-	for _, l := range leaves {
-		if p := d.NewPartitions[l.OID]; d.Files[l.OID] == "" && p.ReadFile == "" {
-			p.ReadFile = l.File
-			d.setNewPartition(l.OID, p)
-			records = []connect.Record{c.remember(t.id(), d)}
-		}
-	}
-	return records, err
+	return c.states.update(t.id(), state.afterReadingPartitions(leaves)), err
 }
 
 // seesFirstRows reports whether queries see the transactions that have filled new partitions, which would otherwise seem dropped.
 func (i *incremental) seesFirstRows() (bool, error) {
 	var txIDs []uint32
-	for _, d := range i.known {
+	for _, d := range i.states.definitions() {
 		txIDs = append(txIDs, d.firstChanges()...)
 	}
 	unseen, err := i.awaitVisible(txIDs)
@@ -256,7 +238,7 @@ func (i *incremental) reviewPartitions(id string, old, now definition) (definiti
 	case v == lossUnknown:
 		now.MayHaveSurplus, now.Unread = true, true
 	case v == lossIfDetached:
-		i.doubtedUntil[id] = time.Now().Add(passingDoubt)
+		i.change(id, i.states.of(id).withPassingDoubt(time.Now()))
 	}
 	return now, nil
 }
@@ -306,7 +288,7 @@ func (i *incremental) lookUpIfDue(id string, d definition) (err error) {
 	}
 
 	found := &lookup{} // An earlier run has sent the rows, unless this one has their keys.
-	if sent := i.sent[id]; sent != nil && due != nil {
+	if sent := i.states.of(id).sent; sent != nil && due != nil {
 		found, err = i.lookUp(event.Quote(d.Schema, strings.TrimPrefix(id, d.Schema+".")), sent)
 	}
 	for _, past := range due {
@@ -336,7 +318,7 @@ func (i *incremental) judge(id string, d definition) (worst verdict) {
 		delete(i.pasts, oid)
 	}
 
-	if sent := i.sent[id]; sent != nil && sent.takeLostRows(at.Commit) {
+	if sent := i.states.of(id).sent; sent != nil && sent.takeLostRows(at.Commit) {
 		return lossProven
 	}
 	return worst

@@ -3,7 +3,6 @@
 package cdc
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -39,8 +38,6 @@ type keyCheck struct {
 	noted map[keyID]notedKey
 	// bytes grows with each change since the last count, and countAt is the size that causes an early count.
 	bytes, countAt int
-	// failures has the reason why the keys of a table could not be checked, by SCHEMA.TABLE.
-	failures map[string]string
 	// failedSearches has the digests of step 1 that this run does not try again.
 	failedSearches map[string]bool
 }
@@ -51,30 +48,23 @@ func sizeOf(k keyID) int { return len(k.columns) + len(k.values) + keyOverhead }
 
 // restoreNotedKeys follows the start of a task. It returns the positions to store.
 func (c *capture) restoreNotedKeys() (positions []connect.Record) {
-	c.keys = keyCheck{noted: map[keyID]notedKey{}, failures: map[string]string{}, failedSearches: map[string]bool{}}
+	c.keys = keyCheck{noted: map[keyID]notedKey{}, failedSearches: map[string]bool{}}
 	for _, k := range c.backlog.Keys {
-		if d, isKnown := c.known[k.Table]; isKnown && c.ExactCopy {
-			g := c.groupOf(c.topicOf(k.Table, d))
+		if d := c.states.of(k.Table).stored; d != nil && c.ExactCopy {
+			g := c.states.groupOf(c.topicOf(k.Table, *d))
 			id := keyID{destination: g.destination, tag: g.tags[k.Table], columns: k.Columns, values: k.Values}
 			c.keys.noted[id] = notedKey{table: k.Table, isRemoved: k.IsRemoved}
 		}
 	}
-	positions = c.doubtKeys(c.backlog.LostKeys)
+	positions = c.states.doubtKeys(c.backlog.LostKeys)
 	c.storeNotedKeys()
 	return positions
 }
 
-// doubtKeys takes the tables whose noted keys are lost, and whether those include a removed key. Step 1
-// makes up for created keys, but nothing makes up for step 4.
-func (c *capture) doubtKeys(tables map[string]bool) (positions []connect.Record) {
+// doubtKeys takes the tables whose noted keys are lost, and whether those include a removed key.
+func (x *tableStates) doubtKeys(tables map[string]bool) (positions []connect.Record) {
 	for id, hasRemoved := range tables {
-		if d := c.known[id]; d.Columns != nil {
-			d.SearchedKeys = ""
-			if hasRemoved {
-				d.KeyDoubt = cmp.Or(d.KeyDoubt, newToken())
-			}
-			positions = append(positions, c.remember(id, d))
-		}
+		positions = append(positions, x.update(id, x.of(id).afterLosingKeys(hasRemoved, newToken()))...)
 	}
 	return positions
 }
@@ -83,10 +73,7 @@ func (c *capture) doubtKeys(tables map[string]bool) (positions []connect.Record)
 // It returns the positions to store.
 func (c *capture) forgetKeys(g *tableGroup) (positions []connect.Record) {
 	for _, id := range g.tables {
-		if d := c.known[id]; d.KeyDoubt != "" {
-			d.keyFindings = keyFindings{KeyRevision: d.KeyRevision}
-			positions = append(positions, c.remember(id, d))
-		}
+		positions = append(positions, c.states.update(id, c.states.of(id).withoutKeyDoubt())...)
 	}
 
 	// A created key is counted all the same, because its duplicate may be in a table that is read again.
@@ -132,12 +119,12 @@ func (c *capture) appendToOffset(id keyID, k notedKey) {
 
 // noteKeys is step 2.
 func (i *incremental) noteKeys(c event.Change) error {
-	g := i.groupOf(c.Topic())
-	isMerged := i.isMerged(g)
+	g := i.states.groupOf(c.Topic())
+	isMerged := i.states.isMerged(g)
 	if !isMerged && !c.HasNullInKey(c.Old) && !c.HasNullInKey(c.New) {
 		return nil
 	}
-	d := i.known[c.TableID]
+	d := i.states.definition(c.TableID)
 	if d.SharedKey != "" || d.KeyProof == unproved || (d.KeyProof == provedWithNull && !isMerged) {
 		return nil
 	}

@@ -363,7 +363,7 @@ func (c *capture) checkUnsent(tables []table) error {
 		hasNoRows := t.Partitioned && !slices.ContainsFunc(tables, func(p table) bool { return p.Root == family })
 		switch {
 		case slices.ContainsFunc(sent, func(s table) bool { return s.OID == family || s.Root == family }):
-		case c.isRestart && (c.GivesUpTables || c.isNew(t.id())): // A review names the table.
+		case c.isRestart && (c.GivesUpTables || c.states.isNew(t.id())): // A review names the table.
 		case c.needsAllChanges && c.Tables.IsInclusive && c.publish != publishNothing && !hasNoRows:
 			return connect.InvalidSetting("table.include.list", "the publication %s sends no changes under the name %s; %s. "+
 				"If it is another connector's, choose another publication.name", c.publication, t.id(), remedy)

@@ -26,23 +26,23 @@ type refill struct {
 }
 
 func (i *incremental) isRefillDue(id string, d definition) (bool, error) {
-	if i.refills[id].cause != d.cause() {
+	if i.states.of(id).refill.cause != d.cause() {
 		v, err := i.readView("")
 		if err != nil {
 			return false, err
 		}
-		i.refills[id] = refill{d.cause(), v.LogEnd}
+		i.change(id, i.states.of(id).withRefill(refill{d.cause(), v.LogEnd}))
 		i.task.Log().Warn("a partition was truncated or rewritten, the key was rewritten, or the table was given up, so the copy is emptied and its table is read again", "table", id)
 	}
 
 	at, _ := i.changes.Position()
-	return at.Commit >= i.refills[id].logEnd, nil
+	return at.Commit >= i.states.of(id).refill.logEnd, nil
 }
 
 // truncateBefore returns the record, if any, that precedes a chunk of the first job.
 func (i *incremental) truncateBefore(c *chunk, lsn offset.LSN) []connect.Record {
 	job := i.backlog.Jobs[0]
-	if d := i.known[job.Table]; !d.HasLostRows || d.cause() != job.Cause || job.Key != nil {
+	if d := i.states.definition(job.Table); !d.HasLostRows || d.cause() != job.Cause || job.Key != nil {
 		return nil
 	}
 	return []connect.Record{i.envelopes.Truncate(c.records, lsn)}

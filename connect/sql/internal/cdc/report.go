@@ -29,25 +29,24 @@ const maxShownDoubts = 1000
 
 // copyFacts returns the facts that last longer than a review or a snapshot.
 func (c *capture) copyFacts(id, topic string) copyFacts {
-	f := copyFacts{definition: c.known[id], id: id, hasSkipped: c.skipped.has(topic), omitsReplicated: c.origin == "none"}
-	if mark, isMarked := c.givenUp[id]; isMarked {
-		f.givenUpReason, f.givenUpRemedy = mark.reason(id), c.givenUpRemedy(mark)
+	s := c.states.of(id)
+	f := copyFacts{definition: s.definition(), id: id, hasSkipped: c.skipped.has(topic), omitsReplicated: c.origin == "none"}
+	if s.isGivenUp() {
+		f.givenUpReason, f.givenUpRemedy = s.givenUp.reason(id), c.givenUpRemedy(*s.givenUp)
 	}
-	if b, isBlocked := c.blocked[id]; isBlocked && f.givenUpRemedy == "" {
-		f.givenUpReason, f.givenUpRemedy = b.reason, b.remedy
+	if s.blocked.reason != "" && f.givenUpRemedy == "" {
+		f.givenUpReason, f.givenUpRemedy = s.blocked.reason, s.blocked.remedy
 	}
-	markedID := c.interrupted[topic].topicID
-	g := c.groupOf(topic)
-	f.wasInterrupted = f.TopicID != "" && (markedID == f.TopicID || c.interrupted[g.destination].topicID == f.TopicID)
+	markedID := c.states.interrupted[topic].topicID
+	g := c.states.groupOf(topic)
+	f.wasInterrupted = f.TopicID != "" && (markedID == f.TopicID || c.states.interrupted[g.destination].topicID == f.TopicID)
 	f.destination, f.awaitsSharer = g.destination, g.hasUnread
-	f.isMerged = c.isMerged(g)
+	f.isMerged = c.states.isMerged(g)
 	f.isTopicMissing = c.watch != nil && c.watch.missing[g.destination]
 	f.mayRefill, f.routesToken = c.FollowsTruncate, c.routes.token
 	f.isHidden = markedID == kafkaclient.HiddenTopicID && !c.mayRoute
-	f.connector, f.routingToken = c.name, c.routingToken(topic)
-	if until, isDoubted := c.doubtedUntil[id]; isDoubted {
-		f.hasPassingDoubt = time.Now().Before(until)
-	}
+	f.connector, f.routingToken = c.name, c.states.routingToken(topic)
+	f.hasPassingDoubt = !s.doubtedUntil.IsZero() && time.Now().Before(s.doubtedUntil)
 	if c.hasTransforms && !c.skipped.isEmpty() { // The mark may be under a topic that a transform has chosen.
 		f.MayHaveSkipped = true
 	}
@@ -60,29 +59,25 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 		return
 	}
 
-	topics := maps.Clone(c.locked)
-	for id, mark := range c.givenUp {
-		topics[id] = mark.topic
-	}
-	for id, b := range c.blocked {
-		topics[id] = b.topic
-	}
-	for id, d := range c.known {
-		topics[id] = c.topicOf(id, d)
-	}
-
-	var doubts []string
+	var doubts, locked []string
 	var need string // A table that was given up has a cause of its own.
 	var uncopied []tablesink.GivenUpTable
 	verdicts := map[string]tablesink.Verdict{}
-	for _, id := range slices.Sorted(maps.Keys(topics)) {
-		topic := topics[id]
+	for id, s := range c.states.all() {
+		topic := c.reportedTopic(id, s)
+		if topic == "" {
+			continue
+		}
+		isLocked := s.lockedTopic != ""
+		if isLocked {
+			locked = append(locked, id)
+		}
+
 		f := c.copyFacts(id, topic)
-		f.isInSnapshot, f.keyFailure = isInSnapshot, c.keys.failures[id]
-		search := c.searchDigest(id)
-		isLocked := c.locked[id] != ""
+		f.isInSnapshot, f.keyFailure = isInSnapshot, s.keyFailure
+		search := c.states.searchDigest(id)
 		f.Unread = f.Unread || (isLocked && f.OID == 0)
-		f.awaitsReview = c.reviewed == nil || isLocked || len(f.NewPartitions) > 0 || (search != "" && search != f.SearchedKeys)
+		f.awaitsReview = !c.hasReviewed || isLocked || len(f.NewPartitions) > 0 || (search != "" && search != f.SearchedKeys)
 
 		if f.givenUpRemedy != "" {
 			uncopied = append(uncopied, tablesink.GivenUpTable{Table: id, Reason: f.givenUpReason, Remedy: f.givenUpRemedy})
@@ -98,7 +93,7 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 				doubts = append(doubts, shown)
 			}
 		}
-		if c.blocked[id].lacksTopic {
+		if s.blocked.lacksTopic {
 			continue
 		}
 		if j.Reason == notWholeReason { // A sink may have seen a snapshot of which the offsets have no record.
@@ -126,13 +121,26 @@ func (c *capture) reportCopies(isInSnapshot bool) {
 	if more := len(doubts) - maxShownDoubts; more > 0 {
 		doubts = append(doubts[:maxShownDoubts], fmt.Sprintf("%d more, which the log names", more))
 	}
-	c.status.await(statusReview, lockReason(slices.Sorted(maps.Keys(c.locked))))
+	c.status.await(statusReview, lockReason(locked))
 	c.status.store(statusDoubts, strings.Join(doubts, ", and for "), need)
 	report := tablesink.NewSourceReport(verdicts, others).WithGivenUp(uncopied)
 	if c.watch != nil {
 		report = report.WithMissing(slices.Sorted(maps.Keys(c.watch.missing)))
 	}
 	setSourceReport(c.task, report)
+}
+
+// reportedTopic returns the own topic of a table, or "" if there is nothing to report about the table.
+func (o *options) reportedTopic(id string, s tableState) string {
+	switch {
+	case s.stored != nil:
+		return o.topicOf(id, *s.stored)
+	case s.blocked.reason != "":
+		return s.blocked.topic
+	case s.isGivenUp():
+		return s.givenUp.topic
+	}
+	return s.lockedTopic
 }
 
 func lockReason(tables []string) string {

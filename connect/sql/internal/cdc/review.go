@@ -26,23 +26,22 @@ const (
 // It does so before the snapshot, so that a change in between is noticed.
 func (c *capture) firstDefinitions(isFirstStart bool) ([]connect.Record, error) {
 	var records []connect.Record
-	for id, d := range c.known {
+	for id, d := range c.states.definitions() {
 		captured, err := c.Captures(d.Schema, strings.TrimPrefix(id, d.Schema+"."))
 		if err != nil {
 			return nil, err
 		}
 		mayHaveRecords := d.TopicID != "" || (c.mayRoute && d.Columns != nil)
 		if (!captured || !c.ExactCopy) && mayHaveRecords {
-			records = append(records, c.markLeft(id, d))
+			records = append(records, c.states.markLeft(id, d))
 		}
 		if isFirstStart || !c.readsNewTables || !captured || id == c.SignalTable {
-			records = append(records, c.remember(id, definition{}))
+			records = append(records, c.states.remember(id, definition{})...)
 			records = append(records, c.skipped.remove(func(topic string) bool { return !captured && topic == c.topicOf(id, d) })...)
-		} else if c.maySkip && d.Columns != nil && d.lacksColumnCount() && !d.MayHaveSkipped {
-			d.MayHaveSkipped = true
-			records = append(records, c.remember(id, d))
+		} else if c.maySkip && d.lacksColumnCount() {
+			records = append(records, c.states.update(id, c.states.of(id).withSkipDoubt())...)
 		}
-		records = append(records, c.followDestination(id)...)
+		records = append(records, c.states.followDestination(id)...)
 	}
 	if isFirstStart {
 		records = append(records, c.skipped.remove(func(string) bool { return true })...)
@@ -70,7 +69,7 @@ func (c *capture) firstDefinitions(isFirstStart bool) ([]connect.Record, error) 
 		}
 		d.IsWhole = c.ExactCopy && included && c.snapshot != snapshotNever
 		d.IsUnsent = d.IsWhole
-		records = append(records, c.remember(id, d))
+		records = append(records, c.states.remember(id, d)...)
 	}
 	return records, c.checkFullIdentity(keep(tables, hasDefinition), tables)
 }
@@ -183,7 +182,7 @@ func (c *capture) checkFullIdentity(members, all []table) error {
 
 // reviewIdentities is checkFullIdentity for a copy that has begun.
 func (c *capture) reviewIdentities(all []table) error {
-	members := keep(all, func(t table) bool { return hasDefinition(t) && !c.isNew(t.id()) })
+	members := keep(all, func(t table) bool { return hasDefinition(t) && !c.states.isNew(t.id()) })
 	if !c.GivesUpTables {
 		return c.checkFullIdentity(members, all)
 	}
@@ -201,7 +200,7 @@ func (c *capture) reviewIdentities(all []table) error {
 }
 
 func (i *incremental) reviewIfDue() error {
-	if !i.readsNewTables || (time.Now().Before(i.reviewAt) && !i.hasNewMarks) {
+	if !i.readsNewTables || (time.Now().Before(i.reviewAt) && !i.states.hasNewMarks) {
 		return nil
 	}
 	// An idle stream wakes once in each interval, and not exactly on time.
@@ -215,10 +214,13 @@ func (i *incremental) reviewIfDue() error {
 	if isVisible, err := i.seesFirstRows(); !isVisible || err != nil {
 		return err
 	}
-	clear(i.locked)
 	tables, err := i.listTables(i.ctx, i.session)
 	if err != nil {
 		return err
+	}
+
+	for id, s := range i.states.all() {
+		i.change(id, s.beforeReview())
 	}
 	current, err := i.readUnblocked(tables)
 	if err != nil {
@@ -232,10 +234,13 @@ func (i *incremental) reviewIfDue() error {
 		return err
 	}
 
-	i.reviewed = map[string]table{}
-	for _, t := range keep(tables, hasDefinition) {
-		i.reviewed[t.id()] = t
+	for id, s := range i.states.all() {
+		i.change(id, s.afterReview(nil))
 	}
+	for _, t := range keep(tables, hasDefinition) {
+		i.change(t.id(), i.states.of(t.id()).afterReview(&t))
+	}
+	i.hasReviewed = true
 	return i.checkKeys()
 }
 
@@ -268,8 +273,8 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 		return nil, i.resumeIfDue(id, current)
 	}
 
-	old := i.known[id]
-	if i.isNew(id) && old.OID != 0 && old.OID != current.OID {
+	old := i.states.definition(id)
+	if i.states.isNew(id) && old.OID != 0 && old.OID != current.OID {
 		old = old.replacedBy(current.OID)
 	}
 	if cause := old.obstacle(current, i.FollowsTruncate); cause != "" && i.ExactCopy {
@@ -284,7 +289,7 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 		now.MayHaveSkipped, err = i.mayLackNullKeys(id, old, current)
 	}
 	if stateOf(err) == stateLocked {
-		i.locked[id] = i.topicOf(id, current)
+		i.change(id, i.states.of(id).withLock(i.topicOf(id, current)))
 		return nil, nil
 	}
 	if err != nil {
@@ -294,7 +299,7 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 	if now.HasLostRows && !i.FollowsTruncate { // The proof is only in memory, and must also stop the next run.
 		old = old.outdated()
 		old.HasLostRows = true
-		if err := i.store([]connect.Record{i.remember(id, old)}, 0); err != nil {
+		if err := i.store(i.states.remember(id, old), 0); err != nil {
 			return nil, err
 		}
 	}
@@ -309,14 +314,14 @@ func (i *incremental) reviewTable(id string, current definition) ([]connect.Reco
 	if d.encode() == old.encode() {
 		return nil, nil
 	}
-	return []connect.Record{i.remember(id, d)}, nil
+	return i.states.remember(id, d), nil
 }
 
 // mayLackNullKeys reports whether an incremental snapshot may have left out rows. A stored proof can rest on
 // a NOT NULL that is NOT VALID, and the snapshot's comparisons of keys have then not matched NULL.
 func (i *incremental) mayLackNullKeys(id string, old, now definition) (bool, error) {
 	hasLostProof := old.KeyProof == provedNotNull && now.KeyProof == provedUnlessNull
-	isProofUnchecked := now.KeyProof == provedWithNull && i.reviewed == nil // Such a proof says nothing about NOT NULL.
+	isProofUnchecked := now.KeyProof == provedWithNull && !i.hasReviewed // Such a proof says nothing about NOT NULL.
 	if !old.isReviewed() || old.Revision == 0 || (!hasLostProof && !isProofUnchecked) {
 		return false, nil
 	}
@@ -342,31 +347,19 @@ func (i *incremental) announceColumn(id string) {
 	i.backlog = new(signals.Enqueue(*i.backlog, offset.Job{Table: id, Cause: causeNewColumn}))
 }
 
-// noteSentColumns takes the columns with which the stream or a snapshot is about to send rows. A
-// column can be added, filled and renamed between two reviews, and the catalog then does not show
-// the name under which the copy has got the values.
+// noteSentColumns precedes the rows of a table in the stream and in a snapshot.
 func (c *capture) noteSentColumns(r event.Relation) {
-	id := r.ID()
-	d := c.known[id]
 	names := make([]string, len(r.Columns))
 	for i, column := range r.Columns {
 		names[i] = column.Name
 	}
-	if d.ColumnNames == nil || slices.Equal(d.ColumnNames, names) {
-		return
-	}
-
-	if mayBeRenamed(d.ColumnNames, names) {
-		d = d.outdated()
-	}
-	d.ColumnNames = names
-	c.unstored = append(c.unstored, c.remember(id, d))
+	c.change(r.ID(), c.states.of(r.ID()).withSentColumns(names))
 }
 
 // forgetTables returns the positions that remove the tables which are no longer sent.
 func (i *incremental) forgetTables(current map[string]definition) (records []connect.Record, _ error) {
-	for id, d := range i.known {
-		if _, exists := current[id]; exists || (i.isNew(id) && i.blocked[id].isSent) {
+	for id, d := range i.states.definitions() {
+		if _, exists := current[id]; exists || i.states.isWithheld(id) {
 			continue
 		}
 		if d.isReviewed() && i.ExactCopy && !i.HasGivenUp(id) {
@@ -374,18 +367,18 @@ func (i *incremental) forgetTables(current map[string]definition) (records []con
 				return nil, err
 			}
 		}
-		if i.givenUp[id].token != "" {
+		if i.states.of(id).awaitsToken() {
 			continue
 		}
 		if d.TopicID != "" { // The topic keeps the table's rows, also if somebody removes the mark of a table that was given up.
-			records = append(records, i.markLeft(id, d))
+			records = append(records, i.states.markLeft(id, d))
 		}
 
 		if i.watch != nil { // The next record of the topic is the first of another table.
 			delete(i.watch.tables, i.topicOf(id, d))
 		}
 		i.dropJobs(id)
-		records = append(records, i.remember(id, definition{}))
+		records = append(records, i.states.remember(id, definition{})...)
 	}
 	return records, nil
 }
@@ -398,7 +391,7 @@ func (i *incremental) schedule(id string, d definition) (definition, error) {
 	}
 
 	isQueued := func(job offset.Job) bool { return job.Table == id && job.Cause == d.cause() }
-	if !d.Unread || (i.known[id].Unread && slices.ContainsFunc(i.backlog.Jobs, isQueued)) {
+	if !d.Unread || (i.states.definition(id).Unread && slices.ContainsFunc(i.backlog.Jobs, isQueued)) {
 		return d, nil
 	}
 

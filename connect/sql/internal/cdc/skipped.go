@@ -61,7 +61,7 @@ func (s *skippedTopics) add(topic string) *connect.Position {
 	if _, wasMarked := s.topics.LoadOrStore(topic, true); !wasMarked {
 		s.count.Add(1)
 	}
-	return &connect.Position{Partition: s.partition(topic), Offset: map[string]any{"skipped": true}}
+	return &connect.Position{Partition: skippedPartition(s.prefix, topic), Offset: map[string]any{"skipped": true}}
 }
 
 // remove returns the records that delete the marks of some topics.
@@ -70,14 +70,14 @@ func (s *skippedTopics) remove(isObsolete func(topic string) bool) (records []co
 		if topic, _ := key.(string); isObsolete(topic) {
 			s.topics.Delete(topic)
 			s.count.Add(-1)
-			records = append(records, connect.Record{Position: &connect.Position{Partition: s.partition(topic)}})
+			records = append(records, connect.Record{Position: &connect.Position{Partition: skippedPartition(s.prefix, topic)}})
 		}
 	}
 	return records
 }
 
-func (s *skippedTopics) partition(topic string) map[string]any {
-	return map[string]any{"server": s.prefix, skippedMember: topic}
+func skippedPartition(prefix, topic string) map[string]any {
+	return map[string]any{"server": prefix, skippedMember: topic}
 }
 
 // Skipped implements kafkaclient.SkipRecorder.
@@ -121,17 +121,6 @@ func (c *capture) Reject(r connect.Record, cause error) error {
 		c.unstored = append(c.unstored, connect.Record{Position: c.skipped.add(r.Topic)})
 	}
 	return nil
-}
-
-// doubtAllTables returns the positions which store that any table of an exact copy may lack changes.
-func (c *capture) doubtAllTables() (records []connect.Record) {
-	for id, d := range c.known {
-		if d.Columns != nil && !d.MayHaveSkipped {
-			d.MayHaveSkipped = true
-			records = append(records, c.remember(id, d))
-		}
-	}
-	return records
 }
 
 // AmendOffsets implements kafkaclient.OffsetAmender. If a user replaces the position in the log, the

@@ -213,8 +213,8 @@ func (s *snapshot) read(at offset.Offset) error {
 				return s.explain(t, err)
 			}
 		}
-		if d := s.known[t.id()]; s.postponed[t.OID] && d.OID != 0 && !s.HasGivenUp(t.id()) {
-			s.unstored = append(s.unstored, s.remember(t.id(), d.outdated()))
+		if state := s.states.of(t.id()); s.postponed[t.OID] && !state.isGivenUp() {
+			s.change(t.id(), state.outdated())
 		}
 	}
 	return rows.End()

@@ -55,45 +55,44 @@ func (d definition) isIndexedLike(other definition) bool {
 	return d.OID == other.OID && d.Unread == other.Unread && hasSameKeys
 }
 
-func (c *capture) tableIndex() *tableIndex {
-	if c.index != nil {
-		return c.index
+func (x *tableStates) tableIndex() *tableIndex {
+	if x.index != nil {
+		return x.index
 	}
 
-	x := &tableIndex{names: map[uint32][]string{}, byDestination: map[string]*tableGroup{}, byOwnTopic: map[string]*tableGroup{}}
-	for _, id := range slices.Sorted(maps.Keys(c.known)) {
-		d := c.known[id]
-		topic := c.topicOf(id, d)
-		destination := c.routes.destination(topic)
-		g := x.byDestination[destination]
+	index := &tableIndex{names: map[uint32][]string{}, byDestination: map[string]*tableGroup{}, byOwnTopic: map[string]*tableGroup{}}
+	for id, d := range x.definitions() {
+		topic := x.topicOf(id, d)
+		destination := x.routes.destination(topic)
+		g := index.byDestination[destination]
 		if g == nil {
 			g = &tableGroup{destination: destination, tags: map[string]string{}, byTag: map[string][]string{}, isOneIndex: true}
 		}
-		x.byDestination[destination], x.byOwnTopic[topic] = g, g
+		index.byDestination[destination], index.byOwnTopic[topic] = g, g
 		g.tables = append(g.tables, id)
-		tag := c.routes.keyTag(topic)
+		tag := x.routes.keyTag(topic)
 		g.tags[id], g.byTag[tag] = tag, append(g.byTag[tag], id)
-		g.isOneIndex = g.isOneIndex && d.KeyRoot != 0 && d.KeyRoot == c.known[g.tables[0]].KeyRoot
-		if !c.HasGivenUp(id) {
-			x.names[d.OID] = append(x.names[d.OID], id)
+		g.isOneIndex = g.isOneIndex && d.KeyRoot != 0 && d.KeyRoot == x.definition(g.tables[0]).KeyRoot
+		if !x.of(id).isGivenUp() {
+			index.names[d.OID] = append(index.names[d.OID], id)
 			g.hasUnread = g.hasUnread || d.Unread
 		}
 	}
-	for _, topic := range slices.Sorted(maps.Keys(c.interrupted)) {
-		if g := x.byDestination[c.routes.destination(topic)]; g != nil && topic != routedTopics {
-			g.token = cmp.Or(g.token, c.interrupted[topic].token)
+	for _, topic := range slices.Sorted(maps.Keys(x.interrupted)) {
+		if g := index.byDestination[x.routes.destination(topic)]; g != nil && topic != routedTopics {
+			g.token = cmp.Or(g.token, x.interrupted[topic].token)
 		}
 	}
-	c.index = x
-	return x
+	x.index = index
+	return index
 }
 
 // groupOf takes a table's own topic. It returns a group without tables if that table has no definition.
-func (c *capture) groupOf(topic string) *tableGroup {
-	if g := c.tableIndex().byOwnTopic[topic]; g != nil {
+func (x *tableStates) groupOf(topic string) *tableGroup {
+	if g := x.tableIndex().byOwnTopic[topic]; g != nil {
 		return g
 	}
-	return &tableGroup{destination: c.routes.destination(topic)}
+	return &tableGroup{destination: x.routes.destination(topic)}
 }
 
 // Identify implements event.Observer.
@@ -102,11 +101,11 @@ func (i *incremental) Identify(oid uint32, name string) error {
 		return nil
 	}
 
-	for _, owner := range i.tableIndex().names[oid] {
-		switch d := i.known[owner]; {
+	for _, owner := range i.states.tableIndex().names[oid] {
+		switch d := i.states.definition(owner); {
 		case owner == name || i.awaitsFirstRead(owner):
 		case !d.isReviewed(): // A review forgets such a working name, unless the table has got it back.
-			i.doubtSurplus(owner)
+			i.change(owner, i.states.of(owner).afterUnsentChange())
 		default:
 			refusal := event.CannotFollow(owner, "it has been renamed or attached to another table, and the log has a change of it under the name "+name)
 			if err := i.GiveUp(owner, i.topicOf(owner, d), refusal); err != nil {
@@ -115,14 +114,6 @@ func (i *incremental) Identify(oid uint32, name string) error {
 		}
 	}
 	return nil
-}
-
-// doubtSurplus notes that a change of a new table does not reach its topic. The table's first snapshot makes up for all but a delete.
-func (c *capture) doubtSurplus(id string) {
-	if d := c.known[id]; !d.IsUnsent && !d.MayHaveSurplus {
-		d.MayHaveSurplus = true
-		c.unstored = append(c.unstored, c.remember(id, d))
-	}
 }
 
 // replacedBy takes the definition of a table that only the stream has seen, and whose name another table has taken.
@@ -135,7 +126,7 @@ func (d definition) replacedBy(oid uint32) definition {
 // nothing that they could outdate. Such a table may have been filled under another name.
 func (i *incremental) awaitsFirstRead(id string) bool {
 	at, _ := i.changes.Position()
-	d := i.known[id]
+	d := i.states.definition(id)
 	return d.IsUnsent && (d.Unread || at.Snapshot != nil)
 }
 
@@ -150,7 +141,7 @@ func (i *incremental) Admit(oid uint32, t *event.Table, failure error) (bool, er
 		return failure == nil, failure
 	}
 
-	d := i.known[id]
+	d := i.states.definition(id)
 	if d.isReviewed() {
 		if failure == nil && d.OID != oid {
 			failure = event.CannotFollow(id, causeReplaced)
@@ -167,12 +158,12 @@ func (i *incremental) Admit(oid uint32, t *event.Table, failure error) (bool, er
 	case d.OID == 0 && failure != nil:
 		return false, i.beginWithoutRecord(id, definition{OID: oid, Schema: t.Schema, Unread: true})
 	case d.OID == 0:
-		i.unstored = append(i.unstored, i.remember(id, definition{OID: oid, Schema: t.Schema, Unread: true}))
+		i.change(id, i.states.of(id).withDefinition(definition{OID: oid, Schema: t.Schema, Unread: true}))
 	case d.OID != oid:
-		i.unstored = append(i.unstored, i.remember(id, d.replacedBy(oid)))
+		i.change(id, i.states.of(id).withDefinition(d.replacedBy(oid)))
 	}
 	if failure != nil {
-		i.doubtSurplus(id)
+		i.change(id, i.states.of(id).afterUnsentChange())
 	}
 	return failure == nil, nil
 }
@@ -197,7 +188,7 @@ func (c *capture) beginWithoutRecord(id string, d definition) error {
 	if topic == own && used[topic] != kafkaclient.HiddenTopicID {
 		d.TopicID = used[topic] // With the id, the topic gets a mark when the table goes.
 	}
-	c.unstored = append(c.unstored, c.remember(id, d))
+	c.change(id, c.states.of(id).withDefinition(d))
 	return nil
 }
 
@@ -217,24 +208,24 @@ func (i *incremental) Truncated(tables []string) {
 func (c *capture) outdateSharers(mustRestore bool, truncated ...string) (positions []connect.Record) {
 	var sharers []string
 	for _, id := range truncated {
-		g := c.groupOf(c.topicOf(id, c.known[id]))
+		g := c.states.groupOf(c.topicOf(id, c.states.definition(id)))
 		sharers = append(sharers, g.tables...)
 		positions = append(positions, c.forgetKeys(g)...)
 	}
 	isMerging, isSeparate := c.answerAboutRoutes()
 	if c.routes.isUnknown && !isSeparate {
-		sharers = slices.Collect(maps.Keys(c.known))
+		sharers = slices.Collect(maps.Keys(c.states.byID))
 	}
 
 	slices.Sort(sharers)
 	for _, id := range slices.Compact(sharers) {
-		switch d := c.known[id]; {
+		switch d := c.states.definition(id); {
 		case d.Columns == nil || slices.Contains(truncated, id):
 		case !c.routes.isUnknown || isMerging || mustRestore:
-			positions = append(positions, c.remember(id, d.outdated()))
+			positions = append(positions, c.states.remember(id, d.outdated())...)
 		case !d.MayBeEmptied:
 			d.MayBeEmptied = true
-			positions = append(positions, c.remember(id, d))
+			positions = append(positions, c.states.remember(id, d)...)
 		}
 	}
 	return positions
@@ -249,13 +240,13 @@ func (o *options) answerAboutRoutes() (isMerging, isSeparate bool) {
 // settleEmptied returns the positions to store at the start, once a user has given that answer.
 func (c *capture) settleEmptied() (positions []connect.Record) {
 	isMerging, isSeparate := c.answerAboutRoutes()
-	for _, id := range slices.Sorted(maps.Keys(c.known)) {
-		switch d := c.known[id]; {
+	for id, d := range c.states.definitions() {
+		switch {
 		case d.MayBeEmptied && isMerging:
-			positions = append(positions, c.remember(id, d.outdated()))
+			positions = append(positions, c.states.remember(id, d.outdated())...)
 		case d.MayBeEmptied && isSeparate:
 			d.MayBeEmptied = false
-			positions = append(positions, c.remember(id, d))
+			positions = append(positions, c.states.remember(id, d)...)
 			// The header of the table's last record may show the doubt, so one row is sent again.
 			c.backlog = new(signals.Enqueue(*c.backlog, offset.Job{Table: id, Cause: causeNewColumn}))
 		}
@@ -266,7 +257,7 @@ func (c *capture) settleEmptied() (positions []connect.Record) {
 // announceEnd follows the job of an empty table, which has no record that could say that the shared
 // destination is complete. Each of the other tables sends one row again.
 func (c *capture) announceEnd(id string) {
-	for _, other := range c.groupOf(c.topicOf(id, c.known[id])).tables {
+	for _, other := range c.states.groupOf(c.topicOf(id, c.states.definition(id))).tables {
 		if other != id && c.FollowsTruncate {
 			c.backlog = new(signals.Enqueue(*c.backlog, offset.Job{Table: other, Cause: causeNewColumn}))
 		}

@@ -41,8 +41,9 @@ func (r *running) commitAll(messages ...[]byte) {
 
 func insertOf(oid uint32, id string) []byte { return logtest.Change('I', oid, logtest.Row('N', id)) }
 
-func (c *tableCopy) stored(id string) definition {
-	return assert.Must(storedDefinitions(c.t.Context(), c.task, "shop"))[id]
+func (r *running) stored(id string) definition {
+	positions := assert.Must(r.task.Offsets(r.t.Context()))
+	return assert.Must(optionsOf().newTableStates(positions, "")).definition(id)
 }
 
 func TestAChangeUnderAnotherNameOrOIDGivesUpItsTable(t *testing.T) {

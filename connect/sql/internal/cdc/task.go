@@ -56,11 +56,11 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 		opened.nextHeartbeat = time.Now()
 	}
 
-	known, err := storedDefinitions(ctx, t, o.Prefix)
+	positions, err := t.Offsets(ctx)
 	if err != nil {
 		return nil, err
 	}
-	positions, err := t.Offsets(ctx)
+	states, err := o.newTableStates(positions, newToken())
 	if err != nil {
 		return nil, err
 	}
@@ -69,8 +69,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 		return nil, err
 	}
 	opened.skipped = newSkippedTopics(o.Prefix, positions)
-	givenUp := o.readGivenUp(positions)
-	setSourceReport(t, o.firstReport().WithGivenUp(o.listGivenUp(givenUp)))
+	setSourceReport(t, o.firstReport().WithGivenUp(states.listGivenUp()))
 
 	inbox, err := opened.openSignalTopic(ctx, c, t)
 	if err != nil {
@@ -80,10 +79,8 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 	t.Go("capture", func(ctx context.Context) error {
 		c := &capture{
 			ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked,
-			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known, watch: o.newTopicWatch(t),
-			sent: map[string]*sentKeys{}, skipped: opened.skipped, doubtedUntil: map[string]time.Time{}, givenUp: givenUp,
-			interrupted: interruptedTopics(o.Prefix, positions), wasExact: exact != nil, token: newToken(),
-			blocked: map[string]blockedTable{}, locked: map[string]string{}, similarTopics: map[string]table{},
+			status: &status{task: t}, inbox: inbox, watch: o.newTopicWatch(t), states: states, skipped: opened.skipped,
+			topics: map[string]table{}, similarTopics: map[string]table{}, wasExact: exact != nil,
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil

@@ -70,7 +70,7 @@ func (c *capture) watchTopics(records []connect.Record, initial *offset.Progress
 		}
 
 		// Only a connector that follows TRUNCATE marks its records.
-		if id := c.watch.tables[r.Topic]; c.FollowsTruncate && c.known[id].IsWhole {
+		if id := c.watch.tables[r.Topic]; c.FollowsTruncate && c.states.definition(id).IsWhole {
 			mark := connect.Data{Schema: markSchema, Value: c.copyFacts(id, r.Topic).mark(records[i:], initial)}
 			r.Headers = append(slices.Clip(r.Headers), connect.Header{Key: tablesink.WholeTableHeader, Data: mark})
 		}
@@ -80,8 +80,8 @@ func (c *capture) watchTopics(records []connect.Record, initial *offset.Progress
 
 func (c *capture) beginTopic(topic string) []connect.Record {
 	id := c.topics[topic].id()
-	d, isKnown := c.known[id]
-	if !isKnown {
+	d := c.states.definition(id)
+	if d.OID == 0 {
 		return nil // The next review reads a new table as a whole.
 	}
 	c.watch.tables[topic] = id
@@ -96,7 +96,7 @@ func (c *capture) beginTopic(topic string) []connect.Record {
 		d.TopicID = c.prepareTopic(ctx, c.routes.destination(topic))
 	}
 	d.IsUnsent = false
-	return []connect.Record{c.remember(id, d)}
+	return c.states.remember(id, d)
 }
 
 // prepareTopic creates a missing topic, and returns its id or "".
@@ -120,26 +120,26 @@ func (o *options) knownDestination(id string, d definition) string {
 }
 
 // followDestination returns the positions to store at the start, if the settings now send a table to another topic.
-func (c *capture) followDestination(id string) (records []connect.Record) {
-	d := c.known[id]
-	own, now := c.topicOf(id, d), c.knownDestination(id, d)
-	if !c.ExactCopy || d.Columns == nil || cmp.Or(d.Topic, own) == cmp.Or(now, own) {
+func (x *tableStates) followDestination(id string) (records []connect.Record) {
+	d := x.definition(id)
+	own, now := x.topicOf(id, d), x.knownDestination(id, d)
+	if !x.ExactCopy || d.Columns == nil || cmp.Or(d.Topic, own) == cmp.Or(now, own) {
 		return nil
 	}
 
 	// A definition without a destination describes only the table's own topic.
 	if d.Topic != "" && now != "" {
 		if d.TopicID != "" { // The old topic will lack deletes, should the table return to it.
-			records = append(records, c.markInterrupted(d.Topic, d.TopicID))
+			records = append(records, x.markInterrupted(d.Topic, d.TopicID))
 		}
-		if c.mayRoute {
-			records = append(records, c.markInterrupted(routedTopics, ""))
+		if x.mayRoute {
+			records = append(records, x.markInterrupted(routedTopics, ""))
 		}
 		d = d.outdated()
 		d.keyFindings = keyFindings{}
 	}
 	d.Topic, d.TopicID = now, ""
-	return append(records, c.remember(id, d))
+	return append(records, x.remember(id, d)...)
 }
 
 // addTopicIDs completes the current definitions of the tables whose topics exist.
@@ -151,7 +151,7 @@ func (c *capture) addTopicIDs(current map[string]definition) {
 	var topics, tables []string
 	for id, d := range current {
 		topic := c.topicOf(id, d)
-		if !c.watch.hasReviewed || c.known[id].TopicID != "" || c.watch.tables[topic] != "" {
+		if !c.watch.hasReviewed || c.states.definition(id).TopicID != "" || c.watch.tables[topic] != "" {
 			topics, tables = append(topics, c.routes.destination(topic)), append(tables, id)
 		}
 	}
@@ -168,7 +168,7 @@ func (c *capture) addTopicIDs(current map[string]definition) {
 	missing := map[string]bool{}
 	for i, id := range tables {
 		d, topic := current[id], topics[i]
-		isDeleted := ids[topic] == "" && c.known[id].TopicID != "" && !c.HasGivenUp(id)
+		isDeleted := ids[topic] == "" && c.states.definition(id).TopicID != "" && !c.HasGivenUp(id)
 		if isDeleted && mayRecreate && !missing[topic] {
 			ids[topic] = c.prepareTopic(ctx, topic)
 		}
@@ -181,7 +181,7 @@ func (c *capture) addTopicIDs(current map[string]definition) {
 
 		d.TopicID = ids[topic]
 		current[id] = d
-		if c.known[id].hasLostTopic(d) {
+		if c.states.definition(id).hasLostTopic(d) {
 			c.task.Log().Warn("the topic was deleted, was restored or is in another cluster, so its table is read again", "topic", topic)
 		}
 	}

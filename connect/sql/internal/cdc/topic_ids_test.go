@@ -98,7 +98,7 @@ func TestAnExactCopyFillsATopicThatWasCreatedAgain(t *testing.T) {
 	r.task.Stop()
 	r.mode.topic.id.Store(3)
 	r.start(recipe...).wantAndCommit("r1")
-	assert.Equal(t, "revision", assert.Must(storedDefinitions(t.Context(), r.task, "shop"))["public.items"].Revision, 2)
+	assert.Equal(t, "revision", r.stored("public.items").Revision, 2)
 }
 
 func TestOnlyWholeTablesAreMarked(t *testing.T) {
@@ -170,12 +170,9 @@ func TestATableIsReadAgainForAnotherDestination(t *testing.T) {
 	for stored, want := range map[string]bool{itemsTopic: true, "new": false, "": false} { // Release 0.8 has stored no topic.
 		d := itemsDefinition()
 		d.Schema, d.Topic, d.TopicID = "public", stored, "1"
-		c := &capture{
-			options: optionsOf(append(routeTo("new"), recipe...)...),
-			known:   map[string]definition{"public.items": d}, interrupted: map[string]interruption{},
-		}
-		c.followDestination("public.items")
-		assert.Equal(t, "a snapshot after the topic "+stored, c.known["public.items"].Unread, want)
-		assert.Equal(t, "the id is kept after the topic "+stored, c.known["public.items"].TopicID != "", stored == "new")
+		c := captureOf(optionsOf(append(routeTo("new"), recipe...)...), d)
+		c.states.followDestination("public.items")
+		assert.Equal(t, "a snapshot after the topic "+stored, c.states.definition("public.items").Unread, want)
+		assert.Equal(t, "the id is kept after the topic "+stored, c.states.definition("public.items").TopicID != "", stored == "new")
 	}
 }

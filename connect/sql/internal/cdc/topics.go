@@ -21,7 +21,7 @@ func (c *capture) claimTopic(t table) error {
 	topic := c.Topic(t.Schema, t.Name)
 	owner, isTaken := c.topics[topic]
 	similar := strings.ReplaceAll(topic, ".", "_")
-	if !isTaken && c.GivesUpTables && !c.mayRoute && c.yieldsTopic(t) {
+	if !isTaken && c.GivesUpTables && !c.mayRoute && c.states.yieldsTopic(t) {
 		owner = c.similarTopics[similar]
 	}
 	if owner.OID == 0 || owner.OID == t.OID || owner.quoted() == t.quoted() {
@@ -46,12 +46,12 @@ func (c *capture) claimTopic(t table) error {
 }
 
 // yieldsTopic reports whether a table that claimTopic refuses is only blocked. It has no definition, so none of its rows was sent.
-func (c *capture) yieldsTopic(t table) bool {
-	return c.hasReviews() && !t.hasSignals && c.known[t.id()].OID == 0 && !c.HasGivenUp(t.id())
+func (x *tableStates) yieldsTopic(t table) bool {
+	return x.hasReviews() && !t.hasSignals && x.of(t.id()).stored == nil && !x.of(t.id()).isGivenUp()
 }
 
 // lacksTopic reports whether a table has yielded its topic to another table.
-func (c *capture) lacksTopic(t table) bool { return c.yieldsTopic(t) && c.claimTopic(t) != nil }
+func (c *capture) lacksTopic(t table) bool { return c.states.yieldsTopic(t) && c.claimTopic(t) != nil }
 
 // settleTopic is claimTopic for a task that may go on without the table. Two tables with the same SCHEMA.TABLE,
 // which a dot in a name allows, would also share one definition, so both are given up.
@@ -62,7 +62,7 @@ func (c *capture) settleTopic(t table) error {
 		return nil
 	case c.topics[c.Topic(t.Schema, t.Name)].id() == t.id() || c.HasGivenUp(t.id()):
 		return c.giveUpTable(t, err)
-	case c.yieldsTopic(t):
+	case c.states.yieldsTopic(t):
 		return nil
 	}
 	return err
@@ -72,8 +72,8 @@ func (c *capture) settleTopic(t table) error {
 // new ones by age. If two new tables have one topic, a crash may have hidden that the topic has records of the loser.
 func (c *capture) claimTopics(tables []table) error {
 	isGivenUp := func(t table) bool { return c.HasGivenUp(t.id()) }
-	copied := keep(tables, func(t table) bool { return !c.yieldsTopic(t) && !isGivenUp(t) })
-	young := slices.SortedFunc(slices.Values(keep(tables, c.yieldsTopic)), func(a, b table) int { return cmp.Compare(a.OID, b.OID) })
+	copied := keep(tables, func(t table) bool { return !c.states.yieldsTopic(t) && !isGivenUp(t) })
+	young := slices.SortedFunc(slices.Values(keep(tables, c.states.yieldsTopic)), func(a, b table) int { return cmp.Compare(a.OID, b.OID) })
 
 	for _, t := range slices.Concat(copied, keep(tables, isGivenUp), young) {
 		if err := c.settleTopic(t); err != nil {
@@ -83,7 +83,7 @@ func (c *capture) claimTopics(tables []table) error {
 		owner := c.topics[c.Topic(t.Schema, t.Name)]
 		var err error
 		switch {
-		case owner.OID == t.OID || owner.OID == 0 || !c.yieldsTopic(owner):
+		case owner.OID == t.OID || owner.OID == 0 || !c.states.yieldsTopic(owner):
 		case c.isRestart:
 			err = c.beginWithoutRecord(owner.id(), definition{OID: owner.OID, Schema: owner.Schema, Unread: true})
 		case !c.GivesUpTables: // A first start looks for earlier records in all topics.

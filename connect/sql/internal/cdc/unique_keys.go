@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -51,45 +50,46 @@ const (
 )
 
 // isMerged reports whether the keys of a group's tables can meet.
-func (c *capture) isMerged(g *tableGroup) bool {
-	return len(g.byTag) < len(g.tables) && !g.isOneIndex && !c.routes.replacesKeys
+func (x *tableStates) isMerged(g *tableGroup) bool {
+	return len(g.byTag) < len(g.tables) && !g.isOneIndex && !x.routes.replacesKeys
 }
 
 // tablesWithKey returns those of some tables that are being copied with some key columns, as the last review has listed them.
-func (c *capture) tablesWithKey(ids, columns []string) (tables []table) {
+func (x *tableStates) tablesWithKey(ids, columns []string) (tables []table) {
 	for _, id := range ids {
-		d := c.known[id]
+		d := x.definition(id)
 		isComparable := slices.Equal(d.recordKey(), columns) && d.KeyProof != unproved
-		if t, isListed := c.reviewed[id]; isListed && isComparable && !c.HasGivenUp(id) {
-			tables = append(tables, t)
+		if t := x.of(id).listed; t != nil && isComparable && !x.of(id).isGivenUp() {
+			tables = append(tables, *t)
 		}
 	}
 	return tables
 }
 
 // rivalsOf returns the tables whose rows can have the same key as a row of the named table, including that table.
-func (c *capture) rivalsOf(id string, columns []string) []table {
-	g := c.groupOf(c.topicOf(id, c.known[id]))
-	if !c.isMerged(g) {
-		return c.tablesWithKey([]string{id}, columns)
+func (x *tableStates) rivalsOf(id string, columns []string) []table {
+	g := x.groupOf(x.topicOf(id, x.definition(id)))
+	if !x.isMerged(g) {
+		return x.tablesWithKey([]string{id}, columns)
 	}
-	return c.tablesWithKey(g.byTag[g.tags[id]], columns)
+	return x.tablesWithKey(g.byTag[g.tags[id]], columns)
 }
 
 // searchDigest identifies the search of step 1 that a table needs, or is empty if it needs none.
-func (c *capture) searchDigest(id string) string {
-	d := c.known[id]
-	g := c.groupOf(c.topicOf(id, d))
-	if d.Columns == nil || d.KeyProof == unproved || (d.KeyProof != provedUnlessNull && !c.isMerged(g)) {
+func (x *tableStates) searchDigest(id string) string {
+	d := x.definition(id)
+	g := x.groupOf(x.topicOf(id, d))
+	if d.Columns == nil || d.KeyProof == unproved || (d.KeyProof != provedUnlessNull && !x.isMerged(g)) {
 		return ""
 	}
-	if !c.isMerged(g) {
+	if !x.isMerged(g) {
 		return digest(fmt.Sprint(d.recordKey(), d.OID, d.KeyRevision))
 	}
 	if g.keysDigest == "" {
 		var parts []string
 		for _, member := range g.tables {
-			parts = append(parts, fmt.Sprint(c.known[member].recordKey(), c.known[member].OID, c.known[member].KeyRevision))
+			other := x.definition(member)
+			parts = append(parts, fmt.Sprint(other.recordKey(), other.OID, other.KeyRevision))
 		}
 		g.keysDigest = digest(strings.Join(parts, " "))
 	}
@@ -98,10 +98,10 @@ func (c *capture) searchDigest(id string) string {
 
 // checkKeys is the part of a review that has steps 1, 3 and 4.
 func (i *incremental) checkKeys() error {
-	for _, id := range slices.Sorted(maps.Keys(i.known)) {
-		d, wanted := i.known[id], i.searchDigest(id)
+	for id, d := range i.states.definitions() {
+		wanted := i.states.searchDigest(id)
 		if wanted == "" {
-			delete(i.keys.failures, id)
+			i.change(id, i.states.of(id).withKeyFailure(""))
 		}
 		if wanted == "" || wanted == d.SearchedKeys || i.HasGivenUp(id) || i.keys.failedSearches[wanted] {
 			continue
@@ -125,8 +125,8 @@ func (i *incremental) checkKeys() error {
 
 // searchKeys is step 1. One search serves all tables that it covers.
 func (i *incremental) searchKeys(id, digest string) error {
-	columns := i.known[id].recordKey()
-	tables := i.rivalsOf(id, columns)
+	columns := i.states.definition(id).recordKey()
+	tables := i.states.rivalsOf(id, columns)
 	if len(tables) == 0 {
 		return nil
 	}
@@ -139,9 +139,7 @@ func (i *incremental) searchKeys(id, digest string) error {
 	}
 
 	for _, t := range tables {
-		d := i.known[t.id()]
-		d.SearchedKeys = digest
-		i.unstored = append(i.unstored, i.remember(t.id(), d))
+		i.change(t.id(), i.states.of(t.id()).afterKeySearch(digest))
 	}
 	if isFound {
 		i.noteSharedKey(id, columns)
@@ -183,33 +181,29 @@ func (c *capture) settleKeyQuery(tables []table, err error) (isSettled bool, _ e
 	}
 
 	for _, t := range tables {
+		s := c.states.of(t.id())
 		switch {
 		case err == nil:
-			if !c.keys.failedSearches[c.searchDigest(t.id())] {
-				delete(c.keys.failures, t.id())
+			if !c.keys.failedSearches[c.states.searchDigest(t.id())] {
+				s = s.withKeyFailure("")
 			}
 		case state == stateCancelled:
-			c.keys.failures[t.id()] = searchTooSlow
+			s = s.withKeyFailure(searchTooSlow)
 		case strings.HasPrefix(state, classOfBadData): // The server's message quotes the value.
-			c.keys.failures[t.id()] = "a key does not fit the type of a column, SQLSTATE " + state
+			s = s.withKeyFailure("a key does not fit the type of a column, SQLSTATE " + state)
 		case state == stateLocked:
-			c.locked[t.id()] = c.Topic(t.Schema, t.Name)
+			s = s.withLock(c.Topic(t.Schema, t.Name))
 		default:
-			c.keys.failures[t.id()] = err.Error()
+			s = s.withKeyFailure(err.Error())
 		}
+		c.change(t.id(), s)
 	}
 	return err == nil, nil
 }
 
 // noteSharedKey stores the proof of a loss with the next offset.
 func (c *capture) noteSharedKey(id string, columns []string) {
-	d := c.known[id]
-	if d.OID == 0 || d.SharedKey != "" {
-		return
-	}
-
-	d.SharedKey, d.KeyDoubt = strings.Join(columns, ", "), cmp.Or(d.KeyDoubt, newToken())
-	c.unstored = append(c.unstored, c.remember(id, d))
+	c.change(id, c.states.of(id).withSharedKey(columns, newToken()))
 }
 
 // countNotedKeys has steps 3 and 4. It may run inside a transaction of the stream. A key stays noted
@@ -219,7 +213,7 @@ func (i *incremental) countNotedKeys() error {
 	batches := map[countBatch][]keyID{}
 	var txIDs []uint32
 	for id, k := range i.keys.noted {
-		switch d := i.known[k.table]; {
+		switch d := i.states.definition(k.table); {
 		case d.OID == 0 || d.SharedKey != "" || i.HasGivenUp(k.table):
 			delete(i.keys.noted, id)
 		case k.lostAt != 0 && isBetween && k.lostAt <= at.Commit:
@@ -247,7 +241,7 @@ func (i *incremental) countNotedKeys() error {
 
 	i.storeNotedKeys()
 	if i.keys.bytes > i.task.Budget()/16 { // The keys can double before the next count.
-		i.unstored = append(i.unstored, i.doubtKeys(i.backlog.LostKeys)...)
+		i.unstored = append(i.unstored, i.states.doubtKeys(i.backlog.LostKeys)...)
 		clear(i.keys.noted)
 		i.storeNotedKeys()
 	}
@@ -270,9 +264,9 @@ func nullsOf(id keyID) (nulls string) {
 
 func (i *incremental) countBatches(batches map[countBatch][]keyID) error {
 	for batch, all := range batches {
-		tables := i.rivalsOf(batch.table, splitKey(batch.columns))
+		tables := i.states.rivalsOf(batch.table, splitKey(batch.columns))
 		for ids := range slices.Chunk(all, keysPerCount) {
-			if _, isReviewed := i.reviewed[batch.table]; !isReviewed {
+			if i.states.of(batch.table).listed == nil {
 				break
 			}
 			if err := i.count(tables, batch, ids); err != nil {

@@ -157,14 +157,15 @@ func TestWhichTablesOfATopicCanHaveTheSameKey(t *testing.T) {
 
 // rivalsOfB takes the partitioned indexes of the tables a, b and c, and returns the names of the rivals of b.
 func rivalsOfB(settings string, roots ...uint32) (names string) {
-	c := &capture{options: optionsOf(strings.Fields(settings)...), known: map[string]definition{}, reviewed: map[string]table{}}
+	c := captureOf(optionsOf(strings.Fields(settings)...), definition{})
 	for i, name := range []string{"a", "b", "c"} {
 		d := itemsDefinition()
 		d.Schema = "public"
 		d.Indexes = []uniqueIndex{{Columns: d.Key, Root: roots[i]}}
-		c.known["public."+name], c.reviewed["public."+name] = assert.Must(c.withKeyProof("public."+name, d)), table{Name: name}
+		d = assert.Must(c.withKeyProof("public."+name, d))
+		c.change("public."+name, tableState{stored: &d, listed: &table{Name: name}})
 	}
-	for _, rival := range c.rivalsOf("public.b", itemsDefinition().Key) {
+	for _, rival := range c.states.rivalsOf("public.b", itemsDefinition().Key) {
 		names += rival.Name
 	}
 	return names
@@ -182,7 +183,8 @@ func TestKeysThatDoNotFitIntoAnOffsetLeaveADoubtOnlyIfOneWasRemoved(t *testing.T
 	for _, isRemoved := range []bool{false, true} {
 		d := itemsDefinition()
 		d.SearchedKeys = "1"
-		c := &capture{options: &options{}, backlog: &offset.Incremental{}, known: map[string]definition{"public.items": d}}
+		c := captureOf(&options{}, d)
+		c.backlog = &offset.Incremental{}
 		c.restoreNotedKeys()
 		for i := range 2 * maxStoredKeyBytes / keyOverhead {
 			id := keyID{columns: keySeparator + "id", values: fmt.Sprint(keySeparator, "=", i)}
@@ -191,7 +193,7 @@ func TestKeysThatDoNotFitIntoAnOffsetLeaveADoubtOnlyIfOneWasRemoved(t *testing.T
 		assert.Equal(t, "the listed keys", len(c.backlog.Keys), 0)
 
 		c.restoreNotedKeys()
-		d = c.known["public.items"]
+		d = c.states.definition("public.items")
 		assert.Equal(t, "the search after a restart", d.SearchedKeys, "")
 		assert.Equal(t, "a doubt after a restart", strings.Contains(wholeCopy(d).completeness().Reason, "could not check"), isRemoved)
 		assert.Equal(t, "the doubt after its token", d.withoutConfirmed([]string{d.KeyDoubt}).KeyDoubt, "")
