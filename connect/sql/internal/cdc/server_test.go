@@ -55,6 +55,9 @@ type server struct {
 	hasEqualKeys        bool
 	isShuttingDown      bool
 	streams             int // It counts those that are open.
+	// hasLeft has the addresses of the clients that have closed their connections. Their last messages can arrive
+	// after a test has added changes for the next stream.
+	hasLeft map[string]bool
 }
 
 func newServer(t *testing.T) *server {
@@ -66,6 +69,7 @@ func newServer(t *testing.T) *server {
 	s := &server{
 		view:    view{Next: 1000, Table: itemsOID},
 		address: listener.Addr().String(),
+		hasLeft: map[string]bool{},
 		facts:   facts{Version: 170000, Slots: 10, Senders: 10, Level: "logical", User: "ada", Replicates: true, LogEnd: 100},
 		tables: []table{{OID: itemsOID, Schema: "public", Name: "items", Identity: "d", Identified: true, Reachable: true,
 			Readable: true}},
@@ -128,12 +132,16 @@ func (s *server) serve(conn net.Conn) {
 			if s.isShuttingDown && !isStream {
 				conn.Close()
 			}
+			hasLeft := s.hasLeft[conn.RemoteAddr().String()]
 			switch m := message.(type) {
 			case *pgproto3.Parse:
 				sql = m.Query
 			case *pgproto3.Bind:
 				s.execute(b, sql, m.Parameters)
 			case *pgproto3.Query:
+				if hasLeft {
+					return
+				}
 				isStream = s.execute(b, m.String, nil)
 				if !isStream {
 					b.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
@@ -145,6 +153,9 @@ func (s *server) serve(conn net.Conn) {
 					return
 				}
 				s.slot.Confirmed = max(s.slot.Confirmed, offset.LSN(binary.BigEndian.Uint64(m.Data[9:])))
+				if hasLeft {
+					return
+				}
 				for _, message := range s.live {
 					b.Send(message)
 				}
@@ -268,7 +279,23 @@ func sendRows(b *pgproto3.Backend, names []string, rows ...[]string) {
 }
 
 func (s *server) dial(ctx context.Context, network, _ string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, network, s.address)
+	conn, err := new(net.Dialer).DialContext(ctx, network, s.address)
+	if err != nil {
+		return nil, err
+	}
+	s.change(func() { delete(s.hasLeft, conn.LocalAddr().String()) })
+	return clientConn{conn, s}, nil
+}
+
+// clientConn tells the server at once when it is closed.
+type clientConn struct {
+	net.Conn
+	server *server
+}
+
+func (c clientConn) Close() error {
+	c.server.change(func() { c.server.hasLeft[c.LocalAddr().String()] = true })
+	return c.Conn.Close()
 }
 
 // ran returns the position of the first statement that contains a text, or -1.
