@@ -89,6 +89,14 @@ func cdcAttachOrdinary(s cdcServer, table string, viaRoot, isStopped bool) {
 	if strings.Contains(c.Need(), "may lack changes") == isSent {
 		s.Errorf("the change is sent: %t, and the cause is %q", isSent, c.Need())
 	}
+
+	if !isSent {
+		c.readUntil(func() bool {
+			positions, _ := c.Offsets(c.Context())
+			return strings.Contains(fmt.Sprint(positions), "gregor.ignored")
+		})
+		c.start(settings...).wantNeed("the topics of public." + table + " may lack changes")
+	}
 }
 
 func TestATableThatCannotBePublishedNeedsAnAdministrator(t *testing.T) {

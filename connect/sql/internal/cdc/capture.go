@@ -48,6 +48,8 @@ type capture struct {
 	skipped *skippedTopics
 	// unpublishable has the OIDs of the tables that the last attempt could not add to the publication. The monitor replaces the map.
 	unpublishable atomic.Pointer[map[uint32]bool]
+	// ignored brings the monitor's findings about attached partitions to the stream. It has the capacity 1.
+	ignored chan []string
 	// isRestart is set if the connector has an offset. A first start refuses a table that a later one gives up.
 	isRestart bool
 	// wasExact is set if the stored offsets say that the last run has made an exact copy.
@@ -271,6 +273,7 @@ func (c *capture) begin(s start) (offset.Offset, error) {
 	}
 	c.noteExactness()
 	c.reportCopies(s.from.Snapshot != nil)
+	c.reportIgnored()
 	if s.from.Snapshot == nil {
 		return s.from, nil
 	}

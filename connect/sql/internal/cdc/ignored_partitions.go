@@ -6,6 +6,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"gregor/connect"
 )
 
 // Before version 15, ATTACH PARTITION does not tell a running stream that a table is now published through its parent. If the
@@ -54,12 +56,9 @@ const earlierAttachmentsQuery = attachmentsQuery + ` AND NOT EXISTS (SELECT FROM
 // partitionLink is a row of attachmentsQuery.
 type partitionLink struct{ OID, AttachedBy uint32 }
 
-// attachments is what the monitor of an ordinary connector knows of partitions. Nothing of it is stored,
-// because only a new stream ends the fault, and so the restart that the status asks for ends the report.
+// attachments is what the monitor of an ordinary connector knows of partitions.
 type attachments struct {
 	judged map[partitionLink]bool
-	// ignored has SCHEMA.TABLE for each table whose topic may lack changes.
-	ignored []string
 }
 
 // earlierAttachments must be called before the slot advances. It returns nil if the monitor has nothing to look for.
@@ -79,8 +78,8 @@ func linkSet(list []partitionLink) map[partitionLink]bool {
 	return set
 }
 
-// reportIgnored judges each attachment once, so that a table which was attached empty can be filled later.
-func (m *monitor) reportIgnored(ctx context.Context) error {
+// judgeAttachments judges each attachment once, so that a table which was attached empty can be filled later.
+func (m *monitor) judgeAttachments(ctx context.Context) error {
 	if m.attached == nil {
 		return nil
 	}
@@ -100,17 +99,66 @@ func (m *monitor) reportIgnored(ctx context.Context) error {
 		return err
 	}
 
+	if ids != nil {
+		select {
+		case m.ignored <- ids:
+		default: // The monitor must not wait for a stream that is paused. Its next round finds these tables again.
+			return nil
+		}
+	}
 	m.attached.judged = linkSet(current)
-	if ids == nil {
+	return nil
+}
+
+// ignoredMember is the member of a source partition that names a table whose changes the server may have left out.
+// A new stream gets the later changes, but not the missing ones. So the mark stays until a user confirms its token.
+const ignoredMember = "gregor.ignored"
+
+// ignoredPosition stores such a mark, or removes it if the token is empty.
+func (o *options) ignoredPosition(id, token string) connect.Record {
+	p := &connect.Position{Partition: map[string]any{"server": o.Prefix, ignoredMember: id}}
+	if token != "" {
+		p.Offset = map[string]any{tokenMember: token}
+	}
+	return connect.Record{Position: p}
+}
+
+// markIgnored stores what the monitor has found. Each finding has a new token, so that no earlier confirmation covers it.
+func (i *incremental) markIgnored() error {
+	if len(i.ignored) == 0 {
 		return nil
 	}
-	m.attached.ignored = slices.Compact(slices.Sorted(slices.Values(append(m.attached.ignored, ids...))))
-	problem := "PostgreSQL 13 and 14 may leave out the changes of a table that was written and then attached as a partition, " +
-		"so the topics of " + strings.Join(m.attached.ignored, ", ") + " may lack changes; restart the task, and then read " +
-		"these tables again with the signal execute-snapshot, which does not make up for deletes"
-	m.warn(problem, m.Database)
-	m.status.need(statusIgnored, problem)
+
+	token := newToken()
+	for _, id := range <-i.ignored {
+		i.change(id, i.states.of(id).withIgnoredChanges(token))
+	}
+	if err := i.store(nil, 0); err != nil {
+		return err
+	}
+	i.reportIgnored()
 	return nil
+}
+
+// reportIgnored raises the cause if a table has a mark.
+func (c *capture) reportIgnored() {
+	var ids, tokens []string
+	for id, s := range c.states.all() {
+		if s.ignoredToken != "" {
+			ids, tokens = append(ids, id), append(tokens, s.ignoredToken)
+		}
+	}
+	if ids == nil {
+		return
+	}
+
+	slices.Sort(tokens)
+	problem := "PostgreSQL 13 and 14 may leave out the changes of a table that was written and then attached as a partition, " +
+		"so the topics of " + strings.Join(ids, ", ") + " may lack changes; restart the task, and then read " +
+		"these tables again with the signal execute-snapshot, which does not make up for deletes. Then run: " +
+		tokenCommand(c.name, confirmProperty, strings.Join(slices.Compact(tokens), ","))
+	c.warn(problem, c.Database)
+	c.status.need(statusIgnored, problem)
 }
 
 // findIgnored takes the OIDs of new partitions, and returns the tables under whose names the server may not send their changes.

@@ -115,6 +115,9 @@ func (i *incremental) advance() error {
 	if err := i.takeInbox(); err != nil {
 		return err
 	}
+	if err := i.markIgnored(); err != nil {
+		return err
+	}
 	if err := i.reviewIfDue(); err != nil {
 		return err
 	}

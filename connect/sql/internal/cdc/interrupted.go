@@ -138,6 +138,11 @@ func (c *capture) removeConfirmedMarks() (records []connect.Record) {
 			records = append(records, c.states.remember(id, confirmed)...)
 		}
 	}
+	for id, s := range c.states.all() {
+		if slices.Contains(c.confirmed, s.ignoredToken) {
+			records = append(records, c.states.update(id, s.withIgnoredChanges(""))...)
+		}
+	}
 	for topic, mark := range c.states.interrupted {
 		if slices.Contains(c.confirmed, mark.token) {
 			records = append(records, c.states.unmark(topic))

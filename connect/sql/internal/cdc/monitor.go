@@ -42,7 +42,7 @@ func (c *capture) monitor(ctx context.Context, attached *attachments) error {
 		case <-checks:
 			m.try(ctx, "checking the slot", m.reportSlot)
 			m.try(ctx, "checking the publication", m.followTables)
-			m.try(ctx, "checking attached partitions", m.reportIgnored)
+			m.try(ctx, "checking attached partitions", m.judgeAttachments)
 		case <-probes:
 			m.probe(ctx)
 		case <-heartbeats:

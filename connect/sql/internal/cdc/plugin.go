@@ -5,6 +5,7 @@ package cdc
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -68,7 +69,8 @@ func (connector) ExactlyOnce(connect.Config) bool { return true }
 
 func (connector) ValidateOffsets(c connect.Config, positions []connect.Position) error {
 	for _, p := range positions {
-		isMark := p.Partition[skippedMember] != nil || p.Partition[interruptedMember] != nil || p.Partition[exactMember] != nil
+		hasMember := func(member string) bool { return p.Partition[member] != nil }
+		isMark := slices.ContainsFunc([]string{skippedMember, interruptedMember, exactMember, ignoredMember}, hasMember)
 		if p.Offset == nil || isMark {
 			continue
 		}

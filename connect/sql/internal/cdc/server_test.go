@@ -50,6 +50,7 @@ type server struct {
 	definitions         []definition
 	pasts               []partitionPast
 	leaves              []leaf
+	links               []partitionLink
 	missing             []map[string]int // It is the answer to a lookup of one key.
 	counts              map[string]int   // It has the rows of a noted key, by table.
 	hasEqualKeys        bool
@@ -247,7 +248,7 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string, args [][]byte) {
 		factsQuery: []facts{s.facts}, slotQuery: []*slotState{s.slot}, publicationQuery: []*publicationState{s.publication},
 		tablesQuery: s.tables, unloggedQuery: s.unlogged, rewrittenQuery: rewritten, keyQuery: keys,
 		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: definitions,
-		partitionsQuery: s.pasts, leavesQuery: s.leaves, insertEndQuery: []view{s.view},
+		partitionsQuery: s.pasts, leavesQuery: s.leaves, attachmentsQuery: s.links, insertEndQuery: []view{s.view},
 		(&sentKeys{columns: []string{"id"}}).missingKeysQuery(`"public"."items"`, 1): s.missing,
 		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true, NotValidated: s.isNotValid}},
 		typeQuery:       []typeRow{{Name: "int4", Kind: "b"}},

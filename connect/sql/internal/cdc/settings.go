@@ -177,7 +177,7 @@ func recordSettings() []connect.Setting {
 		flag(event.ExactCopyProperty, "false", "Send every value without loss, read a table again after its columns have changed, and fail on what a copy cannot follow."),
 		choice(event.OnFailureProperty, "stop_task stop_table", "What an exact copy does if it cannot follow a migration of one table. stop_table gives up that table, reports it as incomplete, and continues the others. It needs gregor.exact.copy.truncate=follow."),
 		{Name: againProperty, Type: connect.SettingList, Importance: "LOW", Check: matching(`[0-9a-f]{8}(\s*,\s*[0-9a-f]{8})*`, "must be a list of the tokens that the connector's status shows, such as 38b06d76"), Doc: "The tokens, from the status, of tables whose copies are to be emptied and filled again. A table's token works once, and gregor connect set adds to them."},
-		{Name: confirmProperty, Importance: "LOW", Doc: "The tokens, from the status, that end a doubt about an exact copy, as when its transforms choose its topics. gregor connect set adds to them."},
+		{Name: confirmProperty, Importance: "LOW", Doc: "The tokens, from the status, that end a doubt, as when an exact copy's transforms choose its topics. gregor connect set adds to them."},
 		{Name: "skipped.operations", Type: connect.SettingList, Default: "t", Check: matching(`none|[cudt](\s*,\s*[cudt])*`, "must be none, or a list of c, u, d and t"), Doc: "Operations without records: c, u, d, t or none."},
 		flag("tombstones.on.delete", "true", "Send a tombstone after a delete."),
 		flag("skip.messages.without.change", "false", "Skip updates that change no captured column. It needs REPLICA IDENTITY FULL."),

@@ -31,6 +31,8 @@ type tableState struct {
 	// stored and givenUp are in the offsets, and are nil if those have no definition or no mark.
 	stored  *definition
 	givenUp *givenUpTable
+	// ignoredToken is in the offsets too. It is set if the server may have left out the changes of an attached partition.
+	ignoredToken string
 
 	// listed is the table as the last review has compared it, or nil.
 	listed *table
@@ -209,7 +211,7 @@ func (s tableState) withoutKeyDoubt() tableState {
 	return s.withDefinition(d)
 }
 
-// The following transitions are the steps of given_up.go.
+// The following transitions change the marks. The steps are those of given_up.go.
 
 // afterFailure is step 1. A table that awaits its token keeps its first cause, so that the status's command stays valid.
 func (s tableState) afterFailure(mark givenUpTable) tableState {
@@ -265,6 +267,12 @@ func (s tableState) resumed(now definition) tableState {
 
 func (s tableState) withoutMark() tableState {
 	s.givenUp, s.resumeAt = nil, 0
+	return s
+}
+
+// withIgnoredChanges takes the token with which a user can end the report, or "" once that has happened.
+func (s tableState) withIgnoredChanges(token string) tableState {
+	s.ignoredToken = token
 	return s
 }
 

@@ -42,6 +42,10 @@ func (o *options) newTableStates(positions []connect.Position, token string) (*t
 			}
 			x.set(id, x.of(id).withDefinition(d))
 		}
+		if id, isMark := p.Partition[ignoredMember].(string); isMark {
+			token, _ := p.Offset[tokenMember].(string)
+			x.set(id, x.of(id).withIgnoredChanges(token))
+		}
 		if id, mark := parseGivenUp(p); id != "" && o.ExactCopy {
 			x.set(id, x.of(id).afterFailure(mark))
 		}
@@ -79,7 +83,7 @@ func (x *tableStates) definitions() iter.Seq2[string, definition] {
 }
 
 // update replaces the state of a table. It returns the positions that store the change, which are nil
-// unless a transition has replaced the definition or the mark.
+// unless a transition has replaced the definition or a mark.
 //
 // The definition comes first. A crash between the two must not leave a table with neither its mark nor its refill.
 func (x *tableStates) update(id string, next tableState) (positions []connect.Record) {
@@ -95,6 +99,9 @@ func (x *tableStates) update(id string, next tableState) (positions []connect.Re
 	if next.givenUp != old.givenUp {
 		positions = append(positions, x.givenUpPosition(id, old.givenUp, next.givenUp))
 		x.index, x.hasNewMarks = nil, x.hasNewMarks || next.isGivenUp()
+	}
+	if next.ignoredToken != old.ignoredToken {
+		positions = append(positions, x.ignoredPosition(id, next.ignoredToken))
 	}
 	return positions
 }

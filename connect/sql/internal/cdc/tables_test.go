@@ -60,7 +60,7 @@ func TestTheStoredFormOfATable(t *testing.T) {
 
 // storedText describes what must survive a restart.
 func storedText(s tableState) string {
-	text := s.definition().encode()
+	text := s.definition().encode() + s.ignoredToken
 	if s.isGivenUp() {
 		text += s.givenUp.topic + "/" + s.givenUp.cause + "/" + s.givenUp.token
 	}
@@ -91,6 +91,7 @@ func TestARestartFindsTheStateAfterAnyTransitions(t *testing.T) {
 			return s.afterFailure(givenUpTable{topic: "topic", cause: "why", token: token()})
 		},
 		func(s tableState) tableState { return s.afterTokens([]string{token()}, "topic") },
+		func(s tableState) tableState { return s.withIgnoredChanges(token()[:random.IntN(2)]) },
 		func(s tableState) tableState { return s.afterWait(token(), time.Time{}) },
 	}
 

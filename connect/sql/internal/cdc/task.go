@@ -80,7 +80,7 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 		c := &capture{
 			ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked,
 			status: &status{task: t}, inbox: inbox, watch: o.newTopicWatch(t), states: states, skipped: opened.skipped,
-			topics: map[string]table{}, similarTopics: map[string]table{}, wasExact: exact != nil,
+			topics: map[string]table{}, similarTopics: map[string]table{}, wasExact: exact != nil, ignored: make(chan []string, 1),
 		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil
