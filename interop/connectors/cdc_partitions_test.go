@@ -277,7 +277,8 @@ type partitionCopy struct {
 }
 
 func newPartitionCopy(s cdcServer) *partitionCopy {
-	s.sql(createT)
+	// The server counts only the task's scans. It would add those of this session whenever a second has passed.
+	s.sql("SET track_counts = off", createT)
 	p := &partitionCopy{cdcTask: s.newTask(), rows: map[string]string{}, ops: map[string]bool{}, settings: []string{
 		"gregor.exact.copy=true", "gregor.exact.copy.truncate=follow", "publish.via.partition.root=true", "table.include.list=public.t",
 	}}
