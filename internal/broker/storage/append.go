@@ -273,8 +273,8 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, a Append
 		defer l.dropHandleLocked()
 	}
 	b, pooled := contiguous(vs, total)
-	l.dir.appends.begin()
-	defer l.dir.appends.end()
+	l.dir.appends.all.begin()
+	defer l.dir.appends.all.end()
 	if err := l.tail.chooseLocked(cfg, h, total, a.AwaitsCommit); err != nil {
 		return err
 	}

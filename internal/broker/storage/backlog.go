@@ -248,11 +248,11 @@ func (d *Dir) Admit(ctx context.Context, bytes int, wanted func() bool) {
 			return
 		case <-recheck.C:
 			waits = wanted()
-		case <-d.offline:
+		case <-d.failure.offline:
 			waits = false
 		case <-ctx.Done():
 			waits = false
-		case <-d.quit:
+		case <-d.goroutines.quit:
 			waits = false
 		}
 	}
@@ -302,7 +302,7 @@ func (d *Dir) Workload() Workload {
 		Backlog: b.bytes(), Held: b.held, Latency: b.limit.Latency,
 		Lag: max(d.flushLag(), d.metadataCommitter.pending(time.Now())),
 	}
-	if d.journalDisk != nil {
+	if d.journal.disk != nil {
 		w.Journalled = 0
 	}
 	return w

@@ -123,7 +123,7 @@ func (d *Dir) NoteBoot() {
 	b.writing.lock()
 	defer b.writing.unlock()
 	// A log that is left closed is not recovered yet, so the next start must assume what this one has.
-	unrecovered := !d.clean && d.memory.hasLeftClosed()
+	unrecovered := !d.lastStop.clean && d.memory.hasLeftClosed()
 	if d.Err() != nil || unrecovered || b.handled.Swap(true) {
 		return
 	}

@@ -26,10 +26,10 @@ import (
 // and the next start rebuilds the files as after a kill.
 func (d *Dir) Close() error {
 	logs := d.stop()
-	if logs == nil && d.stopped.Load() {
+	if logs == nil && d.goroutines.stopped.Load() {
 		return nil
 	}
-	d.stopped.Store(true)
+	d.goroutines.stopped.Store(true)
 	err := d.Err()
 	if err == nil {
 		err = d.closeClean(logs)
@@ -103,23 +103,23 @@ func (d *Dir) markClean(logs []*Log, all map[Name]*cataloguedLog) error {
 		return err
 	}
 
-	d.mu.Lock()
+	d.logs.mu.Lock()
 	unknown := 0
-	for n, k := range d.onDisk {
+	for n, k := range d.logs.onDisk {
 		if k != nil {
 			all[n] = k
 		} else {
 			unknown++ // never opened: the next start reads its directory
 		}
 	}
-	for _, f := range d.futures {
+	for _, f := range d.logs.futures {
 		if f.log == nil {
 			unknown++
 		}
 	}
-	d.mu.Unlock()
+	d.logs.mu.Unlock()
 
-	if d.unreported.forbidsCleanStop() || (!d.clean && (unknown > 0 || d.boot.hasUnhandledLosses())) {
+	if d.unreported.forbidsCleanStop() || (!d.lastStop.clean && (unknown > 0 || d.boot.hasUnhandledLosses())) {
 		// They were not recovered after the last unclean stop, or their losses were not reported, so the
 		// next start must do that: no marker is written.
 		return d.checkpoints.write()
@@ -282,7 +282,7 @@ func (w *cleanStopFiles) syncRecords(logs []*Log) error {
 
 func (w *cleanStopFiles) sync() error {
 	d := w.d
-	if err := d.syncFileSystem(); !errors.Is(err, vfs.ErrUnsupported) {
+	if err := d.wholeSync.run(d.fs, d.path); !errors.Is(err, vfs.ErrUnsupported) {
 		return err
 	}
 	if err := wait.InParallel(len(w.paths), syncsAtOnce, func(i int) error { return d.syncFile(w.paths[i]) }); err != nil {
@@ -292,6 +292,17 @@ func (w *cleanStopFiles) sync() error {
 		return err
 	}
 	return d.fs.SyncDir(d.path)
+}
+
+// lastStop is what the start has found out about the stop before it. It does not change after OpenDir.
+type lastStop struct {
+	clean bool
+	// byKafka is set at the first start after the takeover of a directory that was closed cleanly.
+	byKafka bool
+	// sameBoot is set if the system was not restarted since the last start.
+	sameBoot bool
+	// brokerEpoch is what a clean stop has written, or -1.
+	brokerEpoch int64
 }
 
 // cleanMarker is the content of .kafka_cleanshutdown. Kafka ignores fields it
@@ -315,10 +326,10 @@ func (d *Dir) removeCleanMarker() (m cleanMarker, err error) {
 	if err != nil {
 		return m, err
 	}
-	d.clean = true
+	d.lastStop.clean = true
 	m.BrokerEpoch = -1
 	if json.NewDecoder(bytes.NewReader(b)).Decode(&m) == nil {
-		d.previousEpoch, d.stoppedByKafka = m.BrokerEpoch, m.ByKafka
+		d.lastStop.brokerEpoch, d.lastStop.byKafka = m.BrokerEpoch, m.ByKafka
 	} else {
 		m = cleanMarker{}
 	}
@@ -331,7 +342,7 @@ func (d *Dir) removeCleanMarker() (m cleanMarker, err error) {
 // Abandon stops without writing anything, as a killed process would.
 func (d *Dir) Abandon() {
 	logs := d.stop()
-	if d.stopped.Swap(true) {
+	if d.goroutines.stopped.Swap(true) {
 		return
 	}
 	d.releaseAll(logs)
@@ -341,11 +352,11 @@ func (d *Dir) Abandon() {
 
 // stop ends the goroutines and lets go of all files.
 func (d *Dir) stop() []*Log {
-	d.mu.Lock()
-	already := d.closing
-	d.closing = true
+	d.logs.mu.Lock()
+	already := d.logs.closing
+	d.logs.closing = true
 	sorted := d.openLogsLocked()
-	d.mu.Unlock()
+	d.logs.mu.Unlock()
 	if already {
 		return nil
 	}
@@ -353,11 +364,11 @@ func (d *Dir) stop() []*Log {
 	for _, l := range logs {
 		l.closed.Store(true)
 	}
-	close(d.quit)
+	close(d.goroutines.quit)
 	for _, l := range logs {
 		l.keys.close()
 	}
-	d.running.Wait()
+	d.goroutines.running.Wait()
 	d.committer.stop()
 	d.metadataCommitter.stop()
 	d.committer.coldReads.stop()

@@ -61,7 +61,7 @@ func TestAbortedTxnsSurviveFullDisk(t *testing.T) {
 	}
 	assert.NoError(t, d.Close())
 	d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
-	assert.Equal(t, "the stop counts as clean", d.clean, false)
+	assert.Equal(t, "the stop counts as clean", d.lastStop.clean, false)
 	wantAborted(t, l)
 }
 
@@ -78,7 +78,7 @@ func TestAStopOnAFullDiskSyncsTheRecordsAndSucceeds(t *testing.T) {
 		assert.NoError(t, d.Close())
 
 		d, l = openOne(t, mem.CrashClone(func(int64) int64 { return 0 }), LogConfig{}.WithDefaults())
-		assert.Equal(t, file+": the stop counts as clean", d.clean, false)
+		assert.Equal(t, file+": the stop counts as clean", d.lastStop.clean, false)
 		assert.Equal(t, file+": the end after a power cut", l.End(), end)
 	}
 }

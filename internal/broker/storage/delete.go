@@ -19,17 +19,10 @@ func (d *Dir) Delete(n Name) error {
 	}
 	id, _ := d.TopicID(n) // A log whose id cannot be read must be deleted all the same.
 
-	d.mu.Lock()
-	if d.closing {
-		d.mu.Unlock()
-		return ErrClosed
+	l, exists, err := d.logs.remove(n)
+	if err != nil {
+		return err
 	}
-	l := d.logs[n]
-	_, exists := d.onDisk[n]
-	delete(d.logs, n)
-	d.sorted = nil
-	delete(d.onDisk, n)
-	d.mu.Unlock()
 	d.memory.forget(n)
 	delay := LogConfig{}.WithDefaults().FileDeleteDelay
 	from := filepath.Join(d.path, n.String())
@@ -46,7 +39,7 @@ func (d *Dir) Delete(n Name) error {
 	if err := d.renameLog(l, from, to); errors.Is(err, fs.ErrNotExist) {
 		return nil // it was removed by another process
 	} else if err != nil {
-		d.noteOnDisk(n) // The log can be deleted again, and a new log of this name needs that.
+		d.logs.noteOnDisk(n) // The log can be deleted again, and a new log of this name needs that.
 		return err
 	}
 	d.maintenance.removeLater(to, time.Now().Add(max(delay, 0)))

@@ -35,12 +35,12 @@ func TestDeleteLogWhileSealing(t *testing.T) {
 		}
 		return l
 	}
-	d.sealing.lock() // maintenance is slow
+	d.maintenance.sealing.lock() // maintenance is slow
 	grow(future(), 100)
 	if err := d.DropFuture(name); err != nil {
 		t.Fatal(err)
 	}
-	d.sealing.unlock()
+	d.maintenance.sealing.unlock()
 	d.sealAll()
 	l := future()
 	grow(l, 3)

@@ -70,68 +70,45 @@ type DirConfig struct {
 	ZeroAhead int64 // zeroes kept ahead of a log that is synced often, 256 KiB; negative: none
 }
 
-// Dir is one log directory. Concurrency: mu guards the table of logs, and is a leaf.
+// Dir is one log directory. Each of its parts has one job, and has its own lock if it needs one.
 // Seven goroutines run from OpenDir to Close: the committer; the journal's checkpointer; the writers of tails and of recovery checkpoints;
 // maintenance, which seals segments, applies retention, writes checkpoints,
 // scrubs and removes files; the watcher, which checks for missing files and free space; and the prober, which times the disk.
 type Dir struct {
-	cfg  DirConfig
-	fs   vfs.FS
-	path string
-	meta metaProperties
-	lock io.Closer
+	cfg    DirConfig
+	fs     vfs.FS
+	path   string
+	lock   io.Closer
+	opened time.Time // other times are stored relative to it, because the wall clock may be set
 
-	files             *segment.Files
-	durablePoints     *points.File
-	journal           dirJournal
-	journalDisk       *JournalDisk // nil: the journal is inside the directory
+	// These say what the directory is and has.
+	meta  metaFile
+	names logNames
+	logs  logTable
+	files *segment.Files
+	space diskSpace
+
+	// These concern the start and the stop.
+	lastStop    lastStop
+	boot        bootNote
+	unreported  unreportedLosses
+	goroutines  dirGoroutines
+	brokerEpoch atomic.Int64 // for the next clean stop
+	wholeSync   wholeSync
+
+	// These make records durable.
 	committer         committer
 	metadataCommitter metadataCommitter
+	journal           dirJournal
+	durablePoints     *points.File
 	backlog           backlog
-	background        backgroundIO
-	checkpoints       offsetCheckpoints
-	space             diskSpace
 	tails             tailWriter
-	boot              bootNote
-	unreported        unreportedLosses
 
-	// writingMeta guards meta.properties and journalMarked.
-	writingMeta   ioLock
-	journalMarked journalMark
-	// syncingWhole guards syncfs and wholeSyncErr: only one of two concurrent calls would get an error.
-	syncingWhole ioLock
-	wholeSyncErr error
-	// One goroutine at a time seals segments.
-	sealing ioLock
-	// names is found at the start. Where case is ignored, one goroutine at a time holds naming to make a log's directory.
-	names  vfs.NameRules
-	naming ioLock
-
-	// stoppedByKafka is set at the first start after the takeover of a directory that was closed cleanly.
-	stoppedByKafka bool
-
-	clean          bool
-	sameBoot       bool // the system was not restarted since the last start
-	previousEpoch  int64
-	brokerEpoch    atomic.Int64
-	failed         atomic.Pointer[error]
-	offline        chan struct{} // closed when failed is set
-	opened         time.Time     // other times are stored relative to it, because the wall clock may be set
-	appends        appendTracker
-	watchedAppends watchedAppends
-	compared       atomic.Int64 // counts the logs without records that Open has found in the catalogue
-
-	mu      sync.Mutex
-	logs    map[Name]*Log
-	onDisk  map[Name]*cataloguedLog // found at start and not opened yet
-	futures map[Name]*future        // logs that are being moved to this directory
-	sorted  sortedLogs              // nil after a change of logs or futures
-	closing bool
-
-	quit    chan struct{} // closed by Close and Abandon
-	running sync.WaitGroup
-	stopped atomic.Bool
-
+	// These work in the background, and notice a disk that hangs or fails.
+	failure     dirFailure
+	appends     appendStalls
+	background  backgroundIO
+	checkpoints offsetCheckpoints
 	busy        busyLogs
 	maintenance maintenance
 	scrubber    scrubber
@@ -140,15 +117,23 @@ type Dir struct {
 	watchdog    watchdog
 }
 
+// dirGoroutines ends the goroutines of a directory.
+type dirGoroutines struct {
+	quit    chan struct{} // closed by Close and Abandon
+	running sync.WaitGroup
+	stopped atomic.Bool // set by the first Close or Abandon that has waited for them
+}
+
 // OpenDir locks the directory (making and formatting it when it is empty),
 // reads what the last clean stop left, and starts the committer.
 func OpenDir(cfg DirConfig) (*Dir, error) {
 	cfg = cfg.withDefaults()
 	d := &Dir{cfg: cfg, opened: time.Now(), path: cfg.Path,
-		logs: map[Name]*Log{}, onDisk: map[Name]*cataloguedLog{}, futures: map[Name]*future{}, previousEpoch: -1,
-		writingMeta: newIOLock(), syncingWhole: newIOLock(), sealing: newIOLock(),
-		naming: newIOLock(), quit: make(chan struct{}), offline: make(chan struct{}),
-		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
+		meta: metaFile{writing: newIOLock()}, names: logNames{creating: newIOLock()}, lastStop: lastStop{brokerEpoch: -1},
+		goroutines: dirGoroutines{quit: make(chan struct{})}, failure: dirFailure{offline: make(chan struct{})},
+		wholeSync: wholeSync{syncing: newIOLock()}, watcher: watcher{suspects: make(chan *Log, 16)},
+		maintenance: maintenance{wake: make(chan struct{}, 1), sealing: newIOLock()}}
+	d.logs.init()
 	d.watchdog.wake = make(chan struct{}, 1)
 	d.journal.init()
 	d.committer.init(d)
@@ -185,17 +170,17 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	}
 
 	d.memory.startCounting(d)
-	d.running.Add(6)
+	d.goroutines.running.Add(6)
 	go d.tails.run()
 	go d.committer.run()
 	go d.checkpointer()
 	go d.maintain()
 	go d.watch()
 	go d.prober()
-	d.running.Go(d.metadataCommitter.run)
-	d.running.Go(d.keepRecoveryCheckpoints)
-	if d.journalDisk != nil {
-		d.running.Go(d.journalDisk.prober)
+	d.goroutines.running.Go(d.metadataCommitter.run)
+	d.goroutines.running.Go(d.keepRecoveryCheckpoints)
+	if d.journal.disk != nil {
+		d.goroutines.running.Go(d.journal.disk.prober)
 	}
 	return d, nil
 }
@@ -242,7 +227,7 @@ func (d *Dir) open(parents []string) error {
 		return err
 	}
 
-	d.sameBoot = d.boot.load()
+	d.lastStop.sameBoot = d.boot.load()
 	if err := d.unreported.load(); err != nil {
 		return err
 	}
@@ -251,7 +236,7 @@ func (d *Dir) open(parents []string) error {
 		return err
 	}
 
-	if d.names, err = vfs.ProbeNames(d.fs, filepath.Join(d.path, lockName)); err != nil {
+	if d.names.NameRules, err = vfs.ProbeNames(d.fs, filepath.Join(d.path, lockName)); err != nil {
 		return err
 	}
 
@@ -259,7 +244,7 @@ func (d *Dir) open(parents []string) error {
 	if d.durablePoints, bad, err = points.Open(d.fs, d.path); err != nil {
 		return err
 	}
-	if !d.clean {
+	if !d.lastStop.clean {
 		if err := d.durablePoints.AssumeUnsynced(); err != nil {
 			return err
 		}
@@ -279,7 +264,7 @@ func (d *Dir) open(parents []string) error {
 	}
 
 	var cat map[Name]*cataloguedLog
-	if d.clean {
+	if d.lastStop.clean {
 		cat = d.readCatalogue(marker)
 	}
 	entries, err := d.fs.List(d.path)
@@ -301,7 +286,7 @@ func (d *Dir) open(parents []string) error {
 		if n, ok := parseFutureDir(e.Name()); ok {
 			d.addFuture(n, e.Name())
 		} else if n, ok := parseLogDir(e.Name()); ok {
-			d.onDisk[n] = cat[n]
+			d.logs.onDisk[n] = cat[n]
 		}
 	}
 
@@ -322,10 +307,10 @@ func (d *Dir) ClusterID() string { return d.meta.clusterID }
 func (d *Dir) NodeID() int32 { return d.meta.nodeID }
 
 // Clean says whether the last stop was clean.
-func (d *Dir) Clean() bool { return d.clean }
+func (d *Dir) Clean() bool { return d.lastStop.clean }
 
 // PreviousBrokerEpoch is what the last clean stop wrote, or -1.
-func (d *Dir) PreviousBrokerEpoch() int64 { return d.previousEpoch }
+func (d *Dir) PreviousBrokerEpoch() int64 { return d.lastStop.brokerEpoch }
 
 // SetBrokerEpoch sets what the next clean stop writes.
 func (d *Dir) SetBrokerEpoch(e int64) { d.brokerEpoch.Store(e) }
@@ -359,28 +344,27 @@ func (d *Dir) OpenFiles() int { return d.files.Open() }
 
 // LogCount returns how many logs were opened, and how many Logs lists.
 func (d *Dir) LogCount() (open, all int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return len(d.logs), len(d.logs) + len(d.onDisk)
+	d.logs.mu.Lock()
+	defer d.logs.mu.Unlock()
+	return len(d.logs.open), len(d.logs.open) + len(d.logs.onDisk)
 }
 
 // HasLog tells whether Logs lists a name.
 func (d *Dir) HasLog(n Name) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	_, unopened := d.onDisk[n]
-	return unopened || d.logs[n] != nil
+	d.logs.mu.Lock()
+	defer d.logs.mu.Unlock()
+	return d.logs.hasLocked(n)
 }
 
 // Logs lists the logs on disk, without those waiting to be removed.
 func (d *Dir) Logs() []Name {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	names := make([]Name, 0, len(d.logs)+len(d.onDisk))
-	for n := range d.logs {
+	d.logs.mu.Lock()
+	defer d.logs.mu.Unlock()
+	names := make([]Name, 0, len(d.logs.open)+len(d.logs.onDisk))
+	for n := range d.logs.open {
 		names = append(names, n)
 	}
-	for n := range d.onDisk {
+	for n := range d.logs.onDisk {
 		names = append(names, n)
 	}
 	slices.SortFunc(names, compareNames)

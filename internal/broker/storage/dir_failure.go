@@ -4,18 +4,23 @@ package storage
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"gregor/internal/base/vfs"
 )
 
-// A log directory fails as a whole, at the first failed write or sync or the first missing file. It
-// stays offline until the process restarts.
+// dirFailure is why a log directory is offline. A directory fails as a whole, at the first failed write or
+// sync or the first missing file. It stays offline until the process restarts.
+type dirFailure struct {
+	cause   atomic.Pointer[error]
+	offline chan struct{} // closed when cause is set
+}
 
 // fail takes the directory offline, once.
 func (d *Dir) fail(err error) {
 	e := fmt.Errorf("%w: %w", ErrDirFailed, err)
-	if d.failed.CompareAndSwap(nil, &e) {
-		close(d.offline)
+	if d.failure.cause.CompareAndSwap(nil, &e) {
+		close(d.failure.offline)
 		d.committer.wakeUp() // to note it
 		d.cfg.Events.dirFailed(d.path, err)
 	}
@@ -23,7 +28,7 @@ func (d *Dir) fail(err error) {
 
 // Err is nil while the directory is online.
 func (d *Dir) Err() error {
-	if e := d.failed.Load(); e != nil {
+	if e := d.failure.cause.Load(); e != nil {
 		return *e
 	}
 	return nil

@@ -46,7 +46,7 @@
 // # Files
 //
 //   - Types and settings: storage.go, config.go, errors.go, io_lock.go, version.go.
-//   - The directory: dir.go, open_log.go, close.go, delete.go, log_lists.go, maintenance.go,
+//   - The directory: dir.go, open_log.go, close.go, delete.go, log_table.go, log_lists.go, maintenance.go,
 //     memory.go, producer_copies.go, meta_properties.go, generation.go, log_names.go, rename_log.go.
 //   - Appending: log.go, append.go, roll.go, seal.go, segments.go, small_writes.go, tail*.go.
 //     Backpressure on writers is in backlog.go.

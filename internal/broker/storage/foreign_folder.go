@@ -82,10 +82,7 @@ func (l *Log) setForeignFolderAside() error {
 // whether it has. A log that was left behind by the deletion has a durable point, and a folder that was put back has none.
 // This covers a new topic without durable records, whose own log leaves no trace that setForeignFolderAside could use.
 func (d *Dir) SetAsideIfPutBack(n Name, id [16]byte) (bool, error) {
-	d.mu.Lock()
-	isKnown := d.logs[n] != nil || d.onDisk[n] != nil
-	d.mu.Unlock()
-	if isKnown || d.HasDurablePoint(n, id) {
+	if open, catalogued := d.logs.find(n); open != nil || catalogued != nil || d.HasDurablePoint(n, id) {
 		return false, nil
 	}
 

@@ -52,19 +52,19 @@ func parseFutureDir(s string) (Name, bool) {
 // to a cancelled move, and is deleted.
 func (d *Dir) addFuture(n Name, base string) {
 	path := filepath.Join(d.path, base)
-	if d.futures[n] != nil {
+	if d.logs.futures[n] != nil {
 		d.maintenance.removeLater(path, time.Now())
 		return
 	}
-	d.futures[n] = &future{path: path}
+	d.logs.futures[n] = &future{path: path}
 }
 
 // Futures lists the logs that are being moved to this directory.
 func (d *Dir) Futures() []Name {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	names := make([]Name, 0, len(d.futures))
-	for n := range d.futures {
+	d.logs.mu.Lock()
+	defer d.logs.mu.Unlock()
+	names := make([]Name, 0, len(d.logs.futures))
+	for n := range d.logs.futures {
 		names = append(names, n)
 	}
 	slices.SortFunc(names, compareNames)
@@ -72,9 +72,9 @@ func (d *Dir) Futures() []Name {
 }
 
 func (d *Dir) isFuture(l *Log) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	f := d.futures[l.name]
+	d.logs.mu.Lock()
+	defer d.logs.mu.Unlock()
+	f := d.logs.futures[l.name]
 	return f != nil && f.log == l
 }
 
@@ -84,12 +84,11 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 	if err := d.Err(); err != nil {
 		return nil, err
 	}
-	d.mu.Lock()
-	f := d.futures[n]
-	_, asleep := d.onDisk[n]
-	here := asleep || d.logs[n] != nil
-	closing := d.closing
-	d.mu.Unlock()
+	d.logs.mu.Lock()
+	f := d.logs.futures[n]
+	here := d.logs.hasLocked(n)
+	closing := d.logs.closing
+	d.logs.mu.Unlock()
 	switch {
 	case closing:
 		return nil, ErrClosed
@@ -115,9 +114,9 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		l.memory.uncount()
 		return nil, fmt.Errorf("open future log %s: %w", n, l.ioError(err))
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.futures[n], d.sorted = &future{l.path, l}, nil
+	d.logs.mu.Lock()
+	defer d.logs.mu.Unlock()
+	d.logs.futures[n], d.logs.sorted = &future{l.path, l}, nil
 	return l, nil
 }
 
@@ -158,11 +157,11 @@ func (l *Log) WriteCopied(bytes int) error {
 
 // DropFuture deletes a future log, because the move was cancelled.
 func (d *Dir) DropFuture(n Name) error {
-	d.mu.Lock()
-	f := d.futures[n]
-	delete(d.futures, n)
-	d.sorted = nil
-	d.mu.Unlock()
+	d.logs.mu.Lock()
+	f := d.logs.futures[n]
+	delete(d.logs.futures, n)
+	d.logs.sorted = nil
+	d.logs.mu.Unlock()
 	if f == nil {
 		return nil
 	}
@@ -286,15 +285,14 @@ func (l *Log) renameToFinal() error {
 	if err := d.awaitNameUnused(l.name); err != nil {
 		return l.ioError(err)
 	}
-	d.sealing.lock() // nothing else may write into the directory
-	defer d.sealing.unlock()
+	d.maintenance.sealing.lock() // nothing else may write into the directory
+	defer d.maintenance.sealing.unlock()
 	l.epochsFile.writing.lock()
 	defer l.epochsFile.writing.unlock()
-	d.mu.Lock()
-	_, asleep := d.onDisk[l.name]
-	taken := asleep || d.logs[l.name] != nil || d.futures[l.name] == nil
-	closing := d.closing
-	d.mu.Unlock()
+	d.logs.mu.Lock()
+	taken := d.logs.hasLocked(l.name) || d.logs.futures[l.name] == nil
+	closing := d.logs.closing
+	d.logs.mu.Unlock()
 	switch {
 	case closing:
 		return ErrClosed
@@ -314,10 +312,10 @@ func (l *Log) renameToFinal() error {
 	l.mu.Lock()
 	l.move.isFuture = false
 	l.mu.Unlock()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.futures, l.name)
-	d.logs[l.name], d.sorted = l, nil
+	d.logs.mu.Lock()
+	defer d.logs.mu.Unlock()
+	delete(d.logs.futures, l.name)
+	d.logs.open[l.name], d.logs.sorted = l, nil
 	return nil
 }
 

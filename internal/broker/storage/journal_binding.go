@@ -164,7 +164,7 @@ func (d *Dir) replayFound(b journal.Binding, found journal.Match) error {
 func (d *Dir) noteJournalLost(path, reason string) error {
 	// After a kill the page cache has records below the durable points, which nothing else would sync.
 	d.dropCaches()
-	d.sameBoot = false
+	d.lastStop.sameBoot = false
 	if err := d.boot.noteJournalLost(); err != nil {
 		return err
 	}
@@ -214,11 +214,11 @@ func (d *Dir) createBoundJournal() (*journal.Journal, error) {
 	if err := d.fs.MkdirAll(d.journalPath()); err != nil {
 		return nil, err
 	}
-	if err := d.journalDisk.checkMounted(); err != nil {
+	if err := d.journal.disk.checkMounted(); err != nil {
 		return nil, err
 	}
 
-	files, err := journal.Create(d.fs, d.journalDisk.journalPath(), d.ID())
+	files, err := journal.Create(d.fs, d.journal.disk.journalPath(), d.ID())
 	if err != nil {
 		return nil, err
 	}
@@ -230,7 +230,7 @@ func (d *Dir) createBoundJournal() (*journal.Journal, error) {
 		return nil, errors.Join(err, files.Close(), tracker.Close())
 	}
 
-	d.journalDisk.tracker.Store(tracker)
+	d.journal.disk.tracker.Store(tracker)
 	d.journal.setFiles(files)
 	return files, nil
 }

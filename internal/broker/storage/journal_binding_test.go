@@ -114,7 +114,7 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 			j.copyTree("/journal", "/right/journal")
 			j.copyTree("/data", "/right/data")
 
-			c.spoil(j, j.d.journalDisk.journalPath())
+			c.spoil(j, j.d.journal.disk.journalPath())
 			for _, j.journalDir = range []string{"", "/elsewhere", "/journal"} {
 				refusal := j.wantRefusal(c.problem)
 				assert.Equal(j.t, "advice to mount the journal's disk", strings.Contains(refusal, "Mount its disk"), !dataIsWrong)
@@ -166,7 +166,7 @@ func TestAWrongJournalIsRefusedUntilItReturnsOrItsLossIsAccepted(t *testing.T) {
 func TestJournalOnAnotherDisk(t *testing.T) {
 	t.Parallel()
 	runBound(t, "a commit syncs the journal, and then its own number", func(t *testing.T, j *journalled) {
-		commits, progress := filepath.Join(j.d.journalDisk.journalPath(), "commits.0"), "/data/gregor-journal-progress"
+		commits, progress := filepath.Join(j.d.journal.disk.journalPath(), "commits.0"), "/data/gregor-journal-progress"
 		assert.Equal(t, "calls", j.changes(func() { j.commit(1) }),
 			[]string{"write " + firstSegment, "write " + commits, "sync " + commits, "write " + progress, "sync " + progress})
 	})
@@ -174,7 +174,7 @@ func TestJournalOnAnotherDisk(t *testing.T) {
 	runBound(t, "a clean stop ends the need for it", func(t *testing.T, j *journalled) {
 		end := j.l.End()
 		assert.NoError(t, j.d.Close())
-		for _, path := range []string{j.d.journalDisk.journalPath(), j.d.journalPath(), "/data/gregor-journal-binding"} {
+		for _, path := range []string{j.d.journal.disk.journalPath(), j.d.journalPath(), "/data/gregor-journal-binding"} {
 			if _, err := j.mem.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("%s: %v, want it removed", path, err)
 			}
@@ -211,7 +211,7 @@ func TestJournalOnAnotherDisk(t *testing.T) {
 		}
 		j.d.Abandon()
 		assert.Equal(t, "result", assert.Must(AcceptJournalLoss(j.mem, "/data")),
-			BoundJournal{Needed: true, Path: j.d.journalDisk.journalPath()})
+			BoundJournal{Needed: true, Path: j.d.journal.disk.journalPath()})
 	})
 
 	runBound(t, "a copy of a running directory leaves it alone", func(t *testing.T, j *journalled) {
@@ -234,7 +234,7 @@ func TestJournalOnAnotherDisk(t *testing.T) {
 		j.cutPower()
 		assert.NoError(t, j.mem.Rename("/data", "/moved"))
 		assert.NoError(t, assert.Must(OpenDir(DirConfig{FS: j.mem, Path: "/moved", NodeID: 1})).Close())
-		if _, err := j.mem.Stat(j.d.journalDisk.journalPath()); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := j.mem.Stat(j.d.journal.disk.journalPath()); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the journal: %v, want it removed", err)
 		}
 	})

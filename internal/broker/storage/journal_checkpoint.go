@@ -28,13 +28,13 @@ const (
 
 // checkpointer runs until quit is closed or the directory fails. It has no timer while the journal is empty.
 func (d *Dir) checkpointer() {
-	defer d.running.Done()
+	defer d.goroutines.running.Done()
 	sizer := &journalSizer{dir: d}
 	var due <-chan time.Time
 	for d.Err() == nil {
 		byTime := false
 		select {
-		case <-d.quit:
+		case <-d.goroutines.quit:
 			return
 		case <-d.journal.wake:
 		case <-due:
@@ -118,8 +118,8 @@ func (d *Dir) checkpoint() error {
 	k.mu.Unlock()
 	err := d.syncJournalled(files, &live.files)
 	live.files.release()
-	if err == nil && d.journalDisk != nil {
-		err = d.journalDisk.tracker.Load().NoteCheckpoint(live.next)
+	if err == nil && d.journal.disk != nil {
+		err = d.journal.disk.tracker.Load().NoteCheckpoint(live.next)
 	}
 	if err == nil {
 		err = files.Retire(live.next)
@@ -208,7 +208,7 @@ func (d *Dir) checkpointIsAwaited() bool {
 
 func (d *Dir) isQuitting() bool {
 	select {
-	case <-d.quit:
+	case <-d.goroutines.quit:
 		return true
 	default:
 		return false

@@ -53,7 +53,7 @@ func TestCompressionComesBeforeDirectCommits(t *testing.T) {
 		{"random bytes", size, true, nil, 2},
 		{"a journal on another disk", size, true, &JournalDisk{}, 10},
 	} {
-		commits := committer{dir: &Dir{journalDisk: c.journalDisk}}
+		commits := committer{dir: &Dir{journal: dirJournal{disk: c.journalDisk}}}
 		commits.dir.journal.compressionMarked.Store(c.marked)
 		e := entriesOf(noisyBatch(rand.New(rand.NewPCG(1, 2)), batch.None, size, c.random))
 

@@ -43,7 +43,7 @@ type JournalDisk struct {
 }
 
 // JournalDisk is nil unless the journal is outside the directory.
-func (d *Dir) JournalDisk() *JournalDisk { return d.journalDisk }
+func (d *Dir) JournalDisk() *JournalDisk { return d.journal.disk }
 
 func (d *Dir) wantsJournalDisk() bool { return d.cfg.JournalDir != "" && d.cfg.JournalBytes > 0 }
 
@@ -67,7 +67,7 @@ func (d *Dir) openJournalDisk() error {
 	if j.lock, err = d.fs.Lock(filepath.Join(j.home, lockName)); err != nil {
 		return err
 	}
-	d.journalDisk = j
+	d.journal.disk = j
 	d.journal.lead.backlog = &d.backlog
 	if j.lockFile, err = d.fs.Stat(filepath.Join(j.home, lockName)); err != nil {
 		return err

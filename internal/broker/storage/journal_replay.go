@@ -29,7 +29,7 @@ func (d *Dir) journalPath() string { return filepath.Join(d.path, JournalName) }
 
 // createJournal makes an empty journal, in place of one that has no live entries.
 func (d *Dir) createJournal() (*journal.Journal, error) {
-	if d.journalDisk != nil {
+	if d.journal.disk != nil {
 		return d.createBoundJournal()
 	}
 
@@ -46,7 +46,7 @@ func (d *Dir) createJournal() (*journal.Journal, error) {
 
 // removeJournal ends a clean stop's use of the journal. The logs are synced, and the goroutines have ended.
 func (d *Dir) removeJournal() error {
-	if d.journal.files == nil && d.journal.refused < commitsBeforeJournal && d.journalMarked == noJournal {
+	if d.journal.files == nil && d.journal.refused < commitsBeforeJournal && d.meta.journal == noJournal {
 		return nil // Its creation was never begun.
 	}
 	if d.journal.files != nil {
@@ -60,8 +60,8 @@ func (d *Dir) removeJournal() error {
 // dropJournal removes a journal without live entries, with its mark and its binding.
 func (d *Dir) dropJournal() error {
 	d.journal.close()
-	if d.journalDisk != nil {
-		d.journalDisk.closeTracker()
+	if d.journal.disk != nil {
+		d.journal.disk.closeTracker()
 		if err := d.releaseCurrentBinding(); err != nil {
 			return err
 		}
@@ -79,8 +79,8 @@ func (d *Dir) dropJournal() error {
 // closeJournal writes nothing.
 func (d *Dir) closeJournal() {
 	d.journal.close()
-	if d.journalDisk != nil {
-		d.journalDisk.close()
+	if d.journal.disk != nil {
+		d.journal.disk.close()
 	}
 }
 
@@ -91,7 +91,7 @@ func (d *Dir) openJournal() error {
 	}
 
 	// A mark that is still right stays, because a full disk could not take a new meta.properties.
-	if d.journalMarked != noJournal && (d.journalMarked == boundJournal) != d.wantsJournalDisk() {
+	if d.meta.journal != noJournal && (d.meta.journal == boundJournal) != d.wantsJournalDisk() {
 		if err := d.dropJournal(); err != nil {
 			return err
 		}
@@ -108,13 +108,13 @@ func (d *Dir) openJournal() error {
 // replayJournal makes everything durable in its own place that the last process has left in its journal. It runs
 // before any log is opened, after a kill too: a page whose write-back has failed looks clean.
 func (d *Dir) replayJournal() error {
-	if d.journalMarked == boundJournal {
+	if d.meta.journal == boundJournal {
 		return d.replayBoundJournal()
 	}
 	if err := d.discardUnmarkedBinding(); err != nil {
 		return err
 	}
-	if d.journalMarked == noJournal {
+	if d.meta.journal == noJournal {
 		return d.discardUnmarkedJournal()
 	}
 
@@ -178,7 +178,7 @@ func (d *Dir) journalMayHaveRecords(path string) (bool, error) {
 
 // setJournalAside reports a journal that cannot be used, and keeps its files under another name.
 func (d *Dir) setJournalAside(reason string) error {
-	d.sameBoot = false // Records may be missing without a trace, as after a power cut.
+	d.lastStop.sameBoot = false // Records may be missing without a trace, as after a power cut.
 	if err := d.unreported.add(finding{everyLog, lostEnd}); err != nil {
 		return err
 	}

@@ -112,7 +112,7 @@ func (s *journalSizer) startGrowth(files *journal.Journal, wanted, bound, pieceB
 	}
 
 	d := s.dir
-	d.running.Go(func() {
+	d.goroutines.running.Go(func() {
 		defer s.growing.Store(false)
 		for added := true; added && size < wanted && !d.isQuitting(); _, size = files.Size() {
 			var err error
@@ -161,8 +161,8 @@ func (s *journalSizer) removeOldCommits(files *journal.Journal) (done bool, err 
 
 // journalSpace returns the size that the free space of the journal's disk allows.
 func (d *Dir) journalSpace() (int64, error) {
-	if d.journalDisk != nil {
-		usage, err := d.journalDisk.readUsage()
+	if d.journal.disk != nil {
+		usage, err := d.journal.disk.readUsage()
 		return usage.Free / journalShareOfOwnDisk, err
 	}
 	usage, err := d.Usage()

@@ -228,7 +228,7 @@ func syncFolder(fsys vfs.FS, dir string) error {
 // clean stop of Kafka, its snapshot at the end of the log is enough, as it is for Kafka's own start. Otherwise the
 // takeover would read a whole segment of each log.
 func (l *Log) replayedAfterCleanStop(segs []*segment.Segment, end int64) []*segment.Segment {
-	isUnchanged := l.dir.stoppedByKafka && segs[len(segs)-1].Base() == end
+	isUnchanged := l.dir.lastStop.byKafka && segs[len(segs)-1].Base() == end
 	if isUnchanged && readInPieces(l.dir.fs, l.snapshotPath(end), producer.CheckSnapshotFile) == nil {
 		return segs[len(segs)-1:]
 	}

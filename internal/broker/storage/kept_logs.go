@@ -69,13 +69,13 @@ func (l *Log) Keep(former json.RawMessage, now time.Time) (KeptLog, error) {
 		return KeptLog{}, fmt.Errorf("keep %s: %w", l.name, err)
 	}
 
-	d.mu.Lock()
-	delete(d.logs, l.name)
-	d.sorted = nil
-	d.mu.Unlock()
+	d.logs.mu.Lock()
+	delete(d.logs.open, l.name)
+	d.logs.sorted = nil
+	d.logs.mu.Unlock()
 	l.remove()
 	if err := d.renameLog(l, filepath.Join(d.path, l.name.String()), k.Path); err != nil {
-		d.noteOnDisk(l.name) // A new log of this name must not be created over it.
+		d.logs.noteOnDisk(l.name) // A new log of this name must not be created over it.
 		return KeptLog{}, fmt.Errorf("keep %s: %w", l.name, err)
 	}
 	return k, errors.Join(d.fs.SyncDir(d.keptPath(k.ID)), d.fs.SyncDir(d.path))
@@ -94,12 +94,6 @@ func (l *Log) syncInPlace() error {
 	last := l.commits.lastEntry
 	l.mu.Unlock()
 	return l.dir.awaitRetired(last)
-}
-
-func (d *Dir) noteOnDisk(n Name) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.onDisk[n] = nil
 }
 
 func (d *Dir) writeKeptNote(k KeptLog) error {
@@ -188,16 +182,16 @@ func (d *Dir) OpenKept(k KeptLog, n Name, c LogConfig) (*Log, error) {
 	for _, step := range []func() error{l.loadHistory, l.recover, l.settleHistory} {
 		if err := step(); err != nil {
 			l.memory.uncount()
-			d.noteOnDisk(n)
+			d.logs.noteOnDisk(n)
 			return nil, fmt.Errorf("open log %s: %w", n, l.ioError(err))
 		}
 	}
 	l.filesOpen.Store(true)
 	l.memory.count()
 
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.logs[n], d.sorted = l, nil
+	d.logs.mu.Lock()
+	defer d.logs.mu.Unlock()
+	d.logs.open[n], d.logs.sorted = l, nil
 	return l, nil
 }
 
@@ -223,7 +217,7 @@ func (d *Dir) moveBack(k KeptLog, l *Log) error {
 		return err
 	}
 	if err := errors.Join(d.fs.SyncDir(d.path), d.fs.SyncDir(d.keptPath(k.ID))); err != nil {
-		d.noteOnDisk(l.name)
+		d.logs.noteOnDisk(l.name)
 		return err
 	}
 	d.removeKeptNote(k.ID)

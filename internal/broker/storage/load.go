@@ -59,7 +59,7 @@ func (l *Log) loadSegments(entries []fs.DirEntry) error {
 		}
 		return l.recoverChanged()
 	}
-	if l.dir.clean {
+	if l.dir.lastStop.clean {
 		return l.loadClean()
 	}
 	return l.recover()

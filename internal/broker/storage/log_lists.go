@@ -16,28 +16,28 @@ type sortedLogs func() []*Log
 
 // openLogs returns all open logs by name, including future logs. The caller must not change the list.
 func (d *Dir) openLogs() []*Log {
-	d.mu.Lock()
+	d.logs.mu.Lock()
 	logs := d.openLogsLocked()
-	d.mu.Unlock()
+	d.logs.mu.Unlock()
 	return logs()
 }
 
 // openLogsLocked leaves the sorting to its result, so that it happens without the lock.
 func (d *Dir) openLogsLocked() sortedLogs {
-	if d.sorted != nil {
-		return d.sorted
+	if d.logs.sorted != nil {
+		return d.logs.sorted
 	}
-	logs := slices.AppendSeq(make([]*Log, 0, len(d.logs)+len(d.futures)), maps.Values(d.logs))
-	for _, f := range d.futures {
+	logs := slices.AppendSeq(make([]*Log, 0, len(d.logs.open)+len(d.logs.futures)), maps.Values(d.logs.open))
+	for _, f := range d.logs.futures {
 		if f.log != nil {
 			logs = append(logs, f.log)
 		}
 	}
-	d.sorted = sync.OnceValue(func() []*Log {
+	d.logs.sorted = sync.OnceValue(func() []*Log {
 		slices.SortFunc(logs, func(a, b *Log) int { return compareNames(a.name, b.name) })
 		return logs
 	})
-	return d.sorted
+	return d.logs.sorted
 }
 
 // busyLogs are those that were appended to within DirConfig.IdleClose, or have records to flush.

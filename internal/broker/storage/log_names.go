@@ -23,6 +23,13 @@ import (
 //
 // Differs from Kafka, which lets two topics share one directory where case is ignored.
 
+// logNames keeps the directories of logs apart. The rules are found at the start.
+type logNames struct {
+	vfs.NameRules
+	// creating is held to make a log's directory where case is ignored.
+	creating ioLock
+}
+
 // NameError means that a log cannot have the directory of its name. Nothing was changed on disk.
 type NameError struct {
 	Path   string
@@ -36,7 +43,7 @@ func (e *NameError) Error() string {
 }
 
 // NameRules says which names the directory's file system cannot keep apart or cannot have.
-func (d *Dir) NameRules() vfs.NameRules { return d.names }
+func (d *Dir) NameRules() vfs.NameRules { return d.names.NameRules }
 
 // folded returns the same value for all names that lead to one directory.
 func (d *Dir) folded(n Name) Name {
@@ -68,8 +75,8 @@ func (d *Dir) checkName(n Name) error {
 func (l *Log) makeOwnDirectory() error {
 	d := l.dir
 	if d.names.IgnoresCase { // Orders-0 and orders-0 may be created at the same time.
-		d.naming.lock()
-		defer d.naming.unlock()
+		d.names.creating.lock()
+		defer d.names.creating.unlock()
 	}
 
 	if err := d.checkName(l.name); err != nil {

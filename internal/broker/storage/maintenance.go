@@ -18,6 +18,8 @@ import (
 // maintenance is the queue of the directory's background work: segments to seal and files to
 // delete. One goroutine carries it out (Dir.maintain).
 type maintenance struct {
+	sealing ioLock // One goroutine at a time seals segments.
+
 	mu       sync.Mutex
 	seals    []sealJob
 	removals []removal
@@ -65,7 +67,7 @@ func (k *maintenance) renamed(from, to string) {
 // maintain is the goroutine for background work: it seals segments, closes idle files, writes
 // checkpoints, applies retention, scrubs, and removes deleted files. quit ends it.
 func (d *Dir) maintain() {
-	defer d.running.Done()
+	defer d.goroutines.running.Done()
 
 	idle := time.NewTicker(max(d.cfg.IdleClose/2, time.Millisecond))
 	defer idle.Stop()
@@ -99,7 +101,7 @@ func (d *Dir) maintain() {
 		}
 
 		select {
-		case <-d.quit:
+		case <-d.goroutines.quit:
 			return
 		case <-d.maintenance.wake:
 			d.writeRolledSegments()

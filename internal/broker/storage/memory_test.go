@@ -233,7 +233,7 @@ func TestWaitingSnapshotsAreBounded(t *testing.T) {
 	const first, rolls = 2 * manyProducers, 15
 	appendProducers(t, l, 0, first)
 
-	d.sealing.lock()
+	d.maintenance.sealing.lock()
 	for pid := int64(first); pid < first+rolls; pid++ {
 		assert.NoError(t, l.Roll())
 		appendProducers(t, l, pid, pid+1)
@@ -241,7 +241,7 @@ func TestWaitingSnapshotsAreBounded(t *testing.T) {
 	if waiting, one := d.memory.snapshots.Load(), int64((first+rolls)*16); waiting > budget.Share(memory.Indexes)+one {
 		t.Errorf("snapshots of %d bytes wait, want the share and one of %d at most", waiting, one)
 	}
-	d.sealing.unlock()
+	d.maintenance.sealing.unlock()
 	d.sealAll()
 	assert.Equal(t, "bytes of waiting snapshots after the seals", d.memory.snapshots.Load(), 0)
 
@@ -295,10 +295,10 @@ func TestARollDoesNotEncodeAllProducersInMemory(t *testing.T) {
 	want := l.producers.AppendSnapshot(nil)
 
 	n := allocatedBy(func() {
-		d.sealing.lock()
+		d.maintenance.sealing.lock()
 		assert.NoError(t, l.Roll())
 		appendProducers(t, l, producers, producers+1)
-		d.sealing.unlock()
+		d.maintenance.sealing.unlock()
 		d.sealAll()
 	})
 	if n > producers*most {

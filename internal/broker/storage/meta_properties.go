@@ -35,6 +35,13 @@ type metaProperties struct {
 	journal     journalMark
 }
 
+// metaFile is what a directory's meta.properties says now.
+type metaFile struct {
+	metaProperties
+	// writing guards the file, and the changes of the cluster's id and of the journal's mark.
+	writing ioLock
+}
+
 // journalMark says that records may be in a journal only, and where that is. It is a version that precedes the usual
 // one. Earlier releases refuse every version that they do not know. Kafka's tools, which read the file of a running
 // node, take the last one.
@@ -114,7 +121,7 @@ func (d *Dir) openMeta() error {
 	path := filepath.Join(d.path, metaPropertiesName)
 	b, err := vfs.ReadFile(d.fs, path)
 	if errors.Is(err, fs.ErrNotExist) {
-		d.meta = metaProperties{clusterID: d.cfg.ClusterID, nodeID: d.cfg.NodeID, directoryID: d.cfg.DirectoryID}
+		d.meta.metaProperties = metaProperties{clusterID: d.cfg.ClusterID, nodeID: d.cfg.NodeID, directoryID: d.cfg.DirectoryID}
 		if d.meta.directoryID == ([16]byte{}) {
 			d.meta.directoryID = randomID()
 		}
@@ -123,7 +130,7 @@ func (d *Dir) openMeta() error {
 	if err != nil {
 		return err
 	}
-	if d.meta, err = parseMetaProperties(b); err != nil {
+	if d.meta.metaProperties, err = parseMetaProperties(b); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	if c := d.cfg.ClusterID; c != "" && d.meta.clusterID != "" && c != d.meta.clusterID {
@@ -132,7 +139,6 @@ func (d *Dir) openMeta() error {
 	if d.meta.nodeID != d.cfg.NodeID {
 		return fmt.Errorf("%s belongs to node %d, not %d", path, d.meta.nodeID, d.cfg.NodeID)
 	}
-	d.journalMarked = d.meta.journal
 	if !d.meta.hadID {
 		// Kafka before 3.7 has created the file. The id must stay the same at the next start,
 		// because the controller identifies by it where replicas are.
@@ -144,8 +150,8 @@ func (d *Dir) openMeta() error {
 // JoinCluster writes the cluster's id into a directory that has none, durably. It is called before
 // the id is used anywhere else.
 func (d *Dir) JoinCluster(id string) error {
-	d.writingMeta.lock()
-	defer d.writingMeta.unlock()
+	d.meta.writing.lock()
+	defer d.meta.writing.unlock()
 	if d.meta.clusterID == id {
 		return nil
 	}
@@ -153,8 +159,8 @@ func (d *Dir) JoinCluster(id string) error {
 	if d.meta.clusterID != "" {
 		return fmt.Errorf("%s belongs to cluster %s, not %s", path, d.meta.clusterID, id)
 	}
-	m := d.meta
-	m.clusterID, m.journal = id, d.journalMarked
+	m := d.meta.metaProperties
+	m.clusterID = id
 	if err := vfs.WriteFileAtomic(d.fs, path, m.encode()); err != nil {
 		return err
 	}
@@ -164,17 +170,17 @@ func (d *Dir) JoinCluster(id string) error {
 
 // markJournal notes in meta.properties, durably, whether the directory has a journal.
 func (d *Dir) markJournal(marked journalMark) error {
-	d.writingMeta.lock()
-	defer d.writingMeta.unlock()
+	d.meta.writing.lock()
+	defer d.meta.writing.unlock()
 	// The stricter mark stays, because a start on a full disk could not replace the file.
-	if d.journalMarked == marked || (d.journalMarked == compressedJournal && marked == innerJournal) {
+	if d.meta.journal == marked || (d.meta.journal == compressedJournal && marked == innerJournal) {
 		return nil
 	}
-	m := d.meta
+	m := d.meta.metaProperties
 	m.journal = marked
 	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, metaPropertiesName), m.encode()); err != nil {
 		return err
 	}
-	d.journalMarked = marked
+	d.meta.journal = marked
 	return nil
 }

@@ -30,7 +30,7 @@ func (c *metadataCommitter) init(d *Dir) {
 func (c *metadataCommitter) run() {
 	for {
 		select {
-		case <-c.dir.quit:
+		case <-c.dir.goroutines.quit:
 			return
 		case <-c.wake:
 		}

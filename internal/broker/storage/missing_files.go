@@ -52,12 +52,12 @@ func (w *watcher) remember(d *Dir) (err error) {
 
 // watch is the goroutine that checks for missing files and free space; quit ends it.
 func (d *Dir) watch() {
-	defer d.running.Done()
+	defer d.goroutines.running.Done()
 	tick := time.NewTicker(d.cfg.WatchInterval)
 	defer tick.Stop()
 	for d.Err() == nil {
 		select {
-		case <-d.quit:
+		case <-d.goroutines.quit:
 			return
 		case l := <-d.watcher.suspects:
 			d.failIfMissing(l)
@@ -73,8 +73,8 @@ func (d *Dir) checkFiles(now time.Time) {
 		d.fail(err)
 		return
 	}
-	if d.journalDisk != nil {
-		if err := d.journalDisk.watch(); err != nil {
+	if d.journal.disk != nil {
+		if err := d.journal.disk.watch(); err != nil {
 			d.fail(err)
 			return
 		}

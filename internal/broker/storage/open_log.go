@@ -16,9 +16,7 @@ import (
 
 // TopicID tells the id of a log on disk; zero when it has none.
 func (d *Dir) TopicID(n Name) ([16]byte, error) {
-	d.mu.Lock()
-	l, k := d.logs[n], d.onDisk[n]
-	d.mu.Unlock()
+	l, k := d.logs.find(n)
 	if l != nil {
 		return l.id, nil
 	}
@@ -63,20 +61,20 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 	if err := d.Err(); err != nil {
 		return nil, err
 	}
-	d.mu.Lock()
-	if d.closing {
-		d.mu.Unlock()
+	d.logs.mu.Lock()
+	if d.logs.closing {
+		d.logs.mu.Unlock()
 		return nil, ErrClosed
 	}
-	if l := d.logs[n]; l != nil {
-		d.mu.Unlock()
+	if l := d.logs.open[n]; l != nil {
+		d.logs.mu.Unlock()
 		if l.id != id {
 			return nil, ErrWrongTopicID
 		}
 		return l, nil
 	}
-	k, exists := d.onDisk[n]
-	d.mu.Unlock()
+	k, exists := d.logs.onDisk[n]
+	d.logs.mu.Unlock()
 	l := d.newLog(n, id, c)
 	if exists {
 		defer d.memory.endOpening(n)
@@ -95,7 +93,7 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		// A transaction may have ended above the high watermark. Only the producers' state lets the last stable offset pass it.
 		if k.unstable >= 0 && k.hw < k.end {
 			err = l.ensureOpen()
-		} else if k.withRecords().IsEmpty() && d.compared.Add(1) <= comparedAtOpen {
+		} else if k.withRecords().IsEmpty() && d.logs.compared.Add(1) <= comparedAtOpen {
 			err = l.CompareWithFiles()
 		}
 	case exists:
@@ -114,25 +112,13 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 
 	l.memory.count()
 	d.memory.forget(n)
-	listed := d.list(l)
+	listed := d.logs.add(l)
 	if listed != l {
 		l.memory.uncount()
 	} else if exists {
 		d.checkBlocksLater(l)
 	}
 	return listed, nil
-}
-
-// list adds a log to the table, and returns it. If another goroutine has opened that log meanwhile, it returns the other.
-func (d *Dir) list(l *Log) *Log {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if other := d.logs[l.name]; other != nil {
-		return other
-	}
-	d.logs[l.name], d.sorted = l, nil
-	delete(d.onDisk, l.name)
-	return l
 }
 
 // checkTopicID compares the id on disk, and writes it where it is missing.

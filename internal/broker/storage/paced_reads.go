@@ -102,7 +102,7 @@ func (c *committer) awaitCommitEnd() {
 	select {
 	case <-c.commitEnded:
 	case <-t.C:
-	case <-c.dir.quit:
+	case <-c.dir.goroutines.quit:
 	}
 }
 

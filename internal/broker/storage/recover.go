@@ -100,7 +100,8 @@ func (l *Log) recover() error {
 		if err := l.startEmpty(max(start, durable)); err != nil {
 			return err
 		}
-		r := Recovery{From: start, End: l.end.Load(), LostEnd: !l.dir.sameBoot || hasLostAll, DamagedEnd: hasLostAll, LostAll: hasLostAll}
+		hasLostEnd := !l.dir.lastStop.sameBoot || hasLostAll
+		r := Recovery{From: start, End: l.end.Load(), LostEnd: hasLostEnd, DamagedEnd: hasLostAll, LostAll: hasLostAll}
 		if hasLostAll {
 			c := &CorruptError{Path: l.path, Offset: start, Next: durable, Reason: "all segments are missing"}
 			r.Damage = append(r.Damage, c)
@@ -333,7 +334,7 @@ func (r *logRecovery) scan(bases []int64) error {
 // includes them. The process may have been killed after a failed sync and before it recorded the
 // failure. The system then regards the pages as written, although the disk lacks them.
 func (r *logRecovery) writeAgain(s *segment.Segment, from, upTo int64) error {
-	if from >= upTo || !r.l.dir.sameBoot || !r.l.cfg.Load().Durable {
+	if from >= upTo || !r.l.dir.lastStop.sameBoot || !r.l.cfg.Load().Durable {
 		return nil
 	}
 
@@ -359,7 +360,7 @@ var errBatchesFollow = errors.New("storage: whole batches follow damage")
 // interrupted write.
 func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, later []int64) (next int64, ok bool, err error) {
 	// The file of a tail often ends within a batch, whose records may look like batches themselves.
-	if !r.l.dir.sameBoot || (r.l.dir.boot.hadTail(r.l.dirName) && r.l.cfg.Load().Durable) {
+	if !r.l.dir.lastStop.sameBoot || (r.l.dir.boot.hadTail(r.l.dirName) && r.l.cfg.Load().Durable) {
 		return 0, false, nil
 	}
 	if got.Followed {
@@ -557,7 +558,7 @@ func (r *logRecovery) conclude(start int64) error {
 	result := &r.r
 	result.End = max(r.durable, r.end)
 	hasDamage := len(result.Damage) > 0
-	result.LostEnd = !r.l.dir.sameBoot || result.CutBytes > 0 || hasDamage
+	result.LostEnd = !r.l.dir.lastStop.sameBoot || result.CutBytes > 0 || hasDamage
 	result.DamagedEnd = slices.ContainsFunc(result.Damage, func(c *CorruptError) bool { return c.Next < 0 || c.Next >= result.End })
 	result.LostAll = hasDamage && start >= result.End
 	result.OlderCopy = hasDamage && r.epochs.refuted

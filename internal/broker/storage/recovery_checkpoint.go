@@ -75,7 +75,7 @@ var coverageUnknown = &logEnd{base: -1}
 func (d *Dir) keepRecoveryCheckpoints() {
 	for {
 		select {
-		case <-d.quit:
+		case <-d.goroutines.quit:
 			return
 		case <-time.After(d.cfg.RecoveryCheckpointInterval):
 			d.writeRecoveryCheckpoints()

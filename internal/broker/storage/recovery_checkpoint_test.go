@@ -385,11 +385,11 @@ func TestNoCheckpointBehindASegmentThatIsNotSealed(t *testing.T) {
 	t.Parallel()
 	inCheckpointRig(t, LogConfig{}, func(r *checkpointRig) {
 		r.add(20)
-		r.d.sealing.lock()
+		r.d.maintenance.sealing.lock()
 		r.roll()
 		r.d.writeRecoveryCheckpoints()
 		early := hasCheckpoint(r.mem)
-		r.d.sealing.unlock()
+		r.d.maintenance.sealing.unlock()
 		synctest.Wait()
 		assert.Equal(t, "there is a checkpoint before the seal", early, false)
 		r.round(true)

@@ -16,7 +16,7 @@ import (
 // offsetCheckpoints are Kafka's three files with an offset for each log of a directory.
 type offsetCheckpoints struct {
 	dir *Dir
-	// recovery has the recovery points on disk. Dir.mu guards it.
+	// recovery has the recovery points on disk. logTable.mu guards it.
 	recovery map[Name]int64
 	// hws and starts are what the files said at the start.
 	hws, starts map[Name]int64
@@ -45,9 +45,9 @@ func (l *Log) recoveryPoint() int64 {
 
 // lowerRecoveryPoint writes the checkpoints if the recovery point on disk is above off.
 func (o *offsetCheckpoints) lowerRecoveryPoint(l *Log, off int64) error {
-	o.dir.mu.Lock()
+	o.dir.logs.mu.Lock()
 	low := o.recovery[l.name] <= off
-	o.dir.mu.Unlock()
+	o.dir.logs.mu.Unlock()
 	if low {
 		return nil
 	}
@@ -80,9 +80,9 @@ func (o *offsetCheckpoints) read() error {
 // log would seem to have lost the records of the old one.
 func (o *offsetCheckpoints) forget(n Name) error {
 	o.writing.lock() // the checkpoints that are being written may contain it too
-	o.dir.mu.Lock()
+	o.dir.logs.mu.Lock()
 	_, named := o.recovery[n]
-	o.dir.mu.Unlock()
+	o.dir.logs.mu.Unlock()
 	o.writing.unlock()
 	if !named {
 		return nil
@@ -137,18 +137,18 @@ func (o *offsetCheckpoints) write() error {
 				recovery[c.name] = c.recovery
 			}
 		}
-		o.dir.mu.Lock()
+		o.dir.logs.mu.Lock()
 		o.recovery = recovery
-		o.dir.mu.Unlock()
+		o.dir.logs.mu.Unlock()
 	}
 	return nil
 }
 
 // collect returns those of all logs by name, and writes the epoch checkpoints that are due.
 func (o *offsetCheckpoints) collect() ([]checkpointed, error) {
-	o.dir.mu.Lock()
+	o.dir.logs.mu.Lock()
 	unopened, sorted := o.unopenedLocked(), o.dir.openLogsLocked()
-	o.dir.mu.Unlock()
+	o.dir.logs.mu.Unlock()
 	logs := sorted()
 	all := make([]checkpointed, 0, len(logs)+len(unopened))
 	for _, l := range logs {
@@ -181,7 +181,7 @@ func (o *offsetCheckpoints) unopenedLocked() (all []checkpointed) {
 		}
 		return checkpointed{name: n, recovery: in(o.recovery), hw: in(o.hws), start: in(o.starts)}
 	}
-	for n, k := range o.dir.onDisk {
+	for n, k := range o.dir.logs.onDisk {
 		switch {
 		case k == nil:
 			all = append(all, asBefore(n))
@@ -191,7 +191,7 @@ func (o *offsetCheckpoints) unopenedLocked() (all []checkpointed) {
 			all = append(all, checkpointed{name: n, recovery: k.end, hw: k.hw, start: noOffset})
 		}
 	}
-	for n, f := range o.dir.futures {
+	for n, f := range o.dir.logs.futures {
 		if f.log == nil {
 			all = append(all, asBefore(n))
 		}
@@ -202,8 +202,8 @@ func (o *offsetCheckpoints) unopenedLocked() (all []checkpointed) {
 // raiseRecoveryPoints makes the higher value count until the new file is written. It returns true if that
 // was all: no point is lower than before, and no log is gone.
 func (o *offsetCheckpoints) raiseRecoveryPoints(all []checkpointed) (complete bool) {
-	o.dir.mu.Lock()
-	defer o.dir.mu.Unlock()
+	o.dir.logs.mu.Lock()
+	defer o.dir.logs.mu.Unlock()
 	equal := 0
 	for _, c := range all {
 		if c.recovery == noOffset {
@@ -249,7 +249,7 @@ func (l *Log) firstBase() int64 {
 }
 
 func (o *offsetCheckpoints) recoveryOnDisk(n Name) int64 {
-	o.dir.mu.Lock()
-	defer o.dir.mu.Unlock()
+	o.dir.logs.mu.Lock()
+	defer o.dir.logs.mu.Unlock()
 	return o.recovery[n]
 }

@@ -56,7 +56,7 @@ func (d *Dir) RecreateFolder(n Name, id [16]byte) error {
 	if err := l.makeOwnDirectory(); err != nil {
 		return fmt.Errorf("recreate the folder of %s: %w", n, l.ioError(err))
 	}
-	d.noteOnDisk(n)
+	d.logs.noteOnDisk(n)
 	return nil
 }
 

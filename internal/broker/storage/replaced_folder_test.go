@@ -19,7 +19,7 @@ func TestOpenComparesOnlyTheFirstEmptyLogsWithTheirFiles(t *testing.T) {
 	disk := vfs.NewFaulty(vfs.NewMem())
 	openAll := func() (d *Dir, last *Log) {
 		d = openTestDir(t, disk, "/data", Events{})
-		d.compared.Store(comparedAtOpen - 3)
+		d.logs.compared.Store(comparedAtOpen - 3)
 		for i := range int32(6) {
 			last = assert.Must(d.Open(Name{"t", i}, testID, LogConfig{Create: true}.WithDefaults()))
 		}

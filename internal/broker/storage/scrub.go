@@ -94,9 +94,7 @@ func (c *scrubber) nextSegment() (*Log, *segment.Segment) {
 		c.scrubRound = scrubRound{round: d.Logs(), base: -1}
 	}
 	for ; c.log < len(c.round); c.log, c.base = c.log+1, -1 {
-		d.mu.Lock()
-		l := d.logs[c.round[c.log]]
-		d.mu.Unlock()
+		l, _ := d.logs.find(c.round[c.log])
 		if l == nil || l.closed.Load() {
 			continue
 		}

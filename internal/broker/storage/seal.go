@@ -41,8 +41,8 @@ func (d *Dir) sealLater(j sealJob) {
 
 // sealAll seals the queued segments in order. On a full disk the rest stays queued.
 func (d *Dir) sealAll() {
-	d.sealing.lock()
-	defer d.sealing.unlock()
+	d.maintenance.sealing.lock()
+	defer d.maintenance.sealing.unlock()
 	for d.Err() == nil {
 		d.maintenance.mu.Lock()
 		if len(d.maintenance.seals) == 0 {
@@ -73,7 +73,7 @@ func (d *Dir) sealAll() {
 }
 
 // releaseDeletedSegments lets go of queued segments that retention has deleted. Their files would otherwise stay until
-// their indexes are written, for which the disk has no space because of them. The caller holds d.sealing.
+// their indexes are written, for which the disk has no space because of them. The caller holds d.maintenance.sealing.
 func (d *Dir) releaseDeletedSegments() {
 	d.maintenance.mu.Lock()
 	jobs := slices.Clone(d.maintenance.seals)

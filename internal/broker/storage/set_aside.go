@@ -26,16 +26,10 @@ func (d *Dir) setAside(n Name, id [16]byte, reason string) (path string, err err
 	if err := d.Err(); err != nil {
 		return "", err
 	}
-	d.mu.Lock()
-	if d.closing {
-		d.mu.Unlock()
-		return "", ErrClosed
+	open, _, err := d.logs.remove(n)
+	if err != nil {
+		return "", err
 	}
-	open := d.logs[n]
-	delete(d.logs, n)
-	d.sorted = nil
-	delete(d.onDisk, n)
-	d.mu.Unlock()
 	if l := open; l != nil {
 		l.remove()
 	} else {

@@ -62,7 +62,7 @@ func (s *Shortage) await(err error, attempts int) bool {
 
 // waitInShortages gives the directory its file system.
 func (d *Dir) waitInShortages() {
-	shortage := &Shortage{Stopping: d.quit, Release: d.releaseFiles, Report: func(err error) {
+	shortage := &Shortage{Stopping: d.goroutines.quit, Release: d.releaseFiles, Report: func(err error) {
 		if d.cfg.Events.Shortage != nil {
 			d.cfg.Events.Shortage(d.path, err)
 		}

@@ -7,6 +7,12 @@ import (
 	"time"
 )
 
+// appendStalls notices the appends to a directory that do not return.
+type appendStalls struct {
+	all     appendTracker
+	watched watchedAppends
+}
+
 // appendTracker detects that no append to a directory's logs returns: a disk may hang in a write
 // before anything waits for a flush (a frozen file system, a full page cache). Appends only
 // count, so that they need not read a clock; the goroutine that calls since, about once a
@@ -44,7 +50,7 @@ func (w *appendTracker) stalledSince(now time.Time) time.Time {
 // some are under way, to the accuracy of the calls, or since which the write of a tail has not; the zero time if
 // there is none. Only one goroutine may call it.
 func (d *Dir) AppendSince(now time.Time) time.Time {
-	oldest := d.appends.stalledSince(now)
+	oldest := d.appends.all.stalledSince(now)
 	for _, t := range d.tails.all() {
 		if since := t.WritingSince(); !since.IsZero() && (oldest.IsZero() || since.Before(oldest)) {
 			oldest = since
@@ -68,7 +74,7 @@ type AppendWatch struct{ underWay *atomic.Int64 }
 
 // WatchAppend is called before anything of an append that may wait for the disk, including its admission.
 func (d *Dir) WatchAppend() AppendWatch {
-	underWay := &d.watchedAppends.underWay[d.watchedAppends.generation.Load()]
+	underWay := &d.appends.watched.underWay[d.appends.watched.generation.Load()]
 	underWay.Add(1)
 	return AppendWatch{underWay}
 }
@@ -83,7 +89,7 @@ func (w AppendWatch) End() {
 // AppendBlocks reports whether a watched append has been under way since before the previous call. It never waits.
 // Only one goroutine may call it.
 func (d *Dir) AppendBlocks() bool {
-	w := &d.watchedAppends
+	w := &d.appends.watched
 	earlier := 1 - w.generation.Load()
 	if w.underWay[earlier].Load() > 0 {
 		return true

@@ -62,11 +62,11 @@ func (w *tailWriter) all() []*segment.Tail {
 
 // run is the writer's goroutine; quit ends it. It has no timer while there are no tails.
 func (w *tailWriter) run() {
-	defer w.dir.running.Done()
+	defer w.dir.goroutines.running.Done()
 	var check <-chan time.Time
 	for {
 		select {
-		case <-w.dir.quit:
+		case <-w.dir.goroutines.quit:
 			return
 		case <-w.wake:
 			w.writeDue()

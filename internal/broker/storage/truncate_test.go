@@ -119,14 +119,14 @@ func TestTruncateAtAnOffsetGap(t *testing.T) {
 func TestTruncateBeforeSealing(t *testing.T) {
 	t.Parallel()
 	d, l := openOne(t, vfs.NewMem(), LogConfig{Durable: true, SegmentBytes: 600}.WithDefaults())
-	d.sealing.lock()
+	d.maintenance.sealing.lock()
 	for range 12 {
 		appendAt(t, l, simNow, 1)
 	}
 	if err := l.TruncateTo(11); err != nil {
 		t.Fatal(err)
 	}
-	d.sealing.unlock()
+	d.maintenance.sealing.unlock()
 	d.sealAll()
 	infos, err := l.Segments()
 	if err != nil || len(infos) < 3 {

@@ -193,7 +193,7 @@ func (u *unreportedLosses) forget() error {
 func (u *unreportedLosses) forbidsCleanStop() bool {
 	u.writing.lock()
 	defer u.writing.unlock()
-	return u.found != nil && (!u.dir.clean || len(u.found) > 0)
+	return u.found != nil && (!u.dir.lastStop.clean || len(u.found) > 0)
 }
 
 // noteLosses stores what the recovery of a log has found so far. It is called before the files are changed accordingly.
@@ -205,7 +205,7 @@ func (l *Log) noteLosses(r Recovery) error {
 	d := l.dir
 	var findings []finding
 	// A log is also recovered after a clean stop, if its files have changed. Only a finding then keeps the marker away.
-	isInBootNote := !d.clean && (!d.boot.complete || d.boot.hadTail(l.dirName))
+	isInBootNote := !d.lastStop.clean && (!d.boot.complete || d.boot.hadTail(l.dirName))
 	if r.LostEnd && !isInBootNote {
 		findings = append(findings, findingOf(l.dirName, l.id, lostEnd))
 	}

@@ -74,8 +74,8 @@ func (d *Dir) Delays(now time.Time) Delays {
 	}
 	delays := Delays{Probe: time.Duration(d.watchdog.took.Load()), Append: age(d.AppendSince(now))}
 	commit := d.CommitSince()
-	if d.journalDisk != nil {
-		commit = d.journalDisk.dataDiskSince(commit)
+	if d.journal.disk != nil {
+		commit = d.journal.disk.dataDiskSince(commit)
 	}
 	delays.Pending = max(delays.Append, age(commit), d.metadataCommitter.pending(now))
 	if began := d.watchdog.began.Load(); began != 0 {
@@ -125,7 +125,7 @@ func (d *Dir) Unresponsive() bool { return d.watchdog.unresponsive.Load() }
 
 // prober is the goroutine that runs probes; quit ends it.
 func (d *Dir) prober() {
-	defer d.running.Done()
+	defer d.goroutines.running.Done()
 	d.runProbes(&d.watchdog.probeState, d.probe, d.backlog.setLatency)
 }
 
@@ -144,7 +144,7 @@ func (d *Dir) runProbes(p *probeState, probe func(now time.Time), setLatency fun
 
 	for {
 		select {
-		case <-d.quit:
+		case <-d.goroutines.quit:
 			return
 		case <-p.wake:
 		}
@@ -175,7 +175,7 @@ func (d *Dir) probeLatency(probe func() time.Duration, setLatency func(time.Dura
 		d.committer.wakeUp()
 		select {
 		case <-committed:
-		case <-d.quit:
+		case <-d.goroutines.quit:
 			return
 		}
 		isBehind = d.committer.catchUp.isUnderWay() && d.Err() == nil
