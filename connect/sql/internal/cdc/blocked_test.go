@@ -19,7 +19,7 @@ func newCopyWithoutTables(t *testing.T) *tableCopy {
 	c.definitions = nil
 	c.startWith("table.include.list=public.none", "publication.autocreate.mode=filtered")
 	c.runUntil("an offset", func() bool { return len(assert.Must(c.task.Offsets(t.Context()))) > 1 })
-	c.task.Stop()
+	c.stop()
 	c.change(func() { c.definitions = []definition{itemsDefinition()} })
 	return c
 }
@@ -114,7 +114,7 @@ func TestChangesWithoutAKeyWaitForTheFirstSnapshot(t *testing.T) {
 func TestATableThatCannotBeReadHoldsUpNoOther(t *testing.T) {
 	t.Parallel()
 	c, settings := newRoutedCopy(t, routeTo("new.$0")...)
-	c.task.Stop()
+	c.stop()
 	c.mode.topic.id.Store(2)
 	c.change(func() { c.view.Table = secondOID }) // The job of items, which comes first, begins again and again.
 	c.startWith(settings...)
@@ -135,7 +135,7 @@ func TestTheFirstSnapshotLeavesATableWithRowSecurityForLater(t *testing.T) {
 func TestALaterSnapshotLeavesATableWithoutAGrantForLater(t *testing.T) {
 	t.Parallel()
 	c := newTableCopy(t)
-	c.task.Stop()
+	c.stop()
 	c.change(func() { c.tables[0].Readable, c.failures = false, map[string]string{"SELECT FROM": stateNoPrivilege} })
 	c.startWith(stopTable, "snapshot.mode=always")
 	c.awaitUncopied("GRANT SELECT")

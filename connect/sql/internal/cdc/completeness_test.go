@@ -83,7 +83,7 @@ func (r *running) restart() *running {
 		}
 	}
 	await.True(r.t, "the stream", hasStreams(1))
-	r.task.Stop()
+	r.stop()
 	await.True(r.t, "the end of the stream", hasStreams(0))
 	return r.start(recipe...)
 }

@@ -35,7 +35,7 @@ func newTableCopy(t *testing.T) *tableCopy {
 
 // startWith waits for the end of the earlier stream, which could take the changes for the next one.
 func (c *tableCopy) startWith(settings ...string) {
-	c.task.Stop()
+	c.stop()
 	await.True(c.t, "the end of the stream", func() (hasEnded bool) {
 		c.change(func() { hasEnded = c.streams == 0 })
 		return hasEnded
@@ -180,7 +180,7 @@ func TestARefillFollowsTheBacklogAndSurvivesRestarts(t *testing.T) {
 	c.change(func() { c.facts.LogEnd, c.writers = 900, []map[string]string{{"id": "1"}} })
 	c.startWith(stopTable)
 	c.awaitVerdict(tablesink.CopyFilling)
-	c.task.Stop()
+	c.stop()
 	c.change(func() { c.writers = nil })
 	c.startWith(stopTable)
 	c.wantRefill()
@@ -199,7 +199,7 @@ func TestATableThatIsGoneNeedsNobodyOnceThatIsAccepted(t *testing.T) {
 		_, count := c.report().GivenUp()
 		assert.Equal(t, "the tables that need a person", count, 0)
 
-		c.task.Stop()
+		c.stop()
 		c.change(func() { c.definitions = []definition{itemsDefinition()} })
 		c.startWith(stopTable)
 		c.wantRefill()
@@ -236,7 +236,7 @@ func TestWhatStillStopsTheWholeCopy(t *testing.T) {
 func TestATableThatGoesWhileItIsReadAgainIsNotComplete(t *testing.T) {
 	t.Parallel()
 	c := newTableCopy(t)
-	c.task.Stop()
+	c.stop()
 	c.mode.topic.id.Store(2)
 	c.change(func() { c.view.Table++ })              // The job begins again and again.
 	c.startWith("status.update.interval.ms=3600000") // No second review finds that the table is gone.
@@ -249,7 +249,7 @@ func TestATableThatGoesWhileItIsReadAgainIsNotComplete(t *testing.T) {
 
 func TestATopicIsNotCompleteWhileATableThatMayBeRoutedToItIsGivenUp(t *testing.T) {
 	c := newTableCopy(t)
-	c.task.Stop()
+	c.stop()
 	c.task.Commit(connect.Record{Position: &connect.Position{
 		Partition: map[string]any{"server": "shop", skippedMember: "shop.public.old_items"},
 		Offset:    map[string]any{"skipped": true, givenUpMember: "public.old_items", tokenMember: "38b06d76"},

@@ -37,7 +37,7 @@ func TestTheCauseOfAnAttachedTableLastsUntilItIsConfirmed(t *testing.T) {
 	c.tables[0].Streamed, c.tables[0].Listed = true, true
 
 	needAfterRestart := func(settings ...string) string {
-		c.task.Stop()
+		c.stop()
 		c.task.NeedsAdministrator("")
 		c.start(append(settings, "publication.autocreate.mode=disabled")...)
 		c.commitMessages(itemsOID, "items", insertOf(itemsOID, "7"))

@@ -71,7 +71,7 @@ func TestAChunkIsSentBetweenWhatItSeesAndWhatItDoesNot(t *testing.T) {
 	r.wantStatus("transactions that are still open") // The next chunk would not see what has been sent.
 	r.task.Commit(r.want("c7", "r1", "r2", "c8")...)
 
-	r.task.Stop()
+	r.stop()
 	r.change(func() { r.view.LogEnd, r.view.Open = 0, nil })
 	r.start(withSignals...).want("r3")
 }
@@ -120,7 +120,7 @@ func TestAnExactCopyFollowsChangesThatHappenWhileItIsStopped(t *testing.T) {
 	r.task.Commit(r.start(exact).want("r1")...)
 	r.task.Commit(r.unread...)
 
-	r.task.Stop()
+	r.stop()
 	r.change(func() { r.definitions[0].Columns["more"] = columnDefinition{Version: "2"} })
 	r.task.Commit(r.start(exact).want("r1")...)
 	r.task.Commit(r.unread...)

@@ -66,7 +66,7 @@ func TestOnlyTheMarksOfThisConnectorApply(t *testing.T) {
 
 // removeOffsets removes the stored positions that match, as a request of the REST API does.
 func (r *running) removeOffsets(matches func(connect.Position) bool) {
-	r.task.Stop()
+	r.stop()
 	for _, p := range assert.Must(r.task.Offsets(r.t.Context())) {
 		if matches(p) {
 			r.task.Commit(connect.Record{Position: &connect.Position{Partition: p.Partition}})
@@ -106,7 +106,7 @@ func TestAResetDoesNotForgetATableThatIsOffTheLists(t *testing.T) {
 	r.change(func() { r.definitions = nil })
 	assert.NoError(t, r.start(append(recipe, "table.include.list=public.none")...).read())
 
-	r.task.Stop()
+	r.stop()
 	r.change(func() { r.definitions = []definition{itemsDefinition()} })
 	r.start(recipe...).wantAndCommit("r1")
 	r.wantStatus("has records of an earlier copy")
@@ -169,7 +169,7 @@ func TestATrustedSlotThatIsAheadMayHaveSkippedChanges(t *testing.T) {
 	r.start(trusting...).wantAndCommit("r1")
 	r.start(trusting...).wantVerdict(itemsTopic, tablesink.CopyComplete)
 
-	r.task.Stop()
+	r.stop()
 	r.change(func() { r.slot.Confirmed, r.facts.LogEnd = 200, 200 })
 	assert.NoError(t, r.start(trusting...).read())
 	r.start(recipe...).wantStatus("may have skipped")
@@ -187,7 +187,7 @@ func TestAnExactCopySendsNoRowBeforeItsFirstOffsetIsStored(t *testing.T) {
 func TestAnAlteredPositionMayHaveSkippedChanges(t *testing.T) {
 	r := newExactCopy(t, 1)
 	r.start(recipe...).wantAndCommit("r1")
-	r.task.Stop()
+	r.stop()
 	stored := assert.Must(r.task.Offsets(t.Context()))
 	amend := func(requested ...connect.Position) []connect.Position {
 		return connector{}.AmendOffsets(config(), stored, requested)
@@ -251,7 +251,7 @@ func TestTheDoubtOfARoutedCopyCoversATableThatIsAddedLater(t *testing.T) {
 	r.definitions = nil
 	assert.NoError(t, r.start(append(slices.Clone(routed), "table.include.list=public.none")...).read())
 
-	r.task.Stop()
+	r.stop()
 	r.change(func() { r.definitions = []definition{itemsDefinition()} })
 	r.start(routed...).wantAndCommit("r1")
 	r.wantStatus("may have records of an earlier copy")
@@ -297,7 +297,7 @@ func TestATopicThatWasHiddenAtTheFirstStartIsCheckedLater(t *testing.T) {
 		r.start(recipe...).want("r1")
 		r.wantVerdict(itemsTopic, tablesink.CopyUnknown)
 
-		r.task.Stop()
+		r.stop()
 		r.mode.topic.isHidden.Store(false)
 		r.start(recipe...).wantMark("r1", mark)
 		r.task.Commit(r.unread...)

@@ -76,7 +76,7 @@ func TestANewPartitionIsJudgedAfterARestart(t *testing.T) {
 				assert.NoError(t, r.read()) // This server would not repeat the rest of the transaction.
 			}
 			r.wantAndCommit("c7")
-			r.task.Stop()
+			r.stop()
 			await.True(t, "the end of the stream", func() (isOver bool) {
 				r.change(func() { isOver = r.streams == 0 })
 				return isOver

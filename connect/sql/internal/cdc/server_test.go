@@ -56,9 +56,9 @@ type server struct {
 	hasEqualKeys        bool
 	isShuttingDown      bool
 	streams             int // It counts those that are open.
-	// hasLeft has the addresses of the clients that have closed their connections. Their last messages can arrive
-	// after a test has added changes for the next stream.
-	hasLeft map[string]bool
+	// clients has the addresses of the connections that are in use. The last messages of another connection can
+	// arrive after a test has added changes for the next stream.
+	clients map[string]bool
 }
 
 func newServer(t *testing.T) *server {
@@ -70,7 +70,7 @@ func newServer(t *testing.T) *server {
 	s := &server{
 		view:    view{Next: 1000, Table: itemsOID},
 		address: listener.Addr().String(),
-		hasLeft: map[string]bool{},
+		clients: map[string]bool{},
 		facts:   facts{Version: 170000, Slots: 10, Senders: 10, Level: "logical", User: "ada", Replicates: true, LogEnd: 100},
 		tables: []table{{OID: itemsOID, Schema: "public", Name: "items", Identity: "d", Identified: true, Reachable: true,
 			Readable: true}},
@@ -133,7 +133,7 @@ func (s *server) serve(conn net.Conn) {
 			if s.isShuttingDown && !isStream {
 				conn.Close()
 			}
-			hasLeft := s.hasLeft[conn.RemoteAddr().String()]
+			hasLeft := !s.clients[conn.RemoteAddr().String()]
 			switch m := message.(type) {
 			case *pgproto3.Parse:
 				sql = m.Query
@@ -284,7 +284,7 @@ func (s *server) dial(ctx context.Context, network, _ string) (net.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	s.change(func() { delete(s.hasLeft, conn.LocalAddr().String()) })
+	s.change(func() { s.clients[conn.LocalAddr().String()] = ctx.Err() == nil })
 	return clientConn{conn, s}, nil
 }
 
@@ -295,7 +295,7 @@ type clientConn struct {
 }
 
 func (c clientConn) Close() error {
-	c.server.change(func() { c.server.hasLeft[c.LocalAddr().String()] = true })
+	c.server.change(func() { delete(c.server.clients, c.LocalAddr().String()) })
 	return c.Conn.Close()
 }
 

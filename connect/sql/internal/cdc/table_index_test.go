@@ -128,7 +128,7 @@ func newRoutedCopy(t *testing.T, route ...string) (c *tableCopy, settings []stri
 	c.startWith(settings...)
 	c.runUntil("the row after the confirmation", func() bool { return len(c.events) == 3 })
 
-	c.task.Stop()
+	c.stop()
 	c.change(func() { c.view.Table = secondOID })
 	c.startWith(settings...)
 	c.runUntil("the other row", func() bool { return len(c.events) == 4 })

@@ -75,8 +75,14 @@ func newRunning(t *testing.T) *running {
 	return r
 }
 
-func (r *running) start(settings ...string) *running {
+// stop does not wait for the task's goroutines, but the server sends them no more changes.
+func (r *running) stop() {
 	r.task.Stop()
+	r.change(func() { clear(r.clients) })
+}
+
+func (r *running) start(settings ...string) *running {
+	r.stop()
 	plugin := Plugin()
 	plugin.Source = func() connect.Source { return inMode{mode: r.mode} }
 	var err error
@@ -179,7 +185,7 @@ func TestAnInterruptedSnapshotContinuesBehindTheChangesSince(t *testing.T) {
 	r.mode.exactlyOnce = true
 	r.task.Memory = 8 // Each Read has one record.
 	r.task.Commit(r.start().want("r1")...)
-	r.task.Stop()
+	r.stop()
 	r.change(func() { r.insert(4) })
 	r.start().want("c4", "r2", "r3", "r4")
 }
@@ -224,7 +230,7 @@ func TestNoRowRepeatsSilentlyUnderExactlyOnce(t *testing.T) {
 			r.task.Memory = 8 // Each Read has one record.
 			r.mode.exactlyOnce = true
 			r.task.Commit(r.start(c.settings...).want("r1")...)
-			r.task.Stop()
+			r.stop()
 			if c.meanwhile != nil {
 				r.change(func() { c.meanwhile(r) })
 			}

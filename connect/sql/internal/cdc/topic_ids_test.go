@@ -95,7 +95,7 @@ func TestAnExactCopyFillsATopicThatWasCreatedAgain(t *testing.T) {
 	r.mode.topic.id.Store(2)
 	r.wantAndCommit("r1")
 
-	r.task.Stop()
+	r.stop()
 	r.mode.topic.id.Store(3)
 	r.start(recipe...).wantAndCommit("r1")
 	assert.Equal(t, "revision", r.stored("public.items").Revision, 2)
@@ -158,7 +158,7 @@ func TestAnExactCopyCreatesAndFillsADeletedTopic(t *testing.T) {
 func TestATopicThatTheConnectorMayNotDescribeIsNotFilledAgain(t *testing.T) {
 	t.Parallel()
 	c := newTableCopy(t)
-	c.task.Stop()
+	c.stop()
 	c.mode.topic.isHidden.Store(true)
 	c.startWith(stopTable)
 	c.awaitVerdict(tablesink.CopyComplete)

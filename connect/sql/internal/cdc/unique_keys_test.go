@@ -60,7 +60,7 @@ func TestRowsWithTheSameKeyAreReportedUntilARefill(t *testing.T) {
 			copied.runUntil("a noted key", func() bool { return len(copied.events) >= len(c.changes) && copied.notedKeys() > 0 })
 			// Unlike PostgreSQL, the mock does not repeat a transaction for a task that has stopped inside it.
 			copied.runUntil("the commit", func() bool { return !assert.Must(storedOffset(t.Context(), copied.task, "shop")).IsInside() })
-			copied.task.Stop()
+			copied.stop()
 			copied.change(func() {
 				copied.failures, copied.counts = nil, map[string]int{"items": c.rows[0], "items2": c.rows[1]}
 			})
