@@ -59,7 +59,7 @@ func tableSettings() []connect.Setting {
 		{Name: fileBytesSetting, Type: connect.SettingLong, Default: "134217728", Check: connect.Between(1024, 4<<30), Doc: "The size of a full data file. A task also commits when it has written this much."},
 		{Name: "parquet.codec", Default: "zstd", OneOf: []string{"zstd", "snappy", "gzip", "none"}, Doc: "The compression of data files."},
 		{Name: "upkeep", Type: connect.SettingBoolean, Default: "true", Doc: "Merge files, expire snapshots and remove unused files. Turn it off if the catalog does that."},
-		{Name: "snapshot.max.age.ms", Type: connect.SettingLong, Default: "7200000", Check: connect.AtLeast(1), Doc: "For how long upkeep keeps snapshots, unless the table's properties say otherwise."},
+		{Name: "snapshot.max.age.ms", Type: connect.SettingLong, Default: "7200000", Check: connect.AtLeast(1), Doc: "For how long maintenance keeps snapshots, unless the table's properties say otherwise."},
 		{Name: gapSetting, Default: "stop", OneOf: []string{"stop", "accept"}, Doc: "What a task does if the topic has lost records or tombstones that the table lacks. After accept, the table differs from its source."},
 		{Name: restoredSetting, Type: connect.SettingList, Doc: "The new ids of topics that were restored from a backup. Their tables continue with the first record that they lack."},
 		{Name: truncateSetting, Default: "apply", OneOf: []string{"apply", "skip"}, Doc: "apply: a TRUNCATE event empties the table, or stops the task if the topic has several partitions. skip: the rows stay."},

@@ -391,7 +391,7 @@ func (w *topicWriter) upkeep(ctx context.Context, until time.Time) error {
 		}
 		if err != nil {
 			w.task.Count("upkeep_failures", 1)
-			w.task.Log().Warn("the upkeep of a table has failed, and will be repeated", "topic", w.topic, "error", err)
+			w.task.Log().Warn("the maintenance of a table has failed, and will be repeated", "topic", w.topic, "error", err)
 		}
 		if err != nil || !worked {
 			w.upkeepDue = time.Now().Add(idleUpkeep)

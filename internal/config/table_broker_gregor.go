@@ -39,7 +39,7 @@ var gregorRows = []Property{
 	{
 		Name: "gregor.disk.slow.ms", Type: Int, Default: "250", Importance: Low, Mode: ClusterWide,
 		Valid: atLeast(0),
-		Doc:   "A disk is slow if for 6 seconds its syncs take at least this long, and four times as long as those of most other brokers. Its replicas then leave the in-sync sets where `min.insync.replicas` allows it. 0: no disk counts as slow; one that hangs still gives way.",
+		Doc:   "A disk is slow if for 6 seconds its syncs take at least this long, and four times as long as those of most other brokers. Its replicas then leave the in-sync sets where `min.insync.replicas` allows it. 0: no disk counts as slow; one that hangs is still demoted.",
 	},
 	{
 		Name: "gregor.durable", Type: Boolean, Default: "true", Importance: High, Mode: ClusterWide,

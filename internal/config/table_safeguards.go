@@ -29,7 +29,7 @@ var protectedRows = []Property{
 var foundingRows = []Property{
 	{
 		Name: AbandonFounding, Type: Long, Default: "0", Importance: Low, Valid: atLeast(0),
-		Doc: "The number of an earlier founding of this cluster whose metadata are given up, from the message of a node that waits. A node of that founding joins the present one, and keeps its logs for `gregor cluster kept adopt`. 0: none.",
+		Doc: "The number of an earlier incarnation of this cluster whose metadata are given up, from the message of a node that waits. A node of that incarnation joins the present one, and keeps its logs for `gregor cluster kept adopt`. 0: none.",
 	},
 	{
 		Name: HoldRetention, Type: Boolean, Default: "false", Importance: Low, Mode: ClusterWide,

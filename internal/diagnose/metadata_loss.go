@@ -29,12 +29,12 @@ func metadataLossCauses(brokers []Broker) (causes []Cause) {
 	switch {
 	case earlier != 0:
 		causes = append(causes, Cause{
-			Kind: FoundingWaits, Severity: Problem, Title: "The controllers have founded the cluster anew", Command: "gregor " + compare,
-			Detail: Say("They refuse all requests, because other nodes have the data of founding {}. Recover the newest metadata of these nodes, or give them up with gregor.founding.abandon.", strconv.FormatInt(earlier, 10)),
+			Kind: FoundingWaits, Severity: Problem, Title: "The controllers have created the cluster again", Command: "gregor " + compare,
+			Detail: Say("They refuse all requests, because other nodes have the data of incarnation {}. Recover the newest metadata of these nodes, or give them up with gregor.founding.abandon.", strconv.FormatInt(earlier, 10)),
 		})
 	case len(others) > 0:
 		causes = append(causes, Cause{
-			Kind: FoundingDiffers, Severity: Problem, Title: "Nodes belong to another founding of the cluster", Command: "gregor " + compare,
+			Kind: FoundingDiffers, Severity: Problem, Title: "Nodes belong to another incarnation of the cluster", Command: "gregor " + compare,
 			Detail: Say("Nodes {} have the same cluster id and another history, so nothing is exchanged with them. Controllers may have lost their metadata.", fmt.Sprint(others)),
 		})
 	}

@@ -121,8 +121,8 @@ groups:
         expr: gregor_founding_waits > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has founded the cluster anew, and refuses all requests."
-          description: "Other nodes have the earlier founding. Recover it with gregor cluster repair-metadata, or give it up."
+          summary: "{{ $labels.instance }} has created the cluster again, and refuses all requests."
+          description: "Other nodes have the earlier incarnation. Recover it with gregor cluster repair-metadata, or give it up."
       - alert: GregorProblem
         expr: |
           max by (job, kind) (gregor_cause_active{severity="problem"}) > 0

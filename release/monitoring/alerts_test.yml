@@ -295,8 +295,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: gregor, instance: a, severity: critical}
             exp_annotations:
-              summary: a has founded the cluster anew, and refuses all requests.
-              description: Other nodes have the earlier founding. Recover it with gregor cluster repair-metadata, or give it up.
+              summary: a has created the cluster again, and refuses all requests.
+              description: Other nodes have the earlier incarnation. Recover it with gregor cluster repair-metadata, or give it up.
       - {eval_time: 2m, alertname: GregorFoundingWaits}
 
   - name: a node that lacks CPU time is named although most of its reports are lost

@@ -64,7 +64,7 @@ func metadataProcedures() []procedure {
 		},
 		{
 			name:     "RecoverEarlierFounding",
-			sections: []string{"metadata-loss.md#Recover the earlier founding", "metadata-loss.md#Use the copy of a broker"},
+			sections: []string{"metadata-loss.md#Recover the earlier incarnation", "metadata-loss.md#Use the copy of a broker"},
 			steps: slices.Concat(
 				[]step{acted(foundAgain)}, onEachNode(acted(func(r *rehearsal) { r.host.kill() })),
 				[]step{
@@ -81,7 +81,7 @@ func metadataProcedures() []procedure {
 				}),
 		},
 		{
-			name: "GiveUpEarlierFounding", sections: []string{"metadata-loss.md#Give up the earlier founding"},
+			name: "GiveUpEarlierFounding", sections: []string{"metadata-loss.md#Give up the earlier incarnation"},
 			steps: []step{
 				acted(foundAgain), acted(statusNamesFoundings), acted(abandonFounding), onNode(4), halfway(killStartingNode),
 				acted(func(r *rehearsal) { r.site.addAdmin() }),
@@ -161,7 +161,7 @@ func foundAgain(r *rehearsal) {
 
 // statusNamesFoundings asks the broker that has the earlier founding. The others have not registered, and serve no clients.
 func statusNamesFoundings(r *rehearsal) {
-	r.until("! gregor cluster status --check --client-config "+r.site.profile()+" -b "+r.site.node(4).addr(), "founding")
+	r.until("! gregor cluster status --check --client-config "+r.site.profile()+" -b "+r.site.node(4).addr(), "incarnation")
 }
 
 func (s *site) killControllers() {
@@ -170,12 +170,12 @@ func (s *site) killControllers() {
 	}
 }
 
-var foundingNumber = regexp.MustCompile(`founding (\d+)`)
+var foundingNumber = regexp.MustCompile(`incarnation (\d+)`)
 
 func abandonFounding(r *rehearsal) {
 	earlier := foundingNumber.FindStringSubmatch(r.must("gregor cluster repair-metadata --dry-run " + r.site.node(4).data))
-	assert.Equal(r.t, "the log names its founding", len(earlier), 2)
-	setting := r.guide["metadata-loss.md#Give up the earlier founding"].properties[0]
+	assert.Equal(r.t, "the log names its incarnation", len(earlier), 2)
+	setting := r.guide["metadata-loss.md#Give up the earlier incarnation"].properties[0]
 	r.site.settings = []string{regexp.MustCompile(`\d+`).ReplaceAllString(setting, earlier[1])}
 
 	for _, n := range r.site.nodes {

@@ -260,7 +260,7 @@ func (cp *controlPlane) newMembers(env plan.Env) *controller.Members {
 				log.Info("a broker's heartbeat connection was closed, but the broker is there", "broker", id)
 			},
 			GaveWay: func(reporters []int32, partitions int) {
-				log.Warn("replicas give way, because a disk is slow or hangs, a broker is unreachable, a log has gaps, or a key index is incomplete", "reported_by", reporters, "partitions", partitions)
+				log.Warn("replicas are demoted, because a disk is slow or hangs, a broker is unreachable, a log has gaps, or a key index is incomplete", "reported_by", reporters, "partitions", partitions)
 			},
 			Preferred: func(partitions int) {
 				log.Info("leaders go back to their preferred replicas", "partitions", partitions)

@@ -27,8 +27,8 @@ func (qm *quorumMember) seeFounding(x founding.Sighting, sameCluster bool) {
 	}
 	state := &qm.entry.Founding
 	if state.See(x) {
-		qm.log.Error("a node belongs to another founding of this cluster; nothing is exchanged with it; see "+founding.Guide,
-			"other", x.Node, "its_founding", founding.Name(x.Founding), "own_founding", founding.Name(state.Own()))
+		qm.log.Error("a node belongs to another incarnation of this cluster; nothing is exchanged with it; see "+founding.Guide,
+			"other", x.Node, "its_incarnation", founding.Name(x.Founding), "own_incarnation", founding.Name(state.Own()))
 	}
 	_ = qm.foundingWaits() // It begins to wait now, and others ask for the result.
 }
@@ -71,7 +71,7 @@ func (pub *publisher) confirmFounding(img *meta.Image, d *meta.Delta) bool {
 	}
 
 	if err := entry.SaveFounding(); err != nil {
-		pub.log.Warn("the founding of the cluster is not noted in every log directory until the next start", "error", err)
+		pub.log.Warn("the incarnation of the cluster is not noted in every log directory until the next start", "error", err)
 	}
 	return true
 }

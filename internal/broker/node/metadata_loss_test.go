@@ -249,11 +249,11 @@ func emptiedVoter(t *testing.T, upgraded bool) (v *voters, earlier int64) {
 	}
 	wantError("the voter is not ready", v.nodes[0].ready, fmt.Sprint("gregor.founding.abandon=", earlier))
 	broker := v.nodes[1]
-	wantError("the broker knows why", func() error { return broker.quorum.foundingProblem(broker.cfg.Now()) }, "belongs to founding")
+	wantError("the broker knows why", func() error { return broker.quorum.foundingProblem(broker.cfg.Now()) }, "belongs to incarnation")
 	// The voter names its founding before it publishes its first image, and a restarted broker has no image either.
 	await.Until(t, "the first image of the voter", func() (bool, string) { return v.nodes[0].Image().Created() != 0, "none" })
 	if v.nodes[0].Image().Broker(2) != nil || v.nodes[1].Image().Created() == v.nodes[0].Image().Created() {
-		t.Fatal("the broker has joined the new founding")
+		t.Fatal("the broker has joined the new incarnation")
 	}
 	stopBroker()
 	v.kill(1)
@@ -264,7 +264,7 @@ func emptiedVoter(t *testing.T, upgraded bool) (v *voters, earlier int64) {
 	v.start(0)
 	_, err := v.nodes[0].control.client.Do(t.Context(), &kmsg.CreateTopicsRequest{Version: 7})
 	if !errors.Is(err, kerr.PolicyViolation) {
-		t.Fatalf("a request to the founding that waits: %v, want POLICY_VIOLATION", err)
+		t.Fatalf("a request to the incarnation that waits: %v, want POLICY_VIOLATION", err)
 	}
 	v.kill(0)
 	return v, earlier
@@ -321,6 +321,6 @@ func TestAnAbandonedFoundingLeavesItsLogsToTheNewOne(t *testing.T) {
 	writeNumbers(t, v.nodes[1], "orders", 0, 10, 20)
 	wantNumbers(t, v.nodes[1], "orders", 0, 20)
 	if next := v.nodes[1].Image().NextProducerID(); next < earlier {
-		t.Errorf("the next producer id is %d, want one beyond those of the abandoned founding", next)
+		t.Errorf("the next producer id is %d, want one beyond those of the abandoned incarnation", next)
 	}
 }

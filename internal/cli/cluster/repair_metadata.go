@@ -64,7 +64,7 @@ func inspectMetadata(c *command.Connection, dir string) error {
 	for _, d := range r.Damage {
 		fmt.Fprintln(c.Env.Err, d)
 	}
-	return c.PrintResult(r, "founding %d, term %d, index %d, topics %d", r.Founding, r.Term, r.Index, r.Topics)
+	return c.PrintResult(r, "incarnation %d, term %d, index %d, topics %d", r.Founding, r.Term, r.Index, r.Topics)
 }
 
 func lostChanges(r kafka.MetadataRepair) string {

@@ -81,11 +81,11 @@ func (s *State) Confirm(founding int64) error {
 	switch own := s.record.Founding; {
 	case founding == 0:
 	case founding == s.abandoned:
-		return fmt.Errorf("the metadata are of founding %s, which %s gives up", Name(founding), config.AbandonFounding)
+		return fmt.Errorf("the metadata are of incarnation %s, which %s gives up", Name(founding), config.AbandonFounding)
 	case own == 0:
 		s.record.Founding = founding
 	case own != founding:
-		return fmt.Errorf("the metadata are of founding %s of the cluster, and this node's directories of founding %s. "+
+		return fmt.Errorf("the metadata are of incarnation %s of the cluster, and this node's directories of incarnation %s. "+
 			"If the controllers' metadata volumes are not mounted, mount them and start again; otherwise see %s",
 			Name(founding), Name(own), Guide)
 	}
@@ -170,8 +170,8 @@ func (s *State) Waits() error {
 	if r.Earlier == 0 {
 		return nil
 	}
-	return fmt.Errorf("the cluster waits for an operator: its controllers have founded it anew, as founding %s, but other nodes "+
-		"have the data of founding %s. Recover its metadata, or give them up with %s=%d; see %s",
+	return fmt.Errorf("the cluster waits for an operator: its controllers have created it again, as incarnation %s, but other nodes "+
+		"have the data of incarnation %s. Recover its metadata, or give them up with %s=%d; see %s",
 		Name(r.Founding), Name(r.Earlier), config.AbandonFounding, r.Earlier, Guide)
 }
 
@@ -179,7 +179,7 @@ func (s *State) Waits() error {
 func (s *State) Excluded(now time.Time) error {
 	for _, x := range s.Others(now) {
 		if x.Source {
-			return fmt.Errorf("controller %d belongs to founding %s of the cluster, and this node to founding %s; see %s",
+			return fmt.Errorf("controller %d belongs to incarnation %s of the cluster, and this node to incarnation %s; see %s",
 				x.Node, Name(x.Founding), Name(s.Own()), Guide)
 		}
 	}

@@ -64,7 +64,7 @@ func TestMetadataOfAnotherFoundingAreRefused(t *testing.T) {
 	s.Set(Record{}, earlier)
 	assert.Result(t, "the abandoned one", "", s.Confirm(earlier), "error: gives up")
 	assert.NoError(t, s.Confirm(own))
-	assert.Result(t, "a second one", "", s.Confirm(later), "error: directories of founding 2000000")
+	assert.Result(t, "a second one", "", s.Confirm(later), "error: directories of incarnation 2000000")
 	assert.Result(t, "the advice", "", s.Confirm(later), "error: are not mounted, mount them")
 }
 
@@ -74,7 +74,7 @@ func TestNodesOfOtherFoundingsAreForgotten(t *testing.T) {
 	var s State
 	s.Set(Record{Founding: own}, 0)
 	s.See(Sighting{Node: 1, Founding: later, Source: true, At: now})
-	assert.Result(t, "at once", "", s.Excluded(now), "error: controller 1 belongs to founding 3000000")
+	assert.Result(t, "at once", "", s.Excluded(now), "error: controller 1 belongs to incarnation 3000000")
 	assert.Equal(t, "after a minute", s.Excluded(now.Add(time.Minute)), nil)
 
 	s.See(Sighting{Node: 1, Founding: own, Source: true, At: now})

@@ -44,7 +44,7 @@ func (e *Entry) proofOfEarlierCluster(abandoned int64) error {
 	}
 	for _, d := range e.dirs {
 		if r, err := founding.Read(e.cfg.FS, d.Path()); err == nil && r.Founding != 0 && r.Founding != abandoned {
-			return e.withRepairAdvice(fmt.Errorf("%s belongs to a cluster that was founded before. "+
+			return e.withRepairAdvice(fmt.Errorf("%s belongs to a cluster that was created before. "+
 				"If the disk of %s is not mounted, mount it and start again", d.Path(), e.metaDir.Path()))
 		}
 	}
@@ -64,7 +64,7 @@ func (e *Entry) refusalToFound() error {
 	if e.earlierCluster == nil {
 		return nil
 	}
-	return fmt.Errorf("the metadata log in %s is missing or empty, and this node founds no new cluster: %w", e.MetadataPath(), e.earlierCluster)
+	return fmt.Errorf("the metadata log in %s is missing or empty, and this node creates no new cluster: %w", e.MetadataPath(), e.earlierCluster)
 }
 
 // withRepairAdvice adds the command for a repair, unless another controller may have the metadata.

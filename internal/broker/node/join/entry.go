@@ -335,7 +335,7 @@ func (e *Entry) metadataLost() error {
 	}
 	what := "the metadata log in " + e.MetadataPath() + " is gone"
 	if state := filepath.Join(e.MetadataPath(), quorum.StateFile); e.exists(state) {
-		what = state + " is damaged: how the cluster was founded does not read"
+		what = state + " is damaged: how the cluster was created does not read"
 	}
 	return e.noOtherCopy(fmt.Errorf("%s, but %s holds records of topics that only the metadata log knows", what, hosted))
 }

@@ -66,7 +66,7 @@ func (e *Entry) storedFounding(abandoned int64) (found founding.Record, _ error)
 		case found.Founding == 0 || found.Founding == abandoned:
 			found, foundIn = r, d.Path()
 		case r.Founding != abandoned:
-			return found, fmt.Errorf("%s belongs to founding %s of the cluster, and %s to founding %s; see %s",
+			return found, fmt.Errorf("%s belongs to incarnation %s of the cluster, and %s to incarnation %s; see %s",
 				foundIn, founding.Name(found.Founding), d.Path(), founding.Name(r.Founding), founding.Guide)
 		}
 	}
@@ -94,8 +94,8 @@ func (e *Entry) abandonFounding(abandoned int64) error {
 		}
 	}
 	e.Voters = nil
-	e.cfg.Log.Warn("this node leaves an abandoned founding of the cluster, and keeps the logs of its topics",
-		"founding", founding.Name(abandoned), "metadata_kept_as", path)
+	e.cfg.Log.Warn("this node leaves an abandoned incarnation of the cluster, and keeps the logs of its topics",
+		"incarnation", founding.Name(abandoned), "metadata_kept_as", path)
 	return nil
 }
 
@@ -128,7 +128,7 @@ func (e *Entry) writeFounding(r founding.Record) error {
 func (e *Entry) askUnlessAbandoned(ctx context.Context, addr string, g discovery.Handshake) (discovery.Handshake, error) {
 	a, err := e.SendHandshake(ctx, addr, g)
 	if err == nil && a.Founding != 0 && a.Founding == e.cfg.Live.Settings().AbandonedFounding() {
-		return discovery.Handshake{}, fmt.Errorf("node %d still belongs to the abandoned founding", a.Node)
+		return discovery.Handshake{}, fmt.Errorf("node %d still belongs to the abandoned incarnation", a.Node)
 	}
 	if err == nil && a.IsOfAnotherFounding(g) {
 		return discovery.Handshake{}, fmt.Errorf("%s; see %s", a.Refusal, founding.Guide)

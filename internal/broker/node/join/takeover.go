@@ -53,6 +53,6 @@ func (e *Entry) foundFromKafka() (discovery.Outcome, error) {
 	}
 
 	e.Voters = f.Voters
-	e.cfg.Log.Info("this controller has the newest metadata of Kafka, and founds the cluster", "topics", img.TopicCount())
+	e.cfg.Log.Info("this controller has the newest metadata of Kafka, and creates the cluster", "topics", img.TopicCount())
 	return discovery.Outcome{Cluster: f.Cluster, Voters: f.Voters}, nil
 }

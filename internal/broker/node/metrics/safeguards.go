@@ -7,8 +7,8 @@ import "github.com/prometheus/client_golang/prometheus"
 var safeguardRows = []row{
 	{"gregor_storage_kept_logs", gauge, nil, "Logs that the metadata do not assign to this broker, and that it keeps because nothing proves their deletion.", ""},
 	{"gregor_storage_kept_bytes", gauge, nil, "Size of these logs.", ""},
-	{"gregor_founding_waits", gauge, nil, "1 while this controller refuses all requests, because other nodes have an earlier founding of the cluster.", ""},
-	{"gregor_founding_other_nodes", gauge, nil, "Nodes of another founding of the cluster that this node has lately heard from.", ""},
+	{"gregor_founding_waits", gauge, nil, "1 while this controller refuses all requests, because other nodes have an earlier incarnation of the cluster.", ""},
+	{"gregor_founding_other_nodes", gauge, nil, "Nodes of another incarnation of the cluster that this node has lately heard from.", ""},
 }
 
 // Safeguards is what a node holds back after a loss of metadata.

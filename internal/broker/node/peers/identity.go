@@ -84,7 +84,7 @@ func (w wanted) judge(reached, own discovery.Handshake) (proven bool, _ error) {
 	case reached.Cluster != "" && reached.Cluster != own.Cluster:
 		return false, fmt.Errorf("the address leads to node %d of another cluster, %.64q", reached.Node, reached.Cluster)
 	case reached.IsOfAnotherFounding(own):
-		return false, fmt.Errorf("the address leads to node %d of another founding of the cluster, %d", reached.Node, reached.Founding)
+		return false, fmt.Errorf("the address leads to node %d of another incarnation of the cluster, %d", reached.Node, reached.Founding)
 	case !w.is(reached):
 		return false, fmt.Errorf("the address leads to another node: %d, with directory %s", reached.Node, meta.FormatUUID(reached.Directory))
 	case empty && !w.mayBeEmpty:

@@ -134,7 +134,7 @@ func (m *Discovery) Answer(g Handshake) Handshake {
 	case a.Cluster != "" && g.Cluster != "" && a.Cluster != g.Cluster:
 		a.Refusal = fmt.Sprintf("node %d belongs to cluster %s, not %s", a.Node, a.Cluster, g.Cluster)
 	case g.IsOfAnotherFounding(a):
-		a.Refusal = fmt.Sprintf("node %d belongs to founding %d of the cluster, not %d", a.Node, a.Founding, g.Founding)
+		a.Refusal = fmt.Sprintf("node %d belongs to incarnation %d of the cluster, not %d", a.Node, a.Founding, g.Founding)
 	default:
 		m.noteEmpty(g)
 	}
@@ -351,9 +351,9 @@ func (m *Discovery) waitingFor(heard map[string]Handshake, missing map[string]er
 		why = append(why, t.obstacles(m.cfg.Node, heard)...)
 	}
 	if len(why) == 0 {
-		why = append(why, "nobody that was reached knows of a cluster, and none of them is to found it: format one controller with --standalone, or several with --initial-controllers")
+		why = append(why, "nobody that was reached knows of a cluster, and none of them is to create it: format one controller with --standalone, or several with --initial-controllers")
 		if len(m.cfg.StaticVoters) > 0 {
-			why[0] = "the voter with the least id founds the cluster"
+			why[0] = "the voter with the least id creates the cluster"
 		}
 		if m.cfg.Lost {
 			why[0] = "this node has lost its metadata log, and nobody that was reached has one"

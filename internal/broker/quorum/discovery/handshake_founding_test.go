@@ -25,8 +25,8 @@ func TestFoundingsInHandshakes(t *testing.T) {
 	}
 	for founding, wantRefusal := range map[int64]bool{0: false, 200: false, 100: true} {
 		_, a := exchange(Handshake{Node: 2, Cluster: "c", KnowsFoundings: true, Founding: founding})
-		if a.Founding != 200 || strings.Contains(a.Refusal, "founding 200") != wantRefusal {
-			t.Errorf("founding %d gets founding %d and the refusal %q, want 200 and a refusal: %t", founding, a.Founding, a.Refusal, wantRefusal)
+		if a.Founding != 200 || strings.Contains(a.Refusal, "incarnation 200") != wantRefusal {
+			t.Errorf("incarnation %d gets incarnation %d and the refusal %q, want 200 and a refusal: %t", founding, a.Founding, a.Refusal, wantRefusal)
 		}
 	}
 }

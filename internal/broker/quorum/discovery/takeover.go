@@ -48,7 +48,7 @@ func (t *Takeover) HasVoter(node int32) bool {
 // obstacles returns why a node does not found the cluster after a round of handshakes, or nil.
 func (t *Takeover) obstacles(self int32, heard map[string]Handshake) (why []string) {
 	if !t.HasVoter(self) {
-		return []string{"the controller with the newest metadata of Kafka founds the cluster"}
+		return []string{"the controller with the newest metadata of Kafka creates the cluster"}
 	}
 	logs := map[int32]*KafkaLog{}
 	for _, g := range heard {
@@ -65,7 +65,7 @@ func (t *Takeover) obstacles(self int32, heard map[string]Handshake) (why []stri
 				"gregor.kafka.takeover.lost.controllers", v.ID))
 		case log == nil || log.End == 0:
 		case cmp.Or(cmp.Compare(log.Epoch, t.Log.Epoch), cmp.Compare(log.End, t.Log.End), cmp.Compare(self, v.ID)) > 0:
-			why = append(why, fmt.Sprintf("controller %d comes before this one in founding the cluster from Kafka's metadata", v.ID))
+			why = append(why, fmt.Sprintf("controller %d comes before this one in creating the cluster from Kafka's metadata", v.ID))
 		default:
 			copies++
 		}
