@@ -59,3 +59,27 @@ func TestAMirrorThatHasLostItsFolderIsInItsFirstCopyAgain(t *testing.T) {
 	target.await("link status old", ".*intact copying .*orders first.copy ")
 	target.expect("link failover old --yes", ".*orders: its lag is not known; its first copy is not complete")
 }
+
+func TestTheFolderOfADeletedTopicIsReportedAfterEveryStart(t *testing.T) {
+	t.Parallel()
+	r := newBackupRig(t, t.TempDir())
+	r.Topic("orders", 1, "gregor.backup=false")
+	r.produce(r.client(), "orders", "a", "b")
+	folder, saved := r.folderOf("orders"), filepath.Join(t.TempDir(), "saved")
+	r.Stop()
+	assert.NoError(t, os.CopyFS(saved, os.DirFS(folder)))
+	r.Restart()
+	assert.Must(kadm.NewClient(r.client()).DeleteTopic(r.ctx, "orders"))
+	r.Topic("orders", 1, "gregor.backup=false")
+	r.await("consume orders", "0:")
+	r.Stop()
+	assert.NoError(t, os.RemoveAll(folder))
+	assert.NoError(t, os.Rename(saved, folder))
+
+	const report = "0: .*keeps the folder of another topic. The files in the place of orders-0 .*orders-0.outdated.1"
+	r.Restart()
+	r.await("doctor", report)
+	r.Stop()
+	r.Restart()
+	r.await("cluster status --check", report)
+}

@@ -91,7 +91,22 @@ func (b Broker) ownSetupCauses() []Cause {
 	if b.RepairedLogs > 0 {
 		causes = append(causes, RepairedCause(Count(b.RepairedLogs, "partition")+" on "+name).atBroker(b.ID))
 	}
+	if len(b.ForeignFolders) > 0 {
+		causes = append(causes, foreignFoldersCause(b.ID, b.ForeignFolders))
+	}
 	return causes
+}
+
+func foreignFoldersCause(broker int32, folders []activity.ForeignFolder) Cause {
+	var partitions, paths []string
+	for _, f := range folders {
+		partitions, paths = append(partitions, fmt.Sprintf("%s-%d", f.Topic, f.Partition)), append(paths, f.Path)
+	}
+
+	c := brokerCause(LogsKept, broker, "Broker %d keeps the folder of another topic",
+		Say("The files in the place of {} had another topic id, such as that of a deleted topic. No client can read their records, "+
+			"which are now in {}.", Name(List(slices.Compact(slices.Sorted(slices.Values(partitions))))), Name(List(paths))))
+	return c.withRemedy("Read the files with gregor kafka-dump-log, write the records again that are needed, and then remove those folders.")
 }
 
 // RestrictedSetup returns a copy without what is not visible. Brokers apply it to their reports, and the console to its facts.
@@ -100,6 +115,7 @@ func RestrictedSetup(s activity.Setup, v Visible) activity.Setup {
 		s.ExposedFiles, s.ExposedListeners = 0, nil
 		s.ServiceTopics, s.BlockedDeadLetters = nil, nil
 	}
+	s.ForeignFolders = keep(s.ForeignFolders, func(f activity.ForeignFolder) bool { return v.Topic(f.Topic) })
 	s.ServiceTopics = keep(s.ServiceTopics, func(t activity.ServiceTopic) bool { return v.Topic(t.Topic) })
 	s.BlockedDeadLetters = keep(s.BlockedDeadLetters, func(d activity.DeadLetters) bool { return v.Group(d.Group) && v.Topic(d.Topic) })
 

@@ -136,6 +136,7 @@ type Dir struct {
 	maintenance maintenance
 	scrubber    scrubber
 	memory      dirMemory
+	outdated    outdatedFolders
 	watcher     watcher
 	watchdog    watchdog
 }
@@ -302,6 +303,8 @@ func (d *Dir) open(parents []string) error {
 			d.addFuture(n, e.Name())
 		} else if n, ok := parseLogDir(e.Name()); ok {
 			d.onDisk[n] = cat[n]
+		} else {
+			d.noteIfOutdated(filepath.Join(d.path, e.Name()))
 		}
 	}
 

@@ -57,13 +57,14 @@ func (l *Log) setForeignFolderAside() error {
 		return err
 	}
 
-	aside, err := d.unusedName(l.path + ".outdated")
+	aside, err := d.unusedName(l.path + "." + outdatedWord)
 	if err != nil {
 		return err
 	}
 	if err := d.renameWithRetries(nil, l.path, aside); err != nil {
 		return err
 	}
+	d.noteIfOutdated(aside)
 	l.repairs.lost.ranges.Store(nil) // A report may have read the other topic's list already.
 	d.cfg.Events.rebuilt(l.path, movedAside+aside)
 

@@ -7,6 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"gregor/internal/base/vfs"
 )
 
 // SetAside removes a damaged log from the directory's logs and keeps its files, in a directory with the
@@ -19,7 +24,62 @@ func (d *Dir) SetAside(n Name, id [16]byte) (path string, err error) {
 // SetAsideOutdated is SetAside for a log of which another directory has a newer copy. The name
 // ends in ".outdated.<number>".
 func (d *Dir) SetAsideOutdated(n Name, id [16]byte) (path string, err error) {
-	return d.setAside(n, id, "outdated")
+	path, err = d.setAside(n, id, outdatedWord)
+	d.noteIfOutdated(path)
+	return path, err
+}
+
+const outdatedWord = "outdated"
+
+// An OutdatedFolder is a log's folder that was renamed to NAME.outdated.NUMBER, by this start or an earlier one.
+type OutdatedFolder struct {
+	Path string
+	Name Name
+	// TopicID is the id in the folder. It is not that of the log with this name if the folder is another topic's.
+	TopicID [16]byte
+}
+
+// outdatedFolders lets reports name those folders without waiting for the disk. mu is a leaf.
+type outdatedFolders struct {
+	mu   sync.Mutex
+	list []OutdatedFolder
+}
+
+// noteIfOutdated ignores a path with another name, and a folder without a readable topic id.
+func (d *Dir) noteIfOutdated(path string) {
+	name, isOutdated := strings.CutSuffix(strings.TrimRight(filepath.Base(path), "0123456789"), "."+outdatedWord+".")
+	n, isLog := parseLogDir(name)
+	if !isOutdated || !isLog {
+		return
+	}
+	content, _ := vfs.ReadFile(d.fs, filepath.Join(path, partitionMetaName))
+	id, err := parsePartitionMeta(content)
+	if err != nil {
+		return
+	}
+
+	d.outdated.mu.Lock()
+	defer d.outdated.mu.Unlock()
+	d.outdated.list = slices.DeleteFunc(d.outdated.list, func(f OutdatedFolder) bool { return f.Path == path })
+	d.outdated.list = append(d.outdated.list, OutdatedFolder{path, n, id})
+}
+
+// OutdatedFolders does not wait for the disk, so it has a removed folder until ForgetRemovedFolders is called.
+func (d *Dir) OutdatedFolders() []OutdatedFolder {
+	d.outdated.mu.Lock()
+	defer d.outdated.mu.Unlock()
+	return slices.Clone(d.outdated.list)
+}
+
+// ForgetRemovedFolders looks which of the OutdatedFolders an operator has removed.
+func (d *Dir) ForgetRemovedFolders() {
+	for _, folder := range d.OutdatedFolders() {
+		if _, err := d.fs.Stat(folder.Path); errors.Is(err, fs.ErrNotExist) {
+			d.outdated.mu.Lock()
+			d.outdated.list = slices.DeleteFunc(d.outdated.list, func(f OutdatedFolder) bool { return f == folder })
+			d.outdated.mu.Unlock()
+		}
+	}
 }
 
 func (d *Dir) setAside(n Name, id [16]byte, reason string) (path string, err error) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
 )
 
 // A log that was set aside keeps its files. A new log with the same name and id is empty, also
@@ -64,4 +65,21 @@ func TestSetAside(t *testing.T) {
 		}
 	}
 	d.Abandon()
+}
+
+func TestAnOutdatedFolderIsListedUntilItIsRemoved(t *testing.T) {
+	t.Parallel()
+	mem := vfs.NewMem()
+	d, l := openOne(t, mem, LogConfig{}.WithDefaults())
+	want := []OutdatedFolder{{assert.Must(d.SetAsideOutdated(l.name, testID)), l.name, testID}}
+	assert.Equal(t, "after the rename", d.OutdatedFolders(), want)
+	assert.NoError(t, d.Close())
+
+	d, _ = openOne(t, mem, LogConfig{}.WithDefaults())
+	d.ForgetRemovedFolders()
+	assert.Equal(t, "after a restart", d.OutdatedFolders(), want)
+
+	assert.NoError(t, mem.RemoveAll(want[0].Path))
+	d.ForgetRemovedFolders()
+	assert.Equal(t, "the number after the removal", len(d.OutdatedFolders()), 0)
 }

@@ -19,12 +19,21 @@ type Setup struct {
 	FullSharePartitions int `json:"full_share_partitions,omitempty"`
 	// RepairedLogs counts the replicas whose damaged records were replaced since the broker's start.
 	RepairedLogs int `json:"repaired_logs,omitempty"`
+	// ForeignFolders has the first folders of other topics that the broker has found in the place of a log, and has renamed.
+	ForeignFolders []ForeignFolder `json:"foreign_folders,omitempty"`
 	// ExposedListeners are those of the broker's process.
 	ExposedListeners []ExposedListener `json:"exposed_listeners,omitempty"`
 	// ServiceTopics are the existing topics of the services that the broker runs, or that its settings name.
 	ServiceTopics []ServiceTopic `json:"service_topics,omitempty"`
 	// BlockedDeadLetters has the first share groups whose dead-letter topics cannot work.
 	BlockedDeadLetters []DeadLetters `json:"blocked_dead_letters,omitempty"`
+}
+
+// ForeignFolder is the folder of another topic. Topic and Partition are those in whose place it was found.
+type ForeignFolder struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Path      string `json:"path"`
 }
 
 // ExposedListener is an HTTP listener that other machines reach. Lacks is "login" or "tls".

@@ -16,7 +16,7 @@ func (r *Reporter) Causes() []diagnose.Cause {
 	self.Tier = r.describeStore(nil)
 	self.StuckMoves = r.stuckMoves(nil)
 	self.Elections = r.waitingElections(img, func(string) bool { return true })
-	self.Setup = r.describeSetup(nil)
+	self.Setup = r.describeSetup(foreignFolders(r.cfg.Image(), r.cfg.Table.Dirs()), nil)
 	r.describeKeys(&self.Node, nil)
 	f := &diagnose.Facts{}
 	for _, d := range r.cfg.Table.Dirs() {

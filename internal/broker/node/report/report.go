@@ -150,7 +150,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self.Tier = r.describeStore(rights)
 	self.StuckMoves = r.stuckMoves(rights)
 	self.Elections = r.waitingElections(r.cfg.Image(), func(topic string) bool { return rights.May(acl.Topic, acl.Describe, topic) })
-	self.Setup = r.describeSetup(rights)
+	self.Setup = r.describeSetup(foreignFolders(r.cfg.Image(), r.cfg.Table.Dirs()), rights)
 	r.describeKeys(&self, rights)
 	r.nameWaitingReplicas(self.MissingDirs, rights)
 	self.Clients = r.clients()

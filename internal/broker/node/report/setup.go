@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage"
 	"gregor/internal/config"
 	"gregor/internal/config/dlq"
 	"gregor/internal/diagnose"
@@ -58,17 +59,36 @@ func (r *Reporter) SampleSetup() {
 		}
 	}
 	r.setup.Store(&s)
+	for _, d := range r.cfg.Table.Dirs() {
+		d.ForgetRemovedFolders()
+	}
 }
 
-// describeSetup returns the last sample, without what rights may not describe.
-func (r *Reporter) describeSetup(rights *acl.Rights) activity.Setup {
-	last := r.setup.Load()
-	if last == nil {
-		return activity.Setup{}
+// foreignFolders leaves out the older copies of the partition's own log, and of the metadata log.
+func foreignFolders(img *meta.Image, dirs []*storage.Dir) (all []activity.ForeignFolder) {
+	for _, d := range dirs {
+		for _, f := range d.OutdatedFolders() {
+			t := img.Topic(f.Name.Topic)
+			isOwn := f.Name.Topic == config.MetadataTopic || (t != nil && t.ID == f.TopicID)
+			if !isOwn && len(all) < maxReported {
+				all = append(all, activity.ForeignFolder{Topic: f.Name.Topic, Partition: f.Name.Partition, Path: f.Path})
+			}
+		}
 	}
+	return all
+}
+
+// describeSetup returns the last sample with the foreign folders, without what rights may not describe. Those folders are no
+// part of a sample, because an operator who has put one back looks right after the start.
+func (r *Reporter) describeSetup(foreign []activity.ForeignFolder, rights *acl.Rights) activity.Setup {
+	var s activity.Setup
+	if last := r.setup.Load(); last != nil {
+		s = *last
+	}
+	s.ForeignFolders = foreign
 
 	rights = rights.Quiet() // The client has asked for none of these, so a refusal is nothing for the audit log.
-	return diagnose.RestrictedSetup(*last, diagnose.Visible{
+	return diagnose.RestrictedSetup(s, diagnose.Visible{
 		Settings: rights.May(acl.Cluster, acl.DescribeConfigs, acl.ClusterName),
 		Topic:    func(name string) bool { return rights.May(acl.Topic, acl.Describe, name) },
 		Group:    func(name string) bool { return rights.May(acl.Group, acl.Describe, name) },

@@ -103,7 +103,17 @@ func TestOpenFilesAreReportedOnlyWithTheRightToTheSettings(t *testing.T) {
 	var r Reporter
 	r.setup.Store(&activity.Setup{ExposedFiles: 2})
 
-	assert.Equal(t, "with Describe", r.describeSetup(rules.Of("User:ann", "127.0.0.1")).ExposedFiles, 0)
-	assert.Equal(t, "with DescribeConfigs", r.describeSetup(rules.Of("User:bob", "127.0.0.1")).ExposedFiles, 2)
-	assert.Equal(t, "in the metrics", r.describeSetup(nil).ExposedFiles, 2)
+	assert.Equal(t, "with Describe", r.describeSetup(nil, rules.Of("User:ann", "127.0.0.1")).ExposedFiles, 0)
+	assert.Equal(t, "with DescribeConfigs", r.describeSetup(nil, rules.Of("User:bob", "127.0.0.1")).ExposedFiles, 2)
+	assert.Equal(t, "in the metrics", r.describeSetup(nil, nil).ExposedFiles, 2)
+}
+
+func TestAForeignFolderIsReportedOnlyWithTheRightToItsTopic(t *testing.T) {
+	allowed := acl.Entry{
+		Principal: "User:ann", Host: "*", Permission: acl.Allow, Operation: acl.Describe, Resource: acl.Topic, Pattern: acl.Literal, Name: "a",
+	}
+	rules := acl.NewRules(slices.Values([]acl.Entry{allowed}), acl.Options{})
+	folders := []activity.ForeignFolder{{Topic: "a"}, {Topic: "b"}}
+	var r Reporter
+	assert.Equal(t, "the folders", r.describeSetup(folders, rules.Of("User:ann", "127.0.0.1")).ForeignFolders, folders[:1])
 }
