@@ -24,7 +24,7 @@ var (
 	tableHeader   = regexp.MustCompile(`(?m)^(\|.*)\n\|-`)
 	emptyCell     = regexp.MustCompile(`\| *\|`)
 	metricName    = regexp.MustCompile(`\b(kafka|gregor)_[a-z0-9_]+`)
-	privateTerm   = regexp.MustCompile(`(?i)\b(authority|authorities|rights|for ever|answers? to|(?:runs?|or) apart|logins)\b`)
+	privateTerm   = regexp.MustCompile(`(?i)\b(authority|authorities|rights|for ever|answers? to|(?:runs?|or) apart|logins|g[ai]v(?:e[sn]?|ing)\sway|foundings?|upkeep)\b`)
 	generated     = regexp.MustCompile(`^# .*\n+<!--`)
 	alertRule     = regexp.MustCompile(`- alert: (\w+)`)
 	linkInCode    = regexp.MustCompile(`\]\((\.\./|[\w/-]+\.md\b)[^)]*\)`)
@@ -152,7 +152,8 @@ func TestMonitoringListsEveryAlert(t *testing.T) {
 	}
 }
 
-// Readers search for the usual words: CA, permissions, indefinitely, alias, standalone and authentication.
+// Readers search for the usual words: CA, permissions, indefinitely, alias, standalone, authentication, demotion, incarnation
+// and maintenance.
 func TestTheGuideUsesTheTermsOfTheField(t *testing.T) {
 	for _, page := range handwritten(t) {
 		text := linkTargetEnd.ReplaceAllString(prose(t, page), "]")
