@@ -71,7 +71,7 @@ func TestAChunkIsSentBetweenWhatItSeesAndWhatItDoesNot(t *testing.T) {
 	r.wantStatus("transactions that are still open") // The next chunk would not see what has been sent.
 	r.task.Commit(r.want("c7", "r1", "r2", "c8")...)
 
-	r.task.Stop()
+	r.stop()
 	r.change(func() { r.view.LogEnd, r.view.Open = 0, nil })
 	r.start(withSignals...).want("r3")
 }
@@ -120,12 +120,12 @@ func TestAnExactCopyFollowsChangesThatHappenWhileItIsStopped(t *testing.T) {
 	r.task.Commit(r.start(exact).want("r1")...)
 	r.task.Commit(r.unread...)
 
-	r.task.Stop()
+	r.stop()
 	r.change(func() { r.definitions[0].Columns["more"] = columnDefinition{Version: "2"} })
 	r.task.Commit(r.start(exact).want("r1")...)
 	r.task.Commit(r.unread...)
-	if known, err := storedDefinitions(t.Context(), r.task, "shop"); known["public.items"].Revision != 1 || known["public.items"].Unread {
-		t.Errorf("the stored definitions are %+v (%v), want revision 1, read", known, err)
+	if d := r.stored("public.items"); d.Revision != 1 || d.Unread {
+		t.Errorf("the stored definition is %+v, want revision 1, read", d)
 	}
 
 	r.change(func() { r.definitions = nil })

@@ -50,11 +50,15 @@ type server struct {
 	definitions         []definition
 	pasts               []partitionPast
 	leaves              []leaf
+	links               []partitionLink
 	missing             []map[string]int // It is the answer to a lookup of one key.
 	counts              map[string]int   // It has the rows of a noted key, by table.
 	hasEqualKeys        bool
 	isShuttingDown      bool
 	streams             int // It counts those that are open.
+	// clients has the addresses of the connections that are in use. The last messages of another connection can
+	// arrive after a test has added changes for the next stream.
+	clients map[string]bool
 }
 
 func newServer(t *testing.T) *server {
@@ -66,6 +70,7 @@ func newServer(t *testing.T) *server {
 	s := &server{
 		view:    view{Next: 1000, Table: itemsOID},
 		address: listener.Addr().String(),
+		clients: map[string]bool{},
 		facts:   facts{Version: 170000, Slots: 10, Senders: 10, Level: "logical", User: "ada", Replicates: true, LogEnd: 100},
 		tables: []table{{OID: itemsOID, Schema: "public", Name: "items", Identity: "d", Identified: true, Reachable: true,
 			Readable: true}},
@@ -128,12 +133,16 @@ func (s *server) serve(conn net.Conn) {
 			if s.isShuttingDown && !isStream {
 				conn.Close()
 			}
+			hasLeft := !s.clients[conn.RemoteAddr().String()]
 			switch m := message.(type) {
 			case *pgproto3.Parse:
 				sql = m.Query
 			case *pgproto3.Bind:
 				s.execute(b, sql, m.Parameters)
 			case *pgproto3.Query:
+				if hasLeft {
+					return
+				}
 				isStream = s.execute(b, m.String, nil)
 				if !isStream {
 					b.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
@@ -145,6 +154,9 @@ func (s *server) serve(conn net.Conn) {
 					return
 				}
 				s.slot.Confirmed = max(s.slot.Confirmed, offset.LSN(binary.BigEndian.Uint64(m.Data[9:])))
+				if hasLeft {
+					return
+				}
 				for _, message := range s.live {
 					b.Send(message)
 				}
@@ -236,7 +248,7 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string, args [][]byte) {
 		factsQuery: []facts{s.facts}, slotQuery: []*slotState{s.slot}, publicationQuery: []*publicationState{s.publication},
 		tablesQuery: s.tables, unloggedQuery: s.unlogged, rewrittenQuery: rewritten, keyQuery: keys,
 		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: definitions,
-		partitionsQuery: s.pasts, leavesQuery: s.leaves, insertEndQuery: []view{s.view},
+		partitionsQuery: s.pasts, leavesQuery: s.leaves, attachmentsQuery: s.links, insertEndQuery: []view{s.view},
 		(&sentKeys{columns: []string{"id"}}).missingKeysQuery(`"public"."items"`, 1): s.missing,
 		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true, NotValidated: s.isNotValid}},
 		typeQuery:       []typeRow{{Name: "int4", Kind: "b"}},
@@ -268,7 +280,23 @@ func sendRows(b *pgproto3.Backend, names []string, rows ...[]string) {
 }
 
 func (s *server) dial(ctx context.Context, network, _ string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, network, s.address)
+	conn, err := new(net.Dialer).DialContext(ctx, network, s.address)
+	if err != nil {
+		return nil, err
+	}
+	s.change(func() { s.clients[conn.LocalAddr().String()] = ctx.Err() == nil })
+	return clientConn{conn, s}, nil
+}
+
+// clientConn tells the server at once when it is closed.
+type clientConn struct {
+	net.Conn
+	server *server
+}
+
+func (c clientConn) Close() error {
+	c.server.change(func() { delete(c.server.clients, c.LocalAddr().String()) })
+	return c.Conn.Close()
 }
 
 // ran returns the position of the first statement that contains a text, or -1.

@@ -95,10 +95,10 @@ func TestAnExactCopyFillsATopicThatWasCreatedAgain(t *testing.T) {
 	r.mode.topic.id.Store(2)
 	r.wantAndCommit("r1")
 
-	r.task.Stop()
+	r.stop()
 	r.mode.topic.id.Store(3)
 	r.start(recipe...).wantAndCommit("r1")
-	assert.Equal(t, "revision", assert.Must(storedDefinitions(t.Context(), r.task, "shop"))["public.items"].Revision, 2)
+	assert.Equal(t, "revision", r.stored("public.items").Revision, 2)
 }
 
 func TestOnlyWholeTablesAreMarked(t *testing.T) {
@@ -158,7 +158,7 @@ func TestAnExactCopyCreatesAndFillsADeletedTopic(t *testing.T) {
 func TestATopicThatTheConnectorMayNotDescribeIsNotFilledAgain(t *testing.T) {
 	t.Parallel()
 	c := newTableCopy(t)
-	c.task.Stop()
+	c.stop()
 	c.mode.topic.isHidden.Store(true)
 	c.startWith(stopTable)
 	c.awaitVerdict(tablesink.CopyComplete)
@@ -170,12 +170,9 @@ func TestATableIsReadAgainForAnotherDestination(t *testing.T) {
 	for stored, want := range map[string]bool{itemsTopic: true, "new": false, "": false} { // Release 0.8 has stored no topic.
 		d := itemsDefinition()
 		d.Schema, d.Topic, d.TopicID = "public", stored, "1"
-		c := &capture{
-			options: optionsOf(append(routeTo("new"), recipe...)...),
-			known:   map[string]definition{"public.items": d}, interrupted: map[string]interruption{},
-		}
-		c.followDestination("public.items")
-		assert.Equal(t, "a snapshot after the topic "+stored, c.known["public.items"].Unread, want)
-		assert.Equal(t, "the id is kept after the topic "+stored, c.known["public.items"].TopicID != "", stored == "new")
+		c := captureOf(optionsOf(append(routeTo("new"), recipe...)...), d)
+		c.states.followDestination("public.items")
+		assert.Equal(t, "a snapshot after the topic "+stored, c.states.definition("public.items").Unread, want)
+		assert.Equal(t, "the id is kept after the topic "+stored, c.states.definition("public.items").TopicID != "", stored == "new")
 	}
 }

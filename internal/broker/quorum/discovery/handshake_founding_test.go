@@ -16,8 +16,8 @@ func TestFoundingsInHandshakes(t *testing.T) {
 		request := Handshake{Node: 2, Cluster: "c", Founding: founding}.Append(nil)
 		assert.Equal(t, "the format of a request, which 0.10 reads", request[0], 0)
 		a := assert.Must(Decode(d.Answer(assert.Must(Decode(request))).AppendAnswer(nil)))
-		if a.Founding != 200 || strings.Contains(a.Refusal, "founding 200") != wantRefusal {
-			t.Errorf("founding %d gets founding %d and the refusal %q, want 200 and a refusal: %t", founding, a.Founding, a.Refusal, wantRefusal)
+		if a.Founding != 200 || strings.Contains(a.Refusal, "incarnation 200") != wantRefusal {
+			t.Errorf("incarnation %d gets incarnation %d and the refusal %q, want 200 and a refusal: %t", founding, a.Founding, a.Refusal, wantRefusal)
 		}
 	}
 }
