@@ -15,13 +15,16 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-// language describes the source of a package. The tests here look only for names, and the suite packages runs the methods.
+// language describes the source of a package. The tests here check that each name of the protocol is in the code that sends or reads
+// it, and the suite packages runs the methods. A block is the code between two empty lines, such as a method or a type.
 type language struct {
 	folder, extension string
 	comment           string
 	// field is the pattern of a field, in which SNAKE and CAMEL stand for the spellings of its name.
 	field string
-	// exempt are the fields of results that are of no use to the language's clients.
+	// completes has pairs of patterns. A block that matches the first also has the fields of all blocks that match the second.
+	completes [][2]string
+	// exempt are the fields of results that are of no use in the language. A list of addresses needs no ids.
 	exempt []string
 }
 
@@ -29,93 +32,136 @@ const slashComment = `(?s:/\*.*?\*/)|(?m:(^|\s)//.*)`
 
 var languages = map[string]language{
 	"python": {folder: "python/src", extension: ".py", comment: `(?s:""".*?""")|#.*`, field: `"SNAKE"|\bSNAKE=|(?m:^    SNAKE: )`},
-	"node":   {folder: "node/src", extension: ".ts", comment: slashComment, field: `\b(SNAKE|CAMEL)\b`},
+	"node": {
+		folder: "node/src", extension: ".ts", comment: slashComment, field: `\b(SNAKE|CAMEL)\b`,
+		completes: [][2]string{
+			{`: Options\b`, `interface Options `}, {`: FaultOptions\b`, `interface FaultOptions `},
+			{`interface Encoded `, `interface Position `},
+		},
+		exempt: []string{"id"},
+	},
 	"java": {
 		folder: "java/src/main", extension: ".java", comment: slashComment, field: `"SNAKE"`,
-		exempt: []string{"security_protocol", "sasl_mechanism", "librdkafka_properties"},
+		completes: [][2]string{
+			{`call\("start", fields\)`, `return new Options\(fields`}, {`call\("\w+", fields\b`, `return view\(`},
+			{`started\.`, `started\.`}, {`new NewRecord\(`, `new NewRecord\(`},
+		},
+		exempt: []string{"id", "security_protocol", "sasl_mechanism", "librdkafka_properties"},
 	},
 }
 
-func (l language) source(t *testing.T) (text string) {
+// blocks returns the package's code without its comments.
+func (l language) blocks(t *testing.T) (all []string) {
+	comment := regexp.MustCompile(l.comment)
 	assert.NoError(t, filepath.WalkDir("../../../packages/"+l.folder, func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == l.extension {
-			text += readText(path) + "\n"
+			all = append(all, strings.Split(comment.ReplaceAllString(readText(path), " "), "\n\n")...)
 		}
 		return err
 	}))
-	return text
+
+	completed := slices.Clone(all)
+	for _, pair := range l.completes {
+		isAdded, user := regexp.MustCompile(pair[1]).MatchString, regexp.MustCompile(pair[0])
+		added := slices.DeleteFunc(slices.Clone(all), func(block string) bool { return !isAdded(block) })
+		for i, block := range all {
+			if user.MatchString(block) {
+				completed[i] += "\n" + strings.Join(added, "\n")
+			}
+		}
+	}
+	return completed
 }
 
-func (l language) has(code, field string) bool {
+func (l language) pattern(field string) *regexp.Regexp {
 	camel := regexp.MustCompile(`_.`).ReplaceAllStringFunc(field, func(part string) string { return strings.ToUpper(part[1:]) })
-	return regexp.MustCompile(strings.NewReplacer("SNAKE", field, "CAMEL", camel).Replace(l.field)).MatchString(code)
+	return regexp.MustCompile(strings.NewReplacer("SNAKE", field, "CAMEL", camel).Replace(l.field))
 }
 
-// lacks returns what a package's source lacks. A command's field must be in a block of lines that sends the command, or in one that
-// sends no command, such as a type of options. The other fields can be anywhere.
-func (l language) lacks(source string, otherFields []string) (missing []string) {
-	code := regexp.MustCompile(l.comment).ReplaceAllString(source, " ")
-	names := slices.Sorted(maps.Keys(commands()))
-	sends := regexp.MustCompile(`(?:call|wait|exchange)(?:<.*>)?\(\s*"(` + strings.Join(names, "|") + `)"`)
-	blocks := map[string]string{} // by command, or "" for none
-	for block := range strings.SplitSeq(code, "\n\n") {
-		command := ""
-		if m := sends.FindStringSubmatch(block); m != nil {
-			command = m[1]
-		}
-		blocks[command] += block + "\n"
-	}
-
-	for _, name := range names {
-		if blocks[name] == "" {
-			missing = append(missing, "the command "+name)
-			continue
-		}
-		for _, field := range fieldsOf(commands()[name]) {
-			if !l.has(blocks[name]+blocks[""], field) {
-				missing = append(missing, fmt.Sprintf("the field %s of %s", field, name))
-			}
-		}
-	}
-	for _, field := range otherFields {
-		if !l.has(code, field) && !slices.Contains(l.exempt, field) {
-			missing = append(missing, "the field "+field)
-		}
-	}
-	return missing
+// object is a command, a result, or an object within one of those.
+type object struct {
+	name      string
+	isCommand bool
+	fields    []string
 }
 
-// allFields reads the names from this package's source, so that no result and no nested object can be forgotten.
-func allFields() (names []string) {
+// candidates returns the blocks that send a command, or all blocks for another object.
+func (o object) candidates(blocks []string) []string {
+	sends := regexp.MustCompile(`(?:call|wait|exchange)(?:<.*>)?\(\s*"` + o.name + `"`)
+	return slices.DeleteFunc(slices.Clone(blocks), func(block string) bool { return o.isCommand && !sends.MatchString(block) })
+}
+
+// lacks says what is missing unless one block has all fields of an object, and returns "" otherwise.
+func (l language) lacks(blocks []string, o object) string {
+	blocks = o.candidates(blocks)
+	if len(blocks) == 0 {
+		return "the command " + o.name
+	}
+	for _, field := range o.fields {
+		has := l.pattern(field).MatchString
+		blocks = slices.DeleteFunc(blocks, func(block string) bool { return !has(block) && !slices.Contains(l.exempt, field) })
+		if len(blocks) == 0 {
+			return fmt.Sprintf("the field %s of %s", field, o.name)
+		}
+	}
+	return ""
+}
+
+// objects reads the results and the nested objects from this package's source, so that none can be forgotten.
+func objects() (all []object) {
+	for _, name := range slices.Sorted(maps.Keys(commands())) {
+		all = append(all, object{name, true, fieldsOf(commands()[name])})
+	}
+
+	// A package has the version of its program, and need not pack records. The other fields of a line have no object of their own.
+	isSkipped := map[string]bool{"version": true, "packed_bytes": true, "Options": true, "header": true, "response": true}
+	structs, tags := regexp.MustCompile(`(?s)\ntype (\w+) struct \{\n(.*?)\n\}`), regexp.MustCompile("`json:\"(\\w+)")
 	for _, path := range assert.Must(filepath.Glob("*.go")) {
-		for _, m := range regexp.MustCompile("`json:\"(\\w+)").FindAllStringSubmatch(readText(path), -1) {
-			if m[1] != "version" && m[1] != "packed_bytes" { // A package has the version of its program, and need not pack records.
-				names = append(names, m[1])
+		source := readText(path)
+		for _, found := range structs.FindAllStringSubmatch(source, -1) {
+			o := object{name: found[1]}
+			for _, tag := range tags.FindAllStringSubmatch(found[2], -1) {
+				if !isSkipped[tag[1]] {
+					o.fields = append(o.fields, tag[1])
+				}
+			}
+			if len(o.fields) > 0 && !strings.HasSuffix(path, "_test.go") && !isOfCommand(o) && !isSkipped[o.name] {
+				all = append(all, o)
 			}
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(names)))
+	return all
+}
+
+func isOfCommand(o object) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(commands())), func(a action) bool { return slices.Equal(fieldsOf(a), o.fields) })
 }
 
 func TestEveryPackageHasTheWholeProtocol(t *testing.T) {
+	t.Parallel()
 	for name, l := range languages {
-		t.Run(name, func(t *testing.T) {
-			for _, missing := range l.lacks(l.source(t), allFields()) {
+		blocks := l.blocks(t)
+		for _, o := range objects() {
+			if missing := l.lacks(blocks, o); missing != "" {
 				t.Errorf("packages/%s lacks %s", name, missing)
 			}
-		})
+		}
 	}
 }
 
-func TestAGapInAPackageIsNoticed(t *testing.T) {
+// A new field usually has the name of another object's field, so its name is somewhere in each package already.
+func TestAnAdditionToTheProtocolIsNoticed(t *testing.T) {
+	t.Parallel()
 	for name, l := range languages {
-		for word, want := range map[string]string{
-			`"move_leader"`: "the command move_leader", `disk_?[bB]ytes`: "the field disk_bytes of start", `ca_?[pP]em`: "the field ca_pem",
-		} {
-			missing := l.lacks(regexp.MustCompile(word).ReplaceAllString(l.source(t), "x"), allFields())
-			if !slices.Contains(missing, want) {
-				t.Errorf("without %s, packages/%s lacks %q, want %s", word, name, missing, want)
+		blocks := l.blocks(t)
+		assert.Equal(t, "the gap in "+name, l.lacks(blocks, object{name: "offset", isCommand: true}), "the command offset")
+		for _, o := range objects() {
+			added := "password"
+			if slices.Contains(o.fields, "name") {
+				added = "members"
 			}
+			o.fields = append(o.fields, added)
+			assert.Equal(t, "the gap in "+name, l.lacks(blocks, o), fmt.Sprintf("the field %s of %s", added, o.name))
 		}
 	}
 }
