@@ -54,6 +54,7 @@ type Cluster struct {
 	faults   *Faults
 	history  *history
 	idle     idleProducer
+	emptied  emptiedLogs
 }
 
 // InvalidError is the error of a call that cannot succeed, whatever the brokers do.
@@ -75,6 +76,7 @@ func New(cfg Config) (*Cluster, error) {
 
 	c := &Cluster{cfg: cfg, network: newNetwork(), history: newHistory()}
 	c.faults = &Faults{history: c.history}
+	c.emptied.ends = map[partitionID]int64{}
 	for i := range max(cfg.Members, 1) {
 		addr, err := c.clientAddr(i)
 		if err != nil {

@@ -67,7 +67,7 @@ func (h *faultyHandler) Serve(ctx context.Context, r *wire.Request) (wire.Reply,
 		x.describe(r)
 	}
 	if isFetch(key) {
-		x.ctx = api.WithReadCheck(ctx, x.checkRead)
+		x.ctx = api.WithReadCheck(ctx, x)
 	}
 	return x.serve(r)
 }
@@ -125,9 +125,15 @@ func (x *exchange) serve(r *wire.Request) (wire.Reply, wire.Pending) {
 	return reply, pending
 }
 
-// checkRead is the api.ReadCheck of a fetch. The last fetch of a consumer goes on waiting after the consumer has closed, and must
+// SkipsTo implements api.ReadCheck.
+func (x *exchange) SkipsTo(topic string, partition int32, start int64) bool {
+	t := x.image().Topic(topic)
+	return t != nil && start <= x.node.cluster.emptied.end(t.ID, partition)
+}
+
+// BeforeRead implements api.ReadCheck. The last fetch of a consumer goes on waiting after the consumer has closed, and must
 // leave the faults to the next consumer.
-func (x *exchange) checkRead(topic string, partition int32) error {
+func (x *exchange) BeforeRead(topic string, partition int32) error {
 	if !x.faults.has(x.key) || x.header.Conn.HasClientLeft() {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -149,6 +150,35 @@ func (cl *helperClient) endsOfFilledLogs(ctx context.Context) (filled kadm.Offse
 	return filled, nil
 }
 
+// emptiedLogs has the offsets below which Reset has deleted the records. It is safe for concurrent use.
+//
+// A consumer that is behind reads on from there, as if compaction had removed the records. OFFSET_OUT_OF_RANGE would make it follow
+// its auto.offset.reset at some later time, and with "latest" it would skip the records that the next test has written by then.
+type emptiedLogs struct {
+	mu   sync.Mutex // a leaf that guards ends
+	ends map[partitionID]int64
+}
+
+type partitionID struct {
+	topic [16]byte
+	index int32
+}
+
+func (e *emptiedLogs) note(topicID [16]byte, ends map[int32]kadm.Offset) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for partition, end := range ends {
+		e.ends[partitionID{topicID, partition}] = end.At
+	}
+}
+
+// end returns 0 for a log that no Reset has emptied.
+func (e *emptiedLogs) end(topicID [16]byte, partition int32) int64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.ends[partitionID{topicID, partition}]
+}
+
 const cleanupPolicy = "cleanup.policy"
 
 // emptyTopic deletes the records below the ends. A topic that is only compacted refuses that, so it gets another policy meanwhile.
@@ -172,6 +202,7 @@ func (c *Cluster) emptyTopic(ctx context.Context, topic string, ends kadm.Offset
 		}
 	}
 
+	c.emptied.note(view.id, ends[topic])
 	return c.until(ctx, "the deletion of the records of topic "+topic, func(ctx context.Context, cl *helperClient) error {
 		resp, err := cl.admin.DeleteRecords(ctx, ends)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client/admin"
@@ -52,6 +53,39 @@ func TestResetMovesAGroupAndKeepsItsMembers(t *testing.T) {
 			assert.Equal(t, "the member is the same", laterID == id && laterGeneration == generation, true)
 		})
 	}
+}
+
+func TestAConsumerThatIsBehindGetsTheFirstRecordAfterAReset(t *testing.T) {
+	r := start(t, Config{})
+	// Without a policy for resetting its offset, the consumer reports OFFSET_OUT_OF_RANGE.
+	firstFrom := func(offset int64) string {
+		position := map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().At(offset)}}
+		fetches := r.application(kgo.ConsumePartitions(position), kgo.ConsumeResetOffset(kgo.NoResetOffset())).PollRecords(r.ctx, 1)
+		if errors.Is(fetches.Err(), kerr.OffsetOutOfRange) {
+			return "out of range"
+		}
+		r.ok(fetches.Err())
+		return string(fetches.Records()[0].Value)
+	}
+	trim := func(offset int64) {
+		below := kadm.Offsets{"orders": {0: {Topic: "orders", At: offset}}}
+		r.ok(assert.Must(kadm.NewClient(r.application()).DeleteRecords(r.ctx, below)).Error())
+	}
+
+	r.send("a", "b")
+	r.ok(r.Reset(r.ctx))
+	r.send("c")
+	assert.Equal(t, "the record after a reset", firstFrom(1), "c")
+	r.ok(r.Reset(r.ctx))
+	r.send("d", "e")
+	assert.Equal(t, "the record after two resets", firstFrom(1), "d")
+	trim(4)
+	assert.Equal(t, "the record after a deletion by the test", firstFrom(1), "out of range")
+
+	r.ok(r.DeleteTopic(r.ctx, "orders"))
+	r.send("f", "g", "h")
+	trim(2)
+	assert.Equal(t, "the record after a deletion in a new topic", firstFrom(1), "out of range")
 }
 
 func TestResetMovesAShareGroup(t *testing.T) {

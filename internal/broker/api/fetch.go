@@ -4,6 +4,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"sync"
 	"time"
@@ -418,12 +419,12 @@ func (s *fetchState) read(c *Call) {
 			p.partition, err = s.f.cfg.Partitions.GetName(p.key.topic, p.key.index)
 		}
 		if err == nil && s.check != nil {
-			err = s.check(p.partition.Topic(), p.key.index)
+			err = s.check.BeforeRead(p.partition.Topic(), p.key.index)
 		}
 		if err == nil {
 			r.From, r.CurrentLeaderEpoch, r.LastFetchedEpoch = p.offset, p.leaderEpoch, p.lastFetchedEpoch
 			r.MaxBytes = max(0, min(int(p.maxBytes), left))
-			p.result, err = p.read(r)
+			p.result, err = s.readPartition(p, r)
 		}
 		if err != nil {
 			s.fail(c, p, err)
@@ -439,6 +440,17 @@ func (s *fetchState) read(c *Call) {
 		}
 		s.downloading = s.downloading || p.result.Pending != nil
 	}
+}
+
+// readPartition moves the partition's offset to the start of its log if the ReadCheck asks for that.
+func (s *fetchState) readPartition(p *fetchPartition, r replica.ReadRequest) (replica.Read, error) {
+	result, err := p.read(r)
+	isBelowStart := errors.Is(err, kerr.OffsetOutOfRange) && r.From < result.LogStart
+	if !isBelowStart || s.check == nil || !s.check.SkipsTo(p.partition.Topic(), p.key.index, result.LogStart) {
+		return result, err
+	}
+	p.offset, r.From = result.LogStart, result.LogStart
+	return p.read(r)
 }
 
 // forbidden returns an error if the client may not read a topic.

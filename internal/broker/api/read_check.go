@@ -4,11 +4,16 @@ package api
 
 import "context"
 
-// ReadCheck is called each time that a consumer's Fetch or a ShareFetch is about to read a partition, also after a wait for
-// records. An error becomes the error of the partition. The calls for one request do not overlap, and must not block.
+// ReadCheck takes part in the reads of a consumer's Fetch or a ShareFetch. The calls for one request do not overlap, and must not block.
 //
 // A handler around the API could not do this by itself, because a request in a session does not name its partitions.
-type ReadCheck func(topic string, partition int32) error
+type ReadCheck interface {
+	// BeforeRead is called each time that a partition is about to be read, also after a wait for records. An error becomes the
+	// error of the partition.
+	BeforeRead(topic string, partition int32) error
+	// SkipsTo tells whether a Fetch below the start of a log reads from that start, instead of failing with OFFSET_OUT_OF_RANGE.
+	SkipsTo(topic string, partition int32, start int64) bool
+}
 
 type readCheckKey struct{}
 
