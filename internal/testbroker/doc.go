@@ -9,7 +9,7 @@
 //   - Brokers: cluster.go, node.go, disk.go, defaults.go, secure.go.
 //   - Faults of requests: faults.go, fault_*.go and refusal.go. fault_handler.go explains them.
 //   - Faults of connections: network.go and gate.go.
-//   - Helpers, which are ordinary clients: clients.go, topics.go, produce.go, records.go, groups.go, leaders.go, reset.go.
+//   - Helpers, which are clients: clients.go, topics.go, produce.go, producer.go, records.go, groups.go, leaders.go, reset.go.
 //   - A failed test: history.go, report.go.
 //
 // A helper that waits does so until its context ends, and then returns a [TimeoutError] with what it saw last.

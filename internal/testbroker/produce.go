@@ -4,29 +4,18 @@ package testbroker
 
 import (
 	"context"
-	"errors"
-	"math"
+	"net"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"gregor/internal/client/topics"
 )
 
 // ByKey is the partition of a record that goes to the hash of its key, as with Java's client, or to partition 0 without a key.
 const ByKey = -1
 
-// Bounds of franz-go for the size of a batch.
-const (
-	minBatchBytes = 512
-	maxBatchBytes = 96 << 20
-)
-
 // Produce writes records to a topic in their order, and sets their partitions and offsets. The broker creates a missing topic.
 func (c *Cluster) Produce(ctx context.Context, topic string, records []*kgo.Record) error {
-	began := time.Now()
 	view, err := c.viewTopic(topic)
 	if err != nil {
 		err = c.until(ctx, "topic "+topic, func(ctx context.Context, cl *helperClient) (err error) {
@@ -44,45 +33,25 @@ func (c *Cluster) Produce(ctx context.Context, topic string, records []*kgo.Reco
 		return err
 	}
 
-	p, err := c.takeProducer(topic, view)
-	if err != nil {
+	p := c.takeProducer()
+	if err := p.writeAll(ctx, topic, view, records); err != nil {
+		p.Close() // It does not know whether its last batch was written.
 		return err
 	}
-	if err = topics.Produce(ctx, p.Client, records); err == nil {
-		c.idle.put(p)
-		return nil
-	}
-
-	p.Close() // Otherwise it would go on trying to write the records.
-	if ctx.Err() != nil {
-		return c.timeout("the acknowledgement of records for "+topic, began, errors.New("they may or may not have been written"))
-	}
-	return refused("write to topic "+topic, err)
+	c.idle.put(p)
+	return nil
 }
 
-// producer is the client of one call of Produce at a time. Making a client costs many times as much as writing a record.
-type producer struct {
-	*helperClient
-	batchBytes int
-	topics     map[string]topicView // as they were when it wrote to them
-}
-
-// takeProducer returns the idle producer if all that it has learned about the nodes and the topic is still true, or else a new one.
-func (c *Cluster) takeProducer(topic string, view topicView) (*producer, error) {
+// takeProducer returns the idle producer, or a new one. A node that has ended may have lost the idle producer's last batches.
+func (c *Cluster) takeProducer() *producer {
+	seeds := c.seeds()
 	if p := c.idle.take(); p != nil {
-		earlier, hasWritten := p.topics[topic]
-		isTopicSame := !hasWritten || earlier == view
-		if isTopicSame && p.batchBytes == view.batchBytes && slices.Equal(p.seeds, c.seeds()) {
-			p.topics[topic] = view
-			return p, nil
+		if slices.Equal(p.seeds, seeds) {
+			return p
 		}
 		p.Close()
 	}
-
-	cl, err := c.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(math.MaxInt32),
-		kgo.ProducerBatchMaxBytes(int32(min(max(view.batchBytes, minBatchBytes), maxBatchBytes))))
-	return &producer{cl, view.batchBytes, map[string]topicView{topic: view}}, err
+	return &producer{cluster: c, seeds: seeds, id: noProducerID, sequences: map[partitionID]int32{}, conns: map[seed]net.Conn{}}
 }
 
 // idleProducer keeps one producer between calls. It is safe for concurrent use.

@@ -159,11 +159,6 @@ type emptiedLogs struct {
 	ends map[partitionID]int64
 }
 
-type partitionID struct {
-	topic [16]byte
-	index int32
-}
-
 func (e *emptiedLogs) note(topicID [16]byte, ends map[int32]kadm.Offset) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

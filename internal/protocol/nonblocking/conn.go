@@ -3,7 +3,7 @@
 // Package nonblocking reads and writes sockets without telling Go's scheduler. An ordinary system call wakes
 // the runtime's monitor thread, which then polls for a while; in a mostly idle server that costs more than the
 // call. Only calls that cannot block may be made in this way, because they also delay the garbage collector: those
-// on sockets in non-blocking mode, and never those on files.
+// on sockets and pipes in non-blocking mode, and never those on files.
 package nonblocking
 
 import (
@@ -14,26 +14,35 @@ import (
 	"syscall"
 )
 
-// Conn returns a connection that uses Read and Write if nc is a TCP connection of a system that has them,
+// Conn returns a connection that uses Read and Write if nc is a socket of a system that has them,
 // and otherwise nc. One goroutine at a time may read, and one may write.
 func Conn(nc net.Conn) net.Conn {
-	tcp, ok := nc.(*net.TCPConn)
+	socket, ok := nc.(syscall.Conn)
 	if !ok || !supported {
 		return nc
 	}
-	raw, err := tcp.SyscallConn()
+	raw, err := socket.SyscallConn()
 	if err != nil {
 		return nc
 	}
-	c := &conn{Conn: nc, raw: raw}
-	c.in.try, c.out.try = c.in.read, c.out.write
-	return c
+	return &conn{Conn: nc, stream: newStream(raw)}
 }
 
 type conn struct {
 	net.Conn
+	stream *stream
+}
+
+// stream reads and writes a descriptor that Go's poller watches.
+type stream struct {
 	raw     syscall.RawConn
 	in, out transfer
+}
+
+func newStream(raw syscall.RawConn) *stream {
+	s := &stream{raw: raw}
+	s.in.try, s.out.try = s.in.read, s.out.write
+	return s
 }
 
 // transfer holds the arguments and results of a call, so that its callback is allocated only once.
@@ -72,29 +81,36 @@ func (t *transfer) run(op string, wait func(func(uintptr) bool) error, b []byte)
 	return t.n, os.NewSyscallError(op, t.err)
 }
 
-func (c *conn) Read(b []byte) (int, error) {
+func (s *stream) Read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
-	n, err := c.in.run("read", c.raw.Read, b)
+	n, err := s.in.run("read", s.raw.Read, b)
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
+	return n, err
+}
+
+func (s *stream) Write(b []byte) (int, error) { return s.out.run("write", s.raw.Write, b) }
+
+func (c *conn) Read(b []byte) (int, error) {
+	n, err := c.stream.Read(b)
 	return n, c.describe("read", err)
 }
 
 func (c *conn) Write(b []byte) (int, error) {
-	n, err := c.out.run("write", c.raw.Write, b)
+	n, err := c.stream.Write(b)
 	return n, c.describe("write", err)
 }
 
 // describe gives an error the form that package net gives it.
 func (c *conn) describe(op string, err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.Is(err, io.EOF) {
+		return err
 	}
 	if waiting, ok := errors.AsType[*net.OpError](err); ok {
 		err = waiting.Err
 	}
-	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
+	return &net.OpError{Op: op, Net: c.LocalAddr().Network(), Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
 }

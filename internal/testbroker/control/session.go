@@ -13,10 +13,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"sync"
 	"time"
 
 	"gregor/internal/broker/node/attached"
+	"gregor/internal/protocol/nonblocking"
 	"gregor/internal/testbroker"
 )
 
@@ -61,6 +63,12 @@ type session struct {
 
 // Serve runs commands until the input ends, the command stop arrives, or ctx ends. It then ends the brokers.
 func Serve(ctx context.Context, cfg Config) error {
+	if f, ok := cfg.In.(*os.File); ok {
+		cfg.In = nonblocking.Pipe(f, os.O_RDONLY)
+	}
+	if f, ok := cfg.Out.(*os.File); ok {
+		cfg.Out = nonblocking.Pipe(f, os.O_WRONLY)
+	}
 	return (&session{cfg: cfg, timeout: defaultTimeout}).run(ctx)
 }
 
@@ -136,10 +144,7 @@ func (s *session) read(ctx context.Context) error {
 		if req.command == "start" {
 			started = done
 		}
-		go func() {
-			defer close(done)
-			s.serve(ctx, req, after)
-		}()
+		go s.serve(ctx, req, after, done)
 	}
 	return nil
 }
@@ -165,8 +170,8 @@ func readLine(in *bufio.Reader) (line []byte, _ error) {
 	}
 }
 
-// serve runs one command once after is closed, and responds.
-func (s *session) serve(ctx context.Context, req request, after <-chan struct{}) {
+// serve runs one command once after is closed. It responds in time even if the brokers hang, and then closes done.
+func (s *session) serve(ctx context.Context, req request, after <-chan struct{}, done chan<- struct{}) {
 	if req.command == "stop" {
 		var unused error
 		if c, _ := s.state(); c != nil {
@@ -175,6 +180,7 @@ func (s *session) serve(ctx context.Context, req request, after <-chan struct{})
 		s.closeBrokers() // The ports are free when the response arrives.
 		s.respond(req.id, none{}, cmp.Or(s.crashed(), unused))
 		s.end()
+		close(done)
 		return
 	}
 
@@ -182,45 +188,33 @@ func (s *session) serve(ctx context.Context, req request, after <-chan struct{})
 	if req.command != "report" {
 		ctx = s.alive
 	}
-	result, err := s.runInTime(ctx, req)
-	if ctx.Err() != nil {
-		err = context.Cause(ctx)
+	var first sync.Once
+	respond := func(result result, err error) {
+		first.Do(func() {
+			s.respond(req.id, result, cmp.Or(context.Cause(ctx), err))
+			close(done)
+		})
 	}
-	s.respond(req.id, result, err)
-}
-
-// runInTime returns in time even if the brokers hang.
-func (s *session) runInTime(ctx context.Context, req request) (result, error) {
 	if ctx.Err() != nil {
-		return nil, ctx.Err()
+		respond(nil, ctx.Err())
+		return
 	}
 	cluster, timeout := s.state()
 	if cluster == nil && req.command != "start" {
-		return nil, testbroker.Invalidf("the command start must come first")
+		respond(nil, testbroker.Invalidf("the command start must come first"))
+		return
 	}
-	if req.timeout > 0 {
-		timeout = req.timeout
-	}
+
+	timeout = cmp.Or(req.timeout, timeout)
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-
-	type outcome struct {
-		result result
-		err    error
-	}
-	done := make(chan outcome, 1)
-	go func() {
-		result, err := req.action.run(limited, call{s, req, cluster})
-		done <- outcome{result, err}
-	}()
-	select {
-	case o := <-done:
-		return o.result, o.err
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(timeout + overtime):
-		return nil, fmt.Errorf("%s has not ended within %s: %w", req.command, timeout, context.DeadlineExceeded)
-	}
+	late := time.AfterFunc(timeout+overtime, func() {
+		respond(nil, fmt.Errorf("%s has not ended within %s: %w", req.command, timeout, context.DeadlineExceeded))
+	})
+	defer late.Stop()
+	stopWatching := context.AfterFunc(ctx, func() { respond(nil, ctx.Err()) })
+	defer stopWatching()
+	respond(req.action.run(limited, call{s, req, cluster}))
 }
 
 // crashError is the reason why a broker has failed by itself.
