@@ -2,6 +2,7 @@
 """The suite packages runs these tests against the installed wheel."""
 
 import asyncio
+import gc
 import os
 import signal
 import socket
@@ -46,6 +47,7 @@ def test_records_keep_their_fields(gregor: Gregor) -> None:
     assert full == Record(large, "grüße".encode(), headers, 1234, 1, 0)
     assert (empty.value, null.value, null.text, null.key, full.key_text) == (b"", None, None, None, "grüße")
     assert (text.text, text.headers) == ("ß", [("a", b"b")])
+    assert gc.isenabled()
 
 
 def test_mistakes_are_named(gregor: Gregor) -> None:

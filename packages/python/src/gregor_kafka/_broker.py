@@ -11,7 +11,20 @@ from types import TracebackType
 from typing import Concatenate, ParamSpec, TypeVar
 
 from ._process import Fields, GregorError, Process, UnusedFaultError, milliseconds
-from ._values import Data, GroupOffset, Headers, NewRecord, Position, Record, User, pack_records, unpack_positions, unpack_records
+from ._values import (
+    Data,
+    GroupOffset,
+    Headers,
+    NewRecord,
+    Position,
+    Record,
+    User,
+    pack_record,
+    pack_records,
+    unpack_position,
+    unpack_positions,
+    unpack_records,
+)
 
 Settings = Mapping[str, str | int | float | bool]
 
@@ -120,7 +133,8 @@ class Gregor:
         partition: int | None = None,
     ) -> Position:
         """Writes one record, and creates the topic if it is missing."""
-        return self.produce_all(topic, [NewRecord(value, key=key, headers=headers, timestamp_ms=timestamp_ms, partition=partition)])[0]
+        packed = pack_record(value, key, headers, timestamp_ms, partition)
+        return unpack_position(self._process.call("produce", topic=topic, records=[], packed=packed)["packed"])
 
     def produce_all(self, topic: str, records: Iterable[NewRecord | Data]) -> list[Position]:
         """Writes records, or plain values, in their order."""

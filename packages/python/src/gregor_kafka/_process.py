@@ -19,6 +19,7 @@ BUNDLED_PROGRAM = Path(__file__).with_name("bin") / ("gregor.exe" if os.name == 
 # The program ends each command at its timeout. It counts as hung only after this many further seconds.
 GRACE = 60.0
 LOG_LINES = 100
+_WRITE_ERRORS = contextlib.suppress(OSError, ValueError)
 
 # The values have the types that the protocol gives to each field.
 Fields = Mapping[str, Any]
@@ -97,7 +98,9 @@ class Process:
     def _exchange(self, command: str, timeout: float | None, fields: Fields) -> Fields:
         __tracebackhide__ = True
         number = next(self._ids)
-        request: dict[str, Any] = {"id": number, "command": command, "timeout_ms": milliseconds(timeout), **fields}
+        request: dict[str, Any] = {"id": number, "command": command, **fields}
+        if timeout is not None:
+            request["timeout_ms"] = milliseconds(timeout)
         packed = request.pop("packed", b"")
         if "packed" in fields:
             request["packed_bytes"] = len(packed)
@@ -108,9 +111,8 @@ class Process:
             mailbox.put(None)
 
         # If the write fails, the program has ended, and the reader says so through the mailbox.
-        with self._writing, contextlib.suppress(OSError, ValueError):
-            self._input.write(line.encode())
-            self._input.write(packed)
+        with self._writing, _WRITE_ERRORS:
+            self._input.write(line.encode() + packed)
             self._input.flush()
 
         try:
@@ -134,7 +136,7 @@ class Process:
         with contextlib.suppress(OSError), self._child:  # At the end of the block, the pipes are closed and the process is reaped.
             for line in responses:
                 try:
-                    response = json.loads(line)
+                    response = json.loads(line.decode())
                     if "packed_bytes" in response:
                         response["result"]["packed"] = responses.read(response["packed_bytes"])
                         if len(response["result"]["packed"]) < response["packed_bytes"]:
@@ -157,8 +159,8 @@ class Process:
                 os.dup2(nothing.fileno(), self._input.fileno(), inheritable=False)
 
 
-def milliseconds(seconds: float | None) -> int | None:
-    return None if seconds is None else round(seconds * 1000)
+def milliseconds(seconds: float) -> int:
+    return round(seconds * 1000)
 
 
 _running: weakref.WeakSet[Process] = weakref.WeakSet()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Records and users, and their form in the protocol."""
 
+import gc
 import io
 import itertools
 import struct
@@ -90,28 +91,26 @@ def pack_records(records: Iterable[NewRecord | Data]) -> bytes:
     parts: list[bytes] = []
     for record in records:
         if isinstance(record, NewRecord):
-            parts += _pack_record(record)
+            parts.append(pack_record(record.value, record.key, record.headers, record.timestamp_ms, record.partition))
         else:
             length, value = _measure(record)
             parts += _RECORD.pack(_ABSENT, _ABSENT, _ABSENT, 0, _ABSENT, length), value
     return b"".join(parts)
 
 
-def _pack_record(record: NewRecord) -> list[bytes]:
-    partition, timestamp_ms = _number("partition", record.partition, 31), _number("timestamp_ms", record.timestamp_ms, 63)
-    key_length, key = _measure(record.key)
-    value_length, value = _measure(record.value)
-    parts = [_RECORD.pack(partition, _ABSENT, timestamp_ms, len(record.headers), key_length, value_length), key, value]
-    if record.headers:
-        for name, data in record.headers.items() if isinstance(record.headers, Mapping) else record.headers:
+def pack_record(value: Data, key: Data, headers: Headers, timestamp_ms: int | None, partition: int | None) -> bytes:
+    partition = _ABSENT if partition is None else _checked("partition", partition, 31)
+    timestamp_ms = _ABSENT if timestamp_ms is None else _checked("timestamp_ms", timestamp_ms, 63)
+    (key_length, key), (value_length, value) = _measure(key), _measure(value)
+    parts = [_RECORD.pack(partition, _ABSENT, timestamp_ms, len(headers), key_length, value_length), key, value]
+    if headers:
+        for name, data in headers.items() if isinstance(headers, Mapping) else headers:
             (key_length, key), (value_length, value) = _measure(name), _measure(data)
             parts += _HEADER.pack(key_length, value_length), key, value
-    return parts
+    return b"".join(parts)
 
 
-def _number(name: str, number: int | None, bits: int) -> int:
-    if number is None:
-        return _ABSENT
+def _checked(name: str, number: int, bits: int) -> int:
     if not isinstance(number, int) or not 0 <= number < 1 << bits:
         raise GregorError(f"the field {name} must be an integer from 0 to {(1 << bits) - 1}, not {number!r}", "invalid")
     return number
@@ -129,6 +128,10 @@ def _measure(data: Data) -> tuple[int, bytes]:
     return len(data), data
 
 
+def unpack_position(packed: bytes) -> Position:
+    return Position(*_POSITION.unpack(packed))
+
+
 def unpack_positions(packed: bytes) -> list[Position]:
     return list(itertools.starmap(Position, _POSITION.iter_unpack(packed)))
 
@@ -138,6 +141,17 @@ _Draft = make_dataclass("_Draft", [field.name for field in fields(Record)], slot
 
 
 def unpack_records(packed: bytes) -> list[Record]:
+    """Pauses the garbage collector, which would visit the new records again and again, although they have no cycles."""
+    if not gc.isenabled():
+        return _unpack_records(packed)
+    gc.disable()
+    try:
+        return _unpack_records(packed)
+    finally:
+        gc.enable()
+
+
+def _unpack_records(packed: bytes) -> list[Record]:
     read, records = io.BytesIO(packed).read, []
     while prefix := read(_RECORD.size):
         partition, offset, timestamp_ms, header_count, key_length, value_length = _RECORD.unpack(prefix)
