@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"runtime"
 	"strings"
 	"time"
 
@@ -44,6 +46,10 @@ func TestBroker(e *command.Env) *cobra.Command {
 				return command.Usagef("expected a command after --, as in: gregor test-broker --nodes 3 -- make test")
 			}
 
+			// A test's requests come one after another, and waking a second thread for each costs as much as serving it.
+			if os.Getenv("GOMAXPROCS") == "" {
+				runtime.GOMAXPROCS(1)
+			}
 			e.QueueOutput() // The queue drops lines, so the responses do not use it.
 			cfg.Log = e.Err
 			return control.Serve(c.Context(), cfg)
