@@ -51,10 +51,10 @@ type Cluster struct {
 	nodes    []*Node
 	network  *network
 	security *security // It is nil unless Config.Secure is set.
+	emptied  emptiedLogs
 	faults   *Faults
 	history  *history
 	idle     idleProducer
-	emptied  emptiedLogs
 }
 
 // InvalidError is the error of a call that cannot succeed, whatever the brokers do.
