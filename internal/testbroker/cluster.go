@@ -51,6 +51,7 @@ type Cluster struct {
 	nodes    []*Node
 	network  *network
 	security *security // It is nil unless Config.Secure is set.
+	emptied  emptiedLogs
 	faults   *Faults
 	history  *history
 	idle     idleProducer
@@ -75,6 +76,7 @@ func New(cfg Config) (*Cluster, error) {
 
 	c := &Cluster{cfg: cfg, network: newNetwork(), history: newHistory()}
 	c.faults = &Faults{history: c.history}
+	c.emptied.ends = map[partitionID]int64{}
 	for i := range max(cfg.Members, 1) {
 		addr, err := c.clientAddr(i)
 		if err != nil {
