@@ -21,11 +21,17 @@ func (p *Partition) ExtentWithoutLeader(epoch int32) (Extent, bool) {
 	}
 
 	e := Extent{LastEpoch: -1, Start: log.Start(), End: log.End()}
+	if p.emptyLog.Load() {
+		// The log has no records. Among such logs, the one with the highest end knows most of the loss.
+		e.Start = e.End
+		return e, true
+	}
+
 	if end := p.olderCopyEnd.Load(); end != nil {
 		e.End = min(e.End, *end)
 	}
 	switch {
-	case e.End == 0, p.emptyLog.Load():
+	case e.End == 0:
 	case e.Start < e.End:
 		// The latest epoch would favour a replica that was elected and has written nothing.
 		e.LastEpoch = log.EpochAt(e.End - 1)

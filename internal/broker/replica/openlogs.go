@@ -172,7 +172,7 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 	if o.created {
 		o.announceNewLog()
 	}
-	if o.created && o.hasLostOnlyCopy() {
+	if o.created && o.hasLostFolder() {
 		if err := o.replaceLostFolder(); err != nil {
 			return nil, err
 		}
@@ -185,7 +185,8 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 		}
 		return o.dir.Open(o.name, o.place.topic, c)
 	}
-	isOlder := err == nil && !o.hasLostOnlyCopy() && log.End() > log.Start() && predates(log.LatestEpoch(), o.meta)
+	standsInForLost := err == nil && o.hasLostFolder() && log.WasRecoveredEmpty()
+	isOlder := err == nil && !standsInForLost && log.End() > log.Start() && predates(log.LatestEpoch(), o.meta)
 	if !isOlder && !errors.Is(err, storage.ErrWrongTopicID) {
 		return log, err
 	}
@@ -198,23 +199,24 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 	return o.dir.Open(o.name, o.place.topic, c)
 }
 
-// hasLostOnlyCopy tells whether the folder of the partition's only replica has disappeared with records. A replica that has others
-// begins empty instead, and copies their records. The loss of a whole directory has its own rules (missing_dirs.go).
-//
-// Differs from Kafka, which starts such a partition again at offset 0.
-func (o *opening) hasLostOnlyCopy() bool {
-	return o.absence.HadDurablePoint && len(o.meta.Replicas) == 1 && o.missingDir == meta.UUID{}
+// hasLostFolder tells whether the replica's folder has disappeared with records. The loss of a whole directory has its own
+// rules (missing_dirs.go).
+func (o *opening) hasLostFolder() bool {
+	return o.absence.HadDurablePoint && o.missingDir == meta.UUID{}
 }
 
-// replaceLostFolder makes the log keep its offsets and report its records as lost. An import begins empty instead, because it
-// continues at the end of the log, and would skip the records that its source still has.
+// replaceLostFolder makes the log keep its offsets, because the other replicas may have lost their folders too. As a follower
+// the replica then copies everything again, and as the leader it reports the records as lost. An import begins empty instead,
+// because it continues at the end of the log, and would skip the records that its source still has.
+//
+// Differs from Kafka, which starts such a partition again at offset 0.
 func (o *opening) replaceLostFolder() error {
 	if x := o.config.Import; !x.Copies() || x.Stopped != "" {
 		return o.dir.RecreateFolder(o.name, o.place.topic)
 	}
 
 	if rebuilt := o.table.config.Events.Rebuilt; rebuilt != nil {
-		rebuilt(filepath.Join(o.dir.Path(), o.name.String()), "the folder is missing, so its records must be copied again from the link's source or the backup")
+		rebuilt(filepath.Join(o.dir.Path(), o.name.String()), "the folder is missing, so its records must be copied again from another replica, the link's source or the backup")
 	}
 	return nil
 }

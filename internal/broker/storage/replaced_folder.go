@@ -26,9 +26,8 @@ import (
 // Comparing every log with its files would solve that, but a start after a reboot would then read
 // from the disk once for each partition. So there are four steps:
 //
-//  1. If no other replica can supply the records, the lost folder is made again, without files
-//     (RecreateFolder). The log then opens like any other whose segments are gone: it keeps its
-//     offsets, and has a hole (lost_start.go).
+//  1. The lost folder is made again, without files (RecreateFolder). The log then opens like any
+//     other whose segments are gone: it keeps its offsets, and has a hole (lost_start.go).
 //  2. Open compares the first logs without records with their files, because those are the logs
 //     that stand in for a lost folder. All other logs are compared after the start (CompareWithFiles).
 //  3. A log whose files differ is recovered. Offsets that have records again are no longer lost.

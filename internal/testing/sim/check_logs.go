@@ -145,7 +145,8 @@ func (c *logs) batches(p partitionKey, id int32, b []byte, at position, hw int64
 		if err := v.CheckCRC(); err != nil {
 			return at, fmt.Errorf("%s: node %d: batch at offset %d: %w", p, id, base, err)
 		}
-		if v.LeaderEpoch() < at.epoch {
+		hasLostItsEpoch := v.IsLossMarker() && v.LeaderEpoch() < 0 // No replica has kept the list of epochs.
+		if v.LeaderEpoch() < at.epoch && !hasLostItsEpoch {
 			return at, fmt.Errorf("%s: node %d: offset %d is of epoch %d, after one of epoch %d", p, id, base, v.LeaderEpoch(), at.epoch)
 		}
 		this := archived{sum: sha256.Sum256(b[:len(b)-len(rest)]), next: v.NextOffset(), epoch: v.LeaderEpoch(), node: id}

@@ -46,12 +46,8 @@ func TestSimReplacedFolder(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 1, cost/2) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			cfg := Config{
-				Seed: seed, Nodes: 3, SeparateControllers: true, Plain: 3, Replicas: 3, BootIDs: seed%2 == 0,
-				Overrides: []string{"gregor.balance.enable=false"},
-			}
 			synctest.Test(t, func(t *testing.T) {
-				one(t, cfg, func(t *testing.T, c *Cluster) []string {
+				one(t, folderConfig(seed), func(t *testing.T, c *Cluster) []string {
 					for i, order := range startOrders {
 						if !t.Failed() {
 							newFolderRound(t, c, i).run(order)
@@ -61,6 +57,13 @@ func TestSimReplacedFolder(t *testing.T) {
 				})
 			})
 		})
+	}
+}
+
+func folderConfig(seed uint64) Config {
+	return Config{
+		Seed: seed, Nodes: 3, SeparateControllers: true, Plain: 3, Replicas: 3, BootIDs: seed%2 == 0,
+		Overrides: []string{"gregor.balance.enable=false"},
 	}
 }
 
@@ -77,6 +80,8 @@ type folderTopic struct {
 	by           replacement
 	minISR       int
 	acknowledged []string
+	// wasElected is set if the partition has had no leader until an operator's election.
+	wasElected bool
 }
 
 func (f *folderTopic) folder() string { return "/data/" + f.name + "-0" }
@@ -92,8 +97,8 @@ func newFolderRound(t *testing.T, c *Cluster, number int) *folderRound {
 	return r
 }
 
-func (r *folderRound) run(startOrder []int) {
-	defer r.client.Close()
+// prepare saves the victim's folders, and then writes more records.
+func (r *folderRound) prepare() {
 	for _, f := range r.topics {
 		r.create(f)
 	}
@@ -118,18 +123,26 @@ func (r *folderRound) run(startOrder []int) {
 		r.start(m)
 	}
 	r.write()
+}
 
+func (r *folderRound) run(startOrder []int) {
+	defer r.client.Close()
+	r.prepare()
 	r.stopAll()
 	r.replaceFolders()
-	for _, i := range startOrder {
+	r.startAll(startOrder)
+	r.write()
+	r.check()
+}
+
+func (r *folderRound) startAll(order []int) {
+	for _, i := range order {
 		m := r.c.brokers()[i]
 		r.c.Note("node %d starts", m.id)
 		m.restart()
 		time.Sleep(time.Duration(r.c.random.IntN(3)) * 4 * time.Second)
 	}
 	r.electWhereNoReplicaIsProven()
-	r.write()
-	r.check()
 }
 
 // electWhereNoReplicaIsProven does what the guide tells an operator if the last member of the ISR has lost its log.
@@ -143,6 +156,7 @@ func (r *folderRound) electWhereNoReplicaIsProven() {
 		if f.minISR > 1 {
 			r.Errorf("%s has no leader, although two replicas have acknowledged each record", f.name)
 		}
+		f.wasElected = true
 		r.c.Note("an operator elects a leader for %s", f.name)
 		assert.Must(kadm.NewClient(r.client).ElectLeaders(r.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{f.name: {0: {}}}))
 	}
@@ -165,6 +179,10 @@ func (r *folderRound) createAgain(f *folderTopic) {
 func (r *folderRound) write() {
 	time.Sleep(3 * time.Second) // The newest metadata may be from before the last fault.
 	assert.NoError(r, r.c.AwaitWhole(2*time.Minute))
+	r.writeAtOnce()
+}
+
+func (r *folderRound) writeAtOnce() {
 	for _, f := range r.topics {
 		size := []int{10, 10, 200_000}[r.c.random.IntN(3)]
 		for range 1 + r.c.random.IntN(6) {
