@@ -163,7 +163,7 @@ func (h *replicaHost) logLeftover(l replica.Leftover) {
 		log.Error("the metadata no longer assign a log to this broker, and nothing proves that it was deleted or moved: it is kept; "+
 			"see gregor cluster kept list", "topic", l.Name.Topic, "partition", l.Name.Partition, "kept_at", l.KeptAt)
 	case l.KeptAt != "":
-		log.Warn("a log is set aside, because another directory has a newer copy", "log", name, "kept_at", l.KeptAt)
+		log.Warn("a log is set aside, because another directory has a newer copy or the folder belongs to another topic", "log", name, "kept_at", l.KeptAt)
 	default:
 		log.Info("a replica is deleted, because its topic was deleted or it was moved away while this broker was down", "dir", l.Dir, "log", name)
 	}

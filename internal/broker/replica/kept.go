@@ -149,7 +149,14 @@ func (t *Table) clearName(img *meta.Image, d *storage.Dir, n storage.Name) error
 	if err != nil {
 		return err
 	}
-	if img.WasDeleted(topic) && img.Topic(n.Topic) != nil {
+	named, owner := img.Topic(n.Topic), img.TopicByID(topic)
+	if named != nil && owner != nil && owner.ID != named.ID {
+		// The folder is a copy of another topic's. As a log it would share the durable point of the original, and remove it.
+		path, err := d.SetAsideOutdated(n, named.ID)
+		t.tellLeftover(Leftover{Dir: d.Path(), Name: n, KeptAt: path, Err: err})
+		return err
+	}
+	if img.WasDeleted(topic) && named != nil {
 		// An operator may have created the topic again in order to put this folder back.
 		if isPutBack, err := d.SetAsideIfPutBack(n, topic); isPutBack || err != nil {
 			return err

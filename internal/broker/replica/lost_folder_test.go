@@ -377,11 +377,7 @@ func TestTheFolderOfADeletedTopicIsKeptOnlyIfItWasPutBack(t *testing.T) {
 	}
 
 	withOnlyReplica(t, func(w *world, _ *Partition) {
-		assert.NoError(t, w.fs.MkdirAll(savedFolder))
-		for _, e := range assert.Must(w.fs.List(folderOfT)) {
-			content := assert.Must(vfs.ReadFile(w.fs, folderOfT+"/"+e.Name()))
-			assert.NoError(t, vfs.WriteFileAtomic(w.fs, savedFolder+"/"+e.Name(), content))
-		}
+		w.copyFolderOfT(savedFolder)
 		records := assert.Must(vfs.ReadFile(w.fs, savedFolder+segment))
 		w.mustApply(again[0])
 		w.mustApply(again[1:]...)
@@ -403,5 +399,31 @@ func TestTheFolderOfADeletedTopicIsKeptOnlyIfItWasPutBack(t *testing.T) {
 		if _, err := w.fs.Stat(aside); err == nil {
 			t.Error("the log of a topic that was deleted while the broker was down is kept")
 		}
+	})
+}
+
+func (w *world) copyFolderOfT(to string) {
+	assert.NoError(w.t, w.fs.MkdirAll(to))
+	for _, e := range assert.Must(w.fs.List(folderOfT)) {
+		content := assert.Must(vfs.ReadFile(w.fs, folderOfT+"/"+e.Name()))
+		assert.NoError(w.t, vfs.WriteFileAtomic(w.fs, to+"/"+e.Name(), content))
+	}
+}
+
+func TestACopyOfAFolderInANewTopicDoesNotHarmTheOriginal(t *testing.T) {
+	t.Parallel()
+	withOnlyReplica(t, func(w *world, _ *Partition) {
+		const folderOfU = "/data/d0/u-0"
+		w.topic(2, "u", 1, nil)
+		w.kill()
+		assert.NoError(t, w.fs.RemoveAll(folderOfU))
+		w.copyFolderOfT(folderOfU)
+
+		p := w.startAndRegister()
+		assert.Equal(t, "the records of the original", offsetsAndValues(p), valuesBetween(0, 9))
+		assert.Equal(t, "the original has its durable point", w.dirs[0].HasDurablePoint(p.Log().Name(), meta.UUID{1}), true)
+		assert.Equal(t, "the records of the new topic", offsetsAndValues(w.table.Named("u", 0)), nil)
+		assert.Equal(t, "the renamed folders", w.dirs[0].OutdatedFolders(),
+			[]storage.OutdatedFolder{{Path: folderOfU + ".outdated.1", Name: storage.Name{Topic: "u"}, TopicID: meta.UUID{1}}})
 	})
 }
