@@ -83,3 +83,19 @@ func TestTheFolderOfADeletedTopicIsReportedAfterEveryStart(t *testing.T) {
 	r.Restart()
 	r.await("cluster status --check", report)
 }
+
+func TestAFailoverNamesAMirrorThatHasLostItsSegments(t *testing.T) {
+	t.Parallel()
+	r := newBackupRig(t, t.TempDir())
+	r.Topic("orders", 1)
+	r.produce(r.client(), "orders", "a", "b")
+	target, restart := r.newTarget()
+	target.expect("link create old", "0: ")
+	target.await("link status old", "0: .*orders copying ")
+	segment := filepath.Join(target.folderOf("orders"), "00000000000000000000.log")
+
+	r.Stop()
+	restart(func() { assert.NoError(t, os.Remove(segment)) })
+	target.await("link status old", ".*orders first.copy ")
+	target.expect("link failover old --yes", ".*its first copy is not complete")
+}

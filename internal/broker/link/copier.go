@@ -56,7 +56,8 @@ func (c *copier) own(img *meta.Image) plan.Own {
 		Start: p.LogStart(), Committed: p.HighWatermark(), End: p.LogEnd(), LeaderEpoch: c.epoch,
 		Stored: img.ImportedPartition(p.ID(), p.Index()), ByName: plan.IsNameID(c.source), Log: c,
 	}
-	own.Emptied = own.End == 0 && (len(own.Stored.Epochs) > 0 || p.LostItsFolder())
+	beginsAgain := own.End == 0 && (len(own.Stored.Epochs) > 0 || p.LostItsFolder())
+	own.Emptied = beginsAgain || p.HasOnlyLostOffsets()
 	if x := img.Import(p.ID()); x != nil {
 		own.Copied = x.Copied
 	}

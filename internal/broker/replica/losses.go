@@ -6,6 +6,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica/partition"
 	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/missing"
 )
 
 // Place is a hosted partition by the id of its topic.
@@ -41,6 +42,15 @@ func (p *Partition) LostItsFolder() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.standing.LostItsFolder()
+}
+
+// HasOnlyLostOffsets tells whether this start has found none of the log's records, and no other replica has supplied any.
+func (p *Partition) HasOnlyLostOffsets() bool {
+	log := p.log.Load()
+	if log == nil || !log.WasRecoveredEmpty() {
+		return false
+	}
+	return missing.NewSet(p.Damage().Lost).Covers(missing.Between(log.Start(), log.End()))
 }
 
 func (p *Partition) isGone() bool {

@@ -19,7 +19,7 @@ type Own struct {
 	LeaderEpoch           int32
 	Stored                meta.ImportedPartition
 	Copied                bool // the mirror's first copy is complete
-	Emptied               bool // the log begins at 0 again, although records were copied to it
+	Emptied               bool // the log has lost all records that were copied to it
 	Compacted             bool
 	DeleteRetention       int64
 	ByName                bool // the source's topic has no id; see NameID
