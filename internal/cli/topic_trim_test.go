@@ -68,6 +68,9 @@ func (u *unknownEnd) serve(client net.Conn) {
 		if key == kmsg.ListOffsets && u.refuses.Load() {
 			response = withoutFirstEnd(request, response)
 		}
+		if key == kmsg.DescribeShareGroupOffsets && u.refuses.Load() {
+			response = withoutFirstLag(request, response)
+		}
 		sendFrame(client, response)
 	}
 }
@@ -106,6 +109,24 @@ func withoutFirstEnd(requestFrame, responseFrame []byte) []byte {
 		if p.Partition == 0 && request.Topics[0].Partitions[0].Timestamp == latest {
 			p.ErrorCode, p.Offset = kerr.OffsetNotAvailable.Code, -1
 			response.Topics[0].Partitions[i] = p
+		}
+	}
+	return response.AppendTo(responseFrame[:responseHeader])
+}
+
+// withoutFirstLag rewrites the offsets of a share group as its coordinator does, which asks the leaders for their ends.
+func withoutFirstLag(requestFrame, responseFrame []byte) []byte {
+	const responseHeader = 5
+	response := kmsg.DescribeShareGroupOffsetsResponse{Version: int16(binary.BigEndian.Uint16(requestFrame[2:]))}
+	if response.ReadFrom(responseFrame[responseHeader:]) != nil {
+		return nil
+	}
+
+	for _, topic := range response.Groups[0].Topics {
+		for i, p := range topic.Partitions {
+			if p.Partition == 0 {
+				topic.Partitions[i].ErrorCode = kerr.OffsetNotAvailable.Code
+			}
 		}
 	}
 	return response.AppendTo(responseFrame[:responseHeader])

@@ -51,7 +51,7 @@ type consumer struct {
 	fromEnd bool
 	// added is nil unless the consumer follows a list of all partitions.
 	added *addedPartitions
-	// unknownEnds are the partitions that are left out, because their leaders do not know where they end.
+	// unknownEnds are the partitions whose leaders did not know their end when the command began.
 	unknownEnds []client.TopicPartition
 
 	cl     *kgo.Client
@@ -95,9 +95,7 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 		c.printer.useRegistry(ctx, registry)
 	}
 	c.reportIgnoredProperties()
-	if err := c.leaveOutUnknownEnds(ctx, topics); err != nil {
-		return err
-	}
+	c.findUnknownEnds(ctx, topics)
 	heldBack := c.openTransactionWarning(ctx, topics)
 	if c.share {
 		err = c.runShared(ctx)
@@ -155,7 +153,11 @@ func (c *consumer) runPartitions(ctx context.Context, topics kadm.TopicDetails) 
 	if !c.needsRanges() && !allConditional && !skipsAdded {
 		return c.consume(ctx, kgo.ConsumeTopics(c.names...), kgo.ConsumeResetOffset(c.start.Offset))
 	}
-	ranges, err := c.findRanges(ctx, topics)
+	ofGroup, err := c.readGroupStarts(ctx)
+	if err != nil {
+		return err
+	}
+	ranges, err := c.findRanges(ctx, topics, ofGroup)
 	if err != nil {
 		return err
 	}
@@ -169,6 +171,9 @@ func (c *consumer) runPartitions(ctx context.Context, topics kadm.TopicDetails) 
 		c.added = newAddedPartitions(topics)
 	}
 	from := c.holdRanges(ranges)
+	if c.follow {
+		c.followUnknownEnds(from, ofGroup)
+	}
 	if len(from) == 0 {
 		return nil
 	}
@@ -376,14 +381,16 @@ func (c *consumer) finished(ctx context.Context, silent time.Duration) (bool, er
 	return held > 0 && left == 0, nil
 }
 
-// findEnds looks up the end offsets of newly assigned partitions.
+// findEnds looks up the end offsets of newly assigned partitions. The consumer does not wait for a partition with an unknown end.
 func (c *consumer) findEnds(ctx context.Context, at map[string]map[int32]int64) error {
-	var fresh []string
+	var fresh []client.TopicPartition
 	for t, parts := range at {
 		for p := range parts {
+			if c.hasUnknownEnd(t, p) {
+				set(c.ends, t, p, 0)
+			}
 			if _, known := c.ends[t][p]; !known {
-				fresh = append(fresh, t)
-				break
+				fresh = append(fresh, client.TopicPartition{Topic: t, Partition: p})
 			}
 		}
 	}
@@ -391,18 +398,10 @@ func (c *consumer) findEnds(ctx context.Context, at map[string]map[int32]int64) 
 		return nil
 	}
 	return c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
-		ends, err := client.AtEnd(c.committed).List(ctx, a, fresh...)
-		if err == nil {
-			err = ends.Error()
+		ends, err := listChosen(ctx, a, client.AtEnd(c.committed), fresh)
+		for i, end := range ends {
+			set(c.ends, fresh[i].Topic, fresh[i].Partition, end)
 		}
-		if err != nil {
-			return err
-		}
-		ends.Each(func(o kadm.ListedOffset) {
-			if _, known := c.ends[o.Topic][o.Partition]; !known {
-				set(c.ends, o.Topic, o.Partition, o.Offset)
-			}
-		})
-		return nil
+		return err
 	})
 }

@@ -17,7 +17,6 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/fetch"
-	"gregor/internal/diagnose"
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/view"
 )
@@ -60,47 +59,12 @@ func (c *consumer) chosenPartitions(topics kadm.TopicDetails) (chosen []client.T
 	return chosen
 }
 
-// leaveOutUnknownEnds lets a consumer that stops at the end read the other partitions. On full disks, an end can stay unknown for long.
-func (c *consumer) leaveOutUnknownEnds(ctx context.Context, topics kadm.TopicDetails) error {
-	if c.follow || c.group != "" {
-		return nil
-	}
-
+// findRanges takes the offsets of the group that --from names.
+func (c *consumer) findRanges(
+	ctx context.Context, topics kadm.TopicDetails, ofGroup map[client.TopicPartition]int64,
+) (ranges topicRanges, _ error) {
 	chosen := c.chosenPartitions(topics)
-	return c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
-		ends, err := client.AtEnd(false).ListChosen(ctx, a, chosen)
-		if err != nil {
-			return err
-		}
-		for _, tp := range chosen {
-			if _, isKnown := ends[tp]; !isKnown {
-				c.unknownEnds = append(c.unknownEnds, tp)
-			}
-		}
-		return nil
-	})
-}
-
-func (c *consumer) unknownEndsError() error {
-	if len(c.unknownEnds) == 0 || c.reachedLimit() {
-		return nil
-	}
-
-	names := make([]string, len(c.unknownEnds))
-	for i, tp := range c.unknownEnds {
-		names[i] = tp.String()
-	}
-	slices.Sort(names)
-	return fmt.Errorf("the output lacks %s, whose leader does not know its end yet (see gregor cluster status)", diagnose.List(names))
-}
-
-func (c *consumer) findRanges(ctx context.Context, topics kadm.TopicDetails) (ranges topicRanges, _ error) {
-	chosen := c.chosenPartitions(topics)
-	ofGroup, err := c.readGroupStarts(ctx)
-	if err != nil {
-		return nil, err
-	}
-	err = c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+	err := c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		starts, err := listChosen(ctx, a, c.start, chosen)
 		if err != nil {
 			return err

@@ -145,7 +145,7 @@ func (c *consumer) shareGroupFinished(ctx context.Context, silent time.Duration)
 	// The group is served if it knows all topics, and each partition with records left has a member and a known lag.
 	served := !slices.ContainsFunc(c.names, func(topic string) bool { return !slices.Contains(g.Subscribed, topic) })
 	for _, p := range g.Partitions {
-		if !slices.Contains(c.names, p.Topic) {
+		if !slices.Contains(c.names, p.Topic) || c.hasUnknownEnd(p.Topic, p.Partition) {
 			continue
 		}
 		if _, known := c.ends[p.Topic][p.Partition]; !known && p.End >= 0 {

@@ -227,6 +227,9 @@ func groupPositions(ctx context.Context, a *kadm.Client, groups []*Group) (map[s
 		})
 		for _, partitions := range shared[g.ID].Offsets {
 			for _, o := range partitions {
+				if errors.Is(o.Err, kerr.OffsetNotAvailable) { // The leader does not know its end, which on full disks can last long.
+					o.Lag, o.Err = diagnosis.Unknown, nil
+				}
 				add(o.Topic, o.Partition, groupPosition{o.StartOffset, o.Lag}, o.Err)
 			}
 		}
