@@ -114,9 +114,10 @@ func (f *Facts) damageCauses() (causes []Cause) {
 			Kind: RecordsLost, Severity: Warning, Title: "Records are lost", Command: Command("cluster status"), partitions: partitions,
 			Detail: Say("No replica has {} of {}, because files are missing or corrupt.", Count(records, "record"), Name(List(partitions))),
 		}
-		causes = append(causes, c.withRemedy("If the partition's folder or its files were moved, stop the broker cleanly, copy the old files "+
-			"that are not empty into the new folder, and start the broker. Do that before you write to a compacted topic. Otherwise write "+
-			"the records again if their source still has them, and end this warning with gregor topic accept-loss TOPIC."))
+		causes = append(causes, c.withRemedy("If the partition's folder or its files were moved, stop the brokers of its replicas cleanly, "+
+			"copy the old files that are not empty into each new folder, and start the brokers. In a compacted or replicated topic, that "+
+			"overwrites the records written since the loss, so consume those first. Otherwise write the lost records again if their source "+
+			"still has them, and end this warning with gregor topic accept-loss TOPIC."))
 	}
 	return causes
 }
