@@ -156,12 +156,6 @@ func (t *Table) clearName(img *meta.Image, d *storage.Dir, n storage.Name) error
 		t.tellLeftover(Leftover{Dir: d.Path(), Name: n, KeptAt: path, Err: err})
 		return err
 	}
-	if img.WasDeleted(topic) && named != nil {
-		// An operator may have created the topic again in order to put this folder back.
-		if isPutBack, err := d.SetAsideIfPutBack(n, topic); isPutBack || err != nil {
-			return err
-		}
-	}
 	if img.WasDeleted(topic) {
 		return t.deleteLeftover(d, n)
 	}

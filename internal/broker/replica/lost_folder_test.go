@@ -3,6 +3,7 @@
 package replica
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -370,10 +371,11 @@ func TestTheFolderOfAnotherTopicIsKeptAndNotServed(t *testing.T) {
 func TestTheFolderOfADeletedTopicIsKeptOnlyIfItWasPutBack(t *testing.T) {
 	t.Parallel()
 	const segment, aside = "/00000000000000000000.log", folderOfT + ".outdated.1"
+	newID := meta.UUID(bytes.Repeat([]byte{2}, 16)) // An id that differs in few bytes would count as a damaged one.
 	again := []meta.Record{
 		meta.RemoveTopicRecord{ID: meta.UUID{1}},
-		meta.TopicRecord{Name: "t", ID: meta.UUID{2}},
-		meta.PartitionRecord{Topic: meta.UUID{2}, Partition: ledBy(1, 0)},
+		meta.TopicRecord{Name: "t", ID: newID},
+		meta.PartitionRecord{Topic: newID, Partition: ledBy(1, 0)},
 	}
 
 	withOnlyReplica(t, func(w *world, _ *Partition) {
@@ -390,16 +392,22 @@ func TestTheFolderOfADeletedTopicIsKeptOnlyIfItWasPutBack(t *testing.T) {
 		assert.Equal(t, "the kept segment", kept, records)
 	})
 
-	withOnlyReplica(t, func(w *world, _ *Partition) {
-		w.kill()
-		img, _, err := w.img.With(again)
-		assert.NoError(t, err)
-		w.img = img
-		w.start(1)
-		if _, err := w.fs.Stat(aside); err == nil {
-			t.Error("the log of a topic that was deleted while the broker was down is kept")
-		}
-	})
+	for _, durable := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			w := begin(t, vfs.NewMem(), 1)
+			defer func() { w.kill() }()
+			w.produce(w.topic(1, "t", 1, func(c *TopicConfig) { c.Log.Durable = durable })[0], records(t, 0, 1), -1)
+			w.kill()
+
+			img, _, err := w.img.With(again)
+			assert.NoError(t, err)
+			w.img = img
+			w.start(1)
+			if _, err := w.fs.Stat(aside); err == nil {
+				t.Errorf("durable=%t: the log of a topic that was deleted while the broker was down is kept", durable)
+			}
+		})
+	}
 }
 
 func (w *world) copyFolderOfT(to string) {
@@ -414,9 +422,12 @@ func TestACopyOfAFolderInANewTopicDoesNotHarmTheOriginal(t *testing.T) {
 	t.Parallel()
 	withOnlyReplica(t, func(w *world, _ *Partition) {
 		const folderOfU = "/data/d0/u-0"
-		w.topic(2, "u", 1, nil)
 		w.kill()
-		assert.NoError(t, w.fs.RemoveAll(folderOfU))
+		img, _, err := w.img.With([]meta.Record{
+			meta.TopicRecord{Name: "u", ID: meta.UUID{2}}, meta.PartitionRecord{Topic: meta.UUID{2}, Partition: ledBy(1, 0)},
+		})
+		assert.NoError(t, err)
+		w.img, w.configs["u"] = img, w.configs["t"]
 		w.copyFolderOfT(folderOfU)
 
 		p := w.startAndRegister()

@@ -79,35 +79,12 @@ func (l *Log) setForeignFolderAside() error {
 	})
 }
 
-// SetAsideIfPutBack renames the folder of a deleted topic if it has records of which the directory knows nothing, and tells
-// whether it has. A log that was left behind by the deletion has a durable point, and a folder that was put back has none.
-// This covers a new topic without durable records, whose own log leaves no trace that setForeignFolderAside could use.
-func (d *Dir) SetAsideIfPutBack(n Name, id [16]byte) (bool, error) {
-	d.mu.Lock()
-	isKnown := d.logs[n] != nil || d.onDisk[n] != nil
-	d.mu.Unlock()
-	if isKnown || d.HasDurablePoint(n, id) {
-		return false, nil
+// noteCreated gives a new log a durable point, also if it never gets a durable record. After a kill, that point proves that the
+// folder was this log's. Without it, the folder of a deleted topic is one that the broker has had no chance to delete yet.
+func (l *Log) noteCreated() {
+	if _, known := l.dir.durablePoints.Lookup(l.key()); !known {
+		_ = l.dir.durablePoints.Set(l.key(), points.Point{Epochs: noEpochs}, false) // The first commit writes the slot again.
 	}
-
-	l := d.newLog(n, id, LogConfig{})
-	entries, err := d.fs.List(l.path)
-	if err != nil {
-		return false, err
-	}
-	hasRecords := slices.ContainsFunc(slices.Sorted(maps.Keys(segmentFiles(entries))), func(base int64) bool {
-		size, err := l.sizeOfSegment(base)
-		return size > 0 || err != nil
-	})
-	if !hasRecords {
-		return false, nil
-	}
-
-	aside, err := d.SetAsideOutdated(n, id)
-	if err == nil {
-		d.cfg.Events.rebuilt(l.path, movedAside+aside)
-	}
-	return true, err
 }
 
 // A replayGate keeps the replay of the journal from writing records into a foreign folder. Only the entry with a log's durable

@@ -103,7 +103,10 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 			err = l.ensureOpen()
 		}
 	case c.Create:
-		err = l.withReserve(l.ofCoordinator(), l.create) // The first group may come when the disk is full.
+		// The first group may come when the disk is full.
+		if err = l.withReserve(l.ofCoordinator(), l.create); err == nil {
+			l.noteCreated()
+		}
 	default:
 		err = ErrNotFound
 	}
