@@ -149,6 +149,13 @@ func (t *Table) clearName(img *meta.Image, d *storage.Dir, n storage.Name) error
 	if err != nil {
 		return err
 	}
+	named, owner := img.Topic(n.Topic), img.TopicByID(topic)
+	if named != nil && owner != nil && owner.ID != named.ID {
+		// The folder is a copy of another topic's. As a log it would share the durable point of the original, and remove it.
+		path, err := d.SetAsideOutdated(n, named.ID)
+		t.tellLeftover(Leftover{Dir: d.Path(), Name: n, KeptAt: path, Err: err})
+		return err
+	}
 	if img.WasDeleted(topic) {
 		return t.deleteLeftover(d, n)
 	}
