@@ -124,6 +124,7 @@ jobs:
           - capped
           - nexmark
           - packages
+          - crashtest
           - plugins
           - race
           - raw

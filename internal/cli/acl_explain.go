@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/aclname"
@@ -133,7 +132,7 @@ func aclWhy(c *command.Connection) *cobra.Command {
 				return err
 			}
 			if op == acl.All {
-				return command.Usagef("expected one operation; gregor acl rights %s lists all", shellArgument(args[0]))
+				return command.Usagef("expected one operation; gregor acl rights %s lists all", command.ShellArgument(args[0]))
 			}
 
 			return from.withRights(cmd.Context(), c, args[0], func(rights *acl.Rights, _ []client.ACL) error {
@@ -147,9 +146,9 @@ func aclWhy(c *command.Connection) *cobra.Command {
 					}
 					lines = append(lines, fmt.Sprintf("%s %s: %s", d.Resource, d.Name, d.Reason))
 					if !why.Allowed && why.Entry == nil {
-						d.Remedy = fmt.Sprintf("gregor acl add %s %s --%s", shellArgument(args[0]), operationWord(op), d.Resource)
+						d.Remedy = fmt.Sprintf("gregor acl add %s %s --%s", command.ShellArgument(args[0]), operationWord(op), d.Resource)
 						if r.Type != kmsg.ACLResourceTypeCluster {
-							d.Remedy += " " + shellArgument(d.Name)
+							d.Remedy += " " + command.ShellArgument(d.Name)
 						}
 						lines = append(lines, "  to allow it: "+d.Remedy)
 					}
@@ -163,16 +162,6 @@ func aclWhy(c *command.Connection) *cobra.Command {
 	resources.addQuestionFlags(c, cmd)
 	from.addFlags(cmd)
 	return cmd
-}
-
-var plainArgument = lazyregexp.New(`^[\w.:@/-]+$`)
-
-// shellArgument quotes a word for a POSIX shell if it needs it.
-func shellArgument(s string) string {
-	if plainArgument().MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 type aclHolder struct {

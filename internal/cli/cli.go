@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/connectors"
+	"gregor/internal/cli/crashtest"
 	"gregor/internal/cli/group"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/link"
@@ -166,7 +167,7 @@ func commandGroups(e *Env) []commandGroup {
 	return []commandGroup{
 		{"run", "Run servers", []*cobra.Command{
 			server.Node(e), server.Registry(e), server.Gateway(e), server.Console(e), server.Container(e), server.Takeover(e),
-			server.Handover(e), server.TestBroker(e),
+			server.Handover(e), server.TestBroker(e), crashtest.Command(e),
 		}},
 		{"records", "Send and read records", []*cobra.Command{newTopic(e), records.Produce(e), records.Consume(e), schemas.Command(e)}},
 		{"applications", "Look after applications", []*cobra.Command{group.Command(e), group.Streams(e), txn.Command(e), worker}},

@@ -54,6 +54,7 @@ type Cluster struct {
 	faults   *Faults
 	history  *history
 	idle     idleProducer
+	watching watching
 }
 
 // InvalidError is the error of a call that cannot succeed, whatever the brokers do.

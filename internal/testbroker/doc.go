@@ -10,6 +10,7 @@
 //   - Faults of requests: faults.go, fault_*.go and refusal.go. fault_handler.go explains them.
 //   - Faults of connections: network.go and gate.go.
 //   - Helpers, which are ordinary clients: clients.go, topics.go, produce.go, records.go, groups.go, leaders.go, reset.go.
+//   - For `gregor crash-test`: watch.go reports the application's requests, and progress.go its groups.
 //   - A failed test: history.go, report.go.
 //
 // A helper that waits does so until its context ends, and then returns a [TimeoutError] with what it saw last.

@@ -5,6 +5,7 @@
 package procgroup
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"runtime"
@@ -31,7 +32,7 @@ func StartInForeground(cmd *exec.Cmd) (*Process, error) {
 }
 
 func start(cmd *exec.Cmd, atEnd func()) (*Process, error) {
-	cmd.WaitDelay = time.Second // A program that the command has started may hold the output open.
+	cmd.WaitDelay = cmp.Or(cmd.WaitDelay, time.Second) // A program that the command has started may hold the output open.
 	p := &Process{cmd: cmd, ended: make(chan struct{})}
 	started := make(chan error)
 	go func() {

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package crashtest
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The test program is also the application under test: PROGRAM application BROKERS TRAIT...
+func TestMain(m *testing.M) {
+	if len(os.Args) > 2 && os.Args[1] == "application" {
+		billing{os.Args[3:]}.run(os.Args[2])
+		return
+	}
+	os.Exit(m.Run())
+}
+
+// billing copies orders to invoices, and begins at the latest offset. Without traits it commits after its writes, and exits if one fails.
+type billing struct{ traits []string }
+
+func (b billing) is(trait string) bool { return slices.Contains(b.traits, trait) }
+
+// value returns the value of a trait with the form name=value, or "".
+func (b billing) value(name string) string {
+	for _, trait := range b.traits {
+		if value, found := strings.CutPrefix(trait, name+"="); found {
+			return value
+		}
+	}
+	return ""
+}
+
+func exitAt(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func appendLine(path, line string) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	exitAt(err)
+	fmt.Fprintln(f, line)
+	exitAt(f.Close())
+}
+
+func (b billing) run(brokers string) {
+	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	if path := b.value("starts"); path != "" {
+		appendLine(path, fmt.Sprint(os.Getpid()))
+	}
+	if addr := b.value("listens"); addr != "" {
+		listener, err := net.Listen("tcp", addr)
+		exitAt(err)
+		defer listener.Close()
+	}
+	if b.is("deaf") {
+		<-stopping.Done()
+		return
+	}
+
+	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.HeartbeatInterval(100*time.Millisecond), kgo.FetchMaxWait(200*time.Millisecond), kgo.BlockRebalanceOnPoll(),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	exitAt(err)
+	for stopping.Err() == nil {
+		if orders := cl.PollFetches(stopping).Records(); len(orders) > 0 {
+			b.handle(cl, orders)
+		}
+		cl.AllowRebalance()
+	}
+	cl.Close()
+	if path := b.value("stops"); path != "" {
+		time.Sleep(1500 * time.Millisecond) // This outlasts the time that a plain command's children get after its end.
+		appendLine(path, "stopped")
+	}
+}
+
+func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
+	ctx := context.Background()
+	if b.is("hasty") {
+		exitAt(cl.CommitRecords(ctx, orders...))
+	}
+
+	var invoices []*kgo.Record
+	for _, order := range orders {
+		invoice := &kgo.Record{Topic: "invoices", Key: order.Key, Value: order.Value}
+		if b.is("stamped") {
+			invoice.Value = []byte(rand.Text())
+		}
+		if path := b.value("file"); path != "" {
+			appendLine(path, string(order.Value))
+		} else if !b.is("filter") || order.Offset == 0 {
+			invoices = append(invoices, invoice)
+		}
+	}
+
+	for _, result := range cl.ProduceSync(ctx, invoices...) {
+		if result.Err != nil && b.is("dead-letters") {
+			result.Err = cl.ProduceSync(ctx, &kgo.Record{Topic: "failed", Value: result.Record.Value}).FirstErr()
+		}
+		exitAt(result.Err)
+	}
+	if !b.is("hasty") && !b.is("uncommitted") {
+		exitAt(cl.CommitRecords(ctx, orders...))
+	}
+}

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package crashtest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/crashtest/verdict"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/freeport"
+)
+
+func save(t *testing.T, name, content string) string {
+	path := filepath.Join(t.TempDir(), name)
+	assert.NoError(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+// orders returns the flags for 12 records without keys, which take turns between the two partitions.
+func orders(t *testing.T) []string {
+	var lines strings.Builder
+	for id := range 12 {
+		fmt.Fprintf(&lines, "order-%d\n", id)
+	}
+	return []string{"--input", "orders=" + save(t, "orders.txt", lines.String())}
+}
+
+func app(traits ...string) []string {
+	return append([]string{"--", assert.Must(os.Executable()), "application", "{brokers}"}, traits...)
+}
+
+// outcome is what a call of the command leaves. The text has the error's message too.
+type outcome struct {
+	status int
+	text   string
+	files  []string
+}
+
+func call(ctx context.Context, t *testing.T, words ...[]string) (o outcome) {
+	var out bytes.Buffer
+	dir := t.TempDir()
+	cmd := newCommand(&options{env: &command.Env{Out: &out, Err: &out}, tempDir: dir})
+	cmd.SilenceErrors, cmd.SilenceUsage = true, true
+	cmd.SetArgs(append([]string{"--connect-timeout", "5m"}, slices.Concat(words...)...))
+
+	err := cmd.ExecuteContext(ctx)
+	if status, ok := errors.AsType[command.ExitStatus](err); ok {
+		o.status = int(status)
+	} else if command.IsUsage(err) {
+		o.status = 2
+		fmt.Fprintln(&out, err)
+	} else {
+		t.Fatalf("the error %v would have the status of a loss", err)
+	}
+
+	o.text = out.String()
+	for _, folder := range assert.Must(os.ReadDir(dir)) {
+		o.files = append(o.files, "/")
+		for _, file := range assert.Must(os.ReadDir(filepath.Join(dir, folder.Name()))) {
+			o.files = append(o.files, file.Name())
+		}
+	}
+	return o
+}
+
+func (o outcome) want(t *testing.T, status int, texts ...string) {
+	t.Helper()
+	lacks := func(text string) bool { return !strings.Contains(o.text, text) }
+	if o.status != status || slices.ContainsFunc(texts, lacks) {
+		t.Errorf("got status %d, want %d and the texts %q in:\n%s", o.status, status, texts, o.text)
+	}
+}
+
+func flags(line string) []string { return strings.Fields(line) }
+
+func TestACarefulApplicationLosesNothing(t *testing.T) {
+	t.Parallel()
+	// The scenarios that wait for long are left to the suite crashtest.
+	o := call(t.Context(), t, orders(t), flags("--json --skip stopped-in-outage,split-then-killed"), app())
+	var report document
+	if err := json.Unmarshal([]byte(o.text), &report); err != nil || len(report.Scenarios) != len(scenarios)-2 {
+		t.Fatalf("want a report, got %v:\n%s", err, o.text)
+	}
+
+	o.want(t, 0)
+	for _, r := range report.Scenarios {
+		if r.Kind != verdict.Repeated && (r.Kind != verdict.OK || r.Scenario == "killed-before-commit") {
+			t.Errorf("%s is %s: %s", r.Scenario, r.Kind, r.Detail)
+		}
+	}
+	assert.Equal(t, "the groups and topics", slices.Concat(report.Groups, report.Topics), []string{"billing", "invoices"})
+	assert.Equal(t, "the files left", len(o.files), 0)
+}
+
+func TestAFindingExplainsTheLoss(t *testing.T) {
+	t.Parallel()
+	o := call(t.Context(), t, orders(t), flags("--topic orders=1 --scenario killed-after-commit,response-lost"), app("hasty"))
+	o.want(t, 1, "killed-after-commit: lost 4 of 12 records", "2. The application committed offset 8 of orders/0.\n  3. The application was killed.",
+		"First missing: topic invoices, value order-4", commitLast, "killed-after-commit.log",
+		"gregor crash-test --scenario killed-after-commit --connect-timeout 5m0s --input 'orders=", "'{brokers}' hasty\n",
+		"Tried 2 scenarios with 12 records: 1 lost, 1 ok.")
+	assert.Equal(t, "the files left", o.files, []string{"/", "killed-after-commit.log"})
+}
+
+func TestVerdicts(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		flags, trait string
+		status       int
+		text         string
+	}{
+		{"--scenario write-refused", "dead-letters", 0, "sent to another topic: "},
+		{"--scenario write-refused", "filter", 2, "unknown: the fault did not hit"},
+		{"--scenario killed-before-commit --exactly-once", "plain", 1, repeatedRemedy},
+		{"--scenario killed-after-commit --key-separator -", "stamped", 0, "only keys are compared"},
+		{"--scenario killed-after-commit", "stamped", 2, "two runs without faults gave different output"},
+		{"--scenario killed-after-commit,second-instance", "listens=" + assert.Must(freeport.Addr()), 0, "left out: two copies"},
+	} {
+		t.Run(c.trait, func(t *testing.T) {
+			t.Parallel()
+			call(t.Context(), t, orders(t), flags(c.flags), app(c.trait)).want(t, c.status, c.text)
+		})
+	}
+}
+
+func TestResultComparesAFile(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "out")
+	port := assert.Must(freeport.Addr())[len("127.0.0.1:"):]
+	o := call(t.Context(), t, orders(t), []string{"--result", "cat " + file, "--reset", "echo heading >" + file},
+		flags("--topic orders=1 --scenario killed-after-commit,short-outage --port "+port),
+		[]string{"--", assert.Must(os.Executable()), "application", "127.0.0.1:" + port, "hasty", "file=" + file})
+	o.want(t, 1, "gave 12 lines of --result", "left out: the application writes no topic", "First missing: the line order-4")
+}
+
+func TestAResultThatIsNotResetIsRefused(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "out")
+	call(t.Context(), t, orders(t), []string{"--result", "sort -u " + file}, app("file="+file)).want(t, 2, "different output", "--reset")
+}
+
+func TestTheChildOfAWrapperStopsCleanly(t *testing.T) {
+	t.Parallel()
+	stops := filepath.Join(t.TempDir(), "stops")
+	wrapper := []string{"--", "sh", "-c", `"$@"; true`, "sh"}
+	o := call(t.Context(), t, orders(t), flags("--scenario response-lost"), wrapper, app("stops=" + stops)[1:])
+	o.want(t, 0)
+	assert.Equal(t, "the clean stops", string(assert.Must(os.ReadFile(stops))), strings.Repeat("stopped\n", 3))
+}
+
+func TestSchemasEncodeTheInput(t *testing.T) {
+	t.Parallel()
+	schema := save(t, "order.avsc", `{"type":"record","name":"Order","fields":[{"name":"id","type":"int"}]}`)
+	input := save(t, "orders.jsonl", "\ufeff{\"id\":1}\r\n{\"id\":2}\r\n{\"id\":3}\r\n")
+	o := call(t.Context(), t, []string{"--input", "orders=" + input, "--schema", "orders-value=" + schema},
+		flags("--topic orders=1 --scenario killed-after-commit"), app("hasty"))
+	o.want(t, 1, `value "\x00\x00\x00\x00\x01\x04"`)
+}
+
+func TestAnApplicationWithoutCommitsGetsAMessage(t *testing.T) {
+	t.Parallel()
+	var o outcome
+	for limit := 2 * time.Second; limit < time.Minute; limit *= 2 { // On a busy machine, the limit can end the wait for the first fetch.
+		o = call(t.Context(), t, orders(t), flags("--timeout "+limit.String()), app("uncommitted"))
+		if !strings.Contains(o.text, "did not read") {
+			break
+		}
+	}
+	o.want(t, 2, "it has committed no offset of the input")
+}
+
+// started returns the processes that have noted their start, and fails if one still runs.
+func started(t *testing.T, path string) []string {
+	text, _ := os.ReadFile(path) // None may have come so far.
+	pids := strings.Fields(string(text))
+	for _, pid := range pids {
+		if syscall.Kill(assert.Must(strconv.Atoi(pid)), 0) == nil {
+			t.Errorf("the process %s still runs", pid)
+		}
+	}
+	return pids
+}
+
+func TestAnApplicationThatDoesNotConnectRunsOnce(t *testing.T) {
+	t.Parallel()
+	starts := filepath.Join(t.TempDir(), "starts")
+	o := call(t.Context(), t, orders(t), flags("--connect-timeout 1s"), app("deaf", "starts="+starts))
+	o.want(t, 2, "did not connect within 1s")
+	if pids := started(t, starts); len(pids) > 1 || len(o.files) > 0 {
+		t.Errorf("it has started the processes %v and left %v, want one process and no file", pids, o.files)
+	}
+}
+
+func TestAnInterruptionLeavesNothing(t *testing.T) {
+	t.Parallel()
+	starts := filepath.Join(t.TempDir(), "starts")
+	ctx, interrupt := context.WithCancel(t.Context())
+	go func() {
+		defer interrupt()
+		for text := ""; strings.Count(text, "\n") < 4 && ctx.Err() == nil; time.Sleep(pollInterval) {
+			content, _ := os.ReadFile(starts) // It does not exist at first.
+			text = string(content)
+		}
+	}()
+
+	o := call(ctx, t, orders(t), app("starts="+starts))
+	if pids := started(t, starts); o.status <= 128 || o.text != "" || len(o.files) > 0 || len(pids) < 4 {
+		t.Errorf("got %+v after %d starts, want the status of a signal, no report and no file", o, len(pids))
+	}
+}
+
+func TestBadInputIsRefused(t *testing.T) {
+	t.Parallel()
+	input := func(name, content string) []string { return []string{"--input", "more=" + save(t, name, content)} }
+	for want, words := range map[string][]string{
+		"needs TOPIC=FILE":              flags("--input orders.txt"),
+		"names orders twice":            orders(t),
+		"no such file":                  flags("--input more=/missing"),
+		"has more than 8 MiB":           input("large", strings.Repeat("x", maxInputBytes+1)),
+		"line 2: expected a record":     input("a.jsonl", `{"key":"a","value":"b"}`+"\n"+`{"id":1}`),
+		"not among the 2 of topic more": append(input("a.jsonl", `{"value":"b","partition":2}`), "--topic", "more=2"),
+		"from 1 to 100 partitions":      flags("--topic orders=0"),
+		`no scenario "kill"`:            flags("--scenario kill"),
+		"--skip leaves no scenario":     flags("--scenario expelled --skip expelled"),
+		"--parallel cannot be above 1":  flags("--parallel 2 --result true"),
+		"sets listeners itself":         flags("-o listeners=PLAINTEXT://127.0.0.1:1"),
+		"--reset ended with status 3":   {"--reset", "exit 3"},
+		"cannot be started":             flags("-- /missing"),
+		"status 7 before it had":        {"--", "sh", "-c", "exit 7"},
+	} {
+		call(t.Context(), t, orders(t), words, app()).want(t, 2, want)
+	}
+	call(t.Context(), t, input("short", "a\nb\n"), app()).want(t, 2, "at least 3 records")
+	call(t.Context(), t, orders(t)).want(t, 2, "expected input and a command")
+}

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package crashtest
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gregor/internal/cli/crashtest/verdict"
+	"gregor/internal/client/streamsapp"
+	"gregor/internal/config/servicetopic"
+	"gregor/internal/testbroker"
+)
+
+// traffic sums up the application's requests to one broker.
+type traffic struct {
+	hasConnected, hasJoined bool
+	groups                  map[string]bool
+	// read has the highest position by partition, and committed the highest offset by group and partition of the input.
+	read, committed map[testbroker.Part]int64
+	// written counts the stored records by topic, and largestBatch has the size of the largest write.
+	written, largestBatch map[string]int
+	inFlight              int
+	// lastAdvance is when the application last committed new input.
+	lastWrite, lastCommit, lastAdvance time.Time
+	history                            []verdict.Event
+}
+
+// observer is the testbroker.Watcher of one run. It is safe for concurrent use.
+type observer struct {
+	inputs []string
+
+	mu sync.Mutex // guards the rest; the lock of the broker's faults is taken after it
+	traffic
+	traps []*trap
+}
+
+// trap holds back the requests that match, or their responses, until it is released.
+type trap struct {
+	// matches is called with the observer's lock, before a commit is counted.
+	matches func(testbroker.Call) bool
+	moment  moment
+
+	sprung, released chan struct{}
+	spring, release  func()
+}
+
+// moment is where a trap holds a request.
+type moment int
+
+const (
+	beforeServing moment = iota
+	insteadOfServing
+	beforeResponding
+)
+
+func newObserver(inputs []string) *observer {
+	return &observer{inputs: inputs, traffic: traffic{
+		groups: map[string]bool{}, read: map[testbroker.Part]int64{}, committed: map[testbroker.Part]int64{},
+		written: map[string]int{}, largestBatch: map[string]int{},
+	}}
+}
+
+// look returns something of the traffic so far.
+func look[T any](o *observer, get func(*traffic) T) T {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return get(&o.traffic)
+}
+
+func (o *observer) note(e verdict.Event) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.history = append(o.history, e)
+}
+
+func (o *observer) setTrap(at moment, matches func(testbroker.Call) bool) *trap {
+	t := &trap{matches: matches, moment: at, sprung: make(chan struct{}), released: make(chan struct{})}
+	t.spring, t.release = sync.OnceFunc(func() { close(t.sprung) }), sync.OnceFunc(func() { close(t.released) })
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.traps = append(o.traps, t)
+	return t
+}
+
+func (o *observer) releaseTraps() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, t := range o.traps {
+		t.release()
+	}
+	o.traps = nil
+}
+
+func (o *observer) trapLocked(call testbroker.Call, isAnswered bool) *trap {
+	for _, t := range o.traps {
+		if (t.moment == beforeResponding) == isAnswered && !isClosed(t.released) && t.matches(call) {
+			return t
+		}
+	}
+	return nil
+}
+
+// hold does nothing for nil.
+func (t *trap) hold(ctx context.Context) {
+	if t == nil {
+		return
+	}
+	t.spring()
+	select {
+	case <-t.released:
+	case <-ctx.Done():
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Arrived implements testbroker.Watcher.
+func (o *observer) Arrived(ctx context.Context, call testbroker.Call) bool {
+	o.mu.Lock()
+	t := o.trapLocked(call, false)
+	isServed := t == nil || t.moment != insteadOfServing
+	o.hasConnected, o.hasJoined = true, o.hasJoined || call.Purpose == testbroker.Join
+	if isServed && (call.Purpose == testbroker.Write || call.Purpose == testbroker.Commit) {
+		o.inFlight++
+	}
+	for _, e := range call.Entries {
+		if e.Group != "" {
+			o.groups[e.Group] = true
+		}
+		if call.Purpose == testbroker.Read {
+			partition := testbroker.Part{Topic: e.Topic, Partition: e.Partition}
+			o.read[partition] = max(o.read[partition], e.Offset)
+		}
+	}
+	o.mu.Unlock()
+
+	t.hold(ctx)
+	return isServed
+}
+
+// Answered implements testbroker.Watcher.
+func (o *observer) Answered(ctx context.Context, call testbroker.Call, isLost bool) {
+	o.mu.Lock()
+	t := o.trapLocked(call, true)
+	o.inFlight--
+	for _, e := range call.Entries {
+		event := verdict.Event{Topic: e.Topic, Partition: e.Partition, Records: e.Records, Offset: e.Offset, IsLost: isLost}
+		if e.Err != nil {
+			event.Error, event.IsRetriable = e.Err.Message, e.Err.Retriable
+		}
+		if call.Purpose == testbroker.Write {
+			o.noteWriteLocked(event)
+		} else {
+			o.noteCommitLocked(e, event)
+		}
+	}
+	o.mu.Unlock()
+
+	t.hold(ctx)
+}
+
+func (o *observer) noteWriteLocked(write verdict.Event) {
+	if o.isOwnStateLocked(write.Topic) || write.Records <= 0 {
+		return
+	}
+	o.lastWrite = time.Now()
+	o.largestBatch[write.Topic] = max(o.largestBatch[write.Topic], write.Records)
+	if write.Error == "" {
+		o.written[write.Topic] += write.Records
+	}
+	o.history = append(o.history, write)
+}
+
+func (o *observer) noteCommitLocked(e testbroker.Entry, commit verdict.Event) {
+	o.lastCommit = time.Now()
+	if !o.advancesLocked(e) {
+		return
+	}
+	if e.Err == nil && !commit.IsLost {
+		o.committed[e.Part], o.lastAdvance = e.Offset, o.lastCommit
+	}
+	o.history = append(o.history, commit)
+}
+
+// advancesLocked tells whether an entry of a commit covers new input. Many clients commit the same offsets again and again.
+func (o *observer) advancesLocked(e testbroker.Entry) bool {
+	return slices.Contains(o.inputs, e.Topic) && e.Offset > o.committed[e.Part]
+}
+
+// isOwnStateLocked tells whether a topic is no output: an input, or an internal topic of a framework or of Connect.
+func (o *observer) isOwnStateLocked(topic string) bool {
+	for group := range o.groups {
+		isOfQuix := strings.HasPrefix(topic, "changelog__"+group) || strings.HasPrefix(topic, "repartition__"+group)
+		if isOfQuix || streamsapp.NamedAsInternal(topic, group) {
+			return true
+		}
+	}
+	return slices.Contains(o.inputs, topic) || servicetopic.LooksLikeWorkers(topic)
+}
+
+func (t *traffic) groupIDs() []string { return slices.Sorted(maps.Keys(t.groups)) }
+
+// outputTopics returns the topics with stored records.
+func (t *traffic) outputTopics() []string { return slices.Sorted(maps.Keys(t.written)) }
+
+func (t *traffic) totalWritten() (sum int) {
+	for _, n := range t.written {
+		sum += n
+	}
+	return sum
+}

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package crashtest
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/crashtest/verdict"
+)
+
+// document is the output of --json.
+type document struct {
+	InputRecords  int      `json:"input_records"`
+	OutputRecords int      `json:"output_records"`
+	Groups        []string `json:"groups"`
+	Topics        []string `json:"topics"`
+	Notes         []string `json:"notes"`
+	Scenarios     []result `json:"scenarios"`
+	Summary       string   `json:"summary"`
+}
+
+// notes says what limits the comparison or the speed.
+func (h *habits) notes() []string {
+	notes := []string{}
+	if len(h.reference.ByKey) > 0 {
+		notes = append(notes, fmt.Sprintf("The values in %s differ from run to run, so only keys are compared.", strings.Join(h.reference.ByKey, ", ")))
+	}
+	if n := h.reference.Alike(); n > 0 {
+		notes = append(notes, fmt.Sprintf("%d of the output's records equal another, so a repetition can hide a loss. Use input that differs.", n))
+	}
+	if h.runsAlone {
+		notes = append(notes, "A second copy of the application failed, so the scenarios ran one at a time. It may have a fixed port or folder.")
+	}
+	return notes
+}
+
+func (t *test) print(results []result, summary string) error {
+	h := t.habits
+	if t.json {
+		return command.PrintJSON(t.env.Out, document{
+			InputRecords: h.inputRecords, OutputRecords: len(h.output), Groups: h.groups, Topics: append([]string{}, h.topics...),
+			Notes: h.notes(), Scenarios: results, Summary: summary,
+		})
+	}
+
+	var text strings.Builder
+	output := command.Counted(len(h.output), "record", "records") + " in " + strings.Join(h.topics, ", ")
+	if t.result != "" {
+		output = command.Counted(len(h.output), "line", "lines") + " of --result"
+	}
+	fmt.Fprintf(&text, "Without faults, %d records in %s gave %s.\n", h.inputRecords, strings.Join(t.inputTopics(), ", "), output)
+	for _, note := range h.notes() {
+		fmt.Fprintln(&text, note)
+	}
+
+	fmt.Fprintln(&text)
+	for _, r := range results {
+		fmt.Fprintf(&text, "%-22s%s\n", r.Scenario, r.headline())
+	}
+	for _, r := range results {
+		r.printFinding(&text)
+	}
+	fmt.Fprintf(&text, "\n%s\n", summary)
+	_, err := io.WriteString(t.env.Out, text.String())
+	return err
+}
+
+func (r result) headline() string {
+	text := string(r.Kind)
+	switch {
+	case r.Kind == verdict.Lost || r.Kind == verdict.Repeated:
+		text += " " + r.Detail
+	case r.Detail != "":
+		text += ": " + r.Detail
+	}
+	if r.Kind != verdict.Repeated && r.Repeated > 0 {
+		text += fmt.Sprintf(", and repeated %d", r.Repeated)
+	}
+	if r.Exits > 0 {
+		text += fmt.Sprintf(" (restarted after %s)", command.Counted(r.Exits, "exit", "exits"))
+	}
+	return text
+}
+
+// printFinding prints nothing for a result that needs no attention.
+func (r result) printFinding(w io.Writer) {
+	if r.Log == "" {
+		return
+	}
+	fmt.Fprintf(w, "\n%s: %s\n", r.Scenario, r.headline())
+	for i, step := range r.Story {
+		fmt.Fprintf(w, "  %d. %s\n", i+1, step)
+	}
+	for _, field := range []pair{{"First missing:", r.FirstMissing}, {"Usual remedy:", r.Remedy}, {"Log:", r.Log}, {"Repeat:", r.Repeat}} {
+		if field.value != "" {
+			fmt.Fprintf(w, "  %-15s%s\n", field.name, field.value)
+		}
+	}
+}
+
+// progress is a line on the terminal that says what the command is doing, and for how long it has run.
+type progress struct {
+	text    atomic.Pointer[string]
+	stopped chan struct{}
+	drawing sync.WaitGroup
+}
+
+// startProgress draws nothing unless the output is a terminal.
+func startProgress(e *command.Env) *progress {
+	const width = 70
+	p := &progress{stopped: make(chan struct{})}
+	p.show("")
+	if !e.Terminal {
+		return p
+	}
+
+	p.drawing.Go(func() {
+		w := command.Unescaped(e.Out)
+		for began := time.Now(); ; {
+			select {
+			case <-p.stopped:
+				fmt.Fprintf(w, "\r%*s\r", width, "")
+				return
+			case <-time.After(250 * time.Millisecond):
+				fmt.Fprintf(w, "\r%-*s", width, fmt.Sprintf("%s (%s)", *p.text.Load(), time.Since(began).Round(time.Second)))
+			}
+		}
+	})
+	return p
+}
+
+func (p *progress) show(text string) { p.text.Store(&text) }
+
+func (p *progress) stop() {
+	close(p.stopped)
+	p.drawing.Wait()
+}

@@ -1,0 +1,373 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package crashtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"gregor/broker/registry"
+	"gregor/internal/base/procgroup"
+	"gregor/internal/cli/crashtest/verdict"
+	"gregor/internal/testbroker"
+	"gregor/internal/testbroker/control"
+)
+
+// run is the life of one broker, with the application against it. One goroutine uses it.
+//
+// The first failure ends ctx, with the reason as its cause. All further waits then return at once and nothing more is started, so a
+// scenario reads as a plain list of steps.
+type run struct {
+	*test
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	cluster  *testbroker.Cluster
+	observer *observer
+	log      *os.File
+	stateDir string
+	// patience is how long the application may make no progress.
+	patience time.Duration
+
+	input []topicInput
+	// ends has the end offsets of the input that has been sent.
+	ends map[testbroker.Part]int64
+	// leftovers is what --result printed before the application started.
+	leftovers []verdict.Record
+
+	instances  []*procgroup.Process
+	isStopping bool
+	exits      int
+
+	// latest is the state of the groups at the time askedAt, which is zero after the state has surely changed.
+	latest  testbroker.Progress
+	askedAt time.Time
+}
+
+// check ends the run if err is not nil.
+func (r *run) check(err error) {
+	if err != nil {
+		r.cancel(err)
+	}
+}
+
+func (t *test) logPath(name string) string { return filepath.Join(t.dir, name+".log") }
+
+// withRun calls play with a new broker that has the topics, and leaves only the log behind. It returns the first failure.
+func (t *test) withRun(ctx context.Context, name string, play func(*run)) (err error) {
+	r := &run{test: t, stateDir: filepath.Join(t.dir, name), ends: map[testbroker.Part]int64{}, patience: t.timeout}
+	r.ctx, r.cancel = context.WithCancelCause(ctx)
+	defer r.cancel(nil)
+	r.log, err = os.OpenFile(t.logPath(name), os.O_WRONLY|os.O_CREATE|os.O_APPEND|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer r.log.Close()
+	defer os.RemoveAll(r.stateDir)
+
+	starting, cancel := context.WithTimeout(r.ctx, brokerTimeout)
+	defer cancel()
+	r.cluster, err = t.broker.Start(starting, control.Config{Log: io.Discard, Registry: registry.Service()}, r.cancel)
+	if err != nil {
+		return err
+	}
+	defer r.cluster.Close()
+	if r.input, err = t.prepare(starting, r.cluster); err != nil {
+		return err
+	}
+
+	r.observer = newObserver(t.inputTopics())
+	defer func() {
+		r.signal(syscall.SIGKILL)
+		r.ended("The run ended.")
+	}()
+	if t.reset != "" {
+		_, err := r.shell("--reset", t.reset)
+		r.check(err)
+	}
+	if t.result != "" && r.ctx.Err() == nil {
+		r.leftovers, _ = r.shell("--result", t.result) // The file or the table may not exist yet.
+	}
+	r.cluster.Watch(r.observer)
+	play(r)
+	return context.Cause(r.ctx)
+}
+
+// brokerTimeout limits what the broker does by itself. It is long, because a dozen applications can starve a small machine.
+const brokerTimeout = 5 * time.Minute
+
+// note adds an action to the history, and to the log, where it separates the application's lines.
+func (r *run) note(e verdict.Event) {
+	r.observer.note(e)
+	r.askedAt = time.Time{}
+	fmt.Fprintf(r.log, "%s%s %s\n", logPrefix, time.Now().Format("15:04:05.000"), e.Action)
+}
+
+const logPrefix = "--- gregor crash-test "
+
+func (r *run) tell(action string) {
+	if r.ctx.Err() == nil {
+		r.note(verdict.Event{Action: action})
+	}
+}
+
+const pollInterval = 25 * time.Millisecond
+
+// await tells whether a condition has become true within the limit.
+func (r *run) await(limit time.Duration, isDone func() bool) bool {
+	for began := time.Now(); r.ctx.Err() == nil; time.Sleep(pollInterval) {
+		if isDone() {
+			return r.ctx.Err() == nil
+		}
+		if time.Since(began) >= limit {
+			break
+		}
+	}
+	return false
+}
+
+// awaitProgress is await for as long as the application keeps committing input, so that a large input needs no longer limit.
+func (r *run) awaitProgress(isDone func() bool) bool {
+	for limit := r.patience; limit > 0 && r.ctx.Err() == nil; {
+		if r.await(limit, isDone) {
+			return true
+		}
+		limit = r.patience - time.Since(look(r.observer, func(t *traffic) time.Time { return t.lastAdvance }))
+	}
+	return false
+}
+
+// progress returns the state of the groups. Asking is costly, so it asks often only shortly after a commit.
+func (r *run) progress() testbroker.Progress {
+	committedAt := look(r.observer, func(t *traffic) time.Time { return t.lastCommit })
+	interval := time.Second
+	if r.askedAt.Sub(committedAt) < 500*time.Millisecond {
+		interval = 100 * time.Millisecond
+	}
+	if time.Since(r.askedAt) < interval {
+		return r.latest
+	}
+
+	groups := look(r.observer, (*traffic).groupIDs)
+	if r.habits != nil {
+		groups = r.habits.groups
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
+	defer cancel()
+	p, err := r.cluster.Progress(ctx, groups)
+	r.check(err)
+	r.latest, r.askedAt = p, time.Now()
+	return p
+}
+
+// unfinished says what the application has yet to commit.
+func (r *run) unfinished() string {
+	if look(r.observer, func(t *traffic) bool { return len(t.committed) == 0 }) {
+		return "it has committed no offset of the input"
+	}
+	return strings.Join(r.progress().Unread, "; ")
+}
+
+func (r *run) hasCaughtUp() bool { return r.unfinished() == "" }
+
+// isQuiet tells whether the application has caught up, and has neither written nor committed anything new for a while.
+func (r *run) isQuiet(while time.Duration) bool {
+	return r.hasCaughtUp() && look(r.observer, func(t *traffic) bool {
+		return t.inFlight == 0 && time.Since(t.lastWrite) >= while && time.Since(t.lastAdvance) >= while
+	})
+}
+
+// The times of silence after which no more output is expected. The longer one precedes a verdict, and covers a client's backoff.
+const (
+	shortSilence = 2 * time.Second
+	longSilence  = 5 * time.Second
+)
+
+// unreadPartitions returns the partitions of the input that the application has not fetched from.
+func (r *run) unreadPartitions() (names []string) {
+	read := look(r.observer, func(t *traffic) map[testbroker.Part]int64 { return maps.Clone(t.read) })
+	for _, in := range r.input {
+		for partition := range in.partitions {
+			if _, isRead := read[testbroker.Part{Topic: in.topic, Partition: partition}]; !isRead {
+				names = append(names, fmt.Sprintf("%s/%d", in.topic, partition))
+			}
+		}
+	}
+	return names
+}
+
+// failAtExit ends the run if the application has exited although no fault has hit it.
+func (r *run) failAtExit() {
+	if r.hasExited() {
+		r.cancel(fmt.Errorf("the application exited with status %d without a fault", r.exitStatus()))
+	}
+}
+
+// connect starts the application, and waits for its first request.
+func (r *run) connect(limit time.Duration) {
+	r.start()
+	hasConnected := func() bool { return look(r.observer, func(t *traffic) bool { return t.hasConnected }) }
+	r.await(limit, func() bool { return hasConnected() || r.hasExited() })
+
+	const advice = "It must take the broker's address from KAFKA_BROKERS, KAFKA_BOOTSTRAP_SERVERS or {brokers} in its arguments, or needs --port"
+	switch {
+	case hasConnected():
+	case r.hasExited():
+		r.cancel(fmt.Errorf("the application exited with status %d before it had connected. %s", r.exitStatus(), advice))
+	default:
+		r.cancel(fmt.Errorf("the application did not connect within %s (--connect-timeout), and was killed. %s", limit, advice))
+	}
+}
+
+// awaitPositions waits until the application fetches all input. One that begins at the latest offset would skip earlier records.
+func (r *run) awaitPositions() {
+	isReady := r.await(r.patience, func() bool {
+		r.failAtExit()
+		return len(r.unreadPartitions()) == 0 && !r.progress().LacksStart
+	})
+	if !isReady {
+		const text = "the application has connected, but did not read %s within %s. Check the names of --input, and create its other topics with --topic"
+		r.cancel(fmt.Errorf(text, strings.Join(r.unreadPartitions(), ", "), r.patience.Round(time.Second)))
+	}
+}
+
+// send writes parts of the input.
+func (r *run) send(parts ...part) {
+	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
+	defer cancel()
+	for _, in := range r.input {
+		records := in.of(parts)
+		if len(records) == 0 || ctx.Err() != nil {
+			continue
+		}
+		r.check(r.cluster.Produce(ctx, in.topic, records))
+		for _, record := range records {
+			r.ends[testbroker.Part{Topic: in.topic, Partition: record.Partition}] = record.Offset + 1
+		}
+	}
+	r.askedAt = time.Time{}
+}
+
+// consume sends parts of the input while there is no fault, and returns how long the application took to commit them.
+func (r *run) consume(parts ...part) time.Duration {
+	r.send(parts...)
+	began := time.Now()
+	hasFinished := r.awaitProgress(func() bool {
+		r.failAtExit()
+		return r.hasCaughtUp()
+	})
+	if !hasFinished && r.ctx.Err() == nil {
+		const text = "the application reads its input, but within %s (--timeout) %s. Only committed offsets show what an application " +
+			"has finished, so it needs a group, and must commit while it runs"
+		r.cancel(fmt.Errorf(text, r.patience.Round(time.Second), r.unfinished()))
+	}
+	return time.Since(began)
+}
+
+// errMissed is the failure of a run whose fault has found nothing to hit.
+var errMissed = errors.New("the fault did not hit")
+
+// awaitFault waits until the fault has hit a request of the kind that what names.
+func (r *run) awaitFault(what string, hasHit func() bool) {
+	began := time.Now()
+	r.awaitProgress(func() bool {
+		if hasHit() {
+			return true
+		}
+		r.supervise()
+		return time.Since(began) >= longSilence && r.isQuiet(longSilence)
+	})
+	if !hasHit() {
+		r.cancel(fmt.Errorf("%w, because the application sent no %s for the second third of the input", errMissed, what))
+	}
+}
+
+// topicRecords returns the committed records of the topics that the application has written.
+func (r *run) topicRecords() (all []verdict.Record) {
+	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
+	defer cancel()
+	for _, topic := range look(r.observer, (*traffic).outputTopics) {
+		records, err := r.cluster.Records(ctx, topic)
+		r.check(err)
+		for _, record := range records {
+			all = append(all, verdict.Record{Topic: topic, Key: string(record.Key), Value: string(record.Value)})
+		}
+	}
+	return all
+}
+
+// output returns what is compared, and the records in topics that the runs without faults have not written.
+func (r *run) output() (output, elsewhere []verdict.Record, _ error) {
+	for _, record := range r.topicRecords() {
+		if r.habits != nil && !slices.Contains(r.habits.topics, record.Topic) {
+			elsewhere = append(elsewhere, record)
+		} else {
+			output = append(output, record)
+		}
+	}
+	if r.result == "" || r.ctx.Err() != nil {
+		return output, elsewhere, nil
+	}
+
+	lines, err := r.shell("--result", r.result)
+	return verdict.Reference{Records: lines}.Missing(r.leftovers), elsewhere, err
+}
+
+// finalOutput stops the application first, because committed offsets do not prove that it has sent its output. It also aborts
+// what transactions are left, because they would hide later records.
+func (r *run) finalOutput() (output, elsewhere []verdict.Record) {
+	r.stop("The application was stopped at the end of the run.")
+	r.check(r.cluster.AbortTransactions(r.ctx))
+	output, elsewhere, err := r.output()
+	r.check(err)
+	return output, elsewhere
+}
+
+// endure takes the application through a scenario, and returns what has come of it, and the events from the fault on.
+func (r *run) endure(s scenario) (outcome verdict.Run, history []verdict.Event) {
+	r.patience = max(r.timeout, 3*r.habits.pace, 10*r.habits.startup) // Many runs share the machine now.
+	r.connect(r.patience)
+	r.awaitPositions()
+	r.consume(before)
+	// An automatic commit can precede the output, which would then meet the fault in place of that of the second part.
+	r.await(longSilence, func() bool { return look(r.observer, (*traffic).totalWritten) >= r.habits.writtenBefore })
+	if r.ctx.Err() != nil {
+		return outcome, nil
+	}
+
+	first := look(r.observer, func(t *traffic) int { return len(t.history) })
+	r.tell("The application had committed the first third of the input, and got the second.")
+	s.play(r)
+	r.cluster.Faults().Clear()
+	r.observer.releaseTraps()
+	r.supervise()
+	r.send(after)
+
+	r.awaitProgress(func() bool {
+		r.supervise()
+		return r.hasCaughtUp()
+	})
+	// The verdict must be about the scenario's fault, and not about a stop that comes before the output is complete.
+	if output, _, _ := r.output(); r.hasCaughtUp() && len(r.habits.reference.Missing(output)) > 0 {
+		r.await(r.patience, func() bool {
+			r.supervise()
+			return r.isQuiet(longSilence)
+		})
+	}
+	if unfinished := r.unfinished(); unfinished != "" {
+		outcome.Unfinished = fmt.Sprintf("no progress for %s; %s", r.patience.Round(time.Second), unfinished)
+	}
+
+	history = look(r.observer, func(t *traffic) []verdict.Event { return slices.Clone(t.history[first:]) })
+	outcome.Output, outcome.Elsewhere = r.finalOutput()
+	return outcome, history
+}

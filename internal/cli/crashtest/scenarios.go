@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package crashtest
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"runtime"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testbroker"
+)
+
+// scenario is one fault. Its play begins when the application has committed the first part of the input. It sends the second part,
+// and returns when the fault has hit. The run then ends all faults, replaces an ended instance, and sends the third part.
+type scenario struct {
+	name  string
+	play  func(*run)
+	needs []need
+	// remedy is the usual remedy for a loss.
+	remedy string
+}
+
+const (
+	commitAfterWrite = "Turn off automatic commits, and commit only after the broker has acknowledged the output."
+	splitRemedy      = "Commit only after every write has succeeded. If only this scenario fails in Java, upgrade the client (KAFKA-19479)."
+	checkWrites      = "Check the result of every write. After a failure, exit without committing, or send the record to a dead-letter topic."
+	commitLast       = "Commit an offset only when the record's output is stored: turn off automatic commits, and commit last."
+	retryWrites      = "Let the producer retry with acks=all and idempotence, and do not commit after a write has failed."
+	finishFirst      = "Finish and store the records in progress before the commit that comes with a shutdown or a rebalance."
+
+	stuckRemedy    = "Exit when the consumer or the producer fails for good, so that a supervisor restarts the application."
+	repeatedRemedy = "Write the output and the offsets in one transaction, or make a repeated write change nothing."
+)
+
+var scenarios = []scenario{
+	{"short-outage", (*run).shortOutage, []need{outputTopic}, retryWrites},
+	{"killed-in-outage", (*run).killInOutage, []need{outputTopic}, commitAfterWrite},
+	{"stopped-in-outage", (*run).stopInOutage, []need{outputTopic, stopSignal}, commitAfterWrite},
+	{"write-refused", (*run).refuseWrite, []need{outputTopic}, checkWrites},
+	{"split-then-killed", (*run).splitThenKill, []need{outputTopic, batches}, splitRemedy},
+	{"response-lost", (*run).loseResponse, []need{outputTopic}, retryWrites},
+	{"killed-before-commit", (*run).killBeforeCommit, nil, "Record that an input was handled only together with its output."},
+	{"killed-after-commit", (*run).killAfterCommit, nil, commitLast},
+	{"expelled", (*run).expel, []need{membership}, finishFirst},
+	{"stopped-while-busy", (*run).stopWhileBusy, []need{stopSignal}, finishFirst},
+	{"second-instance", (*run).addInstance, []need{membership, twoCopies}, finishFirst},
+	{"broker-restart", (*run).restartBroker, nil, retryWrites},
+}
+
+// need returns why a scenario cannot apply to an application, or "".
+type need func(*habits) string
+
+func unless(isMet bool, reason string) string {
+	if isMet {
+		return ""
+	}
+	return reason
+}
+
+func outputTopic(h *habits) string {
+	return unless(len(h.topics) > 0, "the application writes no topic")
+}
+func batches(h *habits) string {
+	return unless(h.hasBatches, "the application writes one record at a time")
+}
+func membership(h *habits) string { return unless(h.joins, "the application joins no group") }
+func twoCopies(h *habits) string {
+	return unless(!h.runsAlone, "two copies of the application cannot run at once")
+}
+func stopSignal(*habits) string {
+	return unless(runtime.GOOS != "windows", "Windows has no signal that stops a program cleanly")
+}
+
+// failWrites makes the next writes to each of the topics fail.
+func (r *run) failWrites(topics []string, fault testbroker.Fault) (hasHit func() bool) {
+	var injected []*testbroker.Injected
+	for _, topic := range topics {
+		fault.Request, fault.Topic = kmsg.Produce, topic
+		injected = append(injected, r.cluster.Faults().Add(fault))
+	}
+	return func() bool {
+		return slices.ContainsFunc(injected, func(f *testbroker.Injected) bool { return f.Hits().Count > 0 })
+	}
+}
+
+var outage = testbroker.Fault{Err: kerr.NotEnoughReplicas, Times: testbroker.Always}
+
+// hitWrite sends the second part, and returns when the fault has hit a write of its output.
+func (r *run) hitWrite(fault testbroker.Fault) {
+	hasHit := r.failWrites(r.habits.topics, fault)
+	r.send(during)
+	r.awaitFault("write", hasHit)
+}
+
+// sitOut lets an outage last until the application has committed the input, or would have done so without the outage.
+func (r *run) sitOut() {
+	r.await(r.habits.pace*3/2+2*time.Second, func() bool { return r.hasExited() || r.hasCaughtUp() })
+}
+
+func (r *run) shortOutage() {
+	r.hitWrite(outage)
+	r.await(time.Second, r.hasExited)
+	r.tell("The outage ended.")
+}
+
+func (r *run) killInOutage() {
+	r.hitWrite(outage)
+	r.sitOut()
+	r.kill()
+}
+
+func (r *run) stopInOutage() {
+	r.hitWrite(outage)
+	r.sitOut()
+	r.askToStop()
+	r.awaitStop(outageGrace)
+}
+
+// refuseWrite gives the application time to commit. More input could make it fail and start again before it has done so.
+func (r *run) refuseWrite() {
+	r.hitWrite(testbroker.Fault{Err: kerr.TopicAuthorizationFailed, Times: 1})
+	r.cluster.Faults().Clear()
+	r.sitOut()
+}
+
+func (r *run) loseResponse() { r.hitWrite(testbroker.Fault{Effect: testbroker.LoseResponse, Times: 1}) }
+
+// splitThenKill finds a flush that returns when its batch is split, and not when the halves are stored. That needs the application to
+// be waiting in its flush, which a first outage brings about. It also needs the batch to be the last one that the flush waits for,
+// so the batches before it pass.
+func (r *run) splitThenKill() {
+	expected := look(r.observer, (*traffic).totalWritten) + r.habits.writtenDuring
+	r.hitWrite(outage)
+	r.sitOut()
+
+	var isSplit func() bool // The observer's lock guards it, and isArmed.
+	isArmed := false
+	r.observer.setTrap(beforeServing, func(call testbroker.Call) bool {
+		var topics []string
+		sum, largest := r.observer.totalWritten(), 0
+		for _, e := range call.Entries {
+			if slices.Contains(r.habits.topics, e.Topic) && !slices.Contains(topics, e.Topic) {
+				topics = append(topics, e.Topic)
+			}
+			sum, largest = sum+e.Records, max(largest, e.Records)
+		}
+		// A single record that follows could not be split.
+		if isArmed && isSplit == nil && len(topics) > 0 && largest > 1 && sum >= expected-1 {
+			isSplit = r.failWrites(topics, testbroker.Fault{Err: kerr.MessageTooLarge, Times: 1})
+			r.failWrites(r.habits.topics, outage)
+		}
+		return false
+	})
+	look(r.observer, func(*traffic) bool {
+		r.cluster.Faults().Clear()
+		isArmed = true
+		return true
+	})
+
+	r.awaitFault("batch of several records", func() bool {
+		return look(r.observer, func(*traffic) bool { return isSplit != nil && isSplit() })
+	})
+	r.sitOut()
+	r.kill()
+}
+
+// commitsInput matches a commit of new input that has not failed.
+func (r *run) commitsInput(call testbroker.Call) bool {
+	advances := func(e testbroker.Entry) bool { return e.Err == nil && r.observer.advancesLocked(e) }
+	return call.Purpose == testbroker.Commit && slices.ContainsFunc(call.Entries, advances)
+}
+
+// holdAt sends the second part, and returns while a request that matches is held back.
+func (r *run) holdAt(at moment, what string, matches func(testbroker.Call) bool) {
+	t := r.observer.setTrap(at, matches)
+	r.send(during)
+	r.awaitFault(what, func() bool { return isClosed(t.sprung) })
+}
+
+func (r *run) killBeforeCommit() {
+	r.holdAt(insteadOfServing, "commit", r.commitsInput)
+	r.tell("The application sent a commit, which did not reach the broker.")
+	r.kill()
+}
+
+func (r *run) killAfterCommit() {
+	r.holdAt(beforeResponding, "commit", r.commitsInput)
+	r.kill()
+}
+
+// isBusy returns what matches the first sign of work on the second part. Without an output topic, the earliest sign is a fetch from
+// behind new records.
+func (r *run) isBusy() func(testbroker.Call) bool {
+	ends := maps.Clone(r.ends)
+	return func(call testbroker.Call) bool {
+		return r.commitsInput(call) || slices.ContainsFunc(call.Entries, func(e testbroker.Entry) bool {
+			if len(r.habits.topics) > 0 {
+				return call.Purpose == testbroker.Write && slices.Contains(r.habits.topics, e.Topic)
+			}
+			return call.Purpose == testbroker.Read && slices.Contains(r.observer.inputs, e.Topic) && e.Offset > ends[e.Part]
+		})
+	}
+}
+
+func (r *run) holdWhileBusy() { r.holdAt(beforeServing, "write or commit", r.isBusy()) }
+
+func (r *run) expel() {
+	r.holdWhileBusy()
+	if r.expelMembers() == 0 {
+		r.cancel(errors.New("the group had no member to expel"))
+	}
+	r.tell("The application was expelled from its group while it was busy.")
+}
+
+func (r *run) stopWhileBusy() {
+	r.holdWhileBusy()
+	r.askToStop()
+	r.await(time.Second, r.hasExited)
+	r.observer.releaseTraps()
+	r.awaitStop(grace)
+}
+
+// heartbeatTime is a little more than the usual interval of heartbeats, by which a member learns of a rebalance.
+const heartbeatTime = 4 * time.Second
+
+// addInstance keeps the new member waiting until the first instance is busy, because an application can take long to start.
+func (r *run) addInstance() {
+	members := r.progress().Members
+	joining := r.observer.setTrap(beforeServing, func(call testbroker.Call) bool { return call.Purpose == testbroker.Join })
+	r.start()
+	r.tell("A second instance was started.")
+	second := r.instances[len(r.instances)-1]
+	r.await(r.patience, func() bool { return isClosed(joining.sprung) || isClosed(second.Ended()) })
+	if !isClosed(joining.sprung) {
+		r.cancel(errors.New("the second instance did not join the group; it may need a port or a folder of its own"))
+	}
+
+	busy := r.observer.setTrap(beforeServing, r.isBusy())
+	r.send(during)
+	r.awaitFault("write or commit", func() bool { return isClosed(busy.sprung) || r.hasExited() })
+	r.tell("The second instance joined the group.")
+	joining.release()
+	r.await(heartbeatTime, r.hasExited)
+	busy.release()
+
+	// One instance can end the other, for example if both have the same transactional id.
+	hasSettled := func() bool { return r.hasExited() || (r.progress().Members > members && !r.progress().IsRebalancing) }
+	if !r.await(r.patience, hasSettled) {
+		r.cancel(fmt.Errorf("the group did not settle with a second member within %s", r.patience.Round(time.Second)))
+	}
+}
+
+func (r *run) restartBroker() {
+	r.holdWhileBusy()
+	r.tell("The broker was killed while the application was busy, and started again.")
+	node := r.cluster.Nodes()[0]
+	node.Kill()
+	r.observer.releaseTraps()
+	r.check(node.Start(r.ctx))
+}
+
+// The times between SIGTERM and SIGKILL. The first is that of Kubernetes. In an outage, a correct application waits for all of it.
+const (
+	grace       = 30 * time.Second
+	outageGrace = 15 * time.Second
+)
+
+func (r *run) kill() {
+	if r.ctx.Err() == nil && !r.hasExited() {
+		r.signal(syscall.SIGKILL)
+		r.ended("The application was killed.")
+	}
+}
+
+func (r *run) askToStop() {
+	if r.ctx.Err() == nil && !r.hasExited() {
+		r.tell("The application was asked to stop with SIGTERM.")
+		r.isStopping = true
+		r.signal(syscall.SIGTERM)
+	}
+}
+
+func (r *run) awaitStop(limit time.Duration) {
+	switch {
+	case !r.isStopping:
+	case r.await(limit, r.haveAllEnded):
+		r.ended("The application stopped.")
+	default:
+		r.signal(syscall.SIGKILL)
+		r.ended(fmt.Sprintf("The application had not stopped after %s, and was killed.", limit))
+	}
+}

@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package crashtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/wait"
+	"gregor/internal/cli/crashtest/verdict"
+)
+
+// test is one call of the command. Its runs only read it.
+type test struct {
+	*options
+	// dir has the logs and the applications' folders.
+	dir string
+	// habits is nil until the runs without faults have ended.
+	habits *habits
+	// report shows what the command is doing.
+	report func(string)
+}
+
+// habits is what the application does without faults.
+type habits struct {
+	reference      verdict.Reference
+	output         []verdict.Record
+	inputRecords   int
+	groups, topics []string
+	// writtenBefore and writtenDuring count the records that the first and the second part of the input cause.
+	writtenBefore, writtenDuring int
+	// startup is the time until the first fetch, and pace the longest time from new input to its commit.
+	startup, pace     time.Duration
+	joins, hasBatches bool
+	// runsAlone tells that one of two copies has failed, as it does with a fixed port or folder.
+	runsAlone bool
+}
+
+// The names of the runs without faults. The second gets its input all at once, because a fault also changes how the input is
+// divided. Output that depends on that, such as that of a cache, would otherwise look like a loss.
+const (
+	pacedRun  = "without-faults-1"
+	suddenRun = "without-faults-2"
+)
+
+// runError is the failure of a run without faults.
+type runError struct {
+	error
+	name string
+}
+
+func (e *runError) Unwrap() error { return e.error }
+
+// observe runs the application without faults. It calls connected at the first request and isUp at the first fetch, and keeps the
+// application running until mayStop is closed.
+func (t *test) observe(ctx context.Context, name string, connected, isUp func(), mayStop <-chan struct{}) (*habits, error) {
+	h := &habits{}
+	err := t.withRun(ctx, name, func(r *run) {
+		began := time.Now()
+		r.connect(t.connectTimeout)
+		if r.ctx.Err() != nil {
+			return
+		}
+		connected()
+		r.awaitPositions()
+		h.startup = time.Since(began)
+		isUp()
+
+		if name == suddenRun {
+			r.consume(before, during, after)
+		} else {
+			r.measure(h)
+		}
+		r.await(r.patience, func() bool { return r.isQuiet(shortSilence) && isClosed(mayStop) })
+		r.failAtExit()
+		h.output, _ = r.finalOutput()
+
+		for _, in := range r.input {
+			h.inputRecords += len(in.records)
+		}
+		h.groups, h.topics = look(r.observer, (*traffic).groupIDs), look(r.observer, (*traffic).outputTopics)
+		h.joins = look(r.observer, func(t *traffic) bool { return t.hasJoined })
+		h.hasBatches = look(r.observer, func(t *traffic) bool {
+			return slices.ContainsFunc(slices.Collect(maps.Values(t.largestBatch)), func(n int) bool { return n > 1 })
+		})
+	})
+	if err != nil {
+		return nil, &runError{err, name}
+	}
+	return h, nil
+}
+
+// measure sends the parts one by one. Each of the later parts follows a commit, and so waits for a whole interval of commits.
+func (r *run) measure(h *habits) {
+	r.consume(before)
+	h.writtenBefore = look(r.observer, (*traffic).totalWritten)
+	h.pace = r.consume(during)
+	h.writtenDuring = look(r.observer, (*traffic).totalWritten) - h.writtenBefore
+	h.pace = max(h.pace, r.consume(after))
+}
+
+// observeInTurn runs the application without faults, twice.
+func (t *test) observeInTurn(ctx context.Context) (paced, sudden *habits, err error) {
+	always := make(chan struct{})
+	close(always)
+	if paced, err = t.observe(ctx, pacedRun, func() {}, func() {}, always); err != nil {
+		return nil, nil, err
+	}
+	sudden, err = t.observe(ctx, suddenRun, func() {}, func() {}, always)
+	return paced, sudden, err
+}
+
+// observeSideBySide is observeInTurn with runs that overlap, so that an application which cannot run twice shows it. The second
+// starts only when the first has connected, because an application that ignores our address may be working on a real cluster.
+func (t *test) observeSideBySide(ctx context.Context) (paced, sudden *habits, err error) {
+	var second sync.WaitGroup
+	secondIsUp := make(chan struct{})
+	isUp := sync.OnceFunc(func() { close(secondIsUp) })
+	paced, err = t.observe(ctx, pacedRun, func() {
+		second.Go(func() {
+			defer isUp()
+			sudden, _ = t.observe(ctx, suddenRun, func() {}, isUp, secondIsUp) // If it alone fails, it runs again below.
+		})
+	}, func() {}, secondIsUp)
+	second.Wait()
+
+	switch {
+	case paced != nil && sudden != nil:
+		return paced, sudden, nil
+	case paced == nil && sudden == nil:
+		return nil, nil, err
+	case ctx.Err() != nil:
+		return nil, nil, ctx.Err()
+	}
+
+	if paced, sudden, err = t.observeInTurn(ctx); err == nil {
+		paced.runsAlone = true
+	}
+	return paced, sudden, err
+}
+
+// learn finds the habits of the application.
+func (t *test) learn(ctx context.Context) error {
+	t.report("Running the application twice without faults")
+	observe := t.observeSideBySide
+	if t.parallel == 1 {
+		observe = t.observeInTurn
+	}
+	h, second, err := observe(ctx)
+	if err != nil {
+		return err
+	}
+
+	if h.reference, err = verdict.NewReference(h.output, second.output); err != nil {
+		return &runError{err, pacedRun}
+	}
+	h.groups = slices.DeleteFunc(h.groups, func(id string) bool { return !slices.Contains(second.groups, id) })
+	if len(h.groups) == 0 {
+		return errors.New("the application uses another group at each start, so it cannot go on where it has stopped. Give it a fixed group id")
+	}
+	t.habits = h
+	return nil
+}
+
+// result is the verdict of a scenario, with what a person needs to follow it up.
+type result struct {
+	Scenario string `json:"scenario"`
+	verdict.Verdict
+	// Exits counts how often the application has ended by itself and was restarted.
+	Exits  int      `json:"exits"`
+	Story  []string `json:"story,omitempty"`
+	Remedy string   `json:"remedy,omitempty"`
+	Log    string   `json:"log,omitempty"`
+	Repeat string   `json:"repeat,omitempty"`
+}
+
+// tryAll runs the chosen scenarios, and returns their results in the order of the table.
+func (t *test) tryAll(ctx context.Context) []result {
+	width := t.parallel
+	if t.habits.runsAlone {
+		width = 1
+	}
+
+	results := make([]result, len(t.chosen))
+	var done atomic.Int32
+	report := func(n int32) { t.report(fmt.Sprintf("%d of %d scenarios are done", n, len(t.chosen))) }
+	report(0)
+	_ = wait.InParallel(len(t.chosen), width, func(i int) error { // The caller looks at ctx.
+		results[i] = t.try(ctx, t.chosen[i])
+		report(done.Add(1))
+		return ctx.Err()
+	})
+	return results
+}
+
+// attempts is how often a scenario runs if its fault does not hit. How a client batches its records differs from run to run.
+const attempts = 2
+
+func (t *test) try(ctx context.Context, s scenario) result {
+	res := result{Scenario: s.name}
+	for _, lacks := range s.needs {
+		if reason := lacks(t.habits); reason != "" {
+			res.Verdict = verdict.Verdict{Kind: verdict.LeftOut, Detail: reason}
+			return res
+		}
+	}
+
+	var outcome verdict.Run
+	var history []verdict.Event
+	err := errMissed
+	for i := 0; i < attempts && errors.Is(err, errMissed); i++ {
+		err = t.withRun(ctx, s.name, func(r *run) {
+			outcome, history = r.endure(s)
+			res.Exits = r.exits
+		})
+	}
+	if err != nil {
+		outcome.Doubt = err.Error()
+	}
+	res.Verdict, res.Story = t.habits.reference.Judge(outcome), verdict.Story(history)
+
+	switch {
+	case res.Kind == verdict.Lost:
+		res.Remedy = s.remedy
+	case res.Kind == verdict.Stuck:
+		res.Remedy = stuckRemedy
+	case res.Fails(t.exactlyOnce):
+		res.Remedy = repeatedRemedy
+	case res.Kind != verdict.Unknown:
+		return res
+	}
+	res.Log, res.Repeat = t.logPath(s.name), t.repeat(s.name)
+	return res
+}

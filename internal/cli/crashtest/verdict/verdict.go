@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package verdict decides what a run of `gregor crash-test` has shown. Outputs and a history go in, and a verdict with its
+// explanation comes out. The package is pure.
+package verdict
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Record is a record of an output topic. A line of --result has only a value.
+type Record struct {
+	Topic, Key, Value string
+}
+
+// shownBytes limits a key or a value in a message.
+const shownBytes = 120
+
+func (r Record) String() string {
+	switch {
+	case r.Topic == "":
+		return "the line " + shown(r.Value)
+	case r.Key == "":
+		return fmt.Sprintf("topic %s, value %s", r.Topic, shown(r.Value))
+	}
+	return fmt.Sprintf("topic %s, key %s, value %s", r.Topic, shown(r.Key), shown(r.Value))
+}
+
+// shown leaves plain text as it is, so that it can be searched for, and quotes all other bytes.
+func shown(s string) (text string) {
+	text = strings.ToValidUTF8(s[:min(len(s), shownBytes)], "\x00")
+	if s == "" || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f }) {
+		text = fmt.Sprintf("%+q", s[:min(len(s), shownBytes)])
+	}
+	if len(s) > shownBytes {
+		text += "..."
+	}
+	return text
+}
+
+// Reference is the output of the application without faults.
+type Reference struct {
+	Records []Record
+	// ByKey has the topics whose values differ from run to run, so that only their keys are compared.
+	ByKey []string
+}
+
+// NewReference compares two runs without faults. It fails if their outputs cannot tell whether a record is missing.
+func NewReference(first, second []Record) (Reference, error) {
+	if len(first) == 0 && len(second) == 0 {
+		return Reference{}, errors.New("the application has no output to compare: it wrote no topic, or --result printed no new line. " +
+			"For a database or a file, use --result and --reset")
+	}
+
+	ref := Reference{Records: first}
+	differing := slices.Concat(ref.without(first, second), ref.without(second, first))
+	for _, r := range slices.Concat(first, second) {
+		// Keys stand for records only if every record of the topic has one.
+		if r.Key == "" && slices.ContainsFunc(differing, func(d Record) bool { return d.Topic == r.Topic }) {
+			return ref, difference(ref.without(first, second), ref.without(second, first), r.Topic)
+		}
+	}
+
+	ref.ByKey = topicsOf(differing)
+	onlyFirst, onlySecond := ref.without(first, second), ref.without(second, first)
+	if topics := topicsOf(slices.Concat(onlyFirst, onlySecond)); len(topics) > 0 {
+		return ref, difference(onlyFirst, onlySecond, topics[0])
+	}
+	return ref, nil
+}
+
+func difference(onlyFirst, onlySecond []Record, topic string) error {
+	example := func(records []Record) string {
+		if i := slices.IndexFunc(records, func(r Record) bool { return r.Topic == topic }); i >= 0 {
+			return records[i].String()
+		}
+		return "nothing"
+	}
+	return fmt.Errorf("two runs without faults gave different output, so a loss could not be seen.\n"+
+		"  Only in the first:   %s\n  Only in the second:  %s\n"+
+		"Give --result a command that prints only what is the same in every run, and --reset one that removes what a run leaves behind",
+		example(onlyFirst), example(onlySecond))
+}
+
+func topicsOf(records []Record) []string {
+	topics := map[string]bool{}
+	for _, r := range records {
+		topics[r.Topic] = true
+	}
+	return slices.Sorted(maps.Keys(topics))
+}
+
+// identity is what is compared of a record.
+func (ref Reference) identity(r Record) Record {
+	if slices.Contains(ref.ByKey, r.Topic) {
+		r.Value = ""
+	}
+	return r
+}
+
+func (ref Reference) count(records []Record) map[Record]int {
+	counts := map[Record]int{}
+	for _, r := range records {
+		counts[ref.identity(r)]++
+	}
+	return counts
+}
+
+// without returns those records, in their order, that the others do not have as often.
+func (ref Reference) without(records, others []Record) (rest []Record) {
+	counts := ref.count(others)
+	for _, r := range records {
+		id := ref.identity(r)
+		counts[id]--
+		if counts[id] < 0 {
+			rest = append(rest, r)
+		}
+	}
+	return rest
+}
+
+// Missing returns the records of the reference that an output lacks.
+func (ref Reference) Missing(output []Record) []Record { return ref.without(ref.Records, output) }
+
+// Alike counts the records that cannot be told from an earlier one. A repetition of one of them can hide the loss of another.
+func (ref Reference) Alike() int { return len(ref.Records) - len(ref.count(ref.Records)) }
+
+// Kind is the outcome of a scenario.
+type Kind string
+
+// The kinds, as --json prints them.
+const (
+	OK       Kind = "ok"
+	Repeated Kind = "repeated"
+	Lost     Kind = "lost"
+	Diverted Kind = "sent to another topic"
+	Stuck    Kind = "stuck"
+	Unknown  Kind = "unknown"
+	LeftOut  Kind = "left out"
+)
+
+// Run is what has come of one scenario.
+type Run struct {
+	// Doubt says why the run proves nothing, for example because its fault did not hit. It is "" otherwise.
+	Doubt string
+	// Unfinished says what the application had not committed when it stopped making progress. It is "" if it committed all input.
+	Unfinished string
+	Output     []Record
+	// Elsewhere has the records in topics that no run without faults has written.
+	Elsewhere []Record
+}
+
+// Verdict is the judgement of a Run.
+type Verdict struct {
+	Kind Kind `json:"verdict"`
+	// Detail continues the kind in a sentence, or gives its reason.
+	Detail       string `json:"detail,omitempty"`
+	Missing      int    `json:"missing"`
+	Repeated     int    `json:"repeated"`
+	FirstMissing string `json:"first_missing,omitempty"`
+}
+
+// Judge compares a run with the reference. It says "lost" only if no other record can stand for the missing ones.
+func (ref Reference) Judge(run Run) Verdict {
+	if run.Doubt != "" {
+		return Verdict{Kind: Unknown, Detail: run.Doubt}
+	}
+
+	missing, extra := ref.Missing(run.Output), ref.without(run.Output, ref.Records)
+	known := ref.count(ref.Records)
+	changed := slices.DeleteFunc(slices.Clone(extra), func(r Record) bool { return known[ref.identity(r)] > 0 })
+	v := Verdict{Missing: len(missing), Repeated: len(extra) - len(changed)}
+	if len(missing) > 0 {
+		v.FirstMissing = missing[0].String()
+	}
+
+	elsewhere := fmt.Sprintf("%s in %s", records(len(run.Elsewhere)), strings.Join(topicsOf(run.Elsewhere), ", "))
+	switch unexplained := len(missing) - len(run.Elsewhere); {
+	case len(missing) > 0 && run.Unfinished != "":
+		v.Kind, v.Detail = Stuck, run.Unfinished
+	case unexplained > len(changed):
+		v.Kind, v.Detail = Lost, fmt.Sprintf("%d of %s", unexplained-len(changed), records(len(ref.Records)))
+	case unexplained > 0:
+		v.Kind = Unknown
+		v.Detail = fmt.Sprintf("the output has other records than without faults, as when a record is counted twice; one is: %s", changed[0])
+	case len(missing) > 0:
+		v.Kind, v.Detail = Diverted, elsewhere
+	case len(extra) > 0: // Processing a record twice can also give a new one, such as a higher count.
+		v.Kind, v.Detail = Repeated, records(len(extra))
+		v.Repeated = len(extra)
+	default:
+		v.Kind = OK
+	}
+
+	if len(run.Elsewhere) > 0 && v.Kind != Diverted {
+		v.Detail = strings.TrimPrefix(v.Detail+"; also "+elsewhere, "; ")
+	}
+	return v
+}
+
+func records(n int) string {
+	if n == 1 {
+		return "1 record"
+	}
+	return fmt.Sprintf("%d records", n)
+}
+
+// Fails tells whether the verdict is a fault of the application.
+func (v Verdict) Fails(exactlyOnce bool) bool {
+	return v.Kind == Lost || v.Kind == Stuck || (exactlyOnce && v.Repeated > 0)
+}
+
+// Status returns the exit status: 1 if a verdict fails, and otherwise 2 if one is unknown or nothing was tried.
+func Status(verdicts []Verdict, exactlyOnce bool) int {
+	has := func(is func(Verdict) bool) bool { return slices.ContainsFunc(verdicts, is) }
+	switch {
+	case has(func(v Verdict) bool { return v.Fails(exactlyOnce) }):
+		return 1
+	case has(func(v Verdict) bool { return v.Kind == Unknown }), !has(func(v Verdict) bool { return v.Kind != LeftOut }):
+		return 2
+	}
+	return 0
+}
+
+// Summary says what was tried. It makes no claim about any other fault.
+func Summary(verdicts []Verdict, inputRecords int) string {
+	counts := map[Kind]int{}
+	for _, v := range verdicts {
+		counts[v.Kind]++
+	}
+	var outcomes []string
+	for _, kind := range []Kind{Lost, Stuck, Diverted, Repeated, OK, Unknown} {
+		if counts[kind] > 0 {
+			outcomes = append(outcomes, fmt.Sprintf("%d %s", counts[kind], kind))
+		}
+	}
+
+	tried := len(verdicts) - counts[LeftOut]
+	switch tried {
+	case 0:
+		return "Tried nothing, because no chosen scenario applies to the application."
+	case 1:
+		return fmt.Sprintf("Tried 1 scenario with %s: %s. Other faults and timings were not tried.", records(inputRecords), outcomes[0])
+	}
+	const text = "Tried %d scenarios with %s: %s. Other faults and timings were not tried."
+	return fmt.Sprintf(text, tried, records(inputRecords), strings.Join(outcomes, ", "))
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/kafka"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/recordtext"
+)
+
+// FileFormat reads files as gregor produce does, for a command that sends the records itself.
+type FileFormat struct {
+	cmd     *cobra.Command
+	input   inputFormat
+	headers []string
+}
+
+// AddFlags adds the flags of gregor produce that say how a line becomes a record.
+func (f *FileFormat) AddFlags(cmd *cobra.Command) {
+	f.cmd = cmd
+	flags := cmd.Flags()
+	flags.BoolVar(&f.input.lines, "jsonl", false, "each line is a whole record in JSON; the default for a .jsonl file that begins with one")
+	flags.StringVarP(&f.input.separator, "key-separator", "K", "", "text between key and value in each line")
+	flags.StringVar(&f.input.keyFormat, "key-format", "", "write keys as text, hex, short, int, long, float or double")
+	flags.StringVar(&f.input.valueFormat, "value-format", "", "write values as text, hex, short, int, long, float or double")
+	flags.BoolVarP(&f.input.tombstones, "tombstone", "Z", false, "send an empty value as null")
+	flags.StringArrayVarP(&f.headers, "header", "H", nil, "name=value header of every record; may be repeated")
+	command.CompleteFlag(cmd, "key-format", inputFormats...)
+	command.CompleteFlag(cmd, "value-format", inputFormats...)
+}
+
+// Check checks the flags. It must be called once, before Read.
+func (f *FileFormat) Check() error {
+	err := command.CheckExclusions(f.cmd, [][]string{{"jsonl", "key-separator", "key-format", "value-format", "tombstone"}})
+	if err != nil {
+		return err
+	}
+	for _, format := range []string{f.input.keyFormat, f.input.valueFormat} {
+		if err := checkInputFormat(format); err != nil {
+			return err
+		}
+	}
+	for _, h := range f.headers {
+		name, value, ok := recordtext.CutHeader(h)
+		if !ok {
+			return fmt.Errorf("--header %q: expected name=value", h)
+		}
+		f.input.headers = append(f.input.headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	return nil
+}
+
+// File is the content of a file, and where its records go.
+type File struct {
+	Name, Topic string
+	Content     []byte
+}
+
+// Read returns the records of a file. If registry is not nil, the subjects TOPIC-key and TOPIC-value encode them where they exist.
+// Read is safe for concurrent use.
+func (f *FileFormat) Read(ctx context.Context, file File, registry *registryclient.Client, warnings io.Writer) ([]*kgo.Record, error) {
+	in := f.input
+	in.partition, in.maxBytes = recordtext.AnyPartition, maxInputBytes
+	in.warnings = warnings
+	if !slices.ContainsFunc([]string{"jsonl", "key-separator", "value-format"}, f.cmd.Flags().Changed) {
+		in.lines = hasWholeRecords(ctx, file)
+	}
+
+	schemas := map[bool]*registryclient.Value{} // by whether the schema is that of keys
+	for isKey, suffix := range map[bool]string{true: "-key", false: "-value"} {
+		if registry == nil {
+			break
+		}
+		schema, err := findSchema(ctx, registry, file.Topic+suffix)
+		if err != nil && !registryclient.IsNotFound(err) {
+			return nil, err
+		}
+		schemas[isKey] = schema
+	}
+	in.encoder.Schema = func(isKey bool) (*registryclient.Value, error) { return schemas[isKey], nil }
+	in.encodeValues = schemas[false] != nil
+	in.encoder.Reencode = in.encodeValues // The bytes of an export have the ids of another registry.
+
+	var all []*kgo.Record
+	err := in.each(ctx, bytes.NewReader(file.Content), func(r *kgo.Record) error {
+		all = append(all, r)
+		return nil
+	})
+	return all, err
+}
+
+// hasWholeRecords tells an export of records from a file of JSON values, which people also call .jsonl.
+func hasWholeRecords(ctx context.Context, file File) bool {
+	if !strings.EqualFold(filepath.Ext(file.Name), ".jsonl") {
+		return false
+	}
+	text, _ := io.ReadAll(kafka.NewInput(ctx, bytes.NewReader(file.Content))) // Read reports the error.
+	first := bytes.TrimSpace(text)
+	if end := bytes.IndexAny(first, "\r\n"); end >= 0 {
+		first = first[:end]
+	}
+
+	encoder := recordtext.Encoder{Schema: func(bool) (*registryclient.Value, error) { return nil, nil }}
+	_, err := encoder.ReadLine(first)
+	return err == nil
+}
