@@ -50,6 +50,11 @@ func java(args ...string) []string {
 	return append(fixture.JavaWith(dir+":"+filepath.Join(dir, "libs", "*")), args...)
 }
 
+// share takes the current client, because the share consumer of 4.1.0 can spin for minutes on a busy machine before it joins.
+func share(style string) []string {
+	return append(fixture.JavaWith(fixture.Cache("crashtest", "java")+":"+fixture.Cache("java", "libs", "*")), "ShareBilling", style)
+}
+
 func applications() []application {
 	commitsEarly := lost("killed-in-outage", "stopped-in-outage", "write-refused")
 	// An application that commits before its output is stored can lose records at any kill.
@@ -70,8 +75,8 @@ func applications() []application {
 		{name: "kafkajs", command: []string{"node", "node/billing.js"}, findings: map[string]string{"write-refused": "stuck"}},
 		{name: "spring-send", command: java("SpringBilling", "send"), findings: commitsEarly, mayLose: kills},
 		{name: "spring-join", command: java("SpringBilling", "join")},
-		{name: "share-send", command: java("ShareBilling", "send"), findings: commitsEarly, mayLose: kills},
-		{name: "share-wait", command: java("ShareBilling", "wait")},
+		{name: "share-send", command: share("send"), findings: commitsEarly, mayLose: kills},
+		{name: "share-wait", command: share("wait")},
 		{name: "kafka-streams-4.1.0", command: java("StreamsBilling", "commit.interval.ms=1000"), findings: lost("split-then-killed")},
 		{name: "kafka-streams-exactly-once", command: java("StreamsBilling", "processing.guarantee=exactly_once_v2"), exactlyOnce: true},
 		{name: "streams", command: []string{streams, "at-least-once"}},

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/cli/crashtest/verdict"
 	"gregor/internal/client/streamsapp"
 	"gregor/internal/config/servicetopic"
@@ -33,6 +34,8 @@ type traffic struct {
 // observer is the testbroker.Watcher of one run. It is safe for concurrent use.
 type observer struct {
 	inputs []string
+	// changed wakes the run after a write or a commit, and when a trap has sprung.
+	changed chan struct{}
 
 	mu sync.Mutex // guards the rest; the lock of the broker's faults is taken after it
 	traffic
@@ -59,7 +62,7 @@ const (
 )
 
 func newObserver(inputs []string) *observer {
-	return &observer{inputs: inputs, traffic: traffic{
+	return &observer{inputs: inputs, changed: make(chan struct{}, 1), traffic: traffic{
 		groups: map[string]bool{}, read: map[testbroker.Part]int64{}, committed: map[testbroker.Part]int64{},
 		written: map[string]int{}, largestBatch: map[string]int{},
 	}}
@@ -106,11 +109,12 @@ func (o *observer) trapLocked(call testbroker.Call, isAnswered bool) *trap {
 }
 
 // hold does nothing for nil.
-func (t *trap) hold(ctx context.Context) {
+func (o *observer) hold(ctx context.Context, t *trap) {
 	if t == nil {
 		return
 	}
 	t.spring()
+	wait.Wake(o.changed)
 	select {
 	case <-t.released:
 	case <-ctx.Done():
@@ -146,7 +150,7 @@ func (o *observer) Arrived(ctx context.Context, call testbroker.Call) bool {
 	}
 	o.mu.Unlock()
 
-	t.hold(ctx)
+	o.hold(ctx, t)
 	return isServed
 }
 
@@ -168,7 +172,8 @@ func (o *observer) Answered(ctx context.Context, call testbroker.Call, isLost bo
 	}
 	o.mu.Unlock()
 
-	t.hold(ctx)
+	wait.Wake(o.changed)
+	o.hold(ctx, t)
 }
 
 func (o *observer) noteWriteLocked(write verdict.Event) {

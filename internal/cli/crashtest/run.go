@@ -74,9 +74,11 @@ func (t *test) withRun(ctx context.Context, name string, play func(*run)) (err e
 	defer r.log.Close()
 	defer os.RemoveAll(r.stateDir)
 
+	t.starting.Lock()
 	starting, cancel := context.WithTimeout(r.ctx, brokerTimeout)
 	defer cancel()
 	r.cluster, err = t.broker.Start(starting, control.Config{Log: io.Discard, Registry: registry.Service()}, r.cancel)
+	t.starting.Unlock()
 	if err != nil {
 		return err
 	}
@@ -120,16 +122,21 @@ func (r *run) tell(action string) {
 	}
 }
 
-const pollInterval = 25 * time.Millisecond
+// pollInterval is for what the observer does not announce, such as the end of a process.
+const pollInterval = 100 * time.Millisecond
 
 // await tells whether a condition has become true within the limit.
 func (r *run) await(limit time.Duration, isDone func() bool) bool {
-	for began := time.Now(); r.ctx.Err() == nil; time.Sleep(pollInterval) {
+	for began := time.Now(); r.ctx.Err() == nil; {
 		if isDone() {
 			return r.ctx.Err() == nil
 		}
 		if time.Since(began) >= limit {
 			break
+		}
+		select {
+		case <-r.observer.changed:
+		case <-time.After(pollInterval):
 		}
 	}
 	return false

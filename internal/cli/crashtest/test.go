@@ -16,7 +16,7 @@ import (
 	"gregor/internal/cli/crashtest/verdict"
 )
 
-// test is one call of the command. Its runs only read it.
+// test is one call of the command. Its runs do not change it.
 type test struct {
 	*options
 	// dir has the logs and the applications' folders.
@@ -25,6 +25,8 @@ type test struct {
 	habits *habits
 	// report shows what the command is doing.
 	report func(string)
+	// starting makes the brokers start in turn. On a busy machine, a dozen at once spend their time on repeating requests.
+	starting sync.Mutex
 }
 
 // habits is what the application does without faults.
