@@ -20,7 +20,7 @@ const (
 
 // guardedJobs are jobs in which a small mistake could look like success.
 var guardedJobs = []job{
-	{name: "try a deletion first", do: tryDeletion, follows: in("tools.md#Dry runs")},
+	{name: "try a deletion first", do: tryDeletion, follows: in("command-line.md#Dry runs")},
 	{
 		name: "balance during maintenance", do: balanceDuringMaintenance, alone: true,
 		consults: in(maintaining, "maintenance.md#End the maintenance", "moving-partitions.md#Change the replication factor"),

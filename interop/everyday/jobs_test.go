@@ -86,7 +86,7 @@ var jobs = []job{
 	{name: "skip one record", do: skipRecord, follows: in("offsets.md#Skip one bad record")},
 	{name: "export and import offsets", do: exportOffsets, follows: in("offsets.md#Export and import offsets")},
 	{name: "copy or rename a group", do: renameGroup, follows: in(copyingGroup)},
-	{name: "change a log level", do: changeLogLevel, alone: true, follows: in("tools.md#Change the log level")},
+	{name: "change a log level", do: changeLogLevel, alone: true, follows: in("command-line.md#Change the log level")},
 	{name: "empty a compacted topic", do: emptyCompactedTopic, follows: in("topics.md#Empty a compacted topic")},
 	{name: "remove a stuck member", do: removeMember, follows: in("offsets.md#Remove a stuck member")},
 	{name: "find the clients", do: findClients, follows: in("topics.md#Find a topic's producers and consumers")},

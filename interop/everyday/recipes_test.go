@@ -27,7 +27,7 @@ var recipes = []job{
 		follows: in("topics.md#Turn compaction on or off", "topics.md#Compress a topic", "topics.md#Choose min.insync.replicas"),
 	},
 	{name: "tidy up beside services", do: tidyUpBesideServices, consults: in(listing, "topics.md#Delete a topic")},
-	{name: "reach the services of a profile", do: reachServicesOfProfile, consults: in("tools.md#Save the addresses of the services")},
+	{name: "reach the services of a profile", do: reachServicesOfProfile, consults: in("command-line.md#Save the addresses of the services")},
 }
 
 func deleteManyTopics(o *operator) {

@@ -141,7 +141,7 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
-			name: "ChangeDurability", sections: []string{"operating.md#Choose which disks a topic waits for"},
+			name: "ChangeDurability", sections: []string{"durability.md#Choose which disks a topic waits for"},
 			steps: []step{
 				acted(func(r *rehearsal) { r.createTopic("clicks", "1:2:3") }),
 				typed("topic create payments"), typed("config set orders"), typed("gregor.durable=false"), crashOf(1),

@@ -122,7 +122,7 @@ func (l *Locator) run(ctx context.Context) {
 		missing := l.search(ctx)
 		if len(missing) > 0 && round%adviseEvery == adviseEvery/3 && !l.cfg.HasLeader() && ctx.Err() == nil {
 			l.cfg.Logger.Warn("the controllers have no leader, and voters are not found; if their addresses have changed, list the new ones in "+
-				"controller.quorum.bootstrap.servers of every node and restart it (\"Changed addresses\" in the operating guide)",
+				"controller.quorum.bootstrap.servers of every node and restart it (\"Changed addresses\" in docs/guide/replacing.md)",
 				"missing", missing, "also_tried", l.cfg.Candidates)
 		}
 	}
