@@ -6,9 +6,12 @@ package program_test
 
 import (
 	"bufio"
+	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"syscall"
 	"testing"
@@ -60,6 +63,19 @@ func TestTheTestBrokerRunsACommand(t *testing.T) {
 	}
 }
 
+// awaitWatcher waits until gregor has its second child, which kills the command's process group. The command starts first, so on a
+// busy machine it can be ready before that. Only a system that lists the children of a thread can tell.
+func awaitWatcher(t *testing.T, pid int) {
+	await.True(t, "the watcher of the command", func() bool {
+		lists, children := assert.Must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))), 0
+		for _, file := range lists {
+			text, _ := os.ReadFile(file) // The thread may have ended.
+			children += len(bytes.Fields(text))
+		}
+		return len(lists) == 0 || children >= 2
+	})
+}
+
 func TestTheTestBrokerLeavesNoProcessOfItsCommand(t *testing.T) {
 	t.Parallel()
 	// The end of the output proves that all processes have ended, because each of them has the pipe.
@@ -73,6 +89,7 @@ func TestTheTestBrokerLeavesNoProcessOfItsCommand(t *testing.T) {
 			out := bufio.NewReader(assert.Must(cmd.StdoutPipe()))
 			assert.NoError(t, cmd.Start())
 			assert.Equal(t, "the first line", assert.Must(out.ReadString('\n')), "ready\n")
+			awaitWatcher(t, cmd.Process.Pid)
 
 			assert.NoError(t, cmd.Process.Signal(sig))
 			assert.Must(io.ReadAll(out))
