@@ -110,7 +110,8 @@ func TestOpenFilesAreReportedOnlyWithTheRightToTheSettings(t *testing.T) {
 
 func TestAForeignFolderIsReportedOnlyWithTheRightToItsTopic(t *testing.T) {
 	allowed := acl.Entry{
-		Principal: "User:ann", Host: "*", Permission: acl.Allow, Operation: acl.Describe, Resource: acl.Topic, Pattern: acl.Literal, Name: "a",
+		Principal: "User:ann", Host: "*", Permission: acl.Allow, Operation: acl.Describe,
+		Resource: acl.Topic, Pattern: acl.Literal, Name: "a",
 	}
 	rules := acl.NewRules(slices.Values([]acl.Entry{allowed}), acl.Options{})
 	folders := []activity.ForeignFolder{{Topic: "a"}, {Topic: "b"}}
