@@ -45,6 +45,9 @@ func (p *Progress) include(ctx context.Context, cl *helperClient, g *admin.Group
 	p.IsRebalancing = p.IsRebalancing || admin.Rebalancing(g.State)
 	var filled []string
 	for _, partition := range g.Partitions {
+		if partition.End < 0 { // A slow broker must not look like a slow application.
+			return saw("the leader of %s-%d does not respond", partition.Topic, partition.Partition)
+		}
 		p.LacksStart = p.LacksStart || (g.Type == admin.ShareGroup && partition.Committed < 0)
 		if partition.End != 0 {
 			filled = append(filled, partition.Topic)

@@ -3,9 +3,9 @@
 // Package crashtest is `gregor crash-test`, which finds out whether a user's unchanged application loses records.
 //
 // The application runs twice without faults. That gives the reference for its output, and shows its groups, its topics and how often
-// it commits (test.go). It then runs once for each scenario (scenarios.go), each time against a new broker (run.go). The broker
-// reports the application's requests and can hold one back, so a fault comes at a request and not after a sleep (observer.go).
-// Package verdict compares the outputs, and tells what has happened.
+// it commits (test.go). It then runs once for each scenario (scenarios.go, split.go), each time against a new broker (run.go).
+// The broker reports the application's requests and can hold one back, so a fault comes at a request and not after a sleep
+// (observer.go). Package verdict compares the outputs, and tells what has happened.
 package crashtest
 
 import (

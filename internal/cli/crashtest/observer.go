@@ -40,6 +40,8 @@ type observer struct {
 	mu sync.Mutex // guards the rest; the lock of the broker's faults is taken after it
 	traffic
 	traps []*trap
+	// beforeWrite is called with the lock when a write arrives, and may change the faults that it meets. It may be nil.
+	beforeWrite func(testbroker.Call)
 }
 
 // trap holds back the requests that match, or their responses, until it is released.
@@ -75,11 +77,14 @@ func look[T any](o *observer, get func(*traffic) T) T {
 	return get(&o.traffic)
 }
 
-func (o *observer) note(e verdict.Event) {
+// change calls do with the lock.
+func (o *observer) change(do func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.history = append(o.history, e)
+	do()
 }
+
+func (o *observer) note(e verdict.Event) { o.change(func() { o.history = append(o.history, e) }) }
 
 func (o *observer) setTrap(at moment, matches func(testbroker.Call) bool) *trap {
 	t := &trap{matches: matches, moment: at, sprung: make(chan struct{}), released: make(chan struct{})}
@@ -133,6 +138,9 @@ func isClosed(c <-chan struct{}) bool {
 // Arrived implements testbroker.Watcher.
 func (o *observer) Arrived(ctx context.Context, call testbroker.Call) bool {
 	o.mu.Lock()
+	if o.beforeWrite != nil && call.Purpose == testbroker.Write {
+		o.beforeWrite(call)
+	}
 	t := o.trapLocked(call, false)
 	isServed := t == nil || t.moment != insteadOfServing
 	o.hasConnected, o.hasJoined = true, o.hasJoined || call.Purpose == testbroker.Join

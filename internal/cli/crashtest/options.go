@@ -152,6 +152,9 @@ func (o *options) checkBroker() (err error) {
 
 	settings, err := pairs("override", "key=value", o.overrides)
 	o.broker.Settings = map[string]string{"log.retention.ms": "-1"} // An export can have old timestamps.
+	for _, protocol := range []string{"consumer", "share", "streams"} {
+		o.broker.Settings["group."+protocol+".heartbeat.interval.ms"] = "500" // The test broker's 100 ms are costly for a dozen runs.
+	}
 	for _, s := range settings {
 		o.broker.Settings[s.name] = s.value
 	}

@@ -48,7 +48,7 @@ type run struct {
 	isStopping bool
 	exits      int
 
-	// latest is the state of the groups at the time askedAt, which is zero after the state has surely changed.
+	// latest is the state of the groups at the time askedAt, which is zero if the state must be read again.
 	latest  testbroker.Progress
 	askedAt time.Time
 }
@@ -153,24 +153,42 @@ func (r *run) awaitProgress(isDone func() bool) bool {
 	return false
 }
 
+// seemsBehind tells whether a partition has input behind a commit that the observer has seen.
+func (r *run) seemsBehind(t *traffic) bool {
+	for part, offset := range t.committed {
+		end := r.ends[testbroker.Part{Topic: part.Topic, Partition: part.Partition}]
+		if offset < end && slices.Contains(r.groups(t), part.Group) {
+			return true
+		}
+	}
+	return false
+}
+
+// groups returns the groups whose commits count. A group that is new at each start would never catch up after a kill.
+func (r *run) groups(t *traffic) []string {
+	if r.habits != nil {
+		return r.habits.groups
+	}
+	return t.groupIDs()
+}
+
 // progress returns the state of the groups. Asking is costly, so it asks often only shortly after a commit.
 func (r *run) progress() testbroker.Progress {
 	committedAt := look(r.observer, func(t *traffic) time.Time { return t.lastCommit })
 	interval := time.Second
-	if r.askedAt.Sub(committedAt) < 500*time.Millisecond {
+	switch {
+	case look(r.observer, r.seemsBehind):
+		interval = 5 * time.Second // A commit whose response was lost may have had its effect.
+	case r.askedAt.Sub(committedAt) < 500*time.Millisecond:
 		interval = 100 * time.Millisecond
 	}
 	if time.Since(r.askedAt) < interval {
 		return r.latest
 	}
 
-	groups := look(r.observer, (*traffic).groupIDs)
-	if r.habits != nil {
-		groups = r.habits.groups
-	}
 	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
 	defer cancel()
-	p, err := r.cluster.Progress(ctx, groups)
+	p, err := r.cluster.Progress(ctx, look(r.observer, r.groups))
 	r.check(err)
 	r.latest, r.askedAt = p, time.Now()
 	return p
@@ -370,6 +388,7 @@ func (r *run) endure(s scenario) (outcome verdict.Run, history []verdict.Event) 
 			return r.isQuiet(longSilence)
 		})
 	}
+	r.askedAt = time.Time{}
 	if unfinished := r.unfinished(); unfinished != "" {
 		outcome.Unfinished = fmt.Sprintf("no progress for %s; %s", r.patience.Round(time.Second), unfinished)
 	}

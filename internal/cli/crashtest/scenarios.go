@@ -101,7 +101,7 @@ func (r *run) hitWrite(fault testbroker.Fault) {
 
 // sitOut lets an outage last until the application has committed the input, or would have done so without the outage.
 func (r *run) sitOut() {
-	r.await(r.habits.pace*3/2+2*time.Second, func() bool { return r.hasExited() || r.hasCaughtUp() })
+	r.await(r.habits.outage(), func() bool { return r.hasExited() || r.hasCaughtUp() })
 }
 
 func (r *run) shortOutage() {
@@ -131,45 +131,6 @@ func (r *run) refuseWrite() {
 }
 
 func (r *run) loseResponse() { r.hitWrite(testbroker.Fault{Effect: testbroker.LoseResponse, Times: 1}) }
-
-// splitThenKill finds a flush that returns when its batch is split, and not when the halves are stored. That needs the application to
-// be waiting in its flush, which a first outage brings about. It also needs the batch to be the last one that the flush waits for,
-// so the batches before it pass.
-func (r *run) splitThenKill() {
-	expected := look(r.observer, (*traffic).totalWritten) + r.habits.writtenDuring
-	r.hitWrite(outage)
-	r.sitOut()
-
-	var isSplit func() bool // The observer's lock guards it, and isArmed.
-	isArmed := false
-	r.observer.setTrap(beforeServing, func(call testbroker.Call) bool {
-		var topics []string
-		sum, largest := r.observer.totalWritten(), 0
-		for _, e := range call.Entries {
-			if slices.Contains(r.habits.topics, e.Topic) && !slices.Contains(topics, e.Topic) {
-				topics = append(topics, e.Topic)
-			}
-			sum, largest = sum+e.Records, max(largest, e.Records)
-		}
-		// A single record that follows could not be split.
-		if isArmed && isSplit == nil && len(topics) > 0 && largest > 1 && sum >= expected-1 {
-			isSplit = r.failWrites(topics, testbroker.Fault{Err: kerr.MessageTooLarge, Times: 1})
-			r.failWrites(r.habits.topics, outage)
-		}
-		return false
-	})
-	look(r.observer, func(*traffic) bool {
-		r.cluster.Faults().Clear()
-		isArmed = true
-		return true
-	})
-
-	r.awaitFault("batch of several records", func() bool {
-		return look(r.observer, func(*traffic) bool { return isSplit != nil && isSplit() })
-	})
-	r.sitOut()
-	r.kill()
-}
 
 // commitsInput matches a commit of new input that has not failed.
 func (r *run) commitsInput(call testbroker.Call) bool {

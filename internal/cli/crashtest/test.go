@@ -44,6 +44,9 @@ type habits struct {
 	runsAlone bool
 }
 
+// outage is a time within which the application would have committed.
+func (h *habits) outage() time.Duration { return h.pace*3/2 + 2*time.Second }
+
 // The names of the runs without faults. The second gets its input all at once, because a fault also changes how the input is
 // divided. Output that depends on that, such as that of a cache, would otherwise look like a loss.
 const (

@@ -39,7 +39,13 @@ func Story(events []Event) (steps []string) {
 			n++
 		}
 
-		switch {
+		switch routine := routineOf(events); {
+		case routine > 0 && (e.Records > 0 || len(refusals) == 0):
+			n = routine
+			steps = append(steps, tellRoutine(events[:n]))
+			for _, done := range events[:n] {
+				delete(refusals, done.Topic)
+			}
 		case e.Action != "":
 			steps = append(steps, e.Action)
 			if e.EndsInstance {
@@ -68,18 +74,43 @@ func isAlike(a, b Event) bool {
 	return b.Action == "" && a.Error == b.Error && a.IsLost == b.IsLost && (areCommits || areWrites)
 }
 
-func tellWrite(writes []Event) string {
-	sum := 0
-	for _, w := range writes {
-		sum += w.Records
+// routineOf counts the first events if they are writes and commits that succeed in turns, as when each record is committed alone.
+// It returns 0 if they make only a few steps.
+func routineOf(events []Event) (n int) {
+	const fewSteps = 3
+	steps := 0
+	for ; n < len(events) && events[n].Action == "" && events[n].Error == "" && !events[n].IsLost; n++ {
+		if n == 0 || (events[n].Records == 0) != (events[n-1].Records == 0) {
+			steps++
+		}
 	}
+	if steps <= fewSteps {
+		return 0
+	}
+	return n
+}
+
+func tellRoutine(events []Event) string {
+	commits := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Records > 0 })
+	return fmt.Sprintf("In turns, the application wrote %s and committed up to %s.", records(written(events)), offsetsOf(commits))
+}
+
+func written(events []Event) (sum int) {
+	for _, e := range events {
+		sum += e.Records
+	}
+	return sum
+}
+
+func tellWrite(writes []Event) string {
+	sum := written(writes)
 	if writes[0].IsLost {
 		return fmt.Sprintf("The application sent %s to %s, and the connection closed before the response.", records(sum), writes[0].Topic)
 	}
 	return fmt.Sprintf("The application wrote %s to %s.", records(sum), writes[0].Topic)
 }
 
-func tellCommit(commits []Event, refusals map[string]Event) string {
+func offsetsOf(commits []Event) string {
 	latest := map[string]int64{}
 	for _, c := range commits {
 		latest[fmt.Sprintf("%s/%d", c.Topic, c.Partition)] = c.Offset
@@ -88,8 +119,11 @@ func tellCommit(commits []Event, refusals map[string]Event) string {
 	for _, partition := range slices.Sorted(maps.Keys(latest)) {
 		offsets = append(offsets, fmt.Sprintf("offset %d of %s", latest[partition], partition))
 	}
-	what := strings.Join(offsets, " and ")
+	return strings.Join(offsets, " and ")
+}
 
+func tellCommit(commits []Event, refusals map[string]Event) string {
+	what := offsetsOf(commits)
 	switch topics := slices.Sorted(maps.Keys(refusals)); {
 	case commits[0].Error != "":
 		return fmt.Sprintf("The broker refused the commit of %s with %s.", what, commits[0].Error)

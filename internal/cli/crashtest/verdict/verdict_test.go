@@ -155,6 +155,11 @@ The application committed offset 23 of orders/0.
 The application sent 2 records to invoices, and the connection closed before the response.
 The broker refused the commit of offset 24 of orders/0 with UNKNOWN_MEMBER_ID.`)
 
+	assert.Equal(t, "a routine", Story([]Event{denied, commit(0, 1), write, commit(0, 2), write, commit(1, 3), commit(0, 4)})[1:], []string{
+		"The application committed offset 1 of orders/0 although its write had been refused.",
+		"In turns, the application wrote 6 records and committed up to offset 4 of orders/0 and offset 3 of orders/1.",
+	})
+
 	long := Story(slices.Repeat([]Event{{Action: "Exited."}}, maxSteps+5))
 	assert.Equal(t, "the end of a long story", long[maxSteps-1:], []string{"(6 more steps)"})
 }
