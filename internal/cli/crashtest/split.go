@@ -18,21 +18,25 @@ import (
 // see which batches that flush waits for. So each batch has a round of its own:
 //
 //  1. An outage lasts until the application would have committed, so that it now waits in its flush.
-//  2. The next batch is refused as too large, and its halves meet another outage.
+//  2. The next batch is refused as too large, and its halves meet another outage. This is repeated for each partition of the
+//     input, because Kafka Streams flushes once for each task before it commits.
 //  3. If the application commits, or no further output is due, it is killed. Otherwise the halves pass.
 //
 // If a flush waits for batches of 5 and 3 records, the first round sees no commit, and the second sees the early one.
 
-// maxSplitRounds limits the time for an application that writes many batches.
-const maxSplitRounds = 4
+// These limit the time for an application with many batches or partitions.
+const (
+	maxRounds        = 4
+	maxSplitsInRound = 4
+)
 
 // splitter chooses the fault of each write. The observer's lock guards it.
 type splitter struct {
-	// Writes pass until the application has written passUntil records. The latest batch in step 2 ends at batchEnd.
+	// Writes pass until the application has written passUntil records. The round's batch ends at batchEnd.
 	passUntil, batchEnd int
 	// isArmed is set for step 2. wasRefused tells that a write has met the outage of this round.
 	isArmed, wasRefused bool
-	// hasSplit is nil if the round's batch had one record, and has passed.
+	// hasSplit is nil if the latest batch in step 2 had one record, and has passed.
 	hasSplit func() bool
 }
 
@@ -56,44 +60,75 @@ func (s *splitter) chooseFault(r *run, call testbroker.Call) {
 		s.wasRefused = true
 		r.failWrites(topics, outage)
 	case largest > 1:
-		s.isArmed, s.batchEnd = false, written+sum
+		s.isArmed, s.batchEnd = false, max(s.batchEnd, written+sum)
 		s.hasSplit = r.failWrites(topics, testbroker.Fault{Err: kerr.MessageTooLarge, Times: 1})
 	default:
-		s.isArmed, s.batchEnd = false, written+sum
+		s.isArmed, s.batchEnd = false, max(s.batchEnd, written+sum)
 	}
 }
 
+// splitting is the run's side of the scenario.
+type splitting struct {
+	*run
+	shared *splitter
+	hasHit bool
+}
+
 func (r *run) splitThenKill() {
-	s := &splitter{}
-	state := func() splitter { return look(r.observer, func(*traffic) splitter { return *s }) }
-	lastAdvance := func() time.Time { return look(r.observer, func(t *traffic) time.Time { return t.lastAdvance }) }
+	s := &splitting{run: r, shared: &splitter{}}
 	expected := look(r.observer, (*traffic).totalWritten) + r.habits.writtenDuring
-	r.observer.change(func() { r.observer.beforeWrite = func(call testbroker.Call) { s.chooseFault(r, call) } })
+	r.observer.change(func() { r.observer.beforeWrite = func(call testbroker.Call) { s.shared.chooseFault(r, call) } })
 	defer r.observer.change(func() { r.observer.beforeWrite = nil })
 	r.send(during)
 
-	hasSplit := false
-	for round := 1; ; round++ {
-		r.awaitFault("write", func() bool { return state().wasRefused })
-		r.sitOut()
-		committedAt := lastAdvance()
-		r.observer.change(func() { s.isArmed = true })
-		r.awaitFault("write", func() bool { return !state().isArmed })
-
-		isOver := state().batchEnd >= expected || round == maxSplitRounds
-		if wasHit := state().hasSplit; wasHit != nil {
-			hasCommitted := func() bool { return lastAdvance().After(committedAt) || r.hasCaughtUp() }
-			isOver = r.await(r.habits.outage(), func() bool { return wasHit() && (r.hasExited() || hasCommitted()) }) || isOver
-			hasSplit = hasSplit || wasHit()
-		}
-		if isOver {
-			break
-		}
-		r.observer.change(func() { *s = splitter{passUntil: s.batchEnd} })
+	for round := 1; s.playRound() && round < maxRounds && s.state().batchEnd < expected; round++ {
+		r.observer.change(func() { *s.shared = splitter{passUntil: s.shared.batchEnd} })
 	}
-
-	if !hasSplit {
+	if !s.hasHit {
 		r.cancel(fmt.Errorf("%w, because the application sent no batch of several records", errMissed))
 	}
 	r.kill()
+}
+
+func (s *splitting) state() splitter {
+	return look(s.observer, func(*traffic) splitter { return *s.shared })
+}
+
+// awaitWrite tells whether the awaited write has come. After a split, an application may have given up its records.
+func (s *splitting) awaitWrite(hasCome func() bool) bool {
+	if s.hasHit {
+		return s.await(s.habits.outage(), hasCome)
+	}
+	s.awaitFault("write", hasCome)
+	return s.ctx.Err() == nil
+}
+
+// playRound takes steps 1 and 2, and tells whether the application still waits for its output.
+func (s *splitting) playRound() bool {
+	if !s.awaitWrite(func() bool { return s.state().wasRefused }) {
+		return false
+	}
+	s.sitOut()
+
+	lastAdvance := func() time.Time { return look(s.observer, func(t *traffic) time.Time { return t.lastAdvance }) }
+	committedAt := lastAdvance()
+	for range min(len(s.ends), maxSplitsInRound) {
+		s.observer.change(func() { s.shared.isArmed, s.shared.hasSplit = true, nil })
+		if !s.awaitWrite(func() bool { return !s.state().isArmed }) {
+			return false
+		}
+		hasSplit := s.state().hasSplit
+		if hasSplit == nil {
+			break
+		}
+
+		hasMovedOn := s.await(s.habits.outage(), func() bool {
+			return hasSplit() && (s.hasExited() || lastAdvance().After(committedAt) || s.hasCaughtUp())
+		})
+		s.hasHit = s.hasHit || hasSplit()
+		if hasMovedOn {
+			return false
+		}
+	}
+	return true
 }
