@@ -72,10 +72,15 @@ func (b billing) run(brokers string) {
 		return
 	}
 
-	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(10*time.Millisecond),
-		kgo.HeartbeatInterval(100*time.Millisecond), kgo.FetchMaxWait(200*time.Millisecond), kgo.BlockRebalanceOnPoll(),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	group := []kgo.Opt{
+		kgo.ConsumerGroup("billing"), kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()),
+		kgo.HeartbeatInterval(100 * time.Millisecond), kgo.BlockRebalanceOnPoll(),
+	}
+	if b.is("share") {
+		group = []kgo.Opt{kgo.ShareGroup("billing")}
+	}
+	cl, err := kgo.NewClient(append(group, kgo.SeedBrokers(brokers), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(200*time.Millisecond),
+		kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(10*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	exitAt(err)
 	for stopping.Err() == nil {
 		if orders := cl.PollFetches(stopping).Records(); len(orders) > 0 {
@@ -93,7 +98,7 @@ func (b billing) run(brokers string) {
 func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 	ctx := context.Background()
 	if b.is("hasty") {
-		exitAt(cl.CommitRecords(ctx, orders...))
+		b.commit(cl, orders)
 	}
 
 	var invoices []*kgo.Record
@@ -116,6 +121,15 @@ func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 		exitAt(result.Err)
 	}
 	if !b.is("hasty") && !b.is("uncommitted") {
-		exitAt(cl.CommitRecords(ctx, orders...))
+		b.commit(cl, orders)
 	}
+}
+
+func (b billing) commit(cl *kgo.Client, orders []*kgo.Record) {
+	if !b.is("share") {
+		exitAt(cl.CommitRecords(context.Background(), orders...))
+		return
+	}
+	cl.MarkAcks(kgo.AckAccept, orders...)
+	exitAt(cl.FlushAcks(context.Background()))
 }

@@ -110,7 +110,7 @@ func TestACarefulApplicationLosesNothing(t *testing.T) {
 func TestAFindingExplainsTheLoss(t *testing.T) {
 	t.Parallel()
 	o := call(t.Context(), t, orders(t), flags("--topic orders=1 --scenario killed-after-commit,response-lost"), app("hasty"))
-	o.want(t, 1, "killed-after-commit: lost 4 of 12 records", "2. The application committed offset 8 of orders/0.\n  3. The application was killed.",
+	o.want(t, 1, "killed-after-commit: lost 4 of 12 records", "committed offset 8 of orders/0.", "The application was killed.",
 		"First missing: topic invoices, value order-4", commitLast, "killed-after-commit.log",
 		"gregor crash-test --scenario killed-after-commit --connect-timeout 5m0s --input 'orders=", "'{brokers}' hasty\n",
 		"Tried 2 scenarios with 12 records: 1 lost, 1 ok.")
@@ -120,22 +120,29 @@ func TestAFindingExplainsTheLoss(t *testing.T) {
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		flags, trait string
-		status       int
-		text         string
+		flags, traits string
+		status        int
+		text          string
 	}{
 		{"--scenario write-refused", "dead-letters", 0, "sent to another topic: "},
+		{"--scenario killed-in-outage", "share hasty", 1, "killed-in-outage: lost"},
 		{"--scenario write-refused", "filter", 2, "unknown: the fault did not hit"},
 		{"--scenario killed-before-commit --exactly-once", "plain", 1, repeatedRemedy},
 		{"--scenario killed-after-commit --key-separator -", "stamped", 0, "only keys are compared"},
 		{"--scenario killed-after-commit", "stamped", 2, "two runs without faults gave different output"},
 		{"--scenario killed-after-commit,second-instance", "listens=" + assert.Must(freeport.Addr()), 0, "left out: two copies"},
 	} {
-		t.Run(c.trait, func(t *testing.T) {
+		t.Run(c.traits, func(t *testing.T) {
 			t.Parallel()
-			call(t.Context(), t, orders(t), flags(c.flags), app(c.trait)).want(t, c.status, c.text)
+			call(t.Context(), t, orders(t), flags(c.flags), app(flags(c.traits)...)).want(t, c.status, c.text)
 		})
 	}
+}
+
+func TestShareGroups(t *testing.T) {
+	t.Parallel()
+	o := call(t.Context(), t, orders(t), flags("--topic orders=1 --scenario killed-before-commit,killed-in-outage"), app("share"))
+	o.want(t, 0, "killed-in-outage      ok", "killed-before-commit  repeated")
 }
 
 func TestResultComparesAFile(t *testing.T) {
