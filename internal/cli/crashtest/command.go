@@ -87,7 +87,7 @@ func (o *options) execute(signalled context.Context) (status int, err error) {
 
 	var logs []string
 	switch failed, hasLog := errors.AsType[*runError](err); {
-	case ctx.Err() != nil:
+	case isClosed(ctx.Done()):
 		t.removeAllBut(nil)
 		return max(kafka.SignalStatus(signalled), 128+int(syscall.SIGHUP)), nil
 	case hasLog:

@@ -47,6 +47,8 @@ type run struct {
 	instances  []*procgroup.Process
 	isStopping bool
 	exits      int
+	// isGlancing tells that the fault has hit, but not at its most telling moment.
+	isGlancing bool
 
 	// latest is the state of the groups at the time askedAt, which is zero if the state must be read again.
 	latest  testbroker.Progress
@@ -339,7 +341,7 @@ func (r *run) output() (output, elsewhere []verdict.Record, _ error) {
 			output = append(output, record)
 		}
 	}
-	if r.result == "" || r.ctx.Err() != nil {
+	if r.result == "" || isClosed(r.ctx.Done()) {
 		return output, elsewhere, nil
 	}
 

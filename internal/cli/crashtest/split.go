@@ -87,6 +87,7 @@ func (r *run) splitThenKill() {
 	if !s.hasHit {
 		r.cancel(fmt.Errorf("%w, because the application sent no batch of several records", errMissed))
 	}
+	r.isGlancing = s.state().hasSplit == nil // A last batch of one record cannot be split, and a flush rightly waits for it.
 	r.kill()
 }
 

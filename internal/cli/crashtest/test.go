@@ -204,7 +204,7 @@ func (t *test) tryAll(ctx context.Context) []result {
 	return results
 }
 
-// attempts is how often a scenario runs if its fault does not hit. How a client batches its records differs from run to run.
+// attempts is how often a scenario runs if its fault misses or only glances. How a client batches its records differs from run to run.
 const attempts = 2
 
 func (t *test) try(ctx context.Context, s scenario) result {
@@ -216,19 +216,15 @@ func (t *test) try(ctx context.Context, s scenario) result {
 		}
 	}
 
-	var outcome verdict.Run
-	var history []verdict.Event
-	err := errMissed
-	for i := 0; i < attempts && errors.Is(err, errMissed); i++ {
-		err = t.withRun(ctx, s.name, func(r *run) {
-			outcome, history = r.endure(s)
-			res.Exits = r.exits
-		})
+	for attempt := 1; attempt <= attempts; attempt++ {
+		next, isFinal := t.attempt(ctx, s)
+		if attempt == 1 || next.Kind != verdict.Unknown {
+			res = next
+		}
+		if isFinal || res.Fails(t.exactlyOnce) {
+			break
+		}
 	}
-	if err != nil {
-		outcome.Doubt = err.Error()
-	}
-	res.Verdict, res.Story = t.habits.reference.Judge(outcome), verdict.Story(history)
 
 	switch {
 	case res.Kind == verdict.Lost:
@@ -242,4 +238,22 @@ func (t *test) try(ctx context.Context, s scenario) result {
 	}
 	res.Log, res.Repeat = t.logPath(s.name), t.repeat(s.name)
 	return res
+}
+
+// attempt runs a scenario once, and tells whether another attempt would show no more.
+func (t *test) attempt(ctx context.Context, s scenario) (res result, isFinal bool) {
+	var outcome verdict.Run
+	var history []verdict.Event
+	isGlancing := false
+	err := t.withRun(ctx, s.name, func(r *run) {
+		outcome, history = r.endure(s)
+		res.Exits, isGlancing = r.exits, r.isGlancing
+	})
+	if err != nil {
+		outcome.Doubt = err.Error()
+	}
+
+	res.Scenario, res.Verdict = s.name, t.habits.reference.Judge(outcome)
+	res.Story = verdict.Story(history)
+	return res, !isGlancing && !errors.Is(err, errMissed)
 }
