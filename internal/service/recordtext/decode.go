@@ -261,6 +261,8 @@ func (d *Decoder) decodeWithSchema(topic string, raw, header []byte, isKey bool,
 		return Data{Bytes: raw}
 	case problem != nil:
 		return Data{Bytes: raw, Problem: problem}
+	case !asked && registryclient.IsRetriable(d.RegistryErr): // Each further request could take its whole timeout.
+		return Data{Bytes: raw, Problem: d.RegistryErr}
 	case len(raw) > maxDecoded:
 		return Data{Bytes: raw, Problem: errTooLarge}
 	case lookups.results == nil:

@@ -6,14 +6,18 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
+	"gregor/internal/testing/assert"
 )
 
 type schemaCase struct {
@@ -67,6 +71,28 @@ func TestJSONOfASchemaIsBounded(t *testing.T) {
 			t.Errorf("%s: got %d bytes and the problem %v", c.name, len(d.Bytes), d.Problem)
 		}
 	}
+}
+
+// A registry that hangs takes the whole timeout of each request, and a topic can have many schemas.
+func TestAFailedRegistryIsNotAskedForFurtherSchemas(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) > 1 {
+			w.WriteHeader(http.StatusGatewayTimeout)
+		}
+		fmt.Fprint(w, `{"schema":"\"int\""}`)
+	}))
+	defer server.Close()
+	var d Decoder
+	d.UseRegistry(t.Context(), assert.Must(registryclient.New(registryclient.Config{URLs: []string{server.URL}})))
+
+	for _, id := range []byte{1, 2, 3, 4, 2, 1} {
+		got := d.Value(&kgo.Record{Value: []byte{0, 0, 0, 0, id, 14}})
+		if isKnown := id == 1; isKnown != (got.String() == "7") || isKnown != (got.Problem == nil) {
+			t.Errorf("schema %d gives %s and the problem %v; want 7 for the known schema, and a problem for the others", id, got, got.Problem)
+		}
+	}
+	assert.Equal(t, "the requests", requests.Load(), 2)
 }
 
 func BenchmarkCostlyRecords(b *testing.B) {
