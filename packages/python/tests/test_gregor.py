@@ -50,6 +50,20 @@ def test_records_keep_their_fields(gregor: Gregor) -> None:
     assert gc.isenabled()
 
 
+def test_an_interrupt_leaves_the_garbage_collector_on(gregor: Gregor, monkeypatch: pytest.MonkeyPatch) -> None:
+    disable = gc.disable
+
+    def disable_and_interrupt() -> None:  # Python runs the handler of a signal when a call returns.
+        disable()
+        raise KeyboardInterrupt
+
+    gregor.create_topic("orders")
+    monkeypatch.setattr(gc, "disable", disable_and_interrupt)
+    with pytest.raises(KeyboardInterrupt):
+        gregor.records("orders")
+    assert gc.isenabled()
+
+
 def test_mistakes_are_named(gregor: Gregor) -> None:
     with pytest.raises(GregorError, match="Prodcue") as raised:
         gregor.lose_request("Prodcue")

@@ -144,8 +144,8 @@ def unpack_records(packed: bytes) -> list[Record]:
     """Pauses the garbage collector, which would visit the new records again and again, although they have no cycles."""
     if not gc.isenabled():
         return _unpack_records(packed)
-    gc.disable()
     try:
+        gc.disable()
         return _unpack_records(packed)
     finally:
         gc.enable()
