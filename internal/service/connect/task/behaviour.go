@@ -27,6 +27,7 @@ import (
 //
 // A connector without offsets is new. But a new connector has offsets at its second start, like one
 // that ran without a version. So a standalone worker records the version before it plans any task.
+// That record also counts without offsets, which can expire, and which some sources never store.
 // A source's record is in the store of its positions. A sink's record is in the metadata of its
 // group's offsets, because the worker's files may vanish with their container. It is in the worker's
 // file too, because a tool that resets the offsets erases their metadata.
@@ -87,26 +88,27 @@ func (c *configured) findBehaviour(ctx context.Context) (connect.Behaviour, erro
 		return connect.Unversioned, err
 	}
 	recorded, err := readBehaviour(ctx, store, c.name())
-	if err != nil || recorded == connect.LatestBehaviour() {
+	if err != nil || recorded != connect.Unversioned {
 		return recorded, err
 	}
 
-	if c.isSink() {
-		return c.behaviourOfGroup(ctx, recorded)
+	// These are the positions of a source. For a sink they are the topics that it has seen, which outlast its group's offsets.
+	entries, err := store.Read(ctx, c.name())
+	switch {
+	case err != nil || len(entries) > 0:
+		return connect.Unversioned, err
+	case c.isSink():
+		return c.behaviourOfGroup(ctx)
 	}
-	positions, err := store.Read(ctx, c.name())
-	if len(positions) == 0 {
-		return connect.LatestBehaviour(), err
-	}
-	return recorded, err
+	return connect.LatestBehaviour(), nil
 }
 
 // behaviourOfGroup logs in as the sink's consumer, which may read the group's offsets.
-func (c *configured) behaviourOfGroup(ctx context.Context, recorded connect.Behaviour) (connect.Behaviour, error) {
+func (c *configured) behaviourOfGroup(ctx context.Context) (connect.Behaviour, error) {
 	consumer := c.clientConfig(roleConsumer, "connector-offsets-"+c.name())
 	cl, err := consumer.withoutRole().open(ctx)
 	if err != nil {
-		return recorded, err
+		return connect.Unversioned, err
 	}
 	committed, err := fetchOffsets(ctx, cl, strings.TrimSpace(consumer.properties["group.id"]))
 	if len(committed.Sorted()) == 0 {
@@ -114,11 +116,11 @@ func (c *configured) behaviourOfGroup(ctx context.Context, recorded connect.Beha
 	}
 
 	for _, offset := range committed.Sorted() {
-		if _, label, isNoted := strings.Cut(offset.Metadata, behaviourPrefix); isNoted && recorded == connect.Unversioned {
-			recorded = behaviour.OfLabel(label)
+		if _, label, isNoted := strings.Cut(offset.Metadata, behaviourPrefix); isNoted {
+			return behaviour.OfLabel(label), err
 		}
 	}
-	return recorded, err
+	return connect.Unversioned, err
 }
 
 func (c *configured) behaviourStore(ctx context.Context) (offsets.Store, error) {

@@ -87,6 +87,21 @@ func TestASinkKeepsItsVersionWhenAToolSetsItsOffsets(t *testing.T) {
 	f.wantBehaviour("after the reset", sink, connect.LatestBehaviour())
 }
 
+func TestAFileThatHasRunKeepsItsVersionWithoutOffsets(t *testing.T) {
+	for name, c := range map[string]struct {
+		file    string
+		version connect.Behaviour
+	}{"source": {wordFile, connect.Behaviour03}, "sink": {sink, connect.Behaviour03}, "sink without a version": {sink, connect.Unversioned}} {
+		t.Run(name, func(t *testing.T) {
+			f, _ := newFileFixture(t)
+			f.runUntilOffsets(c.version, c.file)
+			f.check(f.rt().ResetOffsets(t.Context(), "c", properties(c.file)))
+			assert.Equal(t, "the number of positions", len(f.offsets(c.file)), 0)
+			f.wantBehaviour("after the reset", c.file, c.version)
+		})
+	}
+}
+
 func TestTheVersionOfAFileWaitsForTheBrokers(t *testing.T) {
 	f, _ := newFileFixture(t)
 	const unreachable = sink + " gregor.restart=never consumer.override.default.api.timeout.ms=100"
