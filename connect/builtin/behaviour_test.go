@@ -7,6 +7,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/service/connect/behaviour"
+	"gregor/internal/service/connect/catalog"
 )
 
 // The table of package behaviour names settings as text, so a renamed one would silently lose its effect.
@@ -26,7 +27,23 @@ func TestEachKeptSettingExistsAndChangesADefault(t *testing.T) {
 			}
 		}
 	}
-	if count != 10 {
-		t.Errorf("the built-in plugins keep %d settings, want 10", count)
+	if count != 13 {
+		t.Errorf("the built-in plugins keep %d settings, want 13", count)
+	}
+}
+
+// The defaults of a chain also reach its transforms, such as ValueToKey.
+func TestOnlyANewConnectorKeepsNullInKeys(t *testing.T) {
+	for _, name := range []string{"postgres-cdc", "sql-sink", "elasticsearch-sink"} {
+		p := catalog.Select(Plugins(), name)
+		for _, b := range []connect.Behaviour{connect.Unversioned, connect.Behaviour03, connect.Behaviour04} {
+			c, _ := behaviour.Adapt(p, connect.Config{"connector.class": name}.WithBehaviour(b))
+			c, _ = p.Configure(c)
+			for property := range connect.KeepNull() {
+				if got, want := p.ChainDefaults(c).Has(property), b == connect.Behaviour04; got != want {
+					t.Errorf("%s of the version %q sets %s: %t, want %t", name, b, property, got, want)
+				}
+			}
+		}
 	}
 }

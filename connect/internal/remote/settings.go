@@ -39,6 +39,22 @@ func Refused(name, reason string, accepted ...string) connect.Setting {
 	}}
 }
 
+const nullInKeys = "gregor.keep.null.in.keys"
+
+// NullInKeys defines the setting that KeepsNullInKeys reads.
+func NullInKeys(plugin string) connect.Setting {
+	return connect.Setting{
+		Name: nullInKeys, Type: connect.SettingBoolean, Default: "true", Importance: "LOW",
+		Doc: "Under the name " + plugin + ", a null in a key stays null instead of becoming the field's default.",
+	}
+}
+
+// KeepsNullInKeys reports whether a connector gives [connect.KeepNull] to its converters and transforms.
+// It is false under the name of the Java class, which replaces null.
+func KeepsNullInKeys(plugin string, c connect.Config) bool {
+	return c.String("connector.class") == plugin && c.Bool(nullInKeys)
+}
+
 // Zone reads the name of a time zone, or an offset such as +05:30.
 func Zone(name string) (*time.Location, error) {
 	if t, err := time.Parse("-07:00", name); err == nil {

@@ -59,7 +59,7 @@ func defaults(c connect.Config) connect.Config {
 
 func chainDefaults(c connect.Config) connect.Config {
 	chain := connect.Config{}
-	if hasOwnDefaults(c) {
+	if remote.KeepsNullInKeys(pluginName, c) {
 		chain = connect.KeepNull()
 	}
 	// An index has objects for recursive fields, and its type long refuses numbers from 2^63 on.
@@ -100,6 +100,7 @@ func documentSettings() []connect.Setting {
 		{Name: "schema.ignore", Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "Leave the mapping to the server, instead of deriving it from the records' schemas."},
 		{Name: "topic.schema.ignore", Group: group, Type: connect.SettingList, Doc: "Topics for which schema.ignore is true."},
 		{Name: debeziumSetting, Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "Write Debezium's dates and times as ISO 8601, and its decimals of variable scale as numbers. The default is true under the name elasticsearch-sink."},
+		remote.NullInKeys(pluginName),
 		{Name: failureStoreSetting, Group: group, Default: "malformed", OneOf: []string{"malformed", "accept"}, Importance: "LOW", Doc: "What a document in a failure store counts as. With accept it never fails the task."},
 		{Name: "compact.map.entries", Group: group, Type: connect.SettingBoolean, Default: "true", Doc: "Write a schema's maps with string keys as objects, instead of as lists of key and value."},
 		{Name: "behavior.on.null.values", Group: group, Default: "FAIL", OneOf: []string{"IGNORE", "DELETE", "FAIL"}, Doc: "What a tombstone does: nothing, delete its document, or count as a bad record."},

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/connect/internal/remote"
 	"gregor/connect/sql/internal/cdc/event"
 	"gregor/connect/sql/internal/cdc/offset"
 )
@@ -52,7 +53,7 @@ func defaults(c connect.Config) connect.Config {
 }
 
 func chainDefaults(c connect.Config) connect.Config {
-	if !hasOwnDefaults(c) {
+	if !remote.KeepsNullInKeys(pluginName, c) {
 		return nil
 	}
 	return connect.KeepNull()

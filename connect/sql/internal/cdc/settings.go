@@ -172,6 +172,7 @@ func recordSettings() []connect.Setting {
 		{Name: "topic.prefix", Required: true, Check: checkTopic, Doc: "The beginning of the topics' names. The offset is stored under it too."},
 		{Name: "topic.delimiter", Default: ".", Check: checkTopic, Doc: "What separates the prefix, the schema and the table."},
 		flag(event.EscapeTopicsProperty, "false", "Write a character that a topic cannot have as _u and its code, instead of _. Under the name postgres-cdc the default is true."),
+		remote.NullInKeys(pluginName),
 		flag(event.StrictProperty, "true", "Fail if tables share a topic or a key column is missing, and repair rows that a deferrable key has mixed up. Under the name postgres-cdc, also fail if the publication lacks an operation or a listed table. With false the task only warns."),
 		{Name: event.TruncateProperty, Default: "stop", OneOf: []string{"stop", "follow"}, Doc: "What an exact copy does at a TRUNCATE. follow sends an event that compaction keeps, and that iceberg-sink applies if the topic has one partition."},
 		flag(event.ExactCopyProperty, "false", "Send every value without loss, read a table again after its columns have changed, and fail on what a copy cannot follow."),

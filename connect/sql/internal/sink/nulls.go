@@ -4,14 +4,15 @@ package sink
 
 import (
 	"gregor/connect"
+	"gregor/connect/internal/remote"
 	"gregor/internal/service/connect/convert"
 )
 
 const replaceNull = "replace.null.with.default"
 
-// nullDefaults makes the connector keep null in keys too, unless it has the name of the Java class, which does not.
+// nullDefaults returns nil unless the connector keeps null in keys too.
 func nullDefaults(c connect.Config) connect.Config {
-	if c.String("connector.class") == pluginName {
+	if remote.KeepsNullInKeys(pluginName, c) {
 		return connect.KeepNull()
 	}
 	return nil

@@ -51,6 +51,7 @@ func Plugin() connect.Plugin {
 			{Name: "timestamp.fields.list", Type: list, Doc: "Fields of the value that are timestamps, as numbers or text, although their schema does not say so."},
 			{Name: "timestamp.precision.mode", Default: "microseconds", OneOf: []string{"microseconds", "nanoseconds"}, Doc: "The unit of the numbers in those fields."},
 			{Name: replaceNull, Type: boolean, Doc: "Write a field's default instead of null. Default: only in a NOT NULL column, or if the value converter replaces null."},
+			remote.NullInKeys(pluginName),
 			{Name: "trim.sensitive.log", Type: boolean, Default: "false", Doc: "Leave out of errors why a record was refused, since that may quote its values."},
 			{Name: "delete.enabled", Type: boolean, Default: "false", Doc: "Delete the row when the value is null. Needs pk.mode=record_key."},
 			{Name: "auto.create", Type: boolean, Default: "false", Doc: "Create missing tables."},

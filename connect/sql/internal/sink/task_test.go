@@ -172,6 +172,9 @@ func TestStatementsOfEachMode(t *testing.T) {
 		"a NOT NULL column gets the default":    {"", records(nil, required), []string{"INSERT INTO t (required) VALUES ($1) [default]"}},
 		"a NOT NULL column obeys the setting":   {"replace.null.with.default=false", records(nil, required), []string{"INSERT INTO t (required) VALUES ($1) [NULL]"}},
 		"a key gets the default":                {"pk.mode=record_value", records(nil, keptByConverter), []string{"INSERT INTO t (a) VALUES ($1) [default]"}},
+		"a key gets the default under our name too, on request": {
+			"pk.mode=record_value connector.class=sql-sink gregor.keep.null.in.keys=false", records(nil, keptByConverter),
+			[]string{"INSERT INTO t (a) VALUES ($1) [default]"}},
 		"computed fields get the default in the key and in a NOT NULL column": {"pk.mode=record_value pk.fields=id", computed,
 			[]string{"INSERT INTO t (a, required, id) VALUES ($1,$2,$3) [NULL y 1]"}},
 		"computed fields get the default on request": {"replace.null.with.default=true", computed,

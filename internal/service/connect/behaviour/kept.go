@@ -24,25 +24,24 @@ type kept struct {
 	harmless []string
 	// These properties are ignored if they are empty.
 	ignoredIfEmpty []string
-	// The key converter goes on replacing null, because a key's bytes identify a record or a row.
-	hasDefaultsInKeys bool
 }
 
 func keptBy(p connect.Plugin) kept {
 	const tlsEngine = "rabbitmq.https.ssl.engine.factory.class"
+	const sqlCredentials = "jdbc.credentials.provider.class"
+	const nullInKeys = "gregor.keep.null.in.keys"
 
-	switch name := strings.TrimPrefix(path.Ext("."+p.Name), "."); name {
+	switch strings.TrimPrefix(path.Ext("."+p.Name), ".") {
 	case "postgres-cdc":
-		return kept{hasDefaultsInKeys: true, defaults: connect.Config{
-			"gregor.topic.escape": "false", "gregor.snapshot.new.tables": "false", "gregor.strict.checks": "false",
+		return kept{defaults: connect.Config{
+			"gregor.topic.escape": "false", "gregor.snapshot.new.tables": "false", "gregor.strict.checks": "false", nullInKeys: "false",
 		}}
-	case "sql-source", "sql-sink":
-		return kept{
-			defaults: connect.Config{"gregor.strict.ssl": "false"}, harmless: []string{"jdbc.credentials.provider.class"},
-			hasDefaultsInKeys: name == "sql-sink",
-		}
+	case "sql-source":
+		return kept{defaults: connect.Config{"gregor.strict.ssl": "false"}, harmless: []string{sqlCredentials}}
+	case "sql-sink":
+		return kept{defaults: connect.Config{"gregor.strict.ssl": "false", nullInKeys: "false"}, harmless: []string{sqlCredentials}}
 	case "elasticsearch-sink":
-		return kept{hasDefaultsInKeys: true, defaults: connect.Config{"gregor.debezium.types": "false", "gregor.failure.store": "accept"}}
+		return kept{defaults: connect.Config{"gregor.debezium.types": "false", "gregor.failure.store": "accept", nullInKeys: "false"}}
 	case "csv-source":
 		return kept{defaults: connect.Config{"gregor.csv.strict.titles": "false"}}
 	case "mirror-source":
@@ -97,11 +96,6 @@ func Adapt(p connect.Plugin, given connect.Config) (c connect.Config, disregarde
 	}
 	maps.DeleteFunc(c, func(name, _ string) bool { return !c.Has(name) && slices.Contains(k.ignoredIfEmpty, name) })
 	return c, removeRefused(p, c, k.harmless)
-}
-
-// HasDefaultsInKeys reports whether a connector's key converter is exempt from [connect.KeepNull].
-func HasDefaultsInKeys(p connect.Plugin, c connect.Config) bool {
-	return c.Behaviour() < connect.Behaviour04 && keptBy(p).hasDefaultsInKeys
 }
 
 // removeRefused validates again after each removal, because a plugin need not report all its objections at once.

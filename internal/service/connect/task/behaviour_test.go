@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"gregor/connect"
-	"gregor/internal/testing/assert"
 )
 
 func TestDefaultsOfConvertersAndTransforms(t *testing.T) {
@@ -38,20 +37,5 @@ func TestDefaultsOfConvertersAndTransforms(t *testing.T) {
 		if got := c.config[name]; got != want {
 			t.Errorf("%s=%s, want %q", name, got, want)
 		}
-	}
-}
-
-func TestAStoredConnectorKeepsNullInValuesAndItsKeysAsTheyWere(t *testing.T) {
-	const replace = ".converter.replace.null.with.default"
-	rt := assert.Must(NewRuntime(Options{Plugins: []connect.Plugin{{
-		Name: "postgres-cdc", Source: func() connect.Source { return nil },
-		ChainDefaults: func(connect.Config) connect.Config { return connect.KeepNull() },
-	}}}))
-
-	forKeys := map[connect.Behaviour]string{connect.Unversioned: "", connect.Behaviour03: "", connect.Behaviour04: "false"}
-	for b, wantForKeys := range forKeys {
-		c := assert.Must(rt.configure(connect.Config{"name": "n", "connector.class": "postgres-cdc"}.WithBehaviour(b)))
-		assert.Equal(t, "the setting for keys under "+b.String(), c.config["key"+replace], wantForKeys)
-		assert.Equal(t, "the setting for values under "+b.String(), c.config["value"+replace], "false")
 	}
 }

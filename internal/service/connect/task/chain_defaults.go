@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"gregor/connect"
-	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/transform"
 )
 
@@ -34,9 +33,6 @@ func (c *configured) applyChainDefaults() {
 
 	for _, name := range []string{"key.converter", "value.converter", "header.converter"} {
 		_, given := c.rt.converterConfig(c.config, name)
-		if name == "key.converter" && behaviour.HasDefaultsInKeys(c.plugin, c.config) {
-			maps.Copy(given, connect.KeepNull()) // A property that counts as given gets no default.
-		}
 		apply(name+".", given)
 	}
 	for _, alias := range c.config.List("transforms") {
