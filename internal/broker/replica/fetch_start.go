@@ -20,6 +20,9 @@ import (
 //     the logs and raise the start, so that retention deletes the segments.
 //  3. Once the follower has that start, it returns to step 1. Every probe repeats the start, so a report that is lost, or that a
 //     new leader has not seen, delays the trim by one pause at most.
+//
+// A follower that has lost all its records also begins with a probe. It gives up its offsets when it starts to copy, and an
+// unclean election needs them if the leader is gone.
 
 // beyondEveryLog is the fetch offset of a probe.
 const beyondEveryLog = 1 << 62
@@ -32,6 +35,8 @@ type startProbe struct {
 	asked bool
 	// wanted is the leader's start while the follower's own start is lower, and zero otherwise.
 	wanted int64
+	// reachedLeader tells that the leader has answered a probe in this leader epoch.
+	reachedLeader bool
 }
 
 // onFullDisk tells whether the partition's log is in a directory that refuses records.
@@ -41,11 +46,11 @@ func (p *Partition) onFullDisk() bool {
 }
 
 // adjust turns the request of a partition into a probe if one is due. pause is zero unless a full disk keeps it from fetching.
-func (s *startProbe) adjust(q *FetchPartition, pause time.Duration) {
+func (s *startProbe) adjust(q *FetchPartition, pause time.Duration, awaitsLeader bool) {
 	if pause == 0 || q.Start >= s.wanted {
 		s.wanted = 0
 	}
-	s.pause, s.asked = pause, pause > 0 && s.wanted == 0
+	s.pause, s.asked = pause, awaitsLeader || (pause > 0 && s.wanted == 0)
 	if s.asked {
 		q.From, q.LastEpoch = beyondEveryLog, NoEpoch
 	}
@@ -64,12 +69,20 @@ func (p *Partition) followerProbed(f FollowerPosition) {
 // applyProbe carries out the answer to a probe.
 func (f *fetcher) applyProbe(x *followed, part *FetchedPartition, now time.Time) {
 	log := x.p.log.Load()
-	if errors.Is(kerr.ErrorForCode(part.Code), kerr.OffsetOutOfRange) && log != nil && part.Start > log.Start() {
+	leads := errors.Is(kerr.ErrorForCode(part.Code), kerr.OffsetOutOfRange)
+	x.probe.reachedLeader = x.probe.reachedLeader || leads
+
+	switch {
+	case leads && log != nil && part.Start > log.Start():
 		x.probe.wanted = part.Start
 		f.addToRequest(x)
-		return
+	case x.probe.pause > 0:
+		f.pauseUntil(x, now.Add(x.probe.pause))
+	case leads:
+		f.addToRequest(x)
+	default:
+		f.retryLater(x, now)
 	}
-	f.pauseUntil(x, now.Add(x.probe.pause))
 }
 
 // applyStartOnly carries out the answer to an ordinary fetch on a full disk.

@@ -22,7 +22,7 @@ func TestAFollowerOnAFullDiskFetchesOnlyUntilItHasTheStart(t *testing.T) {
 		"the start is to be reported": {pause: time.Second, wanted: 5, start: 5, wantFrom: beyondEveryLog},
 	} {
 		probe, q := startProbe{wanted: c.wanted}, FetchPartition{From: 9, Start: c.start}
-		probe.adjust(&q, c.pause)
+		probe.adjust(&q, c.pause, false)
 		assert.Equal(t, name+": fetch offset and wanted start", []int64{q.From, probe.wanted}, []int64{c.wantFrom, c.wantNext})
 	}
 }

@@ -349,9 +349,12 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		if x.p.changedLane.Swap(false) && f.handOver(x) {
 			continue
 		}
-		if err := x.p.prepareLog(x.epoch); err != nil && !errors.Is(err, errNotFollowing) {
-			f.retryLater(x, time.Now())
-			continue
+		awaitsLeader := x.p.emptyLog.Load() && !x.probe.reachedLeader
+		if !awaitsLeader {
+			if err := x.p.prepareLog(x.epoch); err != nil && !errors.Is(err, errNotFollowing) {
+				f.retryLater(x, time.Now())
+				continue
+			}
 		}
 		pause := x.p.table.config.Throttle.copy(x.p, 0)
 		if pause > 0 && !x.p.onFullDisk() {
@@ -373,7 +376,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 			Start: at.start, MaxBytes: int32(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation, Recheck: x.recheck,
 			Cleaned: min(x.p.compaction.ownCleaned(), at.hw),
 		})
-		x.probe.adjust(&q.Partitions[len(q.Partitions)-1], pause)
+		x.probe.adjust(&q.Partitions[len(q.Partitions)-1], pause, awaitsLeader)
 		x.diverges = x.probe.asked // The leader compares no logs for a probe.
 	}
 	clear(f.nextRequest)

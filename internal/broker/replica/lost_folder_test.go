@@ -438,3 +438,25 @@ func TestACopyOfAFolderInANewTopicDoesNotHarmTheOriginal(t *testing.T) {
 			[]storage.OutdatedFolder{{Path: folderOfU + ".outdated.1", Name: storage.Name{Topic: "u"}, TopicID: meta.UUID{1}}})
 	})
 }
+
+// The leader may never return. An unclean election then needs a replica that still knows the offsets.
+func TestAFollowerKeepsItsLostOffsetsUntilItsLeaderAnswers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		defer c.close()
+		c.topic(1, "t", 1, nil)
+		assert.Must(c.produce(c.member(1), "t", records(t, 0, 9)))
+		c.same("t", 9)
+
+		c.link(2, 1, false)
+		c.restartAfter(2, func(disk vfs.FS) { assert.NoError(t, disk.RemoveAll("/d2/t-0")) })
+		assert.Equal(t, "the ISR", c.isr(1), []int32{1})
+		assert.Equal(t, "the end without an answer", c.member(2).table.Named("t", 0).LogEnd(), 9)
+
+		c.link(2, 1, true)
+		time.Sleep(time.Minute)
+		assert.Equal(t, "the ISR after the copy", c.isr(1), []int32{1, 2})
+		c.same("t", 9)
+	})
+}

@@ -34,7 +34,7 @@ func (p *Partition) noteOlderCopy(log *storage.Log) bool {
 	return isUnknown
 }
 
-// prepareLog removes what a follower cannot rely on. The fetcher calls it before each fetch that names the partition.
+// prepareLog removes what a follower cannot rely on. The fetcher calls it before each fetch of the partition's records.
 func (p *Partition) prepareLog(epoch int32) error {
 	if err := p.restartIfLost(epoch); err != nil {
 		return err
