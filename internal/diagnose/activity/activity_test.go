@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"gregor/internal/protocol/fields"
 )
 
 func sampleTopic(i int, end int64) *Topic {
@@ -107,5 +109,12 @@ func TestHistory(t *testing.T) {
 	h = h.With(Sample{Slot: 5})
 	if len(h) != 1 {
 		t.Errorf("%d samples after the clock was set back", len(h))
+	}
+}
+
+func TestAGroupEntryMayEndAfterItsCommits(t *testing.T) {
+	r := &fields.Reader{B: []byte{1, 'g', 0, 0, 2, 0, 0}}
+	if g := readGroup(r); !r.Whole() || g.ID != "g" || g.Members != 1 || g.Protocol != "" {
+		t.Errorf("got %+v, want the group g with one member and no protocol", g)
 	}
 }

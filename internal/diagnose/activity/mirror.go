@@ -108,10 +108,18 @@ func readGroup(r *fields.Reader) *Group {
 		topic = cmp.Or(r.Text(), topic)
 		g.Commits[i] = Commit{Topic: topic, Partition: int32(r.Varint()), Offset: r.Varint(), Advanced: r.Varint()}
 	}
-	g.Protocol = r.Text()
-	for range r.Elements(r.Uvarint(), 1) {
-		g.Left = append(g.Left, r.Text())
+
+	// The entry may end before each of these fields, because doctor checks a cluster of any release before its upgrade.
+	if len(r.B) > 0 {
+		g.Protocol = r.Text()
 	}
-	g.RefusedBytes = r.Varint()
+	if len(r.B) > 0 {
+		for range r.Elements(r.Uvarint(), 1) {
+			g.Left = append(g.Left, r.Text())
+		}
+	}
+	if len(r.B) > 0 {
+		g.RefusedBytes = r.Varint()
+	}
 	return g
 }
