@@ -14,8 +14,8 @@ import (
 	"gregor/internal/broker/quorum"
 )
 
-// A node runs beside release.OldestPeer and no older one. Whichever of two such nodes starts later is refused, so a
-// mistaken upgrade of one node never takes the running ones out of service.
+// A node runs beside release.OldestPeer and no older one. Only a node that starts is refused, so a mistaken upgrade of
+// one node never takes the running ones out of service.
 //
 //  1. Before a node writes anything, it asks the nodes that its stored metadata and its settings name.
 //  2. When it has the current metadata, it asks again before it registers. This finds the nodes that have started
@@ -26,7 +26,7 @@ import (
 
 // refuseOlderBeforeWriting is step 1.
 func (cp *controlPlane) refuseOlderBeforeWriting(ctx context.Context) error {
-	stored, err := quorum.ReadSalvage(cp.quorum.fs, cp.entry.MetadataPath())
+	stored, err := quorum.ReadSalvageUntil(cp.quorum.fs, cp.entry.MetadataPath(), cp.excludesOlder)
 	if err != nil || stored.Image.ClusterID() == "" {
 		return nil //nolint:nilerr // The phase that opens the metadata log reports or repairs its faults.
 	}
@@ -42,7 +42,7 @@ func (cp *controlPlane) refuseOlderBeforeVoting(ctx context.Context) error {
 		return nil
 	case isVoter && (cp.live.Broker().IsBroker || cp.image.Load().ClusterID() == ""):
 		return nil // The broker or a later call asks.
-	case !isVoter && cp.image.Load().Level() < cp.peerLevel():
+	case !isVoter && !cp.excludesOlder(cp.image.Load()):
 		if err := cp.client.CatchUp(ctx); err != nil {
 			return err
 		}
@@ -75,8 +75,11 @@ func (cp *controlPlane) peerLevel() int16 {
 	return min(meta.PeerLevel, cp.self.features[i].Max)
 }
 
+// excludesOlder tells whether the level in force keeps older nodes out. It then does so for good, because the level never falls.
+func (cp *controlPlane) excludesOlder(img *meta.Image) bool { return img.Level() >= cp.peerLevel() }
+
 func (cp *controlPlane) refuseOlder(ctx context.Context, img *meta.Image, voters []quorum.Voter) error {
-	if img.Level() >= cp.peerLevel() {
+	if cp.excludesOlder(img) {
 		return nil
 	}
 	return cp.connector.RefuseOlder(ctx, img.ClusterID(), cp.peerLevel(), cp.otherNodes(img, voters))

@@ -304,6 +304,19 @@ func TestDamagedSnapshots(t *testing.T) {
 	})
 }
 
+func TestASalvageEndsWithTheImageThatIsEnough(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := &disk{fs: vfs.NewMem()}
+		d.write(t, 5)
+		d.stop(t, true)
+		s, err := ReadSalvageUntil(d.fs, metadataDir, func(img *meta.Image) bool { return img.Feature("f2") == 1 })
+		if err != nil || s.Image.Feature("f2") != 1 || s.Image.Feature("f3") != 0 {
+			t.Errorf("got %+v and %v, want the entries up to f2", s, err)
+		}
+	})
+}
+
 // TestBadSector: the disk does not give a part of the log. That is damage like
 // any other, and costs no more than what lies there.
 func TestBadSector(t *testing.T) {

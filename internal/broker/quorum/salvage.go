@@ -39,6 +39,11 @@ type Salvage struct {
 
 // ReadSalvage reads a metadata directory and changes nothing.
 func ReadSalvage(fsys vfs.FS, dir string) (*Salvage, error) {
+	return ReadSalvageUntil(fsys, dir, func(*meta.Image) bool { return false })
+}
+
+// ReadSalvageUntil is ReadSalvage, but leaves out the entries after the first image that is enough for the caller.
+func ReadSalvageUntil(fsys vfs.FS, dir string, isEnough func(*meta.Image) bool) (*Salvage, error) {
 	s := &Salvage{Image: meta.Empty()}
 	entries, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -78,11 +83,14 @@ func ReadSalvage(fsys vfs.FS, dir string) (*Salvage, error) {
 		voters[v.RaftID()] = v
 	}
 	for _, path := range segments {
+		if isEnough(s.Image) {
+			break
+		}
 		b, err := s.readFile(fsys, path)
 		if err != nil {
 			return nil, err
 		}
-		s.readSegment(path, b, voters)
+		s.readSegment(path, b, voters, isEnough)
 	}
 
 	s.Voters = nil
@@ -167,9 +175,9 @@ func (s *Salvage) readSnapshot(fsys vfs.FS, path string) error {
 
 // readSegment reads the undamaged entries of a segment. After damage it searches for the next
 // one.
-func (s *Salvage) readSegment(path string, b []byte, voters map[uint64]Voter) {
+func (s *Salvage) readSegment(path string, b []byte, voters map[uint64]Voter, isEnough func(*meta.Image) bool) {
 	end := len(bytes.TrimRight(b, "\x00")) // the rest is preallocated space
-	for at, intact := 0, true; at < end; {
+	for at, intact := 0, true; at < end && !isEnough(s.Image); {
 		v, _, err := batch.Next(b[at:])
 		var e *pb.Entry
 		if err == nil {
