@@ -64,7 +64,7 @@ func (s *Settings) checkCombinations(b *Broker) error {
 }
 
 // refusedByKafka returns settings that Kafka refuses, most of them because of another one, but that
-// Gregor can run with. They cause a warning at the start, because earlier versions accepted them; a
+// Gregor can run with. They cause a warning at the start, because a node may already run with them; a
 // change at run time that would add one is refused.
 func (s *Settings) refusedByKafka() []ValueError {
 	var out []ValueError

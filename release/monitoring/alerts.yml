@@ -147,7 +147,6 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have a replica that is out of sync."
           description: "gregor cluster status says which, and why."
-      # The lag is computed here, because kafka_consumergroup_lag of releases before 0.4 lacks the partitions of other nodes.
       - alert: GregorConsumerLag
         expr: |
           sum by (job, consumergroup) (clamp_min(

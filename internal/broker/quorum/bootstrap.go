@@ -16,7 +16,7 @@ import (
 type Bootstrap struct {
 	Node      int32
 	Directory meta.UUID
-	Cluster   string // "" where an older version wrote it
+	Cluster   string // A stored one may be empty.
 	// Voters are the initial voters. None: the directory was formatted to join a cluster
 	// that the node has not found yet.
 	Voters []Voter

@@ -141,9 +141,10 @@ type member struct {
 	dir   *storage.Dir
 
 	throttle atomic.Pointer[Throttle]
-	old      atomic.Bool // of a version that repairs nothing
 	paused   atomic.Bool // it fetches for repairs only
 	refused  atomic.Bool // the controller refuses its next proposal
+	// ignoresRepairs makes it answer a fetch for a repair only while it leads.
+	ignoresRepairs atomic.Bool
 	// publishing is held while the table takes metadata.
 	publishing sync.Mutex
 }
@@ -636,7 +637,7 @@ func (s *memSource) deliver(a *FetchAnswer) (*FetchAnswer, error) {
 // readOnce answers a request without a session.
 func (s *memSource) readOnce(m *member, q *FetchRequest) (*FetchAnswer, error) {
 	a := &FetchAnswer{}
-	follower := !m.old.Load() // answers too
+	follower := !m.ignoresRepairs.Load() // answers too
 	for _, x := range q.Partitions {
 		out := FetchedPartition{PartitionID: x.PartitionID, Start: -1, End: -1}
 		p := m.table.ByID(x.Topic, x.Index)

@@ -63,7 +63,7 @@ import (
 // replaces them. A tombstone is removed only when no replica has the value any more (compaction.go).
 //
 // The batches are requested by a Fetch without a session, which every replica answers
-// (docs/formats/replication.md). Older versions answer it only as a leader.
+// (docs/formats/replication.md).
 
 // RepairEvents are called for repairs. They must not block. Any may be nil.
 type RepairEvents struct {

@@ -260,9 +260,9 @@ func TestRepairOfFiles(t *testing.T) {
 	}
 }
 
-// TestRepairBesideAnOlderVersion: that answers only while it leads, so the damaged
+// If the other replica supplies batches only while it leads, the damaged
 // leader lets it.
-func TestRepairBesideAnOlderVersion(t *testing.T) {
+func TestADamagedLeaderYieldsToAReplicaThatSuppliesNothing(t *testing.T) {
 	t.Parallel()
 	c := damagedCluster(t, 2, true, func(node int32, batch func(i, at int64)) {
 		if node == 1 {
@@ -270,7 +270,7 @@ func TestRepairBesideAnOlderVersion(t *testing.T) {
 		}
 	})
 	defer c.close()
-	c.member(2).old.Store(true)
+	c.member(2).ignoresRepairs.Store(true)
 	c.reads("t")
 	if c.leads(1) != 2 {
 		t.Errorf("%d leads", c.leads(1))

@@ -91,7 +91,7 @@ func (d *Dir) markCompression() error {
 	}
 
 	var err error
-	if d.journal.disk == nil { // Those releases already refuse a directory whose journal is on another disk.
+	if d.journal.disk == nil { // Such a reader already refuses a directory whose journal is on another disk.
 		err = d.markJournal(compressedJournal)
 	}
 	k.compressionMarked.Store(err == nil)

@@ -5,7 +5,7 @@
 //
 // Several tasks, the writers, fill each partition of such a topic. With a backlog, one writer may be hours ahead of
 // another. In offset order, the fastest writer would close the windows that the records of the others belong to.
-// Watermarks among the records are no solution, because older programs and Java would decode them as data.
+// Watermarks among the records are no solution, because Java would decode them as data.
 //
 //  1. A writer stamps each record with its own partition and with a merge time, which is the time of the input record
 //     that caused it. The result of a window has an old timestamp, but the merge time of the record that closed the window.
