@@ -9,7 +9,8 @@ import threading
 import confluent_kafka
 
 style = sys.argv[1]
-address = {"bootstrap.servers": os.environ["KAFKA_BROKERS"]}
+# When its only broker restarts, librdkafka 2.16 bootstraps again, after which a transactional producer can spin and hang.
+address = {"bootstrap.servers": os.environ["KAFKA_BROKERS"], "metadata.recovery.strategy": "none"}
 stopping = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: stopping.set())
 
