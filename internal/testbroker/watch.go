@@ -19,6 +19,8 @@ type Purpose int
 const (
 	// Other is any request without one of the following purposes.
 	Other Purpose = iota
+	// LogIn is the beginning of a SASL login.
+	LogIn
 	// Join is the first request of a group's new member.
 	Join
 	// Read is a fetch.
@@ -128,6 +130,8 @@ func (w *watching) describe(req kmsg.Request, names *selection) (call Call) {
 	}
 
 	switch q := req.(type) {
+	case *kmsg.SASLHandshakeRequest:
+		call.Purpose = LogIn
 	case *kmsg.JoinGroupRequest:
 		join(q.Group, q.MemberID == "")
 	case *kmsg.ConsumerGroupHeartbeatRequest:

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
 // The test program is also the application under test: PROGRAM application BROKERS TRAIT...
@@ -67,6 +69,10 @@ func (b billing) run(brokers string) {
 		exitAt(err)
 		defer listener.Close()
 	}
+	if b.is("brief-twin") && strings.HasSuffix(os.Getenv("STATE_DIR"), "2") {
+		askToJoin(brokers)
+		return
+	}
 	if b.is("deaf") {
 		<-stopping.Done()
 		return
@@ -78,6 +84,9 @@ func (b billing) run(brokers string) {
 	}
 	if b.is("share") {
 		group = []kgo.Opt{kgo.ShareGroup("billing")}
+	}
+	if b.is("login") {
+		group = append(group, kgo.SASL(plain.Auth{User: "billing", Pass: "test"}.AsMechanism()))
 	}
 	cl, err := kgo.NewClient(append(group, kgo.SeedBrokers(brokers), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(200*time.Millisecond),
 		kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(10*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
@@ -95,6 +104,15 @@ func (b billing) run(brokers string) {
 	}
 }
 
+// askToJoin sends a first request to join, and does not wait for the response.
+func askToJoin(brokers string) {
+	conn, err := net.Dial("tcp", brokers)
+	exitAt(err)
+	_, err = conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.JoinGroupRequest{Version: 4, Group: "billing"}, 1))
+	exitAt(err)
+	time.Sleep(time.Second) // The result must be the same if the broker has not read the request by then.
+}
+
 func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 	ctx := context.Background()
 	if b.is("hasty") {
@@ -107,6 +125,9 @@ func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 		if b.is("stamped") {
 			invoice.Value = []byte(rand.Text())
 		}
+		if path := b.value("copy"); path != "" {
+			appendLine(path, string(order.Value))
+		}
 		if path := b.value("file"); path != "" {
 			appendLine(path, string(order.Value))
 		} else if !b.is("filter") || order.Offset == 0 {
@@ -118,7 +139,12 @@ func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 		if result.Err != nil && b.is("dead-letters") {
 			result.Err = cl.ProduceSync(ctx, &kgo.Record{Topic: "failed", Value: result.Record.Value}).FirstErr()
 		}
-		exitAt(result.Err)
+		if result.Err != nil && b.is("alarms") {
+			result.Err = cl.ProduceSync(ctx, &kgo.Record{Topic: "alarms", Value: []byte("a write failed")}).FirstErr()
+		}
+		if !b.is("careless") {
+			exitAt(result.Err)
+		}
 	}
 	if !b.is("hasty") && !b.is("uncommitted") {
 		b.commit(cl, orders)

@@ -73,17 +73,17 @@ func (o *options) execute(signalled context.Context) (status int, err error) {
 		defer stop()
 	}
 
-	progress := startProgress(o.env)
-	t := &test{options: o, report: progress.show}
+	t := &test{options: o}
 	if t.dir, err = os.MkdirTemp(o.tempDir, "gregor-crash-test-"); err != nil {
-		progress.stop()
 		return 0, err
 	}
+	progress := startProgress(o.env)
+	t.report = progress.Describe
 	var results []result
 	if err = t.learn(ctx); err == nil {
 		results = t.tryAll(ctx)
 	}
-	progress.stop()
+	_ = progress.Finish() // The report does not depend on it.
 
 	var logs []string
 	switch failed, hasLog := errors.AsType[*runError](err); {

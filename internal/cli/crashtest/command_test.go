@@ -125,6 +125,9 @@ func TestVerdicts(t *testing.T) {
 		text          string
 	}{
 		{"--scenario write-refused", "dead-letters", 0, "sent to another topic: "},
+		{"--scenario write-refused", "alarms", 2, "may be no dead letter: topic alarms, value a write failed"},
+		{"--scenario second-instance", "brief-twin", 2, "left out: two copies"},
+		{"--scenario write-refused", "login", 2, "tried to log in"},
 		{"--scenario killed-in-outage", "share hasty", 1, "killed-in-outage: lost"},
 		{"--scenario write-refused", "filter", 2, "unknown: the fault did not hit"},
 		{"--scenario killed-before-commit --exactly-once", "plain", 1, repeatedRemedy},
@@ -155,10 +158,39 @@ func TestResultComparesAFile(t *testing.T) {
 	o.want(t, 1, "gave 12 lines of --result", "left out: the application writes no topic", "First missing: the line order-4")
 }
 
+func TestTopicsAreComparedBesideAResult(t *testing.T) {
+	t.Parallel()
+	for traits, c := range map[string]struct {
+		status int
+		text   string
+	}{
+		"careless": {1, "First missing: topic invoices"},
+		"stamped":  {0, "The records in invoices differ from run to run, and are not compared."},
+	} {
+		t.Run(traits, func(t *testing.T) {
+			t.Parallel()
+			file := filepath.Join(t.TempDir(), "out")
+			result := []string{"--result", "cat " + file, "--scenario", "write-refused"}
+			call(t.Context(), t, orders(t), result, app(traits, "copy="+file)).want(t, c.status, c.text)
+		})
+	}
+}
+
+func TestAnEmptyResultIsRefused(t *testing.T) {
+	t.Parallel()
+	call(t.Context(), t, orders(t), flags("--result true"), app()).want(t, 2, "--result printed no new line")
+}
+
 func TestAResultThatIsNotResetIsRefused(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "out")
 	call(t.Context(), t, orders(t), []string{"--result", "sort -u " + file}, app("file="+file)).want(t, 2, "different output", "--reset")
+}
+
+func TestResetGetsAStateFolder(t *testing.T) {
+	t.Parallel()
+	reset := `test -d "$STATE_DIR" && test "$STATE_DIR" = "{state}" && exit 5`
+	call(t.Context(), t, orders(t), []string{"--reset", reset}, app()).want(t, 2, "--reset ended with status 5")
 }
 
 func TestTheChildOfAWrapperStopsCleanly(t *testing.T) {

@@ -21,25 +21,28 @@ import (
 	"gregor/internal/cli/crashtest/verdict"
 )
 
-// command returns a command with the addresses of the run's broker, in its variables and in place of the placeholders.
-func (r *run) command(args []string, replacements ...string) application.Command {
-	c := application.Command{Brokers: r.cluster.Addrs()[0], RegistryURL: r.cluster.Nodes()[0].URL("registry"), Out: r.log, Err: r.log}
-	placeholders := strings.NewReplacer(append(replacements, "{brokers}", c.Brokers, "{registry}", c.RegistryURL)...)
+// launch starts a command with the addresses of the run's broker and with a folder, in its variables and in place of the placeholders.
+// --reset needs a folder too, or `rm -r $STATE_DIR/*` would work on the root of the file system.
+func (r *run) launch(args []string, folder string, out io.Writer, patience time.Duration) (*procgroup.Process, error) {
+	state := filepath.Join(r.stateDir, folder)
+	if err := os.MkdirAll(state, 0o700); err != nil {
+		return nil, err
+	}
+
+	c := application.Command{Brokers: r.cluster.Addrs()[0], RegistryURL: r.cluster.Nodes()[0].URL("registry"), Out: out, Err: r.log}
+	placeholders := strings.NewReplacer("{brokers}", c.Brokers, "{registry}", c.RegistryURL, "{state}", state)
 	for _, arg := range args {
 		c.Args = append(c.Args, placeholders.Replace(arg))
 	}
-	return c
+	return c.Start(patience, "STATE_DIR="+state)
 }
 
 // start starts one more instance. An instance that replaces another finds that one's folder, as it would find its disk.
 func (r *run) start() {
-	state := filepath.Join(r.stateDir, strconv.Itoa(len(r.instances)+1))
-	r.check(os.MkdirAll(state, 0o700))
 	if r.ctx.Err() != nil {
 		return
 	}
-
-	p, err := r.command(r.args, "{state}", state).Start(grace, "STATE_DIR="+state)
+	p, err := r.launch(r.args, strconv.Itoa(len(r.instances)+1), r.log, grace)
 	if err != nil {
 		r.cancel(fmt.Errorf("the application cannot be started: %w", err))
 		return
@@ -129,9 +132,7 @@ func (r *run) shell(flag, line string) ([]verdict.Record, error) {
 		args = []string{"cmd", "/C", line}
 	}
 	out := &limitedBuffer{}
-	c := r.command(args)
-	c.Out = out
-	p, err := c.Start(time.Second)
+	p, err := r.launch(args, "shell", out, time.Second) // The first instance's folder would lack the output of a second.
 	if err != nil {
 		return nil, fmt.Errorf("the command of %s cannot be started: %w", flag, err)
 	}

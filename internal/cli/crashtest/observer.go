@@ -19,8 +19,8 @@ import (
 
 // traffic sums up the application's requests to one broker.
 type traffic struct {
-	hasConnected, hasJoined bool
-	groups                  map[string]bool
+	hasConnected, hasJoined, wantsLogin bool
+	groups                              map[string]bool
 	// read has the highest position by partition, and committed the highest offset by group and partition of the input.
 	read, committed map[testbroker.Part]int64
 	// written counts the stored records by topic, and largestBatch has the size of the largest write.
@@ -144,6 +144,7 @@ func (o *observer) Arrived(ctx context.Context, call testbroker.Call) bool {
 	t := o.trapLocked(call, false)
 	isServed := t == nil || t.moment != insteadOfServing
 	o.hasConnected, o.hasJoined = true, o.hasJoined || call.Purpose == testbroker.Join
+	o.wantsLogin = o.wantsLogin || call.Purpose == testbroker.LogIn
 	if isServed && (call.Purpose == testbroker.Write || call.Purpose == testbroker.Commit) {
 		o.inFlight++
 	}

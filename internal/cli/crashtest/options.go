@@ -63,7 +63,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	f.StringArrayVar(&o.schemaFiles, "schema", nil, "register `SUBJECT=FILE`; TOPIC-value and TOPIC-key encode that topic's input; may be repeated")
 	f.IntVar(&o.port, "port", 0, "the broker's port, for an application with a fixed address")
 	f.IntVar(&o.registryPort, "registry-port", 0, "run a schema registry on this port")
-	f.StringVar(&o.result, "result", "", "a shell `command` that prints the output as lines, which are compared in place of topics")
+	f.StringVar(&o.result, "result", "", "a shell `command` that prints the output as lines, which are compared too")
 	f.StringVar(&o.reset, "reset", "", "a shell `command` that empties the output before each run")
 	f.StringSliceVar(&o.only, "scenario", nil, "run only these scenarios")
 	f.StringSliceVar(&o.skipped, "skip", nil, "do not run these scenarios")

@@ -5,10 +5,11 @@ package crashtest
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/schollz/progressbar/v3"
 
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/crashtest/verdict"
@@ -31,6 +32,9 @@ func (h *habits) notes() []string {
 	if len(h.reference.ByKey) > 0 {
 		notes = append(notes, fmt.Sprintf("The values in %s differ from run to run, so only keys are compared.", strings.Join(h.reference.ByKey, ", ")))
 	}
+	if ignored := h.reference.Ignored; len(ignored) > 0 {
+		notes = append(notes, fmt.Sprintf("The records in %s differ from run to run, and are not compared.", strings.Join(ignored, ", ")))
+	}
 	if n := h.reference.Alike(); n > 0 {
 		notes = append(notes, fmt.Sprintf("%d of the output's records equal another, so a repetition can hide a loss. Use input that differs.", n))
 	}
@@ -50,10 +54,15 @@ func (t *test) print(results []result, summary string) error {
 	}
 
 	var text strings.Builder
-	output := command.Counted(len(h.output), "record", "records") + " in " + strings.Join(h.topics, ", ")
-	if t.result != "" {
-		output = command.Counted(len(h.output), "line", "lines") + " of --result"
+	var outputs []string
+	inTopics := len(slices.DeleteFunc(slices.Clone(h.output), verdict.Record.IsLine))
+	if inTopics > 0 {
+		outputs = append(outputs, command.Counted(inTopics, "record", "records")+" in "+strings.Join(h.topics, ", "))
 	}
+	if t.result != "" {
+		outputs = append(outputs, command.Counted(len(h.output)-inTopics, "line", "lines")+" of --result")
+	}
+	output := strings.Join(outputs, " and ")
 	fmt.Fprintf(&text, "Without faults, %d records in %s gave %s.\n", h.inputRecords, strings.Join(t.inputTopics(), ", "), output)
 	for _, note := range h.notes() {
 		fmt.Fprintln(&text, note)
@@ -104,40 +113,8 @@ func (r result) printFinding(w io.Writer) {
 	}
 }
 
-// progress is a line on the terminal that says what the command is doing, and for how long it has run.
-type progress struct {
-	text    atomic.Pointer[string]
-	stopped chan struct{}
-	drawing sync.WaitGroup
-}
-
-// startProgress draws nothing unless the output is a terminal.
-func startProgress(e *command.Env) *progress {
-	const width = 70
-	p := &progress{stopped: make(chan struct{})}
-	p.show("")
-	if !e.Terminal {
-		return p
-	}
-
-	p.drawing.Go(func() {
-		w := command.Unescaped(e.Out)
-		for began := time.Now(); ; {
-			select {
-			case <-p.stopped:
-				fmt.Fprintf(w, "\r%*s\r", width, "")
-				return
-			case <-time.After(250 * time.Millisecond):
-				fmt.Fprintf(w, "\r%-*s", width, fmt.Sprintf("%s (%s)", *p.text.Load(), time.Since(began).Round(time.Second)))
-			}
-		}
-	})
-	return p
-}
-
-func (p *progress) show(text string) { p.text.Store(&text) }
-
-func (p *progress) stop() {
-	close(p.stopped)
-	p.drawing.Wait()
+// startProgress returns a line that says what the command is doing, and for how long it has run. Only a terminal shows it.
+func startProgress(e *command.Env) *progressbar.ProgressBar {
+	return progressbar.NewOptions(-1, progressbar.OptionSetVisibility(e.Terminal), progressbar.OptionSetWriter(command.Unescaped(e.Out)),
+		progressbar.OptionSetSpinnerChangeInterval(250*time.Millisecond), progressbar.OptionClearOnFinish())
 }

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/broker/registry"
 	"gregor/internal/base/procgroup"
 	"gregor/internal/cli/crashtest/verdict"
@@ -245,7 +247,8 @@ func (r *run) connect(limit time.Duration) {
 	hasConnected := func() bool { return look(r.observer, func(t *traffic) bool { return t.hasConnected }) }
 	r.await(limit, func() bool { return hasConnected() || r.hasExited() })
 
-	const advice = "It must take the broker's address from KAFKA_BROKERS, KAFKA_BOOTSTRAP_SERVERS or {brokers} in its arguments, or needs --port"
+	const advice = "It must take the broker's address from KAFKA_BROKERS, KAFKA_BOOTSTRAP_SERVERS or {brokers} in its arguments, or needs " +
+		"--port. The broker has no TLS"
 	switch {
 	case hasConnected():
 	case r.hasExited():
@@ -258,6 +261,9 @@ func (r *run) connect(limit time.Duration) {
 // awaitPositions waits until the application fetches all input. One that begins at the latest offset would skip earlier records.
 func (r *run) awaitPositions() {
 	isReady := r.await(r.patience, func() bool {
+		if look(r.observer, func(t *traffic) bool { return t.wantsLogin }) {
+			r.cancel(errors.New("the application tried to log in, but the broker has no users. Turn off SASL and TLS for this test"))
+		}
 		r.failAtExit()
 		return len(r.unreadPartitions()) == 0 && !r.progress().LacksStart
 	})
@@ -318,6 +324,19 @@ func (r *run) awaitFault(what string, hasHit func() bool) {
 	}
 }
 
+func comparedPart(r *kgo.Record) verdict.Record {
+	return verdict.Record{Topic: r.Topic, Key: string(r.Key), Value: string(r.Value)}
+}
+
+func (r *run) inputRecords() (all []verdict.Record) {
+	for _, in := range r.input {
+		for _, record := range in.records {
+			all = append(all, comparedPart(record))
+		}
+	}
+	return all
+}
+
 // topicRecords returns the committed records of the topics that the application has written.
 func (r *run) topicRecords() (all []verdict.Record) {
 	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
@@ -326,7 +345,7 @@ func (r *run) topicRecords() (all []verdict.Record) {
 		records, err := r.cluster.Records(ctx, topic)
 		r.check(err)
 		for _, record := range records {
-			all = append(all, verdict.Record{Topic: topic, Key: string(record.Key), Value: string(record.Value)})
+			all = append(all, comparedPart(record))
 		}
 	}
 	return all
@@ -346,7 +365,7 @@ func (r *run) output() (output, elsewhere []verdict.Record, _ error) {
 	}
 
 	lines, err := r.shell("--result", r.result)
-	return verdict.Reference{Records: lines}.Missing(r.leftovers), elsewhere, err
+	return append(output, verdict.Reference{Records: lines}.Missing(r.leftovers)...), elsewhere, err
 }
 
 // finalOutput stops the application first, because committed offsets do not prove that it has sent its output. It also aborts
@@ -396,6 +415,7 @@ func (r *run) endure(s scenario) (outcome verdict.Run, history []verdict.Event) 
 	}
 
 	history = look(r.observer, func(t *traffic) []verdict.Event { return slices.Clone(t.history[first:]) })
+	outcome.Input = r.inputRecords()
 	outcome.Output, outcome.Elsewhere = r.finalOutput()
 	return outcome, history
 }

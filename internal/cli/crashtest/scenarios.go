@@ -72,7 +72,7 @@ func batches(h *habits) string {
 }
 func membership(h *habits) string { return unless(h.joins, "the application joins no group") }
 func twoCopies(h *habits) string {
-	return unless(!h.runsAlone, "two copies of the application cannot run at once")
+	return unless(!h.runsAlone, errRunsAlone.Error())
 }
 func stopSignal(*habits) string {
 	return unless(runtime.GOOS != "windows", "Windows has no signal that stops a program cleanly")
@@ -191,15 +191,20 @@ func (r *run) stopWhileBusy() {
 // heartbeatTime is a little more than the usual interval of heartbeats, by which a member learns of a rebalance.
 const heartbeatTime = 4 * time.Second
 
+// errRunsAlone is the failure of a run whose second instance has ended before it was a member.
+var errRunsAlone = errors.New("two copies of the application cannot run at once")
+
 // addInstance keeps the new member waiting until the first instance is busy, because an application can take long to start.
 func (r *run) addInstance() {
 	members := r.progress().Members
 	joining := r.observer.setTrap(beforeServing, func(call testbroker.Call) bool { return call.Purpose == testbroker.Join })
 	r.start()
+	if r.ctx.Err() != nil {
+		return
+	}
 	r.tell("A second instance was started.")
 	second := r.instances[len(r.instances)-1]
-	r.await(r.patience, func() bool { return isClosed(joining.sprung) || isClosed(second.Ended()) })
-	if !isClosed(joining.sprung) {
+	if !r.await(r.patience, func() bool { return isClosed(joining.sprung) || hasEnded(second) }) {
 		r.cancel(errors.New("the second instance did not join the group; it may need a port or a folder of its own"))
 	}
 
@@ -212,9 +217,17 @@ func (r *run) addInstance() {
 	busy.release()
 
 	// One instance can end the other, for example if both have the same transactional id.
-	hasSettled := func() bool { return r.hasExited() || (r.progress().Members > members && !r.progress().IsRebalancing) }
+	hasGrown := false
+	hasSettled := func() bool {
+		p := r.progress()
+		hasGrown = hasGrown || p.Members > members
+		return r.hasExited() || (p.Members > members && !p.IsRebalancing)
+	}
 	if !r.await(r.patience, hasSettled) {
 		r.cancel(fmt.Errorf("the group did not settle with a second member within %s", r.patience.Round(time.Second)))
+	}
+	if hasEnded(second) && !hasGrown {
+		r.cancel(errRunsAlone)
 	}
 }
 

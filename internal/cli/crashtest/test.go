@@ -86,9 +86,7 @@ func (t *test) observe(ctx context.Context, name string, connected, isUp func(),
 		r.failAtExit()
 		h.output, _ = r.finalOutput()
 
-		for _, in := range r.input {
-			h.inputRecords += len(in.records)
-		}
+		h.inputRecords = len(r.inputRecords())
 		h.groups, h.topics = look(r.observer, (*traffic).groupIDs), look(r.observer, (*traffic).outputTopics)
 		h.joins = look(r.observer, func(t *traffic) bool { return t.hasJoined })
 		h.hasBatches = look(r.observer, func(t *traffic) bool {
@@ -162,6 +160,9 @@ func (t *test) learn(ctx context.Context) error {
 		return err
 	}
 
+	if t.result != "" && !slices.ContainsFunc(h.output, verdict.Record.IsLine) {
+		return &runError{errors.New("--result printed no new line. If an earlier run has left the same output, remove it with --reset"), pacedRun}
+	}
 	if h.reference, err = verdict.NewReference(h.output, second.output); err != nil {
 		return &runError{err, pacedRun}
 	}
@@ -249,6 +250,9 @@ func (t *test) attempt(ctx context.Context, s scenario) (res result, isFinal boo
 		outcome, history = r.endure(s)
 		res.Exits, isGlancing = r.exits, r.isGlancing
 	})
+	if errors.Is(err, errRunsAlone) {
+		return result{Scenario: s.name, Verdict: verdict.Verdict{Kind: verdict.LeftOut, Detail: err.Error()}}, true
+	}
 	if err != nil {
 		outcome.Doubt = err.Error()
 	}

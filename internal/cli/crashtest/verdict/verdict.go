@@ -17,12 +17,15 @@ type Record struct {
 	Topic, Key, Value string
 }
 
+// IsLine tells whether the record is a line of --result.
+func (r Record) IsLine() bool { return r.Topic == "" }
+
 // shownBytes limits a key or a value in a message.
 const shownBytes = 120
 
 func (r Record) String() string {
 	switch {
-	case r.Topic == "":
+	case r.IsLine():
 		return "the line " + shown(r.Value)
 	case r.Key == "":
 		return fmt.Sprintf("topic %s, value %s", r.Topic, shown(r.Value))
@@ -47,30 +50,46 @@ type Reference struct {
 	Records []Record
 	// ByKey has the topics whose values differ from run to run, so that only their keys are compared.
 	ByKey []string
+	// Ignored has the topics that cannot be compared at all. Records lacks them.
+	Ignored []string
 }
 
-// NewReference compares two runs without faults. It fails if their outputs cannot tell whether a record is missing.
-func NewReference(first, second []Record) (Reference, error) {
-	if len(first) == 0 && len(second) == 0 {
-		return Reference{}, errors.New("the application has no output to compare: it wrote no topic, or --result printed no new line. " +
+// NewReference compares two runs without faults. It fails if their outputs cannot tell whether a record is missing, unless lines of
+// --result stand for the topics that differ.
+func NewReference(first, second []Record) (ref Reference, _ error) {
+	both := slices.Concat(first, second)
+	if len(both) == 0 {
+		return ref, errors.New("the application has no output to compare, because it wrote no topic. " +
 			"For a database or a file, use --result and --reset")
 	}
 
-	ref := Reference{Records: first}
-	differing := slices.Concat(ref.without(first, second), ref.without(second, first))
-	for _, r := range slices.Concat(first, second) {
+	for _, topic := range topicsOf(ref.differing(first, second)) {
 		// Keys stand for records only if every record of the topic has one.
-		if r.Key == "" && slices.ContainsFunc(differing, func(d Record) bool { return d.Topic == r.Topic }) {
-			return ref, difference(ref.without(first, second), ref.without(second, first), r.Topic)
+		lacksKeys := slices.ContainsFunc(both, func(r Record) bool { return r.Topic == topic && r.Key == "" })
+		var trial Reference
+		if !lacksKeys {
+			trial.ByKey = []string{topic}
+		}
+
+		switch {
+		case !slices.Contains(topicsOf(trial.differing(first, second)), topic):
+			ref.ByKey = append(ref.ByKey, topic)
+		case topic != "" && slices.ContainsFunc(both, Record.IsLine):
+			ref.Ignored = append(ref.Ignored, topic)
+		default:
+			return ref, difference(trial.without(first, second), trial.without(second, first), topic)
 		}
 	}
-
-	ref.ByKey = topicsOf(differing)
-	onlyFirst, onlySecond := ref.without(first, second), ref.without(second, first)
-	if topics := topicsOf(slices.Concat(onlyFirst, onlySecond)); len(topics) > 0 {
-		return ref, difference(onlyFirst, onlySecond, topics[0])
-	}
+	ref.Records = ref.compared(first)
 	return ref, nil
+}
+
+func (ref Reference) differing(first, second []Record) []Record {
+	return slices.Concat(ref.without(first, second), ref.without(second, first))
+}
+
+func (ref Reference) compared(records []Record) []Record {
+	return slices.DeleteFunc(slices.Clone(records), func(r Record) bool { return slices.Contains(ref.Ignored, r.Topic) })
 }
 
 func difference(onlyFirst, onlySecond []Record, topic string) error {
@@ -148,8 +167,8 @@ type Run struct {
 	// Doubt says why the run proves nothing, for example because its fault did not hit. It is "" otherwise.
 	Doubt string
 	// Unfinished says what the application had not committed when it stopped making progress. It is "" if it committed all input.
-	Unfinished string
-	Output     []Record
+	Unfinished    string
+	Input, Output []Record
 	// Elsewhere has the records in topics that no run without faults has written.
 	Elsewhere []Record
 }
@@ -170,7 +189,7 @@ func (ref Reference) Judge(run Run) Verdict {
 		return Verdict{Kind: Unknown, Detail: run.Doubt}
 	}
 
-	missing, extra := ref.Missing(run.Output), ref.without(run.Output, ref.Records)
+	missing, extra := ref.Missing(run.Output), ref.without(ref.compared(run.Output), ref.Records)
 	known := ref.count(ref.Records)
 	changed := slices.DeleteFunc(slices.Clone(extra), func(r Record) bool { return known[ref.identity(r)] > 0 })
 	v := Verdict{Missing: len(missing), Repeated: len(extra) - len(changed)}
@@ -182,6 +201,9 @@ func (ref Reference) Judge(run Run) Verdict {
 	switch unexplained := len(missing) - len(run.Elsewhere); {
 	case len(missing) > 0 && run.Unfinished != "":
 		v.Kind, v.Detail = Stuck, run.Unfinished
+	case unexplained > 0 && len(run.Elsewhere) > 0 && len(ref.Records) != len(run.Input):
+		v.Kind = Unknown
+		v.Detail = fmt.Sprintf("the output lacks %s, but one dead letter can stand for several", records(len(missing)))
 	case unexplained > len(changed):
 		v.Kind, v.Detail = Lost, fmt.Sprintf("%d of %s", unexplained-len(changed), records(len(ref.Records)))
 	case unexplained > 0:
@@ -189,6 +211,9 @@ func (ref Reference) Judge(run Run) Verdict {
 		v.Detail = fmt.Sprintf("the output has other records than without faults, as when a record is counted twice; one is: %s", changed[0])
 	case len(missing) > 0:
 		v.Kind, v.Detail = Diverted, elsewhere
+		if others := unrelated(run.Elsewhere, slices.Concat(missing, run.Input)); len(run.Elsewhere)-len(others) < len(missing) {
+			v.Kind, v.Detail = Unknown, fmt.Sprintf("the output lacks %s, and this may be no dead letter: %s", records(len(missing)), others[0])
+		}
 	case len(extra) > 0: // Processing a record twice can also give a new one, such as a higher count.
 		v.Kind, v.Detail = Repeated, records(len(extra))
 		v.Repeated = len(extra)
@@ -200,6 +225,15 @@ func (ref Reference) Judge(run Run) Verdict {
 		v.Detail = strings.TrimPrefix(v.Detail+"; also "+elsewhere, "; ")
 	}
 	return v
+}
+
+// unrelated returns the records that have neither the key nor the value of an original. A report of an error does not save a record.
+func unrelated(records, originals []Record) []Record {
+	return slices.DeleteFunc(slices.Clone(records), func(r Record) bool {
+		return slices.ContainsFunc(originals, func(o Record) bool {
+			return (o.Key != "" && r.Key == o.Key) || (o.Value != "" && strings.Contains(r.Value, o.Value))
+		})
+	})
 }
 
 func records(n int) string {

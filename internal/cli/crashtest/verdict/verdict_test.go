@@ -3,6 +3,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -48,9 +49,9 @@ func TestReference(t *testing.T) {
 func TestJudge(t *testing.T) {
 	ref := Reference{Records: parse("a=1 b=2 c=3")}
 	for _, c := range []struct {
-		name, output, elsewhere, unfinished, doubt string
-		want                                       Kind
-		detail                                     string
+		name, input, output, elsewhere, unfinished, doubt string
+		want                                              Kind
+		detail                                            string
 	}{
 		{name: "the same", output: "c=3 a=1 b=2", want: OK},
 		{name: "twice", output: "a=1 b=2 b=2 c=3", want: Repeated, detail: "1 record"},
@@ -58,6 +59,11 @@ func TestJudge(t *testing.T) {
 		{name: "missing", output: "a=1", want: Lost, detail: "2 of 3 records"},
 		{name: "a repetition does not replace a loss", output: "a=1 a=1 c=3", want: Lost, detail: "1 of 3"},
 		{name: "a dead letter", output: "a=1 c=3", elsewhere: "dlt/b=2", want: Diverted, detail: "1 record in dlt"},
+		{name: "a dead letter with the input's key", output: "a=1 c=3", elsewhere: "dlt/y=failed", want: Diverted},
+		{name: "a dead letter around the input", output: "a=1 c=3", elsewhere: "dlt/=(two)", want: Diverted},
+		{name: "an alarm is no dead letter", output: "a=1 c=3", elsewhere: "log/=failed", want: Unknown, detail: "value failed"},
+		{name: "a dead letter for several outputs", input: "x=one", output: "a=1", elsewhere: "dlt/x=one", want: Unknown, detail: "several"},
+		{name: "a loss of several outputs", input: "x=one", output: "a=1", want: Lost, detail: "2 of 3"},
 		{name: "too few dead letters", output: "a=1", elsewhere: "dlt/b=2", want: Lost, detail: "1 of 3 records; also 1 record in dlt"},
 		{name: "a retry topic", output: "a=1 b=2 c=3", elsewhere: "retry/b=2", want: OK, detail: "also 1 record in retry"},
 		{name: "another sum", output: "a=1 b=2 c=5", want: Unknown, detail: "key c, value 5"},
@@ -65,7 +71,8 @@ func TestJudge(t *testing.T) {
 		{name: "only the last commit is missing", output: "a=1 b=2 c=3", unfinished: "behind", want: OK},
 		{name: "no hit", output: "a=1 b=2 c=3", doubt: "no hit", want: Unknown, detail: "no hit"},
 	} {
-		v := ref.Judge(Run{Doubt: c.doubt, Unfinished: c.unfinished, Output: parse(c.output), Elsewhere: parse(c.elsewhere)})
+		input := parse(cmp.Or(c.input, "x=one y=two z=three"))
+		v := ref.Judge(Run{Doubt: c.doubt, Unfinished: c.unfinished, Input: input, Output: parse(c.output), Elsewhere: parse(c.elsewhere)})
 		if v.Kind != c.want || !strings.Contains(v.Detail, c.detail) {
 			t.Errorf("%s: got %+v, want %s with %q", c.name, v, c.want, c.detail)
 		}
