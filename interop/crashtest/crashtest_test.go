@@ -69,7 +69,7 @@ func applications() []application {
 		{name: "consumer-protocol-defaults", command: confluent("defaults", "consumer"), findings: commitsEarly, mayLose: kills},
 		{name: "consumer-protocol-careful", command: confluent("careful", "consumer")},
 		{name: "faststream", command: python("python/faststream_billing.py"), findings: commitsEarly, mayLose: kills},
-		{name: "faust", command: python("python/faust_billing.py", "worker"), findings: lost("write-refused"), mayLose: kills},
+		{name: "faust", command: python("python/faust_billing.py", "worker", "--without-web"), findings: lost("write-refused"), mayLose: kills},
 		{name: "quix", command: python("python/quix_billing.py", "at-least-once")},
 		{name: "quix-exactly-once", command: python("python/quix_billing.py", "exactly-once"), exactlyOnce: true},
 		{name: "kafkajs", command: []string{"node", "node/billing.js"}, findings: map[string]string{"write-refused": "stuck"}},

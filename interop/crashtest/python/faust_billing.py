@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Copies orders to invoices with Faust's defaults: faust_billing.py worker"""
+"""Copies orders to invoices with Faust's defaults: faust_billing.py worker --without-web"""
 
 import os
 
 import faust
 
-billing = faust.App("billing", broker=f"kafka://{os.environ['KAFKA_BROKERS']}", datadir=os.environ["STATE_DIR"], web_enabled=False)
+billing = faust.App("billing", broker=f"kafka://{os.environ['KAFKA_BROKERS']}", datadir=os.environ["STATE_DIR"])
 orders, invoices = billing.topic("orders"), billing.topic("invoices")
 
 
