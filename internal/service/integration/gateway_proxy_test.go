@@ -404,9 +404,10 @@ func TestAnInstanceThatEndsBeforeItsFirstCommitDoesNotLeave(t *testing.T) {
 			c.want("POST /consumers/"+group, `{"format":"json","auto.commit.enable":false,"name":"one"}`, 200)
 			c.want("POST "+instance+"/subscription", `{"topics":["t"]}`, 204)
 			c.await("GET "+instance+"/records?timeout=200", "", `"value":10`)
-			if group == "commits" {
+			switch group {
+			case "commits":
 				c.want("POST "+instance+"/offsets", "", 200)
-			} else if group == "deletes" {
+			case "deletes":
 				c.want("DELETE "+instance, "", 204)
 			}
 		})
