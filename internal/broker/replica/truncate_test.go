@@ -56,7 +56,10 @@ func TestDamagedEndWithinABatch(t *testing.T) {
 	c.start(2, disk)
 	c.eventually("all in sync", func() bool { return len(c.isr(1)) == 2 })
 	repaired := c.member(2).table.Named("t", 0) // Its Damage is empty before the first attempt too.
-	c.eventually("the repair", func() bool { return !repaired.Log().Damaged() && len(repaired.Damage().Open) == 0 })
+	c.eventually("the repair", func() bool {
+		holes, err := repaired.Log().Holes()
+		return err == nil && len(holes) == 0 && len(repaired.Damage().Open) == 0
+	})
 	if _, err := c.produce(c.member(1), "t", records(t, 106, 1)); err != nil {
 		t.Fatal(err)
 	}
