@@ -42,6 +42,7 @@ var notRun = map[string]string{
 
 	"migrating.md#Copy the schemas of a hosted registry": "it needs a hosted registry; the tests of internal/cli/schemas run its command",
 
+	"../reference/upgrade.md#Connectors of behaviour 0.2":         "it needs a connector that 0.2 has stored",
 	"../reference/upgrade.md#Records that are not on your volume": "it needs the image of 0.5",
 }
 
