@@ -78,27 +78,37 @@ func (f *FileFormat) Read(ctx context.Context, file File, registry *registryclie
 		in.lines = hasWholeRecords(ctx, file)
 	}
 
-	schemas := map[bool]*registryclient.Value{} // by whether the schema is that of keys
-	for isKey, suffix := range map[bool]string{true: "-key", false: "-value"} {
-		if registry == nil {
-			break
-		}
-		schema, err := findSchema(ctx, registry, file.Topic+suffix)
-		if err != nil && !registryclient.IsNotFound(err) {
-			return nil, err
-		}
-		schemas[isKey] = schema
+	schemas, err := findTopicSchemas(ctx, registry, file.Topic)
+	if err != nil {
+		return nil, err
 	}
 	in.encoder.Schema = func(isKey bool) (*registryclient.Value, error) { return schemas[isKey], nil }
 	in.encodeValues = schemas[false] != nil
 	in.encoder.Reencode = in.encodeValues // The bytes of an export have the ids of another registry.
 
 	var all []*kgo.Record
-	err := in.each(ctx, bytes.NewReader(file.Content), func(r *kgo.Record) error {
+	err = in.each(ctx, bytes.NewReader(file.Content), func(r *kgo.Record) error {
 		all = append(all, r)
 		return nil
 	})
 	return all, err
+}
+
+// findTopicSchemas returns the schemas of a topic's subjects, by whether the subject is that of keys. registry may be nil.
+func findTopicSchemas(ctx context.Context, registry *registryclient.Client, topic string) (map[bool]*registryclient.Value, error) {
+	schemas := map[bool]*registryclient.Value{}
+	if registry == nil {
+		return schemas, nil
+	}
+
+	for isKey, suffix := range map[bool]string{true: "-key", false: "-value"} {
+		schema, err := findSchema(ctx, registry, topic+suffix)
+		if err != nil && !registryclient.IsNotFound(err) {
+			return nil, err
+		}
+		schemas[isKey] = schema
+	}
+	return schemas, nil
 }
 
 // hasWholeRecords tells an export of records from a file of JSON values, which people also call .jsonl.
