@@ -540,3 +540,18 @@ func TestAFaultThatCannotBeTrueIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorOfTheFetchSessionHitsOnlyAFetchWithinASession(t *testing.T) {
+	r := start(t, Config{})
+	broker := r.application().SeedBrokers()[0]
+	r.Faults().Add(Fault{Effect: Fail, Request: kmsg.Fetch, Err: kerr.InvalidFetchSessionEpoch, Times: 1})
+
+	req := kmsg.NewPtrFetchRequest()
+	assert.Equal(t, "the error of a fetch without a session", assert.Must(req.RequestWith(r.ctx, broker)).ErrorCode, 0)
+
+	// Without the fault, the broker would answer that it does not know this session.
+	req.SessionID, req.SessionEpoch = 7, 1
+	resp := assert.Must(req.RequestWith(r.ctx, broker))
+	assert.Equal(t, "the error of a fetch within a session", resp.ErrorCode, kerr.InvalidFetchSessionEpoch.Code)
+	r.ok(r.Faults().EndUnused())
+}
