@@ -17,6 +17,7 @@ type options struct {
 	plans          []plan
 	sides          []side
 	rounds         int
+	allSidesIn     []string // If it is not empty, other rows have only the sides gregor and kafka.
 	duration, warm time.Duration
 	dir, out       string
 	pprof, perf    bool
@@ -43,6 +44,15 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 		"`names` of the sides; there are also gregor-all-but-one, gregor-unsynced and gregor-two-volumes")
 	f.Func("side", "a further Gregor, as `'NAME [BINARY] [PROPERTY=VALUE...]'`; may be repeated", func(words string) error {
 		further = append(further, words)
+		return nil
+	})
+	f.Func("all-sides-in", "`names` of the rows that get all chosen sides; the others get only gregor and kafka", func(names string) error {
+		o.allSidesIn = strings.Split(names, ",")
+		for _, name := range o.allSidesIn {
+			if !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {
+				return fmt.Errorf("there is no row %q; -list shows them", name)
+			}
+		}
 		return nil
 	})
 	f.Func("tuned", "instead of rows, run the tuned clients whose names match this regular `expression`, or all", func(s string) (err error) {
@@ -88,6 +98,14 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	}
 	o.sides, err = chooseSides(*sideNames, further, getenv("GREGOR"), getenv("FLOOR"))
 	return o, err
+}
+
+// sidesChosenFor applies -all-sides-in to a row.
+func (o options) sidesChosenFor(r row) []side {
+	if len(o.allSidesIn) == 0 || slices.Contains(o.allSidesIn, r.name) {
+		return o.sides
+	}
+	return slices.DeleteFunc(slices.Clone(o.sides), func(s side) bool { return s.name != "gregor" && s.name != "kafka" })
 }
 
 // refuseFlagsOfRows returns an error if a flag is set that would have no effect on tuned clients.

@@ -102,7 +102,7 @@ func (s *session) runRow(ctx context.Context, r row) (report.Row, error) {
 		Name: r.name, Title: r.title, Description: r.description, Kind: r.kind,
 		Nodes: s.nodes, Zones: s.zones, Volume: s.setup(r.disk).Volume,
 	}
-	sides := sidesOf(r, s.nodes, s.sides)
+	sides := sidesOf(r, s.nodes, s.sidesChosenFor(r))
 	if len(sides) == 0 {
 		result.Skipped = "none of its sides was chosen"
 		return result, nil

@@ -69,3 +69,18 @@ func TestTurnsAlternate(t *testing.T) {
 		}
 	}
 }
+
+func TestAllSidesOnlyInNamedRows(t *testing.T) {
+	o, err := parse("-sides", "gregor,gregor-unsynced,kafka,kafka-flush", "-all-sides-in", "defaults")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]int{"defaults": 4, "lz4": 2} {
+		if got := o.sidesChosenFor(rowNamed(name)); len(got) != want {
+			t.Errorf("the row %s has %d sides, want %d", name, len(got), want)
+		}
+	}
+	if _, err := parse("-all-sides-in", "lunch"); err == nil {
+		t.Error("a row that does not exist was accepted")
+	}
+}
