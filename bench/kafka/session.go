@@ -120,6 +120,7 @@ func (s *session) runRow(ctx context.Context, r row) (report.Row, error) {
 		return result, err
 	}
 
+	s.stopUnusedGregors(sides)
 	var trials []*trial
 	for _, side := range sides {
 		t, err := s.prepare(ctx, r, side, disk)
@@ -144,6 +145,17 @@ func (s *session) runRow(ctx context.Context, r row) (report.Row, error) {
 	}
 	result.Comparisons = comparisons(sides)
 	return result, deleteTopics(ctx, trials...)
+}
+
+// stopUnusedGregors leaves the cores to the sides of a row, because each idle node takes about 2 % of one.
+// Gregor needs no warm-up, so a later row loses nothing by starting it again.
+func (s *session) stopUnusedGregors(sides []side) {
+	for name, c := range s.clusters {
+		if c.system == gregor && !slices.ContainsFunc(sides, func(of side) bool { return of.cluster == name }) {
+			c.stop()
+			delete(s.clusters, name)
+		}
+	}
 }
 
 // release stops the clusters on a row's own file system, and unmounts it.
