@@ -46,6 +46,10 @@ covered_packages() { sed -n 's#^[a-z]#./&#p' .ci/covered.txt; }
 # unit_profile is where the suite unit leaves their coverage if SHARED_COVERAGE is set, as in .ci/run all.
 unit_profile=$results/unit-coverage.out
 
+# build_program builds the program for the suites of real processes. Go links it only if the file is out of date.
+program=$results/gregor
+build_program() { go build -ldflags=-s -o "$program" ./cmd/gregor; }
+
 # compile_tests compiles packages with their tests, and links nothing.
 compile_tests() { go list -deps -test -export "$@" >/dev/null; }
 

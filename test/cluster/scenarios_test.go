@@ -409,6 +409,7 @@ var scenarios = []scenario{
 }
 
 func TestScenarios(t *testing.T) {
+	t.Parallel()
 	for _, o := range scenarios {
 		t.Run(o.name, func(t *testing.T) {
 			t.Parallel()

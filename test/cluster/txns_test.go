@@ -102,6 +102,7 @@ var txnScenarios = []struct {
 // Method: real processes, and the clients and checks of the simulation: programs that abort, crash,
 // are fenced by their next instance, and exceed the transaction timeout.
 func TestTransactionScenarios(t *testing.T) {
+	t.Parallel()
 	for _, o := range txnScenarios {
 		t.Run(o.name, func(t *testing.T) {
 			t.Parallel()
