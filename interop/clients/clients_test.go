@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
@@ -50,11 +51,15 @@ func flag(b bool) string {
 
 // checkCodecs: every client's records in every codec, keyed, with headers,
 // idempotent where the client can; read by itself and by another client.
+// Each pair starts three programs, so the short form tries a sample of the pairs.
 func checkCodecs(t *testing.T, tested []fixture.Client) {
-	all := fixture.Clients()
+	all, sample := fixture.Clients(), seeds.OneIn(t, 2)
 	for n, c := range tested {
 		t.Run(c.Name, func(t *testing.T) {
 			for k, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
+				if testing.Short() && sample.Skip() {
+					continue
+				}
 				t.Run(codec, func(t *testing.T) {
 					t.Parallel()
 					topic := fixture.NewTopic(t, "")

@@ -78,7 +78,8 @@ func startForeign(t *testing.T) *foreign {
 	registry := "http://" + fixture.FreeAddr(t)
 	f.node = fixture.StartGregor(t, fmt.Sprint("message.max.bytes=", maxBatchBytes), "gregor.durable=false", "log.cleaner.backoff.ms=100",
 		"registry.enable=true", "registry.listeners="+registry, "gateway.enable=true", "gateway.listeners="+f.gateway,
-		"connect.enable=true", "connect.listeners="+f.connect, "gregor.console.enable=true", "gregor.console.listeners="+f.console)
+		"connect.enable=true", "connect.listeners="+f.connect, "gregor.console.enable=true", "gregor.console.listeners="+f.console,
+		"gregor.console.search.bytes.per.second=0") // The exports would otherwise wait for half a minute.
 	fixture.SetBootstrap(t, f.node.Addr)
 	f.admin = kadm.NewClient(fixture.Connect(t, f.node.Addr))
 

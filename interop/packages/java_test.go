@@ -21,7 +21,6 @@ func newJavaProject(t *testing.T) project {
 	t.Helper()
 	p := newProject(t, "java")
 	p.passes(t, guideBlocks(t, "Java", "sh")[0])
-	const quickStart = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData"
 	return p.with(fmt.Sprintf("JAVA_TOOL_OPTIONS=%s -Duser.home=%s -Djava.io.tmpdir=%s", quickStart, p.path("home"), p.path("tmp")))
 }
 

@@ -40,12 +40,12 @@ func TestNode(t *testing.T) {
 	_, firstTest, _ := strings.Cut(example, "\ntest(")
 	example += replaced(t, "\ntest("+firstTest, "a lost response bills once", "a failed invoice is tried again",
 		`loseResponse("Produce"`, `fail("Produce", "TOPIC_AUTHORIZATION_FAILED"`)
-	for _, runner := range []struct{ name, module, command, passed, failed string }{
+	for _, runner := range oneIfRequired(t, []struct{ name, module, command, passed, failed string }{
 		{"node", "node:test", "node", " pass 2", " fail 2"},
 		{"vitest", "vitest", "../node_modules/.bin/vitest run --no-cache --testTimeout 120000", "Tests +2 passed", "Tests +2 failed"},
 		{"jest", "@jest/globals", "node --experimental-vm-modules ../node_modules/.bin/jest --transform {} --testTimeout 120000",
 			"Tests: +2 passed", "Tests: +2 failed"},
-	} {
+	}) {
 		t.Run(runner.name, func(t *testing.T) {
 			file := runner.name + "-guide.test.js"
 			source := replaced(t, example, "node:test", runner.module)

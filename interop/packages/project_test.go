@@ -25,12 +25,16 @@ import (
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/process"
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
 const (
 	repository = "../.."
 	nobody     = 65534
+
+	// quickStart has the options of a JVM that runs only for seconds.
+	quickStart = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData"
 
 	// reports matches the broker's reports in the output of the two examples, which differ in their faults.
 	reports = `(?s)billing: .*lose the response to Produce[^:]*: hit 1 .*billing: .*TOPIC_AUTHORIZATION_FAILED: hit 1 `
@@ -63,7 +67,8 @@ func newProject(t *testing.T, language string) project {
 	}
 
 	if language != "" {
-		asDeveloper(t, fmt.Sprintf("GREGOR='%s' LANGUAGES=%s release/packages '%s'", fixture.Cache("gregor"), language, p.packages()))
+		asDeveloper(t, fmt.Sprintf("JAVA_TOOL_OPTIONS='%s' GREGOR='%s' LANGUAGES=%s release/packages '%s'",
+			quickStart, fixture.Cache("gregor"), language, p.packages()))
 	}
 	return p
 }
@@ -216,6 +221,15 @@ func manyTests() (inARow, atOnce int) {
 		return 5, 16
 	}
 	return 500, 80
+}
+
+// oneIfRequired returns all cases that repeat an example of the guide, but only one of them for the required checks.
+func oneIfRequired[Case any](t *testing.T, cases []Case) []Case {
+	if os.Getenv("REQUIRED_ONLY") == "" {
+		return cases
+	}
+	sample := seeds.OneIn(t, len(cases))
+	return slices.DeleteFunc(cases, func(Case) bool { return sample.Skip() })
 }
 
 // guideBlocks returns the blocks of one language in a section of the guide.

@@ -30,7 +30,7 @@ func TestPython(t *testing.T) {
 	examples := guideBlocks(t, "Python", "python")
 	p.write(t, "test_guide.py", examples[0])
 	p.write(t, "test_asyncio.py", examples[1])
-	for _, client := range []string{"confluent-kafka", "aiokafka", "kafka-python"} {
+	for _, client := range oneIfRequired(t, []string{"confluent-kafka", "aiokafka", "kafka-python"}) {
 		t.Run(client, func(t *testing.T) {
 			p.with("CLIENT="+client).passes(t, pytest+"test_guide.py", "2 passed")
 			p.with("CLIENT="+client, "FAULTY=1").fails(t, pytest+"test_guide.py", "2 failed", reports,
