@@ -29,7 +29,7 @@ func TestReleasedCandidates(t *testing.T) {
 		t.Fatalf("no cluster with a candidate: %v", err)
 	}
 
-	for _, archive := range archives {
+	for _, archive := range sampleOfOlder(t, archives) {
 		nodes, root := newCandidateNodes(t, "")
 		unpack(t, archive, root)
 

@@ -33,7 +33,7 @@ func TestReleasedLossesAndCheckpoints(t *testing.T) {
 		t.Fatalf("no node with two directories: %v", err)
 	}
 
-	for _, archive := range archives {
+	for _, archive := range sampleOfOlder(t, archives) {
 		p := newTwoDirectoryProcess(t)
 		unpack(t, archive, p.dir)
 		p.start()

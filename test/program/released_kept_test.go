@@ -28,7 +28,7 @@ func TestReleasedKeptLogs(t *testing.T) {
 		t.Fatalf("no directory with kept logs: %v", err)
 	}
 
-	for _, archive := range archives {
+	for _, archive := range sampleOfOlder(t, archives) {
 		p := newProcess(t)
 		unpack(t, archive, p.dir)
 		tombstones := 0

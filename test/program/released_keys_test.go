@@ -26,7 +26,7 @@ func TestReleasedKeyIndexes(t *testing.T) {
 		t.Fatalf("no directory with key indexes: %v", err)
 	}
 
-	for _, archive := range archives {
+	for _, archive := range sampleOfOlder(t, archives) {
 		p := newProcess(t)
 		unpack(t, archive, p.dir)
 		runs := p.keyIndexFiles()

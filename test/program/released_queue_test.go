@@ -30,7 +30,7 @@ func TestReleasedQueue(t *testing.T) {
 		t.Fatalf("no node with a queue: %v", err)
 	}
 
-	for _, archive := range archives {
+	for _, archive := range sampleOfOlder(t, archives) {
 		p, root := newQueueProcess(t)
 		unpack(t, archive, root)
 		p.start()

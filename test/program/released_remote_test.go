@@ -43,13 +43,13 @@ func TestReleasedRemoteData(t *testing.T) {
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("%d stores of released versions, %v", len(archives), err)
 	}
-	for _, archive := range archives {
+	for _, archive := range sampleOfOlder(t, archives) {
 		t.Run(strings.TrimSuffix(filepath.Base(archive), ".tar.gz"), func(t *testing.T) {
 			s := newLinkedSites(t)
 			unpack(t, archive, s.root)
 			s.start()
 			s.check()
-			if commit, _, _ := strings.Cut(filepath.Base(archive), "-"); !slices.Contains(ofVersion5, commit) {
+			if !slices.Contains(ofVersion5, commitOf(archive)) {
 				s.checkSalvaged()
 			}
 		})

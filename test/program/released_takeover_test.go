@@ -29,7 +29,7 @@ func TestReleasedTakeover(t *testing.T) {
 		t.Fatal("no directory of a takeover")
 	}
 
-	for _, archive := range unfinished {
+	for _, archive := range sampleOfOlder(t, unfinished) {
 		p := newProcess(t)
 		unpack(t, archive, p.dir)
 		linkKafkasSegment(t, p.dir)

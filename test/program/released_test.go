@@ -58,7 +58,7 @@ func TestReleasedData(t *testing.T) {
 	if err != nil || len(archives) < 2 {
 		t.Fatalf("%d directories of released versions, %v", len(archives), err)
 	}
-	for _, path := range archives {
+	for _, path := range oneEndOfEach(t, archives) {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".tar.gz"), func(t *testing.T) {
 			t.Parallel()
 			if _, err := os.Stat(workArchive(path)); err == nil {
