@@ -24,10 +24,10 @@ console: ## internal/service/console/web/dist, the console's page; needs no Node
 
 .PHONY: test
 # The timeout is for each package. On a slow laptop the largest ones need more than Go's ten minutes.
-# The slowest package begins first, because it would otherwise run alone at the end.
+# Two slow packages begin first, because they would otherwise run alone at the end.
 # Tests often wait, so a small machine runs one package more than it has processors. A -p in GOFLAGS comes later and wins.
 # Only the command line sets PKG and RUN, so that a variable in the environment cannot leave out tests.
-test: PKG = ./test/program ./...
+test: PKG = ./test/program ./streams/internal/run/integration ./...
 test: RUN =
 test: at_once = $(shell n=$$(getconf _NPROCESSORS_ONLN) && [ $$n -le 4 ] && echo -p=$$((n + 1)))
 test: ## all tests; PKG=./internal/broker/storage for one package, RUN=Name for some of its tests

@@ -27,12 +27,14 @@ import (
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/httpd"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 )
 
 // TestMain makes this program stand in for Java when it is called by that name.
 func TestMain(m *testing.M) {
 	switch {
 	case filepath.Base(os.Args[0]) != "java":
+		await.RaiseParallel()
 		os.Exit(m.Run())
 	case os.Args[1] == "-version":
 		fmt.Println(`openjdk version "21.0.1"`)

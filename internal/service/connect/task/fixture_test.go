@@ -16,6 +16,7 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/connect/connecttest"
 	"gregor/internal/service/connect/task"
+	"gregor/internal/testing/await"
 )
 
 func TestMain(m *testing.M) {
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	await.RaiseParallel()
 	m.Run()
 }
 
