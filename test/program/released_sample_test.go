@@ -14,7 +14,8 @@ import (
 )
 
 // Each release adds archives, and the same checks run on all of them. So make test always opens those of the newest release,
-// but only a sample of the older ones. With EXHAUSTIVE it opens all.
+// but only a sample of the older ones. With EXHAUSTIVE it opens all. So it does in the required checks, which test the promise
+// that the data of every release keeps opening.
 
 // oneEndOfEach keeps one archive of each older release: that of a clean stop, or that of kill -9.
 func oneEndOfEach(t *testing.T, archives []string) []string {
@@ -37,8 +38,11 @@ func sampleOfOlder(t *testing.T, archives []string) []string {
 	return kept
 }
 
-// isAlwaysOpened is true for the archives of the newest release, and for those that this run has made.
+// isAlwaysOpened is true for the archives of the newest release, for those that this run has made, and for all in the required checks.
 func isAlwaysOpened(archive string) bool {
+	if os.Getenv("REQUIRED_ONLY") != "" {
+		return true
+	}
 	newest, _, _ := strings.Cut(string(assert.Must(os.ReadFile("../../interop/clients/releases.txt"))), "\n")
 	return commitOf(archive) == newest || commitOf(archive) == os.Getenv("RELEASED")
 }
@@ -50,6 +54,7 @@ func commitOf(archive string) string {
 
 func TestSamplesOfReleasedData(t *testing.T) {
 	t.Setenv("EXHAUSTIVE", "")
+	t.Setenv("REQUIRED_ONLY", "")
 	archives := assert.Must(filepath.Glob(filepath.Join(releasedData, "*.tar.gz")))
 	ends, third := oneEndOfEach(t, archives), sampleOfOlder(t, archives)
 
@@ -65,7 +70,10 @@ func TestSamplesOfReleasedData(t *testing.T) {
 		}
 	}
 
-	t.Setenv("EXHAUSTIVE", "1")
-	assert.Equal(t, "the ends with EXHAUSTIVE", len(oneEndOfEach(t, archives)), len(archives))
-	assert.Equal(t, "the sample with EXHAUSTIVE", len(sampleOfOlder(t, archives)), len(archives))
+	for _, variable := range []string{"EXHAUSTIVE", "REQUIRED_ONLY"} {
+		t.Setenv(variable, "1")
+		assert.Equal(t, "the ends with "+variable, len(oneEndOfEach(t, archives)), len(archives))
+		assert.Equal(t, "the sample with "+variable, len(sampleOfOlder(t, archives)), len(archives))
+		t.Setenv(variable, "")
+	}
 }
