@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build unix
+
 package crashtest
 
 import (
@@ -13,22 +15,12 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
-
-// The test program is also the application under test: PROGRAM application BROKERS TRAIT...
-func TestMain(m *testing.M) {
-	if len(os.Args) > 2 && os.Args[1] == "application" {
-		billing{os.Args[3:]}.run(os.Args[2])
-		return
-	}
-	os.Exit(m.Run())
-}
 
 // billing copies orders to invoices, and begins at the latest offset. Without traits it commits after its writes, and exits if one fails.
 type billing struct{ traits []string }

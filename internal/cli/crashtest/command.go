@@ -28,7 +28,7 @@ import (
 
 // Command returns `gregor crash-test`.
 func Command(e *command.Env) *cobra.Command {
-	return newCommand(&options{env: e, tempDir: os.TempDir()})
+	return newCommand(&options{env: e, tempDir: os.TempDir(), waits: usualWaits})
 }
 
 func newCommand(o *options) *cobra.Command {

@@ -22,8 +22,26 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/crashtest/verdict"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
+
+// The test program is also the application under test: PROGRAM application BROKERS TRAIT...
+func TestMain(m *testing.M) {
+	if len(os.Args) > 2 && os.Args[1] == "application" {
+		billing{os.Args[3:]}.run(os.Args[2])
+		return
+	}
+	await.RaiseParallel()
+	os.Exit(m.Run())
+}
+
+// briefWaits change no verdict of an application that commits last, however slow the machine is. For one that commits first, the
+// same holds in the scenarios that act at a commit. The suite crashtest runs the others with the usual waits.
+var briefWaits = waits{
+	shortSilence: 100 * time.Millisecond, longSilence: 200 * time.Millisecond,
+	reaction: 100 * time.Millisecond, heartbeat: 200 * time.Millisecond, outageGrace: 300 * time.Millisecond,
+}
 
 func save(t *testing.T, name, content string) string {
 	path := filepath.Join(t.TempDir(), name)
@@ -54,7 +72,7 @@ type outcome struct {
 func call(ctx context.Context, t *testing.T, words ...[]string) (o outcome) {
 	var out bytes.Buffer
 	dir := t.TempDir()
-	cmd := newCommand(&options{env: &command.Env{Out: &out, Err: &out}, tempDir: dir})
+	cmd := newCommand(&options{env: &command.Env{Out: &out, Err: &out}, tempDir: dir, waits: briefWaits})
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(append([]string{"--connect-timeout", "5m"}, slices.Concat(words...)...))
 
@@ -90,10 +108,10 @@ func flags(line string) []string { return strings.Fields(line) }
 
 func TestACarefulApplicationLosesNothing(t *testing.T) {
 	t.Parallel()
-	// The scenarios that wait for long are left to the suite crashtest.
-	o := call(t.Context(), t, orders(t), flags("--json --skip stopped-in-outage,split-then-killed"), app())
+	// Whether the application sends a batch that can be split depends on the timing.
+	o := call(t.Context(), t, orders(t), flags("--json --skip split-then-killed"), app())
 	var report document
-	if err := json.Unmarshal([]byte(o.text), &report); err != nil || len(report.Scenarios) != len(scenarios)-2 {
+	if err := json.Unmarshal([]byte(o.text), &report); err != nil || len(report.Scenarios) != len(scenarios)-1 {
 		t.Fatalf("want a report, got %v:\n%s", err, o.text)
 	}
 
@@ -109,7 +127,7 @@ func TestACarefulApplicationLosesNothing(t *testing.T) {
 
 func TestAFindingExplainsTheLoss(t *testing.T) {
 	t.Parallel()
-	o := call(t.Context(), t, orders(t), flags("--topic orders=1 --scenario killed-after-commit,response-lost"), app("hasty"))
+	o := call(t.Context(), t, orders(t), flags("--topic orders=1 --scenario killed-after-commit,killed-before-commit"), app("hasty"))
 	o.want(t, 1, "killed-after-commit: lost 4 of 12 records", "committed offset 8 of orders/0.", "The application was killed.",
 		"First missing: topic invoices, value order-4", commitLast, "killed-after-commit.log",
 		"gregor crash-test --scenario killed-after-commit --connect-timeout 5m0s --input 'orders=", "'{brokers}' hasty\n",
@@ -128,7 +146,7 @@ func TestVerdicts(t *testing.T) {
 		{"--scenario write-refused", "alarms", 2, "may be no dead letter: topic alarms, value a write failed"},
 		{"--scenario second-instance", "brief-twin", 2, "left out: two copies"},
 		{"--scenario write-refused", "login", 2, "tried to log in"},
-		{"--scenario killed-in-outage", "share hasty", 1, "killed-in-outage: lost"},
+		{"--scenario killed-after-commit", "share hasty", 1, "killed-after-commit: lost"},
 		{"--scenario write-refused", "filter", 2, "unknown: the fault did not hit"},
 		{"--scenario killed-before-commit --exactly-once", "plain", 1, repeatedRemedy},
 		{"--scenario killed-after-commit --key-separator -", "stamped", 0, "only keys are compared"},
@@ -214,7 +232,7 @@ func TestSchemasEncodeTheInput(t *testing.T) {
 func TestAnApplicationWithoutCommitsGetsAMessage(t *testing.T) {
 	t.Parallel()
 	var o outcome
-	for limit := 2 * time.Second; limit < time.Minute; limit *= 2 { // On a busy machine, the limit can end the wait for the first fetch.
+	for limit := time.Second; limit < time.Minute; limit *= 2 { // On a busy machine, the limit can end the wait for the first fetch.
 		o = call(t.Context(), t, orders(t), flags("--timeout "+limit.String()), app("uncommitted"))
 		if !strings.Contains(o.text, "did not read") {
 			break

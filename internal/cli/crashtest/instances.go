@@ -74,22 +74,31 @@ func (r *run) ended(how string) {
 	for _, p := range r.instances {
 		<-p.Ended()
 	}
-	r.instances, r.isStopping = nil, false
+	r.instances = nil
 	r.note(verdict.Event{Action: how, EndsInstance: true})
 	r.observer.releaseTraps()
-	r.await(r.patience, func() bool { return look(r.observer, func(t *traffic) bool { return t.inFlight == 0 }) })
+	r.await(r.patience, func() bool { return r.seen().inFlight == 0 })
+}
+
+// grace is the time between SIGTERM and SIGKILL, as in Kubernetes.
+const grace = 30 * time.Second
+
+// terminate sends SIGTERM, and SIGKILL after the limit. It tells whether the first was enough. A request that is held back goes on
+// only when the shutdown has had time to begin.
+func (r *run) terminate(limit time.Duration) (hasStopped bool) {
+	r.signal(syscall.SIGTERM)
+	r.await(r.waits.reaction, r.haveAllEnded)
+	r.observer.releaseTraps()
+	hasStopped = r.await(limit-r.waits.reaction, r.haveAllEnded)
+	r.signal(syscall.SIGKILL)
+	return hasStopped
 }
 
 // stop ends all instances cleanly.
 func (r *run) stop(how string) {
-	r.signal(syscall.SIGTERM)
-	r.await(grace, r.haveAllEnded)
-	r.signal(syscall.SIGKILL)
+	r.terminate(grace)
 	r.ended(how)
 }
-
-// restartDelay keeps an application that exits at once from taking the processor.
-const restartDelay = 500 * time.Millisecond
 
 // supervise starts the application again if it has ended. It first removes the members and aborts the transactions that the dead
 // have left, which would only cost their timeouts. The broker cannot tell whose these are, so an instance that is left stops too.
@@ -97,7 +106,7 @@ func (r *run) supervise() {
 	if r.hasExited() {
 		r.exits++
 		r.stop(fmt.Sprintf("The application exited with status %d.", r.exitStatus()))
-		r.await(restartDelay, func() bool { return false })
+		r.await(r.waits.reaction/2, func() bool { return false }) // An application that exits at once must not take the processor.
 	}
 	if len(r.instances) > 0 {
 		return
@@ -110,7 +119,7 @@ func (r *run) supervise() {
 }
 
 func (r *run) expelMembers() (sum int) {
-	for _, id := range look(r.observer, (*traffic).groupIDs) {
+	for _, id := range r.seen().groupIDs() {
 		p, err := r.cluster.Progress(r.ctx, []string{id})
 		r.check(err)
 		if p.Members > 0 {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/wait"
@@ -23,9 +24,10 @@ type traffic struct {
 	groups                              map[string]bool
 	// read has the highest position by partition, and committed the highest offset by group and partition of the input.
 	read, committed map[testbroker.Part]int64
-	// written counts the stored records by topic, and largestBatch has the size of the largest write.
-	written, largestBatch map[string]int
-	inFlight              int
+	// written counts the stored records by topic. hasBatches tells that a write has had several records.
+	written    map[string]int
+	hasBatches bool
+	inFlight   int
 	// lastAdvance is when the application last committed new input.
 	lastWrite, lastCommit, lastAdvance time.Time
 	history                            []verdict.Event
@@ -50,8 +52,9 @@ type trap struct {
 	matches func(testbroker.Call) bool
 	moment  moment
 
-	sprung, released chan struct{}
-	spring, release  func()
+	hasSprung atomic.Bool
+	released  chan struct{}
+	release   func()
 }
 
 // moment is where a trap holds a request.
@@ -66,15 +69,18 @@ const (
 func newObserver(inputs []string) *observer {
 	return &observer{inputs: inputs, changed: make(chan struct{}, 1), traffic: traffic{
 		groups: map[string]bool{}, read: map[testbroker.Part]int64{}, committed: map[testbroker.Part]int64{},
-		written: map[string]int{}, largestBatch: map[string]int{},
+		written: map[string]int{},
 	}}
 }
 
-// look returns something of the traffic so far.
-func look[T any](o *observer, get func(*traffic) T) T {
+// seen returns a copy of the traffic so far. The history only grows, so the copy can share it.
+func (o *observer) seen() *traffic {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return get(&o.traffic)
+	t := o.traffic
+	t.groups, t.written = maps.Clone(t.groups), maps.Clone(t.written)
+	t.read, t.committed = maps.Clone(t.read), maps.Clone(t.committed)
+	return &t
 }
 
 // change calls do with the lock.
@@ -87,11 +93,9 @@ func (o *observer) change(do func()) {
 func (o *observer) note(e verdict.Event) { o.change(func() { o.history = append(o.history, e) }) }
 
 func (o *observer) setTrap(at moment, matches func(testbroker.Call) bool) *trap {
-	t := &trap{matches: matches, moment: at, sprung: make(chan struct{}), released: make(chan struct{})}
-	t.spring, t.release = sync.OnceFunc(func() { close(t.sprung) }), sync.OnceFunc(func() { close(t.released) })
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.traps = append(o.traps, t)
+	t := &trap{matches: matches, moment: at, released: make(chan struct{})}
+	t.release = sync.OnceFunc(func() { close(t.released) })
+	o.change(func() { o.traps = append(o.traps, t) })
 	return t
 }
 
@@ -118,7 +122,7 @@ func (o *observer) hold(ctx context.Context, t *trap) {
 	if t == nil {
 		return
 	}
-	t.spring()
+	t.hasSprung.Store(true)
 	wait.Wake(o.changed)
 	select {
 	case <-t.released:
@@ -190,7 +194,7 @@ func (o *observer) noteWriteLocked(write verdict.Event) {
 		return
 	}
 	o.lastWrite = time.Now()
-	o.largestBatch[write.Topic] = max(o.largestBatch[write.Topic], write.Records)
+	o.hasBatches = o.hasBatches || write.Records > 1
 	if write.Error == "" {
 		o.written[write.Topic] += write.Records
 	}

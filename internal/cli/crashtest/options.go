@@ -24,6 +24,7 @@ import (
 type options struct {
 	env     *command.Env
 	tempDir string
+	waits   waits
 
 	// These are the flags as they were given.
 	inputs, topics, schemaFiles, overrides, only, skipped []string

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,9 +45,8 @@ type run struct {
 	// leftovers is what --result printed before the application started.
 	leftovers []verdict.Record
 
-	instances  []*procgroup.Process
-	isStopping bool
-	exits      int
+	instances []*procgroup.Process
+	exits     int
 	// isGlancing tells that the fault has hit, but not at its most telling moment.
 	isGlancing bool
 
@@ -56,6 +54,25 @@ type run struct {
 	latest  testbroker.Progress
 	askedAt time.Time
 }
+
+// waits are the times for which a run lets the application act, although nothing may come of it.
+type waits struct {
+	// After these times of silence, no more output is expected. The longer one precedes a verdict, and covers a client's backoff.
+	shortSilence, longSilence time.Duration
+	// reaction is enough for an application to notice a fault or a signal.
+	reaction time.Duration
+	// heartbeat is a little more than the usual interval of heartbeats, by which a member learns of a rebalance.
+	heartbeat time.Duration
+	// outageGrace is the time between SIGTERM and SIGKILL in an outage. A correct application waits for all of it.
+	outageGrace time.Duration
+}
+
+var usualWaits = waits{
+	shortSilence: 2 * time.Second, longSilence: 5 * time.Second,
+	reaction: time.Second, heartbeat: 4 * time.Second, outageGrace: 15 * time.Second,
+}
+
+func (r *run) seen() *traffic { return r.observer.seen() }
 
 // check ends the run if err is not nil.
 func (r *run) check(err error) {
@@ -152,16 +169,17 @@ func (r *run) awaitProgress(isDone func() bool) bool {
 		if r.await(limit, isDone) {
 			return true
 		}
-		limit = r.patience - time.Since(look(r.observer, func(t *traffic) time.Time { return t.lastAdvance }))
+		limit = r.patience - time.Since(r.seen().lastAdvance)
 	}
 	return false
 }
 
 // seemsBehind tells whether a partition has input behind a commit that the observer has seen.
-func (r *run) seemsBehind(t *traffic) bool {
-	for part, offset := range t.committed {
+func (r *run) seemsBehind() bool {
+	groups := r.groups()
+	for part, offset := range r.seen().committed {
 		end := r.ends[testbroker.Part{Topic: part.Topic, Partition: part.Partition}]
-		if offset < end && slices.Contains(r.groups(t), part.Group) {
+		if offset < end && slices.Contains(groups, part.Group) {
 			return true
 		}
 	}
@@ -169,21 +187,20 @@ func (r *run) seemsBehind(t *traffic) bool {
 }
 
 // groups returns the groups whose commits count. A group that is new at each start would never catch up after a kill.
-func (r *run) groups(t *traffic) []string {
+func (r *run) groups() []string {
 	if r.habits != nil {
 		return r.habits.groups
 	}
-	return t.groupIDs()
+	return r.seen().groupIDs()
 }
 
 // progress returns the state of the groups. Asking is costly, so it asks often only shortly after a commit.
 func (r *run) progress() testbroker.Progress {
-	committedAt := look(r.observer, func(t *traffic) time.Time { return t.lastCommit })
 	interval := time.Second
 	switch {
-	case look(r.observer, r.seemsBehind):
+	case r.seemsBehind():
 		interval = 5 * time.Second // A commit whose response was lost may have had its effect.
-	case r.askedAt.Sub(committedAt) < 500*time.Millisecond:
+	case r.askedAt.Sub(r.seen().lastCommit) < 500*time.Millisecond:
 		interval = 100 * time.Millisecond
 	}
 	if time.Since(r.askedAt) < interval {
@@ -192,7 +209,7 @@ func (r *run) progress() testbroker.Progress {
 
 	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
 	defer cancel()
-	p, err := r.cluster.Progress(ctx, look(r.observer, r.groups))
+	p, err := r.cluster.Progress(ctx, r.groups())
 	r.check(err)
 	r.latest, r.askedAt = p, time.Now()
 	return p
@@ -200,7 +217,7 @@ func (r *run) progress() testbroker.Progress {
 
 // unfinished says what the application has yet to commit.
 func (r *run) unfinished() string {
-	if look(r.observer, func(t *traffic) bool { return len(t.committed) == 0 }) {
+	if len(r.seen().committed) == 0 {
 		return "it has committed no offset of the input"
 	}
 	return strings.Join(r.progress().Unread, "; ")
@@ -210,20 +227,16 @@ func (r *run) hasCaughtUp() bool { return r.unfinished() == "" }
 
 // isQuiet tells whether the application has caught up, and has neither written nor committed anything new for a while.
 func (r *run) isQuiet(while time.Duration) bool {
-	return r.hasCaughtUp() && look(r.observer, func(t *traffic) bool {
-		return t.inFlight == 0 && time.Since(t.lastWrite) >= while && time.Since(t.lastAdvance) >= while
-	})
+	if !r.hasCaughtUp() {
+		return false
+	}
+	t := r.seen()
+	return t.inFlight == 0 && time.Since(t.lastWrite) >= while && time.Since(t.lastAdvance) >= while
 }
-
-// The times of silence after which no more output is expected. The longer one precedes a verdict, and covers a client's backoff.
-const (
-	shortSilence = 2 * time.Second
-	longSilence  = 5 * time.Second
-)
 
 // unreadPartitions returns the partitions of the input that the application has not fetched from.
 func (r *run) unreadPartitions() (names []string) {
-	read := look(r.observer, func(t *traffic) map[testbroker.Part]int64 { return maps.Clone(t.read) })
+	read := r.seen().read
 	for _, in := range r.input {
 		for partition := range in.partitions {
 			if _, isRead := read[testbroker.Part{Topic: in.topic, Partition: partition}]; !isRead {
@@ -244,13 +257,12 @@ func (r *run) failAtExit() {
 // connect starts the application, and waits for its first request.
 func (r *run) connect(limit time.Duration) {
 	r.start()
-	hasConnected := func() bool { return look(r.observer, func(t *traffic) bool { return t.hasConnected }) }
-	r.await(limit, func() bool { return hasConnected() || r.hasExited() })
+	r.await(limit, func() bool { return r.seen().hasConnected || r.hasExited() })
 
 	const advice = "It must take the broker's address from KAFKA_BROKERS, KAFKA_BOOTSTRAP_SERVERS or {brokers} in its arguments, or needs " +
 		"--port. The broker has no TLS"
 	switch {
-	case hasConnected():
+	case r.seen().hasConnected:
 	case r.hasExited():
 		r.cancel(fmt.Errorf("the application exited with status %d before it had connected. %s", r.exitStatus(), advice))
 	default:
@@ -261,7 +273,7 @@ func (r *run) connect(limit time.Duration) {
 // awaitPositions waits until the application fetches all input. One that begins at the latest offset would skip earlier records.
 func (r *run) awaitPositions() {
 	isReady := r.await(r.patience, func() bool {
-		if look(r.observer, func(t *traffic) bool { return t.wantsLogin }) {
+		if r.seen().wantsLogin {
 			r.cancel(errors.New("the application tried to log in, but the broker has no users. Turn off SASL and TLS for this test"))
 		}
 		r.failAtExit()
@@ -317,7 +329,7 @@ func (r *run) awaitFault(what string, hasHit func() bool) {
 			return true
 		}
 		r.supervise()
-		return time.Since(began) >= longSilence && r.isQuiet(longSilence)
+		return time.Since(began) >= r.waits.longSilence && r.isQuiet(r.waits.longSilence)
 	})
 	if !hasHit() {
 		r.cancel(fmt.Errorf("%w, because the application sent no %s for the second third of the input", errMissed, what))
@@ -341,7 +353,7 @@ func (r *run) inputRecords() (all []verdict.Record) {
 func (r *run) topicRecords() (all []verdict.Record) {
 	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
 	defer cancel()
-	for _, topic := range look(r.observer, (*traffic).outputTopics) {
+	for _, topic := range r.seen().outputTopics() {
 		records, err := r.cluster.Records(ctx, topic)
 		r.check(err)
 		for _, record := range records {
@@ -385,12 +397,12 @@ func (r *run) endure(s scenario) (outcome verdict.Run, history []verdict.Event) 
 	r.awaitPositions()
 	r.consume(before)
 	// An automatic commit can precede the output, which would then meet the fault in place of that of the second part.
-	r.await(longSilence, func() bool { return look(r.observer, (*traffic).totalWritten) >= r.habits.writtenBefore })
+	r.await(r.waits.longSilence, func() bool { return r.seen().totalWritten() >= r.habits.writtenBefore })
 	if r.ctx.Err() != nil {
 		return outcome, nil
 	}
 
-	first := look(r.observer, func(t *traffic) int { return len(t.history) })
+	first := len(r.seen().history)
 	r.tell("The application had committed the first third of the input, and got the second.")
 	s.play(r)
 	r.cluster.Faults().Clear()
@@ -406,7 +418,7 @@ func (r *run) endure(s scenario) (outcome verdict.Run, history []verdict.Event) 
 	if output, _, _ := r.output(); r.hasCaughtUp() && len(r.habits.reference.Missing(output)) > 0 {
 		r.await(r.patience, func() bool {
 			r.supervise()
-			return r.isQuiet(longSilence)
+			return r.isQuiet(r.waits.longSilence)
 		})
 	}
 	r.askedAt = time.Time{}
@@ -414,7 +426,7 @@ func (r *run) endure(s scenario) (outcome verdict.Run, history []verdict.Event) 
 		outcome.Unfinished = fmt.Sprintf("no progress for %s; %s", r.patience.Round(time.Second), unfinished)
 	}
 
-	history = look(r.observer, func(t *traffic) []verdict.Event { return slices.Clone(t.history[first:]) })
+	history = r.seen().history[first:]
 	outcome.Input = r.inputRecords()
 	outcome.Output, outcome.Elsewhere = r.finalOutput()
 	return outcome, history

@@ -90,7 +90,7 @@ func (r *run) failWrites(topics []string, fault testbroker.Fault) (hasHit func()
 	}
 }
 
-var outage = testbroker.Fault{Err: kerr.NotEnoughReplicas, Times: testbroker.Always}
+var noReplicas = testbroker.Fault{Err: kerr.NotEnoughReplicas, Times: testbroker.Always}
 
 // hitWrite sends the second part, and returns when the fault has hit a write of its output.
 func (r *run) hitWrite(fault testbroker.Fault) {
@@ -99,28 +99,30 @@ func (r *run) hitWrite(fault testbroker.Fault) {
 	r.awaitFault("write", hasHit)
 }
 
+// outage is a time within which the application would have committed.
+func (r *run) outage() time.Duration { return r.habits.pace*3/2 + r.waits.shortSilence }
+
 // sitOut lets an outage last until the application has committed the input, or would have done so without the outage.
 func (r *run) sitOut() {
-	r.await(r.habits.outage(), func() bool { return r.hasExited() || r.hasCaughtUp() })
+	r.await(r.outage(), func() bool { return r.hasExited() || r.hasCaughtUp() })
 }
 
 func (r *run) shortOutage() {
-	r.hitWrite(outage)
-	r.await(time.Second, r.hasExited)
+	r.hitWrite(noReplicas)
+	r.await(r.waits.reaction, r.hasExited)
 	r.tell("The outage ended.")
 }
 
 func (r *run) killInOutage() {
-	r.hitWrite(outage)
+	r.hitWrite(noReplicas)
 	r.sitOut()
 	r.kill()
 }
 
 func (r *run) stopInOutage() {
-	r.hitWrite(outage)
+	r.hitWrite(noReplicas)
 	r.sitOut()
-	r.askToStop()
-	r.awaitStop(outageGrace)
+	r.askToStop(r.waits.outageGrace)
 }
 
 // refuseWrite gives the application time to commit. More input could make it fail and start again before it has done so.
@@ -142,7 +144,7 @@ func (r *run) commitsInput(call testbroker.Call) bool {
 func (r *run) holdAt(at moment, what string, matches func(testbroker.Call) bool) {
 	t := r.observer.setTrap(at, matches)
 	r.send(during)
-	r.awaitFault(what, func() bool { return isClosed(t.sprung) })
+	r.awaitFault(what, t.hasSprung.Load)
 }
 
 func (r *run) killBeforeCommit() {
@@ -182,14 +184,8 @@ func (r *run) expel() {
 
 func (r *run) stopWhileBusy() {
 	r.holdWhileBusy()
-	r.askToStop()
-	r.await(time.Second, r.hasExited)
-	r.observer.releaseTraps()
-	r.awaitStop(grace)
+	r.askToStop(grace)
 }
-
-// heartbeatTime is a little more than the usual interval of heartbeats, by which a member learns of a rebalance.
-const heartbeatTime = 4 * time.Second
 
 // errRunsAlone is the failure of a run whose second instance has ended before it was a member.
 var errRunsAlone = errors.New("two copies of the application cannot run at once")
@@ -204,16 +200,16 @@ func (r *run) addInstance() {
 	}
 	r.tell("A second instance was started.")
 	second := r.instances[len(r.instances)-1]
-	if !r.await(r.patience, func() bool { return isClosed(joining.sprung) || hasEnded(second) }) {
+	if !r.await(r.patience, func() bool { return joining.hasSprung.Load() || hasEnded(second) }) {
 		r.cancel(errors.New("the second instance did not join the group; it may need a port or a folder of its own"))
 	}
 
 	busy := r.observer.setTrap(beforeServing, r.isBusy())
 	r.send(during)
-	r.awaitFault("write or commit", func() bool { return isClosed(busy.sprung) || r.hasExited() })
+	r.awaitFault("write or commit", func() bool { return busy.hasSprung.Load() || r.hasExited() })
 	r.tell("The second instance joined the group.")
 	joining.release()
-	r.await(heartbeatTime, r.hasExited)
+	r.await(r.waits.heartbeat, r.hasExited)
 	busy.release()
 
 	// One instance can end the other, for example if both have the same transactional id.
@@ -240,12 +236,6 @@ func (r *run) restartBroker() {
 	r.check(node.Start(r.ctx))
 }
 
-// The times between SIGTERM and SIGKILL. The first is that of Kubernetes. In an outage, a correct application waits for all of it.
-const (
-	grace       = 30 * time.Second
-	outageGrace = 15 * time.Second
-)
-
 func (r *run) kill() {
 	if r.ctx.Err() == nil && !r.hasExited() {
 		r.signal(syscall.SIGKILL)
@@ -253,21 +243,14 @@ func (r *run) kill() {
 	}
 }
 
-func (r *run) askToStop() {
-	if r.ctx.Err() == nil && !r.hasExited() {
-		r.tell("The application was asked to stop with SIGTERM.")
-		r.isStopping = true
-		r.signal(syscall.SIGTERM)
+func (r *run) askToStop(limit time.Duration) {
+	if r.ctx.Err() != nil || r.hasExited() {
+		return
 	}
-}
-
-func (r *run) awaitStop(limit time.Duration) {
-	switch {
-	case !r.isStopping:
-	case r.await(limit, r.haveAllEnded):
+	r.tell("The application was asked to stop with SIGTERM.")
+	if r.terminate(limit) {
 		r.ended("The application stopped.")
-	default:
-		r.signal(syscall.SIGKILL)
+	} else {
 		r.ended(fmt.Sprintf("The application had not stopped after %s, and was killed.", limit))
 	}
 }

@@ -5,7 +5,6 @@ package crashtest
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -58,7 +57,7 @@ func (s *splitter) chooseFault(r *run, call testbroker.Call) {
 	case written < s.passUntil:
 	case !s.isArmed:
 		s.wasRefused = true
-		r.failWrites(topics, outage)
+		r.failWrites(topics, noReplicas)
 	case largest > 1:
 		s.isArmed, s.batchEnd = false, max(s.batchEnd, written+sum)
 		s.hasSplit = r.failWrites(topics, testbroker.Fault{Err: kerr.MessageTooLarge, Times: 1})
@@ -76,7 +75,7 @@ type splitting struct {
 
 func (r *run) splitThenKill() {
 	s := &splitting{run: r, shared: &splitter{}}
-	expected := look(r.observer, (*traffic).totalWritten) + r.habits.writtenDuring
+	expected := r.seen().totalWritten() + r.habits.writtenDuring
 	r.observer.change(func() { r.observer.beforeWrite = func(call testbroker.Call) { s.shared.chooseFault(r, call) } })
 	defer r.observer.change(func() { r.observer.beforeWrite = nil })
 	r.send(during)
@@ -91,14 +90,15 @@ func (r *run) splitThenKill() {
 	r.kill()
 }
 
-func (s *splitting) state() splitter {
-	return look(s.observer, func(*traffic) splitter { return *s.shared })
+func (s *splitting) state() (state splitter) {
+	s.observer.change(func() { state = *s.shared })
+	return state
 }
 
 // awaitWrite tells whether the awaited write has come. After a split, an application may have given up its records.
 func (s *splitting) awaitWrite(hasCome func() bool) bool {
 	if s.hasHit {
-		return s.await(s.habits.outage(), hasCome)
+		return s.await(s.outage(), hasCome)
 	}
 	s.awaitFault("write", hasCome)
 	return s.ctx.Err() == nil
@@ -111,8 +111,7 @@ func (s *splitting) playRound() bool {
 	}
 	s.sitOut()
 
-	lastAdvance := func() time.Time { return look(s.observer, func(t *traffic) time.Time { return t.lastAdvance }) }
-	committedAt := lastAdvance()
+	committedAt := s.seen().lastAdvance
 	for range min(len(s.ends), maxSplitsInRound) {
 		s.observer.change(func() { s.shared.isArmed, s.shared.hasSplit = true, nil })
 		if !s.awaitWrite(func() bool { return !s.state().isArmed }) {
@@ -123,8 +122,8 @@ func (s *splitting) playRound() bool {
 			break
 		}
 
-		hasMovedOn := s.await(s.habits.outage(), func() bool {
-			return hasSplit() && (s.hasExited() || lastAdvance().After(committedAt) || s.hasCaughtUp())
+		hasMovedOn := s.await(s.outage(), func() bool {
+			return hasSplit() && (s.hasExited() || s.seen().lastAdvance.After(committedAt) || s.hasCaughtUp())
 		})
 		s.hasHit = s.hasHit || hasSplit()
 		if hasMovedOn {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -44,9 +43,6 @@ type habits struct {
 	runsAlone bool
 }
 
-// outage is a time within which the application would have committed.
-func (h *habits) outage() time.Duration { return h.pace*3/2 + 2*time.Second }
-
 // The names of the runs without faults. The second gets its input all at once, because a fault also changes how the input is
 // divided. Output that depends on that, such as that of a cache, would otherwise look like a loss.
 const (
@@ -82,16 +78,14 @@ func (t *test) observe(ctx context.Context, name string, connected, isUp func(),
 		} else {
 			r.measure(h)
 		}
-		r.await(r.patience, func() bool { return r.isQuiet(shortSilence) && isClosed(mayStop) })
+		r.await(r.patience, func() bool { return r.isQuiet(r.waits.shortSilence) && isClosed(mayStop) })
 		r.failAtExit()
 		h.output, _ = r.finalOutput()
 
 		h.inputRecords = len(r.inputRecords())
-		h.groups, h.topics = look(r.observer, (*traffic).groupIDs), look(r.observer, (*traffic).outputTopics)
-		h.joins = look(r.observer, func(t *traffic) bool { return t.hasJoined })
-		h.hasBatches = look(r.observer, func(t *traffic) bool {
-			return slices.ContainsFunc(slices.Collect(maps.Values(t.largestBatch)), func(n int) bool { return n > 1 })
-		})
+		seen := r.seen()
+		h.groups, h.topics = seen.groupIDs(), seen.outputTopics()
+		h.joins, h.hasBatches = seen.hasJoined, seen.hasBatches
 	})
 	if err != nil {
 		return nil, &runError{err, name}
@@ -102,9 +96,9 @@ func (t *test) observe(ctx context.Context, name string, connected, isUp func(),
 // measure sends the parts one by one. Each of the later parts follows a commit, and so waits for a whole interval of commits.
 func (r *run) measure(h *habits) {
 	r.consume(before)
-	h.writtenBefore = look(r.observer, (*traffic).totalWritten)
+	h.writtenBefore = r.seen().totalWritten()
 	h.pace = r.consume(during)
-	h.writtenDuring = look(r.observer, (*traffic).totalWritten) - h.writtenBefore
+	h.writtenDuring = r.seen().totalWritten() - h.writtenBefore
 	h.pace = max(h.pace, r.consume(after))
 }
 
