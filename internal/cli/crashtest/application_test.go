@@ -134,6 +134,9 @@ func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 		if result.Err != nil && b.is("alarms") {
 			result.Err = cl.ProduceSync(ctx, &kgo.Record{Topic: "alarms", Value: []byte("a write failed")}).FirstErr()
 		}
+		if mark := b.value("exits-once"); result.Err != nil && mark != "" && os.Mkdir(mark, 0o700) == nil {
+			os.Exit(1)
+		}
 		if !b.is("careless") {
 			exitAt(result.Err)
 		}

@@ -160,6 +160,12 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+func TestAnExitThatHidesALossGetsASecondRun(t *testing.T) {
+	t.Parallel()
+	o := call(t.Context(), t, orders(t), flags("--scenario write-refused"), app("careless", "exits-once="+filepath.Join(t.TempDir(), "mark")))
+	o.want(t, 1, "write-refused: lost")
+}
+
 func TestShareGroups(t *testing.T) {
 	t.Parallel()
 	o := call(t.Context(), t, orders(t), flags("--topic orders=1 --scenario killed-before-commit,killed-in-outage"), app("share"))

@@ -125,14 +125,27 @@ func (r *run) stopInOutage() {
 	r.askToStop(r.waits.outageGrace)
 }
 
-// refuseWrite gives the application time to commit. More input could make it fail and start again before it has done so.
+// refuseWrite finds an application that commits although a write has failed. Further input can make such an application exit before
+// its commit, which hides the loss. So the write waits until the application has taken the second part, and the third part waits for
+// the commit.
 func (r *run) refuseWrite() {
-	r.hitWrite(testbroker.Fault{Err: kerr.TopicAuthorizationFailed, Times: 1})
+	r.holdAt(beforeServing, "write", r.writesOutput)
+	r.await(r.waits.shortSilence, r.hasExited)
+	hasHit := r.failWrites(r.habits.topics, testbroker.Fault{Err: kerr.TopicAuthorizationFailed, Times: 1})
+	r.observer.releaseTraps()
+	r.awaitFault("write", hasHit)
+
 	r.cluster.Faults().Clear()
 	r.sitOut()
+	r.isGlancing = r.hasExited()
 }
 
 func (r *run) loseResponse() { r.hitWrite(testbroker.Fault{Effect: testbroker.LoseResponse, Times: 1}) }
+
+func (r *run) writesOutput(call testbroker.Call) bool {
+	isOutput := func(e testbroker.Entry) bool { return slices.Contains(r.habits.topics, e.Topic) }
+	return call.Purpose == testbroker.Write && slices.ContainsFunc(call.Entries, isOutput)
+}
 
 // commitsInput matches a commit of new input that has not failed.
 func (r *run) commitsInput(call testbroker.Call) bool {
@@ -162,13 +175,12 @@ func (r *run) killAfterCommit() {
 // behind new records.
 func (r *run) isBusy() func(testbroker.Call) bool {
 	ends := maps.Clone(r.ends)
+	isBehindNew := func(e testbroker.Entry) bool {
+		return slices.Contains(r.observer.inputs, e.Topic) && e.Offset > ends[e.Part]
+	}
 	return func(call testbroker.Call) bool {
-		return r.commitsInput(call) || slices.ContainsFunc(call.Entries, func(e testbroker.Entry) bool {
-			if len(r.habits.topics) > 0 {
-				return call.Purpose == testbroker.Write && slices.Contains(r.habits.topics, e.Topic)
-			}
-			return call.Purpose == testbroker.Read && slices.Contains(r.observer.inputs, e.Topic) && e.Offset > ends[e.Part]
-		})
+		isEarliestSign := len(r.habits.topics) == 0 && call.Purpose == testbroker.Read && slices.ContainsFunc(call.Entries, isBehindNew)
+		return isEarliestSign || r.writesOutput(call) || r.commitsInput(call)
 	}
 }
 

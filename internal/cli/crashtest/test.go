@@ -180,6 +180,10 @@ type result struct {
 	Repeat string   `json:"repeat,omitempty"`
 }
 
+func leftOut(s scenario, reason string) result {
+	return result{Scenario: s.name, Verdict: verdict.Verdict{Kind: verdict.LeftOut, Detail: reason}}
+}
+
 // tryAll runs the chosen scenarios, and returns their results in the order of the table.
 func (t *test) tryAll(ctx context.Context) []result {
 	width := t.parallel
@@ -199,25 +203,20 @@ func (t *test) tryAll(ctx context.Context) []result {
 	return results
 }
 
-// attempts is how often a scenario runs if its fault misses or only glances. How a client batches its records differs from run to run.
-const attempts = 2
-
+// try runs a scenario a second time if its fault has missed or only glanced, because how a client divides its records differs from
+// run to run.
 func (t *test) try(ctx context.Context, s scenario) result {
-	res := result{Scenario: s.name}
 	for _, lacks := range s.needs {
 		if reason := lacks(t.habits); reason != "" {
-			res.Verdict = verdict.Verdict{Kind: verdict.LeftOut, Detail: reason}
-			return res
+			return leftOut(s, reason)
 		}
 	}
 
-	for attempt := 1; attempt <= attempts; attempt++ {
-		next, isFinal := t.attempt(ctx, s)
-		if attempt == 1 || next.Kind != verdict.Unknown {
-			res = next
-		}
-		if isFinal || res.Fails(t.exactlyOnce) {
-			break
+	res, isFinal := t.attempt(ctx, s)
+	if !isFinal && !res.Fails(t.exactlyOnce) {
+		again, _ := t.attempt(ctx, s)
+		if res.Kind == verdict.Unknown || again.Fails(t.exactlyOnce) {
+			res = again
 		}
 	}
 
@@ -245,7 +244,7 @@ func (t *test) attempt(ctx context.Context, s scenario) (res result, isFinal boo
 		res.Exits, isGlancing = r.exits, r.isGlancing
 	})
 	if errors.Is(err, errRunsAlone) {
-		return result{Scenario: s.name, Verdict: verdict.Verdict{Kind: verdict.LeftOut, Detail: err.Error()}}, true
+		return leftOut(s, err.Error()), true
 	}
 	if err != nil {
 		outcome.Doubt = err.Error()
