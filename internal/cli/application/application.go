@@ -59,15 +59,17 @@ const (
 	signalled     = 128
 )
 
+// EndingSignals returns the signals by which a user or a terminal ends this process. It leaves out those that are ignored, as under
+// nohup, because a command must ignore them too.
+func EndingSignals() []os.Signal {
+	return slices.DeleteFunc([]os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT}, signal.Ignored)
+}
+
 // Run runs the command in the foreground, passes this process's signals on to it, and returns its status as a shell would.
 // The error says why it did not start.
 func (c Command) Run() (status int, _ error) {
 	signals := make(chan os.Signal, 8)
-	for _, sig := range []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
-		if !signal.Ignored(sig) { // Under nohup, the command must ignore the signal too.
-			signal.Notify(signals, sig)
-		}
-	}
+	signal.Notify(signals, EndingSignals()...)
 	defer signal.Stop(signals)
 
 	p, err := procgroup.StartInForeground(c.prepare())

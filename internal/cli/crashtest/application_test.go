@@ -65,7 +65,7 @@ func (b billing) run(brokers string) {
 		askToJoin(brokers)
 		return
 	}
-	if b.is("deaf") {
+	if b.is("deaf") || (b.is("deaf-in-scenario") && !strings.Contains(os.Getenv("STATE_DIR"), "without-faults")) {
 		<-stopping.Done()
 		return
 	}

@@ -9,6 +9,7 @@
 package crashtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,10 +18,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/cli/application"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/crashtest/verdict"
 	"gregor/internal/cli/kafka"
@@ -65,13 +66,10 @@ func newCommand(o *options) *cobra.Command {
 	return cmd
 }
 
-func (o *options) execute(signalled context.Context) (status int, err error) {
-	ctx := signalled
-	if !signal.Ignored(syscall.SIGHUP) { // A closed terminal must not leave the folder behind either.
-		var stop func()
-		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-		defer stop()
-	}
+func (o *options) execute(ctx context.Context) (status int, err error) {
+	// The signals stay caught until the folder is removed, so that a second Ctrl-C does not leave it behind.
+	ctx, stop := signal.NotifyContext(ctx, application.EndingSignals()...)
+	defer stop()
 
 	t := &test{options: o}
 	if t.dir, err = os.MkdirTemp(o.tempDir, "gregor-crash-test-"); err != nil {
@@ -89,7 +87,7 @@ func (o *options) execute(signalled context.Context) (status int, err error) {
 	switch failed, hasLog := errors.AsType[*runError](err); {
 	case isClosed(ctx.Done()):
 		t.removeAllBut(nil)
-		return max(kafka.SignalStatus(signalled), 128+int(syscall.SIGHUP)), nil
+		return cmp.Or(kafka.SignalStatus(ctx), 2), nil
 	case hasLog:
 		if tail := logTail(t.logPath(failed.name)); tail != "" {
 			logs = append(logs, t.logPath(failed.name))

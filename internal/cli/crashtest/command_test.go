@@ -10,7 +10,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -27,10 +30,15 @@ import (
 )
 
 // The test program is also the application under test: PROGRAM application BROKERS TRAIT...
+// To get signals, it is the command too: PROGRAM crash-test FLAG...
 func TestMain(m *testing.M) {
 	if len(os.Args) > 2 && os.Args[1] == "application" {
 		billing{os.Args[3:]}.run(os.Args[2])
 		return
+	}
+	if len(os.Args) > 2 && os.Args[1] == "crash-test" {
+		status, _ := errors.AsType[command.ExitStatus](invoke(context.Background(), os.Stdout, os.TempDir(), os.Args[2:]))
+		os.Exit(int(status))
 	}
 	await.RaiseParallel()
 	os.Exit(m.Run())
@@ -69,14 +77,17 @@ type outcome struct {
 	files  []string
 }
 
-func call(ctx context.Context, t *testing.T, words ...[]string) (o outcome) {
+func invoke(ctx context.Context, out io.Writer, tempDir string, args []string) error {
+	cmd := newCommand(&options{env: &command.Env{Out: out, Err: out}, tempDir: tempDir, waits: briefWaits})
+	cmd.SilenceErrors, cmd.SilenceUsage = true, true
+	cmd.SetArgs(append([]string{"--connect-timeout", "5m"}, args...))
+	return cmd.ExecuteContext(ctx)
+}
+
+func call(t *testing.T, words ...[]string) (o outcome) {
 	var out bytes.Buffer
 	dir := t.TempDir()
-	cmd := newCommand(&options{env: &command.Env{Out: &out, Err: &out}, tempDir: dir, waits: briefWaits})
-	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	cmd.SetArgs(append([]string{"--connect-timeout", "5m"}, slices.Concat(words...)...))
-
-	err := cmd.ExecuteContext(ctx)
+	err := invoke(t.Context(), &out, dir, slices.Concat(words...))
 	if status, ok := errors.AsType[command.ExitStatus](err); ok {
 		o.status = int(status)
 	} else if command.IsUsage(err) {
@@ -109,7 +120,7 @@ func flags(line string) []string { return strings.Fields(line) }
 func TestACarefulApplicationLosesNothing(t *testing.T) {
 	t.Parallel()
 	// Whether the application sends a batch that can be split depends on the timing.
-	o := call(t.Context(), t, orders(t), flags("--json --skip split-then-killed"), app())
+	o := call(t, orders(t), flags("--json --skip split-then-killed"), app())
 	var report document
 	if err := json.Unmarshal([]byte(o.text), &report); err != nil || len(report.Scenarios) != len(scenarios)-1 {
 		t.Fatalf("want a report, got %v:\n%s", err, o.text)
@@ -127,7 +138,7 @@ func TestACarefulApplicationLosesNothing(t *testing.T) {
 
 func TestAFindingExplainsTheLoss(t *testing.T) {
 	t.Parallel()
-	o := call(t.Context(), t, orders(t), flags("--topic orders=1 --scenario killed-after-commit,killed-before-commit"), app("hasty"))
+	o := call(t, orders(t), flags("--topic orders=1 --scenario killed-after-commit,killed-before-commit"), app("hasty"))
 	o.want(t, 1, "killed-after-commit: lost 4 of 12 records", "committed offset 8 of orders/0.", "The application was killed.",
 		"First missing: topic invoices, value order-4", commitLast, "killed-after-commit.log",
 		"gregor crash-test --scenario killed-after-commit --connect-timeout 5m0s --input 'orders=", "'{brokers}' hasty\n",
@@ -155,20 +166,20 @@ func TestVerdicts(t *testing.T) {
 	} {
 		t.Run(c.traits, func(t *testing.T) {
 			t.Parallel()
-			call(t.Context(), t, orders(t), flags(c.flags), app(flags(c.traits)...)).want(t, c.status, c.text)
+			call(t, orders(t), flags(c.flags), app(flags(c.traits)...)).want(t, c.status, c.text)
 		})
 	}
 }
 
 func TestAnExitThatHidesALossGetsASecondRun(t *testing.T) {
 	t.Parallel()
-	o := call(t.Context(), t, orders(t), flags("--scenario write-refused"), app("careless", "exits-once="+filepath.Join(t.TempDir(), "mark")))
+	o := call(t, orders(t), flags("--scenario write-refused"), app("careless", "exits-once="+filepath.Join(t.TempDir(), "mark")))
 	o.want(t, 1, "write-refused: lost")
 }
 
 func TestShareGroups(t *testing.T) {
 	t.Parallel()
-	o := call(t.Context(), t, orders(t), flags("--topic orders=1 --scenario killed-before-commit,killed-in-outage"), app("share"))
+	o := call(t, orders(t), flags("--topic orders=1 --scenario killed-before-commit,killed-in-outage"), app("share"))
 	o.want(t, 0, "killed-in-outage      ok", "killed-before-commit  repeated")
 }
 
@@ -176,7 +187,7 @@ func TestResultComparesAFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "out")
 	port := assert.Must(freeport.Addr())[len("127.0.0.1:"):]
-	o := call(t.Context(), t, orders(t), []string{"--result", "cat " + file, "--reset", "echo heading >" + file},
+	o := call(t, orders(t), []string{"--result", "cat " + file, "--reset", "echo heading >" + file},
 		flags("--topic orders=1 --scenario killed-after-commit,short-outage --port "+port),
 		[]string{"--", assert.Must(os.Executable()), "application", "127.0.0.1:" + port, "hasty", "file=" + file})
 	o.want(t, 1, "gave 12 lines of --result", "left out: the application writes no topic", "First missing: the line order-4")
@@ -195,33 +206,33 @@ func TestTopicsAreComparedBesideAResult(t *testing.T) {
 			t.Parallel()
 			file := filepath.Join(t.TempDir(), "out")
 			result := []string{"--result", "cat " + file, "--scenario", "write-refused"}
-			call(t.Context(), t, orders(t), result, app(traits, "copy="+file)).want(t, c.status, c.text)
+			call(t, orders(t), result, app(traits, "copy="+file)).want(t, c.status, c.text)
 		})
 	}
 }
 
 func TestAnEmptyResultIsRefused(t *testing.T) {
 	t.Parallel()
-	call(t.Context(), t, orders(t), flags("--result true"), app()).want(t, 2, "--result printed no new line")
+	call(t, orders(t), flags("--result true"), app()).want(t, 2, "--result printed no new line")
 }
 
 func TestAResultThatIsNotResetIsRefused(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "out")
-	call(t.Context(), t, orders(t), []string{"--result", "sort -u " + file}, app("file="+file)).want(t, 2, "different output", "--reset")
+	call(t, orders(t), []string{"--result", "sort -u " + file}, app("file="+file)).want(t, 2, "different output", "--reset")
 }
 
 func TestResetGetsAStateFolder(t *testing.T) {
 	t.Parallel()
 	reset := `test -d "$STATE_DIR" && test "$STATE_DIR" = "{state}" && exit 5`
-	call(t.Context(), t, orders(t), []string{"--reset", reset}, app()).want(t, 2, "--reset ended with status 5")
+	call(t, orders(t), []string{"--reset", reset}, app()).want(t, 2, "--reset ended with status 5")
 }
 
 func TestTheChildOfAWrapperStopsCleanly(t *testing.T) {
 	t.Parallel()
 	stops := filepath.Join(t.TempDir(), "stops")
 	wrapper := []string{"--", "sh", "-c", `"$@"; true`, "sh"}
-	o := call(t.Context(), t, orders(t), flags("--scenario response-lost"), wrapper, app("stops=" + stops)[1:])
+	o := call(t, orders(t), flags("--scenario response-lost"), wrapper, app("stops=" + stops)[1:])
 	o.want(t, 0)
 	assert.Equal(t, "the clean stops", string(assert.Must(os.ReadFile(stops))), strings.Repeat("stopped\n", 3))
 }
@@ -230,7 +241,7 @@ func TestSchemasEncodeTheInput(t *testing.T) {
 	t.Parallel()
 	schema := save(t, "order.avsc", `{"type":"record","name":"Order","fields":[{"name":"id","type":"int"}]}`)
 	input := save(t, "orders.jsonl", "\ufeff{\"id\":1}\r\n{\"id\":2}\r\n{\"id\":3}\r\n")
-	o := call(t.Context(), t, []string{"--input", "orders=" + input, "--schema", "orders-value=" + schema},
+	o := call(t, []string{"--input", "orders=" + input, "--schema", "orders-value=" + schema},
 		flags("--topic orders=1 --scenario killed-after-commit"), app("hasty"))
 	o.want(t, 1, `value "\x00\x00\x00\x00\x01\x04"`)
 }
@@ -239,7 +250,7 @@ func TestAnApplicationWithoutCommitsGetsAMessage(t *testing.T) {
 	t.Parallel()
 	var o outcome
 	for limit := time.Second; limit < time.Minute; limit *= 2 { // On a busy machine, the limit can end the wait for the first fetch.
-		o = call(t.Context(), t, orders(t), flags("--timeout "+limit.String()), app("uncommitted"))
+		o = call(t, orders(t), flags("--timeout "+limit.String()), app("uncommitted"))
 		if !strings.Contains(o.text, "did not read") {
 			break
 		}
@@ -262,29 +273,53 @@ func started(t *testing.T, path string) []string {
 func TestAnApplicationThatDoesNotConnectRunsOnce(t *testing.T) {
 	t.Parallel()
 	starts := filepath.Join(t.TempDir(), "starts")
-	o := call(t.Context(), t, orders(t), flags("--connect-timeout 1s"), app("deaf", "starts="+starts))
+	o := call(t, orders(t), flags("--connect-timeout 1s"), app("deaf", "starts="+starts))
 	o.want(t, 2, "did not connect within 1s")
 	if pids := started(t, starts); len(pids) > 1 || len(o.files) > 0 {
 		t.Errorf("it has started the processes %v and left %v, want one process and no file", pids, o.files)
 	}
 }
 
-func TestAnInterruptionLeavesNothing(t *testing.T) {
+func TestASignalLeavesNothing(t *testing.T) {
 	t.Parallel()
-	starts := filepath.Join(t.TempDir(), "starts")
-	ctx, interrupt := context.WithCancel(t.Context())
+	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT} {
+		t.Run(sig.String(), func(t *testing.T) {
+			t.Parallel()
+			if signal.Ignored(sig) {
+				t.Skip("the command would inherit that the signal is ignored")
+			}
+			checkSignal(t, sig)
+		})
+	}
+}
+
+// checkSignal sends a signal during a scenario. It repeats Ctrl-C until the command has ended.
+func checkSignal(t *testing.T, sig syscall.Signal) {
+	var out bytes.Buffer
+	dir, starts := t.TempDir(), filepath.Join(t.TempDir(), "starts")
+	args := slices.Concat(flags("crash-test --timeout 1h --scenario expelled"), orders(t), app("deaf-in-scenario", "starts="+starts))
+	cmd := exec.CommandContext(t.Context(), assert.Must(os.Executable()), args...)
+	cmd.Env, cmd.Stdout = append(os.Environ(), "TMPDIR="+dir), &out
+	assert.NoError(t, cmd.Start())
+	await.Until(t, "the scenario's start", func() (bool, string) {
+		text, _ := os.ReadFile(starts) // It does not exist at first.
+		return bytes.Count(text, []byte("\n")) == 3, string(text)
+	})
+
 	go func() {
-		defer interrupt()
-		for text := ""; strings.Count(text, "\n") < 4 && ctx.Err() == nil; time.Sleep(pollInterval) {
-			content, _ := os.ReadFile(starts) // It does not exist at first.
-			text = string(content)
+		for cmd.Process.Signal(sig) == nil && sig == syscall.SIGINT {
+			time.Sleep(time.Millisecond)
 		}
 	}()
+	_ = cmd.Wait() // The status is checked below.
 
-	o := call(ctx, t, orders(t), app("starts="+starts))
-	if pids := started(t, starts); o.status <= 128 || o.text != "" || len(o.files) > 0 || len(pids) < 4 {
-		t.Errorf("got %+v after %d starts, want the status of a signal, no report and no file", o, len(pids))
+	isKilledAtLast := sig == syscall.SIGINT && !cmd.ProcessState.Exited() // Nothing catches a Ctrl-C after the cleanup.
+	if status := cmd.ProcessState.ExitCode(); status != 128+int(sig) && !isKilledAtLast {
+		t.Errorf("got the status %d, want %d", status, 128+int(sig))
 	}
+	assert.Equal(t, "the starts", len(started(t, starts)), 3)
+	assert.Equal(t, "the report", out.String(), "")
+	assert.Equal(t, "the files left", len(assert.Must(os.ReadDir(dir))), 0)
 }
 
 func TestBadInputIsRefused(t *testing.T) {
@@ -306,8 +341,8 @@ func TestBadInputIsRefused(t *testing.T) {
 		"cannot be started":             flags("-- /missing"),
 		"status 7 before it had":        {"--", "sh", "-c", "exit 7"},
 	} {
-		call(t.Context(), t, orders(t), words, app()).want(t, 2, want)
+		call(t, orders(t), words, app()).want(t, 2, want)
 	}
-	call(t.Context(), t, input("short", "a\nb\n"), app()).want(t, 2, "at least 3 records")
-	call(t.Context(), t, orders(t)).want(t, 2, "expected input and a command")
+	call(t, input("short", "a\nb\n"), app()).want(t, 2, "at least 3 records")
+	call(t, orders(t)).want(t, 2, "expected input and a command")
 }
