@@ -36,8 +36,8 @@ type run struct {
 	observer *observer
 	log      *os.File
 	stateDir string
-	// patience is how long the application may make no progress.
-	patience time.Duration
+	// patience is how long the application may make no progress, and pace how long it takes to commit new input.
+	patience, pace time.Duration
 
 	input []topicInput
 	// ends has the end offsets of the input that has been sent.
@@ -47,8 +47,9 @@ type run struct {
 
 	instances []*procgroup.Process
 	exits     int
-	// isGlancing tells that the fault has hit, but not at its most telling moment.
-	isGlancing bool
+	// isGlancing tells that the fault has hit, but not at its most telling moment. glancesAtExit tells that this holds if the
+	// application exits by itself.
+	isGlancing, glancesAtExit bool
 
 	// latest is the state of the groups at the time askedAt, which is zero if the state must be read again.
 	latest  testbroker.Progress
@@ -392,10 +393,12 @@ func (r *run) finalOutput() (output, elsewhere []verdict.Record) {
 
 // endure takes the application through a scenario, and returns what has come of it, and the events from the fault on.
 func (r *run) endure(s scenario) (outcome verdict.Run, history []verdict.Event) {
-	r.patience = max(r.timeout, 3*r.habits.pace, 10*r.habits.startup) // Many runs share the machine now.
+	// Many runs share the machine now, so the application can be slower than it was without faults.
+	r.patience = max(r.timeout, 3*r.habits.pace, 10*r.habits.startup)
 	r.connect(r.patience)
 	r.awaitPositions()
-	r.consume(before)
+	r.pace = max(r.habits.pace, r.consume(before))
+
 	// An automatic commit can precede the output, which would then meet the fault in place of that of the second part.
 	r.await(r.waits.longSilence, func() bool { return r.seen().totalWritten() >= r.habits.writtenBefore })
 	if r.ctx.Err() != nil {

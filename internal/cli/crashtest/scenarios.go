@@ -100,7 +100,7 @@ func (r *run) hitWrite(fault testbroker.Fault) {
 }
 
 // outage is a time within which the application would have committed.
-func (r *run) outage() time.Duration { return r.habits.pace*3/2 + r.waits.shortSilence }
+func (r *run) outage() time.Duration { return r.pace*3/2 + r.waits.shortSilence }
 
 // sitOut lets an outage last until the application has committed the input, or would have done so without the outage.
 func (r *run) sitOut() {
@@ -137,7 +137,7 @@ func (r *run) refuseWrite() {
 
 	r.cluster.Faults().Clear()
 	r.sitOut()
-	r.isGlancing = r.hasExited()
+	r.glancesAtExit = true
 }
 
 func (r *run) loseResponse() { r.hitWrite(testbroker.Fault{Effect: testbroker.LoseResponse, Times: 1}) }

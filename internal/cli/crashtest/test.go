@@ -241,7 +241,7 @@ func (t *test) attempt(ctx context.Context, s scenario) (res result, isFinal boo
 	isGlancing := false
 	err := t.withRun(ctx, s.name, func(r *run) {
 		outcome, history = r.endure(s)
-		res.Exits, isGlancing = r.exits, r.isGlancing
+		res.Exits, isGlancing = r.exits, r.isGlancing || (r.glancesAtExit && r.exits > 0)
 	})
 	if errors.Is(err, errRunsAlone) {
 		return leftOut(s, err.Error()), true
