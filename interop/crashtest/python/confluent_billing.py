@@ -9,8 +9,7 @@ import threading
 import confluent_kafka
 
 style = sys.argv[1]
-# When its only broker restarts, librdkafka 2.16 bootstraps again, after which a transactional producer can spin and hang.
-address = {"bootstrap.servers": os.environ["KAFKA_BROKERS"], "metadata.recovery.strategy": "none"}
+address = {"bootstrap.servers": os.environ["KAFKA_BROKERS"]}
 stopping = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: stopping.set())
 
@@ -41,7 +40,9 @@ def transactions(orders):
 bill, producer_settings = {
     "defaults": (defaults, {}),
     "careful": (careful, {"enable.idempotence": True}),
-    "transactions": (transactions, {"transactional.id": "billing"}),
+    # When all brokers are down, librdkafka 2.16 discards its handles of them, but keeps one as the group's coordinator. The next
+    # send_offsets_to_transaction then waits for that handle, with Apache Kafka too.
+    "transactions": (transactions, {"transactional.id": "billing", "metadata.recovery.strategy": "none"}),
 }[style]
 producer = confluent_kafka.Producer(address | producer_settings)
 if bill is transactions:
