@@ -89,10 +89,15 @@ func SignalStatus(ctx context.Context) int {
 		return 0
 	}
 	// signal.NotifyContext names the signal in the cause, and in no other way.
-	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
-		if context.Cause(ctx).Error() == sig.String()+" signal received" {
-			return 128 + int(sig)
-		}
+	switch context.Cause(ctx).Error() {
+	case syscall.SIGINT.String() + " signal received":
+		return 128 + int(syscall.SIGINT)
+	case syscall.SIGTERM.String() + " signal received":
+		return 128 + int(syscall.SIGTERM)
+	case syscall.SIGHUP.String() + " signal received":
+		return 128 + int(syscall.SIGHUP)
+	case syscall.SIGQUIT.String() + " signal received":
+		return 128 + int(syscall.SIGQUIT)
 	}
 	return 0
 }
