@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build unix
+
 package crashtest
 
 import (
@@ -13,22 +15,12 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
-
-// The test program is also the application under test: PROGRAM application BROKERS TRAIT...
-func TestMain(m *testing.M) {
-	if len(os.Args) > 2 && os.Args[1] == "application" {
-		billing{os.Args[3:]}.run(os.Args[2])
-		return
-	}
-	os.Exit(m.Run())
-}
 
 // billing copies orders to invoices, and begins at the latest offset. Without traits it commits after its writes, and exits if one fails.
 type billing struct{ traits []string }
@@ -73,7 +65,7 @@ func (b billing) run(brokers string) {
 		askToJoin(brokers)
 		return
 	}
-	if b.is("deaf") {
+	if b.is("deaf") || (b.is("deaf-in-scenario") && !strings.Contains(os.Getenv("STATE_DIR"), "without-faults")) {
 		<-stopping.Done()
 		return
 	}
@@ -141,6 +133,9 @@ func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 		}
 		if result.Err != nil && b.is("alarms") {
 			result.Err = cl.ProduceSync(ctx, &kgo.Record{Topic: "alarms", Value: []byte("a write failed")}).FirstErr()
+		}
+		if mark := b.value("exits-once"); result.Err != nil && mark != "" && os.Mkdir(mark, 0o700) == nil {
+			os.Exit(1)
 		}
 		if !b.is("careless") {
 			exitAt(result.Err)

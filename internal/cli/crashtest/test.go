@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -44,9 +43,6 @@ type habits struct {
 	runsAlone bool
 }
 
-// outage is a time within which the application would have committed.
-func (h *habits) outage() time.Duration { return h.pace*3/2 + 2*time.Second }
-
 // The names of the runs without faults. The second gets its input all at once, because a fault also changes how the input is
 // divided. Output that depends on that, such as that of a cache, would otherwise look like a loss.
 const (
@@ -82,16 +78,14 @@ func (t *test) observe(ctx context.Context, name string, connected, isUp func(),
 		} else {
 			r.measure(h)
 		}
-		r.await(r.patience, func() bool { return r.isQuiet(shortSilence) && isClosed(mayStop) })
+		r.await(r.patience, func() bool { return r.isQuiet(r.waits.shortSilence) && isClosed(mayStop) })
 		r.failAtExit()
 		h.output, _ = r.finalOutput()
 
 		h.inputRecords = len(r.inputRecords())
-		h.groups, h.topics = look(r.observer, (*traffic).groupIDs), look(r.observer, (*traffic).outputTopics)
-		h.joins = look(r.observer, func(t *traffic) bool { return t.hasJoined })
-		h.hasBatches = look(r.observer, func(t *traffic) bool {
-			return slices.ContainsFunc(slices.Collect(maps.Values(t.largestBatch)), func(n int) bool { return n > 1 })
-		})
+		seen := r.seen()
+		h.groups, h.topics = seen.groupIDs(), seen.outputTopics()
+		h.joins, h.hasBatches = seen.hasJoined, seen.hasBatches
 	})
 	if err != nil {
 		return nil, &runError{err, name}
@@ -102,9 +96,9 @@ func (t *test) observe(ctx context.Context, name string, connected, isUp func(),
 // measure sends the parts one by one. Each of the later parts follows a commit, and so waits for a whole interval of commits.
 func (r *run) measure(h *habits) {
 	r.consume(before)
-	h.writtenBefore = look(r.observer, (*traffic).totalWritten)
+	h.writtenBefore = r.seen().totalWritten()
 	h.pace = r.consume(during)
-	h.writtenDuring = look(r.observer, (*traffic).totalWritten) - h.writtenBefore
+	h.writtenDuring = r.seen().totalWritten() - h.writtenBefore
 	h.pace = max(h.pace, r.consume(after))
 }
 
@@ -186,6 +180,10 @@ type result struct {
 	Repeat string   `json:"repeat,omitempty"`
 }
 
+func leftOut(s scenario, reason string) result {
+	return result{Scenario: s.name, Verdict: verdict.Verdict{Kind: verdict.LeftOut, Detail: reason}}
+}
+
 // tryAll runs the chosen scenarios, and returns their results in the order of the table.
 func (t *test) tryAll(ctx context.Context) []result {
 	width := t.parallel
@@ -205,25 +203,20 @@ func (t *test) tryAll(ctx context.Context) []result {
 	return results
 }
 
-// attempts is how often a scenario runs if its fault misses or only glances. How a client batches its records differs from run to run.
-const attempts = 2
-
+// try runs a scenario a second time if its fault has missed or only glanced, because how a client divides its records differs from
+// run to run.
 func (t *test) try(ctx context.Context, s scenario) result {
-	res := result{Scenario: s.name}
 	for _, lacks := range s.needs {
 		if reason := lacks(t.habits); reason != "" {
-			res.Verdict = verdict.Verdict{Kind: verdict.LeftOut, Detail: reason}
-			return res
+			return leftOut(s, reason)
 		}
 	}
 
-	for attempt := 1; attempt <= attempts; attempt++ {
-		next, isFinal := t.attempt(ctx, s)
-		if attempt == 1 || next.Kind != verdict.Unknown {
-			res = next
-		}
-		if isFinal || res.Fails(t.exactlyOnce) {
-			break
+	res, isFinal := t.attempt(ctx, s)
+	if !isFinal && !res.Fails(t.exactlyOnce) {
+		again, _ := t.attempt(ctx, s)
+		if res.Kind == verdict.Unknown || again.Fails(t.exactlyOnce) {
+			res = again
 		}
 	}
 
@@ -248,10 +241,10 @@ func (t *test) attempt(ctx context.Context, s scenario) (res result, isFinal boo
 	isGlancing := false
 	err := t.withRun(ctx, s.name, func(r *run) {
 		outcome, history = r.endure(s)
-		res.Exits, isGlancing = r.exits, r.isGlancing
+		res.Exits, isGlancing = r.exits, r.isGlancing || (r.glancesAtExit && r.exits > 0)
 	})
 	if errors.Is(err, errRunsAlone) {
-		return result{Scenario: s.name, Verdict: verdict.Verdict{Kind: verdict.LeftOut, Detail: err.Error()}}, true
+		return leftOut(s, err.Error()), true
 	}
 	if err != nil {
 		outcome.Doubt = err.Error()

@@ -94,6 +94,10 @@ func SignalStatus(ctx context.Context) int {
 		return 128 + int(syscall.SIGINT)
 	case syscall.SIGTERM.String() + " signal received":
 		return 128 + int(syscall.SIGTERM)
+	case syscall.SIGHUP.String() + " signal received":
+		return 128 + int(syscall.SIGHUP)
+	case syscall.SIGQUIT.String() + " signal received":
+		return 128 + int(syscall.SIGQUIT)
 	}
 	return 0
 }
