@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -116,19 +115,7 @@ func (w *worker) awaitFirstRow(b *bench) (int64, error) {
 }
 
 // pids returns the worker's process and its children, since Gregor runs this connector's task in one.
-func (w *worker) pids() []int {
-	pids := []int{w.process.Pid()}
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pids[0])) // The pattern is valid.
-	for _, list := range lists {
-		text, _ := os.ReadFile(list) // A thread may have ended.
-		for word := range strings.FieldsSeq(string(text)) {
-			if pid, err := strconv.Atoi(word); err == nil {
-				pids = append(pids, pid)
-			}
-		}
-	}
-	return pids
-}
+func (w *worker) pids() []int { return proc.WithChildren(w.process.Pid()) }
 
 func (w *worker) signal(s syscall.Signal) {
 	for _, pid := range w.pids() {

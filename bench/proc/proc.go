@@ -6,6 +6,7 @@ package proc
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 )
@@ -66,6 +67,21 @@ func BytesRead(pid int) (float64, error) {
 	_, rest, _ := strings.Cut(string(text), "\nread_bytes: ")
 	number, _, _ := strings.Cut(rest, "\n")
 	return strconv.ParseFloat(number, 64)
+}
+
+// WithChildren returns the ids of a process and of its children.
+func WithChildren(pid int) []int {
+	pids := []int{pid}
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // The pattern is valid.
+	for _, list := range lists {
+		text, _ := os.ReadFile(list) // A thread may have ended.
+		for word := range strings.FieldsSeq(string(text)) {
+			if child, err := strconv.Atoi(word); err == nil {
+				pids = append(pids, child)
+			}
+		}
+	}
+	return pids
 }
 
 // Files returns the number of file descriptors that a process has open.

@@ -58,11 +58,7 @@ func start(programs string, settings []string, create ...string) (*Server, error
 	}
 	s := &Server{programs: programs}
 	_, s.Port, _ = net.SplitHostPort(address)
-	parent := ""
-	if os.Getuid() == 0 {
-		parent = "/tmp" // TMPDIR may be closed to other users.
-	}
-	if s.dir, err = os.MkdirTemp(parent, "gregor-postgres"); err != nil {
+	if s.dir, err = serverDir(); err != nil {
 		return nil, err
 	}
 	if err := s.launch(create, settings); err != nil {
@@ -71,12 +67,21 @@ func start(programs string, settings []string, create ...string) (*Server, error
 	return s, nil
 }
 
-func (s *Server) launch(create, settings []string) error {
-	if os.Getuid() == 0 {
-		if err := os.Chown(s.dir, nobody, nobody); err != nil {
-			return err
-		}
+// serverDir returns a new folder that belongs to the user of the servers.
+func serverDir() (string, error) {
+	const pattern = "gregor-postgres"
+	if os.Getuid() != 0 {
+		return os.MkdirTemp("", pattern)
 	}
+
+	dir, err := os.MkdirTemp("/tmp", pattern) // TMPDIR may be closed to other users.
+	if err != nil {
+		return "", err
+	}
+	return dir, os.Chown(dir, nobody, nobody)
+}
+
+func (s *Server) launch(create, settings []string) error {
 	if err := s.run(append(create, "--pgdata=data")...); err != nil {
 		return err
 	}
