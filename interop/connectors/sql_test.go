@@ -18,8 +18,11 @@ func (d bridgeDatabase) test(b bridge) {
 		"source_once":   func(b bridge) { d.sourceKilled(b, true, "exactly.once.support=required") },
 		"sink_killed":   d.sinkKilled, "bad_records": d.badRecords, "modes": d.modes, "types": d.types, "failures": d.failures,
 		"columns": d.columnTypes, "logical": d.logicalTypes, "keys": d.exactKeys, "outages": d.outages, "nullability": d.queryNullability,
-		"generated": d.generatedColumns,
+		"generated": d.generatedColumns, "mixed": d.mixedChanges,
 	})
+	if d.postgres {
+		b.together(bridgeTests{"copy_values": d.copiedValues, "copy_tables": d.copiedTables, "pgbouncer": d.behindPgBouncer})
+	}
 	if !d.postgres {
 		b.together(bridgeTests{
 			"clocks": d.clocks, "session_zone": d.sessionZone, "zero_dates": d.zeroDates, "myisam": d.withoutTransactions,

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# MariaDB, MySQL and the message brokers of connect/sql and connect/amqp.
+# MariaDB, MySQL, PgBouncer and the message brokers of connect/sql and connect/amqp.
 need "command -v mariadbd" mariadb-server
+need "command -v pgbouncer" pgbouncer
 need "test -x /usr/lib/rabbitmq/bin/rabbitmq-server" rabbitmq-server
 jars activemq "$cache/activemq"
 classes "$cache/activemq" "$cache/activemq" activemq/Brokers.java

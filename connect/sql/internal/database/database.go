@@ -46,6 +46,9 @@ type Statement struct {
 	// Instants is set if the statement reads or writes a column of the variant Instant. Only then does a session of MySQL
 	// leave its own time zone for the column's Zone.
 	Instants bool
+	// Inserts is set if SQL is nothing but [Dialect.Insert] of this shape, which PostgreSQL may then run as COPY. In that
+	// case an error is remote.BadData although no row may be bad, and the caller must try again with fewer rows.
+	Inserts *Shape
 }
 
 // Type is a class of SQL types. Those without a class of their own are Text.

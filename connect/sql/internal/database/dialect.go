@@ -61,12 +61,12 @@ func (d *Dialect) CheckName(name string) error {
 	return nil
 }
 
-// placeholder stands for argument n, counted from 1.
-func (d *Dialect) placeholder(n int) string {
+// appendPlaceholder appends what stands for argument n, counted from 1.
+func (d *Dialect) appendPlaceholder(b []byte, n int) []byte {
 	if d.isPostgres {
-		return "$" + strconv.Itoa(n)
+		return strconv.AppendInt(append(b, '$'), int64(n), 10)
 	}
-	return "?"
+	return append(b, '?')
 }
 
 // list formats each quoted name, and joins the results.
@@ -79,11 +79,15 @@ func (d *Dialect) list(format string, names []string) string {
 }
 
 func (d *Dialect) equalities(names []string, firstArg int, separator string) string {
-	items := make([]string, len(names))
+	var b []byte
 	for i, name := range names {
-		items[i] = d.Quote(name) + " = " + d.placeholder(firstArg+i)
+		if i > 0 {
+			b = append(b, separator...)
+		}
+		b = append(append(b, d.Quote(name)...), " = "...)
+		b = d.appendPlaceholder(b, firstArg+i)
 	}
-	return strings.Join(items, separator)
+	return string(b)
 }
 
 // Shape is a table with some of its columns. Statements take the arguments for Values first, then those for Keys.
@@ -97,13 +101,30 @@ type Shape struct {
 	Identities []string
 }
 
+// Clone returns a shape that shares no memory with s.
+func (s *Shape) Clone() *Shape {
+	return &Shape{
+		Table: s.Table, Values: slices.Clone(s.Values), Keys: slices.Clone(s.Keys),
+		Computed: slices.Clone(s.Computed), Identities: slices.Clone(s.Identities),
+	}
+}
+
+// Equal reports whether two shapes give the same statements.
+func (s *Shape) Equal(other *Shape) bool {
+	return s.Table == other.Table && slices.Equal(s.Values, other.Values) && slices.Equal(s.Keys, other.Keys) &&
+		slices.Equal(s.Computed, other.Computed) && slices.Equal(s.Identities, other.Identities)
+}
+
+// inserted returns the columns for which an insert takes arguments.
+func (s *Shape) inserted() []string { return slices.Concat(s.Values, without(s.Keys, s.Computed)) }
+
 func without(names, unwanted []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(unwanted, name) })
 }
 
 // Insert returns the statement that inserts a number of rows.
 func (d *Dialect) Insert(s Shape, rows int) string {
-	columns := slices.Concat(s.Values, without(s.Keys, s.Computed))
+	columns := s.inserted()
 	b := fmt.Appendf(nil, "INSERT INTO %s (%s) ", d.Table(s.Table), d.list("%s", columns))
 	if len(s.Identities) > 0 {
 		b = append(b, "OVERRIDING SYSTEM VALUE "...)
@@ -112,7 +133,7 @@ func (d *Dialect) Insert(s Shape, rows int) string {
 	for row := range rows {
 		b = append(b, '(')
 		for i := range columns {
-			b = append(append(b, d.placeholder(row*len(columns)+i+1)...), ',')
+			b = append(d.appendPlaceholder(b, row*len(columns)+i+1), ',')
 		}
 		b = append(b[:len(b)-1], "),"...)
 	}

@@ -59,6 +59,8 @@ const postgresNotNullQuery = `SELECT attrelid || '.' || attnum FROM pg_attribute
 type postgres struct {
 	conn *pgconn.PgConn
 	zone *time.Location
+	// insertOnly has the tables that were found unfit for COPY. The connection does not ask about them again.
+	insertOnly map[Table]bool
 }
 
 func (s Server) postgresConfig(h host) (*pgconn.Config, error) {
@@ -102,7 +104,7 @@ func (s Server) openPostgres(ctx context.Context, h host) (Conn, error) {
 	if err != nil {
 		return nil, postgresError(err)
 	}
-	p := postgres{conn, s.Zone}
+	p := postgres{conn, s.Zone, map[Table]bool{}}
 	if err := p.Exec(ctx, Statement{SQL: "SET bytea_output = hex"}, Statement{SQL: "SET extra_float_digits = 3"}); err != nil {
 		p.Close()
 		return nil, err
@@ -133,7 +135,7 @@ func (s Server) postgresSettings(h host) string {
 func (postgres) Dialect() *Dialect { return &Postgres }
 
 func (p postgres) Query(ctx context.Context, s Statement, begin func([]Column) (RowFunc, error)) error {
-	result := p.conn.ExecParams(ctx, s.SQL, postgresArgs(s.Args), nil, nil, nil)
+	result := p.conn.ExecParams(ctx, s.SQL, new(argumentTexts).of(s.Args), nil, nil, nil)
 	var err error
 	if fields := result.FieldDescriptions(); len(fields) > 0 {
 		err = p.readRows(result, fields, begin)
@@ -216,32 +218,6 @@ func markPostgresNotNull(ctx context.Context, c Conn, columns []Column) error {
 		columns[i].NotNull = slices.Contains(notNull, columns[i].origin)
 	}
 	return err
-}
-
-func postgresArgs(args []any) [][]byte {
-	texts := make([][]byte, len(args))
-	for i, arg := range args {
-		switch v := arg.(type) {
-		case string:
-			texts[i] = append([]byte{}, v...)
-		case []byte:
-			texts[i] = hex.AppendEncode([]byte(`\x`), v)
-		case int64:
-			texts[i] = strconv.AppendInt(nil, v, 10)
-		case bool:
-			texts[i] = strconv.AppendBool(nil, v)
-		}
-	}
-	return texts
-}
-
-// Exec sends all statements in one round trip.
-func (p postgres) Exec(ctx context.Context, statements ...Statement) error {
-	var batch pgconn.Batch
-	for _, s := range statements {
-		batch.ExecParams(s.SQL, postgresArgs(s.Args), nil, nil, nil)
-	}
-	return postgresError(p.conn.ExecBatch(ctx, &batch).Close())
 }
 
 func (p postgres) Writers(ctx context.Context) (open, prepared []string, _ error) {

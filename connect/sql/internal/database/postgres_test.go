@@ -62,7 +62,7 @@ func TestPostgresArguments(t *testing.T) {
 	if want := []string{"text", `\x00ff`, "-5", "true", ""}; err != nil || !slices.Equal(got[0], want) {
 		t.Errorf("arguments = %q, %v; want %q", got, err, want)
 	}
-	if empty := postgresArgs([]any{"", nil}); empty[0] == nil || empty[1] != nil {
+	if empty := new(argumentTexts).of([]any{"", nil}); empty[0] == nil || empty[1] != nil {
 		t.Errorf("the empty text and nil = %#v, want only the second to be NULL", empty)
 	}
 }

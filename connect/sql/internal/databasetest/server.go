@@ -54,6 +54,10 @@ func Rows(rows ...[]string) Result {
 type Server struct {
 	// Answer is never called concurrently.
 	Answer func(sql string, args []string) Result
+	// Parsed has the text of each statement that a client has had parsed.
+	Parsed []string
+	// Named counts the named statements that are not closed.
+	Named int
 
 	mu sync.Mutex
 }
@@ -81,27 +85,49 @@ func (s *Server) serve(conn net.Conn) {
 		return
 	}
 	backend.Send(&pgproto3.AuthenticationOk{})
+	c := &session{Server: s, backend: backend, status: 'I', statements: map[string]string{}}
 	for {
-		backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
-		if backend.Flush() != nil || !s.serveUntilSync(backend) {
+		backend.Send(&pgproto3.ReadyForQuery{TxStatus: c.status})
+		if backend.Flush() != nil || !c.serveUntilSync() {
 			return
 		}
 	}
 }
 
+// session is the state of a connection.
+type session struct {
+	*Server
+	backend    *pgproto3.Backend
+	status     byte              // It is 'T' in a transaction, and otherwise 'I'.
+	statements map[string]string // It has the texts of the prepared statements by their names.
+}
+
 // serveUntilSync skips the statements after an error, as PostgreSQL does. It reports whether the client goes on.
-func (s *Server) serveUntilSync(backend *pgproto3.Backend) bool {
-	sql, failed := "", false
+func (c *session) serveUntilSync() bool {
+	failed := false
 	for {
-		message, err := backend.Receive()
+		message, err := c.backend.Receive()
 		if err != nil {
 			return false
 		}
 		switch m := message.(type) {
 		case *pgproto3.Parse:
-			sql = m.Query
+			c.statements[m.Name] = m.Query
+			c.Change(func() { c.Parsed = append(c.Parsed, m.Query) })
+			if m.Name != "" {
+				c.Change(func() { c.Named++ })
+				c.backend.Send(&pgproto3.ParseComplete{})
+				c.backend.Send(&pgproto3.ParameterDescription{})
+				c.backend.Send(&pgproto3.NoData{})
+			}
+		case *pgproto3.Close:
+			delete(c.statements, m.Name)
+			c.Change(func() { c.Named-- })
+			c.backend.Send(&pgproto3.CloseComplete{})
 		case *pgproto3.Bind:
-			failed = failed || !s.execute(backend, sql, m.Parameters)
+			failed = failed || !c.execute(c.statements[m.PreparedStatement], m.Parameters)
+		case *pgproto3.Query:
+			return c.receiveCopy(m.String)
 		case *pgproto3.Sync:
 			return true
 		case *pgproto3.Terminate:
@@ -110,11 +136,34 @@ func (s *Server) serveUntilSync(backend *pgproto3.Backend) bool {
 	}
 }
 
-func (s *Server) execute(backend *pgproto3.Backend, sql string, parameters [][]byte) (ok bool) {
-	if strings.HasPrefix(sql, "SET ") {
-		sendResult(backend, Result{})
-		return true
+// receiveCopy passes the data of COPY FROM STDIN as one argument. It reports whether the client goes on.
+func (c *session) receiveCopy(sql string) bool {
+	var data []byte
+	for {
+		message, err := c.backend.Receive()
+		if err != nil {
+			return false
+		}
+		part, isData := message.(*pgproto3.CopyData)
+		if !isData {
+			c.execute(sql, [][]byte{data})
+			return true
+		}
+		data = append(data, part.Data...)
 	}
+}
+
+func (c *session) execute(sql string, parameters [][]byte) (ok bool) {
+	switch {
+	case strings.HasPrefix(sql, "SET "):
+		sendResult(c.backend, Result{})
+		return true
+	case sql == "START TRANSACTION":
+		c.status = 'T'
+	case sql == "COMMIT", sql == "ROLLBACK":
+		c.status = 'I'
+	}
+
 	args := make([]string, len(parameters))
 	for i, p := range parameters {
 		args[i] = string(p)
@@ -123,12 +172,12 @@ func (s *Server) execute(backend *pgproto3.Backend, sql string, parameters [][]b
 		}
 	}
 	var result Result
-	s.Change(func() { result = s.Answer(sql, args) })
+	c.Change(func() { result = c.Answer(sql, args) })
 	if result.State != "" {
-		backend.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: result.State, Message: "refused", Detail: result.Detail})
+		c.backend.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: result.State, Message: "refused", Detail: result.Detail})
 		return false
 	}
-	sendResult(backend, result)
+	sendResult(c.backend, result)
 	return true
 }
 

@@ -46,10 +46,16 @@ func (e encoder) argument(d connect.Data, column database.Column) (any, error) {
 	case bool:
 		return boolean(v, column), nil
 	case string:
+		if takesText(column) {
+			return d.Value, nil // Unlike v, it needs no allocation.
+		}
 		return textFor(v, column)
 	case []byte:
 		return e.bytes(v, d.Schema, column)
 	case int8, int16, int32, int64:
+		if _, isInt64 := v.(int64); isInt64 && column.Type.IsInteger() {
+			return v, nil
+		}
 		return integer(reflect.ValueOf(v).Int(), logicalTypeOf(d.Schema), column), nil
 	case float32:
 		if column.Type == database.Float32 && !e.dialect.IsPostgres() { // MySQL reads the text as a double first.
@@ -232,16 +238,21 @@ func formatFloat(f float64, bits int) string {
 	return strconv.FormatFloat(f, 'g', -1, bits)
 }
 
+// takesText reports whether a column gets text as it is.
+func takesText(column database.Column) bool {
+	return column.Type != database.Bytes && !column.Type.IsInteger()
+}
+
 func textFor(s string, column database.Column) (any, error) {
 	switch {
-	case column.Type == database.Bytes && column.Variant != database.Plain: // MySQL would store the codes of the characters.
-		return nil, fmt.Errorf("%.40q does not fit a column of bits, a vector or a geometry; use a schema with bytes", s)
-	case column.Type == database.Bytes:
-		return []byte(s), nil
+	case takesText(column):
+		return s, nil
 	case column.Type.IsInteger():
 		return wholeNumber(s)
+	case column.Variant != database.Plain: // MySQL would store the codes of the characters.
+		return nil, fmt.Errorf("%.40q does not fit a column of bits, a vector or a geometry; use a schema with bytes", s)
 	}
-	return s, nil
+	return []byte(s), nil
 }
 
 // wholeNumber refuses what MySQL would round in a row, or take for 0 in a WHERE clause.

@@ -36,24 +36,34 @@ type field struct {
 
 // mapping turns records into changes.
 type mapping struct {
-	op, keyMode          string
-	keyFields, whitelist []string
-	deletes              bool
-	nulls                nullRule
-	timestampFields      []string
-	timestampName        string // It is the logical type of timestampFields.
-	stringColumn         string
-	table                database.Table
-	fold                 func(name string) string
+	op, keyMode     string
+	keyFields       []string
+	whitelist       map[string]bool
+	deletes         bool
+	nulls           nullRule
+	timestampFields []string
+	timestampName   string // It is the logical type of timestampFields.
+	stringColumn    string
+	table           database.Table
+	fold            func(name string) string
+
+	// These are the sorted names of the last key and the last value without a schema. The next record mostly has the same.
+	keyNames, valueNames []string
+	// These hold the result of changesOf.
+	changes arena[change]
+	fields  arena[field]
 }
 
 func newMapping(c connect.Config, d *database.Dialect, nulls nullRule) *mapping {
 	m := &mapping{
-		op: c.String("insert.mode"), keyMode: c.String("pk.mode"), keyFields: c.List("pk.fields"), whitelist: c.List("fields.whitelist"),
+		op: c.String("insert.mode"), keyMode: c.String("pk.mode"), keyFields: c.List("pk.fields"), whitelist: map[string]bool{},
 		deletes: c.Bool("delete.enabled"), table: database.ParseTables(c.String("table.name.format"))[0],
 		nulls: nulls, timestampFields: c.List("timestamp.fields.list"),
 		timestampName: logical.MicroTimestampName,
 		stringColumn:  c.String(stringColumnSetting), fold: func(name string) string { return name },
+	}
+	for _, name := range c.List("fields.whitelist") {
+		m.whitelist[name] = true
 	}
 	if c.String("timestamp.precision.mode") == "nanoseconds" {
 		m.timestampName = logical.NanoTimestampName
@@ -67,13 +77,26 @@ func newMapping(c connect.Config, d *database.Dialect, nulls nullRule) *mapping 
 	return m
 }
 
+// changesOf returns the changes of a batch. They are valid until the next call.
+func (m *mapping) changesOf(records []connect.Record) (_ []change, err error) {
+	m.changes.reset()
+	m.fields.reset()
+	changes := m.changes.take(len(records))
+	for i := range records {
+		if changes[i], err = m.change(&records[i]); err != nil {
+			return nil, err
+		}
+	}
+	return changes, nil
+}
+
 func (m *mapping) change(r *connect.Record) (c change, err error) {
 	expand := func(format string) string { return m.fold(strings.ReplaceAll(format, "${topic}", r.Topic)) }
 	c = change{
 		op: m.op, table: database.Table{Schema: expand(m.table.Schema), Name: expand(m.table.Name)}, origin: r.Origin,
 		offset: r.Offset, recursive: isRecursive(r.Value),
 	}
-	values, structured := m.fieldsOf(r.Value)
+	values, structured := m.fieldsOf(r.Value, &m.valueNames)
 	_, isString := r.Value.Value.(string)
 	if isString && m.stringColumn != "" {
 		values, structured = []field{{name: m.stringColumn, Data: r.Value}}, true
@@ -81,7 +104,7 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 	m.markTimestamps(values)
 	naming := values
 	if r.DefaultedValue.Value != nil {
-		naming, _ = m.fieldsOf(r.DefaultedValue)
+		naming, _ = m.fieldsOf(r.DefaultedValue, &m.valueNames)
 		m.markTimestamps(naming)
 		m.noteDefaults(values, naming)
 	}
@@ -107,7 +130,7 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 		}
 	}
 	c.values = slices.DeleteFunc(values, func(f field) bool {
-		return indexOf(c.keys, f.name) >= 0 || (len(m.whitelist) > 0 && !slices.Contains(m.whitelist, f.name))
+		return indexOf(c.keys, f.name) >= 0 || (len(m.whitelist) > 0 && !m.whitelist[f.name])
 	})
 	if n := len(c.keys) + len(c.values); n == 0 || n > maxFields {
 		return c, fmt.Errorf("the record has %d fields to write; it must have 1 to %d", n, maxFields)
@@ -121,7 +144,11 @@ func (m *mapping) noteDefaults(fields, defaulted []field) {
 		if f.Value != nil {
 			continue
 		}
-		if j := indexOf(defaulted, f.name); j >= 0 {
+		j := i
+		if j >= len(defaulted) || defaulted[j].name != f.name { // The fields mostly have the same order, which saves the search.
+			j = indexOf(defaulted, f.name)
+		}
+		if j >= 0 {
 			fields[i].defaulted = defaulted[j].Data
 		}
 		if m.nulls.inAllFields {
@@ -142,7 +169,7 @@ func (m *mapping) primaryKey(r *connect.Record, available []field) ([]field, err
 		}, nil
 	case keyRecord:
 		var structured bool
-		available, structured = m.fieldsOf(r.Key)
+		available, structured = m.fieldsOf(r.Key, &m.keyNames)
 		m.markTimestamps(available)
 		if !structured && len(m.keyFields) == 1 {
 			return []field{{name: m.keyFields[0], Data: r.Key}}, nil
@@ -152,9 +179,9 @@ func (m *mapping) primaryKey(r *connect.Record, available []field) ([]field, err
 		return nil, fmt.Errorf("pk.mode=%s needs 1 to %d fields, or a plain key and one column in pk.fields", m.keyMode, maxFields)
 	}
 	if len(m.keyFields) == 0 {
-		return slices.Clone(available), nil
+		return append(m.fields.take(len(available))[:0], available...), nil
 	}
-	keys := make([]field, len(m.keyFields))
+	keys := m.fields.take(len(m.keyFields))
 	for k, name := range m.keyFields {
 		keys[k].name = name
 		if i := indexOf(available, name); i >= 0 {
@@ -184,10 +211,11 @@ func (m *mapping) markTimestamps(fields []field) {
 	}
 }
 
-func (m *mapping) fieldsOf(d connect.Data) (fields []field, structured bool) {
+// fieldsOf updates lastNames if the data has no schema.
+func (m *mapping) fieldsOf(d connect.Data, lastNames *[]string) (fields []field, structured bool) {
 	switch v := d.Value.(type) {
 	case connect.Struct:
-		fields = make([]field, len(v.Values))
+		fields = m.fields.take(len(v.Values))
 		for i, f := range v.Schema.Fields {
 			fields[i] = field{name: f.Name, Data: connect.Data{Schema: f.Schema, Value: v.Values[i]}}
 			if m.nulls.inAllFields {
@@ -198,12 +226,30 @@ func (m *mapping) fieldsOf(d connect.Data) (fields []field, structured bool) {
 			dropNestedSchemas(fields)
 		}
 	case map[string]any:
-		fields = make([]field, len(v))
-		for i, name := range slices.Sorted(maps.Keys(v)) {
-			fields[i] = field{name: name, Data: connect.Data{Value: v[name]}}
+		fields = m.fields.take(len(v))
+		if !fillFields(fields, v, *lastNames) {
+			*lastNames = slices.Sorted(maps.Keys(v))
+			fillFields(fields, v, *lastNames)
 		}
+	default:
+		return nil, false
 	}
-	return fields, fields != nil
+	return fields, true
+}
+
+// fillFields copies the members of an object in the order of names. It reports whether these are the object's names.
+func fillFields(fields []field, object map[string]any, names []string) bool {
+	if len(names) != len(object) {
+		return false
+	}
+	for i, name := range names {
+		value, ok := object[name]
+		if !ok {
+			return false
+		}
+		fields[i] = field{name: name, Data: connect.Data{Value: value}}
+	}
+	return true
 }
 
 // isUntyped reports whether the field is a null without a schema. Such a field needs no column.

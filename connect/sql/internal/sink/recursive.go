@@ -25,11 +25,11 @@ func dropNestedSchemas(fields []field) {
 
 // excuseNulls lets null fields do without the columns that the task may not add.
 func (t *task) excuseNulls(c *change) {
-	if !c.recursive || t.columns[c.table] == nil || t.config.Bool("auto.evolve") {
+	if !c.recursive || t.layouts[c.table] == nil || t.config.Bool("auto.evolve") {
 		return
 	}
 	for i, f := range c.values {
-		if f.Value == nil && database.Find(t.columns[c.table], f.name) < 0 {
+		if f.Value == nil && t.layouts[c.table].find(f.name) < 0 {
 			c.values[i].Schema = nil
 		}
 	}
@@ -55,7 +55,7 @@ func (t *task) warnOfSignedColumns(c *change) {
 			if _, found := convert.NegativeUnsigned(f.Schema, f.Value); !found {
 				continue
 			}
-			if i := database.Find(t.columns[c.table], f.name); i < 0 || !hasIntegers(t.columns[c.table][i]) {
+			if !hasIntegers(t.layouts[c.table].column(f.name)) {
 				continue
 			}
 

@@ -38,7 +38,7 @@ func TestFieldsOfRecursiveSchemasFitOldAndNewColumns(t *testing.T) {
 		{nested.Schema, nested.Value, database.JSON, database.JSON, `{"f":{"a":1.10},"parent":null}`},
 		{union, connect.Struct{Schema: union, Values: []any{"x"}}, database.Text, database.Text, "x"},
 	} {
-		fields, _ := new(mapping).fieldsOf(recursiveRecord(c.schema, c.value))
+		fields, _ := new(mapping).fieldsOf(recursiveRecord(c.schema, c.value), nil)
 		got, err := encoder{}.argument(fields[0].Data, database.Column{Type: c.column})
 		if created := columnFor(fields[0]).Type; err != nil || fmt.Sprint(got) != c.want || created != c.created {
 			t.Errorf("%v: got %v, %v and the type %v; want %s and %v", c.value, got, err, created, c.want, c.created)

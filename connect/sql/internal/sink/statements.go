@@ -16,97 +16,155 @@ type statementBuilder struct {
 	// fillsNotNull gives a NOT NULL column the default of a field that is null.
 	fillsNotNull bool
 	statements   []database.Statement
+	row          boundRow   // It is the last change. The next one reuses its memory.
+	memory       arena[any] // It holds the arguments of all statements.
 
-	// The statement under construction.
+	// The statement under construction. The first three fields stay when it is finished, since the next one is often alike.
 	op       string
 	instants bool // The shape has a column of instants.
-	shape    database.Shape
+	shape    *database.Shape
 	args     []any
 	rows     int
 	keys     map[string]bool // PostgreSQL cannot upsert a row twice in a statement
+
+	// sql is the text of the last statement with this op and shape, which had sqlRows rows.
+	sql     string
+	sqlRows int
 }
 
-func (b *statementBuilder) add(c *change, columns []database.Column) error {
-	if c.op == opDelete && columns == nil { // The table is yet to be created.
+// boundRow is the columns and the arguments of a change.
+type boundRow struct {
+	database.Shape
+	args, keyArgs []any
+	instants      bool
+	used          []bool // It tells for each column of the table whether a field has it.
+}
+
+func (r *boundRow) reset(table database.Table, columns int) {
+	*r = boundRow{
+		Shape: database.Shape{Table: table, Values: r.Values[:0], Keys: r.Keys[:0], Computed: r.Computed[:0], Identities: r.Identities[:0]},
+		args:  r.args[:0], keyArgs: r.keyArgs[:0], used: append(r.used[:0], make([]bool, columns)...),
+	}
+}
+
+// build returns the statements of a batch. They are valid until the next call.
+func (b *statementBuilder) build(changes []change, layouts map[database.Table]*layout) ([]database.Statement, error) {
+	n := 0
+	for i := range changes {
+		n += len(changes[i].values) + len(changes[i].keys)
+	}
+	b.memory.reset()
+	b.args = b.memory.take(n)[:0]
+	b.statements = nil
+	b.rows = 0
+	b.keys = nil
+
+	for i := range changes {
+		if err := b.add(&changes[i], layouts[changes[i].table]); err != nil {
+			return nil, err
+		}
+	}
+	b.finish()
+	return b.statements, nil
+}
+
+func (b *statementBuilder) add(c *change, table *layout) error {
+	if c.op == opDelete && table == nil { // The table is yet to be created.
 		return nil
 	}
-	shape, args, key, err := b.bind(c, columns)
-	if err != nil {
+	if err := b.bind(c, table); err != nil {
 		return fmt.Errorf("table %s: %w", c.table, err)
 	}
-	if c.op == opUpdate && len(shape.Values) == 0 {
+	r := &b.row
+	if c.op == opUpdate && len(r.Values) == 0 {
 		return nil
 	}
-	if !b.canJoin(c.op, shape, key) || len(b.args)+len(args) > database.MaxArgs {
-		b.finish()
-		b.op = c.op
-		b.shape = shape
-		b.instants = slices.ContainsFunc(columns, func(c database.Column) bool {
-			return c.IsInstant() && (slices.Contains(shape.Values, c.Name) || slices.Contains(shape.Keys, c.Name))
-		})
-		b.keys = map[string]bool{}
+
+	key := ""
+	if c.op == opUpsert {
+		key = fmt.Sprint(r.keyArgs)
 	}
-	b.args = append(b.args, args...)
+	isAlike := c.op == b.op && r.instants == b.instants && r.Equal(b.shape)
+	canJoin := c.op == opInsert || (c.op == opUpsert && !b.keys[key])
+	if !isAlike || !canJoin || len(b.args)+len(r.args) > database.MaxArgs {
+		b.finish()
+	}
+	if !isAlike {
+		b.op = c.op
+		b.shape = r.Clone()
+		b.instants = r.instants
+		b.sqlRows = 0
+	}
+
+	b.args = append(b.args, r.args...)
 	b.rows++
-	b.keys[key] = true
+	if c.op == opUpsert {
+		if b.keys == nil {
+			b.keys = map[string]bool{}
+		}
+		b.keys[key] = true
+	}
 	return nil
 }
 
-func (b *statementBuilder) canJoin(op string, s database.Shape, key string) bool {
-	return op == b.op && (op == opInsert || (op == opUpsert && !b.keys[key])) &&
-		s.Table == b.shape.Table && slices.Equal(s.Values, b.shape.Values) && slices.Equal(s.Keys, b.shape.Keys)
+// bind fills b.row.
+func (b *statementBuilder) bind(c *change, table *layout) error {
+	b.row.reset(c.table, len(table.columns))
+	for _, f := range c.values {
+		if err := b.bindField(c.op, f, table, &b.row.Values); err != nil {
+			return err
+		}
+	}
+	for _, f := range c.keys {
+		if err := b.bindField(c.op, f, table, &b.row.Keys); err != nil {
+			return err
+		}
+	}
+
+	if len(b.row.args) == 0 {
+		return errors.New("the record has only null fields without a column, and fields whose columns the database generates")
+	}
+	return nil
 }
 
-// bind returns the columns and the arguments of a change, and for an upsert the text of its key.
-func (b *statementBuilder) bind(c *change, columns []database.Column) (shape database.Shape, args []any, key string, _ error) {
-	shape = database.Shape{Table: c.table, Values: make([]string, 0, len(c.values))}
-	args = make([]any, 0, len(c.values)+len(c.keys))
-	var keyArgs []any
-	used := make([]bool, len(columns))
-	for n, f := range slices.Concat(c.values, c.keys) {
-		i := database.Find(columns, f.name)
-		if i < 0 && f.isUntyped() {
-			continue
-		}
-		if i < 0 || used[i] {
-			return shape, nil, "", fmt.Errorf("field %.80q has no column of its own", f.name)
-		}
-		used[i] = true
+// bindField adds the name of a field's column to names, which is the row's Values or its Keys.
+func (b *statementBuilder) bindField(op string, f field, table *layout, names *[]string) error {
+	r := &b.row
+	i := table.find(f.name)
+	if i < 0 && f.isUntyped() {
+		return nil
+	}
+	if i < 0 || r.used[i] {
+		return fmt.Errorf("field %.80q has no column of its own", f.name)
+	}
+	r.used[i] = true
 
-		column, isKey := columns[i], n >= len(c.values)
-		if !isKey && isLeftToDatabase(c.op, f, column) {
-			continue
-		}
-		if column.NotNull && b.fillsNotNull {
-			f.Data = f.orDefault()
-		}
-		arg, err := b.argument(f.Data, column)
-		if err != nil {
-			return shape, nil, "", fmt.Errorf("field %q: %w", f.name, err)
-		}
-
-		if isKey {
-			shape.Keys, keyArgs = append(shape.Keys, column.Name), append(keyArgs, arg)
-		} else {
-			shape.Values = append(shape.Values, column.Name)
-		}
-		switch isInserted := c.op == opInsert || c.op == opUpsert; {
-		case isInserted && column.Computed:
-			shape.Computed = append(shape.Computed, column.Name)
-			continue
-		case isInserted && column.AlwaysIdentity:
-			shape.Identities = append(shape.Identities, column.Name)
-		}
-		args = append(args, arg)
+	column, isKey := table.columns[i], names == &r.Keys
+	if !isKey && isLeftToDatabase(op, f, column) {
+		return nil
+	}
+	if column.NotNull && b.fillsNotNull {
+		f.Data = f.orDefault()
+	}
+	arg, err := b.argument(f.Data, column)
+	if err != nil {
+		return fmt.Errorf("field %q: %w", f.name, err)
 	}
 
-	if len(args) == 0 {
-		return shape, nil, "", errors.New("the record has only null fields without a column, and fields whose columns the database generates")
+	*names = append(*names, column.Name)
+	r.instants = r.instants || column.IsInstant()
+	if isKey {
+		r.keyArgs = append(r.keyArgs, arg)
 	}
-	if c.op == opUpsert {
-		key = fmt.Sprint(keyArgs)
+	switch isInserted := op == opInsert || op == opUpsert; {
+	case isInserted && column.Computed:
+		r.Computed = append(r.Computed, column.Name)
+		return nil
+	case isInserted && column.AlwaysIdentity:
+		r.Identities = append(r.Identities, column.Name)
 	}
-	return shape, args, key, nil
+	r.args = append(r.args, arg)
+	return nil
 }
 
 // isLeftToDatabase reports whether the database would refuse a field outside the key, because it generates the column.
@@ -115,21 +173,31 @@ func isLeftToDatabase(op string, f field, column database.Column) bool {
 }
 
 func (b *statementBuilder) finish() {
-	s := database.Statement{Args: b.args, Instants: b.instants}
-	switch b.op {
-	case "":
+	if b.rows == 0 {
 		return
-	case opInsert:
-		s.SQL = b.dialect.Insert(b.shape, b.rows)
-	case opUpsert:
-		s.SQL = b.dialect.Insert(b.shape, b.rows) + b.dialect.OnConflict(b.shape)
-	case opUpdate:
-		s.SQL = b.dialect.Update(b.shape)
-	case opDelete:
-		s.SQL = b.dialect.Delete(b.shape)
+	}
+	if b.rows != b.sqlRows {
+		b.sql, b.sqlRows = b.text(), b.rows
+	}
+
+	s := database.Statement{SQL: b.sql, Args: slices.Clip(b.args), Instants: b.instants}
+	if b.op == opInsert {
+		s.Inserts = b.shape
 	}
 	b.statements = append(b.statements, s)
-	b.op = ""
-	b.args = nil
+	b.args = b.args[len(b.args):]
 	b.rows = 0
+	b.keys = nil
+}
+
+func (b *statementBuilder) text() string {
+	switch b.op {
+	case opInsert:
+		return b.dialect.Insert(*b.shape, b.rows)
+	case opUpsert:
+		return b.dialect.Insert(*b.shape, b.rows) + b.dialect.OnConflict(*b.shape)
+	case opUpdate:
+		return b.dialect.Update(*b.shape)
+	}
+	return b.dialect.Delete(*b.shape)
 }

@@ -23,7 +23,7 @@ func TestOnlyAWrittenInstantMarksAStatement(t *testing.T) {
 	for name, want := range map[string]bool{"local": false, "INSTANT": true} {
 		b := statementBuilder{encoder: encoder{dialect: &database.MySQL, zone: time.UTC}}
 		value := field{name: name, Data: connect.Data{Value: time.Unix(60, 0)}}
-		if err := b.add(&change{op: opInsert, values: []field{value}}, columns); err != nil {
+		if err := b.add(&change{op: opInsert, values: []field{value}}, newLayout(columns)); err != nil {
 			t.Fatal(err)
 		}
 		b.finish()

@@ -18,7 +18,7 @@ import (
 func (t *task) prepareTables(ctx context.Context, changes []change) error {
 	for i := range changes {
 		t.excuseNulls(&changes[i])
-		if c := &changes[i]; t.columns[c.table] == nil || len(missingFields(c, t.columns[c.table])) > 0 {
+		if c := &changes[i]; t.layouts[c.table] == nil || len(missingFields(c, t.layouts[c.table])) > 0 {
 			if err := t.prepareTable(ctx, c, changes[i+1:]); err != nil {
 				return fmt.Errorf("table %s: %w", c.table, err)
 			}
@@ -34,7 +34,7 @@ func (t *task) prepareTable(ctx context.Context, c *change, later []change) erro
 		return remote.BadData(err)
 	}
 	missing, err := t.describe(ctx, c)
-	switch exists := t.columns[c.table] != nil; {
+	switch exists := t.layouts[c.table] != nil; {
 	case err != nil:
 		return err
 	case !exists && !t.config.Bool("auto.create"):
@@ -57,12 +57,14 @@ func (t *task) prepareTable(ctx context.Context, c *change, later []change) erro
 }
 
 func (t *task) describe(ctx context.Context, c *change) (missing []field, err error) {
-	if t.columns[c.table], err = database.Describe(ctx, t.conn, c.table); err != nil {
+	columns, err := database.Describe(ctx, t.conn, c.table)
+	if err != nil {
 		return nil, err
 	}
+	t.layouts[c.table] = newLayout(columns)
 	t.excuseNulls(c)
 	t.canRollBack[c.table], err = database.CanRollBack(ctx, t.conn, c.table)
-	return missingFields(c, t.columns[c.table]), err
+	return missingFields(c, t.layouts[c.table]), err
 }
 
 // warnOfPaddedKeys reports, once, a key that its column takes for the same as one without the spaces at its end.
@@ -72,7 +74,7 @@ func (t *task) warnOfPaddedKeys(c *change) {
 		if t.warnedOfPadding || !strings.HasSuffix(text, " ") {
 			continue
 		}
-		if i := database.Find(t.columns[c.table], key.name); i >= 0 && t.columns[c.table][i].Variant == database.PaddedKey {
+		if t.layouts[c.table].column(key.name).Variant == database.PaddedKey {
 			t.warnedOfPadding = true
 			t.Task.Log().Warn("keys that differ only in spaces at the end share a row; "+
 				"change the column's collation to utf8mb4_nopad_bin (MariaDB) or utf8mb4_0900_bin (MySQL)", "table", c.table, "column", key.name)
@@ -83,7 +85,12 @@ func (t *task) warnOfPaddedKeys(c *change) {
 // blameGeneratedKey takes the blame off a record if the duplicate is an id that the database has chosen itself,
 // from a sequence that lags behind the table or is used up.
 func (t *task) blameGeneratedKey(c *change, err error) error {
-	for _, column := range t.columns[c.table] {
+	table := t.layouts[c.table]
+	if table == nil {
+		return err
+	}
+
+	for _, column := range table.columns {
 		isGiven := func(f field) bool { return f.Value != nil && strings.EqualFold(f.name, column.Name) }
 		if !column.AutoIncrement || slices.ContainsFunc(c.keys, isGiven) || slices.ContainsFunc(c.values, isGiven) {
 			continue
@@ -96,10 +103,10 @@ func (t *task) blameGeneratedKey(c *change, err error) error {
 }
 
 // missingFields returns the fields without a column, keys first.
-func missingFields(c *change, columns []database.Column) (missing []field) {
+func missingFields(c *change, table *layout) (missing []field) {
 	for _, fields := range [][]field{c.keys, c.values} {
 		for _, f := range fields {
-			if !f.isUntyped() && database.Find(columns, f.name) < 0 {
+			if !f.isUntyped() && table.find(f.name) < 0 {
 				missing = append(missing, f)
 			}
 		}
@@ -125,7 +132,7 @@ func (t *task) definitions(c *change, missing []field, later []change) (ddl []da
 		columns = append(columns, column)
 		ddl = append(ddl, database.Statement{SQL: t.dialect.AddColumn(c.table, column)})
 	}
-	if t.columns[c.table] == nil {
+	if t.layouts[c.table] == nil {
 		return []database.Statement{{SQL: t.dialect.CreateTable(c.table, columns, keys)}}, nil
 	}
 	return ddl, nil

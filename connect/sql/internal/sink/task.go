@@ -21,11 +21,12 @@ type task struct {
 	encoder
 	config  connect.Config
 	mapping *mapping
+	builder statementBuilder
 	offsets *offsetTable // nil for at least once
 	server  database.Server
 	conn    database.Conn // nil after a failure
 
-	columns         map[database.Table][]database.Column
+	layouts         map[database.Table]*layout
 	canRollBack     map[database.Table]bool
 	warnedOfPadding bool
 	warnedOfSign    bool
@@ -40,8 +41,9 @@ func (connector) Open(ctx context.Context, c connect.Config, runtime connect.Tas
 	t := &task{
 		Sink: remote.Sink{Task: runtime}, encoder: encoder{conn.Dialect(), server.Zone, server.Calendar},
 		config: c, mapping: newMapping(c, conn.Dialect(), newNullRule(c, runtime)),
-		server: server, conn: conn, columns: map[database.Table][]database.Column{}, canRollBack: map[database.Table]bool{},
+		server: server, conn: conn, layouts: map[database.Table]*layout{}, canRollBack: map[database.Table]bool{},
 	}
+	t.builder = statementBuilder{encoder: t.encoder, fillsNotNull: t.mapping.nulls.inNotNull}
 	if names := database.ParseTables(c.String("gregor.offsets.table")); len(names) > 0 {
 		if t.offsets, err = openOffsetTable(ctx, conn, names[0], runtime); err != nil {
 			conn.Close()
@@ -95,10 +97,10 @@ func (t *task) connected(ctx context.Context, f func() error) (err error) {
 }
 
 func (t *task) writeBatch(ctx context.Context, records []connect.Record) error {
-	cached := len(t.columns) > 0
+	cached := len(t.layouts) > 0
 	err := t.tryBatch(ctx, records)
 	if remote.IsBadData(err) && len(records) == 1 && cached { // The table may have been altered to suit the record.
-		clear(t.columns)
+		clear(t.layouts)
 		err = t.tryBatch(ctx, records)
 	}
 	if t.config.Bool("trim.sensitive.log") {
@@ -120,12 +122,10 @@ func withoutValues(err error) error {
 	return err
 }
 
-func (t *task) tryBatch(ctx context.Context, records []connect.Record) (err error) {
-	changes := make([]change, len(records))
-	for i := range records {
-		if changes[i], err = t.mapping.change(&records[i]); err != nil {
-			return remote.BadData(err)
-		}
+func (t *task) tryBatch(ctx context.Context, records []connect.Record) error {
+	changes, err := t.mapping.changesOf(records)
+	if err != nil {
+		return remote.BadData(err)
 	}
 	if err := t.prepareTables(ctx, changes); err != nil {
 		return err
@@ -160,15 +160,12 @@ func (t *task) transact(ctx context.Context, changes []change) error {
 			return database.NotBadData(err)
 		}
 	}
-	b := statementBuilder{encoder: t.encoder, fillsNotNull: t.mapping.nulls.inNotNull}
-	for i := range changes {
-		if err := b.add(&changes[i], t.columns[changes[i].table]); err != nil {
-			return remote.BadData(err)
-		}
+	statements, err := t.builder.build(changes, t.layouts)
+	if err != nil {
+		return remote.BadData(err)
 	}
-	b.finish()
 	// COMMIT is sent only after the answer, so that a batch which was given up cannot be committed later.
-	if err := t.conn.Exec(ctx, b.statements...); err != nil {
+	if err := t.conn.Exec(ctx, statements...); err != nil {
 		return err
 	}
 	return t.commit(ctx)
@@ -192,6 +189,6 @@ func (t *task) Close() error {
 		t.conn.Close()
 		t.conn = nil
 	}
-	clear(t.columns)
+	clear(t.layouts)
 	return nil
 }

@@ -20,9 +20,11 @@ import (
 
 // fixture is a sink task with a database that knows the columns of its tables, and logs all changes.
 type fixture struct {
-	*testing.T
+	testing.TB
 	runtime    *tasktest.Task
 	task       connect.SinkTask
+	server     *fake.Server
+	canCopy    bool // The catalog allows COPY.
 	tables     map[string][]string
 	log        []string
 	nextOffset string            // The offsets table holds it.
@@ -40,17 +42,17 @@ func configure(settings string) (connect.Config, error) {
 }
 
 // open starts a task. The table "t" has the given columns, or does not exist.
-func open(t *testing.T, settings string, columns ...string) *fixture {
+func open(t testing.TB, settings string, columns ...string) *fixture {
 	f := &fixture{
-		T: t, runtime: tasktest.New(t), tables: map[string][]string{"t": columns}, nextOffset: "-1", refusals: map[string]string{},
+		TB: t, runtime: tasktest.New(t), tables: map[string][]string{"t": columns}, nextOffset: "-1", refusals: map[string]string{},
 	}
 	f.runtime.Tolerant = true
 	config, err := configure(settings)
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := &fake.Server{Answer: f.answer}
-	if f.task, err = (connector{}).Open(server.Context(t.Context()), config, f.runtime); err != nil {
+	f.server = &fake.Server{Answer: f.answer}
+	if f.task, err = (connector{}).Open(f.server.Context(t.Context()), config, f.runtime); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = f.task.Close() })
@@ -64,6 +66,10 @@ var (
 
 func (f *fixture) answer(sql string, args []string) (result fake.Result) {
 	switch {
+	case strings.Contains(sql, "relhasrules"):
+		return fake.Rows([]string{fmt.Sprint(f.canCopy)[:1]})
+	case strings.HasPrefix(sql, "COPY"): // Its one argument has all values.
+		args = strings.Fields(args[0])
 	case strings.Contains(sql, "pg_attribute"):
 		result = fake.Rows()
 		if len(f.tables[args[1]]) > 0 {

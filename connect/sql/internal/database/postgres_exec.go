@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package database
+
+// PostgreSQL needs several times longer to parse and plan a statement for one row than to execute it. Clients usually
+// keep named statements for the life of a connection, but behind a pooler such as PgBouncer a client has its session
+// only until the transaction ends. So Exec reuses statements in two ways that leave nothing behind:
+//
+//   - Neighbours with the same text share the protocol's unnamed statement. 2,000 deletes are parsed once.
+//   - Texts that take turns, such as those of updates and deletes, get names, and are closed within the transaction.
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"slices"
+	"strconv"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// minNamedUses is how often a text must be parsed before a name pays for its two round trips. PostgreSQL plans
+// the first five executions of a prepared statement one by one in any case.
+const minNamedUses = 6
+
+// Exec keeps the order of the statements. Outside a transaction, it sends all of them in one round trip.
+func (p postgres) Exec(ctx context.Context, statements ...Statement) error {
+	const inTransaction = 'T'
+	if p.conn.TxStatus() != inTransaction {
+		return postgresError(p.send(ctx, statements, nil))
+	}
+
+	copyable, err := p.copyableTables(ctx, statements)
+	if err != nil {
+		return err
+	}
+	isCopied := func(s Statement) bool { return isLargeInsert(s) && copyable[s.Inserts.Table] }
+	for {
+		i := slices.IndexFunc(statements, isCopied)
+		if i < 0 {
+			return postgresError(p.sendPrepared(ctx, statements))
+		}
+		if err := p.sendPrepared(ctx, statements[:i]); err != nil {
+			return postgresError(err)
+		}
+		if err := p.copyRows(ctx, statements[i]); err != nil {
+			return err
+		}
+		statements = statements[i+1:]
+	}
+}
+
+// sendPrepared needs an open transaction. It closes its named statements also if one of them has failed.
+func (p postgres) sendPrepared(ctx context.Context, statements []Statement) error {
+	parsed := slices.CompactFunc(slices.Clone(statements), func(a, b Statement) bool { return a.SQL == b.SQL })
+	names := map[string]string{}
+	for _, text := range worthPreparing(parsed, minNamedUses) {
+		names[text] = "gregor_" + rand.Text()
+	}
+
+	// A pooler that supports prepared statements keeps them, and finds them by their text. The comment stops it from
+	// using one from before a column was altered, whose arguments would have the old type.
+	err := p.forEachName(ctx, names, func(to *pgconn.Pipeline, text, name string) { to.SendPrepare(name, text+" /* "+name+" */", nil) })
+	if err == nil {
+		err = p.send(ctx, statements, names)
+	}
+	return cmp.Or(err, p.forEachName(ctx, names, func(to *pgconn.Pipeline, _, name string) { to.SendDeallocate(name) }))
+}
+
+// forEachName sends a request for each named statement, all in one round trip.
+func (p postgres) forEachName(ctx context.Context, names map[string]string, request func(to *pgconn.Pipeline, text, name string)) error {
+	if len(names) == 0 {
+		return nil
+	}
+
+	pipeline := p.conn.StartPipeline(ctx)
+	for text, name := range names {
+		request(pipeline, text, name)
+	}
+	return cmp.Or(pipeline.Sync(), pipeline.Close())
+}
+
+// send executes statements in one round trip. names has the names of the texts that are prepared.
+func (p postgres) send(ctx context.Context, statements []Statement, names map[string]string) error {
+	if len(statements) == 0 {
+		return nil
+	}
+
+	var batch pgconn.Batch
+	var texts argumentTexts
+	unnamed := ""
+	for _, s := range statements {
+		if name := names[s.SQL]; name != "" || s.SQL == unnamed {
+			batch.ExecPrepared(name, texts.of(s.Args), nil, nil)
+			continue
+		}
+		batch.ExecParams(s.SQL, texts.of(s.Args), nil, nil, nil)
+		unnamed = s.SQL
+	}
+	return p.conn.ExecBatch(ctx, &batch).Close()
+}
+
+// argumentTexts turns arguments into PostgreSQL's text format. Each call overwrites the result of the previous one.
+type argumentTexts struct {
+	buffer []byte
+	texts  [][]byte
+}
+
+// of returns nil for NULL, and for nothing else.
+func (a *argumentTexts) of(args []any) [][]byte {
+	a.buffer, a.texts = slices.Grow(a.buffer[:0], 1), a.texts[:0]
+	for _, arg := range args {
+		start := len(a.buffer)
+		switch v := arg.(type) {
+		case string:
+			a.buffer = append(a.buffer, v...)
+		case []byte:
+			a.buffer = hex.AppendEncode(append(a.buffer, `\x`...), v)
+		case int64:
+			a.buffer = strconv.AppendInt(a.buffer, v, 10)
+		case bool:
+			a.buffer = strconv.AppendBool(a.buffer, v)
+		default:
+			a.texts = append(a.texts, nil)
+			continue
+		}
+		a.texts = append(a.texts, a.buffer[start:])
+	}
+	return a.texts
+}
