@@ -123,7 +123,7 @@ func (d bridgeDatabase) copiedValues(b bridge) {
 func (d bridgeDatabase) copiedTables(b bridge) {
 	command := d.commandColumn(b)
 	d.exec(b, "CREATE FUNCTION $T_pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'",
-		"CREATE FUNCTION $T_check(int) RETURNS bool LANGUAGE sql AS 'SELECT true'", "CREATE DOMAIN $T_domain AS INT")
+		"CREATE FUNCTION $T_check(int) RETURNS bool LANGUAGE sql AS 'SELECT true'", "CREATE DOMAIN $T_number AS INT")
 	const partitioned = "ALTER TABLE $X RENAME TO $X_part; CREATE TABLE $X (LIKE $X_part INCLUDING ALL) PARTITION BY RANGE (id); " +
 		"ALTER TABLE $X ATTACH PARTITION $X_part DEFAULT; "
 	const trigger = " FOR EACH ROW EXECUTE FUNCTION $T_pass()"
@@ -141,7 +141,7 @@ func (d bridgeDatabase) copiedTables(b bridge) {
 		"trigger":      {"CREATE TRIGGER t BEFORE INSERT ON $X" + trigger, "5|INSE"},
 		"part_trigger": {partitioned + "CREATE TRIGGER t AFTER INSERT ON $X_part" + trigger, "5|INSE"},
 		"function":     {"ALTER TABLE $X ADD CHECK ($T_check(id))", "5|INSE"},
-		"domain":       {"ALTER TABLE $X ADD d $T_domain", "5|INSE"},
+		"domain":       {"ALTER TABLE $X ADD d $T_number", "5|INSE"},
 		"interval":     {"ALTER TABLE $X ALTER v TYPE INTERVAL DAY USING NULL", "00:00:00|INSE"},
 	} {
 		table := b.name + "_" + name
