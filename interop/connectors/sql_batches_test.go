@@ -180,9 +180,9 @@ func (d bridgeDatabase) behindPgBouncer(b bridge) {
 	}
 }
 
-// alteredType finds a prepared statement that outlives its transaction, because that would round the second number.
+// alteredType finds a prepared statement that keeps the old type of a column, because that would round the second number.
 func (d bridgeDatabase) alteredType(b bridge) {
-	d.exec(b, "CREATE TABLE $T (id INT PRIMARY KEY, v REAL)", "INSERT INTO $T VALUES (0, 0)")
+	d.exec(b, "CREATE TABLE $T (id INT PRIMARY KEY, v FLOAT(24))", "INSERT INTO $T VALUES (0, 0)")
 	sink, task := b.openSink(d.sink(b.name, "pk.mode=record_key", "pk.fields=id", "delete.enabled=true", "insert.mode=update"))
 	records := b.records(slices.Repeat([]any{bridgeRow{"v": 0.123456789012}, nil}, 20)...)
 	for i := range records {
@@ -190,9 +190,12 @@ func (d bridgeDatabase) alteredType(b bridge) {
 	}
 
 	b.check(sink.Write(b.Context(), records))
-	b.want(d.rows(b.name, "v"), "0.12345679")
-	d.exec(b, "ALTER TABLE $T ALTER v TYPE DOUBLE PRECISION")
+	if d.postgres {
+		d.exec(b, "ALTER TABLE $T ALTER v TYPE DOUBLE PRECISION")
+	} else {
+		d.exec(b, "ALTER TABLE $T MODIFY v DOUBLE")
+	}
 	b.check(sink.Write(b.Context(), records))
-	b.want(d.rows(b.name+" t", "v"), "0.123456789012")
+	b.want(d.rows(b.name, "v"), "0.123456789012")
 	b.wantNoRejection(task)
 }

@@ -18,7 +18,7 @@ func (d bridgeDatabase) test(b bridge) {
 		"source_once":   func(b bridge) { d.sourceKilled(b, true, "exactly.once.support=required") },
 		"sink_killed":   d.sinkKilled, "bad_records": d.badRecords, "modes": d.modes, "types": d.types, "failures": d.failures,
 		"columns": d.columnTypes, "logical": d.logicalTypes, "keys": d.exactKeys, "outages": d.outages, "nullability": d.queryNullability,
-		"generated": d.generatedColumns, "mixed": d.mixedChanges,
+		"generated": d.generatedColumns, "mixed": d.mixedChanges, "altered": d.alteredType,
 	})
 	if d.postgres {
 		b.together(bridgeTests{"copy_values": d.copiedValues, "copy_tables": d.copiedTables, "pgbouncer": d.behindPgBouncer})

@@ -54,6 +54,7 @@ type mysql struct {
 	zeroDates zeroDateBehavior
 	zone      *time.Location // It applies to a DATETIME.
 	session   sessionZone
+	prepared  preparedStatements
 }
 
 func (s Server) openMySQL(ctx context.Context, h host) (_ Conn, err error) {
@@ -245,20 +246,7 @@ var mysqlTypes = map[string]Type{
 	"GEOMETRY": Bytes, "VECTOR": Bytes,
 }
 
-// Exec prepares a text that recurs only once. The driver would prepare and close it for each execution.
 func (m *mysql) Exec(ctx context.Context, statements ...Statement) error {
-	prepared := map[string]*sql.Stmt{}
-	for _, text := range worthPreparing(statements, 2) {
-		prepared[text] = nil
-	}
-	defer func() {
-		for _, s := range prepared {
-			if s != nil {
-				_ = s.Close() // The next call notices a lost connection.
-			}
-		}
-	}()
-
 	for _, s := range statements {
 		if size := packetSize(s); size > m.maxPacket { // The server would close the connection.
 			return remote.BadData(fmt.Errorf("the row has %d bytes, more than the server's max_allowed_packet of %d", size, m.maxPacket))
@@ -266,29 +254,11 @@ func (m *mysql) Exec(ctx context.Context, statements ...Statement) error {
 		if err := m.enterZone(ctx, s); err != nil {
 			return err
 		}
-		if err := m.execute(ctx, s, prepared); err != nil {
+		if err := m.execute(ctx, s); err != nil {
 			return mysqlError(err)
 		}
 	}
 	return nil
-}
-
-// execute prepares a statement first if its text is a key of prepared that has no value yet.
-func (m *mysql) execute(ctx context.Context, s Statement, prepared map[string]*sql.Stmt) (err error) {
-	statement, recurs := prepared[s.SQL]
-	if !recurs {
-		_, err = m.conn.ExecContext(ctx, s.SQL, s.Args...)
-		return err
-	}
-
-	if statement == nil {
-		if statement, err = m.conn.PrepareContext(ctx, s.SQL); err != nil {
-			return err
-		}
-		prepared[s.SQL] = statement
-	}
-	_, err = statement.ExecContext(ctx, s.Args...)
-	return err
 }
 
 func packetSize(s Statement) int {

@@ -41,6 +41,23 @@ func (d fakeDriver) ExecContext(_ context.Context, sql string, _ []driver.NamedV
 	return driver.ResultNoRows, err
 }
 
+func (d fakeDriver) Prepare(sql string) (driver.Stmt, error) {
+	return fakeStatement{conn: d, sql: sql}, nil
+}
+
+type fakeStatement struct {
+	driver.Stmt
+	conn fakeDriver
+	sql  string
+}
+
+func (fakeStatement) NumInput() int { return -1 }
+func (fakeStatement) Close() error  { return nil }
+
+func (s fakeStatement) Exec([]driver.Value) (driver.Result, error) {
+	return s.conn.ExecContext(context.Background(), s.sql, nil)
+}
+
 type fakeRows struct {
 	types []string
 	rows  [][]driver.Value

@@ -4,7 +4,8 @@ package database
 
 // PostgreSQL needs several times longer to parse and plan a statement for one row than to execute it. Clients usually
 // keep named statements for the life of a connection, but behind a pooler such as PgBouncer a client has its session
-// only until the transaction ends. So Exec reuses statements in two ways that leave nothing behind:
+// only until the transaction ends. A statement would also keep the types of its arguments when a column is altered.
+// So Exec reuses statements in two ways that leave nothing behind:
 //
 //   - Neighbours with the same text share the protocol's unnamed statement. 2,000 deletes are parsed once.
 //   - Texts that take turns, such as those of updates and deletes, get names, and are closed within the transaction.
@@ -14,11 +15,15 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
+
+// maxPrepared limits the statements that a connection has prepared at a time, since each takes memory in the server.
+const maxPrepared = 16
 
 // minNamedUses is how often a text must be parsed before a name pays for its two round trips. PostgreSQL plans
 // the first five executions of a prepared statement one by one in any case.
@@ -55,7 +60,7 @@ func (p postgres) Exec(ctx context.Context, statements ...Statement) error {
 func (p postgres) sendPrepared(ctx context.Context, statements []Statement) error {
 	parsed := slices.CompactFunc(slices.Clone(statements), func(a, b Statement) bool { return a.SQL == b.SQL })
 	names := map[string]string{}
-	for _, text := range worthPreparing(parsed, minNamedUses) {
+	for _, text := range worthPreparing(parsed) {
 		names[text] = "gregor_" + rand.Text()
 	}
 
@@ -66,6 +71,18 @@ func (p postgres) sendPrepared(ctx context.Context, statements []Statement) erro
 		err = p.send(ctx, statements, names)
 	}
 	return cmp.Or(err, p.forEachName(ctx, names, func(to *pgconn.Pipeline, _, name string) { to.SendDeallocate(name) }))
+}
+
+// worthPreparing returns the most frequent texts among those that occur at least minNamedUses times.
+func worthPreparing(statements []Statement) []string {
+	uses := map[string]int{}
+	for _, s := range statements {
+		uses[s.SQL]++
+	}
+	maps.DeleteFunc(uses, func(_ string, n int) bool { return n < minNamedUses })
+
+	texts := slices.SortedFunc(maps.Keys(uses), func(a, b string) int { return cmp.Compare(uses[b], uses[a]) })
+	return texts[:min(len(texts), maxPrepared)]
 }
 
 // forEachName sends a request for each named statement, all in one round trip.

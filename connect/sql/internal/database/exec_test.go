@@ -20,15 +20,15 @@ import (
 func TestTheMostFrequentTextsArePrepared(t *testing.T) {
 	var statements []Statement
 	var want []string
-	for uses := maxPrepared + 5; uses > 0; uses-- {
+	for uses := maxPrepared + 10; uses > 0; uses-- {
 		statements = append(statements, slices.Repeat([]Statement{{SQL: strconv.Itoa(uses)}}, uses)...)
 		want = append(want, strconv.Itoa(uses))
 	}
-	assert.Equal(t, "with 2 uses", worthPreparing(statements, 2), want[:maxPrepared])
-	assert.Equal(t, "with many uses", worthPreparing(statements, maxPrepared+4), want[:2])
+	assert.Equal(t, "of many texts", worthPreparing(statements), want[:maxPrepared])
+	assert.Equal(t, "of rare texts", worthPreparing(statements[len(statements)-21:]), []string{"6"})
 }
 
-// preparingDriver logs its calls. Like the real driver, it executes only prepared statements, and fails for the argument "bad".
+// preparingDriver logs its calls. Like the real driver, it executes only prepared statements.
 type preparingDriver struct {
 	driver.Conn
 	log *[]string
@@ -53,9 +53,6 @@ func (loggedStatement) NumInput() int { return 1 }
 
 func (s loggedStatement) Exec(args []driver.Value) (driver.Result, error) {
 	*s.log = append(*s.log, fmt.Sprint(s.text, args))
-	if args[0] == "bad" {
-		return nil, io.ErrUnexpectedEOF
-	}
 	return driver.ResultNoRows, nil
 }
 
@@ -64,18 +61,31 @@ func (s loggedStatement) Close() error {
 	return nil
 }
 
-func TestMySQLPreparesATextOnceInACall(t *testing.T) {
-	for _, last := range []string{"3", "bad"} {
-		var log []string
-		m := &mysql{pool: sql.OpenDB(preparingDriver{log: &log}), maxPacket: 100}
-		m.conn = assert.Must(m.pool.Conn(t.Context()))
-		t.Cleanup(m.Close)
-
-		err := m.Exec(t.Context(),
-			Statement{SQL: "a", Args: []any{"1"}}, Statement{SQL: "b", Args: []any{"2"}}, Statement{SQL: "a", Args: []any{last}})
-		assert.Equal(t, "the call fails", err != nil, last == "bad")
-		assert.Equal(t, "calls", log, []string{"prepare a", "a[1]", "prepare b", "b[2]", "close b", "a[" + last + "]", "close a"})
+func TestMySQLKeepsALimitedNumberOfStatements(t *testing.T) {
+	var log []string
+	m := &mysql{pool: sql.OpenDB(preparingDriver{log: &log}), maxPacket: 1 << 20}
+	m.conn = assert.Must(m.pool.Conn(t.Context()))
+	t.Cleanup(m.Close)
+	execute := func(texts ...string) {
+		for _, text := range texts {
+			assert.NoError(t, m.Exec(t.Context(), Statement{SQL: text, Args: []any{"1"}}))
+		}
 	}
+	open := func() (n int) {
+		for _, call := range log {
+			n += strings.Count(call, "prepare") - strings.Count(call, "close")
+		}
+		return n
+	}
+
+	execute("a", "b", "a")
+	assert.Equal(t, "calls", log, []string{"prepare a", "a[1]", "prepare b", "b[1]", "a[1]"})
+	for i := range 3 * maxPrepared {
+		execute(strconv.Itoa(i))
+		assert.Equal(t, "too many statements are open", open() > maxPrepared, false)
+	}
+	execute(strings.Repeat("x", maxPreparedBytes), strings.Repeat("y", maxPreparedBytes))
+	assert.Equal(t, "open statements after two large ones", open(), 1)
 }
 
 func TestRowsOfCopy(t *testing.T) {
