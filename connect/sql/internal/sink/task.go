@@ -189,6 +189,7 @@ func (t *task) Close() error {
 		t.conn.Close()
 		t.conn = nil
 	}
+	t.builder.memory = arena[any]{} // After a lost connection, the driver may still be reading the arguments of a COPY.
 	clear(t.layouts)
 	return nil
 }
