@@ -54,6 +54,7 @@ type mysql struct {
 	zeroDates zeroDateBehavior
 	zone      *time.Location // It applies to a DATETIME.
 	session   sessionZone
+	prepared  preparedStatements
 }
 
 func (s Server) openMySQL(ctx context.Context, h host) (_ Conn, err error) {
@@ -253,7 +254,7 @@ func (m *mysql) Exec(ctx context.Context, statements ...Statement) error {
 		if err := m.enterZone(ctx, s); err != nil {
 			return err
 		}
-		if _, err := m.conn.ExecContext(ctx, s.SQL, s.Args...); err != nil {
+		if err := m.execute(ctx, s); err != nil {
 			return mysqlError(err)
 		}
 	}
