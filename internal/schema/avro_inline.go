@@ -10,8 +10,10 @@ import (
 // InlinedMatcher returns a test for whether a stored Avro schema with references is s, once the referenced types are
 // written out. Java's serializer sends that form, because a generated class knows nothing of references.
 func (s *Schema) InlinedMatcher() func(stored *Schema) bool {
-	wanted := s.inlinedAvro()
-	return func(stored *Schema) bool { return stored.Format == Avro && stored.inlinedAvro() == wanted }
+	wanted := s.digest(textForm{inlined: true})
+	return func(stored *Schema) bool {
+		return stored.Format == Avro && stored.digest(textForm{inlined: true}) == wanted
+	}
 }
 
 // inlinedAvro returns the comparable text of a schema, with each named type defined where it is first used.

@@ -3,6 +3,7 @@
 package schema
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -28,10 +29,48 @@ func (s *Schema) MatcherWithoutRules(normalize bool) func(stored *Schema) bool {
 func (s *Schema) matcher(form printForm) func(stored *Schema) bool {
 	// A client that sends a descriptor counts the entries of maps in its message indexes.
 	form.comparable, form.messagesLast = true, !s.IsDescriptor()
-	wanted := s.comparableText(form)
+	wanted := s.digest(textForm{printForm: form})
 
 	form.withoutRules = false // A stored schema with other rules is another schema.
-	return func(stored *Schema) bool { return stored.Format == s.Format && stored.comparableText(form) == wanted }
+	return func(stored *Schema) bool {
+		return stored.Format == s.Format && stored.digest(textForm{printForm: form}) == wanted
+	}
+}
+
+// textForm selects one of the texts by which schemas are compared.
+type textForm struct {
+	printForm
+	inlined bool // the references of Avro
+}
+
+// knownDigest is an element of a list that only grows at its head.
+type knownDigest struct {
+	of   textForm
+	sum  [sha256.Size]byte
+	next *knownDigest
+}
+
+// digest keeps its result, because a registry compares each request with all versions of its subject.
+func (s *Schema) digest(of textForm) [sha256.Size]byte {
+	if s.Format != Protobuf {
+		of.printForm = printForm{}
+	}
+	for known := s.digests.Load(); known != nil; known = known.next {
+		if known.of == of {
+			return known.sum
+		}
+	}
+
+	var text string
+	if of.inlined {
+		text = s.inlinedAvro()
+	} else {
+		text = s.comparableText(of.printForm)
+	}
+	// A concurrent call may overwrite the new element, which is then computed once more.
+	known := &knownDigest{of, sha256.Sum256([]byte(text)), s.digests.Load()}
+	s.digests.Store(known)
+	return known.sum
 }
 
 // comparableText ignores the errors of JSON, because Parse has accepted the text.

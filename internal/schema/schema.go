@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"gregor/internal/base/jsontext"
 )
@@ -109,6 +110,7 @@ type Schema struct {
 	Source
 	imports []imported
 	codec   codec
+	digests atomic.Pointer[knownDigest]
 }
 
 // Parse parses a schema and those that it references. resolve may be nil if there are none.

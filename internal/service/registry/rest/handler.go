@@ -191,7 +191,7 @@ func (c *call) decode(v any) error {
 func (c *call) flag(name string) bool { return strings.EqualFold(c.query.Get(name), "true") }
 
 // page applies the parameters offset and limit.
-func page[T any](c *call, list []T) (any, error) {
+func page[T any](c *call, list []T) ([]T, error) {
 	offset, badOffset := strconv.Atoi(cmp.Or(c.query.Get("offset"), "0"))
 	limit, badLimit := strconv.Atoi(cmp.Or(c.query.Get("limit"), "-1"))
 	if badOffset != nil || badLimit != nil || offset < 0 {

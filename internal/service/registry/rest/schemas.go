@@ -181,14 +181,15 @@ const anyContext = ":*:"
 func (c *call) withPrefix(text string, deleted, latestOnly bool) ([]*subjects.Version, error) {
 	text, everywhere := strings.CutPrefix(text, anyContext)
 	prefix := subjects.ParseName(text, c.context)
+	candidates := c.state.All
+	if latestOnly {
+		candidates = slices.Values(c.state.Newest(deleted))
+	}
+
 	var found []*subjects.Version
-	for v := range c.state.All {
+	for v := range candidates {
 		inContext := v.Name.Context == prefix.Context || (everywhere && c.context == "")
-		switch last := len(found) - 1; {
-		case !inContext || !strings.HasPrefix(v.Name.Subject, prefix.Subject) || (v.Deleted && !deleted):
-		case latestOnly && last >= 0 && found[last].Name == v.Name:
-			found[last] = v
-		default:
+		if inContext && strings.HasPrefix(v.Name.Subject, prefix.Subject) && (deleted || !v.Deleted) {
 			found = append(found, v)
 		}
 	}
@@ -200,11 +201,15 @@ func (c *call) listSchemas() (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if versions, err = page(c, versions); err != nil {
+		return nil, err
+	}
+
 	entries := make([]entry, len(versions))
 	for i, v := range versions {
 		if entries[i], err = c.entryOf(v); err != nil {
 			return nil, err
 		}
 	}
-	return page(c, entries)
+	return entries, nil
 }

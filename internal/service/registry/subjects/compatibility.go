@@ -13,8 +13,10 @@ import (
 // Test returns why a schema is incompatible with a version of a subject or, if
 // number is 0, why it could not be registered.
 func (s *State) Test(name Name, r Request, number int) ([]string, error) {
-	versions := s.versions(name, false)
-	if number > 0 || (number == Latest && len(versions) > 0) {
+	var versions []*Version
+	if number == 0 {
+		versions = s.versions(name, false)
+	} else if number > 0 || s.Exists(name) {
 		v, err := s.Version(name, number, false)
 		// An unknown subject has this error too, as in Karapace.
 		if err != nil {

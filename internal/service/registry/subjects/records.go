@@ -172,12 +172,21 @@ func (s *State) WithoutNewIDs(refusal error) *State {
 
 // replace takes nil for either version.
 func (s *State) replace(old, v *Version) {
-	for _, i := range s.indexes() {
-		if old != nil {
+	if old != nil {
+		for _, i := range s.indexes() {
 			i.tree.Delete(old)
 		}
-		if v != nil {
+		for _, ref := range old.referenceSet {
+			s.links.Delete(link{ref.target, old})
+		}
+	}
+
+	if v != nil {
+		for _, i := range s.indexes() {
 			i.tree.ReplaceOrInsert(v)
+		}
+		for _, ref := range v.referenceSet {
+			s.links.ReplaceOrInsert(link{ref.target, v})
 		}
 	}
 }

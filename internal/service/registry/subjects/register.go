@@ -5,9 +5,7 @@ package subjects
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"math"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -60,12 +58,12 @@ func (s *State) prepare(name Name, r Request) (*candidate, error) {
 
 // find returns the newest version that equals c. A request without metadata or rules matches any.
 func (s *State) find(c *candidate, versions []*Version) *Version {
-	matches := func(wanted, stored Object) bool { return len(wanted) == 0 || reflect.DeepEqual(wanted, stored) }
+	matches := func(wanted, stored string) bool { return wanted == "" || wanted == stored }
 	var similar, toInline []*Version
 	for _, v := range slices.Backward(versions) {
 		switch {
-		case v.Format != c.Format || !matches(c.Metadata, v.Metadata) || !matches(c.RuleSet, v.RuleSet):
-		case !sameReferences(v, c.Version):
+		case v.Format != c.Format || !matches(c.metadataText, v.metadataText) || !matches(c.rulesText, v.rulesText):
+		case !slices.Equal(v.referenceSet, c.referenceSet):
 			// A request with references means those references, so that changing one makes a new version.
 			if c.Format == schema.Avro && len(c.References) == 0 {
 				toInline = append(toInline, v)
@@ -95,17 +93,6 @@ func (s *State) firstMatch(versions []*Version, matches func(*schema.Schema) boo
 		}
 	}
 	return nil
-}
-
-func sameReferences(a, b *Version) bool {
-	set := func(v *Version) map[schema.Reference]bool {
-		references := map[schema.Reference]bool{}
-		for _, ref := range qualified(v.Source, v.Name.Context).References {
-			references[ref] = true
-		}
-		return references
-	}
-	return maps.Equal(set(a), set(b))
 }
 
 // Lookup finds a schema among the versions of a subject.

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"maps"
+	"math"
 	"slices"
 	"sync/atomic"
 
@@ -38,6 +39,14 @@ func (o Object) Text(name string) string {
 	return text
 }
 
+// comparable returns a text that is the same for equal objects, and "" for an empty one.
+func (o Object) comparable() string {
+	if len(o) == 0 {
+		return ""
+	}
+	return string(encode(o))
+}
+
 // Property returns one of the properties of the metadata.
 func (c *Content) Property(name string) string {
 	properties, _ := c.Metadata["properties"].(map[string]any)
@@ -56,6 +65,9 @@ type Version struct {
 	fingerprint   [sha256.Size]byte // of the text
 	digest        uuid.UUID         // of the content
 	confluentGUID uuid.UUID         // set when the version's record is applied
+	referenceSet  []reference       // sorted, without repetitions
+	metadataText  string            // as JSON, or "" if there is none
+	rulesText     string            // likewise
 	keys          spellings
 	value         []byte
 	parsed        *atomic.Pointer[schema.Schema]
@@ -64,6 +76,9 @@ type Version struct {
 func newVersion(name Name, content Content) *Version {
 	content.Format = cmp.Or(content.Format, schema.Avro)
 	v := &Version{Name: name, Content: content, fingerprint: content.Fingerprint(), parsed: new(atomic.Pointer[schema.Schema])}
+	v.referenceSet = referenceSet(content.References, name.Context)
+	v.metadataText, v.rulesText = content.Metadata.comparable(), content.RuleSet.comparable()
+
 	content.Text = ""
 	identity := append(v.fingerprint[:], encode(content)...)
 	// The same references mean other schemas in another context.
@@ -110,6 +125,7 @@ func (i index) matching(pivot *Version) (list []*Version) {
 type State struct {
 	byName, byID, byDigest  index
 	byGUID, byConfluentGUID index
+	links                   *btree.BTreeG[link]
 	settings                map[settingKey]setting
 	maxID                   map[string]int // by context, including deleted schemas
 	skipped                 int            // no context gives out an id up to this one
@@ -126,6 +142,7 @@ func NewState(level string) *State {
 		byDigest: newIndex(func(a, b *Version) int { return bytes.Compare(a.digest[:], b.digest[:]) }),
 
 		byConfluentGUID: newIndex(func(a, b *Version) int { return bytes.Compare(a.confluentGUID[:], b.confluentGUID[:]) }),
+		links:           btree.NewG(16, link.less),
 
 		settings: map[settingKey]setting{}, maxID: map[string]int{"": 0}, defaultLevel: cmp.Or(level, "BACKWARD"),
 	}
@@ -141,6 +158,7 @@ func (s *State) Snapshot() *State {
 	for _, i := range c.indexes() {
 		i.tree = i.tree.Clone()
 	}
+	c.links = s.links.Clone()
 	c.settings, c.maxID = maps.Clone(s.settings), maps.Clone(s.maxID)
 	return &c
 }
@@ -170,57 +188,63 @@ func (s *State) versions(name Name, deleted bool) []*Version {
 	return slices.DeleteFunc(s.byName.matching(&Version{Name: name}), func(v *Version) bool { return v.Deleted && !deleted })
 }
 
+// newest returns the last version of a subject, or nil. deleted includes the softly deleted ones.
+func (s *State) newest(name Name, deleted bool) (found *Version) {
+	s.byName.tree.DescendLessOrEqual(&Version{Name: name, Number: math.MaxInt}, func(v *Version) bool {
+		if v.Name == name && (deleted || !v.Deleted) {
+			found = v
+		}
+		return v.Name == name && found == nil
+	})
+	return found
+}
+
+// Newest returns the last version of each subject, in the order of All. deleted includes the softly deleted ones.
+func (s *State) Newest(deleted bool) (list []*Version) {
+	for from, _ := s.byName.tree.Max(); from != nil; {
+		pivot := from
+		from = nil
+		s.byName.tree.DescendLessOrEqual(pivot, func(v *Version) bool {
+			switch {
+			case len(list) > 0 && list[len(list)-1].Name == v.Name:
+				from = &Version{Name: v.Name} // A new search skips the older versions.
+			case deleted || !v.Deleted:
+				list = append(list, v)
+			}
+			return from == nil
+		})
+	}
+	slices.Reverse(list)
+	return list
+}
+
 // Exists reports whether a subject has a version that is not deleted.
-func (s *State) Exists(name Name) bool { return len(s.versions(name, false)) > 0 }
+func (s *State) Exists(name Name) bool { return s.newest(name, false) != nil }
 
 // Versions returns at least one version of a subject, oldest first. deleted includes the softly deleted ones.
 func (s *State) Versions(name Name, deleted bool) ([]*Version, error) {
 	list := s.versions(name, deleted)
 	if len(list) == 0 {
-		return nil, SubjectNotFound.Errorf("Subject '%s' not found.", name)
+		return nil, subjectNotFound(name)
 	}
 	return list, nil
 }
 
+func subjectNotFound(name Name) error { return SubjectNotFound.Errorf("Subject '%s' not found.", name) }
+
 // Version returns one version of a subject.
 func (s *State) Version(name Name, number int, deleted bool) (*Version, error) {
-	list, err := s.Versions(name, deleted)
-	if err != nil {
-		return nil, err
+	if v, ok := s.byName.tree.Get(&Version{Name: name, Number: number}); ok && (deleted || !v.Deleted) {
+		return v, nil
 	}
-	for _, v := range slices.Backward(list) {
-		if number == Latest || number == v.Number {
-			return v, nil
-		}
+
+	switch v := s.newest(name, deleted); {
+	case v == nil:
+		return nil, subjectNotFound(name)
+	case number == Latest:
+		return v, nil
 	}
 	return nil, VersionNotFound.Errorf("Version %d not found.", number)
-}
-
-// ReferencedBy returns the ids of the live schemas that reference a version.
-func (s *State) ReferencedBy(target *Version) []int {
-	return idsOf(slices.DeleteFunc(s.referrers(target), isDeleted))
-}
-
-// referrers returns the versions that reference a version, including softly deleted ones.
-func (s *State) referrers(target *Version) (list []*Version) {
-	for v := range s.All {
-		isTarget := func(ref schema.Reference) bool {
-			return ref.Version == target.Number && ParseName(ref.Subject, v.Name.Context) == target.Name
-		}
-		if slices.ContainsFunc(v.References, isTarget) {
-			list = append(list, v)
-		}
-	}
-	return list
-}
-
-func idsOf(versions []*Version) []int {
-	ids := []int{}
-	for _, v := range versions {
-		ids = append(ids, v.ID)
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
 }
 
 // Parse returns the parsed schema of a version, and keeps it.
