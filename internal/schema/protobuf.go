@@ -18,14 +18,16 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"gregor/internal/schema/protobuf"
 )
 
 // mainFile is the name of a schema's own file, which Confluent's clients expect in a descriptor.
 const mainFile = "default"
 
 type protobufCodec struct {
-	file    linker.File
-	layouts map[protoreflect.FullName]*messageLayout
+	file  linker.File
+	types *protobuf.Types
 	// needsPrinting is set if protoc does not compile the schema's text, but would compile its printed declarations.
 	needsPrinting bool
 	// leftOut describes the imports and options of the text that file lacks.
@@ -75,9 +77,13 @@ func newProtobufCodec(file linker.File, fromDescriptor bool) (c *protobufCodec, 
 			return nil, err
 		}
 	}
-	c = &protobufCodec{file: file, layouts: map[protoreflect.FullName]*messageLayout{}, needsPrinting: fromDescriptor}
-	c.addLayouts(file.Messages())
-	return c, nil
+	return &protobufCodec{file: file, types: protobuf.NewTypes(file), needsPrinting: fromDescriptor}, nil
+}
+
+// resolver finds the types that are visible in the file. It may be used by several goroutines.
+func (c *protobufCodec) resolver() linker.Resolver {
+	// The compiler records each use of an import in a map without a lock, but only in a file of its own Go type.
+	return linker.ResolverFromFile(struct{ linker.File }{c.file})
 }
 
 func errNoImport(path string) error {

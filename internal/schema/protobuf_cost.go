@@ -3,93 +3,92 @@
 package schema
 
 import (
-	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"gregor/internal/schema/protobuf"
 )
 
-// protobufBudget estimates the JSON of a payload before it is parsed. protojson cannot be stopped, and
-// writes all fields of a message that takes two bytes. Malformed payloads are left to the parser.
+// protobufBudget estimates the JSON of a payload before it is decoded. The JSON has all fields of a message that takes
+// two bytes, and protojson, which gets the doubtful payloads, cannot be stopped. Malformed payloads are left to the decoder.
 type protobufBudget struct {
 	left  int // bytes
-	types linker.Resolver
+	types *protobuf.Types
 }
 
-func (s *protobufBudget) message(message protoreflect.MessageDescriptor, b []byte, depth int) {
+func (s *protobufBudget) message(m *protobuf.Message, b []byte, depth int) {
 	s.left -= slowValueCost
 	if depth > maxDepth {
 		s.left = -1
 	}
-	fields := message.Fields()
-	for field := range each(fields) {
+	for _, f := range m.Fields {
+		if f.IsExtension {
+			break
+		}
 		s.left--
 		// A field without presence is written even if it is absent.
-		if !field.HasPresence() {
-			s.left -= len(field.Name()) + len(`"":0`) + enumNameSize(field, 0)
+		if !f.HasPresence {
+			s.left -= len(f.Name) + len(`"":0`) + enumNameSize(f, 0)
 		}
 	}
+
 	var content [3][]byte // of an Any: the type and the value, by field number
+	var v protobuf.Value
 	for len(b) > 0 && s.left >= 0 {
-		number, wireType, size := protowire.ConsumeField(b)
-		if size < 0 {
+		tag, rest, err := v.Next(b)
+		if err != nil {
 			return
 		}
-		_, _, tagSize := protowire.ConsumeTag(b)
-		value, field := b[tagSize:size], fields.ByNumber(number)
-		b = b[size:]
-		if wireType == protowire.BytesType {
-			value, _ = protowire.ConsumeBytes(value)
+		size := len(b) - len(rest)
+		b = rest
+		if int(tag.Number) < len(content) {
+			content[tag.Number] = v.Data
 		}
-		if int(number) < len(content) {
-			content[number] = value
-		}
-		if field == nil && message.ExtensionRanges().Has(number) {
-			if extension, err := s.types.FindExtensionByNumber(message.FullName(), number); err == nil {
-				field = extension.TypeDescriptor()
-				s.left -= len(field.FullName())
-			}
-		}
-		if field == nil || wireType == protowire.StartGroupType {
+
+		f := m.ByNumber(tag.Number)
+		if f == nil || tag.Type == protowire.StartGroupType {
 			s.left -= size
 		}
-		if field != nil {
-			s.field(field, number, value, depth)
+		if f != nil {
+			s.field(f, tag.Type, &v, depth)
 		}
 	}
-	if message.FullName() == "google.protobuf.Any" {
-		if inner, err := s.types.FindMessageByURL(string(content[1])); err == nil {
-			s.message(inner.Descriptor(), content[2], depth+1)
+
+	if m.Descriptor.FullName() == protobuf.AnyName {
+		if inner := s.types.Packed(content[1]); inner != nil {
+			s.message(inner, content[2], depth+1)
 		}
 	}
 }
 
-func (s *protobufBudget) field(field protoreflect.FieldDescriptor, number protowire.Number, b []byte, depth int) {
-	if field.HasPresence() {
-		s.left -= len(field.Name())
+func (s *protobufBudget) field(f *protobuf.Field, wireType protowire.Type, v *protobuf.Value, depth int) {
+	if f.IsExtension {
+		s.left -= len(f.Descriptor.FullName())
 	}
-	switch wireType := wireTypeOf(field.Kind()); {
-	case field.Message() != nil:
-		s.message(field.Message(), b, depth+1)
-	case wireType == protowire.BytesType:
-		s.left -= valueCost + len(b)
-	default: // a number, or packed ones
-		for len(b) > 0 && s.left >= 0 {
-			size := protowire.ConsumeFieldValue(number, wireType, b)
-			if size < 0 {
-				return
+	if f.HasPresence {
+		s.left -= len(f.Name)
+	}
+
+	switch {
+	case f.Message != nil:
+		s.message(f.Message, v.Data, depth+1)
+	case f.WireType == protowire.BytesType:
+		s.left -= valueCost + len(v.Data)
+	case wireType != protowire.BytesType:
+		s.left -= valueCost + enumNameSize(f, v.Bits)
+	default:
+		_ = f.Unpack(v.Data, func(v protobuf.Value) error { // The decoder reports what is malformed.
+			s.left -= valueCost + enumNameSize(f, v.Bits)
+			if s.left < 0 {
+				return errJSONLimit
 			}
-			n, _ := protowire.ConsumeVarint(b)
-			s.left -= valueCost + enumNameSize(field, n)
-			b = b[size:]
-		}
+			return nil
+		})
 	}
 }
 
-func enumNameSize(field protoreflect.FieldDescriptor, number uint64) int {
-	if enum := field.Enum(); enum != nil {
-		if value := enum.Values().ByNumber(protoreflect.EnumNumber(number)); value != nil {
-			return len(value.Name())
-		}
+func enumNameSize(f *protobuf.Field, number uint64) int {
+	if f.Enum == nil {
+		return 0
 	}
-	return 0
+	return len(f.Enum.Names[int32(number)])
 }

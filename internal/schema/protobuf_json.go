@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// Package protojson defines the JSON of Protobuf here, to the byte. It is too slow for every record, so the printer
+// and the encoder do the same on the tables of package protobuf. The library still has the last word on
+// all that they do not accept, so errors are its own. A test compares both ways on random schemas and values.
+
 package schema
 
 import (
@@ -7,24 +11,22 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"gregor/internal/base/jsontext"
+	"gregor/internal/schema/protobuf"
 )
 
-// typeMember names the message of an object, as in the JSON of google.protobuf.Any.
-const typeMember = "@type"
-
-// maxUnknownFields bounds Hints.Unknown.
-const maxUnknownFields = 10
+// The members of the JSON of google.protobuf.Any. typeMember also names the message of a whole payload.
+const (
+	typeMember  = "@type"
+	valueMember = "value"
+)
 
 func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit int) (d Document, err error) {
 	// The library panics if a map's entry repeats its key with another wire type, also inside an Any.
@@ -39,34 +41,43 @@ func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit
 		return d, err
 	}
 
-	message, types := dynamicpb.NewMessage(descriptor), linker.ResolverFromFile(c.file)
-	budget := protobufBudget{limit, types}
-	budget.message(descriptor, payload, 0)
+	m := c.types.Message(descriptor)
+	budget := protobufBudget{limit, c.types}
+	budget.message(m, payload, 0)
 	if budget.left < 0 {
 		return d, errJSONLimit
 	}
-	if err := (proto.UnmarshalOptions{Resolver: types, RecursionLimit: maxDepth}).Unmarshal(payload, message); err != nil {
-		return d, err
-	}
 
-	text, err := protojson.MarshalOptions{Resolver: types, UseProtoNames: style != TaggedUnions, EmitDefaultValues: true}.Marshal(message)
-	if err != nil {
-		return d, err
+	d, doubtful, err := c.print(m, payload, style, limit)
+	if doubtful {
+		_, refusal := c.printWithLibrary(m, payload, style)
+		err = cmp.Or(refusal, err)
 	}
-	// Package protojson varies its spaces on purpose.
-	if d.JSON, err = compactJSON(text); err != nil {
-		return d, err
+	if err != nil {
+		return Document{}, err
 	}
 
 	d.Message = c.messageHint(indexes)
-	if style == Exact && d.Message != "" && c.hasRoomForType(descriptor) && c.fitsFirstMessage(d.JSON) {
+	if style == Exact && d.Message != "" && c.hasRoomForType(m) && c.fitsFirstMessage(d.JSON) {
 		d.JSON = withTypeMember(d.JSON, d.Message)
 	}
-	if style != Plain {
-		d.Unknown = appendUnknown(nil, nil, message, types)
-		slices.Sort(d.Unknown)
-	}
 	return d, nil
+}
+
+func (c *protobufCodec) printWithLibrary(m *protobuf.Message, payload []byte, style Style) ([]byte, error) {
+	message := dynamicpb.NewMessage(m.Descriptor)
+	if err := (proto.UnmarshalOptions{Resolver: c.resolver(), RecursionLimit: maxDepth}).Unmarshal(payload, message); err != nil {
+		return nil, err
+	}
+	return protojson.MarshalOptions{Resolver: c.resolver(), UseProtoNames: style != TaggedUnions, EmitDefaultValues: true}.Marshal(message)
+}
+
+func (c *protobufCodec) encodeWithLibrary(m *protobuf.Message, text []byte) ([]byte, error) {
+	message := dynamicpb.NewMessage(m.Descriptor)
+	if err := (protojson.UnmarshalOptions{Resolver: c.resolver()}).Unmarshal(text, message); err != nil {
+		return nil, err
+	}
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte{}, message)
 }
 
 // MessageHint returns Hints.Message for the payloads that have some indexes.
@@ -85,14 +96,26 @@ func (c *protobufCodec) messageHint(indexes []int) string {
 }
 
 // hasRoomForType reports whether the JSON of a message is an object in which typeMember can mean nothing else.
-func (c *protobufCodec) hasRoomForType(message protoreflect.MessageDescriptor) bool {
-	return c.file.Package() != "google.protobuf" && message.Fields().ByJSONName(typeMember) == nil
+func (c *protobufCodec) hasRoomForType(m *protobuf.Message) bool {
+	return c.file.Package() != "google.protobuf" && m.ByName([]byte(typeMember)) == nil
 }
 
-// fitsFirstMessage reports whether JSON that names no message would be accepted, and so become the first one.
-func (c *protobufCodec) fitsFirstMessage(text []byte) bool {
-	first := dynamicpb.NewMessage(c.file.Messages().Get(0))
-	return protojson.UnmarshalOptions{Resolver: linker.ResolverFromFile(c.file)}.Unmarshal(text, first) == nil
+// fitsFirstMessage reports whether an object that names no message would be accepted, and so become the first one.
+func (c *protobufCodec) fitsFirstMessage(object []byte) bool {
+	first := c.types.Message(c.file.Messages().Get(0))
+	for name := range jsontext.Items(object) {
+		if first.ByName(jsontext.Unquote(name)) == nil {
+			return false
+		}
+	}
+
+	e := c.newEncoder()
+	defer e.close()
+	if e.scan(object) == nil && e.encode(first) {
+		return true
+	}
+	_, err := c.encodeWithLibrary(first, object)
+	return err == nil
 }
 
 func withTypeMember(object []byte, name string) []byte {
@@ -121,68 +144,10 @@ func cutTypeMember(text []byte) (rest []byte, name string) {
 	return append(rest, '}'), name
 }
 
-// appendUnknown adds the fields of a message that its descriptor lacks. path has the names of the fields that lead to it.
-func appendUnknown(found, path []string, m protoreflect.Message, types linker.Resolver) []string {
-	for b := m.GetUnknown(); len(b) > 0 && len(found) < maxUnknownFields; {
-		number, _, size := protowire.ConsumeField(b)
-		if size < 0 {
-			break
-		}
-		if name := strings.Join(append(path, strconv.Itoa(int(number))), "."); !slices.Contains(found, name) {
-			found = append(found, name)
-		}
-		b = b[size:]
-	}
-
-	if packed := unpackAny(m, types); packed != nil {
-		return appendUnknown(found, path, packed, types)
-	}
-
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		visit := func(v protoreflect.Value) {
-			found = appendUnknown(found, append(path, string(f.Name())), v.Message(), types)
-		}
-		switch {
-		case f.Message() == nil, f.IsMap() && f.MapValue().Message() == nil:
-		case f.IsMap():
-			v.Map().Range(func(_ protoreflect.MapKey, v protoreflect.Value) bool {
-				visit(v)
-				return true
-			})
-		case f.IsList():
-			for item := range each(v.List()) {
-				visit(item)
-			}
-		default:
-			visit(v)
-		}
-		return true
-	})
-	return found
-}
-
-// unpackAny returns the content of a google.protobuf.Any, or nil.
-func unpackAny(m protoreflect.Message, types linker.Resolver) protoreflect.Message {
-	fields := m.Descriptor().Fields()
-	if m.Descriptor().FullName() != "google.protobuf.Any" || fields.ByNumber(1) == nil || fields.ByNumber(2) == nil {
-		return nil
-	}
-
-	content, isBytes := m.Get(fields.ByNumber(2)).Interface().([]byte)
-	packed, err := types.FindMessageByURL(m.Get(fields.ByNumber(1)).String())
-	if err != nil || !isBytes {
-		return nil
-	}
-	inner := packed.New()
-	if (proto.UnmarshalOptions{Resolver: types, AllowPartial: true}).Unmarshal(content, inner.Interface()) != nil {
-		return nil
-	}
-	return inner
-}
-
 func (c *protobufCodec) fromJSON(d Document, indexes []int) (payload []byte, _ []int, err error) {
-	tokens, err := scanJSON(nil, d.JSON)
-	if err != nil {
+	e := c.newEncoder()
+	defer e.close()
+	if err := e.scan(d.JSON); err != nil {
 		return nil, nil, err
 	}
 	descriptor, err := c.message(indexes)
@@ -191,9 +156,10 @@ func (c *protobufCodec) fromJSON(d Document, indexes []int) (payload []byte, _ [
 	}
 
 	var ownName string
-	if tokens[0].kind == kindObject && tokens.has(typeMember) && c.hasRoomForType(descriptor) {
+	if e.tokens[0].kind == kindObject && e.tokens.has(typeMember) && c.hasRoomForType(c.types.Message(descriptor)) {
 		if rest, name := cutTypeMember(d.JSON); name != "" {
 			d.JSON, ownName = rest, name
+			_ = e.scan(rest) // It is a part of valid JSON.
 		}
 	}
 	if name := cmp.Or(d.Message, ownName); name != "" && name != string(descriptor.FullName()) {
@@ -203,15 +169,17 @@ func (c *protobufCodec) fromJSON(d Document, indexes []int) (payload []byte, _ [
 		indexes = Indexes(descriptor)
 	}
 
-	message, types := dynamicpb.NewMessage(descriptor), linker.ResolverFromFile(c.file)
-	if err := (protojson.UnmarshalOptions{Resolver: types}).Unmarshal(d.JSON, message); err != nil {
+	m := c.types.Message(descriptor)
+	if e.encode(m) {
+		return append([]byte{}, e.out...), indexes, nil
+	}
+	if payload, err = c.encodeWithLibrary(m, d.JSON); err != nil {
 		return nil, nil, err
 	}
-	if err := checkFloats(descriptor, tokens); err != nil {
+	if err := checkFloats(descriptor, e.tokens); err != nil {
 		return nil, nil, err
 	}
-	payload, err = proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte{}, message)
-	return payload, indexes, err
+	return payload, indexes, nil
 }
 
 // checkFloats refuses the numbers that package protojson has rounded to zero. v is valid JSON of the message.

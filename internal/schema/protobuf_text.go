@@ -30,8 +30,9 @@ type printForm struct {
 }
 
 func (s *Schema) printProtobuf(form printForm) string {
-	file := s.codec.(*protobufCodec).file
-	p := protobufPrinter{types: linker.ResolverFromFile(file), printForm: form}
+	c := s.codec.(*protobufCodec)
+	file := c.file
+	p := protobufPrinter{types: c.resolver(), printForm: form}
 	p.header(file)
 	p.options(file)
 	p.declarations(file, nil)

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"gregor/connect"
+	"gregor/internal/schema/protobuf"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -44,10 +45,10 @@ func (e *encoder) message(m *message, v any, depth int) error {
 	}
 	for i, f := range m.fields {
 		if f.member > 0 && fields[i] != nil && slices.ContainsFunc(fields[i-f.member:i], func(v any) bool { return v != nil }) {
-			return fmt.Errorf("several fields of the oneof %s are set", f.ContainingOneof().Name())
+			return fmt.Errorf("several fields of the oneof %s are set", f.Descriptor.ContainingOneof().Name())
 		}
 		if err := e.field(f, fields[i], depth+1); err != nil {
-			return values.InField(f.name, err)
+			return values.InField(f.Name, err)
 		}
 	}
 	return nil
@@ -86,7 +87,7 @@ func (e *encoder) collect(m *message, fields []any, v any) (err error) {
 		switch {
 		case isOneof(f.Schema):
 			err = e.collect(m, fields, member)
-		case i < len(fields) && m.fields[i].name == f.Name:
+		case i < len(fields) && m.fields[i].Name == f.Name:
 			fields[i] = member
 		default:
 			err = e.assign(m, fields, f.Name, member)
@@ -103,7 +104,7 @@ func (e *encoder) assign(m *message, fields []any, name string, v any) error {
 	switch f := m.byName[values.Scrub(name)]; {
 	case v == nil:
 	case f != nil:
-		fields[f.index] = v
+		fields[f.Index] = v
 	case m.schema.Index(name) >= 0 && connect.KindOf(v) >= connect.KindMap:
 		// The name is that of a oneof, whose members are fields of the message.
 		return e.collect(m, fields, v)
@@ -116,19 +117,19 @@ func (e *encoder) assign(m *message, fields []any, name string, v any) error {
 func (e *encoder) field(f *field, v any, depth int) error {
 	list, isList := v.([]any)
 	switch {
-	case v == nil && f.required:
+	case v == nil && f.IsRequired:
 		return errRequired
 	case v == nil:
 		return nil
-	case !f.repeated:
+	case !f.IsRepeated:
 		return e.element(f, v, depth)
-	case f.isMap && connect.KindOf(v) == connect.KindMap:
+	case f.readsAsMap && connect.KindOf(v) == connect.KindMap:
 		for _, entry := range values.Entries(v) {
 			list = append(list, connect.Struct{Schema: f.schema, Values: []any{entry.Key, entry.Value}})
 		}
 	case !isList:
 		return mismatch("repeated field", v)
-	case f.IsPacked() && len(list) > 0:
+	case f.IsPacked && len(list) > 0:
 		return e.delimited(f, func() error { return each(list, func(v any) error { return e.scalar(f, v) }) })
 	}
 	return each(list, func(v any) error { return e.element(f, v, depth) })
@@ -147,61 +148,53 @@ func each(list []any, write func(any) error) error {
 }
 
 func (e *encoder) delimited(f *field, write func() error) error {
-	e.out = protowire.AppendTag(e.out, f.number, protowire.BytesType)
+	e.out = protowire.AppendTag(e.out, f.Number, protowire.BytesType)
 	start := len(e.out)
 	err := write()
-	e.out = slices.Insert(e.out, start, protowire.AppendVarint(make([]byte, 0, 10), uint64(len(e.out)-start))...)
+	e.out = protobuf.InsertLength(e.out, start)
 	return err
 }
 
 func (e *encoder) element(f *field, v any, depth int) error {
-	if f.kind == protoreflect.MessageKind {
+	if f.Kind == protoreflect.MessageKind {
 		return e.delimited(f, func() error { return e.message(f.message, v, depth) })
 	}
 	before := len(e.out)
-	e.out = protowire.AppendTag(e.out, f.number, f.wireType())
-	if f.kind == protoreflect.GroupKind {
+	e.out = protowire.AppendTag(e.out, f.Number, f.WireType)
+	if f.Kind == protoreflect.GroupKind {
 		err := e.message(f.message, v, depth)
-		e.out = protowire.AppendTag(e.out, f.number, protowire.EndGroupType)
+		e.out = protowire.AppendTag(e.out, f.Number, protowire.EndGroupType)
 		return err
 	}
 	start := len(e.out)
 	err := e.scalar(f, v)
-	if !f.presence && !f.repeated && !slices.ContainsFunc(e.out[start:], func(b byte) bool { return b != 0 }) {
-		// A zero is left out, so that a key has the bytes that other producers give it.
-		e.out = e.out[:before]
-	}
+	e.out = f.OmitZero(e.out, before, start)
 	return err
 }
 
 func (e *encoder) scalar(f *field, v any) error {
-	if text, ok := v.(string); ok && f.kind == protoreflect.StringKind {
+	if text, ok := v.(string); ok && f.Kind == protoreflect.StringKind {
 		if !utf8.ValidString(text) {
 			text = strings.ToValidUTF8(text, "\ufffd")
 		}
 		e.out = protowire.AppendString(e.out, text)
 		return nil
 	}
-	if b, ok := v.([]byte); ok && f.kind == protoreflect.BytesKind {
+	if b, ok := v.([]byte); ok && f.Kind == protoreflect.BytesKind {
 		e.out = protowire.AppendBytes(e.out, b)
 		return nil
 	}
-	switch bits, ok := f.bits(v); {
-	case !ok || f.wireType() == protowire.BytesType:
-		return mismatch(f.kind.String(), v)
-	case f.wireType() == protowire.Fixed32Type:
-		e.out = protowire.AppendFixed32(e.out, uint32(bits))
-	case f.wireType() == protowire.Fixed64Type:
-		e.out = protowire.AppendFixed64(e.out, bits)
-	default:
-		e.out = protowire.AppendVarint(e.out, bits)
+	bits, ok := f.bits(v)
+	if !ok || f.WireType == protowire.BytesType {
+		return mismatch(f.Kind.String(), v)
 	}
+	e.out = f.AppendBits(e.out, bits)
 	return nil
 }
 
 func (f *field) bits(v any) (uint64, bool) {
 	n, ok := values.Int(v)
-	switch f.kind {
+	switch f.Kind {
 	case protoreflect.BoolKind:
 		b, ok := v.(bool)
 		return protowire.EncodeBool(b), ok
@@ -212,8 +205,8 @@ func (f *field) bits(v any) (uint64, bool) {
 		x, ok := values.Float(v)
 		return math.Float64bits(x), ok
 	case protoreflect.EnumKind:
-		if named := f.Enum().Values().ByName(protoreflect.Name(values.Literal(v))); named != nil {
-			return uint64(named.Number()), true
+		if number, ok := f.Enum.Numbers[values.Literal(v)]; ok {
+			return uint64(number), true
 		}
 		n, err := strconv.ParseInt(values.Literal(v), 10, 32)
 		return uint64(n), err == nil
@@ -222,8 +215,5 @@ func (f *field) bits(v any) (uint64, bool) {
 	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind:
 		ok = ok && int64(int32(n)) == n
 	}
-	if f.kind == protoreflect.Sint32Kind || f.kind == protoreflect.Sint64Kind {
-		return protowire.EncodeZigZag(n), ok
-	}
-	return uint64(n), ok
+	return f.Bits(n), ok
 }

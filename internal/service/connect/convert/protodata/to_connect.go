@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"gregor/connect"
+	"gregor/internal/schema/protobuf"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -50,30 +51,25 @@ type message struct {
 	name     string
 	schema   *connect.Schema
 	fields   []*field
-	byNumber map[protowire.Number]*field
+	wire     *protobuf.Message
 	byName   map[string]*field
 	hasOneof bool // as a struct of its own
 }
 
 type field struct {
-	protoreflect.FieldDescriptor // nil for the root
+	*protobuf.Field // nil for the root
 
-	kind               protoreflect.Kind
-	number             protowire.Number
-	name               string
-	repeated, presence bool
-	isMap, required    bool
-	index              int             // in message.fields
-	slot, member       int             // in the struct, and in the oneof there or -1
-	schema             *connect.Schema // of one element
-	message            *message
-	zero               any // of a scalar that is absent
+	readsAsMap   bool            // also for entries that Protobuf's own maps cannot express
+	slot, member int             // in the struct, and in the oneof there or -1
+	schema       *connect.Schema // of one element
+	message      *message
+	zero         any // of a scalar that is absent
 }
 
 // New returns the codec of a message, whose Connect schema gets the version.
 func (o Options) New(md protoreflect.MessageDescriptor, version int32) *Codec {
 	m := mapper{o, map[protoreflect.FullName]*message{}}
-	root := &field{message: m.message(md)}
+	root := &field{message: m.message(protobuf.NewMessage(md))}
 	root.schema = root.message.valueSchema(o.RootWrapper)
 	root.schema.Optional = false
 	root.schema.Version = cmp.Or(root.schema.Version, version)
@@ -98,15 +94,16 @@ func (m mapper) name(d protoreflect.Descriptor) string {
 	return string(d.Name())
 }
 
-func (m mapper) message(md protoreflect.MessageDescriptor) *message {
+func (m mapper) message(wire *protobuf.Message) *message {
+	md := wire.Descriptor
 	if known := m.messages[md.FullName()]; known != nil {
 		return known
 	}
-	msg := &message{name: string(md.FullName()), byNumber: map[protowire.Number]*field{}, byName: map[string]*field{}}
+	msg := &message{name: string(md.FullName()), wire: wire, byName: map[string]*field{}}
 	msg.schema = &connect.Schema{Kind: connect.KindStruct, Name: m.name(md)}
 	m.messages[md.FullName()] = msg
-	for i := range md.Fields().Len() {
-		m.place(msg, md.Fields().Get(i))
+	for _, f := range wire.Fields {
+		m.place(msg, f)
 	}
 	// The slices of fields are final now, so a recursive message may copy the schema.
 	for _, f := range msg.fields {
@@ -120,22 +117,17 @@ func (m mapper) message(md protoreflect.MessageDescriptor) *message {
 }
 
 // place adds a field to the message's struct, or to that of its oneof.
-func (m mapper) place(msg *message, fd protoreflect.FieldDescriptor) {
-	f := &field{
-		FieldDescriptor: fd, kind: fd.Kind(), number: fd.Number(), name: string(fd.Name()), presence: fd.HasPresence(),
-		repeated: fd.Cardinality() == protoreflect.Repeated, required: fd.Cardinality() == protoreflect.Required,
-		index: len(msg.fields), slot: len(msg.schema.Fields), member: -1,
-	}
+func (m mapper) place(msg *message, wire *protobuf.Field) {
+	f := &field{Field: wire, slot: len(msg.schema.Fields), member: -1}
 	msg.fields = append(msg.fields, f)
-	msg.byNumber[f.number] = f
-	msg.byName[f.name] = f
+	msg.byName[f.Name] = f
 	parent := msg.schema
-	switch oneof := fd.ContainingOneof(); {
+	switch oneof := f.Descriptor.ContainingOneof(); {
 	case oneof == nil || oneof.IsSynthetic():
 	case m.FlatOneof:
-		f.member = f.index - msg.byNumber[oneof.Fields().Get(0).Number()].index
+		f.member = f.Index - oneof.Fields().Get(0).Index()
 	default:
-		first := msg.byNumber[oneof.Fields().Get(0).Number()]
+		first := msg.fields[oneof.Fields().Get(0).Index()]
 		if first == f {
 			name := string(oneof.Name())
 			s := &connect.Schema{Kind: connect.KindStruct, Optional: true, Name: oneofPrefix + name}
@@ -149,25 +141,25 @@ func (m mapper) place(msg *message, fd protoreflect.FieldDescriptor) {
 		f.slot = first.slot
 		f.member = len(parent.Fields)
 	}
-	parent.Fields = append(parent.Fields, connect.Field{Name: f.name})
+	parent.Fields = append(parent.Fields, connect.Field{Name: f.Name})
 }
 
 func (m mapper) fieldSchema(f *field) *connect.Schema {
 	f.schema = m.elementSchema(f)
 	s := f.schema
 	switch {
-	case f.repeated && f.message != nil && f.message.isEntry():
+	case f.IsRepeated && f.message != nil && f.message.isEntry():
 		key := *f.message.schema.Fields[0].Schema
-		key.Optional, f.isMap = false, true
+		key.Optional, f.readsAsMap = false, true
 		s = &connect.Schema{Kind: connect.KindMap, Key: &key, Elem: f.message.schema.Fields[1].Schema}
-	case f.repeated:
+	case f.IsRepeated:
 		s = &connect.Schema{Kind: connect.KindArray, Elem: f.schema}
-	case f.message == nil && (!f.presence || f.ContainingMessage().IsMapEntry()):
+	case f.message == nil && (!f.HasPresence || f.Descriptor.ContainingMessage().IsMapEntry()):
 		f.zero, _ = f.scalar(0, nil)
-	case f.HasDefault():
+	case f.Descriptor.HasDefault():
 		s.Default = f.declaredDefault()
 	}
-	params := map[string]string{tagParam: strconv.Itoa(int(f.number))}
+	params := map[string]string{tagParam: strconv.Itoa(int(f.Number))}
 	maps.Copy(params, s.Params)
 	s.Optional, s.Params = true, params
 	return s
@@ -183,7 +175,7 @@ func (m *message) isEntry() bool {
 }
 
 func (f *field) declaredDefault() any {
-	switch v := f.Default().Interface().(type) {
+	switch v := f.Descriptor.Default().Interface().(type) {
 	case uint32:
 		return int64(v)
 	case uint64:
@@ -198,12 +190,12 @@ func (f *field) declaredDefault() any {
 }
 
 func (m mapper) elementSchema(f *field) *connect.Schema {
-	meta := metaParams(f)
+	meta := metaParams(f.Descriptor)
 	switch {
-	case f.Enum() != nil:
-		return m.enumSchema(f.Enum())
-	case f.Message() != nil:
-		f.message = m.message(f.Message())
+	case f.Enum != nil:
+		return m.enumSchema(f.Descriptor.Enum())
+	case f.Message != nil:
+		f.message = m.message(f.Message)
 		s := f.message.valueSchema(m.Wrappers || m.RootWrapper)
 		if s.Kind != connect.KindStruct && f.message.isWrapper() {
 			// A field that is written back needs its wrapper, or null would become zero.
@@ -217,12 +209,12 @@ func (m mapper) elementSchema(f *field) *connect.Schema {
 		}
 		return s
 	}
-	s := &connect.Schema{Kind: connectKind(f.kind)}
+	s := &connect.Schema{Kind: connectKind(f.Kind)}
 	if s.Kind == connect.KindInt32 {
 		s.Kind = values.SmallInt(meta["connect.type"])
 	}
-	if f.kind.String() != scalarTypes[s.Kind] {
-		s.Params = map[string]string{typeParam: f.kind.String()}
+	if f.Kind.String() != scalarTypes[s.Kind] {
+		s.Params = map[string]string{typeParam: f.Kind.String()}
 	}
 	return s
 }
@@ -263,10 +255,11 @@ func metaParams(fd protoreflect.FieldDescriptor) map[string]string {
 	const metaExtension, paramsField = 1088, 2
 	nested := func(b []byte, number protowire.Number, visit func([]byte)) {
 		for len(b) > 0 {
-			var r record
-			r, b, _ = nextRecord(b)
-			if r.number == number {
-				visit(r.data)
+			var v protobuf.Value
+			var tag protobuf.Tag
+			tag, b, _ = v.Next(b)
+			if tag.Number == number {
+				visit(v.Data)
 			}
 		}
 	}
