@@ -8,8 +8,37 @@ import (
 	"gregor/internal/schema/protobuf"
 )
 
-// protobufBudget estimates the JSON of a payload before it is decoded. The JSON has all fields of a message that takes
-// two bytes, and protojson, which gets the doubtful payloads, cannot be stopped. Malformed payloads are left to the decoder.
+// estimateMargin is how far the JSON may exceed a limit that its estimate keeps. Escapes make a string six times as long.
+// Only a payload that misleads the estimate goes further, such as an Any whose type and content come in separate occurrences.
+const estimateMargin = 8
+
+// protobufLimit bounds the JSON of a payload, which has all fields of a message that takes two bytes.
+type protobufLimit struct {
+	bytes   int
+	types   *protobuf.Types
+	root    *protobuf.Message
+	payload []byte
+
+	// isEstimated is set once estimateFits has the result.
+	isEstimated, estimateFits bool
+}
+
+// allows reports whether the printer may go on after writing some bytes. Most payloads are too small to need an estimate.
+func (l *protobufLimit) allows(written int) bool {
+	return written+len(l.payload) <= l.bytes/slowValueCost || (l.allowsEstimate() && written/estimateMargin <= l.bytes)
+}
+
+// allowsEstimate must hold before package protojson gets the payload, because that cannot be stopped.
+func (l *protobufLimit) allowsEstimate() bool {
+	if !l.isEstimated {
+		budget := protobufBudget{l.bytes, l.types}
+		budget.message(l.root, l.payload, 0)
+		l.isEstimated, l.estimateFits = true, budget.left >= 0
+	}
+	return l.estimateFits
+}
+
+// protobufBudget estimates the JSON of a payload. Malformed payloads are left to the decoder.
 type protobufBudget struct {
 	left  int // bytes
 	types *protobuf.Types

@@ -42,12 +42,6 @@ func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit
 	}
 
 	m := c.types.Message(descriptor)
-	budget := protobufBudget{limit, c.types}
-	budget.message(m, payload, 0)
-	if budget.left < 0 {
-		return d, errJSONLimit
-	}
-
 	d, doubtful, err := c.print(m, payload, style, limit)
 	if doubtful {
 		_, refusal := c.printWithLibrary(m, payload, style)

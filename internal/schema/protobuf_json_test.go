@@ -151,6 +151,20 @@ func compareEncoded(t *testing.T, s *Schema, text string, indexes []int) bool {
 	return true
 }
 
+// compareLimit checks that a valid payload is refused just below its estimate, although the printer may skip that.
+func compareLimit(t *testing.T, s *Schema, payload []byte, indexes []int) {
+	t.Helper()
+	types := s.codec.(*protobufCodec).types
+	budget := protobufBudget{MaxJSONSize, types}
+	budget.message(types.Message(assert.Must(s.Message(indexes))), payload, 0)
+
+	estimate := MaxJSONSize - budget.left
+	_, atEstimate := s.ToJSONWithin(payload, indexes, Plain, estimate)
+	if _, below := s.ToJSONWithin(payload, indexes, Plain, estimate-1); atEstimate != nil || !errors.Is(below, errJSONLimit) {
+		t.Fatalf("%x as message %v of\n%s\nhas %v at the limit %d, and %v below it", payload, indexes, s.Text, atEstimate, estimate, below)
+	}
+}
+
 func TestSimProtobufJSONIsThatOfTheLibrary(t *testing.T) {
 	var printed, refused, encoded int
 	for seed := range seeds.All(t, 30, 10) {
@@ -169,6 +183,7 @@ func TestSimProtobufJSONIsThatOfTheLibrary(t *testing.T) {
 				continue
 			}
 			printed++
+			compareLimit(t, s, payload, indexes)
 
 			if compareEncoded(t, s, string(text), indexes) {
 				encoded++

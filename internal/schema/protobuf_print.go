@@ -20,17 +20,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"gregor/internal/base/jsontext"
 	"gregor/internal/schema/protobuf"
 )
 
 // maxUnknownFields bounds Hints.Unknown.
 const maxUnknownFields = 10
-
-// estimateMargin is how far the JSON may exceed the limit that protobufBudget has applied to its estimate. Escapes
-// make a string six times as long. Only a payload that misleads the estimate goes further, such as an Any whose
-// type and content come in separate occurrences.
-const estimateMargin = 8
 
 // maxPooledBytes bounds the output that a printer or an encoder keeps room for between payloads.
 const maxPooledBytes = 256 << 10
@@ -43,9 +37,9 @@ type payloadPrinter struct {
 	codec   *protobufCodec
 	decoder *protobuf.Decoder
 	style   Style
-	limit   int
 	out     []byte
 
+	limit protobufLimit
 	// visited counts the fields of all messages so far, because the absent ones take time too.
 	visited int
 	// depth is the number of messages and entries of maps that are open.
@@ -85,20 +79,28 @@ func sortEntries[V any](key *protobuf.Field, entries []mapEntry[V]) {
 
 var printers = sync.Pool{New: func() any { return new(payloadPrinter) }}
 
-// print returns the JSON of a payload that protobufBudget has accepted. If doubtful is set, it is the
-// library that decides whether the payload is valid.
+// print returns the JSON of a payload. If doubtful is set, it is the library that decides whether the payload is valid.
 func (c *protobufCodec) print(m *protobuf.Message, payload []byte, style Style, limit int) (d Document, doubtful bool, err error) {
 	p := printers.Get().(*payloadPrinter)
-	*p = payloadPrinter{codec: c, decoder: protobuf.NewDecoder(), style: style, limit: limit, out: p.out, path: p.path, entries: p.entries}
+	*p = payloadPrinter{codec: c, decoder: protobuf.NewDecoder(), style: style, out: p.out, path: p.path, entries: p.entries}
+	p.limit = protobufLimit{bytes: limit, types: c.types, root: m, payload: payload}
 	defer p.close()
 
-	if err := p.message(m, protobuf.Value{Data: payload}, nil); err != nil {
-		return d, !errors.Is(err, errJSONLimit), err
+	err = p.message(m, protobuf.Value{Data: payload}, nil)
+	doubtful = err != nil || p.doubtful || p.decoder.Replaced
+	switch {
+	case errors.Is(err, errJSONLimit), p.isOverLimit(), doubtful && !p.limit.allowsEstimate():
+		return d, false, errJSONLimit
+	case err != nil:
+		return d, doubtful, err
 	}
+
 	slices.Sort(p.unknown)
 	d.JSON, d.Unknown = bytes.Clone(p.out), p.unknown
-	return d, p.doubtful || p.decoder.Replaced, nil
+	return d, doubtful, nil
 }
+
+func (p *payloadPrinter) isOverLimit() bool { return !p.limit.allows(p.visited + len(p.out)) }
 
 func (p *payloadPrinter) close() {
 	p.decoder.Close()
@@ -113,7 +115,7 @@ func (p *payloadPrinter) close() {
 func (p *payloadPrinter) message(m *protobuf.Message, v protobuf.Value, typeURL []byte) error {
 	p.visited += len(m.Fields)
 	// The estimate does not count the absent value of a map's entry as a level.
-	if p.depth > maxDepth+1 || (p.visited+len(p.out))/estimateMargin > p.limit {
+	if p.depth > maxDepth+1 || p.isOverLimit() {
 		return errJSONLimit
 	}
 	// The library's own limit is a little lower.
@@ -161,6 +163,9 @@ func (p *payloadPrinter) inForm(m *protobuf.Message, fields protobuf.Fields, v p
 	}
 
 	// The other forms are too rare to be worth code of their own.
+	if !p.limit.allowsEstimate() {
+		return errJSONLimit
+	}
 	text, err := p.codec.printWithLibrary(m, p.decoder.Joined(v), p.style)
 	if err != nil {
 		return err
@@ -175,7 +180,7 @@ func (p *payloadPrinter) object(m *protobuf.Message, fields protobuf.Fields, typ
 	p.out = append(p.out, '{')
 	start := len(p.out)
 	if typeURL != nil {
-		p.out = appendProtobufString(append(p.out, `"`+typeMember+`":`...), typeURL)
+		p.out = protobuf.AppendQuoted(append(p.out, `"`+typeMember+`":`...), typeURL)
 	}
 
 	for _, f := range m.Fields {
@@ -187,11 +192,11 @@ func (p *payloadPrinter) object(m *protobuf.Message, fields protobuf.Fields, typ
 		if len(p.out) > start {
 			p.out = append(p.out, ',')
 		}
-		name := f.TextName
+		name := f.QuotedTextName
 		if p.style == TaggedUnions {
-			name = f.JSONName
+			name = f.QuotedJSONName
 		}
-		p.out = append(appendProtobufString(p.out, name), ':')
+		p.out = append(append(p.out, name...), ':')
 		if err := p.field(f, fields); err != nil {
 			return err
 		}
@@ -297,7 +302,7 @@ func (p *payloadPrinter) scalar(f *protobuf.Field, v protobuf.Value) error {
 		if !utf8.Valid(v.Data) {
 			return errNotUTF8
 		}
-		p.out = appendProtobufString(p.out, v.Data)
+		p.out = protobuf.AppendQuoted(p.out, v.Data)
 	case protoreflect.BytesKind:
 		p.out = append(base64.StdEncoding.AppendEncode(append(p.out, '"'), v.Data), '"')
 	case protoreflect.BoolKind:
@@ -321,12 +326,12 @@ func (p *payloadPrinter) scalar(f *protobuf.Field, v protobuf.Value) error {
 // enum checks the limit, because one byte can stand for a name of any length.
 func (p *payloadPrinter) enum(e *protobuf.Enum, number int32) error {
 	switch name, isNamed := e.Names[number]; {
-	case len(p.out)/estimateMargin > p.limit:
+	case p.isOverLimit():
 		return errJSONLimit
 	case e.IsNull:
 		p.out = append(p.out, "null"...)
 	case isNamed:
-		p.out = appendProtobufString(p.out, name)
+		p.out = protobuf.AppendQuoted(p.out, name)
 	default:
 		p.out = strconv.AppendInt(p.out, int64(number), 10)
 	}
@@ -355,26 +360,6 @@ func (p *payloadPrinter) float(v float64, bits int) {
 			p.out = slices.Delete(p.out, last-1, last)
 		}
 	}
-}
-
-// appendProtobufString is jsontext.AppendQuoted with lower case in escapes such as \u001f.
-func appendProtobufString[T jsontext.Text](dst []byte, text T) []byte {
-	start := len(dst)
-	dst = jsontext.AppendQuoted(dst, text)
-	if len(dst)-start < len(text)+len(`""u001f`) {
-		return dst
-	}
-
-	for i := start; i < len(dst); i++ {
-		if dst[i] != '\\' {
-			continue
-		}
-		i++
-		if dst[i] == 'u' {
-			dst[i+4] |= 'a' - 'A' // Only the last digit can be a letter, and the bit is set in all decimal digits.
-		}
-	}
-	return dst
 }
 
 // dynamic writes a google.protobuf.Value, which must have a member, and no number that JSON lacks.
@@ -406,7 +391,7 @@ func (p *payloadPrinter) packed(typeURL, content []byte) error {
 		return p.message(m, protobuf.Value{Data: content}, typeURL)
 	}
 
-	p.out = appendProtobufString(append(p.out, `{"`+typeMember+`":`...), typeURL)
+	p.out = protobuf.AppendQuoted(append(p.out, `{"`+typeMember+`":`...), typeURL)
 	p.out = append(p.out, `,"`+valueMember+`":`...)
 	err := p.message(m, protobuf.Value{Data: content}, nil)
 	p.out = append(p.out, '}')

@@ -39,8 +39,11 @@ type Field struct {
 	Descriptor protoreflect.FieldDescriptor
 	// Name is the declared name. TextName differs from it for groups and extensions.
 	Name, TextName, JSONName string
-	Number                   protowire.Number
-	Kind                     protoreflect.Kind
+	// QuotedTextName and QuotedJSONName are strings of JSON.
+	QuotedTextName, QuotedJSONName []byte
+
+	Number protowire.Number
+	Kind   protoreflect.Kind
 	// WireType is that of one value that is not packed.
 	WireType protowire.Type
 	// Index is the position in Message.Fields, and RequiredIndex that of a required field in Message.Required.
@@ -177,6 +180,7 @@ func (t *Types) addField(m *Message, d protoreflect.FieldDescriptor) {
 		IsRequired: d.Cardinality() == protoreflect.Required, IsExtension: d.IsExtension(), HasPresence: d.HasPresence(),
 		NeedsUTF8: d.Kind() == protoreflect.StringKind && d.Syntax() != protoreflect.Proto2,
 	}
+	f.QuotedTextName, f.QuotedJSONName = AppendQuoted(nil, f.TextName), AppendQuoted(nil, f.JSONName)
 	if oneof := d.ContainingOneof(); oneof != nil && !oneof.IsSynthetic() {
 		f.Oneof = oneof.Index()
 	}

@@ -28,14 +28,18 @@ type Value struct {
 	isPacked bool
 }
 
-// Next reads the first field of b into v, and returns its tag and the bytes after it.
+// Next reads the first field of b, which is not empty, into v, and returns its tag and the bytes after it.
 func (v *Value) Next(b []byte) (tag Tag, rest []byte, err error) {
-	number, wireType, n := protowire.ConsumeTag(b)
+	// The tags of the fields 1 to 15 have one byte.
+	n := 1
+	tag = Tag{protowire.Number(b[0] >> 3), protowire.Type(b[0] & 7)}
+	if tag.Number == 0 || tag.Number > 15 {
+		tag.Number, tag.Type, n = protowire.ConsumeTag(b)
+	}
 	if n < 0 {
-		return tag, nil, malformed(n)
+		return Tag{}, nil, malformed(n)
 	}
 
-	tag = Tag{number, wireType}
 	rest, err = v.read(tag, b[n:])
 	return tag, rest, err
 }
