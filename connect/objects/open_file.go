@@ -12,8 +12,6 @@ import (
 	"gregor/connect/objects/internal/store"
 )
 
-const maxOpenFiles = 1024 // of a task
-
 // openFile is an object that is being collected.
 type openFile struct {
 	store.Object
@@ -24,20 +22,10 @@ type openFile struct {
 
 // begin opens a file in d. It finishes others early if there is no room.
 func (w *writer) begin(ctx context.Context, p *partition, d *directory, first *row) error {
-	if p.openFiles >= w.filesPerPartition {
-		if err := w.finish(ctx, w.leastRecentlyUsed(p)); err != nil {
-			return err
-		}
+	if err := w.makeRoom(ctx, p, d, first.time); err != nil {
+		return err
 	}
-	for len(w.files) >= maxOpenFiles || !w.task.Reserve(spoolBufferBytes) {
-		if len(w.files) == 0 {
-			return errors.New("gregor.task.memory leaves no room for a file")
-		}
-		if err := w.finish(ctx, w.files[0]); err != nil {
-			return err
-		}
-	}
-	s, err := newSpool(w.spoolDir)
+	s, err := w.openSpool(ctx, p)
 	if err != nil {
 		w.task.Release(spoolBufferBytes)
 		return err
@@ -46,18 +34,10 @@ func (w *writer) begin(ctx context.Context, p *partition, d *directory, first *r
 		Object: store.Object{TopicPartition: p.TopicPartition, Dir: d.path}, spool: s,
 		encoder: first.encoder, firstTime: first.time, deadline: w.rotation.deadline(w.now()),
 	}
+	d.hadFile = true
 	w.files = append(w.files, d.file)
 	p.openFiles++
 	return nil
-}
-
-func (w *writer) leastRecentlyUsed(p *partition) (least *openFile) {
-	for _, f := range w.files {
-		if f.TopicPartition == p.TopicPartition && (least == nil || f.Last < least.Last) {
-			least = f
-		}
-	}
-	return least
 }
 
 // finish encodes the file and stores it. After an error it stays open, and so holds back the committed offset.

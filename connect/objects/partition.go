@@ -12,6 +12,7 @@ import (
 	"gregor/connect/objects/internal/store"
 )
 
+// maxCachedDirectories bounds the directories without an open file that a partition remembers.
 const maxCachedDirectories = 4096
 
 // partition is the state of an assigned Kafka partition.
@@ -28,6 +29,7 @@ type directory struct {
 	partition connect.TopicPartition
 	path      string
 	file      *openFile
+	hadFile   bool           // set when the task begins its first file here
 	existing  []store.Object // those that were there and may cover records to come, by offset
 	listedTo  int64          // existing may lack objects that begin here or later
 }
@@ -36,7 +38,7 @@ func (p *partition) directory(path []byte) *directory {
 	if d := p.directories[string(path)]; d != nil {
 		return d
 	}
-	if len(p.directories) >= maxCachedDirectories {
+	if len(p.directories) >= maxCachedDirectories+p.openFiles {
 		maps.DeleteFunc(p.directories, func(_ string, d *directory) bool { return d.file == nil })
 	}
 	d := &directory{partition: p.TopicPartition, path: string(path)}

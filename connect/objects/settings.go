@@ -24,7 +24,7 @@ func fileSettings(defaultFormat string) []connect.Setting {
 		{Name: "rotate.schedule.interval.ms", Type: connect.SettingLong, Default: "-1", Doc: "Files are complete at multiples of this interval after midnight."},
 		{Name: "gregor.file.max.bytes", Type: connect.SettingLong, Default: "134217728", Check: connect.Between(1, 16<<30), Doc: "A file is complete at this size before compression. Avro and Parquet count their records as JSON."},
 		{Name: "gregor.file.max.ms", Type: connect.SettingLong, Check: connect.AtLeast(1), Doc: "A file is complete when it has been open this long. The default is 10 minutes, or a longer rotation interval."},
-		{Name: "gregor.open.files", Type: connect.SettingInt, Default: "64", Check: connect.AtLeast(1), Doc: "The most directories in which a partition has an open file."},
+		{Name: openFilesSetting, Type: connect.SettingInt, Default: strconv.Itoa(usualOpenFiles), Check: connect.AtLeast(1), Doc: "The most open files of a task, each of which takes 32 KiB of memory. A value below the default limits each partition instead."},
 		{Name: "behavior.on.null.values", Default: "fail", OneOf: []string{"fail", "ignore"}, Doc: "Whether a tombstone is a bad record or is skipped. Files of keys, which write needs, are not supported."},
 		{Name: "report.null.values.to.dlq", Type: connect.SettingBoolean, Default: "false", Importance: "LOW", Doc: "With errors.tolerance=all, a tombstone that is skipped becomes a dead-letter record."},
 		remote.DecimalFormat("json.decimal.format"),

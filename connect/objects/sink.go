@@ -13,6 +13,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/objects/internal/format"
 	"gregor/connect/objects/internal/store"
+	"gregor/internal/base/descriptors"
 	"gregor/internal/service/connect/convert"
 )
 
@@ -26,10 +27,10 @@ func (sink) Plan(_ context.Context, c connect.Config, maxTasks int) ([]connect.C
 func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.Task) (_ connect.SinkTask, err error) {
 	w := &writer{
 		task: task, format: newFormat(c, task.Budget()/4), now: time.Now, partitions: map[connect.TopicPartition]*partition{},
-		skipNull: c.String("behavior.on.null.values") == "ignore", filesPerPartition: c.Int("gregor.open.files"),
+		skipNull: c.String("behavior.on.null.values") == "ignore", filesPerPartition: c.Int(openFilesSetting),
 		inferredTopics: map[string]bool{}, unexamined: map[connect.TopicPartition]int64{},
 		wantsJSONFields: c.String(recursiveSetting) == convert.RecursiveJSONFields, markedTopics: map[string]time.Time{},
-		mixedFields: map[string]bool{},
+		mixedFields: map[string]bool{}, descriptorLimit: descriptors.Read(),
 	}
 	if c.Bool("report.null.values.to.dlq") && c.String("errors.tolerance") == "all" {
 		w.skipNull = false // The runtime skips a bad record too, and writes the dead letter.
@@ -38,9 +39,6 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 		return nil, err
 	}
 	w.rotation = newRotation(c, w.layout)
-	if !w.layout.repeatable() {
-		w.filesPerPartition = 1 // Then a file has every record of its range.
-	}
 	if w.spoolDir, err = task.SpoolDir(); err != nil {
 		return nil, err
 	}
@@ -67,11 +65,13 @@ type writer struct {
 	rotation          rotation
 	skipNull          bool
 	filesPerPartition int
+	descriptorLimit   descriptors.Limit
 	spoolDir          string
 	now               func() time.Time
 
 	partitions map[connect.TopicPartition]*partition
 	files      []*openFile // oldest first
+	shortage   shortage
 
 	inferredTopics map[string]bool                  // see followInferred
 	markedTopics   map[string]time.Time             // when markJSONFields last wrote each mark
@@ -223,11 +223,10 @@ func (w *writer) Flush(ctx context.Context, force bool) (map[connect.TopicPartit
 			}
 		}
 	}
+	w.reportWaiting()
 	if len(w.files) == 0 {
-		w.task.Waiting("")
 		return nil, nil
 	}
-	w.task.Waiting("collecting records; the next file is written by " + w.files[0].deadline.Format(time.TimeOnly))
 	return w.Durable(), nil
 }
 

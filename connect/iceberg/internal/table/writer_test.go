@@ -173,6 +173,20 @@ func TestPartitionsByTime(t *testing.T) {
 	}
 }
 
+func TestMixedPeriodsGetOneFileEach(t *testing.T) {
+	l := newLake(t)
+	o := l.options(nil)
+	o.PartitionBy, o.Period, o.BufferBytes = schema.Path{"at"}, Hour, 16<<10
+	k := l.start(o)
+
+	const hours = 200
+	for i := range 3 * hours {
+		at, past := k.origin(), time.Duration(i%hours)*time.Hour
+		assert.NoError(t, k.Write(l.ctx, at, k.shape, itemRow(at, int64(i), "a", l.now.Add(-past))))
+	}
+	assert.Equal(t, "the files", len(k.save().contents.all()), hours)
+}
+
 func TestOpenFilesStayWithinTheirMemoryAndLeaveNoSpool(t *testing.T) {
 	l := newLake(t)
 	o := l.options(nil)
