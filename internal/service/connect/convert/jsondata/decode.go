@@ -250,22 +250,30 @@ func (d *decoder) bytes(s *connect.Schema) (any, error) {
 	return s.Logical(b)
 }
 
+// list collects the elements on the stack, so that a short list takes one allocation.
 func (d *decoder) list(elem *connect.Schema) ([]any, error) {
-	list := []any{}
+	list := make([]any, 0, 8)
 	err := d.Array(func() error {
 		v, err := d.value(elem)
 		list = append(list, v)
 		return err
 	})
-	return list, err
+	return append([]any{}, list...), err
 }
 
+// stringMap collects the members first, because a map that grows hashes its keys again and again.
 func (d *decoder) stringMap(elem *connect.Schema) (map[string]any, error) {
-	m := map[string]any{}
-	err := d.Object(func(name string) (err error) {
-		m[name], err = d.value(elem)
+	members := make([]Member, 0, 32)
+	err := d.Object(func(name string) error {
+		v, err := d.value(elem)
+		members = append(members, Member{name, v})
 		return err
 	})
+
+	m := make(map[string]any, len(members))
+	for _, member := range members {
+		m[member.Name] = member.Value
+	}
 	return m, err
 }
 
