@@ -18,6 +18,8 @@ type openFile struct {
 	*spool
 	encoder             format.Encoder
 	firstTime, deadline time.Time
+	// countedBytes is the size that gregor.file.max.bytes limits. The spool is no larger.
+	countedBytes int64
 }
 
 // begin opens a file in d. It finishes others early if there is no room.

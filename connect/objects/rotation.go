@@ -29,7 +29,9 @@ func newRotation(c connect.Config, l layout) rotation {
 	return r
 }
 
-func (r rotation) isFull(f *openFile) bool { return f.Records == r.maxRecords || f.size >= r.maxBytes }
+func (r rotation) isFull(f *openFile) bool {
+	return f.Records == r.maxRecords || f.countedBytes >= r.maxBytes
+}
 
 func (r rotation) isTooLate(f *openFile, recordTime time.Time) bool {
 	return r.span > 0 && recordTime.Sub(f.firstTime) >= r.span

@@ -193,6 +193,7 @@ func (w *writer) add(ctx context.Context, p *partition, r *connect.Record, row *
 	}
 	f := d.file
 	f.Last, f.Records = r.Offset, f.Records+1
+	f.countedBytes += int64(format.CountedBytes(row.data, row.encoder))
 	if _, err := f.Write(row.data); err != nil || !w.rotation.isFull(f) {
 		return err
 	}

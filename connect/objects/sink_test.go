@@ -108,6 +108,14 @@ func TestNames(t *testing.T) {
 	}
 }
 
+func TestParquetFilesCountTheirRecordsAsJSON(t *testing.T) {
+	const line = `{"a long name of a field":1}` + "\n"
+	dir, perFile := t.TempDir(), 2+seeds.Random(t).IntN(3)
+	w := openDirectory(t, dir, fmt.Sprint("format.class=parquet gregor.file.max.bytes=", perFile*len(line)))
+	assert.NoError(t, writeAll(w, records(t, slices.Repeat([]string{line}, 3*perFile)...)))
+	assert.Equal(t, "the files", len(filesIn(dir)), 3)
+}
+
 func TestDirectoriesOfANullThatIsKept(t *testing.T) {
 	at := &connect.Schema{Kind: connect.KindString, Optional: true, Default: "2019-02-03", KeepsNull: true}
 	row := connect.NewStruct(&connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "at", Schema: at}}})

@@ -39,6 +39,11 @@ type shape struct {
 	elem   *shape
 	fields map[string]*shape
 
+	// Set by addField. members has the fields in the order of their numbers, which begin at 1 and never change.
+	members          []*shape
+	key              string
+	number, keyBytes int
+
 	// Set by makeSchema.
 	schema *connect.Schema
 	keys   []string
@@ -78,11 +83,8 @@ func (s *shape) widen(v any, depth int, seen *survey) {
 	case bool:
 		s.kinds |= sawBool
 	case int8, int16, int32, int64:
-		if n, _ := values.Int(v); -1<<53 <= n && n <= 1<<53 {
-			s.kinds |= sawInt
-		} else {
-			s.kinds |= sawInt | sawLargeInt
-		}
+		n, _ := values.Int(v)
+		s.kinds |= kindsOfInt(n)
 	case float32, float64, connect.Decimal:
 		s.kinds |= sawFloat
 		seen.hasRounded = seen.hasRounded || isRounded(v)
@@ -108,8 +110,7 @@ func (s *shape) widen(v any, depth int, seen *survey) {
 		for key, e := range v {
 			field := s.fields[key]
 			if field == nil {
-				field = new(shape)
-				s.fields[strings.Clone(key)] = field
+				field = s.addField(key)
 				seen.newFields++
 			}
 			field.widen(e, depth+1, seen)
@@ -118,6 +119,19 @@ func (s *shape) widen(v any, depth int, seen *survey) {
 	default:
 		s.kinds |= sawText
 	}
+}
+
+func kindsOfInt(n int64) kinds {
+	if -1<<53 <= n && n <= 1<<53 {
+		return sawInt
+	}
+	return sawInt | sawLargeInt
+}
+
+func (s *shape) addField(key string) *shape {
+	field := &shape{key: strings.Clone(key), number: len(s.members) + 1, keyBytes: keyBytes(key)}
+	s.fields[field.key], s.members = field, append(s.members, field)
+	return field
 }
 
 // columnChoice decides which fields of a file get columns.

@@ -10,10 +10,12 @@ package format
 //   - a field whose lists would take more than maxPadding nulls for the absent fields of their objects;
 //   - a number that a double cannot hold. Its column stays a double, and has the nearest value.
 //
-// A line of the spool has the value, and after a tab the fields that were too many.
+// The spool has a value in packed form, or else as a line of JSON, in which the fields that were too many follow a tab.
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -51,10 +53,21 @@ func (f *tableFormat) spoolSchemaless(dst []byte, topic string, value any) ([]by
 	if !ok {
 		object = map[string]any{valueColumn: value}
 	}
-	t, start := f.inferredTable(topic), len(dst)
+	t := f.inferredTable(topic)
+	if packed, ok := f.packer.append(dst, t.shape, object); ok {
+		t.mostListedObjects = max(t.mostListedObjects, f.packer.listedObjects)
+		return packed, t, nil
+	}
+	dst, err := t.spoolLine(dst, object)
+	return dst, t, err
+}
+
+// spoolLine appends a value as JSON, and makes the shape fit it.
+func (t *inferredTable) spoolLine(dst []byte, object map[string]any) ([]byte, error) {
+	start := len(dst)
 	dst, err := AppendJSON(dst, connect.Data{Value: object})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if len(dst)-start > 4*maxColumns && countFields(object) > maxColumns {
 		var rest map[string]any
@@ -71,7 +84,7 @@ func (f *tableFormat) spoolSchemaless(dst []byte, topic string, value any) ([]by
 	t.sawRounded = t.sawRounded || seen.hasRounded
 	t.mostListedObjects = max(t.mostListedObjects, seen.listedObjects)
 	t.hasNaN = t.hasNaN || mayHaveNaN(dst[start:])
-	return append(dst, '\n'), t, nil
+	return append(dst, '\n'), nil
 }
 
 // inferredTable begins a new table, and so a new file, when the last one has too many columns.
@@ -143,25 +156,97 @@ func (t *inferredTable) fileShape() (root *shape, overflowKey string) {
 }
 
 func (t *inferredTable) Encode(ctx context.Context, w io.Writer, spool io.Reader) error {
-	root, overflowKey := t.fileShape()
-	return t.container.write(w, root.schema, t.hasNaN, func(f func(any, int) error) error {
-		return eachLine(ctx, spool, func(line string) error {
-			object, rest, err := readSpooled(line)
-			if err != nil {
-				return fmt.Errorf("read the spool file: %w", err)
-			}
+	r := inferredRows{table: t, spool: bufio.NewReaderSize(spool, spoolReadBytes)}
+	r.root, r.overflowKey = t.fileShape()
+	if _, isParquet := t.container.(parquetFile); isParquet {
+		r.packed = newPackedRow(t.shape, r.root, r.overflowKey)
+	}
 
-			if overflowKey != "" {
-				root.moveOverflow(object, rest, overflowKey)
+	return t.container.write(w, r.root.schema, t.hasNaN, func(f func(any, int) error) error {
+		for ctx.Err() == nil {
+			first, err := r.spool.Peek(1)
+			switch {
+			case errors.Is(err, io.EOF):
+				return nil
+			case err != nil:
+			case first[0] == packedMark:
+				err = r.passPacked(f)
+			default:
+				err = r.passLine(f)
 			}
-			if len(rest) > 0 {
-				text, _ := AppendJSON(nil, connect.Data{Value: rest}) // It has been JSON before.
-				object[overflowKey] = string(text)
-				t.report.OverflowRows++
+			if err != nil {
+				return err
 			}
-			return f(root.convert(object), len(line)+4*t.columns)
-		})
+		}
+		return ctx.Err()
 	})
+}
+
+// inferredRows passes the values of a spool to a container, as the rows of one file.
+type inferredRows struct {
+	table       *inferredTable
+	spool       *bufio.Reader
+	root        *shape
+	overflowKey string
+	// packed is nil if the container takes no packed rows.
+	packed *packedRow
+}
+
+func (r *inferredRows) passPacked(f func(any, int) error) error {
+	_, _ = r.spool.Discard(1) // The mark is buffered.
+	value, jsonBytes, err := readPacked(r.spool)
+	if err != nil {
+		return fmt.Errorf("read the spool file: %w", err)
+	}
+
+	// Each part of a value has at least one byte, and needs at most one null for each column.
+	mayNeedTooManyNulls := r.overflowKey != "" && len(value.packed) > maxPadding/r.root.leaves
+	if r.packed == nil || mayNeedTooManyNulls {
+		return r.pass(f, value.value(r.table.shape).(map[string]any), map[string]any{}, jsonBytes)
+	}
+
+	r.packed.unpacker = value
+	err = f(r.packed, r.rowBytes(jsonBytes))
+	r.countOverflow(r.packed.rest)
+	return err
+}
+
+func (r *inferredRows) passLine(f func(any, int) error) error {
+	line, err := r.spool.ReadString('\n')
+	if err != nil {
+		return fmt.Errorf("read the spool file: %w", err)
+	}
+	object, rest, err := readSpooled(line)
+	if err != nil {
+		return fmt.Errorf("read the spool file: %w", err)
+	}
+	return r.pass(f, object, rest, len(line))
+}
+
+func (r *inferredRows) pass(f func(any, int) error, object, rest map[string]any, jsonBytes int) error {
+	if r.overflowKey != "" {
+		r.root.moveOverflow(object, rest, r.overflowKey)
+		object[r.overflowKey] = overflowValue(rest)
+	}
+	r.countOverflow(rest)
+	return f(r.root.convert(object), r.rowBytes(jsonBytes))
+}
+
+func (r *inferredRows) rowBytes(jsonBytes int) int { return jsonBytes + 4*r.table.columns }
+
+func (r *inferredRows) countOverflow(rest map[string]any) {
+	if len(rest) > 0 {
+		r.table.report.OverflowRows++
+	}
+}
+
+// overflowValue returns what OverflowColumn has for the fields in rest.
+func overflowValue(rest map[string]any) any {
+	if len(rest) == 0 {
+		return nil
+	}
+	text, _ := AppendJSON(nil, connect.Data{Value: rest}) // It has been spooled before.
+	return string(text)
 }
 
 func readSpooled(line string) (object, rest map[string]any, _ error) {

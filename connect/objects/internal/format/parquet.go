@@ -12,8 +12,12 @@ import (
 	"gregor/connect"
 )
 
-// maxBatchedValues keeps rows with long lists out of a batch, which would hold the memory of 64 such rows.
-const maxBatchedValues = 16 << 10
+const (
+	// batchRows go to the library at a time, which ends pages only between batches.
+	batchRows = 64
+	// maxBatchedValues ends a batch at a row with long lists, because the batch would otherwise hold the memory of many such rows.
+	maxBatchedValues = 16 << 10
+)
 
 // ParquetOptions configures the Parquet format.
 type ParquetOptions struct {
@@ -45,10 +49,9 @@ func (p parquetFile) prepare(s *connect.Schema) (func(any) error, error) {
 	if err != nil || !columns.narrower {
 		return nil, err
 	}
-	var row parquet.Row
-	return func(v any) (err error) {
-		row, err = columns.appendRow(row[:0], v)
-		return err
+	return func(v any) error {
+		defer columns.dropRows()
+		return columns.addRow(v)
 	}, nil
 }
 
@@ -80,21 +83,18 @@ func (p parquetFile) write(w io.Writer, s *connect.Schema, hasNaN bool, rows row
 		return err
 	}
 	writer := p.newWriter(w, columns, hasNaN)
-	batch := make([]parquet.Row, 64)
 	count := 0
 	buffered := 0
 	err = rows(func(v any, size int) (err error) {
-		if batch[count], err = columns.appendRow(batch[count][:0], v); err != nil {
+		before := columns.values
+		if err := columns.addRow(v); err != nil {
 			return err
 		}
-		isLong := len(batch[count]) > maxBatchedValues
+		isLong := columns.values-before > maxBatchedValues
 		count, buffered = count+1, buffered+size
-		if count == len(batch) || buffered >= p.RowGroupBytes || isLong {
-			_, err = writer.WriteRows(batch[:count])
+		if count == batchRows || buffered >= p.RowGroupBytes || isLong {
+			err = columns.writeTo(writer.ColumnWriters())
 			count = 0
-		}
-		if isLong {
-			clear(batch)
 		}
 		if err == nil && buffered >= p.RowGroupBytes {
 			buffered = 0
@@ -105,7 +105,7 @@ func (p parquetFile) write(w io.Writer, s *connect.Schema, hasNaN bool, rows row
 	if err != nil {
 		return err
 	}
-	if _, err := writer.WriteRows(batch[:count]); err != nil {
+	if err := columns.writeTo(writer.ColumnWriters()); err != nil {
 		return err
 	}
 	return writer.Close()

@@ -20,20 +20,52 @@ type shredder struct {
 	unsigned bool
 	options  ParquetOptions
 	narrower bool              // some values of the schema do not fit the columns
-	leaves   [][]parquet.Value // of the current row
+	leaves   [][]parquet.Value // of the rows that the writer has yet to get
+	values   int               // in leaves
 }
 
-func (sh *shredder) appendRow(row parquet.Row, v any) (parquet.Row, error) {
-	c := sh.root
+// addRow takes a value of the schema, or a *packedRow.
+func (sh *shredder) addRow(v any) error {
+	if row, isPacked := v.(*packedRow); isPacked {
+		return row.shred(sh)
+	}
 	if sh.wrap {
-		c = c.children[0]
+		return sh.add(sh.root.children[0], v, 0, 0)
 	}
-	err := sh.add(c, v, 0, 0)
+	return sh.add(sh.root, v, 0, 0)
+}
+
+// writeTo moves the rows to the writers of the columns.
+func (sh *shredder) writeTo(columns []*parquet.ColumnWriter) error {
+	if sh.values == 0 {
+		return nil
+	}
 	for i, leaf := range sh.leaves {
-		row = append(row, leaf...)
-		sh.leaves[i] = leaf[:0]
+		if _, err := columns[i].WriteRowValues(leaf); err != nil {
+			return err
+		}
 	}
-	return row, err
+	sh.dropRows()
+	return nil
+}
+
+func (sh *shredder) dropRows() {
+	for i, leaf := range sh.leaves {
+		clear(leaf) // Its values refer to the memory of their records.
+		sh.leaves[i] = leaf[:0]
+		if cap(leaf) > maxBatchedValues {
+			sh.leaves[i] = nil
+		}
+	}
+	sh.values = 0
+}
+
+// addLeaf adds a value to a primitive column, or a null to all the leaves of another one.
+func (sh *shredder) addLeaf(c *column, leaf parquet.Value, repetition, definition int) {
+	for i := c.first; i < c.last; i++ {
+		sh.leaves[i] = append(sh.leaves[i], leaf.Level(repetition, definition, i))
+	}
+	sh.values += c.last - c.first
 }
 
 func (sh *shredder) add(c *column, v any, repetition, definition int) error {
@@ -65,9 +97,7 @@ func (sh *shredder) add(c *column, v any, repetition, definition int) error {
 	default:
 		leaf, err = c.leafValue(v)
 	}
-	for i := c.first; i < c.last; i++ {
-		sh.leaves[i] = append(sh.leaves[i], leaf.Level(repetition, definition, i))
-	}
+	sh.addLeaf(c, leaf, repetition, definition)
 	return err
 }
 

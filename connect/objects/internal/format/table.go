@@ -28,13 +28,17 @@ type container interface {
 // rows calls f with each value and its approximate size.
 type rows func(f func(value any, size int) error) error
 
-const maxCachedTables = 256
+const (
+	maxCachedTables = 256
+	spoolReadBytes  = 64 << 10
+)
 
-// tableFormat spools values as lines of JSON.
+// tableFormat spools values as lines of JSON, or packed.
 type tableFormat struct {
 	container
 	declared []*table
 	inferred map[string]*inferredTable // by topic, so that successive files agree
+	packer   packer
 }
 
 // table is the Encoder of the values with one schema.
@@ -109,7 +113,7 @@ func (t *table) Encode(ctx context.Context, w io.Writer, spool io.Reader) error 
 }
 
 func eachLine(ctx context.Context, spool io.Reader, visit func(line string) error) error {
-	lines := bufio.NewReaderSize(spool, 64<<10)
+	lines := bufio.NewReaderSize(spool, spoolReadBytes)
 	for ctx.Err() == nil {
 		line, err := lines.ReadString('\n')
 		if errors.Is(err, io.EOF) {
