@@ -176,7 +176,10 @@ func TestExactlyOnceWhateverTheLimitsOfOpenFiles(t *testing.T) {
 		}
 
 		var replaced *writer
-		for len(left[0])+len(left[1]) > 0 {
+		for tasks := 0; len(left[0])+len(left[1]) > 0; tasks++ {
+			if tasks == 300 {
+				t.Fatalf("%d tasks have left %d records, want none", tasks, len(left[0])+len(left[1]))
+			}
 			task := tasktest.New(t)
 			task.Memory = spoolBufferBytes * (1 + random.IntN(300))
 			w := target.open(t, task, layout+openFilesSetting+"="+[]string{"3", "64", "1024"}[random.IntN(3)])
