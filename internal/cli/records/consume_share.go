@@ -23,9 +23,13 @@ const (
 	shareCheckInterval = 500 * time.Millisecond
 	// shareIdle is how long it waits for records that exist. It covers two default heartbeats.
 	shareIdle = 12 * time.Second
-	// shareBatch is how many records it acquires at once if their number is limited. Up to this
-	// limit it acquires them one by one, so that it uses up no delivery of other records.
-	shareBatch = 100
+	// shareStep is how many records it writes at once, and so how many the reader of its output must take while a lock lasts.
+	// Up to this limit it acquires records one by one, so that each has the whole time of its lock.
+	shareStep = 100
+	// shareBatch is the most records that it acquires at once with a higher limit. It is the default number of locks in a partition.
+	shareBatch = 2000
+	// shareRenewal is how long it prints the records of a poll before it renews the locks of the rest.
+	shareRenewal = time.Second
 )
 
 // runShared prints records as a member of a share group. A record is accepted after it was printed.
@@ -40,10 +44,13 @@ func (c *consumer) runShared(ctx context.Context) error {
 	}
 	opts = append(opts, client.NoPrefetch(), kgo.FetchMaxWait(100*time.Millisecond)) // it asks one broker at a time
 	switch {
-	case c.limit > shareBatch:
-		opts = append(opts, kgo.ShareMaxRecords(shareBatch), kgo.ShareMaxRecordsStrict())
+	case c.limit > shareStep:
+		opts, err = client.LimitShareRecords(opts, c.limit, shareBatch)
 	case c.limit > 0:
-		opts = append(opts, kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
+		opts, err = client.LimitShareRecords(opts, c.limit, 1)
+	}
+	if err != nil {
+		return err
 	}
 	member, err := client.NewShareConsumer(opts, c.group, c.names...)
 	if err != nil {
@@ -86,16 +93,8 @@ func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer)
 		if err != nil {
 			return c.ExplainError(err)
 		}
-		failed := c.printShared(records)
-		if err := member.Flush(ctx); err != nil {
-			err = fmt.Errorf("records were printed but not acknowledged, and may be delivered again: %w", err)
-			if !c.follow {
-				return err
-			}
-			fmt.Fprintln(c.Env.Err, err)
-		}
-		if failed != nil || c.reachedLimit() {
-			return unlessInterrupted(ctx, failed)
+		if err := c.takeShared(ctx, member, records); err != nil || c.reachedLimit() {
+			return err
 		}
 		if len(records) > 0 {
 			last = time.Now()
@@ -111,23 +110,54 @@ func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer)
 	return nil
 }
 
-// printShared accepts the records that it has printed. After an error it releases the others.
-func (c *consumer) printShared(records []*kgo.Record) (err error) {
+// takeShared accepts the records that it has printed. After an error it releases the others. It renews locks only between
+// writes, so a slow reader of the output keeps its records, and one that is stuck loses them to other members.
+func (c *consumer) takeShared(ctx context.Context, member *client.ShareConsumer, records []*kgo.Record) error {
+	for {
+		printed, failed := c.printShared(records, time.Now().Add(shareRenewal))
+		acknowledge(records[:printed], kgo.AckAccept)
+		records = records[printed:]
+		if failed != nil {
+			acknowledge(records, kgo.AckRelease)
+		}
+		if err := member.Flush(ctx); err != nil {
+			err = fmt.Errorf("records were printed but not acknowledged, and may be delivered again: %w", err)
+			if !c.follow {
+				return err
+			}
+			fmt.Fprintln(c.Env.Err, err)
+		}
+		if failed != nil || len(records) == 0 {
+			return unlessInterrupted(ctx, failed)
+		}
+
+		acknowledge(records, kgo.AckRenew)
+		_ = member.Flush(ctx) // A group may forbid renewals. If a lock has expired, accepting its record fails.
+	}
+}
+
+// printShared writes at least one step of the records, and more until the deadline. It returns how many it has written,
+// which is none after a failed write: the reader of a pipe that is closed may not have seen the earlier ones either.
+func (c *consumer) printShared(records []*kgo.Record, deadline time.Time) (printed int, err error) {
 	before := c.n
-	for i := 0; i < len(records) && err == nil; i++ {
-		err = c.printRecord(records[i])
+	for step := range slices.Chunk(records, shareStep) {
+		for i := 0; i < len(step) && err == nil; i++ {
+			err = c.printRecord(step[i])
+		}
+		if failed := c.printer.out.Flush(); failed != nil {
+			return 0, failed
+		}
+		if err != nil || time.Now().After(deadline) {
+			break
+		}
 	}
-	printed := c.n - before
-	if flushErr := c.printer.out.Flush(); flushErr != nil {
-		printed, err = 0, flushErr
+	return c.n - before, err
+}
+
+func acknowledge(records []*kgo.Record, status kgo.AckStatus) {
+	for _, r := range records {
+		r.Ack(status)
 	}
-	for _, r := range records[:printed] {
-		r.Ack(kgo.AckAccept)
-	}
-	for _, r := range records[printed:] {
-		r.Ack(kgo.AckRelease)
-	}
-	return err
 }
 
 // shareGroupFinished tells whether the group has reached the end offsets of the first check, or has
