@@ -17,7 +17,7 @@ import (
 // signal interrupts the read of a terminal or of an open pipe. What was read
 // before is handed out first.
 func NewInput(ctx context.Context, r io.Reader) *bufio.Reader {
-	return bufio.NewReaderSize(textfile.NewReader(&interruptible{ctx: ctx, in: r}), 64<<10)
+	return bufio.NewReaderSize(textfile.NewReader(&interruptible{ctx: ctx, in: r, buf: make([]byte, pieceBytes)}), 64<<10)
 }
 
 // interruptible reads ahead by one piece, in a goroutine that ends with that piece; one that waits for a
@@ -25,6 +25,7 @@ func NewInput(ctx context.Context, r io.Reader) *bufio.Reader {
 type interruptible struct {
 	ctx  context.Context
 	in   io.Reader
+	buf  []byte // The goroutine reads into it, once nothing is left of the last piece.
 	left []byte // of the last piece
 	err  error  // after it
 	next chan piece
@@ -32,6 +33,9 @@ type interruptible struct {
 
 // inputGrace is for a piece that was read when ctx ended and is on its way.
 const inputGrace = 50 * time.Millisecond
+
+// pieceBytes is large because each piece costs the start of a goroutine, and often wakes a thread.
+const pieceBytes = 512 << 10
 
 type piece struct {
 	data []byte
@@ -46,9 +50,8 @@ func (i *interruptible) Read(p []byte) (int, error) {
 		if i.next == nil {
 			i.next = make(chan piece, 1)
 			go func() {
-				b := make([]byte, 64<<10)
-				n, err := i.in.Read(b)
-				i.next <- piece{b[:n], err}
+				n, err := i.in.Read(i.buf)
+				i.next <- piece{i.buf[:n], err}
 			}()
 		}
 		select {

@@ -128,20 +128,28 @@ func (p *producer) configure(cmd *cobra.Command) error {
 	if p.schemas.reencode && !p.input.lines {
 		return errors.New("--reencode needs --jsonl")
 	}
-	for _, h := range p.headers {
-		name, value, ok := recordtext.CutHeader(h)
-		if !ok {
-			return fmt.Errorf("--header %q: expected name=value", h)
-		}
-		if expect.IsHeader([]byte(name)) {
-			return errConditionHeader
-		}
-		p.input.headers = append(p.input.headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	if p.input.headers, err = parseHeaders(p.headers); err != nil {
+		return err
 	}
 	if err := p.configureKeys(cmd); err != nil {
 		return err
 	}
 	return p.schemas.configure(p.URL != "")
+}
+
+// parseHeaders takes the values of --header.
+func parseHeaders(flags []string) (headers []kgo.RecordHeader, _ error) {
+	for _, h := range flags {
+		name, value, ok := recordtext.CutHeader(h)
+		if !ok {
+			return nil, fmt.Errorf("--header %q: expected name=value", h)
+		}
+		if expect.IsHeader([]byte(name)) {
+			return nil, errConditionHeader
+		}
+		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	return headers, nil
 }
 
 // configureKeys checks the flags that say where a key goes, and on which condition.
@@ -226,7 +234,7 @@ func (p *producer) run(ctx context.Context, topic string) error {
 		p.input.origin = &partitioner.Detector{}
 	}
 	bar := command.ProgressBar(p.Env, size, "sending")
-	err = p.input.each(ctx, io.TeeReader(in, progressWriter{bar}), to.send)
+	err = p.input.lend(ctx, io.TeeReader(in, progressWriter{bar}), to.sendCopy)
 	err = to.finish(err)
 	_ = bar.Finish()
 	p.printNotes(to)

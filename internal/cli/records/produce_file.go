@@ -5,7 +5,7 @@ package records
 import (
 	"bytes"
 	"context"
-	"fmt"
+	"errors"
 	"io"
 	"path/filepath"
 	"slices"
@@ -52,14 +52,11 @@ func (f *FileFormat) Check() error {
 			return err
 		}
 	}
-	for _, h := range f.headers {
-		name, value, ok := recordtext.CutHeader(h)
-		if !ok {
-			return fmt.Errorf("--header %q: expected name=value", h)
-		}
-		f.input.headers = append(f.input.headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	if f.input.keyFormat != "" && f.input.separator == "" {
+		return errors.New("--key-format needs --key-separator")
 	}
-	return nil
+	f.input.headers, err = parseHeaders(f.headers)
+	return err
 }
 
 // File is the content of a file, and where its records go.
@@ -78,13 +75,12 @@ func (f *FileFormat) Read(ctx context.Context, file File, registry *registryclie
 		in.lines = hasWholeRecords(ctx, file)
 	}
 
-	schemas, err := findTopicSchemas(ctx, registry, file.Topic)
+	key, value, err := findTopicSchemas(ctx, registry, file.Topic)
 	if err != nil {
 		return nil, err
 	}
-	in.encoder.Schema = func(isKey bool) (*registryclient.Value, error) { return schemas[isKey], nil }
-	in.encodeValues = schemas[false] != nil
-	in.encoder.Reencode = in.encodeValues // The bytes of an export have the ids of another registry.
+	in.useSchemas(key, value)
+	in.encoder.Reencode = key != nil || value != nil // The bytes of an export have the ids of another registry.
 
 	var all []*kgo.Record
 	err = in.each(ctx, bytes.NewReader(file.Content), func(r *kgo.Record) error {
@@ -94,21 +90,16 @@ func (f *FileFormat) Read(ctx context.Context, file File, registry *registryclie
 	return all, err
 }
 
-// findTopicSchemas returns the schemas of a topic's subjects, by whether the subject is that of keys. registry may be nil.
-func findTopicSchemas(ctx context.Context, registry *registryclient.Client, topic string) (map[bool]*registryclient.Value, error) {
-	schemas := map[bool]*registryclient.Value{}
+// findTopicSchemas returns nil for a subject that does not exist. registry may be nil.
+func findTopicSchemas(ctx context.Context, registry *registryclient.Client, topic string) (key, value *registryclient.Value, err error) {
 	if registry == nil {
-		return schemas, nil
+		return nil, nil, nil
 	}
-
-	for isKey, suffix := range map[bool]string{true: "-key", false: "-value"} {
-		schema, err := findSchema(ctx, registry, topic+suffix)
-		if err != nil && !registryclient.IsNotFound(err) {
-			return nil, err
-		}
-		schemas[isKey] = schema
+	if key, err = findOptionalSchema(ctx, registry, topic+"-key"); err != nil {
+		return nil, nil, err
 	}
-	return schemas, nil
+	value, err = findOptionalSchema(ctx, registry, topic+"-value")
+	return key, value, err
 }
 
 // hasWholeRecords tells an export of records from a file of JSON values, which people also call .jsonl.

@@ -42,10 +42,18 @@ type inputFormat struct {
 	warnings io.Writer
 	// onFirstValue gets the first record with a value before that is sent, and is nil afterwards.
 	onFirstValue func(*kgo.Record)
+
+	plain kgo.Record // It is the last result of plainRecord.
 }
 
-// each calls send for the records of the input until it or ctx ends. A line that a signal has cut off is not sent.
-func (f *inputFormat) each(ctx context.Context, in io.Reader, send func(*kgo.Record) error) error {
+// each is lend for a caller that keeps the records.
+func (f *inputFormat) each(ctx context.Context, in io.Reader, keep func(*kgo.Record) error) error {
+	return f.lend(ctx, in, func(r *kgo.Record) error { return keep(cloneRecord(r)) })
+}
+
+// lend calls send for the records of the input until it or ctx ends. A line that a signal has cut off is not sent.
+// Only the headers of a record stay valid after the call.
+func (f *inputFormat) lend(ctx context.Context, in io.Reader, send func(*kgo.Record) error) error {
 	if f.whole {
 		return f.sendWhole(ctx, in, send)
 	}
@@ -100,16 +108,18 @@ func (f *inputFormat) warn(number int, line []byte) {
 
 func (f *inputFormat) sendLine(line []byte, send func(*kgo.Record) error) (err error) {
 	// An empty line is a record with an empty value, unless the line must contain JSON, a number or a key.
-	_, isNumber := numberFormats[f.valueFormat]
-	needsValue := f.lines || ((f.encodeValues || isNumber) && !f.tombstones)
-	needsKey := f.separator != "" && !bytes.Contains(line, []byte(f.separator))
-	if (needsValue || needsKey) && len(bytes.TrimSpace(line)) == 0 {
-		return nil
+	if len(bytes.TrimSpace(line)) == 0 {
+		_, isNumber := numberFormats[f.valueFormat]
+		needsValue := f.lines || ((f.encodeValues || isNumber) && !f.tombstones)
+		needsKey := f.separator != "" && !bytes.Contains(line, []byte(f.separator))
+		if needsValue || needsKey {
+			return nil
+		}
 	}
 
 	var r *kgo.Record
 	if f.lines {
-		r, err = f.jsonRecord(bytes.TrimSpace(line))
+		r, err = f.jsonRecord(bytes.Clone(bytes.TrimSpace(line))) // Headers may point into the line.
 	} else {
 		r, err = f.plainRecord(line)
 	}
@@ -160,7 +170,8 @@ func (f *inputFormat) sendWhole(ctx context.Context, in io.Reader, send func(*kg
 }
 
 func (f *inputFormat) plainRecord(text []byte) (r *kgo.Record, err error) {
-	r = &kgo.Record{Value: text, Headers: f.headers, Partition: f.partition}
+	f.plain = kgo.Record{Value: text, Headers: f.headers, Partition: f.partition}
+	r = &f.plain
 	if f.key != "" {
 		r.Key = []byte(f.key)
 	}

@@ -18,9 +18,11 @@ type lineReader struct {
 	maxBytes int
 	// end is the byte that ends a line. It is 0 until the first line has been read.
 	end byte
+	// joined holds the last line that was longer than the buffer of in.
+	joined []byte
 }
 
-// next returns a line with its end. The last one may come with io.EOF.
+// next returns a line with its end, which is valid until the next call. The last one may come with io.EOF.
 func (r *lineReader) next() ([]byte, error) {
 	if r.end != 0 {
 		return r.read()
@@ -34,20 +36,24 @@ func (r *lineReader) next() ([]byte, error) {
 	}
 
 	r.end = '\r'
-	r.in = bufio.NewReader(io.MultiReader(bytes.NewReader(line), r.in))
+	r.in = bufio.NewReader(io.MultiReader(bytes.NewReader(bytes.Clone(line)), r.in))
 	return r.read()
 }
 
-// read is ReadBytes with a limit.
-func (r *lineReader) read() (line []byte, _ error) {
-	for len(line) <= r.maxBytes {
+// read is ReadSlice for lines up to the limit.
+func (r *lineReader) read() ([]byte, error) {
+	r.joined = r.joined[:0]
+	for len(r.joined) <= r.maxBytes {
 		piece, err := r.in.ReadSlice(r.end)
-		line = append(line, piece...)
+		if err == nil && len(r.joined) == 0 {
+			return piece, nil
+		}
+		r.joined = append(r.joined, piece...)
 		if !errors.Is(err, bufio.ErrBufferFull) {
-			return line, err
+			return r.joined, err
 		}
 	}
-	return line, tooLong(r.maxBytes)
+	return r.joined, tooLong(r.maxBytes)
 }
 
 func tooLong(limit int) error {
@@ -59,7 +65,7 @@ func lineWarning(line []byte) string {
 	switch {
 	case looksLikeUTF16(line):
 		return "looks like UTF-16 without a byte-order mark, and is not converted; save the file as UTF-8"
-	case bytes.ContainsRune(line, '\r'):
+	case bytes.IndexByte(line, '\r') >= 0:
 		return `contains a CR, which stays in its record because the input also has LF; if CR ends your lines, use tr '\r' '\n'`
 	}
 	return ""

@@ -44,15 +44,9 @@ func (s *schemaFlags) configure(namesRegistry bool) error {
 
 // findSchemas sets the encoder of the input. All its records use the same versions.
 func (p *producer) findSchemas(ctx context.Context, topic string) error {
-	var key, value *registryclient.Value
-	p.input.encoder.Schema = func(isKey bool) (*registryclient.Value, error) {
-		if isKey {
-			return key, nil
-		}
-		return value, nil
-	}
 	s := p.schemas
 	if !s.encode && s.key == "" && s.value == "" {
+		p.input.useSchemas(nil, nil)
 		return nil
 	}
 	registry, err := p.ClusterRegistry(ctx)
@@ -60,18 +54,31 @@ func (p *producer) findSchemas(ctx context.Context, topic string) error {
 		return err
 	}
 	defer p.Env.NoticeIfSlow("waiting for the schema registry")()
-	if key, err = s.findKey(ctx, registry, topic); err != nil {
+	key, err := s.findKey(ctx, registry, topic)
+	if err != nil {
 		return schemas.ExplainRegistryError(err)
 	}
-	if value, err = s.findValue(ctx, registry, topic); err != nil {
+	value, err := s.findValue(ctx, registry, topic)
+	if err != nil {
 		return schemas.ExplainRegistryError(err)
 	}
-	p.input.encodeValues = value != nil
+	p.input.useSchemas(key, value)
 	p.input.encoder.Reencode = s.reencode
 	if s.message != "" {
 		p.input.encoder.Message = value.Name(value.Indexes)
 	}
 	return nil
+}
+
+// useSchemas takes nil for keys or values without a schema.
+func (f *inputFormat) useSchemas(key, value *registryclient.Value) {
+	f.encodeValues = value != nil
+	f.encoder.Schema = func(isKey bool) (*registryclient.Value, error) {
+		if isKey {
+			return key, nil
+		}
+		return value, nil
+	}
 }
 
 // findKey returns nil if keys have no schema.
@@ -82,7 +89,12 @@ func (s schemaFlags) findKey(ctx context.Context, registry *registryclient.Clien
 	if !s.encode {
 		return nil, nil
 	}
-	v, err := findSchema(ctx, registry, topic+"-key")
+	return findOptionalSchema(ctx, registry, topic+"-key")
+}
+
+// findOptionalSchema returns nil if the subject does not exist.
+func findOptionalSchema(ctx context.Context, registry *registryclient.Client, subject string) (*registryclient.Value, error) {
+	v, err := findSchema(ctx, registry, subject)
 	if registryclient.IsNotFound(err) {
 		return nil, nil
 	}

@@ -34,7 +34,7 @@ var errDeliveryFailed = errors.New("a record was not delivered")
 
 // topicWriter sends the records of gregor produce and gregor topic copy. It creates the topic at the first record.
 //
-// One goroutine calls send, then finish, then close. The callbacks of the sender and the goroutine of watch use only
+// One goroutine calls send or sendCopy, then finish, then close. The callbacks of the sender and the goroutine of watch use only
 // the counters, fail, and fields that change while no record is on its way.
 type topicWriter struct {
 	*command.Connection
@@ -52,6 +52,7 @@ type topicWriter struct {
 	expiry  retentionCheck
 
 	sender *client.Sender // nil before the first record
+	copies *recordBuffer  // It holds the records of sendCopy.
 	// ctx outlasts a signal, so that what was read is still sent. It ends with the first record that fails.
 	ctx                context.Context
 	fail               context.CancelCauseFunc
@@ -66,13 +67,26 @@ func newTopicWriter(ctx context.Context, c *command.Connection, topic string, co
 		return nil, err
 	}
 	w := &topicWriter{Connection: c, TopicFacts: facts, codec: codec, expiry: retentionCheck{topic: topic, warnings: c.Env.Err}}
+	w.copies = newRecordBuffer(w.onResult)
 	ctx, w.release = kafka.Outlast(ctx, DeliveryTimeout)
 	w.ctx, w.fail = context.WithCancelCause(ctx)
 	w.watching.Go(func() { w.watch(topic) })
 	return w, nil
 }
 
-func (w *topicWriter) send(r *kgo.Record) error {
+// send keeps the record until it has its result.
+func (w *topicWriter) send(r *kgo.Record) error { return w.produce(r, w.onResult) }
+
+// sendCopy keeps only the headers of the record.
+func (w *topicWriter) sendCopy(r *kgo.Record) error {
+	held, onResult, err := w.copies.hold(w.ctx, r)
+	if err != nil {
+		return errDeliveryFailed
+	}
+	return w.produce(held, onResult)
+}
+
+func (w *topicWriter) produce(r *kgo.Record, onResult func(*kgo.Record, error)) error {
 	if w.ctx.Err() != nil {
 		return errDeliveryFailed
 	}
@@ -86,7 +100,8 @@ func (w *topicWriter) send(r *kgo.Record) error {
 	if w.limit > 0 && len(r.Key)+len(r.Value) > w.limit && w.codec == kgo.NoCompression() && w.compressor == nil {
 		return w.TooLarge(r)
 	}
-	if w.created && w.retention.deletesSoon(r, time.Now()) {
+	hasTimestamp := !r.Timestamp.IsZero() // Other records are new, and need no look at the clock.
+	if hasTimestamp && w.created && w.retention.deletesSoon(r, time.Now()) {
 		if err := w.keepOldRecords(); err != nil {
 			return err
 		}
@@ -99,10 +114,12 @@ func (w *topicWriter) send(r *kgo.Record) error {
 	if r.Value == nil && r.Key != nil && r.Partition == recordtext.AnyPartition && w.partitions > 1 {
 		w.placedTombstone = true
 	}
-	w.expiry.sending(r, w.retention, time.Now())
+	if hasTimestamp {
+		w.expiry.sending(r, w.retention, time.Now())
+	}
 	r.Topic = w.name
 	w.sent.Add(1)
-	w.sender.Produce(w.ctx, r, w.onResult)
+	w.sender.Produce(w.ctx, r, onResult)
 	return nil
 }
 
