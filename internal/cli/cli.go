@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/cli/apply"
 	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/command"
@@ -57,6 +58,12 @@ func Main(ctx context.Context, args []string, given *Env) int {
 	e.Err = command.Escaping(e.Err)
 	defer e.FlushOutput()
 
+	if movesRecords(args) {
+		tuning, stop := context.WithCancel(context.WithoutCancel(ctx))
+		defer stop()
+		go memory.Process().Tune(tuning)
+	}
+
 	runTool := func(tool kafka.Tool, args []string) int {
 		e.Out = escapedOut(e, tool.Name, true)
 		return tool.Exec(ctx, server.ToolEnv(e), args)
@@ -96,6 +103,16 @@ func Main(ctx context.Context, args []string, given *Env) int {
 		return 2
 	}
 	return 1
+}
+
+// movesRecords tells whether a command line sends or prints records. Such a command has a small heap and much garbage, as a
+// server has. With the default settings, the garbage collector would run after every few batches.
+func movesRecords(args []string) bool {
+	name := filepath.Base(args[0])
+	if _, isTool := kafka.Find(name); !isTool && len(args) > 1 {
+		name = args[1]
+	}
+	return name == "produce" || name == "consume" || strings.HasPrefix(name, "kafka-console-")
 }
 
 // countArguments makes every command report its usage when it gets the wrong number of arguments.

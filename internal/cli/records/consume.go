@@ -197,7 +197,7 @@ func (c *consumer) consume(ctx context.Context, opts ...kgo.Opt) error {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	var err error
-	if c.cl, err = c.NewClient(append(opts, kgo.KeepRetryableFetchErrors())...); err != nil {
+	if c.cl, err = c.NewClient(append(opts, kgo.KeepRetryableFetchErrors(), kgo.WithPools(&recordPool{}))...); err != nil {
 		return err
 	}
 	defer c.cl.Close()
@@ -244,6 +244,7 @@ func (c *consumer) read(ctx context.Context) error {
 		if err := c.printFetches(fetches); err != nil || failed != nil {
 			return unlessInterrupted(ctx, errors.Join(failed, err))
 		}
+		fetches.EachRecord((*kgo.Record).Recycle)
 		if c.commits {
 			c.at.CommitDue(ctx, c.cl)
 		}

@@ -82,9 +82,9 @@ func (f recordFormat) appendRecord(out []byte, r *kgo.Record, d *recordtext.Deco
 		case 'd':
 			out = strconv.AppendInt(out, r.Timestamp.UnixMilli(), 10)
 		case 'k':
-			out = appendData(out, d.Convert(r, true))
+			out = appendData(out, r, true, d)
 		case 'v', 's':
-			out = appendData(out, d.Convert(r, false))
+			out = appendData(out, r, false, d)
 		case 'K':
 			out = appendSize(out, r.Key)
 		case 'V', 'S':
@@ -98,11 +98,21 @@ func (f recordFormat) appendRecord(out []byte, r *kgo.Record, d *recordtext.Deco
 	return out
 }
 
-func appendData(out []byte, d recordtext.Data) []byte {
-	if d.Format == recordtext.Hex {
-		return hex.AppendEncode(out, d.Bytes)
+// appendData spares plain records the decoder, whose large results cost more than printing a short line.
+func appendData(out []byte, r *kgo.Record, isKey bool, d *recordtext.Decoder) []byte {
+	raw, format := r.Value, d.ValueFormat
+	if isKey {
+		raw, format = r.Key, d.KeyFormat
 	}
-	return append(out, d.Bytes...)
+	if format == recordtext.Auto && d.Split == nil {
+		return append(out, raw...)
+	}
+
+	data := d.Convert(r, isKey)
+	if data.Format == recordtext.Hex {
+		return hex.AppendEncode(out, data.Bytes)
+	}
+	return append(out, data.Bytes...)
 }
 
 // appendSize gives null the size -1, which tells a tombstone from an empty value.
