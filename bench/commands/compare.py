@@ -142,6 +142,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("gregor", help="the program to measure")
     parser.add_argument("--only", choices=["lines", "share"])
+    parser.add_argument("--size", type=int, action="append", help="run only the workloads with values of so many bytes; may be repeated")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--partitions", type=int, default=1)
     args = parser.parse_args()
@@ -153,8 +154,9 @@ def main() -> None:
             broker.await_start()
             for name, workloads, compare in (("lines", LINES, compare_lines), ("share", JOBS, compare_share)):
                 for workload in workloads if args.only in (None, name) else []:
-                    write_lines(file, *workload)
-                    compare(broker, file, workload, args)
+                    if not args.size or workload[1] in args.size:
+                        write_lines(file, *workload)
+                        compare(broker, file, workload, args)
         finally:
             broker.process.terminate()
             broker.process.wait()
