@@ -74,9 +74,26 @@ class GregorTest {
     }
 
     @Test
+    void aRecordKeepsTheBytesThatItWasMadeOf() {
+        byte[] reused = {'a'};
+        NewRecord record = NewRecord.of(reused).key(reused).header("h", reused);
+        reused[0] = 'b';
+        try (Gregor gregor = Gregor.start()) {
+            assertEquals(List.of(), gregor.produce("orders"));
+            assertEquals(List.of(), gregor.records("orders"));
+            gregor.produce("orders", record);
+            StoredRecord stored = gregor.records("orders").get(0);
+            assertEquals(List.of("a", "a", "a"), List.of(stored.keyText(), stored.text(), stored.headers().get(0).text()));
+        }
+    }
+
+    @Test
     void mistakesAreNamed() {
         try (Gregor gregor = Gregor.start()) {
             assertFails("invalid", "Prodcue", () -> gregor.loseRequest("Prodcue"));
+            assertFails("invalid", "partition must be at least 0", () -> gregor.produce("orders", NewRecord.of("7").partition(-1)));
+            NewRecord early = NewRecord.of("7").timestamp(Instant.ofEpochMilli(-1));
+            assertFails("invalid", "timestamp_ms must be at least 0", () -> gregor.produce("orders", early));
             assertFails("invalid", "times", () -> gregor.times(2).kill());
             assertFails("timeout", "billing", () -> gregor.withTimeout(Duration.ofMillis(50)).waitForGroup("billing", 1));
             assertThrows(GregorException.class, () -> gregor.expel("billing"));

@@ -3,8 +3,9 @@ package gregor.kafka;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.BufferedReader;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -15,29 +16,32 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Exchanges lines of JSON with {@code gregor test-broker}. Any thread may call it. Once the program has ended, every call fails. */
 final class Connection {
     private static final long STEP_MS = 500;
     private static final int LOG_LENGTH = 16_384;
+    private static final byte[] NO_RECORDS = {};
+
+    /** A line of the program, and the records that follow it. */
+    private record Response(Json line, byte[] packed) { }
 
     private final Process process;
     /** The program ends each command at its timeout. It counts as hung only this long after the longest timeout that it was given. */
     private final Duration grace;
     private final AtomicLong ids = new AtomicLong();
     private final AtomicLong longestTimeoutMs = new AtomicLong();
-    private final Map<Long, CompletableFuture<Json>> waiting = new ConcurrentHashMap<>();
+    private final Map<Long, CompletableFuture<Response>> waiting = new ConcurrentHashMap<>();
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final StringBuffer log = new StringBuffer();
     /** Completes with null when the program has ended, and all its output is read. */
-    private final CompletableFuture<Json> end;
+    private final CompletableFuture<Response> end;
 
     Connection(Process process, Duration grace) {
         this.process = process;
         this.grace = grace;
-        end = read(process.inputReader(UTF_8), this::receive).thenCombine(read(process.errorReader(UTF_8), this::log), (a, b) -> null);
+        end = read(this::receiveAll).thenCombine(read(() -> process.errorReader(UTF_8).lines().forEach(this::log)), (a, b) -> null);
     }
 
     long pid() {
@@ -46,11 +50,12 @@ final class Connection {
 
     /** Returns the result of a command. */
     Json call(String command, Fields fields) {
-        try {
-            return exchange(command, fields);
-        } catch (GregorException e) {
-            throw stopping.get() ? new GregorException("invalid", command + ": the broker has been closed") : e;
-        }
+        return exchangeUnlessClosed(command, fields, NO_RECORDS).line().get("result");
+    }
+
+    /** Sends packed records with a command, and returns those of its response. */
+    byte[] callPacked(String command, Fields fields, byte[] packed) {
+        return exchangeUnlessClosed(command, fields.with("packed_bytes", packed.length), packed).packed();
     }
 
     boolean isStopped() {
@@ -61,7 +66,7 @@ final class Connection {
     void stop() {
         try {
             if (!stopping.getAndSet(true)) {
-                despiteInterrupt(() -> exchange("stop", Fields.NONE));
+                despiteInterrupt(() -> exchange("stop", Fields.NONE, NO_RECORDS).line());
             }
         } finally {
             kill();
@@ -86,18 +91,26 @@ final class Connection {
         return process.onExit().join().exitValue();
     }
 
-    private Json exchange(String command, Fields fields) {
+    private Response exchangeUnlessClosed(String command, Fields fields, byte[] packed) {
+        try {
+            return exchange(command, fields, packed);
+        } catch (GregorException e) {
+            throw stopping.get() ? new GregorException("invalid", command + ": the broker has been closed") : e;
+        }
+    }
+
+    private Response exchange(String command, Fields fields, byte[] packed) {
         for (String name : new String[] {"timeout_ms", "default_timeout_ms"}) {
             longestTimeoutMs.accumulateAndGet(Long.parseLong(fields.values().getOrDefault(name, "0")), Math::max);
         }
         long id = ids.incrementAndGet();
-        CompletableFuture<Json> pending = new CompletableFuture<>();
+        CompletableFuture<Response> pending = new CompletableFuture<>();
         waiting.put(id, pending);
 
-        Json response = null;
+        Response response = null;
         try {
-            send(fields.with("id", id).with("command", command));
-            response = await(pending.applyToEither(end, json -> json));
+            send(fields.with("id", id).with("command", command), packed);
+            response = await(pending.applyToEither(end, first -> first));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new GregorException("failed", command + " was interrupted");
@@ -107,9 +120,9 @@ final class Connection {
         if (response == null) {
             throw new GregorException("crashed", "gregor test-broker has ended with status " + kill() + ". The end of its log:\n" + log);
         }
-        Json error = response.get("error");
+        Json error = response.line().get("error");
         if (error.get("kind").text() == null) {
-            return response.get("result");
+            return response;
         }
         if (error.get("kind").text().equals("unused_fault")) {
             throw new UnusedFaultError(error.get("message").text());
@@ -121,7 +134,7 @@ final class Connection {
      * Counts short waits instead of reading the clock. A breakpoint also stops the thread that reads the response, so the time at a
      * breakpoint says nothing about the program, and must count as one step at most.
      */
-    private Json await(CompletableFuture<Json> response) throws InterruptedException, ExecutionException, TimeoutException {
+    private Response await(CompletableFuture<Response> response) throws InterruptedException, ExecutionException, TimeoutException {
         for (long steps = longestTimeoutMs.get() / STEP_MS + grace.toMillis() / STEP_MS; ; steps--) {
             try {
                 return response.get(STEP_MS, TimeUnit.MILLISECONDS);
@@ -133,19 +146,49 @@ final class Connection {
         }
     }
 
-    private synchronized void send(Fields command) {
+    private synchronized void send(Fields command, byte[] packed) {
         try {
             process.getOutputStream().write((command + "\n").getBytes(UTF_8));
+            process.getOutputStream().write(packed);
             process.getOutputStream().flush();
         } catch (IOException e) {
             kill(); // It has probably ended already. The call fails when the log is complete.
         }
     }
 
-    private void receive(String line) {
+    private void receiveAll() {
+        InputStream in = process.getInputStream();
         try {
-            Json response = Json.parse(line);
-            waiting.remove(response.number("id")).complete(response);
+            for (String line = readLine(in); line != null; line = readLine(in)) {
+                receive(line, in);
+            }
+        } catch (IOException e) {
+            log("The program is killed because its output cannot be read: " + e);
+            kill();
+        }
+    }
+
+    /** Returns null at the end of the output. A Reader would also take the records after the line. */
+    private static String readLine(InputStream in) throws IOException {
+        ByteArrayOutputStream line = new ByteArrayOutputStream();
+        for (int b = in.read(); b != '\n'; b = in.read()) {
+            if (b < 0) {
+                return line.size() == 0 ? null : line.toString(UTF_8);
+            }
+            line.write(b);
+        }
+        return line.toString(UTF_8);
+    }
+
+    private void receive(String line, InputStream rest) throws IOException {
+        try {
+            Json json = Json.parse(line);
+            Long size = json.numberOrNull("packed_bytes");
+            byte[] packed = size == null ? NO_RECORDS : new byte[Math.toIntExact(size)];
+            // If the program has ended within the records, the call must fail instead of returning a part of them.
+            if (rest.readNBytes(packed, 0, packed.length) == packed.length) {
+                waiting.remove(json.number("id")).complete(new Response(json, packed));
+            }
         } catch (RuntimeException e) {
             log("The program is killed after unexpected output: " + line);
             kill();
@@ -156,12 +199,12 @@ final class Connection {
         log.append(line + "\n").delete(0, Math.max(0, log.length() - LOG_LENGTH));
     }
 
-    private static CompletableFuture<Void> read(BufferedReader lines, Consumer<String> consumer) {
+    private static CompletableFuture<Void> read(Runnable reader) {
         Executor daemon = task -> {
             Thread thread = new Thread(task, "gregor");
             thread.setDaemon(true); // A broker that nobody closes must not keep the JVM alive.
             thread.start();
         };
-        return CompletableFuture.runAsync(() -> lines.lines().forEach(consumer), daemon);
+        return CompletableFuture.runAsync(reader, daemon);
     }
 }

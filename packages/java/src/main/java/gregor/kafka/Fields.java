@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package gregor.kafka;
 
-import java.util.Base64;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -19,14 +17,6 @@ record Fields(Map<String, String> values) {
 
     Fields with(String name, long number) {
         return withJson(name, Long.toString(number));
-    }
-
-    Fields with(String name, byte[] bytes) {
-        return with(name, bytes == null ? null : Base64.getEncoder().encodeToString(bytes));
-    }
-
-    Fields with(String name, List<Fields> list) {
-        return withJson(name, list.stream().map(Fields::toString).collect(Collectors.joining(",", "[", "]")));
     }
 
     Fields with(String name, Map<String, String> texts) {

@@ -2,7 +2,6 @@
 package gregor.kafka;
 
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -161,19 +160,18 @@ public final class Gregor implements AutoCloseable {
 
     /** Writes records in their order, and creates the topic if it is missing. */
     public List<Position> produce(String topic, NewRecord... records) {
-        List<Fields> encoded = Arrays.stream(records).map(NewRecord::fields).toList();
-        return connection.call("produce", fields.with("topic", topic).with("records", encoded)).get("records").elements().stream()
-                .map(written -> new Position((int) written.number("partition"), written.number("offset"))).toList();
+        byte[] written = connection.callPacked("produce", fields.with("topic", topic).withJson("records", "[]"), Packed.pack(records));
+        return Packed.unpack(written, in -> new Position(in.getInt(), in.getLong()));
     }
 
     /** Returns the committed records, ordered by partition and offset. */
     public List<StoredRecord> records(String topic) {
-        return recordsOf(connection.call("records", fields.with("topic", topic)));
+        return read("records", fields.with("topic", topic));
     }
 
     /** Waits until the topic has at least this many committed records, and returns all of them. */
     public List<StoredRecord> waitForRecords(String topic, int count) {
-        return recordsOf(connection.call("wait_for_records", fields.with("topic", topic).with("count", count)));
+        return read("wait_for_records", fields.with("topic", topic).with("count", count));
     }
 
     /** Waits until the group has at least this many members, and they have their partitions. */
@@ -284,7 +282,7 @@ public final class Gregor implements AutoCloseable {
         return new Gregor(connection, started, more);
     }
 
-    private static List<StoredRecord> recordsOf(Json result) {
-        return result.get("records").elements().stream().map(StoredRecord::from).toList();
+    private List<StoredRecord> read(String command, Fields arguments) {
+        return Packed.unpack(connection.callPacked(command, arguments, Packed.pack()), StoredRecord::unpack);
     }
 }

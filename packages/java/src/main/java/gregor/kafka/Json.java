@@ -2,7 +2,6 @@
 package gregor.kafka;
 
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,10 +36,6 @@ record Json(String text, List<Json> elements, Map<String, Json> fields) {
 
     Long numberOrNull(String name) {
         return get(name).text == null ? null : Long.valueOf(get(name).text);
-    }
-
-    byte[] bytes(String name) {
-        return get(name).text == null ? null : Base64.getDecoder().decode(get(name).text);
     }
 
     private static Json value(String first, Matcher tokens) {

@@ -3,6 +3,7 @@ package gregor.kafka;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.List;
 
@@ -31,11 +32,17 @@ public record StoredRecord(byte[] key, byte[] value, List<Header> headers, Insta
         return keyText() + "=" + text() + " at offset " + offset + " of partition " + partition;
     }
 
-    static StoredRecord from(Json json) {
-        List<Header> headers = json.get("headers").elements().stream()
-                .map(header -> new Header(header.get("key").text(), header.bytes("value"))).toList();
-        return new StoredRecord(json.bytes("key"), json.bytes("value"), headers,
-                Instant.ofEpochMilli(json.number("timestamp_ms")), (int) json.number("partition"), json.number("offset"));
+    static StoredRecord unpack(ByteBuffer in) {
+        int partition = in.getInt();
+        long offset = in.getLong();
+        Instant timestamp = Instant.ofEpochMilli(in.getLong());
+        Header[] headers = new Header[in.getInt()];
+        Packed.Pair content = Packed.Pair.read(in);
+        for (int i = 0; i < headers.length; i++) {
+            Packed.Pair header = Packed.Pair.read(in);
+            headers[i] = new Header(decode(header.key()), header.value());
+        }
+        return new StoredRecord(content.key(), content.value(), List.of(headers), timestamp, partition, offset);
     }
 
     private static String decode(byte[] bytes) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package gregor.kafka;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -23,6 +24,16 @@ class ConnectionTest {
                 echo '{"id":1,"result":{"node":7}}'; read""", Duration.ofSeconds(4));
         assertEquals(7, connection.call("leader", Fields.NONE).number("node"));
         connection.kill();
+    }
+
+    @Test
+    void recordsMayContainLineEndsButMustBeComplete() throws IOException {
+        Connection connection = connect("""
+                read; printf '{"id":1,"result":{},"packed_bytes":3}\\n\\n{\\n'
+                read; printf '{"id":2,"result":{},"packed_bytes":3}\\nab'""", Duration.ofMinutes(1));
+        assertArrayEquals(new byte[] {'\n', '{', '\n'}, connection.callPacked("records", Fields.NONE, Packed.pack()));
+        GregorException cut = assertThrows(GregorException.class, () -> connection.callPacked("records", Fields.NONE, Packed.pack()));
+        assertEquals("crashed", cut.kind());
     }
 
     @Test
