@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the CPU time of features with that of their peers. bench/features/run starts it.
 
-A figure is the time of all processes that take part, including the broker, and the median of its rounds. The two sides take turns.
+A figure is the time of all processes that take part, including the broker, and the median of three rounds. The two sides take turns.
 Only the web server behind http-sink is not counted. Records are orders in JSON of about 230 bytes with a key, in four partitions.
 The packages for tests get values of 100 bytes instead, and their peers are connected before the measurement where they allow it.
 """
@@ -29,7 +29,7 @@ import duckdb
 from confluent_kafka import Consumer, TopicPartition
 
 GREGOR, FOLDER = os.environ["GREGOR"], Path(sys.argv[1])
-RECORDS, CALLS, PARTITIONS, BATCH = 10_000, 200, 4, 500
+ROUNDS, RECORDS, CALLS, PARTITIONS, BATCH = 3, 10_000, 50, 4, 500
 V2_JSON = "application/vnd.kafka.json.v2+json"
 Work = Callable[[], object]
 names = (f"t{n}" for n in itertools.count())
@@ -46,12 +46,12 @@ def cpu_seconds(pids: list[int]) -> float:
     return total
 
 
-def compare(name: str, peer: str, usual: int, pids: list[int], prepare: Callable[[int], tuple[Work, Work]], rounds: int = 3) -> None:
+def compare(name: str, peer: str, usual: int, pids: list[int], prepare: Callable[[int], tuple[Work, Work]]) -> None:
     """Prints a row. For a number of records, prepare returns the work of the feature and that of its peer."""
     cells = []
     for count in (usual, 10 * usual):
         samples: tuple[list[float], list[float]] = [], []
-        for _ in range(rounds):
+        for _ in range(ROUNDS):
             for work, times in zip(prepare(count), samples, strict=True):
                 before = cpu_seconds(pids)
                 work()
@@ -325,7 +325,7 @@ def package(language: str, peer: str, command: list[str]) -> None:
             return lambda: step(name, topic, count), lambda: step(f"client-{name}", topic, count)
 
         for name, usual in ("produce", CALLS), ("produce-many", RECORDS // 2), ("records", RECORDS // 2):
-            compare(f"{language}: {name}", peer, usual, pids, functools.partial(prepare, name), rounds=5)
+            compare(f"{language}: {name}", peer, usual, pids, functools.partial(prepare, name))
 
 
 @contextlib.contextmanager
