@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Process } from "./process.js";
-import { type Data, decodeRecords, type Encoded, encodeRecord, type NewRecord, type Position, type StoredRecord } from "./records.js";
+import { type Data, type NewRecord, packRecords, type Position, type StoredRecord, unpackPositions, unpackRecords } from "./records.js";
 
 /** Settings of a broker or a topic, under Kafka's names. */
 export type Settings = Readonly<Record<string, string | number | boolean>>;
@@ -132,17 +132,17 @@ export class Gregor {
 
   /** Writes records, or plain values, in their order. It creates the topic if it is missing. */
   async produce(topic: string, ...records: (NewRecord | Data)[]): Promise<Position[]> {
-    return (await this.#call<{ records: Position[] }>("produce", { topic, records: records.map(encodeRecord) })).records;
+    return unpackPositions(await this.#process.callPacked("produce", { topic, records: [] }, packRecords(records)));
   }
 
   /** Returns the committed records, ordered by partition and offset. */
   async records(topic: string): Promise<StoredRecord[]> {
-    return decodeRecords(await this.#call<Encoded>("records", { topic }));
+    return unpackRecords(await this.#process.callPacked("records", { topic }));
   }
 
   /** Waits until the topic has at least `count` committed records, and returns all of them. */
   async waitForRecords(topic: string, count = 1, options?: WaitOptions): Promise<StoredRecord[]> {
-    return decodeRecords(await this.#call<Encoded>("wait_for_records", { topic, count }, options));
+    return unpackRecords(await this.#process.callPacked("wait_for_records", withOptions("wait_for_records", { topic, count }, options)));
   }
 
   /** Waits until the group has at least this many members, and they have their partitions. */
@@ -245,9 +245,13 @@ export class Gregor {
     return (await this.#call<{ members: number }>("expel", { group })).members;
   }
 
-  // Spreading would silently drop a number in the place of the options, as in createTopic("orders", 3).
-  #call<Result = void>(command: string, fields: object, options: object = {}): Promise<Result> {
-    if (typeof options !== "object") throw new TypeError(`the options of ${command} must be an object, not ${typeof options}`);
-    return this.#process.call<Result>(command, { ...options, ...fields });
+  #call<Result = void>(command: string, fields: object, options?: object): Promise<Result> {
+    return this.#process.call<Result>(command, withOptions(command, fields, options));
   }
+}
+
+// Spreading would silently drop a number in the place of the options, as in createTopic("orders", 3).
+function withOptions(command: string, fields: object, options: object = {}): object {
+  if (typeof options !== "object") throw new TypeError(`the options of ${command} must be an object, not ${typeof options}`);
+  return { ...options, ...fields };
 }

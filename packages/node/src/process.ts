@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Socket } from "node:net";
-import { createInterface } from "node:readline";
 import timers from "node:timers";
 
 import { type ErrorKind, GregorError } from "./error.js";
@@ -14,10 +13,13 @@ const { setInterval, clearInterval } = timers;
 const graceMs = 60_000;
 const tickMs = 1000;
 const logLength = 16_384;
+const noRecords = Buffer.alloc(0);
 
 interface Response {
   result?: object;
   error?: { kind: ErrorKind; message: string };
+  /** The records that follow the line. */
+  packed?: Buffer;
 }
 
 /**
@@ -35,6 +37,10 @@ export class Process {
   /** Why the program does not respond any more, or undefined while it does. */
   #end: Response["error"];
   #stopping = false;
+  /** The output since the last whole response. */
+  #unread: Buffer[] = [];
+  /** How many more bytes the records of that output need. Waiting for them saves joining the chunks again and again. */
+  #missingBytes = 0;
 
   constructor(defaultTimeoutMs: number) {
     const named = process.env.GREGOR ?? "";
@@ -55,7 +61,7 @@ export class Process {
     });
     child.stdin.on("error", () => undefined); // The event close reports why the write has failed.
     child.stderr.setEncoding("utf8").on("data", (text: string) => (this.#log = (this.#log + text).slice(-logLength)));
-    createInterface(child.stdout).on("line", this.#receive.bind(this));
+    child.stdout.on("data", this.#receive.bind(this));
 
     child.unref();
     for (const pipe of [child.stdin, child.stdout, child.stderr]) (pipe as Socket).unref();
@@ -63,10 +69,13 @@ export class Process {
 
   /** Returns the result of a command. The names of both are in camel case here, and the program refuses unknown fields. */
   async call<Result>(command: string, fields: object): Promise<Result> {
-    const { result = {}, error } = await this.#exchange(command, fields);
-    if (error && this.#stopping) throw new GregorError("invalid", `${command}: the broker has been closed`);
-    if (error) throw new GregorError(error.kind, error.message);
+    const { result = {} } = this.#checked(command, await this.#exchange(command, fields));
     return renamed(result, /_[a-z]/g, (part) => part.slice(1).toUpperCase()) as Result;
+  }
+
+  /** Sends packed records with a command, and returns those of its response. */
+  async callPacked(command: string, fields: object, packed: Buffer = noRecords): Promise<Buffer> {
+    return this.#checked(command, await this.#exchange(command, { ...fields, packedBytes: packed.length }, packed)).packed ?? noRecords;
   }
 
   /** Ends the program. The first call fails if the command stop does. */
@@ -86,7 +95,13 @@ export class Process {
     clearInterval(keepAlive);
   }
 
-  #exchange(command: string, fields: { timeoutMs?: number }): Promise<Response> {
+  #checked(command: string, response: Response): Response {
+    if (response.error && this.#stopping) throw new GregorError("invalid", `${command}: the broker has been closed`);
+    if (response.error) throw new GregorError(response.error.kind, response.error.message);
+    return response;
+  }
+
+  #exchange(command: string, fields: { timeoutMs?: number; packedBytes?: number }, packed: Buffer = noRecords): Promise<Response> {
     if (this.#end) return Promise.resolve({ error: this.#end });
     const id = this.#nextId++;
     const line = JSON.stringify({ ...renamed(fields, /[A-Z]/g, (capital) => `_${capital.toLowerCase()}`), id, command });
@@ -103,19 +118,34 @@ export class Process {
         this.#waiting.delete(id);
         resolve(response);
       });
-      this.#child.stdin.write(line + "\n");
+      this.#child.stdin.write(Buffer.concat([Buffer.from(line + "\n"), packed]));
     });
   }
 
-  #receive(line: string): void {
-    try {
-      const response = JSON.parse(line) as Response & { id: number };
-      const deliver = this.#waiting.get(response.id);
-      if (!deliver) throw new Error("no command has this id");
-      deliver(response);
-    } catch {
-      this.#crashed(`was killed after unexpected output: ${line.slice(0, 1000)}`);
+  #receive(chunk: Buffer): void {
+    this.#unread.push(chunk);
+    this.#missingBytes -= chunk.length;
+    if (this.#missingBytes > 0) return;
+
+    let output = Buffer.concat(this.#unread);
+    for (let lineEnd = output.indexOf("\n"); lineEnd >= 0; lineEnd = output.indexOf("\n")) {
+      const line = output.toString("utf8", 0, lineEnd);
+      try {
+        const response = JSON.parse(line) as Response & { id: number; packed_bytes?: number };
+        const deliver = this.#waiting.get(response.id);
+        if (!deliver) throw new Error("no command has this id");
+
+        const end = lineEnd + 1 + (response.packed_bytes ?? 0);
+        this.#missingBytes = end - output.length;
+        if (this.#missingBytes > 0) break;
+        deliver({ ...response, packed: output.subarray(lineEnd + 1, end) });
+        output = output.subarray(end);
+      } catch {
+        this.#crashed(`was killed after unexpected output: ${line.slice(0, 1000)}`);
+        return;
+      }
     }
+    this.#unread = output.length > 0 ? [output] : [];
   }
 
   #crashed(what: string): void {

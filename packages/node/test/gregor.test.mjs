@@ -48,12 +48,30 @@ test("records keep their fields", () =>
     assert.deepEqual([text.text, text.headers], ["ß", [{ key: "a", value: Buffer.from("b") }]]);
   }));
 
+test("calls that overlap get their own records", () =>
+  withGregor(async (gregor) => {
+    // The values contain line ends, and the responses end at all kinds of places in the chunks of the pipe.
+    const topics = [0, 1, 2, 30, 700, 3000].map((count) => ({
+      name: `topic-${count}`,
+      values: Array.from({ length: count }, (_, i) => "{ü\n".repeat(i % 97)),
+    }));
+    const written = await Promise.all(topics.map(({ name, values }) => gregor.produce(name, ...values)));
+    assert.deepEqual(written, topics.map(({ values }) => values.map((_, offset) => ({ partition: 0, offset }))));
+    const read = await Promise.all(topics.map(({ name }) => gregor.records(name)));
+    assert.deepEqual(read.map((records) => records.map((record) => record.text)), topics.map(({ values }) => values));
+  }));
+
 test("mistakes are named", () =>
   withGregor(async (gregor) => {
     await assert.rejects(gregor.loseRequest("Prodcue"), { name: "GregorError", kind: "invalid", message: /Prodcue/ });
     await assert.rejects(gregor.produce("orders", { id: 7 }), /serialize/);
     await assert.rejects(gregor.produce("orders", { value: 7 }), /not number/);
     await assert.rejects(gregor.produce("orders", { value: "7", partiton: 1 }), /partiton/);
+    for (const wrong of [-1, 0.5, "0", 2 ** 64]) {
+      await assert.rejects(gregor.produce("orders", { value: "7", partition: wrong }), { kind: "invalid", message: /partition/ });
+      await assert.rejects(gregor.produce("orders", { value: "7", timestampMs: wrong }), { kind: "invalid", message: /timestamp/ });
+    }
+    await assert.rejects(gregor.waitForRecords("orders", 1, 50), /must be an object/);
     await assert.rejects(gregor.createTopic("orders", 3), /must be an object/);
     await assert.rejects(gregor.waitForGroup("billing", 1, { timeoutMs: 50 }), { kind: "timeout" });
     await assert.rejects(gregor.expel("billing"), /billing/);
