@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -112,6 +113,12 @@ func compareWithStandardLibrary(t *testing.T, text []byte) {
 	}
 	compareScanner(t, text, valid, want)
 	compareScanner(t, string(text), valid, want)
+
+	var compact bytes.Buffer
+	wantErr := json.Compact(&compact, text)
+	if got, err := Compact(text); !bytes.Equal(got, compact.Bytes()) || fmt.Sprint(err) != fmt.Sprint(wantErr) {
+		t.Fatalf("Compact(%q) = %q, %v; want %q, %v", text, got, err, compact.Bytes(), wantErr)
+	}
 
 	quoted := AppendQuoted(nil, text)
 	repaired := string([]rune(string(text)))

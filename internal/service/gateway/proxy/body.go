@@ -3,13 +3,12 @@
 package proxy
 
 import (
-	"bytes"
 	"encoding/json"
 	"net/http"
 	"reflect"
 	"strings"
-	"unicode/utf8"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/service/httpd"
 )
 
@@ -28,15 +27,10 @@ func (c *call) read(v any) error {
 // decodeBody skips a member that v does not have, unless it seems to be misnamed. Most members are optional, so skipping
 // that would write a tombstone, commit other offsets or create another topic than the sender meant.
 func (c *call) decodeBody(text []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	d.DisallowUnknownFields()
-	strictErr := d.Decode(v)
-	if strictErr == nil && utf8.Valid(text) && len(bytes.TrimSpace(text[d.InputOffset():])) == 0 {
+	if decodeRegular(text, v) {
 		return nil
 	}
-	// This words all other faults. If it finds none, an unknown member is the only one.
-	if err := httpd.DecodeJSON(text, v); err != nil || strictErr == nil {
+	if err := httpd.DecodeJSON(text, v); err != nil {
 		return err
 	}
 
@@ -52,11 +46,24 @@ func (c *call) decodeBody(text []byte, v any) error {
 	return errorf(status, "The body has the unknown field %.200q.", name)
 }
 
-// checkList counts the elements of an array before memory is taken for them.
+// checkList counts the elements of a decoded member before memory is taken for them.
 func checkList(name string, array json.RawMessage, limit int) error {
-	var elements []struct{}
-	if json.Unmarshal(array, &elements) != nil || len(elements) == 0 || len(elements) > limit {
+	if n := countObjects(array); n == 0 || n > limit {
 		return errorf(http.StatusUnprocessableEntity, "%s must be an array of 1 to %d objects.", name, limit)
 	}
 	return nil
+}
+
+// countObjects returns 0 unless the value is an array of objects and nulls.
+func countObjects(array json.RawMessage) (n int) {
+	if len(array) == 0 || array[0] != '[' {
+		return 0
+	}
+	for _, element := range jsontext.Items(array) {
+		if element[0] != '{' && !isNull(element) {
+			return 0
+		}
+		n++
+	}
+	return n
 }

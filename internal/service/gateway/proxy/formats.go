@@ -136,13 +136,13 @@ func (s schemaChoice) subject(topic string, source schema.Source, isKey bool) (s
 
 func isNull(data json.RawMessage) bool { return data == nil || string(data) == "null" }
 
-// encode takes the hints of a consumed record. Without them, a Protobuf message is the one that the data names, or else the first.
+// encode takes valid JSON, and the hints of a consumed record. Without hints, a Protobuf message is the one that the data
+// names, or else the first.
 func (e encoder) encode(data json.RawMessage, hints schema.Hints) ([]byte, error) {
 	if e.normalizes && (e.format == formatJSON || e.format == "JSONSCHEMA") { // The other formats store no JSON text.
 		data = normalizeStrings(data)
 	}
 
-	var text string
 	switch {
 	case isNull(data):
 		return nil, nil
@@ -156,15 +156,13 @@ func (e encoder) encode(data json.RawMessage, hints schema.Hints) ([]byte, error
 		}
 		return append(e.schema.AppendPrefix(make([]byte, 0, len(payload)+8), e.schema.ID, indexes), payload...), nil
 	case e.format == formatJSON:
-		var compact bytes.Buffer
-		err := json.Compact(&compact, data)
-		return compact.Bytes(), err
-	case json.Unmarshal(data, &text) != nil:
+		return jsontext.Compact(data)
+	case data[0] != '"':
 		return nil, fmt.Errorf("the format %s needs a string; for other values use the format JSON", e.format)
 	case e.format == formatString:
-		return []byte(text), nil
+		return bytes.Clone(jsontext.Unquote([]byte(data))), nil
 	}
-	return base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
+	return base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(jsontext.Unquote([]byte(data)), "="))
 }
 
 // consumed is a record in a response.

@@ -3,7 +3,6 @@
 package proxy
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -46,11 +45,11 @@ func misnamedInObject(t reflect.Type, text json.RawMessage) (_ string, found boo
 	var members map[string]json.RawMessage
 	_ = json.Unmarshal(text, &members) // A time is a struct too, and has no members.
 
-	fields := slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous || !f.IsExported() })
+	fields := membersOf(t)
 	absent := slices.Clone(fields)
 	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		matches := func(f reflect.StructField) bool { return strings.EqualFold(memberName(f), name) }
+		matches := func(m member) bool { return m.isNamed(name) }
 		i := slices.IndexFunc(fields, matches)
 		if i < 0 {
 			unknown = append(unknown, name)
@@ -81,15 +80,10 @@ func isMisnamedProperty(name string) bool {
 	return typo.Of(name, "enable.auto.commit")
 }
 
-func memberName(f reflect.StructField) string {
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	return cmp.Or(name, f.Name)
-}
-
-func mayStandFor(name string, absent []reflect.StructField) bool {
+func mayStandFor(name string, absent []member) bool {
 	folded := typo.Fold(name)
-	return slices.Contains(placementMembers, folded) || slices.ContainsFunc(absent, func(f reflect.StructField) bool {
-		isShortForm := len(folded) > len("name") && strings.Contains(typo.Fold(memberName(f)), folded)
-		return f.Tag.Get("body") == "essential" || isShortForm || typo.Of(name, memberName(f))
+	return slices.Contains(placementMembers, folded) || slices.ContainsFunc(absent, func(m member) bool {
+		isShortForm := len(folded) > len("name") && strings.Contains(typo.Fold(m.name), folded)
+		return m.Tag.Get("body") == "essential" || isShortForm || typo.Of(name, m.name)
 	})
 }
