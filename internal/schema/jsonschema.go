@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/base/jsontext"
 )
 
 // jsonNode is a compiled JSON schema of any draft from 4 to 2020-12. A nil
@@ -221,7 +223,7 @@ func (c *jsonCodec) toJSON(payload []byte, _ []int, _ Style, _ int) (d Document,
 	if err := checkJSONSyntax(payload); err != nil {
 		return d, err
 	}
-	d.JSON, err = compactJSON(payload)
+	d.JSON, err = jsontext.Compact(payload)
 	return d, err
 }
 
@@ -229,6 +231,6 @@ func (c *jsonCodec) fromJSON(d Document, _ []int) ([]byte, []int, error) {
 	if err := validateJSON(c.root, d.JSON); err != nil {
 		return nil, nil, err
 	}
-	payload, err := compactJSON(d.JSON)
+	payload, err := jsontext.Compact(d.JSON)
 	return payload, nil, err
 }
