@@ -253,6 +253,18 @@ func TestRedefinedWellKnownTypesAreThoseOfTheLibrary(t *testing.T) {
 	}
 }
 
+// In protobuf.js, the full name of a type begins with a dot.
+func TestTypeOfAnAnyMayBeginWithADot(t *testing.T) {
+	s := parse(t, Protobuf, withWellKnownTypes(`syntax = "proto3"`)+`message M { google.protobuf.Any any = 1; int32 n = 2; }`)
+	for _, url := range []string{".a.b.M", "type.googleapis.com/.a.b.M"} {
+		payload := delimited(1, delimited(1, []byte(url)), delimited(2, []byte("\x10\x07")))
+		text := comparePrinted(t, s, payload, nil, hinted)
+		assert.Equal(t, "JSON", string(text), `{"any":{"@type":"`+url+`","n":7},"n":0}`)
+		assert.Equal(t, "encoded without the library", compareEncoded(t, s, string(text), nil), true)
+	}
+	comparePrinted(t, s, delimited(1, delimited(1, []byte("..a.b.M"))), nil, hinted)
+}
+
 // The estimate sees each occurrence of an Any on its own, and so does not know the type of this content.
 func TestAnyInTwoPartsCannotExceedTheLimit(t *testing.T) {
 	s := parse(t, Protobuf, withWellKnownTypes(`syntax = "proto3"`)+

@@ -145,9 +145,10 @@ func (t *Types) addExtensions(list protoreflect.ExtensionDescriptors) {
 // Message returns the type of one of the file's messages.
 func (t *Types) Message(d protoreflect.MessageDescriptor) *Message { return t.messages[d.FullName()] }
 
-// Packed returns the message that the URL in an Any names, or nil.
+// Packed returns the message that the URL in an Any names, or nil. The name may begin with a dot, as it does in protobuf.js.
 func (t *Types) Packed(url []byte) *Message {
-	return t.packable[string(url[bytes.LastIndexByte(url, '/')+1:])]
+	name := url[bytes.LastIndexByte(url, '/')+1:]
+	return t.packable[string(bytes.TrimPrefix(name, []byte(".")))]
 }
 
 func (t *Types) add(d protoreflect.MessageDescriptor) *Message {
