@@ -48,6 +48,10 @@ func (i *interruptible) Read(p []byte) (int, error) {
 			return 0, i.err
 		}
 		if i.next == nil {
+			// An input that is always ready would deliver each further piece within the grace.
+			if err := i.ctx.Err(); err != nil {
+				return 0, err
+			}
 			i.next = make(chan piece, 1)
 			go func() {
 				n, err := i.in.Read(i.buf)

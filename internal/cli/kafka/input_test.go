@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"strings"
 	"testing"
 )
 
@@ -24,6 +25,19 @@ func TestInputEndsWithContext(t *testing.T) {
 	cancel()
 	if line, err := readLine(in); line != nil || !errors.Is(err, context.Canceled) {
 		t.Errorf("%q, %v", line, err)
+	}
+}
+
+func TestInputThatIsAlwaysReadyEndsWithContext(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	in := NewInput(ctx, strings.NewReader(strings.Repeat("y\n", 2*pieceBytes)))
+	if _, err := in.Peek(1); err != nil {
+		t.Fatal(err)
+	}
+	cancel()
+	if n, err := io.Copy(io.Discard, in); n != pieceBytes || !errors.Is(err, context.Canceled) {
+		t.Errorf("got %d bytes and %v, want the piece of %d bytes that was read, and the end of the context", n, err, pieceBytes)
 	}
 }
 
