@@ -18,6 +18,7 @@ import (
 func main() {
 	startup.HideSecretArguments()
 	startup.UseWritableDirs()
+	cli.TuneMemory(os.Args)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends what does not end by the first
 	env := cli.OSEnv()

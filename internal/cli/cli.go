@@ -58,12 +58,6 @@ func Main(ctx context.Context, args []string, given *Env) int {
 	e.Err = command.Escaping(e.Err)
 	defer e.FlushOutput()
 
-	if movesRecords(args) {
-		tuning, stop := context.WithCancel(context.WithoutCancel(ctx))
-		defer stop()
-		go memory.Process().Tune(tuning)
-	}
-
 	runTool := func(tool kafka.Tool, args []string) int {
 		e.Out = escapedOut(e, tool.Name, true)
 		return tool.Exec(ctx, server.ToolEnv(e), args)
@@ -105,14 +99,17 @@ func Main(ctx context.Context, args []string, given *Env) int {
 	return 1
 }
 
-// movesRecords tells whether a command line sends or prints records. Such a command has a small heap and much garbage, as a
-// server has. With the default settings, the garbage collector would run after every few batches.
-func movesRecords(args []string) bool {
+// TuneMemory configures the garbage collector for the rest of the process if its command line sends or prints records. Such a
+// command has a small heap and much garbage, as a server has. With the default settings, the collector would run after every
+// few batches. Main does not call it, because a caller that goes on after the command would keep a limit that nothing adjusts.
+func TuneMemory(args []string) {
 	name := filepath.Base(args[0])
 	if _, isTool := kafka.Find(name); !isTool && len(args) > 1 {
 		name = args[1]
 	}
-	return name == "produce" || name == "consume" || strings.HasPrefix(name, "kafka-console-")
+	if name == "produce" || name == "consume" || strings.HasPrefix(name, "kafka-console-") {
+		go memory.Process().Tune(context.Background())
+	}
 }
 
 // countArguments makes every command report its usage when it gets the wrong number of arguments.
