@@ -3,6 +3,7 @@
 package records
 
 import (
+	"context"
 	"io"
 	"strings"
 	"testing"
@@ -16,8 +17,14 @@ import (
 // execute runs a command against a broker. The arguments are separated by spaces.
 func execute(t *testing.T, b *brokertest.Broker, create func(*command.Env) *cobra.Command, args, input string, out io.Writer) error {
 	t.Helper()
+	return executeUntil(t.Context(), b, create, args, input, out)
+}
+
+func executeUntil(ctx context.Context, b *brokertest.Broker, create func(*command.Env) *cobra.Command, args, input string,
+	out io.Writer,
+) error {
 	cmd := create(&command.Env{In: strings.NewReader(input), Out: out, Err: io.Discard})
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(append(strings.Fields(args), "-b", b.Addr()))
-	return cmd.ExecuteContext(t.Context())
+	return cmd.ExecuteContext(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -59,6 +60,9 @@ type consumer struct {
 	ends   map[string]map[int32]int64
 	n      int    // records printed
 	waited string // the last reason for waiting that was printed
+
+	// portion is how many records a share consumer with a high limit acquires at once. The client's connections read it.
+	portion atomic.Int64
 }
 
 const (

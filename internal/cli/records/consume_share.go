@@ -3,6 +3,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,9 +46,10 @@ func (c *consumer) runShared(ctx context.Context) error {
 	opts = append(opts, client.NoPrefetch(), kgo.FetchMaxWait(100*time.Millisecond)) // it asks one broker at a time
 	switch {
 	case c.limit > shareStep:
-		opts, err = client.LimitShareRecords(opts, c.limit, shareBatch)
+		c.portion.Store(shareStep)
+		opts, err = client.LimitShareRecords(opts, c.limit, c.portion.Load)
 	case c.limit > 0:
-		opts, err = client.LimitShareRecords(opts, c.limit, 1)
+		opts, err = client.LimitShareRecords(opts, c.limit, func() int64 { return 1 })
 	}
 	if err != nil {
 		return err
@@ -93,9 +95,11 @@ func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer)
 		if err != nil {
 			return c.ExplainError(err)
 		}
+		polled := time.Now()
 		if err := c.takeShared(ctx, member, records); err != nil || c.reachedLimit() {
 			return err
 		}
+		c.portion.Store(nextPortion(c.portion.Load(), len(records), time.Since(polled)))
 		if len(records) > 0 {
 			last = time.Now()
 		}
@@ -110,13 +114,22 @@ func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer)
 	return nil
 }
 
-// takeShared accepts the records that it has printed. After an error it releases the others. It renews locks only between
-// writes, so a slow reader of the output keeps its records, and one that is stuck loses them to other members.
+// nextPortion returns how many records to acquire after the output has taken some. A portion grows only as the output proves
+// fast. A slow reader would keep a large one from the other members, and a closed pipe would cost each of its records a delivery.
+func nextPortion(former int64, written int, took time.Duration) int64 {
+	if took > shareRenewal {
+		return shareStep
+	}
+	return min(max(former, 2*int64(written)), shareBatch)
+}
+
+// takeShared accepts the records that it has printed. After an error or a signal it releases the others. It renews locks only
+// between writes, so a slow reader of the output keeps its records, and one that is stuck loses them to other members.
 func (c *consumer) takeShared(ctx context.Context, member *client.ShareConsumer, records []*kgo.Record) error {
 	for {
 		printed, failed := c.printShared(records, time.Now().Add(shareRenewal))
 		acknowledge(records[:printed], kgo.AckAccept)
-		records = records[printed:]
+		records, failed = records[printed:], cmp.Or(failed, ctx.Err())
 		if failed != nil {
 			acknowledge(records, kgo.AckRelease)
 		}

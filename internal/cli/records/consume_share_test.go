@@ -5,6 +5,7 @@ package records
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -89,7 +90,7 @@ func TestAShareConsumerAcceptsWhatASlowOutputHasTaken(t *testing.T) {
 	const jobs = 5 * shareStep
 	b := startQueue(t, 1, jobs)
 	var slow stallingOutput
-	if err := execute(t, b, Consume, fmt.Sprint("jobs --share -g workers -n ", jobs), "", &slow); err == nil {
+	if err := execute(t, b, Consume, "jobs --share -g workers", "", &slow); err == nil {
 		t.Fatal("the failed write was not reported")
 	}
 
@@ -104,6 +105,74 @@ func TestAShareConsumerAcceptsWhatASlowOutputHasTaken(t *testing.T) {
 		printed[job] = true
 	}
 	assert.Equal(t, "the jobs that either consumer has written", len(printed), jobs)
+}
+
+// outputFunc is an output that calls a function for each write.
+type outputFunc func(p []byte) error
+
+func (f outputFunc) Write(p []byte) (int, error) {
+	if err := f(p); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// After a few such deliveries, a group gives up on jobs that nobody has seen.
+func TestAClosedOutputCostsFewJobsADelivery(t *testing.T) {
+	t.Parallel()
+	b := startQueue(t, 1, shareBatch)
+	closed := outputFunc(func([]byte) error { return io.ErrClosedPipe })
+	if err := execute(t, b, Consume, "jobs --share -g workers -n 100000", "", closed); err == nil {
+		t.Fatal("the failed write was not reported")
+	}
+
+	var output bytes.Buffer
+	assert.NoError(t, execute(t, b, Consume, fmt.Sprint("jobs --share -g workers --json -n ", shareBatch), "", &output))
+	if again := shareBatch - strings.Count(output.String(), `"delivery_count":1`); again == 0 || again > shareStep {
+		t.Errorf("%d jobs were delivered again, want 1 to %d", again, shareStep)
+	}
+}
+
+func TestASignalEndsAShareConsumerWithASlowOutput(t *testing.T) {
+	t.Parallel()
+	const jobs = 5 * shareStep
+	b := startQueue(t, 1, jobs)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var output bytes.Buffer
+	slow := outputFunc(func(p []byte) error {
+		if ctx.Err() == nil {
+			cancel()
+			time.Sleep(shareRenewal + time.Millisecond)
+		}
+		output.Write(p)
+		return nil
+	})
+	assert.NoError(t, executeUntil(ctx, b, Consume, "jobs --share -g workers", "", slow))
+	if written := len(strings.Fields(output.String())); written > shareStep {
+		t.Errorf("%d jobs were written, want only the write that the signal has interrupted", written)
+	}
+
+	assert.NoError(t, execute(t, b, Consume, "jobs --share -g workers", "", &output))
+	assert.Equal(t, "the jobs that both consumers have written", len(strings.Fields(output.String())), jobs)
+}
+
+func TestAPortionGrowsOnlyWithAFastOutput(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		former  int64
+		written int
+		took    time.Duration
+		want    int64
+	}{
+		{shareStep, shareStep, 0, 2 * shareStep},
+		{shareBatch, shareBatch, 0, shareBatch},
+		{shareStep, 1, 0, shareStep},
+		{shareBatch, 0, 0, shareBatch},
+		{shareBatch, shareBatch, 2 * shareRenewal, shareStep},
+	} {
+		assert.Equal(t, fmt.Sprintf("the portion after %+v", c), nextPortion(c.former, c.written, c.took), c.want)
+	}
 }
 
 func TestSharedRecordsAreWrittenUntilTheDeadline(t *testing.T) {
