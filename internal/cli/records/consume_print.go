@@ -53,6 +53,10 @@ func (p *printFlags) add(cmd *cobra.Command) {
 	command.CompleteFlag(cmd, "value-format", dataFormats...)
 }
 
+// outputBytes is large because a write to a full pipe costs Go's runtime a change of threads, whatever its size. Records never
+// wait for a full buffer: each poll ends with a flush.
+const outputBytes = 1 << 20
+
 // printer filters, decodes and prints records. A record that cannot be decoded is printed as its bytes, and makes the
 // command fail at its end. A registry that does not respond ends the command before the record that needs it.
 type printer struct {
@@ -85,7 +89,7 @@ func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 	if err != nil && !c.JSON { // --json prevails over any format.
 		return nil, err
 	}
-	pr := &printer{out: bufio.NewWriterSize(c.Env.Out, 64<<10), warnings: c.Env.Err, format: format, json: c.JSON, lines: p.lines}
+	pr := &printer{out: bufio.NewWriterSize(c.Env.Out, outputBytes), warnings: c.Env.Err, format: format, json: c.JSON, lines: p.lines}
 	pr.decoder.KeyFormat = readingFormat(p.keyFormat)
 	pr.decoder.ValueFormat = readingFormat(p.valueFormat)
 	pr.decoder.OnProblem = pr.reportProblem
