@@ -157,6 +157,26 @@ func (d bridgeDatabase) copiedTables(b bridge) {
 	}
 }
 
+// copiedWithFewRights has a user who may insert only some columns. The tables have names that the sink's query of the catalog uses.
+func (d bridgeDatabase) copiedWithFewRights(b bridge) {
+	command := d.commandColumn(b)
+	d.exec(b, "CREATE USER $T PASSWORD 'se:cret'")
+	values := slices.Repeat([]any{bridgeRow{"id": int64(1), "v": "5"}}, 1000)
+
+	for _, table := range []string{"locked", "tree"} {
+		d.exec(b, "CREATE TABLE "+table+" (id INT, v TEXT, "+command+")", "GRANT SELECT, INSERT (id, v) ON "+table+" TO $T")
+		sink, task := b.openSink(d.sink(b.name, "table.name.format="+table, "connection.user="+b.name))
+		b.check(sink.Write(b.Context(), b.records(values...)))
+		b.want(d.rows(table+" GROUP BY command", "command, count(*)"), "COPY|1000")
+
+		d.exec(b, "REVOKE INSERT (v) ON "+table+" FROM $T")
+		if err := sink.Write(b.Context(), b.records(values...)); err == nil || !strings.Contains(err.Error(), "42501") {
+			b.Errorf("without the right to a column: %v, want the SQLSTATE 42501", err)
+		}
+		b.wantNoRejection(task)
+	}
+}
+
 // behindPgBouncer tests the support for prepared statements only if the installed version has it.
 func (d bridgeDatabase) behindPgBouncer(b bridge) {
 	server, err := url.Parse(strings.TrimPrefix(d.url, "jdbc:"))

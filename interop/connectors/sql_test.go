@@ -21,7 +21,10 @@ func (d bridgeDatabase) test(b bridge) {
 		"generated": d.generatedColumns, "mixed": d.mixedChanges, "altered": d.alteredType,
 	})
 	if d.postgres {
-		b.together(bridgeTests{"copy_values": d.copiedValues, "copy_tables": d.copiedTables, "pgbouncer": d.behindPgBouncer})
+		b.together(bridgeTests{
+			"copy_values": d.copiedValues, "copy_tables": d.copiedTables, "copy_rights": d.copiedWithFewRights,
+			"pgbouncer": d.behindPgBouncer,
+		})
 	}
 	if !d.postgres {
 		b.together(bridgeTests{

@@ -26,17 +26,19 @@ const minCopiedValues = 2000
 // postgresCopyQuery tells whether COPY stores in a table exactly what INSERT does. It takes the table in place of %s
 // and as its argument. Its conditions are these:
 //
-//   - The unused query "locked" keeps the table from being altered until the transaction ends. Only at the level
-//     read committed does the catalog show what was altered just before.
+//   - The unused query "locked" keeps rules and columns as they are until the transaction ends. It admits a new trigger,
+//     which COPY fires too. Only at the level read committed does the catalog show what was altered just before.
+//     The recursive query stands apart, because its names would hide a table of the same name.
 //   - The table and all its partitions are ordinary tables without rules, row security or triggers of their own.
 //   - No constraint calls a user's function, which may read the rows before its own.
 //   - No column has a domain, whose constraints COPY does not check if the column is left out.
 //   - COPY passes a column's modifier to the parser of the type, whereas INSERT applies it afterwards. The listed
 //     types and their arrays give the same value both ways. INTERVAL DAY does not, and reads 5 as days only in COPY.
-const postgresCopyQuery = `WITH RECURSIVE locked AS (SELECT FROM %s),
-		tree (id) AS (SELECT $1::regclass::oid UNION ALL SELECT inhrelid FROM pg_inherits, tree WHERE inhparent = id)
+const postgresCopyQuery = `WITH locked AS (SELECT FROM %s)
 	SELECT current_setting('transaction_isolation') = 'read committed'
-		AND NOT EXISTS (SELECT FROM tree WHERE
+		AND NOT EXISTS (
+			WITH RECURSIVE tree (id) AS (SELECT $1::regclass::oid UNION ALL SELECT inhrelid FROM pg_inherits, tree WHERE inhparent = id)
+			SELECT FROM tree WHERE
 			(SELECT relkind NOT IN ('r', 'p') OR relhasrules OR relrowsecurity FROM pg_class WHERE oid = id)
 			OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = id AND NOT tgisinternal)
 			OR EXISTS (SELECT FROM pg_constraint c WHERE conrelid = id AND contype = 'c' AND EXISTS (
@@ -59,7 +61,7 @@ func (p postgres) copyableTables(ctx context.Context, statements []Statement) (m
 		name := Postgres.Table(s.Inserts.Table)
 		answer, err := Value(ctx, p, fmt.Sprintf(postgresCopyQuery, name), name)
 		if err != nil {
-			return nil, leaveToInsert(err)
+			return nil, p.leaveToInsert(s.Inserts.Table, err)
 		}
 		if answer == "t" {
 			copyable[s.Inserts.Table] = true
@@ -75,18 +77,23 @@ func (p postgres) copyRows(ctx context.Context, s Statement) error {
 	data := &copyData{args: s.Args, columns: len(columns)}
 	command := "COPY " + Postgres.Table(s.Inserts.Table) + " (" + Postgres.list("%s", columns) + ") FROM STDIN"
 	if _, err := p.conn.CopyFrom(ctx, data, command); err != nil {
-		return leaveToInsert(postgresError(err))
+		return p.leaveToInsert(s.Inserts.Table, postgresError(err))
 	}
 	return nil
 }
 
 // leaveToInsert has the batch halved, unless the server is unavailable. The errors of COPY cannot be classified like
 // those of INSERT, because their context quotes the row. That includes a limit, which may be the server's or the row's.
-func leaveToInsert(err error) error {
+// An error that no row has caused, such as a closed catalog, would return with each batch, so it ends the use of COPY.
+func (p postgres) leaveToInsert(table Table, err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	isLimit := ok && e.Code == "54000"
 	if !isLimit && errors.As(err, new(*connect.RetriableError)) {
 		return err
+	}
+
+	if !remote.IsBadData(err) {
+		p.insertOnly[table] = true
 	}
 	return remote.BadData(err)
 }

@@ -125,6 +125,26 @@ func TestInsertDecidesAboutTheErrorsOfCopy(t *testing.T) {
 	}
 }
 
+func TestACatalogThatRefusesIsAskedOnce(t *testing.T) {
+	f := open(t, "pk.mode=record_key pk.fields=id", "id", "a")
+	f.noCatalog = "42501"
+	for range 3 {
+		f.write(numbered(2000, func(int) any { return object{"a": "x"} }))
+	}
+	assert.Equal(t, "failed transactions", countPrefix(f.log, "ROLLBACK"), 1)
+	assert.Equal(t, "rejected records", len(f.runtime.Rejected()), 0)
+}
+
+// The delete has the table described again, after the insert was found to fit.
+func TestATableThatIsDroppedDuringABatchIsCreatedAgain(t *testing.T) {
+	f := open(t, "pk.mode=record_key delete.enabled=true auto.create=true", "id", "a")
+	f.write(records(object{"id": "1"}, object{"a": "x"}))
+	f.server.Change(func() { delete(f.tables, "t") })
+	f.write(records(object{"id": "2"}, object{"a": "x"}, object{"other": "3"}, nil))
+	assert.Equal(t, "tables created", countPrefix(f.log, "CREATE"), 1)
+	assert.Equal(t, "inserts", countPrefix(f.log, "INSERT"), 2)
+}
+
 // A mapping, a layout and a builder remember things from one record to the next. New ones for each record are the reference.
 func TestARecordIsBoundAsIfItWereTheFirst(t *testing.T) {
 	random := seeds.Random(t)
@@ -227,5 +247,22 @@ func BenchmarkStatements(b *testing.B) {
 			}
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N)/90_000, "ns/value")
 		})
+	}
+}
+
+func BenchmarkUpdatesAndDeletesInTurns(b *testing.B) {
+	batch := numbered(2000, func(i int) any {
+		if i%3 == 0 {
+			return nil
+		}
+		return object{"a": "x", "b": "y", "c": "z"}
+	})
+	config := assert.Must(configure("insert.mode=update delete.enabled=true pk.mode=record_key pk.fields=id"))
+	m := newMapping(config, &database.Postgres, nullRule{})
+	tables := map[database.Table]*layout{{Name: "t"}: newLayout([]database.Column{{Name: "id"}, {Name: "a"}, {Name: "b"}, {Name: "c"}})}
+	builder := statementBuilder{encoder: encoder{dialect: &database.Postgres}}
+
+	for b.Loop() {
+		assert.Must(builder.build(assert.Must(m.changesOf(batch)), tables))
 	}
 }

@@ -19,17 +19,28 @@ type statementBuilder struct {
 	row          boundRow   // It is the last change. The next one reuses its memory.
 	memory       arena[any] // It holds the arguments of all statements.
 
-	// The statement under construction. The first three fields stay when it is finished, since the next one is often alike.
+	// The statement under construction. Its form stays when it is finished, since the next one is often alike.
+	form
+	args []any
+	rows int
+	keys map[string]bool // PostgreSQL cannot upsert a row twice in a statement
+
+	earlier form // Two forms often take turns, such as those of updates and deletes.
+}
+
+// form is what statements have in common that differ only in their rows.
+type form struct {
 	op       string
 	instants bool // The shape has a column of instants.
 	shape    *database.Shape
-	args     []any
-	rows     int
-	keys     map[string]bool // PostgreSQL cannot upsert a row twice in a statement
 
-	// sql is the text of the last statement with this op and shape, which had sqlRows rows.
+	// sql is the text of the last statement of this form, which had sqlRows rows.
 	sql     string
 	sqlRows int
+}
+
+func (f *form) fits(op string, r *boundRow) bool {
+	return op == f.op && r.instants == f.instants && r.Equal(f.shape)
 }
 
 // boundRow is the columns and the arguments of a change.
@@ -84,16 +95,16 @@ func (b *statementBuilder) add(c *change, table *layout) error {
 	if c.op == opUpsert {
 		key = fmt.Sprint(r.keyArgs)
 	}
-	isAlike := c.op == b.op && r.instants == b.instants && r.Equal(b.shape)
+	isAlike := b.fits(c.op, r)
 	canJoin := c.op == opInsert || (c.op == opUpsert && !b.keys[key])
 	if !isAlike || !canJoin || len(b.args)+len(r.args) > database.MaxArgs {
 		b.finish()
 	}
 	if !isAlike {
-		b.op = c.op
-		b.shape = r.Clone()
-		b.instants = r.instants
-		b.sqlRows = 0
+		b.form, b.earlier = b.earlier, b.form
+		if !b.fits(c.op, r) {
+			b.form = form{op: c.op, instants: r.instants, shape: r.Clone()}
+		}
 	}
 
 	b.args = append(b.args, r.args...)
@@ -109,6 +120,10 @@ func (b *statementBuilder) add(c *change, table *layout) error {
 
 // bind fills b.row.
 func (b *statementBuilder) bind(c *change, table *layout) error {
+	if table == nil {
+		return errors.New("it was dropped")
+	}
+
 	b.row.reset(c.table, len(table.columns))
 	for _, f := range c.values {
 		if err := b.bindField(c.op, f, table, &b.row.Values); err != nil {

@@ -24,7 +24,8 @@ type fixture struct {
 	runtime    *tasktest.Task
 	task       connect.SinkTask
 	server     *fake.Server
-	canCopy    bool // The catalog allows COPY.
+	canCopy    bool   // The catalog allows COPY.
+	noCatalog  string // The question whether it does fails with this SQLSTATE.
 	tables     map[string][]string
 	log        []string
 	nextOffset string            // The offsets table holds it.
@@ -67,7 +68,9 @@ var (
 func (f *fixture) answer(sql string, args []string) (result fake.Result) {
 	switch {
 	case strings.Contains(sql, "relhasrules"):
-		return fake.Rows([]string{fmt.Sprint(f.canCopy)[:1]})
+		result = fake.Rows([]string{fmt.Sprint(f.canCopy)[:1]})
+		result.State = f.noCatalog
+		return result
 	case strings.HasPrefix(sql, "COPY"): // Its one argument has all values.
 		args = strings.Fields(args[0])
 	case strings.Contains(sql, "pg_attribute"):
