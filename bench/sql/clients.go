@@ -24,6 +24,10 @@ func (b *bench) plainSink(d *database, w workload) (cost, error) {
 	if err := d.reset(b.ctx, w); err != nil {
 		return cost{}, err
 	}
+	// A new session of PostgreSQL pays a page fault for each shared buffer that it touches. The connector's is new too.
+	d.db.SetMaxIdleConns(0)
+	d.db.SetMaxIdleConns(1)
+
 	c, err := d.measure([]int{os.Getpid()}, w.rows, d.prepare(b.ctx, d.db, w, 1))
 	if err != nil {
 		return c, err
