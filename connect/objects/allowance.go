@@ -26,6 +26,8 @@ const (
 	usualOpenFiles = 1024
 	// fewOpenFiles is what a partition keeps open while its times advance, or while descriptors are scarce.
 	fewOpenFiles = 64
+	// usualSpoolBytes bounds the open files of a partition together, unless fewOpenFiles of the largest size take more.
+	usualSpoolBytes = 8 << 30
 )
 
 // shortage is the limit for which a file was last finished early.
@@ -80,6 +82,23 @@ func (w *writer) openSpool(ctx context.Context, p *partition) (*spool, error) {
 		return nil, err
 	}
 	return newSpool(w.spoolDir)
+}
+
+// limitSpool finishes the partition's largest file if its files take too much of the disk. That file is at least as
+// large as the last record, so one is enough.
+func (w *writer) limitSpool(ctx context.Context, p *partition) error {
+	if p.spooledBytes <= w.spoolPerPartition {
+		return nil
+	}
+
+	var largest *openFile
+	for _, f := range w.files {
+		if f.TopicPartition == p.TopicPartition && (largest == nil || f.size > largest.size) {
+			largest = f
+		}
+	}
+	advice := fmt.Sprintf("the open files of a partition may take %d MiB of disk space; raise gregor.file.max.bytes", w.spoolPerPartition>>20)
+	return w.finishEarly(ctx, largest, advice)
 }
 
 func (w *writer) leastRecentlyUsed(p *partition) (least *openFile) {

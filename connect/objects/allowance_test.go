@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -29,9 +30,22 @@ type memoryStore struct {
 	flakyStore
 	// fails, if set, is asked before and after an object is stored.
 	fails func() bool
+	// requests is how many may run at a time, and each of them takes latency.
+	requests int
+	latency  time.Duration
+	mu       sync.Mutex
+}
+
+func (s *memoryStore) MaxRequests() int { return s.requests }
+
+func (s *memoryStore) serve() (done func()) {
+	time.Sleep(s.latency)
+	s.mu.Lock()
+	return s.mu.Unlock
 }
 
 func (s *memoryStore) List(_ context.Context, p connect.TopicPartition, dir string, _ int64) (store.Listing, error) {
+	defer s.serve()()
 	listing := store.Listing{End: math.MaxInt64}
 	for _, o := range s.objects {
 		if o.Dir == dir && o.TopicPartition == p {
@@ -42,6 +56,7 @@ func (s *memoryStore) List(_ context.Context, p connect.TopicPartition, dir stri
 }
 
 func (s *memoryStore) Put(_ context.Context, o store.Object, content *io.SectionReader) error {
+	defer s.serve()()
 	exists := slices.ContainsFunc(s.objects, func(other store.Object) bool {
 		return other.First == o.First && other.Dir == o.Dir && other.TopicPartition == o.TopicPartition
 	})
@@ -64,7 +79,7 @@ func (s *memoryStore) open(t *testing.T, task *tasktest.Task, settings string) *
 		return sink(func(context.Context, connect.Config, store.Naming) (store.Store, error) { return s, nil })
 	}
 	w := openWriter(t, task, plugin, config("d", settings))
-	w.descriptorLimit = descriptors.Unlimited
+	w.descriptorLimit, w.maxRequests = descriptors.Unlimited, maxRequests(s, descriptors.Unlimited)
 	for partition := range origin.Partition {
 		assert.Must(w.Assigned(t.Context(), map[connect.TopicPartition]int64{{Topic: "t", Partition: partition}: -1}))
 	}
@@ -137,6 +152,29 @@ func TestStatusNamesTheLimitOfOpenFiles(t *testing.T) {
 		now = now.Add(w.rotation.maxAge)
 		assert.Must(w.Flush(t.Context(), false))
 		assert.Equal(t, c.want+": the status when the shortage is over", task.WaitingFor(), "")
+	}
+}
+
+func TestOpenFilesOfAPartitionStayWithinTheirDiskSpace(t *testing.T) {
+	random, target, task := seeds.Random(t), new(memoryStore), tasktest.New(t)
+	w := target.open(t, task, byHost)
+	w.spoolPerPartition = 500 + random.Int64N(500)
+
+	list := ofHosts(mixed(random, 50))
+	for i := range list {
+		assert.NoError(t, w.Write(t.Context(), list[i:i+1]))
+		var spooled int64
+		for _, f := range w.files {
+			spooled += f.size
+		}
+		if spooled > w.spoolPerPartition || spooled != w.partitions[origin].spooledBytes {
+			t.Fatalf("the files take %d bytes and count as %d, want at most %d", spooled, w.partitions[origin].spooledBytes, w.spoolPerPartition)
+		}
+	}
+	assert.NoError(t, writeAll(w, nil))
+	assert.Equal(t, "the stored records", len(target.lines), len(list))
+	if status := task.WaitingFor(); !strings.Contains(status, "raise gregor.file.max.bytes") {
+		t.Errorf("the status is %q, want the limit in it", status)
 	}
 }
 

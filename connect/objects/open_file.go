@@ -3,14 +3,19 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"time"
 
 	"gregor/connect/objects/internal/format"
 	"gregor/connect/objects/internal/store"
 )
+
+// maxBatchBytes bounds the spool space for the encoded copies of files that are stored together. A larger file is stored alone.
+const maxBatchBytes = 64 << 20
 
 // openFile is an object that is being collected.
 type openFile struct {
@@ -42,36 +47,77 @@ func (w *writer) begin(ctx context.Context, p *partition, d *directory, first *r
 	return nil
 }
 
-// finish encodes the file and stores it. After an error it stays open, and so holds back the committed offset.
-func (w *writer) finish(ctx context.Context, f *openFile) error {
-	content, err := f.content()
-	if err != nil {
-		return err
+// upload is a file that is ready to be stored.
+type upload struct {
+	file    *openFile
+	content *io.SectionReader
+	report  format.Report
+}
+
+// finish encodes files and stores them. A file that could not be stored stays open, and so holds back the committed offset.
+func (w *writer) finish(ctx context.Context, files ...*openFile) error {
+	for len(files) > 0 {
+		count, size := 1, files[0].size
+		for count < min(len(files), w.maxRequests) && size+files[count].size <= maxBatchBytes {
+			count, size = count+1, size+files[count].size
+		}
+		if err := w.finishBatch(ctx, files[:count]); err != nil {
+			return err
+		}
+		files = files[count:]
 	}
-	if f.encoder != nil {
+	return nil
+}
+
+// finishBatch encodes one file at a time, because files share their encoders.
+func (w *writer) finishBatch(ctx context.Context, files []*openFile) (err error) {
+	uploads := make([]upload, len(files))
+	for i, f := range files {
+		u := &uploads[i]
+		u.file = f
+		if u.content, err = f.content(); err != nil {
+			return err
+		}
+		if f.encoder == nil {
+			continue
+		}
+
 		encoded, err := newSpool(w.spoolDir)
 		if err != nil {
 			return err
 		}
 		defer encoded.remove()
-		if err := f.encoder.Encode(ctx, encoded, content); err != nil {
+		if err := f.encoder.Encode(ctx, encoded, u.content); err != nil {
 			return err
 		}
-		if content, err = encoded.content(); err != nil {
+		if u.content, err = encoded.content(); err != nil {
 			return err
 		}
+		if inference, ok := f.encoder.(format.Inference); ok {
+			u.report = inference.Report()
+		}
 	}
-	if err := w.target.Put(ctx, f.Object, content); errors.Is(err, store.ErrNotTagged) {
-		w.task.Count("files_not_tagged", 1)
-		w.task.Log().Warn("cannot tag an object", "error", err)
-	} else if err != nil {
-		return err
+	return w.put(ctx, uploads)
+}
+
+// put returns the first error, after it has dealt with the files that were stored.
+func (w *writer) put(ctx context.Context, uploads []upload) (first error) {
+	errs := w.request(len(uploads), func(i int) error { return w.target.Put(ctx, uploads[i].file.Object, uploads[i].content) })
+	for i, u := range uploads {
+		if errors.Is(errs[i], store.ErrNotTagged) {
+			w.task.Count("files_not_tagged", 1)
+			w.task.Log().Warn("cannot tag an object", "error", errs[i])
+		} else if errs[i] != nil {
+			first = cmp.Or(first, errs[i])
+			continue
+		}
+
+		w.reportInference(u.file.Topic, u.report)
+		w.task.Count("files_written", 1)
+		w.task.Count("bytes_written", u.content.Size())
+		w.discard(u.file)
 	}
-	w.reportInference(f)
-	w.task.Count("files_written", 1)
-	w.task.Count("bytes_written", content.Size())
-	w.discard(f)
-	return nil
+	return first
 }
 
 func (w *writer) discard(f *openFile) {
@@ -81,4 +127,5 @@ func (w *writer) discard(f *openFile) {
 	p := w.partitions[f.TopicPartition]
 	p.directories[f.Dir].file = nil
 	p.openFiles--
+	p.spooledBytes -= f.size
 }

@@ -18,10 +18,11 @@ const maxCachedDirectories = 4096
 // partition is the state of an assigned Kafka partition.
 type partition struct {
 	connect.TopicPartition
-	next        int64 // behind the last accepted record; 0 if there was none
-	directories map[string]*directory
-	openFiles   int
-	skipped     bool
+	next         int64 // behind the last accepted record; 0 if there was none
+	directories  map[string]*directory
+	openFiles    int
+	spooledBytes int64 // of the open files
+	skipped      bool
 }
 
 // directory has at most one open file, so its objects cover disjoint ranges of offsets.

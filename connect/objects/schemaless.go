@@ -56,13 +56,7 @@ func (w *writer) earlierFile(ctx context.Context, r *connect.Record, dir string)
 }
 
 // reportInference tells the user where a query over a file that was just written may mislead.
-func (w *writer) reportInference(f *openFile) {
-	inference, ok := f.encoder.(format.Inference)
-	if !ok {
-		return
-	}
-
-	report := inference.Report()
+func (w *writer) reportInference(topic string, report format.Report) {
 	if report.OverflowRows > 0 {
 		w.task.Count("overflow_rows", int64(report.OverflowRows))
 	}
@@ -70,7 +64,7 @@ func (w *writer) reportInference(f *openFile) {
 		w.task.Count("files_with_mixed_types", 1)
 	}
 	for _, field := range report.MixedFields {
-		name := fmt.Sprintf("%s: %.100s", f.Topic, field)
+		name := fmt.Sprintf("%s: %.100s", topic, field)
 		if !w.mixedFields[name] && len(w.mixedFields) < maxMixedFields {
 			w.mixedFields[name] = true
 			w.task.Log().Warn("a field has values of several types and is stored as text, so queries compare its numbers as text; "+

@@ -39,6 +39,7 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 		return nil, err
 	}
 	w.rotation = newRotation(c, w.layout)
+	w.spoolPerPartition = max(fewOpenFiles*w.rotation.maxBytes, usualSpoolBytes)
 	if w.spoolDir, err = task.SpoolDir(); err != nil {
 		return nil, err
 	}
@@ -50,7 +51,7 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	if err != nil {
 		return nil, err
 	}
-	w.target = store.ByTopicID(target, task)
+	w.target, w.maxRequests = store.ByTopicID(target, task), maxRequests(target, w.descriptorLimit)
 	return w, nil
 }
 
@@ -65,6 +66,8 @@ type writer struct {
 	rotation          rotation
 	skipNull          bool
 	filesPerPartition int
+	spoolPerPartition int64
+	maxRequests       int
 	descriptorLimit   descriptors.Limit
 	spoolDir          string
 	now               func() time.Time
@@ -113,7 +116,7 @@ func (w *writer) Write(ctx context.Context, records []connect.Record) error {
 			return fmt.Errorf("the offsets of %s-%d went back from %d to %d", p.Topic, p.Partition, p.next, r.Offset)
 		}
 		if r.Value.Value != nil || !w.skipNull {
-			if err := w.write(ctx, i, r, &row, now); err != nil {
+			if err := w.write(ctx, records, i, &row, now); err != nil {
 				return err
 			}
 		}
@@ -123,7 +126,8 @@ func (w *writer) Write(ctx context.Context, records []connect.Record) error {
 }
 
 // write adds the record at an index of a Write to its file.
-func (w *writer) write(ctx context.Context, index int, r *connect.Record, row *row, now time.Time) error {
+func (w *writer) write(ctx context.Context, records []connect.Record, index int, row *row, now time.Time) error {
+	r := &records[index]
 	row.encoder = nil
 	fault := w.prepare(row, r, now)
 	changed, err := w.followInferred(ctx, r, row)
@@ -140,13 +144,32 @@ func (w *writer) write(ctx context.Context, index int, r *connect.Record, row *r
 	if err := w.followEarlierTypes(ctx, r, row); err != nil {
 		return err
 	}
-	return w.add(ctx, w.partitions[r.Origin], r, row)
+	p := w.partitions[r.Origin]
+	if p.directories[string(row.dir)] == nil {
+		if err := w.listAhead(ctx, records[index:], now); err != nil {
+			return err
+		}
+	}
+	return w.add(ctx, p, r, row)
 }
 
 func (w *writer) prepare(row *row, r *connect.Record, now time.Time) (err error) {
 	if r.Value.Value == nil {
 		return errors.New("the value is null; behavior.on.null.values=ignore skips tombstones")
 	}
+	if err := w.place(row, r, now); err != nil {
+		return err
+	}
+	value, err := w.valueOf(r)
+	if err != nil {
+		return err
+	}
+	row.data, row.encoder, err = w.format.Spool(row.data[:0], r.Topic, value)
+	return err
+}
+
+// place sets the time and the directories of a row.
+func (w *writer) place(row *row, r *connect.Record, now time.Time) (err error) {
 	if row.time, err = w.layout.timeOf(r, now); err != nil {
 		return err
 	}
@@ -154,12 +177,7 @@ func (w *writer) prepare(row *row, r *connect.Record, now time.Time) (err error)
 		return err
 	}
 	row.otherDir = w.layout.appendOtherDir(row.otherDir[:0], row.dir, r, row.time)
-	value, err := w.valueOf(r)
-	if err != nil {
-		return err
-	}
-	row.data, row.encoder, err = w.format.Spool(row.data[:0], r.Topic, value)
-	return err
+	return nil
 }
 
 func (w *writer) add(ctx context.Context, p *partition, r *connect.Record, row *row) error {
@@ -194,10 +212,14 @@ func (w *writer) add(ctx context.Context, p *partition, r *connect.Record, row *
 	f := d.file
 	f.Last, f.Records = r.Offset, f.Records+1
 	f.countedBytes += int64(format.CountedBytes(row.data, row.encoder))
-	if _, err := f.Write(row.data); err != nil || !w.rotation.isFull(f) {
+	p.spooledBytes += int64(len(row.data))
+	if _, err := f.Write(row.data); err != nil {
 		return err
 	}
-	return w.finish(ctx, f)
+	if w.rotation.isFull(f) {
+		return w.finish(ctx, f)
+	}
+	return w.limitSpool(ctx, p)
 }
 
 // skip passes over a record that an object has already. The times reveal an earlier topic of that name
@@ -217,12 +239,10 @@ func (w *writer) skip(p *partition, r *connect.Record, o *store.Object) error {
 }
 
 func (w *writer) Flush(ctx context.Context, force bool) (map[connect.TopicPartition]int64, error) {
-	for _, f := range slices.Clone(w.files) {
-		if force || !w.now().Before(f.deadline) {
-			if err := w.finish(ctx, f); err != nil {
-				return nil, err
-			}
-		}
+	now := w.now()
+	due := slices.DeleteFunc(slices.Clone(w.files), func(f *openFile) bool { return !force && now.Before(f.deadline) })
+	if err := w.finish(ctx, due...); err != nil {
+		return nil, err
 	}
 	w.reportWaiting()
 	if len(w.files) == 0 {

@@ -72,6 +72,7 @@ func (s *s3Store) connect(c connect.Config, access connect.Access) error {
 	if s.transport, err = remote.Transport(withSilenceLimit(access, c.Millis(TimeoutSetting)), c); err != nil {
 		return err
 	}
+	s.transport.MaxIdleConnsPerHost = s.MaxRequests()
 	if proxy, err := url.Parse(c.String("s3.proxy.url")); err == nil && proxy.Host != "" {
 		if c.Has("s3.proxy.user") {
 			proxy.User = url.UserPassword(c.String("s3.proxy.user"), c.String("s3.proxy.password"))
@@ -133,6 +134,9 @@ func s3Credentials(c connect.Config, access connect.Access, transport *http.Tran
 	}
 	return chain, err
 }
+
+// MaxRequests implements Concurrent.
+func (*s3Store) MaxRequests() int { return 64 }
 
 // Claim has nothing to do: two owners begin their next object at the same offset, and only one can create it.
 func (s *s3Store) Claim(context.Context, connect.TopicPartition) error { return nil }

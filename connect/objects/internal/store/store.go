@@ -14,7 +14,7 @@ import (
 	"gregor/connect"
 )
 
-// Store keeps objects. Directories are relative, with slashes. It is used by one goroutine.
+// Store keeps objects. Directories are relative, with slashes. It is used by one goroutine at a time, unless it is Concurrent.
 type Store interface {
 	// Claim precedes all other calls for a partition. From then on, an earlier owner and this one
 	// cannot both write the same record.
@@ -31,6 +31,12 @@ type Store interface {
 	Mark(ctx context.Context, dir, name string) error
 	Marks(ctx context.Context, dir string) ([]string, error)
 	Close() error
+}
+
+// Concurrent is a Store whose List, LastOffset and Put may be called concurrently.
+type Concurrent interface {
+	// MaxRequests returns how many of these calls should run at a time.
+	MaxRequests() int
 }
 
 // Listing has, in any order, the last object that begins before an offset, all that begin from there to below End, and maybe others.

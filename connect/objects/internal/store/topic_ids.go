@@ -7,6 +7,7 @@ import (
 	"io"
 	"path"
 	"slices"
+	"sync"
 	"time"
 
 	"gregor/connect"
@@ -29,6 +30,7 @@ type topicIDStore struct {
 
 type storedTopic struct {
 	id, name string
+	mu       sync.Mutex // guards marked, since Put may be called concurrently
 	marked   time.Time
 }
 
@@ -72,6 +74,8 @@ func (s *topicIDStore) resolve(ctx context.Context, topic string) (*storedTopic,
 }
 
 func (s *topicIDStore) renewMark(ctx context.Context, t *storedTopic) (err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if time.Since(t.marked) > MarkRenewal {
 		if err = s.Mark(ctx, markDir(t.name), t.id); err == nil {
 			t.marked = time.Now()

@@ -41,6 +41,8 @@ type attempt struct {
 	effects    effects
 	goroutines sync.WaitGroup
 	topicIDs   sync.Map // of a sink: name → [16]byte
+	// callTimeout is the timer of the latest call to the connector.
+	callTimeout atomic.Pointer[time.Timer]
 	// sourceProducer is set before a source is opened, except in a dry run.
 	sourceProducer *producer
 	// sinkConsumer is set when a sink has joined its group.
@@ -131,11 +133,18 @@ func (a *attempt) call(method string, f func() error) error {
 	}
 	defer a.intercept(method, true)
 	limit := a.config.Millis(taskTimeout)
-	defer time.AfterFunc(limit, func() {
+	timeout := time.AfterFunc(limit, func() {
 		a.fail(fmt.Errorf("the connector's %s took longer than %s (%v)", method, taskTimeout, limit))
-	}).Stop()
+	})
+	defer timeout.Stop()
+	a.callTimeout.Store(timeout)
 	defer a.waits.begin(waitCall, "the connector's "+method)()
 	return recovered(f)
+}
+
+// RenewTimeout gives a sink's call its whole time again. Only that call may use it, when it has completed a part of its work.
+func (a *attempt) RenewTimeout() {
+	a.callTimeout.Load().Reset(a.config.Millis(taskTimeout))
 }
 
 func (a *attempt) intercept(method string, after bool) {
