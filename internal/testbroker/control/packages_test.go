@@ -3,6 +3,7 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -22,6 +23,8 @@ type language struct {
 	comment           string
 	// field is the pattern of a field, in which SNAKE and CAMEL stand for the spellings of its name.
 	field string
+	// packedField replaces field for the objects of the packed form, whose names are never sent, and so are only declared.
+	packedField string
 	// completes has pairs of patterns. A block that matches the first also has the fields of all blocks that match the second.
 	completes [][2]string
 	// exempt are the fields of results that are of no use in the language. A list of addresses needs no ids.
@@ -34,17 +37,14 @@ var languages = map[string]language{
 	"python": {folder: "python/src", extension: ".py", comment: `(?s:""".*?""")|#.*`, field: `"SNAKE"|\bSNAKE=|(?m:^    SNAKE: )`},
 	"node": {
 		folder: "node/src", extension: ".ts", comment: slashComment, field: `\b(SNAKE|CAMEL)\b`,
-		completes: [][2]string{
-			{`: Options\b`, `interface Options `}, {`: FaultOptions\b`, `interface FaultOptions `},
-			{`interface Encoded `, `interface Position `},
-		},
-		exempt: []string{"id"},
+		completes: [][2]string{{`: Options\b`, `interface Options `}, {`: FaultOptions\b`, `interface FaultOptions `}},
+		exempt:    []string{"id"},
 	},
 	"java": {
-		folder: "java/src/main", extension: ".java", comment: slashComment, field: `"SNAKE"`,
+		folder: "java/src/main", extension: ".java", comment: slashComment, field: `"SNAKE"`, packedField: `[\w\]>] CAMEL[,)]`,
 		completes: [][2]string{
 			{`call\("start", fields\)`, `return new Options\(fields`}, {`call\("\w+", fields\b`, `return view\(`},
-			{`started\.`, `started\.`}, {`new NewRecord\(`, `new NewRecord\(`},
+			{`started\.`, `started\.`}, {`NewRecord\(`, `NewRecord\(`},
 		},
 		exempt: []string{"id", "security_protocol", "sasl_mechanism", "librdkafka_properties"},
 	},
@@ -73,9 +73,16 @@ func (l language) blocks(t *testing.T) (all []string) {
 	return completed
 }
 
-func (l language) pattern(field string) *regexp.Regexp {
+// packedObjects are those that a packed record stands for.
+var packedObjects = []string{"newRecord", "storedRecord", "recordHeader", "position"}
+
+func (l language) pattern(o object, field string) *regexp.Regexp {
+	pattern := l.field
+	if slices.Contains(packedObjects, o.name) {
+		pattern = cmp.Or(l.packedField, l.field)
+	}
 	camel := regexp.MustCompile(`_.`).ReplaceAllStringFunc(field, func(part string) string { return strings.ToUpper(part[1:]) })
-	return regexp.MustCompile(strings.NewReplacer("SNAKE", field, "CAMEL", camel).Replace(l.field))
+	return regexp.MustCompile(strings.NewReplacer("SNAKE", field, "CAMEL", camel).Replace(pattern))
 }
 
 // object is a command, a result, or an object within one of those.
@@ -87,7 +94,7 @@ type object struct {
 
 // candidates returns the blocks that send a command, or all blocks for another object.
 func (o object) candidates(blocks []string) []string {
-	sends := regexp.MustCompile(`(?:call|wait|exchange)(?:<.*>)?\(\s*"` + o.name + `"`)
+	sends := regexp.MustCompile(`(?:call|callPacked|read|wait|exchange)(?:<.*>)?\(\s*"` + o.name + `"`)
 	return slices.DeleteFunc(slices.Clone(blocks), func(block string) bool { return o.isCommand && !sends.MatchString(block) })
 }
 
@@ -98,7 +105,7 @@ func (l language) lacks(blocks []string, o object) string {
 		return "the command " + o.name
 	}
 	for _, field := range o.fields {
-		has := l.pattern(field).MatchString
+		has := l.pattern(o, field).MatchString
 		blocks = slices.DeleteFunc(blocks, func(block string) bool { return !has(block) && !slices.Contains(l.exempt, field) })
 		if len(blocks) == 0 {
 			return fmt.Sprintf("the field %s of %s", field, o.name)
