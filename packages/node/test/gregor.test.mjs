@@ -67,7 +67,8 @@ test("mistakes are named", () =>
     await assert.rejects(gregor.produce("orders", { id: 7 }), /serialize/);
     await assert.rejects(gregor.produce("orders", { value: 7 }), /not number/);
     await assert.rejects(gregor.produce("orders", { value: "7", partiton: 1 }), /partiton/);
-    for (const wrong of [-1, 0.5, "0", 2 ** 64]) {
+    await assert.rejects(gregor.produce("orders", { value: "7", timestamp_ms: 1 }), { kind: "invalid", message: /timestampMs/ });
+    for (const wrong of [-1, 0.5, "0", 2 ** 64, NaN]) {
       await assert.rejects(gregor.produce("orders", { value: "7", partition: wrong }), { kind: "invalid", message: /partition/ });
       await assert.rejects(gregor.produce("orders", { value: "7", timestampMs: wrong }), { kind: "invalid", message: /timestamp/ });
     }
