@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -50,7 +51,12 @@ record Steps(Gregor gregor, KafkaProducer<String, String> producer, KafkaConsume
                 consumer.assign(List.of(new TopicPartition(topic, 0)));
                 consumer.seek(new TopicPartition(topic, 0), 0);
                 for (int received = 0; received < count; ) {
-                    received += consumer.poll(Duration.ofSeconds(1)).count();
+                    for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofSeconds(1))) {
+                        if (!record.value().equals(VALUE)) {
+                            throw new IllegalStateException("a record has another value");
+                        }
+                        received++;
+                    }
                 }
             }
             default -> throw new IllegalArgumentException(step);

@@ -4,6 +4,7 @@
 A figure is the time of all processes that take part, including the broker, and the median of three rounds. The two sides take turns.
 Only the web server behind http-sink is not counted. Records are orders in JSON of about 230 bytes with a key, in four partitions.
 The packages for tests get values of 100 bytes instead, and their peers are connected before the measurement where they allow it.
+After each round, and outside of the measurement, the topics that both sides have written are read back.
 """
 
 import contextlib
@@ -33,6 +34,7 @@ ROUNDS, RECORDS, CALLS, PARTITIONS, BATCH = 3, 10_000, 50, 4, 500
 V2_JSON = "application/vnd.kafka.json.v2+json"
 Work = Callable[[], object]
 names = (f"t{n}" for n in itertools.count())
+checks: list[Work] = []  # They verify the results of the current round.
 
 
 def cpu_seconds(pids: list[int]) -> float:
@@ -56,6 +58,8 @@ def compare(name: str, peer: str, usual: int, pids: list[int], prepare: Callable
                 before = cpu_seconds(pids)
                 work()
                 times.append(cpu_seconds(pids) - before)
+            while checks:
+                checks.pop()()
         ours, theirs = map(statistics.median, samples)
         cells.append(f"{count:7} {ours * 1000:7.0f} {theirs * 1000:7.0f} {ours / theirs:6.2f}")
     print(f"{name:28} {peer:24} {'   '.join(cells)}", flush=True)
@@ -142,9 +146,21 @@ class Server:
         request(self.gateway, "POST", "/v3/clusters/-/topics", {"topic_name": topic, "partitions_count": PARTITIONS})
         return topic
 
+    def target(self, count: int, is_created: bool = True) -> str:
+        """Returns a new topic, which must have the values of so many orders at the end of the round."""
+        topic = self.new_topic() if is_created else next(names)
+
+        def check() -> None:
+            # A value can begin with the id of its schema.
+            found = [line[line.index(b"{") :].decode() for line in shell(f"{self.kcat_read} -e -t {topic}").splitlines()]
+            assert sorted(found) == sorted(value for _, value in orders(count)), f"{topic} does not have the orders"
+
+        checks.append(check)
+        return topic
+
     def plain_produce(self, count: int) -> Work:
         orders(count)
-        return functools.partial(shell, f"{self.kcat} -P -K '|' -t {self.new_topic()} -l orders-{count}")
+        return functools.partial(shell, f"{self.kcat} -P -K '|' -t {self.target(count)} -l orders-{count}")
 
     def source(self, count: int) -> str:
         """Returns a topic with so many orders."""
@@ -191,8 +207,9 @@ def table(server: Server) -> None:
 def copy(server: Server) -> None:
     def prepare(count: int) -> tuple[Work, Work]:
         topic = server.source(count)
-        pipe = f"{server.kcat_read} -K '|' -t {topic} -c {count} | {server.kcat} -P -K '|' -t {server.new_topic()}"
-        return lambda: shell(server.gregor(f"topic copy {topic} {next(names)} 2>/dev/null")), lambda: shell(pipe)
+        pipe = f"{server.kcat_read} -K '|' -t {topic} -c {count} | {server.kcat} -P -K '|' -t {server.target(count)}"
+        target = server.target(count, is_created=False)
+        return lambda: shell(server.gregor(f"topic copy {topic} {target} 2>/dev/null")), lambda: shell(pipe)
 
     compare("topic copy", "kcat into kcat", RECORDS, server.pids, prepare)
 
@@ -221,14 +238,15 @@ def json_schema(server: Server) -> None:
 
     def prepare(count: int) -> tuple[Work, Work]:
         options = f"-K '|' -f orders-{count} --value-schema orders --registry http://127.0.0.1:{server.registry}"
-        return functools.partial(shell, server.gregor(f"produce {server.new_topic()} {options} 2>/dev/null")), server.plain_produce(count)
+        command = server.gregor(f"produce {server.target(count)} {options} 2>/dev/null")
+        return functools.partial(shell, command), server.plain_produce(count)
 
     compare("produce with JSON Schema", "kcat, without a check", RECORDS, server.pids, prepare)
 
 
 def gateway_produce(server: Server) -> None:
     def batches(count: int) -> tuple[Work, Work]:
-        topic = server.new_topic()
+        topic = server.target(count)
         records = [f'{{"key":"{key}","value":{value}}}' for key, value in orders(count)]
         bodies = [f'{{"records":[{",".join(records[i : i + BATCH])}]}}'.encode() for i in range(0, count, BATCH)]
 
@@ -241,7 +259,7 @@ def gateway_produce(server: Server) -> None:
     def stream(count: int) -> tuple[Work, Work]:
         lines = (f'{{"key":{{"type":"STRING","data":"{key}"}},"value":{{"type":"JSON","data":{value}}}}}\n' for key, value in orders(count))
         (FOLDER / "stream").write_text("".join(lines), encoding="utf-8")
-        url = f"http://127.0.0.1:{server.gateway}/v3/clusters/-/topics/{server.new_topic()}/records"
+        url = f"http://127.0.0.1:{server.gateway}/v3/clusters/-/topics/{server.target(count)}/records"
         curl = f"curl -sS --noproxy '*' -X POST -H Content-Type:application/json -H Transfer-Encoding:chunked -H Expect: -T stream {url}"
         return prints_lines(f"{curl} | grep -F '\"error_code\":200'", count), server.plain_produce(count)
 
@@ -262,6 +280,7 @@ def gateway_consume(server: Server) -> None:
             while received < count:
                 received += request(server.gateway, "GET", f"{instance}/records").count(b'"offset":')
             request(server.gateway, "DELETE", instance)
+            assert received == count
 
         return ours, server.kcat_json(count)
 
@@ -276,19 +295,22 @@ def http_sink(server: Server) -> None:
         protocol_version = "HTTP/1.1"
 
         def do_POST(self) -> None:
-            lines = self.rfile.read(int(self.headers["Content-Length"])).count(b"\n")
+            # Counting comes before the response, so that the last batch of one side is not taken for the first of the other.
+            received.value += self.rfile.read(int(self.headers["Content-Length"])).count(b"\n")
             self.wfile.write(b"HTTP/1.1 204 No Content\r\n\r\n")
-            received.value += lines
 
     def prepare(count: int) -> tuple[Work, Work]:
         topic, name = server.source(count), next(names)
         settings = {"connector.class": "http-sink", "topics": topic, "http.url": f"http://127.0.0.1:{web.server_port}/"}
         settings |= {"key.converter": "StringConverter", "value.converter": "StringConverter", "batching.enabled": "true"}
+        received.value = 0
+
+        def check() -> None:
+            assert received.value == 2 * count, f"the web server has got {received.value} records"
 
         def ours() -> None:
-            end = received.value + count
             request(server.connect, "PUT", f"/connectors/{name}/config", settings | {"batch.max.size": str(BATCH)})
-            wait_until(lambda: received.value >= end)
+            wait_until(lambda: received.value >= count)
             request(server.connect, "DELETE", f"/connectors/{name}")
 
         def theirs() -> None:
@@ -298,6 +320,7 @@ def http_sink(server: Server) -> None:
                 request(web.server_port, "POST", "/", b"".join(message.value() + b"\n" for message in consumer.consume(BATCH)))
             consumer.close()
 
+        checks.append(check)
         return ours, theirs
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Receiver) as web:
@@ -322,6 +345,8 @@ def package(language: str, peer: str, command: list[str]) -> None:
             step("create", topic, 0)
             if name == "records":
                 step("client-produce-many", topic, count)
+            else:
+                checks.append(lambda: step("records", topic, 2 * count))
             return lambda: step(name, topic, count), lambda: step(f"client-{name}", topic, count)
 
         for name, usual in ("produce", CALLS), ("produce-many", RECORDS // 2), ("records", RECORDS // 2):

@@ -28,7 +28,7 @@ withGregor(async (gregor) => {
     async "client-produce-many"(topic, count) {
       for (let sent = 0; sent < count; sent += batch) await send(topic, Math.min(batch, count - sent));
     },
-    records: async (topic, count) => assert.equal((await gregor.records(topic)).length, count),
+    records: async (topic, count) => assert.equal((await gregor.records(topic)).filter((record) => record.text === value).length, count),
     // KafkaJS can only consume in a group, so this step includes connecting and joining.
     async "client-records"(topic, count) {
       const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 100 });
