@@ -89,19 +89,19 @@ var rows = []row{
 	},
 	{
 		name: "in-flight", title: "50 requests in flight", kind: report.Throughput, partitions: 12, hasFloor: true,
-		description: "Like *1 KB records*, but the producer has no idempotence and up to 50 requests in flight, as many as ten producers.",
+		description: "Like *1 KB JSON records*, but the producer has no idempotence and up to 50 requests in flight, as many as ten producers.",
 		load: producers{
 			size: 1000, documents: true, properties: []string{"enable.idempotence=false", "max.in.flight.requests.per.connection=50"},
 		}.run,
 	},
 	{
 		name: "steady-40", title: "40 MB/s", kind: report.Throughput, partitions: 12, withoutFlush: true,
-		description: "Like *1 KB records*, but the producer sends 40 MB/s, a third of the smaller volume's bandwidth. The percentiles leave out the first fifth of the records.",
+		description: "Like *1 KB JSON records*, but the producer sends 40 MB/s, a third of the smaller volume's bandwidth. The percentiles leave out the first fifth of the records.",
 		load:        producers{size: 1000, rate: 40_000, documents: true, settles: true}.run,
 	},
 	{
 		name: "far", title: "producer 40 ms away", kind: report.Throughput, partitions: 12, farClient: true,
-		description: "Like *1 KB records*, but a round trip between the producer and a node takes 40 ms.",
+		description: "Like *1 KB JSON records*, but a round trip between the producer and a node takes 40 ms.",
 		load:        producers{size: 1000, documents: true, far: true}.run,
 	},
 	{
