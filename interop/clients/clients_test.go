@@ -55,9 +55,15 @@ func flag(b bool) string {
 func checkCodecs(t *testing.T, tested []fixture.Client) {
 	all, sample := fixture.Clients(), seeds.OneIn(t, 2)
 	for n, c := range tested {
+		// The sample advances outside the subtest, so that a SEED draws the same pairs if -run selects one client.
+		names, isLeftOut := []string{"none", "gzip", "snappy", "lz4", "zstd"}, map[string]bool{}
+		for _, codec := range names {
+			isLeftOut[codec] = testing.Short() && sample.Skip()
+		}
+
 		t.Run(c.Name, func(t *testing.T) {
-			for k, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
-				if testing.Short() && sample.Skip() {
+			for k, codec := range names {
+				if isLeftOut[codec] {
 					continue
 				}
 				t.Run(codec, func(t *testing.T) {
