@@ -16,13 +16,13 @@ import (
 )
 
 func TestUsualBodiesAreRegular(t *testing.T) {
-	for text, v := range map[string]any{
-		` { "key_schema": null, "value_schema_id": "7", "records": [{"value": 1}] } `:                                     new(produceRequestV2),
-		`[{"Key":"a","value":{"n":1},"partition":0},{"value":null,"topic":"t","offset":4}]`:                               new([]*recordV2),
-		`{"headers":[{"name":"a","value":"YQ=="}],"value":{"type":"JSON","data":[1]},"timestamp":"2026-12-26T15:04:05Z"}`: new(recordV3),
-	} {
-		assert.Equal(t, "whether "+text+" is regular", decodeRegular([]byte(text), v), true)
+	isRegular := func(text string, body any) {
+		t.Helper()
+		assert.Equal(t, "whether "+text+" is regular", decodeRegular([]byte(text), body), true)
 	}
+	isRegular(` { "key_schema": null, "value_schema_id": "7", "records": [{"value": 1}] } `, new(produceRequestV2))
+	isRegular(`[{"Key":"a","value":{"n":1},"partition":0},{"value":null,"topic":"t","offset":4}]`, new([]*recordV2))
+	isRegular(`{"headers":[{"name":"a","value":"YQ=="}],"value":{"type":"JSON","data":[1]},"timestamp":"2026-12-26T15:04:05Z"}`, new(recordV3))
 }
 
 func TestRegularBodiesAreDecodedAsByEncodingJSON(t *testing.T) {
