@@ -37,6 +37,12 @@ func (b billing) value(name string) string {
 	return ""
 }
 
+// isOnce is true at the first call of all processes that have the trait name=PATH.
+func (b billing) isOnce(name string) bool {
+	mark := b.value(name)
+	return mark != "" && os.Mkdir(mark, 0o700) == nil
+}
+
 func exitAt(err error) {
 	if err != nil {
 		log.Fatal(err)
@@ -127,15 +133,20 @@ func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 		}
 	}
 
-	for _, result := range cl.ProduceSync(ctx, invoices...) {
+	results := cl.ProduceSync(ctx, invoices...)
+	if results.FirstErr() != nil && b.isOnce("exits-once") {
+		os.Exit(1)
+	}
+	if results.FirstErr() != nil && b.isOnce("exits-at-next-input-once") {
+		cl.PollFetches(ctx)
+		os.Exit(1)
+	}
+	for _, result := range results {
 		if result.Err != nil && b.is("dead-letters") {
 			result.Err = cl.ProduceSync(ctx, &kgo.Record{Topic: "failed", Value: result.Record.Value}).FirstErr()
 		}
 		if result.Err != nil && b.is("alarms") {
 			result.Err = cl.ProduceSync(ctx, &kgo.Record{Topic: "alarms", Value: []byte("a write failed")}).FirstErr()
-		}
-		if mark := b.value("exits-once"); result.Err != nil && mark != "" && os.Mkdir(mark, 0o700) == nil {
-			os.Exit(1)
 		}
 		if !b.is("careless") {
 			exitAt(result.Err)

@@ -173,8 +173,32 @@ func TestVerdicts(t *testing.T) {
 
 func TestAnExitThatHidesALossGetsASecondRun(t *testing.T) {
 	t.Parallel()
-	o := call(t, orders(t), flags("--scenario write-refused"), app("careless", "exits-once="+filepath.Join(t.TempDir(), "mark")))
-	o.want(t, 1, "write-refused: lost")
+	for _, trait := range []string{"exits-once", "exits-at-next-input-once"} {
+		t.Run(trait, func(t *testing.T) {
+			t.Parallel()
+			careless := app("careless", trait+"="+filepath.Join(t.TempDir(), "mark"))
+			call(t, orders(t), flags("--topic orders=1 --scenario write-refused"), careless).want(t, 1, "write-refused: lost")
+		})
+	}
+}
+
+// A run takes longer than no time and less than an hour, so these two stand for a machine that has become slower, and faster.
+func TestAnOutageOutlastsTheSlowerOfBothPaces(t *testing.T) {
+	t.Parallel()
+	o := &options{env: &command.Env{Err: io.Discard}, waits: briefWaits}
+	cmd := newCommand(o)
+	assert.NoError(t, cmd.ParseFlags(slices.Concat(orders(t), app())))
+	assert.NoError(t, o.check(cmd, cmd.Flags().Args()))
+
+	for _, earlierPace := range []time.Duration{0, time.Hour} {
+		var outage time.Duration
+		measure := scenario{play: func(r *run) { outage = r.outage() }}
+		learnt := &test{options: o, dir: t.TempDir(), habits: &habits{groups: []string{"billing"}, pace: earlierPace}}
+		assert.NoError(t, learnt.withRun(t.Context(), "measure", func(r *run) { r.endure(measure) }))
+		if least := earlierPace + briefWaits.shortSilence; outage <= least {
+			t.Errorf("with a pace of %v without faults, an outage lasts %v, want more than %v", earlierPace, outage, least)
+		}
+	}
 }
 
 func TestShareGroups(t *testing.T) {
