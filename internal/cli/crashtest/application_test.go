@@ -141,6 +141,10 @@ func (b billing) handle(cl *kgo.Client, orders []*kgo.Record) {
 		cl.PollFetches(ctx)
 		os.Exit(1)
 	}
+	if results.FirstErr() != nil && b.isOnce("alarms-and-exits-once") {
+		b.traits = append(b.traits, "alarms")
+		defer os.Exit(1)
+	}
 	for _, result := range results {
 		if result.Err != nil && b.is("dead-letters") {
 			result.Err = cl.ProduceSync(ctx, &kgo.Record{Topic: "failed", Value: result.Record.Value}).FirstErr()

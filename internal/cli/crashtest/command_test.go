@@ -182,6 +182,19 @@ func TestAnExitThatHidesALossGetsASecondRun(t *testing.T) {
 	}
 }
 
+func TestMissingOutputInEitherOfTwoRunsIsReported(t *testing.T) {
+	t.Parallel()
+	for run, traits := range map[string][]string{
+		"first":  {"alarms-and-exits-once=" + filepath.Join(t.TempDir(), "mark")},
+		"second": {"alarms", "exits-once=" + filepath.Join(t.TempDir(), "mark")},
+	} {
+		t.Run(run, func(t *testing.T) {
+			t.Parallel()
+			call(t, orders(t), flags("--scenario write-refused"), app(traits...)).want(t, 2, "may be no dead letter")
+		})
+	}
+}
+
 // A run takes longer than no time and less than an hour, so these two stand for a machine that has become slower, and faster.
 func TestAnOutageOutlastsTheSlowerOfBothPaces(t *testing.T) {
 	t.Parallel()

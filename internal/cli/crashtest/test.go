@@ -212,10 +212,12 @@ func (t *test) try(ctx context.Context, s scenario) result {
 		}
 	}
 
+	// Output that is missing without an explanation must not pass because the other run was complete.
+	isFinding := func(r result) bool { return r.Fails(t.exactlyOnce) || (r.Kind == verdict.Unknown && r.Missing > 0) }
 	res, isFinal := t.attempt(ctx, s)
-	if !isFinal && !res.Fails(t.exactlyOnce) {
+	if !isFinal && !isFinding(res) {
 		again, _ := t.attempt(ctx, s)
-		if res.Kind == verdict.Unknown || again.Fails(t.exactlyOnce) {
+		if res.Kind == verdict.Unknown || isFinding(again) {
 			res = again
 		}
 	}
