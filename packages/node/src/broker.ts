@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { refuseIterable } from "./error.js";
 import { Process } from "./process.js";
 import { type Data, type NewRecord, packRecords, type Position, type StoredRecord, unpackPositions, unpackRecords } from "./records.js";
 
@@ -83,6 +84,7 @@ export class Gregor {
 
   /** Starts the brokers, and returns when they are ready. */
   static async start({ timeoutMs = 30_000, ...options }: Options = {}): Promise<Gregor> {
+    refuseIterable("settings", options.settings);
     const process = new Process(timeoutMs);
     try {
       return new Gregor(process, await process.call<Started>("start", { ...options, defaultTimeoutMs: timeoutMs }));
@@ -122,6 +124,7 @@ export class Gregor {
 
   /** Creates a topic, by default with one partition. */
   async createTopic(topic: string, options?: { partitions?: number; settings?: Settings }): Promise<void> {
+    refuseIterable("settings", options?.settings);
     await this.#call("create_topic", { topic }, options);
   }
 

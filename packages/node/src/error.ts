@@ -13,3 +13,8 @@ export class GregorError extends Error {
     super(message);
   }
 }
+
+/** Refuses a Map and the like, whose entries are no fields, and so would be dropped. */
+export function refuseIterable(name: string, given: unknown): void {
+  if (Symbol.iterator in Object(given)) throw new TypeError(`${name} must be a plain object: convert a Map with Object.fromEntries`);
+}

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { GregorError } from "./error.js";
+import { GregorError, refuseIterable } from "./error.js";
 
 /** Text is written as UTF-8. */
 export type Data = Uint8Array | string | null;
@@ -120,6 +120,7 @@ function checkRecord(record: NewRecord | Data): CheckedRecord {
   }
 
   const { key = null, value, headers = [] } = record;
+  if (!isList(headers)) refuseIterable("headers", headers);
   return {
     key,
     value,

@@ -80,6 +80,17 @@ test("mistakes are named", () =>
     await assert.rejects(Gregor.start({ ndoes: 3 }), /ndoes/);
   }));
 
+test("headers and settings in a Map are refused instead of dropped", () =>
+  withGregor(async (gregor) => {
+    const settings = new Map([["retention.ms", "1"]]);
+    for (const headers of [new Map([["a", "b"]]), new URLSearchParams("a=b"), "a=b"]) {
+      await assert.rejects(gregor.produce("orders", { value: "7", headers }), { name: "TypeError", message: /headers .*fromEntries/ });
+    }
+    await assert.rejects(gregor.createTopic("orders", { settings }), { name: "TypeError", message: /settings .*fromEntries/ });
+    await assert.rejects(Gregor.start({ settings }), { name: "TypeError", message: /settings .*fromEntries/ });
+    await assert.rejects(gregor.records("orders"), /no topic/);
+  }));
+
 test("faults of requests", () =>
   withGregor(async (gregor) => {
     await gregor.fail("ApiVersions", "INVALID_REQUEST", { times: 2 });
