@@ -2,7 +2,7 @@
 # Builds Gregor's image on any system: docker build -t gregor .
 
 # Any image of Debian 12 with Go will do, such as a copy in your own registry.
-ARG BUILD_IMAGE=golang:1.26-bookworm
+ARG BUILD_IMAGE=golang:1.27-bookworm
 
 FROM ${BUILD_IMAGE} AS build
 ARG GOPROXY

@@ -34,7 +34,7 @@ func TestChangedTestsAreSelected(t *testing.T) {
 		assert.NoError(t, os.WriteFile(filepath.Join(root, file), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 	}
 
-	write("go.mod", "module gregor", "go 1.26")
+	write("go.mod", "module gregor", "go 1.27")
 	write("a/same_test.go", "package a", "func TestOtherFile() {}")
 	write("a/edited_test.go", "package a", "func TestEdited() {", "\tf(`", "}`)", "\tg()", "}", "func TestSame() {", "}")
 	write("b/deleted_test.go", "package b", "func TestDeleted() {}")

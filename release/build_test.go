@@ -65,7 +65,7 @@ func TestCompileRefusesAGoWithoutTheFixes(t *testing.T) {
 
 	for version, wantBuilt := range map[string]bool{
 		toolchain: true, toolchain + "-X:nodwarf5": true, "go1.100rc1": true, "go1.100.0": true,
-		"go1.26.0": false, "go1.26rc2": false, "go1.9.20": false, "devel": false,
+		"go1.27.0": false, "go1.27rc2": false, "go1.9.20": false, "devel": false,
 	} {
 		tools := t.TempDir()
 		fakeGo := "#!/bin/sh\ncase $1 in env) echo " + version + ";; build) echo built;; esac\n"

@@ -1,6 +1,6 @@
 module gregor/interop/goclients
 
-go 1.26.0
+go 1.27.0
 
 // The oldest versions that Kafka 4.4 serves (KIP-896). Sarama had another path then.
 replace github.com/IBM/sarama => github.com/Shopify/sarama v1.30.1
