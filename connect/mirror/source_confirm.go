@@ -98,9 +98,8 @@ func fetchLastCopied(ctx context.Context, leader kmsg.Requestor, cursors []*curs
 		options := kgo.ProcessFetchPartitionOpts{
 			KeepControlRecords: true, Topic: c.Topic, Partition: c.Partition, Offset: c.position.Next - 1,
 		}
-		p, _ := kgo.ProcessFetchPartition(options, a.FetchResponseTopicPartition, decompressor, nil)
-		if len(p.Records) > 0 {
-			found[c] = p.Records[0]
+		if records, _, _ := bounded.Decode(options, a.FetchResponseTopicPartition, decompressor); len(records) > 0 {
+			found[c] = records[0]
 		}
 	}
 	return found, nil

@@ -225,8 +225,6 @@ func (t *sourceTask) checkFetched(topic kgo.FetchTopic, p kgo.FetchPartition) er
 	switch {
 	case errors.Is(p.Err, context.DeadlineExceeded) || errors.Is(p.Err, context.Canceled), c != nil && !c.placed:
 		return nil
-	case errors.Is(p.Err, bounded.ErrPostponed): // The consumer fetches the partition again.
-		return nil
 	case p.Err != nil && c != nil && outlastsCheck(p.Err):
 		c.readErr = t.explainRead(tp, p.Err)
 		c.retryAt = time.Now().Add(max(t.checkInterval(), problemCheck))

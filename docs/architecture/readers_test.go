@@ -20,14 +20,14 @@ var plainClients = []string{
 	"internal/testbroker", "streams/internal/kafka",
 }
 
-// promptPollers are the files and folders of the services that may poll a client directly, because they wait for no peer between two
+// promptPollers are the files and folders of the services that may use bounded.Poll, because they wait for no peer between two
 // polls, or read only a few small records. Every other consumer needs a bounded.Reader, so that its stall stops nobody else.
 var promptPollers = []string{"internal/service/connect/store", "internal/service/connect/task/preview.go", "connect/sql/internal/cdc/channels.go"}
 
 var (
-	polls            = regexp.MustCompile(`\.Poll(Fetches|Records)\(`)
+	pollsDirectly    = regexp.MustCompile(`\.Poll(Fetches|Records)\(`)
 	makesClient      = regexp.MustCompile(`kgo\.New(Client|GroupTransactSession)\b`)
-	consumes         = regexp.MustCompile(`kgo\.(ConsumeTopics|ConsumePartitions|ShareGroup)\(|\.(Poll(Fetches|Records)|AddConsume\w+)\(`)
+	consumes         = regexp.MustCompile(`kgo\.(ConsumeTopics|ConsumePartitions|ShareGroup)\(|\.AddConsume\w+\(|bounded\.Poll\(`)
 	decompressesFree = regexp.MustCompile(`kgo\.(DefaultDecompressor|WithDecompressor)\b`)
 )
 
@@ -43,8 +43,10 @@ func unboundedReading(file, source string) string {
 		return "it makes a client; use bounded.NewClient"
 	case consumes.MatchString(source) && isPlain && !within(file, "broker/brokertest"):
 		return "it consumes, but is in plainClients; use bounded.NewClient, and remove it there"
-	case polls.MatchString(source) && within(file, "internal/service", "connect") && !within(file, promptPollers...):
-		return "it polls a client directly; use bounded.NewReader"
+	case pollsDirectly.MatchString(source):
+		return "it polls a client directly, which fails at a postponed batch; use bounded.Poll"
+	case strings.Contains(source, "bounded.Poll(") && within(file, "internal/service", "connect") && !within(file, promptPollers...):
+		return "it may stall between two polls; use bounded.NewReader"
 	}
 	return ""
 }
@@ -60,9 +62,10 @@ func TestEveryReaderIsBounded(t *testing.T) {
 func TestUnboundedReadersAreFound(t *testing.T) {
 	for _, c := range []struct{ file, source, want string }{
 		{"internal/service/gateway/proxy/new.go", "kgo.NewClient(opts...)", "makes a client"},
-		{"internal/cli/tier.go", "cl.PollFetches(ctx)", "consumes"},
+		{"internal/cli/tier.go", "bounded.Poll(ctx, cl, 0)", "consumes"},
 		{"connect/mirror/new.go", "kgo.DefaultDecompressor()", "decompressor"},
-		{"connect/mirror/new.go", "cl.PollRecords(ctx, 1)", "polls"},
+		{"internal/cli/records/new.go", "cl.PollRecords(ctx, 1)", "polls a client directly"},
+		{"connect/mirror/new.go", "bounded.Poll(ctx, cl, 1)", "may stall"},
 	} {
 		if got := unboundedReading(c.file, c.source); !strings.Contains(got, c.want) {
 			t.Errorf("%s with %s: %q, want a fault with %q", c.file, c.source, got, c.want)

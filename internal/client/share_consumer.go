@@ -97,7 +97,7 @@ func (c *ShareConsumer) acknowledged(_ *kgo.Client, results kgo.ShareAckResults)
 func (c *ShareConsumer) Poll(ctx context.Context, wait time.Duration, limit int) ([]*kgo.Record, error) {
 	poll, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	fetches := c.cl.PollRecords(poll, limit)
+	fetches := bounded.Poll(poll, c.cl, limit)
 	for _, f := range fetches.Errors() {
 		if ctx.Err() == nil && !IsTransient(f.Err) && !kerr.IsRetriable(f.Err) {
 			return nil, f.Err

@@ -103,12 +103,9 @@ func firstRecord(batches []byte, at, end int64) (int64, error) {
 // aborted, or the offset behind what the leader sent.
 func firstCommitted(got *kmsg.FetchResponseTopicPartition, at int64) (int64, error) {
 	options := kgo.ProcessFetchPartitionOpts{Offset: at, IsolationLevel: kgo.ReadCommitted()}
-	read, next := kgo.ProcessFetchPartition(options, got, bounded.NewFetch(1<<20), nil)
-	if errors.Is(read.Err, bounded.ErrPostponed) {
-		return next, nil // All records before next were aborted, and the next call goes on from there.
+	records, next, err := bounded.Decode(options, got, bounded.NewFetch(1<<20))
+	if len(records) > 0 {
+		return records[0].Offset, nil
 	}
-	if len(read.Records) > 0 {
-		next = read.Records[0].Offset
-	}
-	return next, read.Err
+	return next, err // All records before next were aborted, and the next call goes on from there.
 }

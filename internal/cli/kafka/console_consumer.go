@@ -143,7 +143,7 @@ func (c *consoleConsumer) run(ctx context.Context) error {
 			}
 		}
 		poll, cancel := context.WithTimeout(ctx, wait)
-		fetches := c.cl.PollRecords(poll, 1000)
+		fetches := bounded.Poll(poll, c.cl, 1000)
 		cancel()
 		if ctx.Err() != nil {
 			return nil

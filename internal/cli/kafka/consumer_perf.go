@@ -126,7 +126,7 @@ func (c *perfConsumer) run(ctx context.Context, total int64, timeout, every time
 	var lastBytes, lastRecords int64
 	for c.records < total && time.Since(last) <= timeout && ctx.Err() == nil {
 		poll, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
-		fetches := c.cl.PollRecords(poll, 500)
+		fetches := bounded.Poll(poll, c.cl, 500)
 		cancel()
 		now := time.Now()
 		if fetches.NumRecords() > 0 {

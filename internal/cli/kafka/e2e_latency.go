@@ -196,7 +196,7 @@ func roundTrip(ctx context.Context, producer, consumer *kgo.Client, rec *kgo.Rec
 		return 0, java.Failf("%s", java.ExceptionText(client.RequestError(err, "send")))
 	}
 	poll, cancel := context.WithTimeout(ctx, time.Minute)
-	got := consumer.PollRecords(poll, 10).Records()
+	got := bounded.Poll(poll, consumer, 10).Records()
 	cancel()
 	elapsed := time.Since(begin)
 	switch {

@@ -118,7 +118,7 @@ func (v *verifiableConsumer) consume(ctx context.Context, limit int64) {
 			n = int(min(500, limit-count))
 		}
 		poll, cancel := context.WithTimeout(ctx, maxPollWait)
-		fetches := v.cl.PollRecords(poll, n)
+		fetches := bounded.Poll(poll, v.cl, n)
 		cancel()
 		if ctx.Err() != nil {
 			break

@@ -20,6 +20,7 @@ import (
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/schemas"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 	"gregor/internal/client/position"
 )
 
@@ -239,7 +240,7 @@ func set[V any](m map[string]map[int32]V, topic string, partition int32, v V) {
 func (c *consumer) read(ctx context.Context) error {
 	for last := time.Now(); !c.reachedLimit(); {
 		poll, cancel := context.WithTimeout(ctx, time.Second)
-		fetches := c.cl.PollRecords(poll, 500)
+		fetches := bounded.Poll(poll, c.cl, 500)
 		cancel()
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // an interrupt is the usual end

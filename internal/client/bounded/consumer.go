@@ -36,11 +36,11 @@ import (
 // # The steps
 //
 // So the decompressor postpones a batch for which there is no room. franz-go keeps the records before that batch, and fetches
-// from the batch's offset again. No record is skipped or reordered.
+// from the batch's offset again. No record is skipped or reordered. Poll keeps the postponement from the caller.
 //
 //  1. Decompress asks the pool for the memory of a batch, before it allocates a buffer. The pool never waits; pool.go has its rules.
 //  2. If the pool refuses, Decompress returns ErrPostponed for this batch and for the rest of the response. A postponed partition
-//     costs a pause and a request for metadata. So the consumer lowers its fetch size to three quarters of what has fitted, and
+//     costs a poll, a pause and a request for metadata. So the consumer lowers its fetch size to three quarters of what has fitted, and
 //     doubles the size again when twice the last response would fit.
 //  3. If even the first batch is refused, the consumer makes no progress. It then reports a wait (waits.go).
 //  4. franz-go does not say when records become garbage, so the consumer infers that from hooks. franz-go fetches from a broker
@@ -69,8 +69,8 @@ const (
 	sweepInterval = 250 * time.Millisecond
 )
 
-// NewClient is kgo.NewClient for a client that may consume. The caller is done with the records of a poll when it polls again.
-// A caller that waits for a peer between two polls also needs a Reader.
+// NewClient is kgo.NewClient for a client that may consume. The caller polls it with Poll, and is done with the records of a poll
+// when it polls again. A caller that waits for a peer between two polls needs a Reader instead.
 func NewClient(opts ...kgo.Opt) (*kgo.Client, error) { return NewClientIn(memory.Process(), opts...) }
 
 // NewClientIn is NewClient with another budget than that of the process.

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/bytesize"
@@ -27,14 +26,11 @@ const (
 	minGuess, maxScratch = 64 << 10, 2 << 20
 )
 
-// ErrPostponed means that a batch was left for a later fetch. kerr.IsRetriable accepts it, so franz-go fetches again by itself.
-// A poll returns it only with kgo.KeepRetryableFetchErrors.
-var ErrPostponed error = postponed{}
-
-type postponed struct{}
-
-func (postponed) Error() string { return "the batch is left for a later fetch, to save memory" }
-func (postponed) Unwrap() error { return kerr.ThrottlingQuotaExceeded }
+// ErrPostponed means that a batch was left for a later fetch. Poll and Decode do not return it.
+//
+// It must not wrap a retriable error of Kafka. franz-go hides such an error together with the partition's earlier records of that
+// response, but moves its position past those records, so they would be lost.
+var ErrPostponed = errors.New("the batch is left for a later fetch, to save memory")
 
 // A TooLargeError means that the process cannot hold one batch. The reader stays at that batch.
 type TooLargeError struct {

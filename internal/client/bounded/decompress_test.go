@@ -44,8 +44,8 @@ func TestAFetchStopsAtItsAllowance(t *testing.T) {
 		}
 
 		_, err := f.Decompress(compressed, kgo.CompressionCodecType(codec))
-		if !errors.Is(err, ErrPostponed) || !kerr.IsRetriable(err) {
-			t.Errorf("%v, the fourth batch: %v, want a retriable ErrPostponed", codec, err)
+		if !errors.Is(err, ErrPostponed) || kerr.IsRetriable(err) {
+			t.Errorf("%v, the fourth batch: %v, want ErrPostponed, which franz-go must not take for retriable", codec, err)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func NewReader(cl *kgo.Client) *Reader {
 	return r
 }
 
-// Poll is kgo.Client.PollRecords, but may return fewer records than are buffered. A limit of 0 is no limit.
+// Poll is the function Poll, but may return fewer records than are buffered. A limit of 0 is no limit.
 // The caller is done with the records when it calls Poll or Done.
 func (r *Reader) Poll(ctx context.Context, limit int) kgo.Fetches {
 	r.mu.Lock()
@@ -124,7 +124,7 @@ func (r *Reader) awaitRecord(ctx context.Context) kgo.Fetches {
 	cl, refetches := r.consumer.client, r.discarded
 	began := time.Now()
 	r.discarded = false
-	fetches := cl.PollRecords(ctx, 1)
+	fetches := Poll(ctx, cl, 1)
 	timedOut := errors.Is(fetches.Err0(), context.DeadlineExceeded) && len(fetches) == 1
 	if !refetches || !timedOut {
 		return fetches
@@ -132,7 +132,7 @@ func (r *Reader) awaitRecord(ctx context.Context) kgo.Fetches {
 
 	longer, cancel := context.WithDeadline(context.WithoutCancel(ctx), began.Add(refetchWait))
 	defer cancel()
-	return cl.PollRecords(longer, 1)
+	return Poll(longer, cl, 1)
 }
 
 // recordsInPortion returns how many of the buffered records a poll may take.
@@ -147,7 +147,7 @@ func (r *Reader) recordsInPortion() int {
 
 // takeBuffered is a poll that does not wait.
 func takeBuffered(cl *kgo.Client, limit int) kgo.Fetches {
-	return cl.PollRecords(nil, limit) //nolint:staticcheck // franz-go documents a nil context for this.
+	return Poll(nil, cl, limit) //nolint:staticcheck // franz-go documents a nil context for this.
 }
 
 // yieldIfStalled is called by the consumer's timer.

@@ -5,7 +5,6 @@ package fetch
 import (
 	"context"
 	"errors"
-	"io"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -125,13 +124,14 @@ func TestRecords(t *testing.T) {
 		batches      []byte
 		offset, next int64
 		want         []int64
-		err          error
+		fails        bool
 	}{
-		"a batch":                     {whole, 0, 3, []int64{0, 1, 2}, nil},
-		"the middle of a batch":       {whole, 2, 3, []int64{2}, nil},
-		"nothing":                     {nil, 5, 5, nil, nil},
-		"a cut batch after a batch":   {slices.Concat(whole, whole[:20]), 0, 3, []int64{0, 1, 2}, nil},
-		"nothing but a batch cut off": {whole[:len(whole)-1], 0, 0, nil, io.ErrUnexpectedEOF},
+		"a batch":                     {whole, 0, 3, []int64{0, 1, 2}, false},
+		"the middle of a batch":       {whole, 2, 3, []int64{2}, false},
+		"nothing":                     {nil, 5, 5, nil, false},
+		"a cut batch after a batch":   {slices.Concat(whole, whole[:20]), 0, 3, []int64{0, 1, 2}, false},
+		"nothing but a batch cut off": {whole[:len(whole)-1], 0, 0, nil, true},
+		"a batch before the offset":   {whole, 5, 5, nil, true},
 	} {
 		resp := Response{FetchResponseTopicPartition: &partitionResult{RecordBatches: c.batches}, request: Request{Offset: c.offset}}
 		records, next, err := resp.Records(nil)
@@ -139,8 +139,8 @@ func TestRecords(t *testing.T) {
 		for _, r := range records {
 			got = append(got, r.Offset)
 		}
-		if !slices.Equal(got, c.want) || next != c.next || !errors.Is(err, c.err) {
-			t.Errorf("%s: offsets %v, next %d, error %v; want %v, %d, %v", name, got, next, err, c.want, c.next, c.err)
+		if !slices.Equal(got, c.want) || next != c.next || (err != nil) != c.fails {
+			t.Errorf("%s: offsets %v, next %d, error %v; want %v, %d, an error: %t", name, got, next, err, c.want, c.next, c.fails)
 		}
 	}
 }

@@ -104,17 +104,14 @@ func isAbortMarker(control format.Records) bool {
 // legacyRecords is committedRecords for logs with the message formats of Kafka before 0.11.
 func legacyRecords(p *kmsg.FetchResponseTopicPartition, from int64, d kgo.Decompressor) ([]format.Records, int64, error) {
 	options := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: kgo.ReadCommitted()}
-	parsed, next := kgo.ProcessFetchPartition(options, p, d, nil)
+	records, next, err := bounded.Decode(options, p, d)
 	var batches []format.Records
-	for _, r := range parsed.Records {
+	for _, r := range records {
 		record := format.Record{Key: r.Key, Value: r.Value, Time: r.Timestamp.UnixMilli(), Offset: r.Offset}
 		for _, h := range r.Headers {
 			record.Headers = append(record.Headers, format.Header(h))
 		}
 		batches = append(batches, format.RecordsOf(record))
 	}
-	if errors.Is(parsed.Err, bounded.ErrPostponed) {
-		return batches, next, nil
-	}
-	return batches, next, parsed.Err
+	return batches, next, err
 }

@@ -17,6 +17,7 @@ import (
 	"gregor/connect/sql/internal/cdc/offset"
 	"gregor/connect/sql/internal/cdc/signals"
 	"gregor/internal/base/wait"
+	"gregor/internal/client/bounded"
 	"gregor/internal/service/connect/kafkaclient"
 )
 
@@ -164,7 +165,7 @@ func (t *task) openSignalTopic(ctx context.Context, c connect.Config, host conne
 	host.Go("signals", func(ctx context.Context) error {
 		defer client.Close()
 		for ctx.Err() == nil {
-			fetches := client.PollFetches(ctx)
+			fetches := bounded.Poll(ctx, client, 0)
 			fetches.EachRecord(func(r *kgo.Record) { t.deliver(ctx, r, inbox, host) })
 			if err := fetches.Err(); err != nil && ctx.Err() == nil {
 				host.Log().Warn("reading signals has failed", "topic", topic, "error", err)

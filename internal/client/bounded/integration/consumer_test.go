@@ -72,7 +72,7 @@ func (l *log) readAll(cl *kgo.Client) (largest int) {
 		left += n
 	}
 	for left > 0 {
-		fetches, size := cl.PollFetches(ctx), 0
+		fetches, size := bounded.Poll(ctx, cl, 0), 0
 		if err := fetches.Err(); err != nil {
 			l.t.Fatalf("with %d records left: %v, want no error", left, err)
 		}
@@ -137,7 +137,7 @@ func TestABatchThatCannotFitIsAnError(t *testing.T) {
 	l := newLog(t, 1)
 	l.write(l.producer(kgo.ZstdCompression()), 0, limit/2)
 
-	err := l.consumer(full()).PollFetches(t.Context()).Err()
+	err := bounded.Poll(t.Context(), l.consumer(full()), 0).Err()
 	if _, ok := errors.AsType[*bounded.TooLargeError](err); !ok {
 		t.Errorf("the poll returns %v, want a TooLargeError", err)
 	}
@@ -168,9 +168,6 @@ func TestStalledConsumersAreBoundedTogetherAndStopNobody(t *testing.T) {
 	}
 
 	var all []*kgo.Client
-	for range stalled {
-		all = append(all, l.consumer(b))
-	}
 	buffered := func() (n int64) {
 		for _, cl := range all {
 			n += cl.BufferedFetchBytes()
@@ -178,7 +175,15 @@ func TestStalledConsumersAreBoundedTogetherAndStopNobody(t *testing.T) {
 		return n
 	}
 	share := b.Share(memory.Decompression)
-	await.Until(t, "the stalled consumers fill the share", func() (bool, string) { return buffered() > 2*share, fmt.Sprint(buffered()) })
+	// They start one by one, because a consumer whose batch is postponed fetches again only when it is polled.
+	for buffered() <= 2*share {
+		cl := l.consumer(b)
+		await.True(t, "a batch is buffered", func() bool { return cl.BufferedFetchRecords() > 0 })
+		all = append(all, cl)
+	}
+	for len(all) < stalled {
+		all = append(all, l.consumer(b))
+	}
 
 	small := newLog(t, 1)
 	producer = small.producer(kgo.ZstdCompression())
@@ -229,7 +234,7 @@ func TestAShareConsumerLosesNothing(t *testing.T) {
 	defer cancel()
 	cl, seen := l.consumer(full(), kgo.ShareGroup("g")), map[int64]bool{}
 	for len(seen) < records && ctx.Err() == nil {
-		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { seen[r.Offset] = true })
+		bounded.Poll(ctx, cl, 0).EachRecord(func(r *kgo.Record) { seen[r.Offset] = true })
 	}
 	assert.Equal(t, "records that have arrived", len(seen), records)
 }

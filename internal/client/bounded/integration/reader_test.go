@@ -196,7 +196,9 @@ func TestAConsumerWithoutMemoryReportsItsWait(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		c.reader.Poll(t.Context(), 1)
+		for t.Context().Err() == nil && c.reader.Poll(t.Context(), 1).NumRecords() == 0 {
+			c.reader.AllowRebalance()
+		}
 	}()
 	await.True(t, "the wait shows", func() bool { return !waits.Since().IsZero() && b.Waiting(memory.Decompression) > 0 })
 

@@ -116,7 +116,7 @@ func (t *Topic) Follow(ctx context.Context, log *slog.Logger) {
 	}
 	defer consumer.Close()
 	for ctx.Err() == nil {
-		fetches := consumer.PollFetches(ctx)
+		fetches := bounded.Poll(ctx, consumer, 0)
 		t.deliver(fetches.Records())
 		if err := fetches.Err(); err != nil && wait.Sleep(ctx, time.Second) == nil {
 			log.Warn("cannot read a topic; trying again", "topic", t.name, "error", err)

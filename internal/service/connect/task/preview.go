@@ -10,6 +10,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/base/wait"
+	"gregor/internal/client/bounded"
 	"gregor/internal/service/connect/convert"
 )
 
@@ -71,7 +72,7 @@ func previewSink(a *attempt) error {
 	a.followTopics(cl)
 	a.setState(Running)
 	for err == nil && a.stopping.Err() == nil {
-		fetches := cl.PollFetches(a.stopping)
+		fetches := bounded.Poll(a.stopping, cl, 0)
 		for _, in := range fetches.Records() {
 			var r connect.Record
 			if keep, err := a.decode(in, &r); err != nil {
