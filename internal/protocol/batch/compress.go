@@ -215,7 +215,7 @@ func compressZstd(level int, dst, src []byte) ([]byte, error) {
 		level = 3
 	}
 	speed := zstd.EncoderLevelFromZstd(level)
-	if speed == zstd.SpeedBestCompression {
+	if speed >= zstd.SpeedBestCompression { // The library's highest level is left out, because it takes 5 to 40 times as long.
 		return compressZstdBest(dst, src)
 	}
 
