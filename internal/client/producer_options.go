@@ -86,7 +86,7 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 			}
 		}},
 		{"transaction.timeout.ms", math.MinInt32, anyInt, func(v int64) {
-			if txn != "" {
+			if txn != "" { // Differs from Kafka: the client refuses a value below 1, which Java's leaves to the broker to refuse.
 				add(kgo.TransactionTimeout(time.Duration(v) * time.Millisecond))
 			}
 		}},

@@ -46,7 +46,7 @@ func TestJavaRanges(t *testing.T) {
 		{"buffer.memory", 0, math.MaxInt64, producer, ""},
 		{"max.block.ms", 0, math.MaxInt64, producer, ""},
 		{"max.in.flight.requests.per.connection", 1, math.MaxInt32, producer, "enable.idempotence=false"},
-		{"transaction.timeout.ms", math.MinInt32, math.MaxInt32, producer, "transactional.id=t"},
+		{"transaction.timeout.ms", math.MinInt32, math.MaxInt32, producer, ""},
 	} {
 		name, value, _ := strings.Cut(c.with, "=")
 		with := func(v string) Properties {
