@@ -5,6 +5,8 @@ package jsontext
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"math/bits"
 	"strings"
 	"unicode/utf16"
@@ -135,4 +137,10 @@ func Marshal(v any) ([]byte, error) {
 		return nil, err
 	}
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
+}
+
+// MarshalVerbatim is Marshal that also leaves U+2028 and U+2029 as they are, so that the strings of a json.RawMessage keep their bytes.
+// Stored texts, such as the canonical form of a schema, depend on Marshal's escapes for these two.
+func MarshalVerbatim(v any) ([]byte, error) {
+	return jsonv2.Marshal(v, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.EscapeForJS(false))
 }

@@ -94,7 +94,7 @@ func DecodeJSON(text []byte, v any) error {
 // WriteJSON writes a response. Its type is application/json, unless the caller has set another.
 func WriteJSON(w http.ResponseWriter, status int, v any) {
 	body, err := encodeWithMemory(w, func() ([]byte, error) {
-		text, err := jsontext.Marshal(v)
+		text, err := jsontext.MarshalVerbatim(v)
 		return append(text, '\n'), err
 	})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/schema/schematest"
@@ -50,7 +51,7 @@ func withDecodedParts(line []byte) []byte {
 		fields[part] = fields[part+"Decoded"]
 		delete(fields, part+"Base64")
 	}
-	return marshal(fields)
+	return assert.Must(jsontext.MarshalVerbatim(fields))
 }
 
 func TestSimEveryWayKeepsValues(t *testing.T) {

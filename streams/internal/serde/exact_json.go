@@ -23,8 +23,8 @@ const maxSearchDepth = 10_000
 // CheckJSON takes the result of encoding *v with encoding/json. It returns an error that names the field, if that has
 // failed or has changed a string.
 func CheckJSON(v Ref, text []byte, failure error) error {
-	// The encoder writes this escape only in place of invalid bytes.
-	if failure == nil && !bytes.Contains(text, []byte(`\ufffd`)) {
+	// The encoder writes this character in place of invalid bytes. A valid string may have it too, so only the search decides.
+	if failure == nil && !bytes.Contains(text, []byte("\ufffd")) {
 		return nil
 	}
 
