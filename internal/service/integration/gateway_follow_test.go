@@ -47,3 +47,25 @@ func TestReaderOfEventsGetsTheRecordsOfAddedPartitions(t *testing.T) {
 	defer continued.Body.Close()
 	wantAddedPartition("the stream that continues", continued.Body)
 }
+
+// Such an id is from before the topic was deleted and created again, so the client has seen none of the present records.
+func TestAStreamWithAnIDPastTheEndBeginsAtTheStart(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options()...)
+	b.Topic("t", 1)
+	c := startProxy(t, b)
+	const records = cluster + "/topics/t/records"
+	c.want("POST "+records, `{"value":{"type":"STRING","data":"first"}}`, 200)
+
+	continued := c.with("Last-Event-ID: 100").open("GET "+records, nil)
+	defer continued.Body.Close()
+	lines := bufio.NewScanner(continued.Body)
+	for lines.Scan() && !strings.HasPrefix(lines.Text(), "data:") {
+		if strings.HasPrefix(lines.Text(), "id:") {
+			c.want("POST "+records, `{"value":{"type":"STRING","data":"later"}}`, 200)
+		}
+	}
+	if !strings.Contains(lines.Text(), `"first"`) {
+		t.Errorf("the first event is %q, %v; want the first record", lines.Text(), lines.Err())
+	}
+}

@@ -45,6 +45,7 @@ func followTopic(c *call) (any, error) {
 		return nil, err
 	}
 	cl, err := bounded.NewClient(append(options, kgo.ConsumePartitions(byTopic(positions, kgo.NewOffset().At)),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), // A position past the end is from an earlier topic of this name.
 		kgo.FetchMaxBytes(int32(sizing.Shrunk(1<<20))), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
 	if err != nil {
 		return nil, err
