@@ -5,7 +5,9 @@ package bounded
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,7 +26,7 @@ func Poll(ctx context.Context, cl *kgo.Client, limit int) kgo.Fetches {
 		for j := range topics {
 			partitions := topics[j].Partitions
 			for k := range partitions {
-				partitions[k].Err = errorToReport(partitions[k])
+				partitions[k].Err = withoutAdvice(errorToReport(partitions[k]))
 			}
 			topics[j].Partitions = slices.DeleteFunc(partitions, isEmpty)
 		}
@@ -33,12 +35,26 @@ func Poll(ctx context.Context, cl *kgo.Client, limit int) kgo.Fetches {
 	return fetches
 }
 
+// withoutAdvice removes franz-go's advice to call SetOffsets, which our users cannot follow. It keeps the place and the cause.
+func withoutAdvice(err error) error {
+	cause := errors.Unwrap(err)
+	// Style exception: franz-go does not export this error.
+	if cause == nil || !strings.HasSuffix(err.Error(), "; use SetOffsets to move past it") {
+		return err
+	}
+	place, _, _ := strings.Cut(err.Error(), cause.Error())
+	return fmt.Errorf("%s%w", place, cause)
+}
+
 func isEmpty(p kgo.FetchPartition) bool { return p.Err == nil && len(p.Records) == 0 }
 
 // Decode is kgo.ProcessFetchPartition with a decompressor of this package. It returns the offset to fetch next, and either records
 // or an error. It returns neither if the first batch with records is postponed.
 func Decode(o kgo.ProcessFetchPartitionOpts, p *kmsg.FetchResponseTopicPartition, d kgo.Decompressor) ([]*kgo.Record, int64, error) {
 	decoded, next := kgo.ProcessFetchPartition(o, p, d, nil)
+	if cause := errors.Unwrap(decoded.Err); cause != nil {
+		decoded.Err = fmt.Errorf("offset %d: %w", next, cause) // franz-go's own text advises to call SetOffsets.
+	}
 	return decoded.Records, next, errorToReport(decoded)
 }
 

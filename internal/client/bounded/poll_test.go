@@ -4,6 +4,7 @@ package bounded
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -50,6 +51,9 @@ func TestDecodeReturnsTheRecordsBeforeABatchThatFails(t *testing.T) {
 		records, next, err := Decode(kgo.ProcessFetchPartitionOpts{}, &response, &c.decompressor)
 		if len(records) != good || next != int64(good) || !errors.Is(err, c.want) {
 			t.Errorf("%s: %d records, next %d, error %v; want %d, %d, %v", name, len(records), next, err, good, good, c.want)
+		}
+		if err != nil && strings.Contains(err.Error(), "SetOffsets") {
+			t.Errorf("%s: %v; want no advice for programmers", name, err)
 		}
 	}
 }

@@ -238,7 +238,7 @@ func (r Response) Records(decompressor kgo.Decompressor, pools ...kgo.Pool) (_ [
 	if (next > offset && !partOfPage) || len(r.RecordBatches) == 0 {
 		return decoded.Records, max(next, offset), nil
 	}
-	cause := decoded.Err
+	cause := errors.Unwrap(decoded.Err) // franz-go's own text repeats the place, and advises to call SetOffsets.
 	if cause == nil {
 		cause = io.ErrUnexpectedEOF
 	}

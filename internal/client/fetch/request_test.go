@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -141,6 +142,9 @@ func TestRecords(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) || next != c.next || (err != nil) != c.fails {
 			t.Errorf("%s: offsets %v, next %d, error %v; want %v, %d, an error: %t", name, got, next, err, c.want, c.next, c.fails)
+		}
+		if err != nil && strings.Contains(err.Error(), "SetOffsets") {
+			t.Errorf("%s: %v; want no advice for programmers", name, err)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -140,6 +141,9 @@ func TestABatchThatCannotFitIsAnError(t *testing.T) {
 	err := bounded.Poll(t.Context(), l.consumer(full()), 0).Err()
 	if _, ok := errors.AsType[*bounded.TooLargeError](err); !ok {
 		t.Errorf("the poll returns %v, want a TooLargeError", err)
+	}
+	if text := fmt.Sprint(err); !strings.Contains(text, "offset 0") || strings.Contains(text, "SetOffsets") {
+		t.Errorf("the poll returns %v, want the offset and no advice for programmers", err)
 	}
 }
 
