@@ -19,7 +19,7 @@ require (
 	github.com/chromedp/cdproto v0.162.8
 	github.com/chromedp/chromedp v0.25.0
 	github.com/cockroachdb/pebble/v2 v2.1.7
-	github.com/colinmarc/hdfs/v2 v2.14.0
+	github.com/colinmarc/hdfs/v2 v2.4.0 // Later releases call a key server with their own HTTP client, past our check of addresses.
 	github.com/dlclark/regexp2 v1.12.0
 	github.com/go-jose/go-jose/v4 v4.1.9
 	github.com/go-sql-driver/mysql v1.11.0
