@@ -19,13 +19,22 @@ func addOverview(root *cobra.Command) {
 	root.Example = firstSteps
 	ofSubcommand := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
-		if c != root {
-			ofSubcommand(c, args)
+		out := c.OutOrStdout()
+		if c == root {
+			fmt.Fprint(out, overview(root))
 			return
 		}
-		fmt.Fprint(c.OutOrStdout(), overview(root))
+
+		var help strings.Builder
+		c.SetOut(&help)
+		ofSubcommand(c, args)
+		c.SetOut(out)
+		fmt.Fprint(out, strings.ReplaceAll(help.String(), switchValues, strings.Repeat(" ", len(switchValues))))
 	})
 }
+
+// switchValues is what pflag prints after the name of every flag that needs no value. It only makes the names hard to read.
+const switchValues = "[=true|false]"
 
 func overview(root *cobra.Command) string {
 	var text strings.Builder

@@ -36,7 +36,7 @@ func TestUsualWords(t *testing.T) {
 		{"--help", "Begin here:\n  gregor server"},
 		{"--help", "Send and read records:\n  consume "},
 		{"--help", " kafka-topics"},
-		{"consume --help", "--jsonl"},
+		{"consume --help", "--jsonl  "},
 	} {
 		if out, errs, status := typed(t.Context(), nil, c[0]); status != 0 || !strings.Contains(out, c[1]) {
 			t.Errorf("%s: status %d, %s%s; want %q", c[0], status, out, errs, c[1])
