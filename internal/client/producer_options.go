@@ -22,9 +22,6 @@ const (
 // ProducerOptions translates producer configurations, for records of which the
 // largest takes that many bytes as a batch (see BatchSize); 0 where batch.size
 // is enough or a Sender takes the others. The client creates no topics: a Producer does that.
-//
-// franz-go counts delivery.timeout.ms from a record's timestamp. A caller that sets timestamps must add
-// kgo.RecordDeliveryTimeout(0) and bound the wait itself, or old records fail at once.
 func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt, error) {
 	opts, err := p.Options(warnings)
 	if err != nil {

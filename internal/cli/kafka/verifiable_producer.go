@@ -61,10 +61,6 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	if ns.Int("createTime") != -1 {
-		// Franz-go counts the time that DeliveryTimeout takes from a record's timestamp.
-		opts = append(opts, kgo.RecordDeliveryTimeout(0))
-	}
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return java.Failf("%s", err)

@@ -215,7 +215,7 @@ func (w *topicWriter) connect() error {
 	if err != nil {
 		return err
 	}
-	// kgo.RecordDeliveryTimeout counts from a record's timestamp, and would fail every old one. watch has the timeout.
+	// There is no kgo.RecordDeliveryTimeout, because watch has the timeout.
 	opts = append(opts, kgo.UnknownTopicRetries(20), kgo.ProducerBatchCompression(w.codec),
 		kgo.RecordPartitioner(explicitOrDefault{hasher: w.hasher}))
 	if w.compressor != nil {

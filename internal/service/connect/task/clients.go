@@ -123,7 +123,7 @@ func (cc clientConfig) options() (opts []kgo.Opt, err error) {
 	case roleProducer:
 		delete(p, "buffer.memory") // The task limits what is in flight, so that Produce never blocks.
 		opts, err = p.ProducerOptions(cc.warnings, math.MaxInt32)
-		// kgo counts a delivery timeout from the timestamp of a record, so old records would expire at once.
+		// A record has no delivery timeout, so that a source outlasts an outage of the brokers.
 		opts = append(opts, kgo.RecordDeliveryTimeout(0), kgo.RecordPartitioner(topics.Partitioner{}),
 			kgo.MaxBufferedRecords(math.MaxInt32))
 	case roleConsumer:
