@@ -23,7 +23,7 @@ func TestSpring(t *testing.T) {
 	p.passes(t, "cp -Rs $PWD/../repository/. ~/.m2/repository")
 	p.write(t, "src/test/java/shop/BillingTest.java", "package shop;\n"+springGuideBlock("java"))
 
-	for _, version := range []string{"3.2", "4.2"} {
+	for _, version := range []string{"3.5", "4.2"} {
 		t.Run(version, func(t *testing.T) {
 			pom := string(assert.Must(os.ReadFile("spring/pom-" + version + ".xml")))
 			p.write(t, "pom.xml", replaced(t, pom, "<!-- The dependency of the guide goes here. -->", springGuideBlock("xml")))

@@ -11,24 +11,25 @@
   </licenses>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 
   <dependencies>
-    <!-- Only the extensions need JUnit, and their users bring their own version. -->
+    <!-- Only the extensions need JUnit, and their users bring their own version, which may be 5 or 6. -->
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId>
-      <version>5.11.4</version>
+      <version>5.14.5</version>
       <scope>provided</scope>
     </dependency>
 
-    <!-- Only the package gregor.kafka.spring needs these, at the oldest versions that it supports. It gets a jar and a POM of its own. -->
+    <!-- Only the package gregor.kafka.spring needs these, at the versions of Spring Boot 3.5, which is the first to run on Java 25.
+         The package gets a jar and a POM of its own. -->
     <dependency>
       <groupId>org.springframework.kafka</groupId>
       <artifactId>spring-kafka-test</artifactId>
-      <version>3.1.0</version>
+      <version>3.3.16</version>
       <scope>provided</scope>
       <exclusions>
         <exclusion><groupId>org.apache.kafka</groupId><artifactId>*</artifactId></exclusion>
@@ -38,7 +39,7 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
-      <version>3.6.0</version>
+      <version>3.9.2</version>
       <scope>provided</scope>
       <exclusions>
         <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
@@ -50,11 +51,11 @@
     <plugins>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
         <configuration>
           <failOnWarning>true</failOnWarning>
           <compilerArgs>
@@ -75,7 +76,7 @@
           <dependency>
             <groupId>com.puppycrawl.tools</groupId>
             <artifactId>checkstyle</artifactId>
-            <version>10.26.1</version>
+            <version>14.4.0</version>
           </dependency>
         </dependencies>
       </plugin>

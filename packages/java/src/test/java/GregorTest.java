@@ -64,7 +64,7 @@ class GregorTest {
             assertEquals(new Gregor.Position(0, 1), gregor.produce("orders", ""));
 
             List<StoredRecord> records = gregor.waitForRecords("orders", 3);
-            assertNull(records.get(0).text());
+            assertNull(records.getFirst().text());
             assertEquals("", records.get(1).text());
             StoredRecord last = records.get(2);
             assertArrayEquals(large, last.value());
@@ -82,8 +82,8 @@ class GregorTest {
             assertEquals(List.of(), gregor.produce("orders"));
             assertEquals(List.of(), gregor.records("orders"));
             gregor.produce("orders", record);
-            StoredRecord stored = gregor.records("orders").get(0);
-            assertEquals(List.of("a", "a", "a"), List.of(stored.keyText(), stored.text(), stored.headers().get(0).text()));
+            StoredRecord stored = gregor.records("orders").getFirst();
+            assertEquals(List.of("a", "a", "a"), List.of(stored.keyText(), stored.text(), stored.headers().getFirst().text()));
         }
     }
 
@@ -179,7 +179,7 @@ class GregorTest {
                 assertEquals(0, askVersions(gregor.brokers().get(id % 3)));
                 gregor.restart();
             }
-            assertEquals("7", gregor.records("orders").get(0).text());
+            assertEquals("7", gregor.records("orders").getFirst().text());
         }
     }
 

@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -41,7 +40,7 @@ final class Connection {
     Connection(Process process, Duration grace) {
         this.process = process;
         this.grace = grace;
-        end = read(this::receiveAll).thenCombine(read(() -> process.errorReader(UTF_8).lines().forEach(this::log)), (a, b) -> null);
+        end = read(this::receiveAll).thenCombine(read(() -> process.errorReader(UTF_8).lines().forEach(this::log)), (_, _) -> null);
     }
 
     long pid() {
@@ -111,10 +110,10 @@ final class Connection {
         try {
             send(fields.with("id", id).with("command", command), packed);
             response = await(pending.applyToEither(end, first -> first));
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             throw new GregorException("failed", command + " was interrupted");
-        } catch (ExecutionException | TimeoutException e) {
+        } catch (ExecutionException | TimeoutException _) {
             log("There was no response to " + command + ", so the program is killed.");
         }
         if (response == null) {
@@ -151,7 +150,7 @@ final class Connection {
             process.getOutputStream().write((command + "\n").getBytes(UTF_8));
             process.getOutputStream().write(packed);
             process.getOutputStream().flush();
-        } catch (IOException e) {
+        } catch (IOException _) {
             kill(); // It has probably ended already. The call fails when the log is complete.
         }
     }
@@ -189,7 +188,7 @@ final class Connection {
             if (rest.readNBytes(packed, 0, packed.length) == packed.length) {
                 waiting.remove(json.number("id")).complete(new Response(json, packed));
             }
-        } catch (RuntimeException e) {
+        } catch (RuntimeException _) {
             log("The program is killed after unexpected output: " + line);
             kill();
         }
@@ -200,11 +199,7 @@ final class Connection {
     }
 
     private static CompletableFuture<Void> read(Runnable reader) {
-        Executor daemon = task -> {
-            Thread thread = new Thread(task, "gregor");
-            thread.setDaemon(true); // A broker that nobody closes must not keep the JVM alive.
-            thread.start();
-        };
-        return CompletableFuture.runAsync(reader, daemon);
+        // A broker that nobody closes must not keep the JVM alive.
+        return CompletableFuture.runAsync(reader, Thread.ofPlatform().name("gregor").daemon()::start);
     }
 }

@@ -21,7 +21,7 @@ record Fields(Map<String, String> values) {
 
     Fields with(String name, Map<String, String> texts) {
         Map<String, String> quoted = new HashMap<>(texts);
-        quoted.replaceAll((key, text) -> quote(text));
+        quoted.replaceAll((_, text) -> quote(text));
         return withJson(name, new Fields(quoted).toString());
     }
 

@@ -155,7 +155,7 @@ public final class Gregor implements AutoCloseable {
 
     /** Writes a record without a key, and creates the topic if it is missing. */
     public Position produce(String topic, String value) {
-        return produce(topic, NewRecord.of(value)).get(0);
+        return produce(topic, NewRecord.of(value)).getFirst();
     }
 
     /** Writes records in their order, and creates the topic if it is missing. */

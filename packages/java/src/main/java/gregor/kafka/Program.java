@@ -62,7 +62,7 @@ final class Program {
                 Process process = startIn(folder, "gregor-" + version + "-" + id + (WINDOWS ? ".exe" : ""), resources + "gregor");
                 working = folder;
                 return process;
-            } catch (ClosedByInterruptException | FileLockInterruptionException e) {
+            } catch (ClosedByInterruptException | FileLockInterruptionException _) {
                 throw new GregorException("failed", "start was interrupted");
             } catch (IOException e) {
                 failures.append("\n").append(folder).append(": ").append(e);

@@ -46,7 +46,7 @@ final class BrokerSettings {
             if (!annotation.brokerPropertiesLocation().isBlank()) {
                 String location = placeholders.apply(annotation.brokerPropertiesLocation());
                 PropertiesLoaderUtils.fillProperties(properties, new DefaultResourceLoader().getResource(location));
-                properties.replaceAll((name, value) -> placeholders.apply((String) value));
+                properties.replaceAll((_, value) -> placeholders.apply((String) value));
             }
             for (String line : annotation.brokerProperties()) {
                 properties.load(new StringReader(placeholders.apply(line)));

@@ -44,7 +44,7 @@ final class GregorContextCustomizerFactory implements ContextCustomizerFactory {
     /** An older EmbeddedKafkaBroker is a class that contains Kafka's server, and may not even load. So this looks for a newer class. */
     static void requireSupportedSpring() {
         Assert.state(new ClassPathResource("org/springframework/kafka/test/EmbeddedKafkaKraftBroker.class").exists(),
-                "@EmbeddedGregor needs spring-kafka-test 3.1 or later; with Spring Boot 3.0 or 3.1, declare it with the version 3.1.10");
+                "@EmbeddedGregor needs the spring-kafka-test of Spring Boot 3.5 or later");
     }
 
     /** Spring's cache compares customizers, so test classes with equal annotations can share a context. */

@@ -97,7 +97,7 @@ final class GregorKafkaBroker implements EmbeddedKafkaBroker {
         throw alreadyRunning("bootstrapServersProperty");
     }
 
-    /** Implements a method that the interface has from spring-kafka-test 3.2 on. */
+    @Override
     public EmbeddedKafkaBroker adminTimeout(int seconds) {
         adminTimeoutSeconds = seconds;
         return this;
