@@ -120,8 +120,9 @@ func explainMaven(err error) error {
 
 func runMaven(ctx context.Context, project, goal string, log io.Writer) error {
 	// By default Maven remembers a failed download for a day, and waits half an hour for a server that sends nothing.
+	// The three properties set that timeout for Maven 3.10, for 3.9, and for earlier releases.
 	cmd := exec.CommandContext(ctx, "mvn", "--batch-mode", "--strict-checksums", "--update-snapshots",
-		"-Daether.connector.requestTimeout=60000", "-Dmaven.wagon.rto=60000", goal)
+		"-Daether.transport.http.requestTimeout=60000", "-Daether.connector.requestTimeout=60000", "-Dmaven.wagon.rto=60000", goal)
 	if errors.Is(cmd.Err, exec.ErrNotFound) {
 		return errNoMaven
 	}
