@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -154,7 +155,8 @@ func (s *supervisor) run(ctx context.Context, l launch) error {
 
 	output := &child.Output{Log: s.log, Hide: s.hider(l.properties)}
 	s.output.Store(output)
-	process, err := child.Start(append([]string{java.Path}, arguments...), environmentOf(s.settings, os.Environ(), l.values), output)
+	command := slices.Concat([]string{java.Path}, accessOptions(java.Release), arguments)
+	process, err := child.Start(command, environmentOf(s.settings, os.Environ(), l.values), output)
 	if err != nil {
 		return fmt.Errorf("cannot start Java: %w", err)
 	}
