@@ -137,7 +137,7 @@ func java(arguments ...string) *exec.Cmd { return javaIn("lake", arguments...) }
 
 // javaIn uses the classes and libraries in a folder of the cache.
 func javaIn(folder string, arguments ...string) *exec.Cmd {
-	cmd := exec.Command("java", append([]string{
+	cmd := exec.Command(fixture.Java17(), append([]string{
 		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djava.io.tmpdir=" + os.TempDir(),
 		"-cp", fixture.Cache(folder) + ":" + fixture.Cache(folder, "libs", "*"),
 	}, arguments...)...)

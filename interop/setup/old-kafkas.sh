@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Releases of Kafka with ZooKeeper, from which the long form moves in. fixture.StartOldKafka runs them.
+# Their SASL logins need the Security Manager's API, which Java 24 has disabled.
+need_java_17
 
 old_kafka() { # version of Scala, of Kafka
   local project=$cache/kafka-$2.project release

@@ -107,11 +107,10 @@ func newCluster(t *testing.T, s source) *cluster {
 }
 
 func (c *cluster) java(args ...string) []string {
-	libraries := fixture.Cache("kafka-"+c.release, "libs", "*")
 	if c.release == "4.4" {
-		libraries = fixture.Cache("java", "libs", "*")
+		return slices.Concat(fixture.JavaWith(fixture.Cache("java", "libs", "*")), args)
 	}
-	return slices.Concat(fixture.JavaWith(libraries), args)
+	return slices.Concat(fixture.Java17With(fixture.Cache("kafka-"+c.release, "libs", "*")), args)
 }
 
 func (c *cluster) startZooKeeper() {
