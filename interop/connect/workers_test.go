@@ -64,8 +64,7 @@ func (g *mixedGroup) start(program ...string) *worker {
 }
 
 func (g *mixedGroup) startJava() *worker {
-	classPath := fixture.Cache("java-workers") + ":" + fixture.Cache("java-workers",
-		"libs", "*") + ":" + fixture.Cache("java") + ":" + fixture.Cache("java", "libs", "*")
+	classPath := fixture.Cache("java-workers", "libs", "*") + ":" + fixture.Cache("java") + ":" + fixture.Cache("java", "libs", "*")
 	return g.start(append(fixture.JavaWith(classPath), "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "org.apache.kafka.connect.cli.ConnectDistributed")...)
 }
 

@@ -1,4 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 # Kafka's file connectors, and logging, for a Java worker in one group with ours.
 jars java/workers "$cache/java-workers"
-classes "$cache/java-workers" "$cache/java-workers" java/workers/*.java

@@ -108,9 +108,7 @@ func TestTheRegistryAndConnectContinue(t *testing.T) {
 	storeSchema(c, schemaID, schema)
 	f := newFileConnector(c)
 	assert.Must(kadm.NewClient(fixture.Connect(t, c.seeds())).CreateTopic(t.Context(), 1, -1, nil, "lines"))
-	java := fixture.JavaWith(strings.Join([]string{
-		fixture.Cache("java-workers"), fixture.Cache("java-workers", "libs", "*"), fixture.Cache("java", "libs", "*"),
-	}, ":"))
+	java := fixture.JavaWith(fixture.Cache("java-workers", "libs", "*") + ":" + fixture.Cache("java", "libs", "*"))
 	worker := fixture.Launch(t, "Kafka's worker", append(java, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 		"org.apache.kafka.connect.cli.ConnectDistributed", f.worker))
 	f.create(worker)

@@ -4,12 +4,12 @@
   <groupId>gregor</groupId><artifactId>bench-activemq</artifactId><version>1</version>
   <dependencies>
     <dependency><groupId>org.apache.activemq</groupId><artifactId>activemq-kahadb-store</artifactId><version>6.3.3</version></dependency>
-    <dependency><groupId>org.apache.artemis</groupId><artifactId>artemis-jakarta-server</artifactId><version>2.57.0</version></dependency>
+    <dependency><groupId>org.apache.artemis</groupId><artifactId>artemis-jakarta-server</artifactId><version>2.58.0</version></dependency>
     <dependency>
       <!-- Only the tuning of the journal comes from it. -->
-      <groupId>org.apache.activemq</groupId><artifactId>artemis-cli</artifactId><version>2.44.0</version>
+      <groupId>org.apache.artemis</groupId><artifactId>artemis-cli</artifactId><version>2.58.0</version>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
-    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.17</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.20</version></dependency>
   </dependencies>
 </project>
