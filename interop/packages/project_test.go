@@ -65,6 +65,9 @@ func newProject(t *testing.T, language string) project {
 	for _, tool := range []string{"node", "npm", "java", "javac", "mvn"} {
 		fixture.Check(t, os.Symlink(assert.Must(exec.LookPath(tool)), p.path("bin", tool)))
 	}
+	// The python3 on the PATH may be a version manager's script in root's home, which the project's user cannot read.
+	python := asDeveloper(t, `python3 -c 'import os, sys; print(os.path.realpath(sys.executable), end="")'`)
+	fixture.Check(t, os.Symlink(python, p.path("bin/python3")))
 
 	if language != "" {
 		asDeveloper(t, fmt.Sprintf("JAVA_TOOL_OPTIONS='%s' GREGOR='%s' LANGUAGES=%s release/packages '%s'",

@@ -58,8 +58,8 @@ func TestPipBuilds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProject(t, "")
-			asDeveloper(t, fmt.Sprintf("umask 022; /usr/bin/python3 -m venv '%s'; '%[1]s/bin/pip' install --no-index --no-cache-dir %s",
-				p.path("shop/venv"), source))
+			asDeveloper(t, fmt.Sprintf("umask 022; '%s' -m venv '%s'; '%[2]s/bin/pip' install --no-index --no-cache-dir %s",
+				p.path("bin/python3"), p.path("shop/venv"), source))
 			p.write(t, "start.py", "from gregor_kafka import Gregor\nwith Gregor() as gregor: print(gregor.produce('orders', '7'))")
 			p.passes(t, "python start.py; gregor version", "offset=0", release.Version)
 		})

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The clients and test runners of the packages' users, and the packages' compilers and linters.
-# The tests run as another user, who may not be able to read a Python in root's home.
-need "test -x /usr/bin/python3" python3
-PATH=/usr/bin:$PATH python packages/python/requirements.txt "$cache/packages/python"
-PATH=/usr/bin:$PATH python ../packages/python/requirements-lint.txt "$cache/packages/python-lint"
+python packages/python/requirements.txt "$cache/packages/python"
+python ../packages/python/requirements-lint.txt "$cache/packages/python-lint"
 node packages/node "$cache/packages/node" packages/node/billing.js
 node ../packages/node "$cache/packages/node-lint" ../packages/node/tsconfig.json
 jars packages/java "$cache/packages/java"
