@@ -64,7 +64,7 @@ func TestNode(t *testing.T) {
 	}
 
 	t.Run("types, and an open broker", func(t *testing.T) {
-		p.passes(t, "../node_modules/.bin/tsc --strict --skipLibCheck --module node16 --target es2022 --types node start.mts")
+		p.passes(t, "../node_modules/.bin/tsc --strict --skipLibCheck --module nodenext --target es2025 --types node start.mts")
 		p.leavesNothing(t, func() { p.passes(t, "node start.mjs", "ready with order-7") })
 	})
 	t.Run("many", func(t *testing.T) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import { defineConfig } from "eslint/config";
 import tseslint from "typescript-eslint";
 
-export default tseslint.config(tseslint.configs.strictTypeChecked, tseslint.configs.stylisticTypeChecked, {
+export default defineConfig(tseslint.configs.strictTypeChecked, tseslint.configs.stylisticTypeChecked, {
   languageOptions: { parserOptions: { projectService: true } },
   rules: {
     "max-len": ["error", 140],

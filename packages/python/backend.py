@@ -40,7 +40,7 @@ Summary: A real Kafka broker for each test, with fault injection and without Doc
 License: Apache-2.0
 Classifier: Framework :: Pytest
 Classifier: Typing :: Typed
-Requires-Python: >=3.10
+Requires-Python: >=3.15
 """
 
 ENTRY_POINTS = """\

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import { types } from "node:util";
-
 import { Gregor, type Options } from "./broker.js";
 
 export { type FaultOptions, Gregor, type GroupOffset, type Options, type Settings, type User, type WaitOptions } from "./broker.js";
@@ -26,7 +24,7 @@ export async function withGregor(test: (gregor: Gregor) => unknown, options?: Op
 // The error keeps its identity, from which test runners take the expected and the actual value. Some print its message, and others
 // its stack, which begins with the message. Jest rewrites a generated message of node:assert.
 function withReport(error: unknown, report: string): unknown {
-  const isError = types.isNativeError(error) || error instanceof Error;
+  const isError = Error.isError(error) || error instanceof Error;
   if (!isError) return new Error(`${String(error)}\n\n${report}`, { cause: error });
 
   const { message, stack = "" } = error;

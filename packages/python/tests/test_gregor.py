@@ -206,7 +206,6 @@ def test_close_ends_the_process_and_its_waits() -> None:
     assert not Path(f"/proc/{gregor.pid}").exists()
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="exceptions have no notes, so the report is printed")
 def test_an_exception_in_a_with_block_gets_the_report() -> None:
     with pytest.raises(KeyError, match="424242"), Gregor(seed=424242):
         raise KeyError

@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from concurrent.futures import Future
 from types import TracebackType
-from typing import Concatenate, ParamSpec, TypeVar
+from typing import Concatenate, Self
 
 from ._process import Fields, GregorError, Process, UnusedFaultError, milliseconds
 from ._values import (
@@ -75,7 +75,7 @@ class Gregor:
     def __repr__(self) -> str:
         return f"<Gregor at {self.bootstrap_servers}>"
 
-    def __enter__(self) -> "Gregor":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
@@ -84,7 +84,7 @@ class Gregor:
             self.close()
             return
         if isinstance(error, Exception):
-            getattr(error, "add_note", print)(self.report())  # Python 3.10 has no notes.
+            error.add_note(self.report())
         with contextlib.suppress(UnusedFaultError):  # The test has not got as far as its fault.
             self.close()
 
@@ -94,7 +94,7 @@ class Gregor:
         self._process.stop()
 
     @property
-    def aio(self) -> "AsyncGregor":
+    def aio(self) -> AsyncGregor:
         """The same methods as coroutines, which let an application in the same event loop go on."""
         return AsyncGregor(self)
 
@@ -292,12 +292,8 @@ class Gregor:
             raise
 
 
-P = ParamSpec("P")
-R = TypeVar("R")
-
-
-def _in_thread(method: Callable[Concatenate[Gregor, P], R]) -> Callable[Concatenate["AsyncGregor", P], Coroutine[None, None, R]]:
-    async def call(self: "AsyncGregor", /, *args: P.args, **kwargs: P.kwargs) -> R:
+def _in_thread[**P, R](method: Callable[Concatenate[Gregor, P], R]) -> Callable[Concatenate[AsyncGregor, P], Coroutine[None, None, R]]:
+    async def call(self: AsyncGregor, /, *args: P.args, **kwargs: P.kwargs) -> R:
         outcome: Future[R] = Future()
         outcome.set_running_or_notify_cancel()
 
