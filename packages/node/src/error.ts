@@ -16,5 +16,7 @@ export class GregorError extends Error {
 
 /** Refuses a Map and the like, whose entries are no fields, and so would be dropped. */
 export function refuseIterable(name: string, given: unknown): void {
-  if (Symbol.iterator in Object(given)) throw new TypeError(`${name} must be a plain object: convert a Map with Object.fromEntries`);
+  if (Symbol.iterator in (Object(given) as object)) {
+    throw new TypeError(`${name} must be a plain object: convert a Map with Object.fromEntries`);
+  }
 }

@@ -142,7 +142,7 @@ class Process:
                         if len(response["result"]["packed"]) < response["packed_bytes"]:
                             break  # The program has ended.
                     self._waiting.pop(response["id"]).put(response)
-                except (ValueError, KeyError, TypeError):
+                except ValueError, KeyError, TypeError:
                     self._log.append(b"The program is killed after unexpected output: " + line[:1000])
                     self._child.kill()
             log_reader.join()

@@ -3,23 +3,19 @@
 
 import contextlib
 from collections.abc import Generator, Iterator
-from typing import TYPE_CHECKING
 
 import pytest
 
 from ._broker import Gregor
 from ._process import GregorError
 
-if TYPE_CHECKING:
-    from pluggy import Result  # The pluggy of an older pytest lacks the name.
 
-
-def pytest_configure(config: "pytest.Config") -> None:
+def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "gregor(**options): the options of the fixture gregor, such as nodes=3")
 
 
 @pytest.fixture
-def gregor(request: "pytest.FixtureRequest") -> Iterator[Gregor]:
+def gregor(request: pytest.FixtureRequest) -> Iterator[Gregor]:
     """A new Kafka broker for this test. The marker gregor sets its options, such as nodes=3."""
     markers = list(request.node.iter_markers("gregor"))
     if any(marker.args for marker in markers):
@@ -61,15 +57,13 @@ def pytest_runtest_teardown(item: pytest.Item) -> None:
         broker.check_faults()
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, "Result[pytest.TestReport]", None]:
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Adds the brokers' reports to a failure. The faults of a test that has failed or was skipped need not hit."""
-    outcome = yield
-    if outcome.excinfo:
-        return
-    report = outcome.get_result()
+    report = yield
     for broker in [] if report.passed else _open_brokers(item):
         if report.failed and report.when != "teardown":
             report.sections.append((f"Gregor at {broker.bootstrap_servers}", broker.report()))
         with contextlib.suppress(GregorError):  # The end of the test reports a crash.
             broker.check_faults()
+    return report
