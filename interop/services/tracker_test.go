@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -40,17 +41,21 @@ const trackerVue = `<script src="/lib/vue/dist/vue.global.prod.js"></script>
 	const { push, replace } = router, next = %q;
 </script>` + trackerTour
 
-const trackerReact = `<script src="/lib/react/umd/react.production.min.js"></script>
-<script src="/lib/react-dom/umd/react-dom.production.min.js"></script><script src="/lib/@remix-run/router/dist/router.umd.min.js"></script>
-<script src="/lib/react-router/dist/umd/react-router.production.min.js"></script>
-<script src="/lib/react-router-dom/dist/umd/react-router-dom.production.min.js"></script><div id="app"></div><script>
+// React and its router have no files that a browser can load, so the test bundles this module.
+const trackerReactLibraries = `import * as React from "react";
+import * as ReactDOM from "react-dom/client";
+import * as ReactRouter from "react-router";
+import { RouterProvider } from "react-router/dom";
+Object.assign(window, { React, ReactDOM, ReactRouter, RouterProvider });`
+
+const trackerReact = `<script src="/react.js"></script><div id="app"></div><script>
 	const Component = () => {
-		const { page } = ReactRouterDOM.useParams();
+		const { page } = ReactRouter.useParams();
 		React.useEffect(() => { document.title = page || "home"; });
 		return "page";
 	};
-	const router = ReactRouterDOM.createBrowserRouter([{ path: "/:page?", Component }], { basename: "/react" });
-	ReactDOM.createRoot(app).render(React.createElement(ReactRouterDOM.RouterProvider, { router }));
+	const router = ReactRouter.createBrowserRouter([{ path: "/:page?", Component }], { basename: "/react" });
+	ReactDOM.createRoot(app).render(React.createElement(RouterProvider, { router }));
 	const push = to => router.navigate(to), replace = to => router.navigate(to, { replace: true }), next = "/links";
 </script>` + trackerTour
 
@@ -73,6 +78,18 @@ var trackerPages = map[string]string{
 	"/seen":   trackerPrerendered,
 }
 
+// bundled returns a script for the browser that contains a module and the libraries that the module imports.
+func bundled(t *testing.T, module string) []byte {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), fixture.Cache("gateway/node_modules/.bin/esbuild"), "--bundle", "--minify", "--log-level=error")
+	cmd.Dir = fixture.Cache("gateway")
+	cmd.Stdin = strings.NewReader(module)
+	cmd.Stderr = t.Output()
+	script, err := cmd.Output()
+	fixture.Check(t, err)
+	return script
+}
+
 func TestTrackerWithRoutersAndPrerendering(t *testing.T) {
 	t.Parallel()
 	mux := http.NewServeMux()
@@ -80,6 +97,8 @@ func TestTrackerWithRoutersAndPrerendering(t *testing.T) {
 	t.Cleanup(site.Close)
 	s, collector := gatewayServer(t, "gregor.events.topics=pageview:web", "gregor.events.origins="+site.URL)
 	mux.Handle("/lib/", http.StripPrefix("/lib/", http.FileServer(http.Dir(fixture.Cache("gateway", "node_modules")))))
+	react := bundled(t, trackerReactLibraries)
+	mux.HandleFunc("/react.js", func(w http.ResponseWriter, _ *http.Request) { w.Write(react) })
 	for path, page := range trackerPages {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `<!doctype html><title>shop</title><script src="%s/gregor.js"></script>%s`, collector, page)

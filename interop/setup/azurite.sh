@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-# Microsoft's emulator of Azure Blob Storage. Its newest releases need Node.js 22.
+# Microsoft's emulator of Azure Blob Storage.
 node azurite "$cache/azurite" azurite/blob.js
