@@ -2,7 +2,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>gregor</groupId><artifactId>example-spark</artifactId><version>1</version>
-  <properties><spark>4.3.0</spark><aws>2.59.7</aws></properties>
+  <properties><spark>4.3.0</spark><aws>2.35.4</aws></properties>
   <dependencies>
     <dependency><groupId>org.apache.spark</groupId><artifactId>spark-sql_2.13</artifactId><version>${spark}</version></dependency>
     <dependency><groupId>org.apache.spark</groupId><artifactId>spark-sql-kafka-0-10_2.13</artifactId><version>${spark}</version></dependency>
@@ -24,7 +24,7 @@
           <artifactItems>
             <!-- S3Proxy stands in for S3. It runs in a JVM of its own. -->
             <artifactItem>
-              <groupId>org.gaul</groupId><artifactId>s3proxy</artifactId><version>4.4.0</version>
+              <groupId>org.gaul</groupId><artifactId>s3proxy</artifactId><version>2.9.0</version>
               <classifier>jar-with-dependencies</classifier>
               <outputDirectory>${project.basedir}</outputDirectory><destFileName>s3proxy.jar</destFileName>
             </artifactItem>
