@@ -53,8 +53,12 @@ func (g *mixedGroup) start(program ...string) *worker {
 	g.t.Cleanup(func() {
 		w.kill()
 		log := w.p.Stderr.String()
-		if found := regexp.MustCompile(`(?i).*(Discarding (config update )?record|Failed to deserialize|Invalid data for|skipped a.* record of).*`).FindString(log); found != "" {
-			g.t.Errorf("a worker cannot read what another wrote: %s", found)
+		unreadable := regexp.MustCompile(`(?i).*(Discarding (config update )?record|Failed to deserialize|Invalid data for|skipped a.* record of).*`)
+		for _, found := range unreadable.FindAllString(log, -1) {
+			// Kafka's workers are meant to skip this record, as docs/formats/connect-topics.md says.
+			if !strings.Contains(found, "invalid key gregor-seen-topic-") {
+				g.t.Errorf("a worker cannot read what another wrote: %s", found)
+			}
 		}
 		if g.t.Failed() {
 			g.t.Logf("%s at %s:\n%s", program[0], w.rest, log[max(0, len(log)-4000):])
