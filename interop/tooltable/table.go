@@ -161,6 +161,10 @@ func (l Line) Result(b Broker, out string, status int) Result {
 	out = stackTrace.ReplaceAllString(out, "")
 	out = strings.NewReplacer(b.Addr, "$broker", b.Dir, "$server", b.Files, "$dir").Replace(out)
 	out = regexp.MustCompile(`\b`+port+`\b`).ReplaceAllLiteralString(out, "$port") // not the same digits in a timestamp
+
+	// The verifiable producer prints these fields in the order in which reflection finds them, which depends on the release of Java.
+	out = regexp.MustCompile(`("partition":\d+),("offset":\d+,"topic":"[^"]*")`).ReplaceAllString(out, "$2,$1")
+
 	for _, m := range l.masks {
 		out = m.ReplaceAllString(out, "~")
 	}
