@@ -56,7 +56,7 @@ func TestNode(t *testing.T) {
 			p.write(t, file, source)
 			p.passes(t, runner.command+" "+file, runner.passed)
 			p.with("FAULTY=1").fails(t, runner.command+" "+file, runner.failed, reports,
-				`(?s)bills once.*\+ +['"]order-7['"],.*tried again.*\+ \[\]`)
+				`(?s)bills once.*\+ +['"]order-7['"].*tried again.*\+ \[\]`)
 
 			p.write(t, file, replaced(t, source, `loseResponse("Produce"`, `loseResponse("DeleteRecords"`))
 			p.fails(t, runner.command+" "+file, "hit no request.*DeleteRecords")
