@@ -41,7 +41,9 @@ jobs:
           node-version: 26
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.15"
+          python-version: | # The last one becomes python3.
+            3.14
+            3.15
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
@@ -158,7 +160,9 @@ jobs:
           node-version: 26
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.15"
+          python-version: | # The last one becomes python3.
+            3.14
+            3.15
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
