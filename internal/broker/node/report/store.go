@@ -91,10 +91,13 @@ func (p *storeProbe) read() (delay time.Duration, undecided bool) {
 func (p *storeProbe) run(ctx context.Context) {
 	for ctx.Err() == nil && p.begin() {
 		// The node's stop does not wait for the check, because a call to a mounted directory cannot be cancelled.
-		done := make(chan error, 1)
-		go func() { done <- p.check(ctx) }()
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			_ = p.check(ctx) // The store's own report has the error.
+		}()
 		select {
-		case <-done: // The store's own report has the error.
+		case <-done:
 		case <-ctx.Done():
 		}
 

@@ -43,6 +43,7 @@ func (b *Buffer) CompressInto(out *Buffer) bool {
 		out.grow(size, compressedSizeBound(MaxCommitBytes))
 	}
 	content := out.blocks[commitHeaderSize:]
+	//nolint:staticcheck // The library prefers another codec, but S2 is part of the journal's format.
 	size := compressedHeaderSize + len(s2.Encode(content[compressedHeaderSize:], b.blocks[commitHeaderSize:][:b.entries]))
 	if size > b.entries-b.entries/8 {
 		return false
