@@ -131,9 +131,9 @@ func (x *exchange) SkipsTo(topic string, partition int32, start int64) bool {
 	return t != nil && start <= x.node.cluster.emptied.end(t.ID, partition)
 }
 
-// BeforeRead implements api.ReadCheck. The last fetch of a consumer goes on waiting after the consumer has closed, and must
+// OnRead implements api.ReadCheck. The last fetch of a consumer goes on waiting after the consumer has closed, and must
 // leave the faults to the next consumer.
-func (x *exchange) BeforeRead(topic string, partition int32) error {
+func (x *exchange) OnRead(topic string, partition int32) error {
 	if !x.faults.has(x.key) || x.header.Conn.HasClientLeft() {
 		return nil
 	}

@@ -3,6 +3,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -418,13 +419,13 @@ func (s *fetchState) read(c *Call) {
 		} else {
 			p.partition, err = s.f.cfg.Partitions.GetName(p.key.topic, p.key.index)
 		}
-		if err == nil && s.check != nil {
-			err = s.check.BeforeRead(p.partition.Topic(), p.key.index)
-		}
 		if err == nil {
 			r.From, r.CurrentLeaderEpoch, r.LastFetchedEpoch = p.offset, p.leaderEpoch, p.lastFetchedEpoch
 			r.MaxBytes = max(0, min(int(p.maxBytes), left))
 			p.result, err = s.readPartition(p, r)
+			if s.check != nil { // It follows the read, so that no record that was written after a fault was added escapes the fault.
+				err = cmp.Or(s.check.OnRead(p.partition.Topic(), p.key.index), err)
+			}
 		}
 		if err != nil {
 			s.fail(c, p, err)

@@ -8,9 +8,9 @@ import "context"
 //
 // A handler around the API could not do this by itself, because a request in a session does not name its partitions.
 type ReadCheck interface {
-	// BeforeRead is called each time that a partition is about to be read, also after a wait for records. An error becomes the
-	// error of the partition.
-	BeforeRead(topic string, partition int32) error
+	// OnRead is called each time that a partition is read, also after a wait for records. An error becomes the error of the
+	// partition, whose records are then not sent.
+	OnRead(topic string, partition int32) error
 	// SkipsTo tells whether a Fetch below the start of a log reads from that start, instead of failing with OFFSET_OUT_OF_RANGE.
 	SkipsTo(topic string, partition int32, start int64) bool
 }

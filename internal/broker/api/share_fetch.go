@@ -186,7 +186,7 @@ func (s *shareCall) unreadable(id delivery.PartitionID) error {
 	if err := s.forbidden(id.Topic); err != nil || s.check == nil {
 		return err
 	}
-	return s.check.BeforeRead(s.Partitions.TopicName(id.Topic), id.Index)
+	return s.check.OnRead(s.Partitions.TopicName(id.Topic), id.Index)
 }
 
 // acknowledge applies the acknowledgements, and then closes the session if the request is its last.
