@@ -84,3 +84,16 @@ func TestJavaRanges(t *testing.T) {
 		t.Error("a delivery timeout below that of requests is taken")
 	}
 }
+
+func TestATransactionalProducerNeedsAPositiveTimeout(t *testing.T) {
+	for millis, wantValid := range map[int]bool{math.MinInt32: false, 0: false, 1: true, math.MaxInt32: true} {
+		p := Properties{"bootstrap.servers": "b:1", "transactional.id": "t", "transaction.timeout.ms": fmt.Sprint(millis)}
+		opts, err := p.ProducerOptions(io.Discard, 0)
+		if err == nil {
+			err = kgo.ValidateOpts(opts...)
+		}
+		if (err == nil) != wantValid {
+			t.Errorf("transaction.timeout.ms=%d: got %v, want it to be valid: %t", millis, err, wantValid)
+		}
+	}
+}

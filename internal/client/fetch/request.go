@@ -7,6 +7,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -238,9 +239,7 @@ func (r Response) Records(decompressor kgo.Decompressor, pools ...kgo.Pool) (_ [
 	if (next > offset && !partOfPage) || len(r.RecordBatches) == 0 {
 		return decoded.Records, max(next, offset), nil
 	}
-	cause := errors.Unwrap(decoded.Err) // franz-go's own text repeats the place, and advises to call SetOffsets.
-	if cause == nil {
-		cause = io.ErrUnexpectedEOF
-	}
+	// franz-go wraps a decoding error in a text that repeats the place, and advises to call SetOffsets.
+	cause := cmp.Or(errors.Unwrap(decoded.Err), decoded.Err, io.ErrUnexpectedEOF)
 	return nil, offset, fmt.Errorf("offset %d of partition %d cannot be read: %w", offset, r.request.Partition, cause)
 }

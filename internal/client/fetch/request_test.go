@@ -125,14 +125,14 @@ func TestRecords(t *testing.T) {
 		batches      []byte
 		offset, next int64
 		want         []int64
-		fails        bool
+		cause        string
 	}{
-		"a batch":                     {whole, 0, 3, []int64{0, 1, 2}, false},
-		"the middle of a batch":       {whole, 2, 3, []int64{2}, false},
-		"nothing":                     {nil, 5, 5, nil, false},
-		"a cut batch after a batch":   {slices.Concat(whole, whole[:20]), 0, 3, []int64{0, 1, 2}, false},
-		"nothing but a batch cut off": {whole[:len(whole)-1], 0, 0, nil, true},
-		"a batch before the offset":   {whole, 5, 5, nil, true},
+		"a batch":                     {whole, 0, 3, []int64{0, 1, 2}, ""},
+		"the middle of a batch":       {whole, 2, 3, []int64{2}, ""},
+		"nothing":                     {nil, 5, 5, nil, ""},
+		"a cut batch after a batch":   {slices.Concat(whole, whole[:20]), 0, 3, []int64{0, 1, 2}, ""},
+		"nothing but a batch cut off": {whole[:len(whole)-1], 0, 0, nil, "only a part of the batch"},
+		"a batch before the offset":   {whole, 5, 5, nil, "unexpected EOF"},
 	} {
 		resp := Response{FetchResponseTopicPartition: &partitionResult{RecordBatches: c.batches}, request: Request{Offset: c.offset}}
 		records, next, err := resp.Records(nil)
@@ -140,11 +140,19 @@ func TestRecords(t *testing.T) {
 		for _, r := range records {
 			got = append(got, r.Offset)
 		}
-		if !slices.Equal(got, c.want) || next != c.next || (err != nil) != c.fails {
-			t.Errorf("%s: offsets %v, next %d, error %v; want %v, %d, an error: %t", name, got, next, err, c.want, c.next, c.fails)
+		hasCause := (err == nil && c.cause == "") || (err != nil && c.cause != "" && strings.Contains(err.Error(), c.cause))
+		if !slices.Equal(got, c.want) || next != c.next || !hasCause {
+			t.Errorf("%s: offsets %v, next %d, error %v; want %v, %d, %q", name, got, next, err, c.want, c.next, c.cause)
 		}
 		if err != nil && strings.Contains(err.Error(), "SetOffsets") {
 			t.Errorf("%s: %v; want no advice for programmers", name, err)
 		}
+	}
+}
+
+func TestRecordsKeepAnErrorCodeAsTheCause(t *testing.T) {
+	failed := partitionResult{ErrorCode: kerr.CorruptMessage.Code, RecordBatches: threeRecords(t)}
+	if _, _, err := (Response{FetchResponseTopicPartition: &failed}).Records(nil); !errors.Is(err, kerr.CorruptMessage) {
+		t.Errorf("got %v, want CORRUPT_MESSAGE", err)
 	}
 }
