@@ -23,8 +23,9 @@ const maxSearchDepth = 10_000
 // CheckJSON takes the result of encoding *v with encoding/json. It returns an error that names the field, if that has
 // failed or has changed a string.
 func CheckJSON(v Ref, text []byte, failure error) error {
-	// The encoder writes this character in place of invalid bytes. A valid string may have it too, so only the search decides.
-	if failure == nil && !bytes.Contains(text, []byte("\ufffd")) {
+	// The encoder writes U+FFFD in place of invalid bytes, or its escape if the program is built with GOEXPERIMENT=nojsonv2.
+	// A valid string may contain that character too, so only the search decides.
+	if failure == nil && !bytes.Contains(text, []byte("\ufffd")) && !bytes.Contains(text, []byte(`\ufffd`)) {
 		return nil
 	}
 
