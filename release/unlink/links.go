@@ -5,11 +5,11 @@ package main
 import (
 	"net/url"
 
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/parser"
-	"github.com/yuin/goldmark/text"
-	"github.com/yuin/goldmark/util"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/text"
+	"github.com/yuin/goldmark/v2/util"
 )
 
 // link is a link or an image in a page. Its opening is "[" or "![", and its closing runs from "]"
@@ -47,20 +47,12 @@ func withoutDeadLinks(page []byte, exists func(file string) bool) []byte {
 
 // linksIn parses a page as CommonMark with GitHub's tables.
 func linksIn(page []byte) []link {
+	const beforeDefaultLinkParser = 199
 	recorder := &linkRecorder{InlineParser: parser.NewLinkParser()}
-	inlineParsers := parser.DefaultInlineParsers()
-	for i := range inlineParsers {
-		if inlineParsers[i].Value == recorder.InlineParser {
-			inlineParsers[i].Value = recorder
-		}
-	}
-
-	parser.NewParser(
-		parser.WithBlockParsers(parser.DefaultBlockParsers()...),
-		parser.WithInlineParsers(inlineParsers...),
-		parser.WithParagraphTransformers(parser.DefaultParagraphTransformers()...),
-		parser.WithParagraphTransformers(util.Prioritized(extension.NewTableParagraphTransformer(), 200)),
-	).Parse(text.NewReader(page))
+	parser.New(
+		parser.WithInlineParsers(util.Prioritized[parser.InlineParser](recorder, beforeDefaultLinkParser)),
+		parser.WithExtensions(extension.NewTableParser()),
+	).Parse(page)
 	return recorder.links
 }
 
@@ -71,23 +63,33 @@ type linkRecorder struct {
 	links []link
 }
 
-// Parse is called at each "[", "![" and "]" outside of code, and returns a link at its "]".
+// Parse is called at each "!", "[" and "]" outside of code. A link whose text has no markup is
+// returned at its opening, with that text as its only child. Any other link is returned at its "]".
 func (r *linkRecorder) Parse(parent ast.Node, block text.Reader, pc parser.Context) ast.Node {
-	_, before := block.Position()
+	line, before := block.Position()
 	node := r.InlineParser.Parse(parent, block, pc)
 	_, after := block.Position()
 
-	closing := text.NewSegment(before.Start, after.Start)
+	page := block.Source()
+	var opening, destination string
 	switch n := node.(type) {
 	case *ast.Link:
-		r.links = append(r.links, link{text.NewSegment(n.Pos(), n.Pos()+len("[")), closing, string(n.Destination)})
+		opening, destination = "[", n.Destination.Str(page)
 	case *ast.Image:
-		r.links = append(r.links, link{text.NewSegment(n.Pos(), n.Pos()+len("![")), closing, string(n.Destination)})
+		opening, destination = "![", n.Destination.Str(page)
+	case nil:
+		// Without a node, the default parser would get the same "]" and close a second bracket with it.
+		block.SetPosition(line, before)
+		block.Advance(1)
+		return ast.NewText(text.NewSingleLineValueFromSegment(before.WithStop(before.Start+1), text.IdentityDecoder))
+	default:
+		return node
 	}
-	return node
-}
 
-// CloseBlock lets goldmark's parser forget the brackets that a paragraph has left open.
-func (r *linkRecorder) CloseBlock(parent ast.Node, block text.Reader, pc parser.Context) {
-	r.InlineParser.(parser.CloseBlocker).CloseBlock(parent, block, pc)
+	closing := text.NewSegment(before.Start, after.Start)
+	if page[before.Start] != ']' {
+		closing.Start = node.LastChild().(*ast.Text).Value.Index().Stop
+	}
+	r.links = append(r.links, link{text.NewSegment(node.Pos(), node.Pos()+len(opening)), closing, destination})
+	return node
 }

@@ -12,8 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
 
 	"gregor/internal/testing/assert"
 )
@@ -26,6 +27,8 @@ func TestOnlyLinksToMissingFilesBecomeText(t *testing.T) {
 		"One [two\nlines](a.go)\nthree":           "One two\nlines\nthree",
 		"- [a](a.go)\r\n  and [b](b(1).go)\r\n":   "- a\r\n  and b\r\n",
 		"> [a](a.go)\n> b":                        "> a\n> b",
+		"[a [b] c](a.go)":                         "a [b] c",
+		`[a\]b](a.go) and [](a.go)![](a.svg)!`:    `a\]b and !`,
 		"![chart](a.svg)":                         "chart",
 		"[![chart](a.svg)](here.md)":              "[chart](here.md)",
 		"| a | b |\n|-|-|\n| [c](a.go) | d |\n":   "| a | b |\n|-|-|\n| c | d |\n",
@@ -64,9 +67,10 @@ func TestLinksAreResolvedFromTheirPage(t *testing.T) {
 func TestThePagesOfTheManualLoseNothingButLinks(t *testing.T) {
 	linkMarkup := regexp.MustCompile(`</?a\b[^>]*>|<img src="[^"]*" alt="([^"]*)">`)
 	shown := func(page []byte) []string {
-		var html bytes.Buffer
-		assert.NoError(t, goldmark.New(goldmark.WithExtensions(extension.Table)).Convert(page, &html))
-		return strings.Split(linkMarkup.ReplaceAllString(html.String(), "$1"), "\n")
+		var rendered bytes.Buffer
+		tree := parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(page)
+		assert.NoError(t, html.New(html.WithExtensions(extension.NewTableHTMLRenderer())).Render(&rendered, page, tree))
+		return strings.Split(linkMarkup.ReplaceAllString(rendered.String(), "$1"), "\n")
 	}
 
 	changed := 0
