@@ -20,7 +20,7 @@ require (
 	github.com/chromedp/chromedp v0.25.0
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/colinmarc/hdfs/v2 v2.4.0 // Later releases call a key server with their own HTTP client, past our check of addresses.
-	github.com/dlclark/regexp2 v1.12.0
+	github.com/dlclark/regexp2 v1.12.0 // In v2.21, (?>a{1,2}){2} matches "aa", and a JSON Schema loses either \p{L} or escapes such as \_.
 	github.com/go-jose/go-jose/v4 v4.1.9
 	github.com/go-sql-driver/mysql v1.11.0
 	github.com/go-zookeeper/zk v1.0.4
@@ -52,7 +52,7 @@ require (
 	github.com/yuin/goldmark/v2 v2.2.1
 	go.etcd.io/raft/v3 v3.7.0
 	go.opentelemetry.io/proto/otlp v1.12.0
-	go.yaml.in/yaml/v3 v3.0.6
+	go.yaml.in/yaml/v3 v3.0.6 // No option of v4.0 reads [2001:db8::] or {group: app:, ...} as text, and minio-go links v3 anyway.
 	golang.org/x/mod v0.44.0
 	golang.org/x/net v0.65.0
 	golang.org/x/sync v0.25.0
