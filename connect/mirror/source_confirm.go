@@ -58,9 +58,6 @@ func (t *sourceTask) doubtedAt(ctx context.Context, leader kmsg.Requestor, open 
 		}
 
 		for c, r := range found {
-			if err := t.restoreTimestamps(ctx, []*kgo.Record{r}); err != nil {
-				return nil, err
-			}
 			if r.Offset != c.position.Next-1 || checksumOf(r) != c.position.Checksum {
 				doubted = append(doubted, c)
 			}

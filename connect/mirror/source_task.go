@@ -207,9 +207,6 @@ func (t *sourceTask) checkFetches(ctx context.Context, fetches kgo.Fetches) erro
 	for _, fetch := range fetches {
 		for _, topic := range fetch.Topics {
 			for _, p := range topic.Partitions {
-				if err := t.restoreTimestamps(ctx, p.Records); err != nil {
-					return t.explainRead(client.TopicPartition{Topic: topic.Topic, Partition: p.Partition}, err)
-				}
 				if err := t.checkFetched(topic, p); err != nil {
 					return err
 				}

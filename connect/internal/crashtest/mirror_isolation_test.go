@@ -116,7 +116,7 @@ func mirrorGoesOnBesideRefusedRecords(exactlyOnce string) func(*testing.T, *flow
 	}
 }
 
-// The test writes and reads batches itself, since franz-go's records cannot hold these times.
+// The test writes and reads batches itself, so that it also notices if franz-go, which the connector uses, changes these times.
 func mirrorKeepsAnyTimestamp(t *testing.T, f *flow) {
 	want := []int64{1_700_000_000_000, 1_700_000_000_000_123, 1_700_000_000_000_123_456, math.MaxInt64, 0, -1, -5}
 	f.source.Topic("u", 1, anyFuture)

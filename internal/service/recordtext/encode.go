@@ -212,7 +212,7 @@ func Address(records []*kgo.Record, topic string, partitions int) error {
 // CheckTimestamp refuses a time that a record cannot have. The zero time stands for now.
 func CheckTimestamp(t time.Time) error {
 	const noTimestamp = -1                                               // in Kafka's records
-	if !t.IsZero() && (t.UnixMilli() < noTimestamp || t.Year() > 2261) { // Later ones overflow franz-go's nanoseconds.
+	if !t.IsZero() && (t.UnixMilli() < noTimestamp || t.Year() > 2261) { // A later one is most likely in the wrong unit.
 		return errors.New("a timestamp must be in the years 1970 to 2261")
 	}
 	return nil

@@ -59,7 +59,7 @@ type recordHeader struct {
 
 func (h *recordHeader) UnmarshalJSON(data []byte) error { return decodeObject(data, h) }
 
-// latestTimestampMs is in the year 2262. franz-go computes with nanoseconds, which overflow later.
+// latestTimestampMs is in the year 2262. A later time is most likely in microseconds or nanoseconds by mistake.
 const latestTimestampMs = math.MaxInt64 / int64(time.Millisecond)
 
 func (r newRecord) toClient(now time.Time) (*kgo.Record, error) {
