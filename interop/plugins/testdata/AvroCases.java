@@ -81,10 +81,11 @@ public class AvroCases {
     }
 
     static void referenceByGuidAfterAnOutage() throws Exception {
+        // Avro before 1.12 did not check namespaces, so other registries have schemas with a dash there.
         Map<String, String> answers = Map.of(
                 "/schemas/guids/00000000-0000-0001-0000-000000000002",
-                "{'schema':'{`type`:`array`,`items`:`Suit`}','references':[{'subject':'a/b','version':3}]}",
-                "/subjects/a%2Fb/versions/3", "{'schema':'{`type`:`enum`,`name`:`Suit`,`symbols`:[`HEARTS`]}'}");
+                "{'schema':'{`type`:`array`,`items`:`a-b.Suit`}','references':[{'subject':'a/b','version':3}]}",
+                "/subjects/a%2Fb/versions/3", "{'schema':'{`type`:`enum`,`name`:`Suit`,`namespace`:`a-b`,`symbols`:[`HEARTS`]}'}");
         AtomicInteger requests = new AtomicInteger();
         HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         server.createContext("/", exchange -> {

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Set;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLSocketFactory;
+import org.apache.avro.NameValidator;
 import org.apache.avro.Schema;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.config.ConfigException;
@@ -64,9 +65,12 @@ final class Registry {
         return id.intValue();
     }
 
-    /** Returns the schema at a path such as /schemas/ids/1. */
+    /**
+     * Returns the schema at a path such as /schemas/ids/1. Its names are not checked, because writers with Avro before 1.12
+     * have registered namespaces such as my-shop.orders, and decoding does not depend on names.
+     */
     Schema schema(String path) throws IOException {
-        return parse(path, new Schema.Parser().setValidateDefaults(false), new HashSet<>());
+        return parse(path, new Schema.Parser(NameValidator.NO_VALIDATION).setValidateDefaults(false), new HashSet<>());
     }
 
     static String escape(String text) {
