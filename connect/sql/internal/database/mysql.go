@@ -209,7 +209,7 @@ func (b zeroDateBehavior) apply(columns []Column, row [][]byte) {
 func refineMySQLColumn(c *Column, details []string) {
 	precision, err := strconv.Atoi(details[1])
 	switch {
-	case c.Type == Decimal && err == nil: // The driver counts one digit too few if the column is unsigned.
+	case c.Type == Decimal && err == nil: // This is the declared precision. The driver derives its own from the column's width.
 		c.Precision = precision
 	case details[0] == "vector":
 		c.Variant = Vector
