@@ -16,8 +16,9 @@ import (
 // This file has the cases in which the connector meets the application, an administrator or another connector.
 
 const (
-	cdcFiltered = "publication.autocreate.mode=filtered"
-	cdcOwnName  = "connector.class=postgres-cdc"
+	cdcFiltered  = "publication.autocreate.mode=filtered"
+	cdcNotStrict = "gregor.strict.checks=false"
+	cdcOwnName   = "connector.class=postgres-cdc"
 )
 
 func cdcRenamedKey(s cdcServer) {
@@ -41,7 +42,7 @@ func cdcSharedTopic(s cdcServer) {
 	s.sql("CREATE TABLE 顧客 (id int PRIMARY KEY)", "INSERT INTO 顧客 VALUES (1)")
 	c.wantFailure("share the topic shop.public.__")
 	c.start(cdcOwnName).want("_u9867_u5ba2 c null {id:1}")
-	c.start("gregor.strict.checks=false").wantWarning("share the topic", "shop.public.__")
+	c.start(cdcNotStrict).wantWarning("share the topic", "shop.public.__")
 }
 
 // cdcDottedNames follows both remedies for two tables whose names differ only in the place of a dot.
@@ -79,7 +80,7 @@ func cdcSharedPublication(s cdcServer) {
 }
 
 func cdcUpdatesStayPossible(s cdcServer) {
-	c := s.newTask().start().ready()
+	c := s.newTask().start(cdcNotStrict).ready() // The publication then lacks generated columns, like one that was made by hand.
 	s.sql("CREATE TABLE loose (id int)")
 	c.wantStatus(`ALTER TABLE "public"."loose" REPLICA IDENTITY FULL;`)
 	c.wantNeed("makes UPDATE and DELETE fail")
@@ -102,7 +103,7 @@ func cdcUpdatesStayPossible(s cdcServer) {
 	s.sql("DROP PUBLICATION dbz_publication", "ALTER TABLE items ADD v int GENERATED ALWAYS AS (n) VIRTUAL")
 	s.newTask().start().wantFailure("a virtual column")
 	s.sql("UPDATE items SET n = 2", "ALTER TABLE items DROP v, REPLICA IDENTITY DEFAULT")
-	c = s.newTask().start(full).ready()
+	c = s.newTask().start(full, cdcNotStrict).ready()
 	s.sql("UPDATE items SET n = 3")
 	c.want("items r null {id:1,n:2,twice:4}", "items u {id:1,n:2,twice:4} {id:1,n:3,twice:6}")
 }

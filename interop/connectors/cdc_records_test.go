@@ -25,10 +25,14 @@ import (
 )
 
 const (
-	cdcUnwrap = "transforms.t.type=io.debezium.transforms.ExtractNewRecordState"
+	cdcUnwrap = "transforms.t.type=io.debezium.transforms.ExtractNewRecordState transforms.t.replace.null.with.default=true"
 	cdcOutbox = "transforms.t.type=io.debezium.transforms.outbox.EventRouter"
 	cdcRouter = "transforms.t.type=io.debezium.transforms.ByLogicalTableRouter"
 )
+
+// cdcJavaNulls gives both connectors Java's default, which replaces null by a field's default. Gregor's default is to keep null.
+// The variant "marks" compares the records with their nulls.
+const cdcJavaNulls = "key.converter.replace.null.with.default=true value.converter.replace.null.with.default=true "
 
 // cdcVariant is a configuration under which both connectors run. Its name is the prefix of its topics.
 type cdcVariant struct {
@@ -97,7 +101,7 @@ func debeziumRecords(d debezium) {
 	for name, v := range cdcVariants {
 		config := s.config(append([]string{"name=" + name, "topic.prefix=" + name, "key.converter=" + cdcJSON, "value.converter=" + cdcJSON,
 			"key.converter.schemas.enable=true", "value.converter.schemas.enable=true", "status.update.interval.ms=200"},
-			strings.Fields(v.settings)...)...)
+			strings.Fields(cdcJavaNulls+v.settings)...)...)
 		if v.tables != "" {
 			config["table.include.list"] = "public[.](" + strings.NewReplacer(" ", "|", "__", "..").Replace(v.tables) + ")"
 		}
@@ -107,6 +111,8 @@ func debeziumRecords(d debezium) {
 		forJava := config.With("slot.name", "theirs_"+name)
 		if name == "avro" {
 			for _, converter := range []string{"key.converter", "value.converter"} {
+				delete(config, converter+".replace.null.with.default")
+				config[converter+".ignore.default.for.nullables"] = "false"
 				forJava[converter], config[converter], config[converter+".schema.registry.url"] = "AvroWithSchema", "AvroConverter",
 					d.registry
 			}

@@ -208,10 +208,21 @@ func cdcSchemaChange(s cdcServer) {
 
 func cdcGeneratedColumn(s cdcServer) {
 	s.sql("ALTER TABLE items ADD twice int GENERATED ALWAYS AS (2 * id) STORED", "INSERT INTO items VALUES (1)")
-	c := s.newTask().start().ready()
+	c := s.newTask().start(cdcNotStrict).ready()
 	s.sql("INSERT INTO items VALUES (2)")
 	c.want("items r null {id:1,n:0,twice:2}", "items c null {id:2,n:0}")
 	c.wantWarning("generated column", "public.items.twice")
+	if !s.isVersion(18) {
+		return
+	}
+
+	// By default a new publication has stored generated columns.
+	c.stop()
+	s.dropSlots()
+	s.sql("DROP PUBLICATION dbz_publication", "DELETE FROM items WHERE id = 2")
+	c = s.newTask().start().ready()
+	s.sql("INSERT INTO items VALUES (2)")
+	c.want("items r null {id:1,n:0,twice:2}", "items c null {id:2,n:0,twice:4}")
 }
 
 func cdcPartitions(s cdcServer) {
