@@ -22,7 +22,9 @@ import (
 func TestStreamsInstances(t *testing.T) {
 	fixture.LongFormOnly(t)
 	t.Parallel()
-	fixture.OwnCluster(t, 1, append([]string{"group.streams.num.warmup.replicas=10"}, quickStreamsGroups...)...)
+	// With the default lag, tasks with as little state as these would move without a warm-up.
+	warmups := []string{"group.streams.num.warmup.replicas=10", "group.streams.acceptable.recovery.lag=0"}
+	fixture.OwnCluster(t, 1, append(warmups, quickStreamsGroups...)...)
 	id, topics := fixture.Name(t, "app"), []string{
 		fixture.NewTopic(t, "left"), fixture.NewTopic(t, "right"), fixture.NewTopic(t, "counts"), fixture.NewTopic(t, "joined"),
 	}
