@@ -57,7 +57,7 @@ func withoutCompactionDelay(line string) string {
 	const setting, usual, step = "min.compaction.lag.ms=", 90_000_000, 43_200_001
 	return regexp.MustCompile(setting+`\d+`).ReplaceAllStringFunc(line, func(found string) string {
 		lag, _ := strconv.ParseInt(found[len(setting):], 10, 64)
-		return fmt.Sprint(setting, usual+(lag-usual)%step)
+		return fmt.Sprint(setting, lag-max(0, lag-usual)/step*step)
 	})
 }
 
