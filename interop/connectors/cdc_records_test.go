@@ -30,10 +30,6 @@ const (
 	cdcRouter = "transforms.t.type=io.debezium.transforms.ByLogicalTableRouter"
 )
 
-// cdcJavaNulls gives both connectors Java's default, which replaces null by a field's default. Gregor's default is to keep null.
-// The variant "marks" compares the records with their nulls.
-const cdcJavaNulls = "key.converter.replace.null.with.default=true value.converter.replace.null.with.default=true "
-
 // cdcVariant is a configuration under which both connectors run. Its name is the prefix of its topics.
 type cdcVariant struct {
 	tables   string // Empty means all.
@@ -100,8 +96,10 @@ func debeziumRecords(d debezium) {
 	ours := connecttest.New(d.T, fixture.StartGregor(d.T, "gregor.durable=false").Addr, sql.Plugins()...)
 	for name, v := range cdcVariants {
 		config := s.config(append([]string{"name=" + name, "topic.prefix=" + name, "key.converter=" + cdcJSON, "value.converter=" + cdcJSON,
-			"key.converter.schemas.enable=true", "value.converter.schemas.enable=true", "status.update.interval.ms=200"},
-			strings.Fields(cdcJavaNulls+v.settings)...)...)
+			"key.converter.schemas.enable=true", "value.converter.schemas.enable=true", "status.update.interval.ms=200",
+			// Java's converters replace null by default, and Gregor's keep it. The variant "marks" compares values that keep null.
+			"key.converter.replace.null.with.default=true", "value.converter.replace.null.with.default=true"},
+			strings.Fields(v.settings)...)...)
 		if v.tables != "" {
 			config["table.include.list"] = "public[.](" + strings.NewReplacer(" ", "|", "__", "..").Replace(v.tables) + ")"
 		}

@@ -42,23 +42,12 @@ func TestStreamsFeaturesEqualJavas(t *testing.T) {
 			want[i] = strings.Replace(want[i], "retention.ms=90010000", "retention.ms=90010001", 1)
 			// The library applies the retention of windows itself: see plan/retention.go in package streams.
 			got[i] = regexp.MustCompile(` retention.ms=1000000+`).ReplaceAllString(got[i], " retention.ms=")
-			got[i] = withoutCompactionDelay(got[i])
 		}
 		t.Logf("Java with the protocol %s:\n%s", protocol, strings.Join(want, "\n"))
 		if !slices.Equal(got, want) {
 			t.Errorf("with the protocol %s, Go differs:\n%s", protocol, strings.Join(got, "\n"))
 		}
 	}
-}
-
-// withoutCompactionDelay removes the steps by which the library lengthens the compaction lag of a versioned store while
-// stream time is behind the clock, as it is before the first record. See plan/retention.go in package streams.
-func withoutCompactionDelay(line string) string {
-	const setting, usual, step = "min.compaction.lag.ms=", 90_000_000, 43_200_001
-	return regexp.MustCompile(setting+`\d+`).ReplaceAllStringFunc(line, func(found string) string {
-		lag, _ := strconv.ParseInt(found[len(setting):], 10, 64)
-		return fmt.Sprint(setting, lag-max(0, lag-usual)/step*step)
-	})
 }
 
 func javaFeatures(t *testing.T) library {

@@ -40,7 +40,6 @@ func (t *trial) observe() []string {
 	t.expect(start, "")
 	t.observeLatencies()
 	t.observeQueries()
-	t.observeTopics()
 	t.observeIdling()
 	t.observePause()
 	t.expect("stop", "")
@@ -49,6 +48,8 @@ func (t *trial) observe() []string {
 	t.send("in", "e", 300)
 	t.expect("range e e", "e=2")
 	t.note("members after a restart", t.members())
+	// At the first start, package streams does not know the stream time yet, and lengthens the compaction lag of a versioned store.
+	t.observeTopics()
 	t.expect("stop", "")
 	return t.observations
 }
