@@ -20,23 +20,12 @@ const BehaviourProperty = "gregor.behaviour"
 // the version of that default.
 type Behaviour int
 
-// The versions of behaviour.
-const (
-	// Unversioned is the [Behaviour] of a connector that has offsets but no recorded version. The
-	// built-in plugins treat it as Behaviour03.
-	Unversioned Behaviour = 0
-	// Behaviour02 is not supported. A worker does not start a connector that has it.
-	Behaviour02 Behaviour = 2
-	// Behaviour03 is the version of a stored connector that has no other, as after a Java worker.
-	Behaviour03 Behaviour = 3
-	// Behaviour04 is the version of a connector that a release from 0.4 to 0.11 has created.
-	Behaviour04 Behaviour = 4
-	// Behaviour012 selects today's defaults, with which a value arrives equal or its record is refused.
-	Behaviour012 Behaviour = 12
-)
+// Unversioned is the [Behaviour] of a connector that has offsets but no recorded version. The
+// built-in plugins give it the defaults of 0.3.
+const Unversioned Behaviour = 0
 
 // behaviours has all versions in ascending order. A release that changes no default adds none.
-var behaviours = []Behaviour{Behaviour02, Behaviour03, Behaviour04, Behaviour012}
+var behaviours = []Behaviour{release.Behaviour02, release.Behaviour03, release.Behaviour04, release.Behaviour012}
 
 // LatestBehaviour returns the newest version of the defaults, which new connectors get.
 func LatestBehaviour() Behaviour { return behaviours[len(behaviours)-1] }
@@ -50,7 +39,7 @@ func (b Behaviour) String() string {
 }
 
 // Behaviour returns the version of the defaults of the release that [BehaviourProperty] names. For
-// example, "0.6" gives Behaviour04. A value that names no known release gives Unversioned.
+// example, "0.6" gives 4. A value that names no known release gives Unversioned.
 func (c Config) Behaviour() Behaviour {
 	value := c.String(BehaviourProperty)
 	minor, err := strconv.Atoi(strings.TrimPrefix(value, "0."))

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/catalog"
 	"gregor/internal/service/connect/convert/values"
@@ -61,11 +62,11 @@ func TestOnlyANewConnectorUnderItsOwnNameHasExactValues(t *testing.T) {
 func TestOnlyANewConnectorKeepsNullInKeys(t *testing.T) {
 	for _, name := range []string{"postgres-cdc", "sql-sink", "elasticsearch-sink"} {
 		p := catalog.Select(Plugins(), name)
-		for _, b := range []connect.Behaviour{connect.Unversioned, connect.Behaviour03, connect.Behaviour04} {
+		for _, b := range []connect.Behaviour{connect.Unversioned, release.Behaviour03, release.Behaviour04} {
 			c, _ := behaviour.Adapt(p, connect.Config{"connector.class": name}.WithBehaviour(b))
 			c, _ = p.Configure(c)
 			for property := range connect.KeepNull() {
-				if got, want := p.ChainDefaults(c).Has(property), b == connect.Behaviour04; got != want {
+				if got, want := p.ChainDefaults(c).Has(property), b == release.Behaviour04; got != want {
 					t.Errorf("%s of the version %q sets %s: %t, want %t", name, b, property, got, want)
 				}
 			}

@@ -108,10 +108,6 @@ type Property struct {
 	Path PathUse
 	// Scope decides which copies of a topic take a topic property. Other properties have none.
 	Scope Scope
-	// Level is the lowest level of gregor.version at which a topic or group property may be set, because
-	// every node must obey the property. LevelOnlyIfTrue allows false at every level.
-	Level           int16
-	LevelOnlyIfTrue bool
 	// From names, for topic and group properties, the broker properties that
 	// give the default, in order of precedence.
 	From []Synonym

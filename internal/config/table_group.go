@@ -39,7 +39,6 @@ var groupTable = []Property{
 	{
 		Name: ShareOrder, Type: String, Default: "none", Importance: Medium, Mode: ClusterWide,
 		Valid: oneOf("none", "key"),
-		Level: 10,
 		Doc:   "With `key`, the share group gets a record only when all earlier records of its key in that partition are finished. The broker then decompresses the batches that it delivers.",
 	},
 	{

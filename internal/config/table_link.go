@@ -22,8 +22,8 @@ var linkRows = []Property{
 var readOnlyRows = []Property{
 	{
 		Name: TopicReadOnly, Type: Boolean, Default: "false", Importance: Low, Mode: ClusterWide, Listing: OnlyWhenSet,
-		Scope: FenceScope, Level: 4,
-		Doc: "Refuse new records with POLICY_VIOLATION. Open transactions can still end. `gregor link promote` requires it of a source that is Gregor.",
+		Scope: FenceScope,
+		Doc:   "Refuse new records with POLICY_VIOLATION. Open transactions can still end. `gregor link promote` requires it of a source that is Gregor.",
 	},
 }
 

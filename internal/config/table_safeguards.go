@@ -24,8 +24,8 @@ const HoldRetention = "gregor.retention.hold"
 var protectedRows = []Property{
 	{
 		Name: TopicProtected, Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
-		Scope: ProtectionScope, Level: 6,
-		Doc: "Refuse with POLICY_VIOLATION to delete the topic, to delete its records, and to shorten its retention. The brokers' defaults of `retention.ms` and `retention.bytes` do not apply to it.",
+		Scope: ProtectionScope,
+		Doc:   "Refuse with POLICY_VIOLATION to delete the topic, to delete its records, and to shorten its retention. The brokers' defaults of `retention.ms` and `retention.bytes` do not apply to it.",
 	},
 }
 

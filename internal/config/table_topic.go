@@ -191,7 +191,6 @@ var topicRows = []Property{
 	},
 	{
 		Name: "remote.storage.enable", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Scope: ClusterScope,
-		Level: 4, LevelOnlyIfTrue: true,
 		Doc: "Keep old segments in a remote tier.",
 	},
 	{

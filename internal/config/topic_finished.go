@@ -20,12 +20,12 @@ const (
 var finishedRows = []Property{
 	{
 		Name: TopicRetentionGroups, Type: List, Default: "", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
-		Scope: PolicyScope, Level: 11, Valid: anyList(true),
+		Scope: PolicyScope, Valid: anyList(true),
 		Doc: "Consumer, streams and share groups for which retention waits: `retention.ms` deletes no record that one of them has not finished. A group that does not exist, or has no offset in a partition, keeps all records there. A new group starts with the oldest record. The topic's own `retention.bytes` still applies, and the brokers' default for it does not. The topic cannot be compacted or tiered.",
 	},
 	{
 		Name: TopicRetentionFinishedMs, Type: Long, Default: "-1", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
-		Scope: PolicyScope, Level: 11, Valid: atLeast(-1),
+		Scope: PolicyScope, Valid: atLeast(-1),
 		Doc: "Delete records this long after all groups of `gregor.retention.groups` have finished them, even before `retention.ms`. Other readers of the topic are not waited for. -1: finished records stay until `retention.ms`. The topic cannot be protected or conditional.",
 	},
 }

@@ -24,7 +24,7 @@ const (
 var flushRows = []Property{
 	{
 		Name: TopicFlushReplicas, Type: String, Default: FlushAll, Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
-		Scope: ClusterScope, Level: 12, Valid: oneOf(FlushAll, FlushAllButOne),
+		Scope: ClusterScope, Valid: oneOf(FlushAll, FlushAllButOne),
 		Doc: "How many in-sync replicas must have flushed a record before it is committed. With `all-but-one`, every in-sync replica has written the record and one may not have flushed it yet, so acknowledgements do not wait for the flushes of one stalled disk. After a crash of all its replicas, a partition then needs two of them to elect a leader. The value needs at least three replicas and a `min.insync.replicas` of at least 2 and below their number. The brokers' defaults of `gregor.durable` and `unclean.leader.election.enable` do not apply to such a topic. With `all` again, commits wait for all disks, but the rules for elections stay for the life of the topic.",
 	},
 }

@@ -27,7 +27,7 @@ var keyModeNames = []string{KeysNone: "none", KeysIndexed: "indexed", KeysCondit
 var keysRows = []Property{
 	{
 		Name: TopicKeys, Type: String, Default: "none", Importance: Medium, Mode: ClusterWide, Listing: OnlyWhenSet,
-		Scope: PolicyScope, Level: 8,
+		Scope: PolicyScope,
 		Valid: oneOf(keyModeNames...),
 		Doc:   "`indexed` keeps an index for reads by key, and can be turned on and off at any time. `conditional` also allows conditional appends. It can be chosen only when the topic is created, and fixes the number of partitions. The brokers' defaults of `retention.ms` and `retention.bytes` do not apply to a conditional topic.",
 	},

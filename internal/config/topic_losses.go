@@ -17,7 +17,7 @@ const TopicAcceptedLosses = "gregor.accepted.losses"
 var lossRows = []Property{
 	{
 		Name: TopicAcceptedLosses, Type: String, Default: "", Importance: Low, Mode: ClusterWide, Listing: OnlyWhenSet,
-		Scope: LogStateScope, Level: 9,
+		Scope: LogStateScope,
 		Valid: Valid{
 			Text: "PARTITION:FIRST-LAST,...", Why: "The value must list partitions and offsets, such as 0:1042-1050,3:7",
 			ok: func(v any) bool {

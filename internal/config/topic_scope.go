@@ -7,9 +7,8 @@ import "strings"
 // Scope says what a topic setting describes, and so decides which copies of the topic take the
 // setting. Each row of the topic table has exactly one scope. Scopes are bits, so several make a set.
 //
-// Each row of the topic table has a scope, such as policy, cluster, move or log state, and the feature level
-// that the setting needs. A new setting therefore needs no change in the code that copies topics, and a test
-// fails for a row without a scope.
+// Each row of the topic table has a scope, such as policy, cluster, move or log state. A new setting therefore
+// needs no change in the code that copies topics, and a test fails for a row without a scope.
 type Scope uint8
 
 const (
@@ -52,14 +51,4 @@ func scopeOf(setting string) Scope {
 		return ClusterScope
 	}
 	return PolicyScope
-}
-
-// RequiredLevel returns the lowest level of gregor.version at which a setting may have the value.
-// It returns 0 if every level allows the value.
-func (t *Table) RequiredLevel(setting, value string) int16 {
-	p := t.Lookup(setting)
-	if p == nil || (p.LevelOnlyIfTrue && !IsTrue(value)) {
-		return 0
-	}
-	return p.Level
 }

@@ -7,7 +7,6 @@ package clients
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,12 +19,9 @@ import (
 
 const journalFolder = "gregor-journal"
 
-// withoutJournal are the releases from before format version 4.
-var withoutJournal = []string{"c48a1ad", "4b3a7a47"}
-
 // TestEarlierReleasesRefuseACrashedDirectory: segments may lack records until the journal is replayed, so a program
-// that does not know the journal must not open them. After a clean stop it serves every record.
-// Later releases replay the journal themselves.
+// that does not know the journal must not open them. After a clean stop, the raised level keeps it out.
+// The last releases replay the journal themselves.
 func TestEarlierReleasesRefuseACrashedDirectory(t *testing.T) {
 	t.Parallel()
 	commits := releases(t)
@@ -40,21 +36,15 @@ func TestEarlierReleasesRefuseACrashedDirectory(t *testing.T) {
 			s.Program = current
 			topic, records := crashWithJournal(t, s)
 
-			if slices.Contains(withoutJournal, commit) {
-				args := []string{"server"}
-				for _, setting := range s.Settings {
-					args = append(args, "--override", setting)
-				}
-				refusal := fixture.Tool(t, "", old, args...)
-				if refusal.Status == 0 || !strings.Contains(refusal.Errs, "meta.properties") {
-					t.Fatalf("status %d, want a refusal that names meta.properties:\n%s", refusal.Status, refusal.Errs)
-				}
-
+			if commit == commits[len(commits)-1] {
+				wantRefusal(t, s, old, "meta.properties")
 				startFully(t, s)
 				s.Stop()
+				wantRefusal(t, s, old, "")
+			} else {
+				s.Program = old
 			}
 
-			s.Program = old
 			startFully(t, s)
 			fixture.SetBootstrap(t, s.Addr)
 			fixture.WantNumbers(t, topic, records)
@@ -108,7 +98,7 @@ func crashWithJournal(t *testing.T, s *fixture.Server) (topic string, records in
 		fixture.Check(t, producer.ProduceSync(t.Context(), kgo.StringRecord(strconv.Itoa(records))).FirstErr())
 		properties, err := os.ReadFile(filepath.Join(s.Dir, "data", "meta.properties"))
 		fixture.Check(t, err)
-		// From gregor.version=7 on, the mark is 3, because the journal may have compressed commits.
+		// The mark becomes 3 once the journal may have compressed commits.
 		marked = strings.Contains(string(properties), "version=2") || strings.Contains(string(properties), "version=3")
 	}
 	s.Kill()

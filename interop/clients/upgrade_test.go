@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -21,9 +20,9 @@ import (
 	"gregor/interop/fixture"
 )
 
-// TestUpgrade upgrades a cluster of each release while a producer and a consumer work, and raises its feature
-// levels (docs/guide/upgrading.md). The last release is replaced node by node, and can be put back. Beside an
-// older one a node is refused, so all nodes are stopped.
+// TestUpgrade upgrades a cluster while a producer and a consumer work, and raises its feature levels
+// (docs/guide/upgrading.md). The last two releases are replaced node by node, and can be put back. At the
+// level of the first release a node is refused, so all nodes are stopped.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	commits := releases(t)
@@ -35,19 +34,19 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// wantRefusalBesideOlderNodes starts a program on the directories of a stopped node.
-func wantRefusalBesideOlderNodes(t *testing.T, s *fixture.Server, program string) {
+// wantRefusal starts a program on the directories of a stopped node.
+func wantRefusal(t *testing.T, s *fixture.Server, program, part string) {
 	t.Helper()
 	args := []string{"server"}
 	for _, setting := range s.Settings {
 		args = append(args, "--override", setting)
 	}
-	if got := fixture.Tool(t, "", program, args...); got.Status == 0 || !strings.Contains(got.Errs, "stop all nodes") {
-		t.Fatalf("status %d, want a refusal that names the ways to upgrade:\n%s", got.Status, got.Errs)
+	if got := fixture.Tool(t, "", program, args...); got.Status == 0 || !strings.Contains(got.Errs, part) {
+		t.Fatalf("status %d, want a refusal with %q:\n%s", got.Status, part, got.Errs)
 	}
 }
 
-// releases returns the commits of the releases, the newest first.
+// releases returns the commits of the last two releases, the newest first, and that of the first release.
 func releases(t *testing.T) []string {
 	t.Helper()
 	text, err := os.ReadFile("releases.txt")
@@ -79,25 +78,28 @@ func upgrade(t *testing.T, commits []string, commit string) {
 			return now > sent+50, fmt.Sprintf("%d records, then %d", sent, now)
 		})
 	}
-	if commit != commits[0] {
-		c.Nodes[0].Stop()
-		wantRefusalBesideOlderNodes(t, c.Nodes[0], current)
-		c.Nodes[0].Start()
-		c.Await()
+	if commit == commits[len(commits)-1] {
+		// The last release starts on the stopped cluster, and leaves its level as it is.
+		old = fixture.Cache("gregor-" + commits[0])
+		for _, next := range []string{old, current} {
+			c.Nodes[0].Stop()
+			wantRefusal(t, c.Nodes[0], current, "upgrade --feature gregor.version=13")
+			c.Nodes[0].Start()
+			c.Await()
 
-		for _, s := range c.Nodes {
-			s.Stop()
+			for _, s := range c.Nodes {
+				s.Stop()
+			}
+			for _, s := range c.Nodes {
+				s.Program = next
+				s.Launch()
+			}
+			c.Await()
 		}
-		for _, s := range c.Nodes {
-			s.Program = current
-			s.Launch()
-		}
-		c.Await()
-		old = fixture.Cache("gregor-" + commits[0]) // The last release still runs at the older levels.
 	}
 	withStore := tierSettings("gregor.tier.url=" + filepath.Join(c.Nodes[0].Dir, "store"))
 	for i, program := range []string{current, old, current} {
-		// Each round has a deletion, of which no snapshot may tell the old program.
+		// Each round has a deletion, which the old program reads from a snapshot.
 		gone := fmt.Sprint(topic, "-gone-", i)
 		if _, err := admin.CreateTopic(t.Context(), 1, nodes, nil, gone); err != nil {
 			t.Fatal(err)
@@ -130,12 +132,8 @@ func upgrade(t *testing.T, commits []string, commit string) {
 		if m[2] != m[3] {
 			raised++
 		}
-		level, _ := strconv.Atoi(m[3]) // Only the levels of metadata.version are no numbers.
-		if m[1] == "gregor.version" && level < 4 && alterTopic(t, admin, topic, "remote.storage.enable=true") == nil {
-			t.Errorf("a topic becomes tiered at level %s", m[3])
-		}
-		if m[1] == "gregor.version" && level < 6 && alterTopic(t, admin, topic, "gregor.protected=true") == nil {
-			t.Errorf("a topic becomes protected at level %s", m[3])
+		if m[1] == "gregor.version" && m[3] != "13" {
+			t.Errorf("gregor.version is %s before the operator raises it, want 13", m[3])
 		}
 	}
 	if raised == 0 && commit == commits[len(commits)-1] {

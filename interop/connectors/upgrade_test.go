@@ -40,10 +40,7 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 		minor  int // the N of 0.N; as text, 0.10 would sort before 0.9
 		commit string
 	}
-	earlier := []release{
-		{10, "d128ffe3"}, {9, "2fc8e161"}, {8, "f104bde4"}, {7, "e0357f85"}, {6, "b51a1ae4"},
-		{5, "226cf1b4"}, {4, "4022eab5"}, {3, "6f48fae2"},
-	}
+	earlier := []release{{10, "d128ffe3"}, {3, "6f48fae2"}} // The connectors of 0.3 are the oldest that start.
 	for _, r := range fixture.Cases([]release{{11, "802f251cf"}}, earlier...) {
 		t.Run(fmt.Sprint("0.", r.minor), func(t *testing.T) {
 			u := newUpgrade(t, r.minor, r.commit)

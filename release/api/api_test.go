@@ -22,18 +22,15 @@ func TestReleasedAPIStillExists(t *testing.T) {
 	}
 	now := list(packages)
 	releases, err := filepath.Glob("testdata/*.txt")
-	if err != nil || len(releases) < 2 {
-		t.Fatalf("found the listings %v with error %v, want at least two", releases, err)
+	if err != nil || len(releases) != 1 {
+		t.Fatalf("found the listings %v with error %v, want one", releases, err)
 	}
-	for _, release := range releases {
-		text, err := os.ReadFile(release)
-		if err != nil {
-			t.Fatal(err)
-		}
-		released := strings.Split(strings.TrimSpace(string(text)), "\n")
-		for _, line := range missing(released, now) {
-			t.Errorf("%s has a feature that was removed or changed: %s", release, line)
-		}
+	text, err := os.ReadFile(releases[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range missing(strings.Split(strings.TrimSpace(string(text)), "\n"), now) {
+		t.Errorf("%s has a feature that was removed or changed: %s", releases[0], line)
 	}
 }
 

@@ -2,8 +2,9 @@
 
 // Command api lists the public Go API of the module in a directory, one feature on each line. A
 // program that compiles against one listing compiles against every listing that has all its lines.
-// testdata has the listings of the releases, and the test of this package compares them with the
-// working tree. To add a release:
+// testdata has the listing of the last release, and the test of this package compares it with the
+// working tree. A deliberate removal deletes its lines there, and gets an upgrade step in the
+// changelog. After a release, replace the listing:
 //
 //	go run ./release/api DIRECTORY > release/api/testdata/COMMIT.txt
 package main

@@ -28,7 +28,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -83,8 +82,9 @@ func openReleasedBroker(t *testing.T, archive string) {
 		p.start()
 		checkReleased(t, p.addr, "")
 		if restarts == 0 && strings.HasPrefix(filepath.Base(archive), "c48a1ad") {
-			raiseReleased(t, p.addr)
+			fillReleasedSecurity(t, p.addr) // The first release had none.
 		}
+		wantRaisedLevel(t, p.addr)
 		checkReleasedSecurity(t, p.addr)
 		p.stop()
 	}
@@ -241,23 +241,20 @@ func releasedACL() *kadm.ACLBuilder {
 	return forAlice.Topics("orders").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpRead)
 }
 
-// raiseReleased raises the level of a cluster of version 1, and uses what it brings.
-func raiseReleased(t *testing.T, addr string) {
+// wantRaisedLevel checks that the start has raised a low gregor.version, and no further.
+func wantRaisedLevel(t *testing.T, addr string) {
 	t.Helper()
-	ctx, cl := within(t, time.Minute), client(t, addr)
-	if _, err := kadm.NewClient(cl).DescribeUserSCRAMs(ctx); !errors.Is(err, kerr.UnsupportedVersion) {
-		t.Errorf("users at level 1: %v", err)
-	}
-	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "gregor.version", MaxVersionLevel: 2, UpgradeType: 1}}
-	resp, err := req.RequestWith(ctx, cl)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "test", "1"
+	resp, err := req.RequestWith(within(t, time.Minute), client(t, addr))
 	if err != nil {
 		t.Fatal(err)
 	}
-	fillReleasedSecurity(t, addr)
+	if !slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+		return f.Name == "gregor.version" && f.MaxVersionLevel == 13
+	}) {
+		t.Errorf("the levels are %+v, want gregor.version=13", resp.FinalizedFeatures)
+	}
 }
 
 func checkReleasedSecurity(t *testing.T, addr string) {

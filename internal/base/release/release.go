@@ -23,9 +23,23 @@ func MinorOf(version string) (int, bool) {
 	return n, err == nil
 }
 
-// OldestPeer is the N of the oldest release 0.N beside which this one runs in a cluster.
-// meta.PeerLevel identifies the same release among nodes. A group of Connect can need a later one.
-const OldestPeer = 10
+// OldestPeer is the N of the oldest release 0.N from which a cluster can be upgraded node by node.
+//
+// Nodes of 0.10 are not refused, because they support the same feature levels as those of 0.11. The code that they need
+// therefore stays until a release requires gregor.version=14.
+const OldestPeer = 11
+
+// The releases that have changed the defaults of connectors, as values of connect.Behaviour.
+const (
+	// Behaviour02 is not supported. A worker does not start a connector that has it.
+	Behaviour02 = 2
+	// Behaviour03 is the version of a stored connector that has no other, as after a Java worker.
+	Behaviour03 = 3
+	// Behaviour04 is the version of a connector that a release from 0.4 to 0.11 has created.
+	Behaviour04 = 4
+	// Behaviour012 selects today's defaults, with which a value arrives equal or its record is refused.
+	Behaviour012 = 12
+)
 
 // UpgradeWays names the two ways to leave a release before OldestPeer. members is a noun such as "nodes".
 func UpgradeWays(members string) string {

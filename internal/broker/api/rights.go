@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/access/authorizer"
-	"gregor/internal/broker/meta"
 	"gregor/internal/security/acl"
 )
 
@@ -65,17 +64,12 @@ func forbiddenByID(r *acl.Rights, op acl.Operation, name string) error {
 func (c *Call) address() string { return strings.TrimPrefix(c.Host(), "/") }
 
 // authorized calls the handler with the part of the request that the client is allowed to make. A
-// request that the broker only forwards is checked by the active controller instead, from the
-// level on at which the cluster has access control.
+// request that the broker only forwards is checked by the active controller instead.
 func (a *API) authorized(ctx context.Context, r *Route, c *Call, req kmsg.Request) (kmsg.Response, error) {
-	if c.rights == nil {
+	if c.rights == nil || authorizer.OnlyForwarded(req) {
 		return r.typed(ctx, c, req)
 	}
-	img := a.cfg.Images.Image()
-	if authorizer.OnlyForwarded(req) && img.Level() >= meta.SecurityLevel {
-		return r.typed(ctx, c, req)
-	}
-	refused, finish := authorizer.Check(c.rights, img, req)
+	refused, finish := authorizer.Check(c.rights, a.cfg.Images.Image(), req)
 	if refused != nil {
 		return refused, nil
 	}

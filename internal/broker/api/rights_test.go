@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/api/apitest"
@@ -16,39 +15,28 @@ import (
 	"gregor/internal/security/acl"
 )
 
-// TestOldController: a broker checks also what the controller decides, while that may be of a version
-// without access control.
-func TestOldController(t *testing.T) {
+func TestARequestThatIsOnlyForwardedIsLeftToTheController(t *testing.T) {
 	t.Parallel()
-	for _, level := range []int16{1, meta.SecurityLevel} {
-		img, _, err := meta.Empty().With([]meta.Record{
-			meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: level},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		forwarded := false
-		a, err := New(Config{
-			Rules:  func() *acl.Rules { return acl.NewRules(func(func(acl.Entry) bool) {}, acl.Options{}) },
-			Images: &apitest.OneImage{Current: img},
-		}, []Route{On(kmsg.UnregisterBroker, 0, 0, func(context.Context, *Call, *kmsg.UnregisterBrokerRequest) (kmsg.Response, error) {
-			forwarded = true
-			return kmsg.NewPtrUnregisterBrokerResponse(), nil
-		})})
-		if err != nil {
-			t.Fatal(err)
-		}
-		reply, _ := a.Serve(t.Context(), &wire.Request{
-			Key: int16(kmsg.UnregisterBroker), Body: kmsg.NewPtrUnregisterBrokerRequest().AppendTo(nil),
-		})
-		resp := kmsg.NewPtrUnregisterBrokerResponse()
-		if err := resp.ReadFrom(reply.Body); err != nil {
-			t.Fatal(err)
-		}
-		refused := resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code
-		if refused == forwarded || forwarded != (level >= meta.SecurityLevel) {
-			t.Errorf("level %d: forwarded %v, error %d", level, forwarded, resp.ErrorCode)
-		}
+	forwarded := false
+	a, err := New(Config{
+		Rules:  func() *acl.Rules { return acl.NewRules(func(func(acl.Entry) bool) {}, acl.Options{}) },
+		Images: &apitest.OneImage{Current: meta.Empty()},
+	}, []Route{On(kmsg.UnregisterBroker, 0, 0, func(context.Context, *Call, *kmsg.UnregisterBrokerRequest) (kmsg.Response, error) {
+		forwarded = true
+		return kmsg.NewPtrUnregisterBrokerResponse(), nil
+	})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	reply, _ := a.Serve(t.Context(), &wire.Request{
+		Key: int16(kmsg.UnregisterBroker), Body: kmsg.NewPtrUnregisterBrokerRequest().AppendTo(nil),
+	})
+	resp := kmsg.NewPtrUnregisterBrokerResponse()
+	if err := resp.ReadFrom(reply.Body); err != nil {
+		t.Fatal(err)
+	}
+	if !forwarded || resp.ErrorCode != 0 {
+		t.Errorf("forwarded %v with error %d, want it forwarded", forwarded, resp.ErrorCode)
 	}
 }
 

@@ -55,7 +55,7 @@ func (s *Service) serve(ctx context.Context, req *backupapi.Request, resp *backu
 	case backupapi.Preview, backupapi.Restore:
 		resp.Plan, err = s.startRestore(ctx, cluster, req)
 	case backupapi.SkipDamaged:
-		err = s.skipDamaged(ctx, req.ID)
+		err = s.cfg.Change(ctx, metaplan.BackupChange{Skip: &metaplan.RestoreSkip{ID: req.ID}})
 	case backupapi.Cancel:
 		err = s.cfg.Change(ctx, metaplan.BackupChange{End: &metaplan.RestoreEnd{ID: req.ID, Cancel: true}})
 	}

@@ -85,14 +85,6 @@ func (s *Service) verifyChosen(ctx context.Context, cluster string, req *backupa
 	return s.verify(ctx, from.Store, point, req)
 }
 
-// skipDamaged needs the level at which the metadata can record the damage.
-func (s *Service) skipDamaged(ctx context.Context, id int64) error {
-	if err := metaplan.CheckLevel(s.cfg.Image(), meta.RecoveryLevel); err != nil {
-		return err
-	}
-	return s.cfg.Change(ctx, metaplan.BackupChange{Skip: &metaplan.RestoreSkip{ID: id}})
-}
-
 func (s *Service) startRestore(ctx context.Context, cluster string, req *backupapi.Request) (*backupapi.Plan, error) {
 	if last := s.cfg.Image().Restore(); req.Op == backupapi.Restore && last.State != meta.NoRestore && last.ID == req.ID {
 		return nil, nil // The request is a repetition.
@@ -104,10 +96,7 @@ func (s *Service) startRestore(ctx context.Context, cluster string, req *backupa
 	if err != nil {
 		return nil, err
 	}
-	restore, err := s.newRestore(from, cluster, req)
-	if err != nil {
-		return nil, err
-	}
+	restore := s.newRestore(from, cluster, req)
 
 	point, notes, err := s.pointToRestore(ctx, from, cluster, req)
 	if err != nil {
@@ -131,8 +120,8 @@ func (s *Service) startRestore(ctx context.Context, cluster string, req *backupa
 	return planned, s.cfg.Change(ctx, metaplan.BackupChange{Start: start})
 }
 
-// newRestore returns the record of a restore without its point. Like skipDamaged, it checks the level.
-func (s *Service) newRestore(from source, cluster string, req *backupapi.Request) (meta.Restore, error) {
+// newRestore returns the record of a restore without its point.
+func (s *Service) newRestore(from source, cluster string, req *backupapi.Request) meta.Restore {
 	selection := req.Selection
 	restore := meta.Restore{
 		ID: req.ID, Cluster: cluster, Began: s.cfg.Now().UnixMilli(), Groups: selection.All || selection.Groups, Access: selection.All,
@@ -141,11 +130,7 @@ func (s *Service) newRestore(from source, cluster string, req *backupapi.Request
 	if from.name != backupapi.BackupStore {
 		restore.Store = from.name
 	}
-
-	if restore.Salvages() {
-		return restore, metaplan.CheckLevel(s.cfg.Image(), meta.RecoveryLevel)
-	}
-	return restore, nil
+	return restore
 }
 
 func (s *Service) pointToRestore(ctx context.Context, from source, cluster string, req *backupapi.Request) (*plan.Point, []string, error) {

@@ -134,9 +134,6 @@ func isFailover(err error) bool {
 
 // take takes a point. After an error, expire or the next point removes what has begun.
 func (k *pointKeeper) take(ctx context.Context) (meta.Point, error) {
-	if err := metaplan.CheckLevel(k.cfg.Image(), meta.RemoteLevel); err != nil {
-		return meta.Point{}, err
-	}
 	if err := k.sweep(ctx); err != nil && !errors.Is(err, errObjectsStay) {
 		return meta.Point{}, err
 	}

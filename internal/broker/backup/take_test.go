@@ -55,7 +55,7 @@ func newDriverRig(t *testing.T, known bool) *driverRig {
 	t.Helper()
 	r := &driverRig{store: &faultyStore{Store: objstore.NewMemory()}}
 	records := []meta.Record{
-		meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.RemoteLevel},
+		meta.ClusterRecord{ID: "c"},
 		meta.BrokerRecord{Broker: meta.Broker{ID: 1, Epoch: 10}}, meta.StoreRecord{ID: meta.UUID{1}},
 	}
 	put(t, r.store, tierplan.StoreKey("c", meta.UUID{1}), nil)

@@ -5,7 +5,6 @@ package controllerapi
 import (
 	"context"
 	"encoding/binary"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -20,7 +19,7 @@ type (
 	RaiseEpochsRequest struct{ partitionList }
 	LeaveISRRequest    struct {
 		partitionList
-		// Reasons follow the list, with one byte for each partition. They are left out below meta.LeaveReasonLevel.
+		// Reasons follow the list, with one byte for each partition. A request may have none.
 		Reasons []plan.LeaveReason
 	}
 
@@ -112,14 +111,10 @@ func (q *LeaveISRRequest) ReadFrom(b []byte) error {
 	return nil
 }
 
-// setReplicas leaves out the reasons if no replica has one, so that a controller of any release can read the request.
 func (q *LeaveISRRequest) setReplicas(replicas []plan.LeavingReplica) {
-	hasReasons := slices.ContainsFunc(replicas, func(r plan.LeavingReplica) bool { return r.Reason != plan.LeaveUnexplained })
 	for _, r := range replicas {
 		q.Asked = append(q.Asked, r.PartitionAtEpoch)
-		if hasReasons {
-			q.Reasons = append(q.Reasons, r.Reason)
-		}
+		q.Reasons = append(q.Reasons, r.Reason)
 	}
 }
 

@@ -16,7 +16,7 @@ func TestReasonsFollowTheListOfLeavingReplicas(t *testing.T) {
 		first, second plan.LeaveReason
 		want          []byte
 	}{
-		"no reasons":  {want: []byte{}},
+		"no reasons":  {want: []byte{0, 0}},
 		"one reason":  {second: plan.LeaveDiskFull, want: []byte{0, 1}},
 		"two reasons": {first: plan.LeaveDiskFailed, second: plan.LeaveLogDamaged, want: []byte{2, 3}},
 	} {

@@ -253,8 +253,8 @@ func (d *Service) decide(img *meta.Image, req kmsg.Request, from Caller, env pla
 		rs, resp, err := plan.DeleteACLs(img, req, d.env)
 		return rs, resp, err
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
-		rs, resp, err := plan.AlterSCRAMCredentials(img, req)
-		return rs, resp, err
+		rs, resp := plan.AlterSCRAMCredentials(img, req)
+		return rs, resp, nil
 	case *kmsg.AlterClientQuotasRequest:
 		rs, resp, err := plan.AlterClientQuotas(img, req)
 		return rs, resp, err

@@ -105,7 +105,7 @@ func startRig(t *testing.T) *rig {
 		Clock: steady.New(time.Now(), 0), Log: slog.New(slog.DiscardHandler),
 	})
 	r.setClock(0)
-	r.apply(meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.LosslessLevel}, meta.BrokerRecord{Broker: meta.Broker{ID: 1}})
+	r.apply(meta.BrokerRecord{Broker: meta.Broker{ID: 1}})
 	for i, name := range []string{internaltopic.Offsets, internaltopic.ShareState} {
 		id := meta.UUID{0, byte(i + 1)}
 		r.apply(meta.TopicRecord{Name: name, ID: id}, ledBy(id, 0, 2, 0), ledBy(id, 1, 3, 0))

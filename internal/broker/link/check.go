@@ -49,7 +49,7 @@ func survey(ctx context.Context, source Source, img *meta.Image, selector *plan.
 	if err != nil {
 		return nil, err
 	}
-	s := &plan.Survey{Cluster: cluster, Topics: plan.SortTopics(img, selector, cluster), Level: img.Level(), Brokers: img.BrokerCount()}
+	s := &plan.Survey{Cluster: cluster, Topics: plan.SortTopics(img, selector, cluster), Brokers: img.BrokerCount()}
 	s.Settings, err = source.TopicSettings(ctx, s.Topics.New)
 	if err != nil {
 		return nil, err

@@ -157,9 +157,6 @@ func (s *Service) create(ctx context.Context, img *meta.Image, req *linkstatus.R
 }
 
 func checkNewLink(img *meta.Image, link *meta.Link) error {
-	if err := metaplan.CheckLevel(img, meta.RemoteLevel); err != nil {
-		return err
-	}
 	if img.Link(link.Name) != nil {
 		return apierror.New(kerr.DuplicateResource, "Link %s exists already.", link.Name)
 	}

@@ -102,7 +102,7 @@ func simulate(t *testing.T, test func(*testSite)) {
 
 		assert.NoError(t, s.commit(func(*meta.Image) ([]meta.Record, error) {
 			return []meta.Record{
-				meta.ClusterRecord{ID: "target"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.RemoteLevel},
+				meta.ClusterRecord{ID: "target"},
 				meta.BrokerRecord{Broker: meta.Broker{ID: brokerID, Epoch: brokerEpoch}},
 			}, nil
 		}))

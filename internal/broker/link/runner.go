@@ -325,14 +325,13 @@ func (r *runner) newMirror(name string, t *plan.SourceTopic, settings plan.Sourc
 	for key, value := range r.settingsOf(name, settings, nil) {
 		m.Settings[key] = *value
 	}
-	maps.Copy(m.Settings, settings.FlushSettings(r.s.cfg.Image().Level()))
+	maps.Copy(m.Settings, settings.FlushSettings())
 	return m
 }
 
 // settingsOf returns the changes of a mirror's settings, and notes what they tell of the source.
 func (r *runner) settingsOf(name string, source plan.SourceSettings, own meta.Settings) map[string]*string {
 	changes, unknown := plan.CopySettings(config.Topics, source, own)
-	unknown = append(unknown, plan.LeaveOutAboveLevel(changes, r.s.cfg.Image().Level())...)
 	if r.s.cfg.Image().Topic(name) != nil && source.HasLostAllButOne(own) {
 		unknown = append(unknown, config.TopicFlushReplicas)
 	}

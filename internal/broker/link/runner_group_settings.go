@@ -53,9 +53,9 @@ func (r *runner) copyGroupSettings(
 		case source.Err != nil:
 			o.leftOut = []string{source.Err.Error()}
 		case i < len(copied):
-			changes, o.leftOut = plan.CopyGroupSettings(source, own, img.Level())
+			changes, o.leftOut = plan.CopyGroupSettings(source, own)
 		default:
-			changes, o.leftOut = r.copiedSettings.Copy(id, source, own, img.Level())
+			changes, o.leftOut = r.copiedSettings.Copy(id, source, own)
 		}
 
 		if len(changes) > 0 {

@@ -40,7 +40,6 @@ func (s *testSite) record(r meta.Record) {
 func TestAGroupThatHasNotRunFollowsTheSourceUntilThePromotion(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(s *testSite) {
-		s.record(meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.OrderLevel})
 		s.createLink()
 		s.setQueue(deliveryLimit, "3")
 		assert.Equal(t, "the first copy", s.queue(), "map[share.delivery.count.limit:3]")
@@ -91,11 +90,10 @@ func TestOmittedSettingsAreReportedAlsoAfterThePromotion(t *testing.T) {
 	t.Parallel()
 	const lockDuration = "share.record.lock.duration.ms"
 	for want, pairs := range map[string][]string{
-		"Its gregor.share.order needs":         {config.ShareOrder, "key"},
-		lockDuration + " must be in the range": {lockDuration, "600000"},
+		"does not accept its gregor.share.order": {config.ShareOrder, "partition"},
+		lockDuration + " must be in the range":   {lockDuration, "600000"},
 	} {
 		simulate(t, func(s *testSite) {
-			s.record(meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.OrderLevel - 1})
 			s.createLink()
 			s.setQueue(pairs...)
 			wantPart(t, "the status", s.obstacles(), want)

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/wait"
-	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica/partition"
 )
@@ -33,8 +32,6 @@ type RequestsConfig struct {
 	// ReplicasToRemove lists replicas here that are to leave the ISR because their disk is
 	// full or offline. again says to call it again after DiskCheckInterval.
 	ReplicasToRemove func() (replicas []plan.LeavingReplica, again bool)
-	// Level returns the level of gregor.version in force.
-	Level func() int16
 	// Refused tells a partition that its proposal is not pending any more. It has no effect
 	// if the partition has already applied the change.
 	Refused func(topic [16]byte, partition int32, c *partition.ISRChange)
@@ -222,11 +219,6 @@ func (q *Requests) takeLeaving() (replicas []plan.LeavingReplica, again bool) {
 			cmp.Compare(b.Reason, a.Reason))
 	})
 	replicas = slices.CompactFunc(replicas, func(a, b plan.LeavingReplica) bool { return a.PartitionAtEpoch == b.PartitionAtEpoch })
-	if q.cfg.Level() < meta.LeaveReasonLevel {
-		for i := range replicas {
-			replicas[i].Reason = plan.LeaveUnexplained
-		}
-	}
 	return replicas, again
 }
 

@@ -9,14 +9,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/partition"
@@ -80,8 +78,6 @@ func TestRequestsAreCarried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &decider{answer: map[int32]*kerr.Error{1: kerr.NotController, 2: kerr.InvalidUpdateVersion}, err: kerr.RequestTimedOut}
 		var full []plan.LeavingReplica
-		var level atomic.Int32
-		level.Store(meta.LeaveReasonLevel)
 		ended := map[int32]int{}
 		q := NewRequests(RequestsConfig{
 			ReplicasToRemove: func() ([]plan.LeavingReplica, bool) {
@@ -89,7 +85,6 @@ func TestRequestsAreCarried(t *testing.T) {
 				defer d.mu.Unlock()
 				return slices.Clone(full), len(full) > 0
 			},
-			Level:     func() int16 { return int16(level.Load()) },
 			Refused:   func(_ [16]byte, p int32, _ *partition.ISRChange) { ended[p]++ },
 			TopicName: func([16]byte) string { return "t" }, Metrics: d, Logger: slog.New(slog.DiscardHandler),
 		})
@@ -142,9 +137,6 @@ func TestRequestsAreCarried(t *testing.T) {
 		expect("still full", "leave 8 for 1, leave 9 for 1")
 		q.LeaveISR([16]byte{}, 9, 0)
 		expect("damaged on a full disk", "leave 8 for 1, leave 9 for 3")
-		level.Store(meta.LeaveReasonLevel - 1)
-		q.LeaveISR([16]byte{}, 7, 0)
-		expect("below the level", "leave 7 for 0, leave 8 for 0, leave 9 for 0")
 		fill()
 		time.Sleep(10 * DiskCheckInterval)
 		expect("room again", "")

@@ -17,7 +17,7 @@ func TestATopicRemembersAllButOneForItsLife(t *testing.T) {
 	t.Parallel()
 	id := UUID{1}
 	partition := PartitionRecord{Topic: id, Partition: Partition{Replicas: []int32{1}, ISR: []int32{1}, Dirs: []UUID{{}}}}
-	plain := afterRecords(t, Empty(), FeatureRecord{GregorVersion, AllButOneLevel}, TopicRecord{"t", id}, partition)
+	plain := afterRecords(t, Empty(), FeatureRecord{GregorVersion, BaseLevel - 1}, TopicRecord{"t", id}, partition)
 	withAll := afterRecords(t, plain, flushReplicas(new(config.FlushAll)), flushReplicas(nil))
 	assert.Equal(t, "a topic that has only had all", throughSnapshot(t, withAll).EverAllButOne("t"), false)
 
@@ -26,7 +26,7 @@ func TestATopicRemembersAllButOneForItsLife(t *testing.T) {
 	assert.Equal(t, "a topic with the setting", on.EverAllButOne("t"), true)
 
 	for name, value := range map[string]*string{"removed": nil, "all": new(config.FlushAll)} {
-		off := afterRecords(t, on, FeatureRecord{GregorVersion, FlushChangeLevel}, flushReplicas(value))
+		off := afterRecords(t, on, FeatureRecord{GregorVersion, BaseLevel}, flushReplicas(value))
 		assert.Equal(t, name+": the setting", off.Settings(TopicResource, "t").IsAllButOne(), false)
 		off = throughSnapshot(t, afterRecords(t, off, partition))
 		assert.Equal(t, name+": after another change and a snapshot", off.EverAllButOne("t"), true)

@@ -55,7 +55,7 @@ func DecodeRecord(b []byte) (Record, []byte, error) {
 	if n > uint64(len(r.B)) {
 		return nil, nil, fmt.Errorf("record of type %d has %d bytes, %d are left", k, n, len(r.B))
 	}
-	if version != recordVersion || k >= uint64(len(requiredLevels)) || requiredLevels[k] == 0 {
+	if version != recordVersion || !isKind(k) {
 		return nil, nil, fmt.Errorf("%w: type %d version %d", ErrUnknownRecord, k, version)
 	}
 	rest := r.B[n:]
@@ -69,6 +69,9 @@ func DecodeRecord(b []byte) (Record, []byte, error) {
 	}
 	return rec, rest, nil
 }
+
+// isKind tells whether a number is that of a kind of record. No release has used 35.
+func isKind(n uint64) bool { return n >= uint64(kindCluster) && n <= uint64(kindAdmission) && n != 35 }
 
 func (r *reader) body(k kind) Record {
 	switch k {

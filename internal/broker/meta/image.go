@@ -386,7 +386,7 @@ func (e *edit) removeTopic(r RemoveTopicRecord) error {
 	e.noteDeletion(t)
 	e.removeImport(t)
 	e.removeAdoptions(t)
-	e.addTombstone(tombstone{id: t.ID, stored: i.Level() >= SafeguardLevel})
+	e.addTombstone(tombstone{id: t.ID, stored: i.Level() >= tombstoneLevel})
 	i.topics = tree.Delete(i.topics, e.owner, t.Name)
 	i.ids = tree.Delete(i.ids, e.owner, r.ID)
 	if i.Colliding(t.Name) == t.Name {

@@ -33,9 +33,6 @@ func TestImportRecordsSurviveEncoding(t *testing.T) {
 		if err != nil || len(rest) > 0 || !reflect.DeepEqual(got, want) {
 			t.Errorf("decoded %+v, %v, want %+v", got, err, want)
 		}
-		if level := RequiredLevel(want); level != RemoteLevel {
-			t.Errorf("%T needs level %d, want %d", want, level, RemoteLevel)
-		}
 	}
 	if _, _, err := DecodeRecord(AppendRecord(nil, ImportRecord{Import{Phase: 9}})); err == nil {
 		t.Error("an unknown phase is decoded, want an error")

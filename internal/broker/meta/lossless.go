@@ -13,7 +13,7 @@ package meta
 //   - The adoption of a manifest from the store, whose records may replace those of the log.
 //
 // A new era breaks the history too, because the lost metadata may have had such an event. A partition that was created below
-// LosslessLevel, or by Kafka, has no flag, because nobody has recorded its elections.
+// gregor.version=13, or by Kafka, has no flag, because nobody has recorded its elections.
 //
 // The proof is only as good as the brokers' reports. It misses an older copy of a disk that replica/outdated.go cannot recognize,
 // above all one that also has the metadata.

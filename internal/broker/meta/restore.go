@@ -68,9 +68,6 @@ func (r *reader) salvageRecord(k kind) Record {
 	return RestoreGapRecord{Gap{Topic: r.Text(), Partition: r.int32(), First: r.Varint(), Next: r.Varint(), Cause: GapCause(r.flags(3))}}
 }
 
-// Salvages tells whether the restore needs RecoveryLevel.
-func (r Restore) Salvages() bool { return r.SkipDamaged || r.WithoutPoint || r.Store != "" }
-
 // salvage is the part of an Image with the records of this file.
 type salvage struct {
 	gaps      tree.Map[Gap, Gap]

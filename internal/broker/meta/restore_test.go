@@ -11,8 +11,6 @@ import (
 func TestGapsLastUntilTheNextRestore(t *testing.T) {
 	t.Parallel()
 	restore := Restore{ID: 9, State: RestoreRunning, Store: "restore", SkipDamaged: true, WithoutPoint: true}
-	assert.Equal(t, "level with the new fields", RequiredLevel(RestoreRecord{restore}), RecoveryLevel)
-	assert.Equal(t, "level without them", RequiredLevel(RestoreRecord{}), RemoteLevel)
 
 	gap := Gap{Topic: "orders", Partition: 1, First: 2, Next: 3, Cause: GapTransaction}
 	img := afterSnapshot(t, Empty(), RestoreRecord{restore}, RecoveredRecord{"a"}, RecoveredRecord{"b"},

@@ -22,7 +22,7 @@ func (r TombstoneRecord) appendBody(b []byte) []byte { return append(b, r.ID[:].
 
 // tombstones are the ids of the topics that were deleted last. They tell a deleted topic from one that the metadata have lost.
 //
-// Those of deletions below SafeguardLevel are in no snapshot, so nodes may differ in them. They are older than all others and
+// Those of deletions below tombstoneLevel are in no snapshot, so nodes may differ in them. They are older than all others and
 // are evicted first, so every node has the same stored ones.
 type tombstones struct {
 	numbers tree.Map[UUID, int64]

@@ -35,11 +35,11 @@ func throughSnapshot(t *testing.T, img *Image) *Image {
 func TestTombstonesAreInSnapshotsFromTheirLevelOn(t *testing.T) {
 	t.Parallel()
 	early, late, never := UUID{1}, UUID{2}, UUID{3}
-	img := afterRecords(t, Empty(), FeatureRecord{GregorVersion, RecoveryLevel}, TopicRecord{"t", early}, RemoveTopicRecord{early})
+	img := afterRecords(t, Empty(), FeatureRecord{GregorVersion, tombstoneLevel - 1}, TopicRecord{"t", early}, RemoveTopicRecord{early})
 	assert.Equal(t, "a deletion that the node has seen", img.WasDeleted(early), true)
 	assert.Equal(t, "the same after a snapshot below the level", throughSnapshot(t, img).WasDeleted(early), false)
 
-	img = afterRecords(t, img, FeatureRecord{GregorVersion, SafeguardLevel}, TopicRecord{"t", late}, RemoveTopicRecord{late})
+	img = afterRecords(t, img, FeatureRecord{GregorVersion, tombstoneLevel}, TopicRecord{"t", late}, RemoveTopicRecord{late})
 	loaded := throughSnapshot(t, img)
 	got := []bool{loaded.WasDeleted(early), loaded.WasDeleted(late), loaded.WasDeleted(never)}
 	assert.Equal(t, "deleted before the level, after it, never", got, []bool{false, true, false})
@@ -51,7 +51,7 @@ func TestTheOldestTombstonesAreEvicted(t *testing.T) {
 	id := func(n int) UUID {
 		return UUID(binary.BigEndian.AppendUint64([]byte("topic id"), uint64(math.MaxInt32-n)))
 	}
-	records := []Record{FeatureRecord{GregorVersion, SafeguardLevel}}
+	records := []Record{FeatureRecord{GregorVersion, tombstoneLevel}}
 	for n := range MaxTombstones {
 		records = append(records, TopicRecord{"t", id(n)}, RemoveTopicRecord{id(n)})
 	}
@@ -67,7 +67,7 @@ func TestAnAdoptionLastsAsLongAsItsTopic(t *testing.T) {
 	id, logs := UUID{1}, []UUID{{7}, {8}}
 	partition := PartitionRecord{Topic: id, Partition: Partition{Replicas: []int32{1}, ISR: []int32{1}, Dirs: []UUID{{}}}}
 	adoption := AdoptionRecord{PartitionID{Topic: id}, logs}
-	img := afterRecords(t, Empty(), FeatureRecord{GregorVersion, SafeguardLevel}, TopicRecord{"t", id}, partition, adoption)
+	img := afterRecords(t, Empty(), FeatureRecord{GregorVersion, tombstoneLevel}, TopicRecord{"t", id}, partition, adoption)
 	assert.Equal(t, "after a snapshot", throughSnapshot(t, img).Adopted(id, 0), logs)
 
 	img = afterRecords(t, img, RemoveTopicRecord{id})

@@ -54,8 +54,6 @@ type controlPlane struct {
 	// formerLeader is the last active controller other than this node, -1: unknown.
 	formerLeader      atomic.Int32
 	stopAwaitingRules func() // nil: awaitRules was not started
-	// passedReleaseCheck is set once this node has found no older node in the running cluster; see older_nodes.go.
-	passedReleaseCheck atomic.Bool
 }
 
 // diskNames returns the strictest rules of the node's open directories, because a log may be placed in any of them.
@@ -75,7 +73,7 @@ func (cp *controlPlane) prepare() {
 	b := cp.live.Broker()
 	cp.formerLeader.Store(-1)
 	cp.controller = controller.New(controller.Config{
-		BootstrapRecords: cp.initialRecords, Now: cp.now, Clock: cp.clock,
+		BootstrapRecords: cp.initialRecords, LowestLevel: cp.lowestLevel(), Now: cp.now, Clock: cp.clock,
 		Fault: func(name string, err error) {
 			cp.log.Error("controller contradicts itself", "request", name, "error", err)
 		},
@@ -86,7 +84,7 @@ func (cp *controlPlane) prepare() {
 		Partitions: b.Creation.NumPartitions, Replication: max(b.Creation.AutoReplication, 1),
 		ReplicationIsUnset: b.Creation.AutoReplication < 0, ReplicateByDefault: config.IsTrue(replicate),
 		Supported: cp.self.features, Voters: cp.quorum.voterIDs, Node: b.NodeID, Authorizer: b.Security.Authorizer,
-		Policies: cp.policies, Disks: cp.diskNames(), AdmissionLevel: cp.admissionLevel,
+		Policies: cp.policies, Disks: cp.diskNames(),
 	}
 	cp.members = cp.newMembers(env)
 	cp.service = controllerapi.NewService(cp.controller, cp.members, env)
@@ -112,7 +110,7 @@ func (cp *controlPlane) start() {
 		Location: controllerLocation{
 			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.heardLeader, former: &cp.formerLeader,
 		},
-		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: cp.forwardedGroups,
+		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: api.GroupsOf,
 		ClientID: cp.quotas.ForwardedID, Times: leaseTimes(b.Quorum),
 	})
 	cp.ids = controllerapi.NewProducerIDs(cp.client)
@@ -175,14 +173,16 @@ func (cp *controlPlane) initialRecords() []meta.Record {
 // initialLevel is the level of f in a new cluster.
 func (cp *controlPlane) initialLevel(f meta.FeatureRange) int16 {
 	level, told := cp.entry.Levels[f.Name]
-	switch {
-	case !told:
-		return f.Max
-	case !f.Contains(level):
-		cp.log.Warn("the metadata directory was formatted with a level that this program does not know; the highest is taken", "feature", f.Name, "level", level, "known", f.Max)
+	if !told {
 		return f.Max
 	}
-	return level
+
+	nearest := min(max(level, f.Min), f.Max)
+	if nearest != level {
+		cp.log.Warn("the metadata directory was formatted with a level that this program does not support, so the nearest is taken",
+			"feature", f.Name, "level", level, "taken", nearest)
+	}
+	return nearest
 }
 
 // inService tells whether this broker cannot have been fenced yet, according to its heartbeats.
@@ -309,14 +309,4 @@ func (s controllerService) Forward(conn context.Context, c *api.Call, body []byt
 
 func (s controllerService) Envelope(conn context.Context, _ *api.Call, req *kmsg.EnvelopeRequest) (*kmsg.EnvelopeResponse, error) {
 	return s.s.Envelope(conn, req)
-}
-
-// forwardedGroups returns the groups of the client whose request goes to the controller. Below the
-// level with ACLs they mean nothing.
-func (cp *controlPlane) forwardedGroups(ctx context.Context) []string {
-	groups := api.GroupsOf(ctx)
-	if len(groups) == 0 || cp.image.Load().Level() < meta.SecurityLevel {
-		return nil
-	}
-	return groups
 }

@@ -42,7 +42,7 @@ const (
 func SupportedFeatures() []meta.FeatureRange {
 	return []meta.FeatureRange{
 		{Name: elrVersion, Min: 1, Max: 1},
-		{Name: meta.GregorVersion, Min: 1, Max: meta.AdmissionLevel},
+		{Name: meta.GregorVersion, Min: meta.BaseLevel, Max: meta.AdmissionLevel},
 		{Name: groupVersion, Min: 0, Max: 1},
 		{Name: kraftVersion, Min: 1, Max: 1},
 		{Name: meta.MetadataVersion, Min: kafka42, Max: kafka44},

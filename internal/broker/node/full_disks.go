@@ -92,8 +92,8 @@ func (h *replicaHost) pauseWhileFull(t replica.Throttle) replica.Throttle {
 
 // pausesOnFullDisk tells whether self fetches no records of p while its disk is full.
 //
-// Too few in-sync replicas remain if another one fails, or if several leave at once below meta.LeaveReasonLevel. Groups could then no
-// longer commit, and so could not drain the topics whose retention waits for them.
+// Too few in-sync replicas remain if another one fails. Groups could then no longer commit, and so could not drain
+// the topics whose retention waits for them.
 // The logs of coordinators can grow into the reserve, so their replicas join again while they are needed.
 func pausesOnFullDisk(topic string, p *meta.Partition, self int32, minISR int) bool {
 	isNeeded := config.IsInternal(topic) && len(p.ISR) < plan.CapMinISR(p, minISR)

@@ -23,7 +23,7 @@ import (
 // used, and what the next one brings begins when it is asked for. Method: nodes
 // whose program is said to know less, stopped in turn and started with all.
 
-// olderFeatures are those of the first release, which was for Kafka 4.2, with an older
+// olderFeatures are those of the previous release, but for Kafka 4.2, with an older
 // transaction.version.
 func olderFeatures() []meta.FeatureRange {
 	fs := SupportedFeatures()
@@ -32,7 +32,7 @@ func olderFeatures() []meta.FeatureRange {
 		case meta.MetadataVersion:
 			fs[i].Max = kafka42
 		case meta.GregorVersion:
-			fs[i].Max = 1
+			fs[i].Min, fs[i].Max = 1, meta.BaseLevel
 		case txnVersion:
 			fs[i].Max = 1
 		case groupVersion, shareVersion, streamsVersion:
@@ -76,7 +76,7 @@ func (v *voters) level(n *Node, levels map[string]int16) error {
 	return nil
 }
 
-// addUser adds a SCRAM user through a node, which gregor.version 2 brings.
+// addUser adds a SCRAM user through a node.
 func (v *voters) addUser(n *Node) error {
 	v.t.Helper()
 	ctx, cancel := context.WithTimeout(v.t.Context(), 10*time.Second)
@@ -169,16 +169,11 @@ func TestRollToTheNextVersion(t *testing.T) {
 	v.features = olderFeatures()
 	defer v.close()
 	v.startAllWhole()
-
-	// The cluster keeps its levels when all nodes are stopped and started with a program that the next one runs beside.
-	v.killAll()
-	v.features = withMaxLevel(olderFeatures(), meta.PeerLevel)
-	v.startAllWhole()
 	v.await("three brokers", func(n *Node) bool { return inService(n) == 3 })
 	v.create(v.nodes[0], "plain", 3, 3)
 	v.create(v.nodes[0], "txns", 3, 3)
 	newest := map[string]int16{
-		txnVersion: 2, meta.MetadataVersion: kafka44, meta.GregorVersion: meta.RecoveryLevel,
+		txnVersion: 2, meta.MetadataVersion: kafka44, meta.GregorVersion: meta.AdmissionLevel,
 		groupVersion: 1, shareVersion: 2, streamsVersion: 1,
 	}
 	at := func(txn, metadata, gregor int16) func(*Node) bool {
@@ -187,7 +182,7 @@ func TestRollToTheNextVersion(t *testing.T) {
 				n.Image().Feature(meta.MetadataVersion) == metadata
 		}
 	}
-	v.await("the older levels", at(1, kafka42, 1))
+	v.await("the older levels", at(1, kafka42, meta.BaseLevel))
 
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 	defer cancel()
@@ -218,9 +213,6 @@ func TestRollToTheNextVersion(t *testing.T) {
 		if i == 2 {
 			break
 		}
-		if err := v.addUser(v.nodes[0]); err == nil || !strings.Contains(err.Error(), "kafka-features upgrade --feature gregor.version=2") {
-			t.Errorf("a user at level 1: %v", err)
-		}
 		err := v.level(v.nodes[0], newest)
 		if err == nil || !strings.Contains(err.Error(), "Broker 3 only supports versions") {
 			t.Errorf("raised while broker 3 is older: %v", err)
@@ -230,13 +222,13 @@ func TestRollToTheNextVersion(t *testing.T) {
 		}
 	}
 	v.await("all in sync", well)
-	if !at(1, kafka42, 1)(v.nodes[0]) {
+	if !at(1, kafka42, meta.BaseLevel)(v.nodes[0]) {
 		t.Error("a level went up by itself")
 	}
 	if err := v.level(v.nodes[1], newest); err != nil {
 		t.Error(err)
 	}
-	v.await("the newer levels", at(2, kafka44, meta.RecoveryLevel))
+	v.await("the newer levels", at(2, kafka44, meta.AdmissionLevel))
 	if err := v.addUser(v.nodes[0]); err != nil {
 		t.Error(err)
 	}

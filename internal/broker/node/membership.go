@@ -29,7 +29,6 @@ func (h *replicaHost) newMembership() *membership.Membership {
 func (h *replicaHost) newRequests() *membership.Requests {
 	return membership.NewRequests(membership.RequestsConfig{
 		ReplicasToRemove: h.replicasToRemove,
-		Level:            func() int16 { return h.image.Load().Level() },
 		Refused: func(topic [16]byte, index int32, c *partition.ISRChange) {
 			h.table.Refused(topic, index, c)
 		},

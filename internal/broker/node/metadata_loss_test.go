@@ -190,14 +190,9 @@ func TestARebuildThatUndoesALongerRetentionDeletesNothing(t *testing.T) {
 // TestABrokerFreesItsDiskOfATopicThatWasDeletedMeanwhile learns of the deletion from the log, and from a snapshot.
 func TestABrokerFreesItsDiskOfATopicThatWasDeletedMeanwhile(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		level   int16
-		changes int
-	}{{meta.RecoveryLevel, 0}, {meta.SafeguardLevel, 100}} {
+	for _, changes := range []int{0, 100} {
 		v := newVoters(t, 1, "broker")
-		v.features = SupportedFeatures()
-		v.features[1].Max = c.level
-		if c.changes > 0 {
+		if changes > 0 {
 			v.more = []string{"metadata.log.max.record.bytes.between.snapshots=2000"}
 		}
 		v.startAllWhole()
@@ -205,12 +200,12 @@ func TestABrokerFreesItsDiskOfATopicThatWasDeletedMeanwhile(t *testing.T) {
 		writeNumbers(t, v.nodes[0], "gone", 0, 0, 1)
 		v.kill(1)
 		assert.Must(kadm.NewClient(client(t, v.nodes[0])).DeleteTopic(t.Context(), "gone"))
-		for i := range c.changes {
+		for i := range changes {
 			v.setBroker(v.nodes[0], "", "log.retention.ms", strconv.Itoa(1e9+i))
 		}
 
 		v.startWhole(1)
-		assert.Equal(t, "a snapshot was fetched", v.nodes[1].quorum.snapshotBytes() > 0, c.changes > 0)
+		assert.Equal(t, "a snapshot was fetched", v.nodes[1].quorum.snapshotBytes() > 0, changes > 0)
 		assert.Equal(t, "logs, which include that of the metadata", len(v.nodes[1].dirs.Metadata().Logs()), 1)
 		assert.Equal(t, "kept logs", len(v.nodes[1].replicas.table.KeptLogs()), 0)
 		v.close()

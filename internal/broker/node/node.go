@@ -276,7 +276,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 		schemaCheck: n.services.SchemaCheck, inService: n.inService, quorumLost: n.quorum.stopping.MajorityLost,
 		links: link.New(), health: n.health.monitor, keyIndex: n.cfg.KeyIndex, takeover: fromKafka,
 		cleaner: cleaner.New(cleaner.Config{
-			FS: files, Settings: n.live, Image: n.Image, Now: n.cfg.Now, Clock: n.clock, Logger: n.logs.Limited(logCleaner),
+			FS: files, Settings: n.live, Now: n.cfg.Now, Clock: n.clock, Logger: n.logs.Limited(logCleaner),
 		}),
 	}
 	n.tier = &tierHost{env: shared}

@@ -4,6 +4,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -14,75 +15,82 @@ import (
 	"gregor/internal/broker/quorum"
 )
 
-// A node runs beside release.OldestPeer and no older one. Only a node that starts is refused, so a mistaken upgrade of
-// one node never takes the running ones out of service.
+// This release has no code for the levels of gregor.version below meta.BaseLevel, and yet opens the data of every release.
+//
+// If all nodes have been stopped, the controller raises the level when it becomes active (controller.Config.LowestLevel). It waits
+// for no node that is down. From then on, the level keeps out the programs that do not support it.
+//
+// If earlier releases still run at such a level, the same raise could take them out of service, and would close the way back without
+// the operator's decision. So the node that starts is refused instead:
 //
 //  1. Before a node writes anything, it asks the nodes that its stored metadata and its settings name.
-//  2. When it has the current metadata, it asks again before it registers. This finds the nodes that have started
-//     meanwhile, and it is the only check of a node with empty directories.
-//  3. From then on, its controller refuses the registration of an older broker that starts.
+//  2. It checks the current metadata before it registers. A level that is still too low shows that an earlier release is the active
+//     controller. This finds the nodes that have started meanwhile, and it is the only check of a node with empty directories.
 //
-// Once meta.PeerLevel is in force, no older node can run, and nobody is asked.
+// Once meta.BaseLevel is in force, nobody is asked.
 
 // refuseOlderBeforeWriting is step 1.
 func (cp *controlPlane) refuseOlderBeforeWriting(ctx context.Context) error {
-	stored, err := quorum.ReadSalvageUntil(cp.quorum.fs, cp.entry.MetadataPath(), cp.excludesOlder)
-	if err != nil || stored.Image.ClusterID() == "" {
+	stored, err := quorum.ReadSalvageUntil(cp.quorum.fs, cp.entry.MetadataPath(), cp.hasLowestLevel)
+	if err != nil || stored.Image.ClusterID() == "" || cp.hasLowestLevel(stored.Image) {
 		return nil //nolint:nilerr // The phase that opens the metadata log reports or repairs its faults.
 	}
-	return cp.refuseOlder(ctx, stored.Image, stored.Voters)
+	if err := cp.askOtherNodes(ctx, stored.Image, stored.Voters); err != nil {
+		return err
+	}
+
+	cp.log.Info("the stored feature level is below the lowest of this release, so the controller raises it",
+		"feature", meta.GregorVersion, "stored", stored.Image.Level(), "lowest", cp.lowestLevel())
+	return nil
 }
 
-// refuseOlderBeforeVoting is step 2 for a controller, before it registers or asks to become a voter. A voter does not wait for
-// the current metadata, which may not reach it until it has announced a new address.
-func (cp *controlPlane) refuseOlderBeforeVoting(ctx context.Context) error {
-	isVoter := cp.quorum.raft.Membership().Self
-	switch {
-	case cp.passedReleaseCheck.Load():
+// refuseOlderController is step 2 for a node that has caught up with the active controller.
+func (cp *controlPlane) refuseOlderController() error {
+	img := cp.image.Load()
+	if cp.hasLowestLevel(img) {
 		return nil
-	case isVoter && (cp.live.Broker().IsBroker || cp.image.Load().ClusterID() == ""):
-		return nil // The broker or a later call asks.
-	case !isVoter && !cp.excludesOlder(cp.image.Load()):
+	}
+
+	err := fmt.Errorf("the running cluster has %s=%d, and this release needs %d: %s",
+		meta.GregorVersion, img.Level(), cp.lowestLevel(), meta.WaysToBaseLevel())
+	cp.state.fail(err)
+	return err
+}
+
+// refuseOlderBeforeVoting is step 2 for a controller, before it registers or asks to become a voter. A voter asks the other nodes
+// instead of waiting for the current metadata, which may not reach it until it has announced a new address.
+func (cp *controlPlane) refuseOlderBeforeVoting(ctx context.Context) error {
+	img := cp.image.Load()
+	switch {
+	case cp.hasLowestLevel(img):
+		return nil
+	case !cp.quorum.raft.Membership().Self:
 		if err := cp.client.CatchUp(ctx); err != nil {
 			return err
 		}
+		return cp.refuseOlderController()
+	case cp.live.Broker().IsBroker || img.ClusterID() == "":
+		return nil // The broker or a later call checks.
 	}
-	return cp.refuseOlderBeforeRegistering(ctx)
-}
 
-// refuseOlderBeforeRegistering is step 2. An older node makes this one fail.
-func (cp *controlPlane) refuseOlderBeforeRegistering(ctx context.Context) error {
-	err := cp.refuseOlder(ctx, cp.image.Load(), cp.quorum.voters())
-	if err == nil {
-		cp.passedReleaseCheck.Store(true)
-	} else if ctx.Err() == nil {
+	err := cp.askOtherNodes(ctx, img, cp.quorum.voters())
+	if err != nil && ctx.Err() == nil {
 		cp.state.fail(err)
 	}
 	return err
 }
 
-// admissionLevel implements plan.Env.AdmissionLevel, which is step 3.
-func (cp *controlPlane) admissionLevel() int16 {
-	if !cp.passedReleaseCheck.Load() {
-		return 0
-	}
-	return cp.peerLevel()
-}
-
-// peerLevel is the level of gregor.version that other nodes must support. A node demands none that it lacks itself.
-func (cp *controlPlane) peerLevel() int16 {
+// lowestLevel is meta.BaseLevel, except in the nodes that stand for earlier releases in tests.
+func (cp *controlPlane) lowestLevel() int16 {
 	i := slices.IndexFunc(cp.self.features, func(f meta.FeatureRange) bool { return f.Name == meta.GregorVersion })
-	return min(meta.PeerLevel, cp.self.features[i].Max)
+	return cp.self.features[i].Min
 }
 
-// excludesOlder tells whether the level in force keeps older nodes out. It then does so for good, because the level never falls.
-func (cp *controlPlane) excludesOlder(img *meta.Image) bool { return img.Level() >= cp.peerLevel() }
+// hasLowestLevel stays true for all later images, because the level never falls.
+func (cp *controlPlane) hasLowestLevel(img *meta.Image) bool { return img.Level() >= cp.lowestLevel() }
 
-func (cp *controlPlane) refuseOlder(ctx context.Context, img *meta.Image, voters []quorum.Voter) error {
-	if cp.excludesOlder(img) {
-		return nil
-	}
-	return cp.connector.RefuseOlder(ctx, img.ClusterID(), cp.peerLevel(), cp.otherNodes(img, voters))
+func (cp *controlPlane) askOtherNodes(ctx context.Context, img *meta.Image, voters []quorum.Voter) error {
+	return cp.connector.RefuseOlder(ctx, img.ClusterID(), cp.otherNodes(img, voters))
 }
 
 // otherNodes returns the addresses of the controllers and brokers that the settings and the metadata name.

@@ -16,17 +16,18 @@ import (
 	"gregor/internal/testing/await"
 )
 
-// withMaxLevel makes features those of a program that supports gregor.version up to a level.
-func withMaxLevel(features []meta.FeatureRange, level int16) []meta.FeatureRange {
+// earlierFeatures are those of an earlier release, which supports gregor.version from 1 up to a level.
+func earlierFeatures(level int16) []meta.FeatureRange {
+	features := SupportedFeatures()
 	for i := range features {
 		if features[i].Name == meta.GregorVersion {
-			features[i].Max = level
+			features[i].Min, features[i].Max = 1, level
 		}
 	}
 	return features
 }
 
-func tooOldFeatures() []meta.FeatureRange { return withMaxLevel(SupportedFeatures(), meta.PeerLevel-1) }
+func tooOldFeatures() []meta.FeatureRange { return earlierFeatures(meta.BaseLevel - 1) }
 
 // startError starts node i with the features of a program, and returns why it does not start.
 func (v *voters) startError(i int, features []meta.FeatureRange, more ...string) string {
@@ -42,9 +43,9 @@ func (v *voters) startError(i int, features []meta.FeatureRange, more ...string)
 	return err.Error()
 }
 
-func wantOlderNodeNamed(t *testing.T, got, addr string) {
+func wantUpgradeWays(t *testing.T, got, cause string) {
 	t.Helper()
-	for _, want := range []string{"a release before 0.10 runs at", addr, "upgrade all nodes to 0.10 first", "stop all nodes"} {
+	for _, want := range []string{cause, "kafka-features", "upgrade --feature gregor.version=13", "stop all nodes"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the refusal is %q, want it to contain %q", got, want)
 		}
@@ -85,7 +86,7 @@ func TestANodeDoesNotStartBesideAnOlderOne(t *testing.T) {
 			stop(t, v.nodes[c.upgraded])
 			before := filesBelow(v.disks[c.upgraded], "/data")
 
-			wantOlderNodeNamed(t, v.startError(c.upgraded, SupportedFeatures()), v.addrs[c.older])
+			wantUpgradeWays(t, v.startError(c.upgraded, SupportedFeatures()), v.addrs[c.older])
 			if !maps.Equal(before, filesBelow(v.disks[c.upgraded], "/data")) {
 				t.Error("the refused start has changed the directory")
 			}
@@ -105,7 +106,7 @@ func TestAnEmptyNodeDoesNotJoinAnOlderOne(t *testing.T) {
 	defer v.close()
 	v.startWhole(0)
 
-	wantOlderNodeNamed(t, v.startError(1, SupportedFeatures()), v.addrs[0])
+	wantUpgradeWays(t, v.startError(1, SupportedFeatures()), "the running cluster has gregor.version=12")
 
 	// The start of a node that is only a controller may end before the node has any metadata.
 	controller := v.make(2, "controller.quorum.auto.join.enable=true")
@@ -113,7 +114,7 @@ func TestAnEmptyNodeDoesNotJoinAnOlderOne(t *testing.T) {
 		v.nodes[2] = nil
 	}
 	await.Until(t, "the controller fails", func() (bool, string) { return controller.state.err() != nil, "it runs" })
-	wantOlderNodeNamed(t, controller.state.err().Error(), v.addrs[0])
+	wantUpgradeWays(t, controller.state.err().Error(), "the running cluster has gregor.version=12")
 
 	first := v.nodes[0]
 	if first.Image().Broker(2) != nil || first.Image().Controller(3) != nil || len(first.quorum.voters()) != 1 {
@@ -121,7 +122,7 @@ func TestAnEmptyNodeDoesNotJoinAnOlderOne(t *testing.T) {
 	}
 }
 
-func TestAStoppedOlderClusterStartsAndAdmitsNoOlderBroker(t *testing.T) {
+func TestAStoppedOlderClusterRaisesItsLevelAndAdmitsNoOlderBroker(t *testing.T) {
 	t.Parallel()
 	for _, role := range []string{"controller", "broker,controller"} {
 		v := newVoters(t, 0, role, "broker", "broker")
@@ -132,17 +133,71 @@ func TestAStoppedOlderClusterStartsAndAdmitsNoOlderBroker(t *testing.T) {
 		v.features = SupportedFeatures()
 		v.startWhole(0)
 		v.startWhole(1)
-		await.Until(t, "the controller has checked the others", func() (bool, string) {
-			return v.nodes[0].control.passedReleaseCheck.Load(), role
-		})
-		if got := v.startError(2, tooOldFeatures()); !strings.Contains(got, "UNSUPPORTED_VERSION") {
-			t.Errorf("%s: the older broker fails with %q, want UNSUPPORTED_VERSION", role, got)
+		v.await("the raised level without node 3", func(n *Node) bool { return n.Image().Level() == meta.BaseLevel })
+		if got := v.startError(2, tooOldFeatures()); !strings.Contains(got, "level 13 of gregor.version") {
+			t.Errorf("%s: the older broker fails with %q, want it to name the level", role, got)
 		}
 
 		v.features = SupportedFeatures()
 		v.startWhole(2)
 		v.close()
 	}
+}
+
+// The nodes support the level, but the operator has never raised it.
+func TestARollingUpgradeWaitsForTheOperatorToRaiseTheLevel(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 3)
+	v.features = tooOldFeatures()
+	defer v.close()
+	v.startAllWhole()
+	v.killAll()
+	v.features = earlierFeatures(meta.BaseLevel)
+	v.startAllWhole()
+	stop(t, v.nodes[2])
+
+	wantUpgradeWays(t, v.startError(2, SupportedFeatures()), v.addrs[0])
+	assert.Equal(t, "the level after the refusal", v.leader().Image().Level(), meta.BaseLevel-1)
+
+	// Node 3 has stored only the low level.
+	assert.NoError(t, v.level(v.leader(), map[string]int16{meta.GregorVersion: meta.BaseLevel}))
+	v.startWhole(2)
+}
+
+func TestStoppedVotersRaiseTheLevelWithoutTheOneThatIsDown(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 3)
+	v.features = tooOldFeatures()
+	defer v.close()
+	v.startAllWhole()
+	v.killAll()
+
+	// The first node answers with the low level until the second one has started.
+	v.features = SupportedFeatures()
+	v.start(0)
+	v.startWhole(1)
+	v.await("the raised level", func(n *Node) bool { return n.Image().Level() == meta.BaseLevel })
+	v.startWhole(2)
+}
+
+func TestAControllerStopsIfAnEarlierReleaseStartsLaterAndLeads(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 0, "controller", "controller", "controller")
+	v.features = tooOldFeatures()
+	defer v.close()
+	v.startAllWhole()
+	v.await("the cluster", func(n *Node) bool { return n.Image().ClusterID() != "" })
+	v.kill(2)
+	v.set(v.leader(), "later") // Node 3 lacks this entry, and so cannot be elected.
+	v.killAll()
+
+	v.features = SupportedFeatures()
+	v.start(2)
+	v.features = tooOldFeatures()
+	v.start(0)
+	await.Until(t, "the controller fails", func() (bool, string) { return v.nodes[2].state.err() != nil, "it runs" })
+	wantUpgradeWays(t, v.nodes[2].state.err().Error(), v.addrs[0])
+	assert.NoError(t, v.nodes[0].state.err())
 }
 
 func TestAnOlderNodeOfAnotherClusterDoesNotCount(t *testing.T) {

@@ -96,10 +96,8 @@ func (pub *publisher) compareMinISR(img *meta.Image) {
 // by that pointer.
 func (pub *publisher) apply(img *meta.Image, d *meta.Delta) {
 	pub.subscribeTelemetry(img, d)
-	if img.Level() >= meta.JournalLevel {
-		for _, dir := range pub.replicas.dirs.Hosting() {
-			dir.AllowJournalCompression()
-		}
+	for _, dir := range pub.replicas.dirs.Hosting() {
+		dir.AllowJournalCompression()
 	}
 	if err := pub.replicas.table.Apply(d); err != nil {
 		pub.log.Error("not all of the metadata could be carried out", "error", err)

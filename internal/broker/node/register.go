@@ -28,7 +28,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 	if err := n.awaitMetadata(ctx); err != nil {
 		return fmt.Errorf("the active controller is not reached: %w", err)
 	}
-	if err := n.control.refuseOlderBeforeRegistering(ctx); err != nil {
+	if err := n.control.refuseOlderController(); err != nil {
 		return err
 	}
 	if err := n.replicas.takeover.Join(n.Image()); err != nil {

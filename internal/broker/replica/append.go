@@ -127,7 +127,7 @@ func (p *Partition) checkRecords(c *TopicConfig, v batch.View, acks int16, right
 	}
 
 	b := checkedBatch{view: v}
-	if info.HasConditions && (isConditional || !c.StoresConditionHeaders) {
+	if info.HasConditions {
 		err = p.checkWriter(c, v, acks, rights)
 	}
 	if err == nil && isConditional {

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/broker/meta"
 	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/expect"
@@ -102,17 +101,10 @@ func TestConditionalBatchesHaveALimitedSize(t *testing.T) {
 	wantOutcome(t, "after the large batch", p, expecting("a", expect.None), "conflict with 1")
 }
 
-func TestConditionHeadersAreOrdinaryUntilTheLevelRises(t *testing.T) {
+func TestAnOrdinaryTopicRefusesConditionHeaders(t *testing.T) {
 	t.Parallel()
 	w := begin(t, vfs.NewMem(), 1)
 	defer w.stop()
-	p := w.topic(1, "t", 1, func(c *TopicConfig) { c.StoresConditionHeaders = true })[0]
-	wantOutcome(t, "below the level", p, expecting("a", 41), "offset 0")
-	assert.Equal(t, "the header is stored", strings.Contains(string(rawLog(t, p)), expect.Header), true)
-
-	raised := *p.Config()
-	raised.StoresConditionHeaders = false
-	w.configs["t"] = &raised
-	w.mustApply(meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.KeysLevel})
-	wantOutcome(t, "at the level", p, expecting("a", 41), "INVALID_RECORD")
+	p := w.topic(1, "t", 1, func(*TopicConfig) {})[0]
+	wantOutcome(t, "the append", p, expecting("a", 41), "INVALID_RECORD")
 }

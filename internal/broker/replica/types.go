@@ -52,8 +52,6 @@ type TopicConfig struct {
 	CanAcceptLosses bool
 	// SkippedByRestore has the offsets that the cluster's latest restore has left out, by partition.
 	SkippedByRestore map[int32]missing.Set
-	// StoresConditionHeaders is set below meta.KeysLevel, where gregor.expect and gregor.together are ordinary headers.
-	StoresConditionHeaders bool
 	// Partitions is the number of partitions of a conditional topic, which never changes. It is 0 for other topics.
 	Partitions int32
 	// Import is the state of a topic whose batches come from elsewhere, or nil; see import.go.

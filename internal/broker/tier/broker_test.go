@@ -107,7 +107,7 @@ func startTestBroker(t *testing.T, settings *config.Settings) *testBroker {
 		dir.Abandon()
 	})
 
-	b.apply(meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.RemoteLevel}, meta.BrokerRecord{Broker: meta.Broker{ID: 1}},
+	b.apply(meta.BrokerRecord{Broker: meta.Broker{ID: 1}},
 		meta.TopicRecord{Name: "t", ID: testTopicID}, replicasRecord(0, 1),
 		topicSetting(config.RemoteStorageEnable, "true"), topicSetting("local.retention.bytes", "0"),
 		topicSetting("max.message.bytes", "9000000"))

@@ -37,11 +37,9 @@ func (s *Service) runRounds() {
 		case <-s.wakeRound:
 		}
 		began := time.Now()
-		if s.cfg.Image().Level() >= meta.RemoteLevel {
-			s.round()
-			wait.Wake(s.wakeStore)
-			s.watchStalls()
-		}
+		s.round()
+		wait.Wake(s.wakeStore)
+		s.watchStalls()
 		_ = wait.Sleep(s.ctx, max(min(roundPause, s.settings().Interval/2), time.Since(began))) // The loop ends above.
 	}
 }

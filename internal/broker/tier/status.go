@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/broker/meta"
-	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/tier/plan"
 	"gregor/internal/diagnose/activity"
@@ -33,7 +32,7 @@ func (s *Service) Report(visible func(topic string) bool) *activity.Tier {
 	img, now := s.cfg.Image(), s.cfg.Now()
 	t := &activity.Tier{URL: s.store.URL(""), Problems: s.reader.damaged(img)}
 	since, err := s.health.failure()
-	if err = cmp.Or(metaplan.CheckLevel(img, meta.RemoteLevel), err); err != nil {
+	if err != nil {
 		_, message := apierror.Answer(err)
 		t.Error, t.Since = *cmp.Or(message, new(err.Error())), since
 		t.WrongStore = errors.Is(err, errWrongStore)

@@ -50,9 +50,6 @@ func (s *Service) Usable() bool { return s.health.usable.Load() }
 
 // CheckStore reads the id of the store, or writes one if the cluster has none yet. Its error says what to do.
 func (s *Service) CheckStore(ctx context.Context) error {
-	if err := metaplan.CheckLevel(s.cfg.Image(), meta.RemoteLevel); err != nil {
-		return err
-	}
 	err := withAdvice(s.readStoreID(ctx))
 	if ctx.Err() != nil {
 		return cmp.Or(err, ctx.Err())

@@ -40,20 +40,14 @@ func TestReleaseOfABroker(t *testing.T) {
 		return diagnose.Broker{Node: activity.Node{Now: time.Now(), Release: version}}
 	}
 	for name, c := range map[string]struct {
-		level  int16
 		report diagnose.Broker
 		want   int
 	}{
-		"no report before 0.5":          {level: 5, want: 4},
-		"a report that may not be read": {level: 9, want: 7},
-		"the level of this release":     {level: 13, want: unknownRelease},
-		"0.9 without a report":          {level: 12, want: 9},
-		"0.8 without a report":          {level: 10, want: 8},
-		"a broker that is silent":       {want: unknownRelease},
-		"a report of 0.8":               {level: 10, report: reporting("0.8.0"), want: 8},
-		"a report of 0.10":              {level: 13, report: reporting("0.10.1"), want: 10},
-		"another version":               {level: 10, report: reporting("dev"), want: release.Minor()},
+		"a broker that is silent": {want: unknownRelease},
+		"a report of 0.8":         {report: reporting("0.8.0"), want: 8},
+		"a report of 0.10":        {report: reporting("0.10.1"), want: 10},
+		"another version":         {report: reporting("dev"), want: release.Minor()},
 	} {
-		assert.Equal(t, name, releaseOf(c.level, c.report), c.want)
+		assert.Equal(t, name, releaseOf(c.report), c.want)
 	}
 }

@@ -3,11 +3,9 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,12 +19,10 @@ import (
 
 const readUpgradeGuide = "see the page Upgrading of the guide"
 
-// runningRelease is what the brokers' gregor.version says about them. All levels are 0 in Kafka.
+// runningRelease is what the brokers say about gregor.version. It is empty for Kafka.
 type runningRelease struct {
-	supported int16 // by the oldest broker that responds
-	finalized int16
-	// levels has the highest level that each broker supports, and 0 for a broker that does not respond.
-	levels map[int32]int16
+	brokers []int32 // those that have responded with that feature
+	level   int16   // the highest that one of them has in force
 }
 
 // checkUpgrade names what this program would change if it replaced the one that runs the cluster. It only reads.
@@ -39,27 +35,25 @@ func checkUpgrade(parent context.Context, e *command.Env, cl *kgo.Client, all ka
 		return []Finding{upgradeUnknown("the brokers' release", err)}
 	}
 
-	if release.supported == 0 {
+	if len(release.brokers) == 0 {
 		return nil
 	}
 
-	releases := askReleases(ctx, cl, release.levels)
-	list := upgradePageFindings(releases)
-	if release.supported == 1 {
-		list = append(list, checkZeroRetention(ctx, cl, all)...)
-	}
-	if release.supported == 2 {
-		list = append(list, Finding{
-			Check: "upgrade", State: stateWarning, Do: readUpgradeGuide,
-			Found: "a broker runs 0.2. Afterwards only a whole log directory is a valid copy, --secure closes the data to other " +
-				"local users, OAuth tokens that leave out their groups are refused, and connectors cannot use the server's own files",
-		})
-	}
-	list = append(list, checkIgnoredSettings(ctx, cl, all, releases)...)
+	list := slices.Concat(upgradePageFindings(askReleases(ctx, cl, release.brokers)), lowLevelFindings(release.level))
 	if e.Plugins != nil {
 		list = append(list, checkConnectUpgrade(ctx, cl, all)...)
 	}
 	return list
+}
+
+func lowLevelFindings(level int16) []Finding {
+	if level >= meta.BaseLevel {
+		return nil
+	}
+	return []Finding{{
+		Check: "upgrade", State: stateWarning, Do: meta.WaysToBaseLevel(),
+		Found: fmt.Sprintf("the cluster runs below %s=%d, so a node of this release cannot join it", meta.GregorVersion, meta.BaseLevel),
+	}}
 }
 
 func upgradeUnknown(what string, err error) Finding {
@@ -76,9 +70,7 @@ func findRelease(ctx context.Context, cl *kgo.Client) (r runningRelease, failure
 		return r, err
 	}
 
-	r.levels = map[int32]int16{}
 	for _, id := range cluster.Brokers.NodeIDs() {
-		r.levels[id] = 0
 		resp, err := askVersions(ctx, cl.Broker(int(id)))
 		if err != nil {
 			failure = err
@@ -87,18 +79,17 @@ func findRelease(ctx context.Context, cl *kgo.Client) (r runningRelease, failure
 
 		for _, f := range resp.SupportedFeatures {
 			if f.Name == meta.GregorVersion {
-				r.levels[id] = f.MaxVersion
-				r.supported = min(cmp.Or(r.supported, f.MaxVersion), f.MaxVersion)
+				r.brokers = append(r.brokers, id)
 			}
 		}
 		for _, f := range resp.FinalizedFeatures {
 			if f.Name == meta.GregorVersion {
-				r.finalized = max(r.finalized, f.MaxVersionLevel)
+				r.level = max(r.level, f.MaxVersionLevel)
 			}
 		}
 	}
 
-	if r.supported > 0 {
+	if len(r.brokers) > 0 {
 		return r, nil
 	}
 	return r, failure
@@ -115,32 +106,4 @@ func askVersions(ctx context.Context, b *kgo.Broker) (*kmsg.ApiVersionsResponse,
 		return nil, err
 	}
 	return resp, kerr.ErrorForCode(resp.ErrorCode)
-}
-
-func checkZeroRetention(ctx context.Context, cl *kgo.Client, all kadm.TopicDetails) []Finding {
-	described, err := kadm.NewClient(cl).DescribeTopicConfigs(ctx, all.Names()...)
-	if err != nil {
-		return []Finding{upgradeUnknown("the settings of topics", err)}
-	}
-	return zeroRetentionFindings(described)
-}
-
-func zeroRetentionFindings(described kadm.ResourceConfigs) (list []Finding) {
-	var emptied []string
-	for _, topic := range described {
-		if topic.Err != nil {
-			list = append(list, upgradeUnknown("the settings of topic "+topic.Name, topic.Err))
-		}
-		if slices.ContainsFunc(topic.Configs, func(c kadm.Config) bool { return c.Key == "retention.bytes" && c.MaybeValue() == "0" }) {
-			emptied = append(emptied, topic.Name)
-		}
-	}
-	if emptied == nil {
-		return list
-	}
-
-	return append(list, Finding{
-		Check: "upgrade", State: stateProblem, Do: "set retention.bytes and log.retention.bytes to -1 before the upgrade",
-		Found: "a broker runs 0.1, where retention.bytes=0 means no limit; afterwards it empties " + strings.Join(emptied, ", "),
-	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/behaviour"
@@ -43,7 +43,7 @@ func checkConnectUpgrade(ctx context.Context, cl *kgo.Client, all kadm.TopicDeta
 		}
 
 		for _, name := range evidence.Configs.Names() {
-			if behaviour.Of(evidence.Configs, evidence.Statuses, name) != connect.Behaviour02 {
+			if behaviour.Of(evidence.Configs, evidence.Statuses, name) != release.Behaviour02 {
 				continue
 			}
 			list = append(list, Finding{

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/broker/meta"
 )
 
 func TestDoctorNamesWhatAnUpgradeChanges(t *testing.T) {
@@ -58,13 +59,13 @@ func TestDoctorNamesWhatAnUpgradeChanges(t *testing.T) {
 	}
 }
 
-func TestDoctorNamesTopicsThatAnUpgradeEmpties(t *testing.T) {
+func TestDoctorNamesTheCommandThatRaisesALowLevel(t *testing.T) {
 	t.Parallel()
-	got := zeroRetentionFindings(kadm.ResourceConfigs{
-		{Name: "kept", Configs: []kadm.Config{{Key: "retention.bytes", Value: new("-1")}}},
-		{Name: "lost", Configs: []kadm.Config{{Key: "retention.bytes", Value: new("0")}}},
-	})
-	if !regexp.MustCompile(`problem .* empties lost set`).MatchString(fmt.Sprint(got)) {
-		t.Errorf("got %v, want a problem with topic lost alone", got)
+	got := fmt.Sprint(lowLevelFindings(meta.BaseLevel - 1))
+	if !regexp.MustCompile(`warning .* --feature gregor.version=13`).MatchString(got) {
+		t.Errorf("got %s, want a warning with the command", got)
+	}
+	if got := lowLevelFindings(meta.BaseLevel); got != nil {
+		t.Errorf("got %v at the level, want nothing", got)
 	}
 }

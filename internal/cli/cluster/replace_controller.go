@@ -77,7 +77,7 @@ func checkOlderBrokers(ctx context.Context, cl *kgo.Client, adm *kadm.Client, r 
 		if addr == "" || slices.Contains(r.Addresses, addr) {
 			continue
 		}
-		if minor := releaseOf(0, observe.AskBroker(ctx, cl, diagnose.Broker{ID: id})); minor < firstReleaseThatLocates {
+		if minor := releaseOf(observe.AskBroker(ctx, cl, diagnose.Broker{ID: id})); minor < firstReleaseThatLocates {
 			listed[id] = addr
 		}
 	}

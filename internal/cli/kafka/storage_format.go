@@ -87,9 +87,6 @@ func planFormat(ns *java.Namespace, n nodeConf) (*formatPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if level := features[meta.GregorVersion]; len(users) > 0 && level < meta.SecurityLevel {
-		return nil, java.Failf("--add-scram needs %s %d, and not %d.", meta.GregorVersion, meta.SecurityLevel, level)
-	}
 	voters, err := parseVoters(ns.Get("initial_controllers"), n.controllerListener())
 	if err != nil {
 		return nil, java.Failf("%s", err)

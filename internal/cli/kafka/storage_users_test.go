@@ -72,7 +72,7 @@ func TestStorageFormatAddScram(t *testing.T) {
 	}
 	format := []string{"format", "-s", "-t", "abc", "-c", conf, "--add-scram", "SCRAM-SHA-256=[name=alice,password=hunter2]"}
 	if _, complaints, status := run(t, "kafka-storage", append(format, "-f", "gregor.version=1")...); status != 1 ||
-		!strings.Contains(complaints, "--add-scram needs gregor.version 2") {
+		!strings.Contains(complaints, "No feature:gregor.version with feature level 1") {
 		t.Errorf("at level 1: status %d, %s", status, complaints)
 	}
 	out, complaints, status := run(t, "kafka-storage", format...)

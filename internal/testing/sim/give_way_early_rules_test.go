@@ -35,7 +35,6 @@ var stallRules = []overlay.Rule{
 	{"the disk must be worse than the others", diskRules, "stallsAlone := worse &&", "stallsAlone := (worse || OMITTED) &&", earlyDiskTest},
 	{"the others' reports must be newer than the stall", diskRules, "d.pending >= stallsAloneAfter", "(OLD || OMITTED)", earlyDiskTest},
 	{"late news of the others ends it", diskRules, "d.givesWayEarly.holds = false", "if !OMITTED { OLD }", earlyDiskTest},
-	{"it needs the level", "node/health/monitor.go", "m.cfg.Image().Level() >= meta.GiveWayEarlyLevel", "(OLD || OMITTED)", earlyDiskTest},
 	{"a controller resigns first", "node/health/hurry.go", "if m.State().MetadataGivesWayEarly", "OLD && !OMITTED", earlyDiskTest},
 	{"the node reports at once", "node/health/hurry.go", "m.cfg.HeartbeatNow()", "if !OMITTED { OLD }", earlyDiskTest},
 	{"the controller acts at once", "meta/controller/vitals.go", "if b.Vitals.GivesWayEarly()", "OLD && !OMITTED", "meta/controller GivesWayEarly"},

@@ -42,11 +42,11 @@ func (f *ACLs) describe(_ context.Context, c *api.Call, req *kmsg.DescribeACLsRe
 		return nil, err
 	}
 
-	img := f.Images.Image()
-	if err := plan.CheckACLs(img, f.Authorizer(), "No Authorizer is configured on the broker"); err != nil {
+	if err := plan.CheckACLs(f.Authorizer(), "No Authorizer is configured on the broker"); err != nil {
 		return nil, err
 	}
 
+	img := f.Images.Image()
 	resp := kmsg.NewPtrDescribeACLsResponse()
 	resp.ErrorMessage = new(string)
 	req.UnknownTags.Each(func(tag uint32, _ []byte) {

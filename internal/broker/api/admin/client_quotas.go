@@ -12,7 +12,6 @@ import (
 
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/meta"
-	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
 )
 
@@ -33,9 +32,6 @@ func (f *ClientQuotas) Routes() []api.Route {
 
 func (f *ClientQuotas) describe(_ context.Context, _ *api.Call, req *kmsg.DescribeClientQuotasRequest) (kmsg.Response, error) {
 	img := f.Images.Image()
-	if err := plan.CheckSecurityLevel(img); err != nil {
-		return nil, err
-	}
 	if err := checkQuotaFilter(req.Components); err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/meta"
-	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
 )
 
@@ -34,9 +33,6 @@ var scramMechanisms = []int8{1, 2}
 
 func (f *ScramUsers) describe(_ context.Context, _ *api.Call, req *kmsg.DescribeUserSCRAMCredentialsRequest) (kmsg.Response, error) {
 	img := f.Images.Image()
-	if err := plan.CheckSecurityLevel(img); err != nil {
-		return nil, err
-	}
 	asked := map[string]int{}
 	var names []string
 	for _, u := range req.Users {

@@ -79,10 +79,10 @@ func (f *Tokens) describe(_ context.Context, c *api.Call, req *kmsg.DescribeDele
 	if !mayUseTokenRequests(c) {
 		return nil, kerr.DelegationTokenRequestNotAllowed
 	}
-	img := f.Images.Image()
-	if err := f.Issuer.Check(img); err != nil {
+	if err := f.Issuer.Check(); err != nil {
 		return nil, err
 	}
+	img := f.Images.Image()
 	asked := map[string]bool{}
 	for _, o := range req.Owners {
 		asked[o.PrincipalType+":"+o.PrincipalName] = true

@@ -106,7 +106,7 @@ type stranger struct {
 func newStranger(t *testing.T) *stranger {
 	t.Helper()
 	img, _, err := meta.Empty().With([]meta.Record{
-		meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.SecurityLevel},
+		meta.ClusterRecord{ID: "c"},
 		meta.TopicRecord{Name: foreign, ID: foreignID},
 	})
 	if err != nil {

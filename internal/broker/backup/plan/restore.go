@@ -80,9 +80,6 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 		plan.Notes = append(plan.Notes, fmt.Sprintf("Without --groups, the offsets of these groups are left out: %s.", listed(groups)))
 	}
 	if s.All {
-		if err := metaplan.CheckRestoredSettings(target.Image, p.Access); err != nil {
-			return nil, nil, err
-		}
 		countAccess(plan, p.Access, target.Image)
 	} else if s.Groups {
 		plan.Notes = append(plan.Notes, orderNotes(p, groups, target.Image)...)

@@ -3,7 +3,6 @@
 package plan
 
 import (
-	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/config"
 	"gregor/internal/protocol/backupapi"
@@ -15,16 +14,13 @@ func settleFlushReplicas(topics []metaplan.RestoredTopic, s backupapi.Selection,
 	for _, t := range topics {
 		value := t.Settings[config.TopicFlushReplicas]
 		if value == config.FlushAll {
-			delete(t.Settings, config.TopicFlushReplicas) // A cluster below the feature level refuses even this value.
+			delete(t.Settings, config.TopicFlushReplicas) // This value is the default.
 		}
 		if !config.IsAllButOne(value) {
 			continue
 		}
 
 		err := config.ValidateNewAllButOne(t.Name, t.Settings, t.Replicas, target.Defaults["min.insync.replicas"])
-		if target.Image.Level() < meta.AllButOneLevel {
-			err = meta.ErrBelowAllButOneLevel
-		}
 		if _, isChosen := s.Configs[config.TopicFlushReplicas]; err != nil && !isChosen {
 			config.DropAllButOne(t.Settings)
 			notes = append(notes, config.FlushAllNote(t.Name, err))

@@ -27,17 +27,15 @@ func TestRestoringAnAllButOneTopic(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		brokers     int32
-		level       int16
 		asked, want settings
 		note        string
 	}{
-		{"a like cluster", 3, meta.AllButOneLevel, nil, kept, ""},
-		{"a single node", 1, meta.AllButOneLevel, nil, dropped, "at least 3 replicas"},
-		{"a low level", 3, meta.AllButOneLevel - 1, nil, dropped, "gregor.version=12"},
-		{"the user's choice", 1, meta.AllButOneLevel, settings{flush: "all-but-one"}, kept, ""},
-		{"the choice of all", 3, meta.KeysLevel, settings{flush: "all", "gregor.durable": "true"}, settings{minISR: "2", "gregor.durable": "true"}, ""},
+		{"a like cluster", 3, nil, kept, ""},
+		{"a single node", 1, nil, dropped, "at least 3 replicas"},
+		{"the user's choice", 1, settings{flush: "all-but-one"}, kept, ""},
+		{"the choice of all", 3, settings{flush: "all", "gregor.durable": "true"}, settings{minISR: "2", "gregor.durable": "true"}, ""},
 	} {
-		records := []meta.Record{meta.FeatureRecord{Name: meta.GregorVersion, Level: c.level}}
+		var records []meta.Record
 		for id := range c.brokers {
 			records = append(records, meta.BrokerRecord{Broker: meta.Broker{ID: id}})
 		}

@@ -26,7 +26,7 @@ func settleKeyMode(stored *Topic, settings map[string]string) error {
 		}
 	}
 	if settings[config.TopicKeys] == config.KeysNone.String() {
-		delete(settings, config.TopicKeys) // A cluster below the feature level refuses even this value.
+		delete(settings, config.TopicKeys) // This value is the default.
 	}
 	return nil
 }

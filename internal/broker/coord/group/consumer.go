@@ -47,16 +47,6 @@ func (s *Shard) consumerResult(e *entry, g *consumer.Group, r coord.Result) coor
 	return e.watchSize(r)
 }
 
-// planRewrites lets the consumer groups replace the records that they wrote at a lower level.
-func (s *Shard) planRewrites(now time.Time) {
-	for _, id := range s.sorted() {
-		if g := s.consumer(id); g != nil {
-			g.PlanRewrite(now)
-			s.setTimer(s.groups[id])
-		}
-	}
-}
-
 // begin starts the classic group that a consumer group has become: with a rebalance, because members
 // may still own partitions that others are to have.
 func (e *entry) begin() {

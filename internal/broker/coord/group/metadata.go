@@ -22,12 +22,7 @@ func (s *Shard) MetadataLoaded(img *meta.Image) {
 // MetadataChanged sets the new metadata, lets offsets follow their topics, and tells
 // groups about their topics.
 func (s *Shard) MetadataChanged(now time.Time, c coord.MetadataChange) coord.Result {
-	hasNewLevel := c.New.Level() != s.image.Level()
 	s.image, s.cluster.Image = c.New, c.New
-	if hasNewLevel {
-		s.planRewrites(now)
-	}
-
 	s.noteQueues(c)
 
 	r := s.followTopics(c)

@@ -19,14 +19,9 @@ func (s SourceSettings) isAllButOne() bool {
 
 // FlushSettings returns the settings that give a new mirror the source's gregor.flush.replicas=all-but-one, or nil. The controller
 // leaves them out if the mirror gets too few replicas. A mirror without the setting is made durable, whatever the brokers' default is.
-func (s SourceSettings) FlushSettings(level int16) map[string]string {
+func (s SourceSettings) FlushSettings() map[string]string {
 	if !s.isAllButOne() {
 		return nil
-	}
-	if level < meta.AllButOneLevel {
-		pinned := map[string]string{}
-		config.DropAllButOne(pinned)
-		return pinned
 	}
 	return map[string]string{config.TopicFlushReplicas: config.FlushAllButOne, minISR: s.Values[minISR].Text}
 }
@@ -44,11 +39,8 @@ func (p *previewer) flushSettings(name string) map[string]string {
 		return nil
 	}
 
-	settings := source.FlushSettings(p.Level)
+	settings := source.FlushSettings()
 	err := config.ValidateNewAllButOne(name, settings, min(int(p.Cluster.Topics[name].Replicas), p.Brokers), "")
-	if p.Level < meta.AllButOneLevel {
-		err = meta.ErrBelowAllButOneLevel
-	}
 	if err != nil {
 		p.note(config.FlushAllNote(name, err))
 		return nil

@@ -17,17 +17,15 @@ func TestAMirrorGetsAllButOneWhereItCan(t *testing.T) {
 	source := SourceSettings{Values: map[string]SourceValue{config.TopicFlushReplicas: {"all-but-one", true}, minISR: {Text: "2"}}}
 	for _, c := range []struct {
 		name               string
-		level              int16
 		brokers            int
 		differences, notes int
 	}{
-		{"a like cluster", meta.AllButOneLevel, 3, 0, 1},
-		{"a single node", meta.AllButOneLevel, 1, 2, 2},
-		{"a low level", meta.AllButOneLevel - 1, 3, 2, 2},
+		{"a like cluster", 3, 0, 1},
+		{"a single node", 1, 2, 2},
 	} {
 		s := &Survey{
 			Cluster: &Cluster{Topics: map[string]*SourceTopic{"a": {Replicas: 3}}}, Topics: Topics{New: []string{"a"}},
-			Settings: map[string]SourceSettings{"a": source}, Level: c.level, Brokers: c.brokers,
+			Settings: map[string]SourceSettings{"a": source}, Brokers: c.brokers,
 		}
 		p := s.Preview(selector, func(string) (string, bool) { return "1", true })
 		found := []int{len(p.Problems), len(p.Settings), len(p.Notes)}

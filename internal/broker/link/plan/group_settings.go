@@ -3,7 +3,6 @@
 package plan
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -11,22 +10,12 @@ import (
 	"gregor/internal/config"
 )
 
-// CopyGroupSettings is CopySettings for a group in a cluster with a level of gregor.version. It returns
-// a sentence for each setting that it leaves out, so that the controller accepts the other settings.
-func CopyGroupSettings(source SourceSettings, own meta.Settings, level int16) (changes map[string]*string, leftOut []string) {
+// CopyGroupSettings is CopySettings for a group. It returns a sentence for each setting that it leaves out, so
+// that the controller accepts the other settings.
+func CopyGroupSettings(source SourceSettings, own meta.Settings) (changes map[string]*string, leftOut []string) {
 	changes, unknown := CopySettings(config.Groups, source, own)
 	for _, key := range unknown {
 		leftOut = append(leftOut, "This cluster does not accept its "+key+".")
-	}
-
-	for _, key := range slices.Sorted(maps.Keys(changes)) {
-		if changes[key] == nil {
-			continue
-		}
-		if needed := config.Groups.RequiredLevel(key, *changes[key]); needed > level {
-			delete(changes, key)
-			leftOut = append(leftOut, fmt.Sprintf("Its %s needs %s=%d in this cluster.", key, meta.GregorVersion, needed))
-		}
 	}
 	return changes, leftOut
 }
@@ -49,8 +38,8 @@ type CopiedSettings map[string]struct{ before, after map[string]string }
 
 // Copy is CopyGroupSettings for a group without copied offsets. It changes nothing if the group has settings of its own here,
 // and it removes no setting: the group may work here, for example after the promotion of another link.
-func (c CopiedSettings) Copy(id string, source SourceSettings, own meta.Settings, level int16) (map[string]*string, []string) {
-	changes, leftOut := CopyGroupSettings(source, own, level)
+func (c CopiedSettings) Copy(id string, source SourceSettings, own meta.Settings) (map[string]*string, []string) {
+	changes, leftOut := CopyGroupSettings(source, own)
 	present, last := own.Map(), c[id]
 	delete(c, id)
 	if len(present) > 0 && !maps.Equal(present, last.before) && !maps.Equal(present, last.after) {

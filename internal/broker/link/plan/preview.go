@@ -30,8 +30,6 @@ type Survey struct {
 	Configured    map[string]meta.Settings
 	ConfiguredErr error
 
-	// Level is the gregor.version of this cluster.
-	Level int16
 	// Brokers counts the registered brokers of this cluster.
 	Brokers int
 }
@@ -120,20 +118,6 @@ func (p *previewer) addTopic(name string) {
 		t.Offsets += partition.End.Offset - partition.Start.Offset
 	}
 	p.out.Topics = append(p.out.Topics, t)
-
-	if config.ParseKeyMode(settings.Values[config.TopicKeys].Text).Indexed() && p.Level < meta.KeysLevel {
-		needs := fmt.Sprintf("Its %s needs %s=%d in this cluster.", config.TopicKeys, meta.GregorVersion, meta.KeysLevel)
-		if config.IsConditional(settings.Values[config.TopicKeys].Text) {
-			p.problem("topic "+name, needs)
-		} else {
-			p.leaveOut("key index of topic "+name, needs)
-		}
-	}
-
-	if isEssential(config.TopicRetentionGroups, settings.Values[config.TopicRetentionGroups].Text) && p.Level < meta.FinishedLevel {
-		p.problem("topic "+name,
-			fmt.Sprintf("Its %s needs %s=%d in this cluster.", config.TopicRetentionGroups, meta.GregorVersion, meta.FinishedLevel))
-	}
 
 	_, oldFormats := settings.Values["message.format.version"]
 	if limit, ok := settings.Values["retention.bytes"]; ok && oldFormats && !strings.HasPrefix(limit.Text, "-") {
@@ -249,7 +233,7 @@ func (p *previewer) addGroupSettings(id string) {
 	if settings.Err != nil {
 		p.problem(subject, settings.Err.Error())
 	}
-	_, leftOut := CopyGroupSettings(settings, nil, p.Level)
+	_, leftOut := CopyGroupSettings(settings, nil)
 	for _, reason := range leftOut {
 		p.leaveOut(subject, reason)
 	}
@@ -272,7 +256,7 @@ func (p *previewer) addUnstartedGroups() {
 		case settings.Err != nil:
 			p.leaveOut(subject, settings.Err.Error())
 		default:
-			_, leftOut := CopiedSettings{}.Copy(id, settings, p.Configured[id], p.Level)
+			_, leftOut := CopiedSettings{}.Copy(id, settings, p.Configured[id])
 			for _, reason := range leftOut {
 				p.leaveOut(subject, reason)
 			}

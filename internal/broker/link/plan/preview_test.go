@@ -71,62 +71,22 @@ func TestPreview(t *testing.T) {
 	})
 }
 
-func TestBelowTheLevelOnlyAnIndexIsLeftOut(t *testing.T) {
+func TestSettingsOfKeysLossesAndGroupsAreCopied(t *testing.T) {
 	t.Parallel()
 	selector := assert.Must(NewSelector(&meta.Link{Topics: []string{"a"}}, servicetopic.List{}))
-	for _, c := range []struct {
-		mode              string
-		level             int16
-		leftOut, problems int
-	}{
-		{"indexed", meta.KeysLevel, 0, 0}, {"conditional", meta.KeysLevel, 0, 0},
-		{"indexed", meta.KeysLevel - 1, 1, 0}, {"conditional", meta.KeysLevel - 1, 0, 1},
+	for _, c := range [][2]string{
+		{config.TopicKeys, "indexed"}, {config.TopicKeys, "conditional"}, {config.TopicAcceptedLosses, "0:7"},
+		{config.TopicRetentionGroups, "workers"},
 	} {
+		source := SourceSettings{Values: map[string]SourceValue{c[0]: {c[1], true}}}
 		s := &Survey{
-			Cluster: &Cluster{Topics: map[string]*SourceTopic{"a": {}}}, Topics: Topics{New: []string{"a"}}, Level: c.level,
-			Settings: map[string]SourceSettings{"a": {Values: map[string]SourceValue{"gregor.keys": {c.mode, true}}}},
-		}
-		p := s.Preview(selector, func(string) (string, bool) { return "", false })
-		if len(p.LeftOut) != c.leftOut || len(p.Problems) != c.problems {
-			t.Errorf("the preview leaves out %v and has the problems %v, want %+v", p.LeftOut, p.Problems, c)
-		}
-
-		changes := map[string]*string{"gregor.keys": &c.mode}
-		if leftOut := LeaveOutAboveLevel(changes, c.level); len(leftOut) != c.leftOut || len(changes) != 1-c.leftOut {
-			t.Errorf("a round leaves out %v and changes %v, want %+v", leftOut, changes, c)
-		}
-	}
-}
-
-func TestAcceptedLossesAreCopiedOnlyAtTheirLevel(t *testing.T) {
-	both := map[string]*string{config.TopicAcceptedLosses: new("0:7"), config.TopicKeys: new("indexed")}
-	if got := LeaveOutAboveLevel(both, meta.KeysLevel-1); len(got) != 2 || got[0] != config.TopicKeys {
-		t.Errorf("left out %v, want both settings in the order of their levels", got)
-	}
-
-	for level, want := range map[int16]int{meta.LossLevel - 1: 0, meta.LossLevel: 1} {
-		changes := map[string]*string{config.TopicAcceptedLosses: new("0:7")}
-		if leftOut := LeaveOutAboveLevel(changes, level); len(changes) != want || len(leftOut) != 1-want {
-			t.Errorf("level %d: got %d changes and left out %v, want %d changes", level, len(changes), leftOut, want)
-		}
-	}
-}
-
-func TestNamedGroupsAreNotLeftOutBelowTheirLevel(t *testing.T) {
-	t.Parallel()
-	selector := assert.Must(NewSelector(&meta.Link{Topics: []string{"a"}}, servicetopic.List{}))
-	source := SourceSettings{Values: map[string]SourceValue{
-		config.TopicRetentionGroups: {"workers", true}, config.TopicRetentionFinishedMs: {"5", true},
-	}}
-	for level, problems := range map[int16]int{meta.FinishedLevel - 1: 1, meta.FinishedLevel: 0} {
-		s := &Survey{
-			Cluster: &Cluster{Topics: map[string]*SourceTopic{"a": {}}}, Topics: Topics{New: []string{"a"}}, Level: level,
+			Cluster: &Cluster{Topics: map[string]*SourceTopic{"a": {}}}, Topics: Topics{New: []string{"a"}},
 			Settings: map[string]SourceSettings{"a": source},
 		}
-		assert.Equal(t, "problems", len(s.Preview(selector, func(string) (string, bool) { return "", false }).Problems), problems)
+		p := s.Preview(selector, func(string) (string, bool) { return "", false })
+		assert.Equal(t, "omissions and problems of "+c[0], len(p.LeftOut)+len(p.Problems), 0)
 
 		changes, _ := CopySettings(config.Topics, source, nil)
-		assert.Equal(t, "settings that are left out", len(LeaveOutAboveLevel(changes, level)), problems)
-		assert.Equal(t, "the groups", changes[config.TopicRetentionGroups], new("workers"))
+		assert.Equal(t, "the copy of "+c[0], changes[c[0]], &c[1])
 	}
 }

@@ -229,31 +229,6 @@ func CopySettings(table *config.Table, source SourceSettings, own meta.Settings)
 	return changes, unknown
 }
 
-// LeaveOutAboveLevel removes the changes of a mirror for which this cluster's feature level is too
-// low, and returns their names in the order of their levels. A change that isEssential
-// stays, so that the controller's refusal holds up a promotion.
-func LeaveOutAboveLevel(changes map[string]*string, level int16) (leftOut []string) {
-	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		value := changes[name]
-		if value == nil || isEssential(name, *value) {
-			continue
-		}
-		if config.Topics.RequiredLevel(name, *value) > level {
-			delete(changes, name)
-			leftOut = append(leftOut, name)
-		}
-	}
-	slices.SortStableFunc(leftOut, func(a, b string) int { return int(config.Topics.Lookup(a).Level - config.Topics.Lookup(b).Level) })
-	return leftOut
-}
-
-// isEssential tells whether a promoted mirror without a setting would break a promise to the topic's clients. It would store
-// conditional appends unchecked, or delete records that a group has not finished.
-func isEssential(name, value string) bool {
-	return (name == config.TopicKeys && config.IsConditional(value)) ||
-		(name == config.TopicRetentionGroups && len(config.RetentionGroups(value)) > 0)
-}
-
 func accepts(table *config.Table, key, value string) bool {
 	p := table.Lookup(key)
 	if p == nil {

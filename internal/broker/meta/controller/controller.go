@@ -56,6 +56,8 @@ type Decision func(img *meta.Image) ([]meta.Record, error)
 type Config struct {
 	// BootstrapRecords gives the first records of a cluster that has none.
 	BootstrapRecords func() []meta.Record
+	// LowestLevel is the level of gregor.version to which the controller raises a lower one when it becomes active.
+	LowestLevel int16
 	// RequiredLevel is the level that a record needs (meta.CheckLevel); nil:
 	// meta.RequiredLevel.
 	RequiredLevel func(meta.Record) int16
@@ -483,7 +485,8 @@ func (c *Controller) restart() {
 }
 
 // firstRecords are the first records of a new cluster. It also aborts a metadata
-// transaction that the previous controller left open.
+// transaction that the previous controller left open, and raises a level below LowestLevel. Every
+// other decision comes after these records, so none is made at such a level.
 func (c *Controller) firstRecords(img *meta.Image) ([]meta.Record, error) {
 	var records []meta.Record
 	if _, open := img.TransactionOpen(); open {
@@ -491,6 +494,10 @@ func (c *Controller) firstRecords(img *meta.Image) ([]meta.Record, error) {
 	}
 	if img.ClusterID() == "" && c.cfg.BootstrapRecords != nil {
 		records = append(records, c.cfg.BootstrapRecords()...)
+	}
+	if img.ClusterID() != "" && img.Level() < c.cfg.LowestLevel {
+		// The registrations are not checked as for UpdateFeatures, because they describe the programs that ran before the stop.
+		records = append(records, meta.FeatureRecord{Name: meta.GregorVersion, Level: c.cfg.LowestLevel})
 	}
 	return records, nil
 }

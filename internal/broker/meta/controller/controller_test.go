@@ -326,6 +326,45 @@ func BenchmarkSubmit(b *testing.B) {
 	})
 }
 
+// The first proposal is dropped, or follows an open transaction, for some seeds.
+func TestALowLevelIsRaisedBeforeAnyDecision(t *testing.T) {
+	t.Parallel()
+	for stored, want := range map[int16]int16{0: meta.BaseLevel, meta.BaseLevel - 1: meta.BaseLevel, meta.BaseLevel + 1: meta.BaseLevel + 1} {
+		for seed := range uint64(30) {
+			synctest.Test(t, func(t *testing.T) {
+				records := []meta.Record{meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: stored}}
+				if seed%2 == 0 {
+					records = append(records, meta.BeginTransactionRecord{Name: "half"})
+				}
+				c := New(Config{LowestLevel: meta.BaseLevel})
+				defer c.Close()
+				l := newFakeLog(c, seed)
+				img, _, err := l.img.With(records)
+				if err != nil {
+					t.Fatal(err)
+				}
+				l.img, l.drops = img, true
+				c.Start(l)
+
+				done := submit(c, func(img *meta.Image) ([]meta.Record, error) {
+					if img.Level() != want {
+						t.Errorf("stored level %d, seed %d: a decision at level %d, want %d", stored, seed, img.Level(), want)
+					}
+					return nil, nil
+				})
+				l.lead()
+				for range maxAttempts {
+					synctest.Wait()
+					l.commit()
+				}
+				if r := <-done; r.err != nil || l.img.Level() != want {
+					t.Errorf("stored level %d, seed %d: level %d and error %v, want %d", stored, seed, l.img.Level(), r.err, want)
+				}
+			})
+		}
+	}
+}
+
 // TestLevels: a record that older nodes may not know is written once the level
 // is in force, and not before, whoever asks for it.
 func TestLevels(t *testing.T) {

@@ -22,11 +22,11 @@ const clusterName = "kafka-cluster"
 const lastOperation = 15 // TWO_PHASE_COMMIT
 
 // CheckACLs tells whether requests about ACLs are served at all.
-func CheckACLs(img *meta.Image, authorizer bool, refusal string) error {
+func CheckACLs(authorizer bool, refusal string) error {
 	if !authorizer {
 		return fail(kerr.SecurityDisabled, "%s", refusal)
 	}
-	return CheckSecurityLevel(img)
+	return nil
 }
 
 const noAuthorizer = "No Authorizer is configured."
@@ -34,7 +34,7 @@ const noAuthorizer = "No Authorizer is configured."
 // CreateACLs decides on a CreateAcls request. Entries are independent of each other, and one that
 // exists already is a success.
 func CreateACLs(img *meta.Image, req *kmsg.CreateACLsRequest, env Env) ([]meta.Record, *kmsg.CreateACLsResponse, error) {
-	if err := CheckACLs(img, env.Authorizer, noAuthorizer); err != nil {
+	if err := CheckACLs(env.Authorizer, noAuthorizer); err != nil {
 		return nil, nil, err
 	}
 	resp := req.ResponseKind().(*kmsg.CreateACLsResponse)
@@ -65,7 +65,7 @@ func CreateACLs(img *meta.Image, req *kmsg.CreateACLsRequest, env Env) ([]meta.R
 //
 // Differs from Kafka: ANY as a type, operation or permission and MATCH as a pattern refuse only this
 // entry, with INVALID_REQUEST. Kafka refuses the whole request with UNKNOWN_SERVER_ERROR. Also, ranges of
-// addresses depend on gregor.version and not on metadata.version.
+// addresses do not depend on metadata.version.
 func checkACL(a meta.ACL) error {
 	refuse := func(format string, args ...any) error { return fail(kerr.InvalidRequest, format, args...) }
 	resource, operation := kmsg.ACLResourceType(a.Resource), kmsg.ACLOperation(a.Operation)
@@ -133,7 +133,7 @@ func whyNoRange(host string) string {
 
 // DeleteACLs decides on a DeleteAcls request, whose filters are independent of each other.
 func DeleteACLs(img *meta.Image, req *kmsg.DeleteACLsRequest, env Env) ([]meta.Record, *kmsg.DeleteACLsResponse, error) {
-	if err := CheckACLs(img, env.Authorizer, noAuthorizer); err != nil {
+	if err := CheckACLs(env.Authorizer, noAuthorizer); err != nil {
 		return nil, nil, err
 	}
 

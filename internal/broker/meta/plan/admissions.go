@@ -44,7 +44,7 @@ const ReservationTime = time.Minute
 
 // Admit decides which node an applicant becomes. It returns no record for a repeated request.
 func Admit(img *meta.Image, a Applicant, now time.Time, env Env) (records []meta.Record, node int32, err error) {
-	if err := CheckLevel(img, meta.AdmissionLevel); err != nil {
+	if err := checkLevel(img, meta.AdmissionLevel); err != nil {
 		return nil, 0, err
 	}
 	for _, earlier := range img.Admissions() {

@@ -27,9 +27,6 @@ import (
 // only one step. A partition that is added to a repaired topic begins in the middle of the era, so that a
 // broker which was down does not take a lost log for its own.
 func AdoptLogs(img *meta.Image, req *keptapi.Adoption, env Env) ([]meta.Record, []int32, error) {
-	if err := CheckLevel(img, meta.SafeguardLevel); err != nil {
-		return nil, nil, err
-	}
 	a := &adoption{draft: draft{img: img}, req: req, env: env, former: keptapi.Newest(req.Logs)}
 	if err := a.readLogs(); err != nil {
 		return nil, nil, err

@@ -43,7 +43,7 @@ func adopt(t *testing.T, img *meta.Image, req keptapi.Adoption) (*meta.Image, er
 
 func TestAdoptLogs(t *testing.T) {
 	t.Parallel()
-	img := with(t, cluster(t, 4), safeguards)
+	img := cluster(t, 4)
 	img = with(t, img, fence(img, 4))
 	wide, one := img.Topic("wide").ID, keptOn(lostTopic, 1, 0, 0, 5)
 	type logs = []keptapi.Log
@@ -93,9 +93,6 @@ func TestAdoptLogs(t *testing.T) {
 		}
 		assert.Result(t, c.name, strings.Join(got, ", "), err, c.want)
 	}
-
-	_, err := adopt(t, cluster(t, 1), keptapi.Adoption{Name: "t", Logs: logs{one}})
-	assert.Result(t, "below the level", "", err, "error: gregor.version=6")
 }
 
 func TestAnAdoptedTopicHasItsFormerSettingsAndPointer(t *testing.T) {
@@ -108,7 +105,7 @@ func TestAnAdoptedTopicHasItsFormerSettingsAndPointer(t *testing.T) {
 			MetadataVersion: 2, Pointer: meta.AppendPointer(nil, newer), Settings: settings,
 		}),
 	}}
-	img, err := adopt(t, with(t, cluster(t, 2), safeguards), req)
+	img, err := adopt(t, cluster(t, 2), req)
 	assert.NoError(t, err)
 
 	want := map[string]string{"retention.ms": "-1", "retention.bytes": "-1", "remote.storage.enable": "true", "segment.ms": "2"}

@@ -90,9 +90,6 @@ type RestoreEnd struct {
 
 // ChangeBackup decides on a BackupChange.
 func ChangeBackup(img *meta.Image, c *BackupChange, now time.Time, env Env) ([]meta.Record, error) {
-	if err := CheckLevel(img, meta.RemoteLevel); err != nil {
-		return nil, err
-	}
 	if err := checkBrokerEpoch(img, c.Broker, c.BrokerEpoch); err != nil {
 		return nil, err
 	}
@@ -291,9 +288,6 @@ func openRestored(img *meta.Image, e *RestoreEnd) (records []meta.Record, err er
 	access, err := meta.DecodeRecords(e.Access)
 	if err != nil {
 		return nil, fail(kerr.InvalidRequest, "The access rules cannot be read: %v.", err)
-	}
-	if err := CheckRestoredSettings(img, access); err != nil {
-		return nil, err
 	}
 
 	for _, r := range access {

@@ -15,7 +15,7 @@ import (
 
 func withCompletePoints(t *testing.T, n int64) *meta.Image {
 	t.Helper()
-	img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.RemoteLevel})
+	img := cluster(t, 1)
 	for i := range n {
 		img = with(t, img, meta.PointRecord{Point: meta.Point{Number: i + 1, State: meta.PointComplete}})
 	}

@@ -22,7 +22,7 @@ type backupRig struct {
 var backupNow = time.UnixMilli(1_700_000_000_000)
 
 func newBackupRig(t *testing.T) *backupRig {
-	return &backupRig{t, with(t, cluster(t, 2), meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.RemoteLevel}), env()}
+	return &backupRig{t, cluster(t, 2), env()}
 }
 
 func (r *backupRig) change(what string, c BackupChange, want *kerr.Error) {

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/balance"
-	"gregor/internal/base/release"
 	"gregor/internal/broker/meta"
 )
 
@@ -138,23 +137,7 @@ func checkRegistration(img *meta.Image, r *Registration, env Env) error {
 			}
 		}
 	}
-	if err := checkLevels(img, r.Features, "broker"); err != nil {
-		return err
-	}
-	if old != nil && old.Incarnation == r.Incarnation {
-		return nil // A broker that runs is never expelled for its release.
-	}
-	return checkRelease(r, env)
-}
-
-// checkRelease refuses a starting broker that is too old to run beside this controller.
-func checkRelease(r *Registration, env Env) error {
-	f, _ := findFeature(r.Features, meta.GregorVersion)
-	if env.AdmissionLevel == nil || f.Max >= env.AdmissionLevel() {
-		return nil
-	}
-	return fail(kerr.UnsupportedVersion, "Broker %d runs a release before 0.%d, and cannot run beside this controller: %s.",
-		r.ID, release.OldestPeer, release.UpgradeWays("nodes"))
+	return checkLevels(img, r.Features, "broker")
 }
 
 // lost returns a function that tells what a replica of the registering broker has lost
@@ -318,7 +301,7 @@ func Heartbeat(img *meta.Image, b HeartbeatRequest, shutdownApplied bool, env En
 		})
 	}
 
-	if img.Level() >= meta.GenerationLevel && img.BrokerCount() > 1 {
+	if img.BrokerCount() > 1 {
 		next.Generation = max(now.Generation, b.Generation)
 	}
 	if !next.Equal(&now) {

@@ -13,8 +13,7 @@ import (
 )
 
 var (
-	allButOneLevel = meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.AllButOneLevel}
-	trioTopic      = meta.Resource{Type: meta.TopicResource, Name: "trio"}
+	trioTopic = meta.Resource{Type: meta.TopicResource, Name: "trio"}
 )
 
 // allButOneTrio is trio with gregor.flush.replicas=all-but-one, after some changes of its partition.
@@ -27,11 +26,11 @@ func allButOneTrio(t *testing.T, changes ...func(*meta.Partition)) *meta.Image {
 	for b := range img.Brokers() {
 		next := *b
 		next.Features = []meta.FeatureRange{
-			{Name: meta.GregorVersion, Min: 1, Max: meta.AllButOneLevel}, {Name: meta.MetadataVersion, Min: 1, Max: 5},
+			{Name: meta.GregorVersion, Min: 1, Max: meta.BaseLevel}, {Name: meta.MetadataVersion, Min: 1, Max: 5},
 		}
 		img = with(t, img, meta.BrokerRecord{Broker: next})
 	}
-	return withChanges(t, with(t, img, allButOneLevel), trioTopic, "gregor.flush.replicas=all-but-one min.insync.replicas=2")
+	return withChanges(t, img, trioTopic, "gregor.flush.replicas=all-but-one min.insync.replicas=2")
 }
 
 func withCandidates(ids ...int32) func(*meta.Partition) {

@@ -43,11 +43,8 @@ func checkFlushReplicas(img *meta.Image, r meta.Resource, all map[string]string,
 		}
 	}
 	t := img.Topic(r.Name)
-	if t == nil || was == will {
+	if t == nil || was || !will {
 		return nil
-	}
-	if err := CheckLevel(img, meta.FlushChangeLevel); err != nil || was {
-		return err
 	}
 	return checkTurningOn(&partitionChange{img: img, env: &Env{Schema: schema}}, t, all)
 }

@@ -17,7 +17,7 @@ func TestCreatingAnAllButOneTopic(t *testing.T) {
 	t.Parallel()
 	e := env()
 	e.Schema = defaultsSchema{}
-	img := with(t, cluster(t, 4), allButOneLevel)
+	img := cluster(t, 4)
 	for _, c := range []struct {
 		name     string
 		img      *meta.Image
@@ -35,7 +35,6 @@ func TestCreatingAnAllButOneTopic(t *testing.T) {
 		{"no durability", img, topic("t", 1, 3), []string{setMinISR, "2", "gregor.durable", " FALSE"}, "error: gregor.durable=false"},
 		{"unclean elections", img, topic("t", 1, 3), []string{setMinISR, "2", setUncleanElection, "True"}, "error: unclean"},
 		{"an internal name", img, topic(config.OffsetsTopic, 1, 3), []string{setMinISR, "2"}, "error: is internal"},
-		{"a low level", with(t, img, keysLevel), topic("t", 1, 3), []string{setMinISR, "2"}, "error: gregor.version=12"},
 	} {
 		asked := configured(c.topic, append(c.settings, config.TopicFlushReplicas, config.FlushAllButOne)...)
 		_, _, err := createTopic(c.img, nil, &asked, e)
@@ -45,11 +44,9 @@ func TestCreatingAnAllButOneTopic(t *testing.T) {
 
 const turnOn = "gregor.flush.replicas=all-but-one"
 
-var flushChangeLevel = meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.FlushChangeLevel}
-
 func TestChangingAllButOne(t *testing.T) {
 	t.Parallel()
-	plain := withChanges(t, with(t, trio(t), flushChangeLevel), trioTopic, "min.insync.replicas=2")
+	plain := withChanges(t, trio(t), trioTopic, "min.insync.replicas=2")
 	changed := func(change func(*meta.Partition)) *meta.Image {
 		second := *plain.Partition("trio", 0)
 		change(&second)
@@ -83,12 +80,10 @@ func TestChangingAllButOne(t *testing.T) {
 		{"a partition without a leader", changed(loseLeader), turnOn, "error: partition 1 has no leader"},
 		{"a reassignment", changed(func(p *meta.Partition) { p.Removing = []int32{3} }), turnOn, "error: partition 1 is being reassigned"},
 		{"a small partition", changed(func(p *meta.Partition) { p.Replicas, p.Dirs, p.ISR = p.Replicas[:2], p.Dirs[:2], p.ISR[:2] }), turnOn, "error: at least 3 replicas"},
-		{"a low level", with(t, plain, allButOneLevel), turnOn, "error: gregor.version=13"},
 
-		{"the setting at a low level", allButOneTrio(t), "gregor.flush.replicas", "error: gregor.version=13"},
-		{"the setting at a low level", allButOneTrio(t), turnOn + " min.insync.replicas=1", ""},
+		{"the setting", allButOneTrio(t), turnOn + " min.insync.replicas=1", ""},
 		{"the setting", on, turnOn + " min.insync.replicas=1 gregor.durable=true unclean.leader.election.enable=false", ""},
-		{"the setting without a leader", with(t, allButOneTrio(t, loseLeader), flushChangeLevel), "gregor.flush.replicas=all", ""},
+		{"the setting without a leader", allButOneTrio(t, loseLeader), "gregor.flush.replicas=all", ""},
 		{"the setting in a mirror", withChanges(t, mirror, trioTopic, turnOn), "gregor.flush.replicas", ""},
 		{"the setting", on, "gregor.durable=false", "error: gregor.durable=false"},
 		{"the setting", on, "gregor.flush.replicas gregor.durable=false", "error: has had"},
@@ -105,14 +100,14 @@ func TestChangingAllButOne(t *testing.T) {
 
 func TestAnInternalTopicDoesNotGetAllButOne(t *testing.T) {
 	t.Parallel()
-	img := with(t, trio(t), flushChangeLevel, meta.TopicRecord{Name: config.OffsetsTopic, ID: meta.UUID{9}})
+	img := with(t, trio(t), meta.TopicRecord{Name: config.OffsetsTopic, ID: meta.UUID{9}})
 	_, err := alter(img, meta.Resource{Type: meta.TopicResource, Name: config.OffsetsTopic}, nil, changesOf(turnOn), defaultsSchema{})
 	assert.Result(t, "the change", "", err, "error: is internal")
 }
 
 // formerAllButOneTrio has lost the setting by the older request, which removes what it does not name.
 func formerAllButOneTrio(t *testing.T, changes ...func(*meta.Partition)) *meta.Image {
-	img := with(t, allButOneTrio(t, changes...), flushChangeLevel)
+	img := allButOneTrio(t, changes...)
 	withoutIt := kmsg.AlterConfigsRequestResource{
 		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "trio",
 		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: setMinISR, Value: new("2")}},
@@ -146,7 +141,7 @@ func TestAMirrorWithTooFewReplicasWaitsForAllDisks(t *testing.T) {
 	settings := map[string]string{config.TopicFlushReplicas: config.FlushAllButOne, setMinISR: "2"}
 	pinned := map[string]string{"gregor.durable": "true", "unclean.leader.election.enable": "false"}
 	for brokers, want := range map[int]map[string]string{1: pinned, 3: settings} {
-		l := &linked{t: t, env: env(), now: 1000, img: with(t, cluster(t, brokers), allButOneLevel)}
+		l := &linked{t: t, env: env(), now: 1000, img: cluster(t, brokers)}
 		l.env.Schema = defaultsSchema{}
 		l.command(LinkCommand{Action: CreateLink, Link: meta.Link{Cluster: "other"}}, nil)
 		refused := l.round(LinkRound{New: []NewMirror{{Name: "m", Source: meta.UUID{7}, Partitions: 1, Replicas: 3, Settings: settings}}})

@@ -12,9 +12,6 @@ import (
 // BeginImport creates a topic whose leaders append foreign batches. x says whose import it is; its
 // topic and phase are filled in.
 func BeginImport(img *meta.Image, t *kmsg.CreateTopicsRequestTopic, x meta.Import, env Env) ([]meta.Record, meta.UUID, error) {
-	if err := CheckLevel(img, meta.RemoteLevel); err != nil {
-		return nil, meta.UUID{}, err
-	}
 	created, records, err := createTopic(img, nil, t, env)
 	if err != nil {
 		return nil, meta.UUID{}, err

@@ -66,13 +66,9 @@ func checkKeyMode(img *meta.Image, r meta.Resource, all map[string]string) error
 }
 
 // followKeyMode gives a mirror the value of its source, or removes the setting. A mirror has the records and partitions of its
-// source, so it may be conditional exactly if the source is. The two differ if the copy was made below meta.KeysLevel.
-func (d *roundDraft) followKeyMode(t *meta.Topic, value *string) error {
-	if err := CheckLevel(d.img, meta.KeysLevel); err != nil {
-		return err
-	}
+// source, so it may be conditional exactly if the source is. The two differ if the copy was made below gregor.version=8.
+func (d *roundDraft) followKeyMode(t *meta.Topic, value *string) {
 	d.add(meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: t.Name}, Key: config.TopicKeys, Value: value})
-	return nil
 }
 
 // checkKeyMode checks gregor.keys among the settings of a topic that an adoption creates, and which therefore has records.
@@ -84,8 +80,5 @@ func (a *adoption) checkKeyMode(settings map[string]string) error {
 	}
 
 	r := meta.Resource{Type: meta.TopicResource, Name: a.req.Name}
-	if err := checkSettingsLevel(a.img, r, settings); err != nil {
-		return err
-	}
 	return checkKeyMode(a.img, r, settings)
 }

@@ -3,7 +3,6 @@
 package plan
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,8 +14,6 @@ import (
 	"gregor/internal/protocol/keptapi"
 	"gregor/internal/testing/assert"
 )
-
-var keysLevel = meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.KeysLevel}
 
 func TestOnlyTheIndexCanBeSwitched(t *testing.T) {
 	t.Parallel()
@@ -36,13 +33,10 @@ func TestOnlyTheIndexCanBeSwitched(t *testing.T) {
 		{conditional + " gregor.protected=true retention.ms=800000000", "retention.ms", nil},
 		{conditional + " gregor.protected=true", "gregor.protected retention.ms=800000000", kerr.PolicyViolation},
 	} {
-		img := withChanges(t, with(t, cluster(t, 1), keysLevel), oldTopic, c.had)
+		img := withChanges(t, cluster(t, 1), oldTopic, c.had)
 		_, err := alter(img, oldTopic, img.Settings(oldTopic.Type, oldTopic.Name), changesOf(c.changes), defaultsSchema{})
 		check(t, c.had+" to "+c.changes, apierror.Code(err), c.want)
 	}
-
-	_, err := alter(with(t, cluster(t, 1), safeguards), oldTopic, nil, changesOf(indexed+" gregor.protected=true"), defaultsSchema{})
-	check(t, "below the level", apierror.Code(err), kerr.UnsupportedVersion)
 }
 
 func TestCreatingAndGrowingTopicsWithKeys(t *testing.T) {
@@ -51,15 +45,13 @@ func TestCreatingAndGrowingTopicsWithKeys(t *testing.T) {
 	e.Schema = defaultsSchema{}
 	for _, c := range []struct {
 		name, mode     string
-		level          meta.Record
 		created, grown *kerr.Error
 	}{
-		{"t", "indexed", keysLevel, nil, nil},
-		{"t", "conditional", keysLevel, nil, kerr.PolicyViolation},
-		{"t", "conditional", safeguards, kerr.UnsupportedVersion, kerr.UnknownTopicOrPartition},
-		{config.OffsetsTopic, "indexed", keysLevel, kerr.InvalidConfig, kerr.UnknownTopicOrPartition},
+		{"t", "indexed", nil, nil},
+		{"t", "conditional", nil, kerr.PolicyViolation},
+		{config.OffsetsTopic, "indexed", kerr.InvalidConfig, kerr.UnknownTopicOrPartition},
 	} {
-		img, asked := with(t, cluster(t, 1), c.level), topic(c.name, 2, 1)
+		img, asked := cluster(t, 1), topic(c.name, 2, 1)
 		asked.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: config.TopicKeys, Value: &c.mode}}
 		_, records, err := createTopic(img, nil, &asked, e)
 		check(t, "creating "+c.name+" as "+c.mode, apierror.Code(err), c.created)
@@ -77,13 +69,7 @@ func TestAMirrorOfAnEarlierReleaseTakesTheModeOfItsSource(t *testing.T) {
 		return l.round(LinkRound{Settings: []LinkSettings{{Topic: l.img.Topic(topic).ID, Values: changesOf(words)}}})[topic]
 	}
 
-	if refusal := copyTo("m", "gregor.keys=conditional retention.ms=-1"); !strings.Contains(refusal, "gregor.version=8") {
-		t.Errorf("below the level: %q, want a refusal that names the level", refusal)
-	}
-	assert.Equal(t, "settings below the level", l.img.Settings(meta.TopicResource, "m").Map(), map[string]string{"retention.ms": "-1"})
-
-	l.img = with(t, l.img, keysLevel)
-	assert.Equal(t, "refusal", copyTo("m", "gregor.keys=conditional"), "")
+	assert.Equal(t, "refusal", copyTo("m", "gregor.keys=conditional retention.ms=-1"), "")
 	assert.Equal(t, "mode", keyMode(l.img, "m"), config.KeysConditional)
 	assert.Equal(t, "refusal of the removal", copyTo("m", "gregor.keys"), "")
 	assert.Equal(t, "mode after the removal", keyMode(l.img, "m"), config.KeysNone)
@@ -99,17 +85,15 @@ func TestOnlyConditionalLogsAreAdoptedAsSuch(t *testing.T) {
 	known := formerly(log, keptapi.Former{Partitions: 1, Settings: conditional})
 	for _, c := range []struct {
 		name  string
-		level meta.Record
 		log   keptapi.Log
 		asked map[string]string
 		want  *kerr.Error
 	}{
-		{"conditional", keysLevel, known, nil, nil},
-		{"below the level", safeguards, known, nil, kerr.UnsupportedVersion},
-		{"ordinary", keysLevel, formerly(log, keptapi.Former{Partitions: 1}), conditional, kerr.InvalidConfig},
-		{"unknown", keysLevel, log, conditional, kerr.InvalidConfig},
+		{"conditional", known, nil, nil},
+		{"ordinary", formerly(log, keptapi.Former{Partitions: 1}), conditional, kerr.InvalidConfig},
+		{"unknown", log, conditional, kerr.InvalidConfig},
 	} {
-		img, err := adopt(t, with(t, cluster(t, 1), c.level), keptapi.Adoption{Name: "t", Logs: []keptapi.Log{c.log}, Settings: c.asked})
+		img, err := adopt(t, cluster(t, 1), keptapi.Adoption{Name: "t", Logs: []keptapi.Log{c.log}, Settings: c.asked})
 		check(t, c.name, apierror.Code(err), c.want)
 		if err == nil {
 			assert.Equal(t, c.name+": mode", keyMode(img, "t"), config.KeysConditional)
@@ -121,7 +105,7 @@ func TestAConditionalTopicAlwaysHasItsOwnRetention(t *testing.T) {
 	t.Parallel()
 	e := env()
 	e.Schema = defaultsSchema{}
-	img, asked := with(t, cluster(t, 1), keysLevel), topic("t", 1, 1)
+	img, asked := cluster(t, 1), topic("t", 1, 1)
 	asked.Configs = []kmsg.CreateTopicsRequestTopicConfig{
 		{Name: config.TopicKeys, Value: new("conditional")}, {Name: "retention.ms", Value: new("5")},
 	}

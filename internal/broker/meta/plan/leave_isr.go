@@ -13,7 +13,7 @@ import (
 type LeaveReason uint8
 
 const (
-	// LeaveUnexplained is all that a broker says below meta.LeaveReasonLevel. Any of the other reasons may apply.
+	// LeaveUnexplained stands for a request without reasons. Any of the other reasons may apply.
 	LeaveUnexplained LeaveReason = 0
 	// LeaveDiskFull means that the log is intact and can be read, but takes no records.
 	LeaveDiskFull LeaveReason = 1

@@ -182,7 +182,7 @@ func (d *roundDraft) copySettings(s LinkSettings) {
 	}
 	t := d.img.TopicByID(s.Topic)
 	if mode, changes := s.Values[config.TopicKeys]; changes && d.mirror(s.Topic) != nil {
-		d.refuse(t.Name, d.followKeyMode(t, mode))
+		d.followKeyMode(t, mode)
 		s.Values = maps.Clone(s.Values)
 		delete(s.Values, config.TopicKeys)
 	}

@@ -40,9 +40,6 @@ const maxLinks = 100
 
 // CommandLink decides on an operator's request; now is in ms.
 func CommandLink(img *meta.Image, c *LinkCommand, now int64, env Env) ([]meta.Record, error) {
-	if err := CheckLevel(img, meta.RemoteLevel); err != nil {
-		return nil, err
-	}
 	if c.Action == CreateLink {
 		return createLink(img, c.Link, now, env)
 	}

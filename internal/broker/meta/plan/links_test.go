@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
-	"gregor/internal/config"
 )
 
 // linked is a cluster of one broker with the link "old", which mirrors the topic "m" of two partitions.
@@ -25,7 +24,7 @@ type linked struct {
 
 func newLinked(t *testing.T) *linked {
 	l := &linked{t: t, env: env(), now: 1000}
-	l.img = with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.RemoteLevel})
+	l.img = cluster(t, 1)
 	l.command(LinkCommand{Action: CreateLink, Link: meta.Link{Cluster: "other", Reverse: true}}, nil)
 	l.round(LinkRound{New: []NewMirror{{Name: "m", Source: meta.UUID{7}, Partitions: 2, Replicas: 3}}})
 	l.topic = l.img.Topic("m").ID
@@ -193,16 +192,5 @@ func TestLinkRemembersTopicsDeletedAfterTheirCopying(t *testing.T) {
 	l.command(LinkCommand{Action: FailOverLink}, nil)
 	if got := deleted(); !slices.Equal(got, []meta.UUID{{7}}) || len(l.img.Link("old").Deleted) > 0 {
 		t.Errorf("after a failover: %v, want the source's id, and only in the new image", got)
-	}
-}
-
-func TestReadOnlyNeedsTheLevelOfLinks(t *testing.T) {
-	t.Parallel()
-	topic, settings := meta.Resource{Type: meta.TopicResource, Name: "old"}, map[string]string{config.TopicReadOnly: "true"}
-	if err := checkSettingsLevel(cluster(t, 1), topic, settings); !errors.Is(err, kerr.UnsupportedVersion) {
-		t.Errorf("below the level: %v, want UNSUPPORTED_VERSION", err)
-	}
-	if err := checkSettingsLevel(newLinked(t).img, topic, settings); err != nil {
-		t.Errorf("at the level: %v, want no error", err)
 	}
 }

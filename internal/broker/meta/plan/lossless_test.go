@@ -13,22 +13,18 @@ import (
 	"gregor/internal/testing/assert"
 )
 
-var losslessLevel = meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.LosslessLevel}
-
 func TestOnlyNewPartitionsAreKnownToBeLossless(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[int16]bool{meta.LosslessLevel - 1: false, meta.LosslessLevel: true} {
-		img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: level})
-		created, _ := CreateTopics(img, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic("new", 1, 1)}}, env())
-		grow := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "old", Count: 3}}}
-		added, _ := CreatePartitions(img, grow, env())
-		img = with(t, with(t, img, created...), added...)
+	img := cluster(t, 1)
+	created, _ := CreateTopics(img, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic("new", 1, 1)}}, env())
+	grow := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "old", Count: 3}}}
+	added, _ := CreatePartitions(img, grow, env())
+	img = with(t, with(t, img, created...), added...)
 
-		assert.NoError(t, img.CheckLevel(created, meta.RequiredLevel))
-		assert.Equal(t, fmt.Sprint("a new topic at level ", level), img.Partition("new", 0).KeptAllCommitted(), want)
-		assert.Equal(t, fmt.Sprint("an added partition at level ", level), img.Partition("old", 2).KeptAllCommitted(), want)
-		assert.Equal(t, fmt.Sprint("an earlier partition at level ", level), img.Partition("old", 1).KeptAllCommitted(), false)
-	}
+	assert.NoError(t, img.CheckLevel(created, meta.RequiredLevel))
+	assert.Equal(t, "a new topic", img.Partition("new", 0).KeptAllCommitted(), true)
+	assert.Equal(t, "an added partition", img.Partition("old", 2).KeptAllCommitted(), true)
+	assert.Equal(t, "an earlier partition", img.Partition("old", 1).KeptAllCommitted(), false)
 }
 
 func TestOnlyCleanElectionsKeepAPartitionLossless(t *testing.T) {
@@ -55,7 +51,7 @@ func TestOnlyCleanElectionsKeepAPartitionLossless(t *testing.T) {
 
 func TestAnImportedPartitionIsNotKnownToBeLossless(t *testing.T) {
 	t.Parallel()
-	img := with(t, cluster(t, 1), losslessLevel)
+	img := cluster(t, 1)
 	records, id, err := BeginImport(img, new(topic("copy", 1, 1)), meta.Import{Hidden: true}, env())
 	assert.NoError(t, err)
 	img = with(t, img, records...)
@@ -90,7 +86,7 @@ func TestALossOfTheOnlyBrokerEndsALosslessHistory(t *testing.T) {
 func TestAnAdoptedManifestEndsALosslessHistory(t *testing.T) {
 	t.Parallel()
 	for _, adopts := range []bool{false, true} {
-		img := with(t, cluster(t, 1), losslessLevel, meta.StoreRecord{ID: dir(50)})
+		img := with(t, cluster(t, 1), meta.StoreRecord{ID: dir(50)})
 		old := img.Topic("old")
 		lossless := *old.Partition(0)
 		lossless.Lossless = true

@@ -53,29 +53,27 @@ func TestOlderCleanStopDoesNotLead(t *testing.T) {
 	}
 }
 
-func TestGenerationIsRecordedFromItsLevelOn(t *testing.T) {
+func TestTheHighestGenerationIsRecorded(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[int16]int64{meta.SecurityLevel: 0, meta.GenerationLevel: 8} {
-		img := with(t, trio(t), meta.FeatureRecord{Name: meta.GregorVersion, Level: level})
-		for _, generation := range []int64{8, 7, 0} { // Heartbeats may overtake each other.
-			records, _, err := Heartbeat(img, HeartbeatRequest{Broker: 1, Epoch: img.Broker(1).Epoch, Generation: generation}, true, env())
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, r := range records {
-				decoded, _, err := meta.DecodeRecord(meta.AppendRecord(nil, r))
-				if err != nil || meta.RequiredLevel(r) != meta.GenerationLevel {
-					t.Fatalf("%+v needs level %d (%v), want %d", r, meta.RequiredLevel(r), err, meta.GenerationLevel)
-				}
-				img = with(t, img, decoded)
-			}
-		}
-		records, _, err := RegisterBroker(img, restart(img, 1, -1), env())
+	img := trio(t)
+	for _, generation := range []int64{8, 7, 0} { // Heartbeats may overtake each other.
+		records, _, err := Heartbeat(img, HeartbeatRequest{Broker: 1, Epoch: img.Broker(1).Epoch, Generation: generation}, true, env())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := with(t, img, records...).Broker(1).Generation; got != want {
-			t.Errorf("level %d: generation after a restart = %d, want %d", level, got, want)
+		for _, r := range records {
+			decoded, _, err := meta.DecodeRecord(meta.AppendRecord(nil, r))
+			if err != nil {
+				t.Fatal(err)
+			}
+			img = with(t, img, decoded)
 		}
+	}
+	records, _, err := RegisterBroker(img, restart(img, 1, -1), env())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := with(t, img, records...).Broker(1).Generation; got != 8 {
+		t.Errorf("generation after a restart = %d, want 8", got)
 	}
 }

@@ -286,7 +286,7 @@ func (p *placer) preferEvenly(replicas []int32) {
 // newPartition is the state of a partition that is made now; nil when none of
 // its replicas may lead.
 func newPartition(img *meta.Image, replicas []int32) *meta.Partition {
-	p := &meta.Partition{Replicas: replicas, Dirs: make([]meta.UUID, len(replicas)), Lossless: img.Level() >= meta.LosslessLevel}
+	p := &meta.Partition{Replicas: replicas, Dirs: make([]meta.UUID, len(replicas)), Lossless: true}
 	for i, r := range replicas {
 		b := img.Broker(r)
 		if b == nil {

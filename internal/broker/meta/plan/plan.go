@@ -38,8 +38,6 @@ type Env struct {
 	Disks DiskNames
 	// Authorizer tells whether access control is on; without it there are no ACLs.
 	Authorizer bool
-	// AdmissionLevel returns the level of gregor.version that a starting broker must support, whichever is in force. It may be nil.
-	AdmissionLevel func() int16
 	// RecentlyHeard tells whether the last heartbeat of a broker in service is recent; nil:
 	// all are. See partitionChange, R4.
 	RecentlyHeard func(broker int32) bool

@@ -31,7 +31,6 @@ func (defaultsSchema) Default(_ meta.ResourceType, key string) (string, bool) {
 var (
 	oldTopic   = meta.Resource{Type: meta.TopicResource, Name: "old"}
 	allBrokers = meta.Resource{Type: meta.BrokerResource}
-	safeguards = meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.SafeguardLevel}
 )
 
 // changesOf reads words such as a=1; a word without a value removes its key.
@@ -56,7 +55,7 @@ func withChanges(t *testing.T, img *meta.Image, r meta.Resource, words string) *
 
 func TestSettingsOfAProtectedTopic(t *testing.T) {
 	t.Parallel()
-	img := withChanges(t, with(t, cluster(t, 1), safeguards), allBrokers, "log.cleaner.delete.retention.ms=86400000")
+	img := withChanges(t, cluster(t, 1), allBrokers, "log.cleaner.delete.retention.ms=86400000")
 	img = withChanges(t, img, oldTopic, "gregor.protected=TRUE retention.ms=700000000 remote.storage.enable=true")
 	for _, c := range []struct {
 		of      meta.Resource
@@ -88,7 +87,7 @@ func TestSettingsOfAProtectedTopic(t *testing.T) {
 
 func TestAProtectedTopicGetsNoFirstLimit(t *testing.T) {
 	t.Parallel()
-	img := withChanges(t, with(t, cluster(t, 1), safeguards), oldTopic, "gregor.protected=true retention.ms")
+	img := withChanges(t, cluster(t, 1), oldTopic, "gregor.protected=true retention.ms")
 	for changes, want := range map[string]*kerr.Error{
 		"segment.ms=1":                            nil,
 		"retention.ms=-1":                         nil,
@@ -103,7 +102,7 @@ func TestAProtectedTopicGetsNoFirstLimit(t *testing.T) {
 
 func TestAProtectedTopicAdoptsNoLogsInPlaceOfItsOwn(t *testing.T) {
 	t.Parallel()
-	img := withChanges(t, with(t, cluster(t, 2), safeguards), oldTopic, "gregor.protected=true")
+	img := withChanges(t, cluster(t, 2), oldTopic, "gregor.protected=true")
 	req := keptapi.Adoption{Name: "old", Logs: []keptapi.Log{keptOn(img.Topic("old").ID, 2, 0, 5, 1)}, Replace: []int32{0}}
 	_, err := adopt(t, img, req)
 	check(t, "replacing a partition", apierror.Code(err), kerr.PolicyViolation)
@@ -111,7 +110,7 @@ func TestAProtectedTopicAdoptsNoLogsInPlaceOfItsOwn(t *testing.T) {
 
 func TestAProtectedTopicIsNotDeleted(t *testing.T) {
 	t.Parallel()
-	img := withChanges(t, with(t, cluster(t, 2), safeguards), oldTopic, "gregor.protected=true")
+	img := withChanges(t, cluster(t, 2), oldTopic, "gregor.protected=true")
 	records, resp := DeleteTopics(img, &kmsg.DeleteTopicsRequest{TopicNames: []string{"old", "wide"}}, env())
 	check(t, "by name", resp.Topics[0].ErrorCode, kerr.PolicyViolation)
 	assert.Equal(t, "records", records, []meta.Record{meta.RemoveTopicRecord{ID: img.Topic("wide").ID}})
@@ -120,17 +119,10 @@ func TestAProtectedTopicIsNotDeleted(t *testing.T) {
 	check(t, "by id", resp.Topics[0].ErrorCode, kerr.PolicyViolation)
 }
 
-func TestProtectionNeedsItsLevel(t *testing.T) {
-	t.Parallel()
-	img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.RecoveryLevel})
-	_, err := alter(img, oldTopic, nil, changesOf("gregor.protected=true"), defaultsSchema{})
-	check(t, "at level 5", apierror.Code(err), kerr.UnsupportedVersion)
-}
-
 func TestNoMirrorIsProtected(t *testing.T) {
 	t.Parallel()
 	l := newLinked(t)
-	l.img = withChanges(t, with(t, l.img, safeguards), oldTopic, "gregor.protected=true")
+	l.img = withChanges(t, l.img, oldTopic, "gregor.protected=true")
 	refused := l.round(LinkRound{InPlace: []InPlaceMirror{{Topic: l.img.Topic("old").ID, Source: meta.UUID{8}, ReadOnlyKey: "text"}}})
 	if l.img.Importing("old") || !strings.Contains(refused["old"], "is protected") {
 		t.Errorf("a reverse link over a protected topic: refused %q, want a refusal and no mirror", refused)
@@ -152,7 +144,7 @@ func (s compactingSchema) Default(kind meta.ResourceType, key string) (string, b
 
 func TestAProtectedTopicCannotMakeAnInheritedCompactionItsOwn(t *testing.T) {
 	t.Parallel()
-	img := withChanges(t, with(t, cluster(t, 1), safeguards), oldTopic, "gregor.protected=true")
+	img := withChanges(t, cluster(t, 1), oldTopic, "gregor.protected=true")
 	for changes, want := range map[string]*kerr.Error{"cleanup.policy=compact": kerr.PolicyViolation, "cleanup.policy=": nil} {
 		_, err := alter(img, oldTopic, img.Settings(oldTopic.Type, oldTopic.Name), changesOf(changes), compactingSchema{})
 		check(t, changes, apierror.Code(err), want)
@@ -161,7 +153,7 @@ func TestAProtectedTopicCannotMakeAnInheritedCompactionItsOwn(t *testing.T) {
 
 func TestAProtectedTopicKeepsItsNamedGroups(t *testing.T) {
 	t.Parallel()
-	img := with(t, cluster(t, 1), meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.FinishedLevel})
+	img := cluster(t, 1)
 	img = withChanges(t, img, oldTopic, "gregor.protected=true gregor.retention.groups=a,b")
 	for changes, want := range map[string]*kerr.Error{
 		"gregor.retention.groups=c,b,a":                   nil,

@@ -33,9 +33,6 @@ var (
 // AlterClientQuotas decides on an AlterClientQuotas request, whose entities are independent of each
 // other.
 func AlterClientQuotas(img *meta.Image, req *kmsg.AlterClientQuotasRequest) ([]meta.Record, *kmsg.AlterClientQuotasResponse, error) {
-	if err := CheckSecurityLevel(img); err != nil {
-		return nil, nil, err
-	}
 	resp := req.ResponseKind().(*kmsg.AlterClientQuotasResponse)
 	var records []meta.Record
 	for _, n := range uniqueNames(req.Entries, func(e kmsg.AlterClientQuotasRequestEntry) string { return quotaEntityText(e.Entity) }) {

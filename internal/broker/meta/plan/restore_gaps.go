@@ -16,9 +16,6 @@ type RestoreSkip struct {
 
 // skipInRestore always writes a record, whose commit proves to the leader that it knows all gaps.
 func skipInRestore(img *meta.Image, s *RestoreSkip) ([]meta.Record, error) {
-	if err := CheckLevel(img, meta.RecoveryLevel); err != nil {
-		return nil, err
-	}
 	restore := img.Restore()
 	if restore.ID != s.ID || restore.State != meta.RestoreRunning {
 		return nil, errRestoreEnded

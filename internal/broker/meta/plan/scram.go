@@ -38,10 +38,7 @@ type scramChange struct {
 // two requests would leave the former password valid for one of them.
 func AlterSCRAMCredentials(
 	img *meta.Image, req *kmsg.AlterUserSCRAMCredentialsRequest,
-) ([]meta.Record, *kmsg.AlterUserSCRAMCredentialsResponse, error) {
-	if err := CheckSecurityLevel(img); err != nil {
-		return nil, nil, err
-	}
+) ([]meta.Record, *kmsg.AlterUserSCRAMCredentialsResponse) {
 	resp := req.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
 	var changes []scramChange
 	for _, d := range req.Deletions {
@@ -72,7 +69,7 @@ func AlterSCRAMCredentials(
 		resp.Results = append(resp.Results, r)
 	}
 	resp.Results = append(resp.Results, refused...)
-	return records, resp, nil
+	return records, resp
 }
 
 // alterScramUser returns a record for each change of one user, or refuses them all.

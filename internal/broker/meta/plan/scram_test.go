@@ -32,8 +32,7 @@ func TestAllMechanismsOfAUserChangeOrNone(t *testing.T) {
 			})
 		}
 
-		records, resp, err := AlterSCRAMCredentials(secured(t), req)
-		assert.NoError(t, err)
+		records, resp := AlterSCRAMCredentials(meta.Empty(), req)
 		assert.Equal(t, c.name+": results", len(resp.Results), 1)
 		assert.Equal(t, c.name+": error code", resp.Results[0].ErrorCode, c.code)
 		assert.Equal(t, c.name+": records", len(records), c.records)

@@ -22,10 +22,6 @@ import (
 	"gregor/internal/broker/meta"
 )
 
-func secured(t *testing.T) *meta.Image {
-	return with(t, meta.Empty(), meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.SecurityLevel})
-}
-
 func creation(change func(*kmsg.CreateACLsRequestCreation)) kmsg.CreateACLsRequestCreation {
 	c := kmsg.NewCreateACLsRequestCreation()
 	c.ResourceType, c.ResourceName, c.Principal, c.Host = kmsg.ACLResourceTypeTopic, "orders", "User:alice", "*"
@@ -38,22 +34,10 @@ func creation(change func(*kmsg.CreateACLsRequestCreation)) kmsg.CreateACLsReque
 
 func TestSecurityRequestsAreRefused(t *testing.T) {
 	t.Parallel()
-	on := Env{Authorizer: true}
-	var errs []error
-	for _, env := range []Env{{}, on} {
-		_, _, err := CreateACLs(meta.Empty(), kmsg.NewPtrCreateACLsRequest(), env)
-		_, _, err2 := DeleteACLs(meta.Empty(), kmsg.NewPtrDeleteACLsRequest(), env)
-		errs = append(errs, err, err2)
-	}
-	if !errors.Is(errs[0], kerr.SecurityDisabled) || !errors.Is(errs[1], kerr.SecurityDisabled) {
-		t.Errorf("without an authorizer: %v", errs[:2])
-	}
-	_, _, quotas := AlterClientQuotas(meta.Empty(), kmsg.NewPtrAlterClientQuotasRequest())
-	_, _, scram := AlterSCRAMCredentials(meta.Empty(), kmsg.NewPtrAlterUserSCRAMCredentialsRequest())
-	for _, err := range append(errs[2:], quotas, scram) {
-		if !errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "kafka-features upgrade --feature gregor.version=2") {
-			t.Errorf("at level 1: %v", err)
-		}
+	_, _, created := CreateACLs(meta.Empty(), kmsg.NewPtrCreateACLsRequest(), Env{})
+	_, _, deleted := DeleteACLs(meta.Empty(), kmsg.NewPtrDeleteACLsRequest(), Env{})
+	if !errors.Is(created, kerr.SecurityDisabled) || !errors.Is(deleted, kerr.SecurityDisabled) {
+		t.Errorf("without an authorizer: %v, %v", created, deleted)
 	}
 }
 
@@ -77,7 +61,7 @@ func TestCreateACLs(t *testing.T) {
 	} {
 		req := kmsg.NewPtrCreateACLsRequest()
 		req.Creations = []c{creation(change)}
-		records, resp, err := CreateACLs(secured(t), req, Env{Authorizer: true})
+		records, resp, err := CreateACLs(meta.Empty(), req, Env{Authorizer: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,11 +79,11 @@ func TestCreateACLs(t *testing.T) {
 	// The same entry twice, and again later, is one record.
 	req := kmsg.NewPtrCreateACLsRequest()
 	req.Creations = []c{creation(nil), creation(nil), creation(func(c *c) { c.Host = "10.0.0.0/8" })}
-	records, _, err := CreateACLs(secured(t), req, Env{Authorizer: true})
+	records, _, err := CreateACLs(meta.Empty(), req, Env{Authorizer: true})
 	if err != nil || len(records) != 2 {
 		t.Fatalf("%v, %v", records, err)
 	}
-	again, resp, err := CreateACLs(with(t, secured(t), records...), req, Env{Authorizer: true})
+	again, resp, err := CreateACLs(with(t, meta.Empty(), records...), req, Env{Authorizer: true})
 	if err != nil || len(again) != 0 || resp.Results[2].ErrorCode != 0 {
 		t.Errorf("again: %v, %+v, %v", again, resp, err)
 	}
@@ -112,7 +96,7 @@ func TestDeleteACLs(t *testing.T) {
 			ACL: meta.ACL{Resource: 2, Pattern: pattern, Name: name, Principal: principal, Host: "*", Operation: 3, Permission: 3},
 		}
 	}
-	img := with(t, secured(t), entry(3, "orders", "User:a"), entry(4, "or", "User:a"), entry(3, "*", "User:b"), entry(3, "other", "User:b"))
+	img := with(t, meta.Empty(), entry(3, "orders", "User:a"), entry(4, "or", "User:a"), entry(3, "*", "User:b"), entry(3, "other", "User:b"))
 	filter := func(pattern kmsg.ACLResourcePatternType, name, principal *string) kmsg.DeleteACLsRequestFilter {
 		f := kmsg.NewDeleteACLsRequestFilter()
 		f.ResourceType, f.ResourcePatternType, f.ResourceName, f.Principal = kmsg.ACLResourceTypeTopic, pattern, name, principal
@@ -163,10 +147,10 @@ func TestDeleteACLsIsBounded(t *testing.T) {
 	f := kmsg.NewDeleteACLsRequestFilter()
 	f.ResourceType, f.ResourcePatternType, f.Operation, f.PermissionType = 1, 1, 1, 1
 	req.Filters = append(req.Filters, f)
-	if _, _, err := DeleteACLs(with(t, secured(t), all...), req, Env{Authorizer: true}); !errors.Is(err, kerr.InvalidRequest) {
+	if _, _, err := DeleteACLs(with(t, meta.Empty(), all...), req, Env{Authorizer: true}); !errors.Is(err, kerr.InvalidRequest) {
 		t.Errorf("%v", err)
 	}
-	records, _, err := DeleteACLs(with(t, secured(t), all[1:]...), req, Env{Authorizer: true})
+	records, _, err := DeleteACLs(with(t, meta.Empty(), all[1:]...), req, Env{Authorizer: true})
 	if err != nil || len(records) != maxRecords {
 		t.Errorf("%d, %v", len(records), err)
 	}
@@ -203,7 +187,7 @@ func TestNewScram(t *testing.T) {
 
 func TestAlterSCRAMCredentials(t *testing.T) {
 	t.Parallel()
-	img := with(t, secured(t), meta.ScramRecord{ScramUser: meta.ScramUser{Name: "old", Mechanism: 1}, Scram: meta.Scram{Iterations: 4096}})
+	img := with(t, meta.Empty(), meta.ScramRecord{ScramUser: meta.ScramUser{Name: "old", Mechanism: 1}, Scram: meta.Scram{Iterations: 4096}})
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	remove := func(name string, mechanism int8) {
 		req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: mechanism})
@@ -230,10 +214,7 @@ func TestAlterSCRAMCredentials(t *testing.T) {
 	upsert("many", 1, 16385, "x")
 	upsert("plain", 3, 4096, "x")
 	upsert("empty", 1, 4096, "")
-	records, resp, err := AlterSCRAMCredentials(img, req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	records, resp := AlterSCRAMCredentials(img, req)
 	var got []string
 	for _, r := range resp.Results {
 		got = append(got, fmt.Sprintf("%s=%d", r.User, r.ErrorCode))
@@ -263,7 +244,7 @@ func TestAlterClientQuotas(t *testing.T) {
 		return out
 	}
 	alice := meta.QuotaEntity{Parts: meta.QuotaUser, User: "alice"}
-	img := with(t, secured(t), meta.QuotaRecord{QuotaEntity: alice, Key: "producer_byte_rate", Value: new(10.0)})
+	img := with(t, meta.Empty(), meta.QuotaRecord{QuotaEntity: alice, Key: "producer_byte_rate", Value: new(10.0)})
 	for _, c := range []struct {
 		entity []part
 		ops    []op

@@ -233,9 +233,6 @@ func alter(img *meta.Image, r meta.Resource, old meta.Settings, changes map[stri
 	if err := checkSettings(schema, r, all, old.Map()); err != nil {
 		return nil, err
 	}
-	if err := checkSettingsLevel(img, r, all); err != nil {
-		return nil, err
-	}
 	if err := checkKeyMode(img, r, all); err != nil {
 		return nil, err
 	}

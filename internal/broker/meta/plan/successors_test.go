@@ -19,7 +19,7 @@ func blocksAppends(node int32) condition.Condition {
 }
 
 func flushing(t *testing.T, replicas string, minISR int) *meta.Image {
-	return with(t, onThreeBrokers(t, minISR, 1, 2, 3), allButOneLevel, settingOfT(config.TopicFlushReplicas, replicas))
+	return with(t, onThreeBrokers(t, minISR, 1, 2, 3), settingOfT(config.TopicFlushReplicas, replicas))
 }
 
 func TestOnlyAllButOneTopicsGiveWayEarly(t *testing.T) {

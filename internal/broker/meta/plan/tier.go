@@ -37,9 +37,6 @@ type PointerChange struct {
 // CommitTier decides on a TierCommit at the time now. It returns an error or nil for each pointer. A change that was
 // applied already succeeds again, so that a request may be repeated.
 func CommitTier(img *meta.Image, c *TierCommit, now int64) (records []meta.Record, results []error, err error) {
-	if err := CheckLevel(img, meta.RemoteLevel); err != nil {
-		return nil, nil, err
-	}
 	if err := checkBrokerEpoch(img, c.Broker, c.BrokerEpoch); err != nil {
 		return nil, nil, err
 	}

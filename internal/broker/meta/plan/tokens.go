@@ -38,11 +38,11 @@ const (
 const userPrefix = "User:"
 
 // Check refuses requests for tokens if the cluster has none.
-func (s TokenIssuer) Check(img *meta.Image) error {
+func (s TokenIssuer) Check() error {
 	if len(s.Key) == 0 {
 		return kerr.DelegationTokenAuthDisabled
 	}
-	return CheckSecurityLevel(img)
+	return nil
 }
 
 // TokenOwner returns the principal for whom a token is requested (KIP-373).
@@ -89,7 +89,7 @@ func (s TokenIssuer) newToken(img *meta.Image, req *kmsg.CreateDelegationTokenRe
 		}
 		t.Renewers = append(t.Renewers, userPrefix+r.PrincipalName)
 	}
-	if err := s.Check(img); err != nil {
+	if err := s.Check(); err != nil {
 		return t, err
 	}
 	// Differs from Kafka, which accepts any type, although the token logs in as the user of that name.
@@ -157,7 +157,7 @@ func (s TokenIssuer) Expire(
 
 // find returns a copy of the token with an HMAC.
 func (s TokenIssuer) find(img *meta.Image, mac []byte) (meta.Token, error) {
-	if err := s.Check(img); err != nil {
+	if err := s.Check(); err != nil {
 		return meta.Token{}, err
 	}
 	if t := img.TokenByHMAC(mac); t != nil {

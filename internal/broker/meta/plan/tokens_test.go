@@ -28,7 +28,7 @@ func renewers(kind, name string, n int) []kmsg.CreateDelegationTokenRequestRenew
 
 func TestCreateToken(t *testing.T) {
 	t.Parallel()
-	img := secured(t)
+	img := meta.Empty()
 	full := with(t, img, meta.TokenRecord{Token: meta.Token{Renewers: slices.Repeat([]string{strings.Repeat("x", 1<<20)}, 64)}})
 	for name, c := range map[string]struct {
 		issuer TokenIssuer
@@ -48,7 +48,6 @@ func TestCreateToken(t *testing.T) {
 		"a long name":     {testIssuer, img, createToken{Renewers: renewers("User", strings.Repeat("x", 40_000), 1)}, "error 44"},
 		"too many tokens": {testIssuer, full, createToken{}, "error 44"},
 		"no key":          {TokenIssuer{}, img, createToken{}, "error 61"},
-		"level 1":         {testIssuer, meta.Empty(), createToken{}, "error 35"},
 	} {
 		records, resp := c.issuer.Create(c.img, &c.req, TokenCaller{"User:ann", []string{"ops"}, 1000}, rand.NewPCG(1, 2))
 		got := fmt.Sprint("error ", resp.ErrorCode)
@@ -68,8 +67,8 @@ func TestCreateToken(t *testing.T) {
 func TestRenewAndExpireToken(t *testing.T) {
 	t.Parallel()
 	req := &createToken{OwnerPrincipalType: new("User"), OwnerPrincipalName: new("owner"), Renewers: renewers("User", "renewer", 1)}
-	records, token := testIssuer.Create(secured(t), req, TokenCaller{Principal: "User:requester"}, rand.NewPCG(1, 2))
-	img := with(t, secured(t), records...)
+	records, token := testIssuer.Create(meta.Empty(), req, TokenCaller{Principal: "User:requester"}, rand.NewPCG(1, 2))
+	img := with(t, meta.Empty(), records...)
 	outcome := func(records []meta.Record, _ kmsg.Response, err error) string {
 		if code, _ := answer(err); code != 0 {
 			return fmt.Sprint("error ", code)

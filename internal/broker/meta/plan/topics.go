@@ -117,9 +117,6 @@ func createTopic(
 		return result, nil, err
 	}
 	resource := meta.Resource{Type: meta.TopicResource, Name: t.Topic}
-	if err := checkSettingsLevel(img, resource, set); err != nil {
-		return result, nil, err
-	}
 	if err := checkKeyMode(img, resource, set); err != nil {
 		return result, nil, err
 	}

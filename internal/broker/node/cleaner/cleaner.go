@@ -15,7 +15,6 @@ import (
 	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wait"
-	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/clean"
@@ -26,7 +25,6 @@ import (
 type Config struct {
 	FS       vfs.FS
 	Settings *config.Live
-	Image    func() *meta.Image
 	// Now is the wall clock.
 	Now func() time.Time
 	// Clock is the clock by which tombstones expire.
@@ -228,7 +226,7 @@ func (c *Cleaner) noteEarlierCompaction(l *storage.Log) {
 func (c *Cleaner) bounded(p *replica.Partition, l *storage.Log) clean.Log {
 	tombstones := p.TombstoneBound(c.Cleaned(l))
 	decided := p.DecidedBelow()
-	if !p.Remote().Backup || uploadsImpossible(c.cfg.Image(), p.ID()) {
+	if !p.Remote().Backup {
 		return clean.Bounded(clean.KeepingTombstones(clean.WrapLog(l), tombstones), decided)
 	}
 
@@ -242,12 +240,6 @@ func (c *Cleaner) bounded(p *replica.Partition, l *storage.Log) clean.Log {
 		bound = max(bound, (*permit)(l))
 	}
 	return clean.Bounded(clean.KeepingTombstones(clean.WrapLog(l), tombstones), min(bound, decided))
-}
-
-// uploadsImpossible tells that the cluster's level is too low for uploads. The first copy after the upgrade is whole, so
-// no bound is needed until then. An image without the topic is behind the partition, and proves nothing.
-func uploadsImpossible(img *meta.Image, topic meta.UUID) bool {
-	return img != nil && img.TopicByID(topic) != nil && img.Level() < meta.RemoteLevel
 }
 
 // reconcileCheckpoints removes logs that are not in their directory any more from

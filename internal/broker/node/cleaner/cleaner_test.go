@@ -71,25 +71,6 @@ func TestSettingsChange(t *testing.T) {
 	})
 }
 
-func TestBackupsDoNotStopCleaningBeforeTheUpgrade(t *testing.T) {
-	t.Parallel()
-	id := meta.UUID{1}
-	for level, want := range map[int16]bool{meta.RemoteLevel - 1: true, meta.RemoteLevel: false} {
-		img, _, err := meta.Empty().With([]meta.Record{
-			meta.FeatureRecord{Name: meta.GregorVersion, Level: level}, meta.TopicRecord{Name: "t", ID: id},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := uploadsImpossible(img, id); got != want {
-			t.Errorf("at level %d cleaning is unbounded: %t, want %t", level, got, want)
-		}
-	}
-	if uploadsImpossible(meta.Empty(), id) {
-		t.Error("cleaning is unbounded before the metadata are known")
-	}
-}
-
 func TestStartWaitsForNoLogToOpen(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

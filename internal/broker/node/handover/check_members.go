@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 
 	"gregor/internal/broker/coord/group/record"
-	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
@@ -40,8 +39,7 @@ func (e *examination) noteMembers(d *storage.StoredDir, l *storage.StoredLog) {
 		e.notef("it is unknown whether Kafka can read the members of the groups in %s: %v", l.Name, err)
 	case len(groups) > 0:
 		e.notef("Kafka takes the members of these groups for classic ones until their next heartbeats, and can refuse to let one leave; "+
-			"stop their consumers before Gregor, or first run this release with %s=%d or higher: %s",
-			meta.GregorVersion, record.ProtocolLevel, listed(maps.Values(groups)))
+			"stop their consumers before Gregor, or first run this release once: %s", listed(maps.Values(groups)))
 	}
 }
 

@@ -42,7 +42,7 @@ func TestMembersThatKafkaMisreadsAreNamed(t *testing.T) {
 	write("left", nil)
 	assert.NoError(t, d.Close())
 
-	_, named, _ := strings.Cut(f.notes(nil), "gregor.version=10 or higher: ")
+	_, named, _ := strings.Cut(f.notes(nil), "this release once: ")
 	named, _, _ = strings.Cut(named, "\n")
 	assert.Equal(t, "the groups of the note", named, "large, old")
 }

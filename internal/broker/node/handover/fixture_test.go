@@ -84,7 +84,7 @@ func (s setup) stopped(t *testing.T) *fixture {
 	broker.Endpoints = endpoints(settings.Broker().Advertised)
 
 	image, _, err := meta.Empty().With(append([]meta.Record{
-		meta.ClusterRecord{ID: kafkadir.Cluster, Created: 1}, meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.LossLevel},
+		meta.ClusterRecord{ID: kafkadir.Cluster, Created: 1}, meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.BaseLevel},
 		meta.FeatureRecord{Name: meta.MetadataVersion, Level: metadataVersion44}, meta.BrokerRecord{Broker: broker},
 		meta.TopicRecord{Name: "orders", ID: ordersID}, partition(meta.Partition{Leader: 1, ISR: []int32{1}}, 1),
 	}, s.records...))

@@ -83,18 +83,15 @@ func TestGivingWayEarlyEndsIfThePeersHaveStalledToo(t *testing.T) {
 func TestANodeThatGivesWayEarlyResignsAndReportsAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		level int16
-		disk  int
-		want  string
+		disk int
+		want string
 	}{
-		{meta.GiveWayEarlyLevel, 0, "resigns"},
-		{meta.GiveWayEarlyLevel, 1, "reports"},
-		{meta.GiveWayEarlyLevel - 1, 0, "nothing"},
+		{0, "resigns"},
+		{1, "reports"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls := make(chan string, 2*hurriedHeartbeats)
 			r := newRigIn(t, []meta.Record{
-				meta.FeatureRecord{Name: meta.GregorVersion, Level: c.level},
 				meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
 			}, func(cfg *Config) {
 				cfg.Resign = func(context.Context) { calls <- "resigns" }
@@ -111,7 +108,7 @@ func TestANodeThatGivesWayEarlyResignsAndReportsAtOnce(t *testing.T) {
 			r.after(3 * tick)
 
 			calls <- "nothing"
-			assert.Equal(t, fmt.Sprintf("the first step at level %d with disk %d", c.level, c.disk), <-calls, c.want)
+			assert.Equal(t, fmt.Sprint("the first step with disk ", c.disk), <-calls, c.want)
 		})
 	}
 }

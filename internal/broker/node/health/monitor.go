@@ -334,7 +334,7 @@ func (m *Monitor) checkDisks(shared sample) *State {
 
 // checkDir adds a directory's disks to the state. Each has its own condition, but the commits of its topics wait for both.
 func (m *Monitor) checkDir(s *State, dir Dir, places []*watched, shared sample) (hangs bool) {
-	shared.appendBlocks = dir.AppendBlocks() && m.cfg.Image().Level() >= meta.GiveWayEarlyLevel
+	shared.appendBlocks = dir.AppendBlocks()
 	var unresponsive, givesWay, givesWayEarly bool
 	for _, w := range places {
 		d := &w.disk

@@ -26,33 +26,68 @@ const releaseTimeout = 2 * time.Second
 // Address is a listener of another node.
 type Address struct{ Listener, HostPort string }
 
-// RefuseOlder returns an error if a node of the cluster runs at one of the addresses, and does not
-// support a level of gregor.version. Only an answer counts: the metadata of a stopped cluster also
-// describes nodes that have been upgraded since.
-func (c *Connector) RefuseOlder(ctx context.Context, cluster string, level int16, addresses []Address) error {
-	older := make([]string, len(addresses))
+// standing is what a node's answer says about meta.BaseLevel.
+type standing int
+
+const (
+	// undecided is a node that does not answer, is Kafka or of another cluster, or waits for its controller to raise the level.
+	undecided standing = iota
+	// runsBelow is an earlier release that does not know the level to be in force.
+	runsBelow
+	// hasReached is a node that knows the level to be in force.
+	hasReached
+)
+
+// RefuseOlder returns an error if an earlier release runs the cluster below meta.BaseLevel at one of the addresses. Only an answer
+// counts: the metadata of a stopped cluster also describes nodes that have been upgraded since. If any node has reached the level,
+// the others only lag behind.
+func (c *Connector) RefuseOlder(ctx context.Context, cluster string, addresses []Address) error {
+	standings := make([]standing, len(addresses))
 	var asking sync.WaitGroup
 	for i, a := range addresses {
 		asking.Go(func() {
-			if c.lacksLevel(ctx, a, level) && !c.isOfAnotherCluster(ctx, a, cluster) {
-				older[i] = a.HostPort
+			if s := standingOf(c.askVersions(ctx, a)); s != undecided && !c.isOfAnotherCluster(ctx, a, cluster) {
+				standings[i] = s
 			}
 		})
 	}
 	asking.Wait()
 
-	older = slices.DeleteFunc(older, func(addr string) bool { return addr == "" })
-	if len(older) == 0 {
+	var older []string
+	for i, s := range standings {
+		if s == runsBelow {
+			older = append(older, addresses[i].HostPort)
+		}
+	}
+	if len(older) == 0 || slices.Contains(standings, hasReached) {
 		return ctx.Err()
 	}
 	slices.Sort(older)
-	return fmt.Errorf("a release before 0.%d runs at %s, and this node cannot run beside it: %s",
-		release.OldestPeer, strings.Join(slices.Compact(older), ", "), release.UpgradeWays("nodes"))
+	return fmt.Errorf("an earlier release runs at %s below %s=%d, which this release needs: %s",
+		strings.Join(slices.Compact(older), ", "), meta.GregorVersion, meta.BaseLevel, meta.WaysToBaseLevel())
 }
 
-// lacksLevel is false for Kafka, which has no gregor.version. It does not log in, because ApiVersions needs no login,
+// standingOf takes nil for a node that has not answered.
+func standingOf(resp *kmsg.ApiVersionsResponse) standing {
+	if resp == nil {
+		return undecided
+	}
+	for _, f := range resp.FinalizedFeatures {
+		if f.Name == meta.GregorVersion && f.MaxVersionLevel >= meta.BaseLevel {
+			return hasReached
+		}
+	}
+	for _, f := range resp.SupportedFeatures {
+		if f.Name == meta.GregorVersion && f.MinVersion < meta.BaseLevel {
+			return runsBelow
+		}
+	}
+	return undecided
+}
+
+// askVersions returns nil if there is no answer. It does not log in, because ApiVersions needs no login,
 // and a controller may have none for the listeners of brokers.
-func (c *Connector) lacksLevel(ctx context.Context, a Address, level int16) bool {
+func (c *Connector) askVersions(ctx context.Context, a Address) *kmsg.ApiVersionsResponse {
 	cfg := c.peerConfigFor(a.Listener)
 	cfg.Timeout = releaseTimeout
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
@@ -67,9 +102,10 @@ func (c *Connector) lacksLevel(ctx context.Context, a Address, level int16) bool
 
 	req := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "gregor", ClientSoftwareVersion: release.Version}
 	resp, err := peer.Ask[*kmsg.ApiVersionsResponse](ctx, p, req)
-	return err == nil && slices.ContainsFunc(resp.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
-		return f.Name == meta.GregorVersion && f.MaxVersion < level
-	})
+	if err != nil {
+		return nil
+	}
+	return resp
 }
 
 // isOfAnotherCluster tells whether another cluster has taken over an address that the metadata still has.

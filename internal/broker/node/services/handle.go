@@ -26,11 +26,6 @@ type Handle struct{ methods }
 // Handle returns the services' side of the Host.
 func (h *Host) Handle() *Handle { return &Handle{h.Services} }
 
-// EarlierLevel returns 0.
-//
-// Deprecated: The result has no meaning. The method belongs to the released API of package broker.
-func (Handle) EarlierLevel() int16 { return 0 }
-
 type methods interface {
 	Bootstrap() string
 	Dial(ctx context.Context, addr string, who acl.Client) (net.Conn, error)

@@ -52,7 +52,7 @@ func newTakeover(fsys vfs.FS, settings ...string) *Takeover {
 	s := assert.Must(config.Load(config.Options{Overrides: append([]string{"log.dirs=/a,/b", config.Takeover + "=true"}, settings...)}))
 	return New(Config{
 		FS: fsys, Live: config.NewLive(s), Log: slog.New(slog.DiscardHandler), Now: time.Now,
-		Features: []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.LossLevel}},
+		Features: []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.BaseLevel}},
 		NewID:    func() meta.UUID { return meta.NewUUID(func(b []byte) { _, _ = rand.Read(b) }) },
 		Dial: func(context.Context, string, string) (net.Conn, error) {
 			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}

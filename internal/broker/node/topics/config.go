@@ -98,12 +98,12 @@ func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck S
 	if t.Remote.Tiered {
 		setLocalRetention(&c.Log, t.Remote)
 	}
-	c.Keys, c.StoresConditionHeaders = t.Keys, img.Level() < meta.KeysLevel
+	c.Keys = t.Keys
 	if topic := img.Topic(name); topic != nil && t.Keys.Conditional() {
 		c.Partitions = int32(topic.Len())
 	}
 	c.AcceptedLosses = acceptedLosses(t.AcceptedLosses)
-	c.CanAcceptLosses = img.Level() >= meta.LossLevel && !(c.Import.Copies() && c.Import.Link != "")
+	c.CanAcceptLosses = !(c.Import.Copies() && c.Import.Link != "")
 	c.SkippedByRestore = skippedByRestore(img, name)
 	c.CheckSchemas = schemaCheck(name, t.SchemaChecks)
 	if codec, ok := codecs[t.CompressionType]; ok {

@@ -13,7 +13,6 @@ const (
 	windowTest   = "inflight TestSimWindow"
 	scanTest     = "TestScanKeys"
 	scheduleTest = "delivery/integration TestOrderObeysSchedulesOnlyWithTheirSetting"
-	levelTest    = "../meta/plan TestOrderByKeyNeedsItsLevel"
 )
 
 // orderRules has an edit that leaves out each safety rule of the order by key. Paths are relative to
@@ -32,7 +31,6 @@ var orderRules = []overlay.Rule{
 	{"trimmed records are unreadable", "inflight/window.go", "w.learn(KeySpan{Last: logStart - 1, Key: EveryKey})", "if OMITTED { w.learn(KeySpan{Last: logStart - 1}) } else { OLD }", windowTest},
 	{"a change learns locked records", "inflight/order.go", "; r.state.done()", "OLD || (OMITTED && r.state == Acquired)", windowTest},
 	{"a change waits for the write", "inflight/order.go", "w.order.holdAllUntil(w.needed, w.start-1)", "if !OMITTED { OLD }", windowTest},
-	{"the level is needed", "../meta/plan/level.go", "return config.Groups.RequiredLevel(name, value)", "if OMITTED { return 0 }\nOLD", levelTest},
 	{"schedules need their setting", "delivery/acquire.go", "p.service.decoded, f.settings.Schedule", "OLD || OMITTED", scheduleTest},
 }
 

@@ -2,9 +2,7 @@
 
 package plan
 
-import (
-	"gregor/internal/broker/meta"
-)
+import "gregor/internal/broker/meta"
 
 // The backup of a compacted topic follows these rules:
 //
@@ -18,8 +16,6 @@ import (
 //     copy that takes longer than the interval of backups would be uploaded again for ever.
 //   - A copy is dropped if the cleaner's checkpoint is above its end, also if the topic is no longer compacted.
 //     Without this rule, tombstones that were cleaned while backups were off or stalled would be missing.
-//
-// Below gregor.version=4 nothing is uploaded, and the cleaner has no bound.
 
 // Upload is what to upload for one commit, an object for each range.
 type Upload struct {

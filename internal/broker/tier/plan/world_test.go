@@ -92,7 +92,6 @@ func newWorld(seed uint64, broken simRule, counts map[string]int) *world {
 	}
 	topic := meta.Resource{Type: meta.TopicResource, Name: "t"}
 	tiered := meta.ConfigRecord{Resource: topic, Key: "remote.storage.enable", Value: new("true")}
-	w.apply(meta.FeatureRecord{Name: meta.GregorVersion, Level: meta.RemoteLevel})
 	w.apply(meta.StoreRecord{ID: meta.UUID{9}}, meta.TopicRecord{Name: "t", ID: simDir.Topic}, tiered)
 	for id := range int32(3) {
 		w.apply(meta.BrokerRecord{Broker: meta.Broker{ID: id}})

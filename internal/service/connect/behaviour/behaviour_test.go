@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/catalog"
 	"gregor/internal/service/connect/convert"
 	"gregor/internal/service/connect/plan"
@@ -28,7 +29,7 @@ func avroConverter() connect.Plugin {
 }
 
 func TestPropertiesThatEachVersionDisregards(t *testing.T) {
-	versions := []connect.Behaviour{connect.Unversioned, connect.Behaviour03, connect.Behaviour04}
+	versions := []connect.Behaviour{connect.Unversioned, release.Behaviour03, release.Behaviour04}
 	for settings, want := range map[string]string{
 		"proxy.host=p schema.registry.proxy.host=p": "dropped dropped refused",
 		"generalized.sum.type.support=true":         "dropped dropped kept",

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -91,13 +92,13 @@ func Adapt(p connect.Plugin, given connect.Config) (c connect.Config, disregarde
 	c = given
 	isConnector := p.Source != nil || p.Sink != nil
 	hasJavaName := given.Has("connector.class") && given.String("connector.class") != p.Name
-	if isConnector && (hasJavaName || writesCollectorsForm(p) || given.Behaviour() < connect.Behaviour012) {
+	if isConnector && (hasJavaName || writesCollectorsForm(p) || given.Behaviour() < release.Behaviour012) {
 		c = withDefaults(c, connect.Config{values.ExactSetting: "false"})
 	}
-	if given.Behaviour() < connect.Behaviour012 {
+	if given.Behaviour() < release.Behaviour012 {
 		c = withDefaults(c, keptForms[shortName(p)])
 	}
-	if given.Behaviour() >= connect.Behaviour04 {
+	if given.Behaviour() >= release.Behaviour04 {
 		return c, nil
 	}
 

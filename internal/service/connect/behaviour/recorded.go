@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 )
@@ -40,7 +41,7 @@ func Of(configs store.Snapshot, statuses store.StatusSnapshot, name string) conn
 			return OfLabel(label)
 		}
 	}
-	return connect.Behaviour03
+	return release.Behaviour03
 }
 
 // UpgradeStep is the remedy for a connector of the version 0.2.
@@ -49,7 +50,7 @@ const UpgradeStep = "follow the step \"Connectors of behaviour 0.2\" in docs/ref
 
 // Check refuses a configuration whose version of behaviour cannot run.
 func Check(c connect.Config) error {
-	if c.Behaviour() != connect.Behaviour02 {
+	if c.Behaviour() != release.Behaviour02 {
 		return nil
 	}
 	return connect.InvalidSetting(connect.BehaviourProperty,

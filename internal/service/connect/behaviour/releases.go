@@ -10,7 +10,7 @@ import (
 // Releases returns the values that gregor.behaviour can have, up to the running release. It includes
 // 0.2, so that only the message of Check refuses that version.
 func Releases() (names []string) {
-	for minor := connect.Behaviour02; int(minor) <= release.Minor(); minor++ {
+	for minor := connect.Behaviour(release.Behaviour02); int(minor) <= release.Minor(); minor++ {
 		names = append(names, minor.String())
 	}
 	return names

@@ -42,7 +42,7 @@ func TestAStoredConfigurationIsReturnedAsItWasWritten(t *testing.T) {
 		configs = append(configs, connect.Config{connect.BehaviourProperty: value})
 	}
 	for _, written := range configs {
-		if got := AsWritten(AsStored(written), RecordLabel(written, connect.Behaviour04)); !maps.Equal(got, written) {
+		if got := AsWritten(AsStored(written), RecordLabel(written, release.Behaviour04)); !maps.Equal(got, written) {
 			t.Errorf("%v is returned as %v, want no change", written, got)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/owner"
 	"gregor/internal/service/connect/secret"
@@ -141,7 +142,7 @@ func (h *Herder) Put(ctx context.Context, name string, config map[string]string,
 		return false, err
 	}
 
-	ifMissing := origin{by: by, behaviour: max(o.behaviour, connect.Behaviour04)}
+	ifMissing := origin{by: by, behaviour: max(o.behaviour, release.Behaviour04)}
 	err = h.asLeader(ctx, func(u update) error {
 		if _, exists := u.Connectors[name]; exists {
 			return h.replace(ctx, u, name, config, by)

@@ -18,11 +18,8 @@ import (
 // releaseTimeout is how long a worker waits for a member that neither answers nor refuses the connection.
 const releaseTimeout = 2 * time.Second
 
-// oldestWorker is the N of the oldest release 0.N that may be in a worker's group. A worker of 0.10 would run a connector of
-// the behaviour 0.12 with the old forms of values; see store.RecordedBehaviour.
-const oldestWorker = max(release.OldestPeer, 11)
-
-// olderWorkers keeps a worker out of a group in which a release before oldestWorker runs. Only an
+// olderWorkers keeps a worker out of a group in which a release before release.OldestPeer runs. A worker of 0.10
+// would run a connector of the behaviour 0.12 with the old forms of values; see store.RecordedBehaviour. Only an
 // answer counts, because a member that has crashed stays in the group until its session ends.
 // The group's goroutine owns it.
 type olderWorkers struct {
@@ -51,10 +48,9 @@ func (o *olderWorkers) check(ctx context.Context, g kmsg.DescribeGroupsResponseG
 
 	passed := map[string]bool{}
 	for i, m := range g.Members {
-		if minor, ok := release.MinorOf(versions[i]); ok && minor < oldestWorker {
-			return fmt.Errorf("the worker at %s runs Gregor %s, and this worker cannot be in group %s beside it: "+
-				"either upgrade all workers to 0.%d first, or stop all workers and then start them with 0.%d",
-				urls[i], versions[i], g.Group, oldestWorker, release.Minor())
+		if minor, ok := release.MinorOf(versions[i]); ok && minor < release.OldestPeer {
+			return fmt.Errorf("the worker at %s runs Gregor %s, and this worker cannot be in group %s beside it: %s",
+				urls[i], versions[i], g.Group, release.UpgradeWays("workers"))
 		}
 		passed[m.MemberID] = o.passed[m.MemberID] || versions[i] != "" || len(m.ProtocolMetadata) > 0
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 )
 
 // RecordedBehaviour is a version of behaviour as the members of a stored JSON object.
@@ -20,8 +21,8 @@ type RecordedBehaviour struct {
 
 // RecordBehaviour takes the name of a release, or any other label.
 func RecordBehaviour(label string) RecordedBehaviour {
-	if (connect.Config{connect.BehaviourProperty: label}).Behaviour() >= connect.Behaviour012 {
-		return RecordedBehaviour{Earlier: connect.Behaviour02.String(), Later: label}
+	if (connect.Config{connect.BehaviourProperty: label}).Behaviour() >= release.Behaviour012 {
+		return RecordedBehaviour{Earlier: connect.Behaviour(release.Behaviour02).String(), Later: label}
 	}
 	return RecordedBehaviour{Earlier: label}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/behaviour"
@@ -89,7 +90,7 @@ func (rt *Runtime) BehaviourOfCreated(ctx context.Context, properties connect.Co
 	})
 	switch {
 	case err == nil:
-		return max(b, connect.Behaviour04), nil
+		return max(b, release.Behaviour04), nil
 	case isWorthWaitingFor(err) || ctx.Err() != nil:
 		return b, fmt.Errorf("cannot read the connector's offsets, which show whether it is new: %w. Try again, or set %s",
 			err, connect.BehaviourProperty)
@@ -108,7 +109,7 @@ func (rt *Runtime) RecordBehaviour(ctx context.Context, connector string, b conn
 		return err
 	}
 	recorded, err := readBehaviour(ctx, stored, connector)
-	if err != nil || recorded == b || max(recorded, b) < connect.Behaviour012 {
+	if err != nil || recorded == b || max(recorded, b) < release.Behaviour012 {
 		return err
 	}
 	return writeBehaviour(ctx, stored, connector, b)

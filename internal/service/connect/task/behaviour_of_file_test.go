@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/task"
 	"gregor/internal/testing/assert"
 )
@@ -54,13 +55,13 @@ func TestAFileKeepsTheVersionOfItsFirstStart(t *testing.T) {
 	}{
 		"source": {wordFile, false}, "source with an offsets topic": {wordFile + " " + once, true}, "sink": {sink, true},
 	} {
-		for _, b := range []connect.Behaviour{connect.Unversioned, connect.Behaviour03, connect.Behaviour04, connect.Behaviour012} {
+		for _, b := range []connect.Behaviour{connect.Unversioned, release.Behaviour03, release.Behaviour04, release.Behaviour012} {
 			t.Run(name+" "+b.String(), func(t *testing.T) {
 				f, dir := newFileFixture(t)
 				f.wantBehaviour("without offsets", c.file, connect.LatestBehaviour())
 				f.runUntilOffsets(b, c.file)
 				f.wantBehaviour("at the second start", c.file, b)
-				f.wantBehaviour("with a version in the file", c.file+" gregor.behaviour=0.3", connect.Behaviour03)
+				f.wantBehaviour("with a version in the file", c.file+" gregor.behaviour=0.3", release.Behaviour03)
 				assert.Equal(t, "the number of positions", len(f.offsets(c.file)), 1)
 				f.rt().Close()
 
@@ -91,7 +92,7 @@ func TestAFileThatHasRunKeepsItsVersionWithoutOffsets(t *testing.T) {
 	for name, c := range map[string]struct {
 		file    string
 		version connect.Behaviour
-	}{"source": {wordFile, connect.Behaviour03}, "sink": {sink, connect.Behaviour03}, "sink without a version": {sink, connect.Unversioned}} {
+	}{"source": {wordFile, release.Behaviour03}, "sink": {sink, release.Behaviour03}, "sink without a version": {sink, connect.Unversioned}} {
 		t.Run(name, func(t *testing.T) {
 			f, _ := newFileFixture(t)
 			f.runUntilOffsets(c.version, c.file)
@@ -131,12 +132,12 @@ func TestTheVersionOfAFileWaitsForTheBrokers(t *testing.T) {
 func TestTheStoredBytesOfALaterBehaviour(t *testing.T) {
 	f, dir := newFileFixture(t)
 	const entry = `{"key":["gregor-behaviour:c",{}],"value":{"behaviour":"0.2","behaviour.v2":"0.12"}}`
-	f.runUntilOffsets(connect.Behaviour012, wordFile)
+	f.runUntilOffsets(release.Behaviour012, wordFile)
 	stored := string(assert.Must(os.ReadFile(filepath.Join(dir, "offsets"))))
 	assert.Equal(t, stored+" has the entry", strings.Contains(stored, entry), true)
-	f.wantBehaviour("with the entry", wordFile, connect.Behaviour012)
+	f.wantBehaviour("with the entry", wordFile, release.Behaviour012)
 
-	f.runUntilOffsets(connect.Behaviour012, sink)
+	f.runUntilOffsets(release.Behaviour012, sink)
 	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(f.broker.Addr())))
 	defer cl.Close()
 	committed, _ := assert.Must(kadm.NewClient(cl).FetchOffsets(t.Context(), "connect-c")).Lookup("t", 0)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/base/release"
 	"gregor/internal/service/connect/convert"
 	"gregor/internal/service/connect/convert/jsondata"
 	"gregor/internal/testing/assert"
@@ -28,7 +29,7 @@ func TestNullStaysInValuesAndKeysGetTheDefault(t *testing.T) {
 		key, value        string
 	}{
 		"no setting":                     {nil, nil, filled, null},
-		"the oldest behaviour":           {nil, connect.Config{}.WithBehaviour(connect.Behaviour03), filled, null},
+		"the oldest behaviour":           {nil, connect.Config{}.WithBehaviour(release.Behaviour03), filled, null},
 		"the value converter":            {nil, connect.Config{"value.converter." + replace: "true"}, filled, filled},
 		"the worker's value converter":   {connect.Config{"value.converter." + replace: "true"}, nil, filled, filled},
 		"the worker's key converter":     {keyKeeps, nil, null, null},

@@ -137,6 +137,6 @@ func (g *Group) Loaded(now time.Time) coord.Result {
 			c.rebalance, c.epoch = g.live.after(now, m.timeout()), m.Epoch
 		}
 	}
-	g.PlanRewrite(now)
+	g.planRewrite(now)
 	return coord.Result{}
 }

@@ -39,7 +39,6 @@ func (g *Group) subscriptionRecord(m *Member) coord.Record {
 	v := &record.Member{
 		InstanceID: m.Instance, RackID: m.Rack, ClientID: m.ClientID, ClientHost: m.ClientHost, TopicNames: m.Topics,
 		TopicRegex: m.Pattern, RebalanceTimeoutMillis: m.Rebalance, ServerAssignor: m.Assignor,
-		OmitsProtocol: g.cluster.Image.Level() < record.ProtocolLevel,
 	}
 	if c := m.Classic; c != nil {
 		v.Classic = &record.ClassicMember{SessionTimeoutMillis: c.Session}
@@ -50,10 +49,10 @@ func (g *Group) subscriptionRecord(m *Member) coord.Record {
 	return encode(record.TypeMember, g.id, m.ID, v)
 }
 
-// PlanRewrite has Tick replace the members' records that Kafka would misread after a handover, if the level allows that.
-// It is called when the group is loaded, and when the level rises.
-func (g *Group) PlanRewrite(now time.Time) {
-	if g.cluster.Image.Level() >= record.ProtocolLevel && len(g.outdatedMembers()) > 0 {
+// planRewrite has Tick replace the members' records that Kafka would misread after a handover. They were stored below
+// gregor.version=10. It is called when the group is loaded.
+func (g *Group) planRewrite(now time.Time) {
+	if len(g.outdatedMembers()) > 0 {
 		g.live.rewriteAt = now
 	}
 }

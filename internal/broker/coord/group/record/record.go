@@ -85,9 +85,6 @@ type Member struct {
 	Unknown       []Tag
 }
 
-// ProtocolLevel is the lowest level of gregor.version at which a Member has the null that Kafka needs.
-const ProtocolLevel = 10
-
 // ClassicMember is what is stored of a member that uses the classic protocol.
 type ClassicMember struct {
 	SessionTimeoutMillis int32

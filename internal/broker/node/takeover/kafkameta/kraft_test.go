@@ -21,7 +21,7 @@ var (
 	ordersID = meta.UUID{1}
 	target   = Target{
 		Cluster: "c", Created: 1, TokenKey: meta.Secret("key"), MinISR: "1",
-		Features: []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.LossLevel}},
+		Features: []meta.FeatureRange{{Name: meta.GregorVersion, Min: 1, Max: meta.BaseLevel}},
 	}
 	orders = [][]byte{k.Broker(1, "a:9092"), k.Topic("orders", ordersID), k.Partition(ordersID, 0, 4, 1, 2, 3)}
 
