@@ -47,11 +47,13 @@ func wantRefusal(t *testing.T, s *fixture.Server, program, part string) {
 }
 
 // releases returns the commits of the last two releases, the newest first, and that of the first release.
+// The file also has 0.3, the oldest release whose connectors start, for the suite connectors.
 func releases(t *testing.T) []string {
 	t.Helper()
 	text, err := os.ReadFile("releases.txt")
 	fixture.Check(t, err)
-	return strings.Fields(string(text))
+	all := strings.Fields(string(text))
+	return []string{all[0], all[1], all[len(all)-1]}
 }
 
 func upgrade(t *testing.T, commits []string, commit string) {

@@ -186,7 +186,7 @@ func TestASyncReportsTheGroupSettingsThatItLeavesOut(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(s *testSite) {
 		s.createLink()
-		ordered := map[string]plan.SourceValue{config.ShareOrder: {Text: "key", Own: true}}
+		ordered := map[string]plan.SourceValue{config.ShareOrder: {Text: "an order of a later release", Own: true}}
 		for _, settings := range []map[string]plan.SourceValue{ordered, ordered, nil} {
 			s.change(func(now *scene) { now.groupSettings = settings })
 			assert.Must(s.service.Do(&linkstatus.Request{Action: linkstatus.Sync, Link: "old"}))

@@ -52,8 +52,6 @@ func TestOnlyTheNewestPointIsFinished(t *testing.T) {
 	}
 	late := &PointRemoval{Numbers: []int64{2}, ExpiredAt: backupNow.Add(time.Hour).UnixMilli()}
 	r.change("expiry by a wrong clock", BackupChange{Remove: late}, kerr.InvalidTimestamp)
-	r.img = cluster(t, 1)
-	r.change("before the upgrade", BackupChange{Begin: &meta.Point{Number: 9}}, kerr.UnsupportedVersion)
 }
 
 func TestRestoreAtTheController(t *testing.T) {

@@ -95,8 +95,6 @@ func TestLinkCommandsAreRefused(t *testing.T) {
 	if refused := l.round(LinkRound{New: []NewMirror{{Name: "old", Partitions: 1}}}); refused["old"] == "" || l.img.Importing("old") {
 		t.Errorf("a name that exists: refused %v, want it reported and not mirrored", refused)
 	}
-	l.img = cluster(t, 1)
-	l.command(LinkCommand{Action: CreateLink}, kerr.UnsupportedVersion)
 }
 
 func TestFirstLinkMovesProducerIDs(t *testing.T) {

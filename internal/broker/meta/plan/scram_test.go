@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/meta"
 	"gregor/internal/protocol/extension"
 	"gregor/internal/testing/assert"
 )
