@@ -37,10 +37,10 @@ func TestEarlierReleasesRefuseACrashedDirectory(t *testing.T) {
 			topic, records := crashWithJournal(t, s)
 
 			if commit == commits[len(commits)-1] {
-				wantRefusal(t, s, old, "meta.properties")
+				wantRefusedStart(t, s, old, "meta.properties")
 				startFully(t, s)
 				s.Stop()
-				wantRefusal(t, s, old, "")
+				wantRefusedStart(t, s, old, "gregor.version")
 			} else {
 				s.Program = old
 			}

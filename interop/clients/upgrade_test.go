@@ -34,8 +34,8 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// wantRefusal starts a program on the directories of a stopped node.
-func wantRefusal(t *testing.T, s *fixture.Server, program, part string) {
+// wantRefusedStart starts a program on the directories of a stopped node.
+func wantRefusedStart(t *testing.T, s *fixture.Server, program, part string) {
 	t.Helper()
 	args := []string{"server"}
 	for _, setting := range s.Settings {
@@ -85,7 +85,7 @@ func upgrade(t *testing.T, commits []string, commit string) {
 		old = fixture.Cache("gregor-" + commits[0])
 		for _, next := range []string{old, current} {
 			c.Nodes[0].Stop()
-			wantRefusal(t, c.Nodes[0], current, "upgrade --feature gregor.version=13")
+			wantRefusedStart(t, c.Nodes[0], current, "upgrade --feature gregor.version=13")
 			c.Nodes[0].Start()
 			c.Await()
 
