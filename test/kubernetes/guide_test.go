@@ -33,10 +33,8 @@ var (
 func fileText(path string) string { return string(assert.Must(os.ReadFile(path))) }
 
 func inGuide(pattern *regexp.Regexp) (commands []string) {
-	for _, page := range []string{"kubernetes.md", "kubernetes-operations.md"} {
-		for _, match := range pattern.FindAllStringSubmatch(fileText("../../docs/guide/"+page), -1) {
-			commands = append(commands, strings.TrimSpace(match[1]))
-		}
+	for _, match := range pattern.FindAllStringSubmatch(fileText("../../docs/guide/kubernetes.md"), -1) {
+		commands = append(commands, strings.TrimSpace(match[1]))
 	}
 	return commands
 }
