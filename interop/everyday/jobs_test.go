@@ -58,7 +58,7 @@ var jobs = []job{
 	{name: "delete a group or offsets", do: deleteGroup, follows: in("groups.md#Why does a group lag?"), consults: in(copyingGroup)},
 	{name: "check the health", do: checkHealth, alone: true, consults: in(looking, maintaining)},
 	{name: "balance the leaders", do: balanceLeaders, alone: true, follows: in("scaling.md#Balance only the leaders")},
-	{name: "set a quota", do: setQuota, consults: in("quotas.md#")},
+	{name: "set a quota", do: setQuota, consults: in("access-control.md#Quotas")},
 	{name: "raise the size limit", do: raiseSizeLimit, follows: in("large-messages.md#Raise the topic's limit")},
 	{name: "change an address", do: changeAddress, alone: true, follows: in("maintenance.md#Change a broker's address")},
 	{name: "copy or rename a topic", do: copyTopic, follows: in("copying-topics.md#Copy a topic", "copying-topics.md#Rename a topic")},

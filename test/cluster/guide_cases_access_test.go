@@ -25,7 +25,7 @@ func accessProcedures() []procedure {
 			sections: []string{
 				"authentication.md#SCRAM users", "access-control.md#Grant permissions", "roles.md#Roles",
 				"roles.md#Roles as ACLs",
-				"quotas.md#Quotas", "audit.md#The topic",
+				"access-control.md#Quotas", "audit.md#The topic",
 			},
 			prepare: func(r *rehearsal) {
 				r.write("password.txt", password)
@@ -89,7 +89,7 @@ func accessProcedures() []procedure {
 			},
 		},
 		{
-			name: "DelegationTokens", sections: []string{"delegation-tokens.md#Delegation tokens"},
+			name: "DelegationTokens", sections: []string{"authentication.md#Delegation tokens"},
 			prepare: func(r *rehearsal) {
 				r.site.settings = []string{"delegation.token.secret.key=" + password}
 				r.write("alice.properties", r.site.loginProperties("alice")...)
@@ -164,7 +164,7 @@ func awaitNewCertificate(r *rehearsal) {
 	})
 }
 
-const securingSection = "securing-a-cluster.md#Secure a running cluster"
+const securingSection = "security.md#Secure a running cluster"
 
 // rolled is a rolling restart that adds lines to the file of each node.
 func rolled(lines func(*site, *node) []string) step {
