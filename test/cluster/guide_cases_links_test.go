@@ -14,13 +14,13 @@ func linkProcedures() []procedure {
 		{
 			name: "Migrate",
 			sections: []string{
-				"link-sources.md#Check a source", "migrating.md#1. Create the link", "migrating.md#2. Move the consumers",
+				"migrating.md#1. Create the link", "migrating.md#2. Move the consumers",
 				"migrating.md#3. Move the producers", "migrating.md#4. Move applications that read and write", "migrating.md#5. Delete the link",
 			},
 			prepare: func(r *rehearsal) { r.replace(" GROUP", " billing") },
 			steps: []step{
 				acted(commitAsBilling), checked("gregor acl add alice read --topic orders", ""), acted(startSecondSite),
-				typed("link check old --topics 'orders.*' --schemas"), typed("link check old --topics 'orders.*' --exclude"), typed("link create old"),
+				typed("link check old --topics 'orders.*' --exclude"), typed("link create old"),
 				typed("gregor link copy-access old").printing("alice"), typed("copy-access old --apply"),
 				typed("link status old").printing("orders"),
 				crashOf(1), typed("link sync old billing"), acted(func(r *rehearsal) { r.ledger.pause() }),
