@@ -47,7 +47,7 @@ func commandsOf(section string) (commands []string) {
 
 // everydayPages are the pages of the guide on which a test must run every shell block.
 var everydayPages = []string{
-	"topics.md", "copying-topics.md", "offsets.md", "large-messages.md",
+	"topics.md", "copying-topics.md", "offsets.md",
 	"new-cluster.md", "own-ca.md", "replacing-a-machine.md", "rotating-passwords.md", "partitions.md", "nearest-replica.md",
 }
 

@@ -90,7 +90,7 @@ func deleteKey(o *operator) {
 func raiseSizeLimit(o *operator) {
 	const size = 10_000_000
 	images := o.name("images")
-	setting := regexp.MustCompile("librdkafka.*`(message.max.bytes)=(\\d+)`").FindStringSubmatch(readPage("large-messages.md"))
+	setting := regexp.MustCompile("librdkafka.*`(message.max.bytes)=(\\d+)`").FindStringSubmatch(readPage("topics.md"))
 	if setting == nil {
 		o.t.Fatal("the page has no setting for librdkafka's producer")
 	}
