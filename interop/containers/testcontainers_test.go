@@ -23,7 +23,7 @@ var placeOfLines = regexp.MustCompile(`.*The lines of the guide go here\.`)
 func useTestcontainers(t *testing.T) {
 	t.Helper()
 	useImage(t)
-	run(t, "bash", "-ec", guideBlocks(t, "testcontainers.md", testcontainersHeading, "sh")[0])
+	run(t, "bash", "-ec", guideBlocks(t, "testing.md", testcontainersHeading, "sh")[0])
 
 	t.Setenv("ROUND_TRIP", assert.Must(filepath.Abs("testcontainers/round-trip")))
 	// The reaper and the checks would pull images.
@@ -61,7 +61,7 @@ func TestTestcontainers(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			useTestcontainers(t)
-			lines := guideBlocks(t, "testcontainers.md", testcontainersHeading, c.language)[0]
+			lines := guideBlocks(t, "testing.md", testcontainersHeading, c.language)[0]
 			for change := range slices.Chunk(c.changes, 2) {
 				wantText(t, "the guide", lines, change[0])
 				lines = strings.ReplaceAll(lines, change[0], change[1])
@@ -79,7 +79,7 @@ func TestTestcontainers(t *testing.T) {
 	t.Run("Go", func(t *testing.T) {
 		useTestcontainers(t)
 		source := strings.ReplaceAll(readText(t, "testcontainers/go/kafka_test.go"), "\n\t", "\n")
-		wantText(t, "the compiled test", source, guideBlocks(t, "testcontainers.md", testcontainersHeading, "go")[0])
+		wantText(t, "the compiled test", source, guideBlocks(t, "testing.md", testcontainersHeading, "go")[0])
 		wantText(t, "the output", run(t, libraries+"/go.test"), kcatRecord)
 	})
 }

@@ -6,7 +6,6 @@ package packages
 
 import (
 	"os"
-	"regexp"
 	"testing"
 
 	"gregor/internal/testing/assert"
@@ -21,12 +20,12 @@ func TestSpring(t *testing.T) {
 	p.add(t, fixture.Cache("packages/spring/repository"), "repository")
 	p.add(t, "interop/packages/spring/src", "shop")
 	p.passes(t, "cp -Rs $PWD/../repository/. ~/.m2/repository")
-	p.write(t, "src/test/java/shop/BillingTest.java", "package shop;\n"+springGuideBlock("java"))
+	p.write(t, "src/test/java/shop/BillingTest.java", "package shop;\n"+guideBlocks(t, "Spring Boot", "java")[0])
 
 	for _, version := range []string{"3.5", "4.2"} {
 		t.Run(version, func(t *testing.T) {
 			pom := string(assert.Must(os.ReadFile("spring/pom-" + version + ".xml")))
-			p.write(t, "pom.xml", replaced(t, pom, "<!-- The dependency of the guide goes here. -->", springGuideBlock("xml")))
+			p.write(t, "pom.xml", replaced(t, pom, "<!-- The dependency of the guide goes here. -->", guideBlocks(t, "Spring Boot", "xml")[0]))
 			p.fails(t, "rm -rf target; mvn -B --offline test -Dsurefire.runOrder=alphabetical -Dlogging.level.root=warn",
 				`Tests run: 21, Failures: 4, Errors: 0, Skipped: 1\n`,
 				`anUnusedFaultMustFail\b.*hit no request.*TOPIC_AUTHORIZATION_FAILED`,
@@ -37,9 +36,4 @@ func TestSpring(t *testing.T) {
 			assert.Equal(t, "the brokers after the tests", p.brokers(), 0)
 		})
 	}
-}
-
-func springGuideBlock(language string) string {
-	page := assert.Must(os.ReadFile(repository + "/docs/guide/testing-spring.md"))
-	return string(regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindSubmatch(page)[1])
 }
