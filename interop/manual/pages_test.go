@@ -71,7 +71,7 @@ func TestPages(t *testing.T) {
 		"docs/guide/clients.md", "README.md", "release/README.archive.md", "docs/guide/getting-started.md",
 		"docs/guide/concepts.md", "docs/guide/connect/README.md", "docs/guide/share-groups.md",
 		"docs/guide/backup.md", "docs/guide/transactions.md", "docs/guide/schema-registry.md",
-		"docs/guide/uses/event-sourcing.md", "docs/guide/uses/commit-log.md", "docs/guide/keys.md", "docs/guide/conditional-appends.md",
+		"docs/guide/uses/event-sourcing.md", "docs/guide/keys.md", "docs/guide/conditional-appends.md",
 		"docs/guide/connect/expressions.md",
 	} {
 		t.Run(strings.ReplaceAll(page, "/", "-"), func(t *testing.T) {

@@ -50,7 +50,7 @@ func TestFlume(t *testing.T) {
 func TestFlumeAndFileSourceOfTheManual(t *testing.T) {
 	j := newJob(t, "flume")
 	j.createTopics("ours")
-	page := readFile(t, "../../docs/guide/uses/flume.md")
+	page := readFile(t, "../../docs/guide/uses/logs.md")
 	configuration := func(name, topic string) string {
 		block := regexp.MustCompile("(?s)```properties\n# " + name + "\n(.*?)```").FindStringSubmatch(page)
 		if block == nil {
