@@ -30,7 +30,7 @@ func lossProcedures() []procedure {
 		},
 		replaceMachine(), switchToDynamicQuorum(),
 		{
-			name: "JournalDisk", sections: []string{"journal-disk.md#Move the journal", "journal-disk.md#Recover from a missing journal"},
+			name: "JournalDisk", sections: []string{"durability.md#Move the journal", "disk-failures.md#Recover from a missing journal"},
 			steps: []step{
 				onNode(2), acted(func(r *rehearsal) { r.host.settings = append(r.host.settings, "gregor.journal.dir=journal") }),
 				typed(stopService), typed(startService), finalCheck(), crashOf(2), acted(loseJournal),
@@ -47,7 +47,7 @@ func lossProcedures() []procedure {
 			},
 		},
 		{
-			name: "NoReplicaInSync", sections: []string{lostBrokerSection, "offline-partitions.md#No replica in sync is left"},
+			name: "NoReplicaInSync", sections: []string{lostBrokerSection, "disk-failures.md#No replica in sync is left"},
 			steps: []step{
 				acted(loseReplicaInSync), typed("unregister"),
 				typed("balance --execute").failing().printing("clicks-0: cannot leave broker 4"),
@@ -56,7 +56,7 @@ func lossProcedures() []procedure {
 			},
 		},
 		{
-			name: "OnlyReplicaLost", sections: []string{lostBrokerSection, "offline-partitions.md#The only replica is lost"},
+			name: "OnlyReplicaLost", sections: []string{lostBrokerSection, "disk-failures.md#The only replica is lost"},
 			steps: []step{
 				acted(loseOnlyReplica), checked("gregor txn holders", "unknown: the partition has no leader"),
 				typed("unregister"), typed("balance --execute").failing().printing("clicks-0: cannot leave broker 4"),

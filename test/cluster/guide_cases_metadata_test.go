@@ -14,7 +14,7 @@ import (
 
 const (
 	rebuildSection = "metadata-loss.md#Most controllers are lost"
-	adoptSection   = "kept-logs.md#Adopt a topic"
+	adoptSection   = "metadata-loss.md#Adopt a topic"
 	resumeSection  = "metadata-loss.md#Resume retention"
 	deleteOrders   = "gregor kafka-topics --bootstrap-server node1:9092 --delete --topic orders"
 )
@@ -48,7 +48,7 @@ func metadataProcedures() []procedure {
 		},
 		{
 			name:     "RebuildFromStaleController",
-			sections: []string{rebuildSection, resumeSection, adoptSection, "kept-logs.md#Discard kept logs"},
+			sections: []string{rebuildSection, resumeSection, adoptSection, "metadata-loss.md#Discard kept logs"},
 			stopped:  true, required: true,
 			steps: []step{
 				acted(loseMajorityOfNewerLogs), onNode(4), typed("--dry-run").printing("topics 2"), onNode(1),
@@ -64,7 +64,7 @@ func metadataProcedures() []procedure {
 		},
 		{
 			name:     "RecoverEarlierFounding",
-			sections: []string{"metadata-loss.md#Recover the earlier incarnation", "metadata-loss.md#Use the copy of a broker"},
+			sections: []string{rebuildSection, "metadata-loss.md#Use the copy of a broker", resumeSection},
 			steps: slices.Concat(
 				[]step{acted(foundAgain)}, onEachNode(acted(func(r *rehearsal) { r.host.kill() })),
 				[]step{
