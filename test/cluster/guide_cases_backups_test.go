@@ -35,7 +35,7 @@ func backupProcedures() []procedure {
 			},
 		},
 		{
-			name: "LostStore", sections: []string{"backup-stores.md#If the first store is lost"}, prepare: withStore,
+			name: "LostStore", sections: []string{"disk-failures.md#If the first store is lost"}, prepare: withStore,
 			steps: []step{
 				acted(func(r *rehearsal) {
 					r.createTopic("archive", "1:2:3", "remote.storage.enable=true")
