@@ -73,7 +73,7 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
-			name: "Maintenance", sections: []string{"maintenance.md#Put a broker into maintenance", "maintenance.md#End the maintenance"},
+			name: "Maintenance", sections: []string{"cluster.md#Put a broker into maintenance", "cluster.md#End the maintenance"},
 			steps: []step{
 				typed("--drain 3 --leaders --execute").printing("broker 3 leads no partition"), crashOf(3),
 				typed("gregor cluster status --check").printing("maintenance").repeated(), onNode(3), typed(stopService),
@@ -82,7 +82,7 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
-			name: "ChangeAddress", sections: []string{"maintenance.md#Change a broker's address", "cluster.md#Controllers"},
+			name: "ChangeAddress", sections: []string{"cluster.md#Change a broker's address", "cluster.md#Controllers"},
 			steps: []step{
 				onNode(3), acted(advertiseOtherPort), typed("systemctl restart gregor"), crashOf(3),
 				typed("gregor cluster show").printing(":9192").repeated(), typed("gregor cluster show").printing(" controller ").repeated(),
@@ -91,8 +91,8 @@ func brokerProcedures() []procedure {
 		{
 			name: "MoveTopic",
 			sections: []string{
-				"moving-partitions.md#Change the replication factor", "moving-partitions.md#Move a topic to other brokers",
-				"moving-partitions.md#Watch and throttle a move", "moving-partitions.md#Cancel a move",
+				"scaling.md#Change the replication factor", "scaling.md#Move a topic to other brokers",
+				"scaling.md#Watch and throttle a move", "scaling.md#Cancel a move",
 			},
 			prepare: func(r *rehearsal) { r.assignment = "1:2,2:3,3:1,1:3" },
 			steps: []step{
@@ -104,14 +104,14 @@ func brokerProcedures() []procedure {
 			},
 		},
 		{
-			name: "RollingRestart", sections: []string{"rolling-restart.md#Rolling restart"},
+			name: "RollingRestart", sections: []string{"cluster.md#Rolling restart"},
 			steps: slices.Concat(restartOf(1), []step{crashOf(2)}, restartOf(2), restartOf(3)),
 		},
 		{
 			name: "Upgrade",
 			sections: []string{
 				"../reference/upgrade.md#Prevent data loss from a retention of zero", "../reference/upgrade.md#Skipped records",
-				"upgrading.md#Procedure", "rolling-restart.md#Rolling restart",
+				"upgrading.md#Procedure", "cluster.md#Rolling restart",
 			},
 			// Without the program of an earlier release, the nodes begin with this one and a lower feature version.
 			prepare: func(r *rehearsal) { r.site.program = cmp.Or(os.Getenv("GREGOR_EARLIER"), gregor) },
@@ -161,7 +161,8 @@ func brokerProcedures() []procedure {
 		{
 			name: "Troubleshoot",
 			sections: []string{
-				"troubleshooting.md#Troubleshooting clients", "troubleshooting.md#My consumer sees nothing", "causes.md#Problems and warnings",
+				"troubleshooting.md#Troubleshooting clients", "troubleshooting.md#My consumer sees nothing",
+				"disk-failures.md#Find the cause",
 			},
 			prepare: func(r *rehearsal) {
 				r.replace("--brokers broker.example.com:9092", "--client-config "+r.site.profile())
