@@ -39,7 +39,7 @@ const (
 	trimming     = "topics.md#Empty a topic or delete old records"
 	growing      = "topics.md#Add partitions"
 	copyingGroup = "offsets.md#Copy or rename a group"
-	maintaining  = "maintenance.md#Put a broker into maintenance"
+	maintaining  = "cluster.md#Put a broker into maintenance"
 )
 
 func in(sections ...string) []string { return sections }
@@ -59,8 +59,8 @@ var jobs = []job{
 	{name: "check the health", do: checkHealth, alone: true, consults: in(looking, maintaining)},
 	{name: "balance the leaders", do: balanceLeaders, alone: true, follows: in("scaling.md#Balance only the leaders")},
 	{name: "set a quota", do: setQuota, consults: in("access-control.md#Quotas")},
-	{name: "raise the size limit", do: raiseSizeLimit, follows: in("large-messages.md#Raise the topic's limit")},
-	{name: "change an address", do: changeAddress, alone: true, follows: in("maintenance.md#Change a broker's address")},
+	{name: "raise the size limit", do: raiseSizeLimit, follows: in("topics.md#Large messages")},
+	{name: "change an address", do: changeAddress, alone: true, follows: in("cluster.md#Change a broker's address")},
 	{name: "copy or rename a topic", do: copyTopic, follows: in("copying-topics.md#Copy a topic", "copying-topics.md#Rename a topic")},
 	{name: "limit the size of a topic", do: limitSize, follows: in("topics.md#Limit a topic's size")},
 	{name: "empty a topic", do: emptyTopic, follows: in(trimming)},
@@ -72,16 +72,16 @@ var jobs = []job{
 	{name: "read one offset", do: readOneOffset, follows: in("topics.md#Read one offset")},
 	{
 		name: "maintain a broker", do: maintainBroker, alone: true,
-		follows: in(maintaining, "maintenance.md#End the maintenance"), consults: in("scaling.md#Decommission a broker"),
+		follows: in(maintaining, "cluster.md#End the maintenance"), consults: in("scaling.md#Decommission a broker"),
 	},
 	{name: "add partitions", do: addPartitions, follows: in(growing)},
 	{name: "reduce the partitions", do: reducePartitions, follows: in("copying-topics.md#Change the number of partitions")},
 	{name: "see sizes", do: seeSizes, consults: in(listing, looking)},
-	{name: "change the replicas", do: changeReplicas, alone: true, follows: in("moving-partitions.md#Change the replication factor")},
+	{name: "change the replicas", do: changeReplicas, alone: true, follows: in("scaling.md#Change the replication factor")},
 	{
 		name: "move throttle and cancel", do: moveTopic, alone: true,
-		follows: in("moving-partitions.md#Move a topic to other brokers", "moving-partitions.md#Watch and throttle a move",
-			"moving-partitions.md#Cancel a move"),
+		follows: in("scaling.md#Move a topic to other brokers", "scaling.md#Watch and throttle a move",
+			"scaling.md#Cancel a move"),
 	},
 	{name: "skip one record", do: skipRecord, follows: in("offsets.md#Skip one bad record")},
 	{name: "export and import offsets", do: exportOffsets, follows: in("offsets.md#Export and import offsets")},

@@ -72,7 +72,7 @@ func TestPages(t *testing.T) {
 		"docs/guide/concepts.md", "docs/guide/connect/README.md", "docs/guide/share-groups.md",
 		"docs/guide/backup.md", "docs/guide/transactions.md", "docs/guide/schema-registry.md",
 		"docs/guide/uses/event-sourcing.md", "docs/guide/keys.md", "docs/guide/conditional-appends.md",
-		"docs/guide/connect/expressions.md",
+		"docs/guide/connect/converters.md",
 	} {
 		t.Run(strings.ReplaceAll(page, "/", "-"), func(t *testing.T) {
 			t.Parallel()

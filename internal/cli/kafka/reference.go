@@ -18,7 +18,7 @@ func PrintReference(w io.Writer) error {
 	b.WriteString("# Kafka's command-line tools\n\n" +
 		"<!-- Printed from the tables in internal/cli/kafka by `go generate ./internal/cli/kafka`. Do not edit. -->\n\n" +
 		"Every script in the `bin` directory of Kafka " + Version + ". Those that are here take the same flags, print the same and end with the same\n" +
-		"status. They run as `gregor kafka-topics …`, or under their own names after `gregor install-tools DIR` ([guide](../guide/kafka-tools.md)).\n\n" +
+		"status. They run as `gregor kafka-topics …`, or under their own names after `gregor install-tools DIR` ([guide](../guide/command-line.md)).\n\n" +
 		"| tool | what it does |\n|---|---|\n")
 	here := slices.SortedFunc(slices.Values(Tools()), func(a, b Tool) int { return cmp.Compare(a.Name, b.Name) })
 	for _, t := range here {

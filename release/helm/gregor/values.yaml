@@ -30,7 +30,7 @@ storage:
   size: 10Gi
   className: "" # By default that of the Kubernetes cluster.
 
-# A second volume for each broker's journal, so that the first writes each record only once. docs/guide/journal-disk.md
+# A second volume for each broker's journal, so that the first writes each record only once. docs/guide/durability.md
 # says how to add it to an installed cluster.
 journal:
   size: "" # Such as 1Gi. By default there is no such volume.

@@ -74,7 +74,7 @@ func (e *examination) checkDirectory(d *storage.StoredDir) {
 		e.refusef("%s is an unfinished move between directories: let Gregor finish it", folder)
 	}
 	if len(d.Kept) > 0 {
-		e.notef("the kept logs in %s stay there, and Kafka does not serve them (docs/guide/kept-logs.md)", d.Path)
+		e.notef("the kept logs in %s stay there, and Kafka does not serve them (docs/guide/metadata-loss.md)", d.Path)
 	}
 
 	// The metadata counts on a directory only as it was at the end of the last registration.

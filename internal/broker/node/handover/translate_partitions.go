@@ -56,7 +56,7 @@ func (e *examination) translatePartition(r meta.PartitionRecord) meta.PartitionR
 	case len(r.Adding)+len(r.Removing) > 0:
 		e.refusef("replicas of the topic %s are being moved: let Gregor finish the move", topic.Name)
 	case len(completeReplicas(&r.Partition)) == 0 || r.Recovering:
-		e.refusef("no replica of %s-%d is known to be complete: give it a leader first (docs/guide/offline-partitions.md)", topic.Name, r.Index)
+		e.refusef("no replica of %s-%d is known to be complete: give it a leader first (docs/guide/disk-failures.md)", topic.Name, r.Index)
 	}
 
 	eligible, lastResort := e.candidates(topic, &r.Partition)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package expr evaluates expressions about a record, for the transform Expr and
-// the console's filter. docs/guide/connect/expressions.md describes the language.
+// the console's filter. docs/guide/connect/converters.md describes the language.
 // It has no loops and no side effects.
 //
 // It is not a library, because Connect needs the schema of a result before there

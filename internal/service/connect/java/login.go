@@ -66,7 +66,7 @@ func (r *Runtime) readLogin() (client.Properties, error) {
 func (r *Runtime) completeAtNode(p client.Properties) error {
 	if len(p) == 0 && r.options.LoginRequired() {
 		return errors.New("the brokers require a login, and the Java worker has none. Add a user for it, and name a file " +
-			"with that user's client properties in " + loginSetting + " (docs/guide/connect/java-worker.md)")
+			"with that user's client properties in " + loginSetting + " (docs/guide/connect/java.md)")
 	}
 
 	node := r.options.Node()

@@ -192,7 +192,7 @@ func explainEnd(exit, lastWords string) error {
 	case strings.Contains(lastWords, "AuthenticationException"), strings.Contains(lastWords, "CertPath"):
 		advice = "Check its login (" + loginSetting + ")"
 	case strings.Contains(lastWords, "AuthorizationException"):
-		advice = "Give its user the permissions that docs/guide/connect/java-worker.md lists"
+		advice = "Give its user the permissions that docs/guide/connect/java.md lists"
 	case strings.Contains(lastWords, "Java Virtual Machine"), strings.Contains(lastWords, "initialization of VM"):
 		advice = "Check " + optionsSetting
 	}
