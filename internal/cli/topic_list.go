@@ -67,10 +67,11 @@ func topicList(c *command.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "list topics with their sizes, newest timestamps and groups", Args: cobra.NoArgs,
 		Long: "List the topics. RECORDS counts offsets, so compaction and transactions leave fewer records; gregor\n" +
-			"topic show --scan counts exactly. SIZE is that of one copy on the brokers' disks. NEWEST TIMESTAMP is\n" +
-			"the time of the last write, unless producers send other timestamps, as a copy does. GROUPS counts the\n" +
-			"groups that subscribe to the topic or have offsets in it. Services and Streams applications read their\n" +
-			"own topics without a group, so notes on standard error name these owners.\n" +
+			"topic show --scan counts exactly. SIZE is that of one copy on the brokers' disks, which includes\n" +
+			"trimmed records until their whole segment is deleted. NEWEST TIMESTAMP is the time of the last write,\n" +
+			"unless producers send other timestamps, as a copy does. GROUPS counts the groups that subscribe to\n" +
+			"the topic or have offsets in it. Services and Streams applications read their own topics without a\n" +
+			"group, so notes on standard error name these owners.\n" +
 			"SIZE and GROUPS need Describe on the cluster, and GROUPS needs Describe on the groups.",
 		Example: "  gregor topic list\n  gregor topic list --json | jq '.[].topic'",
 		RunE: func(cmd *cobra.Command, _ []string) error {

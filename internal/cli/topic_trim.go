@@ -116,6 +116,9 @@ func (t *trim) run(ctx context.Context, cl *kgo.Client) (err error) {
 	} else if err := t.deleteRecords(ctx, a); err != nil {
 		return err
 	}
+	if deletes {
+		fmt.Fprintln(t.Env.Err, "note:", retention.TrimKeepsSpace)
+	}
 
 	var rows [][]any
 	for _, c := range t.cuts {

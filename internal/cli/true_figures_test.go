@@ -26,6 +26,13 @@ func TestATrimByTimeSaysWhereItStops(t *testing.T) {
 	newShareRig(t).expect("topic trim jobs --before 7d", "0: .* Older records that come after it stay")
 }
 
+func TestATrimSaysThatTheSizeMayStay(t *testing.T) {
+	t.Parallel()
+	r := newShareRig(t)
+	r.produce(r.client(), "jobs", "a", "b")
+	r.expect("topic trim jobs --before end --execute", "0: .* stay on disk until their whole segment is deleted")
+}
+
 func TestRestrictingASuperUserIsSaidToHaveNoEffect(t *testing.T) {
 	t.Parallel()
 	_, root, _ := startWithLogins(t)
