@@ -100,6 +100,11 @@ func (g *Group) LagIsPartial(counted func(topic string) bool) bool {
 	return isUnexamined || g.LagIncomplete(counted) || slices.ContainsFunc(g.Topics, isUnplaced)
 }
 
+// TopicsUnknown tells whether the group has members, but neither an offset nor an examination has shown yet what they read.
+func (g *Group) TopicsUnknown() bool {
+	return g.Members > 0 && len(g.Topics) == 0 && !g.OfService() && (g.Verdict == "" || g.outdated)
+}
+
 // Outdated tells whether the group's coordinator does not respond. Its lag is then that of old offsets, and may be too large.
 func (g *Group) Outdated() bool { return g.outdated }
 

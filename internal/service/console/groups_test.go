@@ -3,6 +3,7 @@
 package console
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -76,7 +77,11 @@ func TestTheLagBeforeTheFirstCommitIsUnknown(t *testing.T) {
 	const group, unknown = `{"group":"g"}`, `"lag":"-1"`
 	v.await("group", group, `"members":1`)
 	v.call("group", group, unknown)
+	if list := v.call("topics", `{}`); strings.Contains(list, `"groups":0`) {
+		t.Errorf("a topic that is being read has no groups: %s", list)
+	}
 	v.await("group", group, "No committed offset")
+	v.call("topics", `{}`, `"groups":1`, `"groupsIsPartial":false`)
 	v.call("group", group, unknown)
 	v.call("group/members", group, unknown)
 

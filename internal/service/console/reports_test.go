@@ -67,6 +67,9 @@ func TestReportsOfThreeNodesAndOfTheLastOne(t *testing.T) {
 		t.Errorf("the survivor is blamed: %s", page)
 	}
 	v.call("status", `{}`, `"incomplete":["groups"`)
+	if list := v.call("topics", `{"show":"internal"}`, `"groups":-1`); strings.Contains(list, `"groups":0`) {
+		t.Errorf("the groups of a topic are counted without their coordinators: %s", list)
+	}
 	v.expect(503, "group", `{"group":"other"}`, "unknown")
 }
 

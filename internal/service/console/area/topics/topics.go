@@ -52,7 +52,9 @@ type topicRow struct {
 	Records              view.Int64
 	Appended             float64 // records a second
 	Size, Retention      int64
-	Groups               int
+	// GroupsIsPartial is set if Groups is positive and may lack some groups. A partial count of 0 is Unknown.
+	Groups          int
+	GroupsIsPartial bool
 	view.Health
 	WaitsForGroups bool // Retention is then not the time after which records are deleted.
 }
@@ -117,7 +119,7 @@ func topicHealth(t *observe.Topic, full, blocked int) view.Health {
 func topicRows(c *route.Call, s *observe.Snapshot, among []*observe.Topic, wanted func(*observe.Topic, view.Health) bool) []*topicRow {
 	rights := c.Rights()
 	blocked := blockedPartitions(s)
-	readers := countReaders(s, rights)
+	readers, mayLackReaders := countReaders(s, rights)
 	waiting := s.TopicsThatWaitForGroups()
 	anyFull := slices.ContainsFunc(s.Brokers, hasFullDisk)
 	rows := make([]*topicRow, 0, len(among))
@@ -135,6 +137,11 @@ func topicRows(c *route.Call, s *observe.Snapshot, among []*observe.Topic, wante
 			Records: view.Int64(t.Records), Appended: t.Appended,
 			Size: t.Size, Retention: t.Retention, WaitsForGroups: waiting[t.Name], Groups: readers[t.Name], Health: h,
 		}
+		if row.Groups > 0 {
+			row.GroupsIsPartial = mayLackReaders
+		} else if mayLackReaders {
+			row.Groups = observe.Unknown
+		}
 		if !rights.May(acl.Topic, acl.DescribeConfigs, t.Name) {
 			row.Retention, row.WaitsForGroups = observe.Unknown, false
 		}
@@ -143,17 +150,18 @@ func topicRows(c *route.Call, s *observe.Snapshot, among []*observe.Topic, wante
 	return rows
 }
 
-// countReaders returns the number of visible groups by topic.
-func countReaders(s *observe.Snapshot, rights *acl.Rights) map[string]int {
-	readers := make(map[string]int, min(len(s.Groups), len(s.Topics)))
+// countReaders returns the number of visible groups by topic, and whether further groups may read any topic.
+func countReaders(s *observe.Snapshot, rights *acl.Rights) (readers map[string]int, isPartial bool) {
+	readers, isPartial = make(map[string]int, min(len(s.Groups), len(s.Topics))), s.GroupsIncomplete
 	for _, g := range s.Groups {
 		if rights.May(acl.Group, acl.Describe, g.ID) {
+			isPartial = isPartial || g.TopicsUnknown()
 			for _, t := range g.Topics {
 				readers[t.Topic]++
 			}
 		}
 	}
-	return readers
+	return readers, isPartial
 }
 
 // sharedRow reuses the topic's last row if it is the same, so that idle topics leave no garbage.

@@ -50,7 +50,7 @@ export function Tabs({ base, current, items }: { base: string[]; current: string
   }, [current]);
   return (
     <nav ref={row} class="tabs" aria-label="Sections">
-      {items.map((t) => <a href={href([...base, t.path])} aria-current={t.path == current ? "page" : undefined}>{t.title}{!!t.count && <span class="count"> {number(t.count)}</span>}</a>)}
+      {items.map((t) => <a href={href([...base, t.path])} aria-current={t.path == current ? "page" : undefined}>{t.title}{t.count != undefined && t.count > 0 && <span class="count"> {number(t.count)}</span>}</a>)}
     </nav>
   );
 }

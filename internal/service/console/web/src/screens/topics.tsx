@@ -32,7 +32,7 @@ function Topics() {
           { title: "Read", sort: "read", numeric: true, width: 88, optional: "widest", cell: (t) => <Rate bytes={t.read} /> },
           { title: "On disk", sort: "size", numeric: true, width: 96, cell: (t) => format.bytes(t.size) },
           { title: "Retention", sort: "retention", numeric: true, width: 96, optional: "wide", cell: retention },
-          { title: "Groups", sort: "groups", numeric: true, width: 68, optional: "widest", cell: (t) => format.number(t.groups) },
+          { title: "Groups", sort: "groups", numeric: true, width: 68, optional: "widest", cell: (t) => (t.groupsIsPartial ? "≥ " : "") + format.number(t.groups) },
           { ...stateColumn, width: 180 },
         ]} />
     </Page>
