@@ -11,7 +11,8 @@ import (
 
 func TestEachReleaseUpToTheRunningOneNamesABehaviour(t *testing.T) {
 	want := map[string]Behaviour{
-		"0.2": release.Behaviour02, "0.3": release.Behaviour03, "0.4": release.Behaviour04, "0.5": release.Behaviour04, "0.11": release.Behaviour04, "0.12": release.Behaviour012,
+		"0.2": release.Behaviour02, "0.3": release.Behaviour03, "0.4": release.Behaviour04,
+		"0.5": release.Behaviour04, "0.11": release.Behaviour04, "0.12": release.Behaviour012,
 		fmt.Sprint("0.", release.Minor()):   LatestBehaviour(),
 		fmt.Sprint("0.", release.Minor()+1): Unversioned,
 	}

@@ -20,7 +20,7 @@ import (
 const journalFolder = "gregor-journal"
 
 // TestEarlierReleasesRefuseACrashedDirectory: segments may lack records until the journal is replayed, so a program
-// that does not know the journal must not open them. After a clean stop, the raised level keeps it out.
+// that does not know the journal must not open them. After a clean stop, it refuses the records of the raised level.
 // The last releases replay the journal themselves.
 func TestEarlierReleasesRefuseACrashedDirectory(t *testing.T) {
 	t.Parallel()
@@ -40,7 +40,7 @@ func TestEarlierReleasesRefuseACrashedDirectory(t *testing.T) {
 				wantRefusedStart(t, s, old, "meta.properties")
 				startFully(t, s)
 				s.Stop()
-				wantRefusedStart(t, s, old, "gregor.version")
+				wantRefusedStart(t, s, old, "unknown metadata record")
 			} else {
 				s.Program = old
 			}

@@ -329,7 +329,8 @@ func BenchmarkSubmit(b *testing.B) {
 // The first proposal is dropped, or follows an open transaction, for some seeds.
 func TestALowLevelIsRaisedBeforeAnyDecision(t *testing.T) {
 	t.Parallel()
-	for stored, want := range map[int16]int16{0: meta.BaseLevel, meta.BaseLevel - 1: meta.BaseLevel, meta.BaseLevel + 1: meta.BaseLevel + 1} {
+	for _, stored := range []int16{0, meta.BaseLevel - 1, meta.BaseLevel + 1} {
+		want := max(stored, meta.BaseLevel)
 		for seed := range uint64(30) {
 			synctest.Test(t, func(t *testing.T) {
 				records := []meta.Record{meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: stored}}
