@@ -96,8 +96,8 @@ func TestDeleteACLs(t *testing.T) {
 			ACL: meta.ACL{Resource: 2, Pattern: pattern, Name: name, Principal: principal, Host: "*", Operation: 3, Permission: 3},
 		}
 	}
-	img := with(t, meta.Empty(), entry(3, "orders", "User:a"), entry(4, "or", "User:a"), entry(3, "*", "User:b"), entry(3,
-		"other", "User:b"))
+	img := with(t, meta.Empty(),
+		entry(3, "orders", "User:a"), entry(4, "or", "User:a"), entry(3, "*", "User:b"), entry(3, "other", "User:b"))
 	filter := func(pattern kmsg.ACLResourcePatternType, name, principal *string) kmsg.DeleteACLsRequestFilter {
 		f := kmsg.NewDeleteACLsRequestFilter()
 		f.ResourceType, f.ResourcePatternType, f.ResourceName, f.Principal = kmsg.ACLResourceTypeTopic, pattern, name, principal
@@ -188,8 +188,8 @@ func TestNewScram(t *testing.T) {
 
 func TestAlterSCRAMCredentials(t *testing.T) {
 	t.Parallel()
-	img := with(t, meta.Empty(), meta.ScramRecord{ScramUser: meta.ScramUser{Name: "old", Mechanism: 1},
-		Scram: meta.Scram{Iterations: 4096}})
+	img := with(t, meta.Empty(),
+		meta.ScramRecord{ScramUser: meta.ScramUser{Name: "old", Mechanism: 1}, Scram: meta.Scram{Iterations: 4096}})
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	remove := func(name string, mechanism int8) {
 		req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: mechanism})
