@@ -6,8 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // ErrNoID is the error for bytes that are not in the registry's wire format.
@@ -38,7 +37,7 @@ type Identifier struct {
 }
 
 func (i Identifier) String() string {
-	if i.GUID != uuid.Nil {
+	if i.GUID != uuid.Nil() {
 		return i.GUID.String()
 	}
 	return strconv.Itoa(i.ID)

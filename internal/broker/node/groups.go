@@ -6,8 +6,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/api"
@@ -48,7 +48,7 @@ func (co *coordination) makeGroupAPI(admission *groups.Admission) *groups.Groups
 	b := co.live.Broker()
 	co.groupAPI = &groups.Groups{
 		Shards: co.groups, Cluster: co.topics, Topics: co.topics,
-		MinSession: b.Groups.MinSession, MaxSession: b.Groups.MaxSession, NewID: uuid.NewString,
+		MinSession: b.Groups.MinSession, MaxSession: b.Groups.MaxSession, NewID: func() string { return uuid.New().String() },
 		Admission: admission, Logs: hosted.Partitions{Table: co.table, Image: co.image},
 	}
 	if !b.Consumer.Enabled {

@@ -11,8 +11,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/config"
@@ -148,7 +148,7 @@ func dropRegistered(ctx context.Context, uses map[schemaUse]bool, registry *regi
 
 	// A record can also have the GUID that Confluent's registry gave its schema, which a version does not report.
 	for use := range uses {
-		if use.subject != subject || use.id.GUID == uuid.Nil {
+		if use.subject != subject || use.id.GUID == uuid.Nil() {
 			continue
 		}
 		var ids []struct {
@@ -179,7 +179,7 @@ func missingSchemas(uses map[schemaUse]bool) error {
 	for _, use := range slices.SortedFunc(maps.Keys(uses), byAge) {
 		// The title of a JSON schema can be any text, which must not get into a command that the user pastes.
 		isPlainWord := strings.Trim(strings.ToLower(use.subject), "abcdefghijklmnopqrstuvwxyz0123456789._-") == ""
-		if use.id.GUID != uuid.Nil || !isPlainWord {
+		if use.id.GUID != uuid.Nil() || !isPlainWord {
 			lines = append(lines, fmt.Sprintf("  the schema %s under %q", use.id, use.subject))
 		} else {
 			lines = append(lines, fmt.Sprintf("  gregor schema get --id %s | gregor schema register %s -", use.id, use.subject))

@@ -12,8 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/internal/schema"
 )
@@ -99,7 +98,7 @@ func (c *Client) byIdentifier(ctx context.Context, subject string, id schema.Ide
 		get := func(path string) (Registered, error) {
 			return c.fetch(ctx, http.MethodGet, path, nil, Entry{ID: id.ID})
 		}
-		if id.GUID != uuid.Nil {
+		if id.GUID != uuid.Nil() {
 			return get("/schemas/guids/" + id.String())
 		}
 		path := "/schemas/ids/" + id.String()

@@ -8,8 +8,7 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/streams/internal/kafka"
 	"gregor/streams/internal/member"
@@ -32,7 +31,7 @@ func (s *session) group() kafka.Group {
 	if s.cluster.StreamsGroups {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.view.ID = uuid.NewString()
+		s.view.ID = uuid.New().String()
 		m := member.Streams{View: s.view, Plan: p, Process: s.process, Instance: s.config.InstanceID, Endpoint: s.config.Advertise}
 		return s.client.StreamsGroup(m, s.holdings)
 	}
@@ -133,7 +132,7 @@ func (s *session) prepareToJoin(ctx context.Context, g kafka.Group) (*member.Out
 
 // renewIdentity ends the session, so that the next one has transactional ids that no other instance fences.
 func (s *session) renewIdentity() error {
-	if err := s.db.SetID(processID, uuid.NewString()); err != nil {
+	if err := s.db.SetID(processID, uuid.New().String()); err != nil {
 		return err
 	}
 	return kafka.RollbackError{Err: errors.New("another instance has the same process id, because its state directory is a copy of " +

@@ -19,8 +19,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/streams/internal/kafka"
@@ -141,8 +141,8 @@ func Start(ctx context.Context, p *task.Program, c Config) (*Instance, error) {
 }
 
 func (in *Instance) connect(ctx context.Context) (err error) {
-	if uuid.Validate(in.db.ID(processID)) != nil {
-		if err := in.db.SetID(processID, uuid.NewString()); err != nil {
+	if _, err := uuid.Parse(in.db.ID(processID)); err != nil {
+		if err := in.db.SetID(processID, uuid.New().String()); err != nil {
 			return err
 		}
 	}

@@ -13,8 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 	"unicode"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/connect/iceberg/internal/metadata"
 	"gregor/internal/base/objstore"
@@ -105,7 +104,7 @@ func (d *Directory) Create(ctx context.Context, name Name, def metadata.Definiti
 		}
 	}
 
-	first.metadata = metadata.New(def, uuid.NewString(), strings.TrimSuffix(d.storage.Root+dir, "/"), d.now())
+	first.metadata = metadata.New(def, uuid.New().String(), strings.TrimSuffix(d.storage.Root+dir, "/"), d.now())
 	return d.write(ctx, name, first, ErrExists)
 }
 

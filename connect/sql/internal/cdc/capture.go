@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
@@ -82,7 +82,7 @@ func (c *capture) run(stored *offset.Offset) (err error) {
 		return err
 	}
 	defer c.session.close()
-	c.envelopes = c.NewEnvelopes(uuid.Must(uuid.NewV7()).String(), time.Now)
+	c.envelopes = c.NewEnvelopes(uuid.NewV7().String(), time.Now)
 	if err := c.readFacts(); err != nil {
 		return err
 	}

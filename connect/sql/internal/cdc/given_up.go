@@ -6,8 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/event"
@@ -92,7 +91,7 @@ func causeOf(failure error) string {
 	return failure.Error()
 }
 
-func newToken() string { return uuid.NewString()[:8] }
+func newToken() string { return uuid.New().String()[:8] }
 
 func isPermanent(err error) bool {
 	_, isFinal := errors.AsType[*connect.PermanentError](err)

@@ -10,8 +10,7 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/internal/config"
 	"gregor/internal/service"
@@ -135,7 +134,7 @@ func createInstance(c *call) (any, error) {
 	key := c.instanceKey()
 	key.name = cmp.Or(settings.Text("name"), settings.Text("id"))
 	if key.name == "" {
-		key.name = "rest-consumer-" + uuid.NewString()
+		key.name = "rest-consumer-" + uuid.New().String()
 	} else if c.peers.search(c.ctx, key) != nil {
 		return nil, errInstanceExists
 	}

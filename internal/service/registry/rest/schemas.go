@@ -8,8 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/internal/schema"
 	"gregor/internal/service/registry/subjects"

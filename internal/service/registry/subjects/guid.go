@@ -13,13 +13,13 @@ package subjects
 import (
 	"cmp"
 	"crypto/md5"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
 	"unicode/utf16"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // withGUID returns the versions that have a GUID, by name and number.
@@ -51,6 +51,18 @@ func (s *State) referenced(v *Version) map[string]string {
 		return nil
 	}
 	return parsed.Imports()
+}
+
+// digestOf returns a name-based UUID of version 8 with SHA-256, in the nil namespace (RFC 9562, appendix B.2). Records carry it as
+// the GUID of their schema, so it must never change.
+func digestOf(identity []byte) uuid.UUID {
+	var namespace uuid.UUID
+	sum := sha256.Sum256(append(namespace[:], identity...))
+
+	id := uuid.UUID(sum[:len(namespace)])
+	id[6] = id[6]&0x0f | 0x80
+	id[8] = id[8]&0x3f | 0x80
+	return id
 }
 
 // confluentGUID returns the MD5 sum of the text, the references, the metadata and the rules, with nothing between them.

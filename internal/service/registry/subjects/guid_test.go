@@ -5,10 +5,10 @@ package subjects
 import (
 	"fmt"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/internal/schema"
+	"gregor/internal/testing/assert"
 )
 
 // confluentGUIDs has the members of stored schemas, with the GUIDs that Confluent's Java client 8.3.1 derives from them.
@@ -76,4 +76,9 @@ func TestAnImportSharesTheIDOfARewrittenText(t *testing.T) {
 	if len(found) != 2 || found[0].Text != found[1].Text || found[0].GUID != found[1].GUID {
 		t.Errorf("the id has the versions %v, want two with one text and GUID", found)
 	}
+}
+
+func TestTheDigestNeverChanges(t *testing.T) {
+	t.Parallel()
+	assert.Equal(t, "the digest", digestOf([]byte("orders")).String(), "e8547795-55b9-8465-856f-bb1f393bafdf")
 }

@@ -10,8 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/internal/base/jsontext"
 	"gregor/internal/schema"

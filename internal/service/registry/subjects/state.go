@@ -13,9 +13,9 @@ import (
 	"math"
 	"slices"
 	"sync/atomic"
+	"uuid"
 
 	"github.com/google/btree"
-	"github.com/google/uuid"
 
 	"gregor/internal/schema"
 )
@@ -85,7 +85,7 @@ func newVersion(name Name, content Content) *Version {
 	if len(content.References) > 0 {
 		identity = append(identity, name.Context...)
 	}
-	v.digest = uuid.NewHash(sha256.New(), uuid.Nil, identity, 8)
+	v.digest = digestOf(identity)
 	v.GUID = v.digest
 	return v
 }
@@ -178,7 +178,7 @@ func (s *State) MaxID(context string) int { return s.maxID[context] }
 
 // Identified returns the versions that have a GUID or an id, in all contexts, including softly deleted ones.
 func (s *State) Identified(id schema.Identifier) []*Version {
-	if id.GUID != uuid.Nil {
+	if id.GUID != uuid.Nil() {
 		return s.withGUID(id.GUID)
 	}
 	return s.byID.matching(&Version{ID: id.ID})

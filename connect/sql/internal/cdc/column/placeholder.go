@@ -4,8 +4,7 @@ package column
 
 import (
 	"crypto/md5"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/connect"
 )

@@ -10,8 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gregor/connect"
 	"gregor/internal/schema/avro"
