@@ -13,12 +13,10 @@ func TestPartitionFor(t *testing.T) {
 	for key, want := range map[string]int32{
 		"": 0, "my-group": 12, "orders": 31, "group1": 40,
 		"polygenelubricants": 0, // hash is -2^31
+		"\U0001F600":         (31*0xd83d + 0xde00) % 50,
 	} {
 		if got := PartitionFor(key, 50); got != want {
 			t.Errorf("PartitionFor(%q, 50) = %d, want %d", key, got, want)
 		}
-	}
-	if got := javaHash("\U0001F600"); got != 31*0xd83d+0xde00 {
-		t.Errorf("hash of a surrogate pair is %d", got)
 	}
 }

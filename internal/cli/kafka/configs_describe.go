@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
@@ -105,7 +106,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 			if err != nil {
 				return nil, err
 			}
-			return java.HashOrder(topics.Names(), 16, java.StringHash), nil
+			return javahash.Order(topics.Names(), 16, javahash.String), nil
 		case "brokers", "broker-loggers":
 			meta, err := t.adm.BrokerMetadata(ctx)
 			if err != nil {

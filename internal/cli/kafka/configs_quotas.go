@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/base/lazyregexp"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
@@ -135,9 +136,9 @@ func quotaEntityHash(e admin.Quota) int32 {
 	for _, p := range e.Entity {
 		name := int32(0)
 		if p.Name != nil {
-			name = java.StringHash(*p.Name)
+			name = javahash.String(*p.Name)
 		}
-		h += java.StringHash(p.Type) ^ name
+		h += javahash.String(p.Type) ^ name
 	}
 	return h
 }
@@ -148,9 +149,9 @@ func (t *configsTool) describeQuotas(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, q := range java.HashOrder(quotas, len(quotas), quotaEntityHash) {
+	for _, q := range javahash.Order(quotas, len(quotas), quotaEntityHash) {
 		var limits []string
-		for _, v := range java.HashOrder(q.Values, len(q.Values), func(v admin.QuotaValue) int32 { return java.StringHash(v.Key) }) {
+		for _, v := range javahash.Order(q.Values, len(q.Values), func(v admin.QuotaValue) int32 { return javahash.String(v.Key) }) {
 			limits = append(limits, v.Key+"="+java.Float(v.Value, 64))
 		}
 		t.env.println("Quota configs for " + quotaEntityText(q.Entity) + " are " + strings.Join(limits, ", "))

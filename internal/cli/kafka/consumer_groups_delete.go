@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/usage"
@@ -55,7 +56,7 @@ func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[
 	}
 	t.problem("Deletion of some " + t.noun + " groups failed:")
 	remaining := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return failed[id] == "" })
-	for _, id := range java.HashOrder(remaining, capacity, java.StringHash) {
+	for _, id := range javahash.Order(remaining, capacity, javahash.String) {
 		t.env.println("* Group '" + id + "' could not be deleted due to: " + failed[id])
 	}
 	if len(ok) > 0 {

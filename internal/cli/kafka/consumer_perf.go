@@ -73,7 +73,7 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 		defer stop()
 	}
 
-	layout := java.DateFormat(f.format.Value())
+	layout := f.dates.Format
 	c := perfConsumer{env: e, cl: cl, layout: layout, joins: joins, positions: positions, detailed: f.detailed.Given}
 	start := time.Now()
 	c.run(ctx, f.num.Int(), time.Duration(f.timeout.Int())*time.Millisecond, time.Duration(f.interval.Int())*time.Millisecond)

@@ -3,6 +3,7 @@
 package kafka
 
 import (
+	"gregor/internal/base/javatime"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
@@ -17,6 +18,9 @@ type perfFlags struct {
 	server, topic, group, fetch, prop, oldFile, file *java.Option
 	oldNum, num, timeout                             *java.Option
 	metrics, detailed, interval, format, noHeader    *java.Option
+
+	// dates is the pattern of --date-format. parse sets it.
+	dates *javatime.Pattern
 }
 
 func newPerfFlags(e *Env, o *java.Options, group string) *perfFlags {
@@ -60,6 +64,13 @@ func (f *perfFlags) parse(args []string, subscription ...*java.Option) error {
 	if err := f.o.Exclude(f.oldFile, f.file); err != nil {
 		return err
 	}
+
+	dates, err := javatime.Compile(f.format.Value())
+	if err != nil {
+		return java.Failf("--date-format: %s", err)
+	}
+	f.dates = dates.WithJavaNumbers()
+
 	if f.oldNum.Given {
 		f.env.println("Warning: --messages is deprecated. Use --num-records instead.")
 		f.num.Values = f.oldNum.Values

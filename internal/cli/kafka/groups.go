@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -107,5 +108,5 @@ func listGroups(ctx context.Context, cl *kgo.Client, states, kinds []string, kee
 		return nil, client.RequestError(err, "listGroups")
 	}
 	groups = slices.DeleteFunc(groups, func(g listedGroup) bool { return !keep(g) })
-	return java.HashOrder(groups, 16, func(g listedGroup) int32 { return java.StringHash(g.Group) }), nil
+	return javahash.Order(groups, 16, func(g listedGroup) int32 { return javahash.String(g.Group) }), nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
@@ -107,7 +108,7 @@ func describeLogDirs(ctx context.Context, broker *kgo.Broker, wanted []string) (
 		return nil, java.Failf("%s", java.ExceptionText(err))
 	}
 	dirs := []java.Object{}
-	for _, d := range java.HashOrder(resp.Dirs, 16, func(d kmsg.DescribeLogDirsResponseDir) int32 { return java.StringHash(d.Dir) }) {
+	for _, d := range javahash.Order(resp.Dirs, 16, func(d kmsg.DescribeLogDirsResponseDir) int32 { return javahash.String(d.Dir) }) {
 		var bad any
 		if err := kerr.ErrorForCode(d.ErrorCode); err != nil {
 			bad, _, _ = strings.Cut(java.ExceptionText(err), ":")
@@ -132,7 +133,7 @@ func logDirPartitions(d kmsg.DescribeLogDirsResponseDir, wanted []string) []java
 		}
 	}
 	list := []java.Object{}
-	for _, r := range java.HashOrder(replicas, 16, func(r replica) int32 { return java.PartitionHash(r.tp.Topic, r.tp.Partition) }) {
+	for _, r := range javahash.Order(replicas, 16, func(r replica) int32 { return java.PartitionHash(r.tp.Topic, r.tp.Partition) }) {
 		list = append(list, java.Object{
 			{"partition", r.tp.String()}, {"size", r.Size}, {"offsetLag", r.OffsetLag}, {"isFuture", r.IsFuture},
 		})

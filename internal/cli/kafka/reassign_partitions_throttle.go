@@ -5,6 +5,7 @@ package kafka
 import (
 	"context"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
@@ -24,7 +25,7 @@ func (t *reassignTool) clearThrottles(ctx context.Context, a reassign.Plan) erro
 	if err := reassign.Unthrottle(ctx, t.request, brokers, nil); err != nil {
 		return java.Exception(err)
 	}
-	topics := java.HashOrder(client.TopicsOf(a.List), 16, java.StringHash)
+	topics := javahash.Order(client.TopicsOf(a.List), 16, javahash.String)
 	t.env.printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), java.CommaList(topics))
 	return java.Exception(reassign.Unthrottle(ctx, t.request, nil, topics))
 }

@@ -40,7 +40,7 @@ func runShareConsumerPerf(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	p["fetch.max.bytes"] = f.fetch.Value()
-	test := &sharePerf{perfFlags: f, layout: java.DateFormat(f.format.Value())}
+	test := &sharePerf{perfFlags: f}
 
 	members, name := make([]*sharePerfMember, threads.Int()), p["client.id"]
 	start := time.Now() // a member begins to fetch when it is created
@@ -81,7 +81,6 @@ func runShareConsumerPerf(ctx context.Context, e *Env, args []string) error {
 // Differs from Kafka, which interrupts its members --timeout after the start, even while they get records.
 type sharePerf struct {
 	*perfFlags
-	layout   func(time.Time) string
 	consumed atomic.Int64 // by all members
 	output   sync.Mutex   // keeps the lines of the members apart
 }
@@ -130,7 +129,7 @@ func (t *sharePerf) consume(ctx context.Context, m *sharePerfMember) error {
 // line has the totals at the end of an interval, and the rates during it.
 func (t *sharePerf) line(start, end time.Time, before, after consumption) string {
 	took := end.Sub(start)
-	return fmt.Sprintf("%s, %s, %.4f, %s, %s, %d, %d", t.layout(start), t.layout(end), float64(after.bytes)/(1<<20),
+	return fmt.Sprintf("%s, %s, %.4f, %s, %s, %d, %d", t.dates.Format(start), t.dates.Format(end), float64(after.bytes)/(1<<20),
 		rate(float64(after.bytes-before.bytes)/(1<<20), took.Seconds()),
 		rate(float64(after.records-before.records), took.Seconds()), after.records, took.Milliseconds())
 }

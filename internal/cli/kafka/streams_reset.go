@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -178,7 +179,7 @@ func (t *streamsResetTool) classicMembers(ctx context.Context, id string) (membe
 
 // internalTopics returns the topics to delete, and how they were chosen.
 func (t *streamsResetTool) internalTopics(ctx context.Context, id string, all []string) (topics []string, how string, err error) {
-	named := slices.DeleteFunc(java.HashOrder(all, 16, java.StringHash), func(topic string) bool {
+	named := slices.DeleteFunc(javahash.Order(all, 16, javahash.String), func(topic string) bool {
 		return !streamsapp.NamedAsInternal(topic, id) || slices.Contains(t.input.Values, topic) ||
 			slices.Contains(t.intermediate.Values, topic)
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -189,7 +190,7 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 		}
 	}
 
-	for _, v := range java.HashOrder(views, len(views), func(v topicView) int32 { return java.StringHash(v.name) }) {
+	for _, v := range javahash.Order(views, len(views), func(v topicView) int32 { return javahash.String(v.name) }) {
 		conf, err := confs.On(v.name, nil)
 		if err == nil {
 			err = conf.Err
@@ -206,7 +207,7 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 func (t *topicsTool) print(v topicView, conf []kadm.Config, live []int32) {
 	var own []string
 	minISR := 1
-	for _, c := range java.HashOrder(conf, 16, func(c kadm.Config) int32 { return java.StringHash(c.Key) }) {
+	for _, c := range javahash.Order(conf, 16, func(c kadm.Config) int32 { return javahash.String(c.Key) }) {
 		if c.Source != kmsg.ConfigSourceDefaultConfig {
 			val := "null"
 			if c.Value != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
@@ -171,7 +172,7 @@ func (v *verifiableShareConsumer) acknowledge(ctx context.Context, records []*kg
 	}
 	if len(v.pattern) > 0 {
 		var byType java.Object
-		for _, name := range java.HashOrder(slices.Sorted(maps.Keys(counts)), 16, java.StringHash) {
+		for _, name := range javahash.Order(slices.Sorted(maps.Keys(counts)), 16, javahash.String) {
 			byType = append(byType, java.Member{name, counts[name]})
 		}
 		fields = append(fields, java.Member{"ackTypeCounts", byType})

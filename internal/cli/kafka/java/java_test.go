@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/client"
 )
 
@@ -36,7 +36,7 @@ func TestHashOrder(t *testing.T) {
 		"console-consumer-10034", "console-consumer-5030", "console-consumer-26815",
 		"g1", "console-consumer-70888", "console-consumer-78007",
 	}
-	got := HashOrder(slices.Sorted(slices.Values(want)), 16, StringHash)
+	got := javahash.Order(slices.Sorted(slices.Values(want)), 16, javahash.String)
 	if !slices.Equal(got, want) {
 		t.Errorf("got %v", got)
 	}
@@ -54,10 +54,6 @@ func TestJavaNumbers(t *testing.T) {
 		if got := Float(f, 64); got != want {
 			t.Errorf("%g: got %s, want %s", f, got, want)
 		}
-	}
-	at := time.Date(2026, 11, 21, 8, 16, 6, 484e6, time.UTC)
-	if got := DateFormat("yyyy-MM-dd HH:mm:ss:SSS 'at'")(at); got != "2026-11-21 08:16:06:484 at" {
-		t.Error(got)
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"unicode/utf16"
+
+	"gregor/internal/base/javahash"
 )
 
 // Encode returns a partition or an offset as JSON. The fields are in the order of a small Java HashMap,
@@ -29,8 +30,9 @@ func Encode(fields map[string]any) ([]byte, error) {
 	if len(fields) < 2 {
 		return marshal(fields)
 	}
+	bucket := func(name string) uint32 { return javahash.Bucket(javahash.String(name), javahash.DefaultCapacity) }
 	names := slices.SortedFunc(maps.Keys(fields), func(a, b string) int {
-		return cmp.Or(cmp.Compare(javaBucket(a), javaBucket(b)), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(bucket(a), bucket(b)), cmp.Compare(a, b))
 	})
 	out := []byte{'{'}
 	for _, name := range names {
@@ -42,14 +44,6 @@ func Encode(fields map[string]any) ([]byte, error) {
 	}
 	out[len(out)-1] = '}'
 	return out, nil
-}
-
-func javaBucket(name string) uint32 {
-	var hash uint32
-	for _, unit := range utf16.Encode([]rune(name)) {
-		hash = 31*hash + uint32(unit)
-	}
-	return (hash ^ hash>>16) % 16
 }
 
 func marshal(v any) ([]byte, error) {

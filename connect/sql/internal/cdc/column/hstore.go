@@ -3,12 +3,10 @@
 package column
 
 import (
-	"cmp"
-	"slices"
 	"strings"
-	"unicode/utf16"
 
 	"gregor/connect"
+	"gregor/internal/base/javahash"
 	"gregor/internal/base/jsontext"
 )
 
@@ -60,7 +58,8 @@ func pairsAsMap(pairs []pair) any {
 }
 
 func pairsAsJSON(pairs []pair) any {
-	sortAsJava(pairs)
+	// The order of Java's HashMap shows in Debezium's records.
+	pairs = javahash.Order(pairs, javahash.DefaultCapacity, func(p pair) int32 { return javahash.String(p.key) })
 	text := []byte{'{'}
 	for i, p := range pairs {
 		if i > 0 {
@@ -74,20 +73,4 @@ func pairsAsJSON(pairs []pair) any {
 		}
 	}
 	return string(append(text, '}'))
-}
-
-// sortAsJava puts pairs into the order in which a HashMap of Java lists their keys, which shows in Debezium's records.
-func sortAsJava(pairs []pair) {
-	buckets := uint32(16)
-	for len(pairs) > int(buckets/4*3) {
-		buckets *= 2
-	}
-	bucket := func(p pair) uint32 {
-		var hash uint32
-		for _, unit := range utf16.Encode([]rune(p.key)) {
-			hash = 31*hash + uint32(unit)
-		}
-		return (hash ^ hash>>16) % buckets
-	}
-	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(bucket(a), bucket(b)) })
 }
