@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 	"gregor/internal/protocol/backupapi"
@@ -201,7 +202,7 @@ func printVerified(c *command.Connection, v *backupapi.Verified, read bool) erro
 	}
 	return fmt.Errorf("point %d has %s. The cluster that took it repairs those whose records it still has, and gregor backup list "+
 		"shows the result. Put the others back from a copy of the store",
-		v.Point.Number, command.Counted(len(v.Problems), "missing or damaged object", "missing or damaged objects"))
+		v.Point.Number, plural.Count(len(v.Problems), "missing or damaged object"))
 }
 
 func backupDelete(c *command.Connection) *cobra.Command {

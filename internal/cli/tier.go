@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
@@ -133,7 +134,7 @@ func (r *tierReport) leftOut() (lines []string) {
 }
 
 func (r *tierReport) leaderless() string {
-	return command.Counted(r.Leaderless, "partition is", "partitions are") + " left out for lack of a leader (see gregor cluster status)"
+	return plural.Phrase(r.Leaderless, "partition is", "partitions are") + " left out for lack of a leader (see gregor cluster status)"
 }
 
 // failWith prints problems, and returns the error for the exit status if there are any.
@@ -142,7 +143,7 @@ func (s tierSession) failWith(problems []string) error {
 		fmt.Fprintln(s.Env.Err, command.EscapeControls(line))
 	}
 	if len(problems) > 0 {
-		return fmt.Errorf("found %s", command.Counted(len(problems), "problem", "problems"))
+		return fmt.Errorf("found %s", plural.Count(len(problems), "problem"))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
@@ -47,8 +48,8 @@ func tierVerify(c *command.Connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = c.PrintResult(all, "checked %s of %s: %s", command.Counted(all.Objects, "object", "objects"),
-				command.Counted(all.Partitions, "partition", "partitions"), bytesize.Text(all.Bytes))
+			err = c.PrintResult(all, "checked %s of %s: %s", plural.Count(all.Objects, "object"),
+				plural.Count(all.Partitions, "partition"), bytesize.Text(all.Bytes))
 			if err != nil {
 				return err
 			}
@@ -91,7 +92,7 @@ func (s tierSession) verify(ctx context.Context, topic string, read bool) (*tier
 		case err != nil:
 			// The others would most likely fail alike, and what was found so far must not be lost.
 			all.Problems = append(all.Problems, fmt.Sprintf("%s-%d cannot be checked: %v. The check ends with %s left",
-				p.Topic, p.Partition, err, command.Counted(len(r.Partitions)-i, "partition", "partitions")))
+				p.Topic, p.Partition, err, plural.Count(len(r.Partitions)-i, "partition")))
 			return all, nil
 		}
 	}

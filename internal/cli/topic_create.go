@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/retention"
 	"gregor/internal/client/usage"
@@ -157,7 +158,7 @@ func topicCreate(c *command.Connection) *cobra.Command {
 						failed = append(failed, command.TopicError(r.Topic, r.Err, r.ErrMessage))
 						continue
 					}
-					partitions := command.Counted(r.NumPartitions, "partition", "partitions")
+					partitions := plural.Count(r.NumPartitions, "partition")
 					if err := c.PrintResult(createdResult(r), "created %s with %s", r.Topic, partitions); err != nil {
 						return err
 					}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/usage"
 )
@@ -69,7 +70,7 @@ func (g *growth) run(ctx context.Context, cl *kgo.Client) error {
 		warn(g.Connection, skip)
 	}
 	result := map[string]any{"topic": g.topic, "partitions": g.partitions}
-	partitions := command.Counted(g.partitions, "partition", "partitions")
+	partitions := plural.Count(g.partitions, "partition")
 	if g.dryRun {
 		result["dry_run"] = true
 		return g.PrintResult(result, "%s would have %s", g.topic, partitions)

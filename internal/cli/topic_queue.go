@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/queue"
@@ -191,7 +192,7 @@ func (q *queueCreation) print(facts queue.Facts, plan queue.Plan) error {
 			dead.Settings[name] = facts.DeadLetters.Settings[name]
 		}
 	}
-	shape := command.Counted(q.created.NumPartitions, "partition", "partitions")
+	shape := plural.Count(q.created.NumPartitions, "partition")
 	if q.created.ReplicationFactor > 1 {
 		shape += fmt.Sprintf(" and %d replicas", q.created.ReplicationFactor)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -162,7 +163,7 @@ func (s *shownTopic) count(ctx context.Context, cl *kgo.Client) error {
 	defer s.Env.NoticeIfSlow("reading all records of %s", s.topic.Name)()
 	partitions := s.topic.Partitions
 	if unlisted := usage.Total(partitions...).Unlisted; unlisted > 0 {
-		return fmt.Errorf("%s no leader (see gregor cluster status)", command.Counted(unlisted, "partition has", "partitions have"))
+		return fmt.Errorf("%s no leader (see gregor cluster status)", plural.Phrase(unlisted, "partition has", "partitions have"))
 	}
 
 	s.counts = map[int32]int64{}
@@ -224,12 +225,12 @@ func (s *shownTopic) printSummary() {
 		for _, n := range s.counts {
 			sum += n
 		}
-		fmt.Fprintf(s.Env.Err, "%s has %s\n", s.topic.Name, command.Counted(sum, "record", "records"))
+		fmt.Fprintf(s.Env.Err, "%s has %s\n", s.topic.Name, plural.Count(sum, "record"))
 	}
 
 	var groups, producers []string
 	for _, r := range s.topic.Readers {
-		groups = append(groups, fmt.Sprintf("%s (%s)", r.Group, command.Counted(r.Members, "member", "members")))
+		groups = append(groups, fmt.Sprintf("%s (%s)", r.Group, plural.Count(r.Members, "member")))
 	}
 	for _, p := range s.producers {
 		producers = append(producers, cmp.Or(p.TransactionalID, p.Client, fmt.Sprintf("id %d", p.ID)))

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"gregor/internal/base/plural"
 )
 
 // Text is prose in which names are marked, so that a page can emphasize them.
@@ -63,13 +65,8 @@ func Number[N ~int | ~int32 | ~int64](n N) string {
 	return s
 }
 
-// Count is a number with a noun that has a regular plural.
-func Count[N ~int | ~int32 | ~int64](n N, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return Number(n) + " " + noun
-}
+// Count is plural.Count with grouped digits.
+func Count[N plural.Integer](n N, noun string) string { return Number(n) + " " + plural.Noun(n, noun) }
 
 const day = 24 * time.Hour
 

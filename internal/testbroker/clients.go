@@ -210,14 +210,6 @@ func (c *Cluster) until(ctx context.Context, awaited string, attempt func(contex
 	})
 }
 
-// counted returns a number with its noun, such as "1 record" or "2 records".
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 // listed names what exists instead of something that is missing, so that a misspelling shows.
 func listed(plural string, names []string) string {
 	const most = 20

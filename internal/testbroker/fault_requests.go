@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/plural"
 )
 
 // keptNames limits the clients and the parts of a Requests.
@@ -117,7 +119,7 @@ func (e *UnusedFaultError) Error() string {
 	for _, key := range slices.Sorted(maps.Keys(e.sent)) {
 		if key.Request() != nil { // The others are our own requests between nodes.
 			sent := e.sent[key]
-			line := fmt.Sprintf("  %s: %s%s", key.Name(), counted(sent.Count, "request"), sent.details())
+			line := fmt.Sprintf("  %s: %s%s", key.Name(), plural.Count(sent.Count, "request"), sent.details())
 			lines = append(lines, strings.Map(printable, line))
 		}
 	}

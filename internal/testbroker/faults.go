@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/plural"
 )
 
 // Effect is what a fault does to a request.
@@ -132,9 +134,9 @@ func (f *Injected) noteHit(clientID string, parts []Part) {
 func (f *Injected) String() string {
 	hits := f.Hits()
 	if f.Times < 0 {
-		return fmt.Sprintf("%s: hit %s%s", f.Fault, counted(hits.Count, "request"), hits.details())
+		return fmt.Sprintf("%s: hit %s%s", f.Fault, plural.Count(hits.Count, "request"), hits.details())
 	}
-	return fmt.Sprintf("%s: hit %d of %s%s", f.Fault, hits.Count, counted(f.Times, "request"), hits.details())
+	return fmt.Sprintf("%s: hit %d of %s%s", f.Fault, hits.Count, plural.Count(f.Times, "request"), hits.details())
 }
 
 // Faults stand between the network and the brokers. They are safe for concurrent use.

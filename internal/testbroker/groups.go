@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/topics"
 )
@@ -48,12 +49,12 @@ func (cl *helperClient) groupIDs(ctx context.Context) (ids []string, _ error) {
 }
 
 func describeState(g *admin.Group) string {
-	return fmt.Sprintf("the group is %s with %s", g.State, counted(len(g.Members), "member"))
+	return fmt.Sprintf("the group is %s with %s", g.State, plural.Count(len(g.Members), "member"))
 }
 
 // WaitForGroup waits until a group is stable with at least the given number of members, and they have their partitions.
 func (c *Cluster) WaitForGroup(ctx context.Context, id string, members int) error {
-	awaited := fmt.Sprintf("group %s to have %s with partitions", id, counted(members, "member"))
+	awaited := fmt.Sprintf("group %s to have %s with partitions", id, plural.Count(members, "member"))
 	return c.until(ctx, awaited, func(ctx context.Context, cl *helperClient) error {
 		g, err := cl.describeGroup(ctx, id)
 		if err != nil {
@@ -244,6 +245,6 @@ func (c *Cluster) Expel(ctx context.Context, id string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	c.history.note(fmt.Sprintf("group %s: expelled %s", id, counted(len(g.Members), "member")))
+	c.history.note(fmt.Sprintf("group %s: expelled %s", id, plural.Count(len(g.Members), "member")))
 	return len(g.Members), nil
 }

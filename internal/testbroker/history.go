@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gregor/internal/base/plural"
 )
 
 // The numbers of entries that a history keeps.
@@ -47,7 +49,7 @@ func (l *latest) add(entry func() string) {
 
 func (l *latest) lines() (lines []string) {
 	if l.dropped > 0 {
-		lines = append(lines, fmt.Sprintf("(%s left out)", counted(l.dropped, "earlier line")))
+		lines = append(lines, fmt.Sprintf("(%s left out)", plural.Count(l.dropped, "earlier line")))
 	}
 	for _, entry := range l.entries {
 		lines = append(lines, entry())

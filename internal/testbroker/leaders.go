@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/plural"
 )
 
 // Await waits until the running nodes all see each other, every partition has a leader, and all replicas on running nodes are in sync.
@@ -136,7 +138,7 @@ func (cl *helperClient) requirePartition(ctx context.Context, topic string, inde
 }
 
 func noSuchPartition(topic string, index int32, partitions int) error {
-	return Invalidf("topic %s has no partition %d: it has %s, counted from 0", topic, index, counted(partitions, "partition"))
+	return Invalidf("topic %s has no partition %d: it has %s, counted from 0", topic, index, plural.Count(partitions, "partition"))
 }
 
 // replicasLedBy returns the replicas of a partition with the target first.

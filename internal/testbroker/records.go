@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/client/topics"
 )
 
@@ -110,7 +111,7 @@ func (c *Cluster) Records(ctx context.Context, topic string) ([]*kgo.Record, err
 // WaitForRecords waits until a topic exists and has at least count committed records, and returns all of them.
 func (c *Cluster) WaitForRecords(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
 	r := reading{topic: topic}
-	err := c.until(ctx, counted(count, "record")+" in topic "+topic, func(ctx context.Context, cl *helperClient) error {
+	err := c.until(ctx, plural.Count(count, "record")+" in topic "+topic, func(ctx context.Context, cl *helperClient) error {
 		t, err := cl.describeTopic(ctx, topic)
 		if err != nil {
 			return err
@@ -119,7 +120,7 @@ func (c *Cluster) WaitForRecords(ctx context.Context, topic string, count int) (
 			return err
 		}
 		if len(r.records) < count {
-			return saw("%s", strings.Join(append([]string{"it has " + counted(len(r.records), "committed record")}, r.held...), "; "))
+			return saw("%s", strings.Join(append([]string{"it has " + plural.Count(len(r.records), "committed record")}, r.held...), "; "))
 		}
 		return nil
 	})

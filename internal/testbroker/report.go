@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/diagnosis"
 )
@@ -79,7 +80,7 @@ func (c *Cluster) ask(ctx context.Context, section func(context.Context, *helper
 
 	lines, err := section(ctx, cl)
 	if len(lines) > reportedLines {
-		lines = append(lines[:reportedLines], fmt.Sprintf("(%s left out)", counted(len(lines)-reportedLines, "line")))
+		lines = append(lines[:reportedLines], fmt.Sprintf("(%s left out)", plural.Count(len(lines)-reportedLines, "line")))
 	}
 	if err != nil {
 		lines = append(lines, "incomplete: "+err.Error())
@@ -141,7 +142,7 @@ func reportGroups(ctx context.Context, cl *helperClient) (lines []string, _ erro
 }
 
 func describeObservation(o *admin.Observation) []string {
-	members := counted(len(o.Members), "member")
+	members := plural.Count(len(o.Members), "member")
 	lines := []string{fmt.Sprintf("%s: %s group, %s, %s, lag %s", o.ID, o.Type, o.State, members, totalLag(o.Partitions))}
 
 	for _, m := range o.Members {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/apply/plan"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
@@ -90,7 +91,7 @@ func (a *applier) incompletePruning() error {
 	}
 	return fmt.Errorf("--prune is incomplete: it keeps %s that a running connector may need, because %s.\n"+
 		"Give this user read on the workers' config topic if that is lacking, or declare each such topic, with absent: true to delete it",
-		command.Counted(n, "topic", "topics"), command.EscapeControls(a.connectorsUnknown))
+		plural.Count(n, "topic"), command.EscapeControls(a.connectorsUnknown))
 }
 
 func countUndecided(kept []plan.Kept) (n int) {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/apply/plan"
 	"gregor/internal/cli/command"
 )
@@ -83,10 +84,10 @@ func (a *applier) printOutcome(p plan.Plan, applied bool) error {
 func (o outcome) String() string {
 	unmet := ""
 	if len(o.Unmet) > 0 {
-		unmet = " " + command.Counted(len(o.Unmet), "declaration is", "declarations are") + " not in effect; see the warnings."
+		unmet = " " + plural.Phrase(len(o.Unmet), "declaration is", "declarations are") + " not in effect; see the warnings."
 	}
 	if n := countUndecided(o.Kept); n > 0 {
-		unmet += " " + command.Counted(n, "topic", "topics") + " could not be pruned."
+		unmet += " " + plural.Count(n, "topic") + " could not be pruned."
 	}
 
 	switch {
@@ -109,7 +110,7 @@ func (o outcome) countChanges() string {
 		}
 	}
 
-	text := command.Counted(len(o.Changes), "change", "changes")
+	text := plural.Count(len(o.Changes), "change")
 	if losses > 0 {
 		text += fmt.Sprintf(", %d with a loss of data", losses)
 	}

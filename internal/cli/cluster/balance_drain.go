@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/plural"
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
@@ -93,7 +94,7 @@ func (t *balanceTask) warnOfMaintenance(v *clusterView, plan *balance.Plan) {
 		}
 		if added > 0 {
 			t.say("warning: broker %d is in maintenance, but gets %s for which no other broker fits; keep it running until the moves end",
-				b.ID, command.Counted(added, "replica", "replicas"))
+				b.ID, plural.Count(added, "replica"))
 		}
 	}
 }
@@ -200,15 +201,15 @@ func (t *balanceTask) drainFailure(plan *balance.Plan) error {
 
 	changes := "nothing was changed"
 	if len(plan.Moves) > 0 || len(t.undrain) > 0 || len(stuck) < len(t.drain) {
-		changes = fmt.Sprintf("%s changed, and the broker was not marked", command.Counted(len(plan.Moves), "partition was", "partitions were"))
+		changes = fmt.Sprintf("%s changed, and the broker was not marked", plural.Phrase(len(plan.Moves), "partition was", "partitions were"))
 	}
 	id, n := stuck[0], t.remaining(plan, stuck[0])
 	if t.leadersOnly {
 		return fmt.Errorf("broker %d still leads %s; %s. Wait until other replicas are in sync, or add some with --topic and --replicas",
-			id, command.Counted(n, "partition", "partitions"), changes)
+			id, plural.Count(n, "partition"), changes)
 	}
 	return fmt.Errorf("%s cannot leave broker %d; %s. To move only its leaders away for maintenance, add --leaders",
-		command.Counted(n, "replica", "replicas"), id, changes)
+		plural.Count(n, "replica"), id, changes)
 }
 
 // awaitNoLeaders fails unless the brokers soon lead no partition. The order of replicas does not prove that, because an

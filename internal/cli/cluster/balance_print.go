@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/balance"
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 )
 
@@ -85,7 +86,7 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		printPlannedMoves(out, plan)
 	}
 	if len(plan.Elections) > 0 {
-		fmt.Fprintf(out, "\nthe first replica becomes the leader again in %s\n", command.Counted(len(plan.Elections), "partition", "partitions"))
+		fmt.Fprintf(out, "\nthe first replica becomes the leader again in %s\n", plural.Count(len(plan.Elections), "partition"))
 	}
 	if !t.execute {
 		fmt.Fprintln(out, "\nthis is a plan; --execute carries it out")

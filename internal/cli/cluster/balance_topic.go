@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
@@ -65,7 +66,7 @@ func (t *balanceTask) checkTarget(v *clusterView) error {
 	for _, p := range ofTopic {
 		if n > 0 && target.Replicas == 0 && t.concerns(p.TopicPartition) && v.factor(p) > n {
 			return fmt.Errorf("%s has %d replicas, and --to names only %s; to lower the replication factor, add --replicas %d",
-				p.TopicPartition, v.factor(p), command.Counted(n, "broker", "brokers"), n)
+				p.TopicPartition, v.factor(p), plural.Count(n, "broker"), n)
 		}
 	}
 	return nil
@@ -84,7 +85,7 @@ func (t *balanceTask) warnOfTarget(ctx context.Context, adm *kadm.Client, v *clu
 	if n := len(plan.Warnings); n > 0 {
 		w := plan.Warnings[0]
 		t.say("warning: %s fewer racks than before; %s-%d %s",
-			command.Counted(n, "partition is put on", "partitions are put on"), w.Topic, w.Index, w.Text)
+			plural.Phrase(n, "partition is put on", "partitions are put on"), w.Topic, w.Index, w.Text)
 	}
 	balancesItself := slices.ContainsFunc(v.responding(), func(id int32) bool { return v.isSet(id, autoBalanceSetting) })
 	if len(t.target.Brokers) > 0 && balancesItself {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/cli/command"
+	"gregor/internal/base/plural"
 	"gregor/internal/diagnose"
 )
 
@@ -119,7 +119,7 @@ func metricValue(page, name string) (float64, bool) {
 
 func fileLimitFinding(limit uint64) Finding {
 	f := Finding{Check: filesCheck, State: stateOK}
-	f.Found = command.Counted(int64(min(limit, math.MaxInt64)), "file", "files") + " may be open"
+	f.Found = plural.Count(int64(min(limit, math.MaxInt64)), "file") + " may be open"
 	if diagnose.FileSeverity(0, int64(min(limit, math.MaxInt64))) == diagnose.Warning {
 		f.State = stateWarning
 		f.Do = "allow at least 65536: `ulimit -n 65536`, or LimitNOFILE in the systemd unit. Each connection and each open segment needs one"

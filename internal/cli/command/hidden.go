@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/plural"
 )
 
 // Metadata leaves out the topics that the user may not describe, and does not say so. DescribeLogDirs needs only Describe on
@@ -20,7 +22,7 @@ import (
 type HiddenTopics int
 
 func (n HiddenTopics) String() string {
-	return Counted(int(n), "topic is", "topics are") + " hidden from this user, who needs Describe on all topics"
+	return plural.Phrase(int(n), "topic is", "topics are") + " hidden from this user, who needs Describe on all topics"
 }
 
 // CountHiddenTopics counts the hidden ones among the topics that brokers have logs of and that the metadata lacks. Such a

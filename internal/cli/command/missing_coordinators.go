@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/internal/base/plural"
 )
 
 // NoteMissingCoordinators warns that a list is incomplete. Each broker lists what it coordinates without an error, so only the
@@ -25,6 +27,6 @@ func (c *Connection) NoteMissingCoordinators(ctx context.Context, a *kadm.Client
 	}
 	if missing > 0 {
 		fmt.Fprintf(c.Env.Err, "the list may be incomplete: in %s, %s no leader (see gregor cluster status)\n",
-			topic.name, Counted(missing, "partition has", "partitions have"))
+			topic.name, plural.Phrase(missing, "partition has", "partitions have"))
 	}
 }

@@ -9,14 +9,6 @@ import (
 	"unicode"
 )
 
-// Counted formats a number with its noun in the singular or plural.
-func Counted[N int | int32 | int64](n N, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
 func Deref(s *string) string {
 	if s == nil {
 		return ""

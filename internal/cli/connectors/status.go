@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/tablesink"
@@ -145,7 +146,7 @@ func jobDetail(j rest.JobStatus) string {
 		notes = append(notes, p.SnapshotNote())
 	}
 	if p.Skipped > 0 {
-		notes = append(notes, command.Counted(p.Skipped, "bad record", "bad records")+" skipped")
+		notes = append(notes, plural.Count(p.Skipped, "bad record")+" skipped")
 	}
 	if p.HasSkipped {
 		notes = append(notes, "a table lacks bad records that were skipped")
@@ -167,7 +168,7 @@ func jobDetail(j rest.JobStatus) string {
 		notes = append(notes, "waiting: an administrator, because "+strings.Join(strings.Fields(p.Need), " "))
 	}
 	if p.Restarts > 0 {
-		notes = append(notes, command.Counted(p.Restarts, "restart", "restarts"))
+		notes = append(notes, plural.Count(p.Restarts, "restart"))
 	}
 	return strings.Join(notes, "; ")
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/schemas"
 	"gregor/internal/schema/registryclient"
@@ -132,7 +133,7 @@ func (t *test) announce(files []inputFile, warnings string) {
 	fmt.Fprint(t.env.Err, warnings)
 	for _, f := range files {
 		if !t.json {
-			fmt.Fprintf(t.env.Err, "Read %s from %s as %s.\n", command.Counted(f.Records, "record", "records"), f.File, f.Form)
+			fmt.Fprintf(t.env.Err, "Read %s from %s as %s.\n", plural.Count(f.Records, "record"), f.File, f.Form)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/crashtest/verdict"
 )
@@ -49,10 +50,10 @@ func (t *test) print(results []result, summary string) error {
 	var outputs []string
 	inTopics := len(slices.DeleteFunc(slices.Clone(h.output), verdict.Record.IsLine))
 	if inTopics > 0 {
-		outputs = append(outputs, command.Counted(inTopics, "record", "records")+" in "+strings.Join(h.topics, ", "))
+		outputs = append(outputs, plural.Count(inTopics, "record")+" in "+strings.Join(h.topics, ", "))
 	}
 	if t.result != "" {
-		outputs = append(outputs, command.Counted(len(h.output)-inTopics, "line", "lines")+" of --result")
+		outputs = append(outputs, plural.Count(len(h.output)-inTopics, "line")+" of --result")
 	}
 	output := strings.Join(outputs, " and ")
 	fmt.Fprintf(&text, "Without faults, %d records in %s gave %s.\n", h.inputRecords, strings.Join(t.inputTopics(), ", "), output)
@@ -84,7 +85,7 @@ func (r result) headline() string {
 		text += fmt.Sprintf(", and repeated %d", r.Repeated)
 	}
 	if r.Exits > 0 {
-		text += fmt.Sprintf(" (restarted after %s)", command.Counted(r.Exits, "exit", "exits"))
+		text += fmt.Sprintf(" (restarted after %s)", plural.Count(r.Exits, "exit"))
 	}
 	return text
 }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/cli/command"
+	"gregor/internal/base/plural"
 	"gregor/internal/client/admin"
 )
 
@@ -43,11 +43,11 @@ func (n lagNotes) cell(lag int64) string {
 func (n lagNotes) phrase(lag int64) string {
 	switch {
 	case !n.isPartial():
-		return "lags by " + command.Counted(lag, "record", "records")
+		return "lags by " + plural.Count(lag, "record")
 	case lag == 0:
 		return "its lag is unknown"
 	}
-	return "lags by at least " + command.Counted(lag, "record", "records")
+	return "lags by at least " + plural.Count(lag, "record")
 }
 
 func (n lagNotes) sentences() (all []string) {
@@ -56,23 +56,23 @@ func (n lagNotes) sentences() (all []string) {
 	}
 	if n.Unplaced > 0 {
 		all = append(all, fmt.Sprintf("the lag leaves out %s with records, in which the group has not committed an offset yet",
-			command.Counted(n.Unplaced, "partition", "partitions")))
+			plural.Count(n.Unplaced, "partition")))
 	}
 	if n.Deleted > 0 {
 		all = append(all, fmt.Sprintf("the lag includes %s that retention or an operator deleted before the group had read them",
-			command.Counted(n.Deleted, "record", "records")))
+			plural.Count(n.Deleted, "record")))
 	}
 	if n.BeyondEnd > 0 {
 		all = append(all, beyondEndNote(n.BeyondEnd))
 	}
 	if n.LeftLag > 0 {
 		all = append(all, fmt.Sprintf("the lag includes %s of %s, to which no member subscribes any more",
-			command.Counted(n.LeftLag, "record", "records"), strings.Join(n.Left, ", ")))
+			plural.Count(n.LeftLag, "record"), strings.Join(n.Left, ", ")))
 	}
 	return all
 }
 
 func beyondEndNote(partitions int) string {
 	return fmt.Sprintf("the lag leaves out %s whose committed offset is beyond the end of the log (see gregor group seek)",
-		command.Counted(partitions, "partition", "partitions"))
+		plural.Count(partitions, "partition"))
 }

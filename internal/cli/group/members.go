@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 )
@@ -53,7 +54,7 @@ func groupRemoveMember(c *command.Connection) *cobra.Command {
 					ids = append(ids, m.ID)
 				}
 				result := map[string]any{"group": g.ID, "removed": ids}
-				return c.PrintResult(result, "removed %s from %s", command.Counted(len(ids), "member", "members"), g.ID)
+				return c.PrintResult(result, "removed %s from %s", plural.Count(len(ids), "member"), g.ID)
 			})
 		},
 	}
@@ -70,7 +71,7 @@ func namedMembers(g *admin.Group, names []string) ([]admin.Member, error) {
 		}
 
 		lines := []string{fmt.Sprintf("%s has no member %s, so nothing was changed; it has %s",
-			g.ID, command.EscapeControls(name), command.Counted(len(g.Members), "member", "members"))}
+			g.ID, command.EscapeControls(name), plural.Count(len(g.Members), "member"))}
 		for _, m := range g.Members {
 			lines = append(lines, "  "+memberText(m))
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/records"
 	"gregor/internal/client"
@@ -114,7 +115,7 @@ func (r *redrive) run(ctx context.Context) error {
 	r.printNotes(outcome)
 	if at := outcome.StoppedAt; at != nil {
 		return fmt.Errorf("stopped at offset %d of %s-%d after %s: %w",
-			at.Offset, r.job.From, at.Partition, command.Counted(outcome.Total, "record", "records"), r.ExplainError(err))
+			at.Offset, r.job.From, at.Partition, plural.Count(outcome.Total, "record"), r.ExplainError(err))
 	} else if err != nil {
 		return r.ExplainError(err)
 	}
@@ -195,7 +196,7 @@ func (r *redrive) print(o deadletters.Outcome) error {
 	}
 	err := r.PrintTable(result, []string{"from", "to", "partition", "records"}, rows)
 	if err == nil && len(o.Skipped) > 0 {
-		return fmt.Errorf("%s cannot be sent back", command.Counted(len(o.Skipped), "dead-letter record", "dead-letter records"))
+		return fmt.Errorf("%s cannot be sent back", plural.Count(len(o.Skipped), "dead-letter record"))
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -154,7 +155,7 @@ func (s *seek) run(ctx context.Context) error {
 	if s.execute && len(g.Members) > 0 {
 		if !s.force {
 			return fmt.Errorf("%s has %s: stop its consumers first, or add --force to remove stuck members",
-				s.group, command.Counted(len(g.Members), "member", "members"))
+				s.group, plural.Count(len(g.Members), "member"))
 		}
 		err := s.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
 			if err := removeMembers(ctx, s.Connection, cl, g, g.Members); err != nil {

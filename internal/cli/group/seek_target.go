@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -242,7 +243,7 @@ func (p *seekPlan) copyWithin(wanted, starts, ends offsets, owner string) error 
 		}
 	}
 	if len(missing) > 0 {
-		p.note("no offset is set in %s of these topics, such as %s", command.Counted(len(missing), "partition", "partitions"), missing[0])
+		p.note("no offset is set in %s of these topics, such as %s", plural.Count(len(missing), "partition"), missing[0])
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/txn"
@@ -207,7 +208,7 @@ func (r *groupReport) print(c *command.Connection) error {
 
 	out := c.Env.Out
 	fmt.Fprintf(out, "\n%s group %s is %s with %s, and %s\n",
-		r.Type, r.Group, r.State, command.Counted(r.Members, "member", "members"), r.phrase(r.Lag))
+		r.Type, r.Group, r.State, plural.Count(r.Members, "member"), r.phrase(r.Lag))
 	for _, note := range r.sentences() {
 		fmt.Fprintln(out, note)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/streamsapp"
@@ -39,7 +40,7 @@ func streamsList(c *command.Connection) *cobra.Command {
 				}
 				c.NoteMissingCoordinators(ctx, kadm.NewClient(cl), command.OffsetsTopic)
 				if hidden > 0 {
-					fmt.Fprintf(c.Env.Err, "the list may be incomplete: %s hidden from this user\n", command.Counted(hidden, "group is", "groups are"))
+					fmt.Fprintf(c.Env.Err, "the list may be incomplete: %s hidden from this user\n", plural.Phrase(hidden, "group is", "groups are"))
 				}
 				var rows [][]any
 				for _, a := range apps {
@@ -92,7 +93,7 @@ func (a *application) warnOfOffsets(c *command.Connection) {
 
 func printApplication(c *command.Connection, a *application) error {
 	err := c.PrintResult(a, "%s: %s, %s, lag %s, changelogs %s\n",
-		command.EscapeControls(a.ID), a.State, command.Counted(len(a.Members), "member", "members"),
+		command.EscapeControls(a.ID), a.State, plural.Count(len(a.Members), "member"),
 		notesOf(a.Group).cell(a.Lag), knownSize(a.StateBytes))
 	if err != nil || c.JSON {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
@@ -92,7 +93,7 @@ func (r *applicationReset) apply(
 ) error {
 	if len(a.Members) > 0 {
 		if !r.force {
-			return fmt.Errorf("%s has %s: stop all instances, then wait for their sessions to expire or add --force", a.ID, command.Counted(len(a.Members), "member", "members"))
+			return fmt.Errorf("%s has %s: stop all instances, then wait for their sessions to expire or add --force", a.ID, plural.Count(len(a.Members), "member"))
 		}
 		if err := kafka.RemoveStreamsMembers(ctx, cl, a.ID); err != nil {
 			return err

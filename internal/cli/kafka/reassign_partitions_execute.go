@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
@@ -83,7 +84,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 	if len(refused) > 0 {
 		return &terseError{"Error reassigning partition(s):\n" + refusals(refused)}
 	}
-	t.env.printf("Successfully started partition reassignment%s for %s\n", plural(len(a.Replicas)), java.CommaList(client.SortedPartitions(a.Replicas)))
+	t.env.printf("Successfully started partition %s for %s\n", plural.Noun(len(a.Replicas), "reassignment"), java.CommaList(client.SortedPartitions(a.Replicas)))
 	return t.moveDirs(ctx, a.Dirs)
 }
 
@@ -112,9 +113,9 @@ func (t *reassignTool) doCancel(ctx context.Context, raw []byte) error {
 			return err
 		}
 		if len(refused) > 0 {
-			return &terseError{fmt.Sprintf("Error cancelling partition reassignment%s for:\n%s", plural(len(refused)), refusals(refused))}
+			return &terseError{fmt.Sprintf("Error cancelling partition %s for:\n%s", plural.Noun(len(refused), "reassignment"), refusals(refused))}
 		}
-		t.env.printf("Successfully cancelled partition reassignment%s for: %s\n", plural(len(undo)), java.CommaList(client.SortedPartitions(undo)))
+		t.env.printf("Successfully cancelled partition %s for: %s\n", plural.Noun(len(undo), "reassignment"), java.CommaList(client.SortedPartitions(undo)))
 	}
 
 	states, err := t.dirStates(ctx, reassign.SortedReplicas(a.Dirs))
@@ -234,7 +235,7 @@ func (t *reassignTool) moveDirs(ctx context.Context, dirs map[reassign.Replica]s
 			return nil
 		}
 		if !time.Now().Before(deadline) {
-			return &terseError{fmt.Sprintf("Timed out before log directory move%s could be started for: %s", plural(len(left)), java.CommaList(reassign.SortedReplicas(left)))}
+			return &terseError{fmt.Sprintf("Timed out before log directory %s could be started for: %s", plural.Noun(len(left), "move"), java.CommaList(reassign.SortedReplicas(left)))}
 		}
 		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"gregor/internal/base/javahash"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
@@ -21,18 +22,11 @@ func (t *reassignTool) clearThrottles(ctx context.Context, a reassign.Plan) erro
 		return java.Exception(client.RequestError(err, "listNodes"))
 	}
 	brokers := java.IDSet(meta.Brokers.NodeIDs())
-	t.env.printf("Clearing broker-level throttles on broker%s %s\n", plural(len(brokers)), java.CommaList(brokers))
+	t.env.printf("Clearing broker-level throttles on %s %s\n", plural.Noun(len(brokers), "broker"), java.CommaList(brokers))
 	if err := reassign.Unthrottle(ctx, t.request, brokers, nil); err != nil {
 		return java.Exception(err)
 	}
 	topics := javahash.Order(client.TopicsOf(a.List), 16, javahash.String)
-	t.env.printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), java.CommaList(topics))
+	t.env.printf("Clearing topic-level throttles on %s %s\n", plural.Noun(len(topics), "topic"), java.CommaList(topics))
 	return java.Exception(reassign.Unthrottle(ctx, t.request, nil, topics))
-}
-
-func plural(n int) string {
-	if n == 1 {
-		return ""
-	}
-	return "s"
 }

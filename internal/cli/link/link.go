@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
@@ -155,7 +156,7 @@ func linkChange(c *command.Connection, action linkstatus.Action, use, short, don
 				}
 				result := map[string]any{"link": l.name, "topics": topics, done: true}
 				if len(topics) > 0 {
-					return c.PrintResult(result, "%s %s of link %s", done, command.Counted(len(topics), "mirror", "mirrors"), l.name)
+					return c.PrintResult(result, "%s %s of link %s", done, plural.Count(len(topics), "mirror"), l.name)
 				}
 				return c.PrintResult(result, "%s link %s", done, l.name)
 			})

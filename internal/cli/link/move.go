@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
@@ -119,7 +120,7 @@ func (l *linkClient) printSynced(status *linkstatus.Link, groups []string, stopp
 		return err
 	}
 	return l.PrintResult(status, "link %s has caught up: %s, %s", l.name,
-		command.Counted(len(status.Mirrors), "topic", "topics"), command.Counted(len(status.Groups), "group", "groups"))
+		plural.Count(len(status.Mirrors), "topic"), plural.Count(len(status.Groups), "group"))
 }
 
 // chosenMirrors returns the named mirrors, or all.
@@ -369,7 +370,7 @@ func possibleLoss(m *linkstatus.Mirror) string {
 
 	text := "its lag is not known"
 	if m.Lag >= 0 {
-		text = "it was " + command.Counted(m.Lag, "record", "records") + " behind when the source last answered"
+		text = "it was " + plural.Count(m.Lag, "record") + " behind when the source last answered"
 	}
 	if m.State == linkstatus.FirstCopy {
 		return text + "; its first copy is not complete"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/linkstatus"
@@ -136,7 +137,7 @@ func verdictText(safe bool, advice string) string {
 func linkNotes(l *linkstatus.Link) (notes []string) {
 	for _, m := range l.Mirrors {
 		if m.LagOutdated {
-			notes = append(notes, m.Topic+": its lag is unknown. It was "+command.Counted(m.Lag, "record", "records")+
+			notes = append(notes, m.Topic+": its lag is unknown. It was "+plural.Count(m.Lag, "record")+
 				" when the source last answered.")
 		}
 		if m.Evidence != "" {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/schemas"
 	"gregor/internal/schema"
@@ -204,7 +205,7 @@ func (p *printer) print(r *kgo.Record) (printed bool, err error) {
 func (p *printer) result() error {
 	if p.unreadable > 0 {
 		fmt.Fprintf(p.warnings, "warning: the filter could not read %s, so matches may be missing\n",
-			command.Counted(p.unreadable, "record", "records"))
+			plural.Count(p.unreadable, "record"))
 	}
 	if p.undecoded {
 		return errors.New("some keys or values could not be decoded, and were filtered and printed as their bytes")

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/fetch"
@@ -46,7 +47,7 @@ func (c *consumer) describeTopics(ctx context.Context) (topics kadm.TopicDetails
 }
 
 func missingPartition(topic string, partition int32, count int) error {
-	return fmt.Errorf("topic %s has no partition %d: it has %s, counted from 0", topic, partition, command.Counted(count, "partition", "partitions"))
+	return fmt.Errorf("topic %s has no partition %d: it has %s, counted from 0", topic, partition, plural.Count(count, "partition"))
 }
 
 func (c *consumer) chosenPartitions(topics kadm.TopicDetails) (chosen []client.TopicPartition) {

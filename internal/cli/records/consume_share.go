@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/cli/command"
+	"gregor/internal/base/plural"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 )
@@ -203,7 +203,7 @@ func (c *consumer) shareGroupFinished(ctx context.Context, silent time.Duration)
 	case !served && silent > consumeTimeout:
 		return false, fmt.Errorf("group %s delivered no records within %s: check with gregor group show %s", c.group, consumeTimeout, c.group)
 	case served && left > 0 && silent > shareIdle:
-		fmt.Fprintf(c.Env.Err, "%s left: with other members, in open transactions, or not due yet\n", command.Counted(left, "record is", "records are"))
+		fmt.Fprintf(c.Env.Err, "%s left: with other members, in open transactions, or not due yet\n", plural.Phrase(left, "record is", "records are"))
 		return true, nil
 	}
 	return served && left == 0, nil

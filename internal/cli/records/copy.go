@@ -28,6 +28,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/schemas"
@@ -104,7 +105,7 @@ func (c *Copy) Run(ctx context.Context) error {
 
 	copied := run.writer.acknowledged.Load()
 	result := map[string]any{"source": c.Source, "topic": c.Target, "records": copied, "partitions": len(run.target.written)}
-	return c.PrintResult(result, "copied %s from %s to %s", command.Counted(copied, "record", "records"), c.Source, c.Target)
+	return c.PrintResult(result, "copied %s from %s to %s", plural.Count(copied, "record"), c.Source, c.Target)
 }
 
 func (c *copier) prepare(ctx context.Context, cl *kgo.Client) (err error) {
@@ -300,7 +301,7 @@ func (c *copier) printWarnings(took time.Duration) {
 	if keysMayBeSpread(&c.origin) && c.order.late > 0 {
 		c.say("warning: the timestamps within the partitions of %s do not always rise, so %s copied after newer records of other "+
 			"partitions. A key that was in several partitions may end with an older value",
-			c.Source, command.Counted(c.order.late, "record was", "records were"))
+			c.Source, plural.Phrase(c.order.late, "record was", "records were"))
 	}
 	if c.source.config.Compact && took.Milliseconds() > c.source.config.DeleteRetentionMs {
 		c.say("warning: the copy took longer than delete.retention.ms of %s. If compaction has removed a tombstone meanwhile, "+
@@ -308,7 +309,7 @@ func (c *copier) printWarnings(took time.Duration) {
 	}
 	if c.droppedConditions > 0 {
 		c.say("note: the headers gregor.expect and gregor.together were removed from %s",
-			command.Counted(c.droppedConditions, "record", "records"))
+			plural.Count(c.droppedConditions, "record"))
 	}
 }
 

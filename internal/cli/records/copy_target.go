@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/retention"
 	"gregor/internal/protocol/expect"
@@ -116,7 +117,7 @@ func (c *copier) createTarget(ctx context.Context) error {
 		case created.Err != nil:
 			return command.TopicError(c.Target, created.Err, created.ErrMessage)
 		case err == nil:
-			c.say("created topic %s with %s", c.Target, command.Counted(shape.Partitions, "partition", "partitions"))
+			c.say("created topic %s with %s", c.Target, plural.Count(shape.Partitions, "partition"))
 		}
 		return err
 	})
@@ -176,7 +177,7 @@ func (c *copier) warnOfRetention(ctx context.Context) {
 	limits := c.writer.retention
 	if old := c.writer.expiry.old; old > 0 {
 		c.say("warning: %s older than retention.ms=%s of %s, and can be deleted within minutes. To prevent that, run "+
-			"gregor config set %[3]s retention.ms=-1", command.Counted(old, "record is", "records are"), limits.timeText(), c.Target)
+			"gregor config set %[3]s retention.ms=-1", plural.Phrase(old, "record is", "records are"), limits.timeText(), c.Target)
 	}
 	if limits.bytes < 0 {
 		return

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -49,7 +50,7 @@ func describeBlocked(ctx context.Context, a *kadm.Client, blocked []blockedParti
 
 	text := fmt.Sprintf("%s holds back the offsets %d to %d of %s", name, first.stable, first.end-1, first.TopicPartition)
 	if len(blocked) > 1 {
-		text += ", and " + command.Counted(len(blocked)-1, "further partition is", "further partitions are") + " held back too"
+		text += ", and " + plural.Phrase(len(blocked)-1, "further partition is", "further partitions are") + " held back too"
 	}
 	return fmt.Sprintf("%s (see gregor txn holders %s)", text, first.Topic)
 }

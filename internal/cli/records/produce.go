@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/schemas"
@@ -299,10 +300,10 @@ func (p *producer) printNotes(to *topicWriter) {
 
 func (p *producer) report(ctx context.Context, topic string, sent int64, err error) error {
 	if err != nil {
-		return fmt.Errorf("%s sent: %w", command.Counted(sent, "record", "records"), err)
+		return fmt.Errorf("%s sent: %w", plural.Count(sent, "record"), err)
 	}
 	if !p.JSON {
-		fmt.Fprintf(p.Env.Err, "%s sent to %s\n", command.Counted(sent, "record", "records"), topic)
+		fmt.Fprintf(p.Env.Err, "%s sent to %s\n", plural.Count(sent, "record"), topic)
 	} else if err := command.PrintJSON(p.Env.Out, map[string]any{"topic": topic, "records": sent}); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/fetch"
 	"gregor/internal/protocol/extension"
@@ -64,7 +65,7 @@ func (p *producer) deleteEverywhere(ctx context.Context, in io.Reader, to *topic
 		return d.run(ctx)
 	})
 	if missing := len(d.tombstones) - len(d.found); err == nil && missing > 0 {
-		fmt.Fprintf(p.Env.Err, "%d of %s had no value in any partition\n", missing, command.Counted(len(d.tombstones), "key", "keys"))
+		fmt.Fprintf(p.Env.Err, "%d of %s had no value in any partition\n", missing, plural.Count(len(d.tombstones), "key"))
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client/bykey"
@@ -36,7 +37,7 @@ var errConditionHeader = errors.New("a record must not have the header gregor.ex
 func (p *producer) reportDroppedConditions() {
 	if n := p.input.encoder.DroppedConditions; n > 0 {
 		fmt.Fprintf(p.Env.Err, "warning: the headers gregor.expect and gregor.together were removed from %s, and not checked\n",
-			command.Counted(n, "exported record", "exported records"))
+			plural.Count(n, "exported record"))
 	}
 }
 
@@ -89,7 +90,7 @@ func (p *producer) appendInput(ctx context.Context, in io.Reader, to *topicWrite
 		result := map[string]any{"topic": topic, "records": len(records), "partition": at.Partition, "offset": at.Offset}
 		return command.PrintJSON(p.Env.Out, result)
 	}
-	fmt.Fprintf(p.Env.Err, "%s sent to %s; the key's last offset is %d\n", command.Counted(len(records), "record", "records"), topic, at.Offset)
+	fmt.Fprintf(p.Env.Err, "%s sent to %s; the key's last offset is %d\n", plural.Count(len(records), "record"), topic, at.Offset)
 	return nil
 }
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"gregor/internal/base/jsontext"
+	"gregor/internal/base/plural"
 	"gregor/internal/base/textfile"
-	"gregor/internal/cli/command"
 	"gregor/internal/service/recordtext"
 )
 
@@ -118,7 +118,7 @@ const maxExportMembers = 20
 func (p *producer) reportSkippedLines() {
 	if n := p.input.shape.skipped; n > 0 {
 		fmt.Fprintf(p.Env.Err, "note: skipped %s after JSON objects; --value-format text sends every line\n",
-			command.Counted(n, "empty line", "empty lines"))
+			plural.Count(n, "empty line"))
 	}
 }
 

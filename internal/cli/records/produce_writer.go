@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
@@ -156,7 +157,7 @@ func (w *topicWriter) prepareTopic(r *kgo.Record) (err error) {
 			return err
 		}
 		w.created = true
-		fmt.Fprintf(w.Env.Err, "created topic %s with %s\n", w.name, command.Counted(w.partitions, "partition", "partitions"))
+		fmt.Fprintf(w.Env.Err, "created topic %s with %s\n", w.name, plural.Count(w.partitions, "partition"))
 	}
 
 	partition := r.Partition
@@ -294,7 +295,7 @@ func (w *topicWriter) watch(topic string) {
 		acknowledged := w.acknowledged.Load()
 		sent := w.sent.Load()
 		stalled += command.NoticeDelay
-		waiting := command.Counted(sent-acknowledged, "record", "records")
+		waiting := plural.Count(sent-acknowledged, "record")
 		switch {
 		case acknowledged > acknowledgedBefore || acknowledged >= sentBefore:
 			stalled = 0

@@ -20,6 +20,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/schemas/copyplan"
@@ -210,7 +211,7 @@ func (c *registryCopy) warnOfGUIDs(ctx context.Context, source, target *copyplan
 	if v := example.Load(); v != nil {
 		c.result.Warnings = slices.Insert(c.result.Warnings, 0, fmt.Sprintf("the target does not know the GUID of %s, such as %v. "+
 			"Records that name such a schema by its GUID in a header cannot be read with the target",
-			command.Counted(unknown.Load(), "version", "versions"), v.Key))
+			plural.Count(unknown.Load(), "version"), v.Key))
 	}
 	return err
 }
@@ -263,9 +264,9 @@ func (c *registryCopy) print() error {
 	}
 	if c.JSON || len(r.Conflicts) == 0 {
 		err := c.PrintResult(r, "%s %s, %s and %s from %s to %s, which already had %s", verb,
-			command.Counted(r.Versions, "version", "versions"), command.Counted(r.Deletions, "soft deletion", "soft deletions"),
-			command.Counted(r.Configs, "configuration", "configurations"), r.Source, r.Target,
-			command.Counted(r.Unchanged, "version", "versions"))
+			plural.Count(r.Versions, "version"), plural.Count(r.Deletions, "soft deletion"),
+			plural.Count(r.Configs, "configuration"), r.Source, r.Target,
+			plural.Count(r.Unchanged, "version"))
 		if err != nil {
 			return err
 		}
@@ -274,7 +275,7 @@ func (c *registryCopy) print() error {
 	switch {
 	case len(r.Conflicts) > 0:
 		return fmt.Errorf("nothing was changed, because the registries have %s:\n  %s",
-			command.Counted(len(r.Conflicts), "conflict", "conflicts"), strings.Join(shortened(r.Conflicts), "\n  "))
+			plural.Count(len(r.Conflicts), "conflict"), strings.Join(shortened(r.Conflicts), "\n  "))
 	case len(r.Refused) > 0:
 		return fmt.Errorf("the copy is not complete, because the target cannot take:\n  %s", strings.Join(shortened(r.Refused), "\n  "))
 	}

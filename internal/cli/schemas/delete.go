@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gregor/internal/cli/command"
+	"gregor/internal/base/plural"
 	"gregor/internal/schema/registryclient"
 )
 
@@ -46,7 +46,7 @@ func schemaDelete(c *RegistryConnection) *cobra.Command {
 		}
 
 		result := map[string]any{"subject": d.subject, "versions": versions, "permanent": d.permanent}
-		count := command.Counted(len(versions), "version", "versions")
+		count := plural.Count(len(versions), "version")
 		if *dryRun {
 			result["dry_run"] = true
 			return c.PrintResult(result, "would delete %s of %s: %v", count, d.subject, versions)

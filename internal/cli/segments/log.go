@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/base/plural"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka/dump"
 	"gregor/internal/protocol/batch"
@@ -269,7 +270,7 @@ func verifySegment(path string, next int64, progress io.Writer) ([]Damage, error
 			if !newest || hasValidBatchAfter(atFirst, at) {
 				bad = append(bad, Damage{
 					File: path, Position: at, Offset: -1,
-					Reason: fmt.Sprintf("%s left, which is too short for a batch", command.Counted(st.Size()-at, "byte is", "bytes are")),
+					Reason: fmt.Sprintf("%s left, which is too short for a batch", plural.Phrase(st.Size()-at, "byte is", "bytes are")),
 				})
 			}
 			break

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node"
 	"gregor/internal/broker/node/takeover"
@@ -130,8 +131,8 @@ func (t *takeoverCommand) check(ctx context.Context, settings *config.Settings) 
 
 	if r.Cluster != "" {
 		fmt.Fprintf(t.env.Out, "Kafka with %s, cluster %s, node %d: %s in %s and %s\n", r.Source, command.EscapeControls(r.Cluster),
-			settings.Broker().NodeID, bytesize.Text(r.Bytes), command.Counted(r.Logs, "log", "logs"),
-			command.Counted(r.Segments, "segment", "segments"))
+			settings.Broker().NodeID, bytesize.Text(r.Bytes), plural.Count(r.Logs, "log"),
+			plural.Count(r.Segments, "segment"))
 	}
 	var disks []string
 	for _, d := range r.Disks {

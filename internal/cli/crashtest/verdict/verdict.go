@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/plural"
 )
 
 // Record is a record of an output topic. A line of --result has only a value.
@@ -111,7 +113,7 @@ func (ref Reference) Judge(run Run) Verdict {
 	case unexplained > len(changed):
 		v.Kind, v.Detail = Lost, fmt.Sprintf("%d of %s", unexplained-len(changed), records(len(ref.Records)))
 	case len(wrong) > 0 && (len(run.Elsewhere) == 0 || len(missing) == 0): // A dead letter is rightly absent from a total.
-		v.Kind, v.Detail = Changed, counted(len(wrong), "result")
+		v.Kind, v.Detail = Changed, plural.Count(len(wrong), "result")
 		v.Expected, v.Actual = ref.expectedFor(wrong[0], missing), wrong[0].String()
 		v.FirstMissing = ""
 	case unexplained > 0:
@@ -150,14 +152,7 @@ func unrelated(records, originals []Record) []Record {
 	})
 }
 
-func records(n int) string { return counted(n, "record") }
-
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+func records(n int) string { return plural.Count(n, "record") }
 
 // Fails tells whether the verdict is a fault of the application.
 func (v Verdict) Fails(exactlyOnce bool) bool {
