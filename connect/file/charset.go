@@ -10,7 +10,8 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/unicode"
+
+	"gregor/internal/base/textfile"
 )
 
 // charset is a text encoding. Lines are split before they are decoded, so positions are offsets in the file.
@@ -21,43 +22,39 @@ type charset struct {
 
 var (
 	utf8Charset = charset{"\n", "\r", nil}
-	utf16LE     = charset{"\n\x00", "\r\x00", unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)}
-	utf16BE     = charset{"\x00\n", "\x00\r", unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)}
+	utf16LE     = charset{"\n\x00", "\r\x00", textfile.UTF16LE}
+	utf16BE     = charset{"\x00\n", "\x00\r", textfile.UTF16BE}
 )
 
-func findCharset(name string) (charset, error) {
-	aliases := strings.NewReplacer("-", "", "_", "", " ", "", "windows", "", "code page", "", "ibm", "", "cp", "")
-	name = aliases.Replace(strings.ToLower(name))
-	switch name {
-	case "", "utf8", "ascii", "usascii":
-		return utf8Charset, nil
-	case "utf16", "utf16le":
-		return utf16LE, nil
-	case "utf16be":
-		return utf16BE, nil
-	case "latin1":
-		name = "iso88591"
+func charsetOf(e encoding.Encoding) charset {
+	switch e {
+	case textfile.UTF16, textfile.UTF16LE: // Most files in UTF-16 come from Windows.
+		return utf16LE
+	case textfile.UTF16BE:
+		return utf16BE
 	}
-	for _, e := range charmap.All {
-		if m, ok := e.(*charmap.Charmap); ok && m.DecodeByte('\n') == '\n' && aliases.Replace(strings.ToLower(m.String())) == name {
-			return charset{"\n", "\r", m}, nil
-		}
-	}
-	return charset{}, errors.New("not UTF-8, UTF-16 or a known single-byte encoding; format=bytes passes lines on without decoding them")
+	return charset{"\n", "\r", e}
 }
 
-// detect returns the encoding of a file that begins with head, and the length of its byte-order mark.
+func findCharset(name string) (charset, error) {
+	e, found := textfile.Charset(name)
+	c := charsetOf(e)
+	table, isTable := e.(*charmap.Charmap)
+	if canSplitLines := e == nil || len(c.lf) == 2 || (isTable && table.DecodeByte('\n') == '\n'); !found || !canSplitLines {
+		return charset{}, errors.New("not UTF-8, UTF-16 or a known single-byte encoding; format=bytes passes lines on without decoding them")
+	}
+	return c, nil
+}
+
+// detect returns the encoding of a file that begins with head, and the length of its byte-order mark. Without a mark it takes two
+// characters to show UTF-16, because a log may have a stray zero byte.
 func (c charset) detect(head []byte) (_ charset, mark int, _ error) {
-	begins := func(prefix string) bool { return bytes.HasPrefix(head, []byte(prefix)) }
+	marked, mark := textfile.Marked(head)
 	switch {
-	case begins("\xff\xfe\x00\x00"), begins("\x00\x00\xfe\xff"):
+	case bytes.HasPrefix(head, []byte("\xff\xfe\x00\x00")), bytes.HasPrefix(head, []byte("\x00\x00\xfe\xff")):
 		return c, 0, errors.New("UTF-32 is not supported; write the file as UTF-8 or UTF-16")
-	case begins("\xef\xbb\xbf"):
-		return utf8Charset, 3, nil
-	case begins("\xff\xfe"):
-		return utf16LE, 2, nil
-	case begins("\xfe\xff"):
-		return utf16BE, 2, nil
+	case mark > 0:
+		return charsetOf(marked), mark, nil
 	case c.encoding != nil || len(head) < 4:
 	case head[1] == 0 && head[3] == 0:
 		return utf16LE, 0, nil

@@ -316,7 +316,7 @@ func TestAllowedPaths(t *testing.T) {
 }
 
 func TestBadSettings(t *testing.T) {
-	for _, setting := range []string{"file=@", "files=a/b[", "encoding=Shift_JIS", "multiline.start=(", "batch.size=0"} {
+	for _, setting := range []string{"file=@", "files=a/b[", "encoding=Shift_JIS", "encoding=IBM037", "multiline.start=(", "batch.size=0"} {
 		f := newFixture(t, setting)
 		_, err := f.task.OpenSource(Source(), f.config)
 		if e, ok := errors.AsType[*connect.SettingError](err); !ok || !strings.HasPrefix(setting, e.Name+"=") {

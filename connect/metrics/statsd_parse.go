@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"gregor/internal/base/textfile"
 )
 
 const (
@@ -21,7 +23,7 @@ const (
 // parseStatsD reads NAME[,TAG=VALUE…]:VALUE[:VALUE…]|TYPE[|@RATE][|#TAG[:VALUE],…][|TSECONDS].
 // signed is the value of statsd.signed.gauges.
 func parseStatsD(line, signed string, labels map[string]any, now time.Time) (points []point, _ error) {
-	line = strings.Trim(line, " \t\r\x00\ufeff")
+	line = strings.Trim(line, " \t\r\x00"+textfile.Mark)
 	if line == "" {
 		return nil, nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/javatime"
 	"gregor/internal/base/lazyregexp"
+	"gregor/internal/base/textfile"
 )
 
 const (
@@ -41,7 +42,7 @@ type param struct{ name, value string }
 // parse never fails, since few devices follow the RFCs: what is not understood stays in the text.
 // Timestamps get a missing year and zone from now.
 func parse(raw string, now time.Time) message {
-	rest, opened := strings.CutPrefix(strings.TrimPrefix(raw, "\ufeff"), "<")
+	rest, opened := strings.CutPrefix(textfile.TrimMark(raw), "<")
 	digits, rest, closed := strings.Cut(rest, ">")
 	priority, err := strconv.ParseUint(digits, 10, 8)
 	if !opened || !closed || err != nil || priority > 191 {
@@ -52,7 +53,7 @@ func parse(raw string, now time.Time) message {
 		m = parse3164(rest, now)
 	}
 	m.priority = int(priority)
-	m.text = strings.TrimPrefix(m.text, "\ufeff")
+	m.text = textfile.TrimMark(m.text)
 	return m
 }
 

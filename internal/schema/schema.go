@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/base/jsontext"
+	"gregor/internal/base/textfile"
 )
 
 // Limits of schemas and payloads.
@@ -122,7 +123,7 @@ func Parse(src Source, resolve Resolver) (*Schema, error) {
 	if len(src.Text) > MaxSize {
 		return nil, ErrTooLarge
 	}
-	src.Text = strings.TrimPrefix(src.Text, "\ufeff")
+	src.Text = textfile.TrimMark(src.Text)
 	if strings.TrimSpace(src.Text) == "" {
 		return nil, errors.New("the schema is empty")
 	}

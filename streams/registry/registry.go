@@ -25,6 +25,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"gregor/internal/base/textfile"
 	"gregor/internal/base/wait"
 )
 
@@ -225,7 +226,7 @@ func (r *Registry) visitReferences(s sr.Schema, seen map[sr.SchemaReference]bool
 }
 
 func newSchema(format sr.SchemaType, text string, references []Reference) sr.Schema {
-	s := sr.Schema{Type: format, Schema: strings.TrimPrefix(text, "\ufeff")}
+	s := sr.Schema{Type: format, Schema: textfile.TrimMark(text)}
 	for _, ref := range references {
 		s.References = append(s.References, sr.SchemaReference(ref))
 	}

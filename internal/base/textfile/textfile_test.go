@@ -58,6 +58,15 @@ func TestDecode(t *testing.T) {
 	}
 }
 
+func TestTrimMark(t *testing.T) {
+	t.Parallel()
+	for in, want := range map[string]string{"": "", "\ufeff": "", "\ufeffa\ufeff": "a\ufeff", "\xef\xbb": "\xef\xbb", "abc": "abc"} {
+		if got, ofBytes := TrimMark(in), TrimMark([]byte(in)); got != want || string(ofBytes) != want {
+			t.Errorf("%q: got %q and %q, want %q", in, got, ofBytes, want)
+		}
+	}
+}
+
 func TestReader(t *testing.T) {
 	t.Parallel()
 	for name, in := range map[string]string{

@@ -129,7 +129,7 @@ func parse(b []byte, password, keyPassword string) (contents, error) {
 		return parsePKCS12(b, password, keyPassword)
 	}
 	if text, err := textfile.Decode(b); err == nil {
-		b = bytes.ReplaceAll(text, []byte("\ufeff"), nil) // also between files that were joined
+		b = bytes.ReplaceAll(text, []byte(textfile.Mark), nil) // also between files that were joined
 	}
 	if bytes.Contains(b, []byte("-BEGIN")) {
 		return parsePEM(b, keyPassword)

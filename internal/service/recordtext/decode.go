@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/base/bytesize"
 	"gregor/internal/base/jsontext"
+	"gregor/internal/base/textfile"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 )
@@ -354,7 +355,7 @@ func (d Data) detect() Data {
 	if d.Format != Auto {
 		return d
 	}
-	if text := bytes.TrimPrefix(d.Bytes, []byte("\ufeff")); jsontext.Valid(text) && utf8.Valid(text) {
+	if text := textfile.TrimMark(d.Bytes); jsontext.Valid(text) && utf8.Valid(text) {
 		return Data{Format: JSON, Bytes: bytes.TrimSpace(text), IsJSON: true, Problem: d.Problem}
 	}
 	return d.textOrHex()

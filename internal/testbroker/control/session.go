@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/textfile"
 	"gregor/internal/broker/node/attached"
 	"gregor/internal/protocol/nonblocking"
 	"gregor/internal/testbroker"
@@ -165,7 +166,7 @@ func readLine(in *bufio.Reader) (line []byte, _ error) {
 		case len(line) > maxLineBytes:
 			return line, errLongLine
 		default:
-			return bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff"))), nil
+			return bytes.TrimSpace(textfile.TrimMark(line)), nil
 		}
 	}
 }

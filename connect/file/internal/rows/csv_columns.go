@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/textfile"
 )
 
 // columns says which cells of a file's rows belong to which fields.
@@ -62,7 +64,7 @@ func byPosition(s *shape) *columns {
 	return c
 }
 
-func headerName(c cell) string { return strings.TrimSpace(strings.TrimPrefix(c.text, "\ufeff")) }
+func headerName(c cell) string { return strings.TrimSpace(textfile.TrimMark(c.text)) }
 
 // headerNames leaves out the empty columns at the right, which spreadsheets save if they were ever formatted.
 func headerNames(header csvRecord) []string {

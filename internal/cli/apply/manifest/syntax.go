@@ -43,7 +43,7 @@ func readText(r io.Reader) (string, error) {
 		return "", err
 	}
 	data = bytes.TrimSuffix(data, []byte("\x1a")) // The copy command of Windows ends a file so.
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\n\ufeff", "\n").Replace(string(data))
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\n"+textfile.Mark, "\n").Replace(string(data))
 
 	// The parser needs 200 bytes for each value, so their number is estimated before it runs.
 	estimate := 0

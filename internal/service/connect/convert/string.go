@@ -4,15 +4,14 @@ package convert
 
 import (
 	"fmt"
-	"strings"
 	"unicode/utf8"
 	"unsafe"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 
 	"gregor/connect"
+	"gregor/internal/base/textfile"
 	"gregor/internal/service/connect/convert/jsondata"
 	"gregor/internal/service/connect/convert/values"
 )
@@ -32,22 +31,8 @@ type stringConverter struct {
 }
 
 func newString(c connect.Config) (connect.Converter, error) {
-	bare := strings.NewReplacer("-", "", "_", "", " ", "", "CODE PAGE", "", "CP125", "WINDOWS125", "LATIN1", "ISO88591")
-	name := bare.Replace(strings.ToUpper(c.String("converter.encoding")))
-	switch name {
-	case "", "UTF8", "USASCII", "ASCII":
-		return stringConverter{}, nil
-	case "UTF16":
-		return stringConverter{unicode.UTF16(unicode.BigEndian, unicode.UseBOM)}, nil
-	case "UTF16BE":
-		return stringConverter{unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)}, nil
-	case "UTF16LE":
-		return stringConverter{unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)}, nil
-	}
-	for _, e := range charmap.All {
-		if bare.Replace(strings.ToUpper(fmt.Sprint(e))) == name {
-			return stringConverter{e}, nil
-		}
+	if e, found := textfile.Charset(c.String("converter.encoding")); found {
+		return stringConverter{e}, nil
 	}
 	return nil, connect.InvalidSetting("converter.encoding", "%q is not UTF-8, UTF-16 or a single-byte character set such as ISO-8859-1 or windows-1252", c.String("converter.encoding"))
 }

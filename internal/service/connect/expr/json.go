@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/internal/base/jsontext"
+	"gregor/internal/base/textfile"
 )
 
 // JSONIn returns the JSON object or array that a string or bytes contain, for Record.KeyJSON and
@@ -31,7 +32,7 @@ func textOf(v any) []byte {
 
 // withoutLead removes what may precede JSON.
 func withoutLead(text []byte) []byte {
-	return bytes.TrimLeft(bytes.TrimPrefix(text, []byte("\ufeff")), " \t\r\n")
+	return bytes.TrimLeft(textfile.TrimMark(text), " \t\r\n")
 }
 
 // BeginsAsObject reports whether text begins as a JSON object does.

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"unicode"
 	"unicode/utf8"
+
+	"gregor/internal/base/textfile"
 )
 
 // Writer writes rows. Close completes the file and leaves the underlying writer open.
@@ -35,7 +37,7 @@ type csvWriter struct {
 func NewCSV(w io.Writer, exact bool) Writer {
 	buffered := bufio.NewWriter(w) // Package csv adopts this buffer, and so flushes the mark too.
 	if !exact {
-		_, _ = buffered.WriteString("\ufeff")
+		_, _ = buffered.WriteString(textfile.Mark)
 	}
 	return &csvWriter{out: csv.NewWriter(buffered), exact: exact}
 }

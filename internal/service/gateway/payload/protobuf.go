@@ -86,10 +86,14 @@ func unmarshal(body []byte, isJSON bool, m proto.Message) error {
 			return ErrTooComplex
 		}
 		options := protojson.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: maxMessageDepth}
-		if options.Unmarshal(body, m) == nil {
+		refusal := options.Unmarshal(body, m)
+		if refusal == nil {
 			return nil
 		}
-		return options.Unmarshal(repairJSON(body), m)
+		if repaired, err := repairJSON(body); err == nil && options.Unmarshal(repaired, m) == nil {
+			return nil
+		}
+		return refusal // Only the first error has its position in the text that was sent.
 	}
 	if err := countMessages(body, m.ProtoReflect().Descriptor(), 1, new(int)); err != nil {
 		return err

@@ -8,9 +8,8 @@ package payload
 
 import (
 	"bytes"
-	"strconv"
+	"encoding/json/jsontext"
 	"unicode"
-	"unicode/utf16"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -45,33 +44,8 @@ func repairProtobuf(message []byte, d protoreflect.MessageDescriptor) []byte {
 	return append(repaired, message...)
 }
 
-const escapeSize = len(`\u0000`)
-
-// repairJSON also replaces the escape of half a surrogate pair.
-func repairJSON(text []byte) []byte {
-	text = bytes.ToValidUTF8(text, replacement) // This is a copy.
-	for i := 0; i < len(text); i++ {
-		if text[i] != '\\' {
-			continue
-		}
-		switch first := escapedAt(text, i); {
-		case !utf16.IsSurrogate(first):
-			// The escaped character may be a backslash.
-			i++
-		case utf16.DecodeRune(first, escapedAt(text, i+escapeSize)) != unicode.ReplacementChar:
-			i += escapeSize
-		default:
-			copy(text[i:], `\ufffd`)
-		}
-	}
-	return text
-}
-
-// escapedAt returns the value of the escape \uXXXX at an index, or 0 if there is none.
-func escapedAt(text []byte, i int) rune {
-	if i+escapeSize > len(text) || !bytes.HasPrefix(text[i:], []byte(`\u`)) {
-		return 0
-	}
-	n, _ := strconv.ParseUint(string(text[i+2:i+escapeSize]), 16, 16)
-	return rune(n)
+// repairJSON also replaces the escape of half a surrogate pair. A run of invalid bytes becomes one character, as in repairProtobuf.
+func repairJSON(text []byte) ([]byte, error) {
+	text = bytes.ToValidUTF8(text, replacement)
+	return jsontext.AppendFormat(nil, text, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/jsontext"
+	"gregor/internal/base/textfile"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/security/acl"
@@ -278,7 +279,7 @@ func (s *session) decode(ctx context.Context, f format, r *kgo.Record, isKey boo
 		}
 		data, hints = document.JSON, document.Hints
 	}
-	data = bytes.TrimPrefix(data, []byte("\uFEFF"))
+	data = textfile.TrimMark(data)
 	if !jsontext.Valid(data) || !utf8.Valid(data) {
 		return nil, hints, errNotJSON
 	}

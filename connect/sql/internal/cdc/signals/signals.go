@@ -14,6 +14,7 @@ import (
 
 	"gregor/connect/sql/internal/cdc/offset"
 	"gregor/internal/base/javaregexp"
+	"gregor/internal/base/textfile"
 )
 
 // The types of signals.
@@ -39,7 +40,7 @@ func (s Signal) IsWatermark() bool { return strings.HasPrefix(s.Type, "snapshot-
 
 // FromRecord reads the value of a record.
 func FromRecord(value []byte) (s Signal, _ error) {
-	if err := json.Unmarshal(bytes.TrimPrefix(value, []byte("\uFEFF")), &s); err != nil {
+	if err := json.Unmarshal(textfile.TrimMark(value), &s); err != nil {
 		return s, fmt.Errorf(`it must be a JSON object with "type" and "data": %w`, err)
 	}
 	return s, nil

@@ -5,7 +5,6 @@
 package jsondata
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"unicode/utf8"
@@ -20,16 +19,14 @@ func Text(b []byte) (string, error) {
 	if len(b) >= 5 && b[0] == 0 && b[1] == 0 {
 		return "", errors.New("not JSON: the data begins like that of a schema registry serializer, which needs AvroConverter, ProtobufConverter or JsonSchemaConverter")
 	}
-	if len(b) >= 2 && (b[0] >= 0xfe || b[0] == 0 || b[1] == 0) {
-		var err error
-		if b, err = textfile.Decode(b); err != nil {
-			return "", fmt.Errorf("not JSON: %w", err)
-		}
+	b, err := textfile.Decode(b)
+	if err != nil {
+		return "", fmt.Errorf("not JSON: %w", err)
 	}
 	if !utf8.Valid(b) {
 		return "", errors.New("not JSON: the data is not valid UTF-8")
 	}
-	return string(bytes.TrimPrefix(b, []byte("\ufeff"))), nil
+	return string(b), nil
 }
 
 type scanner = jsontext.Scanner[string]

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/textfile"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/schema"
@@ -140,7 +141,7 @@ func (r Registry) register(c *route.Call, in schemaForm) (*route.Plan, error) {
 		return nil, route.Invalid("Name a subject.")
 	}
 	path := "/subjects/" + route.PathSegment(in.Subject) + "/versions"
-	body := schema.Source{Format: schema.Format(in.SchemaType), Text: strings.TrimPrefix(in.Schema, "\uFEFF"), References: in.References}
+	body := schema.Source{Format: schema.Format(in.SchemaType), Text: textfile.TrimMark(in.Schema), References: in.References}
 	if !strings.EqualFold(in.SchemaType, string(schema.Protobuf)) {
 		body.Text = string(schema.WithoutComments([]byte(body.Text)))
 	}
