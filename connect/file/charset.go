@@ -40,7 +40,8 @@ func findCharset(name string) (charset, error) {
 	e, found := textfile.Charset(name)
 	c := charsetOf(e)
 	table, isTable := e.(*charmap.Charmap)
-	if canSplitLines := e == nil || len(c.lf) == 2 || (isTable && table.DecodeByte('\n') == '\n'); !found || !canSplitLines {
+	canSplitLines := e == nil || len(c.lf) == 2 || (isTable && table.DecodeByte('\n') == '\n') // EBCDIC has another line end.
+	if !found || !canSplitLines {
 		return charset{}, errors.New("not UTF-8, UTF-16 or a known single-byte encoding; format=bytes passes lines on without decoding them")
 	}
 	return c, nil

@@ -151,7 +151,7 @@ func (s *configChange) makePlan(ctx context.Context, cl *kgo.Client, changes []k
 	}
 	if t := surveyTopics(ctx, cl, name)[name]; t != nil {
 		users := cmp.Or(usage.HarmOfLosingRecords(name), describeUsers(t, readOwners(ctx, cl, name)[name].HarmOfLoss(name)))
-		p.affected = sentences(retention.Estimate(ctx, cl, name, t.Extents(), change), users)
+		p.affected = sentences(retention.Estimate(ctx, cl, name, t.Extents(), change).Text, users)
 	}
 	return p
 }

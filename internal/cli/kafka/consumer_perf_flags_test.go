@@ -15,7 +15,7 @@ import (
 func TestTheDateFormatOfAPerformanceTest(t *testing.T) {
 	t.Parallel()
 	parse := func(pattern string) (*perfFlags, error) {
-		f := newPerfFlags(&Env{Out: io.Discard}, &java.Options{}, "readers")
+		f := newPerfFlags(&Env{Out: io.Discard}, java.NewOptions(""), "readers")
 		return f, f.parse(append(strings.Fields("--bootstrap-server b --topic t --num-records 1 --date-format"), pattern), f.topic)
 	}
 

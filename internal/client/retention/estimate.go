@@ -29,8 +29,13 @@ const (
 // NoEffect is the warning for a limit on a topic that IgnoresLimit.
 const NoEffect = "This has no effect while cleanup.policy does not contain delete."
 
-// NothingNow is part of an Estimate by which the change deletes no records that exist now.
-const NothingNow = "That deletes no records now."
+// Forecast is the most that the limits of a topic can delete after a change.
+type Forecast struct {
+	// Text has whole sentences.
+	Text string
+	// DeletesNothingNow reports that the change is known to delete none of the records that exist now.
+	DeletesNothingNow bool
+}
 
 // IgnoresLimit tells whether a change sets a limit of time or size on a topic that is only compacted afterwards.
 func IgnoresLimit(ctx context.Context, cl *kgo.Client, topic string, change Change) bool {
@@ -42,16 +47,15 @@ func IgnoresLimit(ctx context.Context, cl *kgo.Client, topic string, change Chan
 	return err == nil && !effective(change.ApplyTo(t.Own), t.defaults(nil)).mayHave("delete")
 }
 
-// Estimate returns sentences about the most that the limits of a topic can delete after a change. It returns "" if
-// no limit becomes stricter, or if the new limits are not known. It must be called before the change.
-func Estimate(ctx context.Context, cl *kgo.Client, topic string, partitions []Extent, change Change) string {
+// Estimate returns the zero Forecast if no limit becomes stricter, or if the new limits are not known. It must be called before the change.
+func Estimate(ctx context.Context, cl *kgo.Client, topic string, partitions []Extent, change Change) Forecast {
 	t, err := ReadTopic(ctx, cl.Request, topic)
 	if err != nil {
-		return ""
+		return Forecast{}
 	}
 	l, known := t.stricterLimits(change.ApplyTo(t.Own), readDefaults(ctx, cl.Request))
 	if !known {
-		return ""
+		return Forecast{}
 	}
 
 	var firstKept []int64
@@ -137,7 +141,7 @@ func (t Topic) stricterLimits(after map[string]string, brokers []Values) (_ limi
 //
 // Clients see neither where segments begin nor how large single records are. A deletion cannot be undone, so all figures are upper
 // bounds, and none is a guess.
-func (l limits) describe(partitions []Extent, firstKept []int64) string {
+func (l limits) describe(partitions []Extent, firstKept []int64) Forecast {
 	var sentences []string
 	var expired Deletion
 	for i, offset := range firstKept {
@@ -155,16 +159,17 @@ func (l limits) describe(partitions []Extent, firstKept []int64) string {
 	}
 
 	ofSize := l.describeSizeLimit(partitions)
+	deletesNothingNow := ofSize == "" && expired == Deletion{} && !l.deletesMore
 	switch {
 	case ofSize != "":
 		sentences = append(sentences, ofSize)
-	case expired == Deletion{} && !l.deletesMore:
-		sentences = append(sentences, NothingNow)
+	case deletesNothingNow:
+		sentences = append(sentences, "That deletes no records now.")
 	}
 	if l.deletesMore {
 		sentences = append(sentences, "What the other changes delete cannot be estimated.")
 	}
-	return strings.Join(sentences, " ")
+	return Forecast{Text: strings.Join(sentences, " "), DeletesNothingNow: deletesNothingNow}
 }
 
 // describeSizeLimit returns "" if the limit deletes nothing now. Any share of a partition's records can be beyond the limit, because

@@ -33,12 +33,17 @@ func TestEstimates(t *testing.T) {
 		{"retention.ms=5", "retention.ms=6", ""},
 	} {
 		topic := Topic{Own: settingsOf(c.own)}
-		got := ""
+		var forecast Forecast
 		l, known := topic.stricterLimits(settingsOf(c.after), []Values{Defaults(settingsOf(kafkaDefaults))})
 		if known && l.millis == noLimit {
-			got = l.describe(partitions, nil)
+			forecast = l.describe(partitions, nil)
 		} else if known {
-			got = l.describe(partitions, firstKept)
+			forecast = l.describe(partitions, firstKept)
+		}
+
+		got := forecast.Text
+		if want := strings.Contains(got, "no records now"); forecast.DeletesNothingNow != want {
+			t.Errorf("%q to %q: DeletesNothingNow must be %t beside %q", c.own, c.after, want, got)
 		}
 
 		deniesLoss := strings.Contains(got, "no records now") && strings.Contains(got, "cannot be estimated")
@@ -51,8 +56,8 @@ func TestEstimates(t *testing.T) {
 
 func TestAnOutdatedExtentDoesNotLowerAnEstimate(t *testing.T) {
 	for want, got := range map[string]string{
-		"up to 15 records now": limits{millis: 1000, bytes: noLimit}.describe([]Extent{{0, 10, 100}}, []int64{15}),
-		"an unknown number":    limits{millis: noLimit, bytes: 200}.describe([]Extent{{-1, -1, 100}}, nil),
+		"up to 15 records now": limits{millis: 1000, bytes: noLimit}.describe([]Extent{{0, 10, 100}}, []int64{15}).Text,
+		"an unknown number":    limits{millis: noLimit, bytes: 200}.describe([]Extent{{-1, -1, 100}}, nil).Text,
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

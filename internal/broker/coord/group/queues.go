@@ -63,11 +63,6 @@ func (s *Shard) coordinates(id string) bool {
 	return t != nil && t.Len() > 0 && coord.PartitionFor(id, int32(t.Len())) == s.queues.partition
 }
 
-func namedGroups(settings meta.Settings) []string {
-	value, _ := settings.Get(config.TopicRetentionGroups)
-	return config.RetentionGroups(value)
-}
-
 // noteQueues follows a change of the metadata.
 func (s *Shard) noteQueues(c coord.MetadataChange) {
 	if c.IsFirst() {
@@ -89,13 +84,13 @@ func (s *Shard) noteQueues(c coord.MetadataChange) {
 // noteNames updates queues.byGroup after a change of a topic's settings.
 func (s *Shard) noteNames(topic string, before, after meta.Settings) {
 	byGroup := s.queues.byGroup
-	for _, id := range namedGroups(before) {
+	for _, id := range before.RetentionGroups() {
 		byGroup[id] = slices.DeleteFunc(byGroup[id], func(name string) bool { return name == topic })
 		if len(byGroup[id]) == 0 {
 			delete(byGroup, id)
 		}
 	}
-	for _, id := range namedGroups(after) {
+	for _, id := range after.RetentionGroups() {
 		if s.coordinates(id) {
 			at, _ := slices.BinarySearch(byGroup[id], topic)
 			byGroup[id] = slices.Insert(byGroup[id], at, topic)
@@ -103,8 +98,9 @@ func (s *Shard) noteNames(topic string, before, after meta.Settings) {
 	}
 }
 
-// isForQueue tells whether only a share group may be created with the id. Requests are served before timers, so a consumer could
-// otherwise take the name before startQueues does. The name is also kept while the queue is a mirror or is being restored.
+// isForQueue tells whether only a share group may be created with the id. A topic may name a group of any type, so the dead-letter topic
+// is what shows that a share group is meant. Requests are served before timers, so a consumer could otherwise take the name before
+// startQueues does. The name is also kept while the queue is a mirror or is being restored.
 func (s *Shard) isForQueue(id string) bool {
 	return s.queues.byGroup[id] != nil && s.image.Feature("share.version") > 0 &&
 		deadLetterTopic(s.image.Settings(meta.GroupResource, id)) != ""

@@ -11,7 +11,6 @@ import (
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group/classic"
 	"gregor/internal/broker/meta"
-	"gregor/internal/config"
 	"gregor/internal/config/dlq"
 )
 
@@ -117,8 +116,7 @@ func (s *Shard) needsRenewal(now time.Time, e *entry, topic string, o *Offset, n
 
 // isNamedBy tells whether the retention of a topic waits for a group.
 func (s *Shard) isNamedBy(topic, group string) bool {
-	value, _ := s.image.Settings(meta.TopicResource, topic).Get(config.TopicRetentionGroups)
-	return slices.Contains(config.RetentionGroups(value), group)
+	return slices.Contains(s.image.Settings(meta.TopicResource, topic).RetentionGroups(), group)
 }
 
 // awaitsImport tells whether an offset is held for the time after a restore or a promotion.

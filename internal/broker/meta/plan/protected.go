@@ -57,8 +57,7 @@ func checkTopicProtection(img *meta.Image, topic string, all map[string]string, 
 	if isTiered(old) && !config.IsTiered(all[config.RemoteStorageEnable]) {
 		return checkUnprotected(img, topic, "its tiering cannot be turned off")
 	}
-	named, _ := old.Get(config.TopicRetentionGroups)
-	for _, group := range config.RetentionGroups(named) {
+	for _, group := range old.RetentionGroups() {
 		if !slices.Contains(config.GroupRetentionOf(all).Groups, group) {
 			return checkUnprotected(img, topic, "group "+strconv.Quote(group)+" cannot be removed from "+config.TopicRetentionGroups)
 		}

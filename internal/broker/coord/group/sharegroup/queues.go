@@ -23,12 +23,11 @@ const firstPause = 250 * time.Millisecond
 // until its next step.
 const deletionPause = 5 * time.Second
 
-// isQueue tells whether the group begins a topic at the start of its log, because the topic's retention waits for the group. A mirror
-// and a topic that is being restored are no queues yet, because they get their start offsets from elsewhere.
-func (g *Group) isQueue(t *meta.Topic) bool {
+// beginsAtLogStart tells whether the group begins a topic at the start of its log. It does so in its queues, unless its own settings
+// choose another start. A mirror and a topic that is being restored get their start offsets from elsewhere.
+func (g *Group) beginsAtLogStart(t *meta.Topic) bool {
 	img := g.image()
-	named, _ := img.Settings(meta.TopicResource, t.Name).Get(config.TopicRetentionGroups)
-	if !slices.Contains(config.RetentionGroups(named), g.id) || img.Importing(t.Name) || img.Restoring(t.ID) {
+	if !slices.Contains(img.Settings(meta.TopicResource, t.Name).RetentionGroups(), g.id) || img.Importing(t.Name) || img.Restoring(t.ID) {
 		return false
 	}
 	reset, hasOwn := img.Settings(meta.GroupResource, g.id).Get("share.auto.offset.reset")
@@ -40,7 +39,7 @@ func (g *Group) isQueue(t *meta.Topic) bool {
 func (g *Group) StartQueues(now time.Time, topics []string) (_ coord.Result, retryAt time.Time) {
 	var lacking assign.TopicView
 	for _, name := range topics {
-		if t := g.image().Topic(name); t != nil && len(g.topics.initialized[t.ID]) < t.Len() && g.isQueue(t) {
+		if t := g.image().Topic(name); t != nil && len(g.topics.initialized[t.ID]) < t.Len() && g.beginsAtLogStart(t) {
 			lacking = append(lacking, assign.Topic{ID: t.ID, Name: name, Partitions: int32(t.Len())})
 		}
 	}

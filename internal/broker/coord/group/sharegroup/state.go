@@ -91,7 +91,7 @@ func (s *step) initialize(view assign.TopicView) bool {
 	var ops []share.Op
 	for _, t := range view {
 		start := int64(-1) // the partition's leader applies share.auto.offset.reset
-		if s.isQueue(s.image().TopicByID(t.ID)) {
+		if s.beginsAtLogStart(s.image().TopicByID(t.ID)) {
 			start = LogStart
 		} else if len(s.topics.initialized[t.ID]) > 0 {
 			start = 0 // the partition was added, and may have records already (KAFKA-20742)

@@ -64,6 +64,6 @@ func describeRetention(c *route.Call, p *route.Plan, in ConfigChange) {
 
 	// A limit goes on deleting, so the estimate may grow until the click. A promise that nothing is deleted must still hold then.
 	estimate := retention.Estimate(c.Ctx, c.Client(), t.Name, topics.Extents(t), change)
-	c.DependOn("no records are deleted now: %t", strings.Contains(estimate, retention.NothingNow))
-	p.Summary = strings.TrimSpace(p.Summary + " " + route.AsShown(c, "estimate", estimate))
+	c.DependOn("no records are deleted now: %t", estimate.DeletesNothingNow)
+	p.Summary = strings.TrimSpace(p.Summary + " " + route.AsShown(c, "estimate", estimate.Text))
 }
