@@ -5,6 +5,7 @@ package jsontext
 import (
 	"bytes"
 	"encoding/json"
+	standard "encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -237,10 +238,39 @@ func TestScanningAllocatesNothing(t *testing.T) {
 	}
 }
 
-func BenchmarkValid(b *testing.B) {
-	text := []byte(samples[0])
-	b.SetBytes(int64(len(text)))
-	for b.Loop() {
-		Valid(text)
+// BenchmarkBesideTheStandardPackage gives the standard package the options that make it do the same work, and reuses its decoder.
+func BenchmarkBesideTheStandardPackage(b *testing.B) {
+	const sentence = "The parcel was left at the reception, because nobody answered the door."
+	text := []byte(`{"id":1048576,"customer":"Ann Müller","paid":true,"total":129.95,"note":"` + sentence + `",` +
+		`"address":{"street":"12 Station Road","city":"Leeds"},"items":[{"sku":"A-100","count":2},{"sku":"B-7","count":1}]}`)
+	lenient := json.DefaultOptionsV1()
+	in, out := new(bytes.Buffer), make([]byte, 0, 2*len(sentence))
+	decoder := standard.NewDecoder(in)
+
+	for _, c := range []struct {
+		name string
+		run  func()
+	}{
+		{"valid/own", func() { Valid(text) }},
+		{"valid/standard", func() { json.Valid(text) }},
+		{"members/own", func() {
+			s := Scanner[[]byte]{Text: text}
+			s.Object(func([]byte) error { return s.Skip() })
+		}},
+		{"members/standard", func() {
+			*in = *bytes.NewBuffer(text)
+			decoder.Reset(in, lenient)
+			for decoder.ReadToken(); decoder.PeekKind() == '"'; decoder.ReadValue() {
+				decoder.ReadValue()
+			}
+		}},
+		{"quote/own", func() { AppendQuoted(out, sentence) }},
+		{"quote/standard", func() { standard.AppendQuote(out, sentence) }},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			for b.Loop() {
+				c.run()
+			}
+		})
 	}
 }

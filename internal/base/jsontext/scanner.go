@@ -2,9 +2,9 @@
 
 // Package jsontext scans and quotes JSON (RFC 8259) without building a tree.
 //
-// It is for the paths that handle every record. There encoding/json is too slow, because it checks a text
-// before it decodes it and allocates for each token, and it does not keep the order of members or tell
-// where a value begins. Nothing here checks that a text is UTF-8: callers do that once, with utf8.Valid.
+// It is for the paths that handle every record. There the standard package of the same name is too slow, as
+// BenchmarkBesideTheStandardPackage shows, and its decoder can neither read a string without a copy nor go back.
+// Nothing here checks that a text is UTF-8: callers do that once, with utf8.Valid.
 package jsontext
 
 import (

@@ -18,6 +18,8 @@ func Wake(c chan<- struct{}) {
 
 // InParallel calls do with 0 to n-1, at most width at a time, and returns when all calls have ended. After an error it
 // begins no further call, and returns that error. The caller's goroutine takes part, so a single call starts no other.
+//
+// errgroup is not used, because it starts a goroutine for each call, and each flush of the logs passes through here.
 func InParallel(n, width int, do func(i int) error) error {
 	if n == 1 {
 		return do(0)

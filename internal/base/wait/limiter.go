@@ -25,6 +25,8 @@ const (
 // Sleeping for the cost of each step would stay far below the rate. For example, 150 bytes cost
 // 36 µs at 4 MiB/s, but a sleep takes about 1 ms, and the work between two sleeps takes time too.
 // So a Limiter compares two totals instead, and all time that passes raises the permitted total.
+//
+// x/time/rate is not used, because it refuses a step that is larger than its burst, and a new rate does not shorten a wait that has begun.
 type Limiter struct {
 	mu        sync.Mutex // a leaf
 	counted   float64    // the bytes of all calls
