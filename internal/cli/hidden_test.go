@@ -39,7 +39,7 @@ func TestChecksNameHiddenTopics(t *testing.T) {
 	for _, c := range checks {
 		r.await(c[0], "0: ")
 	}
-	r.await("doctor", `\d: .*ok partitions 2, all`)
+	r.await("doctor --all", `\d: .*ok partitions 2, all`)
 
 	r.expect("acl add alice read --topic pay", "0: ")
 	for _, c := range checks {

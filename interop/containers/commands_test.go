@@ -44,7 +44,7 @@ func typeUsualCommands(t *testing.T, c container) {
 		{"gregor export", "orders"},
 		{"gregor cluster show", ":9092"},
 		{"gregor cluster status", "every replica is in sync"},
-		{"gregor doctor", "localhost:9092"},
+		{"gregor doctor --all", "localhost:9092"},
 		{"gregor perf produce orders --records 10", "10 records"},
 		{"gregor user list && gregor quota list && gregor txn list && gregor profile list && gregor version", "gregor"},
 		{"kafka-topics.sh @ --describe --topic orders", "PartitionCount: 3"},

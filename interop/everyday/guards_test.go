@@ -72,7 +72,7 @@ func importShareGroup(o *operator) {
 }
 
 func nameDeadLetterTopic(o *operator) {
-	const doctor = "gregor doctor || true" // Only the finding on dead letters matters here.
+	const doctor = "gregor doctor --all || true" // Only the finding on dead letters matters here.
 	o.run("config set", "dlq.jobs", "jobs.dlq").says(`warning: .* must begin with "dlq\."`)
 	o.repeat(doctor, `^warning +dead letters +Topic jobs\.dlq`)
 	o.run("config set").says("warning: .* does not exist")

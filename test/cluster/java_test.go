@@ -201,7 +201,7 @@ func (c *javaCluster) awaitChildren() {
 	c.t.Helper()
 	await.Until(c.t, "the doctor sees three Java workers", func() (bool, string) {
 		time.Sleep(time.Second) // The doctor takes time from the nodes.
-		out, _ := c.command("doctor --metrics " + c.lab.addr(1) + ":" + metricsPort).CombinedOutput()
+		out, _ := c.command("doctor --all --metrics " + c.lab.addr(1) + ":" + metricsPort).CombinedOutput()
 		return len(regexp.MustCompile(`Java worker of \S+ +runs `).FindAll(out, -1)) == len(c.nodes), string(out)
 	})
 }

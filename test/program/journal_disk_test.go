@@ -156,7 +156,7 @@ func TestTheOnlyReplicaGoesOnAfterAnAcceptedLoss(t *testing.T) {
 		assert.Equal(t, "the first record", got[0].Value, journalEvent(0))
 		assert.Equal(t, "the last record", string(got[len(got)-1].Value), "new")
 	}
-	n.wantOutput("journal disk of broker 1", "doctor", "-b", n.addr, "--metrics", n.addr)
+	n.wantOutput("journal disk of broker 1", "doctor", "--all", "-b", n.addr, "--metrics", n.addr)
 }
 
 // The archives have the number of their records in their names. RELEASED and PROGRAM add one, as for TestReleasedData.

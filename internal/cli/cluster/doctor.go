@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/base/bytesize"
+	"gregor/internal/base/plural"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node/takeover"
 	"gregor/internal/cli/command"
@@ -36,6 +37,8 @@ type Finding struct {
 
 	// subject is that of the cause, if the finding is one.
 	subject string
+	// hasCaveat reports that the check has passed, but that Found names data that is missing or was not checked.
+	hasCaveat bool
 }
 
 func unknownFinding(check, reason string) Finding {
@@ -57,36 +60,57 @@ func Doctor(e *command.Env) *cobra.Command {
 	c := &command.Connection{Env: e}
 	var dirs []string
 	var metrics string
+	var showsAll bool
 	cmd := c.AddFlags(&cobra.Command{
 		Use: "doctor", Short: "find what keeps clients and brokers from working", Args: cobra.NoArgs,
 		Long: "Check for common problems: a broker that cannot be reached, or that advertises an address\n" +
 			"that clients cannot reach; a lost majority; a broker that is cut off; a disk that is full, slow\n" +
 			"or hangs; a wrong clock; a low limit of open files; damaged segments; access for everybody.\n" +
-			"Each finding says what to do, and a check that could not be made is a warning that says unknown.\nThe exit status is 1 if there is a problem.",
+			"Each finding says what to do, and a check that could not be made is a warning that says unknown.\n" +
+			"Checks that pass are only counted, unless you give --all or --json. The exit status is 1 if there is a problem.",
 		Example: "  gregor doctor\n  gregor doctor -b broker.example.com:9092 --data /var/lib/gregor",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list := runChecks(cmd.Context(), c, dirs, metrics)
-			rows := [][]any{}
-			bad := false
-			for _, f := range list {
-				rows = append(rows, []any{f.State, f.Check, f.Found})
-				if f.Do != "" {
-					rows = append(rows, []any{"", "", "→ " + f.Do})
-				}
-				bad = bad || f.State == stateProblem
-			}
-			if err := c.PrintTable(list, []string{"", "check", "found"}, rows); err != nil {
+			if err := printFindings(c, list, showsAll); err != nil {
 				return err
 			}
-			if bad {
+			if slices.ContainsFunc(list, func(f Finding) bool { return f.State == stateProblem }) {
 				return command.ExitStatus(1)
 			}
 			return nil
 		},
 	})
+	cmd.Flags().BoolVarP(&showsAll, "all", "a", false, "also show the checks that have passed")
 	cmd.Flags().StringArrayVarP(&dirs, "data", "d", nil, "data directory to check: its disk and every segment; may be repeated")
-	cmd.Flags().StringVar(&metrics, "metrics", "", "address of the server's metrics (gregor.http.listener), which name its unprotected services, and the limit of open files of a server that is no broker; default "+defaultMetrics+", if a broker of this cluster serves them there")
+	cmd.Flags().StringVar(&metrics, "metrics", "", "address of a server's metrics (gregor.http.listener), to check its limit of open files "+
+		"and whether its services are protected; default "+defaultMetrics+", if that is a broker of this cluster")
 	return cmd
+}
+
+// printFindings only counts the checks that have passed without a caveat, unless all are wanted. Programs always get all.
+func printFindings(c *command.Connection, list []Finding, showsAll bool) error {
+	var rows [][]any
+	passed := 0
+	for _, f := range list {
+		if f.State == stateOK && !f.hasCaveat && !showsAll && !c.JSON {
+			passed++
+			continue
+		}
+		rows = append(rows, []any{f.State, f.Check, f.Found})
+		if f.Do != "" {
+			rows = append(rows, []any{"", "", "→ " + f.Do})
+		}
+	}
+
+	if len(rows) == 0 && !c.JSON {
+		_, err := fmt.Fprintf(c.Env.Out, "All %s passed. Add --all to see them.\n", plural.Count(passed, "check"))
+		return err
+	}
+	if err := c.PrintTable(list, []string{"", "check", "found"}, rows); err != nil || passed == 0 {
+		return err
+	}
+	_, err := fmt.Fprintf(c.Env.Out, "\n%s passed. Add --all to see every check.\n", plural.Count(passed, "other check"))
+	return err
 }
 
 const defaultMetrics = "127.0.0.1:9644"

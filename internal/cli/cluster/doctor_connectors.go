@@ -102,7 +102,7 @@ func overflowFindings(connector string, samples []store.BacklogSample, now time.
 		if causes := t.Causes(now); len(causes) > 0 {
 			list = append(list, named(check, causes...)...)
 		} else if t.Overflow != "" {
-			list = append(list, Finding{Check: check, State: stateOK, Found: command.EscapeControls(t.OverflowNote())})
+			list = append(list, Finding{Check: check, State: stateOK, Found: command.EscapeControls(t.OverflowNote()), hasCaveat: true})
 		}
 	}
 	return list
@@ -135,12 +135,13 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 	}
 
 	hasSkipped := slices.ContainsFunc(samples, func(b store.BacklogSample) bool { return b.HasSkipped })
+	isUnconfirmed := slices.ContainsFunc(samples, func(b store.BacklogSample) bool { return b.IsUnconfirmed })
 	found := "they had all records"
 	if age > 0 {
 		found = fmt.Sprintf("the oldest record that was not in its table was %v old", age.Round(time.Second))
 	} else if hasSkipped || unknown != "" {
 		found = "no record was waiting"
-	} else if slices.ContainsFunc(samples, func(b store.BacklogSample) bool { return b.IsUnconfirmed }) {
+	} else if isUnconfirmed {
 		found += " of their topics, but " + tablesink.UnconfirmedNote + "; " + tablesink.UncomparedNote
 	} else {
 		found += "; " + tablesink.UncomparedNote
@@ -152,7 +153,7 @@ func tablesFinding(connector string, samples []store.BacklogSample, now time.Tim
 	if slices.ContainsFunc(samples, hasCauseForDoubt) {
 		return unknownTables(connector, found)
 	}
-	return Finding{Check: check, State: stateOK, Found: found}
+	return Finding{Check: check, State: stateOK, Found: found, hasCaveat: hasSkipped || isUnconfirmed || unknown != ""}
 }
 
 // hasCauseForDoubt is false if a topic merely shows no snapshot, which is permanent and harmless for a

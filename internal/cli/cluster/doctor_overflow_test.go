@@ -21,6 +21,7 @@ func TestDoctorWarnsOfRecentValuesWithoutAColumn(t *testing.T) {
 		found := overflowFindings("lake", []store.BacklogSample{{}, status.Backlog}, last.Add(age))
 		assert.Equal(t, "findings", len(found), 1)
 		assert.Equal(t, "state after "+age.String(), found[0].State, want)
+		assert.Equal(t, "whether the passed check is still shown", found[0].hasCaveat, want == stateOK)
 		const text = `values that fit no column exactly are kept in _kafka_overflow: 3 of "price" in buys`
 		assert.Equal(t, found[0].Found+" has "+text, strings.Contains(found[0].Found, text), true)
 	}
